@@ -54,6 +54,7 @@ func (p Process) direct() Process {
 // begin lets a run's text use the display.
 func (d display) begin(text *screen.Text) {
 	text.CI, text.Home = d.ci, d.home
+	text.OneLog = d.ci == nil && sameFile(text.Out, text.Err) // a CI service folds the earlier lines away
 	if d.screen == nil || text.NoProgress {
 		return
 	}
@@ -61,6 +62,19 @@ func (d display) begin(text *screen.Text) {
 	text.Board = board
 	shownScreen.Store(d.screen)
 	d.screen.Show(func(most int) []string { return board.Lines(d.now(), most, d.interrupted()) })
+}
+
+// sameFile reports whether two streams lead to one file or pipe, as after 2>&1.
+func sameFile(a, b io.Writer) bool {
+	stat := func(w io.Writer) os.FileInfo {
+		file, ok := w.(*os.File)
+		if !ok {
+			return nil
+		}
+		info, _ := file.Stat() // os.SameFile is false for nil
+		return info
+	}
+	return os.SameFile(stat(a), stat(b))
 }
 
 // pause leaves the terminal to whoever asks for a password: we, or an agent that a command of the operator calls.

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -57,12 +58,14 @@ func withGoal(p Process, goal job.Goal, cmd *cobra.Command) *cobra.Command {
 	switch goal {
 	case job.GoalBuild:
 		cmd.Flags().Lookup(printOutPaths).Hidden = false
-		hidden = append(hidden, "ask", "yes", "plan", "reboot", "trial-boot", "confirm-timeout", "auto-rollback", "canary", "max-failures", "parallel", "build-on-target", "ask-password")
+		hidden = append(hidden, flagsForHosts()...)
 	case job.GoalBoot:
 		hidden = append(hidden, "confirm-timeout")
 	}
 	for _, name := range hidden {
-		cmd.Flags().Lookup(name).Hidden = true
+		if flag := cmd.Flags().Lookup(name); flag != nil {
+			flag.Hidden = true
+		}
 	}
 	cmd.Args = refOrPlan
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -75,4 +78,20 @@ func withGoal(p Process, goal job.Goal, cmd *cobra.Command) *cobra.Command {
 		return f.apply(cmd, p, args)
 	}
 	return cmd
+}
+
+// flagsForHosts are the flags of apply that only matter to a run that contacts the nodes' hosts. build accepts them, but doesn't list them.
+func flagsForHosts() []string {
+	names := []string{
+		"plan", "build-on-target", "skip-offline", "copy-timeout", "probe-age", "lock-attempts", "lock-interval",
+		"switch-timeout", "reconnect-timeout", "settle-time", "boot-timeout", "reboot-timeout",
+	}
+	for _, group := range flagGroups {
+		switch group.title {
+		case "Copy", "Activation", "Generations", "Rollout", "Becoming root":
+			names = append(names, group.names...)
+		}
+	}
+	// These two also leave out a part of the map.
+	return slices.DeleteFunc(names, func(name string) bool { return name == "no-steps" || name == "no-secrets" })
 }

@@ -79,7 +79,7 @@ func flagError(cmd *cobra.Command, err error) error {
 	if cmd.Flags().Lookup("nix-arg") != nil {
 		hint += "\n  to pass a flag to Nix, use --nix-arg=" + shell.Line("--"+name) + "; for a Nix setting, use --option NAME VALUE"
 	} else if cmd.Flags().Lookup("option") != nil {
-		hint += "\n  flags for Nix go after --; for a build setting, use --option NAME VALUE"
+		hint += "\n  flags for Nix go after --"
 	}
 	return usageError{fmt.Errorf("%w%s", err, hint)}
 }

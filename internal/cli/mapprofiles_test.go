@@ -39,7 +39,7 @@ func TestProfilesOfAMap(t *testing.T) {
 		{"__complete apply --on pi,web.", 0, "pi,web.app\t.*\npi,web.system\t"},
 		{"apply build --on pi --report " + reports, 1, "build-failed"},
 		{"apply build --retry-failed --exclude pi.broken --report " + reports, 0, "retrying pi"},
-		{"apply build --on pi.tools,web --no-report --keep-result=" + results, 0, "staged"},
+		{"apply build --on pi.tools,web --no-report --keep-result=" + results, 0, "2 nodes built"},
 	} {
 		var out bytes.Buffer
 		code := Run(t.Context(), Process{Args: strings.Fields(tt.args), Env: store.Runner.Env, Dir: dir, Stdout: &out, Stderr: &out})

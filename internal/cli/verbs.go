@@ -43,6 +43,9 @@ const (
 // verbs lists all commands. To add one, write its file and add a row.
 func verbs() []verb {
 	const listsNodes = "deploy-ssh list shows the nodes"
+	const unlocks = "the lock of a deploy that has died expires by itself" +
+		"\n  to see who holds it:  deploy-ssh status NODE" +
+		"\n  to stop that deploy and roll back:  deploy-ssh rollback NODE --force-unlock"
 	return []verb{
 		{"apply", newApply, deployGroup, contactsHosts | neverAttribute, map[string]string{
 			"reboot": "try deploy-ssh apply NODE --reboot --force, which also deploys",
@@ -53,6 +56,7 @@ func verbs() []verb {
 		{"plan", newPlan, deployGroup, contactsHosts | allowsUntrusted | neverAttribute, nil},
 		{"rollback", newRollback, deployGroup, contactsHosts | neverAttribute, map[string]string{
 			"undo": "try deploy-ssh rollback NODE", "revert": "try deploy-ssh rollback NODE",
+			"unlock": unlocks, "force-unlock": unlocks,
 		}},
 		{"secrets", newSecrets, deployGroup, neverAttribute, map[string]string{"keys": "try deploy-ssh secrets"}},
 		{"gc", newGC, deployGroup, contactsHosts, map[string]string{"clean": "try deploy-ssh gc NODE", "prune": "try deploy-ssh gc NODE"}},

@@ -37,7 +37,7 @@ func TestMapWithOnlyDefaults(t *testing.T) {
 		f.says(t, "apply", 2, `name the nodes that you want, or pass --all`, `--all means: db, web`)
 	}
 	f.says(t, "apply --exclude db", 2, `pass --all`)
-	f.says(t, "build --all", 0, `db +staged`, `web +staged`)
+	f.says(t, "build --all", 0, `db +/`, `web +/`)
 	f.says(t, "list .#typo", 2, `did you mean "user"`)
 	f.says(t, "list .#asks", 0, `web`)
 	f.says(t, "apply .#asks --yes", 2, `lists no nodes`, `--all`)

@@ -99,6 +99,9 @@ func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 		return
 	}
 	plan.Describe(p, w.Record.End() == nil)
+	if plan.Source != nil {
+		p.By = plan.Source.Deployer
+	}
 	p.HostName, p.Renaming = plan.Host.HostName, verdict.Renaming(plan.Host, plan.System.HostName)
 	if w.Record.End() == nil && (w.entry.checked == nil || w.Record.Add(*w.entry.checked)) && plan.AsWanted != "" {
 		w.Record.Add(record.Idle{})

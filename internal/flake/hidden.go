@@ -24,8 +24,8 @@ var (
 	missingInTree = regexp.MustCompile(`error: Path '([^\n]+)' in the repository "([^\n]+)" is not tracked by Git`)
 	// unreachable has any path.
 	unreachable = regexp.MustCompile(`error: [^\n']*'(/[^\n']+)'(?: is forbidden| does not exist|: No such file or directory)`)
-	// missingInMap is what nix/contract.nix says: the file, and a guess at the cause.
-	missingInMap = regexp.MustCompile(`the path (.+), where Nix finds no file \(([^)]*)\)`)
+	// missingInMap is what nix/contract.nix says. Its group is the file.
+	missingInMap = regexp.MustCompile(`the path (.+), where Nix finds no file`)
 )
 
 const leadsOut = " is a link that leads out of the flake, so Nix does not follow it; move its target into the flake, or make it a flake input"
@@ -59,7 +59,7 @@ func (s *Session) whyHidden(ctx context.Context, words string) string {
 	return words
 }
 
-// explainPaths puts the cause in place of the guess, where a setting of the map names a file that Nix doesn't see.
+// explainPaths puts the cause in place of the complaint, where a setting of the map names a file that Nix doesn't see.
 func (s *Session) explainPaths(ctx context.Context, err error) {
 	bad, ok := errors.AsType[*MapError](err)
 	if !ok {
@@ -68,7 +68,7 @@ func (s *Session) explainPaths(ctx context.Context, err error) {
 	for i, p := range bad.Problems {
 		if missing := missingInMap.FindStringSubmatch(p.Text); missing != nil {
 			if f, ok := s.folder(ctx); ok {
-				bad.Problems[i].Text = strings.Replace(p.Text, missing[2], cmp.Or(f.hides(ctx, missing[1]), missing[2]), 1)
+				bad.Problems[i].Text = cmp.Or(f.hides(ctx, missing[1]), p.Text)
 			}
 		}
 	}

@@ -18,13 +18,13 @@ func TestUsesAreNamedWhenTheyAreNews(t *testing.T) {
 		verbose bool
 		want    string
 	}{
-		{home, "a", []report.Use{token}, false, "the map can use this machine: secret token"},
+		{home, "a", []report.Use{token}, false, "the map can read files on this machine: secret token"},
 		{home, "a", []report.Use{token}, false, ""},
-		{home, "a", []report.Use{token}, true, "the map can use this machine: secret token"},
+		{home, "a", []report.Use{token}, true, "the map can read files on this machine: secret token"},
 		{home, "a", []report.Use{command}, false, "the map can run commands on this machine: secret token"},
-		{home, "a", []report.Use{command, {Kind: "writes", Place: "step dump"}}, false, "the map can use this machine: step dump"},
-		{home, "b", []report.Use{token}, false, "the map can use this machine: secret token"},
-		{Deployer{Env: []string{}}, "a", []report.Use{token}, false, "the map can use this machine: secret token"},
+		{home, "a", []report.Use{command, {Kind: "writes", Place: "step dump"}}, false, "the map can write files on this machine: step dump"},
+		{home, "b", []report.Use{token}, false, "the map can read files on this machine: secret token"},
+		{Deployer{Env: []string{}}, "a", []report.Use{token}, false, "the map can read files on this machine: secret token"},
 	} {
 		var said strings.Builder
 		markKnownUses(tt.d, tt.mapSum, tt.uses)

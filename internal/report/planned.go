@@ -25,6 +25,8 @@ type Planned struct {
 	// HostName is the host's own name for itself. Renaming is the one of the Warnings that says that it changes.
 	HostName string `json:"-"`
 	Renaming string `json:"-"`
+	// By is who makes the plan.
+	By host.Deployer `json:"-"`
 	// Elevate is how the user becomes root, such as "doas -u ops sudo"; empty without an elevation.
 	Elevate string `json:"elevate,omitempty"`
 	// Verdict is how an apply would end if it would not change the host's system: unchanged, updated, or a

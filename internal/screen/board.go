@@ -29,6 +29,8 @@ type Board struct {
 	total, names int
 	// ended has the nodes that are done; a verb without verdicts leaves the value empty.
 	ended map[string]verdict.Verdict
+	// succeeded has those of them with a good verdict, in the order in which they ended.
+	succeeded []string
 }
 
 // task is an active node, or a phase of the whole run.
@@ -119,6 +121,10 @@ func (b *Board) end(node string, v verdict.Verdict) {
 		b.ended = map[string]verdict.Verdict{}
 	}
 	b.ended[node] = v
+	b.succeeded = slices.DeleteFunc(b.succeeded, func(name string) bool { return name == node })
+	if v != "" && v.Good() {
+		b.succeeded = append(b.succeeded, node)
+	}
 	b.remove(node)
 }
 
@@ -162,7 +168,7 @@ func (b *Board) Lines(now time.Time, most int, interrupted bool) []string {
 	if n := len(b.tasks) - len(lines); n > 0 {
 		whole += fmt.Sprintf(", %d more running", n)
 	}
-	return append(lines, whole+", "+age(b.began))
+	return append(lines, whole+", "+age(b.began)+clause(b.Colours.Good("succeeded:"), report.Printable(NodeSpans(b.succeeded))))
 }
 
 // verdictLine is the line that a finished node leaves above the view. Only its reason is cut to fit.

@@ -95,13 +95,15 @@ func rollbackText(r report.Result) string {
 }
 
 // outcomeText says in a few words what became of a good node, beside its verdict.
-func outcomeText(r report.Result) string {
+func (s Layout) outcomeText(r report.Result) string {
 	var parts []string
 	switch {
 	case rolledBack(r):
 		parts = append(parts, rollbackText(r))
 	case r.Verdict == verdict.Unchanged && r.Rollback:
 		parts = append(parts, "nothing to undo")
+	case r.Verdict == verdict.Unchanged && s.goal == report.GoalSecrets:
+		parts = append(parts, "no secret to upload")
 	case r.Verdict == verdict.Unchanged:
 		parts = append(parts, "already up to date")
 	case r.Verdict == verdict.Staged && r.Reason != "":

@@ -32,7 +32,7 @@ func TestWordsOfGoals(t *testing.T) {
 	} {
 		t.Run(tt.goal, func(t *testing.T) {
 			var out, errs bytes.Buffer
-			text := &Text{Out: &out, Err: &errs}
+			text := &Text{Out: &out, Err: &errs, Verbose: true}
 			for _, r := range []report.Record{
 				{Run: &report.Run{Source: ".#nodes", Goal: tt.goal}},
 				{Announce: &plain}, {Announce: &combined}, {Announce: &back}, {Announce: &none},
@@ -48,7 +48,7 @@ func TestWordsOfGoals(t *testing.T) {
 			for _, what := range []string{tt.plain, tt.combined, tt.back, tt.none} {
 				want = append(want, "deploy-ssh: [1/2] web1: "+what)
 			}
-			if diff := cmp.Diff(want, strings.Split(errs.String(), "\n")[:4]); diff != "" {
+			if diff := cmp.Diff(want, strings.Split(errs.String(), "\n")[1:5]); diff != "" {
 				t.Errorf("(-want +got)\n%s", diff)
 			}
 			if end := "\n1 of 2 nodes " + tt.end + ", in 0.0s; failed: web2\n"; !strings.HasSuffix(out.String(), end) {

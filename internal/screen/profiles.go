@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/charmbracelet/x/ansi"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -27,23 +26,23 @@ func profilesText(all []report.Profiles, s report.Summary, on Layout) string {
 			if p.Name != nodemap.SystemProfile {
 				title += ", profile " + report.Printable(p.Name)
 			}
-			b.WriteString(title + ":\n" + generationTable(p.Generations, cmp.Or(on.Width, DefaultWidth)))
+			b.WriteString(title + ":\n" + generationTable(p.Generations, cmp.Or(on.Width, Unlimited)))
 		}
 		for _, note := range n.Notes {
 			b.WriteString(Flow("", "note: "+note, "  ", on.Width))
 		}
 		b.WriteString("\n")
 	}
-	return b.String() + on.Failures(failed) + Flow("", ending(len(all), len(all)-len(failed), "seen", s), "", on.Width)
+	return b.String() + on.Failures(failed) + Flow("", ending(len(all), len(all)-len(failed), "answered", s), "", on.Width)
 }
 
-// The columns of a [generationTable] that can get narrower.
+// The columns of a [generationTable] that can get narrower or move.
 const (
-	dateColumn = 1 + iota
-	versionColumn
+	versionColumn = 2 + iota
 	kernelColumn
 	revisionColumn
 	byColumn
+	marksColumn
 )
 
 var fateMarks = map[verdict.Fate]string{
@@ -65,12 +64,14 @@ func generationTable(all []report.Generation, width int) string {
 		if g.Deployed != nil {
 			by = report.Person(g.Deployed.Deployer)
 		} else if g.Foreign {
-			by = "other tool"
+			by = otherTool
 		}
-		if g.Runs {
+		switch {
+		case g.Runs && g.Boots:
+			marks = append(marks, "runs and boots")
+		case g.Runs:
 			marks = append(marks, "runs")
-		}
-		if g.Boots {
+		case g.Boots:
 			marks = append(marks, "boots")
 		}
 		if g.Current && !slices.ContainsFunc(all, func(g report.Generation) bool { return g.Boots || g.Runs && g.Current }) {
@@ -79,44 +80,88 @@ func generationTable(all []report.Generation, width int) string {
 		if mark := fateMarks[g.Fate]; mark != "" {
 			marks = append(marks, mark)
 		}
+		state := strings.Join(marks, ", ")
 		if g.Rollback {
-			marks = append(marks, "(rollback target)")
+			state = strings.TrimSpace(state + " (rollback target)")
 		}
 		row := []string{fmt.Sprint(g.Number), g.Time.UTC().Format("2006-01-02 15:04"), cmp.Or(g.Version, report.SystemName(g.Path)), g.Kernel, report.ShortRevision(g.Revision), by}
 		for i, cell := range row {
 			row[i] = cmp.Or(strings.Join(strings.Fields(report.Printable(cell)), " "), "-")
 		}
-		rows = append(rows, append(row, strings.Join(marks, " ")))
+		rows = append(rows, append(row, state))
 	}
 	if !slices.ContainsFunc(all, func(g report.Generation) bool { return g.Kernel != "" }) {
 		for _, row := range rows {
 			row[kernelColumn] = ""
 		}
 	}
-	cut := func(most int) func(string) string {
-		return func(cell string) string { return ansi.Truncate(cell, most, "…") }
-	}
-	for _, step := range []struct {
-		column  int
-		shorten func(string) string
-	}{
-		{versionColumn, func(version string) string { return report.NixpkgsCommit.ReplaceAllString(version, "") }},
-		{byColumn, cut(16)},
-		{revisionColumn, func(revision string) string { return strings.Replace(revision, "-dirty", "+", 1) }},
-		{byColumn, cut(9)},
-		{dateColumn, func(date string) string { return date[:min(len(date), len(time.DateOnly))] }},
-		{versionColumn, cut(14)}, {kernelColumn, cut(10)}, {revisionColumn, cut(9)},
-	} {
-		if text := Table(rows, Unlimited); Height(text, width) == len(rows) {
-			break
-		}
-		for _, row := range rows[1:] {
-			row[step.column] = step.shorten(row[step.column])
-		}
-	}
+	narrow(rows, abbreviations, width)
 	text := Table(rows, Unlimited)
+	if Height(text, width) > len(rows) {
+		text = withMarksBelow(rows, width)
+	}
 	if slices.ContainsFunc(rows, func(row []string) bool { return strings.HasSuffix(row[revisionColumn], "+") }) {
 		text += "+ with uncommitted changes\n"
 	}
 	return text
+}
+
+// shortening makes one column of a [generationTable] narrower.
+type shortening struct {
+	column int
+	apply  func(cell string) string
+}
+
+var (
+	// abbreviations keep words whole.
+	abbreviations = []shortening{
+		{versionColumn, func(version string) string { return report.NixpkgsCommit.ReplaceAllString(version, "") }},
+		{revisionColumn, func(revision string) string { return strings.Replace(revision, "-dirty", "+", 1) }},
+		{byColumn, firstName},
+	}
+	// truncations are for cells that are too long even without the marks beside them.
+	truncations = []shortening{{byColumn, cutTo(16)}, {versionColumn, cutTo(14)}, {kernelColumn, cutTo(10)}, {revisionColumn, cutTo(9)}}
+)
+
+const otherTool = "other tool"
+
+func firstName(name string) string {
+	if name == otherTool {
+		return name
+	}
+	first, _, _ := strings.Cut(name, " ")
+	return first
+}
+
+func cutTo(width int) func(string) string {
+	return func(cell string) string { return ansi.Truncate(cell, width, "…") }
+}
+
+// narrow applies steps to the rows below the heading until the table fits.
+func narrow(rows [][]string, steps []shortening, width int) {
+	for _, step := range steps {
+		if Height(Table(rows, Unlimited), width) == len(rows) {
+			return
+		}
+		for _, row := range rows[1:] {
+			row[step.column] = step.apply(row[step.column])
+		}
+	}
+}
+
+// withMarksBelow lays out a [generationTable] with the marks of each generation on a line of their own.
+func withMarksBelow(rows [][]string, width int) string {
+	var unmarked [][]string
+	for _, row := range rows {
+		unmarked = append(unmarked, row[:marksColumn])
+	}
+	narrow(unmarked, truncations, width)
+	var b strings.Builder
+	for i, line := range slices.Collect(strings.Lines(Table(unmarked, Unlimited))) {
+		b.WriteString(line)
+		if marks := rows[i][marksColumn]; marks != "" {
+			b.WriteString("     └ " + marks + "\n")
+		}
+	}
+	return b.String()
 }

@@ -20,12 +20,18 @@ func TestGenerationsFit(t *testing.T) {
 	for width, want := range map[int]string{
 		80: `GEN  DATE (UTC)        VERSION         KERNEL   REVISION   BY
 9    2026-11-06 10:00  25.11.20260101  6.12.1   -          -
-10   2026-11-06 10:00  26.05.20260712  6.12.40  1a2b1a2b+  Ann Exam…  runs boots
+10   2026-11-06 10:00  26.05.20260712  6.12.40  1a2b1a2b+  Ann  runs and boots
++ with uncommitted changes
+`,
+		70: `GEN  DATE (UTC)        VERSION         KERNEL   REVISION   BY
+9    2026-11-06 10:00  25.11.20260101  6.12.1   -          -
+10   2026-11-06 10:00  26.05.20260712  6.12.40  1a2b1a2b+  Ann
+     └ runs and boots
 + with uncommitted changes
 `,
 		120: `GEN  DATE (UTC)        VERSION                 KERNEL   REVISION        BY
 9    2026-11-06 10:00  25.11.20260101.0123abc  6.12.1   -               -
-10   2026-11-06 10:00  26.05.20260712.0123abc  6.12.40  1a2b1a2b-dirty  Ann Example-Person  runs boots
+10   2026-11-06 10:00  26.05.20260712.0123abc  6.12.40  1a2b1a2b-dirty  Ann Example-Person  runs and boots
 `,
 	} {
 		if diff := cmp.Diff(want, generationTable(all, width)); diff != "" {
@@ -34,7 +40,7 @@ func TestGenerationsFit(t *testing.T) {
 	}
 	long := strings.Repeat("x\x1b\n", 50)
 	all = append(all, report.Generation{Number: 12345, Time: made, Version: long, Kernel: long, Revision: long})
-	if text := generationTable(all, 80); Height(text, 80) != 5 || strings.Contains(text, "\x1b") {
+	if text := generationTable(all, 80); Height(text, 80) != 6 || strings.Contains(text, "\x1b") {
 		t.Errorf("long texts:\n%s", text)
 	}
 }

@@ -11,18 +11,30 @@ import (
 // fewUses is how many places a run names.
 const fewUses = 3
 
+// describeUses says what these kinds of use amount to. A command can do everything else too.
+func describeUses(kinds []string) string {
+	if slices.Contains(kinds, "runs") {
+		return "run commands"
+	}
+	words := map[string]string{"writes": "write files", "reads": "read files", "sets": "set ssh options"}
+	var all []string
+	for _, kind := range kinds {
+		all = append(all, words[kind])
+	}
+	return strings.Join(all, " and ")
+}
+
 func (t *Text) reach(r report.Reach) error {
 	if len(r.LeftOut) > 0 {
 		return t.say("", "--untrusted leaves out: %s", strings.Join(r.LeftOut, ", "))
 	}
-	does := "use"
-	var places []string
+	var kinds, places []string
 	for _, use := range r.Uses {
 		if use.Known && !t.Verbose {
 			continue
 		}
-		if use.Kind == "runs" {
-			does = "run commands on"
+		if !slices.Contains(kinds, use.Kind) {
+			kinds = append(kinds, use.Kind)
 		}
 		if !slices.Contains(places, use.Place) {
 			places = append(places, use.Place)
@@ -34,7 +46,7 @@ func (t *Text) reach(r report.Reach) error {
 	if more := len(places) - fewUses; more > 0 {
 		places = append(places[:fewUses], fmt.Sprintf("%d more", more))
 	}
-	return t.say("", "the map can %s this machine: %s\ndeploy-ssh check shows the details; --untrusted forbids it", does, strings.Join(places, ", "))
+	return t.say("", "the map can %s on this machine: %s\ndeploy-ssh check shows the details; --untrusted forbids it", describeUses(kinds), strings.Join(places, ", "))
 }
 
 // SameSystem takes the place of "up to date" where only the system was compared.

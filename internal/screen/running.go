@@ -23,7 +23,9 @@ type shown struct {
 	// metered is when the last line of a meter was printed in this phase.
 	metered time.Time
 	// held is the end of the host's output that only the live view has shown.
-	held  []string
+	held []string
+	// notes are those that were printed when their phase ended.
+	notes []string
 	ended bool
 }
 
@@ -40,6 +42,9 @@ func (t *Text) shownOf(node string) *shown {
 // brief reports whether the routine of a node appears only in its line of the live view.
 func (t *Text) brief() bool { return t.Board != nil && !t.Verbose }
 
+// onlyBuilds reports whether nothing worth a line happens in a node's turn, because its system was built before that.
+func (t *Text) onlyBuilds() bool { return t.goal == report.GoalBuild && !t.Verbose }
+
 func (t *Text) announce(a report.Announce) error {
 	t.rollback = a.Rollback
 	if a.Failed {
@@ -52,7 +57,7 @@ func (t *Text) announce(a report.Announce) error {
 	t.active[a.Node] = true
 	text := fmt.Sprintf("[%d/%d] %s: %s", a.Index, a.Total, a.Node, opening(t.goal, a))
 	switch {
-	case t.brief():
+	case t.brief(), t.onlyBuilds():
 		return nil
 	case !t.several():
 		t.CI.fold(a.Time, text)
@@ -124,7 +129,7 @@ func (t *Text) finished(at time.Time, node string, v verdict.Verdict, reason str
 	if byNix(v) {
 		reason = storeHash.ReplaceAllString(report.Causes(v, reason)[0], "")
 	}
-	*s = shown{ended: true}
+	*s = shown{ended: true, notes: s.notes}
 	delete(t.active, node)
 	if len(t.active) == 0 {
 		t.CI.Unfold(at)
@@ -145,6 +150,10 @@ func (t *Text) finished(at time.Time, node string, v verdict.Verdict, reason str
 	switch {
 	case v.Row().Class == verdict.Neither && t.brief():
 		return err // they would push the failure that stopped the run off the screen
+	case v.Good() && t.onlyBuilds():
+		return err
+	case v.Good() && t.brief() && t.Width > 0:
+		return err // the live view names the node until the summary does
 	case t.brief() && t.Board.total == 1 && t.Width > 0:
 		return err // the summary follows at once
 	case t.Board != nil:

@@ -42,13 +42,13 @@ type Layout struct {
 	brevity brevity
 	// names is the width of the column of nodes.
 	names int
-	// longForm, home and rollback are those of [Text].
-	longForm, home string
-	rollback       bool
+	// longForm, home, goal and rollback are those of [Text].
+	longForm, home, goal string
+	rollback             bool
 }
 
 func (t *Text) layout() Layout {
-	return Layout{Width: t.Width, Colours: t.OutColours, longForm: t.LongForm, home: t.Home, rollback: t.rollback}
+	return Layout{Width: t.Width, Colours: t.OutColours, longForm: t.LongForm, home: t.Home, goal: t.goal, rollback: t.rollback}
 }
 
 // resultsText is the summary of a deploy. A terminal gets the fullest short form that fits a small
@@ -83,11 +83,16 @@ func (s Layout) summary(results []report.Result, done string, sum report.Summary
 	}
 	var parts []string
 	list := s.list
-	if s.brevity == long {
-		parts = append(parts, s.table(results), s.sharedChanges(good)+s.notes("", good))
-	} else {
-		parts = append(parts, s.successes(good))
+	if s.brevity > long {
 		list = SomeNodes
+	}
+	switch {
+	case s.goal == report.GoalBuild && builtPaths(good) != "":
+		parts = append(parts, s.notes("", good)) // the paths below name the nodes
+	case s.brevity == long:
+		parts = append(parts, s.table(results), s.sharedChanges(good)+s.notes("", good))
+	default:
+		parts = append(parts, s.successes(good))
 	}
 	if s.brevity < terse || len(bad) == 0 {
 		parts = append(parts, builtPaths(good))
@@ -153,7 +158,7 @@ func (s Layout) successes(good []report.Result) string {
 	var b strings.Builder
 	for _, r := range good {
 		head := Padded(r.Node, s.names) + "  " + Padded(s.verdict(r.Verdict), verdicts) + "  "
-		b.WriteString(Flow(head, outcomeText(r), s.under(), s.Width))
+		b.WriteString(Flow(head, s.outcomeText(r), s.under(), s.Width))
 		for _, line := range s.changeLines(r) {
 			b.WriteString(Flow(s.under(), line, s.under()+"  ", s.Width))
 		}
@@ -233,10 +238,11 @@ func (s Layout) list(nodes []string) string {
 
 func (s Layout) verdict(v verdict.Verdict) string { return s.Colours.Of(v, VerdictWord(v, s.rollback)) }
 
-// VerdictWord is what people read for a verdict. rollback says that the run is one. Three verdicts mean that a host has
+// VerdictWord is what people read for a verdict. rollback says that the run is one. Several verdicts mean that a host has
 // rolled back, and differ in who started that, which the text beside the word says.
 func VerdictWord(v verdict.Verdict, rollback bool) string {
-	if v == verdict.WentBack || v == verdict.RolledBack || (v == verdict.Switched && rollback) {
+	requested := rollback && (v == verdict.Switched || v == verdict.Updated)
+	if v == verdict.WentBack || v == verdict.RolledBack || requested {
 		return "rolled back"
 	}
 	return string(v)

@@ -27,6 +27,9 @@ type Text struct {
 	// CI, if not nil, folds what Err gets.
 	CI *CI
 
+	// OneLog says that Out and Err are read together, so the summary needn't repeat a good node's notes.
+	OneLog bool
+
 	// Plans lays out the plans of nodes. Only a run that has plans needs it.
 	Plans PlanScreen
 	// Markdown writes the results of a deploy as Markdown.
@@ -154,6 +157,8 @@ func (t *Text) phase(p report.Phase) error {
 		}
 	}
 	for _, note := range t.notable(p.Notes) {
+		shown := t.shownOf(p.Node)
+		shown.notes = append(shown.notes, note)
 		if err := t.say(p.Node, "note: %s", note); err != nil {
 			return err
 		}
@@ -163,13 +168,22 @@ func (t *Text) phase(p report.Phase) error {
 
 func (t *Text) result(r report.Result) error {
 	if r.Verdict.Good() {
-		r.Notes = t.notable(r.Notes)
+		r.Notes = t.unsaid(r.Node, t.notable(r.Notes))
 	} else if !t.Verbose { // the other routine notes may explain a failure
 		r.Notes = slices.DeleteFunc(slices.Clone(r.Notes), func(note string) bool { return strings.HasPrefix(note, probedAgain) })
 	}
 	t.rollback = t.rollback || r.Rollback
 	t.results = append(t.results, r)
 	return t.finished(r.Time, r.Node, r.Verdict, r.Reason)
+}
+
+// unsaid returns the notes that the reader of the summary hasn't seen above it.
+func (t *Text) unsaid(node string, notes []string) []string {
+	if !t.OneLog || t.Markdown {
+		return notes
+	}
+	said := t.shownOf(node).notes
+	return slices.DeleteFunc(slices.Clone(notes), func(note string) bool { return slices.Contains(said, note) })
 }
 
 // summary shows the table and, below, the explanations.

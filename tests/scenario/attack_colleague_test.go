@@ -83,7 +83,7 @@ func TestAttacksOnTheDeployer(t *testing.T) {
 		run(t, 0, "deploy-ssh check .#same", `check of step "here" \(web1\) runs\n.*ran-check`, "secret db", "fact mine", "!ran-host")
 		run(t, 0, "export DEPLOY_SSH_UNTRUSTED=1; for verb in plan status facts hostkeys; do deploy-ssh $verb .#same; done", "same system", "left out +steps, facts, secrets", "!as wanted")
 		// The stand-ins are built with this machine's programs.
-		run(t, 0, "deploy-ssh plan .#new --untrusted --option sandbox false", `\n  size +\d`, "deploy.buildHost")
+		run(t, 0, "deploy-ssh plan .#new -v --untrusted --option sandbox false", `\n  size +\d`, "deploy.buildHost")
 		run(t, 2, "deploy-ssh plan .#proxy --untrusted", "ProxyCommand", "--exclude web1")
 		run(t, 2, "deploy-ssh check .#proxy --untrusted", "On this machine")
 		run(t, 0, `DEPLOY_SSH_OVERLAY='{"nodes":{"web1":{"options":["Port=22"]}}}' deploy-ssh status .#proxy --untrusted --json`, `"status".*"leftOut"`)

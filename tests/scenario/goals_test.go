@@ -168,7 +168,7 @@ func TestRollbackAndStatus(t *testing.T) {
 	has(call("status .#other -v", 5), "drift: runs another system", "drift: boots another system")
 	has(call("rollback .#good --settle 0s", 0), "web1: rolling back", "2 → 1", "rolled back")
 	is("first first system-1-link")
-	if listed := call("generations .#good", 0); !regexp.MustCompile(`\n1 +20\d\d-.* - +runs boots\n2 +20\d\d-.* root +rolled back from\n`).MatchString(listed) {
+	if listed := call("generations .#good", 0); !regexp.MustCompile(`\n1 +20\d\d-.* - +runs and boots\n2 +20\d\d-.* root +rolled back from\n`).MatchString(listed) {
 		t.Errorf("after a rollback:\n%s", listed)
 	}
 	has(call("generations .#good --json", 0), `"profiles":[{"name":"system","generations":[{"number":1,`, `"deployed":{"user":"root"`)
@@ -184,7 +184,7 @@ func TestRollbackAndStatus(t *testing.T) {
 	is("good good system-2-link")
 	call("rollback .#good --goal push", 2)
 	// The output doesn't promise what a goal does not do.
-	has(call(".#other --goal build", 0), "the build of nixos-system-", " for root@web1", "1 node built")
+	has(call(".#other --goal build", 0), "web1  /nix/store/", "1 node built")
 	has(call(".#other --goal dry-activate", 0), "dry-activating nixos-system-", " on root@web1", "1 node dry-activated")
 	has(call("rollback .#good --goal dry-activate", 0), "dry-activating an earlier generation on root@web1", "1 node dry-activated")
 	has(call("report --list", 0), "1 of 1 dry-activated", "1 of 1 built", "1 of 1 succeeded")

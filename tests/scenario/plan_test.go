@@ -280,7 +280,7 @@ func (w *planner) describes(t *testing.T) {
 		t.Errorf("closed is planned as %+v", p)
 	}
 	text := w.call(t, "plan .#all --out all.plan", verdict.ExitFailed)
-	has(t, text.Stdout, "web1 (root@web1): copy, activate, make the boot entry", "generation  1 → 2", "tool 1.0 → 1.1",
+	has(t, text.Stdout, "web1 (root@web1): copy, activate, make the boot entry", "1 → 2", "tool 1.0 → 1.1",
 		"closed  unreachable  web1 port 1 refuses", "Plan: 1 host to update, 1 up to date.")
 	for line := range strings.Lines(text.Stdout) {
 		if len([]rune(line)) > 81 && strings.Contains(strings.TrimSpace(line), " ") {

@@ -38,7 +38,7 @@ func TestProfilesWithoutRoot(t *testing.T) {
 		// Her sessions of sshd, which the activation must outlive.
 		cut = "pkill -u alice sshd"
 	)
-	run(0, profileVersions+"; printf old-one >home; deploy-ssh plan --on debian", `home \(home-manager of alice\) is not installed`, `debian +profiles`)
+	run(0, profileVersions+"; printf old-one >home; deploy-ssh plan --on debian", `home \(home-manager of alice\) is not installed`, `activate\s+profiles`)
 	run(5, "deploy-ssh status --on debian", "debian +outdated")
 	run(0, apply, `debian +switched`, `debian.home +switched +none → 1`, `debian.app +switched +none → 1 +checked only link and exit status`)
 	host(0, state+"; cat activations", "^old-one\nhome-manager-1-link\napp-1-link\nold-one\napp-one\napp-one\n$")
@@ -119,7 +119,7 @@ func TestProfilesBesideASystem(t *testing.T) {
 	run(0, "deploy-ssh plan --on web --out /root/plan; deploy-ssh apply --plan /root/plan", `web +switched +2 `, `web.app +unchanged`, `web.home +switched +none → 1`)
 	host(0, "stat -c %U /home/alice/greeting; readlink /nix/var/nix/profiles/per-user/root/app; ls -d /run/deploy-ssh/*/boot.sh | wc -l", "^alice\napp-1-link\n1\n$")
 
-	run(0, "printf two >home; deploy-ssh plan --on web --out /root/plan; printf three >home; deploy-ssh apply --on web.home", `is outdated \(generation 1\)`, `1 of 1 paths`)
+	run(0, "printf two >home; deploy-ssh plan -v --on web --out /root/plan; printf three >home; deploy-ssh apply --on web.home", `is outdated \(generation 1\)`, `1 of 1 paths`)
 	run(1, "deploy-ssh apply --plan /root/plan", `web +stale`, `its\s+profile\s+home\s+leads\s+to`)
 	run(1, "printf third >system; printf fails >app; "+apply, `web +rolled back +2 `, `web.home +unchanged`)
 	run(0, "deploy-ssh rollback --on web", `web +rolled back +2 → 1`, `only\s+the\s+system\s+is\s+rolled\s+back`)

@@ -42,7 +42,7 @@ func TestRollbackHistories(t *testing.T) {
 
 	t.Log("a system that was rolled back from is skipped")
 	run(0, "deploy-ssh apply .#good; deploy-ssh apply .#bad; "+rollback+"; deploy-ssh apply .#fix")
-	run(0, "deploy-ssh generations .#good", `\n2 .* \(rollback target\)\n3 .* rolled back from\n4 .* runs boots\n`)
+	run(0, "deploy-ssh generations .#good", `\n2 .* \(rollback target\)\n3 .* rolled back from\n4 .* runs and boots\n`)
 	run(0, rollback, `skips\s+generation\s+3,\s+which\s+was\s+rolled\s+back\s+from`)
 	runsAndBoots("good")
 
@@ -52,7 +52,7 @@ func TestRollbackHistories(t *testing.T) {
 	runsAndBoots("good")
 
 	t.Log("a staged system is never activated")
-	run(0, "deploy-ssh boot .#staged web; deploy-ssh generations .#good", `\n2 .* runs \(rollback target\)\n`, `\n5 .* boots never ran\n`)
+	run(0, "deploy-ssh boot .#staged web; deploy-ssh generations .#good", `\n2 .* runs \(rollback target\)\n`, `\n5 .* boots, never ran\n`)
 	activated := web(0, "stat -c %z /run/current-system")
 	run(0, rollback, `keeps\s+the\s+running\s+system\s+and\s+makes\s+it\s+the\s+boot\s+default\s+again`)
 	runsAndBoots("good")

@@ -203,7 +203,7 @@ func (w *wayOut) refusals(t *testing.T) {
 	w.wants(t, "faults.activateSeconds = 3;", "")
 	has(t, w.follow(t, w.ends(t, "apply .#map --switch-timeout 1s", verdict.TimedOut).Commands, "longer"), `"switched"`)
 
-	has(t, w.follow(t, w.ends(t, "rollback .#map --to 999", verdict.Refused).Commands, "history"), "runs boots")
+	has(t, w.follow(t, w.ends(t, "rollback .#map --to 999", verdict.Refused).Commands, "history"), "runs and boots")
 }
 
 // /boot is full of the kernel of a generation that somebody has deleted.

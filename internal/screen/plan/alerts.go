@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
@@ -42,7 +43,7 @@ func alertsOf(n report.Planned) (all []string) {
 	if n.Verdict != "" && n.Verdict != verdict.Updated {
 		return nil
 	}
-	if n.Renaming != "" {
+	if n.Renaming != "" && !hasDanger(n, "host-name") {
 		all = append(all, n.Renaming)
 	}
 	parts := "new " + bootParts(n.NeedsReboot)
@@ -71,10 +72,10 @@ func alertsOf(n report.Planned) (all []string) {
 		var what, network []string
 		for _, d := range n.Files.Disrupted {
 			switch name := strings.TrimSuffix(d.Unit, ".service"); {
-			case d.Action != action:
+			case d.Action != action, hasDanger(n, dangersAbout(d)...):
 			case d.Role == files.SSHD:
 				what = append(what, name)
-			case name == "firewall" || name == "nftables":
+			case isFirewall(d):
 				what = append(what, "the firewall")
 			default:
 				network = append(network, name)
@@ -88,6 +89,33 @@ func alertsOf(n report.Planned) (all []string) {
 		}
 	}
 	return all
+}
+
+func isFirewall(d files.Disruption) bool {
+	return d.Unit == "firewall.service" || d.Unit == "nftables.service"
+}
+
+// dangersAbout names the dangers that say more about a unit than an alert would.
+func dangersAbout(d files.Disruption) []string {
+	switch {
+	case d.Role == files.SSHD:
+		return []string{"sshd", "ssh-port", "ssh-settings", "host-key"}
+	case isFirewall(d):
+		return []string{"firewall"}
+	}
+	return []string{"address", "route", "vpn"}
+}
+
+func hasDanger(n report.Planned, names ...string) bool {
+	return slices.ContainsFunc(n.Dangers, func(d danger.Danger) bool { return slices.Contains(names, d.Name) })
+}
+
+// dangerMark follows a node's plan in a table, if the node has a danger that nobody has accepted.
+func dangerMark(n report.Planned, colours screen.Colours) string {
+	if slices.ContainsFunc(n.Dangers, func(d danger.Danger) bool { return !d.Accepted }) {
+		return ", " + colours.Bad("DANGER")
+	}
+	return ""
 }
 
 // kernelVersions is " 6.12.1 → 6.12.2", if the packages tell.

@@ -23,7 +23,9 @@ func (p *page) contents(indent string, pkgs *packages.Changes, changes *files.Ch
 		p.tally(indent+"config", pkgs.Configuration, "changed store path, not compared", "changed store paths, not compared")
 		return
 	}
-	p.tally(indent+"rebuilt", changes.Rebuilt, "other store path, in which only references change", "other store paths, in which only references change")
+	if verbose || len(changes.Changed) == 0 { // a changed file always has others that refer to it
+		p.tally(indent+"rebuilt", changes.Rebuilt, "other store path, in which only references change", "other store paths, in which only references change")
+	}
 	if verbose {
 		p.list(item, indent+"refs only", "", changes.Rehashed)
 	}

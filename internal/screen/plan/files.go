@@ -170,7 +170,7 @@ func nearChanges(lines []string, context int) (near []string) {
 		switch {
 		case !strings.HasPrefix(line, " ") || slices.ContainsFunc(lines[max(i-context, 0):min(i+context+1, len(lines))], changes):
 			near = append(near, line)
-		case len(near) > 0 && strings.HasPrefix(near[len(near)-1], " ") && gapEnds(lines[i:]):
+		case len(near) > 0 && strings.IndexAny(near[len(near)-1], " +-") == 0 && gapEnds(lines[i:]):
 			near = append(near, "…")
 		}
 	}

@@ -67,7 +67,7 @@ func (v *planView) overview() [][]string {
 	var same []screen.Shared
 	cells := map[string][]string{}
 	for _, n := range v.all {
-		row := []string{rowWord(n), packageSums(n), changedFiles(n), unitSums(n), toSend(toCopy(n)), ""}
+		row := []string{rowWord(n) + dangerMark(n, false), packageSums(n), changedFiles(n), unitSums(n), toSend(toCopy(n)), ""}
 		if n.Now != nil {
 			row[len(row)-1] = report.Some(n.Now.FailedUnits)
 		}

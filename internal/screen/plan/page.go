@@ -20,16 +20,25 @@ func (p *page) removals(n report.Planned) {
 	}
 }
 
-// origins shows where the systems came from that an apply would replace, unless a warning does.
-func (p *page) origins(n report.Planned) {
+// origins shows where the systems came from that an apply would replace, unless a warning does. Only -v shows the user's own deploys.
+func (p *page) origins(n report.Planned, verbose bool) {
 	if n.Now == nil {
 		return
 	}
 	for _, o := range n.Now.Origins {
+		if isOwn(o, n.By) && !verbose {
+			continue
+		}
 		if story := n.Now.Story(o); !strings.Contains(strings.Join(n.Warnings, "\n"), story) {
 			p.line("origin", "%s", story)
 		}
 	}
+}
+
+// isOwn reports whether nobody but this user has brought the system to the host.
+func isOwn(o host.Origin, user host.Deployer) bool {
+	byUser := func(s *host.Stamp) bool { return s == nil || s.Deployer == user }
+	return o.Foreign == nil && byUser(o.Deployed) && byUser(o.RolledBack)
 }
 
 // page is what a plan says about one node. Entries that several nodes have are shown once.
@@ -138,15 +147,13 @@ func (p *page) changing(n report.Planned, verbose bool) {
 
 // system shows how the NixOS system would change.
 func (p *page) system(n report.Planned, verbose bool) {
-	p.details(func() {
-		p.line("system", "%s", systems(n))
-		p.origins(n)
-		if generations := plannedGenerations(n); generations != "-" {
-			p.line("generation", "%s", generations)
-		}
-	})
+	if verbose {
+		p.details(func() { p.figures(n) })
+	} else if n.Packages == nil { // nothing else says what would change
+		p.details(func() { p.line("system", "%s", systems(n)) })
+	}
 	if n.Now != nil && n.Now.Label != "" && n.WantedLabel != "" && n.Now.Label != n.WantedLabel {
-		p.line(versionLabel, "%s → %s", n.Now.Label, n.WantedLabel)
+		p.line("version", "%s → %s", n.Now.Label, n.WantedLabel)
 	}
 	if n.BootEntryUnreadable && has(n.Actions, verdict.ActBootEntry) {
 		p.line("boot entry", "deploy-ssh can't read this boot loader's default entry, so every apply writes it again")
@@ -161,26 +168,38 @@ func (p *page) system(n report.Planned, verbose bool) {
 	if !n.Built && n.Packages == nil {
 		p.line("changes", "unknown: the system is not built, so packages, files and units were not compared")
 	}
-	p.details(func() {
-		if s := n.Size; s != nil {
-			p.line("size", "%s", sizeWords(*s))
-		}
-		if c := n.Copy; c != nil {
-			p.line("copy", "%s", copyWords(*c))
-			if c.Patches != nil {
-				p.line("patches", "%s", patchWords(*c.Patches))
-			}
-		}
-		if s := n.Space; s != nil {
-			p.line("space", "%s", spaceWords(*s))
-		}
-	})
 	p.contents("", n.Packages, n.Files, verbose)
 	p.units(n)
+	p.details(func() {
+		if n.Copy != nil && n.Copy.Patches != nil {
+			p.line("patches", "%s", patchWords(*n.Copy.Patches))
+		}
+		if n.Space != nil && (verbose || isTight(*n.Space)) {
+			p.line("space", "%s", spaceWords(*n.Space))
+		}
+		p.origins(n, verbose)
+	})
 }
 
-// versionLabel is that of an entry which stands in for the detail "system".
-const versionLabel = "version"
+// figures shows the names and sizes that the table sums up.
+func (p *page) figures(n report.Planned) {
+	p.line("system", "%s", systems(n))
+	if generations := plannedGenerations(n); generations != "-" {
+		p.line("generation", "%s", generations)
+	}
+	if n.Size != nil {
+		p.line("size", "%s", sizeWords(*n.Size))
+	}
+	if n.Copy != nil {
+		p.line("copy", "%s", copyWords(*n.Copy))
+	}
+}
+
+// isTight reports whether a second deploy of this size would not fit. Negative space is unknown.
+func isTight(s report.Space) bool {
+	tight := func(free, needs int64) bool { return free >= 0 && 2*needs > free }
+	return tight(s.StoreFree, s.StoreNeeds) || tight(s.BootFree, s.BootNeeds)
+}
 
 // remarks shows the problems of a node that is as wanted.
 func (p *page) remarks(n report.Planned) {
@@ -325,6 +344,8 @@ func (p *page) state(n report.Planned) {
 		p.line("left out", "%s", strings.Join(n.LeftOut, ", "))
 	}
 	for _, w := range n.Warnings {
-		p.line("warning", "%s", w)
+		if w != n.Renaming || !hasDanger(n, "host-name") {
+			p.line("warning", "%s", w)
+		}
 	}
 }

@@ -23,7 +23,7 @@ func (p *page) profiles(n report.Planned, verbose bool) {
 		} else {
 			p.line("profile", "%s %s", title, one.Why)
 		}
-		if one.Copy != nil {
+		if one.Copy != nil && verbose {
 			p.details(func() { p.line("  copy", "%s", copyWords(*one.Copy)) })
 		}
 		p.contents("  ", one.Packages, one.Files, verbose)

@@ -19,6 +19,8 @@ type Form struct {
 	Diffs    Diffs
 	// Prompt says that a question follows, so the last screen must be enough to answer it.
 	Prompt bool
+	// Rows is the height of the terminal that shows the question; 0 if it is unknown.
+	Rows int
 	// Rollback says that the plan is that of the verb rollback.
 	Rollback bool
 	// Compared, if not empty, says which two states the verb diff has compared, such as "From main to HEAD". No deploy follows.
@@ -44,7 +46,7 @@ type cut struct {
 	table bool
 	// minor leaves out the packages and tallies of all sections but the first. The table counts packages.
 	minor bool
-	// recap leaves out all details and tallies.
+	// recap leaves out the tallies, and the lines around a change.
 	recap bool
 }
 
@@ -73,7 +75,7 @@ type planView struct {
 	changing, good int
 
 	cut cut
-	// isRecap is set for one of the [recaps]. It joins the hosts on which a file changes, however it does.
+	// isRecap is set for the shortest of the [recaps]. It joins the hosts on which a file changes, however it does, so it has no diffs.
 	isRecap bool
 	// diffs has the diffs that are shown, laid out.
 	diffs map[*common]string
@@ -99,7 +101,6 @@ func (f Form) text(all []report.Planned, s report.Summary, on screen.Layout) str
 	}
 	v := &planView{Form: f, on: on, all: all, sum: s, cut: cuts[0]}
 	v.sort()
-	rows := func(text string) int { return screen.Height(text, on.Width) }
 	switch {
 	case f.All:
 		v.cut = cut{packages: screen.Unlimited, files: screen.Unlimited}
@@ -108,9 +109,9 @@ func (f Form) text(all []report.Planned, s report.Summary, on screen.Layout) str
 	case f.Diffs == AllDiffs:
 		v.cut.files = screen.Unlimited
 	case terminal && v.changing > 1:
-		return v.forPrompt(v.fit(v.plain, rows, 2*screen.ScreenRows, screen.ScreenRows/2))
+		return v.forPrompt(v.fit(v.plain, v.height, max(2*screen.ScreenRows, f.promptRows()), screen.ScreenRows/2))
 	case terminal:
-		return v.forPrompt(v.fit(v.plain, rows, 4*screen.ScreenRows, 2*screen.ScreenRows))
+		return v.forPrompt(v.fit(v.plain, v.height, max(4*screen.ScreenRows, f.promptRows()), 2*screen.ScreenRows))
 	}
 	if f.Markdown {
 		return v.fit(v.markdown, nil, 0, 0)
@@ -118,45 +119,13 @@ func (f Form) text(all []report.Planned, s report.Summary, on screen.Layout) str
 	return v.forPrompt(v.fit(v.plain, nil, 0, 0))
 }
 
-// promptRows is what a small terminal shows above a question and the two rows about the rollout.
-const promptRows = screen.ScreenRows - 3
-
-// recaps are the shortest forms, for the screen before a question, from long to short.
-var recaps = []cut{
-	{packages: 12, files: 12, facts: 20},
-	{packages: 6, files: 8, facts: 12, table: true},
-	{packages: 3, files: 5, facts: 8, table: true, minor: true},
-	{packages: 2, files: 3, facts: 4, table: true, minor: true},
-	{packages: 1, files: 1, facts: 2, table: true, minor: true},
-}
-
-// forPrompt makes sure that the screen above a question has what matters. Unless all of it was asked for, a plan that is too long
-// for that screen loses its details, then its diffs, and then the ends of its lists.
-func (v *planView) forPrompt(text string) string {
-	fits := func(text string) bool { return screen.Height(text, v.on.Width) <= promptRows }
-	if !v.Prompt || v.All || fits(text) {
-		return text
-	}
-	v.cut.recap = true
-	if text = v.plain(); fits(text) {
-		return text
-	}
-	summary := &planView{Form: v.Form, on: v.on, all: v.all, sum: v.sum, isRecap: true}
-	summary.Diffs = NoDiffs
-	summary.sort()
-	for _, cut := range recaps {
-		cut.details, cut.recap = true, true
-		summary.cut = cut
-		text = strings.ReplaceAll(summary.sectionsText(), "\n\n", "\n") + "\n" + summary.closing("Use -v to see all changes and their diffs.")
-		if fits(text) {
-			break
-		}
-	}
-	return text
-}
+func (v *planView) height(text string) int { return screen.Height(text, v.on.Width) }
 
 // wholeDiffs reports whether diffs have all their context.
 func (f Form) wholeDiffs() bool { return f.All || f.Diffs == AllDiffs }
+
+// isSingle reports whether the plan has the short form for one host, whose title takes the place of the table.
+func (v *planView) isSingle() bool { return len(v.all) == 1 && !v.All && !v.Markdown }
 
 // sort makes the sections.
 func (v *planView) sort() {
@@ -172,6 +141,9 @@ func (v *planView) sort() {
 			p.changing(n, v.All)
 			if v.Compared != "" {
 				p.what = "changed"
+			}
+			if v.isSingle() {
+				p.what = gist(n)
 			}
 		case n.Verdict == verdict.Updated:
 			v.changing++
@@ -196,30 +168,44 @@ func (v *planView) sort() {
 	v.sections = sections(pages)
 }
 
-// fit returns the longest form that leaves room for all diffs or, short of the first form, for some. It fills the rest with them: small
-// ones first, and those of packages last. Without a size there is room for all.
+// fit returns the longest form that leaves room for all diffs or, short of the first form, for some. Without a size there is room for all.
 func (v *planView) fit(layout func() string, size func(string) int, room, forDiffs int) string {
-	rows := map[*common][]string{}
-	measure := func(rows []string) int { return size(strings.Join(rows, "")) }
 	var left int
 	for i := 0; ; i++ {
-		text, wanted := layout(), 0
-		for _, c := range v.shown {
-			if rows[c] == nil && c.diff != "" && v.Diffs != NoDiffs {
-				rows[c] = v.diffRows(c)
-			}
-			if size != nil && !c.file.Minor() {
-				wanted += measure(rows[c])
-			}
-		}
+		text := layout()
 		if size == nil {
 			break
+		}
+		wanted := 0
+		for c, rows := range v.shownDiffs() {
+			if !c.file.Minor() {
+				wanted += size(strings.Join(rows, ""))
+			}
 		}
 		if left = room - size(text); left >= wanted || i > 0 && left >= forDiffs || i+1 == len(cuts) {
 			break
 		}
 		v.cut = cuts[i+1]
 	}
+	v.addDiffs(size, left)
+	return layout()
+}
+
+// shownDiffs lays out the diffs of the files that the last layout has named.
+func (v *planView) shownDiffs() map[*common][]string {
+	rows := map[*common][]string{}
+	for _, c := range v.shown {
+		if c.diff != "" && v.Diffs != NoDiffs {
+			rows[c] = v.diffRows(c)
+		}
+	}
+	return rows
+}
+
+// addDiffs fills the room that is left with diffs: small ones first, and those of packages last.
+func (v *planView) addDiffs(size func(string) int, left int) {
+	rows := v.shownDiffs()
+	measure := func(rows []string) int { return size(strings.Join(rows, "")) }
 	slices.SortStableFunc(v.shown, func(a, b *common) int {
 		if a.file.Minor() != b.file.Minor() {
 			return a.file.Rank() - b.file.Rank()
@@ -244,7 +230,6 @@ func (v *planView) fit(layout func() string, size func(string) int, room, forDif
 			left -= measure(shown)
 		}
 	}
-	return layout()
 }
 
 func (v *planView) diffRows(c *common) []string {
@@ -254,6 +239,9 @@ func (v *planView) diffRows(c *common) []string {
 		return []string{report.PrintableLines(strings.Join(hunkLines(c.diff), "\n"))}
 	case v.wholeDiffs():
 		context = screen.Unlimited
+	case v.cut.recap:
+		rows := diffRows(c.diff, v.on.Width, v.on.Colours, 0)
+		return rows[min(1, len(rows)):] // without the number of the first line
 	case v.changing > 1:
 		context = 1
 	}
@@ -295,7 +283,11 @@ func (v *planView) rowText(r row) string {
 // closing is what stays on a screen, so the alerts are there, and last of all the dangers.
 func (v *planView) closing(hint string) string {
 	var b strings.Builder
-	b.WriteString(screen.Table(v.table(), screen.Unlimited) + "\n" + v.on.Failures(v.failed))
+	isNamed := len(v.sections) > 0 || len(v.failed) > 0
+	if !v.isSingle() || !isNamed {
+		b.WriteString(screen.Table(v.table(), screen.Unlimited) + "\n")
+	}
+	b.WriteString(v.on.Failures(v.failed))
 	for _, alert := range alerts(v.all) {
 		for line := range strings.Lines(screen.Flow("! ", alert, "  ", v.on.Width)) {
 			b.WriteString(v.on.Colours.Unknown(strings.TrimSuffix(line, "\n")) + "\n")
@@ -382,14 +374,14 @@ func (r row) sentence() string {
 
 // rows chooses what the present cut shows of a section.
 func (v *planView) rows(s *section, minor bool) (rows []row) {
-	details := v.All || len(s.pages) == 1 && !s.shares && (!v.cut.details || v.changing == 1) && !v.cut.recap && !v.Markdown
+	details := v.All || len(s.pages) == 1 && !s.shares && (!v.cut.details || v.changing == 1) && !v.isRecap && !v.Markdown
 	for entries := s.entries; len(entries) > 0; {
 		e, run := entries[0], 1
 		for run < len(entries) && e.continuedBy(entries[run].entry) {
 			run++
 		}
 		switch {
-		case e.kind == detail && !details, e.label == versionLabel && details && len(s.pages) == 1, e.kind == tally && v.cut.recap:
+		case e.kind == detail && !details, e.kind == tally && v.cut.recap:
 		case minor && (e.kind == item || e.kind == tally):
 			v.short = true
 		case e.kind == item:
@@ -500,6 +492,7 @@ func (v *planView) table() [][]string {
 		if n.Verdict != "" {
 			word = v.on.Colours.Of(n.Verdict, word)
 		}
+		word += dangerMark(n, v.on.Colours)
 		row := []string{n.Node, word, plannedGenerations(n), packageCounts(n.Packages), sizeChange(n.Size), toSend(toCopy(n))}
 		if nodes[word] = append(nodes[word], n.Node); !joins || len(nodes[word]) == 1 {
 			rows = append(rows, row)

@@ -41,6 +41,24 @@ func planWord(n report.Planned) string {
 	return "switch"
 }
 
+// gist says in a host's title what its row in a table would, such as "generation 4 → 5, 26.9 kB to send". It names the actions
+// unless they are those of a plain switch.
+func gist(n report.Planned) string {
+	var parts []string
+	generations := plannedGenerations(n)
+	isPlain := planWord(n) == "switch" && strings.Contains(generations, "→")
+	if !isPlain {
+		parts = append(parts, cmp.Or(actionWords(n.Actions), "changed"))
+	}
+	if generations != "-" {
+		parts = append(parts, "generation "+generations)
+	}
+	if c := toCopy(n); c != nil {
+		parts = append(parts, toSend(c)+" to send")
+	}
+	return strings.Join(parts, ", ")
+}
+
 // beside says what an apply would do beside a system that is as wanted.
 func beside(n report.Planned) string {
 	switch {
