@@ -44,8 +44,8 @@ const (
 func verbs() []verb {
 	const listsNodes = "deploy-ssh list shows the nodes"
 	const unlocks = "the lock of a deploy that has died expires by itself" +
-		"\n  to see who holds it:  deploy-ssh status NODE" +
-		"\n  to stop that deploy and roll back:  deploy-ssh rollback NODE --force-unlock"
+		"\n  to stop a running one and roll back:  deploy-ssh rollback NODE --force-unlock" +
+		"\n  to see who holds the lock:  deploy-ssh status NODE"
 	return []verb{
 		{"apply", newApply, deployGroup, contactsHosts | neverAttribute, map[string]string{
 			"reboot": "try deploy-ssh apply NODE --reboot --force, which also deploys",
