@@ -1,9 +1,9 @@
-# The programs. Go writes `go 1.26` in go.mod: where nixpkgs' own default is
-# older, the builder for 1.26 is taken.
+# The programs.
 {
   lib,
   stdenv,
   installShellFiles,
+  go,
   buildGoModule,
   buildGo126Module ? buildGoModule,
   # For the manual.
@@ -58,10 +58,13 @@ let
       platforms = lib.platforms.linux ++ lib.platforms.darwin;
     };
   };
-  go = args: buildGo126Module (common // args);
+  # go.mod asks for Go 1.26. nixpkgs turns the builders of old versions into aliases that throw,
+  # so use that builder only while the default one is too old.
+  builder = if lib.versionAtLeast go.version "1.26" then buildGoModule else buildGo126Module;
+  build = args: builder (common // args);
 in
 {
-  deploy-ssh = go {
+  deploy-ssh = build {
     pname = "deploy-ssh";
     subPackages = [ "cmd/deploy-ssh" ];
     ldflags = [
@@ -90,7 +93,7 @@ in
   };
 
   # The manual as a searchable site; its first page is index.html. A broken link fails the build.
-  manual = go {
+  manual = build {
     pname = "deploy-ssh-manual";
     nativeBuildInputs = [ mdbook ];
     buildPhase = ''
@@ -103,7 +106,7 @@ in
   };
 
   # Plays the end-to-end scenarios on the deployer of a NixOS test.
-  scenario = go {
+  scenario = build {
     pname = "deploy-ssh-scenario";
     subPackages = [ "tests/scenario/cmd/scenario" ];
     doCheck = false;
@@ -114,7 +117,7 @@ in
 
   # The unit tests. Nix's sandbox has no root, no network and no /usr/bin.
   # `make test-sandbox` builds this derivation with Debian's programs.
-  check = go {
+  check = build {
     pname = "deploy-ssh-check";
     # The programs that the tests run, in addition to those of stdenv.
     nativeBuildInputs = [

@@ -29,7 +29,26 @@ let
   # forward is the one that the host fetches its closure through.
   restricted = key: ''restrict,port-forwarding,permitlisten="localhost:*",permitlisten="127.0.0.1:*" ${key}'';
 
-  sudo.extraRules = mkIf (!root && cfg.elevate == "sudo") [
+  usesSudo = !root && cfg.elevate == "sudo";
+  activeSudo = if config.security.sudo-rs.enable then "sudo-rs" else "sudo";
+  inherit (config.security.${activeSudo}) execWheelOnly wheelNeedsPassword;
+
+  # With execWheelOnly, only the group wheel can start sudo. The user joins it, unless that would
+  # let it become root without the password that needsPassword promises.
+  needsWheel = usesSudo && execWheelOnly;
+  wheelIsRootWithoutPassword =
+    !wheelNeedsPassword
+    || (config.security.doas.enable && !config.security.doas.wheelNeedsPassword)
+    || builtins.elem "@wheel" config.nix.settings.trusted-users;
+  joinsWheel = needsWheel && !(cfg.needsPassword && wheelIsRootWithoutPassword);
+  isInWheel =
+    builtins.elem "wheel" (config.users.users.${cfg.user}.extraGroups or [ ])
+    || builtins.elem cfg.user (config.users.groups.wheel.members or [ ])
+    || config.users.users.${cfg.user}.group == "wheel";
+
+  # srvos rejects rules for single users, so add none where wheel's own rule says the same.
+  wheelRuleFits = needsWheel && wheelNeedsPassword == cfg.needsPassword;
+  sudo.extraRules = mkIf (usesSudo && !wheelRuleFits) [
     {
       users = [ cfg.user ];
       runAs = "root";
@@ -74,6 +93,7 @@ in
         How the login user becomes root. For `sudo` and `doas` it gets a rule for the one
         program that deploy-ssh starts, `/bin/sh`. That is still full root access, because the
         shell runs any command. `su` needs root's password, and `run0` needs your own polkit rule.
+        With sudo's `execWheelOnly`, the user joins `wheel`, unless that would defeat `needsPassword`.
       '';
     };
     needsPassword = mkOption {
@@ -142,6 +162,10 @@ in
         assertion = root || cfg.elevate != "";
         message = "deploy-ssh.target: the user ${cfg.user} needs a way to become root: elevate = \"sudo\" or \"doas\"";
       }
+      {
+        assertion = needsWheel -> isInWheel;
+        message = "deploy-ssh.target: only the group wheel can run sudo here, but in that group ${cfg.user} could become root without a password (wheelNeedsPassword = false, or @wheel in nix.settings.trusted-users); change that, remove needsPassword, or set security.${activeSudo}.execWheelOnly = lib.mkForce false";
+      }
     ];
 
     deploy-ssh.target.node = {
@@ -162,6 +186,7 @@ in
         # A shell is what runs the commands of a login.
         useDefaultShell = true;
       })
+      (mkIf joinsWheel { extraGroups = [ "wheel" ]; })
     ];
     users.groups = mkIf (!root) { ${cfg.user} = { }; };
 

@@ -1,6 +1,6 @@
 # Before: the flake as deploy-rs reads it.
 {
-  inputs.nixpkgs.url = "github:NixOS/nixpkgs/nixos-26.05";
+  inputs.nixpkgs.url = "github:NixOS/nixpkgs/nixos-26.11";
   inputs.deploy-rs.url = "github:serokell/deploy-rs";
 
   outputs =

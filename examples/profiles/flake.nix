@@ -2,10 +2,10 @@
   description = "A home, a Mac, and a program on any Linux with Nix";
 
   inputs = {
-    nixpkgs.url = "github:NixOS/nixpkgs/nixos-26.05";
-    home-manager.url = "github:nix-community/home-manager/release-26.05";
+    nixpkgs.url = "github:NixOS/nixpkgs/nixos-26.11";
+    home-manager.url = "github:nix-community/home-manager/release-26.11";
     home-manager.inputs.nixpkgs.follows = "nixpkgs";
-    nix-darwin.url = "github:nix-darwin/nix-darwin/nix-darwin-26.05";
+    nix-darwin.url = "github:nix-darwin/nix-darwin/nix-darwin-26.11";
     nix-darwin.inputs.nixpkgs.follows = "nixpkgs";
   };
 
@@ -26,7 +26,7 @@
           {
             home.username = "ann";
             home.homeDirectory = "/home/ann";
-            home.stateVersion = "26.05";
+            home.stateVersion = "26.11";
             home.file.".plan".text = "Deploy more often.\n";
           }
         ];

@@ -2,7 +2,7 @@
   description = "NixOS hosts, deployed over SSH";
 
   inputs = {
-    nixpkgs.url = "github:NixOS/nixpkgs/nixos-26.05";
+    nixpkgs.url = "github:NixOS/nixpkgs/nixos-26.11";
     deploy-ssh.url = "git+file:///path/to/deploy-ssh"; # your checkout, or its git URL
     deploy-ssh.inputs.nixpkgs.follows = "nixpkgs";
   };

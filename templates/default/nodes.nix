@@ -4,7 +4,8 @@
   # Ask before changing a host; --yes skips the question.
   rollout.ask = true;
 
-  # With several hosts, deploy one first, and then eight at a time. `order = [ "web" ];` chooses the first.
+  # With several hosts, deploy one first, and then eight at a time. They go by name,
+  # unless `order = [ "web" "db" ];` lists them all.
   rollout.canary = 1;
   rollout.parallel = 8;
 

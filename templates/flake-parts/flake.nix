@@ -2,7 +2,7 @@
   description = "NixOS hosts, deployed over SSH";
 
   inputs = {
-    nixpkgs.url = "github:NixOS/nixpkgs/nixos-26.05";
+    nixpkgs.url = "github:NixOS/nixpkgs/nixos-26.11";
     flake-parts.url = "github:hercules-ci/flake-parts";
     flake-parts.inputs.nixpkgs-lib.follows = "nixpkgs";
     deploy-ssh.url = "git+file:///path/to/deploy-ssh"; # your checkout, or its git URL

@@ -8,11 +8,14 @@ let
     type: default:
     mkOption { inherit type default; };
   list = a (types.listOf types.anything) [ ];
-  host =
-    target:
+  host = hostWith { };
+  hostWith =
+    settings: target:
     (lib.evalModules {
       modules = [
         ../../nix/target.nix
+        ./stand-in/sudo.nix
+        settings
         {
           # Those options of NixOS that the module sets or reads.
           options = {
@@ -21,8 +24,6 @@ let
             nix.settings.trusted-users = list;
             security.doas.enable = a types.bool false;
             security.doas.extraRules = list;
-            security.sudo.extraRules = list;
-            security.sudo-rs.extraRules = list;
             services.openssh.enable = a types.bool false;
             users.groups = a (types.attrsOf types.anything) { };
             users.users = a (types.attrsOf types.anything) { };
@@ -135,9 +136,47 @@ let
           noPass = false;
         };
       };
+    "only wheel may run sudo" =
+      let
+        outcome =
+          needsPassword: settings:
+          let
+            c = hostWith settings { enable = true; inherit needsPassword; };
+          in
+          if builtins.all (a: a.assertion) c.assertions then
+            c.users.users.deploy.extraGroups or [ ] ++ lib.optional (c.security.sudo.extraRules != [ ]) "rule"
+          else
+            "refused";
+        asks.security.sudo.execWheelOnly = true;
+        free.security.sudo = { execWheelOnly = true; wheelNeedsPassword = false; };
+      in
+      {
+        got = {
+          usual = outcome false { };
+          noPasswords = outcome false free;
+          bothAsk = outcome true asks;
+          onlyWheelAsks = outcome false asks;
+          onlyWeAsk = outcome true free;
+          wheelIsTrusted = outcome true (asks // { nix.settings.trusted-users = [ "@wheel" ]; });
+          joinedByHand = outcome true (free // { users.groups.wheel.members = [ "deploy" ]; });
+          sudoRs = outcome false { security.sudo-rs = free.security.sudo // { enable = true; }; };
+          unusedSudo = outcome true { security = free.security // { sudo-rs.enable = true; }; };
+        };
+        want = {
+          usual = [ "rule" ];
+          noPasswords = [ "wheel" ];
+          bothAsk = [ "wheel" ];
+          onlyWheelAsks = [ "wheel" "rule" ];
+          onlyWeAsk = "refused";
+          wheelIsTrusted = "refused";
+          joinedByHand = [ "rule" ];
+          sudoRs = [ "wheel" ];
+          unusedSudo = [ "rule" ];
+        };
+      };
     "sudo-rs has the same" = {
-      got = deploy.security.sudo-rs;
-      want = deploy.security.sudo;
+      got = deploy.security.sudo-rs.extraRules;
+      want = deploy.security.sudo.extraRules;
     };
     "no rule for doas" = {
       got = deploy.security.doas.extraRules;
@@ -217,8 +256,24 @@ let
         enable = true;
         elevate = "";
       }).assertions;
-      want = [ true false ];
+      want = [ true false true ];
     };
+    "the package's Go builder" =
+      let
+        package = import ../../package.nix;
+        builderFor =
+          version:
+          (package (builtins.functionArgs package // {
+            inherit lib;
+            go = { inherit version; };
+            buildGoModule = _: "default";
+            buildGo126Module = if version == "1.28.1" then throw "removed from nixpkgs" else _: "1.26";
+          })).deploy-ssh;
+      in
+      {
+        got = map builderFor [ "1.25.9" "1.26.0" "1.28.1" ];
+        want = [ "1.26" "default" "default" ];
+      };
     "nothing where it is off" = {
       got = (host { }).users.users;
       want = { };

@@ -13,5 +13,5 @@
     device = "/dev/disk/by-label/boot";
     fsType = "vfat";
   };
-  system.stateVersion = "26.05";
+  system.stateVersion = "26.11";
 }

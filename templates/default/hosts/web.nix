@@ -4,7 +4,7 @@
   # imports = [ ./web-hardware.nix ];
 
   networking.hostName = "web";
-  system.stateVersion = "26.05";
+  system.stateVersion = "26.11";
 
   # Makes the user `deploy`. Keep root's key until that has been tried.
   deploy-ssh.target = {

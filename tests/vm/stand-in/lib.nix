@@ -24,8 +24,8 @@ import ./modules.nix
       rest = stringLength text - stringLength suffix;
     in
     if rest >= 0 && substring rest (-1) text == suffix then substring 0 rest text else text;
+  versionAtLeast = a: b: builtins.compareVersions a b >= 0;
   naturalSort = builtins.sort (a: b: a < b);
-  optional = condition: value: if condition then [ value ] else [ ];
   getAttrFromPath = path: set: builtins.foldl' (found: name: found.${name}) set path;
   getExe = package: "${package}/bin/${package.meta.mainProgram}";
   optionalString = condition: text: if condition then text else "";

@@ -391,6 +391,7 @@ let
       types
       ;
     mkOption = option: option // { _type = "option"; };
+    optional = condition: value: if condition then [ value ] else [ ];
     mkBefore = value: value;
     mkForce = override 50;
     mkDefault = override 1000;

@@ -66,7 +66,8 @@ let
     node: others: module:
     lib.evalModules {
       modules = [
-        # The options of NixOS are unknown here.
+        ./sudo.nix
+        # The other options of NixOS are unknown here.
         {
           _module.freeformType = lib.types.anything;
           networking.hostName = lib.mkDefault node;
@@ -91,7 +92,7 @@ let
   pkgs = rec {
     inherit machine;
     inherit lib system buildGoModule;
-    buildGo126Module = buildGoModule;
+    go.version = "1.26.0";
 
     # As where nothing is built for another platform.
     stdenv = {

@@ -53,7 +53,7 @@
           { modules, ... }:
           let
             evaluated = lib.evalModules {
-              modules = [ { _module.freeformType = lib.types.anything; } ] ++ modules;
+              modules = [ { _module.freeformType = lib.types.anything; } ./stand-in/sudo.nix ] ++ modules;
             };
           in
           {
