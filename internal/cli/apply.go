@@ -25,15 +25,12 @@ func (f *applyFlags) add(flags *pflag.FlagSet) {
 	f.mapFlags.add(flags, "print JSON lines instead of text")
 	f.addStorePath()
 	f.addReplace()
-	f.addDangers()
+	f.addSettings(forApply)
 	f.addSwitch()
 	f.addAsk()
-	f.addGoBack("roll a host back to its old system and secrets if the activation or a unit fails")
 	f.addLogin()
 	f.addNoSecrets("don't touch the secrets on the hosts, for example if you don't have the decryption key")
 	f.addBuild()
-	f.generations.addKeep(flags)
-	flags.BoolVar(&f.onTarget, "build-on-target", false, "build each system on its own host")
 	flags.StringVar(&f.KeepResult, "keep-result", "", "keep the built systems from garbage collection with result-NODE links in `DIR` (default: the current folder)")
 	flags.Lookup("keep-result").NoOptDefVal = "."
 	flags.Bool(printOutPaths, false, "print the built store paths on standard output, and everything else on standard error (as in nix build)")
@@ -42,15 +39,14 @@ func (f *applyFlags) add(flags *pflag.FlagSet) {
 	limitVar(flags, &f.CopyTimeout, "copy-timeout", closure.DefaultTimeout, positive, "time limit for copying one closure")
 	flags.BoolVar(&f.BuildHostRelay, "build-host-relay", false, "copy closures from the build host through this machine, so that hosts never log in to the build host")
 	flags.BoolVar(&f.Force, "force", false, "run steps and upload secrets even if they are up to date; with --reboot, also reboot hosts that have already booted their system")
-	flags.BoolVar(&f.overwrite, "overwrite", false, "deploy even if this undoes someone else's deploy or rollback")
 	flags.StringVar(&f.planFile, "plan", "", "deploy exactly what plan --out saved in `FILE`, skipping hosts that have changed since")
 }
 
 func (f *applyFlags) check() error {
 	switch {
-	case f.onTarget && f.Goal == job.GoalBuild:
+	case f.Overrides.OnTarget() && f.Goal == job.GoalBuild:
 		return usageError{errors.New("--build-on-target can't be used with --goal build: that goal contacts no host; --goal push builds on the hosts and activates nothing")}
-	case f.onTarget && f.KeepResult != "":
+	case f.Overrides.OnTarget() && f.KeepResult != "":
 		return usageError{errors.New("--keep-result can't be used with --build-on-target: the hosts build the systems, and their system profiles keep them")}
 	}
 	return cmp.Or(f.checkOutPaths(), f.checkCopy(), f.checkBuildHost(), f.checkSwitch())
@@ -59,8 +55,8 @@ func (f *applyFlags) check() error {
 // checkBuildHost refuses the flags that contradict --build-host.
 func (f *applyFlags) checkBuildHost() error {
 	switch {
-	case f.Overrides.Builder() == "":
-	case f.onTarget:
+	case f.Overrides.BuildHost == nil || *f.Overrides.BuildHost == "":
+	case f.Overrides.OnTarget():
 		return usageError{errors.New("--build-host can't be used with --build-on-target: choose one, or set deploy.buildHost and deploy.buildOnTarget for individual nodes")}
 	case f.KeepResult != "":
 		return usageError{errors.New("--keep-result can't be used with --build-host: the systems never reach this machine")}

@@ -15,8 +15,10 @@ import (
 )
 
 // decidedByPlan are the flags of apply that make no sense with --plan.
-var decidedByPlan = []string{"flake", "on", "all", "exclude", "store-path", "retry-failed", "combined", "print-build-logs", "build-timeout", "build-on-target",
-	"build-host", "build-hosts", "remote-eval", "specialisation", "no-specialisation", "keep-generations", "keep-days", "replace"}
+var decidedByPlan = append(
+	[]string{"flake", "on", "all", "exclude", "store-path", "retry-failed", "combined", "print-build-logs", "build-timeout", "replace"},
+	settingNames(func(s settingFlag) bool { return s.fixedByPlan })...,
+)
 
 // refOrPlan is [refAndNodes], but accepts no reference beside --plan.
 func refOrPlan(cmd *cobra.Command, args []string) error {
@@ -58,8 +60,8 @@ func (f *applyFlags) takePlan(ctx context.Context, p Process) error {
 		return usageError{fmt.Errorf("--impure: the plan %s was made without it", f.planFile)}
 	}
 	f.PlanFile, f.Ref, f.Combined = plan, plan.Source.Ref, plan.Source.Combined
-	if f.reboot == "" && f.Goal == job.GoalSwitch {
-		f.reboot = plan.Reboot
+	if f.Overrides.Reboot == nil && f.Goal == job.GoalSwitch {
+		f.Overrides.Reboot = ifGiven(plan.Reboot != "", plan.Reboot)
 	}
 	if err := f.checkReboot(); err != nil {
 		return err

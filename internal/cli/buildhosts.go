@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -8,12 +9,28 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 )
 
+// buildHost is the value of --build-host.
+type buildHost struct{ *nodemap.Deploy }
+
+func (buildHost) Type() string { return "string" }
+
+func (b buildHost) String() string { return *cmp.Or(b.BuildHost, new("")) }
+
+func (b buildHost) Set(text string) (err error) {
+	if b.BuildHost = &text; text != "" {
+		_, _, err = settings.ParseBuildHost(text)
+	}
+	return err
+}
+
 // buildHosts is the value of --build-hosts.
 type buildHosts struct{ *nodemap.Deploy }
 
 func (buildHosts) Type() string { return "string" }
 
-func (b buildHosts) String() string { return strings.Join(nodemap.SplitBuildHosts(b.Builder()), ",") }
+func (b buildHosts) String() string {
+	return strings.Join(nodemap.SplitBuildHosts(buildHost(b).String()), ",")
+}
 
 func (b buildHosts) Set(text string) error {
 	if text == "" {

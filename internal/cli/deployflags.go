@@ -9,13 +9,15 @@ import (
 // The flags of apply that also change what check and explain find. Help lists only the first kind: the others replace
 // a setting of the map, and their descriptions would suggest that these verbs deploy.
 var (
-	checkedFlags = []string{"no-secrets", "no-steps", "build-host", "build-hosts", "build-on-target", "remote-eval", "require-pins", "store-path"}
-	settingFlags = []string{
-		"goal", "reboot", "trial-boot", "confirm-timeout", "auto-rollback", "overwrite", "settle-time", "switch-timeout",
-		"specialisation", "no-specialisation", "keep-generations", "keep-days", "backup-extension",
-		"delta", "no-substitute", "substitute-on-destination", "replace",
-		"parallel", "canary", "batch", "pause", "watch", "max-failures", "strategy",
-	}
+	checkedFlags = append(
+		[]string{"no-secrets", "no-steps", "require-pins", "store-path"},
+		settingNames(func(s settingFlag) bool { return s.group == buildFlags })...,
+	)
+	unlistedFlags = slices.Concat(
+		[]string{"goal", "replace"},
+		flagsIn(rolloutFlags),
+		settingNames(func(s settingFlag) bool { return s.group != buildFlags }),
+	)
 )
 
 const takesDeployFlags = "It accepts the flags of apply that change a node's settings or the rollout, such as\n--no-secrets, --build-host or --auto-rollback."
@@ -27,10 +29,9 @@ func (f *applyFlags) addForChecking(flags *pflag.FlagSet, jsonMeaning string) {
 	f.mapFlags.add(flags, jsonMeaning)
 	f.BecomesRoot = false
 	ofApply.VisitAll(func(flag *pflag.Flag) {
-		flag.Hidden = slices.Contains(settingFlags, flag.Name)
+		flag.Hidden = slices.Contains(unlistedFlags, flag.Name)
 		if flag.Hidden || slices.Contains(checkedFlags, flag.Name) {
 			flags.AddFlag(flag)
 		}
 	})
-	f.generations.set = flags
 }

@@ -27,10 +27,10 @@ var generationNumber = regexp.MustCompile(`^[0-9]{1,6}$`)
 // aboutADeploy are the flags of plan that mean nothing between two generations or revisions, and onHosts those that mean
 // nothing without a host.
 var (
-	aboutADeploy = []string{
-		"out", "dry-activate", "no-build", "store-path", "combined", "build-host", "build-hosts", "build-on-target", "remote-eval", "reboot", "trial-boot",
-		"specialisation", "no-specialisation", "keep-generations", "keep-days", "auto-rollback", "overwrite", "refuse-dangers", "accept-danger",
-	}
+	aboutADeploy = append(
+		[]string{"out", "dry-activate", "no-build", "store-path", "combined"},
+		settingNames(func(s settingFlag) bool { return s.group != copyingFlags })...,
+	)
 	onHosts = []string{"local", "target-host", "ask-password", "password-file", "password-fd"}
 )
 

@@ -171,9 +171,7 @@ func explanations(m *pipeline.Pipeline) []explanation {
 			n.Secrets = nil
 		}
 		e := explain(n, m.SSH.Config, m.Identities[n.Name])
-		withFlags := n
-		withFlags.Deploy = m.Overrides.Over(n.Deploy)
-		e.Deploy = explainDeploy(withFlags).changedFrom(explainDeploy(n))
+		e.Deploy = explainDeploy(n, m.Overrides)
 		e.Rollout = explainRollout(rolloutWithFlags(m), m.Map.Ref).changedFrom(explainRollout(m.Map.Rollout, m.Map.Ref))
 		e.Uses, e.LeftOut = m.Uses[n.Name], n.LeftOut
 		e.Turn, e.Profiles = explainTurn(n, m.Map.Ref), explainProfiles(n)
@@ -213,7 +211,7 @@ func (e explanation) print(w io.Writer) error {
 	}
 	row("elevate", s.Elevate.Value.String(), s.Elevate.Origin)
 	e.Turn.rows("", row)
-	e.Deploy.rows("deploy.", row)
+	e.Deploy.withRescueNote().rows("deploy.", row)
 	e.Rollout.rows("rollout.", row)
 	if e.ClientConfig.Value != "" {
 		row("client configuration", e.ClientConfig.Value, e.ClientConfig.Origin)

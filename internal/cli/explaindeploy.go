@@ -5,11 +5,16 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 )
+
+// commandLine is the origin of a flag's value.
+const commandLine = "the command line"
 
 // namedSettings are settings by their names in the map.
 type namedSettings map[string]setting[any]
@@ -28,43 +33,58 @@ func (s namedSettings) rows(prefix string, row func(name, value, origin string))
 func (s namedSettings) changedFrom(withoutFlags namedSettings) namedSettings {
 	for name, now := range s {
 		if !reflect.DeepEqual(now.Value, withoutFlags[name].Value) {
-			s[name] = setting[any]{now.Value, "the command line"}
+			s[name] = setting[any]{now.Value, commandLine}
 		}
 	}
 	return s
 }
 
-func explainDeploy(n nodemap.Node) namedSettings {
-	all := withGenerations(n, namedSettings{
-		"overwrite":     {n.Deploy.Overwrites(), n.Origin("deploy.overwrite")},
-		"goBack":        {n.Deploy.GoesBack(), n.Origin("deploy.goBack")},
-		"confirm":       {n.Deploy.ConfirmTime().String(), n.Origin("deploy.confirm")},
-		"reboot":        {n.Deploy.RebootWhen(), n.Origin("deploy.reboot")},
-		"settle":        {n.Deploy.SettleTime().String(), n.Origin("deploy.settle")},
-		"buildOnTarget": {n.Deploy.OnTarget(), n.Origin("deploy.buildOnTarget")},
-		"buildHost":     {n.Deploy.Builder(), n.Origin("deploy.buildHost")},
-		"delta":         {n.Deploy.DeltaWhen(), n.Origin("deploy.delta")},
-		"substitute":    {n.Deploy.Substitutes(), n.Origin("deploy.substitute")},
-	})
-	if n.Deploy.TrialBoot != nil {
-		all["trialBoot"] = setting[any]{n.Deploy.TrialMode(), n.Origin("deploy.trialBoot")}
-	}
-	if extension := n.Deploy.Backup(); extension != "" {
-		all["backupExtension"] = setting[any]{extension, n.Origin("deploy.backupExtension")}
-	}
-	if n.Deploy.RefuseDangers != nil {
-		all["refuseDangers"] = setting[any]{n.Deploy.RefusesDangers(), n.Origin("deploy.refuseDangers")}
-	}
-	if n.Deploy.AcceptDangers != nil {
-		all["acceptDangers"] = setting[any]{*n.Deploy.AcceptDangers, n.Origin("deploy.acceptDangers")}
-	}
-	if n.Deploy.RemoteEval != nil {
-		all["remoteEval"] = setting[any]{n.Deploy.EvaluatesRemotely(), n.Origin("deploy.remoteEval")}
-	}
-	if limit := n.Deploy.SwitchLimit(); limit > 0 {
-		all["switchTimeout"] = setting[any]{limit.String(), n.Origin("deploy.switchTimeout")}
+// deploySettings returns the deploy settings that a node sets, by their names in JSON.
+func deploySettings(n nodemap.Node) namedSettings {
+	all := namedSettings{}
+	for _, field := range nodemap.Fields(n) {
+		name, isDeploy := strings.CutPrefix(field.Name, "deploy.")
+		if pointer := reflect.ValueOf(field.Value); isDeploy && !pointer.IsNil() {
+			value := pointer.Elem().Interface()
+			if d, ok := value.(nodemap.Duration); ok {
+				value = time.Duration(d).String()
+			}
+			all[name] = setting[any]{value, n.Origin(field.Name)}
+		}
 	}
 	return all
+}
+
+// explainDeploy returns a node's deploy settings under the flags. The main ones appear even if nobody sets them.
+func explainDeploy(n nodemap.Node, flags nodemap.Deploy) namedSettings {
+	n.Deploy = flags.Over(n.Deploy).Over(nodemap.BuiltInDeploy())
+	if n.Deploy.OnTarget() {
+		if flags.OnTarget() && *n.Deploy.BuildHost != "" {
+			flags.BuildHost = new("")
+		}
+		n.Deploy.BuildHost = new("")
+	}
+	all := deploySettings(n)
+	for name := range deploySettings(nodemap.Node{Deploy: flags}) {
+		all[name] = setting[any]{all[name].Value, commandLine}
+	}
+	return all
+}
+
+// withRescueNote tells a written reboot = "never" from the built-in value, which lets a host that is cut off reboot.
+func (s namedSettings) withRescueNote() namedSettings {
+	reboot := s["reboot"]
+	if reboot.Value != nodemap.RebootNever {
+		return s
+	}
+	if reboot.Origin == nodemap.OriginBuiltIn {
+		reboot.Origin += "; allows a rescue's reboot"
+	} else {
+		reboot.Origin += "; also forbids a rescue's reboot"
+	}
+	noted := maps.Clone(s)
+	noted["reboot"] = reboot
+	return noted
 }
 
 // rolloutWithFlags is the map's rollout with the values of the flags that were given.

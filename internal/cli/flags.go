@@ -3,7 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,43 +16,73 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 )
 
 // This file has the flags that several verbs share; a flag of one verb is in the verb's file.
 // To add a flag, add a field to pipeline.Options, a line to one of the add methods, and the flag's name to
-// flagGroups. check refuses flags that contradict one another.
+// flagGroups. check refuses flags that contradict one another. A flag that overrides a node's setting only needs a
+// row in settingflags.go.
 
 // flagGroups are the groups in which help shows the flags, the most used first.
-var flagGroups = []struct {
-	title string
-	names []string
-}{
+var flagGroups = withSettingFlags([]flagGroup{
 	{"Selection", []string{"flake", "on", "all", "local", "exclude", "run", "retry-failed", "skip-offline", "combined"}},
 	{"Command", []string{"root", "dry-run", "timeout"}},
 	{"Journal", journalFlags},
-	{"Evaluation and build", []string{
-		"untrusted", "plan", "store-path", "no-eval", "no-build", "build-host", "build-hosts", "build-on-target", "remote-eval", "keep-result", "print-build-logs",
+	{buildFlags, []string{
+		"untrusted", "plan", "store-path", "no-eval", "no-build", "keep-result", "print-build-logs",
 		"option", "nix-arg", "impure", "show-trace", "no-eval-cache", "eval-processes",
 		"override-input", "accept-flake-config", "refresh", "offline", "max-jobs", "cores", "builders",
 	}},
-	{"Copy", []string{
-		"no-substitute", "substitute-on-destination", "compress", "delta", "build-host-relay",
+	{copyingFlags, []string{
+		"compress", "build-host-relay",
 		"via-cache", "via-cache-fetch", "via-cache-key", "via-cache-push",
 	}},
-	{"Activation", []string{"ask", "yes", "goal", "from", "to", "dry-activate", "confirm-timeout", "auto-rollback", "reboot", "trial-boot", "accept-degraded", "no-check", "no-steps", "no-secrets", "backup-extension", "force", "refuse-dangers", "accept-danger", "overwrite", "replace", "force-unlock"}},
-	{"Generations", []string{"specialisation", "no-specialisation", "keep-generations", "keep-days", "install-bootloader"}},
-	{"Rollout", []string{"parallel", "canary", "batch", "pause", "watch", "max-failures", "strategy"}},
+	{activationFlags, []string{"ask", "yes", "goal", "from", "to", "dry-activate", "accept-degraded", "no-check", "no-steps", "no-secrets", "force", "replace", "force-unlock"}},
+	{generationFlags, []string{"install-bootloader"}},
+	{rolloutFlags, []string{"parallel", "canary", "batch", "pause", "watch", "max-failures", "strategy"}},
 	{"Connection", []string{"target-host", "require-pins", "host-key-check", "ssh-config", "wait-for-host"}},
 	{"Becoming root", []string{"sudo", "elevate", "ask-password", "password-file", "password-fd"}},
 	{"Output", []string{"json", "diff", "markdown", "detailed-exitcode", "out", "print-out-paths", "verbose", "no-progress", "report", "no-report"}},
-	{"Time limits", []string{
+	{limitFlags, []string{
 		"eval-timeout", "build-timeout", "connect-timeout", "login-timeout", "keepalive-timeout", "command-timeout",
-		"copy-timeout", "probe-age", "lock-attempts", "lock-interval", "switch-timeout", "reconnect-timeout",
-		"settle-time", "boot-timeout", "reboot-timeout",
+		"copy-timeout", "probe-age", "lock-attempts", "lock-interval", "reconnect-timeout",
+		"boot-timeout", "reboot-timeout",
 	}},
+})
+
+type flagGroup struct {
+	title string
+	names []string
+}
+
+// The titles of the groups that other code refers to.
+const (
+	buildFlags      = "Evaluation and build"
+	copyingFlags    = "Copy"
+	activationFlags = "Activation"
+	generationFlags = "Generations"
+	rolloutFlags    = "Rollout"
+	limitFlags      = "Time limits"
+)
+
+func withSettingFlags(groups []flagGroup) []flagGroup {
+	for i, g := range groups {
+		groups[i].names = append(g.names, settingNames(func(s settingFlag) bool { return s.group == g.title })...)
+	}
+	return groups
+}
+
+// flagsIn returns the names of the flags in the groups with these titles.
+func flagsIn(titles ...string) []string {
+	var names []string
+	for _, g := range flagGroups {
+		if slices.Contains(titles, g.title) {
+			names = append(names, g.names...)
+		}
+	}
+	return names
 }
 
 // commonFlags are those that --help shows without "all".
@@ -75,22 +105,15 @@ type mapFlags struct {
 	// operands are the arguments that are neither the reference nor nodes, and afterDash those after `--`.
 	operands, afterDash []string
 
-	json, noProgress, verbose      bool
-	resultsAsMarkdown              bool
-	on, exclude, nixOptionItems    []string
-	targetHost                     string
-	skipOffline, sudo              bool
-	nix                            nixFlags
-	passwords                      passwordFlags
-	noReport, retry, ask, yes      bool
-	onTarget, overwrite, goBack    bool
-	remoteEval                     bool
-	copy                           copyFlags
-	generations                    generationFlags
-	dangers                        dangerFlags
-	reboot                         nodemap.Reboot
-	trialBoot                      nodemap.TrialMode
-	confirm, settle, switchTimeout time.Duration
+	json, noProgress, verbose   bool
+	resultsAsMarkdown           bool
+	on, exclude, nixOptionItems []string
+	targetHost                  string
+	skipOffline, sudo           bool
+	nix                         nixFlags
+	passwords                   passwordFlags
+	noReport, retry, ask, yes   bool
+	copy                        copyFlags
 }
 
 // given reports whether the operator wrote a flag. Only then it wins over the map.
@@ -146,9 +169,6 @@ func (f *mapFlags) addReplace() {
 	f.set.StringSliceVar(&f.Replace, "replace", nil, "continue even if a host turns out to be the machine of another `NODE`, for example after you swapped two names; may be repeated")
 }
 
-// addGoBack adds the flag of the verbs that bring something new to hosts.
-func (f *mapFlags) addGoBack(usage string) { f.set.BoolVar(&f.goBack, "auto-rollback", false, usage) }
-
 // addNoSecrets adds the flag of the verbs that deal with the secrets of nodes.
 func (f *mapFlags) addNoSecrets(usage string) {
 	f.set.BoolVar(&f.NoSecrets, "no-secrets", false, usage)
@@ -156,65 +176,18 @@ func (f *mapFlags) addNoSecrets(usage string) {
 
 // addBuild adds the flags of the verbs that build systems.
 func (f *mapFlags) addBuild() {
-	f.set.Var(buildHost{&f.Overrides}, "build-host", "build on `[USER@]HOST`, which may be a node's name, and copy the closures from there; localhost or '' builds on this machine")
-	f.set.Var(buildHosts{&f.Overrides}, "build-hosts", "share the builds among the `HOSTS` in this comma-separated list, by platform and capacity; if one fails, the others take over")
 	f.set.BoolVarP(&f.BuildLogs, "print-build-logs", "L", false, "show the build logs (as in nix)")
 	limitVar(f.set, &f.BuildTimeout, "build-timeout", flake.BuildLimit, positive, "time limit for building all systems")
-	f.addRemoteEval()
-}
-
-// addRemoteEval adds the flag of the verbs that evaluate systems for hosts.
-func (f *mapFlags) addRemoteEval() {
-	f.set.BoolVar(&f.remoteEval, "remote-eval", false, "evaluate each system on the machine that builds it; this copies the whole flake to that machine's store, where all its users can read it")
-}
-
-// buildHost is the value of --build-host.
-type buildHost struct{ *nodemap.Deploy }
-
-func (buildHost) Type() string { return "string" }
-
-func (b buildHost) String() string { return b.Builder() }
-
-func (b buildHost) Set(text string) (err error) {
-	if b.BuildHost = &text; text != "" {
-		_, _, err = settings.ParseBuildHost(text)
-	}
-	return err
-}
-
-// backupExtension is the value of --backup-extension.
-type backupExtension struct{ *nodemap.Deploy }
-
-// fileExtension is the rule of that name in nix/schema.json.
-var fileExtension = regexp.MustCompile(`^[A-Za-z0-9_.:+~-]*$`)
-
-func (backupExtension) Type() string { return "string" }
-
-func (b backupExtension) String() string { return b.Backup() }
-
-func (b backupExtension) Set(text string) error {
-	// A leading dash is the next flag of a command line that has left out the extension.
-	if !fileExtension.MatchString(text) || strings.HasPrefix(text, "-") {
-		return errors.New("expected a file name extension, such as backup")
-	}
-	b.BackupExtension = &text
-	return nil
 }
 
 // copyFlags say how closures get to the hosts.
 type copyFlags struct {
-	compress     string
-	delta        nodemap.Delta
-	substitute   bool
-	noSubstitute bool
-	via          viaFlags
+	compress string
+	via      viaFlags
 }
 
 func (f *copyFlags) add(flags *pflag.FlagSet) {
 	flags.StringVar(&f.compress, "compress", binarycache.DefaultCompression.String(), "compress uploads with `MODE`: zstd, zstd:LEVEL or none")
-	flags.Var(&f.delta, "delta", "send binary patches against paths that the host already has; `WHEN` is auto (on slow links; the default), always or never")
-	flags.BoolVar(&f.substitute, "substitute-on-destination", true, "let hosts download paths from their own substituters")
-	flags.BoolVar(&f.noSubstitute, "no-substitute", false, "upload every missing path from this machine, and don't use the hosts' substituters")
 	f.via.add(flags)
 }
 
@@ -279,29 +252,22 @@ func (f *viaFlags) check() error {
 func (f *mapFlags) addSwitch() {
 	flags := f.set
 	f.Goal = job.GoalSwitch
+	f.addSettings(forSwitching)
 	flags.StringVar(&f.ReportDir, "report", "", "save the report of this run in `DIR`"+defaultReportDir)
 	flags.BoolVar(&f.resultsAsMarkdown, "markdown", false, markdownMeaning)
 	flags.BoolVar(&f.noReport, "no-report", false, "don't save a report of this run")
 	flags.BoolVar(&f.retry, "retry-failed", false, "select the nodes for which the last run of this command failed, was skipped or was cut off")
 	flags.Var(&f.Goal, "goal", "how far to go: build, push, dry-activate, test, boot or switch")
-	rebootVar(flags, &f.reboot, "reboot into the new system and wait for the host; `WHEN` is always, needed (for example for a new kernel) or never")
-	trialBootVar(flags, &f.trialBoot, "when rebooting, boot the new system once, and make it the default only after logging in and checking it; if that fails, the host reboots into its old system. "+
-		"`MODE` is auto, required (refuse hosts that can't be protected) or never")
-	limitVar(flags, &f.confirm, "confirm-timeout", nodemap.DefaultConfirm, 0, "roll back automatically if no new SSH login succeeds this long after the activation; 0 turns it off")
 	flags.BoolVar(&f.NoCheck, "no-check", false, "skip the hosts' pre-switch checks, their switch inhibitors and the check for free disk space")
 	flags.BoolVar(&f.AcceptDegraded, "accept-degraded", false, "make the new system the boot default even if units have failed")
 	flags.BoolVar(&f.NoSteps, "no-steps", false, "skip the nodes' steps: all checks, requirements and actions before and after the activation")
 	verboseVar(flags, &f.verbose, "show each phase and the hosts' output")
 	flags.BoolVar(&f.InstallBootloader, "install-bootloader", false, "reinstall the boot loader, even on hosts that are up to date")
-	flags.VarP(backupExtension{&f.Overrides}, "backup-extension", "b", "let home-manager rename files that are in its way to FILE.`EXTENSION` (as in home-manager switch -b)")
-	f.generations.add(flags)
 
 	l := &f.Limits
 	*l = job.DefaultLimits()
 	countVar(flags, &l.LockAttempts, "lock-attempts", "", l.LockAttempts, "how many times to try for a host's deploy lock or switch lock")
 	limitVar(flags, &l.LockInterval, "lock-interval", l.LockInterval, positive, "how long to wait between attempts to get a lock")
-	limitVar(flags, &f.settle, "settle-time", nodemap.DefaultSettle, 0, "how long a newly started service must stay up to count as working, if it doesn't notify systemd (Type=simple, exec or idle)")
-	limitVar(flags, &f.switchTimeout, "switch-timeout", 0, 0, "time limit for the activation, and for steps that wait for another deploy's activation (default: none; in a container "+job.ContainerSwitchLimit.String()+")")
 	limitVar(flags, &l.Finalize, "boot-timeout", l.Finalize, positive, "time limit for updating the boot loader")
 	limitVar(flags, &l.Reboot, "reboot-timeout", l.Reboot, positive, "how long to wait for a host to come back after a reboot")
 	limitVar(flags, &l.ProbeAge, "probe-age", l.ProbeAge, positive, "read a host's state again before the first change if the last reading is older than this")
@@ -309,7 +275,7 @@ func (f *mapFlags) addSwitch() {
 
 	p := &f.Rollout
 	parallelVar(flags, &p.Parallel, "deploy")
-	flags.Var(count{&p.Canary, 0}, "canary", "deploy the first `N` nodes, and continue only if they all succeed")
+	flags.Var(count{&p.Canary, 0}, "canary", "deploy the first `N` nodes that change, and continue only if they all succeed")
 	flags.Var(count{&p.Batch, 0}, "batch", "deploy in batches of `N` nodes, and finish each batch before the next")
 	limitVar(flags, &p.Pause, "pause", 0, 0, "how long to wait after the canaries and between batches, or else between nodes")
 	limitVar(flags, &p.Watch, "watch", 0, 0, "how long to keep watching the activated hosts for failures after the last node")
@@ -328,13 +294,13 @@ func (f *mapFlags) checkSwitch() error {
 		return err
 	}
 	switch {
-	case f.given("confirm-timeout") && f.confirm > 0 && f.Goal != job.GoalTest && f.Goal != job.GoalSwitch:
+	case f.asksForTimer() && f.Goal != job.GoalTest && f.Goal != job.GoalSwitch:
 		return usageError{fmt.Errorf("--confirm-timeout can't be used with --goal %s: only test and switch activate anything", f.Goal)}
 	}
 	if f.InstallBootloader && !f.Goal.Covers(job.GoalBoot) {
 		return usageError{fmt.Errorf("--install-bootloader can't be used with --goal %s: only boot and switch update the boot loader", f.Goal)}
 	}
-	if err := f.generations.check(f.Goal); err != nil {
+	if err := f.checkGenerations(f.Goal); err != nil {
 		return err
 	}
 	if f.Goal == job.GoalBuild {

@@ -50,9 +50,7 @@ space that Nix has reserved for that.`,
 	f.addLogin()
 	f.addAsk()
 	traceVar(flags, traceMeaning)
-	f.generations.set = flags
-	flags.Var(count{&f.generations.keep, 0}, "keep-generations", "delete all but the newest `N` generations; 0 keeps all")
-	flags.Var(count{&f.generations.keepDays, 0}, "keep-days", "keep the generations of the last `N` days")
+	f.addSettings(forGC)
 	flags.BoolVar(&o.Preview, "dry-run", false, "show what would be deleted, and delete nothing")
 	parallelVar(flags, &o.Parallel, "clean up")
 	limitVar(flags, &o.Limit, "timeout", time.Hour, time.Second, "time limit for collecting the garbage of a host")

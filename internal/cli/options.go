@@ -120,7 +120,10 @@ func (f *mapFlags) begin(p Process) *output {
 	if f.Verb.OnlyReads() {
 		out.answers, goal = true, ""
 	}
-	head := history.Head{Verb: string(f.Verb), Goal: goal, Reboot: string(f.reboot), Time: out.began, To: f.Generation, Retry: f.retry}
+	head := history.Head{Verb: string(f.Verb), Goal: goal, Time: out.began, To: f.Generation, Retry: f.retry}
+	if when := f.Overrides.Reboot; when != nil {
+		head.Reboot = string(*when)
+	}
 	if (f.Verb == pipeline.Apply || f.Verb == pipeline.Rollback || f.Verb == pipeline.Secrets) && !f.noReport {
 		out.keep(p, f.ReportDir, head)
 	}
@@ -263,22 +266,9 @@ func (f *mapFlags) plain(p Process) pipeline.Options {
 			o.RolloutGiven = append(o.RolloutGiven, flag.Name)
 		}
 	})
-	// A flag wins over the map if the operator wrote it. The goal build contacts no node, so none builds its own system.
-	o.Overrides = f.generations.over(nodemap.Deploy{
-		Confirm:       ifGiven(f.given("confirm-timeout"), nodemap.Duration(f.confirm)),
-		Reboot:        ifGiven(f.reboot != "", f.reboot),
-		TrialBoot:     ifGiven(f.trialBoot != "", f.trialBoot),
-		Settle:        ifGiven(f.given("settle-time"), nodemap.Duration(f.settle)),
-		SwitchTimeout: ifGiven(f.given("switch-timeout"), nodemap.Duration(f.switchTimeout)),
-		GoBack:        ifGiven(f.given("auto-rollback"), f.goBack),
-		RefuseDangers: ifGiven(f.given("refuse-dangers"), f.dangers.refuse),
-		AcceptDangers: ifGiven(f.given("accept-danger"), []string(f.dangers.accepted)),
-		Overwrite:     ifGiven(f.given("overwrite"), f.overwrite),
-		BuildOnTarget: ifGiven(f.given("build-on-target") || f.Goal == job.GoalBuild, f.onTarget),
-		RemoteEval:    ifGiven(f.given("remote-eval"), f.remoteEval),
-		Delta:         ifGiven(f.copy.delta != "", f.copy.delta),
-		Substitute:    ifGiven(f.given("no-substitute") || f.given("substitute-on-destination"), f.copy.substitute && !f.copy.noSubstitute),
-	}).Over(f.Overrides)
+	if f.Goal == job.GoalBuild { // it contacts no node, so none builds its own system
+		o.Overrides.BuildOnTarget = new(false)
+	}
 	return o
 }
 

@@ -101,7 +101,7 @@ func TestDeltaOverDeploy(t *testing.T) {
 
 func TestExplainDelta(t *testing.T) {
 	for want, d := range map[nodemap.Delta]*nodemap.Delta{nodemap.DeltaAuto: nil, nodemap.DeltaNever: new(nodemap.DeltaNever)} {
-		if got := explainDeploy(nodemap.Node{Deploy: nodemap.Deploy{Delta: d}})["delta"].Value; got != want {
+		if got := explainDeploy(nodemap.Node{Deploy: nodemap.Deploy{Delta: d}}, nodemap.Deploy{})["delta"].Value; got != want {
 			t.Errorf("explain says %v, want %s", got, want)
 		}
 	}

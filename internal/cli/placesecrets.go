@@ -4,7 +4,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 )
 
@@ -35,11 +34,9 @@ All secrets are read before the first host is contacted.`,
 	flags.BoolVar(&f.Force, "force", false, "upload secrets even if they are up to date")
 	flags.BoolVar(&f.NoSteps, "no-steps", false, "skip the nodes' health checks")
 	verboseVar(flags, &f.verbose, "show each phase and the hosts' output")
-	f.addGoBack("restore a host's old secrets if units fail with the new ones")
-	limitVar(flags, &f.confirm, "confirm-timeout", nodemap.DefaultConfirm, 0, "with 0, keep the new secrets even if no SSH login succeeds after their units have restarted")
+	f.addSettings(forSecrets)
 	f.addLogin()
 	f.addReplace()
-	limitVar(flags, &f.settle, "settle-time", nodemap.DefaultSettle, 0, "how long a restarted service must stay up to count as working, if it doesn't notify systemd")
 	parallelVar(flags, &f.Rollout.Parallel, "upload to")
 	return cmd
 }

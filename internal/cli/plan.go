@@ -70,21 +70,12 @@ changes to deploy.`,
 	f.mapFlags.add(flags, "print each node's plan as a JSON line")
 	f.addStorePath()
 	f.addReplace()
-	f.addDangers()
+	f.addSettings(forPlan)
 	f.addBuild()
-	flags.BoolVar(&f.onTarget, "build-on-target", false, "plan for apply --build-on-target")
 	flags.BoolVar(&f.NoBuild, "no-build", false, "build nothing; the plan shows only the path of a system that is not built")
 	flags.BoolVar(&f.dryActivate, "dry-activate", false, "instead of predicting what happens to units, run the dry activation on hosts that already have the new system (this briefly takes the host's switch lock)")
-	flags.BoolVar(&f.copy.noSubstitute, "no-substitute", false, "don't count on the hosts' substituters, for apply --no-substitute")
-	flags.Var(&f.copy.delta, "delta", "estimate what patches save, for apply --delta; `WHEN` is auto (for large copies; the default), always or never")
-	rebootVar(flags, &f.reboot, "show which hosts apply --reboot would reboot, and why; `WHEN` is always, needed or never")
-	trialBootVar(flags, &f.trialBoot, "show what apply --trial-boot would do; `MODE` is auto, required or never")
 	f.addNoSecrets("don't compare the secrets on the hosts, for apply --no-secrets")
-	f.addGoBack("show which hosts apply --auto-rollback would roll back to their old system or secrets after a failure")
 	f.addLogin()
-	flags.BoolVar(&f.overwrite, "overwrite", false, "plan to deploy even if that undoes somebody else's deploy or rollback")
-	f.generations.add(flags)
-	f.generations.addKeep(flags)
 	flags.StringVar(&f.out, "out", "", "write the plan to `FILE`, for apply --plan")
 	flags.BoolVar(&f.diff, "diff", false, "show all diffs, also in a pipe, a log, JSON or Markdown; files can hold tokens. --diff=false shows none on a terminal")
 	flags.BoolVar(&f.markdown, "markdown", false, "print the plan as Markdown, for a pull request's comment")
@@ -100,14 +91,14 @@ func (f *planFlags) check() error {
 	if f.markdown && f.json {
 		return usageError{errors.New("--markdown with --json: choose one")}
 	}
-	return f.generations.check(job.GoalSwitch)
+	return f.checkGenerations(job.GoalSwitch)
 }
 
 func (f *planFlags) plan(ctx context.Context, p Process) error {
 	if err := f.check(); err != nil {
 		return err
 	}
-	f.Goal, f.Limits, f.copy.substitute = job.GoalSwitch, job.DefaultLimits(), true
+	f.Goal, f.Limits = job.GoalSwitch, job.DefaultLimits()
 	f.ChangesHosts = f.dryActivate || f.out != "" // apply --plan has no selection of its own
 	f.ForPlanFile = f.out != ""
 	file, err := f.createFile(p)

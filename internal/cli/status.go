@@ -39,7 +39,7 @@ doesn't count as a difference.`,
   deploy-ssh status @eu --no-eval --json`,
 		Args: refAndNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := f.generations.check(job.GoalSwitch); err != nil {
+			if err := f.checkGenerations(job.GoalSwitch); err != nil {
 				return err
 			}
 			ctx := cmd.Context()
@@ -59,11 +59,7 @@ doesn't count as a difference.`,
 	verboseVar(cmd.Flags(), &f.verbose, "show each host's systems, generations and earlier deploys, and the diffs of files")
 	cmd.Flags().BoolVar(&f.SettingsOnly, "no-eval", false, "only show what the hosts run, without evaluating the flake's systems")
 	f.addNoSecrets("don't compare the secrets on the hosts, for example if you don't have the decryption key")
-	f.addRemoteEval()
-	cmd.Flags().BoolVar(&f.onTarget, "build-on-target", false, "with --remote-eval, evaluate each system on its own host")
-	cmd.Flags().Var(buildHost{&f.Overrides}, "build-host", "with --remote-eval, evaluate on `[USER@]HOST`")
-	cmd.Flags().Var(buildHosts{&f.Overrides}, "build-hosts", "with --remote-eval, evaluate on the `HOSTS` in this comma-separated list")
+	f.addSettings(forStatus)
 	f.addLogin()
-	f.generations.add(cmd.Flags())
 	return cmd
 }

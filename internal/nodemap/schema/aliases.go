@@ -11,7 +11,7 @@ import (
 const aliasKeyword = "x-alias"
 
 // WithStoredNames returns a document in which each field that has two names uses the older one. The structs of
-// package nodemap read only that one, because saved plans and JSON output contain it.
+// package nodemap read only that one, because saved plans and JSON output contain it. Integers lose a fraction of zero.
 func WithStoredNames(document string, data []byte) ([]byte, error) {
 	value, err := jsonschema.UnmarshalJSON(bytes.NewReader(data))
 	if err != nil {
@@ -51,6 +51,11 @@ func renameAliases(value, schema any) (found bool) {
 				continue
 			}
 			found = renameAliases(member, field) || found
+			if whole, ok := asInteger(member, field); ok {
+				member = whole
+				v[name] = whole
+				found = true
+			}
 			older, hasAlias := field[aliasKeyword].(string)
 			if !hasAlias {
 				continue

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -25,12 +26,22 @@ var synonyms = map[string]string{
 	"identityfile": "ssh.key", "sshkey": "ssh.key", "keyfile": "ssh.key", "privatekey": "ssh.key", "key": "ssh.key",
 	"opts": "ssh.options", "options": "ssh.options", "port": "ssh.port", "sshport": "ssh.port",
 	"hostpublickey": "ssh.hostKey", "publickey": "ssh.hostKey", "publichostkey": "ssh.hostKey", "hostkey": "ssh.hostKey",
-	"confirm": "deploy.confirmTimeout", "confirmtimeout": "deploy.confirmTimeout", "settle": "deploy.settleTime", "settletime": "deploy.settleTime",
-	"goback": "deploy.autoRollback", "autorollback": "deploy.autoRollback", "keepgenerations": "deploy.keepGenerations",
-	"buildhost": "deploy.buildHost", "reboot": "deploy.reboot", "trialboot": "deploy.trialBoot",
-	"keep": "deploy.keepGenerations", "keepdays": "deploy.keepDays", "overwrite": "deploy.overwrite", "substitute": "deploy.substitute",
-	"specialisation": "deploy.specialisation", "delta": "deploy.delta", "refusedangers": "deploy.refuseDangers", "acceptdangers": "deploy.acceptDangers",
 	"system": "toplevel", "configuration": "toplevel", "config": "toplevel",
+}
+
+// deployField returns the place of the deploy setting that has or had this name; empty if there is none.
+func deployField(name string) string {
+	deploy, _ := definitions()["deploy"].(map[string]any)
+	fields, _ := deploy["properties"].(map[string]any)
+	for current, schema := range fields {
+		field, _ := schema.(map[string]any)
+		older, hasAlias := field[aliasKeyword].(string)
+		matches := strings.EqualFold(name, current) || (hasAlias && strings.EqualFold(name, older))
+		if matches && field["deprecated"] != true {
+			return "deploy." + current
+		}
+	}
+	return ""
 }
 
 // meant ends the sentence: `; write …`, `; did you mean …`, or nothing.
@@ -53,7 +64,7 @@ func meant(name string, known []string) string {
 	if theirs {
 		said = ", as in " + row.Names() + "; "
 	} else {
-		row.Ours = synonyms[strings.ToLower(name)]
+		row.Ours = cmp.Or(synonyms[strings.ToLower(name)], deployField(name))
 	}
 	if row = placed(row, known); row.Ours != "" || row.Note != "" {
 		return said + row.Remedy()
