@@ -66,6 +66,12 @@ func TestOtherTools(t *testing.T) {
 	droid := flake(`deploy.nodes = builtins.mapAttrs (hostname: system: { inherit hostname; sshUser = "ann"; profiles = { inherit system; }; }) {
 		phone.path = wrap (package "nix-on-droid-generation") "$PROFILE/activate"; mistake.path = nixos "a"; };`)
 	calledNodes := flake(`nixosConfigurations.nodes = { options = { }; extendModules = null; pkgs = throw "read"; config.system.build.toplevel = system "nodes"; };`)
+	renamed := flake("")
+	write(filepath.Join(renamed, "colmena.nix"), "(import ./shapes.nix).raw")
+	write(filepath.Join(renamed, "fleet.plan"), "{}")
+	if err := os.Rename(flake(""), filepath.Join(root, "dotfiles.nix")); err != nil {
+		t.Fatal(err)
+	}
 	morph := flake("")
 	write(filepath.Join(morph, "network.nix"), "{ }")
 	const goodKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGood"
@@ -165,7 +171,17 @@ func TestOtherTools(t *testing.T) {
 		{calledNodes, "list", 0, []string{`nodes +root@nodes`, `web +root@web`}},
 		{calledNodes, "check --on nodes", 0, []string{"1 node checked"}},
 		{morph, "check ./network.nix", 2, []string{"morph's network.nix is not supported"}},
-		{file, "check ./shapes.nix", 2, []string{"./shapes.nix is a file, not a flake"}},
+		{file, "check ./shapes.nix", 2, []string{"./shapes.nix was read as a hive"}},
+		{renamed, "list ./colmena.nix", 0, []string{"root@db.example.net:2200"}},
+		{renamed, "check ./colmena.nix web", 0, []string{"1 node checked"}},
+		{renamed, "list ./colmena.nix --untrusted", 2, []string{"--untrusted can't evaluate"}},
+		{renamed, "list ./colmena.nix#web", 2, []string{"is a file, not a flake"}},
+		{renamed, "list ./colmema.nix", 2, []string{"colmema.nix"}},
+		{renamed, "list colmena.nix", 2, []string{"write ./colmena.nix"}},
+		{renamed, "list --config colmena.nix", 2, []string{"deploy-ssh list ./colmena.nix"}},
+		{renamed, "apply ./fleet.plan", 2, []string{"is a file, not a flake"}},
+		{root, "list ./dotfiles.nix", 0, []string{"root@web"}},
+		{filepath.Join(file, "nixpkgs"), "list", 0, []string{"root@db.example.net:2200"}},
 		{team, "check", 2, []string{`line 2, "ecdsa-sha2-nistp256 AAAAE2VjZHNh": age can only`}},
 		{linkLocal, "check", 0, []string{`bare: note: .* fe80::1%eth0`, `url: note: .* fe80::2%eth0`}},
 		{linkLocal, "explain good --json", 0, []string{`"notes": \[\s*("[^"]*leads to[^"]*"\s*)?\]`}},

@@ -77,7 +77,7 @@ globs or tags to see what they select. It evaluates no system and contacts no ho
 // ref is empty if the command line has none.
 func overview(ctx context.Context, p Process, ref string, nix nixFlags) error {
 	named := ref != ""
-	if !named && p.getenv(settings.KeyFlake) == "" && !pipeline.HasFlake(p.deployer()) && !pipeline.HasFile(p.deployer(), nodemap.Hive) {
+	if !named && p.getenv(settings.KeyFlake) == "" && !pipeline.HasFlake(p.deployer()) && pipeline.NearestHive(p.deployer()) == "" {
 		if pipeline.HasFile(p.deployer(), morphFile) {
 			return flake.ErrMorph
 		}

@@ -23,7 +23,7 @@ func (f *mapFlags) hasOnlyTargetHost(p Process, a arguments) bool {
 	if !f.given("target-host") || namesMap || !slices.Contains(advice.WithoutMap, f.set.Name()) {
 		return false
 	}
-	return !pipeline.HasFlake(p.deployer()) && !pipeline.HasFile(p.deployer(), nodemap.Hive)
+	return !pipeline.HasFlake(p.deployer()) && pipeline.NearestHive(p.deployer()) == ""
 }
 
 // useTargetHostAlone sets up a run without a map, if the command is one.

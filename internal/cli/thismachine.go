@@ -66,7 +66,7 @@ func (f *mapFlags) useSystemFlake(p Process) {
 	if !f.ThisMachine || f.namesFlake || f.PlanFile != nil || f.Ref != nodemap.DefaultFlake {
 		return
 	}
-	if pipeline.HasFlake(p.deployer()) || pipeline.HasFile(p.deployer(), nodemap.Hive) {
+	if pipeline.HasFlake(p.deployer()) || pipeline.NearestHive(p.deployer()) != "" {
 		return
 	}
 	dir := "/etc/nixos"

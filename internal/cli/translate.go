@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -207,6 +208,11 @@ func (t *translation) chooseSource(p Process) bool {
 		t.words = slices.Insert(t.words, 0, file)
 	case filepath.Base(file) == "flake.nix":
 		t.words = slices.Insert(t.words, 0, flakeFolder(file))
+	case looksLikeHive(p, file):
+		if !isRef(file) {
+			file = "./" + file
+		}
+		t.words = slices.Insert(t.words, 0, file)
 	case len(t.words) > 0: // the first one would be read as the attribute
 		t.words, nix = slices.Insert(t.words, 0, nodemap.Attribute), []string{"--file", file}
 	default:
@@ -223,6 +229,21 @@ func (t *translation) chooseSource(p Process) bool {
 		t.flags = append(t.flags, "--nix-arg="+arg)
 	}
 	return true
+}
+
+// hiveWords are attributes that most hives have.
+var hiveWords = regexp.MustCompile(`\b(meta|deployment)\s*[.=]`)
+
+// looksLikeHive guesses whether a file is for colmena. Only that tool has --config, but it shares -f with nixos-rebuild.
+func looksLikeHive(p Process, file string) bool {
+	if slices.Contains(p.Args, "--config") || slices.Contains(p.Args, "--config="+file) {
+		return true
+	}
+	if filepath.Ext(file) != ".nix" {
+		return false
+	}
+	text, _ := os.ReadFile(p.path(file))
+	return hiveWords.Match(text)
 }
 
 // flakeFolder is the reference for the path of a flake.nix.

@@ -21,6 +21,8 @@ type Evaluator struct {
 	Runner child.Runner
 	// Exact, if not empty, is what Nix gets in place of the flake that a reference names.
 	Exact string
+	// Hive says that the reference is the path of a hive, whatever its name.
+	Hive bool
 	// Limit bounds the evaluation of the map, and that of each system; 0 means [EvaluationLimit].
 	Limit time.Duration
 	// Cache saves the answers of Nix, and knows whether the flake changes meanwhile; nil for neither.
@@ -90,7 +92,10 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 		return nil, &MapError{Ref: r.Ref, Cause: fmt.Errorf("%q is not a flake reference; expected one such as .#nodes", r.Ref)}
 	}
 	s := &Session{Evaluator: e, request: r}
-	s.request.Ref = nodemap.WithAttribute(r.Ref)
+	s.request.hive = e.Hive || nodemap.IsHive(r.Ref)
+	if !s.request.hive {
+		s.request.Ref = nodemap.WithAttribute(r.Ref)
+	}
 	ctx, cancel := s.limited(ctx)
 	defer cancel()
 	s.openCache(ctx)
@@ -118,6 +123,7 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 		s.Close()
 		return nil, &MapError{Ref: r.Ref, Cause: err}
 	}
+	s.warnOfUntracked(ctx)
 	return s, nil
 }
 
@@ -134,7 +140,7 @@ func (s *Session) openCache(ctx context.Context) {
 		return
 	}
 	r := s.request
-	if nodemap.IsHive(r.Ref) {
+	if r.hive {
 		s.Map.Evaluation.Uncached = "the evaluation of a hive.nix isn't pure"
 		return
 	}
@@ -249,7 +255,7 @@ func (s *Session) readAnswer(ctx context.Context) (document, error) {
 func (s *Session) eval(ctx context.Context, c child.Command, args ...string) (child.Result, error) {
 	r := s.request
 	c.Name, c.Subject, c.Stderr = "nix", "nix eval", r.stderr()
-	if nodemap.IsHive(r.Ref) {
+	if r.hive {
 		args = append(args, "--file")
 	}
 	// Nix's own cache doesn't help here, and makes processes wait for one another.

@@ -21,7 +21,7 @@ contract = (%s) { inherit definitions; inherit (clan null) refusalOf; uses = %s;
 // reading is the beginning of a text for --apply.
 func (r Request) reading() string {
 	_, attribute, _ := strings.Cut(r.Ref, "#")
-	return fmt.Sprintf("value: ((%s) %t %s)", front(), nodemap.IsHive(r.Ref) || strings.TrimPrefix(attribute, ".") == rawHive, r.mapValue())
+	return fmt.Sprintf("value: ((%s) %t %s)", front(), r.hive || strings.TrimPrefix(attribute, ".") == rawHive, r.mapValue())
 }
 
 // mapExpression is the text for --apply that returns the map without its systems.

@@ -33,7 +33,7 @@ const rawHive = "colmena"
 func (s *Session) findMap(ctx context.Context, ref string) (document, error) {
 	flake, attribute, _ := strings.Cut(ref, "#")
 	switch {
-	case nodemap.IsHive(ref):
+	case s.request.hive:
 		return s.readMap(ctx)
 	case attribute == "deploy.nodes":
 		doc, err := s.readMap(ctx)

@@ -67,6 +67,8 @@ type Request struct {
 	// same time. Nil means that nobody reads it.
 	Stderr func() io.Writer
 
+	// hive says that Ref is the path of a hive.
+	hive bool
 	// configurations are the flake's, once a node without a system has made the session ask for them.
 	configurations *configurationNames
 	// impliedNodes are the nodes of a map that has only defaults.

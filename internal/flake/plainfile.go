@@ -17,7 +17,7 @@ import (
 const wholeFile = "config"
 
 // inFile reports whether the reference is an attribute of a file or an expression.
-func (r Request) inFile() bool { return !strings.Contains(r.Ref, "#") && !nodemap.IsHive(r.Ref) }
+func (r Request) inFile() bool { return !strings.Contains(r.Ref, "#") && !r.hive }
 
 // readFile reads the attribute of a file. One that lacks the default attribute may be a configuration.
 func (s *Session) readFile(ctx context.Context) (document, error) {

@@ -69,7 +69,7 @@ type keptNode struct {
 // The error says why another machine might get other systems than this one. The session must stay open.
 func (s *Session) Remote(ctx context.Context, names []string, scratch string) (*Remote, error) {
 	switch {
-	case nodemap.IsHive(s.request.Ref):
+	case s.request.hive:
 		return nil, errors.New("a hive.nix can depend on this machine's channels, files and environment; make it a flake's output")
 	case s.answers == nil:
 		return nil, fmt.Errorf("it isn't known what the flake consists of: %s", s.Map.Evaluation.Uncached)

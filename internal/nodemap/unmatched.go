@@ -43,6 +43,9 @@ func Unmatched(selector string, hint bool, nodes []Node) string {
 	if hint := nearest.Hint(selector, known); hint != "" {
 		return text + hint
 	}
+	if strings.HasSuffix(selector, ".nix") {
+		return text + "; for the file, write ./" + selector
+	}
 	const most = 12
 	switch {
 	case len(nodes) == 0:

@@ -34,31 +34,36 @@ func (m *Flake) Close() {
 
 // openFlake evaluates the node map of a flake without its systems. The caller must close it.
 func (p *Pipeline) openFlake(ctx context.Context, r flake.Request) (*Flake, error) {
-	if r.Ref != nodemap.DefaultFlake || !HasFile(p.Deployer, nodemap.Hive) {
+	hive := NearestHive(p.Deployer)
+	if r.Ref != nodemap.DefaultFlake || hive == "" {
 		return p.openExactly(ctx, r)
 	}
 	// As for colmena, the nearer file counts. But a node map of ours always does.
 	if HasFlake(p.Deployer) {
+		besideFlake := HasFile(Deployer{Dir: hiveFolder(p.Deployer, hive)}, "flake.nix")
 		switch m, err := p.openExactly(ctx, r); {
 		case errors.Is(err, flake.ErrNoNodes):
 		case err != nil:
 			return nil, err
-		case m.Map.Implied && HasFile(p.Deployer, "flake.nix"):
-			m.Map.Remarks = append(m.Map.Remarks, "ignoring the addresses and users in hive.nix; to use them, pass ./hive.nix as the flake")
+		case m.Map.Implied && besideFlake:
+			m.Map.Remarks = append(m.Map.Remarks, "ignoring the addresses and users in hive.nix; to use them, pass "+hive+" as the flake")
 			return m, nil
-		case !m.Map.Implied && (m.Map.Tool == "" || HasFile(p.Deployer, "flake.nix")):
+		case !m.Map.Implied && (m.Map.Tool == "" || besideFlake):
 			return m, nil
 		default:
 			m.Close()
 		}
 	}
-	r.Ref = "./" + nodemap.Hive
+	if filepath.Dir(hive) != "." {
+		p.notes = append(p.notes, "using "+hive)
+	}
+	r.Ref = hive
 	return p.openExactly(ctx, r)
 }
 
 // openExactly is [Pipeline.openFlake] without a look for hive.nix.
 func (p *Pipeline) openExactly(ctx context.Context, r flake.Request) (*Flake, error) {
-	if nodemap.IsHive(r.Ref) && p.Untrusted {
+	if isHive(p.Deployer, r.Ref) && p.Untrusted {
 		return nil, fmt.Errorf("--untrusted can't evaluate %s: %s", r.Ref, NoUntrustedFile)
 	}
 	m := &Flake{began: time.Now()}
@@ -76,6 +81,9 @@ func (p *Pipeline) openExactly(ctx context.Context, r flake.Request) (*Flake, er
 	}
 	if m.Session, err = evaluator.Open(ctx, r); err != nil {
 		m.close()
+		if bad, ok := errors.AsType[*flake.MapError](err); ok && bad.Cause != nil && evaluator.Hive && !nodemap.IsHive(r.Ref) {
+			bad.Cause = fmt.Errorf("%w\n%s was read as a hive of colmena; for a flake, name its folder", bad.Cause, r.Ref)
+		}
 		return nil, err
 	}
 	m.Progress = p.evalProgress()
@@ -142,7 +150,7 @@ func (o *Options) Evaluator(ctx context.Context, ref string) (flake.Evaluator, *
 	runner.Env = slices.Concat(runner.Env, env)
 	return flake.Evaluator{
 		Runner: runner, Exact: exact, Limit: o.EvalTimeout, Cache: o.evalCache(), Processes: o.EvalProcesses, OwnHeap: o.Getenv(flake.HeapVariable) != "",
-		MapBuilders: !o.Untrusted,
+		MapBuilders: !o.Untrusted, Hive: isHive(o.Deployer, ref),
 	}, dir, nil
 }
 

@@ -10,16 +10,13 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-
-	"github.com/deploy-ssh/deploy-ssh/internal/flake"
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
 // refuseForeign refuses a flake that another user may have put in the operator's way. For a reference that is a path,
 // Nix looks for flake.nix and .git in the folders above it, too, and anybody can write to /tmp. A checkout that a team
 // shares is fine. If Nix would look for .git in such a folder, exact names the flake so that Nix looks for nothing.
 func refuseForeign(d Deployer, ref string) (exact string, err error) {
-	if nodemap.IsHive(ref) { // Nix looks for nothing
+	if isHive(d, ref) { // Nix looks for nothing
 		return "", nil
 	}
 	flake, _, _ := strings.Cut(ref, "#")
@@ -31,7 +28,7 @@ func refuseForeign(d Deployer, ref string) (exact string, err error) {
 	d.Dir = real(here) // Nix counts .. from there, not from $PWD
 	// Nix climbs the path as it is written. The folders above the target of a link count, too, in case one resolves it first.
 	written := filepath.Clean(d.Path(path))
-	if err := refuseNixFile(written, path); err != nil {
+	if err := refuseFile(written, path); err != nil {
 		return "", err
 	}
 	if exact, err = searchAsNix(real(written), path, flake); err != nil || real(written) == written {
@@ -53,22 +50,6 @@ func linkTarget(path, parameters string) string {
 		return ""
 	}
 	return real(path) + parameters
-}
-
-// refuseNixFile refuses a Nix file in the place of a flake, unless Nix would find a flake above it. morph's file is
-// always refused, because a flake beside it doesn't have its addresses.
-func refuseNixFile(file, written string) error {
-	info, err := os.Stat(file)
-	if err != nil || !info.Mode().IsRegular() || filepath.Ext(file) != ".nix" {
-		return nil
-	}
-	if filepath.Base(file) == flake.MorphFile {
-		return flake.ErrMorph
-	}
-	if HasFlake(Deployer{Dir: filepath.Dir(file)}) {
-		return nil
-	}
-	return fmt.Errorf("%s is a file, not a flake; deploy-ssh reads flakes and colmena's %s, but not the files of morph or NixOps", written, nodemap.Hive)
 }
 
 // searchAsNix is [refuseForeign] for the folders from start upwards. path is the flake's reference without its parameters.

@@ -80,7 +80,11 @@ func (p *Pipeline) load(ctx context.Context) (err error) {
 	} else {
 		p.noteOwnName()
 	}
-	return buildHere(ctx, &p.Overrides)
+	if err := buildHere(ctx, &p.Overrides); err != nil {
+		return err
+	}
+	p.noteLocalOptions()
+	return nil
 }
 
 // request is what the options ask of the flake.
@@ -142,6 +146,9 @@ func (p *Pipeline) readMap(ctx context.Context, systems []givenSystem) (m nodema
 		return m, err
 	}
 	p.onClose(p.Flake.Close)
+	if err := p.useNixArgs(ctx); err != nil {
+		return m, err
+	}
 	m, p.buildOptions = p.Flake.Map, slices.Concat(p.Flake.Config, p.NixOptions)
 	m.Nodes = slices.Clone(m.Nodes)
 	if mapAsks {
@@ -224,11 +231,6 @@ func (p *Pipeline) completeSettings(m nodemap.Map) (_ nodemap.Map, err error) {
 // inheritRollout completes the options of the rollout with the map's values.
 func (p *Pipeline) inheritRollout(context.Context) (err error) {
 	p.Rollout, err = p.RolloutOver(p.Map.Rollout)
-	// Elsewhere the order is rarely worth a line, but the alphabet is a poor way to choose canaries.
-	byName := !p.Map.Ordered && p.Map.Tool == "" && !slices.ContainsFunc(p.Nodes, func(n nodemap.Node) bool { return len(n.DependsOn) > 0 })
-	if canaries := p.Rollout.Canary; byName && canaries > 0 && canaries < len(p.Nodes) {
-		p.notes = append(p.notes, "the map has no `order`, so the canaries are the first nodes by name: "+report.Some(names(p.Nodes[:canaries])))
-	}
 	return err
 }
 

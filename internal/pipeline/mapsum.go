@@ -43,6 +43,12 @@ func mapName(d Deployer, ref string, nixArgs []string) []string {
 			return []string{"expr", dir, nixArgs[i+1], ref}
 		}
 	}
+	if isHive(d, ref) && !nodemap.IsHive(ref) {
+		return []string{"hive", real(Deployer{Dir: dir}.Path(ref))}
+	}
+	if hive := NearestHive(d); ref == nodemap.DefaultFlake && hive != "" {
+		dir = hiveFolder(d, hive)
+	}
 	flake, attribute, _ := strings.Cut(nodemap.WithAttribute(ref), "#")
 	path := flake
 	for _, scheme := range []string{"git+file://", "git+file:", "path:"} {

@@ -32,6 +32,7 @@ const (
 	BuildHostMemory // the build host
 	BuildHostFails  // the build host
 	NoBuilder       // the platform
+	CacheDown       // the binary cache
 	NeedsReboot
 	RebootInterrupted
 	LocalReboot

@@ -47,12 +47,16 @@ func WithDownBuilders(failure, log string) string {
 	return strings.Join(append(slices.Compact(relevant), failure), "\n")
 }
 
-// Builders returns the cause of a failed evaluation or build if Nix had no machine to build on; otherwise the zero value.
+// Builders returns the cause of a failed evaluation or build if Nix had no machine to build on, or a binary cache was
+// down; otherwise the zero value.
 func Builders(v verdict.Verdict, reason string) cause.Cause {
 	if v != verdict.EvalFailed && v != verdict.BuildFailed {
 		return cause.Cause{}
 	}
 	own := builderLine.ReplaceAllString(reason, "")
+	if cache := failedCache(own); cache != "" {
+		return cause.Cause{Kind: cause.CacheDown, Subject: cache}
+	}
 	if !noBuilder.MatchString(own) && !noMachine.MatchString(own) {
 		return cause.Cause{}
 	}
