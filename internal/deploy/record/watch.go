@@ -47,12 +47,7 @@ func NewAftermath(r *Record, ended time.Time, earlier func(node string) *report.
 	}
 	p, a := r.plan, &Aftermath{record: r, ended: ended}
 	changes := cmp.Or(r.Outcome().changes(), &report.Changes{})
-	a.excused = r.Last().FailedUnits
-	if i := r.at(activated); i >= 0 { // a later reading can miss an old crash loop
-		a.excused = slices.Concat(a.excused, verdict.StillFailed(p.Host.FailedUnits, r.until(i+1).Last()))
-	} else if !r.System().HasStarted() {
-		a.excused = slices.Concat(a.excused, p.Host.Restarting)
-	}
+	a.excused = r.System().leftFailing()
 	if earlier != nil && r.Outcome().mayStillBeBroken() {
 		a.recall(earlier(p.Node.Name))
 	}
