@@ -1,14 +1,17 @@
 # Gives late secrets their owners as soon as the activation has made these, which is before it starts services. It runs
 # beside the activation for two hours at most.
+# uses: owners.sh host/probe/secrets.sh
+# input: secrets_folder
+
 cd "$secrets_folder" || exit
 tries=72000 left=1
 while [ "$left" = 1 ] && [ -e ./.late ] && [ $((tries -= 1)) -gt 0 ]; do
     left=0
     while read -r name owner group mode; do
-        if [ ! -f "./$name" ] || ! resolve; then
+        if [ ! -f "./$name" ] || ! has_accounts "$owner" "$group"; then
             left=1
         elif ! has_permissions "./$name" "$owner" "$group" "$mode"; then
-            own "./$name"
+            own "./$name" "$owner" "$group" "$mode"
         fi
     done <./.late
     [ "$left" = 0 ] || sleep 0.1

@@ -1,10 +1,124 @@
-# Writes the secrets $due. Descriptor 3 has their texts one after the other, $size bytes with the salted digest
-# $total. All files are whole before the first one is replaced. $since, if set, is the system that ran before this deploy's
-# activation: the old secrets belong to that one, and the deploy goes on with the same change.
+# Writes secrets, and keeps the old ones. All files are whole before the first one is replaced.
+# uses: folder.sh owners.sh outside.sh uses.sh host/probe/secrets.sh steps/command/turn.sh
+# input: root secrets_folder secrets - see host/probe/secrets.sh
+# input: due - the names of the secrets to write; descriptor 3 has their texts, one after the other
+# input: size total limit - the length of all these texts, their salted digest, and the seconds in which they must arrive
+# input: since - empty before an activation; after it, the system that ran before, to which the old secrets belong
+# input: longest - the size of the longest old file to keep
+# input: own_script - own.sh
+# global: inside outside - the staged secrets: NAME in our folder, and NAME/PATH elsewhere; set by stage_secrets
+# global: uses waits - the units that use a changed secret, and those that may wait for it to appear; set by stage_secrets
 
-# keep_outside FILE: copies a secret with a path of its own to $kept, unless that has the text from before our changes. It follows
+place() {
+    local before after down
+    one_at_a_time && enter make || return
+    trap 'rm -rf "$secrets_folder/.new"' EXIT
+    umask 077
+    receive_texts && stage_secrets && await_late_owners || return
+    [ -n "$inside$outside" ] || return 0
+
+    # A unit that starts while the files are replaced counts as one that has the old secret, unless it was down: then
+    # perhaps it has waited for the secret.
+    # shellcheck disable=SC2086 # a list of names
+    before=$(describe_uses $uses) || return
+    down="$waits $(printf '%s\n' "$before" | sed -n -E 's/ (inactive|skipped|absent) .*//p' | tr '\n' ' ')"
+    begin_change && keep_old_secrets && note_units "$before" "$down" || return
+    replace_secrets || return
+    [ -n "$since" ] || note_running
+    # shellcheck disable=SC2086 # a list of names
+    if after=$(describe_uses $uses); then note_units "$after" "$down"; fi
+}
+
+# receive_texts: saves the input as .new/.all.
+receive_texts() {
+    { [ ! -e ./.new ] || rm -rf ./.new; } && mkdir ./.new || return
+    timeout "$limit" head -c "$size" <&3 >./.new/.all
+    if [ "$(salted_digest "$size" ./.new/.all)" != "$total  -" ]; then
+        echo "only $(stat -c %s ./.new/.all) of $size bytes have arrived, or others than were announced" >&2
+        return 1
+    fi
+}
+
+# stage_secrets: makes a file in .new for each due secret. Root takes the place of an owner or group that doesn't exist yet.
+stage_secrets() {
+    local offset=1 name owner group mode digest length file units wanted late state
+    inside='' outside='' uses='' waits=''
+    while read -r name owner group mode digest length file units; do
+        [ -n "$name" ] || continue
+        if [ -d "$file" ]; then
+            echo "$file is a folder" >&2
+            return 1
+        fi
+        wanted="$name $owner $group $mode" late=no
+        exists passwd "$owner" || owner=0 late=yes
+        exists group "$group" || group=0 late=yes
+        if [ $late = yes ] && ! is_outside "$file"; then echo "$wanted" >>./.new/.late; fi
+
+        case " $due " in *" $name "*) ;; *) continue ;; esac
+        tail -c "+$offset" ./.new/.all | head -c "$length" >"./.new/$name" || return
+        offset=$((offset + length))
+        own "./.new/$name" "$owner" "$group" "$mode" || return
+
+        state=$(secret_state "$file" "$owner" "$group" "$mode" "$digest" "$length")
+        if is_outside "$file"; then
+            # A unit that watches a file outside needs a restart for any new file, but none for one that it waits for.
+            outside="$outside $name$file" uses="$uses $units"
+            [ "$state" != missing ] || waits="$waits $units"
+        else
+            inside="$inside $name"
+            case $state in same | late) ;; *) uses="$uses $units" ;; esac
+        fi
+    done <<END
+$secrets
+END
+}
+
+# await_late_owners: starts own.sh in a unit, if any secret needs it. Such a unit may be running already.
+await_late_owners() {
+    [ ! -e ./.late ] || rm -f ./.late
+    [ -e ./.new/.late ] || return 0
+    mv ./.new/.late ./.late && printf %s "$own_script" >./.own || return
+    systemd-run -q --collect --unit=deploy-ssh-owners --description="Owners of the secrets from deploy-ssh" --setenv=PATH="$PATH" \
+        /bin/sh "$secrets_folder/.own" 2>/dev/null || :
+}
+
+# begin_change: prepares .old. Old secrets belong to the system that used them, so what an interrupted deploy has kept
+# counts only while that system runs.
+begin_change() {
+    local running
+    running=${since:-$(readlink -f "$root/run/current-system")}
+    if [ -e ./.old/again ]; then
+        mv ./.old/again ./.old/units && rm -f ./.old/system || return
+    fi
+    if [ -z "$since" ] && [ -e ./.old/units ]; then
+        : >./.old/mixed || return
+    fi
+    if [ -d ./.old/text ] && [ "$(cat ./.old/system 2>/dev/null)" != "$running" ]; then
+        rm -rf ./.old/text || return
+    fi
+    if [ ! -d ./.old/text ]; then
+        mkdir -p ./.old/text && printf '%s\n' "$running" >./.old/system
+    fi
+}
+
+keep_old_secrets() {
+    local name secret
+    for name in $inside; do
+        if [ -e "./$name" ] && [ ! -e "./.old/text/$name" ]; then
+            ln "./$name" "./.old/text/$name" || return
+        fi
+        note_placed "$secrets_folder/$name" "./.new/$name" || return
+    done
+    for secret in $outside; do
+        keep_outside "/${secret#*/}" || return
+    done
+}
+
+# keep_outside FILE: copies a secret with a path of its own to .old, unless that has the text from before our changes. It follows
 # no link. It leaves out a file that is longer than $longest, or that it can't read at once.
 keep_outside() {
+    local was
+    kept_as "$1"
     if [ ! -f "$1" ] || [ -L "$1" ] || { [ -e "$kept" ] && is_listed "$1" "$1" ./.old/placed; }; then return 0; fi
     was=$(stat -c '%u %g %a %.9Y %s %F' "$1") || return
     # shellcheck disable=SC2086 # a list of words
@@ -17,11 +131,14 @@ keep_outside() {
 # note_placed SECRET FILE: notes that the file is about to become that secret.
 note_placed() { identify "$2" "$1" >>"$secrets_folder/.old/placed"; }
 
-# note_units: notes the last start of each of $uses, which are in "$@" as describe_uses has them.
+# note_units DESCRIBED DOWN: notes the last start of each unit that describe_uses has described, and none for those in DOWN.
 note_units() {
+    local down="$2" unit run
+    # shellcheck disable=SC2086 # three words for each unit
+    set -- $1
     {
         while [ $# -gt 0 ]; do
-            case $down in *" $1 "*) echo "$1 -" ;; *) echo "$1 $3" ;; esac
+            case " $down " in *" $1 "*) echo "$1 -" ;; *) echo "$1 $3" ;; esac
             shift 3
         done
         [ ! -e ./.old/units ] || while read -r unit run; do
@@ -30,84 +147,14 @@ note_units() {
     } >./.old/units.new && mv ./.old/units.new ./.old/units
 }
 
-one_at_a_time && enter make || exit
-trap 'rm -rf "$secrets_folder/.new"' EXIT
-umask 077
-{ [ ! -e ./.new ] || rm -rf ./.new; } && mkdir ./.new || exit
-timeout "$limit" head -c "$size" <&3 >./.new/.all
-if [ "$(salted_digest "$size" ./.new/.all)" != "$total  -" ]; then
-    echo "only $(stat -c %s ./.new/.all) of $size bytes have arrived, or others than were announced" >&2
-    exit 1
-fi
-at=1 new='' outside='' uses='' waits=''
-while read -r name owner group mode digest length file units; do
-    [ -n "$name" ] || continue
-    if [ -d "$file" ]; then
-        echo "$file is a folder" >&2
-        exit 1
-    fi
-    wanted="$name $owner $group $mode"
-    resolve || is_outside "$file" || echo "$wanted" >>./.new/.late
-    case " $due " in *" $name "*) ;; *) continue ;; esac
-    tail -c "+$at" ./.new/.all | head -c "$length" >"./.new/$name" || exit
-    at=$((at + length))
-    # A unit that watches a file outside needs a restart for any new file, but none for one that it waits for.
-    case $(secret_state "$file" "$owner" "$group" "$mode" "$digest" "$length") in
-    same | late) ! is_outside "$file" || uses="$uses $units" ;;
-    missing)
-        uses="$uses $units"
-        ! is_outside "$file" || waits="$waits $units"
-        ;;
-    *) uses="$uses $units" ;;
-    esac
-    own "./.new/$name" || exit
-    if is_outside "$file"; then outside="$outside $name$file"; else new="$new $name"; fi
-done <<END
-$secrets
-END
-[ ! -e ./.late ] || rm -f ./.late
-if [ -e ./.new/.late ]; then
-    mv ./.new/.late ./.late || exit
-    # A unit of that name may run already.
-    printf %s "$own_script" >./.own || exit
-    systemd-run -q --collect --unit=deploy-ssh-owners --description="Owners of the secrets from deploy-ssh" --setenv=PATH="$PATH" /bin/sh "$secrets_folder/.own" 2>/dev/null
-fi
-[ -n "$new$outside" ] || exit 0
-# shellcheck disable=SC2086 # a list of names
-before=$(describe_uses $uses) || exit
-
-# Old secrets belong to the system that used them. What a deploy has kept that was cut off counts while that runs.
-running=${since:-$(readlink -f "$root/run/current-system")}
-if [ -e ./.old/again ]; then
-    mv ./.old/again ./.old/units && rm -f ./.old/system || exit
-fi
-[ -n "$since" ] || [ ! -e ./.old/units ] || : >./.old/mixed || exit
-if [ -d ./.old/text ] && [ "$(cat ./.old/system 2>/dev/null)" != "$running" ]; then
-    rm -rf ./.old/text || exit
-fi
-if [ ! -d ./.old/text ]; then
-    mkdir -p ./.old/text && printf '%s\n' "$running" >./.old/system || exit
-fi
-for name in $new; do
-    if [ -e "./$name" ] && [ ! -e "./.old/text/$name" ]; then
-        ln "./$name" "./.old/text/$name" || exit
-    fi
-    note_placed "$secrets_folder/$name" "./.new/$name" || exit
-done
-for secret in $outside; do
-    kept_as "/${secret#*/}" && keep_outside "/${secret#*/}" || exit
-done
-
-# A unit that starts while the files are replaced counts as one that has the old secret, unless it was down: then
-# perhaps it has waited for the secret.
-# shellcheck disable=SC2046,SC2086 # lists of names
-{
-    down="$waits $(printf '%s\n' "$before" | sed -n -E 's/ (inactive|skipped|absent) .*//p' | tr '\n' ' ') "
-    note_units $before || exit
-    for name in $new; do mv -fT "./.new/$name" "./$name" || exit; done
-    for secret in $outside; do
-        put_outside "$secrets_folder/.new/${secret%%/*}" "/${secret#*/}" note_placed "/${secret#*/}" || exit
+replace_secrets() {
+    local name secret
+    for name in $inside; do
+        mv -fT "./.new/$name" "./$name" || return
     done
-    [ -n "$since" ] || note_running
-    ! after=$(describe_uses $uses) || note_units $after
+    for secret in $outside; do
+        put_outside "$secrets_folder/.new/${secret%%/*}" "/${secret#*/}" note_placed "/${secret#*/}" || return
+    done
 }
+
+place

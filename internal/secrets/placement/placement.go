@@ -19,7 +19,6 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
-	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
@@ -137,9 +136,9 @@ func (s *Set) Place(ctx context.Context, h Host, due []string, since string) err
 	}
 	vars := s.vars()
 	vars["due"], vars["size"], vars["total"] = strings.Join(due, " "), content.Len(), s.digest(content.String())
-	vars["limit"], vars["own_script"] = command.Seconds(timeout), s.ownText()
+	vars["limit"], vars["own_script"] = command.Seconds(timeout), s.ownProgram()
 	vars["since"], vars["longest"] = since, input.Secret.Bytes
-	return s.run(ctx, h, remote.Script{Doing: "placing the secrets", Text: s.script(probe.SecretFunctions, placeScript, vars, h), Attended: true, Input: &content})
+	return s.run(ctx, h, remote.Script{Doing: "placing the secrets", Text: s.script("place.sh", vars, h), Attended: true, Input: &content})
 }
 
 // Settling is what [Set.Settle] must know.
@@ -164,7 +163,7 @@ func (s *Set) Settle(ctx context.Context, h Host, how Settling) (verdict.Renewed
 	vars["toplevel"], vars["settle"], vars["compares"] = how.Toplevel, how.Time.Milliseconds(), how.Compares
 	vars["seen_failed"], vars["steady"] = strings.Join(how.Failed, "\n"), how.Steady
 	var out bytes.Buffer
-	err := s.run(ctx, h, remote.Script{Doing: "restarting what uses the changed secrets", Text: s.script(probe.Functions+probe.UnitFunctions, settleScript, vars, h), Output: &out, Timeout: 10 * time.Minute})
+	err := s.run(ctx, h, remote.Script{Doing: "restarting what uses the changed secrets", Text: s.script("settle.sh", vars, h), Output: &out, Timeout: 10 * time.Minute})
 	if err != nil {
 		return verdict.Renewed{}, err
 	}
@@ -179,14 +178,14 @@ func (s *Set) Restore(ctx context.Context, h Host, next string) error {
 
 // RestoreScript is the script of [Set.Restore], for a host that goes back by itself. It has no digest.
 func (s *Set) RestoreScript(h Host, next string) string {
-	return s.script(probe.SecretFunctions, restoreScript, shell.Vars{"secrets_folder": s.root + Folder, "next": next}, h)
+	return s.script("restore.sh", shell.Vars{"secrets_folder": s.root + Folder, "next": next}, h)
 }
 
 // Tidy removes the old secrets and, unless the host is back on its old system, those that are not declared any more.
 func (s *Set) Tidy(ctx context.Context, h Host, back bool) error {
 	vars := s.vars()
 	vars["back"] = back
-	return s.run(ctx, h, remote.Script{Doing: "checking the secrets and removing old ones", Text: s.script(probe.SecretFunctions, tidyScript, vars, h)})
+	return s.run(ctx, h, remote.Script{Doing: "checking the secrets and removing old ones", Text: s.script("tidy.sh", vars, h)})
 }
 
 // Foreign reports whether [Set.Tidy] has removed nothing, because the host has other secrets than ours.

@@ -2,7 +2,7 @@ package placement
 
 import (
 	"bytes"
-	_ "embed"
+	"embed"
 	"strings"
 	"time"
 
@@ -13,30 +13,21 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-var (
-	//go:embed folder.sh
-	folderFunctions string
-	//go:embed place.sh
-	placeScript string
-	//go:embed own.sh
-	ownScript string
-	//go:embed settle.sh
-	settleScript string
-	//go:embed restore.sh
-	restoreScript string
-	//go:embed tidy.sh
-	tidyScript string
-)
+//go:embed *.sh
+var files embed.FS
 
-// script is a static script with its variables and functions in front. functions have those of secrets.sh.
-func (s *Set) script(functions, text string, vars shell.Vars, h Host) string {
-	vars["root"], vars["orphaned"] = s.root, command.Seconds(orphaned(h))
-	return shell.Assign(vars) + functions + command.OneAtATime + shell.WithoutComments(folderFunctions+text)
+var scripts = shell.NewLibrary("secrets/placement", files, probe.Scripts, command.Scripts)
+
+// script returns the text of a program that takes its turn on the host.
+func (s *Set) script(name string, vars shell.Vars, h Host) string {
+	vars["root"] = s.root
+	vars["orphaned"] = command.Seconds(orphaned(h))
+	return scripts.Program(name, vars).String()
 }
 
-// ownText is what place.sh has run beside the activation.
-func (s *Set) ownText() string {
-	return shell.Assign(shell.Vars{"secrets_folder": s.root + Folder}) + probe.SecretFunctions + shell.WithoutComments(folderFunctions+ownScript)
+// ownProgram is what place.sh starts beside the activation. It is stored on the host, so it gets no digest.
+func (s *Set) ownProgram() shell.Program {
+	return scripts.Program("own.sh", shell.Vars{"secrets_folder": s.root + Folder})
 }
 
 // orphaned is how long a script can last on the host after the connection was lost.

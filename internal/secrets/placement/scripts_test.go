@@ -3,7 +3,6 @@ package placement
 import (
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
@@ -19,11 +18,11 @@ func TestScripts(t *testing.T) {
 		return more
 	}
 	for name, text := range map[string]string{
-		"place":   s.script(probe.SecretFunctions, placeScript, with(shell.Vars{"due": "db", "size": 3, "limit": 1, "own_script": "x", "total": "x", "since": "", "longest": 1}), h),
-		"settle":  s.script(probe.Functions+probe.UnitFunctions, settleScript, with(shell.Vars{"toplevel": "/nix/store/x", "settle": 10, "compares": false, "seen_failed": ""}), h),
+		"place":   s.script("place.sh", with(shell.Vars{"due": "db", "size": 3, "limit": 1, "own_script": "x", "total": "x", "since": "", "longest": 1}), h),
+		"settle":  s.script("settle.sh", with(shell.Vars{"toplevel": "/nix/store/x", "settle": 10, "steady": false, "compares": false, "seen_failed": ""}), h),
 		"restore": s.RestoreScript(h, "/nix/store/x"),
-		"own":     s.ownText(),
-		"tidy":    s.script(probe.SecretFunctions, tidyScript, with(shell.Vars{"back": false}), h),
+		"own":     s.ownProgram().String(),
+		"tidy":    s.script("tidy.sh", with(shell.Vars{"back": false}), h),
 	} {
 		tooltest.CheckScript(t, name, text)
 	}

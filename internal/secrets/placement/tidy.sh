@@ -1,36 +1,69 @@
-# Removes what place.sh has kept, and the secrets that are not wanted any more. If $back is 1, the host is on its old
-# system, which perhaps uses what the new one doesn't. It removes no secret outside our folder.
-if [ -e "$secrets_folder" ]; then
-    enter there && one_at_a_time || exit
-elif [ "$back" = 1 ]; then
-    exit 0
-fi
-known=' '
-while read -r name owner group mode digest length file _; do
-    [ -n "$name" ] || continue
-    if ! is_outside "$file"; then
-        known="$known$name "
-        [ -e "$secrets_folder" ] || { echo "the host has lost all its secrets meanwhile" >&2 && exit 76; }
+# Removes what place.sh has kept, and the secrets that are not wanted any more. It removes no secret outside our folder. It ends with
+# status 76, and removes nothing, if the host has other secrets than ours.
+# uses: folder.sh owners.sh outside.sh host/probe/secrets.sh steps/command/turn.sh
+# input: secrets_folder secrets - see host/probe/secrets.sh
+# input: back - 1 if the host is on its old system, which perhaps uses what the new one doesn't
+# global: wanted - the names of the wanted secrets in our folder; set by check_secrets
+
+tidy() {
+    if [ -e "$secrets_folder" ]; then
+        enter there && one_at_a_time || return
+    elif is_rolled_back; then
+        return 0
     fi
-    if [ "$back" = 1 ] && [ -e ./.old/again ]; then continue; fi # The old secrets are not those of this deploy.
-    # Another deploy may have placed or restored others since, and need what it has kept. Or the owner has changed it.
-    case $back,$(secret_state "$file" "$owner" "$group" "$mode" "$digest" "$length") in
-    *,changed | *,missing | 0,unproven) echo "another deploy, or its owner, has changed the secret $name meanwhile" >&2 && exit 76 ;;
-    0,late) resolve && echo "somebody has changed the permissions of the secret $name meanwhile" >&2 && exit 76 ;;
-    esac
-done <<END
+    check_secrets
+    release "$secrets"
+    [ "$PWD" = "$secrets_folder" ] || return 0
+    if is_rolled_back; then
+        doubt_placed || return # Another deploy may have placed the same texts since our rollback, and loses its notes now.
+    else
+        remove_unwanted && rm -f ./.unproven || return
+    fi
+    rm -rf ./.new ./.old ./.own && prune_unproven || return
+    [ -n "$wanted" ] || remove_empty_folder
+}
+
+is_rolled_back() { [ "$back" = 1 ]; }
+
+give_up() {
+    echo "$1 meanwhile" >&2
+    exit 76
+}
+
+# check_secrets: gives up if another deploy has placed or restored other secrets, because it needs what it has kept, or if an owner
+# has changed one.
+check_secrets() {
+    local name owner group mode digest length file
+    wanted=''
+    while read -r name owner group mode digest length file _; do
+        [ -n "$name" ] || continue
+        if ! is_outside "$file"; then
+            wanted="$wanted $name"
+            [ -e "$secrets_folder" ] || give_up 'the host has lost all its secrets'
+        fi
+        if is_rolled_back && [ -e ./.old/again ]; then continue; fi # The old secrets are not those of this deploy.
+        case $(secret_state "$file" "$owner" "$group" "$mode" "$digest" "$length") in
+        changed | missing) give_up "another deploy, or its owner, has changed the secret $name" ;;
+        unproven) is_rolled_back || give_up "another deploy, or its owner, has changed the secret $name" ;;
+        late) is_rolled_back || ! has_accounts "$owner" "$group" || give_up "somebody has changed the permissions of the secret $name" ;;
+        esac
+    done <<END
 $secrets
 END
-release
-[ "$PWD" = "$secrets_folder" ] || exit 0
-[ "$back" = 1 ] || for name in *; do
-    case $known in *" $name "*) ;; *) rm -rf "./$name" || exit ;; esac
-done
-# Another deploy may have placed the same texts since our way back, and loses its notes now.
-if [ "$back" = 1 ]; then doubt_placed; else rm -f ./.unproven; fi || exit
-rm -rf ./.new ./.old ./.own && prune_unproven || exit
-# Without a secret in it the folder goes, unless somebody still is there.
-if [ "$known" = ' ' ] && [ -z "$(ls -A)" ] && cd /; then
+}
+
+remove_unwanted() {
+    local name
+    for name in *; do
+        case "$wanted " in *" $name "*) ;; *) rm -rf "./$name" || return ;; esac
+    done
+}
+
+# remove_empty_folder: the folder stays while somebody is in it.
+remove_empty_folder() {
+    [ -z "$(ls -A)" ] && cd / || return 0
     umount "$secrets_folder" 2>/dev/null
     rmdir "$secrets_folder" 2>/dev/null || :
-fi
+}
+
+tidy

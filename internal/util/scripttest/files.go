@@ -110,6 +110,7 @@ func (h *Host) write(path, text string, mode fs.FileMode) {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
 	h.must(h.files.WriteFile(relative(path), []byte(text), mode))
+	h.must(h.files.Chmod(relative(path), mode)) // whatever the umask is
 	h.own(path)
 }
 
