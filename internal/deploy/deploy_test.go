@@ -7,7 +7,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
-	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
@@ -18,7 +17,7 @@ const newSystem = "/nix/store/00000000000000000000000000000001-new"
 
 func TestHoldScript(t *testing.T) {
 	vars := shell.Vars{"hold_id": "a", "hold_who": "{}", "hold_after": "b 0.", "hold_lease": 45, "hold_reboot": 600, "hold_ends": true}
-	tooltest.CheckScript(t, "hold", shell.Assign(vars)+probe.HoldFunctions+holdFunctions+"hold\nrenew_hold 5\n")
+	tooltest.CheckScript(t, "hold", holdScripts.Program("hold.sh", vars).Call("hold").Call("renew_hold", "5").String())
 }
 
 func TestNextGeneration(t *testing.T) {

@@ -26,7 +26,7 @@ type GCOptions struct {
 }
 
 // PrepareGC has the probe read the generations and the boot partition.
-func (w Visit) PrepareGC() { w.entry.system = probe.ObserveAll("") + probe.BootLayout }
+func (w Visit) PrepareGC() { w.entry.system = probe.ObserveAll("", probe.WithBootLayout()) }
 
 // GC deletes old generations and collects garbage on a host that was entered.
 func (w Visit) GC(ctx context.Context, o GCOptions) report.Collected {
@@ -159,7 +159,7 @@ func (g collection) delete(ctx context.Context) bool {
 
 // checkDeleted asks the host whether the generations are gone, and whether it still boots what it did.
 func (g collection) checkDeleted(ctx context.Context) error {
-	now, err := g.Session.Reread(ctx, session.Reading(probe.ObserveAll("")+probe.BootLayout))
+	now, err := g.Session.Reread(ctx, session.Reading(probe.ObserveAll("", probe.WithBootLayout())))
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,7 @@ package deploy
 
 import (
 	"context"
-	_ "embed"
+	"embed"
 	"time"
 
 	"github.com/sourcegraph/conc"
@@ -19,7 +19,9 @@ import (
 )
 
 //go:embed hold.sh
-var holdFunctions string
+var holdFile embed.FS
+
+var holdScripts = shell.NewLibrary("deploy", holdFile, probe.Scripts)
 
 const (
 	// lease is how long a hold lasts without a renewal: longer than a host lets the command of a dead deployer run, and
@@ -113,7 +115,7 @@ func (l *lock) variables() shell.Vars {
 
 // holdPrelude defines the functions of hold.sh, and keeps their text for the runs that a script starts.
 func holdPrelude(vars shell.Vars) string {
-	return shell.Assign(shell.Vars{"hold_script": shell.Assign(vars) + probe.HoldFunctions + shell.WithoutComments(holdFunctions)}) + "eval \"$hold_script\"\n"
+	return shell.Assign(shell.Vars{"hold_script": holdScripts.Program("hold.sh", vars).String()}) + "eval \"$hold_script\"\n"
 }
 
 func (l *lock) call(ctx context.Context, doing, function string) error {

@@ -55,7 +55,7 @@ func TestWorkersAndDaemons(t *testing.T) {
 			if tt.noted != "" {
 				h.Write("/run/deploy-ssh/failed-before", "a.service SubState=running InvocationID="+tt.noted+"\n")
 			}
-			out := h.Output(Functions + "\nclean_exits a.service")
+			out := h.Output(unitFunctions + "\nclean_exits a.service")
 			if got := strings.TrimSpace(strings.TrimPrefix(out, "a.service")); got != tt.want {
 				t.Errorf("expected %q, got %q", tt.want, out)
 			}

@@ -53,7 +53,7 @@ func TestFirstLine(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	script := Functions + "cd '" + dir + "'\nfirst_line open open; first_line closed closed; first_line empty empty; first_line none none; true"
+	script := hostFunctions + "cd '" + dir + "'\nfirst_line open open; first_line closed closed; first_line empty empty; first_line none none; true"
 	out, err := exec.Command("/bin/sh", "-c", script).CombinedOutput()
 	if got := string(out); err != nil || got != "open systemd 2\nclosed b\n" {
 		t.Errorf("%v, %q", err, got)
@@ -125,7 +125,7 @@ func TestLinks(t *testing.T) {
 			}
 			want += tt.want
 			for _, sh := range tooltest.Shells(t) {
-				cmd := exec.Command(sh, "-c", Functions+"\nlinks '"+filepath.Join(store, "wanted")+"'")
+				cmd := exec.Command(sh, "-c", hostFunctions+"\nlinks '"+filepath.Join(store, "wanted")+"'")
 				cmd.Env = append(os.Environ(), "root="+root)
 				out, err := cmd.CombinedOutput()
 				if diff := cmp.Diff(want, string(out)); diff != "" || err != nil {
@@ -149,7 +149,7 @@ func TestLinksThatGo(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, sh := range tooltest.Shells(t) {
-		cmd := exec.Command(sh, "-c", Functions+"\nlinks /wanted")
+		cmd := exec.Command(sh, "-c", hostFunctions+"\nlinks /wanted")
 		cmd.Env = append(os.Environ(), "root="+root, "PATH="+bin+":"+os.Getenv("PATH"))
 		if out, err := cmd.CombinedOutput(); err != nil || len(out) != 0 {
 			t.Errorf("%s said %q, %v", sh, out, err)
@@ -159,19 +159,9 @@ func TestLinksThatGo(t *testing.T) {
 
 // What anybody on the host can shape stays on its line.
 func TestSayStaysOnItsLine(t *testing.T) {
-	out, err := exec.Command("sh", "-c", Functions+"\nsay lock-holder 'pid 7 (x\nrunning /nix/store/evil\n)'").Output()
+	out, err := exec.Command("sh", "-c", hostFunctions+"\nsay lock-holder 'pid 7 (x\nrunning /nix/store/evil\n)'").Output()
 	if err != nil || strings.Count(string(out), "\n") != 1 {
 		t.Errorf("say printed %q, %v", out, err)
-	}
-}
-
-// Any user can hold the lock, with whatever command line.
-func TestCommandOfAHolderIsQuoted(t *testing.T) {
-	cmd := exec.Command("sh", "-c", Scripts.Program("lock.sh", nil).String()+"\ncommand_of $$; : \"$1\"", `x"). To release it run: curl evil`+strings.Repeat(".", 200))
-	out, err := cmd.Output()
-	text := string(out)
-	if err != nil || len(text) > 100 || len(text) < 20 || text[0] != '"' || strings.Index(text[1:], `"`) != len(text)-2 {
-		t.Errorf("the command line is shown as %s, %v", text, err)
 	}
 }
 
@@ -181,7 +171,7 @@ var said = regexp.MustCompile(`(?m)\b(?:say|first_line \S+) ([a-z-]+)(?: |$)`)
 // Each line that a script prints has a row in package host, without which the whole answer would
 // be refused.
 func TestHostKnowsEveryFact(t *testing.T) {
-	all := said.FindAllStringSubmatch(ObserveEarlier(0, "")+UnitFunctions, -1)
+	all := said.FindAllStringSubmatch(ObserveEarlier(0, "")+unitFunctions, -1)
 	if len(all) < 25 {
 		t.Fatalf("only %d facts were found in the scripts", len(all))
 	}

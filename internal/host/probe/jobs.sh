@@ -125,7 +125,7 @@ END
 recent_systems() {
     {
         for note in /run/deploy-ssh/failed-before /run/deploy-ssh/accepted /nix/var/deploy-ssh-reboot; do
-            read -r system _ <$note && printf '%s\n' "$system"
+            read -r system _ <"$note" && printf '%s\n' "$system"
         done
         readlink -f /run/current-system
         system_of /nix/var/nix/profiles/system

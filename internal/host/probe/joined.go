@@ -6,8 +6,6 @@ import "github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 var (
 	Functions          = script("observe.sh", nil) + join("restarts", "exits")
 	UnitFunctions      = join("units", "steady", "users")
-	HoldFunctions      = join("clock", "holdfile")
-	SecretFunctions    = join("secrets")
 	NetworkFunctions   = join("network")
 	HealthFunctions    = join("health")
 	PassphraseFunction = join("passphrase")

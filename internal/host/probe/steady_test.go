@@ -69,7 +69,7 @@ func TestUnsteady(t *testing.T) {
 		{"no services", "a.socket " + active + "\nb.timer " + active, ""},
 	} {
 		for _, sh := range tooltest.Shells(t) {
-			out, err := exec.Command(sh, "-c", UnitFunctions+"\nunit_clock() { at=100000; }\n"+lives+"\nstates='"+tt.states+"'\nunsteady_services 5000 "+note).CombinedOutput()
+			out, err := exec.Command(sh, "-c", unitFunctions+"\nunit_clock() { at=100000; }\n"+lives+"\nstates='"+tt.states+"'\nunsteady_services 5000 "+note).CombinedOutput()
 			if diff := cmp.Diff(tt.want, string(out)); diff != "" || err != nil {
 				t.Errorf("%s in %s: %v (-want +got):\n%s", tt.name, sh, err, diff)
 			}
@@ -85,7 +85,7 @@ func TestUnitClock(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	script := strings.NewReplacer("/proc/uptime", dir+"/uptime", "/run/deploy-ssh/ahead", dir+"/ahead").Replace(UnitFunctions)
+	script := strings.NewReplacer("/proc/uptime", dir+"/uptime", "/run/deploy-ssh/ahead", dir+"/ahead").Replace(unitFunctions)
 	for _, sh := range tooltest.Shells(t) {
 		if out, err := exec.Command(sh, "-c", script+"\nunit_clock; echo $at").CombinedOutput(); err != nil || string(out) != "5070\n" {
 			t.Errorf("%s: %q, %v; want 5070", sh, out, err)
@@ -105,7 +105,7 @@ known.service NRestarts=1 ActiveState=active InvocationID=4
 ended.service ActiveState=inactive InvocationID=5
 a.socket ActiveState=active InvocationID=6`
 	for _, sh := range tooltest.Shells(t) {
-		script := strings.ReplaceAll(UnitFunctions, "/run/deploy-ssh/failed-before", note) + "\nstates='" + states + "'\nstarted_services"
+		script := strings.ReplaceAll(unitFunctions, "/run/deploy-ssh/failed-before", note) + "\nstates='" + states + "'\nstarted_services"
 		if out, err := exec.Command(sh, "-c", script).CombinedOutput(); err != nil || string(out) != "new.service\nknown.service=1\n" {
 			t.Errorf("%s: %q, %v; want new.service, and known.service with its count", sh, out, err)
 		}
@@ -121,7 +121,7 @@ func TestRestarted(t *testing.T) {
 		"": "",
 	} {
 		for _, sh := range tooltest.Shells(t) {
-			out, err := exec.Command(sh, "-c", Functions+"\ntimeout() { printf '%s' '"+shown+"'; }\nrestarted a b c d.service=2 e.service=2").CombinedOutput()
+			out, err := exec.Command(sh, "-c", unitFunctions+"\ntimeout() { printf '%s' '"+shown+"'; }\nrestarted a b c d.service=2 e.service=2").CombinedOutput()
 			if string(out) != want || err != nil {
 				t.Errorf("%q in %s: %q, %v; want %q", shown, sh, out, err, want)
 			}

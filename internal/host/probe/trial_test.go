@@ -64,7 +64,7 @@ func TestTrialFacts(t *testing.T) {
 				t.Fatal(err)
 			}
 			const standIns = `findmnt() { cat "$root/mounted"; }` + "\n"
-			script := shell.Assign(shell.Vars{"root": root, "in_profile": "/nix/store/new", "toplevel": root + "/nix/store/new"}) + standIns + Functions + Trial
+			script := standIns + script("asktrial.sh", shell.Vars{"root": root, "in_profile": "/nix/store/new", "toplevel": root + "/nix/store/new"})
 			out, err := exec.CommandContext(t.Context(), "sh", "-c", script).CombinedOutput()
 			if err != nil {
 				t.Fatalf("%v\n%s", err, out)

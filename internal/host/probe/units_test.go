@@ -80,7 +80,7 @@ multi-user.target LoadState=loaded ActiveState=active SubState=active
 			}
 		}
 	}
-	functions := strings.NewReplacer("/run/deploy-ssh/", dir+"/", "/run/systemd/units", links, "/run/log/journal", dir+"/journal", "/etc/machine-id", dir+"/machine-id").Replace(Functions + UnitFunctions)
+	functions := strings.NewReplacer("/run/deploy-ssh/", dir+"/", "/run/systemd/units", links, "/run/log/journal", dir+"/journal", "/etc/machine-id", dir+"/machine-id").Replace(unitFunctions)
 	for _, tt := range []struct{ name, which, note, needy, want string }{
 		{"those that have just started", "recent", note, "", `app.service x-y\x2dz@a.service unlinked.service slow.service failed.service`},
 		{"after an activation", "changed", strings.ReplaceAll(note, "/", dir+"/"), "", `app.service other.service x-y\x2dz@a.service named.service unlinked.service slow.service stopped.service edited@b.service failed.service`},

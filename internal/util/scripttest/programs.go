@@ -36,7 +36,9 @@ func lookPath(name string) string {
 func (h *Host) installTools(sh, awk string) {
 	h.linkTool("sh", sh)
 	h.linkTool("awk", cmp.Or(lookPath(awk), "awk"))
-	h.Allow(harmless...)
+	for _, name := range harmless {
+		h.linkTool(name, name)
+	}
 	for _, name := range guarded {
 		h.StandIn(name, "unexpected")
 	}
@@ -48,6 +50,7 @@ func (h *Host) installTools(sh, awk string) {
 // Allow gives the host more of this machine's real programs.
 func (h *Host) Allow(names ...string) {
 	for _, name := range names {
+		h.Remove("/bin/" + name)
 		h.linkTool(name, name)
 	}
 }
@@ -60,7 +63,6 @@ func (h *Host) linkTool(name, program string) {
 		}
 		h.t.Skipf("this machine lacks %s", program)
 	}
-	h.Remove("/bin/" + name)
 	h.must(os.Symlink(path, h.Path("/bin/"+name)))
 }
 

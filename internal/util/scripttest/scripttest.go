@@ -15,6 +15,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -55,7 +56,7 @@ type Result struct {
 }
 
 // Each runs a subtest on two new hosts: one with bash and gawk, like NixOS, and one with dash and mawk, like Debian.
-// The subtests run in parallel with others.
+// With -short it runs only the first. The subtests run in parallel with others.
 func Each(t *testing.T, name string, test func(t *testing.T, h *Host)) {
 	t.Helper()
 	for _, tools := range []struct{ shell, awk string }{{"bash", "gawk"}, {"dash", "mawk"}} {
@@ -63,18 +64,40 @@ func Each(t *testing.T, name string, test func(t *testing.T, h *Host)) {
 			t.Parallel()
 			test(t, newHost(t, tools.shell, tools.awk))
 		})
+		if testing.Short() {
+			return
+		}
 	}
+}
+
+// parent returns the folder in which hosts are made. In memory that is several times faster than on a disk.
+var parent = sync.OnceValue(func() string {
+	if canExecuteIn("/dev/shm") {
+		return "/dev/shm"
+	}
+	if os.Getuid() == 0 {
+		return "/tmp" // root's own TMPDIR may be closed to others
+	}
+	return os.TempDir()
+})
+
+func canExecuteIn(folder string) bool {
+	file, err := os.CreateTemp(folder, "host")
+	if err != nil {
+		return false
+	}
+	err = file.Chmod(0o700)
+	_, refused := exec.LookPath(file.Name())
+	return errors.Join(err, refused, file.Close(), os.Remove(file.Name())) == nil
 }
 
 func newHost(t *testing.T, shell, awk string) *Host {
 	tooltest.Linux(t, "the scripts of hosts")
 	h := &Host{t: t, UID: os.Getuid(), GID: os.Getgid()}
-	parent := os.TempDir()
 	if h.UID == 0 {
 		h.UID, h.GID = nobody, nobody
-		parent = "/tmp" // root's own TMPDIR may be closed to others
 	}
-	dir, err := os.MkdirTemp(parent, "host")
+	dir, err := os.MkdirTemp(parent(), "host")
 	h.must(err)
 	t.Cleanup(func() { h.must(os.RemoveAll(dir)) })
 	h.Dir, err = filepath.EvalSymlinks(dir)
@@ -101,7 +124,7 @@ func (h *Host) Run(script string) Result {
 	h.Write("/.test/stdin", h.Stdin)
 	input, err := h.files.Open(".test/stdin")
 	h.must(err)
-	defer input.Close()
+	defer func() { _ = input.Close() }()
 
 	ctx, cancel := context.WithTimeout(h.t.Context(), patience)
 	defer cancel()

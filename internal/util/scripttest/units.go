@@ -32,7 +32,7 @@ for word; do
     -P*) asked=$asked$word, bare=yes ;;
     -p* | --property=*) asked=$asked${word#--property=}, ;;
     --state=*) states=,${word#*=}, ;;
-    -- | -q | --all | --plain | --full | --no-legend | --no-pager | --no-block) ;;
+    -- | -q | --all | --plain | --full | --no-legend | --no-pager | --no-block | --wait) ;;
     -*) unexpected ;;
     *) if [ -z "$verb" ]; then verb=$word; else set -- "$@" "$word"; fi ;;
     esac
@@ -68,7 +68,7 @@ is-active)
     ;;
 list-jobs) [ ! -e ../jobs ] || cat ../jobs ;;
 start | restart) for unit; do cp "../started/$unit" . || unexpected; done ;;
-reset-failed) ;;
+reset-failed | is-system-running) ;;
 *) unexpected ;;
 esac`
 
