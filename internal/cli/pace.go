@@ -20,14 +20,14 @@ func describeRollout(p rollout.Policy, plan []report.Planned, changing []string)
 	if len(changing) < 2 {
 		return ""
 	}
-	counted := slices.DeleteFunc(slices.Clone(plan), func(n report.Planned) bool { return n.Verdict == verdict.Skipped })
-	var canaries, idle []string
-	for _, n := range counted[:min(p.Canary, len(counted))] {
-		canaries = append(canaries, n.Node)
-		if n.Verdict == verdict.Unchanged {
-			idle = append(idle, n.Node)
-		}
+	// A node that keeps its system tests nothing for one that gets a new one.
+	canaries := slices.DeleteFunc(slices.Clone(changing), func(node string) bool {
+		return slices.ContainsFunc(plan, func(n report.Planned) bool { return n.Node == node && n.Verdict != "" })
+	})
+	if len(canaries) == 0 {
+		canaries = changing
 	}
+	canaries = canaries[:min(p.Canary, len(canaries))]
 	rest := slices.DeleteFunc(slices.Clone(changing), func(node string) bool { return slices.Contains(canaries, node) })
 	pace := "one at a time, starting with " + append(rest, "")[0]
 	switch {
@@ -35,6 +35,8 @@ func describeRollout(p rollout.Policy, plan []report.Planned, changing []string)
 		pace = rest[0]
 	case p.Chosen() == rollout.Lockstep:
 		pace = "all in lockstep"
+	case p.AtOnce() >= len(rest) && len(rest) == 2:
+		pace = "both at once"
 	case p.AtOnce() >= len(rest):
 		pace = fmt.Sprintf("all %d at once", len(rest))
 	case p.AtOnce() > 1:
@@ -45,11 +47,8 @@ func describeRollout(p rollout.Policy, plan []report.Planned, changing []string)
 	}
 	var parts []string
 	if len(canaries) > 0 {
-		first := "canary " + screen.SomeNodes(canaries) + " first"
-		if len(idle) == len(canaries) {
-			first += " (no change, so it tests nothing)"
-		}
-		parts, pace = append(parts, first), "then "+pace
+		parts = append(parts, "canary "+screen.SomeNodes(canaries)+" first")
+		pace = "then " + pace
 	}
 	if len(rest) > 0 {
 		parts = append(parts, pace)

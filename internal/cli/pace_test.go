@@ -20,7 +20,7 @@ func TestDescribeRollout(t *testing.T) {
 		{rollout.Policy{Canary: 1, Parallel: 8}, "db a b c", "Rollout: canary db first; then all 3 at once."},
 		{rollout.Policy{Canary: 1}, "db a", "Rollout: canary db first; then a."},
 		{rollout.Policy{Canary: 9}, "db a b c", "Rollout: canary db, a, b, c first."},
-		{rollout.Policy{Canary: 1, Parallel: 2}, "a b c", "Rollout: canary db first (no change, so it tests nothing); then 2 at a time, starting with a, b; a failure doesn't stop the rest."},
+		{rollout.Policy{Canary: 1, Parallel: 2}, "a b c", "Rollout: canary a first; then both at once."},
 	} {
 		var plan []report.Planned
 		for _, node := range []string{"db", "a", "b", "c"} {

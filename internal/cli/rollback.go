@@ -21,11 +21,13 @@ marks the target, and --to chooses another one. No system is built or copied.
 
 Each rollback goes one system further back, with these exceptions. After an automatic
 rollback, the first one leaves the host where it is. A host that you don't name stays if
-this machine's last deploy didn't change it, or if it has already left that deploy's
+the last deploy didn't change it, or if it has already left that deploy's
 system and other selected hosts have not.
 
 --run undoes one deploy: each host that it changed returns to the system and profiles that
 it had before. Hosts that were deployed since are left alone. It is safe to repeat.
+Without a value it means this machine's last deploy. If there is none, or the hosts show a
+newer one, it refuses and names that one; --run=RUN works on any machine.
 
 Secrets that a failed deploy replaced are restored too. With --target-host, you need no flake.`,
 		Example: `  deploy-ssh rollback --run
@@ -58,7 +60,7 @@ Secrets that a failed deploy replaced are restored too. With --target-host, you 
 	f.addNoSecrets("don't upload secrets again after a reboot, for example if you don't have the decryption key")
 	cmd.Flags().Lookup("goal").Usage = "how far to go: dry-activate, test, boot or switch"
 	cmd.Flags().Var(count{&f.Generation, 0}, "to", "roll back to this `GENERATION` number (default: the last good one before the present system)")
-	cmd.Flags().String("run", "", "undo the last deploy that changed a host, or `RUN`: a name from \"deploy-ssh history\", or a report file")
+	cmd.Flags().String("run", "", "undo this machine's last deploy that changed a host, or `RUN`: the name of any machine's run, or a report file")
 	cmd.Flags().Lookup("run").NoOptDefVal = lastRun
 	cmd.Flags().BoolVar(&f.TakeOver, "force-unlock", false, "take the lock from a deploy that is in progress instead of waiting, and stop its switch; that deploy makes no further changes")
 	return cmd

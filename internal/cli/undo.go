@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
@@ -20,18 +21,12 @@ import (
 // lastRun is the value of a bare --run.
 const lastRun = "last"
 
-// withoutReport ends an error about a run that this machine doesn't know.
-const withoutReport = "\n  if another machine deployed, pass its report with --run=FILE\n  or leave out --run, and name the nodes to roll back"
-
-var (
-	runName    = regexp.MustCompile(`^\d{8}T\d{6}[.-][0-9a-fZ-]+$`)
-	reportFile = regexp.MustCompile(`\.jsonl(\.part)?$`)
-)
+var reportFile = regexp.MustCompile(`\.jsonl(\.part)?$`)
 
 // checkRun refuses a --run that contradicts the rest of the command line.
 func (f *mapFlags) checkRun(args []string) error {
 	value, _ := f.set.GetString("run")
-	stray := slices.IndexFunc(args, func(word string) bool { return runName.MatchString(word) || reportFile.MatchString(word) })
+	stray := slices.IndexFunc(args, func(word string) bool { return host.IsRunName(word) || reportFile.MatchString(word) })
 	switch {
 	case !f.given("run"):
 	case value == "": // as from a variable that is not set
@@ -56,16 +51,18 @@ func (f *mapFlags) findRunToUndo(p Process, out *output) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("--run: %w", err)
+	case !run.HasReport(): // the hosts may know it
 	case run.Verb == string(pipeline.Rollback):
 		return fmt.Errorf("--run: the run %s is a rollback; to undo that, deploy again or use --to", run.Name)
-	case !report.ChangesHosts(run.Goal) || len(run.Changed()) == 0:
+	case !report.ChangesHosts(run.Goal) || len(out.history.ChangedBy(run)) == 0:
 		return fmt.Errorf("--run: the run %s changed no host, so there is nothing to undo", run.Name)
 	case run.Running:
 		return fmt.Errorf("--run: the run %s is still deploying; stop it with Ctrl-C first, or it would go on to other hosts", run.Name)
 	}
 	f.Undo = &run
+	f.UndoesLast = value == lastRun
 	for i, flag := range f.Call.Flags {
-		if flag.Name == "run" && value == lastRun { // by the time of a retry, the last deploy may be another one
+		if flag.Name == "run" && f.UndoesLast && run.HasReport() { // by the time of a retry, the last deploy may be another one
 			f.Call.Flags[i].Words = []string{"--run=" + run.Name}
 		}
 	}
@@ -74,12 +71,10 @@ func (f *mapFlags) findRunToUndo(p Process, out *output) error {
 
 func (f *mapFlags) readRun(p Process, ofMap pipeline.History, value string) (history.Run, error) {
 	if value == lastRun {
-		if run, found := ofMap.LastDeploy(); found {
-			return run, nil
-		}
-		return history.Run{}, errors.New("this machine has no report of a deploy of this map that changed a host" + withoutReport)
+		run, _ := ofMap.LastDeploy()
+		return run, nil
 	}
-	if !runName.MatchString(value) {
+	if !host.IsRunName(value) {
 		run, err := history.ReadFile(p.path(value))
 		if errors.Is(err, fs.ErrNotExist) {
 			return run, fmt.Errorf("%q is neither a file nor the name of a run; deploy-ssh history lists the runs", value)
@@ -99,7 +94,7 @@ func (f *mapFlags) readRun(p Process, ofMap pipeline.History, value string) (his
 	}
 	head, err := findRun(dir, heads, value)
 	if err != nil {
-		return head, fmt.Errorf("%w%s", err, withoutReport)
+		return history.Run{Name: value}, nil
 	}
 	runs, err := history.Load(dir, head)
 	if len(runs) == 0 {
@@ -108,17 +103,17 @@ func (f *mapFlags) readRun(p Process, ofMap pipeline.History, value string) (his
 	return runs[0], nil
 }
 
-// offerUndo returns the command that undoes a failed deploy of several nodes; nil if there is nothing to undo, or no report of it.
+// offerUndo returns the command that undoes a failed deploy of several nodes; nil if there is nothing to undo.
 // After rollback --run, it offers the rest of a deploy that took several runs.
 func (f *mapFlags) offerUndo(out *output, results []report.Result) *report.UndoOffer {
-	if f.Undo != nil && f.Goal.ChangesHosts() {
+	if f.Undo != nil && f.Goal.ChangesHosts() && slices.ContainsFunc(results, func(r report.Result) bool { return r.Verdict != verdict.Refused }) {
 		name, nodes := out.history.ContinuedBy(*f.Undo)
 		rebooted := slices.ContainsFunc(results, func(r report.Result) bool { return r.Rebooted })
 		if line := f.Call.UndoRun(name, rebooted); len(nodes) > 0 && line != "" {
 			return &report.UndoOffer{Nodes: nodes, Line: line, Earlier: true}
 		}
 	}
-	if f.Verb != pipeline.Apply || !f.Goal.ChangesHosts() || len(results) < 2 || out.kept == nil {
+	if f.Verb != pipeline.Apply || !f.Goal.ChangesHosts() || len(results) < 2 {
 		return nil
 	}
 	var undo report.UndoOffer
@@ -131,7 +126,7 @@ func (f *mapFlags) offerUndo(out *output, results []report.Result) *report.UndoO
 			undo.Nodes = append(undo.Nodes, r.Node)
 		}
 	}
-	undo.Line = f.Call.UndoRun(out.kept.Name(), rebooted)
+	undo.Line = f.Call.UndoRun(history.NameAt(out.began), rebooted)
 	if !failed || len(undo.Nodes) == 0 || undo.Line == "" {
 		return nil
 	}

@@ -19,14 +19,11 @@ func TestMistakesWithRun(t *testing.T) {
 		}
 	}
 	for line, want := range map[string]string{
-		"--run":                        "no report of a deploy",
 		"--run=":                       "is empty",
 		"--run --to 3":                 "can't be used with --to",
 		"--run --retry-failed":         "doesn't need --retry-failed",
 		"--run 20260131T120000.000Z-1": "--run=20260131T120000.000Z-1",
 		"--run ./ci/run.jsonl":         "--run=./ci/run.jsonl",
-		"--run=20260131T120000.000Z-1": "there is no report",
-		"--run=20260131T120000.000Z-2": "--run=FILE",
 		"--run=yesterday":              "neither a file nor",
 		"--run=DIR":                    "not a report",
 		"--run=DIR/stream":             "not a report",

@@ -2,6 +2,8 @@ package deploy
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"time"
 
 	"github.com/sourcegraph/conc/panics"
@@ -10,13 +12,16 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 )
 
-// Watcher reads a host after its deploy has succeeded. It changes nothing there, and takes no lock.
+// Watcher reads a host after its deploy has succeeded. It takes no lock, and writes only how the watch has ended.
 type Watcher struct {
-	worker    *Worker
-	aftermath *record.Aftermath
+	worker      *Worker
+	aftermath   *record.Aftermath
+	knowsGuards bool
 }
 
 // Watcher returns nil if the finished deploy has left nothing to watch. For earlier, see [record.NewAftermath].
@@ -28,11 +33,42 @@ func (w *Worker) Watcher(earlier func(node string) *report.LateFailure) *Watcher
 	if w.Session.Remote != nil {
 		w.Session.Remote.Prepend("") // the functions with which scripts take the lock
 	}
-	return &Watcher{w, aftermath}
+	return &Watcher{worker: w, aftermath: aftermath, knowsGuards: aftermath.Earlier == nil}
 }
 
-// FailedEarlier reports whether the host's system has had a late failure in an earlier run.
-func (w *Watcher) FailedEarlier() bool { return w.aftermath.Earlier != nil }
+// Resumes reports whether the watch continues that of an earlier run, which has failed or not finished.
+func (w *Watcher) Resumes() bool { return w.aftermath.Earlier != nil }
+
+// ResumesRevision reports whether that run has deployed the same change as this one, so that the host has tested it.
+func (w *Watcher) ResumesRevision() bool { return w.aftermath.ResumesRevision() }
+
+// IsMarked reports whether the host has to be told when its watch has passed.
+func (w *Watcher) IsMarked() bool { return w.aftermath.IsMarked() }
+
+// Notes describe the trouble that has not counted as a failure.
+func (w *Watcher) Notes() []string { return w.aftermath.Notes() }
+
+// Pass has a marked host remember that its watch has ended well.
+func (w *Watcher) Pass(ctx context.Context) error {
+	if !w.IsMarked() {
+		return nil
+	}
+	return w.recordEnd(ctx)
+}
+
+// recordEnd adds the end of the watch to the host's history, also after an interrupt.
+func (w *Watcher) recordEnd(ctx context.Context) (err error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), historyLimit)
+	defer cancel()
+	for _, end := range w.aftermath.Ends(w.worker.ID) {
+		if end.Profile == nil {
+			err = errors.Join(err, activate.RecordKept(ctx, w.worker.Session.Remote, end.Change.JSON()))
+		} else {
+			err = errors.Join(err, w.worker.profiles.AddToHistory(ctx, *end.Profile, end.Change))
+		}
+	}
+	return err
+}
 
 // Check reads the host once, over a new connection if necessary. The error is that of ctx: a reading that was cut off proves nothing.
 func (w *Watcher) Check(ctx context.Context, rules record.WatchRules) (record.Health, error) {
@@ -57,7 +93,13 @@ func (w *Watcher) read(ctx context.Context, rules record.WatchRules) (now record
 	if err == nil && w.aftermath.NeedsHistory(now.Host, rules) {
 		now.Host, err = w.worker.Session.Read(ctx, w.worker.historyReading())
 	}
+	if err == nil && w.worker.system != nil && w.aftermath.NeedsAllUnits(now.Host) {
+		now.AllUnits, err = w.worker.Session.Read(ctx, session.Reading(probe.ObserveUnits(w.worker.Record.Plan().ToBoot())))
+	}
 	if err != nil {
+		return now, err
+	}
+	if err := w.askGuards(ctx); err != nil {
 		return now, err
 	}
 	var checks []nodemap.Check
@@ -68,14 +110,36 @@ func (w *Watcher) read(ctx context.Context, rules record.WatchRules) (now record
 	return now, err
 }
 
-// Explain asks the host for the cause of a failure and for the target of a rollback, and returns the failure's record.
+// askGuards drops the checks that don't apply to the host. The deploy before a resumed watch may have taken no step.
+func (w *Watcher) askGuards(ctx context.Context) error {
+	if w.knowsGuards {
+		return nil
+	}
+	seen := map[string]steps.Seen{}
+	if err := w.worker.steps.inquire(ctx, seen, agenda{guards: w.aftermath.Checks, copied: true}); err != nil {
+		return err
+	}
+	w.knowsGuards = true
+	w.aftermath.Checks = slices.DeleteFunc(w.aftermath.Checks, func(step nodemap.Step) bool {
+		guard := seen[step.Name].Guard
+		return guard != nil && guard.Err == nil && !guard.Holds
+	})
+	return nil
+}
+
+// Explain has the host remember a failure, asks it for the cause and for the target of a rollback, and returns the failure's record.
 func (w *Watcher) Explain(ctx context.Context, failed record.FailedLate) *report.LateFailure {
 	w.worker.Record.Add(failed)
+	var unrecorded error
 	w.worker.contain(func() {
+		unrecorded = w.recordEnd(ctx)
 		w.worker.diagnose(ctx)
 		w.worker.readHistory(ctx)
 	})
 	late := w.aftermath.Judge(w.worker.tools.Call)
+	if unrecorded != nil {
+		late.Reason += "\nthe host could not record this failure, so a later rollback may return to this system: " + unrecorded.Error()
+	}
 	late.Time = time.Now()
 	return late
 }

@@ -282,7 +282,7 @@ func (r *Run) first() []*task {
 	if len(r.counted) == 0 || r.lockstep() {
 		return nil
 	}
-	first := r.counted[:min(probesAhead, r.fleet.Rollout.Waves(len(r.counted))[0].To)]
+	first := r.counted[:min(probesAhead, r.fleet.Rollout.NextWave(0, len(r.counted), r.fleet.Rollout.Canary).To)]
 	return slices.DeleteFunc(slices.Clone(first), func(t *task) bool { return t.foregone != nil })
 }
 

@@ -34,7 +34,7 @@ type Fleet struct {
 	Offline Offline
 	// Rollout says how many nodes go at once, and when no more start.
 	Rollout rollout.Policy
-	// FailedLate, if not nil, finds the late failure of a node in earlier runs that no deploy has resolved.
+	// FailedLate, if not nil, finds the late failure of a node in the reports, for a host that has no record of its watch.
 	FailedLate func(node string) *report.LateFailure
 	// Evaluation is nil unless other machines evaluate systems.
 	Evaluation *Evaluation
@@ -54,12 +54,16 @@ type task struct {
 	job job.Job
 	// position is its place in the list, and place that among the nodes that the rollout counts, both from 0.
 	position, place int
+	// isCanary says that its failure stops the rollout, and isSought that it is probed ahead in search of canaries.
+	isCanary, isSought bool
 	// foregone, if not nil, is how it ends without being contacted.
 	foregone *verdict.Decision
 	// awaits are the nodes that must end first.
 	awaits []*task
 	// result is nil until it has ended. [Run.mu] guards it.
 	result *report.Result
+	// handover is nil unless its steps have acted, or may be acting. [Run.mu] guards it.
+	handover *record.Handover
 	// lifetime ends its work ahead of its turn.
 	lifetime context.Context
 	release  context.CancelFunc

@@ -35,6 +35,8 @@ type modelHost struct {
 	// commit is the last one whose deploy changed the host, and changedAt the number of the last event that did.
 	commit    *modelCommit
 	changedAt int
+	// last is the last run that changed it.
+	last *modelRun
 }
 
 func (h *modelHost) current() string { return cmp.Or(h.failing, h.good[len(h.good)-1]) }
@@ -59,9 +61,9 @@ type fleetWeek struct {
 	random *rand.Rand
 	hosts  []*modelHost
 	unused []string
-	// runs are all deploys, and ours those of the operator's own machine, the newest first.
-	runs, ours []*modelRun
-	story      []string
+	// runs are all deploys, the newest first.
+	runs  []*modelRun
+	story []string
 }
 
 func (w *fleetWeek) tell(format string, args ...any) {
@@ -104,6 +106,8 @@ func (w *fleetWeek) deploy(c *modelCommit, hosts []*modelHost, flawed bool) *mod
 	run := &modelRun{commit: c, at: len(w.story), before: map[string]string{}}
 	run.report.Head = history.Head{Verb: "apply", Goal: "switch", Time: time.Now(), Origin: history.Origin{Revision: &c.revision}}
 	f, nodes := w.fleetWith(nil), nodesOfHosts(hosts)
+	run.report.Name = history.NameAt(time.Now())
+	f.RunRecord = &host.RunRecord{ID: run.report.Name, Commit: c.revision.Commit}
 	f.Rollout.Canary, f.Checkout = w.random.IntN(2), &checkout.Checkout{}
 	f.Source = &job.Source{Deployer: host.Deployer{Machine: "elsewhere"}, Revisions: map[string]*host.Revision{}}
 	for i, h := range hosts {
@@ -129,6 +133,7 @@ func (w *fleetWeek) deploy(c *modelCommit, hosts []*modelHost, flawed bool) *mod
 			continue
 		}
 		run.before[h.name], h.commit, h.changedAt, h.restored = h.current(), c, run.at, h.runs != system
+		h.last = run
 		if h.profile == system {
 			h.good, h.failing = append(h.good, system), ""
 		} else if h.runs == system {
@@ -138,9 +143,6 @@ func (w *fleetWeek) deploy(c *modelCommit, hosts []*modelHost, flawed bool) *mod
 	w.runs = slices.Insert(w.runs, 0, run)
 	return run
 }
-
-// keep saves the report of a run on the operator's machine.
-func (w *fleetWeek) keep(run *modelRun) { w.ours = slices.Insert(w.ours, 0, run) }
 
 // deployWithEarlierRelease leaves no history on the hosts, and no ids in the report.
 func (w *fleetWeek) deployWithEarlierRelease() {
@@ -153,7 +155,6 @@ func (w *fleetWeek) deployWithEarlierRelease() {
 	for _, h := range w.hosts {
 		h.touch(func() { h.changes = nil })
 	}
-	w.keep(run)
 }
 
 // rollBack runs a rollback as the pipeline does.
@@ -199,14 +200,27 @@ func (w *fleetWeek) stepBack(h *modelHost) bool {
 	return true
 }
 
-// spares reports whether a rollback that doesn't name the host should leave it alone.
+// misses reports whether a run selected the host after its last change, and has no part in what it runs.
+func (w *fleetWeek) misses(run *modelRun, h *modelHost) bool {
+	broughtByCommit := slices.ContainsFunc(w.runs, func(other *modelRun) bool {
+		return other.commit == run.commit && other.before[h.name] != "" && run.commit.systems[h.name] == h.current()
+	})
+	return slices.Contains(run.report.Nodes, h.name) && h.changedAt < run.at && !broughtByCommit && h.failing == ""
+}
+
+// awaitsRollback reports whether the host's next rollback is about its last run.
+func (h *modelHost) awaitsRollback() bool {
+	return h.restored || h.current() == h.commit.systems[h.name]
+}
+
+// spares reports whether a rollback that doesn't name the host should leave it alone, on a machine without reports.
 func (w *fleetWeek) spares(h *modelHost) bool {
-	for _, run := range w.ours {
-		if slices.ContainsFunc(run.report.Results, func(r report.Result) bool { return r.Verdict != verdict.Unchanged }) {
-			return slices.Contains(run.report.Nodes, h.name) && h.changedAt < run.at && h.commit != run.commit && h.failing == ""
-		}
+	recorded := w.runs[:len(w.runs)-1] // the first one was an earlier release's
+	if slices.ContainsFunc(recorded, func(run *modelRun) bool { return len(run.before) > 0 && w.misses(run, h) }) {
+		return true
 	}
-	return false
+	hasLeft := slices.Contains(recorded, h.last) && !h.awaitsRollback() && h.failing == ""
+	return hasLeft && slices.ContainsFunc(w.hosts, func(other *modelHost) bool { return other.commit == h.commit && other.awaitsRollback() })
 }
 
 // undo takes a run back, twice.
@@ -225,7 +239,11 @@ func (w *fleetWeek) undo(run *modelRun) {
 		}
 		succeeds[h.name] = h.current() == run.before[h.name]
 	}
-	w.expect(job.Rollback{Undo: changed}, hosts, succeeds)
+	back := job.Rollback{Undo: changed}
+	if run != w.runs[len(w.runs)-1] && w.random.IntN(2) == 0 {
+		back.UndoByName(run.report.Name, nodesOfHosts(hosts))
+	}
+	w.expect(back, hosts, succeeds)
 	time.Sleep(time.Minute)
 	w.expect(job.Rollback{Undo: changed}, hosts, succeeds)
 	for _, h := range hosts {
@@ -236,29 +254,24 @@ func (w *fleetWeek) undo(run *modelRun) {
 }
 
 var fleetEvents = map[string]func(*fleetWeek){
-	"deploy":               func(w *fleetWeek) { w.keep(w.deploy(w.newCommit(), w.some(), true)) },
-	"deploy a good commit": func(w *fleetWeek) { w.keep(w.deploy(w.newCommit(), w.hosts, false)) },
-	"a colleague deploys":  func(w *fleetWeek) { w.deploy(w.newCommit(), w.some(), true) },
+	"deploy":               func(w *fleetWeek) { w.deploy(w.newCommit(), w.some(), true) },
+	"deploy a good commit": func(w *fleetWeek) { w.deploy(w.newCommit(), w.hosts, false) },
 	"deploy in two runs": func(w *fleetWeek) {
 		c := w.newCommit()
-		first := w.deploy(c, w.hosts[:1], false)
-		if w.random.IntN(2) == 0 { // otherwise only the host knows
-			w.keep(first)
-		}
+		w.deploy(c, w.hosts[:1], false)
 		time.Sleep(time.Minute)
 		w.story = append(w.story, "and the rest")
-		w.keep(w.deploy(c, w.hosts, true))
+		w.deploy(c, w.hosts, true)
 	},
 	"rollback --all": func(w *fleetWeek) {
 		succeeds := map[string]bool{}
 		for _, h := range w.hosts {
-			succeeds[h.name] = w.spares(h) || w.stepBack(h)
+			succeeds[h.name] = w.spares(h)
 		}
-		var reports []history.Run
-		for _, run := range w.ours {
-			reports = append(reports, run.report)
+		for _, h := range w.hosts {
+			succeeds[h.name] = succeeds[h.name] || w.stepBack(h)
 		}
-		w.expect(job.Rollback{Missed: history.Missed(slices.Values(reports), nodesOfHosts(w.hosts))}, w.hosts, succeeds)
+		w.expect(job.Rollback{Unnamed: []string{"a", "b", "c"}}, w.hosts, succeeds)
 	},
 	"rollback by name": func(w *fleetWeek) {
 		hosts, succeeds := w.some(), map[string]bool{}

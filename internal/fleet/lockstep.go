@@ -41,6 +41,7 @@ func (b *barriers) advance() { b.next, _ = b.resume() }
 func (r *Run) deployInLockstep(ctx context.Context, group, tasks []*task) {
 	var going []*barriers
 	for _, t := range tasks {
+		r.markIfWatched(t)
 		b := &barriers{task: t}
 		b.resume, _ = iter.Pull(func(pause func(job.Phase) bool) {
 			b.pause = pause
@@ -57,6 +58,7 @@ func (r *Run) deployInLockstep(ctx context.Context, group, tasks []*task) {
 		sideBySide(takers, atOnce, func(b *barriers) {
 			b.early.skipTo(ownTurn)
 			b.stop = stop
+			r.beginHandover(b.task, phase)
 			b.advance()
 		})
 		for _, b := range takers {

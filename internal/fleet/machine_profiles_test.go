@@ -291,9 +291,7 @@ func (p *fakeProfile) describe(f *factLines, c profileCall) {
 		pkg := p.generations[number]
 		f.sayIf(c.vars.is("history"), "past", fmt.Sprint(number, " ", 946000000+number, " ", pkg, " ", p.stamps[pkg]))
 	}
-	if c.vars.is("history") {
-		f.say("change", p.changes...)
-	}
+	f.say("change", p.changes...)
 	f.say("read", "yes")
 }
 
@@ -314,8 +312,10 @@ func (m *member) actOnProfile(ctx context.Context, c profileCall, output io.Writ
 	var f factLines
 	seen := -1
 	err := m.exchange(ctx, "profile "+c.verb+" "+c.name, func() error {
-		if err := m.takeHold(); err != nil {
-			return err
+		if !strings.Contains(c.vars["change"], `"purpose":"watch"`) { // the watch takes no lock
+			if err := m.takeHold(); err != nil {
+				return err
+			}
 		}
 		m.answerProfile(&f, c)
 		f.WriteString(m.identified())

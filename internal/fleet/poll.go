@@ -30,6 +30,13 @@ type watch struct {
 	trouble string
 	// late is nil unless the node has failed after its result.
 	late *report.LateFailure
+	// readAt is when the host was last known to be healthy, and hasPassed says that it has been watched for as long as the rollout asks.
+	readAt    time.Time
+	hasPassed bool
+	// isAwaited is set while a node that depends on this one waits for its reading.
+	isAwaited bool
+	// amendments are the records of the watch. [Run.mu] guards them.
+	amendments []report.Record
 	// closed is that of the last [Run.disconnect].
 	closed chan struct{}
 }
@@ -80,6 +87,9 @@ func (p *round) follow(ctx context.Context, t *task) {
 		health, err := p.read(ctx, t)
 		done := err != nil || health.Over || (isLast && !health.Pending)
 		if done && p.ending {
+			if err == nil && !health.Over && !health.Unread {
+				p.notePassed(ctx, t)
+			}
 			p.disconnect(t)
 		} else if done || !(p.keepsOpen || health.Pending) {
 			p.closeUnlessNeeded(ctx, t)
@@ -112,13 +122,12 @@ func (p *round) follow(ctx context.Context, t *task) {
 // read reads a host once, and reports what has changed.
 func (p *round) read(ctx context.Context, t *task) (record.Health, error) {
 	mustAnswer := p.mustAnswer(ctx, t)
-	isCanary := t.place < p.fleet.Rollout.Canary
-	isRoutine := p.ending && t.trouble == "" && !isCanary
+	isRoutine := p.ending && t.trouble == "" && !t.isCanary && !t.watcher.IsMarked()
 	if isRoutine && !t.Session.Alive() && t.Session.MayNeedTouch(ctx) {
 		p.endWatch(t, "not checked again at the end, because a new login may need a touch of your security key")
 		return record.Health{Over: true}, nil
 	}
-	health, err := t.watcher.Check(ctx, record.WatchRules{MustAnswer: mustAnswer, IsCanary: isCanary && mustAnswer, OwnDeploys: p.ids})
+	health, err := t.watcher.Check(ctx, record.WatchRules{MustAnswer: mustAnswer, IsCanary: t.isCanary && mustAnswer, OwnDeploys: p.ids, Handovers: p.handoversTo(t)})
 	switch {
 	case err != nil:
 		return health, err
@@ -139,13 +148,16 @@ func (p *round) read(ctx context.Context, t *task) (record.Health, error) {
 		t.Log.Line(report.Watch, "healthy again")
 	}
 	t.trouble = health.Trouble
+	if health.Trouble == "" {
+		t.readAt = time.Now()
+	}
 	return health, nil
 }
 
-// mustAnswer reports whether a stop rule still relies on the host. In a rollback, an unreachable host stops nothing.
+// mustAnswer reports whether a stop rule or a dependent node still relies on the host. In a rollback, an unreachable host stops nothing.
 func (r *Run) mustAnswer(ctx context.Context, t *task) bool {
 	policy := r.fleet.Rollout
-	reliedOn := t.place < policy.Canary || (policy.MaxFailures.Given && !t.job.Node.MaySkip)
+	reliedOn := t.isCanary || ((policy.MaxFailures.Given || t.isAwaited) && !t.job.Node.MaySkip)
 	return reliedOn && t.job.Rollback == nil && r.stopReason(ctx) == ""
 }
 
@@ -155,25 +167,41 @@ func (r *Run) failLate(t *task, late *report.LateFailure) {
 	t.late = late
 	r.countFailure(t, late.Verdict)
 	r.mu.Unlock()
-	r.amend(report.Record{LateFailure: late})
+	r.amend(t, report.Record{LateFailure: late})
 	r.endWatch(t, "")
 }
 
 // endWatch stops watching a host, with a note unless that is empty.
 func (r *Run) endWatch(t *task, note string) {
+	notes := t.watcher.Notes()
+	if note != "" {
+		notes = append(notes, note)
+	}
 	t.watcher = nil
 	r.disconnect(t)
-	if note != "" {
-		r.amend(report.Record{WatchNote: &report.WatchNote{Time: time.Now(), Node: t.job.Node.Name, Text: note}})
+	for _, text := range notes {
+		r.amend(t, report.Record{WatchNote: &report.WatchNote{Time: time.Now(), Node: t.job.Node.Name, Text: text}})
 	}
 }
 
-// amend emits a record that changes a result, and keeps it for the end of the run.
-func (r *Run) amend(change report.Record) {
+// notePassed tells a healthy host at the end of the run that its watch is over, unless a stop rule has cut that short.
+func (r *Run) notePassed(ctx context.Context, t *task) {
+	if r.stopReason(ctx) != "" && !t.hasPassed {
+		return
+	}
+	if err := t.watcher.Pass(ctx); err != nil {
+		r.endWatch(t, "the host could not record the end of its watch, so the next deploy watches it again: "+err.Error())
+	}
+}
+
+// amend keeps a record that changes a node's result, and emits it once that result is out.
+func (r *Run) amend(t *task, change report.Record) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.amendments = append(r.amendments, change)
-	r.fleet.emit(change)
+	t.amendments = append(t.amendments, change)
+	if t.position < r.shown {
+		r.fleet.emit(change)
+	}
 }
 
 func sleep(ctx context.Context, duration time.Duration) {

@@ -2,8 +2,11 @@ package fleet
 
 import (
 	"context"
+	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -14,12 +17,11 @@ import (
 func (f *Fleet) Preview(ctx context.Context, nodes []nodemap.Node, buildErrors map[string]error) []report.Planned {
 	tasks := f.tasks(ctx, nodes, f.Goal)
 	all := f.foresee(ctx, tasks, buildErrors, deploy.PlanOptions{})
-	var read []*deploy.Worker
-	for _, t := range tasks {
-		read = append(read, t.Worker)
-	}
-	if f.passLastDeploy(read) {
+	if f.Rollback.NeedsSurvey() && f.survey(tasks, func(t *task) *record.Record { return t.Record }) {
 		return f.Preview(ctx, nodes, buildErrors)
+	}
+	if f.Rollback == nil {
+		f.foreseeStop(all)
 	}
 	f.Planned, f.foretold = make(map[string]report.Planned), make(map[string]*verdict.Decision)
 	if f.Offline == nil { // a host that the plan has seen is expected
@@ -33,4 +35,37 @@ func (f *Fleet) Preview(ctx context.Context, nodes []nodemap.Node, buildErrors m
 		}
 	}
 	return all
+}
+
+// foreseeStop corrects a plan whose failures break a stop rule before any host is changed, so that nobody is asked to agree to it.
+func (f *Fleet) foreseeStop(all []report.Planned) {
+	isLeftOut := func(n report.Planned) bool { return n.Verdict != "" && n.Verdict.Row().Class == verdict.Neither }
+	changes := func(n report.Planned) bool {
+		return n.Verdict == "" || n.Verdict == verdict.Updated || len(n.Actions) > 0
+	}
+	first := slices.IndexFunc(all, changes)
+	var ended []rollout.Ended
+	var failed []string
+	for i, n := range all[:max(first, 0)] {
+		if !n.Verdict.Good() && !isLeftOut(n) {
+			ended = append(ended, rollout.Ended{Node: n.Node, Place: i, Canary: true, Failed: true, Verdict: string(n.Verdict)})
+			failed = append(failed, n.Node)
+		}
+	}
+	rule := f.Rollout.Stop(len(slices.DeleteFunc(slices.Clone(all), isLeftOut)), ended)
+	if rule == "" {
+		return
+	}
+	for _, e := range ended {
+		all[e.Place].Commands = append(all[e.Place].Commands, f.goOnWithout(all[e.Place].Verdict, failed)...)
+	}
+	for i, n := range all {
+		if changes(n) {
+			all[i] = report.Planned{
+				Time: n.Time, Node: n.Node, Host: n.Host, User: n.User, Revision: n.Revision, Wanted: n.Wanted, Built: n.Built,
+				Verdict: verdict.NotStarted, Reason: rule, Meaning: verdict.NotStarted.Row().Meaning,
+				Actions: []verdict.Action{}, NeedsReboot: []string{}, Warnings: []string{},
+			}
+		}
+	}
 }

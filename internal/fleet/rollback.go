@@ -3,7 +3,6 @@ package fleet
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -12,8 +11,10 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // This file has what a rollback of several hosts does differently from a deploy.
@@ -22,14 +23,20 @@ import (
 const targetWait = 5 * time.Second
 
 // ShowTargets reads the hosts of a rollback, and says where each one goes before any is changed. Call it before [Run.Deploy].
-// It does nothing for other verbs, for a single host, and after a plan has been shown.
+// It does nothing for other verbs and after a plan has been shown, and says nothing about a single host.
 func (r *Run) ShowTargets(ctx context.Context) {
-	if r.fleet.Rollback == nil || r.fleet.Planned != nil || (len(r.counted) < 2 && r.fleet.Rollback.Reached == nil) {
+	surveys := r.fleet.Rollback.NeedsSurvey()
+	if r.fleet.Rollback == nil || r.fleet.Planned != nil || (len(r.counted) < 2 && !surveys) {
 		return
 	}
 	nodes := slices.DeleteFunc(slices.Clone(r.counted), func(t *task) bool { return t.foregone != nil || t.second() })
-	read := r.readTargets(ctx, nodes)
-	goesFurther := len(read) == len(nodes) && r.fleet.passLastDeploy(slices.Collect(maps.Values(read)))
+	read := r.readTargets(ctx, nodes, surveys)
+	if ctx.Err() != nil {
+		return
+	}
+	if surveys {
+		r.fleet.survey(nodes, func(t *task) *record.Record { return read[t].Record })
+	}
 	var others []time.Time
 	for _, w := range read {
 		if started := w.Record.Plan().Joined(); !started.IsZero() {
@@ -37,7 +44,7 @@ func (r *Run) ShowTargets(ctx context.Context) {
 		}
 	}
 	sideBySide(nodes, probesAhead, func(t *task) {
-		if read[t] == nil || (len(others) == 0 && !goesFurther) {
+		if read[t] == nil || (len(others) == 0 && !surveys) {
 			return
 		}
 		t.JoinRollbacks(ctx, others)
@@ -45,6 +52,9 @@ func (r *Run) ShowTargets(ctx context.Context) {
 			read[t].JoinRollbacks(ctx, others)
 		}
 	})
+	if len(r.counted) < 2 {
+		return
+	}
 	for _, t := range nodes {
 		text := "has not answered yet"
 		if read[t] != nil {
@@ -54,23 +64,27 @@ func (r *Run) ShowTargets(ctx context.Context) {
 	}
 }
 
-// passLastDeploy lets hosts go further back if the last deploy is undone on all of them. It reports whether that outdates their plans.
-func (f *Fleet) passLastDeploy(read []*deploy.Worker) bool {
-	if f.Rollback == nil || f.Rollback.Reached == nil || slices.ContainsFunc(read, mayHaveLastDeploy) {
-		return false
+// survey tells all nodes of a rollback what their hosts show together. It reports whether that outdates any plan.
+func (f *Fleet) survey(nodes []*task, recordOf func(*task) *record.Record) bool {
+	var plans []*job.Plan
+	var unread []nodemap.Node
+	for _, t := range nodes {
+		r := recordOf(t)
+		end := cmp.Or(r.End(), &verdict.Decision{})
+		switch {
+		case end.Verdict == verdict.Skipped:
+		case !r.Answered() || end.Verdict == verdict.WrongHost:
+			unread = append(unread, t.job.Node)
+		default:
+			plans = append(plans, r.Plan())
+		}
 	}
-	f.Rollback.Reached = nil
-	return true
+	f.Rollback.Survey = job.NewSurvey(plans, unread)
+	return slices.ContainsFunc(plans, (*job.Plan).DependsOnSurvey)
 }
 
-func mayHaveLastDeploy(w *deploy.Worker) bool {
-	end := w.Record.End()
-	return (end == nil || end.Verdict != verdict.Skipped) && w.Record.Plan().MayHaveLastDeploy()
-}
-
-// readTargets returns the workers that have probed the nodes' hosts in time. While the targets depend on the remaining hosts,
-// it waits until their probes end.
-func (r *Run) readTargets(ctx context.Context, nodes []*task) map[*task]*deploy.Worker {
+// readTargets returns the workers that have probed the nodes' hosts in time. With awaitAll, it waits until every probe has ended.
+func (r *Run) readTargets(ctx context.Context, nodes []*task, awaitAll bool) map[*task]*deploy.Worker {
 	type answer struct {
 		node   *task
 		worker *deploy.Worker
@@ -80,16 +94,14 @@ func (r *Run) readTargets(ctx context.Context, nodes []*task) map[*task]*deploy.
 		sideBySide(nodes, probesAhead, func(t *task) { answers <- answer{t, r.probeForTarget(t)} })
 	})
 	read := map[*task]*deploy.Worker{}
-	decided := r.fleet.Rollback.Reached == nil
 	for range nodes {
 		var timeout <-chan time.Time
-		if decided {
+		if !awaitAll {
 			timeout = time.After(targetWait)
 		}
 		select {
 		case a := <-answers:
 			read[a.node] = a.worker
-			decided = decided || mayHaveLastDeploy(a.worker)
 		case <-timeout:
 			return read
 		case <-ctx.Done():
@@ -120,6 +132,8 @@ func describeTarget(r *record.Record) string {
 		return "its target is unknown (" + string(r.End().Verdict) + ")"
 	case p.Takes(job.Wait):
 		return "will wait for another deploy, and choose its target then"
+	case p.End != nil && (p.End.Cause.Kind == cause.NewerRun || p.End.Cause.Kind == cause.UnknownRun):
+		return "will be left alone" // the results give the reason once for all hosts
 	case p.End != nil && !p.End.Verdict.Good():
 		reason, _, _ := strings.Cut(p.End.Reason, "\n")
 		return "will be left alone: " + reason

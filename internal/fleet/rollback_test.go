@@ -11,7 +11,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 )
 
 func TestRollbackAfterOneHostWasRepaired(t *testing.T) {
@@ -22,16 +21,15 @@ func TestRollbackAfterOneHostWasRepaired(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s, nodes := newSite(t), []nodemap.Node{{Name: "a"}, {Name: "b"}}
 				a, b := s.add("a"), s.add("b")
-				last := history.Run{Nodes: []string{"a", "b"}}
 				for _, system := range []string{older, good, bad} {
-					last.Results = s.run(t, t.Context(), system, "a b", nil).results
+					s.run(t, t.Context(), system, "a b", recordsRun)
 				}
 				s.rollBack(s.fleet(func(report.Record) {}), job.Rollback{}, nodes[:1])
 				rollBackTo := func(want ...string) {
 					t.Helper()
 					time.Sleep(time.Hour)
 					f := s.fleet(func(report.Record) {})
-					f.Rollback = &job.Rollback{Reached: last.Changed(), Started: time.Now()}
+					f.Rollback = &job.Rollback{Unnamed: []string{"a", "b"}, Started: time.Now()}
 					f.Source = &job.Source{Deployer: host.Deployer{Machine: "elsewhere"}}
 					switch mode {
 					case "lockstep":

@@ -36,6 +36,7 @@ type Run struct {
 	// current is the wave that is deployed or watched, and ending says that the last one is over.
 	current rollout.Wave
 	ending  bool
+	tested  canaryCount
 
 	mu     sync.Mutex
 	shown  int // how many results have been emitted
@@ -43,8 +44,6 @@ type Run struct {
 	broken string // the stop rule that keeps more nodes from starting; empty if none does
 	// endedLast is the last node that has ended after going to its host.
 	endedLast *task
-	// amendments are the records of the watch.
-	amendments []report.Record
 }
 
 // Run deploys the nodes in order: one at a time, or as [Fleet.Rollout] says. It connects to hosts,
@@ -61,6 +60,10 @@ func (f *Fleet) Run(ctx context.Context, nodes []nodemap.Node, buildErrors map[s
 func (f *Fleet) Start(ctx context.Context, nodes []nodemap.Node) *Run {
 	if f.Offline == nil {
 		f.Offline = f.FindOffline(ctx, nodes)
+	}
+	if run := f.RunRecord; run != nil {
+		run.Time = time.Now().UTC()
+		job.SelectNodes(run, nodes)
 	}
 	r := &Run{fleet: f, nodes: f.tasks(ctx, nodes, f.Goal), supplying: make(chan struct{}, copiesAhead), oneEnded: make(chan struct{}, 1)}
 	link(r.nodes)
@@ -84,21 +87,23 @@ func (r *Run) Deploy(ctx context.Context, buildErrors map[string]error) []report
 			t.Session.Withdraw() // or its early probe would decide another node's verdict by its speed
 		}
 	}
-	for _, wave := range r.fleet.Rollout.Waves(len(r.counted)) {
-		if wave.From > 0 {
-			r.watchBetweenWaves(ctx, r.current, wave)
+	for r.current.To < len(r.counted) {
+		r.current = r.nextWave(ctx)
+		wave := r.counted[r.current.From:r.current.To]
+		r.wave(ctx, wave)
+		pauses := r.countCanaries(wave) && r.fleet.Rollout.Pause > 0
+		if r.current.To < len(r.counted) {
+			r.watchAfterWave(ctx, wave, pauses)
 		}
-		r.current = wave
-		r.wave(ctx, r.counted[wave.From:wave.To])
 	}
 	r.watchToTheEnd(ctx)
 	r.closing.Wait()
 	results := make([]report.Result, len(r.nodes))
 	for i, t := range r.nodes {
 		results[i] = *t.result
-	}
-	for _, change := range r.amendments {
-		report.Amend(results, change)
+		for _, change := range t.amendments {
+			report.Amend(results[i:i+1], change)
+		}
 	}
 	return results
 }
@@ -136,6 +141,7 @@ func (r *Run) wave(ctx context.Context, waiting []*task) {
 		var group []*task
 		group, waiting = r.nextGroup(waiting)
 		previous = group[0]
+		r.watchDependencies(ctx, group)
 		if r.stopReason(ctx) != "" {
 			for _, later := range waiting {
 				later.release() // so that their copies end now, and not one after the other
@@ -175,13 +181,20 @@ func (r *Run) begin(ctx context.Context, t *task) bool {
 // deployAlone deploys a node that waits for no other one between its phases.
 func (r *Run) deployAlone(ctx context.Context, t *task) {
 	r.fleet.enter(ctx, t, t.awaitedChange())
-	r.finish(ctx, t, t.Deploy(ctx, openGates{t}))
+	r.markIfWatched(t)
+	r.finish(ctx, t, t.Deploy(ctx, openGates{t, r}))
 }
 
 // openGates never make a node wait.
-type openGates struct{ *task }
+type openGates struct {
+	*task
+	run *Run
+}
 
-func (openGates) Before(job.Phase) string { return "" }
+func (g openGates) Before(phase job.Phase) string {
+	g.run.beginHandover(g.task, phase)
+	return ""
+}
 
 func (g openGates) After(phase job.Phase) {
 	g.Publish()
@@ -206,6 +219,15 @@ func (r *Run) skip(ctx context.Context, t *task, why record.Event) {
 func (r *Run) finish(ctx context.Context, t *task, result report.Result) {
 	defer t.copied.set() // when the stop rules know the result
 	t.watcher = t.Watcher(r.fleet.FailedLate)
+	if t.watcher != nil {
+		result.Watched = t.watcher.IsMarked()
+		if !t.watcher.Resumes() {
+			t.readAt = time.Now()
+		}
+	}
+	if t.isCanary && t.place+1 < len(r.counted) {
+		result.Commands = append(result.Commands, r.fleet.goOnWithout(result.Verdict, []string{result.Node})...)
+	}
 	if t.watcher == nil || !r.fleet.Rollout.ChecksEachNode() { // otherwise its first reading follows at once
 		r.closeUnlessNeeded(ctx, t)
 	}
@@ -215,6 +237,7 @@ func (r *Run) finish(ctx context.Context, t *task, result report.Result) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	t.result = &result
+	t.endHandover()
 	if t.foregone == nil && result.Class != verdict.Neither {
 		r.endedLast = t
 	}
@@ -230,11 +253,14 @@ func (r *Run) finish(ctx context.Context, t *task, result report.Result) {
 	}
 	for ; r.shown < len(r.nodes) && r.nodes[r.shown].result != nil; r.shown++ {
 		r.nodes[r.shown].Log.Emit(report.Record{Result: r.nodes[r.shown].result})
+		for _, change := range r.nodes[r.shown].amendments {
+			r.fleet.emit(change)
+		}
 	}
 }
 
 // countFailure applies the stop rules to one more failed node. The caller holds [Run.mu].
 func (r *Run) countFailure(t *task, v verdict.Verdict) {
-	r.ended = append(r.ended, rollout.Ended{Node: t.job.Node.Name, Place: t.place, Verdict: string(v), Failed: true})
+	r.ended = append(r.ended, rollout.Ended{Node: t.job.Node.Name, Place: t.place, Canary: t.isCanary, Verdict: string(v), Failed: true})
 	r.broken = r.stopRule()
 }

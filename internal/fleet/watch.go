@@ -7,11 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
-// This file decides when the hosts that the run has activated are read again, and poll.go reads them. No node deploys meanwhile.
+// This file decides when the hosts that the run has activated are read again, and poll.go reads them.
 
 // mostKeptOpen bounds the connections that stay open between the readings of a long watch, or to spare touches of a security key.
 const mostKeptOpen = 64
@@ -21,27 +20,54 @@ func watched(nodes []*task) []*task {
 	return slices.DeleteFunc(slices.Clone(nodes), func(t *task) bool { return t.watcher == nil })
 }
 
-func (r *Run) canaries() []*task { return r.counted[:min(r.fleet.Rollout.Canary, len(r.counted))] }
-
-// watchBetweenWaves reads the canaries and the wave that has ended, throughout the pause if there is one.
-func (r *Run) watchBetweenWaves(ctx context.Context, ended, next rollout.Wave) {
-	if r.stopReason(ctx) != "" {
+// watchAfterWave reads the canaries and the wave that has ended, throughout the pause if there is one.
+func (r *Run) watchAfterWave(ctx context.Context, wave []*task, pauses bool) {
+	isIdle := r.missingCanaries() > 0 && !pauses && len(watched(wave)) == 0
+	if r.stopReason(ctx) != "" || isIdle {
 		return
 	}
-	latest := r.counted[max(ended.From, len(r.canaries())):ended.To]
-	hosts := watched(slices.Concat(r.canaries(), latest))
-	pause, nextNode := r.fleet.Rollout.Pause, r.counted[next.From].job.Node.Name
+	others := slices.DeleteFunc(slices.Clone(wave), func(t *task) bool { return t.isCanary })
+	hosts := watched(slices.Concat(r.canaries(), others))
+	pause, nextNode := r.fleet.Rollout.Pause, r.counted[r.current.To].job.Node.Name
 	switch {
-	case !next.Paused:
+	case !pauses:
 		r.checkAgain(ctx, hosts)
 	case len(hosts) == 0:
 		r.watchFor(ctx, report.Pause, nil, pause, fmt.Sprintf("waiting %v before %s, the next of %d (--pause)", pause, nextNode, len(r.nodes)))
 	default:
 		r.watchFor(ctx, report.Pause, hosts, pause, fmt.Sprintf("watching %s for %v before %s (--pause)", someNames(hosts), pause, nextNode))
 	}
-	r.current = next
-	for _, t := range watched(latest) {
+	if (pauses || pause == 0) && r.stopReason(ctx) == "" {
+		for _, t := range hosts {
+			t.hasPassed = true
+		}
+	}
+	r.current.From = r.current.To // so that no node counts as the end of a wave
+	for _, t := range watched(others) {
 		r.closeUnlessNeeded(ctx, t)
+	}
+}
+
+// freshFor is how long the reading of a dependency counts, so that the nodes that start together share one.
+const freshFor = time.Second
+
+// watchDependencies reads the hosts that the nodes depend on, right before these begin.
+func (r *Run) watchDependencies(ctx context.Context, group []*task) {
+	var hosts []*task
+	for _, t := range group {
+		if t.foregone != nil || t.job.Rollback != nil || r.heldBack(ctx, t) != "" {
+			continue
+		}
+		for _, other := range watched(t.awaits) {
+			if !other.isAwaited && time.Since(other.readAt) > freshFor {
+				other.isAwaited = true
+				hosts = append(hosts, other)
+			}
+		}
+	}
+	r.checkAgain(ctx, hosts)
+	for _, t := range hosts {
+		t.isAwaited = false
 	}
 }
 
@@ -67,7 +93,7 @@ func (r *Run) watchToTheEnd(ctx context.Context) {
 	case duration > 0 && len(hosts) > 0 && r.stopReason(ctx) == "":
 		r.watchFor(ctx, report.Watch, hosts, duration, fmt.Sprintf("watching %s for %v (--watch)", someNames(hosts), duration))
 	default:
-		justRead := func(t *task) bool { return t == r.endedLast && !t.watcher.FailedEarlier() && t.trouble == "" }
+		justRead := func(t *task) bool { return t == r.endedLast && !t.watcher.IsMarked() && t.trouble == "" }
 		r.checkAgain(ctx, slices.DeleteFunc(hosts, justRead))
 	}
 	for _, t := range watched(r.counted) {
@@ -103,7 +129,7 @@ func (r *Run) watchFor(ctx context.Context, phase report.PhaseName, hosts []*tas
 // keep theirs in place of the probes ahead, which have ended by then, so the run needs no more connections than before.
 func (r *Run) closeUnlessNeeded(ctx context.Context, t *task) {
 	policy := r.fleet.Rollout
-	isCanary := t.place < min(policy.Canary, mostKeptOpen)
+	isCanary := t.isCanary && policy.Canary <= mostKeptOpen
 	endsWave := t.place >= r.current.From && r.current.To-t.place-probesAhead <= policy.AtOnce()
 	endsRun := len(r.counted)-t.place <= mostKeptOpen
 	needed := t.watcher != nil && (isCanary || endsWave || (endsRun && t.Session.MayNeedTouch(ctx)))

@@ -107,8 +107,8 @@ func TestWatch(t *testing.T) {
 
 		{"a brief failure", short, nil, briefly(dies, 8*time.Second), good, "", 3},
 		{"an unchanged unit", short, nil, fails("other.service"), "a degraded" + stopped, "other.service", 1},
-		{"a timer's job", short, nil, fails("job.service"), good, "", 3},
-		{"a connection's unit", short, nil, fails("sshd@3-10.0.0.1:22.service"), good, "", 3},
+		{"a timer's job", short, nil, fails("job.service"), good, "its timer", 3},
+		{"a connection's unit", short, nil, fails("sshd@3-10.0.0.1:22.service"), good, "single connection", 3},
 		{"ignoreUnits", short, func(_ *Fleet, n []nodemap.Node) { n[0].IgnoreUnits = []string{"web.service"} }, dies, good, "", 3},
 		{"--accept-degraded", short, func(f *Fleet, _ []nodemap.Node) { f.AcceptDegraded = true }, dies, good, "failing since the deploy: web.service", 3},
 		{"a boot starts every unit", short, func(f *Fleet, _ []nodemap.Node) { f.Deploy.Reboot = new(nodemap.RebootAlways) }, fails("other.service"), "a degraded" + stopped, "other.service", -1},
@@ -200,7 +200,6 @@ func TestWatchRemembersALateFailure(t *testing.T) {
 				t.Helper()
 				got := s.runNodes(t.Context(), nodes, func(f *Fleet) {
 					f.Rollout = rollout.Policy{Canary: 1, Pause: time.Minute}
-					f.FailedLate = func(string) *report.LateFailure { return late }
 					afterResult(f, a, event)
 				})
 				for _, r := range got.records {

@@ -28,6 +28,11 @@ type Change struct {
 	// host. Both are by the deployer's clock. They are zero for other changes, and for those of earlier releases.
 	Started time.Time `json:"started,omitzero"`
 	Probed  time.Time `json:"probed,omitzero"`
+	// Run is nil for a rollback, and for the deploys of earlier releases. Specialisation is the one that ran before that run.
+	Run            *RunRecord `json:"run,omitempty"`
+	Specialisation string     `json:"specialisation,omitempty"`
+	// Watch is set in the lines of a deploy whose watch the rollout relies on, and in those with [ForWatch].
+	Watch *WatchRecord `json:"watch,omitempty"`
 }
 
 // ChangeStep says what a host did with a system.
@@ -54,6 +59,8 @@ const (
 	ForFallback ChangePurpose = "fallback"
 	// ForFailure says only that the deploy of System has failed.
 	ForFailure ChangePurpose = "failure"
+	// ForWatch says only how the watch after the deploy of System has ended. Earlier releases skip these lines.
+	ForWatch ChangePurpose = "watch"
 )
 
 // Snapshot is what one reading of a host shows about its history. A specialisation counts as its base.
@@ -91,11 +98,30 @@ func (c Change) JSON() string {
 	return string(text)
 }
 
-// BeganAfter reports whether the change's deploy began after a time. The id of a deploy has its start, in whole seconds.
-func (c Change) BeganAfter(t time.Time) bool {
-	start, _, _ := strings.Cut(c.Deploy, "-")
-	began, err := time.Parse("20060102T150405", start)
-	return err == nil && began.After(t)
+// Began is when the change's run began, by its deployer's clock; zero if that isn't known.
+func (c Change) Began() time.Time {
+	if c.Run != nil {
+		return c.Run.Time
+	}
+	start, _, _ := strings.Cut(c.Deploy, "-") // in whole seconds
+	began, _ := time.Parse("20060102T150405", start)
+	if c.Started.After(began) {
+		return c.Started
+	}
+	return began
+}
+
+// IsOf reports whether the change belongs to the run, the retry or the node's deploy with this name.
+func (c Change) IsOf(name string) bool {
+	return c.Deploy == name || (name != "" && c.Run != nil && (c.Run.ID == name || c.Run.Retry == name))
+}
+
+// RunName is the name by which rollback --run finds the change.
+func (c Change) RunName() string {
+	if c.Run != nil {
+		return c.Run.ID
+	}
+	return c.Deploy
 }
 
 // parseChange reads a line. It is not ok if a crash has torn it, or if a later release has written something new.
@@ -104,11 +130,15 @@ func parseChange(line string) (c Change, ok bool) {
 	if len(part) != 3 || json.Unmarshal([]byte(part[2]), &c) != nil || !plain.MatchString(c.System) {
 		return c, false
 	}
+	if c.JSON() == "" { // Go reads some times that it refuses to write, which would cost a rollback its report
+		return c, false
+	}
 	c.Step = ChangeStep(part[0])
 	c.Generation, _ = strconv.Atoi(part[1]) // a profile that isn't a generation's link has no number
 	knownStep := c.Step == ChangeActivates || c.Step == ChangeTrial || c.Step == ChangeSetsDefault || c.Step == ChangeKeeps
 	knownPurpose := c.Purpose == "" || c.Purpose == ForRollback || c.Purpose == ForFallback || c.Purpose == ForFailure
-	return c, knownStep && knownPurpose
+	endsWatch := c.Purpose == ForWatch && c.Step == ChangeKeeps && c.Watch != nil
+	return c, endsWatch || (knownStep && knownPurpose)
 }
 
 // parseSystemChange skips what it can't read, because a damaged history must not prevent a rollback.

@@ -24,6 +24,8 @@ type Unit struct {
 	ReloadFailed bool
 	// Run is the id of its last start; a reload of systemd or of the unit keeps it.
 	Run string
+	// Oneshot is whether it is a service of that type.
+	Oneshot bool
 	// Busy is whether its main process runs.
 	Busy bool
 }
@@ -83,6 +85,7 @@ func parseUnit(line string) Unit {
 	u := Unit{
 		Name: name, Load: is("LoadState"), Active: is("ActiveState"),
 		Triggered: is("TriggeredBy") != "", Queued: is("Job") != "", ReloadFailed: is("ReloadResult") != "",
+		Oneshot: is("Type") == "oneshot",
 		Run:     is("InvocationID"),
 		Skipped: is("ConditionResult") != "yes" && at("ConditionTimestampMonotonic") > 0,
 	}

@@ -129,8 +129,11 @@ type Options struct {
 	// Generation is where a rollback goes; 0 for the one before.
 	Generation int
 	// Undo is the run that rollback --run undoes, and Started when the command began.
+	// A run without a report here has only its name, or none after a bare --run.
 	Undo    *history.Run
 	Started time.Time
+	// UndoesLast says that --run has no value.
+	UndoesLast bool
 	// OnlyNode names the node at TargetHost of a run that has no map; empty for other runs.
 	OnlyNode string
 	// TakeOver has a rollback take hosts from the deploys that hold them.

@@ -2,8 +2,6 @@ package pipeline
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"sync"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
@@ -60,7 +58,11 @@ func (p *Pipeline) origin(ctx context.Context) history.Origin {
 		o.Undoes = p.Undo.Name
 	}
 	if p.rollback != nil {
-		o.Missed = slices.Sorted(maps.Keys(p.rollback.Missed))
+		o.Missed = p.rollback.Unnamed
+		o.Surveyed = p.surveyedRuns()
+	}
+	if p.Verb == Apply {
+		o.RunID = p.runRecord().ID
 	}
 	for _, revision := range p.source.Revisions {
 		if p.Verb == Apply && revision.Valid() {

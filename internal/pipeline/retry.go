@@ -9,9 +9,11 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // NothingToRetry ends a run with success before it contacts a host.
@@ -130,10 +132,13 @@ func (p *Pipeline) peekAtMap(ctx context.Context, r flake.Request, systems []giv
 func lastFailed(lasts []history.Last, nodes []nodemap.Node) (failed, notes []string) {
 	var again, gone, unknown []string
 	for _, last := range lasts {
-		if last.Good {
+		if last.Good && !last.Unwatched {
 			continue
 		}
 		text := fmt.Sprintf("%s (%s)", last.Node, cmp.Or(string(last.Verdict), "cut off"))
+		if last.Unwatched {
+			text = last.Node + " (its watch did not finish)"
+		}
 		i := slices.IndexFunc(nodes, func(n nodemap.Node) bool { return n.Name == last.Node })
 		switch {
 		case i < 0:
@@ -160,4 +165,22 @@ func lastFailed(lasts []history.Last, nodes []nodemap.Node) (failed, notes []str
 		}
 	}
 	return failed, notes
+}
+
+// runRecord names the run for its hosts. A retry of the last deploy's failures continues that run. Bringing an offline host
+// up to date later doesn't, or undoing that would take the whole fleet back.
+func (p *Pipeline) runRecord() *host.RunRecord {
+	run := &host.RunRecord{ID: history.NameAt(p.Started)}
+	for _, revision := range p.source.Revisions {
+		run.Commit = cmp.Or(run.Commit, revision.CleanCommit())
+	}
+	selected := names(p.Nodes)
+	isRetried := func(last history.Last) bool {
+		return (!last.Good || last.Unwatched) && last.Verdict != verdict.Skipped && slices.Contains(selected, last.Node)
+	}
+	if len(p.retried) > 0 && slices.ContainsFunc(history.Lasts(p.retried[:1]), isRetried) {
+		run.Retry = run.ID
+		run.ID = p.retried[0].ID()
+	}
+	return run
 }

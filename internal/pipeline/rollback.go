@@ -9,6 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
@@ -17,9 +18,39 @@ import (
 // This file gives a rollback what the reports know. A report only ever selects nodes of the map by their names, so
 // addresses, logins and pins are always the map's.
 
-// LastDeploy returns the newest deploy that has changed a host.
+// LastDeploy returns the newest deploy that has changed a host. A retry gets the name of the run that it has continued.
 func (h History) LastDeploy() (history.Run, bool) {
-	return h.findDeploy(func(history.Run) bool { return true })
+	run, found := h.findDeploy(func(history.Run) bool { return true })
+	run.Name = run.ID()
+	return run, found
+}
+
+// ChangedBy returns what a run and its retries did to each host that they have or may have changed, by node.
+func (h History) ChangedBy(run history.Run) map[string]job.PastDeploy {
+	if h.runs == nil {
+		return run.Changed()
+	}
+	all := map[string]job.PastDeploy{}
+	for attempt := range h.runs {
+		if attempt.ID() != run.Name {
+			continue
+		}
+		for node, past := range attempt.Changed() {
+			for part, later := range all[node].Parts {
+				if earlier, twice := past.Parts[part]; twice {
+					later.ID = run.Name
+					later.From = earlier.From
+				}
+				past.Parts[part] = later
+			}
+			past.Secrets = slices.Compact(slices.Sorted(slices.Values(slices.Concat(past.Secrets, all[node].Secrets))))
+			all[node] = past
+		}
+	}
+	if len(all) == 0 { // it is a single retry, or its report is from elsewhere
+		return run.Changed()
+	}
+	return all
 }
 
 func (h History) findDeploy(fits func(history.Run) bool) (history.Run, bool) {
@@ -36,7 +67,10 @@ func (h History) findDeploy(fits func(history.Run) bool) (history.Run, bool) {
 
 // selectChanged narrows the selection to the systems and profiles that the run of --run has changed.
 func (p *Pipeline) selectChanged(ctx context.Context, r *flake.Request) error {
-	changed := p.Undo.Changed()
+	if !p.Undo.HasReport() { // then every selected host is asked
+		return nil
+	}
+	changed := p.History.ChangedBy(*p.Undo)
 	recorded := slices.Sorted(maps.Keys(changed))
 	m, err := p.peekAtMap(ctx, *r, nil, recorded)
 	if err != nil {
@@ -88,14 +122,14 @@ func (p *Pipeline) describeUndo() []string {
 
 // ContinuedBy returns the name of the deploy that a run has retried or brought to more hosts, and the nodes that only that one changed.
 func (h History) ContinuedBy(run history.Run) (name string, nodes []string) {
-	before, found := h.findDeploy(func(r history.Run) bool { return r.Time.Before(run.Time) })
-	retried := run.Retry && slices.ContainsFunc(before.EveryResult(), func(r report.Result) bool {
+	before, found := h.findDeploy(func(r history.Run) bool { return r.Time.Before(run.Time) && r.ID() != run.Name })
+	retried := run.Retry && run.RunID != run.Name && slices.ContainsFunc(before.EveryResult(), func(r report.Result) bool {
 		return !r.Verdict.Good() && slices.Contains(run.Nodes, r.Node)
 	})
 	if !found || (!retried && !run.SameRevision(before)) {
 		return "", nil
 	}
-	changed := run.Changed()
+	changed := h.ChangedBy(run)
 	return before.Name, slices.DeleteFunc(slices.Sorted(maps.Keys(before.Changed())), func(node string) bool { return changed[node].Parts != nil })
 }
 
@@ -106,11 +140,9 @@ func (p *Pipeline) prepareRollback(context.Context) error {
 		CanaryGiven: slices.Contains(p.RolloutGiven, "canary"), MaxFailuresGiven: slices.Contains(p.RolloutGiven, "max-failures"),
 	}
 	if p.Undo != nil {
-		p.rollback.Undo = p.Undo.Changed()
-		p.rollback.FailedLate = history.FailedSystems(p.History.runs, p.Undo.Time, names(p.Nodes))
+		p.prepareUndo()
 		return nil
 	}
-	var unnamed []nodemap.Node
 	for _, n := range p.Nodes {
 		p.rollback.Retried[n.Name] = history.Target(p.retried, n.Name)
 		named := n.Named || n.Combined || p.ThisMachine || p.TargetHost != nil
@@ -121,20 +153,43 @@ func (p *Pipeline) prepareRollback(context.Context) error {
 				return UsageError{fmt.Errorf("--retry-failed: the last rollback of %s was to undo the run %s; repeat it with --run, which skips the hosts that are done", n.Name, failed.Undoes)}
 			}
 			named = !slices.Contains(failed.Missed, n.Name)
+			for _, run := range failed.Surveyed {
+				if !slices.Contains(p.rollback.Recalled, run) {
+					p.rollback.Recalled = append(p.rollback.Recalled, run)
+				}
+			}
 		}
-		if !named {
-			unnamed = append(unnamed, n)
+		if !named && p.Generation == 0 {
+			p.rollback.Unnamed = append(p.rollback.Unnamed, n.Name)
 		}
 	}
-	if len(unnamed) > 0 && p.Generation == 0 && p.History.runs != nil {
-		p.rollback.Missed = history.Missed(p.History.runs, unnamed)
-		p.rollback.FailedLate = history.FailedSystems(p.History.runs, p.Started, slices.Collect(maps.Keys(p.rollback.Missed)))
-		reached, wanted := history.Reached(p.History.runs), names(unnamed)
-		p.rollback.MissedAll = len(reached) == 0
-		maps.DeleteFunc(reached, func(node string, _ job.PastDeploy) bool { return !slices.Contains(wanted, node) })
-		if len(reached) > 1 { // a single host has no others to wait for
-			p.rollback.Reached = reached
-		}
+	if len(p.rollback.Unnamed) > 0 && p.History.runs != nil {
+		p.rollback.Reported = history.LastAttempted(p.History.runs, p.Nodes)
 	}
 	return nil
+}
+
+// prepareUndo tells rollback --run what to look for in each host's history.
+func (p *Pipeline) prepareUndo() {
+	if !p.Undo.HasReport() {
+		p.rollback.UndoByName(p.Undo.Name, p.Nodes)
+		return
+	}
+	p.rollback.UndoName = p.Undo.Name
+	p.rollback.Undo = p.History.ChangedBy(*p.Undo)
+	if p.UndoesLast {
+		p.rollback.LastRun = p.Undo.Time
+	}
+}
+
+// mostSurveyed keeps the first line of a rollback's report short.
+const mostSurveyed = 10
+
+// surveyedRuns are those that a retry of this rollback must know.
+func (p *Pipeline) surveyedRuns() []host.RunRecord {
+	runs := p.rollback.Recalled
+	if survey := p.rollback.Survey; survey != nil && len(p.rollback.Unnamed) > 0 {
+		runs = slices.Concat(runs, survey.Runs)
+	}
+	return runs[:min(len(runs), mostSurveyed)]
 }

@@ -26,9 +26,9 @@ func TestTheRunThatARetryContinues(t *testing.T) {
 		{false, "fixed", verdict.Unreachable, ""},
 		{true, "fixed", verdict.Switched, ""},
 	} {
-		first := history.Run{Head: history.Head{Verb: "apply", Goal: "switch"}, Nodes: []string{"a", "b"}}
+		first := history.Run{Name: "first", Head: history.Head{Verb: "apply", Goal: "switch"}, Nodes: []string{"a", "b"}}
 		first.Results = []report.Result{result("a", "same", verdict.Switched), result("b", "same", c.before)}
-		second := history.Run{Head: first.Head, Nodes: []string{"b"}, Results: []report.Result{result("b", c.system, verdict.Switched)}}
+		second := history.Run{Name: "second", Head: first.Head, Nodes: []string{"b"}, Results: []report.Result{result("b", c.system, verdict.Switched)}}
 		second.Time, second.Retry = time.Unix(1, 0), c.retry
 		_, nodes := History{runs: slices.Values([]history.Run{second, first})}.ContinuedBy(second)
 		if strings.Join(nodes, " ") != c.want {

@@ -46,6 +46,9 @@ func (p *Pipeline) newFleet() *fleet.Fleet {
 	if p.Verb == Apply && p.PlanFile == nil {
 		f.BuildThere = new(p.hostBuild())
 	}
+	if p.Verb == Apply && p.source != nil {
+		f.RunRecord = p.runRecord()
+	}
 	f.Rollback = p.rollback
 	return f
 }
@@ -88,6 +91,9 @@ func (p *Pipeline) Deploy(ctx context.Context, begin func()) ([]report.Result, e
 	}
 	begin()
 	run.ShowTargets(ctx)
+	if p.rollback != nil && p.Origin != nil {
+		p.Origin(p.origin(ctx)) // with what the hosts have shown
+	}
 	return run.Deploy(ctx, p.builds.failed), nil
 }
 

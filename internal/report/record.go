@@ -287,6 +287,8 @@ type Result struct {
 	Changes *Changes `json:"changes,omitempty"`
 	// Dangers are those that deploy-ssh saw in the new system before it activated anything.
 	Dangers []danger.Danger `json:"dangers,omitempty"`
+	// Watched says that the host remembers the watch after this result as unfinished, until the run has ended it.
+	Watched bool `json:"watched,omitempty"`
 	// Rebooted says that the host was seen in another boot at the end than at its probe.
 	Rebooted bool `json:"rebooted,omitempty"`
 	// RemovedGenerations are the numbers of the old generations that the run has removed.

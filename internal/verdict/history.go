@@ -96,6 +96,7 @@ func ProfileHistory(p host.Profile) History {
 // historyOf chooses the target of a rollback. With needsRepair, a failed deploy has disturbed the running system.
 func historyOf(generations []host.Generation, changes []host.Change, now host.Snapshot, needsRepair bool) History {
 	r := newReplay(generations, changes, now)
+	changes = slices.DeleteFunc(slices.Clone(changes), func(c host.Change) bool { return c.Purpose == host.ForWatch })
 	h := History{Good: r.good(now), Fates: r.fates, Ambiguous: r.ambiguous, generations: generations, changes: changes, now: now, needsRepair: needsRepair}
 	if r.ambiguous || len(h.Good) == 0 {
 		return h

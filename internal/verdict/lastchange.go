@@ -30,10 +30,14 @@ func (h History) isSettled() bool {
 	return runsGood && !h.Ambiguous && !h.needsRepair && h.Rollback.Rule != Finishes && h.Fates[h.now.Profile] != FateNotBooted
 }
 
-// changesOf returns the changes of one deploy, and those that came after it.
+// changesOf returns the changes of one deploy or run, and those that came after it. If another deploy has come between
+// a run and its retry, only the retry counts.
 func (h History) changesOf(id string) (own, later []host.Change) {
 	for _, c := range h.changes {
-		if c.Deploy == id {
+		if c.IsOf(id) {
+			if slices.ContainsFunc(later, func(other host.Change) bool { return other.Purpose == "" }) && own[0].Deploy != c.Deploy {
+				own = nil
+			}
 			own, later = append(own, c), nil
 		} else if len(own) > 0 {
 			later = append(later, c)
@@ -72,9 +76,8 @@ func (h History) LastRollback() (c host.Change, to Destination, ok bool) {
 // Rejected returns the fate that the last change about a system has given it: rolled back from, failed, or none. It needs no
 // other change, so the probe of a deploy can leave those out.
 func Rejected(changes []host.Change, system string) Fate {
-	for _, c := range slices.Backward(changes) {
+	for _, c := range slices.Backward(withLateFailures(changes)) {
 		switch left := c.Before.Running == system || c.Before.Profile == system; {
-		case c.Step == host.ChangeKeeps:
 		case c.System == system && c.Purpose == host.ForFailure:
 			return FateFailed
 		case c.System == system:

@@ -49,7 +49,7 @@ type period struct {
 
 func newReplay(generations []host.Generation, changes []host.Change, now host.Snapshot) *replay {
 	r := &replay{generations: generations, fates: map[string]Fate{}, tested: map[string]string{}}
-	changes = slices.DeleteFunc(slices.Clone(changes), func(c host.Change) bool { return c.Step == host.ChangeKeeps })
+	changes = withLateFailures(changes)
 	for i, c := range changes {
 		r.upcoming = changes[i:]
 		if i == 0 || c.Deploy != changes[i-1].Deploy {

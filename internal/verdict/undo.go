@@ -11,7 +11,7 @@ import (
 
 // Reported is what the report of a run says about a host's system, or about one of its profiles.
 type Reported struct {
-	// ID names the deploy on the host. Reports of earlier releases have none.
+	// ID names the deploy or its run on the host. Reports of earlier releases have none.
 	ID string
 	// Time is when the run last dealt with the host.
 	Time time.Time
@@ -119,30 +119,33 @@ func (h History) hasMovedOn(run Reported, own, later []host.Change) bool {
 }
 
 func (h History) changesAfter(t time.Time) []host.Change {
-	return slices.DeleteFunc(slices.Clone(h.changes), func(c host.Change) bool { return !c.BeganAfter(t) })
+	return slices.DeleteFunc(slices.Clone(h.changes), func(c host.Change) bool { return !c.Began().After(t) })
 }
 
-// UntouchedSince returns the running system if the host is in good order, and nobody has deployed to it since a run that
-// left it alone. The report of that run says nothing about a host that a colleague or another tool has changed later.
-func (h History) UntouchedSince(run Reported) (Destination, bool) {
-	changed := slices.ContainsFunc(h.changesAfter(run.Time), func(c host.Change) bool { return c.Step != host.ChangeKeeps })
-	if run.From.Running != "" {
-		changed = changed || h.now.Profile != run.From.Profile || h.now.Generation != run.From.Generation
-	} else {
-		changed = changed || slices.ContainsFunc(h.generations, func(g host.Generation) bool { return g.Time.After(run.Time) })
-	}
-	return h.destination(h.now.Running, Untouched), !changed && h.isSettled()
+// UntouchedSince reports whether the host is in good order, and neither deploy-ssh nor another tool has changed it since a time.
+func (h History) UntouchedSince(t time.Time) bool {
+	byUs := slices.ContainsFunc(h.changesAfter(t), func(c host.Change) bool { return c.Step != host.ChangeKeeps })
+	byOthers := slices.ContainsFunc(h.generations, func(g host.Generation) bool {
+		made := func(c host.Change) bool {
+			return c.Step == host.ChangeSetsDefault && c.Generation == g.Number && c.System == g.System
+		}
+		return g.Time.After(t) && !slices.ContainsFunc(h.changes, made)
+	})
+	return !byUs && !byOthers && h.isSettled()
 }
 
-// HasLeft returns the running system if the host is in good order, and back where it was before a run or further.
-func (h History) HasLeft(run Reported) (Destination, bool) {
+// HasLeft reports whether the host is in good order, and back where it was before a run or further.
+func (h History) HasLeft(run Reported) bool {
 	own, _ := h.changesOf(run.ID)
-	isBack := h.now.Generation <= run.completedBy(own).From.Generation && h.now.Running == h.now.Profile
-	return h.destination(h.now.Running, Untouched), isBack && h.now.Running != run.System && h.isSettled() && !h.isRestored()
+	run = run.completedBy(own)
+	isBack := h.now.Generation <= run.From.Generation && h.now.Running == h.now.Profile
+	return isBack && h.now.Running != run.System && h.isSettled() && !h.isRestored()
 }
 
 // AwaitsRollback reports whether the host's next rollback would still be about this run.
 func (h History) AwaitsRollback(run Reported) bool {
+	own, _ := h.changesOf(run.ID)
+	run = run.completedBy(own)
 	hadIt := run.From.Running == run.System && run.From.Profile == run.System
 	hasIt := h.now.Running == run.System || h.now.Profile == run.System
 	return (hasIt && !hadIt && h.Rollback.System != "") || h.needsRepair || h.isRestored()

@@ -127,7 +127,6 @@ func TestUndoOfARun(t *testing.T) {
 
 func TestUntouchedSince(t *testing.T) {
 	h := func() *chronicle { return newChronicle().deploy("/2") }
-	down, seen := Reported{Time: atMinute(1)}, Reported{Time: atMinute(1), From: onGeneration(2)}
 	for name, c := range map[string]struct {
 		host *chronicle
 		want bool
@@ -139,10 +138,8 @@ func TestUntouchedSince(t *testing.T) {
 		"another tool":           {h().wait().install("/3"), false},
 		"an earlier failure":     {newChronicle().install("/2").activate("/3"), false},
 	} {
-		for _, run := range []Reported{down, seen} {
-			if _, got := c.host.history().UntouchedSince(run); got != c.want {
-				t.Errorf("%s, from %q: %t", name, run.From.Running, got)
-			}
+		if got := c.host.history().UntouchedSince(atMinute(1)); got != c.want {
+			t.Errorf("%s: %t", name, got)
 		}
 	}
 }
@@ -257,7 +254,7 @@ func TestWhichSkippedHostsARollbackSpares(t *testing.T) {
 		"switch b, [skip c], reboot":                                                     true,
 		"boot b, [skip c]":                                                               true,
 		"switch b, [skip c], auto-rollback d":                                            false,
-		"switch b, [skip c], nixos-rebuild rollback a":                                   false,
+		"switch b, [skip c], nixos-rebuild rollback a":                                   true, // which leaves no time
 		"switch b, [skip c], nixos-rebuild switch d, nixos-rebuild switch b":             false,
 		"switch b, [skip c], nixos-rebuild rollback a, delete b, nixos-rebuild switch d": false,
 		"switch b, nixos-rebuild test a, [skip c]":                                       false,
@@ -267,8 +264,8 @@ func TestWhichSkippedHostsARollbackSpares(t *testing.T) {
 		"blame a, [skip c]":                                                              false,
 	} {
 		d := play(t, story)
-		if to, got := SystemHistory(d.Host).UntouchedSince(d.run); got != want || to.System != d.Running || to.Rule != Untouched {
-			t.Errorf("%s: got %t and %+v", story, got, to)
+		if got := SystemHistory(d.Host).UntouchedSince(d.run.Time); got != want {
+			t.Errorf("%s: got %t", story, got)
 		}
 	}
 }
@@ -298,7 +295,7 @@ func TestWhetherAHostStillHasTheLastDeploy(t *testing.T) {
 	} {
 		d := play(t, tt.story)
 		history := SystemHistory(d.Host)
-		_, hasLeft := history.HasLeft(d.run)
+		hasLeft := history.HasLeft(d.run)
 		if awaits := history.AwaitsRollback(d.run); hasLeft != tt.hasLeft || awaits != tt.awaitsRollback {
 			t.Errorf("%+v: got %t and %t", tt, hasLeft, awaits)
 		}

@@ -73,6 +73,7 @@ func TestWatchOfARollout(t *testing.T) {
 	run("report --json", 0, `"node":"w1","verdict":"switched"`, `"lateFailure":.*"units":\["app.service"\]`, `"failed":\["w1","w2"\]`)
 	run("history", 0, "degraded")
 	out := run(apply("dies", "--retry-failed"), 1, `retrying w1 \(degraded\)`, "still failing since an earlier deploy", rollback, stopped)
+	run(apply("dies", "--report /root/empty"), 1, "still failing since an earlier deploy", rollback, stopped)
 	run(strings.ReplaceAll(regexp.MustCompile(rollback).FindString(out), "'", "")+" --settle 0s", 0)
 
 	run(apply("stumbles", "--pause 12s"), 0, "failing since the deploy: app.service", "healthy again", "2 nodes succeeded")

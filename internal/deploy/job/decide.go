@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,6 +25,8 @@ type Known struct {
 	Steps map[string]steps.Seen
 	// Lineage is what the deployer knows about the systems of [Plan.Replaces], by toplevel.
 	Lineage map[string]Lineage
+	// Watched says that the rollout relies on the watch after this deploy.
+	Watched bool
 	Tenure
 	Overlap
 }
@@ -101,6 +104,7 @@ func Decide(j Job, k Known) *Plan {
 		p.End = p.admit()
 	}
 	p.spareIfUntouched()
+	p.End = cmp.Or(p.unclearRun(), p.End)
 	if why := p.movedSincePlan(); why != "" {
 		p.End, p.Detail, p.Notes = ends(verdict.Stale, why), "", nil
 	}

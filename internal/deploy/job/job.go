@@ -35,6 +35,8 @@ type Options struct {
 	Rollback *Rollback
 	// Source is what hosts remember of this run, and what protects the work of others; nil for neither.
 	Source *Source
+	// RunRecord is what hosts remember about the run as a whole; nil unless it deploys systems.
+	RunRecord *host.RunRecord
 	// Planned, if not nil, is the applied plan, by node. A host that has changed since it was made is left alone.
 	Planned map[string]report.Planned
 }
@@ -88,16 +90,20 @@ type Rollback struct {
 	Started time.Time
 	// Undo, if not nil, has what the run that is being undone did, by node.
 	Undo map[string]PastDeploy
-	// Missed has the nodes that the last deploy selected and didn't change. They stay as they are if their hosts confirm that.
-	Missed map[string]PastDeploy
-	// MissedAll says that the last deploy changed no host. The operator may mean the one before, so staying is no success.
-	MissedAll bool
-	// Reached has the unnamed nodes that the last deploy changed. Those that have left its system stay as they are. The fleet
-	// clears it before the first turn if that deploy has no hosts left to undo.
-	Reached map[string]PastDeploy
-	// FailedLate has, by node, a system that the watch has seen fail, which its host doesn't know. A host that runs it is
-	// not spared, and --run doesn't return to it.
-	FailedLate map[string]string
+	// Unreported says that this machine has no report of that run, so that Undo has only its name.
+	Unreported bool
+	// UndoName is that name, which is empty if a bare --run has found no report.
+	UndoName string
+	// LastRun is when the run began that a bare --run means; zero if the operator has named one.
+	LastRun time.Time
+	// Unnamed are the nodes that a plain rollback may spare.
+	Unnamed []string
+	// Reported is this machine's last deploy, or nil. It counts only if no host shows that run.
+	Reported *ReportedRun
+	// Recalled are the runs that the hosts showed to the rollback that this one retries.
+	Recalled []host.RunRecord
+	// Survey is nil until the fleet has read all hosts, before the first turn.
+	Survey *Survey
 	// NoMap says that the node is not from a map, so that its host must not remember its name.
 	NoMap bool
 	// CanaryGiven and MaxFailuresGiven say that these stop rules are from the command line, and not from the map.

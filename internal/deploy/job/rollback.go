@@ -31,6 +31,7 @@ type rollbackChoice struct {
 	// obstacle keeps rollback --run from earlier, which is what the host had before that run.
 	obstacle verdict.UndoObstacle
 	earlier  verdict.Destination
+	spared   sparing
 }
 
 func (p *Plan) systemRollback(h host.Host) rollbackChoice {
@@ -52,13 +53,12 @@ func (p *Plan) profileRollback(has host.Profile) rollbackChoice {
 
 // choose fills in the target. origin is that of the running system or package.
 func (p *Plan) choose(r rollbackChoice, origin host.Origin) rollbackChoice {
-	if failed := p.Rollback.FailedLate[p.Node.Name]; failed != "" && p.UndoesRun() {
-		r.history.Fates[failed] = verdict.FateFailed
-	}
 	other, theirs, rolledBack := r.history.LastRollback()
-	running, missed := p.missedByLastDeploy(r, origin.Deployed)
-	repaired, hasLeft := p.leftLastDeploy(r)
+	_, remembersRun := r.history.FirstOf(p.Rollback.UndoName)
+	r.spared = p.whySpared(r, origin.Deployed)
 	switch {
+	case p.Rollback.Unreported && !remembersRun:
+		r.to = r.history.Stay()
 	case p.UndoesRun():
 		r.earlier, r.obstacle = r.history.Undo(p.Rollback.Undo[p.Node.Name].Parts[r.part()])
 		if r.obstacle == 0 {
@@ -68,10 +68,8 @@ func (p *Plan) choose(r rollbackChoice, origin host.Origin) rollbackChoice {
 		r.to = r.history.To(p.Generation())
 	case rolledBack && p.overlaps(other, r.profile, origin.RolledBack):
 		r.to = theirs
-	case missed:
-		r.to = running
-	case hasLeft:
-		r.to = repaired
+	case r.spared != notSpared:
+		r.to = r.history.Stay()
 	default:
 		r.to = r.history.To(0)
 	}
@@ -307,7 +305,8 @@ func (r rollbackChoice) purpose() host.ChangePurpose {
 
 // SystemChange is what the host records of the deploy with this id, when it activates the system or makes it the default.
 func (p *Plan) SystemChange(id string) host.Change {
-	c := host.Change{Deploy: id, System: p.ToBoot(), Before: verdict.SystemSnapshot(p.Host)}
+	c := host.Change{Deploy: id, System: p.ToBoot(), Before: verdict.SystemSnapshot(p.Host), Run: p.RunRecord, Specialisation: p.Host.Specialisation}
+	c.Watch = p.unfinishedWatch(nodemap.SystemProfile)
 	if p.Rollback != nil {
 		c.Purpose, c.Started, c.Probed = p.systemRollback(p.Host).purpose(), p.Rollback.Started.UTC(), p.At.UTC()
 	}
@@ -316,7 +315,7 @@ func (p *Plan) SystemChange(id string) host.Change {
 
 // ProfileChange is the same for another profile, which is in the state before.
 func (p *Plan) ProfileChange(id string, t Target, before host.Profile) host.Change {
-	c := host.Change{Deploy: id, System: t.Wanted, Before: verdict.ProfileSnapshot(before)}
+	c := host.Change{Deploy: id, System: t.Wanted, Before: verdict.ProfileSnapshot(before), Run: p.RunRecord, Watch: p.unfinishedWatch(t.Name)}
 	switch {
 	case p.Rollback != nil && t.Wanted == p.Target(t.Name).Wanted:
 		c.Purpose, c.Started, c.Probed = p.profileRollback(p.Host.ProfileNamed(t.Name)).purpose(), p.Rollback.Started.UTC(), p.At.UTC()

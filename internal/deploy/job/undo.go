@@ -1,17 +1,17 @@
 package job
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-// This file has the rules for a rollback that knows the report of a deploy: rollback --run, and the hosts that a plain one spares.
+// This file has the rules for rollback --run.
 
 // PastDeploy is what the report of a run says about one node.
 type PastDeploy struct {
@@ -21,95 +21,72 @@ type PastDeploy struct {
 	Specialisation *string
 	// Secrets are those that a successful deploy has changed or removed. The host has not kept the old ones.
 	Secrets []string
-	// Revision is the run's; nil if it can't be compared with the host's deploy record.
-	Revision *host.Revision
+}
+
+// UndoByName has the rollback undo a run on those of the nodes whose hosts remember it.
+func (r *Rollback) UndoByName(run string, nodes []nodemap.Node) {
+	r.Unreported = true
+	r.UndoName = run
+	r.Undo = map[string]PastDeploy{}
+	for _, n := range nodes {
+		parts := map[string]verdict.Reported{}
+		for _, part := range n.SelectedParts() {
+			parts[part] = verdict.Reported{ID: run}
+		}
+		r.Undo[n.Name] = PastDeploy{Parts: parts}
+	}
 }
 
 // UndoesRun reports whether the job is that of rollback --run.
 func (j *Job) UndoesRun() bool { return j.Rollback != nil && j.Rollback.Undo != nil }
-
-// MaySpare reports whether the job is a rollback that leaves the host alone if that confirms the last deploy's report.
-func (j *Job) MaySpare() bool {
-	return j.Rollback != nil && j.Rollback.Missed[j.Node.Name].Parts != nil
-}
-
-// missedByLastDeploy returns what runs, if the host has nothing of the last deploy. stamp is its deploy record, or nil.
-func (p *Plan) missedByLastDeploy(r rollbackChoice, stamp *host.Stamp) (verdict.Destination, bool) {
-	past := p.Rollback.Missed[p.Node.Name]
-	run, selected := past.Parts[r.part()]
-	failed, hasFailed := p.Rollback.FailedLate[p.Node.Name]
-	runsFailed := hasFailed && failed == r.history.Present().Running
-	if !selected || runsFailed || verdict.UnderWay(p.Host) {
-		return verdict.Destination{}, false
-	}
-	running, untouched := r.history.UntouchedSince(run)
-	if stamp == nil || stamp.Revision == nil || past.Revision == nil {
-		return running, untouched
-	}
-	theirs, ours := stamp.Revision, past.Revision
-	// Uncommitted changes have no name, so only the system can show that they differ.
-	hasRevision := theirs.Commit == ours.Commit && theirs.Dirty == ours.Dirty && (!ours.Dirty || running.System == run.System)
-	return running, untouched && !hasRevision
-}
-
-// leftLastDeploy returns what runs, if somebody has already undone the last deploy on this host.
-func (p *Plan) leftLastDeploy(r rollbackChoice) (verdict.Destination, bool) {
-	run, reached := p.Rollback.Reached[p.Node.Name].Parts[r.part()]
-	if !reached || verdict.UnderWay(p.Host) {
-		return verdict.Destination{}, false
-	}
-	return r.history.HasLeft(run)
-}
-
-// MayHaveLastDeploy reports whether the last deploy is still to be undone on this host, or the host hasn't shown otherwise.
-func (p *Plan) MayHaveLastDeploy() bool {
-	return slices.ContainsFunc(p.rollbacks(), func(r rollbackChoice) bool {
-		run, reached := p.Rollback.Reached[p.Node.Name].Parts[r.part()]
-		return reached && (p.At.IsZero() || r.to.Rule == verdict.Joins || r.history.AwaitsRollback(run))
-	})
-}
 
 // staysOut reports whether a rollback leaves the system or profile as it is, which doesn't hold back the node's others.
 func (r rollbackChoice) staysOut() bool {
 	return r.to.Rule == verdict.Untouched || (r.profile != "" && r.obstacle == verdict.NothingEarlier)
 }
 
-// spareIfUntouched replaces the plan of a rollback that has nothing to undo with one that does nothing: no step, no reboot
-// and no boot entry.
-func (p *Plan) spareIfUntouched() {
-	if p.Rollback == nil || (p.End != nil && p.End.Verdict != verdict.Unchanged) {
-		return
+// unclearRun refuses rollback --run on every host if the hosts show that the operator may mean another run.
+func (p *Plan) unclearRun() *verdict.Decision {
+	if !p.UndoesRun() || p.Rollback.Survey == nil {
+		return nil
 	}
-	if slices.ContainsFunc(p.rollbacks(), func(r rollbackChoice) bool { return r.to.Rule != verdict.Untouched }) {
-		return
-	}
-	spared := Begin(p.Job)
-	spared.Known, spared.Destination, spared.Targets = p.Known, p.Destination, p.Targets
-	spared.Variant = verdict.Variant{Name: p.Host.Specialisation, System: p.Host.Running}
-	spared.NoSteps, spared.AsWanted, spared.End = true, "has nothing to undo", ends(verdict.Unchanged, "")
-	spared.Detail = spared.AsWanted
-	switch _, hasLeft := p.leftLastDeploy(p.rollback()); {
-	case p.UndoesRun():
-		spared.note("that run has left no system or profile on this host")
-	case hasLeft:
-		spared.End.Cause.Kind = cause.Spared
-		spared.note("this host has already left the last deploy's system, so it stays while that deploy has other hosts to undo")
-	case p.Rollback.MissedAll:
-		spared.End = refuses("the last deploy changed no host, so it is unclear what to roll back", cause.MissedAll)
+	back := p.Rollback
+	newest := back.Survey.Newest
+	isOvertaken := !back.LastRun.IsZero() && newest != nil && newest.Began().After(back.LastRun) && !back.Survey.NewestIsUndone
+	var end *verdict.Decision
+	switch {
+	case isOvertaken:
+		end = refuses("this machine's last run, "+back.UndoName+", is not the last deploy", cause.NewerRun)
+	case back.Unreported && back.UndoName == "":
+		end = refuses("this machine has no report of a deploy of this map that changed a host", cause.UnknownRun)
+	case back.Unreported && !back.Survey.ShowsUndone:
+		end = refuses("neither this machine's reports nor the hosts that answered have the run "+back.UndoName, cause.UnknownRun)
 	default:
-		spared.End.Cause.Kind = cause.Spared
-		spared.note("the last deploy didn't change this host, so it is only rolled back if you name it")
+		return nil
 	}
-	*p = *spared
+	if newest != nil {
+		end.Cause.Subject = newest.RunName()
+		end.Reason += fmt.Sprintf("; the newest run on the hosts is %s of %s, which changed %s",
+			newest.RunName(), report.When(newest.Began()), report.Some(back.Survey.NewestOn))
+	}
+	return end
 }
 
 // specialisationBeforeRun is the one that rollback --run returns to; nil to keep what the host runs.
 func (p *Plan) specialisationBeforeRun() *string {
-	past := p.Rollback.Undo[p.Node.Name]
-	if p.Destination.Rule != verdict.BeforeRun || past.Parts[nodemap.SystemProfile].From.Running != p.ToBoot() {
+	if p.Destination.Rule != verdict.BeforeRun {
 		return nil
 	}
-	return past.Specialisation
+	past := p.Rollback.Undo[p.Node.Name]
+	reported := past.Parts[nodemap.SystemProfile]
+	first, _ := verdict.SystemHistory(p.Host).FirstOf(reported.ID)
+	switch {
+	case first.Run != nil && first.Before.Running == p.ToBoot():
+		return &first.Specialisation
+	case reported.From.Running == p.ToBoot():
+		return past.Specialisation
+	}
+	return nil
 }
 
 // undoNotes say what rollback --run doesn't have to restore, and what it can't.

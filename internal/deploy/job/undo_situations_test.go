@@ -29,8 +29,17 @@ func recorded(id string, from, to int, purpose host.ChangePurpose) move {
 	}
 }
 
+func watched(n int, state host.WatchState) move {
+	return func(w *world) {
+		w.Host.Changes = append(w.Host.Changes, host.Change{
+			Step: host.ChangeKeeps, Purpose: host.ForWatch, Deploy: "watched", System: system(n), Watch: &host.WatchRecord{State: state, NewSystem: true},
+		})
+	}
+}
+
+// failedLate is the deploy of a generation whose watch has failed.
 func failedLate(n int) move {
-	return func(w *world) { w.Rollback.FailedLate = map[string]string{"web": system(n)} }
+	return all(recorded("watched", n-1, n, ""), watched(n, host.WatchFailed))
 }
 
 var goesTo = question("target", func(p *job.Plan) int { return p.Destination.Generation })
@@ -61,7 +70,7 @@ func TestUndoingTheRunOfThisMorning(t *testing.T) {
 	}
 	situations{
 		"the host has what the run left":     {deployed, goesOn, goesTo(1), noNotes},
-		"the earlier system has failed late": {recorded("morning", 2, 3, ""), failedLate(2), refused("failed when it was deployed"), offers("[]")},
+		"the earlier system has failed late": {failedLate(2), recorded("morning", 2, 3, ""), refused("failed when it was deployed"), offers("[]")},
 		"a preview":                          {deployed, goal(job.GoalDryActivate), says("the target is generation 1")},
 		"the run never reached it":           {dump, reboot(nodemap.RebootAlways), is(verdict.Unchanged), phases(""), says("has left no system")},
 		"that hides no unusable host":        {notRoot, is(verdict.Unusable)},
@@ -93,44 +102,6 @@ func TestUndoingTheRunOfThisMorning(t *testing.T) {
 		}, does("copy tools home review")},
 		"it was cut off after the secrets": {oldSecretsOf(4), does("secrets restart review"), omits("already has the system")},
 	}.run(t, undo())
-}
-
-func TestRollbackOfAHostThatTheLastDeployMissed(t *testing.T) {
-	missed := func(ours, theirs *host.Revision) move {
-		return func(w *world) {
-			past := job.PastDeploy{Revision: ours, Parts: map[string]verdict.Reported{nodemap.SystemProfile: {Time: today, System: system(5), From: onGeneration(4)}}}
-			w.Rollback = &job.Rollback{Missed: map[string]job.PastDeploy{"web": past}}
-			w.Host.Origins = []host.Origin{{System: system(4), Deployed: &host.Stamp{Revision: theirs}}}
-		}
-	}
-	a, b, edited := &host.Revision{Commit: "a"}, &host.Revision{Commit: "b"}, &host.Revision{Commit: "b", Dirty: true}
-	spared := all(is(verdict.Unchanged), says("if you name it"))
-	missedAll := func(w *world) { w.Rollback.MissedAll = true }
-	maySpare := question("may spare", (*job.Plan).MaySpare)
-	situations{
-		"it has an older commit":                {missed(b, a), spared, maySpare(true)},
-		"an earlier run brought it that commit": {missed(b, b), goesTo(3)},
-		"it lacks the uncommitted changes":      {missed(edited, b), spared},
-		"it has other uncommitted changes":      {missed(edited, edited), spared},
-		"the run has no revision":               {missed(nil, a), spared},
-		"the host has no revision":              {missed(b, nil), spared},
-		"somebody has changed it since":         {missed(b, a), runs(3), boots(3), goesTo(2)},
-		"a switch is under way":                 {missed(b, a), switching, omits("if you name it")},
-		"its system has failed late":            {missed(b, a), failedLate(4), goesTo(3)},
-		"it has left the system that failed":    {missed(b, a), failedLate(5), spared},
-		"the deploy changed no host at all":     {missed(b, a), missedAll, refused("changed no host")},
-		"the same, but its system failed late":  {missed(b, a), missedAll, failedLate(4), goesTo(3)},
-		"it is named":                           {rollback, goesTo(3), maySpare(false)},
-		"a spared host keeps what it runs":      {missed(b, a), runsGUI(4), because(cause.Spared), goesTo(4), activates(40), says("nothing to undo")},
-		"only the host has uncommitted changes": {missed(b, edited), spared},
-		"it has the same uncommitted changes": {missed(edited, edited), func(w *world) {
-			w.Rollback.Missed["web"].Parts[nodemap.SystemProfile] = verdict.Reported{Time: today, System: system(4), From: onGeneration(4)}
-		}, goesTo(3)},
-		"a colleague has deployed since": {missed(b, a), func(w *world) {
-			w.Rollback.Missed["web"].Parts[nodemap.SystemProfile] = verdict.Reported{Time: today, System: system(5), From: onGeneration(3)}
-		}, goesTo(3)},
-		"a deploy spares nobody": {maySpare(false)},
-	}.run(t)
 }
 
 func TestAfterAColleaguesRollback(t *testing.T) {

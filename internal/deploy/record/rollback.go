@@ -81,7 +81,12 @@ const (
 func (r Outcome) toUndo() rollbackKind {
 	p, last := r.plan, r.Last()
 	_, stepFailed := r.failure().(Stepped)
+	resumed, failedAgain := r.failedAgain()
 	switch {
+	case failedAgain && resumed.Profile == nil:
+		return undoSystem
+	case failedAgain && !p.SystemDue:
+		return undoProfile
 	case !r.seenAfter() || r.End().Verdict.Good() || r.End().Verdict == verdict.Unknown:
 		return undoNothing
 	case stepFailed && p.Rollback != nil: // an even older system would meet the same step
@@ -126,7 +131,11 @@ func (r Outcome) adviseRollback(c *advice.Case) {
 		c.OldSecrets, c.Left = true, true
 		c.Back = verdict.SystemHistory(read.Host).Rollback.Generation
 	case undoProfile:
-		c.Profile = r.Profiles().returnable()[0].Name
+		if resumed, ok := r.failedAgain(); ok {
+			c.Profile = resumed.Name()
+		} else {
+			c.Profile = r.Profiles().returnable()[0].Name
+		}
 		c.Back = next(verdict.ProfileHistory(read.Host.ProfileNamed(c.Profile)), p.Target(c.Profile).Wanted).Generation
 	case undoSystem:
 		to := next(verdict.SystemHistory(read.Host), p.ToBoot())

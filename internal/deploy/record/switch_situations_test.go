@@ -252,7 +252,7 @@ func TestSuggestedRollback(t *testing.T) {
 		}, probe, then(record.Copied{Failure: cutOff}), omits("--to")},
 		"an unreachable host is named": {asRollback, then(record.Connected{Failure: cutOff}), omits("--retry-failed")},
 		"unless it may be spared": {asRollback, func(w *world) {
-			w.options.Rollback.Missed = map[string]job.PastDeploy{"web": {Parts: map[string]verdict.Reported{}}}
+			w.options.Rollback.Unnamed = []string{"web", "db"}
 		}, then(record.Connected{Failure: cutOff}), says("--retry-failed")},
 		"after a bad secret":      {goal(job.GoalSecrets), newPassword, place(nil), appFails, restart, history, says("--to 5 --reboot=never")},
 		"that doesn't end a test": {goal(job.GoalSecrets), runs(newSystem), newPassword, place(nil), appFails, restart, advises(false)},

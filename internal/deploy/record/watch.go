@@ -25,61 +25,50 @@ func (StillPasses) assess(*Record) finding { return finding{} }
 type Aftermath struct {
 	// Checks are the health checks that each reading must answer.
 	Checks []nodemap.Step
-	// Earlier is the late failure of an earlier run, if this run has found that system still in place.
-	Earlier *report.LateFailure
+	// Earlier is the watch of an earlier run that has failed or not finished, if this run has found that system still in place.
+	Earlier *host.WatchRecord
 
 	record *Record
 	ended  time.Time
 	// excused are the units that the deploy has left failing.
-	excused       []string
-	units, checks verdict.Symptoms
+	excused             []string
+	units, down, checks verdict.Symptoms
 	// unreadSince is when readings began to fail, and troubledSince when they stopped being healthy; else they are zero.
 	unreadSince, troubledSince time.Time
 	// lockedSince is when another run was first seen to hold the lock.
 	lockedSince time.Time
+	// checked has the readings of each health check, by its name.
+	checked  map[string]checkHistory
+	harmless verdict.Harmless
 }
 
 // NewAftermath returns nil if the deploy has left nothing to watch. earlier, which may be nil, finds the node's
-// unresolved late failure. A host doesn't remember that, so a retry would otherwise pass the broken canary as unchanged.
+// unresolved late failure in the reports.
 func NewAftermath(r *Record, ended time.Time, earlier func(node string) *report.LateFailure) *Aftermath {
-	if !r.End().Verdict.Good() || !r.Answered() {
+	if !r.End().Verdict.Good() || !r.Answered() || r.Steps().endedTheWatch() {
 		return nil
 	}
-	p, a := r.plan, &Aftermath{record: r, ended: ended}
+	p, a := r.plan, &Aftermath{record: r, ended: ended, checked: map[string]checkHistory{}}
 	changes := cmp.Or(r.Outcome().changes(), &report.Changes{})
 	a.excused = r.System().leftFailing()
-	if earlier != nil && r.Outcome().mayStillBeBroken() {
-		a.recall(earlier(p.Node.Name))
-	}
+	a.resume(earlier)
 	for _, step := range p.Node.After {
-		failedEarlier := a.Earlier != nil && p.HasSteps() && slices.Contains(a.Earlier.Checks, step.Name)
-		if step.Check != nil && !step.Acts() && (failedEarlier || r.Steps().passedAtTheEnd(step)) {
+		if step.Check != nil && !step.Acts() && !step.Unwatched() && (a.resumesCheck(step) || r.Steps().passedAtTheEnd(step)) {
 			a.Checks = append(a.Checks, step)
 		}
 	}
 	activatedAny := r.System().HasStarted() || len(r.Profiles().Switched()) > 0 || len(changes.Restarted) > 0
-	if !activatedAny && a.Earlier == nil {
+	if !activatedAny && !a.IsMarked() {
 		return nil
 	}
 	return a
 }
 
-// mayStillBeBroken reports whether a deploy has kept the running system, and that may have a failing unit or health check.
-func (r Outcome) mayStillBeBroken() bool {
-	p := r.plan
-	keptSystem := p.BringsSystem() && p.MakesRun() && p.Host.Running == r.Last().Running
-	return keptSystem && len(p.Host.FailedUnits)+len(p.Host.Restarting)+len(p.Node.After) > 0
-}
-
-func (a *Aftermath) recall(late *report.LateFailure) {
-	if late == nil || len(late.Units)+len(late.Checks) == 0 {
-		return
-	}
-	if late.To != nil && late.To.Running != a.record.Last().Running {
-		return
-	}
-	a.Earlier = late
-	a.excused = slices.DeleteFunc(slices.Clone(a.excused), func(unit string) bool { return slices.Contains(late.Units, unit) })
+// endedTheWatch reports whether the node's last action has run, and has `watch = false`.
+func (r Steps) endedTheWatch() bool {
+	last, ok := r.job.LastAction()
+	taken := find(r.Taken(), last.Name)
+	return ok && last.Unwatched() && taken != nil && taken.Changed
 }
 
 // passedAtTheEnd reports whether a health check has passed, and no later step was meant to change that.
@@ -91,10 +80,12 @@ func (r Steps) passedAtTheEnd(step nodemap.Step) bool {
 
 // Reading is one attempt to read a watched host. Without a failure it has an answer for each of [Aftermath.Checks].
 type Reading struct {
-	At      time.Time
-	Host    host.Host
-	Answers []steps.Answer
-	Failure *cause.Failure
+	At   time.Time
+	Host host.Host
+	// AllUnits is a second reading, if [Aftermath.NeedsAllUnits].
+	AllUnits host.Host
+	Answers  []steps.Answer
+	Failure  *cause.Failure
 }
 
 // WatchRules say what the run expects of a watched host at present.
@@ -105,6 +96,8 @@ type WatchRules struct {
 	IsCanary bool
 	// OwnDeploys are the ids of all deploys of the run. Several nodes can share a machine.
 	OwnDeploys []string
+	// Handovers are those of the nodes that name this one in dependsOn.
+	Handovers []Handover
 }
 
 // Health is what the readings so far say about a host. The zero value means that it is healthy.
@@ -160,7 +153,13 @@ func (a *Aftermath) assess(now Reading, rules WatchRules) Health {
 	case h.UnitsUnread != "":
 		return a.unread(now.At, "its units could not be listed: "+h.UnitsUnread, rules)
 	}
-	return a.assessServices(now)
+	a.harmless.Add(h, a.record.System().blame())
+	a.followChecks(now, rules.Handovers)
+	health := a.assessServices(now)
+	if health.Trouble == "" && health.Failed == nil {
+		return a.assessDown(now)
+	}
+	return health
 }
 
 // lockedByOthers reports whether another run has taken the host's lock since the deploy.
@@ -236,7 +235,7 @@ func (a *Aftermath) assessServices(now Reading) Health {
 		if answer.Err != nil {
 			answer = steps.Answer{Saw: answer.Err.Error()}
 		}
-		if !answer.Holds {
+		if !answer.Holds && a.checked[step.Name].excusedBy == "" {
 			symptoms = append(symptoms, verdict.Symptom{Name: step.Name, Grace: max(verdict.Grace, time.Duration(step.Within))})
 			troubles = append(troubles, fmt.Sprintf("the check %q did not pass", step.Name)+prefixed(": ", answer.Saw))
 		}
@@ -249,10 +248,17 @@ func (a *Aftermath) assessServices(now Reading) Health {
 }
 
 func (a *Aftermath) fail(e FailedLate, v verdict.Verdict, kind cause.Kind, reason string, since time.Time) Health {
+	e.resumed = a.Earlier != nil
 	e.after = since.Sub(a.ended)
 	when := fmt.Sprintf("first seen %v after the deploy", e.after.Round(time.Second))
-	if a.Earlier != nil && len(e.units)+len(e.checks) > 0 {
+	switch {
+	case len(e.units)+len(e.checks) == 0:
+	case a.hasRebooted(*e.Host):
+		when = "the host has rebooted since the deploy; " + when
+	case a.Earlier != nil && a.Earlier.State == host.WatchFailed:
 		when = "still failing since an earlier deploy of this system"
+	case a.Earlier != nil:
+		when = "the watch after an earlier deploy of this system had not finished"
 	}
 	separator := "\n" // the reason may end in a program's own words
 	if len(e.units) > 0 {
@@ -269,6 +275,7 @@ type FailedLate struct {
 
 	decision      verdict.Decision
 	units, checks []string
+	resumed       bool
 	after         time.Duration
 }
 
@@ -292,12 +299,8 @@ func (e FailedLate) assess(r *Record) finding {
 func (a *Aftermath) Judge(call advice.Call) *report.LateFailure {
 	e, _ := last[FailedLate](a.record)
 	result := Judge(a.record, call)
-	isRollback := func(c report.Command) bool { return c.Purpose == "go back" }
-	stillFails := a.Earlier != nil && len(e.units)+len(e.checks) > 0
-	if stillFails && !slices.ContainsFunc(result.Commands, isRollback) { // this run has nothing of its own to undo
-		if i := slices.IndexFunc(a.Earlier.Commands, isRollback); i >= 0 {
-			result.Commands = append(result.Commands, a.Earlier.Commands[i])
-		}
+	if step, ok := a.record.job.LastAction(); ok && e.decision.Cause.Kind == cause.LateSilence {
+		result.Next += fmt.Sprintf(" If the step %q takes the host offline on purpose, give it `watch = false`.", step.Name)
 	}
 	return &report.LateFailure{
 		Node: result.Node, Verdict: result.Verdict, AfterSeconds: e.after.Seconds(), Units: e.units, Checks: e.checks,

@@ -2,7 +2,6 @@ package record_test
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -60,16 +59,15 @@ func TestHostsUnderWatch(t *testing.T) {
 	answers := func(*world) { reading.Failure = nil }
 	canary := func(*world) { rules.MustAnswer, rules.IsCanary = true, true }
 	checked := all(with(health), probe, activate(), pass(health), review, finalize(), watch)
-	undo := report.Command{Purpose: "go back", Line: "deploy-ssh rollback --to 5"}
 	lateOn := func(system string) *report.LateFailure {
-		return &report.LateFailure{Units: []string{app}, To: &host.Systems{Running: system}, Commands: []report.Command{undo}}
+		return &report.LateFailure{Units: []string{app}, To: &host.Systems{Running: system}}
 	}
 	needsHistory := question("needs the host's history", func(w *world) bool { return aftermath.NeedsHistory(w.now, rules) })
 	changedBy := func(run string, purpose host.ChangePurpose, system string) move {
 		return all(lockedBy("theirs"), func(w *world) { w.now.Changes = []host.Change{{Deploy: run, Purpose: purpose, System: system}} })
 	}
 	lastBoots := question("the result's default", func(w *world) string { return w.result().To.Profile })
-	offersRollback := question("offers the earlier run's rollback", func(*world) bool { return slices.Contains(aftermath.Judge(advice.Call{}).Commands, undo) })
+	offersRollback := question("offers a rollback", func(w *world) bool { return w.r.Outcome().MayAdviseRollback() })
 	lateCheck := watchAfter(&report.LateFailure{Checks: []string{"health"}})
 	situations{
 		"it stays healthy":             {deploy, watch, at(60, "healthy")},

@@ -52,7 +52,7 @@ type Policy struct {
 	Parallel int
 	// MaxFailures is how many nodes may fail before no further node starts.
 	MaxFailures Limit
-	// Canary is how many nodes to deploy first; the others start only if these all succeed.
+	// Canary is how many nodes get the change first; the others start only if these all succeed.
 	Canary int
 	// Batch is the number of nodes in a wave; 0 means all.
 	Batch int
@@ -156,30 +156,21 @@ func (p Policy) Over(m Policy, given func(flag string) bool) Policy {
 // Wave has the nodes from From up to, but not including, To, by their place in the list.
 type Wave struct {
 	From, To int
-	// Paused is set if the run pauses before this wave.
-	Paused bool
 }
 
-// Waves divides total nodes into the canaries and the batches. Without either, a pause makes
-// each node a wave.
-func (p Policy) Waves(total int) []Wave {
-	var waves []Wave
-	size := p.Batch
-	if size == 0 && p.Pause > 0 && p.Canary == 0 {
+// NextWave returns the wave that begins at a place among total nodes: the canaries that are still missing, or else a batch.
+// Without canaries and batches, a pause makes each node a wave.
+func (p Policy) NextWave(from, total, missingCanaries int) Wave {
+	size := total
+	switch {
+	case missingCanaries > 0:
+		size = missingCanaries
+	case p.Batch > 0:
+		size = p.Batch
+	case p.Pause > 0 && p.Canary == 0:
 		size = 1
 	}
-	for from := 0; from < total; {
-		to := total
-		switch {
-		case from < p.Canary:
-			to = p.Canary
-		case size > 0:
-			to = from + size
-		}
-		waves = append(waves, Wave{From: from, To: min(to, total), Paused: from > 0 && p.Pause > 0})
-		from = to
-	}
-	return waves
+	return Wave{From: from, To: from + min(size, total-from)}
 }
 
 // Ended is a node that has ended.
@@ -187,6 +178,8 @@ type Ended struct {
 	Node string
 	// Place is its place in the list, from 0.
 	Place int
+	// Canary is set if its turn came before the rollout had all its canaries.
+	Canary bool
 	// Failed is set if the node is not as wanted; Verdict names its result.
 	Failed  bool
 	Verdict string
@@ -201,7 +194,7 @@ func (p Policy) Stop(total int, ended []Ended) string {
 		if !e.Failed {
 			continue
 		}
-		if e.Place < p.Canary {
+		if e.Canary && p.Canary > 0 {
 			return fmt.Sprintf("--canary %d: the canary %s is %s", p.Canary, e.Node, e.Verdict)
 		}
 		failed = append(failed, e.Node)

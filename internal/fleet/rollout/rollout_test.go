@@ -8,6 +8,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
+// wavesOf are the waves of a run in which every node changes.
+func wavesOf(p Policy, total int) (waves []Wave) {
+	for from := 0; from < total; from = waves[len(waves)-1].To {
+		waves = append(waves, p.NextWave(from, total, p.Canary-from))
+	}
+	return waves
+}
+
 func TestWaves(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
@@ -16,20 +24,20 @@ func TestWaves(t *testing.T) {
 		want   []Wave
 	}{
 		{"nothing to do", Policy{Canary: 1, Batch: 2, Pause: time.Second}, 0, nil},
-		{"all at once", Policy{}, 5, []Wave{{0, 5, false}}},
-		{"parallel", Policy{Parallel: 3}, 5, []Wave{{0, 5, false}}},
-		{"batches, the last one short", Policy{Batch: 2}, 5, []Wave{{0, 2, false}, {2, 4, false}, {4, 5, false}}},
-		{"a batch of more than all", Policy{Batch: 9}, 5, []Wave{{0, 5, false}}},
-		{"canaries, then the rest", Policy{Canary: 2}, 5, []Wave{{0, 2, false}, {2, 5, false}}},
-		{"all are canaries", Policy{Canary: 5, Pause: time.Second}, 5, []Wave{{0, 5, false}}},
-		{"more canaries than nodes", Policy{Canary: 7}, 5, []Wave{{0, 5, false}}},
-		{"canaries and batches", Policy{Canary: 1, Batch: 3}, 6, []Wave{{0, 1, false}, {1, 4, false}, {4, 6, false}}},
-		{"canaries larger than batches", Policy{Canary: 3, Batch: 1}, 5, []Wave{{0, 3, false}, {3, 4, false}, {4, 5, false}}},
-		{"a pause after the canaries alone", Policy{Canary: 1, Pause: time.Second}, 3, []Wave{{0, 1, false}, {1, 3, true}}},
-		{"a pause between batches", Policy{Batch: 2, Pause: time.Second}, 4, []Wave{{0, 2, false}, {2, 4, true}}},
-		{"a pause between nodes", Policy{Pause: time.Second}, 3, []Wave{{0, 1, false}, {1, 2, true}, {2, 3, true}}},
+		{"all at once", Policy{}, 5, []Wave{{0, 5}}},
+		{"parallel", Policy{Parallel: 3}, 5, []Wave{{0, 5}}},
+		{"batches, the last one short", Policy{Batch: 2}, 5, []Wave{{0, 2}, {2, 4}, {4, 5}}},
+		{"a batch of more than all", Policy{Batch: 9}, 5, []Wave{{0, 5}}},
+		{"canaries, then the rest", Policy{Canary: 2}, 5, []Wave{{0, 2}, {2, 5}}},
+		{"all are canaries", Policy{Canary: 5, Pause: time.Second}, 5, []Wave{{0, 5}}},
+		{"more canaries than nodes", Policy{Canary: 7}, 5, []Wave{{0, 5}}},
+		{"canaries and batches", Policy{Canary: 1, Batch: 3}, 6, []Wave{{0, 1}, {1, 4}, {4, 6}}},
+		{"canaries larger than batches", Policy{Canary: 3, Batch: 1}, 5, []Wave{{0, 3}, {3, 4}, {4, 5}}},
+		{"a pause after the canaries alone", Policy{Canary: 1, Pause: time.Second}, 3, []Wave{{0, 1}, {1, 3}}},
+		{"a pause between batches", Policy{Batch: 2, Pause: time.Second}, 4, []Wave{{0, 2}, {2, 4}}},
+		{"a pause between nodes", Policy{Pause: time.Second}, 3, []Wave{{0, 1}, {1, 2}, {2, 3}}},
 	} {
-		if diff := cmp.Diff(tt.want, tt.policy.Waves(tt.total)); diff != "" {
+		if diff := cmp.Diff(tt.want, wavesOf(tt.policy, tt.total)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", tt.name, diff)
 		}
 	}
@@ -42,8 +50,8 @@ func TestWavesHaveEveryNodeOnce(t *testing.T) {
 			for batch := range 10 {
 				for _, pause := range []time.Duration{0, 1} {
 					next := 0
-					for _, w := range (Policy{Canary: canary, Batch: batch, Pause: pause}).Waves(total) {
-						if w.From != next || w.To <= w.From || w.To > total || w.Paused != (w.From > 0 && pause > 0) {
+					for _, w := range wavesOf(Policy{Canary: canary, Batch: batch, Pause: pause}, total) {
+						if w.From != next || w.To <= w.From || w.To > total {
 							t.Fatalf("%d nodes, canary %d, batch %d: wave %+v after node %d", total, canary, batch, w, next)
 						}
 						next = w.To
@@ -91,6 +99,9 @@ func TestStop(t *testing.T) {
 		{"a canary, whatever may fail", Policy{Canary: 1, MaxFailures: limit("5")}, 9, []Ended{bad(0, "a")}, "--canary 1: the canary a is degraded"},
 		{"no canary", Policy{Canary: 1}, 9, []Ended{good(0, "a"), bad(1, "b")}, ""},
 	} {
+		for i, e := range tt.ended {
+			tt.ended[i].Canary = e.Place < tt.policy.Canary
+		}
 		if got := tt.policy.Stop(tt.total, tt.ended); got != tt.want {
 			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)
 		}

@@ -69,8 +69,12 @@ type Origin struct {
 	Subject  string         `json:"subject,omitempty"`
 	// Undoes is the run that rollback --run was to undo.
 	Undoes string `json:"undoes,omitempty"`
-	// Missed are the nodes that a plain rollback was to spare, because the last deploy had not changed them.
-	Missed []string `json:"missed,omitempty"`
+	// Missed are the nodes that a plain rollback was free to spare, and Surveyed the newest runs that its hosts showed.
+	// Its retry needs both, because that reads only the hosts that have failed.
+	Missed   []string         `json:"missed,omitempty"`
+	Surveyed []host.RunRecord `json:"surveyed,omitempty"`
+	// RunID is the name under which the hosts remember a deploy.
+	RunID string `json:"runId,omitempty"`
 }
 
 // kind groups reports for pruning, so that frequent builds or uploads of secrets don't push out the deploys.

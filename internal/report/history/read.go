@@ -265,3 +265,6 @@ func (r Run) missing(node string) report.Result {
 	result.Class, result.HostChanged, result.Meaning, result.Next = row.Class, row.HostChanged, row.Meaning, row.Next
 	return result
 }
+
+// HasReport is false for a run of which only the name is known.
+func (r Run) HasReport() bool { return r.Verb != "" }

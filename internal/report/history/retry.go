@@ -14,6 +14,8 @@ type Last struct {
 	// Verdict is empty when the run was cut off before it had one.
 	Verdict verdict.Verdict
 	Good    bool
+	// Unwatched says that the deploy succeeded, but the run was cut off before the end of its watch.
+	Unwatched bool
 }
 
 // LeftUndone returns the run without the nodes that it deployed successfully. Use it for a
@@ -36,6 +38,7 @@ func Lasts(runs []Run) []Last {
 	for _, run := range runs {
 		results := map[string]report.Result{}
 		for _, r := range run.Results {
+			r.Watched = r.Watched && (run.Summary == nil || run.Summary.Interrupted)
 			results[r.Node] = r
 		}
 		for _, node := range run.Nodes {
@@ -52,7 +55,7 @@ func Lasts(runs []Run) []Last {
 	var all []Last
 	for _, node := range order {
 		r := decisive(deploys[node])
-		all = append(all, Last{Node: node, Verdict: r.Verdict, Good: r.Class == verdict.Good})
+		all = append(all, Last{Node: node, Verdict: r.Verdict, Good: r.Class == verdict.Good, Unwatched: r.Class == verdict.Good && r.Watched})
 	}
 	return all
 }

@@ -108,99 +108,55 @@ func (r Run) attemptedDeploy() bool {
 	return r.IsDeploy() && slices.ContainsFunc(r.EveryResult(), func(n report.Result) bool { return n.Verdict != verdict.Unchanged && n.Verdict != verdict.Skipped })
 }
 
-// Reached returns what the last deploy and its retries did to each host that they changed. The runs come newest first.
-func Reached(runs iter.Seq[Run]) map[string]job.PastDeploy {
-	all := map[string]job.PastDeploy{}
+// ID is the name that the run has on its hosts, which its retries share.
+func (r Run) ID() string { return cmp.Or(r.RunID, r.Name) }
+
+// LastAttempted returns the last deploy with its retries; nil if there is none. The runs come newest first.
+func LastAttempted(runs iter.Seq[Run], nodes []nodemap.Node) *job.ReportedRun {
+	var attempts []Run
 	for run := range runs {
 		if !run.attemptedDeploy() {
 			continue
 		}
-		changed := run.Changed()
-		maps.Copy(changed, all)
-		all = changed
+		attempts = append(attempts, run)
 		if !run.Retry {
 			break
 		}
 	}
-	return all
+	if len(attempts) == 0 {
+		return nil
+	}
+	last := &job.ReportedRun{Changed: map[string]job.PastDeploy{}}
+	for _, run := range slices.Backward(attempts) {
+		last.Attempts = slices.Insert(last.Attempts, 0, run.asRecord(nodes))
+		maps.Copy(last.Changed, run.Changed())
+	}
+	return last
 }
 
-// Missed returns those of the nodes that the last deploy and its retries selected and didn't change, unless an earlier run
-// has brought them the same revision. The runs come newest first.
-func Missed(runs iter.Seq[Run], nodes []nodemap.Node) map[string]job.PastDeploy {
-	var last []Run
-	missed, undecided := map[string]job.PastDeploy{}, map[string]bool{}
-	for run := range runs {
-		if !run.attemptedDeploy() {
-			continue
+// asRecord describes the run as its hosts would. The result of a node that never reached its host doesn't list its profiles,
+// so those are taken from the given nodes.
+func (r Run) asRecord(nodes []nodemap.Node) host.RunRecord {
+	run := host.RunRecord{ID: r.ID(), Time: r.end(), Commit: r.Revision.CleanCommit()}
+	outcomes := r.outcomes()
+	for _, name := range r.Nodes {
+		n := outcomes[name]
+		parts := slices.Sorted(maps.Keys(n.past.Parts))
+		if len(n.Only) > 0 {
+			parts = n.Only
+		} else if i := slices.IndexFunc(nodes, func(node nodemap.Node) bool { return node.Name == name }); i >= 0 {
+			parts = nodes[i].Parts()
 		}
-		same := slices.ContainsFunc(last, run.SameRevision)
-		for node := range run.Changed() {
-			switch past := missed[node]; {
-			case !undecided[node]:
-			case same:
-				delete(missed, node)
-			case past.Revision != nil && past.Revision.Dirty: // the reports have told the uncommitted changes apart
-				past.Revision = nil
-				missed[node] = past
+		for _, part := range parts {
+			wanted := n.past.Parts[part].System
+			if n.Verdict == verdict.EvalFailed || r.Goal == report.GoalSecrets {
+				wanted = "none in " + r.Name // so that no other run has the same revision
 			}
-			delete(undecided, node)
-		}
-		if len(last) == 0 || last[len(last)-1].Retry {
-			last = append(last, run)
-			for node, past := range run.leftAlone(nodes) {
-				missed[node], undecided[node] = past, true
-			}
-			nodes = slices.DeleteFunc(slices.Clone(nodes), func(n nodemap.Node) bool { return slices.Contains(run.Nodes, n.Name) })
-		}
-		if len(undecided) == 0 && !last[len(last)-1].Retry {
-			break
+			run.Select(name, part, wanted)
 		}
 	}
-	return missed
+	return run
 }
 
-// leftAlone returns those of the nodes that the run selected and didn't change.
-func (r Run) leftAlone(nodes []nodemap.Node) map[string]job.PastDeploy {
-	all, outcomes := map[string]job.PastDeploy{}, r.outcomes()
-	for _, node := range nodes {
-		n, selected := outcomes[node.Name]
-		if !selected || n.HostChanged != verdict.No {
-			continue
-		}
-		// The result of a node that never reached its host doesn't list its parts.
-		for _, part := range node.Parts() {
-			if _, listed := n.past.Parts[part]; !listed && (len(n.Only) == 0 || slices.Contains(n.Only, part)) {
-				n.past.Parts[part] = verdict.Reported{Time: n.Time}
-			}
-		}
-		n.past.Revision = r.Revision
-		all[node.Name] = n.past
-	}
-	return all
-}
-
-// SameRevision reports whether two runs deployed the same state of the flake. Without two clean commits to compare, they did
-// if they have nodes in common, and wanted the same for each of those.
-func (r Run) SameRevision(other Run) bool {
-	if r.Goal == report.GoalSecrets || other.Goal == report.GoalSecrets {
-		return false
-	}
-	if a, b := r.Revision, other.Revision; a.Valid() && b.Valid() && !a.Dirty && !b.Dirty {
-		return a.Commit == b.Commit
-	}
-	shared, theirs := false, other.outcomes()
-	for node, n := range r.outcomes() {
-		for part, ours := range n.past.Parts {
-			wanted := theirs[node].past.Parts[part].System
-			if wanted == "" || ours.System == "" {
-				continue
-			}
-			if wanted != ours.System {
-				return false
-			}
-			shared = true
-		}
-	}
-	return shared
-}
+// SameRevision reports whether two runs deployed the same state of the flake.
+func (r Run) SameRevision(other Run) bool { return r.asRecord(nil).SameRevision(other.asRecord(nil)) }

@@ -29,7 +29,15 @@ func applied(commit string, nodes ...string) Run {
 	return run
 }
 
-func TestMissed(t *testing.T) {
+// missedBy names those of the nodes that the last deploy selected and didn't change.
+func missedBy(last *job.ReportedRun, nodes ...string) string {
+	return strings.Join(slices.DeleteFunc(nodes, func(node string) bool {
+		selects := func(run host.RunRecord) bool { return run.Selects(node, nodemap.SystemProfile) }
+		return last == nil || last.Changed[node].Parts != nil || !slices.ContainsFunc(last.Attempts, selects)
+	}), " ")
+}
+
+func TestLastAttempted(t *testing.T) {
 	as := func(verb, goal string, run Run) Run {
 		run.Verb, run.Goal = verb, goal
 		return run
@@ -40,25 +48,19 @@ func TestMissed(t *testing.T) {
 		runs []Run
 		want string
 	}{
-		"no report":                         {nil, ""},
-		"a failed canary":                   {[]Run{applied("", "a 2 degraded", "b 2 not-started"), both("")}, "b"},
-		"a dead canary":                     {[]Run{applied("", "a 2 unreachable", "b 2 not-started"), both("")}, "a b"},
-		"lost contact":                      {[]Run{applied("", "a 2 switched", "b 2 unknown")}, ""},
-		"not selected":                      {[]Run{applied("", "a 2 switched"), both("")}, ""},
-		"unaffected":                        {[]Run{onlyA("b"), both("a")}, "b"},
-		"unaffected, without git":           {[]Run{onlyA(""), both("")}, "b"},
-		"unaffected by an uncommitted edit": {[]Run{onlyA("a+"), both("a+")}, "b"},
-		"the same commit earlier":           {[]Run{onlyA("a"), applied("a", "b 1 switched")}, ""},
-		"the same, without git":             {[]Run{onlyA(""), applied("", "b 1 switched")}, ""},
-		"the same, committed meanwhile":     {[]Run{onlyA("b"), applied("a+", "b 1 switched")}, ""},
-		"a run with nothing to do":          {[]Run{applied("b", "a 1 unchanged", "b 1 unchanged"), both("a")}, ""},
-		"a later build":                     {[]Run{as("apply", "build", both("")), onlyA("")}, "b"},
-		"a later rollback":                  {[]Run{as("rollback", "switch", both("")), onlyA("")}, "b"},
-		"good secrets":                      {[]Run{as("secrets", "secrets", applied("", "a 1 updated", "b 1 unchanged")), both("")}, ""},
-		"bad secrets":                       {[]Run{as("secrets", "secrets", applied("", "a 1 degraded", "b 1 unchanged")), both("")}, "b"},
+		"no report":                {nil, ""},
+		"a failed canary":          {[]Run{applied("", "a 2 degraded", "b 2 not-started"), both("")}, "b"},
+		"a dead canary":            {[]Run{applied("", "a 2 unreachable", "b 2 not-started"), both("")}, "a b"},
+		"lost contact":             {[]Run{applied("", "a 2 switched", "b 2 unknown")}, ""},
+		"not selected":             {[]Run{applied("", "a 2 switched"), both("")}, ""},
+		"unaffected":               {[]Run{onlyA("b"), both("a")}, "b"},
+		"a run with nothing to do": {[]Run{applied("b", "a 1 unchanged", "b 1 unchanged"), both("a")}, ""},
+		"a later build":            {[]Run{as("apply", "build", both("")), onlyA("")}, "b"},
+		"a later rollback":         {[]Run{as("rollback", "switch", both("")), onlyA("")}, "b"},
+		"good secrets":             {[]Run{as("secrets", "secrets", applied("", "a 1 updated", "b 1 unchanged")), both("")}, ""},
+		"bad secrets":              {[]Run{as("secrets", "secrets", applied("", "a 1 degraded", "b 1 unchanged")), both("")}, "b"},
 	} {
-		missed := Missed(slices.Values(c.runs), []nodemap.Node{{Name: "a"}, {Name: "b"}})
-		if got := strings.Join(slices.Sorted(maps.Keys(missed)), " "); got != c.want {
+		if got := missedBy(LastAttempted(slices.Values(c.runs), nil), "a", "b"); got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}
@@ -103,9 +105,38 @@ func TestARetryBelongsToItsDeploy(t *testing.T) {
 		last := applied("b", c.result)
 		last.Retry = c.retry
 		runs := slices.Values([]Run{last, first, before})
-		reached, missed := names(Reached(runs)), names(Missed(runs, []nodemap.Node{{Name: "a"}, {Name: "b"}, {Name: "c"}}))
+		deploy := LastAttempted(runs, nil)
+		reached, missed := names(deploy.Changed), missedBy(deploy, "a", "b", "c")
 		if reached != c.reached || missed != c.missed {
 			t.Errorf("%+v: reached %q, missed %q", c, reached, missed)
+		}
+	}
+}
+
+func TestSameRevision(t *testing.T) {
+	for name, c := range map[string]struct {
+		first, second Run
+		want          bool
+	}{
+		"one commit on other nodes":     {applied("a", "a 1 switched"), applied("a", "b 1 switched"), true},
+		"one commit with other systems": {applied("a", "a 1 switched"), applied("a", "a 2 switched"), false},
+		"two commits":                   {applied("a", "a 1 switched"), applied("b", "a 1 unchanged"), false},
+		"committed meanwhile":           {applied("a+", "a 1 switched"), applied("b", "a 1 unchanged", "b 1 switched"), true},
+		"an edit for one node":          {applied("", "a 1 switched", "b 1 switched"), applied("", "a 1 unchanged", "b 2 switched"), false},
+		"an edit that doesn't evaluate": {applied("", "a 1 switched", "b 1 switched"), applied("", "a 1 unchanged", "b 1 eval-failed"), false},
+		"nothing to compare":            {applied("", "a 1 switched"), applied("", "b 1 switched"), false},
+	} {
+		if got := c.first.SameRevision(c.second); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
+
+func TestAnInterruptedWatchIsRetried(t *testing.T) {
+	for summary, want := range map[*report.Summary]bool{nil: true, {Interrupted: true}: true, {}: false} {
+		run := Run{Nodes: []string{"a"}, Summary: summary, Results: []report.Result{{Node: "a", Class: verdict.Good, Watched: true}}}
+		if got := Lasts([]Run{run})[0].Unwatched; got != want {
+			t.Errorf("with the summary %+v: got %t", summary, got)
 		}
 	}
 }

@@ -37,8 +37,11 @@ func NewWriter(dir string, head Head) *Writer {
 func (w *Writer) Head() *Head { return &w.head }
 
 // Name is the name that the run has in the history.
-func (w *Writer) Name() string {
-	return fmt.Sprintf("%s-%d", w.head.Time.UTC().Format(timeFormat), os.Getpid())
+func (w *Writer) Name() string { return NameAt(w.head.Time) }
+
+// NameAt is the name of the run that this process began at a time.
+func NameAt(began time.Time) string {
+	return fmt.Sprintf("%s-%d", began.UTC().Format(timeFormat), os.Getpid())
 }
 
 // Writable reports whether the report can probably be written: its directory, or the nearest one above it, lets us write.

@@ -25,6 +25,12 @@ func init() {
 		cause.MissedAll: {"",
 			"To undo the last deploy that did change a host, add --run. Or name the nodes to roll back.",
 			[]command{generations, byName}},
+		cause.NewerRun: {"",
+			"Name the run that you want to undo.",
+			[]command{undoNewest, undoOwn}},
+		cause.UnknownRun: {"",
+			"Name the run that you want to undo. Or leave out --run, and name the nodes to roll back.",
+			[]command{undoNewest}},
 		cause.StepBlocksRollback: {"",
 			"A rollback also runs the steps of your current flake. To roll back without them, add --no-steps.",
 			[]command{withoutSteps}},
@@ -34,6 +40,8 @@ func init() {
 			[]command{status}},
 	})
 	meanings[cause.MissedAll] = "The host was not rolled back, and nothing was changed there."
+	meanings[cause.NewerRun] = "No host was rolled back."
+	meanings[cause.UnknownRun] = "No host was rolled back."
 	meanings[cause.NotUndone] = "The run was not undone on this host, and nothing was changed there."
 	meanings[cause.StepAfterRollback] = "The rollback is done, but a step after it failed. {boots}"
 }
@@ -55,6 +63,22 @@ func candidate(index int) command {
 		call := c.Call.without("retry-failed", "on", "exclude", "all", "to", "run")
 		return report.Command{Purpose: "choose", Line: call.line(call.Verb, cmp.Or(c.Selector, c.Node), "--to", strconv.Itoa(c.Candidates[index]))}
 	}
+}
+
+// undoNewest repeats rollback --run for the newest run that the hosts show.
+func undoNewest(c Case) report.Command {
+	if c.Cause.Subject == "" || !c.Call.Repeats {
+		return report.Command{}
+	}
+	return report.Command{Purpose: "undo the newest", Line: c.Call.without("run").line(c.Call.Verb, "", "--run="+c.Cause.Subject)}
+}
+
+// undoOwn repeats a bare --run, which the call has with the name of its run.
+func undoOwn(c Case) report.Command {
+	if !c.Call.Repeats {
+		return report.Command{}
+	}
+	return report.Command{Purpose: "undo yours", Line: c.Call.line(c.Call.Verb, "")}
 }
 
 // byName repeats a rollback for a node that was spared.

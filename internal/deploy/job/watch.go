@@ -1,0 +1,100 @@
+package job
+
+import (
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// This file has what a host remembers about the run, and about the watch after its deploy.
+
+// SelectNodes adds the selected systems and profiles of the nodes to the record of their run.
+func SelectNodes(run *host.RunRecord, nodes []nodemap.Node) {
+	for _, n := range nodes {
+		if !n.NoSystem {
+			run.Select(n.Name, nodemap.SystemProfile, n.Toplevel.String())
+		}
+		for _, p := range n.Profiles {
+			run.Select(n.Name, p.Name, p.Package.String())
+		}
+	}
+}
+
+// WatchedPart is the system or a profile, in whose history the host keeps the state of a watch.
+type WatchedPart struct {
+	// Profile is nil for the NixOS system.
+	Profile *nodemap.Profile
+	// System is the toplevel or package.
+	System string
+	// IsDue says that this deploy changes it, and IsNew that the host had another one in service.
+	IsDue, IsNew bool
+	// Earlier is the last line about its watch, if the host ran it already; else nil.
+	Earlier *host.Change
+}
+
+// Name is the one that the part has in a selection.
+func (w WatchedPart) Name() string {
+	if w.Profile == nil {
+		return nodemap.SystemProfile
+	}
+	return w.Profile.Name
+}
+
+// IsUnresolved reports whether an earlier watch has failed, or has not finished.
+func (w WatchedPart) IsUnresolved() bool {
+	return w.Earlier != nil && w.Earlier.Watch.State != host.WatchPassed
+}
+
+// WatchedParts returns the system and the profiles of the deploy. A new system answers for the whole host, so no profile
+// counts as due beside it.
+func (p *Plan) WatchedParts() (parts []WatchedPart) {
+	h := p.Host
+	add := func(part WatchedPart, runs bool, changes []host.Change) {
+		if runs && p.BringsSystem() && p.MakesRun() {
+			part.Earlier = verdict.LastWatch(changes, part.System)
+		}
+		parts = append(parts, part)
+	}
+	if !p.Node.NoSystem {
+		runs := h.BaseOf(h.Running) == p.ToBoot()
+		add(WatchedPart{System: p.ToBoot(), IsDue: p.SystemDue, IsNew: p.SystemDue && (!runs || h.Profile != p.ToBoot())}, runs, h.Changes)
+	}
+	for _, t := range p.Targets {
+		has := h.ProfileNamed(t.Name)
+		isDue := !p.SystemDue && p.ActivatesProfiles() && t.Difference != ""
+		add(WatchedPart{Profile: &t.Profile, System: t.Wanted, IsDue: isDue, IsNew: isDue && !has.Has(t.Wanted)}, has.Has(t.Wanted), has.Changes)
+	}
+	return parts
+}
+
+// unfinishedWatch is what the deploy's own lines say about the watch of a part; nil if nothing relies on it.
+func (p *Plan) unfinishedWatch(name string) *host.WatchRecord {
+	for _, part := range p.WatchedParts() {
+		switch {
+		case part.Name() != name:
+		case part.IsUnresolved(): // making its boot entry, for example, resolves nothing
+			return part.Earlier.Watch
+		case part.IsDue && p.Watched:
+			return &host.WatchRecord{State: host.WatchUnfinished, NewSystem: part.IsNew, Excused: p.Host.FailedUnits}
+		}
+	}
+	return nil
+}
+
+// LastAction returns the last step that acts.
+func (j *Job) LastAction() (nodemap.Step, bool) {
+	for _, step := range slices.Backward(slices.Concat(j.Node.Before, j.Node.After)) {
+		if step.Acts() && j.HasSteps() {
+			return step, true
+		}
+	}
+	return nodemap.Step{}, false
+}
+
+// CanBeWatched reports whether a good deploy leaves a running system that the operator wants watched.
+func (j *Job) CanBeWatched() bool {
+	last, _ := j.LastAction()
+	return j.BringsSystem() && j.MakesRun() && !last.Unwatched()
+}

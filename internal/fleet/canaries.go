@@ -1,0 +1,101 @@
+package fleet
+
+import (
+	"context"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// This file cuts a run into waves. Only a node's result shows whether it has tested the change, so the first nodes go as
+// canaries until enough of them have.
+
+// canaryCount has the canaries that have got a new system or profile, and those that have got only secrets or steps.
+// The latter test nothing for a node whose system changes.
+type canaryCount struct{ switched, updated int }
+
+func (r *Run) missingCanaries() int { return max(0, r.fleet.Rollout.Canary-r.tested.switched) }
+
+// canaries are the nodes whose failure stops the rollout.
+func (r *Run) canaries() []*task {
+	return slices.DeleteFunc(slices.Clone(r.counted), func(t *task) bool { return !t.isCanary })
+}
+
+// nextWave returns the wave after the current one, and marks its canaries.
+func (r *Run) nextWave(ctx context.Context) rollout.Wave {
+	policy, from := r.fleet.Rollout, r.current.To
+	batch := policy.NextWave(from, len(r.counted), 0)
+	if r.missingCanaries() == 0 || r.stopReason(ctx) != "" {
+		return batch
+	}
+	if from > 0 && !r.lockstep() { // many more hosts may be up to date
+		for _, t := range r.counted[from:min(from+probesAhead, len(r.counted))] {
+			if t.foregone == nil && !t.isSought {
+				t.isSought = true
+				r.closing.Go(func() { r.fleet.probe(t) })
+			}
+		}
+	}
+	if r.tested.updated >= policy.Canary {
+		to := from
+		for to < batch.To && r.counted[to].keepsItsSystem() {
+			to++
+		}
+		if to > from {
+			return rollout.Wave{From: from, To: to}
+		}
+	}
+	wave := policy.NextWave(from, len(r.counted), r.missingCanaries())
+	for _, t := range r.counted[wave.From:wave.To] {
+		t.isCanary = true
+	}
+	return wave
+}
+
+// keepsItsSystem waits for the probe that [Run.nextWave] has begun, and reports whether that needs no new system or profile.
+func (t *task) keepsItsSystem() (keeps bool) {
+	if t.isSought {
+		<-t.early.probed.done
+		t.whileWaiting(func() { keeps = t.Record.End() == nil && t.Record.Plan().AsWanted != "" })
+	}
+	return keeps
+}
+
+// countCanaries counts those of a wave that has ended, and reports whether the rollout pauses after it.
+func (r *Run) countCanaries(wave []*task) (pauses bool) {
+	policy, before := r.fleet.Rollout, r.tested
+	if !wave[0].isCanary {
+		return r.missingCanaries() == 0 || policy.Batch > 0
+	}
+	for _, t := range wave {
+		switch v := t.result.Verdict; {
+		case t.watcher != nil && t.watcher.ResumesRevision():
+			r.tested.switched++
+		case v == verdict.Updated && !r.lockstep(): // a lockstep has no early probes that could tell the other nodes apart
+			r.tested.updated++
+		case v != verdict.Unchanged && v.Good():
+			r.tested.switched++
+		}
+	}
+	return r.missingCanaries() == 0 || (before.updated < policy.Canary && r.tested.updated >= policy.Canary)
+}
+
+// markIfWatched has the node's host remember its watch as unfinished, if the rollout will wait for that watch.
+func (r *Run) markIfWatched(t *task) {
+	policy := r.fleet.Rollout
+	gatesOthers := r.current.To < len(r.counted) && (t.isCanary || (policy.MaxFailures.Given && policy.Pause > 0))
+	if (gatesOthers || policy.Watch > 0) && t.job.CanBeWatched() && t.Record.End() == nil {
+		t.Record.Add(record.Watched{})
+	}
+}
+
+// goOnWithout offers a deploy without the nodes that have stopped it, for one whose host is down.
+func (f *Fleet) goOnWithout(v verdict.Verdict, nodes []string) []report.Command {
+	if v != verdict.Unreachable || f.Rollback != nil {
+		return nil
+	}
+	return f.Call.GoOnWithout(nodes)
+}

@@ -1,0 +1,184 @@
+package fleet
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
+)
+
+// recordsRun has the hosts remember the run, as the pipeline does.
+func recordsRun(f *Fleet) { f.RunRecord = &host.RunRecord{ID: history.NameAt(time.Now())} }
+
+func TestCanariesAreTheFirstNodesThatChange(t *testing.T) {
+	toplevel := system(t, "new")
+	// A host is up to date (=), needs only a step (s), gets a good or a bad system (+, !), or is down (x).
+	for _, tt := range []struct {
+		hosts          string
+		canary, pauses int
+		want           string
+	}{
+		{"=!!", 1, 0, "unchanged degraded not-started"},
+		{"=+!+", 1, 1, "unchanged switched degraded switched"},
+		{"+=!+", 2, 0, "switched unchanged degraded not-started"},
+		{"+=++", 2, 1, "switched unchanged switched switched"},
+		{"=x+", 1, 0, "unchanged unreachable not-started"},
+		{"===", 1, 0, "unchanged unchanged unchanged"},
+		{"sss", 1, 1, "updated updated updated"},
+		{"ss!!", 1, 1, "updated updated degraded not-started"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSite(t)
+			var nodes []nodemap.Node
+			for i, kind := range tt.hosts {
+				m := s.add(fmt.Sprint("n", i))
+				nodes = append(nodes, nodemap.Node{Name: m.name, Toplevel: storepath.MustParse(toplevel)})
+				switch kind {
+				case 's':
+					nodes[i].After = stepsOf("warm?!")
+					m.holds["warm"] = false
+					fallthrough
+				case '=':
+					m.runs, m.profile, m.boots = toplevel, toplevel, toplevel
+				case '!':
+					m.flaws = map[string]systemFlaw{toplevel: flawUnit}
+				case 'x':
+					m.refuses = func() error { return refused }
+				}
+			}
+			began := time.Now()
+			var got []string
+			policy := rollout.Policy{Canary: tt.canary, Parallel: 8, Pause: time.Minute}
+			for _, r := range s.runNodes(t.Context(), nodes, func(f *Fleet) { f.Rollout = policy }).results {
+				got = append(got, string(r.Verdict))
+			}
+			if pauses := int(time.Since(began) / time.Minute); strings.Join(got, " ") != tt.want || pauses != tt.pauses {
+				t.Errorf("%+v: got %v with %d pauses", tt, got, pauses)
+			}
+		})
+	}
+}
+
+func TestAnUnfinishedWatchIsResumed(t *testing.T) {
+	toplevel := system(t, "new")
+	for want, meanwhile := range map[string]func(*member){
+		"a degraded, b not-started, c not-started":     func(m *member) { m.fail("web.service") },
+		"a after-failed, b not-started, c not-started": func(m *member) { m.holds["up"] = false },
+		"a unchanged, b switched, c switched":          func(*member) {},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, nodes := watchSite(t, toplevel)
+			a := s.nodes["a"]
+			apply := func(ctx context.Context) fleetRun {
+				return s.runNodes(ctx, nodes, func(f *Fleet) {
+					recordsRun(f)
+					f.Rollout = rollout.Policy{Canary: 1, Parallel: 2, Pause: time.Minute}
+				})
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
+			defer cancel()
+			if got := apply(ctx); !got.results[0].Watched {
+				t.Errorf("the result doesn't tell a retry about the watch: %s", got.verdicts())
+			}
+			a.touch(func() { meanwhile(a) })
+			got := apply(t.Context())
+			if got.verdicts() != want {
+				t.Fatalf("got %s, want %s", got.verdicts(), want)
+			}
+			// From now on only a recorded failure counts, and the host's history doesn't grow.
+			lines := len(a.changes)
+			a.touch(func() { a.fail("other.service") })
+			if again := apply(t.Context()); again.results[0].Verdict != got.results[0].Verdict || len(a.changes) != lines {
+				t.Errorf("then %s, with the new lines %q", again.verdicts(), a.changes[lines:])
+			}
+		})
+	}
+}
+
+func TestADependencyIsReadFirst(t *testing.T) {
+	toplevel := system(t, "new")
+	for want, event := range map[string]func(*member){
+		"a degraded, b switched, c not-started": func(m *member) { m.fail("web.service") },
+		"a unknown, b switched, c not-started":  func(m *member) { m.dead, m.gone = true, true },
+		"a switched, b switched, c switched":    func(*member) {},
+	} {
+		for _, policy := range []rollout.Policy{{}, {Parallel: 3}, {Strategy: rollout.Lockstep}} {
+			synctest.Test(t, func(t *testing.T) {
+				s, nodes := watchSite(t, toplevel)
+				nodes[1].Awaits = []string{"a"}
+				nodes[1].After = nil
+				nodes[2].Awaits = []string{"a", "b"}
+				got := s.runNodes(t.Context(), nodes, func(f *Fleet) {
+					f.Rollout = policy
+					afterResult(f, s.nodes["a"], event)
+				})
+				if got.verdicts() != want {
+					t.Errorf("%+v: got %s, want %s", policy, got.verdicts(), want)
+				}
+			})
+		}
+	}
+}
+
+func TestACanaryRebootsInThePause(t *testing.T) {
+	toplevel := system(t, "new")
+	const skipped = "unit app.service LoadState=loaded ActiveState=inactive ConditionTimestampMonotonic=5 WantedBy=multi-user.target"
+	for name, c := range map[string]struct {
+		before, after string
+		fails         bool
+	}{
+		"a service is skipped":        {"", skipped, true},
+		"a service fails":             {"", "failed app.service", true},
+		"it was skipped before":       {skipped, skipped, false},
+		"a oneshot is skipped":        {"", skipped + " Type=oneshot", false},
+		"a socket will start it":      {"", skipped + " TriggeredBy=app.socket", false},
+		"it has to wait for a minute": {"", skipped + " Job=7", false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, nodes := watchSite(t, toplevel)
+			s.nodes["a"].says = c.before
+			got := s.runNodes(t.Context(), nodes, func(f *Fleet) {
+				f.Rollout = rollout.Policy{Canary: 1, Pause: 20 * time.Second}
+				afterResult(f, s.nodes["a"], func(m *member) {
+					m.reboot()
+					m.says = c.after
+					if unit, fails := strings.CutPrefix(c.after, "failed "); fails {
+						m.fail(unit)
+					}
+					m.after(time.Minute, func() { m.says = "" })
+				})
+			})
+			if strings.Contains(got.reason("a"), "has rebooted") != c.fails || got.results[1].Verdict.Good() == c.fails {
+				t.Errorf("%s: got %s: %s", name, got.verdicts(), got.reason("a"))
+			}
+		})
+	}
+}
+
+func TestPreviewWithAHostDown(t *testing.T) {
+	toplevel := system(t, "new")
+	for down, want := range map[int]verdict.Verdict{0: verdict.NotStarted, 1: ""} {
+		synctest.Test(t, func(t *testing.T) {
+			s, nodes := watchSite(t, toplevel)
+			s.nodes[nodes[down].Name].refuses = func() error { return refused }
+			f := s.fleetWith(nil)
+			f.Rollout.Canary = 1
+			f.Call = advice.Call{Verb: "apply", Repeats: true}
+			plan := f.Preview(t.Context(), nodes, nil)
+			offered := strings.Contains(fmt.Sprint(plan[down].Commands), "apply --exclude "+nodes[down].Name)
+			if plan[2].Verdict != want || offered != (want != "") {
+				t.Errorf("with node %d down, the last one is %q, and the commands are %v", down, plan[2].Verdict, plan[down].Commands)
+			}
+		})
+	}
+}
