@@ -17,7 +17,7 @@ const debrisFlake = `{
       program = name: derivation {
         inherit name;
         system = builtins.currentSystem or "x86_64-linux";
-        builder = "/bin/sh";
+        builder = "/bin/dash";
         args = [ "-c" "PATH=/usr/bin:/bin; mkdir -p $out/bin; printf '#!/bin/sh\\necho real\\n' >$out/bin/tool; chmod +x $out/bin/tool" ];
       };
       tool = program "tool";

@@ -19,7 +19,7 @@ const buildHostFlake = `{
       large = name: derivation {
         inherit name;
         system = "x86_64-linux";
-        builder = "/bin/sh";
+        builder = "/bin/dash";
         PATH = "/usr/bin";
         args = [ "-ec" "echo $name at work; mkdir -p $out/bin $out/etc; cd $out; echo $name >etc/built; touch bin/switch-to-configuration; echo ${builtins.toFile name name} >nixos-version; head -c 3M /dev/urandom >noise" ];
       };

@@ -24,14 +24,14 @@ const copyFlake = `{
       tool = n: derivation {
         name = "tool-${toString n}";
         system = builtins.currentSystem or "x86_64-linux";
-        builder = "/bin/sh";
+        builder = "/bin/dash";
         args = [ "-c" "PATH=/usr/bin:/bin; mkdir -p $out/bin; printf '#!/bin/sh\necho ${toString n} $1 >>/root/tool\n' >$out/bin/tool; chmod +x $out/bin/tool" ];
       };
       # A package of which each version has so many bytes of its own, between two halves that all versions share.
       package = name: n: half: own: refers: derivation {
         name = "${name}-1.${toString n}";
         system = "x86_64-linux";
-        builder = "/bin/sh";
+        builder = "/bin/dash";
         args = [ "-c" ''
           PATH=/usr/bin:/bin
           junk() { openssl enc -aes-256-ctr -nosalt -pbkdf2 -iter 1 -pass pass:$1 </dev/zero 2>/dev/null | head -c $2; }
@@ -72,7 +72,7 @@ const copyFlake = `{
         (node (derivation {
           name = "nixos-system-slow";
           system = builtins.currentSystem or "x86_64-linux";
-          builder = "/bin/sh";
+          builder = "/bin/dash";
           args = [ "-c" "PATH=/usr/bin:/bin; echo slow at work; echo >>/root/slow-build; [ $(wc -l </root/slow-build) -gt 1 ] || sleep 60; mkdir -p $out/bin; touch $out/nixos-version $out/bin/switch-to-configuration" ];
         }))
       ];

@@ -22,7 +22,7 @@ const everydayFlake = `{
         name = "web"; kernel = "6.12.${version}"; etc.motd = "version ${version}\n";
         loader = if version == "7" then "grub" else "systemd-boot";
         etc.ballast.source = derivation {
-          name = "ballast-${version}"; system = "PLATFORM"; builder = "/bin/sh";
+          name = "ballast-${version}"; system = "PLATFORM"; builder = "/bin/dash";
           args = [ "-c" "/usr/bin/head -c 1000000 /dev/zero >$out" ];
         };
         units."app.service" = {

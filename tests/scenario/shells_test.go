@@ -25,7 +25,7 @@ const shellsFlake = `{
       bulk = name: derivation {
         inherit name;
         system = "x86_64-linux";
-        builder = "/bin/sh";
+        builder = "/bin/dash";
         args = [ "-c" "/usr/bin/head -c 3M /dev/zero >$out" ];
       };
       system = name: file: [{

@@ -103,7 +103,7 @@ func (w *wayOut) oldRoots(t *testing.T) {
 	const roots = "/nix/var/nix/gcroots/deploy-ssh-steps/00000000000000000000000000000000-home"
 	w.sh(t, w.web, `useradd -m ann; install -d -o ann -m 700 /home/ann/.ssh; install -o ann -m 600 /root/.ssh/authorized_keys /home/ann/.ssh/
 		systemd-run --quiet --unit nix-daemon nix-daemon; await '[ -S /nix/var/nix/daemon-socket/socket ]'; mkdir -p `+roots)
-	flake := `{ outputs = _: { nodes.web = { ssh.user = "ann"; profiles.app = derivation { name = "app"; system = "` + nixtest.Platform() + `"; builder = "/bin/sh"; args = [ "-c" "/bin/mkdir $out" ]; }; deploy.buildOnTarget = true; }; }; }`
+	flake := `{ outputs = _: { nodes.web = { ssh.user = "ann"; profiles.app = derivation { name = "app"; system = "` + nixtest.Platform() + `"; builder = "/bin/dash"; args = [ "-c" "/bin/mkdir $out" ]; }; deploy.buildOnTarget = true; }; }; }`
 	deployer := rigworld.Script(t, w.r.Deployer, rigworld.Flake)
 	deployer(0, "mkdir /root/homes; echo "+shell.Line(flake)+" >/root/homes/flake.nix")
 	deployer(0, "deploy-ssh apply /root/homes", "rm -r "+roots)

@@ -119,7 +119,7 @@
       package = name: n: work: derivation {
         name = "${name}-round-${toString n}";
         system = "x86_64-linux";
-        builder = "/bin/sh";
+        builder = "/bin/dash";
         PATH = "/usr/bin:/bin";
         script = ''
           #!/bin/sh -e

@@ -3,7 +3,7 @@ name: paths:
 derivation {
   name = "nixos-system-${name}";
   system = builtins.currentSystem;
-  builder = "/bin/sh";
+  builder = "/bin/dash";
   args = [
     "-c"
     ''

@@ -7,7 +7,7 @@
       payload = for: derivation {
         name = "payload-${for}";
         system = "x86_64-linux";
-        builder = "/bin/sh";
+        builder = "/bin/dash";
         args = [ "-ec" "/bin/mkdir $out; /usr/bin/head -c ${size} /dev/urandom >$out/bytes" ];
       };
       node = name: in': settings: settings // {
@@ -31,7 +31,7 @@
         user = node "user" "/Users/alice/link" mac;
         built = mac // {
           deploy.buildOnTarget = true;
-          profiles.built.package = derivation { name = "built"; system = "aarch64-darwin"; builder = "/bin/sh"; args = [ "-c" "/bin/mkdir $out" ]; };
+          profiles.built.package = derivation { name = "built"; system = "aarch64-darwin"; builder = "/bin/dash"; args = [ "-c" "/bin/mkdir $out" ]; };
         };
         root = node "root" (builtins.readFile ./folder) (mac // { elevate = "sudo"; });
       };

@@ -6,7 +6,7 @@
       package = name: command: derivation {
         inherit name;
         system = "x86_64-linux";
-        builder = "/bin/sh";
+        builder = "/bin/dash";
         PATH = "/usr/bin:/bin";
         args = [ "-ec" "mkdir $out; ${command}" ];
       };

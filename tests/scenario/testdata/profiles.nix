@@ -8,7 +8,7 @@
       package = name: files: derivation {
         inherit name;
         system = "x86_64-linux";
-        builder = "/bin/sh";
+        builder = "/bin/dash";
         PATH = "/usr/bin:/bin";
         args = [ "-ec" (builtins.concatStringsSep "\n" ([ "mkdir $out" ] ++ map (file: ''
           sed "s|@out@|$out|g" ${builtins.toFile file files.${file}} >$out/${file}; chmod +x $out/${file}

@@ -36,7 +36,7 @@
         derivation {
           name = "${pname}-${version}";
           inherit system;
-          builder = "/bin/sh";
+          builder = "/bin/dash";
           PATH = "/usr/bin:/bin";
           args = [
             "-c"
