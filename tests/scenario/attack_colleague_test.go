@@ -38,7 +38,7 @@ const colleagueFlake = `{
       sudo = one { ssh.user = "mallory"; elevate = "sudo"; };
       builder = built ": >/tmp/ran-builder";
       links = built "cp -r ${first} $out; chmod u+w $out; for f in nixos-version system; do ln -sf /root/private $out/$f; done";
-      lists = built "cp -r ${first} $out; chmod -R u+w $out; rm -rf $out/specialisation; ln -s /root/private $out/specialisation";
+      lists = built "cp -r ${first} $out; chmod -R u+w $out; rm -rf $out/specialisation; ln -s /root/private $out/specialisation; exit";
       escapes = one { ssh.options = [ "ProxyCommand=x${csi}" ]; after = [ { name = "a${csi}"; on = "deployer"; run = "echo '${escape}'"; } ]; };
       watched = one { before = [ { name = "look"; always = true; check = { on = "deployer";
         run = "setpriv --reuid 4321 --regid 4321 --clear-groups find /tmp/deploy-ssh.* >/tmp/seen 2>&1 || :"; }; } ]; };

@@ -67,7 +67,7 @@ func (h *past) follow(d *deploy) {
 	switch at := slices.Index(h.deployed, d.round); {
 	case d.way != rollback:
 		h.deployed = append(slices.DeleteFunc(h.deployed, func(round int) bool { return round == d.round }), d.round)
-		h.worked[d.round] = d.good()
+		h.worked[d.round] = d.good() && d.late == nil
 	case at < 0:
 	case d.good():
 		h.deployed, h.worked[d.round] = h.deployed[:at+1], true
