@@ -11,11 +11,11 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 )
 
-// fakeRun is a supervised run on a machine, as run.sh and back.sh of package activate do it.
+// fakeRun is a supervised run on a machine, as the programs of package activate do it.
 type fakeRun struct {
 	// state and status are as a probe prints them.
 	id, name, toplevel, state, status string
-	// vars are those of run.sh, and limit is its RuntimeMaxSec.
+	// vars are the inputs of its program, and limit is its RuntimeMaxSec.
 	vars  shellVars
 	limit time.Duration
 	// by is the member whose deploy has started it; nil for a stranger's.
@@ -23,7 +23,7 @@ type fakeRun struct {
 	// locks says that it has the lock, and read that a deployer has its result.
 	locks, read bool
 	tries       int
-	// log is its output, and result what supervise.sh says about its end.
+	// log is its output, and result what log.sh says about its end.
 	log, result string
 }
 
@@ -73,12 +73,12 @@ func (m *machine) start(by *member, session shellVars) (refusal string) {
 	case m.unscheduled:
 		return "not-scheduled Failed to start transient service unit\n"
 	}
-	vars, _ := assignmentsOf(session["run_variables"])
+	vars, _ := assignmentsOf(session["run_script"])
 	r := &fakeRun{id: id, name: name, toplevel: toplevel, state: "running", vars: vars, limit: session.seconds("limit"), by: by}
 	m.supervised = append(m.supervised, r)
 	if session["back_unit"] != "" {
 		back := &fakeRun{id: id, name: "back", toplevel: session["old"], state: "waiting", by: by}
-		back.vars, _ = assignmentsOf(session["back_variables"])
+		back.vars, _ = assignmentsOf(session["back_script"])
 		m.supervised = append(m.supervised, back)
 		m.awaitConfirmation(r, back, time.Duration(session.number("settle"))*time.Millisecond)
 	}
@@ -146,7 +146,7 @@ func (m *machine) try(r *fakeRun) {
 		m.baseline(r)
 		m.stamp(r)
 		m.activate(r)
-		if earlier == nil && r.over() && r.status == "1" { // forget_refused of units.sh
+		if earlier == nil && r.over() && r.status == "1" { // forget_baseline of baseline.sh
 			m.unproven = nil
 		}
 	case m.runs != r.vars["undone"] && m.runs != r.toplevel:
@@ -259,7 +259,7 @@ func (m *machine) removeOldRuns(id string) {
 	m.supervised = slices.DeleteFunc(m.supervised, func(r *fakeRun) bool { return !stay[r.id] })
 }
 
-// baseline notes the failed units before an activation; see units.sh.
+// baseline notes the failed units before an activation; see baseline.sh.
 func (m *machine) baseline(r *fakeRun) {
 	m.activated = r.id
 	fresh := r.vars.is("fresh") && m.runs == r.vars["running"]

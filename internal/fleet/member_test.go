@@ -467,7 +467,7 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 
 // supervise is start.sh and follow.sh.
 func (m *member) supervise(ctx context.Context, vars shellVars, output io.Writer) error {
-	id, name := vars["id"], vars["name"]
+	id, name := strings.TrimPrefix(vars["dir"], "/run/deploy-ssh/"), vars["name"]
 	_, starts := vars["run_script"]
 	call := map[string]string{"test": "test", "boot": "finalize", "dry-activate": "dry"}[name]
 	if !starts {
@@ -576,9 +576,9 @@ func (m *member) follow(ctx context.Context, r *fakeRun, vars shellVars, output 
 
 // runInWords has the variables of a run that decide what it does.
 func runInWords(session shellVars) string {
-	vars, _ := assignmentsOf(cmp.Or(session["run_variables"], session["run_script"]))
+	vars, _ := assignmentsOf(session["run_script"])
 	vars["again"], vars["limit"], vars["back"] = session["again"], session["limit"], session["old"]
-	back, _ := assignmentsOf(cmp.Or(session["back_variables"], session["back_script"]))
+	back, _ := assignmentsOf(session["back_script"])
 	for name, value := range map[string]string{"stamp": vars["stamp"], "restore": back["restore"], "early": session["early_unit"]} {
 		vars[name] = strconv.Itoa(min(len(value), 1))
 	}

@@ -382,14 +382,14 @@ func (j *randomJob) chooseHost(m *member, node nodemap.Node) {
 	case "somebody activates it", "somebody activates another":
 		system := map[bool]string{true: wanted, false: rivalSystem}[past == "somebody activates it"]
 		m.valid[system] = true
-		m.start(nil, shellVars{"id": "theirs", "name": "test", "toplevel": system, "boot_id": m.bootID(), "run_variables": "attempts='1'\n"})
+		m.start(nil, shellVars{"id": "theirs", "name": "test", "toplevel": system, "boot_id": m.bootID(), "run_script": "attempts='1'\n"})
 	case "waits for a login":
 		m.valid[wanted] = true
 		confirm := oneOf(j, "2", "10", "100")
 		j.say("for " + confirm + " s")
 		m.start(nil, shellVars{
-			"id": "theirs", "name": "test", "toplevel": wanted, "boot_id": m.bootID(), "run_variables": "attempts='1'\n",
-			"back_unit": "back", "old": old, "back_variables": "attempts='600'\nconfirm='" + confirm + "'\nundone='" + wanted + "'\n",
+			"id": "theirs", "name": "test", "toplevel": wanted, "boot_id": m.bootID(), "run_script": "attempts='1'\n",
+			"back_unit": "back", "old": old, "back_script": "attempts='600'\nconfirm='" + confirm + "'\nundone='" + wanted + "'\n",
 		})
 	case "runs it unproven":
 		m.unproven = &failedBefore{old, []string{wanted}, m.failed}

@@ -15,16 +15,17 @@ var wallClock = regexp.MustCompile(`\bdate\b|\bSECONDS\b|-[acm]?newer\b|-[acm](m
 // byTheClock are the exceptions. They compare times over a reboot, which only the time of day outlasts, or only
 // choose which units systemd describes in more detail.
 var byTheClock = map[string]string{
-	"closure/buildhost.sh":                "# an expiry", // sshd lets keys expire by the time of day
-	"closure/leftovers.sh":                "# compared with the times of files",
-	"closure/keep.sh":                     "-mtime +7",
-	"closure/release.sh":                  `find "$left" -prune -mtime`,
-	"profile/nixos/activate/supervise.sh": `find "$left" -prune -mtime`,
-	"profile/nixos/trial/postmortem.sh":   "-newer /nix/var/deploy-ssh-reboot", // only a quotation depends on it
-	"host/probe/hold.sh":                  `-mmin "-$((held_reboot`,
-	"host/probe/restarts.sh":              "-mmin -0.2",
-	"host/probe/users.sh":                 `-mmin "-$(($1 / 60000))`, // only a note depends on it
-	"host/probe/units.sh":                 `-mmin "-${recent:-0.2}"`,
+	"closure/buildhost.sh":              "# an expiry", // sshd lets keys expire by the time of day
+	"closure/leftovers.sh":              "# compared with the times of files",
+	"closure/keep.sh":                   "-mtime +7",
+	"closure/release.sh":                `find "$left" -prune -mtime`,
+	"profile/nixos/activate/cleanup.sh": `find "$left" -prune -mtime`,
+	"profile/nixos/trial/postmortem.sh": "-newer /nix/var/deploy-ssh-reboot", // only a quotation depends on it
+	"host/probe/hold.sh":                `-mmin "-$((held_reboot`,
+	"host/probe/exits.sh":               "since=$(($(date +%s)", // journalctl selects by the time of day
+	"host/probe/restarts.sh":            "-mmin -0.2",
+	"host/probe/users.sh":               `-mmin "-$(($1 / 60000))`, // only a note depends on it
+	"host/probe/units.sh":               `-mmin "-${recent:-0.2}"`,
 }
 
 // The time of day can jump while a script waits on a host, as when a new system sets it for

@@ -12,14 +12,15 @@ import (
 )
 
 // declaredFolders are those in which every script is checked. Elsewhere a script is checked once it has a header, or another one uses it.
-var declaredFolders = []string{}
+var declaredFolders = []string{"profile"}
 
 // commands are the shell's own commands and the programs that scripts may call by name.
 var commands = strings.Fields(`
 	break cd command continue echo eval exec exit export false kill local printf pwd read return set shift test trap true ulimit umask unset wait
 	awk base64 basename cat chgrp chmod chown cmp cp cut date dd df dirname du env find getent grep gzip head id install ln ls mkdir mkfifo mktemp mv nproc od
 	perl readlink realpath rm rmdir sed sh sha256sum shasum sleep sort stat sync tail tar tee timeout touch tr uname uniq wc xargs
-	bootctl findmnt flock ip journalctl lsattr mount mountpoint nix nix-env nix-store nohup nsenter ps setpriv setsid ss systemctl systemd-run umount zfs zstd`)
+	bootctl findmnt flock ip journalctl lsattr mount mountpoint nix nix-env nix-store nohup nsenter ps setpriv setsid ss sysctl systemctl systemd-run umount zfs zstd
+	blkid btrfs curl debugfs lsblk sw_vers udevadm zpool`)
 
 // scripts are script files by their path from the folder internal.
 type scripts map[string]*script
@@ -54,7 +55,7 @@ func TestScriptDeclarations(t *testing.T) {
 }
 
 func TestScriptDeclarationsFindMistakes(t *testing.T) {
-	const library = "# input: dir\n# global: now\nprivate=1\nclock() { now=$private; }\nshow() { echo $dir; }\nreport() { show; }\n"
+	const library = "# input: dir\n# global: now\nprivate=1\nclock() { now=$private; }\nshow() { echo $dir; }\nreport() { show; }\ndo_it() { :; }\n"
 	for text, want := range map[string]string{
 		"# uses: lib.sh\nf() { local a b=1; clock; read -r a _; echo $((a + b + now)) $HOME; }": "",
 		"f() (a=1; echo $a)\ng() { ls | while read -r b; do echo $b; done; }":                   "",
@@ -68,6 +69,7 @@ func TestScriptDeclarationsFindMistakes(t *testing.T) {
 		"f() { a=1; }":                               "f sets a",
 		"f() { read -r a; }":                         "f sets a",
 		"f() { for a in 1; do :; done; }":            "f sets a",
+		"twice() { $1; $1; }; twice do_it":           "calls do_it",
 		"clock":                                      "calls clock",
 		"# input: a\n":                               "declares a",
 		"# uses: lib.sh\n":                           "needs nothing",
@@ -104,6 +106,7 @@ func (all scripts) addProgram(name string, program scripts) {
 }
 
 func (all scripts) problems() []string {
+	all.countArgumentsAsCalls()
 	found := map[string]bool{}
 	for name, s := range all {
 		program := scripts{}
@@ -113,6 +116,19 @@ func (all scripts) problems() []string {
 		}
 	}
 	return slices.Sorted(maps.Keys(found))
+}
+
+// countArgumentsAsCalls adds the functions that a script passes to other functions to its calls.
+func (all scripts) countArgumentsAsCalls() {
+	for _, s := range all {
+		for _, other := range all {
+			for _, argument := range s.arguments {
+				if path.Dir(other.path) == path.Dir(s.path) && slices.Contains(other.functions, argument.name) {
+					s.calls = append(s.calls, argument)
+				}
+			}
+		}
+	}
 }
 
 // undeclared finds the names that s uses although neither it nor a file in its header provides them.
@@ -154,7 +170,7 @@ func (all scripts) unused(s *script) (problems []string) {
 			slices.ContainsFunc(slices.Concat(s.reads, s.writes, s.calls), func(m mention) bool { return m.name == name })
 	}
 	for _, name := range slices.Concat(s.Inputs, s.Optional) {
-		if !mentions(name) {
+		if ourVariable.MatchString(name) && !mentions(name) {
 			problems = append(problems, fmt.Sprintf("%s declares %s, but never uses it", s.path, name))
 		}
 	}

@@ -22,6 +22,7 @@ type script struct {
 	reads     []mention // of variables that the function or subshell doesn't own
 	writes    []mention // of the same, in functions
 	calls     []mention
+	arguments []mention // that may name a function
 }
 
 // mention is one use of a name. Outside of functions, function is empty.
@@ -143,6 +144,8 @@ func (s scope) command(n *syntax.CallExpr) {
 			s.write(variable, word)
 		case name == "trap" && i == 0:
 			_ = s.parse(leadingText(word)) // a handler that is put together at run time can't be checked
+		case strings.Contains(word.Lit(), "_"):
+			s.script.arguments = append(s.script.arguments, s.mention(word.Lit(), word))
 		}
 	}
 }

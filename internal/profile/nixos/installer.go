@@ -65,7 +65,7 @@ func (s *System) DeleteGenerations(ctx context.Context, on host.Host, defaultSys
 }
 
 func (s *System) readLayout(ctx context.Context, installerOf string) (host.Host, error) {
-	return s.Session.Reread(ctx, session.Reading(probe.Observe(installerOf)+probe.BootLayout))
+	return s.Session.Reread(ctx, session.Reading(probe.Observe(installerOf, probe.WithBootLayout())))
 }
 
 func notStarted(now host.Host, change bootmenu.Change) record.Run {

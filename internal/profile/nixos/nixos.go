@@ -31,27 +31,27 @@ type System struct {
 func NewID() string { return activate.NewID(time.Now()) }
 
 // Probe is the script that reads the host on its way to the system.
-func (s *System) Probe() (script string) {
+func (s *System) Probe() string {
 	p := s.Record.Plan()
-	switch {
-	case p.Rollback != nil:
-		script = probe.ObserveEarlier(p.Generation(), s.Examine)
-	case p.Settings.KeptNewest() > 0 || p.MayTrial():
-		script = probe.ObserveAll(p.ToBoot())
-	default:
-		script = probe.ObserveForDeploy(p.ToBoot())
-	}
+	var extras []probe.Extra
 	switch {
 	case !p.Goal.Boots():
 	case p.MayTrial() || p.InstallBootloader || p.Settings.KeptNewest() > 0:
-		script += probe.BootLayout
+		extras = append(extras, probe.WithBootLayout())
 	default:
-		script += probe.BootLayoutIfDue
+		extras = append(extras, probe.WithBootLayoutIfDue())
 	}
 	if p.MayTrial() {
-		script += probe.Trial
+		extras = append(extras, probe.WithTrial())
 	}
-	return script
+	switch {
+	case p.Rollback != nil:
+		return probe.ObserveEarlier(p.Generation(), s.Examine, extras...)
+	case p.Settings.KeptNewest() > 0 || p.MayTrial():
+		return probe.ObserveAll(p.ToBoot(), extras...)
+	default:
+		return probe.ObserveForDeploy(p.ToBoot(), extras...)
+	}
 }
 
 // Preview says what an activation would do to units, on a host that has the system.

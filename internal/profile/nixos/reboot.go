@@ -41,16 +41,16 @@ func (s *System) Reboot(ctx context.Context) {
 	if !s.Record.Add(record.AboutToReboot{Host: before}) {
 		return
 	}
-	r, arming := reboot{from: before, limit: p.RebootLimit(), into: []string{p.ToBoot()}, timer: p.Trial.Timer}, ""
+	r := reboot{from: before, limit: p.RebootLimit(), into: []string{p.ToBoot()}, timer: p.Trial.Timer}
 	if p.Trial.On {
 		if !s.prepareTrial(ctx) {
 			return
 		}
 		s.Log.Line(report.Reboot, s.trialLine())
-		r.into, arming = append(r.into, p.Trial.Systems()...), trial.Arming
+		r.into = append(r.into, p.Trial.Systems()...)
 	}
 	s.Log.Line(report.Reboot, "rebooting: "+p.Reboot)
-	r.request = activate.RebootRequest(activate.Run{Toplevel: p.ToBoot(), Old: p.ToRun(), Change: p.SystemChange(s.ID).JSON()}, activate.BootBaseline(before), arming)
+	r.request = activate.RebootRequest(activate.Run{Toplevel: p.ToBoot(), Old: p.ToRun(), Change: p.SystemChange(s.ID).JSON()}, activate.BootBaseline(before), p.Trial.On)
 	if failure := s.Fail(ctx, s.Session.Run(ctx, r.request)); failure != nil && failure.Exited {
 		s.Record.Add(record.NotRebooted{Refused: failure})
 		if p.Trial.On {

@@ -123,8 +123,8 @@ func (s *System) AbandonTrial(ctx context.Context) {
 	p, because, now := s.Record.Plan(), *s.Record.End(), s.Record.Last()
 	before, fallback := s.Record.System().BeforeReboot(), p.Trial.Fallback.System
 	patient := context.WithoutCancel(ctx) // people press Ctrl-C when a login hangs
-	arming, err := s.restageFallbacks(patient)
-	request := activate.RebootRequest(activate.Run{Toplevel: fallback, Old: fallback}, activate.BootBaseline(before), arming)
+	staged, err := s.restageFallbacks(patient)
+	request := activate.RebootRequest(activate.Run{Toplevel: fallback, Old: fallback}, activate.BootBaseline(before), staged)
 	failure := s.Fail(patient, err)
 	if failure == nil {
 		failure = s.Fail(patient, s.Session.Run(patient, request))
@@ -146,13 +146,13 @@ func (s *System) AbandonTrial(ctx context.Context) {
 	s.endFailedTrial(ctx, back, record.TrialFailed{Because: &because}, unplaced)
 }
 
-// restageFallbacks writes the fallbacks' entries again, which our claim has removed. It returns what the reboot needs to arm them.
-func (s *System) restageFallbacks(ctx context.Context) (arming string, err error) {
+// restageFallbacks writes the fallbacks' entries again, which our claim has removed. It reports whether the reboot must arm them.
+func (s *System) restageFallbacks(ctx context.Context) (staged bool, err error) {
 	boot, limit := s.trialBoot(""), s.Record.Plan().Limits.Finalize
 	if boot.LastResort == "" || !s.Record.System().HasClaimedTrial() {
-		return "", nil
+		return false, nil
 	}
-	return trial.Arming, s.Session.Retry(ctx, func() error {
+	return true, s.Session.Retry(ctx, func() error {
 		if err := trial.Stage(ctx, s.Session.Remote, boot, limit); err != nil {
 			return err
 		}

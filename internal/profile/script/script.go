@@ -5,7 +5,7 @@ package script
 import (
 	"cmp"
 	"context"
-	_ "embed"
+	"embed"
 	"errors"
 	"fmt"
 	"maps"
@@ -24,16 +24,15 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-var (
-	//go:embed profile.sh
-	profileScript string
-	//go:embed ask.sh
-	askFunction string
-)
+//go:embed *.sh
+var scriptFiles embed.FS
 
-// functions define ask_profile.
-var functions = shell.Assign(shell.Vars{"profile_script": command.Functions + shell.WithoutComments(profileScript)}) +
-	command.Functions + shell.WithoutComments(askFunction)
+var scripts = shell.NewLibrary("profile/script", scriptFiles, command.Scripts)
+
+// askFunction defines ask_profile.
+func askFunction() string {
+	return scripts.Program("ask.sh", shell.Vars{"profile_script": scripts.Program("profile.sh", nil)}).String()
+}
 
 // Profiles deploys those of one node.
 type Profiles struct{ *profile.Work }
@@ -47,7 +46,7 @@ func (s Profiles) Reading(history bool) string {
 	if text == "" {
 		return ""
 	}
-	return functions + text
+	return askFunction() + text
 }
 
 // call runs a verb of profile.sh.
@@ -60,7 +59,7 @@ func (s Profiles) call(p nodemap.Profile, verb string, more shell.Vars) string {
 
 // ask runs a verb, and returns the profile as that has read it.
 func (s Profiles) ask(ctx context.Context, p nodemap.Profile, verb string, vars shell.Vars) (host.Profile, error) {
-	text := functions + "${hold_id:+hold} || exit\n" + s.call(p, verb, vars) + probe.Identify
+	text := askFunction() + "${hold_id:+hold} || exit\n" + s.call(p, verb, vars) + probe.Identify
 	h, err := s.Session.Reread(ctx, remote.Script{Doing: "activating the profile " + p.Name, Text: text})
 	return h.ProfileNamed(p.Name), err
 }

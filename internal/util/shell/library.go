@@ -127,24 +127,24 @@ func (p Program) Call(function string, args ...string) Program {
 // because every copy would make a deploy slower on a slow link.
 func (p Program) String() string {
 	var text strings.Builder
-	text.WriteString(Assign(p.inputs))
-
+	inputs := maps.Clone(p.inputs)
 	variables := map[*file]string{}
 	for _, name := range slices.Sorted(maps.Keys(p.nested)) {
 		inner := p.nested[name]
 		if len(inner.nested) > 0 {
-			text.WriteString(Assign(Vars{name: inner.String()}))
+			inputs[name] = inner.String()
 			continue
 		}
-		var references strings.Builder
+		inputs[name] = Assign(inner.inputs)
+		parts := "$" + name
 		for _, f := range inner.files {
 			if variables[f] == "" {
 				variables[f] = fmt.Sprintf("_file%d", len(variables))
 				text.WriteString(Assign(Vars{variables[f]: f.text}))
 			}
-			references.WriteString("$" + variables[f])
+			parts += "$" + variables[f]
 		}
-		fmt.Fprintf(&text, "%s=%s\"%s\"%s\n", name, Quote(Assign(inner.inputs)), &references, Quote(inner.calls))
+		fmt.Fprintf(&text, "%s=\"%s\"%s\n", name, parts, Quote(inner.calls))
 	}
 
 	for _, f := range p.files {
@@ -154,5 +154,5 @@ func (p Program) String() string {
 			text.WriteString(f.text)
 		}
 	}
-	return text.String() + p.calls
+	return Assign(inputs) + text.String() + p.calls
 }

@@ -75,6 +75,7 @@ func CheckScript(t testing.TB, name, text string) {
 	}
 	Need(t, "shellcheck")
 	// SC2016 warns of $ in single quotes, where awk's programs and the texts of other scripts stand.
+	// SC2030 and SC2031 take the local variables of different functions for one.
 	// SC3043 warns of local, which POSIX lacks but every sh of a host has.
-	check("shellcheck", "--norc", "--shell=sh", "--exclude=SC2016,SC3043", "--color=never", "-")
+	check("shellcheck", "--norc", "--shell=sh", "--exclude=SC2016,SC2030,SC2031,SC3043", "--color=never", "-")
 }

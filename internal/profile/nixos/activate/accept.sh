@@ -1,7 +1,12 @@
+# Tells the host that an activation went well.
+#
+# input: id - the deploy
+
 # accept: the activation of deploy $id went well, so units that failed before it no longer matter, unless a step sends the host
 # back; see baseline. When another deploy has begun to activate since, the note is about its own activation and stays.
 # The note of a reboot stays while another reboot would start that system, unless it is the accepted one.
 accept() {
+    local last one rejected
     last=
     [ -r /run/deploy-ssh/activated ] && read -r last </run/deploy-ssh/activated
     case $last in "$id" | '') ;; *) return 0 ;; esac

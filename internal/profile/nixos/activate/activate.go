@@ -58,7 +58,7 @@ type Run struct {
 	// NewGeneration has a Boot run make a generation even if the system has an older one.
 	NewGeneration bool
 	// BootID and Running are the host's boot id and running system when the deployer decided
-	// on the run. Nothing starts on another boot; for Running see start.sh and run.sh.
+	// on the run. Nothing starts on another boot; for Running see start.sh and profile.sh.
 	BootID, Running string
 	// Attempts is how often the lock is tried, Interval apart.
 	Attempts int

@@ -13,7 +13,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -235,14 +234,20 @@ func TestSuperviseStopsWhenInterrupted(t *testing.T) {
 func TestScripts(t *testing.T) {
 	r := Run{ID: "20260102T030405-0011aabb", Action: Test, Toplevel: "/nix/store/x-nixos", Running: "/nix/store/y-nixos", BootID: "b",
 		Attempts: 60, Interval: time.Second, Settle: 500 * time.Millisecond, Confirm: time.Minute, Old: "/nix/store/y-nixos"}
+	// shellcheck can't see into the files that a script shares with its nested programs, so this start has none.
+	start := sessionInputs(r, "test", 0)
+	for input := range strings.FieldsSeq("again boot_id limit accepts needs_root run_script end_script clean_shell") {
+		start[input] = ""
+	}
 	for name, text := range map[string]string{
-		"start": strings.Replace(startScript(r, true), definition, "functions=''\n"+hostFunctions, 1), "follow": followScript(r, 17), "confirm": confirmScript(r), "accept": acceptScript(r),
-		"kept": keptScript("{}"), "forget": forgetScript(r.ID),
-		"reboot": RebootRequest(r, nil, "").Text, "rebooted": rebootedText, "reject": rejectScript(r, []string{"a.service", "b.service"}),
-		"preview": previewScript(r.Toplevel), "run": timerVariables(r) + probe.NetworkFunctions + rescueScript + hostFunctions + runScript,
-		"take over": takeOverScript(r.Toplevel), "reached": reachedScript(r, true), "end": endScript,
+		"start": Scripts.Program("start.sh", start).String(), "follow": followScript(r, 17), "confirm": confirmScript(r), "accept": acceptScript(r),
+		"activate": runProgram(r).String(), "boot entry": runProgram(Run{Action: Boot}).String(), "dry run": runProgram(Run{Action: DryActivate}).String(),
+		"timer": timerProgram(r).String(), "kept": keptScript("{}"), "forget": forgetScript(r.ID), "preview": previewScript(r.Toplevel),
+		"reboot": RebootRequest(r, nil, true).Text, "reject": rejectScript(r, []string{"a.service", "b.service"}),
+		"take over": takeOverScript(r.Toplevel), "reached": reachedScript(r, true),
 	} {
-		tooltest.CheckScript(t, name, text)
+		// After a final exit, shellcheck would call each unused function of the shared files unreachable.
+		tooltest.CheckScript(t, name, "if [ -d / ]; then\n"+text+"fi\n")
 	}
 }
 
@@ -351,7 +356,7 @@ func TestOthersAreWaitedForInTime(t *testing.T) {
 	waits := r
 	waits.Old, waits.Confirm = "/nix/store/old", 30*time.Second
 	for want, r := range map[string]Run{"patience='60'\n": r, "patience='15'\n": waits} {
-		if text := sessionVariables(r, string(r.Action), 0); !strings.Contains(text, want) {
+		if text := followScript(r, 0); !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)
 		}
 	}

@@ -1,5 +1,9 @@
 # switch-to-configuration needs the system bus and logind. Emergency mode stops both, and they can't start while the new system's
 # fstab is in place. These functions get them running from the files of $toplevel. Root's systemctl needs no bus.
+#
+# uses: lists.sh stop.sh
+# uses: host/probe/clock.sh host/probe/health.sh host/probe/jobs.sh host/probe/switchjobs.sh
+# input: dir toplevel - the deploy's folder, and the old system
 
 # plan_changed_units: does for the active services and sockets what a switch does before it activates. The switch that follows
 # finds the old unit files in place, so without its lists it would leave a unit such as the firewall as the new system has set it up.
@@ -46,6 +50,7 @@ earlier_services() {
 }
 
 activate_directly() {
+    local deadline unit
     # Stopping a unit or a mount could interrupt these. Like the switch itself, they have no time limit.
     while [ -n "$(switch_jobs running | file_system_jobs)" ]; do sleep 5; done
     plan_changed_units

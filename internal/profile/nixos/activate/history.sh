@@ -1,3 +1,7 @@
+# Writes the host's history.
+#
+# input: change - what to add, or nothing
+
 # record_change STEP: adds $change to the host's history; see host.Change. A full disk must not stop a rollback, and the
 # reader copes with gaps, so a failure is ignored. The file is cut to its last 100 lines when it has grown to 90 kB.
 record_change() (

@@ -2,14 +2,10 @@ package activate
 
 import (
 	"context"
-	_ "embed"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
-
-//go:embed forget.sh
-var forgetText string
 
 // RecordKept adds a change to the host's history that has activated nothing.
 func RecordKept(ctx context.Context, conn Conn, change string) error {
@@ -22,9 +18,9 @@ func ForgetLockOut(ctx context.Context, conn Conn, id string) error {
 }
 
 func keptScript(change string) string {
-	return shell.Assign(shell.Vars{"change": change}) + shell.WithoutComments(historyFunction) + "record_change kept\n"
+	return Scripts.Program("history.sh", shell.Vars{"change": change}).Call("record_change", "kept").String()
 }
 
 func forgetScript(id string) string {
-	return shell.Assign(shell.Vars{"id": id}) + shell.WithoutComments(forgetText)
+	return Scripts.Program("forget.sh", shell.Vars{"id": id}).String()
 }

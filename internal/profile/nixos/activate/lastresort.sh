@@ -1,11 +1,19 @@
-# The last step of a rescue is one reboot, on a host that serves nobody and whose next boot starts the old system, $toplevel, unattended.
-# The deployer sets no_reboot to its own reason against that, or to nothing.
+# The last step of a rescue is one reboot, on a host that serves nobody and whose next boot starts the old system unattended.
+#
+# uses: rescue.sh stop.sh
+# uses: host/probe/bootentry.sh host/probe/health.sh host/probe/lock.sh host/probe/network.sh host/probe/passphrase.sh
+# uses: host/probe/root.sh host/probe/specialisations.sh host/probe/switchjobs.sh host/probe/systems.sh
+# input: toplevel undone - the old system, and the new one
+# input: no_reboot - the deployer's own reason against a reboot, or nothing
+# optional: had_uplinks - the network before the switch; see load_network
+# global: in_profile - for boot_entry
 
 has_network() { addresses | { while read -r link _; do ! is_uplink "$link" || exit 0; done; exit 1; }; }
 
 # has_broken_own_network: whether the host itself has taken down each link that it had. A lost carrier, lease or device may be
 # an outage of the provider, which no reboot mends.
 has_broken_own_network() {
+    local link uplink
     for uplink in $had_uplinks; do
         link=${uplink%%:*}
         case $(ip -o link show dev "$link" 2>/dev/null) in
@@ -25,6 +33,7 @@ somebody_is_logged_in() {
 }
 
 boots_old_system() {
+    local entry
     in_profile=$(system_of "$root/nix/var/nix/profiles/system")
     entry=$(boot_entry | sed -n 's/^boot-entry //p')
     [ -n "$entry" ] && [ ! -e "$root/run/deploy-ssh/unmade-entry" ] && [ ! -e "$root/nix/var/deploy-ssh-trial" ] || return 1
@@ -33,6 +42,7 @@ boots_old_system() {
 
 # reboot_obstacle: prints why the host must not reboot, or nothing.
 reboot_obstacle() {
+    local emergency
     if in_emergency_mode; then emergency=yes; else emergency=no; fi
     if [ -n "$no_reboot" ]; then echo "$no_reboot"
     elif grep -qs '^rebooted ' "$rescue_note"; then echo 'it had already tried that'
@@ -49,7 +59,7 @@ reboot_obstacle() {
 
 # reboot_if_safe: the note goes to the disk first. It tells the deployer what has happened, and rules out a second reboot.
 reboot_if_safe() {
-    root=${root:-}
+    local obstacle
     obstacle=$(reboot_obstacle)
     if [ -n "$obstacle" ]; then
         tell event "it did not reboot, because $obstacle"

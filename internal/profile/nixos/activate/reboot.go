@@ -2,20 +2,11 @@ package activate
 
 import (
 	"context"
-	_ "embed"
 	"slices"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
-)
-
-var (
-	//go:embed reboot.sh
-	rebootText string
-	//go:embed rebooted.sh
-	rebootedText string
 )
 
 // BootBaseline is what a host's note keeps of the time before a reboot: the failed units, and the units that were down.
@@ -26,13 +17,14 @@ func BootBaseline(h host.Host) []string {
 
 // RebootRequest reboots the host. Until [Rebooted], it then answers probes as after [Reject] with the same arguments.
 // The script has no limit on the host, because stopping units may take its time. Its answer comes before the connection
-// goes, if at all. arming is empty unless the reboot is a trial boot; see package trial.
-func RebootRequest(r Run, baseline []string, arming string) remote.Script {
-	text := noteValues(r, baseline) + shell.Assign(shell.Vars{"change": r.Change}) + arming + shell.WithoutComments(historyFunction) + rebootText
-	return remote.Script{Doing: "rebooting the host", Text: text, Timeout: time.Minute}
+// goes, if at all. With armsTrial, the host boots the staged trial; see package trial.
+func RebootRequest(r Run, baseline []string, armsTrial bool) remote.Script {
+	vars := noteInputs(r, baseline)
+	vars["trial"] = armsTrial
+	return remote.Script{Doing: "rebooting the host", Text: Scripts.Program("reboot.sh", vars).String(), Timeout: time.Minute}
 }
 
 // Rebooted tells the host that its boot has ended well.
 func Rebooted(ctx context.Context, conn Conn) error {
-	return conn.Run(ctx, remote.Script{Doing: "noting on the host that its boot was seen", Text: rebootedText})
+	return conn.Run(ctx, remote.Script{Doing: "noting on the host that its boot was seen", Text: Scripts.Program("rebooted.sh", nil).String()})
 }

@@ -3,37 +3,13 @@ package activate
 import (
 	"bytes"
 	"context"
-	_ "embed"
+	"maps"
 	"strings"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
-
-var (
-	//go:embed back.sh
-	timerFunctions string
-	//go:embed stop.sh
-	stopFunctions string
-	//go:embed stuck.sh
-	stuckFunctions string
-	//go:embed rescue.sh
-	rescueFunctions string
-	//go:embed direct.sh
-	directFunctions string
-	//go:embed lastresort.sh
-	lastResortFunctions string
-	//go:embed takeover.sh
-	takeOverText string
-	//go:embed reached.sh
-	reachedText string
-)
-
-// rescueScript has the functions that only the rollback timer's run needs, apart from [probe.NetworkFunctions].
-var rescueScript = probe.HealthFunctions + probe.PassphraseFunction +
-	shell.WithoutComments(timerFunctions+stopFunctions+stuckFunctions+rescueFunctions+directFunctions+lastResortFunctions)
 
 // RescueTime is how long a host may wait in all while it rescues itself: for the switch, for each of two tries to switch back, and
 // before it reboots.
@@ -41,15 +17,21 @@ func (r Run) RescueTime() time.Duration { return 4 * r.stuckAfter() }
 
 func (r Run) stuckAfter() time.Duration { return max(r.Stuck, r.Confirm) }
 
-// timerVariables are those of the rollback timer's run. No pre-switch check may veto it, and it waits longer for a lock.
-func timerVariables(r Run) string {
+// timerProgram is the rollback timer of an activation. No pre-switch check may veto it, and it waits longer for a lock.
+func timerProgram(r Run) shell.Program {
 	undo := r.wayBack()
 	undo.Attempts, undo.Interval, undo.NoCheck = 600, time.Second, true
-	return runVariables(undo, back) + shell.Assign(shell.Vars{"restore": r.Restore, "no_reboot": r.NoReboot, "stuck_after": wholeSeconds(r.stuckAfter())})
+	vars := runInputs(undo, back)
+	maps.Copy(vars, shell.Vars{
+		"undone": r.Toplevel, "restore": r.Restore, "no_reboot": r.NoReboot,
+		"confirm": wholeSeconds(r.Confirm), "stuck_after": wholeSeconds(r.stuckAfter()),
+		"reading_interval": min(max(wholeSeconds(r.Confirm)/10, 1), 5),
+	})
+	return Scripts.Program("timer.sh", vars)
 }
 
 func reachedScript(r Run, worked bool) string {
-	return shell.Assign(shell.Vars{"dir": r.dir(), "worked": worked}) + reachedText
+	return Scripts.Program("reached.sh", shell.Vars{"dir": r.dir(), "worked": worked}).String()
 }
 
 // ProveReachable makes a new login to a host that may be cut off during a run, so that it doesn't stop that run.
@@ -63,7 +45,7 @@ func ReportRefusal(ctx context.Context, conn Conn, r Run) error {
 }
 
 func takeOverScript(toplevel string) string {
-	return shell.Assign(shell.Vars{"toplevel": toplevel}) + hostFunctions + shell.WithoutComments(listFunction+stopFunctions+takeOverText)
+	return Scripts.Program("takeover.sh", shell.Vars{"toplevel": toplevel}).String()
 }
 
 // StopSwitches stops the activations that deploy-ssh has started on a host and the jobs that they wait for, so that a switch to

@@ -7,8 +7,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
+
+// rescueFunctions returns the rollback timer's functions without its steps.
+func rescueFunctions() string {
+	vars := shell.Vars{"id": "d1", "dir": ourDir, "toplevel": oldSystem, "undone": newSystem, "no_reboot": "", "stuck_after": 120, "reading_interval": 5}
+	return Scripts.Program("network.sh", vars).Then(Scripts.Program("lastresort.sh", vars)).String()
+}
 
 // withRescueFunctions runs a script after the functions of the rollback timer, in an empty tree. The script replaces those
 // that read the host.
@@ -21,7 +27,7 @@ func withRescueFunctions(t *testing.T, script string) string {
 		}
 	}
 	cmd := exec.CommandContext(t.Context(), "sh")
-	cmd.Dir, cmd.Stdin = root, strings.NewReader(hostFunctions+probe.NetworkFunctions+rescueScript+"root=$PWD\n"+script)
+	cmd.Dir, cmd.Stdin = root, strings.NewReader(rescueFunctions()+"root=$PWD\n"+script)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -2,52 +2,25 @@ package activate
 
 import (
 	"cmp"
-	_ "embed"
+	"embed"
 	"fmt"
+	"maps"
 	"strings"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/collect"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/trial"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
-// Each script for a host is variables, then functions, then one static text, whose head names
-// the variables.
-var (
-	//go:embed supervise.sh
-	superviseFunctions string
-	//go:embed units.sh
-	noteFunctions string
-	//go:embed start.sh
-	startText string
-	//go:embed follow.sh
-	followText string
-	//go:embed run.sh
-	runText string
-	//go:embed end.sh
-	endText string
-	//go:embed lists.sh
-	listFunction string
-	//go:embed stamp.sh
-	stampFunction string
-	//go:embed history.sh
-	historyFunction string
-	//go:embed generations.sh
-	generationFunctions string
-	//go:embed confirm.sh
-	confirmText string
-	//go:embed accept.sh
-	acceptFunction string
-	//go:embed dismiss.sh
-	dismissText string
-	//go:embed reject.sh
-	rejectText string
-	//go:embed preview.sh
-	previewText string
-)
+//go:embed *.sh
+var scriptFiles embed.FS
+
+// Scripts has this package's scripts. README.md says which of them are programs.
+var Scripts = shell.NewLibrary("profile/nixos/activate", scriptFiles, probe.Scripts, collect.Scripts, trial.Scripts)
 
 // backPatience is how long the way back is followed beyond the wait for a confirmation.
 const backPatience = 10 * time.Minute
@@ -56,70 +29,68 @@ const backPatience = 10 * time.Minute
 // the new one.
 const back = "back"
 
-// hostFunctions read a host, and both sessions and runs need them. sessionFunctions are for scripts that
-// follow a run. runScript is the run itself, see run.sh, and endScript records its end.
-var (
-	hostFunctions    = probe.Functions + probe.UnitFunctions
-	sessionFunctions = shell.WithoutComments(superviseFunctions)
-	runScript        = shell.WithoutComments(noteFunctions + listFunction + stampFunction + historyFunction + collect.Reserve + generationFunctions + runText)
-	endScript        = shell.WithoutComments(endText)
-)
-
-// definition defines hostFunctions and keeps their text for the run, so that it travels once.
-var definition = shell.Assign(shell.Vars{"functions": hostFunctions}) + "eval \"$functions\"\n"
-
 // startScript starts a run, follows it to its end and reports the host. again says that an
 // earlier session was lost before the run was seen to begin.
 func startScript(r Run, again bool) string {
-	vars := shell.Vars{
-		"again": again, "boot_id": r.BootID, "running": r.Running, "limit": wholeSeconds(r.Limit),
-		"run_script": runScript, "run_variables": runVariables(r, string(r.Action)), "end_script": endScript, "clean_shell": remote.CleanShell,
-		"back_unit": "", "back_variables": "", "old": "", "accepts": r.Accepts, "early_unit": "", "early_variables": "",
-	}
+	vars := sessionInputs(r, string(r.Action), 0)
+	maps.Copy(vars, shell.Vars{
+		"again": again, "boot_id": r.BootID, "limit": wholeSeconds(r.Limit), "accepts": r.Accepts,
+		"needs_root": r.Action != DryActivate && !r.LeavesRoots,
+		"run_script": runProgram(r), "end_script": Scripts.Program("end.sh", nil), "clean_shell": remote.CleanShell,
+	})
 	if r.Entry {
 		next := r
 		next.Action, next.Running, next.Toplevel = Boot, r.Toplevel, r.base()
-		vars["early_unit"], vars["early_variables"] = next.unit(), runVariables(next, string(Boot))
+		vars["early_unit"] = next.unit()
+		vars["early_script"] = runProgram(next)
 	}
 	if r.goesBack() {
-		vars["back_unit"], vars["back_variables"], vars["old"] = r.backUnit(), timerVariables(r), r.Old
-		vars["network_functions"], vars["rescue_script"], vars["old_shell"] = probe.NetworkFunctions, rescueScript, remote.CleanShellOf(r.Old)
+		vars["back_unit"] = r.backUnit()
+		vars["back_script"] = timerProgram(r)
+		vars["old"] = r.Old
+		vars["old_shell"] = remote.CleanShellOf(r.Old)
 	}
-	return sessionVariables(r, string(r.Action), 0) + shell.Assign(vars) + definition + sessionFunctions + shell.WithoutComments(acceptFunction+startText)
+	return Scripts.Program("start.sh", vars).String()
+}
+
+// runProgram is what the unit of a run executes.
+func runProgram(r Run) shell.Program {
+	file := map[Action]string{Test: "activate.sh", Boot: "bootentry.sh", DryActivate: "dryrun.sh"}[r.Action]
+	return Scripts.Program(file, runInputs(r, string(r.Action)))
 }
 
 // followScript follows a run that is on the host, from a byte of its log on.
 func followScript(r Run, offset int64) string {
-	return sessionVariables(r, string(r.Action), offset) + hostFunctions + sessionFunctions + followText
+	return Scripts.Program("follow.sh", sessionInputs(r, string(r.Action), offset)).String()
 }
 
 // backScript follows the way back.
 func backScript(r Run, offset int64) string {
-	return sessionVariables(r.wayBack(), back, offset) + hostFunctions + sessionFunctions + followText
+	return Scripts.Program("follow.sh", sessionInputs(r.wayBack(), back, offset)).String()
 }
 
 func confirmScript(r Run) string {
-	return shell.Assign(shell.Vars{"id": r.ID, "boot_id": r.BootID}) + confirmText
+	return Scripts.Program("confirm.sh", shell.Vars{"id": r.ID, "boot_id": r.BootID}).String()
 }
 
 func acceptScript(r Run) string {
-	return shell.Assign(shell.Vars{"id": r.ID}) + acceptFunction + "accept\n"
+	return Scripts.Program("accept.sh", shell.Vars{"id": r.ID}).Call("accept").String()
 }
 
 func dismissScript(r Run) string {
-	return shell.Assign(shell.Vars{"dir": r.dir()}) + dismissText
+	return Scripts.Program("dismiss.sh", shell.Vars{"dir": r.dir()}).String()
 }
 
 func rejectScript(r Run, failedBefore []string) string {
-	return noteValues(r, failedBefore) + shell.Assign(shell.Vars{"change": r.Change}) + shell.WithoutComments(historyFunction) + rejectText
+	return Scripts.Program("reject.sh", noteInputs(r, failedBefore)).String()
 }
 
-func noteValues(r Run, failedBefore []string) string {
-	return shell.Assign(shell.Vars{"toplevel": r.Toplevel, "old": r.Old, "failed": strings.Join(failedBefore, "\n")})
+func noteInputs(r Run, failedBefore []string) shell.Vars {
+	return shell.Vars{"toplevel": r.Toplevel, "old": r.Old, "failed": strings.Join(failedBefore, "\n"), "change": r.Change}
 }
 
 func previewScript(toplevel string) string {
-	return shell.Assign(shell.Vars{"toplevel": toplevel, "limit": wholeSeconds(previewLimit)}) + previewText
+	return Scripts.Program("preview.sh", shell.Vars{"toplevel": toplevel, "limit": wholeSeconds(previewLimit)}).String()
 }
 
 // wayBack is the run that takes the host back to the old system. Its Old is the new one.
@@ -128,20 +99,22 @@ func (r Run) wayBack() Run {
 	return r
 }
 
-// runVariables are those of run.sh.
-func runVariables(r Run, name string) string {
-	return shell.Assign(shell.Vars{
+// runInputs describe one of a deploy's runs. Each program takes those that it declares.
+func runInputs(r Run, name string) shell.Vars {
+	return shell.Vars{
+		"id": r.ID, "dir": r.dir(), "name": name, "log": r.dir() + "/" + name + ".log", "toplevel": r.Toplevel, "running": r.Running,
+		"attempts": r.Attempts, "interval": seconds(r.Interval), "no_check": r.NoCheck, "install": r.InstallBootloader && r.Action == Boot,
 		"state_version": host.StateVersion, "stamp": r.Stamp, "rollback": r.Rollback, "change": r.Change,
-		"id": r.ID, "dir": r.dir(), "name": name, "action": r.Action, "toplevel": r.Toplevel, "running": r.Running,
-		"generation": r.Generation, "attempts": r.Attempts, "interval": seconds(r.Interval), "no_check": r.NoCheck, "fresh": r.FreshBaseline, "retracts": r.Retracts,
-		"confirm": wholeSeconds(r.Confirm), "test_unit": r.unit(), "undone": r.Old, "installer_of": r.InstallerOf,
-		"install": r.InstallBootloader && r.Action == Boot, "surplus": strings.Trim(fmt.Sprint(r.Surplus), "[]"),
-		"stays_at": r.Present, "delete_first": strings.Join(r.DeleteFirst, " "), "can_restore": r.CanRestore, "new_generation": r.NewGeneration,
-	})
+		// For an activation:
+		"test_unit": r.unit(), "fresh": r.FreshBaseline, "retracts": r.Retracts,
+		// For a boot entry:
+		"generation": r.Generation, "new_generation": r.NewGeneration, "installer_of": r.InstallerOf, "stays_at": r.Present,
+		"surplus": strings.Trim(fmt.Sprint(r.Surplus), "[]"), "delete_first": strings.Join(r.DeleteFirst, " "), "can_restore": r.CanRestore,
+	}
 }
 
-// sessionVariables are those of supervise.sh for one of a deploy's runs.
-func sessionVariables(r Run, name string, offset int64) string {
+// sessionInputs are for a session that follows one of a deploy's runs.
+func sessionInputs(r Run, name string, offset int64) shell.Vars {
 	unit := r.unit()
 	if name == back {
 		unit = r.backUnit()
@@ -150,11 +123,13 @@ func sessionVariables(r Run, name string, offset int64) string {
 	if r.goesBack() {
 		patience = min(patience, r.Confirm/2) // the fresh login must still come in time
 	}
-	return shell.Assign(shell.Vars{
-		"id": r.ID, "dir": r.dir(), "name": name, "unit": unit, "action": r.Action, "toplevel": r.Toplevel,
-		"to_boot": r.base(), "offset": offset, "deadline": wholeSeconds(r.Deadline), "settle": r.Settle.Milliseconds(),
-		"patience": wholeSeconds(patience), "leaves_roots": r.LeavesRoots, "attached": r.Attach, "hurry": r.Confirm == 0 && !r.Attach,
+	vars := runInputs(r, name)
+	maps.Copy(vars, shell.Vars{
+		"unit": unit, "action": r.Action, "to_boot": r.base(), "offset": offset, "deadline": wholeSeconds(r.Deadline),
+		"settle": r.Settle.Milliseconds(), "patience": wholeSeconds(patience), "attached": r.Attach,
+		"hurry": r.Confirm == 0 && !r.Attach, "cleans_up": r.Action == Boot && !r.LeavesRoots,
 	})
+	return vars
 }
 
 func (r Run) base() string { return cmp.Or(r.Base, r.Toplevel) }

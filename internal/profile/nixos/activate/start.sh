@@ -1,52 +1,55 @@
-# Starts a run, follows it to its end and reports what the host is then. The deployer sends this
-# again when the connection was lost before it saw the run begin: then $again is 1. A link that
-# only one session can make decides which of them starts the run.
-# Its variables are those of every run (see run.sh) and of follow_run, and
-#   boot_id          the host's boot when the deployer decided on this run
-#   to_boot          $toplevel or, if that is a specialisation, its base
-#   run_script       run.sh, functions that it needs as this script does, and run_variables for it
-#   end_script, clean_shell   the other files that a run needs
-#   accepts          1 when the activation of this deploy went well, which nobody has told the host
-#   early_unit       the unit of the boot entry's run, if that follows this one, or nothing; early_variables
-#                    are its own for run.sh
-#   back_unit        the unit that goes back when no login confirms the new system, or nothing;
-#                    back_variables are its own for run.sh, and old is the system it goes back to
-#   network_functions, rescue_script, old_shell   with back_unit: the functions and the clean_shell of that unit
+# Starts a run, follows it to its end, and reports the host.
+#
+# uses: accept.sh cleanup.sh launch.sh supervise.sh
+# uses: host/probe/clock.sh host/probe/network.sh host/probe/say.sh
+# input: id dir name unit - the deploy, its folder, the run, and its unit
+# input: run_script limit - the run's program, and the seconds that it may take, or 0
+# input: clean_shell - the script that starts a program in our own environment
+# input: toplevel to_boot - the system and, if that is a specialisation, its base
+# input: boot_id running - the host's boot and system when the deployer decided on this run
+# input: again - 1 if an earlier session was lost before the deployer saw the run begin
+# input: accepts - 1 if the activation of this deploy went well, which nobody has told the host yet
+# input: needs_root - 1 to protect the system from the garbage collector
+# optional: early_unit early_script - the unit and program of the boot entry's run, if that follows this one
+# optional: back_unit back_script old old_shell - the rollback timer's unit, program, system and clean_shell
+# optional: hold_id - set if the deploy has locked the host; see deploy/hold.sh
 
-# write FILE TEXT: writes a file. cat says why it can't, as on a full /run; the printf of some shells doesn't.
-write() { printf '%s' "$2" 2>/dev/null >"$dir/$1" || printf '%s' "$2" | cat >"$dir/$1"; }
-
-# write_run NAME VARIABLES TOPLEVEL: writes the files of one unit.
-write_run() { write "$1.sh" "$2${hold_script:-}$functions$run_script" && write "$1.end" "$end_script" && write "$1.toplevel" "$3$newline"; }
-
-# start_early: starts the unit of the boot entry's run, if that follows, while we still find out whether it may
-# begin. Until begin_early it only waits.
+# start_early: starts the unit of the boot entry's run while we still find out whether it may begin. Until begin_early it only waits.
 start_early() (
-    [ -n "$early_unit" ] || exit 0
+    [ -n "${early_unit:-}" ] || exit 0
     exec >/dev/null 2>&1
-    write boot.early "$early_variables${hold_script:-}$functions$run_script" && write boot.end "$end_script" &&
-        write boot.toplevel "$to_boot$newline" && start boot "$early_unit" 0 boot.early && exit 0
+    write_run boot.early "${early_script:-}" "$to_boot" && start_unit boot.early "$early_unit" 0 && exit 0
     rm -f "$dir/boot.early" "$dir/boot.refused"
 )
+
+# begin_early: lets the run $name begin if its unit waits for that. Fails when none does.
+begin_early() {
+    [ -e "$dir/$name.early" ] && ln "$dir/$name.early" "$dir/$name.sh" 2>/dev/null || return 1
+    : <>"$dir/$name.wake"
+    say unit "$unit"
+}
+
+has_timer() { [ -n "${back_unit:-}" ]; }
 
 # start_timer: starts the rollback timer, and meanwhile notes for it how this login has reached the host, and which units run.
 start_timer() {
     printf '%s\n' /run/systemd/units/invocation:*.service 2>/dev/null >"$dir/services"
-    (eval "$network_functions" && describe_network switch) </dev/null >"$dir/network" 2>/dev/null &
-    start back "$back_unit" 0 && wait
+    describe_network switch </dev/null >"$dir/network" 2>/dev/null &
+    start_unit back.sh "$back_unit" 0 && wait
 }
 
+# prepare: writes the files of the run and its timer, and protects the system. It prints "collected" if it is too late for that.
 prepare() {
     umask 077
     [ "$accepts" = 0 ] || accept
-    write sh "$clean_shell$newline" && write_run "$name" "$run_variables" "$toplevel" || return 1
-    if [ -n "$back_unit" ]; then
-        write old-sh "$old_shell$newline" && write_run back "$back_variables$network_functions$rescue_script" "$old" || return 1
+    write sh "$clean_shell$newline" && write_run "$name.sh" "$run_script" "$toplevel" || return 1
+    if has_timer; then
+        write old-sh "${old_shell:-}$newline" && write_run back.sh "${back_script:-}" "${old:-}" || return 1
     fi
-    [ "$action" != dry-activate ] && [ "$leaves_roots" = 0 ] || return 0
-    if [ ! -L "$(root_of "$id")" ]; then
+    [ "$needs_root" = 1 ] || return 0
+    if [ ! -L "$root_prefix$id" ]; then
         sweep_roots
-        mkdir -p /nix/var/nix/gcroots && ln -sfn "$to_boot" "$(root_of "$id")" || return 1
+        mkdir -p /nix/var/nix/gcroots && ln -sfn "$to_boot" "$root_prefix$id" || return 1
     fi
     # Until now nothing may have kept a system that the probe has seen.
     [ -e "$to_boot" ] && [ -e "$toplevel/bin/switch-to-configuration" ] && return 0
@@ -54,50 +57,85 @@ prepare() {
     return 1
 }
 
-if [ "$again" = 1 ]; then
-    # The first session may still be about to start the run.
+# wait_for_lost_session: the earlier session may still be about to start the run.
+wait_for_lost_session() {
     for _ in 1 2 3; do
-        [ -e "$dir/$name.log" ] && break
+        [ ! -e "$dir/$name.log" ] || break
         sleep 2
     done
-fi
-# Who only follows a run needs no hold.
-[ -L "$dir/$name.claim" ] || ${hold_id:+hold} || exit
-read -r boot </proc/sys/kernel/random/boot_id
-if [ "$boot" != "$boot_id" ]; then
-    : # The host has rebooted since the deployer decided on this run.
-elif [ "$again" = 1 ] && [ ! -L "$dir/$name.claim" ] && [ "$(readlink -e /run/current-system)" != "$running" ]; then
-    # The first session never came here, and another deploy has switched the host since.
-    # Where it did come here, the later activation wins; run.sh checks boot entries itself.
-    say superseded yes
-elif [ ! -d "$dir" ] && ! words=$(umask 077; mkdir -p "$dir" 2>&1); then
-    say not-scheduled "$words"
-elif clock; ! ln -s "$now" "$dir/$name.claim" 2>/dev/null; then
+}
+
+has_rebooted() {
+    local boot
+    read -r boot </proc/sys/kernel/random/boot_id
+    [ "$boot" != "$boot_id" ]
+}
+
+is_claimed() { [ -L "$dir/$name.claim" ]; }
+
+# claim: makes a link that only one session can make. That session starts the run.
+claim() {
+    clock
+    ln -s "$now" "$dir/$name.claim" 2>/dev/null
+}
+
+# is_superseded: whether the earlier session never came here, and another deploy has switched the host since. Where it did come
+# here, the later activation wins. The boot entry's run checks this itself.
+is_superseded() { [ "$again" = 1 ] && ! is_claimed && [ "$(readlink -e /run/current-system)" != "$running" ]; }
+
+# join_run: repeats what the session that has claimed the run has said. Fails if the run did not start.
+join_run() {
     if [ -s "$dir/$name.refused" ]; then
         cat "$dir/$name.refused"
-    else
-        say unit "$unit"
-        follow_run
+        return 1
     fi
-elif begin_early; then
-    [ "$accepts" = 0 ] || accept
-    follow_run
-elif ! words=$(prepare 2>&1); then
-    if [ "$words" = collected ]; then
-        # The deployer copies it again, and then starts this run again.
-        say collected yes
-        rm -f "$dir/$name.claim"
-    else
-        refuse not-scheduled "$words"
+    say unit "$unit"
+}
+
+# start_run: succeeds if there is a run to follow.
+start_run() {
+    local words
+    if has_rebooted; then return 1; fi
+    if is_superseded; then
+        say superseded yes
+        return 1
     fi
-    rm -f "$dir/$name.sh" "$dir/back.sh"
-elif [ -n "$back_unit" ] && ! words=$(start_timer); then
-    # Without its way back the switch must not start.
-    printf '%s\n' "$words" | tee "$dir/$name.refused" 2>/dev/null
-    rm -f "$dir/$name.sh"
-elif start "$name" "$unit" "$limit"; then
-    follow_run
-else
-    ln -s confirmed "$dir/decided" 2>/dev/null
-fi
+    if [ ! -d "$dir" ] && ! words=$(umask 077; mkdir -p "$dir" 2>&1); then
+        say not-scheduled "$words"
+        return 1
+    fi
+    if ! claim; then
+        join_run
+        return
+    fi
+    if begin_early; then
+        [ "$accepts" = 0 ] || accept
+        return 0
+    fi
+    if ! words=$(prepare 2>&1); then
+        if [ "$words" = collected ]; then
+            # The deployer copies the system again, and then starts this run again.
+            say collected yes
+            rm -f "$dir/$name.claim" "$dir/$name.sh"
+        else
+            refuse "$name" "$words"
+        fi
+        rm -f "$dir/back.sh"
+        return 1
+    fi
+    if has_timer && ! words=$(start_timer); then
+        # Without its rollback timer the switch must not start.
+        printf '%s\n' "$words" | tee "$dir/$name.refused" 2>/dev/null
+        rm -f "$dir/$name.sh"
+        return 1
+    fi
+    if ! start_unit "$name.sh" "$unit" "$limit"; then
+        ln -s confirmed "$dir/decided" 2>/dev/null # ends the timer
+        return 1
+    fi
+}
+
+[ "$again" = 0 ] || wait_for_lost_session
+is_claimed || ${hold_id:+hold} || exit # a session that only follows the run needs no lock
+if start_run; then follow_run; fi
 report_host

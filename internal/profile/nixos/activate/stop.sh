@@ -1,11 +1,15 @@
 # Functions that stop a switch which doesn't end. Its jobs belong to systemd, so they outlive it, and the next switch would wait for them.
+#
+# uses: lists.sh
+# uses: host/probe/jobs.sh host/probe/switchjobs.sh
+# input: toplevel - the system of the next switch
 
 # process_table: prints each process as "PID PARENT TICKS BYTES CGROUP". Its processor time and its bytes on disks include
 # those of its children that have ended; see proc_pid_stat(5) and proc_pid_io(5). Some awks give up if a process ends while they read it.
 # Not every file system accounts for its writes, so each whole MiB that was written anywhere counts too.
 process_table() {
     printf '%s\n' /proc/[0-9]* | sed 's,.*,&/stat &/io &/cgroup,' | xargs grep -asH '' | awk '
-        { split($0, path, /[\/:]/); pid = path[3]; file = path[4] }
+        { n = split(substr($0, 1, index($0, ":") - 1), path, "/"); pid = path[n - 1]; file = path[n] }
         file == "stat" { sub(/.*\) /, ""); parent[pid] = $2; ticks[pid] = $12 + $13 + $14 + $15 }
         file == "io" && /:(read|write)_bytes:/ { bytes[pid] += $2 }
         file == "io" && /:wchar:/ { bytes[pid] += $2 - $2 % 1048576 }
@@ -50,6 +54,7 @@ stop_unit() {
 
 # stop_jobs: stops the jobs that a switch has left, and prints their names. The switch's lists keep what is still to be done.
 stop_jobs() {
+    local hung
     hung=$(switch_jobs running) && [ -n "$hung" ] || return 0
     [ -z "$(printf '%s\n' "$hung" | file_system_jobs)" ] || return 0
     # Otherwise more of the abandoned system would start. local-fs.target comes first, because it starts emergency mode when a mount's job fails.
@@ -74,6 +79,7 @@ stop_jobs() {
 # prune_lists: removes from the lists of an interrupted switch what would make a switch to $toplevel fail: the units that this
 # system lacks, and emergency mode, which a switch starts again like any active target.
 prune_lists() {
+    local kept list
     for list in /run/nixos/start-list /run/nixos/restart-list /run/nixos/reload-list; do
         [ -s $list ] || continue
         kept=$(sort -u $list | while read -r unit; do

@@ -1,4 +1,13 @@
 # Functions that tell a switch that is stuck from one that is at work. When in doubt, it is at work.
+#
+# uses: stop.sh
+# uses: host/probe/clock.sh host/probe/health.sh host/probe/jobs.sh host/probe/switchjobs.sh
+# input: dir toplevel - the deploy's folder, and the old system
+# input: stuck_after - after how many idle seconds a switch is stuck on a host that is cut off
+# optional: had_peer had_port - the network before the switch; see load_network
+# global: idle - set by measure_idleness
+# global: evidence cut_since - set by seems_cut_off
+# global: idle_since idle_state idle_ticks earlier_jobs seen_jobs asked_about - what one reading keeps for the next
 
 firewalls=' (firewall|nftables|firewalld|ferm|shorewall6?)\.service$'
 
@@ -59,6 +68,7 @@ helper_units() {
 
 # with_required_services: passes on the names of units, and adds the services that they require, such as the database of a migration.
 with_required_services() {
+    local unit
     while read -r unit; do
         [ -n "$unit" ] || continue
         printf '%s\n' "$unit"
@@ -93,6 +103,7 @@ forget_idleness() { idle=0 idle_since='' earlier_jobs='' seen_jobs='' idle_state
 # connection and used hardly any processor time. Call it every few seconds. A job counts from the second call that sees it, and
 # a service in a crash loop doesn't count at all. While a job's own timeout runs, the switch isn't idle, for up to ten minutes.
 measure_idleness() {
+    local bytes jobs lasting ticks workers
     if ! jobs=$(switch_jobs running); then
         forget_idleness
         return 0
@@ -137,6 +148,7 @@ ask_for_login() { ln -sfn "$evidence" "$dir/cut-off"; }
 
 # is_stuck_and_cut_off RUN: whether the switch of a run has been idle, and the host cut off, for $stuck_after seconds. Call it every few seconds.
 is_stuck_and_cut_off() {
+    local both
     if [ ! -L "$dir/$1.began" ]; then
         forget_idleness
         return 1

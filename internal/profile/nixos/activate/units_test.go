@@ -15,6 +15,7 @@ import (
 // those of systemd 257.
 func TestMovedSockets(t *testing.T) {
 	const others = "kobject-uevent 1         Netlink      systemd-udevd-kernel.socket systemd-udevd.service\n"
+	functions := Scripts.Program("units.sh", runInputs(Run{}, "test")).String()
 	for _, tt := range []struct {
 		name, before, after string
 		entered             string // when the socket became active
@@ -48,7 +49,7 @@ esac
 			if err := os.WriteFile(filepath.Join(dir, "systemctl"), []byte(fake), 0o700); err != nil {
 				t.Fatal(err)
 			}
-			cmd := exec.Command(sh, "-c", strings.ReplaceAll(noteFunctions, "/run/deploy-ssh/deaf", dir+"/deaf")+
+			cmd := exec.Command(sh, "-c", strings.ReplaceAll(functions, "/run/deploy-ssh/deaf", dir+"/deaf")+
 				"\ndefinition() { echo X-RestartIfChanged=false; }\nsockets=$(active_sockets)\nrestart_moved_sockets \"$sockets\" 5000\ncd "+dir+"; [ ! -e did ] || cat did; [ ! -e deaf ] || sed 's/^/deaf /' deaf")
 			cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
 			out, err := cmd.Output()

@@ -1,4 +1,8 @@
-# Ends a trial boot, however far it has got. With $own, it is that of this deploy, so the loader's files must be there.
+# Ends a trial boot, however far it has got.
+#
+# uses: loader.sh timer.sh
+# input: own - 1 for the trial of this deploy, whose files in the loader's folder must be there
+# optional: hold_id - set if the deploy has locked the host; see deploy/hold.sh
 ${hold_id:+hold} || exit
 stop_trial_timer || exit
 restore_panic

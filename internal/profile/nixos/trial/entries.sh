@@ -1,8 +1,11 @@
-# Functions that write the entries of a trial boot to $trial_files, where the loader doesn't see them until arm_entries. They need
-#   id            the deploy, by which a failed boot is found in the journal
-#   fallback      the system that the host boots if the trial fails
-#   last_resort   the system that it boots if that one fails too; empty for none
-#   seconds       how long each system has to come up; 0 if the host must never reboot by itself
+# Functions that write the entries of a trial boot to $trial_files, where the loader doesn't see them until arm_entries.
+#
+# uses: loader.sh
+# uses: host/probe/systems.sh host/probe/trial.sh
+# input: id - the deploy, by which a failed boot is found in the journal
+# input: fallback - the system that the host boots if the trial fails
+# input: last_resort - the system that it boots if that one fails too; empty for none
+# input: seconds - how long each system has to come up; 0 if the host must never reboot by itself
 
 # unit NAME LINE...: prints the kernel parameter that gives systemd a unit which the system doesn't contain, and which needs
 # no file on any disk; see systemd-debug-generator(8). Without default dependencies it also runs in emergency mode.
@@ -16,6 +19,7 @@ unclaimed='ConditionPathExists=!/run/deploy-ssh-trial'
 # kernel_options SYSTEM MARKS UNITS: prints the command line for one boot of a system. systemd-bless-boot would take the
 # counter off our entry, and so give a failed system another try.
 kernel_options() {
+    local busy initrd options waits
     options="init=$1/init $2 $(params "$1") systemd.mask=systemd-bless-boot.service"
     [ "$seconds" = 0 ] || options="$options panic=7 boot.panic_on_fail systemd.crash_action=reboot"
     options=$options$3
@@ -49,6 +53,7 @@ copy_kernel() (
 
 # reuse_kernel SYSTEM OPTIONS: prints the lines by which NixOS's own entry boots a system's kernel, with other options.
 reuse_kernel() {
+    local theirs
     if [ "$trial_loader" = grub ]; then
         without_our_entries <"$trial_folder/grub.cfg" | INIT=" init=$1/init" OPTIONS=$2 awk '
             $1 == "menuentry" { lines = ""; next }
@@ -77,6 +82,7 @@ menu_entry() {
 
 # write_trial SYSTEM: writes the entry of the system on trial. Its timer starts a service, which reboots the host by failing.
 write_trial() {
+    local hash lines units
     units=''
     [ "$seconds" = 0 ] || units=" systemd.wants=deploy-ssh-trial.timer$(
         unit deploy-ssh-trial.timer "$unclaimed" '[Timer]' "OnActiveSec=$seconds" AccuracySec=1
@@ -95,6 +101,7 @@ write_trial() {
 
 # write_fallbacks: writes the entries of both fallbacks. Call it after NixOS's installer, which decides what is on the partition.
 write_fallbacks() {
+    local lines options units
     options="init=$last_resort/init $(params "$last_resort")"
     lines=$(reuse_kernel "$last_resort" "$options") ||
         { same_kernel "$last_resort" "$fallback" && lines=$(reuse_kernel "$fallback" "$options"); } ||

@@ -1,8 +1,12 @@
 # Functions that put the trial's entries into the boot loader and take them out again. The note names the loader and its folder,
 # so that any later deploy can clean up, whatever has become of the host's configuration.
-trial_note=${root:-}/nix/var/deploy-ssh-trial
+#
+# uses: host/probe/root.sh
+# global: trial_note trial_script trial_log trial_roots - our files outside the loader's folder
+# global: trial_loader trial_folder trial_esp trial_files - set by read_trial_note
+trial_note=$root/nix/var/deploy-ssh-trial
 # The host runs this script by itself, and logs what it did. The roots keep the fallbacks from the garbage collector.
-trial_script=$trial_note.sh trial_log=$trial_note.log trial_roots=${root:-}/nix/var/nix/gcroots/deploy-ssh.trial
+trial_script=$trial_note.sh trial_log=$trial_note.log trial_roots=$root/nix/var/nix/gcroots/deploy-ssh.trial
 
 # read_trial_note: sets $trial_loader, $trial_folder, $trial_esp and $trial_files. Fails without a usable note.
 read_trial_note() {
@@ -14,6 +18,7 @@ read_trial_note() {
 
 # set_next_entry [TITLE]: writes next_entry to grubenv, or removes it. GRUB needs the file to keep its size, padded with "#".
 set_next_entry() {
+    local grubenv lines size
     grubenv=$trial_folder/grubenv size=1024
     [ ! -s "$grubenv" ] || size=$(stat -L -c %s "$grubenv")
     lines=$(
@@ -28,6 +33,7 @@ set_next_entry() {
 
 # rewrite FILE COMMAND...: replaces a file by what a command makes of it. A crash leaves the old or the new file.
 rewrite() {
+    local file
     file=$1
     shift
     cp -p "$file" "$file.deploy-ssh-trial" && "$@" <"$file" >"$file.deploy-ssh-trial" &&
@@ -48,6 +54,7 @@ prefer_fallbacks() {
 # arm_entries FIRST: puts all staged entries into the menu, and has the loader go on with FIRST. Each entry starts only once, in
 # the order deploy-ssh-trial, -previous and -booted, and the last one stays. Without fallbacks, NixOS's default follows the trial.
 arm_entries() {
+    local entries first
     first=$1 entries=$trial_folder/loader/entries
     set -- "$trial_files/entry"
     [ ! -s "$trial_files/previous" ] || set -- "$@" "$trial_files/previous" "$trial_files/booted"
@@ -67,6 +74,7 @@ arm_entries() {
 
 # arm_trial: has the loader start the first staged entry at the next boot, and only then.
 arm_trial() {
+    local first
     if read_trial_note && [ -s "$trial_files/entry" ]; then
         first=deploy-ssh-trial
     elif [ -s "${trial_files:-}/previous" ]; then
@@ -84,7 +92,7 @@ disarm_trial() {
         if grep -Eqs '^next_entry=(deploy-ssh-trial.*)?$' "$trial_folder/grubenv"; then set_next_entry; fi
         return
     fi
-    if cat "${root:-}"/sys/firmware/efi/efivars/LoaderEntryOneShot-* 2>/dev/null | tr -d '\0' | grep -aq deploy-ssh-trial; then
+    if cat "$root"/sys/firmware/efi/efivars/LoaderEntryOneShot-* 2>/dev/null | tr -d '\0' | grep -aq deploy-ssh-trial; then
         bootctl set-oneshot '' || return
     fi
     if grep -qs deploy-ssh-trial "$trial_esp/loader/loader.conf"; then

@@ -1,10 +1,15 @@
-# Copies the kernel and initrd of $toplevel to the boot loader's folder, and writes an entry for them; see entries.sh. If
-# something rules out the trial, it prints "obstacle WORD" instead. Without $toplevel, the next boot starts with the
-# fallbacks. The other variables:
-#   no_check   1 to skip the system's pre-switch checks
-#   watch      the script with which the host decides by itself; see watch.sh
+# Copies the kernel and initrd of a system to the boot loader's folder, and writes an entry for them. If something rules out the
+# trial, it prints "obstacle WORD" instead.
+#
+# uses: entries.sh loader.sh
+# uses: host/probe/network.sh host/probe/root.sh host/probe/say.sh host/probe/systems.sh host/probe/trial.sh
+# input: toplevel - the system to try; without one, the next boot starts with the fallbacks
+# input: fallback last_resort - see entries.sh
+# input: no_check - 1 to skip the system's pre-switch checks
+# input: watch - the program watch.sh, with which the host decides by itself
+# optional: hold_id - set if the deploy has locked the host; see deploy/hold.sh
+# global: in_profile - for trial_obstacle and find_trial_loader
 ${hold_id:+hold} || exit
-root=${root:-}
 in_profile=$(system_of "$root/nix/var/nix/profiles/system")
 if [ -n "$toplevel" ]; then
     [ -e "$toplevel/init" ] || { echo "the host no longer has $toplevel" >&2; exit 1; }

@@ -1,5 +1,9 @@
+# Functions about the timer that reboots a host out of its trial boot.
+#
+# uses: host/probe/root.sh
+
 # on_trial: whether this boot is a trial boot or that of its first fallback, and has got past its initrd.
-on_trial() { grep -Eq ' deploy-ssh\.(trial|previous)=' "${root:-}/proc/cmdline" && [ ! -e "${root:-}/etc/initrd-release" ]; }
+on_trial() { grep -Eq ' deploy-ssh\.(trial|previous)=' "$root/proc/cmdline" && [ ! -e "$root/etc/initrd-release" ]; }
 
 # not_rebooting: fails if a timer has already elapsed.
 not_rebooting() {
@@ -13,8 +17,9 @@ not_rebooting() {
 # stop_trial_timer: keeps the host from rebooting by itself. The kernel command line defines the timer for the whole boot, and
 # every later switch would start it again, so a file makes its condition false.
 stop_trial_timer() {
+    local trial_unit
     on_trial || return 0
-    : >"${root:-}/run/deploy-ssh-trial" || return
+    : >"$root/run/deploy-ssh-trial" || return
     # No boot has all three, and systemd 262 stops none of the units in a command if one of them is missing.
     for trial_unit in deploy-ssh-trial.timer deploy-ssh-trial-late.timer deploy-ssh-trial-watch.service; do
         timeout 30 systemctl stop "$trial_unit" >/dev/null 2>&1
@@ -24,9 +29,10 @@ stop_trial_timer() {
 
 # restore_panic: gives the kernel the time before a reboot after a panic that the system itself asks for. A sysctl may have done so already.
 restore_panic() {
-    on_trial && [ "$(cat "${root:-}/proc/sys/kernel/panic")" = 7 ] || return 0
-    own=$(tr ' ' '\n' <"${root:-}/run/booted-system/kernel-params" | sed -n 's/^panic=//p' | tail -n 1)
-    echo "${own:-0}" >"${root:-}/proc/sys/kernel/panic"
+    local own
+    on_trial && [ "$(cat "$root/proc/sys/kernel/panic")" = 7 ] || return 0
+    own=$(tr ' ' '\n' <"$root/run/booted-system/kernel-params" | sed -n 's/^panic=//p' | tail -n 1)
+    echo "${own:-0}" >"$root/proc/sys/kernel/panic"
 }
 
 # count_logins: prints how many logins this boot has seen: over OpenSSH or Tailscale SSH, and finished ones on a console. An

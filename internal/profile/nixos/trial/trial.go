@@ -4,7 +4,7 @@ package trial
 import (
 	"bytes"
 	"context"
-	_ "embed"
+	"embed"
 	"errors"
 	"fmt"
 	"strings"
@@ -18,28 +18,11 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-var (
-	//go:embed loader.sh
-	loaderFunctions string
-	//go:embed timer.sh
-	timerFunctions string
-	//go:embed entries.sh
-	entryFunctions string
-	//go:embed watch.sh
-	watchText string
-	//go:embed fallbacks.sh
-	fallbacksText string
-	//go:embed stage.sh
-	stageText string
-	//go:embed extend.sh
-	extendText string
-	//go:embed claim.sh
-	claimText string
-	//go:embed clear.sh
-	clearText string
-	//go:embed postmortem.sh
-	postmortemText string
-)
+//go:embed *.sh
+var scriptFiles embed.FS
+
+// Scripts has this package's scripts. The one that reboots a host uses loader.sh.
+var Scripts = shell.NewLibrary("profile/nixos/trial", scriptFiles, probe.Scripts)
 
 // Conn runs scripts on the host.
 type Conn interface {
@@ -62,22 +45,21 @@ type Boot struct {
 // seconds rounds up, because 0 means no timer.
 func seconds(d time.Duration) int64 { return int64((d + time.Second - 1) / time.Second) }
 
-// entryScript has the variables and functions of entries.sh.
-func entryScript(b Boot) string {
-	vars := shell.Vars{"id": b.ID, "fallback": b.Fallback, "last_resort": b.LastResort, "seconds": seconds(b.Timer)}
-	return shell.Assign(vars) + probe.Functions + probe.TrialFunctions + shell.WithoutComments(loaderFunctions+entryFunctions)
-}
-
-func watchScript(b Boot) string {
-	return entryScript(b) + probe.NetworkFunctions + probe.HealthFunctions + shell.WithoutComments(timerFunctions+watchText)
+func (b Boot) inputs() shell.Vars {
+	return shell.Vars{
+		"id": b.ID, "toplevel": b.Toplevel, "fallback": b.Fallback, "last_resort": b.LastResort,
+		"seconds": seconds(b.Timer), "no_check": b.NoCheck,
+		"in_profile": "", // only stage.sh calls the functions that read it, and asks the host first
+	}
 }
 
 func stageScript(b Boot) string {
-	vars := shell.Vars{"toplevel": b.Toplevel, "no_check": b.NoCheck, "watch": watchScript(b)}
-	return shell.Assign(vars) + entryScript(b) + probe.NetworkFunctions + shell.WithoutComments(stageText)
+	vars := b.inputs()
+	vars["watch"] = Scripts.Program("watch.sh", b.inputs())
+	return Scripts.Program("stage.sh", vars).String()
 }
 
-func fallbacksScript(b Boot) string { return entryScript(b) + shell.WithoutComments(fallbacksText) }
+func fallbacksScript(b Boot) string { return Scripts.Program("fallbacks.sh", b.inputs()).String() }
 
 // StageFallbacks adds the entries by which the host goes on to its last resort. The default entry must be that of the first fallback by now.
 func StageFallbacks(ctx context.Context, conn Conn, b Boot, limit time.Duration) error {
@@ -100,12 +82,8 @@ func Stage(ctx context.Context, conn Conn, b Boot, limit time.Duration) error {
 	return errors.New(doing + ": the host did not confirm it")
 }
 
-// Arming goes in front of the script that reboots the host, which then makes the staged system the next one to boot. Both happen
-// in one script, so that a deployer that dies doesn't leave a trial for some later reboot.
-var Arming = shell.Assign(shell.Vars{"trial": true}) + shell.WithoutComments(loaderFunctions)
-
 func extendScript(by time.Duration) string {
-	return shell.Assign(shell.Vars{"seconds": seconds(by)}) + shell.WithoutComments(timerFunctions+extendText)
+	return Scripts.Program("extend.sh", shell.Vars{"seconds": seconds(by)}).String()
 }
 
 // Extend restarts the timer of a host in its trial boot with a new time. It fails if the host has already begun to reboot.
@@ -113,15 +91,15 @@ func Extend(ctx context.Context, conn Conn, by time.Duration) error {
 	return conn.Run(ctx, remote.Script{Doing: "extending the trial boot", Text: extendScript(by), Timeout: 3 * time.Minute})
 }
 
-var claimScript = shell.WithoutComments(timerFunctions + claimText)
+func claimScript() string { return Scripts.Program("claim.sh", nil).String() }
 
 // Claim stops the timer of a host in its trial boot for good. It fails if the host has already begun to reboot.
 func Claim(ctx context.Context, conn Conn) error {
-	return conn.Run(ctx, remote.Script{Doing: "stopping the timer of the trial boot", Text: claimScript, Timeout: 2 * time.Minute})
+	return conn.Run(ctx, remote.Script{Doing: "stopping the timer of the trial boot", Text: claimScript(), Timeout: 2 * time.Minute})
 }
 
 func clearScript(own bool) string {
-	return shell.Assign(shell.Vars{"own": own}) + shell.WithoutComments(loaderFunctions+timerFunctions+clearText)
+	return Scripts.Program("clear.sh", shell.Vars{"own": own}).String()
 }
 
 // Clear removes all that a trial boot has left, and stops its timer. own says that it is the trial of this deploy.
@@ -130,7 +108,7 @@ func Clear(ctx context.Context, conn Conn, own bool) error {
 }
 
 func postmortemScript(id string) string {
-	return shell.Assign(shell.Vars{"id": id}) + shell.WithoutComments(loaderFunctions+postmortemText)
+	return Scripts.Program("postmortem.sh", shell.Vars{"id": id}).String()
 }
 
 // Postmortem asks a host that is back on its old system why the trial boot of a deploy failed. Part of an answer still helps, and

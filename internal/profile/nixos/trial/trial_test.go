@@ -22,13 +22,17 @@ import (
 )
 
 func TestScripts(t *testing.T) {
+	stage := Boot{}.inputs()
+	stage["watch"] = "" // shellcheck can't see into the files that a script shares with a nested program
 	for name, text := range map[string]string{
-		"stage": stageScript(Boot{}), "fallbacks": fallbacksScript(Boot{}), "watch": watchScript(Boot{}),
-		"arm": Arming + "${trial:+arm_trial}\n", "extend": extendScript(time.Minute), "claim": claimScript, "clear": clearScript(true), "postmortem": postmortemScript("x"),
+		"stage": Scripts.Program("stage.sh", stage).String(), "fallbacks": fallbacksScript(Boot{}), "watch": Scripts.Program("watch.sh", Boot{}.inputs()).String(),
+		"arm": armScript(), "extend": extendScript(time.Minute), "claim": claimScript(), "clear": clearScript(true), "postmortem": postmortemScript("x"),
 	} {
 		tooltest.CheckScript(t, name, text)
 	}
 }
+
+func armScript() string { return Scripts.Program("loader.sh", nil).Call("arm_trial").String() }
 
 // tree is the files of a host that boots the system "old" and has the system "new". tests/boots has real machines.
 type tree struct {
@@ -122,7 +126,7 @@ func (h tree) stage(timer time.Duration) error {
 	return Stage(h.t.Context(), h, Boot{ID: "run-1", Toplevel: h.new, Fallback: h.system("old"), Timer: timer}, time.Minute)
 }
 
-func (h tree) arm() { h.must(h.Run(h.t.Context(), remote.Script{Text: Arming + "arm_trial\n"})) }
+func (h tree) arm() { h.must(h.Run(h.t.Context(), remote.Script{Text: armScript()})) }
 
 // files are the contents of all that a trial boot may write to.
 func (h tree) files() map[string]string {
@@ -362,7 +366,7 @@ func TestClaimStopsTheUnitsThatExist(t *testing.T) {
 		h.program("systemctl", `[ "$1" = stop ] || exit 3
 shift
 cd "$root/active" && ls "$@" && rm "$@"`)
-		h.must(h.Run(t.Context(), remote.Script{Text: claimScript}))
+		h.must(h.Run(t.Context(), remote.Script{Text: claimScript()}))
 		if _, err := os.Stat(h.path("active/" + unit)); err == nil {
 			t.Errorf("%s is still active", unit)
 		}

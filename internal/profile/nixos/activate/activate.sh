@@ -1,0 +1,31 @@
+# The run "test": activates a system, without making it the boot default.
+#
+# uses: baseline.sh stamp.sh switch.sh turn.sh units.sh
+# uses: host/probe/say.sh host/probe/steady.sh
+# input: dir - the deploy's folder
+uptime
+unit_started=$at
+begin_run
+# Somebody may take the host back to the old system before the deployer probes it.
+trap 'say reached "$(readlink -f /run/current-system)" >"$dir/test.why"' EXIT
+
+while :; do
+    await_turn
+
+    note_sockets 9>&- &
+    note_clock "$unit_started" 9>&- &
+    baseline || exit 77
+    [ ! -e /nix/var/deploy-ssh-rescue ] || rm -f /nix/var/deploy-ssh-rescue
+    ln -sfn $$ "$dir/test.began" & # from now on, the rollback timer has something to undo
+    record_deploy test
+
+    if activate_system; then
+        : >"$dir/test.good" # the session that follows this run needn't wait for its end
+        [ ! -p "$dir/test.wake" ] || : <>"$dir/test.wake"
+        exit 0
+    fi
+
+    if link_is_unchanged && switch_was_refused; then forget_baseline; fi
+    note_progress
+    prepare_retry || exit "$switch_status"
+done

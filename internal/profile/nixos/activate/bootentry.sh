@@ -1,0 +1,63 @@
+# The run "boot": makes a system the boot default, or deletes generations and their boot entries.
+#
+# uses: generations.sh installer.sh profile.sh stamp.sh switch.sh turn.sh
+# uses: host/probe/clock.sh host/probe/observe.sh host/probe/restarts.sh host/probe/say.sh
+# input: dir toplevel - the deploy's folder, and the system
+# input: stays_at - for a run that deletes generations, the current one; 0 for a run that sets the profile
+# input: surplus - the generations to delete
+# global: own_run - tells observe that this run is still running
+
+# wait_to_begin: waits in a unit that start_early has started, until begin_early links the script to its name. Whoever removes the
+# script before that ends the run. After ten minutes the run does so itself.
+wait_to_begin() {
+    local deadline
+    clock
+    deadline=$((now + 600))
+    until [ -e "$dir/boot.sh" ]; do
+        clock
+        [ "$now" -lt $deadline ] || rm -f "$dir/boot.early"
+        [ -e "$dir/boot.early" ] || [ -e "$dir/boot.sh" ] || exit 0
+        nap 0.5 "$dir/boot.wake"
+    done
+}
+
+# keep_observation: records the host at the end of the run, while the lock is still held. A later probe could show what another
+# deploy has done. A service that died after it had said that it is ready may run again by now.
+keep_observation() {
+    local seen
+    own_run=$dir/boot
+    {
+        # shellcheck disable=SC2046 # one word for each service
+        [ -s "$dir/started" ] && crashed $(cat "$dir/started") | while read -r unit; do say failed "$unit"; done &
+        seen=$(observe "$toplevel")
+        wait
+        [ -z "$replaced" ] || say trial "replaced $replaced"
+        printf '%s\n' "$seen"
+    } >"$dir/boot.found.new" 2>/dev/null && mv "$dir/boot.found.new" "$dir/boot.found"
+}
+
+wait_to_begin
+begin_run
+trap keep_observation EXIT
+
+while :; do
+    await_turn
+
+    if [ "$stays_at" = 0 ]; then
+        set_profile || exit 76
+        remove_leftovers
+    else
+        keep_profile "$stays_at" || exit 76
+        remove_leftovers
+        hide_generations || exit 1
+    fi
+    record_deploy boot
+
+    if run_switch exec_installer; then
+        rm -f /run/deploy-ssh/unmade-entry "$profiles"/deploy-ssh-removed-*
+        exit 0
+    fi
+
+    [ -z "$surplus" ] || restore_generations
+    prepare_retry || exit "$switch_status"
+done
