@@ -58,7 +58,7 @@ func (m machine) link(path, target string) {
 
 func (m machine) sh(vars shell.Vars, script string) (string, error) {
 	cmd := exec.CommandContext(m.Context(), "sh")
-	cmd.Stdin = strings.NewReader(shell.Assign(vars) + "root=\n" + probe.Functions + script)
+	cmd.Stdin = strings.NewReader(shell.Assign(vars) + probe.Scripts.Program("bootlayout.sh", nil).String() + script)
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
@@ -167,7 +167,7 @@ var bootEntry = regexp.MustCompile(`(?m)^boot-entry (.*)|\z`)
 
 // read returns the layout and the default entry, as a probe reads them.
 func (m machine) read(wanted string) (bootmenu.Layout, string) {
-	out, err := m.sh(shell.Vars{"toplevel": wanted}, `in_profile=$(readlink -f `+profile+`); rest_of_host=$(boot_entry); echo "$rest_of_host"`+"\n"+probe.BootLayout)
+	out, err := m.sh(shell.Vars{"toplevel": wanted}, `in_profile=$(readlink -f `+profile+`); rest_of_host=$(boot_entry); echo "$rest_of_host"; boot_layout "$toplevel"`)
 	l := bootmenu.Parse(out)
 	if err != nil || !l.Complete {
 		m.Fatalf("reading the layout: %v\n%s", err, out)

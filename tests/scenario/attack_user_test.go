@@ -144,7 +144,7 @@ exit-status 0
 
 	t.Run("logs as systemd does", func(t *testing.T) {
 		// The user of a service writes to the system's journal.
-		got := w.sh(t, w.web1, probe.Functions+probe.UnitFunctions+`systemctl reload ssh
+		got := w.sh(t, w.web1, probe.Scripts.Program("units.sh", nil).String()+`systemctl reload ssh
 printf 'MESSAGE=Reloaded\nMESSAGE_ID=7b05ebc668384222baa8881179cfda54\nUNIT=forged.service\n' | runuser -u daemon -- logger --journald
 await 'journalctl -q UNIT=forged.service | grep -q .'; stirred`)
 		if has(t, got, "ssh.service"); strings.Contains(got, "forged") {

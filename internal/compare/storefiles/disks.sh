@@ -1,7 +1,11 @@
-# The part of facts.sh about devices and folders. The variables are $zfs, and the lines of $paths, $folders and $early.
+# Prints the facts about devices and folders that package danger needs, and then "end". It writes nothing.
+# uses: say.sh
+# input: paths folders early - one a line; see danger.Questions
+# input: zfs - 1 to list the datasets
 
 # type_of DEVICE: prints what is on it, "none", or nothing if that is unknown. blkid also exits with 2 if it can't read the device.
 type_of() {
+    local found
     found=$(timeout -s KILL 10 blkid -p -o value -s TYPE "$1" 2>/dev/null)
     case $? in
     0 | 2) [ "$(timeout -s KILL 3 head -c 1 "$1" 2>/dev/null | wc -c)" != 1 ] || echo "${found:-none}" ;;
@@ -10,6 +14,7 @@ type_of() {
 
 # has_files PATH: prints "yes" if there is anything but folders, "no", or nothing if that is unknown. It mounts nothing.
 has_files() {
+    local found top
     if ! exists "$1"; then
         ! is_missing "$1" || echo no
     elif [ ! -b "$1" ]; then

@@ -2,7 +2,6 @@ package storefiles
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"net/netip"
 	"regexp"
@@ -14,21 +13,12 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
-//go:embed facts.sh
-var factsScript string
-
-//go:embed disks.sh
-var disksScript string
-
 func factsText(user string, q danger.Questions) string {
-	zfs := 0
-	if q.ZFS {
-		zfs = 1
-	}
-	return shell.Assign(shell.Vars{
-		"user": user, "zfs": zfs, "paths": strings.Join(q.Paths, "\n"), "key_files": strings.Join(q.KeyFiles, "\n"),
+	vars := shell.Vars{
+		"user": user, "zfs": q.ZFS, "paths": strings.Join(q.Paths, "\n"), "key_files": strings.Join(q.KeyFiles, "\n"),
 		"host_keys": strings.Join(q.HostKeys, "\n"), "folders": strings.Join(q.Folders, "\n"), "early": strings.Join(q.Early, "\n"),
-	}) + shell.WithoutComments(factsScript+disksScript)
+	}
+	return scripts.Program("facts.sh", vars).Then(scripts.Program("disks.sh", vars)).String()
 }
 
 // Facts asks the host what the rules for dangers need to know.

@@ -1,14 +1,7 @@
-# Prints the facts that package danger needs, as lines "NAME VALUE" or "NAME SUBJECT<tab>VALUE"; disks.sh follows it. It writes nothing.
-# The variables are $user, and the lines of $key_files and $host_keys.
-set -f
-say() { printf '%s %s\n' "$1" "$2"; }
-each() { while IFS= read -r line; do [ -z "$line" ] || say "$1" "$line"; done; }
-each_of() { while IFS= read -r line; do [ -z "$line" ] || printf '%s %s\t%s\n' "$1" "$2" "$line"; done; }
-lines() { [ -z "$1" ] || printf '%s\n' "$1"; }
-# exists PATH: its status is neither 0 nor 1 if a file system doesn't answer.
-exists() { timeout -s KILL 3 test -e "$1"; }
-# is_missing PATH: unlike "! exists", it fails if we may not look there.
-is_missing() { LC_ALL=C timeout -s KILL 3 stat -L -c '' -- "$1" 2>&1 | grep -q ': No such file or directory$'; }
+# Prints the facts about our login that package danger needs. It writes nothing.
+# uses: say.sh
+# input: user - the login user
+# input: key_files host_keys - the patterns of sshd's AuthorizedKeysFile, and the paths of host keys, one a line
 
 # The processes above this one show who has let us in.
 pid=$$ sshds='' steps=0

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"compress/gzip"
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"io"
@@ -23,11 +22,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
-//go:embed initrd.sh
-var initrdScript string
-
 func initrdText(file string) string {
-	return shell.Assign(shell.Vars{"initrd": file}) + shell.WithoutComments(initrdScript)
+	return scripts.Program("initrd.sh", shell.Vars{"initrd": file}).String()
 }
 
 // Initrd unpacks one on the host. It returns nil for a file that is no archive.

@@ -1,11 +1,15 @@
 # Prints "file NAME" for those files in the initrd $initrd that package danger looks at, "line TEXT" for their lines about encrypted
 # devices, and last "end", "unknown" if it is no archive, or "failed". It writes nothing, and needs no cpio.
+# input: initrd
+# global: offset - how far unpack has read
+
 LC_ALL=C
 export LC_ALL
 rest() { tail -c +$((offset + 1)) "$initrd"; }
 
 # unpack: prints the archives. Uncompressed ones with microcode may come first, with zeros between them.
 unpack() {
+    local trailer next program
     offset=0
     [ -r "$initrd" ] || return 1
     while :; do

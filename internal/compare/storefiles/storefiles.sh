@@ -1,5 +1,8 @@
 # Lists folders and reads files of the store $store for a comparison of two systems. $calls says which. It writes nothing, and
 # works with the tools of GNU and of macOS. The number of processes doesn't grow with that of the files.
+# input: store calls
+# input: most_texts most_digested most_digests - limits in bytes; see package files
+
 LC_ALL=C
 export LC_ALL
 unset QUOTING_STYLE TIME_STYLE BLOCK_SIZE LS_BLOCK_SIZE CLICOLOR_FORCE
@@ -13,6 +16,7 @@ each() { tr '\n' '\000' | xargs -0 -r "$@"; }
 # list MOST PATH… [EXPRESSION]: prints a line of ls for each of the first MOST entries, and "listed". No link is followed: one can lead to any
 # file system.
 list() {
+    local most
     most=$1
     shift
     find "$@" -print0 2>/dev/null | tr '\n\000' '\000\n' | head -n "$most" | tr '\n\000' '\000\n' | xargs -0 -r ls -ldn || echo failed
@@ -32,6 +36,7 @@ sums() {
 # contents MOST PATHS: prints the real path of each, then "folder|text|digest|size SIZE PATH" for each folder and world-readable
 # file in the store, the digests in that order, a line "texts" and the texts, one after the other. MOST bounds each text.
 contents() {
+    local most_text room digest_room real files
     most_text=$1 room=$most_texts digest_room=$most_digests IFS=$newline
     real=$(for file in $2; do
         [ -e "$file" ] || file=/
@@ -64,6 +69,7 @@ contents() {
 
 # system TOPLEVEL: prints its version, its closure, the size of each path and an empty line.
 system() {
+    local label closure
     label=
     [ -r "$1/nixos-version" ] && IFS= read -r label <"$1/nixos-version"
     printf '%s\n' "$label"
@@ -88,6 +94,7 @@ user_units() {
 # units USERS: prints the state of each unit that is not inactive, and what an interrupted switch has left to do. If USERS is true, it
 # also asks the service managers of users.
 units() {
+    local states action
     states=$(SYSTEMD_COLORS=0 systemctl list-units --full --plain --no-legend --no-pager) || return
     printf '%s\n' "$states" | sed 's/^/unit /'
     [ "$1" != true ] || printf '%s\n' "$states" | sed -n 's/^user@\([0-9]*\)\.service  *loaded  *active .*/\1/p' | user_units

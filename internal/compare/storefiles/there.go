@@ -5,7 +5,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
-	_ "embed"
+	"embed"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -21,8 +21,10 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
-//go:embed storefiles.sh
-var storeFilesScript string
+//go:embed *.sh
+var scriptFiles embed.FS
+
+var scripts = shell.NewLibrary("compare/storefiles", scriptFiles)
 
 // There is the [files.Store] of a host.
 type There struct {
@@ -42,9 +44,9 @@ const mostFilesAnswer = 4 * files.MostTexts
 var errFilesAnswer = errors.New("reading the files of a system: the answer is incomplete")
 
 func (f There) text(calls string) string {
-	return shell.Assign(shell.Vars{
+	return scripts.Program("storefiles.sh", shell.Vars{
 		"store": f.Dir, "calls": calls, "most_texts": files.MostTexts, "most_digested": files.MostDigested, "most_digests": files.MostDigests,
-	}) + shell.WithoutComments(storeFilesScript)
+	}).String()
 }
 
 func (f There) ask(ctx context.Context, calls string) (string, error) {

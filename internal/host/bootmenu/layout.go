@@ -1,5 +1,5 @@
 // Package bootmenu predicts what a run of NixOS's boot loader installer does to a host's boot partition. It is pure:
-// probe.BootLayout reads the host, [Layout.Read] parses the answer, and [Layout.Predict] simulates a run.
+// probe.WithBootLayout reads the host, [Layout.Read] parses the answer, and [Layout.Predict] simulates a run.
 package bootmenu
 
 import (

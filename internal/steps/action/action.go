@@ -115,7 +115,7 @@ func (a *Actor) Undo(ctx context.Context, step nodemap.Step, output io.Writer) e
 
 // Remember updates FailedBefore on a host that has open steps. Each action does so by itself.
 func (a *Actor) Remember(ctx context.Context) error {
-	return a.Host.Run(ctx, remote.Script{Doing: "recording the failed units", Text: a.script(rememberScript, nodemap.Step{}, shell.Vars{}), Timeout: a.bound(0)})
+	return a.Host.Run(ctx, remote.Script{Doing: "recording the failed units", Text: a.script("remember.sh", nodemap.Step{}, shell.Vars{}), Timeout: a.bound(0)})
 }
 
 // Close has the host forget the steps of this deploy and of earlier ones, because they are done or undone. Only keep stay open,
@@ -131,7 +131,7 @@ func (a *Actor) Close(ctx context.Context, keep ...host.OpenStep) error {
 		kept.WriteString(step.Line() + "\n")
 	}
 	vars := shell.Vars{"runs": strings.Join(runs, " "), "kept": kept.String()}
-	return a.Host.Run(ctx, remote.Script{Doing: "clearing the record of the steps", Text: a.script(closeScript, nodemap.Step{}, vars), Timeout: a.bound(0)})
+	return a.Host.Run(ctx, remote.Script{Doing: "clearing the record of the steps", Text: a.script("close.sh", nodemap.Step{}, vars), Timeout: a.bound(0)})
 }
 
 // Disturbed reports whether a step was not begun because another deploy is at work on the host.

@@ -167,7 +167,7 @@ func TestNotes(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(folder, "steps"), []byte(notes), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		forget := a.script(noteScript, nodemap.Step{Name: "drain"}, shell.Vars{"line": ""})
+		forget := a.script("note.sh", nodemap.Step{Name: "drain"}, shell.Vars{"line": ""})
 		if out, err := exec.Command(sh, "-c", "trap '' XFSZ; ulimit -f 0\n"+forget).CombinedOutput(); err == nil || a.noted(t) != notes {
 			t.Errorf("%s: on a full disk %v, %s; the host noted %q", sh, err, out, a.noted(t))
 		}
@@ -175,7 +175,7 @@ func TestNotes(t *testing.T) {
 			t.Errorf("%s: %v, %s; the host noted %q", sh, err, out, a.noted(t))
 		}
 		for _, tt := range []struct{ runs, left string }{{"run-1 torn run-2", "run-3 after /x warm\n"}, {"run-3", ""}} {
-			closing := a.script(closeScript, nodemap.Step{}, shell.Vars{"runs": tt.runs, "kept": ""})
+			closing := a.script("close.sh", nodemap.Step{}, shell.Vars{"runs": tt.runs, "kept": ""})
 			if out, err := exec.Command(sh, "-c", closing).CombinedOutput(); err != nil || a.noted(t) != tt.left {
 				t.Errorf("%s: %v, %s; after %s the host noted %q", sh, err, out, tt.runs, a.noted(t))
 			}

@@ -1,8 +1,10 @@
 # Forgets the steps of $runs, but for the lines of $kept. Another deploy may have begun since, and have steps of its own. The folder can be a
 # mount point.
+# uses: notes.sh steps/command/turn.sh
+# input: runs kept
+
 one_at_a_time || exit
-newline='
-' others=$kept
+others=$kept
 if [ -f "$state/steps" ]; then
     while IFS= read -r other || [ -n "$other" ]; do
         case " $runs " in *" ${other%% *} "*) ;; *) others=$others$other$newline ;; esac

@@ -40,7 +40,7 @@ func (a *Actor) get(ctx context.Context, step nodemap.Step) error {
 	most := cmp.Or(a.most, MostGot)
 	vars := shell.Vars{"most": most, "folder": path.Dir(path.Clean(step.Get.Path)), "name": name, "limit": command.Seconds(limit)}
 	err = a.Host.Run(ctx, remote.Script{
-		Doing: doing, Text: shell.Assign(vars) + shell.WithoutComments(placeFunctions+getScript),
+		Doing: doing, Text: scripts.Program("get.sh", vars).String(),
 		Output: file, Most: most, Timeout: a.bound(limit),
 	})
 	if closed := file.Close(); err != nil || closed != nil {

@@ -1,4 +1,8 @@
 # Prints the file $folder/$name, unless it has more than $most bytes.
+# uses: place.sh util/standin/files.sh
+# input: folder name most
+# input: limit - the seconds that this may take
+
 enter || exit
 while [ -L "./$name" ]; do
     follow "$name" || exit

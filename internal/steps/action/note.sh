@@ -1,1 +1,5 @@
-one_at_a_time && note "$line"
+# Notes a step that runs elsewhere, or forgets it.
+# uses: notes.sh
+# input: line - what the host notes about the step; see notes.sh
+
+begin_step "$line"

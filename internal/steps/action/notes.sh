@@ -1,12 +1,22 @@
 # The folder of the open steps: "steps" has a line "RUN PART SYSTEM NAME" for each, "failed" the units that had failed
 # before them, if any, and "old" the files that steps have replaced. It survives a reboot, since a drained host stays drained.
+# uses: steps/command/turn.sh
+# input: root - empty except in tests; turn.sh sets it for a user who isn't root
+# input: step failed - the name of the step, and the units that had failed before it
+# input: known system - see undisturbed
+# global: state newline
+
 state=$root/nix/var/deploy-ssh
+newline='
+'
+
+# begin_step LINE: waits for its turn, and notes the step.
+begin_step() { one_at_a_time && note "$1"; }
 
 # undisturbed LINE: fails with status 75 and a reason if another deploy is at work here, so that $step must not be begun. It
 # has noted a step since this one's deployer has read the notes, which were $known then, or the host doesn't run $system any more.
 undisturbed() {
-    newline='
-'
+    local now other
     if [ -n "$system" ] && [ -e "$root/run/current-system" ] && now=$(readlink -f "$root/run/current-system") && [ "$now" != "$system" ]; then
         echo "somebody has switched the host to $now meanwhile" >&2
         return 75
@@ -23,6 +33,7 @@ undisturbed() {
 # note LINE: keeps this line for $step; an empty one forgets the step. A crash leaves the old note or
 # the new one.
 note() {
+    local other
     [ -z "$1" ] || undisturbed "$1" || return
     [ -f "$state/steps" ] || { mkdir -p "$state" && chmod 700 "$state"; } || return
     [ -z "$1" ] || note_failed || return

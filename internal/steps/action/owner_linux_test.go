@@ -58,19 +58,23 @@ func TestGetThroughLinks(t *testing.T) {
 func TestExchangedFile(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct{ name, script, exchange string }{
-		{"get, a link", getScript, "ln -s ../private/key it"},
-		{"get, a fifo", getScript, "mkfifo it"},
-		{"put, a folder", putScript, "mkdir it; echo hunter2 >it/key"},
+		{"get, a link", "get.sh", "ln -s ../private/key it"},
+		{"get, a fifo", "get.sh", "mkfifo it"},
+		{"put, a folder", "put.sh", "mkdir it; echo hunter2 >it/key"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			folder, err := filepath.EvalSymlinks(t.TempDir())
 			if err != nil {
 				t.Fatal(err)
 			}
-			vars := shell.Vars{"folder": folder + "/home", "name": "it", "state": folder + "/state", "key": "k", "limit": 600, "digest": "none"}
-			shellHere(t, folder, "mkdir home private; echo hunter2 >private/key; echo old >home/it\n"+shell.Assign(vars)+placeFunctions+
-				"one_at_a_time() { :; }; note() { :; }\ntimeout() { rm it; "+tt.exchange+"; touch ../exchanged; command timeout \"$@\"; }\n"+
-				"("+tt.script+") >got || :\n[ -e exchanged ] && ! grep -rqs hunter2 got state")
+			vars := shell.Vars{"folder": folder + "/home", "name": "it", "root": folder + "/state", "key": "k", "limit": 600, "digest": "none", "most": 100, "orphaned": 1}
+			for _, name := range []string{"step", "failed", "known", "system", "size", "owner", "group", "mode", "force", "line"} {
+				vars[name] = ""
+			}
+			shellHere(t, folder, "mkdir home private; echo hunter2 >private/key; echo old >home/it\n"+
+				"mkdir bin; printf '#!/bin/sh\\nrm it; "+tt.exchange+"; touch ../exchanged; shift; exec \"$@\"' >bin/timeout\n"+
+				"chmod +x bin/timeout; PATH=$PWD/bin:$PATH\n"+
+				"("+scripts.Program(tt.script, vars).String()+") >got || :\n[ -e exchanged ] && ! grep -rqs hunter2 got state")
 		})
 	}
 }

@@ -2,6 +2,13 @@
 # one on the way to it, and exchange what is in there at any moment. So the scripts stay in folders that they
 # have entered, and nobody else can enter the one where they make a file. That protects root's rights, so a user who isn't
 # root goes without it. It needs Linux: elsewhere, root stays in folders that only root can change.
+# uses: util/standin/timeout.sh util/standin/files.sh
+# input: folder name
+# optional: key - for workshop
+# global: cwd - set by arrive
+# global: target links - set by follow
+# global: work - set by workshop
+
 if [ "$(id -u)" = 0 ]; then wary=1; else wary=; fi
 
 # arrive FOLDER: goes there, and fails if a link has led elsewhere. It asks the kernel: bash works out $PWD apart from
@@ -9,6 +16,7 @@ if [ "$(id -u)" = 0 ]; then wary=1; else wary=; fi
 # The path counts only on a mount of ours: a link to /proc/PID/root leads into a user's own mount namespace, where any
 # folder can have any path. mountinfo lacks the mount of / in a chroot.
 arrive() {
+    local mount
     cd -P "${1:-/}" || return
     [ -z "$wary" ] || [ "$(env pwd -P && echo .)" = "$(printf '%s\n.' "${1:-/}")" ] || return
     if [ -n "$wary" ] && on_linux; then
@@ -30,6 +38,7 @@ exchanged() {
 # guarded: whether only root, Nix or the kernel can make links in the present folder, and give it its path. The owner
 # of a folder above could rename any of root's to that. From the top down, each folder that passes stays where it is.
 guarded() {
+    local below above
     [ -n "$wary" ] || return 0
     case $cwd in /nix/store | /proc) return 0 ;; esac
     on_linux || case $cwd in /nix/store/*) return 0 ;; esac
@@ -68,6 +77,7 @@ enter() {
 
 # walk: goes there, through the links that can be trusted.
 walk() {
+    local rest next
     if [ ! -d "$folder" ]; then
         echo "there is no folder $folder" >&2
         return 1
@@ -126,7 +136,8 @@ digest() {
 # workshop: enters a new folder in the present one, which only root can enter. A killed script has
 # perhaps left one. The file in it is called $work, too, as no file of anybody else is. It is empty.
 workshop() {
-    work=.deploy-ssh-$key here=$cwd
+    local here around
+    work=.deploy-ssh-${key:-} here=$cwd
     # Never rm -r: the folder's owner can give this name to a tree that only root could remove.
     if [ -d "./$work" ] && [ ! -L "./$work" ]; then
         (arrive "$here/$work" && rm -f "$work")

@@ -44,7 +44,7 @@ func (a *Actor) put(ctx context.Context, step nodemap.Step) error {
 		content, vars["digest"], vars["size"] = opened, digest, size
 	}
 	return unseen(a.Host.Run(ctx, remote.Script{
-		Doing: doing, Text: a.script(placeFunctions+putScript, step, vars), Timeout: a.bound(limit), Attended: true, Input: content,
+		Doing: doing, Text: a.script("put.sh", step, vars), Timeout: a.bound(limit), Attended: true, Input: content,
 	}), "the file is either unchanged or fully updated")
 }
 
@@ -56,7 +56,7 @@ func (a *Actor) restore(ctx context.Context, step nodemap.Step) error {
 		return fmt.Errorf("%s: %w", doing, err)
 	}
 	return unseen(a.Host.Run(ctx, remote.Script{
-		Doing: doing, Text: a.script(placeFunctions+restoreScript, step, vars), Timeout: a.bound(step.Timeout.Or(Timeout)),
+		Doing: doing, Text: a.script("restore.sh", step, vars), Timeout: a.bound(step.Timeout.Or(Timeout)),
 	}), "the file is either the old one or the step's")
 }
 

@@ -1,5 +1,11 @@
 # Makes $folder/$name the file with the $size bytes on descriptor 3, whose digest is $digest, or removes it if
 # $digest is "none". It does nothing if the file is as wanted, unless $force is set.
+# uses: notes.sh place.sh util/standin/timeout.sh util/standin/files.sh
+# input: folder name key - see place.sh
+# input: size digest owner group mode force
+# input: limit - the seconds that reading or writing the file may take
+# input: line - what the host notes about the step; see notes.sh
+
 enter && replaceable || exit
 if [ "$digest" = none ]; then
     [ -e "./$name" ] || [ -L "./$name" ] || exit 0
@@ -7,11 +13,12 @@ elif [ -z "$force" ] && [ "$(digest "$limit")" = "$digest" ]; then
     # The owner and the group are names or numbers.
     case $(stat -c ',%U,%u,:,%G,%g,:%a' "./$name") in *",$owner,"*:*",$group,"*":$mode") exit 0 ;; esac
 fi
-one_at_a_time && note "$line" || exit
+begin_step "$line" || exit
 
 # tried: whether $name is what an earlier try has put here. No digest is an argument, which every user could see: the
 # content can have a password in it.
 tried() {
+    local found put
     found=$(digest "$limit")
     while IFS= read -r put; do [ "$put" != "$found" ] || return 0; done <"$old/put"
     return 1

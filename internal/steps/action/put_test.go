@@ -19,6 +19,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
+var placeFunctions = scripts.Program("place.sh", shell.Vars{"folder": "", "name": ""}).String()
+
 // tree describes what is in a folder, one line each.
 func tree(t testing.TB, folder string) string {
 	t.Helper()
@@ -258,7 +260,7 @@ func TestExchangedWorkshop(t *testing.T) {
 		{"one of root's that they can write to", `command mkdir -m 777 "./$work"`},
 	} {
 		folder := t.TempDir()
-		shellHere(t, folder, "mkdir -p home etc/sub; cd home\nkey=k cwd=$PWD\n"+placeFunctions+"mkdir() { "+tt.made+"; }\n! workshop 2>said\ngrep -q 'exchanged just now' \"$here/said\"")
+		shellHere(t, folder, "mkdir -p home etc/sub; cd home\nkey=k cwd=$PWD here=$PWD\n"+placeFunctions+"mkdir() { "+tt.made+"; }\n! workshop 2>said\ngrep -q 'exchanged just now' \"$here/said\"")
 	}
 }
 

@@ -1,5 +1,8 @@
 # Restores $folder/$name as it was before the step, and forgets the step. A step that has changed nothing has
 # kept nothing.
+# uses: notes.sh place.sh steps/command/turn.sh
+# input: folder name key - see place.sh
+
 one_at_a_time || exit
 old=$state/old/$key
 if [ -d "$old" ]; then

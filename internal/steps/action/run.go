@@ -28,12 +28,13 @@ func (a *Actor) runOnHost(ctx context.Context, step nodemap.Step, c nodemap.Comm
 	vars := steps.Variables(a.Node, a.OldSystem)
 	vars["limit"], vars["user"], vars["programs"], vars["size"] = command.Seconds(limit), step.As, command.Programs(step.Place), len(stdin)
 	words := command.Words(c, true)
+	vars["arguments"] = shell.Words(words...)
 	vars["line"], vars["copied"] = line, a.Copied
 	vars["needs"] = strings.Join(command.StorePaths(step.Place, append(step.Stdin.PlainParts(), words...)), " ")
 	tail, began := &child.Tail{Limit: lastWords}, time.Now()
 	err := a.Host.Run(ctx, remote.Script{
 		Doing:  doing,
-		Text:   "set -- " + shell.Words(words...) + "\n" + command.Functions + a.script(runScript, step, vars),
+		Text:   a.script("run.sh", step, vars),
 		Output: io.MultiWriter(tail, output), Most: -1, Timeout: a.bound(limit),
 		Attended: true, Input: strings.NewReader(stdin),
 	})
@@ -68,7 +69,7 @@ func (a *Actor) runHere(ctx context.Context, step nodemap.Step, c nodemap.Comman
 		return fmt.Errorf("%s: %w", doing, err)
 	}
 	_, err = local.Run(limited, child.Command{
-		Name: "/bin/sh", Args: append([]string{"-c", shell.WithoutComments(hereScript), "sh"}, words...),
+		Name: "/bin/sh", Args: append([]string{"-c", scripts.Program("here.sh", nil).String(), "sh"}, words...),
 		Stdin: strings.NewReader(stdin), Stdout: io.MultiWriter(tail, output), Subject: doing,
 	})
 	var exit *child.Error

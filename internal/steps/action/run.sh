@@ -1,6 +1,14 @@
-# Runs the command in "$@" as $user, with the $size bytes on descriptor 3 as its standard input. It prints
-# what the command prints, in one order. $line is empty if the command undoes $step. $needs are the store paths
-# that it names. $copied is 1 if the store is known to vouch for the system.
+# Runs a step's command, and prints what that prints, in one order.
+# uses: notes.sh steps/command/turn.sh steps/command/become.sh steps/command/verified.sh util/standin/state.sh util/standin/timeout.sh
+# input: arguments - the command, as quoted words
+# input: limit user programs - see become
+# input: size - the length of the command's standard input, which is on descriptor 3
+# input: line - what the host notes about the step; see notes.sh. It is empty for an undo
+# input: needs - the store paths that the command names
+# input: copied - 1 if the store is known to vouch for the system
+# hook: attended - see remote/attended.sh
+# optional: attended - the process that attended has started
+
 one_at_a_time || exit
 # shellcheck disable=SC2086 # a list of store paths
 debris=$(set -f && unverified $needs) || exit
@@ -29,6 +37,7 @@ given() {
     exec <&4 4<&- 9<&- 2>&1
     become "$@"
 }
+eval "set -- $arguments"
 attended given "$limit" "$user" "$programs" "$@" 2>/dev/null
 status=$?
 # What a failed command has left behind would act against its undo.

@@ -3,7 +3,7 @@ package action
 import (
 	"cmp"
 	"context"
-	_ "embed"
+	"embed"
 	"slices"
 	"strings"
 	"time"
@@ -13,39 +13,15 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/standin"
 )
 
-var (
-	//go:embed notes.sh
-	notes string
-	//go:embed note.sh
-	noteScript string
-	//go:embed remember.sh
-	rememberScript string
-	//go:embed close.sh
-	closeScript string
-	//go:embed run.sh
-	runScript string
-	//go:embed here.sh
-	hereScript string
-	//go:embed place.sh
-	placeScript string
-	//go:embed put.sh
-	putScript string
-	//go:embed restore.sh
-	restoreScript string
-	//go:embed show.sh
-	showScript string
-	//go:embed get.sh
-	getScript string
-)
+//go:embed *.sh
+var scriptFiles embed.FS
 
-// placeFunctions are for the scripts that put and get files.
-var placeFunctions = standin.Timeout + standin.Files + placeScript
+var scripts = shell.NewLibrary("steps/action", scriptFiles, command.Scripts)
 
-// script is a static script with its variables in front.
-func (a *Actor) script(text string, step nodemap.Step, vars shell.Vars) string {
+// script returns the text of a program that uses notes.sh.
+func (a *Actor) script(name string, step nodemap.Step, vars shell.Vars) string {
 	vars["known"], vars["system"], vars["failed"] = "", "", strings.Join(a.FailedBefore, "\n")
 	if line, _ := vars["line"].(string); line != "" {
 		var known []string
@@ -55,7 +31,7 @@ func (a *Actor) script(text string, step nodemap.Step, vars shell.Vars) string {
 		vars["known"], vars["system"] = strings.Join(known, "\n"), a.runs(step)
 	}
 	vars["root"], vars["step"], vars["orphaned"] = a.root, steps.Line(step.Name), command.Seconds(a.orphaned())
-	return shell.Assign(vars) + command.OneAtATime + shell.WithoutComments(notes+text)
+	return scripts.Program(name, vars).String()
 }
 
 // orphaned is how long a command can last on the host after the connection was lost.
@@ -89,5 +65,5 @@ func (a *Actor) runs(step nodemap.Step) string {
 
 // note has the host note the step; an empty line forgets it.
 func (a *Actor) note(ctx context.Context, doing string, step nodemap.Step, line string) error {
-	return a.Host.Run(ctx, remote.Script{Doing: doing, Text: a.script(noteScript, step, shell.Vars{"line": line}), Timeout: a.bound(0)})
+	return a.Host.Run(ctx, remote.Script{Doing: doing, Text: a.script("note.sh", step, shell.Vars{"line": line}), Timeout: a.bound(0)})
 }

@@ -53,7 +53,7 @@ func (a *Actor) Contents(ctx context.Context, files []nodemap.Put) ([]Content, e
 	var out bytes.Buffer
 	err := a.Host.Run(ctx, remote.Script{
 		Doing:  "reading files that differ",
-		Text:   shell.Assign(shell.Vars{"files": calls.String(), "most": MostShown + 1}) + shell.WithoutComments(showScript),
+		Text:   scripts.Program("show.sh", shell.Vars{"files": calls.String(), "most": MostShown + 1}).String(),
 		Output: &out, Most: int64(len(asked)) * 2 * MostShown, Timeout: a.bound(0),
 	})
 	if err != nil {

@@ -1,3 +1,7 @@
+# Prints files that steps would replace, for a plan.
+# input: files - calls of show
+# input: most - how many bytes of each
+
 # show FILE: prints the file as a line of base64, with an x at its end if it was read. A user who owns nothing reads it:
 # what others on the host may not see has perhaps a password in it, and no link leads to somebody's secrets. Services run as
 # nobody, but systemd gives no user the id 65535 (its UIDS-GIDS.md).

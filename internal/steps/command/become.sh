@@ -1,5 +1,6 @@
 # Starts an operator's command on a host.
 # uses: util/standin/timeout.sh util/standin/accounts.sh
+# optional: DEPLOY_NODE DEPLOY_HOST DEPLOY_SYSTEM DEPLOY_OLD_SYSTEM - see steps.Variables
 
 # become LIMIT USER PROGRAMS COMMAND ARG...: becomes a command of the operator's, as USER, with what this
 # user has in the environment on NixOS. An empty USER is the present one, and only root can name another. It ends the command and

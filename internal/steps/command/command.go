@@ -30,17 +30,9 @@ var Scripts = shell.NewLibrary("steps/command", files, standin.Scripts)
 var (
 	//go:embed become.sh
 	become string
-	//go:embed start.sh
-	start string
 	//go:embed verified.sh
 	verified string
-	//go:embed turn.sh
-	turn string
 )
-
-// OneAtATime is shell text that defines one_at_a_time, see turn.sh. Its variables are root, what stands in front of the
-// paths of deploy-ssh's own files, and orphaned. It calls find_state, which gives a user who isn't root a root of their own.
-var OneAtATime = standin.State + shell.WithoutComments(turn)
 
 // Functions is shell text that defines become, by which a host's script becomes a command, and what
 // verified.sh has. They need the variables of steps.Variables.
@@ -53,7 +45,7 @@ func Words(c nodemap.Command, pipefail bool) []string {
 	case c.Script == "":
 		return c.Words
 	case pipefail:
-		return []string{"/bin/sh", "-c", shell.WithoutComments(start), "sh", c.Script}
+		return []string{"/bin/sh", "-c", Scripts.Program("start.sh", nil).String(), "sh", c.Script}
 	}
 	return []string{"/bin/sh", "-e", "-c", c.Script, "sh"}
 }

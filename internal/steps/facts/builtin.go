@@ -67,10 +67,9 @@ const Salt = "salt"
 const MostHashed = 1 << 30
 
 //go:embed *.sh
-var scripts embed.FS
+var scriptFiles embed.FS
 
-// standIns are what the scripts of facts need on a Mac.
-var standIns = map[string]string{"file": standin.Files, "group": standin.Accounts, "user": standin.Accounts}
+var scripts = shell.NewLibrary("steps/facts", scriptFiles, standin.Scripts)
 
 // Facts are all built-in facts, by name.
 var Facts = []Fact{
@@ -251,12 +250,7 @@ func (f Fact) Complete(args map[string]string) (map[string]string, error) {
 // Script is the shell text that reads the fact. It has the arguments as variables, and $limit, the
 // seconds in which it should answer.
 func (f Fact) Script() string {
-	say, err := scripts.ReadFile("say.sh")
-	text, missing := scripts.ReadFile(f.Name + ".sh")
-	if err != nil || missing != nil {
-		panic(fmt.Sprint("a built-in fact has no script: ", f.Name))
-	}
-	return shell.Assign(f.vars) + standIns[f.Name] + shell.WithoutComments(string(say)+string(text))
+	return scripts.Program(f.Name+".sh", f.vars).String()
 }
 
 // Read makes the answer of what the script has printed: "NAME VALUE" for each field, each with a NUL at its end.

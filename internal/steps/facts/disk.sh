@@ -1,4 +1,7 @@
 # The file system that has $path.
+# uses: say.sh
+# optional: path - from the environment
+
 needs Linux test -d /proc/self
 shown=$(df -B1 --output=fstype,size,used,avail,pcent,target -- "$path") || exit
 read -r type size used free percent mount <<END

@@ -1,5 +1,9 @@
 # What stands at $path. A file that can't be seen is not one that isn't there. Digests of huge files would take
 # too long.
+# uses: say.sh util/standin/files.sh
+# optional: path salt - from the environment
+# input: largest - the size of the largest file to make a digest of
+
 if failed=$(stat -L -c %s -- "$path" 2>&1 >/dev/null); then
     say exists yes
     if [ -f "$path" ]; then

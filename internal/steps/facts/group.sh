@@ -1,4 +1,7 @@
 # The group $name. getent ends with 2 if there is none.
+# uses: say.sh util/standin/accounts.sh
+# optional: name - from the environment
+
 group=$(getent group -- "$name")
 case $? in
 0) ;;

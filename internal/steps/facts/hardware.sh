@@ -1,4 +1,6 @@
 # The machine, as far as the kernel and its firmware say.
+# uses: say.sh
+
 needs systemd command -v systemd-detect-virt
 say processors "$(nproc)"
 virtual=$(systemd-detect-virt) || [ "$virtual" = none ] || exit

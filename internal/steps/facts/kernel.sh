@@ -1,4 +1,6 @@
 # The running kernel.
+# uses: say.sh
+
 say release "$(uname -r)"
 say architecture "$(uname -m)"
 set -f

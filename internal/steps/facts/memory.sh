@@ -1,4 +1,6 @@
 # The host's memory, which the kernel counts in kB of 1024 bytes.
+# uses: say.sh
+
 needs Linux test -d /proc/self
 while read -r key value _; do
     case $key in

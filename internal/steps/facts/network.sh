@@ -1,4 +1,6 @@
 # The host's own addresses and its gateways. Those for itself alone are left out.
+# uses: say.sh
+
 needs Linux test -d /proc/self
 known=
 shown=$(ip -o address show up) || exit

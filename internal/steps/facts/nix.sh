@@ -1,4 +1,6 @@
 # Nix and its settings for the host. Its command for them has a new name since 2.20.
+# uses: say.sh
+
 version=$(nix-store --version) || exit
 # Lix prints more lines after it.
 say version "$(printf '%s\n' "$version" | sed -n '1s/.* //p')"

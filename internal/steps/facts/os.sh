@@ -1,4 +1,6 @@
 # The operating system.
+# uses: say.sh
+
 if command -v sw_vers >/dev/null; then
     ID=macos VERSION_ID=$(sw_vers -productVersion) && PRETTY_NAME="$(sw_vers -productName) $VERSION_ID"
 else

@@ -1,4 +1,7 @@
 # Who listens on $port, by $protocol.
+# uses: say.sh
+# optional: port protocol - from the environment
+
 needs Linux test -d /proc/self
 case $protocol in
 udp) sockets=-u ;;

@@ -1,4 +1,7 @@
 # The state of the unit $name, in systemd's words.
+# uses: say.sh
+# optional: name - from the environment
+
 needs systemd command -v systemctl
 shown=$(systemctl show -p LoadState -p ActiveState -p SubState -p UnitFileState -p Result -- "$name") || exit
 while IFS='=' read -r key value; do

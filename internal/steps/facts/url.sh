@@ -1,4 +1,7 @@
 # How $url answers. Curl says why it doesn't, in $limit seconds at most.
+# uses: say.sh
+# optional: url limit - from the environment
+
 answer=$(curl -q --silent --globoff --proto '=http,https' --max-time "$limit" --output /dev/null \
     --write-out '%{http_code} %{errormsg}' --url "$url")
 failed=$?

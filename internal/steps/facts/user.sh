@@ -1,4 +1,7 @@
 # The account $name. getent ends with 2 if there is none.
+# uses: say.sh util/standin/accounts.sh
+# optional: name - from the environment
+
 account=$(getent passwd -- "$name")
 case $? in
 0) ;;

@@ -2,6 +2,12 @@
 # order, each as a line "STATUS OUTPUT WORDS" with two numbers of bytes, and that many bytes of its
 # standard output and of its standard error. STATUS is late for a question that took too long,
 # none for one that didn't begin, and absent for one that needs a store path which isn't here. No text can pass for the end of an answer, because its length is known.
+# uses: steps/command/become.sh steps/command/verified.sh util/standin/timeout.sh
+# input: questions
+# input: begin - the text of begin.sh
+# input: scratch - the folder below which the answers are kept meanwhile
+# input: most words - how many bytes to keep of a command's standard output and standard error
+# global: asked - counted by question
 
 # question NEEDS NAMED LIMIT USER PROGRAMS NAME=VALUE... -- COMMAND ARG...: asks in LIMIT seconds at most, as
 # USER. PROGRAMS stand in front of the PATH. NEEDS are store paths that must be here, and NAMED those that must be verified if they are.
@@ -14,7 +20,7 @@ question() {
 # command that prints too much is killed. What a command leaves behind is ended, too,
 # because that may keep its output open.
 ask() {
-    file=$1 limit=$4 user=$5 programs=$6 lacking=
+    local file="$1" limit="$4" user="$5" programs="$6" lacking='' path command
     for path in $2; do
         [ -e "$path" ] || lacking="$lacking $path"
     done
@@ -37,14 +43,15 @@ ask() {
                 wait "$command"
                 echo "$?" >"$file.end"
                 kill -s KILL -- "-$command" 2>/dev/null
-            } | keep_output
+            } | keep_output "$file" "$limit"
         } 3>&1 | timeout "$((limit + 7))" tail -c "$words" >"$file.words"
     } 4>&1 | timeout "$((limit + 7))" dd bs=1 count=8 2>/dev/null >"$file.status" # at once: a daemon can keep the pipes open
 }
 
-# keep_output saves the output of ask's command, and kills the command if it passes the limit. Closing the pipe
+# keep_output FILE LIMIT: saves the output of ask's command, and kills the command if it passes the limit. Closing the pipe
 # would not be enough: a shell loop goes on after its commands die of SIGPIPE.
 keep_output() {
+    local file="$1" limit="$2" command
     timeout "$((limit + 7))" head -c "$((most + 1))" >"$file.output"
     if [ ! -s "$file.end" ] && [ "$(wc -c <"$file.output")" -gt "$most" ] && read -r command <"$file.pid"; then
         kill -s KILL -- "-$command" 2>/dev/null

@@ -3,7 +3,7 @@ package question
 import (
 	"bytes"
 	"context"
-	_ "embed"
+	"embed"
 	"errors"
 	"fmt"
 	"maps"
@@ -38,12 +38,10 @@ const (
 	deployerAtOnce = 8
 )
 
-var (
-	//go:embed ask.sh
-	askScript string
-	//go:embed begin.sh
-	beginScript string
-)
+//go:embed *.sh
+var scriptFiles embed.FS
+
+var scripts = shell.NewLibrary("steps/question", scriptFiles, command.Scripts)
 
 // probe is a command that answers a question.
 type probe struct {
@@ -163,10 +161,10 @@ func (a *Asker) askHost(ctx context.Context, probes []probe) ([]said, error) {
 func (a *Asker) script(scratch, questions string) string {
 	vars := steps.Variables(a.Node, a.OldSystem)
 	maps.Copy(vars, shell.Vars{
-		"begin": shell.WithoutComments(beginScript), "questions": questions, "scratch": scratch,
+		"begin": scripts.Program("begin.sh", nil).String(), "questions": questions, "scratch": scratch,
 		"most": mostOutput, "words": mostWords,
 	})
-	return shell.Assign(vars) + command.Functions + shell.WithoutComments(askScript)
+	return scripts.Program("ask.sh", vars).String()
 }
 
 // parse reads what the script prints.

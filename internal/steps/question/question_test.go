@@ -231,7 +231,7 @@ func TestFromDeployer(t *testing.T) {
 
 // The scripts are clean as they run. One call of shellcheck reads them all.
 func TestScripts(t *testing.T) {
-	all, vars := "(\n"+beginScript+")\n", shell.Vars{"limit": "x"}
+	all, vars := "(\n"+scripts.Program("begin.sh", nil).String()+")\n", shell.Vars{"limit": "x"}
 	for _, f := range facts.Facts {
 		for _, arg := range f.Args {
 			vars[arg.Name] = "x"
