@@ -27,17 +27,6 @@ var files embed.FS
 // Scripts has the functions with which other packages' scripts take turns and start commands.
 var Scripts = shell.NewLibrary("steps/command", files, standin.Scripts)
 
-var (
-	//go:embed become.sh
-	become string
-	//go:embed verified.sh
-	verified string
-)
-
-// Functions is shell text that defines become, by which a host's script becomes a command, and what
-// verified.sh has. They need the variables of steps.Variables.
-var Functions = standin.Timeout + standin.Accounts + shell.WithoutComments(become+verified)
-
 // Words are a command as a program with its arguments. A script becomes one for sh, which ends at the
 // first command that fails; with pipefail, where the shell has that, also at the first such pipe.
 func Words(c nodemap.Command, pipefail bool) []string {
