@@ -44,7 +44,7 @@ var flagGroups = withSettingFlags([]flagGroup{
 	{rolloutFlags, []string{"parallel", "canary", "batch", "pause", "watch", "max-failures", "strategy"}},
 	{"Connection", []string{"target-host", "require-pins", "host-key-check", "ssh-config", "wait-for-host"}},
 	{"Becoming root", []string{"sudo", "elevate", "ask-password", "password-file", "password-fd"}},
-	{"Output", []string{"json", "diff", "markdown", "detailed-exitcode", "out", "print-out-paths", "verbose", "no-progress", "report", "no-report"}},
+	{"Output", []string{"json", "diff", "markdown", "prometheus", "detailed-exitcode", "out", "print-out-paths", "verbose", "no-progress", "report", "no-report"}},
 	{limitFlags, []string{
 		"eval-timeout", "build-timeout", "connect-timeout", "login-timeout", "keepalive-timeout", "command-timeout",
 		"copy-timeout", "probe-age", "lock-attempts", "lock-interval", "reconnect-timeout",

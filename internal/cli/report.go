@@ -20,7 +20,7 @@ import (
 
 func newReport(p Process) *cobra.Command {
 	var dir, html string
-	var list, asJSON, markdown bool
+	var list, asJSON, markdown, brief bool
 	cmd := &cobra.Command{
 		Use:   "report [RUN] [flags]",
 		Short: "Show the results of earlier runs",
@@ -46,6 +46,8 @@ Only you can read that file, because logs can contain secrets.`, history.MaxRuns
 				return usageError{errors.New("--html can't be used with --list or --json")}
 			case markdown && (list || asJSON || html != ""):
 				return usageError{errors.New("--markdown can't be used with --list, --json or --html")}
+			case brief && (list || asJSON || html != "" || markdown):
+				return usageError{errors.New("--brief can't be used with --list, --json, --html or --markdown")}
 			case list && len(args) > 0:
 				return usageError{fmt.Errorf("%q can't be used with --list: --list shows all runs", args[0])}
 			}
@@ -88,6 +90,9 @@ Only you can read that file, because logs can contain secrets.`, history.MaxRuns
 				return fmt.Errorf("another run has just removed the report %s", runs[0].Name)
 			case html != "":
 				return writePage(p, loaded[0], html)
+			case brief:
+				_, err := fmt.Fprint(p.Stdout, briefOf(loaded[0], dir))
+				return err
 			case markdown:
 				return replay(&screen.Text{Out: p.Stdout, Err: io.Discard, Plans: plan.Form{Markdown: true}, Markdown: true}, loaded[0].Ending())
 			}
@@ -98,6 +103,7 @@ Only you can read that file, because logs can contain secrets.`, history.MaxRuns
 	cmd.Flags().BoolVar(&list, "list", false, "list all runs, newest first")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the run's records as JSON lines, or the list as JSON")
 	cmd.Flags().BoolVar(&markdown, "markdown", false, markdownMeaning)
+	cmd.Flags().BoolVar(&brief, "brief", false, "print a few plain lines for a notification: what failed, what changed, and how to undo it")
 	cmd.Flags().StringVar(&html, "html", "", "write the run as one HTML page to `FILE`; - is standard output")
 	return cmd
 }

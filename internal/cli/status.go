@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,7 @@ import (
 
 func newStatus(p Process) *cobra.Command {
 	f := &mapFlags{}
+	var detailed, prometheus bool
 	cmd := &cobra.Command{
 		Use:   "status [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Show which hosts are outdated, broken or need a reboot",
@@ -32,21 +34,28 @@ Everything is read from the hosts, so an unreachable host has no status.
 status runs the map's checks, here and on the hosts, unless you pass --untrusted.
 
 The exit code is 5 if a host differs from the flake, 1 if one doesn't answer or its secrets
-can't be read here, and 0 otherwise. A failed unit or a kernel that waits for a reboot
-doesn't count as a difference.`,
+can't be read here, and 0 otherwise. --detailed-exitcode adds 7 for a broken host, and 8
+for one that only waits for a reboot. The first of 1, 7, 5 and 8 that applies counts.`,
 		Example: `  deploy-ssh status
   deploy-ssh status web -v
-  deploy-ssh status @eu --no-eval --json`,
+  deploy-ssh status @eu --no-eval --json
+  deploy-ssh status --prometheus`,
 		Args: refAndNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.checkGenerations(job.GoalSwitch); err != nil {
 				return err
 			}
+			if prometheus && (f.json || detailed) {
+				return usageError{errors.New("--prometheus can't be used with --json or --detailed-exitcode")}
+			}
 			ctx := cmd.Context()
 			f.takeArguments(cmd, args)
+			if prometheus {
+				return f.printMetrics(ctx, p)
+			}
 			return f.run(ctx, p, pipeline.Status, func(run *pipeline.Pipeline, out *output) error {
 				all := run.Status(ctx)
-				code := summarize(ctx, out, all)
+				code := summarize(ctx, out, statusOutcomes(all, detailed))
 				if slices.ContainsFunc(all, func(s report.Status) bool { return s.Verdict == verdict.EvalFailed }) {
 					f.suggestNoEval(p)
 				}
@@ -55,6 +64,8 @@ doesn't count as a difference.`,
 		},
 	}
 	f.add(cmd.Flags(), "print each status as a JSON line")
+	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "also exit with 7 if a host is broken, and with 8 if one waits for a reboot")
+	cmd.Flags().BoolVar(&prometheus, "prometheus", false, "print metrics for node_exporter's textfile collector, and exit with 0 however the hosts are")
 	f.addStorePath()
 	verboseVar(cmd.Flags(), &f.verbose, "show each host's systems, generations and earlier deploys, and the diffs of files")
 	cmd.Flags().BoolVar(&f.SettingsOnly, "no-eval", false, "only show what the hosts run, without evaluating the flake's systems")
@@ -62,4 +73,16 @@ doesn't count as a difference.`,
 	f.addSettings(forStatus)
 	f.addLogin()
 	return cmd
+}
+
+// statusOutcomes returns what decides the exit code.
+func statusOutcomes(all []report.Status, detailed bool) []report.Outcome {
+	outcomes := make([]report.Outcome, len(all))
+	for i, st := range all {
+		outcomes[i] = st
+		if detailed {
+			outcomes[i] = report.DetailedStatus{Status: st}
+		}
+	}
+	return outcomes
 }

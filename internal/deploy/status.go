@@ -32,7 +32,7 @@ func (w Visit) Status(ctx context.Context) func() report.Status {
 	blank := report.Status{Node: node.Name, Wanted: node.Toplevel.String(), Host: host.New(), Drift: []string{}, Runs: []string{}, LeftOut: node.LeftOut}
 	s := blank
 	node.DuringReboot = nil // status doesn't read the secrets of these steps
-	w.entry.system = ask + probe.ObserveAll(s.Wanted) + probe.UnitChanges
+	w.entry.system = ask + probe.ObserveAll(s.Wanted, probe.WithUnitChanges())
 	at, seconds := w.visit(ctx, func() {
 		if s.Notes = slices.Concat(w.Record.Notes(), w.Log.Warnings); w.Record.End() == nil {
 			describe(&s, w.Record.Plan())
@@ -72,14 +72,11 @@ func (w Visit) advise(s *report.Status) {
 		return
 	}
 	h := s.Host
-	beyondApply := slices.DeleteFunc(drift.Differing(s.Beside), func(item drift.Item) bool {
-		return item.State != drift.Unread && item.ClosedBy != "" && item.ClosedBy != drift.Change
-	})
 	_, damaged, deaf := verdict.LastingDamage(h, w.job.Node.Ignores)
 	broken := advice.Broken{
 		Node: s.Node, Selector: w.job.Node.PartialSelector(), Call: w.tools.Call, Root: h.UID == 0, Sockets: deaf,
 		Units:      append(slices.DeleteFunc(slices.Clone(h.FailedUnits), w.job.Node.Ignores), damaged...),
-		Unfinished: len(s.Drift) > len(beyondApply) && !wantsDangerousDefault(s),
+		Unfinished: applyHelps(s) && !wantsDangerousDefault(s),
 	}
 	// Without a failed deploy or boot, nothing says that the system is to blame.
 	if history := verdict.SystemHistory(h); verdict.Unproven(h) || history.Fates[h.Profile] != "" {
@@ -89,6 +86,20 @@ func (w Visit) advise(s *report.Status) {
 		}
 	}
 	s.Commands = advice.ForBroken(broken)
+}
+
+// applyHelps reports whether a deploy has something to repair, and no check fails of which the status says that apply doesn't fix it.
+func applyHelps(s *report.Status) bool {
+	repairable := len(s.Drift)
+	for _, item := range drift.Differing(s.Beside) {
+		switch {
+		case item.State == drift.Unread, item.ClosedBy == drift.Change:
+			repairable--
+		case item.ClosedBy == "":
+			return false
+		}
+	}
+	return repairable > 0
 }
 
 // deployUnderWay stands for the steps and secrets that a deploy has not finished yet.

@@ -55,12 +55,13 @@ func (p Page) Write(w io.Writer) error {
 	percent := func(seconds float64) string { return fmt.Sprintf("%.2f%%", 100*min(max(seconds/length, 0), 1)) }
 	page, err := template.New("page").Funcs(template.FuncMap{
 		"text": report.Printable, "lines": report.PrintableLines, "duration": duration, "generations": generations, "rate": rate, "percent": percent,
+		"nodes": func(d sharedDanger) []string { return d.nodes },
 		"start": func(phase report.Phase) float64 { return max(0, phase.Time.Sub(p.Began).Seconds()-phase.Seconds) },
 	}).Parse(pageTemplate)
 	if err != nil {
 		return err
 	}
-	return page.Execute(w, map[string]any{"Run": p, "Length": length, "Half": length / 2, "Problems": p.problems(), "Lanes": p.lanes()})
+	return page.Execute(w, map[string]any{"Run": p, "Length": length, "Half": length / 2, "Dangers": dangersOf(p.Results), "Problems": p.problems(), "Lanes": p.lanes()})
 }
 
 // length is how many seconds the timeline covers; never 0.

@@ -164,7 +164,7 @@ func gistOf(st report.Status) string {
 
 // statusEnding counts the hosts by state. all has the worst last.
 func statusEnding(all []report.Status, s report.Summary) string {
-	good, what := 0, "seen"
+	good, what := 0, "answered"
 	var others []Shared
 	for _, st := range all {
 		if wasCompared(st) {
@@ -176,7 +176,7 @@ func statusEnding(all []report.Status, s report.Summary) string {
 			others = Share(others, st.Node, report.Printable(stateWord(st)), "")
 		}
 	}
-	if what == "seen" { // which is true of a broken host too
+	if what == "answered" { // which is true of a broken host too
 		good = len(slices.DeleteFunc(slices.Clone(all), func(st report.Status) bool { return st.Verdict != "" }))
 	}
 	text := report.Counted(len(all), "node") + " " + what

@@ -50,7 +50,7 @@ gone  unreachable  timed out
 }
 
 func TestAHostThatWasNotComparedIsOnlySeen(t *testing.T) {
-	if text := statusTable([]report.Status{{Node: "n", Condition: report.Fine}}, report.Summary{}, false, Layout{}); !strings.Contains(text, "1 node seen") || strings.Contains(text, "up to date") {
+	if text := statusTable([]report.Status{{Node: "n", Condition: report.Fine}}, report.Summary{}, false, Layout{}); !strings.Contains(text, "1 node answered") || strings.Contains(text, "up to date") {
 		t.Error(text)
 	}
 }

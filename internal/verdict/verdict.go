@@ -243,6 +243,8 @@ const (
 	ExitDegraded    = 4
 	ExitDrift       = 5 // only from status: a host is not as wanted
 	ExitChanges     = 6 // only from plan --detailed-exitcode: there is something to deploy
+	ExitBroken      = 7 // only from status --detailed-exitcode
+	ExitReboot      = 8 // only from status --detailed-exitcode
 	ExitInterrupted = 130
 )
 
@@ -262,7 +264,7 @@ func (v Verdict) ExitCode() int {
 }
 
 // severity orders the exit codes that a single node can cause.
-var severity = []int{ExitGood, ExitDrift, ExitDegraded, ExitUnknown, ExitFailed}
+var severity = []int{ExitGood, ExitReboot, ExitDrift, ExitBroken, ExitDegraded, ExitUnknown, ExitFailed}
 
 // ExitCode is the exit code of a run, given the one that each node alone would cause: the
 // most severe, or that of an interrupted run.

@@ -1,0 +1,39 @@
+package cli
+
+import (
+	"context"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// printMetrics is status --prometheus. It succeeds however the hosts are, because the metrics say that.
+func (f *mapFlags) printMetrics(ctx context.Context, p Process) error {
+	quiet := p
+	quiet.Stdout = io.Discard
+	return f.run(ctx, quiet, pipeline.Status, func(run *pipeline.Pipeline, out *output) error {
+		all := run.Status(ctx)
+		if code := summarize(ctx, out, all); code == verdict.ExitInterrupted {
+			return out.exit(code) // the hosts that weren't read would seem to be down
+		}
+		nodes := map[string]nodemap.Node{}
+		for _, n := range run.Nodes {
+			nodes[n.Name] = n
+		}
+		for i, st := range all {
+			st.FailedUnits = slices.DeleteFunc(slices.Clone(st.FailedUnits), nodes[st.Node].Ignores)
+			all[i] = *out.redactor.Record(report.Record{Status: &st}).Status
+			if st.Verdict != "" && st.Verdict != verdict.Skipped {
+				say(p.Stderr, "%s: %s: %s", st.Node, st.Verdict, all[i].Reason)
+			}
+		}
+		_, out.failed = io.WriteString(p.Stdout, screen.Metrics(all, time.Now()))
+		return out.exit(verdict.ExitGood)
+	})
+}

@@ -1,0 +1,106 @@
+package screen
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/charmbracelet/x/ansi"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// A brief report has at most briefItems lines each for failures and for dangers, of at most briefWidth characters.
+const (
+	briefItems = 3
+	briefWidth = 200
+)
+
+// Brief is a run as a few plain lines for a notification. It quotes no logs, because it passes through other people's services.
+type Brief struct {
+	Results []report.Result
+	// Outcome names the run and says how it ended.
+	Outcome string
+	// Undo is the command that takes the run back; empty for none.
+	Undo string
+}
+
+// String puts the worst news first, because a locked screen shows only the first line.
+func (b Brief) String() string {
+	var text strings.Builder
+	for _, line := range slices.Concat(firstFew(b.failures(), "more failure"), firstFew(b.dangers(), "more danger"), b.others(), []string{b.Outcome}) {
+		text.WriteString(ansi.Truncate(report.Printable(line), briefWidth, "…") + "\n")
+	}
+	if b.Undo != "" {
+		text.WriteString("undo: " + report.Printable(b.Undo) + "\n")
+	}
+	return text.String()
+}
+
+func isOwnFailure(r report.Result) bool {
+	return !r.Verdict.Good() && r.Verdict != verdict.Skipped && r.Verdict != verdict.NotStarted
+}
+
+func (b Brief) failures() (lines []string) {
+	failed := slices.DeleteFunc(slices.Clone(b.Results), func(r report.Result) bool { return !isOwnFailure(r) })
+	slices.SortStableFunc(failed, func(a, b report.Result) int { return cmp.Compare(badness(b), badness(a)) })
+	what := func(r report.Result) string { return VerdictWord(r.Verdict, r.Rollback) + ": " + briefReason(r) }
+	for _, group := range report.GroupBy(failed, what) {
+		lines = append(lines, report.Some(report.NodesOf(group))+" "+what(group[0]))
+	}
+	return lines
+}
+
+var storePrefix = regexp.MustCompile(`/nix/store/[0-9a-z]{32}-`)
+
+// briefReason is the first line of a failure's cause. Nix puts the details of failed assertions on a second one.
+func briefReason(r report.Result) string {
+	cause := strings.TrimSpace(WithoutLogs(report.Causes(r.Verdict, r.Reason)[0]))
+	if r.Verdict == verdict.EvalFailed {
+		cause = strings.Replace(cause, ":\n- ", ": ", 1)
+	}
+	first, _, _ := strings.Cut(cause, "\n")
+	return cmp.Or(strings.TrimRight(storePrefix.ReplaceAllString(first, ""), ":;"), r.Meaning)
+}
+
+func (b Brief) dangers() (lines []string) {
+	var all Dangers
+	for _, r := range b.Results {
+		all = all.With(r.Node, r.Dangers)
+	}
+	for _, d := range all {
+		if !d.Accepted {
+			lines = append(lines, fmt.Sprintf("DANGER on %s: %s", report.Some(d.nodes), d.Text))
+		}
+	}
+	return lines
+}
+
+// others lists the nodes that have changed, and those that the run has left out.
+func (b Brief) others() (lines []string) {
+	rest := slices.DeleteFunc(slices.Clone(b.Results), func(r report.Result) bool { return isOwnFailure(r) || r.Verdict == verdict.Unchanged })
+	what := func(r report.Result) string {
+		if r.Rebooted {
+			return VerdictWord(r.Verdict, r.Rollback) + " and rebooted"
+		}
+		return VerdictWord(r.Verdict, r.Rollback)
+	}
+	for _, group := range report.GroupBy(rest, what) {
+		line := what(group[0]) + ": " + report.Some(report.NodesOf(group))
+		if group[0].Verdict == verdict.NotStarted {
+			line += " (" + briefReason(group[0]) + ")"
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+func firstFew(lines []string, noun string) []string {
+	if len(lines) <= briefItems {
+		return lines
+	}
+	return append(lines[:briefItems], "and "+report.Counted(len(lines)-briefItems, noun))
+}

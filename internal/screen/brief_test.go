@@ -1,0 +1,54 @@
+package screen
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+var wontBoot = report.Result{Node: "web", Verdict: verdict.Switched, Dangers: []danger.Danger{{Name: "missing-device", Text: "no disk has the label <data>"}}}
+
+func TestBrief(t *testing.T) {
+	got := Brief{Outcome: "2 of 6", Undo: "deploy-ssh rollback --run=x", Results: []report.Result{
+		wontBoot,
+		{Node: "same", Verdict: verdict.Unchanged},
+		{Node: "edge", Verdict: verdict.Unreachable, Reason: "no answer\nssh: timeout"},
+		{Node: "db", Verdict: verdict.Degraded, HostChanged: verdict.Yes, Reason: "units failed: pg.service\n" + verdict.QuoteMark + "password=sesame"},
+		{Node: "app", Verdict: verdict.AfterFailed, HostChanged: verdict.Yes, Reason: "the step ping failed: password=sesame"},
+		{Node: "mail", Verdict: verdict.NotStarted, Reason: "too many failures"},
+	}}.String()
+	const want = `db degraded: units failed: pg.service
+app after-failed: the step ping failed (see the log)
+edge unreachable: no answer
+DANGER on web: no disk has the label <data>
+switched: web
+not-started: mail (too many failures)
+2 of 6
+undo: deploy-ssh rollback --run=x
+`
+	if got != want {
+		t.Errorf("got:\n%swant:\n%s", got, want)
+	}
+}
+
+func TestBriefOfALargeFleetStaysShort(t *testing.T) {
+	var b Brief
+	for i := range 500 {
+		name := fmt.Sprint("web", i)
+		b.Results = append(b.Results, report.Result{Node: name, Verdict: verdict.Unknown, Reason: strings.Repeat(name+"\x1b", 99)})
+	}
+	if got := b.String(); len(got) > 1000 || strings.Contains(got, "\x1b") || !strings.Contains(got, "497 more failures") {
+		t.Error(got)
+	}
+}
+
+func TestPageShowsDangers(t *testing.T) {
+	top, _, _ := strings.Cut(written(t, Page{Results: []report.Result{wontBoot}}), "Timeline")
+	if !strings.Contains(top, "no disk has the label &lt;data&gt;") || !strings.Contains(top, "missing-device") {
+		t.Error(top)
+	}
+}
