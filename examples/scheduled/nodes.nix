@@ -1,0 +1,26 @@
+{
+  # The first host that a commit changes is its canary. The deployer comes last.
+  order = [ "staging" "web" "ops" ];
+  rollout.canary = 1;
+  rollout.pause = "10m";
+
+  defaults.ssh.user = "root";
+  defaults.deploy = {
+    refuseDangers = true;
+    trialBoot = "required";
+    switchTimeout = "30m";
+  };
+
+  staging = {
+    host = "staging.example.org";
+    # Only for hosts without data that a new version might migrate.
+    deploy.autoRollback = true;
+  };
+  web.host = "web.example.org";
+  ops = {
+    # Over SSH like the others, so that it has a rollback timer.
+    host = "ops.example.org";
+    # These report their own failures, which say nothing about this host.
+    ignoreUnits = [ "fleet-*.service" ];
+  };
+}
