@@ -43,6 +43,9 @@ func (w *Worker) warnOfDangers(ctx context.Context) {
 			w.Log.Say(report.Progress{Phase: next.Name, Text: "DANGER: " + d.Text, Warning: true})
 		}
 	}
+	if goesOn && found.OwnService.Stops { // the run may not live to show its notes
+		w.Log.Say(report.Progress{Phase: next.Name, Text: found.OwnService.Warning(), Warning: true})
+	}
 	unseen := w.Record.UnconfirmedDangers()
 	if !goesOn || len(unseen) == 0 || w.tools.ConfirmDangers == nil {
 		return
@@ -63,7 +66,9 @@ func (w *Worker) findDangers(ctx context.Context, copied bool) (found record.Ins
 	if w.job.Rollback != nil {
 		limit = rollbackDangerLimit
 	}
-	return w.inspect(ctx, found.Moves, copied, limit), ctx.Err() == nil // the next phase reports an interrupt
+	found = w.inspect(ctx, found.Moves, copied, limit)
+	found.OwnService = w.inspectOwnService(ctx, limit)
+	return found, ctx.Err() == nil // the next phase reports an interrupt
 }
 
 const dontReboot = "don't reboot: "

@@ -88,6 +88,9 @@ type Identity struct {
 
 // Host is everything that one probe found. Its JSON form is what a status shows.
 type Host struct {
+	// IsDeployer says that this run is on the host itself, even if it has logged in over SSH. A session's readings set it.
+	IsDeployer bool `json:"-"`
+
 	State
 	Identity `json:"-"`
 

@@ -19,6 +19,14 @@ func (j *Job) NoRescueReboot() string {
 	return ""
 }
 
+// NoRescueReboot adds the reason that only the host's answer shows.
+func (p *Plan) NoRescueReboot() string {
+	if p.OnDeployer() {
+		return "the deploy runs on this machine"
+	}
+	return p.Job.NoRescueReboot()
+}
+
 // BehindOwnSwitch reports whether this run must activate a system while an earlier activation of deploy-ssh still runs, or has left jobs.
 func (p *Plan) BehindOwnSwitch() bool {
 	h := p.Host

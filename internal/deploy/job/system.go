@@ -82,9 +82,13 @@ func (p *Plan) startedByBoot() bool {
 	return is(h.Booted) && is(h.Running) && (runsWell || switchSuffices)
 }
 
+// OnDeployer reports whether the host is the machine that we run on, with or without SSH. A run never reboots that one.
+func (p *Plan) OnDeployer() bool { return p.Here || p.Host.IsDeployer }
+
 func (p *Plan) rebootReason() string {
 	switch {
 	case p.RebootMode == nodemap.RebootNever:
+	case p.OnDeployer() && p.Deploy.Reboot == nil: // the map's wish would fail each deploy
 	case p.startedByBoot():
 		// The map alone must not turn a --force for secrets into a reboot.
 		if p.Force && p.Deploy.RebootWhen() == nodemap.RebootAlways {
@@ -118,7 +122,7 @@ func (p *Plan) RebootAdvice(h host.Host) string {
 		return ""
 	}
 	note := "reboot advised: the new " + strings.Join(h.NeedsReboot, ", ") + " will not run until then"
-	if !p.Here {
+	if !p.OnDeployer() {
 		note += " (--reboot=needed)"
 	}
 	return note

@@ -58,7 +58,7 @@ func (p *Plan) bootsAnotherSystem() bool {
 }
 
 func (p *Plan) trial() Trial {
-	if !p.MayTrial() || !p.bootsAnotherSystem() {
+	if !p.MayTrial() || p.OnDeployer() || !p.bootsAnotherSystem() {
 		return Trial{}
 	}
 	if why := p.trialObstacle(); why != "" {
@@ -250,7 +250,7 @@ func (p *Plan) describeTrial() *report.PlannedTrial {
 		return p.plannedTrial()
 	case t.Unprotected != "":
 		return &report.PlannedTrial{Protection: report.TrialImpossible, Reason: t.Unprotected}
-	case p.bootsAnotherSystem() && !p.Here && p.Host.Container == "":
+	case p.bootsAnotherSystem() && !p.OnDeployer() && p.Host.Container == "":
 		return &report.PlannedTrial{Protection: report.TrialOff}
 	}
 	return nil

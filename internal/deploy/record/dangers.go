@@ -16,10 +16,15 @@ type Inspection struct {
 	// Doubts say where a rule had to give up. They are notes, and refuse nothing.
 	Doubts []danger.Danger
 	// Failure is why the search has not finished; empty if it has.
-	Failure string
+	Failure    string
+	OwnService OwnService
 }
 
-func (e Inspection) assess(r *Record) (f finding) {
+func (e Inspection) assess(r *Record) finding {
+	f := e.OwnService.judge(r)
+	if f.end != nil {
+		return f
+	}
 	for _, d := range e.Doubts {
 		if !r.plan.Settings.Accepts(d.Name) {
 			f.note(d.Text + " [" + d.Name + "]")

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
@@ -115,6 +116,8 @@ func (s *Session) Reread(ctx context.Context, script remote.Script) (now host.Ho
 	return now, err
 }
 
+var thisMachine = sync.OnceValue(local.This)
+
 func (s *Session) readOver(ctx context.Context, r *remote.Runner, script remote.Script) (host.Host, error) {
 	var out bytes.Buffer
 	script.Output = &out
@@ -131,5 +134,6 @@ func (s *Session) readOver(ctx context.Context, r *remote.Runner, script remote.
 	case err != nil:
 		return host.Host{}, &remote.Error{Kind: remote.Noise, Doing: script.Doing, Words: err.Error()}
 	}
+	h.IsDeployer = thisMachine().RunsOn(h.MachineID, h.BootID, h.Container != "")
 	return h, s.recognise(r, h)
 }

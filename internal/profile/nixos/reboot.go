@@ -29,7 +29,7 @@ func (s *System) Reboot(ctx context.Context) {
 		return
 	}
 	p := s.Record.Plan()
-	if p.Here {
+	if p.OnDeployer() {
 		s.Record.Add(record.NotRebooted{})
 		return
 	}

@@ -36,6 +36,7 @@ const (
 	NeedsReboot
 	RebootInterrupted
 	LocalReboot
+	StopsOwnService
 	LocalElevation // on this machine, the test login only becomes root again
 	Unprotected    // a trial boot is required and not possible
 	TrialUnprepared
