@@ -2,6 +2,7 @@ package closure
 
 import (
 	"context"
+	"runtime"
 	"strings"
 	"time"
 
@@ -14,9 +15,14 @@ import (
 
 const loaderLimit = 30 * time.Second
 
+// loaderScripts has a token for each of the scripts of [Engine.InspectLoader] that runs. A large fleet would otherwise start dozens at once.
+var loaderScripts = make(chan struct{}, runtime.NumCPU())
+
 // InspectLoader reads which boot loader a system in the deployer's store installs, and what it needs on a boot partition. It
 // uses the script that hosts run, which is why [Inspect] leaves this out. What it can't read stays unknown.
 func (e Engine) InspectLoader(ctx context.Context, toplevel string) (host.BootLoader, bootmenu.Layout) {
+	loaderScripts <- struct{}{}
+	defer func() { <-loaderScripts }()
 	ctx, cancel := context.WithTimeout(ctx, loaderLimit)
 	defer cancel()
 	script := shell.Assign(shell.Vars{"toplevel": toplevel}) + probe.Loader
