@@ -67,7 +67,7 @@ func TestNoiseOfHealthyHosts(t *testing.T) {
 	t.Log("real failures still count")
 	// The test hosts run no generators. Like a generated unit, this one is not among the system's files.
 	w1(0, `printf '[Mount]\nWhat=none\nWhere=/srv/data\nType=unknown\n' >/run/systemd/system/srv-data.mount`)
-	run(4, "deploy-ssh apply .#broken --json",
+	run(4, "deploy-ssh apply .#broken --json", "daemon.service failed: it no longer stays up", "loop.service failed: Main process exited",
 		"failed units: daemon.service, loop.service, restic.service, srv-data.mount, unchanged.service; did not start: down.service")
 	w1(0, "systemctl stop loop daemon")
 	run(0, "echo second-token >/root/token; deploy-ssh secrets .#broken --settle 0")

@@ -39,6 +39,10 @@ func TestExcusesForFailures(t *testing.T) {
 	}, []example{
 		{name: "an unchanged job", want: onlyNew + "; timer-job a.service /nix/store/old"},
 		{name: "a new drop-in", files: tree{newUnits + "a.service.d/x.conf": "x"}, want: onlyNew},
+		{name: "a changed EnvironmentFile", want: onlyNew, files: tree{
+			newUnits + "a.service": "EnvironmentFile=-/etc/a.env", "/nix/store/new/etc/a.env": "typo",
+			"/nix/store/old/etc/systemd/system/a.service": "EnvironmentFile=-/etc/a.env", "/nix/store/old/etc/a.env": "right",
+		}},
 		{name: "a changed timer", files: tree{newUnits + "a.timer": "x"}, want: onlyNew},
 		{name: "a changed dependency", files: tree{newUnits + "b.mount": "x"}, want: onlyNew},
 		{name: "changed secrets", files: tree{"/run/deploy-ssh-secrets/.old": folder}},

@@ -69,6 +69,16 @@ definition() {
     cat "$1/$2" "$1/$2.d"/*.conf "$1/$3" "$1/$3.d"/*.conf 2>/dev/null
 }
 
+# configuration SYSTEM UNITS: prints the definitions of the units, and the system's files in /etc that they name, such as an EnvironmentFile.
+configuration() {
+    local unit text file
+    text=$(for unit in $2; do definition "$1" "$unit"; done)
+    printf '%s\n' "$text"
+    for file in $(printf '%s\n' "$text" | grep -oE 'etc/[[:alnum:]_./@+-]+'); do
+        [ ! -f "$1/$file" ] || cat "$1/$file"
+    done
+}
+
 # started_by_timer is an awk program. It reads the properties of a service's triggers, and succeeds if all are timers, and one that
 # will elapse again has started the service at START. systemd notes when a timer queues the job (timer_enter_running in timer.c), and
 # systemctl prints that as a span of time.
@@ -114,9 +124,9 @@ END
             printf '%s\n' "$triggers" | START=${start#*=} awk "$started_by_timer" || continue
         fi
         [ -n "$systems" ] || systems=$(recent_systems)
-        defined=$(for unit in "$job" $timers $needs; do definition /run/current-system "$unit"; done)
+        defined=$(configuration /run/current-system "$job $timers $needs")
         for system in $systems; do
-            [ "$defined" != "$(for unit in "$job" $timers $needs; do definition "$system" "$unit"; done)" ] || say timer-job "$job $system"
+            [ "$defined" != "$(configuration "$system" "$job $timers $needs")" ] || say timer-job "$job $system"
         done
     done
 ) 2>/dev/null

@@ -25,6 +25,7 @@ func failed(start, result string) string {
 }
 
 func TestJournal(t *testing.T) {
+	const restarted = `{"_PID":"1","PRIORITY":"6","INVOCATION_ID":"1","N_RESTARTS":"2","MESSAGE":"a: Scheduled restart job"}` + "\n"
 	exited := failed("1", "exit-code")
 	for _, tt := range []struct{ name, answer, want string }{
 		{"the error", printed("1", "Connection refused") + printed("1", "bye") + exited, "a failed: Connection refused\n  | bye"},
@@ -37,6 +38,8 @@ func TestJournal(t *testing.T) {
 		{"a late line of an older start", printed("", "old error") + started("1") + printed("1", "bye") + exited, "a failed: bye"},
 		{"colours", started("1") + `{"MESSAGE":[27,91,51,49,109,110,111]}` + "\n" + exited, "a failed: no"},
 		{"a long line", printed("1", strings.Repeat("x", longest+1)) + exited, "a failed: Main process exited"},
+		{"restarted after a failure", printed("1", "bye") + exited + restarted, "a failed: bye"},
+		{"restarted without one", printed("1", "usage") + restarted, "a failed: it no longer stays up, although its exit status is good\n  | usage"},
 		{"no failure", printed("1", "error"), ""},
 		{"a unit that we did not ask for", "unit b\n" + exited, ""},
 	} {

@@ -37,6 +37,8 @@ type entry struct {
 	PID      string  `json:"_PID"`
 	// Result is set in systemd's message that the unit has failed.
 	Result string `json:"UNIT_RESULT"`
+	// Restarts is set in its message that it will start the unit again, which also follows an end that is no failure.
+	Restarts string `json:"N_RESTARTS"`
 	// About is the start of the unit that systemd writes about, From the one that wrote itself.
 	About string `json:"INVOCATION_ID"`
 	From  string `json:"_SYSTEMD_INVOCATION_ID"`
@@ -82,11 +84,11 @@ func Journal(units []string, answer string) []string {
 	return lines
 }
 
-// lastFailure returns the entries of the last start that failed. Lines of a process that has ended quickly may name
+// lastFailure returns the entries of the last start that failed or had to be repeated. Lines of a process that has ended quickly may name
 // no start, and may even be stored before systemd's first line about it.
 func lastFailure(entries []entry) []entry {
 	for _, failed := range slices.Backward(entries) {
-		if failed.bySystemd() && failed.Result != "" {
+		if failed.bySystemd() && (failed.Result != "" || failed.Restarts != "") {
 			first := slices.IndexFunc(entries, func(e entry) bool { return e.start() == failed.start() })
 			if !slices.ContainsFunc(entries[first:], func(e entry) bool { return !e.bySystemd() }) {
 				for first > 0 && entries[first-1].start() == "" && !entries[first-1].bySystemd() {
@@ -123,6 +125,9 @@ func explain(unit string, entries []entry) []string {
 		if why = lastComplaint(own[:cmp.Or(beforeExit, len(own))]); !complaint.MatchString(why) {
 			why = lastComplaint(own)
 		}
+	}
+	if why == "" && slices.ContainsFunc(entries, func(e entry) bool { return e.Restarts != "" }) {
+		why = "it no longer stays up, although its exit status is good"
 	}
 	if why == "" {
 		return nil
