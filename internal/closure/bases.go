@@ -3,7 +3,6 @@ package closure
 import (
 	"bytes"
 	"context"
-	_ "embed"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,18 +13,14 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/delta"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
-
-//go:embed bases.sh
-var basesScript string
 
 // pairs gives missing paths their bases: the paths of the host's running system that the wanted closure lacks. Each comes
 // after those that it refers to. Signed paths come first, so that hosts with the same packages get the same bundles.
 func pairs(ctx context.Context, h Surveyor, paths, missing []narinfo.NarInfo) ([]delta.Pair, error) {
 	var answer bytes.Buffer
-	err := h.Run(ctx, remote.Script{Doing: "asking the host for its old paths", Text: shell.WithoutComments(basesScript), Output: &answer, Most: mostPaths(paths)})
+	err := h.Run(ctx, remote.Script{Doing: "asking the host for its old paths", Text: program("bases.sh", nil), Output: &answer, Most: mostPaths(paths)})
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package closure
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"io"
@@ -16,9 +15,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
-
-//go:embed build.sh
-var buildScript string
 
 // Build builds systems on the hosts that they are for. The host's own settings decide about jobs,
 // remote builders and substituters.
@@ -103,10 +99,10 @@ func (b Build) text(o Order) string {
 	for _, option := range b.Options {
 		fmt.Fprintf(&settings, "%s = %s\n", option[0], strings.Join(strings.Fields(option[1]), " "))
 	}
-	return shell.Assign(shell.Vars{
+	return program("build.sh", shell.Vars{
 		"own_roots": o.Roots, "settings": settings.String(),
 		"system": o.System.Path.String(), "targets": strings.Join(targets, "\n"), "results": strings.Join(results, "\n"),
-	}) + shell.WithoutComments(buildScript)
+	})
 }
 
 // buildWords are Nix's messages about a failed build, from the first error on, or all when there is

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	_ "embed"
 	"errors"
 	"fmt"
 	"io"
@@ -26,12 +25,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
-
-//go:embed buildhost.sh
-var buildHostFunctions string
-
-//go:embed buildhostrun.sh
-var runFunctions string
 
 const (
 	// buildHostSessions is how many scripts run on a build host at once; sshd's MaxSessions is 10.
@@ -62,6 +55,7 @@ type BuildHost struct {
 
 	id, folder string
 	zstd       bool
+	serves     bool // it has nix-store --serve
 	sessions   chan struct{}
 	copies     []string // the names of the gc roots that Supply has made
 
@@ -78,6 +72,7 @@ func (b *BuildHost) Begin(ctx context.Context) error {
 		return err
 	}
 	b.folder, b.zstd = said["folder"], said["zstd"] != ""
+	b.serves = said["serves"] != ""
 	b.Processors, _ = strconv.Atoi(said["processors"])
 	if kib, err := strconv.ParseInt(said["memory"], 10, 40); err == nil {
 		b.Memory = kib << 10
@@ -105,12 +100,12 @@ func (b *BuildHost) cleanUp(ctx context.Context, call ...string) error {
 
 // text is a script that calls a function of buildhost.sh.
 func (b *BuildHost) text(call ...string) string {
-	return b.textWith(runFunctions+buildHostFunctions, call...)
+	return b.textWith("buildhost.sh", call...)
 }
 
-// textWith is a script that calls one of some functions.
-func (b *BuildHost) textWith(functions string, call ...string) string {
-	return shell.Assign(shell.Vars{"name": b.id}) + shell.WithoutComments(functions) + shell.Words(call...) + "\n"
+// textWith is a script that calls a function of a file.
+func (b *BuildHost) textWith(file string, call ...string) string {
+	return scripts.Program(file, shell.Vars{"name": b.id}).Call(call[0], call[1:]...).String()
 }
 
 // inSession calls do when a session is free.
@@ -158,7 +153,7 @@ func (b *BuildHost) Run(ctx context.Context, c child.Command) (child.Result, err
 	var out *parted
 	err := b.retry(ctx, func() error {
 		out = &parted{messages: c.Stderr, most: most}
-		text := b.textWith(runFunctions, append([]string{function, c.Name}, c.Args...)...)
+		text := b.textWith("buildhostrun.sh", append([]string{function, c.Name}, c.Args...)...)
 		return b.Host.Run(ctx, remote.Script{Doing: "running Nix", Text: text, Output: out, Most: -1, Timeout: -1, Attended: true})
 	})
 	if failed, ok := errors.AsType[*remote.ExitError](err); ok {

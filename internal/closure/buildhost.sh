@@ -1,5 +1,6 @@
-# The functions for a build host. They follow buildhostrun.sh, which sets $base and $folder.
-# shellcheck disable=SC2154
+# The functions for a build host.
+# uses: buildhostrun.sh serves.sh
+# input: name - the run
 keys=$HOME/.ssh/authorized_keys
 
 fail() {
@@ -9,6 +10,7 @@ fail() {
 
 # begin: makes the folder, removes those that killed runs have left, and describes this machine.
 begin() {
+    local tool type
     for tool in nix nix-store base64 gzip; do
         command -v $tool >/dev/null || fail "the user $(id -un) has no $tool in PATH"
     done
@@ -16,6 +18,7 @@ begin() {
     find "$base" -mindepth 1 -maxdepth 1 -type d -name 'build-*' -mtime +1 -exec rm -rf {} + # an expiry
     printf 'folder %s\n' "$folder"
     printf 'zstd %s\n' "$(command -v zstd)"
+    ! nix_serves || echo 'serves yes'
     printf 'processors %s\n' "$(nproc 2>/dev/null)"
     sed -n 's/^MemAvailable: *\([0-9]*\) kB$/memory \1/p' /proc/meminfo 2>/dev/null
     for type in ed25519 ecdsa rsa; do
@@ -26,31 +29,34 @@ begin() {
 
 # end NAME...: removes all that the run has made, with the gc roots that keep.sh made under these names.
 end() {
+    local copy
     for copy; do rm -rf "/nix/var/nix/gcroots/deploy-ssh-copy/${copy:?}" 2>/dev/null; done
     rm -rf "$folder"
     withdraw "$name" || exit
     rmdir "$base" 2>/dev/null || true
 }
 
-# send REQUESTS PACK: prints the store's answers to requests, which are in base64, through the command PACK.
+# send REQUESTS DUMP PACK: gives the requests, which are in base64, to the command DUMP, and prints its archives through PACK.
 send() {
-    { said=$({ printf '%s\n' "$1" | base64 -d | nix-store --serve | $2; } 2>&1 >&4); } 4>&1 || fail "$said"
+    local said
+    { said=$({ printf '%s\n' "$1" | base64 -d | $2 | $3; } 2>&1 >&4); } 4>&1 || fail "$said"
     case $said in *error:*) fail "$said" ;; esac
 }
 
-# offer ID KEY REQUESTS PACK: lets the owner of a key log in for ten minutes. The first login gets a line
+# offer ID KEY REQUESTS DUMP PACK: lets the owner of a key log in for ten minutes. The first login gets a line
 # for receive.sh and what send prints, and no login gets anything else. See AUTHORIZED_KEYS FILE FORMAT in sshd(8).
 offer() {
+    local until expiry
     umask 077
     [ ! -L "$keys" ] || fail "$keys is a link, so another program manages it"
     # The login shell can be any shell, so the command must work without quotes.
     case $folder in *[!A-Za-z0-9/._@+-]*) fail "the folder $folder has unusual characters" ;; esac
     until=$(($(date +%s) + 600)) && expiry=$(date -d "@$until" +%Y%m%d%H%M%S) || exit # an expiry
     printf '%s\n' "$3" | base64 -d >"$folder/$1.requests" || exit
-    printf '%s\n' "$PATH" "$4" >"$folder/$1.settings" || exit
+    printf '%s\n' "$PATH" "$4" "$5" >"$folder/$1.settings" || exit
     cat >"$folder/$1" <<'END' || exit
-{ read -r PATH && read -r pack; } <"$0.settings" && export PATH && rm "$0.settings" &&
-    printf '\ndeploy-ssh archives\n' && nix-store --serve <"$0.requests" | $pack
+{ read -r PATH && read -r dump && read -r pack; } <"$0.settings" && export PATH && rm "$0.settings" &&
+    printf '\ndeploy-ssh archives\n' && $dump <"$0.requests" | $pack
 END
     mkdir -p "${keys%/*}" && lock || exit
     [ -z "$(tail -c 1 "$keys" 2>/dev/null)" ] || echo >>"$keys" || exit
@@ -60,6 +66,7 @@ END
 # withdraw ID: removes the key of an offer, or all keys of a run, and those that have expired. The file is
 # replaced as a whole, so that a full disk can't lock anybody out.
 withdraw() {
+    local now
     grep -qs ' deploy-ssh-offer:' "$keys" && [ ! -L "$keys" ] || return 0
     lock || exit
     now=$(date +%s) # an expiry

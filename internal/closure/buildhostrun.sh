@@ -1,5 +1,6 @@
-# Runs Nix on a build host; buildhost.sh follows this for all else.
-# $name names the run's folder there, which has its gc roots and offers.
+# Runs Nix on a build host.
+# input: name - names the run's folder there, which has its gc roots and offers
+# global: base folder - the folder of all runs, and that of this one
 set -f
 # On a Mac, sudo keeps the user's HOME, and root too should build through the daemon; see build.sh.
 if [ -d /System/Library ]; then
@@ -7,11 +8,11 @@ if [ -d /System/Library ]; then
     [ ! -S /nix/var/nix/daemon-socket/socket ] || export NIX_REMOTE="${NIX_REMOTE:-daemon}"
 fi
 base=${HOME:?}/.cache/deploy-ssh
-# shellcheck disable=SC2154 # the caller sets it
 folder=$base/build-$name
 
 # answer COMMAND ARG...: runs a command whose answer is large.
 answer() {
+    local file
     file=$(mktemp "$folder/answer.XXXXXXXX") || exit
     attended "$@" >"$file" && gzip -c <"$file"
 }
@@ -19,6 +20,7 @@ answer() {
 # work COMMAND ARG...: runs a command whose messages must arrive as they come. It prints them, a NUL, and
 # then the command's output.
 work() {
+    local file status
     file=$(mktemp "$folder/answer.XXXXXXXX") || exit
     # When memory runs out, the kernel should kill an evaluation, and none of the host's services.
     [ "$1 $2" != 'nix eval' ] || { echo 1000 >/proc/self/oom_score_adj; } 2>/dev/null

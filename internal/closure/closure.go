@@ -22,9 +22,6 @@ import (
 // DefaultTimeout bounds the copy of one closure.
 const DefaultTimeout = 6 * time.Hour
 
-// attempts is how often a copy is tried. Each try sends only what is still missing.
-const attempts = 3
-
 // queriesAtOnce bounds the Nix processes that describe closures. Each needs 10 MB or more, and a run with many hosts would
 // otherwise start one for each at the same moment.
 const queriesAtOnce = 4
@@ -49,7 +46,7 @@ type Engine struct {
 	// Via, if not nil, is a binary cache of the operator's that hosts fetch from. The other ways
 	// are for hosts that can't.
 	Via *Via
-	// NoCheck begins a copy even when the host seems to lack space for it.
+	// NoCheck begins a copy even when the host seems to lack space for it, and skips [Engine.Verify].
 	NoCheck bool
 	// Delta says when paths travel as patches, which Packer makes. Without a Packer none does.
 	Delta  nodemap.Delta
@@ -95,6 +92,8 @@ type Job struct {
 	Runs string
 	// Derivations is whether the host builds the needs itself.
 	Derivations bool
+	// BuiltThere says that the closure was built on the host itself, so that nobody has a second copy to repair it from.
+	BuiltThere bool
 	// Progress receives one line at a time about the copy. It must not be nil.
 	Progress func(string)
 	// Meter receives how far the copy is, about each second. It must not be nil.

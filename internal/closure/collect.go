@@ -3,7 +3,6 @@ package closure
 import (
 	"bytes"
 	"context"
-	_ "embed"
 	"fmt"
 	"strings"
 
@@ -14,9 +13,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
-
-//go:embed collect.sh
-var collectScript string
 
 // collections bounds the runs of the garbage collector for one copy. One may free less than Nix reports, for example on a
 // file system with compression.
@@ -38,7 +34,7 @@ func collect(ctx context.Context, h Surveyor, lacking int64, present []string) (
 	if lacking > 0 {
 		script.Doing, script.Attended, script.Timeout = "collecting garbage on the host", true, -1 // the copy has a limit
 	}
-	script.Text = shell.Assign(shell.Vars{"lacking": fmt.Sprint(lacking), "present": strings.Join(present, "\n")}) + shell.WithoutComments(privateCache+collectScript)
+	script.Text = program("collect.sh", shell.Vars{"lacking": fmt.Sprint(lacking), "present": strings.Join(present, "\n")})
 	err = h.Run(ctx, script)
 	return strings.HasPrefix(answer.String(), "min-free "), err
 }

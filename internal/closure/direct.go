@@ -3,7 +3,6 @@ package closure
 import (
 	"bytes"
 	"context"
-	_ "embed"
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
@@ -22,14 +21,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
-
-//go:embed direct.sh
-var directScript string
-
-// keepFunctions are for the scripts that bring a closure.
-//
-//go:embed keep.sh
-var keepFunctions string
 
 // A copy goes direct with at most so many paths, of so many bytes unpacked, that make a text of so
 // many bytes. bash reads a script from a pipe byte by byte: a quarter of a megabyte takes a tenth of
@@ -80,7 +71,7 @@ func (t *transfer) inOneCommand(ctx context.Context, paths []narinfo.NarInfo) er
 		return whyNot{}
 	}
 	// Progress can only show what the store waits for: the paths are not counted on their way.
-	defer t.meter(ctx, func() counts { return counts{here: -1} })()
+	defer every(ctx, quiet, func(ctx context.Context) { t.reportLock(ctx) })()
 	return t.retry(ctx, func() error {
 		said := child.Tail{Limit: keptWords}
 		// This needs no attendance: everything is there, so the store's locks are held only for a
@@ -91,6 +82,7 @@ func (t *transfer) inOneCommand(ctx context.Context, paths []narinfo.NarInfo) er
 			return giveUp(t.job.refusal(said.Text() + "\n" + failed.Words))
 		}
 		if err == nil {
+			t.leftovers = t.leftovers || strings.Contains(said.Text(), "leftovers yes")
 			sent.FromHere, sent.NarBytes = sent.Missing, sent.MissingBytes
 		}
 		return err
@@ -105,8 +97,7 @@ type packed struct {
 }
 
 func directText(job Job, p packed) string {
-	return shell.Assign(shell.Vars{"toplevel": job.Toplevel, "roots": job.lines(), "missing": p.paths, "unpack": p.unpack, "sent": p.text}) +
-		shell.WithoutComments(privateCache+keepFunctions+directScript)
+	return program("direct.sh", shell.Vars{"toplevel": job.Toplevel, "roots": job.lines(), "missing": p.paths, "unpack": p.unpack, "sent": p.text})
 }
 
 func pack(root string, roots []string, missing []narinfo.NarInfo, c binarycache.Compression) (packed, error) {

@@ -1,5 +1,7 @@
 # Downloads the archive of $path for a second, from the first of $caches that has it. It prints a line when the download
 # begins, and then the number of bytes.
+# uses: askcache.sh privatecache.sh
+# input: caches path
 set -f
 private_cache
 for url in $caches; do

@@ -1,7 +1,9 @@
 # in_caches SECONDS PATHS URLS: prints which of these paths the caches at these addresses have, or
 # that they did not answer in time. Prints nothing when they failed. Nix asks them side by side and
 # lists what it would fetch below a line that says so.
+# uses: util/standin/timeout.sh
 in_caches() {
+    local said
     said=$(
         NIX_CONFIG="$NIX_CONFIG
 substituters = $3
@@ -13,9 +15,9 @@ download-attempts = 1"
     )
     case $? in
     0)
-        say caches-asked yes
+        echo caches-asked yes
         printf '%s\n' "$said" | sed -n '/^[^ ]/h; /^  \/nix\/store\//{ s/^  /in-cache /; G; /\n.*will be fetched/{ s/\n.*//; p; }; }'
         ;;
-    124) say caches-slow yes ;;
+    124) echo caches-slow yes ;;
     esac
 }

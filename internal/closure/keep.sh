@@ -1,10 +1,14 @@
+# The beginning and the end of each script that brings paths.
+# input: roots - the paths whose closures the copy brings
+# input: toplevel - the system among them, or nothing
+# global: links arriving - set by keep: the folder of all copies' links, and of this one's
+
 # keep PATH...: protects what a copy of $roots brings from the garbage collector, from the moment
 # it arrives. A link to a path that isn't valid yet protects nothing, and becomes a root when the
 # path is valid.
 keep() {
     links=/nix/var/nix/gcroots/deploy-ssh-copy arriving=
     [ -w /nix/var/nix/gcroots ] || return 0
-    # shellcheck disable=SC2154 # the caller sets it
     arriving=${roots%%"
 "*}
     arriving=$links/${arriving##*/}
@@ -12,16 +16,6 @@ keep() {
     mkdir -p "$arriving" && printf '%s\n' "$@" | xargs sh -c 'exec ln -sfn "$@" "$0"' "$arriving" || exit
     # A copy that was given up leaves its links. They go after a week.
     find $links -mindepth 1 -maxdepth 1 -type d -mtime +7 -exec rm -rf {} +
-}
-
-# use_caches SETTINGS: adds settings of Nix that name caches. The deployer's is on loopback, and a proxy must not see
-# its address or its answers.
-use_caches() {
-    NIX_CONFIG="$NIX_CONFIG
-$1"
-    no_proxy=${no_proxy:-$NO_PROXY}
-    [ "$no_proxy" = '*' ] || no_proxy=127.0.0.1${no_proxy:+,$no_proxy}
-    export NIX_CONFIG no_proxy
 }
 
 # killed STATUS: reports a Nix that was killed, because it can't do so itself.

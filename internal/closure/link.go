@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	_ "embed"
 	"errors"
 	"fmt"
 	"io"
@@ -19,13 +18,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
-)
-
-var (
-	//go:embed link.sh
-	linkScript string
-	//go:embed download.sh
-	downloadScript string
 )
 
 const (
@@ -173,7 +165,7 @@ func startMeasurement(ctx context.Context, h Surveyor) *measurement {
 	go func() {
 		defer close(m.ended)
 		m.err = h.Run(ctx, remote.Script{
-			Doing: "measuring the link", Text: shell.WithoutComments(linkScript),
+			Doing: "measuring the link", Text: program("link.sh", nil),
 			Attended: true, AsLogin: true, Argument: true, Input: r, Output: m.watch, Most: 1 << 10, Timeout: measureTimeout,
 		})
 		_ = r.Close()
@@ -235,5 +227,5 @@ func measureDownload(ctx context.Context, h Surveyor, caches []string, path stri
 }
 
 func downloadText(caches []string, path string) string {
-	return shell.Assign(shell.Vars{"caches": strings.Join(caches, " "), "path": path}) + shell.WithoutComments(privateCache+askCache+downloadScript)
+	return program("download.sh", shell.Vars{"caches": strings.Join(caches, " "), "path": path})
 }

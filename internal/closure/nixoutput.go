@@ -2,8 +2,9 @@ package closure
 
 import (
 	"regexp"
+	"strconv"
 	"strings"
-	"sync/atomic"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
@@ -15,8 +16,9 @@ type nixOutput struct {
 	own string
 	// redactor takes secrets out of everything before this reads it.
 	redactor redact.Redactor
-	// caches is how many paths the host has begun to fetch from its own caches.
-	caches atomic.Int64
+	// arrivals receives what happens to each path. stored, if not nil, is called for those that are complete.
+	arrivals *arrivals
+	stored   func(path string)
 	// waits receives what Nix waits for.
 	waits func(string)
 	// watch, if not nil, sees each line as it comes, and reports whether it is the script's own.
@@ -24,6 +26,14 @@ type nixOutput struct {
 
 	child.Lines
 	rest child.Tail // everything else, for errors
+}
+
+func (t *transfer) newOutput() *nixOutput {
+	o := &nixOutput{arrivals: &t.arrivals, waits: t.job.Progress}
+	if t.cache != nil {
+		o.stored = t.cache.Arrived
+	}
+	return o
 }
 
 // keptWords is how many bytes of Nix's output are kept for an error.
@@ -44,16 +54,49 @@ func (o *nixOutput) end() string {
 // fetchedOnly is the output that realise.sh asks for and no derivation has.
 const fetchedOnly = "'deploy-ssh-fetches'"
 
-var copying = regexp.MustCompile(`^copying path '([^']*)' from '([^']*)'`)
+var (
+	querying  = regexp.MustCompile(`^querying info about '([^']*)' on '([^']*)'`)
+	copying   = regexp.MustCompile(`^copying path '([^']*)' from '([^']*)'`)
+	succeeded = regexp.MustCompile(`^substitution of path '([^']*)' succeeded`)
+	writing   = regexp.MustCompile(`^writing (\d{1,18}) (/\S+)$`) // see sample.sh
+)
+
+// track passes on what a line says about the paths, and reports whether it was such a line.
+func (o *nixOutput) track(line string) bool {
+	now := time.Now()
+	if m := querying.FindStringSubmatch(line); m != nil {
+		o.arrivals.advance(m[1], queried, o.source(m[2]), now)
+	} else if m := copying.FindStringSubmatch(line); m != nil {
+		o.arrivals.advance(m[1], fetching, o.source(m[2]), now)
+	} else if m := succeeded.FindStringSubmatch(line); m != nil {
+		o.arrivals.advance(m[1], stored, "", now)
+		if o.stored != nil {
+			o.stored(m[1])
+		}
+	} else if m := writing.FindStringSubmatch(line); m != nil {
+		bytes, _ := strconv.ParseInt(m[1], 10, 64) // the pattern allows only what fits
+		o.arrivals.wrote(m[2], bytes, now)
+	} else if line == "sampled" {
+		o.arrivals.endSample(now)
+	} else {
+		return false
+	}
+	return true
+}
+
+// source names the cache at an address; it is empty for those that the deployer fills.
+func (o *nixOutput) source(address string) string {
+	if o.own != "" && strings.HasPrefix(address, o.own) || strings.HasPrefix(address, patchCache) {
+		return ""
+	}
+	return cacheName(address)
+}
 
 func (o *nixOutput) take(line string) {
 	trimmed := strings.TrimSpace(line)
-	switch from := copying.FindStringSubmatch(line); {
+	switch {
 	case o.watch != nil && o.watch(trimmed):
-	case from != nil:
-		if (o.own == "" || !strings.HasPrefix(from[2], o.own)) && !strings.HasPrefix(from[2], patchCache) {
-			o.caches.Add(1)
-		}
+	case o.track(trimmed):
 	case strings.HasPrefix(trimmed, "waiting for "):
 		o.waits("the host's store is " + trimmed)
 	case strings.HasPrefix(line, "  /nix/store/"), strings.HasPrefix(line, "these "), strings.HasPrefix(line, "this "),

@@ -3,7 +3,6 @@ package closure
 import (
 	"bytes"
 	"context"
-	_ "embed"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -18,18 +17,19 @@ import (
 	"github.com/nix-community/go-nix/pkg/narinfo"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/delta"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
-//go:embed patch.sh
-var patchScript string
-
 // A command takes further bundles while it has fewer bytes of patches, which a lost connection wastes, and needs less
 // room on the host.
 const batchBytes, batchRoom = 4 << 20, 512 << 20
+
+// patchMemoryShare says which part of a host's free memory a patch may take, unless the operator has asked for patches.
+const patchMemoryShare = 4
 
 // piece is how many bytes the host confirms at once.
 const piece = 32 << 10
@@ -48,6 +48,8 @@ type patcher struct {
 	packer *delta.Packer
 	// room is what the host has free beside the missing paths.
 	room int64
+	// memory is how much of it the host may use to apply a patch.
+	memory int64
 	// queue has the bundles that have not arrived yet, in their order.
 	queue   []*packing
 	fates   fates
@@ -56,8 +58,8 @@ type patcher struct {
 	cancel  context.CancelFunc
 
 	// These are for the meter. doing is nil when no patch is left.
-	paths, nars, wire atomic.Int64
-	doing             atomic.Pointer[string]
+	wire  atomic.Int64
+	doing atomic.Pointer[string]
 }
 
 // packing is a bundle whose patch is there when done is closed.
@@ -80,6 +82,10 @@ func (t *transfer) newPatcher(ctx context.Context) *patcher {
 	if t.host.storeFree >= 0 {
 		p.room = t.host.storeFree - narBytes(t.missing)
 	}
+	p.memory = t.host.capacity.Free()
+	if t.Delta != nodemap.DeltaAlways {
+		p.memory /= patchMemoryShare
+	}
 	if t.thinksOfPatches(t.missing) {
 		p.choose = func(counts *Patches) ([]delta.Bundle, error) { return t.choosePatches(ctx, counts) }
 	}
@@ -88,22 +94,34 @@ func (t *transfer) newPatcher(ctx context.Context) *patcher {
 
 // send brings the paths that go as patches. After a lost connection, another call goes on. Any other failure only
 // leaves paths to go whole. config names the caches for whatever the patched paths refer to.
-func (p *patcher) send(ctx context.Context, h Host, job Job, config string, output *nixOutput) error {
+func (p *patcher) send(ctx context.Context, run func(remote.Script) error, job Job, config string, output *nixOutput) error {
 	defer p.doing.Store(nil)
 	err := p.begin(ctx)
 	for err == nil && len(p.queue) > 0 {
 		var batch []*packing
 		p.tell("making a patch")
 		if batch, err = p.ready(ctx); len(batch) > 0 {
-			err = p.deliver(ctx, h, job, config, batch, output)
+			err = p.deliver(run, job, config, batch, output)
 		}
 		// A cache that fails once must not cost all other patches.
 		if errors.As(err, new(*refusal)) && !p.refused {
 			p.refused, err = true, nil
 		}
 	}
-	if err == nil || remote.IsLost(err) || ctx.Err() != nil {
+	if err == nil || isInterrupted(err) || ctx.Err() != nil {
 		return err
+	}
+	p.giveUp(err.Error())
+	return nil
+}
+
+// isInterrupted reports whether a command was cut short, so that it is worth repeating.
+func isInterrupted(err error) bool { return remote.IsLost(err) || errors.As(err, new(*stallError)) }
+
+// giveUp leaves the remaining paths to go whole.
+func (p *patcher) giveUp(why string) {
+	if p.Whole == nil || p.choose == nil && len(p.queue) == 0 { // it has not begun, or is done
+		return
 	}
 	p.stop()
 	left := p.missing - p.Paths
@@ -111,8 +129,7 @@ func (p *patcher) send(ctx context.Context, h Host, job Job, config string, outp
 		left -= n
 	}
 	p.choose, p.queue = nil, nil
-	p.failed(left, err.Error())
-	return nil
+	p.failed(left, why)
 }
 
 // ruledOut waits for the measurement that has begun, and reports whether the link is too fast for patches.
@@ -138,6 +155,10 @@ func (p *patcher) begin(ctx context.Context) error {
 	for _, b := range bundles {
 		if scratch(b) > p.room {
 			p.goWhole(len(b), noRoom)
+			continue
+		}
+		if b.Memory() > p.memory {
+			p.goWhole(len(b), noMemory)
 			continue
 		}
 		next := &packing{Bundle: b, done: make(chan struct{})}
@@ -210,7 +231,7 @@ func isClosed(c chan struct{}) bool {
 }
 
 // deliver sends the first bundles of the queue in one command, and takes them off the queue.
-func (p *patcher) deliver(ctx context.Context, h Host, job Job, config string, batch []*packing, output *nixOutput) error {
+func (p *patcher) deliver(run func(remote.Script) error, job Job, config string, batch []*packing, output *nixOutput) error {
 	text, input, err := patchCommand(job, config, batch)
 	if err != nil {
 		return err
@@ -231,17 +252,15 @@ func (p *patcher) deliver(ctx context.Context, h Host, job Job, config string, b
 		}
 		return true
 	}
-	err = runNix(ctx, h, job, remote.Script{Doing: "applying patches on the host", Text: text, Input: countedReader{input, &p.wire}}, output)
+	err = run(remote.Script{Doing: "applying patches on the host", Text: text, Input: countedReader{input, &p.wire}})
 	output.watch = nil
-	if remote.IsLost(err) {
+	if isInterrupted(err) {
 		return err
 	}
 	for _, b := range batch {
 		p.count(b, err)
 	}
 	p.queue = p.queue[len(batch):]
-	p.paths.Store(int64(p.Paths))
-	p.nars.Store(p.NarBytes)
 	return err
 }
 
@@ -319,17 +338,17 @@ func patchCommand(job Job, config string, batch []*packing) (text string, input 
 			paths = append(paths, fmt.Sprintf("%s:%d:%s", hash, info.NarSize, base64.StdEncoding.EncodeToString([]byte(info.String()))))
 			old, missing = append(old, pair.Old), append(missing, info.StorePath)
 		}
-		fmt.Fprintln(&plan, i, requests(old), strings.Join(parts, ","), strings.Join(paths, ","))
+		fmt.Fprintln(&plan, i, requests(old), strings.Join(parts, ","), strings.Join(paths, ","), strings.ReplaceAll(pathLines(old), "\n", " "))
 	}
 	encoder, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true), zstd.WithWindowSize(1<<20))
 	if err != nil {
 		return "", nil, err
 	}
 	packed := encoder.EncodeAll(plan.Bytes(), nil)
-	text = shell.Assign(shell.Vars{
-		"roots": job.lines(), "missing": strings.Join(missing, "\n"), "config": config,
+	text = program("patch.sh", shell.Vars{
+		"toplevel": job.Toplevel, "roots": job.lines(), "missing": strings.Join(missing, "\n"), "config": config,
 		"size": int64(len(packed)) + size, "plan_size": len(packed), "piece": piece, "window_log": delta.WindowLog,
-	}) + shell.WithoutComments(privateCache+keepFunctions+patchScript)
+	})
 	return text, io.MultiReader(bytes.NewReader(packed), io.MultiReader(frames...)), nil
 }
 

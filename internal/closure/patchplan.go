@@ -53,6 +53,7 @@ const (
 	savesLittle = "a patch saves too little"
 	fastLink    = "the link is fast"
 	fastCaches  = "the host's own caches are faster"
+	noMemory    = "the host has too little free memory to rebuild it"
 	noRoom      = "the host has no room to rebuild it"
 )
 

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	_ "embed"
 	"fmt"
 	"slices"
 	"strconv"
@@ -12,30 +11,14 @@ import (
 
 	"github.com/nix-community/go-nix/pkg/narinfo"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/standin"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
-
-var (
-	//go:embed preflight.sh
-	preflightFunction string
-	//go:embed needs.sh
-	needsScript string
-	//go:embed privatecache.sh
-	privateCache string
-	//go:embed askcache.sh
-	askCache string
-	//go:embed incaches.sh
-	inCaches string
-)
-
-// preflightFunctions define preflight, for scripts that ask what a host lacks.
-var preflightFunctions = standin.Timeout + shell.WithoutComments(privateCache+askCache+inCaches+preflightFunction)
 
 // preflight is the answer of preflight.sh, before anything is sent.
 type preflight struct {
@@ -55,6 +38,9 @@ type preflight struct {
 	notLinux    bool // it has no /proc, and its head reads more than it prints
 	zstd        bool // it has zstd
 	noScratch   bool // the user can't write beside the store
+	noServe     bool // its Nix lacks nix-store --serve; only asked for a copy from a build host
+	leftovers   bool // see leftovers.sh
+	capacity    binarycache.Capacity
 	// caches are the host's substituters that answer, dead the others with the reason.
 	caches, dead []string
 	// cachesAsked is whether the caches answered which missing paths they have: inCaches. They are
@@ -65,11 +51,7 @@ type preflight struct {
 
 // lacks returns those of the paths that the host lacks.
 func (p preflight) lacks(paths []narinfo.NarInfo) []narinfo.NarInfo {
-	missing := map[string]bool{}
-	for _, path := range p.missing {
-		missing[path] = true
-	}
-	return slices.DeleteFunc(slices.Clone(paths), func(info narinfo.NarInfo) bool { return !missing[info.StorePath] })
+	return only(paths, p.missing)
 }
 
 // lacksSignature is the error of a store that would refuse one of these paths from this user.
@@ -100,25 +82,19 @@ func (p preflight) cachesLackAll() bool {
 // ask runs preflight.sh.
 func (t *transfer) ask(ctx context.Context) error {
 	var answer bytes.Buffer
-	text := t.job.protectNeeds() + t.questions(t.paths, t.asksForDirect(t.job)) + preflightFunctions + "preflight\n"
+	inputs := t.questions(t.paths, t.asksForDirect(t.job))
+	inputs["verifies"] = t.job.verifies()
+	inputs["streams"] = t.job.From != nil
+	inputs["run"] = t.job.Run
+	inputs["needs"] = Job{Needs: t.job.Needs}.lines()
+	text := program("ask.sh", inputs)
 	err := t.h.Run(ctx, remote.Script{Doing: "asking the host which paths it needs", Text: text, Output: &answer, Most: mostPaths(t.paths)})
 	if err == nil {
 		t.host, err = parsePreflight(answer.Bytes())
 	}
+	t.leftovers = t.leftovers || t.host.leftovers
+	t.dropStalled()
 	return err
-}
-
-// protectNeeds is a script that protects what steps need from the host's garbage collector; empty if they
-// need nothing.
-func (j Job) protectNeeds() string {
-	if len(j.Needs) == 0 {
-		return ""
-	}
-	var needs []string
-	for _, need := range j.Needs {
-		needs = append(needs, need.Path.String())
-	}
-	return shell.Assign(shell.Vars{"needs": strings.Join(needs, "\n"), "run": j.Run}) + shell.WithoutComments(needsScript)
 }
 
 // mostPaths is how many bytes a host may answer to a question about paths: a few lines about each.
@@ -133,7 +109,7 @@ func mostPaths(paths []narinfo.NarInfo) int64 {
 
 // questions are the variables of preflight.sh. With direct it asks the caches which missing paths they
 // have, if these are few and small.
-func (e Engine) questions(paths []narinfo.NarInfo, direct bool) string {
+func (e Engine) questions(paths []narinfo.NarInfo, direct bool) shell.Vars {
 	few, names, large := 0, []string(nil), []string(nil)
 	if direct {
 		few = directPaths
@@ -144,10 +120,10 @@ func (e Engine) questions(paths []narinfo.NarInfo, direct bool) string {
 			large = append(large, storepath.Hash(p.StorePath))
 		}
 	}
-	return shell.Assign(shell.Vars{
+	return shell.Vars{
 		"paths": strings.Join(names, "\n"), "caches": !e.NoSubstitute,
-		"few": few, "large": strings.Join(large, " "),
-	})
+		"few": few, "large": strings.Join(large, " "), "verifies": false, "streams": false,
+	}
 }
 
 // parsePreflight reads the answer of preflight.sh. An incomplete answer is an error, because it must
@@ -155,6 +131,7 @@ func (e Engine) questions(paths []narinfo.NarInfo, direct bool) string {
 func parsePreflight(output []byte) (preflight, error) {
 	p := preflight{storeFree: -1}
 	complete := false
+	limits := map[string]int64{}
 	lines := bufio.NewScanner(bytes.NewReader(output))
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {
@@ -172,6 +149,15 @@ func parsePreflight(output []byte) (preflight, error) {
 				return preflight{}, fmt.Errorf("reading what the host lacks: %s %q is not a size", name, value)
 			}
 			p.storeFree = blocks << 10
+		case "limit":
+			limit, text, _ := strings.Cut(value, " ")
+			if number, err := strconv.ParseInt(text, 10, 48); err == nil { // anything else is as good as no limit
+				limits[limit] = max(number, 0)
+			}
+		case "no-serve":
+			p.noServe = true
+		case "leftovers":
+			p.leftovers = true
 		case "read-only":
 			p.readOnly = value
 		case "untrusted":
@@ -208,7 +194,24 @@ func parsePreflight(output []byte) (preflight, error) {
 	if !complete {
 		return preflight{}, fmt.Errorf("reading what the host lacks: the answer ends early, after %d bytes", len(output))
 	}
+	p.capacity = capacityOf(limits)
 	return p, nil
+}
+
+// capacityOf interprets the limits that preflight.sh prints.
+func capacityOf(limits map[string]int64) binarycache.Capacity {
+	c := binarycache.Capacity{Connections: limits["http-connections"], Buffer: limits["download-buffer-size"]}
+	if kib, known := limits["free-memory"]; known {
+		c.FreeMemory = max(kib, 1) << 10
+	}
+	jobs, known := limits["max-substitution-jobs"]
+	if !known { // before Nix 2.16
+		jobs, known = limits["max-jobs"]
+	}
+	if known {
+		c.Jobs = max(jobs, 1) // as in Nix
+	}
+	return c
 }
 
 // tooSmall says what there is no room for on a host. It returns nil when there is room, or when

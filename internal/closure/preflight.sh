@@ -1,17 +1,20 @@
 # preflight: prints what this host lacks of a closure and how it can get it, as "NAME VALUE" lines.
-# It writes nothing but a private cache, which it removes. Its variables are
-#   paths        the closure
-#   caches       1 to try the host's substituters
-#   few, large   asks the substituters for the missing paths when these are at most so many and none
-#                of the large ones (hash parts) is among them
+# It writes nothing but a private cache, which it removes.
+# uses: askcache.sh incaches.sh leftovers.sh memory.sh privatecache.sh serves.sh
+# input: paths - the closure
+# input: caches - 1 to try the host's substituters
+# input: few large - asks the substituters for the missing paths when these are at most so many and none
+#   of the large ones (hash parts) is among them
+# input: verifies - 1 to look for leftovers from before the boot
+# input: streams - 1 to find out whether the store can read a stream of archives
 preflight() (
     set -f
     say() { printf '%s %s\n' "$1" "$2"; }
     nix() { command nix --extra-experimental-features nix-command "$@"; }
     private_cache
-    settings='' verb='' deepest='' store_folder=/nix/store/
+    verb='' deepest='' store_folder=/nix/store/
     # Each start of Nix takes time, so this one runs beside the next.
-    [ "$caches" = 0 ] || { nix config show || nix show-config; } >"$scratch/settings" 2>/dev/null &
+    { nix config show || nix show-config; } >"$scratch/settings" 2>/dev/null &
 
     # Finds the file system that the store is on.
     [ -d /proc/self ] || say not-linux yes
@@ -41,7 +44,10 @@ preflight() (
     btrfs,*) case $(lsattr -d /nix/store 2>/dev/null) in *c*' /nix/store') say store-compresses yes ;; esac ;;
     esac
 
-    missing=$(printf '%s\n' "$paths" | xargs nix-store --check-validity --print-invalid) || exit
+    if [ "$verifies" = 1 ] && has_leftovers "$paths"; then say leftovers yes; fi &
+    if [ "$streams" = 1 ] && ! nix_serves; then say no-serve yes; fi &
+    say limit "free-memory $(free_memory)" &
+    missing=$(printf '%s\n' "$paths" | xargs nix-store --check-validity --print-invalid) || { wait && exit 1; }
     for path in $missing; do
         say missing "$path"
         few=$((few - 1)) hash=${path#/nix/store/}
@@ -58,10 +64,8 @@ preflight() (
     command -v nix >/dev/null || say no-nix yes
     ! command -v zstd >/dev/null || say zstd yes
     [ -w /nix/var ] || say no-scratch yes
-    settings() {
-        [ -n "$settings" ] || settings=$(cat "$scratch/settings" 2>/dev/null || nix config show 2>/dev/null || nix show-config 2>/dev/null)
-        printf '%s\n' "$settings" | sed -n "s/^$1 = //p"
-    }
+    settings() { sed -n "s/^$1 = //p" "$scratch/settings"; }
+    sed -En 's/^(max-jobs|max-substitution-jobs|http-connections|download-buffer-size) = /limit \1 /p' "$scratch/settings"
     ping() {
         verb=info
         store=$(nix store info 2>&1) && return

@@ -3,20 +3,18 @@ package closure
 import (
 	"cmp"
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
-
-//go:embed realise.sh
-var realiseScript string
 
 // maxArguments is how many bytes of paths go on the host's command line. Linux allows two million.
 const maxArguments = 1_200_000
@@ -38,12 +36,21 @@ func (t *transfer) serve(ctx context.Context) error {
 	sent, patches := &t.sent, t.newPatcher(ctx)
 	defer patches.report(sent)
 	defer patches.stop()
-	output := &nixOutput{redactor: redact.NewRedactor(t.cache.Token()), waits: t.job.Progress}
-	defer t.meter(ctx, func() counts { return count(t.cache, output, patches) })()
+	output := t.newOutput()
+	output.redactor = redact.NewRedactor(t.cache.Token())
+	defer t.meter(ctx, func(progress string) string {
+		if doing := patches.doing.Load(); doing != nil {
+			return *doing
+		}
+		return progress + ", sent as " + bytesize.Text(t.cache.Counts().WireBytes+patches.wire.Load())
+	})()
 	return t.retry(ctx, func() error {
+		if t.dropped && t.fruitless == attempts-1 { // single paths may get through where a bundle doesn't
+			patches.giveUp("the connection was lost before a patch was complete")
+		}
 		err := t.tunnel.refused
 		if err == nil {
-			err = t.realise(ctx, patches, output)
+			err = t.leavingStalled(func() error { return t.realise(ctx, patches, output) })
 		}
 		if errors.Is(err, errForeignPort) {
 			return whyNot{why: err.Error()}
@@ -65,29 +72,67 @@ func (t *transfer) serve(ctx context.Context) error {
 
 // realise sends the patches, and has the host fetch what it lacks then. output receives what its Nix prints meanwhile.
 func (t *transfer) realise(ctx context.Context, patches *patcher, output *nixOutput) error {
-	h, job := guarded{t.h, t.tunnel.port}, t.job
 	output.own = fmt.Sprintf("http://127.0.0.1:%d/", t.tunnel.port)
-	substituters := append(slices.Clone(t.host.caches), output.own+t.cache.Token().Reveal())
-	config := binarycache.Settings(substituters, []string{t.cache.PublicKey()}, t.tunnel.took)
-	fetch := func(cue func() bool) error {
+	own := []string{output.own + t.cache.Token().Reveal()}
+	limits := t.host.capacity.ForDeployer(t.tunnel.took)
+	run := func(script remote.Script) error {
+		t.cache.Pace(limits, binarycache.Link{RoundTrip: t.tunnel.took, Dropped: t.dropped})
+		return t.runNix(ctx, guarded{t.h, t.tunnel.port}, script, output)
+	}
+
+	// One command has one limit for all caches. A tight one would cost a round trip for each of the deployer's paths, so such a
+	// host fetches from its own caches first, and from the deployer afterwards.
+	fromHere := t.cache.Settings(own, limits)
+	fromAll, apart := fromHere, false
+	if !t.host.cachesLackAll() {
+		shared := t.cacheLimits(t.tunnel.took)
+		fromAll, apart = t.cache.Settings(slices.Concat(t.host.caches, own), shared), shared.Tight()
+	}
+	fetch := func(config string, cue func() bool) error {
 		script := t.fetchScript(config)
 		script.Cue = cue
-		err := runNix(ctx, h, job, script, output)
+		err := run(script)
 		if refused, ok := errors.AsType[*refusal](err); ok {
 			return signatureHint(refused.said)
 		}
 		return err
 	}
 	// The session of the fetch opens during the measurement, so a fast link loses no time by it.
-	if t.link.measuring() {
-		if err := fetch(patches.ruledOut); !errors.Is(err, remote.ErrNotCued) {
+	if !apart && t.link.measuring() {
+		if err := fetch(fromAll, patches.ruledOut); !errors.Is(err, remote.ErrNotCued) {
 			return cmp.Or(err, patches.begin(ctx)) // on a fast link, begin only counts the paths
 		}
 	}
-	if err := patches.send(ctx, h, job, config, output); err != nil {
+	if err := patches.send(ctx, run, t.job, fromAll, output); err != nil {
 		return err
 	}
-	return fetch(nil)
+	if !apart {
+		return fetch(fromAll, nil)
+	}
+	if err := t.fetchFromHostCaches(ctx); !errors.As(err, new(*refusal)) {
+		return err
+	}
+	return fetch(fromHere, nil)
+}
+
+// fetchFromHostCaches has the host fetch what its own caches have. The error is a [*refusal] if it still lacks something.
+func (t *transfer) fetchFromHostCaches(ctx context.Context) error {
+	if t.cachesUsed || len(t.host.caches) == 0 {
+		return t.job.refusal("")
+	}
+	config := binarycache.Settings(t.host.caches, nil, t.cacheLimits(0))
+	err := t.runNix(ctx, t.h, t.fetchScript(config), t.newOutput())
+	t.cachesUsed = errors.As(err, new(*refusal))
+	return err
+}
+
+// cacheLimits are the limits for a command that fetches from caches other than the deployer's.
+func (t *transfer) cacheLimits(roundTrip time.Duration) binarycache.Limits {
+	var sizes []int64
+	for _, p := range t.lacked {
+		sizes = append(sizes, narSize(p))
+	}
+	return t.host.capacity.ForCaches(sizes, roundTrip)
 }
 
 // refusal is the error of a host that did not fetch everything, in its own words.
@@ -107,19 +152,19 @@ func (t *transfer) fetchScript(config string) remote.Script {
 
 // runNix runs a script in which the host's Nix fetches paths. The host reads the script from standard input, so
 // no command line shows its secrets. Its failure is a [*refusal].
-func runNix(ctx context.Context, h Host, job Job, script remote.Script, output *nixOutput) error {
+func (t *transfer) runNix(ctx context.Context, h Host, script remote.Script, output *nixOutput) error {
 	output.begin()
 	redacted := output.redactor.Writer(output)
 	script.Output, script.Most, script.Timeout, script.Attended = redacted, -1, -1, true
-	err := h.Run(ctx, script)
+	err := t.runWatched(ctx, h, script)
 	_ = redacted.Close() // output accepts everything
 	said := output.end()
 	if failed, ok := errors.AsType[*remote.ExitError](err); ok {
-		return job.refusal(said + "\n" + output.redactor.Text(failed.Words))
+		return t.job.refusal(said + "\n" + output.redactor.Text(failed.Words))
 	}
 	return err
 }
 
 func realiseText(job Job, missing, config string) string {
-	return shell.Assign(shell.Vars{"toplevel": job.Toplevel, "roots": job.lines(), "missing": missing, "config": config}) + shell.WithoutComments(privateCache+keepFunctions+realiseScript)
+	return program("realise.sh", shell.Vars{"toplevel": job.Toplevel, "roots": job.lines(), "missing": missing, "config": config})
 }

@@ -1,16 +1,14 @@
-# Has this host fetch $roots, one of which may be the system $toplevel, from the caches that $config names,
-# settings of Nix. $missing are the paths to fetch; when it is empty, the roots lead to all of them.
+# Has this host fetch the closures of some paths from caches.
+# uses: fetch.sh keep.sh privatecache.sh
+# input: roots - these paths
+# input: missing - the paths to fetch; when it is empty, the roots lead to all of them
+# input: config - settings of Nix, which name the caches
 set -f
 private_cache
 use_caches "$config"
 # shellcheck disable=SC2086 # a list of paths
 keep $roots $missing
 
-# Only Nix's messages are of interest, not the paths it prints.
-fetch() {
-    # shellcheck disable=SC2069
-    [ $# = 0 ] || attended nix-store --realise "$@" 2>&1 >/dev/null || killed $?
-}
 # shellcheck disable=SC2046,SC2086 # a list of paths
 fetch $(printf '%s\n' $roots $missing | grep -v '[.]drv$')
 

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"maps"
@@ -16,12 +15,8 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
-
-//go:embed survey.sh
-var surveyScript string
 
 // ErrNotBuilt says that the deployer's store lacks a system.
 var ErrNotBuilt = errors.New("it is not built")
@@ -81,7 +76,9 @@ func (e Engine) Survey(ctx context.Context, h Surveyor, toplevel string) (Survey
 
 func (e Engine) survey(ctx context.Context, h Surveyor, paths []narinfo.NarInfo) (Survey, error) {
 	var answer bytes.Buffer
-	text := shell.Assign(shell.Vars{"against": e.Against}) + e.questions(paths, false) + preflightFunctions + shell.WithoutComments(surveyScript)
+	inputs := e.questions(paths, false)
+	inputs["against"] = e.Against
+	text := program("survey.sh", inputs)
 	if err := h.Run(ctx, remote.Script{Doing: "asking the host what would change", Text: text, Output: &answer, Most: mostPaths(paths)}); err != nil {
 		return Survey{}, err
 	}

@@ -2,7 +2,6 @@ package closure
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"net"
@@ -57,9 +56,6 @@ func (t *tunnel) close() {
 	}
 }
 
-//go:embed ownport.sh
-var ownPortScript string
-
 // foreignStatus is how ownport.sh ends a script. Neither Nix nor a shell uses it.
 const foreignStatus = 96
 
@@ -82,5 +78,5 @@ func (g guarded) Run(ctx context.Context, s remote.Script) error {
 }
 
 func ownPortText(port int, login string) string {
-	return shell.Assign(shell.Vars{"port": fmt.Sprintf("%04X", port), "login": login, "foreign": foreignStatus}) + shell.WithoutComments(ownPortScript)
+	return program("ownport.sh", shell.Vars{"port": fmt.Sprintf("%04X", port), "login": login, "foreign": foreignStatus})
 }

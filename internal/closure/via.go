@@ -60,6 +60,11 @@ func (v *Via) from() CacheURL {
 	return v.From
 }
 
+// isAt reports whether hosts fetch from the cache at this address. v may be nil.
+func (v *Via) isAt(address string) bool {
+	return v != nil && cacheName(v.redactor.Text(v.from().text.Reveal())) == cacheName(address)
+}
+
 // SharesPushPassword reports whether hosts would get a secret of the address for pushes, because they have no other.
 func (v *Via) SharesPushPassword() bool {
 	return v.From.IsZero() && len(v.Push) == 0 && redact.InURL(v.from().text.Reveal())
@@ -84,8 +89,13 @@ func (t *transfer) via(ctx context.Context) error {
 		return giveUp(err)
 	}
 	t.job.Progress(fmt.Sprintf("the host fetches %d paths from %v", t.sent.Missing, v.from()))
+	defer t.meter(ctx, withDetail("from caches"))()
+	output := t.newOutput()
+	output.redactor = v.redactor
 	return t.retry(ctx, func() error {
-		err := runNix(ctx, t.h, t.job, t.fetchScript(v.config(t.host, t.tunnel.took)), &nixOutput{redactor: v.redactor, waits: t.job.Progress})
+		err := t.leavingStalled(func() error {
+			return t.runNix(ctx, t.h, t.fetchScript(v.config(t.host, t.cacheLimits(t.tunnel.took))), output)
+		})
 		if err == nil {
 			t.sent.By, t.sent.FromCaches = byVia, t.sent.Missing
 		} else if ctx.Err() == nil && !errors.As(err, new(*remote.Error)) {
@@ -153,13 +163,13 @@ func (e Engine) pushPath(ctx context.Context, path string, report func(string)) 
 
 // config is the settings of Nix for the one command that fetches the closure. From an untrusted user
 // the host's daemon accepts no other settings than these, and only substituters that it trusts.
-func (v *Via) config(host preflight, took time.Duration) string {
+func (v *Via) config(host preflight, limits binarycache.Limits) string {
 	substituters := append(slices.Clone(host.caches), v.from().text.Reveal())
 	if host.untrusted != "" {
 		return "substituters = " + strings.Join(substituters, " ") + "\nconnect-timeout = 5"
 	}
 	// Nix may remember from before the push that the cache lacks a path.
-	return binarycache.Settings(substituters, v.Keys, took) + "\nnarinfo-cache-negative-ttl = 0"
+	return binarycache.Settings(substituters, v.Keys, limits) + "\nnarinfo-cache-negative-ttl = 0"
 }
 
 // pushProgress reports how far a push is, by Nix's output.

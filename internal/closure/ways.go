@@ -15,28 +15,45 @@ import (
 
 // Copy brings a closure to a host and proves that it is there. The error is an [*remote.Error] when the
 // connection was lost for good.
-func (e Engine) Copy(ctx context.Context, h Host, job Job) (_ Sent, err error) {
-	timeout := cmp.Or(e.Timeout, DefaultTimeout)
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("not done within %v", timeout))
+func (e Engine) Copy(ctx context.Context, h Host, job Job) (Sent, error) {
+	ctx, cancel := e.withTimeout(ctx)
 	defer cancel()
 	t := &transfer{Engine: e, h: h, job: job}
 	defer t.close()
 
-	if b := job.From; b != nil {
-		if t.paths, err = b.contents(ctx, job); err != nil {
-			return Sent{}, err
-		}
-		t.sent = Sent{Paths: len(t.paths), BuildHost: b.Name, Why: b.Relay}
-		err = t.retry(ctx, func() error { return t.take(ctx, t.nothingLeft, t.hostCaches, t.login, t.relay) },
-			func(error) bool { return t.sourceLost && b.Host.Reopen(ctx) == nil })
-		return t.sent, err
+	bring := t.fromDeployer
+	if job.From != nil {
+		bring = t.fromBuildHost
 	}
-	if t.paths, t.others, err = e.closures(ctx, job); err != nil {
-		return Sent{}, err
+	err := bring(ctx)
+	// The connection may have been lost to a power cut.
+	if err == nil && job.verifies() && (t.leftovers || t.dropped) {
+		err = t.verify(ctx)
+	}
+	return t.sent, err
+}
+
+func (e Engine) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	timeout := cmp.Or(e.Timeout, DefaultTimeout)
+	return context.WithTimeoutCause(ctx, timeout, fmt.Errorf("not done within %v", timeout))
+}
+
+func (t *transfer) fromDeployer(ctx context.Context) (err error) {
+	if t.paths, t.others, err = t.closures(ctx, t.job); err != nil {
+		return err
 	}
 	t.sent.Paths = len(t.paths)
-	err = t.take(ctx, t.unasked, t.nothingMissing, t.via, t.direct, t.serve, t.nixCopy)
-	return t.sent, err
+	return t.take(ctx, t.unasked, t.nothingMissing, t.via, t.direct, t.serve, t.nixCopy)
+}
+
+func (t *transfer) fromBuildHost(ctx context.Context) (err error) {
+	b := t.job.From
+	if t.paths, err = b.contents(ctx, t.job); err != nil {
+		return err
+	}
+	t.sent = Sent{Paths: len(t.paths), BuildHost: b.Name, Why: b.Relay}
+	return t.retry(ctx, func() error { return t.take(ctx, t.nothingLeft, t.hostCaches, t.login, t.relay) },
+		func(error) bool { return t.sourceLost && b.Host.Reopen(ctx) == nil })
 }
 
 // transfer is a copy under way.
@@ -47,8 +64,17 @@ type transfer struct {
 	job   Job
 	sent  Sent
 
-	host    preflight
-	missing []narinfo.NarInfo
+	host       preflight
+	missing    []narinfo.NarInfo
+	arrivals   arrivals
+	leftovers  bool     // the host has paths from before its boot; see [Engine.Verify]
+	stalled    []string // the host's caches that the copy has left
+	cachesUsed bool     // the host has fetched all that its own caches have
+
+	// These are set by [transfer.retry].
+	lacked    []narinfo.NarInfo // what the host lacked before this try
+	fruitless int               // how many tries in a row have brought no path
+	dropped   bool              // a connection was lost
 
 	// These are for a copy from the deployer. nothingMissing sets the last three.
 	others []narinfo.NarInfo // see [Engine.closures]
@@ -86,33 +112,16 @@ func (t *transfer) take(ctx context.Context, ways ...way) (err error) {
 			break
 		}
 		if t.sent.Why = cmp.Or(not.why, t.sent.Why); not.note != "" {
-			t.sent.Notes = append(t.sent.Notes, not.note)
-			t.job.Progress(not.note)
+			t.note(not.note)
 		}
 	}
 	return err
 }
 
-// retry calls try again over a new connection if the old one is lost, or if mended, unless nil, says so of the error.
-func (t *transfer) retry(ctx context.Context, try func() error, mended func(error) bool) error {
-	for t.sent.Tries = 1; ; t.sent.Tries++ {
-		err := try()
-		switch {
-		case err == nil || errors.As(err, new(whyNot)) || ctx.Err() != nil || t.sent.Tries == attempts:
-			return err
-		case mended != nil && mended(err):
-			continue
-		case !remote.IsLost(err):
-			return err
-		}
-		t.job.Progress("trying again: " + err.Error())
-		if failed := t.h.Reopen(ctx); failed != nil {
-			return fmt.Errorf("%w; connecting again: %w", err, failed)
-		}
-		if t.tunnel != nil && t.sent.By != byNix { // this way or a later one needs a new port
-			t.tunnel.forward(ctx, t.h)
-		}
-	}
+// note tells the operator something now, and again in the result.
+func (t *transfer) note(text string) {
+	t.sent.Notes = append(t.sent.Notes, text)
+	t.job.Progress(text)
 }
 
 // nothingMissing is the way of a host that has everything: it asks what the host lacks. It opens the tunnel and
@@ -157,6 +166,8 @@ func (t *transfer) nothingMissing(ctx context.Context) (err error) {
 // admit counts what the host lacks, notes its dead substituters, and ends the copy if nothing is missing or the host can't take it.
 func (t *transfer) admit() error {
 	t.sent.Missing, t.sent.MissingBytes = len(t.missing), narBytes(t.missing)
+	t.lacked = t.missing
+	t.arrivals.lacks(t.missing)
 	for _, cache := range t.host.dead {
 		t.sent.Notes = append(t.sent.Notes, "the host did not use a substituter that does not answer: "+cache)
 	}

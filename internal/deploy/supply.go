@@ -49,6 +49,7 @@ type earlyCopy struct {
 	done   chan struct{}
 	copied record.Event
 	ended  record.Ended
+	bootID string // of the host, when the copy began
 }
 
 func (s *supply) buildHost() *closure.BuildHost {
@@ -68,6 +69,7 @@ func (w *Worker) LacksClosure() bool {
 func (w *Worker) CopyAhead(ctx context.Context) func() {
 	ctx, cancel := context.WithCancel(ctx)
 	c, p := &earlyCopy{cancel: cancel, done: make(chan struct{})}, w.Record.Plan()
+	c.bootID = p.Host.BootID
 	w.supply.early = c
 	w.supply.silent.Store(true)
 	return func() {
@@ -112,7 +114,8 @@ func (s *supply) takeEarlyCopy() bool {
 	<-c.done
 	// A host that builds its system lacks that until then.
 	collected := s.Record.Plan().At.After(c.ended.At) && !s.Record.Plan().Host.Valid && !s.Record.Plan().BuildsOnHost
-	if failed := s.Record.Would(c.copied) != nil; failed && !failureCounts || !failed && collected {
+	rebooted := s.Record.Plan().Host.BootID != c.bootID // a power cut may have damaged the copy
+	if failed := s.Record.Would(c.copied) != nil; failed && !failureCounts || !failed && (collected || rebooted) {
 		return false
 	}
 	s.Record.Add(record.Began{Phase: job.Copy, Ahead: true})
@@ -163,20 +166,19 @@ func (s *supply) send(ctx context.Context, p *job.Plan) record.Copied {
 
 // sendOnce sends the closure to the host, or that of the derivation if the host builds. It leaves the record alone.
 func (s *supply) sendOnce(ctx context.Context, p *job.Plan) record.Copied {
-	if !p.Copies() {
-		return record.Copied{Detail: "the closure is already on the host"}
-	}
-	say := func(meter bool) func(string) {
-		return func(text string) {
-			if !s.silent.Load() {
-				s.Log.Say(report.Progress{Phase: report.Copy, Text: text, Meter: meter})
-			}
+	var repaired []string
+	if p.Host.Valid && !p.BuildsOnHost {
+		var err error
+		if repaired, err = s.verify(ctx, p, report.Copy); err != nil {
+			return record.Copied{Failure: s.Fail(ctx, err)}
 		}
 	}
-	order := closure.Job{
-		Run: s.ID, Needs: p.HostNeeds(), Derivations: p.BuildsOnHost, From: s.buildHost(),
-		Meter: say(true), Progress: say(false),
+	if !p.Copies() {
+		return record.Copied{Detail: "the closure is already on the host", Notes: repaired}
 	}
+	order := s.newOrder(p, report.Copy)
+	order.Needs = p.HostNeeds()
+	order.Derivations = p.BuildsOnHost
 	if !p.Host.Valid && p.BuildsOnHost {
 		order.Toplevel = p.Node.DrvPath.String()
 	} else if !p.Host.Valid {
@@ -190,15 +192,12 @@ func (s *supply) sendOnce(ctx context.Context, p *job.Plan) record.Copied {
 	var sent closure.Sent
 	var err error
 	began := time.Now()
-	switch target := s.Session.CopyTarget(); {
-	case s.tools.Copy != nil:
-		sent, err = s.tools.Copy(ctx, p.Node.Name, target, order)
-	case p.Here:
-		sent, err = s.copier(p).Copy(ctx, hereTarget{target, s.Session.Identity.Dir()}, order)
-	default:
-		sent, err = s.copier(p).Copy(ctx, target, order)
+	if s.tools.Copy != nil {
+		sent, err = s.tools.Copy(ctx, p.Node.Name, s.Session.CopyTarget(), order)
+	} else {
+		sent, err = s.copier(p).Copy(ctx, s.target(p), order)
 	}
-	e := record.Copied{Detail: fmt.Sprintf("%v in %.1fs", sent, time.Since(began).Seconds()), Notes: sent.Notes, Failure: s.Fail(ctx, err)}
+	e := record.Copied{Detail: fmt.Sprintf("%v in %.1fs", sent, time.Since(began).Seconds()), Notes: append(repaired, sent.Notes...), Failure: s.Fail(ctx, err)}
 	if local, ok := errors.AsType[*child.Error](err); ok && local.Killed() {
 		e.Failure.Cause.Kind = cause.DeployerMemory
 	}
@@ -210,6 +209,38 @@ func (s *supply) sendOnce(ctx context.Context, p *job.Plan) record.Copied {
 		}
 	}
 	return e
+}
+
+// newOrder returns a job without paths, whose progress belongs to a phase.
+func (s *supply) newOrder(p *job.Plan, phase report.PhaseName) closure.Job {
+	say := func(meter bool) func(string) {
+		return func(text string) {
+			if !s.silent.Load() {
+				s.Log.Say(report.Progress{Phase: phase, Text: text, Meter: meter})
+			}
+		}
+	}
+	return closure.Job{Run: s.ID, From: s.buildHost(), BuiltThere: p.BuildsOnHost || p.Here, Meter: say(true), Progress: say(false)}
+}
+
+// verify repairs what a power cut has damaged of a system that the host already has. A rollback doesn't wait for that: its
+// target was synced to the disk when it was first activated.
+func (s *supply) verify(ctx context.Context, p *job.Plan, phase report.PhaseName) (notes []string, err error) {
+	bringsSystem := !p.Node.NoSystem && p.Goal != job.GoalSecrets && p.ToBoot() != p.Host.Running
+	if !bringsSystem || p.Rollback != nil || s.tools.Copy != nil {
+		return nil, nil
+	}
+	order := s.newOrder(p, phase)
+	order.Toplevel = p.ToBoot()
+	return s.copier(p).Verify(ctx, s.target(p), order)
+}
+
+// target is the node's host as a copy sees it.
+func (s *supply) target(p *job.Plan) closure.Host {
+	if p.Here {
+		return hereTarget{s.Session.CopyTarget(), s.Session.Identity.Dir()}
+	}
+	return s.Session.CopyTarget()
 }
 
 // copier is the run's, with the node's settings.
@@ -247,6 +278,13 @@ func (s *supply) build(ctx context.Context) {
 		err := s.tools.BuildThere.Run(ctx, s.Session, order)
 		lines.Flush()
 		e = record.Built{Detail: "built on the host in " + time.Since(began).Round(time.Second/10).String(), Failure: s.Fail(ctx, err)}
+	}
+	if e.Failure == nil {
+		notes, err := s.verify(ctx, p, report.Build)
+		for _, note := range notes {
+			s.Record.Add(record.Note(note))
+		}
+		e.Failure = s.Fail(ctx, err)
 	}
 	if e.Failure == nil && !p.Node.NoSystem {
 		e.Failure = s.Fail(ctx, s.Session.Retry(ctx, func() (err error) {

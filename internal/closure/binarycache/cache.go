@@ -6,7 +6,6 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -39,11 +38,11 @@ type Cache struct {
 
 	compress    Compression
 	own, shared *Compressors // shared may be nil
+	gate        gate
 
 	wire  atomic.Int64
 	nars  atomic.Int64
 	paths atomic.Int64
-	read  atomic.Int64
 
 	server http.Server
 }
@@ -52,15 +51,13 @@ type Cache struct {
 type Counts struct {
 	// Paths is the number of paths that were sent whole, NARBytes their unpacked size.
 	Paths, NARBytes int64
-	// ReadBytes also counts the paths on their way. It leaves out what has to be sent again.
-	ReadBytes int64
 	// WireBytes is everything written to connections, after compression.
 	WireBytes int64
 }
 
 // Counts returns the present counts.
 func (s *Cache) Counts() Counts {
-	return Counts{Paths: s.paths.Load(), NARBytes: s.nars.Load(), ReadBytes: s.read.Load(), WireBytes: s.wire.Load()}
+	return Counts{Paths: s.paths.Load(), NARBytes: s.nars.Load(), WireBytes: s.wire.Load()}
 }
 
 // priority puts this cache behind every other: Nix asks the lowest number first, and
@@ -163,53 +160,47 @@ func (s *Cache) nar(storePath string, size uint64) http.HandlerFunc {
 		if r.Method == http.MethodHead {
 			return
 		}
-		send := s.stream
-		if size <= smallNar {
-			send = s.whole
-		}
-		var read int64
-		pack := func(w io.Writer) error { return nar.Write(tally{w, &read, &s.read}, s.root+storePath, size) }
-		if err := send(r.Context(), w, pack); err != nil {
-			s.read.Add(-read)
+		unpacked := int64(size) // #nosec G115 -- the size of a path in our store
+		f, err := s.gate.enter(r.Context(), storePath, unpacked)
+		if err != nil {
 			panic(http.ErrAbortHandler)
 		}
-		// #nosec G115 -- the size of what we have just sent
-		s.nars.Add(int64(size))
-		if before.Swap(true) {
-			s.read.Add(-read)
-		} else {
+		send := s.whole
+		if f.isLarge() {
+			send = s.stream
+		}
+		pack := func(w io.Writer) error { return nar.Write(w, s.root+storePath, size) }
+		if err := send(r.Context(), tally{w, &s.gate, f}, pack); err != nil {
+			s.gate.abandon(f)
+			panic(http.ErrAbortHandler)
+		}
+		s.gate.update(func(w *window) { w.finish(f) })
+		if !before.Swap(true) {
+			s.nars.Add(unpacked)
 			s.paths.Add(1)
 		}
 	}
 }
 
-// tally counts the bytes of one path and adds them to a total.
+// tally tells the gate how much of an archive is written.
 type tally struct {
-	io.Writer
-	own   *int64
-	total *atomic.Int64
+	http.ResponseWriter
+	gate   *gate
+	flight *flight
 }
 
 func (t tally) Write(p []byte) (int, error) {
-	n, err := t.Writer.Write(p)
-	*t.own += int64(n)
-	t.total.Add(int64(n))
-	return n, err
+	// Counted first, because the host may confirm the path before the write returns.
+	t.gate.update(func(*window) { t.flight.written += int64(len(p)) })
+	return t.ResponseWriter.Write(p)
 }
-
-// emptyFrame is a complete zstd frame without content (RFC 8878, 3.1.1). Frames can follow
-// each other, so it changes nothing in front of another one.
-var emptyFrame = []byte{0x28, 0xb5, 0x2f, 0xfd, 0x20, 0x00, 0x01, 0x00, 0x00}
 
 // stream compresses a path while it sends it.
 func (s *Cache) stream(ctx context.Context, w http.ResponseWriter, pack func(io.Writer) error) error {
 	if s.compress.Level == 0 {
 		return pack(w)
 	}
-	p, err := take(ctx, s.own.wide, s.shared.orNone().wide, func() error {
-		_, err := w.Write(emptyFrame)
-		return errors.Join(err, http.NewResponseController(w).Flush())
-	})
+	p, err := take(ctx, s.own.wide, s.shared.orNone().wide)
 	if err != nil {
 		return err
 	}
@@ -219,7 +210,7 @@ func (s *Cache) stream(ctx context.Context, w http.ResponseWriter, pack func(io.
 
 // whole compresses a small path and then sends it.
 func (s *Cache) whole(ctx context.Context, w http.ResponseWriter, pack func(io.Writer) error) error {
-	p, err := take(ctx, s.own.narrow, s.shared.orNone().narrow, func() error { return nil })
+	p, err := take(ctx, s.own.narrow, s.shared.orNone().narrow)
 	if err != nil {
 		return err
 	}

@@ -259,13 +259,6 @@ func TestNixTakesNothingFromAnAttacker(t *testing.T) {
 		words  string
 	}{
 		{name: "nobody", taken: true},
-		// What a request gets that waits for an encoder.
-		{name: "empty frames", taken: true, answer: func(_ *Cache, path string, body []byte) []byte {
-			if strings.Contains(path, "/nar/") {
-				return append(append(bytes.Clone(emptyFrame), emptyFrame...), body...)
-			}
-			return body
-		}},
 		{name: "no signature", words: "not signed by any of the keys", answer: func(_ *Cache, path string, body []byte) []byte {
 			return []byte(without(string(body), "Sig:"))
 		}},
@@ -341,7 +334,7 @@ func TestNixTakesNothingFromAnAttacker(t *testing.T) {
 			nix := func(args ...string) (string, error) {
 				cmd := exec.CommandContext(t.Context(), "nix-store", args...)
 				cmd.Env = append(os.Environ(), "NIX_REMOTE=local?root="+host, "HOME="+host, "XDG_CACHE_HOME="+host+"/cache",
-					"NIX_CONFIG="+Settings([]string{fmt.Sprintf("http://127.0.0.1:%d/%s", port, s.Token().Reveal())}, []string{s.PublicKey()}, 0)+"\nbuild-users-group =\ndownload-attempts = 1")
+					"NIX_CONFIG="+Settings([]string{fmt.Sprintf("http://127.0.0.1:%d/%s", port, s.Token().Reveal())}, []string{s.PublicKey()}, Capacity{}.ForDeployer(0))+"\nbuild-users-group =\ndownload-attempts = 1")
 				out, err := cmd.CombinedOutput()
 				return string(out), err
 			}

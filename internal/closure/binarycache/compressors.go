@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/klauspost/compress/zstd"
 )
@@ -55,29 +54,15 @@ func (p *Compressors) orNone() *Compressors {
 	return p
 }
 
-// patience is how often a request that waits for a compressor gets an empty frame. Nix gives up a
-// download that stalls for minutes (stalled-download-timeout), and on a slow connection the wait can be
-// longer.
-const patience = 5 * time.Second
-
-// take waits for a compressor from either stock. Now and then it calls still, and an error of that ends
-// the wait.
-func take(ctx context.Context, own, shared chan *compressor, still func() error) (*compressor, error) {
-	tick := time.NewTicker(patience)
-	defer tick.Stop()
-	for {
-		select {
-		case p := <-own:
-			return p, nil
-		case p := <-shared:
-			return p, nil
-		case <-tick.C:
-			if err := still(); err != nil {
-				return nil, err
-			}
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
+// take waits for a compressor from either stock.
+func take(ctx context.Context, own, shared chan *compressor) (*compressor, error) {
+	select {
+	case p := <-own:
+		return p, nil
+	case p := <-shared:
+		return p, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
 	}
 }
 

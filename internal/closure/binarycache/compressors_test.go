@@ -29,9 +29,9 @@ func TestCopiesSideBySide(t *testing.T) {
 		t.Cleanup(stop)
 		return s, client
 	}
-	// It asks for more than there are compressors and reads nothing of the answers.
+	// It takes all the compressors that it can get, and reads nothing of the answers.
 	deaf, stalled := client()
-	for range sharedCompressors + 3 {
+	for range sharedCompressors + 1 {
 		answer, err := stalled.Get(address(deaf, nartest.Large))
 		if err != nil {
 			t.Fatal(err)
@@ -63,8 +63,8 @@ func TestCopiesSideBySide(t *testing.T) {
 			if n := s.paths.Load(); n != 2 {
 				t.Errorf("%d paths were counted, want 2, each once", n)
 			}
-			if got, want := s.read.Load(), int64(paths[0].NarSize+paths[1].NarSize); got != want {
-				t.Errorf("%d bytes were counted for the progress, want %d", got, want)
+			if got, want := s.nars.Load(), int64(paths[0].NarSize+paths[1].NarSize); got != want {
+				t.Errorf("%d bytes were counted, want %d", got, want)
 			}
 		})
 	}

@@ -3,14 +3,12 @@ package binarycache
 import (
 	"fmt"
 	"strings"
-	"time"
 )
 
 // Settings are the settings of Nix, as in NIX_CONFIG, for one command that fetches a closure
-// from these substituters and also trusts these keys. roundTrip is how long the substituter
-// that needs longest takes to answer.
-func Settings(substituters, keys []string, roundTrip time.Duration) string {
-	return strings.Join([]string{
+// from these substituters and also trusts these keys.
+func Settings(substituters, keys []string, limits Limits) string {
+	settings := []string{
 		"substituters = " + strings.ReplaceAll(strings.Join(substituters, " "), "'", "%27"),
 		"extra-trusted-public-keys = " + strings.Join(keys, " "),
 		"substitute = true",
@@ -18,22 +16,21 @@ func Settings(substituters, keys []string, roundTrip time.Duration) string {
 		"fallback = true",
 		"keep-going = true",
 		"builders =",
-		// Fetching a small path takes little but round trips.
-		"max-jobs = 64",
-		"max-substitution-jobs = 64",
-		fmt.Sprint("http-connections = ", connections(roundTrip)),
+		fmt.Sprint("max-jobs = ", limits.Jobs), // limits the downloads before Nix 2.16
+		fmt.Sprint("max-substitution-jobs = ", limits.Jobs),
+		fmt.Sprint("http-connections = ", limits.Connections),
 		"connect-timeout = 5",
 		// The caller repeats a failed copy as a whole.
 		"download-attempts = 2",
-	}, "\n")
+	}
+	if limits.Buffer > 0 {
+		settings = append(settings, fmt.Sprint("download-buffer-size = ", limits.Buffer))
+	}
+	return strings.Join(settings, "\n")
 }
 
-// maxConnections is how many connections Nix may open.
-const maxConnections = 256
-
-// connections is how many connections Nix may open for a round trip of this length. Each of
-// its hundreds of questions takes a round trip, so slow links need more questions at once.
-// Each open connection costs both ssh processes CPU time, so fast links get fewer.
-func connections(roundTrip time.Duration) int {
-	return min(max(int(roundTrip/time.Millisecond)*3/2, 32), maxConnections)
+// Settings are the [Settings] for a command that has this cache among its substituters. On a slow link an archive can wait
+// long for its turn, so the caller must notice stalls itself.
+func (s *Cache) Settings(substituters []string, limits Limits) string {
+	return Settings(substituters, []string{s.PublicKey()}, limits) + "\nstalled-download-timeout = 3600"
 }

@@ -76,3 +76,9 @@ func (b Bundle) part(at, bytes, window int64) Part {
 	middle := int64(float64(at+bytes/2) / float64(fresh) * float64(old))
 	return Part{Range{at, bytes}, Range{min(max(middle-window/2, 0), old-window), window}}
 }
+
+// Memory is about how much of it a host's zstd needs to apply the bundle's patch: a window, and a part twice.
+func (b Bundle) Memory() int64 {
+	fresh, old := b.Sizes()
+	return min(old, windowSize) + 2*min(fresh, partSize)
+}

@@ -1,0 +1,157 @@
+package closure
+
+import (
+	"path"
+	"sync"
+	"time"
+
+	"github.com/nix-community/go-nix/pkg/narinfo"
+)
+
+const (
+	// stallLimit is how long nothing may move before a copy leaves the source that it waits for.
+	stallLimit = 30 * time.Second
+	// busyLimit takes its place if the host itself may be the reason.
+	busyLimit = 5 * time.Minute
+	// slowToStore is the size from which a host may need long to sync or deduplicate a path that it has unpacked.
+	slowToStore = 50 << 20
+)
+
+// anyCache stands for a source that has stalled without Nix naming it.
+const anyCache = "*"
+
+// arrivals is what a host has reported about the paths that it lacked. It ignores all other paths.
+// Several goroutines may use it.
+type arrivals struct {
+	mu      sync.Mutex
+	paths   map[string]*arrival // by their names in the store
+	moved   time.Time           // when something last happened
+	sampled time.Time           // when the host last listed what it is writing
+}
+
+// arrival is the state of one path.
+type arrival struct {
+	stage   stage
+	since   time.Time
+	source  string // empty for the deployer, which a copy can't leave
+	size    int64
+	written int64
+}
+
+type stage int
+
+const (
+	lacked stage = iota
+	queried
+	fetching
+	stored
+)
+
+// lacks takes the host's answer to what it lacks, which overrules all earlier reports.
+func (a *arrivals) lacks(missing []narinfo.NarInfo) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.paths == nil {
+		a.paths = map[string]*arrival{}
+	}
+	for _, p := range a.paths {
+		p.stage = stored
+	}
+	for _, info := range missing {
+		a.paths[path.Base(info.StorePath)] = &arrival{size: narSize(info)}
+	}
+}
+
+// restart forgets the unfinished paths of the last command.
+func (a *arrivals) restart(now time.Time) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.moved = now
+	for _, p := range a.paths {
+		if p.stage != stored {
+			*p = arrival{size: p.size}
+		}
+	}
+}
+
+// advance notes that a path has reached a stage.
+func (a *arrivals) advance(storePath string, to stage, source string, now time.Time) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.moved = now
+	p := a.paths[path.Base(storePath)]
+	if p == nil {
+		return
+	}
+	*p = arrival{stage: to, since: now, source: source, size: p.size}
+}
+
+// wrote notes how many bytes of a path are on the host's disk.
+func (a *arrivals) wrote(file string, bytes int64, now time.Time) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if p := a.paths[path.Base(file)]; p != nil && p.stage == fetching && bytes != p.written {
+		p.written = bytes
+		a.moved = now
+	}
+}
+
+// endSample notes that the host has listed all that it is writing.
+func (a *arrivals) endSample(now time.Time) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.sampled = now
+}
+
+// counts show how far a copy is.
+type counts struct {
+	paths, allPaths int
+	bytes, allBytes int64 // unpacked; bytes includes what is written of unfinished paths
+	idle            time.Duration
+}
+
+func (a *arrivals) count(now time.Time) counts {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	c := counts{allPaths: len(a.paths), idle: now.Sub(a.moved)}
+	for _, p := range a.paths {
+		c.allBytes += p.size
+		if p.stage == stored {
+			c.paths++
+			c.bytes += p.size
+		} else {
+			c.bytes += min(p.written, p.size)
+		}
+	}
+	return c
+}
+
+// awaited returns the source that the host waits for, unless that is the deployer, and whether it has stalled. Only the
+// host's samples prove a stall: without them, our own connection may be what stands still.
+func (a *arrivals) awaited() (source string, stalled bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	limit := stallLimit
+	fromDeployer := false
+	var last *arrival // a download before a question, and else the latest
+	for _, p := range a.paths {
+		if p.stage == fetching && p.size >= slowToStore && p.written >= p.size/10*9 {
+			limit = busyLimit
+		}
+		switch {
+		case p.stage == lacked || p.stage == stored:
+		case p.source == "":
+			fromDeployer = fromDeployer || p.stage == fetching
+		case last == nil || p.stage > last.stage || p.stage == last.stage && p.since.After(last.since):
+			last = p
+		}
+	}
+	idle := a.sampled.Sub(a.moved)
+	switch {
+	case last != nil && (last.stage == fetching || !fromDeployer):
+		return last.source, idle >= limit
+	case idle >= busyLimit && (last != nil || !fromDeployer):
+		return anyCache, true
+	}
+	return "", false
+}

@@ -1,0 +1,127 @@
+package binarycache
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// These are Nix's defaults for max-substitution-jobs and http-connections. A lower value is the owner's wish.
+	nixJobs        = 16
+	nixConnections = 25
+	// maxJobs is far above Nix's default, because fetching a small path takes little but round trips.
+	maxJobs        = 64
+	maxConnections = 256
+
+	// memoryShare says which part of a host's free memory a copy may take.
+	memoryShare = 5
+	// assumedMemory stands for the free memory of a host that doesn't tell.
+	assumedMemory = 4 << 30
+	// jobCost is the memory of a job that waits, or that fetches a small path.
+	jobCost = 768 << 10
+	// xzWindow is the dictionary of xz's default level, which public caches use.
+	xzWindow = 8 << 20
+	// largeJobCost is about the memory of a job that fetches a large path from such a cache.
+	largeJobCost = 12 << 20
+	// leastBuffer is the download buffer of those versions of Nix that have no setting for it.
+	leastBuffer = 1 << 20
+)
+
+// Capacity is what a host says about its means. A field is 0 if it is unknown or has no limit.
+type Capacity struct {
+	// FreeMemory is in bytes.
+	FreeMemory int64
+	// Jobs, Connections and Buffer are Nix's max-substitution-jobs, http-connections and download-buffer-size.
+	Jobs, Connections, Buffer int64
+}
+
+// Limits bound one command that fetches paths.
+type Limits struct {
+	// Jobs, Connections and Buffer are as in [Capacity]. Buffer is 0 for a Nix that lacks the setting.
+	Jobs, Connections, Buffer int64
+	// Memory is how many bytes the host may use to unpack large archives from a [Cache].
+	Memory int64
+}
+
+// ForDeployer returns the limits for fetching from a [Cache] alone. It paces the large archives itself, so even a small
+// host can ask for many paths at once.
+func (c Capacity) ForDeployer(roundTrip time.Duration) Limits {
+	l := Limits{Connections: connections(roundTrip), Buffer: c.buffer(), Memory: c.budget() / 2}
+	l.Jobs = min(max(c.budget()/2/jobCost, nixJobs), maxJobs)
+	l.Connections = min(l.Connections, l.Jobs*maxConnections/maxJobs)
+	// Nix confirms no path while it waits for a narinfo, so the jobs that we hold back must leave it a connection.
+	l.Jobs = min(l.Jobs, l.Connections-1)
+	return l
+}
+
+// ForCaches returns the limits for fetching paths of these sizes from any cache. Only the number of jobs bounds the memory
+// then, so it allows for the largest paths coming at once.
+func (c Capacity) ForCaches(sizes []int64, roundTrip time.Duration) Limits {
+	l := c.ForDeployer(roundTrip)
+	l.Jobs = min(l.Jobs, c.allowedJobs())
+	if isLowered(c.Connections, nixConnections) {
+		l.Connections = c.Connections
+	}
+	var jobs, used int64
+	for _, size := range slices.Backward(slices.Sorted(slices.Values(sizes))) {
+		used += jobCost + unpackCost(size, xzWindow, l.Buffer)
+		if used > c.budget() {
+			l.Jobs = min(l.Jobs, max(jobs, 1))
+			break
+		}
+		jobs++
+	}
+	return l
+}
+
+// Tight reports whether the limits are below Nix's defaults.
+func (l Limits) Tight() bool { return l.Jobs < nixJobs || l.Connections < nixConnections }
+
+func isLowered(setting, standard int64) bool { return 0 < setting && setting < standard }
+
+// allowedJobs is how many downloads at once the host's owner allows.
+func (c Capacity) allowedJobs() int64 {
+	jobs := int64(maxJobs)
+	if isLowered(c.Jobs, nixJobs) {
+		jobs = c.Jobs
+	}
+	if isLowered(c.Connections, nixConnections) {
+		jobs = min(jobs, c.Connections)
+	}
+	return jobs
+}
+
+// budget is how much memory the downloads may take: a share of what is free, and no more than the owner's limits imply.
+func (c Capacity) budget() int64 {
+	budget := c.Free() / memoryShare
+	if jobs := c.allowedJobs(); jobs < maxJobs {
+		return min(budget, jobs*largeJobCost)
+	}
+	return budget
+}
+
+// Free is the host's free memory, or an ample amount if that is unknown.
+func (c Capacity) Free() int64 {
+	if c.FreeMemory == 0 {
+		return assumedMemory
+	}
+	return c.FreeMemory
+}
+
+// buffer is how much of a download may wait in memory for the disk. Some versions of Nix allow 64 MiB for each.
+func (c Capacity) buffer() int64 {
+	return min(c.Buffer, max(c.budget()/maxJobs/8, leastBuffer))
+}
+
+// unpackCost estimates the memory that Nix needs for an archive: the decompressor's window, the buffer that it empties, and
+// the one that fills meanwhile, which grows by doubling.
+func unpackCost(size, window, buffer int64) int64 {
+	return min(size, window) + min(size, 3*max(buffer, leastBuffer))
+}
+
+// connections is how many connections Nix may open for a round trip of this length. Each of
+// its hundreds of questions takes a round trip, so slow links need more questions at once.
+// Each open connection costs both ssh processes CPU time, so fast links get fewer.
+func connections(roundTrip time.Duration) int64 {
+	return min(max(roundTrip.Milliseconds()*3/2, 32), maxConnections)
+}

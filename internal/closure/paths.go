@@ -1,0 +1,37 @@
+package closure
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/nix-community/go-nix/pkg/narinfo"
+)
+
+func narSize(p narinfo.NarInfo) int64 {
+	return int64(p.NarSize) // #nosec G115 -- parsePathInfo limits the sum
+}
+
+func narBytes(paths []narinfo.NarInfo) (size int64) {
+	for _, p := range paths {
+		size += narSize(p)
+	}
+	return size
+}
+
+// only returns those of the paths that are named.
+func only(paths []narinfo.NarInfo, names []string) []narinfo.NarInfo {
+	named := map[string]bool{}
+	for _, name := range names {
+		named[name] = true
+	}
+	return slices.DeleteFunc(slices.Clone(paths), func(p narinfo.NarInfo) bool { return !named[p.StorePath] })
+}
+
+// pathLines lists paths for a script, one a line.
+func pathLines(paths []narinfo.NarInfo) string {
+	var names []string
+	for _, p := range paths {
+		names = append(names, p.StorePath)
+	}
+	return strings.Join(names, "\n")
+}
