@@ -24,7 +24,7 @@ import (
 func TestBuildHostScripts(t *testing.T) {
 	b := &BuildHost{id: "RUN"}
 	tooltest.CheckScript(t, "build host", b.text("begin"))
-	tooltest.CheckScript(t, "receive", (&transfer{job: Job{From: b}}).text("big", 1))
+	tooltest.CheckScript(t, "receive", (&transfer{job: Job{From: b}}).receiveText(stream{}))
 }
 
 // An offer works once, and the user's own keys outlive it.
@@ -49,8 +49,8 @@ func TestOffer(t *testing.T) {
 	const stay = "restrict,x K deploy-ssh-offer:99999999999:OTHER:C\nssh-ed25519 OWN no newline"
 	keysAfter("mkdir .ssh; printf 'restrict,x K deploy-ssh-offer:1:KILLED:D\n" + stay + "' >.ssh/authorized_keys")
 	keysAfter(b.text("begin"))
-	keysAfter(b.text("offer", "A", "FIRST", requests(nil), "cat"))
-	keys := keysAfter(b.text("offer", "B", "SECOND", requests(nil), "cat"))
+	keysAfter(b.text("offer", "A", "FIRST", requests(nil), "nix-store --serve", "cat"))
+	keys := keysAfter(b.text("offer", "B", "SECOND", requests(nil), "nix-store --serve", "cat"))
 	forced := regexp.MustCompile(`\nrestrict,expiry-time="\d{14}",command="(.*)" FIRST `).FindStringSubmatch(keys)
 	if forced == nil {
 		t.Fatalf("no restricted key in\n%s", keys)
@@ -68,7 +68,7 @@ func TestOffer(t *testing.T) {
 		t.Errorf("after the run:\n%s", keys)
 	}
 	keysAfter("mv .ssh/authorized_keys managed; ln -s ../managed .ssh/authorized_keys;" + b.text("begin"))
-	if out, err := sh(b.text("offer", "A", "FIRST", "", "cat")); err == nil || !strings.Contains(out, "is a link") {
+	if out, err := sh(b.text("offer", "A", "FIRST", "", "nix-store --serve", "cat")); err == nil || !strings.Contains(out, "is a link") {
 		t.Errorf("with a link: %q, %v", out, err)
 	}
 }

@@ -46,7 +46,7 @@ type Engine struct {
 	// Via, if not nil, is a binary cache of the operator's that hosts fetch from. The other ways
 	// are for hosts that can't.
 	Via *Via
-	// NoCheck begins a copy even when the host seems to lack space for it, and skips [Engine.Verify].
+	// NoCheck begins a copy even when the host seems to lack space for it.
 	NoCheck bool
 	// Delta says when paths travel as patches, which Packer makes. Without a Packer none does.
 	Delta  nodemap.Delta

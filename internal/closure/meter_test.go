@@ -10,18 +10,18 @@ import (
 )
 
 func TestProgressText(t *testing.T) {
-	sent := Sent{Missing: 20, MissingBytes: 100_000_000}
 	for _, tt := range []struct {
-		counts counts
-		want   string
+		counts        counts
+		rate          float64
+		awaited, want string
 	}{
-		{counts{}, "0 B of 100.0 MB, 0 B/s, 0 of 20 paths, sent as 0 B"},
-		{counts{here: 10, nars: 50_000_000, wire: 20_000_000}, "50.0 MB of 100.0 MB, 25.0 MB/s, 2s left, 10 of 20 paths, sent as 20.0 MB"},
-		{counts{here: 2, caches: 12, nars: 1_000_000, wire: 1_000_000},
-			"1.0 MB of 100.0 MB, 500.0 kB/s, 1s left, 14 of 20 paths, sent as 1.0 MB, 12 paths from the host's own caches"},
-		{counts{caches: 25}, "0 B of 100.0 MB, 0 B/s, 20 of 20 paths, sent as 0 B, 25 paths from the host's own caches"},
+		{counts{}, 0, "", "0 B of 100.0 MB, 0 B/s, 0 of 20 paths"},
+		{counts{paths: 10, bytes: 50e6}, 25e6, "https://c", "50.0 MB of 100.0 MB, 25.0 MB/s, 2s left, 10 of 20 paths"},
+		{counts{paths: 19, bytes: 99e6, idle: 12 * time.Second}, 25e6, "", "99.0 MB of 100.0 MB, nothing has arrived for 10s, 19 of 20 paths"},
+		{counts{idle: 25 * time.Second}, 0, "https://c", "0 B of 100.0 MB, nothing has arrived for 20s from https://c, 0 of 20 paths"},
 	} {
-		if diff := cmp.Diff(tt.want, progressText(tt.counts, sent, 2*time.Second)); diff != "" {
+		tt.counts.allPaths, tt.counts.allBytes = 20, 100e6
+		if diff := cmp.Diff(tt.want, progressText(tt.counts, tt.rate, tt.awaited)); diff != "" {
 			t.Errorf("(-want +got):\n%s", diff)
 		}
 	}
@@ -35,6 +35,10 @@ don't know how to build these paths:
 copying path '/nix/store/11111111111111111111111111111111-small' from 'http://127.0.0.1:4711/TOKEN'...
 copying path '/nix/store/22222222222222222222222222222222-large' from 'https://cache.nixos.org'...
 copying path '/nix/store/33333333333333333333333333333333-other' from 'http://127.0.0.1:47110'...
+substitution of path '/nix/store/11111111111111111111111111111111-small' succeeded
+writing 30 /nix/store/22222222222222222222222222222222-large
+writing 50 /nix/store/44444444444444444444444444444444-unknown
+sampled
 waiting for lock on '/nix/store/33333333333333333333333333333333-other'
 error: derivation '/nix/store/x.drv' does not have wanted outputs 'deploy-ssh-fetches'
 error: some substitutes failed
@@ -42,6 +46,7 @@ and no more`
 	for _, size := range []int{1, 7, len(said)} {
 		var waits []string
 		h := &nixOutput{own: "http://127.0.0.1:4711/", redactor: redact.Redactor{}, waits: func(text string) { waits = append(waits, text) }}
+		h.arrivals = lacking(100, "11111111111111111111111111111111-small", "22222222222222222222222222222222-large")
 		h.begin()
 		for text := said; text != ""; {
 			n := min(size, len(text))
@@ -51,8 +56,11 @@ and no more`
 		if got := h.end(); got != "error: some substitutes failed\nand no more" {
 			t.Errorf("kept %q", got)
 		}
-		if got := h.caches.Load(); got != 2 {
-			t.Errorf("%d paths from other caches, want 2", got)
+		if got := h.arrivals.count(time.Now()); got.paths != 1 || got.bytes != 130 {
+			t.Errorf("counted %+v, want one path and a part of another", got)
+		}
+		if source, _ := h.arrivals.awaited(); source != "https://cache.nixos.org" {
+			t.Errorf("the host waits for %q", source)
 		}
 		want := []string{"the host's store is waiting for lock on '/nix/store/33333333333333333333333333333333-other'"}
 		if diff := cmp.Diff(want, waits); diff != "" {

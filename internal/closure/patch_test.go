@@ -70,7 +70,7 @@ func TestFates(t *testing.T) {
 	} {
 		p := &patcher{Patches: Patches{Whole: map[string]int{}}}
 		bundle := &packing{Bundle: delta.Bundle{{New: narinfo.NarInfo{StorePath: a, NarSize: 50}}, {New: narinfo.NarInfo{StorePath: b, NarSize: 50}}}, patch: delta.Patch{Whole: 20}}
-		output := &nixOutput{watch: p.fates.read}
+		output := &nixOutput{arrivals: &arrivals{}, watch: p.fates.read}
 		for _, said := range tt.commands {
 			p.fates.expect([]*packing{bundle})
 			output.begin()

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/nix-community/go-nix/pkg/narinfo"
 	"github.com/nix-community/go-nix/pkg/narinfo/signature"
 )
@@ -25,6 +27,9 @@ func TestParsePreflight(t *testing.T) {
 				trustedKeys: []string{"k-1", "k-2"}, noNix: true, caches: []string{"https://a"}, dead: []string{"https://xxxxx@b/x: error: no"}}},
 		{name: "a cache has some", text: "missing " + somePath + "\ncache https://a\ncaches-asked yes\nin-cache " + somePath + "\npreflight complete\n",
 			want: preflight{missing: []string{somePath}, storeFree: -1, caches: []string{"https://a"}, cachesAsked: true, inCaches: []string{somePath}}},
+		{name: "limits", text: "limit free-memory 2\nlimit max-jobs 8\nlimit max-substitution-jobs 0\nlimit http-connections 3\nlimit download-buffer-size 9\npreflight complete\n",
+			want: preflight{storeFree: -1, capacity: binarycache.Capacity{FreeMemory: 2048, Jobs: 1, Connections: 3, Buffer: 9}}},
+		{name: "an old Nix, and unknown memory", text: "limit free-memory \nlimit max-jobs 8\npreflight complete\n", want: preflight{storeFree: -1, capacity: binarycache.Capacity{Jobs: 8}}},
 		{name: "slow caches", text: "cache https://a\ncaches-slow yes\npreflight complete\n", want: preflight{storeFree: -1, caches: []string{"https://a"}}},
 		{name: "no path in a cache", text: "in-cache x\npreflight complete\n", err: "x"},
 		{name: "cut short", text: "missing " + somePath + "\n", err: "ends early"},

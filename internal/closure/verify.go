@@ -33,9 +33,6 @@ func (e Engine) Verify(ctx context.Context, h Host, job Job) (notes []string, er
 func (j Job) verifies() bool { return !j.Derivations && len(j.inputs) == 0 }
 
 func (t *transfer) verify(ctx context.Context) error {
-	if t.NoCheck {
-		return nil
-	}
 	damaged, err := t.findDamaged(ctx)
 	if err != nil || len(damaged) == 0 {
 		return err
@@ -54,7 +51,7 @@ func (t *transfer) verify(ctx context.Context) error {
 		}
 	}
 	return errors.Join(fmt.Errorf("the host's store has damaged files that could not be repaired: %s "+
-		"(run nix-store --verify --check-contents --repair there as root, or add --no-check to use them as they are)", describePaths(damaged)), failures)
+		"(run nix-store --verify --check-contents --repair there as root, and deploy again)", describePaths(damaged)), failures)
 }
 
 // describePaths names the first few of some paths.

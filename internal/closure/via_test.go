@@ -314,7 +314,7 @@ func TestVia(t *testing.T) {
 func TestViaForAnUntrustedUser(t *testing.T) {
 	v := via(t, "https://c")
 	v.Keys = []string{"k-1:AAAA"}
-	if got, want := v.config(preflight{untrusted: "joe", caches: []string{"https://own"}}, 0), "substituters = https://own https://c\nconnect-timeout = 5"; got != want {
+	if got, want := v.config(preflight{untrusted: "joe", caches: []string{"https://own"}}, binarycache.Limits{}), "substituters = https://own https://c\nconnect-timeout = 5"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

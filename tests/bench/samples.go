@@ -100,20 +100,24 @@ func (b *bench) table(w io.Writer, link, name string) {
 	slices.SortStableFunc(order, func(a, b string) int {
 		return cmp.Compare(strings.Index(a, "deploy-ssh")*-1, strings.Index(b, "deploy-ssh")*-1)
 	})
-	fmt.Fprintf(w, "### %s, %d paths of %d MiB, %s\n\nNAR bytes of the closure: %d. Load of the machine: up to %.1f.\n\n", link, b.paths, b.mib, name, nar, load)
-	fmt.Fprintln(w, "| way | seconds | deploy-ssh takes | bytes sent | of the NAR bytes | CPU deployer | CPU host | peak memory | runs |\n|---|---|---|---|---|---|---|---|---|")
+	fmt.Fprintf(w, "### %s, %s\n\nNAR bytes of the closure: %d. Load of the machine: up to %.1f.\n\n", link, name, nar, load)
+	fmt.Fprintln(w, "| way | seconds | deploy-ssh takes | bytes sent | of the NAR bytes | CPU deployer | CPU host | peak memory | Nix on the host | runs |\n|---|---|---|---|---|---|---|---|---|---|")
 	for _, name := range order {
 		s := trial.Median(byWay[name])
 		if s.Failed != "" {
-			fmt.Fprintf(w, "| %s | %s | | | | | | | %d |\n", name, s.Failed, len(byWay[name]))
+			fmt.Fprintf(w, "| %s | %s | | | | | | | | %d |\n", name, s.Failed, len(byWay[name]))
 			continue
+		}
+		onHost := "—"
+		if s.HostPeak > 0 {
+			onHost = fmt.Sprintf("%d MB", s.HostPeak/1e6)
 		}
 		ratio := "—"
 		if ours.Seconds > 0 {
 			ratio = fmt.Sprintf("%.2f", ours.Seconds/s.Seconds)
 		}
-		fmt.Fprintf(w, "| %s | %.2f | %s | %d | %.3f | %.1f s | %.1f s | %d MiB | %d |\n",
-			name, s.Seconds, ratio, s.Wire, float64(s.Wire)/float64(nar), s.DeployerCPU, s.HostCPU, s.Peak>>20, len(byWay[name]))
+		fmt.Fprintf(w, "| %s | %.2f | %s | %d | %.3f | %.1f s | %.1f s | %d MiB | %s | %d |\n",
+			name, s.Seconds, ratio, s.Wire, float64(s.Wire)/float64(nar), s.DeployerCPU, s.HostCPU, s.Peak>>20, onHost, len(byWay[name]))
 	}
 	fmt.Fprintln(w)
 }

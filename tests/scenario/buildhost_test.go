@@ -35,6 +35,8 @@ const buildHostFlake = `{
     in {
       first = toplevels.mkToplevel { name = "first"; };
       one = fleet "one" { };
+      three = fleet "three" { };
+      four = fleet "four" { };
       two = fleet "two" { buildOnTarget = true; };
     };
 }`
@@ -92,4 +94,13 @@ nix-store --init && systemd-run -q --unit=nix-daemon nix-daemon`)
 	}
 
 	w.deploy(t, "two", "", "--on board").want(t, "board", verdict.Switched)
+
+	// The build host, and then the host too, get a Nix without --serve.
+	w.sh(t, big, withoutServe+"echo "+big.HostKey+" >/etc/ssh/ssh_host_rsa_key.pub")
+	pushed(w.deploy(t, "three", "", "--on web1 --goal push"), "build host")
+	w.sh(t, w.web1, withoutServe)
+	pushed(w.deploy(t, "four", "", "--on web1 --goal push --build-host-relay"), "relay")
+
+	w.cutPower(t, "truncate -s 0 /nix/store/*-four/noise")
+	w.repaired(t, w.deploy(t, "four", "", "--on web1 --goal push"))
 }

@@ -216,8 +216,8 @@ sed -i '1s/sh/bash/' /usr/bin/nix-store; chmod +x /usr/bin/nix-store`)
 			w.sh(t, w.rig.Deployer, `f=$(find $(nix-store -qR `+path+`) -type f -size +400k | head -n 1) && chmod u+w "$f" && `+damage)
 			o := push(t, n, "")
 			o.want(t, "web1", verdict.CopyFailed, "error:")
-			if c := o.copied(); c == nil || c.Tries != 3 {
-				t.Errorf("counted %+v, want 3 tries", c)
+			if c := o.copied(); c == nil || c.Tries < 3 || c.Tries > 5 {
+				t.Errorf("counted %+v, want 3 tries after the last one that brought a path", c)
 			}
 			if strings.Contains(o.Stdout+o.Stderr, "127.0.0.1:") {
 				t.Errorf("the cache's address is in the output:\n%s%s", o.Stdout, o.Stderr)

@@ -25,6 +25,7 @@ type Result struct {
 	DeployerCPU float64 // seconds, of all processes
 	HostCPU     float64
 	Peak        int64   // bytes, of the deployer's program itself
+	HostPeak    int64   // bytes of private memory of Nix on the host; 0 if not measured
 	Load        float64 // of the machine, before
 	Failed      string  // why there is nothing of this; empty when there is
 }
@@ -39,6 +40,7 @@ func Median(all []Result) Result {
 	m := good[len(good)/2]
 	for _, s := range good {
 		m.Peak = max(m.Peak, s.Peak)
+		m.HostPeak = max(m.HostPeak, s.HostPeak)
 	}
 	return m
 }
@@ -80,6 +82,8 @@ func Copy(ctx context.Context, r *rig.Rig, relay *rig.Relay, w Way, toplevel str
 			return s, err
 		}
 		env += fmt.Sprintf("DEPLOY_SSH_NODES='{\"nodes\":{\"web1\":{\"options\":[\"Port=%d\",\"StrictHostKeyChecking=no\"]}}}'; export DEPLOY_SSH_NODES\n", relay.Port)
+	case w.connects:
+		env += fmt.Sprintf("export NIX_SSHOPTS='%s -o HostName=127.0.0.1'\n", strings.TrimPrefix(ssh, "ssh "))
 	default:
 		compression := "no"
 		if w.compressed {

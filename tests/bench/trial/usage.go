@@ -34,11 +34,20 @@ var peakScript string
 // WatchMemory samples the memory of Nix and zstd on a host until the caller calls stop,
 // which returns the most bytes that one such process had.
 func WatchMemory(ctx context.Context, h *rig.Host) (stop func() (int64, error)) {
+	return watch(ctx, h, "largest")
+}
+
+// WatchPrivateMemory is like [WatchMemory], but adds up all such processes, and leaves out their programs and libraries.
+func WatchPrivateMemory(ctx context.Context, h *rig.Host) (stop func() (int64, error)) {
+	return watch(ctx, h, "private")
+}
+
+func watch(ctx context.Context, h *rig.Host, kind string) (stop func() (int64, error)) {
 	input, end := io.Pipe()
 	var out bytes.Buffer
 	done := make(chan error, 1)
 	go func() {
-		result, err := h.Run(ctx, rig.Cmd{Args: []string{"perl", "-e", peakScript}, Stdin: input, Stdout: &out})
+		result, err := h.Run(ctx, rig.Cmd{Args: []string{"perl", "-e", peakScript, kind}, Stdin: input, Stdout: &out})
 		if err == nil && result.Code != 0 {
 			err = errors.New(result.Stderr)
 		}

@@ -14,6 +14,8 @@ type Way struct {
 	ours bool
 	// onHost is set when the host runs the command, and fetches from $cache.
 	onHost bool
+	// connects is set when Nix opens its own connections.
+	connects bool
 }
 
 // Ours is deploy-ssh with some flags.
@@ -25,6 +27,25 @@ func Ours(name, flags string) Way {
 func NixCopy(name, scheme string, compressed bool) Way {
 	command := "nix --extra-experimental-features nix-command copy --no-check-sigs --to " + scheme + "://root@" + Host + " $toplevel"
 	return Way{Name: name, command: command, compressed: compressed}
+}
+
+// OtherProgram is where the deployer has a second build of deploy-ssh.
+const OtherProgram = "/root/other-deploy-ssh"
+
+// Other is that build, with its defaults.
+func Other(name string) Way {
+	return Way{Name: name, ours: true, command: OtherProgram + " .#pushed --goal push --json"}
+}
+
+// NixCopyLoop repeats nix copy over new connections until it succeeds.
+func NixCopyLoop(name string) Way {
+	return Way{Name: name, connects: true, command: `sh -c "until ` + NixCopy(name, "ssh-ng", false).command + `; do :; done"`}
+}
+
+// With adds flags to the command.
+func (w Way) With(flags string) Way {
+	w.command += " " + flags
+	return w
 }
 
 // CopyClosure is nix-copy-closure over a connection that is already open.

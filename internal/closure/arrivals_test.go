@@ -1,0 +1,116 @@
+package closure
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/nix-community/go-nix/pkg/narinfo"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+)
+
+func pathsOf(size uint64, names ...string) (paths []narinfo.NarInfo) {
+	for _, name := range names {
+		paths = append(paths, narinfo.NarInfo{StorePath: "/nix/store/" + name, NarSize: size})
+	}
+	return paths
+}
+
+func lacking(size uint64, names ...string) *arrivals {
+	a := &arrivals{}
+	a.lacks(pathsOf(size, names...))
+	return a
+}
+
+// scriptedHost answers each script with a function.
+type scriptedHost struct {
+	Host
+	run func(context.Context, remote.Script) error
+}
+
+func (h scriptedHost) Run(ctx context.Context, s remote.Script) error { return h.run(ctx, s) }
+func (scriptedHost) Reopen(context.Context) error                     { return nil }
+
+func TestOnlyAStalledCacheIsLeft(t *testing.T) {
+	const (
+		fromCache = "copying path '/nix/store/a' from 'https://one'...\n"
+		fromHere  = "copying path '/nix/store/b' from 'http://127.0.0.1:1/x'...\n"
+		question  = "querying info about '/nix/store/a' on 'https://two'...\n"
+	)
+	both := []string{"https://u:p@one/?priority=1", "https://two"}
+	for _, tt := range []struct {
+		name, said, lock string
+		written, growth  int
+		frozen           bool
+		lasts            time.Duration
+		kept             []string
+	}{
+		{name: "a slow download", said: fromCache, growth: 1, lasts: time.Hour, kept: both},
+		{name: "a pause", said: fromCache, lasts: 20 * time.Second, kept: both},
+		{name: "our connection stands still", said: fromCache, frozen: true, lasts: time.Hour, kept: both},
+		{name: "another process has the lock", said: fromCache, lock: "nix", lasts: time.Hour, kept: both},
+		{name: "the host syncs a large path", said: fromCache, written: 99e6, lasts: 4 * time.Minute, kept: both},
+		{name: "the deployer is slow", said: fromHere, lasts: time.Hour, kept: both},
+		{name: "a cached path waits for the deployer's", said: question + fromHere, lasts: 4 * time.Minute, kept: both},
+		{name: "a download stalls", said: fromCache + fromHere, written: 1e6, lasts: time.Minute, kept: both[1:]},
+		{name: "it stalls at the end", said: fromCache, written: 99e6, lasts: time.Hour, kept: both[1:]},
+		{name: "a question gets no answer", said: question, lasts: time.Minute, kept: both[:1]},
+		{name: "Nix never begins", lasts: time.Hour},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := &transfer{host: preflight{caches: slices.Clone(both)}, job: Job{Progress: func(string) {}}}
+				c.arrivals.lacks(pathsOf(100e6, "a", "b"))
+				c.h = scriptedHost{run: func(ctx context.Context, s remote.Script) error {
+					if !s.Attended || len(c.stalled) > 0 {
+						fmt.Fprint(s.Output, tt.lock)
+						return nil
+					}
+					fmt.Fprint(s.Output, tt.said)
+					for i := 0; i < int(tt.lasts.Seconds()) && ctx.Err() == nil; i++ {
+						time.Sleep(time.Second)
+						if !tt.frozen {
+							fmt.Fprintf(s.Output, "writing %d /nix/store/a\nsampled\n", tt.written+i*tt.growth)
+						}
+					}
+					return ctx.Err()
+				}}
+				output := c.newOutput()
+				output.own = "http://127.0.0.1:1/"
+				err := c.leavingStalled(func() error { return c.runNix(t.Context(), c.h, remote.Script{}, output) })
+				if err != nil || !slices.Equal(c.host.caches, tt.kept) {
+					t.Errorf("kept %q, want %q; error %v", c.host.caches, tt.kept, err)
+				}
+			})
+		})
+	}
+}
+
+func TestRetriesLastWhilePathsArrive(t *testing.T) {
+	// Each try loses its connection, and + brings a path before that. The try after the last one succeeds.
+	for tries, succeeds := range map[string]bool{"--": true, "---": false, "++++++": true, "--+--+--": true, "++---": false} {
+		left := pathsOf(1, strings.Fields("a b c d e f g")...)
+		c := &transfer{lacked: left, job: Job{Progress: func(string) {}}}
+		c.h = scriptedHost{run: func(_ context.Context, s remote.Script) error {
+			_, err := fmt.Fprint(s.Output, pathLines(left))
+			return err
+		}}
+		err := c.retry(t.Context(), func() error {
+			if c.sent.Tries > len(tries) {
+				return nil
+			}
+			if tries[c.sent.Tries-1] == '+' {
+				left = left[1:]
+			}
+			return &remote.Error{Kind: remote.Lost}
+		}, nil)
+		if (err == nil) != succeeds || c.sent.Tries < len(tries) {
+			t.Errorf("%s: error %v after %d tries", tries, err, c.sent.Tries)
+		}
+	}
+}

@@ -1,0 +1,165 @@
+package scenario_test
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/tests/bench/trial"
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/bulk"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
+)
+
+// withoutServe gives a host a nix-store that refuses --serve, and also --repair-path while /root/no-repair exists.
+const withoutServe = `mv /usr/bin/nix-store /usr/bin/nix-store.whole && cat >/usr/bin/nix-store <<'END'
+#!/bin/bash
+if [ "$1" = --serve ] || [ "$1" = --repair-path -a -e /root/no-repair ]; then echo "error: unknown flag '$1'" >&2; exit 1; fi
+exec -a nix-store nix-store.whole "$@"
+END
+chmod +x /usr/bin/nix-store
+`
+
+// Copies to a small host, over a poor link, from a poor cache and after a power cut.
+//
+//test:slow
+func TestCopyHardships(t *testing.T) {
+	t.Parallel()
+	w := copyWorld(t, "trixie")
+	for _, tt := range []identityTest{
+		{"a link that keeps dropping", linkKeepsDropping},
+		{"a small host", smallHost},
+		{"a cache that stalls", cacheStalls},
+		{"a power cut", powerCutAfterCopy},
+	} {
+		t.Run(tt.name, func(t *testing.T) { tt.test(t, w) })
+	}
+}
+
+// blobs makes a closure the one that the map pushed brings to web1.
+func (w *identities) blobs(t *testing.T, b bulk.Blobs) string {
+	t.Helper()
+	toplevel, err := b.Build(t.Context(), w.rig.Deployer)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.write(t, w.rig.Deployer, rigworld.Flake+"/pushed", toplevel, 0o644)
+	return toplevel
+}
+
+// configureNix adds settings to web1's Nix until the test ends.
+func (w *identities) configureNix(t *testing.T, settings string) {
+	meanwhile(t, w, w.web1, "cp /etc/nix/nix.conf /root/nix.conf; echo '"+settings+"' >>/etc/nix/nix.conf", "cp /root/nix.conf /etc/nix/nix.conf")
+}
+
+func linkKeepsDropping(t *testing.T, w *identities) {
+	w.blobs(t, bulk.Blobs{Name: "dropped", Paths: 24, Unique: 500_000, Times: 1})
+	relay, err := w.rig.Relay(t.Context(), w.web1, 22, rig.LinkSpec{BytesPerSecond: 2_000_000})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer relay.Close()
+	ctx, ended := context.WithCancel(t.Context())
+	var cutting sync.WaitGroup
+	cutting.Go(func() {
+		for range 4 {
+			untilSent(ctx, relay, 2_800_000)
+			relay.Cut(false)
+		}
+	})
+	o := w.deploy(t, "pushed", relayed(relay), "--goal push")
+	ended()
+	cutting.Wait()
+	o.want(t, "web1", verdict.Staged)
+	if c := o.byCache(t); c.Tries < 5 || c.NarBytes != c.MissingBytes || relay.Sent() > 20e6 {
+		t.Errorf("counted %+v and %d bytes on the link, want five tries that repeat little", c, relay.Sent())
+	}
+}
+
+func smallHost(t *testing.T, w *identities) {
+	w.blobs(t, bulk.Blobs{Name: "large", Paths: 24, Unique: 200_000, Times: 25})
+	w.configureNix(t, "max-substitution-jobs = 1")
+	relay, err := w.rig.Relay(t.Context(), w.web1, 22, rig.LinkSpec{BytesPerSecond: 2_500_000})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer relay.Close()
+	stop := trial.WatchPrivateMemory(t.Context(), w.web1)
+	o := w.deploy(t, "pushed", relayed(relay), "--goal push")
+	if peak, err := stop(); err != nil || peak == 0 || peak > 40e6 {
+		t.Errorf("the host's Nix took %d bytes: %v", peak, err)
+	}
+	o.want(t, "web1", verdict.Staged)
+}
+
+// The first cache stops in the middle of a path. The second one has that path too, but lacks the toplevel.
+func cacheStalls(t *testing.T, w *identities) {
+	toplevel := w.blobs(t, bulk.Blobs{Name: "cached", Paths: 1, Unique: 3_000_000, Times: 1})
+	if err := trial.Transplant(t.Context(), w.rig, toplevel); err != nil {
+		t.Fatal(err)
+	}
+	w.write(t, w.web1, "/root/nginx.conf", `pid /run/cache.pid; events {} http { access_log off; root /srv/cache;
+server { listen 127.0.0.1:8000; limit_rate_after 1m; limit_rate 1; } server { listen 127.0.0.1:8001; } }`, 0o644)
+	w.sh(t, w.web1, "nix copy --to 'file:///srv/cache?compression=none' /nix/store/*-blob-cached; nix-collect-garbage; nginx -c /root/nginx.conf")
+	w.configureNix(t, "max-substitution-jobs = 2\nsubstituters = http://me:hunter2@127.0.0.1:8000?trusted=1&priority=1 http://127.0.0.1:8001?trusted=1&priority=2")
+	o := w.deploy(t, "pushed", "", "--goal push --copy-timeout 3m")
+	o.want(t, "web1", verdict.Staged)
+	o.noted(t, "web1", "http://127.0.0.1:8000 stopped sending")
+	if c := o.byCache(t); c.FromCaches != 1 || c.FromHere != 1 {
+		t.Errorf("counted %+v, want one path from the second cache and one from here", c)
+	}
+	if !o.told("1.0 MB of 3.0 MB, nothing has arrived for") || strings.Contains(o.Stdout, "hunter2") {
+		t.Errorf("want progress that shows the stall, and no password:\n%s", o.Stdout)
+	}
+}
+
+// cutPower damages web1's store with a script, and reboots it.
+func (w *identities) cutPower(t *testing.T, damage string) {
+	t.Helper()
+	w.sh(t, w.web1, damage)
+	if err := w.web1.Reboot(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// repaired checks that a push has left an intact closure, and has said that it repaired something.
+func (w *identities) repaired(t *testing.T, o outcome) {
+	t.Helper()
+	if result := o.results["web1"]; !result.Verdict.Good() {
+		t.Fatalf("%s: %s", result.Verdict, result.Reason)
+	}
+	o.noted(t, "web1", "repaired damaged files")
+	w.sh(t, w.web1, "nix-store --verify-path $(nix-store -qR "+o.results["web1"].Toplevel+")")
+}
+
+func powerCutAfterCopy(t *testing.T, w *identities) {
+	toplevels := map[string]string{}
+	for _, name := range []string{"little.0", "new.0", "new.1", "newkernel"} {
+		o := w.deploy(t, name, "", "--goal push")
+		o.want(t, "web1", verdict.Staged)
+		toplevels[name] = o.results["web1"].Toplevel
+	}
+	// Three of the copies had not reached their toplevels.
+	w.cutPower(t, `for top in `+toplevels["little.0"]+" "+toplevels["new.0"]+" "+toplevels["new.1"]+`; do
+	touch $top/etc/damage && nix-store --delete $top
+done
+truncate -s 0 `+toplevels["newkernel"]+"/kernel")
+
+	o := w.deploy(t, "little.0", "", "--goal push")
+	w.repaired(t, o)
+	o.direct(t)
+	w.repaired(t, w.deploy(t, "new.0", "", "--goal push"))
+	w.repaired(t, w.deploy(t, "new.1", "", "--goal push --build-on-target"))
+
+	w.sh(t, w.web1, withoutServe+"touch /root/no-repair")
+	w.deploy(t, "newkernel", "", "--goal boot").want(t, "web1", verdict.CopyFailed, "could not be repaired", "linux-6.13.2")
+	w.sh(t, w.web1, "test -s /nix/var/nix/profiles/system/kernel && rm /root/no-repair")
+	w.repaired(t, w.deploy(t, "newkernel", "", "--goal boot"))
+
+	t.Run("patches without --serve", func(t *testing.T) {
+		w.runVersionZero(t)
+		w.pushPatches(t, "").patched(t, w)
+	})
+}
