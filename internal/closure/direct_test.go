@@ -64,7 +64,7 @@ func TestQuestions(t *testing.T) {
 	for direct, want := range map[bool]string{
 		false: "few='0'\nlarge=''\n", true: fmt.Sprintf("few='%d'\nlarge='%s'\n", directPaths, strings.Repeat("b", 32)),
 	} {
-		if text := (Engine{}).questions(paths, direct); !strings.Contains(text, want) {
+		if text := program("preflight.sh", (Engine{}).questions(paths, direct)); !strings.Contains(text, want) {
 			t.Errorf("direct %t: %s", direct, text)
 		}
 	}

@@ -1,5 +1,6 @@
 # Has Nix fetch paths from caches.
 # uses: keep.sh privatecache.sh sample.sh
+# global: no_proxy - the variable of the environment that curl reads
 
 # use_caches SETTINGS: adds settings of Nix that name caches. The deployer's is on loopback, and a proxy must not see
 # its address or its answers.

@@ -5,6 +5,7 @@
 # input: piece - after so many of them it prints "received"
 # input: roots missing config - as in realise.sh
 # input: window_log - for zstd's --long
+# optional: patience - every attended script has it
 # The plan is compressed. It has a line "N REQUESTS PARTS PATHS BASES" for each bundle:
 #   REQUESTS   has `nix-store --serve` print the old archives; in base64
 #   PARTS      "AT:SIZE:FRAME_AT:FRAME_SIZE,...": ranges of the old archives, and the frames that go with them

@@ -8,7 +8,6 @@ LC_ALL=C
 export LC_ALL
 lacks=$(preflight) || exit
 printf '%s\n' "$lacks"
-say() { printf '%s %s\n' "$1" "$2"; }
 set -f
 
 # Compares the running closure with the wanted one and prints only paths that one of them has alone.

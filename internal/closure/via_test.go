@@ -69,7 +69,7 @@ func FuzzParseCacheURL(f *testing.F) {
 		if err != nil {
 			return
 		}
-		for _, lines := range []string{u.pushConfig(binarycache.Compression{}), binarycache.Settings([]string{u.forReaders().text.Reveal()}, nil, 0)} {
+		for _, lines := range []string{u.pushConfig(binarycache.Compression{}), binarycache.Settings([]string{u.forReaders().text.Reveal()}, nil, binarycache.Limits{})} {
 			for line := range strings.Lines(lines) {
 				if name, _, ok := strings.Cut(line, " ="); !ok || strings.ContainsAny(name, " '\"#") {
 					t.Errorf("%q makes the setting %q", text, line)

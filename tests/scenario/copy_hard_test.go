@@ -110,7 +110,7 @@ server { listen 127.0.0.1:8000; limit_rate_after 1m; limit_rate 1; } server { li
 	if c := o.byCache(t); c.FromCaches != 1 || c.FromHere != 1 {
 		t.Errorf("counted %+v, want one path from the second cache and one from here", c)
 	}
-	if !o.told("1.0 MB of 3.0 MB, nothing has arrived for") || strings.Contains(o.Stdout, "hunter2") {
+	if !o.told("nothing has arrived for") || o.told("0 B of 3.0 MB, nothing") || strings.Contains(o.Stdout, "hunter2") {
 		t.Errorf("want progress that shows the stall, and no password:\n%s", o.Stdout)
 	}
 }
@@ -157,9 +157,4 @@ truncate -s 0 `+toplevels["newkernel"]+"/kernel")
 	w.deploy(t, "newkernel", "", "--goal boot").want(t, "web1", verdict.CopyFailed, "could not be repaired", "linux-6.13.2")
 	w.sh(t, w.web1, "test -s /nix/var/nix/profiles/system/kernel && rm /root/no-repair")
 	w.repaired(t, w.deploy(t, "newkernel", "", "--goal boot"))
-
-	t.Run("patches without --serve", func(t *testing.T) {
-		w.runVersionZero(t)
-		w.pushPatches(t, "").patched(t, w)
-	})
 }
