@@ -1,6 +1,7 @@
 # Runs Nix on a build host.
 # input: name - names the run's folder there, which has its gc roots and offers
 # global: base folder - the folder of all runs, and that of this one
+# hook: attended
 set -f
 # On a Mac, sudo keeps the user's HOME, and root too should build through the daemon; see build.sh.
 if [ -d /System/Library ]; then

@@ -2,6 +2,7 @@
 # It then frees that much more than $lacking bytes, unless that is 0, and leaves the closures of the paths $present alone.
 # uses: privatecache.sh
 # input: lacking present
+# hook: attended
 set -f
 private_cache
 nix() { command nix --extra-experimental-features nix-command "$@"; }

@@ -1,6 +1,7 @@
 # Has Nix fetch paths from caches.
 # uses: keep.sh privatecache.sh sample.sh
 # global: no_proxy - the variable of the environment that curl reads
+# hook: attended
 
 # use_caches SETTINGS: adds settings of Nix that name caches. The deployer's is on loopback, and a proxy must not see
 # its address or its answers.
@@ -21,6 +22,8 @@ fetch() {
 # With -vv, Nix names each path that it has stored, but also each file that it deduplicates. BusyBox's grep can't pass lines
 # on at once, and leaves them to cat.
 realise() {
+    # glibc keeps freed memory for each thread, so the buffers of finished downloads would add up to 100 MB and more.
+    export MALLOC_ARENA_MAX=1
     {
         # shellcheck disable=SC2069 # only Nix's messages are of interest, not the paths it prints
         attended nix-store --realise -vv "$@" 2>&1 >/dev/null || {

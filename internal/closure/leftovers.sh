@@ -11,7 +11,7 @@ has_leftovers() {
 leftovers() {
     local old
     [ -n "$1" ] && [ -r /proc/uptime ] || return 0
-    old=$(without "$1" "$(made_since_boot "$1")")
+    old=$(without "$1" "$(made_since_boot "$1")") || return
     [ -z "$old" ] || without "$old" "$(paths_in_use)"
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/bootmenu"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
 const loaderLimit = 30 * time.Second
@@ -25,7 +24,7 @@ func (e Engine) InspectLoader(ctx context.Context, toplevel string) (host.BootLo
 	defer func() { <-loaderScripts }()
 	ctx, cancel := context.WithTimeout(ctx, loaderLimit)
 	defer cancel()
-	script := shell.Assign(shell.Vars{"toplevel": toplevel}) + probe.Loader
+	script := probe.LoaderOf(toplevel)
 	answer, _ := e.Runner.Run(ctx, child.Command{Name: "/bin/sh", Stdin: strings.NewReader(script)}) // a layout that is cut off isn't complete
 	return parseLoader(string(answer.Stdout))
 }

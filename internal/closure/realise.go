@@ -76,7 +76,7 @@ func (t *transfer) realise(ctx context.Context, patches *patcher, output *nixOut
 	own := []string{output.own + t.cache.Token().Reveal()}
 	limits := t.host.capacity.ForDeployer(t.tunnel.took)
 	run := func(script remote.Script) error {
-		t.cache.Pace(limits, binarycache.Link{RoundTrip: t.tunnel.took, Dropped: t.dropped})
+		t.cache.Pace(limits, binarycache.Link{RoundTrip: t.tunnel.took, Dropped: t.dropped, Fruitless: t.fruitless > 0})
 		return t.runNix(ctx, guarded{t.h, t.tunnel.port}, script, output)
 	}
 

@@ -10,6 +10,7 @@
 # input: address port user - where to fetch them; without an address the deployer relays them
 # input: inner_address inner_port - where to try next, if anywhere
 # input: host_keys key_size - the build host's keys, and the size of the login key on descriptor 3
+# hook: attended
 set -f
 private_cache
 # shellcheck disable=SC2086 # a list of paths

@@ -3,18 +3,13 @@ package closure
 import (
 	"context"
 	"crypto/sha256"
-	_ "embed"
 	"fmt"
 	"path/filepath"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
-
-//go:embed release.sh
-var releaseScript string
 
 // releaseLimit is short, because the node's result waits for it. A later deploy removes what is left.
 const releaseLimit = 20 * time.Second
@@ -46,5 +41,5 @@ func (r Release) text() string {
 	if r.KeepFor != "" {
 		vars["keep_as"] = fmt.Sprintf("%.8x", sha256.Sum256([]byte(r.KeepFor)))
 	}
-	return shell.Assign(vars) + probe.Functions + shell.WithoutComments(releaseScript)
+	return program("release.sh", vars)
 }

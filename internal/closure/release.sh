@@ -1,8 +1,10 @@
-# Removes the garbage collector roots that nothing needs after the deploy $run. It uses the functions of the probe, and
-#   system, copy   the deploy's system, and the name of the folder that has protected its copy
-#   keep_as        the name under which the roots of needs.sh stay until the next such deploy; empty if they go
-#   full           1 if the store is full, so that the roots of other deploys that have ended go, too
-#   own_lock       the deploy under whose lock this one works
+# Removes the garbage collector roots that nothing needs after the deploy $run.
+# uses: host/probe/deploys.sh host/probe/hold.sh host/probe/specialisations.sh host/probe/systems.sh
+# input: run
+# input: system copy - the deploy's system, and the name of the folder that has protected its copy
+# input: keep_as - the name under which the roots of ask.sh stay until the next such deploy; empty if they go
+# input: full - 1 if the store is full, so that the roots of other deploys that have ended go, too
+# input: own_lock - the deploy under whose lock this one works
 gcroots=/nix/var/nix/gcroots
 copies=$gcroots/deploy-ssh-copy needs=$gcroots/deploy-ssh-steps
 [ -w $gcroots ] || exit 0
@@ -14,6 +16,7 @@ rm -rf "$needs/run-$run"
 
 # others_at_work: whether another deploy has the lock or copies something, or a run has not ended.
 others_at_work() {
+    local scratch shell
     for scratch in /run/deploy-ssh-copy.*.*; do
         shell=${scratch#*.}
         [ ! -d "/proc/${shell%.*}" ] || return 0
@@ -30,6 +33,7 @@ others_at_work && exit 0
 
 # in_use ROOT: whether it leads to a system that the host uses or that a failed deploy would return to, or to the base of one.
 in_use() {
+    local last_good used
     ! provides_etc /run/current-system && provides_etc "$1" && return 0
     last_good=
     [ ! -r /run/deploy-ssh/failed-before ] || read -r last_good _ </run/deploy-ssh/failed-before
@@ -38,8 +42,8 @@ in_use() {
     done
     return 1
 }
-for root in "$gcroots"/deploy-ssh-*; do
-    [ ! -L "$root" ] || in_use "$root" || rm -f "$root"
+for link in "$gcroots"/deploy-ssh-*; do
+    [ ! -L "$link" ] || in_use "$link" || rm -f "$link"
 done
 if [ "$full" = 1 ] || [ "$(readlink $copies/last)" = "$system" ]; then rm -f $copies/last; fi
 

@@ -1,6 +1,7 @@
 # Has this host fetch paths again from its own caches, or build them again.
 # uses: privatecache.sh
 # input: damaged - the paths
+# hook: attended
 set -f
 private_cache
 status=0

@@ -1,7 +1,7 @@
 # Prints what a plan wants to know about this host, as "NAME VALUE" lines: first the answer of
 # preflight, then how the running closure differs from the wanted one, $paths. It writes nothing but
 # a private cache, which it removes.
-# uses: incaches.sh preflight.sh privatecache.sh
+# uses: preflight.sh incaches.sh privatecache.sh
 # input: paths
 # input: against - the path to compare with, if not the running system
 LC_ALL=C

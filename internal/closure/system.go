@@ -3,7 +3,6 @@ package closure
 import (
 	"bytes"
 	"context"
-	_ "embed"
 	"fmt"
 	"io"
 	"os"
@@ -12,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
-	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
@@ -160,9 +158,7 @@ func valuesIn(text string) func(name string) string {
 	}
 }
 
-//go:embed system.sh
-var systemScript string
-
 func systemText(toplevel string) string {
-	return shell.Assign(shell.Vars{"toplevel": toplevel}) + probe.Loader + systemScript
+	inputs := shell.Vars{"toplevel": toplevel}
+	return scripts.Program("host/probe/askloader.sh", inputs).Then(scripts.Program("system.sh", inputs)).String()
 }

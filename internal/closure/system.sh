@@ -1,10 +1,12 @@
 # Prints what $toplevel says about itself, and which files it lacks that a NixOS system has. Then each of its
 # specialisations follows, after a line "specialisation TOPLEVEL NAME".
+# input: toplevel
 
 # in_store FILE: a link can lead to any file or device of this machine.
 in_store() { case $(readlink -e "$1") in "${toplevel%/*}"/*) ;; *) return 1 ;; esac; }
 
 describe() {
+    local file
     for file in system init-interface-version switch-inhibitors nixos-version etc/hostname etc/deploy-ssh-secrets; do
         in_store "$1/$file" && printf '%s %s\n' $file "$(tr '\n' ' ' <"$1/$file")"
     done

@@ -11,7 +11,7 @@ use_local_store
 # shellcheck disable=SC2086 # a list of paths
 closure=$(nix-store -qR $roots) || exit
 
-suspects=$(leftovers "$closure")
+suspects=$(leftovers "$closure") || exit
 if [ -d "$marks" ]; then
     for path in $(without "$closure" "$suspects"); do
         [ ! -e "$marks/${path##*/}" ] || suspects="$suspects $path"
@@ -20,8 +20,10 @@ fi
 [ -n "$suspects" ] || exit 0
 
 # Nix stops at a path that it can't read. So if a group fails, each of its paths is verified alone.
-# shellcheck disable=SC2086 # lists of paths
-printf '%s\n' $suspects | xargs -n 32 | while read -r group; do
+# shellcheck disable=SC2086 # a list of paths
+groups=$(printf '%s\n' $suspects | xargs -n 32) || exit
+# shellcheck disable=SC2086 # a list of paths
+printf '%s\n' "$groups" | while read -r group; do
     if nix-store --verify-path $group 2>/dev/null; then intact=yes; else intact=; fi
     for path in $group; do
         if [ -n "$intact" ] || nix-store --verify-path "$path" 2>/dev/null; then

@@ -31,6 +31,7 @@ func TestVerifyScript(t *testing.T) {
 		scripttest.Each(t, tt.name, func(t *testing.T, h *scripttest.Host) {
 			h.Mkdir("/run/current-system", "/nix/var/nix/gcroots")
 			h.Write("/proc/1/stat", "1 (an init) "+strings.Repeat("0 ", 19)+"10000 0\n")
+			h.Allow("echo")
 			h.StandIn("date", "echo 5000")
 			h.StandIn("stat", scripttest.Print("10 10 /nix/store/system", tt.times+" "+kernel))
 			running, verdict := "/nix/store/other", "exit 1"

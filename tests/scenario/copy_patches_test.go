@@ -166,6 +166,14 @@ systemd-run --unit=nix-daemon nix-daemon`)
 			meanwhile(t, w, w.web1, "mv /usr/bin/zstd /root", "mv /root/zstd /usr/bin")
 			w.pushPatches(t, "").wentWhole(t, w, "the host has no zstd")
 		}},
+		{"no --serve", func(t *testing.T, w *identities) {
+			meanwhile(t, w, w.web1, withoutServe, "mv /usr/bin/nix-store.whole /usr/bin/nix-store")
+			w.pushPatches(t, "").patched(t, w)
+		}},
+		{"little memory", func(t *testing.T, w *identities) {
+			meanwhile(t, w, w.web1, "echo 'MemAvailable: 4000 kB' >/root/meminfo; mount --bind /root/meminfo /proc/meminfo", "umount /proc/meminfo")
+			w.pushPatches(t, "").wentWhole(t, w, "too little free memory")
+		}},
 		{"a corrupt base", func(t *testing.T, w *identities) {
 			meanwhile(t, w, w.web1, "cp "+oldBig+"/data /root; printf XXXX | dd of="+oldBig+"/data bs=1 seek=1000 conv=notrunc", "cat /root/data >"+oldBig+"/data")
 			w.pushPatches(t, "").wentWhole(t, w, "the host could not apply a patch")

@@ -18,8 +18,9 @@ const (
 // Link describes the connection to a host.
 type Link struct {
 	RoundTrip time.Duration
-	// Dropped says that an earlier connection was lost. Finishing paths then matters more than keeping the link full.
-	Dropped bool
+	// Dropped says that an earlier connection was lost, and Fruitless that the last try completed no path. With each,
+	// finishing paths matters more, and keeping the link full less.
+	Dropped, Fruitless bool
 }
 
 // flight is an archive that a host has asked for and not yet stored.
@@ -92,7 +93,7 @@ func (w *window) backlog(large bool) int64 {
 			total += min(f.size, buffered)
 		}
 	}
-	if w.link.Dropped {
+	if w.link.Fruitless {
 		return total
 	}
 	// The next archive follows one that is about to end, or the link would idle until the host has confirmed that one.

@@ -18,20 +18,22 @@ func TestWindowAdmits(t *testing.T) {
 	for _, tt := range []struct {
 		name               string
 		size, rate, memory int64
-		sent, dropped      bool
+		sent               bool
+		link               Link
 		want               int
 	}{
 		{name: "small paths travel together", size: 10_000, rate: slow, want: 64},
 		{name: "but not without limit", size: 200_000, rate: slow, want: 6},
 		{name: "a slow link takes one large path", size: 9e6, rate: slow, memory: ample, want: 1},
 		{name: "and the next when that is ending", size: 2e6, rate: slow, memory: ample, sent: true, want: 2},
-		{name: "unless it has dropped", size: 2e6, rate: slow, memory: ample, sent: true, dropped: true, want: 1},
+		{name: "unless the last try brought nothing", size: 2e6, rate: slow, memory: ample, sent: true, link: Link{Fruitless: true}, want: 1},
+		{name: "after a drop, whole sizes count", size: 300e6, rate: fast, memory: ample, link: Link{Dropped: true}, want: 2},
 		{name: "a fast link takes all", size: 9e6, rate: fast, memory: ample, want: 64},
 		{name: "as far as the memory goes", size: 9e6, rate: fast, memory: 25e6, want: 3},
 		{name: "one always fits", size: 9e9, want: 1},
 	} {
 		now := time.Now()
-		w := window{paced: true, limits: Limits{Memory: tt.memory}, link: Link{Dropped: tt.dropped}, began: now.Add(-time.Second), confirmed: tt.rate}
+		w := window{paced: true, limits: Limits{Memory: tt.memory}, link: tt.link, began: now.Add(-time.Second), confirmed: tt.rate}
 		for range 64 {
 			f := &flight{size: tt.size}
 			if w.admit(f, now) && tt.sent {
