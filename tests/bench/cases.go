@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -72,14 +71,19 @@ func (b *bench) prepare(ctx context.Context, name string) (c copyCase, err error
 	return c, err
 }
 
-// fillCache serves a closure from the host's own loopback. Each download is slowed, so that they overlap as from a distant cache.
+// fillCache serves the blobs of a closure from the host's own loopback. They share one archive, because xz is slow. Each download
+// is slowed, so that they overlap as from a distant cache.
 func (b *bench) fillCache(ctx context.Context, toplevel string) error {
 	if err := trial.Transplant(ctx, b.rig, toplevel); err != nil {
 		return err
 	}
-	_, err := b.rig.Host(trial.Host).Sh(ctx, fmt.Sprintf(`nix copy --to 'file:///srv/cache?compression=xz' %s
+	_, err := b.rig.Host(trial.Host).Sh(ctx, `set -- /nix/store/*-blob-large*
+nix copy --to 'file:///srv/cache?compression=xz' $1
+narinfo() { echo /srv/cache/$(basename $1 | cut -d- -f1).narinfo; }
+rest=$(grep -v ^StorePath: $(narinfo $1))
+for blob; do printf 'StorePath: %s\n%s\n' $blob "$rest" >$(narinfo $blob); done
 echo 'pid /run/cache.pid; events {} http { access_log off; root /srv/cache; limit_rate 400k; server { listen 127.0.0.1:8000; } }' >/root/nginx.conf
-[ -e /run/cache.pid ] || nginx -c /root/nginx.conf`, toplevel))
+[ -e /run/cache.pid ] || nginx -c /root/nginx.conf`)
 	return err
 }
 

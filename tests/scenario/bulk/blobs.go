@@ -12,7 +12,7 @@ import (
 type Blobs struct {
 	Name  string
 	Paths int
-	// Each path repeats Unique random bytes so many Times.
+	// Each path repeats the same Unique random bytes so many Times.
 	Unique, Times int
 }
 

@@ -1,4 +1,4 @@
-# A closure of `paths` files that don't refer to each other. Each repeats `unique` random bytes `times` times.
+# A closure of `paths` files that don't refer to each other. Each repeats the same `unique` random bytes `times` times.
 { name, paths, unique, times }:
 let
   outputs = builtins.genList (i: if i == 0 then "out" else "o${toString i}") paths;
@@ -10,8 +10,8 @@ let
       "-e"
       ''
         open my $random, '<:raw', '/dev/urandom' or die $!;
+        read $random, my $bytes, $ENV{unique} or die $!;
         for my $output (split ' ', $ENV{outputs}) {
-            read $random, my $bytes, $ENV{unique} or die $!;
             open my $file, '>:raw', $ENV{$output} or die $!;
             print $file $bytes x $ENV{times};
         }
