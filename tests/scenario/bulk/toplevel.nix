@@ -13,7 +13,7 @@ derivation {
       printf '%s' "$system" >$out/system
       printf '#!/bin/sh\nexit 1\n' >$out/bin/switch-to-configuration
       chmod +x $out/bin/switch-to-configuration
-      cp $allPath $out/paths || exit # or bash becomes cp, which Nix kills when it closes its output
+      cp $allPath $out/paths
     ''
   ];
   passAsFile = [ "all" ];
