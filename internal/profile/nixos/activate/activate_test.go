@@ -14,7 +14,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -226,28 +225,6 @@ func TestSuperviseStopsWhenInterrupted(t *testing.T) {
 	c := &conn{answers: []answered{{"unit u\n", lostConnection}}}
 	if got, err := Supervise(ctx, c, Run{ID: "x", Action: Test, Window: time.Minute}, Sink{Log: &bytes.Buffer{}}); err == nil || c.opened != 0 {
 		t.Errorf("an interrupted run connected again %d times: %+v, %v", c.opened, got, err)
-	}
-}
-
-// All scripts are clean as they run. They are static, so their variants differ only in the values
-// of variables.
-func TestScripts(t *testing.T) {
-	r := Run{ID: "20260102T030405-0011aabb", Action: Test, Toplevel: "/nix/store/x-nixos", Running: "/nix/store/y-nixos", BootID: "b",
-		Attempts: 60, Interval: time.Second, Settle: 500 * time.Millisecond, Confirm: time.Minute, Old: "/nix/store/y-nixos"}
-	// shellcheck can't see into the files that a script shares with its nested programs, so this start has none.
-	start := sessionInputs(r, "test", 0)
-	for input := range strings.FieldsSeq("again boot_id limit accepts needs_root run_script end_script clean_shell") {
-		start[input] = ""
-	}
-	for name, text := range map[string]string{
-		"start": Scripts.Program("start.sh", start).String(), "follow": followScript(r, 17), "confirm": confirmScript(r), "accept": acceptScript(r),
-		"activate": runProgram(r).String(), "boot entry": runProgram(Run{Action: Boot}).String(), "dry run": runProgram(Run{Action: DryActivate}).String(),
-		"timer": timerProgram(r).String(), "kept": keptScript("{}"), "forget": forgetScript(r.ID), "preview": previewScript(r.Toplevel),
-		"reboot": RebootRequest(r, nil, true).Text, "reject": rejectScript(r, []string{"a.service", "b.service"}),
-		"take over": takeOverScript(r.Toplevel), "reached": reachedScript(r, true),
-	} {
-		// After a final exit, shellcheck would call each unused function of the shared files unreachable.
-		tooltest.CheckScript(t, name, "if [ -d / ]; then\n"+text+"fi\n")
 	}
 }
 

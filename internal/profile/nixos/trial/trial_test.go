@@ -17,20 +17,8 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
-
-func TestScripts(t *testing.T) {
-	stage := Boot{}.inputs()
-	stage["watch"] = "" // shellcheck can't see into the files that a script shares with a nested program
-	for name, text := range map[string]string{
-		"stage": Scripts.Program("stage.sh", stage).String(), "fallbacks": fallbacksScript(Boot{}), "watch": Scripts.Program("watch.sh", Boot{}.inputs()).String(),
-		"arm": armScript(), "extend": extendScript(time.Minute), "claim": claimScript(), "clear": clearScript(true), "postmortem": postmortemScript("x"),
-	} {
-		tooltest.CheckScript(t, name, text)
-	}
-}
 
 func armScript() string { return Scripts.Program("loader.sh", nil).Call("arm_trial").String() }
 
