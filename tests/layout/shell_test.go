@@ -80,7 +80,7 @@ $1
 			return err
 		}
 		whole := read(string(text))
-		if name := filepath.Base(path); name == "bootentry.sh" || name == "steady.sh" {
+		if name := filepath.Base(path); name == "bootentry.sh" || name == "steady.sh" || name == "exits.sh" {
 			whole = shell.WithoutComments(whole) // their awk programs have comments, too
 		}
 		if read(shell.WithoutComments(string(text))) != whole {
