@@ -62,3 +62,14 @@ func TestWorkersAndDaemons(t *testing.T) {
 		})
 	}
 }
+
+// With RestartSteps, the pauses between short runs soon exceed the minute for which we wait.
+func TestLongPauseAfterACleanExit(t *testing.T) {
+	daemon := withJournal(journalOf("1700 end start 1 again 1 end"))
+	check(t, "steady.sh", example{units: units{"a.service": justStarted + pausing + "NRestarts=1 RestartUSecNext=2min"}, call: "look all; failing"}, []example{
+		{name: "a daemon that keeps exiting has failed", prepare: daemon, want: "a.service"},
+		{name: "nobody waits for it", prepare: daemon, call: "await_steady 5000 echo"},
+		{name: "a worker", prepare: withJournal(journalOf("start 1 again 1 end"))},
+		{name: "a daemon that has ended after a long run", prepare: withJournal(journalOf("1700 end"))},
+	})
+}

@@ -114,6 +114,7 @@ END {
         if (pauses && (has_failed || exit_kind != "")) {
             due = since + restart_delay(unit) - now
             if (due <= 60000) print (due > 0 ? due : 0) + 1000, unit, (exit_kind == "exited" ? "exited" : "due")
+            else if (exit_kind == "exiting" && ENVIRON["BEGAN"] == "") print due, unit, "crashed" # Nobody waits that long.
             continue
         }
         if (shaken[unit] > since) since = shaken[unit]
