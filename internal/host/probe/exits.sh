@@ -3,9 +3,10 @@
 
 # clean_exits SERVICE...: prints "UNIT KIND" for those whose last run ended by itself without a failure. Pass only services that
 # systemd has restarted or is about to. KIND is
-#   worker    it is not known to have stayed up for much longer before
-#   exited    a daemon that used to stay up, and may do so again
-#   exiting   such a daemon after two short runs in a row
+#   worker         it is not known to have stayed up for much longer before
+#   exited         a daemon that used to stay up, and may do so again
+#   exited-early   such a daemon after one short run, if the activation found it running
+#   exiting        such a daemon after two short runs in a row
 # It reads all files of the journal, because a run whose start is missing counts as older than the half hour that it asks for.
 clean_exits() {
     local unit since
@@ -51,7 +52,9 @@ BEGIN {
 }
 field["MESSAGE_ID"] ~ /^39f5/ {
     if (!restarting[unit]) {
-        if (ending[unit] != "") stayed_up(unit, life[unit])
+        # A switch can slow down the last job of a worker, as when it stops the database.
+        was_last_job = is_clean[unit] && life[unit] <= 30
+        if (ending[unit] != "" && !was_last_job) stayed_up(unit, life[unit])
         is_clean[unit] = short_runs[unit] = 0
     }
     began[run] = at
@@ -73,6 +76,8 @@ END {
         if (unproven[unit] != "" && !(unproven[unit] in logged)) stayed_up(unit, 1800)
         if (!is_clean[unit]) continue
         if (uptime[unit] <= 2 * cycle[unit] + 1 || cycle[unit] > 30 && !short_runs[unit]) print unit, "worker"
-        else print unit, (short_runs[unit] < 2 ? "exited" : "exiting")
+        else if (short_runs[unit] >= 2) print unit, "exiting"
+        else if (short_runs[unit] && unproven[unit] != "") print unit, "exited-early"
+        else print unit, "exited"
     }
 }'

@@ -41,6 +41,10 @@ func TestWorkersAndDaemons(t *testing.T) {
 		{"somebody has started it since", "start 2 again 1 end start", "", ""},
 		{"an idle runner gets long jobs", "1500 end start 60 again 90 again", "", "worker"},
 		{"a daemon exits once", "1700 end start 2 again", "", "exited"},
+		{"the activation found it running", "1700 end start 2 again", "run0", "exited-early"},
+		{"the switch slows down a worker's last job", "start 1 again 1 again 4 end start 1 again 1 end", "", "worker"},
+		{"a daemon had just recovered from a crash", "start 1 fail restart start 20 end start 1 again 1 end", "", "exiting"},
+		{"a daemon had exited once, long ago", "start 1 again 600 end start 1 again 1 end", "", "exiting"},
 		{"it keeps exiting", "1700 end start 2 again 2 end", "", "exiting"},
 		{"without a restart by the deploy", "1700 again 2 again 2 again", "", "exiting"},
 		{"the same, soon after its start", "start 60 again 2 again 2 again", "run1", "exiting"},
@@ -66,10 +70,16 @@ func TestWorkersAndDaemons(t *testing.T) {
 // With RestartSteps, the pauses between short runs soon exceed the minute for which we wait.
 func TestLongPauseAfterACleanExit(t *testing.T) {
 	daemon := withJournal(journalOf("1700 end start 1 again 1 end"))
+	once := withJournal(journalOf("1700 end start 1 end"))
+	wasRunning := tree{baseline: "x y\na.service SubState=running InvocationID=run0\n"}
 	check(t, "steady.sh", example{units: units{"a.service": justStarted + pausing + "NRestarts=1 RestartUSecNext=2min"}, call: "look all; failing"}, []example{
 		{name: "a daemon that keeps exiting has failed", prepare: daemon, want: "a.service"},
 		{name: "nobody waits for it", prepare: daemon, call: "await_steady 5000 echo"},
+		{name: "one short run is enough", files: wasRunning, prepare: once, want: "a.service"},
+		{name: "but not before a short pause", files: wasRunning, prepare: once, units: units{"a.service": justStarted + pausing + "NRestarts=1 RestartUSec=5s"},
+			call: "look all; units; crashed a.service", want: "worker a.service"},
+		{name: "a worker that the switch found in its pause", prepare: withJournal(journalOf("start 60 end 100 start 1 end"))},
 		{name: "a worker", prepare: withJournal(journalOf("start 1 again 1 end"))},
-		{name: "a daemon that has ended after a long run", prepare: withJournal(journalOf("1700 end"))},
+		{name: "a daemon that has ended after a long run", files: wasRunning, prepare: withJournal(journalOf("1700 end"))},
 	})
 }

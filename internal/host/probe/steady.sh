@@ -113,12 +113,12 @@ END {
         if (unit in failed && (pauses || proof(unit))) continue
         if (pauses && (has_failed || exit_kind != "")) {
             due = since + restart_delay(unit) - now
-            if (due <= 60000) print (due > 0 ? due : 0) + 1000, unit, (exit_kind == "exited" ? "exited" : "due")
-            else if (exit_kind == "exiting" && ENVIRON["BEGAN"] == "") print due, unit, "crashed" # Nobody waits that long.
+            if (due <= 60000) print (due > 0 ? due : 0) + 1000, unit, (exit_kind ~ /^exited/ ? "exited" : "due")
+            else if (exit_kind ~ /^(exiting|exited-early)$/ && ENVIRON["BEGAN"] == "") print due, unit, "crashed" # Nobody waits that long.
             continue
         }
         if (shaken[unit] > since) since = shaken[unit]
-        if (proof(unit)) unsteady(unit, up_since(unit), proof(unit), exit_kind == "exited" ? "exited" : "restarted")
+        if (proof(unit)) unsteady(unit, up_since(unit), proof(unit), exit_kind ~ /^exited/ ? "exited" : "restarted")
         if (state == "deactivating" && has_failed && !(unit in failed)) print 1000, unit, "crashed"
         else if (state != "active" && since + settle > now) print 1000, unit, state # It may be ready at any moment.
         if (state == "active" && silent(unit)) unsteady(unit, since, settle, "silent")

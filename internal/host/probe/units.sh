@@ -171,7 +171,7 @@ units() {
     troubled=$(failing)
     for unit in $troubled; do say failed "$unit"; done
     recovered | while read -r unit; do say recovered "$unit"; done
-    [ -z "$exits" ] || printf '%s\n' "$exits" | sed -nE 's/(.*) (worker|exited)$/worker \1/p'
+    [ -z "$exits" ] || printf '%s\n' "$exits" | sed -nE 's/(.*) (worker|exited|exited-early)$/worker \1/p'
     # A job that the switch has seen fail may run again by now.
     [ ! -s "${log:-}" ] || troubled="$troubled $(sed -n '/^warning: the following units failed: /{s///;s/,/ /g;p;}' "$log")"
     # shellcheck disable=SC2086 # a list of names
