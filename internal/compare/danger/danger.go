@@ -171,9 +171,9 @@ var rules = []struct {
 	{"missing-interface", Boot, needsMissingInterface},
 	{"interface-name", Boot, renamesInterface},
 	{"missing-device", Boot, needsMissingDevice},
-	{"file-system-type", Boot, combine(changesType, addsForeignOption)},
+	{"file-system-type", Boot, combine(changesType, addsForeignOption, addsUnmountable)},
 	{"no-file-system", Boot, needsBlankDevice},
-	{"initrd", Boot, breaksInitrd},
+	{"initrd", Boot, combine(breaksInitrd, losesRootParameter)},
 	{"ordering-cycle", Boot, addsCycle},
 	{"not-at-boot", Boot, onEveryWay(leavesUnstarted)},
 	{"late-key", Boot, mountsKeyLate},
@@ -282,8 +282,13 @@ func onEveryWay(find func(*Change) []finding) func(*Change) []finding {
 	}
 }
 
-func combine(first, second func(*Change) []finding) func(*Change) []finding {
-	return func(c *Change) []finding { return append(first(c), second(c)...) }
+func combine(parts ...func(*Change) []finding) func(*Change) []finding {
+	return func(c *Change) (all []finding) {
+		for _, find := range parts {
+			all = append(all, find(c)...)
+		}
+		return all
+	}
 }
 
 func found(text, advice string) []finding { return []finding{{text: text, advice: advice}} }

@@ -78,11 +78,38 @@ func unmounts(c *Change) (all []finding) {
 		// ZFS mounts such a dataset by itself.
 		stays := c.Host.Datasets[m.old.device] == point || c.keepsPlace(point) || c.willHaveFiles(point) == yes
 		looksIntended := moves || retires || c.readsKeysFrom(m.old)
-		if !stays && (c.New.keepsStateIn(point) || !looksIntended) {
+		if stays {
+			continue
+		}
+		if c.New.keepsStateIn(point) || !looksIntended {
 			all = append(all, finding{text: fmt.Sprintf("%s (%s) is in use, and would no longer be mounted", point, m.old.device)})
+		} else if unit, file := c.New.leftBehind(point); moves && unit != "" {
+			all = append(all, finding{text: fmt.Sprintf("%s would move away from %s, but %s still uses %s", m.old.device, point, unit, file)})
 		}
 	}
 	return all
+}
+
+var (
+	// usingLine matches the settings that give a service paths to work with, and namedPath a path in one of them.
+	usingLine = regexp.MustCompile(`(?m)^(?:Exec\w+|Environment\w*|(?:Working|Root)Directory|ReadWritePaths|Bind\w*Paths)=.*`)
+	namedPath = regexp.MustCompile(`[=\s"',](/[^\s"',:;]+)`)
+)
+
+// leftBehind returns a service that names a path in a former mount point, where no other mount or link provides it.
+func (s System) leftBehind(point string) (unit, file string) {
+	provided := slices.AppendSeq(s.tmpfilesPaths("L"), maps.Keys(s.mounts()))
+	for _, unit := range slices.Sorted(maps.Keys(s.Units)) {
+		settings := strings.Join(usingLine.FindAllString(s.Units[unit], -1), "\n")
+		for _, m := range namedPath.FindAllStringSubmatch(settings, -1) {
+			file := m[1]
+			provides := func(place string) bool { return isWithin(file, place) && isWithin(place, point) }
+			if isWithin(file, point) && !slices.ContainsFunc(provided, provides) {
+				return unit, file
+			}
+		}
+	}
+	return "", ""
 }
 
 // readsKeysFrom reports whether the new sshd takes its host keys straight from the source of a bind mount in /etc/ssh.

@@ -206,3 +206,16 @@ func TestStateFolders(t *testing.T) {
 		}
 	}
 }
+
+func TestMovedMounts(t *testing.T) {
+	moves := replace(fstab, " /data ", " /x ")
+	names := func(line string) edit { return unit("app.service", line) }
+	check(t, []ruleCase{
+		{"a command stays behind", "unmount: app.service still uses /data/app", []edit{moves, names("ExecStart=a --profile=/data/app")}},
+		{"a variable does", "unmount", []edit{moves, names(`Environment="LIBRARY=/data"`)}},
+		{"the service moves too", "", []edit{moves, names("ExecStart=a /x/data /database")}},
+		{"only its description stays", "", []edit{moves, names("Description=Serves /data")}},
+		{"a link leads to the new place", "", []edit{moves, names("ExecStart=a /data/app"), tmpfiles("L+ /data - - - - /x")}},
+		{"both move into the old place", "", []edit{replace(fstab, " /data ", " /data/a "), folders("", "/data/a"), names("ExecStart=a /data/a/b")}},
+	})
+}

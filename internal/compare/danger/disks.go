@@ -88,7 +88,8 @@ func (c *Change) changedMounts() (all []mountChange) {
 	slices.Sort(points)
 	for _, point := range slices.Compact(points) {
 		was, is := before[point], after[point]
-		if was.device != is.device || was.kind != is.kind || was.subvolume() != is.subvolume() || was.isRequired() != is.isRequired() {
+		sameSource := was.device == is.device && was.kind == is.kind && was.subvolume() == is.subvolume()
+		if !sameSource || was.isRequired() != is.isRequired() || was.hasOption("zfsutil") != is.hasOption("zfsutil") {
 			all = append(all, mountChange{was, is})
 		}
 	}

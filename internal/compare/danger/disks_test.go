@@ -84,7 +84,7 @@ var diskCases = []ruleCase{
 	{"another disk with its own type", "other-device", []edit{add(fstab, "/dev/sdc /data xfs")}},
 	{"another version of NFS", "", []edit{formerly(fstab, "nas:/a /data nfs"), add(fstab, "nas:/a /data nfs4")}},
 	{"a disk that doesn't answer", "", []edit{add(fstab, "/dev/sdc /data ext4"), func(c *Change) { c.Host.Paths["/dev/sdc"] = "unknown" }}},
-	{"another dataset", "other-device", []edit{pool("legacy"), formerly(fstab, "tank/data /data zfs"), add(fstab, "tank /data zfs")}},
+	{"another dataset", "other-device", []edit{pool("legacy"), formerly(fstab, "tank/data /data zfs"), add(fstab, "tank /data zfs zfsutil")}},
 	{"a foreign option in a container", "", []edit{inContainer, replace(fstab, "defaults 0 2", "ssd")}},
 	{"blank swap", "", []edit{sdcHas(NoFileSystem), add(fstab, "/dev/sdc none swap")}},
 	{"a blank disk after another new mount", "no-file-system: mount /x, because /dev/sdc", []edit{

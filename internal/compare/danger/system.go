@@ -33,6 +33,8 @@ type System struct {
 	scripts map[string]string
 	// shipsSource is set if the system itself fills /etc/nixos.
 	shipsSource bool
+	// hasSystemdInitrd is set if the system has the script that only such an initrd runs.
+	hasSystemdInitrd bool
 }
 
 const masked = "/dev/null"
@@ -54,6 +56,7 @@ const (
 	kernelParams  = "kernel-params"
 	version       = "nixos-version"
 	activate      = "activate"
+	prepareRoot   = "prepare-root"
 	bootspec      = "boot.json"
 	etcFlake      = "etc/nixos/flake.nix"
 	etcModule     = "etc/nixos/configuration.nix"
@@ -66,7 +69,7 @@ const (
 	sudoProgram = "sw/bin/sudo"
 )
 
-var plainFiles = []string{sshdConfig, sudoers, doasConf, fstab, crypttab, hostname, udevRules, modprobeConf, kernelParams, version, activate, bootspec, etcFlake, etcModule}
+var plainFiles = []string{sshdConfig, sudoers, doasConf, fstab, crypttab, hostname, udevRules, modprobeConf, kernelParams, version, activate, prepareRoot, bootspec, etcFlake, etcModule}
 
 // wantedUnits are patterns for the units that go into [System.Files].
 var wantedUnits = slices.Concat([]string{
@@ -196,8 +199,9 @@ func (s *System) condense() {
 		delete(s.Files, name)
 	}
 	s.activation = s.Files[activate] + s.Files[sopsManifest]
+	s.hasSystemdInitrd = s.has(prepareRoot)
 	s.shipsSource = s.has(etcFlake) || s.has(etcModule)
-	for _, name := range []string{activate, bootspec, sopsManifest, etcFlake, etcModule} {
+	for _, name := range []string{activate, prepareRoot, bootspec, sopsManifest, etcFlake, etcModule} {
 		delete(s.Files, name)
 	}
 }

@@ -2,7 +2,6 @@ package danger
 
 import (
 	"context"
-	"fmt"
 	"path"
 	"slices"
 	"strconv"
@@ -23,12 +22,36 @@ func (s System) tmpfilesPaths(types string) (all []string) {
 	return slices.Compact(slices.Sorted(slices.Values(all)))
 }
 
-// wipedState returns the folders that a new rule deletes although a service goes on keeping its state there.
+// wipedState returns the folders that a new rule deletes, unless that looks intended.
 func (c *Change) wipedState() []string {
 	intended := slices.Concat(c.Old.tmpfilesPaths("DR"), c.New.tmpfilesPaths("CL")) // a copy or a link replaces the folder
 	return slices.DeleteFunc(c.New.tmpfilesPaths("DR"), func(folder string) bool {
-		return slices.Contains(intended, folder) || !c.Old.keepsStateIn(folder) || !c.New.keepsStateIn(folder) || c.Old.linksToPrivate(folder)
+		if slices.Contains(intended, folder) || c.Old.linksToPrivate(folder) {
+			return true
+		}
+		was, is := c.Old.keepsStateIn(folder), c.New.keepsStateIn(folder)
+		if was || is {
+			return was != is // a service is retired, or a new one starts afresh
+		}
+		return isTemporary(folder) || c.New.prunesState(folder)
 	})
+}
+
+// isTemporary adds to [isDisposable] what the rules of NixOS and its packages clear at each boot.
+func isTemporary(file string) bool {
+	isAround := func(root string) bool { return isWithin(file, root) }
+	hasSuchAName := matchesAny([]string{"*.lock", "*.pid", "*[-_.]cache", "*[-_.]tmp", "temp"}, path.Base(file))
+	return isDisposable(file) || hasSuchAName || slices.ContainsFunc([]string{"/var/lock", "/var/lib/cni", "/nix/var/nix/temproots"}, isAround)
+}
+
+// prunesState reports whether an R rule removes only a part of a service's state, as modules do with what is obsolete.
+func (s System) prunesState(file string) bool {
+	for _, unit := range s.Units {
+		if slices.ContainsFunc(stateFolders(unit), func(state string) bool { return isWithin(file, state) }) {
+			return slices.Contains(s.tmpfilesPaths("R"), file)
+		}
+	}
+	return false
 }
 
 // linksToPrivate reports whether a path is only systemd's link to the state of a DynamicUser.
@@ -43,10 +66,14 @@ func (s System) linksToPrivate(folder string) bool {
 
 func wipesState(c *Change) (all []finding) {
 	for _, folder := range c.wipedState() {
-		if c.Host.hasFiles(folder) == yes {
-			all = append(all, found(fmt.Sprintf("a new tmpfiles rule would delete the files in %s, where a service keeps its state", folder),
-				"Rules of type D and R delete files, and a rollback doesn't bring them back. Type d only creates the folder.")...)
+		if c.Host.hasFiles(folder) != yes {
+			continue
 		}
+		text := "a new tmpfiles rule would delete the files in " + folder
+		if c.New.keepsStateIn(folder) {
+			text += ", where a service keeps its state"
+		}
+		all = append(all, found(text, "Rules of type D and R delete files, and a rollback doesn't bring them back. Type d only creates the folder.")...)
 	}
 	return all
 }

@@ -31,6 +31,14 @@ var wipedCases = []ruleCase{
 	{"state replaced by a copy", "", []edit{keepsState, tmpfiles("R /var/lib/a\nC /var/lib/a - - - - /x")}},
 	{"a retired service's state removed", "", []edit{keepsState, unit("app.service", ""), tmpfiles("R /var/lib/a")}},
 	{"a dynamic user's link removed", "", []edit{onlyOldState, both(unit("app.service", "StateDirectory=a\nDynamicUser=yes")), tmpfiles("R /var/lib/a")}},
+	{"any folder emptied", "state-directory: in /srv/photos", []edit{tmpfiles("D /srv/photos"), folders("/srv/photos", "")}},
+	{"any folder removed", "state-directory", []edit{tmpfiles("R /home/ann"), folders("/home/ann", "")}},
+	{"part of the state emptied", "state-directory", []edit{keepsState, tmpfiles("D /var/lib/a/files"), folders("/var/lib/a/files", "")}},
+	{"an empty folder emptied", "", []edit{tmpfiles("D /srv")}},
+	{"temporary files removed", "", []edit{
+		tmpfiles("D /var/cache/a\nD /run/a\nD /var/tmp/a\nR! /etc/group.lock\nD! /var/lib/cni/networks"),
+		folders("/var/cache/a /run/a /var/tmp/a /etc/group.lock /var/lib/cni/networks", ""),
+	}},
 
 	{"host key on tmpfs", "host-key", []edit{onTmpfs, keyToEtc}},
 	{"host key on another disk", "", []edit{keyToEtc}},
