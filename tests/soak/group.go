@@ -321,11 +321,24 @@ func (g *group) look(ctx context.Context, deploys []*deploy) error {
 		err := read(ctx)
 		d.after = t.seen
 		t.seen.Busy = t.seen.Busy || d.abandoned()
+		d.lockedOut = err == nil && d.claimsToBeBack() && !g.canLogIn(ctx, t)
 		if err == nil && d.fault.set != "" {
 			_, err = t.Sh(ctx, repairLate+repair)
 		}
 		return err
 	})
+}
+
+// canLogIn tries plain ssh, past the relay and its faults. The host may still be booting after a power cut.
+func (g *group) canLogIn(ctx context.Context, t *target) bool {
+	const ssh = "ssh -n -F none -o BatchMode=yes -o ConnectTimeout=10 -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null"
+	for range 5 {
+		if _, err := g.rig.Deployer.Sh(ctx, fmt.Sprintf("timeout 60 %s -p %d %s true", ssh, t.SSHPort, t.Name)); err == nil {
+			return true
+		}
+		pause(ctx, 5*time.Second)
+	}
+	return false
 }
 
 // prepare notes the host's state, and breaks it if the fault says so.

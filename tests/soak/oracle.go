@@ -56,6 +56,8 @@ type deploy struct {
 	late *report.LateFailure
 	// otherFailed says that another node of the run has failed by itself.
 	otherFailed bool
+	// lockedOut says that the oracle could not log in after a rollback.
+	lockedOut bool
 }
 
 // findings are the promises that a deploy has broken.
@@ -69,6 +71,14 @@ func (f *findings) unless(holds bool, otherwise string) {
 
 func (d *deploy) good() bool     { return d.result != nil && d.result.Verdict.Good() }
 func (d *deploy) definite() bool { return d.result != nil && d.result.Verdict != verdict.Unknown }
+
+// claimsToBeBack reports whether the result says that a rollback of any kind has worked.
+func (d *deploy) claimsToBeBack() bool {
+	if d.result == nil {
+		return false
+	}
+	return d.result.Verdict == verdict.RolledBack || d.result.Verdict == verdict.WentBack || (d.way == rollback && d.good())
+}
 
 // abandoned reports whether a signal has ended the run while a command was on its way. That command may start its step, its
 // switch or its boot entry only after the oracle's look.
@@ -122,6 +132,9 @@ func (d *deploy) said() string {
 
 // judge returns the promises that the deploy has broken.
 func (d *deploy) judge() (broken findings) {
+	if d.lockedOut {
+		return findings{"the result says that the host is back, but nobody can log in"}
+	}
 	if d.way == profiles {
 		return append(d.judgeWithoutSystem(), d.judgeLate()...)
 	}
@@ -200,7 +213,8 @@ func (d *deploy) judge() (broken findings) {
 		// These two make the boot entry ahead of their last phases, so a power cut can start the wanted system.
 		must(!d.wanted(after.Runs) || !triesFirst, "the host runs the new system")
 	case verdict.Degraded, verdict.Partial, verdict.AfterFailed, verdict.NoLogin:
-		must(d.wanted(after.Runs) || cut, "the host doesn't run the new system")
+		wasRolledBack := v == verdict.NoLogin && strings.Contains(d.said(), "after the rollback")
+		must(d.wanted(after.Runs) || cut || wasRolledBack, "the host doesn't run the new system")
 	case verdict.NotRebooted:
 		must(d.way == reboot && d.wanted(after.Boots) && (!rebooted || cut), "the host has rebooted, or was not ready to")
 	}

@@ -61,6 +61,7 @@ func TestOracle(t *testing.T) {
 		{verdict.Switched, done, func(d *deploy) { d.fault.fails = true }, "must fail"},
 		{verdict.Switched, done, func(d *deploy) { d.after.Front = "s1" }, "the dependent"},
 		{verdict.WentBack, before, func(d *deploy) { d.after.Front = "" }, "the dependent"},
+		{verdict.RolledBack, before, func(d *deploy) { d.lockedOut = d.claimsToBeBack() }, "nobody can log in"},
 		{verdict.Unchanged, done, nil, "was changed"},
 		{verdict.Unreachable, before, nil, ""},
 		{verdict.Unreachable, before, func(d *deploy) { d.struck = time.Time{} }, "without a fault"},
