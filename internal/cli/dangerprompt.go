@@ -14,6 +14,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 )
@@ -21,7 +22,7 @@ import (
 // dangerPatience is how long a question about a danger waits for a first key. A script that has a terminal must not hang.
 const dangerPatience = time.Minute
 
-// dangerPrompt asks before a deploy does harm that no rollback timer can undo.
+// dangerPrompt asks before a deploy does harm that no rollback timer can undo, and before it closes the last connection to a host.
 type dangerPrompt struct {
 	process  Process
 	out      *output
@@ -30,44 +31,64 @@ type dangerPrompt struct {
 	unattended bool
 }
 
-// dangerConfirmation returns nil unless a person may be at the terminal and wants to be asked.
-func (f *mapFlags) dangerConfirmation(p Process, out *output) func(context.Context, string, []danger.Danger) bool {
+// allowQuestions lets a run ask, if a person may be at the terminal and wants to be asked.
+func (f *mapFlags) allowQuestions(p Process, out *output, run *pipeline.Pipeline) {
 	keyboard, _ := p.Stdin.(*os.File)
 	declines := f.yes || f.json || (!f.ask && (f.given("ask") || p.getenv(settings.KeyAsk) == "0"))
 	watches := p.interactive() && p.display.ci == nil && isTTY(p.direct().Stdout) && isTTY(p.direct().Stderr)
 	if declines || !watches {
-		return nil
+		return
 	}
-	return (&dangerPrompt{process: p, out: out, keyboard: keyboard}).confirm
+	prompt := &dangerPrompt{process: p, out: out, keyboard: keyboard}
+	run.ConfirmDangersWith(prompt.confirm)
+	run.OfferShellWith(prompt.offerShell)
 }
 
-// confirm reports whether the deploy of a node goes on. The question takes its turn among the run's records, so there is one at a
-// time, and other nodes go on working while their output waits.
+// timedQuestion is a question, and what happens if nobody answers.
+type timedQuestion struct{ text, otherwise string }
+
+var dangerQuestion = timedQuestion{text: "Deploy anyway?", otherwise: "Continuing"}
+
+// confirm reports whether the deploy of a node goes on.
 func (d *dangerPrompt) confirm(ctx context.Context, node string, dangers []danger.Danger) bool {
-	answer := make(chan bool, 1)
-	d.out.mu.Lock()
-	d.out.backlog.add(0, func() { answer <- d.ask(ctx, node, dangers) })
-	d.out.mu.Unlock()
-	return <-answer
+	answer := noAnswer
+	d.inTurn(ctx, func() {
+		terminal := d.process.direct().Stderr
+		shown := d.out.redactor.Record(report.Record{Result: &report.Result{Dangers: dangers}}).Result.Dangers
+		layout := screen.Layout{Width: widthOf(terminal), Colours: d.process.colours(terminal)}
+		fmt.Fprint(terminal, "\n", screen.Dangers{}.With(node, shown).Text(layout))
+		answer = d.ask(ctx, dangerQuestion)
+	})
+	return answer == answerYes || answer == noAnswer
 }
 
-func (d *dangerPrompt) ask(ctx context.Context, node string, dangers []danger.Danger) bool {
+// inTurn gives the terminal to a dialogue, unless nobody is there. It takes its turn among the run's records, so there is one at a
+// time, and other nodes go on working while their output waits.
+func (d *dangerPrompt) inTurn(ctx context.Context, dialogue func()) {
+	done := make(chan struct{})
+	d.out.mu.Lock()
+	d.out.backlog.add(0, func() {
+		defer close(done)
+		// A job in the background would be stopped if it touched the terminal.
+		foreground, err := unix.IoctlGetInt(int(d.keyboard.Fd()), unix.TIOCGPGRP)
+		if d.unattended || ctx.Err() != nil || err != nil || foreground != unix.Getpgrp() {
+			return
+		}
+		defer d.process.display.pause()()
+		dialogue()
+	})
+	d.out.mu.Unlock()
+	<-done
+}
+
+func (d *dangerPrompt) ask(ctx context.Context, q timedQuestion) promptAnswer {
 	fd, terminal := int(d.keyboard.Fd()), d.process.direct().Stderr
-	// A job in the background would be stopped if it touched the terminal.
-	foreground, err := unix.IoctlGetInt(fd, unix.TIOCGPGRP)
-	if d.unattended || ctx.Err() != nil || err != nil || foreground != unix.Getpgrp() {
-		return true
-	}
-	defer d.process.display.pause()()
 	discardInput(d.keyboard)
-	shown := d.out.redactor.Record(report.Record{Result: &report.Result{Dangers: dangers}}).Result.Dangers
-	layout := screen.Layout{Width: widthOf(terminal), Colours: d.process.colours(terminal)}
-	fmt.Fprint(terminal, "\n", screen.Dangers{}.With(node, shown).Text(layout))
 	before, err := term.MakeRaw(fd)
 	if err != nil {
-		return true
+		return noAnswer
 	}
-	answer := countDown(terminal, dangerPatience, func() (byte, error) { return nextKey(ctx, fd) })
+	answer := countDown(terminal, q, dangerPatience, func() (byte, error) { return nextKey(ctx, fd) })
 	_ = term.Restore(fd, before)
 	fmt.Fprintln(terminal)
 	switch answer {
@@ -75,13 +96,13 @@ func (d *dangerPrompt) ask(ctx context.Context, node string, dangers []danger.Da
 		d.unattended = true
 		fmt.Fprintln(terminal, "No answer, so the run continues without asking again.")
 	case answerInterrupt: // in raw mode the terminal sends no signal
-		_ = unix.Kill(-foreground, unix.SIGINT)
+		_ = unix.Kill(-unix.Getpgrp(), unix.SIGINT)
 		select {
 		case <-ctx.Done():
 		case <-time.After(time.Second):
 		}
 	}
-	return answer == answerYes || answer == noAnswer
+	return answer
 }
 
 type promptAnswer int
@@ -122,16 +143,16 @@ func nextKey(ctx context.Context, fd int) (byte, error) {
 }
 
 // countDown asks on a terminal in raw mode. The first key stops the countdown, and Enter ends the answer.
-func countDown(terminal io.Writer, left time.Duration, next func() (byte, error)) promptAnswer {
+func countDown(terminal io.Writer, q timedQuestion, left time.Duration, next func() (byte, error)) promptAnswer {
 	const (
 		ctrlC, ctrlD, backspace = 3, 4, 127
 		longestAnswer           = 20
 	)
 	typed, shown, counting := "", "", true
 	for left > 0 {
-		line := "Deploy anyway? [y/N] " + typed
+		line := q.text + " [y/N] " + typed
 		if counting {
-			line = fmt.Sprintf("Continuing in %d s; any key stops the countdown. %s", (left+time.Second-1)/time.Second, line)
+			line = fmt.Sprintf("%s in %d s; any key stops the countdown. %s", q.otherwise, (left+time.Second-1)/time.Second, line)
 		}
 		if line != shown {
 			fmt.Fprintf(terminal, "\r%*s\r%s", len(shown), "", line)

@@ -91,7 +91,7 @@ func (f *mapFlags) deploy(ctx context.Context, p Process, verb pipeline.Verb) er
 				return err
 			}
 		}
-		run.ConfirmDangersWith(f.dangerConfirmation(p, out))
+		f.allowQuestions(p, out, run)
 		results, err := run.Deploy(ctx, out.backlog.start)
 		if err != nil {
 			return err

@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/bootmenu"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -31,6 +32,8 @@ func (w *Worker) diagnose(ctx context.Context) {
 	}
 	switch units, room := w.Record.Outcome().Diagnosis(); {
 	case !w.Session.Alive():
+	case w.IsLastWayIn() && w.system != nil:
+		w.Record.Add(record.LockOutSeen(ask(activate.NoLoginScript(w.ID))))
 	case len(units) > 0:
 		w.Record.Add(record.Diagnosed{Journal: diagnosis.Journal(units, ask(diagnosis.JournalScript(units)))})
 	case room:

@@ -37,6 +37,8 @@ type Tools struct {
 	Nodes []string
 	// ConfirmDangers, if not nil, asks a person whether the deploy of a node goes on. Several workers may call it at once.
 	ConfirmDangers func(ctx context.Context, node string, dangers []danger.Danger) bool
+	// OfferShell, if not nil, lets a person use the last connection to a host. Several workers may call it at once.
+	OfferShell func(context.Context, LockOut)
 	// Call is how the program was called, for the commands that results suggest.
 	Call advice.Call
 

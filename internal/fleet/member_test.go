@@ -341,6 +341,8 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 	given := func(name string) bool { _, ok := vars[name]; return ok }
 	toplevel := vars["toplevel"]
 	switch {
+	case has("changed_rules"):
+		return "", func() {}
 	case has("restart-due"):
 		return "", func() { m.sayWatched(f) }
 	case has("say staged yes"):

@@ -18,7 +18,7 @@ type Rescue struct {
 	Failed bool
 }
 
-// mostRescueText bounds an event. A rescue has about ten of them at most, and the probe reads twenty.
+// mostRescueText bounds an event. A rescue has about thirty of them at most, and the probe reads forty.
 const mostRescueText = 500
 
 // parseRescue reads a line of the note that activate/rescue.sh writes. It skips what it doesn't know, because a crash can tear the
@@ -37,6 +37,16 @@ func parseRescue(h *Host, line string) error {
 		r.Rebooted = r.Rebooted || kind == "rebooted"
 	}
 	return nil
+}
+
+// Evidence is why the host found itself cut off before it switched back; empty if it saw no reason.
+func (r Rescue) Evidence() string {
+	for _, event := range r.Events {
+		if evidence, ok := strings.CutPrefix(event, "the host was cut off: "); ok {
+			return evidence
+		}
+	}
+	return ""
 }
 
 // RescueOf returns the rescue from the deploy with this id.

@@ -104,7 +104,7 @@ type Activated struct {
 	// Login is the fresh login; nil if none was waited for.
 	Login *Login
 	// Look is the host after a login that found another boot, and Return its way back after one that failed. Again is a
-	// failed login after the host has turned out to be confirmed, or still cut off. Each may be nil.
+	// failed login after the host has turned out to be confirmed, or has rolled back. Each may be nil.
 	Look   *host.Host
 	Return *Run
 	Again  *cause.Failure
@@ -215,7 +215,7 @@ func (e *Activated) judgeLogin(r *Record, d verdict.Decision) verdict.Decision {
 	case e.Return != nil && !e.ConfirmedAfterAll(r):
 		back := e.Return.judgeReturn(e.Return.returned(r, e.baseline(r), e.Old, e.Unconfirmed(r)))
 		if e.Again != nil && back.Verdict == verdict.RolledBack {
-			return overrule(verdict.NoLogin, "after the rollback, "+loginFailure(e.Again, false))
+			return e.afterFailedLogin(overrule(back.Verdict, back.Reason))
 		}
 		way := e.Return.Host.WayBack(e.ID)
 		timerDidNothing := e.Return.Switch.LockHeld || way != nil && !way.GoesBack()

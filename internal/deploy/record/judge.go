@@ -75,7 +75,8 @@ func Judge(r *Record, call advice.Call) report.Result {
 	}
 	row, advised := d.Verdict.Row(), advice.For(c)
 	result.Verdict, result.Class, result.HostChanged = row.Verdict, row.Class, r.Outcome().hostChanged(row)
-	result.Reason = strings.Join(slices.Concat(diagnosed.Journal, []string{advised.Reason}, r.Outcome().likelyCauses()), "\n")
+	lockOut, _ := last[LockOutSeen](r)
+	result.Reason = strings.Join(slices.Concat(diagnosed.Journal, []string{advised.Reason}, lockOut.lines(), r.Outcome().likelyCauses()), "\n")
 	result.Dangers = r.Dangers()
 	result.Meaning, result.Next, result.Commands = advised.Meaning, advised.Next, advised.Commands
 	return result

@@ -2,6 +2,7 @@ package record
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -19,27 +20,72 @@ func (e *Activated) rescue() host.Rescue {
 	return cmp.Or(e.Look, &e.Run.Host).RescueOf(e.ID)
 }
 
-// StillCutOff reports whether the host has given up its rescue. Our connection may be older than the fault, so only a test login can tell.
-func (e *Activated) StillCutOff() bool { return e.rescue().Failed && !e.rescue().Rebooted }
+// NeedsAnotherLogin reports whether a test login must follow the rollback timer's end. Our connection may be older than the fault,
+// and the host can't see all that keeps us out. Reading a host that has rebooted took a new login.
+func (e *Activated) NeedsAnotherLogin(r *Record) bool {
+	now := e.Return.Host
+	return e.ConfirmedAfterAll(r) || (e.Return.Seen && now.BootID == e.From.BootID && now.Running == e.Old)
+}
 
-// withRescue puts what the host saw and did in front of the reason of a failed activation.
+// afterFailedLogin overrules the decision about a host that runs its old system again, if the login after that has failed.
+func (e *Activated) afterFailedLogin(back verdict.Decision) verdict.Decision {
+	isUnsigned := func(f *cause.Failure) bool { return f != nil && f.Cause.Kind == cause.NoSignature }
+	switch {
+	case e.Again.Interrupted:
+		back.Verdict = verdict.Unknown
+		back.Reason = "after the rollback: " + interruptedLogin + "\nbefore it, " + back.Reason
+	case isUnsigned(e.Again) && e.Login != nil && isUnsigned(e.Login.Failure): // there has been no lock-out
+		back.Notes = append(back.Notes, "the host accepted your key after the rollback too, but that login was not signed either")
+	default:
+		back.Verdict = verdict.NoLogin
+		back.Reason = "after the rollback, " + loginFailure(e.Again, false) + "\nbefore it, " + back.Reason
+		back.Cause.Kind = cause.RescueFailed
+	}
+	return back
+}
+
+// withRescue adds what the host saw and did to the reason of a failed activation. That comes first only if it names the cause.
 func withRescue(d verdict.Decision, rescue host.Rescue) verdict.Decision {
 	if len(rescue.Events) == 0 {
 		return d
 	}
-	d.Reason = strings.Join(rescue.Events, "\n") + "\n" + d.Reason
-	switch {
+	events, evidence := strings.Join(rescue.Events, "\n"), rescue.Evidence()
+	if d.Verdict != verdict.NoLogin && (evidence != "" || rescue.Stuck) {
+		d.Reason = events + "\n" + d.Reason
+	} else {
+		d.Reason += "\n" + events
+	}
+	switch { // host/probe/health.sh has the words of the evidence
 	case d.Verdict == verdict.Rebooted && rescue.Rebooted:
 		d.Cause.Kind = cause.RescueRebooted
 	case d.Verdict == verdict.NoLogin && rescue.Failed:
 		d.Cause.Kind = cause.RescueFailed
 	case d.Verdict != verdict.RolledBack:
+	case evidence == "its gateway did not answer":
+		d.Cause.Kind = cause.GatewayDown
 	case rescue.Stuck:
 		d.Cause.Kind = cause.RescuedFromHang
+	case rescue.Emergency && evidence == "it went into emergency mode":
+		d.Cause.Kind = cause.RescuedFromIsolation
 	case rescue.Emergency:
 		d.Cause.Kind = cause.RescuedFromEmergency
 	}
 	return d
+}
+
+// LockOutSeen is what a host shows about why new logins fail, one finding on each line. It changes no verdict.
+type LockOutSeen string
+
+func (LockOutSeen) assess(*Record) finding { return finding{} }
+
+func (e LockOutSeen) lines() (lines []string) {
+	const most = 12
+	for line := range strings.Lines(string(e)) {
+		if line = strings.TrimSpace(line); line != "" && len(lines) < most {
+			lines = append(lines, fmt.Sprintf("on the host: %.300s", line))
+		}
+	}
+	return lines
 }
 
 // rescuedByReboot reports whether the host has rebooted itself into its old system, to get away from our activation.

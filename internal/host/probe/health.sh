@@ -21,7 +21,7 @@ gateway_is_silent() {
     gateway=$({
         [ -z "$had_peer" ] || ip route get "$had_peer" 2>/dev/null
         [ -z "$had_route" ] || default_route "$had_route"
-    } | sed -n '/ via /{s/.* via \([^ ]*\) dev \([^ ]*\).*/\1 dev \2/p;q;}')
+    } | grep ' via ' | sed -n '1s/.* via \([^ ]*\) dev \([^ ]*\).*/\1 dev \2/p')
     # shellcheck disable=SC2086 # three words
     [ -n "$gateway" ] && ip neighbour show to $gateway 2>/dev/null | grep -Eq 'FAILED|INCOMPLETE'
 }

@@ -1,7 +1,7 @@
 # Reads what this host is, runs and boots. It writes nothing, makes no connection, and leaves out what it can't read. Each process
 # costs a millisecond, and whole fleets are probed at once, so the shell reads files itself where it can.
 # uses: root.sh say.sh systems.sh hold.sh links.sh failures.sh switches.sh specialisations.sh origin.sh deploys.sh steps.sh
-# uses: secrets.sh oldsecrets.sh bootentry.sh
+# uses: secrets.sh oldsecrets.sh bootentry.sh nix.sh
 # global: rest_of_host - what observe_rest has printed; set by observe
 
 # observe TOPLEVEL: prints all facts of this host on its way to a system, each as "NAME VALUE".
@@ -15,7 +15,7 @@ observe() {
     if [ "$1" = "$current" ]; then
         say valid yes
     elif [ -e "$1" ]; then
-        is_valid "$1" && say valid yes &
+        (is_valid "$1" || { bypass_broken_nix && is_valid "$1"; }) && say valid yes &
     fi
     failures &
     switches &
@@ -85,7 +85,7 @@ say_tools() {
 # say_rescue: prints what the rollback timer has noted about its last rescue.
 say_rescue() {
     local line
-    [ ! -f /nix/var/deploy-ssh-rescue ] || head -n 20 /nix/var/deploy-ssh-rescue | while IFS= read -r line; do say rescue "$line"; done
+    [ ! -f /nix/var/deploy-ssh-rescue ] || head -n 40 /nix/var/deploy-ssh-rescue | while IFS= read -r line; do say rescue "$line"; done
 }
 
 # say_baseline: prints the units that had failed before an activation that has not ended well.

@@ -22,6 +22,7 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 	r.FreshBaseline, r.Settle, r.Limit = !verdict.Unproven(from), p.Settings.SettleTime(), p.SwitchLimit()
 	if r.Old = p.Refuge(from); r.Old != "" && !p.Here {
 		r.Confirm, r.Restore = p.Settings.ConfirmTime(), s.Secrets.RestoreScript(r.Old)
+		r.User, _ = s.Session.Login()
 		r.Stuck = p.StuckTime()
 		r.NoReboot = p.NoRescueReboot()
 		r.Window += r.RescueTime() // nobody may reach the host until then
@@ -113,10 +114,15 @@ func (s *System) confirm(ctx context.Context, r activate.Run, login *freshLogin,
 	}
 	s.Log.Doing(report.Switch, "waiting for the host to roll back: "+e.Unconfirmed(s.Record))
 	e.Return = new(s.follow(ctx, r, activate.Return, activate.Sink{}))
-	if e.ConfirmedAfterAll(s.Record) || e.StillCutOff() {
-		e.Again = s.TestLogin(ctx)
+	if e.NeedsAnotherLogin(s.Record) {
+		s.Log.Meter(report.Switch, "trying another test login")
+		r.Confirm = max(r.Confirm/2, leastLoginPatience)
+		e.Again = s.testLogin(ctx, r)
 	}
 }
+
+// leastLoginPatience outlasts the penalty that sshd gives us for the logins that have failed before a rollback.
+const leastLoginPatience = 30 * time.Second
 
 // explainOverdue returns a function that says, once, how to get out of an activation that has taken longer than the time allowed for
 // the test login. Call it only when the host reports that the activation still runs.
@@ -133,14 +139,17 @@ func (s *System) explainOverdue(r activate.Run) func() {
 
 // TestLogin is [profile.Work.Login] for a NixOS host. It also stops the rollback timers that wait there.
 func (s *System) TestLogin(ctx context.Context) *cause.Failure {
-	before := s.Record.Last()
-	_, err := activate.Confirm(ctx, s.Session.Remote, s.run(activate.Test, before))
+	return s.testLogin(ctx, s.run(activate.Test, s.Record.Last()))
+}
+
+func (s *System) testLogin(ctx context.Context, r activate.Run) *cause.Failure {
+	_, err := activate.Confirm(ctx, s.Session.Remote, r)
 	failure := s.Fail(ctx, err)
 	if failure == nil || failure.Interrupted || !failure.Exited {
 		return failure
 	}
 	// The script refuses to run on another boot. If the host has rebooted, reading it took a new login.
-	if now, unread := s.Look(ctx); unread == nil && now.BootID != before.BootID {
+	if now, unread := s.Look(ctx); unread == nil && now.BootID != r.BootID {
 		s.RebootNoticed = true
 		return nil
 	}

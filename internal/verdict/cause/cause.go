@@ -96,6 +96,8 @@ const (
 	RescuedFromHang
 	RescueRebooted
 	RescueFailed
+	RescuedFromIsolation // from emergency mode without a failed mount
+	GatewayDown
 	OtherPlatform
 	StepBlocksRollback // a step before the activation
 	StepAfterRollback

@@ -96,6 +96,8 @@ type Run struct {
 	Stuck time.Duration
 	// Old is the system that ran before. Only Confirm needs it.
 	Old string
+	// User is the login user, whose way in the host restores after it has gone back.
+	User string
 	// Restore is a script that the host runs before it goes back by itself; empty for none.
 	Restore string
 	// NoReboot is why the host must not reboot if that rollback leaves it cut off; empty if it may.

@@ -1,8 +1,9 @@
 # The run "test": activates a system, without making it the boot default.
 #
-# uses: baseline.sh stamp.sh switch.sh turn.sh units.sh
-# uses: host/probe/say.sh host/probe/steady.sh
-# input: dir - the deploy's folder
+# uses: baseline.sh stamp.sh switch.sh turn.sh units.sh wayin.sh
+# uses: host/probe/say.sh host/probe/steady.sh host/probe/systems.sh
+# input: dir toplevel - the deploy's folder, and the system
+# optional: refuge login_user - the system that the rollback timer returns to, and whom it must let in again
 uptime
 unit_started=$at
 begin_run
@@ -12,6 +13,9 @@ trap 'say reached "$(readlink -f /run/current-system)" >"$dir/test.why"' EXIT
 while :; do
     await_turn
 
+    if [ -n "${refuge:-}" ] && [ $progressed = no ] && leads_to /run/current-system "$refuge"; then
+        note_way_in "${login_user:-root}" "$toplevel" 9>&- &
+    fi
     note_sockets 9>&- &
     note_clock "$unit_started" 9>&- &
     baseline || exit 77

@@ -1,10 +1,11 @@
 # The run "boot": makes a system the boot default, or deletes generations and their boot entries.
 #
 # uses: generations.sh installer.sh profile.sh stamp.sh switch.sh turn.sh
-# uses: host/probe/clock.sh host/probe/observe.sh host/probe/restarts.sh host/probe/say.sh
+# uses: host/probe/clock.sh host/probe/nix.sh host/probe/observe.sh host/probe/restarts.sh host/probe/say.sh
 # input: dir toplevel - the deploy's folder, and the system
 # input: stays_at - for a run that deletes generations, the current one; 0 for a run that sets the profile
 # input: surplus - the generations to delete
+# input: rollback - 1 in a rollback
 # global: own_run - tells observe that this run is still running
 
 # wait_to_begin: waits in a unit that start_early has started, until begin_early links the script to its name. Whoever removes the
@@ -39,6 +40,7 @@ keep_observation() {
 wait_to_begin
 begin_run
 trap keep_observation EXIT
+[ "$rollback" != 1 ] || bypass_broken_nix 9>&-
 
 while :; do
     await_turn

@@ -36,7 +36,8 @@ refuse() {
 # - SuccessExitStatus keeps our own unit from being one of the failed units.
 # - The result gets its page of the tmpfs now: on a full /run it could not be written later.
 # - Without default dependencies, emergency mode doesn't stop the unit, and a job that hangs in sysinit.target doesn't delay it.
-# - The rollback timer uses the shell and tools of the old system, and starts again if it is killed.
+# - The rollback timer uses the shell and tools of the old system, and starts again if it is killed. With SIGPIPE ignored, its
+#   pipelines would complain in the log.
 start_unit() {
     local script="$dir/$1" name="${1%.*}" unit="$2" limit="$3"
     local interpreter=/bin/sh environment="$dir/sh" statuses='' i=1 words
@@ -51,7 +52,7 @@ start_unit() {
     if [ "$name" = back ]; then
         environment=$dir/old-sh
         [ ! -x "${old:-}/sw/bin/sh" ] || interpreter=$old/sw/bin/sh
-        set -- "$@" -p "RestartForceExitStatus=$signals" -p RestartSec=1 -p OOMPolicy=continue
+        set -- "$@" -p "RestartForceExitStatus=$signals" -p RestartSec=1 -p OOMPolicy=continue -p IgnoreSIGPIPE=no
     fi
     set -- "$@" -p "ExecStopPost=$interpreter $environment $dir/$name.end $dir $name"
 

@@ -44,6 +44,11 @@ func ReportRefusal(ctx context.Context, conn Conn, r Run) error {
 	return conn.Run(ctx, remote.Script{Doing: "reporting the failed test login", Text: reachedScript(r, false), Beside: true, Timeout: 30 * time.Second})
 }
 
+// NoLoginScript asks a host why new logins fail after the deploy with this id.
+func NoLoginScript(id string) string {
+	return Scripts.Program("nologin.sh", shell.Vars{"dir": Run{ID: id}.dir()}).String()
+}
+
 func takeOverScript(toplevel string) string {
 	return Scripts.Program("takeover.sh", shell.Vars{"toplevel": toplevel}).String()
 }

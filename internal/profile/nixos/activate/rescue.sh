@@ -17,8 +17,19 @@ tell() (
     say "$1" "$2" >>$rescue_note
 )
 
-# load_network: sets the variables of describe_network, which start.sh writes before it starts the switch.
-load_network() { eval "$(cat "$dir/network" 2>/dev/null)"; }
+# make_room: a switch and a login write to /run, and systemd refuses to reload with less than 16 MiB there. Nothing is deleted.
+# An activation resets the size unless more than that is in use, so a file takes up some of the new room.
+make_room() {
+    local free size inodes
+    # shellcheck disable=SC2046 # six words; a here-document could need room itself
+    set -- $(stat -f -c '%T %S %b %a %c %d' /run)
+    [ "$1" = tmpfs ] && [ "$3" -gt 0 ] || return 0
+    size=$(($2 * $3 >> 20)) free=$(($2 * $4 >> 20)) inodes=$5
+    [ $free -lt 17 ] || { [ "$inodes" -gt 0 ] && [ "$6" -lt 500 ]; } || return 0
+    timeout 30 mount -o "remount,size=$((size + 64))M,nr_inodes=$((inodes ? inodes + 10000 : 0))" /run || return 0
+    head -c 24M /dev/zero >"$dir/ballast"
+    tell event 'it enlarged /run by 64 MiB, because that was full'
+}
 
 stop_stuck_jobs() {
     stopped_jobs=$(stop_jobs)
@@ -28,6 +39,7 @@ stop_stuck_jobs() {
 # try_rollback METHOD: runs switch_back in a process of its own, and stops that if it is stuck too.
 try_rollback() {
     local pid read_at
+    make_room
     rm -f "$dir/back.began"
     sh "$dir/back.sh" "$1" &
     pid=$!
@@ -48,6 +60,7 @@ try_rollback() {
     done
     wait $pid
     rollback_status=$?
+    rm -f "$dir/ballast"
     # Somebody else has the lock, or has switched the host.
     case $rollback_status in 75 | 76) exit $rollback_status ;; esac
 }

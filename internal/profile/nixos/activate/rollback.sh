@@ -1,6 +1,6 @@
 # One try of the rollback timer to switch to the old system.
 #
-# uses: direct.sh rescue.sh stop.sh switch.sh turn.sh units.sh
+# uses: direct.sh rescue.sh stop.sh switch.sh turn.sh units.sh wayin.sh
 # uses: host/probe/health.sh host/probe/specialisations.sh host/probe/systems.sh
 # input: id dir - the deploy and its folder
 # input: toplevel undone - the old system, and the new one

@@ -56,7 +56,12 @@ func startScript(r Run, again bool) string {
 // runProgram is what the unit of a run executes.
 func runProgram(r Run) shell.Program {
 	file := map[Action]string{Test: "activate.sh", Boot: "bootentry.sh", DryActivate: "dryrun.sh"}[r.Action]
-	return Scripts.Program(file, runInputs(r, string(r.Action)))
+	vars := runInputs(r, string(r.Action))
+	if r.goesBack() {
+		vars["refuge"] = r.Old
+		vars["login_user"] = r.User
+	}
+	return Scripts.Program(file, vars)
 }
 
 // followScript follows a run that is on the host, from a byte of its log on.

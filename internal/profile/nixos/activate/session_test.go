@@ -39,7 +39,7 @@ func TestStart(t *testing.T) {
 				ourDir + "old-sh": oldSystem, ourDir + "test.end": "ended-at",
 				"/run/test.sh": "StandardOutput=append:" + ourDir + "test.log -p StandardError=append:" + ourDir + "test.log " +
 					"-p DefaultDependencies=no -p IgnoreOnIsolate=yes -p Conflicts=shutdown.target -p Before=shutdown.target -p SuccessExitStatus= 1 2 ",
-				"/run/back.sh": " 255 " + signals + " -p RestartForceExitStatus=" + signals + " -p RestartSec=1 -p OOMPolicy=continue " +
+				"/run/back.sh": " 255 " + signals + " -p RestartForceExitStatus=" + signals + " -p RestartSec=1 -p OOMPolicy=continue -p IgnoreSIGPIPE=no " +
 					"-p ExecStopPost=" + oldSystem + "/sw/bin/sh " + ourDir + "old-sh " + ourDir + "back.end /run/deploy-ssh/d1 back -- " + oldSystem}},
 		{name: "the written programs run", run: func(r *Run) { r.Action = DryActivate }, onSwitch: "echo would restart; exit 3",
 			tools: tools{"systemd-run": `cd ` + ourDir + `; sh sh dry-activate.sh >>dry-activate.log

@@ -1,7 +1,7 @@
 # The run "back": the rollback timer. Its unit starts before the switch, because what undoes the switch must not depend on it.
 # Its steps are at the end of this file.
 #
-# uses: lastresort.sh network.sh rescue.sh rollback.sh stop.sh stuck.sh
+# uses: lastresort.sh network.sh rescue.sh restore.sh rollback.sh stop.sh stuck.sh wayin.sh
 # uses: host/probe/clock.sh host/probe/health.sh host/probe/lock.sh host/probe/switchjobs.sh host/probe/systems.sh
 # uses: host/probe/units.sh
 # input: dir toplevel - the deploy's folder, and the OLD system
@@ -61,6 +61,7 @@ wait_for_login
 
 # 2. Decide to roll back, unless a login came first. If nothing was activated, only the secrets need to be undone.
 if [ -L "$dir/test.began" ]; then
+    [ -L "$dir/decided" ] || make_room
     decide back
 elif decide confirmed && leads_to /run/current-system "$toplevel"; then
     restore_secrets
@@ -84,17 +85,20 @@ fi
 
 # 5. If that has not worked, run the old system's activation script directly, and switch again.
 if ! rollback_has_finished || in_emergency_mode; then
-    [ "$rollback_stuck" = yes ] || tell event "the switch back failed with exit code $rollback_status"
+    [ "$rollback_stuck" = yes ] || tell event "its first try to switch back ended with exit code $rollback_status"
     try_rollback direct
     # A service that is slow to stop holds up the way into emergency mode, and so the way out. That job is gone now.
     if [ "$rollback_stuck" = yes ] && [ -n "$stopped_jobs" ]; then try_rollback direct; fi
 fi
 
-# 6. If the host is still cut off, restart the network services that have failed.
+# 6. If rules or permissions have outlived the switch back, and no login comes, undo them.
+restore_way_in $((confirm / 4 + 4))
+
+# 7. If the host is still cut off, restart the network services that have failed.
 rm -f "$dir/refused"
 if stays_cut_off $((confirm / 4)) && ! switching >/dev/null; then restart_network; fi
 
-# 7. If it stays cut off, reboot once, where that is safe.
+# 8. If it stays cut off, reboot once, where that is safe.
 if stays_cut_off "$stuck_after"; then
     note_still_cut_off
     reboot_if_safe

@@ -1,0 +1,91 @@
+package scenario_test
+
+import (
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
+)
+
+// Each of these systems runs a command whose effect outlives a switch back.
+const leftoversFlake = `{
+  outputs = { self }:
+    let
+      inherit (import ./toplevels { }) mkToplevel;
+      node = name: command: [ {
+        name = "web1";
+        toplevel = mkToplevel {
+          inherit name;
+          units."change.service" = {
+            wantedBy = [ "multi-user.target" ];
+            text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh -ec '${command}'\n";
+          };
+        };
+      } ];
+      filter = rule: "iptables ${rule}; ip6tables ${rule}";
+    in
+    { first = mkToplevel { name = "first"; }; } // builtins.mapAttrs node {
+      good = "true";
+      next = "echo token >/etc/nix/later.conf";
+      input = "${filter "-I INPUT -p tcp --dport 22 --syn -j REJECT"}; ${filter "-N f2b"}; ${filter "-A INPUT -j f2b"}; iptables -A INPUT -s 192.0.2.9 -j DROP";
+      policy = filter "-P OUTPUT DROP";
+      nft = "nft -f /root/rules.nft";
+      route = "for f in -4 -6; do ip $f rule add pref 7 fwmark 1 unreachable; ip $f rule add pref 9 ipproto tcp sport 22 blackhole; done";
+      files = "chown nobody /root/.ssh /etc/ssh; chmod 644 /etc/ssh/ssh_host_ed25519_key; systemctl --no-block restart ssh";
+      full = "mount -o remount,size=64M /run; systemctl stop ssh; ! cat /dev/zero >/run/filler";
+      keys = "cd /home/ann/.ssh; mv authorized_keys away";
+    };
+}
+`
+
+func newLeftoversWorld(t *testing.T, packages ...string) rescueWorld {
+	t.Helper()
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22)}}, leftoversFlake)
+	if len(packages) > 0 {
+		if err := r.Host("web1").Install(t.Context(), packages...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	w := rescueWorld{r, rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web1"), "/")}
+	w.run(0, "deploy-ssh apply .#good --settle 0")
+	return w
+}
+
+//test:slow
+func TestWayInIsRestored(t *testing.T) {
+	t.Parallel()
+	w := newLeftoversWorld(t, "iptables", "nftables")
+	w.web(0, `printf 'table inet own {\nchain in {\ntype filter hook input priority 0\ntcp dport 22 tcp flags syn reject\n}\n}\n' >/root/rules.nft`)
+	for _, tt := range []struct{ system, says, check string }{
+		{"input", "undid the iptables rule -A INPUT -p tcp", "iptables -C INPUT -j f2b && iptables -C INPUT -s 192.0.2.9 -j DROP"},
+		{"policy", "undid the ip6tables rule -P OUTPUT DROP", "iptables -S | grep 'OUTPUT ACCEPT'"},
+		{"nft", "undid the nft rule tcp dport 22", "nft list chain inet own in"},
+		{"route", "removed the routing rule 9", "ip -4 rule | grep fwmark && ip -6 rule | grep fwmark"},
+		{"files", "mode 0600 of /etc/ssh/ssh_host_ed25519_key", "test -O /etc/ssh -a -O /root/.ssh"},
+		{"full", "enlarged /run", "test -s /run/filler"},
+	} {
+		t.Log(tt.system)
+		w.run(1, impatientApply(tt.system), `"verdict":"rolled-back"`, tt.says)
+		w.run(0, "deploy-ssh ssh .#good web1 -- readlink /run/current-system", "system-good")
+		w.web(0, tt.check)
+	}
+	w.web(0, "! grep 'Broken pipe' /run/deploy-ssh/*/back.log")
+}
+
+//test:slow
+func TestLastWayIn(t *testing.T) {
+	t.Parallel()
+	w := newLeftoversWorld(t)
+	w.web(0, "useradd -m -p '*' ann; cp -r /root/.ssh ~ann; chown -R ann ~ann; echo 'ann ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ann")
+	const asAnn = `export DEPLOY_SSH_NODES='{"defaults":{"user":"ann","elevate":"sudo"}}'; `
+	answers := onScreen("waiting for the host to roll back") + "; " + onScreen("Open a root shell?") + `; printf 'y\r'; ` + onScreen("# ") +
+		`; printf 'cd /home/ann/.ssh; mv away authorized_keys; echo I am $(id -un); exit\r'`
+	w.run(1, asAnn+inTerminal("apply .#keys --settle 0 --confirm-timeout 5s", answers),
+		"no-login", "authorized_keys is gone", "A reboot starts the previous system", "I am root", "Logins to web1 work again")
+
+	t.Log("a rollback needs no nix.conf")
+	w.run(0, "deploy-ssh apply .#next --settle 0")
+	w.web(0, "echo 'include later.conf' >>/etc/nix/nix.conf; ! nix-store --version")
+	w.run(0, "deploy-ssh rollback .#good web1 --settle 0")
+	w.web(0, "readlink -f /nix/var/nix/profiles/system", "system-good")
+}
