@@ -38,7 +38,7 @@ func (e *Activated) afterFailedLogin(back verdict.Decision) verdict.Decision {
 		back.Notes = append(back.Notes, "the host accepted your key after the rollback too, but that login was not signed either")
 	default:
 		back.Verdict = verdict.NoLogin
-		back.Reason = "after the rollback, " + loginFailure(e.Again, false) + "\nbefore it, " + back.Reason
+		back.Reason = "after the rollback, " + strings.TrimSuffix(loginFailure(e.Again, false), " of the activation") + "\nbefore it, " + back.Reason
 		back.Cause.Kind = cause.RescueFailed
 	}
 	return back
@@ -82,10 +82,13 @@ func (e LockOutSeen) lines() (lines []string) {
 	const most = 12
 	for line := range strings.Lines(string(e)) {
 		if line = strings.TrimSpace(line); line != "" && len(lines) < most {
-			lines = append(lines, fmt.Sprintf("on the host: %.300s", line))
+			lines = append(lines, fmt.Sprintf("%s%.300s", verdict.QuoteMark, line))
 		}
 	}
-	return lines
+	if lines == nil {
+		return nil
+	}
+	return append([]string{"the host shows:"}, lines...)
 }
 
 // rescuedByReboot reports whether the host has rebooted itself into its old system, to get away from our activation.

@@ -8,11 +8,12 @@
 #   other    anything else, such as a jump or a ban
 #
 # uses: match.sh wayin.sh
+# uses: host/probe/network.sh
 # input: dir - the deploy's folder
 # optional: had_port - our login; see load_network
 
 # read_iptables FILE: reads only built-in chains, because the others belong to the firewall or to a tool such as fail2ban.
-# Of a login through a tunnel, we don't know the outer packets' link, protocol and port.
+# A login through a tunnel also needs UDP packets, whose link, port and local address we don't know.
 read_iptables() {
     # shellcheck disable=SC2016 # awk's variables
     awk_with_login '
@@ -23,8 +24,8 @@ read_iptables() {
                 if (option == (incoming ? "-s" : "-d")) matches = in_network(peer, value)
                 else if (option == "--match-set" || option ~ /^--(rcheck|update)$/) matches = 0
                 else if (option ~ /^--[ug]id-owner$/) matches = value == 0
-                else if (tunnel || link == "") continue
-                else if (option ~ /^-[sd]$/) matches = in_network(address, value)
+                else if (option ~ /^-[sd]$/) matches = unsure ? in_any(own, value) : in_network(address, value)
+                else if (unsure && (option ~ /^-[io]$/ || / -p udp /)) continue
                 else if (option ~ /^-[io]$/) matches = sub(/\+$/, "", value) ? index(link, value) == 1 : link == value
                 else if (option == "-p" && value != "ipv6-icmp") matches = value == "tcp"
                 else if (option ~ (incoming ? "^--dports?$" : "^--sports?$") && port != "") matches = has_port(value)
@@ -34,7 +35,11 @@ read_iptables() {
             }
             return 1
         }
-        BEGIN { OFS = "\t" }
+        function in_any(list, network,    item, i) {
+            for (i = split(list, item, " "); i > 0; i--) if (in_network(item[i], network)) return 1
+            return 0
+        }
+        BEGIN { OFS = "\t"; unsure = tunnel || link == "" }
         /^\*/ { table = substr($1, 2) }
         /^:(INPUT|OUTPUT|PREROUTING|POSTROUTING) DROP/ { drops[table " " substr($1, 2)] = substr($1, 2) }
         /^-A (INPUT|OUTPUT|PREROUTING|POSTROUTING) / {
@@ -45,7 +50,8 @@ read_iptables() {
             else kind = ours && / -j (DROP|REJECT)( |$)/ ? "block" : "other"
             print table " " $2, kind, rule, "-D" substr(rule, 3)
         }
-        END { for (chain in drops) print chain, "policy", "-P " drops[chain] " DROP", "-P " drops[chain] " ACCEPT" }' "$1"
+        END { for (chain in drops) print chain, "policy", "-P " drops[chain] " DROP", "-P " drops[chain] " ACCEPT" }
+    ' own="$(addresses | cut -d ' ' -f 2 | tr '\n' ' ')" "$1"
 }
 
 # read_nft FILE: NixOS replaces its own tables, and VPNs and banning tools have theirs, with any name. So a rule blocks only if it

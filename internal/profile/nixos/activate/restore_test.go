@@ -69,6 +69,7 @@ func TestWhichIptablesRulesAreUndone(t *testing.T) {
 		{name: "other packets", after: ":FORWARD DROP; -A FORWARD -j DROP; -A INPUT --dport 222 -j DROP; -A INPUT -p udp -j DROP; -A INPUT -i eth1 -j DROP; " +
 			"-A INPUT -d 10.0.0.1/32 -j DROP; -A OUTPUT --dport 22 -j DROP; -A OUTPUT --uid-owner 70 -j DROP"},
 		{name: "those of our tunnel", prepare: "echo wg0 >/run/link", after: "-A INPUT -p udp -j DROP", want: "-D INPUT -p udp -j DROP"},
+		{name: "Docker's, beside our tunnel", prepare: "echo wg0 >/run/link", after: "-A PREROUTING -d 172.17.0.3/32 ! -i docker0 -j DROP; -A INPUT -p tcp --dport 5432 -j DROP"},
 		{name: "a policy", before: ":OUTPUT ACCEPT; " + firewall, after: ":OUTPUT DROP; " + firewall, want: "-P OUTPUT ACCEPT"},
 		{name: "an earlier policy", before: ":INPUT DROP [1:1]", after: ":INPUT DROP [2:2]"},
 		{name: "a policy whose chain has lost a rule", before: database + "; " + firewall, after: ":INPUT DROP; " + firewall},
