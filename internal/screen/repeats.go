@@ -14,10 +14,10 @@ var failedUnits = regexp.MustCompile(`(?m)^failed units: ([^;\n]+)(; |$)`)
 // withoutRepeats returns the result as the short summary shows it.
 func withoutRepeats(r report.Result) report.Result {
 	if at := strings.LastIndex(r.Reason, report.HostLog); at >= 0 {
-		path := r.Reason[at+len(report.HostLog):]
+		path, _, _ := strings.Cut(r.Reason[at+len(report.HostLog):], "\n")
 		readsIt := func(c report.Command) bool { return strings.HasSuffix(c.Line, " "+path) }
 		if r.Log != "" || slices.ContainsFunc(r.Commands, readsIt) {
-			r.Reason = r.Reason[:at]
+			r.Reason = r.Reason[:at] + r.Reason[at+len(report.HostLog+path):]
 		}
 		if r.Log != "" { // the copy on this machine can be read without the host
 			r.Commands = slices.DeleteFunc(slices.Clone(r.Commands), readsIt)

@@ -81,7 +81,7 @@ func TestLastWayIn(t *testing.T) {
 	answers := onScreen("waiting for the host to roll back") + "; " + onScreen("Open a root shell?") + `; printf 'y\r'; ` + onScreen("# ") +
 		`; printf 'cd /home/ann/.ssh; mv away authorized_keys; echo I am $(id -un); exit\r'`
 	w.run(1, asAnn+inTerminal("apply .#keys --settle 0 --confirm-timeout 5s", answers),
-		"no-login", "authorized_keys is gone", "A reboot starts the previous system", "I am root", "Logins to web1 work again")
+		"no-login", `(?s)work again.*authorized_keys is gone`, "A reboot starts the previous system", "I am root", "Logins to web1 work again")
 
 	t.Log("a rollback needs no nix.conf")
 	w.run(0, "deploy-ssh apply .#next --settle 0")

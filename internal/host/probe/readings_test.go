@@ -78,7 +78,7 @@ func TestReadings(t *testing.T) {
 		scripttest.Each(t, e.name, func(t *testing.T, h *machine) {
 			example{files: generations, units: units{"sshd.service": ""}, prepare: withJournal("", "a.service")}.applyTo(h)
 			h.Mkdir("/nix/var/nix/db")
-			h.Answer("nix-store", "--check-validity "+old, `[ "$NIX_REMOTE" = local ]`, "--check-validity /nix/store/older", "exit 1")
+			h.Answer("nix-store", "--check-validity "+old, `[ "$NIX_REMOTE" = local ]`, "--check-validity /nix/store/older", "exit 1", "--check-validity /run/current-system", ":")
 			h.Answer("uname", "-nm", "echo web x86_64", "-sn", "echo Linux web", "-m", "echo x86_64")
 			e.applyTo(h)
 			out := h.Output(e.call)
