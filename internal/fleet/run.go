@@ -228,7 +228,12 @@ func (r *Run) finish(ctx context.Context, t *task, result report.Result) {
 	if t.isCanary && t.place+1 < len(r.counted) {
 		result.Commands = append(result.Commands, r.fleet.goOnWithout(result.Verdict, []string{result.Node})...)
 	}
-	if t.watcher == nil || !r.fleet.Rollout.ChecksEachNode() { // otherwise its first reading follows at once
+	if t.watcher == nil && t.IsLastWayIn() {
+		r.closing.Go(func() {
+			defer t.Session.Close()
+			t.OfferShell(ctx)
+		})
+	} else if t.watcher == nil || !r.fleet.Rollout.ChecksEachNode() { // otherwise its first reading follows at once
 		r.closeUnlessNeeded(ctx, t)
 	}
 	if t.release(); t.Record.Written() != job.Nothing {
