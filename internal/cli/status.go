@@ -34,7 +34,7 @@ Everything is read from the hosts, so an unreachable host has no status.
 status runs the map's checks, here and on the hosts, unless you pass --untrusted.
 
 The exit code is 5 if a host differs from the flake, 1 if one doesn't answer or its secrets
-can't be read here, and 0 otherwise. --detailed-exitcode adds 7 for a broken host, and 8
+can't be read here, and 0 otherwise. --detailed-exitcode adds 7 for a broken or restarting host, and 8
 for one that only waits for a reboot. The first of 1, 7, 5 and 8 that applies counts.`,
 		Example: `  deploy-ssh status
   deploy-ssh status web -v

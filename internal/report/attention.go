@@ -27,7 +27,7 @@ func (s DetailedStatus) outcome() (string, int) {
 	node, code := s.Status.outcome()
 	switch {
 	case code == verdict.ExitFailed:
-	case s.Condition == Broken:
+	case s.Condition == Broken, s.Condition == Restarting: // a crash loop may be read between two crashes
 		code = verdict.ExitBroken
 	case s.Behind():
 		code = verdict.ExitDrift

@@ -20,7 +20,7 @@ func TestDetailedExitCodes(t *testing.T) {
 		plain, detailed int
 	}{
 		"fine or optional":    {[]Status{with(Fine), {Verdict: verdict.Skipped}}, 0, 0},
-		"one restart":         {[]Status{with(Restarting)}, 0, 0},
+		"a crash loop":        {[]Status{with(Restarting)}, 0, 7},
 		"a new kernel":        {[]Status{reboot}, 0, 8},
 		"after boot":          {[]Status{with(AwaitsReboot, "runs another")}, 5, 8},
 		"during a deploy":     {[]Status{with(Deploying, "a switch")}, 5, 5},
