@@ -91,6 +91,7 @@ func (f *mapFlags) agree(ctx context.Context, p Process, tty *os.File, out *outp
 	resume, began := p.display.pause(), time.Now()
 	summary := report.Summarize(plan, ctx.Err() != nil, time.Since(out.began))
 	f.showPlan(p, tty, out, plan, summary)
+	summary.ExitCode = out.exitCodeOf(summary)
 	var changing []string
 	for _, n := range plan {
 		if n.Verdict == "" || n.Verdict == verdict.Updated || len(n.Actions) > 0 {

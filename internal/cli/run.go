@@ -30,6 +30,8 @@ type output struct {
 	history pipeline.History
 	// undo goes into the summary.
 	undo *report.UndoOffer
+	// lacksRun is nil except in rollback --run; see [output.exitCodeOf].
+	lacksRun func() bool
 
 	mu      sync.Mutex
 	handler report.Handler
@@ -114,6 +116,7 @@ func (o *output) lost(err error) {
 func summarize[T report.Outcome](ctx context.Context, out *output, nodes []T) int {
 	summary := report.Summarize(nodes, ctx.Err() != nil, time.Since(out.began))
 	summary.Undo = out.undo
+	summary.ExitCode = out.exitCodeOf(summary)
 	out.emit(report.Record{Summary: summary})
 	return summary.ExitCode
 }

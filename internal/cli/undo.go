@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -60,6 +61,7 @@ func (f *mapFlags) findRunToUndo(p Process, out *output) error {
 		return fmt.Errorf("--run: the run %s is still deploying; stop it with Ctrl-C first, or it would go on to other hosts", run.Name)
 	}
 	f.Undo = &run
+	f.Undoing = func(r *job.Rollback) { out.lacksRun = r.LacksRun }
 	f.UndoesLast = value == lastRun
 	for i, flag := range f.Call.Flags {
 		if flag.Name == "run" && f.UndoesLast && run.HasReport() { // by the time of a retry, the last deploy may be another one
@@ -101,6 +103,14 @@ func (f *mapFlags) readRun(p Process, ofMap pipeline.History, value string) (his
 		return head, cmp.Or(err, fmt.Errorf("another run has just removed the report %s", head.Name))
 	}
 	return runs[0], nil
+}
+
+// exitCodeOf makes a --run that names no run a usage error, although only the hosts could tell.
+func (o *output) exitCodeOf(summary *report.Summary) int {
+	if o.lacksRun != nil && o.lacksRun() && !summary.Interrupted {
+		return verdict.ExitUsage
+	}
+	return summary.ExitCode
 }
 
 // offerUndo returns the command that undoes a failed deploy of several nodes; nil if there is nothing to undo.

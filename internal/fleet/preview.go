@@ -61,11 +61,7 @@ func (f *Fleet) foreseeStop(all []report.Planned) {
 	}
 	for i, n := range all {
 		if changes(n) {
-			all[i] = report.Planned{
-				Time: n.Time, Node: n.Node, Host: n.Host, User: n.User, Revision: n.Revision, Wanted: n.Wanted, Built: n.Built,
-				Verdict: verdict.NotStarted, Reason: rule, Meaning: verdict.NotStarted.Row().Meaning,
-				Actions: []verdict.Action{}, NeedsReboot: []string{}, Warnings: []string{},
-			}
+			all[i] = record.WouldNotStart(n, rule)
 		}
 	}
 }

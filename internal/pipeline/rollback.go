@@ -134,14 +134,13 @@ func (h History) ContinuedBy(run history.Run) (name string, nodes []string) {
 }
 
 // prepareRollback works out what a rollback knows before it asks the hosts.
-func (p *Pipeline) prepareRollback(context.Context) error {
+func (p *Pipeline) prepareRollback(ctx context.Context) error {
 	p.rollback = &job.Rollback{
 		To: p.Generation, TakeOver: p.TakeOver, Started: p.Started, NoMap: p.OnlyNode != "", Retried: map[string]int{},
 		CanaryGiven: slices.Contains(p.RolloutGiven, "canary"), MaxFailuresGiven: slices.Contains(p.RolloutGiven, "max-failures"),
 	}
 	if p.Undo != nil {
-		p.prepareUndo()
-		return nil
+		return p.prepareUndo(ctx)
 	}
 	for _, n := range p.Nodes {
 		p.rollback.Retried[n.Name] = history.Target(p.retried, n.Name)
@@ -170,16 +169,21 @@ func (p *Pipeline) prepareRollback(context.Context) error {
 }
 
 // prepareUndo tells rollback --run what to look for in each host's history.
-func (p *Pipeline) prepareUndo() {
+func (p *Pipeline) prepareUndo(ctx context.Context) error {
+	if p.Undoing != nil {
+		p.Undoing(p.rollback)
+	}
 	if !p.Undo.HasReport() {
 		p.rollback.UndoByName(p.Undo.Name, p.Nodes)
-		return
+		return nil
 	}
 	p.rollback.UndoName = p.Undo.Name
 	p.rollback.Undo = p.History.ChangedBy(*p.Undo)
-	if p.UndoesLast {
-		p.rollback.LastRun = p.Undo.Time
+	if !p.UndoesLast {
+		return nil
 	}
+	p.rollback.LastRun = p.Undo.Time
+	return p.refuseIfOvertaken(ctx)
 }
 
 // mostSurveyed keeps the first line of a rollback's report short.

@@ -47,10 +47,20 @@ func TestHostsRememberARun(t *testing.T) {
 
 	t.Log("a bare --run names a newer run, which any machine can undo")
 	run(0, commit("v1", "v2")+elsewhere+"deploy-ssh apply --pause 1h")
-	run(1, elsewhere+"deploy-ssh rollback --run", "has no report", `rollback --run=\d+T`)
+	run(2, "deploy-ssh rollback --run=20200101T000000.000Z-1", "neither")
+	run(2, elsewhere+"deploy-ssh rollback --run", "has no report", `rollback --run=\d+T`)
 	run(0, "deploy-ssh rollback --run 2>&1 | tee /root/out", `is\s+not\s+the\s+last\s+deploy`)
 	have("v1", "v2")
 	run(0, `eval "$(grep -om1 'deploy-ssh rollback --run=.*' /root/out)"`)
+	have("v1", "v1")
+
+	t.Log("a newer run also counts on a host that ours found up to date")
+	run(0, commit("ours", "v1")+"deploy-ssh apply")
+	run(0, commit("ours", "theirs")+elsewhere+"deploy-ssh apply")
+	run(0, "deploy-ssh rollback --run 2>&1 | tee /root/out", `has\s+changed\s+w2`)
+	run(0, `eval "$(grep -om1 'deploy-ssh rollback --run=.*' /root/out)"`)
+	have("ours", "v1")
+	run(0, "deploy-ssh rollback --run")
 	have("v1", "v1")
 
 	t.Log("a retry finishes the watch, and belongs to its run")

@@ -16,6 +16,8 @@ type ReportedRun struct {
 	Attempts []host.RunRecord
 	// Changed has the hosts that they have or may have changed, by node.
 	Changed map[string]PastDeploy
+	// Continues says that they changed no host, but an earlier run has brought their revision to some, and left others to do.
+	Continues bool
 }
 
 // sparing is why a plain rollback leaves a host alone.
@@ -51,14 +53,18 @@ func (p *Plan) whySpared(r rollbackChoice, stamp *host.Stamp) sparing {
 	if run, own, ok := p.lastRun(r); ok && r.history.HasLeft(own) && back.Survey.mayStillHave(run) {
 		return leftRun
 	}
-	missed := func(run host.RunRecord) bool {
-		return r.history.UntouchedSince(run.Time) && run.Selects(p.Node.Name, r.part()) && !r.tookPartIn(run, stamp)
+	leftAlone := func(run host.RunRecord) bool {
+		return r.history.UntouchedSince(run.Time) && run.Selects(p.Node.Name, r.part())
 	}
+	missed := func(run host.RunRecord) bool { return leftAlone(run) && !r.tookPartIn(run, stamp) }
 	if slices.ContainsFunc(back.Survey.Runs, missed) || slices.ContainsFunc(back.Recalled, missed) {
 		return missedByRun
 	}
 
 	reported := back.Reported
+	if reported != nil && len(reported.Changed) == 0 && !reported.Continues {
+		missed = leftAlone // a nightly job that fails has the same revision as the healthy hosts
+	}
 	switch {
 	case reported == nil || reported.Changed[p.Node.Name].Parts != nil || !slices.ContainsFunc(reported.Attempts, missed):
 		return notSpared

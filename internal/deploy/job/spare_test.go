@@ -55,6 +55,7 @@ func TestWhichHostsARollbackSpares(t *testing.T) {
 		return func(w *world) { w.Rollback.Survey.Unread = []nodemap.Node{{Name: node}} }
 	}
 	pending := func(w *world) { w.Rollback.Survey.Pending = []host.RunRecord{older} }
+	continues := func(w *world) { w.Rollback.Reported.Continues = true }
 	repaired := recorded("repair", 4, 3, host.ForRollback)
 	spared, hasLeft := all(is(verdict.Unchanged), says("if you name it")), all(is(verdict.Unchanged), says("already left"))
 	situations{
@@ -80,6 +81,9 @@ func TestWhichHostsARollbackSpares(t *testing.T) {
 		"the reported run changed no host":   {reported(last), refused("changed no host")},
 		"but its own last deploy has failed": {reported(last), failedLate(4), goesTo(3)},
 		"but the run before had missed it":   {reported(last), shown(older), spared},
+
+		"a repeat of its revision changed no host": {broughtBy(older), reported(runOf("again", 1, 4, 14)), refused("changed no host")},
+		"but that rollout was unfinished":          {broughtBy(older), reported(runOf("again", 1, 4, 14)), continues, goesTo(3)},
 
 		"it has left a run that others have": {broughtBy(older), repaired, pending, hasLeft},
 		"or may have":                        {broughtBy(older), repaired, unread("db"), hasLeft},

@@ -27,6 +27,32 @@ func (r *Rollback) NeedsSurvey() bool {
 	return r != nil && r.Survey == nil && (len(r.Unnamed) > 0 || r.Unreported || !r.LastRun.IsZero())
 }
 
+// LacksRun reports whether neither a report nor a host has the run that rollback --run is to undo.
+func (r *Rollback) LacksRun() bool {
+	return r.Unreported && r.Survey != nil && !r.Survey.ShowsUndone
+}
+
+// presentDeploy returns the deploy whose system a host still has.
+func presentDeploy(h verdict.History) (host.Change, bool) {
+	now := h.Present()
+	c, ok := h.DeployOf(now.Running, now.Profile)
+	return c, ok && host.IsRunName(c.RunName()) // a host must not write our advice
+}
+
+// PresentDeploys returns the deploys that have brought the host's system and profiles.
+func (p *Plan) PresentDeploys() (deploys []host.Change) {
+	histories := []verdict.History{verdict.SystemHistory(p.Host)}
+	for _, profile := range p.Profiles() {
+		histories = append(histories, verdict.ProfileHistory(p.Host.ProfileNamed(profile.Name)))
+	}
+	for _, h := range histories {
+		if c, ok := presentDeploy(h); ok {
+			deploys = append(deploys, c)
+		}
+	}
+	return deploys
+}
+
 // NewSurvey combines the plans of a rollback's nodes, after their probes have ended.
 func NewSurvey(plans []*Plan, unread []nodemap.Node) *Survey {
 	s := &Survey{Unread: unread}
@@ -47,9 +73,8 @@ func NewSurvey(plans []*Plan, unread []nodemap.Node) *Survey {
 				s.ShowsUndone = true
 			}
 
-			now := r.history.Present()
-			c, ok := r.history.DeployOf(now.Running, now.Profile)
-			if !ok || !host.IsRunName(c.RunName()) { // a host must not write our advice
+			c, ok := presentDeploy(r.history)
+			if !ok {
 				continue
 			}
 			nodesOf[c.RunName()] = append(nodesOf[c.RunName()], p.Node.Name)

@@ -131,7 +131,26 @@ func LastAttempted(runs iter.Seq[Run], nodes []nodemap.Node) *job.ReportedRun {
 		last.Attempts = slices.Insert(last.Attempts, 0, run.asRecord(nodes))
 		maps.Copy(last.Changed, run.Changed())
 	}
+	last.Continues = len(last.Changed) == 0 && attempts[0].continuesRollout(runs)
 	return last
+}
+
+// continuesRollout reports whether the last deploy that changed a host had this run's revision, and left one of its nodes to do.
+func (r Run) continuesRollout(runs iter.Seq[Run]) bool {
+	for earlier := range runs {
+		if !earlier.IsDeploy() || len(earlier.Changed()) == 0 {
+			continue
+		}
+		outcomes := earlier.outcomes()
+		isLeft := func(node string) bool {
+			if n, selected := outcomes[node]; selected {
+				return !n.Verdict.Good() && n.Verdict != verdict.Skipped
+			}
+			return !earlier.Retry // a retry selects all that is left
+		}
+		return r.SameRevision(earlier) && slices.ContainsFunc(r.Nodes, isLeft)
+	}
+	return false
 }
 
 // asRecord describes the run as its hosts would. The result of a node that never reached its host doesn't list its profiles,

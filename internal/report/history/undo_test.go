@@ -140,3 +140,24 @@ func TestAnInterruptedWatchIsRetried(t *testing.T) {
 		}
 	}
 }
+
+func TestARunThatContinuesARollout(t *testing.T) {
+	last := applied("b", "a 2 unchanged", "b 2 unreachable")
+	retry := applied("b", "a 2 switched")
+	retry.Retry = true
+	for name, c := range map[string]struct {
+		before Run
+		want   bool
+	}{
+		"it had failed":          {applied("b", "a 2 switched", "b 2 unreachable"), true},
+		"it had one node":        {applied("b", "a 2 switched"), true},
+		"it was complete":        {applied("b", "a 2 switched", "b 2 switched"), false},
+		"a retry completed it":   {retry, false},
+		"it had changed nothing": {last, false},
+		"another revision":       {applied("a", "a 2 switched", "b 1 unreachable"), false},
+	} {
+		if got := LastAttempted(slices.Values([]Run{last, c.before}), nil).Continues; got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
