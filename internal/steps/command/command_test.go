@@ -15,7 +15,7 @@ func TestBecomeTrustsNoUser(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("only root can become somebody else")
 	}
-	cmd := exec.CommandContext(t.Context(), "sh", "-e", "-c", Functions+`
+	cmd := exec.CommandContext(t.Context(), "sh", "-e", "-c", functions+`
 bin=$PWD/.nix-profile/bin
 mkdir -p "$bin"
 for name in timeout setpriv id; do
@@ -38,7 +38,7 @@ func TestBecomeEntersTheHomeAsTheUser(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("only root can become somebody else")
 	}
-	cmd := exec.CommandContext(t.Context(), "sh", "-e", "-c", Functions+`
+	cmd := exec.CommandContext(t.Context(), "sh", "-e", "-c", functions+`
 mkdir -m 700 closed && mkdir -m 755 closed/open
 getent() { echo "alice:x:65534:65534::$home:/bin/sh"; }
 for home in "$PWD/closed/open" /usr; do (become 5 alice '' readlink /proc/self/cwd); done
@@ -64,10 +64,12 @@ func TestBecomeWithoutLinuxTools(t *testing.T) {
 chmod 755 "$1" && ln -s "$(command -v perl)" "$(command -v id)" "$1" && PATH=$1 && eval "$2"
 (become 5 nobody '' /bin/sh -c 'id -un; id -run; [ "$(id -G)" = "$(id -G nobody)" ] && echo groups; echo "${XDG_STATE_HOME-none}"')
 (become 5 nobody '' /bin/sh -c "$2"'(become 5 "" "" id -un); (become 5 nobody "" id -un); (become 5 root "" id -un); echo $?')
-`, "sh", tools, Functions)
+`, "sh", tools, functions)
 	cmd.Env = append(os.Environ(), "XDG_STATE_HOME=/root/state")
 	want := "nobody\nnobody\ngroups\nnone\nnobody\nnobody\nwithout root, no command can run as root; log in as root, or set elevate for the node\n126\n"
 	if out, err := cmd.CombinedOutput(); err != nil || string(out) != want {
 		t.Errorf("%v, printed %q; want %q", err, out, want)
 	}
 }
+
+var functions = Scripts.Program("become.sh", nil).Then(Scripts.Program("verified.sh", nil)).String()

@@ -10,27 +10,11 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
-var (
-	//go:embed timeout.sh
-	timeout string
-	//go:embed accounts.sh
-	accounts string
-	//go:embed files.sh
-	files string
-	//go:embed state.sh
-	state string
-)
+//go:embed timeout.sh
+var timeout string
 
-var (
-	// Timeout defines timeout where it is missing, and exec_timeout.
-	Timeout = shell.WithoutComments(timeout)
-	// Accounts defines getent where it is missing.
-	Accounts = shell.WithoutComments(accounts)
-	// Files defines on_linux, and stat and sha256sum where that fails.
-	Files = shell.WithoutComments(files)
-	// State defines is_root and find_state.
-	State = shell.WithoutComments(state)
-)
+// Timeout defines timeout where it is missing, and exec_timeout.
+var Timeout = shell.WithoutComments(timeout)
 
 //go:embed *.sh
 var scriptFiles embed.FS

@@ -55,7 +55,7 @@ while read -r _ _ state _ </proc/$!/stat && [ "$state" = R -o "$state" = D ]; do
 }
 
 func TestAccounts(t *testing.T) {
-	script := Accounts + `for key in root 0 no-such-name; do getent passwd -- $key; echo $?; getent group -- $key; echo $?; done`
+	script := load("accounts.sh") + `for key in root 0 no-such-name; do getent passwd -- $key; echo $?; getent group -- $key; echo $?; done`
 	if got, want := run(t, only(t, "perl"), script), run(t, only(t, "getent"), script); got != want {
 		t.Errorf("printed %q, and getent %q", got, want)
 	}
@@ -66,13 +66,15 @@ func TestFiles(t *testing.T) {
 	script := `echo text >-file; chmod 1640 ./-file; ln -s ./-file link
 stat -c ',%U,%u,:,%G,%g,:%a' ./-file; stat -c %s link; stat -L --printf 'size %s\0mode %04a\0' -- link; stat -c %F .
 stat -L -c %s -- -file; stat -L -c %s -- missing 2>&1 | sed 's/.*: //'; sha256sum <link`
-	elsewhere := strings.Replace(Files, "/proc/self", "/nowhere", 1)
-	got, want := run(t, only(t, "perl", "shasum", "chmod", "ln", "sed"), elsewhere+script), run(t, os.Getenv("PATH"), Files+script)
+	elsewhere := strings.Replace(load("files.sh"), "/proc/self", "/nowhere", 1)
+	got, want := run(t, only(t, "perl", "shasum", "chmod", "ln", "sed"), elsewhere+script), run(t, os.Getenv("PATH"), load("files.sh")+script)
 	if got != want || !strings.Contains(got, "mode 1640") {
 		t.Errorf("printed %q, and GNU's tools %q", got, want)
 	}
 }
 
 func TestScripts(t *testing.T) {
-	tooltest.CheckScript(t, "all", Timeout+Accounts+Files+State)
+	tooltest.CheckScript(t, "all", Timeout+load("accounts.sh")+load("files.sh")+load("state.sh"))
 }
+
+func load(name string) string { return Scripts.Program(name, nil).String() }
