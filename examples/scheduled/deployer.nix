@@ -79,7 +79,7 @@ in
       (notifying "fleet-deploy")
       {
         description = "Deploy the main branch";
-        startAt = "02:00";
+        startAt = "04:00";
         serviceConfig.TimeoutStartSec = "3h";
         script = ''
           ${checkOut "deployed"}
