@@ -9,7 +9,7 @@ say_hold() {
     read -r this_boot </proc/sys/kernel/random/boot_id
     if [ "$held_boot" = "$this_boot" ]; then
         left=$((held_until - now))
-    elif [ "$held_reboot" -gt 0 ] && [ -n "$(find $hold_file -mmin "-$((held_reboot / 60 + 60))")" ]; then
+    elif [ "$held_reboot" -gt 0 ] && [ -n "$(find "$hold_file" -mmin "-$((held_reboot / 60 + 60))")" ]; then
         # Only the file's age tells the boot that its holder has asked for from one that comes weeks after it gave up.
         # A container can have the uptime of its machine. Its own boot began with its first process; see proc_pid_stat(5).
         first_began=$(sed 's/.*) //' /proc/1/stat 2>/dev/null | cut -d ' ' -f 20)

@@ -13,7 +13,7 @@ trap 'say reached "$(readlink -f /run/current-system)" >"$dir/test.why"' EXIT
 while :; do
     await_turn
 
-    if [ -n "${refuge:-}" ] && [ $progressed = no ] && leads_to /run/current-system "$refuge"; then
+    if [ -n "${refuge:-}" ] && [ "$progressed" = no ] && leads_to /run/current-system "$refuge"; then
         note_way_in "${login_user:-root}" "$toplevel" 9>&- &
     fi
     note_sockets 9>&- &
