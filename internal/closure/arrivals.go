@@ -2,6 +2,7 @@ package closure
 
 import (
 	"path"
+	"strings"
 	"sync"
 	"time"
 
@@ -11,7 +12,7 @@ import (
 const (
 	// stallLimit is how long nothing may move before a copy leaves the source that it waits for.
 	stallLimit = 30 * time.Second
-	// busyLimit takes its place if the host itself may be the reason.
+	// busyLimit takes its place if the silence may be healthy.
 	busyLimit = 5 * time.Minute
 	// slowToStore is the size from which a host may need long to sync or deduplicate a path that it has unpacked.
 	slowToStore = 50 << 20
@@ -27,6 +28,7 @@ type arrivals struct {
 	paths   map[string]*arrival // by their names in the store
 	moved   time.Time           // when something last happened
 	sampled time.Time           // when the host last listed what it is writing
+	storing time.Time           // when that list last had a large path whose archive was complete
 }
 
 // arrival is the state of one path.
@@ -36,6 +38,15 @@ type arrival struct {
 	source  string // empty for the deployer, which a copy can't leave
 	size    int64
 	written int64
+}
+
+// mayBeSilent reports whether a healthy download of the path can show no growth for minutes.
+func (p *arrival) mayBeSilent() bool {
+	isLarge := p.size >= slowToStore
+	isUnpacked := isLarge && p.written >= p.size/10*9
+	// Nix's S3 client and some proxies take a whole archive before they pass on its first byte.
+	mayBeBuffered := p.source != "" && p.written == 0 && (isLarge || strings.HasPrefix(p.source, "s3://"))
+	return p.stage == fetching && (isUnpacked || mayBeBuffered)
 }
 
 type stage int
@@ -90,7 +101,11 @@ func (a *arrivals) advance(storePath string, to stage, source string, now time.T
 func (a *arrivals) wrote(file string, bytes int64, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if p := a.paths[path.Base(file)]; p != nil && p.stage == fetching && bytes != p.written {
+	switch p := a.paths[path.Base(file)]; {
+	case p == nil:
+	case p.stage == stored && p.size >= slowToStore: // a stream reports a path as soon as Nix has read it
+		a.storing = now
+	case p.stage == fetching && bytes != p.written:
 		p.written = bytes
 		a.moved = now
 	}
@@ -132,10 +147,13 @@ func (a *arrivals) awaited() (source string, stalled bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	limit := stallLimit
+	if a.sampled.Sub(a.storing) < stallLimit {
+		limit = busyLimit
+	}
 	fromDeployer := false
 	var last *arrival // a download before a question, and else the latest
 	for _, p := range a.paths {
-		if p.stage == fetching && p.size >= slowToStore && p.written >= p.size/10*9 {
+		if p.mayBeSilent() {
 			limit = busyLimit
 		}
 		switch {

@@ -51,10 +51,12 @@ func TestOnlyAStalledCacheIsLeft(t *testing.T) {
 		kept             []string
 	}{
 		{name: "a slow download", said: fromCache, growth: 1, lasts: time.Hour, kept: both},
-		{name: "a pause", said: fromCache, lasts: 20 * time.Second, kept: both},
+		{name: "a pause", said: fromCache, written: 1e6, lasts: 20 * time.Second, kept: both},
 		{name: "our connection stands still", said: fromCache, frozen: true, lasts: time.Hour, kept: both},
 		{name: "another process has the lock", said: fromCache, lock: "nix", lasts: time.Hour, kept: both},
 		{name: "the host syncs a large path", said: fromCache, written: 99e6, lasts: 4 * time.Minute, kept: both},
+		{name: "a proxy buffers a large path", said: fromCache, lasts: 4 * time.Minute, kept: both},
+		{name: "the host still stores the last path", said: "substitution of path '/nix/store/a' succeeded\ncopying path '/nix/store/b' from 'https://one'\nwriting 1 /nix/store/b\n", lasts: 4 * time.Minute, kept: both},
 		{name: "the deployer is slow", said: fromHere, lasts: time.Hour, kept: both},
 		{name: "a cached path waits for the deployer's", said: question + fromHere, lasts: 4 * time.Minute, kept: both},
 		{name: "a download stalls", said: fromCache + fromHere, written: 1e6, lasts: time.Minute, kept: both[1:]},

@@ -1,5 +1,6 @@
 # Has Nix fetch paths from caches.
 # uses: keep.sh privatecache.sh sample.sh
+# optional: ample - 1 if the host has memory to spare
 # global: no_proxy - the variable of the environment that curl reads
 # hook: attended
 
@@ -23,7 +24,7 @@ fetch() {
 # on at once, and leaves them to cat.
 realise() {
     # glibc keeps freed memory for each thread, so the buffers of finished downloads would add up to 100 MB and more.
-    export MALLOC_ARENA_MAX=1
+    [ "${ample:-0}" = 1 ] || export MALLOC_ARENA_MAX=1
     {
         # shellcheck disable=SC2069 # only Nix's messages are of interest, not the paths it prints
         attended nix-store --realise -vv "$@" 2>&1 >/dev/null || {

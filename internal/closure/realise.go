@@ -147,7 +147,7 @@ func (t *transfer) fetchScript(config string) remote.Script {
 	if len(missing) > maxArguments {
 		missing = ""
 	}
-	return remote.Script{Doing: "fetching the closure on the host", Text: realiseText(t.job, missing, config)}
+	return remote.Script{Doing: "fetching the closure on the host", Text: realiseText(t.job, missing, config, t.host.capacity.Ample())}
 }
 
 // runNix runs a script in which the host's Nix fetches paths. The host reads the script from standard input, so
@@ -165,6 +165,6 @@ func (t *transfer) runNix(ctx context.Context, h Host, script remote.Script, out
 	return err
 }
 
-func realiseText(job Job, missing, config string) string {
-	return program("realise.sh", shell.Vars{"toplevel": job.Toplevel, "roots": job.lines(), "missing": missing, "config": config})
+func realiseText(job Job, missing, config string, ample bool) string {
+	return program("realise.sh", shell.Vars{"toplevel": job.Toplevel, "roots": job.lines(), "missing": missing, "config": config, "ample": ample})
 }

@@ -1,5 +1,5 @@
 # Shows the deployer how paths grow while they arrive.
-# input: missing - the paths that may arrive
+# input: missing - the paths that may arrive; empty if they are too many to list
 
 # sampled FOLDER COMMAND ARG...: runs a command, and meanwhile calls sample every two seconds.
 sampled() {
@@ -19,7 +19,7 @@ sampled() {
 sample() {
     local folder="$1" path sizes
     set --
-    for path in $missing; do
+    for path in ${missing:-$(find /nix/store -maxdepth 1 -name '*.lock' | sed 's/[.]lock$//')}; do
         if [ -e "$path.lock" ]; then
             set -- "$@" "$path"
         elif [ -n "$folder" ] && [ -e "$folder/${path##*/}" ]; then
@@ -27,7 +27,7 @@ sample() {
         fi
     done
     sizes=$(du -sb /dev/null "$@")
-    [ -n "$missing" ] && [ -n "$sizes" ] || return
+    [ -n "$sizes" ] || return
     # shellcheck disable=SC2086 # pairs of words
     set -- $sizes
     while shift 2 && [ $# -ge 2 ]; do echo "writing $1 $2"; done

@@ -29,7 +29,7 @@ func TestScripts(t *testing.T) {
 		"verify":   program("verify.sh", inputs),
 		"repair":   program("repair.sh", inputs),
 		"direct":   directText(Job{Toplevel: nartest.Small}, packed{paths: nartest.Small, text: "AAAA", unpack: "cat"}),
-		"realise":  realiseText(Job{Toplevel: nartest.Small}, nartest.Small, "substitute = true"),
+		"realise":  realiseText(Job{Toplevel: nartest.Small}, nartest.Small, "substitute = true", false),
 		"build":    Build{Logs: true}.text(Order{System: nodemap.Need{Path: storepath.MustParse(nartest.Small), DrvPath: storepath.MustParse(nartest.Small + ".drv"), Output: "out"}}),
 		"system":   systemText(nartest.Small),
 		"release":  Release{Job: Job{Toplevel: nartest.Small}, KeepFor: "web"}.text(),

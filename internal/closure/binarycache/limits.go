@@ -100,6 +100,9 @@ func (c Capacity) budget() int64 {
 	return budget
 }
 
+// Ample reports whether the host can afford a large download in every job.
+func (c Capacity) Ample() bool { return c.budget() >= maxJobs*largeJobCost }
+
 // Free is the host's free memory, or an ample amount if that is unknown.
 func (c Capacity) Free() int64 {
 	if c.FreeMemory == 0 {
