@@ -36,10 +36,11 @@ func run(ctx context.Context) error {
 	flag.StringVar(&b.suite, "suite", "trixie", "Debian release of both hosts")
 	flag.IntVar(&b.paths, "paths", 800, "store paths of the closure")
 	flag.IntVar(&b.mib, "mib", 255, "size of the closure in MiB")
-	flag.IntVar(&b.rounds, "rounds", 3, "how often each way is measured; one that takes over a minute only once")
+	flag.IntVar(&b.rounds, "rounds", 3, "how often each way is measured; one that takes over 30 s only once")
 	flag.DurationVar(&b.limit, "limit", 3*time.Minute, "how long one copy may take")
 	flag.StringVar(&b.levels, "levels", "zstd", "values of --compress, separated by commas")
 	flag.StringVar(&b.file, "file", "bench.jsonl", "where measurements are kept; what is there is not measured again")
+	program := flag.String("program", "", "the build of deploy-ssh to measure; empty means this checkout")
 	flag.Parse()
 	if *only != "" {
 		b.only = strings.Split(*only, ",")
@@ -61,7 +62,9 @@ func run(ctx context.Context) error {
 		}
 		chosen = append(chosen, name)
 	}
-	return trial.Stage(b.suite).Use(ctx, func(r *rig.Rig) error {
+	hosts := trial.Stage(b.suite)
+	hosts.Program = *program
+	return hosts.Use(ctx, func(r *rig.Rig) error {
 		b.rig = r
 		if err := b.installOther(ctx); err != nil {
 			return err

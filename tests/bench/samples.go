@@ -28,7 +28,7 @@ type sample struct {
 }
 
 // slow is from how many seconds on a way is measured once only.
-const slow = 60
+const slow = 30
 
 // measured reports whether there is a sample, or need not be one.
 func (b *bench) measured(key sample) bool {

@@ -35,14 +35,23 @@ type Stage struct {
 	// Flake is the text of the deployer's flake, see [rigworld.Prepare], and First the
 	// attribute of the system that all targets are to run and boot.
 	Flake, First string
+	// Program is the file of deploy-ssh to use; if it is empty, this checkout is built.
+	Program string
 	// Before, if not nil, is done to the rig before anything is put on its hosts.
 	Before func(context.Context, *rig.Rig) error
+}
+
+func (s Stage) program(ctx context.Context) ([]byte, error) {
+	if s.Program != "" {
+		return os.ReadFile(s.Program)
+	}
+	return rigworld.BuildProgram(ctx, false)
 }
 
 // Use brings the rig up, with the program on its deployer, has do measure on it, and takes
 // the rig down, however that ends.
 func (s Stage) Use(ctx context.Context, do func(*rig.Rig) error) (err error) {
-	program, err := rigworld.BuildProgram(ctx, false)
+	program, err := s.program(ctx)
 	if err != nil {
 		return err
 	}
