@@ -272,9 +272,13 @@ func (f *mapFlags) addSwitch() {
 	limitVar(flags, &l.Reboot, "reboot-timeout", l.Reboot, positive, "how long to wait for a host to come back after a reboot")
 	limitVar(flags, &l.ProbeAge, "probe-age", l.ProbeAge, positive, "read a host's state again before the first change if the last reading is older than this")
 	limitVar(flags, &l.Reconnect, "reconnect-timeout", l.Reconnect, positive, "how long to keep reconnecting if the connection drops during the activation, on top of four times --confirm-timeout; at most 30s before the activation")
+	f.addRollout("deploy")
+}
 
-	p := &f.Rollout
-	parallelVar(flags, &p.Parallel, "deploy")
+// addRollout adds the flags for the pace and the stop rules. action is what the verb does with a node.
+func (f *mapFlags) addRollout(action string) {
+	flags, p := f.set, &f.Rollout
+	parallelVar(flags, &p.Parallel, action)
 	flags.Var(count{&p.Canary, 0}, "canary", "deploy the first `N` nodes that change, and continue only if they all succeed")
 	flags.Var(count{&p.Batch, 0}, "batch", "deploy in batches of `N` nodes, and finish each batch before the next")
 	limitVar(flags, &p.Pause, "pause", 0, 0, "how long to wait after the canaries and between batches, or else between nodes")

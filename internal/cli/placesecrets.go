@@ -17,7 +17,8 @@ the system. Secrets live in memory on a host, so run this after a host has reboo
 apply uploads them too.
 
 If a secret is replaced, each of the node's health checks that passed before must pass
-afterwards, with the same rollback as in apply.
+afterwards, with the same rollback as in apply. The map's rollout and the check for
+colleagues' work apply too, except to missing secrets.
 
 All secrets are read before the first host is contacted.`,
 		Example: `  deploy-ssh secrets
@@ -37,6 +38,6 @@ All secrets are read before the first host is contacted.`,
 	f.addSettings(forSecrets)
 	f.addLogin()
 	f.addReplace()
-	parallelVar(flags, &f.Rollout.Parallel, "upload to")
+	f.addRollout("upload to")
 	return cmd
 }

@@ -57,7 +57,7 @@ Secrets that a failed deploy replaced are restored too. With --target-host, you 
 	f.addAsk()
 	f.addLogin()
 	f.addReplace()
-	f.addNoSecrets("don't upload secrets again after a reboot, for example if you don't have the decryption key")
+	f.addNoSecrets("don't upload missing secrets, and roll back even if the target needs them")
 	cmd.Flags().Lookup("goal").Usage = "how far to go: dry-activate, test, boot or switch"
 	cmd.Flags().Var(count{&f.Generation, 0}, "to", "roll back to this `GENERATION` number (default: the last good one before the present system)")
 	cmd.Flags().String("run", "", "undo this machine's last deploy that changed a host, or `RUN`: the name of any machine's run, or a report file")

@@ -95,8 +95,9 @@ func settingFlags(d *nodemap.Deploy) []settingFlag {
 			forApply | forPlan: "go ahead despite the danger called `NAME`, such as firewall; may be repeated",
 		}},
 		{name: "overwrite", value: boolField(&d.Overwrite), group: activationFlags, usage: usages{
-			forApply: "deploy even if this undoes someone else's deploy or rollback",
-			forPlan:  "plan to deploy even if that undoes somebody else's deploy or rollback",
+			forSecrets: "replace or remove secrets even if this undoes someone else's change",
+			forApply:   "deploy even if this undoes someone else's deploy or rollback",
+			forPlan:    "plan to deploy even if that undoes somebody else's deploy or rollback",
 		}},
 		{name: "specialisation", value: specialisation, group: generationFlags, fixedByPlan: true, usage: usages{
 			forSwitching | forPlan | forStatus: "activate the specialisation `NAME`; the base system stays the boot default (default: the one that each host runs now)",

@@ -63,6 +63,7 @@ func (w *Worker) Deploy(ctx context.Context, gates Gates) report.Result {
 		take(job.LateFinalize, w.system.MakeBootEntry)
 
 		// A rollback has its boot entry by now, so that no step can keep the host on the bad system.
+		w.failIfStarved()
 		take(job.AfterRollback, w.steps.take)
 		take(job.RollbackReview, w.steps.review)
 		take(job.Tidy, w.system.RemoveGenerations)

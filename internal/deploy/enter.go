@@ -128,6 +128,9 @@ func (w *Worker) traceReplaced(ctx context.Context) {
 		ours := w.job.Source.Revisions[w.job.Node.Name]
 		traced[theirs.System] = job.Lineage{InStore: inStore(theirs.System), Ancestry: w.tools.Checkout.Ancestry(ctx, ours, theirs.Deployed)}
 	}
+	if theirs := w.Record.Plan().SecretsOrigin(); theirs != nil {
+		traced[job.SecretsLineage] = job.Lineage{Ancestry: w.tools.Checkout.Ancestry(ctx, w.job.Source.Revisions[w.job.Node.Name], theirs)}
+	}
 	if len(traced) > 0 {
 		w.Record.Add(traced)
 	}
@@ -200,7 +203,7 @@ func (w *Worker) resume(ctx context.Context) (counts bool) {
 	switch {
 	case old:
 		w.run(ctx, job.Probe, w.probe)
-	case w.Record.End() == nil && w.Record.Plan().Lineage == nil:
+	case w.Record.End() == nil:
 		w.traceReplaced(ctx)
 	}
 	return true

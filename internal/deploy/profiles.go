@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -27,8 +28,8 @@ func (w *Worker) reading() remote.Script {
 		return e.script
 	case w.system == nil:
 		system = probe.WithoutSystem
-	case system == "" && w.job.Rollback != nil: // a rollback places secrets only after a reboot
-		system = w.system.Probe()
+	case system == "" && w.job.Rollback != nil: // a rollback compares no values
+		system = placement.AskMissing(w.job.Node) + w.system.Probe()
 	case system == "":
 		system = w.secrets.Ask() + w.system.Probe()
 	}

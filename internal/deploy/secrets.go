@@ -3,11 +3,13 @@ package deploy
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
@@ -21,10 +23,13 @@ type secrets struct {
 	set     Placer
 	ask     string
 	unknown error
+	// files is the same set, unless a test has put its own in front of it.
+	files *placement.Set
+	tools *Tools
 }
 
 func newSecrets(w *profile.Work, t *Tools) *secrets {
-	s, p := &secrets{Work: w}, w.Record.Plan()
+	s, p := &secrets{Work: w, tools: t}, w.Record.Plan()
 	node := p.Node
 	switch {
 	case p.PlacesSecrets():
@@ -37,13 +42,19 @@ func newSecrets(w *profile.Work, t *Tools) *secrets {
 	if s.unknown = err; err != nil {
 		return s
 	}
-	if s.set = set; t.Place != nil {
-		s.set = t.Place(node, set)
-	}
+	s.use(node, set)
 	if p.PlacesSecrets() {
 		s.ask = set.Ask()
 	}
 	return s
+}
+
+func (s *secrets) use(node nodemap.Node, set *placement.Set) {
+	s.files = set
+	s.set = set
+	if s.tools.Place != nil {
+		s.set = s.tools.Place(node, set)
+	}
 }
 
 func (s *secrets) Ask() string { return s.ask }
@@ -53,12 +64,68 @@ func (s *secrets) place(ctx context.Context) {
 	if s.Interrupted(ctx) {
 		return
 	}
-	var e record.Placed
-	if p := s.Record.Plan(); p.RestoresSecrets() {
-		e.Failure = s.Fail(ctx, s.restore(ctx, p.ToRun()))
-	} else if e.Names = s.due(false); len(e.Names) > 0 {
-		e.Failure = s.Fail(ctx, s.write(ctx, e.Names, ""))
+	p := s.Record.Plan()
+	if p.RestoresSecrets() {
+		s.notePlaced(ctx, nil, s.restore(ctx, p.ToRun()))
 	}
+	switch {
+	case s.Record.End() != nil:
+	case p.RollsBackLive():
+		s.refill(ctx)
+	default:
+		s.files.Terms.Spared = p.SparedSecrets()
+		if names := s.due(false); len(names) > 0 {
+			s.notePlaced(ctx, names, s.write(ctx, names, ""))
+		}
+	}
+}
+
+// refill narrows a rollback's set to the missing secrets that it can read, and places those.
+func (s *secrets) refill(ctx context.Context) {
+	p := s.Record.Plan()
+	node := p.Node
+	node.Secrets = map[string]nodemap.Secret{}
+	values := s.tools.Vault
+	var unread record.Unread
+	if p.RefillsSecrets() {
+		for _, name := range p.LostSecrets() {
+			values = s.tools.Vault.Rest()
+			secret := p.Node.Secrets[name]
+			if _, err := values.Get(secret.Source); err != nil {
+				unread = append(unread, name)
+			} else {
+				node.Secrets[name] = secret
+			}
+		}
+	}
+	set, err := placement.New(node, values)
+	set.Terms.Refills = true
+	s.use(node, set)
+	names := set.Due(nil, true)
+	if err == nil && len(names) > 0 {
+		err = s.write(ctx, names, "")
+	}
+	if err != nil && !remote.IsLost(err) && ctx.Err() == nil { // which must not keep the host on a bad system
+		s.Note("the missing secrets were not placed", err)
+		unread = append(unread, names...)
+		set.Terms.Spared = names
+	} else if len(names) > 0 {
+		s.notePlaced(ctx, names, err)
+	}
+	if len(unread) > 0 {
+		s.Record.Add(unread)
+	}
+}
+
+// failIfStarved ends a rollback that has left units down without their secrets.
+func (w *Worker) failIfStarved() {
+	if units := w.Record.Secrets().Starved(w.Next()); len(units) > 0 {
+		w.Record.Add(units)
+	}
+}
+
+func (s *secrets) notePlaced(ctx context.Context, names []string, err error) {
+	e := record.Placed{Names: names, Failure: s.Fail(ctx, err)}
 	if !s.Record.Add(e) && e.Failure.Lost && !e.Failure.Interrupted {
 		now, failure := s.Look(ctx)
 		s.Record.Add(record.Looked{Why: e.Failure.Text, Old: true, Host: now, Failure: failure})
@@ -81,7 +148,7 @@ func (s *secrets) write(ctx context.Context, names []string, since string) error
 // placeLate writes the secrets that have waited for the activation.
 func (s *secrets) placeLate(ctx context.Context) error {
 	names := s.due(true)
-	if len(names) == 0 {
+	if len(names) == 0 || s.Record.Plan().RollsBackLive() {
 		return nil
 	}
 	err := s.write(ctx, names, s.Record.Plan().Host.Running)
@@ -105,6 +172,7 @@ func (s *secrets) Replace(ctx context.Context, h host.Host) error {
 func (s *secrets) Restart(ctx context.Context) {
 	how := placement.Settling{Toplevel: s.Record.Plan().ToBoot(), Failed: s.Record.Last().FailedUnits}
 	how.Compares, how.Steady = s.Record.Secrets().RestartReads()
+	how.Unsupplied = s.Record.Secrets().Unsupplied()
 	var restart verdict.Renewed
 	err := ctx.Err()
 	if err == nil && s.Record.Phase() == job.Restart {
@@ -173,15 +241,24 @@ func (s *secrets) cleanUp(ctx context.Context) {
 		now, err := s.Session.Reread(ctx, remote.Script{Doing: "comparing the secrets", Text: s.ask + probe.Secrets})
 		s.Record.Add(record.SecretsCompared{Host: now, Failure: s.Fail(ctx, err)})
 	}
+	p := s.Record.Plan()
+	if s.files != nil && s.Record.End().Verdict.Good() && !p.Nested {
+		s.files.Watched = p.Host.SecretFacts.Watched // a run that was killed during its watch has left them
+	}
 	switch s.Record.Secrets().Cleanup() {
 	case record.Compare:
 		compare()
 	case record.Forget:
-		if s.Record.Plan().RestoresSecrets() {
+		terms := &s.files.Terms
+		terms.Origin = p.SecretsStamp(time.Now())
+		if s.Record.Secrets().KeptForWatch() {
+			terms.Watch, terms.OldSystem = s.ID, p.Host.Running
+		}
+		if p.RestoresSecrets() {
 			s.Note("the next rollback restarts the units with the old secrets again", s.tidy(ctx, true))
 		} else if err := s.tidy(ctx, false); err != nil {
 			kept := record.SecretsKept{Failure: s.Fail(ctx, err), Foreign: placement.Foreign(err)}
-			if s.Record.Add(kept) && !kept.Foreign && len(s.Record.Plan().Node.Secrets) > 0 {
+			if s.Record.Add(kept) && !kept.Foreign && !terms.KeepsExtra() && len(s.Record.Plan().Node.Secrets) > 0 {
 				compare() // the script may have failed before its comparison
 			}
 		}

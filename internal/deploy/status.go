@@ -78,6 +78,7 @@ func (w Visit) advise(s *report.Status) {
 		Units:      append(slices.DeleteFunc(slices.Clone(h.FailedUnits), w.job.Node.Ignores), damaged...),
 		Unfinished: applyHelps(s) && !wantsDangerousDefault(s),
 	}
+	broken.LacksSecrets = slices.ContainsFunc(h.Secrets, func(s host.Secret) bool { return s.State == host.SecretMissing })
 	// Without a failed deploy or boot, nothing says that the system is to blame.
 	if history := verdict.SystemHistory(h); verdict.Unproven(h) || history.Fates[h.Profile] != "" {
 		broken.Back = history.Rollback.Generation

@@ -130,15 +130,21 @@ func (w *Watcher) askGuards(ctx context.Context) error {
 // Explain has the host remember a failure, asks it for the cause and for the target of a rollback, and returns the failure's record.
 func (w *Watcher) Explain(ctx context.Context, failed record.FailedLate) *report.LateFailure {
 	w.worker.Record.Add(failed)
-	var unrecorded error
+	var unrecorded, unkept error
 	w.worker.contain(func() {
 		unrecorded = w.recordEnd(ctx)
+		if failed.IsRecorded() {
+			unkept = w.worker.endWatchOfSecrets(ctx, true)
+		}
 		w.worker.diagnose(ctx)
 		w.worker.readHistory(ctx)
 	})
 	late := w.aftermath.Judge(w.worker.tools.Call)
 	if unrecorded != nil {
 		late.Reason += "\nthe host could not record this failure, so a later rollback may return to this system: " + unrecorded.Error()
+	}
+	if unkept != nil {
+		late.Reason += "\na rollback can't bring back the old secrets: " + unkept.Error()
 	}
 	late.Time = time.Now()
 	return late

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -72,7 +73,8 @@ func (r *Run) countCanaries(wave []*task) (pauses bool) {
 	}
 	for _, t := range wave {
 		switch v := t.result.Verdict; {
-		case t.watcher != nil && t.watcher.ResumesRevision():
+		case t.isRepair:
+		case t.watcher != nil && t.watcher.ResumesRevision(), v == verdict.Updated && t.job.Goal == job.GoalSecrets:
 			r.tested.switched++
 		case v == verdict.Updated && !r.lockstep(): // a lockstep has no early probes that could tell the other nodes apart
 			r.tested.updated++
@@ -89,6 +91,9 @@ func (r *Run) markIfWatched(t *task) {
 	gatesOthers := r.current.To < len(r.counted) && (t.isCanary || (policy.MaxFailures.Given && policy.Pause > 0))
 	if (gatesOthers || policy.Watch > 0) && t.job.CanBeWatched() && t.Record.End() == nil {
 		t.Record.Add(record.Watched{})
+	}
+	if (len(r.counted) > 1 || policy.Watch > 0) && t.Record.End() == nil {
+		t.Record.Add(record.ReadLater{})
 	}
 }
 

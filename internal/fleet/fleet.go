@@ -56,6 +56,8 @@ type task struct {
 	position, place int
 	// isCanary says that its failure stops the rollout, and isSought that it is probed ahead in search of canaries.
 	isCanary, isSought bool
+	// isRepair says that it only gets missing secrets, so that it tests nothing and no stop rule holds it back.
+	isRepair bool
 	// foregone, if not nil, is how it ends without being contacted.
 	foregone *verdict.Decision
 	// awaits are the nodes that must end first.

@@ -64,7 +64,8 @@ func (r *Run) heldBack(ctx context.Context, t *task) string {
 	if t.failed() {
 		return ""
 	}
-	if why := r.stopReason(ctx); why != "" || t.job.Rollback != nil {
+	isExempt := t.isRepair && ctx.Err() == nil
+	if why := r.stopReason(ctx); (why != "" && !isExempt) || t.job.Rollback != nil {
 		return why
 	}
 	for _, other := range t.awaits {

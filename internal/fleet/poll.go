@@ -90,6 +90,7 @@ func (p *round) follow(ctx context.Context, t *task) {
 			if err == nil && !health.Over && !health.Unread {
 				p.notePassed(ctx, t)
 			}
+			p.dropOldSecrets(ctx, t)
 			p.disconnect(t)
 		} else if done || !(p.keepsOpen || health.Pending) {
 			p.closeUnlessNeeded(ctx, t)

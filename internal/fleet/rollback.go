@@ -70,10 +70,10 @@ func (f *Fleet) survey(nodes []*task, recordOf func(*task) *record.Record) bool 
 	var unread []nodemap.Node
 	for _, t := range nodes {
 		r := recordOf(t)
-		end := cmp.Or(r.End(), &verdict.Decision{})
+		end := r.End()
 		switch {
-		case end.Verdict == verdict.Skipped:
-		case !r.Answered() || end.Verdict == verdict.WrongHost:
+		case end != nil && end.Verdict == verdict.Skipped:
+		case !r.Answered() || (end != nil && end.Verdict == verdict.WrongHost):
 			unread = append(unread, t.job.Node)
 		default:
 			plans = append(plans, r.Plan())
@@ -139,6 +139,8 @@ func describeTarget(r *record.Record) string {
 		return "will be left alone: " + reason
 	case p.DescribeTarget() == "":
 		return "will stay as it is"
+	case p.AsWanted != "" && p.RestoresSecrets():
+		return "will keep its system, and get back " + p.DescribeOldSecrets()
 	case p.AsWanted != "":
 		return "will stay on " + p.DescribeTarget()
 	case !p.Goal.ChangesHosts():

@@ -144,7 +144,9 @@ func (r *Run) wave(ctx context.Context, waiting []*task) {
 		r.watchDependencies(ctx, group)
 		if r.stopReason(ctx) != "" {
 			for _, later := range waiting {
-				later.release() // so that their copies end now, and not one after the other
+				if !later.isRepair {
+					later.release() // so that their copies end now, and not one after the other
+				}
 			}
 		}
 		going := slices.DeleteFunc(slices.Clone(group), func(t *task) bool { return !r.begin(ctx, t) })
@@ -224,6 +226,9 @@ func (r *Run) finish(ctx context.Context, t *task, result report.Result) {
 		if !t.watcher.Resumes() {
 			t.readAt = time.Now()
 		}
+	}
+	if t.watcher == nil {
+		r.dropOldSecrets(ctx, t)
 	}
 	if t.isCanary && t.place+1 < len(r.counted) {
 		result.Commands = append(result.Commands, r.fleet.goOnWithout(result.Verdict, []string{result.Node})...)

@@ -96,6 +96,7 @@ func (r *Run) watchToTheEnd(ctx context.Context) {
 		justRead := func(t *task) bool { return t == r.endedLast && !t.watcher.IsMarked() && t.trouble == "" }
 		r.checkAgain(ctx, slices.DeleteFunc(hosts, justRead))
 	}
+	sideBySide(r.counted, visitsAtOnce, func(t *task) { r.dropOldSecrets(ctx, t) })
 	for _, t := range watched(r.counted) {
 		r.endWatch(t, t.trouble)
 	}

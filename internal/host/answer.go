@@ -126,6 +126,12 @@ var table = []fact{
 	{"chosen-needs-secret", list(func(h *Host) *[]string { return &h.ChosenNeeds.All }), nil},
 	{"chosen-lacks-secret", list(func(h *Host) *[]string { return &h.ChosenNeeds.Missing }), nil},
 	{"old-secrets", path(func(h *Host) *string { return &h.OldSecrets }), nil},
+	{"old-secret", list(func(h *Host) *[]string { return &h.SecretFacts.Old }), nil},
+	{"missing-secret", list(func(h *Host) *[]string { return &h.SecretFacts.Missing }), nil},
+	{"unfinished-refill", yes(func(h *Host) *bool { return &h.SecretFacts.UnfinishedRefill }), nil},
+	{"secret-use", many(parseSecretUse), nil},
+	{"watched-secrets", many(parseWatchedSecrets), nil},
+	{"secrets-origin", once(parseSecretsOrigin), nil},
 	{"secret-unit", list(func(h *Host) *[]string { return &h.SecretUnits }), nil},
 	{"baseline", once(func(h *Host, value string) error {
 		before, systems, _ := strings.Cut(value, " ")

@@ -186,7 +186,8 @@ type Host struct {
 	// OldSecrets is the system whose secrets the host has kept, because a deploy that replaced them has not ended well.
 	OldSecrets string `json:"-"`
 	// SecretUnits have restarted for a change of secrets that has not ended well.
-	SecretUnits []string `json:"-"`
+	SecretUnits []string    `json:"-"`
+	SecretFacts SecretFacts `json:"-"`
 	// Needs are those of the running system, and ChosenNeeds those of Chosen.
 	Needs, ChosenNeeds Needs `json:"-"`
 

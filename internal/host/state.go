@@ -18,6 +18,7 @@ type Kept struct{ Path, Meaning string }
 var KeptOnHosts = []Kept{
 	{"/nix/var/deploy-ssh-version", "the format version of these files; a deploy-ssh that finds a newer one changes nothing"},
 	{"/nix/var/deploy-ssh-origins", "a deploy record for each system: who deployed it, when, from which revision and as which node"},
+	{"/nix/var/deploy-ssh-secrets-origin", "the secrets' names, and who last changed them"},
 	{"/nix/var/deploy-ssh-history", "the last activations, boot entries, trial boots and rollbacks, with their runs and how each watch ended, from which `rollback` works out what ran before"},
 	{"/nix/var/deploy-ssh-hold", "the deploy that holds the lock, or that held it last"},
 	{"/nix/var/deploy-ssh", "unfinished steps, the units that had failed before them, and the files that they replaced; removed when the steps are done or undone"},
@@ -31,7 +32,7 @@ var KeptOnHosts = []Kept{
 	{"/nix/var/nix/profiles/deploy-ssh-removed-*", "links of removed generations, until their boot entries are removed"},
 	{"*/.deploy-ssh/*", "beside the link of each other profile: its last three activations, its history, and a deploy record for each generation"},
 	{"/run/deploy-ssh", "a folder for each run with its scripts, log and result; the lock; notes about an activation or boot entry that has not succeeded"},
-	{"/run/deploy-ssh-secrets", "the node's secrets, and the old ones until a deploy succeeds"},
+	{"/run/deploy-ssh-secrets", "the node's secrets, and the old ones until a deploy and its watch succeed"},
 	{"/run/deploy-ssh-trial", "says that deploy-ssh has logged in after a trial boot, so that its timer never starts again"},
 	{"/run/deploy-ssh-trial.logins", "how many of the logins in a trial boot were deploy-ssh's own"},
 	{"/run/deploy-ssh-copy.*", "temporary files of a copy"},

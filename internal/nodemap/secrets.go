@@ -119,6 +119,19 @@ func (s Secret) Check(name string) error {
 	return nil
 }
 
+// SecretsFolder has those secrets of a host that have no path of their own.
+const SecretsFolder = "/run/deploy-ssh-secrets"
+
+// SecretFile is where the host has the secret of this name.
+func (n Node) SecretFile(name string) string {
+	return cmp.Or(n.Secrets[name].Path, SecretsFolder+"/"+name)
+}
+
+// InFlake reports whether the value is stored in the flake, so that an old checkout has an old one.
+func (s Source) InFlake() bool {
+	return s.Age != "" || s.Option != KeyText{} || strings.HasPrefix(s.File, "/nix/store/")
+}
+
 // Lasts reports whether the secret is meant to outlast a reboot.
 func (s Secret) Lasts() bool {
 	return s.Path != "" && !slices.ContainsFunc([]string{"/run/", "/var/run/", "/dev/"}, func(memory string) bool { return strings.HasPrefix(s.Path, memory) })

@@ -41,16 +41,6 @@ func (p *Pipeline) readSource(ctx context.Context) error {
 	return nil
 }
 
-// noteDeployer tells the report of a run that deploys no revision who has started it.
-func (p *Pipeline) noteDeployer(ctx context.Context) error {
-	git := &checkout.Checkout{Local: p.caller().Local()}
-	if p.Flake != nil {
-		git.Dir = p.Flake.Revision.Repository
-	}
-	p.Origin(history.Origin{By: new(git.Deployer(ctx))})
-	return nil
-}
-
 // origin describes the run for its report. All nodes that have a revision have the same one.
 func (p *Pipeline) origin(ctx context.Context) history.Origin {
 	o := history.Origin{By: &p.source.Deployer}

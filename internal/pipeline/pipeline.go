@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/checkout"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
@@ -44,6 +45,8 @@ type Pipeline struct {
 	retried  []history.Run
 	rollback *job.Rollback
 	fetch    refusedFetch
+	// flagRollout is the rollout without the map's values.
+	flagRollout rollout.Policy
 	// runDir is the run's private directory.
 	runDir *ssh.RunDir
 	// identifyLater is set while the identities wait for the evaluation.
@@ -67,9 +70,9 @@ type Pipeline struct {
 // Run takes the nodes through the stages that the verb needs, and calls finish, which calls the method of the verb, such
 // as [Pipeline.Deploy]. All secrets and passwords are read before the first build and the first login.
 func Run(ctx context.Context, o Options, finish func(*Pipeline) error) error {
-	p := &Pipeline{Options: o, workDir: o.Dir, builds: builds{failed: map[string]error{}}}
+	p := &Pipeline{Options: o, workDir: o.Dir, flagRollout: o.Rollout, builds: builds{failed: map[string]error{}}}
 	defer p.Close()
-	fromFile, switches := o.PlanFile != nil, o.Verb == Apply || o.Verb == Rollback
+	fromFile, deploys := o.PlanFile != nil, o.Verb == Apply || o.Verb == Rollback || o.Verb == Secrets
 	newSystems := (o.Verb == Apply || o.Verb == Plan) && !fromFile
 	// Only these overlap: apply evaluates, builds and copies at the same time.
 	streams := o.Verb == Apply && !fromFile
@@ -83,12 +86,12 @@ func Run(ctx context.Context, o Options, finish func(*Pipeline) error) error {
 		{newSystems || o.Verb == Status, p.chooseEvaluators},
 		{o.ForPlanFile, p.buildBeforeApply},
 		{p.AskFirst != nil, p.prepareAsking},
-		{switches, p.inheritRollout},
+		{deploys, p.inheritRollout},
 		{o.Verb == Rollback, p.prepareRollback},
 		{true, p.prepareLogins},
 		{!newSystems && !fromFile, p.evaluateAll},
-		{switches || o.Verb == Plan || o.Verb == GC, p.readSource},
-		{o.Verb == Secrets && o.Origin != nil, p.noteDeployer},
+		{deploys || o.Verb == Plan || o.Verb == GC, p.readSource},
+		{o.Verb == Rollback, p.findEarlierMaps},
 		{o.needsSecrets(), p.readSecrets},
 		{fromFile, p.checkSeals},
 		// build

@@ -81,6 +81,18 @@ func localGit(ctx context.Context, d Deployer, flake string) (git *checkout.Chec
 	}
 }
 
+// findEarlierMaps lets a rollback's advice refer to the map at another commit.
+func (p *Pipeline) findEarlierMaps(ctx context.Context) error {
+	if p.source.Repository == "" {
+		return nil
+	}
+	flake, attribute, _ := strings.Cut(p.Map.Ref, "#")
+	if git, at := localGit(ctx, p.Deployer, flake); git != nil {
+		p.source.MapAt = func(commit string) string { return strings.TrimSuffix(at(commit)+"#"+attribute, "#") }
+	}
+	return nil
+}
+
 // atRevision returns a reference to the run's map at a revision such as origin/main, and the revision's commit.
 func (o *Options) atRevision(ctx context.Context, revision string) (ref, commit string, err error) {
 	flake, attribute, _ := strings.Cut(o.Ref, "#")

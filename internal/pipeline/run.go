@@ -91,6 +91,7 @@ func (p *Pipeline) Deploy(ctx context.Context, begin func()) ([]report.Result, e
 	}
 	begin()
 	run.ShowTargets(ctx)
+	run.ExemptRepairs(ctx, p.flagRollout)
 	if p.rollback != nil && p.Origin != nil {
 		p.Origin(p.origin(ctx)) // with what the hosts have shown
 	}

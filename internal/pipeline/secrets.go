@@ -21,7 +21,7 @@ import (
 
 // readSecrets reads those that the run needs, before a host is contacted: nobody should find out half-way that a key is
 // missing. A rollback needs those of steps, and those that hosts may lose by a reboot. The others must not keep a host from
-// going back, so it only hides those that are at hand.
+// going back, so it only hides those that are at hand, and reads them if a host turns out to lack one.
 func (p *Pipeline) readSecrets(ctx context.Context) (err error) {
 	nodes := slices.Clone(p.Nodes)
 	for i := range nodes {
@@ -50,8 +50,23 @@ func (p *Pipeline) readSecrets(ctx context.Context) (err error) {
 	p.Redactor.addVault(p.vault, nodes)
 	if p.Verb == Rollback && !p.NoSecrets {
 		p.Redactor.addVault(vault.AtHand(ctx, p.Local(), p.Nodes), p.Nodes)
+		p.vault = p.vault.WithRest(func() *vault.Vault { return p.readForRefill(ctx) })
 	}
 	return nil
+}
+
+// readForRefill reads as many of the nodes' own secrets as it can.
+func (p *Pipeline) readForRefill(ctx context.Context) *vault.Vault {
+	nodes := slices.Clone(p.Nodes)
+	for i := range nodes {
+		nodes[i].Before, nodes[i].DuringReboot, nodes[i].After = nil, nil, nil
+	}
+	secrets, err := p.openVault(ctx, nodes)
+	p.Redactor.addVault(secrets, nodes)
+	if err != nil && ctx.Err() == nil {
+		p.warnOfUnreadSecrets(err)
+	}
+	return secrets
 }
 
 // openVault reads the secrets of the nodes. With an error, the vault has those that could be read.

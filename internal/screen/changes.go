@@ -88,6 +88,9 @@ func rollbackText(r report.Result) string {
 	if from, to, moved := strings.Cut(generations(r), " → "); moved {
 		return "as requested, from generation " + from + " to " + to
 	}
+	if r.Verdict == verdict.Updated && r.Changes != nil && len(r.Changes.Secrets) > 0 {
+		return "as requested, only its secrets"
+	}
 	if r.To != nil && r.To.Generation > 0 {
 		return fmt.Sprintf("as requested, to generation %d", r.To.Generation)
 	}

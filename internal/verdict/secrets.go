@@ -68,6 +68,8 @@ type Renewed struct {
 	Absent []string
 	// Stopped use a changed secret and are wanted, but somebody had stopped them; or they are dependents that a condition keeps down.
 	Stopped []string
+	// Starved are wanted, but down, and need a secret that stays missing.
+	Starved []string
 	// Broken have failed during restarts, so their failure is not old.
 	Broken []string
 	// Ignore reports whether the failure of a unit does not count; nil ignores none.

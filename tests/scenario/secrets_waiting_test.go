@@ -64,7 +64,7 @@ func TestServiceThatWaitsForItsSecret(t *testing.T) {
 
 	// A rollback leads to a system whose secret is gone.
 	call("apply .#plain --settle 0s", 0)
-	call("rollback .#plain", 1, `"verdict":"refused"`, lacks)
+	call("rollback .#plain", 1, `"verdict":"refused"`, "doesn't declare: password (for api.service, shop.service", "--no-secrets")
 	call("rollback .#plain --reboot", 1, "doesn't declare: password")
 	call("rollback .#plain --settle 0s --no-secrets", 0, lacks)
 	w.sh(t, w1, "systemctl start api; systemctl stop api.socket")

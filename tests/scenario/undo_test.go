@@ -72,7 +72,7 @@ func TestUndoARollout(t *testing.T) {
 	t.Log("the report of another machine, after one host has moved on")
 	run(0, apply("v3")+" --report /root/ci; cp /root/ci/*.jsonl /root/ci.jsonl; chown nobody /root/ci.jsonl; "+apply("v4")+" w1.system")
 	run(0, "deploy-ssh diff w1 --to 5", "2 → 5")
-	run(1, "deploy-ssh rollback --run=/root/ci.jsonl", "w1 +refused", "since that run", "rollback w1 --to 5", "keep the values that the run uploaded: token")
+	run(1, "deploy-ssh rollback --run=/root/ci.jsonl", "w1 +refused", "since that run", "rollback w1 --to 5", "can't\\s+bring\\s+them\\s+back:\\s+token")
 	run(2, "deploy-ssh rollback --retry-failed", "repeat it with --run")
 	have("v4", "v3", "v2")
 	run(0, "deploy-ssh secrets w2; deploy-ssh history", `secrets: 1 of 1`, `rollback --run=ci:`)

@@ -14,8 +14,8 @@ type fault struct {
 	signal, set string
 	// blinds says that the program may not learn how the deploy ended; fails, that no deploy can end well.
 	blinds, fails bool
-	// reboots says that the host boots anew by the fault; inShop, that it hits only where the shop starts.
-	reboots, inShop bool
+	// reboots says that the host boots anew by the fault.
+	reboots bool
 	// inProfile says that it hits only a profile; rollsBack, that a deploy must undo its system as well as its profiles.
 	inProfile, rollsBack bool
 	// cutsOff says that the host must rescue itself, if the deploy switches it to another system.
@@ -51,7 +51,7 @@ var faults = []fault{
 	{name: "deployer killed", signal: "KILL", blinds: true},
 	{name: "Ctrl-C", signal: "INT", blinds: true},
 	{name: "step fails", set: "mkdir -p /var/soak; touch /var/soak/step", fails: true},
-	{name: "service fails", set: "mkdir -p /var/soak; touch /var/soak/service", fails: true, inShop: true},
+	{name: "service fails", set: "mkdir -p /var/soak; touch /var/soak/service", fails: true},
 	{name: "crash loop", set: "mkdir -p /var/soak; touch /var/soak/loop", fails: true},
 	{name: diesLate, set: "mkdir -p /var/soak; touch /var/soak/late"},
 	{name: "health check fails", set: "mkdir -p /var/soak; touch /var/soak/check", fails: true, rollsBack: true},

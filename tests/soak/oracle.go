@@ -102,13 +102,16 @@ func (d *deploy) halted() bool { return d.way.hasStopRule() && d.otherFailed && 
 func (d *deploy) rebooted() bool { return d.after.Boot != d.before.Boot }
 func (d *deploy) cut() bool      { return d.fault.reboots && d.rebooted() && !d.struck.IsZero() }
 
-// secret is the serial number that the host should have after a good deploy; empty for none.
+// secret is the serial number that the host should have after a good deploy. A rollback fills in a missing one.
 func (d *deploy) secret() string {
 	switch {
 	case d.way != rollback:
 		return d.serial
 	case d.wanted(d.before.KeptFor):
 		return d.before.Kept
+	}
+	if d.before.Secret == "" {
+		return d.serial
 	}
 	return d.before.Secret
 }
@@ -171,13 +174,11 @@ func (d *deploy) judge() (broken findings) {
 		must(v == verdict.RolledBack && strings.Contains(d.said(), "the host was cut off"), "the host has not rescued itself")
 	}
 	if v.Good() {
-		// Without its secret the shop doesn't start, and a rollback brings none.
-		serves := d.secret() != ""
-		spared := (d.fault.inShop && !serves) || (d.fault.inProfile && !d.activatedProfiles())
+		spared := d.fault.inProfile && !d.activatedProfiles()
 		must(!d.fault.fails || spared, "a deploy that must fail ended well")
 		must(d.wanted(after.Runs) && d.wanted(after.Boots) && d.wanted(after.Profile), "the host doesn't run and boot the new system")
 		must(d.way != reboot || d.wanted(after.Booted), "the host has not booted the new system")
-		must(cut || after.Secret == d.secret() && (after.Active && started || !serves), "the service doesn't run with its secret")
+		must(cut || after.Secret == d.secret() && after.Active && started, "the service doesn't run with its secret")
 		must(cut || after.Front == d.secret(), "the dependent doesn't run with the secret")
 		must(after.InPool && d.wanted(after.Pooled), "the host is out of the pool, or has never left it")
 		must(!after.Open || d.admits() || d.way == rollback && before.Open, "the host keeps open steps or old secrets, and the result doesn't say so")

@@ -97,6 +97,7 @@ func TestOracle(t *testing.T) {
 		{verdict.Unchanged, returned, in(rollback, func(d *deploy) { d.before = returned }), ""},
 		{verdict.Unchanged, done, in(rollback, func(d *deploy) { d.before = returned }), "was changed"},
 		{verdict.Switched, done, in(rollback), "with its secret"},
+		{verdict.Switched, done, in(rollback, func(d *deploy) { d.before.Secret, d.after.Secret, d.after.Active = "", "", false }), "with its secret"},
 		{verdict.Switched, returned, in(rollback, func(d *deploy) { d.before.Kept, d.before.KeptFor = "s0", d.after.Runs }), "with its secret"},
 		{verdict.Switched, returned, in(rollback, func(d *deploy) { d.result.Toplevel = old }), "another system"},
 		{verdict.Refused, before, in(rollback, func(d *deploy) { d.struck, d.round, d.targets = time.Time{}, noRound, []int{noRound} }), ""},

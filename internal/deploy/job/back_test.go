@@ -34,7 +34,7 @@ func TestWhatAFailureRestores(t *testing.T) {
 func TestRollbackWithKeptSecrets(t *testing.T) {
 	restores := question("restores the old secrets", (*job.Plan).RestoresSecrets)
 	situations{
-		"a rotation has failed":              {rollback, restores(true), goesTo(4), says("secrets from before"), says("restores that generation")},
+		"a rotation has failed":              {rollback, restores(true), goesTo(4), says("secrets from before"), says("keeps the system")},
 		"a system has failed with them":      {rollback, failedSwitch(4, 5), restores(true), goesTo(4)},
 		"they belong to another generation":  {rollbackTo(3), restores(false), goesOn},
 		"a reboot would lose them":           {rollback, booted(2), reboot(nodemap.RebootAlways), restores(false), refused("changed only secrets")},

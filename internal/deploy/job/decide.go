@@ -95,7 +95,7 @@ func Decide(j Job, k Known) *Plan {
 		p.AsWanted = ""
 	}
 	p.Work = p.work()
-	p.SecretsDue = p.PlacesSecrets() && (p.Needs(verdict.ActSecrets) || p.Force && len(p.Node.Secrets) > 0) || p.RestoresSecrets()
+	p.SecretsDue = p.PlacesSecrets() && (p.Needs(verdict.ActSecrets) || p.Force && len(p.Node.Secrets) > 0) || p.RestoresSecrets() || p.RefillsSecrets()
 	if p.HasSteps() {
 		p.Before, p.After = steps.Due(p.withRedone(), steps.Before, p.Work, p.Steps), steps.Due(p.withRedone(), steps.After, p.Work, p.Steps)
 	}
@@ -161,12 +161,14 @@ func (p *Plan) admit() *verdict.Decision {
 		return end
 	case p.Goal == GoalSecrets && p.SecretsDue:
 		p.Detail = p.describeSecrets()
+		p.note(p.undrainedNote())
 		return nil
 	case p.Goal == GoalSecrets:
 		p.Detail = "the secrets are up to date"
 		return ends(verdict.Unchanged, "")
 	}
 	p.note(p.rollbackNotes()...)
+	p.note(p.lostSecretsNote(), p.undrainedNote())
 	p.note(verdict.Renaming(h, p.System.HostName), p.variantNote(), h.OldRootsNote(), p.unprotectedNote(), p.bootNote(), p.keepDaysNote())
 	if len(h.FailedUnits) > 0 && (p.AsWanted != "" || !p.Needs(verdict.ActActivate)) { // an activation names them itself
 		what := "failed units: "

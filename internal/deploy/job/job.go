@@ -115,6 +115,8 @@ type Source struct {
 	Deployer host.Deployer
 	// Repository is the flake's folder on the deployer; empty without one.
 	Repository string
+	// MapAt refers to the node map at a commit. Only a rollback from a git repository has it.
+	MapAt func(commit string) string
 	// Revisions are by node. A system that was given as a store path has none.
 	Revisions map[string]*host.Revision
 }

@@ -47,9 +47,6 @@ func (p *Plan) Replaces() []host.Origin {
 
 // overwrites ends a deploy that would undo somebody else's work.
 func (p *Plan) overwrites() *verdict.Decision {
-	// A plan has decided for the host as it was, and one that has changed since is stale.
-	planned, applied := p.Planned[p.Node.Name]
-	allowed := p.Settings.Overwrites() || applied && planned.Verdict == ""
 	for _, theirs := range p.Replaces() {
 		lineage := p.Lineage[theirs.System]
 		refuse, why := verdict.Undoes(verdict.Replacement{
@@ -57,7 +54,7 @@ func (p *Plan) overwrites() *verdict.Decision {
 			We: p.Source.Deployer, Wanted: p.ToBoot(), Revision: p.Source.Revisions[p.Node.Name],
 		})
 		switch story := p.Host.Story(theirs) + "; " + why; {
-		case refuse && !allowed:
+		case refuse && !p.mayOverwrite():
 			end := refuses(story, cause.OthersWork)
 			end.Cause.Subject = p.Source.Repository
 			return end
@@ -68,4 +65,10 @@ func (p *Plan) overwrites() *verdict.Decision {
 		}
 	}
 	return nil
+}
+
+// mayOverwrite is also true for an applied plan. That has decided for the host as it was, and one that has changed since is stale.
+func (p *Plan) mayOverwrite() bool {
+	planned, applied := p.Planned[p.Node.Name]
+	return p.Settings.Overwrites() || applied && (planned.Verdict == "" || planned.Verdict == verdict.Updated)
 }

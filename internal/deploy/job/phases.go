@@ -136,7 +136,7 @@ func (p *Plan) Actions() []verdict.Action {
 		}
 	}
 	add(verdict.ActCopy, p.Takes(Copy) && (p.Needs(verdict.ActCopy) || p.Rollback == nil && len(p.DueProfiles()) > 0))
-	add(verdict.ActSecrets, p.SecretsDue && (p.Needs(verdict.ActSecrets) || p.AsWanted != ""))
+	add(verdict.ActSecrets, p.SecretsDue && (p.Needs(verdict.ActSecrets) || p.AsWanted != "" || p.Rollback != nil))
 	add(verdict.ActActivate, p.Takes(Switch) && p.Needs(verdict.ActActivate))
 	add(verdict.ActProfiles, p.ActivatesProfiles() && len(p.DueProfiles()) > 0)
 	add(verdict.ActSteps, (p.Takes(After) || p.Takes(AfterRollback)) && p.Needs(verdict.ActSteps))

@@ -146,7 +146,7 @@ func TestWhenSecretsArePlaced(t *testing.T) {
 		"but not for a push":                     {needsToken, goal(job.GoalPush), goesOn},
 		"a service would lose its secret":        {alone, usesToken, refused("token")},
 		"it has never had it":                    {alone, usesToken, func(w *world) { w.Host.Needs.Missing = []string{"token"} }, goesOn},
-		"the earlier generation lacks one":       {rollback, func(w *world) { w.Host.ChosenNeeds.Missing = []string{"token"} }, refused("in that generation")},
+		"the earlier generation lacks one":       {rollback, func(w *world) { w.Host.ChosenNeeds.Missing = []string{"token"} }, refused("doesn't declare: token")},
 		"it would lack one after a reboot":       {rollback, reboot(nodemap.RebootAlways), func(w *world) { w.Host.ChosenNeeds.All = []string{"token"} }, refused("token")},
 		"a key on the disk precedes a reboot":    {onDisk, reboot(nodemap.RebootAlways), does("copy secrets finalize reboot review"), noSecrets, does("copy finalize reboot review")},
 		"a push brings no key":                   {onDisk, goal(job.GoalPush), does("copy")},

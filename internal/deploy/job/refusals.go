@@ -32,6 +32,7 @@ var planRefusals = []refusal{
 	{check: (*Plan).namesake},
 	{check: (*Plan).keepsBadSecrets},
 	{check: (*Plan).overwrites},
+	{check: (*Plan).overwritesSecrets},
 	{check: (*Plan).admitProfiles, except: []Goal{GoalSecrets}},
 	{check: (*Plan).missingSpecialisation},
 	{check: (*Plan).otherPlatform},

@@ -241,6 +241,8 @@ func (p *Plan) rollbackNotes() (notes []string) {
 		return p.rejectedNotes()
 	case p.UndoesRun():
 		notes = p.undoNotes()
+	case p.RestoresSecrets() && p.AsWanted != "":
+		notes = []string{"the last deploy changed only secrets, so the rollback keeps the system"}
 	default:
 		notes = p.rollback().notes(p.Goal)
 	}

@@ -20,7 +20,13 @@ func (p *Plan) hasNoSecretsToPlace() bool {
 // describeSecrets says how the host's secrets differ from what is wanted.
 func (p *Plan) describeSecrets() string {
 	if p.RestoresSecrets() {
-		return "still has the secrets from before a failed or unfinished deploy"
+		return "still has " + p.DescribeOldSecrets()
+	}
+	if p.RefillsSecrets() {
+		if len(p.LostSecrets()) == 0 {
+			return "an earlier rollback has placed secrets, and did not finish"
+		}
+		return "lacks these secrets: " + p.DescribeNeeds(p.LostSecrets())
 	}
 	var all []string
 	for _, difference := range p.Differences {
@@ -34,7 +40,18 @@ func (p *Plan) describeSecrets() string {
 // changedSecrets are those of the host that the deploy changes.
 func (p *Plan) changedSecrets() []report.PlannedSecret {
 	var all []report.PlannedSecret
-	for _, s := range p.Host.Secrets {
+	states := slices.Clone(p.Host.Secrets)
+	if p.RestoresSecrets() {
+		for _, name := range p.Host.SecretFacts.Old {
+			states = append(states, host.Secret{Name: name, State: host.SecretChanged})
+		}
+	}
+	if p.RefillsSecrets() {
+		for _, name := range p.LostSecrets() {
+			states = append(states, host.Secret{Name: name, State: host.SecretMissing})
+		}
+	}
+	for _, s := range states {
 		if p.SecretsDue && s.State != host.SecretSame {
 			all = append(all, report.PlannedSecret{Secret: s, Restart: p.Node.Secrets[s.Name].Restart})
 		}
@@ -59,15 +76,13 @@ func (p *Plan) lacksSecrets() *verdict.Decision {
 	case p.NoSecrets:
 		return nil
 	case p.Goal == GoalSecrets: // one that is missing already must not hold back the others
-		needed = slices.DeleteFunc(slices.Clone(h.Needs.All), func(name string) bool { return slices.Contains(h.Needs.Missing, name) })
+		needed = slices.DeleteFunc(slices.Clone(h.Needs.All), func(name string) bool {
+			return slices.Contains(h.Needs.Missing, name) || slices.Contains(p.SparedSecrets(), name)
+		})
 	case !p.startsSystem() && !p.Goal.Boots():
 		return nil
-	case p.Rollback != nil && p.Activates && p.Reboot == "": // it places no secrets
-		if why := Lacking(h.ChosenNeeds.Missing); why != "" {
-			return refuses("in that generation, "+why, cause.RollbackSecrets)
-		}
 	case p.Rollback != nil:
-		needed = h.ChosenNeeds.All
+		return p.targetLacksSecrets()
 	}
 	if names := p.Undeclared(needed); len(names) > 0 {
 		return refuses("the system's services need secrets that the node map doesn't declare: "+strings.Join(names, ", "), cause.UndeclaredSecrets)

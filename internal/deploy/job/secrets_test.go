@@ -1,9 +1,13 @@
 package job_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 func TestUnitsThatAnEarlierSecretHasBroken(t *testing.T) {
@@ -15,5 +19,72 @@ func TestUnitsThatAnEarlierSecretHasBroken(t *testing.T) {
 		"a rollback is not held up":   {noSecrets, rollback, counts(false)},
 	}.run(t, func(w *world) {
 		w.Host.FailedUnits, w.Host.SecretUnits = []string{"app.service"}, []string{"app.service"}
+	})
+}
+
+func TestSecretsOfAColleague(t *testing.T) {
+	secret := func(name string, source nodemap.Source, state host.SecretState) move {
+		return func(w *world) {
+			if state != host.SecretExtra {
+				w.node.Secrets[name] = nodemap.Secret{Source: source, Restart: []string{"app.service"}}
+			}
+			w.Host.Secrets = append(w.Host.Secrets, host.Secret{Name: name, State: state})
+		}
+	}
+	age := nodemap.Source{Age: "/nix/store/source/a.age"}
+	replaces, removes, fills := secret("a", age, host.SecretChanged), secret("b", age, host.SecretExtra), secret("c", age, host.SecretMissing)
+	renews := secret("d", nodemap.Source{Command: []string{"pass"}}, host.SecretChanged)
+	pulled := func(w *world) { w.Lineage[job.SecretsLineage] = job.Lineage{Ancestry: verdict.Contains} }
+	earlierRelease := func(w *world) {
+		w.Host.Origins = []host.Origin{{System: w.Host.Running, Deployed: w.Host.SecretFacts.Origin}}
+		w.Host.SecretFacts = host.SecretFacts{}
+	}
+	alone := goal(job.GoalSecrets)
+	spares := question("spared", func(p *job.Plan) string { return strings.Join(p.SparedSecrets(), " ") })
+	stamps := question("leaves a record", func(p *job.Plan) bool { return p.SecretsStamp(today) != "" })
+	situations{
+		"an old value":                {replaces, refused("does not contain"), alone, refused("remove a,")},
+		"the text of a colmena key":   {secret("a", nodemap.Source{Option: nodemap.KeyText{Key: "a"}}, host.SecretChanged), refused("remove a,")},
+		"a removal":                   {alone, removes, refused("remove b,")},
+		"after an earlier release":    {earlierRelease, removes, refused("remove b,")},
+		"after a pull":                {pulled, replaces, removes, goesOn, noNotes, stamps(true)},
+		"--overwrite":                 {replaces, func(w *world) { w.Deploy.Overwrite = new(true) }, goesOn, says("overwriting a"), stamps(true)},
+		"--no-secrets":                {replaces, noSecrets, is(verdict.Unchanged)},
+		"a repair":                    {fills, goesOn, stamps(false), pulled, stamps(false)},
+		"a renewal":                   {renews, goesOn, stamps(false), pulled, stamps(false)},
+		"a new secret":                {secret("e", age, host.SecretMissing), goesOn, stamps(false), pulled, stamps(true)},
+		"a renewal beside their work": {renews, replaces, removes, refused("a, b"), alone, goesOn, spares("a b"), stamps(false)},
+		"a rotation skips the drain":  {renews, dump, says("always = true"), func(w *world) { w.node.Before[0].Always = true }, noNotes, alone, says("always = true")},
+		"a new system doesn't":        {renews, dump, runs(4), omits("always = true")},
+	}.run(t, upToDate, func(w *world) {
+		w.node.Secrets = map[string]nodemap.Secret{}
+		w.Source = &job.Source{Deployer: host.Deployer{User: "bob"}, Revisions: map[string]*host.Revision{"web": {Commit: "old"}}}
+		w.Host.SecretFacts.Origin = &host.Stamp{Deployer: host.Deployer{User: "ann"}, Revision: &host.Revision{Commit: "new"}}
+		w.Host.SecretFacts.Declared = []string{"a", "b", "c", "d"}
+		w.Lineage = map[string]job.Lineage{job.SecretsLineage: {Ancestry: verdict.Lacks}}
+	})
+}
+
+func TestRollbackToASystemWithoutItsSecret(t *testing.T) {
+	const file = nodemap.SecretsFolder + "/token"
+	declared := func(w *world) {
+		w.node.Secrets = map[string]nodemap.Secret{"token": {}}
+		w.Host.SecretFacts.Missing = []string{file}
+	}
+	down := func(w *world) { w.Host.SecretFacts.Uses[0].Awaited = true }
+	present := func(w *world) { w.Host.SecretFacts.Uses[0].Missing = false }
+	refills := question("refills", (*job.Plan).RefillsSecrets)
+	situations{
+		"an earlier try has placed it": {present, func(w *world) { w.Host.SecretFacts.UnfinishedRefill = true }, refills(true)},
+		"its service has failed":       {down, func(w *world) { w.Host.FailedUnits = []string{"app.service"} }, goesOn, refills(true)},
+		"nobody has it":                {refused("token (for app.service)")},
+		"the map has it":               {declared, does("copy secrets switch restart finalize review")},
+		"only the host has it":         {present, goesOn, refills(false), reboot(nodemap.RebootAlways), refused("token")},
+		"--no-secrets":                 {noSecrets, goesOn, says("stay missing: token"), declared, refills(false)},
+		"its service is already down":  {down, goesOn, says("stay missing: token"), refills(false)},
+		"and there is no map":          {down, func(w *world) { w.Rollback.NoMap = true }, goesOn, refills(true)},
+		"the host keeps its system":    {rollbackTo(4), is(verdict.Unchanged)},
+	}.run(t, rollback, func(w *world) {
+		w.Host.SecretFacts.Uses = []host.SecretUse{{File: file, Unit: "app.service", Missing: true}}
 	})
 }

@@ -64,6 +64,10 @@ func (p *Plan) unclearRun() *verdict.Decision {
 	default:
 		return nil
 	}
+	if newest != nil && newest.Run == nil { // it has another name on each host
+		end.Reason += fmt.Sprintf("; an earlier release deployed last, on %s; to undo that, leave out --run and name its nodes", report.When(newest.Began()))
+		return end
+	}
 	if newest != nil {
 		end.Cause.Subject = newest.RunName()
 		end.Reason += fmt.Sprintf("; the newest run on the hosts is %s of %s, which changed %s",
@@ -107,9 +111,11 @@ func (p *Plan) undoNotes() (notes []string) {
 	}
 	// The others belong to the system, as with sops-nix, and return with it.
 	others := p.Undeclared(past.Secrets)
-	ours := slices.DeleteFunc(slices.Clone(past.Secrets), func(name string) bool { return slices.Contains(others, name) })
-	if len(ours) > 0 {
-		notes = append(notes, "these secrets keep the values that the run uploaded: "+report.Some(ours)+"; to change them, use deploy-ssh secrets")
+	ours := slices.DeleteFunc(slices.Clone(past.Secrets), func(name string) bool {
+		return slices.Contains(others, name) || slices.Contains(p.LostSecrets(), name)
+	})
+	if len(ours) > 0 && !p.RestoresSecrets() {
+		notes = append(notes, "the host no longer has the old values of these secrets, so this rollback can't bring them back: "+report.Some(ours)+"; to change them, use deploy-ssh secrets")
 	}
 	return notes
 }

@@ -78,7 +78,7 @@ func TestUndoingTheRunOfThisMorning(t *testing.T) {
 		"a colleague has deployed since":     {deployed, recorded("noon", 3, 4, ""), refused("since that run"), offers("[3]")},
 		"it is further back already":         {recorded("morning", 3, 4, ""), recorded("noon", 4, 2, host.ForRollback), refused("since that run"), offers("[]")},
 		"the earlier generation is deleted":  {deployed, func(w *world) { w.Host.Generations = w.Host.Generations[1:] }, refused("not among its generations"), offers("[]")},
-		"the run has replaced secrets":       {deployed, newPassword, undo("password", "of-sops"), says("uploaded: password;")},
+		"the run has replaced secrets":       {deployed, newPassword, undo("password", "of-sops"), says("bring them back: password;")},
 		"it has updated a profile too":       {deployed, updatedTools, health, does("checks copy switch finalize tools health review"), selects("")},
 		"it has updated only the profile":    {updatedTools, does("copy tools review")},
 		"it has left the profile alone":      {deployed, withTools, does("copy switch finalize review")},

@@ -50,7 +50,7 @@ func Judge(r *Record, call advice.Call) report.Result {
 	}
 	c.NoTimer = happened[Activated](r) && p.Settings.ConfirmTime() == 0
 	result.Rollback, c.Rollback = p.Rollback != nil, p.Rollback != nil
-	if p.Source != nil && !result.Rollback {
+	if p.Source != nil && p.BringsSystem() {
 		result.Revision = (&host.Stamp{Revision: p.Source.Revisions[p.Node.Name]}).RevisionName()
 	}
 	if d.Verdict.Good() {

@@ -119,6 +119,7 @@ func (r Outcome) adviseRollback(c *advice.Case) {
 	case p.MaySpare() && c.Chosen == 0: // naming the node would roll it back in any case
 		c.Call.Retries = true
 	}
+	c.Secrets = r.Secrets().changedAlone()
 	read, _ := last[HistoryRead](r.Record)
 	next := func(history verdict.History, tried string) verdict.Destination {
 		if p.Rollback != nil {

@@ -22,8 +22,8 @@ func (e Placed) assess(r *Record) (f finding) {
 	switch {
 	case r.Phase() == job.Reboot && len(e.Names) == 0:
 		return finding{marks: secretsProven} // the reboot has removed what nobody declares
-	case r.plan.RestoresSecrets() && e.Failure == nil:
-		f.note("restored the secrets from before a failed or unfinished deploy")
+	case r.plan.RestoresSecrets() && e.Failure == nil && len(e.Names) == 0:
+		f.note("restored " + r.plan.DescribeOldSecrets())
 	case len(e.Names) == 0 && e.Failure == nil:
 		return f
 	case r.Phase() == job.Reboot: // [Rebooted] has a failure that lasts
@@ -79,9 +79,11 @@ func (e Restarted) assess(r *Record) finding {
 	default:
 		return ends(verdict.Degraded, why.Text)
 	}
-	if r.plan.RestoresSecrets() {
+	if r.plan.RollsBackLive() {
 		e.After.Secrets = nil // they are not meant to be those of the map
 	}
+	spared := r.plan.SparedSecrets()
+	e.After.Secrets = slices.DeleteFunc(slices.Clone(e.After.Secrets), func(s host.Secret) bool { return slices.Contains(spared, s.Name) })
 	e.Wanted, e.Before, e.Ignore = r.System().toRunNow(), r.Last(), r.System().ignores(e.After)
 	if p := r.plan; p.Goal == job.GoalBoot && !p.MakesRun() {
 		e.Wanted = p.Host.Running
@@ -129,7 +131,7 @@ const (
 // Cleanup says how to end what the deploy has begun with secrets.
 func (r Secrets) Cleanup() Cleanup {
 	p, v := r.plan, r.End().Verdict
-	wereUpToDate := !r.involved() && p.PlacesSecrets() && len(p.Node.Secrets) > 0
+	wereUpToDate := !r.involved() && p.PlacesSecrets() && len(p.Node.Secrets) > 0 && !p.RollsBackLive()
 	mayHaveChanged := len(r.Steps().Taken()) > 0 || r.System().HasStarted()
 	switch wentBack := v == verdict.WentBack || v == verdict.RolledBack; {
 	case r.System().rescuedByReboot() && p.PlacesSecrets() && p.Node.LosesSecrets():
@@ -141,12 +143,23 @@ func (r Secrets) Cleanup() Cleanup {
 	case v.Good() && r.proven():
 		return Forget
 	case r.Profiles().endedBehindTheSystem():
-	case p.RestoresSecrets(): // the host keeps its notes for the next try
+	case p.RollsBackLive(): // the host keeps its notes for the next try
 	case happened[SecretsRejected](r.Record), (r.has(secretsWritten) || wentBack) && steps.Reverts(v, p.ToRun(), p.Host.Running, r.Last().Running, p.Host.SecretsOpen):
 		return Revert
 	}
 	return Leave
 }
+
+// ReadLater says that the run goes on after this deploy, and will read its host again.
+type ReadLater struct{}
+
+func (ReadLater) assess(*Record) finding { return finding{} }
+
+// KeptForWatch reports whether the host keeps its old values after [Forget], in case the watch finds a failure.
+func (r Secrets) KeptForWatch() bool { return happened[ReadLater](r.Record) && r.plan.Rollback == nil }
+
+// IsRecorded reports whether the host remembers this failure, and so keeps its old secrets.
+func (e FailedLate) IsRecorded() bool { return len(e.units)+len(e.checks) > 0 }
 
 // LostByReboot is the note about a host that has no secrets any more.
 const LostByReboot Note = "the host has rebooted and lost its secrets; deploy-ssh secrets places them again"

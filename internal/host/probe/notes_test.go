@@ -87,7 +87,7 @@ func TestSecretStates(t *testing.T) {
 	})
 	check(t, "oldsecrets.sh", example{files: tree{dir + ".old/system": "/nix/store/old\n"}, call: "say_old_secrets"}, []example{
 		{name: "nothing kept", files: tree{dir + ".old/restarted": "b active 1\na failed 2\nb active 3\n"}, want: "secret-unit a; secret-unit b"},
-		{name: "kept outside", files: tree{dir + ".old/text/.outside/a": ""}, want: "old-secrets /nix/store/old"},
+		{name: "kept outside", files: tree{dir + ".old/text/.outside/a": ""}, want: "old-secrets /nix/store/old; old-secret a"},
 		{name: "coming back", files: tree{dir + ".old/again": ""}, want: "old-secrets /nix/store/old"},
 	})
 }

@@ -11,9 +11,16 @@ old_secrets() {
     return 1
 }
 
-# say_old_secrets: prints that system, and the units that have restarted for the change.
+# say_old_secrets: prints that system, its secrets, the units that have restarted for the change, and who made the last good change.
 say_old_secrets() {
-    local restarted="$root/run/deploy-ssh-secrets/.old/restarted" unit
-    ! old_secrets || say old-secrets "$old_secrets"
+    local restarted="$root/run/deploy-ssh-secrets/.old/restarted" unit file
+    if old_secrets; then
+        say old-secrets "$old_secrets"
+        find "$root/run/deploy-ssh-secrets/.old/text" -type f 2>/dev/null | sort | while read -r file; do say old-secret "${file##*/}"; done
+    fi
+    for file in "$root"/run/deploy-ssh-secrets/.watched-*; do
+        [ ! -d "$file" ] || say watched-secrets "${file##*/.watched-}"
+    done
+    first_line "$root/nix/var/deploy-ssh-secrets-origin" secrets-origin
     [ ! -r "$restarted" ] || sed 's/ .*//' "$restarted" | sort -u | while read -r unit; do say secret-unit "$unit"; done
 }

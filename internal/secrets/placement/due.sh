@@ -1,5 +1,5 @@
 # Decides which units must restart or start after a change of the secrets.
-# uses: uses.sh dependents.sh outside.sh host/probe/say.sh host/probe/units.sh
+# uses: uses.sh dependents.sh outside.sh host/probe/say.sh host/probe/units.sh host/probe/secrets.sh host/probe/secretusers.sh
 # input: secrets_folder
 # global: memo - the folder of the notes about the change
 # global: uses - the units with a changed secret
@@ -31,6 +31,7 @@ find_due() {
     due=$(directly_due) && say_units_left_down || return
     more=$(left_behind) && add_due "$more" || return
     more=$(casualties failed) && add_due "$more" || return
+    more=$(newly_supplied) && add_due "$more" || return
     more=$(idle_triggers) || return
     for unit in $(names_of "$more" inactive); do say stopped "$unit"; done
     [ -z "$more" ] || add_due "$(printf '%s\n' "$more" | grep ' failed ')"
@@ -114,11 +115,16 @@ left_behind() {
 # waiting_units: prints the services that wait for secrets; see nix/secrets.nix. Of a template, systemd lists an instance with the
 # target's name, and this prints the loaded instances.
 waiting_units() {
-    local listed unit loaded instance
-    listed=$(related Wants deploy-ssh-secrets.target) || return
-    for unit in $listed; do
+    local listed
+    listed=$(related Wants deploy-ssh-secrets.target) && with_instances "$listed"
+}
+
+# with_instances UNITS: prints these, with the loaded instances in the place of each template.
+with_instances() {
+    local unit loaded instance
+    for unit in $1; do
         case $unit in
-        *@deploy-ssh-secrets.service)
+        *@deploy-ssh-secrets.service | *@.service)
             loaded=$(list_units) || return
             printf '%s\n' "$loaded" | while read -r instance _; do
                 case $instance in "${unit%%@*}"@*.service) printf '%s\n' "$instance" ;; esac
@@ -138,4 +144,27 @@ idle_triggers() {
     # shellcheck disable=SC2086 # lists of names
     triggers=$(related TriggeredBy $down) && triggers=$(describe_uses $triggers) || return
     wanted_beside "$due" "$(printf '%s\n' "$triggers" | sed -nE 's/[.]socket inactive /.socket failed /; / (failed|inactive) /p')"
+}
+
+# filled_in: prints the paths of the secrets that we have placed where the host had none, or only an unproven one.
+filled_in() {
+    local file
+    for file in "$secrets_folder"/* $(placed_outside); do
+        is_listed "$file" "$file" "$memo/placed" || continue
+        kept_as "$file"
+        if [ ! -e "$kept" ] || is_listed "$kept" "$file" "$secrets_folder/.unproven"; then printf '%s ' "$file"; fi
+    done
+}
+
+# newly_supplied: prints "UNIT STATE RUN" for the wanted services that name such a secret, and have failed or were skipped.
+newly_supplied() {
+    local files users file unit
+    files=$(filled_in)
+    [ -n "$files" ] || return 0
+    users=$(secret_users /run/current-system/etc/systemd/system "$files" | while read -r _ file unit; do
+        if has "$files" "$file"; then printf '%s\n' "$unit"; fi
+    done | sort -u)
+    # shellcheck disable=SC2086 # a list of names
+    users=$(with_instances "$users") && users=$(describe_uses $users) || return
+    wanted_beside "$due" "$(printf '%s\n' "$users" | grep -E ' (failed|skipped) ')"
 }

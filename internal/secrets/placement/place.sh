@@ -5,6 +5,7 @@
 # input: size total limit - the length of all these texts, their salted digest, and the seconds in which they must arrive
 # input: since - empty before an activation; after it, the system that ran before, to which the old secrets belong
 # input: longest - the size of the longest old file to keep
+# input: refills - 1 in a rollback
 # input: own_script - own.sh
 # global: inside outside - the staged secrets: NAME in our folder, and NAME/PATH elsewhere; set by stage_secrets
 # global: uses waits - the units that use a changed secret, and those that may wait for it to appear; set by stage_secrets
@@ -23,6 +24,7 @@ place() {
     before=$(describe_uses $uses) || return
     down="$waits $(printf '%s\n' "$before" | sed -n -E 's/ (inactive|skipped|absent) .*//p' | tr '\n' ' ')"
     begin_change && keep_old_secrets && note_units "$before" "$down" || return
+    if [ "$refills" = 1 ]; then : >./.old/refill; else rm -f ./.old/refill; fi
     replace_secrets || return
     [ -n "$since" ] || note_running
     # shellcheck disable=SC2086 # a list of names

@@ -29,7 +29,7 @@ import (
 )
 
 // Folder has the secrets of a host.
-const Folder = "/run/deploy-ssh-secrets"
+const Folder = nodemap.SecretsFolder
 
 // timeout bounds each exchange, beside the time that units take to restart.
 const timeout = 2 * time.Minute
@@ -47,7 +47,26 @@ type Set struct {
 	files []file
 	// root stands in front of the folder's path, for tests.
 	root string
+
+	Terms Terms
+	// Watched is the deploy for whose watch the host keeps old values; empty if there is none. [Set.Tidy] updates it.
+	Watched string
 }
+
+// Terms say how a deploy treats the secrets that it finds on the host.
+type Terms struct {
+	// Spared are secrets of the set that stay as the host has them, and Refills says that the set has only those that a rollback misses.
+	Spared  []string
+	Refills bool
+	// Origin, if not empty, is the deploy record that the host keeps after a success.
+	Origin string
+	// Watch, if not empty, is the id of a deploy that will be watched. The host keeps the old values until [Set.EndWatch], for the
+	// system OldSystem.
+	Watch, OldSystem string
+}
+
+// KeepsExtra reports whether the secrets that are not in the set stay on the host.
+func (t Terms) KeepsExtra() bool { return t.Refills || len(t.Spared) > 0 }
 
 // file is a secret as a host should have it.
 type file struct {
@@ -93,6 +112,15 @@ func (s *Set) Ask() string {
 	return shell.Assign(s.vars())
 }
 
+// AskMissing goes in front of a rollback's probe, which then says which of the node's secrets the host lacks. It needs no value.
+func AskMissing(node nodemap.Node) string {
+	var paths []string
+	for _, name := range slices.Sorted(maps.Keys(node.Secrets)) {
+		paths = append(paths, node.SecretFile(name))
+	}
+	return shell.Assign(shell.Vars{"secret_files": strings.Join(paths, " ")})
+}
+
 // vars are those of secrets.sh in package probe.
 func (s *Set) vars() shell.Vars {
 	var lines strings.Builder
@@ -115,6 +143,9 @@ func (s *Set) Due(seen []host.Secret, force bool) []string {
 	}
 	var due []string
 	for _, f := range s.files {
+		if slices.Contains(s.Terms.Spared, f.name) {
+			continue
+		}
 		i := slices.IndexFunc(seen, func(h host.Secret) bool { return h.Name == f.name })
 		if force || i < 0 || seen[i].State != host.SecretSame {
 			due = append(due, f.name)
@@ -137,6 +168,7 @@ func (s *Set) Place(ctx context.Context, h Host, due []string, since string) err
 	vars := s.vars()
 	vars["due"], vars["size"], vars["total"] = strings.Join(due, " "), content.Len(), s.digest(content.String())
 	vars["limit"], vars["own_script"] = command.Seconds(timeout), s.ownProgram()
+	vars["refills"] = s.Terms.Refills
 	vars["since"], vars["longest"] = since, input.Secret.Bytes
 	return s.run(ctx, h, remote.Script{Doing: "placing the secrets", Text: s.script("place.sh", vars, h), Attended: true, Input: &content})
 }
@@ -153,6 +185,8 @@ type Settling struct {
 	Steady bool
 	// Failed are the units that had failed when the host was last seen. The host keeps the list of the first try.
 	Failed []string
+	// Unsupplied are the units that need a secret which stays missing.
+	Unsupplied []string
 }
 
 // Settle gives late secrets their owners, which the activation has created, and restarts units that use a changed
@@ -162,6 +196,8 @@ func (s *Set) Settle(ctx context.Context, h Host, how Settling) (verdict.Renewed
 	vars := s.vars()
 	vars["toplevel"], vars["settle"], vars["compares"] = how.Toplevel, how.Time.Milliseconds(), how.Compares
 	vars["seen_failed"], vars["steady"] = strings.Join(how.Failed, "\n"), how.Steady
+	vars["spared"] = strings.Join(s.Terms.Spared, " ")
+	vars["unsupplied"] = strings.Join(how.Unsupplied, " ")
 	var out bytes.Buffer
 	err := s.run(ctx, h, remote.Script{Doing: "restarting what uses the changed secrets", Text: s.script("settle.sh", vars, h), Output: &out, Timeout: 10 * time.Minute})
 	if err != nil {
@@ -185,7 +221,24 @@ func (s *Set) RestoreScript(h Host, next string) string {
 func (s *Set) Tidy(ctx context.Context, h Host, back bool) error {
 	vars := s.vars()
 	vars["back"] = back
-	return s.run(ctx, h, remote.Script{Doing: "checking the secrets and removing old ones", Text: s.script("tidy.sh", vars, h)})
+	vars["spared"] = strings.Join(s.Terms.Spared, " ")
+	vars["keeps_extra"] = s.Terms.KeepsExtra()
+	vars["origin"] = s.Terms.Origin
+	vars["watch"], vars["old_system"] = s.Terms.Watch, s.Terms.OldSystem
+	var out bytes.Buffer
+	err := s.run(ctx, h, remote.Script{Doing: "checking the secrets and removing old ones", Text: s.script("tidy.sh", vars, h), Output: &out})
+	if strings.TrimSpace(out.String()) == "kept" {
+		s.Watched = s.Terms.Watch
+	} else if err == nil {
+		s.Watched = ""
+	}
+	return err
+}
+
+// EndWatch removes the old values that the host has kept for a watch. If that has failed, they stay for a rollback instead.
+func (s *Set) EndWatch(ctx context.Context, h Host, failed bool) error {
+	program := scripts.Program("endwatch.sh", shell.Vars{"secrets_folder": s.root + Folder, "watch": s.Watched, "failed": failed})
+	return s.run(ctx, h, remote.Script{Doing: "ending the watch of the secrets", Text: program.String()})
 }
 
 // Foreign reports whether [Set.Tidy] has removed nothing, because the host has other secrets than ours.

@@ -18,11 +18,12 @@ func TestScripts(t *testing.T) {
 		return more
 	}
 	for name, text := range map[string]string{
-		"place":   s.script("place.sh", with(shell.Vars{"due": "db", "size": 3, "limit": 1, "own_script": "x", "total": "x", "since": "", "longest": 1}), h),
-		"settle":  s.script("settle.sh", with(shell.Vars{"toplevel": "/nix/store/x", "settle": 10, "steady": false, "compares": false, "seen_failed": ""}), h),
-		"restore": s.RestoreScript(h, "/nix/store/x"),
-		"own":     s.ownProgram().String(),
-		"tidy":    s.script("tidy.sh", with(shell.Vars{"back": false}), h),
+		"place":    s.script("place.sh", with(shell.Vars{"due": "db", "size": 3, "limit": 1, "own_script": "x", "total": "x", "since": "", "longest": 1, "refills": false}), h),
+		"settle":   s.script("settle.sh", with(shell.Vars{"toplevel": "/nix/store/x", "settle": 10, "steady": false, "compares": false, "seen_failed": "", "spared": "", "unsupplied": ""}), h),
+		"restore":  s.RestoreScript(h, "/nix/store/x"),
+		"own":      s.ownProgram().String(),
+		"tidy":     s.script("tidy.sh", with(shell.Vars{"back": false, "spared": "", "keeps_extra": false, "origin": "", "watch": "", "old_system": ""}), h),
+		"endwatch": scripts.Program("endwatch.sh", shell.Vars{"secrets_folder": Folder, "watch": "id", "failed": false}).String(),
 	} {
 		tooltest.CheckScript(t, name, text)
 	}

@@ -2,6 +2,7 @@
 #   restarted UNIT BEFORE AFTER   for each of these units
 #   absent UNIT                   if it should use a changed secret and can't run
 #   stopped UNIT                  if somebody, or a dependent's condition, has stopped it
+#   starved UNIT                  if it is wanted, and down with one in $unsupplied
 #   broken UNIT                   if it is in $seen_failed, and had not failed before the first restart
 # uses: folder.sh owners.sh outside.sh uses.sh dependents.sh due.sh steps/command/turn.sh
 # uses: host/probe/say.sh host/probe/clock.sh host/probe/secrets.sh host/probe/observe.sh host/probe/units.sh host/probe/steady.sh
@@ -11,6 +12,8 @@
 # input: steady - 1 if an activation has just found all services steady
 # input: compares - 1 if the deployer compares the units that don't run
 # input: seen_failed - the units that the deployer has seen failed, one a line
+# input: spared - the secrets to leave as they are
+# input: unsupplied - the units that need a secret which stays missing
 # global: failed_before - those of them that are not our doing; set by compare_failures
 # global: scope - for await_steady and units
 
@@ -35,6 +38,7 @@ settle_secrets() {
         say_outcomes
         units
     fi
+    say_starved || return
     observe "$toplevel"
 }
 
@@ -42,7 +46,7 @@ settle_secrets() {
 give_to_owners() {
     local late='' name owner group mode file units
     while read -r name owner group mode _ _ file units; do
-        if [ -z "$name" ] || [ ! -f "$file" ]; then
+        if [ -z "$name" ] || [ ! -f "$file" ] || has "$spared" "$name"; then
             continue
         elif ! has_accounts "$owner" "$group"; then
             late=1
@@ -119,6 +123,18 @@ say_stopped_dependents() {
     local stopped unit
     stopped=$(casualties inactive) || return
     for unit in $(names_of "$stopped"); do say stopped "$unit"; done
+}
+
+# say_starved: the unit of a colmena key keeps activating while it waits for its file, and only its dependents are wanted.
+# shellcheck disable=SC2046,SC2086 # lists of names
+say_starved() {
+    local down needy unit
+    [ -n "$unsupplied" ] || return 0
+    down=$(with_instances "$unsupplied") && down=$(describe_uses $down) || return
+    down=$(printf '%s\n' "$down" | grep -E ' (failed|skipped|activating) ')
+    needy=$(dependents 'inactive|failed' $(names_of "$down")) || return
+    down=$(wanted_beside '' "$down" && wanted_beside '' "$needy") || return
+    for unit in $(names_of "$down"); do say starved "$unit"; done
 }
 
 # is_steady_already: mostly the activation has restarted the units, and has waited for them.

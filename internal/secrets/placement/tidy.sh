@@ -1,8 +1,9 @@
 # Removes what place.sh has kept, and the secrets that are not wanted any more. It removes no secret outside our folder. It ends with
 # status 76, and removes nothing, if the host has other secrets than ours.
 # uses: folder.sh owners.sh outside.sh host/probe/secrets.sh steps/command/turn.sh
-# input: secrets_folder secrets - see host/probe/secrets.sh
+# input: root secrets_folder secrets - see host/probe/secrets.sh
 # input: back - 1 if the host is on its old system, which perhaps uses what the new one doesn't
+# input: spared keeps_extra origin watch old_system - see Terms in placement.go; it prints "kept" if old values stay for the watch
 # global: wanted - the names of the wanted secrets in our folder; set by check_secrets
 
 tidy() {
@@ -17,8 +18,14 @@ tidy() {
     if is_rolled_back; then
         doubt_placed || return # Another deploy may have placed the same texts since our rollback, and loses its notes now.
     else
-        remove_unwanted && rm -f ./.unproven || return
+        umask 077
+        if [ "$keeps_extra" = 0 ]; then
+            retire_unwanted && rm -f ./.unproven || return
+        fi
+        note_origin
+        keep_for_watch || return
     fi
+    find . -maxdepth 1 -name '.watched-*' ! -name ".watched-$watch" -exec rm -rf {} + || return
     rm -rf ./.new ./.old ./.own && prune_unproven || return
     [ -n "$wanted" ] || remove_empty_folder
 }
@@ -37,6 +44,7 @@ check_secrets() {
     wanted=''
     while read -r name owner group mode digest length file _; do
         [ -n "$name" ] || continue
+        case " $spared " in *" $name "*) continue ;; esac
         if ! is_outside "$file"; then
             wanted="$wanted $name"
             [ -e "$secrets_folder" ] || give_up 'the host has lost all its secrets'
@@ -52,11 +60,33 @@ $secrets
 END
 }
 
-remove_unwanted() {
+# retire_unwanted: moves the secrets that are not wanted any more among the old ones.
+retire_unwanted() {
     local name
     for name in *; do
-        case "$wanted " in *" $name "*) ;; *) rm -rf "./$name" || return ;; esac
+        case "$wanted " in *" $name "*) continue ;; esac
+        if [ -n "$watch" ] && [ -f "./$name" ]; then
+            mkdir -p ./.old/text && mv -fT "./$name" "./.old/text/$name" || return
+        else
+            rm -rf "./$name" || return
+        fi
     done
+}
+
+# note_origin: a full disk must not keep a host from getting its secrets, so this may fail.
+note_origin() {
+    local file="$root/nix/var/deploy-ssh-secrets-origin"
+    [ -n "$origin" ] || return 0
+    { printf '%s\n' "$origin" >"$file.new" && mv -f "$file.new" "$file"; } 2>/dev/null || rm -f "$file.new"
+}
+
+keep_for_watch() {
+    [ -n "$watch" ] || return 0
+    if [ -n "$(ls -A ./.old/text 2>/dev/null)" ]; then
+        [ -e ./.old/system ] || printf '%s\n' "$old_system" >./.old/system || return
+        mv -T ./.old "./.watched-$watch" || return
+    fi
+    [ ! -d "./.watched-$watch" ] || echo kept
 }
 
 # remove_empty_folder: the folder stays while somebody is in it.

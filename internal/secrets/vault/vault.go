@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
@@ -15,10 +16,29 @@ import (
 // Vault has the texts of secrets by their sources. A nil Vault has none.
 type Vault struct {
 	texts map[string]redact.Secret
+	// rest, if not nil, reads the secrets that the run needs only in some cases.
+	rest func() *Vault
 }
 
 // New returns a vault with these texts, by the keys of their sources; see [nodemap.Source.Key].
-func New(texts map[string]redact.Secret) *Vault { return &Vault{texts} }
+func New(texts map[string]redact.Secret) *Vault { return &Vault{texts: texts} }
+
+// WithRest returns a vault with the same texts, whose [Vault.Rest] calls read, at most once.
+func (v *Vault) WithRest(read func() *Vault) *Vault {
+	more := &Vault{rest: sync.OnceValue(read)}
+	if v != nil {
+		more.texts = v.texts
+	}
+	return more
+}
+
+// Rest returns the secrets whose reading was put off, or v itself if nothing was.
+func (v *Vault) Rest() *Vault {
+	if v == nil || v.rest == nil {
+		return v
+	}
+	return v.rest()
+}
 
 // Get returns the text of a secret.
 func (v *Vault) Get(source nodemap.Source) (redact.Secret, error) {

@@ -25,6 +25,8 @@ type Case struct {
 	Back int
 	// OldSecrets says that the host has kept secrets to which that generation can return, although it runs.
 	OldSecrets bool
+	// Secrets are those that the deploy has placed, if it has left the system alone.
+	Secrets []string
 	// NoTimer says that the operator has turned the rollback timer off, as people do to change how they log in.
 	NoTimer bool
 	// Rebooted says that the host has booted the new system.
@@ -307,10 +309,11 @@ var byCause = map[cause.Kind]row{
 	cause.UndeclaredSecrets: {"",
 		"Add them to the node's secrets, or correct deploy-ssh.secrets in the system, then run again.",
 		[]command{again}},
-	cause.AwaitedSecrets: {"", "Make sure that the node map has these secrets, then place them with deploy-ssh secrets.", nil},
+	cause.AwaitedSecrets: {"", "Make sure that the node map has these secrets, then place them with deploy-ssh secrets.",
+		[]command{placeSecrets, finishRollback}},
 	cause.RollbackSecrets: {"",
-		"Place them with deploy-ssh secrets, from a map that has them, then run again. To roll back without them, add --no-secrets.",
-		[]command{again}},
+		"Declare them in the node's secrets again, or roll back from a revision that has them; the rollback then uploads them. To roll back without them, add --no-secrets.",
+		[]command{fromOldMap, withoutSecrets}},
 	cause.NewSecrets: {"",
 		"Fix these units or their secrets, then run again.",
 		[]command{journal, goBack, again}},
@@ -414,6 +417,7 @@ func For(c Case) Advice {
 	case c.Verdict == verdict.RolledBack && c.Cause.Kind != cause.TrialIgnored && c.Cause.Kind != cause.TrialFallbackFailed:
 		a.Meaning = "The host rolled back to its old system by itself."
 	}
+	a = a.aboutSecrets(c)
 	if c.Rollback {
 		a.Meaning = rollbackWords.Replace(a.Meaning)
 	}

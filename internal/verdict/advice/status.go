@@ -2,6 +2,7 @@ package advice
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
@@ -20,6 +21,8 @@ type Broken struct {
 	Back int
 	// Unfinished says that a deploy would change the host, or finish an earlier one.
 	Unfinished bool
+	// LacksSecrets says that some of the node's secrets are missing.
+	LacksSecrets bool
 }
 
 // ForBroken returns the commands that help with a broken host.
@@ -31,6 +34,9 @@ func ForBroken(b Broken) (commands []report.Command) {
 		inspect = c.other("look", "status", statusFlags, "--verbose")
 	}
 	all := []report.Command{inspect, restartSockets(c, b.Sockets), goBack(c)}
+	if b.LacksSecrets {
+		all = slices.Insert(all, 1, placeSecrets(c))
+	}
 	if b.Unfinished {
 		c.Node = cmp.Or(b.Selector, b.Node)
 		all = append(all, c.other("deploy", "apply", statusFlags))

@@ -1,0 +1,33 @@
+package deploy
+
+import (
+	"context"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+)
+
+// KeepsOldSecrets reports whether the host has old values that wait for the end of the watch.
+func (w *Worker) KeepsOldSecrets() bool {
+	return w.secrets.files != nil && w.secrets.files.Watched != ""
+}
+
+// DropOldSecrets removes them, because they may have been revoked.
+func (w *Worker) DropOldSecrets(ctx context.Context) error { return w.endWatchOfSecrets(ctx, false) }
+
+// endWatchOfSecrets tries once, also after an interrupt. If the watch has failed, the old values stay for a rollback.
+func (w *Worker) endWatchOfSecrets(ctx context.Context, failed bool) error {
+	if !w.KeepsOldSecrets() {
+		return nil
+	}
+	set := w.secrets.files
+	defer func() { set.Watched = "" }()
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), historyLimit)
+	defer cancel()
+	if !w.Session.Alive() {
+		if _, err := w.Session.Resume(ctx, session.Reading(probe.WithoutSystem)); err != nil {
+			return err
+		}
+	}
+	return w.Session.Retry(ctx, func() error { return set.EndWatch(ctx, w.Session.Remote, failed) })
+}

@@ -1,0 +1,63 @@
+package host
+
+import (
+	"errors"
+	"regexp"
+	"strings"
+)
+
+// SecretFacts are what a host says about its secrets without comparing their values.
+type SecretFacts struct {
+	// Missing are the paths of the node's secrets that the host lacks. Only a rollback asks for them, and for Uses.
+	Missing []string
+	Uses    []SecretUse
+	// UnfinishedRefill says that a rollback has placed missing secrets, and has not seen their units work.
+	UnfinishedRefill bool
+	// Old are the file names of the secrets that the host has kept for [Host.OldSecrets].
+	Old []string
+	// Watched is the deploy for whose watch the host keeps old values; empty if there is none.
+	Watched string
+	// Origin is the last deploy that added or removed a secret, or replaced one from the flake; nil if there is none.
+	// Declared are the secrets that its map had.
+	Origin   *Stamp
+	Declared []string
+}
+
+// SecretUse is a secret that a service of a rollback's target requires.
+type SecretUse struct {
+	File, Unit string
+	// Missing says that the host lacks the file, and Awaited that the service is already down without it.
+	Missing, Awaited bool
+}
+
+// parseSecretUse reads "present|missing|awaited FILE UNIT".
+func parseSecretUse(h *Host, value string) error {
+	word := strings.Fields(value)
+	if len(word) != 3 {
+		return errors.New("is not a state, a file and a unit")
+	}
+	h.SecretFacts.Uses = append(h.SecretFacts.Uses, SecretUse{File: word[1], Unit: word[2], Missing: word[0] != "present", Awaited: word[0] == "awaited"})
+	return nil
+}
+
+// SecretsOriginLine is the deploy record of the secrets as a host keeps it.
+func SecretsOriginLine(s Stamp, declared []string) string {
+	return "[" + strings.Join(declared, ",") + "] " + s.Line()
+}
+
+// parseSecretsOrigin skips a damaged record, which must not keep everybody from the host.
+func parseSecretsOrigin(h *Host, value string) error {
+	names, stamp, _ := strings.Cut(value, " ")
+	h.SecretFacts.Origin = parseStamp(stamp)
+	h.SecretFacts.Declared = strings.Split(strings.Trim(names, "[]"), ",")
+	return nil
+}
+
+var watchedID = regexp.MustCompile(`^[\w.-]+$`)
+
+func parseWatchedSecrets(h *Host, value string) error {
+	if watchedID.MatchString(value) {
+		h.SecretFacts.Watched = value
+	}
+	return nil
+}

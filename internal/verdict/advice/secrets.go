@@ -1,0 +1,56 @@
+package advice
+
+import (
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// aboutSecrets corrects the words about a new system where the failure is about secrets.
+func (a Advice) aboutSecrets(c Case) Advice {
+	if c.Rollback && c.Cause.Kind == cause.AwaitedSecrets && len(c.Units) > 0 {
+		a.Meaning = "The host was rolled back, but no step after the activation has run, so a drained host stays drained."
+		a.Next = "Place the secrets from a machine that can read them. Then finish the rollback."
+	}
+	if len(c.Secrets) == 0 {
+		return a
+	}
+	if _, failure, ok := strings.Cut(a.Meaning, ", but "); ok && strings.HasPrefix(a.Meaning, c.State.Say("{runs}")) {
+		failure = strings.TrimSuffix(failure, " "+c.State.Say("{boots}"))
+		a.Meaning = "Only secrets have changed (" + report.Some(c.Secrets) + "), but " + failure
+	}
+	if c.OldSecrets && (c.Cause.Kind == cause.LateUnits || c.Cause.Kind == cause.LateCheck) {
+		a.Next = "Correct the secrets and run again, or roll back to restore their old values."
+	}
+	return a
+}
+
+func placeSecrets(c Case) report.Command {
+	if c.Call.Verb == "secrets" {
+		return report.Command{}
+	}
+	return c.other("upload secrets", "secrets", loginFlags)
+}
+
+func finishRollback(c Case) report.Command {
+	if !c.Rollback {
+		return report.Command{}
+	}
+	return c.repeat("finish")
+}
+
+// fromOldMap repeats a rollback with the map that its target was deployed from.
+func fromOldMap(c Case) report.Command {
+	if c.Cause.Subject == "" {
+		return report.Command{}
+	}
+	c.Call.Ref = c.Cause.Subject
+	c.Call.Retries = false
+	return c.repeat("with them")
+}
+
+func withoutSecrets(c Case) report.Command {
+	c.Call.Retries = false // nobody has looked at the secrets of the other failed nodes
+	return c.repeat("without them", "--no-secrets")
+}
