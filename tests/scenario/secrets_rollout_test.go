@@ -109,7 +109,7 @@ func TestSecretsArePartOfADeploy(t *testing.T) {
 	run(1, "deploy-ssh rollback --run >/root/out 2>&1 || { cat /root/out; exit 1; }", "doesn't declare: token (for app.service", "--no-secrets")
 	run(0, `eval "$(grep -o 'deploy-ssh rollback .*rev=.*' /root/out)"`)
 	w1(0, worksWith+"; cat /run/current-system/nixos-version", "v1")
-	run(1, colleague+"secrets w1", "remove renamed")
+	run(0, colleague+"secrets w1", "not replacing or removing renamed")
 	run(0, value("good-value-5")+colleague+"secrets w1", "not replacing or removing renamed")
 	w1(0, worksWith, "good-value-4", "good-value-5")
 	run(0, colleague+"secrets w1 --overwrite")

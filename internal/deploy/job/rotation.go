@@ -72,7 +72,9 @@ func (p *Plan) behindOnSecrets() string {
 func (p *Plan) SparedSecrets() []string {
 	versioned := p.versionedSecrets()
 	hasOtherWork := len(p.secretsIn(host.SecretMissing, host.SecretUnproven, host.SecretChanged, host.SecretExtra)) > len(versioned)
-	if p.Goal != GoalSecrets || !hasOtherWork || p.mayOverwrite() || p.behindOnSecrets() == "" {
+	// A job that renews a value finds it unchanged on most days.
+	mayRenew := slices.ContainsFunc(p.secretsIn(host.SecretSame), func(name string) bool { return !p.Node.Secrets[name].InFlake() })
+	if p.Goal != GoalSecrets || !(hasOtherWork || mayRenew) || p.mayOverwrite() || p.behindOnSecrets() == "" {
 		return nil
 	}
 	return versioned
