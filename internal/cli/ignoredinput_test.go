@@ -18,7 +18,7 @@ func (f fleetOnPaper) expect(t *testing.T, line string, want int, says string) s
 	t.Helper()
 	code, out, errs, _ := f.run(t, nil, line)
 	said := strings.Join(strings.Fields(out+errs), " ")
-	if code != want || !strings.Contains(said, says) {
+	if code != want || !strings.Contains(said+" ", says) {
 		t.Errorf("%s: exit code %d, want %d and %q\n%s%s", line, code, want, says, out, errs)
 	}
 	return said

@@ -11,7 +11,7 @@ func TestBuildShowsWhatItBuilt(t *testing.T) {
 		web = node "web" // { profiles.app.package = system "app" { }; };
 		bad.toplevel = system "bad" { args = [ "-c" "false" ]; };
 	}; }`)
-	f.says(t, "build web", 0, `\nweb  /\S+-web\nweb  /\S+-app\n`)
+	f.says(t, "build web", 0, `^web  /\S+-web\nweb  /\S+-app\n`)
 	f.says(t, "build web --json", 0, `"hostChanged":"no"`, `"built":\["/`)
 	code, out, errs, _ := f.run(t, nil, "build --print-out-paths")
 	if code != 1 || !regexp.MustCompile(`^/\S+-web\n/\S+-app\n$`).MatchString(out) {
