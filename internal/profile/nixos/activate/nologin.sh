@@ -24,7 +24,7 @@ changed_rules() {
 load_network
 evidence_of_failure
 timeout 5 journalctl -b -q -n 30 -o cat --since=-2min -t sshd -t sshd-session -t sshd-auth _UID=0 2>/dev/null |
-    grep -iE 'refused|denied|not allowed|invalid|bad |error|fatal|unable|could not|expired|penalty|no hostkeys' |
+    grep -iE 'refused|denied|not allowed|invalid|bad |error|fatal|unable|could not|expired|penalty|no hostkeys' | grep -Ev '^(debug[0-9]|pam_env)' |
     awk '{ kind = $0; gsub(/[0-9]/, "", kind) } !seen[kind]++ { print "sshd: " $0 }' | tail -n 2
 for file in /run/nologin /etc/nologin; do [ ! -e $file ] || echo "$file exists"; done
 [ "$(stat -f -c %a /run)" != 0 ] || echo '/run is full'
