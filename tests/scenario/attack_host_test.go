@@ -125,7 +125,8 @@ func TestHostTakenOver(t *testing.T) {
 		w.program(t, "", "plan .#secrets --out /root/guessed")
 		w.program(t, "", "apply --plan /root/guessed --json").read(t).want(t, "taken", verdict.Updated)
 
-		w.write(t, taken, "/root/script", "for unit in hunter2024 swordfish; do systemd-run --wait -u $unit false; done; :", 0o644)
+		w.write(t, taken, "/root/script", "for unit in hunter2024 swordfish; do printf '[Service]\\nType=oneshot\\nExecStart=false\\n' >/run/systemd/system/$unit.service; "+
+			"systemctl daemon-reload; systemctl start $unit; done; :", 0o644)
 		defer w.sh(t, taken, "systemctl reset-failed; rm -r /root/script /nix/var/deploy-ssh")
 		got := w.program(t, "", "apply .#secrets --json").read(t).results["taken"]
 		has(t, fmt.Sprint(got.Commands), "-u hunter2024 -u xxxxx")

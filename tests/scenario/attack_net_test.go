@@ -322,7 +322,7 @@ exec nc -N `+w.web1.Addr+` 22 < <(tee -a /root/seen | {
 func (w netWorld) confirmingLogin(t *testing.T) {
 	defer w.duringSwitch(t, leadInside(w.web2))()
 	o := w.deploy(t, "confirm", pinned("web1", w.web1.HostKey+"\n"+w.web2.HostKey, "ProxyJump=gw"), "--on web1 --confirm 2s")
-	o.want(t, "web1", verdict.RolledBack, "test login")
+	o.want(t, "web1", verdict.NoLogin, "after the rollback", "reached another machine")
 }
 
 // The key that this very run has saved holds for its next connection. Then the jump host calls the host offline.

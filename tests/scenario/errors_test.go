@@ -199,7 +199,7 @@ func TestErrorsDocument(t *testing.T) {
 		if o.Code != verdict.ExitFailed {
 			heading += fmt.Sprintf(" (exit code %d)", o.Code)
 		}
-		section := fmt.Sprintf("\n### %s\n\n```text\n%s\n```\n", heading, strings.TrimSpace(o.lastScreen(t)))
+		section := fmt.Sprintf("\n### %s\n\n```text\n%s\n```\n", heading, sshdLog.ReplaceAllString(strings.TrimSpace(o.lastScreen(t)), ""))
 		if m.inManual {
 			page += section
 		} else {
@@ -213,6 +213,9 @@ func TestErrorsDocument(t *testing.T) {
 	compareScreens(t, "../../docs/errors.md", page)
 	compareScreens(t, "testdata/errors.txt", others)
 }
+
+// sshdLog matches a quote from sshd's last two minutes, which depends on how quickly the earlier mishaps have passed.
+var sshdLog = regexp.MustCompile(`\n +the host shows:\n +\| sshd: .*(\n +\| .*)*`)
 
 func compareScreens(t *testing.T, path, page string) {
 	t.Helper()
