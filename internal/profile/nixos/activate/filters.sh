@@ -96,11 +96,12 @@ new_tunnels() {
 }
 
 # added_blocks iptables|ip6tables|nft: prints CHAIN, RULE and UNDO for each rule to remove. A rule stays if it may replace one that
-# its chain has lost, if it is the kill switch of a new tunnel, or if it hides an added rule that accepts what was filtered before.
+# was lost, even in another chain, if it is the kill switch of a new tunnel, or if it hides an added rule that accepts what was filtered before.
 added_blocks() {
     rules_can_be_compared "$1" || return 0
     read_filter "$1" before >"$dir/earlier-rules" || return 0
     read_filter "$1" after | EARLIER=$dir/earlier-rules awk -F '\t' -v tunnels="$(new_tunnels)" -v port="$had_port" '
+        function direction(chain) { return chain ~ /^nat / ? "nat" : toupper(chain) ~ /OUTPUT|POSTROUTING/ ? "out" : "in" }
         BEGIN {
             while ((getline <ENVIRON["EARLIER"]) > 0) earlier[$1, $3] = lost[$1, $3] = $2
             split(tunnels, tunnel, " ")
@@ -114,7 +115,7 @@ added_blocks() {
             for (key in lost) {
                 split(key, part, SUBSEP)
                 lost_rule[part[1]] = 1
-                if (lost[key] !~ /accept|serve/) lost_filter[part[1]] = 1
+                if (lost[key] !~ /accept|serve/) lost_filter[part[1]] = lost_filter[direction(part[1])] = 1
             }
             for (i = NR; i > 0; i--) {
                 $0 = line[i]
@@ -122,6 +123,7 @@ added_blocks() {
                 if (($1, $3) in earlier) filters_later[$1] += $2 !~ /accept|serve/
                 else if ($2 ~ /accept|serve/) opens[$1, $2] = filters_later[$1]
                 else if (guards_tunnel[$1]) continue
+                else if (lost_filter[direction($1)] && !index($3, "dport " port " ")) continue
                 else if ($2 == "policy" && !lost_rule[$1]) print $1 FS $3 FS $4
                 else if ($2 == "block" && !lost_filter[$1] && !hides) print $1 FS $3 FS $4
             }

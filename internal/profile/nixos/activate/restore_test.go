@@ -74,6 +74,8 @@ func TestWhichIptablesRulesAreUndone(t *testing.T) {
 		{name: "an earlier policy", before: ":INPUT DROP [1:1]", after: ":INPUT DROP [2:2]"},
 		{name: "a policy whose chain has lost a rule", before: database + "; " + firewall, after: ":INPUT DROP; " + firewall},
 		{name: "a drop in place of the firewall", before: firewall, after: dropsSSH},
+		{name: "a filter has moved to another chain", before: "-A INPUT -p tcp --dport 5432 -j DROP", after: "-A PREROUTING -p tcp --dports 22,5432 -j DROP"},
+		{name: "a drop of only our port replaces nothing", before: "-A PREROUTING -p tcp --dport 5432 -j DROP", after: dropsSSH, want: "-D" + dropsSSH[2:]},
 		{name: "a drop in place of a policy", before: ":INPUT DROP", after: dropsSSH},
 		{name: "a drop hides a new opening", before: firewall, after: "-A INPUT -j DROP; " + database + "; " + firewall},
 		{name: "a drop beside one", before: firewall, after: dropsSSH + "; " + database + "; " + firewall, want: undone},
