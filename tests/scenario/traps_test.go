@@ -94,7 +94,7 @@ func (w *wayOut) keyWithoutTerminal(t *testing.T) {
 	}
 	w.sh(t, w.web, "cp /root/.ssh/authorized_keys /root/keys; sed -i 's/^/restrict /' /root/.ssh/authorized_keys")
 	defer w.sh(t, w.web, "cp /root/keys /root/.ssh/authorized_keys")
-	if screen := deployer(0, session("^# "), "42", "no terminal", "restrict = false"); strings.Contains(screen, "PTY") {
+	if screen := deployer(0, session("^sh.*# "), "42", "no terminal", "restrict = false"); strings.Contains(screen, "PTY") {
 		t.Errorf("without one:\n%s", screen)
 	}
 }

@@ -21,7 +21,7 @@ now=$((now + result))
 printf '%d.%02d %d\n' $((now / 100)) $((now % 100)) $((sleeps + 1)) 1<>/proc/uptime
 if [ "$sleeps" -ge 2000 ]; then
     echo "sleep $1, after $sleeps others" >>"$test_dir/unexpected"
-    kill -s KILL 0
+    kill -s KILL "$PPID"
 fi
 for event in "$test_dir"/at-*; do
     [ -e "$event" ] && [ "${event##*-}" -le $((now / 100)) ] || break
