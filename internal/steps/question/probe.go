@@ -263,7 +263,7 @@ func (a *Asker) runHere(ctx context.Context, p probe) said {
 		s.err = fmt.Errorf("it prints more than %s", bytesize.Text(mostOutput))
 	case err == nil:
 		s.err = died(0, s.words)
-	case errors.Is(err, late):
+	case errors.Is(context.Cause(ctx), late): // also if the time was up before the command had started
 		s.err = tooLate(p.limit, s.words)
 	case errors.As(err, &failed) && failed.Cause == nil:
 		s.status = failed.ExitCode
