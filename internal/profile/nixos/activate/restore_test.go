@@ -122,7 +122,8 @@ func TestWhichFilesAreRestored(t *testing.T) {
 	const decoy = "mkdir -m 700 /srv/x; (umask 077; : >/srv/x/authorized_keys); "
 	runRestoreCases(t, tools{"systemctl": ""}, "restore_files | sed 's/it restored.* mode //'; stat -L -c %a "+keys, []restoreCase{
 		{name: "nothing has changed", want: "644"},
-		{name: "modes", change: "chmod 2777 /etc/ssh /srv/key " + keys + "; echo :sshd.service >" + ourDir + "services",
+		// Nix's sandbox lets nobody set the setgid bit.
+		{name: "modes", change: "chmod g+s /etc/ssh 2>/dev/null; chmod 777 /etc/ssh /srv/key " + keys + "; echo :sshd.service >" + ourDir + "services",
 			want: "0755 of /etc/ssh; 0644 of " + keys + "; 0644 of /srv/key; it restarted sshd.service; 644"},
 		{name: "a file becomes a link", change: decoy + "ln -sf /srv/x/authorized_keys " + keys, want: "600"},
 		{name: "its folder does", change: decoy + "rm -r /home/ann/.ssh; ln -s /srv/x /home/ann/.ssh", want: "600"},
