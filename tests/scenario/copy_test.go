@@ -205,8 +205,9 @@ func TestCopySuites(t *testing.T) {
 			o = w.deploy(t, "pushed", "", "--goal push")
 			o.want(t, "web1", verdict.Staged)
 			c = o.byCache(t)
-			if c.FromHere != 101 || c.WireBytes*2 > c.NarBytes {
-				t.Errorf("counted %+v, want 101 paths in at most half of their bytes", c)
+			// The paths are cut from the suite's own files, which shrink to between 43 and 51 percent.
+			if c.FromHere != 101 || c.WireBytes*3 > c.NarBytes*2 {
+				t.Errorf("counted %+v, want 101 paths in at most two thirds of their bytes", c)
 			}
 			t.Logf("%+v", c)
 			t.Run("nix copy with a password", func(t *testing.T) { nixCopyWithPassword(t, w) })
