@@ -16,7 +16,7 @@ SHELL = bash
 build: ## compiles the program into bin/
 	$(GO) build -ldflags "-X github.com/deploy-ssh/deploy-ssh/internal/cli.Version=$$($(RELEASE) version)" -o bin/deploy-ssh ./cmd/deploy-ssh
 
-quick: vet ## format, vet and unit tests in less than a minute, for each change: no real hosts
+quick: vet ## format, vet and unit tests, for each change: no real hosts
 	$(GO) test -short ./...
 
 # Without ./tests, whose rig compiles only for Linux. The usual TMPDIR of macOS is too long for the sockets of tests.

@@ -222,7 +222,8 @@ result also says [what to do next](../errors.md).
 		fmt.Fprintf(&b, "## %s\n\n%s\n", group.title, table([]string{"verdict", "meaning", "host changed"}, rows))
 	}
 	b.WriteString("*Host changed* says whether the host runs or boots something else; copied store paths don't count.\n" +
-		"A result says `maybe` instead of `no` if a step has acted and is not undone, or if a new secret stays.\n")
+		"A result says `maybe` instead of `no` if a step has acted and is not undone, or if a new secret stays.\n" +
+		"`no-login` is also the verdict of a host that has rolled back to its old system and still accepts no login.\n")
 	return b.String()
 }
 
