@@ -28,17 +28,22 @@ func (w Visit) Status(ctx context.Context) func() report.Status {
 		node.Secrets = nil
 	} else if set, err := placement.New(node, w.tools.Vault); err == nil { // those that apply would refuse are not compared
 		ask = set.Ask()
+	} else {
+		ask = placement.AskMissing(node)
 	}
 	blank := report.Status{Node: node.Name, Wanted: node.Toplevel.String(), Host: host.New(), Drift: []string{}, Runs: []string{}, LeftOut: node.LeftOut}
 	s := blank
 	node.DuringReboot = nil // status doesn't read the secrets of these steps
-	w.entry.system = ask + probe.ObserveAll(s.Wanted, probe.WithUnitChanges())
+	w.entry.system = ask + probe.ObserveAll(s.Wanted, probe.WithUnitChanges(), probe.WithMissingSecrets())
 	at, seconds := w.visit(ctx, func() {
 		if s.Notes = slices.Concat(w.Record.Notes(), w.Log.Warnings); w.Record.End() == nil {
 			describe(&s, w.Record.Plan())
 			s.SecretsUnread = w.tools.Vault.Lacks(node.Sources())
 			if s.SecretsUnread { // the output of a check, or a file's diff, could show a secret that we can't hide
 				s.Notes = append(s.Notes, "secrets and steps were not compared, because a secret can't be read")
+				if missing := s.SecretFacts.Missing; len(missing) > 0 {
+					s.Notes = append(s.Notes, "the host lacks "+report.Some(missing)+"; run deploy-ssh secrets where the values can be read")
+				}
 				w.findBootDangers(ctx, &s)
 				return
 			}
@@ -78,7 +83,7 @@ func (w Visit) advise(s *report.Status) {
 		Units:      append(slices.DeleteFunc(slices.Clone(h.FailedUnits), w.job.Node.Ignores), damaged...),
 		Unfinished: applyHelps(s) && !wantsDangerousDefault(s),
 	}
-	broken.LacksSecrets = slices.ContainsFunc(h.Secrets, func(s host.Secret) bool { return s.State == host.SecretMissing })
+	broken.LacksSecrets = len(h.SecretFacts.Missing) > 0 || slices.ContainsFunc(h.Secrets, func(s host.Secret) bool { return s.State == host.SecretMissing })
 	// Without a failed deploy or boot, nothing says that the system is to blame.
 	if history := verdict.SystemHistory(h); verdict.Unproven(h) || history.Fates[h.Profile] != "" {
 		broken.Back = history.Rollback.Generation

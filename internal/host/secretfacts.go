@@ -8,7 +8,8 @@ import (
 
 // SecretFacts are what a host says about its secrets without comparing their values.
 type SecretFacts struct {
-	// Missing are the paths of the node's secrets that the host lacks. Only a rollback asks for them, and for Uses.
+	// Missing are the paths of the node's secrets that the host lacks. A rollback asks for them and for Uses, and
+	// a status asks for them if it can't read their values.
 	Missing []string
 	Uses    []SecretUse
 	// UnfinishedRefill says that a rollback has placed missing secrets, and has not seen their units work.

@@ -156,6 +156,8 @@ func (r Outcome) causeOf(d verdict.Decision) cause.Cause {
 	case v == verdict.Unfinalized && p.Host.Container != "":
 		manager, _, _ := strings.Cut(p.Host.Container, " ") // the host must not write our advice
 		return cause.Cause{Kind: cause.ContainerBoot, Subject: manager}
+	case v == verdict.Degraded && r.Secrets().refilledFor(d.Units):
+		return cause.Cause{Kind: cause.RefilledSecrets}
 	case v == verdict.Degraded && len(d.Units) > 0 && r.Secrets().OldKept() && p.Work == steps.Nothing:
 		return cause.Cause{Kind: cause.NewSecrets}
 	case v == verdict.Locked && r.Last().Switching() && (p.Rollback != nil || p.Host.Hold == nil || p.Orphaned):

@@ -16,11 +16,17 @@ func (e Unread) assess(r *Record) finding {
 	return Note("these secrets stay missing, because they can't be read or placed: " + r.plan.DescribeNeeds(e)).assess(r)
 }
 
-// Unsupplied are the units that need one of those.
-func (r Secrets) Unsupplied() []string {
+// leftMissing are the secrets that a rollback has found missing and not placed.
+func (r Secrets) leftMissing() []string {
+	if r.job.NoSecrets {
+		return r.plan.LostSecrets()
+	}
 	unread, _ := last[Unread](r.Record)
-	return r.plan.UnitsNeeding(unread)
+	return unread
 }
+
+// Unsupplied are the units that need a secret which stays missing.
+func (r Secrets) Unsupplied() []string { return r.plan.UnitsNeeding(r.leftMissing()) }
 
 // Starved are the units that a rollback leaves down without their secrets.
 type Starved []string
@@ -31,17 +37,27 @@ func (r Secrets) Starved(next job.Phase) Starved {
 		return nil
 	}
 	restart, _ := last[Restarted](r.Record)
-	return slices.DeleteFunc(slices.Clone(restart.Starved), r.job.Node.Ignores)
+	down := slices.Clone(restart.Starved)
+	if r.job.NoSecrets { // no restart has looked at the units
+		down = slices.DeleteFunc(r.Unsupplied(), func(unit string) bool { return !slices.Contains(r.Last().FailedUnits, unit) })
+	}
+	return slices.DeleteFunc(down, r.job.Node.Ignores)
 }
 
 func (e Starved) assess(r *Record) (f finding) {
-	unread, _ := last[Unread](r)
-	reason := "the host lacks " + strings.Join(unread, ", ") + ", and these units are down: " + strings.Join(e, ", ")
+	reason := "the host lacks " + strings.Join(r.Secrets().leftMissing(), ", ") + ", and these units are down: " + strings.Join(e, ", ")
 	d := verdict.Decision{Verdict: verdict.Degraded, Reason: reason, Units: e, Cause: cause.Cause{Kind: cause.AwaitedSecrets}}
 	if !f.accepts(r, d) {
 		f.end = &d
 	}
 	return f
+}
+
+// refilledFor reports whether a rollback has placed the map's value of a secret that one of these units needs.
+func (r Secrets) refilledFor(units []string) bool {
+	placed, _ := last[Placed](r.Record)
+	users := r.plan.UnitsNeeding(placed.Names)
+	return r.plan.RefillsSecrets() && slices.ContainsFunc(units, func(unit string) bool { return slices.Contains(users, unit) })
 }
 
 // changedAlone names the secrets that a deploy has placed on a host that keeps its system.

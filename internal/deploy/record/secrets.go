@@ -29,6 +29,9 @@ func (e Placed) assess(r *Record) (f finding) {
 	case r.Phase() == job.Reboot: // [Rebooted] has a failure that lasts
 	case e.Failure == nil:
 		f.detail = "placed " + strings.Join(e.Names, ", ")
+		if r.plan.RefillsSecrets() {
+			f.note("the host had lost these secrets, so they now have their current values; a rollback can't bring back older ones: " + strings.Join(e.Names, ", "))
+		}
 	case r.Phase() == job.Restart: // [Restarted] has the failure
 	case e.Failure.Interrupted:
 		f = ends(verdict.NotStarted, "interrupted while placing the secrets")

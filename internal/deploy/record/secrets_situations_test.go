@@ -106,6 +106,32 @@ func TestRotatingASecret(t *testing.T) {
 	}.run(t, upToDate, newPassword)
 }
 
+func TestRollbackWithALostSecret(t *testing.T) {
+	lost := func(w *world) {
+		w.node.Secrets = map[string]nodemap.Secret{"password": {Restart: []string{app}}}
+		w.now.SecretFacts.Missing = []string{w.node.SecretFile("password")}
+	}
+	refill := all(probe, in(job.Secrets, record.Placed{Names: []string{"password"}}))
+	beforeTheSteps := func(w *world) {
+		if units := w.r.Secrets().Starved(job.AfterRollback); len(units) > 0 {
+			w.add(units)
+		}
+	}
+	starves := func(w *world) {
+		w.do(in(job.Restart, record.Restarted{Renewed: verdict.Renewed{After: w.now, Starved: []string{app}}}))
+	}
+	situations{
+		"its current value works":  {refill, activate(appWorks), restart, finalize(), beforeTheSteps, is(verdict.Switched), says("can't bring back older ones: password")},
+		"its current value is bad": {refill, activate(), restart, is(verdict.Degraded), because(cause.RefilledSecrets), says("deploy-ssh secrets")},
+		"it can't be read or written": {probe, in(job.Secrets, record.Unread{"password"}), activate(), starves, finalize(), beforeTheSteps,
+			is(verdict.Degraded), says("lacks password"), means("stays drained")},
+		"--no-secrets leaves its service down": {noSecrets, deploy, beforeTheSteps, is(verdict.Degraded), says("lacks password"), means("stays drained")},
+		"that is accepted":                     {noSecrets, acceptDegraded, deploy, beforeTheSteps, is(verdict.Switched)},
+		"that service is ignored":              {noSecrets, ignoringApp, deploy, beforeTheSteps, is(verdict.Switched)},
+		"the old system does without it":       {noSecrets, probe, activate(appWorks), finalize(), beforeTheSteps, is(verdict.Switched)},
+	}.run(t, asRollback, lost, appFails)
+}
+
 func TestSecretsBesideASystem(t *testing.T) {
 	compare := func(w *world) { w.do(secrets(record.Compare), then(record.SecretsCompared{Host: w.now})) }
 	needsToken := func(w *world) { w.now.Needs.Missing = []string{"token"} }

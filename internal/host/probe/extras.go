@@ -16,3 +16,6 @@ func WithTrial() Extra { return Scripts.Program("asktrial.sh", shell.Vars{"in_pr
 
 // WithUnitChanges adds what has happened to the units since an activation that has not ended well.
 func WithUnitChanges() Extra { return Scripts.Program("unitchanges.sh", nil) }
+
+// WithMissingSecrets adds which of the node's secrets the host lacks, if their paths precede the script.
+func WithMissingSecrets() Extra { return Scripts.Program("askmissing.sh", nil) }

@@ -41,4 +41,7 @@ func TestWhichServicesNameASecret(t *testing.T) {
 		{name: "it is down", files: both, units: units{"a.service": scripttest.Failed}, want: use("awaited")},
 		{name: "declared", call: "say_secret_uses /nix/store/old /var/key", want: "missing-secret /var/key"},
 	})
+	check(t, "askmissing.sh", example{call: "secret_files='/var/key " + token + "'; say_missing_secrets"}, []example{
+		{name: "one of two is missing", files: tree{token: ""}, want: "missing-secret /var/key"},
+	})
 }

@@ -112,7 +112,7 @@ func (s *Set) Ask() string {
 	return shell.Assign(s.vars())
 }
 
-// AskMissing goes in front of a rollback's probe, which then says which of the node's secrets the host lacks. It needs no value.
+// AskMissing goes in front of the probe of a rollback or a status, which then says which of the node's secrets the host lacks. It needs no value.
 func AskMissing(node nodemap.Node) string {
 	var paths []string
 	for _, name := range slices.Sorted(maps.Keys(node.Secrets)) {

@@ -59,6 +59,7 @@ const (
 	UndeclaredSecrets
 	AwaitedSecrets
 	RollbackSecrets
+	RefilledSecrets // a rollback has placed their current values
 	NoSpecialisation
 	UntrustedBuild
 	Unhonoured
