@@ -12,7 +12,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -34,18 +33,19 @@ func run(ctx context.Context) error {
 	flag.IntVar(&b.mbit, "mbit", 0, "speed of each host's link in Mbit/s; 0 means no limit")
 	flag.IntVar(&b.mib, "mib", 0, "how much a deploy changes, in MiB unpacked")
 	flag.StringVar(&b.other, "other", "", "other binaries of the program, separated by commas, to compare their deploys")
+	flag.IntVar(&b.rounds, "rounds", 1, "how often each binary deploys")
 	flag.StringVar(&b.options, "options", "--settle 0s", "options of each deploy")
 	flag.BoolVar(&b.loop, "loop", false, "measure also a loop of runs over one node each")
 	flag.DurationVar(&b.sleep, "sleep", 0, "first compare 10 hosts with all, which evaluate their own systems by sleeping for this long")
 	flag.StringVar(&b.only, "only", "", "measure only the runs whose names contain this, such as deploy")
 	flag.Parse()
-	if b.hosts < 1 || min(b.parallel, b.mbit, b.mib) < 0 || min(b.roundTrip, b.sleep) < 0 || flag.NArg() > 0 {
-		return errors.New("-hosts is at least 1, no other number is below 0, and there are no other arguments")
+	if min(b.hosts, b.rounds) < 1 || min(b.parallel, b.mbit, b.mib) < 0 || min(b.roundTrip, b.sleep) < 0 || flag.NArg() > 0 {
+		return errors.New("-hosts and -rounds are at least 1, no other number is below 0, and there are no other arguments")
 	}
 	if b.parallel == 0 {
 		b.parallel = b.hosts
 	}
-	on := stage.Stage{Suite: b.suite, Flake: fmt.Sprintf(flakeText, b.mib<<20, b.hosts), First: "one"}
+	on := stage.Stage{Suite: b.suite, Flake: fmt.Sprintf(flakeText, b.mib<<20, b.hosts, b.rounds*len(b.programs())), First: "one"}
 	for i := range b.hosts {
 		on.Targets = append(on.Targets, rigworld.Target(fmt.Sprintf("h%d", i), 22))
 	}
@@ -68,6 +68,7 @@ func run(ctx context.Context) error {
 type bench struct {
 	suite           string
 	hosts, parallel int
+	rounds          int
 	roundTrip       time.Duration
 	mbit, mib       int
 	other, options  string
@@ -82,7 +83,7 @@ type bench struct {
 }
 
 // flakeText has the nodes of all systems. The numbers are the bytes that the later ones bring, of which
-// two fifths remain compressed, as of real systems, and how many nodes there are.
+// two fifths remain compressed, as of real systems, how many nodes there are, and how many deploys.
 const flakeText = `{ outputs = { self }:
   let
     toplevels = import ./toplevels { };
@@ -96,7 +97,7 @@ const flakeText = `{ outputs = { self }:
     });
     sleepy = map (n: n // { deploy.buildOnTarget = true; toplevel = builtins.seq (sleep n.name) n.toplevel; }) (changed edit.mark);
   in { inherit sleepy; one = toplevels.mkToplevel { name = "first"; }; first = nodes { name = "first"; }; second = changed "second"; }
-    // builtins.listToAttrs (builtins.genList (i: rec { name = "other${toString i}"; value = changed name; }) 10);
+    // builtins.listToAttrs (builtins.genList (i: rec { name = "deploy${toString i}"; value = changed name; }) %d);
 }
 `
 
@@ -140,27 +141,11 @@ func (b *bench) measure(ctx context.Context) error {
 		name, command string
 		nodes         int
 		verdict       string
-		twice         bool // the first time warms the evaluation up
 	}{
-		{"no-op of one", program + ".#first --on h0", 1, "unchanged", true},
-		{"no-op of all, one after the other", program + ".#first", b.hosts, "unchanged", true},
-		{"no-op of all, " + many, program + many + " .#first", b.hosts, "unchanged", true},
-		{"plan of all", "deploy-ssh plan --json .#second", b.hosts, "", true},
-		{"deploy of all, " + many, program + many + " .#second", b.hosts, "switched", false},
-	}
-	last := cases[len(cases)-1]
-	for i, other := range strings.FieldsFunc(b.other, func(r rune) bool { return r == ',' }) {
-		binary, err := os.ReadFile(other)
-		if err != nil {
-			return err
-		}
-		prefix := fmt.Sprintf("other%d", i)
-		if err := b.rig.Deployer.WriteFile(ctx, "/usr/local/bin/"+prefix+"-deploy-ssh", binary, 0o755); err != nil {
-			return err
-		}
-		c := last
-		c.name, c.command = last.name+", "+other, prefix+"-"+program+many+" .#"+prefix
-		cases = append(cases, c)
+		{"no-op of one", program + ".#first --on h0", 1, "unchanged"},
+		{"no-op of all, one after the other", program + ".#first", b.hosts, "unchanged"},
+		{"no-op of all, " + many, program + many + " .#first", b.hosts, "unchanged"},
+		{"plan of all", "deploy-ssh plan --json .#second", b.hosts, ""},
 	}
 	if b.loop {
 		each := fmt.Sprintf("sh -c 'for i in $(seq 0 %d); do %s .#first --on h$i || exit; done'", b.hosts-1, program)
@@ -171,16 +156,18 @@ func (b *bench) measure(ctx context.Context) error {
 		if !strings.Contains(c.name, b.only) {
 			continue
 		}
-		if c.twice {
-			if _, err := b.once(ctx, c.command, c.nodes, c.verdict, often); err != nil {
-				return fmt.Errorf("%s: %w", c.name, err)
-			}
+		// The first time warms the evaluation up.
+		if _, err := b.once(ctx, c.command, c.nodes, c.verdict, often); err != nil {
+			return fmt.Errorf("%s: %w", c.name, err)
 		}
 		s, err := b.once(ctx, c.command, c.nodes, c.verdict, often)
 		if err != nil {
 			return fmt.Errorf("%s: %w", c.name, err)
 		}
 		s.print(c.name)
+	}
+	if name := "deploy of all, " + many; strings.Contains(name, b.only) {
+		return b.measureDeploys(ctx, name)
 	}
 	return nil
 }

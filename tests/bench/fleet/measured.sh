@@ -38,9 +38,9 @@ print "$peak $most\n$parts\n";
 sampler=$!
 wait "$pid"
 status=$?
-ended=$(date +%s.%N)
-# bash counts only what it has waited for, so not the sampler.
+# bash counts the children that have ended, so this comes before the sampler can.
 times >/root/bench.times
+ended=$(date +%s.%N)
 wait "$sampler"
 seconds() { tail -n 1 /root/bench.times | perl -ne 'print join " ", map { /(\d+)m([\d.]+)s/; 60 * $1 + $2 } split'; }
 echo "$status $(echo "$began $ended" | perl -ane 'print $F[1]-$F[0]') $(seconds) $(cat /root/bench.peak)"
