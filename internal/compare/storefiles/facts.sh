@@ -1,5 +1,5 @@
 # Prints the facts about our login that package danger needs. It writes nothing.
-# uses: say.sh
+# uses: say.sh connection.sh
 # input: user - the login user
 # input: key_files host_keys - the patterns of sshd's AuthorizedKeysFile, and the paths of host keys, one a line
 
@@ -18,35 +18,10 @@ if [ -n "$sshds" ]; then
     say server sshd
     # shellcheck disable=SC2086 # one word for each process
     set -- $sshds
-    pids="$1|${2:-$1}"
     timeout 5 journalctl -b -q -o cat "_PID=$1" "_PID=${2:-$1}" 2>/dev/null | grep '^Accepted ' | tail -n 1 | each accepted
-    # Forwarded connections come later, so they have higher descriptors.
-    # shellcheck disable=SC2046 # descriptor, local end, peer
-    set -- $(timeout 10 ss -Htnp state established 2>/dev/null |
-        sed -nE "s/^ *[0-9]+ +[0-9]+ +([^ ]+) +([^ ]+) .*pid=($pids),fd=([0-9]+).*/\\4 \\1 \\2/p" | sort -n | head -n 1 | sed 's/\[::ffff:\([0-9.]*\)\]/\1/g')
-    if [ $# = 3 ]; then
-        say connection "$2 $3"
-        here=$(printf %s "${2%:*}" | tr -d '[]') peer=$(printf %s "${3%:*}" | tr -d '[]')
-        route=$(ip -o route get "${peer%\%*}" from "${here%\%*}" 2>/dev/null)
-        lines "$route" | sed -nE 's/.* via (inet6 )?([^ ]*).*/\2/p' | each gateway
-        [ -z "$(ip -o address show to "${here%\%*}" dynamic 2>/dev/null)" ] || say leased yes
-        lines "$route" | sed -n 's/.* dev \([^ ]*\).*/\1/p' | each via
-        for device in $(ip -o address show to "${here%\%*}" 2>/dev/null | sed -n 's/^[0-9]*: \([^ @]*\).*/\1/p'); do
-            say via "$device"
-            ip -o -4 address show dev "$device" | sed -n '1s/.* inet \([0-9.]*\).*/\1/p' | each ipv4
-        done
-    fi
+    say_connection "$1|${2:-$1}"
 fi
-ip link show 2>/dev/null | sed -n 's/^[0-9]*: \([^:@]*\).*/interface \1/p; s/^ *altname /altname /p; /permaddr/d; s,^ *link/ether \([^ ]*\).*,mac \1,p' | while read -r fact value; do
-    say "$fact" "$value"
-    if [ "$fact" = interface ] && [ -e "/sys/class/net/$value/device" ]; then
-        readlink "/sys/class/net/$value/device/driver/module" | sed 's,.*/,,' | each card-module
-        names=$(timeout 5 udevadm info -q property "/sys/class/net/$value" 2>/dev/null)
-        for policy in FROM_DATABASE ONBOARD SLOT PATH; do # as in systemd's 99-default.link
-            lines "$names" | sed -n "s/^ID_NET_NAME_$policy=//p" | each predictable
-        done
-    fi
-done
+say_interfaces
 
 if account=$(timeout 10 getent passwd -- "$user"); then
     IFS=: read -r _ _ uid _ _ home _ <<END
