@@ -3,8 +3,8 @@ package remote
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
+	"strconv"
 	"sync"
 	"time"
 
@@ -61,7 +61,7 @@ func framed(marker, script string) string {
 // numbered is a script as a shell session takes it.
 func numbered(marker, script string) string {
 	text := framed(marker, script) + lastLine
-	return fmt.Sprintf("%d\n%s", len(text), text)
+	return strconv.Itoa(len(text)) + "\n" + text
 }
 
 // newShell begins a session. It has nothing to run before the first script is sent.

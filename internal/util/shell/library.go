@@ -22,6 +22,7 @@ type Library struct {
 type file struct {
 	Header
 	path, text string
+	quoted     func() string // the text as one word
 }
 
 // NewLibrary returns the library of the package in folder, which is a path from the folder internal.
@@ -46,7 +47,9 @@ func (l *Library) load(name string) *file {
 		if err != nil {
 			panic(fmt.Sprintf("script %s: %v", name, err))
 		}
-		f, _ = owner.loaded.LoadOrStore(name, &file{ParseHeader(owner.folder, string(text)), name, WithoutComments(string(text))})
+		code := WithoutComments(string(text))
+		quoted := sync.OnceValue(func() string { return Quote(code) })
+		f, _ = owner.loaded.LoadOrStore(name, &file{ParseHeader(owner.folder, string(text)), name, code, quoted})
 	}
 	return f.(*file)
 }
@@ -126,7 +129,7 @@ func (p Program) Call(function string, args ...string) Program {
 // String returns the text for sh. A file that nested programs need is sent only once, in a variable,
 // because every copy would make a deploy slower on a slow link.
 func (p Program) String() string {
-	var text strings.Builder
+	var text []string // joined once, because a program can have 150 kB
 	inputs := maps.Clone(p.inputs)
 	variables := map[*file]string{}
 	for _, name := range slices.Sorted(maps.Keys(p.nested)) {
@@ -140,19 +143,19 @@ func (p Program) String() string {
 		for _, f := range inner.files {
 			if variables[f] == "" {
 				variables[f] = fmt.Sprintf("_file%d", len(variables))
-				text.WriteString(Assign(Vars{variables[f]: f.text}))
+				text = append(text, variables[f]+"=", f.quoted(), "\n")
 			}
 			parts += "$" + variables[f]
 		}
-		fmt.Fprintf(&text, "%s=\"%s\"%s\n", name, parts, Quote(inner.calls))
+		text = append(text, fmt.Sprintf("%s=\"%s\"%s\n", name, parts, Quote(inner.calls)))
 	}
 
 	for _, f := range p.files {
 		if variable := variables[f]; variable != "" {
-			fmt.Fprintf(&text, "eval \"$%s\"\n", variable)
+			text = append(text, fmt.Sprintf("eval \"$%s\"\n", variable))
 		} else {
-			text.WriteString(f.text)
+			text = append(text, f.text)
 		}
 	}
-	return Assign(inputs) + text.String() + p.calls
+	return strings.Join(slices.Concat([]string{Assign(inputs)}, text, []string{p.calls}), "")
 }
