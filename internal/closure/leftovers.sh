@@ -4,7 +4,12 @@ marks=/run/deploy-ssh-copy.damaged
 
 # has_leftovers PATHS: whether any of these paths exists and is a leftover.
 has_leftovers() {
-    [ -d $marks ] || [ -n "$(leftovers "$(printf '%s\n' "$1" | xargs ls -d 2>/dev/null)")" ]
+    local path present
+    [ ! -d $marks ] || return 0
+    present=$(for path in $1; do
+        if [ -e "$path" ] || [ -L "$path" ]; then printf '%s\n' "$path"; fi
+    done)
+    [ -n "$present" ] && [ -n "$(leftovers "$present")" ]
 }
 
 # leftovers PATHS: prints those that were there before this boot, and that nothing in use refers to.
