@@ -83,6 +83,7 @@ let
       initrdFolder ? initrd,
       # Without it, a switch leaves the network up, but a boot doesn't start it.
       networkAtBoot ? true,
+      networkRequires ? "",
       bootLoader ? working "257",
       limit ? 100,
       units ? { },
@@ -97,6 +98,8 @@ let
           "network-setup.service" = {
             wantedBy = if networkAtBoot then [ "multi-user.target" ] else [ ];
             text = ''
+              [Unit]
+              Requires=${networkRequires}
               [Service]
               Type=oneshot
               RemainAfterExit=yes
@@ -146,6 +149,8 @@ build.tree "systems" {
     no-driver.initrdFolder = derivation (initrd.drvAttrs // { without = "virtio_blk"; });
     # Only this unit pulls in the network, so that stays down whichever job systemd deletes.
     cycle.networkAtBoot = false;
+    # systemd drops either job of the cycle by chance, so each unit requires the other.
+    cycle.networkRequires = "loop.service";
     cycle.units."loop.service" = {
       wantedBy = [ "multi-user.target" ];
       text = "[Unit]\nRequires=network-setup.service\nBefore=network-setup.service\nAfter=network-setup.service\n[Service]\nExecStart=/bin/true\n";
