@@ -16,8 +16,9 @@ SHELL = bash
 build: ## compiles the program into bin/
 	$(GO) build -ldflags "-X github.com/deploy-ssh/deploy-ssh/internal/cli.Version=$$($(RELEASE) version)" -o bin/deploy-ssh ./cmd/deploy-ssh
 
+# Many of these tests wait for child processes, so more packages run at once than a small machine has processors.
 quick: vet ## format, vet and unit tests, for each change: no real hosts
-	$(GO) test -short ./...
+	$(GO) test -short -vet=off -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) ./...
 
 # Without ./tests, whose rig compiles only for Linux. The usual TMPDIR of macOS is too long for the sockets of tests.
 unit: ## vet and unit tests of the program alone; works on macOS too

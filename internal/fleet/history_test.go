@@ -404,8 +404,5 @@ func historiesToPlay() int {
 	if n, err := strconv.Atoi(os.Getenv("HISTORIES")); err == nil {
 		return n
 	}
-	if testing.Short() {
-		return 20
-	}
-	return 60
+	return int(tooltest.Cases(60))
 }

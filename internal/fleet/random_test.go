@@ -40,8 +40,8 @@ func TestRandomJobs(t *testing.T) {
 }
 
 // howMany is the number of random cases of a test.
-func howMany(t *testing.T, usual int) int {
-	count, err := strconv.Atoi(cmp.Or(os.Getenv("DEPLOY_SSH_JOBS"), strconv.Itoa(usual)))
+func howMany(t *testing.T, usual uint64) int {
+	count, err := strconv.Atoi(cmp.Or(os.Getenv("DEPLOY_SSH_JOBS"), fmt.Sprint(tooltest.Cases(usual))))
 	if err != nil {
 		t.Fatal("DEPLOY_SSH_JOBS: ", err)
 	}

@@ -252,6 +252,9 @@ func TestWatchCosts(t *testing.T) {
 		{100, rollout.Policy{Batch: 10}, 90 + 99, 20},
 		{100, rollout.Policy{Canary: 1}, 1 + 2*98 + 99, 21},
 	} {
+		if testing.Short() && tt.hosts > 50 {
+			continue
+		}
 		synctest.Test(t, func(t *testing.T) {
 			s, readings := newSite(t), 0
 			for name := range strings.FieldsSeq(names(tt.hosts)) {

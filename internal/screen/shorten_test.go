@@ -13,6 +13,9 @@ import (
 
 //test:slow
 func TestLongTextsOfAHost(t *testing.T) {
+	if testing.Short() {
+		t.Skip("its texts take seconds")
+	}
 	long := "first " + strings.Repeat("(git x ", 150_000) + "last"
 	r := report.Result{Reason: long, Notes: append(slices.Repeat([]string{long}, 150), "ours"), From: &host.Systems{Running: long}}
 	Shorten(report.Record{Result: &r})

@@ -25,7 +25,7 @@ func TestNoFieldOfARecordBeginsALine(t *testing.T) {
 	}
 	found := map[string]bool{}
 	first := tooltest.Seed(t)
-	for seed := first; seed < first+6000; seed++ {
+	for seed := first; seed < first+tooltest.Cases(6000); seed++ {
 		random := rand.New(rand.NewPCG(seed, 0))
 		r := tooltest.Hostile[report.Record](random, checked)
 		if r.Result != nil {

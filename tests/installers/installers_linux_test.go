@@ -18,6 +18,9 @@ import (
 var cases = flag.Int("cases", 30, "how many random hosts to compare")
 
 func TestForecasts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it runs the installers many times")
+	}
 	if os.Getenv("INSTALLERS_NAMESPACE") == "" {
 		runInNamespace(t)
 		return

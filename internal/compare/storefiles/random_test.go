@@ -107,7 +107,7 @@ func randomThings(d *draft, seed uint64, edited []bool, libc string, scopes ...i
 // Whatever is edited, and however it is reached, the comparison names it, in the system that it belongs to. It names nothing else, also if all hashes change.
 func TestRandomEditsAreNamed(t *testing.T) {
 	first := tooltest.Seed(t)
-	for seed := first; seed < first+25; seed++ {
+	for seed := first; seed < first+tooltest.Cases(25); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			dir, random := storeDir(t), rand.New(rand.NewPCG(seed, 1))

@@ -74,10 +74,12 @@ multi-user.target LoadState=loaded ActiveState=active SubState=active
 		if err := os.Symlink(run, path); err != nil {
 			t.Fatal(err)
 		}
-		if unit != `x-y\x2dz@a` { // This one has just started.
-			if out, err := exec.Command("touch", "-h", "-d", "1 hour ago", path).CombinedOutput(); err != nil {
-				t.Fatalf("%v: %s", err, out)
-			}
+		started := "1 hour ago"
+		if unit == `x-y\x2dz@a` { // This one has just started, however long the test takes.
+			started = "1 hour"
+		}
+		if out, err := exec.Command("touch", "-h", "-d", started, path).CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
 		}
 	}
 	functions := strings.NewReplacer("/run/deploy-ssh/", dir+"/", "/run/systemd/units", links, "/run/log/journal", dir+"/journal", "/etc/machine-id", dir+"/machine-id").Replace(unitFunctions)

@@ -60,6 +60,9 @@ func TestFactsWithEndlessDifferences(t *testing.T) {
 //
 //test:slow
 func TestExpensiveComparisons(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it computes until a time limit")
+	}
 	t.Parallel()
 	const tree = `{"anyOf": [{"required": ["a"], "additionalProperties": {"$ref": "#"}}, {"required": ["b"], "additionalProperties": {"$ref": "#"}}]}`
 	var signs []string

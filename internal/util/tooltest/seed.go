@@ -20,3 +20,11 @@ func Seed(t testing.TB) uint64 {
 	}
 	return seed
 }
+
+// Cases is how many random cases a property test tries: all, or a fifth of them with -short.
+func Cases(all uint64) uint64 {
+	if testing.Short() {
+		return max(all/5, 1)
+	}
+	return all
+}
