@@ -66,6 +66,8 @@ func (d *deploy) judgeLate() (broken findings) {
 	default:
 		died := dies && slices.Equal(d.late.Units, []string{"mortal.service"})
 		broken.unless(died || d.cut(), "the late failure has no cause: "+d.late.Reason)
+		replacedSecret := d.before.Secret != "" && d.before.Secret != d.after.Secret
+		broken.unless(!died || !replacedSecret || d.after.Kept != "", "the host has not kept its old secret for a rollback")
 	}
 	return broken
 }

@@ -174,14 +174,17 @@ func (d *deploy) judge() (broken findings) {
 		must(v == verdict.RolledBack && strings.Contains(d.said(), "the host was cut off"), "the host has not rescued itself")
 	}
 	if v.Good() {
-		spared := d.fault.inProfile && !d.activatedProfiles()
+		// A rollback that only fills in a secret activates nothing, and so takes no step.
+		onlyRefilled := d.stays() && before.Secret == "" && v == verdict.Updated
+		spared := onlyRefilled || (d.fault.inProfile && !d.activatedProfiles())
 		must(!d.fault.fails || spared, "a deploy that must fail ended well")
 		must(d.wanted(after.Runs) && d.wanted(after.Boots) && d.wanted(after.Profile), "the host doesn't run and boot the new system")
 		must(d.way != reboot || d.wanted(after.Booted), "the host has not booted the new system")
 		must(cut || after.Secret == d.secret() && after.Active && started, "the service doesn't run with its secret")
 		must(cut || after.Front == d.secret(), "the dependent doesn't run with the secret")
-		must(after.InPool && d.wanted(after.Pooled), "the host is out of the pool, or has never left it")
-		must(!after.Open || d.admits() || d.way == rollback && before.Open, "the host keeps open steps or old secrets, and the result doesn't say so")
+		must((after.InPool && d.wanted(after.Pooled)) || (onlyRefilled && after.Pooled == before.Pooled), "the host is out of the pool, or has never left it")
+		keptForRollback := d.late != nil && after.Kept != ""
+		must(!after.Open || d.admits() || keptForRollback || d.way == rollback && before.Open, "the host keeps open steps or old secrets, and the result doesn't say so")
 	}
 	if d.endedAtProfile() && v != verdict.Unknown { // the verdict is about the profile
 		must(d.result.HostChanged != verdict.No || d.wanted(before.Runs) || before.Busy, "the system has changed, and the result denies it")
