@@ -83,7 +83,7 @@ func (p preflight) cachesLackAll() bool {
 func (t *transfer) ask(ctx context.Context) error {
 	var answer bytes.Buffer
 	inputs := t.questions(t.paths, t.asksForDirect(t.job))
-	inputs["verifies"] = t.job.verifies()
+	inputs["verifies"] = t.job.asksForLeftovers()
 	inputs["streams"] = t.job.From != nil
 	inputs["run"] = t.job.Run
 	inputs["needs"] = Job{Needs: t.job.Needs}.lines()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -44,7 +45,7 @@ func (t *transfer) serve(ctx context.Context) error {
 		}
 		return progress + ", sent as " + bytesize.Text(t.cache.Counts().WireBytes+patches.wire.Load())
 	})()
-	return t.retry(ctx, func() error {
+	err := t.retry(ctx, func() error {
 		if t.dropped && t.fruitless == attempts-1 { // single paths may get through where a bundle doesn't
 			patches.giveUp("the connection was lost before a patch was complete")
 		}
@@ -68,7 +69,14 @@ func (t *transfer) serve(ctx context.Context) error {
 		}
 		return !remote.IsLost(err)
 	})
+	if err != nil && !remote.IsLost(err) && ctx.Err() == nil && overwhelmed.MatchString(err.Error()) {
+		return whyNot{why: "the host's Nix ran out of resources (" + overwhelmed.FindString(err.Error()) + ")"}
+	}
+	return err
 }
+
+// overwhelmed matches what Nix says at a limit that the host has not told us. `nix copy` adds one path at a time, and needs less.
+var overwhelmed = regexp.MustCompile(`Resource temporarily unavailable|Cannot allocate memory|out of memory|std::bad_alloc|Too many open files|killed by signal 9`)
 
 // realise sends the patches, and has the host fetch what it lacks then. output receives what its Nix prints meanwhile.
 func (t *transfer) realise(ctx context.Context, patches *patcher, output *nixOutput) error {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/klauspost/compress/gzip"
@@ -24,34 +25,77 @@ func (e Engine) Verify(ctx context.Context, h Host, job Job) (notes []string, er
 	ctx, cancel := e.withTimeout(ctx)
 	defer cancel()
 	t := &transfer{Engine: e, h: h, job: job}
-	err = t.verify(ctx)
+	_, err = t.verify(ctx, job.lines())
 	return t.sent.Notes, err
 }
 
-// verifies reports whether a copy looks for damaged paths. What a machine only builds from is never in use, so every deploy
-// would read all of it again.
-func (j Job) verifies() bool { return !j.Derivations && len(j.inputs) == 0 }
+// asksForLeftovers reports whether the scripts of a copy look for paths from before the boot. They can't for a build, whose
+// inputs are outside the closure that is copied.
+func (j Job) asksForLeftovers() bool { return !j.Derivations && len(j.inputs) == 0 }
 
-func (t *transfer) verify(ctx context.Context) error {
-	damaged, err := t.findDamaged(ctx)
+// needsVerifying reports whether a finished copy may have damaged paths. A connection may have been lost to a power cut.
+func (t *transfer) needsVerifying() bool {
+	return t.job.Derivations || (t.job.asksForLeftovers() && (t.leftovers || t.dropped))
+}
+
+// repairsDerivations reports whether damaged paths were in the way of a failed copy, and are repaired now. Nix adds no
+// derivation that refers to one which it can't parse.
+func (t *transfer) repairsDerivations(ctx context.Context, failure error) bool {
+	isUnparsed := failure != nil && strings.Contains(failure.Error(), "error parsing derivation")
+	if !isUnparsed || !t.job.Derivations || t.tunnel == nil {
+		return false
+	}
+	lacked := map[string]bool{}
+	for _, path := range t.host.missing {
+		lacked[path] = true
+	}
+	present := slices.DeleteFunc(slices.Clone(t.paths), func(p narinfo.NarInfo) bool { return lacked[p.StorePath] })
+	repaired, err := t.verify(ctx, pathLines(present))
+	if err != nil {
+		t.note(err.Error())
+	}
+	return repaired
+}
+
+// verify checks and repairs the closures of roots, which are one a line.
+func (t *transfer) verify(ctx context.Context, roots string) (repaired bool, err error) {
+	damaged, err := t.findDamaged(ctx, roots)
 	if err != nil || len(damaged) == 0 {
-		return err
+		return false, err
 	}
 	found := describePaths(damaged)
 	t.job.Progress("repairing damaged files in the host's store: " + found)
 	var failures error
 	for _, repair := range []func(context.Context, []string) error{t.sendAgain, t.repairOnHost} {
-		failures = errors.Join(failures, reconnecting(ctx, t.h, func() error { return repair(ctx, damaged) }))
-		if damaged, err = t.findDamaged(ctx); err != nil {
-			return err
-		}
-		if len(damaged) == 0 {
-			t.sent.Notes = append(t.sent.Notes, "repaired damaged files in the host's store, as a power cut can leave them: "+found)
-			return nil
+		// Like a copy, a repair goes on over new connections for as long as it makes progress.
+		for fruitless := 0; fruitless < attempts; {
+			before := len(damaged)
+			failure := repair(ctx, damaged)
+			if remote.IsLost(failure) {
+				t.job.Progress("connecting again: " + failure.Error())
+				if err := t.h.Reopen(ctx); err != nil {
+					return false, fmt.Errorf("%w; connecting again: %w", failure, err)
+				}
+			}
+			if damaged, err = t.findDamaged(ctx, roots); err != nil {
+				return false, err
+			}
+			if len(damaged) == 0 {
+				t.sent.Notes = append(t.sent.Notes, "repaired damaged files in the host's store, as a power cut can leave them: "+found)
+				return true, nil
+			}
+			fruitless++
+			if len(damaged) < before {
+				fruitless = 0
+			}
+			if !remote.IsLost(failure) || fruitless == attempts {
+				failures = errors.Join(failures, failure)
+				break
+			}
 		}
 	}
-	return errors.Join(fmt.Errorf("the host's store has damaged files that could not be repaired: %s "+
-		"(run nix-store --verify --check-contents --repair there as root, and deploy again)", describePaths(damaged)), failures)
+	return false, errors.Join(fmt.Errorf("the host's store has damaged files that could not be repaired: %s "+
+		"(deploy as root, or first run nix-store --verify --check-contents --repair there)", describePaths(damaged)), failures)
 }
 
 // describePaths names the first few of some paths.
@@ -64,10 +108,10 @@ func describePaths(paths []string) string {
 }
 
 // findDamaged runs verify.sh.
-func (t *transfer) findDamaged(ctx context.Context) ([]string, error) {
+func (t *transfer) findDamaged(ctx context.Context, roots string) ([]string, error) {
 	defer every(ctx, 2*interval, func(context.Context) { t.job.Meter("verifying paths that the host got before its last boot") })()
 	var answer bytes.Buffer
-	text := program("verify.sh", shell.Vars{"toplevel": t.job.Toplevel, "roots": t.job.lines()})
+	text := program("verify.sh", shell.Vars{"toplevel": t.job.Toplevel, "roots": roots, "builds": t.job.Derivations})
 	err := reconnecting(ctx, t.h, func() error {
 		answer.Reset()
 		// The copy's own limit applies.
@@ -87,6 +131,9 @@ func (t *transfer) findDamaged(ctx context.Context) ([]string, error) {
 
 // sendAgain replaces damaged paths by those of the build host or the deployer.
 func (t *transfer) sendAgain(ctx context.Context, damaged []string) error {
+	if t.job.Derivations { // only these and their sources have come from here
+		return t.sendFromHere(ctx, only(t.paths, damaged))
+	}
 	if t.job.BuiltThere {
 		return nil
 	}
@@ -103,7 +150,14 @@ func (t *transfer) sendAgain(ctx context.Context, damaged []string) error {
 	if err != nil {
 		return err
 	}
-	s := stream{paths: only(paths, damaged), unpack: "gzip -dc", repairs: true}
+	return t.sendFromHere(ctx, only(paths, damaged))
+}
+
+func (t *transfer) sendFromHere(ctx context.Context, paths []narinfo.NarInfo) error {
+	if len(paths) == 0 {
+		return nil
+	}
+	s := stream{paths: paths, unpack: "gzip -dc", repairs: true}
 	failed, err := t.feed(ctx, s, "from this machine", func(_ context.Context, w io.Writer) error { return writeArchives(w, s.paths) })
 	return errors.Join(failed, err)
 }

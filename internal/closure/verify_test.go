@@ -58,6 +58,25 @@ func TestVerifyScript(t *testing.T) {
 	}
 }
 
+func TestInputsOfBuildsAreReadOnce(t *testing.T) {
+	scripttest.Each(t, "two deploys", func(t *testing.T, h *scripttest.Host) {
+		h.Mkdir("/nix/var/nix/gcroots")
+		h.Allow("echo")
+		h.Answer("nix-store", "-qR --include-outputs /nix/store/a.drv", scripttest.Print("/nix/store/gcc", "/nix/store/source"), "-qR", ":",
+			"--verify-path *source", "exit 1", "--verify-path /nix/store/gcc", ":")
+		var readings []int
+		for range 2 {
+			if got := h.Output(program("verify.sh", shell.Vars{"roots": "/nix/store/a.drv", "toplevel": "", "builds": true})); got != "/nix/store/source\n" {
+				t.Errorf("damaged: %q", got)
+			}
+			readings = append(readings, len(h.Calls("nix-store --verify-path /nix/store/gcc")))
+		}
+		if readings[0] == 0 || readings[1] != readings[0] {
+			t.Errorf("readings of the intact input after each deploy: %v", readings)
+		}
+	})
+}
+
 func TestFreeMemory(t *testing.T) {
 	for limit, want := range map[string]string{"max": "900\n", "512000": "400\n", "99999999": "900\n"} {
 		scripttest.Each(t, limit, func(t *testing.T, h *scripttest.Host) {

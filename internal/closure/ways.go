@@ -26,9 +26,11 @@ func (e Engine) Copy(ctx context.Context, h Host, job Job) (Sent, error) {
 		bring = t.fromBuildHost
 	}
 	err := bring(ctx)
-	// The connection may have been lost to a power cut.
-	if err == nil && job.verifies() && (t.leftovers || t.dropped) {
-		err = t.verify(ctx)
+	if t.repairsDerivations(ctx, err) {
+		err = t.take(ctx, t.serve, t.nixCopy)
+	}
+	if err == nil && t.needsVerifying() {
+		_, err = t.verify(ctx, job.lines())
 	}
 	return t.sent, err
 }

@@ -32,6 +32,9 @@ func TestCopyHardships(t *testing.T) {
 		{"a link that keeps dropping", linkKeepsDropping},
 		{"a small host", smallHost},
 		{"a cache that stalls", cacheStalls},
+		{"too little memory for threads", fewThreads},
+		{"a repair over a link that drops", repairOverDrops},
+		{"a power cut before a build", powerCutBeforeBuild},
 		{"a power cut", powerCutAfterCopy},
 	} {
 		t.Run(tt.name, func(t *testing.T) { tt.test(t, w) })
@@ -54,8 +57,8 @@ func (w *identities) configureNix(t *testing.T, settings string) {
 	meanwhile(t, w, w.web1, "cp /etc/nix/nix.conf /root/nix.conf; echo '"+settings+"' >>/etc/nix/nix.conf", "cp /root/nix.conf /etc/nix/nix.conf")
 }
 
-func linkKeepsDropping(t *testing.T, w *identities) {
-	w.blobs(t, bulk.Blobs{Name: "dropped", Paths: 24, Unique: 500_000, Times: 1})
+// pushOverDrops pushes over a link that is cut four times, and returns how many bytes have crossed it.
+func (w *identities) pushOverDrops(t *testing.T) (outcome, int64) {
 	relay, err := w.rig.Relay(t.Context(), w.web1, 22, rig.LinkSpec{BytesPerSecond: 2_000_000})
 	if err != nil {
 		t.Fatal(err)
@@ -72,9 +75,15 @@ func linkKeepsDropping(t *testing.T, w *identities) {
 	o := w.deploy(t, "pushed", relayed(relay), "--goal push")
 	ended()
 	cutting.Wait()
+	return o, relay.Sent()
+}
+
+func linkKeepsDropping(t *testing.T, w *identities) {
+	w.blobs(t, bulk.Blobs{Name: "dropped", Paths: 24, Unique: 500_000, Times: 1})
+	o, sent := w.pushOverDrops(t)
 	o.want(t, "web1", verdict.Staged)
-	if c := o.byCache(t); c.Tries < 5 || c.NarBytes != c.MissingBytes || relay.Sent() > 20e6 {
-		t.Errorf("counted %+v and %d bytes on the link, want five tries that repeat little", c, relay.Sent())
+	if c := o.byCache(t); c.Tries < 5 || c.NarBytes != c.MissingBytes || sent > 20e6 {
+		t.Errorf("counted %+v and %d bytes on the link, want five tries that repeat little", c, sent)
 	}
 }
 
@@ -92,6 +101,16 @@ func smallHost(t *testing.T, w *identities) {
 		t.Errorf("the host's Nix took %d bytes: %v", peak, err)
 	}
 	o.want(t, "web1", verdict.Staged)
+}
+
+func fewThreads(t *testing.T, w *identities) {
+	w.blobs(t, bulk.Blobs{Name: "many", Paths: 60, Unique: 50_000, Times: 1})
+	meanwhile(t, w, w.web1, "echo 'root - data 256000' >/etc/security/limits.d/small.conf", "rm /etc/security/limits.d/small.conf")
+	o := w.deploy(t, "pushed", "", "--goal push")
+	o.want(t, "web1", verdict.Staged)
+	if !o.told("ran out of resources") {
+		t.Errorf("want the fallback to nix copy:\n%s", o.Stdout)
+	}
 }
 
 // The first cache stops in the middle of a path. The second one has that path too, but lacks the toplevel.
@@ -157,4 +176,24 @@ truncate -s 0 `+toplevels["newkernel"]+"/kernel")
 	w.deploy(t, "newkernel", "", "--goal boot").want(t, "web1", verdict.CopyFailed, "could not be repaired", "linux-6.13.2")
 	w.sh(t, w.web1, "test -s /nix/var/nix/profiles/system/kernel && rm /root/no-repair")
 	w.repaired(t, w.deploy(t, "newkernel", "", "--goal boot"))
+}
+
+func repairOverDrops(t *testing.T, w *identities) {
+	toplevel := w.blobs(t, bulk.Blobs{Name: "emptied", Paths: 24, Unique: 500_000, Times: 1})
+	w.deploy(t, "pushed", "", "--goal push").want(t, "web1", verdict.Staged)
+	w.cutPower(t, "find $(nix-store -qR "+toplevel+" | grep blob-emptied) -type f -exec truncate -s 0 {} +")
+	o, _ := w.pushOverDrops(t)
+	w.repaired(t, o)
+}
+
+// Each system copies the same input, which is in no system's closure.
+func powerCutBeforeBuild(t *testing.T, w *identities) {
+	const flags = "--goal push --build-on-target"
+	w.deploy(t, "generated.0", "", flags).want(t, "web1", verdict.Staged)
+	for _, tt := range []struct{ damaged, next string }{{"greeting", "generated.1"}, {"greeting.drv", "generated.2"}} {
+		w.cutPower(t, "truncate -s 0 /nix/store/*-"+tt.damaged)
+		o := w.deploy(t, tt.next, "", flags)
+		w.repaired(t, o)
+		w.sh(t, w.web1, "grep hello "+o.results["web1"].Toplevel+"/etc/generated")
+	}
 }

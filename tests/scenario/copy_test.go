@@ -40,6 +40,7 @@ const copyFlake = `{
           { junk ${name} ${toString half}; junk $name ${toString own}; echo $out ${toString refers}; junk ${name}2 ${toString half}; } >$out/data
         '' ];
       };
+      printed = name: command: derivation { inherit name; system = "x86_64-linux"; builder = "/bin/dash"; args = [ "-c" "${command} >$out" ]; };
       versioned = system: n: more: (import ./toplevels { inherit system; }).mkToplevel ({
         name = "versioned";
         etc.big.source = package "big" n 1300000 200000 [
@@ -56,6 +57,10 @@ const copyFlake = `{
         tiny = [ (node (versioned "x86_64-linux" 0 { etc.tiny.source = package "tiny" 0 1 1 [ ]; })) ];
         arm = [ (node (versioned "aarch64-linux" 1 { })) ];
       };
+      generated = builtins.listToAttrs (builtins.genList (n: rec {
+        name = toString n;
+        value = [ (node (toplevels.mkToplevel { name = "generated"; etc.generated.source = printed "text-${name}" "/bin/cat ${printed "greeting" "echo hello"}"; })) ];
+      }) 3);
       first = toplevels.mkToplevel { name = "first"; };
       good = [ (node (toplevels.mkToplevel { name = "good"; })) ];
       other = [ (node (toplevels.mkToplevel { name = "other"; })) ];
