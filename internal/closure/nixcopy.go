@@ -29,11 +29,15 @@ func (e Engine) nix(command ...string) []string {
 func (t *transfer) nixCopy(ctx context.Context) error {
 	t.sent.By = byNix
 	t.job.Progress("copying with nix copy, because " + t.sent.Why)
-	return t.retry(ctx, func() error {
+	err := t.retry(ctx, func() error {
 		// The daemon of a lost connection keeps its locks until sshd notices, and nix copy would wait without a word.
 		defer every(ctx, stallLimit, func(ctx context.Context) { t.reportLock(ctx) })()
 		return t.runNixCopy(ctx, t.h, t.job, t.host.untrusted == "")
 	}, nil)
+	if err != nil && t.overload != nil {
+		return errors.Join(t.overload, err)
+	}
+	return err
 }
 
 // runNixCopy sends a closure with `nix copy` and proves that it arrived.

@@ -70,6 +70,7 @@ func (t *transfer) serve(ctx context.Context) error {
 		return !remote.IsLost(err)
 	})
 	if err != nil && !remote.IsLost(err) && ctx.Err() == nil && overwhelmed.MatchString(err.Error()) {
+		t.overload = err
 		return whyNot{why: "the host's Nix ran out of resources (" + overwhelmed.FindString(err.Error()) + ")"}
 	}
 	return err

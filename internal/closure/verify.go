@@ -38,23 +38,24 @@ func (t *transfer) needsVerifying() bool {
 	return t.job.Derivations || (t.job.asksForLeftovers() && (t.leftovers || t.dropped))
 }
 
-// repairsDerivations reports whether damaged paths were in the way of a failed copy, and are repaired now. Nix adds no
-// derivation that refers to one which it can't parse.
-func (t *transfer) repairsDerivations(ctx context.Context, failure error) bool {
-	isUnparsed := failure != nil && strings.Contains(failure.Error(), "error parsing derivation")
-	if !isUnparsed || !t.job.Derivations || t.tunnel == nil {
-		return false
-	}
+// mayHaveDamagedDerivations reports whether those can have failed a copy from the deployer. Nix adds no derivation that
+// refers to one which it can't parse.
+func (t *transfer) mayHaveDamagedDerivations(failure error) bool {
+	return t.job.Derivations && t.tunnel != nil && strings.Contains(failure.Error(), "error parsing derivation")
+}
+
+// repairAndResume verifies what the host had before a copy that has failed, and goes on if it could repair something.
+func (t *transfer) repairAndResume(ctx context.Context, failure error) error {
 	lacked := map[string]bool{}
 	for _, path := range t.host.missing {
 		lacked[path] = true
 	}
 	present := slices.DeleteFunc(slices.Clone(t.paths), func(p narinfo.NarInfo) bool { return lacked[p.StorePath] })
 	repaired, err := t.verify(ctx, pathLines(present))
-	if err != nil {
-		t.note(err.Error())
+	if !repaired {
+		return errors.Join(failure, err)
 	}
-	return repaired
+	return t.take(ctx, t.serve, t.nixCopy)
 }
 
 // verify checks and repairs the closures of roots, which are one a line.
@@ -71,9 +72,9 @@ func (t *transfer) verify(ctx context.Context, roots string) (repaired bool, err
 		for fruitless := 0; fruitless < attempts; {
 			before := len(damaged)
 			failure := repair(ctx, damaged)
-			if remote.IsLost(failure) {
+			if remote.IsLost(failure) && ctx.Err() == nil {
 				t.job.Progress("connecting again: " + failure.Error())
-				if err := t.h.Reopen(ctx); err != nil {
+				if err := t.reconnect(ctx); err != nil {
 					return false, fmt.Errorf("%w; connecting again: %w", failure, err)
 				}
 			}
@@ -95,7 +96,7 @@ func (t *transfer) verify(ctx context.Context, roots string) (repaired bool, err
 		}
 	}
 	return false, errors.Join(fmt.Errorf("the host's store has damaged files that could not be repaired: %s "+
-		"(deploy as root, or first run nix-store --verify --check-contents --repair there)", describePaths(damaged)), failures)
+		"(a repair needs root; run nix-store --verify --check-contents --repair there, and deploy again)", describePaths(damaged)), failures)
 }
 
 // describePaths names the first few of some paths.

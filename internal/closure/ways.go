@@ -26,8 +26,8 @@ func (e Engine) Copy(ctx context.Context, h Host, job Job) (Sent, error) {
 		bring = t.fromBuildHost
 	}
 	err := bring(ctx)
-	if t.repairsDerivations(ctx, err) {
-		err = t.take(ctx, t.serve, t.nixCopy)
+	if err != nil && t.mayHaveDamagedDerivations(err) {
+		err = t.repairAndResume(ctx, err)
 	}
 	if err == nil && t.needsVerifying() {
 		_, err = t.verify(ctx, job.lines())
@@ -71,6 +71,7 @@ type transfer struct {
 	arrivals   arrivals
 	leftovers  bool     // the host has paths from before its boot; see [Engine.Verify]
 	stalled    []string // the host's caches that the copy has left
+	overload   error    // how the host's Nix ran out of resources, if it did
 	cachesUsed bool     // the host has fetched all that its own caches have
 
 	// These are set by [transfer.retry].

@@ -42,7 +42,7 @@ func (w Visit) Status(ctx context.Context) func() report.Status {
 			if s.SecretsUnread { // the output of a check, or a file's diff, could show a secret that we can't hide
 				s.Notes = append(s.Notes, "secrets and steps were not compared, because a secret can't be read")
 				if missing := s.SecretFacts.Missing; len(missing) > 0 {
-					s.Notes = append(s.Notes, "the host lacks "+report.Some(missing)+"; run deploy-ssh secrets where the values can be read")
+					s.Notes = append(s.Notes, "the host lacks "+report.Some(missing)+"; run deploy-ssh secrets on a machine that can read the values")
 				}
 				w.findBootDangers(ctx, &s)
 				return

@@ -246,6 +246,8 @@ sed -i '1s/sh/bash/' /usr/bin/nix-store; chmod +x /usr/bin/nix-store`)
 	t.Run("a Nix that is killed", func(t *testing.T) {
 		w.sh(t, w.web1, `cd /usr/bin && mv nix-store nix-store.kept &&
 			printf '%s\n' '#!/bin/bash' 'case $1 in --realise | --serve) kill -KILL $$ ;; esac' 'exec -a nix-store nix-store.kept "$@"' >nix-store && chmod +x nix-store`)
+		// The fallback to nix copy fails too, without a reason of its own.
+		meanwhile(t, w, w.web1, "mv /usr/bin/nix-daemon /usr/bin/nix-daemon.kept", "mv /usr/bin/nix-daemon.kept /usr/bin/nix-daemon")
 		o := push(t, 21, "")
 		w.sh(t, w.web1, "mv /usr/bin/nix-store.kept /usr/bin/nix-store")
 		o.want(t, "web1", verdict.CopyFailed, "Nix was killed on the host")

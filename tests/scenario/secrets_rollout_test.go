@@ -98,7 +98,7 @@ func TestSecretsArePartOfADeploy(t *testing.T) {
 	w1(0, "test -e /run/drained; cat /nix/var/nix/profiles/system/nixos-version", "v1")
 	run(1, "deploy-ssh status w1", "lacks /run/deploy-ssh-secrets/token", "deploy-ssh secrets w1")
 	run(4, "deploy-ssh rollback w1 --to 2 --no-secrets", "lacks token", "stays drained")
-	run(4, value("wrong-value")+"deploy-ssh rollback w1 --to 2", "can't bring back older ones: token", "Correct the value")
+	run(4, value("wrong-value")+"deploy-ssh rollback w1 --to 2", "had lost token", "Correct the value")
 	w1(0, "test -e /run/drained")
 	run(0, value("good-value-4")+"deploy-ssh secrets w1; deploy-ssh rollback w1 --to 2")
 	w1(0, worksWith, "^good-value-4\n$")

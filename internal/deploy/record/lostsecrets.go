@@ -38,8 +38,9 @@ func (r Secrets) Starved(next job.Phase) Starved {
 	}
 	restart, _ := last[Restarted](r.Record)
 	down := slices.Clone(restart.Starved)
-	if r.job.NoSecrets { // no restart has looked at the units
-		down = slices.DeleteFunc(r.Unsupplied(), func(unit string) bool { return !slices.Contains(r.Last().FailedUnits, unit) })
+	if r.job.NoSecrets { // a unit that systemd skips while it waits for its secret gets only a note; see [Needs]
+		failing := slices.Concat(down, r.Last().FailedUnits, r.Last().Restarting)
+		down = slices.DeleteFunc(r.Unsupplied(), func(unit string) bool { return !slices.Contains(failing, unit) })
 	}
 	return slices.DeleteFunc(down, r.job.Node.Ignores)
 }

@@ -30,7 +30,7 @@ func (e Placed) assess(r *Record) (f finding) {
 	case e.Failure == nil:
 		f.detail = "placed " + strings.Join(e.Names, ", ")
 		if r.plan.RefillsSecrets() {
-			f.note("the host had lost these secrets, so they now have their current values; a rollback can't bring back older ones: " + strings.Join(e.Names, ", "))
+			f.note("the host had lost " + strings.Join(e.Names, ", ") + ", so it got the node map's current values; a rollback can't bring back older ones")
 		}
 	case r.Phase() == job.Restart: // [Restarted] has the failure
 	case e.Failure.Interrupted:

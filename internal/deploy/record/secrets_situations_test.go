@@ -121,7 +121,7 @@ func TestRollbackWithALostSecret(t *testing.T) {
 		w.do(in(job.Restart, record.Restarted{Renewed: verdict.Renewed{After: w.now, Starved: []string{app}}}))
 	}
 	situations{
-		"its current value works":  {refill, activate(appWorks), restart, finalize(), beforeTheSteps, is(verdict.Switched), says("can't bring back older ones: password")},
+		"its current value works":  {refill, activate(appWorks), restart, finalize(), beforeTheSteps, is(verdict.Switched), says("had lost password")},
 		"its current value is bad": {refill, activate(), restart, is(verdict.Degraded), because(cause.RefilledSecrets), says("deploy-ssh secrets")},
 		"it can't be read or written": {probe, in(job.Secrets, record.Unread{"password"}), activate(), starves, finalize(), beforeTheSteps,
 			is(verdict.Degraded), says("lacks password"), means("stays drained")},

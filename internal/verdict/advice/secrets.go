@@ -11,7 +11,7 @@ import (
 func (a Advice) aboutSecrets(c Case) Advice {
 	if c.Rollback && c.Cause.Kind == cause.AwaitedSecrets && len(c.Units) > 0 {
 		a.Meaning = "The host was rolled back, but no step after the activation has run, so a drained host stays drained."
-		a.Next = "Place the secrets from a machine that can read them. Then finish the rollback."
+		a.Next = "Upload the secrets from a machine that can read them, with a node map that declares them. Then finish the rollback. To finish without them, add --accept-degraded."
 	}
 	if len(c.Secrets) == 0 {
 		return a
