@@ -9,6 +9,8 @@ import (
 	"runtime/debug"
 	"syscall"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/cli"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -19,8 +21,10 @@ func main() {
 	// heap would grow to twice that size before Go collects anything.
 	debug.SetGCPercent(40)
 	// With that setting a small heap would be collected again and again. Memory that nobody touches raises the
-	// threshold and is never resident.
-	defer runtime.KeepAlive(make([]byte, 24<<20))
+	// threshold. In some starts Go fills it with zeros, so its pages are given back, where the system allows that.
+	ballast := make([]byte, 24<<20)
+	_ = unix.Madvise(ballast, unix.MADV_DONTNEED)
+	defer runtime.KeepAlive(ballast)
 	// A deploy must not stop half-way because nobody reads its output. Use Notify, because
 	// children would inherit an ignored signal.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
