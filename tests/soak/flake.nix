@@ -14,7 +14,8 @@
       noise = n:
         let
           wanted = text: { wantedBy = [ "multi-user.target" ]; inherit text; };
-          service = settings: script: wanted "[Unit]\nStartLimitIntervalSec=0\n[Service]\n${settings}\nExecStart=/bin/sh -c '${script}'\n";
+          # Without output, because the census would count their sockets to the journal as leaks.
+          service = settings: script: wanted "[Unit]\nStartLimitIntervalSec=0\n[Service]\nStandardOutput=null\n${settings}\nExecStart=/bin/sh -c '${script}'\n";
           every = rounds: units: if n - n / rounds * rounds == 1 then units else { };
         in
         every 3 {
