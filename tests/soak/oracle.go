@@ -184,7 +184,7 @@ func (d *deploy) judge() (broken findings) {
 		must(cut || after.Front == d.secret(), "the dependent doesn't run with the secret")
 		must((after.InPool && d.wanted(after.Pooled)) || (onlyRefilled && after.Pooled == before.Pooled), "the host is out of the pool, or has never left it")
 		keptForRollback := d.late != nil && after.Kept != ""
-		must(!after.Open || d.admits() || keptForRollback || d.way == rollback && before.Open, "the host keeps open steps or old secrets, and the result doesn't say so")
+		must(!after.Open || d.admits() || keptForRollback || d.way == rollback && before.Open, "the host keeps unfinished steps or old secrets, and the result doesn't say so")
 	}
 	if d.endedAtProfile() && v != verdict.Unknown { // the verdict is about the profile
 		must(d.result.HostChanged != verdict.No || d.wanted(before.Runs) || before.Busy, "the system has changed, and the result denies it")

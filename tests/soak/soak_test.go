@@ -57,7 +57,7 @@ func TestOracle(t *testing.T) {
 		{verdict.Switched, returned, in(rollback, power, func(d *deploy) { d.after.Dumped = old }), "without the step"},
 		{verdict.Switched, returned, in(rollback, power, func(d *deploy) { d.after.Dumped, d.before.Boots = old, next }), ""},
 		{verdict.Switched, done, func(d *deploy) { d.after.InPool = false }, "out of the pool"},
-		{verdict.Switched, done, func(d *deploy) { d.after.Open = true }, "keeps open steps"},
+		{verdict.Switched, done, func(d *deploy) { d.after.Open = true }, "keeps unfinished steps"},
 		{verdict.Switched, done, func(d *deploy) { d.fault.fails = true }, "must fail"},
 		{verdict.Switched, done, func(d *deploy) { d.after.Front = "s1" }, "the dependent"},
 		{verdict.WentBack, before, func(d *deploy) { d.after.Front = "" }, "the dependent"},
