@@ -141,6 +141,8 @@ func (w *planner) results(t *testing.T, args string, want int) map[string]report
 // state lists what of a host a deploy would change, and what it would leave behind.
 func (w *planner) state(t *testing.T, h *rig.Host) string {
 	t.Helper()
+	// The rollback timer of a confirmed deploy may take a few seconds more to end, and then it writes its result.
+	w.sh(t, h, `await '! systemctl list-units --no-legend --state=active,deactivating "deploy-ssh-*-back.service" | grep .'`)
 	return w.sh(t, h, `cd /; ls -1 /nix/store | sort; ls -lR --time-style=full-iso /nix/var/nix/profiles /nix/var/nix/gcroots
 readlink -f /run/current-system; find /run/nixos -type f ! -name '*.lock' 2>/dev/null | xargs -r ls -l --time-style=full-iso; find /run -maxdepth 1 -name 'deploy-ssh*' -print; find /run/deploy-ssh 2>/dev/null | sort
 find /boot -type f | sort | xargs md5sum; find /tmp /root -name '*deploy*'`)
