@@ -141,7 +141,7 @@ declare -A job_log
 
 # block_on_jobs waits without limit: so does the real one.
 block_on_jobs() {
-  local pid text verb unit
+  local pid text verb unit rounds=0 pause=0.05
   while [ ${#job_unit[@]} -gt 0 ]; do
     for pid in "${!job_unit[@]}"; do
       ! kill -0 "$pid" 2>/dev/null || continue
@@ -169,7 +169,11 @@ block_on_jobs() {
     done
     [ ${#job_unit[@]} -gt 0 ] || break
     connected || fail "Failed to process dbus messages while waiting for jobs"
-    read -rt 0.05 -u "$idle" # nothing ever comes
+    # A long wait must look idle, as the real one does. Not with read -t: on a busy machine, that of
+    # bash 5.2 can leave SIGCHLD blocked, and then no job ever seems to end.
+    rounds=$((rounds + 1))
+    [ $rounds -le 10 ] || pause=0.25
+    sleep $pause {lock}>&-
   done
 }
 
@@ -304,8 +308,6 @@ fi
 
 connect_bus
 work=$(mktemp -d /run/switch-to-configuration.XXXXXX) || fail "Failed to create a work directory"
-# shellcheck disable=SC2015 # either may fail
-mkfifo "$work/idle" && exec {idle}<>"$work/idle" || fail "Failed to create a work directory"
 declare -A after
 read_units state
 plan
