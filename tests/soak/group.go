@@ -169,7 +169,7 @@ func (g *group) apply(ctx context.Context, deploys []*deploy, options string) er
 	ended()
 	strikes.Wait()
 	if err := errors.Join(err, missed); err != nil {
-		return fmt.Errorf("%w\n%s%s", err, out.Stdout, out.Stderr)
+		return fmt.Errorf("%w\n%s%s%s", err, out.Stdout, out.Stderr, describeHosts(ctx, deploys))
 	}
 
 	wrong := takeResults(deploys, out)
@@ -187,6 +187,21 @@ func (g *group) apply(ctx context.Context, deploys []*deploy, options string) er
 		d.target.past.follow(d)
 	}
 	return g.report(wrong, out)
+}
+
+// describeHosts shows what a run that has not ended may be waiting for, before the rig goes down.
+func describeHosts(ctx context.Context, deploys []*deploy) string {
+	var text strings.Builder
+	for _, d := range deploys {
+		limited, cancel := context.WithTimeout(ctx, 30*time.Second)
+		out, err := d.target.Sh(limited, "ps -e f -o pid,stat,etime,wchan:20,args; systemctl list-jobs; journalctl -n 40")
+		cancel()
+		if err != nil {
+			out = err.Error()
+		}
+		fmt.Fprintf(&text, "\n%s, with the fault %q:\n%s", d.target.Name, d.fault.name, out)
+	}
+	return text.String()
 }
 
 // report keeps the output of a run that has findings.
