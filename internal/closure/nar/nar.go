@@ -15,6 +15,12 @@ import (
 // copyBuffer is how many bytes of a file are read at once.
 const copyBuffer = 64 << 10
 
+// buffers are reused, because most store paths are much smaller than one of them.
+var buffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, copyBuffer) }}
+
+// writeOnly hides a writer's ReadFrom method from bufio. That of zstd ends a block at each call, which compresses worse.
+type writeOnly struct{ io.Writer }
+
 // Write writes the tree at path as a NAR, Nix's archive format. The writer of go-nix takes
 // headers instead of a tree and rejects a file called "..a" as a step up, so this package
 // uses only its wire format.
@@ -22,7 +28,12 @@ const copyBuffer = 64 << 10
 // size is that of the archive as the store has recorded it. It decides whether names have Nix's case hack; see [caseHack].
 func Write(w io.Writer, path string, size uint64) error {
 	hacked := sync.OnceValue(func() bool { return hasCaseHack(path, size) })
-	return (&archiver{w: bufio.NewWriterSize(w, copyBuffer), hacked: hacked}).archive(path)
+	buffered := buffers.Get().(*bufio.Writer)
+	buffered.Reset(writeOnly{w})
+	err := (&archiver{w: buffered, hacked: hacked}).archive(path)
+	buffered.Reset(nil) // lets go of w
+	buffers.Put(buffered)
+	return err
 }
 
 func (a *archiver) archive(path string) error {

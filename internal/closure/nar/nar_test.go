@@ -37,6 +37,26 @@ func TestArchiveIsNixs(t *testing.T) {
 	}
 }
 
+// readsItself counts the calls of ReadFrom.
+type readsItself struct {
+	io.Writer
+	calls int
+}
+
+func (w *readsItself) ReadFrom(r io.Reader) (int64, error) {
+	w.calls++
+	return io.Copy(w.Writer, r)
+}
+
+// zstd's ReadFrom would end a block at each large file.
+func TestWriteAvoidsReadFrom(t *testing.T) {
+	root, paths := nartest.New(t)
+	w := &readsItself{Writer: io.Discard}
+	if err := nar.Write(w, root+nartest.Large, paths[1].NarSize); err != nil || w.calls > 0 {
+		t.Errorf("ReadFrom was called %d times: %v", w.calls, err)
+	}
+}
+
 // The same files have two archives, and the store's record says which one counts.
 func TestCaseHack(t *testing.T) {
 	tooltest.Need(t, "nix-store")
