@@ -77,7 +77,7 @@ func New(paths []narinfo.NarInfo, c Compression, shared *Compressors) (*Cache, e
 	s := &Cache{
 		token: redact.New(hex.EncodeToString(random[8:])), public: public, compress: c,
 		files: make(map[string]http.HandlerFunc, 2*len(paths)+1),
-		own:   newCompressors(1), shared: shared,
+		own:   ownCompressors(), shared: shared,
 	}
 	s.files[s.fileURL("nix-cache-info")] = text("text/x-nix-cache-info", fmt.Sprintf("StoreDir: /nix/store\nWantMassQuery: 1\nPriority: %d\n", priority))
 	for _, p := range paths {

@@ -26,24 +26,29 @@ const (
 // of each kind for itself, which no slow host can take away, and all copies of a run share some.
 type Compressors struct{ narrow, wide chan *compressor }
 
-func newCompressors(n int) *Compressors {
-	return &Compressors{fill(n, smallNar), fill(n, windowSize)}
-}
-
-func fill(n, window int) chan *compressor {
-	c := make(chan *compressor, n)
-	for range n {
-		c <- &compressor{home: c, window: window}
-	}
-	return c
+// ownCompressors makes those of one copy. They save memory, because a run may have a hundred copies.
+func ownCompressors() *Compressors {
+	return &Compressors{narrow: fill(1, compressor{window: smallNar}), wide: fill(1, compressor{window: windowSize})}
 }
 
 // NewCompressors makes those that the copies of a run share.
 func NewCompressors(c Compression) *Compressors {
 	if c.Level >= bestLevel {
-		return newCompressors(0)
+		return &Compressors{}
 	}
-	return newCompressors(sharedCompressors)
+	return &Compressors{
+		narrow: fill(sharedCompressors, compressor{window: smallNar}),
+		wide:   fill(sharedCompressors, compressor{window: windowSize, fast: true}),
+	}
+}
+
+func fill(n int, template compressor) chan *compressor {
+	template.home = make(chan *compressor, n)
+	for range n {
+		c := template
+		c.home <- &c
+	}
+	return template.home
 }
 
 // orNone returns an empty stock for nil.
@@ -54,8 +59,13 @@ func (p *Compressors) orNone() *Compressors {
 	return p
 }
 
-// take waits for a compressor from either stock.
+// take waits for a compressor from either stock. It prefers a shared one, which is faster and may have its memory already.
 func take(ctx context.Context, own, shared chan *compressor) (*compressor, error) {
+	select {
+	case p := <-shared:
+		return p, nil
+	default:
+	}
 	select {
 	case p := <-own:
 		return p, nil
@@ -68,8 +78,11 @@ func take(ctx context.Context, own, shared chan *compressor) (*compressor, error
 
 // compressor compresses one NAR at a time.
 type compressor struct {
-	home    chan *compressor
-	window  int
+	home   chan *compressor
+	window int
+	// fast gives the encoder memory for two windows. With less, it moves its whole window after each block of 128 KiB.
+	fast bool
+
 	level   int
 	encoder *zstd.Encoder // of level; nil until the first use
 	nar     bytes.Buffer
@@ -85,7 +98,7 @@ func (p *compressor) ready(level int) (err error) {
 	}
 	p.level = level
 	p.encoder, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.EncoderLevelFromZstd(level)),
-		zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(p.window), zstd.WithLowerEncoderMem(true),
+		zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(p.window), zstd.WithLowerEncoderMem(!p.fast),
 		zstd.WithEncoderCRC(false)) // Nix checks the hash of the NAR
 	if err != nil {
 		return fmt.Errorf("preparing to compress: %w", err)
