@@ -63,12 +63,12 @@ func (t *transfer) inOneCommand(ctx context.Context, paths []narinfo.NarInfo) er
 		sent.By, sent.WireBytes, sent.Tries = "", 0, 0
 		return whyNot{note: "sending everything in one command failed: " + why.Error()}
 	}
-	p, err := pack(t.root, t.job.roots(), paths, t.Compress)
+	p, err := pack(t.root, t.job.roots(), paths, t.Compress, directLength)
+	if errors.Is(err, errTooLong) {
+		return whyNot{}
+	}
 	if err != nil {
 		return giveUp(err)
-	}
-	if len(p.text) > directLength {
-		return whyNot{}
 	}
 	// Progress can only show what the store waits for: the paths are not counted on their way.
 	defer every(ctx, quiet, func(ctx context.Context) { t.reportLock(ctx) })()
@@ -100,9 +100,26 @@ func directText(job Job, p packed) string {
 	return program("direct.sh", shell.Vars{"toplevel": job.Toplevel, "roots": job.lines(), "missing": p.paths, "unpack": p.unpack, "sent": p.text})
 }
 
-func pack(root string, roots []string, missing []narinfo.NarInfo, c binarycache.Compression) (packed, error) {
+var errTooLong = errors.New("the paths don't fit into one command")
+
+// boundedBuffer fails with [errTooLong] instead of growing beyond its limit.
+type boundedBuffer struct {
+	bytes []byte
+	limit int
+}
+
+func (b *boundedBuffer) Write(p []byte) (int, error) {
+	if len(b.bytes)+len(p) > b.limit {
+		return 0, errTooLong
+	}
+	b.bytes = append(b.bytes, p...)
+	return len(p), nil
+}
+
+// pack stops with [errTooLong] as soon as the text would be longer than maxLength.
+func pack(root string, roots []string, missing []narinfo.NarInfo, c binarycache.Compression, maxLength int) (packed, error) {
 	missing = referencesFirst(missing)
-	var plain, zipped bytes.Buffer
+	var plain bytes.Buffer
 	if err := addToStore(&plain, root, missing); err != nil {
 		return packed{}, err
 	}
@@ -111,16 +128,21 @@ func pack(root string, roots []string, missing []narinfo.NarInfo, c binarycache.
 	for _, m := range missing {
 		p.paths += m.StorePath + "\n"
 	}
+	sent := boundedBuffer{limit: base64.StdEncoding.DecodedLen(maxLength)}
+	var err error
 	if c.Level == 0 {
-		p.text = base64.StdEncoding.EncodeToString(plain.Bytes())
-		return p, nil
+		_, err = plain.WriteTo(&sent)
+	} else {
+		p.unpack = "gzip -dc" // every host has that, but not zstd
+		w := gzip.NewWriter(&sent)
+		_, err = plain.WriteTo(w)
+		err = errors.Join(err, w.Close())
 	}
-	p.unpack = "gzip -dc" // every host has that, but not zstd
-	w := gzip.NewWriter(&zipped)
-	_, err := plain.WriteTo(w)
-	err = errors.Join(err, w.Close())
-	p.text = base64.StdEncoding.EncodeToString(zipped.Bytes())
-	return p, err
+	if err != nil {
+		return packed{}, err
+	}
+	p.text = base64.StdEncoding.EncodeToString(sent.bytes)
+	return p, nil
 }
 
 // These are numbers of Nix's protocol for ssh:// stores, which `nix-store --serve --write` reads: see

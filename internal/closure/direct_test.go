@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -247,7 +248,7 @@ func TestPack(t *testing.T) {
 	}
 	askFor(&want, []string{nartest.Large})
 	for _, c := range []binarycache.Compression{binarycache.DefaultCompression, {}} {
-		got, err := pack(root, []string{nartest.Large}, paths, c)
+		got, err := pack(root, []string{nartest.Large}, paths, c, directBytes)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -263,8 +264,13 @@ func TestPack(t *testing.T) {
 		if unpacked, err := io.ReadAll(r); err != nil || !bytes.Equal(unpacked, want.Bytes()) || (got.unpack == "cat") != (c.Level == 0) {
 			t.Errorf("%v: %d bytes for %s, want %d: %v", c, len(unpacked), got.unpack, want.Len(), err)
 		}
+		for limit, want := range map[int]error{len(got.text): nil, len(got.text) - 1: errTooLong, len(got.text) / 2: errTooLong} {
+			if _, err := pack(root, []string{nartest.Large}, paths, c, limit); !errors.Is(err, want) {
+				t.Errorf("%v: with room for %d of %d bytes: got %v, want %v", c, limit, len(got.text), err, want)
+			}
+		}
 	}
-	if _, err := pack("/nowhere", []string{nartest.Large}, paths, binarycache.DefaultCompression); err == nil {
+	if _, err := pack("/nowhere", []string{nartest.Large}, paths, binarycache.DefaultCompression, directBytes); err == nil {
 		t.Error("a path that isn't there is packed")
 	}
 }
