@@ -116,3 +116,17 @@ func TestRetriesLastWhilePathsArrive(t *testing.T) {
 		}
 	}
 }
+
+func TestRetryAnnouncesOnlyTriesThatFollow(t *testing.T) {
+	var told []string
+	left := pathsOf(1, "a")
+	c := &transfer{lacked: left, job: Job{Progress: func(line string) { told = append(told, line) }}}
+	c.h = scriptedHost{run: func(_ context.Context, s remote.Script) error {
+		_, err := fmt.Fprint(s.Output, pathLines(left))
+		return err
+	}}
+	err := c.retry(t.Context(), func() error { return &refusal{"first line\nsecond line"} }, func(error) bool { return true })
+	if want := slices.Repeat([]string{"trying again: first line"}, attempts-1); err == nil || !slices.Equal(told, want) {
+		t.Errorf("told %q, want %q; error %v", told, want, err)
+	}
+}

@@ -63,12 +63,7 @@ func (t *transfer) serve(ctx context.Context) error {
 			sent.FromCaches = max(0, sent.Missing-sent.FromHere)
 		}
 		return err
-	}, func(err error) bool {
-		if !remote.IsLost(err) {
-			t.job.Progress("trying again: " + err.Error())
-		}
-		return !remote.IsLost(err)
-	})
+	}, func(err error) bool { return !remote.IsLost(err) })
 	if err != nil && !remote.IsLost(err) && ctx.Err() == nil && overwhelmed.MatchString(err.Error()) {
 		t.overload = err
 		return whyNot{why: "the host's Nix ran out of resources (" + overwhelmed.FindString(err.Error()) + ")"}

@@ -27,8 +27,9 @@ func (t *transfer) retry(ctx context.Context, try func() error, mended func(erro
 		if t.fruitless == attempts && len(t.lacked) == 0 { // there is no progress to ask about
 			return err
 		}
+		isMended := mended != nil && mended(err)
 		switch {
-		case mended != nil && mended(err):
+		case isMended:
 		case !remote.IsLost(err):
 			return err
 		default:
@@ -42,6 +43,10 @@ func (t *transfer) retry(ctx context.Context, try func() error, mended func(erro
 		}
 		if t.fruitless == attempts {
 			return err
+		}
+		if isMended {
+			reason, _, _ := strings.Cut(err.Error(), "\n")
+			t.job.Progress("trying again: " + reason)
 		}
 	}
 }
