@@ -102,9 +102,9 @@ boots: ## starts machines in qemu with real boot loaders: which system starts, a
 	cd tests/boots && BOOTS=required $(GO) test -count=1 -parallel 2 -timeout 3h
 
 bench: bench-delta ## compares copies by deploy-ssh and by Nix over three links; takes an hour on an idle machine, and continues where it was stopped
-	$(GO) run ./tests/bench
-	$(GO) run ./tests/bench -paths 3000 -mib 600 -cases full
-	$(GO) run ./tests/bench -paths 1 -mib 500 -cases full -links loopback
+	$(GO) run ./tests/bench $(BENCH)
+	$(GO) run ./tests/bench -paths 3000 -mib 600 -cases full $(BENCH)
+	$(GO) run ./tests/bench -paths 1 -mib 500 -cases full -links loopback $(BENCH)
 
 bench-delta: deps ## compares --delta auto with always and never, on real packages; takes 15 minutes on an idle machine
 	$(GO) run ./tests/bench/delta $(DELTA)

@@ -132,6 +132,12 @@ func (b *bench) measure(ctx context.Context, name string, c copyCase, link strin
 	if err != nil {
 		return fmt.Errorf("the size of %s: %w", c.want, err)
 	}
+	// The first copy of a closure is slower, because a virtual machine has yet to get the memory for it.
+	if c.have == "" {
+		if err := trial.Transplant(ctx, b.rig, c.want); err != nil {
+			return err
+		}
+	}
 	for round := range b.rounds {
 		for i := range ways {
 			w := ways[(i+round)%len(ways)]
