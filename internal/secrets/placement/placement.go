@@ -209,12 +209,13 @@ func (s *Set) Settle(ctx context.Context, h Host, how Settling) (verdict.Renewed
 // Restore brings back the secrets as they were before [Set.Place], if the host runs the system that used them or, if next
 // is not empty, is about to switch to that one. Call Settle afterwards, for the units that have started since.
 func (s *Set) Restore(ctx context.Context, h Host, next string) error {
-	return s.run(ctx, h, remote.Script{Doing: "restoring the old secrets", Text: s.RestoreScript(h, next)})
+	text := s.script("restore.sh", shell.Vars{"secrets_folder": s.root + Folder, "next": next}, h)
+	return s.run(ctx, h, remote.Script{Doing: "restoring the old secrets", Text: text})
 }
 
 // RestoreScript is the script of [Set.Restore], for a host that goes back by itself. It has no digest.
 func (s *Set) RestoreScript(h Host, next string) string {
-	return s.script("restore.sh", shell.Vars{"secrets_folder": s.root + Folder, "next": next}, h)
+	return s.script("restore.sh", shell.Vars{"secrets_folder": s.root + Folder, "next": next, "by_timer": true}, h)
 }
 
 // Tidy removes the old secrets and, unless the host is back on its old system, those that are not declared any more.

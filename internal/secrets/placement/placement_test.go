@@ -194,6 +194,42 @@ func TestRestoreAfterAReboot(t *testing.T) {
 	h.sees(t, first, "unproven a, unproven b, open")
 }
 
+// The timer of a killed deploy can roll back when the next deploy has already placed its secrets.
+func TestRestoreByTimer(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		name                 string
+		activated, overtaken bool
+		want                 string
+	}{
+		{name: "before the activation", want: "changed a, unproven b, open"},
+		{name: "after the activation", activated: true, want: "changed a, unproven b, open"},
+		{name: "during the next deploy", activated: true, overtaken: true, want: "same a, same b, open"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			h := newHost(t)
+			good, killed := h.wants(map[string]string{"a": "1"}), h.wants(map[string]string{"a": "2", "b": "2"})
+			h.place(t, good)
+			if err := good.Tidy(t.Context(), h, false); err != nil {
+				t.Fatal(err)
+			}
+			h.place(t, killed)
+			last := killed
+			if tt.activated {
+				h.runs(t, "new")
+			}
+			if tt.overtaken {
+				last = h.wants(map[string]string{"a": "3", "b": "2"})
+				h.place(t, last)
+			}
+			if err := h.Run(t.Context(), remote.Script{Text: killed.RestoreScript(h, "/old")}); err != nil {
+				t.Fatal(err)
+			}
+			h.sees(t, last, tt.want)
+		})
+	}
+}
+
 // A secret without a proven text to go back to stays unproven through each failure, until a deploy ends well with it.
 func TestUnproven(t *testing.T) {
 	t.Parallel()

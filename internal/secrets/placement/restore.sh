@@ -4,14 +4,25 @@
 # uses: folder.sh outside.sh uses.sh host/probe/secrets.sh steps/command/turn.sh
 # input: root secrets_folder
 # input: next - the system that the host is about to switch to, or nothing
+# optional: by_timer - 1 for the rollback timer, which can outlive its deploy and its lock
 
 restore() {
     [ -e "$secrets_folder" ] || return 0
-    enter there && one_at_a_time && doubt_placed || return
+    enter there && one_at_a_time || return
+    if belongs_to_later_deploy; then return 0; fi
+    doubt_placed || return
     has_secrets_of_system || return 0
     [ -e ./.old/again ] || note_units_to_restart || return
     rm -f ./.late
     restore_inside && restore_outside && prune_unproven
+}
+
+# belongs_to_later_deploy: whether the change began on the system that the timer undoes. That deploy has yet to try its secrets.
+belongs_to_later_deploy() {
+    local running
+    [ "${by_timer:-0}" = 1 ] || return 1
+    running=$(readlink -f "$root/run/current-system")
+    [ "$running" != "$next" ] && [ "$(cat ./.old/system 2>/dev/null)" = "$running" ]
 }
 
 has_secrets_of_system() { [ -d ./.old/text ] && [ "$(cat ./.old/system)" = "${next:-$(readlink -f "$root/run/current-system")}" ]; }
