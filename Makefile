@@ -101,7 +101,7 @@ soak: deps ## 1,000 deploys over 20 hosts with faults at random moments: is ever
 boots: ## starts machines in qemu with real boot loaders: which system starts, and does a host recover from a bad trial boot? needs an idle machine
 	cd tests/boots && BOOTS=required $(GO) test -count=1 -parallel 2 -timeout 3h
 
-bench: bench-delta ## compares copies by deploy-ssh and by Nix over three links; takes an hour on an idle machine, and continues where it was stopped
+bench: bench-delta ## compares copies by deploy-ssh and by Nix over three links; takes over an hour on an idle machine, and continues where it was stopped
 	$(GO) run ./tests/bench $(BENCH)
 	$(GO) run ./tests/bench -paths 3000 -mib 600 -cases full $(BENCH)
 	$(GO) run ./tests/bench -paths 1 -mib 500 -cases full -links loopback $(BENCH)
