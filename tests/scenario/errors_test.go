@@ -140,6 +140,8 @@ const locksOut = `units."keys.service" = { wantedBy = [ "multi-user.target" ];
 // varying is what differs from run to run, with what the page has instead.
 var varying = [][2]string{
 	{`/nix/store/[0-9a-z]{32}`, "/nix/store/…"},
+	// Nix sorts a list of paths by their hashes, which change with any edit to the test systems.
+	{`'/nix/store/…[^']*'(, '/nix/store/…[^']*')+`, "'/nix/store/…', …"},
 	{`SHA256:[\w+/]{43}`, "SHA256:…"},
 	{`\d{8}T\d{6}-[0-9a-f]+`, "20260131T120000-1a2b3c4d"},
 	{`\d{4}-\d\d-\d\d \d\d:\d\d:\d\d`, "2026-01-31 12:00:00"},
