@@ -43,6 +43,7 @@ wait_for_login() {
             [ $((now + pause)) -lt $((ended + confirm)) ] || pause=1
             if login_is_overdue "$ended"; then return 0; fi
         fi
+        [ ! -L "$dir/decided" ] || return 0 # a login during the reading could not wake us
     done
 }
 
