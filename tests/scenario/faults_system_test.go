@@ -89,7 +89,9 @@ func TestFaultsThatHide(t *testing.T) {
 		}, want: verdict.Degraded, code: 4, reason: "late.service"},
 		{fault: "no room for the result", attribute: "slow", at: "takes its time: 2",
 			before: sh("rm -rf /run/deploy-ssh; mkdir -m 0700 /run/deploy-ssh; mount -t tmpfs -o size=256k,mode=0700 tmpfs /run/deploy-ssh"),
-			during: sh("head -c 1000000 /dev/zero >/run/deploy-ssh/fill 2>/dev/null; true"), after: sh("umount /run/deploy-ssh"),
+			during: sh("head -c 1000000 /dev/zero >/run/deploy-ssh/fill 2>/dev/null; true"),
+			// The rollback timer has its log open, and can outlive the deploy for a moment.
+			after: sh("await 'umount /run/deploy-ssh'"),
 			// The result has a page of its own; the boot entry's run has none to begin with.
 			want: verdict.Unfinalized, code: 1, reason: "No space left on device"},
 		{fault: "rebooted while the boot entry is made", attribute: "loader-slow", at: "^finished switching\\|^the following new units\\|^setting up", during: sh("await 'grep . /run/deploy-ssh/*-*/boot.log' && exec systemctl reboot --force"),
