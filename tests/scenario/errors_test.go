@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -140,8 +141,6 @@ const locksOut = `units."keys.service" = { wantedBy = [ "multi-user.target" ];
 // varying is what differs from run to run, with what the page has instead.
 var varying = [][2]string{
 	{`/nix/store/[0-9a-z]{32}`, "/nix/store/…"},
-	// Nix sorts a list of paths by their hashes, which change with any edit to the test systems.
-	{`'/nix/store/…[^']*'(, '/nix/store/…[^']*')+`, "'/nix/store/…', …"},
 	{`SHA256:[\w+/]{43}`, "SHA256:…"},
 	{`\d{8}T\d{6}-[0-9a-f]+`, "20260131T120000-1a2b3c4d"},
 	{`\d{4}-\d\d-\d\d \d\d:\d\d:\d\d`, "2026-01-31 12:00:00"},
@@ -155,11 +154,18 @@ var varying = [][2]string{
 	{`Temporary failure in name resolution`, "Name or service not known"},
 }
 
+// pathList matches a list of store paths. Nix sorts it by their hashes, which change with any edit to the test systems.
+var pathList = regexp.MustCompile(`'/nix/store/…[^']*'(, '/nix/store/…[^']*')+`)
+
 func steady(text string) string {
 	for _, v := range varying {
 		text = regexp.MustCompile(v[0]).ReplaceAllString(text, v[1])
 	}
-	return text
+	return pathList.ReplaceAllStringFunc(text, func(list string) string {
+		paths := strings.Split(list, ", ")
+		slices.Sort(paths)
+		return strings.Join(paths, ", ")
+	})
 }
 
 // docs/errors.md shows what the program really says.
