@@ -15,10 +15,13 @@ while :; do
 
     if [ -n "${refuge:-}" ] && [ "$progressed" = no ] && leads_to /run/current-system "$refuge"; then
         note_way_in "${login_user:-root}" "$toplevel" 9>&- &
+    elif [ -n "${refuge:-}" ] && [ "$progressed" = no ]; then
+        note_route 9>&- &
     fi
     note_sockets 9>&- &
     note_clock "$unit_started" 9>&- &
     baseline || exit 77
+    [ "$progressed" = yes ] || failing >"$dir/before.failing" # for revived.sh
     [ ! -e /nix/var/deploy-ssh-rescue ] || rm -f /nix/var/deploy-ssh-rescue
     ln -sfn $$ "$dir/test.began" & # from now on, the rollback timer has something to undo
     record_deploy test

@@ -35,10 +35,13 @@ unmount_new_mounts() {
         while IFS= read -r mount_point; do timeout 120 systemctl stop -- "$mount_point"; done
 }
 
-# earlier_services: prints the services of the old system that ran before the switch, without jobs that end by themselves, such as a backup.
+# earlier_services: prints the lasting services that ran before the switch.
 # No target starts all of them again: the one that sets an interface's addresses is wanted only by its device.
-earlier_services() {
-    sed 's/^[^:]*://' "$dir/services" | while read -r unit; do
+earlier_services() { lasting_services <"$dir/services"; }
+
+# lasting_services: reads the links of running units, and prints the services of the old system, without jobs such as a backup.
+lasting_services() {
+    sed 's/^[^:]*://' | while read -r unit; do
         case $unit in user@* | user-runtime-dir@* | sshd@*) continue ;; esac # these belong to a login
         case $(definition "$toplevel" "$unit") in
         '' | *RefuseManualStart=[ty]* | *StandardInput=socket*) ;;

@@ -14,17 +14,20 @@
 
 # read_iptables FILE: reads only built-in chains, because the others belong to the firewall or to a tool such as fail2ban.
 # A login through a tunnel also needs UDP packets, whose link, port and local address we don't know.
+# A rule doesn't match if it selects peers in a way that we can't evaluate, such as by a set or a country. Other unknown conditions do.
 read_iptables() {
     # shellcheck disable=SC2016 # awk's variables
     awk_with_login '
-        function may_match(incoming,    i, option, value, matches) {
+        function may_match(incoming,    i, option, value, matches, far) {
+            far = incoming ? "^--(src|source)-" : "^--(dst|destination)-"
             for (i = 3; i < NF; i++) {
                 option = $i
                 value = $(i + 1)
-                if (option == (incoming ? "-s" : "-d")) matches = in_network(peer, value)
-                else if (option == "--match-set" || option ~ /^--(rcheck|update)$/) matches = 0
+                if (option == (incoming ? "-s" : "-d") || option ~ (far "range$") || option ~ /^--ct(origsrc|repldst)$/) matches = in_network(peer, value)
+                else if (option ~ (far "type$")) matches = value ~ /UNICAST/
+                else if (option ~ far || option ~ /^--(match-set|mac-source|rcheck|update)$/) return 0
                 else if (option ~ /^--[ug]id-owner$/) matches = value == 0
-                else if (option ~ /^-[sd]$/) matches = unsure ? in_any(own, value) : in_network(address, value)
+                else if (option ~ /^-([sd]|-(src|dst)-range)$/) matches = unsure ? in_any(own, value) : in_network(address, value)
                 else if (unsure && (option ~ /^-[io]$/ || / -p udp /)) continue
                 else if (option ~ /^-[io]$/) matches = sub(/\+$/, "", value) ? index(link, value) == 1 : link == value
                 else if (option == "-p" && value != "ipv6-icmp") matches = value == "tcp"
@@ -55,10 +58,17 @@ read_iptables() {
 }
 
 # read_nft FILE: NixOS replaces its own tables, and VPNs and banning tools have theirs, with any name. So a rule blocks only if it
-# names our port, and no source to ban. Chains in capitals are those of iptables.
+# names our port, and no source to ban or other address family. Chains in capitals are those of iptables.
 read_nft() {
     # shellcheck disable=SC2016 # awk's variables
     awk_with_login '
+        function spares_us(    item, i) {
+            if (/@|addr [^!]|ether [sd]addr/) return 1
+            if (peer != "" && (table " " $0) ~ (index(peer, ":") ? "(^| )(ip|nfproto ipv4) " : "(^| )(ip6|nfproto ipv6) ")) return 1
+            if (!match($0, index($0, "dport") ? "saddr != [^ ]+" : "daddr != [^ ]+")) return 0
+            for (i = split(substr($0, RSTART + 9, RLENGTH - 9), item, ","); i > 0; i--) if (in_network(peer, item[i])) return 1
+            return 0
+        }
         BEGIN { OFS = "\t" }
         $1 == "table" { table = $2 " " $3 }
         $1 == "chain" { name = $2 }
@@ -77,7 +87,7 @@ read_nft() {
             sub(/ comment ".*/, "")
             gsub(/, /, ",")
             gsub(/[{] | [}]/, "")
-            ours = match($0, /tcp [sd]port [-0-9,]+/) && has_port(substr($0, RSTART + 10, RLENGTH - 10)) && !/@|addr [^!]/
+            ours = match($0, /tcp [sd]port [-0-9,]+/) && has_port(substr($0, RSTART + 10, RLENGTH - 10)) && !spares_us()
             if (/(accept|return)$/) kind = "accept"
             else kind = ours && / (drop|reject( with .*)?)$/ ? "block" : "other"
             print chain, kind, rule, "delete rule " chain " handle " handle
@@ -98,7 +108,7 @@ new_tunnels() {
 # added_blocks iptables|ip6tables|nft: prints CHAIN, RULE and UNDO for each rule to remove. A rule stays if it may replace one that
 # was lost, even in another chain, if it is the kill switch of a new tunnel, or if it hides an added rule that accepts what was filtered before.
 added_blocks() {
-    rules_can_be_compared "$1" || return 0
+    rules_can_be_compared "$1" && may_filter_login "$1" || return 0
     read_filter "$1" before >"$dir/earlier-rules" || return 0
     read_filter "$1" after | EARLIER=$dir/earlier-rules awk -F '\t' -v tunnels="$(new_tunnels)" -v port="$had_port" '
         function direction(chain) { return chain ~ /^nat / ? "nat" : toupper(chain) ~ /OUTPUT|POSTROUTING/ ? "out" : "in" }

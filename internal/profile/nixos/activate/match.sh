@@ -7,6 +7,15 @@
 # is_tunnel LINK: a tunnel can have any name, but then it has no hardware address.
 is_tunnel() { [ "$1" != lo ] && { ! is_uplink "$1" || ip -o link show dev "$1" 2>/dev/null | grep -q link/none; }; }
 
+# may_filter_login iptables|ip6tables|nft: whether our login may use that address family. The packets of a tunnel can have either
+# one, and so can those of a proxy on the host.
+may_filter_login() {
+    local link
+    case $1,$had_peer in nft,* | *, | iptables,*.* | ip6tables,*:*) return 0 ;; esac
+    link=$(sed 's/.*dev //' "$dir/before.route")
+    [ "${link:-lo}" = lo ] || is_tunnel "$link"
+}
+
 # awk_with_login PROGRAM FILE...: the program gets the variables peer, address, port and link, which are empty if unknown, and tunnel.
 awk_with_login() {
     local program="$1" link tunnel=0
@@ -26,6 +35,7 @@ awk_with_login() {
             return all
         }
         function in_network(ip, network,    part, size) {
+            if (split(network, part, "-") == 2) return length(bits(ip)) == length(bits(part[1])) && bits(part[1]) <= bits(ip) && bits(ip) <= bits(part[2])
             size = split(network, part, "/") == 2 ? part[2] : 128
             return length(bits(ip)) == length(bits(part[1])) && substr(bits(ip), 1, size) == substr(bits(part[1]), 1, size)
         }

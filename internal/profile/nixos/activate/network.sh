@@ -17,6 +17,14 @@ failed_links() {
 
 has_lost_default_route() { [ -n "$had_route" ] && ! default_route "$had_route" >/dev/null; }
 
+has_lost_carrier() {
+    local uplink
+    for uplink in $had_uplinks; do
+        case $(ip -o link show dev "${uplink%%:*}" 2>/dev/null) in *NO-CARRIER*) return 0 ;; esac
+    done
+    return 1
+}
+
 # uplink_has_failed: whether more than a tunnel is down. A tunnel can have any name, but it has no Ethernet address, or is gone altogether.
 uplink_has_failed() {
     if has_lost_default_route || ! has_network; then return 0; fi
@@ -26,11 +34,9 @@ uplink_has_failed() {
 # restart_network: a switch restarts only changed units, so it doesn't bring back an address that another unit has removed. This leaves
 # a fault outside the host alone, and also a bridge that still exists, because making it again would detach its guests.
 restart_network() {
-    local links link services unit uplink
+    local links link services unit
     case $(network_fault) in '' | *gateway*) return 0 ;; esac
-    for uplink in $had_uplinks; do
-        case $(ip -o link show dev "${uplink%%:*}" 2>/dev/null) in *NO-CARRIER*) return 0 ;; esac
-    done
+    ! has_lost_carrier || return 0
     links=$(failed_links)
     services=$(earlier_services | while read -r unit; do
         case $unit in

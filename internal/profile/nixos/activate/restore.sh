@@ -7,14 +7,15 @@
 
 has_leftovers() { [ -n "$(added_blocks iptables; added_blocks ip6tables; added_blocks nft; diverting_rule; changed_files)" ]; }
 
-# login_comes SECONDS: asks the deployer for a new login; see reached.sh.
+# login_comes SECONDS WHY [once]: asks the deployer for a new login; see reached.sh. With "once", a refusal is final.
 login_comes() {
     local deadline
     rm -f "$dir/reached" "$dir/refused"
-    ln -sfn 'the switch back has left rules or permissions behind' "$dir/cut-off"
+    ln -sfn "$2" "$dir/cut-off"
     clock
     deadline=$((now + $1))
-    until [ -L "$dir/reached" ] || [ -L "$dir/refused" ] || [ "$now" -ge $deadline ]; do
+    until [ -L "$dir/reached" ] || [ "$now" -ge $deadline ]; do
+        if [ "${3:-}" = once ] && [ -L "$dir/refused" ]; then break; fi
         sleep 1
         clock
     done
@@ -22,22 +23,26 @@ login_comes() {
     [ -L "$dir/reached" ]
 }
 
-# The next three functions print a line for each change that they have made.
+# The next three functions print a line for each change that they have made, and for each rule that they could not remove.
 
 restore_filter() {
-    local chain rule undo tab
+    local chain rule undo tab outcome
     tab=$(printf '\t')
     added_blocks "$1" | while IFS=$tab read -r chain rule undo; do
-        change_filter "$1" "$chain" "$undo" >&2 || continue
+        if change_filter "$1" "$chain" "$undo" >&2; then outcome=undid; else outcome='could not undo'; fi
         case $chain in filter\ *) chain= ;; esac
-        printf '%s\n' "it undid the $1 rule $rule${chain:+ (in $chain)}"
+        printf '%s\n' "it $outcome the $1 rule $rule${chain:+ (in $chain)}"
     done
 }
 
 restore_routing() {
     local rule left=20
-    # shellcheck disable=SC2086 # ip reads a rule as it prints it
-    while [ $left -gt 0 ] && rule=$(diverting_rule) && ip_rule del priority $rule; do
+    while [ $left -gt 0 ] && rule=$(diverting_rule); do
+        # shellcheck disable=SC2086 # ip reads a rule as it prints it
+        if ! ip_rule del priority $rule; then
+            printf '%s\n' "it could not remove the routing rule $rule"
+            break
+        fi
         printf '%s\n' "it removed the routing rule $rule"
         left=$((left - 1))
     done
@@ -62,7 +67,7 @@ rests_on_old_system() { leads_to /run/current-system "$toplevel" && ! switching 
 restore_way_in() (
     PATH=$PATH:$undone/sw/bin # see note_way_in
     rests_on_old_system && has_leftovers || exit 0
-    if login_comes "$1"; then
+    if login_comes "$1" 'the switch back has left rules or permissions behind' once; then
         tell event 'it kept some changes to its packet filter, routing rules or SSH files, because a login worked'
     elif rests_on_old_system; then
         {

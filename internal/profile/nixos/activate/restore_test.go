@@ -47,6 +47,7 @@ func runRestoreCases(t *testing.T, standIns tools, call string, cases []restoreC
 var iptables = tools{"iptables-save": "echo '*filter'; cat /run/rules; [ ! -e /run/fails ]", "iptables-restore": "cat >>/run/restored"}
 
 const (
+	overIPv6 = "echo had_peer=2001:db8::a7 >>" + ourDir + "network"
 	firewall = "-A INPUT -j nixos-fw"
 	dropsSSH = "-A INPUT -p tcp -m tcp --dport 22 -j DROP"
 )
@@ -62,8 +63,13 @@ func TestWhichIptablesRulesAreUndone(t *testing.T) {
 		{name: "an earlier one, repeated by a reload", before: dropsSSH, after: dropsSSH + "; " + dropsSSH},
 		{name: "conditions that we meet", after: "-A INPUT ! -s 10.0.0.0/8 -i eth+ -j REJECT; -A OUTPUT -d 198.51.96.0/21 --sports 1,20:30 -j DROP",
 			want: "-D OUTPUT -d 198.51.96.0/21 --sports 1,20:30 -j DROP; -D INPUT ! -s 10.0.0.0/8 -i eth+ -j REJECT"},
-		{name: "IPv6", prepare: "echo had_peer=2001:db8::a7 >>" + ourDir + "network", want: "-D INPUT -s 2001:db8::/32 -j DROP",
-			after: "-A INPUT -s 2001:db8::/32 -j DROP; -A INPUT -s 2001:db8::a6/128 -j DROP; -A INPUT -s ::1/128 -j DROP"},
+		{name: "we came over IPv6", prepare: overIPv6, after: ":INPUT DROP; " + dropsSSH},
+		{name: "ranges", want: "-D INPUT --src-range 198.51.99.9-198.51.100.7 -j DROP", after: "-A INPUT --src-range 198.51.99.9-198.51.100.7 -j DROP; " +
+			"-A INPUT --src-range 198.51.100.8-198.51.100.99 -j DROP; -A OUTPUT ! --dst-range 198.51.100.7-198.51.100.9 -j DROP"},
+		{name: "sources that we can't evaluate", after: "-A INPUT -m mac --mac-source 02:00:00:00:00:01 -j DROP; -A INPUT -m geoip ! --source-country DE -j DROP; " +
+			"-A INPUT -m set ! --match-set admins src -j DROP; -A OUTPUT --dst-cc AQ -j DROP"},
+		{name: "other unknown conditions", after: "-A INPUT --ctstate NEW -j DROP; -A OUTPUT ! --dst-type LOCAL -j REJECT",
+			want: "-D OUTPUT ! --dst-type LOCAL -j REJECT; -D INPUT --ctstate NEW -j DROP"},
 		{name: "jumps", after: `-A INPUT -j f2b-sshd; -A INPUT -j ts-input; -A INPUT -j DROPS; -A INPUT -m comment --comment "no -j DROP here" -j DOCKER`},
 		{name: "bans", after: "-A f2b-sshd -s 198.51.100.7/32 -j REJECT; -A INPUT -s 198.51.100.6/32 -j DROP; -A INPUT -m set --match-set sshguard4 src -j DROP"},
 		{name: "other packets", after: ":FORWARD DROP; -A FORWARD -j DROP; -A INPUT --dport 222 -j DROP; -A INPUT -p udp -j DROP; -A INPUT -i eth1 -j DROP; " +
@@ -86,6 +92,24 @@ func TestWhichIptablesRulesAreUndone(t *testing.T) {
 	})
 }
 
+func TestWhichIp6tablesRulesAreUndone(t *testing.T) {
+	runRestoreCases(t, tools{"ip6tables-save": iptables["iptables-save"]}, "added_blocks ip6tables | cut -f 3", []restoreCase{
+		{name: "we came over IPv6", prepare: overIPv6, want: "-D INPUT -s 2001:db8::/32 -j DROP",
+			after: "-A INPUT -s 2001:db8::/32 -j DROP; -A INPUT -s 2001:db8::a6/128 -j DROP; -A INPUT -s ::1/128 -j DROP"},
+		{name: "over IPv4", after: ":INPUT DROP; " + dropsSSH},
+		{name: "through a tunnel", prepare: "echo wg0 >/run/link", after: ":INPUT DROP", want: "-P INPUT ACCEPT"},
+		{name: "through a proxy on the host", prepare: "echo lo >/run/link", after: ":INPUT DROP", want: "-P INPUT ACCEPT"},
+	})
+}
+
+func TestFailedRemovalsAreReported(t *testing.T) {
+	refusing := with(iptables, tools{"iptables-restore": "cat >/dev/null; exit 1"})
+	runRestoreCases(t, refusing, "restore_filter iptables; restore_routing", []restoreCase{
+		{name: "a filter", after: dropsSSH, want: "it could not undo the iptables rule " + dropsSSH},
+		{name: "a routing rule", change: "diverting_rule() { echo 9 blackhole; }; ip_rule() { false; }", want: "it could not remove the routing rule 9 blackhole"},
+	})
+}
+
 func TestWhichNftablesRulesAreUndone(t *testing.T) {
 	chain := func(rules ...string) string {
 		return "table inet t { # handle 1; chain c { # handle 1; type filter hook input priority 0; " + strings.Join(rules, " # handle 7; ") + " # handle 8; }; }"
@@ -93,6 +117,10 @@ func TestWhichNftablesRulesAreUndone(t *testing.T) {
 	runRestoreCases(t, tools{"nft": "cat /run/rules"}, "added_blocks nft | cut -f 3", []restoreCase{
 		{name: "our port", before: chain("jump allow"), after: chain(`tcp dport { 21-23, 80 } drop comment "x"`, "jump allow"), want: "delete rule inet t c handle 7"},
 		{name: "an earlier rule with a new handle", before: chain("tcp dport 22 drop"), after: chain("tcp dport 22 drop", "counter")},
+		{name: "the other family", after: chain("meta nfproto ipv6 tcp dport 22 drop", "ip6 saddr != ::1 tcp dport 22 drop")},
+		{name: "its table", after: strings.Replace(chain("tcp dport 22 drop"), "inet", "ip6", 1)},
+		{name: "all but some sources", want: "delete rule inet t c handle 8", after: chain("ip saddr != { 10.0.0.1, 198.51.100.0/24 } tcp dport 22 drop",
+			"ether saddr != 02:00:00:00:00:01 tcp dport 22 drop", "ip saddr != 10.0.0.0/8 tcp dport 22 drop")},
 		{name: "bans and kill switches", after: chain("tcp dport 22 ip saddr @addr-set-sshd reject", "ip saddr 10.0.0.1 tcp dport 22 drop", "tcp dport 222 drop", "counter reject")},
 	})
 }
@@ -128,6 +156,8 @@ func TestWhichFilesAreRestored(t *testing.T) {
 		{name: "a file becomes a link", change: decoy + "ln -sf /srv/x/authorized_keys " + keys, want: "600"},
 		{name: "its folder does", change: decoy + "rm -r /home/ann/.ssh; ln -s /srv/x /home/ann/.ssh", want: "600"},
 		{name: "a hard link", change: decoy + "ln -f /srv/x/authorized_keys " + keys, want: "600"},
+		{name: "the folders above its real place", prepare: "mkdir -m 755 /srv/p /srv/p/ann /srv/p/bob; mv /home/ann/.ssh /srv/p/ann; ln -s /srv/p/ann/.ssh /home/ann",
+			change: "chmod 775 /srv/p /srv/p/ann /srv/p/bob", want: "0755 of /srv/p; 0755 of /srv/p/ann; 644"},
 		{name: "it has always been a link", prepare: decoy + "ln -sf /srv/x/authorized_keys " + keys, change: "chmod 666 " + keys, want: "0600 of /srv/x/authorized_keys; 600"},
 	})
 }
@@ -146,12 +176,12 @@ func TestWhenTheWayInIsRestored(t *testing.T) {
 }
 
 func TestNotesDescribeTheRollbacksTarget(t *testing.T) {
-	const note = ourDir + "before.route"
+	const note, route = ourDir + "before.routing", ourDir + "before.route"
 	runCases(t, func(h *scripttest.Host, r Run) string {
 		r.Confirm = r.Interval
 		return asUnit(h, "test", runProgram(r).String())
 	}, []scriptCase{
-		{name: "it runs", actions: lines{"new test"}, after: files{note: ""}},
-		{name: "an unconfirmed system runs", before: files{currentSystem: "-> " + thirdSystem}, actions: lines{"new test"}, after: files{note: absent}},
+		{name: "it runs", actions: lines{"new test"}, after: files{note: "", route: ""}},
+		{name: "an unconfirmed system runs", before: files{currentSystem: "-> " + thirdSystem}, actions: lines{"new test"}, after: files{note: absent, route: ""}},
 	})
 }

@@ -1,7 +1,7 @@
 # The run "back": the rollback timer. Its unit starts before the switch, because what undoes the switch must not depend on it.
 # Its steps are at the end of this file.
 #
-# uses: lastresort.sh network.sh rescue.sh restore.sh rollback.sh stop.sh stuck.sh wayin.sh
+# uses: lastresort.sh network.sh rescue.sh restore.sh revived.sh rollback.sh stop.sh stuck.sh wayin.sh
 # uses: host/probe/clock.sh host/probe/health.sh host/probe/lock.sh host/probe/switchjobs.sh host/probe/systems.sh
 # uses: host/probe/units.sh
 # input: dir toplevel - the deploy's folder, and the OLD system
@@ -99,7 +99,10 @@ restore_way_in $((confirm / 4 + 4))
 rm -f "$dir/refused"
 if stays_cut_off $((confirm / 4)) && ! switching >/dev/null; then restart_network; fi
 
-# 8. If it stays cut off, reboot once, where that is safe.
+# 8. If it still keeps us out, stop the services that were down before the switch. One of them may have removed a route.
+if stop_revived_services $((confirm / 4 + 4)); then restart_network; fi
+
+# 9. If it stays cut off, reboot once, where that is safe.
 if stays_cut_off "$stuck_after"; then
     note_still_cut_off
     reboot_if_safe

@@ -45,7 +45,22 @@ list_login_files() {
     while read -r keyword file; do
         [ "$keyword" != HostKey ] || set -- "$@" "$file"
     done </etc/ssh/sshd_config
-    timeout 5 readlink -ze -- "$@" | xargs -0 stat -c '%u:%g %f %n'
+    timeout 5 readlink -e -- "$@" | stat_with_folders
+}
+
+# stat_with_folders: reads real paths. sshd also checks the folders above the real place of a file; see safe_path in its misc.c.
+stat_with_folders() {
+    local file
+    set --
+    while IFS= read -r file; do
+        while :; do
+            case $file in /*) ;; *) break ;; esac
+            case " $* " in *" $file "*) break ;; esac
+            set -- "$@" "$file"
+            file=${file%/*}
+        done
+    done
+    exec stat -c '%u:%g %f %n' -- "$@"
 }
 
 # note_way_in USER SYSTEM: SYSTEM is the new one, which has the firewall's programs if it is the first to enable that.
@@ -58,6 +73,12 @@ note_way_in() (
     login_route >"$dir/before.route"
     echo /sys/class/net/* >"$dir/before.devices"
     wait
+) 2>/dev/null
+
+# note_route: takes the only one of these notes that also applies to a rollback to another system than the running one.
+note_route() (
+    load_network
+    login_route >"$dir/before.route"
 ) 2>/dev/null
 
 # rules_can_be_compared KIND: writes the present rules beside the noted ones, and succeeds if both lists are whole.
