@@ -197,7 +197,14 @@ func Names() (names []string) {
 
 // Differs reports whether anything changes that a rule looks at. Otherwise the host need not be asked.
 func (c *Change) Differs() bool {
-	if !maps.Equal(c.Old.Files, c.New.Files) || c.NeedsNewInitrd() || len(c.wipedState()) > 0 {
+	// Many systems get a new label with each commit, and only an older one matters.
+	before, after := maps.Clone(c.Old.Files), maps.Clone(c.New.Files)
+	delete(before, version)
+	delete(after, version)
+	if !maps.Equal(before, after) || downgrades(c) != nil {
+		return true
+	}
+	if c.NeedsNewInitrd() || len(c.wipedState()) > 0 {
 		return true
 	}
 	if maps.Equal(c.Old.Units, c.New.Units) && maps.Equal(c.Old.Links, c.New.Links) {

@@ -264,6 +264,9 @@ func TestOtherWaysToTheHost(t *testing.T) {
 }
 
 func TestAnOrdinaryEditAsksNothing(t *testing.T) {
+	if changed(replace(version, "0610", "0701")).Differs() {
+		t.Error("a newer label alone asks the host")
+	}
 	if changed(unit("app.service", "StateDirectory=app", "multi-user.target")).Differs() {
 		t.Error("a new service makes us ask the host")
 	}
