@@ -7,11 +7,19 @@
 # input: hold_reboot - how many seconds a reboot may take
 # input: hold_ends - 1 if the deploy ends with a good boot entry
 
-# lock_hold: keeps others from the file until the subshell ends. Without the lock, as on a full /run, it goes on.
-lock_hold() {
+# with_hold_locked COMMAND...: keeps others from the file during the command. Without the lock, as on a full /run, it goes on.
+with_hold_locked() {
+    local now held_by held_boot held_until held_reboot held_who
     [ -d /run/deploy-ssh ] || (umask 077 && mkdir -p /run/deploy-ssh) 2>/dev/null
-    command exec 8>>/run/deploy-ssh/holding && flock -w 30 8 8>&8
-} 2>/dev/null
+    if true 2>/dev/null >>/run/deploy-ssh/holding; then
+        {
+            flock -w 30 8 8>&8 2>/dev/null || :
+            "$@"
+        } 8>>/run/deploy-ssh/holding
+    else
+        "$@"
+    fi
+}
 
 # write_hold SECONDS REBOOT: the hold lasts so long from now; with 0 it is over. The line goes over the old one, which needs no
 # room. A host that can't note the hold gets its deploy all the same, because that may be its repair.
@@ -19,7 +27,7 @@ write_hold() {
     local this_boot
     clock
     read -r this_boot </proc/sys/kernel/random/boot_id
-    umask 022 # a status needs no root
+    [ -e "$hold_file" ] || (umask 022 && true >>"$hold_file") || : # a status needs no root
     printf '%s %s %s %s %s\n' "$hold_id" "$this_boot" $(($1 > 0 ? now + $1 : 0)) "$2" "$hold_who" 1<>"$hold_file" || :
 } 2>/dev/null
 
@@ -31,35 +39,41 @@ may_take_hold() {
 
 # hold [REBOOT]: takes or renews the hold. Fails with status 75 if another deploy has come since this one's probe. Call it
 # under the lock with which the script writes.
-hold() (
-    lock_hold
+hold() { with_hold_locked take_hold "${1:-0}"; }
+
+take_hold() {
     if ! may_take_hold; then
         echo 'another deploy has taken the host' >&2
-        exit 75
+        return 75
     fi
-    write_hold $((hold_lease + ${1:-0})) "${1:-0}"
-)
+    write_hold $((hold_lease + $1)) "$1"
+}
 
 hold_through_reboot() { hold "$hold_reboot"; }
 
 # renew_hold [SECONDS]: renews a hold that this deploy still has, with so many seconds more. One that waits for its reboot stays.
-renew_hold() (
-    read_hold || exit 0 # as in an initrd
-    lock_hold
+renew_hold() {
+    [ -f "$hold_file" ] || return 0 # as in an initrd
+    with_hold_locked extend_own_hold "${1:-0}"
+}
+
+extend_own_hold() {
+    local this_boot
     read -r this_boot </proc/sys/kernel/random/boot_id
-    read_hold && [ "$held_by" = "$hold_id" ] && [ "$held_until" != 0 ] || exit 0
-    if [ "$held_reboot" = 0 ] || [ "$held_boot" != "$this_boot" ]; then write_hold $((hold_lease + ${1:-0})) 0; fi
-)
+    read_hold && [ "$held_by" = "$hold_id" ] && [ "$held_until" != 0 ] || return 0
+    if [ "$held_reboot" = 0 ] || [ "$held_boot" != "$this_boot" ]; then write_hold $((hold_lease + $1)) 0; fi
+}
 
 # keep_hold: renews it until the unit ends in which this is called. No wait waits for that.
 keep_hold() (
     while sleep $((hold_lease / 4)); do renew_hold 0; done </dev/null >/dev/null 2>&1 9>&- &
 )
 
-release_hold() (
-    lock_hold
+release_hold() { with_hold_locked end_own_hold; }
+
+end_own_hold() {
     if read_hold && [ "$held_by" = "$hold_id" ]; then write_hold 0 0; fi
-)
+}
 
 # end_hold: follows a good boot entry.
 end_hold() { [ "$hold_ends" = 0 ] || release_hold; }

@@ -4,34 +4,35 @@
 # uses: root.sh say.sh installer.sh
 # input: in_profile - the system in the profile
 # global: system_of - an awk function
+# global: loader_places - set by find_loaders
 # global: loader_answer - set by read_loader
 # global: efi_value - set by efi_variable
 
 # boot_entry: prints "loader NAME" and "boot-entry TOPLEVEL", or nothing where we can't judge that. "boot-once yes" says that this
 # entry was chosen for the next boot only.
 boot_entry() {
-    local places proof doubt reader folder entries
-    places=$(present_loaders)
-    [ -n "$places" ] || return 0
+    local proof='' doubt='' reader folder entries
+    find_loaders
+    [ -n "$loader_places" ] || return 0
     # With mirrors the firmware may start any, so one that leads elsewhere decides.
-    printf '%s\n' "$places" | {
-        proof='' doubt=''
-        while IFS='|' read -r reader folder entries; do
-            read_loader "$reader" "$root$folder" "$root$entries"
-            if [ -z "$loader_answer" ]; then doubt=1
-            elif leads_to_profile; then proof=$loader_answer
-            else proof=$loader_answer doubt='' && break
-            fi
-        done
-        [ -n "$doubt" ] || printf '%s\n' "$proof"
-    }
+    while IFS='|' read -r reader folder entries; do
+        read_loader "$reader" "$root$folder" "$root$entries"
+        if [ -z "$loader_answer" ]; then doubt=1
+        elif leads_to_profile; then proof=$loader_answer
+        else proof=$loader_answer doubt='' && break
+        fi
+    done <<END
+$loader_places
+END
+    [ -n "$doubt" ] || printf '%s\n' "$proof"
 }
 
-# present_loaders: prints where this host has its boot loader, in the form of installed_loaders.
-present_loaders() {
-    local places esp
-    places=$(installed_loaders "$in_profile")
-    [ -z "$places" ] || { printf '%s\n' "$places" && return; }
+# find_loaders: sets $loader_places to where this host has its boot loader, in the form of installed_loaders.
+find_loaders() {
+    local esp
+    read_installer "$in_profile"
+    loader_places=$installer_facts
+    [ -z "$loader_places" ] || return 0
     # An installer that we don't know may still write the usual files. Those that start its system are no leftovers.
     for esp in /boot /efi /boot/efi; do
         proves systemd_boot $esp /boot && return
@@ -40,7 +41,7 @@ present_loaders() {
     proves grub /boot || proves extlinux /boot || proves init_script /sbin || :
 }
 
-proves() { read_loader "$1" "$root$2" "$root${3:-}" && leads_to_profile && echo "$1|$2|${3:-}"; }
+proves() { read_loader "$1" "$root$2" "$root${3:-}" && leads_to_profile && loader_places="$1|$2|${3:-}"; }
 
 # read_loader READER FOLDER ENTRIES: sets loader_answer to what one of the functions below says of the loader's file in FOLDER.
 read_loader() {
@@ -54,6 +55,19 @@ read_loader() {
     esac
     loader_answer=
     [ ! -r "$file" ] || loader_answer=$("$1" "$file" "$3")
+    case $loader_answer in *"${newline}program "*) loader_answer=$(printf '%s\n' "$loader_answer" | follow_program) ;; esac
+}
+
+# follow_program: replaces the fact "program FILE" in its input by the system whose command line is built into that EFI program.
+follow_program() {
+    local fact found
+    while read -r fact found; do
+        if [ "$fact" = program ]; then
+            LC_ALL=C tr -c '[:graph:]' '\n' <"$found" | sed -n '/^init=\(.*\)\/init$/{s//boot-entry \1/p;q;}'
+        else
+            say "$fact" "$found"
+        fi
+    done
 }
 
 leads_to_profile() {
@@ -84,7 +98,7 @@ efi_variable() {
 # that starts an EFI program leads to the system whose command line is built into it, as Xen's has it
 # (xen-boot-builder.sh).
 systemd_boot() {
-    local esp xbootldr once preferred default saved fact found
+    local esp xbootldr once preferred default saved
     esp=${1%/loader/loader.conf} xbootldr=$2
     set -- "$1" "$esp"/loader/entries/*.conf "$esp"/EFI/Linux/*.efi
     if [ "$esp" != "$xbootldr" ]; then
@@ -193,13 +207,7 @@ systemd_boot() {
         else if (program[chosen] != "") print "program " program[chosen]
         if (once) print "boot-once yes"
         if (passed != "") print "boot-spent " passed
-    }' "$@" | while read -r fact found; do
-        if [ "$fact" = program ]; then
-            LC_ALL=C tr -c '[:graph:]' '\n' <"$found" | sed -n '/^init=\(.*\)\/init$/{s//boot-entry \1/p;q;}'
-        else
-            say "$fact" "$found"
-        fi
-    done
+    }' "$@"
 }
 
 # grub GRUB.CFG: the default is a number or a title, with ">" between submenus and their entries. When

@@ -24,24 +24,43 @@ boot_entries() {
 
 # sizes_of FORMAT FILE...: prints stat's format for those of the files that exist.
 sizes_of() {
-    local format="$1" found file
+    local format="$1" file
     shift
-    found=$(for file; do [ ! -f "$file" ] || printf '%s\n' "$file"; done)
-    [ -z "$found" ] || printf '%s\n' "$found" | with_lines stat -c "$format"
+    for file; do
+        shift
+        [ ! -f "$file" ] || set -- "$@" "$file"
+    done
+    [ $# = 0 ] || stat -c "$format" "$@"
 }
 
 # boot_partition FOLDER: prints its room, files and entries. The installer runs as root, who can also use the blocks that ext4 reserves.
 boot_partition() (
     cd "$1" && [ -r . ] || exit 0
-    sharing=$(df -P . /nix/store | awk '{ device[NR] = $1 " " $2 } END { print device[2] == device[3] ? "shared" : "own" }')
+    { read -r _; read -r device size _; read -r store_device store_size _; } <<END
+$(df -P . /nix/store)
+END
+    if [ "$device $size" = "$store_device $store_size" ]; then sharing=shared; else sharing=own; fi
     room=$(stat -f -c '%S %f' .) || exit
     printf 'partition %s %s %s\n' "$1" "$room" "$sharing"
     sizes_of 'file %s %n' EFI/nixos/* kernels/* nixos/* loader/loader.tmp grub/grub.cfg.tmp extlinux/extlinux.conf.tmp* &&
         sizes_of 'staged %s' deploy-ssh-trial/* grub/deploy-ssh-trial/* && boot_entries
 )
 
+# boot_partitions: reads lines of READER|FOLDER|ENTRIES, and describes each of their folders once.
+boot_partitions() {
+    local reader esp entries folder seen='||'
+    while IFS='|' read -r reader esp entries; do
+        case $reader in *init_script) continue ;; esac
+        for folder in "$entries" "$esp"; do
+            case $seen in *"|$folder|"*) continue ;; esac
+            seen="$seen$folder|"
+            boot_partition "$folder" || return
+        done
+    done
+}
+
 describe_boot() {
-    local profiles=/nix/var/nix/profiles default installers link folder
+    local profiles=/nix/var/nix/profiles default installers link
     default=${rest_of_host#*"${newline}boot-entry "} default=${default%%"$newline"*}
     installers=$(
         [ ! -d "$1" ] || boot_installer "$1"
@@ -55,10 +74,14 @@ describe_boot() {
         case $link in "$profiles"/*) [ ! -L "$link" ] || can_boot "$link" || printf 'generation %s -\n' "${link#"$profiles"/}" ;; esac
     done
     [ ! -L $profiles/system ] || printf 'current %s\n' "$(readlink $profiles/system)"
-    { present_loaders && printf '%s\n' "$installers" '|/boot|'; } |
-        awk -F '|' '$1 !~ /init_script$/ { for (i = NF; i > 1; i--) if ($i != "" && !seen[$i]++) print $i }' | {
-        while IFS= read -r folder; do boot_partition "$folder" || exit; done
-    } && echo complete
+    # $installers already has the places of an installer that we know.
+    loader_places=
+    case $installers in *"installer $in_profile place "*) ;; *) find_loaders ;; esac
+    boot_partitions <<END && echo complete
+$loader_places
+$installers
+|/boot|
+END
 }
 
 # boot_layout TOPLEVEL: prints the layout on the way to a system. A very long one is cut off, so that the probe stays within its limits.

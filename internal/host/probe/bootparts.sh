@@ -11,7 +11,7 @@ changed_parts() {
     [ $# -gt 0 ] || set -- kernel initrd kernel-modules kernel-params
     for part; do
         if [ "$part" = kernel-params ]; then
-            [ "$(params "$one_system")" != "$(params "$other_system")" ] || continue
+            ! same_params "$one_system" "$other_system" || continue
         else
             [ -e "$one_system/$part" ] || [ -e "$other_system/$part" ] || continue
             ! leads_to "$one_system/$part" "$other_system/$part" || continue

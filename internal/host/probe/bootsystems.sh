@@ -1,9 +1,15 @@
 # These functions describe systems for package bootmenu. They run wherever a system is: on a host, on a build host and on the
 # deployer, which may be a Mac. They run nothing from a system, and read no file outside the store.
-# uses: installer.sh
+# uses: installer.sh say.sh
 
-# with_lines COMMAND...: runs a command with the lines of its input as further arguments.
-with_lines() { tr '\n' '\0' | xargs -0 "$@"; }
+# exec_with_lines TEXT COMMAND...: becomes a command, with the lines of a text as further arguments.
+exec_with_lines() {
+    local text="$1" IFS="$newline"
+    shift
+    set -f
+    # shellcheck disable=SC2086 # one argument for each line
+    exec "$@" $text
+}
 
 can_boot() { [ -f "$1/nixos-version" ] && [ -f "$1/kernel" ] && [ -f "$1/initrd" ]; }
 
@@ -11,9 +17,12 @@ can_boot() { [ -f "$1/nixos-version" ] && [ -f "$1/kernel" ] && [ -f "$1/initrd"
 boot_installer() {
     local setting its_value
     echo "installer $1 read"
-    installed_loaders "$1" settings | while read -r setting its_value; do
+    read_installer "$1" settings
+    while read -r setting its_value; do
         case $setting in place | limit | rewrites-initrds) printf 'installer %s %s %s\n' "$1" "$setting" "$its_value" ;; esac
-    done
+    done <<END
+$installer_facts
+END
 }
 
 # list_parts LINK...: prints four paths for each system and specialisation that can boot.
@@ -33,14 +42,14 @@ list_parts() {
 # boot_systems STORE ON_HOST LINK...: prints the kernel, initrd and secrets of the systems behind the links, and of their
 # specialisations. Unless ON_HOST is empty, it also looks for missing secrets. A host can have hundreds of generations, so the number of
 # processes doesn't depend on them. nixos-version leads to the toplevel even through deploy-rs's wrapper.
-boot_systems() (
-    store=$1 on_host=$2
+boot_systems() {
+    local store="$1" on_host="$2" parts targets images sizes
     shift 2
     parts=$(list_parts "$@")
-    [ -n "$parts" ] || exit 0
-    targets=$(printf '%s\n' "$parts" | with_lines readlink -f) || exit
-    images=$(printf '%s\n' "$targets" | STORE=$store awk 'index($0, ENVIRON["STORE"] "/") != 1 { exit 1 } NR % 4 > 1 && !seen[$0]++') || exit
-    sizes=$(printf '%s\n' "$images" | with_lines wc -c) || exit
+    [ -n "$parts" ] || return 0
+    targets=$(exec_with_lines "$parts" readlink -f) || return
+    images=$(printf '%s\n' "$targets" | STORE=$store awk 'index($0, ENVIRON["STORE"] "/") != 1 { exit 1 } NR % 4 > 1 && !seen[$0]++') || return
+    sizes=$(exec_with_lines "$images" wc -c) || return
     # jq has indented boot.json, in which each specialisation repeats the key further in.
     # The appender copies each secret with "cp -a"; see nixos/modules/system/boot/stage-1.nix.
     printf '%s\n' "$sizes" - "$targets" - "$parts" | ON_HOST=$on_host STORE=$store LC_ALL=C awk "$in_store"'
@@ -79,4 +88,4 @@ boot_systems() (
             if (sub(/^\/nix\/var\/nix\/profiles\//, "", link)) print "generation", link, toplevel
         } else if (!paired[base, toplevel]++) print "specialisation", base, toplevel
     }'
-)
+}

@@ -1,6 +1,7 @@
 # Reports the runs that deploys have started on this host since its boot.
 # uses: say.sh origin.sh
 # optional: own_run - FOLDER/NAME of the run that asks
+# global: decision - set by read_decision
 
 # unit_runs UNIT: whether systemd says so. Its link to a running unit saves a process.
 unit_runs() {
@@ -8,9 +9,20 @@ unit_runs() {
     case $(timeout 10 systemctl -P ActiveState show "$1" 2>/dev/null) in active | activating | deactivating) ;; *) return 1 ;; esac
 }
 
+# read_decision FOLDER: sets $decision to that of a deploy's rollback timer: confirmed, back, or nothing yet. See stop_timer.
+read_decision() {
+    if [ -e "$1/decided" ] && [ -e "$1/confirmed" ]; then
+        decision=confirmed
+    elif [ -L "$1/decided" ]; then
+        decision=$(readlink "$1/decided")
+    else
+        decision=
+    fi
+}
+
 # say_run FOLDER NAME: prints "run ID NAME STATE EXIT-STATUS TOPLEVEL".
 say_run() {
-    local folder="$1" name="$2" id="${1##*/}" state status='' key value decision='' system=''
+    local folder="$1" name="$2" id="${1##*/}" state status='' key value system=''
     if [ -e "$folder/$name.result" ]; then
         state=ended
         while read -r key value; do
@@ -23,7 +35,7 @@ say_run() {
     fi
     if [ "$name" = back ]; then
         # The rollback timer does nothing before the decision.
-        [ ! -L "$folder/decided" ] || decision=$(readlink "$folder/decided")
+        read_decision "$folder"
         case $decision in
         confirmed) state=confirmed status='' ;;
         '') if [ "$state" = running ]; then state=waiting; else state='cut' status=''; fi ;;

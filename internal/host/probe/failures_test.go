@@ -69,7 +69,7 @@ func TestCrashLoops(t *testing.T) {
 		{name: "a worker", prepare: withJournal(journalOf("start 2 again 2 again"), "a.service")},
 		{name: "a daemon that keeps exiting", prepare: withJournal(journalOf("1700 again 2 again 2 again"), "a.service"), want: "restarting a.service"},
 		{name: "not in the journal", files: tree{invocation + "a.service": "-> id"}, prepare: withJournal(""), call: "touch -h -d tomorrow " + invocation + "*; restarts", want: "restarting a.service"},
-		{name: "its lives", prepare: monotonic("start 9 end start 2 fail restart 1 start 3 again"), call: "past_lives", want: "a.service run4 2000 3000"},
+		{name: "its lives", prepare: monotonic("start 9 end start 2 fail restart 1 start 3 again"), call: `read_lives; echo "$lives"`, want: "a.service run4 2000 3000"},
 	})
 }
 
@@ -122,7 +122,7 @@ func TestServicesOfUsers(t *testing.T) {
 	check(t, "users.sh", example{
 		files: tree{"/var/lib/systemd/linger/ann": "", "/var/lib/systemd/linger/bob": "", invocation + "user@1001.service": "-> id", link: ""},
 		prepare: func(h *machine) {
-			h.Answer("getent", "passwd -- ann", "echo ann:x:1001:100:", "passwd -- bob", "echo bob:x:1002:100:")
+			h.Answer("getent", "passwd -- ann bob", scripttest.Print("ann:x:1001:100:", "bob:x:1002:100:"))
 			h.Answer("setpriv", "--reuid 1001 --regid 100 --clear-groups -- env -i *",
 				scripttest.Print("Id=a\nResult=success\nNRestarts=0\n", "Id=b\nResult=signal\n", "Id=c\nResult=success\nNRestarts=1"))
 		},

@@ -1,6 +1,7 @@
 # Reads the settings of a system's boot loader installer.
 # uses: root.sh
 # global: in_store - an awk function
+# global: installer_facts - set by read_installer
 
 # in_store is an awk function that says whether a path leads to a file below $STORE. A system that nobody trusts yet can name any
 # file or device.
@@ -19,7 +20,18 @@ in_store='function in_store(path) {
 # into which the loader's module has put the folders; see nixos/modules/system/boot/loader. The Perl form of
 # switch-to-configuration has the installer in the line after EOFBOOTLOADER. Nothing here runs any of them.
 installed_loaders() {
-    SETTINGS=${2:-} ROOT=$root STORE=$root${1%/*} SWITCH=$1/bin/switch-to-configuration LC_ALL=C awk "$in_store"'
+    read_installer "$@"
+    [ -z "$installer_facts" ] || printf '%s\n' "$installer_facts"
+}
+
+# read_installer TOPLEVEL [settings]: sets $installer_facts to what installed_loaders prints.
+read_installer() {
+    installer_facts=$(SETTINGS=${2:-} ROOT=$root STORE=$root${1%/*} SWITCH=$1/bin/switch-to-configuration LC_ALL=C \
+        exec awk "$in_store$follow_installer" 2>/dev/null)
+}
+
+# follow_installer is an awk program for read_installer.
+follow_installer='
     function quoted(text) { sub(/^[^"]*"/, "", text); sub(/".*/, "", text); return text }
     function place(reader, folder, entries) { if (folder ~ /^\//) print (ENVIRON["SETTINGS"] ? "place " : "") reader "|" folder "|" entries }
     function setting(name, value) { if (value != "" && ENVIRON["SETTINGS"]) print name, value }
@@ -67,5 +79,4 @@ installed_loaders() {
                 before = line
             }
         }
-    }' 2>/dev/null
-}
+    }'

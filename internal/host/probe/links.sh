@@ -12,7 +12,7 @@ say_targets() {
         set -- "$@" "${pair#*=}"
     done
     # readlink prints no line for a link that has just gone, and the others would get wrong names.
-    [ $# -gt 0 ] && targets=$(readlink -f "$@") || return 1
+    [ $# -gt 0 ] && targets=$(exec readlink -f "$@") || return 1
     # shellcheck disable=SC2086 # a list of names
     set -- $names
     while IFS= read -r target; do

@@ -1,5 +1,6 @@
 # Finds out who holds the lock of switch-to-configuration.
 # global: lock
+# global: lock_pid - set by lock_is_held
 
 lock=/run/nixos/switch-to-configuration.lock
 
@@ -18,32 +19,37 @@ lock_file() {
     printf '%02x:%02x:%d' $((dev >> 8 & 0xfff)) $((dev & 0xff | dev >> 12 & 0xfff00)) "${file#* }"
 }
 
-# lock_holder: prints who holds the lock, as 'pid N ("command"), since TIME'. Fails when nobody
-# does. It reads /proc/locks instead of trying the lock, because a try could get in the way of a
-# switch that starts at the same moment. Old versions of switch-to-configuration wait for the
-# lock without a message, so scripts call this first.
-lock_holder() {
-    local file='' kind pid where command
-    [ -e "$lock" ] || return 1
-    while read -r _ kind _ _ pid where _; do
-        [ "$kind" = FLOCK ] || continue
-        [ -n "$file" ] || file=$(lock_file)
-        [ "$where" = "$file" ] || continue
-        if command=$(command_of "$pid"); then
-            printf 'pid %s (%s), since %s\n' "$pid" "$command" "$(stat -c %y "/proc/$pid" | cut -d. -f1)"
-            return 0
-        fi
-        lock_heir || printf 'a process that has ended (pid %s)\n' "$pid"
-        return 0
-    done </proc/locks
-    return 1
+# lock_is_held: whether a process holds the lock, whose id is then in $lock_pid. It reads /proc/locks instead of trying the lock,
+# because a try could get in the way of a switch that starts at the same moment. It reads that file at once, because the read of
+# bash would have the kernel list all locks again for each line.
+lock_is_held() {
+    local locks file
+    [ -e "$lock" ] && locks=$(exec grep '^[0-9]*: FLOCK ' /proc/locks) || return 1
+    file=$(lock_file)
+    case $locks in *" $file "*) ;; *) return 1 ;; esac
+    lock_pid=${locks%%" $file "*}
+    lock_pid=${lock_pid##* }
+}
+
+# lock_holder: prints who holds the lock, as 'pid N ("command"), since TIME'. Fails when nobody does. Old versions of
+# switch-to-configuration wait for the lock without a message, so scripts call this first.
+lock_holder() { lock_is_held && describe_holder; }
+
+# describe_holder: prints the process that lock_is_held has found.
+describe_holder() {
+    local command
+    if command=$(command_of "$lock_pid"); then
+        printf 'pid %s (%s), since %s\n' "$lock_pid" "$command" "$(stat -c %y "/proc/$lock_pid" | cut -d. -f1)"
+    else
+        lock_heir || printf 'a process that has ended (pid %s)\n' "$lock_pid"
+    fi
 }
 
 # lock_heir: prints which process has inherited the lock from one that took it and has ended.
 # Fails when none has. In a container /proc/locks doesn't show such locks.
 lock_heir() {
     local fd heir
-    fd=$(find /proc/[0-9]*/fd -maxdepth 1 -lname "$lock" 2>/dev/null | head -n 1)
+    fd=$(exec find /proc/[0-9]*/fd -maxdepth 1 -lname "$lock" -print -quit 2>/dev/null)
     [ -n "$fd" ] || return 1
     heir=${fd#/proc/} heir=${heir%%/*}
     printf 'pid %s (%s), which inherited it from a process that has ended\n' "$heir" "$(command_of "$heir")"

@@ -3,7 +3,15 @@
 # global: login_peer login_address login_port - set by read_login
 
 # default_route FAMILY: prints a default route over a link that is up.
-default_route() { ip "-$1" route show default 2>/dev/null | grep -v -e linkdown -e '^$'; }
+default_route() {
+    local routes
+    { routes=$(ip "-$1" route show default); } 2>/dev/null
+    case $routes in
+    '') return 1 ;;
+    *linkdown*) printf '%s\n' "$routes" | grep -v linkdown ;;
+    *) printf '%s\n' "$routes" ;;
+    esac
+}
 
 # addresses: prints each global address as "LINK ADDRESS ORIGIN". The origin is "dynamic" for a lease, and otherwise "static".
 addresses() {
@@ -18,7 +26,12 @@ is_uplink() {
 runs_sshd() { timeout 30 systemctl -q is-active sshd.service sshd.socket ssh.service ssh.socket; }
 
 # listens ADDRESS PORT: whether anything accepts connections there.
-listens() { ss -Hltn "sport = :$2" 2>/dev/null | grep -qF -e " 0.0.0.0:$2 " -e " *:$2 " -e " [::]:$2 " -e " $1:$2 " -e " [$1]:$2 "; }
+listens() {
+    case $(ss -Hltn "sport = :$2") in
+    *" 0.0.0.0:$2 "* | *" *:$2 "* | *" [::]:$2 "* | *" $1:$2 "* | *" [$1]:$2 "*) ;;
+    *) return 1 ;;
+    esac
+} 2>/dev/null
 
 # read_login: sets login_peer, login_address and login_port from SSH_CONNECTION. sudo removes the variable, so it looks at our
 # ancestors. After doas none of them has it, and then it looks for their first socket.
@@ -64,7 +77,7 @@ END
         [ ! -L /run/systemd/units/invocation:rescue.service ] || had_rescue=1
         ! listens "$login_address" "$login_port" || had_port=$login_port # Tailscale SSH has no socket
         [ -n "$login_port" ] || ! runs_sshd || had_sshd=1
-        if route=$(ip route get "$login_peer" 2>/dev/null); then had_peer=$login_peer; fi
+        if route=$(ip route get "$login_peer"); then had_peer=$login_peer; fi 2>/dev/null
         # A neighbour on the same network needs no gateway.
         case $route in '' | local* | *' via '*) ;; *) ! is_uplink "$had_link" || had_route= ;; esac
     fi

@@ -57,7 +57,7 @@ say_machine() {
     while read -r key _ effective _; do
         [ "$key" = Uid: ] && say uid "$effective" && break
     done </proc/self/status
-    names=$(uname -nm)
+    names=$(exec uname -nm)
     say hostname "${names% *}"
     first_line /run/current-system/etc/hostname system-hostname
     say machine "${names##* }"
@@ -71,14 +71,16 @@ say_machine() {
 # say_generation: prints the profile's generation, and when the links to the host's systems were made.
 say_generation() {
     local link times
-    link=$(readlink /nix/var/nix/profiles/system 2>/dev/null) && link=${link##*system-} && say generation "${link%-link}"
-    times=$(stat --printf '%.9Y ' /run/current-system /run/booted-system /nix/var/nix/profiles/system 2>/dev/null) && say link-times "$times"
+    link=$(exec readlink /nix/var/nix/profiles/system 2>/dev/null) && link=${link##*system-} && say generation "${link%-link}"
+    times=$(exec stat --printf '%.9Y ' /run/current-system /run/booted-system /nix/var/nix/profiles/system 2>/dev/null) && say link-times "$times"
 }
 
 say_tools() {
-    local path tool
-    for path in $(for tool in nix-store nix-daemon nix-env systemd-run flock; do command -v $tool; done); do
-        say "tool-${path##*/}" "$path"
+    local tool
+    for tool in nix-store nix-daemon nix-env systemd-run flock; do
+        command -v $tool >/dev/null || continue
+        printf 'tool-%s ' $tool
+        command -v $tool
     done
 }
 

@@ -1,5 +1,6 @@
 # Finds services that systemd restarts. One in a crash loop looks healthy for most of the time.
 # uses: say.sh exits.sh
+# global: lives - set by read_lives
 # global: restart_message start_message failure_message success_message
 
 # systemd's messages about a unit, as fields of the journal; see sd-messages.h.
@@ -24,17 +25,21 @@ logged() {
 # logged_units MINUTES MESSAGE...: prints the units about which systemd has logged one of these in the last minutes.
 logged_units() { logged "$@" -o cat --output-fields=UNIT; }
 
-# past_lives: prints "UNIT RUN MILLISECONDS..." for each service that systemd has restarted in the last five minutes: the id of its
+# read_lives: sets $lives to a line "UNIT RUN MILLISECONDS..." for each service that systemd has restarted in the last five minutes: the id of its
 # last start, and how long it was up each time before, the latest last. Not NRestarts alone, because each switch sets that to zero
 # (reset-failed).
-past_lives() (
+read_lives() {
+    local unit
+    lives=
     set --
-    for unit in $(logged_units 5 $restart_message | sort -u); do set -- "$@" "UNIT=$unit"; done
-    [ $# = 0 ] || logged 5 -o export --output-fields=UNIT,MESSAGE_ID,INVOCATION_ID "$@" \
-        $restart_message $start_message $failure_message $success_message | awk "$count_lives"
-)
+    for unit in $(logged_units 5 $restart_message); do
+        case " $* " in *" UNIT=$unit "*) ;; *) set -- "$@" "UNIT=$unit" ;; esac
+    done
+    [ $# = 0 ] || lives=$(logged 5 -o export --output-fields=UNIT,MESSAGE_ID,INVOCATION_ID "$@" \
+        $restart_message $start_message $failure_message $success_message | awk "$count_lives")
+}
 
-# count_lives is an awk program for past_lives. A start that is not systemd's own restart begins anew.
+# count_lives is an awk program for read_lives. A start that is not systemd's own restart begins anew.
 count_lives='
 BEGIN { RS = ""; FS = "\n" }
 {
@@ -52,16 +57,19 @@ BEGIN { RS = ""; FS = "\n" }
 END { for (unit in lives) if (lives[unit] != "") print unit, run[unit] lives[unit] }'
 
 # restarted SERVICE[=COUNT]...: prints those whose last start was systemd's own, after more restarts than COUNT.
-restarted() (
-    known=" $* "
+restarted() {
+    local known=" $* " unit count shown
     set --
     for unit in $known; do set -- "$@" "${unit%=*}"; done
-    [ $# = 0 ] || timeout 60 systemctl --property=Id,NRestarts show -- "$@" 2>/dev/null |
+    [ $# != 0 ] || return 0
+    { shown=$(timeout 60 systemctl --property=Id,NRestarts show -- "$@"); } 2>/dev/null
+    case $shown in *NRestarts=[1-9]*) ;; *) return 0 ;; esac
+    printf '%s\n' "$shown" |
         sed -n -e '/./{H;$!d;}' -e 'x;/NRestarts=[1-9]/!d;s/\(.*\)Id=\([^\n]*\)\(.*\)/\2 \1\3/;s/ .*NRestarts=\([0-9]*\).*/ \1/p' |
         while read -r unit count; do
             case $known in *" $unit=$count "*) ;; *) printf '%s\n' "$unit" ;; esac
         done
-)
+}
 
 # crashed SERVICE[=COUNT]...: like restarted, without those whose end was no crash; see clean_exits.
 crashed() {
@@ -77,14 +85,15 @@ crashed() {
 
 # restarts: prints the services that have crashed in the last five minutes, as facts. Without the journal, the links of
 # running units show the last seconds. Our own login has just started some units, which cost no question.
-restarts() (
+restarts() {
+    local unit
     set --
     for unit in $(
         logged_units 5 $restart_message
-        find /run/systemd/units -name 'invocation:*.service' ! -name '*:user*@*' ! -name '*:deploy-ssh-*' -mmin -0.2 -printf '%f\n' 2>/dev/null
+        exec find /run/systemd/units -name 'invocation:*.service' ! -name '*:user*@*' ! -name '*:deploy-ssh-*' -mmin -0.2 -printf '%f\n' 2>/dev/null
     ); do
         unit=${unit#invocation:}
         case " $* " in *" $unit "*) ;; *) set -- "$@" "$unit" ;; esac
     done
     [ $# = 0 ] || for unit in $(crashed "$@"); do say restarting "$unit"; done
-)
+}

@@ -12,7 +12,7 @@
 #   NOW      at of unit_clock
 #   SETTLE   how many milliseconds a service must stay as it is that says nothing about itself
 #   BEFORE   a note of baseline: those that had failed before need no time after a restart by systemd
-#   LIVES    what past_lives has printed
+#   LIVES    what read_lives has found
 #   EXITS    what clean_exits has printed
 #   BEGAN    when the wait for services began, by the clock of NOW; empty outside of that wait
 unsteady='
@@ -128,7 +128,7 @@ END {
 # states is what unit_states has printed last; empty when it must be read anew. The functions below share it, lives and exits.
 states='' lives='' exits=''
 look() {
-    lives=$(past_lives)
+    read_lives
     exits=
     if ! states=$(unit_states "$1"); then
         unread=$states states=
@@ -171,13 +171,13 @@ failing() {
     unsteady_services "${settle:-0}" /dev/null | sed -nE 's/^[^ ]* (.*) (restarted|crashed|due)$/\1/p' | uniq
 }
 
-# recovered: prints the services in $states that systemd has restarted, and that run or have done their job. Those that are also failing have
+# say_recovered: prints as facts the services in $states that systemd has restarted, and that run or have done their job. Those that are also failing have
 # not recovered. Only a switch or a boot sets the count to zero, so without one the journal must have the restart.
-recovered() {
+say_recovered() {
     case $states in *' NRestarts='*) ;; *) return 0 ;; esac
     printf '%s\n' "$states" | SCOPE=${scope:-changed} LATELY=" $(logged_units 5 "$restart_message" | tr '\n' ' ')" awk '
         !/ NRestarts=/ || / Result=/ || ENVIRON["SCOPE"] == "recent" && !index(ENVIRON["LATELY"], " " $1 " ") { next }
-        / ActiveState=active/ || / ActiveState=inactive/ && / Type=oneshot/ { print $1 }'
+        / ActiveState=active/ || / ActiveState=inactive/ && / Type=oneshot/ { print "recovered", $1 }'
 }
 
 # rest MILLISECONDS: sleeps, and shows the deployer that the host is alive. rested adds up.

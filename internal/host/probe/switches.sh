@@ -6,8 +6,8 @@
 # runs has such lists, too. This is one answer, so that a switch which ends between two questions
 # doesn't pass for one that left nothing.
 switches() {
-    local holder lists list type unit
-    holder=$(lock_holder)
+    local holder='' lists list type unit
+    if lock_is_held; then holder=$(describe_holder); fi
     # A switch can begin after its lock was checked and before its lists were.
     for _ in 1 2; do
         lists=

@@ -7,7 +7,8 @@
 # find_trial_loader: sets $trial_loader, $trial_folder to where that loader has its entries, and $trial_esp to where systemd-boot
 # has its loader.conf. Fails unless the system in the profile installs exactly one copy of systemd-boot or GRUB.
 find_trial_loader() {
-    trial_places=$(present_loaders)
+    find_loaders
+    trial_places=$loader_places
     trial_esp=${trial_places#*|} trial_esp=$root${trial_esp%|*}
     case $trial_places in
     *"$newline"*) return 1 ;;

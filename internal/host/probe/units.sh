@@ -32,7 +32,7 @@ unit_states() {
                 -name 'invocation:*' -printf 'run %f %l\n' -o -type l -printf 'file %P %l\n' -o -type f -printf 'file %P %i\n' 2>/dev/null
             stirred
             echo 'list follows'
-            cat
+            exec cat
         } | WHICH=$1 NOTE=$note LOG=${log:-/dev/null} awk "$choose_units"
     ) || {
         # Either there is no awk, and all units are described, or systemd says why there is no list.
@@ -46,14 +46,15 @@ unit_states() {
     read -r names <<END
 $chosen
 END
+    described=
     # shellcheck disable=SC2086 # a list of names
-    described=$(describe_states $names) || {
+    [ -z "$names" ] || described=$(describe_states $names) || {
         printf '%s\n' "${described:-systemctl gave no answer within 60 s}"
         return 1
     }
     # What needs a service that was away for a moment can fail because of that.
     needy=
-    for unit in $(printf '%s\n' "$described" | sed -nE 's/^(Wanted|Required|Bound|Upheld)By=(.*[.]service.*)/\2/p'); do
+    [ -z "$described" ] || for unit in $(printf '%s\n' "$described" | sed -nE 's/^(Wanted|Required|Bound|Upheld)By=(.*[.]service.*)/\2/p'); do
         case " $names $needy " in *" $unit "*) continue ;; esac
         case $unit in *.service) needy="$needy $unit" ;; esac
     done
@@ -170,7 +171,7 @@ units() {
     fi
     troubled=$(failing)
     for unit in $troubled; do say failed "$unit"; done
-    recovered | while read -r unit; do say recovered "$unit"; done
+    say_recovered
     [ -z "$exits" ] || printf '%s\n' "$exits" | sed -nE 's/(.*) (worker|exited|exited-early)$/worker \1/p'
     # A job that the switch has seen fail may run again by now.
     [ ! -s "${log:-}" ] || troubled="$troubled $(sed -n '/^warning: the following units failed: /{s///;s/,/ /g;p;}' "$log")"

@@ -8,7 +8,7 @@ uptime
 unit_started=$at
 begin_run
 # Somebody may take the host back to the old system before the deployer probes it.
-trap 'say reached "$(readlink -f /run/current-system)" >"$dir/test.why"' EXIT
+trap 'resolve /run/current-system; say reached "$resolved" >"$dir/test.why"' EXIT
 
 while :; do
     await_turn

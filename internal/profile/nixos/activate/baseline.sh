@@ -20,7 +20,8 @@ baseline() {
     local old
     # Only the deploy that activated last may remove the note; see accept.sh.
     printf '%s\n' "$id" >/run/deploy-ssh/activated
-    old=$(readlink -f /run/current-system)
+    resolve /run/current-system
+    old=$resolved
     [ "$old" = "$running" ] || note_is_outdated=0
     if [ "$retracts" = 1 ] && [ ! -e $baseline_note ] && was_accepted_last "$old"; then
         mv $accepted_note $baseline_note || return 1
@@ -56,14 +57,13 @@ extend_baseline() {
 
 # write_baseline OLD: makes a new note for a host that runs this system.
 write_baseline() {
-    local failed=''
     look recent
     wait # for note_clock
-    if [ -z "$states" ] || ! failed=$(failed_units); then
-        printf 'Error: could not list the units: %s\n' "${unread:-$failed}"
+    if [ -z "$states" ] || ! list_failed; then
+        printf 'Error: could not list the units: %s\n' "${unread:-$failed_list}"
         return 1
     fi
-    printf '%s %s\n%s\n%s\n%s\n' "$1" "$toplevel" "$failed" "$(failing)" "$states" >$baseline_note.new &&
+    printf '%s %s\n%s\n%s\n%s\n' "$1" "$toplevel" "$failed_list" "$(failing)" "$states" >$baseline_note.new &&
         mv $baseline_note.new $baseline_note && note_is_ours=yes
 }
 

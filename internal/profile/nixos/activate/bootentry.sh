@@ -22,18 +22,22 @@ wait_to_begin() {
     done
 }
 
+# say_crashed: prints as failed the services that the activation has started, and that have crashed since.
+say_crashed() {
+    local unit
+    # shellcheck disable=SC2046 # one word for each service
+    for unit in $(crashed $(cat "$dir/started")); do say failed "$unit"; done
+}
+
 # keep_observation: records the host at the end of the run, while the lock is still held. A later probe could show what another
 # deploy has done. A service that died after it had said that it is ready may run again by now.
 keep_observation() {
-    local seen
     own_run=$dir/boot
     {
-        # shellcheck disable=SC2046 # one word for each service
-        [ -s "$dir/started" ] && crashed $(cat "$dir/started") | while read -r unit; do say failed "$unit"; done &
-        seen=$(observe "$toplevel")
-        wait
         [ -z "$replaced" ] || say trial "replaced $replaced"
-        printf '%s\n' "$seen"
+        # observe waits for this before it prints its last line.
+        if [ -s "$dir/started" ]; then say_crashed & fi
+        observe "$toplevel"
     } >"$dir/boot.found.new" 2>/dev/null && mv "$dir/boot.found.new" "$dir/boot.found"
 }
 

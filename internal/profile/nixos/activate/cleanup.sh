@@ -1,6 +1,6 @@
 # Removes what earlier deploys have left. The record of a good run stays until the next good one.
 #
-# uses: host/probe/clock.sh host/probe/systems.sh
+# uses: host/probe/clock.sh host/probe/deploys.sh host/probe/systems.sh
 # input: dir toplevel - the folder and the system of this deploy
 # global: root_prefix - with a deploy's id, the link that protects its closure until the system profile leads to it
 root_prefix=/nix/var/nix/gcroots/deploy-ssh-
@@ -46,7 +46,7 @@ unit_is_running() {
 run_is_finished() {
     local since
     if [ -e "$1/$2.read" ] || [ -e "$1/$2.refused" ]; then return 0; fi
-    if [ "$2" = back ] && [ "$(readlink "$1/decided")" = confirmed ]; then return 0; fi
+    if [ "$2" = back ] && read_decision "$1" && [ "$decision" = confirmed ]; then return 0; fi
     if [ ! -e "$1/$2.result" ] && unit_is_running "deploy-ssh-${1##*/}-$2.service"; then return 1; fi
     # A run without a result may have been claimed a moment ago, and its unit is about to start.
     since=$(sed -n 's/^ended-at //p' "$1/$2.result" 2>/dev/null)
@@ -72,15 +72,17 @@ proves_rollback() { [ -e /run/deploy-ssh/failed-before ] && [ -e "$1/back.result
 remove_old_runs() {
     local other
     sweep_copies
+    set --
     for other in /run/deploy-ssh/*/; do
         other=${other%/}
         [ -d "$other" ] || continue
         if [ "$other" != "$dir" ]; then
             if proves_rollback "$other" || ! deploy_is_finished "$other"; then continue; fi
-            rm -rf "$other"
+            set -- "$@" "$other"
         fi
-        rm -f "$root_prefix${other##*/}"
+        set -- "$@" "$root_prefix${other##*/}"
     done
+    rm -rf "$@"
     sweep_roots
     sweep_scratch
 }

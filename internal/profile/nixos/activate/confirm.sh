@@ -27,6 +27,8 @@ still_activates() { [ ! -e "$1/test.result" ] && timeout 10 systemctl -q is-acti
 stop_timer() {
     local decided=confirmed
     ln -s confirmed "$1/decided" 2>/dev/null || decided=$(readlink "$1/decided")
+    # With this file the link leads somewhere, which later readers can see without a process.
+    [ "$decided" != confirmed ] || true 2>/dev/null >"$1/confirmed"
     [ ! -p "$1/back.wake" ] || : <>"$1/back.wake"
     [ "$decided" != back ]
 }

@@ -12,12 +12,17 @@
 # remove_leftovers: deletes the temporary files of an installer that has failed. Half a kernel fills the partition, and
 # systemd-boot's installer fails for as long as its loader.tmp exists. The lock keeps us from those of a running installer.
 remove_leftovers() {
-    (root='' && installed_loaders "${installer_of:-$toplevel}") | while IFS='|' read -r _ folder _; do
+    local folder file
+    read_installer "${installer_of:-$toplevel}"
+    [ -n "$installer_facts" ] || return 0
+    while IFS='|' read -r _ folder _; do
         for file in "$folder/loader/loader.tmp" "$folder/grub/grub.cfg.tmp" "$folder"/kernels/*.tmp \
             "$folder"/extlinux/extlinux.conf.tmp* "$folder"/nixos/*.tmp.[0-9]*; do
             [ -e "$file" ] && mkdir -p /run/nixos && flock -n /run/nixos/switch-to-configuration.lock rm -rf "$file"
         done
-    done
+    done <<END
+$installer_facts
+END
 }
 
 # hide_generations: takes the surplus generations out of the installer's sight, but never the current one.

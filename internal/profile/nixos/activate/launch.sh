@@ -58,12 +58,13 @@ start_unit() {
 
     : >"$dir/$name.log"
     mkfifo "$dir/$name.wake" 2>/dev/null
-    if ! words=$( (echo >"$dir/$name.result.new") 2>&1); then
+    # The second try is for the error message.
+    if ! echo 2>/dev/null >"$dir/$name.result.new" && ! words=$( (echo >"$dir/$name.result.new") 2>&1); then
         refuse "$name" "$words"
         return 1
     fi
     # After an error the unit may have started all the same, with only the answer lost.
-    if words=$(timeout 120 systemd-run "$@" -- "$interpreter" "$environment" "$script" 2>&1) || unit_is_running "$unit"; then
+    if words=$(exec timeout 120 systemd-run "$@" -- "$interpreter" "$environment" "$script" 2>&1) || unit_is_running "$unit"; then
         say unit "$unit"
     elif [ ! -e "$dir/$name.result" ]; then
         refuse "$name" "${words:-systemd-run gave no answer within two minutes}"

@@ -56,22 +56,25 @@ unit_is_gone() { has_ended "$unit" && [ "$(timeout 10 systemctl is-system-runnin
 
 # send_log: sends what is new in the log.
 send_log() {
-    local size length
-    [ -s "$log" ] && size=$(stat -c %s "$log" 2>/dev/null) || return 0
-    while [ "$log_position" -lt "$size" ]; do
-        # Copied first, so that exactly as many bytes follow as are announced.
-        dd if="$log" iflag=skip_bytes skip="$log_position" bs=64K count=1 status=none >"$dir/chunk.$$" 2>/dev/null
-        length=$(stat -c %s "$dir/chunk.$$") || break
-        [ "$length" -gt 0 ] || break
+    local chunk="$dir/chunk.$$" size='' is_whole length
+    while [ -s "$log" ]; do
+        # Copied first, so that exactly as many bytes follow as are announced. A full /run may take only a part.
+        is_whole=yes
+        dd if="$log" iflag=skip_bytes skip="$log_position" bs=64K count=1 status=none 2>/dev/null >"$chunk" || is_whole=no
+        [ -s "$chunk" ] && length=$(stat -c %s "$chunk") || break
         say log "$length"
-        cat "$dir/chunk.$$"
+        cat "$chunk"
         log_position=$((log_position + length))
+        [ $is_whole = no ] || [ "$length" = 65536 ] || break
+        # A run can write faster than we send, and our caller has more to do.
+        [ -n "$size" ] || size=$(stat -c %s "$log") || break
+        [ "$log_position" -lt "$size" ] || break
     done
 }
 
 send_result() {
     local key value
-    [ ! -e "$dir/chunk.$$" ] || rm -f "$dir/chunk.$$"
+    [ ! -e "$dir/chunk.$$" ] || true >"$dir/chunk.$$"
     say ended yes
     while read -r key value; do
         say "$key" "$value"

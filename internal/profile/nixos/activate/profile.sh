@@ -12,7 +12,11 @@ profiles=/nix/var/nix/profiles
 replaced=
 profile_set=no
 
-somebody_has_switched() { [ "$(readlink -e /run/current-system)" != "$running" ]; }
+somebody_has_switched() {
+    resolved=
+    [ ! -e /run/current-system ] || resolve /run/current-system
+    [ "$resolved" != "$running" ]
+}
 
 report_superseded() {
     echo 'Error: somebody else has switched the host or set its system profile meanwhile'
@@ -25,7 +29,8 @@ note_unmade_entry() { printf '%s\n' "$toplevel" >/run/deploy-ssh/unmade-entry; }
 # set_profile: makes the system profile lead to $toplevel, unless somebody else has changed the host.
 set_profile() {
     local target words
-    target=$(system_of $profiles/system)
+    resolve_system $profiles/system
+    target=$resolved
     if somebody_has_switched || { [ $profile_set = yes ] && [ "$target" != "$toplevel" ]; }; then
         report_superseded
         return 1

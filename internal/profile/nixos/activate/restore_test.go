@@ -36,7 +36,7 @@ func runRestoreCases(t *testing.T, standIns tools, call string, cases []restoreC
 			for name, text := range with(tools{"ip": `[ "$3" != get ] || echo "$4 dev $(cat /run/link)"`}, standIns) {
 				h.StandIn(name, text)
 			}
-			steps := lines{functions, c.prepare, "note_way_in ann " + newSystem, "cp /run/later /run/rules", c.change, "load_network", call, ":"}
+			steps := lines{functions, c.prepare, "note_way_in ann " + newSystem + " & wait", "cp /run/later /run/rules", c.change, "load_network", call, ":"}
 			if got := h.Output(strings.Join(steps, "\n")); got != asLines(c.want) {
 				t.Errorf("expected:\n%sgot:\n%s", asLines(c.want), got)
 			}

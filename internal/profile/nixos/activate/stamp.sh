@@ -9,9 +9,9 @@
 # global: change_recorded - yes once the history has this run
 change_recorded=no
 
-# record_deploy test|boot: comes before each switch of a run, but adds to the history only once, in the background.
+# record_deploy test|boot: comes before each switch of a run, but adds to the history only once.
 record_deploy() {
-    if [ $change_recorded = no ]; then record_change "$1" 9>&- & fi
+    if [ $change_recorded = no ]; then record_change "$1" 9>&-; fi
     change_recorded=yes
     leave_stamp "$1" 9>&- 2>/dev/null || echo "deploy-ssh: could not note in $origins who deploys this system"
 }

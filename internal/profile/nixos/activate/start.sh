@@ -15,12 +15,13 @@
 # optional: hold_id - set if the deploy has locked the host; see deploy/hold.sh
 
 # start_early: starts the unit of the boot entry's run while we still find out whether it may begin. Until begin_early it only waits.
-start_early() (
-    [ -n "${early_unit:-}" ] || exit 0
+# Call it in the background.
+start_early() {
+    [ -n "${early_unit:-}" ] || return 0
     exec >/dev/null 2>&1
-    write_run boot.early "${early_script:-}" "$to_boot" && start_unit boot.early "$early_unit" 0 && exit 0
+    write_run boot.early "${early_script:-}" "$to_boot" && start_unit boot.early "$early_unit" 0 && return 0
     rm -f "$dir/boot.early" "$dir/boot.refused"
-)
+}
 
 # begin_early: lets the run $name begin if its unit waits for that. Fails when none does.
 begin_early() {
@@ -49,7 +50,8 @@ prepare() {
     [ "$needs_root" = 1 ] || return 0
     if [ ! -L "$root_prefix$id" ]; then
         sweep_roots
-        mkdir -p /nix/var/nix/gcroots && ln -sfn "$to_boot" "$root_prefix$id" || return 1
+        [ -d /nix/var/nix/gcroots ] || mkdir -p /nix/var/nix/gcroots || return 1
+        ln -sfn "$to_boot" "$root_prefix$id" || return 1
     fi
     # Until now nothing may have kept a system that the probe has seen.
     [ -e "$to_boot" ] && [ -e "$toplevel/bin/switch-to-configuration" ] && return 0
@@ -100,7 +102,7 @@ start_run() {
         say superseded yes
         return 1
     fi
-    if [ ! -d "$dir" ] && ! words=$(umask 077; mkdir -p "$dir" 2>&1); then
+    if [ ! -d "$dir" ] && ! words=$(umask 077; exec mkdir -p "$dir" 2>&1); then
         say not-scheduled "$words"
         return 1
     fi

@@ -121,7 +121,8 @@ report_host() {
     case $kept in
     *"${newline}observed yes$newline"*)
         for link in running:/run/current-system profile:/nix/var/nix/profiles/system; do
-            now_at="${link%%:*} $(system_of "${link#*:}")"
+            resolve_system "${link#*:}"
+            now_at="${link%%:*} $resolved"
             case $kept in *"$newline$now_at$newline"*) ;; *) say since "$now_at" ;; esac
         done
         say observation follows

@@ -72,7 +72,8 @@ prepare_retry() {
         sleep 12 9>&- && return 0
     fi
     if switch_met_lock; then
-        wait_for_lock "$(other_holder || lock_heir)"
+        find_other_holder || other_holder=$(lock_heir)
+        wait_for_lock "$other_holder"
         return 0
     fi
     name_users_without_systemd

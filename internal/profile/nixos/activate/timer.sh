@@ -17,8 +17,9 @@ activation_is_running() { [ ! -e "$dir/test.result" ] && ! has_ended "$test_unit
 # postpones the count; see login_due.
 login_is_overdue() {
     local due
+    [ "$now" -ge $(($1 + confirm)) ] || return 1
     due=$(readlink "$dir/login-due")
-    [ "$now" -ge $(($1 + confirm)) ] && [ "$now" -ge $((${due:-0} + confirm)) ]
+    [ "$now" -ge $((${due:-0} + confirm)) ]
 }
 
 # wait_for_login: returns when a login has come or is overdue, or when the activation is stuck on a host that is cut off.

@@ -6,6 +6,7 @@
 # input: attempts interval - how often to try the locks, and how many seconds apart
 # optional: hold_id - set if the deploy has locked the host; see deploy/hold.sh
 # global: tries - how often this run has tried the locks
+# global: other_holder - set by find_other_holder
 tries=0
 
 # begin_run: comes before a run's first turn. The deploy's lock on the host then lasts as long as the run.
@@ -18,12 +19,11 @@ begin_run() {
 # await_turn: returns when this run has our lock, and nobody has that of switch-to-configuration. It ends the run with 75 after the
 # last attempt, and with 76 if another deploy has taken the host.
 await_turn() {
-    local holder
     while :; do
         tries=$((tries + 1))
         printf '%s\n' $tries >"$dir/$name.tries"
-        holder=$(other_holder) || break
-        wait_for_lock "$holder"
+        find_other_holder || break
+        wait_for_lock "$other_holder"
     done
     if ! ${hold_id:+hold}; then
         say superseded yes >"$dir/$name.why"
@@ -32,11 +32,15 @@ await_turn() {
     [ $tries = 1 ] || rm -f "$dir/$name.locked" "$dir/$name.unloaded"
 }
 
-# other_holder: prints who holds a lock that this run needs. Fails when nobody does, and then this run has our lock.
-other_holder() {
-    lock_holder && return 0
+# find_other_holder: sets $other_holder to who holds a lock that this run needs. Fails when nobody does, and then this run has our lock.
+find_other_holder() {
+    if lock_is_held; then
+        other_holder=$(describe_holder)
+        return 0
+    fi
     take_own_lock && return 1
-    printf 'deploy-ssh run %s\n' "$(cat /run/deploy-ssh/holder 2>/dev/null)"
+    other_holder="deploy-ssh run $(cat /run/deploy-ssh/holder 2>/dev/null)"
+    return 0
 }
 
 take_own_lock() {

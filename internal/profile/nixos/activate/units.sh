@@ -15,16 +15,15 @@ activate_system() {
     began=$at
     link_before=$(current_link)
     run_switch exec_switch test
-    restart_moved_sockets "$(cat "$dir/sockets")" "$began" 9>&- &
     if reload_was_refused "$began"; then plan_unloaded_units; fi
-    wait
+    restart_moved_sockets "$(cat "$dir/sockets")" "$began" 9>&-
     return "$switch_status"
 }
 
 note_sockets() { active_sockets >"$dir/sockets"; }
 
 # current_link: identifies the link to the running system. Each activation makes a new one.
-current_link() { stat -c '%i %z' /run/current-system 2>/dev/null; }
+current_link() { [ ! -L /run/current-system ] || stat -c '%i %z' /run/current-system; }
 
 link_is_unchanged() { [ "$link_before" = "$(current_link)" ]; }
 
@@ -40,7 +39,7 @@ note_progress() {
 # TIME. An old systemd doesn't tell.
 reload_was_refused() {
     local loaded
-    loaded=$(timeout 10 systemctl -P UnitsLoadTimestampMonotonic show 2>/dev/null)
+    loaded=$(exec timeout 10 systemctl -P UnitsLoadTimestampMonotonic show 2>/dev/null)
     [ -n "$loaded" ] && [ "${loaded%???}" -lt "$1" ] || return 1
     ! link_is_unchanged && leads_to /run/current-system "$toplevel"
 }
@@ -65,24 +64,26 @@ plan_unloaded_units() {
     printf 'deploy-ssh: systemd refused to load the new units; the next switch starts them and restarts these: %s\n' "$(tr '\n' ' ' </run/nixos/restart-list)"
 }
 
-# active_sockets: the active sockets, a line "ADDRESS TYPE UNIT" for each address. What a socket triggers is left
-# out: that changes with each connection.
-active_sockets() {
-    timeout 30 systemctl --plain --no-legend --no-pager --full --show-types list-sockets 2>/dev/null |
-        sed -n 's/  */ /g;s/\( [^ ]*\.socket\) .*/\1/p'
-}
+active_sockets() { timeout 30 systemctl --plain --no-legend --no-pager --full --show-types list-sockets 2>/dev/null; }
+
+# socket_addresses LIST: prints a line "ADDRESS TYPE UNIT" for each address in a list of active_sockets. What a socket triggers is
+# left out, because that changes with each connection.
+socket_addresses() { printf '%s\n' "$1" | sed -n 's/  */ /g;s/\( [^ ]*\.socket\) .*/\1/p'; }
 
 # restart_moved_sockets BEFORE TIME: restarts sockets whose addresses have changed since active_sockets printed
 # BEFORE, when unit_clock gave TIME. When systemd loads its units it closes the old addresses, but it opens the new
 # ones only when the socket starts. It calls the socket active all the while, so a switch leaves it alone. A socket
 # can't start while its service runs, so that restarts too. If the service forbids that, this makes a note.
 restart_moved_sockets() {
-    local after
+    local before after
     after=$(active_sockets)
     [ "$1" != "$after" ] || return 0
-    printf '%s\n%s\n' "$1" "$after" | sort | uniq -u | sed 's/.* //' | sort -u | while read -r socket_unit; do
+    before=$(socket_addresses "$1")
+    after=$(socket_addresses "$after")
+    [ "$before" != "$after" ] || return 0
+    printf '%s\n%s\n' "$before" "$after" | sort | uniq -u | sed 's/.* //' | sort -u | while read -r socket_unit; do
         # The others have started or stopped meanwhile.
-        printf '%s\n' "$1" | grep -qF " $socket_unit" || continue
+        printf '%s\n' "$before" | grep -qF " $socket_unit" || continue
         printf '%s\n' "$after" | grep -qF " $socket_unit" || continue
         since=$(timeout 10 systemctl -P ActiveEnterTimestampMonotonic show "$socket_unit")
         [ "${since%???}" -lt "$2" ] || continue

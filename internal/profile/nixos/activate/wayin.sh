@@ -9,7 +9,8 @@
 load_network() {
     had_devices=
     [ ! -e "$dir/before.devices" ] || read -r had_devices <"$dir/before.devices"
-    eval "$(cat "$dir/network" 2>/dev/null)"
+    # shellcheck source=/dev/null
+    [ ! -r "$dir/network" ] || . "$dir/network"
 }
 
 # list_rules iptables|ip6tables|nft|routing: its last line is "complete", unless the host lacks that kind or can't tell.
@@ -26,7 +27,7 @@ ip_rule() { case $had_peer in *:*) ip -6 rule "$@" ;; *) ip -4 rule "$@" ;; esac
 # login_route: prints the gateway and the link for our login's packets, or nothing if the kernel would drop them.
 login_route() {
     local route
-    route=$(ip -o route get "$had_peer" from "$login_address" ipproto tcp sport "${had_port:-22}" 2>/dev/null) || return 0
+    { route=$(ip -o route get "$had_peer" from "$login_address" ipproto tcp sport "${had_port:-22}"); } 2>/dev/null || return 0
     # shellcheck disable=SC2086 # its words
     set -- $route
     while [ $# -gt 1 ]; do
@@ -64,16 +65,17 @@ stat_with_folders() {
 }
 
 # note_way_in USER SYSTEM: SYSTEM is the new one, which has the firewall's programs if it is the first to enable that.
-note_way_in() (
+# Call it in the background, because it changes the umask and the PATH.
+note_way_in() {
+    local kind
     umask 077
     PATH=$PATH:$2/sw/bin
-    list_login_files "$1" >"$dir/before.files" &
+    list_login_files "$1" >"$dir/before.files"
     load_network
-    for kind in iptables ip6tables nft routing; do list_rules $kind >"$dir/before.$kind" & done
+    for kind in iptables ip6tables nft routing; do list_rules $kind >"$dir/before.$kind"; done
     login_route >"$dir/before.route"
     echo /sys/class/net/* >"$dir/before.devices"
-    wait
-) 2>/dev/null
+} 2>/dev/null
 
 # note_route: takes the only one of these notes that also applies to a rollback to another system than the running one.
 note_route() (
