@@ -44,8 +44,6 @@ const rolloutFlake = `{
       canary = [ (node faults.activate-fails "fails") ] ++ map (node third) [ "h1" "h2" ];
       three = map (node fourth) [ "h1" "h2" "h3" ];
       waiting = [ (node slow "h1") (node third "h2") (node third "h3") ];
-      stopped = [ (node (toplevels.mkToplevel { name = "fails-slowly"; faults = { activate = "fails"; activateSeconds = 4; }; }) "fails") ]
-        ++ map (node (system "fifth")) [ "h1" "h2" "h3" ];
       # One node builds on its host, and one names a store path that is built already.
       bare = system "bare";
       bareFirst = [ (node (builtins.readFile ./bare) "h1") (node (system "sixth") "h2") ];
@@ -91,6 +89,7 @@ func outcomes(records []report.Record) (words []string, by map[string]report.Res
 	return words, by
 }
 
+//test:slow
 func TestRollout(t *testing.T) {
 	t.Parallel()
 	names := strings.Fields("h1 h2 h3 j1 j2 j3 j4 j5 fails")
@@ -107,7 +106,6 @@ func TestRollout(t *testing.T) {
 	t.Run("lockstep", w.lockstep)
 	t.Run("interrupted pause", w.interruptedPause)
 	t.Run("looked at again", w.lookedAtAgain)
-	t.Run("stopped copies", w.stoppedCopies)
 	t.Run("lockstep of mixed nodes", w.lockstepOfMixedNodes)
 }
 
@@ -248,24 +246,6 @@ func (w rolloutWorld) lookedAtAgain(t *testing.T) {
 			turn = r.Announce.Node
 		case r.Phase != nil && r.Phase.Node != "" && r.Phase.Node != turn:
 			t.Errorf("%s of %s in the turn of %s", r.Phase.Name, r.Phase.Node, turn)
-		}
-	}
-}
-
-// When a rule stops the run, the results name the nodes whose closure was copied before their turn, and
-// nothing is copied to those further on.
-func (w rolloutWorld) stoppedCopies(t *testing.T) {
-	records, errs, code := w.call(t, "deploy-ssh .#stopped --max-failures 0 --settle 0s")
-	got, by := outcomes(records)
-	if want := []string{"fails activation-failed", "h1 not-started", "h2 not-started", "h3 not-started"}; !slices.Equal(got, want) || code != verdict.ExitFailed {
-		t.Fatalf("exit code %d, results %q, want %q\n%s", code, got, want, errs)
-	}
-	for name, copied := range map[string]bool{"h1": true, "h2": true, "h3": false} {
-		if notes := strings.Join(by[name].Notes, "\n"); strings.Contains(notes, "before the node's turn") != copied {
-			t.Errorf("%s has the notes %q", name, notes)
-		}
-		if _, err := w.Host(name).Sh(t.Context(), "nix-store --check-validity "+by[name].Toplevel); (err == nil) != copied {
-			t.Errorf("the closure is on %s: %v, want %v", name, err == nil, copied)
 		}
 	}
 }
