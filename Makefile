@@ -11,14 +11,17 @@ RELEASE = $(GO) run ./tools/release/cmd/release
 SHELL = bash
 .SHELLFLAGS = -o pipefail -c
 
-.PHONY: build quick unit vet test test-slow test-race vet-tofu test-sandbox flake-check demo faults soak boots bench bench-delta bench-fleet bench-map bench-edit tofu deps dist dist-verify notes docs errors pictures screens manual fmt lint fuzz
+.PHONY: build quick unit vet test test-slow test-race test-releases vet-tofu test-sandbox flake-check demo faults soak boots bench bench-delta bench-fleet bench-map bench-edit tofu deps dist dist-verify notes docs errors pictures screens manual fmt lint fuzz
+
+# The compiler, the linker and the tests then spend much less time on garbage collection. Benchmarks keep Go's default.
+quick unit vet test test-slow test-race test-releases staticcheck: export GOGC ?= 400
 
 build: ## compiles the program into bin/
 	$(GO) build -ldflags "-X github.com/deploy-ssh/deploy-ssh/internal/cli.Version=$$($(RELEASE) version)" -o bin/deploy-ssh ./cmd/deploy-ssh
 
 # Many of these tests wait for child processes, so more packages run at once than a small machine has processors.
 quick: vet ## format, vet and unit tests, for each change: no real hosts
-	$(GO) test -short -vet=off -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) ./...
+	$(GO) test -short -vet=off -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -skip $(IS_SLOW) ./...
 
 # Without ./tests, whose rig compiles only for Linux. The usual TMPDIR of macOS is too long for the sockets of tests.
 unit: ## vet and unit tests of the program alone; works on macOS too
@@ -29,13 +32,15 @@ vet:
 	@out=$$(gofmt -l .); [ -z "$$out" ] || { echo "not gofmt-ed: $$out"; exit 1; }
 	$(GO) vet ./...
 
-# A test is slow if the line //test:slow is right above it. test skips these tests, and test-slow runs only them.
+# A test is slow if the line //test:slow is right above it. quick and test skip these tests, and test-slow runs only them.
 SLOW = $(shell grep -rh --include='*_test.go' -A1 -x '//test:slow' . | sed -n 's/^func \(Test[[:alnum:]_]*\).*/\1/p')
 empty :=
 SLOW_NAMES = ($(subst $(empty) ,|,$(strip $(SLOW))))
 IS_SLOW = '^$(SLOW_NAMES)$$'
 # Selected by name and not by the marker, because -skip also skips a test of the same name in another package.
 SLOW_PACKAGES = $(sort $(dir $(shell grep -rlwE --include='*_test.go' --exclude-dir=tofu '^func $(SLOW_NAMES)' .)))
+# These slow scenarios deploy hosts side by side. They run once, in test-race.
+IS_ROLLOUT = '^(TestRollout|TestWatchOfARollout)$$'
 
 # RACE=1 adds the race detector. It needs cgo, but the programs that tests build keep the flags of a release.
 # Without GORACE, each test binary would sleep for a second before it exits.
@@ -50,7 +55,9 @@ endif
 # parallel tests, Go starts those in the last files first: a long one belongs there. Go prints in the order of the packages.
 # Without Go's test cache, which doesn't see the sources of what tests build with `go build`.
 # CI is set, so that a test that depends on it fails for its author too.
-SUITE = CI=true RIG=required $(GO_TEST) -vet=off -count=1 -p 2 -parallel 5 -timeout 60m $(TESTFLAGS)
+# A scenario waits for about two thirds of its time, so it takes seven to keep two processors busy.
+PARALLEL = 7
+SUITE = CI=true RIG=required $(GO_TEST) -vet=off -count=1 -p 2 -parallel $(PARALLEL) -timeout 60m $(TESTFLAGS)
 
 # deps and vet need many of the same packages, so those are compiled first, and only once.
 test: ## format, vet, unit tests and the main scenarios on real hosts; RACE=1 adds the race detector
@@ -58,16 +65,27 @@ test: ## format, vet, unit tests and the main scenarios on real hosts; RACE=1 ad
 	$(MAKE) --jobs=2 --output-sync deps vet
 	$(SUITE) -skip $(IS_SLOW) ./tests/... ./...
 
-test-slow: deps ## all other tests; RACE=1 adds the race detector
-	$(SUITE) -run $(IS_SLOW) $(filter ./tests/%,$(SLOW_PACKAGES)) $(filter-out ./tests/%,$(SLOW_PACKAGES))
+test-slow: deps ## the slow tests, except the two scenarios of test-race; RACE=1 adds the race detector
+	$(SUITE) -run $(IS_SLOW) -skip $(IS_ROLLOUT) $(filter ./tests/%,$(SLOW_PACKAGES)) $(filter-out ./tests/%,$(SLOW_PACKAGES))
 
-# The packages that start goroutines, and scenarios in which the whole program is built with the race detector.
+test-releases: deps ## takes over hosts from every release, and not only from the oldest and the newest; run it before a release
+	$(SUITE) ./tests/releases -all-releases
+
+# The packages that start goroutines.
 CONCURRENT = $(sort $(dir $(shell grep -rlE --include='*.go' --exclude='*_test.go' 'sourcegraph/conc|\.Go\b|go func' ./internal)))
 
-test-race: GO_TEST = $(RACE_TEST)
-test-race: deps ## the race detector, on the quick tests of the concurrent packages and on three scenarios
+# The scenarios mostly wait, so the packages run beside them. Both need the program's packages, which are compiled first.
+test-race: deps ## the race detector, on the quick tests of the concurrent packages and on two rollouts with real hosts
+	CGO_ENABLED=1 $(GO) build -race ./internal/cli
+	$(MAKE) --jobs=2 --output-sync RACE=1 race-rollouts race-packages
+
+.PHONY: race-rollouts race-packages
+race-rollouts:
+	$(SUITE) -run $(IS_ROLLOUT) ./tests/scenario
+
+race-packages: PARALLEL = 2
+race-packages:
 	$(SUITE) -short -skip $(IS_SLOW) $(CONCURRENT)
-	$(SUITE) -run '^(TestRescue|TestRollout|TestWatchOfARollout)$$' ./tests/scenario
 
 # Named by their files, the tests compile in the project's own module, which spares the download of OpenTofu.
 vet-tofu:

@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [soak, boots, tofu, fuzz, properties, mutants]
+        target: [soak, boots, tofu, fuzz, properties, mutants, test-releases]
     runs-on: ubuntu-24.04
     timeout-minutes: 240
     container:
@@ -24,6 +24,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+          fetch-depth: 0 # tests/releases builds each release
       # The runner's user owns the checkout and the home directory, but the steps run as root. git refuses such a checkout.
       - run: chown -R root:root "$GITHUB_WORKSPACE" "$HOME"
       - run: make deps

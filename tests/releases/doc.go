@@ -2,8 +2,11 @@
 // what it stored still opens. Each folder in testdata is named after the commit of a release, and commits.txt has their numbers.
 // surface.txt lists what people can write against, below the release that has introduced it.
 //
+// TestTakingOver runs the oldest and the newest release, and with -all-releases also those in between.
+//
 // To add a release, at its commit:
 //
+//	make test-releases
 //	RIG=required go test ./tests/releases -record COMMIT
 //
 // Then add it to commits.txt, and put the next number in VERSION, cli.Version and a new heading of the changelog.

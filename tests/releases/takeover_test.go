@@ -2,10 +2,10 @@ package releases
 
 import (
 	_ "embed"
+	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -16,10 +16,12 @@ import (
 //go:embed takeover.nix
 var takeoverFlake string
 
+var allReleases = flag.Bool("all-releases", false, "take over hosts from every release, and not only from the oldest and the newest")
+
 // programOf builds the program of a release from the history of git.
 func programOf(t *testing.T, commit string) []byte {
 	dir := t.TempDir()
-	build := exec.CommandContext(t.Context(), "sh", "-ec", `git -C ../.. archive "$1" | tar -xC "$2"; cd "$2"; CGO_ENABLED=0 go build -trimpath -o program ./cmd/deploy-ssh`, "sh", commit, dir)
+	build := exec.CommandContext(t.Context(), "sh", "-ec", `git -C ../.. archive "$1" | tar -xC "$2"; cd "$2"; CGO_ENABLED=0 go build -trimpath -ldflags="-s -w" -o program ./cmd/deploy-ssh`, "sh", commit, dir)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("building %s, which needs a clone with its whole history: %v\n%s", commit, err, out)
 	}
@@ -30,18 +32,29 @@ func programOf(t *testing.T, commit string) []byte {
 	return program
 }
 
-// Each release deploys a real host, writes a plan and is killed during a switch. Today's program takes over.
+// releasesToTakeOver returns the commits of the releases that the flags select.
+func releasesToTakeOver(t *testing.T) []string {
+	if *record != "" {
+		return []string{*record}
+	}
+	var commits []string
+	for line := range strings.Lines(read(t, "commits.txt")) {
+		commits = append(commits, strings.Fields(line)[1])
+	}
+	if *allReleases {
+		return commits
+	}
+	return []string{commits[0], commits[len(commits)-1]}
+}
+
+// A release deploys a real host, writes a plan and is killed during a switch. Today's program takes over.
 //
 //test:slow
 func TestTakingOver(t *testing.T) {
-	folders, _ := filepath.Glob("testdata/*")
-	if *record != "" && !slices.Contains(folders, "testdata/"+*record) {
-		folders = append(folders, "testdata/"+*record)
-	}
-	for _, folder := range folders {
-		t.Run(filepath.Base(folder), func(t *testing.T) {
+	for _, commit := range releasesToTakeOver(t) {
+		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
-			takeOver(t, filepath.Base(folder))
+			takeOver(t, commit)
 		})
 	}
 }

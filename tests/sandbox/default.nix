@@ -108,6 +108,7 @@ let
         checkFlags = flags;
         PATH = concatStringsSep ":" ([ "/debian/go/bin" ] ++ map (package: "${package}/bin") packages);
         GOFLAGS = "-mod=vendor -trimpath";
+        GOGC = "400"; # not from nixpkgs: as in the Makefile, it only saves time
         GOTOOLCHAIN = "local";
         GOCACHE = "/debian/go-cache";
         GOPATH = "/build/go";

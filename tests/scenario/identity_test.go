@@ -112,10 +112,9 @@ func (w *identities) sh(t *testing.T, h *rig.Host, script string) string {
 
 func (w *identities) write(t *testing.T, h *rig.Host, path, text string, mode uint32) {
 	t.Helper()
-	if err := h.WriteFile(t.Context(), path, []byte(text), 0); err != nil {
+	if err := h.WriteFile(t.Context(), path, []byte(text), os.FileMode(mode)); err != nil {
 		t.Fatal(err)
 	}
-	w.sh(t, h, fmt.Sprintf("chmod %o '%s'", mode, path))
 }
 
 // stateKeys is where first keys are saved for nodes that name no key file.

@@ -97,14 +97,14 @@ func switchable(config rig.Config) (places []int) {
 
 // StartDeployer is [Start] without a first system on any target.
 //
-// Under go test -race, the program has the race detector too where it deploys many targets side by side: in
-// rollouts, steps and the scenarios of a deployer. Elsewhere it is compiled as a release, because the detector
+// Under go test -race, the program has the race detector too where it has several targets, which it
+// works on side by side. Elsewhere it is compiled as a release, because the detector
 // costs five times the processor time at each start. The tests of package fleet have it for every verb.
 func StartDeployer(t testing.TB, config rig.Config, flake string) *rig.Rig {
 	t.Helper()
 	rig.Require(t) // before the minute that the program's compilation may take
 	build := released
-	if raceDetector && len(switchable(config)) > 2 {
+	if raceDetector && len(switchable(config)) > 1 {
 		build = racing
 	}
 	program, err := build()
