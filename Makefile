@@ -21,7 +21,7 @@ build: ## compiles the program into bin/
 
 # Many of these tests wait for child processes, so more packages run at once than a small machine has processors.
 quick: vet ## format, vet and unit tests, for each change: no real hosts
-	$(GO) test -short -vet=off -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -skip $(IS_SLOW) ./...
+	$(GO) test -short -vet=off -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) ./...
 
 # Without ./tests, whose rig compiles only for Linux. The usual TMPDIR of macOS is too long for the sockets of tests.
 unit: ## vet and unit tests of the program alone; works on macOS too
@@ -32,7 +32,7 @@ vet:
 	@out=$$(gofmt -l .); [ -z "$$out" ] || { echo "not gofmt-ed: $$out"; exit 1; }
 	$(GO) vet ./...
 
-# A test is slow if the line //test:slow is right above it. quick and test skip these tests, and test-slow runs only them.
+# A test is slow if the line //test:slow is right above it. test skips these tests, and test-slow runs only them.
 SLOW = $(shell grep -rh --include='*_test.go' -A1 -x '//test:slow' . | sed -n 's/^func \(Test[[:alnum:]_]*\).*/\1/p')
 empty :=
 SLOW_NAMES = ($(subst $(empty) ,|,$(strip $(SLOW))))

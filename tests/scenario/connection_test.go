@@ -12,6 +12,8 @@ import (
 )
 
 // What a deploy makes of its connection, and of losing it.
+//
+//test:slow
 func TestConnectionOfADeploy(t *testing.T) {
 	t.Parallel()
 	w, r := faultsWorld(t)

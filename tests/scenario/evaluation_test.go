@@ -112,6 +112,8 @@ const unusualFlake = `{
 `
 
 // TestUnusualSystems deploys a content-addressed system, with a file of the flake itself, beside one that never evaluates.
+//
+//test:slow
 func TestUnusualSystems(t *testing.T) {
 	t.Parallel()
 	w := copyWorld(t, "trixie")

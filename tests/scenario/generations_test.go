@@ -8,6 +8,8 @@ import (
 )
 
 // One host goes through specialisations, the removal of generations and a new boot loader.
+//
+//test:slow
 func TestGenerations(t *testing.T) {
 	t.Parallel()
 	w, r := faultsWorld(t)

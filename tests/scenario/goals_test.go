@@ -102,6 +102,8 @@ echo 'asked ALL=(ALL) ALL' >/etc/sudoers.d/asked; chmod 440 /etc/sudoers.d/*`); 
 
 // A host that is a container: its switch has a run time limit, its boot is its
 // manager's, and where its boot entry fails the hint names the tool for it.
+//
+//test:slow
 func TestContainer(t *testing.T) {
 	t.Parallel()
 	w, r := faultsWorldOf(t, "first", func(target *rig.Target) { target.Container = true })

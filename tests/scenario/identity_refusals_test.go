@@ -11,6 +11,8 @@ import (
 )
 
 // Logins that real sshds with their default penalties refuse or hold.
+//
+//test:slow
 func TestRefusedLogins(t *testing.T) {
 	testIdentity(t, []identityTest{
 		{"DroppedKey", droppedKey},

@@ -12,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
 
+//test:slow
 func TestSavedKeys(t *testing.T) {
 	testIdentity(t, []identityTest{
 		{"SavedKeys", savedKeys},

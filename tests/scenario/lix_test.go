@@ -8,6 +8,8 @@ import (
 
 // Where the daemon's socket exists, Lix takes root there too, unless NIX_REMOTE names a store: see the store "auto" in
 // its libstore/store-api.cc. A deploy or a rollback may be what repairs that daemon.
+//
+//test:slow
 func TestLixWithoutItsDaemon(t *testing.T) {
 	t.Parallel()
 	w := copyWorld(t, "trixie")

@@ -36,6 +36,7 @@ const awaitedSecretFlake = `{
 }
 `
 
+//test:slow
 func TestServiceThatWaitsForItsSecret(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, awaitedSecretFlake)

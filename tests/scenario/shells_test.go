@@ -50,6 +50,8 @@ const shellsFlake = `{
 }`
 
 // Login shells and SSH servers that differ from the usual ones.
+//
+//test:slow
 func TestShells(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22)}}, shellsFlake)
