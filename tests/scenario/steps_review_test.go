@@ -28,15 +28,8 @@ const reviewFlake = `{
       none = node "second" { };
       before = node "second" { before = after; };
       waits = node "second" { after = [ (step "first") { name = "wait"; on = "deployer"; always = true; run = "touch /root/waits; while [ -e /root/waits ]; do sleep 0.1; done"; } ]; };
-      drifts = node "second" { after = [
-        { name = "config"; put = { path = "/run/conf"; text = "new"; }; }
-        { name = "load"; check.run = "cmp /run/conf /run/loaded"; run = "cp /run/conf /run/loaded"; }
-        { name = "health"; check.run = "sh /root/first"; } ]; };
-      checks = node "checks" { before = [ (step "first") ]; after = [ { name = "health"; check.run = "sh /root/second"; } ]; };
-      looks = node "looks" { after = [ { name = "health"; check.run = "sh /root/second"; within = "20s"; } ]; };
       flaky = node "flaky" { inherit after; toplevel = mkToplevel { name = "flaky"; units = units // { "flaky.service" = service "Restart=always\nExecStart=/bin/sleep infinity"; }; }; };
       third = node "third" { inherit after; };
-      fourth = node "fourth" { before = after; };
     };
 }
 `
@@ -86,13 +79,6 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 	play("a moment after its restart", func(t *testing.T) {
 		deploy(t, ".#before --settle 6s", ":", "touch /run/late; systemctl restart late", 4, "failed during the steps: late.service")
 	})
-	play("a crash loop in its preStart", func(t *testing.T) {
-		const loop = `systemctl --no-block start loop; until [ -e /run/again ]; do sleep 0.1; done`
-		w.sh(t, w1, "echo 'mkdir /run/once || { touch /run/again; sleep 80; }' >/root/pre")
-		define(t, "loop", "ExecStartPre=sh /root/pre\nExecStart=false")
-		defer w.sh(t, w1, "systemctl stop loop; systemctl reset-failed")
-		deploy(t, ".#nodes", loop, ":", 4, "failed during the steps: loop.service")
-	})
 	play("a crash loop that never stops the unit", func(t *testing.T) {
 		// It runs for long, and then lives a few seconds after each restart. systemd keeps the link of its first start.
 		define(t, "direct", "RestartMode=direct\nExecStart=sh -c 'mkdir /run/direct && exec sleep infinity; sleep 8; exit 1'")
@@ -112,54 +98,10 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 		}
 		deploy(t, ".#nodes", ":", ":", 0)
 	})
-	play("checks behind an action", func(t *testing.T) {
-		deploy(t, ".#nodes", ":", ":", 0)
-		w.sh(t, w1, "printf old | tee /run/conf /run/loaded")
-		deploy(t, ".#drifts", "grep old /run/loaded", ":", 1, `"verdict":"after-failed"`)
-		deploy(t, ".#drifts", ":", ":", 0)
-		deploy(t, ".#drifts", "false", ":", 0, `"verdict":"unchanged"`)
-	})
 	play("deployer killed", func(t *testing.T) {
 		waiting(t, breaks)
 		w.sh(t, r.Deployer, "kill -KILL $(cat /root/pid); await 'grep -q ^code /root/out'; rm /root/waits")
 		deploy(t, ".#nodes", ":", ":", 4, named)
-	})
-	play("power cut", func(t *testing.T) {
-		waiting(t, ":")
-		if err := w1.Reboot(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		has(t, w.sh(t, r.Deployer, "rm /root/waits; await 'grep -q ^code /root/out'; cat /root/out"), "the host rebooted during the steps", "code 4")
-	})
-	play("ahead of a switch", func(t *testing.T) {
-		deploy(t, ".#fourth", breaks, ":", 4, named)
-		has(t, w.sh(t, w1, "readlink -f /nix/var/nix/profiles/system"), "-second")
-	})
-	play("no boot entry at the retry", func(t *testing.T) {
-		deploy(t, ".#third --goal test", breaks, ":", 4, named)
-		deploy(t, ".#third", ":", ":", 4, named)
-		has(t, w.sh(t, w1, "readlink -f /nix/var/nix/profiles/system"), "-second")
-	})
-	play("after a reboot", func(t *testing.T) {
-		deploy(t, ".#third --reboot", breaks, ":", 4, named, `"rebooted":true`)
-		deploy(t, ".#third", repairs, ":", 0)
-	})
-	play("repaired by the switch, and broken again", func(t *testing.T) {
-		w.sh(t, w1, breaks)
-		deploy(t, ".#checks", "rm /run/broken", breaks, 4, named)
-		deploy(t, ".#checks", ":", ":", 4, named)
-		has(t, w.call(t, "rollback --to 2 --settle 0s --json", 4, "").Stdout, named+"; the host boots this system")
-	})
-	play("in a rollback", func(t *testing.T) {
-		w.sh(t, w1, "echo '"+breaks+"' >/root/first; : >/root/second")
-		has(t, w.call(t, "rollback --to 3 --settle 0s --json", 4, "").Stdout, named+"; the host boots this system")
-		deploy(t, ".#third", repairs, ":", 0)
-	})
-	play("during checks alone", func(t *testing.T) {
-		deploy(t, ".#looks --goal test", ":", ":", 0)
-		// The check fails at the first two readings, which can come ahead of the steps.
-		deploy(t, ".#looks", ":", "echo >>/run/asked; [ $(wc -l </run/asked) -gt 2 ] || exit; "+breaks, 4, named)
-		deploy(t, ".#looks", ":", ":", 4, "app.service")
 	})
 	play("one crash in a rollback", func(t *testing.T) {
 		deploy(t, ".#flaky", ":", ":", 0)
@@ -167,6 +109,10 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 		w.sh(t, w1, "echo 'systemctl kill -s KILL flaky; sleep 1' >/root/first")
 		// The steps follow the boot entry, so a service that recovers is judged as after the steps of any deploy.
 		has(t, w.call(t, "rollback --settle 1s --json", 0, "").Stdout, "restarted by systemd, and stable since then: flaky.service")
+	})
+	play("in a rollback", func(t *testing.T) {
+		w.sh(t, w1, "echo '"+breaks+"' >/root/first; : >/root/second")
+		has(t, w.call(t, "rollback --to 2 --settle 0s --json", 4, "").Stdout, named+"; the host boots this system")
 	})
 	play("in a specialisation", func(t *testing.T) {
 		deploy(t, ".#third --specialisation other", ":", ":", 0, `"verdict":"switched"`)

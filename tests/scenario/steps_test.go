@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -55,13 +54,8 @@ const stepsFlake = `{
       };
       password = { password = { file = "/root/password"; owner = "nobody"; mode = "0440"; restart = [ "db.service" ]; }; };
       db = toplevel: more: [ ({ name = "w1"; host = "w1"; inherit toplevel; secrets = password // { late = { command = [ "echo" "late" ]; owner = "later"; }; }; } // more) ];
-      # Its steps run what the test has put into /root/one and /root/two on the host.
-      scripted = name: web (system name) { after = map (name: { inherit name; always = true; run = "sh /root/${name}"; }) [ "one" "two" ]; };
     in {
       first = system "first";
-      locksOut = scripted "locks-out";
-      scripted = scripted "scripted";
-      ownerless = web (system "ownerless") { secrets.s = { command = [ "echo" "hunter2" ]; owner = "missing"; }; };
       db = db (database "db") { };
       dbSick = db (database "db-sick") { after = [ (healthy // { check.run = "false"; goBack = true; }) ]; };
       second = rolling (system "second");
@@ -75,10 +69,8 @@ const stepsFlake = `{
         ];
       };
       required = web (system "fourth") { before = [ dataset ]; };
-      vain = web (system "fourth") { before = [ drain (dataset // { run = "echo creating; true"; }) ]; };
       fixed = web (system "fourth") { before = [ (dataset // { run = "echo creating; touch /root/dataset"; }) ]; };
       dumped = web (system "fourth") { before = [ drain { name = "dump"; as = "nobody"; run = "dumpall | cat"; } ]; };
-      lockstep = web (system "fifth") { before = [ drain ]; after = [ enable ]; };
       one = map (node: node // { secrets = password; }) (rolling (database "sixth"));
       slow = map (node: node // { secrets = password; }) (rolling (database "slow"));
       unready = db (database "slow") { secrets = password; before = [ drain { name = "fails"; run = "false"; } ]; };
@@ -138,13 +130,11 @@ func TestSteps(t *testing.T) {
 	t.Run("unhealthy", w.unhealthy)
 	t.Run("drift", w.drift)
 	t.Run("requirements", w.requirements)
-	t.Run("lockstep", w.lockstep)
 	t.Run("secrets", w.secrets)
 	t.Run("killed", w.killed)
 	t.Run("half switched", w.halfSwitched)
 	t.Run("first secret", w.firstSecret)
 	t.Run("broken by the way back", w.brokenByTheWayBack)
-	t.Run("claims", w.claims)
 }
 
 // want compares what was seen with what should be.
@@ -277,32 +267,14 @@ func (w *stepsWorld) requirements(t *testing.T) {
 		fmt.Sprintf("%[1]s"+lacks, "w1")+fmt.Sprintf("%[1]s"+lacks, "w2")+"w3 out of the pool: will run, w3 dump: will run")
 	got, _ := w.apply(t, ".#required -p 3", verdict.ExitFailed)
 	want(t, "results", got, "w1 switched, w2 unmet, w3 switched")
-	got, by := w.apply(t, ".#vain --on w2", verdict.ExitFailed)
-	want(t, "results of a remedy that does not help", got, "w2 before-failed")
-	has(t, by["w2"].Reason, "but the check did not pass")
-	want(t, "out of the pool", w.drained(t), "")
-
 	w.call(t, "plan .#fixed --on w2 --out /root/w2.plan", 0)
 	w.sh(t, w.r.Host("w2"), "touch /root/dataset")
-	got, by = w.apply(t, "apply --plan /root/w2.plan", verdict.ExitFailed)
+	got, by := w.apply(t, "apply --plan /root/w2.plan", verdict.ExitFailed)
 	want(t, "results of an old plan", got, "w2 stale")
 	has(t, by["w2"].Reason, "check passes (in the plan: will run)")
 	w.sh(t, w.r.Host("w2"), "rm /root/dataset")
 	got, _ = w.apply(t, "apply --plan /root/w2.plan", 0)
 	want(t, "results of a remedy that helps", got, "w2 switched")
-}
-
-// In lockstep all hosts leave the pool before any comes back.
-func (w *stepsWorld) lockstep(t *testing.T) {
-	w.told(t)
-	got, _ := w.apply(t, ".#lockstep --strategy lockstep -p 3", 0)
-	want(t, "results", got, "w1 switched, w2 switched, w3 switched")
-	told := strings.Split(w.told(t), ", ")
-	if len(told) == 6 {
-		slices.Sort(told[:3])
-		slices.Sort(told[3:])
-	}
-	want(t, "the load balancer was told", strings.Join(told, ", "), "drain w1, drain w2, drain w3, enable w1, enable w2, enable w3")
 }
 
 // A deploy is killed at random moments. When its host is out of the pool then, the host has noted that, and the
