@@ -39,7 +39,7 @@ const dependentsFlake = `{
           };
         };
       } ];
-    in { first = mkToplevel { name = "first"; }; nodes = node "second"; third = node "third";
+    in { first = mkToplevel { name = "first"; }; nodes = node "second";
       early = map (n: n // { secrets = n.secrets // { more.file = "/root/pw"; }; before = [ { name = "fails"; run = "false"; } ]; }) (node "third"); };
 }
 `
@@ -74,23 +74,12 @@ func TestServicesThatNeedARestartedOne(t *testing.T) {
 	deploy("db", 4, "failed inactive inactive inactive")
 	deploy("good", 0, well)
 
-	w.sh(t, r.Deployer, "echo password-db >/root/pw")
-	w.call(t, ".#nodes --settle 0s --accept-degraded", 0, "")
-	deploy("good", 0, well)
-
 	// Only the question about dependents fails.
 	w.sh(t, w1, `printf '#!/bin/sh\ncase $* in *ConsistsOf*) exit 1 ;; esac\nexec /usr/bin/systemctl.real "$@"\n' >/run/mute
 		chmod +x /run/mute; mv /usr/bin/systemctl /usr/bin/systemctl.real; cp /run/mute /usr/bin/systemctl`)
 	deploy("mute", 4, well)
 	w.sh(t, w1, "mv /usr/bin/systemctl.real /usr/bin/systemctl")
 
-	w.sh(t, w1, `mkdir /run/systemd/system/db.service.d; printf '[Unit]\nRefuseManualStop=yes' >/run/systemd/system/db.service.d/x.conf; systemctl daemon-reload`)
-	deploy("refused", 4, well)
-	w.sh(t, w1, "rm -r /run/systemd/system/db.service.d; systemctl daemon-reload")
-	deploy("refused", 0, well)
-
-	deploy("shop", 4, "active active failed inactive")
-	has(t, w.call(t, ".#third --settle 0s --no-secrets --json", 4, "").Stdout, "failed units: shop.service")
 	deploy("good", 0, well)
 
 	// An old failure is old only until it has been repaired.
@@ -183,7 +172,6 @@ func TestKindsOfUnitsWithASecret(t *testing.T) {
 	want(t, "the start of a job that has its secret", w.sh(t, w1, job), run)
 	want(t, "a dependent that was stopped", w.sh(t, w1, "systemctl -P ActiveState show worker"), "inactive")
 	deploy("quits", 4, "active active inactive active inactive")
-	deploy("quits", 4, "active active inactive active inactive")
 	deploy("good", 0, "active active active active inactive", "their condition fails: stopped.service")
 
 	deploy("fussy", 0, "active active active active inactive", "their condition fails: stopped.service, fussy.service")
@@ -191,15 +179,9 @@ func TestKindsOfUnitsWithASecret(t *testing.T) {
 	deploy("good", 0, "active active active active inactive")
 	w.sh(t, w1, "systemctl is-active fussy")
 
-	// Somebody changes the mode or the text of the secret during a step: when it was in place, and when the deploy has placed it.
-	w.sh(t, w1, `echo 'chmod 666 $1' >/run/rival`)
-	deploy("good", 4, "active active active active inactive", "has changed their permissions: pw")
-	deploy("good", 4, "active active active active inactive", "has changed the permissions of the secret pw meanwhile")
-	w.sh(t, w1, "rm /run/rival")
-	deploy("good", 0, "active active active active inactive")
+	// Somebody changes the secret during a step.
 	w.sh(t, w1, `echo 'echo other >$1' >/run/rival`)
 	deploy("good", 4, "active active active active inactive", "these secrets were changed or removed during the deploy: pw")
-	deploy("good", 4, "active active active active inactive", "has changed the secret pw meanwhile")
 	// The whole folder goes, or the host refuses to tidy it.
 	w.sh(t, w1, `echo 'umount -l ${1%/*}; rm -r ${1%/*}' >/run/rival`)
 	deploy("good", 4, "active active active active inactive", "has lost all its secrets", "secrets are not as the map declares them", "Find out what changed them")

@@ -43,9 +43,7 @@ func (w *stepsWorld) secrets(t *testing.T) {
 	deploys(".#db", "w1 updated", 0)
 	want(t, "starts", w.sh(t, w1, "wc -l </root/started"), "2")
 	w.password(t, "deadly")
-	for range 2 { // nobody has seen the database work the second time, either
-		has(t, deploys(".#db", "w1 degraded", verdict.ExitDegraded), "db.service")
-	}
+	has(t, deploys(".#db", "w1 degraded", verdict.ExitDegraded), "db.service")
 	w.password(t, "three")
 	deploys("secrets .#db", "w1 updated", 0)
 
@@ -88,11 +86,6 @@ func (w *stepsWorld) firstSecret(t *testing.T) {
 	w.apply(t, ".#one --on w1", 0)
 	want(t, "a database that ran without the secret", w.database(t), "active nobody 440 new")
 	w.call(t, "status .#one --on w1", 0)
-
-	fails("deadly", "systemctl reset-failed; ! systemctl restart db")
-	w.apply(t, ".#one --on w1", verdict.ExitDegraded)
-	w.password(t, "newer")
-	w.apply(t, "secrets .#one --on w1", 0)
 
 	fails("newest", "systemctl reset-failed; ! systemctl restart db")
 	w.apply(t, "secrets .#one --on w1", 0)

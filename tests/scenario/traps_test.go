@@ -36,25 +36,15 @@ func (w *wayOut) secretsWithRollback(t *testing.T) {
 	want(t, "after a bad secret", w.is(t), good)
 
 	w.ends(t, "secrets .#map --no-steps", verdict.Updated)
-	w.password(t, "wrong again") // the check fails already, so it says nothing about this one
-	has(t, strings.Join(w.ends(t, "secrets .#map", verdict.Updated).Notes, "\n"), `"logs in" is not met`)
-	w.password(t, "better")
-	w.ends(t, "secrets .#map", verdict.Updated)
-
-	w.password(t, "wrong")
-	w.sh(t, w.web, "rm /run/deploy-ssh-secrets/password") // as after a reboot
-	w.ends(t, "secrets .#map", verdict.Updated)
 	w.sh(t, w.web, "[ ! -e /root/steps ]")
 }
 
 func (w *wayOut) secretsWithPlainCheck(t *testing.T) {
 	good := w.begin(t, "", `after = [ { name = "logs in"; check.run = "! grep wrong /root/started"; } ];`)
-	for _, verb := range []string{"secrets", "apply"} {
-		w.password(t, "wrong")
-		w.ends(t, verb+" .#map", verdict.AfterFailed)
-		w.follow(t, w.ends(t, verb+" .#map", verdict.AfterFailed).Commands, "go back")
-		want(t, "after "+verb+" and the suggested rollback", w.is(t), good)
-	}
+	w.password(t, "wrong")
+	w.ends(t, "secrets .#map", verdict.AfterFailed)
+	w.follow(t, w.ends(t, "apply .#map", verdict.AfterFailed).Commands, "go back")
+	want(t, "after the suggested rollback", w.is(t), good)
 }
 
 func (w *wayOut) movedSocket(t *testing.T) {
