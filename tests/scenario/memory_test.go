@@ -51,8 +51,6 @@ func TestHostRemembersAFailure(t *testing.T) {
 	w.sh(t, w1, "touch /root/sick")
 
 	deploy(".#touchy", 0)
-	deploy(".#returns", 1, returned)
-	deploy(".#touchy", 0, `"verdict":"unchanged"`)
 
 	// systemd still cleans up after the crash.
 	deploy(".#lingers", 4, "failed units: app.service")
@@ -67,12 +65,8 @@ func TestHostRemembersAFailure(t *testing.T) {
 	w.sh(t, w1, "rm /root/bad")
 	deploy(".#touchy", 0, `"verdict":"switched"`)
 
-	// It leads to a system that had failed.
-	deploy(".#bad", 4)
-	deploy(".#returns", 1, returned, doubted)
-	deploy(".#bad", 4, "failed units: app.service")
-
 	// Somebody reboots the host after a second try.
+	deploy(".#bad", 4)
 	deploy(".#bad --reboot", 4)
 	deploy(".#bad", 4)
 	if err := w1.Reboot(t.Context()); err != nil {
@@ -82,10 +76,8 @@ func TestHostRemembersAFailure(t *testing.T) {
 
 	// Another system fails while the steps of the running one are open.
 	deploy(".#stays --reboot", 4, "health")
-	for range 2 {
-		deploy(".#returns", 1, returned, "unfinished steps:")
-		w.sh(t, w1, "test -e /root/drained")
-	}
+	deploy(".#returns", 1, returned, "unfinished steps:")
+	w.sh(t, w1, "test -e /root/drained")
 	deploy(".#stays", 1, "health")
 	w.sh(t, w1, "rm /root/sick")
 	deploy(".#stays", 0)

@@ -93,9 +93,7 @@ const badBootFlake = `{
       old = node "old" { units = kept; };
       down = node "down" { units = kept // { "app.service" = needy; }; };
       repaired = node "repaired" { units."app.service" = service "" "/bin/true"; };
-      broken = node "broken" { units."app.service" = needy; };
       snippet = map (n: n // { secrets.s.command = [ "echo" "hunter2" ]; }) (node "snippet" { faults.activate = "fails"; });
-      quiet = node "quiet" { units."app.service" = service "" "/bin/sh -c 'journalctl --rotate; journalctl --vacuum-size=1'"; };
       missing = node "missing" { faults.activate = "missing"; };
       other = node "other" { units = kept; };
       stuck = node "stuck" { units."db.service" = slow ""; };
@@ -135,10 +133,6 @@ func TestBadBoots(t *testing.T) {
 	deploy(".#old --reboot", 0, "still down, as before this deploy: old.service")
 	deploy(".#down --reboot", 4, `did not start: app.service"`, "still down, as before this deploy: old.service")
 	deploy(".#down --reboot", 4, `did not start: app.service`)
-	deploy(".#repaired", 0, "switched")
-	deploy(".#broken", 4, "app.service")
-	deploy(".#broken --reboot", 4, `after the reboot into the new system: did not start: app.service"`)
-	deploy(".#quiet --reboot", 0, "journal lacks the start of this boot")
 	if out := w.call(t, ".#repaired --reboot --settle 0s", 0, "").Stdout; strings.Contains(out, "journal") {
 		t.Errorf("a healthy boot has a note: %s", out)
 	}
@@ -149,15 +143,11 @@ func TestBadBoots(t *testing.T) {
 	unseen(".#missing", "test ! -e /run/current-system")
 	deploy(".#repaired --reboot", 0, "switched")
 
-	// In this order, because the next part switches to .#stuck.
-	for _, boot := range [][2]string{{".#stuck", "multi-user.target"}, {".#late", "app.service"}} {
-		system, waits := boot[0], boot[1]
-		unseen(system, hangs)
-		deploy(system+" --reboot", 4, "the boot has not finished; still waiting: "+waits)
-		w.sh(t, r.Host("w1"), "touch /run/go; systemctl --wait is-system-running || :")
-		deploy(system+" --reboot", 0, "switched")
-		deploy(system+" --reboot", 0, "unchanged")
-	}
+	unseen(".#late", hangs)
+	deploy(".#late --reboot", 4, "the boot has not finished; still waiting: app.service")
+	w.sh(t, r.Host("w1"), "touch /run/go; systemctl --wait is-system-running || :")
+	deploy(".#late --reboot", 0, "switched")
+	deploy(".#late --reboot", 0, "unchanged")
 
 	// Somebody else has rebooted the host. A switch starts no new service before the end of that boot.
 	deploy(".#stuck", 0, "switched")

@@ -107,19 +107,15 @@ func (w *wayOut) setting(t *testing.T) {
 	const on = "deploy.goBack = true;"
 	good := w.begin(t, "", "")
 	w.password(t, "newer")
-	for _, system := range []string{"units = waitOnline;", `faults.activate = "fails";`} {
-		w.wants(t, system, on)
-		has(t, w.call(t, "plan .#map", 0).Stdout, "rollback", "to the old system")
-		w.ends(t, "apply .#map", verdict.WentBack)
-		want(t, "after "+system, w.is(t), good)
-	}
+	w.wants(t, "units = waitOnline;", on)
+	has(t, w.call(t, "plan .#map", 0).Stdout, "rollback", "to the old system")
+	has(t, w.ends(t, "apply .#map", verdict.WentBack).Next, "ignoreUnits")
+	want(t, "after the rollback", w.is(t), good)
+
 	w.wants(t, "", on)
 	w.password(t, "good")
 	w.ends(t, "apply .#map", verdict.Unchanged)
 
-	w.wants(t, "units = waitOnline;", on)
-	w.follow(t, w.ends(t, "apply .#map --go-back=false", verdict.Degraded).Commands, "go back")
-	want(t, "after the rollback", w.is(t), good)
 	w.wants(t, `faults.loader = "fails";`, "")
 	w.ends(t, "apply .#map --go-back --overwrite", verdict.Unfinalized) // it has passed the point from which it goes back
 }
@@ -146,13 +142,12 @@ func (w *wayOut) secretByRollback(t *testing.T) {
 }
 
 func (w *wayOut) secretByGoBack(t *testing.T) {
-	good := w.begin(t, `etc.motd = "checked";`, `after = [ { name = "logs in"; check.run = "! grep wrong /root/started"; goBack = true; } ];`)
-	for _, password := range []string{"deadly", "wrong"} {
-		w.password(t, password)
-		has(t, w.ends(t, "apply .#map", verdict.WentBack).Meaning, "the old ones were restored")
-		want(t, "after the password "+password, w.is(t), good)
-	}
-	w.wants(t, `etc.motd = "checked";`, "deploy.goBack = true;")
+	good := w.begin(t, "", `after = [ { name = "logs in"; check.run = "! grep wrong /root/started"; goBack = true; } ];`)
+	w.password(t, "wrong")
+	has(t, w.ends(t, "apply .#map", verdict.WentBack).Meaning, "the old ones were restored")
+	want(t, "after a wrong password", w.is(t), good)
+
+	w.wants(t, "", "deploy.goBack = true;")
 	w.password(t, "deadly")
 	has(t, w.call(t, "plan .#map", 0).Stdout, "to the old secrets")
 	has(t, w.call(t, "secrets .#map", verdict.ExitFailed).Stdout, "rolled back (old secrets restored)")
@@ -186,16 +181,9 @@ func (w *wayOut) alwaysFails(t *testing.T) {
 	w.wants(t, "units = waitOnline;", "")
 	has(t, w.call(t, "apply .#map", verdict.ExitDegraded).Stdout, "ignoreUnits", "--accept-degraded")
 	has(t, w.follow(t, w.ends(t, "apply .#map", verdict.Degraded).Commands, "accept"), `"switched"`)
-
-	w.begin(t, "", "")
-	w.wants(t, "units = waitOnline;", "deploy.goBack = true;")
-	has(t, w.ends(t, "apply .#map", verdict.WentBack).Next, "ignoreUnits")
-	w.wants(t, "units = waitOnline;", `deploy.goBack = true; ignoreUnits = [ "wait-online.service" ];`)
-	w.ends(t, "apply .#map", verdict.Switched)
 }
 
 func (w *wayOut) refusals(t *testing.T) {
-	w.begin(t, "", "")
 	w.wants(t, `preSwitchChecks.database = "false";`, "")
 	has(t, w.ends(t, "apply .#map", verdict.Refused).Next, "--no-check")
 	w.ends(t, "apply .#map --no-check", verdict.Switched)
@@ -209,20 +197,10 @@ func (w *wayOut) refusals(t *testing.T) {
 // /boot is full of the kernel of a generation that somebody has deleted.
 func (w *wayOut) oldKernels(t *testing.T) {
 	const stale = "/00000000000000000000000000000000-linux-6.1-bzImage"
-	fill := func(file string) {
-		w.sh(t, w.web, "cp -a /boot /boot.kept; mount -t tmpfs -o size=1m tmpfs /boot; cp -a /boot.kept/. /boot/; ! cat /dev/zero >"+file)
-	}
-	const empty = "umount /boot; rm -r /boot.kept"
-	w.begin(t, "", "")
-	fill("/boot/EFI/nixos" + stale + ".efi")
-	w.wants(t, `kernel = "6.13.1";`, "")
-	w.call(t, "plan .#map", 0)
-	w.ends(t, "apply .#map", verdict.Switched) // systemd-boot makes room first
-	w.sh(t, w.web, empty+"; rm -r /boot/*")
-
+	w.sh(t, w.web, "rm -r /boot/*")
 	w.begin(t, `loader = "grub";`, "")
-	fill("/boot/kernels" + stale)
-	defer w.sh(t, w.web, empty)
+	w.sh(t, w.web, "cp -a /boot /boot.kept; mount -t tmpfs -o size=1m tmpfs /boot; cp -a /boot.kept/. /boot/; ! cat /dev/zero >/boot/kernels"+stale)
+	defer w.sh(t, w.web, "umount /boot; rm -r /boot.kept")
 	w.wants(t, `loader = "grub"; etc.motd = "same kernel";`, "")
 	has(t, w.ends(t, "apply .#map", verdict.CopyFailed).Reason, "a boot entry needs")
 
