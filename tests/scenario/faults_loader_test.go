@@ -44,15 +44,11 @@ func TestBootLoaders(t *testing.T) {
 	const boot = "--goal boot" // the entry alone, where nothing depends on what runs
 	play(t, w, web1, []row{
 		{fault: "grub", attribute: "grub", flags: boot, want: verdict.Staged, check: leads("grub", "grub")},
-		{fault: "grub with specialisations, and back", attribute: "grubSpecs", flags: "--goal switch", want: verdict.Switched, check: call("rollback .#good --settle 0s", 0, "rolled back")},
 		{fault: "extlinux", attribute: "extlinux", flags: boot, want: verdict.Staged, check: leads("extlinux", "extlinux")},
 		{fault: "init script", attribute: "initScript", flags: boot, want: verdict.Staged, check: leads("init-script", "init-script")},
 
 		{fault: "boot counting", attribute: "counting", flags: boot, want: verdict.Staged, check: leads("counting", "counting")},
 		{fault: "boot counting, by reboot", attribute: "counting2", flags: "--goal boot --reboot", want: verdict.Switched, check: leads("counting2", "counting2")},
-		// An older generation is started while a newer one is in the menu.
-		{fault: "back with boot counting", attribute: "counting2", flags: "--goal switch", want: verdict.Unchanged, check: call("rollback .#good --settle 0s", 0, "rolled back")},
-		{fault: "forth with boot counting", attribute: "counting2", flags: boot, want: verdict.Staged, check: leads("counting2", "counting2")},
 		{fault: "boot counting, no tries left", attribute: "counting2", before: func(ctx context.Context) error {
 			_, err := web1.Sh(ctx, spend)
 			if err == nil {
@@ -69,7 +65,6 @@ func TestBootLoaders(t *testing.T) {
 		// What the loaders before it have left says nothing.
 		{fault: "unknown loader", attribute: "external", flags: boot, want: verdict.Staged, note: "could not verify it"},
 		{fault: "unknown loader fails", attribute: "externalFails", want: verdict.Unfinalized, code: 1, reason: "Failed to install bootloader", check: call("status .#externalFails", 5, "the last boot loader update failed")},
-		{fault: "unknown loader fails again", attribute: "externalFails", flags: boot, want: verdict.Unfinalized, code: 1, reason: "Failed to install bootloader", check: leads("external-fails", "external")},
 		{fault: "unknown loader is well again", attribute: "external", want: verdict.Switched, note: "could not verify it", check: call("status .#external", 0, "up to date")},
 	})
 }

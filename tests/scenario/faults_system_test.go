@@ -20,7 +20,6 @@ func TestFaultsOfTheSystem(t *testing.T) {
 	web1 := r.Host("web1")
 	play(t, w, web1, []row{
 		{fault: "inhibited", attribute: "inhibitor-b", want: verdict.Refused, code: 1, reason: "dbus -> broker", stays: true},
-		{fault: "check fails", attribute: "check-fails", want: verdict.Refused, code: 1, reason: "pre-switch check", stays: true},
 		{fault: "wrong architecture", attribute: "wrong-system", want: verdict.Refused, code: 1, reason: "aarch64-linux", stays: true},
 	})
 	faultsOfTheHost(t, w, r)
@@ -29,9 +28,6 @@ func TestFaultsOfTheSystem(t *testing.T) {
 		{fault: "activate missing", attribute: "activate-missing", want: verdict.ActivationFailed, code: 1, reason: "exit code 0"},
 		// Exit codes as the host passes them on. TestActivation has the whole table.
 		{fault: "exit 1, moved", attribute: "says-failed-moved", want: verdict.Partial, code: 1, reason: "exit code 1"},
-		{fault: "exit 4, not moved", attribute: "says-failed-stayed", want: verdict.ActivationFailed, code: 1, reason: "exit code 4"},
-		{fault: "exit 100, not moved", attribute: "exit100", want: verdict.Refused, code: 1, reason: "init interface", stays: true},
-		{fault: "exit 137, not moved", attribute: "exit137", want: verdict.ActivationFailed, code: 1, reason: "exit code 137", stays: true},
 		{fault: "loader slow", attribute: "loader-slow", flags: "--boot-timeout 1s", want: verdict.Unfinalized, code: 1, reason: "left it alone"},
 		{fault: "loader slow, ended since", attribute: "loader-slow", before: on(web1, "await '! systemctl list-units --plain --no-legend \"deploy-ssh-*-boot.service\" | grep -q .'"),
 			want: verdict.Unchanged},

@@ -105,7 +105,6 @@ const faultsFlake = `{
       billing = node (toplevels.mkToplevel { name = "billing"; units."billing.service" = service "[Service]\nType=oneshot\nExecStart=/bin/sh -c 'echo no database on port 5432; sleep 1; exit 1'\n"; });
       broken2 = node (toplevels.mkToplevel { name = "broken2"; faults.unit = "fails"; });
       blind = node (toplevels.mkToplevel { name = "blind"; units = dying 2 // { "blinds.service" = { wantedBy = [ "multi-user.target" ]; text = "[Service]\nType=oneshot\nExecStart=/bin/sh -c '(sleep 1; chmod -x /usr/bin/systemctl) &'\nKillMode=none\n"; }; }; });
-      hangs = node (toplevels.mkToplevel { name = "hangs"; faults.activateSeconds = 100000; });
       grub = node (toplevels.mkToplevel { name = "grub"; loader = "grub"; });
       grubSpecs = node (toplevels.mkToplevel { name = "grub-specs"; loader = "grub"; specialisation.rescue = toplevels.mkToplevel { name = "rescue"; }; });
       extlinux = node (toplevels.mkToplevel { name = "extlinux"; loader = "extlinux"; });
@@ -115,8 +114,6 @@ const faultsFlake = `{
       contained = node (toplevels.mkToplevel { name = "contained"; container = true; faults.activateSeconds = 3; });
       external = node (toplevels.mkToplevel { name = "external"; loader = "external"; });
       externalFails = node (toplevels.mkToplevel { name = "external-fails"; loader = "external"; faults.loader = "fails"; });
-      exit100 = node (toplevels.mkToplevel { name = "exit100"; faults.switch.exit = 100; });
-      exit137 = node (toplevels.mkToplevel { name = "exit137"; faults.switch.exit = 137; });
       starting = node (toplevels.mkToplevel {
         name = "starting";
         units."starts-slowly.service" = { wantedBy = [ "multi-user.target" ]; text = "[Service]\nType=oneshot\nExecStart=/bin/sleep 8\n"; };

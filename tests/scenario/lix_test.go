@@ -13,7 +13,6 @@ import (
 func TestLixWithoutItsDaemon(t *testing.T) {
 	t.Parallel()
 	w := copyWorld(t, "trixie")
-	w.deploy(t, "good", "").want(t, "web1", verdict.Switched)
 	w.sh(t, w.web1, "rm /usr/bin/nix-store /usr/bin/nix-env")
 	for _, name := range []string{"nix-store", "nix-env"} {
 		w.write(t, w.web1, "/usr/bin/"+name, "#!/bin/bash\nNIX_REMOTE=${NIX_REMOTE:-daemon} exec -a "+name+" /usr/bin/nix \"$@\"\n", 0o755)

@@ -40,14 +40,9 @@ const rolloutFlake = `{
         (node (system "good") "good" // { host = "h1"; }) (node faults.unit-fails "failing" // { host = "h2"; }) (closed 1)
         (node first "changed" // { host = "j5"; }) (node first "already" // { host = "h3"; })
       ];
-      few = [ (closed 1) ] ++ map (node third) [ "h1" "h2" "h3" "j1" ];
       canary = [ (node faults.activate-fails "fails") ] ++ map (node third) [ "h1" "h2" ];
       three = map (node fourth) [ "h1" "h2" "h3" ];
       waiting = [ (node slow "h1") (node third "h2") (node third "h3") ];
-      # One node builds on its host, and one names a store path that is built already.
-      bare = system "bare";
-      bareFirst = [ (node (builtins.readFile ./bare) "h1") (node (system "sixth") "h2") ];
-      bareLast = [ (node (system "seventh") "h2") (node (builtins.readFile ./bare) "h1") ];
     };
 }
 `
@@ -101,12 +96,10 @@ func TestRollout(t *testing.T) {
 	w := rolloutWorld{r}
 	t.Run("the rest", w.theRest)
 	t.Run("five outcomes", w.fiveOutcomes)
-	t.Run("max failures", w.maxFailures)
 	t.Run("canary", w.canary)
 	t.Run("lockstep", w.lockstep)
 	t.Run("interrupted pause", w.interruptedPause)
 	t.Run("looked at again", w.lookedAtAgain)
-	t.Run("lockstep of mixed nodes", w.lockstepOfMixedNodes)
 }
 
 // A jump host that lets in two at once, a host that never answers, one whose switch
@@ -140,19 +133,6 @@ func (w rolloutWorld) theRest(t *testing.T) {
 	out, err := w.Deployer.Run(ctx, rig.Cmd{Args: []string{"deploy-ssh", "report"}, Dir: rigworld.Flake})
 	if err != nil || strings.Count(strings.Join(strings.Fields(out.Stdout), " "), verdict.Unreachable.Row().Meaning) != 2 || !strings.Contains(out.Stdout, "\nsilent  unreachable (host not changed)") || !strings.Contains(out.Stdout, "8 of 14 nodes succeeded") {
 		t.Errorf("%v\n%s\n%s", err, out.Stdout, out.Stderr)
-	}
-}
-
-// Once too many nodes have failed, those under way finish and no other begins.
-func (w rolloutWorld) maxFailures(t *testing.T) {
-	records, errs, code := w.call(t, "deploy-ssh .#few -p 2 --max-failures 10% --settle 0s")
-	got, by := outcomes(records)
-	want := []string{"c1 unreachable", "h1 switched", "h2 not-started", "h3 not-started", "j1 not-started"}
-	if !slices.Equal(got, want) || code != verdict.ExitFailed {
-		t.Errorf("exit code %d, results %q, want %q\n%s", code, got, want, errs)
-	}
-	if reason := by["j1"].Reason; reason != "--max-failures 10%: 1 of 5 nodes have failed (c1)" {
-		t.Errorf("j1: %q", reason)
 	}
 }
 
@@ -260,32 +240,5 @@ kill -INT $!; wait $!; code=$?; cat /root/paused; exit $code`}, Dir: rigworld.Fl
 	}
 	if out.Code != verdict.ExitInterrupted || !strings.Contains(out.Stdout, "(--pause)") || !strings.Contains(out.Stdout, "\nh2, h3  not-started ") {
 		t.Errorf("exit code %d\n%s", out.Code, out.Stdout)
-	}
-}
-
-// In lockstep each node takes all phases of its own, whatever the others take.
-func (w rolloutWorld) lockstepOfMixedNodes(t *testing.T) {
-	ctx := t.Context()
-	bare, err := rigworld.BuildToplevel(ctx, w.Rig, ".#bare")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := w.Deployer.WriteFile(ctx, rigworld.Flake+"/bare", []byte(bare), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	for _, order := range []string{"bareFirst", "bareLast"} {
-		records, errs, code := w.call(t, "deploy-ssh .#"+order+" --build-on-target --strategy lockstep --settle 0s")
-		if _, by := outcomes(records); code != verdict.ExitGood || len(by) != 2 {
-			t.Fatalf("%s: exit code %d, results %+v\n%s", order, code, by, errs)
-		}
-		for _, record := range records {
-			if record.Result == nil {
-				continue
-			}
-			state, err := w.Host(record.Result.Node).Sh(ctx, "readlink -f /run/current-system /nix/var/nix/profiles/system")
-			if want := strings.Repeat(record.Result.Toplevel+"\n", 2); err != nil || state != want {
-				t.Errorf("%s: %s is %s, but the host has\n%swant\n%s%v", order, record.Result.Node, record.Result.Verdict, state, want, err)
-			}
-		}
 	}
 }

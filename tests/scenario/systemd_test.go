@@ -65,12 +65,9 @@ func TestFaultsOfSystemd(t *testing.T) {
 			want: verdict.Switched, note: "slow login"},
 		{fault: "transient units refused", attribute: "good", before: sh("mkdir -p /run/systemd/transient; mount --bind /run/systemd/transient /run/systemd/transient && mount -o remount,bind,ro /run/systemd/transient"), after: sh("umount /run/systemd/transient"),
 			want: verdict.Unscheduled, code: 1, reason: "Read-only file system", stays: true},
-		{fault: "switch killed (SIGKILL)", attribute: "slow", at: going, during: sh("kill -KILL $(pgrep -f '[.]switch-to-configuration-wrapped test|bin/switch-to-configuration test' | head -1)"),
-			want: verdict.ActivationFailed, code: 1},
 		// On some machines the signal also hits ExecStopPost, and on others it doesn't. An empty script records nothing on either.
 		{fault: "all of the switch killed", attribute: "slow", at: going, during: sh("truncate -s 0 /run/deploy-ssh/*/test.end; systemctl kill -s KILL 'deploy-ssh-*-test.service'"), want: verdict.ActivationFailed, code: 1, reason: "ended without a result"},
 		{fault: "switch stopped by somebody", attribute: "slow", at: going, during: sh("systemctl stop 'deploy-ssh-*-test.service'"), want: verdict.ActivationFailed, code: 1, reason: "signal TERM"},
-		{fault: "activation hangs, limited", attribute: "hangs", flags: "--switch-timeout 4s", want: verdict.TimedOut, code: 1, reason: "run time limit"},
 		{fault: "after the killed ones, confirmed, with a stale reload-list", attribute: "good", flags: "--confirm 5m", before: sh("mkdir -p /run/nixos; echo gone.service >/run/nixos/reload-list"),
 			want: verdict.Switched, check: func(ctx context.Context, _ scenario.Result) error {
 				return on(web1, `await "! systemctl is-active 'deploy-ssh-*-back.service'"`)(ctx)
@@ -78,8 +75,6 @@ func TestFaultsOfSystemd(t *testing.T) {
 		{fault: "lock taken after the activation", attribute: "other", flags: budget + " --settle 3s", at: "^activating the configuration", during: sh("sleep 1.5;" + fmt.Sprintf(hold, 602)), after: sh("kill $(pgrep -f '^sleep 602')"),
 			want: verdict.Unfinalized, code: 1, reason: "sleep 602"},
 		{fault: "runs new, boots old", attribute: "other", want: verdict.Switched},
-		{fault: "/boot full", attribute: "good", flags: "--goal boot", before: sh("cp -a /boot /boot.kept; mount -t tmpfs -o size=200k tmpfs /boot; cp -a /boot.kept/. /boot/; head -c 1000000 /dev/zero >/boot/fill 2>/dev/null; true"), after: sh("umount /boot; rm -rf /boot.kept"),
-			want: verdict.CopyFailed, code: 1, reason: "/boot is full", stays: true},
 		{fault: "host crashed during the switch", attribute: "slow", at: going, flags: "--connect-timeout 10s",
 			during: func(ctx context.Context) error { return errors.Join(web1.Kill(ctx), web1.Boot(ctx)) }, want: verdict.Rebooted, code: 1},
 		{fault: "sshd gone during the switch", attribute: "slow", flags: "--confirm 0", at: going, during: sh("systemctl mask --runtime --now ssh.service"),

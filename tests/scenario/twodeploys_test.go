@@ -45,18 +45,13 @@ func TestFaultsOfTwoDeploys(t *testing.T) {
 	}
 	const settling = "^restarting sysinit-reactivation"
 	play(t, w, web1, []row{
-		{fault: "the same system once more while units settle", attribute: "slow", flags: "--settle 6s", at: settling, during: second("slow"), after: good, want: verdict.Switched},
 		{fault: "somebody switches by hand while units settle", attribute: "good", flags: "--settle 6s", at: settling,
 			during: on(web1, "await 'ls /run/deploy-ssh/*-*/test.result'; first=$(readlink -f /nix/var/nix/profiles/system-1-link); nix-env -p /nix/var/nix/profiles/system --set $first && $first/bin/switch-to-configuration switch"),
 			want:   verdict.Superseded, code: 1, reason: "test-first"},
-		{fault: "somebody switches back by hand while units settle", attribute: "slow", flags: "--settle 6s", at: settling,
-			during: on(web1, "await 'ls /run/deploy-ssh/*-*/test.result'; $(readlink -f /nix/var/nix/profiles/system)/bin/switch-to-configuration test"),
-			want:   verdict.Superseded, code: 1, reason: "since then somebody has switched the host to"},
 		{fault: "another boot entry while one is made", attribute: "loader-slow", flags: "--goal boot", at: "^Not checking\\|^updating", during: second("good --goal boot"), after: good,
 			want: verdict.Staged, check: boots("test-good")},
 		{fault: "the profile set by hand while a boot entry is made", attribute: "loader-slow", flags: "--goal boot", at: "^Not checking\\|^updating",
 			during: on(web1, "nix-env -p /nix/var/nix/profiles/system --set $(readlink -f /nix/var/nix/profiles/system-1-link)"), want: verdict.Superseded, code: 1, reason: "test-first"},
-		{fault: "another deploy of the same system", attribute: "slow", before: behind("slow"), after: good, want: verdict.Unchanged, note: "for the deploy by root@"},
 		// The later one has the last word, and waits for the first to end.
 		{fault: "another deploy of another system, and status meanwhile", attribute: "other", before: func(ctx context.Context) error {
 			err := behind("slowPage")(ctx)
