@@ -118,6 +118,7 @@ func explainAndCheck(t *testing.T, w *identities) {
 // What ssh itself or a key file refuses ends the run before any connection. The run names the
 // problems of all nodes at once.
 func refusedBefore(t *testing.T, w *identities) {
+	w.recordCalls(t)
 	d := w.rig.Deployer
 	w.sh(t, d, "cd /root; rm -f locked* open; ssh-keygen -q -t ed25519 -N secret -f locked; cp .ssh/id_ed25519 open; chmod 644 open")
 	since := w.now(t, w.web1)

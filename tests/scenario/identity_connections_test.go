@@ -25,6 +25,7 @@ func TestConnections(t *testing.T) {
 // the copy's, the new one's and the hop's. What counts is what the real ssh makes of
 // the arguments that it gets.
 func everyConnection(t *testing.T, w *identities) {
+	w.recordCalls(t)
 	for _, tt := range []struct {
 		name, attribute, settings, config string
 		nodeChecking                      string

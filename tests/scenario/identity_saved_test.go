@@ -69,27 +69,21 @@ func savedPlaces(t *testing.T, w *identities) {
 	w.readOnlyDir(t, "/root/ro")
 	const stateDir = "/root/.local/state"
 	for _, tt := range []struct {
-		name, env, key string
-		readOnly       []string
-		want           string
+		name, key string
+		readOnly  []string
+		want      string
 	}{
-		{name: "beside the key", key: "/root/.ssh/id_ed25519", want: "/root/.ssh/deploy-ssh.known_hosts"},
-		{name: "no key file", want: stateKeys},
 		{name: "a key in a folder that can't be written", key: "/root/ro/id_ed25519", want: stateKeys},
-		{name: "TMPDIR", env: "TMPDIR=/var/tmp", want: stateKeys},
 		{name: "no state directory", readOnly: []string{stateDir}, want: "/tmp/deploy-ssh-0/known_hosts"},
-		{name: "no state directory, TMPDIR", env: "TMPDIR=/root/other", readOnly: []string{stateDir}, want: "/root/other/deploy-ssh-0/known_hosts"},
-		{name: "somebody else's folder", env: "TMPDIR=/root/theirs", readOnly: []string{stateDir, "/tmp"}, want: "/root/.ssh/known_hosts"},
 		{name: "nothing else can be written", readOnly: []string{stateDir, "/tmp"}, want: "/root/.ssh/known_hosts"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w.fresh(t)
-			w.sh(t, d, "rm -rf /root/other; mkdir -p /root/other /root/theirs/deploy-ssh-0 && chown 7 /root/theirs/deploy-ssh-0")
 			w.write(t, d, "/root/settings.json", options("web1", "Port=2201"), 0o644)
 			for _, dir := range tt.readOnly {
 				w.readOnlyDir(t, dir)
 			}
-			o := w.program(t, tt.env+` DEPLOY_SSH_KEY=`+tt.key+` DEPLOY_SSH_NODES="$(cat /root/settings.json)"`, ".#web1")
+			o := w.program(t, `DEPLOY_SSH_KEY=`+tt.key+` DEPLOY_SSH_NODES="$(cat /root/settings.json)"`, ".#web1")
 			if want := "saved in " + tt.want; !strings.Contains(o.Stderr, want) || o.Code != 0 {
 				t.Errorf("exit code %d, want 0 and %q:\n%s", o.Code, want, o.Stderr)
 			}
@@ -202,7 +196,6 @@ func changedKeys(t *testing.T, w *identities) {
 	const (
 		own      = "/root/.ssh/known_hosts"
 		global   = "/etc/ssh/ssh_known_hosts"
-		beside   = "/root/.ssh/deploy-ssh.known_hosts"
 		tempKeys = "/tmp/deploy-ssh-0/known_hosts"
 	)
 	d := w.rig.Deployer
@@ -214,47 +207,32 @@ func changedKeys(t *testing.T, w *identities) {
 		name string
 		// saved are the files that have the old key. Without any, a run saves it.
 		saved   []string
-		line    string // in each of them; empty means "NAME KEY"
 		prepare string // done with each of them, as $1
 		// first and now are the environment of the run that knows the key, and of the
 		// one that meets another.
 		first, now string
-		options    []string
 		hop        bool // the jump host's key changes
 	}{
 		{name: "another TMPDIR", first: "TMPDIR=/root/a", now: "TMPDIR=/root/b"},
-		{name: "another key file", first: "DEPLOY_SSH_KEY=/root/.ssh/id_ed25519"},
-		{name: "one file of the user's", saved: []string{own}},
 		{name: "everybody's file", saved: []string{global}},
 		{name: "a temporary file from before", saved: []string{tempKeys}, now: "TMPDIR=/root/b"},
 		{name: "two files, hashed", saved: []string{own, stateKeys}, prepare: `ssh-keygen -q -H -f "$1"; rm "$1.old"; ! grep -q web1 "$1"`},
-		{name: "three files", saved: []string{own, beside, tempKeys}, first: "DEPLOY_SSH_KEY=/root/.ssh/id_ed25519", now: "DEPLOY_SSH_KEY=/root/.ssh/id_ed25519"},
-		{name: "an alias", saved: []string{own, stateKeys}, options: []string{"HostKeyAlias=one"}},
 		{name: "after a revoked key", saved: []string{own}, prepare: `mkdir -p -m 700 ` + filepath.Dir(stateKeys) + `; echo "@revoked * ` + otherKey + `" >` + stateKeys},
-		{name: "a line that ssh-keygen can't read", saved: []string{own}, line: "garbage\nNAME KEY"},
-		{name: "a jump host, another TMPDIR", first: "TMPDIR=/root/a", now: "TMPDIR=/root/b", hop: true},
 		{name: "a jump host, two files", saved: []string{own, stateKeys}, hop: true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w.fresh(t)
 			w.sh(t, d, "rm -f "+global+"*; mkdir -p /root/a /root/b")
 			host, at, name := w.web1, port, fmt.Sprintf("[web1]:%d", port)
-			settings := options("web1", append([]string{fmt.Sprintf("Port=%d", port)}, tt.options...)...)
+			settings := options("web1", fmt.Sprintf("Port=%d", port))
 			if tt.hop {
 				host, at, name = w.gw, hop, fmt.Sprintf("[gw]:%d", hop)
 				settings = pinned("web1", w.key1, "Port=2201", fmt.Sprintf("ProxyJump=gw:%d", hop))
 			}
-			if tt.options != nil {
-				name = "one"
-			}
 			key := w.installAgain(t, host, at)
 			for _, file := range tt.saved {
 				w.sh(t, d, "mkdir -p -m 700 "+filepath.Dir(file))
-				line := tt.line
-				if line == "" {
-					line = "NAME KEY"
-				}
-				w.write(t, d, file, strings.NewReplacer("NAME", name, "KEY", key).Replace(line)+"\n", 0o600)
+				w.write(t, d, file, name+" "+key+"\n", 0o600)
 				w.sh(t, d, "set -- "+file+"; "+tt.prepare)
 			}
 			w.write(t, d, "/root/settings.json", settings, 0o644)

@@ -85,17 +85,6 @@ func identityWorld(t *testing.T) *identities {
 	}}, identityFlake)
 	w := &identities{rig: r, web1: r.Host("web1"), web2: r.Host("web2"), gw: r.Host("gw"), sshd: 4000}
 	w.key1, w.key2, w.gwKey = w.web1.HostKey, w.web2.HostKey, w.gw.HostKey
-	// An ssh first in PATH that writes down each call and what ssh makes of it. It gives
-	// ssh its bare name, so that jumps find it in PATH, too.
-	w.write(t, r.Deployer, "/root/bin/ssh", `#!/bin/bash
-case " $* " in *" -G "*) ;; *)
-	call=$(mktemp /root/calls/XXXXXXXX)
-	printf '%s\n' "$@" >$call.argv
-	/usr/bin/ssh -G "$@" </dev/null >$call.effective 2>/dev/null
-	rm $call ;;
-esac
-exec -a ssh /usr/bin/ssh "$@"
-`, 0o755)
 	w.write(t, r.Deployer, "/root/other", w.sh(t, r.Deployer, "ssh-keygen -q -t ed25519 -N '' -f /root/o && cat /root/o"), 0o600)
 	w.sh(t, r.Deployer, "mv /root/o.pub /root/other.pub; mkdir -p /root/calls /root/.ssh")
 	return w
@@ -263,10 +252,30 @@ type call struct {
 	effective map[string]string
 }
 
-// calls are the calls of ssh since [identities.fresh], apart from questions (-G).
+// recordCalls puts an ssh first on the PATH until the test ends, which writes down each call and what ssh makes of it.
+// It gives ssh its bare name, so that jumps find it on the PATH, too.
+func (w *identities) recordCalls(t *testing.T) {
+	t.Helper()
+	w.write(t, w.rig.Deployer, "/root/bin/ssh", `#!/bin/bash
+case " $* " in *" -G "*) ;; *)
+	call=$(mktemp /root/calls/XXXXXXXX)
+	printf '%s\n' "$@" >$call.argv
+	/usr/bin/ssh -G "$@" </dev/null >$call.effective 2>/dev/null
+	rm $call ;;
+esac
+exec -a ssh /usr/bin/ssh "$@"
+`, 0o755)
+	t.Cleanup(func() {
+		if _, err := w.rig.Deployer.Sh(context.Background(), "rm /root/bin/ssh"); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// calls are the calls of ssh since [identities.fresh], apart from questions (-G). It fails without [identities.recordCalls].
 func (w *identities) calls(t *testing.T) []call {
 	t.Helper()
-	out := w.sh(t, w.rig.Deployer, `cd /root/calls; for f in *.argv; do [ -e "$f" ] || continue; echo "==> $f"; cat $f; echo "--> "; cat ${f%.argv}.effective; done`)
+	out := w.sh(t, w.rig.Deployer, `ls /root/bin/ssh >/dev/null || exit; cd /root/calls; for f in *.argv; do [ -e "$f" ] || continue; echo "==> $f"; cat $f; echo "--> "; cat ${f%.argv}.effective; done`)
 	var calls []call
 	for _, block := range regexp.MustCompile(`(?m)^==> .*\n`).Split(out, -1)[1:] {
 		argv, effective, _ := strings.Cut(block, "--> \n")
