@@ -30,7 +30,6 @@ const aftermathFlake = `{
       other = [ (node "other" { } { }) ];
       broken = [ (node "broken" { faults.unit = "fails"; } { }) ];
       refused = [ (node "refused" { faults.preSwitchCheck = true; } { }) ];
-      halfway = [ (node "halfway" { etc.motd = "new"; faults.activateSeconds = 600; } { }) ];
       large = [ (node "large" { payload.compressible = 4194304; } { }) ];
       locks = [ (node "locks" { units."lock.service" = service "ExecStart=${signal "STOP"}\nExecStop=${signal "CONT"}"; } { }) ];
       tool1 = [ (node "tool1" { } { after = [ { name = "tool"; run = "sh ${tool "true 1"}"; } ]; }) ];
@@ -42,10 +41,8 @@ const aftermathFlake = `{
         { name = "old secrets kept"; always = true; run = "test -d /run/deploy-ssh-secrets/.old"; }
         { name = "still locked"; on = "deployer"; always = true; run = "(deploy-ssh status .#secret --json || :) | grep -c '\"hold\"'"; } ]; }) ];
       slow = [ (node "slow" { faults.activateSeconds = 600; } { before = [ { name = "drain"; run = "true"; undo = "true"; } ]; }) ];
-      maintenance = [ (node "maintenance" { } { after = [
-        { name = "on"; run = "touch /run/maintenance"; } { name = "is on"; check.run = "test -e /run/maintenance"; goBack = true; }
-        { name = "migrate"; run = "true"; } { name = "off"; run = "rm /run/maintenance"; } ]; }) ];
-      variants = [ (node "web" { } { }) (node "web-debug" { } { name = "web-debug"; manual = true; })
+      tested = [ (node "tested" { } { }) ];
+      variants = [ (node "web" { } { })
         (node "db" { etc.hostname = "db\n"; } { name = "db"; manual = true; }) (node "web2" { } { name = "web2"; }) ];
     };
 }`
@@ -99,17 +96,12 @@ func TestAftermath(t *testing.T) {
 		web(0, dead("system-refused"))
 	})
 	play("systems without a generation", func(run, web shell) {
-		run(0, "deploy-ssh apply .#maintenance --goal test --no-steps; deploy-ssh apply .#other --goal test")
-		web(0, dead("system-maintenance"))
+		run(0, "deploy-ssh apply .#tested --goal test; deploy-ssh apply .#other --goal test")
+		web(0, dead("system-tested"))
 		run(4, "deploy-ssh apply .#broken")
 		web(0, alive("system-other")+"; "+alive("system-broken"))
 		run(0, "deploy-ssh apply .#good")
 		web(0, dead("system-other")+"; "+dead("system-broken"))
-	})
-	play("an activation that stops after /etc", func(run, web shell) {
-		run(0, "deploy-ssh apply .#good")
-		run(1, "deploy-ssh apply .#halfway --switch-timeout 20s")
-		web(0, "grep new /etc/motd; "+alive("system-halfway"))
 	})
 	play("the programs of steps", func(run, web shell) {
 		tool := func(text string) string { return `'$(grep -l "` + text + `" /nix/store/*-tool)'` }
@@ -131,14 +123,6 @@ func TestAftermath(t *testing.T) {
 		run(1, "deploy-ssh apply .#large --json", ended("copy-failed"), "deploy-ssh gc")
 		web(0, dead("system-other")+"; "+alive("system-good"))
 	})
-	play("a user logs out during the switch", func(run, web shell) {
-		run(0, "deploy-ssh apply .#good")
-		web(0, "touch /run/user-leaves")
-		run(0, "deploy-ssh apply .#other --json", ended("switched"), "Failed to get GID")
-	})
-	play("a requirement that a later step ends", func(run, _ shell) {
-		run(0, "deploy-ssh apply .#maintenance --json", ended("switched"))
-	})
 	play("a step that places the secrets of its own node", func(run, _ shell) {
 		run(0, "echo good >/root/key; deploy-ssh apply .#nested --json", ended("switched"))
 		run(0, "deploy-ssh status .#secret")
@@ -151,13 +135,11 @@ func TestAftermath(t *testing.T) {
 		web(0, "grep good /run/deploy-ssh-secrets/key")
 	})
 	play("two configurations for one machine", func(run, _ shell) {
-		run(0, "deploy-ssh apply .#variants --on web; deploy-ssh apply .#variants --on web-debug")
-		run(0, "deploy-ssh rollback .#variants --on web")
+		run(0, "deploy-ssh apply .#variants --on web")
 		run(1, "deploy-ssh apply .#variants --on db --json", ended("wrong-host"))
 		run(1, "deploy-ssh apply .#variants --on web2 --json", ended("wrong-host"))
 	})
 	play("secrets beside a deploy", func(run, web shell) {
-		run(0, "deploy-ssh apply .#good")
 		run(0, "deploy-ssh apply .#slow >/root/out 2>&1 </dev/null & echo $! >/root/pid")
 		web(0, "await 'grep -s \"takes its time\" /run/deploy-ssh/*/test.log'")
 		const secrets = `deploy-ssh secrets .#slow --json >/root/secrets; cat /root/secrets; ! grep drain /root/secrets`

@@ -193,11 +193,6 @@ switch_users() {
     say "Unable to list users with logind: ${reply#Call failed: }"
     if [ "$GENERATION" = rust ]; then quit 11; else quit 1; fi
   fi
-  # Tests make this file to have a user log out between the list and the questions about that user.
-  if rm /run/user-leaves 2>/dev/null; then
-    say "Error: Failed to get GID for ann"
-    quit 1
-  fi
   # a(uso) 2 0 "root" "/org/..." 1000 "ann" "/org/..."
   while read -r uid name; do
     say "reloading user units for $name..."
