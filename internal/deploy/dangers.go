@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"path"
 	"slices"
@@ -43,6 +44,11 @@ func (w *Worker) warnOfDangers(ctx context.Context) {
 			w.Log.Say(report.Progress{Phase: next.Name, Text: "DANGER: " + d.Text, Warning: true})
 		}
 	}
+	for _, alert := range found.Alerts {
+		if goesOn {
+			w.Log.Say(report.Progress{Phase: next.Name, Text: alert, Warning: true})
+		}
+	}
 	if goesOn && found.OwnService.Stops { // the run may not live to show its notes
 		w.Log.Say(report.Progress{Phase: next.Name, Text: found.OwnService.Warning(), Warning: true})
 	}
@@ -67,8 +73,28 @@ func (w *Worker) findDangers(ctx context.Context, copied bool) (found record.Ins
 		limit = rollbackDangerLimit
 	}
 	found = w.inspect(ctx, found.Moves, copied, limit)
+	w.checkNameAddresses(ctx, &found)
 	found.OwnService = w.inspectOwnService(ctx, limit)
 	return found, ctx.Err() == nil // the next phase reports an interrupt
+}
+
+// lookupLimit bounds the lookup of a host's name.
+const lookupLimit = 5 * time.Second
+
+// checkNameAddresses adds an alert for each dropped address that belongs to the name to which we connect.
+func (w *Worker) checkNameAddresses(ctx context.Context, found *record.Inspection) {
+	if len(found.Dropped) == 0 || !w.loginMethod().ByName {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookupLimit)
+	defer cancel()
+	name := w.Session.Identity.Effective.Get("hostname")
+	resolved, err := net.DefaultResolver.LookupNetIP(ctx, "ip", name)
+	if err != nil { // perhaps only a jump host knows the name
+		text := fmt.Sprintf("could not check whether %s resolves to an address that goes away, such as %s", name, found.Dropped[0])
+		found.Doubts = append(found.Doubts, danger.Danger{Name: "address", Text: text})
+	}
+	found.Alerts = danger.AddressAlerts(name, resolved, found.Dropped)
 }
 
 const dontReboot = "don't reboot: "
@@ -106,10 +132,10 @@ func (w *Worker) inspect(ctx context.Context, moves []job.Move, copied bool, lim
 	defer cancel()
 	found := record.Inspection{Moves: moves}
 	for _, move := range moves {
-		var dangers, doubts []danger.Danger
+		var more record.Inspection
 		err := w.Session.Retry(ctx, func() (err error) {
 			// A bug in a rule is a failed search, and doesn't end the deploy.
-			if caught := panics.Try(func() { dangers, doubts, err = w.dangersOf(ctx, move, copied) }); caught != nil {
+			if caught := panics.Try(func() { more, err = w.dangersOf(ctx, move, copied) }); caught != nil {
 				return fmt.Errorf("deploy-ssh has a bug; please report it: %v", caught.Value)
 			}
 			return err
@@ -118,7 +144,8 @@ func (w *Worker) inspect(ctx context.Context, moves []job.Move, copied bool, lim
 			found.Failure = err.Error()
 			break
 		}
-		found.Dangers, found.Doubts = addDangers(found.Dangers, dangers, move), addDangers(found.Doubts, doubts, move)
+		found.Dangers, found.Doubts = addDangers(found.Dangers, more.Dangers, move), addDangers(found.Doubts, more.Doubts, move)
+		found.Dropped = append(found.Dropped, more.Dropped...)
 	}
 	return found
 }
@@ -136,7 +163,7 @@ func addDangers(all, more []danger.Danger, move job.Move) []danger.Danger {
 // preparedBySteps are the dangers that a step before the activation can remove.
 var preparedBySteps = []string{"missing-device", "no-file-system", "postgresql", "hidden-files", "state-directory", "host-key"}
 
-func (w *Worker) dangersOf(ctx context.Context, move job.Move, copied bool) (dangers, doubts []danger.Danger, err error) {
+func (w *Worker) dangersOf(ctx context.Context, move job.Move, copied bool) (found record.Inspection, err error) {
 	plan := w.Record.Plan()
 	onHost := storefiles.There{Host: w.Session, Dir: path.Dir(move.To)}
 	from, to := storedSystem{move.From, onHost, true}, storedSystem{move.To, onHost, copied}
@@ -146,16 +173,16 @@ func (w *Worker) dangersOf(ctx context.Context, move job.Move, copied bool) (dan
 	c := danger.Change{Node: plan.Node.Name, Nodes: w.tools.Nodes, Rollback: plan.Rollback != nil, Login: w.loginMethod()}
 	c.Old, c.New, err = danger.Read(ctx, from.nearest(), to.nearest(), c.Login.User)
 	if err != nil || !c.Differs() {
-		return nil, nil, err
+		return found, err
 	}
 	if c.NeedsNewInitrd() && plan.Host.Container == "" {
 		if c.New.Initrd, err = to.initrd(ctx, c.New.InitrdFile); err != nil {
-			return nil, nil, err
+			return found, err
 		}
 	}
 	questions := c.Questions()
 	if c.Host, err = onHost.Facts(ctx, c.Login.User, questions); err != nil {
-		return nil, nil, err
+		return found, err
 	}
 	if plan.Here { // an sshd above us has let the operator in, perhaps as another user
 		c.Host.Server, c.Host.Via = "", nil
@@ -166,16 +193,16 @@ func (w *Worker) dangersOf(ctx context.Context, move job.Move, copied bool) (dan
 	}
 	if c.NeedsOldInitrd() {
 		if c.Old.Initrd, err = from.initrd(ctx, c.Old.InitrdFile); err != nil {
-			return nil, nil, err
+			return found, err
 		}
 	}
-	dangers, doubts = c.Find()
+	dangers, doubts := c.Find()
 	for i, d := range dangers {
 		if len(plan.Before) > 0 && slices.Contains(preparedBySteps, d.Name) {
 			dangers[i].Advice += " If one of the node's steps prepares this, pass `--accept-danger " + d.Name + "`."
 		}
 	}
-	return dangers, doubts, nil
+	return record.Inspection{Dangers: dangers, Doubts: doubts, Dropped: c.DroppedAddresses(dangers)}, nil
 }
 
 func (w *Worker) loginMethod() danger.Login {
