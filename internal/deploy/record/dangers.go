@@ -1,6 +1,7 @@
 package record
 
 import (
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -15,6 +16,9 @@ type Inspection struct {
 	Dangers []danger.Danger
 	// Doubts say where a rule had to give up. They are notes, and refuse nothing.
 	Doubts []danger.Danger
+	// Dropped are the addresses that go away. Alerts describe those of the host's name, and refuse nothing.
+	Dropped []netip.Addr
+	Alerts  []string
 	// Failure is why the search has not finished; empty if it has.
 	Failure    string
 	OwnService OwnService
@@ -105,6 +109,12 @@ func (r *Record) Inspected(moves []job.Move) bool {
 func (r *Record) Dangers() []danger.Danger {
 	e, _ := last[Inspection](r)
 	return e.judged(r)
+}
+
+// Alerts are those that the last search has found.
+func (r *Record) Alerts() []string {
+	e, _ := last[Inspection](r)
+	return e.Alerts
 }
 
 // likelyCauses returns a line for each danger that explains why the host was lost, or has rolled back.
