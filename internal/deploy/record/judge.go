@@ -78,6 +78,7 @@ func Judge(r *Record, call advice.Call) report.Result {
 	lockOut, _ := last[LockOutSeen](r)
 	result.Reason = strings.Join(slices.Concat(diagnosed.Journal, []string{advised.Reason}, lockOut.lines(), r.Outcome().likelyCauses()), "\n")
 	result.Dangers = r.Dangers()
+	result.Notes = append(result.Notes, r.Alerts()...)
 	result.Meaning, result.Next, result.Commands = advised.Meaning, advised.Next, advised.Commands
 	return result
 }
