@@ -70,6 +70,8 @@ type Planned struct {
 	Files *files.Changes `json:"files,omitempty"`
 	// Dangers are changes that would lock us out, stop the next boot or hide data. That none was found is no proof of safety.
 	Dangers []danger.Danger `json:"dangers,omitempty"`
+	// Alerts are changes that may be mistakes, such as an address of the host's name that goes away. They refuse nothing.
+	Alerts []string `json:"alerts,omitempty"`
 	// Puts are the files that steps would change.
 	Puts []files.Change `json:"puts,omitempty"`
 	// Profiles are the profiles other than NixOS that would change.
