@@ -46,6 +46,7 @@ func alertsOf(n report.Planned) (all []string) {
 	if n.Renaming != "" && !hasDanger(n, "host-name") {
 		all = append(all, n.Renaming)
 	}
+	all = append(all, n.Alerts...)
 	parts := "new " + bootParts(n.NeedsReboot)
 	if slices.Contains(n.NeedsReboot, "kernel") {
 		parts = "new kernel" + kernelVersions(n)
