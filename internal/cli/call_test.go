@@ -88,7 +88,7 @@ func TestSuggestedCommands(t *testing.T) {
 	}
 	// A command repeats its verb only with flags that this has.
 	for kind := range cause.NoUnit + 1 {
-		if kind != cause.HarmfulSteps && kind != cause.FailedUnits && kind != cause.UnitsSentBack { // a plan starts no unit
+		if kind != cause.HarmfulSteps && kind != cause.FailedUnits && kind != cause.SwitchReported && kind != cause.UnitsSentBack { // a plan starts no unit
 			suggested(t, "plan .#eu", because(kind))
 		}
 	}

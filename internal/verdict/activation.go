@@ -141,7 +141,14 @@ func (a Activated) units(newly []string) Decision {
 	}
 	if len(reasons) > 0 {
 		units := slices.Concat(newly, damage.Stopped, damage.Unstarted, damage.Unreloaded, damage.Ended, damage.Deaf)
-		return Decision{Verdict: Degraded, Reason: strings.Join(reasons, "; ") + left(after.Lists), Notes: notes, Units: units}
+		d := Decision{Verdict: Degraded, Reason: strings.Join(reasons, "; ") + left(after.Lists), Notes: notes, Units: units}
+		if users := s.Messages.UserActivation; len(users) > 0 {
+			d.Reason += quoted(minus(s.Messages.UserErrors[users[0]], reasons))
+		}
+		if code, _ := s.code(); code == 4 && len(units) == 0 {
+			d.Cause.Kind = cause.SwitchReported
+		}
+		return d
 	}
 	if len(after.Lists) > 0 {
 		return Decision{Verdict: Partial, Reason: s.ending() + left(after.Lists), Notes: notes}

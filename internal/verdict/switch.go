@@ -83,6 +83,8 @@ type Messages struct {
 	// UserActivation are the users of "warning: user activation for NAME failed". NoManager are
 	// those whose own systemd does not run, so that there was nothing to activate.
 	UserActivation, NoManager []string
+	// UserErrors has the lines that may explain those failures, by user.
+	UserErrors map[string][]string
 	// Check is the pre-switch check that failed, as the log names it.
 	Check string
 	// Inhibited says that the switch refused because critical components differ.

@@ -1,6 +1,10 @@
 # Reads the host.
-# uses: observe.sh restarts.sh
+# uses: observe.sh restarts.sh specialisations.sh stopped.sh systems.sh
 # input: toplevel - the wanted system
+# optional: names_stopped - set to read the stopped services even if a switch is due, which would start them
 
-restarts &
+{
+    restarts
+    if [ -n "${names_stopped:-}" ] || leads_to /run/current-system "$toplevel" || specialises /run/current-system "$toplevel"; then say_stopped; fi
+} &
 observe "$toplevel"

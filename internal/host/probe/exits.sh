@@ -1,5 +1,5 @@
 # Tells a worker, which ends by design and is started again, from a daemon that no longer stays up. systemd calls neither a failure.
-# uses: restarts.sh
+# uses: journal.sh notes.sh
 
 # clean_exits SERVICE...: prints "UNIT KIND" for those whose last run ended by itself without a failure. Pass only services that
 # systemd has restarted or is about to. KIND is
@@ -9,16 +9,16 @@
 #   exiting        such a daemon after two short runs in a row
 # It reads all files of the journal, because a run whose start is missing counts as older than the half hour that it asks for.
 clean_exits() {
-    local unit since
+    local unit since entries
     [ $# != 0 ] || return 0
     for unit; do
         shift
         set -- "$@" "UNIT=$unit"
     done
     since=$(($(date +%s) - 1800))
-    timeout 10 journalctl -q --since="@$since" -o export --output-fields=UNIT,MESSAGE_ID,INVOCATION_ID _PID=1 "$@" \
-        "$restart_message" "$start_message" "$failure_message" "$success_message" |
-        SINCE=$since UNPROVEN=/run/deploy-ssh/failed-before ACCEPTED=/run/deploy-ssh/accepted awk "$judge_exits"
+    # shellcheck disable=SC2086 # a list of arguments
+    entries=$(timeout 10 journalctl -q --since="@$since" $event_query _PID=1 "$@") || return 0 # a part would lack the latest crashes
+    printf '%s\n' "$entries" | SINCE=$since UNPROVEN=$baseline_note ACCEPTED=$accepted_note awk "$read_events$judge_exits"
 } 2>/dev/null
 
 # judge_exits is an awk program for clean_exits. For each unit it compares two times, in seconds:
@@ -41,16 +41,16 @@ function ended_by_itself(unit) {
     ending[unit] = ""
 }
 BEGIN {
+    RS = "\n" # notes have lines
     read_note(ENVIRON["UNPROVEN"], unproven)
     read_note(ENVIRON["ACCEPTED"], accepted)
-    RS = ""; FS = "\n"
+    RS = ""
 }
 {
-    for (i = 1; i <= NF; i++) field[substr($i, 1, index($i, "=") - 1)] = substr($i, index($i, "=") + 1)
-    unit = field["UNIT"]; run = field["INVOCATION_ID"]; at = field["__REALTIME_TIMESTAMP"] / 1000000
+    at = field["__REALTIME_TIMESTAMP"] / 1000000
     logged[run]
 }
-field["MESSAGE_ID"] ~ /^39f5/ {
+event == "start" {
     if (!restarting[unit]) {
         # A switch can slow down the last job of a worker, as when it stops the database.
         was_last_job = is_clean[unit] && life[unit] <= 30
@@ -60,15 +60,15 @@ field["MESSAGE_ID"] ~ /^39f5/ {
     began[run] = at
     ending[unit] = ""
 }
-field["MESSAGE_ID"] ~ /^(7ad2|d9b3)/ {
+event == "success" || event == "failure" {
     is_older = !(unit in restarting)
-    ending[unit] = field["MESSAGE_ID"] ~ /^7ad2/ ? "well" : "badly"
+    ending[unit] = event == "success" ? "well" : "badly"
     # A run that has failed without a start may have failed while it was starting.
     life[unit] = run in began ? at - began[run] : is_older && ending[unit] == "well" ? at - ENVIRON["SINCE"] : 0
     found_running[unit] = is_older || run == unproven[unit] || run == accepted[unit]
 }
-field["MESSAGE_ID"] ~ /^5eb0/ && ending[unit] != "" { ended_by_itself(unit) }
-{ restarting[unit] = field["MESSAGE_ID"] ~ /^5eb0/ }
+event == "restart" && ending[unit] != "" { ended_by_itself(unit) }
+{ restarting[unit] = event == "restart" }
 END {
     for (unit in restarting) {
         if (ending[unit] != "") ended_by_itself(unit)

@@ -19,3 +19,8 @@ func WithUnitChanges() Extra { return Scripts.Program("unitchanges.sh", nil) }
 
 // WithMissingSecrets adds which of the node's secrets the host lacks, if their paths precede the script.
 func WithMissingSecrets() Extra { return Scripts.Program("askmissing.sh", nil) }
+
+// WithStoppedServices adds the wanted services that don't run, also on a host that isn't up to date.
+func WithStoppedServices(toplevel string) Extra {
+	return Scripts.Program("askhost.sh", shell.Vars{"toplevel": toplevel, "names_stopped": "yes"})
+}

@@ -1,5 +1,5 @@
 # Finds out whether failed units may have nothing to do with a deploy. verdict.Blame has the rule.
-# uses: say.sh systems.sh
+# uses: say.sh systems.sh notes.sh
 
 # explain_failures UNIT...: prints the facts that can excuse these units.
 explain_failures() {
@@ -52,7 +52,7 @@ is_earlier_job() {
 $(timeout 10 systemctl --property=InvocationID,Type,TriggeredBy,WantedBy,RequiredBy,BoundBy,UpheldBy show -- "$1")
 END
     [ -n "$run" ] || return 1
-    noted=$(grep -hsF " InvocationID=$run" /run/deploy-ssh/failed-before /run/deploy-ssh/accepted)
+    noted=$(grep -hsF " InvocationID=$run" "$baseline_note" "$accepted_note")
     case "$type $noted" in
     oneshot*' ActiveState=activating'*) return 0 ;;
     *' SubState=running'*) [ -z "$wanted_by" ] || return 1 ;;
@@ -134,7 +134,7 @@ END
 # recent_systems: prints those that the host may have run before a deploy that is under way.
 recent_systems() {
     {
-        for note in /run/deploy-ssh/failed-before /run/deploy-ssh/accepted /nix/var/deploy-ssh-reboot; do
+        for note in "$baseline_note" "$accepted_note" "$reboot_note"; do
             read -r system _ <"$note" && printf '%s\n' "$system"
         done
         readlink -f /run/current-system

@@ -1,29 +1,6 @@
 # Finds services that systemd restarts. One in a crash loop looks healthy for most of the time.
-# uses: say.sh exits.sh
+# uses: say.sh exits.sh journal.sh
 # global: lives - set by read_lives
-# global: restart_message start_message failure_message success_message
-
-# systemd's messages about a unit, as fields of the journal; see sd-messages.h.
-restart_message=MESSAGE_ID=5eb03494b6584870a536b337290809b3
-start_message=MESSAGE_ID=39f53479d3a045ac8e11786248231fbf
-failure_message=MESSAGE_ID=d9b373ed55a64feb8242e02dbe79a49c
-success_message=MESSAGE_ID=7ad2d189f7e94e70a38c781354912448
-
-# logged MINUTES ARGUMENT...: prints what systemd has logged in the last minutes, as journalctl does with these arguments.
-# Reading only the newest file of the journal takes 15 ms.
-logged() {
-    local minutes machine journal
-    minutes=$1
-    shift
-    read -r machine </etc/machine-id || return 0
-    for journal in /run/log/journal /var/log/journal; do
-        [ ! -r "$journal/$machine/system.journal" ] ||
-            timeout 10 journalctl -q --file="$journal/$machine/system.journal" --since="-${minutes}min" _PID=1 "$@"
-    done
-} 2>/dev/null
-
-# logged_units MINUTES MESSAGE...: prints the units about which systemd has logged one of these in the last minutes.
-logged_units() { logged "$@" -o cat --output-fields=UNIT; }
 
 # read_lives: sets $lives to a line "UNIT RUN MILLISECONDS..." for each service that systemd has restarted in the last five minutes: the id of its
 # last start, and how long it was up each time before, the latest last. Not NRestarts alone, because each switch sets that to zero
@@ -32,29 +9,27 @@ read_lives() {
     local unit
     lives=
     set --
-    for unit in $(logged_units 5 $restart_message); do
+    for unit in $(logged_units 5 "$restart_message"); do
         case " $* " in *" UNIT=$unit "*) ;; *) set -- "$@" "UNIT=$unit" ;; esac
     done
-    [ $# = 0 ] || lives=$(logged 5 -o export --output-fields=UNIT,MESSAGE_ID,INVOCATION_ID "$@" \
-        $restart_message $start_message $failure_message $success_message | awk "$count_lives")
+    # shellcheck disable=SC2086 # a list of arguments
+    [ $# = 0 ] || lives=$(logged 5 $event_query "$@" | awk "$read_events$count_lives")
 }
 
 # count_lives is an awk program for read_lives. A start that is not systemd's own restart begins anew.
 count_lives='
-BEGIN { RS = ""; FS = "\n" }
 {
-    for (i = 1; i <= NF; i++) field[substr($i, 1, index($i, "=") - 1)] = substr($i, index($i, "=") + 1)
-    unit = field["UNIT"]; at = int(field["__MONOTONIC_TIMESTAMP"] / 1000)
-    if (field["MESSAGE_ID"] ~ /^39f5/) {
+    at = int(field["__MONOTONIC_TIMESTAMP"] / 1000)
+    if (event == "start") {
         if (!again[unit]) lives[unit] = ""
-        run[unit] = field["INVOCATION_ID"]; up[unit] = at
+        last_run[unit] = run; up[unit] = at
     } else {
         if (up[unit] && at >= up[unit]) lives[unit] = lives[unit] " " at - up[unit]
         up[unit] = 0
     }
-    again[unit] = field["MESSAGE_ID"] ~ /^5eb0/
+    again[unit] = event == "restart"
 }
-END { for (unit in lives) if (lives[unit] != "") print unit, run[unit] lives[unit] }'
+END { for (unit in lives) if (lives[unit] != "") print unit, last_run[unit] lives[unit] }'
 
 # restarted SERVICE[=COUNT]...: prints those whose last start was systemd's own, after more restarts than COUNT.
 restarted() {
@@ -89,7 +64,7 @@ restarts() {
     local unit
     set --
     for unit in $(
-        logged_units 5 $restart_message
+        logged_units 5 "$restart_message"
         exec find /run/systemd/units -name 'invocation:*.service' ! -name '*:user*@*' ! -name '*:deploy-ssh-*' -mmin -0.2 -printf '%f\n' 2>/dev/null
     ); do
         unit=${unit#invocation:}

@@ -1,15 +1,16 @@
 # Waits until services have shown whether they work.
-# uses: say.sh systems.sh specialisations.sh restarts.sh exits.sh units.sh users.sh
+# uses: say.sh systems.sh specialisations.sh restarts.sh exits.sh units.sh users.sh notes.sh journal.sh
 # optional: toplevel scope excused - see await_steady
 # optional: settle - how many milliseconds a service must run that says nothing about itself
-# global: states lives exits unread - set by look
+# global: states lives exits unread looked_at - set by look
 # global: at - set by uptime and unit_clock
 # global: rested - the milliseconds that rest has slept
+# global: pending - what unsteady_services has printed last for await_steady
 # global: awaited - the services that await_steady has waited for
 
 # unsteady is an awk program. It reads unit_states and prints the services that have not shown yet
 # whether they work, each as "MILLISECONDS UNIT WHY": it may be steady after that time. It gets
-#   NOW      at of unit_clock
+#   NOW      when the reading began, by unit_clock. A later time would count a slow answer as the uptime of services
 #   SETTLE   how many milliseconds a service must stay as it is that says nothing about itself
 #   BEFORE   a note of baseline: those that had failed before need no time after a restart by systemd
 #   LIVES    what read_lives has found
@@ -41,9 +42,10 @@ function watched(unit) {
 }
 
 # silent: whether an active service has not said that it is ready. One that sets up the network says so
-# before the addresses have changed.
+# before the addresses have changed. With NotifyAccess=all another process may say it, as podman does before its container runs.
 function silent(unit) {
     if (is(unit, "Type") == "oneshot") return 0
+    if (is(unit, "NotifyAccess") == "all") return 1
     return is(unit, "Type") ~ /^(simple|exec|idle)$/ || is(unit, "Before") ~ /(^| )network(-pre|-online)?[.]target( |$)/
 }
 
@@ -113,7 +115,7 @@ END {
         if (unit in failed && (pauses || proof(unit))) continue
         if (pauses && (has_failed || exit_kind != "")) {
             due = since + restart_delay(unit) - now
-            if (due <= 60000) print (due > 0 ? due : 0) + 1000, unit, (exit_kind ~ /^exited/ ? "exited" : "due")
+            if (due <= 60000 || restart_delay(unit) <= 60000) print (due > 0 ? due : 0) + 1000, unit, (exit_kind ~ /^exited/ ? "exited" : "due")
             else if (exit_kind ~ /^(exiting|exited-early)$/ && ENVIRON["BEGAN"] == "") print due, unit, "crashed" # Nobody waits that long.
             continue
         }
@@ -128,6 +130,8 @@ END {
 # states is what unit_states has printed last; empty when it must be read anew. The functions below share it, lives and exits.
 states='' lives='' exits=''
 look() {
+    unit_clock
+    looked_at=$at
     read_lives
     exits=
     if ! states=$(unit_states "$1"); then
@@ -160,8 +164,7 @@ unit_clock() {
 
 # unsteady_services SETTLE BEFORE [BEGAN]: prints those in $states; see above.
 unsteady_services() {
-    unit_clock
-    printf '%s\n' "$states" | NOW=$at SETTLE=$1 BEFORE=$2 BEGAN=${3:-} LIVES=$lives EXITS=$exits awk "$unsteady"
+    printf '%s\n' "$states" | NOW=$looked_at SETTLE=$1 BEFORE=$2 BEGAN=${3:-} LIVES=$lives EXITS=$exits awk "$unsteady"
 }
 
 # failing: prints the services in $states that have failed, although systemd doesn't call them so. It still cleans up after
@@ -196,7 +199,7 @@ rest() {
 # the activation, or that the file $excused names. $scope can name other units to look at than the changed ones; see unit_states.
 # Before it waits for a restart, or again after half a minute, it calls the function ANNOUNCE with the seconds, the unit and the reason.
 await_steady() {
-    local began last pending wait_for unit why
+    local began last wait_for unit why
     if ! command -v awk >/dev/null; then
         rest "$1"
         return 0
@@ -206,13 +209,15 @@ await_steady() {
     last=$((began + $1 + 110000))
     ! users_starting "$1" || rest "$1"
     while [ "$at" -lt $last ] && look "${scope:-changed}"; do
-        pending=$(unsteady_services "$1" "${excused:-/run/deploy-ssh/failed-before}" "$began")
+        pending=$(unsteady_services "$1" "${excused:-$baseline_note}" "$began")
         [ -n "$pending" ] || return 0
         awaited="${awaited:-} $(printf '%s\n' "$pending" | cut -d ' ' -f 2)"
         read -r wait_for unit why <<END
 $(printf '%s\n' "$pending" | sort -n | tail -n 1)
 END
-        wait_for=$((wait_for < last - at ? wait_for : last - at))
+        unit_clock
+        wait_for=$((looked_at + wait_for < last ? looked_at + wait_for - at : last - at))
+        [ $wait_for -gt 0 ] || wait_for=1 # the reading took longer, but only the next one can show that
         if [ "$why" != silent ] || [ $((at - began)) -gt 30000 ]; then "${2:-:}" $((wait_for / 1000)) "$unit" "$why"; fi
         rest $wait_for
         unit_clock
@@ -231,5 +236,5 @@ started_services() {
         / ActiveState=active/ && !/ SubState=exited| Transient=/ && !(run in before) && $1 !~ /^deploy-ssh-.*-(test|boot|back)[.]/ {
             print $1 (match($0, / NRestarts=[0-9]+/) ? substr($0, RSTART + 10, RLENGTH - 10) : "")
         }
-    ' /run/deploy-ssh/failed-before now=1 -
+    ' "$baseline_note" now=1 -
 }

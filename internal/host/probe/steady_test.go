@@ -29,6 +29,7 @@ func TestUnsteady(t *testing.T) {
 		{"silent and old", "a.service Type=simple ActiveState=active StateChangeTimestampMonotonic=95000000 ExecMainStartTimestampMonotonic=95000000", ""},
 		{"reloaded", "a.service Type=simple ActiveState=active StateChangeTimestampMonotonic=99000000 ExecMainStartTimestampMonotonic=9", "4000 a.service silent\n"},
 		{"says that it is ready", "a.service Type=notify " + active + "\nb.service Type=dbus " + active + "\nc.service Type=forking " + active, ""},
+		{"podman says so for its container", "a.service Type=notify NotifyAccess=all " + active + "\nb.service Type=notify NotifyAccess=main " + active, "3000 a.service silent\n"},
 		{"has done its work", "a.service Type=oneshot RemainAfterExit=yes " + active, ""},
 		{"ended or failed", "a.service Type=simple ActiveState=inactive StateChangeTimestampMonotonic=99000000\nb.service Type=simple ActiveState=failed StateChangeTimestampMonotonic=99000000", ""},
 		{"still starting", "a.service Type=notify ActiveState=activating StateChangeTimestampMonotonic=96000000", "1000 a.service activating\n"},
@@ -69,7 +70,7 @@ func TestUnsteady(t *testing.T) {
 		{"no services", "a.socket " + active + "\nb.timer " + active, ""},
 	} {
 		for _, sh := range tooltest.Shells(t) {
-			out, err := exec.Command(sh, "-c", unitFunctions+"\nunit_clock() { at=100000; }\n"+lives+"\nstates='"+tt.states+"'\nunsteady_services 5000 "+note).CombinedOutput()
+			out, err := exec.Command(sh, "-c", unitFunctions+"\nlooked_at=100000\n"+lives+"\nstates='"+tt.states+"'\nunsteady_services 5000 "+note).CombinedOutput()
 			if diff := cmp.Diff(tt.want, string(out)); diff != "" || err != nil {
 				t.Errorf("%s in %s: %v (-want +got):\n%s", tt.name, sh, err, diff)
 			}

@@ -1,4 +1,5 @@
 # Finds the systems behind links.
+# uses: notes.sh
 # global: unwrapped - set by unwrap
 # global: resolved - set by resolve
 # global: kernel_params - set by read_params
@@ -58,6 +59,6 @@ same_params() {
 # unseen_boot: succeeds if a deploy has rebooted the host into the running system, and none has seen how that ended.
 unseen_boot() {
     local rebooted_into
-    [ -r /nix/var/deploy-ssh-reboot ] && read -r _ rebooted_into </nix/var/deploy-ssh-reboot &&
+    [ -r "$reboot_note" ] && read -r _ rebooted_into <"$reboot_note" &&
         leads_to /run/booted-system "$rebooted_into" && leads_to /run/current-system "$rebooted_into"
 }

@@ -1,11 +1,7 @@
 # Reads the states of units, and compares them with those before an activation.
-# uses: say.sh restarts.sh steady.sh jobs.sh users.sh
+# uses: say.sh journal.sh stopped.sh steady.sh jobs.sh users.sh notes.sh
 # optional: scope recent - which units to describe; see unit_states
 # optional: log - the file with the switch's output
-# global: units_note
-
-# The note of baseline, with which units are compared.
-units_note=/run/deploy-ssh/failed-before
 
 # unit_states WHICH: prints the units that systemd has loaded, one a line: a name and KEY=VALUE pairs, without empty
 # ones. Fails with the reason when systemd doesn't list them.
@@ -18,9 +14,9 @@ units_note=/run/deploy-ssh/failed-before
 unit_states() {
     local note systems chosen listed names described needy unit
     note=/dev/null systems=
-    if [ "$1" = changed ] && [ -r $units_note ]; then
-        note=$units_note
-        read -r systems <$note
+    if [ "$1" = changed ] && [ -r "$baseline_note" ]; then
+        note=$baseline_note
+        read -r systems <"$note"
         systems="${systems%% *}/etc/systemd/system/ ${systems##* }/etc/systemd/system/"
     fi
     # For its journal, systemd keeps a link from each running unit to the id of its start.
@@ -62,7 +58,7 @@ END
     [ -z "$needy" ] || described="$described$newline$newline$(describe_states $needy)"
     # An empty line separates two units that systemctl shows.
     printf '%s\n%s' "$chosen" "${described:+$described$newline}" | sed -E -e 1d -e 's/^=//;t' -e '/./{H;$!d;}' -e 'x;s/\n/ /g;s/$/ /' \
-        -e 's/^(.*) Id=([^ ]+) /\2\1 /' -e ':a' -e 's/ [A-Za-z]+=(0|no|success)? / /;ta' -e '/ LoadState=not-found /d' -e 's/ $//'
+        -e 's/^(.*) Id=([^ ]+) /\2\1 /' -e ':a' -e 's/ [A-Za-z]+=(0|no|none|success)? / /;ta' -e '/ LoadState=not-found /d' -e 's/ $//'
 }
 
 list_units() { timeout 60 systemctl --all --plain --no-legend --no-pager --full list-units; }
@@ -80,7 +76,7 @@ stirred() {
 describe_states() {
     describe "Id,LoadState,ActiveState,SubState,Job,InvocationID,Before,WantedBy,RequiredBy,BoundBy,UpheldBy,TriggeredBy,\
 ConditionResult,ConditionTimestampMonotonic,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,\
-StateChangeTimestampMonotonic,Type,Result,\
+StateChangeTimestampMonotonic,Type,NotifyAccess,Result,\
 NRestarts,RestartUSec,RestartUSecNext,Transient,RemainAfterExit,ReloadResult,ExecMainStartTimestampMonotonic,ExecMainExitTimestampMonotonic" "$@"
 }
 
@@ -194,10 +190,9 @@ deaf_sockets() {
 # unit_changes: prints the same as units, and for comparison the units from before the activation.
 # Without a note from before, as when another deploy has removed it, there is nothing to compare.
 unit_changes() {
-    local note
-    note=$units_note
-    [ -r $note ] && grep -q ' ActiveState=' $note || return 0
-    units $note || return 0
+    [ -r "$baseline_note" ] && grep -q ' ActiveState=' "$baseline_note" || return 0
+    units "$baseline_note" || return 0
+    say_interrupted
     deaf_sockets
     say units-compared yes
 }

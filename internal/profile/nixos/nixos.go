@@ -198,9 +198,11 @@ func (s *System) follow(ctx context.Context, r activate.Run, how func(context.Co
 	defer s.Follows.Store(false)
 	cutOff, stop := s.answerCutOffs(ctx, r)
 	defer stop()
+	crashed, stopExplaining := s.explainCrashes(ctx, phase)
+	defer stopExplaining()
 	announced := map[string]bool{}
 	o, err := how(ctx, s.Session.Remote, r, activate.Sink{
-		Log: log, Steady: also.Steady, Running: also.Running, Lost: also.Lost, CutOff: cutOff,
+		Log: log, Steady: also.Steady, Running: also.Running, Lost: also.Lost, CutOff: cutOff, Crashed: crashed,
 		Progress: func(text string) { s.Log.Doing(phase, text) },
 		Settling: func(what string) {
 			if also.Settling != nil {

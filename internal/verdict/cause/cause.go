@@ -109,6 +109,8 @@ const (
 	// NewerRun and UnknownRun refuse rollback --run. Their subject is the newest run that the hosts show, if any.
 	NewerRun
 	UnknownRun
+	// SwitchReported is a failure that only the switch has seen, as in the activation for a user.
+	SwitchReported
 	NoUnit // a host is degraded, and no unit is to blame
 	// These are found by the watch, after a deploy has succeeded.
 	LateUnits

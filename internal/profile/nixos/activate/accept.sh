@@ -1,5 +1,6 @@
 # Tells the host that an activation went well.
 #
+# uses: host/probe/notes.sh
 # input: id - the deploy
 
 # accept: the activation of deploy $id went well, so units that failed before it no longer matter, unless a step sends the host
@@ -10,11 +11,11 @@ accept() {
     last=
     [ -r /run/deploy-ssh/activated ] && read -r last </run/deploy-ssh/activated
     case $last in "$id" | '') ;; *) return 0 ;; esac
-    [ ! -e /run/deploy-ssh/failed-before ] || mv -f /run/deploy-ssh/failed-before /run/deploy-ssh/accepted || return
-    [ -r /nix/var/deploy-ssh-reboot ] || return 0
-    read -r _ rejected </nix/var/deploy-ssh-reboot
+    [ ! -e "$baseline_note" ] || mv -f "$baseline_note" "$accepted_note" || return
+    [ -r "$reboot_note" ] || return 0
+    read -r _ rejected <"$reboot_note"
     # shellcheck disable=SC3013 # every sh knows -ef
     for one in "$rejected" "$rejected"/specialisation/*; do
-        if [ "$one" -ef /run/current-system ] || ! [ "$rejected" -ef /nix/var/nix/profiles/system ]; then rm -f /nix/var/deploy-ssh-reboot; fi
+        if [ "$one" -ef /run/current-system ] || ! [ "$rejected" -ef /nix/var/nix/profiles/system ]; then rm -f "$reboot_note"; fi
     done
 }

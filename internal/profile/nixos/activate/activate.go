@@ -144,6 +144,8 @@ type Sink struct {
 	CutOff func(evidence string)
 	// Settling, if not nil, is called when the wait for services begins, and when it has more to say about it.
 	Settling func(what string)
+	// Crashed, if not nil, receives each service that has failed and may yet recover, before every wait for it. It must not block.
+	Crashed func(unit string)
 	// Steady, if not nil, is called after a good end, before the host is probed. It is called again when
 	// services were not steady yet by then, and after a lost connection. The last call counts. It must not
 	// block.

@@ -1,6 +1,6 @@
 # The run "test": activates a system, without making it the boot default.
 #
-# uses: baseline.sh stamp.sh switch.sh turn.sh units.sh wayin.sh
+# uses: baseline.sh rerun.sh stamp.sh switch.sh turn.sh units.sh wayin.sh
 # uses: host/probe/say.sh host/probe/steady.sh host/probe/systems.sh
 # input: dir toplevel - the deploy's folder, and the system
 # optional: refuge login_user - the system that the rollback timer returns to, and whom it must let in again
@@ -22,11 +22,14 @@ while :; do
     note_clock "$unit_started" 9>&- &
     baseline || exit 77
     [ "$progressed" = yes ] || failing >"$dir/before.failing" # for revived.sh
+    [ "$note_is_ours" = yes ] || note_unsettled
     [ ! -e /nix/var/deploy-ssh-rescue ] || rm -f /nix/var/deploy-ssh-rescue
     ln -sfn $$ "$dir/test.began" & # from now on, the rollback timer has something to undo
     record_deploy test
 
-    if activate_system; then
+    activate_system
+    case $switch_status in 0 | 2 | 4) rerun_unsettled 9>&- ;; esac # with these, the switch has run to its end
+    if [ "$switch_status" = 0 ]; then
         : >"$dir/test.good" # the session that follows this run needn't wait for its end
         [ ! -p "$dir/test.wake" ] || : <>"$dir/test.wake"
         exit 0

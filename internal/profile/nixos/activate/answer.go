@@ -159,6 +159,10 @@ func (a *answer) take(line string) error {
 		if a.sink.Settling != nil {
 			a.sink.Settling(describeWait(value))
 		}
+	case "crashed":
+		if a.sink.Crashed != nil && len(value) <= maxName && len(strings.Fields(value)) == 1 {
+			a.sink.Crashed(value)
+		}
 	case "steady":
 		a.news++
 		if a.invited++; a.sink.Steady != nil && a.invited <= maxInvited {

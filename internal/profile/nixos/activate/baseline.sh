@@ -2,15 +2,13 @@
 # activation has begun since. The failed units follow, and then the state of all units.
 #
 # uses: lists.sh
-# uses: host/probe/failures.sh host/probe/jobs.sh host/probe/steady.sh host/probe/systems.sh
+# uses: host/probe/failures.sh host/probe/jobs.sh host/probe/steady.sh host/probe/systems.sh host/probe/notes.sh
 # input: id toplevel test_unit - the deploy, its system, and the unit of this run
 # input: running - what ran when the deployer decided on this run
 # input: fresh - 1 if the last deploy had ended well by then
 # input: retracts - 1 if the running system has failed after its activation was accepted, so that its note counts again
 # global: note_is_outdated - 1 while an existing note may be replaced
 # global: note_is_ours - yes once this run has made the note
-baseline_note=/run/deploy-ssh/failed-before
-accepted_note=/run/deploy-ssh/accepted
 note_is_outdated=$fresh
 note_is_ours=no
 
@@ -23,14 +21,14 @@ baseline() {
     resolve /run/current-system
     old=$resolved
     [ "$old" = "$running" ] || note_is_outdated=0
-    if [ "$retracts" = 1 ] && [ ! -e $baseline_note ] && was_accepted_last "$old"; then
-        mv $accepted_note $baseline_note || return 1
+    if [ "$retracts" = 1 ] && [ ! -e "$baseline_note" ] && was_accepted_last "$old"; then
+        mv "$accepted_note" "$baseline_note" || return 1
         note_is_outdated=0
     fi
-    if [ ! -e $baseline_note ] && unseen_boot; then
-        cp /nix/var/deploy-ssh-reboot $baseline_note || return 1
+    if [ ! -e "$baseline_note" ] && unseen_boot; then
+        cp "$reboot_note" "$baseline_note" || return 1
     fi
-    if [ "$note_is_outdated" != 1 ] && [ -e $baseline_note ]; then
+    if [ "$note_is_outdated" != 1 ] && [ -e "$baseline_note" ]; then
         extend_baseline
     else
         write_baseline "$old"
@@ -40,16 +38,16 @@ baseline() {
 # was_accepted_last SYSTEM: whether the last accepted activation was that of this system.
 was_accepted_last() {
     local systems
-    [ -r $accepted_note ] && read -r systems <$accepted_note && leads_to "$1" "${systems##* }"
+    [ -r "$accepted_note" ] && read -r systems <"$accepted_note" && leads_to "$1" "${systems##* }"
 }
 
 extend_baseline() {
     local systems
     look all
-    read -r systems <$baseline_note
+    read -r systems <"$baseline_note"
     case $systems in
     *" $toplevel") ;;
-    *) { printf '%s %s\n' "$systems" "$toplevel" && tail -n +2 $baseline_note; } >$baseline_note.new && mv $baseline_note.new $baseline_note ;;
+    *) { printf '%s %s\n' "$systems" "$toplevel" && tail -n +2 "$baseline_note"; } >"$baseline_note.new" && mv "$baseline_note.new" "$baseline_note" ;;
     esac
     reload_again
     return 0
@@ -63,12 +61,12 @@ write_baseline() {
         printf 'Error: could not list the units: %s\n' "${unread:-$failed_list}"
         return 1
     fi
-    printf '%s %s\n%s\n%s\n%s\n' "$1" "$toplevel" "$failed_list" "$(failing)" "$states" >$baseline_note.new &&
-        mv $baseline_note.new $baseline_note && note_is_ours=yes
+    printf '%s %s\n%s\n%s\n%s\n' "$1" "$toplevel" "$failed_list" "$(failing)" "$states" >"$baseline_note.new" &&
+        mv "$baseline_note.new" "$baseline_note" && note_is_ours=yes
 }
 
 # forget_baseline: removes the note if this run has made it. After a switch that refused to begin, the host is no worse than before.
-forget_baseline() { [ $note_is_ours = no ] || rm -f $baseline_note; }
+forget_baseline() { [ $note_is_ours = no ] || rm -f "$baseline_note"; }
 
 # note_clock STARTED: notes for unit_clock how many milliseconds the uptime is ahead of systemd's timestamps. STARTED was the uptime
 # when systemd had just started this run's unit.

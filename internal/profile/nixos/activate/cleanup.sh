@@ -1,6 +1,6 @@
 # Removes what earlier deploys have left. The record of a good run stays until the next good one.
 #
-# uses: host/probe/clock.sh host/probe/deploys.sh host/probe/systems.sh
+# uses: host/probe/clock.sh host/probe/deploys.sh host/probe/systems.sh host/probe/notes.sh
 # input: dir toplevel - the folder and the system of this deploy
 # global: root_prefix - with a deploy's id, the link that protects its closure until the system profile leads to it
 root_prefix=/nix/var/nix/gcroots/deploy-ssh-
@@ -66,7 +66,7 @@ deploy_is_finished() {
 }
 
 # proves_rollback DIR: only the record of its rollback timer shows that a failed activation has been undone.
-proves_rollback() { [ -e /run/deploy-ssh/failed-before ] && [ -e "$1/back.result" ] && [ "$(readlink "$1/decided")" = back ]; }
+proves_rollback() { [ -e "$baseline_note" ] && [ -e "$1/back.result" ] && [ "$(readlink "$1/decided")" = back ]; }
 
 # remove_old_runs: removes the records and links of deploys that are finished, except the record of this one.
 remove_old_runs() {

@@ -94,7 +94,7 @@ var (
 	// alarming matches a line that announces a problem.
 	alarming = regexp.MustCompile(`(?i)\b(error|warning|fatal|failed)\b`)
 	// routine matches what NixOS and the programs of agenix print whether or not it helps.
-	routine = regexp.MustCompile(`^(stopping|NOT restarting) the following |^(age: report unexpected|\[ Did rage not|\[ Tell us: )`)
+	routine = regexp.MustCompile(`^(stopping|NOT restarting) the following |ing the following user units: |^(age: report unexpected|\[ Did rage not|\[ Tell us: )`)
 )
 
 func isError(line string) bool { return strings.Contains(strings.ToLower(line), "error") }
@@ -129,6 +129,9 @@ func (s *logScanner) takeChanges(line string) {
 	if m := movedSocket.FindStringSubmatch(line); m != nil {
 		what, names = "restarting the following units", strings.ReplaceAll(m[1], " and ", ", ")
 	}
+	if m := rerunService.FindStringSubmatch(line); m != nil {
+		what, names = "starting the following units", m[1]
+	}
 	if verb, ok := strings.CutSuffix(what, " the following user units"); ok {
 		s.takeUserChanges(strings.TrimSuffix(verb, " (post-activation)"), names)
 	}
@@ -156,6 +159,9 @@ func (s *logScanner) takeChanges(line string) {
 
 // movedSocket matches what units.sh prints when it restarts a socket, with its service if that runs.
 var movedSocket = regexp.MustCompile(`^deploy-ssh: restarting (\S+(?: and \S+)?), because (?:its|the) addresses`)
+
+// rerunService matches what rerun.sh prints when it starts a service.
+var rerunService = regexp.MustCompile(`^deploy-ssh: starting (\S+), because it failed`)
 
 // maxUsers bounds the users whose units are noted.
 const maxUsers = 100
@@ -231,6 +237,7 @@ func (s *logScanner) take(line string) {
 	case strings.HasPrefix(line, "warning: user activation for ") && strings.HasSuffix(line, " failed"):
 		name := strings.TrimSuffix(strings.TrimPrefix(line, "warning: user activation for "), " failed")
 		w.UserActivation = add(w.UserActivation, name)
+		s.noteUserError(name)
 	case strings.HasPrefix(line, "Pre-switch check '") && strings.HasSuffix(line, "' failed"):
 		w.BeforeFailure = explaining(s.recent)
 		w.Check = strings.TrimSuffix(strings.TrimPrefix(line, "Pre-switch check '"), "' failed")
@@ -253,6 +260,18 @@ func (s *logScanner) take(line string) {
 	case hasAnyPrefix(line, "Failed to ", "Could not ", "This is not a NixOS installation!"):
 		w.LastError = line
 	}
+}
+
+// noteUserError keeps the lines that explain why the activation for a user has failed.
+func (s *logScanner) noteUserError(user string) {
+	lines := explaining(s.recent)
+	if user != s.user || lines == nil || len(s.messages.UserErrors) >= maxUsers {
+		return
+	}
+	if s.messages.UserErrors == nil {
+		s.messages.UserErrors = map[string][]string{}
+	}
+	s.messages.UserErrors[user] = lines
 }
 
 func join(a, b string) string {

@@ -2,7 +2,7 @@
 #
 # uses: cleanup.sh log.sh
 # uses: host/probe/clock.sh host/probe/lock.sh host/probe/observe.sh host/probe/say.sh host/probe/steady.sh
-# uses: host/probe/systems.sh host/probe/units.sh
+# uses: host/probe/systems.sh host/probe/units.sh host/probe/failures.sh
 # input: dir name action - the deploy's folder, the run, and what that asks of switch-to-configuration
 # input: toplevel to_boot - the system and, if that is a specialisation, its base
 # input: settle - how many milliseconds a service must run that doesn't say that it is ready; 0 to wait for none
@@ -106,9 +106,10 @@ extend_deadlines() {
     ${hold_id:+renew_hold $(($1 + 40))}
 }
 
-# announce_wait SECONDS UNIT WHY: tells the deployer which service we wait for; see await_steady.
+# announce_wait SECONDS UNIT WHY: tells the deployer which service we wait for, and which ones have crashed; see await_steady.
 announce_wait() {
     extend_deadlines "$1"
+    printf '%s\n' "$pending" | sed -nE 's/^[^ ]* (.*) (restarted|crashed|due)$/crashed \1/p'
     say settling "$3 $2 $1"
 }
 
@@ -132,6 +133,7 @@ report_host() {
         say observation follows
         # After an activation its units are compared with those before.
         [ "$name" != test ] || unit_changes
+        [ "$name" != test ] || [ -z "$states" ] || failed_units 2>/dev/null >"$dir/left-failed" # for rerun.sh
         observe "$to_boot"
         ;;
     esac

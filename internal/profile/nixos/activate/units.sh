@@ -1,7 +1,7 @@
 # Activates a system, for a deploy and for a rollback, and repairs what switch-to-configuration leaves undone.
 #
 # uses: lists.sh switch.sh
-# uses: host/probe/jobs.sh host/probe/steady.sh host/probe/systems.sh host/probe/units.sh
+# uses: host/probe/jobs.sh host/probe/steady.sh host/probe/systems.sh host/probe/units.sh host/probe/notes.sh
 # input: dir name toplevel - the deploy's folder, the run, and the system
 # global: link_before - what current_link printed before the last switch
 # global: progressed - yes once a switch of this run may have changed the host
@@ -47,15 +47,15 @@ reload_was_refused() {
 # plan_unloaded_units: after a refused reload, the activation has restarted units by their old definitions. Another switch would
 # find no change, so this plans their restart.
 plan_unloaded_units() {
-    local old='' note=/run/deploy-ssh/failed-before
+    local old=''
     echo yes >"$dir/$name.unloaded"
     # An interrupted switch has left its lists.
     [ -s /run/nixos/start-list ] && return 0
-    read -r old _ <$note
+    read -r old _ <"$baseline_note"
     unit_states all | sed -n 's/^\([^ ]*\) .* ActiveState=active.* InvocationID=\([^ ]*\).*/\1 \2/p' | while read -r unit run; do
         # For sockets see restart_moved_sockets.
         case $unit in *.target | *.mount | *.automount | *.swap | *.socket) continue ;; esac
-        grep -q " InvocationID=$run" $note && continue
+        grep -q " InvocationID=$run" "$baseline_note" && continue
         new=$(definition "$toplevel" "$unit")
         case $new in '' | *X-RestartIfChanged=false* | *RefuseManualStop=true*) continue ;; esac
         [ "$new" = "$(definition "$old" "$unit")" ] || printf '%s\n' "$unit"

@@ -1,0 +1,40 @@
+# Reads what systemd has logged about units.
+# global: restart_message stop_message - matches for journalctl
+# global: event_query read_events - the arguments for journalctl that export the events of units, and the awk rules that read them
+
+# systemd's messages about a unit, as fields of the journal; see sd-messages.h.
+restart_message=MESSAGE_ID=5eb03494b6584870a536b337290809b3
+start_message=MESSAGE_ID=39f53479d3a045ac8e11786248231fbf
+stop_message=MESSAGE_ID=9d1aaa27d60140bd96365438aad20286
+failure_message=MESSAGE_ID=d9b373ed55a64feb8242e02dbe79a49c
+success_message=MESSAGE_ID=7ad2d189f7e94e70a38c781354912448
+
+# logged MINUTES ARGUMENT...: prints what systemd has logged in the last minutes, as journalctl does with these arguments.
+# Reading only the newest file of the journal takes 15 ms.
+logged() {
+    local minutes machine journal
+    minutes=$1
+    shift
+    read -r machine </etc/machine-id || return 0
+    for journal in /run/log/journal /var/log/journal; do
+        [ ! -r "$journal/$machine/system.journal" ] ||
+            timeout 10 journalctl -q --file="$journal/$machine/system.journal" --since="-${minutes}min" _PID=1 "$@"
+    done
+} 2>/dev/null
+
+# logged_units MINUTES MESSAGE...: prints the units about which systemd has logged one of these in the last minutes.
+logged_units() { logged "$@" -o cat --output-fields=UNIT; }
+
+event_query="-o export --output-fields=UNIT,MESSAGE_ID,INVOCATION_ID $restart_message $start_message $failure_message $success_message"
+
+# read_events begins an awk program. For each entry it sets field, unit, run, and event to start, restart, failure or success.
+# shellcheck disable=SC2016 # awk's variables
+read_events='
+BEGIN {
+    RS = ""; FS = "\n"
+    events["39f5"] = "start"; events["5eb0"] = "restart"; events["d9b3"] = "failure"; events["7ad2"] = "success"
+}
+{
+    for (i = 1; i <= NF; i++) field[substr($i, 1, index($i, "=") - 1)] = substr($i, index($i, "=") + 1)
+    unit = field["UNIT"]; run = field["INVOCATION_ID"]; event = events[substr(field["MESSAGE_ID"], 1, 4)]
+}'

@@ -1,0 +1,8 @@
+# Names the notes with which a host's units are compared. baseline.sh in package activate describes their lines.
+# global: baseline_note - the units before the first activation that has not ended well
+# global: accepted_note - the same note after its activation has ended well
+# global: reboot_note - takes its place through a reboot, until a deploy has seen how the boot ended
+
+baseline_note=/run/deploy-ssh/failed-before
+accepted_note=/run/deploy-ssh/accepted
+reboot_note=/nix/var/deploy-ssh-reboot

@@ -1,0 +1,46 @@
+# Runs the services again that have failed since an activation that has not ended well. A switch clears their failure, but starts only
+# what targets want. So the next deploy would succeed without a second try of, say, the order of a certificate.
+#
+# uses: host/probe/failures.sh host/probe/jobs.sh host/probe/notes.sh host/probe/steady.sh
+# input: toplevel - the system
+# input: rollback - 1 in a rollback, which doesn't answer for the system that it leaves
+# global: unsettled unsettled_at - those services, and when note_unsettled found them, by unit_clock
+unsettled=
+
+# note_unsettled: finds them, after baseline and before the switch. Failures that count against no deploy are left out.
+note_unsettled() {
+    local last_good unit
+    [ "$rollback" != 1 ] && [ -z "$unsettled" ] || return 0
+    read -r last_good _ <"$baseline_note"
+    [ "$last_good" != "$toplevel" ] && list_failed || return 0
+    unit_clock
+    unsettled_at=$at
+    for unit in $failed_list; do
+        case $unit in user@* | user-runtime-dir@*) continue ;; *.service) ;; *) continue ;; esac
+        ! grep -qxF -- "$unit" "$baseline_note" || continue
+        explain_failures "$unit" | grep -qxF -e "transient $unit" -e "earlier-job $unit" -e "timer-job $unit $last_good" || unsettled="$unsettled $unit"
+    done
+}
+
+# needs_another_run SERVICE: whether the switch has not started it, although an active unit of the new system wants it. A timer counts
+# only if a deploy has seen the job fail, because a nightly job may do harm at another hour.
+needs_another_run() {
+    local started by=WantedBy,RequiredBy,BoundBy
+    [ "$(timeout 10 systemctl -P ActiveState show -- "$1")" = inactive ] && [ -n "$(definition "$toplevel" "$1")" ] || return 1
+    started=$(timeout 10 systemctl -P InactiveExitTimestampMonotonic show -- "$1")
+    [ $((${started:-0} / 1000)) -le "$unsettled_at" ] || return 1
+    if grep -qsxF -- "$1" /run/deploy-ssh/*/left-failed; then by=$by,TriggeredBy; fi
+    # shellcheck disable=SC2046 # a list of names
+    set -- $(timeout 10 systemctl -P $by show -- "$1")
+    [ $# != 0 ] && timeout 10 systemctl -q is-active -- "$@"
+}
+
+# rerun_unsettled: the reading after the activation judges the result. A job that takes longer than this waits goes on by itself.
+rerun_unsettled() {
+    local unit
+    for unit in $unsettled; do
+        needs_another_run "$unit" || continue
+        printf 'deploy-ssh: starting %s, because it failed in an earlier deploy\n' "$unit"
+        timeout 90 systemctl start -- "$unit" </dev/null
+    done
+}

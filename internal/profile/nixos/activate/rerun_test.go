@@ -1,0 +1,37 @@
+package activate
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
+)
+
+func TestFailedJobsRunAgain(t *testing.T) {
+	const systems = oldSystem + " " + newSystem + "\n"
+	hasFailed := lines{
+		"--all --property=* show *", scripttest.Print("Id=app.service", "LoadState=loaded", "ActiveState=failed"),
+		"-q is-active -- cert.service", ":", "-q is-active -- app.timer", ":",
+	}
+	and := func(more ...string) lines { return slices.Concat(more, hasFailed) }
+	wanted, timed := and("-P WantedBy*", "echo cert.service"), and("-P *TriggeredBy*", "echo app.timer")
+	switches, reruns := lines{"new test"}, lines{"new test", "start app.service"}
+	runCases(t, func(h *scripttest.Host, r Run) string {
+		h.Put(files{baselineNote: systems, newSystem + unitFiles + "app.service": "x"})
+		return runOf(Test)(h, r)
+	}, []scriptCase{
+		{name: "an active service wants it", systemctl: wanted, actions: reruns},
+		{name: "beside an old failure", systemctl: wanted, onSwitch: "activate; exit 4", status: 4, actions: reruns},
+		{name: "a timer's job has failed a deploy", systemctl: timed, before: files{theirDir + "left-failed": "app.service\n"}, actions: reruns},
+		{name: "it has failed later", systemctl: timed, actions: switches},
+		{name: "nothing wants it", systemctl: hasFailed, actions: switches},
+		{name: "only a stopped service does", systemctl: and("-P WantedBy*", "echo other.service"), actions: switches},
+		{name: "the switch has run it", systemctl: append(lines{"-P InactiveExit*", "echo 1001000000"}, wanted...), actions: switches},
+		{name: "the new system lacks it", systemctl: wanted, before: files{newSystem + unitFiles + "app.service": absent}, actions: switches},
+		{name: "it had failed before", systemctl: wanted, before: files{baselineNote: systems + "app.service\n"}, actions: switches},
+		{name: "no deploy has failed", systemctl: wanted, before: files{baselineNote: absent}, actions: switches},
+		{name: "a rollback", systemctl: wanted, run: func(r *Run) { r.Rollback = true }, actions: switches},
+		{name: "back to the last good system", systemctl: wanted, before: files{baselineNote: newSystem + " " + oldSystem + "\n"}, actions: switches},
+		{name: "the switch is refused", systemctl: wanted, onSwitch: "exit 100", status: 100, actions: switches},
+	})
+}

@@ -1,0 +1,39 @@
+package verdict
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+)
+
+// This file finds the services that are down without a failure, and that change no verdict.
+
+// These come before the services of [StoppedByHand] and [LeftDown].
+const (
+	WantedButStopped = "enabled, but stopped: "
+	StaysDown        = "stopped during this deploy, and still down: "
+)
+
+// StoppedByHand names the stopped services that a switch would start again. It leaves out those that the host's rescue has stopped,
+// because starting one could lock us out.
+func StoppedByHand(h host.Host, ignored func(string) bool) (names []string) {
+	rescue := h.RescueNote()
+	for _, u := range h.Stopped {
+		if idle(u) && !ignored(u.Name) && !strings.Contains(rescue, "it stopped "+u.Name) {
+			names = append(names, u.Name)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
+// LeftDown names the services that were stopped during an activation and have not run since, as when a unit that they require
+// restarts. It leaves out those that the switch names itself, and those that count as failed or damaged.
+func LeftDown(after host.Host, s Switch) []string {
+	now, before := after.Units.ByName(), after.UnitsBefore.ByName()
+	down := filter(after.Interrupted, func(name string) bool {
+		hasRunAgain := now[name].Run != "" && now[name].Run != before[name].Run
+		return !hasRunAgain && !now[name].Queued
+	})
+	return minus(down, slices.Concat(s.Changes.Stopped, after.FailedUnits, DamageOf(after).Stopped))
+}
