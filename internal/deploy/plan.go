@@ -114,6 +114,7 @@ func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 	case v == verdict.Unchanged || v == verdict.Updated:
 		p.Now.Label, p.NextGeneration = p.WantedLabel, plan.Host.Generation
 		p.Warnings = append(p.Warnings, w.steps.unheld(ctx)...)
+		p.Warnings = append(p.Warnings, w.Record.System().StoppedNotes()...)
 	case !plan.SystemDue && (len(plan.Targets) > 0 || w.system == nil):
 	case p.Built && (v == "" || v == verdict.Refused || v == verdict.CopyFailed):
 		w.survey(ctx, p)
