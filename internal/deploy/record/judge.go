@@ -80,6 +80,7 @@ func Judge(r *Record, call advice.Call) report.Result {
 	result.Dangers = r.Dangers()
 	result.Notes = append(result.Notes, r.Alerts()...)
 	result.Meaning, result.Next, result.Commands = advised.Meaning, advised.Next, advised.Commands
+	r.System().nameStopped(&result, c)
 	return result
 }
 
