@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
@@ -34,7 +35,7 @@ func (w Visit) Status(ctx context.Context) func() report.Status {
 	blank := report.Status{Node: node.Name, Wanted: node.Toplevel.String(), Host: host.New(), Drift: []string{}, Runs: []string{}, LeftOut: node.LeftOut}
 	s := blank
 	node.DuringReboot = nil // status doesn't read the secrets of these steps
-	w.entry.system = ask + probe.ObserveAll(s.Wanted, probe.WithUnitChanges(), probe.WithMissingSecrets())
+	w.entry.system = ask + probe.ObserveAll(s.Wanted, probe.WithUnitChanges(), probe.WithStoppedServices(s.Wanted), probe.WithMissingSecrets())
 	at, seconds := w.visit(ctx, func() {
 		if s.Notes = slices.Concat(w.Record.Notes(), w.Log.Warnings); w.Record.End() == nil {
 			describe(&s, w.Record.Plan())
@@ -63,6 +64,7 @@ func (w Visit) Status(ctx context.Context) func() report.Status {
 		s.Time, s.Seconds = at, seconds
 		s.Verdict, s.Reason = w.outcome()
 		w.advise(&s)
+		w.findStopped(&s)
 		return s
 	}
 }
@@ -92,6 +94,17 @@ func (w Visit) advise(s *report.Status) {
 		}
 	}
 	s.Commands = advice.ForBroken(broken)
+}
+
+// findStopped adds the wanted services that somebody has stopped, and the command that starts them. A deploy stops some for a moment.
+func (w Visit) findStopped(s *report.Status) {
+	_, damaged, _ := verdict.LastingDamage(s.Host, w.job.Node.Ignores)
+	stopped := verdict.StoppedByHand(s.Host, func(unit string) bool { return w.job.Node.Ignores(unit) || slices.Contains(damaged, unit) })
+	if len(stopped) == 0 || s.Condition == report.Deploying {
+		return
+	}
+	s.Find(report.Fine, verdict.WantedButStopped+strings.Join(stopped, ", "))
+	s.Commands = append(s.Commands, advice.Start(advice.Case{Node: s.Node, Call: w.tools.Call, Root: s.UID == 0}, stopped)...)
 }
 
 // applyHelps reports whether a deploy has something to repair, and no check fails of which the status says that apply doesn't fix it.
