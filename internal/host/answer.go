@@ -94,6 +94,8 @@ var table = []fact{
 	{"states-error", text(func(h *Host) *string { return &h.UnitsUnread }), nil},
 	{"unit", many(func(h *Host, value string) error { h.Units = append(h.Units, parseUnit(value)); return nil }), nil},
 	{"unit-before", many(func(h *Host, value string) error { h.UnitsBefore = append(h.UnitsBefore, parseUnit(value)); return nil }), nil},
+	{"stopped", many(func(h *Host, value string) error { h.Stopped = append(h.Stopped, parseUnit(value)); return nil }), nil},
+	{"interrupted", list(func(h *Host) *[]string { return &h.Interrupted }), nil},
 	{"units-compared", yes(func(h *Host) *bool { return &h.Compared }), nil},
 	{"across-boot", yes(func(h *Host) *bool { return &h.AcrossBoot }), nil},
 	{"boot-snippet", list(func(h *Host) *[]string { return &h.BootLog.Snippets }), nil},
