@@ -206,6 +206,10 @@ type Host struct {
 	// Recovered are services that systemd has restarted and that have been steady since, and FailedOfUsers the failed ones of
 	// lingering users, each as "UNIT (USER)". Only probes that wait for services read them.
 	Recovered, FailedOfUsers []string `json:"-"`
+	// Stopped are wanted services that have run and are inactive now. Only a status reads them, and the probe of an up-to-date host.
+	Stopped Units `json:"-"`
+	// Interrupted are services whose run from before the activation was told to stop, and that don't run now.
+	Interrupted []string `json:"-"`
 	// Workers are services that have ended without a failure, and that systemd starts again.
 	Workers []string `json:"-"`
 	// Transient are failed units that a program has made at run time, or that a socket has started for one connection.
