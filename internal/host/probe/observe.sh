@@ -1,7 +1,7 @@
 # Reads what this host is, runs and boots. It writes nothing, makes no connection, and leaves out what it can't read. Each process
 # costs a millisecond, and whole fleets are probed at once, so the shell reads files itself where it can.
 # uses: root.sh say.sh systems.sh hold.sh links.sh failures.sh switches.sh specialisations.sh origin.sh deploys.sh steps.sh
-# uses: secrets.sh oldsecrets.sh bootentry.sh nix.sh
+# uses: secrets.sh oldsecrets.sh bootentry.sh nix.sh notes.sh
 # global: rest_of_host - what observe_rest has printed; set by observe
 
 # observe TOPLEVEL: prints all facts of this host on its way to a system, each as "NAME VALUE".
@@ -92,15 +92,15 @@ say_rescue() {
 
 # say_baseline: prints the units that had failed before an activation that has not ended well.
 say_baseline() {
-    local note=/run/deploy-ssh/failed-before systems unit state
-    [ -r $note ] || ! unseen_boot || note=/nix/var/deploy-ssh-reboot
-    [ -r $note ] || return 0
+    local note="$baseline_note" systems unit state
+    [ -r "$note" ] || ! unseen_boot || note=$reboot_note
+    [ -r "$note" ] || return 0
     {
         read -r systems
         say baseline "$systems"
         # The rest of the note is for unit_changes.
         while read -r unit state && [ -z "$state" ]; do [ -n "$unit" ] && say baseline-failed "$unit"; done
-    } <$note
+    } <"$note"
 }
 
 # compatibility TOPLEVEL PREFIX: prints what can keep a host from switching from or to a system.
