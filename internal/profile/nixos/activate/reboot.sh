@@ -2,13 +2,13 @@
 # judged this boot; see unseen_boot. A full disk must not keep the host from its reboot.
 #
 # uses: history.sh
-# uses: profile/nixos/trial/loader.sh
+# uses: profile/nixos/trial/loader.sh host/probe/notes.sh
 # input: toplevel old - the system to boot, and the one that runs
 # input: failed - the rest of the note; see BootBaseline
 # input: trial - 1 to arm a staged trial boot. That happens here, so that a deployer that dies leaves no trial for a later reboot
 # optional: hold_id - set if the deploy has locked the host; see deploy/hold.sh
 ${hold_id:+hold_through_reboot} || exit
-printf '%s %s\n%s\n' "$old" "$toplevel" "$failed" >/nix/var/deploy-ssh-reboot
+printf '%s %s\n%s\n' "$old" "$toplevel" "$failed" >"$reboot_note"
 if [ "$trial" = 1 ]; then
     arm_trial || exit
     record_change trial
