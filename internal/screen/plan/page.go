@@ -220,6 +220,11 @@ func (p *page) remarks(n report.Planned) {
 	p.wayBack(n)
 	p.reboot(n)
 	p.state(n)
+	for _, c := range n.Commands {
+		if c.Purpose == "start" {
+			p.labelled(c.Label(), report.Printable(c.Line))
+		}
+	}
 }
 
 func (p *page) wayBack(n report.Planned) {
