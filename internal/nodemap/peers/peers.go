@@ -20,6 +20,7 @@ const (
 	Morph        Tool = "morph"
 	Wire         Tool = "wire"
 	NixosRebuild Tool = "nixos-rebuild"
+	Nh           Tool = "nh"
 )
 
 // Kind is what a row is about.

@@ -9,6 +9,7 @@ var (
 	morph       = []Tool{Morph}
 	wire        = []Tool{Wire}
 	rebuild     = []Tool{NixosRebuild}
+	nh          = []Tool{Nh}
 )
 
 const (
@@ -105,8 +106,8 @@ var table = []Row{
 	{Kind: Flag, Tools: colmena, Theirs: "no-build-on-target", Ours: "--build-on-target=false"},
 
 	{Kind: Flag, Tools: deployRS, Theirs: "targets", Ours: "--on NAME,GLOB,@TAG"},
-	{Kind: Flag, Tools: deployRS, Theirs: "hostname", Ours: "host", Note: "it belongs in the node's entry"},
-	{Kind: Flag, Tools: deployRS, Theirs: "ssh-user", Ours: "ssh.user", Note: "it belongs in the node's entry, or in DEPLOY_SSH_USER"},
+	{Kind: Flag, Tools: []Tool{DeployRS, Nh}, Theirs: "hostname", Short: "H", Note: "name the node as an argument; to reach it at another address, add --target-host HOST"},
+	{Kind: Flag, Tools: deployRS, Theirs: "ssh-user", Ours: "--target-host USER@HOST", Note: "for several nodes, set DEPLOY_SSH_USER"},
 	{Kind: Flag, Tools: deployRS, Theirs: "profile-user", Note: "it belongs in the profile's entry, as its user"},
 	{Kind: Flag, Tools: deployRS, Theirs: "ssh-opts", Ours: "ssh.options", Note: "it belongs in the node's entry, or in an ssh_config file given with --ssh-config"},
 	{Kind: Flag, Tools: deployRS, Theirs: "interactive-sudo", Ours: "--ask-password", Note: askedOnce},
@@ -129,6 +130,10 @@ var table = []Row{
 	{Kind: Flag, Tools: deployRS, Theirs: "log-dir", Ours: "--report DIR", Note: "deploy-ssh keeps a report of each run anyway, with a log for each host"},
 	{Kind: Flag, Tools: deployRS, Theirs: "debug-logs", Ours: "--verbose", Note: "-vv adds ssh's debug log and the scripts"},
 	{Kind: Flag, Tools: deployRS, Theirs: "result-path", Ours: "--keep-result=DIR"},
+
+	{Kind: Flag, Tools: nh, Theirs: "update", Short: "u", Note: "run nix flake update first"},
+	{Kind: Flag, Tools: nh, Theirs: "update-input", Short: "U", Note: "run nix flake update INPUT first"},
+	{Kind: Flag, Tools: nh, Theirs: "keep-since", Short: "K", Note: "use deploy-ssh gc NODE --keep-days DAYS"},
 
 	{Kind: Flag, Tools: clan, Theirs: "upload-inputs", Note: "leave it out: deploy-ssh evaluates the flake itself, so hosts never fetch its inputs"},
 
@@ -154,6 +159,7 @@ var table = []Row{
 	{Kind: Verb, Tools: rebuild, Theirs: "list-generations", Ours: "deploy-ssh generations"},
 	{Kind: Verb, Tools: rebuild, Theirs: "dry-build", Ours: "deploy-ssh plan"},
 	{Kind: Verb, Tools: clan, Theirs: "machines", Ours: "deploy-ssh list .#clan", Note: "for machines update, use deploy-ssh apply .#clan NODE"},
+	{Kind: Verb, Tools: nh, Theirs: "os", Note: "leave it out, and name a node or pass --local"},
 	{Kind: Verb, Tools: morph, Theirs: "deploy", Ours: "deploy-ssh apply"},
 	{Kind: Verb, Tools: morph, Theirs: "check-health", Ours: "deploy-ssh status"},
 	{Kind: Verb, Tools: colmena, Theirs: "eval", Ours: "nix eval .#nixosConfigurations.NAME.config.OPTION", Note: "deploy-ssh check evaluates all systems"},
