@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/peers"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
@@ -46,6 +48,10 @@ func flagError(cmd *cobra.Command, err error) error {
 		return usageError{unknownVerb(cmd.Flags().Arg(0), row)}
 	}
 	name := unknown.GetSpecifiedName()
+	// OpenTofu's flags have one dash, as in -out=FILE.
+	if long, _, _ := strings.Cut(unknown.GetSpecifiedShortnames(), "="); cmd.Flags().Lookup(long) != nil {
+		return usageError{fmt.Errorf("%w; write --%s, with two dashes", err, long)}
+	}
 	if guess := cmd.Name() + " --" + name; guess == "rollback --dry-run" || guess == "plan --rollback" {
 		return usageError{fmt.Errorf("%w; deploy-ssh rollback --ask shows the plan of a rollback, and changes nothing unless you agree", err)}
 	}
@@ -82,4 +88,16 @@ func flagError(cmd *cobra.Command, err error) error {
 		hint += "\n  flags for Nix go after --"
 	}
 	return usageError{fmt.Errorf("%w%s", err, hint)}
+}
+
+// withPlanFileHint explains the error of a command that has a saved plan as its argument, as in OpenTofu.
+func withPlanFileHint(p Process, cmd *cobra.Command, err error) error {
+	if cmd.Flags().Lookup("plan") == nil || cmd.Flags().Changed("plan") {
+		return err
+	}
+	word := cmd.Flags().Arg(0)
+	if _, readErr := pipeline.ReadPlan(p.deployer(), word, time.Now()); readErr != nil {
+		return err
+	}
+	return nextStep{err, fmt.Sprintf("%q is a saved plan; to deploy it, use:\n  deploy-ssh apply --plan %s", word, shell.Line(word))}
 }

@@ -129,6 +129,9 @@ func describeFlags(flags *pflag.FlagSet, width int) string {
 		line := pick(flags, []string{f.Name}).FlagUsages()
 		start := strings.Index(line, "--")
 		spelling, description, _ := strings.Cut(line[start:], "   ")
+		if value, _ := pflag.UnquoteUsage(f); value != "" && strings.Contains(spelling, "[=") {
+			spelling = "--" + f.Name + "[=" + value + "]" // pflag prints a space here, but accepts only an equals sign
+		}
 		term := line[:start] + spelling
 		if len(term)+2 > flagColumn {
 			b.WriteString(term + "\n")

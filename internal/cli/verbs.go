@@ -43,12 +43,14 @@ const (
 // verbs lists all commands. To add one, write its file and add a row.
 func verbs() []verb {
 	const listsNodes = "deploy-ssh list shows the nodes"
+	const systemctl = "for a unit, use:\n  deploy-ssh exec NODE --root -- systemctl "
 	const unlocks = "the lock of a deploy that has died expires by itself" +
 		"\n  to stop a running one and roll back:  deploy-ssh rollback NODE --force-unlock" +
 		"\n  to see who holds the lock:  deploy-ssh status NODE"
 	return []verb{
 		{"apply", newApply, deployGroup, contactsHosts | neverAttribute, map[string]string{
-			"reboot": "try deploy-ssh apply NODE --reboot --force, which also deploys",
+			"reboot": "this deploys the flake's current system, and reboots into it:" +
+				"\n  deploy-ssh apply NODE --reboot --force",
 		}},
 		{"switch", newSwitch, deployGroup, contactsHosts, nil},
 		{"boot", newBoot, deployGroup, contactsHosts, nil},
@@ -69,7 +71,10 @@ func verbs() []verb {
 		}},
 		{"facts", newFacts, hostsGroup, contactsHosts | allowsUntrusted | takesOperands | neverAttribute, nil},
 		{"ssh", newSSH, hostsGroup, 0, map[string]string{"shell": "try deploy-ssh ssh NODE"}},
-		{"exec", newExec, hostsGroup, contactsHosts | neverAttribute, nil},
+		{"exec", newExec, hostsGroup, contactsHosts | neverAttribute, map[string]string{
+			"restart": systemctl + "restart UNIT", "reload": systemctl + "reload UNIT",
+			"start": systemctl + "start UNIT", "stop": systemctl + "stop UNIT",
+		}},
 		{"history", newHistory, hostsGroup, allowsUntrusted, nil},
 		{"report", newReport, hostsGroup, allowsUntrusted | neverAttribute, nil},
 
