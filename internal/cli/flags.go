@@ -208,7 +208,7 @@ type viaFlags struct {
 }
 
 func (f *viaFlags) add(flags *pflag.FlagSet) {
-	flags.StringVar(&f.to, "via-cache", "", "push each closure once to the binary cache at `URL` (s3://, https://, http:// or file://) and let the hosts download it; hosts that can't get it from this machine")
+	flags.StringVar(&f.to, "via-cache", "", "push each closure once to the binary cache at `URL` (s3://, https://, http:// or file://) and let the hosts download it; a host that can't use the cache gets the closure from this machine")
 	flags.StringVar(&f.from, "via-cache-fetch", "", "the `URL` from which hosts download, if that of --via-cache is a local folder or contains push credentials")
 	flags.StringArrayVar(&f.keys, "via-cache-key", nil, "let hosts trust the cache's `PUBLICKEY` for this command only; may be repeated (default: the keys that they already trust)")
 	flags.StringVar(&f.push, "via-cache-push", "", "push with `COMMAND` instead of nix copy, such as 'attic push prod'; the system's store path is appended")
