@@ -92,6 +92,7 @@ func (w Visit) advise(s *report.Status) {
 		if history.Rollback.Rule == verdict.Finishes && verdict.SystemSnapshot(h).Broken { // its units would only fail again
 			broken.Back = history.Before(history.Rollback.System).Generation
 		}
+		broken.Booted = leavesBootedSystem(h, history.To(broken.Back).System) && !w.Record.Plan().OnDeployer()
 	}
 	s.Commands = advice.ForBroken(broken)
 }
@@ -105,6 +106,12 @@ func (w Visit) findStopped(s *report.Status) {
 	}
 	s.Find(report.Fine, verdict.WantedButStopped+strings.Join(stopped, ", "))
 	s.Commands = append(s.Commands, advice.Start(advice.Case{Node: s.Node, Call: w.tools.Call, Root: s.UID == 0}, stopped)...)
+}
+
+// leavesBootedSystem reports whether a rollback to target takes a host off the system that it has booted.
+func leavesBootedSystem(h host.Host, target string) bool {
+	booted := h.BaseOf(h.Booted)
+	return booted == h.BaseOf(h.Running) && booted != target
 }
 
 // applyHelps reports whether a deploy has something to repair, and no check fails of which the status says that apply doesn't fix it.

@@ -19,6 +19,8 @@ type Broken struct {
 	Units, Sockets []string
 	// Back is the generation that the host ran before a deploy that failed; 0 if there is none.
 	Back int
+	// Booted says that the host has booted the system that failed, so that a rollback needs a reboot too.
+	Booted bool
 	// Unfinished says that a deploy would change the host, or finish an earlier one.
 	Unfinished bool
 	// LacksSecrets says that some of the node's secrets are missing.
@@ -27,7 +29,7 @@ type Broken struct {
 
 // ForBroken returns the commands that help with a broken host.
 func ForBroken(b Broken) (commands []report.Command) {
-	c := Case{Node: b.Node, Call: b.Call, Root: b.Root, Left: b.Back > 0, Back: b.Back}
+	c := Case{Node: b.Node, Call: b.Call, Root: b.Root, Left: b.Back > 0, Back: b.Back, Rebooted: b.Booted}
 	c.Units = b.Units
 	inspect := journal(c)
 	if inspect.Line == "" {

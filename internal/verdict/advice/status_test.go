@@ -16,6 +16,7 @@ func TestForBroken(t *testing.T) {
 	}{
 		{Broken{Node: "web", Call: call, Root: true, Units: []string{"app.service"}}, []string{"deploy-ssh logs web -u app"}},
 		{Broken{Node: "web", Call: call, Back: 4, Unfinished: true}, []string{"deploy-ssh status web --verbose", "deploy-ssh rollback web --to 4", "deploy-ssh apply web"}},
+		{Broken{Node: "web", Call: call, Back: 4, Booted: true}, []string{"deploy-ssh status web --verbose", "deploy-ssh rollback web --to 4 --reboot"}},
 		{Broken{Node: "test", Call: call, Unfinished: true}, []string{"deploy-ssh status --on test --verbose", "deploy-ssh apply --on test"}},
 		{Broken{Node: "web", Selector: "web.system", Call: call, Unfinished: true}, []string{"deploy-ssh status web --verbose", "deploy-ssh apply web.system"}},
 		{Broken{Node: "web", Call: local, Units: []string{"app.service"}}, []string{"deploy-ssh logs --local --on web -u app"}},
