@@ -133,7 +133,7 @@ func TestInterrupted(t *testing.T) {
 		{"while evaluating", "INT", "", "good -v", "evaluating", []string{"interrupted"}, false},
 		{"before the switch", "TERM", slowly, "bulky", "of [0-9]* paths", []string{"web1: not-started: interrupted during the copy"}, false},
 		{"during the switch", "INT", "", "slow", "takes its time: 2", []string{"web1: unknown: interrupted; deploy-ssh left the switch running", "set to roll back to its old system 2m0s after the activation", "deploy-ssh status"}, true},
-		{"during the switch, twice", "INT", "", "slower", "takes its time: 2", []string{"rolls back in 2m0s unless"}, true},
+		{"during the switch, twice", "INT", "", "slower", "takes its time: 2", []string{"if locked out, rolls back in 2m0s"}, true},
 		{"during the switch, hung up", "HUP", "", "slow", "takes its time: 2", []string{"web1: unknown: interrupted; deploy-ssh left the switch running"}, true},
 		// The program keeps ignoring a signal that it was started to ignore, and ends what the others left.
 		{"under nohup, hung up", "HUP", "nohup", "slower", "takes its time: 2", []string{"1 node succeeded"}, true},

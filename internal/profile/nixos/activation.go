@@ -37,7 +37,7 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 
 	// A deployer that is killed can't say these later, and a log keeps the first text of a meter.
 	if r.Confirm > 0 {
-		s.Log.Meter(report.Switch, fmt.Sprintf("activating; then it rolls back in %v unless deploy-ssh can log in", r.Confirm))
+		s.Log.Meter(report.Switch, fmt.Sprintf("activating; if locked out, rolls back in %v", r.Confirm))
 	}
 	if p.Here {
 		local.OutliveTerminal()
