@@ -26,12 +26,12 @@ let
     };
   };
 
-  # A job that fails early leaves no report, and an older one would mislead.
+  # A job that fails early may leave no report, and an older one would mislead.
   notifying = name: {
     preStart = "touch ${name}.started";
     postStop = ''
       [ "$SERVICE_RESULT" != success ] || exit 0
-      if find .local/state/deploy-ssh -name 'run-*.jsonl*' -newer ${name}.started | grep -q .; then
+      if find .local/state/deploy-ssh \( -name 'run-*.jsonl*' -o -name map-error.json \) -newer ${name}.started | grep -q .; then
         deploy-ssh report --brief
       else
         echo "${name} failed before it changed a host; see journalctl -u ${name} on ${config.networking.hostName}"

@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -12,6 +14,19 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
+
+const briefTime = "Jan 2 15:04"
+
+// keepMapError lets report --brief say why a run ended before it had any nodes.
+func (o *output) keepMapError(err error) {
+	if o.kept != nil && errors.As(err, new(*flake.MapError)) {
+		_ = o.kept.KeepMapError(screen.BriefEvalError(o.redactor.Text(err.Error()))) // the run prints the error anyway
+	}
+}
+
+func briefOfMapError(e history.MapError) screen.Brief {
+	return screen.Brief{Outcome: fmt.Sprintf("%s, %s, did not start: %s", e.Verb, e.Time.Local().Format(briefTime), e.Reason)}
+}
 
 // briefOf describes a run for report --brief. dir is the value of --report.
 func briefOf(run history.Run, dir string) screen.Brief {
@@ -24,7 +39,7 @@ func briefOf(run history.Run, dir string) screen.Brief {
 	}
 	return screen.Brief{
 		Results: run.EveryResult(),
-		Outcome: fmt.Sprintf("%s, %s: %s", what, run.Time.Local().Format("Jan 2 15:04"), outcome(run)),
+		Outcome: fmt.Sprintf("%s, %s: %s", what, run.Time.Local().Format(briefTime), outcome(run)),
 		Undo:    undoCommand(run, dir),
 	}
 }

@@ -59,8 +59,12 @@ Only you can read that file, because logs can contain secrets.`, history.MaxRuns
 				return err
 			}
 			runs, err := history.Heads(where)
+			mapError, isNewest := history.LastMapError(where, runs)
 			switch {
 			case err != nil:
+				return err
+			case brief && len(args) == 0 && isNewest:
+				_, err := fmt.Fprint(p.Stdout, briefOfMapError(mapError))
 				return err
 			case len(runs) == 0:
 				return fmt.Errorf("there is no report in %s", where)

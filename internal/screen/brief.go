@@ -10,6 +10,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -56,14 +57,31 @@ func (b Brief) failures() (lines []string) {
 
 var storePrefix = regexp.MustCompile(`/nix/store/[0-9a-z]{32}-`)
 
-// briefReason is the first line of a failure's cause. Nix puts the details of failed assertions on a second one.
+// briefReason is the first line of a failure's cause.
 func briefReason(r report.Result) string {
 	cause := strings.TrimSpace(WithoutLogs(report.Causes(r.Verdict, r.Reason)[0]))
 	if r.Verdict == verdict.EvalFailed {
-		cause = strings.Replace(cause, ":\n- ", ": ", 1)
+		cause = BriefEvalError(r.Reason)
 	}
 	first, _, _ := strings.Cut(cause, "\n")
 	return cmp.Or(strings.TrimRight(storePrefix.ReplaceAllString(first, ""), ":;"), r.Meaning)
+}
+
+// afterColon matches the line break after a line that only introduces the next one, such as "Failed assertions:".
+var afterColon = regexp.MustCompile(`: *\n\s*(- )?`)
+
+// quotedCode matches the lines of source code that Nix shows below an error.
+var quotedCode = regexp.MustCompile(`(?m)^ *\d*\|.*`)
+
+// BriefEvalError is the cause of a failed evaluation in one line, without Nix's trace, source code and build logs.
+func BriefEvalError(text string) string {
+	if _, ofNix, found := strings.Cut(text, "error:"); found {
+		text = "error:" + ofNix
+	}
+	cause, _ := report.SplitTrace(text)
+	cause = quotedCode.ReplaceAllString(quotedLog.ReplaceAllString(cause, ""), "")
+	first, _, _ := strings.Cut(afterColon.ReplaceAllString(strings.TrimSpace(cause), ": "), "\n")
+	return redact.Credentials(storePrefix.ReplaceAllString(first, ""))
 }
 
 func (b Brief) dangers() (lines []string) {

@@ -52,3 +52,19 @@ func TestPageShowsDangers(t *testing.T) {
 		t.Error(top)
 	}
 }
+
+func TestBriefSaysWhyAnEvaluationFailed(t *testing.T) {
+	const indent = "\n       "
+	for reason, want := range map[string]string{
+		"error: attribute 'foo' missing" + indent + "at flake.nix:1:2:" + indent + "1| sesame":                 "attribute 'foo' missing",
+		"error: the check failed: port 80 is taken":                                                            "the check failed: port 80 is taken",
+		"error: Failed assertions:" + indent + indent + "- no root" + indent + "- no loader":                   "Failed assertions: no root",
+		"error:" + indent + "… while calling 'head'" + indent + "error: bad option:" + indent + "nginx.enabel": "bad option: nginx.enabel",
+		"error: syntax error at a.nix:1:2:" + indent + "1| sesame" + indent + " | ^":                           "syntax error at a.nix:1:2",
+		"error: an import failed; last log lines:" + indent + "> sesame":                                       "an import failed; last log lines",
+	} {
+		if got := briefReason(report.Result{Verdict: verdict.EvalFailed, Reason: reason}); got != "error: "+want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

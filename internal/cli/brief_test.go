@@ -1,0 +1,14 @@
+package cli
+
+import "testing"
+
+func TestBriefOfAMapThatDoesNotEvaluate(t *testing.T) {
+	t.Parallel()
+	f := newFleetOnPaper(t, `{ nodes.web = node "web"; broken = throw "no such fleet"; }`)
+	for range 2 { // without an earlier report, and with one
+		f.says(t, "apply .#broken --report reports", 2)
+		f.says(t, "report --brief --report reports", 0, `^apply, .*, did not start: error: no such fleet\n$`)
+		f.run(t, nil, "apply web --report reports")
+		f.says(t, "report --brief --report reports", 0, `^web `)
+	}
+}
