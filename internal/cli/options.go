@@ -72,6 +72,7 @@ func (f *mapFlags) attempt(ctx context.Context, p Process, verb pipeline.Verb, w
 		}
 		return out.exit(summarize(ctx, out, []report.Result{}))
 	}
+	out.keepMapError(err)
 	return f.withNextStep(ctx, p, out.history, err)
 }
 
@@ -84,6 +85,7 @@ func (f *mapFlags) deploy(ctx context.Context, p Process, verb pipeline.Verb) er
 		return err
 	}
 	defer ask.close()
+	f.ShowsPlan = func() bool { return ask.tty != nil }
 	p, paths := f.reserveStdout(p)
 	return f.run(ctx, p, verb, func(run *pipeline.Pipeline, out *output) error {
 		if ask.tty != nil {

@@ -35,7 +35,7 @@ func (p *Pipeline) buildSystems(ctx context.Context) error {
 			return err
 		}
 		if p.Verb == Apply {
-			p.notes = append(p.History.forecast(p.Goal, p.online()), p.notes...)
+			p.notes = append(p.guessChanges(), p.notes...)
 		}
 		p.announce()
 		return nil

@@ -60,6 +60,14 @@ func runsOf(d Deployer, given, mapSum string) iter.Seq[history.Run] {
 	}
 }
 
+// guessChanges returns the forecast as a note, unless the real plan follows.
+func (p *Pipeline) guessChanges() []string {
+	if p.ShowsPlan != nil && p.ShowsPlan() {
+		return nil
+	}
+	return p.History.forecast(p.Goal, p.online())
+}
+
 // forecast says how many hosts a deploy will change, if they are more than last time. It asks the kept reports, because
 // it speaks before the systems are built and the hosts are read.
 func (h History) forecast(goal job.Goal, nodes []nodemap.Node) []string {

@@ -73,6 +73,8 @@ type Options struct {
 	Accept func(nodemap.Map) error
 	// AskFirst, if not nil, is called when the map wants a run to be confirmed. It fails if nobody can be asked.
 	AskFirst func() error
+	// ShowsPlan, if not nil, reports whether the run shows its plan before it deploys. That is known after AskFirst.
+	ShowsPlan func() bool
 	// Interactive says that a person has typed the command.
 	Interactive bool
 	// ConfirmMachine, if not nil, decides whether ThisMachine may be taken for a node that nothing ties to it. doubt says
