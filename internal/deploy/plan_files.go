@@ -51,6 +51,10 @@ func (w Planner) compareSystems(ctx context.Context, p *report.Planned, before, 
 		return err
 	}
 	p.Files = comparison.Changes
+	if len(p.NeedsReboot) > 0 {
+		changed, err := changedBootParts(ctx, before, after)
+		p.SameBootParts = err == nil && len(changed) == 0
+	}
 	if !w.Record.Plan().Activates {
 		return nil
 	}

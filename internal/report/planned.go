@@ -100,6 +100,8 @@ type Planned struct {
 	// GoesBack is what the host returns to by itself if the activation or units fail: its old "system", or its old "secrets"
 	// where only those change. It is empty if the host stays as it is then.
 	GoesBack string `json:"goesBack,omitempty"`
+	// SameBootParts says that the running system has the same kernel and so on, so any need for a reboot is older than this deploy.
+	SameBootParts bool `json:"-"`
 	// NeedsReboot are the parts of the new system that take effect only after a reboot.
 	NeedsReboot []string `json:"needsReboot"`
 	Warnings    []string `json:"warnings"`

@@ -18,6 +18,7 @@ import (
 func (p *Plan) Describe(out *report.Planned, goesOn bool) {
 	out.Now = &report.PlannedHost{State: p.Host.State, Identity: p.Host.Identity}
 	out.NeedsReboot = append(out.NeedsReboot, p.Unbooted()...)
+	out.SameBootParts = p.Host.Running == p.ToRun()
 	out.WantedSpecialisation = p.Variant.Name
 	if p.InstallBootloader && goesOn {
 		out.Warnings = append(out.Warnings, "the boot loader itself would be installed anew")

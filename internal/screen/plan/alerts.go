@@ -56,7 +56,7 @@ func alertsOf(n report.Planned) (all []string) {
 		all = append(all, "would reboot for the "+parts+trialAlert(n.TrialBoot))
 	case n.Reboot != "":
 		all = append(all, "would reboot"+trialAlert(n.TrialBoot))
-	case len(n.NeedsReboot) > 0:
+	case len(n.NeedsReboot) > 0 && !n.SameBootParts:
 		all = append(all, "needs a reboot for the "+parts)
 	}
 	if n.Predicted != nil {

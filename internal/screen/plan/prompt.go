@@ -3,7 +3,9 @@ package plan
 import (
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // promptRows is what the terminal shows above a question and the two rows about the rollout.
@@ -53,3 +55,5 @@ func (v *planView) recap(c cut, room int) string {
 	v.addDiffs(v.height, room-v.height(layout()))
 	return layout()
 }
+
+func wouldActivate(n report.Planned) bool { return has(n.Actions, verdict.ActActivate) }

@@ -134,6 +134,9 @@ func (v *planView) sort() {
 		if v.Markdown {
 			n.Reason, n.Warnings = screen.WithoutLogs(n.Reason), screen.AllWithoutLogs(n.Warnings)
 		}
+		if v.Prompt && n.SameBootParts && slices.ContainsFunc(v.all, wouldActivate) {
+			n.NeedsReboot = nil // the deploy's result has the reminder
+		}
 		p := &page{node: n, width: v.on.Width, wholeDiffs: v.wholeDiffs()}
 		switch {
 		case n.Verdict == "":
