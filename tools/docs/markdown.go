@@ -200,8 +200,8 @@ func verdicts() string {
 	b.WriteString(notice + `# Verdicts and exit codes
 
 Each node ends with one verdict. deploy-ssh reads it from the host (the recorded result of the
-switch, the links, the units, the boot entry), never from the exit status of ssh alone. A failed node's
-result also says [what to do next](../errors.md).
+switch, the links, the units, the boot entry), never from the exit status of ssh alone. On the machine that
+deployed, ` + "`deploy-ssh report`" + ` shows the error itself, with commands for that host ([examples](../errors.md)).
 
 `)
 	for _, group := range []struct {
@@ -213,15 +213,21 @@ result also says [what to do next](../errors.md).
 		{verdict.Open, "Unknown"},
 		{verdict.Neither, "Not tried"},
 	} {
+		head := []string{"verdict", "meaning", "host changed"}
+		if group.class != verdict.Good {
+			head = append(head, "what to do")
+		}
 		var rows [][]string
 		for _, r := range verdict.Table() {
 			if r.Class == group.class {
-				rows = append(rows, []string{code(string(r.Verdict)), plain(r.Meaning), string(r.HostChanged)})
+				row := []string{code(string(r.Verdict)), plain(strings.TrimSuffix(r.Meaning, " The result says which system a reboot starts.")), string(r.HostChanged), remedy(r)}
+				rows = append(rows, row[:len(head)])
 			}
 		}
-		fmt.Fprintf(&b, "## %s\n\n%s\n", group.title, table([]string{"verdict", "meaning", "host changed"}, rows))
+		fmt.Fprintf(&b, "## %s\n\n%s\n", group.title, table(head, rows))
 	}
 	b.WriteString("*Host changed* says whether the host runs or boots something else; copied store paths don't count.\n" +
+		"If a deploy fails after changing a host, its result says which system a reboot starts.\n" +
 		"A result says `maybe` instead of `no` if a step has acted and is not undone, or if a new secret stays.\n" +
 		"`no-login` is also the verdict of a host that has rolled back to its old system and still accepts no login.\n")
 	return b.String()

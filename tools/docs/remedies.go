@@ -1,0 +1,32 @@
+package docs
+
+import (
+	"cmp"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// remedies replace the next steps that only make sense below an error, which the manual's reader may not have.
+var remedies = map[verdict.Verdict]string{
+	verdict.EvalFailed:       "Run `deploy-ssh check NODE` to see Nix's error, and fix the configuration.",
+	verdict.BuildFailed:      "Run `deploy-ssh build NODE -L` to see the build's log, and fix the derivation.",
+	verdict.HostKeyRefused:   "Compare the key's fingerprint on the host's console. If it is right, [trust the new key](../ssh.md#host-keys).",
+	verdict.ElevationRefused: "Pass `--ask-password`, or fix the host's rule for [becoming root](../becoming-root.md).",
+	verdict.Unusable:         "Run `deploy-ssh plan NODE` to see what is missing. The host must run NixOS, and the user must [become root](../becoming-root.md).",
+	verdict.Refused:          "Read the reason in the report. Common ones are a [danger](../deploying.md#dangers), a [colleague's deploy](../fleets.md#colleagues) and a change that needs `--reboot`.",
+	verdict.Unmet:            "Run `deploy-ssh plan NODE` to see which [step](../steps.md) it is, and fix that. `--no-steps` deploys without any steps.",
+	verdict.CopyFailed:       "Check the network and the host's disk; `deploy-ssh gc NODE` frees space. Then run again, which resumes the copy.",
+	verdict.BeforeFailed:     "Fix the step that the report names, then run again; the steps start over.",
+	verdict.Unscheduled:      "Look for errors of systemd or D-Bus with `deploy-ssh logs NODE`, fix them, then run again.",
+	verdict.Locked:           "`deploy-ssh status NODE` shows who is deploying. Wait, then run again. If that deploy hangs, use `deploy-ssh rollback NODE --force-unlock`.",
+	verdict.ActivationFailed: "Fix the error in the report's log and run again, or use `deploy-ssh rollback NODE`.",
+	verdict.Rebooted:         "Find out why with `deploy-ssh logs NODE -b -1`, then run again.",
+	verdict.Degraded:         "`deploy-ssh status NODE` names the units. Fix them and run again, or use `deploy-ssh rollback NODE`.",
+	verdict.NoLogin:          "[Get back in](../emergency.md), through the console if need be, and fix what blocks SSH.",
+	verdict.AfterFailed:      "Fix the step that the report names and run again, or use `deploy-ssh rollback NODE`.",
+	verdict.Unfinalized:      "Fix the boot loader's error, and run again before you reboot. If `/boot` is full, [delete old generations](../reboots.md).",
+	verdict.NotRebooted:      "Fix the cause in the report, then run again. If the host is the deployer itself, reboot it by hand.",
+}
+
+// remedy says, in Markdown, what to do after a verdict.
+func remedy(r verdict.Row) string { return cmp.Or(remedies[r.Verdict], plain(r.Next)) }
