@@ -337,7 +337,7 @@ func (m *member) script(ctx context.Context, text string, output io.Writer) (sta
 
 // understand says what a script is for, and how it affects the machine, its answer and its exit status.
 func (m *member) understand(vars shellVars, body string, f *factLines, status *int, observe func(toplevel string)) (call string, effect func()) {
-	has := func(text string) bool { return strings.Contains(body, text) }
+	has := searchIn(body)
 	given := func(name string) bool { _, ok := vars[name]; return ok }
 	toplevel := vars["toplevel"]
 	switch {
