@@ -69,6 +69,7 @@ const clanShape = `let
   };
 in `
 
+//test:slow
 func TestClan(t *testing.T) {
 	tooltest.Need(t, "ssh")
 	store := nixtest.New(t)

@@ -15,6 +15,8 @@ import (
 
 // What our own saved keys mean beside the user's configuration. The domains are too long for DNS, so no question leaves
 // this machine.
+//
+//test:slow
 func TestSavedKeysAndTheConfiguration(t *testing.T) {
 	t.Parallel()
 	tooltest.Need(t, "ssh", "ssh-keygen", "bash")
