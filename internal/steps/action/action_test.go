@@ -29,7 +29,7 @@ const system = "/nix/store/00000000000000000000000000000000-nixos-system-web1"
 // actor acts on this machine, as the host and as the deployer.
 func actor(t testing.TB) *Actor {
 	t.Helper()
-	tooltest.Need(t, "flock", "timeout", "getent", "setpriv")
+	tooltest.NeedEvenIfShort(t, "flock", "timeout", "getent", "setpriv")
 	host := remote.New(remotetest.Here{}, remote.Settings{})
 	t.Cleanup(host.Close)
 	return &Actor{

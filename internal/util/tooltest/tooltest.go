@@ -2,7 +2,7 @@
 // A test whose program is missing is skipped, or fails when the environment
 // has RIG=required: there, everything is to be tried.
 //
-// With -short, for tests in less than a minute, no test runs such a program, and
+// With -short, for tests in less than a minute, only quick tests run such a program, and
 // scripts run in one shell.
 //
 // For tests of screens, it also fills values with hostile texts.
@@ -24,6 +24,12 @@ func Need(t testing.TB, programs ...string) {
 	if testing.Short() {
 		t.Skipf("-short: it runs %s", programs[0])
 	}
+	NeedEvenIfShort(t, programs...)
+}
+
+// NeedEvenIfShort is [Need] for a test that is quick enough to run with -short.
+func NeedEvenIfShort(t testing.TB, programs ...string) {
+	t.Helper()
 	for _, program := range programs {
 		_, err := exec.LookPath(program)
 		switch {
@@ -48,6 +54,8 @@ func Shells(t testing.TB) []string {
 	for _, shell := range []string{"sh", "dash", "bash", "mksh"} {
 		_, err := exec.LookPath(shell)
 		switch {
+		case shell == "dash" && sameProgram("sh", "dash"):
+			// Unlike bash, dash behaves the same under both names.
 		case err == nil:
 			found = append(found, shell)
 		case required() && slices.Contains([]string{"dash", "bash"}, shell):
@@ -57,6 +65,15 @@ func Shells(t testing.TB) []string {
 		}
 	}
 	return found
+}
+
+func sameProgram(name, other string) bool {
+	find := func(name string) os.FileInfo {
+		path, _ := exec.LookPath(name)
+		info, _ := os.Stat(path)
+		return info // nil is not the same as any file
+	}
+	return os.SameFile(find(name), find(other))
 }
 
 // CheckScript holds a script, just as a host gets it, against the machine's POSIX shells and
