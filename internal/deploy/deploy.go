@@ -41,6 +41,7 @@ func (w *Worker) Deploy(ctx context.Context, gates Gates) report.Result {
 		take(job.DryActivate, w.system.DryActivate)
 		w.warnOfDangers(ctx)
 		w.recheckAfterCopies(ctx, gates)
+		w.contain(func() { w.clearLateFailures(ctx) })
 
 		// From here on the deploy has the host's lock. A failure can roll it back, see rollBack.
 		take(job.OldTrial, w.system.ClearOldTrial)
@@ -50,6 +51,7 @@ func (w *Worker) Deploy(ctx context.Context, gates Gates) report.Result {
 		take(job.Switch, w.system.Switch) // with the test login and the check of the units
 		take(job.Restart, w.restartUnits)
 		take(job.Profiles, w.profiles.Activate)
+		w.contain(func() { w.reviveUnits(ctx) })
 		take(job.After, w.steps.take)
 		take(job.Review, w.steps.review)
 
@@ -113,6 +115,7 @@ func (w *Worker) cleanUp(ctx context.Context) {
 		for _, note := range w.steps.unheld(ctx) {
 			w.Record.Add(record.Note(note))
 		}
+		w.updateRecords(ctx)
 	}
 	w.Record.Add(record.Needs{})
 	if w.Session.Reconnects() > 0 {

@@ -37,6 +37,8 @@ type entry struct {
 	checked *record.Checked
 	// recheckedCopies says that a lockstep has passed [job.Recheck].
 	recheckedCopies bool
+	// checkedRecovery says that [Worker.clearLateFailures] has run.
+	checkedRecovery bool
 	// waited is the time spent on other deploys.
 	waited time.Duration
 	// exited is the process of a deploy that held the host, and that had ended before the last probe began.
@@ -118,21 +120,6 @@ func (w *Worker) inspectLoader(ctx context.Context) {
 		system := p.System
 		system.Loader, system.BootLayout = w.tools.Copier.InspectLoader(ctx, p.ToBoot())
 		w.Record.Add(record.Inspected{System: system})
-	}
-}
-
-// traceReplaced finds out whose work the systems are that the deploy replaces.
-func (w *Worker) traceReplaced(ctx context.Context) {
-	traced := record.Traced{}
-	for _, theirs := range w.Record.Plan().Replaces() {
-		ours := w.job.Source.Revisions[w.job.Node.Name]
-		traced[theirs.System] = job.Lineage{InStore: inStore(theirs.System), Ancestry: w.tools.Checkout.Ancestry(ctx, ours, theirs.Deployed)}
-	}
-	if theirs := w.Record.Plan().SecretsOrigin(); theirs != nil {
-		traced[job.SecretsLineage] = job.Lineage{Ancestry: w.tools.Checkout.Ancestry(ctx, w.job.Source.Revisions[w.job.Node.Name], theirs)}
-	}
-	if len(traced) > 0 {
-		w.Record.Add(traced)
 	}
 }
 

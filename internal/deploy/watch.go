@@ -61,13 +61,16 @@ func (w *Watcher) recordEnd(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), historyLimit)
 	defer cancel()
 	for _, end := range w.aftermath.Ends(w.worker.ID) {
-		if end.Profile == nil {
-			err = errors.Join(err, activate.RecordKept(ctx, w.worker.Session.Remote, end.Change.JSON()))
-		} else {
-			err = errors.Join(err, w.worker.profiles.AddToHistory(ctx, *end.Profile, end.Change))
-		}
+		err = errors.Join(err, w.worker.recordWatchEnd(ctx, end))
 	}
 	return err
+}
+
+func (w *Worker) recordWatchEnd(ctx context.Context, end record.WatchEnd) error {
+	if end.Profile == nil {
+		return activate.RecordKept(ctx, w.Session.Remote, end.Change.JSON())
+	}
+	return w.profiles.AddToHistory(ctx, *end.Profile, end.Change)
 }
 
 // Check reads the host once, over a new connection if necessary. The error is that of ctx: a reading that was cut off proves nothing.

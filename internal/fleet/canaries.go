@@ -97,6 +97,33 @@ func (r *Run) markIfWatched(t *task) {
 	}
 }
 
+// failsAsCanary reports whether a failure stops a rollout that still lacks canaries. A host that is down has tested nothing. It only
+// counts if the order makes it a canary, as for a staging machine, or if an earlier try of this change may have cut it off.
+func (f *Fleet) failsAsCanary(node string, place int, v verdict.Verdict) bool {
+	return v != verdict.Unreachable || place < f.Rollout.Canary || (f.Lockout != nil && f.Lockout(node).Verdict != "")
+}
+
+func (r *Run) stopsAsCanary(t *task, v verdict.Verdict) bool {
+	return t.isCanary && r.fleet.failsAsCanary(t.job.Node.Name, t.place, v)
+}
+
+// bypassCanary offers a deploy of the nodes behind a failed canary, unless this run's change may be what has broken it.
+func (r *Run) bypassCanary(t *task, v verdict.Verdict) []report.Command {
+	if v.Good() || !r.stopsAsCanary(t, v) || t.place+1 == len(r.counted) {
+		return nil
+	}
+	isUnhealthy := v == verdict.Degraded || v == verdict.AfterFailed
+	brokeEarlier := t.watcher != nil && t.watcher.Resumes() && !t.watcher.ResumesRevision()
+	if !isUnhealthy || !brokeEarlier {
+		return r.fleet.goOnWithout(v, []string{t.job.Node.Name})
+	}
+	var behind []string
+	for _, other := range r.counted[t.place+1:] {
+		behind = append(behind, other.job.Node.Name)
+	}
+	return r.fleet.Call.DeployOnly(behind, t.job.Node.Name)
+}
+
 // goOnWithout offers a deploy without the nodes that have stopped it, for one whose host is down.
 func (f *Fleet) goOnWithout(v verdict.Verdict, nodes []string) []report.Command {
 	if v != verdict.Unreachable || f.Rollback != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -22,7 +23,7 @@ func recordsRun(f *Fleet) { f.RunRecord = &host.RunRecord{ID: history.NameAt(tim
 
 func TestCanariesAreTheFirstNodesThatChange(t *testing.T) {
 	toplevel := system(t, "new")
-	// A host is up to date (=), needs only a step (s), gets a good or a bad system (+, !), or is down (x).
+	// A host is up to date (=), needs only a step (s), gets a good or a bad system (+, !), is down (x), or was cut off by an earlier deploy (c).
 	for _, tt := range []struct {
 		hosts          string
 		canary, pauses int
@@ -32,7 +33,11 @@ func TestCanariesAreTheFirstNodesThatChange(t *testing.T) {
 		{"=+!+", 1, 1, "unchanged switched degraded switched"},
 		{"+=!+", 2, 0, "switched unchanged degraded not-started"},
 		{"+=++", 2, 1, "switched unchanged switched switched"},
-		{"=x+", 1, 0, "unchanged unreachable not-started"},
+		{"=x+", 1, 0, "unchanged unreachable switched"},
+		{"=x!+", 1, 0, "unchanged unreachable degraded not-started"},
+		{"x+", 1, 0, "unreachable not-started"},
+		{"=x+", 2, 0, "unchanged unreachable not-started"},
+		{"=c+", 1, 0, "unchanged unreachable not-started"},
 		{"===", 1, 0, "unchanged unchanged unchanged"},
 		{"sss", 1, 1, "updated updated updated"},
 		{"ss!!", 1, 1, "updated updated degraded not-started"},
@@ -40,6 +45,7 @@ func TestCanariesAreTheFirstNodesThatChange(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t)
 			var nodes []nodemap.Node
+			lockouts := map[string]report.Result{}
 			for i, kind := range tt.hosts {
 				m := s.add(fmt.Sprint("n", i))
 				nodes = append(nodes, nodemap.Node{Name: m.name, Toplevel: storepath.MustParse(toplevel)})
@@ -52,6 +58,9 @@ func TestCanariesAreTheFirstNodesThatChange(t *testing.T) {
 					m.runs, m.profile, m.boots = toplevel, toplevel, toplevel
 				case '!':
 					m.flaws = map[string]systemFlaw{toplevel: flawUnit}
+				case 'c':
+					lockouts[m.name] = report.Result{Verdict: verdict.NoLogin}
+					fallthrough
 				case 'x':
 					m.refuses = func() error { return refused }
 				}
@@ -59,7 +68,10 @@ func TestCanariesAreTheFirstNodesThatChange(t *testing.T) {
 			began := time.Now()
 			var got []string
 			policy := rollout.Policy{Canary: tt.canary, Parallel: 8, Pause: time.Minute}
-			for _, r := range s.runNodes(t.Context(), nodes, func(f *Fleet) { f.Rollout = policy }).results {
+			for _, r := range s.runNodes(t.Context(), nodes, func(f *Fleet) {
+				f.Rollout = policy
+				f.Lockout = func(node string) report.Result { return lockouts[node] }
+			}).results {
 				got = append(got, string(r.Verdict))
 			}
 			if pauses := int(time.Since(began) / time.Minute); strings.Join(got, " ") != tt.want || pauses != tt.pauses {
@@ -171,6 +183,7 @@ func TestPreviewWithAHostDown(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s, nodes := watchSite(t, toplevel)
 			s.nodes[nodes[down].Name].refuses = func() error { return refused }
+			s.nodes["a"].runs, s.nodes["a"].profile, s.nodes["a"].boots = toplevel, toplevel, toplevel
 			f := s.fleetWith(nil)
 			f.Rollout.Canary = 1
 			f.Call = advice.Call{Verb: "apply", Repeats: true}

@@ -36,6 +36,8 @@ type Fleet struct {
 	Rollout rollout.Policy
 	// FailedLate, if not nil, finds the late failure of a node in the reports, for a host that has no record of its watch.
 	FailedLate func(node string) *report.LateFailure
+	// Lockout, if not nil, finds the result of an earlier deploy that may have cut a node's host off. It has no verdict if there is none.
+	Lockout func(node string) report.Result
 	// Evaluation is nil unless other machines evaluate systems.
 	Evaluation *Evaluation
 	// Emit receives the records, one at a time and in order.

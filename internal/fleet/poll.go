@@ -164,6 +164,7 @@ func (r *Run) mustAnswer(ctx context.Context, t *task) bool {
 
 // failLate counts a late failure as a failure of its node.
 func (r *Run) failLate(t *task, late *report.LateFailure) {
+	late.Commands = append(late.Commands, r.bypassCanary(t, late.Verdict)...)
 	r.mu.Lock()
 	t.late = late
 	r.countFailure(t, late.Verdict)

@@ -91,7 +91,7 @@ func (r *Run) Deploy(ctx context.Context, buildErrors map[string]error) []report
 		r.current = r.nextWave(ctx)
 		wave := r.counted[r.current.From:r.current.To]
 		r.wave(ctx, wave)
-		pauses := r.countCanaries(wave) && r.fleet.Rollout.Pause > 0
+		pauses := (r.countCanaries(wave) || anyRevived(wave)) && r.fleet.Rollout.Pause > 0
 		if r.current.To < len(r.counted) {
 			r.watchAfterWave(ctx, wave, pauses)
 		}
@@ -230,9 +230,7 @@ func (r *Run) finish(ctx context.Context, t *task, result report.Result) {
 	if t.watcher == nil {
 		r.dropOldSecrets(ctx, t)
 	}
-	if t.isCanary && t.place+1 < len(r.counted) {
-		result.Commands = append(result.Commands, r.fleet.goOnWithout(result.Verdict, []string{result.Node})...)
-	}
+	result.Commands = append(result.Commands, r.bypassCanary(t, result.Verdict)...)
 	if t.watcher == nil && t.IsLastWayIn() {
 		r.closing.Go(func() {
 			defer t.Session.Close()
@@ -271,6 +269,6 @@ func (r *Run) finish(ctx context.Context, t *task, result report.Result) {
 
 // countFailure applies the stop rules to one more failed node. The caller holds [Run.mu].
 func (r *Run) countFailure(t *task, v verdict.Verdict) {
-	r.ended = append(r.ended, rollout.Ended{Node: t.job.Node.Name, Place: t.place, Canary: t.isCanary, Verdict: string(v), Failed: true})
+	r.ended = append(r.ended, rollout.Ended{Node: t.job.Node.Name, Place: t.place, Canary: r.stopsAsCanary(t, v), Verdict: string(v), Failed: true})
 	r.broken = r.stopRule()
 }

@@ -20,6 +20,11 @@ func watched(nodes []*task) []*task {
 	return slices.DeleteFunc(slices.Clone(nodes), func(t *task) bool { return t.watcher == nil })
 }
 
+// anyRevived reports whether units were started again on one of the hosts. They get the run's pause to show that they stay up.
+func anyRevived(wave []*task) bool {
+	return slices.ContainsFunc(wave, func(t *task) bool { return t.Record.System().HasRevived() })
+}
+
 // watchAfterWave reads the canaries and the wave that has ended, throughout the pause if there is one.
 func (r *Run) watchAfterWave(ctx context.Context, wave []*task, pauses bool) {
 	isIdle := r.missingCanaries() > 0 && !pauses && len(watched(wave)) == 0
@@ -88,10 +93,14 @@ func (r *Run) watchBetweenNodes(ctx context.Context, previous *task) {
 func (r *Run) watchToTheEnd(ctx context.Context) {
 	r.ending = true
 	hosts, duration := watched(r.counted), r.fleet.Rollout.Watch
+	flag := "--watch"
+	if pause := r.fleet.Rollout.Pause; pause > duration && anyRevived(watched(r.counted[r.current.From:r.current.To])) {
+		duration, flag = pause, "--pause"
+	}
 	switch {
 	case ctx.Err() != nil:
 	case duration > 0 && len(hosts) > 0 && r.stopReason(ctx) == "":
-		r.watchFor(ctx, report.Watch, hosts, duration, fmt.Sprintf("watching %s for %v (--watch)", someNames(hosts), duration))
+		r.watchFor(ctx, report.Watch, hosts, duration, fmt.Sprintf("watching %s for %v (%s)", someNames(hosts), duration, flag))
 	default:
 		justRead := func(t *task) bool { return t == r.endedLast && !t.watcher.IsMarked() && t.trouble == "" }
 		r.checkAgain(ctx, slices.DeleteFunc(hosts, justRead))

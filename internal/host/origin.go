@@ -33,6 +33,9 @@ type Stamp struct {
 	Revision *Revision `json:"revision,omitempty"`
 	// Left are the systems that a rollback took the host away from.
 	Left []string `json:"left,omitempty"`
+	// Matches are commits that have since found their own system or secrets in place. A deploy that contains one undoes nothing.
+	// The host keeps them as further lines of the record, which earlier releases don't read.
+	Matches []Revision `json:"-"`
 }
 
 // Deployer says who deploys, and from where.
@@ -83,6 +86,16 @@ func (o Origin) Node() string {
 	return ""
 }
 
+// Matches are those of both records.
+func (o Origin) Matches() (all []Revision) {
+	for _, s := range []*Stamp{o.RolledBack, o.Deployed} {
+		if s != nil {
+			all = append(all, s.Matches...)
+		}
+	}
+	return all
+}
+
 // String continues "the system was".
 func (o Origin) String() string {
 	var parts []string
@@ -122,6 +135,12 @@ func (s Stamp) Line() string {
 	return string(text)
 }
 
+// Line is the revision as a host keeps it among [Stamp.Matches].
+func (r Revision) Line() string {
+	text, _ := json.Marshal(r) // fails only for a year beyond 9999
+	return string(text)
+}
+
 // PlainName makes a name short, and replaces what could continue our sentences or control a terminal.
 func PlainName(name string) string {
 	letters := []rune(strings.Map(func(r rune) rune {
@@ -133,8 +152,8 @@ func PlainName(name string) string {
 	return strings.TrimSpace(string(letters[:min(len(letters), 64)]))
 }
 
-// mostOrigins bounds how often a host can make us ask git.
-const mostOrigins = 8
+// mostOrigins and mostMatches bound how often a host can make us ask git.
+const mostOrigins, mostMatches = 8, 8
 
 // parseOrigin reads "TOPLEVEL deployed STAMP", "TOPLEVEL rolled-back STAMP" and "TOPLEVEL foreign SECONDS". It skips
 // what it can't read: a damaged note must not keep everybody from the host.
@@ -168,8 +187,10 @@ func parseOrigin(h *Host, value string) error {
 	return nil
 }
 
-func parseStamp(text string) *Stamp {
+// parseStamp reads a deploy record whose lines are joined by tabs, which JSON escapes within them.
+func parseStamp(record string) *Stamp {
 	var s Stamp
+	text, matches, _ := strings.Cut(record, "\t")
 	// Go reads some times that it refuses to write, which would cost us the record.
 	if json.Unmarshal([]byte(text), &s) != nil || s.Time.IsZero() || s.Line() == "" {
 		return nil
@@ -180,5 +201,12 @@ func parseStamp(text string) *Stamp {
 	if !s.Revision.Valid() {
 		s.Revision = nil
 	}
+	for line := range strings.SplitSeq(matches, "\t") {
+		var match Revision
+		if json.Unmarshal([]byte(line), &match) == nil && match.Valid() {
+			s.Matches = append(s.Matches, match)
+		}
+	}
+	s.Matches = s.Matches[max(0, len(s.Matches)-mostMatches):]
 	return &s
 }

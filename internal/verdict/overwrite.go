@@ -14,9 +14,14 @@ const (
 	Untold Ancestry = iota
 	// Lacks means that our revision doesn't have the other commit.
 	Lacks
+	// Behind means the same, and that the remote's main branch has it.
+	Behind
+	// Merged means that it lacks the commit, but probably not its changes, as after a squash: our revision is on the remote's
+	// main branch, and has a commit that the other deployer made after the deploy.
+	Merged
 	// Contains means that it has the commit, or the same changes after a rebase.
 	Contains
-	// Continues means that it also has a commit that the other deployer made after the deploy.
+	// Continues means that it also has a commit that the other deployer made after deploying uncommitted changes.
 	Continues
 )
 
@@ -29,7 +34,9 @@ type Replacement struct {
 	We       host.Deployer
 	Wanted   string
 	Revision *host.Revision
+	// Ancestry is about the commit of their deploy, and Matches has the same for the matches in their records, by commit.
 	Ancestry Ancestry
+	Matches  map[string]Ancestry
 }
 
 // Undoes decides whether a deploy would undo somebody else's work, and says why. If it doesn't refuse, why is the
@@ -40,7 +47,7 @@ func Undoes(r Replacement) (refuse bool, why string) {
 	}
 	refuse, why = r.undoesDeploy()
 	switch back := r.Theirs.RolledBack; {
-	case refuse || back == nil || r.ours(back):
+	case refuse || back == nil || r.ours(back) || r.containsMatch(back):
 		return refuse, why
 	case r.Revision == nil:
 		return false, noRevision
@@ -69,11 +76,16 @@ func (r Replacement) undoesDeploy() (refuse bool, why string) {
 		return true, r.yours("is older")
 	case theirs.Revision == nil:
 		return false, "that deploy has no revision to compare"
+	// An old job may match too, if a later change was reverted. That must not let in the job which made the change.
+	case r.containsMatch(theirs) && !r.Revision.Committed.Before(theirs.Revision.Committed):
+		return false, ""
 	}
 
 	byDate := r.Ancestry == Untold && r.Revision.Commit != theirs.Revision.Commit
 	switch {
-	case r.Ancestry == Lacks:
+	case r.Ancestry == Merged:
+		return false, "assuming that it was merged, because the main branch has a later commit by " + theirs.Author
+	case r.Ancestry == Lacks || r.Ancestry == Behind:
 		return true, r.yours("does not contain that commit")
 	// Not the time of the deploy: the next commit is often made while a pipeline still deploys the last one.
 	case byDate && !r.Revision.Committed.After(theirs.Revision.Committed):
@@ -89,6 +101,38 @@ func (r Replacement) undoesDeploy() (refuse bool, why string) {
 		return false, "those changes are undone unless your flake has them"
 	}
 	return true, r.yours("contains no later commit by them")
+}
+
+// containsMatch reports whether our revision has one of the commits that were added to a record.
+func (r Replacement) containsMatch(s *host.Stamp) bool {
+	return r.Revision != nil && slices.ContainsFunc(s.Matches, func(match host.Revision) bool {
+		if r.Matches[match.Commit] == Untold {
+			return r.Revision.Commit == match.Commit || r.Revision.Committed.After(match.Committed)
+		}
+		return r.Matches[match.Commit] == Contains
+	})
+}
+
+// UndoesDeploy reports whether [Undoes] refuses because of their deploy, and not only because of a rollback.
+func UndoesDeploy(r Replacement) bool {
+	refuse, _ := r.undoesDeploy()
+	return refuse
+}
+
+// MatchesDeploy reports whether our revision, which has found its own work in place, is to be added to the record of their
+// deploy. It is if that record would refuse anybody's next commit on top of ours, unless ours is merely out of date.
+func MatchesDeploy(r Replacement) bool {
+	theirs := r.Theirs.Deployed
+	if theirs == nil || theirs.Revision == nil || r.Revision.CleanCommit() == "" || r.containsMatch(theirs) {
+		return false
+	}
+	return r.Ancestry == Lacks || r.Ancestry == Merged || (r.Ancestry == Contains && theirs.Revision.Dirty)
+}
+
+// MatchesRollback is the same for the record of a rollback. A newer commit that builds the restored system has reverted the change.
+func MatchesRollback(r Replacement) bool {
+	back := r.Theirs.RolledBack
+	return back != nil && r.Revision.CleanCommit() != "" && !r.Revision.Committed.Before(back.Time) && !r.containsMatch(back)
 }
 
 // ours reports whether this deployer left the stamp. Authors tell people apart who share an account.

@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 	"time"
@@ -23,6 +24,10 @@ func TestUndoes(t *testing.T) {
 		to.RolledBack = &host.Stamp{Deployer: who, Time: ten, Left: []string{left}}
 		return to
 	}
+	matched := func(o host.Origin, r *host.Revision) host.Origin {
+		cmp.Or(o.RolledBack, o.Deployed).Matches = []host.Revision{*r}
+		return o
+	}
 	const goes, notes, refuses = "goes", "notes", "refuses"
 	for _, c := range []struct {
 		name     string
@@ -33,6 +38,13 @@ func TestUndoes(t *testing.T) {
 	}{
 		{"a fresh host", host.Origin{}, a, Untold, goes},
 		{"not pulled, though committed later", by(bob, b), late, Lacks, refuses},
+		{"fetched, but not pulled", by(bob, b), late, Behind, refuses},
+		{"squashed", by(bob, b), late, Merged, notes},
+		{"after a match", matched(by(bob, b), early), late, Lacks, goes},
+		{"before a match", matched(by(bob, b), late), early, Lacks, refuses},
+		{"an old job after an older one has matched", matched(by(bob, early), a), b, Lacks, refuses},
+		{"put back after a revert", matched(back(bob, wanted, by(me, a)), late), commit("e", 12), Untold, goes},
+		{"an old job after a revert", matched(back(bob, wanted, by(me, a)), late), early, Untold, refuses},
 		{"pulled", by(bob, b), early, Contains, goes},
 		{"pulled, with a clock that is behind", by(bob, b), a, Contains, goes},
 		{"the same system", host.Origin{System: wanted, Deployed: by(bob, b).Deployed}, a, Lacks, goes},

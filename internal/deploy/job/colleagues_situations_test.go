@@ -82,6 +82,7 @@ func TestOverwritingAColleague(t *testing.T) {
 	records := func(text string, want bool) move {
 		return question("the deploy record has "+text, func(p *job.Plan) bool { return strings.Contains(p.Stamp(today), text) })(want)
 	}
+	canPull := func(w *world) { w.Lineage[system(4)] = job.Lineage{Ancestry: verdict.Behind, CanPull: true} }
 	leaves := func(n int) move { return records(system(n), true) }
 	situations{
 		"we lack her commit":                 {refused("does not contain")},
@@ -100,7 +101,7 @@ func TestOverwritingAColleague(t *testing.T) {
 			w.Planned["web"] = planned
 		}, is(verdict.Refused)},
 		"we have no revision":              {func(w *world) { w.Source.Revisions = nil }, goesOn, says("no revision to compare")},
-		"the advice names our checkout":    {func(w *world) { w.Source.Repository = "/flake" }, because(cause.OthersWork), says("/flake")},
+		"the advice names our checkout":    {func(w *world) { w.Source.Repository = "/flake" }, because(cause.OthersWork), omits("/flake"), canPull, says("/flake")},
 		"she runs a variant of our system": {runsGUI(5), func(w *world) { w.Host.Origins[0].System = system(50) }, goesOn},
 		"our boot entry exists already":    {goal(job.GoalBoot), boots(5), is(verdict.Unchanged)},
 		"a rollback leaves two systems":    {runs(5), rollbackTo(2), leaves(4), leaves(5)},

@@ -172,7 +172,7 @@ func (p *Plan) admit() *verdict.Decision {
 	p.note(verdict.Renaming(h, p.System.HostName), p.variantNote(), h.OldRootsNote(), p.unprotectedNote(), p.bootNote(), p.keepDaysNote())
 	if len(h.FailedUnits) > 0 && (p.AsWanted != "" || !p.Needs(verdict.ActActivate)) { // an activation names them itself
 		what := "failed units: "
-		if p.SecretsDue || p.AsWanted == "" { // secrets and steps may repair them
+		if p.SecretsDue || p.AsWanted == "" || p.WatchToRevive() != nil { // secrets, steps and a new start may repair them
 			what = "failed before this deploy: "
 		}
 		p.note(what + strings.Join(h.FailedUnits, ", "))

@@ -36,7 +36,7 @@ func (p *Plan) LostSecrets() (names []string) {
 	}
 	for _, use := range p.Host.SecretFacts.Uses {
 		hasFailed := slices.Contains(p.Host.FailedUnits, use.Unit) || slices.Contains(p.Host.Restarting, use.Unit)
-		if use.Missing && (hasFailed || p.Rollback.NoMap || p.NoSecrets) {
+		if use.Missing && !use.Idle && (hasFailed || p.Rollback.NoMap || p.NoSecrets) {
 			names = append(names, p.secretAt(use.File))
 		}
 	}
@@ -69,7 +69,9 @@ func (p *Plan) lostSecretsNote() string {
 	}
 	for _, use := range p.Host.SecretFacts.Uses {
 		name := p.secretAt(use.File)
-		if use.Missing && p.RollsBackLive() && !slices.Contains(p.LostSecrets(), name) && !slices.Contains(names, name) {
+		lostInReboot := p.Reboot != "" && len(p.Undeclared([]string{name})) > 0
+		staysMissing := (use.Missing && p.RollsBackLive()) || lostInReboot
+		if staysMissing && !slices.Contains(p.LostSecrets(), name) && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}
@@ -92,7 +94,7 @@ func (p *Plan) DescribeNeeds(secrets []string) string {
 }
 
 // targetLacksSecrets refuses a rollback whose target needs a secret that neither the host nor the map has. A service that is
-// already down without it gets no worse.
+// already down without it gets no worse, and one that the rollback doesn't start leaves time to bring the secret back.
 func (p *Plan) targetLacksSecrets() *verdict.Decision {
 	h := p.Host
 	reboots := p.Reboot != ""
@@ -105,8 +107,10 @@ func (p *Plan) targetLacksSecrets() *verdict.Decision {
 			return p.RestoresSecrets() && slices.Contains(h.SecretFacts.Old, name)
 		})
 	}
+	needed = slices.DeleteFunc(needed, p.onlyIdleUnitsNeed)
 	for _, use := range h.SecretFacts.Uses {
-		if (use.Missing || reboots) && !use.Awaited && !p.Node.Ignores(use.Unit) {
+		wouldBreak := !use.Awaited && !use.Idle && !p.Node.Ignores(use.Unit)
+		if (use.Missing || reboots) && wouldBreak {
 			needed = append(needed, p.secretAt(use.File))
 		}
 	}
@@ -117,6 +121,11 @@ func (p *Plan) targetLacksSecrets() *verdict.Decision {
 	end := refuses("the rollback's target would lack secrets that the node map doesn't declare: "+p.DescribeNeeds(names), cause.RollbackSecrets)
 	end.Cause.Subject = p.mapOfTarget()
 	return end
+}
+
+func (p *Plan) onlyIdleUnitsNeed(secret string) bool {
+	uses := slices.DeleteFunc(slices.Clone(p.Host.SecretFacts.Uses), func(use host.SecretUse) bool { return p.secretAt(use.File) != secret })
+	return len(uses) > 0 && !slices.ContainsFunc(uses, func(use host.SecretUse) bool { return !use.Idle })
 }
 
 // mapOfTarget refers to the node map at the commit from which the rollback's target was deployed; empty if that is unknown.

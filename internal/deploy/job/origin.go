@@ -12,8 +12,33 @@ import (
 // Lineage is what the deployer knows about a system of a host.
 type Lineage struct {
 	// InStore says that its own store has the system.
-	InStore  bool
+	InStore bool
+	// Ancestry and Matches are those of [verdict.Replacement].
 	Ancestry verdict.Ancestry
+	Matches  map[string]verdict.Ancestry
+	// CanPull says that git pull can bring the missing work. It is only found out after a refusal.
+	CanPull bool
+}
+
+// replacement compares this deploy with the records of a system, or of the secrets.
+func (p *Plan) replacement(theirs host.Origin) verdict.Replacement {
+	lineage := p.Lineage[theirs.System]
+	return verdict.Replacement{
+		Theirs: theirs, InStore: lineage.InStore, Ancestry: lineage.Ancestry, Matches: lineage.Matches,
+		We: p.Source.Deployer, Wanted: p.ToBoot(), Revision: p.Source.Revisions[p.Node.Name],
+	}
+}
+
+// protects is the refusal that such records cause.
+func (p *Plan) protects(theirs host.Origin, reason string) *verdict.Decision {
+	if !verdict.UndoesDeploy(p.replacement(theirs)) {
+		return refuses(reason, cause.OthersRollback)
+	}
+	end := refuses(reason, cause.OthersWork)
+	if p.Lineage[theirs.System].CanPull {
+		end.Cause.Subject = p.Source.Repository
+	}
+	return end
 }
 
 // Stamp is what the host remembers of this deploy; empty if it brings no system, as with --keep alone.
@@ -48,16 +73,10 @@ func (p *Plan) Replaces() []host.Origin {
 // overwrites ends a deploy that would undo somebody else's work.
 func (p *Plan) overwrites() *verdict.Decision {
 	for _, theirs := range p.Replaces() {
-		lineage := p.Lineage[theirs.System]
-		refuse, why := verdict.Undoes(verdict.Replacement{
-			Theirs: theirs, InStore: lineage.InStore, Ancestry: lineage.Ancestry,
-			We: p.Source.Deployer, Wanted: p.ToBoot(), Revision: p.Source.Revisions[p.Node.Name],
-		})
+		refuse, why := verdict.Undoes(p.replacement(theirs))
 		switch story := p.Host.Story(theirs) + "; " + why; {
 		case refuse && !p.mayOverwrite():
-			end := refuses(story, cause.OthersWork)
-			end.Cause.Subject = p.Source.Repository
-			return end
+			return p.protects(theirs, story)
 		case refuse:
 			p.note("overwriting: " + story)
 		case why != "":

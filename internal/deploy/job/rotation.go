@@ -10,7 +10,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // This file has the rules for replacing and removing secrets. Filling in missing ones is a repair, and exempt from them.
@@ -40,28 +39,28 @@ func (p *Plan) versionedSecrets() []string {
 	return append(replaced, p.secretsIn(host.SecretExtra)...)
 }
 
-// SecretsOrigin is the deploy whose secrets this one may undo; nil if there is none. Earlier releases recorded only that of the system.
-func (p *Plan) SecretsOrigin() *host.Stamp {
-	if p.Source == nil || p.Rollback != nil || !p.SecretsDue {
-		return nil
+// secretsOrigin has the deploy whose secrets this one may undo, if there is one. Earlier releases recorded only that of the system.
+func (p *Plan) secretsOrigin() host.Origin {
+	theirs := host.Origin{System: SecretsLineage}
+	if p.Source == nil || p.Rollback != nil || !p.PlacesSecrets() {
+		return theirs
 	}
+	theirs.Deployed = p.Host.SecretFacts.Origin
 	for _, o := range p.Host.Origins {
-		if o.System == p.Host.Running && p.Host.SecretFacts.Origin == nil {
-			return o.Deployed
+		if o.System == p.Host.Running && theirs.Deployed == nil && p.SecretsDue {
+			theirs.Deployed = o.Deployed
 		}
 	}
-	return p.Host.SecretFacts.Origin
+	return theirs
 }
 
 // behindOnSecrets says why our revision may lack that deploy's changes; empty if it has them.
 func (p *Plan) behindOnSecrets() string {
-	theirs := host.Origin{System: SecretsLineage, Deployed: p.SecretsOrigin()}
+	theirs := p.secretsOrigin()
 	if theirs.Deployed == nil {
 		return ""
 	}
-	refuse, why := verdict.Undoes(verdict.Replacement{
-		Theirs: theirs, Ancestry: p.Lineage[SecretsLineage].Ancestry, We: p.Source.Deployer, Revision: p.Source.Revisions[p.Node.Name],
-	})
+	refuse, why := verdict.Undoes(p.replacement(theirs))
 	if !refuse {
 		return ""
 	}
@@ -84,17 +83,29 @@ func (p *Plan) SparedSecrets() []string {
 func (p *Plan) overwritesSecrets() *verdict.Decision {
 	names := strings.Join(p.versionedSecrets(), ", ")
 	switch why := p.behindOnSecrets(); {
-	case names == "" || why == "":
+	case names == "":
+	case why == "":
+		p.note(p.mergedSecretsNote())
 	case p.mayOverwrite():
 		p.note("overwriting " + names + ": " + why)
 	case len(p.SparedSecrets()) > 0:
 		p.note("warning: not replacing or removing " + names + " without --overwrite: " + why)
 	default:
-		end := refuses("it would replace or remove "+names+", but "+why, cause.OthersWork)
-		end.Cause.Subject = p.Source.Repository
-		return end
+		return p.protects(p.secretsOrigin(), "it would replace or remove "+names+", but "+why)
 	}
 	return nil
+}
+
+// mergedSecretsNote says so if the deploy only assumes that it has the last change of the secrets.
+func (p *Plan) mergedSecretsNote() string {
+	theirs := p.secretsOrigin()
+	if theirs.Deployed == nil || p.Lineage[SecretsLineage].Ancestry != verdict.Merged {
+		return ""
+	}
+	if _, doubt := verdict.Undoes(p.replacement(theirs)); doubt != "" {
+		return "the host's secrets were " + theirs.String() + "; " + doubt
+	}
+	return ""
 }
 
 // SecretsStamp is what the host remembers about who has changed its secrets. It is empty for a repair or a renewal.
@@ -109,8 +120,12 @@ func (p *Plan) SecretsStamp(now time.Time) string {
 	if !adds && !finishes && len(p.versionedSecrets()) == 0 {
 		return ""
 	}
+	return p.secretsRecord(now)
+}
+
+func (p *Plan) secretsRecord(now time.Time) string {
 	stamp := host.Stamp{Deployer: p.Source.Deployer, Time: now.UTC().Truncate(time.Second), Revision: p.Source.Revisions[p.Node.Name]}
-	return host.SecretsOriginLine(stamp, declared)
+	return host.SecretsOriginLine(stamp, slices.Sorted(maps.Keys(p.Node.Secrets)))
 }
 
 // undrainedNote warns that a change of secrets alone restarts units without the steps that precede an activation.

@@ -73,11 +73,15 @@ func TestRollbackToASystemWithoutItsSecret(t *testing.T) {
 	}
 	down := func(w *world) { w.Host.SecretFacts.Uses[0].Awaited = true }
 	present := func(w *world) { w.Host.SecretFacts.Uses[0].Missing = false }
+	idle := func(w *world) { w.Host.SecretFacts.Uses[0].Idle = true }
+	byModule := func(w *world) { w.Host.ChosenNeeds = host.Needs{All: []string{"token"}, Missing: []string{"token"}} }
 	refills := question("refills", (*job.Plan).RefillsSecrets)
 	situations{
 		"an earlier try has placed it": {present, func(w *world) { w.Host.SecretFacts.UnfinishedRefill = true }, refills(true)},
 		"its service has failed":       {down, func(w *world) { w.Host.FailedUnits = []string{"app.service"} }, goesOn, refills(true)},
 		"nobody has it":                {refused("token (for app.service)")},
+		"only a nightly job needs it":  {byModule, refused("token"), idle, goesOn, says("stay missing: token"), refills(false), declared, refills(true)},
+		"the job loses it in a reboot": {idle, present, reboot(nodemap.RebootAlways), goesOn, says("stay missing: token")},
 		"the map has it":               {declared, does("copy secrets switch restart finalize review")},
 		"only the host has it":         {present, goesOn, refills(false), reboot(nodemap.RebootAlways), refused("token")},
 		"--no-secrets":                 {noSecrets, goesOn, says("stay missing: token"), declared, refills(false)},

@@ -98,3 +98,40 @@ func (j *Job) CanBeWatched() bool {
 	last, _ := j.LastAction()
 	return j.BringsSystem() && j.MakesRun() && !last.Unwatched()
 }
+
+// WatchToRevive returns the earlier watch whose units the deploy starts again, because no activation or boot will; else nil.
+func (p *Plan) WatchToRevive() *host.WatchRecord {
+	if p.Node.NoSystem || p.Needs(verdict.ActActivate) || p.Reboot != "" {
+		return nil
+	}
+	for _, part := range p.WatchedParts() {
+		if part.IsUnresolved() && len(part.Earlier.Watch.Units)+len(p.Host.FailedUnits) > 0 {
+			return part.Earlier.Watch
+		}
+	}
+	return nil
+}
+
+// ReplacedFailures returns the running system and profiles that the deploy replaces, if a late failure keeps rollbacks from them.
+func (p *Plan) ReplacedFailures() (all []WatchedPart) {
+	if !p.BringsSystem() || !p.Goal.ChangesHosts() {
+		return nil
+	}
+	for _, part := range p.WatchedParts() {
+		runs, changes := p.Host.BaseOf(p.Host.Running), p.Host.Changes
+		if part.Profile != nil {
+			has := p.Host.ProfileNamed(part.Name())
+			runs, changes = verdict.ProfileSnapshot(has).Running, has.Changes
+		}
+		var last *host.Change
+		for _, c := range changes {
+			if c.Purpose == host.ForWatch && c.System == runs {
+				last = &c
+			}
+		}
+		if runs != part.System && last != nil && last.Watch.State == host.WatchFailed && last.Watch.NewSystem {
+			all = append(all, WatchedPart{Profile: part.Profile, System: runs, Earlier: last})
+		}
+	}
+	return all
+}

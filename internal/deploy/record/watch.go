@@ -153,6 +153,9 @@ func (a *Aftermath) assess(now Reading, rules WatchRules) Health {
 	case h.UnitsUnread != "":
 		return a.unread(now.At, "its units could not be listed: "+h.UnitsUnread, rules)
 	}
+	if revived, _ := last[Revived](a.record); revived.Failure != nil {
+		return a.fail(FailedLate{Host: &h}, verdict.Unknown, cause.LateSilence, revived.Failure.Text, now.At)
+	}
 	a.harmless.Add(h, a.record.System().blame())
 	a.followChecks(now, rules.Handovers)
 	health := a.assessServices(now)

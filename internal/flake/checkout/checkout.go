@@ -15,7 +15,6 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // gitLimit bounds one call of git.
@@ -53,34 +52,6 @@ func (c *Checkout) Complete(ctx context.Context, r host.Revision) *host.Revision
 		return nil
 	}
 	return &r
-}
-
-// Ancestry says whether our revision contains that of a stamp. Of the stamp, git gets only a hash.
-func (c *Checkout) Ancestry(ctx context.Context, ours *host.Revision, theirs *host.Stamp) verdict.Ancestry {
-	if theirs == nil || !theirs.Revision.Valid() || !ours.Valid() || c.find(ctx, ours.Commit) != nil {
-		return verdict.Untold
-	}
-	commit, lacks := theirs.Revision.Commit, verdict.Lacks
-	if shallow, _ := c.git(ctx, "rev-parse", "--is-shallow-repository"); shallow != "false" {
-		lacks = verdict.Untold
-	}
-	if failed := (*child.Error)(nil); errors.As(c.find(ctx, commit), &failed) && failed.ExitCode == 1 {
-		return lacks
-	}
-	switch missing, err := c.git(ctx, "rev-list", "-n", "1", "--right-only", "--cherry-pick", ours.Commit+"..."+commit, "--"); {
-	case err != nil:
-		return verdict.Untold
-	case missing != "":
-		return lacks
-	}
-	since, _ := c.git(ctx, "rev-list", "--format=%ct %an", commit+".."+ours.Commit, "--")
-	for line := range strings.Lines(since) {
-		date, author, _ := strings.Cut(line, " ")
-		if at, err := strconv.ParseInt(date, 10, 64); err == nil && at >= theirs.Time.Unix() && host.PlainName(author) == theirs.Author {
-			return verdict.Continues
-		}
-	}
-	return verdict.Contains
 }
 
 // find fails with exit code 1 if the repository doesn't have the commit.

@@ -98,6 +98,7 @@ func TestLastChange(t *testing.T) {
 		left    = `back {"running":"/nix/store/a"}`
 		unset   = `boot {"profile":"/nix/store/a"}`
 		watched = `kept {"system":"/nix/store/a","watch":"failed"}`
+		another = `kept {"system":"/nix/store/b","purpose":"watch","watch":{"state":"failed"}}`
 	)
 	history := func(lines ...string) tree {
 		return tree{"/nix/var/deploy-ssh-history": strings.Join(lines, "\n") + "\n"}
@@ -107,6 +108,8 @@ func TestLastChange(t *testing.T) {
 		{name: "among others", files: history(left, brought, `test {"system":"/nix/store/ab"}`, `kept {"system":"/nix/store/a"}`), want: "change " + brought},
 		{name: "rolled back", files: history(brought, watched, left), want: "change " + left},
 		{name: "no longer the default", files: history(brought, unset), want: "change " + unset},
+		{name: "another system has failed late", files: history(another), want: "change " + another},
+		{name: "and recovered", files: history(another, strings.Replace(another, "failed", "passed", 1))},
 		{name: "watched", files: history(brought, watched), want: "change " + brought + "; change " + watched},
 	})
 }

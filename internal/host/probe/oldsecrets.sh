@@ -1,5 +1,5 @@
 # Reads what an unfinished change of secrets has left; see package placement.
-# uses: root.sh say.sh
+# uses: root.sh say.sh origin.sh
 # global: old_secrets - set by old_secrets
 
 # old_secrets: sets $old_secrets to the system whose secrets the host has kept, or is bringing back. Fails if there is none.
@@ -21,6 +21,6 @@ say_old_secrets() {
     for file in "$root"/run/deploy-ssh-secrets/.watched-*; do
         [ ! -d "$file" ] || say watched-secrets "${file##*/.watched-}"
     done
-    first_line "$root/nix/var/deploy-ssh-secrets-origin" secrets-origin
+    say_stamp secrets-origin '' "$root/nix/var/deploy-ssh-secrets-origin" 100000
     [ ! -r "$restarted" ] || sed 's/ .*//' "$restarted" | sort -u | while read -r unit; do say secret-unit "$unit"; done
 }

@@ -3,27 +3,36 @@
 # They are in /nix, which also a host keeps that erases its root at each boot.
 # uses: say.sh systems.sh
 # global: origins
+# global: record_file - set by find_record
 
 origins=/nix/var/deploy-ssh-origins
 
 # origin_of TOPLEVEL [LINK]: prints where a system came from. The link to it dates one of another tool.
 origin_of() {
-    local kept other special
     [ -n "$1" ] && [ -d "$origins" ] || return 0
-    kept=$origins/${1##*/}
-    # A specialisation came with its base system.
-    [ -s "$kept" ] || for other in "$origins"/*; do
-        for special in "${1%/*}/${other##*/}"/specialisation/*; do
-            [ ! -s "$kept" ] && leads_to "$special" "$1" && kept=$other
-        done
-    done
-    say_stamp "$1 deployed" "$kept"
-    say_stamp "$1 rolled-back" "$kept:back"
-    [ -e "$kept" ] || [ -z "${2:-}" ] || say origin "$1 foreign $(stat -c %Y "$2" 2>/dev/null)"
+    find_record "$1"
+    say_stamp origin "$1 deployed " "$record_file"
+    say_stamp origin "$1 rolled-back " "$record_file:back"
+    [ -e "$record_file" ] || [ -z "${2:-}" ] || say origin "$1 foreign $(stat -c %Y "$2" 2>/dev/null)"
 }
 
-# say_stamp PREFIX FILE: prints the deploy record in a file, unless it is too long.
+# find_record TOPLEVEL: sets $record_file to the file for a system. A specialisation came with its base system.
+find_record() {
+    local other special
+    record_file=$origins/${1##*/}
+    [ -s "$record_file" ] || for other in "$origins"/*; do
+        for special in "${1%/*}/${other##*/}"/specialisation/*; do
+            [ ! -s "$record_file" ] && leads_to "$special" "$1" && record_file=$other
+        done
+    done
+}
+
+# say_stamp NAME PREFIX FILE [LIMIT]: prints the deploy record in a file, unless it is too long. Its matches follow, each after a tab.
 say_stamp() {
-    local line
-    [ -f "$2" ] && [ -r "$2" ] && IFS= read -r line <"$2" && [ ${#line} -le 4000 ] && say origin "$1 $line"
+    local record match
+    [ -f "$3" ] && [ -r "$3" ] && {
+        IFS= read -r record && [ ${#record} -le "${4:-4000}" ] || return
+        while IFS= read -r match; do record="$record	$match"; done
+        say "$1" "$2$record"
+    } <"$3"
 }

@@ -78,8 +78,37 @@ say_secret_uses() {
         else
             state=missing
         fi
+        would_start "$1/etc/systemd/system" "$unit" '' || unit="$unit idle"
         say secret-use "$state $file $unit"
     done
+}
+
+# would_start FOLDER UNIT SEEN: whether an activation of the units in a folder would start or restart this one: it is active, or
+# such a unit wants it. A template stands for its instances. SEEN are the units that it pulls in, which ends a cycle.
+would_start() {
+    local name="$2" actives file other
+    case " $3 " in *" $2 "*) return 1 ;; esac
+    case $2 in
+    multi-user.target | default.target) return 0 ;;
+    *@.*) name="${2%@*}@*.${2##*.}" ;;
+    esac
+    [ ! -L "$1/multi-user.target.wants/$2" ] || return 0
+    actives=$(timeout 30 systemctl -P ActiveState show -- "$name" 2>/dev/null) || return 0
+    ! printf '%s\n' "$actives" | grep -qvxE 'inactive|failed|' || return 0
+    for file in $(pullers_of "$1" "$name"); do
+        other=${file#"$1/"}
+        case $other in */*) other=${other%.*/*} ;; esac
+        ! would_start "$1" "$other" "$3 $2" || return 0
+    done
+    return 1
+}
+
+# pullers_of FOLDER PATTERN: prints the links, unit files and drop-ins by which other units pull in those that match a pattern.
+pullers_of() {
+    local expression
+    find "$1/" -mindepth 2 -maxdepth 2 -name "$(printf '%s' "$2" | tr '\134' '?')"
+    expression=$(printf '%s' "$2" | sed 's/[\\.]/[&]/g; s/[*]/[^ ]*/')
+    grep -lsE "^(Wants|Requires|BindsTo|Upholds)=(.* )?$expression( |\$)" "$1"/* "$1"/*.d/*.conf
 }
 
 # has_secret_for TOPLEVEL FILE: whether the host has a secret, or has kept it for that system.

@@ -29,7 +29,11 @@ func TestWhichServicesNameASecret(t *testing.T) {
 		{name: "other paths and texts", files: service("# TOKEN\nDescription=TOKEN\nExecStart=a /var/key.pub /mnt/var/key TOKEN-%i")},
 	})
 
-	target := service("EnvironmentFile=TOKEN")
+	wanted := func(unit, by string) tree { return tree{folder + "/" + by + ".wants/" + unit: "-> ../" + unit} }
+	job := service("EnvironmentFile=TOKEN")
+	target := merged(job, wanted("a.service", "multi-user.target"))
+	needed := merged(job, file(folder+"/b.service", "Requires=c.service a.service"))
+	stopped := units{"a.service": scripttest.Inactive, "b.service": scripttest.Inactive, "b.target": scripttest.Inactive}
 	both := merged(target, tree{"/run/current-system": "-> /nix/store/old"})
 	kept := tree{"/run/deploy-ssh-secrets/.old/text/token": "", "/run/deploy-ssh-secrets/.old/system": "/nix/store/old\n"}
 	use := func(state string) string { return "secret-use " + state + " " + token + " a.service" }
@@ -39,6 +43,11 @@ func TestWhichServicesNameASecret(t *testing.T) {
 		{name: "missing", files: target, want: use("missing")},
 		{name: "its service still runs", files: both, units: units{"a.service": ""}, want: use("missing")},
 		{name: "it is down", files: both, units: units{"a.service": scripttest.Failed}, want: use("awaited")},
+		{name: "a nightly job", files: merged(job, wanted("a.timer", "multi-user.target")), units: stopped, want: use("missing") + " idle"},
+		{name: "an inactive target wants it", files: merged(job, wanted("a.service", "b.target")), units: stopped, want: use("missing") + " idle"},
+		{name: "jobs need each other", files: merged(needed, wanted("b.service", "a.service")), units: stopped, want: use("missing") + " idle"},
+		{name: "a daemon needs it", files: merged(needed, wanted("b.service", "multi-user.target")), units: stopped, want: use("missing")},
+		{name: "it would be restarted", files: job, units: units{"a.service": ""}, want: use("missing")},
 		{name: "declared", call: "say_secret_uses /nix/store/old /var/key", want: "missing-secret /var/key"},
 	})
 	check(t, "askmissing.sh", example{call: "secret_files='/var/key " + token + "'; say_missing_secrets"}, []example{

@@ -96,6 +96,8 @@ describe() {
         awk -v wanted="$wanted" '
             $1 != "kept" && index($0, wanted) { last = $0; watch = "" }
             $1 == "kept" && index($0, wanted) && index($0, "\"watch\":") { watch = $0 }
+            $1 == "kept" && /"purpose":"watch"/ && $0 != watch { other = $0 }
+            END { if (other ~ /"state":"failed"/) print "change", other }
             END { if (last != "") print "change", last; if (watch != "") print "change", watch }' "$state/history"
     fi
     say read yes

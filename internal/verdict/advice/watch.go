@@ -13,7 +13,7 @@ import (
 func init() {
 	const inService = "The system has been in service, so it was not rolled back automatically. "
 	maps.Copy(byCause, map[cause.Kind]row{
-		cause.LateUnits:    {"", inService + "Roll back, or deploy a fix.", []command{journal, goBack}},
+		cause.LateUnits:    {"", inService + "Roll back, or deploy a fix. If the cause has passed, run again.", []command{journal, goBack}},
 		cause.LateCheck:    {"", inService + "Roll back, or deploy a fix. If the check can pass only once, give its step `watch = false`.", []command{status, goBack}},
 		cause.LateReboot:   {"", "Find out why it rebooted, then run again.", []command{status, again}},
 		cause.LateRollback: {"", "Find out why it was rolled back before you deploy this system again.", []command{status}},
@@ -34,4 +34,17 @@ func (c Call) GoOnWithout(nodes []string) []report.Command {
 		return nil
 	}
 	return []report.Command{{Purpose: "go on without it", Line: c.line(c.Verb, "", "--exclude", strings.Join(nodes, ","))}}
+}
+
+// mostNamed keeps the command of [Call.DeployOnly] short.
+const mostNamed = 5
+
+// DeployOnly is the command that deploys the nodes behind a broken canary by name, so that the operator can pick the urgent ones.
+// It only excludes the canary if they are too many, or if the call has a selection, which names might widen.
+func (c Call) DeployOnly(nodes []string, canary string) []report.Command {
+	commands := c.GoOnWithout([]string{canary})
+	if len(commands) > 0 && len(nodes) <= mostNamed && len(c.only("on", "exclude", "retry-failed").Flags) == 0 {
+		commands[0].Line = c.without("all").line(c.Verb, "", "--on", strings.Join(nodes, ","))
+	}
+	return commands
 }

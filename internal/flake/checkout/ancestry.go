@@ -1,0 +1,102 @@
+package checkout
+
+import (
+	"context"
+	"errors"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// searchedCommits is how far back we look for a later commit by another deployer.
+const searchedCommits = 5000
+
+// Ancestry says whether our revision contains that of a stamp. Of the stamp, git gets only a hash.
+func (c *Checkout) Ancestry(ctx context.Context, ours *host.Revision, theirs *host.Stamp) verdict.Ancestry {
+	if theirs == nil || !theirs.Revision.Valid() || !ours.Valid() || c.Dir == "" {
+		return verdict.Untold
+	}
+	commit := theirs.Revision.Commit
+	ancestry := c.compare(ctx, ours.Commit, commit)
+	switch {
+	case ancestry == verdict.Contains && theirs.Revision.Dirty && c.hasLaterCommit(ctx, commit+".."+ours.Commit, theirs):
+		return verdict.Continues
+	case ancestry != verdict.Lacks:
+		return ancestry
+	case c.isOnMain(ctx, commit):
+		return verdict.Behind
+	case c.isOnMain(ctx, ours.Commit) && c.hasLaterCommit(ctx, ours.Commit, theirs):
+		return verdict.Merged
+	}
+	return verdict.Lacks
+}
+
+// compare returns Contains, Lacks or Untold for two commits.
+func (c *Checkout) compare(ctx context.Context, ours, theirs string) verdict.Ancestry {
+	if ours == theirs {
+		return verdict.Contains
+	}
+	missing, err := c.git(ctx, "rev-list", "-n", "1", "--right-only", "--cherry-pick", ours+"..."+theirs, "--")
+	if err == nil && missing == "" {
+		return verdict.Contains
+	}
+	if shallow, _ := c.git(ctx, "rev-parse", "--is-shallow-repository"); shallow != "false" || c.find(ctx, ours) != nil {
+		return verdict.Untold
+	}
+	var failed *child.Error
+	if err == nil || (errors.As(c.find(ctx, theirs), &failed) && failed.ExitCode == 1) {
+		return verdict.Lacks
+	}
+	return verdict.Untold
+}
+
+// hasLaterCommit reports whether a range has a commit by the author of a deploy that was committed after it.
+func (c *Checkout) hasLaterCommit(ctx context.Context, commits string, theirs *host.Stamp) bool {
+	if theirs.Author == "" {
+		return false
+	}
+	log, _ := c.git(ctx, "rev-list", "-n", strconv.Itoa(searchedCommits), "--format=%ct %an", commits, "--")
+	for line := range strings.Lines(log) {
+		date, author, _ := strings.Cut(line, " ")
+		if at, err := strconv.ParseInt(date, 10, 64); err == nil && at >= theirs.Time.Unix() && host.PlainName(author) == theirs.Author {
+			return true
+		}
+	}
+	return false
+}
+
+// isOnMain reports whether a remote's main branch had the commit at the last fetch. The checkouts of CI often lack the remote's HEAD.
+func (c *Checkout) isOnMain(ctx context.Context, commit string) bool {
+	branches, err := c.git(ctx, "for-each-ref", "--contains", commit, "refs/remotes/*/HEAD", "refs/remotes/*/main", "refs/remotes/*/master")
+	return err == nil && branches != ""
+}
+
+// CanPull reports whether git pull can bring the work of a deploy that our revision lacks. It doesn't contact the remote.
+func (c *Checkout) CanPull(ctx context.Context, ours *host.Revision, theirs *host.Stamp) bool {
+	upstream := c.commitOf(ctx, "@{upstream}")
+	if upstream == "" || theirs == nil || !theirs.Revision.Valid() || !ours.Valid() || c.commitOf(ctx, "HEAD") != ours.Commit {
+		return false
+	}
+	switch ancestry := c.Ancestry(ctx, &host.Revision{Commit: upstream}, theirs); {
+	case ancestry == verdict.Merged, ancestry == verdict.Continues, ancestry == verdict.Contains && !theirs.Revision.Dirty:
+		return c.compare(ctx, ours.Commit, upstream) != verdict.Contains
+	default:
+		return c.isOnMain(ctx, upstream) && c.lastFetch(ctx).Before(theirs.Time)
+	}
+}
+
+// lastFetch is zero if it is unknown. A clone writes packed-refs, and each later fetch writes FETCH_HEAD.
+func (c *Checkout) lastFetch(ctx context.Context) time.Time {
+	files, _ := c.git(ctx, "rev-parse", "--path-format=absolute", "--git-path", "FETCH_HEAD", "--git-path", "packed-refs")
+	for file := range strings.SplitSeq(files, "\n") {
+		if info, err := os.Stat(file); err == nil {
+			return info.ModTime()
+		}
+	}
+	return time.Time{}
+}
