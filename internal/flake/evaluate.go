@@ -149,12 +149,16 @@ func (s *Session) openCache(ctx context.Context) {
 		return
 	}
 	q := evaluation.Question{Ref: s.ForNix(r.Ref), Flags: r.flags(), Args: r.Args, Options: r.options(), Stderr: r.stderr(), Revision: &s.Revision}
+	q.AllowStale = r.NamesOnly || r.Listing
 	var err error
 	if s.answers, err = s.Cache.Open(ctx, s.Runner, q); err != nil {
 		s.Map.Evaluation.Uncached = firstLine(err)
 		s.warn("the evaluation won't be cached, and edits made while it runs won't be detected: %s", firstLine(err))
 	} else if err := s.answers.Off(); err != nil {
 		s.uncached(err)
+	}
+	if s.answers.MayBeStale() {
+		s.warn("could not check the flake for a newer revision, so using the one in Nix's cache")
 	}
 }
 

@@ -57,6 +57,8 @@ type member struct {
 
 	// watchReadings counts those after its deploys.
 	watchReadings int
+	// inOutage says that late.service can't stay up for a reason elsewhere, and hadOutage that this has ever been so.
+	inOutage, hadOutage bool
 
 	witness
 }
@@ -343,6 +345,10 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 	switch {
 	case has("changed_rules"):
 		return "", func() {}
+	case has("\nrevive_all\n"):
+		return "revive", m.revive
+	case has("update_record"):
+		return "record", func() { m.updateRecord(vars) }
 	case has("restart-due"):
 		return "", func() { m.sayWatched(f) }
 	case has("say staged yes"):
@@ -430,6 +436,7 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 		return "probe", func() {
 			if has("\nunits" + observes) {
 				m.sayDown(f)
+				f.sayIf(m.hadOutage && slices.Contains(m.failed, "late.service"), "unit", "late.service LoadState=loaded ActiveState=failed WantedBy=multi-user.target")
 			}
 			observe(toplevel)
 			if has("\nhistory\n") {

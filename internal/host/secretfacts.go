@@ -29,15 +29,18 @@ type SecretUse struct {
 	File, Unit string
 	// Missing says that the host lacks the file, and Awaited that the service is already down without it.
 	Missing, Awaited bool
+	// Idle says that the activation would not start the service, as with the job of a timer.
+	Idle bool
 }
 
-// parseSecretUse reads "present|missing|awaited FILE UNIT".
+// parseSecretUse reads "present|missing|awaited FILE UNIT [idle]".
 func parseSecretUse(h *Host, value string) error {
+	value, idle := strings.CutSuffix(value, " idle")
 	word := strings.Fields(value)
 	if len(word) != 3 {
 		return errors.New("is not a state, a file and a unit")
 	}
-	h.SecretFacts.Uses = append(h.SecretFacts.Uses, SecretUse{File: word[1], Unit: word[2], Missing: word[0] != "present", Awaited: word[0] == "awaited"})
+	h.SecretFacts.Uses = append(h.SecretFacts.Uses, SecretUse{File: word[1], Unit: word[2], Missing: word[0] != "present", Awaited: word[0] == "awaited", Idle: idle})
 	return nil
 }
 

@@ -30,6 +30,7 @@ func (p *Pipeline) readSource(ctx context.Context) error {
 		}
 	}
 	if p.PlanFile != nil {
+		p.checkout.Dir = "." // git only answers there if it has the plan's commit
 		for _, n := range p.PlanFile.Nodes {
 			s.Revisions[n.Name] = n.Revision // the checkout may have moved on
 		}

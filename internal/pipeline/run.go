@@ -29,7 +29,7 @@ func (p *Pipeline) newFleet() *fleet.Fleet {
 		Rules:      session.Rules{RequirePins: p.RequirePins, RootNeed: p.rootNeed},
 		Tools:      deploy.Tools{Copier: p.copier(), Local: p.Local(), Vault: p.vault, Checkout: p.checkout, Call: p.Call},
 		Identities: p.Identities, Offline: p.offline, Outdated: p.outdated, Rollout: p.Rollout, Emit: p.Emit,
-		FailedLate: p.History.lateFailures(),
+		FailedLate: p.History.lateFailures(), Lockout: p.History.Lockout,
 	}
 	for _, n := range slices.Concat(p.Nodes, p.Map.Nodes) {
 		f.Tools.Nodes = append(f.Tools.Nodes, n.Name)

@@ -154,7 +154,7 @@ func (s *System) run(action activate.Action, on host.Host) activate.Run {
 	p := s.Record.Plan()
 	r := activate.Run{
 		ID: s.ID, Action: action, Toplevel: p.ToRun(), Base: p.ToBoot(), BootID: on.BootID, Running: on.Running,
-		Stamp: p.Stamp(time.Now()), Rollback: p.Rollback != nil, InstallBootloader: p.InstallBootloader, NoCheck: p.NoCheck,
+		Stamp: p.SystemStamp(time.Now()), Rollback: p.Rollback != nil, InstallBootloader: p.InstallBootloader, NoCheck: p.NoCheck,
 		Attempts: p.Limits.LockAttempts, Interval: p.Limits.LockInterval, Silence: p.Limits.Silence, Window: p.Limits.Reconnect,
 	}
 	r.NewGeneration = p.BootEntry().NewGeneration

@@ -27,7 +27,8 @@ const (
 	UnusedKernels // the files, which fill /boot, separated by spaces
 	DeployerMemory
 	HostMemory
-	OthersWork      // the flake's repository on the deployer, if there is one
+	OthersWork      // the flake's repository on the deployer, if git pull can help
+	OthersRollback  // no subject
 	OthersMachine   // the node whose machine it is
 	BuildHostMemory // the build host
 	BuildHostFails  // the build host
