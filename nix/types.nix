@@ -128,6 +128,7 @@ let
     port = other "port" (inRange "port");
     count = other "count" (inRange "count");
     share = other "share" (share: inRange "share" share || texts.share.check share);
+    rollbackMode = other "rollbackMode" (mode: builtins.isBool mode || texts.rollbackMode.check mode);
     trialMode = other "trialMode" (mode: builtins.isBool mode || texts.trialMode.check mode);
   };
 

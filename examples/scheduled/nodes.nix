@@ -7,15 +7,12 @@
   defaults.ssh.user = "root";
   defaults.deploy = {
     refuseDangers = true;
+    autoRollback = "unless-upgraded";
     trialBoot = "required";
     switchTimeout = "30m";
   };
 
-  staging = {
-    host = "staging.example.org";
-    # Only for hosts without data that a new version might migrate.
-    deploy.autoRollback = true;
-  };
+  staging.host = "staging.example.org";
   web.host = "web.example.org";
   ops = {
     # Over SSH like the others, so that it has a rollback timer.

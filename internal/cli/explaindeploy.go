@@ -24,6 +24,10 @@ func (s namedSettings) rows(prefix string, row func(name, value, origin string))
 	for name, value := range s {
 		shown[or(documentedNames[name], name)] = value
 	}
+	if limit, ok := shown["unlessUpgraded"]; ok {
+		shown["autoRollback"] = setting[any]{nodemap.UnlessUpgraded, limit.Origin}
+		delete(shown, "unlessUpgraded")
+	}
 	for _, name := range slices.Sorted(maps.Keys(shown)) {
 		row(prefix+name, or(fmt.Sprint(shown[name].Value), "none"), shown[name].Origin)
 	}

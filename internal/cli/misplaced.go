@@ -41,6 +41,7 @@ func misplaced(cmd *cobra.Command, a arguments, line []string) error {
 		case f.Value.Type() == "bool" && len(nodes) > 0 && (word == "true" || word == "false") && !has(cmd, inspectsMap):
 			return fmt.Errorf("the value of --%s needs an equals sign: write --%[1]s=%s", f.Name, word)
 		case f.Name == "reboot" && f.value == f.NoOptDefVal && new(nodemap.Reboot).Set(word) == nil,
+			f.Name == "auto-rollback" && f.value == f.NoOptDefVal && word == nodemap.UnlessUpgraded,
 			f.Name == "trial-boot" && f.value == f.NoOptDefVal && new(nodemap.TrialMode).Set(word) == nil:
 			return fmt.Errorf("the value of --%s needs an equals sign: write --%[1]s=%s", f.Name, word)
 		case f.Name == "keep-result" && f.value == f.NoOptDefVal && (len(nodes) > 0 || word == a.ref && nodemap.IsFlake(word) && word != "."):

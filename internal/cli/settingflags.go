@@ -71,8 +71,8 @@ func settingFlags(d *nodemap.Deploy) []settingFlag {
 			forSwitching: "roll back automatically if no new SSH login succeeds this long after the activation; 0 turns it off",
 			forSecrets:   "with 0, keep the new secrets even if no SSH login succeeds after their units have restarted",
 		}},
-		{name: "auto-rollback", value: boolField(&d.GoBack), group: activationFlags, usage: usages{
-			forApply:   "roll a host back to its old system and secrets if the activation or a unit fails",
+		{name: "auto-rollback", value: autoRollback{d}, group: activationFlags, usage: usages{
+			forApply:   "roll a host back to its old system and secrets if the activation or a unit fails; with =unless-upgraded, not after upgrading a service that keeps data",
 			forPlan:    "show which hosts apply --auto-rollback would roll back to their old system or secrets after a failure",
 			forSecrets: "restore a host's old secrets if units fail with the new ones",
 		}},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -84,6 +85,19 @@ func stringValue(variable *string) pflag.Value {
 	flags := unsorted()
 	flags.StringVar(variable, "value", *variable, "")
 	return flags.Lookup("value").Value
+}
+
+// autoRollback is the value of --auto-rollback: a boolean flag that takes one more value.
+type autoRollback struct{ *nodemap.Deploy }
+
+func (autoRollback) Type() string            { return "bool" }
+func (a autoRollback) Set(text string) error { return a.SetAutoRollback(text) }
+
+func (a autoRollback) String() string {
+	if a.KeepsUpgrades() {
+		return nodemap.UnlessUpgraded
+	}
+	return strconv.FormatBool(a.GoesBack())
 }
 
 // backupExtension is the value of --backup-extension.

@@ -28,13 +28,16 @@ const (
 	rollbackDangerLimit = 10 * time.Second
 )
 
-// warnOfDangers looks for dangers once the host has the new system, and before anything else changes there.
+// warnOfDangers looks for dangers and upgrades once the host has the new system, and before anything else changes there.
 func (w *Worker) warnOfDangers(ctx context.Context) {
 	next := w.Next()
 	if !job.Recheck.Precedes(next) || next == job.Done || w.Record.Written() == job.System {
 		return
 	}
+	w.checkUpgrades(ctx)
+	finish := w.announceDowngrades(ctx)
 	found, due := w.findDangers(ctx, true)
+	finish()
 	if !due {
 		return
 	}

@@ -126,6 +126,9 @@ func (w *Worker) run(ctx context.Context, phase job.Phase, act func(context.Cont
 
 // rollBack rolls the host back if the phase has ended in a failure that calls for that. An interrupt doesn't stop it.
 func (w *Worker) rollBack(ctx context.Context) {
+	if why := w.Record.Outcome().Withheld(); why != "" {
+		w.Record.Add(why)
+	}
 	way := w.Record.Outcome().WayBack()
 	if way.Stays() {
 		return

@@ -29,14 +29,18 @@ func JoinBuildHosts(names []string) string {
 	return strings.Join(distinct, buildHostSeparator)
 }
 
-// UnmarshalJSON reads the settings, whose buildHost is a name or a list of names.
+// UnmarshalJSON reads the settings, whose buildHost is a name or a list of names, and whose goBack may be [UnlessUpgraded].
 func (d *Deploy) UnmarshalJSON(text []byte) error {
 	type plain Deploy
 	written := struct {
 		*plain
 		BuildHost json.RawMessage `json:"buildHost"`
+		GoBack    json.RawMessage `json:"goBack"`
 	}{plain: (*plain)(d)}
-	if err := json.Unmarshal(text, &written); err != nil || written.BuildHost == nil {
+	if err := json.Unmarshal(text, &written); err != nil {
+		return err
+	}
+	if err := d.decodeAutoRollback(written.GoBack); err != nil || written.BuildHost == nil {
 		return err
 	}
 	if written.BuildHost[0] != '[' {

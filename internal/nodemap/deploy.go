@@ -29,6 +29,10 @@ type Deploy struct {
 	Substitute    *bool      `json:"substitute,omitzero"`
 	Delta         *Delta     `json:"delta,omitzero"`
 
+	// UnlessUpgraded limits GoBack, and always comes from the same layer. It is a field of its own because goBack is a boolean
+	// in saved plans and in JSON.
+	UnlessUpgraded *bool `json:"unlessUpgraded,omitzero"`
+
 	RefuseDangers *bool     `json:"refuseDangers,omitzero"`
 	AcceptDangers *[]string `json:"acceptDangers,omitzero"`
 
@@ -59,6 +63,9 @@ func BuiltInDeploy() Deploy {
 // Over returns d with the values of below where it has none.
 func (d Deploy) Over(below Deploy) Deploy {
 	d = d.Explicit()
+	if d.GoBack != nil {
+		below.UnlessUpgraded = nil
+	}
 	own := reflect.ValueOf(&d).Elem()
 	for i := range own.NumField() {
 		if own.Field(i).IsNil() {

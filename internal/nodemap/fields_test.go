@@ -44,6 +44,7 @@ func TestFieldsAreTheSchema(t *testing.T) {
 	walk("", document.Defs["node"])
 	// Package flake turns this one into the EvalError.
 	want = slices.DeleteFunc(want, func(name string) bool { return name == "evalFailed" })
+	want = append(want, "deploy.unlessUpgraded") // a map writes it as a value of autoRollback
 	slices.Sort(want)
 
 	var got []string

@@ -45,8 +45,11 @@ func (p *Pipeline) ToFile(all []report.Planned) (planfile.Plan, error) {
 	}
 	plan := planfile.Plan{
 		ClientConfig: config, NoSecrets: p.NoSecrets,
-		Source:      planfile.Source{Ref: p.Ref, Dir: dir, Whole: len(p.leftOut) == 0, NixArgs: len(p.NixArgs) > 0, Impure: p.Impure, Combined: p.Combined},
-		Generations: nodemap.Deploy{Specialisation: p.Overrides.Specialisation, Keep: p.Overrides.Keep, KeepDays: p.Overrides.KeepDays, GoBack: p.Overrides.GoBack, TrialBoot: p.Overrides.TrialBoot},
+		Source: planfile.Source{Ref: p.Ref, Dir: dir, Whole: len(p.leftOut) == 0, NixArgs: len(p.NixArgs) > 0, Impure: p.Impure, Combined: p.Combined},
+		Generations: nodemap.Deploy{
+			Specialisation: p.Overrides.Specialisation, Keep: p.Overrides.Keep, KeepDays: p.Overrides.KeepDays,
+			GoBack: p.Overrides.GoBack, UnlessUpgraded: p.Overrides.UnlessUpgraded, TrialBoot: p.Overrides.TrialBoot,
+		},
 	}
 	if p.Overrides.Reboot != nil {
 		plan.Reboot = *p.Overrides.Reboot

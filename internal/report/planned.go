@@ -8,6 +8,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -102,6 +103,10 @@ type Planned struct {
 	GoesBack string `json:"goesBack,omitempty"`
 	// SameBootParts says that the running system has the same kernel and so on, so any need for a reboot is older than this deploy.
 	SameBootParts bool `json:"-"`
+	// Upgrades are the services that keep data and would start with another version of their program.
+	Upgrades []upgrade.Upgrade `json:"upgrades,omitempty"`
+	// KeepsUpgrade is set if GoesBack is empty only because the deploy has an upgrade, or may have one.
+	KeepsUpgrade bool `json:"keepsUpgrade,omitempty"`
 	// NeedsReboot are the parts of the new system that take effect only after a reboot.
 	NeedsReboot []string `json:"needsReboot"`
 	Warnings    []string `json:"warnings"`

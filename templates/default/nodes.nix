@@ -13,7 +13,8 @@
   defaults.deploy.trialBoot = true;
   # Refuse a system that would lock you out, not boot, or hide data. --accept-danger NAME deploys it on purpose.
   defaults.deploy.refuseDangers = true;
-  # defaults.deploy.autoRollback = true;
+  # Roll back if a unit fails, unless the deploy has upgraded a service that keeps data.
+  defaults.deploy.autoRollback = "unless-upgraded";
 
   web = {
     host = "web.example.org";

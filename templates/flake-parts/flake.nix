@@ -37,6 +37,9 @@
       # Refuse a system that would lock you out, not boot, or hide data. --accept-danger NAME deploys it on purpose.
       deploy-ssh.defaults.deploy.refuseDangers = true;
 
+      # Roll back if a unit fails, unless the deploy has upgraded a service that keeps data.
+      deploy-ssh.defaults.deploy.autoRollback = "unless-upgraded";
+
       # What `deploy-ssh apply` deploys; checked by `nix flake check`.
       deploy-ssh.nodes.web = {
         host = "web.example.org";

@@ -98,12 +98,16 @@ func listHere(listing files.Listing, path string, closed []string, most int) (fi
 
 // Read implements [files.Store].
 func (f Here) Read(ctx context.Context, paths []string, mostText int64) ([]files.Content, error) {
+	return f.read(ctx, paths, mostText, files.MostDigests)
+}
+
+func (f Here) read(ctx context.Context, paths []string, mostText, digestRoom int64) ([]files.Content, error) {
 	realDir, err := filepath.EvalSymlinks(f.Dir)
 	if err != nil {
 		return nil, err
 	}
 	all := make([]files.Content, len(paths))
-	room, digestRoom := int64(files.MostTexts), int64(files.MostDigests)
+	room := int64(files.MostTexts)
 	for i, path := range paths {
 		real, info := f.resolve(realDir, path)
 		if info == nil || (!info.IsDir() && (!info.Mode().IsRegular() || info.Mode()&0o004 == 0)) {

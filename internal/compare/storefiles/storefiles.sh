@@ -1,7 +1,7 @@
 # Lists folders and reads files of the store $store for a comparison of two systems. $calls says which. It writes nothing, and
 # works with the tools of GNU and of macOS. The number of processes doesn't grow with that of the files.
 # input: store calls
-# input: most_texts most_digested most_digests - limits in bytes; see package files
+# input: most_texts most_digested - limits in bytes; see package files
 
 LC_ALL=C
 export LC_ALL
@@ -33,12 +33,13 @@ sums() {
     if command -v sha256sum >/dev/null; then each sha256sum; else each shasum -a 256; fi
 }
 
-# contents MOST PATHS: prints the real path of each, then "folder|text|digest|size SIZE PATH" for each folder and world-readable
-# file in the store, the digests in that order, a line "texts" and the texts, one after the other. MOST bounds each text.
+# contents MOST ROOM PATHS: prints the real path of each, then "folder|text|digest|size SIZE PATH" for each folder and world-readable
+# file in the store, the digests in that order, a line "texts" and the texts, one after the other. MOST bounds each text, and ROOM
+# the size of all digested files.
 contents() {
     local most_text room digest_room real files
-    most_text=$1 room=$most_texts digest_room=$most_digests IFS=$newline
-    real=$(for file in $2; do
+    most_text=$1 room=$most_texts digest_room=$2 IFS=$newline
+    real=$(for file in $3; do
         [ -e "$file" ] || file=/
         printf '%s\n' "$file"
     done | each readlink -f) || return

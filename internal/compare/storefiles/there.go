@@ -45,7 +45,7 @@ var errFilesAnswer = errors.New("reading the files of a system: the answer is in
 
 func (f There) text(calls string) string {
 	return scripts.Program("storefiles.sh", shell.Vars{
-		"store": f.Dir, "calls": calls, "most_texts": files.MostTexts, "most_digested": files.MostDigested, "most_digests": files.MostDigests,
+		"store": f.Dir, "calls": calls, "most_texts": files.MostTexts, "most_digested": files.MostDigested,
 	}).String()
 }
 
@@ -242,6 +242,10 @@ func (f There) parseEntry(line string) (e files.Entry, ok bool) {
 
 // Read implements [files.Store].
 func (f There) Read(ctx context.Context, paths []string, mostText int64) ([]files.Content, error) {
+	return f.read(ctx, paths, mostText, files.MostDigests)
+}
+
+func (f There) read(ctx context.Context, paths []string, mostText, digestRoom int64) ([]files.Content, error) {
 	lines := make([]string, len(paths))
 	for i, path := range paths {
 		lines[i] = path
@@ -249,7 +253,7 @@ func (f There) Read(ctx context.Context, paths []string, mostText int64) ([]file
 			lines[i] = "/"
 		}
 	}
-	answer, err := f.ask(ctx, fmt.Sprintf("contents %d %s", mostText, shell.Quote(strings.Join(lines, "\n"))))
+	answer, err := f.ask(ctx, fmt.Sprintf("contents %d %d %s", mostText, digestRoom, shell.Quote(strings.Join(lines, "\n"))))
 	if err != nil {
 		return nil, err
 	}

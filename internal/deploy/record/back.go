@@ -25,9 +25,12 @@ func (w Way) Stays() bool { return w.System == "" && !w.Secrets && !w.Reboot && 
 
 // WayBack is the one rule for when the failure that has just ended the phases sends the host back. That failure must have been
 // seen to its end on the host, and come before the boot entry: nothing goes back from a verdict that is unknown.
-func (r Outcome) WayBack() (way Way) {
+func (r Outcome) WayBack() Way { return r.wayBack(r.plan.GoesBack() && r.WhyNoRollback() == "") }
+
+// wayBack is that rule with the node's autoRollback on or off.
+func (r Outcome) wayBack(auto bool) (way Way) {
 	p, end := r.plan, r.End()
-	if r.rebootsBack() {
+	if r.rebootsBack(auto) {
 		return Way{Reboot: true, Profiles: r.Profiles().returnable()}
 	}
 	if _, login := r.ender().(LoggedIn); login && end != nil {
@@ -47,7 +50,7 @@ func (r Outcome) WayBack() (way Way) {
 		}
 		failed := slices.Contains([]verdict.Verdict{verdict.ActivationFailed, verdict.Partial, verdict.Degraded}, end.Verdict)
 		// A unit that dies of its secret ends the deploy ahead of the check that would have asked for the old one.
-		bySystem, bySecrets = failed && p.GoesBack() && p.Work != steps.Nothing, failed && (p.GoesBack() || p.HasStepThatGoesBack())
+		bySystem, bySecrets = failed && auto && p.Work != steps.Nothing, failed && (auto || p.HasStepThatGoesBack())
 	}
 	return r.rollback(bySystem, bySecrets)
 }

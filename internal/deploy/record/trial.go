@@ -139,8 +139,8 @@ func (r System) leftTrial() bool {
 
 // rebootsBack reports whether the failure that has just ended the phases calls for a reboot out of the trial boot. These are
 // the failures that roll back a switch.
-func (r Outcome) rebootsBack() bool {
-	p, end := r.plan, r.End()
+func (r Outcome) rebootsBack(auto bool) bool {
+	end := r.End()
 	if end == nil || !r.System().OnTrial() || r.Last().BootID != r.System().trialBootID() {
 		return false
 	}
@@ -150,7 +150,7 @@ func (r Outcome) rebootsBack() bool {
 	case Stepped:
 		return e.asksForTheWayBack(r.Record)
 	case Rebooted, Activated, Restarted, Reviewed:
-		return p.GoesBack() && slices.Contains([]verdict.Verdict{verdict.ActivationFailed, verdict.Partial, verdict.Degraded}, end.Verdict)
+		return auto && slices.Contains([]verdict.Verdict{verdict.ActivationFailed, verdict.Partial, verdict.Degraded}, end.Verdict)
 	}
 	return false
 }

@@ -237,6 +237,9 @@ func (l layer) over(node *nodemap.Node) {
 		l.Options = slices.Concat(l.Options, node.SSH.Options)
 	}
 	override(&node.SSH, l.SSH, func(field string) { node.Origins["ssh."+field] = l.origin(l.path) })
+	if l.deploy.GoBack != nil {
+		node.Deploy.UnlessUpgraded = nil
+	}
 	override(&node.Deploy, l.deploy.Explicit(), func(field string) { node.Origins["deploy."+field] = l.origin(l.above + ".deploy") })
 	if l.deploy.Confirm != nil {
 		node.HasTheirConfirm = l.origins["deploy.confirm"] != ""

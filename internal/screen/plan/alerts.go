@@ -47,6 +47,7 @@ func alertsOf(n report.Planned) (all []string) {
 		all = append(all, n.Renaming)
 	}
 	all = append(all, n.Alerts...)
+	all = append(all, upgradeAlerts(n)...)
 	parts := "new " + bootParts(n.NeedsReboot)
 	if slices.Contains(n.NeedsReboot, "kernel") {
 		parts = "new kernel" + kernelVersions(n)

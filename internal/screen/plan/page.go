@@ -140,6 +140,7 @@ func (p *page) changing(n report.Planned, verbose bool) {
 	p.profiles(n, verbose)
 	p.secrets(n)
 	p.steps(n)
+	p.upgrades(n)
 	p.wayBack(n)
 	p.reboot(n)
 	p.state(n)
@@ -233,6 +234,8 @@ func (p *page) wayBack(n report.Planned) {
 		p.line("rollback", "to the old system if the activation or a unit fails")
 	case "secrets":
 		p.line("rollback", "to the old secrets if a unit fails with the new ones")
+	default:
+		p.noRollback(n)
 	}
 }
 

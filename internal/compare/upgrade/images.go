@@ -1,0 +1,89 @@
+package upgrade
+
+import (
+	"cmp"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var (
+	// engineCall matches a command of Docker or Podman. Its groups are the verb and all that follows.
+	engineCall = regexp.MustCompile(`(?s)\b(?:docker|podman)(?:\s+-\S+(?:\s+[^-\s]\S*)??)*(?:\s+container|\s+image)?\s+(run|create|load)\b(.*)`)
+	shellWord  = regexp.MustCompile(`(?:'[^']*'|"(?:\\.|[^"\\])*"|\\.|[^\s'"\\])+`)
+	// engineSwitch matches the options of "run" that take no value.
+	engineSwitch = regexp.MustCompile(`^(?:-[ditPq]+|--(?:detach|rmi?|replace|init|interactive|tty|privileged|publish-all|quiet|read-only.*|no-.*|` +
+		`oom-kill-disable|sig-proxy|env-host|http-proxy|passwd|rootfs|tls-verify|unsetenv-all|disable-content-trust|use-api-socket))$`)
+	// composeImage matches an image in a Compose file, in YAML or JSON.
+	composeImage = regexp.MustCompile(`image"?:\s*["']?([^\s"',]+)`)
+)
+
+// images returns the container images that a service runs.
+func (s *service) images() (all []program) {
+	names := s.unit.Values("Container", "Image")
+	for i, line := range s.commands {
+		switch call := engineCall.FindStringSubmatch(line); {
+		case call == nil:
+		case call[1] == "load": // an image from the store can change under the same tag
+			for _, file := range s.filesIn(line) {
+				if !s.isTool(s.root(file)) {
+					all = append(all, unversioned(s.root(file), called))
+				}
+			}
+		default:
+			names = append(names, s.expand(imageArgument(call[2]+strings.Join(s.commands[i+1:], "")))) // a quoted value may span lines
+		}
+	}
+	if s.usesCompose() {
+		for _, m := range composeImage.FindAllStringSubmatch(strings.Join(s.configs, "\n"), -1) {
+			names = append(names, s.expand(m[1]))
+		}
+	}
+	for _, image := range names {
+		name, version := path.Base(image), "latest"
+		if i := strings.IndexAny(name, ":@"); i > 0 {
+			name, version = name[:i], name[i+1:]
+		}
+		all = append(all, program{path.Join(path.Dir(image), name), version, own})
+	}
+	return all
+}
+
+func (s *service) usesCompose() bool {
+	return slices.ContainsFunc(s.commands, func(line string) bool { return strings.Contains(line, "compose") || strings.Contains(line, "arion ") })
+}
+
+// imageArgument returns the first argument that belongs to no option.
+func imageArgument(arguments string) string {
+	isValue := false
+	for _, argument := range shellWord.FindAllString(arguments, -1) {
+		argument = strings.Trim(argument, `"'`)
+		switch {
+		case isValue:
+			isValue = false
+		case !strings.HasPrefix(argument, "-"):
+			return argument
+		default:
+			hasValue := strings.Contains(argument, "=") || (len(argument) > 2 && argument[1] != '-')
+			isValue = !hasValue && !engineSwitch.MatchString(argument)
+		}
+	}
+	return ""
+}
+
+var (
+	variable   = regexp.MustCompile(`\$\{?\w+\}?`)
+	assignment = regexp.MustCompile(`(\w+)=["']?([^\s"'=]+)(?:["'\s]|$)`)
+)
+
+// expand fills in the variables that the service's own files set.
+func (s *service) expand(text string) string {
+	return variable.ReplaceAllStringFunc(text, func(name string) string {
+		values := map[string]string{}
+		for _, m := range assignment.FindAllStringSubmatch(strings.Join(slices.Concat([]string{s.text}, s.configs, s.commands), "\n"), -1) {
+			values[m[1]] = m[2]
+		}
+		return cmp.Or(values[strings.Trim(name, "${}")], name)
+	})
+}

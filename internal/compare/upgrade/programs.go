@@ -1,0 +1,174 @@
+package upgrade
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
+)
+
+type program struct {
+	name, version string
+	role          role
+}
+
+func (p program) is(other program) bool { return p.name == other.name && p.version == other.version }
+
+// role says why a package counts as a service's program, the best evidence first.
+type role int
+
+const (
+	// own is a package that the service is named after, or its container image.
+	own role = iota
+	// called is named by one of its commands.
+	called
+	// nearby is in its PATH, its environment or its settings.
+	nearby
+)
+
+var (
+	// tool matches the packages that scripts of all kinds use, and that know nothing about the format of a service's data.
+	tool = regexp.MustCompile(`^(?:bash|dash|busybox|coreutils|uutils-coreutils|findutils|diffutils|gnugrep|gnused|gnutar|gawk|gzip|xz|zstd|glibc|getent|gcc|` +
+		`systemd|util-linux|shadow|sudo|procps|acl|kmod|iproute2|iptables|tzdata|nss-cacert|openssl|openssh|curl|git|rsync|jq|yq|envsubst|gettext|` +
+		`replace-secret|flock|file|db|nix|docker|podman)(?:-(?:interactive|minimal|full|locales|glibc|go|compose))?$`)
+	// interpreter matches the packages that run other programs.
+	interpreter = regexp.MustCompile(`^(?:python3?|perl|php|ruby|nodejs|openjdk|temurin|zulu|erlang|elixir|lua|luajit|dotnet|aspnetcore|` +
+		`bun|deno|uwsgi|gunicorn|uvicorn|frankenphp|apache-tomcat)(?:-|$)`)
+	// language is the prefix of a package such as python3.13-django.
+	language = regexp.MustCompile(`^(?:python|perl|ruby|lua)\d[\d.]*-`)
+	// bundle matches the names that nixpkgs gives to a package together with others.
+	bundle = regexp.MustCompile(`-(?:env|wrapped|wrapper|with|and)\b.*`)
+	code   = regexp.MustCompile(`\.(?:py|[cm]?js|jar|rb|pl|dll)$`)
+	word   = regexp.MustCompile(`[\w-]+`)
+)
+
+func nameOf(storePath string) string {
+	name, _ := packages.Split(storePath)
+	return language.ReplaceAllString(name, "")
+}
+
+func isSystem(storePath string) bool {
+	return strings.HasPrefix(nameOf(storePath)+"-", "nixos-system-")
+}
+
+// isGenerated reports whether a store path is a script or a configuration file. The set of all installed packages is neither.
+func isGenerated(storePath string) bool {
+	return !packages.IsPackage(storePath) && !isSystem(storePath) && !slices.Contains([]string{"system-path", "etc"}, nameOf(storePath))
+}
+
+func isBundle(storePath string) bool {
+	return packages.IsPackage(storePath) && bundle.MatchString(path.Base(storePath))
+}
+
+func (s *service) isTool(storePath string) bool {
+	name := nameOf(storePath)
+	return name != s.name && tool.MatchString(name)
+}
+
+// isNamesake pairs forgejo-lts with forgejo-dump, and homeassistant with home-assistant.
+func isNamesake(program, service string) bool {
+	words := func(name string) []string {
+		return strings.FieldsFunc(strings.ToLower(path.Base(name)), func(r rune) bool { return strings.ContainsRune("-_@", r) })
+	}
+	p, s := words(program), words(service)
+	return len(p) > 0 && (slices.Contains(s, p[0]) || strings.Join(p, "") == strings.Join(s, ""))
+}
+
+// reach returns some store paths, and all that they refer to by way of paths that open accepts.
+func (m *machine) reach(from []string, open func(storePath string) bool) (all []string) {
+	seen := map[string]bool{"": true}
+	for queue := slices.Clone(from); len(queue) > 0; queue = queue[1:] {
+		if p := queue[0]; !seen[p] {
+			seen[p] = true
+			all = append(all, p)
+			if open(p) {
+				queue = append(queue, m.references[p]...)
+			}
+		}
+	}
+	return all
+}
+
+// findPrograms returns all that may decide the format of the service's data, the most important first.
+func (s *service) findPrograms() []program {
+	namesakes := func(from []string) []program {
+		closure := s.reach(from, func(p string) bool { return isGenerated(p) || (packages.IsPackage(p) && !s.isTool(p)) })
+		return s.programsOf(slices.DeleteFunc(closure, func(p string) bool { return !isNamesake(nameOf(p), s.name) }), own)
+	}
+	all := append(s.images(), namesakes(s.roots)...)
+	roots := s.roots
+	if len(all) == 0 && s.isPHPPool() { // only the web server knows what the pool runs
+		all = namesakes(s.rootsOfAll())
+		roots = slices.Concat(roots, s.documentRoots())
+	}
+	hasOwn := len(all) > 0
+
+	var named []string
+	for file, c := range s.named {
+		root := s.root(c.Real)
+		named = append(named, root, s.root(file))
+		isBinary := c.Size > 0 && !c.Folder && !isText(c) && strings.Contains(c.Real, "bin/")
+		isSource := (c.Real != root && code.MatchString(c.Real)) || (c.Folder && nameOf(root) == "source")
+		if !hasOwn && isGenerated(root) && (isBinary || isSource) {
+			all = append(all, unversioned(root, called))
+		}
+	}
+	hasPlugins := func(p string) bool { return isBundle(p) && !interpreter.MatchString(nameOf(p)) }
+	all = append(all, s.programsOf(s.reach(named, hasPlugins), called)...)
+
+	words := word.FindAllString(absolutePath.ReplaceAllString(strings.Join(s.commands, " "), ""), -1)
+	for _, p := range s.programsOf(s.reach(roots, func(p string) bool { return isGenerated(p) || isBundle(p) }), nearby) {
+		if !hasOwn || slices.Contains(words, p.name) {
+			all = append(all, p)
+		}
+	}
+	slices.SortFunc(all, byImportance)
+	return all
+}
+
+// programsOf returns the packages among store paths, other than tools and interpreters.
+func (s *service) programsOf(paths []string, r role) (all []program) {
+	for _, p := range paths {
+		if name := nameOf(p); packages.IsPackage(p) && !s.isTool(p) && !interpreter.MatchString(name) {
+			_, version := packages.Split(p)
+			all = append(all, program{bundle.ReplaceAllString(name, ""), bundle.ReplaceAllString(version, ""), r})
+		}
+	}
+	return all
+}
+
+// unversioned describes a program whose every rebuild may be a new version.
+func unversioned(storePath string, r role) program {
+	hash, name, _ := strings.Cut(path.Base(storePath), "-")
+	return program{name, "#" + hash[:min(len(hash), 7)], r}
+}
+
+func (s *service) isPHPPool() bool {
+	return slices.ContainsFunc(s.commands, func(line string) bool { return strings.Contains(line, "bin/php-fpm") })
+}
+
+func (m *machine) rootsOfAll() []string {
+	var all []string
+	for _, file := range m.filesIn(m.tmpfiles) {
+		all = append(all, m.root(file))
+	}
+	for _, s := range m.services {
+		all = append(all, s.roots...)
+	}
+	return all
+}
+
+// documentRoot matches the directives of nginx, Caddy and Apache that lead to a PHP application.
+var documentRoot = regexp.MustCompile(`(?:[rR]oot|[aA]lias|SCRIPT_FILENAME) .*`)
+
+func (m *machine) documentRoots() (all []string) {
+	for _, s := range m.services {
+		directives := documentRoot.FindAllString(strings.Join(s.configs, "\n"), -1)
+		for _, file := range m.filesIn(strings.Join(directives, "\n")) {
+			all = append(all, m.root(file))
+		}
+	}
+	return all
+}

@@ -1,0 +1,242 @@
+package upgrade
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
+)
+
+// source describes two systems by the texts of their files. <NAME> is a store path, and {OLD|NEW} is what differs. A key is a
+// service of the host, a file in its /etc, or a file in the store.
+type source map[string]string
+
+// memory is the store of one of these systems.
+type memory struct {
+	toplevel   string
+	texts      map[string]string
+	references map[string][]string
+}
+
+var (
+	choice      = regexp.MustCompile(`\{([^{|}]*)\|([^{|}]*)\}`)
+	placeholder = regexp.MustCompile(`<[^<>]+>`)
+)
+
+// build makes the old system for "$1" and the new one for "$2". They share no store path, as after an update of nixpkgs.
+func (s source) build(side string) memory {
+	storePath := func(name string) string {
+		return fmt.Sprintf("/nix/store/%.16x-%s", sha256.Sum256([]byte(side+name)), strings.Trim(name, "<>"))
+	}
+	m := memory{storePath("<nixos-system-web>"), map[string]string{}, map[string][]string{}}
+	m.texts[m.toplevel+"/etc/systemd/system/multi-user.target"] = ""
+	for file, text := range s {
+		file, text = choice.ReplaceAllString(file, side), choice.ReplaceAllString(text, side)
+		switch {
+		case file == "":
+			continue
+		case file[0] == '/':
+			file = "<nixos-system-web>" + file
+		case file[0] != '<':
+			file, text = "<nixos-system-web>/etc/systemd/system/"+file+".service", "[Service]\n"+text
+		}
+		owner := storePath(placeholder.FindString(file))
+		for _, name := range placeholder.FindAllString(file+text, -1) {
+			m.references[owner] = append(m.references[owner], storePath(name))
+			m.references[storePath(name)] = append(m.references[storePath(name)], storePath(name))
+		}
+		m.texts[placeholder.ReplaceAllStringFunc(file, storePath)] = placeholder.ReplaceAllStringFunc(text, storePath)
+	}
+	return m
+}
+
+func (m memory) References(context.Context, string) (map[string][]string, error) {
+	return m.references, nil
+}
+
+func (m memory) below(folder string) (all files.Listing) {
+	for file := range m.texts {
+		if strings.HasPrefix(file, folder+"/") {
+			all = append(all, files.Entry{Path: file})
+		}
+	}
+	return all
+}
+
+func (m memory) List(_ context.Context, folders []files.Folder) (all []files.Listing, _ error) {
+	for _, f := range folders {
+		all = append(all, m.below(f.Path))
+	}
+	return all, nil
+}
+
+func (m memory) Read(_ context.Context, paths []string, most int64) ([]files.Content, error) {
+	all := make([]files.Content, len(paths))
+	for i, file := range paths {
+		if text, ok := m.texts[file]; ok {
+			all[i] = files.Content{Real: file, Size: int64(len(text)), Whole: int64(len(text)) <= most, Text: text}
+		} else if m.below(file) != nil {
+			all[i] = files.Content{Real: file, Folder: true}
+		}
+	}
+	return all, nil
+}
+
+// upgrades compares the systems on a host where only the folders called "full" have files.
+func (s source) upgrades(t *testing.T) []Upgrade {
+	t.Helper()
+	var r Reader
+	read := func(m memory) System {
+		system, err := r.Read(t.Context(), m, m.toplevel)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return system
+	}
+	found, hasFiles := Find(read(s.build("$1")), read(s.build("$2"))), map[string]bool{}
+	for _, c := range found {
+		for _, folder := range c.Folders {
+			hasFiles[folder] = strings.HasSuffix(folder, "/full")
+		}
+	}
+	return Confirm(found, hasFiles)
+}
+
+const (
+	state    = "StateDirectory=shop\n"
+	sameShop = "ExecStart=<shop-1.0>/bin/shop\n"
+	newShop  = "ExecStart=<shop-{1.0|1.1}>/bin/shop\n"
+	afterDB  = "[Unit]\nAfter=postgresql.target\n"
+	postgres = "StateDirectory=postgresql\nExecStart=<postgresql-16.1>/bin/postgres"
+	bumped   = "shop 1.0 → 1.1"
+	pool     = "ExecStart=<php-with-extensions-{8.3|8.4}>/bin/php-fpm"
+	nginx    = "ProtectSystem=strict\nCacheDirectory=nginx\nExecStart=<nginx-{1.26|1.28}>/bin/nginx -c <nginx.conf>"
+)
+
+func script(settings, text string) source {
+	return source{"shop": settings + "ExecStart=<unit-script-start>/bin/start", "<unit-script-start>/bin/start": "#!<bash-{5.2|5.3}>/bin/bash\n" + text}
+}
+
+func container(unit, text string) source {
+	return source{
+		"container@":                   "EnvironmentFile=-/etc/nixos-containers/%i.conf",
+		"container@a":                  "EnvironmentFile=-/etc/nixos-containers/%i.conf\nX-Restart-Triggers=<nixos-system-a-{25.05|25.11}>",
+		"/etc/nixos-containers/a.conf": "SYSTEM_PATH=<nixos-system-a-{25.05|25.11}>",
+		"<nixos-system-a-{25.05|25.11}>/etc/systemd/system/" + unit: "[Service]\n" + text,
+	}
+}
+
+var cases = []struct {
+	name, want string
+	source     source
+}{
+	{"a state folder", bumped, source{"shop": state + newShop}},
+	{"a state folder in a drop-in", bumped, source{"shop": newShop, "/etc/systemd/system/shop.service.d/overrides.conf": "[Service]\n" + state}},
+	{"a state folder that only the old unit names", bumped, source{"shop": "{" + state + "|}" + newShop}},
+	{"an instance of a template", bumped, source{"shop@": "DynamicUser=yes\n" + newShop, "shop@a": state}},
+	{"a writable path", bumped, source{"shop": "ProtectSystem=strict\nReadWritePaths=-/tank/shop\n" + newShop}},
+	{"a folder in its settings", bumped, source{"shop": newShop + "Environment=C=<shop.toml>", "<shop.toml>": `data_dir = "/tank/shop"`}},
+	{"a folder of its user", bumped, source{"shop": newShop + "User=shop", "/etc/tmpfiles.d/a.conf": "'d' '/tank/shop' '0700' 'shop' -"}},
+	{"a compiled-in folder", "full 1 → 2", source{"full": "ExecStart=<full-{1|2}>/bin/d"}},
+	{"a local database", bumped, source{"shop": newShop + afterDB}},
+	{"a remote database", bumped, source{"shop": newShop + "Environment=U=postgres://db/shop"}},
+	{"secret settings", bumped, source{"shop": newShop + "EnvironmentFile=/run/keys/shop"}},
+	{"no data", "", source{"shop": newShop + "WorkingDirectory=/tmp\nReadWritePaths=/var/log/shop"}},
+	{"nginx", "", source{"nginx": nginx, "<nginx.conf>": "root /var/www/site;"}},
+	{"an exporter", "", source{"postgres-exporter": "ExecStart=<postgres_exporter-{1|2}>/bin/e\n" + afterDB}},
+	{"the base system", "", source{"dhcpcd": state + "ExecStart=<dhcpcd-{9|10}>/bin/dhcpcd"}},
+
+	{"a setting", "", source{"shop": state + sameShop + "Environment=A={good|typo}"}},
+	{"a library", "", source{"shop": state + sameShop, "<shop-1.0>/bin/shop": "\x00<libxml2-{2.1|2.2}>"}},
+	{"its PATH", "", source{"shop": state + sameShop + "Environment=PATH=<ffmpeg-{6|7}>/bin"}},
+	{"tools", "", script(state, "<coreutils-{9.1|9.2}>/bin/mkdir a\n<python3-{3.12|3.13}>/bin/python <shop-1.0>/a.py")},
+	{"a downgrade", "shop 2 → 1", source{"shop": state + "ExecStart=<shop-{2|1}>/bin/shop"}},
+	{"a script", "odoo 17 → 18 (shop)", script(state, "exec <odoo-{17|18}>/bin/odoo")},
+	{"a program from the PATH", "odoo 17 → 18 (shop)", script(state+"Environment=PATH=<odoo-{17|18}>/bin\n", "exec server")},
+	{"a migration from the PATH", "dbmate 1 → 2 (shop)", script(state+"Environment=PATH=<dbmate-{1|2}>/bin\n", "dbmate up; <shop-1.0>/bin/shop")},
+	{"a wrapper with a version", "odoo 17 → 18 (shop)", source{"shop": state + sameShop, "<shop-1.0>/bin/shop": "#!/bin/sh\nexec <odoo-{17|18}>/bin/odoo"}},
+	{"a Python environment", bumped, source{"uwsgi-shop": state + "ExecStart=<python3-3.13-env>/bin/uwsgi", "<python3-3.13-env>/lib": "<python3.1{2|3}-shop-{1.0|1.1}>"}},
+	{"a library in it", "", source{"shop": state + "ExecStart=<python3-3.13-env>/bin/uwsgi", "<python3-3.13-env>/lib": "<python3.1{2|3}-shop-1.0> <python3.13-six-{1|2}>"}},
+	{"a plugin", "gis 1 → 2 (shop)", source{"shop": state + "ExecStart=<shop-and-plugins-1>/bin/s", "<shop-and-plugins-1>/lib": "<shop-1> <gis-{1|2}>"}},
+	{"a first plugin", "", source{"shop": state + "ExecStart=<shop{|-and-plugins}-1>/bin/s", "<shop-and-plugins-1>/lib": "<shop-1> <gis-1>"}},
+	{"a fork", "redis 7 → valkey 8", source{"redis": state + "ExecStart=<{redis-7|valkey-8}>/bin/server"}},
+	{"a binary without a version", "shop #", source{"shop": state + "ExecStart=<shop>/bin/shop", "<shop>/bin/shop": "\x00"}},
+	{"a script without a version", "", script(state, "echo {a|b}")},
+	{"several services of one program", bumped, source{"backup": state + newShop, "shop": state + newShop, "shop-setup": state + newShop}},
+	{"a PHP application", bumped, source{"phpfpm-shop": pool, "nginx": nginx, "<nginx.conf>": "root <shop-{1.0|1.1}>;"}},
+	{"a pool with another name", bumped + " (phpfpm-www)", source{"phpfpm-www": pool, "nginx": nginx, "<nginx.conf>": "root <shop-{1.0|1.1}>/public;"}},
+	{"PHP itself", "", source{"phpfpm-shop": pool, "nginx": nginx, "<nginx.conf>": "root <shop-1.0>;"}},
+
+	{"a new service", "", source{"{|shop}": state + sameShop}},
+	{"a new service on old files", "shop 1.0 (the new service shop may use existing data)", source{"{|shop}": "StateDirectory=full\n" + sameShop}},
+	{"a new service on an old database", "shop 1.0 (the new service shop may use existing data)", source{"{|shop}": sameShop + afterDB, "postgresql": postgres}},
+	{"a new service with a new database", "", source{"{|shop}": sameShop + afterDB, "{|postgresql}": postgres}},
+	{"a renamed service", "", source{"shop{|-web}": "StateDirectory=full\n" + sameShop}},
+	{"a renamed and upgraded one", bumped, source{"shop{|-web}": "EnvironmentFile=/run/a\n" + newShop}},
+	{"a removed service", "", source{"{shop|}": state + sameShop}},
+
+	{"a NixOS container", bumped, container("shop.service", state+newShop)},
+	{"a setting in it", "", container("shop.service", state+sameShop+"Environment=A={1|2}")},
+	{"a new service in it", "", container("shop.{target|service}", state+sameShop)},
+	{"an image", "r:5000/shop 1 → 2", script("", "exec podman \\\n run \\\n -d -e 'A=b\nc' -v shop:/d --rm --pull missing r:5000/shop:{1|2} serve")},
+	{"its settings", "", script("", "<podman-{4|5}>/bin/podman run -v shop:/d -p {80|81}:80 --memory {1g|2g} shop:1 {a|b}")},
+	{"an image without data", "", script("", "docker run --rm -v /etc/localtime:/etc/localtime shop:{1|2}")},
+	{"a tag in a variable", "shop 1 → 2", script("Environment=TAG={1|2}\n", `docker -H unix:///a run -v /tank:/d "shop:$TAG"`)},
+	{"an image from the store", "shop.tar # (shop)", script(state, "docker load -i <shop.tar>\ndocker run shop")},
+	{"Compose", "shop 1 → 2", source{"shop": "ExecStart=docker compose -f <a.yml> up", "<a.yml>": "  image: shop:{1|2}"}},
+	{"Quadlet", "shop 1 → 2", source{"/etc/containers/systemd/shop.container": "[Container]\nVolume=shop:/d\nImage=shop:{1|2}"}},
+}
+
+var hashes = regexp.MustCompile(`#\w+ → #\w+`)
+
+func TestFind(t *testing.T) {
+	for _, c := range cases {
+		if got := hashes.ReplaceAllString(List(c.source.upgrades(t)), "#"); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+func TestEditsOfSettingsNeitherMakeNorHideAnUpgrade(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, tooltest.Seed(t)))
+	edits := []string{"Environment=PORT={1|2}", "{|ExecStartPre=<jq-1.7>/bin/jq}", "{Restart=always|}", "Environment=C=<site-{1|2}.conf>", "{|RuntimeDirectory=a}"}
+	for range 200 {
+		c, edited := cases[random.IntN(len(cases))], source{}
+		edit := edits[random.IntN(len(edits))] + "\n" + edits[random.IntN(len(edits))] + "\n"
+		for file, text := range c.source {
+			edited[file] = text
+			if !strings.ContainsAny(file, "</") {
+				edited[file] = edit + text
+			}
+		}
+		if got := hashes.ReplaceAllString(List(edited.upgrades(t)), "#"); got != c.want {
+			t.Fatalf("%s with %q: got %q, want %q", c.name, edit, got, c.want)
+		}
+	}
+}
+
+func TestMajorVersions(t *testing.T) {
+	for versions, want := range map[string]bool{"{16.4|17.0}": true, "{16.4|16.10}": false, "{1.9|19.0}": true, "{1a2b|3c4d}": false} {
+		if got := (source{"shop": state + "ExecStart=<shop-" + versions + ">/bin/shop"}).upgrades(t); len(got) != 1 || got[0].Major != want {
+			t.Errorf("%s: got %#v", versions, got)
+		}
+	}
+}
+
+func TestMissingAnswersAreNoGoodNews(t *testing.T) {
+	if Confirm([]Candidate{{Folders: []string{"/empty", "/hangs"}}}, map[string]bool{"/empty": false}) == nil {
+		t.Error("a folder without an answer counts as empty")
+	}
+	m := source{"shop": strings.Repeat("#", files.MostText)}.build("$1")
+	for _, toplevel := range []string{m.toplevel, "/nix/store/gone"} {
+		if _, err := new(Reader).Read(t.Context(), m, toplevel); err == nil {
+			t.Errorf("%s has unread units, but there is no error", toplevel)
+		}
+	}
+}

@@ -1,0 +1,54 @@
+package record_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// compared probes the host and compares the systems, of which these have a newer shop than the others.
+func compared(newer ...string) move {
+	return all(probe, func(w *world) {
+		e := record.Compared{Moves: w.r.Plan().UpgradeMoves()}
+		if slices.ContainsFunc(e.Moves, func(m job.Move) bool { return slices.Contains(newer, m.From) != slices.Contains(newer, m.To) }) {
+			e.Upgrades = []upgrade.Upgrade{{Service: "shop", Program: "shop", Before: "1", After: "2"}}
+		}
+		w.add(e)
+	})
+}
+
+func TestRollbackUnlessUpgraded(t *testing.T) {
+	limited := func(on bool) move { return func(w *world) { w.node.Deploy.UnlessUpgraded = &on } }
+	explain := func(w *world) {
+		if why := w.r.Outcome().Withheld(); why != "" {
+			w.add(why)
+		}
+	}
+	stays := all(activate(appFails), rollsBack("nothing"), explain, is(verdict.Degraded), says("not rolled back, because"))
+	otherFailed := func(w *world) { w.now.Unproven = &host.Activation{Before: oldSystem, Systems: []string{otherSystem}} }
+	staged := func(w *world) { w.now.LinkOrder.Staged = true }
+	timedOut := func(w *world) { w.add(record.Compared{Moves: w.r.Plan().UpgradeMoves(), Failure: "no answer"}) }
+	situations{
+		"a typo":                              {compared(), activate(appFails), rollsBack(oldSystem)},
+		"an upgrade":                          {compared(newSystem), stays, says("shop 1 → 2"), advises(true)},
+		"a healthy upgrade":                   {compared(newSystem), activate(), explain, finalize(), is(verdict.Switched), omits("not rolled back")},
+		"true ignores it":                     {limited(false), compared(newSystem), activate(appFails), rollsBack(oldSystem)},
+		"so does a step":                      {with(health), compared(newSystem), activate(), fail(health, denied), rollsBack(oldSystem)},
+		"a failure that never rolls back":     {compared(newSystem), activate(), finalize(appFails), explain, omits("not rolled back")},
+		"no comparison":                       {probe, stays},
+		"a failed comparison":                 {probe, timedOut, stays, says("no answer")},
+		"a colleague has deployed since":      {compared(), runs(otherSystem), probe, stays},
+		"a retry of a failed upgrade":         {runs(newSystem), failedTry, compared(newSystem), stays},
+		"an edit after a failed upgrade":      {runs(otherSystem), otherFailed, compared(otherSystem, newSystem), stays},
+		"an upgrade has run in between":       {otherFailed, compared(otherSystem), stays},
+		"an upgrade that never became final":  {runs(otherSystem), compared(otherSystem, newSystem), stays},
+		"a staged upgrade that has never run": {boots(otherSystem), staged, compared(otherSystem), activate(appFails), rollsBack(oldSystem)},
+		"a typo after a good upgrade":         {runs(otherSystem), boots(otherSystem), compared(otherSystem, newSystem), activate(appFails), rollsBack(otherSystem)},
+		"only a secret changes":               {upToDate, newPassword, place(nil), appFails, restart, rollsBack("secrets")},
+	}.run(t, autoRollback, limited(true))
+}

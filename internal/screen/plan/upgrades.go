@@ -1,0 +1,36 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
+// upgrades shows the routine updates of services that keep data. Major versions get an alert instead.
+func (p *page) upgrades(n report.Planned) {
+	if routine := slices.DeleteFunc(slices.Clone(n.Upgrades), func(u upgrade.Upgrade) bool { return u.Major }); len(routine) > 0 {
+		p.line("upgrades", "%s", upgrade.List(routine))
+	}
+}
+
+func upgradeAlerts(n report.Planned) (all []string) {
+	for _, u := range n.Upgrades {
+		if u.Major {
+			all = append(all, u.String()+" is another major version; back up its data first")
+		}
+	}
+	return all
+}
+
+// noRollback explains a plan in which a failed activation or unit may leave the host on the new system.
+func (p *page) noRollback(n report.Planned) {
+	switch {
+	case n.KeepsUpgrade && len(n.Upgrades) > 0:
+		p.line("rollback", "none if a unit fails, because an upgrade may migrate data")
+	case n.KeepsUpgrade:
+		p.line("rollback", "only if the deploy finds no upgrade of a service with data")
+	case len(n.Upgrades) > 0:
+		p.line("rollback", "none if a unit fails")
+	}
+}

@@ -1,0 +1,72 @@
+package scenario_test
+
+import (
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
+)
+
+// The shop migrates its file when it starts, and refuses a file that a newer major version has written.
+const upgradesFlake = `{
+  outputs = { self }:
+    let
+      inherit (import ./toplevels { }) mkToplevel;
+      shop = version: builtins.toFile "shop-${version}" ''
+        cd /var/lib/shop
+        schema=${builtins.substring 0 1 version}
+        [ ! -e schema ] || [ "$(cat schema)" -le $schema ] || exit 1
+        echo $schema >schema
+        [ "$SETTING" = good ]
+      '';
+      node = version: setting: [ {
+        name = "web";
+        deploy = { autoRollback = "unless-upgraded"; settleTime = "0s"; };
+        toplevel = mkToplevel {
+          name = "web";
+          units."shop.service" = {
+            wantedBy = [ "multi-user.target" ];
+            text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nStateDirectory=shop\nEnvironment=SETTING=${setting}\nExecStart=/bin/sh ${shop version}\n";
+          };
+        };
+      } ];
+    in {
+      first = mkToplevel { name = "first"; };
+      good = node "1.0" "good";
+      typo = node "1.0" "typo";
+      routine = node "1.1" "good";
+      upgrade = node "2.0" "typo";
+      attempt = node "2.0" "wrong";
+      fixed = node "2.0" "good";
+    };
+}
+`
+
+//test:slow
+func TestTyposRollBackAndUpgradesStay(t *testing.T) {
+	t.Parallel()
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, upgradesFlake)
+	run, web := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web"), "/var/lib")
+	const kept = `not rolled back, because an upgrade may have migrated data: shop 1.0 → 2.0`
+
+	t.Log("a new service and a typo roll back")
+	run(1, "deploy-ssh apply .#typo", "web +rolled back")
+	run(0, "deploy-ssh apply .#good")
+	run(1, "deploy-ssh apply .#typo", "web +rolled back")
+	web(0, "systemctl is-active shop && grep -x 1 shop/schema")
+
+	t.Log("an upgrade stays, also with an old system that only the host has")
+	run(0, "nix-store --delete /nix/store/*-nixos-system-web-*")
+	run(0, "deploy-ssh plan .#routine", "upgrades +shop 1.0 → 1.1", "rollback +none")
+	run(0, "deploy-ssh plan .#upgrade --out /root/plan", "! web: shop 1.0 → 2.0 .*back up", "rollback +none")
+	run(4, "deploy-ssh apply --plan /root/plan --json", kept, "deploy-ssh rollback")
+	run(4, "deploy-ssh apply .#attempt --json", kept)
+
+	t.Log("once the upgrade works, typos roll back again")
+	run(0, "deploy-ssh apply .#fixed")
+	run(1, "deploy-ssh apply .#attempt", "web +rolled back")
+	web(0, "systemctl is-active shop && grep -x 2 shop/schema")
+
+	t.Log("a rollback by hand says what it downgrades, and the old version refuses the data")
+	run(4, "deploy-ssh rollback .#fixed --to 2", "this downgrades shop 2.0 → 1.0")
+}
