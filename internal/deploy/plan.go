@@ -128,6 +128,7 @@ func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 	if w.Record.End() != nil {
 		return
 	}
+	w.planUpgrades(ctx, p)
 	p.Actions = plan.Actions()
 	p.RemovedGenerations = plan.Surplus(cmp.Or(p.NextGeneration, math.MaxInt)) // a system that is not built gets a new generation
 	if warning := plan.UnknownBootRoom(); warning != "" {
