@@ -18,7 +18,7 @@ func TestEverySettingHasAFlagAndARow(t *testing.T) {
 			f.addForChecking(unsorted(), "")
 			return f.set.Set(name, value) == nil
 		}
-		if !slices.ContainsFunc([]string{"true", "7", "7s", "never", "firewall"}, accepts) {
+		if !slices.ContainsFunc([]string{nodemap.UnlessUpgraded, "true", "7", "7s", "never", "firewall"}, accepts) {
 			t.Errorf("check and explain don't take --%s", name)
 		}
 		for field, row := range explainDeploy(nodemap.Node{}, f.Overrides) {

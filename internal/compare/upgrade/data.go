@@ -12,14 +12,15 @@ type storage struct {
 	// kept is set if its files show that it keeps data, or hide whether it does. Otherwise folders has only a guess.
 	kept    bool
 	folders []string
-	// database is set if it needs one, and servers are those that it waits for.
+	// database is set if it needs a database server, and servers are those that it waits for.
 	database bool
 	servers  []string
 }
 
 var (
 	databaseUnit    = regexp.MustCompile(`^(?:postgres|pgbouncer|mysql|mariadb|mongodb|ferretdb|redis|valkey|couchdb|clickhouse|cockroachdb|influxdb|elasticsearch|opensearch|etcd)`)
-	databaseSetting = regexp.MustCompile(`(?i)(?:postgres(?:ql)?|mysql|mongodb|redis|sqlite3?)(?:\+\w+)?://|jdbc:|/run/(?:postgresql|mysqld)|\bpg(?:host|database)|(?:db|database)[_.-]*(?:url|uri|host|name|type)`)
+	databaseSetting = regexp.MustCompile(`(?i)(?:postgres(?:ql)?|mysql|mongodb|redis|sqlite3?)(?:\+\w+)?://|jdbc:|/run/(?:postgresql|mysqld)|\bpg(?:host|database)|` +
+		`(?:db|database|postgres|mysql)[_.-]*(?:url|uri|host|name|type)`)
 	// dataPath matches a path in one of the usual places for data, and dataOption any that a setting calls so.
 	dataPath   = regexp.MustCompile(`[\s="':](/(?:var/(?:lib|db|spool|mail|www)|srv|data|home|mnt|opt|persist)/[\w.@/-]+)`)
 	dataOption = regexp.MustCompile(`(?i)(?:data|state|storage|db)[-_.]?(?:dir|directory|root|folder|path)?["']?[=: ]+["']?(/[\w.@/-]+)`)
@@ -57,9 +58,10 @@ func (s *service) data() (d storage) {
 			d.servers = append(d.servers, s.qualify(strings.TrimSuffix(unit, path.Ext(unit))))
 		}
 	}
-	d.database = len(d.servers) > 0 || databaseSetting.MatchString(text)
+	namesDatabase := databaseSetting.MatchString(text)
+	d.database = len(d.servers) > 0 || (namesDatabase && !strings.Contains(text, "sqlite"))
 	hidesSettings := strings.Contains(text, "EnvironmentFile=") || strings.Contains(text, "--env-file") || s.isPHPPool() || s.usesCompose()
-	d.kept = len(d.folders) > 0 || d.database || hidesSettings
+	d.kept = len(d.folders) > 0 || d.database || namesDatabase || hidesSettings
 	if !isConfined { // the path may be compiled in
 		d.folders = append(d.folders, "/var/lib/"+s.name)
 		for _, p := range s.programs {

@@ -177,6 +177,7 @@ var cases = []struct {
 	{"a new service on old files", "shop 1.0 (the new service shop may use existing data)", source{"{|shop}": "StateDirectory=full\n" + sameShop}},
 	{"a new service on an old database", "shop 1.0 (the new service shop may use existing data)", source{"{|shop}": sameShop + afterDB, "postgresql": postgres}},
 	{"a new service with a new database", "", source{"{|shop}": sameShop + afterDB, "{|postgresql}": postgres}},
+	{"a new service with SQLite", "", source{"{|shop}": state + sameShop + "Environment=DB_TYPE=sqlite3"}},
 	{"a renamed service", "", source{"shop{|-web}": "StateDirectory=full\n" + sameShop}},
 	{"a renamed and upgraded one", bumped, source{"shop{|-web}": "EnvironmentFile=/run/a\n" + newShop}},
 	{"a removed service", "", source{"{shop|}": state + sameShop}},
