@@ -18,6 +18,8 @@ import (
 type Planned struct {
 	// KeepsRestored says that a rollback has found the last deploy undone already.
 	KeepsRestored bool `json:"-"`
+	// AwaitsBuild says that the host builds for itself, and that the plan lacks what it has not built yet.
+	AwaitsBuild bool `json:"-"`
 
 	Time time.Time `json:"time"`
 	Node string    `json:"node"`
@@ -43,7 +45,7 @@ type Planned struct {
 	Actions []verdict.Action `json:"actions"`
 
 	// Wanted is the node's toplevel; empty if it does not evaluate. WantedLabel is its
-	// nixos-version; empty if it isn't built. Built is set if the deployer's store has the whole
+	// nixos-version; empty if it isn't built. Built is set if the deployer, a build host or the host has the whole
 	// system; else packages and sizes are unknown.
 	Wanted      string `json:"wanted,omitempty"`
 	WantedLabel string `json:"wantedLabel,omitempty"`

@@ -17,7 +17,7 @@ func alerts(all []report.Planned) []string {
 	var keys, texts []string
 	nodes := map[string][]string{}
 	for _, n := range all {
-		for _, text := range alertsOf(n) {
+		for _, text := range append(alertsOf(n), uncheckedAlerts(n)...) {
 			key := text
 			if text == n.Renaming { // hosts that are new from one image share a line
 				if rest, ok := strings.CutSuffix(text, " "+n.Node); ok {
