@@ -16,6 +16,8 @@ import (
 type applyFlags struct {
 	mapFlags
 	planFile string
+	// dryRun is a flag of the verb build.
+	dryRun bool
 }
 
 // errNeedsVerb ends a command line without a verb at another tool's map. Somebody who tries us must not deploy by accident.
@@ -106,7 +108,7 @@ func (f *applyFlags) apply(cmd *cobra.Command, p Process, args []string) error {
 	if err := cmp.Or(f.takeGoal(p, a), f.check()); err != nil {
 		return err
 	}
-	if f.given("plan") {
+	if f.given("plan") && !f.dryRun {
 		if err := f.takePlan(cmd.Context(), p); err != nil {
 			return err
 		}
@@ -119,6 +121,9 @@ func (f *applyFlags) apply(cmd *cobra.Command, p Process, args []string) error {
 			return errNeedsVerb
 		}
 		return cmp.Or(f.checkGoalWord(p, m, a), f.checkFolder(p, m))
+	}
+	if f.dryRun {
+		return f.buildDryRun(cmd.Context(), p)
 	}
 	return f.deploy(cmd.Context(), p, pipeline.Apply)
 }

@@ -86,7 +86,7 @@ func (p Process) nested() bool {
 	return inStep && p.getenv("DEPLOY_NODE") != "" || p.getenv(pipeline.CallerVariable) != ""
 }
 
-// agree shows the plan and asks. It returns nil for a yes, and otherwise ends the run.
+// agree shows the plan and asks. It returns nil for a yes, [pipeline.ErrBuildFirst] for that answer, and otherwise ends the run.
 func (f *mapFlags) agree(ctx context.Context, p Process, tty *os.File, out *output, plan []report.Planned, policy rollout.Policy) error {
 	resume, began := p.display.pause(), time.Now()
 	summary := report.Summarize(plan, ctx.Err() != nil, time.Since(out.began))
@@ -102,9 +102,12 @@ func (f *mapFlags) agree(ctx context.Context, p Process, tty *os.File, out *outp
 		if pace := describeRollout(policy, plan, changing); pace != "" {
 			fmt.Fprint(tty, screen.Flow("", pace, "  ", widthOf(tty)))
 		}
-		if askYes(ctx, tty, question(f.Verb, changing)) {
+		if yes, buildFirst := askToDeploy(ctx, tty, question(f.Verb, changing), report.AwaitingBuild(plan)); yes || buildFirst {
 			out.began = out.began.Add(time.Since(began)) // the time that a person takes is not the run's
 			resume()
+			if buildFirst {
+				return pipeline.ErrBuildFirst
+			}
 			return nil
 		}
 		summary.ExitCode, summary.Failed = verdict.ExitFailed, notAsWanted(plan, changing)
@@ -190,10 +193,27 @@ func question(verb pipeline.Verb, nodes []string) string {
 	return "Deploy " + what + "?"
 }
 
+// askToDeploy is [askYes] with one more answer if the hosts of some nodes have yet to build their systems.
+func askToDeploy(ctx context.Context, tty *os.File, question string, unbuilt []string) (yes, buildFirst bool) {
+	if len(unbuilt) == 0 {
+		return askYes(ctx, tty, question), false
+	}
+	fmt.Fprint(tty, screen.Flow("", "Answer b to build on "+screen.NodeSpans(unbuilt)+" first, and see the whole plan.", "", widthOf(tty)))
+	word := askWord(ctx, tty, question+" [y/N/b]")
+	return isYes(word), word == "b" || word == "build"
+}
+
+func isYes(word string) bool { return word == "y" || word == "yes" }
+
 // askYes reports whether the answer is yes. The end of input and an interrupt are a no.
 func askYes(ctx context.Context, tty *os.File, question string) bool {
+	return isYes(askWord(ctx, tty, question+" [y/N]"))
+}
+
+// askWord returns the answer in lower case. It is empty at the end of input and after an interrupt.
+func askWord(ctx context.Context, tty *os.File, question string) string {
 	discardInput(tty)
-	fmt.Fprintf(tty, "\n%s [y/N] ", question)
+	fmt.Fprintf(tty, "\n%s ", question)
 	answer := make(chan string, 1)
 	// Nothing ends a read of a terminal, so after a signal this stays behind until the program ends.
 	go func() {
@@ -209,8 +229,10 @@ func askYes(ctx context.Context, tty *os.File, question string) bool {
 	if !entered {
 		fmt.Fprintln(tty)
 	}
-	word = strings.TrimSpace(word)
-	return entered && ctx.Err() == nil && (word == "y" || word == "yes")
+	if !entered || ctx.Err() != nil {
+		return ""
+	}
+	return strings.TrimSpace(word)
 }
 
 // discardInput drops what was typed during the build: it can't be an answer to this plan.

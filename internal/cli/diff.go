@@ -28,7 +28,7 @@ var generationNumber = regexp.MustCompile(`^[0-9]{1,6}$`)
 // nothing without a host.
 var (
 	aboutADeploy = append(
-		[]string{"out", "dry-activate", "no-build", "store-path", "combined"},
+		[]string{"out", "dry-activate", "build", "no-build", "store-path", "combined"},
 		settingNames(func(s settingFlag) bool { return s.group != copyingFlags })...,
 	)
 	onHosts = []string{"local", "target-host", "ask-password", "password-file", "password-fd"}

@@ -31,7 +31,7 @@ var flagGroups = withSettingFlags([]flagGroup{
 	{"Command", []string{"root", "dry-run", "timeout"}},
 	{"Journal", journalFlags},
 	{buildFlags, []string{
-		"untrusted", "plan", "store-path", "no-eval", "no-build", "keep-result", "print-build-logs",
+		"untrusted", "plan", "store-path", "no-eval", "build", "no-build", "keep-result", "print-build-logs",
 		"option", "nix-arg", "impure", "show-trace", "no-eval-cache", "eval-processes",
 		"override-input", "accept-flake-config", "refresh", "offline", "max-jobs", "cores", "builders",
 	}},
@@ -88,7 +88,7 @@ func flagsIn(titles ...string) []string {
 // commonFlags are those that --help shows without "all".
 var commonFlags = []string{
 	"all", "local", "exclude", "run", "retry-failed", "root", "timeout", "from", "to", "goal", "reboot", "confirm-timeout", "dry-activate", "ask", "yes", "plan", "out", "diff",
-	"parallel", "canary", "no-eval", "no-build", "build-on-target", "ask-password", "verbose", "json",
+	"parallel", "canary", "no-eval", "build", "no-build", "build-on-target", "ask-password", "verbose", "json",
 	"dry-run", "follow", "lines", "unit", "since", "until", "boot", "priority", "grep", "dmesg", "print-out-paths",
 }
 

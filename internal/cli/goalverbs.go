@@ -44,6 +44,7 @@ func newBuild(p Process) *cobra.Command {
 		Long: `Builds the systems of the named nodes, or of all nodes, and shows their store paths. It
 needs none of the nodes' keys or passwords. This is apply --goal build.`,
 		Example: `  deploy-ssh build
+  deploy-ssh build --dry-run
   deploy-ssh build web --keep-result
   deploy-ssh build web --print-out-paths`,
 	})
@@ -58,6 +59,7 @@ func withGoal(p Process, goal job.Goal, cmd *cobra.Command) *cobra.Command {
 	switch goal {
 	case job.GoalBuild:
 		cmd.Flags().Lookup(printOutPaths).Hidden = false
+		cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "show what would be compiled and downloaded, and build nothing")
 		hidden = append(hidden, flagsForHosts()...)
 	case job.GoalBoot:
 		hidden = append(hidden, "confirm-timeout")

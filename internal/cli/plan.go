@@ -22,7 +22,7 @@ import (
 
 type planFlags struct {
 	mapFlags
-	dryActivate                bool
+	dryActivate, build         bool
 	out                        string
 	diff, markdown, everything bool
 	detailedExitCode           bool
@@ -41,7 +41,8 @@ func planWith(p Process, f *planFlags) *cobra.Command {
 each host runs. It shows which packages, files, users and secrets change, which units
 would stop, start, restart or reload, which steps would run, which changes need a
 reboot, and how much apply would send. Anything that could not be compared is listed
-as such. It copies nothing to a host and changes nothing there.
+as such. It copies nothing to a host and changes nothing there. With --build, hosts that
+build their own systems do so first; otherwise those may not exist to be compared.
 
 It ends with the dangers that it finds: changes that would lock you out, stop the next
 boot, or hide data. With --refuse-dangers, a danger makes the plan fail.
@@ -72,6 +73,7 @@ changes to deploy.`,
 	f.addReplace()
 	f.addSettings(forPlan)
 	f.addBuild()
+	flags.BoolVar(&f.build, "build", false, "let hosts that build their own systems do so first, as apply push does; activate nothing")
 	flags.BoolVar(&f.NoBuild, "no-build", false, "build nothing; the plan shows only the path of a system that is not built")
 	flags.BoolVar(&f.dryActivate, "dry-activate", false, "instead of predicting what happens to units, run the dry activation on hosts that already have the new system (this briefly takes the host's switch lock)")
 	f.addNoSecrets("don't compare the secrets on the hosts, for apply --no-secrets")
@@ -88,6 +90,12 @@ func (f *planFlags) check() error {
 	if f.NoBuild && f.out != "" {
 		return usageError{errors.New("--out with --no-build: apply --plan needs systems that are built")}
 	}
+	if f.build && f.NoBuild {
+		return usageError{errors.New("--build with --no-build: choose one")}
+	}
+	if f.build && f.out != "" {
+		return usageError{errors.New("--build with --out: a saved plan needs systems that this machine or a build host has built, or --remote-eval")}
+	}
 	if f.markdown && f.json {
 		return usageError{errors.New("--markdown with --json: choose one")}
 	}
@@ -99,7 +107,7 @@ func (f *planFlags) plan(ctx context.Context, p Process) error {
 		return err
 	}
 	f.Goal, f.Limits = job.GoalSwitch, job.DefaultLimits()
-	f.ChangesHosts = f.dryActivate || f.out != "" // apply --plan has no selection of its own
+	f.ChangesHosts = f.dryActivate || f.build || f.out != "" // apply --plan has no selection of its own
 	f.ForPlanFile = f.out != ""
 	file, err := f.createFile(p)
 	if err != nil {
@@ -108,7 +116,12 @@ func (f *planFlags) plan(ctx context.Context, p Process) error {
 	defer file.discard()
 	return f.run(ctx, p, pipeline.Plan, func(run *pipeline.Pipeline, out *output) error {
 		f.chooseForm(p, out)
-		all := run.Plan(ctx, f.dryActivate, file != nil)
+		var all []report.Planned
+		if f.build {
+			all = run.PlanAfterBuilds(ctx, f.dryActivate)
+		} else {
+			all = run.Plan(ctx, f.dryActivate, file != nil)
+		}
 		summary := f.summarize(ctx, out, all)
 		out.emit(report.Record{Summary: summary})
 		code := summary.ExitCode
@@ -142,6 +155,9 @@ func (f *planFlags) plan(ctx context.Context, p Process) error {
 // chooseForm tells the output how to show the plan. Some CI services give a job a terminal, and keep all that it shows.
 func (f *planFlags) chooseForm(p Process, out *output) {
 	form := plan.Form{All: f.everything, Markdown: f.markdown, Compared: f.compared}
+	if !f.Untrusted && !f.build {
+		form.BuildCommand = f.Call.PlanWithBuild
+	}
 	if f.diff {
 		form.Diffs = plan.AllDiffs
 	} else if f.given("diff") || p.getenv("CI") != "" {

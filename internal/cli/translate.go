@@ -186,6 +186,8 @@ func (t *translation) chooseVerb(keysIsGoal bool) bool {
 		t.verb = []string{"rollback"}
 		t.takeWord("switch")
 		return typed == "switch" || typed == "apply"
+	case t.dryRun && (t.verb[0] == "build" || t.takeWord("build")):
+		t.verb = []string{"build", "--dry-run"}
 	case t.dryRun:
 		t.verb[0] = "plan"
 		t.takeWord("switch")

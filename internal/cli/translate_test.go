@@ -30,6 +30,8 @@ func TestTranslation(t *testing.T) {
 		"machines list":                     "list .#clan",
 		"switch --rollback":                 "rollback --local",
 		"boot web --rollback":               "rollback --goal boot web",
+		"dry-build web":                     "build --dry-run web",
+		"apply build web --dry-run":         "build --dry-run web",
 		"apply switch web --dry-run":        "plan web",
 		"apply -f ops/hive.nix --on web":    "apply ops/hive.nix --on web",
 		"apply -f ops/flake.nix":            "apply ./ops",

@@ -25,6 +25,7 @@ const passwordNeedsTrust = "the map decides which host gets the password"
 var needTrust = map[string]string{
 	"--dry-activate":        "it runs the new system's scripts as root on the hosts",
 	"--out":                 "a plan without steps and secrets can't be applied",
+	"--build":               "it runs the flake's builders on the hosts",
 	"--build-host":          "the map decides which machine that name refers to",
 	"--build-hosts":         "the map decides which machines those names refer to",
 	"--remote-eval":         "it copies the flake to machines that the map chooses, and evaluates it there",

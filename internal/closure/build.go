@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/nixlog"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -36,9 +37,9 @@ type Order struct {
 	// Roots is a folder on the host for the links that protect the results from the garbage collector. If it is empty,
 	// they are protected like a copied system.
 	Roots string
-	// Output receives Nix's messages, and Meter how far the build is.
+	// Output receives Nix's messages, and Report how far the build is.
 	Output io.Writer
-	Meter  func(string)
+	Report func(building.Status)
 }
 
 // Builds is what a build needs of an open connection.
@@ -58,9 +59,13 @@ func (b Build) Run(ctx context.Context, h Builds, o Order) error {
 		defer cancel()
 	}
 	text := b.text(o)
+	watcher := nixlog.Watcher{Messages: o.Output, Logs: b.Logs, Wanted: nixlog.Wanted{"": append(slices.Clip(o.Needs), o.System)}}
 	return reconnecting(ctx, h, func() (err error) {
+		if o.Report != nil {
+			watcher.Tracker = &nixlog.Tracker{Report: o.Report} // after a lost connection, Nix counts what is left
+		}
 		said := child.Tail{Limit: keptWords}
-		fmt.Fprint(&said, nixlog.Watcher{Messages: o.Output, Logs: b.Logs, Meter: o.Meter}.Watch(func(log io.Writer) {
+		fmt.Fprint(&said, watcher.Watch(func(log io.Writer) {
 			err = h.Run(ctx, remote.Script{Doing: "building on the host", Text: text, Output: log, Most: -1, Timeout: -1, Attended: true})
 		}))
 		if failed, ok := errors.AsType[*remote.ExitError](err); ok {

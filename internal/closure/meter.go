@@ -45,17 +45,42 @@ func every(ctx context.Context, interval time.Duration, do func(context.Context)
 func (t *transfer) meter(ctx context.Context, describe func(progress string) string) (stop func()) {
 	began := time.Now()
 	t.arrivals.restart(began)
-	before := t.arrivals.count(began).bytes
+	recent := speedometer{{began, t.arrivals.count(began).bytes}}
 	var shown string
 	return every(ctx, interval, func(context.Context) {
 		c := t.arrivals.count(time.Now())
 		source, _ := t.arrivals.awaited()
-		rate := float64(max(0, c.bytes-before)) / time.Since(began).Seconds()
+		rate := recent.rate(time.Now(), c.bytes)
 		if text := describe(progressText(c, rate, source)); text != shown {
 			t.job.Meter(text)
 			shown = text
 		}
 	})
+}
+
+// speedometer has the samples of a copy's last seconds, the oldest first. It is never empty.
+type speedometer []sample
+
+type sample struct {
+	at    time.Time
+	bytes int64
+}
+
+// rate adds a sample, and returns the bytes a second within the window. After a stall, it measures from the stall's end.
+func (s *speedometer) rate(now time.Time, bytes int64) float64 {
+	const window = 5 * time.Second
+	samples := *s
+	first, last := samples[0], samples[len(samples)-1]
+	hasStalled := last.bytes == first.bytes && last.at.Sub(first.at) >= window
+	startsOver := bytes < last.bytes
+	if (hasStalled && bytes > last.bytes) || startsOver {
+		samples = speedometer{{last.at, min(last.bytes, bytes)}}
+	}
+	for len(samples) > 1 && now.Sub(samples[1].at) >= window {
+		samples = samples[1:]
+	}
+	*s = append(samples, sample{now, bytes})
+	return float64(bytes-samples[0].bytes) / now.Sub(samples[0].at).Seconds()
 }
 
 // withDetail is for a [transfer.meter] whose lines all end with the same words.

@@ -68,3 +68,28 @@ and no more`
 		}
 	}
 }
+
+func TestRateFollowsTheLastSeconds(t *testing.T) {
+	for name, tt := range map[string]struct {
+		eachSecond []int64
+		want       float64
+	}{
+		"steady":        {[]int64{10, 10, 10}, 10},
+		"in bursts":     {[]int64{50, 0, 0, 0, 0, 50}, 10},
+		"slower now":    {[]int64{900, 900, 10, 10, 10, 10, 10}, 10},
+		"stalled":       {[]int64{10, 0, 0, 0, 0, 0}, 0},
+		"after a stall": {append(make([]int64, 60), 10), 10},
+		"started over":  {[]int64{100, -80, 10}, 5},
+	} {
+		now, bytes, got := time.Now(), int64(1000), 0.0
+		s := speedometer{{now, bytes}}
+		for _, more := range tt.eachSecond {
+			now = now.Add(time.Second)
+			bytes += more
+			got = s.rate(now, bytes)
+		}
+		if got != tt.want {
+			t.Errorf("%s: got %v bytes a second, want %v", name, got, tt.want)
+		}
+	}
+}

@@ -93,6 +93,7 @@ func (w Planner) revision() string {
 
 // describe fills in what the probe and the plan say.
 func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions) {
+	w.inspectLate(ctx)
 	plan := w.Record.Plan()
 	p.Host, p.Warnings = cmp.Or(w.Session.Address(), p.Host), append(append(p.Warnings, w.Record.Notes()...), w.Log.Warnings...)
 	if v, _ := w.Visit().outcome(); !w.Record.Answered() || v == verdict.WrongHost {
@@ -120,6 +121,9 @@ func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 		w.survey(ctx, p)
 	case v == "" && plan.Host.Valid:
 		w.warnUncompared(ctx, p, w.compareOnHost(ctx, p))
+		p.Built = w.job.BringsSystem()
+	case v == "":
+		p.AwaitsBuild = w.hostBuilds()
 	}
 	w.planProfiles(ctx, p)
 	if w.Record.End() == nil && (p.Built || plan.Host.Valid) {
@@ -144,6 +148,42 @@ func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 		if p.Units, err = w.system.Preview(ctx); err != nil {
 			p.NoUnits = err.Error()
 		}
+	}
+}
+
+// hostBuilds reports whether an apply has the node's host build in its turn.
+func (w Planner) hostBuilds() bool {
+	fromPlanFile := w.job.Planned != nil
+	return w.job.BringsSystem() && !fromPlanFile && w.supply.built == nil && w.job.Node.BuildsOnHost(w.job.Deploy)
+}
+
+// inspectLate reads a system that was not built for this run, if our store or the host's has it anyway. Without that, the plan
+// would lack the reboots and refusals that depend on the system.
+func (w Planner) inspectLate(ctx context.Context) {
+	plan := w.Record.Plan()
+	isUnread := w.system != nil && w.job.BringsSystem() && (w.entry.unbuilt || w.job.BuildsOnHost)
+	if !isUnread || w.Record.End() != nil || !plan.SystemDue {
+		return
+	}
+	var e record.Built
+	var err error
+	switch {
+	case plan.Host.Valid:
+		err = w.Session.Retry(ctx, func() (err error) {
+			e.System, err = closure.InspectThere(ctx, w.Session.Remote, plan.ToBoot())
+			return err
+		})
+	case inStore(plan.ToBoot()):
+		e.System, err = closure.Inspect(plan.ToBoot())
+	default:
+		return
+	}
+	if err == nil {
+		w.Record.Add(e)
+		w.inspectLoader(ctx)
+	} else if failure := w.Fail(ctx, err); !w.lost(ctx, err) {
+		failure.Class = cause.Forbidden // it is no system
+		w.Record.Add(record.Failed{Failure: failure})
 	}
 }
 
@@ -208,9 +248,9 @@ func toCopy(s closure.Survey) *report.ToCopy {
 	}
 }
 
-// foreseeCopy ends the node if its copy would fail.
+// foreseeCopy ends the node if its copy would fail. A host that builds gets only derivations.
 func (w Planner) foreseeCopy(s closure.Survey) {
-	if s.Refusal != nil && s.Missing > 0 && w.Record.End() == nil {
+	if s.Refusal != nil && s.Missing > 0 && w.Record.End() == nil && !w.hostBuilds() {
 		failure := cmp.Or(w.Session.NeededRoot(s.Refusal), &cause.Failure{Text: s.Refusal.Error(), Cause: cause.Of(s.Refusal)})
 		w.Record.Add(record.Copied{Failure: failure})
 	}

@@ -24,6 +24,9 @@ func (w Planner) planProfiles(ctx context.Context, p *report.Planned) {
 		if err != nil && !errors.Is(err, closure.ErrNotBuilt) && !w.lost(ctx, err) {
 			p.Warnings = append(p.Warnings, "could not find out what would change in the profile "+t.Name+": "+err.Error())
 		}
+		if errors.Is(err, closure.ErrNotBuilt) && w.hostBuilds() {
+			p.AwaitsBuild = true
+		}
 		p.Profiles = append(p.Profiles, one)
 	}
 }
@@ -35,6 +38,14 @@ func (w Planner) compareProfile(ctx context.Context, p *report.PlannedProfile, w
 	var before, after files.System
 	var err error
 	switch {
+	case w.hostBuilds() && !inStore(p.Wanted):
+		before, after, err = w.bothOnHost(ctx, cmp.Or(current, p.Wanted), p.Wanted)
+		if err != nil && !w.lost(ctx, err) {
+			return closure.ErrNotBuilt
+		}
+		if err != nil || !differs {
+			return nil
+		}
 	case plan.Rollback == nil:
 		s, err := w.surveyOf(ctx, p.Wanted, cmp.Or(current, os.DevNull))
 		if err != nil {
@@ -44,9 +55,7 @@ func (w Planner) compareProfile(ctx context.Context, p *report.PlannedProfile, w
 		if s.Collects != "" {
 			*warnings = append(*warnings, s.Collects)
 		}
-		if !plan.BuildsOnHost {
-			w.foreseeCopy(s)
-		}
+		w.foreseeCopy(s)
 		if s.Before == nil {
 			return nil
 		}

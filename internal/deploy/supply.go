@@ -12,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile"
@@ -271,7 +272,8 @@ func (s *supply) build(ctx context.Context) {
 	p, e := s.Record.Plan(), record.Built{Detail: "the system is already on the host"}
 	if p.Copies() {
 		began, lines := time.Now(), s.Log.FromHost(report.Build)
-		order := closure.Order{Needs: p.HostNeeds(), Output: lines, Meter: func(text string) { s.Log.Meter(report.Build, text) }}
+		order := closure.Order{Needs: p.HostNeeds(), Output: lines}
+		order.Report = func(status building.Status) { s.Log.Say(report.BuildProgress(status, time.Now())) }
 		if !p.Host.Valid {
 			order.System = p.Node.SystemNeed()
 		}

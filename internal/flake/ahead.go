@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
@@ -43,6 +44,7 @@ func (b Builder) BuildComing(ctx context.Context, coming <-chan nodemap.Node) (m
 		nodes = slices.DeleteFunc(nodes, func(n nodemap.Node) bool {
 			if err := b.doomed(limited, n, said); err != nil {
 				all[n.Name] = err
+				b.Tracker.Set(n.Name, building.Failed)
 			}
 			return all[n.Name] != nil
 		})

@@ -16,15 +16,15 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
-// building calls begin with the names of the systems of each joint build.
-type building struct {
+// buildSpy calls begin with the names of the systems of each joint build.
+type buildSpy struct {
 	child.Runner
 	mu     sync.Mutex
 	builds []string
 	begin  func(build int)
 }
 
-func (b *building) Run(ctx context.Context, c child.Command) (child.Result, error) {
+func (b *buildSpy) Run(ctx context.Context, c child.Command) (child.Result, error) {
 	var names []string
 	for _, arg := range c.Args {
 		if _, name, found := strings.Cut(arg, "-system-"); found && strings.HasSuffix(name, ".drv!out") {
@@ -50,7 +50,7 @@ func TestBuildComing(t *testing.T) {
 		t.Fatal(err)
 	}
 	coming := make(chan nodemap.Node, len(m.Nodes))
-	run := &building{Runner: store.Runner}
+	run := &buildSpy{Runner: store.Runner}
 	run.begin = func(build int) {
 		switch build {
 		case 1: // during the first build, two more systems come

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/nixlog"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
@@ -36,8 +37,8 @@ type Builder struct {
 	Logs bool
 	// Stderr receives Nix's messages as they come, except for the errors that Build returns; nil means nobody.
 	Stderr io.Writer
-	// Meter receives how far a build is, each second; nil means nobody.
-	Meter func(string)
+	// Tracker learns how far the builds are; nil means nobody.
+	Tracker *nixlog.Tracker
 }
 
 // Build builds the systems that aren't in the store, and what the nodes' steps need, all together. The
@@ -53,13 +54,14 @@ func (b Builder) Build(ctx context.Context, nodes []nodemap.Node) (map[string]er
 	var wanted []nodemap.Need
 	known := map[nodemap.Need]bool{}
 	for _, n := range nodes {
+		b.Tracker.Set(n.Name, building.Waiting)
 		for _, need := range needsOf(n) {
 			if !known[need] {
 				known[need], wanted = true, append(wanted, need)
 			}
 		}
 	}
-	missing, err := b.build(ctx, wanted)
+	missing, err := b.build(ctx, nodes, wanted)
 	if err != nil {
 		return nil, err
 	}
@@ -70,6 +72,11 @@ func (b Builder) Build(ctx context.Context, nodes []nodemap.Node) (map[string]er
 				failed[n.Name] = err
 			}
 		}
+		if failed[n.Name] == nil {
+			b.Tracker.Set(n.Name, building.Ready)
+		} else {
+			b.Tracker.Set(n.Name, building.Failed)
+		}
 	}
 	return failed, nil
 }
@@ -78,7 +85,7 @@ func (b Builder) Build(ctx context.Context, nodes []nodemap.Node) (map[string]er
 func needsOf(n nodemap.Node) []nodemap.Need { return append(n.Payload(), n.Needs...) }
 
 // build builds store paths, and returns why each one is missing that is.
-func (b Builder) build(ctx context.Context, wanted []nodemap.Need) (map[nodemap.Need]error, error) {
+func (b Builder) build(ctx context.Context, nodes []nodemap.Node, wanted []nodemap.Need) (map[nodemap.Need]error, error) {
 	failed := map[nodemap.Need]error{}
 	groups := [][]nodemap.Need{wanted}
 	for i := 0; i < len(groups); i++ {
@@ -90,7 +97,7 @@ func (b Builder) build(ctx context.Context, wanted []nodemap.Need) (map[nodemap.
 		for _, n := range group {
 			targets = append(targets, n.Target())
 		}
-		out, joint := b.realise(ctx, links, targets, nixlog.Watcher{Messages: b.Stderr, Logs: b.Logs, Meter: b.Meter})
+		out, joint := b.realise(ctx, links, targets, b.watcher(nodes, group))
 		if stopped(joint) {
 			return nil, joint
 		}
@@ -114,6 +121,17 @@ func (b Builder) build(ctx context.Context, wanted []nodemap.Need) (map[nodemap.
 		groups = append(groups, b.regroup(ctx, cut)...)
 	}
 	return failed, nil
+}
+
+// watcher watches the build of a group, and follows the nodes that need nothing else.
+func (b Builder) watcher(nodes []nodemap.Node, group []nodemap.Need) nixlog.Watcher {
+	wanted := nixlog.Wanted{}
+	for _, n := range nodes {
+		if !slices.ContainsFunc(needsOf(n), func(need nodemap.Need) bool { return !slices.Contains(group, need) }) {
+			wanted[n.Name] = needsOf(n)
+		}
+	}
+	return nixlog.Watcher{Messages: b.Stderr, Logs: b.Logs, Tracker: b.Tracker, Wanted: wanted, Here: !b.Elsewhere}
 }
 
 // regroup divides what Nix dropped into groups for another try.

@@ -51,8 +51,8 @@ type Session struct {
 	Revision evaluation.Revision
 	// Config is the flake's nixConfig, if the operator has accepted that.
 	Config [][2]string
-	// Progress is called when one of the systems is evaluated; nil means that nobody asks.
-	Progress func(done, total int)
+	// Progress is called each second while Nix evaluates systems, with those that it is at; nil means that nobody asks.
+	Progress func(done, total int, current []string)
 	// Builder builds the systems whose paths only their builds show; nil means that nothing may be built.
 	Builder *Builder
 

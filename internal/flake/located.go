@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/evaluation"
-	"github.com/deploy-ssh/deploy-ssh/internal/flake/nixlog"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
@@ -70,7 +69,7 @@ func (b Builder) locate(ctx context.Context, link string, f floating) (storepath
 	if b.Stderr != nil {
 		fmt.Fprintf(b.Stderr, "%s is content-addressed: building it here to learn its path\n", f.name)
 	}
-	links, err := b.realise(ctx, link, []string{f.need.Target()}, nixlog.Watcher{Messages: b.Stderr, Logs: b.Logs, Meter: b.Meter})
+	links, err := b.realise(ctx, link, []string{f.need.Target()}, b.watcher(nil, nil))
 	if err != nil {
 		return storepath.Path{}, err
 	}

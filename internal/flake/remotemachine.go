@@ -32,6 +32,8 @@ type Machine struct {
 	Send func(context.Context, []storepath.Path) error
 	// Say shows a line to the operator.
 	Say func(string)
+	// Progress, if not nil, learns how many nodes are evaluated, and which ones Nix is working on.
+	Progress func(done, total int, current []string)
 	// Processors and Memory, which is the free one in bytes, are 0 if they aren't known.
 	Processors int
 	Memory     int64
@@ -92,8 +94,11 @@ func (r *Remote) Evaluate(ctx context.Context, m *Machine, nodes []nodemap.Node)
 		return nil, err
 	}
 	work := pool.New().WithMaxGoroutines(v.processes).WithContext(ctx).WithCancelOnError().WithFirstError()
+	begin := m.follow(len(nodes)-len(left), len(nodes))
 	for _, i := range left {
 		work.Go(func(ctx context.Context) error {
+			end := begin(nodes[i].Name)
+			defer end()
 			evaluated, err := v.evaluate(ctx, nodes[i])
 			if failed, ok := errors.AsType[nodeError](err); ok {
 				nodes[i].EvalError = string(failed)
@@ -104,6 +109,29 @@ func (r *Remote) Evaluate(ctx context.Context, m *Machine, nodes []nodemap.Node)
 		})
 	}
 	return nodes, work.Wait()
+}
+
+// follow returns a function that reports the beginning and the end of a node's evaluation. Several goroutines may use it.
+func (m *Machine) follow(done, total int) func(node string) (end func()) {
+	var mu sync.Mutex
+	var current []string
+	update := func(change func()) {
+		mu.Lock()
+		defer mu.Unlock()
+		change()
+		if m.Progress != nil && len(current) > 0 {
+			m.Progress(done, total, current)
+		}
+	}
+	return func(node string) func() {
+		update(func() { current = append(current, node) })
+		return func() {
+			update(func() {
+				done++
+				current = slices.DeleteFunc(current, func(name string) bool { return name == node })
+			})
+		}
+	}
 }
 
 // reuse gives nodes their kept answers if the machine still has the derivations, and returns the indices of the others.

@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sourcegraph/conc"
 
@@ -155,6 +156,9 @@ func (s *systems) run(ctx context.Context) error {
 	var processes conc.WaitGroup
 	defer processes.Wait()
 	var broken error
+	var shares [][]string // of the running processes
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
 	for {
 		for broken == nil {
 			share := s.queue.next()
@@ -162,6 +166,7 @@ func (s *systems) run(ctx context.Context) error {
 				break
 			}
 			s.evaluations++
+			shares = append(shares, share.names)
 			env := s.heapFor(limits)
 			share.largeHeap = env != nil
 			p := process{session: s.Session, share: share, memory: limits.memory, env: env}
@@ -170,7 +175,16 @@ func (s *systems) run(ctx context.Context) error {
 		if s.queue.running == 0 {
 			return broken
 		}
-		e := <-events
+		var e event
+		select {
+		case e = <-events:
+		case <-tick.C:
+			s.showProgress(shares)
+			continue
+		}
+		if e.end != nil {
+			shares = slices.DeleteFunc(shares, func(names []string) bool { return slices.Equal(names, e.end.share.names) })
+		}
 		var err error
 		if e.end == nil {
 			s.answered = true
@@ -273,8 +287,22 @@ func (s *systems) progress(name string) {
 	if s.open[i]--; s.open[i] == 0 {
 		s.finish(i)
 	}
-	if s.Progress != nil {
-		s.Progress(s.total-len(s.places), s.total)
+}
+
+// showProgress names the system that each process is at: the first of its share that has no answer.
+func (s *systems) showProgress(shares [][]string) {
+	isOpen := func(name string) bool {
+		_, open := s.places[name]
+		return open && !slices.Contains(s.queue.alone, name)
+	}
+	var current []string
+	for _, names := range shares {
+		if i := slices.IndexFunc(names, isOpen); i >= 0 {
+			current = append(current, cmp.Or(names[i], "the combined system"))
+		}
+	}
+	if s.Progress != nil && len(current) > 0 {
+		s.Progress(s.total-len(s.places), s.total, current)
 	}
 }
 

@@ -14,6 +14,8 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/nixlog"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -183,12 +185,13 @@ func (b *builder) build(ctx context.Context, nodes []nodemap.Node, how closure.B
 	if err := b.supply(ctx, inputs); err != nil {
 		return nil, err
 	}
-	lines, meter := b.progress()
+	lines, _ := b.progress()
 	defer lines.Flush()
 	b.batches++
 	roots := path.Join(b.store.Roots(), fmt.Sprint("batch-", b.batches)) // Nix creates the folder
 	return flake.Builder{
-		Runner: b.store, Elsewhere: true, Roots: roots, Limit: how.Limit, Options: how.Options, Logs: how.Logs, Stderr: lines, Meter: meter,
+		Runner: b.store, Elsewhere: true, Roots: roots, Limit: how.Limit, Options: how.Options, Logs: how.Logs, Stderr: lines,
+		Tracker: &nixlog.Tracker{Report: b.reportBuilds},
 	}.Build(ctx, nodes)
 }
 
@@ -201,10 +204,15 @@ func (b *builder) supply(ctx context.Context, inputs []nodemap.Need) error {
 	return nil
 }
 
-// progress returns where the messages of a build go, and what shows how far it is.
+// progress returns where the messages of a build go, and what shows how far the copy before it is.
 func (b *builder) progress() (lines *report.Lines, meter func(string)) {
 	lines = &report.Lines{Line: func(text string) { b.say(report.Progress{Text: text}) }}
 	return lines, func(text string) { b.say(report.Progress{Text: b.Node.Name + ": " + text, Meter: true}) }
+}
+
+func (b *builder) reportBuilds(s building.Status) {
+	s.Machine = b.Node.Name
+	b.say(report.BuildProgress(s, time.Now()))
 }
 
 func (b *builder) say(p report.Progress) {

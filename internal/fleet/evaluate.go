@@ -117,6 +117,13 @@ func (b *builder) machine() *flake.Machine {
 	return &flake.Machine{
 		Name: b.Node.Name, ID: b.who.MachineID, Runner: b.store, Say: line, Processors: b.store.Processors, Memory: b.store.Memory,
 		NoDownloads: b.own && !b.run.Deploy.Over(b.Node.Deploy).Substitutes(),
+		Progress: func(done, total int, current []string) {
+			if !b.own { // those are counted together
+				p := report.EvalProgress(done, total, current, time.Now())
+				p.Text = b.Node.Name + ": " + p.Text
+				b.run.emit(report.Record{Progress: &p})
+			}
+		},
 		Send: func(ctx context.Context, paths []storepath.Path) error {
 			var needs []nodemap.Need
 			for _, path := range paths {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/sourcegraph/conc/iter"
@@ -31,14 +32,19 @@ type ownHost struct {
 func (f *Fleet) BuildOnOwnHosts(ctx context.Context, nodes []nodemap.Node, how closure.Build) (evaluated []nodemap.Node, release func() error) {
 	began, phase := time.Now(), report.Evaluate
 	f.emit(report.Record{Progress: &report.Progress{Time: began, Phase: phase, Begins: true}})
-	logins, ended := make(chan struct{}, knocksAtOnce), 0
+	logins := make(chan struct{}, knocksAtOnce)
+	var working []string
+	for _, n := range nodes {
+		working = append(working, n.Name)
+	}
+	f.emit(report.Record{Progress: new(report.EvalProgress(0, len(nodes), working, began))})
 	hosts := iter.Mapper[nodemap.Node, ownHost]{MaxGoroutines: len(nodes)}.Map(nodes, func(n *nodemap.Node) ownHost {
 		h := f.buildOnOwnHost(ctx, *n, how, logins)
 		f.emitting.Lock()
 		defer f.emitting.Unlock()
-		if ended++; ended < len(nodes) {
-			text := fmt.Sprintf("%d of %d hosts have finished", ended, len(nodes))
-			f.Emit(report.Record{Progress: &report.Progress{Time: time.Now(), Phase: phase, Meter: true, Done: ended, Total: len(nodes), Text: text}})
+		working = slices.DeleteFunc(working, func(name string) bool { return name == n.Name })
+		if len(working) > 0 {
+			f.Emit(report.Record{Progress: new(report.EvalProgress(len(nodes)-len(working), len(nodes), working, time.Now()))})
 		}
 		return h
 	})
@@ -118,12 +124,12 @@ func (h *ownHost) evaluateAndBuild(ctx context.Context, how closure.Build) error
 	if h.run.Evaluation.Only || len(n.Payload()) == 0 {
 		return nil
 	}
-	lines, meter := h.progress()
+	lines, _ := h.progress()
 	defer lines.Flush()
 	if err := h.supply(ctx, h.needs(n)); err != nil {
 		return err
 	}
-	order := closure.Order{Needs: append(n.Payload(), h.needs(n)...), Roots: h.store.Roots(), Output: lines, Meter: meter}
+	order := closure.Order{Needs: append(n.Payload(), h.needs(n)...), Roots: h.store.Roots(), Output: lines, Report: h.reportBuilds}
 	if err := how.Run(ctx, h.builder, order); err != nil {
 		return err
 	}

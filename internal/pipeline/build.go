@@ -13,6 +13,8 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/nixlog"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
@@ -116,13 +118,13 @@ func (p *Pipeline) startBuilds(ctx context.Context, find func(context.Context, f
 	}
 	progress := p.lines(report.Build)
 	builder := flake.Builder{Runner: p.caller().nix(p.Untrusted), Roots: roots, Limit: p.BuildTimeout, Options: p.buildOptions, Logs: p.BuildLogs, Stderr: progress}
-	builder.Meter = func(text string) {
-		p.Emit(report.Record{Progress: &report.Progress{Time: time.Now(), Phase: report.Build, Text: text, Meter: true}})
-	}
+	show := func(s building.Status) { p.Emit(report.Record{Progress: new(report.BuildProgress(s, time.Now()))}) }
+	builder.Tracker = &nixlog.Tracker{Report: show}
 	if p.Flake != nil {
 		// With lines of its own, since both may build at once.
 		early, lines := builder, p.lines(report.Build)
 		defer lines.Flush()
+		early.Tracker = &nixlog.Tracker{Report: show}
 		early.Stderr, p.Flake.Builder = lines, &early
 	}
 	// Whoever fails first stops the other.
@@ -132,8 +134,8 @@ func (p *Pipeline) startBuilds(ctx context.Context, find func(context.Context, f
 	found := make(chan nodemap.Node, len(p.Nodes)) // has room for all, so that nobody waits for a build
 	defer close(found)
 	var failed map[string]error
-	var building conc.WaitGroup
-	building.Go(func() {
+	var working conc.WaitGroup
+	working.Go(func() {
 		defer ended()
 		defer progress.Flush()
 		var err error
@@ -143,13 +145,14 @@ func (p *Pipeline) startBuilds(ctx context.Context, find func(context.Context, f
 	})
 	p.onClose(func() {
 		stop(nil)
-		building.Wait()
+		working.Wait()
 	})
 	err := find(ctx, func(n nodemap.Node) {
 		if began.IsZero() {
 			began = time.Now()
 			p.Emit(report.Record{Progress: &report.Progress{Time: began, Phase: report.Build, Begins: true}})
 		}
+		builder.Tracker.Set(n.Name, building.Waiting)
 		found <- n
 	})
 	if err != nil {
@@ -157,7 +160,7 @@ func (p *Pipeline) startBuilds(ctx context.Context, find func(context.Context, f
 		return context.Cause(ctx)
 	}
 	p.builds.running, p.builds.wait = running, func() error {
-		building.Wait()
+		working.Wait()
 		if err := context.Cause(ctx); err != nil {
 			return err
 		}

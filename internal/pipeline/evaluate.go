@@ -3,7 +3,6 @@ package pipeline
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -94,18 +93,13 @@ func cacheUse(e nodemap.Evaluation) string {
 	return "miss"
 }
 
-// progressInterval keeps the records about the progress of an evaluation few.
-const progressInterval = time.Second
-
-// evalProgress returns a function that reports how many systems are evaluated.
-func (p *Pipeline) evalProgress() func(done, total int) {
-	last := time.Now()
-	return func(done, total int) {
-		if now := time.Now(); done < total && now.Sub(last) >= progressInterval {
-			last = now
-			p.Emit(report.Record{Progress: &report.Progress{
-				Time: now, Phase: report.Evaluate, Meter: true, Done: done, Total: total, Text: fmt.Sprintf("evaluating system %d of %d", done+1, total),
-			}})
+// evalProgress returns a function that reports how far the evaluation is, whenever that has changed.
+func (p *Pipeline) evalProgress() func(done, total int, current []string) {
+	last := ""
+	return func(done, total int, current []string) {
+		if progress := report.EvalProgress(done, total, current, time.Now()); progress.Text != last {
+			last = progress.Text
+			p.Emit(report.Record{Progress: &progress})
 		}
 	}
 }

@@ -2,9 +2,11 @@ package pipeline
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
@@ -16,6 +18,14 @@ func (p *Pipeline) prepareAsking(context.Context) error {
 	return p.AskFirst()
 }
 
+// PlanAfterBuilds is [Pipeline.Plan], but first lets the hosts that build their own systems do so.
+func (p *Pipeline) PlanAfterBuilds(ctx context.Context, dryActivate bool) []report.Planned {
+	return p.fleet.PlanAfterBuilds(ctx, p.Nodes, p.builds.failed, deploy.PlanOptions{DryActivate: dryActivate}, p.hostBuild())
+}
+
+// ErrBuildFirst is the answer to a preview that has the hosts build their systems, and then asks again.
+var ErrBuildFirst = errors.New("the hosts are to build first")
+
 // Preview says what [Pipeline.Deploy] would do, and calls agree with that. After a yes, Deploy does exactly that or leaves a host
 // alone, as with a plan file. The systems, secrets and passwords stay those that the run has read.
 func (p *Pipeline) Preview(ctx context.Context, agree func([]report.Planned) error) error {
@@ -23,7 +33,15 @@ func (p *Pipeline) Preview(ctx context.Context, agree func([]report.Planned) err
 		return err
 	}
 	shown := p.filesToPut(ctx)
-	if err := agree(p.fleet.Preview(ctx, p.Nodes, p.builds.failed)); err != nil {
+	plan := p.fleet.Preview(ctx, p.Nodes, p.builds.failed)
+	err := agree(plan)
+	for errors.Is(err, ErrBuildFirst) {
+		p.fleet.BuildForPlan(ctx, p.Nodes, report.AwaitingBuild(plan), p.hostBuild())
+		shown = p.filesToPut(ctx)
+		plan = p.fleet.Preview(ctx, p.Nodes, p.builds.failed)
+		err = agree(plan)
+	}
+	if err != nil {
 		p.sayFlakeWasCopied()
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
@@ -59,6 +60,8 @@ type Record struct {
 	Collected *Collected `json:"collected,omitempty"`
 	// Planned is what an apply would do to a node, for the verb plan.
 	Planned *Planned `json:"planned,omitempty"`
+	// DryRun is the answer of build --dry-run.
+	DryRun *DryRun `json:"dryRun,omitempty"`
 	// Summary is the last record.
 	Summary *Summary `json:"summary,omitempty"`
 }
@@ -241,6 +244,8 @@ type Progress struct {
 	// Verdict is set when a node has ended whose result waits for those of earlier nodes. Text is then
 	// its reason, and Phase is empty.
 	Verdict verdict.Verdict `json:"verdict,omitempty"`
+	// Builds has the details of a build for the live view.
+	Builds *building.Status `json:"-"`
 	// Done and Total count the systems of an evaluation that takes a while.
 	Done  int `json:"done,omitempty"`
 	Total int `json:"total,omitempty"`

@@ -10,6 +10,7 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -41,6 +42,10 @@ type task struct {
 	text  string
 	// rollback is when the host's rollback timer runs out.
 	rollback time.Time
+	// builds is nil unless Nix is building.
+	builds *building.Status
+	// inTurn says that the node's turn was announced, so the task lasts until its result. Other tasks end with their phase.
+	inTurn bool
 }
 
 // widestName keeps one long name from pushing the text of all lines off the screen.
@@ -62,14 +67,15 @@ func (b *Board) update(r report.Record) {
 		}
 	case r.Announce != nil:
 		b.remove("")
-		b.tasks = append(b.tasks, &task{node: r.Announce.Node, phase: report.Connect, since: r.Announce.Time})
+		b.tasks = append(b.tasks, &task{node: r.Announce.Node, phase: report.Connect, since: r.Announce.Time, inTurn: true})
 	case r.Progress != nil:
 		b.progress(*r.Progress)
 	case r.Phase != nil:
-		if i := b.find(r.Phase.Node, r.Phase.Name); i >= 0 && r.Phase.Node == "" {
+		if i := b.find(r.Phase.Node, r.Phase.Name); i >= 0 && !b.tasks[i].inTurn {
 			b.tasks = slices.Delete(b.tasks, i, i+1)
 		} else if i >= 0 {
 			b.tasks[i].phase, b.tasks[i].text = r.Phase.Name, cmp.Or(r.Phase.Detail, "done")
+			b.tasks[i].builds = nil
 		}
 	case r.Result != nil:
 		b.end(r.Result.Node, r.Result.Verdict)
@@ -92,7 +98,9 @@ func (b *Board) progress(p report.Progress) {
 	switch i := b.find(p.Node, p.Phase); {
 	case p.Verdict != "":
 		b.end(p.Node, p.Verdict)
-	case isFromNix(p):
+	case p.Builds != nil && p.Meter:
+		b.showBuilds(p)
+	case isFromNix(p), p.Builds != nil:
 	case i >= 0 && !p.RollbackAt.IsZero():
 		b.tasks[i].rollback = p.RollbackAt
 	case i >= 0:
@@ -103,13 +111,13 @@ func (b *Board) progress(p report.Progress) {
 		if p.FromHost || p.FromStep {
 			b.tasks[i].text = "| " + p.Text
 		}
-	case p.Node == "":
-		b.tasks = append(b.tasks, &task{phase: p.Phase, since: p.Time, text: p.Text})
+	case p.Node == "", p.Begins && (p.Phase == report.Copy || p.Phase == report.Build): // a host can build for a plan
+		b.tasks = append(b.tasks, &task{node: p.Node, phase: p.Phase, since: p.Time, text: p.Text})
 	}
 }
 
 func (b *Board) find(node string, phase report.PhaseName) int {
-	return slices.IndexFunc(b.tasks, func(t *task) bool { return t.node == node && (node != "" || t.phase == phase) })
+	return slices.IndexFunc(b.tasks, func(t *task) bool { return t.node == node && t.machine() == "" && (node != "" || t.phase == phase) })
 }
 
 func (b *Board) remove(node string) {
@@ -128,14 +136,16 @@ func (b *Board) end(node string, v verdict.Verdict) {
 	b.remove(node)
 }
 
-// Lines returns a line for each task and a last one for the whole run. If they are too many, the oldest tasks stay: a
+// Lines returns a line for each task, the rows of its builds, and a last one for the whole run. If they are too many, the oldest tasks stay: a
 // node that hangs is soon among them.
 func (b *Board) Lines(now time.Time, most int, interrupted bool) []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	age := func(t time.Time) string { return max(0, now.Sub(t)).Truncate(time.Second).String() }
 	var lines []string
-	for _, t := range b.tasks[:max(0, min(len(b.tasks), most-1))] {
+	shown := max(0, min(len(b.tasks), most-1))
+	rows := b.buildRows(now, most-1-shown)
+	for _, t := range b.tasks[:shown] {
 		text := headline(t.text)
 		if left := t.rollback.Sub(now).Round(time.Second); left > 0 {
 			text = b.Colours.Unknown("rollback in "+left.String()) + "  " + text
@@ -144,7 +154,7 @@ func (b *Board) Lines(now time.Time, most int, interrupted bool) []string {
 		if t.node != "" {
 			line = fmt.Sprintf("%-*s  %s", b.names, report.Printable(t.node), line)
 		}
-		lines = append(lines, line)
+		lines = append(append(lines, line), rows[t]...)
 	}
 	switch {
 	case interrupted:
@@ -165,7 +175,7 @@ func (b *Board) Lines(now time.Time, most int, interrupted bool) []string {
 	if n := classes[verdict.Open]; n > 0 {
 		whole += ", " + b.Colours.Unknown(fmt.Sprint(n, " unknown"))
 	}
-	if n := len(b.tasks) - len(lines); n > 0 {
+	if n := len(b.tasks) - shown; n > 0 {
 		whole += fmt.Sprintf(", %d more running", n)
 	}
 	return append(lines, whole+", "+age(b.began)+clause(b.Colours.Good("succeeded:"), report.Printable(NodeSpans(b.succeeded))))

@@ -26,7 +26,9 @@ type shown struct {
 	held []string
 	// notes are those that were printed when their phase ended.
 	notes []string
-	ended bool
+	// longBuilds are the builds that have had their line in a log.
+	longBuilds []string
+	ended      bool
 }
 
 func (t *Text) shownOf(node string) *shown {
@@ -90,6 +92,10 @@ func (t *Text) progress(p report.Progress) error {
 		return t.say(p.Node, "%s", p.Text)
 	case p.Begins:
 		s.metered = time.Time{}
+		return nil
+	case p.Builds != nil:
+		return t.builds(p)
+	case p.Meter && p.Total > 0 && p.Done == 0: // an evaluation that has only begun is no news for a log
 		return nil
 	case !p.RollbackAt.IsZero(), p.Transient && t.brief():
 		return nil

@@ -63,6 +63,7 @@ type Text struct {
 	facts     []report.Facts
 	profiles  []report.Profiles
 	collected []report.Collected
+	dryRun    *report.DryRun
 }
 
 // PlanScreen lays out the plans of all nodes. Package plan implements it.
@@ -120,6 +121,9 @@ func (t *Text) Handle(r report.Record) error {
 		return nil
 	case r.Collected != nil:
 		t.collected = append(t.collected, *r.Collected)
+		return nil
+	case r.DryRun != nil:
+		t.dryRun = r.DryRun
 		return nil
 	case r.Output != nil:
 		return t.output(*r.Output)
@@ -202,6 +206,10 @@ func (t *Text) summary(s report.Summary) error {
 	}
 	if len(t.collected) > 0 {
 		_, err := io.WriteString(t.Out, collectedText(t.collected, s, t.layout()))
+		return err
+	}
+	if t.dryRun != nil {
+		_, err := io.WriteString(t.Out, dryRunText(*t.dryRun, t.results, t.layout()))
 		return err
 	}
 	if len(t.commands) > 0 {

@@ -15,7 +15,7 @@ var layers = []struct {
 	folders string
 }{
 	{"helpers", false, "util secrets/redact"},
-	{"values and decisions", true, "host nodemap verdict steps compare fleet/rollout"},
+	{"values and decisions", true, "host nodemap verdict steps compare fleet/rollout flake/building"},
 	{"programs and hosts", false, "util/child util/nixtest flake remote ssh hostkeys closure secrets compare/storefiles host/probe " +
 		"steps/command steps/question steps/action profile/nixos/activate profile/nixos/trial"},
 	{"records", true, "report verdict/advice deploy/job deploy/record pipeline/planfile"},

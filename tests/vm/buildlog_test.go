@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/nixlog"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
@@ -28,11 +30,11 @@ func TestBuildLog(t *testing.T) {
 		}
 		drv, out, _ := strings.Cut(paths, " ")
 		var messages strings.Builder
-		builder := flake.Builder{Runner: n, Roots: t.TempDir(), Limit: 2 * time.Minute, Stderr: &messages, Meter: func(text string) {
-			if strings.HasPrefix(text, "building 2 of 3: bad-1.0, ") {
+		builder := flake.Builder{Runner: n, Roots: t.TempDir(), Limit: 2 * time.Minute, Stderr: &messages, Tracker: &nixlog.Tracker{Report: func(s building.Status) {
+			if s.Summary() == "1 of 3 built" && len(s.Running) == 1 && s.Running[0].Name == "bad-1.0" {
 				_ = os.WriteFile(seen, nil, 0o644)
 			}
-		}}
+		}}}
 		failed, err := builder.Build(t.Context(), []nodemap.Node{{Name: "a", DrvPath: storepath.MustParse(drv), Toplevel: storepath.MustParse(out)}})
 		if err != nil || failed["a"] == nil {
 			t.Fatalf("got %v, %v", failed, err)

@@ -7,13 +7,13 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"path"
-	"regexp"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/tidwall/gjson"
 
@@ -23,11 +23,14 @@ import (
 
 // The numbers of ActivityType, ResultType and Verbosity in Nix's libutil.
 const (
+	actCopyPath = 100
 	actDownload = 101
 	actFetches  = 103
+	actBuilds   = 104
 	actBuild    = 105
 
 	resLogLine  = 101
+	resPhase    = 104
 	resProgress = 105
 	resExpected = 106
 	resHookLine = 107
@@ -50,8 +53,11 @@ type Watcher struct {
 	Messages io.Writer
 	// Logs adds the builders' output to Messages. Without it, the error of a failed builder has its last lines.
 	Logs bool
-	// Meter receives how far the build is, each second.
-	Meter func(string)
+	// Tracker learns how far the build is.
+	Tracker *Tracker
+	Wanted  Wanted
+	// Here says that Nix builds in this machine's store.
+	Here bool
 }
 
 // Watch calls run, which must write Nix's standard error to its argument. It returns Nix's messages as plain text.
@@ -60,14 +66,12 @@ func (w Watcher) Watch(run func(io.Writer)) string {
 	end := make(chan struct{})
 	var metering sync.WaitGroup
 	metering.Go(func() {
-		for w.Meter != nil {
+		for w.Tracker != nil {
 			select {
 			case <-end:
 				return
 			case now := <-time.After(time.Second):
-				if text := l.status(now); text != "" {
-					w.Meter(text)
-				}
+				w.Tracker.update(l.status(now))
 			}
 		}
 	})
@@ -77,20 +81,26 @@ func (w Watcher) Watch(run func(io.Writer)) string {
 		run(l)
 	}()
 	l.endLine()
+	if w.Tracker != nil {
+		l.running = nil
+		last := l.status(time.Now())
+		last.Ended = true
+		w.Tracker.update(last)
+	}
 	return l.words.Text()
 }
 
 // activity is something that Nix has started.
 type activity struct {
-	id    uint64
-	kind  int64
-	began time.Time
-	text  string
+	building.Activity
+	id   uint64
+	kind int64
+	text string
 
+	innerID    uint64     // of a build that its remote builder reports too
 	derivation string     // of a build
 	output     child.Tail // of a build
-	lastLine   string     // of a build
-	bytes      int64      // of a download
+	bytes      int64      // that a download has received, or that a copy expects
 }
 
 type log struct {
@@ -101,19 +111,21 @@ type log struct {
 	words child.Tail
 	// running is in the order of starts. builds has ended ones too: an error can come after the end.
 	running, builds []*activity
-	// listing is set within Nix's list of what it will do.
-	listing bool
 
-	started, toBuild       int64
-	fetched, toFetch       int64
-	downloaded, toDownload int64
+	work   *building.Work
+	stages map[string]stage
+	// needed has the builds of each node. It is nil until Nix's list is complete.
+	needed map[string]map[string]bool
+	counts building.Counts
+	// counted is when Nix counted a build whose stop may still follow.
+	counted time.Time
 }
 
 func newLog(w Watcher) *log {
 	if w.Messages == nil {
 		w.Messages = io.Discard
 	}
-	return &log{Watcher: w, words: child.Tail{Limit: maxText}}
+	return &log{Watcher: w, words: child.Tail{Limit: maxText}, work: building.NewWork(ReadDerivation), stages: map[string]stage{}}
 }
 
 func (l *log) Write(p []byte) (int, error) {
@@ -145,31 +157,63 @@ func (l *log) endLine() {
 
 func (l *log) event(e gjson.Result) {
 	action, id := e.Get("action").Str, e.Get("id").Uint()
-	i := slices.IndexFunc(l.running, func(a *activity) bool { return a.id == id })
+	i := slices.IndexFunc(l.running, func(a *activity) bool { return a.id == id || (action == "result" && id != 0 && a.innerID == id) })
 	switch {
 	case action == "msg":
 		l.message(redact.Plain(e.Get("msg").Str))
 	case action == "start" && len(e.Raw) <= maxStart:
-		a := &activity{id: id, kind: e.Get("type").Int(), began: time.Now()}
-		if e.Get("level").Int() <= levelInfo {
-			a.text = redact.Plain(e.Get("text").Str)
-		}
-		if a.kind == actBuild {
-			a.derivation, a.output.Limit = e.Get("fields.0").Str, tailBytes
-			// Determinate Nix starts a build again after it has waited for a free slot. Only the last start has the output.
-			if earlier := slices.IndexFunc(l.builds, func(b *activity) bool { return b.derivation == a.derivation }); earlier >= 0 {
-				l.builds[earlier] = a
-			} else {
-				l.builds = keep(l.builds, a)
-				l.started++
-			}
-		}
-		l.running = keep(l.running, a)
+		l.start(id, e)
 	case action == "stop" && i >= 0:
+		if a := l.running[i]; l.stages[a.derivation] == started {
+			l.advance(a.derivation, stopped)
+			l.counted = time.Time{}
+		}
 		l.running = slices.Delete(l.running, i, i+1)
 	case action == "result" && i >= 0:
-		l.result(l.running[i], e.Get("type").Int(), e.Get("fields.0"), e.Get("fields.1").Int())
+		l.result(l.running[i], e.Get("type").Int(), e.Get("fields"))
 	}
+}
+
+func (l *log) start(id uint64, e gjson.Result) {
+	a := &activity{id: id, kind: e.Get("type").Int(), Activity: building.Activity{Since: time.Now()}}
+	subject := e.Get("fields.0").Str
+	switch a.kind {
+	case actBuilds, actFetches:
+		l.takeList()
+		if slices.ContainsFunc(l.running, func(b *activity) bool { return b.kind == a.kind }) {
+			return // a remote builder's own counts
+		}
+	case actCopyPath:
+		a.Name, a.Phase = building.Name(subject), "copy"
+		if l.work.Fetches[subject] {
+			a.Phase = "download"
+		}
+	case actBuild:
+		l.takeList()
+		l.advance(subject, started)
+		isSame := func(b *activity) bool { return b.kind == actBuild && b.derivation == subject }
+		if i := slices.IndexFunc(l.running, isSame); i >= 0 {
+			l.running[i].innerID = id
+			return
+		}
+		a.derivation, a.output.Limit = subject, tailBytes
+		a.Name, a.Machine = building.Name(subject), machineName(e.Get("fields.1").Str)
+		// Determinate Nix starts a build again after it has waited for a free slot. Only the last start has the output.
+		l.builds = keep(slices.DeleteFunc(l.builds, isSame), a)
+	default:
+		if e.Get("level").Int() <= levelInfo {
+			a.text = strings.ReplaceAll(redact.Plain(e.Get("text").Str), "\n", " ")
+		}
+	}
+	l.running = keep(l.running, a)
+}
+
+// machineName is the host in the URL of a remote builder.
+func machineName(store string) string {
+	if u, err := url.Parse(store); err == nil && u.Host != "" {
+		return u.Hostname()
+	}
+	return store
 }
 
 // keep adds an activity to a list, and forgets the oldest one if the list is full.
@@ -177,38 +221,44 @@ func keep(list []*activity, a *activity) []*activity {
 	return append(list[max(0, len(list)+1-maxActivities):], a)
 }
 
-func (l *log) result(a *activity, kind int64, first gjson.Result, second int64) {
+func (l *log) result(a *activity, kind int64, fields gjson.Result) {
+	first, second := fields.Get("0"), fields.Get("1").Int()
 	switch {
 	case kind == resLogLine && l.Logs:
-		fmt.Fprintf(l.Messages, "%s> %s\n", name(a.derivation), redact.Plain(first.Str))
+		fmt.Fprintf(l.Messages, "%s> %s\n", a.Name, redact.Plain(first.Str))
 	case kind == resHookLine && l.Logs:
 		fmt.Fprintf(l.Messages, "post-build-hook> %s\n", redact.Plain(first.Str))
 	case kind == resLogLine && a.kind == actBuild:
 		if line := strings.Join(strings.Fields(redact.Plain(first.Str)), " "); line != "" && len(line) <= maxShown {
-			a.lastLine = " | " + line
+			a.Detail = strings.Clone(line)
 		}
 		// In pieces, so that a long line leaves no large buffer behind.
 		for piece := range slices.Chunk([]byte(redact.Plain(first.Str)+"\n"), tailBytes) {
 			_, _ = a.output.Write(piece)
 		}
+	case kind == resPhase && len(first.Str) <= maxShown:
+		a.Phase = strings.Clone(strings.TrimSuffix(redact.Plain(first.Str), "Phase"))
 	case kind == resExpected && first.Int() == actDownload:
-		l.toDownload = second
-	case kind == resProgress && a.kind == actFetches:
-		l.fetched, l.toFetch = first.Int(), second
-	case kind == resProgress && a.kind == actDownload && l.toDownload > 0: // earlier ones only ask what caches have
-		l.downloaded += first.Int() - a.bytes
+		l.counts.ToDownload = second
+	case kind != resProgress:
+	case a.kind == actBuilds: // done, expected, running, failed
+		if built, broken := first.Int(), fields.Get("3").Int(); built+broken > l.counts.Built+l.counts.Failed {
+			l.counts.Built, l.counts.Failed = built, broken
+			l.counted = time.Now()
+		}
+	case a.kind == actFetches:
+		// Nix also expects each path that it is about to build, until no cache turns out to have it.
+		l.counts.Fetched, l.counts.ToFetch = first.Int(), max(first.Int(), int64(len(l.work.Fetches)))
+	case a.kind == actCopyPath:
+		a.bytes, a.Detail = second, building.Share(first.Int(), second)
+	case a.kind == actDownload && l.counts.ToDownload > 0: // earlier ones only ask what caches have
+		l.counts.Downloaded += first.Int() - a.bytes
 		a.bytes = first.Int()
 	}
 }
 
-var listHead = regexp.MustCompile(`^th(is|ese) .*will be (built|fetched)`)
-
 func (l *log) message(text string) {
-	if l.listing = listHead.MatchString(text) || l.listing && strings.HasPrefix(text, "  /"); l.listing {
-		// Nix's own number of expected builds includes what it then fetches instead.
-		if strings.HasSuffix(text, ".drv") {
-			l.toBuild++
-		}
+	if l.work.Add(text) {
 		return
 	}
 	first, _, _ := strings.Cut(text, "\n")
@@ -218,7 +268,8 @@ func (l *log) message(text string) {
 		fmt.Fprintln(l.Messages, text)
 	case built >= 0 && !strings.HasPrefix(text, "error: build of '"):
 		// The result has the whole error, and those of all that depends on this build.
-		fmt.Fprintf(l.Messages, "building %s failed\n", name(l.builds[built].derivation))
+		fmt.Fprintf(l.Messages, "building %s failed\n", l.builds[built].Name)
+		l.advance(l.builds[built].derivation, failed)
 		if !strings.Contains(text, " log lines:\n") { // only a daemon adds them in this format
 			text += l.builds[built].lastLines()
 		}
@@ -237,34 +288,4 @@ func (a *activity) lastLines() string {
 	lines = lines[max(0, len(lines)-tailLines):]
 	return fmt.Sprintf("%slast %d log lines:", indent, len(lines)) + indent + "> " + strings.Join(lines, indent+"> ") +
 		indent + "For full logs, run:" + indent + "  nix log " + a.derivation
-}
-
-// status says how far Nix is; empty if it does nothing worth a word. Of several builds it names the oldest.
-func (l *log) status(now time.Time) string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	var parts []string
-	lastLine := ""
-	if i := slices.IndexFunc(l.running, func(a *activity) bool { return a.kind == actBuild }); i >= 0 {
-		a := l.running[i]
-		lastLine = a.lastLine
-		parts = append(parts, fmt.Sprintf("building %d of %d: %s, %v", l.started, max(l.started, l.toBuild), name(a.derivation), now.Sub(a.began).Round(time.Second)))
-	}
-	if l.fetched < l.toFetch {
-		text := fmt.Sprintf("fetching %d of %d", l.fetched+1, l.toFetch)
-		if l.downloaded > 0 {
-			text += fmt.Sprintf(": %s of %s", bytesize.Text(l.downloaded), bytesize.Text(max(l.downloaded, l.toDownload)))
-		}
-		parts = append(parts, text)
-	}
-	if i := slices.IndexFunc(l.running, func(a *activity) bool { return a.text != "" }); i >= 0 && parts == nil {
-		return "| " + strings.ReplaceAll(l.running[i].text, "\n", " ") // such as a wait for a lock or for a remote builder
-	}
-	return strings.Join(parts, "; ") + lastLine
-}
-
-// name is a derivation's path without directory, hash and ending.
-func name(derivation string) string {
-	_, name, _ := strings.Cut(path.Base(derivation), "-")
-	return strings.TrimSuffix(name, ".drv")
 }

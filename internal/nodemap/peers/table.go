@@ -157,7 +157,7 @@ var table = []Row{
 	{Kind: Verb, Tools: []Tool{NixosRebuild, Colmena, Wire, Morph}, Theirs: "build", Ours: "deploy-ssh build", Shared: true},
 	{Kind: Verb, Tools: []Tool{Colmena, Wire, Morph}, Theirs: "push", Ours: "deploy-ssh apply --goal push"},
 	{Kind: Verb, Tools: rebuild, Theirs: "list-generations", Ours: "deploy-ssh generations"},
-	{Kind: Verb, Tools: rebuild, Theirs: "dry-build", Ours: "deploy-ssh plan"},
+	{Kind: Verb, Tools: rebuild, Theirs: "dry-build", Ours: "deploy-ssh build --dry-run"},
 	{Kind: Verb, Tools: clan, Theirs: "machines", Ours: "deploy-ssh list .#clan", Note: "for machines update, use deploy-ssh apply .#clan NODE"},
 	{Kind: Verb, Tools: nh, Theirs: "os", Note: "leave it out, and name a node or pass --local"},
 	{Kind: Verb, Tools: morph, Theirs: "deploy", Ours: "deploy-ssh apply"},

@@ -50,6 +50,9 @@ func (v *planView) markdown() string {
 		}
 		head += "\n"
 	}
+	if advice, command := v.buildAdvice(); advice != "" {
+		head += advice + " " + screen.MarkdownCode(command) + "\n\n"
+	}
 	most := screen.LongestComment + 5000 // the diffs have been fitted, but for the markup around them
 	if v.diffs == nil || v.All {
 		most = screen.Unlimited

@@ -25,6 +25,8 @@ type Form struct {
 	Rollback bool
 	// Compared, if not empty, says which two states the verb diff has compared, such as "From main to HEAD". No deploy follows.
 	Compared string
+	// BuildCommand, if not nil, returns the command that has these nodes' hosts build for a plan, or nothing if it is unknown.
+	BuildCommand func(nodes []string) string
 }
 
 // Diffs says where the texts of files appear. Files in the store hold tokens more often than they should.
@@ -295,6 +297,9 @@ func (v *planView) closing(hint string) string {
 		for line := range strings.Lines(screen.Flow("! ", alert, "  ", v.on.Width)) {
 			b.WriteString(v.on.Colours.Unknown(strings.TrimSuffix(line, "\n")) + "\n")
 		}
+	}
+	if advice, command := v.buildAdvice(); advice != "" {
+		b.WriteString(advice + "\n  " + command + "\n")
 	}
 	b.WriteString(screen.Flow("", strings.TrimPrefix(hint+"\n"+v.ending(), "\n"), "", v.on.Width))
 	if dangers := v.dangers().Text(v.on); dangers != "" {

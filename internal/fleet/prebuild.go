@@ -1,0 +1,59 @@
+package fleet
+
+import (
+	"context"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// PlanAfterBuilds is [Fleet.Plan], but first lets the hosts that build their own systems do so.
+func (f *Fleet) PlanAfterBuilds(ctx context.Context, nodes []nodemap.Node, buildErrors map[string]error, options deploy.PlanOptions, how closure.Build) []report.Planned {
+	buildsOnHost := func(n nodemap.Node) bool { return n.BuildsOnHost(f.Deploy) && f.elsewhere[n.Name] == nil }
+	if slices.ContainsFunc(nodes, buildsOnHost) {
+		var unbuilt []string
+		// Only a plan of all nodes shows whether a machine belongs to another one.
+		for i, planned := range f.foresee(ctx, f.tasks(ctx, nodes, job.GoalSwitch), buildErrors, deploy.PlanOptions{}) {
+			if buildsOnHost(nodes[i]) && slices.Contains(planned.Actions, verdict.ActCopy) {
+				unbuilt = append(unbuilt, planned.Node)
+			}
+		}
+		f.BuildForPlan(ctx, nodes, unbuilt, how)
+	}
+	return f.Plan(ctx, nodes, buildErrors, options)
+}
+
+// BuildForPlan runs the goal push for the unbuilt nodes, whose hosts build their own systems. An earlier preview no
+// longer binds the fleet. In the next plan, a node whose push has failed has that failure.
+func (f *Fleet) BuildForPlan(ctx context.Context, nodes []nodemap.Node, unbuilt []string, how closure.Build) {
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n nodemap.Node) bool { return !slices.Contains(unbuilt, n.Name) })
+	push := &Fleet{
+		Options: job.Options{Goal: job.GoalPush, Deploy: f.Deploy, Limits: f.Limits, NoCheck: f.NoCheck, NoSteps: f.NoSteps, NoSecrets: true},
+		Rules:   f.Rules, Tools: f.Tools, Identities: f.Identities, Offline: Offline{},
+		Rollout: rollout.Policy{Parallel: visitsAtOnce}, Emit: f.emitSupply,
+	}
+	push.BuildThere = &how
+	run := push.Start(ctx, nodes)
+	run.Deploy(ctx, nil)
+	f.Planned = nil
+	f.foretold = map[string]*verdict.Decision{}
+	for _, t := range run.nodes {
+		if !t.result.Verdict.Good() {
+			f.foretold[t.job.Node.Name] = t.Record.End()
+		}
+	}
+}
+
+// emitSupply passes on the records about copies and builds. The others would look like those of a deploy.
+func (f *Fleet) emitSupply(r report.Record) {
+	supplies := func(phase report.PhaseName) bool { return phase == report.Copy || phase == report.Build }
+	if (r.Progress != nil && supplies(r.Progress.Phase)) || (r.Phase != nil && supplies(r.Phase.Name)) {
+		f.emit(r)
+	}
+}

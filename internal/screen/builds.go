@@ -1,0 +1,137 @@
+package screen
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/charmbracelet/x/ansi"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
+const (
+	// widestBuild and widestPhase leave room for a log line at 80 columns.
+	widestBuild = 28
+	widestPhase = 12
+	// A log gets a line for each build that has run for longBuild, and a sign of life after longSilence.
+	longBuild   = 30 * time.Second
+	longSilence = 5 * time.Minute
+)
+
+// showBuilds gives each machine that builds a task of its own.
+func (b *Board) showBuilds(p report.Progress) {
+	machine := p.Builds.Machine
+	i := slices.IndexFunc(b.tasks, func(t *task) bool { return machine != "" && t.machine() == machine })
+	if plain := b.find(p.Node, p.Phase); i < 0 && plain >= 0 && (machine == "" || b.tasks[plain].builds == nil) {
+		i = plain
+	}
+	if i < 0 {
+		i = len(b.tasks)
+		b.tasks = append(b.tasks, &task{node: p.Node, phase: p.Phase, since: p.Time})
+	}
+	b.tasks[i].builds, b.tasks[i].text = p.Builds, p.Builds.Summary()
+	if machine != "" && p.Builds.Ended {
+		b.tasks = slices.Delete(b.tasks, i, i+1)
+	}
+}
+
+// machine names the build host whose builds the task shows, if any.
+func (t *task) machine() string {
+	if t.builds == nil {
+		return ""
+	}
+	return t.builds.Machine
+}
+
+// buildRows returns the rows below each task. The tasks share the room evenly.
+func (b *Board) buildRows(now time.Time, room int) map[*task][]string {
+	rows := map[*task][]string{}
+	builders := slices.DeleteFunc(slices.Clone(b.tasks), func(t *task) bool { return t.builds == nil })
+	for i, t := range slices.Backward(builders) { // the oldest gets what is left over
+		share := max(0, room) / (i + 1)
+		activities, nodes := activityRows(t.builds.Running, now), b.nodeRows(*t.builds)
+		activities = fitRows(activities, max(share-len(nodes), (share+1)/2))
+		rows[t] = append(activities, fitRows(nodes, share-len(activities))...)
+		room -= len(rows[t])
+	}
+	return rows
+}
+
+// fitRows keeps the first rows, and counts the others if there is room for that.
+func fitRows(rows []string, room int) []string {
+	if len(rows) <= room || room < 2 {
+		return rows[:min(len(rows), room)]
+	}
+	return append(rows[:room-1], fmt.Sprintf("  … and %d more", len(rows)-room+1))
+}
+
+func activityRows(running []building.Activity, now time.Time) (rows []string) {
+	var names, phases int
+	for _, a := range running {
+		names = min(max(names, Columns(headline(a.Name))), widestBuild)
+		phases = min(max(phases, Columns(headline(a.Phase))), widestPhase)
+	}
+	cell := func(text string, width int) string { return Padded(ansi.Truncate(headline(text), width, "…"), width) }
+	for _, a := range running {
+		age := fmt.Sprintf("%5s", max(0, now.Sub(a.Since)).Truncate(time.Second))
+		facts := building.Join("  ", cell(a.Name, names), cell(a.Phase, phases), age, headline(a.Where()))
+		rows = append(rows, "  "+building.Join(" | ", facts, headline(a.Detail)))
+	}
+	return rows
+}
+
+// nodeRows names the nodes that have failed or are ready, and then those that wait, in the order of their builds' rows.
+func (b *Board) nodeRows(s building.Status) (rows []string) {
+	if len(s.Nodes) < 2 {
+		return nil
+	}
+	groups := map[building.Node][]string{}
+	for _, n := range s.Nodes {
+		key := building.Node{State: n.State, Build: n.Build}
+		groups[key] = append(groups[key], n.Name)
+	}
+	add := func(state building.State, build, label string) {
+		key := building.Node{State: state, Build: build}
+		if nodes := groups[key]; nodes != nil {
+			rows = append(rows, "  "+label+": "+report.Printable(NodeSpans(nodes)))
+			delete(groups, key)
+		}
+	}
+	for _, n := range s.Nodes {
+		add(building.Failed, n.Build, b.Colours.Bad(building.Join(" at ", "failed", headline(n.Build))))
+	}
+	add(building.Ready, "", b.Colours.Good("ready"))
+	for _, a := range s.Running {
+		add(building.Waiting, a.Name, building.Join(" for ", "waiting", headline(a.Name)))
+	}
+	add(building.Waiting, "", "waiting")
+	return rows
+}
+
+// builds prints what should stay of a build's progress: the packages, and without a live view the builds that take long.
+func (t *Text) builds(p report.Progress) error {
+	switch {
+	case t.NoProgress, p.Meter && t.Board != nil:
+		return nil
+	case !p.Meter:
+		return t.say(p.Node, "%s", p.Text)
+	}
+	s := t.shownOf(p.Node)
+	for _, a := range p.Builds.Running {
+		key := p.Builds.Machine + " " + a.Name
+		if p.Time.Sub(a.Since) >= longBuild && !slices.Contains(s.longBuilds, key) {
+			s.longBuilds = append(s.longBuilds, key)
+			s.metered = p.Time
+			return t.say(p.Node, "%s", p.Builds.Line(a, p.Time))
+		}
+	}
+	s.metered = cmp.Or(s.metered, p.Time)
+	if p.Time.Sub(s.metered) < longSilence {
+		return nil
+	}
+	s.metered = p.Time
+	return t.say(p.Node, "%s", p.Text)
+}
