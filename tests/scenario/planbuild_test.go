@@ -20,7 +20,8 @@ const planBuildFlake = `{
       closed = only { toplevel = system "v2" [ 80 ]; };
       broken = only { toplevel = run "browser-141" "echo no compiler; exit 1"; };
       good = only { toplevel = system "v3" [ 22 80 ]; };
-      app = only { profiles.app = run "app-1" "mkdir $out; ln -s /bin/true $out/activate"; };
+      # The shell must outlive ln, which closes its output before it exits: Nix kills a builder at that moment.
+      app = only { profiles.app = run "app-1" "mkdir $out; ln -s /bin/true $out/activate; exit"; };
     };
 }`
 
@@ -37,7 +38,7 @@ func TestPlanOfAHostThatBuilds(t *testing.T) {
 	deployer(0, "deploy-ssh plan .#closed --refuse-dangers=false", closes, "v1 → v2", "firewall-start")
 	deployer(verdict.ExitFailed, "deploy-ssh plan .#broken --build 2>&1", "compiling 1 package: browser-141", "build-failed", "no compiler")
 	deployer(0, "deploy-ssh plan .#app", "a profile is not built yet")
-	deployer(0, "deploy-ssh plan .#app --build 2>&1 | tee /tmp/plan; ! grep 'not built' /tmp/plan", "built on the host", "1 host to update")
+	deployer(0, "deploy-ssh plan .#app --build >/tmp/plan; cat /tmp/plan; ! grep 'not built' /tmp/plan", "built on the host", "1 host to update")
 
 	const answers = `await 'grep -F "[y/N/b]" /tmp/screen' >/dev/null 2>&1; echo b; await 'grep -F "[y/N]" /tmp/screen' >/dev/null 2>&1; echo y`
 	deployer(0, "{ "+answers+"; } | TERM=dumb script -qefc 'deploy-ssh apply .#good --ask --settle-time 0' /tmp/screen",
