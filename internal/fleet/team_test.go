@@ -273,6 +273,11 @@ func (w *gitTeam) revert() {
 	w.push("Cy", e)
 }
 
+func (w *gitTeam) failLate() {
+	w.push("Cy", w.edit("a", "b"))
+	w.ci(func(f *Fleet) { afterResult(f, w.nodes["a"], (*member).beginOutage) })
+}
+
 func (w *gitTeam) endOutages() {
 	w.tell("all outages end")
 	for _, m := range w.nodes {
@@ -294,10 +299,7 @@ var teamEvents = []func(*gitTeam){
 		w.push("Cy", w.randomEdit())
 		w.ci()
 	},
-	func(w *gitTeam) {
-		w.push("Cy", w.edit("a", "b"))
-		w.ci(func(f *Fleet) { afterResult(f, w.nodes["a"], (*member).beginOutage) })
-	},
+	(*gitTeam).failLate,
 	func(w *gitTeam) {
 		w.push("Cy", w.randomEdit())
 		// The interrupt comes during the canary's switch, its pause, or the next switch.
@@ -321,6 +323,9 @@ func TestMainAlwaysGetsThrough(t *testing.T) {
 				for range 8 {
 					teamEvents[w.random.IntN(len(teamEvents))](w)
 					time.Sleep(time.Hour)
+				}
+				if seed%2 == 0 { // few late failures would otherwise last, because any new system ends them
+					w.failLate()
 				}
 				w.endOutages()
 				w.merge("Ann")
