@@ -42,7 +42,7 @@ func (f *Fleet) BuildForPlan(ctx context.Context, nodes []nodemap.Node, unbuilt 
 	run := push.Start(ctx, nodes)
 	run.Deploy(ctx, nil)
 	f.Planned = nil
-	f.foretold = map[string]*verdict.Decision{}
+	f.foretold = make(map[string]*verdict.Decision)
 	for _, t := range run.nodes {
 		if !t.result.Verdict.Good() {
 			f.foretold[t.job.Node.Name] = t.Record.End()

@@ -19,6 +19,10 @@ const planBuildFlake = `{
       first = system "v1" [ 22 ];
       closed = only { toplevel = system "v2" [ 80 ]; };
       broken = only { toplevel = run "browser-141" "echo no compiler; exit 1"; };
+      twins = [
+        { name = "web"; toplevel = system "v1" [ 22 ]; }
+        { name = "twin"; host = "web"; toplevel = system "v2" [ 22 ]; deploy.buildOnTarget = true; }
+      ];
       good = only { toplevel = system "v3" [ 22 80 ]; };
       # The shell must outlive ln, which closes its output before it exits: Nix kills a builder at that moment.
       app = only { profiles.app = run "app-1" "mkdir $out; ln -s /bin/true $out/activate; exit"; };
@@ -33,6 +37,7 @@ func TestPlanOfAHostThatBuilds(t *testing.T) {
 	const closes, unchecked = `DANGER  web: the firewall would no longer accept port 22`, "neither changes nor dangers were checked"
 
 	deployer(0, "deploy-ssh plan .#closed", unchecked, `deploy-ssh plan \S+closed'? web --build`)
+	deployer(verdict.ExitFailed, "deploy-ssh plan .#twins --build", `twin +wrong-host`)
 	deployer(0, `deploy-ssh exec .#closed -- sh -c '! ls /nix/store | grep web-v2'`)
 	deployer(verdict.ExitFailed, "deploy-ssh plan .#closed --build", closes)
 	deployer(0, "deploy-ssh plan .#closed --refuse-dangers=false", closes, "v1 → v2", "firewall-start")
