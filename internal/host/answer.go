@@ -73,6 +73,7 @@ var table = []fact{
 		return fmt.Sprintf("runs the specialisation %q", h.Specialisation)
 	}},
 	{"change", many(parseSystemChange), nil},
+	{"other-profile", many(parseOtherProfile), nil},
 	{"link-times", once(parseLinkTimes), nil},
 	{"chosen", path(func(h *Host) *string { return &h.Chosen }), nil},
 

@@ -82,6 +82,8 @@ type Snapshot struct {
 	ProfileRan bool `json:"profileRan,omitempty"`
 	// LeftProfile says that a rollback has taken the host from the profile's system to the running one.
 	LeftProfile bool `json:"leftProfile,omitempty"`
+	// OtherProfile is that of the running system in [Host.OtherProfiles]. It isn't stored, because it counts only while it keeps the system.
+	OtherProfile string `json:"-"`
 }
 
 // LinkOrder is what the times of a host's links show, whichever tool has made them.
@@ -146,6 +148,16 @@ func parseSystemChange(h *Host, line string) error {
 	if c, ok := parseChange(line); ok {
 		h.Changes = append(h.Changes, c)
 	}
+	return nil
+}
+
+// parseOtherProfile reads "TOPLEVEL NAME".
+func parseOtherProfile(h *Host, value string) error {
+	system, name, _ := strings.Cut(value, " ")
+	if h.OtherProfiles == nil {
+		h.OtherProfiles = map[string]string{}
+	}
+	h.OtherProfiles[system] = name
 	return nil
 }
 

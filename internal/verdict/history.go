@@ -39,6 +39,8 @@ type History struct {
 	Fates map[string]Fate
 	// Ambiguous says that there is no Rollback because somebody has activated an older generation by hand, and nothing shows why.
 	Ambiguous bool
+	// OtherProfile says that there is no Rollback because the host's earlier systems are in the profile of this name.
+	OtherProfile string
 
 	generations []host.Generation
 	changes     []host.Change
@@ -49,7 +51,7 @@ type History struct {
 // Destination is a system that a rollback can go to.
 type Destination struct {
 	System string
-	// Generation is 0 for a running system whose generation has been deleted.
+	// Generation is 0 for a running system whose generation has been deleted, and for a system of another profile.
 	Generation int
 	Rule       Rule
 }
@@ -80,11 +82,14 @@ const (
 	BeforeRun
 	// Untouched is the running system of a host that the deploy in question did not change.
 	Untouched
+	// InOtherProfile is like RanBefore, for a system that has its generation only in another tool's profile.
+	InOtherProfile
 )
 
 // SystemHistory returns the history of a host's NixOS system. The host must have been asked for its generations and changes.
 func SystemHistory(h host.Host) History {
-	return historyOf(h.Generations, h.Changes, SystemSnapshot(h), disturbed(h))
+	changes, now := withOtherProfiles(h)
+	return historyOf(h.Generations, changes, now, disturbed(h))
 }
 
 // ProfileHistory returns the history of another profile.
@@ -102,16 +107,21 @@ func historyOf(generations []host.Generation, changes []host.Change, now host.Sn
 		return h
 	}
 	h.Rollback = h.Good[0]
+	profileIsUnused := h.Rollback.Rule == InOtherProfile && r.staged == nil
 	switch {
 	case r.unfinished && h.Rollback.System == r.top().system:
 		h.Rollback.Rule = Finishes
 	case h.Rollback.System != now.Running: // the running system is temporary or bad
-	case now.Running != now.Profile:
+	case now.Running != now.Profile && !profileIsUnused:
 		h.Rollback.Rule = KeepsRunning
 	case needsRepair:
 		h.Rollback.Rule = Repairs
 	default:
 		h.Rollback = h.Before(now.Running)
+	}
+	h.OtherProfile = r.otherProfileAfter(h.Rollback.System)
+	if h.OtherProfile != "" {
+		h.Rollback = Destination{}
 	}
 	return h
 }
@@ -130,6 +140,8 @@ func (r *replay) good(now host.Snapshot) (all []Destination) {
 		}
 		switch generation := r.generationOf(s.system); {
 		case r.fates[s.system] != "":
+		case generation == 0 && s.otherProfile != "":
+			add(Destination{s.system, 0, InOtherProfile})
 		case generation > 0 || (s.system == now.Running && len(all) == 0):
 			add(Destination{s.system, generation, rule})
 		default:

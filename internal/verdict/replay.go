@@ -45,6 +45,8 @@ type period struct {
 	generation int
 	// assumed says that nothing shows that it has run. afterGap says that nothing shows what ran right before it.
 	assumed, afterGap bool
+	// otherProfile is set if another tool has put it into service from a profile of its own.
+	otherProfile string
 }
 
 func newReplay(generations []host.Generation, changes []host.Change, now host.Snapshot) *replay {
@@ -154,6 +156,9 @@ func (r *replay) reconcile(s host.Snapshot) {
 		r.serve(s.Profile, s.Generation, movedByOther)
 		r.unfinished = s.EntryPending && r.returnedTo == s.Profile
 		r.trying, r.staged, r.isFallback = nil, nil, false
+	case runsAnother && own == 0 && s.OtherProfile != "":
+		r.catchUp(s.Generation + 1)
+		r.push(period{system: s.Running, afterGap: true, otherProfile: s.OtherProfile})
 	case runsOlder && s.LeftProfile && !s.Staged: // an earlier release's rollback has not finished
 		r.mark(s.Profile, FateRolledBack)
 		r.serve(s.Running, own, movedByOther)
@@ -286,6 +291,7 @@ func (r *replay) push(s period) {
 	}
 	top := &r.served[len(r.served)-1]
 	top.generation = cmp.Or(s.generation, top.generation)
+	top.otherProfile = cmp.Or(s.otherProfile, top.otherProfile)
 	top.assumed = top.assumed && s.assumed
 }
 
