@@ -127,7 +127,7 @@ func (p *Plan) missingGeneration() *verdict.Decision {
 	}
 	r := p.systemRollback(p.Host)
 	_, err := storepath.Parse(r.to.System)
-	switch name := generationName(r.to.Generation); {
+	switch name := destinationName(r.to, r.history.Present().Running); {
 	case r.to.System == "":
 		return r.refusal(p.Generation())
 	case r.to.System != p.Host.Chosen:
@@ -168,6 +168,10 @@ func (r rollbackChoice) refusal(asked int) *verdict.Decision {
 	if r.history.Ambiguous {
 		return refuses(fmt.Sprintf("the host runs an older generation than its default, %d, and deploy-ssh can't tell which of the two you want to keep", r.present), cause.NoGeneration)
 	}
+	if name := r.history.OtherProfile; name != "" {
+		return refuses(fmt.Sprintf("the host's earlier systems are in the profile %q, and its own generations may be much older; "+
+			"roll back with the tool that manages that profile, or choose a generation with --to", name), cause.NoGeneration)
+	}
 	reason := []string{r.owner + " has no earlier generation to roll back to"}
 	for _, g := range r.candidates() {
 		reason = append(reason, fmt.Sprintf("generation %d %s", g.Number, r.history.Fates[g.System].Predicate()))
@@ -194,7 +198,7 @@ func (p *Plan) Candidates() (numbers []int) {
 
 // notes explain a target that is not simply the generation before the present one.
 func (r rollbackChoice) notes(goal Goal) (notes []string) {
-	target := generationName(r.to.Generation)
+	target := destinationName(r.to, r.history.Present().Running)
 	switch r.to.Rule {
 	case verdict.Named:
 		if fate := r.history.Fates[r.to.System]; fate != "" {
@@ -203,6 +207,8 @@ func (r rollbackChoice) notes(goal Goal) (notes []string) {
 		return nil
 	case verdict.BeforeRun, verdict.Untouched:
 		return nil
+	case verdict.InOtherProfile:
+		return []string{"the system that ran before is from another profile, such as comin's, so it has no generation yet"}
 	case verdict.Restored:
 		return []string{r.owner + " has already returned from its last deploy to " + target + ", so it stays there; another rollback goes further back"}
 	case verdict.Joins:
@@ -277,7 +283,7 @@ func (p *Plan) rejectedNotes() (notes []string) {
 func (p *Plan) DescribeTarget() string {
 	var all []string
 	if to := p.Destination; to.System != "" {
-		all = append(all, generationName(to.Generation)+" ("+report.SystemName(to.System)+")")
+		all = append(all, destinationName(to, p.Host.BaseOf(p.Host.Running))+" ("+report.SystemName(to.System)+")")
 	}
 	for _, t := range p.Targets {
 		all = append(all, generationName(t.Chosen)+" of the profile "+t.Name)
@@ -288,6 +294,13 @@ func (p *Plan) DescribeTarget() string {
 // KeepsRestored reports whether the plan is that of a rollback which has found the last deploy undone already.
 func (p *Plan) KeepsRestored() bool {
 	return p.Rollback != nil && p.rollback().to.Rule == verdict.Restored
+}
+
+func destinationName(to verdict.Destination, running string) string {
+	if to.Generation == 0 && to.System != running {
+		return "the previous system"
+	}
+	return generationName(to.Generation)
 }
 
 func generationName(number int) string {
