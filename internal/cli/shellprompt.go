@@ -22,7 +22,7 @@ func (d *dangerPrompt) offerShell(ctx context.Context, host deploy.LockOut) {
 			if d.ask(ctx, shellQuestion) != answerYes {
 				return
 			}
-			if _, err := attach(ctx, d.process, host.Session, host.Session.RootShell()); err != nil {
+			if err := d.rootShell(ctx, host.Session); err != nil {
 				say(terminal, "no shell on %s: %v", node, err)
 			}
 			fmt.Fprintln(terminal, "Trying a new login.")

@@ -130,7 +130,11 @@ func (p *Pipeline) readPasswords(ctx context.Context) error {
 	}
 	var all []redact.Secret
 	for _, l := range logins {
-		p.Identities[l.Node].Settings.Remote.Elevator = elevate.New(l.Elevate, l.User, passwords[l.Node])
+		id := p.Identities[l.Node]
+		elevator := elevate.New(l.Elevate, l.User, passwords[l.Node])
+		agent := id.Effective.Get("forwardagent") // yes, no or a socket
+		elevator.ForwardsAgent = agent != "" && agent != "no"
+		id.Settings.Remote.Elevator = elevator
 		for _, password := range passwords[l.Node] {
 			if len(password.Text.Reveal()) >= unmistakable {
 				all = append(all, password.Text)

@@ -18,3 +18,9 @@ func (r *Runner) Attach(ctx context.Context, command string, peer io.ReadWriteCl
 	_, _ = r.open(ctx, true, Session{Command: scriptShell + shell.Argument(begins(marker)+"exec "+command), Stdin: peer, Stdout: out, Stderr: said})
 	return withoutBlankLines(afterLogin(marker, string(said.Bytes())))
 }
+
+// Interact runs a session as root for a person, who sees its output as it is. It has no time limit.
+func (r *Runner) Interact(ctx context.Context, s Session) error {
+	_, err := r.open(ctx, true, s)
+	return err
+}

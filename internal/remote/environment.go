@@ -11,8 +11,8 @@ import (
 // unit by. Nothing here changes what a tool prints or how it reads its options.
 var kept = []string{
 	"HOME", "USER", "LOGNAME", "TMPDIR", "XDG_STATE_HOME",
-	"LANG", "LOCALE_ARCHIVE", // for a switch, which speaks its own language; LC_ALL wins elsewhere
-	"NIX_REMOTE", "NIX_SSL_CERT_FILE", "SSL_CERT_FILE",
+	"LANG", "LC_CTYPE", "LC_COLLATE", "LOCALE_ARCHIVE", // for a switch and for the operator's actions; LC_ALL wins elsewhere
+	"NIX_REMOTE", "LOGIN_NIX_REMOTE", "NIX_SSL_CERT_FILE", "SSL_CERT_FILE",
 	"http_proxy", "https_proxy", "ftp_proxy", "all_proxy", "no_proxy", "HTTPS_PROXY", "ALL_PROXY", "NO_PROXY",
 	"SSH_CONNECTION", // for the rollback timer; no ancestor may have it, because each shell has replaced itself
 	"SERVICE_RESULT", "EXIT_CODE", "EXIT_STATUS",
@@ -36,7 +36,7 @@ func cleanShell(pathPrefix, sh string) string {
 	var b strings.Builder
 	b.WriteString("umask go-w; PATH=" + pathPrefix + "/run/current-system/sw/bin:/nix/var/nix/profiles/default/bin:/run/wrappers/bin:${PATH:-/usr/bin:/bin}; export PATH; " +
 		"command -v nix-store >/dev/null || PATH=$PATH:$HOME/.nix-profile/bin:${XDG_STATE_HOME:-$HOME/.local/state}/nix/profile/bin; " +
-		`exec env -i PATH="$PATH" LC_ALL=C`)
+		`exec env -i PATH="$PATH" LC_ALL=C ${LC_ALL+"LOGIN_LC_ALL=$LC_ALL"}`)
 	for _, name := range kept {
 		b.WriteString(" ${" + name + `+"` + name + "=$" + name + `"}`)
 	}

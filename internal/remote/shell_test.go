@@ -191,7 +191,7 @@ func TestShellEnvironment(t *testing.T) {
 // command of the operator's sees it.
 func TestEnvironment(t *testing.T) {
 	t.Parallel()
-	const exported = `unset NIX_SSL_CERT_FILE SSL_CERT_FILE; export POSIXLY_CORRECT=1 SYSTEMD_COLORS=1 LC_ALL=tlh LANGUAGE=tlh NIX_CONFIG=x GREP_OPTIONS=-v ENV=/x BASH_ENV=/x COLUMNS=3 TZ=X5 CDPATH=/ PS4=x; ` +
+	const exported = `unset LC_CTYPE LC_COLLATE NIX_SSL_CERT_FILE SSL_CERT_FILE; export POSIXLY_CORRECT=1 SYSTEMD_COLORS=1 LC_ALL=tlh LANGUAGE=tlh NIX_CONFIG=x GREP_OPTIONS=-v ENV=/x BASH_ENV=/x COLUMNS=3 TZ=X5 CDPATH=/ PS4=x; ` +
 		`export NIX_REMOTE=daemon http_proxy='a b' PATH="/some where:$PATH"; `
 	const functions = "printf() { echo evil; }; export -f printf; "
 	for _, sh := range hostShells(t) {
@@ -202,7 +202,7 @@ func TestEnvironment(t *testing.T) {
 				before += functions
 			}
 			conn := over(t, &here{sh: sh, login: func(command string) string { return sh + " -c " + shell.Quote(before+command) }})
-			want := "LC_ALL=C\nNIX_REMOTE=daemon\nhttp_proxy=a b\npath /run/current-system/sw/bin, /some where\n"
+			want := "LC_ALL=C\nLOGIN_LC_ALL=tlh\nNIX_REMOTE=daemon\nhttp_proxy=a b\npath /run/current-system/sw/bin, /some where\n"
 			script := Script{Doing: "testing", Timeout: time.Minute, Text: `env | sort | grep -v -e ^HOME= -e ^LANG= -e ^LOGNAME= -e ^USER= -e ^TMPDIR= -e ^PATH= -e ^PWD= -e ^OLDPWD= -e ^SHLVL= -e ^_=
 case $PATH in *":/some where:"*) printf 'path %s, /some where\n' "${PATH%%:*}" ;; esac`}
 			for _, way := range []Script{{}, {Attended: true}, {AsLogin: true}} {

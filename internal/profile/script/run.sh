@@ -3,7 +3,7 @@
 # package, and with which activation.
 #
 # uses: link.sh read.sh
-# uses: steps/command/become.sh
+# uses: steps/command/become.sh steps/command/locale.sh
 # input: script - the text of this program
 # optional: kind activation - the profile as the map has it
 # optional: id number - the deploy, and the run
@@ -19,7 +19,7 @@
 # attempt PACKAGE GENERATION: is bring within $seconds. It sets status, to "late" after that time.
 # shellcheck disable=SC2154 # those of begin
 attempt() {
-    (become "$seconds" "$USER" '' /bin/sh -c 'eval "$1"' sh "$script" bring "$1" "$2" "$special")
+    (use_login_locale && become "$seconds" "$USER" '' /bin/sh -c 'eval "$1"' sh "$script" bring "$1" "$2" "$special")
     status=$?
     case $seconds,$status in 0,*) ;; *,124 | *,137) status=late ;; esac
 }

@@ -83,6 +83,8 @@ func (d *dialogue) asks() <-chan time.Time {
 	switch _, again := betweenQuestions(words); {
 	case d.listening && question(words) != "":
 		return time.After(beforeFirst)
+	case d.listening && d.triesAgent(d.stage): // the agent may be waiting for a touch
+		return time.After(d.limit)
 	case d.listening:
 		return time.After(withoutPrompt)
 	case d.try != nil && again:

@@ -34,6 +34,9 @@ const (
 // Elevator is how one node's login user becomes root. Keep it for the whole run: it remembers which passwords the
 // host has rejected. Several goroutines may use it.
 type Elevator struct {
+	// ForwardsAgent says that sessions have the operator's SSH agent. Set it before the first one.
+	ForwardsAgent bool
+
 	stages nodemap.Elevation
 	login  string
 	// passwords has one for each stage, which may be empty.
@@ -75,7 +78,8 @@ func (e *Elevator) Renamed(was, now string) {
 // command puts all stages around a command.
 func (e *Elevator) command(mark, command string) string {
 	for i, stage := range slices.Backward(e.stages) {
-		if stage.Program == nodemap.Su || stage.Program == nodemap.Doas && e.passwords[i].usable() {
+		mayAsk := e.passwords[i].usable() || e.triesAgent(i)
+		if stage.Program == nodemap.Su || stage.Program == nodemap.Doas && mayAsk {
 			// A command that asked something on the stage's terminal would wait for ever. The program's PATH may be one
 			// with folders that are empty on NixOS.
 			command = "PATH=" + shell.Quote(e.path) + ":$PATH; exec setsid -w /bin/sh" + shell.Argument(command)
@@ -85,9 +89,20 @@ func (e *Elevator) command(mark, command string) string {
 	return command
 }
 
+// triesAgent reports whether a stage has no password, but lets its program ask PAM anyway. With -n, sudo and doas would give up
+// before pam_ssh_agent_auth or pam_rssh has its turn.
+func (e *Elevator) triesAgent(stage int) bool {
+	program := e.stages[stage].Program
+	return e.ForwardsAgent && e.passwords[stage].Text.IsZero() && (program == nodemap.Sudo || program == nodemap.Doas)
+}
+
 func (e *Elevator) script(stage int, mark, next string) string {
+	supply := e.passwords[stage].supply()
+	if e.triesAgent(stage) {
+		supply = "agent"
+	}
 	return shell.Assign(shell.Vars{
-		"program": e.stages[stage].Program, "user": e.stages[stage].Target(), "supply": e.passwords[stage].supply(),
+		"program": e.stages[stage].Program, "user": e.stages[stage].Target(), "supply": supply,
 		"mark": mark, "next": next, "path": e.path, "decode": shell.Decode,
 	}) + shell.WithoutComments(stageScript)
 }

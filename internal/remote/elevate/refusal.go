@@ -40,6 +40,9 @@ func (e *Elevator) refusal(stage int, how ending, status int, words string) *rem
 		give = password.From + " gave no password; give one"
 	}
 	give += adding(", or add", rule(s, caller, false))
+	if e.triesAgent(stage) {
+		give += "\nif the forwarded agent should be enough, check that ssh-add -l lists the key"
+	}
 	const expiry = "has the account or its password expired? On the host: chage -l "
 	mentions := func(texts ...string) bool {
 		return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(words, text) })

@@ -1,9 +1,9 @@
 # One stage of an elevation: has $program run the text $next as $user. It runs as the caller of the
 # program, in the login's environment, and $1 is its own text as shell.Argument writes it.
 # Lines with $mark go to the deployer: see transcript.go. $supply is the state of its password:
-# none, usable or spent.
+# none, usable or spent; or agent, if there is none but PAM may accept the forwarded SSH agent.
 set +aeuvx
-unset line machine watcher
+unset line machine watcher inherited variable value
 unset -f printf
 if [ -n "$KSH_VERSION" ]; then
     # mksh would pass no descriptors on, and its printf is a program, whose arguments everybody sees.
@@ -15,10 +15,19 @@ fi
 PATH=$path LANGUAGE=en
 export PATH LANGUAGE
 
+# Each program drops other parts of the login's environment. Root's scripts need its locale, and which store it would build in.
+inherited=
+LOGIN_NIX_REMOTE=${LOGIN_NIX_REMOTE:-${NIX_REMOTE:-daemon}}
+for variable in LOGIN_NIX_REMOTE LANG LC_ALL LC_CTYPE LC_COLLATE LOCALE_ARCHIVE; do
+    eval "value=\$$variable"
+    # shellcheck disable=SC2154 # eval sets it
+    case $value in '' | *[!A-Za-z0-9/._@+-]*) ;; *) inherited="${inherited}export $variable=$value; " ;; esac
+done
+
 # What the program's shell does first. With $waiting and $skip it drops a password that the program
 # has not read, which would be its first command otherwise. The quotes keep an error that quotes
 # the command from having a sign in it.
-passed="unset LANGUAGE; echo $mark' silent' >&2; echo $mark' passed'"
+passed="${inherited}unset LANGUAGE; echo $mark' silent' >&2; echo $mark' passed'"
 waiting="echo $mark' waiting'"
 skip="while read -r line || exit; [ \"\$line\" != '$mark' ]; do :; done"
 
@@ -116,8 +125,8 @@ if [ "$program" = su ]; then
     : # it has no way to run without asking
 elif [ "$supply" != none ] && is_sudo_rs; then
     # Older versions count -n as a wrong password.
-    [ "$supply" = usable ] || exit 1
-elif [ "$supply" != usable ] || ! needs_password; then
+    [ "$supply" != spent ] || exit 1
+elif [ "$supply" = none ] || [ "$supply" = spent ] || ! needs_password; then
     unasked "$passed; $next"
 fi
 exec 3<&0 4>&1 5>&2

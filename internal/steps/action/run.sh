@@ -1,5 +1,6 @@
 # Runs a step's command, and prints what that prints, in one order.
 # uses: notes.sh steps/command/turn.sh steps/command/become.sh steps/command/verified.sh util/standin/state.sh util/standin/timeout.sh
+# uses: steps/command/locale.sh
 # input: arguments - the command, as quoted words
 # input: limit user programs - see become
 # input: size - the length of the command's standard input, which is on descriptor 3
@@ -34,6 +35,7 @@ exec 5>&- 7<&-
 # The shell gives a background job an empty input, which the first redirection replaces.
 # shellcheck disable=SC2317,SC2329 # attended calls it
 given() {
+    use_login_locale
     exec <&4 4<&- 9<&- 2>&1
     become "$@"
 }

@@ -1,0 +1,51 @@
+package cli
+
+import (
+	"context"
+	"errors"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+)
+
+// rootShell runs a root shell on the session's host. Without a terminal there, sudo and its like can't ask the operator for a
+// password, so the shell then becomes root as the deploy's scripts do.
+func (d *dangerPrompt) rootShell(ctx context.Context, s *session.Session) error {
+	p := d.process.direct()
+	hasTerminal := func() bool { return isTTY(p.Stdin) && isTTY(p.Stdout) && !refusesTerminal(ctx, p, s) }
+	if !s.Remote.HasPassword() || hasTerminal() {
+		_, err := attach(ctx, d.process, s, s.RootShell())
+		return err
+	}
+	say(p.Stderr, "warning: this shell has no terminal, so editors and pagers won't work, and Ctrl-C ends the session")
+	typing, stop := context.WithCancel(ctx)
+	defer stop()
+	keys := keyReader{ctx: typing, stop: stop, fd: int(d.keyboard.Fd())}
+	return s.Remote.Interact(ctx, remote.Session{Command: "exec /bin/sh -il", Stdin: keys, Stdout: p.Stdout, Stderr: p.Stderr})
+}
+
+// keyReader reads a terminal until it is closed. A plain read would outlast the shell, and take the answer to the next question.
+type keyReader struct {
+	ctx  context.Context
+	stop context.CancelFunc
+	fd   int
+}
+
+func (r keyReader) Read(b []byte) (int, error) {
+	for len(b) > 0 {
+		key, err := nextKey(r.ctx, r.fd)
+		if err == nil {
+			b[0] = key
+			return 1, nil
+		}
+		if !errors.Is(err, errNoKey) {
+			return 0, err
+		}
+	}
+	return 0, nil
+}
+
+func (r keyReader) Close() error {
+	r.stop()
+	return nil
+}
