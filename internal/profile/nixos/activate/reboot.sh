@@ -1,7 +1,7 @@
 # Reboots the host into $toplevel. A note on disk, in the form of that of baseline, shows the next deploy that nobody has
 # judged this boot; see unseen_boot. A full disk must not keep the host from its reboot.
 #
-# uses: history.sh
+# uses: history.sh inhibitors.sh
 # uses: profile/nixos/trial/loader.sh host/probe/notes.sh
 # input: toplevel old - the system to boot, and the one that runs
 # input: failed - the rest of the note; see BootBaseline
@@ -13,4 +13,7 @@ if [ "$trial" = 1 ]; then
     arm_trial || exit
     record_change trial
 fi
-systemctl reboot
+refusal=$(systemctl reboot 2>&1) && exit
+status=$?
+{ name_inhibitors; printf '%s\n' "$refusal"; } >&2
+exit $status
