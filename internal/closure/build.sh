@@ -1,12 +1,10 @@
 # Builds $targets, whose derivations this host has, so that it has $results. $system is the system among
 # them, if there is one. $own_roots, unless empty, is the folder for the gc roots, and $settings are lines for nix.conf.
+# uses: host/probe/store.sh
 # input: targets results system own_roots settings
 # hook: attended
 set -f
-# On a Mac, the daemon has the resource limits, certificates and proxy that builds need, so darwin-rebuild uses it even as root.
-if [ -S /nix/var/nix/daemon-socket/socket ] && [ "$(uname -s)" = Darwin ]; then
-    export NIX_REMOTE="${NIX_REMOTE:-daemon}"
-fi
+choose_store build
 [ -z "$settings" ] || export NIX_CONFIG="$NIX_CONFIG
 $settings"
 links=/nix/var/nix/gcroots/deploy-ssh-copy kept=

@@ -1,13 +1,12 @@
 # Runs Nix on a build host.
+# uses: host/probe/store.sh
 # input: name - names the run's folder there, which has its gc roots and offers
 # global: base folder - the folder of all runs, and that of this one
 # hook: attended
 set -f
-# On a Mac, sudo keeps the user's HOME, and root too should build through the daemon; see build.sh.
-if [ -d /System/Library ]; then
-    [ ! -w ~root ] || HOME=~root
-    [ ! -S /nix/var/nix/daemon-socket/socket ] || export NIX_REMOTE="${NIX_REMOTE:-daemon}"
-fi
+# On a Mac, sudo keeps the user's HOME.
+if [ -d /System/Library ] && [ -w ~root ]; then HOME=~root; fi
+choose_store build
 base=${HOME:?}/.cache/deploy-ssh
 folder=$base/build-$name
 

@@ -69,6 +69,8 @@ func New(c binarycache.Compression) Engine {
 type Host interface {
 	Run(context.Context, remote.Script) error
 	Reopen(context.Context) error
+	// AwaitLink is Reopen with the patience for an outage of some minutes.
+	AwaitLink(context.Context) error
 	MakeRoom() bool
 	Over(remote.Connection) *remote.Runner
 	Attach(ctx context.Context, command string, peer io.ReadWriteCloser) (words string)
@@ -104,7 +106,7 @@ type Job struct {
 	inputs []string // more roots: what a build host builds from
 }
 
-// roots are the paths that lead to all others of the job.
+// roots are the paths that lead to all others of the job, each once.
 func (j Job) roots() []string {
 	roots := slices.Clone(j.inputs)
 	if j.Toplevel != "" {
@@ -117,7 +119,12 @@ func (j Job) roots() []string {
 			roots = append(roots, need.Path.String())
 		}
 	}
-	return roots
+	seen := map[string]bool{}
+	return slices.DeleteFunc(roots, func(path string) bool {
+		repeated := seen[path]
+		seen[path] = true
+		return repeated
+	})
 }
 
 // lines are the roots for a script, one a line.

@@ -11,6 +11,7 @@ import (
 	"github.com/sourcegraph/conc"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
 // attacher is [remote.Runner.Attach].
@@ -37,7 +38,7 @@ func serveDaemon(ctx context.Context, attach attacher, dir string) (url string, 
 			}
 			serving.Go(func() {
 				defer context.AfterFunc(ctx, func() { _ = nix.Close() })()
-				if words := attach(ctx, "nix-daemon --stdio", nix); words != "" {
+				if words := attach(ctx, "/bin/sh"+shell.Argument(program("daemon.sh", nil)), nix); words != "" {
 					said.Store(words)
 				}
 			})

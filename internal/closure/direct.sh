@@ -6,7 +6,7 @@
 set -f
 private_cache
 # shellcheck disable=SC2086 # a list of paths
-keep $roots $missing
+keep $missing
 if has_leftovers "$missing"; then found=yes; else found=no; fi
 printf '%s\n' "$sent" | base64 -d | $unpack >"$scratch/sent" || exit
 # The store checks each path's hash, so damaged input can't pass. At the end it names those of $roots that it has.

@@ -8,7 +8,7 @@ in_caches() {
         NIX_CONFIG="$NIX_CONFIG
 substituters = $3
 substitute = true
-connect-timeout = 3
+connect-timeout = $(($1 - 2))
 download-attempts = 1"
         export NIX_CONFIG
         printf '%s\n' "$2" | timeout "$1" xargs nix-store --realise --dry-run 2>&1 >/dev/null

@@ -3,7 +3,7 @@
 # input: toplevel - the system among them, or nothing
 # global: links arriving - set by keep: the folder of all copies' links, and of this one's
 
-# keep PATH...: protects what a copy of $roots brings from the garbage collector, from the moment
+# keep PATH...: protects $roots, and these paths that a copy of them brings, from the garbage collector, from the moment
 # it arrives. A link to a path that isn't valid yet protects nothing, and becomes a root when the
 # path is valid.
 keep() {
@@ -13,9 +13,19 @@ keep() {
 "*}
     arriving=$links/${arriving##*/}
     # shellcheck disable=SC2016 # the inner shell expands it
-    mkdir -p "$arriving" && printf '%s\n' "$@" | xargs sh -c 'exec ln -sfn "$@" "$0"' "$arriving" || exit
+    mkdir -p "$arriving" && with_roots "$@" | xargs sh -c 'exec ln -sfn "$@" "$0"' "$arriving" || exit
     # A copy that was given up leaves its links. They go after a week.
     find $links -mindepth 1 -maxdepth 1 -type d -mtime +7 -exec rm -rf {} +
+}
+
+# with_roots PATH...: prints $roots and the other paths. The ln of uutils refuses a name that it gets twice.
+with_roots() {
+    local path newline='
+'
+    printf '%s\n' "$roots"
+    for path; do
+        case $roots$newline in *"$path$newline"*) ;; *) printf '%s\n' "$path" ;; esac
+    done
 }
 
 # killed STATUS: reports a Nix that was killed, because it can't do so itself.

@@ -1,5 +1,5 @@
 # Prints the paths that this host's store lacks.
-# uses: privatecache.sh
+# uses: host/probe/store.sh
 # input: paths
-use_local_store
+choose_store
 printf '%s\n' "$paths" | xargs nix-store --check-validity --print-invalid

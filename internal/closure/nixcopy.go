@@ -87,7 +87,7 @@ func (e Engine) runNixCopy(ctx context.Context, h Host, job Job, trusted bool) e
 		return err
 	}
 	err = h.Run(ctx, remote.Script{
-		Doing: "checking that the closure arrived", Text: shell.Words(append([]string{"nix-store", "--check-validity"}, job.roots()...)...),
+		Doing: "checking that the closure arrived", Text: program("arrived.sh", shell.Vars{"roots": job.lines()}),
 	})
 	var invalid *remote.ExitError
 	if errors.As(err, &invalid) {

@@ -15,7 +15,7 @@
 set -f
 private_cache
 # shellcheck disable=SC2086 # a list of paths
-keep $roots $missing
+keep $missing
 local_cache
 cd "$work" || exit
 

@@ -39,6 +39,7 @@ type preflight struct {
 	zstd        bool // it has zstd
 	noScratch   bool // the user can't write beside the store
 	noServe     bool // its Nix lacks nix-store --serve; only asked for a copy from a build host
+	sharedStore bool // it is a container that uses the store and the daemon of its machine
 	leftovers   bool // see leftovers.sh
 	capacity    binarycache.Capacity
 	// caches are the host's substituters that answer, dead the others with the reason.
@@ -79,12 +80,25 @@ func (p preflight) cachesLackAll() bool {
 	return len(p.caches) == 0 || p.cachesAsked && len(p.inCaches) == 0
 }
 
-// ask runs preflight.sh.
+// ask finds out what the host lacks, and which of its caches answer. A copy waits in vain for slow caches only once.
 func (t *transfer) ask(ctx context.Context) error {
+	err := t.runPreflight(ctx, shortCacheWait)
+	if err != nil || t.waitedInVain || !t.host.deservesLongerWait(t.paths) {
+		return err
+	}
+	t.job.Meter("waiting for the host's caches")
+	silent := len(t.host.dead)
+	err = t.runPreflight(ctx, longCacheWait)
+	t.waitedInVain = err == nil && len(t.host.dead) >= silent
+	return err
+}
+
+func (t *transfer) runPreflight(ctx context.Context, cacheWait int) error {
 	var answer bytes.Buffer
 	inputs := t.questions(t.paths, t.asksForDirect(t.job))
 	inputs["verifies"] = t.job.asksForLeftovers()
 	inputs["streams"] = t.job.From != nil
+	inputs["cache_wait"] = cacheWait
 	inputs["run"] = t.job.Run
 	inputs["needs"] = Job{Needs: t.job.Needs}.lines()
 	text := program("ask.sh", inputs)
@@ -121,7 +135,7 @@ func (e Engine) questions(paths []narinfo.NarInfo, direct bool) shell.Vars {
 		}
 	}
 	return shell.Vars{
-		"paths": strings.Join(names, "\n"), "caches": !e.NoSubstitute,
+		"paths": strings.Join(names, "\n"), "caches": !e.NoSubstitute, "cache_wait": shortCacheWait,
 		"few": few, "large": strings.Join(large, " "), "verifies": false, "streams": false,
 	}
 }
@@ -170,6 +184,8 @@ func parsePreflight(output []byte) (preflight, error) {
 			p.zstd = true
 		case "no-scratch":
 			p.noScratch = true
+		case "shared-store":
+			p.sharedStore = true
 		case "not-linux":
 			p.notLinux = true
 		case "no-nix":

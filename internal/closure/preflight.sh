@@ -3,6 +3,7 @@
 # uses: askcache.sh incaches.sh leftovers.sh memory.sh privatecache.sh serves.sh
 # input: paths - the closure
 # input: caches - 1 to try the host's substituters
+# input: cache_wait - how many seconds each has for its answer
 # input: few large - asks the substituters for the missing paths when these are at most so many and none
 #   of the large ones (hash parts) is among them
 # input: verifies - 1 to look for leftovers from before the boot
@@ -80,6 +81,7 @@ say_means() {
     command -v nix >/dev/null || say no-nix yes
     ! command -v zstd >/dev/null || say zstd yes
     [ -w /nix/var ] || say no-scratch yes
+    if [ -w /nix/var/nix ] && [ -d /nix/var/nix/db ] && [ ! -w /nix/var/nix/db ]; then say shared-store yes; fi
 }
 
 # is_trusted: whether the store takes unsigned paths from this user.
@@ -117,7 +119,7 @@ say_caches() {
 # try_cache URL VERB
 try_cache() {
     local said
-    if said=$(ask_cache 4 "$1" "$2" --option connect-timeout 3 --option download-attempts 1 2>&1); then
+    if said=$(ask_cache "$cache_wait" "$1" "$2" --option connect-timeout $((cache_wait - 1)) --option download-attempts 1 2>&1); then
         say cache "$1"
     else
         say dead-cache "$1 $(printf '%s' "$said" | grep -m 1 -o 'error:.*')"

@@ -29,6 +29,8 @@ func (t *transfer) serve(ctx context.Context) error {
 		return whyNot{why: "the host's store does not trust the user " + t.host.untrusted}
 	case t.host.noNix:
 		return whyNot{why: "the host has no nix command"}
+	case t.host.sharedStore: // that daemon may be in another network than the forwarded port
+		return whyNot{why: "the host is a container that shares its machine's store"}
 	case t.host.notLinux: // see ownport.sh
 		return whyNot{why: "only Linux shows who holds a forwarded port"}
 	case t.tunnel.refused != nil && !errors.As(t.tunnel.refused, new(*remote.Error)):

@@ -7,7 +7,7 @@ set -f
 private_cache
 use_caches "$config"
 # shellcheck disable=SC2086 # a list of paths
-keep $roots $missing
+keep $missing
 
 # shellcheck disable=SC2046,SC2086 # a list of paths
 fetch $(printf '%s\n' $roots $missing | grep -v '[.]drv$')

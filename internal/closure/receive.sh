@@ -14,7 +14,7 @@
 set -f
 private_cache
 # shellcheck disable=SC2086 # a list of paths
-keep $roots $missing
+keep $missing
 
 # The key works once, so a second login never repeats what the first has printed.
 fetched() {

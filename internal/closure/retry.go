@@ -51,9 +51,14 @@ func (t *transfer) retry(ctx context.Context, try func() error, mended func(erro
 	}
 }
 
+// reconnect waits out an outage only if the host has said what it lacks. One that was gone before the copy holds nobody up.
 func (t *transfer) reconnect(ctx context.Context) error {
 	t.dropped = true
-	if err := t.h.Reopen(ctx); err != nil {
+	reopen := t.h.Reopen
+	if len(t.lacked) > 0 {
+		reopen = t.h.AwaitLink
+	}
+	if err := reopen(ctx); err != nil {
 		return err
 	}
 	if t.tunnel != nil && t.sent.By != byNix { // this way or a later one needs a new port

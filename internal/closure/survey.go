@@ -74,15 +74,23 @@ func (e Engine) Survey(ctx context.Context, h Surveyor, toplevel string) (Survey
 	return e.survey(ctx, h, paths)
 }
 
-func (e Engine) survey(ctx context.Context, h Surveyor, paths []narinfo.NarInfo) (Survey, error) {
+func (e Engine) runSurvey(ctx context.Context, h Surveyor, paths []narinfo.NarInfo, cacheWait int) (preflight, surveyed, error) {
 	var answer bytes.Buffer
 	inputs := e.questions(paths, false)
 	inputs["against"] = e.Against
+	inputs["cache_wait"] = cacheWait
 	text := program("survey.sh", inputs)
 	if err := h.Run(ctx, remote.Script{Doing: "asking the host what would change", Text: text, Output: &answer, Most: mostPaths(paths)}); err != nil {
-		return Survey{}, err
+		return preflight{}, surveyed{}, err
 	}
-	lacks, said, err := parseSurvey(answer.Bytes())
+	return parseSurvey(answer.Bytes())
+}
+
+func (e Engine) survey(ctx context.Context, h Surveyor, paths []narinfo.NarInfo) (Survey, error) {
+	lacks, said, err := e.runSurvey(ctx, h, paths, shortCacheWait)
+	if err == nil && lacks.deservesLongerWait(paths) {
+		lacks, said, err = e.runSurvey(ctx, h, paths, longCacheWait)
+	}
 	if err != nil {
 		return Survey{}, err
 	}

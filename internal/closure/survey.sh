@@ -1,11 +1,12 @@
 # Prints what a plan wants to know about this host, as "NAME VALUE" lines: first the answer of
 # preflight, then how the running closure differs from the wanted one, $paths. It writes nothing but
 # a private cache, which it removes.
-# uses: preflight.sh incaches.sh privatecache.sh
+# uses: preflight.sh incaches.sh privatecache.sh host/probe/store.sh
 # input: paths
 # input: against - the path to compare with, if not the running system
 LC_ALL=C
 export LC_ALL
+choose_store
 lacks=$(preflight) || exit
 printf '%s\n' "$lacks"
 set -f

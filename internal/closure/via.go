@@ -166,7 +166,7 @@ func (e Engine) pushPath(ctx context.Context, path string, report func(string)) 
 func (v *Via) config(host preflight, limits binarycache.Limits) string {
 	substituters := append(slices.Clone(host.caches), v.from().text.Reveal())
 	if host.untrusted != "" {
-		return "substituters = " + strings.Join(substituters, " ") + "\nconnect-timeout = 5"
+		return "substituters = " + strings.Join(substituters, " ") + "\nconnect-timeout = 15"
 	}
 	// Nix may remember from before the push that the cache lacks a path.
 	return binarycache.Settings(substituters, v.Keys, limits) + "\nnarinfo-cache-negative-ttl = 0"

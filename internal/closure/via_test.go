@@ -246,6 +246,8 @@ func (f *fetcher) Run(_ context.Context, s remote.Script) error {
 	return f.answers[len(f.scripts)-1]
 }
 
+func (f *fetcher) AwaitLink(ctx context.Context) error { return f.Reopen(ctx) }
+
 func (f *fetcher) Reopen(context.Context) error { f.reopens++; return nil }
 
 func (f *fetcher) Forward(context.Context, string) (int, func(), error) { return 1, func() {}, nil }
@@ -314,7 +316,7 @@ func TestVia(t *testing.T) {
 func TestViaForAnUntrustedUser(t *testing.T) {
 	v := via(t, "https://c")
 	v.Keys = []string{"k-1:AAAA"}
-	if got, want := v.config(preflight{untrusted: "joe", caches: []string{"https://own"}}, binarycache.Limits{}), "substituters = https://own https://c\nconnect-timeout = 5"; got != want {
+	if got, want := v.config(preflight{untrusted: "joe", caches: []string{"https://own"}}, binarycache.Limits{}), "substituters = https://own https://c\nconnect-timeout = 15"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -74,6 +74,8 @@ type transfer struct {
 	overload   error    // how the host's Nix ran out of resources, if it did
 	cachesUsed bool     // the host has fetched all that its own caches have
 
+	waitedInVain bool // more time has made none of the host's caches answer
+
 	// These are set by [transfer.retry].
 	lacked    []narinfo.NarInfo // what the host lacked before this try
 	fruitless int               // how many tries in a row have brought no path
@@ -160,7 +162,7 @@ func (t *transfer) nothingMissing(ctx context.Context) (err error) {
 		return err
 	}
 	t.missing = t.host.lacks(t.paths)
-	if !t.thinksOfPatches(t.missing) || t.host.untrusted != "" || t.host.noNix || t.host.notLinux || t.tunnel.refused != nil {
+	if !t.thinksOfPatches(t.missing) || t.host.untrusted != "" || t.host.noNix || t.host.notLinux || t.host.sharedStore || t.tunnel.refused != nil {
 		t.link.stop() // nobody will wait for it, and it takes a session
 	}
 	return t.admit()

@@ -19,7 +19,7 @@ func Settings(substituters, keys []string, limits Limits) string {
 		fmt.Sprint("max-jobs = ", limits.Jobs), // limits the downloads before Nix 2.16
 		fmt.Sprint("max-substitution-jobs = ", limits.Jobs),
 		fmt.Sprint("http-connections = ", limits.Connections),
-		"connect-timeout = 5",
+		"connect-timeout = 15", // a dead first name server costs five seconds
 		// The caller repeats a failed copy as a whole.
 		"download-attempts = 2",
 	}

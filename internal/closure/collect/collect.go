@@ -3,7 +3,6 @@ package collect
 
 import (
 	"context"
-	_ "embed"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -13,14 +12,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
-
-//go:embed collect.sh
-var functions string
-
-// Reserve is shell text that defines use_reserve, for scripts that call Nix on a full disk.
-//
-//go:embed reserve.sh
-var Reserve string
 
 // Host runs scripts.
 type Host interface {
@@ -57,7 +48,7 @@ func (c Collector) Collect(ctx context.Context) (Sizes, error) {
 func list(numbers []int) string { return strings.Trim(fmt.Sprint(numbers), "[]") }
 
 func script(function string, vars shell.Vars) string {
-	return shell.Assign(vars) + shell.WithoutComments(Reserve+functions) + shell.Words("answer", function) + "\n"
+	return Scripts.Program("collect.sh", vars).Call("answer", function).String()
 }
 
 // run calls a function of collect.sh, whose answer must have a line with the name last.

@@ -1,5 +1,8 @@
 # Functions that measure generations and collect garbage. They write no file on the disk, so that they work on a full disk. They print
-# "NAME BYTES" lines, and use $generations, a list of numbers of the system profile.
+# "NAME BYTES" lines.
+# uses: reserve.sh host/probe/store.sh
+# optional: generations - a list of numbers of the system profile
+# hook: attended
 set -f
 profiles=/nix/var/nix/profiles
 
@@ -13,13 +16,14 @@ with_room() {
     set -- $?
     [ ! -s "$reserve" ] && [ -w /nix/var/nix/db ] || return "$1"
     # Some file systems give Nix all of that room or none, and a smaller reserve is still one.
-    NIX_REMOTE=${NIX_REMOTE:-local} nix-store --check-validity >/dev/null 2>&1
+    (choose_store && nix-store --check-validity) >/dev/null 2>&1
     [ -s "$reserve" ] || [ "$(available)" -gt 16777216 ] || { head -c 8388608 /dev/zero >"$reserve"; } 2>/dev/null
     return "$1"
 }
 
 # measure_garbage: prints what a collection would free now.
 measure_garbage() {
+    local dead invalid found
     dead=$(attended nix-store --gc --print-dead --quiet) || return
     # A path that is not valid, as after a build that was killed, has no size.
     invalid=$(printf '%s\n' "$dead" | xargs sh -c '[ $# = 0 ] || exec nix-store --check-validity --print-invalid "$@"' sh) || return
@@ -29,6 +33,7 @@ measure_garbage() {
 
 # measure_generations: prints what deleting $generations would free: the paths that no other root keeps.
 measure_generations() {
+    local roots theirs others only found number
     roots=$(attended nix-store --gc --print-roots --quiet) || return
     theirs=$(for number in $generations; do readlink -e "$profiles/system-$number-link"; done | closure) || return
     others=$(printf '%s\n' "$roots" | awk -v numbers=" $generations " -v prefix="$profiles/system-" '
@@ -41,6 +46,7 @@ measure_generations() {
 
 # collect_garbage: prints Nix's own last line, which says how much it has freed.
 collect_garbage() {
+    local said
     if ! said=$(attended nix-store --gc --quiet); then
         [ "$(available)" -gt 1048576 ] ||
             echo "Nix needs a little room for its database. Delete a few megabytes on that disk, such as old logs, and run again." >&2

@@ -3,6 +3,7 @@ package collect
 import (
 	"embed"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -10,4 +11,4 @@ import (
 var scriptFiles embed.FS
 
 // Scripts has reserve.sh, for the scripts of other packages that call Nix on a full disk.
-var Scripts = shell.NewLibrary("closure/collect", scriptFiles)
+var Scripts = shell.NewLibrary("closure/collect", scriptFiles, probe.Scripts)

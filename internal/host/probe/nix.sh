@@ -1,6 +1,7 @@
 # A rollback must not need the Nix that the bad system has set up.
+# uses: store.sh
 
-nix_works() { NIX_REMOTE=${NIX_REMOTE:-local} timeout 30 nix-store --check-validity /run/current-system >/dev/null 2>&1; }
+nix_works() (choose_store && timeout 30 nix-store --check-validity /run/current-system >/dev/null 2>&1)
 
 # bypass_broken_nix: has later commands ignore nix.conf and, if that is not enough, take the Nix that the host has booted with.
 # Fails if Nix works as it is.

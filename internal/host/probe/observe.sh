@@ -1,7 +1,7 @@
 # Reads what this host is, runs and boots. It writes nothing, makes no connection, and leaves out what it can't read. Each process
 # costs a millisecond, and whole fleets are probed at once, so the shell reads files itself where it can.
 # uses: root.sh say.sh systems.sh hold.sh links.sh failures.sh switches.sh specialisations.sh origin.sh deploys.sh steps.sh
-# uses: secrets.sh oldsecrets.sh bootentry.sh nix.sh notes.sh
+# uses: secrets.sh oldsecrets.sh bootentry.sh nix.sh notes.sh store.sh
 # global: rest_of_host - what observe_rest has printed; set by observe
 
 # observe TOPLEVEL: prints all facts of this host on its way to a system, each as "NAME VALUE".
@@ -46,9 +46,8 @@ observe_rest() {
 
 # is_valid PATH: whether a store path is whole. An interrupted copy leaves a path, too, so only the store's database knows.
 is_valid() {
-    local store=auto
-    [ ! -w /nix/var/nix/db ] || store=local # Lix takes even root to its daemon, which a rollback may be meant to repair.
-    NIX_REMOTE=${NIX_REMOTE:-$store} timeout 60 nix-store --check-validity "$1" 2>/dev/null
+    choose_store
+    timeout 60 nix-store --check-validity "$1" 2>/dev/null
 }
 
 # say_machine: prints who this host is, and who we are on it.

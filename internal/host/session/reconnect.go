@@ -40,7 +40,12 @@ func (s *Session) Run(ctx context.Context, script remote.Script) error {
 
 // Reopen replaces a lost connection. It doesn't try again after a refused host key or login, or another machine.
 func (s *Session) Reopen(ctx context.Context) error {
-	limit := min(ReconnectLimit, cmp.Or(s.Patience, ReconnectLimit))
+	return s.reopenWithin(ctx, min(ReconnectLimit, s.patience()))
+}
+
+func (s *Session) patience() time.Duration { return cmp.Or(s.Patience, ReconnectLimit) }
+
+func (s *Session) reopenWithin(ctx context.Context, limit time.Duration) error {
 	// A try that is under way has its own limits: some hosts take minutes to let anybody in.
 	began := time.Now()
 	err := remote.Reconnect(ctx, s.Remote, func(err error) bool { return remote.IsLost(err) && time.Since(began) < limit })
@@ -92,6 +97,11 @@ func (s *Session) CopyTarget() CopyTarget { return CopyTarget{s.Remote, s.connec
 
 // Reopen is that of the session.
 func (t CopyTarget) Reopen(ctx context.Context) error { return t.session.Reopen(ctx) }
+
+// AwaitLink is Reopen for a copy that is under way. It outlasts the restart of a router, as a plain TCP connection would.
+func (t CopyTarget) AwaitLink(ctx context.Context) error {
+	return t.session.reopenWithin(ctx, t.session.patience())
+}
 
 // Compressed makes sure that the same machine answers on the second connection.
 func (t CopyTarget) Compressed(ctx context.Context) (*ssh.Connection, error) {

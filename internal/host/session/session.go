@@ -40,7 +40,7 @@ type Target struct {
 	Planned string
 	// FirstTry says that the run has not looked for offline hosts. If a host answers and is gone later, this run may have cut it off.
 	FirstTry bool
-	// Patience, if not 0, shortens the tries to replace a lost connection.
+	// Patience, if not 0, bounds the tries to replace a lost connection. Only a copy goes beyond [ReconnectLimit].
 	Patience time.Duration
 }
 

@@ -1,7 +1,7 @@
 # Sets a profile's link and activates a generation.
 #
 # uses: link.sh
-# uses: steps/command/become.sh
+# uses: host/probe/store.sh steps/command/become.sh
 # optional: kind - see nodemap.ProfileKind
 # optional: login - the login user
 # optional: backup - the extension with which home-manager keeps files that are in its way; empty to fail instead
@@ -18,6 +18,9 @@ recall() {
     done
     activation=$(cat "$script_file") activation=${activation%.}
 }
+
+# set_link OPTION VALUE: runs in a subshell, so that the activation keeps the login's NIX_REMOTE.
+set_link() (choose_store && nix-env -p "$link" "$@")
 
 # driver_of FOLDER: prints 1 if a generation of home-manager can leave the link to its caller, and otherwise 0.
 driver_of() {
@@ -36,11 +39,11 @@ restore_link() {
     present
     [ "$holds" != "$1" ] || return 0
     if [ "$2" = 0 ]; then
-        nix-env -p "$link" --set "$1"
+        set_link --set "$1"
     elif [ "$generation" -gt "$2" ]; then
         for activated in "$1" "$1"/specialisation/*; do
             [ "$activated/activate" -ef "$link/activate" ] || continue
-            nix-env -p "$link" --switch-generation "$2" && rm -f "$link-$generation-link"
+            set_link --switch-generation "$2" && rm -f "$link-$generation-link"
             return
         done
     fi
@@ -62,9 +65,9 @@ bring() {
     # The old driver sets the link itself, after its checks.
     generation=0 variant=$(variant_of "$1")
     if [ "$2" != 0 ]; then
-        nix-env -p "$link" --switch-generation "$2" && present || return
+        set_link --switch-generation "$2" && present || return
     elif [ "$kind,$activation" != home-manager, ] || [ "$(driver_of "$1")" = 1 ] || [ "$variant" != "$1" ]; then
-        nix-env -p "$link" --set "$1" && present || return
+        set_link --set "$1" && present || return
     fi
     case $kind,$activation in
     custom,) ;;

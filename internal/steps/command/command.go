@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
@@ -25,7 +26,7 @@ import (
 var files embed.FS
 
 // Scripts has the functions with which other packages' scripts take turns and start commands.
-var Scripts = shell.NewLibrary("steps/command", files, standin.Scripts)
+var Scripts = shell.NewLibrary("steps/command", files, standin.Scripts, probe.Scripts)
 
 // Words are a command as a program with its arguments. A script becomes one for sh, which ends at the
 // first command that fails; with pipefail, where the shell has that, also at the first such pipe.

@@ -1,6 +1,6 @@
 # Nix unpacks a download before it checks the hash. So a cache that stalls leaves files of its choice under the name
 # of a store path, and only the store's database tells them from the real ones.
-# uses: util/standin/timeout.sh
+# uses: host/probe/store.sh util/standin/timeout.sh
 
 # unverified PATH...: prints those that exist, but that the store doesn't vouch for. Fails with the reason if the store
 # gives no answer: a guess would change what a check or a guard says.
@@ -12,7 +12,8 @@ unverified() {
         if [ -e "$unsure" ] || [ -L "$unsure" ]; then set -- "$@" "$unsure"; fi
     done
     [ $# -gt 0 ] || return 0
-    { unanswered=$(timeout 60 nix-store --store auto --check-validity --print-invalid "$@" 2>&1 >&6); } 6>&1 && return 0
+    # The login or nix.conf can name another store than the one whose files a command runs.
+    { unanswered=$(unset NIX_REMOTE && choose_store && timeout 60 nix-store --store "${NIX_REMOTE:-auto}" --check-validity --print-invalid "$@" 2>&1 >&6); } 6>&1 && return 0
     printf "asking the host's store about %s: %s\n" "$1" "${unanswered:-nix-store failed without a message, or took 60 s}" >&2
     return 1
 }

@@ -1,6 +1,6 @@
 # Sets the system profile. That happens under the lock, so that each of two deploys sets the profile and makes its boot entry in one go.
 #
-# uses: host/probe/say.sh host/probe/systems.sh
+# uses: host/probe/say.sh host/probe/store.sh host/probe/systems.sh
 # input: dir toplevel - the deploy's folder, and the system
 # input: running - what ran when the deployer decided on this run
 # input: generation - the generation that leads to $toplevel, or 0
@@ -47,8 +47,7 @@ set_profile() {
     else
         set -- --set "$toplevel"
     fi
-    # Without NIX_REMOTE, Lix takes even root to its daemon, which may be broken.
-    words=$(NIX_REMOTE=${NIX_REMOTE:-local} timeout 300 nix-env -p $profiles/system "$@" 2>&1 9>&-) && return 0
+    words=$(choose_store && timeout 300 nix-env -p $profiles/system "$@" 2>&1 9>&-) && return 0
     printf 'Error: setting the system profile: %s\n' "$words"
     say profile-error "${words:-nix-env failed without a message}" >"$dir/boot.why"
     return 1

@@ -4,7 +4,7 @@
 #
 # uses: entries.sh loader.sh timer.sh
 # uses: host/probe/clock.sh host/probe/health.sh host/probe/installer.sh host/probe/root.sh host/probe/say.sh
-# uses: host/probe/systems.sh
+# uses: host/probe/store.sh host/probe/systems.sh
 # input: fallback - the system that the host boots if the trial fails
 # input: last_resort - the system that it boots if that one fails too; empty for none
 # input: seconds - how long each system has to come up; 0 if the host must never reboot by itself
@@ -52,7 +52,7 @@ undo_own_switch() {
     [ "$how" = "--set $1" ] || ! beyond_limit "$1" "${how#* }" || how="--set $1"
     for _ in 1 2 3 4 5; do # that switch may still have the lock
         # shellcheck disable=SC2086 # an option and its value
-        if NIX_REMOTE=local timeout 60 nix-env -p "$profile" $how && NIXOS_NO_CHECK=1 timeout 300 "$1/bin/switch-to-configuration" boot; then
+        if (choose_store && timeout 60 nix-env -p "$profile" $how) && NIXOS_NO_CHECK=1 timeout 300 "$1/bin/switch-to-configuration" boot; then
             log own-switch yes
             return
         fi

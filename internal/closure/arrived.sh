@@ -1,0 +1,7 @@
+# Fails with Nix's message unless this host's store has the paths.
+# uses: host/probe/store.sh
+# input: roots
+set -f
+choose_store
+# shellcheck disable=SC2086 # a list of paths
+nix-store --check-validity $roots
