@@ -1,5 +1,6 @@
 # Lists folders and reads files of the store $store for a comparison of two systems. $calls says which. It writes nothing, and
 # works with the tools of GNU and of macOS. The number of processes doesn't grow with that of the files.
+# uses: host/probe/store.sh
 # input: store calls
 # input: most_texts most_digested - limits in bytes; see package files
 
@@ -74,6 +75,7 @@ system() {
     label=
     [ -r "$1/nixos-version" ] && IFS= read -r label <"$1/nixos-version"
     printf '%s\n' "$label"
+    choose_store
     closure=$(nix-store -qR "$1") || return
     printf '%s\n' "$closure"
     printf '%s\n' "$closure" | each nix-store -q --size && echo

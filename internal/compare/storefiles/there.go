@@ -16,6 +16,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
@@ -24,7 +25,7 @@ import (
 //go:embed *.sh
 var scriptFiles embed.FS
 
-var scripts = shell.NewLibrary("compare/storefiles", scriptFiles)
+var scripts = shell.NewLibrary("compare/storefiles", scriptFiles, probe.Scripts)
 
 // There is the [files.Store] of a host.
 type There struct {
