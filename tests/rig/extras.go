@@ -6,6 +6,7 @@ import (
 	_ "embed"
 	"encoding/hex"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -77,6 +78,11 @@ func (h *Host) extra(ctx context.Context, args []string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	return extraFor(ctx, root, args, h.rig.log)
+}
+
+// extraFor is [Host.extra] for any host with this root.
+func extraFor(ctx context.Context, root string, args []string, log io.Writer) (string, error) {
 	what := strings.Join(args, " ")
 	recipe := sha256.Sum256([]byte(what + "\x00" + extrasScript))
 	dir := filepath.Join(root+".extras", hex.EncodeToString(recipe[:6]))
@@ -91,6 +97,6 @@ func (h *Host) extra(ctx context.Context, args []string) (string, error) {
 	if _, err := os.Stat(dir); err == nil {
 		return dir, nil
 	}
-	fmt.Fprintf(h.rig.log, "rig: putting %s into %s, which can take a minute\n", what, dir)
+	fmt.Fprintf(log, "rig: putting %s into %s, which can take a minute\n", what, dir)
 	return dir, build(ctx, turn, dir, extrasScript, append([]string{root}, args...)...)
 }

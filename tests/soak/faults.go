@@ -76,7 +76,7 @@ func outage(d time.Duration) func(context.Context, *target) error {
 func script(text string) func(context.Context, *target) error {
 	return func(ctx context.Context, t *target) error {
 		return whenUp(ctx, func(ctx context.Context) error {
-			_, err := t.Sh(ctx, text+"\n[ $? != 127 ]")
+			_, err := t.Sh(ctx, "[ -w /nix/var/nix/db ] || export NIX_REMOTE=daemon\n"+text+"\n[ $? != 127 ]")
 			return err
 		})
 	}

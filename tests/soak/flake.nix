@@ -140,6 +140,7 @@
           mkdir -p "$HOME/.local/state/home-manager/gcroots"
           ln -sfn ${placeholder "out"} "$HOME/.local/state/home-manager/gcroots/current-home"
         '';
+        app.user = "root";
         app.activate = "./activate";
         app.package = package "app" n ''
           [ ! -e "$HOME/.ssh/away" ] || mv "$HOME/.ssh/away" "$HOME/.ssh/authorized_keys"

@@ -38,6 +38,7 @@ var ageScript string
 // target is a host, and the deployer's only way to it.
 type target struct {
 	*rig.Host
+	kind  rig.Kind
 	relay *rig.Relay
 	// seen is what the oracle has last read.
 	seen state
@@ -233,14 +234,19 @@ func writeSecrets(deploys []*deploy) (script string) {
 // call writes the secrets and runs the program. The script is standard input, so that no secret is in an argument.
 func (g *group) call(ctx context.Context, deploys []*deploy, options string) (rig.Result, error) {
 	var script strings.Builder
-	var nodes []string
+	nodes := map[string]map[string]any{}
 	if deploys[0].way != two { // the other operator may be reading them
 		script.WriteString(writeSecrets(deploys))
 	}
 	for _, d := range deploys {
 		t := d.target
-		nodes = append(nodes, fmt.Sprintf(`%q: {"host": %q, "options": ["Port=%d"]}`, t.Name, t.relay.Addr, t.relay.Port))
+		nodes[t.Name] = t.kind.Settings(fmt.Sprint("Port=", t.relay.Port))
+		nodes[t.Name]["host"] = t.relay.Addr
 		options += " --on " + t.Name
+	}
+	settings, err := json.Marshal(map[string]any{"nodes": nodes})
+	if err != nil {
+		return rig.Result{}, err
 	}
 	round := g.round
 	if deploys[0].way == two {
@@ -252,7 +258,7 @@ func (g *group) call(ctx context.Context, deploys []*deploy, options string) (ri
 	defer cancel()
 	return g.rig.Deployer.Run(ctx, rig.Cmd{
 		Args: []string{"sh"}, Stdin: strings.NewReader(script.String()), Dir: rigworld.Flake,
-		Env: []string{`DEPLOY_SSH_NODES={"nodes": {` + strings.Join(nodes, ", ") + "}}"},
+		Env: []string{"DEPLOY_SSH_NODES=" + string(settings)},
 	})
 }
 

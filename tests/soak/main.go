@@ -32,6 +32,10 @@ var flake string
 // share the deployer's known hosts, reports and caches.
 const groupSize = 4
 
+// mix has the kinds of the hosts, in turn; an empty one is a plain host. Its length is odd, so that each kind gets different places
+// in the groups. A host with an inhibitor could not reboot.
+var mix = []rig.Kind{"", rig.SharedStore, rig.Uutils, rig.AgentSudo, rig.LXC, rig.Restricted, rig.UTF8, rig.DaemonProxy, ""}
+
 // soak is one call of this program.
 type soak struct {
 	hosts, deploys int
@@ -99,7 +103,13 @@ func (s *soak) run(ctx context.Context, r *rig.Rig, out io.Writer) error {
 		}
 	}
 	var targets []*target
-	for _, h := range r.Targets {
+	for i, h := range r.Targets {
+		kind := mix[i%len(mix)]
+		if kind != "" {
+			if err := h.Become(ctx, kind); err != nil {
+				return err
+			}
+		}
 		if _, err := h.Sh(ctx, addHomeUser); err != nil {
 			return err
 		}
@@ -108,7 +118,7 @@ func (s *soak) run(ctx context.Context, r *rig.Rig, out io.Writer) error {
 			return err
 		}
 		defer relay.Close()
-		targets = append(targets, &target{Host: h, relay: relay})
+		targets = append(targets, &target{Host: h, kind: kind, relay: relay})
 	}
 	var groups []*group
 	for some := range slices.Chunk(targets, groupSize) {

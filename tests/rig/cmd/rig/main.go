@@ -64,7 +64,7 @@ func deps() *cobra.Command {
 				return err
 			}
 			fmt.Fprintln(c.OutOrStdout(), "root file system of the hosts:", path)
-			return nil
+			return rig.FetchKinds(c.Context(), path, log)
 		},
 	}
 	c.Flags().StringVar(&suite, "suite", "trixie", "Debian release of the hosts")
