@@ -132,8 +132,7 @@ func (p *Pipeline) readPasswords(ctx context.Context) error {
 	for _, l := range logins {
 		id := p.Identities[l.Node]
 		elevator := elevate.New(l.Elevate, l.User, passwords[l.Node])
-		agent := id.Effective.Get("forwardagent") // yes, no or a socket
-		elevator.ForwardsAgent = agent != "" && agent != "no"
+		elevator.ForwardsAgent = id.Effective.ForwardsAgent()
 		id.Settings.Remote.Elevator = elevator
 		for _, password := range passwords[l.Node] {
 			if len(password.Text.Reveal()) >= unmistakable {

@@ -176,3 +176,9 @@ func parseJump(value string) ([]Hop, error) {
 func (e Effective) checksNoKey() bool {
 	return slices.Contains([]string{"false", "no", "off"}, e.Get("stricthostkeychecking"))
 }
+
+// ForwardsAgent reports whether sessions get an SSH agent. The setting is yes, no or a socket.
+func (e Effective) ForwardsAgent() bool {
+	agent := e.Get("forwardagent")
+	return agent != "" && agent != "no"
+}

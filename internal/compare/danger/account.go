@@ -264,9 +264,14 @@ func removesElevation(c *Change) []finding {
 			"Set the user's hashedPasswordFile.")
 	case is == denied:
 		return found(fmt.Sprintf("%s would no longer let %s become root", program, c.Login.User), advice)
-	case was == withoutPassword && is == withPassword && !c.Login.HasPassword:
+	case was == withoutPassword && is == withPassword && !c.Login.HasPassword && !c.sudoAsksOurAgent():
 		return found(fmt.Sprintf("%s would ask %s for a password, and this run has none", program, c.Login.User),
 			fmt.Sprintf("Make sure that the user has a password, and run `deploy-ssh apply %s --ask-password`.", c.Node))
 	}
 	return nil
+}
+
+// sudoAsksOurAgent looks for the line that NixOS adds with pam_ssh_agent_auth or pam_rssh; see security/pam.nix.
+func (c *Change) sudoAsksOurAgent() bool {
+	return c.Login.ForwardsAgent && strings.Contains(c.New.Files[sudoers], "env_keep+=SSH_AUTH_SOCK")
 }

@@ -8,6 +8,7 @@ func wrapper(program, group, mode string) edit {
 }
 
 func annHas(field string) edit { return replace(accountsFile, `"shell"`, field+`,"shell"`) }
+func forwardsAgent(c *Change)  { c.Login.ForwardsAgent = true }
 func knowsPassword(c *Change)  { c.Login.HasPassword = true }
 
 var (
@@ -30,6 +31,9 @@ var accountCases = []ruleCase{
 	{"a rule of her own", "", []edit{replace(accountsFile, `["ann"]`, "[]"), add(sudoers, "bob, ann ALL=(root) NOPASSWD: ALL")}},
 	{"password needed", "root-access", []edit{replace(sudoers, "NOPASSWD:", "")}},
 	{"password needed and known", "", []edit{replace(sudoers, "NOPASSWD:", ""), func(c *Change) { c.Login.HasPassword = true }}},
+	{"sudo asks our agent", "", []edit{replace(sudoers, "NOPASSWD:", ""), add(sudoers, "Defaults env_keep+=SSH_AUTH_SOCK"), forwardsAgent}},
+	{"sudo asks an agent that we don't forward", "root-access", []edit{replace(sudoers, "NOPASSWD:", ""), add(sudoers, "Defaults env_keep+=SSH_AUTH_SOCK")}},
+	{"sudo doesn't ask our agent", "root-access", []edit{replace(sudoers, "NOPASSWD:", ""), forwardsAgent}},
 	{"sudo removed", "root-access", []edit{remove(sudoers)}},
 	{"sudo replaced by a shim", "", []edit{remove(sudoers), add(sudoProgram, "")}},
 	{"sudo removed, and we are root", "", []edit{asRoot, remove(sudoers)}},
