@@ -214,6 +214,7 @@ func (w *Worker) loginMethod() danger.Login {
 	login.User, _ = w.Session.Login()
 	login.HasPassword = w.Session.Remote != nil && w.Session.Remote.HasPassword()
 	if id := w.Session.Identity; id != nil {
+		login.ForwardsAgent = id.Effective.ForwardsAgent()
 		list := func(keyword string) []string {
 			return strings.Fields(strings.ReplaceAll(id.Effective.Get(keyword), ",", " "))
 		}

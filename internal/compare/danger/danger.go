@@ -63,6 +63,8 @@ type Login struct {
 	// Elevation is the program that makes the user root; empty without one.
 	Elevation   string
 	HasPassword bool
+	// ForwardsAgent is set if that program could ask our SSH agent instead.
+	ForwardsAgent bool
 	// ByName is set if we connect to a name, which may have several addresses. HasFallback is set if the node itself lists several.
 	ByName, HasFallback bool
 	// Local is set if the host is the deployer itself.
