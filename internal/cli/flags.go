@@ -271,7 +271,7 @@ func (f *mapFlags) addSwitch() {
 	limitVar(flags, &l.Finalize, "boot-timeout", l.Finalize, positive, "time limit for updating the boot loader")
 	limitVar(flags, &l.Reboot, "reboot-timeout", l.Reboot, positive, "how long to wait for a host to come back after a reboot")
 	limitVar(flags, &l.ProbeAge, "probe-age", l.ProbeAge, positive, "read a host's state again before the first change if the last reading is older than this")
-	limitVar(flags, &l.Reconnect, "reconnect-timeout", l.Reconnect, positive, "how long to keep reconnecting if the connection drops during the activation, on top of four times --confirm-timeout; at most 30s before the activation")
+	limitVar(flags, &l.Reconnect, "reconnect-timeout", l.Reconnect, positive, "how long to keep reconnecting if the connection drops during a copy or, on top of four times --confirm-timeout, during the activation; at most 30s in other phases before it")
 	f.addRollout("deploy")
 }
 
