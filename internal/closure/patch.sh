@@ -3,7 +3,7 @@
 # uses: fetch.sh keep.sh localcache.sh privatecache.sh
 # input: size plan_size - how many bytes come on descriptor 3, and how many of them are the plan; the frames follow it
 # input: piece - after so many of them it prints "received"
-# input: roots missing config - as in realise.sh
+# input: missing config - as in realise.sh
 # input: window_log - for zstd's --long
 # optional: patience - every attended script has it
 # The plan is compressed. It has a line "N REQUESTS PARTS PATHS BASES" for each bundle:

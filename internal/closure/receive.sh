@@ -1,7 +1,7 @@
 # Adds paths to this host's store whose archives come one after the other. It prints "next" before each, and after the last.
 # The names, references and hashes come from the deployer, so the stream can't add other paths or contents.
 # uses: keep.sh localcache.sh privatecache.sh sample.sh
-# input: roots missing - as in direct.sh
+# input: missing - as in direct.sh
 # input: method - serve; copy, for a Nix without --serve; or repair, to replace valid paths
 # input: heads - a line for each path: the size of its archive, its description in base64 and, except for serve, its name
 # input: greeting - what the receiving end of an ssh:// store reads first, in base64

@@ -52,9 +52,9 @@ func TestRollbackBesideAnotherProfile(t *testing.T) {
 		{"nixos-rebuild test", []event{deploy("/a"), runs("/tested")}, Destination{"/a", 2, RanBefore}},
 	} {
 		h := host.Host{
-			BootID: "b", Running: "/1", Booted: "/1", Profile: "/1", Generation: 1,
 			Generations: []host.Generation{{Number: 1, System: "/1"}}, OtherProfiles: map[string]string{"/comin": "comin"},
 		}
+		h.Running, h.Booted, h.Profile, h.Generation = "/1", "/1", "/1", 1
 		for _, happen := range tt.events {
 			happen(&h)
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
 
-// kindsFlake has a node for each kind of host. The payload is too large to travel inside a command.
-const kindsFlake = `{
+// hostKindsFlake has a node for each kind of host. The payload is too large to travel inside a command.
+const hostKindsFlake = `{
   outputs = _:
     let
       toplevels = import ./toplevels { };
@@ -51,7 +51,7 @@ func kindsWorld(t *testing.T) (w *identities, env string) {
 		names += `"` + string(kind) + `" `
 		nodes[kind] = kind.Settings()
 	}
-	r, _ := rigworld.Start(t, config, strings.Replace(kindsFlake, "KINDS", names, 1))
+	r, _ := rigworld.Start(t, config, strings.Replace(hostKindsFlake, "KINDS", names, 1))
 	for i, kind := range rig.Kinds {
 		if err := r.Targets[i].Become(t.Context(), kind); err != nil {
 			t.Fatal(err)

@@ -27,6 +27,7 @@ const (
 	appLink  = "/nix/var/nix/profiles/per-user/root/app"
 	// addHomeUser adds the user of the home-manager profile, who needs Nix's daemon in every boot.
 	addHomeUser = `set -e; useradd --create-home alice
+[ ! -S /nix/var/nix/daemon-socket/socket ] || exit 0 # its kind has one
 printf '[Unit]\nRequiresMountsFor=/nix\n[Service]\nExecStart=%s\n' "$(command -v nix-daemon)" >/usr/lib/systemd/system/soak-nix.service
 mkdir -p /usr/lib/systemd/system/multi-user.target.wants
 ln -s ../soak-nix.service /usr/lib/systemd/system/multi-user.target.wants/

@@ -8,4 +8,4 @@ lines() { [ -z "$1" ] || printf '%s\n' "$1"; }
 # exists PATH: its status is neither 0 nor 1 if a file system doesn't answer.
 exists() { timeout -s KILL 3 test -e "$1"; }
 # is_missing PATH: unlike "! exists", it fails if we may not look there.
-is_missing() { LC_ALL=C timeout -s KILL 3 stat -L -c '' -- "$1" 2>&1 | grep -q ': No such file or directory$'; }
+is_missing() { LC_ALL=C timeout -s KILL 3 stat -L -c '' -- "$1" 2>&1 | grep -Eq ': No such file or directory( [(]os error 2[)])?$'; }

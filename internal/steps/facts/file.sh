@@ -27,6 +27,7 @@ if failed=$(stat -L -c %s -- "$path" 2>&1 >/dev/null); then
 else
     case $failed in
     *': No such file or directory' | *': Not a directory') say exists no ;;
+    *' (os error 2)' | *' (os error 20)') say exists no ;; # the same from uutils
     *)
         printf '%s\n' "$failed" >&2
         exit 1
