@@ -63,7 +63,7 @@ follow_program() {
     local fact found
     while read -r fact found; do
         if [ "$fact" = program ]; then
-            LC_ALL=C tr -c '[:graph:]' '\n' <"$found" | sed -n '/^init=\(.*\)\/init$/{s//boot-entry \1/p;q;}'
+            LC_ALL=C tr -c '!-~' '\n' <"$found" | sed -n '/^init=\(.*\)\/init$/{s//boot-entry \1/p;q;}'
         else
             say "$fact" "$found"
         fi

@@ -8,7 +8,7 @@ may_ask_for_passphrase() {
         grep -qs '^CRYPT-LUKS' "$mapped/dm/uuid" || continue
         NAME=$(cat "$mapped/dm/name") awk '$1 == ENVIRON["NAME"] && $3 ~ /^\// { found = 1 } END { exit !found }' "$root/etc/crypttab" 2>/dev/null && continue
         for disk in "$mapped"/slaves/*; do
-            tokens=$(timeout 10 head -c 16384 "$root/dev/${disk##*/}" 2>/dev/null | tr -cd '[:graph:]')
+            tokens=$(timeout 10 head -c 16384 "$root/dev/${disk##*/}" 2>/dev/null | tr -cd '!-~')
             case $tokens in *'"tpm2-pin":true'*) return 0 ;; *'"type":"systemd-tpm2"'* | *'"type":"clevis"'*) ;; *) return 0 ;; esac
         done
     done

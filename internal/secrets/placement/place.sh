@@ -126,8 +126,9 @@ keep_outside() {
     # shellcheck disable=SC2086 # a list of words
     set -- "$1" $was
     dd if="$1" of=./.new/.kept iflag=nofollow,nonblock,count_bytes,fullblock count="$longest" bs=64K status=none 2>/dev/null &&
+        touch -r "$1" ./.new/.kept &&
         [ "$7 $(stat -c %s ./.new/.kept)" = "regular $6" ] && [ "$(stat -c '%u %g %a %.9Y %s %F' "$1")" = "$was" ] || return 0
-    chown "$2:$3" ./.new/.kept && chmod "$4" ./.new/.kept && touch -d "@$5" ./.new/.kept && mkdir -p "${kept%/*}" && mv -fT ./.new/.kept "$kept"
+    chown "$2:$3" ./.new/.kept && chmod "$4" ./.new/.kept && mkdir -p "${kept%/*}" && mv -fT ./.new/.kept "$kept"
 }
 
 # note_placed SECRET FILE: notes that the file is about to become that secret.

@@ -15,7 +15,7 @@ import (
 
 // harmless are the programs that every host gets from this machine.
 var harmless = strings.Fields(`base64 basename cat chgrp chmod chown cmp cp cut date dd dirname env false find flock grep head id ln
-	ls mkdir mkfifo mktemp mv od readlink rm rmdir sed sha256sum sort stat tail tee touch tr true uname uniq wc xargs`)
+	ls mkdir mkfifo mktemp mv od readlink realpath rm rmdir sed sha256sum sort stat tail tee touch tr true uname uniq wc xargs`)
 
 // guarded are the programs whose every call fails a test that has no stand-in for them.
 var guarded = strings.Fields("systemctl systemd-run journalctl nix-env nix-store")

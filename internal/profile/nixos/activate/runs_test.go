@@ -132,7 +132,7 @@ func TestBootEntry(t *testing.T) {
 		{name: "somebody has switched", before: files{currentSystem: "-> " + thirdSystem}, status: 76, after: with(superseded, files{unmadeEntry: absent})},
 		{name: "somebody sets the profile between tries", onSwitch: meetsLockOnce, at: map[int]string{1: "ln -sfn system-1-link " + profile},
 			status: 76, takes: 2, actions: usual, after: superseded},
-		{name: "the profile can't be set", tools: tools{"nix-env": "echo $NIX_REMOTE disk full; exit 1"}, status: 76, actions: usual[:1],
+		{name: "the profile can't be set", before: files{"/nix/var/nix/db/schema": ""}, tools: tools{"nix-env": "echo $NIX_REMOTE disk full; exit 1"}, status: 76, actions: usual[:1],
 			after: files{ourDir + "boot.why": "profile-error local disk full\n"}},
 		{name: "the installer fails", onSwitch: "exit 1", status: 1, actions: usual, after: files{unmadeEntry: newSystem + "\n"}},
 		{name: "a service has crashed meanwhile", before: files{ourDir + "started": "app.service\n"}, actions: usual,
