@@ -46,7 +46,7 @@ list_login_files() {
     while read -r keyword file; do
         [ "$keyword" != HostKey ] || set -- "$@" "$file"
     done </etc/ssh/sshd_config
-    timeout 5 readlink -e -- "$@" | stat_with_folders
+    timeout 5 realpath -qe -- "$@" | stat_with_folders # the readlink of uutils stops at a missing file
 }
 
 # stat_with_folders: reads real paths. sshd also checks the folders above the real place of a file; see safe_path in its misc.c.
