@@ -28,7 +28,7 @@ const (
 	Restricted Kind = "restricted"
 	// UTF8 gives every login LANG=C.UTF-8. [Admin] has doas, which drops that variable.
 	UTF8 Kind = "utf8"
-	// Uutils has uutils in place of all of GNU's coreutils.
+	// Uutils has uutils in place of GNU's coreutils, as with uutils-coreutils-noprefix in environment.systemPackages.
 	Uutils Kind = "uutils"
 	// Inhibited has a program "backup" that blocks every shutdown.
 	Inhibited Kind = "inhibited"

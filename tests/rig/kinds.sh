@@ -64,10 +64,18 @@ utf8)
 	echo "permit nopass $admin" >/etc/doas.conf
 	;;
 uutils)
-	for tool in /usr/lib/cargo/bin/coreutils/*; do
-		[ ! -e "/usr/bin/${tool##*/}" ] || set -- "$@" "$tool"
+	uutils=/usr/lib/cargo/bin/coreutils
+	set --
+	for tool in "$uutils"/*; do
+		[ ! -e "/usr/bin/${tool##*/}" ] || set -- "$@" "${tool##*/}"
 	done
-	shift 3
+	# As on NixOS, a system's own scripts keep GNU's tools. They look in /usr/sbin first, and sw/bin leads to /usr/bin.
+	(cd /usr/bin && cp "$@" /usr/sbin)
+	for tool; do
+		shift
+		set -- "$@" "$uutils/$tool"
+	done
+	ln -sf "$@" /usr/local/bin
 	ln -sf "$@" /usr/bin
 	;;
 inhibited)
