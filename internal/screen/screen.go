@@ -160,7 +160,7 @@ func (s Layout) successes(good []report.Result) string {
 		head := Padded(r.Node, s.names) + "  " + Padded(s.verdict(r.Verdict), verdicts) + "  "
 		b.WriteString(Flow(head, s.outcomeText(r), s.under(), s.Width))
 		for _, line := range s.changeLines(r) {
-			b.WriteString(Flow(s.under(), line, s.under()+"  ", s.Width))
+			b.WriteString(Flow(s.under(), line, s.under()+"  ", s.changeWidth(line, r)))
 		}
 		if len(good) == 1 {
 			b.WriteString(s.notes(s.under(), good))

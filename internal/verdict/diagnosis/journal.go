@@ -35,6 +35,8 @@ type entry struct {
 	Message  message `json:"MESSAGE"`
 	Priority string  `json:"PRIORITY"`
 	PID      string  `json:"_PID"`
+	// Container is set in what podman passes on from a container.
+	Container string `json:"CONTAINER_NAME"`
 	// Result is set in systemd's message that the unit has failed.
 	Result string `json:"UNIT_RESULT"`
 	// Restarts is set in its message that it will start the unit again, which also follows an end that is no failure.
@@ -79,7 +81,7 @@ func Journal(units []string, answer string) []string {
 	}
 	var lines []string
 	for _, unit := range units[:min(len(units), mostUnits)] {
-		lines = append(lines, explain(unit, lastFailure(entries[unit]))...)
+		lines = append(lines, explain(unit, withoutRuntime(lastFailure(entries[unit])))...)
 	}
 	return lines
 }
@@ -99,6 +101,14 @@ func lastFailure(entries []entry) []entry {
 		}
 	}
 	return nil
+}
+
+// withoutRuntime leaves out what podman says about a container that has written something itself, because its cleanup comes last.
+func withoutRuntime(entries []entry) []entry {
+	if !slices.ContainsFunc(entries, func(e entry) bool { return e.Container != "" }) {
+		return entries
+	}
+	return slices.DeleteFunc(entries, func(e entry) bool { return e.Container == "" && !e.bySystemd() })
 }
 
 func explain(unit string, entries []entry) []string {

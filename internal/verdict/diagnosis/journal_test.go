@@ -22,3 +22,16 @@ func TestSecretInAMessageThatIsNotUTF8(t *testing.T) {
 		}
 	}
 }
+
+func TestAContainerSpeaksForItself(t *testing.T) {
+	const cleanup = `{"MESSAGE":"conmon: Failed to open cgroups file"}
+{"MESSAGE":"Failed with result 'exit-code'.","_PID":"1","PRIORITY":"4","UNIT_RESULT":"exit-code"}`
+	for output, want := range map[string]string{
+		`{"MESSAGE":"DB_HOST is not set\n","CONTAINER_NAME":"app"}`: "app failed: DB_HOST is not set",
+		"": "app failed: conmon: Failed to open cgroups file",
+	} {
+		if got := strings.Join(Journal([]string{"app"}, "unit app\n"+output+"\n"+cleanup), "\n"); got != want {
+			t.Errorf("expected %q, got %q", want, got)
+		}
+	}
+}

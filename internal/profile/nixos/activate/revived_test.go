@@ -17,8 +17,9 @@ func TestRevivedServicesAreStopped(t *testing.T) {
 	wanted := lines{"-P WantedBy*", "echo multi-user.target"}
 	usual := append(wanted, "stop *", "rm "+running+"$3; echo dev eth0 >/run/route")
 	sameRoute := files{"/run/route": "dev eth0\n"}
+	prepare := wholeTimer(t)
 	runCases(t, func(h *scripttest.Host, r Run) string {
-		timer := afterActivation(h, r)
+		timer := prepare(h, r)
 		h.Put(files{
 			ourDir + "network": "had_peer=198.51.100.7 had_uplinks=eth0:physical:static", ourDir + "before.route": "dev eth0\n", ourDir + "before.files": "",
 			ourDir + "services": running + "web.service\n", running + "web.service": "-> a", running + "vpn.service": "-> b",

@@ -41,6 +41,21 @@ var (
 	activatesDirectly = slices.Concat(lines{"restore"}, startsTargets, startsBus)
 )
 
+// wholeTimer is afterActivation with the real sleep that patientClock needs.
+func wholeTimer(t *testing.T) func(*scripttest.Host, Run) string {
+	sleep, err := exec.LookPath("sleep")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return func(h *scripttest.Host, r Run) string {
+		h.Env = lines{"REAL=/run"}
+		if err := os.Symlink(sleep, h.Path("/run/sleep")); err != nil {
+			t.Error(err)
+		}
+		return afterActivation(h, r)
+	}
+}
+
 func TestRollbackTimer(t *testing.T) {
 	const (
 		invocation = "/run/systemd/units/invocation:deploy-ssh-d1-test.service"
@@ -57,17 +72,7 @@ func TestRollbackTimer(t *testing.T) {
 	}
 	link := tools{"ip": `case $* in *link*) echo '<UP> link/ether' ;; *address*) [ ! -e /run/online ] || echo 2: eth0 inet 192.0.2.7/24 ;; esac`}
 	hungJob := lines{"*list-jobs", "echo 7 app.service stop running"}
-	sleep, err := exec.LookPath("sleep")
-	if err != nil {
-		t.Fatal(err)
-	}
-	runCases(t, func(h *scripttest.Host, r Run) string {
-		h.Env = lines{"REAL=/run"}
-		if err := os.Symlink(sleep, h.Path("/run/sleep")); err != nil {
-			t.Error(err)
-		}
-		return afterActivation(h, r)
-	}, []scriptCase{
+	runCases(t, wholeTimer(t), []scriptCase{
 		{name: "a login comes at the last moment", at: map[int]string{5: confirms}, takes: 5, after: files{gcRoot + "d1": "-> " + newSystem}},
 		{name: "one comes while the timer reads the host", before: activating, systemctl: lines{"*list-jobs", confirms + " 2>/dev/null; :"}, takes: 2},
 		{name: "none comes", takes: 5, actions: switchesBack, says: lines{"within 4 s"},
