@@ -46,9 +46,21 @@ func (s Layout) changeLines(r report.Result) (lines []string) {
 		}
 	}
 	for _, command := range r.Commands {
-		lines = append(lines, command.Label()+": "+report.Printable(command.Line))
+		lines = append(lines, labelledCommand(command))
 	}
 	return lines
+}
+
+func labelledCommand(c report.Command) string { return c.Label() + ": " + report.Printable(c.Line) }
+
+// changeWidth is the width for one of the results' change lines. A command is never wrapped, so that it can be pasted.
+func (s Layout) changeWidth(line string, results ...report.Result) int {
+	for _, r := range results {
+		if slices.ContainsFunc(r.Commands, func(c report.Command) bool { return labelledCommand(c) == line }) {
+			return Unlimited
+		}
+	}
+	return s.Width
 }
 
 // UserUnits names the user units with one action, such as "agent.service (user unit of alice)".
@@ -75,7 +87,7 @@ func (s Layout) sharedChanges(good []report.Result) string {
 	}
 	var b strings.Builder
 	for _, change := range all {
-		b.WriteString(Flow("", s.list(change.Nodes)+": "+change.text, "  ", s.Width))
+		b.WriteString(Flow("", s.list(change.Nodes)+": "+change.text, "  ", s.changeWidth(change.text, good...)))
 	}
 	return b.String()
 }
