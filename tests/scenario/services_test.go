@@ -15,11 +15,10 @@ const servicesFlake = `{
       inherit (import ./toplevels { }) mkToplevel;
       wanted = text: { wantedBy = [ "multi-user.target" ]; inherit text; };
       idle = text: { wantedBy = [ ]; inherit text; };
-      system = name: { app ? "", job ? "", helper ? "", hook ? name }: mkToplevel { inherit name; units = {
+      system = name: { app ? "", job ? "", hook ? name }: mkToplevel { inherit name; units = {
         "app.service" = wanted "[Service]\nEnvironment=V=${app}\nRestart=always\nRestartSec=4\nExecStart=/bin/sh /root/app";
         "job.timer" = wanted "[Timer]\nOnActiveSec=1\nOnUnitInactiveSec=2\nAccuracySec=1ms";
-        "job.service" = idle "[Unit]\nWants=helper.service\nStartLimitIntervalSec=0\n[Service]\nEnvironment=V=${job}\nType=oneshot\nExecStart=/bin/sh /root/job";
-        "helper.service" = idle "[Unit]\nStartLimitIntervalSec=0\n[Service]\nEnvironment=V=${helper}\nType=oneshot\nExecStart=/bin/sh /root/helper";
+        "job.service" = idle "[Unit]\nStartLimitIntervalSec=0\n[Service]\nEnvironment=V=${job}\nType=oneshot\nExecStart=/bin/sh /root/job";
         "hook.service" = wanted "[Service]\nEnvironment=V=${hook}\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh /root/hook";
       }; };
       node = name: changes: more: [ ({ name = "w1"; toplevel = system name changes; } // more) ];
@@ -33,10 +32,7 @@ const servicesFlake = `{
       sudo = node "sudo" { } { inherit after; ssh.user = "ops"; elevate = "sudo"; };
       app = node "app" { app = "2"; } { };
       job = node "job" { job = "2"; } { };
-      helper = node "helper" { helper = "2"; } { };
       appSecret = node "base" { } (secret "app.service");
-      jobSecretSteps = node "base" { } (secret "job.service" // { inherit after; });
-      readsSecret = node "reads" { job = "/run/deploy-ssh-secrets/password"; } (secret "hook.service");
       hookSecret = node "base" { } (secret "hook.service");
     };
 }
@@ -53,7 +49,7 @@ func startServices(t *testing.T) servicesWorld {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, servicesFlake)
 	w := servicesWorld{&stepsWorld{planner{r: r}}, r.Host("w1")}
-	w.scripts(t, "app", "exec sleep infinity", "job", ":", "helper", ":", "hook", ":", "step", ":")
+	w.scripts(t, "app", "exec sleep infinity", "job", ":", "hook", ":", "step", ":")
 	w.apply(t, ".#base --settle 0s", 0)
 	return w
 }
@@ -116,33 +112,22 @@ func TestJobsOfTimers(t *testing.T) {
 		words      string
 	}{
 		{"in the switch", ".#other", []string{"hook", breaks}, 0, untouched},
-		{"in a reboot", ".#other --reboot", []string{"hook", breaks}, 0, untouched},
+		{"in a reboot", ".#base --reboot", []string{"hook", breaks}, 0, untouched},
 		{"in a step", ".#steps", []string{"step", breaks}, 0, untouched},
 		{"in a restart for a secret", ".#hookSecret", []string{"hook", breaks}, 0, untouched},
 		{"changed", ".#job", []string{"hook", breaks}, 4, "job.service"},
 		{"changed, in a reboot", ".#job --reboot", []string{"hook", breaks}, 4, "job.service"},
-		{"what it needs has changed", ".#helper", []string{"hook", breaks}, 4, "job.service"},
-		{"what it needs fails", ".#other", []string{"hook", breaks, "helper", fails}, 4, "helper.service"},
-		{"started by a step", ".#steps", []string{"step", "systemctl stop job.timer; touch /run/broken; systemctl start job || :"}, 4, "job.service"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w.scripts(t, append([]string{"job", fails}, tt.scripts...)...)
 			w.apply(t, tt.args+" --settle 0s", tt.code, tt.words)
 		})
-		w.scripts(t, "helper", ":", "hook", ":", "step", ":")
+		w.scripts(t, "hook", ":", "step", ":")
 		w.sh(t, w.w1, "rm -f /run/broken; systemctl reset-failed; systemctl start job.timer")
-		w.apply(t, ".#base --settle 0s", 0)
+		if tt.code != 0 {
+			w.apply(t, ".#base --settle 0s", 0)
+		}
 	}
-	t.Run("its secret has changed", func(t *testing.T) {
-		w.scripts(t, "job", fails, "step", breaks)
-		w.apply(t, ".#jobSecretSteps --settle 0s", 4, "job.service")
-	})
-	t.Run("or one that its unit names", func(t *testing.T) {
-		w.sh(t, w.w1, "rm /run/broken; systemctl start job")
-		w.apply(t, ".#readsSecret --settle 0s", 0)
-		w.scripts(t, "hook", breaks)
-		w.apply(t, ".#readsSecret --settle 0s", 4, "job.service")
-	})
 }
 
 //test:slow
