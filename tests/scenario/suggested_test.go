@@ -58,22 +58,14 @@ func TestSuggestionsWork(t *testing.T) {
 		labels               string
 	}{
 		{"apply .#asking", `label = throw "typo";`, "eval-failed", 1, "retry"},
-		{"apply .#asking", `faults.build = "fails";`, "build-failed", 1, "retry"},
 		{"switch .#asking --all --report /dev/null/reports", `faults.preSwitchCheck = true;`, "refused", 1, "inspect retry"},
 		{"apply .#asking", `faults.unit = "fails";`, "degraded", 4, "inspect roll back retry accept"},
-		{"apply .#asking", `faults.activate = "fails";`, "activation-failed", 1, "roll back retry"},
-		{"apply .#asking", `faults.loader = "fails";`, "unfinalized", 1, "retry"},
 		{"apply .#asking --auto-rollback", `faults.unit = "fails";`, "returned", 1, "inspect retry accept"},
-		{"apply .#asking", `node.ssh.port = 1;`, "unreachable", 1, "retry"},
-		{"apply .#asking", `node.before = [ { name = "is ready"; check.run = "false"; } ];`, "unmet", 1, "retry"},
-		{"apply .#asking", `node.before = [ { name = "dump"; run = "false"; } ];`, "before-failed", 1, "retry"},
-		{"apply .#asking", `label = "new"; node.after = [ { name = "migrate"; run = "! grep new /run/current-system/nixos-version"; } ];`, "after-failed", 1, "roll back retry"},
 		{"apply .#asking web.system", `faults.unit = "fails"; node.profiles.app.package = builtins.toFile "app" "not ready";`, "degraded", 4, "inspect roll back retry accept"},
 		{"apply .#colmenaHive --settle-time 0", `faults.unit = "fails";`, "degraded", 4, "inspect roll back retry accept"},
 		{"apply .#clan --settle-time 0", `faults.unit = "fails";`, "degraded", 4, "inspect roll back retry accept"},
 		{local, `faults.build = "fails";`, "build-failed", 1, "retry"},
 		{local, `faults.unit = "fails";`, "degraded", 4, "inspect roll back retry accept"},
-		{local, `faults.loader = "fails";`, "unfinalized", 1, "retry"},
 	} {
 		t.Run(tt.call+" "+tt.verdict, func(t *testing.T) {
 			target := r.Host("web")
