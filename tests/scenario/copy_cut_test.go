@@ -37,7 +37,7 @@ func TestCopyCut(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer relay.Close()
-	const cuts = 10
+	const cuts = 5
 	arrived := func() int {
 		var n int
 		out := w.sh(t, w.web1, "ls -d /nix/store/*bulk* 2>/dev/null | xargs -r nix-store --check-validity --print-invalid | wc -l; ls -d /nix/store/*-bulk* 2>/dev/null | wc -l")

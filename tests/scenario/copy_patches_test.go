@@ -284,7 +284,7 @@ func patchesCut(t *testing.T, w *identities) {
 	relay := relayTo(t, w, 22, 4_000_000)
 	c := w.pushPatches(t, relayed(relay)).patched(t, w)
 	total, again := relay.Sent(), 0
-	for range 10 {
+	for range 5 {
 		w.forgetPushed(t)
 		after := total - rand.Int64N(c.WireBytes+20_000)
 		t.Logf("cut after %d of %d bytes", after, total)

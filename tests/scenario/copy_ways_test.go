@@ -30,6 +30,8 @@ func (o outcome) byNix(t *testing.T, why string) {
 
 // The ways to a host and its store: who may do what, and what is done where the
 // engine's own way is barred.
+//
+//test:slow
 func TestCopyWays(t *testing.T) {
 	t.Parallel()
 	w := copyWorld(t, "trixie", rigworld.Target("web2", 22), rig.Target{Name: "gw", SSHPort: 22})

@@ -47,6 +47,7 @@ const noiseFlake = `{
 }
 `
 
+//test:slow
 func TestNoiseOfHealthyHosts(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, noiseFlake)
