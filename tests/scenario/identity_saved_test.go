@@ -214,6 +214,7 @@ func changedKeys(t *testing.T, w *identities) {
 		hop        bool // the jump host's key changes
 	}{
 		{name: "another TMPDIR", first: "TMPDIR=/root/a", now: "TMPDIR=/root/b"},
+		{name: "another key file", first: "DEPLOY_SSH_KEY=/root/.ssh/id_ed25519"},
 		{name: "everybody's file", saved: []string{global}},
 		{name: "a temporary file from before", saved: []string{tempKeys}, now: "TMPDIR=/root/b"},
 		{name: "two files, hashed", saved: []string{own, stateKeys}, prepare: `ssh-keygen -q -H -f "$1"; rm "$1.old"; ! grep -q web1 "$1"`},

@@ -103,6 +103,15 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 		w.sh(t, r.Deployer, "kill -KILL $(cat /root/pid); await 'grep -q ^code /root/out'; rm /root/waits")
 		deploy(t, ".#nodes", ":", ":", 4, named)
 	})
+	play("no boot entry at the retry", func(t *testing.T) {
+		deploy(t, ".#third --goal test", breaks, ":", 4, named)
+		deploy(t, ".#third", ":", ":", 4, named)
+		has(t, w.sh(t, w1, "readlink -f /nix/var/nix/profiles/system"), "-second")
+	})
+	play("after a reboot", func(t *testing.T) {
+		deploy(t, ".#third --reboot", breaks, ":", 4, named, `"rebooted":true`)
+		deploy(t, ".#third", repairs, ":", 0)
+	})
 	play("one crash in a rollback", func(t *testing.T) {
 		deploy(t, ".#flaky", ":", ":", 0)
 		deploy(t, ".#third", ":", ":", 0)

@@ -178,8 +178,9 @@ func (w *wayOut) idleRequirement(t *testing.T) {
 
 func (w *wayOut) alwaysFails(t *testing.T) {
 	w.begin(t, "", "")
+	w.wants(t, "units = waitOnline;", "deploy.goBack = true;")
+	has(t, w.call(t, "apply .#map --go-back=false", verdict.ExitDegraded).Stdout, "ignoreUnits", "--accept-degraded")
 	w.wants(t, "units = waitOnline;", "")
-	has(t, w.call(t, "apply .#map", verdict.ExitDegraded).Stdout, "ignoreUnits", "--accept-degraded")
 	has(t, w.follow(t, w.ends(t, "apply .#map", verdict.Degraded).Commands, "accept"), `"switched"`)
 }
 
