@@ -61,7 +61,8 @@ send_log() {
         # Copied first, so that exactly as many bytes follow as are announced. A full /run may take only a part.
         is_whole=yes
         dd if="$log" iflag=skip_bytes skip="$log_position" bs=64K count=1 status=none 2>/dev/null >"$chunk" || is_whole=no
-        [ -s "$chunk" ] && length=$(stat -c %s "$chunk") || break
+        [ -s "$chunk" ] || break
+        length=$(stat -c %s "$chunk") || break
         say log "$length"
         cat "$chunk"
         log_position=$((log_position + length))
