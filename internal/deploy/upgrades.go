@@ -111,30 +111,28 @@ func (b beside) Run(ctx context.Context, s remote.Script) error {
 	return b.Runner.Run(ctx, s)
 }
 
-func (w *Worker) upgradesOf(ctx context.Context, plan *job.Plan, copied bool) (_ []upgrade.Upgrade, err error) {
-	onHost := storefiles.There{Host: beside{w.Session}, Dir: path.Dir(plan.ToRun())}
-	nearest := func(toplevel string) upgrade.Store {
-		if inStore(toplevel) {
-			return storefiles.ServicesHere{Here: storefiles.Here{Dir: onHost.Dir}, Nix: w.tools.Local}
-		}
-		there := onHost
-		if b := w.supply.buildHost(); b != nil && !copied && toplevel == plan.ToRun() {
-			there.Host = b.Reader()
-		}
-		return storefiles.ServicesThere{There: there}
-	}
-	var reader upgrade.Reader
-	var candidates []upgrade.Candidate
-	systems := map[string]upgrade.System{}
+func (w *Worker) upgradesOf(ctx context.Context, plan *job.Plan, copied bool) ([]upgrade.Upgrade, error) {
+	onHost := storefiles.There{Host: beside{w.Session}, Dir: path.Dir(plan.ToRun()), NoDigests: true}
+	here := upgrade.Place{Store: storefiles.Here{Dir: onHost.Dir, NoDigests: true, Nix: w.tools.Local}}
+	builder, target := upgrade.Place{}, upgrade.Place{Store: onHost}
 	for _, move := range plan.UpgradeMoves() {
-		for _, toplevel := range []string{move.To, move.From} { // the new one is usually here, and has most files of the old one
-			if systems[toplevel] != nil {
-				continue
-			}
-			if systems[toplevel], err = reader.Read(ctx, nearest(toplevel), toplevel); err != nil {
-				return nil, err
+		for _, toplevel := range []string{move.To, move.From} {
+			switch b := w.supply.buildHost(); {
+			case inStore(toplevel):
+				here.Toplevels = append(here.Toplevels, toplevel)
+			case b != nil && !copied && toplevel == plan.ToRun():
+				builder = upgrade.Place{Store: storefiles.There{Host: b.Reader(), Dir: onHost.Dir, NoDigests: true}, Toplevels: []string{toplevel}}
+			default:
+				target.Toplevels = append(target.Toplevels, toplevel)
 			}
 		}
+	}
+	systems, err := upgrade.Read(ctx, here, builder, target)
+	if err != nil {
+		return nil, err
+	}
+	var candidates []upgrade.Candidate
+	for _, move := range plan.UpgradeMoves() {
 		candidates = append(candidates, upgrade.Find(systems[move.From], systems[move.To])...)
 	}
 	var questions danger.Questions

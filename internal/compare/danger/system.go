@@ -148,7 +148,7 @@ type Place struct {
 // Read reads two systems, with the keys of one user. What both have is read only from the new one's store, so the old one's usually
 // gets two questions, or three if a unit has changed.
 func Read(ctx context.Context, old, new Place, user string) (before, after System, err error) {
-	r := &reader{contents: map[string]files.Content{}, listings: map[string]files.Listing{}, unread: map[string]bool{}, user: user}
+	r := &reader{Cache: files.NewCache(), unread: map[string]bool{}, user: user}
 	if after, err = r.system(ctx, new); err != nil {
 		return before, after, err
 	}
@@ -215,20 +215,18 @@ func (r *reader) scripts(ctx context.Context, store files.Store, s System, moves
 			parts = append(parts, part{move.unit, file})
 		}
 	}
-	err := r.read(ctx, store, parts)
+	err := r.Read(ctx, store, pathsOf(parts), files.MostBundle)
 	texts := map[string]string{}
 	for _, p := range parts {
-		if text := r.contents[p.path].Text; strings.HasPrefix(text, "#!") {
+		if text := r.Contents[p.path].Text; strings.HasPrefix(text, "#!") {
 			texts[p.name] += text
 		}
 	}
 	return texts, err
 }
 
-// reader keeps the answers of the stores, by path.
 type reader struct {
-	contents map[string]files.Content
-	listings map[string]files.Listing
+	files.Cache
 	// unread has the names of the files that are too large.
 	unread map[string]bool
 	user   string
@@ -247,12 +245,12 @@ func (r *reader) system(ctx context.Context, at Place) (System, error) {
 		parts = append(parts, part{name, path.Join(at.Toplevel, name)})
 	}
 	for step := 0; len(parts) > 0 && step <= mostSteps; step++ {
-		if err := r.read(ctx, at.Store, parts); err != nil {
+		if err := r.Read(ctx, at.Store, pathsOf(parts), files.MostBundle); err != nil {
 			return s, err
 		}
 		var next, folders []part
 		for _, p := range parts {
-			switch c := r.contents[p.path]; {
+			switch c := r.Contents[p.path]; {
 			case c.Real == "":
 			case c.Folder && step == 0:
 				folders = append(folders, part{p.name, c.Real})
@@ -307,45 +305,20 @@ func references(name, text string) (parts []part) {
 	return parts
 }
 
-func (r *reader) read(ctx context.Context, store files.Store, parts []part) error {
-	var paths []string
+func pathsOf(parts []part) (paths []string) {
 	for _, p := range parts {
-		if _, known := r.contents[p.path]; !known {
-			paths = append(paths, p.path)
-		}
+		paths = append(paths, p.path)
 	}
-	if len(paths) == 0 {
-		return nil
-	}
-	contents, err := store.Read(ctx, paths, files.MostBundle)
-	for i, c := range contents {
-		r.contents[paths[i]] = c
-	}
-	return err
+	return paths
 }
 
 // list returns the files of some folders, and adds the links between units to links. A unit comes before its drop-ins.
 func (r *reader) list(ctx context.Context, store files.Store, folders []part, links map[string]string) (parts []part, _ error) {
-	var asked []files.Folder
-	for _, f := range folders {
-		if r.listings[f.path] == nil {
-			asked = append(asked, files.Folder{Path: f.path})
-		}
-	}
-	if len(asked) > 0 {
-		listings, err := store.List(ctx, asked)
-		if err != nil {
-			return nil, err
-		}
-		for i, listing := range listings {
-			if len(listing) == 0 {
-				return nil, unlistedError(asked[i].Path)
-			}
-			r.listings[asked[i].Path] = slices.SortedFunc(slices.Values(listing), func(a, b files.Entry) int { return strings.Compare(a.Path, b.Path) })
-		}
+	if err := r.List(ctx, store, pathsOf(folders)); err != nil {
+		return nil, err
 	}
 	for _, f := range folders {
-		for _, e := range r.listings[f.path] {
+		for _, e := range r.Listings[f.path] {
 			name, _, isDropIn := strings.Cut(strings.TrimPrefix(e.Path, f.path+"/"), ".d/")
 			switch {
 			case e.Folder || (isDropIn && links[name] == masked):
@@ -366,7 +339,3 @@ func (r *reader) list(ctx context.Context, store files.Store, folders []part, li
 	}
 	return parts, nil
 }
-
-type unlistedError string
-
-func (e unlistedError) Error() string { return "could not list " + string(e) }

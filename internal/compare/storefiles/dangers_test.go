@@ -26,11 +26,11 @@ func TestReadingForDangers(t *testing.T) {
 		d.unit("firewall.service", "ExecStart=@"+d.path("firewall-start", map[string]string{"bin/firewall-start": "open " + port})+"/bin/firewall-start x\n")
 		d.unit("dhcpcd.service", "ExecStart=@dhcpcd --quiet --config "+d.file("dhcpcd.conf", "allowinterfaces ens3")+"\n")
 		d.units["sshd.service"] = "->" + d.path("unit-sshd.service-disabled", map[string]string{"sshd.service": "->/dev/null"}) + "/sshd.service"
-		return danger.Place{Store: Here{dir}, Toplevel: d.system("1").Toplevel}
+		return danger.Place{Store: Here{Dir: dir}, Toplevel: d.system("1").Toplevel}
 	}
 	for port, differs := range map[string]bool{"22": false, "80": true} {
 		old, exchanges := system("hello", "22"), 0
-		old.Store = There{countingShell{&exchanges}, dir}
+		old.Store = There{Host: countingShell{&exchanges}, Dir: dir}
 		before, after, err := danger.Read(t.Context(), old, system("bye", port), "root")
 		if err != nil {
 			t.Fatal(err)
@@ -61,7 +61,7 @@ func TestFactsScript(t *testing.T) {
 		t.Fatal(err)
 	}
 	q.Folders, q.HostKeys = []string{dir, dir + "/empty", dir + "/missing"}, []string{keys, dir + "/missing"}
-	h, err := There{localShell{}, dir}.Facts(t.Context(), me.Username, q)
+	h, err := There{Host: localShell{}, Dir: dir}.Facts(t.Context(), me.Username, q)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -120,7 +120,7 @@ func TestHostKeyOnTmpfs(t *testing.T) {
 		d.inEtc("fstab", "tmpfs / tmpfs mode=755\n/dev/sda /persist ext4 defaults\n")
 		d.inEtc("ssh/sshd_config", "HostKey "+key)
 		edit(d)
-		return danger.Place{Store: There{localShell{}, dir}, Toplevel: d.system("1").Toplevel}
+		return danger.Place{Store: There{Host: localShell{}, Dir: dir}, Toplevel: d.system("1").Toplevel}
 	}
 	for name, edit := range map[string]func(*draft){
 		"lost":     func(*draft) {},

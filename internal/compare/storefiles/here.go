@@ -13,12 +13,17 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
 // Here is the [files.Store] of the deployer, which may lack the programs that storefiles.sh calls.
 type Here struct {
 	// Dir is the folder of the store.
 	Dir string
+	// NoDigests leaves large files unread.
+	NoDigests bool
+	// Nix is needed only for References.
+	Nix child.Runner
 }
 
 // resolve returns the real path of something in the store, below Dir even if that is a link itself; else nothing.
@@ -98,16 +103,12 @@ func listHere(listing files.Listing, path string, closed []string, most int) (fi
 
 // Read implements [files.Store].
 func (f Here) Read(ctx context.Context, paths []string, mostText int64) ([]files.Content, error) {
-	return f.read(ctx, paths, mostText, files.MostDigests)
-}
-
-func (f Here) read(ctx context.Context, paths []string, mostText, digestRoom int64) ([]files.Content, error) {
 	realDir, err := filepath.EvalSymlinks(f.Dir)
 	if err != nil {
 		return nil, err
 	}
 	all := make([]files.Content, len(paths))
-	room := int64(files.MostTexts)
+	room, digestRoom := int64(files.MostTexts), int64(files.MostDigests)
 	for i, path := range paths {
 		real, info := f.resolve(realDir, path)
 		if info == nil || (!info.IsDir() && (!info.Mode().IsRegular() || info.Mode()&0o004 == 0)) {
@@ -124,7 +125,7 @@ func (f Here) read(ctx context.Context, paths []string, mostText, digestRoom int
 			text, err = os.ReadFile(real) // #nosec G304 -- a file in the store
 			c.Whole, c.Text = true, string(text)
 			room -= c.Size
-		case c.Size <= min(files.MostDigested, digestRoom):
+		case !f.NoDigests && c.Size <= min(files.MostDigested, digestRoom):
 			c.Digest, err = digestOf(real)
 			digestRoom -= c.Size
 		}

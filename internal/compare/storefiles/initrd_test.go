@@ -81,9 +81,9 @@ func TestInitrd(t *testing.T) {
 				t.Errorf("%s: %v; -want +got\n%s", tt.name, err, diff)
 			}
 		}
-		check(Here{dir}.Initrd(t.Context(), file))
+		check(Here{Dir: dir}.Initrd(t.Context(), file))
 		if _, err := exec.LookPath(tt.program); err == nil {
-			check(There{localShell{}, dir}.Initrd(t.Context(), file))
+			check(There{Host: localShell{}, Dir: dir}.Initrd(t.Context(), file))
 		}
 	}
 }

@@ -68,7 +68,7 @@ func compared(t *testing.T, fill func(d *draft, v string) (running string)) (*fi
 		}
 		both = append(both, s)
 	}
-	both[0].Store, both[1].Store = There{localShell{}, dir}, Here{dir}
+	both[0].Store, both[1].Store = There{Host: localShell{}, Dir: dir}, Here{Dir: dir}
 	c, err := files.Compare(t.Context(), both[0], both[1], packages.Diff(both[0].Closure, both[1].Closure).Changed)
 	if err != nil {
 		t.Fatal(err)

@@ -117,7 +117,7 @@ func TestRandomEditsAreNamed(t *testing.T) {
 			}
 			before := randomSystem(newDraft(t, dir), seed, make([]bool, len(edited)), "a")
 			after := randomSystem(newDraft(t, dir), seed, edited, []string{"a", "b"}[seed%2])
-			before.Store, after.Store = There{localShell{}, dir}, Here{dir}
+			before.Store, after.Store = There{Host: localShell{}, Dir: dir}, Here{Dir: dir}
 			c, err := files.Compare(t.Context(), before, after, packages.Diff(before.Closure, after.Closure).Changed)
 			if err != nil {
 				t.Fatal(err)
@@ -163,7 +163,7 @@ func TestAFolderWithTooManyFilesIsNotCompared(t *testing.T) {
 	}
 	for i := range 2 {
 		before, after := both[i], both[1-i]
-		before.Store, after.Store = There{localShell{}, dir}, Here{dir}
+		before.Store, after.Store = There{Host: localShell{}, Dir: dir}, Here{Dir: dir}
 		c, err := files.Compare(t.Context(), before, after, nil)
 		if err != nil {
 			t.Fatal(err)

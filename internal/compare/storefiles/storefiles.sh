@@ -81,6 +81,11 @@ system() {
     printf '%s\n' "$closure" | each nix-store -q --size && echo
 }
 
+graph() {
+    choose_store
+    nix-store --query --graph "$@"
+}
+
 # user_units: prints "user NAME UNIT STATE" for the units from /etc of each user whose id it reads.
 user_units() {
     while read -r uid; do timeout 10 getent passwd "$uid" || echo "$uid:x:$uid:$uid:"; done | while IFS=: read -r user _ uid gid _; do

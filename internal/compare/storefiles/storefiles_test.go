@@ -344,9 +344,9 @@ func TestComparedFiles(t *testing.T) {
 				tt.make(d, v, i == 1)
 				both = append(both, d.system("26.05."+v))
 			}
-			for _, newStore := range []files.Store{Here{dir}, There{localShell{}, dir}} {
+			for _, newStore := range []files.Store{Here{Dir: dir}, There{Host: localShell{}, Dir: dir}} {
 				exchanges := 0
-				both[0].Store, both[1].Store = There{countingShell{&exchanges}, dir}, newStore
+				both[0].Store, both[1].Store = There{Host: countingShell{&exchanges}, Dir: dir}, newStore
 				changes, err := files.Compare(t.Context(), both[0], both[1], packages.Diff(both[0].Closure, both[1].Closure).Changed)
 				if err != nil || (exchanges > 2 && tt.name != "folders" && tt.name != "programs") || exchanges > 5 {
 					t.Fatalf("%v after %d exchanges", err, exchanges)
@@ -376,7 +376,7 @@ func withHugeFiles(t testing.TB) (before, after files.System) {
 		}
 		both = append(both, d.system("1"))
 	}
-	both[0].Store, both[1].Store = There{localShell{}, dir}, Here{dir}
+	both[0].Store, both[1].Store = There{Host: localShell{}, Dir: dir}, Here{Dir: dir}
 	return both[0], both[1]
 }
 
@@ -417,7 +417,7 @@ func (s saying) Run(_ context.Context, script remote.Script) error {
 
 func TestBrokenAnswersAboutFiles(t *testing.T) {
 	for _, answer := range []string{"", "/a\n", "/a\ntext 5 /a\ntexts\nabc", "/a\ntext 1 /a\ntexts\nabc", "/a\ntext -1 /a\ntexts\n", "/a\x00f name"} {
-		store := There{saying(answer), "/nix/store"}
+		store := There{Host: saying(answer), Dir: "/nix/store"}
 		_, readErr := store.Read(t.Context(), []string{"/a"}, files.MostText)
 		if _, listErr := store.List(t.Context(), []files.Folder{{Path: "/a"}}); readErr == nil || listErr == nil {
 			t.Errorf("%q: errors %v and %v", answer, readErr, listErr)

@@ -32,6 +32,8 @@ type There struct {
 	Host Runner
 	// Dir is the folder of its store.
 	Dir string
+	// NoDigests leaves large files unread.
+	NoDigests bool
 }
 
 // Runner runs scripts on a machine.
@@ -243,10 +245,10 @@ func (f There) parseEntry(line string) (e files.Entry, ok bool) {
 
 // Read implements [files.Store].
 func (f There) Read(ctx context.Context, paths []string, mostText int64) ([]files.Content, error) {
-	return f.read(ctx, paths, mostText, files.MostDigests)
-}
-
-func (f There) read(ctx context.Context, paths []string, mostText, digestRoom int64) ([]files.Content, error) {
+	digestRoom := files.MostDigests
+	if f.NoDigests {
+		digestRoom = 0
+	}
 	lines := make([]string, len(paths))
 	for i, path := range paths {
 		lines[i] = path

@@ -101,8 +101,8 @@ func (s *service) ownedFolders() (all []string) {
 }
 
 // onHost returns where the host has a container's folders. Any of its bind mounts may provide them.
-func (m *machine) onHost(folders []string) []string {
-	c := m.container
+func (s *service) onHost(folders []string) []string {
+	c := s.container
 	if c == nil || len(folders) == 0 {
 		return folders
 	}

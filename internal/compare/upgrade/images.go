@@ -26,18 +26,16 @@ func (s *service) images() (all []program) {
 		switch call := engineCall.FindStringSubmatch(line); {
 		case call == nil:
 		case call[1] == "load": // an image from the store can change under the same tag
-			for _, file := range s.filesIn(line) {
-				if !s.isTool(s.root(file)) {
-					all = append(all, unversioned(s.root(file), called))
-				}
+			for _, root := range slices.DeleteFunc(s.rootsIn(line), s.isTool) {
+				all = append(all, unversioned(root))
 			}
 		default:
 			names = append(names, s.expand(imageArgument(call[2]+strings.Join(s.commands[i+1:], "")))) // a quoted value may span lines
 		}
 	}
 	if s.usesCompose() {
-		for _, m := range composeImage.FindAllStringSubmatch(strings.Join(s.configs, "\n"), -1) {
-			names = append(names, s.expand(m[1]))
+		for _, image := range captures(composeImage, strings.Join(s.configs, "\n")) {
+			names = append(names, s.expand(image))
 		}
 	}
 	for _, image := range names {

@@ -112,7 +112,7 @@ func (s *service) findPrograms() []program {
 		isBinary := c.Size > 0 && !c.Folder && !isText(c) && strings.Contains(c.Real, "bin/")
 		isSource := (c.Real != root && code.MatchString(c.Real)) || (c.Folder && nameOf(root) == "source")
 		if !hasOwn && isGenerated(root) && (isBinary || isSource) {
-			all = append(all, unversioned(root, called))
+			all = append(all, unversioned(root))
 		}
 	}
 	hasPlugins := func(p string) bool { return isBundle(p) && !interpreter.MatchString(nameOf(p)) }
@@ -140,20 +140,25 @@ func (s *service) programsOf(paths []string, r role) (all []program) {
 }
 
 // unversioned describes a program whose every rebuild may be a new version.
-func unversioned(storePath string, r role) program {
+func unversioned(storePath string) program {
 	hash, name, _ := strings.Cut(path.Base(storePath), "-")
-	return program{name, "#" + hash[:min(len(hash), 7)], r}
+	return program{name, "#" + hash[:min(len(hash), 7)], called}
 }
 
 func (s *service) isPHPPool() bool {
 	return slices.ContainsFunc(s.commands, func(line string) bool { return strings.Contains(line, "bin/php-fpm") })
 }
 
-func (m *machine) rootsOfAll() []string {
-	var all []string
-	for _, file := range m.filesIn(m.tmpfiles) {
+// rootsIn returns the store paths that a text names.
+func (m *machine) rootsIn(text string) (all []string) {
+	for _, file := range m.filesIn(text) {
 		all = append(all, m.root(file))
 	}
+	return all
+}
+
+func (m *machine) rootsOfAll() []string {
+	all := m.rootsIn(m.tmpfiles)
 	for _, s := range m.services {
 		all = append(all, s.roots...)
 	}
@@ -166,9 +171,7 @@ var documentRoot = regexp.MustCompile(`(?:[rR]oot|[aA]lias|SCRIPT_FILENAME) .*`)
 func (m *machine) documentRoots() (all []string) {
 	for _, s := range m.services {
 		directives := documentRoot.FindAllString(strings.Join(s.configs, "\n"), -1)
-		for _, file := range m.filesIn(strings.Join(directives, "\n")) {
-			all = append(all, m.root(file))
-		}
+		all = append(all, m.rootsIn(strings.Join(directives, "\n"))...)
 	}
 	return all
 }

@@ -17,8 +17,8 @@ import (
 // Store is a Nix store that has a system.
 type Store interface {
 	files.Store
-	// References has each path of a closure, with the paths that it refers to.
-	References(ctx context.Context, toplevel string) (map[string][]string, error)
+	// References has each path of some closures, with the paths that it refers to.
+	References(ctx context.Context, toplevels []string) (map[string][]string, error)
 }
 
 // System has the services of a system and of its containers, by [Upgrade.Service].
@@ -34,6 +34,8 @@ type service struct {
 	named    map[string]files.Content
 	roots    []string
 	programs []program
+	// container is the service that runs its machine; nil on the host.
+	container *service
 }
 
 // machine is the host or one of its containers.
@@ -42,41 +44,73 @@ type machine struct {
 	references map[string][]string
 	tmpfiles   string
 	services   []*service
-	// container is the service that runs it; nil for the host.
-	container *service
 }
 
-// Reader reads systems. It asks for a file that several of them share only once.
-type Reader struct{ contents map[string]files.Content }
+// Place is a store with the systems to read there.
+type Place struct {
+	Store     Store
+	Toplevels []string
+}
 
-// Read returns the services of a system.
-func (r *Reader) Read(ctx context.Context, store Store, toplevel string) (System, error) {
-	if r.contents == nil {
-		r.contents = map[string]files.Content{}
+// Read returns the services of systems, by toplevel. A file that several places have is read from the first.
+func Read(ctx context.Context, places ...Place) (map[string]System, error) {
+	systems, cache := map[string]System{}, files.NewCache()
+	for _, at := range places {
+		r := reader{cache, at.Store, map[string]*machine{}}
+		if err := r.readMachines(ctx, at.Toplevels); err != nil {
+			return nil, err
+		}
+		for _, toplevel := range slices.Compact(slices.Sorted(slices.Values(at.Toplevels))) {
+			systems[toplevel] = System{}
+			if err := r.addServices(systems[toplevel], toplevel, nil); err != nil {
+				return nil, err
+			}
+		}
 	}
-	references, err := store.References(ctx, toplevel)
+	return systems, nil
+}
+
+type reader struct {
+	files.Cache
+	store    Store
+	machines map[string]*machine
+}
+
+// readMachines asks about all systems and their containers at once, so that more of them take no more exchanges.
+func (r reader) readMachines(ctx context.Context, toplevels []string) error {
+	if len(toplevels) == 0 {
+		return nil
+	}
+	references, err := r.store.References(ctx, toplevels)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	all := System{}
-	return all, r.addMachine(ctx, store, &machine{toplevel: toplevel, references: references}, all)
+	for p := range references {
+		if isSystem(p) || slices.Contains(toplevels, p) {
+			r.machines[p] = &machine{toplevel: p, references: references}
+		}
+	}
+	if err := r.readUnits(ctx); err != nil {
+		return err
+	}
+	return r.readScripts(ctx)
 }
 
-func (r *Reader) addMachine(ctx context.Context, store Store, m *machine, all System) error {
-	if err := r.readUnits(ctx, store, m); err != nil {
-		return err
+// addServices adds those of a machine and of its containers.
+func (r reader) addServices(all System, toplevel string, container *service) error {
+	if !r.Contents[toplevel+unitsDir].Folder {
+		return errors.New("found no units in " + toplevel)
 	}
-	if err := r.readScripts(ctx, store, m); err != nil {
-		return err
-	}
-	for _, s := range m.services {
-		guests := slices.DeleteFunc(m.reach(s.roots, isGenerated), func(p string) bool { return !isSystem(p) || p == m.toplevel })
+	for _, shared := range r.machines[toplevel].services {
+		s := *shared // several containers may run the same system
+		s.container = container
+		guests := slices.DeleteFunc(s.reach(s.roots, isGenerated), func(p string) bool { return !isSystem(p) || p == toplevel })
 		if len(guests) == 0 {
 			s.programs = s.findPrograms()
-			all[m.qualify(s.name)] = s
+			all[s.qualify(s.name)] = &s
 		}
 		for _, guest := range guests {
-			if err := r.addMachine(ctx, store, &machine{toplevel: guest, references: m.references, container: s}, all); err != nil {
+			if err := r.addServices(all, guest, &s); err != nil {
 				return err
 			}
 		}
@@ -84,12 +118,14 @@ func (r *Reader) addMachine(ctx context.Context, store Store, m *machine, all Sy
 	return nil
 }
 
-func (m *machine) qualify(name string) string {
-	if m.container == nil {
+func (s *service) qualify(name string) string {
+	if s.container == nil {
 		return name
 	}
-	return m.container.qualify(m.container.name) + "/" + name
+	return s.container.qualify(s.container.name) + "/" + name
 }
+
+const unitsDir, quadletDir, tmpfilesDir = "/etc/systemd/system", "/etc/containers/systemd", "/etc/tmpfiles.d"
 
 var (
 	// serviceFile matches a service, a container of Podman's Quadlet, or a drop-in of either.
@@ -99,56 +135,64 @@ var (
 		`container@|dhcpcd|firewall|nftables|nscd|resolvconf|polkit|userborn|linger-users|lastlog2-import|suid-sgid-wrappers|.*getty@?.*)$`)
 )
 
-func (r *Reader) readUnits(ctx context.Context, store Store, m *machine) error {
-	const unitsDir, quadletDir, tmpfilesDir = "/etc/systemd/system", "/etc/containers/systemd", "/etc/tmpfiles.d"
-	dirs := []string{m.toplevel + unitsDir, m.toplevel + quadletDir, m.toplevel + tmpfilesDir}
-	if err := r.read(ctx, store, dirs); err != nil {
+func (r reader) readUnits(ctx context.Context) error {
+	var dirs, folders, paths []string
+	for toplevel := range r.machines {
+		dirs = append(dirs, toplevel+unitsDir, toplevel+quadletDir, toplevel+tmpfilesDir)
+	}
+	if err := r.Read(ctx, r.store, dirs, files.MostText); err != nil {
 		return err
 	}
-	if !r.contents[dirs[0]].Folder {
-		return errors.New("found no units in " + m.toplevel)
-	}
-	var folders []files.Folder
 	for _, dir := range dirs {
-		if c := r.contents[dir]; c.Folder {
-			folders = append(folders, files.Folder{Path: c.Real})
+		if c := r.Contents[dir]; c.Folder {
+			folders = append(folders, c.Real)
 		}
 	}
-	listings, err := store.List(ctx, folders)
-	if err != nil {
+	if err := r.List(ctx, r.store, folders); err != nil {
 		return err
 	}
-	parts := map[string][]string{}
-	for i, listing := range listings {
-		if len(listing) == 0 {
-			return errors.New("could not list " + folders[i].Path)
+	for _, m := range r.machines {
+		r.eachFile(m, func(_, file string) { paths = append(paths, file) })
+	}
+	if err := r.Read(ctx, r.store, paths, files.MostText); err != nil {
+		return err
+	}
+	for _, file := range paths {
+		if c := r.Contents[file]; c.Real != "" && !c.Folder && !c.Whole {
+			return errors.New(file + " is too large")
 		}
-		slices.SortFunc(listing, func(a, b files.Entry) int { return strings.Compare(a.Path, b.Path) }) // a unit before its drop-ins
-		for _, e := range listing {
+	}
+	for _, m := range r.machines {
+		r.parseUnits(m)
+	}
+	return nil
+}
+
+// eachFile visits the unit files of a machine under their service's name, and its tmpfiles rules under [tmpfilesDir].
+func (r reader) eachFile(m *machine, visit func(name, file string)) {
+	for _, dir := range []string{unitsDir, quadletDir, tmpfilesDir} {
+		folder := r.Contents[m.toplevel+dir].Real
+		for _, e := range r.Listings[folder] {
 			file := e.Path
 			if path.IsAbs(e.Link) {
 				file = e.Link
 			}
-			if folders[i].Path == r.contents[m.toplevel+tmpfilesDir].Real {
-				parts[tmpfilesDir] = append(parts[tmpfilesDir], file)
-			} else if name := serviceFile.FindStringSubmatch(strings.TrimPrefix(e.Path, folders[i].Path)); name != nil && !baseService.MatchString(name[1]) {
-				parts[name[1]] = append(parts[name[1]], file)
+			if dir == tmpfilesDir {
+				visit(dir, file)
+			} else if name := serviceFile.FindStringSubmatch(strings.TrimPrefix(e.Path, folder)); name != nil && !baseService.MatchString(name[1]) {
+				visit(name[1], file)
 			}
 		}
 	}
-	if err := r.read(ctx, store, slices.Concat(slices.Collect(maps.Values(parts))...)); err != nil {
-		return err
-	}
+}
+
+func (r reader) parseUnits(m *machine) {
 	texts := map[string]string{}
-	for name, paths := range parts {
-		for _, file := range paths {
-			c := r.contents[file]
-			if c.Real != "" && !c.Folder && !c.Whole {
-				return errors.New(file + " is too large")
-			}
-			texts[name] += c.Text + "\n"
+	r.eachFile(m, func(name, file string) {
+		if text := r.Contents[file].Text; text != "" { // a masked unit is no service
+			texts[name] += text + "\n"
 		}
-	}
+	})
 	m.tmpfiles = texts[tmpfilesDir]
 	delete(texts, tmpfilesDir)
 	for _, name := range slices.Sorted(maps.Keys(texts)) {
@@ -158,7 +202,6 @@ func (r *Reader) readUnits(ctx context.Context, store Store, m *machine) error {
 		}
 		m.services = append(m.services, &service{machine: m, name: name, text: text, unit: units.Parse(text), named: map[string]files.Content{}})
 	}
-	return nil
 }
 
 // mention is a file that a service leads to.
@@ -172,15 +215,17 @@ type mention struct {
 const mostScripts = 4
 
 // readScripts follows the commands of all services through their scripts, with one question for each level.
-func (r *Reader) readScripts(ctx context.Context, store Store, m *machine) error {
+func (r reader) readScripts(ctx context.Context) error {
 	var pending []mention
-	for _, s := range m.services {
-		commands := s.unit.Values("Service", "ExecCondition", "ExecStartPre", "ExecStart", "ExecStartPost", "WorkingDirectory")
-		pending = append(pending, s.addCommands(strings.Join(commands, "\n"))...)
-		for _, file := range m.filesIn(s.text) {
-			s.roots = append(s.roots, m.root(file))
-			if !packages.IsPackage(m.root(file)) {
-				pending = append(pending, mention{s, file, false})
+	for _, m := range r.machines {
+		for _, s := range m.services {
+			commands := s.unit.Values("Service", "ExecCondition", "ExecStartPre", "ExecStart", "ExecStartPost", "WorkingDirectory")
+			pending = append(pending, s.addCommands(strings.Join(commands, "\n"))...)
+			for _, file := range m.filesIn(s.text) {
+				s.roots = append(s.roots, m.root(file))
+				if !packages.IsPackage(m.root(file)) {
+					pending = append(pending, mention{s, file, false})
+				}
 			}
 		}
 	}
@@ -190,13 +235,13 @@ func (r *Reader) readScripts(ctx context.Context, store Store, m *machine) error
 		for _, p := range pending {
 			paths = append(paths, p.file)
 		}
-		if err := r.read(ctx, store, paths); err != nil {
+		if err := r.Read(ctx, r.store, paths, files.MostText); err != nil {
 			return err
 		}
 		var next []mention
 		for _, p := range pending {
 			if !seen[p] {
-				next = append(next, p.follow(r.contents[p.file])...)
+				next = append(next, p.follow(r.Contents[p.file])...)
 			}
 			seen[p] = true
 		}
@@ -270,19 +315,4 @@ func (m *machine) root(file string) string {
 		return ""
 	}
 	return dir + name
-}
-
-func (r *Reader) read(ctx context.Context, store Store, paths []string) error {
-	paths = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(paths))), func(file string) bool {
-		_, known := r.contents[file]
-		return known
-	})
-	if len(paths) == 0 {
-		return nil
-	}
-	contents, err := store.Read(ctx, paths, files.MostText)
-	for i, c := range contents {
-		r.contents[paths[i]] = c
-	}
-	return err
 }

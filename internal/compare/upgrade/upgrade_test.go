@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"regexp"
 	"strings"
@@ -36,6 +37,7 @@ func (s source) build(side string) memory {
 	}
 	m := memory{storePath("<nixos-system-web>"), map[string]string{}, map[string][]string{}}
 	m.texts[m.toplevel+"/etc/systemd/system/multi-user.target"] = ""
+	m.references[m.toplevel] = nil
 	for file, text := range s {
 		file, text = choice.ReplaceAllString(file, side), choice.ReplaceAllString(text, side)
 		switch {
@@ -56,7 +58,7 @@ func (s source) build(side string) memory {
 	return m
 }
 
-func (m memory) References(context.Context, string) (map[string][]string, error) {
+func (m memory) References(context.Context, []string) (map[string][]string, error) {
 	return m.references, nil
 }
 
@@ -91,15 +93,12 @@ func (m memory) Read(_ context.Context, paths []string, most int64) ([]files.Con
 // upgrades compares the systems on a host where only the folders called "full" have files.
 func (s source) upgrades(t *testing.T) []Upgrade {
 	t.Helper()
-	var r Reader
-	read := func(m memory) System {
-		system, err := r.Read(t.Context(), m, m.toplevel)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return system
+	before, after := s.build("$1"), s.build("$2")
+	systems, err := Read(t.Context(), Place{before, []string{before.toplevel}}, Place{after, []string{after.toplevel}})
+	if err != nil {
+		t.Fatal(err)
 	}
-	found, hasFiles := Find(read(s.build("$1")), read(s.build("$2"))), map[string]bool{}
+	found, hasFiles := Find(systems[before.toplevel], systems[after.toplevel]), map[string]bool{}
 	for _, c := range found {
 		for _, folder := range c.Folders {
 			hasFiles[folder] = strings.HasSuffix(folder, "/full")
@@ -178,6 +177,7 @@ var cases = []struct {
 	{"a new service on an old database", "shop 1.0 (the new service shop may use existing data)", source{"{|shop}": sameShop + afterDB, "postgresql": postgres}},
 	{"a new service with a new database", "", source{"{|shop}": sameShop + afterDB, "{|postgresql}": postgres}},
 	{"a new service with SQLite", "", source{"{|shop}": state + sameShop + "Environment=DB_TYPE=sqlite3"}},
+	{"an unmasked service on old files", "shop 1.0 (the new service shop may use existing data)", source{"/etc/systemd/system/shop.service": "{|[Service]\nStateDirectory=full\n" + sameShop + "}"}},
 	{"a renamed service", "", source{"shop{|-web}": "StateDirectory=full\n" + sameShop}},
 	{"a renamed and upgraded one", bumped, source{"shop{|-web}": "EnvironmentFile=/run/a\n" + newShop}},
 	{"a removed service", "", source{"{shop|}": state + sameShop}},
@@ -236,8 +236,30 @@ func TestMissingAnswersAreNoGoodNews(t *testing.T) {
 	}
 	m := source{"shop": strings.Repeat("#", files.MostText)}.build("$1")
 	for _, toplevel := range []string{m.toplevel, "/nix/store/gone"} {
-		if _, err := new(Reader).Read(t.Context(), m, toplevel); err == nil {
+		if _, err := Read(t.Context(), Place{m, []string{toplevel}}); err == nil {
 			t.Errorf("%s has unread units, but there is no error", toplevel)
 		}
+	}
+}
+
+type counting struct {
+	memory
+	reads int
+}
+
+func (c *counting) Read(ctx context.Context, paths []string, most int64) ([]files.Content, error) {
+	c.reads++
+	return c.memory.Read(ctx, paths, most)
+}
+
+func TestSystemsAndContainersShareTheirExchanges(t *testing.T) {
+	s := container("shop.service", state+newShop)
+	before, after := s.build("$1"), s.build("$2")
+	maps.Copy(after.texts, before.texts)
+	maps.Copy(after.references, before.references)
+	store := &counting{memory: after}
+	systems, err := Read(t.Context(), Place{store, []string{before.toplevel, after.toplevel}})
+	if got := List(Confirm(Find(systems[before.toplevel], systems[after.toplevel]), nil)); err != nil || got != bumped || store.reads != 3 {
+		t.Errorf("got %q, %v after %d reads; want one each for folders, units and commands", got, err, store.reads)
 	}
 }
