@@ -17,7 +17,7 @@ const newSystem = "/nix/store/00000000000000000000000000000001-new"
 
 func TestHoldScript(t *testing.T) {
 	vars := shell.Vars{"hold_id": "a", "hold_who": "{}", "hold_after": "b 0.", "hold_lease": 45, "hold_reboot": 600, "hold_ends": true}
-	tooltest.CheckScript(t, "hold", holdScripts.Program("hold.sh", vars).Call("hold").Call("renew_hold", "5").String())
+	tooltest.CheckScript(t, "hold", hostScripts.Program("hold.sh", vars).Call("hold").Call("renew_hold", "5").String())
 }
 
 func TestNextGeneration(t *testing.T) {

@@ -17,7 +17,7 @@ func TestTakingAndKeepingTheHold(t *testing.T) {
 		released  = "we" + boot + "0 0 ann"
 		theirs    = "we2" + boot + "1010 0 bob"
 	)
-	functions := holdScripts.Program("hold.sh", shell.Vars{
+	functions := hostScripts.Program("hold.sh", shell.Vars{
 		"hold_id": "we", "hold_who": "ann", "hold_after": "last 70.", "hold_lease": 45, "hold_reboot": 600, "hold_ends": true,
 	}).String()
 	for _, tt := range []struct {

@@ -18,10 +18,10 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-//go:embed hold.sh
-var holdFile embed.FS
+//go:embed hold.sh match.sh revive.sh
+var scriptFiles embed.FS
 
-var holdScripts = shell.NewLibrary("deploy", holdFile, probe.Scripts)
+var hostScripts = shell.NewLibrary("deploy", scriptFiles, probe.Scripts)
 
 const (
 	// lease is how long a hold lasts without a renewal: longer than a host lets the command of a dead deployer run, and
@@ -115,7 +115,7 @@ func (l *lock) variables() shell.Vars {
 
 // holdPrelude defines the functions of hold.sh, and keeps their text for the runs that a script starts.
 func holdPrelude(vars shell.Vars) string {
-	return shell.Assign(shell.Vars{"hold_script": holdScripts.Program("hold.sh", vars).String()}) + "eval \"$hold_script\"\n"
+	return shell.Assign(shell.Vars{"hold_script": hostScripts.Program("hold.sh", vars).String()}) + "eval \"$hold_script\"\n"
 }
 
 func (l *lock) call(ctx context.Context, doing, function string) error {

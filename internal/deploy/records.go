@@ -2,13 +2,11 @@ package deploy
 
 import (
 	"context"
-	"embed"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
-	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -16,11 +14,6 @@ import (
 )
 
 // This file compares our revision with a host's deploy records, and updates those.
-
-//go:embed match.sh
-var matchFile embed.FS
-
-var matchScripts = shell.NewLibrary("deploy", matchFile, probe.Scripts)
 
 // traceReplaced asks git about the commits in the records, and after a refusal also whether pulling helps.
 func (w *Worker) traceReplaced(ctx context.Context) {
@@ -64,7 +57,7 @@ func updateScript(u job.RecordUpdate) string {
 	if u.Replaces {
 		action = "replace"
 	}
-	return matchScripts.Program("match.sh", shell.Vars{
+	return hostScripts.Program("match.sh", shell.Vars{
 		"kind": u.Kind, "toplevel": u.System, "recorded": u.Time.Format(time.RFC3339Nano), "action": action, "update": u.Line,
 	}).String()
 }

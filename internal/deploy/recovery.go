@@ -3,7 +3,6 @@ package deploy
 import (
 	"cmp"
 	"context"
-	"embed"
 	"strings"
 	"time"
 
@@ -20,11 +19,6 @@ import (
 )
 
 // This file lets a host recover from a late failure whose cause has passed.
-
-//go:embed revive.sh
-var reviveFile embed.FS
-
-var reviveScripts = shell.NewLibrary("deploy", reviveFile)
 
 // startLimit bounds the start of one unit, unless the node has a limit for its switch.
 const startLimit = 10 * time.Minute
@@ -59,7 +53,7 @@ func (w *Worker) reviveUnits(ctx context.Context) {
 }
 
 func reviveScript(units []string, limit time.Duration) remote.Script {
-	program := reviveScripts.Program("revive.sh", shell.Vars{"names": strings.Join(units, " "), "limit": int(limit.Seconds())})
+	program := hostScripts.Program("revive.sh", shell.Vars{"names": strings.Join(units, " "), "limit": int(limit.Seconds())})
 	return remote.Script{Doing: "starting the failed units again", Text: program.String(), Timeout: time.Duration(len(units)) * (limit + time.Minute)}
 }
 

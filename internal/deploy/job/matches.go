@@ -80,7 +80,7 @@ func (p *Plan) RecordUpdates(now time.Time) (all []RecordUpdate) {
 	}
 	switch theirs := p.secretsOrigin(); {
 	case !hasSecretsRecord || theirs.Deployed == nil:
-	case p.Settings.Overwrites() && p.behindOnSecrets() != "" && len(p.Node.LeftOut) == 0:
+	case p.Settings.Overwrites() && p.behindOnSecrets() && len(p.Node.LeftOut) == 0:
 		all = append(all, RecordUpdate{Kind: SecretsLineage, Time: theirs.Deployed.Time, Line: p.secretsRecord(now), Replaces: true})
 	case p.findsOwnSecrets() && verdict.MatchesDeploy(p.replacement(theirs)):
 		match(SecretsLineage, theirs, theirs.Deployed)

@@ -54,17 +54,10 @@ func (p *Plan) secretsOrigin() host.Origin {
 	return theirs
 }
 
-// behindOnSecrets says why our revision may lack that deploy's changes; empty if it has them.
-func (p *Plan) behindOnSecrets() string {
+// behindOnSecrets reports whether our revision may lack that deploy's changes.
+func (p *Plan) behindOnSecrets() bool {
 	theirs := p.secretsOrigin()
-	if theirs.Deployed == nil {
-		return ""
-	}
-	refuse, why := verdict.Undoes(p.replacement(theirs))
-	if !refuse {
-		return ""
-	}
-	return "the host's secrets were " + theirs.String() + "; " + why
+	return theirs.Deployed != nil && verdict.UndoesDeploy(p.replacement(theirs))
 }
 
 // SparedSecrets are those that the verb secrets leaves to a colleague, so that it can repair or renew others from an old checkout.
@@ -73,7 +66,7 @@ func (p *Plan) SparedSecrets() []string {
 	hasOtherWork := len(p.secretsIn(host.SecretMissing, host.SecretUnproven, host.SecretChanged, host.SecretExtra)) > len(versioned)
 	// A job that renews a value finds it unchanged on most days.
 	mayRenew := slices.ContainsFunc(p.secretsIn(host.SecretSame), func(name string) bool { return !p.Node.Secrets[name].InFlake() })
-	if p.Goal != GoalSecrets || !(hasOtherWork || mayRenew) || p.mayOverwrite() || p.behindOnSecrets() == "" {
+	if p.Goal != GoalSecrets || !(hasOtherWork || mayRenew) || p.mayOverwrite() || !p.behindOnSecrets() {
 		return nil
 	}
 	return versioned
@@ -81,36 +74,29 @@ func (p *Plan) SparedSecrets() []string {
 
 // overwritesSecrets ends a deploy that would undo somebody else's change of the secrets.
 func (p *Plan) overwritesSecrets() *verdict.Decision {
-	names := strings.Join(p.versionedSecrets(), ", ")
-	switch why := p.behindOnSecrets(); {
-	case names == "":
-	case why == "":
-		p.note(p.mergedSecretsNote())
+	names, theirs := strings.Join(p.versionedSecrets(), ", "), p.secretsOrigin()
+	if names == "" || theirs.Deployed == nil {
+		return nil
+	}
+	refuse, doubt := verdict.Undoes(p.replacement(theirs))
+	switch why := "the host's secrets were " + theirs.String() + "; " + doubt; {
+	case !refuse:
+		if doubt != "" && p.Lineage[SecretsLineage].Ancestry == verdict.Merged {
+			p.note(why)
+		}
 	case p.mayOverwrite():
 		p.note("overwriting " + names + ": " + why)
 	case len(p.SparedSecrets()) > 0:
 		p.note("warning: not replacing or removing " + names + " without --overwrite: " + why)
 	default:
-		return p.protects(p.secretsOrigin(), "it would replace or remove "+names+", but "+why)
+		return p.protects(theirs, "it would replace or remove "+names+", but "+why)
 	}
 	return nil
 }
 
-// mergedSecretsNote says so if the deploy only assumes that it has the last change of the secrets.
-func (p *Plan) mergedSecretsNote() string {
-	theirs := p.secretsOrigin()
-	if theirs.Deployed == nil || p.Lineage[SecretsLineage].Ancestry != verdict.Merged {
-		return ""
-	}
-	if _, doubt := verdict.Undoes(p.replacement(theirs)); doubt != "" {
-		return "the host's secrets were " + theirs.String() + "; " + doubt
-	}
-	return ""
-}
-
 // SecretsStamp is what the host remembers about who has changed its secrets. It is empty for a repair or a renewal.
 func (p *Plan) SecretsStamp(now time.Time) string {
-	if p.Source == nil || p.Rollback != nil || (p.behindOnSecrets() != "" && !p.mayOverwrite()) {
+	if p.Source == nil || p.Rollback != nil || (p.behindOnSecrets() && !p.mayOverwrite()) {
 		return ""
 	}
 	declared := slices.Sorted(maps.Keys(p.Node.Secrets))
