@@ -64,7 +64,7 @@ func parseHold(h *Host, value string) error {
 		who = holder{}
 	}
 	h.Hold = &Hold{
-		Run: PlainName(part[0]), Deployer: Deployer{PlainName(who.User), PlainName(who.Machine), PlainName(who.Author)},
+		Run: PlainName(part[0]), Deployer: Deployer{User: PlainName(who.User), Machine: PlainName(who.Machine), Author: PlainName(who.Author)},
 		Since: who.Since, Process: who.Process,
 	}
 	return nil

@@ -45,6 +45,8 @@ type Deployer struct {
 	Machine string `json:"machine"`
 	// Author is git's user.name there; empty without one.
 	Author string `json:"author,omitempty"`
+	// Disposable says that the machine is a CI runner that lasts for one job. Those of other jobs often have the same name.
+	Disposable bool `json:"-"`
 }
 
 // Revision is a state of a flake in git.
@@ -195,7 +197,7 @@ func parseStamp(record string) *Stamp {
 	if json.Unmarshal([]byte(text), &s) != nil || s.Time.IsZero() || s.Line() == "" {
 		return nil
 	}
-	s.Deployer = Deployer{PlainName(s.User), PlainName(s.Machine), PlainName(s.Author)}
+	s.Deployer = Deployer{User: PlainName(s.User), Machine: PlainName(s.Machine), Author: PlainName(s.Author)}
 	s.Node = PlainName(s.Node)
 	s.Left = slices.DeleteFunc(s.Left, func(system string) bool { return !plain.MatchString(system) })
 	if !s.Revision.Valid() {

@@ -136,7 +136,11 @@ func MatchesRollback(r Replacement) bool {
 }
 
 // ours reports whether this deployer left the stamp. Authors tell people apart who share an account.
+// A disposable runner may follow its namesakes, as with an amended branch, but not undo their newer commits or their rollbacks.
 func (r Replacement) ours(s *host.Stamp) bool {
+	if r.We.Disposable && r.Revision != nil && (s.Revision == nil || r.Revision.Committed.Before(s.Revision.Committed)) {
+		return false
+	}
 	return s.User == r.We.User && s.Machine == r.We.Machine && (s.Author == r.We.Author || s.Author == "" || r.We.Author == "")
 }
 

@@ -39,7 +39,9 @@ func (c *Checkout) Deployer(ctx context.Context) host.Deployer {
 	login = cmp.Or(child.Getenv(c.Local.Env, "SUDO_USER"), login)
 	machine, _ := os.Hostname()
 	author, _ := c.git(ctx, "config", "user.name")
-	return host.Deployer{User: host.PlainName(login), Machine: host.PlainName(machine), Author: host.PlainName(author)}
+	disposable := child.Getenv(c.Local.Env, "RUNNER_ENVIRONMENT") == "github-hosted" ||
+		child.Getenv(c.Local.Env, "CI_DISPOSABLE_ENVIRONMENT") == "true" // GitLab
+	return host.Deployer{User: host.PlainName(login), Machine: host.PlainName(machine), Author: host.PlainName(author), Disposable: disposable}
 }
 
 // Complete returns the revision that Nix has named; nil if there is none. Nix before 2.17 doesn't name the commit

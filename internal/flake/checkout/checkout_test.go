@@ -85,3 +85,33 @@ func TestAncestry(t *testing.T) {
 		t.Errorf("the commit below a dirty tree: %v", got)
 	}
 }
+
+func TestRunnersThatShareAName(t *testing.T) {
+	commit := func(name string, day int) *host.Revision {
+		return &host.Revision{Commit: name, Committed: time.Date(2026, 1, day, 0, 0, 0, 0, time.UTC)}
+	}
+	older, deployed, amended := commit("a", 1), commit("b", 2), commit("c", 3)
+	for variable, disposable := range map[string]bool{
+		"RUNNER_ENVIRONMENT=github-hosted": true, "CI_DISPOSABLE_ENVIRONMENT=true": true, "RUNNER_ENVIRONMENT=self-hosted": false, "CI=true": false,
+	} {
+		runner := (&Checkout{Local: child.Local{Env: []string{variable}}}).Deployer(t.Context())
+		deploy := host.Origin{Deployed: &host.Stamp{Deployer: runner, Revision: deployed}}
+		rollback := host.Origin{RolledBack: &host.Stamp{Deployer: runner, Left: []string{"wanted"}}}
+		for _, c := range []struct {
+			name    string
+			theirs  host.Origin
+			ours    *host.Revision
+			refused bool
+		}{
+			{"an old job", deploy, older, disposable},
+			{"a nightly job after a rollback", rollback, deployed, disposable},
+			{"an amended branch", deploy, amended, false},
+			{"a store path", deploy, nil, false},
+		} {
+			refused, why := verdict.Undoes(verdict.Replacement{Theirs: c.theirs, We: runner, Wanted: "wanted", Revision: c.ours, Ancestry: verdict.Lacks})
+			if refused != c.refused {
+				t.Errorf("%s, %s: refused is %t (%s)", variable, c.name, refused, why)
+			}
+		}
+	}
+}
