@@ -260,7 +260,7 @@ var byCause = map[cause.Kind]row{
 		"Reboot this machine yourself. Then run again to finish its secrets and steps.",
 		[]command{again}},
 	cause.OthersWork: {"this deploy would undo somebody else's work",
-		"Get their change into your flake, or ask them to merge it, and run again. To replace it, add --overwrite.",
+		"Get their change into your flake, or ask them to merge it, and run again. If you have it already, or want to replace it, add --overwrite.",
 		[]command{pull, overwrite}},
 	cause.OthersRollback: {"this deploy would undo somebody else's rollback",
 		"Deploy a new commit that reverts or fixes what they rolled back. To deploy this one anyway, add --overwrite.",
