@@ -392,7 +392,7 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 		}
 	case strings.HasSuffix(body, "\nrm -f /nix/var/deploy-ssh-reboot\n"):
 		return "rebooted", func() { m.unseen = nil }
-	case strings.HasSuffix(body, "\nsystemctl reboot\n"):
+	case has("$(systemctl reboot "):
 		return "reboot", func() {
 			m.unseen = noteOf(vars)
 			m.armTrial(vars.is("trial"))
