@@ -44,6 +44,8 @@ func callOf(p Process, flags *pflag.FlagSet, verb, ref string, nixArgs []string)
 			switch name := f.Name; {
 			case name == "plan" || name == "out" || name == "option" && !plainOption.MatchString(value) || name == "via-cache-push" || private(value):
 				c.Repeats = false
+			case name == "goal" && flags.Changed("dry-run"): // apply --goal build has no such flag
+				c.Verb = "build"
 			case name == "password-fd" || name == "password-file" && once:
 				add("ask-password", "--ask-password")
 			case (name == "on" || name == "exclude") && slices.Contains(strings.Split(value, ","), "-"):

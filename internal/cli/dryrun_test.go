@@ -16,7 +16,7 @@ func TestBuildDryRun(t *testing.T) {
 	  typo = node "typo" // { toplevel = throw "no such option"; };
 	}; }`)
 	said := f.expect(t, "build --dry-run", 1, "browser-141 pi, web postgresql-17 db Would compile 2 packages. Would build 5 derivations")
-	for _, want := range []string{"no such option", "The build would fail for typo.", "another machine builds db, pi."} {
+	for _, want := range []string{"no such option", "retry deploy-ssh build ", "The build would fail for typo.", "another machine builds db, pi."} {
 		if !strings.Contains(said, want) {
 			t.Errorf("%q is missing in: %s", want, said)
 		}
