@@ -102,10 +102,17 @@ func (f *mapFlags) agree(ctx context.Context, p Process, tty *os.File, out *outp
 		if pace := describeRollout(policy, plan, changing); pace != "" {
 			fmt.Fprint(tty, screen.Flow("", pace, "  ", widthOf(tty)))
 		}
-		if yes, buildFirst := askToDeploy(ctx, tty, question(f.Verb, changing), report.AwaitingBuild(plan)); yes || buildFirst {
+		choices := "y/N"
+		unbuilt := report.AwaitingBuild(plan)
+		if len(unbuilt) > 0 {
+			choices += "/b"
+			fmt.Fprint(tty, screen.Flow("", "Answer b to build on "+screen.NodeSpans(unbuilt)+" first, and see the whole plan.", "", widthOf(tty)))
+		}
+		answer := askChoice(ctx, tty, question(f.Verb, changing), choices)
+		if answer == "y" || (answer == "b" && len(unbuilt) > 0) {
 			out.began = out.began.Add(time.Since(began)) // the time that a person takes is not the run's
 			resume()
-			if buildFirst {
+			if answer == "b" {
 				return pipeline.ErrBuildFirst
 			}
 			return nil
@@ -193,27 +200,15 @@ func question(verb pipeline.Verb, nodes []string) string {
 	return "Deploy " + what + "?"
 }
 
-// askToDeploy is [askYes] with one more answer if the hosts of some nodes have yet to build their systems.
-func askToDeploy(ctx context.Context, tty *os.File, question string, unbuilt []string) (yes, buildFirst bool) {
-	if len(unbuilt) == 0 {
-		return askYes(ctx, tty, question), false
-	}
-	fmt.Fprint(tty, screen.Flow("", "Answer b to build on "+screen.NodeSpans(unbuilt)+" first, and see the whole plan.", "", widthOf(tty)))
-	word := askWord(ctx, tty, question+" [y/N/b]")
-	return isYes(word), word == "b" || word == "build"
-}
-
-func isYes(word string) bool { return word == "y" || word == "yes" }
-
 // askYes reports whether the answer is yes. The end of input and an interrupt are a no.
 func askYes(ctx context.Context, tty *os.File, question string) bool {
-	return isYes(askWord(ctx, tty, question+" [y/N]"))
+	return askChoice(ctx, tty, question, "y/N") == "y"
 }
 
-// askWord returns the answer in lower case. It is empty at the end of input and after an interrupt.
-func askWord(ctx context.Context, tty *os.File, question string) string {
+// askChoice returns "y" for yes and "b" for build. Any other answer, the end of input and an interrupt give an empty string.
+func askChoice(ctx context.Context, tty *os.File, question, choices string) string {
 	discardInput(tty)
-	fmt.Fprintf(tty, "\n%s ", question)
+	fmt.Fprintf(tty, "\n%s [%s] ", question, choices)
 	answer := make(chan string, 1)
 	// Nothing ends a read of a terminal, so after a signal this stays behind until the program ends.
 	go func() {
@@ -232,7 +227,7 @@ func askWord(ctx context.Context, tty *os.File, question string) string {
 	if !entered || ctx.Err() != nil {
 		return ""
 	}
-	return strings.TrimSpace(word)
+	return map[string]string{"y": "y", "yes": "y", "b": "b", "build": "b"}[strings.TrimSpace(word)]
 }
 
 // discardInput drops what was typed during the build: it can't be an answer to this plan.

@@ -116,12 +116,10 @@ func (f *planFlags) plan(ctx context.Context, p Process) error {
 	defer file.discard()
 	return f.run(ctx, p, pipeline.Plan, func(run *pipeline.Pipeline, out *output) error {
 		f.chooseForm(p, out)
-		var all []report.Planned
 		if f.build {
-			all = run.PlanAfterBuilds(ctx, f.dryActivate)
-		} else {
-			all = run.Plan(ctx, f.dryActivate, file != nil)
+			run.BuildBeforePlan(ctx)
 		}
+		all := run.Plan(ctx, f.dryActivate, file != nil)
 		summary := f.summarize(ctx, out, all)
 		out.emit(report.Record{Summary: summary})
 		code := summary.ExitCode

@@ -59,10 +59,10 @@ func (b Build) Run(ctx context.Context, h Builds, o Order) error {
 		defer cancel()
 	}
 	text := b.text(o)
-	watcher := nixlog.Watcher{Messages: o.Output, Logs: b.Logs, Wanted: nixlog.Wanted{"": append(slices.Clip(o.Needs), o.System)}}
+	watcher := nixlog.Watcher{Messages: o.Output, Logs: b.Logs, Wanted: map[string][]nodemap.Need{"": append(slices.Clip(o.Needs), o.System)}}
 	return reconnecting(ctx, h, func() (err error) {
 		if o.Report != nil {
-			watcher.Tracker = &nixlog.Tracker{Report: o.Report} // after a lost connection, Nix counts what is left
+			watcher.Tracker = nixlog.NewTracker(o.Report) // after a lost connection, Nix counts what is left
 		}
 		said := child.Tail{Limit: keptWords}
 		fmt.Fprint(&said, watcher.Watch(func(log io.Writer) {

@@ -125,7 +125,7 @@ func (b Builder) build(ctx context.Context, nodes []nodemap.Node, wanted []nodem
 
 // watcher watches the build of a group, and follows the nodes that need nothing else.
 func (b Builder) watcher(nodes []nodemap.Node, group []nodemap.Need) nixlog.Watcher {
-	wanted := nixlog.Wanted{}
+	wanted := map[string][]nodemap.Need{}
 	for _, n := range nodes {
 		if !slices.ContainsFunc(needsOf(n), func(need nodemap.Need) bool { return !slices.Contains(group, need) }) {
 			wanted[n.Name] = needsOf(n)

@@ -15,11 +15,11 @@ func TestEvaluationNamesItsNodes(t *testing.T) {
 	s.Progress = progress
 	s.showProgress([][]string{{"a", "b", "c"}, {"d", "e"}})
 
-	begin := (&Machine{Progress: progress}).follow(0, 2)
-	endX, endY := begin("x"), begin("y")
-	endX()
-	endY()
-	if want := "1/5 [b e] 0/2 [x] 0/2 [x y] 1/2 [y] "; got.String() != want {
+	finish := Countdown([]string{"x", "y", "z"}, 2, progress)
+	finish("y")
+	finish("x")
+	finish("z")
+	if want := "1/5 [b e] 0/3 [x y] 1/3 [x z] 2/3 [z] "; got.String() != want {
 		t.Errorf("got %q, want %q", &got, want)
 	}
 }

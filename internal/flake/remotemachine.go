@@ -94,11 +94,14 @@ func (r *Remote) Evaluate(ctx context.Context, m *Machine, nodes []nodemap.Node)
 		return nil, err
 	}
 	work := pool.New().WithMaxGoroutines(v.processes).WithContext(ctx).WithCancelOnError().WithFirstError()
-	begin := m.follow(len(nodes)-len(left), len(nodes))
+	var names []string
+	for _, i := range left {
+		names = append(names, nodes[i].Name)
+	}
+	finish := Countdown(names, v.processes, m.Progress)
 	for _, i := range left {
 		work.Go(func(ctx context.Context) error {
-			end := begin(nodes[i].Name)
-			defer end()
+			defer finish(nodes[i].Name)
 			evaluated, err := v.evaluate(ctx, nodes[i])
 			if failed, ok := errors.AsType[nodeError](err); ok {
 				nodes[i].EvalError = string(failed)
@@ -111,27 +114,20 @@ func (r *Remote) Evaluate(ctx context.Context, m *Machine, nodes []nodemap.Node)
 	return nodes, work.Wait()
 }
 
-// follow returns a function that reports the beginning and the end of a node's evaluation. Several goroutines may use it.
-func (m *Machine) follow(done, total int) func(node string) (end func()) {
+// Countdown reports the progress of nodes that are evaluated in order, atOnce at a time. Any goroutine may call finish.
+func Countdown(names []string, atOnce int, progress func(done, total int, current []string)) (finish func(node string)) {
 	var mu sync.Mutex
-	var current []string
-	update := func(change func()) {
+	left := slices.Clone(names)
+	finish = func(node string) {
 		mu.Lock()
 		defer mu.Unlock()
-		change()
-		if m.Progress != nil && len(current) > 0 {
-			m.Progress(done, total, current)
+		left = slices.DeleteFunc(left, func(name string) bool { return name == node })
+		if progress != nil && len(left) > 0 {
+			progress(len(names)-len(left), len(names), left[:min(len(left), atOnce)])
 		}
 	}
-	return func(node string) func() {
-		update(func() { current = append(current, node) })
-		return func() {
-			update(func() {
-				done++
-				current = slices.DeleteFunc(current, func(name string) bool { return name == node })
-			})
-		}
-	}
+	finish("") // reports the beginning
+	return finish
 }
 
 // reuse gives nodes their kept answers if the machine still has the derivations, and returns the indices of the others.

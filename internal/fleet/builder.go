@@ -185,29 +185,28 @@ func (b *builder) build(ctx context.Context, nodes []nodemap.Node, how closure.B
 	if err := b.supply(ctx, inputs); err != nil {
 		return nil, err
 	}
-	lines, _ := b.progress()
+	lines := b.messages()
 	defer lines.Flush()
 	b.batches++
 	roots := path.Join(b.store.Roots(), fmt.Sprint("batch-", b.batches)) // Nix creates the folder
 	return flake.Builder{
 		Runner: b.store, Elsewhere: true, Roots: roots, Limit: how.Limit, Options: how.Options, Logs: how.Logs, Stderr: lines,
-		Tracker: &nixlog.Tracker{Report: b.reportBuilds},
+		Tracker: nixlog.NewTracker(b.reportBuilds),
 	}.Build(ctx, nodes)
 }
 
 // supply sends the derivations and sources of what the machine is to build.
 func (b *builder) supply(ctx context.Context, inputs []nodemap.Need) error {
-	lines, meter := b.progress()
-	if _, err := b.run.Copier.Supply(ctx, b.store, b.session.CopyTarget(), inputs, closure.Job{Progress: lines.Line, Meter: meter}); err != nil {
+	meter := func(text string) { b.say(report.Progress{Text: b.Node.Name + ": " + text, Meter: true}) }
+	if _, err := b.run.Copier.Supply(ctx, b.store, b.session.CopyTarget(), inputs, closure.Job{Progress: b.messages().Line, Meter: meter}); err != nil {
 		return fmt.Errorf("sending the derivations: %w", err)
 	}
 	return nil
 }
 
-// progress returns where the messages of a build go, and what shows how far the copy before it is.
-func (b *builder) progress() (lines *report.Lines, meter func(string)) {
-	lines = &report.Lines{Line: func(text string) { b.say(report.Progress{Text: text}) }}
-	return lines, func(text string) { b.say(report.Progress{Text: b.Node.Name + ": " + text, Meter: true}) }
+// messages returns where the messages of a build go.
+func (b *builder) messages() *report.Lines {
+	return &report.Lines{Line: func(text string) { b.say(report.Progress{Text: text}) }}
 }
 
 func (b *builder) reportBuilds(s building.Status) {

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/sourcegraph/conc/iter"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -33,20 +33,16 @@ func (f *Fleet) BuildOnOwnHosts(ctx context.Context, nodes []nodemap.Node, how c
 	began, phase := time.Now(), report.Evaluate
 	f.emit(report.Record{Progress: &report.Progress{Time: began, Phase: phase, Begins: true}})
 	logins := make(chan struct{}, knocksAtOnce)
-	var working []string
+	var names []string
 	for _, n := range nodes {
-		working = append(working, n.Name)
+		names = append(names, n.Name)
 	}
-	f.emit(report.Record{Progress: new(report.EvalProgress(0, len(nodes), working, began))})
+	finish := flake.Countdown(names, len(names), func(done, total int, current []string) {
+		f.emit(report.Record{Progress: new(report.EvalProgress(done, total, current, time.Now()))})
+	})
 	hosts := iter.Mapper[nodemap.Node, ownHost]{MaxGoroutines: len(nodes)}.Map(nodes, func(n *nodemap.Node) ownHost {
-		h := f.buildOnOwnHost(ctx, *n, how, logins)
-		f.emitting.Lock()
-		defer f.emitting.Unlock()
-		working = slices.DeleteFunc(working, func(name string) bool { return name == n.Name })
-		if len(working) > 0 {
-			f.Emit(report.Record{Progress: new(report.EvalProgress(len(nodes)-len(working), len(nodes), working, time.Now()))})
-		}
-		return h
+		defer finish(n.Name)
+		return f.buildOnOwnHost(ctx, *n, how, logins)
 	})
 
 	if f.elsewhere == nil {
@@ -124,7 +120,7 @@ func (h *ownHost) evaluateAndBuild(ctx context.Context, how closure.Build) error
 	if h.run.Evaluation.Only || len(n.Payload()) == 0 {
 		return nil
 	}
-	lines, _ := h.progress()
+	lines := h.messages()
 	defer lines.Flush()
 	if err := h.supply(ctx, h.needs(n)); err != nil {
 		return err

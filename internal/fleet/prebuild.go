@@ -13,20 +13,19 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// PlanAfterBuilds is [Fleet.Plan], but first lets the hosts that build their own systems do so.
-func (f *Fleet) PlanAfterBuilds(ctx context.Context, nodes []nodemap.Node, buildErrors map[string]error, options deploy.PlanOptions, how closure.Build) []report.Planned {
+// Unbuilt names the nodes that pass a plan, and whose hosts have yet to build something.
+func (f *Fleet) Unbuilt(ctx context.Context, nodes []nodemap.Node, buildErrors map[string]error) (unbuilt []string) {
 	buildsOnHost := func(n nodemap.Node) bool { return n.BuildsOnHost(f.Deploy) && f.elsewhere[n.Name] == nil }
-	if slices.ContainsFunc(nodes, buildsOnHost) {
-		var unbuilt []string
-		// Only a plan of all nodes shows whether a machine belongs to another one.
-		for i, planned := range f.foresee(ctx, f.tasks(ctx, nodes, job.GoalSwitch), buildErrors, deploy.PlanOptions{}) {
-			if buildsOnHost(nodes[i]) && slices.Contains(planned.Actions, verdict.ActCopy) {
-				unbuilt = append(unbuilt, planned.Node)
-			}
-		}
-		f.BuildForPlan(ctx, nodes, unbuilt, how)
+	if !slices.ContainsFunc(nodes, buildsOnHost) {
+		return nil
 	}
-	return f.Plan(ctx, nodes, buildErrors, options)
+	// Only a plan of all nodes shows whether a machine belongs to another one.
+	for i, planned := range f.foresee(ctx, f.tasks(ctx, nodes, job.GoalSwitch), buildErrors, deploy.PlanOptions{}) {
+		if buildsOnHost(nodes[i]) && slices.Contains(planned.Actions, verdict.ActCopy) {
+			unbuilt = append(unbuilt, planned.Node)
+		}
+	}
+	return unbuilt
 }
 
 // BuildForPlan runs the goal push for the unbuilt nodes, whose hosts build their own systems. An earlier preview no

@@ -119,12 +119,12 @@ func (p *Pipeline) startBuilds(ctx context.Context, find func(context.Context, f
 	progress := p.lines(report.Build)
 	builder := flake.Builder{Runner: p.caller().nix(p.Untrusted), Roots: roots, Limit: p.BuildTimeout, Options: p.buildOptions, Logs: p.BuildLogs, Stderr: progress}
 	show := func(s building.Status) { p.Emit(report.Record{Progress: new(report.BuildProgress(s, time.Now()))}) }
-	builder.Tracker = &nixlog.Tracker{Report: show}
+	builder.Tracker = nixlog.NewTracker(show)
 	if p.Flake != nil {
 		// With lines of its own, since both may build at once.
 		early, lines := builder, p.lines(report.Build)
 		defer lines.Flush()
-		early.Tracker = &nixlog.Tracker{Report: show}
+		early.Tracker = nixlog.NewTracker(show)
 		early.Stderr, p.Flake.Builder = lines, &early
 	}
 	// Whoever fails first stops the other.

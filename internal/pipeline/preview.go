@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
@@ -18,9 +17,9 @@ func (p *Pipeline) prepareAsking(context.Context) error {
 	return p.AskFirst()
 }
 
-// PlanAfterBuilds is [Pipeline.Plan], but first lets the hosts that build their own systems do so.
-func (p *Pipeline) PlanAfterBuilds(ctx context.Context, dryActivate bool) []report.Planned {
-	return p.fleet.PlanAfterBuilds(ctx, p.Nodes, p.builds.failed, deploy.PlanOptions{DryActivate: dryActivate}, p.hostBuild())
+// BuildBeforePlan lets the hosts that build their own systems do so, for [Pipeline.Plan].
+func (p *Pipeline) BuildBeforePlan(ctx context.Context) {
+	p.fleet.BuildForPlan(ctx, p.Nodes, p.fleet.Unbuilt(ctx, p.Nodes, p.builds.failed), p.hostBuild())
 }
 
 // ErrBuildFirst is the answer to a preview that has the hosts build their systems, and then asks again.
@@ -35,11 +34,9 @@ func (p *Pipeline) Preview(ctx context.Context, agree func([]report.Planned) err
 	shown := p.filesToPut(ctx)
 	plan := p.fleet.Preview(ctx, p.Nodes, p.builds.failed)
 	err := agree(plan)
-	for errors.Is(err, ErrBuildFirst) {
+	if errors.Is(err, ErrBuildFirst) {
 		p.fleet.BuildForPlan(ctx, p.Nodes, report.AwaitingBuild(plan), p.hostBuild())
-		shown = p.filesToPut(ctx)
-		plan = p.fleet.Preview(ctx, p.Nodes, p.builds.failed)
-		err = agree(plan)
+		return p.Preview(ctx, agree)
 	}
 	if err != nil {
 		p.sayFlakeWasCopied()

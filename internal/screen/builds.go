@@ -3,6 +3,7 @@ package screen
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -77,7 +78,7 @@ func activityRows(running []building.Activity, now time.Time) (rows []string) {
 	cell := func(text string, width int) string { return Padded(ansi.Truncate(headline(text), width, "…"), width) }
 	for _, a := range running {
 		age := fmt.Sprintf("%5s", max(0, now.Sub(a.Since)).Truncate(time.Second))
-		facts := building.Join("  ", cell(a.Name, names), cell(a.Phase, phases), age, headline(a.Where()))
+		facts := building.Join("  ", cell(a.Name, names), cell(a.Phase, phases), age, headline(a.Where))
 		rows = append(rows, "  "+building.Join(" | ", facts, headline(a.Detail)))
 	}
 	return rows
@@ -89,9 +90,9 @@ func (b *Board) nodeRows(s building.Status) (rows []string) {
 		return nil
 	}
 	groups := map[building.Node][]string{}
-	for _, n := range s.Nodes {
-		key := building.Node{State: n.State, Build: n.Build}
-		groups[key] = append(groups[key], n.Name)
+	names := slices.Sorted(maps.Keys(s.Nodes))
+	for _, name := range names {
+		groups[s.Nodes[name]] = append(groups[s.Nodes[name]], name)
 	}
 	add := func(state building.State, build, label string) {
 		key := building.Node{State: state, Build: build}
@@ -100,7 +101,8 @@ func (b *Board) nodeRows(s building.Status) (rows []string) {
 			delete(groups, key)
 		}
 	}
-	for _, n := range s.Nodes {
+	for _, name := range names {
+		n := s.Nodes[name]
 		add(building.Failed, n.Build, b.Colours.Bad(building.Join(" at ", "failed", headline(n.Build))))
 	}
 	add(building.Ready, "", b.Colours.Good("ready"))

@@ -15,11 +15,11 @@ func TestBuildRowsFitTheScreen(t *testing.T) {
 	b := &Board{}
 	b.update(report.Record{Plan: &report.Plan{Nodes: []string{"pi"}}})
 	for _, where := range []struct{ node, machine string }{{}, {machine: "big"}, {node: "pi"}} {
-		s := building.Status{Machine: where.machine, Counts: building.Counts{ToBuild: 30}}
+		s := building.Status{Machine: where.machine, Counts: building.Counts{ToBuild: 30}, Nodes: map[string]building.Node{}}
 		for i := range 20 {
 			name := fmt.Sprint("package-", i)
-			s.Running = append(s.Running, building.Activity{Name: name, Machine: "arm", Detail: "\x1b[2Ja\nb", Since: now})
-			s.Nodes = append(s.Nodes, building.Node{Name: fmt.Sprint("web", i), State: building.Waiting, Build: name})
+			s.Running = append(s.Running, building.Activity{Name: name, Where: "on arm", Detail: "\x1b[2Ja\nb", Since: now})
+			s.Nodes[fmt.Sprint("web", i)] = building.Node{State: building.Waiting, Build: name}
 		}
 		p := report.BuildProgress(s, now)
 		p.Node = where.node

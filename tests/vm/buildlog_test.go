@@ -30,11 +30,11 @@ func TestBuildLog(t *testing.T) {
 		}
 		drv, out, _ := strings.Cut(paths, " ")
 		var messages strings.Builder
-		builder := flake.Builder{Runner: n, Roots: t.TempDir(), Limit: 2 * time.Minute, Stderr: &messages, Tracker: &nixlog.Tracker{Report: func(s building.Status) {
+		builder := flake.Builder{Runner: n, Roots: t.TempDir(), Limit: 2 * time.Minute, Stderr: &messages, Tracker: nixlog.NewTracker(func(s building.Status) {
 			if s.Summary() == "1 of 3 built" && len(s.Running) == 1 && s.Running[0].Name == "bad-1.0" {
 				_ = os.WriteFile(seen, nil, 0o644)
 			}
-		}}}
+		})}
 		failed, err := builder.Build(t.Context(), []nodemap.Node{{Name: "a", DrvPath: storepath.MustParse(drv), Toplevel: storepath.MustParse(out)}})
 		if err != nil || failed["a"] == nil {
 			t.Fatalf("got %v, %v", failed, err)

@@ -36,14 +36,14 @@ func TestBuildView(t *testing.T) {
 		var log strings.Builder
 		text := &screen.Text{Err: &log, ErrWidth: 80, Board: &screen.Board{Colours: true}}
 		var frame []string
-		tracker := &nixlog.Tracker{Report: func(s building.Status) {
+		tracker := nixlog.NewTracker(func(s building.Status) {
 			_ = text.Handle(report.Record{Progress: new(report.BuildProgress(s, time.Now()))})
 			isSilent := func(a building.Activity) bool { return a.Detail == "" }
 			if frame == nil && len(s.Running) == 4 && !slices.ContainsFunc(s.Running, isSilent) && s.Failed == 1 {
 				frame = text.Board.Lines(time.Now(), 12, false)
 				_ = os.WriteFile(gate, nil, 0o644)
 			}
-		}}
+		})
 		builder := flake.Builder{Runner: n, Roots: t.TempDir(), Limit: 5 * time.Minute, Options: [][2]string{{"max-jobs", "4"}}, Tracker: tracker}
 		if failed, err := builder.Build(t.Context(), nodes); err != nil || len(failed) != 1 {
 			t.Fatalf("got %v, %v", failed, err)
@@ -61,7 +61,7 @@ func TestBuildView(t *testing.T) {
 			t.Fatal(err)
 		}
 		if diff := cmp.Diff(timelessLines(string(committed)), timelessLines(drawn)); diff != "" {
-			t.Errorf("(-picture +program); -run TestBuildView/machine -update-pictures draws it again:\n%s", diff)
+			t.Errorf("(-picture +program); make pictures draws it again:\n%s", diff)
 		}
 	})
 }

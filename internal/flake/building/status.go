@@ -3,6 +3,7 @@ package building
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,7 +19,7 @@ type Status struct {
 	Counts
 	// Running has the longest activity first.
 	Running []Activity
-	Nodes   []Node
+	Nodes   map[string]Node
 	// Ended says that Nix has exited. It may be started again for other nodes.
 	Ended bool
 }
@@ -33,8 +34,8 @@ type Counts struct {
 // Activity is a running build, a large download, or something else that Nix waits for.
 type Activity struct {
 	Name, Phase string
-	// Machine is the remote builder that Nix has passed the build to.
-	Machine string
+	// Where names the remote builder that Nix has passed the build to, as in "on big".
+	Where string
 	// Detail is a build's last log line, or how far a download is.
 	Detail string
 	Since  time.Time
@@ -42,7 +43,6 @@ type Activity struct {
 
 // Node says how far a node's system is.
 type Node struct {
-	Name  string
 	State State
 	// Build is the failed build that the node needs, or else the longest running one. It is empty if neither is known.
 	Build string
@@ -88,16 +88,8 @@ func (s Status) Summary() string {
 
 // Line has the counts and one activity, for a log.
 func (s Status) Line(a Activity, now time.Time) string {
-	facts := Join(", ", a.Name, a.Phase, now.Sub(a.Since).Truncate(time.Second).String(), a.Where())
+	facts := Join(", ", a.Name, a.Phase, now.Sub(a.Since).Truncate(time.Second).String(), a.Where)
 	return Join(" | ", Join("; ", s.Summary(), facts), a.Detail)
-}
-
-// Where names the remote builder, if there is one.
-func (a Activity) Where() string {
-	if a.Machine == "" {
-		return ""
-	}
-	return "on " + a.Machine
 }
 
 // Share says how many of the expected bytes have arrived.
@@ -107,11 +99,5 @@ func Share(done, expected int64) string {
 
 // Join joins the parts that are not empty.
 func Join(separator string, parts ...string) string {
-	var kept []string
-	for _, part := range parts {
-		if part != "" {
-			kept = append(kept, part)
-		}
-	}
-	return strings.Join(kept, separator)
+	return strings.Join(slices.DeleteFunc(slices.Clone(parts), func(part string) bool { return part == "" }), separator)
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/tidwall/gjson"
 
@@ -55,7 +56,8 @@ type Watcher struct {
 	Logs bool
 	// Tracker learns how far the build is.
 	Tracker *Tracker
-	Wanted  Wanted
+	// Wanted has the results that Nix is asked for, by node.
+	Wanted map[string][]nodemap.Need
 	// Here says that Nix builds in this machine's store.
 	Here bool
 }
@@ -197,7 +199,10 @@ func (l *log) start(id uint64, e gjson.Result) {
 			return
 		}
 		a.derivation, a.output.Limit = subject, tailBytes
-		a.Name, a.Machine = building.Name(subject), machineName(e.Get("fields.1").Str)
+		a.Name = building.Name(subject)
+		if builder, err := url.Parse(e.Get("fields.1").Str); err == nil && builder.Host != "" {
+			a.Where = "on " + builder.Hostname()
+		}
 		// Determinate Nix starts a build again after it has waited for a free slot. Only the last start has the output.
 		l.builds = keep(slices.DeleteFunc(l.builds, isSame), a)
 	default:
@@ -206,14 +211,6 @@ func (l *log) start(id uint64, e gjson.Result) {
 		}
 	}
 	l.running = keep(l.running, a)
-}
-
-// machineName is the host in the URL of a remote builder.
-func machineName(store string) string {
-	if u, err := url.Parse(store); err == nil && u.Host != "" {
-		return u.Hostname()
-	}
-	return store
 }
 
 // keep adds an activity to a list, and forgets the oldest one if the list is full.

@@ -59,7 +59,7 @@ func TestWatch(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var messages strings.Builder
 			meter := ""
-			tracker := &Tracker{Report: func(s building.Status) {
+			tracker := NewTracker(func(s building.Status) {
 				switch {
 				case s.Ended || s.Compiles != nil:
 				case len(s.Running) > 0:
@@ -67,7 +67,7 @@ func TestWatch(t *testing.T) {
 				default:
 					meter = s.Summary()
 				}
-			}}
+			})
 			words := Watcher{Messages: &messages, Logs: tt.logs, Tracker: tracker}.Watch(func(w io.Writer) {
 				_, _ = io.WriteString(w, tt.log[:5])
 				_, _ = io.WriteString(w, tt.log[5:])

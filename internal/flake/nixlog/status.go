@@ -1,7 +1,6 @@
 package nixlog
 
 import (
-	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -98,7 +97,7 @@ func (l *log) status(now time.Time) building.Status {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.settle(now)
-	s := building.Status{Counts: l.counts}
+	s := building.Status{Counts: l.counts, Nodes: map[string]building.Node{}}
 	// Nix's own number of expected builds includes what it then fetches instead.
 	s.ToBuild = max(int64(len(l.work.Builds)), s.Built+s.Failed)
 	var running []string
@@ -115,8 +114,8 @@ func (l *log) status(now time.Time) building.Status {
 	if i := slices.IndexFunc(l.running, func(a *activity) bool { return a.text != "" }); i >= 0 && s.Running == nil {
 		s.Running = []building.Activity{{Detail: l.running[i].text, Since: l.running[i].Since}}
 	}
-	for _, name := range slices.Sorted(maps.Keys(l.needed)) {
-		s.Nodes = append(s.Nodes, l.node(name, running))
+	for name := range l.needed {
+		s.Nodes[name] = l.node(name, running)
 	}
 	return s
 }
@@ -130,12 +129,12 @@ func (l *log) node(name string, running []string) building.Node {
 		}
 	}
 	if len(broken) > 0 {
-		return building.Node{Name: name, State: building.Failed, Build: slices.Min(broken)}
+		return building.Node{State: building.Failed, Build: slices.Min(broken)}
 	}
 	if !slices.ContainsFunc(l.Wanted[name], l.lacks) {
-		return building.Node{Name: name, State: building.Ready}
+		return building.Node{State: building.Ready}
 	}
-	node := building.Node{Name: name, State: building.Waiting}
+	node := building.Node{State: building.Waiting}
 	if i := slices.IndexFunc(running, func(drv string) bool { return l.needed[name][drv] }); i >= 0 {
 		node.Build = building.Name(running[i])
 	}

@@ -61,7 +61,7 @@ func testStatus(t *testing.T) {
 		{
 			name: "a remote builder reports too",
 			log:  start(4, actBuild, drv("nginx-1"), "ssh-ng://nix@big") + start(5, actBuilds, "", "") + nginx + result(1, resLogLine, `"cc"`) + result(5, resProgress, "1,1,0,0") + stop(1),
-			want: "0 of 3 built; nginx-1 big cc; db waiting; web waiting nginx-1",
+			want: "0 of 3 built; nginx-1 on big cc; db waiting; web waiting nginx-1",
 		},
 		{
 			name: "only large copies have rows",
@@ -74,7 +74,7 @@ func testStatus(t *testing.T) {
 		},
 	} {
 		var compiles []string
-		w := Watcher{Here: tt.here, Wanted: Wanted{}, Tracker: &Tracker{Report: func(s building.Status) { compiles = append(compiles, s.Compiles...) }}}
+		w := Watcher{Here: tt.here, Wanted: map[string][]nodemap.Need{}, Tracker: NewTracker(func(s building.Status) { compiles = append(compiles, s.Compiles...) })}
 		for _, name := range []string{"web", "db"} {
 			w.Wanted[name] = append(w.Wanted[name], nodemap.Need{Path: storepath.MustParse(out(name)), DrvPath: storepath.MustParse(drv(name))})
 		}
@@ -83,10 +83,11 @@ func testStatus(t *testing.T) {
 		s := l.status(time.Now().Add(time.Second))
 		parts := []string{s.Summary()}
 		for _, a := range s.Running {
-			parts = append(parts, building.Join(" ", a.Name, a.Phase, a.Machine, a.Detail))
+			parts = append(parts, building.Join(" ", a.Name, a.Phase, a.Where, a.Detail))
 		}
-		for _, n := range s.Nodes {
-			parts = append(parts, building.Join(" ", n.Name, string(n.State), n.Build))
+		for _, name := range []string{"db", "web"} {
+			n := s.Nodes[name]
+			parts = append(parts, building.Join(" ", name, string(n.State), n.Build))
 		}
 		if got := strings.Join(parts, "; "); got != tt.want || fmt.Sprint(compiles) != "[nginx-1]" {
 			t.Errorf("%s: compiles %v\n got %s\nwant %s", tt.name, compiles, got, tt.want)
@@ -96,13 +97,13 @@ func testStatus(t *testing.T) {
 
 func TestTrackerJoinsRuns(t *testing.T) {
 	var got []string
-	tracker := &Tracker{Report: func(s building.Status) { got = append(got, fmt.Sprint(s.Summary(), s.Nodes)) }}
+	tracker := NewTracker(func(s building.Status) { got = append(got, fmt.Sprint(s.Summary(), s.Nodes)) })
 	tracker.Set("a", building.Waiting)
 	tracker.update(building.Status{Counts: building.Counts{Built: 2, ToBuild: 2}, Ended: true})
 	tracker.Set("a", building.Ready)
 	tracker.Set("b", building.Waiting)
-	tracker.update(building.Status{Counts: building.Counts{Built: 1, ToBuild: 3}, Nodes: []building.Node{{Name: "b", State: building.Waiting, Build: "x"}}})
-	if want := "3 of 5 built[{a ready } {b waiting x}]"; len(got) != 1 || got[0] != want {
+	tracker.update(building.Status{Counts: building.Counts{Built: 1, ToBuild: 3}, Nodes: map[string]building.Node{"b": {State: building.Waiting, Build: "x"}}})
+	if want := "3 of 5 builtmap[a:{ready } b:{waiting x}]"; len(got) != 1 || got[0] != want {
 		t.Errorf("got %q, want only %q", got, want)
 	}
 }

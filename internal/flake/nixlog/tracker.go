@@ -1,20 +1,18 @@
 package nixlog
 
 import (
-	"slices"
+	"maps"
 	"sync"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
 // Tracker reports the builds of one machine as a whole, although they may take several runs of Nix. A nil Tracker reports nothing.
 type Tracker struct {
-	// Report receives the packages that Nix is about to compile, and then a status each second.
-	Report func(building.Status)
+	report func(building.Status)
 
 	mu    sync.Mutex
-	nodes []building.Node
+	nodes map[string]building.Node
 	// earlier are the counts of the runs that have ended, and named the packages that have been reported.
 	earlier building.Counts
 	named   map[string]bool
@@ -22,8 +20,10 @@ type Tracker struct {
 	isShown bool
 }
 
-// Wanted has the results that a run of Nix is asked for, by node.
-type Wanted map[string][]nodemap.Need
+// NewTracker returns a tracker that reports the packages that Nix is about to compile, and then a status each second.
+func NewTracker(report func(building.Status)) *Tracker {
+	return &Tracker{report: report, nodes: map[string]building.Node{}, named: map[string]bool{}}
+}
 
 // Set notes the state of a node outside a run of Nix.
 func (t *Tracker) Set(name string, state building.State) {
@@ -32,10 +32,8 @@ func (t *Tracker) Set(name string, state building.State) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if i := slices.IndexFunc(t.nodes, func(n building.Node) bool { return n.Name == name }); i < 0 {
-		t.nodes = append(t.nodes, building.Node{Name: name, State: state})
-	} else if t.nodes[i].State != state {
-		t.nodes[i] = building.Node{Name: name, State: state}
+	if t.nodes[name].State != state {
+		t.nodes[name] = building.Node{State: state}
 	}
 }
 
@@ -43,9 +41,6 @@ func (t *Tracker) Set(name string, state building.State) {
 func (t *Tracker) announce(work *building.Work) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.named == nil {
-		t.named = map[string]bool{}
-	}
 	var names []string
 	for _, drv := range work.Packages() {
 		if name := building.Name(drv); !t.named[name] {
@@ -54,7 +49,7 @@ func (t *Tracker) announce(work *building.Work) {
 		}
 	}
 	if len(names) > 0 {
-		t.Report(building.Status{Compiles: names})
+		t.report(building.Status{Compiles: names})
 	}
 }
 
@@ -62,12 +57,8 @@ func (t *Tracker) announce(work *building.Work) {
 func (t *Tracker) update(s building.Status) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for i, known := range t.nodes {
-		if j := slices.IndexFunc(s.Nodes, func(n building.Node) bool { return n.Name == known.Name }); j >= 0 {
-			t.nodes[i] = s.Nodes[j]
-		}
-	}
-	s.Nodes = slices.Clone(t.nodes)
+	maps.Copy(t.nodes, s.Nodes)
+	s.Nodes = maps.Clone(t.nodes)
 	s.Counts = s.Plus(t.earlier)
 	if s.Ended {
 		t.earlier = s.Counts
@@ -75,6 +66,6 @@ func (t *Tracker) update(s building.Status) {
 		t.isShown = true
 	}
 	if t.isShown {
-		t.Report(s)
+		t.report(s)
 	}
 }
