@@ -34,10 +34,10 @@ func (f *Fleet) BuildForPlan(ctx context.Context, nodes []nodemap.Node, unbuilt 
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n nodemap.Node) bool { return !slices.Contains(unbuilt, n.Name) })
 	push := &Fleet{
 		Options: job.Options{Goal: job.GoalPush, Deploy: f.Deploy, Limits: f.Limits, NoCheck: f.NoCheck, NoSteps: f.NoSteps, NoSecrets: true},
-		Rules:   f.Rules, Tools: f.Tools, Identities: f.Identities, Offline: Offline{},
+		Rules:   f.Rules, Identities: f.Identities, Offline: Offline{},
 		Rollout: rollout.Policy{Parallel: visitsAtOnce}, Emit: f.emitSupply,
+		Tools: deploy.Tools{Copier: f.Copier, BuildThere: &how, Local: f.Local, Vault: f.Vault, Checkout: f.Checkout, Nodes: f.Tools.Nodes, Call: f.Call},
 	}
-	push.BuildThere = &how
 	run := push.Start(ctx, nodes)
 	run.Deploy(ctx, nil)
 	f.Planned = nil
