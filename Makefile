@@ -162,8 +162,9 @@ docs: ## writes the man pages, the reference and the tables of the guides from t
 errors: ## writes docs/errors.md from failures on a real host
 	RIG=required $(GO) test ./tests/scenario -run TestErrorsDocument -update-errors
 
-pictures: ## draws the README's pictures from a plan and a failed deploy on real hosts
+pictures: ## draws the manual's pictures from a real build, plan and failed deploy
 	RIG=required $(GO) test -count=1 ./tests/scenario -run TestPictures -update-pictures
+	$(GO) test -count=1 ./tests/vm -run TestBuildView/machine -update-pictures
 
 screens: ## regenerates everything that a changed screen or message outdates; read the diff afterwards
 	$(GO) test -count=1 ./internal/screen ./internal/screen/plan -update
