@@ -390,7 +390,7 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 			}
 			m.valid[m.wants.Toplevel.String()] = true
 		}
-	case strings.HasSuffix(body, "\nrm -f /nix/var/deploy-ssh-reboot\n"):
+	case strings.HasSuffix(body, "\nrm -f \"$reboot_note\"\n"):
 		return "rebooted", func() { m.unseen = nil }
 	case has("$(systemctl reboot "):
 		return "reboot", func() {
@@ -406,7 +406,7 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 			m.deeds |= didReboot
 			m.reboot()
 		}
-	case has(`"$failed" >$note`):
+	case has(`"$failed" >"$baseline_note"`):
 		return "doubt", func() {
 			m.recordChange("test", vars["change"])
 			m.unproven = cmp.Or(m.unproven, noteOf(vars))
