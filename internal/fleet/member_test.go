@@ -413,7 +413,7 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 		}
 	case strings.HasSuffix(body, "\nrecord_change kept\n"):
 		return "", func() { m.recordChange("kept", vars["change"]) }
-	case has("\nrm -f failed-before && "):
+	case has(`rm -f "$baseline_note" && `):
 		return "", func() {
 			if m.activated == vars["id"] {
 				m.unproven = nil
