@@ -1,10 +1,11 @@
 # These functions describe systems for package bootmenu. They run wherever a system is: on a host, on a build host and on the
 # deployer, which may be a Mac. They run nothing from a system, and read no file outside the store.
-# uses: installer.sh say.sh
+# uses: installer.sh
 
 # exec_with_lines TEXT COMMAND...: becomes a command, with the lines of a text as further arguments.
 exec_with_lines() {
-    local text="$1" IFS="$newline"
+    local text="$1" IFS='
+'
     shift
     set -f
     # shellcheck disable=SC2086 # one argument for each line

@@ -30,12 +30,12 @@ unwrap() {
 
 # resolve_system LINK: sets $resolved to the system of a generation.
 resolve_system() {
-    unwrap "$1"
-    resolve "$unwrapped"
+    resolved=
+    unwrap "$1" && resolve "$unwrapped"
 }
 
 # system_of LINK: prints the system of a generation.
-system_of() { unwrap "$1" && readlink -f "$unwrapped"; }
+system_of() { resolve_system "$1" && printf '%s\n' "$resolved"; }
 
 # read_params TOPLEVEL: sets $kernel_params to its kernel parameters, which may lack the final newline. NixOS makes a plain file. A link
 # is not read, because a map that nobody trusts yet can lead it to a device.
