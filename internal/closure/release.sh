@@ -1,5 +1,5 @@
 # Removes the garbage collector roots that nothing needs after the deploy $run.
-# uses: host/probe/deploys.sh host/probe/hold.sh host/probe/specialisations.sh host/probe/systems.sh
+# uses: host/probe/deploys.sh host/probe/hold.sh host/probe/notes.sh host/probe/specialisations.sh host/probe/systems.sh
 # input: run
 # input: system copy - the deploy's system, and the name of the folder that has protected its copy
 # input: keep_as - the name under which the roots of ask.sh stay until the next such deploy; empty if they go
@@ -36,7 +36,7 @@ in_use() {
     local last_good used
     ! provides_etc /run/current-system && provides_etc "$1" && return 0
     last_good=
-    [ ! -r /run/deploy-ssh/failed-before ] || read -r last_good _ </run/deploy-ssh/failed-before
+    [ ! -r "$baseline_note" ] || read -r last_good _ <"$baseline_note"
     for used in /run/current-system $last_good; do
         if leads_to "$used" "$1" || specialises "$used" "$1"; then return 0; fi
     done

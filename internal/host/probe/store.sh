@@ -6,6 +6,7 @@
 # Our own work uses the local store where it can, because it may be what repairs the daemon. Nix's own choice isn't enough: Lix takes
 # even root to the daemon, as do all logins of NixOS in LXC, and root in a nixos-container would open the read-only database.
 # A build goes where the login's builds go, because the daemon may have a proxy, a TMPDIR and a priority of its own.
+# shellcheck disable=SC2120 # only builds pass the argument
 choose_store() {
     local socket=/nix/var/nix/daemon-socket/socket
     case ${NIX_REMOTE:-auto} in auto | daemon) ;; *) return 0 ;; esac # the owner has named a store
