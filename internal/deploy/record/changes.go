@@ -3,6 +3,7 @@ package record
 import (
 	"path"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -63,12 +64,15 @@ func (r Outcome) changes() *report.Changes {
 	return &c
 }
 
-// notableUnits sorts units, without the named ones and without those that any switch or login may start.
+// containerMount matches the mounts that podman and Docker name after a container or a layer.
+var containerMount = regexp.MustCompile(`-[0-9a-f]{64}\b.*\.mount$`)
+
+// notableUnits sorts units, without the named ones and without those that any switch, login or container may start.
 func notableUnits(units, named []string) []string {
 	return sortedOnce(slices.DeleteFunc(units, func(unit string) bool {
 		return slices.Contains(named, unit) ||
 			slices.Contains([]string{".target", ".slice", ".scope", ".device"}, path.Ext(unit)) ||
-			unit == "systemd-tmpfiles-resetup.service" ||
+			unit == "systemd-tmpfiles-resetup.service" || containerMount.MatchString(unit) ||
 			strings.HasPrefix(unit, "deploy-ssh-") && strings.Count(unit, "-") == 4 // our own runs
 	}))
 }

@@ -26,9 +26,10 @@ func TestChanges(t *testing.T) {
 		Started:   []string{"nginx.service", "new.timer", "multi-user.target", "systemd-tmpfiles-resetup.service", "deploy-ssh-20260101T000000-ab-boot.service"},
 		Restarted: []string{"sshd.service"}, Reloaded: []string{"dbus.service"}, Secrets: []string{"token"},
 	}
+	e.Run.Switch.Changes.Started = append(e.Run.Switch.Changes.Started, "var-lib-containers.mount", "var-lib-containers-"+strings.Repeat("7e", 32)+"-userdata-shm.mount")
 	want := &report.Changes{
 		Restarted: []string{"nginx.service", "sshd.service"}, Reloaded: []string{"dbus.service"},
-		Started: []string{"new.timer"}, Stopped: []string{"gone.service"}, Secrets: []string{"token"},
+		Started: []string{"new.timer", "var-lib-containers.mount"}, Stopped: []string{"gone.service"}, Secrets: []string{"token"},
 	}
 	if diff := cmp.Diff(want, Judge(after(nodemap.Node{}, probed(old), e, Over{}), advice.Call{}).Changes); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
