@@ -46,7 +46,7 @@ own_fault() {
 
 # stop_revived_services SECONDS: gives a login so much time first. Fails if it had no reason to stop any.
 stop_revived_services() {
-    local fault unit
+    local fault outcome unit
     rests_on_old_system && [ -n "$(revived_services)" ] || return 1
     # A refusal doesn't end this wait, because it may be sshd's penalty for the logins before the rollback.
     ! login_comes "$1" 'services run that were down before the switch' || return 1
@@ -55,11 +55,8 @@ stop_revived_services() {
     tell event "the switch back did not help: $fault"
     for unit in $(revived_services); do
         stop_unit "$unit" >&2
-        if [ -L "/run/systemd/units/invocation:$unit" ]; then
-            printf '%s\n' "it could not stop $unit, which was down before the switch"
-        else
-            printf '%s\n' "it stopped $unit, which was down before the switch"
-        fi
+        if [ -L "/run/systemd/units/invocation:$unit" ]; then outcome='could not stop'; else outcome=stopped; fi
+        printf '%s\n' "it $outcome $unit, which was down before the switch"
     done | tell_changes
     rm -f "$dir/refused"
 }
