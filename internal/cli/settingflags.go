@@ -117,7 +117,7 @@ func settingFlags(d *nodemap.Deploy) []settingFlag {
 			forSwitching: "time limit for the activation, and for steps that wait for another deploy's activation (default: none; in a container " + job.ContainerSwitchLimit.String() + ")",
 		}},
 		{name: "settle-time", value: durationField(&d.Settle, nodemap.DefaultSettle), group: limitFlags, usage: usages{
-			forSwitching: "how long a newly started service must stay up to count as working, if it doesn't notify systemd (Type=simple, exec or idle)",
+			forSwitching: "how long a newly started service must stay up to count as working, if it doesn't notify systemd itself",
 			forSecrets:   "how long a restarted service must stay up to count as working, if it doesn't notify systemd",
 		}},
 	}

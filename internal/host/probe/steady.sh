@@ -46,7 +46,7 @@ function watched(unit) {
 function silent(unit) {
     if (is(unit, "Type") == "oneshot") return 0
     if (is(unit, "NotifyAccess") == "all") return 1
-    return is(unit, "Type") ~ /^(simple|exec|idle)$/ || is(unit, "Before") ~ /(^| )network(-pre|-online)?[.]target( |$)/
+    return is(unit, "Type") ~ /^(simple|exec|idle|forking)$/ || is(unit, "Before") ~ /(^| )network(-pre|-online)?[.]target( |$)/
 }
 
 # starting: whether a service is not up yet. systemd has no start time of its main process during ExecStartPre. A oneshot is
