@@ -55,8 +55,8 @@ endif
 # parallel tests, Go starts those in the last files first: a long one belongs there. Go prints in the order of the packages.
 # Without Go's test cache, which doesn't see the sources of what tests build with `go build`.
 # CI is set, so that a test that depends on it fails for its author too.
-# A scenario waits for about two thirds of its time, so it takes seven to keep two processors busy.
-PARALLEL = 7
+# Each scenario has a rig of its own. A larger machine can run more at once: make test PARALLEL=8.
+PARALLEL = 4
 SUITE = CI=true RIG=required $(GO_TEST) -vet=off -count=1 -p 2 -parallel $(PARALLEL) -timeout 60m $(TESTFLAGS)
 
 # deps and vet need many of the same packages, so those are compiled first, and only once.
