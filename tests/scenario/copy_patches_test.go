@@ -156,7 +156,7 @@ systemd-run --unit=nix-daemon nix-daemon`)
 		{"the store of a Mac", copyWithCaseHack},
 		{"bash, behind the daemon", func(t *testing.T, w *identities) {
 			meanwhile(t, w, w.web1, "cp -P /bin/sh /root/sh; ln -sf bash /bin/sh", "mv /root/sh /bin/sh")
-			port := w.ownSSHD(t, w.web1, "SetEnv NIX_REMOTE=daemon\n")
+			port := w.ownSSHD(t, w.web1, "SetEnv NIX_REMOTE=unix:///nix/var/nix/daemon-socket/socket\n")
 			w.pushPatches(t, options("web1", fmt.Sprint("Port=", port))).patched(t, w)
 		}},
 		{"not root", func(t *testing.T, w *identities) {

@@ -66,7 +66,7 @@ systemd-run --unit=nix-daemon nix-daemon`)
 		o.byCache(t)
 	})
 	t.Run("root behind the daemon", func(t *testing.T) {
-		port := w.ownSSHD(t, w.web1, "SetEnv NIX_REMOTE=daemon\n")
+		port := w.ownSSHD(t, w.web1, "SetEnv NIX_REMOTE=unix:///nix/var/nix/daemon-socket/socket\n")
 		o := push(t, 2, options("web1", fmt.Sprint("Port=", port)))
 		o.want(t, "web1", verdict.Staged)
 		o.byCache(t)
