@@ -41,6 +41,7 @@ func (f *mapFlags) allowQuestions(p Process, out *output, run *pipeline.Pipeline
 	}
 	prompt := &dangerPrompt{process: p, out: out, keyboard: keyboard}
 	run.ConfirmDangersWith(prompt.confirm)
+	run.ConfirmRollback = prompt.confirmRollback
 	run.OfferShellWith(prompt.offerShell)
 }
 

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 func newRollback(p Process) *cobra.Command {
@@ -15,22 +17,25 @@ func newRollback(p Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rollback [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Undo a deploy, or roll hosts back to an earlier system",
-		Long: `Returns each host to its last good system, and makes that the boot default. Systems that
-were rolled back from, have failed or have never run are skipped. "deploy-ssh generations"
-marks the target, and --to chooses another one. No system is built or copied.
+		Long: `Without node names, undoes the last change among the selected hosts, whoever made it. The
+hosts that still have that change go back, and all others stay. Run it again to undo the
+change before. A node that you name always goes back; tags and patterns only select.
 
-Each rollback goes one system further back, with these exceptions. After an automatic
-rollback, the first one leaves the host where it is. A host that you don't name stays if
-the last deploy didn't change it, or if it has already left that deploy's
-system and other selected hosts have not.
+A change is a deploy, with the deploys next to it of the same commit. Without a commit, one
+person's deploys to different hosts within ten minutes count as one. A failed rotation of
+secrets is a change too, and so are switches by other tools. If your last deploy failed
+without changing any of the selected hosts, the healthy ones stay.
 
---run undoes one deploy: each host that it changed returns to the system and profiles that
-it had before. Hosts that were deployed since are left alone. It is safe to repeat.
-Without a value it means this machine's last deploy. If there is none, or the hosts show a
-newer one, it refuses and names that one; --run=RUN works on any machine.
+A host goes back to its last good system, and makes that the boot default. It skips systems
+that have failed, were rolled back from or have never run; --to chooses any generation.
+Secrets that a failed deploy replaced are restored. If a host has rolled back automatically,
+the first rollback counts that as its own work, and leaves the host there.
 
-Secrets that a failed deploy replaced are restored too. With --target-host, you need no flake.`,
-		Example: `  deploy-ssh rollback --run
+--run undoes exactly one deploy, including its profiles, and is safe to repeat. It refuses
+hosts that were deployed since. Without a value it means this machine's last deploy, and
+refuses if the hosts show a newer one.`,
+		Example: `  deploy-ssh rollback
+  deploy-ssh rollback --run
   deploy-ssh rollback web
   deploy-ssh rollback web --to 41 --ask
   deploy-ssh rollback --target-host root@10.0.0.2`,
@@ -64,4 +69,16 @@ Secrets that a failed deploy replaced are restored too. With --target-host, you 
 	cmd.Flags().Lookup("run").NoOptDefVal = lastRun
 	cmd.Flags().BoolVar(&f.TakeOver, "force-unlock", false, "take the lock from a deploy that is in progress instead of waiting, and stop its switch; that deploy makes no further changes")
 	return cmd
+}
+
+// confirmRollback ends the run unless the operator wants to undo a change that may not be the last one.
+func (d *dangerPrompt) confirmRollback(ctx context.Context) error {
+	answer := noAnswer
+	d.inTurn(ctx, func() { answer = d.ask(ctx, timedQuestion{text: "Roll back anyway?", otherwise: "Continuing"}) })
+	if answer == answerYes || answer == noAnswer || ctx.Err() != nil { // an interrupted run starts no node
+		return nil
+	}
+	d.out.backlog.drain()
+	say(d.process.Stderr, "cancelled; no host was changed")
+	return exitCode(verdict.ExitFailed)
 }

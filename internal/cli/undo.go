@@ -73,8 +73,7 @@ func (f *mapFlags) findRunToUndo(p Process, out *output) error {
 
 func (f *mapFlags) readRun(p Process, ofMap pipeline.History, value string) (history.Run, error) {
 	if value == lastRun {
-		run, _ := ofMap.LastDeploy()
-		return run, nil
+		return ofMap.LastDeploy(), nil
 	}
 	if !host.IsRunName(value) {
 		run, err := history.ReadFile(p.path(value))

@@ -22,6 +22,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/lastchange"
 )
 
 // modelHost is what somebody knows about a host who has watched everything. The model reads nothing that the program records.
@@ -32,11 +33,11 @@ type modelHost struct {
 	failing string
 	// restored says that the host has returned from its last deploy by itself, and no rollback has found that yet.
 	restored bool
-	// commit is the last one whose deploy changed the host, and changedAt the number of the last event that did.
-	commit    *modelCommit
-	changedAt int
-	// last is the last run that changed it.
-	last *modelRun
+	// name stays, and node is what the map calls the host today.
+	name, node string
+	// broughtBy has the place in the stack of the change that brought each system, and tried that of its last deploy.
+	broughtBy map[string]int
+	tried     int
 }
 
 func (h *modelHost) current() string { return cmp.Or(h.failing, h.good[len(h.good)-1]) }
@@ -62,8 +63,11 @@ type fleetWeek struct {
 	hosts  []*modelHost
 	unused []string
 	// runs are all deploys, the newest first.
-	runs  []*modelRun
-	story []string
+	runs             []*modelRun
+	story            []string
+	isEarlierRelease bool
+	// stack has the commit of each change, the oldest first. Places count from 1.
+	stack []*modelCommit
 }
 
 func (w *fleetWeek) tell(format string, args ...any) {
@@ -83,7 +87,7 @@ func (w *fleetWeek) some() []*modelHost {
 
 func nodesOfHosts(hosts []*modelHost) (nodes []nodemap.Node) {
 	for _, h := range hosts {
-		nodes = append(nodes, nodemap.Node{Name: h.name})
+		nodes = append(nodes, nodemap.Node{Name: h.node})
 	}
 	return nodes
 }
@@ -107,13 +111,16 @@ func (w *fleetWeek) deploy(c *modelCommit, hosts []*modelHost, flawed bool) *mod
 	run.report.Head = history.Head{Verb: "apply", Goal: "switch", Time: time.Now(), Origin: history.Origin{Revision: &c.revision}}
 	f, nodes := w.fleetWith(nil), nodesOfHosts(hosts)
 	run.report.Name = history.NameAt(time.Now())
-	f.RunRecord = &host.RunRecord{ID: run.report.Name, Commit: c.revision.Commit}
+	if !w.isEarlierRelease {
+		run.report.RunID = run.report.Name
+		f.RunRecord = &host.RunRecord{ID: run.report.Name, Commit: c.revision.Commit}
+	}
 	f.Rollout.Canary, f.Checkout = w.random.IntN(2), &checkout.Checkout{}
 	f.Source = &job.Source{Deployer: host.Deployer{Machine: "elsewhere"}, Revisions: map[string]*host.Revision{}}
 	for i, h := range hosts {
 		system := c.systems[h.name]
-		nodes[i].Toplevel, f.Source.Revisions[h.name] = storepath.MustParse(system), &c.revision
-		run.report.Nodes = append(run.report.Nodes, h.name)
+		nodes[i].Toplevel, f.Source.Revisions[h.node] = storepath.MustParse(system), &c.revision
+		run.report.Nodes = append(run.report.Nodes, h.node)
 		switch luck := w.random.IntN(9); {
 		case luck == 0:
 			h.refuses = func() error { return refused }
@@ -126,14 +133,17 @@ func (w *fleetWeek) deploy(c *modelCommit, hosts []*modelHost, flawed bool) *mod
 	}
 	run.report.Records = w.watch(f, nodes, func() { run.report.Results = f.Run(w.t.Context(), nodes, nil) })
 	for i, r := range run.report.Results {
-		h, system := hosts[i], c.systems[r.Node]
+		h, system := hosts[i], c.systems[hosts[i].name]
 		h.refuses = nil
 		w.tell(" %s %s %s,", h.name, short(system), r.Verdict)
 		if h.deeds&didActivate == 0 {
 			continue
 		}
-		run.before[h.name], h.commit, h.changedAt, h.restored = h.current(), c, run.at, h.runs != system
-		h.last = run
+		if len(w.stack) == 0 || w.stack[len(w.stack)-1] != c {
+			w.stack = append(w.stack, c)
+		}
+		run.before[h.name], h.restored = h.current(), h.runs != system
+		h.broughtBy[system], h.tried = len(w.stack), len(w.stack)
 		if h.profile == system {
 			h.good, h.failing = append(h.good, system), ""
 		} else if h.runs == system {
@@ -175,9 +185,9 @@ func (w *fleetWeek) expect(back job.Rollback, hosts []*modelHost, succeeds map[s
 	}
 	var results []report.Result
 	w.watch(f, nodes, func() { results = w.rollBack(f, back, nodes) })
-	for _, r := range results {
+	for i, r := range results {
 		w.tell(" %s %s,", r.Node, r.Verdict)
-		if r.Verdict.Good() != succeeds[r.Node] {
+		if r.Verdict.Good() != succeeds[hosts[i].name] {
 			w.fail("%s is %s: %s %q", r.Node, r.Verdict, r.Reason, r.Notes)
 		}
 	}
@@ -196,52 +206,64 @@ func (w *fleetWeek) stepBack(h *modelHost) bool {
 	default:
 		h.good = h.good[:len(h.good)-1]
 	}
-	h.changedAt = len(w.story)
 	return true
 }
 
-// misses reports whether a run selected the host after its last change, and has no part in what it runs.
-func (w *fleetWeek) misses(run *modelRun, h *modelHost) bool {
-	broughtByCommit := slices.ContainsFunc(w.runs, func(other *modelRun) bool {
-		return other.commit == run.commit && other.before[h.name] != "" && run.commit.systems[h.name] == h.current()
-	})
-	return slices.Contains(run.report.Nodes, h.name) && h.changedAt < run.at && !broughtByCommit && h.failing == ""
-}
-
-// awaitsRollback reports whether the host's next rollback is about its last run.
-func (h *modelHost) awaitsRollback() bool {
-	return h.restored || h.current() == h.commit.systems[h.name]
-}
-
-// spares reports whether a rollback that doesn't name the host should leave it alone, on a machine without reports.
-func (w *fleetWeek) spares(h *modelHost) bool {
-	recorded := w.runs[:len(w.runs)-1] // the first one was an earlier release's
-	if slices.ContainsFunc(recorded, func(run *modelRun) bool { return len(run.before) > 0 && w.misses(run, h) }) {
-		return true
+// change is the place of the newest change that the host still has; 0 for its first system.
+func (h *modelHost) change() int {
+	if h.restored {
+		return h.tried
 	}
-	hasLeft := slices.Contains(recorded, h.last) && !h.awaitsRollback() && h.failing == ""
-	return hasLeft && slices.ContainsFunc(w.hosts, func(other *modelHost) bool { return other.commit == h.commit && other.awaitsRollback() })
+	return h.broughtBy[h.current()]
+}
+
+// undoLastChange rolls back without names.
+func (w *fleetWeek) undoLastChange(hosts []*modelHost) {
+	var back job.Rollback
+	last := 0
+	for _, h := range hosts {
+		last = max(last, h.change())
+		back.Unnamed = append(back.Unnamed, h.node)
+	}
+	succeeds := map[string]bool{}
+	for _, h := range hosts {
+		succeeds[h.name] = h.change() != last || w.stepBack(h)
+	}
+	w.expect(back, hosts, succeeds)
+}
+
+// deployWithoutRunRecords is a release that keeps a history, but doesn't name its runs there.
+func (w *fleetWeek) deployWithoutRunRecords() {
+	w.isEarlierRelease = true
+	w.deploy(w.newCommit(), w.some(), true)
+	w.isEarlierRelease = false
 }
 
 // undo takes a run back, twice.
 func (w *fleetWeek) undo(run *modelRun) {
 	w.tell(" %d:", run.at)
-	changed := run.report.Changed()
-	if got, want := slices.Sorted(maps.Keys(changed)), slices.Sorted(maps.Keys(run.before)); !slices.Equal(got, want) {
-		w.fail("the report says that the run changed %v, want %v", got, want)
+	changed := map[string]job.PastDeploy{}
+	for node, past := range run.report.Changed() {
+		changed[w.hosts[node[len(node)-1]-'a'].node] = past
+	}
+	for _, h := range w.hosts {
+		if _, got := changed[h.node]; got != (run.before[h.name] != "") {
+			w.fail("the report is wrong about whether the run changed %s", h.name)
+		}
 	}
 	hosts := slices.DeleteFunc(slices.Clone(w.hosts), func(h *modelHost) bool { return run.before[h.name] == "" })
 	succeeds := map[string]bool{}
 	for _, h := range hosts {
 		earlier := slices.Index(h.good, run.before[h.name])
 		if earlier >= 0 && h.current() == run.commit.systems[h.name] {
-			h.good, h.failing, h.restored, h.changedAt = h.good[:earlier+1], "", false, len(w.story)
+			h.good, h.failing, h.restored = h.good[:earlier+1], "", false
 		}
 		succeeds[h.name] = h.current() == run.before[h.name]
 	}
 	back := job.Rollback{Undo: changed}
-	if run != w.runs[len(w.runs)-1] && w.random.IntN(2) == 0 {
-		back.UndoByName(run.report.Name, nodesOfHosts(hosts))
+	if run != w.runs[len(w.runs)-1] && run.report.RunID != "" && w.random.IntN(2) == 0 {
+		back.Undo = map[string]job.PastDeploy{}
+		back.Evidence.Given = &lastchange.Attempt{ID: run.report.Name}
 	}
 	w.expect(back, hosts, succeeds)
 	time.Sleep(time.Minute)
@@ -263,15 +285,25 @@ var fleetEvents = map[string]func(*fleetWeek){
 		w.story = append(w.story, "and the rest")
 		w.deploy(c, w.hosts, true)
 	},
-	"rollback --all": func(w *fleetWeek) {
-		succeeds := map[string]bool{}
-		for _, h := range w.hosts {
-			succeeds[h.name] = w.spares(h)
+	"deploy host by host": func(w *fleetWeek) {
+		c := w.newCommit()
+		for _, h := range w.some() {
+			w.deploy(c, []*modelHost{h}, true)
+			time.Sleep(time.Hour)
 		}
-		for _, h := range w.hosts {
-			succeeds[h.name] = succeeds[h.name] || w.stepBack(h)
-		}
-		w.expect(job.Rollback{Unnamed: []string{"a", "b", "c"}}, w.hosts, succeeds)
+	},
+	"deploy without run records": (*fleetWeek).deployWithoutRunRecords,
+	"rename a node": func(w *fleetWeek) {
+		h := w.some()[0]
+		h.node = "new-" + h.node
+		h.member = w.lead(h.node, h.machine)
+	},
+	"rollback":        func(w *fleetWeek) { w.undoLastChange(w.hosts) },
+	"rollback by tag": func(w *fleetWeek) { w.undoLastChange(w.some()) },
+	"rollback twice": func(w *fleetWeek) {
+		w.undoLastChange(w.hosts)
+		time.Sleep(time.Minute)
+		w.undoLastChange(w.hosts)
 	},
 	"rollback by name": func(w *fleetWeek) {
 		hosts, succeeds := w.some(), map[string]bool{}
@@ -329,7 +361,7 @@ func TestRandomHistoriesOfFleets(t *testing.T) {
 					m.generations, m.generation, m.switches, m.flaws = map[int]string{}, 1, 2*time.Second, map[string]systemFlaw{}
 					m.runs, m.profile, m.boots, m.booted = systems[0], systems[0], systems[0], systems[0]
 					m.touch(func() { m.touchLink(&m.bootedLink) })
-					w.hosts = append(w.hosts, &modelHost{member: m, good: []string{systems[0]}})
+					w.hosts = append(w.hosts, &modelHost{member: m, name: name, node: name, broughtBy: map[string]int{}, good: []string{systems[0]}})
 				}
 				for i := range length {
 					name := names[w.random.IntN(len(names))]

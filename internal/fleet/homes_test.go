@@ -54,6 +54,7 @@ func (w *twinFleet) apply(nodes []nodemap.Node, retries string) []report.Result 
 	ctx, cancel := context.WithCancel(w.t.Context())
 	defer cancel()
 	f := w.fleetWith(recordsRun)
+	f.RunRecord.Commit = fmt.Sprint(len(w.unused))
 	f.Rollout = rollout.Policy{Canary: 1, Parallel: 1 + 3*w.random.IntN(2), Pause: 20 * time.Second}
 	run := history.Run{Name: f.RunRecord.ID, Head: history.Head{Verb: "apply", Goal: "switch", Time: time.Now(), Retry: retries != ""}}
 	if w.keepsReports {
@@ -125,12 +126,12 @@ func (w *twinFleet) rollBackAll() []report.Result {
 		nodes = append(nodes, nodemap.Node{Name: n.Name})
 		back.Unnamed = append(back.Unnamed, n.Name)
 	}
-	last := history.LastAttempted(slices.Values(w.reports), nodes)
-	if last != nil && len(last.Changed) == 0 {
+	last := history.LastAttempt(slices.Values(w.reports))
+	if last != nil && !last.ChangedHost {
 		return nil
 	}
 	if w.keepsReports {
-		back.Reported = last
+		back.Evidence.Attempt = last
 	}
 	return w.rollBack(w.fleetWith(nil), back, nodes)
 }

@@ -3,6 +3,7 @@ package fleet
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -14,7 +15,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // This file has what a rollback of several hosts does differently from a deploy.
@@ -31,11 +31,15 @@ func (r *Run) ShowTargets(ctx context.Context) {
 	}
 	nodes := slices.DeleteFunc(slices.Clone(r.counted), func(t *task) bool { return t.foregone != nil || t.second() })
 	read := r.readTargets(ctx, nodes, surveys)
+	if surveys { // the first node with an address has claimed its machine by now
+		nodes = slices.DeleteFunc(slices.Clone(r.counted), func(t *task) bool { return t.foregone != nil })
+		maps.Copy(read, r.readTargets(ctx, slices.DeleteFunc(slices.Clone(nodes), func(t *task) bool { return !t.second() }), true))
+	}
 	if ctx.Err() != nil {
 		return
 	}
 	if surveys {
-		r.fleet.survey(nodes, func(t *task) *record.Record { return read[t].Record })
+		r.fleet.survey(r.counted, func(t *task) *record.Record { return cmp.Or(read[t], t.Worker).Record })
 	}
 	var others []time.Time
 	for _, w := range read {
@@ -43,28 +47,20 @@ func (r *Run) ShowTargets(ctx context.Context) {
 			others = append(others, started)
 		}
 	}
-	sideBySide(nodes, probesAhead, func(t *task) {
-		if read[t] == nil || (len(others) == 0 && !surveys) {
-			return
-		}
+	sideBySide(slices.Collect(maps.Keys(read)), probesAhead, func(t *task) {
 		t.JoinRollbacks(ctx, others)
 		if read[t] != t.Worker {
 			read[t].JoinRollbacks(ctx, others)
 		}
 	})
-	if len(r.counted) < 2 {
-		return
-	}
 	for _, t := range nodes {
-		text := "has not answered yet"
-		if read[t] != nil {
-			text = describeTarget(read[t].Record)
+		if text := describeTarget(read[t]); text != "" && len(r.counted) > 1 {
+			r.fleet.emit(report.Record{Progress: &report.Progress{Time: time.Now(), Node: t.job.Node.Name, Phase: report.Probe, Text: text}})
 		}
-		r.fleet.emit(report.Record{Progress: &report.Progress{Time: time.Now(), Node: t.job.Node.Name, Phase: report.Probe, Text: text}})
 	}
 }
 
-// survey tells all nodes of a rollback what their hosts show together. It reports whether that outdates any plan.
+// survey decides which hosts go back, and says so. It reports whether that outdates any plan.
 func (f *Fleet) survey(nodes []*task, recordOf func(*task) *record.Record) bool {
 	var plans []*job.Plan
 	var unread []nodemap.Node
@@ -79,7 +75,10 @@ func (f *Fleet) survey(nodes []*task, recordOf func(*task) *record.Record) bool 
 			plans = append(plans, r.Plan())
 		}
 	}
-	f.Rollback.Survey = job.NewSurvey(plans, unread)
+	f.Rollback.Decide(plans, unread)
+	for _, line := range f.Rollback.Describe(f.Source, f.Call.Naming) {
+		f.emit(report.Record{Phase: &report.Phase{Time: time.Now(), Name: report.Probe, OK: true, Detail: line}})
+	}
 	return slices.ContainsFunc(plans, (*job.Plan).DependsOnSurvey)
 }
 
@@ -126,14 +125,17 @@ func (r *Run) probeForTarget(t *task) *deploy.Worker {
 	return w
 }
 
-func describeTarget(r *record.Record) string {
-	switch p := r.Plan(); {
-	case r.End() != nil:
-		return "its target is unknown (" + string(r.End().Verdict) + ")"
+func describeTarget(w *deploy.Worker) string {
+	if w == nil {
+		return "has not answered yet"
+	}
+	switch p := w.Record.Plan(); {
+	case w.Record.End() != nil:
+		return "its target is unknown (" + string(w.Record.End().Verdict) + ")"
 	case p.Takes(job.Wait):
 		return "will wait for another deploy, and choose its target then"
-	case p.End != nil && (p.End.Cause.Kind == cause.NewerRun || p.End.Cause.Kind == cause.UnknownRun):
-		return "will be left alone" // the results give the reason once for all hosts
+	case p.DependsOnSurvey():
+		return "" // such hosts are named together
 	case p.End != nil && !p.End.Verdict.Good():
 		reason, _, _ := strings.Cut(p.End.Reason, "\n")
 		return "will be left alone: " + reason

@@ -3,7 +3,6 @@ package host
 import (
 	"crypto/sha256"
 	"encoding/base64"
-	"maps"
 	"regexp"
 	"time"
 )
@@ -17,6 +16,8 @@ type RunRecord struct {
 	Time time.Time `json:"time"`
 	// Commit is that of the flake; empty without one, and with uncommitted changes.
 	Commit string `json:"commit,omitempty"`
+	// By is empty in the records of earlier releases.
+	By Deployer `json:"by,omitzero"`
 	// Selected has two short digests for each system and profile that the run selected: one of its name, and one of its store path.
 	Selected string `json:"selected"`
 	// More says that the selection was too long, so that every node counts as selected.
@@ -47,45 +48,43 @@ func (r *RunRecord) Select(node, part, path string) {
 	r.Selected += nameDigest(node, part) + digest(path, pathDigestLength)
 }
 
-// entries yields the digests of each name and its store path.
-func (r RunRecord) entries(yield func(name, path string) bool) {
+// entries returns the digests of the store paths, by the digests of their names.
+func (r RunRecord) entries() map[string]string {
+	paths := map[string]string{}
 	for rest := r.Selected; len(rest) >= entryLength; rest = rest[entryLength:] {
-		if !yield(rest[:nameDigestLength], rest[nameDigestLength:entryLength]) {
-			return
-		}
+		paths[rest[:nameDigestLength]] = rest[nameDigestLength:entryLength]
 	}
+	return paths
 }
 
 // Selects reports whether the run selected a node's system or profile.
 func (r RunRecord) Selects(node, part string) bool {
-	wanted := nameDigest(node, part)
-	for name := range r.entries {
-		if name == wanted {
-			return true
-		}
-	}
-	return r.More
+	return r.More || r.entries()[nameDigest(node, part)] != ""
 }
 
-// SameRevision reports whether two runs deployed the same state of the flake. They did if they wanted the same for all that both
-// selected, and have the same commit or, without two commits to compare, selected anything in common.
-func (r RunRecord) SameRevision(other RunRecord) bool {
-	theirs := maps.Collect(other.entries)
+// compare reports whether two runs wanted the same for anything that both selected, and whether they wanted different things.
+func (r RunRecord) compare(other RunRecord) (agree, differ bool) {
+	theirs := other.entries()
 	unknown := digest("", pathDigestLength)
-	shared := false
-	for name, path := range r.entries {
-		switch {
-		case theirs[name] == "" || theirs[name] == unknown || path == unknown:
-		case theirs[name] != path:
-			return false
-		default:
-			shared = true
+	for name, path := range r.entries() {
+		if theirs[name] != "" && theirs[name] != unknown && path != unknown {
+			agree = agree || theirs[name] == path
+			differ = differ || theirs[name] != path
 		}
 	}
-	if r.Commit != "" && other.Commit != "" {
-		return r.Commit == other.Commit
-	}
-	return shared
+	return agree, differ
+}
+
+// Contradicts reports whether two runs have different commits, or wanted different systems for a node.
+func (r RunRecord) Contradicts(other RunRecord) bool {
+	_, differ := r.compare(other)
+	return differ || (r.Commit != "" && other.Commit != "" && r.Commit != other.Commit)
+}
+
+// SameRevision reports whether two runs deployed the same state of the flake, as a commit or a common system shows.
+func (r RunRecord) SameRevision(other RunRecord) bool {
+	agree, _ := r.compare(other)
+	return (agree || (r.Commit != "" && other.Commit != "")) && !r.Contradicts(other)
 }
 
 // CleanCommit is the commit of a revision without uncommitted changes; empty for any other, and for nil.

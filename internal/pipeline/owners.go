@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"context"
 	"sync"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/lastchange"
 )
 
 // readSource finds out who deploys the nodes, and from which revision. It comes before their systems are evaluated: a node
@@ -50,7 +52,7 @@ func (p *Pipeline) origin(ctx context.Context) history.Origin {
 	}
 	if p.rollback != nil {
 		o.Missed = p.rollback.Unnamed
-		o.Surveyed = p.surveyedRuns()
+		o.Surveyed = cmp.Or(p.rollback.Decision, &lastchange.Decision{Runs: p.rollback.Evidence.Retried}).Runs
 	}
 	if p.Verb == Apply {
 		o.RunID = p.runRecord().ID

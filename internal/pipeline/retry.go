@@ -170,7 +170,7 @@ func lastFailed(lasts []history.Last, nodes []nodemap.Node) (failed, notes []str
 // runRecord names the run for its hosts. A retry of the last deploy's failures continues that run. Bringing an offline host
 // up to date later doesn't, or undoing that would take the whole fleet back.
 func (p *Pipeline) runRecord() *host.RunRecord {
-	run := &host.RunRecord{ID: history.NameAt(p.Started)}
+	run := &host.RunRecord{ID: history.NameAt(p.Started), By: p.source.Deployer}
 	for _, revision := range p.source.Revisions {
 		run.Commit = cmp.Or(run.Commit, revision.CleanCommit())
 	}

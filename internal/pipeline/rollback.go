@@ -9,27 +9,25 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
-	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/lastchange"
 )
 
 // This file gives a rollback what the reports know. A report only ever selects nodes of the map by their names, so
 // addresses, logins and pins are always the map's.
 
 // LastDeploy returns the newest deploy that has changed a host. A retry gets the name of the run that it has continued.
-func (h History) LastDeploy() (history.Run, bool) {
-	run, found := h.findDeploy(func(history.Run) bool { return true })
+func (h History) LastDeploy() history.Run {
+	run := h.findDeploy(func(history.Run) bool { return true })
 	run.Name = run.ID()
-	return run, found
+	return run
 }
 
 // ChangedBy returns what a run and its retries did to each host that they have or may have changed, by node.
 func (h History) ChangedBy(run history.Run) map[string]job.PastDeploy {
-	if h.runs == nil {
-		return run.Changed()
-	}
 	all := map[string]job.PastDeploy{}
 	for attempt := range h.runs {
 		if attempt.ID() != run.Name {
@@ -53,19 +51,17 @@ func (h History) ChangedBy(run history.Run) map[string]job.PastDeploy {
 	return all
 }
 
-func (h History) findDeploy(fits func(history.Run) bool) (history.Run, bool) {
-	if h.runs == nil {
-		return history.Run{}, false
-	}
+func (h History) findDeploy(fits func(history.Run) bool) history.Run {
 	for run := range h.runs {
 		if fits(run) && run.IsDeploy() && len(run.Changed()) > 0 {
-			return run, true
+			return run
 		}
 	}
-	return history.Run{}, false
+	return history.Run{}
 }
 
-// selectChanged narrows the selection to the systems and profiles that the run of --run has changed.
+// selectChanged narrows the selection to the systems and profiles that the run of --run has changed. A bare --run also keeps the
+// nodes that its run left alone, because they may show a newer one.
 func (p *Pipeline) selectChanged(ctx context.Context, r *flake.Request) error {
 	if !p.Undo.HasReport() { // then every selected host is asked
 		return nil
@@ -76,8 +72,11 @@ func (p *Pipeline) selectChanged(ctx context.Context, r *flake.Request) error {
 	if err != nil {
 		return err
 	}
-	var selectors []nodemap.Selector
+	var selectors, bystanders []nodemap.Selector
 	var known []string
+	asksOthers := p.UndoesLast && p.TargetHost == nil && !p.ThisMachine
+	firstTry := p.History.findDeploy(func(run history.Run) bool { return run.Name == p.Undo.Name })
+	results := append(firstTry.EveryResult(), p.Undo.EveryResult()...)
 	for _, n := range m.Nodes {
 		untouched := func(part string) bool {
 			_, ok := changed[n.Name].Parts[part]
@@ -85,6 +84,12 @@ func (p *Pipeline) selectChanged(ctx context.Context, r *flake.Request) error {
 		}
 		if len(slices.DeleteFunc(slices.Clone(n.Parts()), untouched)) > 0 {
 			known = append(known, n.Name)
+		}
+		leftAlone := func(r report.Result) bool {
+			return r.Node == n.Name && (r.Verdict == verdict.Unchanged || r.Verdict == verdict.NotStarted)
+		}
+		if asksOthers && n.Selected && changed[n.Name].Parts == nil && slices.ContainsFunc(results, leftAlone) {
+			bystanders = append(bystanders, n.Selectors()...)
 		}
 		// The run has named its manual nodes already.
 		if !n.Selected && !n.Withheld {
@@ -102,31 +107,22 @@ func (p *Pipeline) selectChanged(ctx context.Context, r *flake.Request) error {
 		return fmt.Errorf("--run: the run %s changed %s, which %s doesn't have\n  to undo it on the other hosts, add --on %s",
 			p.Undo.Name, report.Some(gone), m.Ref, strings.Join(known, ","))
 	}
-	r.Include, r.Exclude, p.notes = selectors, nil, append(p.notes, p.describeUndo()...)
+	r.Include, r.Exclude = append(selectors, bystanders...), nil
+	note := fmt.Sprintf("undoing the run %s of %s", p.Undo.Name, report.When(p.Undo.Time))
+	if p.Undo.Revision.Valid() {
+		note += fmt.Sprintf(", commit %.8s %s", p.Undo.Revision.Commit, p.Undo.Subject)
+	}
+	p.notes = append(p.notes, note+", which changed "+report.Some(recorded))
 	return nil
-}
-
-// describeUndo names the run, and an earlier one that it has continued.
-func (p *Pipeline) describeUndo() []string {
-	run := p.Undo
-	text := fmt.Sprintf("undoing the run %s of %s", run.Name, report.When(run.Time))
-	if run.Revision.Valid() {
-		text += fmt.Sprintf(", commit %.8s %s", run.Revision.Commit, run.Subject)
-	}
-	before, others := p.History.ContinuedBy(*run)
-	if len(others) == 0 {
-		return []string{text}
-	}
-	return []string{text, fmt.Sprintf("note: this leaves out %s, which the earlier run %s changed", report.Some(others), before)}
 }
 
 // ContinuedBy returns the name of the deploy that a run has retried or brought to more hosts, and the nodes that only that one changed.
 func (h History) ContinuedBy(run history.Run) (name string, nodes []string) {
-	before, found := h.findDeploy(func(r history.Run) bool { return r.Time.Before(run.Time) && r.ID() != run.Name })
+	before := h.findDeploy(func(r history.Run) bool { return r.Time.Before(run.Time) && r.ID() != run.Name })
 	retried := run.Retry && run.RunID != run.Name && slices.ContainsFunc(before.EveryResult(), func(r report.Result) bool {
 		return !r.Verdict.Good() && slices.Contains(run.Nodes, r.Node)
 	})
-	if !found || (!retried && !run.SameRevision(before)) {
+	if !retried && !run.SameRevision(before) {
 		return "", nil
 	}
 	changed := h.ChangedBy(run)
@@ -134,13 +130,22 @@ func (h History) ContinuedBy(run history.Run) (name string, nodes []string) {
 }
 
 // prepareRollback works out what a rollback knows before it asks the hosts.
-func (p *Pipeline) prepareRollback(ctx context.Context) error {
+func (p *Pipeline) prepareRollback(context.Context) error {
 	p.rollback = &job.Rollback{
 		To: p.Generation, TakeOver: p.TakeOver, Started: p.Started, NoMap: p.OnlyNode != "", Retried: map[string]int{},
 		CanaryGiven: slices.Contains(p.RolloutGiven, "canary"), MaxFailuresGiven: slices.Contains(p.RolloutGiven, "max-failures"),
 	}
 	if p.Undo != nil {
-		return p.prepareUndo(ctx)
+		p.Undoing(p.rollback)
+		p.rollback.Undo = p.History.ChangedBy(*p.Undo)
+		for i, n := range p.Nodes {
+			isBystander := p.Undo.HasReport() && p.rollback.Undo[n.Name].Parts == nil
+			p.Nodes[i].MaySkip = n.MaySkip || isBystander
+		}
+		if p.UndoesLast || !p.Undo.HasReport() {
+			p.rollback.Evidence.Given = &lastchange.Attempt{ID: p.Undo.Name, Time: p.Undo.Time}
+		}
+		return nil
 	}
 	for _, n := range p.Nodes {
 		p.rollback.Retried[n.Name] = history.Target(p.retried, n.Name)
@@ -152,48 +157,16 @@ func (p *Pipeline) prepareRollback(ctx context.Context) error {
 				return UsageError{fmt.Errorf("--retry-failed: the last rollback of %s was to undo the run %s; repeat it with --run, which skips the hosts that are done", n.Name, failed.Undoes)}
 			}
 			named = !slices.Contains(failed.Missed, n.Name)
-			for _, run := range failed.Surveyed {
-				if !slices.Contains(p.rollback.Recalled, run) {
-					p.rollback.Recalled = append(p.rollback.Recalled, run)
-				}
-			}
+			p.rollback.Evidence.Retried = failed.Surveyed
 		}
 		if !named && p.Generation == 0 {
 			p.rollback.Unnamed = append(p.rollback.Unnamed, n.Name)
 		}
 	}
-	if len(p.rollback.Unnamed) > 0 && p.History.runs != nil {
-		p.rollback.Reported = history.LastAttempted(p.History.runs, p.Nodes)
+	if len(p.rollback.Unnamed) > 0 {
+		last := p.History.LastDeploy()
+		p.rollback.LastDeploy = last.AsDeploys(p.History.ChangedBy(last))
+		p.rollback.Evidence.Attempt = history.LastAttempt(p.History.runs)
 	}
 	return nil
-}
-
-// prepareUndo tells rollback --run what to look for in each host's history.
-func (p *Pipeline) prepareUndo(ctx context.Context) error {
-	if p.Undoing != nil {
-		p.Undoing(p.rollback)
-	}
-	if !p.Undo.HasReport() {
-		p.rollback.UndoByName(p.Undo.Name, p.Nodes)
-		return nil
-	}
-	p.rollback.UndoName = p.Undo.Name
-	p.rollback.Undo = p.History.ChangedBy(*p.Undo)
-	if !p.UndoesLast {
-		return nil
-	}
-	p.rollback.LastRun = p.Undo.Time
-	return p.refuseIfOvertaken(ctx)
-}
-
-// mostSurveyed keeps the first line of a rollback's report short.
-const mostSurveyed = 10
-
-// surveyedRuns are those that a retry of this rollback must know.
-func (p *Pipeline) surveyedRuns() []host.RunRecord {
-	runs := p.rollback.Recalled
-	if survey := p.rollback.Survey; survey != nil && len(p.rollback.Unnamed) > 0 {
-		runs = slices.Concat(runs, survey.Runs)
-	}
-	return runs[:min(len(runs), mostSurveyed)]
 }

@@ -91,6 +91,12 @@ func (p *Pipeline) Deploy(ctx context.Context, begin func()) ([]report.Result, e
 	}
 	begin()
 	run.ShowTargets(ctx)
+	if p.rollback != nil && p.rollback.IsGuess && p.fleet.Planned == nil && p.ConfirmRollback != nil {
+		if err := p.ConfirmRollback(ctx); err != nil {
+			run.Abandon()
+			return nil, err
+		}
+	}
 	run.ExemptRepairs(ctx, p.flagRollout)
 	if p.rollback != nil && p.Origin != nil {
 		p.Origin(p.origin(ctx)) // with what the hosts have shown

@@ -46,7 +46,9 @@ func (s Layout) changeLines(r report.Result) (lines []string) {
 		}
 	}
 	for _, command := range r.Commands {
-		lines = append(lines, labelledCommand(command))
+		if !r.Rollback || r.Verdict != verdict.Unchanged { // the hosts that a rollback leaves alone share one, in its first lines
+			lines = append(lines, labelledCommand(command))
+		}
 	}
 	return lines
 }

@@ -1,7 +1,9 @@
 package verdict
 
 import (
+	"cmp"
 	"slices"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 )
@@ -62,6 +64,43 @@ func (h History) isRestored() bool {
 		}
 	}
 	return tried && leftDefault == h.now.Profile
+}
+
+// HasFailed reports whether the host's last deploy or rollback has failed, or is unfinished.
+func (h History) HasFailed() bool { return !h.isSettled() || h.isRestored() }
+
+// Pending returns the line of the deploy that the next rollback would undo, or only its system if there is no such line.
+// With joins, the last rollback counts as unfinished.
+func (h History) Pending(joins bool) (host.Change, bool) {
+	target := h.To(0)
+	leaves := []string{h.now.Running, h.now.Profile, h.now.Unproven}
+	if c, theirs, ok := h.LastRollback(); ok && (joins || target.Rule == Finishes) {
+		target = theirs
+		leaves = []string{c.Before.Running, c.Before.Profile}
+	}
+	leaves = slices.DeleteFunc(leaves, func(system string) bool { return system == "" || system == target.System })
+	for _, c := range slices.Backward(h.changes) {
+		brought := c.Purpose == "" && !c.KeepsSystem() && slices.Contains(leaves, c.System)
+		tried := c.Purpose == "" || (c.Step == host.ChangeKeeps && c.Purpose == host.ForFailure)
+		if brought || (tried && len(leaves) == 0) {
+			return c, true
+		}
+	}
+	return host.Change{System: cmp.Or(leaves...)}, false
+}
+
+// Installed is when another tool switched to a system. linked, if not nil, dates one that has no generation.
+// The system that a host was set up with is no switch, so its time is zero.
+func (h History) Installed(system string, linked *time.Time) time.Time {
+	if h.Rollback.System == "" {
+		return time.Time{}
+	}
+	for _, g := range slices.Backward(h.generations) {
+		if g.System == system {
+			return g.Time
+		}
+	}
+	return *cmp.Or(linked, &time.Time{})
 }
 
 // LastRollback returns the last change if a rollback has made it, and the target for another rollback that joins that one.

@@ -8,18 +8,18 @@ import (
 
 // This file answers what a host's history says about runs and their watches.
 
-// Deploys returns the changes that have brought a system, the oldest first.
+// Deploys returns a line for each deploy of a system, the oldest first.
 func (h History) Deploys() []host.Change {
-	return slices.DeleteFunc(slices.Clone(h.changes), func(c host.Change) bool { return c.Purpose != "" })
+	lines := slices.DeleteFunc(slices.Clone(h.changes), func(c host.Change) bool { return c.Purpose != "" })
+	return slices.CompactFunc(lines, func(a, b host.Change) bool { return a.Deploy == b.Deploy })
 }
 
-// FirstOf returns the change with which a run began on this host.
-func (h History) FirstOf(run string) (host.Change, bool) {
-	own, _ := h.changesOf(run)
-	if len(own) == 0 {
-		return host.Change{}, false
+// FirstOf returns the change with which a run began on this host; nil if there is none.
+func (h History) FirstOf(run string) *host.Change {
+	if own, _ := h.changesOf(run); len(own) > 0 {
+		return &own[0]
 	}
-	return own[0], true
+	return nil
 }
 
 // DeployOf returns the last change that has brought one of these systems.

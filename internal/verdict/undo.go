@@ -41,7 +41,7 @@ const (
 func (h History) Undo(run Reported) (Destination, UndoObstacle) {
 	own, later := h.changesOf(run.ID)
 	if len(own) == 0 {
-		later = h.changesAfter(run.Time)
+		later = slices.DeleteFunc(slices.Clone(h.changes), func(c host.Change) bool { return !c.Began().After(run.Time) })
 	}
 	run = run.completedBy(own)
 	from, now := run.From, h.now
@@ -116,37 +116,4 @@ func (h History) hasMovedOn(run Reported, own, later []host.Change) bool {
 		inPlace := c.System == now.Running || c.System == now.Profile
 		return c.Purpose == "" && inPlace && !retried
 	})
-}
-
-func (h History) changesAfter(t time.Time) []host.Change {
-	return slices.DeleteFunc(slices.Clone(h.changes), func(c host.Change) bool { return !c.Began().After(t) })
-}
-
-// UntouchedSince reports whether the host is in good order, and neither deploy-ssh nor another tool has changed it since a time.
-func (h History) UntouchedSince(t time.Time) bool {
-	byUs := slices.ContainsFunc(h.changesAfter(t), func(c host.Change) bool { return c.Step != host.ChangeKeeps })
-	byOthers := slices.ContainsFunc(h.generations, func(g host.Generation) bool {
-		made := func(c host.Change) bool {
-			return c.Step == host.ChangeSetsDefault && c.Generation == g.Number && c.System == g.System
-		}
-		return g.Time.After(t) && !slices.ContainsFunc(h.changes, made)
-	})
-	return !byUs && !byOthers && h.isSettled()
-}
-
-// HasLeft reports whether the host is in good order, and back where it was before a run or further.
-func (h History) HasLeft(run Reported) bool {
-	own, _ := h.changesOf(run.ID)
-	run = run.completedBy(own)
-	isBack := h.now.Generation <= run.From.Generation && h.now.Running == h.now.Profile
-	return isBack && h.now.Running != run.System && h.isSettled() && !h.isRestored()
-}
-
-// AwaitsRollback reports whether the host's next rollback would still be about this run.
-func (h History) AwaitsRollback(run Reported) bool {
-	own, _ := h.changesOf(run.ID)
-	run = run.completedBy(own)
-	hadIt := run.From.Running == run.System && run.From.Profile == run.System
-	hasIt := h.now.Running == run.System || h.now.Profile == run.System
-	return (hasIt && !hadIt && h.Rollback.System != "") || h.needsRepair || h.isRestored()
 }

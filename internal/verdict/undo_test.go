@@ -125,25 +125,6 @@ func TestUndoOfARun(t *testing.T) {
 	}
 }
 
-func TestUntouchedSince(t *testing.T) {
-	h := func() *chronicle { return newChronicle().deploy("/2") }
-	for name, c := range map[string]struct {
-		host *chronicle
-		want bool
-	}{
-		"nothing":                {h(), true},
-		"a rollback that stayed": {h().keep(host.ForRollback), true},
-		"a colleague's failure":  {h().fail("/3"), false},
-		"a colleague":            {h().deploy("/3"), false},
-		"another tool":           {h().wait().install("/3"), false},
-		"an earlier failure":     {newChronicle().install("/2").activate("/3"), false},
-	} {
-		if got := c.host.history().UntouchedSince(atMinute(1)); got != c.want {
-			t.Errorf("%s: %t", name, got)
-		}
-	}
-}
-
 func TestWhatTheLastChangesShow(t *testing.T) {
 	h := func() *chronicle { return newChronicle().deploy("/2") }
 	for name, c := range map[string]struct {
@@ -249,55 +230,42 @@ func TestUndoByTheHostsRecordDespiteASlowClock(t *testing.T) {
 	}
 }
 
-func TestWhichSkippedHostsARollbackSpares(t *testing.T) {
-	for story, want := range map[string]bool{
-		"switch b, [skip c], reboot":                                                     true,
-		"boot b, [skip c]":                                                               true,
-		"switch b, [skip c], auto-rollback d":                                            false,
-		"switch b, [skip c], nixos-rebuild rollback a":                                   true, // which leaves no time
-		"switch b, [skip c], nixos-rebuild switch d, nixos-rebuild switch b":             false,
-		"switch b, [skip c], nixos-rebuild rollback a, delete b, nixos-rebuild switch d": false,
-		"switch b, nixos-rebuild test a, [skip c]":                                       false,
-		"switch b, half-rollback a, [skip c]":                                            false,
-		"switch b, reboot a, [skip c]":                                                   false,
-		"switch b, bad-secrets, [skip c]":                                                false,
-		"blame a, [skip c]":                                                              false,
+// The command in brackets is the one that the next rollback would undo. Without any, another tool has brought the system.
+func TestWhichDeployIsPending(t *testing.T) {
+	for story, hasFailed := range map[string]bool{
+		"[switch b], reboot":                             false,
+		"[boot b]":                                       false,
+		"test b, [switch b]":                             false,
+		"boot b, [switch b]":                             false,
+		"[switch b], switch b":                           false,
+		"[switch b], delete a":                           false,
+		"switch b, switch c, [switch b]":                 false,
+		"[switch b], switch c, rollback b":               false,
+		"[switch b], switch c, nixos-rebuild rollback b": false,
+		"[switch b], auto-rollback c, stay":              false,
+		"switch b, switch c, rollback a":                 false,
+		"switch b, nixos-rebuild switch c":               false,
+		"switch b, nixos-rebuild boot c":                 false,
+
+		"switch b, nixos-rebuild test c":           true,
+		"switch b, [test c]":                       true,
+		"switch b, [test c], reboot":               true,
+		"switch b, [fail c]":                       true,
+		"switch b, [stall c]":                      true,
+		"switch b, [auto-rollback c]":              true,
+		"switch b, [switch c], half-rollback b":    true,
+		"switch b, [switch c], stalled-rollback b": true,
+		"switch b, [switch c], boot-rollback b":    true,
+		"switch b, [switch c], reboot b":           true,
 	} {
 		d := play(t, story)
-		if got := SystemHistory(d.Host).UntouchedSince(d.run.Time); got != want {
-			t.Errorf("%s: got %t", story, got)
+		history := SystemHistory(d.Host)
+		if c, _ := history.Pending(false); c.Deploy != d.run.ID || history.HasFailed() != hasFailed {
+			t.Errorf("%s: got %q, want %q; failed: %t", story, c.Deploy, d.run.ID, history.HasFailed())
 		}
 	}
-}
-
-func TestWhetherAHostStillHasTheLastDeploy(t *testing.T) {
-	for _, tt := range []struct {
-		story                   string
-		hasLeft, awaitsRollback bool
-	}{
-		{"[switch b]", false, true},
-		{"[test b]", false, true},
-		{"[boot b]", false, true},
-		{"test b, [switch b]", false, true},
-		{"boot b, [switch b]", false, true},
-		{"[stall b]", false, true},
-		{"[auto-rollback b]", false, true},
-		{"[switch b], half-rollback a", false, true},
-
-		{"[auto-rollback b], stay", true, false},
-		{"switch b, [switch c], rollback b", true, false},
-		{"switch b, [switch c], rollback a", true, false},
-
-		{"[switch b], switch c", false, false},
-		{"[switch b], delete a", false, false},
-		{"switch b, [switch b]", false, false},
-		{"boot b, [auto-rollback c]", false, false},
-	} {
-		d := play(t, tt.story)
-		history := SystemHistory(d.Host)
-		hasLeft := history.HasLeft(d.run)
-		if awaits := history.AwaitsRollback(d.run); hasLeft != tt.hasLeft || awaits != tt.awaitsRollback {
-			t.Errorf("%+v: got %t and %t", tt, hasLeft, awaits)
-		}
+	d := play(t, "switch b, [switch c], rollback b")
+	if c, _ := SystemHistory(d.Host).Pending(true); c.Deploy != d.run.ID {
+		t.Errorf("a rollback at the same time has taken away %q", d.run.ID)
 	}
 }

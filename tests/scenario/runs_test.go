@@ -45,22 +45,15 @@ func TestHostsRememberARun(t *testing.T) {
 		until grep -q "watching w1" /root/out || ! kill -0 $!; do sleep 0.2; done; kill -INT $!; wait $!`
 	run(0, commit("v1", "v1")+"deploy-ssh apply")
 
-	t.Log("a bare --run names a newer run, which any machine can undo")
-	run(0, commit("v1", "v2")+elsewhere+"deploy-ssh apply --pause 1h")
-	run(2, "deploy-ssh rollback --run=20200101T000000.000Z-1", "neither")
-	run(2, elsewhere+"deploy-ssh rollback --run", "has no report", `rollback --run=\d+T`)
-	run(0, "deploy-ssh rollback --run 2>&1 | tee /root/out", `is\s+not\s+the\s+last\s+deploy`)
-	have("v1", "v2")
-	run(0, `eval "$(grep -om1 'deploy-ssh rollback --run=.*' /root/out)"`)
-	have("v1", "v1")
-
-	t.Log("a newer run also counts on a host that ours found up to date")
+	t.Log("a bare --run names a newer run, also on a host that ours found up to date")
 	run(0, commit("ours", "v1")+"deploy-ssh apply")
-	run(0, commit("ours", "theirs")+elsewhere+"deploy-ssh apply")
-	run(0, "deploy-ssh rollback --run 2>&1 | tee /root/out", `has\s+changed\s+w2`)
-	run(0, `eval "$(grep -om1 'deploy-ssh rollback --run=.*' /root/out)"`)
+	run(0, commit("ours", "theirs")+elsewhere+"deploy-ssh apply --pause 1h")
+	run(2, "deploy-ssh rollback --run >/root/out 2>&1")
+	run(0, `cat /root/out; eval "$(grep -om1 'deploy-ssh rollback --run=.*' /root/out)"`, `is\s+not\s+the\s+last\s+deploy`)
 	have("ours", "v1")
-	run(0, "deploy-ssh rollback --run")
+
+	t.Log("a bare rollback goes on to the change before")
+	run(0, elsewhere+"deploy-ssh rollback", "undoing the deploy by root at .*, on w1\n.*not rolling back w2; .*: deploy-ssh rollback w2\n")
 	have("v1", "v1")
 
 	t.Log("a retry finishes the watch, and belongs to its run")
@@ -74,8 +67,12 @@ func TestHostsRememberARun(t *testing.T) {
 	w1(0, "touch /run/v4")
 	run(1, elsewhere+"deploy-ssh apply --pause 5m", "failed: w1; not started: w2")
 	run(1, "rm w1 w2; deploy-ssh apply")
-	run(0, "deploy-ssh rollback --goal dry-activate", "w1: would roll back", "w2: will stay")
-	run(0, elsewhere+"deploy-ssh rollback")
+	const w2IsDown = `export DEPLOY_SSH_NODES='{"nodes": {"w2": {"options": ["Port=1"]}}}'; `
+	const declines = `: >/root/out; (timeout 60 sh -c 'until grep -q anyway /root/out; do sleep 0.2; done'; echo n) |
+		script -qefc 'deploy-ssh rollback' /root/out`
+	run(1, elsewhere+w2IsDown+declines, "can't read w2", "cancelled")
+	have("v4", "v1")
+	run(0, "deploy-ssh rollback", "not rolling back w2")
 	have("v1", "v1")
 	run(0, "deploy-ssh generations w1", "v4 .*failed")
 }

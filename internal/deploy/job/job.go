@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/lastchange"
 )
 
 // Options are what the operator asks of all nodes of a run.
@@ -90,20 +91,15 @@ type Rollback struct {
 	Started time.Time
 	// Undo, if not nil, has what the run that is being undone did, by node.
 	Undo map[string]PastDeploy
-	// Unreported says that this machine has no report of that run, so that Undo has only its name.
-	Unreported bool
-	// UndoName is that name, which is empty if a bare --run has found no report.
-	UndoName string
-	// LastRun is when the run began that a bare --run means; zero if the operator has named one.
-	LastRun time.Time
-	// Unnamed are the nodes that a plain rollback may spare.
+	// Unnamed are the nodes that go back only if they have the last change.
 	Unnamed []string
-	// Reported is this machine's last deploy, or nil. It counts only if no host shows that run.
-	Reported *ReportedRun
-	// Recalled are the runs that the hosts showed to the rollback that this one retries.
-	Recalled []host.RunRecord
-	// Survey is nil until the fleet has read all hosts, before the first turn.
-	Survey *Survey
+	// LastDeploy is what this machine's last deploy did, by node. It stands in for hosts that can't be read.
+	LastDeploy map[string]lastchange.Deploy
+	// Evidence is complete, and Decision is set, once the fleet has read all hosts.
+	Evidence lastchange.Evidence
+	Decision *lastchange.Decision
+	// IsGuess says that an unread host may have a newer change, and that the one found is not the checkout's own revision.
+	IsGuess bool
 	// NoMap says that the node is not from a map, so that its host must not remember its name.
 	NoMap bool
 	// CanaryGiven and MaxFailuresGiven say that these stop rules are from the command line, and not from the map.

@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/lastchange"
 )
 
 // This file has the rules for the verb rollback, and what a deploy records for later rollbacks. [verdict.History] chooses the target.
@@ -31,44 +32,46 @@ type rollbackChoice struct {
 	// obstacle keeps rollback --run from earlier, which is what the host had before that run.
 	obstacle verdict.UndoObstacle
 	earlier  verdict.Destination
-	spared   sparing
+	// origins are by base system.
+	origins map[string]host.Origin
+	// joins says that another rollback runs at the same time.
+	joins bool
 }
 
 func (p *Plan) systemRollback(h host.Host) rollbackChoice {
 	r := rollbackChoice{owner: "the host", history: verdict.SystemHistory(h), generations: h.Generations, present: h.Generation}
-	var origin host.Origin
-	if i := slices.IndexFunc(h.Origins, func(o host.Origin) bool { return o.System == h.Running }); i >= 0 {
-		origin = h.Origins[i]
+	r.origins = map[string]host.Origin{}
+	for _, o := range slices.Backward(h.Origins) {
+		r.origins[h.BaseOf(o.System)] = o
 	}
-	return p.choose(r, origin)
+	return p.choose(r)
 }
 
 func (p *Plan) profileRollback(has host.Profile) rollbackChoice {
-	r := rollbackChoice{
+	return p.choose(rollbackChoice{
 		owner: "the profile " + has.Name, profile: has.Name,
 		history: verdict.ProfileHistory(has), generations: has.Generations, present: has.Generation,
-	}
-	return p.choose(r, host.Origin{Deployed: has.Deployed})
+		origins: map[string]host.Origin{verdict.ProfileSnapshot(has).Running: {Deployed: has.Deployed}},
+	})
 }
 
-// choose fills in the target. origin is that of the running system or package.
-func (p *Plan) choose(r rollbackChoice, origin host.Origin) rollbackChoice {
+// choose fills in the target.
+func (p *Plan) choose(r rollbackChoice) rollbackChoice {
 	other, theirs, rolledBack := r.history.LastRollback()
-	_, remembersRun := r.history.FirstOf(p.Rollback.UndoName)
-	r.spared = p.whySpared(r, origin.Deployed)
+	r.joins = rolledBack && p.overlaps(other, r.profile, r.origins[r.history.Present().Running].RolledBack)
 	switch {
-	case p.Rollback.Unreported && !remembersRun:
+	case p.UndoesRun() && p.Rollback.Undo[p.Node.Name].Parts == nil && r.history.FirstOf(p.reported(r.part()).ID) == nil:
 		r.to = r.history.Stay()
 	case p.UndoesRun():
-		r.earlier, r.obstacle = r.history.Undo(p.Rollback.Undo[p.Node.Name].Parts[r.part()])
+		r.earlier, r.obstacle = r.history.Undo(p.reported(r.part()))
 		if r.obstacle == 0 {
 			r.to = r.earlier
 		}
 	case p.Generation() > 0:
 		r.to = r.history.To(p.Generation())
-	case rolledBack && p.overlaps(other, r.profile, origin.RolledBack):
+	case r.joins:
 		r.to = theirs
-	case r.spared != notSpared:
+	case p.action(r) != lastchange.Undo:
 		r.to = r.history.Stay()
 	default:
 		r.to = r.history.To(0)

@@ -23,18 +23,13 @@ type PastDeploy struct {
 	Secrets []string
 }
 
-// UndoByName has the rollback undo a run on those of the nodes whose hosts remember it.
-func (r *Rollback) UndoByName(run string, nodes []nodemap.Node) {
-	r.Unreported = true
-	r.UndoName = run
-	r.Undo = map[string]PastDeploy{}
-	for _, n := range nodes {
-		parts := map[string]verdict.Reported{}
-		for _, part := range n.SelectedParts() {
-			parts[part] = verdict.Reported{ID: run}
-		}
-		r.Undo[n.Name] = PastDeploy{Parts: parts}
+// reported is what rollback --run knows about the system or a profile. Without a report, that is only the name of the run.
+func (j *Job) reported(part string) verdict.Reported {
+	past, ok := j.Rollback.Undo[j.Node.Name].Parts[part]
+	if given := j.Rollback.Evidence.Given; !ok && given != nil {
+		past.ID = given.ID
 	}
+	return past
 }
 
 // UndoesRun reports whether the job is that of rollback --run.
@@ -45,33 +40,30 @@ func (r rollbackChoice) staysOut() bool {
 	return r.to.Rule == verdict.Untouched || (r.profile != "" && r.obstacle == verdict.NothingEarlier)
 }
 
-// unclearRun refuses rollback --run on every host if the hosts show that the operator may mean another run.
+// LacksRun reports whether rollback --run was refused for a reason that lies with none of the hosts in its report.
+func (r *Rollback) LacksRun() bool {
+	return r.Decision != nil && r.Decision.Refusal != 0 && r.Undo[r.Decision.Newest.Node].Parts == nil
+}
+
+// unclearRun words the refusal of rollback --run, if the operator may mean another run.
 func (p *Plan) unclearRun() *verdict.Decision {
-	if !p.UndoesRun() || p.Rollback.Survey == nil {
+	if !p.UndoesRun() || p.Rollback.Decision == nil || p.Rollback.Decision.Refusal == 0 {
 		return nil
 	}
-	back := p.Rollback
-	newest := back.Survey.Newest
-	isOvertaken := !back.LastRun.IsZero() && newest != nil && newest.Began().After(back.LastRun) && !back.Survey.NewestIsUndone
-	var end *verdict.Decision
-	switch {
-	case isOvertaken:
-		end = refuses("this machine's last run, "+back.UndoName+", is not the last deploy", cause.NewerRun)
-	case back.Unreported && back.UndoName == "":
-		end = refuses("this machine has no report of a deploy of this map that changed a host", cause.UnknownRun)
-	case back.Unreported && !back.Survey.ShowsUndone:
-		end = refuses("neither this machine's reports nor the hosts that answered have the run "+back.UndoName, cause.UnknownRun)
+	decision, name := p.Rollback.Decision, p.Rollback.Evidence.Given.ID
+	end := refuses("neither this machine's reports nor the hosts that answered have the run "+name, decision.Refusal)
+	if decision.Refusal == cause.NewerRun {
+		end.Reason = "this machine's last run, " + name + ", is not the last deploy"
+	} else if name == "" {
+		end.Reason = "this machine has no report of a deploy of this map that changed a host"
+	}
+	switch newest := decision.Newest; {
+	case newest.ID == "":
+	case newest.Selected == "": // it has another name on each host
+		end.Reason += fmt.Sprintf("; an earlier release deployed last, on %s; to undo that, leave out --run", report.When(newest.Time))
 	default:
-		return nil
-	}
-	if newest != nil && newest.Run == nil { // it has another name on each host
-		end.Reason += fmt.Sprintf("; an earlier release deployed last, on %s; to undo that, leave out --run and name its nodes", report.When(newest.Began()))
-		return end
-	}
-	if newest != nil {
-		end.Cause.Subject = newest.RunName()
-		end.Reason += fmt.Sprintf("; the newest run on the hosts is %s of %s, which changed %s",
-			newest.RunName(), report.When(newest.Began()), report.Some(back.Survey.NewestOn))
+		end.Cause.Subject = newest.ID
+		end.Reason += fmt.Sprintf("; the newest run is %s of %s, as %s shows", newest.ID, report.When(newest.Time), newest.Node)
 	}
 	return end
 }
@@ -81,14 +73,13 @@ func (p *Plan) specialisationBeforeRun() *string {
 	if p.Destination.Rule != verdict.BeforeRun {
 		return nil
 	}
-	past := p.Rollback.Undo[p.Node.Name]
-	reported := past.Parts[nodemap.SystemProfile]
-	first, _ := verdict.SystemHistory(p.Host).FirstOf(reported.ID)
+	reported := p.reported(nodemap.SystemProfile)
+	first := verdict.SystemHistory(p.Host).FirstOf(reported.ID)
 	switch {
-	case first.Run != nil && first.Before.Running == p.ToBoot():
+	case first != nil && first.Run != nil && first.Before.Running == p.ToBoot():
 		return &first.Specialisation
 	case reported.From.Running == p.ToBoot():
-		return past.Specialisation
+		return p.Rollback.Undo[p.Node.Name].Specialisation
 	}
 	return nil
 }

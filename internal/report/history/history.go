@@ -24,6 +24,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/lastchange"
 )
 
 // A directory keeps the newest reports of each [kind], up to these limits.
@@ -69,10 +70,10 @@ type Origin struct {
 	Subject  string         `json:"subject,omitempty"`
 	// Undoes is the run that rollback --run was to undo.
 	Undoes string `json:"undoes,omitempty"`
-	// Missed are the nodes that a plain rollback was free to spare, and Surveyed the newest runs that its hosts showed.
+	// Missed are the nodes that a plain rollback was free to spare, and Surveyed the runs up to the change that it was to undo.
 	// Its retry needs both, because that reads only the hosts that have failed.
-	Missed   []string         `json:"missed,omitempty"`
-	Surveyed []host.RunRecord `json:"surveyed,omitempty"`
+	Missed   []string            `json:"missed,omitempty"`
+	Surveyed []lastchange.Deploy `json:"surveyed,omitempty"`
 	// RunID is the name under which the hosts remember a deploy.
 	RunID string `json:"runId,omitempty"`
 }

@@ -3,17 +3,18 @@ package history
 import (
 	"cmp"
 	"iter"
-	"maps"
 	"slices"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/lastchange"
 )
 
-// This file finds out from reports which hosts a deploy has changed, and which it has missed.
+// This file finds out from reports which hosts a deploy has changed.
 
 // IsDeploy reports whether the run is one that a rollback is about. Of the runs of secrets, only failed ones leave something to restore.
 func (r Run) IsDeploy() bool {
@@ -25,42 +26,18 @@ func (r Run) IsDeploy() bool {
 
 // Changed returns what the run did to each host that it has or may have changed, by node.
 func (r Run) Changed() map[string]job.PastDeploy {
-	all := map[string]job.PastDeploy{}
-	for node, n := range r.outcomes() {
-		if n.HostChanged == verdict.No {
-			continue
-		}
-		for _, p := range n.Profiles {
-			if p.Verdict == verdict.Unchanged || p.Verdict == verdict.NotStarted {
-				delete(n.past.Parts, p.Name)
-			}
-		}
-		if len(n.past.Parts) > 0 {
-			all[node] = n.past
-		}
-	}
-	return all
-}
-
-// outcome is how a node of a run has ended.
-type outcome struct {
-	report.Result
-	past job.PastDeploy
-}
-
-func (r Run) outcomes() map[string]outcome {
 	turns := map[string]report.Announce{}
 	for _, record := range r.Records {
 		if record.Announce != nil {
 			turns[record.Announce.Node] = *record.Announce
 		}
 	}
-	all, end := map[string]outcome{}, r.end()
+	all, end := map[string]job.PastDeploy{}, r.end()
 	for _, result := range r.EveryResult() {
-		if result.Time.IsZero() {
-			result.Time = end
+		result.Time = cmp.Or(result.Time, end)
+		if past := pastDeploy(turns[result.Node], result); result.HostChanged != verdict.No && len(past.Parts) > 0 {
+			all[result.Node] = past
 		}
-		all[result.Node] = outcome{result, pastDeploy(turns[result.Node], result)}
 	}
 	return all
 }
@@ -78,7 +55,10 @@ func pastDeploy(turn report.Announce, r report.Result) job.PastDeploy {
 		add(name, "", host.Snapshot{}, host.Snapshot{})
 	}
 	for _, p := range r.Profiles {
-		add(p.Name, p.Wanted, profileState(&p.From), profileState(p.To))
+		add(p.Name, p.Wanted, verdict.ProfileSnapshot(p.From), verdict.ProfileSnapshot(*cmp.Or(p.To, &host.Profile{})))
+		if p.Verdict == verdict.Unchanged || p.Verdict == verdict.NotStarted {
+			delete(past.Parts, p.Name)
+		}
 	}
 	if r.From != nil {
 		past.Specialisation = &r.From.Specialisation
@@ -96,86 +76,61 @@ func systemState(s *host.Systems) host.Snapshot {
 	return host.Snapshot{Running: cmp.Or(s.Base, s.Running), Profile: s.Profile, Generation: s.Generation}
 }
 
-func profileState(p *host.Profile) host.Snapshot {
-	if p == nil {
-		return host.Snapshot{}
-	}
-	return verdict.ProfileSnapshot(*p)
-}
-
-// attemptedDeploy reports whether the run is a deploy that didn't find every host up to date.
-func (r Run) attemptedDeploy() bool {
-	return r.IsDeploy() && slices.ContainsFunc(r.EveryResult(), func(n report.Result) bool { return n.Verdict != verdict.Unchanged && n.Verdict != verdict.Skipped })
-}
-
 // ID is the name that the run has on its hosts, which its retries share.
 func (r Run) ID() string { return cmp.Or(r.RunID, r.Name) }
 
-// LastAttempted returns the last deploy with its retries; nil if there is none. The runs come newest first.
-func LastAttempted(runs iter.Seq[Run], nodes []nodemap.Node) *job.ReportedRun {
-	var attempts []Run
+// LastAttempt returns the last deploy if a rollback may be meant for it although no system shows it, because it has failed
+// or has changed profiles. The runs come newest first.
+func LastAttempt(runs iter.Seq[Run]) *lastchange.Attempt {
+	failed := func(n report.Result) bool { return !n.Verdict.Good() && n.Verdict != verdict.Skipped }
+	changedProfile := func(n report.Result) bool {
+		return slices.ContainsFunc(n.Profiles, func(p report.ProfileResult) bool { return p.Verdict == verdict.Switched })
+	}
+	updated := func(n report.Result) bool { return n.Verdict == verdict.Updated || changedProfile(n) }
+	isUndone := false // secrets and profiles leave no trace in a system's history
 	for run := range runs {
-		if !run.attemptedDeploy() {
-			continue
+		switch results := run.EveryResult(); {
+		case !run.IsDeploy():
+			foundRotation := len(run.Surveyed) > 0 && run.Surveyed[0].Kind == lastchange.FailedRotation
+			isUndone = isUndone || foundRotation || slices.ContainsFunc(results, updated)
+		case slices.ContainsFunc(results, failed) && len(run.Changed()) == 0:
+			return &lastchange.Attempt{ID: run.ID(), Time: run.end()}
+		case !isUndone && (slices.ContainsFunc(results, failed) || slices.ContainsFunc(results, changedProfile)):
+			return &lastchange.Attempt{ID: run.ID(), Time: run.Time.Truncate(time.Second), ChangedHost: true} // as in the ids of deploys
+		default:
+			return nil
 		}
-		attempts = append(attempts, run)
-		if !run.Retry {
-			break
-		}
 	}
-	if len(attempts) == 0 {
-		return nil
-	}
-	last := &job.ReportedRun{Changed: map[string]job.PastDeploy{}}
-	for _, run := range slices.Backward(attempts) {
-		last.Attempts = slices.Insert(last.Attempts, 0, run.asRecord(nodes))
-		maps.Copy(last.Changed, run.Changed())
-	}
-	last.Continues = len(last.Changed) == 0 && attempts[0].continuesRollout(runs)
-	return last
+	return nil
 }
 
-// continuesRollout reports whether the last deploy that changed a host had this run's revision, and left one of its nodes to do.
-func (r Run) continuesRollout(runs iter.Seq[Run]) bool {
-	for earlier := range runs {
-		if !earlier.IsDeploy() || len(earlier.Changed()) == 0 {
-			continue
+// AsDeploys describes the given changes of the run as their hosts would, by node.
+func (r Run) AsDeploys(changed map[string]job.PastDeploy) map[string]lastchange.Deploy {
+	all, run := map[string]lastchange.Deploy{}, r.asRecord()
+	for node, past := range changed {
+		d := lastchange.Deploy{RunRecord: run, Node: node, Pending: true}
+		if system := past.Parts[nodemap.SystemProfile]; system.System != "" && system.From.Profile == system.System {
+			d.Kind = lastchange.FailedRotation
 		}
-		outcomes := earlier.outcomes()
-		isLeft := func(node string) bool {
-			if n, selected := outcomes[node]; selected {
-				return !n.Verdict.Good() && n.Verdict != verdict.Skipped
-			}
-			return !earlier.Retry // a retry selects all that is left
-		}
-		return r.SameRevision(earlier) && slices.ContainsFunc(r.Nodes, isLeft)
+		all[node] = d
 	}
-	return false
+	return all
 }
 
-// asRecord describes the run as its hosts would. The result of a node that never reached its host doesn't list its profiles,
-// so those are taken from the given nodes.
-func (r Run) asRecord(nodes []nodemap.Node) host.RunRecord {
-	run := host.RunRecord{ID: r.ID(), Time: r.end(), Commit: r.Revision.CleanCommit()}
-	outcomes := r.outcomes()
-	for _, name := range r.Nodes {
-		n := outcomes[name]
-		parts := slices.Sorted(maps.Keys(n.past.Parts))
-		if len(n.Only) > 0 {
-			parts = n.Only
-		} else if i := slices.IndexFunc(nodes, func(node nodemap.Node) bool { return node.Name == name }); i >= 0 {
-			parts = nodes[i].Parts()
+// asRecord describes the run as its hosts would.
+func (r Run) asRecord() host.RunRecord {
+	run := host.RunRecord{ID: r.ID(), Time: r.Time, Commit: r.Revision.CleanCommit(), By: *cmp.Or(r.By, &host.Deployer{})}
+	for _, n := range r.EveryResult() {
+		if n.Verdict == verdict.EvalFailed || r.Goal == report.GoalSecrets {
+			n.Toplevel = "none in " + r.Name // so that no other run has the same revision
 		}
-		for _, part := range parts {
-			wanted := n.past.Parts[part].System
-			if n.Verdict == verdict.EvalFailed || r.Goal == report.GoalSecrets {
-				wanted = "none in " + r.Name // so that no other run has the same revision
-			}
-			run.Select(name, part, wanted)
+		run.Select(n.Node, nodemap.SystemProfile, n.Toplevel)
+		for _, p := range n.Profiles {
+			run.Select(n.Node, p.Name, p.Wanted)
 		}
 	}
 	return run
 }
 
 // SameRevision reports whether two runs deployed the same state of the flake.
-func (r Run) SameRevision(other Run) bool { return r.asRecord(nil).SameRevision(other.asRecord(nil)) }
+func (r Run) SameRevision(other Run) bool { return r.asRecord().SameRevision(other.asRecord()) }

@@ -1,17 +1,17 @@
 package history
 
 import (
+	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/lastchange"
 )
 
 // applied is a run of a commit, which is one letter, with + if it is dirty, or empty. Each node is "NAME SYSTEM VERDICT".
@@ -29,40 +29,50 @@ func applied(commit string, nodes ...string) Run {
 	return run
 }
 
-// missedBy names those of the nodes that the last deploy selected and didn't change.
-func missedBy(last *job.ReportedRun, nodes ...string) string {
-	return strings.Join(slices.DeleteFunc(nodes, func(node string) bool {
-		selects := func(run host.RunRecord) bool { return run.Selects(node, nodemap.SystemProfile) }
-		return last == nil || last.Changed[node].Parts != nil || !slices.ContainsFunc(last.Attempts, selects)
-	}), " ")
-}
-
-func TestLastAttempted(t *testing.T) {
+func TestLastAttempt(t *testing.T) {
 	as := func(verb, goal string, run Run) Run {
 		run.Verb, run.Goal = verb, goal
 		return run
 	}
-	both := func(commit string) Run { return applied(commit, "a 1 switched", "b 1 switched") }
-	onlyA := func(commit string) Run { return applied(commit, "a 2 switched", "b 1 unchanged") }
+	good, dead := applied("", "a 1 switched", "b 1 skipped"), applied("", "a 2 unreachable", "b 2 not-started")
+	canary, updated := applied("", "a 2 degraded", "b 2 not-started"), applied("", "a 1 updated")
+	rotation := as("secrets", "secrets", canary)
+	profile := applied("", "a 1 switched")
+	profile.Results[0].Profiles = []report.ProfileResult{{Name: "home", Verdict: verdict.Switched}}
+	stayed := as("rollback", "switch", applied("", "a 1 unchanged"))
+	stayed.Surveyed = []lastchange.Deploy{{Kind: lastchange.FailedRotation}}
 	for name, c := range map[string]struct {
-		runs []Run
-		want string
+		runs                []Run
+		counts, changedHost bool
 	}{
-		"no report":                {nil, ""},
-		"a failed canary":          {[]Run{applied("", "a 2 degraded", "b 2 not-started"), both("")}, "b"},
-		"a dead canary":            {[]Run{applied("", "a 2 unreachable", "b 2 not-started"), both("")}, "a b"},
-		"lost contact":             {[]Run{applied("", "a 2 switched", "b 2 unknown")}, ""},
-		"not selected":             {[]Run{applied("", "a 2 switched"), both("")}, ""},
-		"unaffected":               {[]Run{onlyA("b"), both("a")}, "b"},
-		"a run with nothing to do": {[]Run{applied("b", "a 1 unchanged", "b 1 unchanged"), both("a")}, ""},
-		"a later build":            {[]Run{as("apply", "build", both("")), onlyA("")}, "b"},
-		"a later rollback":         {[]Run{as("rollback", "switch", both("")), onlyA("")}, "b"},
-		"good secrets":             {[]Run{as("secrets", "secrets", applied("", "a 1 updated", "b 1 unchanged")), both("")}, ""},
-		"bad secrets":              {[]Run{as("secrets", "secrets", applied("", "a 1 degraded", "b 1 unchanged")), both("")}, "b"},
+		"no report":            {nil, false, false},
+		"a good deploy":        {[]Run{good, dead}, false, false},
+		"a dead canary":        {[]Run{dead, good}, true, false},
+		"and a build":          {[]Run{as("apply", "build", good), dead}, true, false},
+		"and good secrets":     {[]Run{as("secrets", "secrets", updated), dead}, true, false},
+		"a failed canary":      {[]Run{canary}, true, true},
+		"and its rollback":     {[]Run{as("rollback", "switch", good), canary}, true, true},
+		"lost contact":         {[]Run{applied("", "a 2 unknown")}, true, true},
+		"bad secrets":          {[]Run{rotation, good}, true, true},
+		"that were restored":   {[]Run{as("rollback", "switch", updated), rotation}, false, false},
+		"or found restored":    {[]Run{stayed, rotation}, false, false},
+		"or corrected":         {[]Run{as("secrets", "secrets", updated), rotation}, false, false},
+		"a profile":            {[]Run{profile}, true, true},
+		"that was rolled back": {[]Run{as("rollback", "switch", profile), profile}, false, false},
 	} {
-		if got := missedBy(LastAttempted(slices.Values(c.runs), nil), "a", "b"); got != c.want {
-			t.Errorf("%s: %q, want %q", name, got, c.want)
+		got := LastAttempt(slices.Values(c.runs))
+		if (got != nil) != c.counts || (got != nil && got.ChangedHost != c.changedHost) {
+			t.Errorf("%s: got %+v", name, got)
 		}
+	}
+}
+
+func TestSurveyOfAnEarlierRelease(t *testing.T) {
+	var head Head
+	err := json.Unmarshal([]byte(`{"surveyed":[{"id":"run","time":"2026-01-01T00:00:00Z","commit":"a","selected":"12345678"}]}`), &head)
+	want := host.RunRecord{ID: "run", Time: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), Commit: "a", Selected: "12345678"}
+	if err != nil || !slices.Equal(head.Surveyed, []lastchange.Deploy{{RunRecord: want}}) {
+		t.Errorf("%+v, %v", head.Surveyed, err)
 	}
 }
 
@@ -86,30 +96,6 @@ func TestOtherRunsKeepTheDeploys(t *testing.T) {
 	}
 	if err != nil || !maps.Equal(count, map[string]int{"switch": 1, "build": MaxRuns, "secrets": MaxRuns}) {
 		t.Errorf("%v, %v", count, err)
-	}
-}
-
-func TestARetryBelongsToItsDeploy(t *testing.T) {
-	first := applied("b", "a 2 switched", "b 2 unreachable", "c 1 unchanged")
-	before := applied("a", "a 1 switched", "b 1 switched", "c 1 switched")
-	names := func(m map[string]job.PastDeploy) string { return strings.Join(slices.Sorted(maps.Keys(m)), " ") }
-	for _, c := range []struct {
-		retry                   bool
-		result, reached, missed string
-	}{
-		{true, "b 2 switched", "a b", "c"},
-		{true, "b 2 unreachable", "a", "b c"},
-		{false, "b 2 switched", "b", ""},
-		{false, "b 2 unreachable", "", "b"},
-	} {
-		last := applied("b", c.result)
-		last.Retry = c.retry
-		runs := slices.Values([]Run{last, first, before})
-		deploy := LastAttempted(runs, nil)
-		reached, missed := names(deploy.Changed), missedBy(deploy, "a", "b", "c")
-		if reached != c.reached || missed != c.missed {
-			t.Errorf("%+v: reached %q, missed %q", c, reached, missed)
-		}
 	}
 }
 
@@ -137,27 +123,6 @@ func TestAnInterruptedWatchIsRetried(t *testing.T) {
 		run := Run{Nodes: []string{"a"}, Summary: summary, Results: []report.Result{{Node: "a", Class: verdict.Good, Watched: true}}}
 		if got := Lasts([]Run{run})[0].Unwatched; got != want {
 			t.Errorf("with the summary %+v: got %t", summary, got)
-		}
-	}
-}
-
-func TestARunThatContinuesARollout(t *testing.T) {
-	last := applied("b", "a 2 unchanged", "b 2 unreachable")
-	retry := applied("b", "a 2 switched")
-	retry.Retry = true
-	for name, c := range map[string]struct {
-		before Run
-		want   bool
-	}{
-		"it had failed":          {applied("b", "a 2 switched", "b 2 unreachable"), true},
-		"it had one node":        {applied("b", "a 2 switched"), true},
-		"it was complete":        {applied("b", "a 2 switched", "b 2 switched"), false},
-		"a retry completed it":   {retry, false},
-		"it had changed nothing": {last, false},
-		"another revision":       {applied("a", "a 2 switched", "b 1 unreachable"), false},
-	} {
-		if got := LastAttempted(slices.Values([]Run{last, c.before}), nil).Continues; got != c.want {
-			t.Errorf("%s: got %t", name, got)
 		}
 	}
 }

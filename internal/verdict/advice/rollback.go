@@ -86,8 +86,12 @@ func byName(c Case) report.Command {
 	if !c.Call.Repeats {
 		return report.Command{}
 	}
-	call := c.Call.without("retry-failed", "on", "exclude", "all")
-	return report.Command{Purpose: "roll back anyway", Line: call.line(call.Verb, cmp.Or(c.Selector, c.Node))}
+	return report.Command{Purpose: "roll back anyway", Line: c.Call.Naming(cmp.Or(c.Selector, c.Node))}
+}
+
+// Naming repeats the call for one node.
+func (c Call) Naming(node string) string {
+	return c.without("retry-failed", "on", "exclude", "all").line(c.Verb, node)
 }
 
 func withoutSteps(c Case) report.Command {
