@@ -112,6 +112,7 @@ func (r *Run) Deploy(ctx context.Context, buildErrors map[string]error) []report
 func (r *Run) Abandon() {
 	for _, t := range r.nodes {
 		t.release()
+		t.begun.set()
 	}
 	r.closing.Wait()
 	for _, t := range r.nodes {

@@ -118,12 +118,9 @@ func (c Change) IsOf(name string) bool {
 	return c.Deploy == name || (name != "" && c.Run != nil && (c.Run.ID == name || c.Run.Retry == name))
 }
 
-// RunName is the name by which rollback --run finds the change.
-func (c Change) RunName() string {
-	if c.Run != nil {
-		return c.Run.ID
-	}
-	return c.Deploy
+// KeepsSystem reports whether the host ran and booted the change's system before.
+func (c Change) KeepsSystem() bool {
+	return c.Before.Running == c.System && c.Before.Profile == c.System
 }
 
 // parseChange reads a line. It is not ok if a crash has torn it, or if a later release has written something new.

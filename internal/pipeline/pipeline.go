@@ -34,6 +34,8 @@ type Pipeline struct {
 	Uses map[string][]trust.Use
 	// Identities say how to connect, by node.
 	Identities map[string]*ssh.Identity
+	// ConfirmRollback, if not nil, is asked before a rollback undoes a change that may not be the last one.
+	ConfirmRollback func(context.Context) error
 
 	// workDir is where the command started. With a plan file, Dir becomes the folder of the plan's map.
 	workDir string

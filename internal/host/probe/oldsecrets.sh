@@ -24,3 +24,10 @@ say_old_secrets() {
     say_stamp secrets-origin '' "$root/nix/var/deploy-ssh-secrets-origin" 100000
     [ ! -r "$restarted" ] || sed 's/ .*//' "$restarted" | sort -u | while read -r unit; do say secret-unit "$unit"; done
 }
+
+# say_old_secrets_age: prints an age instead of a time, so that the host's clock needn't be right.
+say_old_secrets_age() {
+    local changed
+    old_secrets && changed=$(stat -c %Y "$root/run/deploy-ssh-secrets/.old") || return 0
+    say old-secrets-age $(($(date +%s) - changed))
+}
