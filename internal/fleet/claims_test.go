@@ -81,13 +81,17 @@ func (h hearing) switchedSystem() bool { return h.Verdict == verdict.Switched &&
 
 func (h hearing) hasRebooted() bool { return h.is.reboots != h.first.reboots }
 
+// staysFailed reports whether the result warns of a failure that is older than the change which a rollback undoes.
+func (h hearing) staysFailed() bool { return h.says("name the node to undo that") }
+
 var oracleClaims = []oracleClaim{
 	// Good verdicts, and so the exit code 0.
 	{"its class is that of its verdict", func(hearing) bool { return true }, func(h hearing) bool { return h.Class == h.Verdict.Row().Class }},
 	{"runs what was asked for", func(h hearing) bool { return (h.good() && h.runs) || h.switchedSystem() }, func(h hearing) bool {
 		return h.runsWanted() && (h.specialisation == nil || (*h.specialisation == "") == (h.is.Running == h.Toplevel))
 	}},
-	{"boots what was asked for", func(h hearing) bool { return (h.good() && h.boots) || h.switchedSystem() }, hearing.bootsWanted},
+	{"boots what was asked for", func(h hearing) bool { return (h.good() && h.boots && !h.staysFailed()) || h.switchedSystem() }, hearing.bootsWanted},
+	{"a rollback has left it alone", hearing.staysFailed, func(h hearing) bool { return h.Rollback && h.Verdict == verdict.Unchanged && h.m.deeds == 0 }},
 	{"stores what was asked for", func(h hearing) bool { return h.good() && h.goal == job.GoalPush && !h.m.wants.NoSystem }, func(h hearing) bool {
 		return h.m.stores(h.Toplevel) || slices.Contains(h.m.site.heard[h.Node], "FAULT: "+string(faultGarbage))
 	}},
