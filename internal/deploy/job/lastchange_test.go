@@ -83,8 +83,8 @@ func TestWhatAHostShowsOfTheLastChange(t *testing.T) {
 	stays, alone, both := all(is(verdict.Unchanged), because(cause.Spared)), firstLines("on web\n"), firstLines("on web, db$")
 	situations{
 		"it has the change":              {broughtBy(last), survey, goesTo(3), firstLines("^undoing commit b, deployed by ann_ at 2026-.*, on web, db$")},
-		"it has an older one":            {broughtBy(older), survey, stays, firstLines("on db\nnot rolling back web; .*: rollback web$")},
-		"which has failed":               {failedLate(4), survey, stays},
+		"it has an older one":            {broughtBy(older), survey, stays, noNotes, firstLines("on db\nnot rolling back web; .*: rollback web$")},
+		"which has failed":               {failedLate(4), survey, stays, says("has failed")},
 		"it has left the change":         {broughtBy(last), recorded("repair", 4, 3, host.ForRollback), survey, stays},
 		"it is named":                    {func(w *world) { w.Rollback.Unnamed = []string{"db"} }, survey, goesTo(3)},
 		"it keeps its specialisation":    {runsGUI(4), survey, stays, activates(40)},
