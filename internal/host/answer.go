@@ -129,7 +129,7 @@ var table = []fact{
 	{"chosen-needs-secret", list(func(h *Host) *[]string { return &h.ChosenNeeds.All }), nil},
 	{"chosen-lacks-secret", list(func(h *Host) *[]string { return &h.ChosenNeeds.Missing }), nil},
 	{"old-secrets", path(func(h *Host) *string { return &h.OldSecrets }), nil},
-	{"old-secrets-age", number(func(h *Host) *int { return &h.SecretFacts.OldSeconds }), nil},
+	{"old-secrets-time", number(func(h *Host) *int { return &h.SecretFacts.OldSince }), nil},
 	{"old-secret", list(func(h *Host) *[]string { return &h.SecretFacts.Old }), nil},
 	{"missing-secret", list(func(h *Host) *[]string { return &h.SecretFacts.Missing }), nil},
 	{"unfinished-refill", yes(func(h *Host) *bool { return &h.SecretFacts.UnfinishedRefill }), nil},

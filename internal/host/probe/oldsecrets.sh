@@ -25,9 +25,9 @@ say_old_secrets() {
     [ ! -r "$restarted" ] || sed 's/ .*//' "$restarted" | sort -u | while read -r unit; do say secret-unit "$unit"; done
 }
 
-# say_old_secrets_age: prints an age instead of a time, so that the host's clock needn't be right.
-say_old_secrets_age() {
+# say_old_secrets_time: prints when the kept secrets were replaced.
+say_old_secrets_time() {
     local changed
     old_secrets && changed=$(stat -c %Y "$root/run/deploy-ssh-secrets/.old") || return 0
-    say old-secrets-age $(($(date +%s) - changed))
+    say old-secrets-time "$changed"
 }
