@@ -16,8 +16,8 @@ type SecretFacts struct {
 	UnfinishedRefill bool
 	// Old are the file names of the secrets that the host has kept for [Host.OldSecrets].
 	Old []string
-	// OldSeconds is how long ago they were replaced. Only a rollback asks.
-	OldSeconds int
+	// OldSince is the Unix time at which they were replaced, by the host's clock. Only a rollback asks.
+	OldSince int
 	// Watched is the deploy for whose watch the host keeps old values; empty if there is none.
 	Watched string
 	// Origin is the last deploy that added or removed a secret, or replaced one from the flake; nil if there is none.

@@ -49,7 +49,8 @@ func (p *Plan) deploysOf(r rollbackChoice) (all []lastchange.Deploy) {
 		d = p.deployOf(r, host.Change{Deploy: h.Hold.Run})
 	case r.profile == "" && h.HasOldSecrets() && cmp.Or(now.Unproven, now.Running) == now.Running:
 		d.Kind = lastchange.FailedRotation
-		d.RunRecord = host.RunRecord{Time: p.At.Add(-time.Duration(h.SecretFacts.OldSeconds) * time.Second)}
+		replaced := max(int64(h.SecretFacts.OldSince), d.Time.Unix()+1) // after its system, even if the host's clock is slow
+		d.RunRecord = host.RunRecord{Time: time.Unix(replaced, 0)}
 		if reported := p.Rollback.LastDeploy[d.Node]; reported.Kind == d.Kind {
 			d.ID = reported.ID // its run may have brought systems to other hosts
 		}

@@ -61,7 +61,7 @@ func TestWhatAHostShowsOfTheLastChange(t *testing.T) {
 		}
 	}
 	rotated := func(ago time.Duration) move {
-		return all(oldSecretsOf(4), func(w *world) { w.Host.SecretFacts.OldSeconds = int(ago.Seconds()) })
+		return all(oldSecretsOf(4), func(w *world) { w.Host.SecretFacts.OldSince = int(today.Add(-ago).Unix()) })
 	}
 	reported := func(node string, kind lastchange.Kind) move {
 		return func(w *world) {
@@ -98,6 +98,7 @@ func TestWhatAHostShowsOfTheLastChange(t *testing.T) {
 		"it was set up since":                    {switchedToday, func(w *world) { w.Host.Generations = w.Host.Generations[3:] }, survey, stays},
 
 		"a rotation has failed since": {broughtBy(last), rotated(time.Minute), survey, goesOn, goesTo(4), alone},
+		"by a slow clock":             {broughtBy(last), rotated(2 * time.Hour), survey, goesOn, goesTo(4), alone},
 		"or before":                   {rotated(2 * time.Hour), survey, stays},
 		"or in the same run":          {rotated(time.Minute), reported("web", lastchange.FailedRotation), survey, both},
 

@@ -7,5 +7,5 @@ examine_generation "$generation" "$chosen"
 [ -z "$chosen" ] || say_secret_uses "$chosen" "${secret_files:-}"
 restarts &
 observe "$chosen"
-say_old_secrets_age
+say_old_secrets_time
 history

@@ -2,14 +2,14 @@ package probe
 
 import "testing"
 
-func TestAgeOfOldSecrets(t *testing.T) {
+func TestTimeOfOldSecrets(t *testing.T) {
 	const old = "/run/deploy-ssh-secrets/.old"
 	usual := example{
 		files: tree{old + "/system": "/nix/store/old\n"},
-		call:  `date() { echo 1060; }; touch -d @1000 "$root` + old + `"; say_old_secrets_age`,
+		call:  `touch -d @1000 "$root` + old + `"; say_old_secrets_time`,
 	}
 	check(t, "oldsecrets.sh", usual, []example{
 		{name: "nothing kept"},
-		{name: "kept", files: tree{old + "/text/a": ""}, want: "old-secrets-age 60"},
+		{name: "kept", files: tree{old + "/text/a": ""}, want: "old-secrets-time 1000"},
 	})
 }
