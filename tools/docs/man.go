@@ -232,7 +232,7 @@ func overview(root *cobra.Command) string {
 	m.section("VERDICTS")
 	m.line("Each node ends with one verdict, which deploy-ssh reads from the host itself.")
 	for _, r := range verdict.Table() {
-		m.item(bold(string(r.Verdict)), strings.TrimSpace(r.Meaning+" "+r.Next))
+		m.item(bold(string(r.Verdict)), strings.TrimSpace(meaning(r)+" "+r.Next))
 	}
 	m.environment()
 	m.exits(true)

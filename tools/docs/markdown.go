@@ -220,7 +220,7 @@ deployed, ` + "`deploy-ssh report`" + ` shows the error itself, with commands fo
 		var rows [][]string
 		for _, r := range verdict.Table() {
 			if r.Class == group.class {
-				row := []string{code(string(r.Verdict)), plain(strings.TrimSuffix(r.Meaning, " The result says which system a reboot starts.")), string(r.HostChanged), remedy(r)}
+				row := []string{code(string(r.Verdict)), plain(meaning(r)), string(r.HostChanged), remedy(r)}
 				rows = append(rows, row[:len(head)])
 			}
 		}

@@ -2,6 +2,7 @@ package docs
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -10,7 +11,7 @@ import (
 var remedies = map[verdict.Verdict]string{
 	verdict.EvalFailed:       "Run `deploy-ssh check NODE` to see Nix's error, and fix the configuration.",
 	verdict.BuildFailed:      "Run `deploy-ssh build NODE -L` to see the build's log, and fix the derivation.",
-	verdict.HostKeyRefused:   "Compare the key's fingerprint on the host's console. If it is right, [trust the new key](../ssh.md#host-keys).",
+	verdict.HostKeyRefused:   "Compare the key's fingerprint on the host's console. If it is right, [trust the new key](../hosts.md#reinstall-a-host).",
 	verdict.ElevationRefused: "Pass `--ask-password`, or fix the host's rule for [becoming root](../becoming-root.md).",
 	verdict.Unusable:         "Run `deploy-ssh plan NODE` to see what is missing. The host must run NixOS, and the user must [become root](../becoming-root.md).",
 	verdict.Refused:          "Read the reason in the report. Common ones are a [danger](../deploying.md#dangers), a [colleague's deploy](../fleets.md#colleagues) and a change that needs `--reboot`.",
@@ -23,9 +24,16 @@ var remedies = map[verdict.Verdict]string{
 	verdict.Rebooted:         "Find out why with `deploy-ssh logs NODE -b -1`, then run again.",
 	verdict.Degraded:         "`deploy-ssh status NODE` names the units. Fix them and run again, or use `deploy-ssh rollback NODE`.",
 	verdict.NoLogin:          "[Get back in](../emergency.md), through the console if need be, and fix what blocks SSH.",
+	verdict.RolledBack:       "Fix what blocks SSH in the new system, or what stops its [trial boot](../reboots.md#roll-back-a-failed-boot). Change an address, port, key or password [in two deploys](../deploying.md#if-a-switch-locks-you-out).",
 	verdict.AfterFailed:      "Fix the step that the report names and run again, or use `deploy-ssh rollback NODE`.",
-	verdict.Unfinalized:      "Fix the boot loader's error, and run again before you reboot. If `/boot` is full, [delete old generations](../reboots.md).",
+	verdict.Unfinalized:      "Fix the boot loader's error, and run again before you reboot. If `/boot` is full, [delete old generations](../reboots.md#remove-old-generations).",
 	verdict.NotRebooted:      "Fix the cause in the report, then run again. If the host is the deployer itself, reboot it by hand.",
+}
+
+// meaning leaves out the sentences about what a host runs and boots, which differ from one result to the next.
+func meaning(r verdict.Row) string {
+	text := strings.TrimPrefix(r.Meaning, "The host runs the new system. ")
+	return strings.TrimSuffix(text, " The result says which system a reboot starts.")
 }
 
 // remedy says, in Markdown, what to do after a verdict.
