@@ -82,7 +82,7 @@ type Snapshot struct {
 	ProfileRan bool `json:"profileRan,omitempty"`
 	// LeftProfile says that a rollback has taken the host from the profile's system to the running one.
 	LeftProfile bool `json:"leftProfile,omitempty"`
-	// OtherProfile is that of the running system in [Host.OtherProfiles]. It isn't stored, because it counts only while it keeps the system.
+	// OtherProfile names the profile in [Host.OtherProfiles] whose tool has activated the running system. It isn't stored.
 	OtherProfile string `json:"-"`
 }
 
@@ -148,14 +148,13 @@ func parseSystemChange(h *Host, line string) error {
 	return nil
 }
 
-// parseOtherProfile reads "TOPLEVEL NAME".
+// parseOtherProfile reads "SECONDS TOPLEVEL NAME".
 func parseOtherProfile(h *Host, value string) error {
-	system, name, _ := strings.Cut(value, " ")
-	if h.OtherProfiles == nil {
-		h.OtherProfiles = map[string]string{}
-	}
-	h.OtherProfiles[system] = name
-	return nil
+	made, rest, _ := strings.Cut(value, " ")
+	system, name, _ := strings.Cut(rest, " ")
+	seconds, err := strconv.ParseInt(made, 10, 64)
+	h.OtherProfiles = append(h.OtherProfiles, Generation{Time: time.Unix(seconds, 0), System: system, Label: name})
+	return err
 }
 
 // parseLinkTimes reads when /run/current-system, /run/booted-system and the profile's link were made. Each activation
