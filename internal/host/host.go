@@ -172,8 +172,8 @@ type Host struct {
 	// Changes are the lines of the host's history, the oldest first. They are read with Generations.
 	Changes   []Change  `json:"-"`
 	LinkOrder LinkOrder `json:"-"`
-	// OtherProfiles has the systems of the profiles in system-profiles, each with its profile's name. They are read with Generations.
-	OtherProfiles map[string]string `json:"-"`
+	// OtherProfiles has the generations in system-profiles, each with its profile's name as its label. They are read with Generations.
+	OtherProfiles []Generation `json:"-"`
 	// Chosen is the toplevel that the probe of a rollback has examined; empty when there is none or the host was not asked.
 	Chosen string `json:"-"`
 	// ChosenInterface and ChosenInhibitors are to Chosen what Interface and Inhibitors are to the running system.

@@ -3,6 +3,7 @@ package verdict
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 )
@@ -18,7 +19,7 @@ func TestRollbackBesideAnotherProfile(t *testing.T) {
 				} else {
 					h.Profile = system
 					h.Generation++
-					h.Generations = append(h.Generations, host.Generation{Number: h.Generation, System: system})
+					h.Generations = append(h.Generations, host.Generation{Number: h.Generation, System: system, Time: time.Unix(3, 0)})
 				}
 				c.Step, c.Generation = step, h.Generation
 				h.Changes = append(h.Changes, c)
@@ -47,12 +48,18 @@ func TestRollbackBesideAnotherProfile(t *testing.T) {
 		{"we deployed what comin ran", []event{comin, deploy("/comin")}, Destination{}},
 		{"an automatic rollback", []event{comin, failed, comin}, Destination{}},
 		{"a second rollback", []event{comin, failed, ours("/comin", host.ForRollback, test, boot)}, Destination{}},
+		{"comin's testing branch", []event{runs("/tested")}, Destination{}},
+		{"a failed deploy over that branch", []event{runs("/tested"), failed}, Destination{"/tested", 0, InOtherProfile}},
+		{"a good deploy over that branch", []event{runs("/tested"), deploy("/a")}, Destination{"/tested", 0, InOtherProfile}},
+		{"an automatic rollback to that branch", []event{runs("/tested"), failed, runs("/tested")}, Destination{}},
+		{"our own test", []event{failed}, Destination{"/1", 1, RanBefore}},
 		{"the profile is unused", []event{deploy("/a")}, Destination{"/1", 1, RanBefore}},
 		{"comin has adopted our system", []event{deploy("/comin")}, Destination{"/1", 1, RanBefore}},
 		{"nixos-rebuild test", []event{deploy("/a"), runs("/tested")}, Destination{"/a", 2, RanBefore}},
 	} {
 		h := host.Host{
-			Generations: []host.Generation{{Number: 1, System: "/1"}}, OtherProfiles: map[string]string{"/comin": "comin"},
+			Generations:   []host.Generation{{Number: 1, System: "/1", Time: time.Unix(1, 0)}},
+			OtherProfiles: []host.Generation{{System: "/comin", Label: "comin", Time: time.Unix(2, 0)}},
 		}
 		h.Running, h.Booted, h.Profile, h.Generation = "/1", "/1", "/1", 1
 		for _, happen := range tt.events {

@@ -21,8 +21,8 @@ history() {
         [ -z "${with_details:-}" ] || details_of "$past"
     done
     [ ! -d /nix/var/nix/profiles/system-profiles ] ||
-        find /nix/var/nix/profiles/system-profiles/ -maxdepth 1 -type l -name '*-*-link' -printf '%l %f\n' 2>/dev/null |
-        while read -r past link; do say other-profile "$past ${link%-*-link}"; done
+        find /nix/var/nix/profiles/system-profiles/ -maxdepth 1 -type l -name '*-*-link' -printf '%T@ %l %f\n' 2>/dev/null |
+        while read -r made past link; do say other-profile "${made%.*} $past ${link%-*-link}"; done
     [ ! -f /nix/var/deploy-ssh-history ] || tail -c 100000 /nix/var/deploy-ssh-history | awk '{ print "change", $0 }'
     say_unbooted reboot-pending /run/current-system
     say history yes
