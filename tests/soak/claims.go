@@ -26,7 +26,7 @@ var (
 // asInADeploy translates the words of a rollback, so that the same claims apply.
 var asInADeploy = strings.NewReplacer(
 	"The host undid the rollback by itself.", "The host rolled back to its old system by itself.", "the rollback's target", "the new system",
-	"starts the system that you wanted to leave", "starts the previous system", "runs the system that you wanted to leave", "runs its old system",
+	"starts the same system as before the rollback", "starts the previous system", "runs the system that you wanted to leave", "runs its old system",
 )
 
 func mentions(text string, phrases ...string) bool {

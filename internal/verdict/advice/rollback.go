@@ -50,7 +50,7 @@ func init() {
 var rollbackWords = strings.NewReplacer(
 	"The host rolled back to its old system by itself.", "The host undid the rollback by itself.",
 	"the new system", "the rollback's target",
-	"the previous system", "the system that you wanted to leave",
+	"the previous system", "the same system as before the rollback",
 	"runs its old system", "runs the system that you wanted to leave",
 )
 
