@@ -88,6 +88,7 @@ func (f *mapFlags) deploy(ctx context.Context, p Process, verb pipeline.Verb) er
 	f.ShowsPlan = func() bool { return ask.tty != nil }
 	p, paths := f.reserveStdout(p)
 	return f.run(ctx, p, verb, func(run *pipeline.Pipeline, out *output) error {
+		out.lacksRun = run.Rollback.LacksRun
 		if ask.tty != nil {
 			if err := run.Preview(ctx, func(plan []report.Planned) error { return f.agree(ctx, p, ask.tty, out, plan, run.Rollout) }); err != nil {
 				return err

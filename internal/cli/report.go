@@ -54,15 +54,12 @@ Only you can read that file, because logs can contain secrets.`, history.MaxRuns
 			return nil
 		},
 		RunE: func(_ *cobra.Command, args []string) error {
-			where, err := pipeline.ReportDir(p.deployer(), dir)
+			where, runs, err := pipeline.Reports(p.deployer(), dir)
 			if err != nil {
 				return err
 			}
-			runs, err := history.Heads(where)
 			mapError, isNewest := history.LastMapError(where, runs)
 			switch {
-			case err != nil:
-				return err
 			case brief && len(args) == 0 && isNewest:
 				_, err := fmt.Fprint(p.Stdout, briefOfMapError(mapError))
 				return err

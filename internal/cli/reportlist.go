@@ -59,11 +59,7 @@ func pastRuns(p Process, dir string, nodes []string) ([]history.Run, error) {
 		}
 		selectors = append(selectors, more...)
 	}
-	where, err := pipeline.ReportDir(p.deployer(), dir)
-	if err != nil {
-		return nil, err
-	}
-	heads, err := history.Heads(where)
+	where, heads, err := pipeline.Reports(p.deployer(), dir)
 	if err != nil {
 		return nil, err
 	}

@@ -30,7 +30,7 @@ type output struct {
 	history pipeline.History
 	// undo goes into the summary.
 	undo *report.UndoOffer
-	// lacksRun is nil except in rollback --run; see [output.exitCodeOf].
+	// lacksRun is nil for verbs that deploy nothing; see [output.exitCodeOf].
 	lacksRun func() bool
 
 	mu      sync.Mutex

@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -61,7 +60,6 @@ func (f *mapFlags) findRunToUndo(p Process, out *output) error {
 		return fmt.Errorf("--run: the run %s is still deploying; stop it with Ctrl-C first, or it would go on to other hosts", run.Name)
 	}
 	f.Undo = &run
-	f.Undoing = func(r *job.Rollback) { out.lacksRun = r.LacksRun }
 	f.UndoesLast = value == lastRun
 	for i, flag := range f.Call.Flags {
 		if flag.Name == "run" && f.UndoesLast && run.HasReport() { // by the time of a retry, the last deploy may be another one
@@ -85,11 +83,7 @@ func (f *mapFlags) readRun(p Process, ofMap pipeline.History, value string) (his
 		}
 		return run, nil
 	}
-	dir, err := pipeline.ReportDir(p.deployer(), f.ReportDir)
-	if err != nil {
-		return history.Run{}, err
-	}
-	heads, err := history.Heads(dir)
+	dir, heads, err := pipeline.Reports(p.deployer(), f.ReportDir)
 	if err != nil {
 		return history.Run{}, err
 	}

@@ -82,6 +82,21 @@ func (f *Fleet) survey(nodes []*task, recordOf func(*task) *record.Record) bool 
 	return slices.ContainsFunc(plans, (*job.Plan).DependsOnSurvey)
 }
 
+// Consult reads the hosts of [job.Rollback.Bystanders], and returns the nodes that it could not read.
+func (f *Fleet) Consult(ctx context.Context, nodes []nodemap.Node) (unread []string) {
+	tasks := f.tasks(ctx, nodes, job.GoalVisit)
+	usable := slices.DeleteFunc(slices.Clone(tasks), func(t *task) bool { return t.Session.Identity == nil })
+	visit(usable, visitsAtOnce, func(t *task) func() report.Profiles { return t.Visit().Generations(ctx) })
+	for _, t := range tasks {
+		if t.Record.Answered() && t.Record.End() == nil {
+			f.Rollback.Bystanders = append(f.Rollback.Bystanders, t.Record.Plan())
+		} else {
+			unread = append(unread, t.job.Node.Name)
+		}
+	}
+	return unread
+}
+
 // readTargets returns the workers that have probed the nodes' hosts in time. With awaitAll, it waits until every probe has ended.
 func (r *Run) readTargets(ctx context.Context, nodes []*task, awaitAll bool) map[*task]*deploy.Worker {
 	type answer struct {

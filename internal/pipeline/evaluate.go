@@ -48,6 +48,9 @@ func (p *Pipeline) evaluate(ctx context.Context, each func(nodemap.Node)) error 
 
 func (p *Pipeline) evaluateSystems(ctx context.Context, each func(nodemap.Node)) error {
 	nodes := map[string]*nodemap.Node{}
+	for i, n := range p.bystanders {
+		nodes[n.Name] = &p.bystanders[i]
+	}
 	for i, n := range p.Nodes {
 		nodes[n.Name] = &p.Nodes[i]
 		if (!n.Toplevel.IsZero() && len(n.Profiles) == 0) || p.evaluatesElsewhere(n) {

@@ -44,11 +44,7 @@ func (h History) Lockout(node string) report.Result {
 // runsOf are the kept runs of a map, the newest first.
 func runsOf(d Deployer, given, mapSum string) iter.Seq[history.Run] {
 	return func(yield func(history.Run) bool) {
-		dir, err := ReportDir(d, given)
-		if err != nil {
-			return
-		}
-		heads, _ := history.Heads(dir)
+		dir, heads, _ := Reports(d, given)
 		for _, head := range heads {
 			if head.Map != mapSum {
 				continue
@@ -100,4 +96,12 @@ func ReportDir(d Deployer, given string) (string, error) {
 		return filepath.Join(home, ".local/state/deploy-ssh"), nil
 	}
 	return "", errors.New("neither XDG_STATE_HOME nor HOME is an absolute path; pass a directory with --report DIR")
+}
+
+// Reports returns the [ReportDir] and the heads of the reports in it.
+func Reports(d Deployer, given string) (dir string, heads []history.Run, err error) {
+	if dir, err = ReportDir(d, given); err == nil {
+		heads, err = history.Heads(dir)
+	}
+	return dir, heads, err
 }

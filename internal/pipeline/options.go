@@ -136,8 +136,6 @@ type Options struct {
 	Started time.Time
 	// UndoesLast says that --run has no value.
 	UndoesLast bool
-	// Undoing, if not nil, gets the rollback of --run, to which the hosts later add their survey.
-	Undoing func(*job.Rollback)
 	// OnlyNode names the node at TargetHost of a run that has no map; empty for other runs.
 	OnlyNode string
 	// TakeOver has a rollback take hosts from the deploys that hold them.

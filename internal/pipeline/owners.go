@@ -50,9 +50,9 @@ func (p *Pipeline) origin(ctx context.Context) history.Origin {
 	if p.Undo != nil {
 		o.Undoes = p.Undo.Name
 	}
-	if p.rollback != nil {
-		o.Missed = p.rollback.Unnamed
-		o.Surveyed = cmp.Or(p.rollback.Decision, &lastchange.Decision{Runs: p.rollback.Evidence.Retried}).Runs
+	if p.Rollback != nil {
+		o.Missed = p.Rollback.Unnamed
+		o.Surveyed = cmp.Or(p.Rollback.Decision, &lastchange.Decision{Runs: p.Rollback.Evidence.Retried}).Runs
 	}
 	if p.Verb == Apply {
 		o.RunID = p.runRecord().ID

@@ -26,6 +26,8 @@ type Pipeline struct {
 	// Nodes are the selected nodes, in deploy order, and leftOut the names of the others.
 	Nodes   []nodemap.Node
 	leftOut []string
+	// bystanders are the nodes that the run of a bare rollback --run left alone. They are only read.
+	bystanders []nodemap.Node
 	// Map has the settings of all nodes, but no systems.
 	Map nodemap.Map
 	// Flake evaluates the systems; nil without a flake.
@@ -34,6 +36,7 @@ type Pipeline struct {
 	Uses map[string][]trust.Use
 	// Identities say how to connect, by node.
 	Identities map[string]*ssh.Identity
+	Rollback   *job.Rollback // nil for other verbs
 	// ConfirmRollback, if not nil, is asked before a rollback undoes a change that may not be the last one.
 	ConfirmRollback func(context.Context) error
 
@@ -43,10 +46,9 @@ type Pipeline struct {
 	// buildOptions are the settings of Nix for builds and copies: the flake's, then the operator's.
 	buildOptions [][2]string
 	// notes are about the selection, and retried are the runs that decided it.
-	notes    []string
-	retried  []history.Run
-	rollback *job.Rollback
-	fetch    refusedFetch
+	notes   []string
+	retried []history.Run
+	fetch   refusedFetch
 	// flagRollout is the rollout without the map's values.
 	flagRollout rollout.Policy
 	// runDir is the run's private directory.
@@ -103,6 +105,7 @@ func Run(ctx context.Context, o Options, finish func(*Pipeline) error) error {
 		{o.Verb == Rollback, p.buildStepNeeds},
 		{!streams, p.awaitBuilds},
 		// run
+		{o.UndoesLast, p.askBystanders},
 		{true, p.assemble},
 		{fromFile || newSystems || o.Verb == Status, p.buildElsewhere},
 	} {

@@ -25,11 +25,7 @@ func (e NothingToRetry) Error() string { return strings.Join(e.Notes, "\n") }
 // newest first: those of the same verb and map. Of a run with a lesser goal only the
 // failures count.
 func earlierRuns(d Deployer, given string, next history.Head) ([]history.Run, error) {
-	dir, err := ReportDir(d, given)
-	if err != nil {
-		return nil, fmt.Errorf("--retry-failed: %w", err)
-	}
-	heads, err := history.Heads(dir)
+	dir, heads, err := Reports(d, given)
 	if err != nil {
 		return nil, fmt.Errorf("--retry-failed: %w", err)
 	}

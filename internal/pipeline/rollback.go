@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
@@ -131,24 +132,26 @@ func (h History) ContinuedBy(run history.Run) (name string, nodes []string) {
 
 // prepareRollback works out what a rollback knows before it asks the hosts.
 func (p *Pipeline) prepareRollback(context.Context) error {
-	p.rollback = &job.Rollback{
+	p.Rollback = &job.Rollback{
 		To: p.Generation, TakeOver: p.TakeOver, Started: p.Started, NoMap: p.OnlyNode != "", Retried: map[string]int{},
 		CanaryGiven: slices.Contains(p.RolloutGiven, "canary"), MaxFailuresGiven: slices.Contains(p.RolloutGiven, "max-failures"),
 	}
 	if p.Undo != nil {
-		p.Undoing(p.rollback)
-		p.rollback.Undo = p.History.ChangedBy(*p.Undo)
-		for i, n := range p.Nodes {
-			isBystander := p.Undo.HasReport() && p.rollback.Undo[n.Name].Parts == nil
-			p.Nodes[i].MaySkip = n.MaySkip || isBystander
+		p.Rollback.Undo = p.History.ChangedBy(*p.Undo)
+		for _, n := range p.Nodes {
+			if p.Undo.HasReport() && !p.Combined && p.Rollback.Undo[n.Name].Parts == nil {
+				p.bystanders = append(p.bystanders, n)
+				p.leftOut = append(p.leftOut, n.Name)
+			}
 		}
+		p.Nodes = slices.DeleteFunc(p.Nodes, func(n nodemap.Node) bool { return slices.Contains(p.leftOut, n.Name) })
 		if p.UndoesLast || !p.Undo.HasReport() {
-			p.rollback.Evidence.Given = &lastchange.Attempt{ID: p.Undo.Name, Time: p.Undo.Time}
+			p.Rollback.Evidence.Given = &lastchange.Attempt{ID: p.Undo.Name, Time: p.Undo.Time}
 		}
 		return nil
 	}
 	for _, n := range p.Nodes {
-		p.rollback.Retried[n.Name] = history.Target(p.retried, n.Name)
+		p.Rollback.Retried[n.Name] = history.Target(p.retried, n.Name)
 		named := n.Named || n.Combined || p.ThisMachine || p.TargetHost != nil
 		// --retry-failed selects by name, so there the rollback that has failed decides.
 		if i := slices.IndexFunc(p.retried, func(r history.Run) bool { return slices.Contains(r.Nodes, n.Name) }); i >= 0 {
@@ -157,16 +160,29 @@ func (p *Pipeline) prepareRollback(context.Context) error {
 				return UsageError{fmt.Errorf("--retry-failed: the last rollback of %s was to undo the run %s; repeat it with --run, which skips the hosts that are done", n.Name, failed.Undoes)}
 			}
 			named = !slices.Contains(failed.Missed, n.Name)
-			p.rollback.Evidence.Retried = failed.Surveyed
+			p.Rollback.Evidence.Retried = failed.Surveyed
 		}
 		if !named && p.Generation == 0 {
-			p.rollback.Unnamed = append(p.rollback.Unnamed, n.Name)
+			p.Rollback.Unnamed = append(p.Rollback.Unnamed, n.Name)
 		}
 	}
-	if len(p.rollback.Unnamed) > 0 {
+	if len(p.Rollback.Unnamed) > 0 {
 		last := p.History.LastDeploy()
-		p.rollback.LastDeploy = last.AsDeploys(p.History.ChangedBy(last))
-		p.rollback.Evidence.Attempt = history.LastAttempt(p.History.runs)
+		p.Rollback.LastDeploy = last.AsDeploys(p.History.ChangedBy(last))
+		p.Rollback.Evidence.Attempt = history.LastAttempt(p.History.runs)
+	}
+	return nil
+}
+
+// askBystanders looks for a newer run on their hosts. It needs no password, and a host that it can't read fails nothing.
+func (p *Pipeline) askBystanders(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	reader := p.newFleet()
+	reader.Emit = func(report.Record) {}
+	reader.Identities, _ = p.identifyAll(ctx, p.bystanders) // a node without an identity stays unread
+	if unread := reader.Consult(ctx, p.bystanders); len(unread) > 0 {
+		p.Say("note: could not look for a newer run on %s", report.Some(unread))
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func (p *Pipeline) newFleet() *fleet.Fleet {
 	if p.Verb == Apply && p.source != nil {
 		f.RunRecord = p.runRecord()
 	}
-	f.Rollback = p.rollback
+	f.Rollback = p.Rollback
 	return f
 }
 
@@ -91,14 +91,14 @@ func (p *Pipeline) Deploy(ctx context.Context, begin func()) ([]report.Result, e
 	}
 	begin()
 	run.ShowTargets(ctx)
-	if p.rollback != nil && p.rollback.IsGuess && p.fleet.Planned == nil && p.ConfirmRollback != nil {
+	if p.Rollback != nil && p.Rollback.IsGuess && p.fleet.Planned == nil && p.ConfirmRollback != nil {
 		if err := p.ConfirmRollback(ctx); err != nil {
 			run.Abandon()
 			return nil, err
 		}
 	}
 	run.ExemptRepairs(ctx, p.flagRollout)
-	if p.rollback != nil && p.Origin != nil {
+	if p.Rollback != nil && p.Origin != nil {
 		p.Origin(p.origin(ctx)) // with what the hosts have shown
 	}
 	return run.Deploy(ctx, p.builds.failed), nil

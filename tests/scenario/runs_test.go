@@ -56,6 +56,14 @@ func TestHostsRememberARun(t *testing.T) {
 	run(0, elsewhere+"deploy-ssh rollback", "undoing the deploy by root at .*, on w1\n.*not rolling back w2; .*: deploy-ssh rollback w2\n")
 	have("v1", "v1")
 
+	t.Log("a host that the run left alone can't fail a bare --run, and has no result")
+	run(0, commit("v2", "v1")+"deploy-ssh apply")
+	for _, broken := range []string{`"user": "nobody"`, `"key": "/missing"`} {
+		run(0, `DEPLOY_SSH_NODES='{"nodes": {"w2": {`+broken+`}}}' deploy-ssh rollback --run --json >/root/out && ! grep '"w2"' /root/out`,
+			"could not look for a newer run on w2")
+	}
+	have("v1", "v1")
+
 	t.Log("a retry finishes the watch, and belongs to its run")
 	run(130, commit("v3", "v3")+interruptedInThePause)
 	run(0, "deploy-ssh apply --retry-failed --pause 1s", "its watch did not finish", "watching w1")

@@ -91,6 +91,8 @@ type Rollback struct {
 	Started time.Time
 	// Undo, if not nil, has what the run that is being undone did, by node.
 	Undo map[string]PastDeploy
+	// Bystanders are the hosts that a bare --run only reads, because they may show a newer run.
+	Bystanders []*Plan
 	// Unnamed are the nodes that go back only if they have the last change.
 	Unnamed []string
 	// LastDeploy is what this machine's last deploy did, by node. It stands in for hosts that can't be read.

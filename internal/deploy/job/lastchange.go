@@ -24,7 +24,7 @@ func (r *Rollback) NeedsSurvey() bool {
 // Decide chooses the hosts that go back, after all probes have ended.
 func (r *Rollback) Decide(plans []*Plan, unread []nodemap.Node) {
 	e := &r.Evidence
-	for _, p := range plans {
+	for _, p := range slices.Concat(r.Bystanders, plans) {
 		for _, part := range p.rollbacks() {
 			e.Deploys = append(e.Deploys, p.deploysOf(part)...)
 		}

@@ -42,7 +42,7 @@ func (r rollbackChoice) staysOut() bool {
 
 // LacksRun reports whether rollback --run was refused for a reason that lies with none of the hosts in its report.
 func (r *Rollback) LacksRun() bool {
-	return r.Decision != nil && r.Decision.Refusal != 0 && r.Undo[r.Decision.Newest.Node].Parts == nil
+	return r != nil && r.Decision != nil && r.Decision.Refusal != 0 && r.Undo[r.Decision.Newest.Node].Parts == nil
 }
 
 // unclearRun words the refusal of rollback --run, if the operator may mean another run.
