@@ -1,15 +1,13 @@
 package nodemap
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Ignores reports whether the failure of a unit doesn't count for this node.
 func (n Node) Ignores(unit string) bool {
-	for _, glob := range n.IgnoreUnits {
-		if matchUnit(glob, unit) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(n.IgnoreUnits, func(glob string) bool { return matchUnit(glob, unit) })
 }
 
 // matchUnit tells whether a glob matches a unit's whole name. In a glob `*`

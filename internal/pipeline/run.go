@@ -121,6 +121,11 @@ func (p *Pipeline) Plan(ctx context.Context, dryActivate, forFile bool) []report
 // Status asks each host what it runs and boots.
 func (p *Pipeline) Status(ctx context.Context) []report.Status { return p.fleet.Status(ctx, p.Nodes) }
 
+// Generations asks each host for the generations of its profiles.
+func (p *Pipeline) Generations(ctx context.Context) []report.Profiles {
+	return p.fleet.Generations(ctx, p.Nodes)
+}
+
 // Exec runs a command on each host.
 func (p *Pipeline) Exec(ctx context.Context, c deploy.Command) []report.Exec {
 	return p.fleet.Exec(ctx, p.Nodes, c)

@@ -3,6 +3,7 @@ package ssh
 import (
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 )
 
@@ -21,10 +22,5 @@ func (id *Identity) lacksInterface() string {
 // hasInterface reports whether this machine has a network interface of this name or number.
 func hasInterface(zone string) bool {
 	interfaces, _ := net.Interfaces() // without them no zone works
-	for _, known := range interfaces {
-		if zone == known.Name || zone == strconv.Itoa(known.Index) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(interfaces, func(known net.Interface) bool { return zone == known.Name || zone == strconv.Itoa(known.Index) })
 }

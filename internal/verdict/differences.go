@@ -118,12 +118,7 @@ func Differences(toRun, wanted string, h host.Host) []Difference {
 
 // Need reports whether a deploy has to do this about the differences.
 func Need(action Action, all []Difference) bool {
-	for _, d := range all {
-		if kinds[d.Kind].action == action {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(all, func(d Difference) bool { return kinds[d.Kind].action == action })
 }
 
 // Drift leaves only the differences that make a host one that is not as wanted.

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -210,12 +211,8 @@ func Shown(rule string, value any) string {
 // IsPrivateKey reports whether a text has the marks of a private key: the PEM
 // header, PuTTY's, age's, or the beginning of OpenSSH's own format in base64.
 func IsPrivateKey(text string) bool {
-	for _, mark := range []string{"PRIVATE KEY", "PuTTY-User-Key-File", "AGE-SECRET-KEY", "b3BlbnNzaC1rZXktdjE"} {
-		if strings.Contains(text, mark) {
-			return true
-		}
-	}
-	return false
+	marks := []string{"PRIVATE KEY", "PuTTY-User-Key-File", "AGE-SECRET-KEY", "b3BlbnNzaC1rZXktdjE"}
+	return slices.ContainsFunc(marks, func(mark string) bool { return strings.Contains(text, mark) })
 }
 
 // short quotes a text and cuts a long one.

@@ -67,7 +67,7 @@ func alertsOf(n report.Planned) (all []string) {
 			}
 		}
 	}
-	if n.Files == nil || !has(n.Actions, verdict.ActActivate) {
+	if n.Files == nil || !slices.Contains(n.Actions, verdict.ActActivate) {
 		return all
 	}
 	for _, action := range []files.Action{files.Stop, files.Restart, files.Reload} {

@@ -156,7 +156,7 @@ func (p *page) system(n report.Planned, verbose bool) {
 	if n.Now != nil && n.Now.Label != "" && n.WantedLabel != "" && n.Now.Label != n.WantedLabel {
 		p.line("version", "%s → %s", n.Now.Label, n.WantedLabel)
 	}
-	if n.BootEntryUnreadable && has(n.Actions, verdict.ActBootEntry) {
+	if n.BootEntryUnreadable && slices.Contains(n.Actions, verdict.ActBootEntry) {
 		p.line("boot entry", "deploy-ssh can't read this boot loader's default entry, so every apply writes it again")
 	}
 	if n.BuildHost != "" {

@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -11,7 +12,7 @@ import (
 // onlyProfiles reports whether an apply would change profiles, and leave the NixOS system alone if there is one.
 func onlyProfiles(n report.Planned) bool {
 	// A diff has no actions.
-	return len(n.Profiles) > 0 && (len(n.Actions) > 0 || n.Packages == nil) && (n.Wanted == "" || !has(n.Actions, verdict.ActActivate) && !has(n.Actions, verdict.ActBootEntry))
+	return len(n.Profiles) > 0 && (len(n.Actions) > 0 || n.Packages == nil) && (n.Wanted == "" || !slices.Contains(n.Actions, verdict.ActActivate) && !slices.Contains(n.Actions, verdict.ActBootEntry))
 }
 
 // profiles shows those that would be activated.

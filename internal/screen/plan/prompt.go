@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -56,4 +57,4 @@ func (v *planView) recap(c cut, room int) string {
 	return layout()
 }
 
-func wouldActivate(n report.Planned) bool { return has(n.Actions, verdict.ActActivate) }
+func wouldActivate(n report.Planned) bool { return slices.Contains(n.Actions, verdict.ActActivate) }

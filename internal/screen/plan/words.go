@@ -27,15 +27,15 @@ func planWord(n report.Planned) string {
 		return "removed"
 	case len(n.Actions) == 0:
 		return "change"
-	case has(n.Actions, verdict.ActReboot):
+	case slices.Contains(n.Actions, verdict.ActReboot):
 		return "reboot"
 	case onlyProfiles(n):
 		return "profiles"
 	case n.Actions[len(n.Actions)-1] == verdict.ActActivate:
 		return "activate"
-	case has(n.Actions, verdict.ActSteps) && !has(n.Actions, verdict.ActActivate):
+	case slices.Contains(n.Actions, verdict.ActSteps) && !slices.Contains(n.Actions, verdict.ActActivate):
 		return "steps"
-	case !has(n.Actions, verdict.ActActivate):
+	case !slices.Contains(n.Actions, verdict.ActActivate):
 		return "boot entry"
 	}
 	return "switch"
@@ -62,25 +62,16 @@ func gist(n report.Planned) string {
 // beside says what an apply would do beside a system that is as wanted.
 func beside(n report.Planned) string {
 	switch {
-	case has(n.Actions, verdict.ActBootEntry):
+	case slices.Contains(n.Actions, verdict.ActBootEntry):
 		return actionWords(n.Actions)
 	case !report.RunsSteps(n) && len(n.Secrets) == 0 && len(n.RemovedGenerations) > 0:
 		return "remove old generations"
 	case !report.RunsSteps(n):
 		return "update secrets"
-	case !has(n.Actions, verdict.ActSecrets):
+	case !slices.Contains(n.Actions, verdict.ActSecrets):
 		return "run steps"
 	}
 	return "update secrets, run steps"
-}
-
-func has(actions []verdict.Action, a verdict.Action) bool {
-	for _, one := range actions {
-		if one == a {
-			return true
-		}
-	}
-	return false
 }
 
 func actionWords(actions []verdict.Action) string {

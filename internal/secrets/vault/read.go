@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -177,10 +178,6 @@ func (r reader) run(ctx context.Context, words []string) ([]byte, error) {
 
 // asks reports whether an error of a program means that it has no terminal to ask on.
 func asks(words string) bool {
-	for _, known := range []string{"/dev/tty", "Inappropriate ioctl for device", "not a terminal", "not a tty", "No pinentry", "cannot open terminal"} {
-		if strings.Contains(words, known) {
-			return true
-		}
-	}
-	return false
+	marks := []string{"/dev/tty", "Inappropriate ioctl for device", "not a terminal", "not a tty", "No pinentry", "cannot open terminal"}
+	return slices.ContainsFunc(marks, func(known string) bool { return strings.Contains(words, known) })
 }
