@@ -33,7 +33,7 @@ the first rollback counts that as its own work, and leaves the host there.
 
 --run undoes exactly one deploy, including its profiles, and is safe to repeat. It refuses
 hosts that were deployed since. Without a value it means this machine's last deploy, and
-refuses if the hosts show a newer one.`,
+refuses if a host that it selected has a newer one.`,
 		Example: `  deploy-ssh rollback
   deploy-ssh rollback --run
   deploy-ssh rollback web

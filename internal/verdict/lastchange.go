@@ -79,8 +79,12 @@ func (h History) Pending(joins bool) (host.Change, bool) {
 		leaves = []string{c.Before.Running, c.Before.Profile}
 	}
 	leaves = slices.DeleteFunc(leaves, func(system string) bool { return system == "" || system == target.System })
+	isOwnGeneration := slices.ContainsFunc(h.changes, func(c host.Change) bool { return c.Generation >= h.now.Generation })
 	for _, c := range slices.Backward(h.changes) {
 		brought := c.Purpose == "" && !c.KeepsSystem() && slices.Contains(leaves, c.System)
+		if brought && c.Step == host.ChangeSetsDefault && c.System == h.now.Profile && !isOwnGeneration {
+			break // another tool has installed that system again
+		}
 		tried := c.Purpose == "" || (c.Step == host.ChangeKeeps && c.Purpose == host.ForFailure)
 		if brought || (tried && len(leaves) == 0) {
 			return c, true
