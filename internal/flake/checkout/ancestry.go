@@ -18,7 +18,7 @@ const searchedCommits = 5000
 
 // Ancestry says whether our revision contains that of a stamp. Of the stamp, git gets only a hash.
 func (c *Checkout) Ancestry(ctx context.Context, ours *host.Revision, theirs *host.Stamp) verdict.Ancestry {
-	if theirs == nil || !theirs.Revision.Valid() || !ours.Valid() || c.Dir == "" {
+	if !c.canCompare(ours, theirs) {
 		return verdict.Untold
 	}
 	commit := theirs.Revision.Commit
@@ -34,6 +34,10 @@ func (c *Checkout) Ancestry(ctx context.Context, ours *host.Revision, theirs *ho
 		return verdict.Merged
 	}
 	return verdict.Lacks
+}
+
+func (c *Checkout) canCompare(ours *host.Revision, theirs *host.Stamp) bool {
+	return theirs != nil && theirs.Revision.Valid() && ours.Valid() && c.Dir != ""
 }
 
 // compare returns Contains, Lacks or Untold for two commits.
@@ -78,8 +82,11 @@ func (c *Checkout) isOnMain(ctx context.Context, commit string) bool {
 
 // CanPull reports whether git pull can bring the work of a deploy that our revision lacks. It doesn't contact the remote.
 func (c *Checkout) CanPull(ctx context.Context, ours *host.Revision, theirs *host.Stamp) bool {
+	if !c.canCompare(ours, theirs) {
+		return false
+	}
 	upstream := c.commitOf(ctx, "@{upstream}")
-	if upstream == "" || theirs == nil || !theirs.Revision.Valid() || !ours.Valid() || c.commitOf(ctx, "HEAD") != ours.Commit {
+	if upstream == "" || c.commitOf(ctx, "HEAD") != ours.Commit {
 		return false
 	}
 	switch ancestry := c.Ancestry(ctx, &host.Revision{Commit: upstream}, theirs); {

@@ -22,12 +22,12 @@ func TestAncestry(t *testing.T) {
 		}
 		return strings.TrimSpace(string(result.Stdout))
 	}
-	sh(`git init -q full; cd full
+	sh(`git init -q -b feature full; cd full
 		commit() { echo $2 >$2; git add .; git -c user.name=$1 commit -qm $2; git tag ${3:-$2}; }
 		commit Ann a; commit Bob b; git checkout -qb side a; commit Ann c; commit Ann b rebased
 		git clone -q --depth 1 "file://$PWD" ../shallow
-		commit Bob d; git clone -q . ../clone; git clone -q . ../behind; git -C ../behind reset -q --hard c
-		git clone -q . ../detached; git -C ../detached checkout -q c; git checkout -q rebased`)
+		commit Bob d; git clone -q . ../clone; git clone -q . ../behind; git -C ../behind reset -q --hard c --
+		git clone -q . ../detached; git -C ../detached checkout -q c --; git checkout -q rebased`)
 	revision := func(name string) *host.Revision {
 		if len(name) < 10 {
 			name = sh("git -C full rev-parse " + name)
