@@ -5,6 +5,7 @@
 # systemd's messages about a unit, as fields of the journal; see sd-messages.h.
 restart_message=MESSAGE_ID=5eb03494b6584870a536b337290809b3
 start_message=MESSAGE_ID=39f53479d3a045ac8e11786248231fbf
+# shellcheck disable=SC2034 # not every program reads it
 stop_message=MESSAGE_ID=9d1aaa27d60140bd96365438aad20286
 failure_message=MESSAGE_ID=d9b373ed55a64feb8242e02dbe79a49c
 success_message=MESSAGE_ID=7ad2d189f7e94e70a38c781354912448

@@ -3,7 +3,9 @@
 # global: accepted_note - the same note after its activation has ended well
 # global: reboot_note - takes its place through a reboot, until a deploy has seen how the boot ended
 
-baseline_note=/run/deploy-ssh/failed-before
-# shellcheck disable=SC2034 # not every program reads it
-accepted_note=/run/deploy-ssh/accepted
-reboot_note=/nix/var/deploy-ssh-reboot
+# shellcheck disable=SC2034 # not every program reads all three
+{
+    baseline_note=/run/deploy-ssh/failed-before
+    accepted_note=/run/deploy-ssh/accepted
+    reboot_note=/nix/var/deploy-ssh-reboot
+}
