@@ -24,8 +24,10 @@ login_is_overdue() {
 
 # wait_for_login: returns when a login has come or is overdue, or when the activation is stuck on a host that is cut off.
 wait_for_login() {
-    local busy=yes pause=1 rounds=0 ended
+    local busy=yes pause=1 rounds=0 ended first_reading
     forget_idleness
+    clock
+    first_reading=$((now + stuck_after / 6))
     while :; do
         nap "$pause" "$dir/back.wake"
         [ -d "$dir" ] || exit 0
@@ -37,6 +39,8 @@ wait_for_login() {
         rounds=$((rounds + 1))
         [ $rounds -gt 1 ] || continue # most deploys end before the second round, and needn't pay for a reading
         if [ $busy = yes ]; then
+            # A reading costs as much as a small switch, and would slow a busy host down even more.
+            [ "$now" -ge $first_reading ] || continue
             load_network
             if is_stuck_and_cut_off test; then return 0; fi
         else
