@@ -84,7 +84,7 @@ func TestFaultsThatHide(t *testing.T) {
 			return err
 		}, want: verdict.Degraded, code: 4, reason: "late.service"},
 		{fault: "no room for the result", attribute: "slow", at: "takes its time: 2",
-			before: sh("rm -rf /run/deploy-ssh; mkdir -m 0700 /run/deploy-ssh; mount -t tmpfs -o size=256k,mode=0700 tmpfs /run/deploy-ssh"),
+			before: sh("rm -rf /run/deploy-ssh; mkdir -m 0700 /run/deploy-ssh; mount -t tmpfs -o size=512k,mode=0700 tmpfs /run/deploy-ssh"),
 			during: sh("head -c 1000000 /dev/zero >/run/deploy-ssh/fill 2>/dev/null; true"),
 			// The rollback timer has its log open, and can outlive the deploy for a moment.
 			after: sh("await 'umount /run/deploy-ssh'"),
