@@ -79,6 +79,7 @@ var dataCases = []ruleCase{
 	{"bound onto itself", "", []edit{add(fstab, "/srv /srv none bind,noexec"), folders("/srv", "")}},
 	{"moved, and bound to the old place", "", []edit{replace(fstab, dataLine, "UUID=2 /x ext4 defaults\n/x /data none bind\n")}},
 	{"moved, and an empty part bound", "other-device", []edit{replace(fstab, " /data ", " /x "), add(fstab, "/x/a /data none bind"), folders("", "/data/a")}},
+	{"moved from under a service's second setting", "unmount", []edit{both(unit("app.service", "ExecStart=/bin/app\nEnvironment=DIR=/data/app")), replace(fstab, " /data ", " /x ")}},
 	{"moved from under a service", "unmount", []edit{both(unit("app.service", "WorkingDirectory=/data/app")), replace(fstab, " /data ", " /x ")}},
 
 	{"no longer persisted", "unmount", []edit{noLongerPersist("/srv")}},

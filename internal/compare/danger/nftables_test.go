@@ -1,6 +1,9 @@
 package danger
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func nft(rule string) edit {
 	return func(c *Change) {
@@ -120,6 +123,14 @@ func TestNFTablesRulesets(t *testing.T) {
 	} {
 		if got := usual().Host.throughNFTables(tt.ruleset).blocks; got != tt.blocks {
 			t.Errorf("%s: expected %v, got %v", tt.name, tt.blocks, got)
+		}
+	}
+}
+
+func TestAnNFTablesListThatIsCutOff(t *testing.T) {
+	for text, want := range map[string]string{"": "", "22,": "22", "{ 22, 80": "22 80"} {
+		if items, rest := new(nftWalk).list(strings.Fields(text)); strings.Join(items, " ") != want || len(rest) > 0 {
+			t.Errorf("%q: got %q, and %q is left", text, items, rest)
 		}
 	}
 }

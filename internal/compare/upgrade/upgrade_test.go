@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -142,6 +143,7 @@ var cases = []struct {
 	{"a writable path", bumped, source{"shop": "ProtectSystem=strict\nReadWritePaths=-/tank/shop\n" + newShop}},
 	{"a folder in its settings", bumped, source{"shop": newShop + "Environment=C=<shop.toml>", "<shop.toml>": `data_dir = "/tank/shop"`}},
 	{"a folder of its user", bumped, source{"shop": newShop + "User=shop", "/etc/tmpfiles.d/a.conf": "'d' '/tank/shop' '0700' 'shop' -"}},
+	{"a folder without an owner", "", source{"shop": newShop + "User=shop", "/etc/tmpfiles.d/a.conf": "d /tank/shop 0700"}},
 	{"a compiled-in folder", "full 1 → 2", source{"full": "ExecStart=<full-{1|2}>/bin/d"}},
 	{"a local database", bumped, source{"shop": newShop + afterDB}},
 	{"a remote database", bumped, source{"shop": newShop + "Environment=U=postgres://db/shop"}},
@@ -167,6 +169,12 @@ var cases = []struct {
 	{"a fork", "redis 7 → valkey 8", source{"redis": state + "ExecStart=<{redis-7|valkey-8}>/bin/server"}},
 	{"a binary without a version", "shop #", source{"shop": state + "ExecStart=<shop>/bin/shop", "<shop>/bin/shop": "\x00"}},
 	{"a script without a version", "", script(state, "echo {a|b}")},
+	{"a source tree", "source # (shop)", source{"shop": state + "WorkingDirectory=<source>", "<source>/app.py": "serve()"}},
+	{"a folder of settings", "", source{"shop": state + "WorkingDirectory=<settings>", "<settings>/app.ini": "a = 1"}},
+	{"a command that doesn't exist", "", source{"shop": state + "ExecStart=<scripts>/bin/typo"}},
+	{"a library of a program with another name", "", source{"shop": state + "ExecStart=<odoo-17>/bin/odoo", "<odoo-17>/bin/odoo": "\x00<libxml2-{2.1|2.2}>"}},
+	{"two programs with the same versions", "blog 1.0 → 1.1, " + bumped, source{"blog": state + "ExecStart=<blog-{1.0|1.1}>/bin/blog", "shop": state + newShop}},
+	{"two versions of one program", bumped + ", shop 1.0 → 2.0", source{"shop": state + newShop, "shop-beta": state + "ExecStart=<shop-{1.0|2.0}>/bin/shop"}},
 	{"several services of one program", bumped, source{"backup": state + newShop, "shop": state + newShop, "shop-setup": state + newShop}},
 	{"a PHP application", bumped, source{"phpfpm-shop": pool, "nginx": nginx, "<nginx.conf>": "root <shop-{1.0|1.1}>;"}},
 	{"a pool with another name", bumped + " (phpfpm-www)", source{"phpfpm-www": pool, "nginx": nginx, "<nginx.conf>": "root <shop-{1.0|1.1}>/public;"}},
@@ -185,9 +193,11 @@ var cases = []struct {
 	{"a NixOS container", bumped, container("shop.service", state+newShop)},
 	{"a setting in it", "", container("shop.service", state+sameShop+"Environment=A={1|2}")},
 	{"a new service in it", "", container("shop.{target|service}", state+sameShop)},
+	{"a new service on its old files", "shop 1.0 (the new service container@a/shop may use existing data)", container("shop.{target|service}", "StateDirectory=full\n"+sameShop)},
 	{"an image", "r:5000/shop 1 → 2", script("", "exec podman \\\n run \\\n -d -e 'A=b\nc' -v shop:/d --rm --pull missing r:5000/shop:{1|2} serve")},
 	{"its settings", "", script("", "<podman-{4|5}>/bin/podman run -v shop:/d -p {80|81}:80 --memory {1g|2g} shop:1 {a|b}")},
 	{"an image without data", "", script("", "docker run --rm -v /etc/localtime:/etc/localtime shop:{1|2}")},
+	{"data in its second volume", "shop 1 → 2", script("", "docker run -v /etc/localtime:/etc/localtime -v shop:/d shop:{1|2}")},
 	{"a tag in a variable", "shop 1 → 2", script("Environment=TAG={1|2}\n", `docker -H unix:///a run -v /tank:/d "shop:$TAG"`)},
 	{"an image from the store", "shop.tar # (shop)", script(state, "docker load -i <shop.tar>\ndocker run shop")},
 	{"Compose", "shop 1 → 2", source{"shop": "ExecStart=docker compose -f <a.yml> up", "<a.yml>": "  image: shop:{1|2}"}},
@@ -227,6 +237,18 @@ func TestMajorVersions(t *testing.T) {
 		if got := (source{"shop": state + "ExecStart=<shop-" + versions + ">/bin/shop"}).upgrades(t); len(got) != 1 || got[0].Major != want {
 			t.Errorf("%s: got %#v", versions, got)
 		}
+	}
+}
+
+func TestAContainersFoldersAreLookedUpOnTheHost(t *testing.T) {
+	m := container("shop.service", state+sameShop).build("$2")
+	systems, err := Read(t.Context(), Place{m, []string{m.toplevel}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := Find(nil, systems[m.toplevel])
+	if len(got) != 1 || !slices.Contains(got[0].Folders, "/var/lib/nixos-containers/a/var/lib/shop") || slices.Contains(got[0].Folders, "/var/lib/shop") {
+		t.Errorf("got %#v", got)
 	}
 }
 

@@ -80,6 +80,8 @@ func TestWhatAHostShowsOfTheLastChange(t *testing.T) {
 	}
 	ownCommit := func(w *world) { w.Source.Revisions = map[string]*host.Revision{"db": {Commit: "b"}} }
 	isGuess := question("a guess", func(p *job.Plan) bool { return p.Rollback.IsGuess })
+	needsSurvey := question("needs a survey", func(p *job.Plan) bool { return p.Rollback.NeedsSurvey() })
+	depends := question("depends on the survey", (*job.Plan).DependsOnSurvey)
 	stays, alone, both := all(is(verdict.Unchanged), because(cause.Spared)), firstLines("on web\n"), firstLines("on web, db$")
 	situations{
 		"it has the change":              {broughtBy(last), survey, goesTo(3), firstLines("^undoing commit b, deployed by ann_ at 2026-.*, on web, db$")},
@@ -100,10 +102,18 @@ func TestWhatAHostShowsOfTheLastChange(t *testing.T) {
 		"a rotation has failed since": {broughtBy(last), rotated(time.Minute), survey, goesOn, goesTo(4), alone},
 		"by a slow clock":             {broughtBy(last), rotated(2 * time.Hour), survey, goesOn, goesTo(4), alone},
 		"or before":                   {rotated(2 * time.Hour), survey, stays},
-		"or in the same run":          {rotated(time.Minute), reported("web", lastchange.FailedRotation), survey, both},
+		"or has been undone already": {broughtBy(last), func(w *world) {
+			w.Host.Changes = append(w.Host.Changes, host.Change{Step: host.ChangeKeeps, Purpose: host.ForFailure, Deploy: "20260131T000000-0", System: system(4), Generation: 4, Before: onGeneration(4)})
+		}, survey, goesTo(4), alone, firstLines("failed change of secrets")},
+		"or in the same run": {rotated(time.Minute), reported("web", lastchange.FailedRotation), survey, both},
 
 		"the last deploy changed no host": {broughtBy(last), failedToday, survey, refused("changed no host")},
 		"but its own has failed":          {failedLate(4), dbHas(runOf("oldest", 99, 0, 13)), failedToday, survey, goesTo(3)},
+
+		"one survey is enough":  {broughtBy(last), needsSurvey(true), survey, needsSurvey(false), depends(false)},
+		"named nodes need none": {rollback, needsSurvey(false)},
+		"the survey spares it":  {broughtBy(older), survey, depends(true)},
+		"the survey refuses it": {broughtBy(last), failedToday, survey, depends(true), firstLines("^your last deploy changed none")},
 
 		"it answers late, with the change": {broughtBy(last), unread, goesTo(3), firstLines("can't read web"), isGuess(true)},
 		"or no host answered at first":     {reported("web", ""), allUnread, refused("run it again")},
@@ -138,6 +148,7 @@ func TestUndoingARunThatTheHostsShow(t *testing.T) {
 		"another run is newer":           {newer, bare, survey, because(cause.NewerRun), refused(theirs), isUsageError(false)},
 		"on a host that ours left alone": {dbHas(runOf(theirs, 1, 0, 14)), bare, survey, refused("db"), isUsageError(true)},
 		"that one has been undone":       {newer, recorded("repair", 4, 3, host.ForRollback), bare, survey, is(verdict.Unchanged)},
+		"an earlier release's is newer":  {broughtBy(runOf(theirs, 1, 0, 0)), bare, survey, refused("leave out --run"), omits(theirs)},
 		"a host makes up a name":         {broughtBy(runOf("x; reboot", 1, 4, 0)), named(""), survey, because(cause.UnknownRun), omits("reboot")},
 	}.run(t, rollback)
 }

@@ -3,6 +3,7 @@ package record_test
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -141,5 +142,8 @@ func TestProfileBesideASystem(t *testing.T) {
 		"somebody else has put it back": {unhealthy, func(w *world) {
 			w.add(record.ProfileReturned{Target: w.r.Profiles().Switched()[0], ProfileRun: record.ProfileRun{Before: *old}})
 		}, profileIs(verdict.WentBack)},
+
+		"a profile may be an upgrade": {autoRollback, func(w *world) { w.node.Deploy.UnlessUpgraded = new(true) }, alone, switched,
+			question("blames the profile", func(w *world) bool { return strings.Contains(w.r.WhyNoRollback(), "the profile tools has changed") })(true)},
 	}.run(t, outdated)
 }

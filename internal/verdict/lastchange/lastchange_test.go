@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 func atMinute(n int) time.Time { return time.Date(2026, 1, 1, 0, n, 0, 0, time.UTC) }
@@ -81,6 +82,7 @@ func TestWhatMakesOneChange(t *testing.T) {
 		"twice":                          {"0 a1, 1 b1, 2 [c1], 3 [a2], 4 [b2]", "ab"},
 		"with a long pause":              {"0 [a1], 11 [b1]", "b"},
 		"with a long build":              {"0 until=30 [a1], 35 [b1]", "ab"},
+		"and the longest pause":          {"0 until=30 [a1], 40 [b1]", "ab"},
 		"by two people":                  {"0 [a1], 1 by=bob [b1]", "b"},
 		"two edits for the whole fleet":  {"0 [a2] (b1), 1 (a2) [b2]", "b"},
 		"an edit after a commit":         {"0 commit=x [a1], 1 [b2]", "b"},
@@ -131,6 +133,49 @@ func TestAfterAFailedDeploy(t *testing.T) {
 		d := Decide(Evidence{Deploys: deploys(t, c.story), Attempt: &c.attempt})
 		if nodesThat(Undo, d) != c.undone || nodesThat(Refuse, d) != c.refused {
 			t.Errorf("%s: got %v", name, d.Actions)
+		}
+	}
+}
+
+func TestRunsThatTheReportKeeps(t *testing.T) {
+	var many []string
+	for minute := range mostRuns + 5 {
+		many = append(many, strconv.Itoa(minute)+" [a1]")
+	}
+	for name, c := range map[string]struct {
+		story   string
+		attempt *Attempt
+		want    int
+	}{
+		"each run once":                   {"0 a1 b1, 1 [a2] [b2]", nil, 2},
+		"a long history":                  {strings.Join(many, ", "), nil, mostRuns},
+		"nothing to undo":                 {"0 a1", nil, 0},
+		"the last deploy changed no host": {"0 [a1]", &Attempt{ID: "5", Time: atMinute(5)}, 0},
+	} {
+		if got := Decide(Evidence{Deploys: deploys(t, c.story), Attempt: c.attempt}).Runs; len(got) != c.want {
+			t.Errorf("%s: got %d runs, want %d", name, len(got), c.want)
+		}
+	}
+}
+
+func TestAGivenRun(t *testing.T) {
+	const id = "20260101T100000.000Z-1"
+	older, newer := host.RunRecord{ID: id, Time: atMinute(1)}, host.RunRecord{ID: id, Time: atMinute(9)}
+	last, named := Attempt{Time: atMinute(5)}, Attempt{}
+	for name, c := range map[string]struct {
+		given   Attempt
+		deploys []Deploy
+		want    cause.Kind
+	}{
+		"the hosts have an older run": {last, []Deploy{{RunRecord: older, InPlace: true}}, 0},
+		"one has a newer run":         {last, []Deploy{{RunRecord: newer, InPlace: true}, {RunRecord: older, InPlace: true}}, cause.NewerRun},
+		"that is a retry of ours":     {last, []Deploy{{RunRecord: newer, InPlace: true, Given: true}}, 0},
+		"it has been undone":          {last, []Deploy{{RunRecord: newer}}, 0},
+		"a name settles the doubt":    {named, []Deploy{{RunRecord: older, Given: true}, {RunRecord: newer, InPlace: true}}, 0},
+		"no host has that name":       {named, []Deploy{{RunRecord: newer, InPlace: true}}, cause.UnknownRun},
+	} {
+		if got := Decide(Evidence{Deploys: c.deploys, Given: &c.given}).Refusal; got != c.want {
+			t.Errorf("%s: got the refusal %v, want %v", name, got, c.want)
 		}
 	}
 }
