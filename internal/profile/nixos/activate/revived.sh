@@ -48,6 +48,7 @@ own_fault() {
 stop_revived_services() {
     local fault outcome unit
     rests_on_old_system && [ -n "$(revived_services)" ] || return 1
+    ! in_emergency_mode || return 1 # stopping its console would only hide why the host needs a reboot
     # A refusal doesn't end this wait, because it may be sshd's penalty for the logins before the rollback.
     ! login_comes "$1" 'services run that were down before the switch' || return 1
     fault=$(own_fault)

@@ -46,6 +46,8 @@ func TestRevivedServicesAreStopped(t *testing.T) {
 		{name: "a login works after a penalty", systemctl: usual, at: map[int]string{6: refuses, 8: logsIn}, takes: 8, actions: switchesBack},
 		{name: "somebody switches meanwhile", systemctl: usual, at: map[int]string{7: "ln -sfn " + thirdSystem + " " + currentSystem}, takes: 10, actions: switchesBack},
 		{name: "only the older system has it", systemctl: usual, before: files{ourDir + "before.files": absent}, takes: 5, actions: switchesBack},
+		{name: "the host is in emergency mode", at: map[int]string{6: ": >/run/emergency"}, before: files{"/run/route": ""},
+			systemctl: append(lines{"-q is-active emergency.target", "[ -e /run/emergency ]"}, usual...), takes: 10, actions: switchesBack},
 		{name: "it is a job", systemctl: usual, before: files{oldSystem + vpnFile: "Type=oneshot"}, takes: 5, actions: switchesBack},
 		{name: "it starts on demand", takes: 5, actions: switchesBack},
 	})
