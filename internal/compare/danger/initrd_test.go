@@ -101,7 +101,7 @@ func TestInitrdContents(t *testing.T) {
 		{"bin/sshd", ""},
 		{"etc/systemd/network/10-wan.link", ""},
 		{"etc/crypttab", "# a comment\nroot  UUID=1 - discard\n"},
-		{"stage-1-init.sh", "cryptsetup luksOpen /dev/sdc data\ncryptsetup luksOpen /dev/sdc data --key-file=/key\n"},
+		{"stage-1-init.sh", "cryptsetup luksOpen /dev/sdc data\ncryptsetup luksOpen /dev/sdc data --key-file=/key\ncryptsetup luksOpen /dev/sdd home\n"},
 		{"README", "cryptsetup luksOpen /dev/sdz example\n"},
 	} {
 		if got.AddFile(file.name) {
@@ -112,7 +112,7 @@ func TestInitrdContents(t *testing.T) {
 	err := got.ReadLoadable(t.Context(), Place{store, "/new"})
 	want := Initrd{
 		Release: "6.12", Modules: []string{"dm_crypt", "ahci"}, Loadable: []string{"ahci", "usb_storage"},
-		Crypttab: "root UUID=1 - discard\ndata /dev/sdc\n", LinkFiles: []string{"10-wan.link"}, HasSSHD: true,
+		Crypttab: "root UUID=1 - discard\ndata /dev/sdc\nhome /dev/sdd\n", LinkFiles: []string{"10-wan.link"}, HasSSHD: true,
 	}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("expected %+v, got %+v, %v", want, got, err)
