@@ -19,7 +19,8 @@ func newRollback(p Process) *cobra.Command {
 		Short: "Undo a deploy, or roll hosts back to an earlier system",
 		Long: `Without node names, undoes the last change among the selected hosts, whoever made it. The
 hosts that still have that change go back, and all others stay. Run it again to undo the
-change before. A node that you name always goes back; tags and patterns only select.
+change before. A node that you name goes back whatever the other hosts show; tags and
+patterns only select.
 
 A change is a deploy, with the deploys next to it of the same commit. Without a commit, one
 person's deploys to different hosts within ten minutes count as one. A failed rotation of
