@@ -105,6 +105,8 @@ type Announce struct {
 	Profiles []string `json:"profiles,omitempty"`
 	// Rollback is set if the host returns to an earlier generation; Toplevel is then empty.
 	Rollback bool `json:"rollback,omitempty"`
+	// Stays is set if a rollback already knows that it leaves this host alone.
+	Stays bool `json:"-"`
 	// Combined is set if Toplevel is the combined system of all nodes.
 	Combined bool `json:"combined,omitempty"`
 	// Failed is set if the node has failed already, as in its build. Its host is not contacted.

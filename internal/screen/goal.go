@@ -56,6 +56,8 @@ func opening(goal string, a report.Announce) string {
 	switch {
 	case goal == report.GoalSecrets:
 		return words.doing + " " + words.at + " " + to
+	case a.Stays:
+		return "leaving " + to + " as it is"
 	case a.Rollback && (goal == report.GoalSwitch || goal == ""):
 		return "rolling back " + to
 	case a.Rollback:

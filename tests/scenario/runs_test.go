@@ -80,7 +80,7 @@ func TestHostsRememberARun(t *testing.T) {
 		script -qefc 'deploy-ssh rollback' /root/out`
 	run(1, elsewhere+w2IsDown+declines, "can't read w2", "cancelled")
 	have("v4", "v1")
-	run(0, "deploy-ssh rollback", "not rolling back w2")
+	run(0, "deploy-ssh rollback", "not rolling back w2", "w1: rolling back root@w1", "w2: leaving root@w2 as it is")
 	have("v1", "v1")
 	run(0, "deploy-ssh generations w1", "v4 .*failed")
 }

@@ -93,6 +93,12 @@ func (j *Job) MaySpare() bool {
 	return j.Rollback != nil && slices.Contains(j.Rollback.Unnamed, j.Node.Name)
 }
 
+// IsSpared reports whether the fleet has read the host, and decided that its rollback leaves it alone.
+func (j *Job) IsSpared() bool {
+	r := j.Rollback
+	return j.MaySpare() && r.Decision != nil && r.Evidence.Unread[j.Node.Name] == nil && r.Decision.Actions[j.Node.Name] != lastchange.Undo
+}
+
 // action is what the fleet has decided for the system or one profile. A host that has answered late is treated as in a retry.
 func (p *Plan) action(r rollbackChoice) lastchange.Action {
 	switch decision := p.Rollback.Decision; {

@@ -82,6 +82,7 @@ func TestWhatAHostShowsOfTheLastChange(t *testing.T) {
 	isGuess := question("a guess", func(p *job.Plan) bool { return p.Rollback.IsGuess })
 	needsSurvey := question("needs a survey", func(p *job.Plan) bool { return p.Rollback.NeedsSurvey() })
 	depends := question("depends on the survey", (*job.Plan).DependsOnSurvey)
+	isSpared := question("announced as staying", func(p *job.Plan) bool { return p.IsSpared() })
 	stays, alone, both := all(is(verdict.Unchanged), because(cause.Spared)), firstLines("on web\n"), firstLines("on web, db$")
 	situations{
 		"it has the change":              {broughtBy(last), survey, goesTo(3), firstLines("^undoing commit b, deployed by ann_ at 2026-.*, on web, db$")},
@@ -110,12 +111,12 @@ func TestWhatAHostShowsOfTheLastChange(t *testing.T) {
 		"the last deploy changed no host": {broughtBy(last), failedToday, survey, refused("changed no host")},
 		"but its own has failed":          {failedLate(4), dbHas(runOf("oldest", 99, 0, 13)), failedToday, survey, goesTo(3)},
 
-		"one survey is enough":  {broughtBy(last), needsSurvey(true), survey, needsSurvey(false), depends(false)},
+		"one survey is enough":  {broughtBy(last), needsSurvey(true), isSpared(false), survey, needsSurvey(false), depends(false), isSpared(false)},
 		"named nodes need none": {rollback, needsSurvey(false)},
-		"the survey spares it":  {broughtBy(older), survey, depends(true)},
+		"the survey spares it":  {broughtBy(older), survey, depends(true), isSpared(true)},
 		"the survey refuses it": {broughtBy(last), failedToday, survey, depends(true), firstLines("^your last deploy changed none")},
 
-		"it answers late, with the change": {broughtBy(last), unread, goesTo(3), firstLines("can't read web"), isGuess(true)},
+		"it answers late, with the change": {broughtBy(last), unread, goesTo(3), firstLines("can't read web"), isGuess(true), isSpared(false)},
 		"or no host answered at first":     {reported("web", ""), allUnread, refused("run it again")},
 		"or without":                       {broughtBy(older), unread, stays},
 		"the change is our own commit":     {ownCommit, unread, firstLines("can't read web"), isGuess(false)},
