@@ -25,6 +25,7 @@ const hostKindsFlake = `{
           { name = "locale"; run = "locale charmap >/root/charmap"; when.run = "[ $(locale charmap) != UTF-8 ]"; }
         ];
       }) [ KINDS ];
+      withStep = step: map (node: node // { before = [ ({ name = "slow"; timeout = "1s"; } // step) ]; }) (fleet { name = "slow"; });
       # It stands for a source that needs the proxy, and opens no connection.
       download = derivation {
         name = "download"; system = "x86_64-linux"; builder = "/bin/dash"; args = [ "-c" "[ -n \"$https_proxy\" ] && echo ok >$out" ];
@@ -35,6 +36,8 @@ const hostKindsFlake = `{
       good = fleet { name = "good"; payload.incompressible = 1000000; };
       bad = fleet { name = "bad"; faults.unit = "fails"; };
       proxied = fleet { name = "proxied"; etc.source.source = download; };
+      slowAction = withStep { run = "sleep 600"; };
+      slowCheck = withStep { check.run = "sleep 600"; };
       kernel = fleet { name = "kernel"; kernel = "6.12.5"; };
       locks = fleet { name = "locks"; ` + locksOut + ` };
     };
@@ -98,6 +101,11 @@ nix-env -p system --rollback; rm system-2-link /nix/var/deploy-ssh-history`)
 
 	run("apply .#proxied daemon-proxy --goal push --build-on-target").want(t, "daemon-proxy", verdict.Staged)
 	run("apply .#kernel inhibited --reboot").want(t, "inhibited", verdict.NotRebooted, `"backup"`, "copying the database")
+
+	t.Log("the timeout of uutils has an exit status of its own")
+	for _, attribute := range []string{"slowAction", "slowCheck"} {
+		has(t, run("apply .#" + attribute + " uutils").results["uutils"].Reason, "it took longer than 1s")
+	}
 
 	t.Log("an agent without the key costs no failed attempt")
 	w.sh(t, w.rig.Deployer, "SSH_AUTH_SOCK="+rig.AgentSocket+" ssh-add -D")

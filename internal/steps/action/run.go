@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -49,7 +50,7 @@ func (a *Actor) runOnHost(ctx context.Context, step nodemap.Step, c nodemap.Comm
 	}
 	how := fmt.Sprintf("exit status %d", exit.Status)
 	switch {
-	case (exit.Status == 124 || exit.Status == 137) && time.Since(began) >= limit:
+	case slices.Contains([]int{124, 125, 137}, exit.Status) && time.Since(began) >= limit:
 		how = tooLong(limit)
 	case exit.Status > 128:
 		how = fmt.Sprintf("signal: %v", syscall.Signal(exit.Status-128))

@@ -4,7 +4,8 @@
 
 # become LIMIT USER PROGRAMS COMMAND ARG...: becomes a command of the operator's, as USER, with what this
 # user has in the environment on NixOS. An empty USER is the present one, and only root can name another. It ends the command and
-# its process group after LIMIT seconds; the status is then 124, or 137 for a deaf one. PROGRAMS are folders, each with a colon behind it.
+# its process group after LIMIT seconds; the status is then 124 (125 with uutils 0.0.30), or 137 for a deaf one.
+# PROGRAMS are folders, each with a colon behind it.
 # It ends the shell that calls it, so call it in a subshell.
 # shellcheck disable=SC2016,SC2317 # Perl and the inner shell expand it; others may call it by its name
 become() {

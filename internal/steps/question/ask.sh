@@ -75,7 +75,7 @@ while [ "$answered" -lt "$asked" ]; do
     # The question's user can write the status, and must not add lengths or words.
     case $status in '' | *[!0-9]*) status=none ;; esac
     [ -s "$file.end" ] && read -r end <"$file.end"
-    case $status,$end in none,124 | none,137) status=late ;; *,absent) status=absent ;; esac
+    case $status,$end in none,124 | none,125 | none,137) status=late ;; *,absent) status=absent ;; esac
     # shellcheck disable=SC2046 # two numbers
     echo "$status" $(wc -c <"$file.output") $(wc -c <"$file.words")
     cat "$file.output" "$file.words"
