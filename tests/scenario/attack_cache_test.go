@@ -90,7 +90,7 @@ func TestUnverifiedPaths(t *testing.T) {
 	if o := w.program(t, "", "plan .#nodes"); o.Code == 0 || !strings.Contains(o.Stdout+o.Stderr, "asking the host's store about") {
 		t.Errorf("checks with a broken store: exit code %d\n%s%s", o.Code, o.Stdout, o.Stderr)
 	}
-	w.sh(t, w.web1, "umount /usr/bin/nix")
+	w.sh(t, w.web1, "umount -l /usr/bin/nix")
 
 	// The copy passes no proxy.
 	port := w.ownSSHD(t, w.web1, "SetEnv http_proxy=http://127.0.0.1:9 NO_PROXY=example.org\n")

@@ -120,7 +120,7 @@ func Recovery(ctx context.Context, w World) error {
 		{what: "after the blocked start job", attribute: "good", want: verdict.Switched},
 		{what: "a switch that can't be scheduled", attribute: "other",
 			before: "mkdir -p /run/systemd/transient; mount --bind /run/systemd/transient /run/systemd/transient && mount -o remount,bind,ro /run/systemd/transient",
-			after:  "umount /run/systemd/transient", want: verdict.Unscheduled, code: 1, stays: true},
+			after:  "umount -l /run/systemd/transient", want: verdict.Unscheduled, code: 1, stays: true},
 		{what: "a hanging transient unit", attribute: "hangs", flags: "--switch-timeout 4s", want: verdict.TimedOut, code: 1},
 		{what: "after the hanging transient unit", attribute: "good", want: verdict.Switched},
 		{what: "a dead bus", attribute: "other", before: busDead, after: busBack, want: verdict.ActivationFailed, code: 1, stays: true},

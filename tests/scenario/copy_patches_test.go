@@ -171,7 +171,7 @@ systemd-run --unit=nix-daemon nix-daemon`)
 			w.pushPatches(t, "").patched(t, w)
 		}},
 		{"little memory", func(t *testing.T, w *identities) {
-			meanwhile(t, w, w.web1, "echo 'MemAvailable: 4000 kB' >/root/meminfo; mount --bind /root/meminfo /proc/meminfo", "umount /proc/meminfo")
+			meanwhile(t, w, w.web1, "echo 'MemAvailable: 4000 kB' >/root/meminfo; mount --bind /root/meminfo /proc/meminfo", "umount -l /proc/meminfo")
 			w.pushPatches(t, "").wentWhole(t, w, "too little free memory")
 		}},
 		{"a corrupt base", func(t *testing.T, w *identities) {

@@ -229,20 +229,20 @@ sed -i '1s/sh/bash/' /usr/bin/nix-store; chmod +x /usr/bin/nix-store`)
 	t.Run("a read-only bind mount", func(t *testing.T) {
 		w.sh(t, w.web1, "mount --bind /nix/store /nix/store && mount -o remount,bind,ro /nix/store")
 		o := push(t, 20, "")
-		w.sh(t, w.web1, "umount /nix/store")
+		w.sh(t, w.web1, "umount -l /nix/store")
 		o.want(t, "web1", verdict.Staged)
 		o.byCache(t)
 	})
 	t.Run("a store without room", func(t *testing.T) {
 		w.sh(t, w.web1, "mkdir /root/kept && mount --bind /nix/store /root/kept && mount -t tmpfs -o size=300k tmpfs /nix/store")
 		o := push(t, 21, "")
-		w.sh(t, w.web1, "umount /nix/store /root/kept")
+		w.sh(t, w.web1, "umount -l /nix/store /root/kept")
 		o.want(t, "web1", verdict.CopyFailed, "store is full", "kB free", "the missing paths need")
 	})
 	t.Run("a store without inodes", func(t *testing.T) {
 		w.sh(t, w.web1, "mount -t tmpfs -o nr_inodes=2 tmpfs /nix/store")
 		o := push(t, 21, "")
-		w.sh(t, w.web1, "umount /nix/store")
+		w.sh(t, w.web1, "umount -l /nix/store")
 		o.want(t, "web1", verdict.CopyFailed, "has run out of inodes")
 	})
 	t.Run("a Nix that is killed", func(t *testing.T) {
@@ -257,7 +257,7 @@ sed -i '1s/sh/bash/' /usr/bin/nix-store; chmod +x /usr/bin/nix-store`)
 	t.Run("a /boot without room", func(t *testing.T) {
 		w.sh(t, w.web1, "cp -a /boot /boot.kept; mount -t tmpfs -o size=100k tmpfs /boot; cp -a /boot.kept/. /boot/; head -c 1000000 /dev/zero >/boot/fill 2>/dev/null; true")
 		o := w.deploy(t, "newkernel", "", "--goal boot")
-		w.sh(t, w.web1, "umount /boot; rm -rf /boot.kept")
+		w.sh(t, w.web1, "umount -l /boot; rm -rf /boot.kept")
 		o.want(t, "web1", verdict.CopyFailed, "/boot is full", "/boot has 0 B free", "kernel and initrd")
 		if c := o.copied(); c != nil {
 			t.Errorf("counted %+v, want nothing sent", c)
@@ -266,7 +266,7 @@ sed -i '1s/sh/bash/' /usr/bin/nix-store; chmod +x /usr/bin/nix-store`)
 	t.Run("a read-only file system", func(t *testing.T) {
 		w.sh(t, w.web1, "mount -t tmpfs -o ro tmpfs /nix/store")
 		o := push(t, 22, "")
-		w.sh(t, w.web1, "umount /nix/store")
+		w.sh(t, w.web1, "umount -l /nix/store")
 		o.want(t, "web1", verdict.CopyFailed, "read-only file system")
 	})
 	t.Run("no secret is left", func(t *testing.T) {

@@ -158,7 +158,7 @@ func (w everyday) gc(t *testing.T) {
 
 	web1(0, "mount --bind -o ro /boot /boot")
 	deployer(1, "deploy-ssh gc web1 -y --keep-generations 1", "deleting the old generations", "Read-only")
-	web1(0, "umount /boot")
+	web1(0, "umount -l /boot")
 	want(t, "after a failure of the boot loader", web1(0, state), before)
 
 	// The host no longer boots the profile's system, and that choice must stay.

@@ -55,7 +55,7 @@ func (w *identities) readOnlyDir(t *testing.T, dir string) {
 	t.Helper()
 	w.sh(t, w.rig.Deployer, fmt.Sprintf("mkdir -p %[1]s && mount --bind %[1]s %[1]s && mount -o remount,bind,ro %[1]s", dir))
 	t.Cleanup(func() {
-		if _, err := w.rig.Deployer.Sh(context.Background(), "umount "+dir); err != nil {
+		if _, err := w.rig.Deployer.Sh(context.Background(), "umount -l "+dir); err != nil {
 			t.Error(err)
 		}
 	})
@@ -270,7 +270,7 @@ func changedKeys(t *testing.T, w *identities) {
 func readOnly(t *testing.T, w *identities) {
 	d := w.rig.Deployer
 	w.sh(t, d, "mkdir -p /root/full && mount -t tmpfs -o size=16k tmpfs /root/full")
-	defer w.sh(t, d, "umount /root/full")
+	defer w.sh(t, d, "umount -l /root/full")
 	w.write(t, d, "/root/settings.json", options("web1", "Port=2201"), 0o644)
 	deploy := func(env string) outcome {
 		return w.program(t, env+` DEPLOY_SSH_NODES="$(cat /root/settings.json)"`, ".#web1")

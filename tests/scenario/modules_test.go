@@ -50,7 +50,7 @@ func TestModules(t *testing.T) {
 			}
 			for _, command := range block.Commands {
 				if command == "deploy-ssh secrets" { // as after a reboot
-					w.sh(t, web1, "umount /run/deploy-ssh-secrets; rm -rf /run/deploy-ssh-secrets")
+					w.sh(t, web1, "umount -l /run/deploy-ssh-secrets; rm -rf /run/deploy-ssh-secrets")
 				}
 				said := w.sh(t, r.Deployer, in+command+" 2>&1")
 				if t.Log(said); strings.Contains(said, "correct horse") {

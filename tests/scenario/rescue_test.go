@@ -152,7 +152,7 @@ func TestRescueDependsOnNothing(t *testing.T) {
 		for tool in sh env readlink systemctl timeout; do ln -s /bin/false /root/broken/sw/bin/$tool; done
 		echo $new >/root/new; mount --bind /root/broken $new; /usr/bin/systemctl kill -s KILL 'deploy-ssh-*-back.service'`)
 	w.await(t, web1, "ls /run/deploy-ssh/*/back.result")
-	w.web(0, "umount $(cat /root/new); cat /nix/var/deploy-ssh-rescue", "start of fault.service")
+	w.web(0, "umount -l $(cat /root/new); cat /nix/var/deploy-ssh-rescue", "start of fault.service")
 	w.isBack()
 
 	t.Log("a unit hangs, and only the deployer can see that its key is gone")

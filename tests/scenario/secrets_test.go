@@ -67,7 +67,7 @@ func (w *stepsWorld) firstSecret(t *testing.T) {
 	w1 := w.r.Host("w1")
 	fails := func(password, harm string) {
 		t.Helper()
-		w.sh(t, w1, "umount /run/deploy-ssh-secrets; rm -r /run/deploy-ssh-secrets; "+harm)
+		w.sh(t, w1, "umount -l /run/deploy-ssh-secrets; rm -r /run/deploy-ssh-secrets; "+harm)
 		w.password(t, password)
 		before := w.database(t)
 		for range 2 {

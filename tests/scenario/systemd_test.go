@@ -35,9 +35,9 @@ func faultsOfTheHost(t *testing.T, w scenario.World, r *rig.Rig) {
 		{fault: "wrong pin under an overlay", attribute: "good", env: `DEPLOY_SSH_OVERLAY='{"nodes":{"web1":{"user":"root"}}}' DEPLOY_SSH_NODES="{\"nodes\":{\"web1\":{\"hostKey\":\"$(cut -d' ' -f1,2 /root/other.pub)\"}}}"`,
 			want: verdict.HostKeyRefused, code: 1, reason: "Host key verification failed", stays: true},
 		{fault: "no NixOS", attribute: "good", before: sh("mv /etc/NIXOS /etc/NOT"), after: sh("mv /etc/NOT /etc/NIXOS"), want: verdict.Unusable, code: 1, reason: "does not run NixOS", stays: true},
-		{fault: "store database not writable", attribute: "slow", before: sh("mount --bind /nix/var/nix /nix/var/nix && mount -o remount,bind,ro /nix/var/nix"), after: sh("umount /nix/var/nix"),
+		{fault: "store database not writable", attribute: "slow", before: sh("mount --bind /nix/var/nix /nix/var/nix && mount -o remount,bind,ro /nix/var/nix"), after: sh("umount -l /nix/var/nix"),
 			want: verdict.CopyFailed, code: 1, reason: "Read-only file system", stays: true},
-		{fault: "run folder not writable", attribute: "good", before: sh("rm -rf /run/deploy-ssh; mkdir /run/deploy-ssh; mount --bind -o ro /run/deploy-ssh /run/deploy-ssh && mount -o remount,bind,ro /run/deploy-ssh"), after: sh("umount /run/deploy-ssh"),
+		{fault: "run folder not writable", attribute: "good", before: sh("rm -rf /run/deploy-ssh; mkdir /run/deploy-ssh; mount --bind -o ro /run/deploy-ssh /run/deploy-ssh && mount -o remount,bind,ro /run/deploy-ssh"), after: sh("umount -l /run/deploy-ssh"),
 			want: verdict.Unscheduled, code: 1, reason: "Read-only file system", stays: true},
 
 		{fault: "lock held for a while", attribute: "good", before: sh(fmt.Sprintf(hold, 4)), want: verdict.Switched},
@@ -63,7 +63,7 @@ func TestFaultsOfSystemd(t *testing.T) {
 			want: verdict.Partial, code: 1, reason: "Unable to list users with logind"},
 		{fault: "slow logins", attribute: "other", before: sh("cp /etc/pam.d/sshd /root/pam.kept; sed -i '1i session required pam_exec.so /bin/sleep 25' /etc/pam.d/sshd; sed -i '/pam_exec/{h;d};${p;x}' /etc/pam.d/sshd"), after: sh("mv /root/pam.kept /etc/pam.d/sshd"),
 			want: verdict.Switched, note: "slow login"},
-		{fault: "transient units refused", attribute: "good", before: sh("mkdir -p /run/systemd/transient; mount --bind /run/systemd/transient /run/systemd/transient && mount -o remount,bind,ro /run/systemd/transient"), after: sh("umount /run/systemd/transient"),
+		{fault: "transient units refused", attribute: "good", before: sh("mkdir -p /run/systemd/transient; mount --bind /run/systemd/transient /run/systemd/transient && mount -o remount,bind,ro /run/systemd/transient"), after: sh("umount -l /run/systemd/transient"),
 			want: verdict.Unscheduled, code: 1, reason: "Read-only file system", stays: true},
 		// On some machines the signal also hits ExecStopPost, and on others it doesn't. An empty script records nothing on either.
 		{fault: "all of the switch killed", attribute: "slow", at: going, during: sh("truncate -s 0 /run/deploy-ssh/*/test.end; systemctl kill -s KILL 'deploy-ssh-*-test.service'"), want: verdict.ActivationFailed, code: 1, reason: "ended without a result"},

@@ -125,7 +125,7 @@ func TestThisMachine(t *testing.T) {
 	ann(2, doas+"deploy-ssh switch --local", "both called nixos")
 	root(0, "mount --bind /dev/null /etc/machine-id")
 	ann(2, doas+"deploy-ssh switch --local --yes", `has\s+no\s+/etc/machine-id`)
-	root(0, "umount /etc/machine-id")
+	root(0, "umount -l /etc/machine-id")
 	ann(0, doas+"deploy-ssh switch --local --yes", "switched")
 	runs("fresh")
 	ann(0, doas+"deploy-ssh plan --local web --out ../plan", "has no node for this machine")

@@ -201,7 +201,7 @@ func (w *wayOut) oldKernels(t *testing.T) {
 	w.sh(t, w.web, "rm -r /boot/*")
 	w.begin(t, `loader = "grub";`, "")
 	w.sh(t, w.web, "cp -a /boot /boot.kept; mount -t tmpfs -o size=1m tmpfs /boot; cp -a /boot.kept/. /boot/; ! cat /dev/zero >/boot/kernels"+stale)
-	defer w.sh(t, w.web, "umount /boot; rm -r /boot.kept")
+	defer w.sh(t, w.web, "umount -l /boot; rm -r /boot.kept")
 	w.wants(t, `loader = "grub"; etc.motd = "same kernel";`, "")
 	has(t, w.ends(t, "apply .#map", verdict.CopyFailed).Reason, "a boot entry needs")
 
