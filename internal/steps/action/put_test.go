@@ -110,6 +110,12 @@ func TestPut(t *testing.T) {
 			s.Put.Owner = "no-such-user"
 			return s
 		}, err: "invalid user"},
+		// Only root can give a file to any group, so this row shows by chown's error that the file doesn't count as up to date.
+		{name: "only the group differs", before: "printf text >it; chmod 640 it", step: func(f string) nodemap.Step {
+			s := put(f, "text")
+			s.Put.Group = "no-such-group"
+			return s
+		}, err: "invalid group"},
 		{name: "absent", before: "echo old >it", step: absent, want: "-"},
 		{name: "an absent link", before: "ln -s /nowhere it", step: absent, want: "-"},
 		{name: "absent already", step: absent, want: "-"},
