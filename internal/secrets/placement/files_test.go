@@ -187,6 +187,13 @@ func TestSecretsOutsideTheFolder(t *testing.T) {
 			t.Error("the old file has lost its owner")
 		}
 	})
+	onHosts(t, "the new file is removed before a rollback", func(t *testing.T, h *scriptHost) {
+		h.put(tree{"/var/a": "old"})
+		h.must(h.place(h.secret("/var/a", "new")))
+		h.must(os.Remove(h.Path("/var/a")))
+		h.must(setOf().Restore(t.Context(), h, ""))
+		h.expect(tree{"/var/a": "old"})
+	})
 	onHosts(t, "the temporary folder is open to others", func(t *testing.T, h *scriptHost) {
 		h.StandIn("mktemp", "mkdir -m 777 /var/open && echo /var/open")
 		if h.place(h.secret("/var/a", "new")) == nil || h.Exists("/var/a") {
