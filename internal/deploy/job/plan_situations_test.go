@@ -185,6 +185,10 @@ func TestWhenProfilesAreActivated(t *testing.T) {
 	purpose := question("purpose", func(p *job.Plan) host.ChangePurpose {
 		return p.ProfileChange("id", p.Targets[0], p.Host.Profiles[0]).Purpose
 	})
+	run := &host.RunRecord{ID: "run"}
+	recordsRun := question("the profile's history has the run record", func(p *job.Plan) bool {
+		return p.ProfileChange("id", p.Targets[0], p.Host.Profiles[0]).Run == run
+	})
 	onMac := question("verdict for a host that turns out to be a Mac", func(p *job.Plan) verdict.Verdict {
 		p.AssumesMac = true
 		return verdictOf(job.Decide(p.Job, p.Known).End)
@@ -200,6 +204,7 @@ func TestWhenProfilesAreActivated(t *testing.T) {
 	})
 	situations{
 		"after the system":                  {does("copy switch review finalize tools"), actions("[copy activate profiles boot-entry]"), noNotes, purpose("")},
+		"as part of a run":                  {func(w *world) { w.RunRecord = run }, recordsRun(true)},
 		"before the system":                 {func(w *world) { w.node.Profiles[0].First = true }, does("copy tools switch review finalize")},
 		"before a check":                    {health, does("checks copy switch tools health review finalize")},
 		"after a reboot":                    {health, reboot(nodemap.RebootAlways), does("checks copy finalize reboot tools health review")},
