@@ -122,12 +122,14 @@ func TestServicesOfUsers(t *testing.T) {
 	check(t, "users.sh", example{
 		files: tree{"/var/lib/systemd/linger/ann": "", "/var/lib/systemd/linger/bob": "", invocation + "user@1001.service": "-> id", link: ""},
 		prepare: func(h *machine) {
-			h.Answer("getent", "passwd -- ann bob", scripttest.Print("ann:x:1001:100:", "bob:x:1002:100:"))
+			h.Answer("getent", "passwd -- ann", "[ ! -e /run/no-ldap ] && echo ann:x:1001:100:", "passwd -- bob", "echo bob:x:1002:100:")
 			h.Answer("setpriv", "--reuid 1001 --regid 100 --clear-groups -- env -i *",
 				scripttest.Print("Id=a\nResult=success\nNRestarts=0\n", "Id=b\nResult=signal\n", "Id=c\nResult=success\nNRestarts=1"))
 		},
 	}, []example{
 		{name: "failed", call: "user_failures", want: "user-failed b (ann); user-failed c (ann)"},
+		{name: "an account that is unknown at first", want: "user-failed b (ann); user-failed c (ann)",
+			files: tree{"/run/no-ldap": ""}, call: "users_starting 5000; rm /run/no-ldap; user_failures"},
 		{name: "starting", call: startedAt("yesterday") + startedAt("tomorrow"), want: "tomorrow"},
 	})
 }

@@ -1,11 +1,11 @@
 # Looks at the services of lingering users. A switch restarts those that have changed, and notices only a start that fails.
-# global: lingering_accounts - their lines of passwd, once each_lingering has asked for them
+# global: lingering_accounts has_all_accounts - their lines of passwd, and yes if none is missing; set by read_lingering_accounts
 
 # each_lingering COMMAND...: calls the command with NAME UID GID of each such user whose own systemd runs, until a call fails.
 each_lingering() {
     local user uid gid
-    [ -n "${lingering_accounts:-}" ] || read_lingering_accounts
-    [ -n "${lingering_accounts:-}" ] || return 0
+    [ "${has_all_accounts:-}" = yes ] || read_lingering_accounts
+    [ -n "$lingering_accounts" ] || return 0
     while IFS=: read -r user _ uid gid _; do
         [ -L "/run/systemd/units/invocation:user@$uid.service" ] || continue
         "$@" "$user" "$uid" "$gid" </dev/null || return 1
@@ -14,18 +14,24 @@ $lingering_accounts
 END
 }
 
+# read_lingering_accounts: asks for each user separately, so that a slow directory service hides only its own users.
 read_lingering_accounts() {
-    local file
-    set --
+    local file account
+    lingering_accounts='' has_all_accounts=yes
     for file in /var/lib/systemd/linger/*; do
-        [ ! -e "$file" ] || set -- "$@" "${file##*/}"
+        [ -e "$file" ] || continue
+        if account=$(exec timeout 10 getent passwd -- "${file##*/}"); then
+            lingering_accounts="$lingering_accounts$account
+"
+        else
+            has_all_accounts=no
+        fi
     done
-    [ $# = 0 ] || lingering_accounts=$(timeout 10 getent passwd -- "$@")
 }
 
 # users_starting MILLISECONDS: whether a service of theirs has started in that time. Each switch starts nixos-activation.
 users_starting() {
-    local thousandths=$((1000 + $1 % 60000 / 60))
+    local thousandths=$((1000 + $1 % 60000 / 60)) # the leading 1 keeps the zeros after the decimal point
     ! each_lingering has_started_nothing "$(($1 / 60000)).${thousandths#1}"
 }
 
