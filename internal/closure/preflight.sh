@@ -41,23 +41,19 @@ preflight() (
 
 # say_file_system: describes the one that the store is on, and fails if it is read-only.
 say_file_system() {
-    local point rest deepest='' options='' store=/nix/store/
+    local mount options
     if [ ! -d /proc/self ]; then
         say not-linux yes
         return 0
     fi
-    while read -r _ _ _ _ point _ rest; do
-        case $store in
-        "${point%/}/"*)
-            # The deepest mount counts, and the last of several in one place.
-            [ ${#point} -ge ${#deepest} ] && deepest=$point options=${rest##* - }
-            ;;
-        esac
-    done </proc/self/mountinfo
+    # The deepest mount counts, and the last of several in one place.
+    mount=$(awk '$5 ~ "^/(nix(/store)?)?$" && length($5) >= length(point) { point = $5; line = $0 }
+        END { print point, line }' /proc/self/mountinfo)
+    options=${mount##* - }
     # NixOS mounts the store read-only in its place, and Nix can write all the same. It can't when the
     # file system itself is read-only.
     case ${options##* } in ro | ro,*)
-        say read-only "$deepest"
+        say read-only "${mount%% *}"
         return 1
         ;;
     esac

@@ -2,12 +2,14 @@ package closure
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
 	"github.com/nix-community/go-nix/pkg/narinfo"
 	"github.com/nix-community/go-nix/pkg/narinfo/signature"
 )
@@ -140,5 +142,32 @@ func TestSignedBy(t *testing.T) {
 		if got := signedBy(tt.p, tt.keys); got != tt.want {
 			t.Errorf("signedBy(%v, %v) = %v", tt.p.Signatures, tt.keys, got)
 		}
+	}
+}
+
+func TestFileSystemOfTheStore(t *testing.T) {
+	mount := func(point, options, fileSystem string) string {
+		return "30 1 8:1 / " + point + " " + options + " shared:1 - " + fileSystem + "\n"
+	}
+	root := mount("/", "rw", "ext4 /dev/sda1 rw")
+	for _, tt := range []struct{ name, mounts, want string }{
+		{"NixOS's read-only bind mount", root + mount("/nix/store", "ro", "ext4 /dev/sda1 rw"), ""},
+		{"a root that has become read-only", mount("/", "rw", "ext4 /dev/sda1 ro,errors=remount-ro"), "read-only /\n"},
+		{"the deepest mount counts", mount("/nix", "rw", "ext4 /dev/sdb ro") + root, "read-only /nix\n"},
+		{"and the last one there", root + mount("/nix", "ro", "squashfs /dev/loop0 ro") + mount("/nix", "rw", "overlay overlay rw"), ""},
+		{"other mounts don't", root + mount("/nix/.ro-store", "ro", "squashfs /dev/loop0 ro") + mount("/nix/store/a", "ro", "tmpfs tmpfs ro"), ""},
+		{"compression", root + mount("/nix", "rw", "btrfs /dev/sdb rw,compress=zstd:3"), "store-compresses yes\n"},
+	} {
+		scripttest.Each(t, tt.name, func(t *testing.T, h *scripttest.Host) {
+			h.Remove("/proc/self") // a link to the real one
+			h.Mkdir("/proc/self")
+			// Not h.Write, which would move the mount points into the test's folder.
+			if err := os.WriteFile(h.Path("/proc/self/mountinfo"), []byte(tt.mounts), 0o644); err != nil {
+				t.Fatal(err)
+			}
+			if got := h.Output(program("preflight.sh", (Engine{}).questions(nil, false)) + "\nsay_file_system; :"); got != tt.want {
+				t.Errorf("expected %q, got %q", tt.want, got)
+			}
+		})
 	}
 }
