@@ -27,7 +27,7 @@ wait_for_login() {
     local busy=yes pause=1 rounds=0 ended first_reading
     forget_idleness
     clock
-    first_reading=$((now + stuck_after / 6))
+    first_reading=$((now + (stuck_after < 120 ? stuck_after / 6 : 20)))
     while :; do
         nap "$pause" "$dir/back.wake"
         [ -d "$dir" ] || exit 0

@@ -77,6 +77,8 @@ func TestRollbackTimer(t *testing.T) {
 		{name: "one comes while the timer reads the host", before: activating, systemctl: lines{"*list-jobs", confirms + " 2>/dev/null; :"}, takes: 2},
 		{name: "a young activation is not read", run: func(r *Run) { r.Stuck = time.Minute }, before: activating,
 			systemctl: lines{"*list-jobs", confirms + " 2>/dev/null; :"}, takes: 10},
+		{name: "but it is after 20 s, however long the timeout", run: func(r *Run) { r.Stuck = time.Hour }, before: activating,
+			systemctl: lines{"*list-jobs", confirms + " 2>/dev/null; :"}, takes: 20},
 		{name: "none comes", takes: 5, actions: switchesBack, says: lines{"within 4 s"},
 			after: files{currentSystem: "-> " + oldSystem, ourDir + "decided": "-> back", gcRoot + "d1": absent, rescueNote: absent}},
 		{name: "a long time is kept exactly", run: func(r *Run) { r.Confirm = 62 * time.Second }, takes: 63, actions: switchesBack},
