@@ -24,7 +24,8 @@ lock_file() {
 # bash would have the kernel list all locks again for each line.
 lock_is_held() {
     local locks file
-    [ -e "$lock" ] && locks=$(exec grep '^[0-9]*: FLOCK ' /proc/locks) || return 1
+    [ -e "$lock" ] || return 1
+    locks=$(exec grep '^[0-9]*: FLOCK ' /proc/locks) || return 1
     file=$(lock_file)
     case $locks in *" $file "*) ;; *) return 1 ;; esac
     lock_pid=${locks%%" $file "*}

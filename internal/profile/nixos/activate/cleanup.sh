@@ -38,16 +38,12 @@ sweep_copies() {
     done
 }
 
-unit_is_running() {
-    case $(timeout 10 systemctl -P ActiveState show "$1" 2>/dev/null) in active | activating | deactivating) ;; *) false ;; esac
-}
-
 # run_is_finished DIR NAME: whether a run has ended and nobody will ask for its result: its deployer has it, or an hour has passed.
 run_is_finished() {
     local since
     if [ -e "$1/$2.read" ] || [ -e "$1/$2.refused" ]; then return 0; fi
     if [ "$2" = back ] && read_decision "$1" && [ "$decision" = confirmed ]; then return 0; fi
-    if [ ! -e "$1/$2.result" ] && unit_is_running "deploy-ssh-${1##*/}-$2.service"; then return 1; fi
+    if [ ! -e "$1/$2.result" ] && unit_runs "deploy-ssh-${1##*/}-$2.service"; then return 1; fi
     # A run without a result may have been claimed a moment ago, and its unit is about to start.
     since=$(sed -n 's/^ended-at //p' "$1/$2.result" 2>/dev/null)
     since=${since:-$(readlink "$1/$2.claim")}

@@ -10,7 +10,7 @@
 #   NAME.read                          the deployer has the result
 #
 # uses: cleanup.sh
-# uses: host/probe/say.sh
+# uses: host/probe/deploys.sh host/probe/say.sh
 # input: dir - the deploy's folder
 # input: end_script - the program end.sh
 # optional: hold_script - the prelude that each script of a deploy gets once that has locked the host; see deploy/hold.sh
@@ -64,7 +64,7 @@ start_unit() {
         return 1
     fi
     # After an error the unit may have started all the same, with only the answer lost.
-    if words=$(exec timeout 120 systemd-run "$@" -- "$interpreter" "$environment" "$script" 2>&1) || unit_is_running "$unit"; then
+    if words=$(exec timeout 120 systemd-run "$@" -- "$interpreter" "$environment" "$script" 2>&1) || unit_runs "$unit"; then
         say unit "$unit"
     elif [ ! -e "$dir/$name.result" ]; then
         refuse "$name" "${words:-systemd-run gave no answer within two minutes}"

@@ -66,7 +66,7 @@ send_log() {
         say log "$length"
         cat "$chunk"
         log_position=$((log_position + length))
-        [ $is_whole = no ] || [ "$length" = 65536 ] || break
+        if [ $is_whole = yes ] && [ "$length" -lt 65536 ]; then break; fi # a short chunk is the end of the log
         # A run can write faster than we send, and our caller has more to do.
         [ -n "$size" ] || size=$(stat -c %s "$log") || break
         [ "$log_position" -lt "$size" ] || break
