@@ -230,7 +230,7 @@ func jumps(t *testing.T, w *identities) {
 			}
 			frozen <- err
 		}()
-		o := w.deploy(t, "web1", options("web1", fmt.Sprintf("Port=%d", port), "ProxyJump=gw:2222"), "--keepalive-timeout 10s")
+		o := w.deploy(t, "web1", options("web1", fmt.Sprintf("Port=%d", port), "ProxyJump=gw:2222"), "--keepalive-timeout 10s --reconnect-timeout 5s")
 		if err := <-frozen; err != nil {
 			t.Error(err)
 		}

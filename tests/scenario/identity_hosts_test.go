@@ -233,7 +233,7 @@ func waits(t *testing.T, w *identities) {
 			_, err := w.web2.Sh(t.Context(), "pkill -STOP -f '^sshd'")
 			frozen <- err
 		}()
-		o := w.deploy(t, "big", options("web2", "HostName=127.0.0.1", fmt.Sprintf("Port=%d", relay.Port)), "--keepalive-timeout 10s --connect-timeout 10s")
+		o := w.deploy(t, "big", options("web2", "HostName=127.0.0.1", fmt.Sprintf("Port=%d", relay.Port)), "--keepalive-timeout 10s --connect-timeout 10s --reconnect-timeout 15s")
 		if err := <-frozen; err != nil {
 			t.Error(err)
 		}
