@@ -9,7 +9,6 @@
 #   NAME.refused                       why the run did not start
 #   NAME.read                          the deployer has the result
 #
-# uses: cleanup.sh
 # uses: host/probe/deploys.sh host/probe/say.sh
 # input: dir - the deploy's folder
 # input: end_script - the program end.sh
