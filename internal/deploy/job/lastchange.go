@@ -139,8 +139,8 @@ func (p *Plan) spareIfUntouched() {
 		}
 	case lastchange.Stay:
 		spared.End.Cause.Kind = cause.Spared
-		if p.rollback().history.HasFailed() {
-			spared.note("warning: an earlier deploy of this host has failed or is unfinished; name the node to undo that")
+		if history := p.rollback().history; history.HasFailed() && history.To(0).Rule != verdict.Restored {
+			spared.note("an earlier deploy of this host has failed or is unfinished; name the node to undo that")
 		}
 	default:
 		spared.note("that run has left no system or profile on this host")

@@ -78,6 +78,9 @@ func TestWhatAHostShowsOfTheLastChange(t *testing.T) {
 		w.Rollback.Evidence.Deploys = nil
 		w.Rollback.Decide(nil, []nodemap.Node{w.node})
 	}
+	undoneByTimer := func(w *world) {
+		w.Host.Changes = []host.Change{{Step: host.ChangeActivates, Deploy: "last", System: system(5), Before: onGeneration(4), Run: &older}}
+	}
 	ownCommit := func(w *world) { w.Source.Revisions = map[string]*host.Revision{"db": {Commit: "b"}} }
 	isGuess := question("a guess", func(p *job.Plan) bool { return p.Rollback.IsGuess })
 	needsSurvey := question("needs a survey", func(p *job.Plan) bool { return p.Rollback.NeedsSurvey() })
@@ -88,6 +91,7 @@ func TestWhatAHostShowsOfTheLastChange(t *testing.T) {
 		"it has the change":              {broughtBy(last), survey, goesTo(3), firstLines("^undoing commit b, deployed by ann_ at 2026-.*, on web, db$")},
 		"it has an older one":            {broughtBy(older), survey, stays, noNotes, firstLines("on db\nnot rolling back web; .*: rollback web$")},
 		"which has failed":               {failedLate(4), survey, stays, says("has failed")},
+		"or has been undone":             {undoneByTimer, survey, stays, noNotes},
 		"it has left the change":         {broughtBy(last), recorded("repair", 4, 3, host.ForRollback), survey, stays},
 		"it is named":                    {func(w *world) { w.Rollback.Unnamed = []string{"db"} }, survey, goesTo(3)},
 		"it keeps its specialisation":    {runsGUI(4), survey, stays, activates(40)},
