@@ -35,7 +35,9 @@ lxc)
 shared-store)
 	configure_sshd 'SetEnv NIX_REMOTE=daemon'
 	add_admin NOPASSWD
-	daemon 'ExecStartPre=mount --bind -o ro /nix/store /nix/store' 'ExecStartPre=mount --bind -o ro /nix/var/nix/db /nix/var/nix/db' \
+	# The mounts outlast the daemon, so a restart must not add more.
+	daemon 'ExecStartPre=sh -c "mountpoint -q /nix/store || mount --bind -o ro /nix/store /nix/store"' \
+		'ExecStartPre=sh -c "mountpoint -q /nix/var/nix/db || mount --bind -o ro /nix/var/nix/db /nix/var/nix/db"' \
 		'ExecStart=unshare --mount --net sh -ec "umount -l /nix/store /nix/var/nix/db; exec nix-daemon"'
 	;;
 daemon-proxy)
