@@ -1,11 +1,11 @@
 # Prints what the host knows about the failed trial boot of the deploy $id, which was one of the two boots before this one. A
 # boot that never wrote to the disk has no journal, and then another one must not be quoted in its place.
 #
-# uses: loader.sh
+# uses: loader.sh host/probe/notes.sh
 # input: id
 journal() { timeout 20 journalctl -b "$boot" -q -o cat "$@" 2>/dev/null; }
 cat "$trial_log" 2>/dev/null
-find /sys/fs/pstore /var/lib/systemd/pstore -type f -newer /nix/var/deploy-ssh-reboot -exec grep -ah -o 'Kernel panic - .*' {} + 2>/dev/null |
+find /sys/fs/pstore /var/lib/systemd/pstore -type f -newer "$reboot_note" -exec grep -ah -o 'Kernel panic - .*' {} + 2>/dev/null |
     sed -n '1s/^/panic /p'
 # A loader that starts our entry clears next_entry, or counts the try in the file's name.
 if read_trial_note && [ -e "$trial_files/armed" ]; then
