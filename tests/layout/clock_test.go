@@ -20,7 +20,7 @@ var byTheClock = map[string]string{
 	"closure/keep.sh":                   "-mtime +7",
 	"closure/release.sh":                `find "$left" -prune -mtime`,
 	"profile/nixos/activate/cleanup.sh": `find "$left" -prune -mtime`,
-	"profile/nixos/trial/postmortem.sh": "-newer /nix/var/deploy-ssh-reboot", // only a quotation depends on it
+	"profile/nixos/trial/postmortem.sh": `-newer "$reboot_note"`, // only a quotation depends on it
 	"host/probe/hold.sh":                `-mmin "-$((held_reboot`,
 	"host/probe/exits.sh":               "since=$(($(date +%s)", // journalctl selects by the time of day
 	"host/probe/restarts.sh":            "-mmin -0.2",
