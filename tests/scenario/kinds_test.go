@@ -25,7 +25,7 @@ const hostKindsFlake = `{
           { name = "locale"; run = "locale charmap >/root/charmap"; when.run = "[ $(locale charmap) != UTF-8 ]"; }
         ];
       }) [ KINDS ];
-      withStep = step: map (node: node // { before = [ ({ name = "slow"; timeout = "1s"; } // step) ]; }) (fleet { name = "slow"; });
+      withStep = step: map (node: node // { before = [ ({ name = "slow"; } // step) ]; }) (fleet { name = "slow"; });
       # It stands for a source that needs the proxy, and opens no connection.
       download = derivation {
         name = "download"; system = "x86_64-linux"; builder = "/bin/dash"; args = [ "-c" "[ -n \"$https_proxy\" ] && echo ok >$out" ];
@@ -36,8 +36,8 @@ const hostKindsFlake = `{
       good = fleet { name = "good"; payload.incompressible = 1000000; };
       bad = fleet { name = "bad"; faults.unit = "fails"; };
       proxied = fleet { name = "proxied"; etc.source.source = download; };
-      slowAction = withStep { run = "sleep 600"; };
-      slowCheck = withStep { check.run = "sleep 600"; };
+      slowAction = withStep { run = "sleep 600"; timeout = "1s"; };
+      slowCheck = withStep { check = { run = "sleep 600"; timeout = "1s"; }; };
       kernel = fleet { name = "kernel"; kernel = "6.12.5"; };
       locks = fleet { name = "locks"; ` + locksOut + ` };
     };
