@@ -130,6 +130,8 @@ func TestServicesOfUsers(t *testing.T) {
 		{name: "failed", call: "user_failures", want: "user-failed b (ann); user-failed c (ann)"},
 		{name: "an account that is unknown at first", want: "user-failed b (ann); user-failed c (ann)",
 			files: tree{"/run/no-ldap": ""}, call: "users_starting 5000; rm /run/no-ldap; user_failures"},
+		{name: "the first user begins to linger meanwhile", want: "user-failed b (ann); user-failed c (ann)",
+			call: "rm /var/lib/systemd/linger/*; users_starting 5000; touch /var/lib/systemd/linger/ann; user_failures"},
 		{name: "starting", call: startedAt("yesterday") + startedAt("tomorrow"), want: "tomorrow"},
 	})
 }

@@ -4,7 +4,7 @@
 # each_lingering COMMAND...: calls the command with NAME UID GID of each such user whose own systemd runs, until a call fails.
 each_lingering() {
     local user uid gid
-    [ "${has_all_accounts:-}" = yes ] || read_lingering_accounts
+    if [ -z "${lingering_accounts:-}" ] || [ "$has_all_accounts" = no ]; then read_lingering_accounts; fi
     [ -n "$lingering_accounts" ] || return 0
     while IFS=: read -r user _ uid gid _; do
         [ -L "/run/systemd/units/invocation:user@$uid.service" ] || continue
