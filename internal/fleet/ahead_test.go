@@ -143,7 +143,7 @@ func TestProbesAgainAfterALoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
 		s.add("a").copies = time.Hour
-		s.add("b").loses = observes
+		s.add("b").loses = probes + "askhost.sh"
 		b := s.run(t, t.Context(), toplevel, "a b", nil).results[1]
 		for _, want := range []string{"lost the connection and reconnected", "probed again"} {
 			if b.Verdict != verdict.Switched || !strings.Contains(strings.Join(b.Notes, "\n"), want) {

@@ -16,7 +16,7 @@ func TestInterruptedDuringAReboot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
 		m := s.add("a")
-		m.loses, m.gone = "systemctl reboot", true
+		m.loses, m.gone = activation+"reboot.sh", true
 		ctx, interrupt := context.WithCancel(t.Context())
 		defer time.AfterFunc(20*time.Second, interrupt).Stop()
 		got := s.run(t, ctx, toplevel, "a", func(f *Fleet) { f.rebootWith(job.GoalSwitch, true) }).results[0]

@@ -16,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
@@ -289,7 +290,7 @@ func TestRollbackProbesAgain(t *testing.T) {
 			h := m.connection()
 			h.OnScript = func(_ context.Context, text string, output io.Writer) (int, error) {
 				kind := "told"
-				if strings.Contains(text, "examine_generation") {
+				if remotetest.Parse(text).Runs(probes + "askearlier.sh") {
 					kind = "chooses"
 				}
 				asked = append(asked, kind)

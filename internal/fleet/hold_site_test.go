@@ -100,8 +100,8 @@ func (m *member) holdScript(ctx context.Context, text string) (rest string, hand
 		return text, false, nil
 	}
 	begin := strings.Index(front, "hold_script='") // an attended script has more in front
-	outer, _ := assignmentsOf(front[begin:])
-	m.touch(func() { m.prelude, _ = assignmentsOf(outer["hold_script"]) })
+	outer := inputsOf(front[begin:])
+	m.touch(func() { m.prelude = inputsOf(outer["hold_script"]) })
 	switch call := strings.TrimSpace(rest); call {
 	case "renew_hold":
 		m.touch(func() {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
 // fakeProfile is a home-manager, nix-darwin or custom profile on a machine, as profile.sh of package script sees it.
@@ -211,7 +213,7 @@ type profileCall struct {
 // profileCallsOf takes the calls of ask_profile, and the functions in front of them, out of a script.
 func profileCallsOf(script string) (calls []profileCall, rest string) {
 	const call = "ask_profile '"
-	begin, first := strings.Index(script, "profile_script='"), strings.Index(script, "\n"+call)
+	begin, first := strings.Index(script, shell.Label+"profile/script/ask.sh"), strings.Index(script, "\n"+call)
 	if begin < 0 || first < 0 {
 		return nil, script
 	}
@@ -219,11 +221,10 @@ func profileCallsOf(script string) (calls []profileCall, rest string) {
 		rest = strings.TrimPrefix(rest, "ask_profile ")
 		var words [4]string
 		for i := range words {
-			words[i], rest = unquote(rest[1:])
+			words[i], rest = remotetest.Unquote(rest)
 			rest = rest[1:] // a space, or the end of the line
 		}
-		vars, _ := assignmentsOf(words[2])
-		calls = append(calls, profileCall{words[0], words[1], words[3], vars})
+		calls = append(calls, profileCall{words[0], words[1], words[3], inputsOf(words[2])})
 	}
 	return calls, script[:begin] + rest
 }

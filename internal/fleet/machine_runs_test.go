@@ -73,12 +73,12 @@ func (m *machine) start(by *member, session shellVars) (refusal string) {
 	case m.unscheduled:
 		return "not-scheduled Failed to start transient service unit\n"
 	}
-	vars, _ := assignmentsOf(session["run_script"])
+	vars := inputsOf(session["run_script"])
 	r := &fakeRun{id: id, name: name, toplevel: toplevel, state: "running", vars: vars, limit: session.seconds("limit"), by: by}
 	m.supervised = append(m.supervised, r)
 	if session["back_unit"] != "" {
 		back := &fakeRun{id: id, name: "back", toplevel: session["old"], state: "waiting", by: by}
-		back.vars, _ = assignmentsOf(session["back_script"])
+		back.vars = inputsOf(session["back_script"])
 		m.supervised = append(m.supervised, back)
 		m.awaitConfirmation(r, back, time.Duration(session.number("settle"))*time.Millisecond)
 	}

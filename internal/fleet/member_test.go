@@ -16,7 +16,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
 )
 
 // member is a node of a site: the way to its machine, and the scripts that the machine understands. The time of its calls
@@ -39,7 +38,7 @@ type member struct {
 	rebootsInCopy bool
 	// dead is whether the connection is gone, and gone whether no new one can be made.
 	dead, gone bool
-	// loses is a text of the script at which the connection is lost, once; other is the
+	// loses is the program at which the connection is lost, once; other is the
 	// machine that answers from then on, empty for the same.
 	loses, other string
 	overheard    []string // the scripts that the other one has got
@@ -77,27 +76,8 @@ func (v shellVars) seconds(name string) time.Duration {
 	return time.Duration(v.number(name)) * time.Second
 }
 
-// assignmentsOf splits a script into what shell.Assign has put in front, and the rest.
-func assignmentsOf(script string) (vars shellVars, rest string) {
-	vars = shellVars{}
-	for {
-		name, quoted, ok := strings.Cut(script, "='")
-		if !ok || strings.Trim(name, "abcdefghijklmnopqrstuvwxyz_") != "" {
-			return vars, script
-		}
-		vars[name], script = unquote(quoted)
-		script = strings.TrimPrefix(script, "\n")
-	}
-}
-
-// unquote reads a word of shell.Quote from a text that begins behind its opening quote.
-func unquote(quoted string) (word, rest string) {
-	end := strings.IndexByte(quoted, '\'')
-	for strings.HasPrefix(quoted[end:], `'\''`) {
-		end += 4 + strings.IndexByte(quoted[end+4:], '\'')
-	}
-	return strings.ReplaceAll(quoted[:end], `'\''`, "'"), quoted[end+1:]
-}
+// inputsOf returns those of a script's programs.
+func inputsOf(script string) shellVars { return remotetest.Parse(script).Inputs }
 
 // passTime waits, unless ctx ends first.
 func passTime(ctx context.Context, wait time.Duration) error {
@@ -242,11 +222,10 @@ func (m *member) login(ctx context.Context) (_ remote.Connection, err error) {
 		return nil, err
 	}
 	return &remotetest.Host{OnScript: func(ctx context.Context, text string, output io.Writer) (int, error) {
-		var vars shellVars
-		if strings.Contains(text, "answer=confirmed") {
-			vars, _ = assignmentsOf(text[strings.Index(text, "boot_id='"):])
-		} else if !strings.Contains(text, probe.Identify) {
-			panic("a fresh login does not expect this script:\n" + text)
+		script := remotetest.Parse(text)
+		vars := script.Inputs
+		if !script.Runs(activation+"confirm.sh", probes+"identify.sh") {
+			panic(fmt.Sprint("a fresh login does not expect ", script.Programs))
 		}
 		answer := ""
 		m.touch(func() {
@@ -254,7 +233,7 @@ func (m *member) login(ctx context.Context) (_ remote.Connection, err error) {
 			case m.denies: // the login shell, or sudo, fails
 				m.denies, m.turnedAway = false, true
 				return
-			case vars == nil:
+			case script.Runs(probes + "identify.sh"):
 				answer = strings.TrimSpace(m.identified())
 			case vars["boot_id"] == m.bootID():
 				answer = m.confirm(vars["id"])
@@ -274,8 +253,21 @@ func (m *member) login(ctx context.Context) (_ remote.Connection, err error) {
 	}}, nil
 }
 
-// observes stands in scripts that read a host and do nothing else.
-const observes = "\nobserve \"$toplevel\"\n"
+// These are the folders of the programs that a member knows.
+const (
+	probes     = "host/probe/"
+	activation = "profile/nixos/activate/"
+	trialBoot  = "profile/nixos/trial/"
+)
+
+// anyProgram matches the next script, whatever it is.
+const anyProgram = "*"
+
+// programsOf names the programs of a script, and those that it starts in a unit.
+func programsOf(text string) []string {
+	script := remotetest.Parse(text)
+	return append(script.Programs, remotetest.Parse(script.Inputs["run_script"]).Programs...)
+}
 
 // script runs a script. One that it doesn't know ends the test.
 func (m *member) script(ctx context.Context, text string, output io.Writer) (status int, err error) {
@@ -285,7 +277,7 @@ func (m *member) script(ctx context.Context, text string, output io.Writer) (sta
 	}
 	initrd := ""
 	m.touch(func() {
-		if m.loses != "" && strings.Contains(text, m.loses) {
+		if m.loses == anyProgram || m.loses != "" && slices.Contains(programsOf(text), m.loses) {
 			m.loses, m.dead, m.id = "", true, cmp.Or(m.other, m.id)
 		}
 		if m.id == m.other && !m.dead {
@@ -303,15 +295,15 @@ func (m *member) script(ctx context.Context, text string, output io.Writer) (sta
 	if len(profiles) == 1 && profiles[0].verb != "read" {
 		return exited(m.actOnProfile(ctx, profiles[0], output))
 	}
-	asksTrial := strings.Contains(text, "\ntrial_facts ")
-	vars, body := assignmentsOf(text)
-	if _, follows := vars["offset"]; follows {
+	script := remotetest.Parse(text)
+	vars := script.Inputs
+	if script.Runs(activation+"start.sh", activation+"follow.sh") {
 		return exited(m.supervise(ctx, vars, output))
 	}
 	var f factLines
 	seen := -1
-	call, effect := m.understand(vars, body, &f, &status, func(toplevel string) {
-		if text == probe.WithoutSystem {
+	call, effect := m.understand(script, &f, &status, func(toplevel string) {
+		if script.Runs(probes + "nosystem.sh") {
 			f.WriteString(m.withoutSystem())
 		} else {
 			f.WriteString(m.observation(toplevel, vars["salt"] != ""))
@@ -323,7 +315,7 @@ func (m *member) script(ctx context.Context, text string, output io.Writer) (sta
 			m.answerProfile(&f, c)
 		}
 		effect()
-		if asksTrial {
+		if script.Runs(probes + "asktrial.sh") {
 			m.sayTrial(&f, vars["toplevel"])
 		}
 		return nil
@@ -338,34 +330,36 @@ func (m *member) script(ctx context.Context, text string, output io.Writer) (sta
 }
 
 // understand says what a script is for, and how it affects the machine, its answer and its exit status.
-func (m *member) understand(vars shellVars, body string, f *factLines, status *int, observe func(toplevel string)) (call string, effect func()) {
-	has := searchIn(body)
-	given := func(name string) bool { _, ok := vars[name]; return ok }
+func (m *member) understand(script remotetest.Script, f *factLines, status *int, observe func(toplevel string)) (call string, effect func()) {
+	if len(script.Programs) == 0 {
+		panic("the host in memory got a script without a name")
+	}
+	vars := shellVars(script.Inputs)
 	toplevel := vars["toplevel"]
-	switch {
-	case has("changed_rules"):
+	switch script.Programs[0] {
+	case activation + "nologin.sh":
 		return "", func() {}
-	case has("\nrevive_all\n"):
+	case "deploy/revive.sh":
 		return "revive", m.revive
-	case has("update_record"):
+	case "deploy/match.sh":
 		return "record", func() { m.updateRecord(vars) }
-	case has("restart-due"):
+	case probes + "watch.sh":
 		return "", func() { m.sayWatched(f) }
-	case has("say staged yes"):
+	case trialBoot + "stage.sh":
 		return "stage", func() { *status = m.stage(vars, f) }
-	case strings.HasSuffix(body, "\nwrite_fallbacks\n"):
+	case trialBoot + "fallbacks.sh":
 		return "fallbacks", func() { m.trial.lastResort = vars["last_resort"] }
-	case strings.HasSuffix(body, "\nnot_rebooting\n"):
+	case trialBoot + "extend.sh":
 		return "extend", func() { m.setTrialTimer(vars.seconds("seconds")) }
-	case strings.HasSuffix(body, "\nstop_trial_timer\n"):
+	case trialBoot + "claim.sh":
 		return "claim", func() { m.trial.ticking = false }
-	case strings.HasSuffix(body, "\nremove_trial\n"):
+	case trialBoot + "clear.sh":
 		return "clear", m.clearTrial
-	case has("/sys/fs/pstore"):
+	case trialBoot + "postmortem.sh":
 		return "postmortem", func() { f.WriteString(m.trial.log) }
-	case has("\nsay no-system yes\n"):
+	case probes + "nosystem.sh":
 		return "probe", func() { observe("") }
-	case has("examine_generation"):
+	case probes + "askearlier.sh":
 		return "probe", func() {
 			system := m.examine(vars.number("generation"), vars["chosen"])
 			if system != "" {
@@ -375,13 +369,13 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 			observe(system)
 			m.sayHistory(f)
 		}
-	case strings.HasSuffix(body, probe.Secrets):
+	case probes + "asksecrets.sh":
 		return "probe", func() { m.saySecrets(f); f.WriteString(m.identified()) }
-	case body == probe.Identify:
+	case probes + "identify.sh":
 		return "identify", func() { f.WriteString(m.identified()) }
-	case has("\nunits\nfailures\n"):
+	case probes + "askfailures.sh":
 		return "probe", func() { m.sayFailures(f); f.WriteString(m.identified()) }
-	case has("results='"):
+	case "closure/build.sh":
 		return "build", func() {
 			if m.buildFails {
 				*status = 1
@@ -390,9 +384,9 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 			}
 			m.valid[m.wants.Toplevel.String()] = true
 		}
-	case strings.HasSuffix(body, "\nrm -f \"$reboot_note\"\n"):
+	case activation + "rebooted.sh":
 		return "rebooted", func() { m.unseen = nil }
-	case has("$(systemctl reboot "):
+	case activation + "reboot.sh":
 		return "reboot", func() {
 			m.unseen = noteOf(vars)
 			m.armTrial(vars.is("trial"))
@@ -406,23 +400,23 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 			m.deeds |= didReboot
 			m.reboot()
 		}
-	case has(`"$failed" >"$baseline_note"`):
+	case activation + "reject.sh":
 		return "doubt", func() {
 			m.recordChange("test", vars["change"])
 			m.unproven = cmp.Or(m.unproven, noteOf(vars))
 		}
-	case strings.HasSuffix(body, "\nrecord_change kept\n"):
+	case activation + "history.sh":
 		return "", func() { m.recordChange("kept", vars["change"]) }
-	case has(`rm -f "$baseline_note" && `):
+	case activation + "forget.sh":
 		return "", func() {
 			if m.activated == vars["id"] {
 				m.unproven = nil
 				m.supervised = slices.DeleteFunc(m.supervised, func(r *fakeRun) bool { return r.id == vars["id"] })
 			}
 		}
-	case strings.HasSuffix(body, "\naccept\n"):
+	case activation + "accept.sh":
 		return "accept", func() { m.accept(vars["id"]) }
-	case has("systemctl --wait is-system-running"):
+	case probes + "booted.sh":
 		return "booted", func() {
 			if m.trial.bootHangs != "" && m.trial.bootHangs == m.booted {
 				*status = 1
@@ -432,20 +426,20 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 			m.sayDown(f)
 			observe(toplevel)
 		}
-	case has(observes):
+	case probes + "askhost.sh", probes + "askchanges.sh", probes + "askunits.sh", probes + "settled.sh":
 		return "probe", func() {
-			if has("\nunits" + observes) {
+			if script.Runs(probes+"askunits.sh", probes+"settled.sh") {
 				m.sayDown(f)
 				f.sayIf(m.hadOutage && slices.Contains(m.failed, "late.service"), "unit", "late.service LoadState=loaded ActiveState=failed WantedBy=multi-user.target")
 			}
 			observe(toplevel)
-			if has("\nhistory\n") {
+			if script.Runs(probes + "askhistory.sh") {
 				m.sayHistory(f)
-			} else if has(`print "change", last`) {
+			} else if script.Runs(probes + "lastchange.sh") {
 				f.say("change", m.changes...)
 			}
 		}
-	case has("for file in nixos-version"):
+	case probes + "askloader.sh":
 		return "inspect", func() {
 			s := m.systems[toplevel]
 			f.say("kernel", s.kernel)
@@ -454,24 +448,24 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 			f.sayIf(s.special != "", "specialisation", s.special+" gui")
 			f.WriteString(m.built)
 		}
-	case given("questions") || has("\nquestions='"):
+	case "steps/question/ask.sh":
 		return "ask", func() {
-			f.WriteString(strings.Repeat("none 0 0\n", strings.Count(vars["questions"], "question '")+strings.Count(body, `question '\''`)))
+			f.WriteString(strings.Repeat("none 0 0\n", strings.Count(vars["questions"], "question '")))
 		}
-	case has("preflight() ("):
+	case "closure/survey.sh":
 		return "survey", func() { f.WriteString("preflight complete\nsurveyed\n") }
-	case has(`switch-to-configuration" dry-activate`):
+	case activation + "preview.sh":
 		return "preview", func() { f.WriteString("would restart the following units: app.service\n\nended with 0\n") }
-	case given("dir") && has("boot.early"):
+	case activation + "dismiss.sh":
 		return "dismiss", func() {} // no unit waits here
-	case has("the host has no find"): // it has no files to compare
+	case "compare/storefiles/storefiles.sh": // it has no files to compare
 		return "survey", func() { *status = 127 }
-	case has("journalctl --sync"):
+	case "verdict/diagnosis/journal.sh":
 		return "journal", func() {}
-	case has(diagnosis.RoomScript):
+	case "verdict/diagnosis/room.sh":
 		return "room", func() {}
 	}
-	panic("the host in memory does not know this script:\n" + body)
+	panic(fmt.Sprint("the host in memory does not know ", script.Programs))
 }
 
 // supervise is start.sh and follow.sh.
@@ -585,9 +579,9 @@ func (m *member) follow(ctx context.Context, r *fakeRun, vars shellVars, output 
 
 // runInWords has the variables of a run that decide what it does.
 func runInWords(session shellVars) string {
-	vars, _ := assignmentsOf(session["run_script"])
+	vars := inputsOf(session["run_script"])
 	vars["again"], vars["limit"], vars["back"] = session["again"], session["limit"], session["old"]
-	back, _ := assignmentsOf(session["back_script"])
+	back := inputsOf(session["back_script"])
 	for name, value := range map[string]string{"stamp": vars["stamp"], "restore": back["restore"], "early": session["early_unit"]} {
 		vars[name] = strconv.Itoa(min(len(value), 1))
 	}

@@ -23,11 +23,11 @@ func TestLostBeforeAChange(t *testing.T) {
 		want               verdict.Verdict
 		phase              report.PhaseName // that says so
 	}{
-		{"during the probe", observes, "", verdict.Switched, report.Probe},
-		{"during the build", "results='", "", verdict.Switched, report.Build},
-		{"during the build, and another machine answers", "results='", "id-other", verdict.WrongHost, report.Build},
-		{"after the build", "for file in nixos-version", "", verdict.Switched, report.Build},
-		{"after the build, and another machine answers", "for file in nixos-version", "id-other", verdict.WrongHost, report.Build},
+		{"during the probe", probes + "askhost.sh", "", verdict.Switched, report.Probe},
+		{"during the build", "closure/build.sh", "", verdict.Switched, report.Build},
+		{"during the build, and another machine answers", "closure/build.sh", "id-other", verdict.WrongHost, report.Build},
+		{"after the build", "closure/system.sh", "", verdict.Switched, report.Build},
+		{"after the build, and another machine answers", "closure/system.sh", "id-other", verdict.WrongHost, report.Build},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -65,7 +65,7 @@ func TestLostRequestToReboot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
 		m := s.add("a")
-		m.loses = "systemctl reboot"
+		m.loses = activation + "reboot.sh"
 		got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(job.GoalSwitch, true) })
 		if got.results[0].Verdict != verdict.Switched || m.reboots != 1 {
 			t.Errorf("%s (%s) after %d reboots", got.results[0].Verdict, got.results[0].Reason, m.reboots)
@@ -79,7 +79,7 @@ func TestLostForGood(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
 		m := s.add("a")
-		m.loses, m.gone = observes, true
+		m.loses, m.gone = probes+"askhost.sh", true
 		began := time.Now()
 		got := s.run(t, t.Context(), toplevel, "a", nil)
 		if got.results[0].Verdict != verdict.Unreachable {
@@ -97,7 +97,7 @@ func TestAnotherMachineAfterAReboot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
 		m := s.add("a")
-		m.loses, m.other = "systemctl reboot", "id-other"
+		m.loses, m.other = activation+"reboot.sh", "id-other"
 		got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(job.GoalSwitch, true) }).results[0]
 		if got.Verdict != verdict.Unknown || !strings.Contains(got.Reason, "another machine answered") || m.reboots != 0 {
 			t.Errorf("%s (%s) after %d reboots", got.Verdict, got.Reason, m.reboots)
@@ -111,7 +111,7 @@ func TestAnotherMachineAfterASwitch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
 		m := s.add("a")
-		m.loses, m.other = "action='boot'", "id-other"
+		m.loses, m.other = activation+"bootentry.sh", "id-other"
 		got := s.run(t, t.Context(), toplevel, "a", nil).results[0]
 		if got.Verdict != verdict.Unknown || !strings.Contains(got.Reason, "its machine id is id-other, and was id-a at the first probe") {
 			t.Errorf("%s (%s)", got.Verdict, got.Reason)
@@ -122,7 +122,7 @@ func TestAnotherMachineAfterASwitch(t *testing.T) {
 // Wherever a connection is lost, another machine is only asked who it is.
 func TestAnotherMachineGetsNothing(t *testing.T) {
 	toplevel := system(t, "new")
-	for _, loses := range []string{"action='test'", "action='boot'", "systemctl reboot"} {
+	for _, loses := range []string{activation + "activate.sh", activation + "bootentry.sh", activation + "reboot.sh"} {
 		t.Run(loses, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSite(t)

@@ -226,7 +226,7 @@ func TestPinsForEveryVerb(t *testing.T) {
 // A connection that is lost while a host is only read is made again for every verb.
 func TestLostProbeForEveryVerb(t *testing.T) {
 	eachVerb(t, func(t *testing.T, s *site, run func(string, func(*Fleet)) string) {
-		s.add("a").loses = "machine"
+		s.add("a").loses = anyProgram
 		if got, want := run("a", nil), "a good"; got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
@@ -242,7 +242,7 @@ func TestAnotherMachineDuringAPlan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
 		m := s.add("a")
-		m.loses, m.other = "preflight() (", "id-other"
+		m.loses, m.other = "closure/survey.sh", "id-other"
 		f := s.fleetWith(nil)
 		got := s.plan(t.Context(), f, []nodemap.Node{{Name: "a", Toplevel: storepath.MustParse(toplevel)}}, nil, deploy.PlanOptions{})[0]
 		if got.Verdict != verdict.WrongHost || len(got.Actions) > 0 {

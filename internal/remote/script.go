@@ -27,7 +27,8 @@ type Script struct {
 	// Doing names it in errors, such as "reading the state of db".
 	Doing string
 	// Text is POSIX shell. Its standard input is empty. No process that it leaves behind may
-	// print, because the output of the next script would contain that.
+	// print, because the output of the next script would contain that. It begins with the
+	// name and inputs of its program; see [shell.Label].
 	Text string
 	// Output receives what the script prints, as it comes; nil drops it.
 	Output io.Writer

@@ -3,7 +3,6 @@ package nixos
 import (
 	"context"
 	"io"
-	"strings"
 	"testing"
 	"time"
 
@@ -36,7 +35,7 @@ func TestLoginBesideTheReport(t *testing.T) {
 	w.Record.Add(record.Probed{Host: &host.Host{State: host.State{Systems: host.Systems{Running: "/old"}}}, At: time.Now()})
 	w.Session.Remote = remote.New(&remotetest.Host{
 		OnScript: func(_ context.Context, text string, output io.Writer) (int, error) {
-			if !strings.Contains(text, "action='test'") {
+			if remotetest.Parse(text).Inputs["action"] != "test" {
 				return 0, nil
 			}
 			_, _ = io.WriteString(output, "unit u\nended yes\nservice-result success\nexit-code exited\nexit-status 0\nsteady yes\n")

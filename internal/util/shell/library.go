@@ -54,9 +54,13 @@ func (l *Library) load(name string) *file {
 	return f.(*file)
 }
 
+// Label begins the first line of a program's text. The line names the program for traces and fake hosts, and its inputs follow.
+const Label = "# program: "
+
 // Program is a script file together with its inputs and all the files that it uses.
 type Program struct {
-	files  []*file // each after those that it uses
+	names  []string // the files that it was asked for
+	files  []*file  // each after those that it uses
 	inputs Vars
 	nested map[string]Program // the inputs that are programs
 	calls  string
@@ -67,7 +71,8 @@ type Program struct {
 //
 // A missing file or input is a bug that no user can cause, so it panics.
 func (l *Library) Program(name string, vars Vars) Program {
-	p := Program{files: l.withUsed(resolve(l.folder, name), map[string]bool{}), inputs: Vars{}, nested: map[string]Program{}}
+	name = resolve(l.folder, name)
+	p := Program{names: []string{name}, files: l.withUsed(name, map[string]bool{}), inputs: Vars{}, nested: map[string]Program{}}
 	for _, f := range p.files {
 		for _, input := range slices.Concat(f.Inputs, f.Optional) {
 			switch value := vars[input].(type) {
@@ -106,7 +111,7 @@ func (p Program) hasGlobal(name string, reader *file) bool {
 
 // Then returns a program that runs p, and then those files of next that p lacks. The calls of both come last.
 func (p Program) Then(next Program) Program {
-	both := Program{inputs: Vars{}, nested: map[string]Program{}}
+	both := Program{names: slices.Concat(p.names, next.names), inputs: Vars{}, nested: map[string]Program{}}
 	for _, part := range []Program{p, next} {
 		for _, f := range part.files {
 			if !slices.Contains(both.files, f) {
@@ -138,7 +143,7 @@ func (p Program) String() string {
 			inputs[name] = inner.String()
 			continue
 		}
-		inputs[name] = Assign(inner.inputs)
+		inputs[name] = inner.label() + Assign(inner.inputs)
 		parts := "$" + name
 		for _, f := range inner.files {
 			if variables[f] == "" {
@@ -157,5 +162,7 @@ func (p Program) String() string {
 			text = append(text, f.text)
 		}
 	}
-	return strings.Join(slices.Concat([]string{Assign(inputs)}, text, []string{p.calls}), "")
+	return strings.Join(slices.Concat([]string{p.label(), Assign(inputs)}, text, []string{p.calls}), "")
 }
+
+func (p Program) label() string { return Label + strings.Join(p.names, " ") + "\n" }

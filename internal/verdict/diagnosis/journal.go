@@ -2,7 +2,6 @@ package diagnosis
 
 import (
 	"cmp"
-	_ "embed"
 	"encoding/json"
 	"regexp"
 	"slices"
@@ -14,9 +13,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-//go:embed journal.sh
-var journalScript string
-
 const (
 	mostUnits = 3
 	// mostLines is how many of a unit's last lines follow its cause.
@@ -27,7 +23,7 @@ const (
 
 // JournalScript asks for the journals of the first few of these failed units.
 func JournalScript(units []string) string {
-	return shell.Assign(shell.Vars{"units": strings.Join(units[:min(len(units), mostUnits)], "\n")}) + journalScript
+	return scripts.Program("journal.sh", shell.Vars{"units": strings.Join(units[:min(len(units), mostUnits)], "\n")}).String()
 }
 
 // entry is an entry of the journal; see systemd.journal-fields(7).

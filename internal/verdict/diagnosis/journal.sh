@@ -1,5 +1,6 @@
 # Prints for each of $units a line "unit NAME" and the end of its journal: what it wrote, and what systemd wrote about
 # it. --unit would add what any user writes with COREDUMP_UNIT.
+# input: units - their names, one a line
 set -f
 # The last lines of a unit may still be on their way into the journal.
 timeout 2 journalctl --sync

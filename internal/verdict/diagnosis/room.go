@@ -3,19 +3,23 @@
 package diagnosis
 
 import (
-	_ "embed"
+	"embed"
 	"fmt"
 	"regexp"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
+//go:embed *.sh
+var scriptFiles embed.FS
+
+var scripts = shell.NewLibrary("verdict/diagnosis", scriptFiles)
+
 // RoomScript asks how full the host's file systems are.
-//
-//go:embed room.sh
-var RoomScript string
+var RoomScript = scripts.Program("room.sh", nil).String()
 
 var (
 	// noRoom matches a failed write, in the words of libc, SQLite and dash, and a write that we have foreseen to fail.

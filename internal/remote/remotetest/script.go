@@ -1,0 +1,70 @@
+package remotetest
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+)
+
+// Script is what the text of a script says about itself. Fakes dispatch on this, so that changing a script's code or
+// messages doesn't affect them.
+type Script struct {
+	// Programs are the files that [shell.Library.Program] was called with, as paths from the folder internal.
+	Programs []string
+	// Inputs are those of all programs, and the variables in front of the text.
+	Inputs map[string]string
+}
+
+// Runs reports whether the script has one of these programs.
+func (s Script) Runs(programs ...string) bool {
+	return slices.ContainsFunc(programs, func(name string) bool { return slices.Contains(s.Programs, name) })
+}
+
+// Parse reads the labels and inputs of a script. A program that another one starts is an input of that one.
+func Parse(text string) Script {
+	var s Script
+	s.Inputs, text = Assignments(text)
+	for text != "" {
+		line, rest, _ := strings.Cut(text, "\n")
+		names, isLabel := strings.CutPrefix(line, shell.Label)
+		if !isLabel {
+			next := strings.Index(text, "\n"+shell.Label)
+			if next < 0 {
+				break
+			}
+			text = text[next+1:]
+			continue
+		}
+		s.Programs = append(s.Programs, strings.Fields(names)...)
+		var inputs map[string]string
+		inputs, text = Assignments(rest)
+		maps.Copy(s.Inputs, inputs)
+	}
+	return s
+}
+
+// Assignments splits a text into the variables that [shell.Assign] has put in front, and the rest.
+func Assignments(text string) (vars map[string]string, rest string) {
+	vars = map[string]string{}
+	for {
+		value := strings.TrimLeft(text, "abcdefghijklmnopqrstuvwxyz_ABCDEFGHIJKLMNOPQRSTUVWXYZ")
+		name := text[:len(text)-len(value)]
+		if !strings.HasPrefix(value, "='") {
+			return vars, text
+		}
+		vars[name], text = Unquote(value[1:])
+		text = strings.TrimPrefix(text, "\n")
+	}
+}
+
+// Unquote reads the word of [shell.Quote] with which a text begins.
+func Unquote(text string) (word, rest string) {
+	text = text[1:]
+	end := strings.IndexByte(text, '\'')
+	for strings.HasPrefix(text[end:], `'\''`) {
+		end += 4 + strings.IndexByte(text[end+4:], '\'')
+	}
+	return strings.ReplaceAll(text[:end], `'\''`, "'"), text[end+1:]
+}
