@@ -38,11 +38,16 @@ mkModule {
           timeout = "2h";
           run = ''
             old=$(readlink "/proc/$(systemctl show --value --property=MainPID postgresql.service)/exe")
+            cd /var/lib/postgresql # for the logs of pg_upgrade
+            # The new cluster needs the old one's encoding and locale, and not those of this step.
+            port=$(sed -n 4p ${data config.from}/postmaster.pid)
+            locale=$(runuser -u postgres -- ${config.package}/bin/psql -XAt --port="$port" --command="
+              select format('--encoding=%s --lc-collate=%s --lc-ctype=%s', pg_encoding_to_char(encoding), datcollate, datctype)
+              from pg_database where datname = 'template0'")
             systemctl stop postgresql.service
             rm -rf ${new}.part
             runuser -u postgres -- mkdir -m 0700 ${new}.part # root would follow a link of that user
-            cd /var/lib/postgresql # for the logs of pg_upgrade
-            runuser -u postgres -- ${config.package}/bin/initdb --pgdata=${new}.part
+            runuser -u postgres -- ${config.package}/bin/initdb --pgdata=${new}.part $locale
             runuser -u postgres -- ${config.package}/bin/pg_upgrade --old-bindir="''${old%/*}" --new-bindir=${config.package}/bin \
               --old-datadir=${data config.from} --new-datadir=${new}.part
             mv -T ${new}.part ${new}

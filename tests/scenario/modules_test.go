@@ -31,6 +31,7 @@ func TestModules(t *testing.T) {
 		git init -q && git add .`)
 	web1 := r.Host("web1")
 	w.sh(t, web1, `useradd postgres && install -d -o postgres /var/lib/postgresql /var/lib/postgresql/16 && echo 16 >/var/lib/postgresql/16/PG_VERSION && echo orders >/var/lib/postgresql/16/shop
+		printf '1\n/var/lib/postgresql/16\n0\n5432\n' >/var/lib/postgresql/16/postmaster.pid
 		printf '[Service]\nExecStart=sleep infinity\n' >/usr/lib/systemd/system/postgresql.service && systemctl daemon-reload && systemctl start postgresql`)
 	in := "cd /root/guide && export EDITOR=/root/editor DEPLOY_SSH_AGE_KEY_FILE=/root/.ssh/id_alice && "
 	w.sh(t, r.Deployer, in+"deploy-ssh secrets edit secrets/pool-token.age && git add secrets")
@@ -67,6 +68,7 @@ func TestModules(t *testing.T) {
 		want(t, "processes with the secret on "+where, seen(), "")
 	}
 	want(t, "the host has", w.sh(t, web1, `cat /run/deploy-ssh-secrets/db-password /var/lib/postgresql/17/shop; systemctl is-active postgresql`), "correct horseorders\nactive")
+	want(t, "initdb got", w.sh(t, web1, "cat /var/lib/postgresql/17/options"), "--encoding=UTF8 --lc-collate=en_US.UTF-8 --lc-ctype=en_US.UTF-8")
 	// With a digest, anybody could guess a weak password.
 	if facts := w.sh(t, r.Deployer, in+"deploy-ssh facts .#nodes file path=/run/deploy-ssh-secrets/db-password --json"); !strings.Contains(facts, "0400") || strings.Contains(facts, "sha256") {
 		t.Errorf("facts of a secret: %s", facts)

@@ -8,11 +8,11 @@ import (
 )
 
 func TestLoginLocale(t *testing.T) {
-	const utf8 = "LANG=C LC_COLLATE=C.UTF-8 LC_CTYPE=C.UTF-8"
+	const utf8 = "LANG=C LC_COLLATE=C LC_CTYPE=C.UTF-8"
 	for login, want := range map[string]string{
 		"":                                "LANG=C LC_COLLATE=C LC_CTYPE=C",
 		"LANG=C.UTF-8":                    utf8,
-		"LANG=C.UTF-8 LC_COLLATE=POSIX":   "LANG=C LC_COLLATE=POSIX LC_CTYPE=C.UTF-8",
+		"LANG=C.UTF-8 LC_COLLATE=POSIX":   utf8,
 		"LOGIN_LC_ALL=C.UTF-8 LC_CTYPE=C": utf8,
 		"LANG=missing":                    "LANG=missing LC_ALL=C",
 	} {
