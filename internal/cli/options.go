@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
@@ -217,6 +218,9 @@ func (f *mapFlags) options(ctx context.Context, p Process, out *output) (o pipel
 	}
 	if f.sudo && f.Elevate != nil && f.Elevate.String() != nodemap.Sudo {
 		return o, usageError{errors.New("--sudo conflicts with --elevate; use one of them")}
+	}
+	if f.Resolved == nil {
+		f.Resolved = flake.Resolutions{}
 	}
 	o = f.plain(p)
 	o.NixOptions = f.nix.options()

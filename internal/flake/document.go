@@ -90,6 +90,7 @@ func (doc document) chosen(r Request, problems []settings.Problem) (document, er
 	ref := r.Ref
 	doc.Nodes = slices.Clone(doc.Nodes)
 	unmatched := map[string]int{}
+	onlySelection := len(problems) == 0 && !r.Combined
 	for i, selector := range nodemap.Select(doc.Nodes, r.Include, r.Exclude) {
 		unmatched[selector] = len(problems)
 		// Each hint compares with every name, and nobody reads more of them.
@@ -114,7 +115,7 @@ func (doc document) chosen(r Request, problems []settings.Problem) (document, er
 		problems = append(problems, settings.Problem{Source: ref, Text: strings.Join(why, "; ")})
 	}
 	if len(problems) > 0 {
-		return document{Theirs: doc.Theirs}, &MapError{Ref: ref, Problems: problems, unmatched: unmatched}
+		return document{Theirs: doc.Theirs}, &MapError{Ref: ref, Problems: problems, OnlySelection: onlySelection, unmatched: unmatched}
 	}
 	return doc, nil
 }

@@ -21,6 +21,8 @@ type Evaluator struct {
 	Runner child.Runner
 	// Exact, if not empty, is what Nix gets in place of the flake that a reference names.
 	Exact string
+	// Resolved has the flakes that the command has looked up so far. With nil, Nix gets each reference as it is.
+	Resolved Resolutions
 	// Hive says that the reference is the path of a hive, whatever its name.
 	Hive bool
 	// Limit bounds the evaluation of the map, and that of each system; 0 means [EvaluationLimit].
@@ -98,6 +100,7 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 	}
 	ctx, cancel := s.limited(ctx)
 	defer cancel()
+	s.resolve(ctx)
 	s.openCache(ctx)
 	doc, err := s.findMap(ctx, r.Ref)
 	r = s.request // with the attribute that was taken
@@ -149,16 +152,12 @@ func (s *Session) openCache(ctx context.Context) {
 		return
 	}
 	q := evaluation.Question{Ref: s.ForNix(r.Ref), Flags: r.flags(), Args: r.Args, Options: r.options(), Stderr: r.stderr(), Revision: &s.Revision}
-	q.AllowStale = r.NamesOnly || r.Listing
 	var err error
 	if s.answers, err = s.Cache.Open(ctx, s.Runner, q); err != nil {
 		s.Map.Evaluation.Uncached = firstLine(err)
 		s.warn("the evaluation won't be cached, and edits made while it runs won't be detected: %s", firstLine(err))
 	} else if err := s.answers.Off(); err != nil {
 		s.uncached(err)
-	}
-	if s.answers.MayBeStale() {
-		s.warn("could not check the flake for a newer revision, so using the one in Nix's cache")
 	}
 }
 

@@ -53,6 +53,8 @@ type Request struct {
 	NamesOnly bool
 	// OnlyMaps refuses the attribute of a file if it is a single NixOS configuration.
 	OnlyMaps bool
+	// NeedsNewest waits minutes for the server of a remote flake, and not seconds, before it takes the cached commit.
+	NeedsNewest bool
 	// NoSSH says that the run uses none of the addresses of the nodes.
 	NoSSH bool
 	// Operator logs in where another tool's map takes the operator's own name.
@@ -92,6 +94,8 @@ type MapError struct {
 	// Cause is Nix's own error when there is no map to judge. It is a
 	// [*child.Error] where a program failed.
 	Cause error
+	// OnlySelection says that the map is fine, and only the selection of nodes is wrong.
+	OnlySelection bool
 
 	// unmatched has the index in Problems of each selector that matches no node.
 	unmatched map[string]int

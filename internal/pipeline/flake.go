@@ -110,7 +110,8 @@ func (o *nixOutput) writer() io.Writer {
 		again := o.shown[text]
 		o.shown[text] = true
 		o.mu.Unlock()
-		if o.p.ShowTrace || !inError && !again && !evaluation.Busy(text) {
+		isNoise := evaluation.Busy(text) || evaluation.AboutKeepCached(text)
+		if o.p.ShowTrace || !inError && !again && !isNoise {
 			show(text)
 		}
 	}
@@ -150,7 +151,7 @@ func (o *Options) Evaluator(ctx context.Context, ref string) (flake.Evaluator, *
 	runner.Env = slices.Concat(runner.Env, env)
 	return flake.Evaluator{
 		Runner: runner, Exact: exact, Limit: o.EvalTimeout, Cache: o.evalCache(), Processes: o.EvalProcesses, OwnHeap: o.Getenv(flake.HeapVariable) != "",
-		MapBuilders: !o.Untrusted, Hive: isHive(o.Deployer, ref),
+		MapBuilders: !o.Untrusted, Hive: isHive(o.Deployer, ref), Resolved: o.Resolved,
 	}, dir, nil
 }
 

@@ -99,6 +99,8 @@ func (p *Pipeline) request() flake.Request {
 		AllSettings: usesBuildHosts || p.PlanFile.hasBuildHosts(),
 		Profiles:    p.Profiles || p.Verb == Rollback || p.Verb == Status, Listing: p.Listing, Mentioned: p.env.Names(), NoSSH: p.ThisMachine,
 	}
+	// The other commands are needed in an outage, which may include the flake's server. gc deletes by the map's settings.
+	r.NeedsNewest = p.Verb == Apply || p.Verb == Secrets || p.Verb == GC || p.ForPlanFile
 	if p.Untrusted {
 		ConfineNix(&r)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
@@ -53,6 +54,8 @@ type Options struct {
 	// Ref leads to the map; it is empty if the nodes come from the environment. NixArgs are the operator's own for Nix.
 	Ref     string
 	NixArgs []string
+	// Resolved is shared by all attempts of a command, so that they use the same commit of a remote flake.
+	Resolved flake.Resolutions
 	// EvalArgs are further arguments for an evaluation, and NixOptions settings for builds, too.
 	EvalArgs   []string
 	NixOptions [][2]string

@@ -53,8 +53,6 @@ type Question struct {
 	Stderr io.Writer
 	// Revision, if not nil, receives the flake's revision, also where no answer can be saved.
 	Revision *Revision
-	// AllowStale takes a remote flake from Nix's cache, for completions and lists that should not wait for the network.
-	AllowStale bool
 }
 
 // Answers returns saved answers to one question, and collects new ones to save.
@@ -65,7 +63,6 @@ type Answers struct {
 	off   error
 	// metadata asks Nix what the flake's source is.
 	metadata child.Command
-	stale    bool
 	// options are settings as arguments.
 	options []string
 	// knownSettings is Nix's answer about its settings; nil if nobody has asked.
@@ -111,7 +108,7 @@ func (c Cache) Open(ctx context.Context, run child.Runner, q Question) (*Answers
 	var metadata []byte
 	var err error
 	var asked conc.WaitGroup
-	asked.Go(func() { metadata, err = a.resolve(ctx, flake, q) })
+	asked.Go(func() { metadata, err = a.lock(ctx, q.Stderr) })
 	a.off = c.settle(ctx, a, q)
 	asked.Wait()
 	if err == nil && q.Revision != nil {
@@ -140,15 +137,14 @@ func (c Cache) Open(ctx context.Context, run child.Runner, q Question) (*Answers
 
 // lock returns the flake's metadata, for which Nix writes the lock file if it must. Nix 2.35 then describes the flake
 // as it was without that change, so we ask again.
-func (a *Answers) lock(ctx context.Context, stderr io.Writer, flags ...string) (child.Result, error) {
+func (a *Answers) lock(ctx context.Context, stderr io.Writer) ([]byte, error) {
 	c := a.metadata
-	c.Args = slices.Concat(c.Args, flags)
 	c.Stderr = stderr
 	result, err := a.run.Run(ctx, c)
 	if err == nil && wroteLock.Match(result.Stderr) {
-		return a.run.Run(ctx, a.metadata)
+		return a.ask(ctx, a.metadata, nil)
 	}
-	return result, err
+	return result.Stdout, err
 }
 
 var wroteLock = regexp.MustCompile(`(creating|updating) lock file`)
@@ -282,7 +278,7 @@ var ErrChanged = errors.New("the flake changed while it was evaluated")
 // undone, such as git stash in a hook, counts: Nix may have read it. It is fast while no file changes.
 func (a *Answers) Unchanged(ctx context.Context) error {
 	state, unread := stateOf(ctx, a.source.trees)
-	if unread == nil && state == a.checked {
+	if unread == nil && state == a.checked && !a.source.canMove {
 		return nil
 	}
 	written, err := a.sameContent(ctx)

@@ -32,6 +32,8 @@ type source struct {
 	flakes []string
 	// store is the directory of the store.
 	store string
+	// canMove says that the reference is not locked, so another command can update Nix's cache of it.
+	canMove bool
 }
 
 // lockedRef is a flake reference that Nix has locked.
@@ -55,7 +57,8 @@ func readSource(answer []byte, store string) (source, error) {
 			}
 		}
 	}
-	if err := json.Unmarshal(answer, &doc); err != nil {
+	var given refs
+	if err := errors.Join(json.Unmarshal(answer, &doc), json.Unmarshal(answer, &given)); err != nil {
 		return source{}, fmt.Errorf("the answer of nix flake metadata: %w", err)
 	}
 	if !doc.Locked.recognisable() {
@@ -64,7 +67,7 @@ func readSource(answer []byte, store string) (source, error) {
 	if _, ok := doc.Locks.Nodes[doc.Locks.Root]; !ok {
 		return source{}, errors.New("no locked inputs of the flake in the answer of Nix")
 	}
-	s := source{document: answer, store: store}
+	s := source{document: answer, store: store, canMove: given.canMove()}
 	if filepath.IsAbs(doc.Path) {
 		s.flakes = append(s.flakes, filepath.Join(doc.Path, doc.Locked.Dir, "flake.nix"))
 	}

@@ -1,0 +1,192 @@
+package evaluation
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sourcegraph/conc"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+)
+
+// These limit the wait for a flake's server, if Nix has a cached commit to go on with.
+const (
+	DeployWait = 2 * time.Minute
+	ShortWait  = 5 * time.Second
+)
+
+// KeepCached is the setting with which Nix never considers its cache too old. --offline would also turn off binary caches.
+var KeepCached = [2]string{"tarball-ttl", "4294967295"}
+
+// AboutKeepCached reports whether a line is the daemon's warning that it ignores [KeepCached]. Only the client needs that setting.
+func AboutKeepCached(line string) bool {
+	return strings.Contains(line, "ignoring the client-specified setting 'tarball-ttl'")
+}
+
+// Lookup asks Nix which commit a flake reference stands for.
+type Lookup struct {
+	Runner child.Runner
+	// Flake is the reference without an attribute. Flags and Args are the arguments for Nix before and after it.
+	Flake       string
+	Flags, Args []string
+	// Wait is how long the server may take, if the flake is cached.
+	Wait time.Duration
+	// Stderr returns a new writer for messages to the operator.
+	Stderr func() io.Writer
+}
+
+// Resolution is the result of a [Lookup].
+type Resolution struct {
+	// Locked is a reference that can't move. It is empty for a working tree, and if Nix gives none.
+	Locked string
+	// Stale says that the flake is the cached one, and its server may have a newer one.
+	Stale bool
+}
+
+// Resolve finds the flake's present commit, or else the cached one. It leaves errors to the evaluation, which meets them again.
+func (l Lookup) Resolve(ctx context.Context) Resolution {
+	if isPath(l.Flake) {
+		return Resolution{}
+	}
+	found, err := l.cached(ctx, l.Flake)
+	isCached := err == nil
+	fresh := false
+	if (!isCached || found.canMove()) && !slices.Contains(l.Args, "--offline") {
+		found, fresh, err = l.refresh(ctx, isCached)
+		if err != nil && isCached {
+			// We ask again because the fetch may have worked. A broken new commit must fail the run.
+			found, err = l.cached(ctx, l.Flake)
+		}
+	}
+	if err != nil || found.inWorkingTree() {
+		return Resolution{}
+	}
+	return Resolution{Locked: l.confirmed(ctx, found), Stale: found.canMove() && !fresh}
+}
+
+// isPath reports whether a reference is a folder on this machine, as opposed to a URL or a name in the registry.
+func isPath(flake string) bool {
+	return flake == "" || flake[0] == '.' || flake[0] == '/' || strings.HasPrefix(flake, "path:")
+}
+
+// cached asks about a flake as Nix's cache has it. git is kept off the network, because Nix fetches some references in every call.
+func (l Lookup) cached(ctx context.Context, flake string) (refs, error) {
+	l.Args = slices.DeleteFunc(slices.Clone(l.Args), func(arg string) bool { return arg == "--refresh" })
+	c := child.Command{Args: []string{"--option", KeepCached[0], KeepCached[1]}, Env: []string{"GIT_ALLOW_PROTOCOL=file"}}
+	found, _, err := l.ask(ctx, flake, c, "")
+	return found, err
+}
+
+// fetchFailed matches the warnings with which Nix falls back to its cache (git.cc and tarball.cc in libfetchers). Nix 2.20
+// to 2.30 ignore the exit status of git fetch, so there only git's own message shows a failure.
+var fetchFailed = regexp.MustCompile(`(?m)continuing with the most recent version|using cached version|^(fatal|error): `)
+
+// refresh asks the flake's server. fresh is false if Nix has answered from its cache after all.
+func (l Lookup) refresh(ctx context.Context, isCached bool) (found refs, fresh bool, err error) {
+	outlook := ""
+	if isCached {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, l.Wait)
+		defer cancel()
+		outlook = fmt.Sprintf("; will use the cached commit after %v, or at once with --offline", l.Wait)
+	}
+	c := child.Command{Args: []string{"--refresh"}, Env: []string{"LC_ALL=C"}, Stderr: l.Stderr()}
+	found, stderr, err := l.ask(ctx, l.Flake, c, outlook)
+	return found, err == nil && !fetchFailed.Match(stderr), err
+}
+
+// confirmed returns Nix's locked reference if that leads to the same source. It may not, because a URL lacks some attributes.
+func (l Lookup) confirmed(ctx context.Context, found refs) string {
+	ctx, cancel := context.WithTimeout(ctx, l.Wait)
+	defer cancel()
+	locked := found.lockedURL()
+	again, err := l.cached(ctx, locked)
+	// Nix 2.8 keeps the hash in the URL of a tarball, and allRefs only says where to look for a commit.
+	ignored := []string{"url", "allRefs"}
+	if err != nil || !reflect.DeepEqual(again.Locked.without(ignored...), found.Locked.without(ignored...)) {
+		return ""
+	}
+	return locked
+}
+
+// quietWait is how long Nix may take before we say what we are waiting for.
+const quietWait = ShortWait + time.Second
+
+// ask runs nix flake metadata with the arguments, variables and writer of c. outlook ends the message about a long wait.
+func (l Lookup) ask(ctx context.Context, flake string, c child.Command, outlook string) (found refs, stderr []byte, err error) {
+	c.Name = "nix"
+	c.Args = slices.Concat([]string{"flake", "metadata", "--json", "--no-write-lock-file"}, Features, l.Flags, []string{flake}, l.Args, c.Args)
+	running, done := context.WithCancel(ctx)
+	var notice conc.WaitGroup
+	notice.Go(func() {
+		select {
+		case <-running.Done():
+		case <-time.After(quietWait):
+			fmt.Fprintf(l.Stderr(), "waiting for Nix to fetch %s%s\n", redact.NewRedactor().Text(flake), outlook)
+		}
+	})
+	result, err := l.Runner.Run(ctx, c)
+	done()
+	notice.Wait()
+	if err == nil {
+		err = json.Unmarshal(result.Stdout, &found)
+	}
+	return found, result.Stderr, err
+}
+
+// refs is what `nix flake metadata --json` says about a reference.
+type refs struct {
+	// Resolved is the reference after the registry was applied. Locked is what it stands for, and URL is Locked as a string.
+	Resolved, Locked attributes
+	URL              string
+}
+
+// canMove reports whether Nix fetches the flake, and may get other content next time.
+func (r refs) canMove() bool {
+	// Nix doesn't check a tarball against its rev.
+	namesCommit := r.Resolved.text("rev") != "" && r.Resolved.text("type") != "tarball"
+	return !r.inWorkingTree() && !namesCommit && r.Resolved.text("narHash") == ""
+}
+
+// inWorkingTree reports whether Nix reads the flake from a folder. It fetches and caches a bare repository like a remote one.
+func (r refs) inWorkingTree() bool {
+	place, local := lockedRef{URL: r.Locked.text("url")}.local()
+	isCheckout := local && (exists(place, ".git") || exists(place, ".hg"))
+	return isCheckout || r.Locked.text("type") == "path"
+}
+
+func exists(dir, name string) bool {
+	_, err := os.Stat(filepath.Join(dir, name))
+	return err == nil
+}
+
+// lockedURL is Nix's locked reference, with the parameters that older versions leave out.
+func (r refs) lockedURL() string {
+	locked := r.URL
+	add := func(name, value string) {
+		_, query, hasQuery := strings.Cut(locked, "?")
+		switch {
+		case !hasQuery:
+			locked += "?" + name + "=" + value
+		case !strings.Contains("&"+query, "&"+name+"="):
+			locked += "&" + name + "=" + value
+		}
+	}
+	if host := r.Locked.text("host"); host != "" {
+		add("host", host)
+	}
+	if r.Locked["submodules"] == true {
+		add("submodules", "1")
+	}
+	return locked
+}

@@ -1,0 +1,38 @@
+package flake
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/evaluation"
+)
+
+// Resolutions say which commit each flake reference stands for during one command.
+type Resolutions map[string]evaluation.Resolution
+
+// resolve makes all of the session's calls of Nix use one commit of a remote flake: the one that the command found first.
+func (s *Session) resolve(ctx context.Context) {
+	r := s.request
+	if s.Resolved == nil || r.hive || r.inFile() {
+		return
+	}
+	flake, _, _ := strings.Cut(s.ForNix(r.Ref), "#")
+	key := strings.TrimPrefix(flake, "flake:")
+	found, known := s.Resolved[key]
+	if !known {
+		lookup := evaluation.Lookup{Runner: s.Runner, Flake: flake, Flags: r.flags(), Args: r.Args, Wait: evaluation.ShortWait, Stderr: r.stderr}
+		if r.NeedsNewest || slices.Contains(r.Args, "--refresh") {
+			lookup.Wait = evaluation.DeployWait
+		}
+		found = lookup.Resolve(ctx)
+		s.Resolved[key] = found
+	}
+	s.Exact = cmp.Or(found.Locked, s.Exact)
+	if found.Stale {
+		// Nix would ask the server again for a tarball or a submodule, even with a locked reference.
+		s.request.Options = append(slices.Clip(r.Options), evaluation.KeepCached)
+		s.warn("could not check the flake for a newer revision, so using the one in Nix's cache")
+	}
+}
