@@ -17,15 +17,17 @@ import (
 
 const briefTime = "Jan 2 15:04"
 
-// keepMapError lets report --brief say why a run ended before it had any nodes.
+// keepMapError lets report --brief say why a run ended before it had any nodes. A mistyped node name doesn't count.
 func (o *output) keepMapError(err error) {
-	if o.kept != nil && errors.As(err, new(*flake.MapError)) {
+	bad, aboutMap := errors.AsType[*flake.MapError](err)
+	if o.kept != nil && aboutMap && !bad.OnlySelection {
 		_ = o.kept.KeepMapError(screen.BriefEvalError(o.redactor.Text(err.Error()))) // the run prints the error anyway
 	}
 }
 
 func briefOfMapError(e history.MapError) screen.Brief {
-	return screen.Brief{Outcome: fmt.Sprintf("%s, %s, did not start: %s", e.Verb, e.Time.Local().Format(briefTime), e.Reason)}
+	reason := screen.BriefEvalError(e.Reason) // 0.8.0 stored it with the values that Nix quotes
+	return screen.Brief{Outcome: fmt.Sprintf("%s, %s, did not start: %s", e.Verb, e.Time.Local().Format(briefTime), reason)}
 }
 
 // briefOf describes a run for report --brief. dir is the value of --report.

@@ -12,3 +12,20 @@ func TestBriefOfAMapThatDoesNotEvaluate(t *testing.T) {
 		f.says(t, "report --brief --report reports", 0, `^web `)
 	}
 }
+
+func TestBriefIgnoresAMistypedNode(t *testing.T) {
+	t.Parallel()
+	f := newFleetOnPaper(t, `{ nodes.web = node "web"; }`)
+	f.run(t, nil, "apply web --report reports")
+	for _, typo := range []string{"wbe", ".#wbe"} {
+		f.says(t, "apply "+typo+" --report reports", 2)
+		f.says(t, "report --brief --report reports", 0, `^web `)
+	}
+}
+
+func TestBriefQuotesNoValueOfTheFlake(t *testing.T) {
+	t.Parallel()
+	f := newFleetOnPaper(t, `{ nodes.web.host = builtins.readFile "sesame"; }`)
+	f.says(t, "apply --report reports", 2)
+	f.says(t, "report --brief --report reports", 0, `did not start: error: string … doesn't represent an absolute path\n$`)
+}

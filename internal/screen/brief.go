@@ -73,15 +73,34 @@ var afterColon = regexp.MustCompile(`: *\n\s*(- )?`)
 // quotedCode matches the lines of source code that Nix shows below an error.
 var quotedCode = regexp.MustCompile(`(?m)^ *\d*\|.*`)
 
-// BriefEvalError is the cause of a failed evaluation in one line, without Nix's trace, source code and build logs.
+// BriefEvalError is the cause of a failed evaluation in one line, without Nix's trace, source code, values and build logs.
 func BriefEvalError(text string) string {
 	if _, ofNix, found := strings.Cut(text, "error:"); found {
 		text = "error:" + ofNix
 	}
 	cause, _ := report.SplitTrace(text)
 	cause = quotedCode.ReplaceAllString(quotedLog.ReplaceAllString(cause, ""), "")
-	first, _, _ := strings.Cut(afterColon.ReplaceAllString(strings.TrimSpace(cause), ": "), "\n")
+	first, _, _ := strings.Cut(afterColon.ReplaceAllString(strings.TrimSpace(withoutValues(cause)), ": "), "\n")
 	return redact.Credentials(storePrefix.ReplaceAllString(first, ""))
+}
+
+var (
+	// printedValue matches the words after which Nix or the module system prints a value of any type, and all that follows.
+	printedValue = regexp.MustCompile(`(?s)((?:cannot coerce|cannot convert|but found|not a function but) [^:\n]*:|[Dd]efinition values:|values are|parsing TOML:).*`)
+	// quotedText matches a quoted name, which is its first group, or else a string, set or list. A string can contain quotes, so it
+	// reaches to the last one.
+	quotedText = regexp.MustCompile(`(?s)((?:attribute|variable|argument|input|flake) '[^'\s]+'| '[^'\s]+\.(?:nix|drv)')|[\s(=](?:['"].*['"]\B|['"{\[].*)`)
+)
+
+// withoutValues leaves out the values that an error quotes, because any of them may be a token from the flake.
+func withoutValues(text string) string {
+	text = printedValue.ReplaceAllString(text, "$1 …")
+	return quotedText.ReplaceAllStringFunc(text, func(quoted string) string {
+		if isName := quotedText.FindStringSubmatch(quoted)[1] != ""; isName {
+			return quoted
+		}
+		return quoted[:1] + "…"
+	})
 }
 
 func (b Brief) dangers() (lines []string) {
