@@ -55,7 +55,7 @@ func undoCommand(run history.Run, dir string) string {
 		return run.Summary.Undo.Line
 	}
 	staysChanged := func(r report.Result) bool {
-		returned := (r.Verdict == verdict.WentBack || r.Verdict == verdict.RolledBack) && len(r.Profiles) == 0
+		returned := r.Verdict.Is(verdict.Undone) && len(r.Profiles) == 0
 		return r.HostChanged != verdict.No && r.Verdict != verdict.Updated && !returned
 	}
 	// Without a flake reference, the report doesn't say how to find the map.

@@ -124,7 +124,7 @@ func (f *mapFlags) offerUndo(out *output, results []report.Result) *report.UndoO
 	for _, r := range results {
 		failed = failed || (!r.Verdict.Good() && r.Verdict != verdict.Skipped)
 		rebooted = rebooted || r.Rebooted
-		returned := (r.Verdict == verdict.WentBack || r.Verdict == verdict.RolledBack) && len(r.Profiles) == 0
+		returned := r.Verdict.Is(verdict.Undone) && len(r.Profiles) == 0
 		if r.HostChanged != verdict.No && !returned && r.Verdict != verdict.Updated {
 			undo.Nodes = append(undo.Nodes, r.Node)
 		}

@@ -81,28 +81,33 @@ var table = []fact{
 		return named("failed units: ", h.FailedUnits)
 	}},
 	{"restarting", list(func(h *Host) *[]string { return &h.Restarting }), Host.Restarts},
-	{"recovered", list(func(h *Host) *[]string { return &h.Recovered }), nil},
+	{"recovered", unitIs(func(u *Unit) *bool { return &u.Recovered }), nil},
 	{"user-failed", list(func(h *Host) *[]string { return &h.FailedOfUsers }), nil},
-	{"timer-job", many(parseTimerJob), nil},
-	{"worker", list(func(h *Host) *[]string { return &h.Workers }), nil},
-	{"transient", list(func(h *Host) *[]string { return &h.Transient }), nil},
-	{"earlier-job", list(func(h *Host) *[]string { return &h.EarlierJobs }), nil},
-	{"up-again", many(parseRetry(true)), nil},
-	{"restart-due", many(parseRetry(false)), nil},
+	{"timer-job", ofUnit(func(u *unitLines, system string) { u.facts.SameJobIn = append(u.facts.SameJobIn, system) }), nil},
+	{"worker", unitIs(func(u *Unit) *bool { return &u.Worker }), nil},
+	{"transient", unitIs(func(u *Unit) *bool { return &u.Transient }), nil},
+	{"earlier-job", unitIs(func(u *Unit) *bool { return &u.EarlierJob }), nil},
+	{"up-again", ofUnit(func(u *unitLines, run string) { u.facts.Retry = Retry{Invocation: run, Up: true} }), nil},
+	{"restart-due", ofUnit(func(u *unitLines, run string) { u.facts.Retry = Retry{Invocation: run} }), nil},
 	{"units-error", text(func(h *Host) *string { return &h.UnitsUnread }), func(h Host) string {
 		return prefixed("failed units: unknown; the host could not list them: ", h.UnitsUnread)
 	}},
 	{"states-error", text(func(h *Host) *string { return &h.UnitsUnread }), nil},
-	{"unit", many(func(h *Host, value string) error { h.Units = append(h.Units, parseUnit(value)); return nil }), nil},
-	{"unit-before", many(func(h *Host, value string) error { h.UnitsBefore = append(h.UnitsBefore, parseUnit(value)); return nil }), nil},
-	{"stopped", many(func(h *Host, value string) error { h.Stopped = append(h.Stopped, parseUnit(value)); return nil }), nil},
-	{"interrupted", list(func(h *Host) *[]string { return &h.Interrupted }), nil},
+	{"unit", ofUnit(func(u *unitLines, properties string) { u.properties += " " + properties }), nil},
+	{"unit-before", ofUnit(func(u *unitLines, properties string) {
+		u.facts.Before = new(Unit{Name: u.facts.Name}.described(properties))
+	}), nil},
+	{"stopped", ofUnit(func(u *unitLines, properties string) {
+		u.facts.Stopped = true
+		u.properties += " " + properties
+	}), nil},
+	{"interrupted", unitIs(func(u *Unit) *bool { return &u.Interrupted }), nil},
 	{"units-compared", yes(func(h *Host) *bool { return &h.Compared }), nil},
 	{"across-boot", yes(func(h *Host) *bool { return &h.AcrossBoot }), nil},
 	{"boot-snippet", list(func(h *Host) *[]string { return &h.BootLog.Snippets }), nil},
 	{"boot-unlogged", yes(func(h *Host) *bool { return &h.BootLog.Missing }), nil},
 	{"old-roots", many(parseOldRoots), Host.OldRootsNote},
-	{"deaf", list(func(h *Host) *[]string { return &h.DeafSockets }), nil},
+	{"deaf", unitIs(func(u *Unit) *bool { return &u.Deaf }), nil},
 
 	{"list", list(func(h *Host) *[]string { return &h.Lists }), nil},
 	{"lock-holder", text(func(h *Host) *string { return &h.LockHolder }), func(h Host) string {
@@ -205,11 +210,11 @@ func New() Host {
 // would mean "absent". It also refuses lines that the table doesn't know and lines that occur twice:
 // somebody else may have printed them.
 func Parse(answer []byte) (Host, error) {
-	h, seen := New(), map[string]int{}
+	h, seen, units := New(), map[string]int{}, map[string]*unitLines{}
 	lines := bufio.NewScanner(bytes.NewReader(answer))
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {
-		if err := h.parse(lines.Text(), seen); err != nil {
+		if err := h.parse(lines.Text(), seen, units); err != nil {
 			return Host{}, fmt.Errorf("reading the host's answer: %w", err)
 		}
 	}
@@ -231,7 +236,8 @@ func Parse(answer []byte) (Host, error) {
 		_, found := slices.BinarySearch(h.FailedUnits, unit)
 		return found
 	}
-	h.Restarting, h.Recovered = slices.DeleteFunc(h.Restarting, failed), slices.DeleteFunc(h.Recovered, failed)
+	h.Restarting = slices.DeleteFunc(h.Restarting, failed)
+	h.Units = parseUnits(units, failed)
 	return h, nil
 }
 
@@ -244,7 +250,7 @@ func (s State) Restarts() string {
 const mostLines = 20_000
 
 // parse reads one line; seen counts earlier ones by name.
-func (h *Host) parse(line string, seen map[string]int) error {
+func (h *Host) parse(line string, seen map[string]int, units map[string]*unitLines) error {
 	name, value, ok := strings.Cut(line, " ")
 	if !ok {
 		return fmt.Errorf("line %q has no value", line)
@@ -262,6 +268,14 @@ func (h *Host) parse(line string, seen map[string]int) error {
 	if i < 0 {
 		return nil
 	}
+	if read := table[i].parse.ofUnit; read != nil {
+		unit, rest, _ := strings.Cut(value, " ")
+		if units[unit] == nil {
+			units[unit] = &unitLines{facts: Unit{Name: unit}}
+		}
+		read(units[unit], rest)
+		return nil
+	}
 	if err := table[i].parse.read(h, value); err != nil {
 		return fmt.Errorf("%s %q %w", name, value, err)
 	}
@@ -273,10 +287,18 @@ type parser struct {
 	// many is whether an answer can have several lines of the fact.
 	many bool
 	read func(h *Host, value string) error
+	// ofUnit takes the place of read for a line "NAME UNIT REST".
+	ofUnit func(u *unitLines, rest string)
 }
 
-func once(read func(*Host, string) error) parser { return parser{false, read} }
-func many(read func(*Host, string) error) parser { return parser{true, read} }
+func once(read func(*Host, string) error) parser { return parser{read: read} }
+func many(read func(*Host, string) error) parser { return parser{many: true, read: read} }
+
+func ofUnit(read func(*unitLines, string)) parser { return parser{many: true, ofUnit: read} }
+
+func unitIs(field func(*Unit) *bool) parser {
+	return ofUnit(func(u *unitLines, _ string) { *field(&u.facts) = true })
+}
 
 func text(field func(*Host) *string) parser {
 	return once(func(h *Host, value string) error { *field(h) = value; return nil })

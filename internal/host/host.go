@@ -195,37 +195,30 @@ type Host struct {
 
 	// UnitsUnread is why the failed units could not be listed; empty when they were.
 	UnitsUnread string `json:"unitsError,omitempty"`
-	// Compared says that Units and UnitsBefore were read: the units that don't run now, and how they
-	// were before the activation. Only the probe after an activation reads them.
-	Compared           bool  `json:"-"`
-	Units, UnitsBefore Units `json:"-"`
-	// AcrossBoot says that UnitsBefore are from before a reboot.
+	// Units are read in full only after an activation or a reboot, or if asked for. Other readings explain the failed ones.
+	Units Units `json:"-"`
+	// Compared says that Units have their state before the activation.
+	Compared bool `json:"-"`
+	// AcrossBoot says that this earlier state is from before a reboot.
 	AcrossBoot bool `json:"-"`
 	// OldRoots are folders of garbage collector roots that an earlier release has made as root, and that this login can't remove.
 	OldRoots []string `json:"-"`
-	// DeafSockets are active sockets that don't listen on their present addresses.
-	DeafSockets []string `json:"-"`
-	// Recovered are services that systemd has restarted and that have been steady since, and FailedOfUsers the failed ones of
-	// lingering users, each as "UNIT (USER)". Only probes that wait for services read them.
-	Recovered, FailedOfUsers []string `json:"-"`
-	// Stopped are wanted services that have run and are inactive now. Only a status reads them, and the probe of an up-to-date host.
-	Stopped Units `json:"-"`
-	// Interrupted are services whose run from before the activation was told to stop, and that don't run now.
-	Interrupted []string `json:"-"`
-	// Workers are services that have ended without a failure, and that systemd starts again.
-	Workers []string `json:"-"`
-	// Transient are failed units that a program has made at run time, or that a socket has started for one connection.
-	Transient []string `json:"-"`
-	// EarlierJobs are jobs whose failed run was under way before the activation.
-	EarlierJobs []string `json:"-"`
-	// TimerJobs are failed services that nothing but a timer has started.
-	TimerJobs []TimerJob `json:"-"`
-	// Retries has the failing services that may yet recover. Only the watch after a deploy reads it.
-	Retries map[string]Retry `json:"-"`
+	// FailedOfUsers are the failed units of lingering users, each as "UNIT (USER)". Only probes that wait for services read them.
+	FailedOfUsers []string `json:"-"`
 	// BootLog is read only by the probe after a reboot.
 	BootLog BootLog `json:"-"`
 	// HostKeys are the public keys in /etc/ssh, if the probe has asked for them.
 	HostKeys []string `json:"-"`
+}
+
+// UpdatedBy combines a full reading with a later one by the watch, which reads only a part of what a result shows.
+func (h Host) UpdatedBy(later Host) Host {
+	if h.Running != later.Running {
+		h.Running, h.Specialisation, h.Base = later.Running, "", ""
+	}
+	h.BootID, h.Booted = later.BootID, later.Booted
+	h.FailedUnits = later.FailedUnits
+	return h
 }
 
 // Activation is what the host noted when an activation began.

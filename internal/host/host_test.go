@@ -125,7 +125,8 @@ func TestParseUnit(t *testing.T) {
 		"a.service": {}, // never started
 	} {
 		want.Name = "a.service"
-		if diff := cmp.Diff(want, parseUnit(line)); diff != "" {
+		name, properties, _ := strings.Cut(line, " ")
+		if diff := cmp.Diff(want, Unit{Name: name}.described(properties)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", line, diff)
 		}
 	}

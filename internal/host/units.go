@@ -1,14 +1,16 @@
 package host
 
 import (
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 )
 
-// Unit is what a host's systemd says of one unit.
+// Unit is all that one reading says about a unit. [State] lists the failed ones, because that is part of the JSON.
 type Unit struct {
 	Name string
-	// Load and Active are its LoadState and ActiveState.
+	// Load and Active are its LoadState and ActiveState. They are empty for a unit that simply runs.
 	Load, Active string
 	// WantedBy are the units that pull it in, by whatever kind of dependency.
 	WantedBy []string
@@ -28,33 +30,76 @@ type Unit struct {
 	Oneshot bool
 	// Busy is whether its main process runs.
 	Busy bool
+
+	// Before is its state before the activation, if the reading is [Host.Compared] and the unit didn't run then or doesn't now.
+	Before *Unit
+	// Deaf says that a socket is active, but doesn't listen on its present addresses.
+	Deaf bool
+	// Stopped says that a wanted service has run and is inactive now. Only a status reads that, and the probe of an up-to-date host.
+	Stopped bool
+	// Interrupted says that a service's run from before the activation was told to stop, and that it doesn't run now.
+	Interrupted bool
+	// Recovered says that systemd has restarted a service, and that it has been steady since.
+	Recovered bool
+	// Worker says that a service has ended without a failure, and that systemd starts it again.
+	Worker bool
+	// Transient says that a program has made a failed unit at run time, or that a socket has started it for one connection.
+	Transient bool
+	// EarlierJob says that its failed run was a job that was under way before the activation.
+	EarlierJob bool
+	// SameJobIn is set for a failed service that nothing but a timer has started. It has the systems that define the service,
+	// its timers and what it needs as the running system does.
+	SameJobIn []string
+	// Retry is set for a failing service that may yet recover. Only the watch after a deploy reads it.
+	Retry Retry
 }
 
-// TimerJob is a timer's service that has failed.
-type TimerJob struct {
-	Unit string
-	// SameIn is a system that defines it, its timers and the services that it needs as the running system does.
-	SameIn string
+// Retry describes a service that has crashed, and that systemd has not given up.
+type Retry struct {
+	// Invocation is the id of its last start.
+	Invocation string
+	// Up says that it runs again, but too briefly to count as recovered. Otherwise its restart is due within a minute.
+	Up bool
 }
 
-func parseTimerJob(h *Host, value string) error {
-	unit, system, _ := strings.Cut(value, " ")
-	h.TimerJobs = append(h.TimerJobs, TimerJob{Unit: unit, SameIn: system})
-	return nil
-}
-
-// Units are those of a host that don't run or whose reload failed; all others run.
+// Units are those about which a reading has something to say, sorted by name. All others run.
 type Units []Unit
 
-// ByName has the first unit of each name.
+// ByName indexes the units. The zero value for any other name is a unit that runs.
 func (us Units) ByName() map[string]Unit {
 	all := make(map[string]Unit, len(us))
 	for _, u := range us {
-		if _, known := all[u.Name]; !known {
-			all[u.Name] = u
-		}
+		all[u.Name] = u
 	}
 	return all
+}
+
+// Where returns the units for which keep is true.
+func (us Units) Where(keep func(Unit) bool) (kept Units) {
+	for _, u := range us {
+		if keep(u) {
+			kept = append(kept, u)
+		}
+	}
+	return kept
+}
+
+// Names returns those of the units for which keep is true.
+func (us Units) Names(keep func(Unit) bool) (names []string) {
+	for _, u := range us.Where(keep) {
+		names = append(names, u.Name)
+	}
+	return names
+}
+
+// Before returns the units as they were before the activation.
+func (us Units) Before() (earlier Units) {
+	for _, u := range us {
+		if u.Before != nil {
+			earlier = append(earlier, *u.Before)
+		}
+	}
+	return earlier
 }
 
 // Lines are the units in the form that a host prints, as far as a later comparison needs them.
@@ -65,15 +110,32 @@ func (us Units) Lines() (lines []string) {
 	return lines
 }
 
-// parseUnit reads a line of unit_states: a name and properties of systemd's, see
-// org.freedesktop.systemd1(5). A property that says nothing is left out.
-func parseUnit(line string) Unit {
-	name, rest, _ := strings.Cut(line, " ")
+// unitLines collects the lines of an answer about one unit.
+type unitLines struct {
+	// facts has all but the properties, which can come in several lines.
+	facts      Unit
+	properties string
+}
+
+// parseUnits makes one value of each unit's lines. A unit that has failed again has not recovered.
+func parseUnits(all map[string]*unitLines, failed func(unit string) bool) (units Units) {
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		u := all[name].facts.described(all[name].properties)
+		u.Recovered = u.Recovered && !failed(name)
+		units = append(units, u)
+	}
+	return units
+}
+
+// described adds systemd's properties as unit_states prints them; see org.freedesktop.systemd1(5). A property that says
+// nothing is left out, and a repeated one replaces the earlier value.
+func (u Unit) described(properties string) Unit {
 	has := map[string][]string{}
 	key := ""
-	for _, word := range strings.Fields(rest) {
+	for _, word := range strings.Fields(properties) {
 		if k, v, ok := strings.Cut(word, "="); ok {
 			key, word = k, v
+			has[key] = nil
 		}
 		has[key] = append(has[key], word) // a list goes on in the next word
 	}
@@ -82,13 +144,13 @@ func parseUnit(line string) Unit {
 		n, _ := strconv.ParseUint(is(key), 10, 64)
 		return n
 	}
-	u := Unit{
-		Name: name, Load: is("LoadState"), Active: is("ActiveState"),
-		Triggered: is("TriggeredBy") != "", Queued: is("Job") != "", ReloadFailed: is("ReloadResult") != "",
-		Oneshot: is("Type") == "oneshot",
-		Run:     is("InvocationID"),
-		Skipped: is("ConditionResult") != "yes" && at("ConditionTimestampMonotonic") > 0,
-	}
+	u.Load, u.Active = is("LoadState"), is("ActiveState")
+	u.Triggered = is("TriggeredBy") != ""
+	u.Queued = is("Job") != ""
+	u.ReloadFailed = is("ReloadResult") != ""
+	u.Oneshot = is("Type") == "oneshot"
+	u.Run = is("InvocationID")
+	u.Skipped = is("ConditionResult") != "yes" && at("ConditionTimestampMonotonic") > 0
 	for _, by := range []string{"WantedBy", "RequiredBy", "BoundBy", "UpheldBy"} {
 		u.WantedBy = append(u.WantedBy, has[by]...)
 	}
@@ -97,6 +159,8 @@ func parseUnit(line string) Unit {
 	// should have said that it is ready was cancelled.
 	began, ended, left := at("ExecMainStartTimestampMonotonic"), at("ExecMainExitTimestampMonotonic"), at("ActiveExitTimestampMonotonic")
 	u.Busy = is("SubState") == "running" || began > 0 && ended == 0
-	u.Done = is("RemainAfterExit") != "yes" && ended > 0 && (ended <= left || began >= left && !strings.HasPrefix(is("Type"), "notify"))
+	endedWhileActive := ended <= left
+	ranAsJob := began >= left && !strings.HasPrefix(is("Type"), "notify")
+	u.Done = is("RemainAfterExit") != "yes" && ended > 0 && (endedWhileActive || ranAsJob)
 	return u
 }

@@ -242,7 +242,7 @@ func (s Layout) verdict(v verdict.Verdict) string { return s.Colours.Of(v, Verdi
 // rolled back, and differ in who started that, which the text beside the word says.
 func VerdictWord(v verdict.Verdict, rollback bool) string {
 	requested := rollback && (v == verdict.Switched || v == verdict.Updated)
-	if v == verdict.WentBack || v == verdict.RolledBack || requested {
+	if v.Is(verdict.Undone) || requested {
 		return "rolled back"
 	}
 	return string(v)

@@ -296,7 +296,7 @@ func First(lists [][]nodemap.Step) string {
 func Reverts(end verdict.Verdict, wanted, before, last string, unfinished bool) bool {
 	row := end.Row()
 	switch {
-	case end == verdict.WentBack || end == verdict.RolledBack:
+	case end.Is(verdict.Undone):
 		return true
 	case row.Class == verdict.Good || row.Class == verdict.Open:
 		return false

@@ -13,23 +13,19 @@ import (
 // Activated is what we know about an activation.
 type Activated struct {
 	Wanted string
-	// Before is the host before the first activation that has not ended well.
-	Before host.Host
-	Switch Switch
+	// Before is the system that the host ran.
+	Before   string
+	Baseline Baseline
+	Switch   Switch
 	// After is the host after the run, if Seen.
 	After host.Host
 	Seen  bool
-	// Ignore reports whether the failure of a unit does not count; nil ignores none.
-	Ignore func(unit string) bool
-	// LastGood is that of [Blame].
-	LastGood string
+	Blame Blame
 	// TakenBack says that the host went back on behalf of an earlier deploy that nobody confirmed.
 	TakenBack bool
 	// Damage names units that stopped working without failing.
 	Damage Damage
 }
-
-func (a Activated) blame() Blame { return Blame{LastGood: a.LastGood, Ignore: a.Ignore} }
 
 // Activation judges a run of `switch-to-configuration test`. [Switched] means only that the boot
 // entry may be made.
@@ -41,9 +37,9 @@ func Activation(a Activated) Decision {
 		return Decision{Verdict: Unscheduled, Reason: s.NotScheduled}
 	case !a.Seen:
 		return Decision{Verdict: Unknown, Reason: "deploy-ssh could not read the result of the switch; its unit is " + s.Unit}
-	case after.BootID != before.BootID && !moved:
+	case after.BootID != a.Baseline.BootID && !moved:
 		return Decision{Verdict: Rebooted, Reason: "the host rebooted during the switch and runs " + show(after.Running)}
-	case after.BootID != before.BootID:
+	case after.BootID != a.Baseline.BootID:
 		return Decision{Verdict: Unknown, Reason: "the host rebooted during the switch and runs the new system, but deploy-ssh did not see how the switch ended"}
 	case s.Superseded:
 		return Decision{Verdict: Superseded, Reason: "the switch did not start, because somebody had switched the host to another system: " + show(after.Running)}
@@ -55,7 +51,7 @@ func Activation(a Activated) Decision {
 		return Decision{Verdict: Partial, Reason: fmt.Sprintf("the switch ended without a result, as if it had been killed (unit %s)", s.Unit) + journal(s) + left(after.Lists)}
 	case !s.Ended:
 		return Decision{Verdict: Unknown, Reason: "the switch left no result; its unit was " + s.Unit}
-	case s.LockHeld && moved && before.Running != wanted:
+	case s.LockHeld && moved && before != wanted:
 		// An earlier try of this run held the lock and activated.
 		return Decision{Verdict: Partial, Reason: "activated, and then " + lockReason(s) + left(after.Lists)}
 	case s.LockHeld:
@@ -66,8 +62,8 @@ func Activation(a Activated) Decision {
 	}
 
 	code, exited := s.code()
-	newly := a.blame().Failures(before.FailedUnits, after)
-	stayed := before.Running == after.Running
+	newly := a.Blame.Failures(a.Baseline, after)
+	stayed := before == after.Running
 	switch {
 	case code == 100 && stayed:
 		return Decision{Verdict: Refused, Cause: cause.Cause{Kind: cause.NeedsReboot}, Reason: "the new system's init interface differs from the running one's: it needs a reboot"}
@@ -79,7 +75,7 @@ func Activation(a Activated) Decision {
 		return Decision{Verdict: Superseded, Reason: "an earlier deploy was not confirmed, so the host rolled back to " + after.Running}
 	case !moved && s.Reached == wanted:
 		return Decision{Verdict: Superseded, Reason: "the host had switched to the new system, but since then somebody has switched the host to " + show(after.Running)}
-	case !moved && after.Running != before.Running && after.Running != "":
+	case !moved && after.Running != before && after.Running != "":
 		return Decision{Verdict: Superseded, Reason: fmt.Sprintf("%s, and the host runs %s, which is neither the new system nor the one before", s.ending(), after.Running)}
 	case !moved:
 		return Decision{Verdict: ActivationFailed,
@@ -105,12 +101,13 @@ const StillFailing = "still failing, as before this deploy: "
 // The exit code says little: every switch tries a wanted unit that had failed before, which
 // fails again and makes it 4. If no broken unit explains a 4, the messages of the switch count.
 func (a Activated) units(newly []string) Decision {
-	s, before, after, damage := a.Switch, a.Before, a.After, a.Damage.without(a.blame().Spares(a.After))
+	s, after := a.Switch, a.After
+	damage := a.Damage.without(a.Blame.Spares(a.After))
 	if after.UnitsUnread != "" {
 		return Decision{Verdict: Unknown, Reason: "the host runs the new system, but its units could not be listed: " + after.UnitsUnread}
 	}
-	ignored := a.blame().excused(ignoredUnit, after)
-	old := minus(intersect(after.FailedUnits, before.FailedUnits), ignored)
+	ignored := a.Blame.excused(ignoredUnit, after)
+	old := minus(intersect(after.FailedUnits, a.Baseline.Failed), ignored)
 	var notes []string
 	if len(old) > 0 {
 		notes = append(notes, StillFailing+strings.Join(old, ", "))
@@ -131,7 +128,8 @@ func (a Activated) units(newly []string) Decision {
 	reasons = append(reasons, damage.reasons()...)
 	if code, _ := s.code(); code == 4 {
 		reasons = append(reasons, a.said(slices.Concat(newly, damage.Stopped, damage.Unstarted, damage.Unreloaded))...)
-		explained := len(notes) > 0 || len(s.Messages.FailedUnits) > 0 || len(s.Messages.RefusedJobs) > 0 && len(after.Recovered) > 0
+		retried := len(s.Messages.RefusedJobs) > 0 && slices.ContainsFunc(after.Units, hasRecovered)
+		explained := len(notes) > 0 || len(s.Messages.FailedUnits) > 0 || retried
 		if len(reasons) == 0 && !explained {
 			reasons = append(reasons, s.ending()+", and nothing on the host explains it")
 		}
@@ -159,8 +157,8 @@ func (a Activated) units(newly []string) Decision {
 // said has the failures that the switch reported and that the host no longer shows.
 func (a Activated) said(seen []string) (reasons []string) {
 	words := a.Switch.Messages
-	noNews := setOf(slices.Concat(a.Before.FailedUnits, a.Damage.Before, a.After.Recovered, a.After.Workers, seen))
-	spared := a.blame().Spares(a.After)
+	noNews := setOf(slices.Concat(a.Baseline.Failed, a.Damage.Before, a.After.Units.Names(hasRecovered), a.After.Units.Names(isWorker), seen))
+	spared := a.Blame.Spares(a.After)
 	known := func(unit string) bool { return spared(unit) || noNews[unit] }
 	if named := filter(words.FailedUnits, func(u string) bool { return !known(u) }); len(named) > 0 {
 		reasons = append(reasons, "failed during the switch: "+strings.Join(named, ", "))
@@ -183,7 +181,7 @@ func Reboot(a Activated) Decision {
 	if a.After.Running != a.Wanted {
 		return Decision{Verdict: Rebooted, Reason: "the host rebooted into " + show(a.After.Running)}
 	}
-	d := a.units(a.blame().Failures(a.Before.FailedUnits, a.After))
+	d := a.units(a.Blame.Failures(a.Baseline, a.After))
 	log := a.After.BootLog
 	if log.Missing {
 		d.Notes = append(d.Notes, "the host's journal lacks the start of this boot, so a failed activation snippet may have gone unnoticed")

@@ -11,7 +11,7 @@ import (
 
 // goodActivation has taken a host from "old" to "new".
 func goodActivation() Activated {
-	a := Activated{Wanted: "new", Before: onOld(), After: onOld(), Seen: true, Switch: ended("0")}
+	a := Activated{Wanted: "new", Before: "old", Baseline: Since(onOld()), After: onOld(), Seen: true, Switch: ended("0")}
 	a.After.Running, a.Switch.Reached = "new", "new"
 	return a
 }
@@ -26,7 +26,7 @@ func TestHowAnActivationEnds(t *testing.T) {
 		{"its unit has been cleaned up", func(a *Activated) { a.Switch.Gone = true }, "switched:"},
 		{"it outlives its time limit", ends(Switch{StillRunning: true}, "new"), "timed-out:"},
 		{"it may not have got far yet", ends(Switch{}, "old"), "unknown:"},
-		{"a retry finds the lock taken", func(a *Activated) { a.Before.Running, a.Switch.LockHeld = "new", true }, "locked:"},
+		{"a retry finds the lock taken", func(a *Activated) { a.Before, a.Switch.LockHeld = "new", true }, "locked:"},
 		{"an earlier deploy's timer undoes it", func(a *Activated) { a.TakenBack, a.After.Running = true, "old" }, "superseded: an earlier deploy"},
 		{"that timer had fired before it", func(a *Activated) { a.TakenBack = true }, "switched:"},
 
@@ -35,12 +35,12 @@ func TestHowAnActivationEnds(t *testing.T) {
 		{"a failed check, but the host has switched", ends(ended("1", checked), "new"), "partial:"},
 		{"an inhibitor, but the script has run", ends(ended("2", inhibited), "old"), "activation-failed:"},
 		{"a failed check, but the script has run", ends(ended("2", checked), "old"), "activation-failed:"},
-		{"a retry is refused", func(a *Activated) { a.Before.Running, a.Switch = "new", ended("1", checked) }, "refused:"},
+		{"a retry is refused", func(a *Activated) { a.Before, a.Switch = "new", ended("1", checked) }, "refused:"},
 		{"a signal's number is no exit code", ends(killed("4"), "new"), "partial: switch-to-configuration was killed"},
 
 		{"work is left, and a unit has failed", func(a *Activated) { a.After.Lists, a.After.FailedUnits = startList, app }, "partial:"},
 		{"work is left behind an old failure", func(a *Activated) {
-			a.Switch, a.Before.FailedUnits, a.After.FailedUnits, a.After.Lists = ended("4"), app, app, startList
+			a.Switch, a.Baseline.Failed, a.After.FailedUnits, a.After.Lists = ended("4"), app, app, startList
 		}, "partial:"},
 		{"a new failure explains exit code 4", func(a *Activated) { a.Switch, a.After.FailedUnits = ended("4"), app }, "degraded: failed units: app.service [] [app.service]"},
 		{"a unit that was down fails to start again", func(a *Activated) {
@@ -61,7 +61,7 @@ func TestOnlySomeRefusalsCallForAReboot(t *testing.T) {
 		"an inhibitor, which is a check too": {ended("1", Messages{Inhibited: true, Check: "switchInhibitors"}), true},
 		"the user's own check":               {ended("1", Messages{Check: "disk"}), false},
 	} {
-		d := Activation(Activated{Wanted: "new", Before: onOld(), After: onOld(), Seen: true, Switch: tt.s})
+		d := Activation(Activated{Wanted: "new", Before: "old", Baseline: Since(onOld()), After: onOld(), Seen: true, Switch: tt.s})
 		if d.Verdict != Refused || (d.Cause.Kind == cause.NeedsReboot) != tt.want {
 			t.Errorf("%s: %+v", name, d)
 		}
@@ -76,7 +76,7 @@ func TestEachKindOfDamageCountsUnlessIgnored(t *testing.T) {
 		if d := Activation(a); d.Verdict != Degraded || slices.Equal(d.Units, app) != (damage.Waiting == nil) {
 			t.Errorf("%+v: %s", damage, describe(d))
 		}
-		a.Ignore = isApp
+		a.Blame.Ignore = isApp
 		if d := Activation(a); d.Verdict != Switched {
 			t.Errorf("%+v, ignored: %s", damage, describe(d))
 		}

@@ -24,26 +24,21 @@ const (
 	transientUnit
 	earlierJob
 	unchangedJob
+	excuseCount
 )
 
 // excuses returns the rule for one reading of a host.
 func (b Blame) excuses(now host.Host) func(unit string) excuse {
-	transient, earlier := setOf(now.Transient), setOf(now.EarlierJobs)
-	unchanged := map[string]bool{}
-	for _, job := range now.TimerJobs {
-		if job.SameIn == b.LastGood {
-			unchanged[job.Unit] = true
-		}
-	}
-	return func(unit string) excuse {
-		switch {
-		case belongsToUser(unit), b.Ignore != nil && b.Ignore(unit):
+	units := now.Units.ByName()
+	return func(name string) excuse {
+		switch u := units[name]; {
+		case belongsToUser(name), b.Ignore != nil && b.Ignore(name):
 			return ignoredUnit
-		case transient[unit]:
+		case u.Transient:
 			return transientUnit
-		case earlier[unit]:
+		case u.EarlierJob:
 			return earlierJob
-		case unchanged[unit]:
+		case slices.Contains(u.SameJobIn, b.LastGood):
 			return unchangedJob
 		}
 		return noExcuse
@@ -56,9 +51,30 @@ func (b Blame) Spares(now host.Host) func(unit string) bool {
 	return func(unit string) bool { return excuseOf(unit) != noExcuse }
 }
 
-// Failures names the failed units of a reading that count against the deploy. Those of old had failed before.
-func (b Blame) Failures(old []string, now host.Host) []string {
-	return minus(slices.DeleteFunc(slices.Clone(now.FailedUnits), b.Spares(now)), old)
+// Failures names the failed units of a reading that count against the deploy.
+func (b Blame) Failures(old Baseline, now host.Host) []string {
+	return b.among(now.FailedUnits, old, now)
+}
+
+// failedSinceActivation names the failures that count against the activation of a host's note.
+func failedSinceActivation(h host.Host) []string {
+	return Blame{LastGood: h.Unproven.Before}.Failures(BaselineOf(h, Notes{Activation: h.Unproven}), h)
+}
+
+// among names those of these units whose failure counts.
+func (b Blame) among(failed []string, old Baseline, now host.Host) []string {
+	return minus(slices.DeleteFunc(slices.Clone(failed), b.Spares(now)), old.Failed)
+}
+
+// Trouble says what doesn't work on a host that has returned to its old system.
+func (b Blame) Trouble(old Baseline, now host.Host) (wrong []string) {
+	if failed := b.Failures(old, now); len(failed) > 0 {
+		wrong = append(wrong, named("these units have newly failed: ", failed))
+	}
+	if now.UnitsUnread != "" {
+		wrong = append(wrong, "its failed units could not be listed: "+now.UnitsUnread)
+	}
+	return wrong
 }
 
 // excused names the failed units of a reading that have this excuse.

@@ -161,7 +161,7 @@ func rolledBackCleanly(h host.Host) bool {
 	sameActivation := len(note.Systems) > 0 && slices.ContainsFunc(h.Runs, func(r host.Run) bool {
 		return r.ID == back.ID && r.Name == host.Activating && r.System == note.Systems[len(note.Systems)-1]
 	})
-	newlyFailed := Blame{LastGood: note.Before}.Failures(note.FailedBefore, h)
+	newlyFailed := failedSinceActivation(h)
 	// Exit code 4 means that a unit failed, which only an older failure excuses.
 	explained := back.ExitStatus == "0" || len(h.FailedUnits) > 0
 	return asBefore && sameActivation && h.UnitsUnread == "" && len(newlyFailed) == 0 && explained

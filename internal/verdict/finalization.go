@@ -97,12 +97,6 @@ func finalization(wanted string, before host.Host, profileError string, s Switch
 	return Decision{Verdict: Switched, Notes: notes}
 }
 
-// Late names units that have failed since the host was last judged, when those of old had failed.
-// ignore says whose failure does not count; nil ignores none.
-func Late(old []string, now host.Host, ignore func(unit string) bool) []string {
-	return Blame{Ignore: ignore}.Failures(old, now)
-}
-
 // spent explains an entry that systemd-boot skips because its boots failed. Its file name keeps
 // the counter, so another deploy of the same system doesn't help.
 func spent(entry string) string {

@@ -8,22 +8,26 @@ import (
 )
 
 // Harmless collects the trouble of units that is only a note.
-type Harmless struct{ recovered, workers, transient, earlierJobs, unchangedJobs, ofUsers []string }
+type Harmless struct {
+	recovered, workers, ofUsers []string
+	excused                     [excuseCount][]string
+}
 
 // Add takes the next reading of a host.
 func (h *Harmless) Add(now host.Host, blame Blame) {
-	h.recovered = minus(slices.Concat(h.recovered, now.Recovered), now.FailedUnits)
-	h.workers = minus(slices.Concat(h.workers, now.Workers), now.FailedUnits)
-	h.transient = append(h.transient, blame.excused(transientUnit, now)...)
-	h.earlierJobs = append(h.earlierJobs, blame.excused(earlierJob, now)...)
-	excuseOf := blame.excuses(now)
-	for _, job := range now.TimerJobs { // which may run again by now
-		if excuseOf(job.Unit) == unchangedJob {
-			h.unchangedJobs = append(h.unchangedJobs, job.Unit)
+	h.recovered = minus(slices.Concat(h.recovered, now.Units.Names(hasRecovered)), now.FailedUnits)
+	h.workers = minus(slices.Concat(h.workers, now.Units.Names(isWorker)), now.FailedUnits)
+	h.ofUsers = append(h.ofUsers, now.FailedOfUsers...)
+	excuseOf, failed := blame.excuses(now), setOf(now.FailedUnits)
+	for _, u := range now.Units {
+		if why := excuseOf(u.Name); failed[u.Name] || why == unchangedJob { // a timer's job may run again by now
+			h.excused[why] = append(h.excused[why], u.Name)
 		}
 	}
-	h.ofUsers = append(h.ofUsers, now.FailedOfUsers...)
 }
+
+func hasRecovered(u host.Unit) bool { return u.Recovered }
+func isWorker(u host.Unit) bool     { return u.Worker }
 
 // Notes leaves out the jobs that had failed before the deploy, and the units that its verdict blames.
 func (h *Harmless) Notes(old, blamed []string) (notes []string) {
@@ -34,9 +38,9 @@ func (h *Harmless) Notes(old, blamed []string) (notes []string) {
 	}
 	note("restarted by systemd, and stable since then: ", minus(h.recovered, h.workers))
 	note("exited without a failure, and systemd starts it again: ", h.workers)
-	note("failed, but is a transient unit or serves a single connection: ", byTemplate(minus(h.transient, old)))
-	note("failed in a run that began before this deploy: ", minus(h.earlierJobs, old))
-	note("failed when its timer started it, but this deploy has not changed it: ", minus(h.unchangedJobs, old))
+	note("failed, but is a transient unit or serves a single connection: ", byTemplate(minus(h.excused[transientUnit], old)))
+	note("failed in a run that began before this deploy: ", minus(h.excused[earlierJob], old))
+	note("failed when its timer started it, but this deploy has not changed it: ", minus(h.excused[unchangedJob], old))
 	note("failed units that belong to users: ", h.ofUsers)
 	return notes
 }

@@ -201,8 +201,7 @@ func SystemSnapshot(h host.Host) host.Snapshot {
 	if Unproven(h) && len(h.Unproven.Systems) > 0 {
 		s.Unproven = h.BaseOf(h.Unproven.Systems[len(h.Unproven.Systems)-1])
 		s.ProfileRan = h.BaseOf(h.Unproven.Before) == h.Profile
-		newlyFailed := Blame{LastGood: h.Unproven.Before}.Failures(h.Unproven.FailedBefore, h)
-		s.Broken = s.Unproven == s.Running && len(newlyFailed) > 0 && !disturbed(h)
+		s.Broken = s.Unproven == s.Running && len(failedSinceActivation(h)) > 0 && !disturbed(h)
 	}
 	s.LeftProfile = slices.ContainsFunc(h.Origins, func(o host.Origin) bool {
 		return o.System == h.Running && o.RolledBack != nil && slices.Contains(o.RolledBack.Left, h.Profile)

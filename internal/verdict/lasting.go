@@ -26,7 +26,7 @@ type Symptom struct {
 func UnitSymptoms(units []string, now host.Host) (all []Symptom) {
 	states := now.Units.ByName()
 	for _, unit := range units {
-		s := Symptom{Name: unit, Grace: restartGrace, Retry: now.Retries[unit]}
+		s := Symptom{Name: unit, Grace: restartGrace, Retry: states[unit].Retry}
 		if states[unit].Active == "failed" {
 			s.Grace = Grace
 		}

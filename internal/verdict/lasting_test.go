@@ -40,9 +40,9 @@ func TestSymptoms(t *testing.T) {
 				h.Units = host.Units{{Name: "app", Active: "failed"}}
 			case 'r':
 			case 'a', 'b', 'c':
-				h.Retries = map[string]host.Retry{"app": {Invocation: string(state - 'a' + '1')}}
+				h.Units = host.Units{{Name: "app", Retry: host.Retry{Invocation: string(state - 'a' + '1')}}}
 			default:
-				h.Retries = map[string]host.Retry{"app": {Invocation: string(state), Up: true}}
+				h.Units = host.Units{{Name: "app", Retry: host.Retry{Invocation: string(state), Up: true}}}
 			}
 			lasting, since := symptoms.Update(began.Add(time.Duration(i)*5*time.Second), UnitSymptoms(h.FailedUnits, h))
 			if len(lasting) > 0 && got == never {

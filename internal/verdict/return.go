@@ -13,8 +13,10 @@ import (
 type Returned struct {
 	// Wanted is the new system.
 	Wanted string
-	// Before is the host before the activation: it goes back to what it ran then.
-	Before host.Host
+	// Old is the system that it goes back to.
+	Old      string
+	Baseline Baseline
+	Blame    Blame
 	// Why says why nobody confirmed.
 	Why string
 	// Switch is the run that goes back.
@@ -42,9 +44,9 @@ func Return(r Returned) Decision {
 	switch {
 	case !r.Seen:
 		return Decision{Verdict: Unknown, Reason: r.Why + "; deploy-ssh did not see the host roll back to its old system"}
-	case after.BootID != r.Before.BootID:
+	case after.BootID != r.Baseline.BootID:
 		return Decision{Verdict: Rebooted, Reason: fmt.Sprintf("%s; then the host rebooted, and it runs %s", r.Why, show(after.Running))}
-	case after.Running == r.Before.Running:
+	case after.Running == r.Old:
 		return Decision{Verdict: RolledBack, Reason: r.Why + r.trouble()}
 	case after.Running != r.Wanted:
 		return Decision{Verdict: Superseded, Reason: fmt.Sprintf("%s; the host now runs %s, which is neither the new system nor the one before", r.Why, show(after.Running))}
@@ -60,14 +62,7 @@ func Return(r Returned) Decision {
 
 // trouble says what went wrong although the host runs its old system again; empty when nothing did.
 func (r Returned) trouble() string {
-	var wrong []string
-	if failed := Late(r.Before.FailedUnits, r.After, nil); len(failed) > 0 {
-		wrong = append(wrong, "these units have newly failed: "+strings.Join(failed, ", "))
-	}
-	wrong = append(wrong, r.Damage.without(belongsToUser).reasons()...)
-	if r.After.UnitsUnread != "" {
-		wrong = append(wrong, "its failed units could not be listed: "+r.After.UnitsUnread)
-	}
+	wrong := slices.Concat(r.Blame.Trouble(r.Baseline, r.After), r.Damage.without(r.Blame.Spares(r.After)).reasons())
 	if len(r.After.Lists) > 0 {
 		wrong = append(wrong, "not all of its units were started"+left(r.After.Lists))
 	}

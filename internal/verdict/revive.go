@@ -16,15 +16,15 @@ func Revivable(watch host.WatchRecord, now host.Host, blame Blame) []string {
 	}
 	units, spared := now.Units.ByName(), blame.Spares(now)
 	return filter(candidates, func(name string) bool {
-		u, isDown := units[name] // one that systemd is restarting is not listed
-		return isDown && u.Load == "loaded" && !spared(name) && isPulledIn(name, units, map[string]bool{})
+		isDown := units[name].Load == "loaded" // one that systemd is restarting is not described
+		return isDown && !spared(name) && isPulledIn(name, units, map[string]bool{})
 	})
 }
 
 // isPulledIn reports whether a unit is active, or an active one wants it, directly or through others.
 func isPulledIn(name string, units map[string]host.Unit, seen map[string]bool) bool {
-	u, listed := units[name]
-	if !listed || running(u) {
+	u := units[name]
+	if running(u) {
 		return true
 	}
 	seen[name] = true

@@ -52,18 +52,14 @@ func UnprovenNote(h host.Host) []string {
 	return []string{text + "; the next deploy, or deploy-ssh secrets, restarts their units"}
 }
 
-// BrokenBySecrets names the units that have failed with an earlier deploy's secrets. Their failure is not an old one.
-func BrokenBySecrets(h host.Host, ignore func(unit string) bool) []string {
-	return filter(intersect(h.FailedUnits, h.SecretUnits), func(unit string) bool { return !ignore(unit) })
-}
-
 // Renewed is what we know about a host whose units have restarted because their secrets have changed.
 type Renewed struct {
 	// Wanted is the system that the host should run.
 	Wanted string
-	// Before is the host before the restart, After the host when its services were steady again.
-	Before, After host.Host
-	Restarted     []Restarted
+	// Baseline is from before the restart, and After is the host when its services were steady again.
+	Baseline  Baseline
+	After     host.Host
+	Restarted []Restarted
 	// Absent should have restarted, and the host doesn't have them.
 	Absent []string
 	// Stopped use a changed secret and are wanted, but somebody had stopped them; or they are dependents that a condition keeps down.
@@ -72,8 +68,7 @@ type Renewed struct {
 	Starved []string
 	// Broken have failed during restarts, so their failure is not old.
 	Broken []string
-	// Ignore reports whether the failure of a unit does not count; nil ignores none.
-	Ignore func(unit string) bool
+	Blame  Blame
 }
 
 // Restarted is a unit with its state, such as "failed", before its restart and when services were steady again.
@@ -87,8 +82,8 @@ func (r Restarted) Works(after host.Host) bool {
 
 // Renewal judges whether the host works with its secrets. Its verdict is [Switched] if it does.
 func Renewal(r Renewed) Decision {
-	before, after := r.Before, r.After
-	before.FailedUnits = minus(before.FailedUnits, r.Broken)
+	before, after, spared := r.Baseline, r.After, r.Blame.Spares(r.After)
+	before.Failed = minus(before.Failed, r.Broken)
 	switch {
 	case after.BootID != before.BootID:
 		return Decision{Verdict: Rebooted, Reason: "the host rebooted while units restarted with new secrets, and it runs " + show(after.Running)}
@@ -103,7 +98,7 @@ func Renewal(r Renewed) Decision {
 		restarted = append(restarted, u.Name)
 		switch {
 		case u.Works(after):
-		case r.Ignore != nil && r.Ignore(u.Name):
+		case spared(u.Name):
 			ignored = append(ignored, u.Name)
 		default:
 			down = append(down, fmt.Sprintf("%s (%s)", u.Name, u.After))
@@ -116,7 +111,7 @@ func Renewal(r Renewed) Decision {
 		}
 	}
 	add("does not run with its new secrets: ", down)
-	others := minus(Late(before.FailedUnits, after, r.Ignore), restarted)
+	others := minus(r.Blame.Failures(before, after), restarted)
 	add("failed when units restarted with new secrets: ", others)
 	if why := SecretsAmiss(after); why != "" {
 		reasons = append(reasons, why)

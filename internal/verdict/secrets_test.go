@@ -1,7 +1,6 @@
 package verdict
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -45,13 +44,5 @@ func TestStatesOfASecret(t *testing.T) {
 		if isOutdated != want.isOutdated || (amiss != "") != want.failsDeploy {
 			t.Errorf("%s: got %t and %q, want %+v", state, isOutdated, amiss, want)
 		}
-	}
-}
-
-func TestBrokenBySecrets(t *testing.T) {
-	h := aHost(wanted, failed("app.service", "db.service", "unrelated.service"))
-	h.SecretUnits = []string{"app.service", "db.service", "healthy.service"}
-	if got := BrokenBySecrets(h, isApp); !slices.Equal(got, []string{"db.service"}) {
-		t.Errorf("got %q", got)
 	}
 }

@@ -102,7 +102,7 @@ func TestWhyATrialBootFailed(t *testing.T) {
 		{"the deployer knows more than the timer", nil, "failed: login refused"},
 		{"but less than the journal", func(b *boot) { b.Emergency = true }, "emergency mode"},
 	})
-	check(t, onOld, func(h host.Host) string { return TroubleAfterTrial(onOld(), h, nil) }, []situation[host.Host]{
+	check(t, onOld, func(h host.Host) string { return strings.Join(Blame{}.Trouble(Since(onOld()), h), "; ") }, []situation[host.Host]{
 		{"the old system works", nil, ""},
 		{"a service fails on it", func(h *host.Host) { h.FailedUnits = app }, "app.service"},
 		{"systemd hangs on it", func(h *host.Host) { h.UnitsUnread = "timed out" }, "timed out"},
@@ -112,7 +112,7 @@ func TestWhyATrialBootFailed(t *testing.T) {
 func TestServicesWithANewSecret(t *testing.T) {
 	type renewed = Renewed
 	healthy := func() renewed {
-		return renewed{Wanted: "old", Before: onOld(), After: onOld(), Restarted: []Restarted{{Name: "db.service", After: "active"}}}
+		return renewed{Wanted: "old", Baseline: Since(onOld()), After: onOld(), Restarted: []Restarted{{Name: "db.service", After: "active"}}}
 	}
 	judge := func(r renewed) string {
 		d := Renewal(r)
@@ -122,14 +122,14 @@ func TestServicesWithANewSecret(t *testing.T) {
 		{"it works", nil, "switched [] false []"},
 		{"it exits", func(r *renewed) { r.Restarted[0].After = "inactive" }, "degraded [db.service] false"},
 		{"it crashes in a loop", func(r *renewed) { r.After.FailedUnits = []string{"db.service"} }, "degraded [db.service]"},
-		{"it is ignored", func(r *renewed) { r.Restarted[0].After, r.Ignore = "failed", func(string) bool { return true } }, "switched [] false [does not run"},
-		{"another one is ignored", func(r *renewed) { r.Restarted[0].After, r.Ignore = "failed", isApp }, "degraded [db.service]"},
+		{"it is ignored", func(r *renewed) { r.Restarted[0].After, r.Blame.Ignore = "failed", func(string) bool { return true } }, "switched [] false [does not run"},
+		{"another one is ignored", func(r *renewed) { r.Restarted[0].After, r.Blame.Ignore = "failed", isApp }, "degraded [db.service]"},
 		{"it still reloads", func(r *renewed) { r.Restarted[0].After = "reloading" }, "switched"},
 		{"it hangs in its start", func(r *renewed) { r.Restarted[0].After = "activating" }, "degraded"},
-		{"an ignored client fails", func(r *renewed) { r.After.FailedUnits, r.Ignore = app, isApp }, "switched"},
+		{"an ignored client fails", func(r *renewed) { r.After.FailedUnits, r.Blame.Ignore = app, isApp }, "switched"},
 		{"its client fails", func(r *renewed) { r.After.FailedUnits = app }, "degraded [app.service]"},
-		{"that had failed before", func(r *renewed) { r.Before.FailedUnits, r.After.FailedUnits = app, app }, "switched"},
-		{"because of an earlier secret", func(r *renewed) { r.Before.FailedUnits, r.After.FailedUnits, r.Broken = app, app, app }, "degraded"},
+		{"that had failed before", func(r *renewed) { r.Baseline.Failed, r.After.FailedUnits = app, app }, "switched"},
+		{"because of an earlier secret", func(r *renewed) { r.Baseline.Failed, r.After.FailedUnits, r.Broken = app, app, app }, "degraded"},
 		{"a typo in restart", func(r *renewed) { r.Absent = app }, "doesn't have them"},
 		{"a stopped service", func(r *renewed) { r.Stopped = app }, "stay down"},
 		{"the owner doesn't exist", func(r *renewed) { r.After.Secrets = []host.Secret{{Name: "key", State: host.SecretLate}} }, "degraded [] true"},
@@ -142,7 +142,7 @@ func TestServicesWithANewSecret(t *testing.T) {
 func TestWhetherARolledBackHostIsHealthy(t *testing.T) {
 	type returned = Returned
 	healthy := func() returned {
-		return returned{Before: onOld(), After: onOld(), Seen: true, Switch: Switch{Ended: true, ExitCode: "exited", ExitStatus: "0"}}
+		return returned{Old: "old", Baseline: Since(onOld()), After: onOld(), Seen: true, Switch: Switch{Ended: true, ExitCode: "exited", ExitStatus: "0"}}
 	}
 	tried := func(systems ...string) func(*returned) {
 		return func(r *returned) { r.After.Unproven = &host.Activation{Systems: systems} }
@@ -152,7 +152,7 @@ func TestWhetherARolledBackHostIsHealthy(t *testing.T) {
 		{"an empty note", tried(), "true"},
 		{"the old system had failed itself", tried("old", "new", "old"), "false"},
 		{"a service stays down", func(r *returned) { r.After.FailedUnits = app }, "false"},
-		{"it was down before", func(r *returned) { r.Before.FailedUnits, r.After.FailedUnits, r.Switch.ExitStatus = app, app, "4" }, "true"},
+		{"it was down before", func(r *returned) { r.Baseline.Failed, r.After.FailedUnits, r.Switch.ExitStatus = app, app, "4" }, "true"},
 		{"a service is not started again", func(r *returned) { r.Damage.Stopped = app }, "false"},
 		{"a user's session has failed", func(r *returned) { r.After.FailedUnits = []string{"session-3.scope"} }, "true"},
 		{"a user has logged out", func(r *returned) { r.Damage.Stopped = []string{"user@1000.service"} }, "true"},

@@ -28,7 +28,7 @@ func TestDuringSteps(t *testing.T) {
 		{hostWith("b", "no bus"), "unknown: " + rebooted + "; the units could not be listed after the steps: no bus"},
 	} {
 		got := ""
-		if d := DuringSteps(Baseline{"a", []string{"old.service"}}, c.after, func(unit string) bool { return unit == "ignored.service" }); d != nil {
+		if d := DuringSteps(Baseline{BootID: "a", Failed: []string{"old.service"}}, c.after, nil, Blame{Ignore: func(unit string) bool { return unit == "ignored.service" }}); d != nil {
 			got = string(d.Verdict) + ": " + d.Reason
 		}
 		if got != c.want {
@@ -48,7 +48,7 @@ func TestStillFailed(t *testing.T) {
 }
 
 func TestRepaired(t *testing.T) {
-	check(t, onOld, func(h host.Host) string { return fmt.Sprintf("%q", Repaired(app, h)) }, []situation[host.Host]{
+	check(t, onOld, func(h host.Host) string { return fmt.Sprintf("%q", Repaired(app, h, nil)) }, []situation[host.Host]{
 		{"a step has repaired it", nil, "no longer failing after the steps: app.service"},
 		{"it still fails", failed("app.service"), "[]"},
 		{"nobody can tell", func(h *host.Host) { h.UnitsUnread = "timed out" }, "[]"},

@@ -17,23 +17,19 @@ const (
 
 // StoppedByHand names the stopped services that a switch would start again. It leaves out those that the host's rescue has stopped,
 // because starting one could lock us out.
-func StoppedByHand(h host.Host, ignored func(string) bool) (names []string) {
+func StoppedByHand(h host.Host, ignored func(string) bool) []string {
 	rescue := h.RescueNote()
-	for _, u := range h.Stopped {
-		if idle(u) && !ignored(u.Name) && !strings.Contains(rescue, "it stopped "+u.Name) {
-			names = append(names, u.Name)
-		}
-	}
-	return slices.Compact(slices.Sorted(slices.Values(names)))
+	return h.Units.Names(func(u host.Unit) bool {
+		return u.Stopped && idle(u) && !ignored(u.Name) && !strings.Contains(rescue, "it stopped "+u.Name)
+	})
 }
 
 // LeftDown names the services that were stopped during an activation and have not run since, as when a unit that they require
 // restarts. It leaves out those that the switch names itself, and those that count as failed or damaged.
 func LeftDown(after host.Host, s Switch) []string {
-	now, before := after.Units.ByName(), after.UnitsBefore.ByName()
-	down := filter(after.Interrupted, func(name string) bool {
-		hasRunAgain := now[name].Run != "" && now[name].Run != before[name].Run
-		return !hasRunAgain && !now[name].Queued
+	down := after.Units.Names(func(u host.Unit) bool {
+		hasRunAgain := u.Run != "" && (u.Before == nil || u.Run != u.Before.Run)
+		return u.Interrupted && !hasRunAgain && !u.Queued
 	})
 	return minus(down, slices.Concat(s.Changes.Stopped, after.FailedUnits, DamageOf(after).Stopped))
 }

@@ -6,7 +6,7 @@ import (
 
 func TestWhatAFailedSwitchTellsTheOperator(t *testing.T) {
 	judge := func(s Switch) string {
-		return Activation(Activated{Wanted: "new", Before: onOld(), After: onOld(), Seen: true, Switch: s}).Reason + "."
+		return Activation(Activated{Wanted: "new", Before: "old", Baseline: Since(onOld()), After: onOld(), Seen: true, Switch: s}).Reason + "."
 	}
 	check(t, func() Switch { return ended("2") }, judge, []situation[Switch]{
 		{"no message", nil, "exit code 2, and the host runs old."},

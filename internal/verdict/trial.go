@@ -57,15 +57,3 @@ func (b FailedBoot) Reason(answered string) string {
 	}
 	return strings.Join(lines, "\n")
 }
-
-// TroubleAfterTrial says what doesn't work on a host that has returned to its old system; empty if all works as before.
-func TroubleAfterTrial(before, now host.Host, ignore func(unit string) bool) string {
-	var wrong []string
-	if failed := Late(before.FailedUnits, now, ignore); len(failed) > 0 {
-		wrong = append(wrong, named("these units have newly failed: ", failed))
-	}
-	if now.UnitsUnread != "" {
-		wrong = append(wrong, "its failed units could not be listed: "+now.UnitsUnread)
-	}
-	return strings.Join(wrong, "; ")
-}

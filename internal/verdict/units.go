@@ -17,7 +17,9 @@ func idle(u host.Unit) bool {
 	if strings.HasPrefix(u.Name, trialUnits) {
 		return false
 	}
-	return u.Active == "inactive" && !u.Queued && !u.Triggered && !u.Skipped && !u.Done && u.Load != "not-found" && u.Load != "masked"
+	mayRest := u.Triggered || u.Skipped || u.Done
+	isRemoved := u.Load == "not-found" || u.Load == "masked"
+	return u.Active == "inactive" && !u.Queued && !mayRest && !isRemoved
 }
 
 // bootTarget wants the services of a system. A switch starts only active targets, so it starts no new service while this one
@@ -27,17 +29,9 @@ const bootTarget = "multi-user.target"
 // missing names the units that don't run although a running unit or bootTarget wants them.
 // Only the wishes of units count for which counts is true.
 func missing(us host.Units, counts func(wantedBy string) bool) []string {
-	var names []string
 	all := us.ByName()
-	for _, u := range us {
-		if idle(u) && slices.ContainsFunc(u.WantedBy, func(by string) bool {
-			other, listed := all[by]
-			return counts(by) && (!listed || running(other) || by == bootTarget)
-		}) {
-			names = append(names, u.Name)
-		}
-	}
-	return names
+	wants := func(by string) bool { return counts(by) && (running(all[by]) || by == bootTarget) }
+	return us.Names(func(u host.Unit) bool { return idle(u) && slices.ContainsFunc(u.WantedBy, wants) })
 }
 
 // notDevice leaves out devices: they want their units only once, when they appear.
@@ -48,13 +42,7 @@ func notDevice(unit string) bool { return !strings.HasSuffix(unit, ".device") }
 func isTarget(unit string) bool { return strings.HasSuffix(unit, ".target") }
 
 func unreloaded(us host.Units) []string {
-	var names []string
-	for _, u := range us {
-		if u.ReloadFailed {
-			names = append(names, u.Name)
-		}
-	}
-	return names
+	return us.Names(func(u host.Unit) bool { return u.ReloadFailed })
 }
 
 // Damage names the units that stopped working in an activation without failing.
@@ -122,32 +110,11 @@ func CompareBoot(before, after host.Units) Damage {
 
 // waiting names the services of a boot that are still in the queue, and the target that waits for most of them. A long job that
 // a timer has begun is none of these.
-func waiting(us host.Units) (names []string) {
-	for _, u := range us {
-		service := strings.HasSuffix(u.Name, ".service") && slices.ContainsFunc(u.WantedBy, isTarget)
-		if u.Queued && u.Active == "inactive" && (service || u.Name == bootTarget) {
-			names = append(names, u.Name)
-		}
-	}
-	return names
-}
-
-// BeforeReboot leaves of a host's units those whose trouble is old, and so doesn't count against a boot. If an activation
-// has not ended well, changes is the host in comparison with the time before that: what a failed deploy has broken is not old.
-func BeforeReboot(h, changes host.Host) host.Host {
-	old := setOf(append(missing(h.Units, notDevice), waiting(h.Units)...))
-	if Unproven(h) {
-		h.FailedUnits = h.Unproven.FailedBefore
-		d := DamageOf(changes)
-		for _, name := range slices.Concat(d.Stopped, d.Unstarted, d.Waiting) {
-			delete(old, name)
-		}
-		if !changes.Compared {
-			clear(old)
-		}
-	}
-	h.Units = slices.DeleteFunc(slices.Clone(h.Units), func(u host.Unit) bool { return !old[u.Name] })
-	return h
+func waiting(us host.Units) []string {
+	return us.Names(func(u host.Unit) bool {
+		isBootService := strings.HasSuffix(u.Name, ".service") && slices.ContainsFunc(u.WantedBy, isTarget)
+		return u.Queued && u.Active == "inactive" && (isBootService || u.Name == bootTarget)
+	})
 }
 
 // DamageOf finds what happened to a host's units since the activation began, if both were read.
@@ -159,8 +126,8 @@ func DamageOf(h host.Host) Damage {
 	if h.AcrossBoot {
 		compare = CompareBoot
 	}
-	damage := compare(h.UnitsBefore, h.Units)
-	damage.Deaf = h.DeafSockets
+	damage := compare(h.Units.Before(), h.Units)
+	damage.Deaf = h.Units.Names(func(u host.Unit) bool { return u.Deaf })
 	return damage
 }
 

@@ -108,7 +108,7 @@ func TestActivationComparesUnits(t *testing.T) {
 			if tt.after != nil {
 				after = aHost(wanted, tt.after)
 			}
-			got := Activation(Activated{Wanted: wanted, Before: aHost(oldSystem, flaky), Switch: tt.s, After: after, Seen: true, Damage: tt.damage, Ignore: tt.ignore})
+			got := Activation(Activated{Wanted: wanted, Before: oldSystem, Baseline: Since(aHost(oldSystem, flaky)), Switch: tt.s, After: after, Seen: true, Damage: tt.damage, Blame: Blame{Ignore: tt.ignore}})
 			if got.Verdict != tt.want || !strings.Contains(got.Reason, tt.reason) || !strings.Contains(strings.Join(got.Notes, "\n"), tt.note) {
 				t.Errorf("Activation = %+v, want %s with %q and a note with %q", got, tt.want, tt.reason, tt.note)
 			}
@@ -147,7 +147,7 @@ func TestReboot(t *testing.T) {
 		{name: "a unit never started", after: aHost(wanted, flaky), damage: Damage{Unstarted: []string{"app.service"}}, want: Degraded, reason: "did not start: app.service"},
 		{name: "units can't be listed", after: aHost(wanted, func(h *host.Host) { h.UnitsUnread = "no answer" }), want: Unknown, reason: "no answer"},
 	} {
-		got := Reboot(Activated{Wanted: wanted, Before: aHost(oldSystem, flaky), After: tt.after, Damage: tt.damage})
+		got := Reboot(Activated{Wanted: wanted, Baseline: Since(aHost(oldSystem, flaky)), After: tt.after, Damage: tt.damage})
 		if got.Verdict != tt.want || !strings.Contains(got.Reason, tt.reason) {
 			t.Errorf("%s: Reboot = %+v, want %s with %q", tt.name, got, tt.want, tt.reason)
 		}
@@ -159,7 +159,7 @@ func TestWhatCountsAgainstABoot(t *testing.T) {
 	timed := func(u *host.Unit) { u.WantedBy = nil }
 	old, app := service("old.service"), service("app.service")
 	stuck := host.Units{service("app.service", queued), service("multi-user.target", queued, timed)}
-	failed := &host.Host{Compared: true, Units: host.Units{old, app}, UnitsBefore: host.Units{old}}
+	failed := &host.Host{Compared: true, Units: host.Units{service("old.service", func(u *host.Unit) { u.Before = &old }), app}}
 	for _, tt := range []struct {
 		name          string
 		before, after host.Units
@@ -181,7 +181,7 @@ func TestWhatCountsAgainstABoot(t *testing.T) {
 		if tt.changes != nil {
 			h.Unproven, changes = &host.Activation{}, *tt.changes
 		}
-		if got := strings.Join(CompareBoot(BeforeReboot(h, changes).Units, tt.after).reasons(), "; "); got != tt.want {
+		if got := strings.Join(CompareBoot(BeforeReboot(h, changes, Notes{Activation: h.Unproven}).Down, tt.after).reasons(), "; "); got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
 	}
@@ -221,7 +221,7 @@ func TestLastingDamage(t *testing.T) {
 	const none = "[] [] []"
 	check(t, damaged, judge, []situation[host.Host]{
 		{"a failed deploy has left it down", nil, "[did not start: db.service] [db.service] []"},
-		{"a socket doesn't listen", func(h *host.Host) { h.DeafSockets = []string{"db.socket"} }, "[db.service db.socket] [db.socket]"},
+		{"a socket doesn't listen", func(h *host.Host) { h.Units = append(h.Units, host.Unit{Name: "db.socket", Deaf: true}) }, "[db.service db.socket] [db.socket]"},
 		{"no deploy has failed", func(h *host.Host) { h.Unproven = nil }, none},
 		{"its earlier state is unknown", func(h *host.Host) { h.Compared = false }, none},
 		{"it is about to start", func(h *host.Host) { h.Units[0].Queued = true }, none},
@@ -231,7 +231,7 @@ func TestLastingDamage(t *testing.T) {
 func TestAFailedDeploysUnitsAreNoExcuseAfterAReboot(t *testing.T) {
 	h := aHost(wanted, failed("app.service", "db.service"))
 	h.Unproven = &host.Activation{Before: oldSystem, Systems: []string{wanted}, FailedBefore: app}
-	if got := BeforeReboot(h, host.Host{}).FailedUnits; !slices.Equal(got, app) {
+	if got := BeforeReboot(h, host.Host{}, Notes{Activation: UnprovenActivation(h)}).Failed; !slices.Equal(got, app) {
 		t.Errorf("the old failures are %q, want %q", got, app)
 	}
 }

@@ -82,6 +82,17 @@ const (
 	Maybe Changed = "maybe"
 )
 
+// Outcome groups the failures that the program treats alike.
+type Outcome int
+
+const (
+	other Outcome = iota
+	// Damaged means that the activation has run to its end and broken something, which a rollback may repair.
+	Damaged
+	// Undone means that the host has been rolled back, by its timer or by the deploy.
+	Undone
+)
+
 // Row describes a verdict.
 type Row struct {
 	Verdict Verdict `json:"verdict"`
@@ -89,6 +100,7 @@ type Row struct {
 	// HostChanged says whether the host may run or boot something else than before, or have other
 	// files. Copied store paths don't count.
 	HostChanged Changed `json:"hostChanged"`
+	Outcome     Outcome `json:"-"`
 	// Meaning is one sentence.
 	Meaning string `json:"meaning"`
 	// Next is the one thing to do now; empty when there is nothing to do.
@@ -100,109 +112,109 @@ const FixAndRetry = "Fix the error, then run again."
 
 // What a row says about the systems of a host stands in braces: only [State.Say] knows that.
 var table = []Row{
-	{Unchanged, Good, No,
+	{Unchanged, Good, No, other,
 		"The host was already up to date.",
 		""},
-	{Updated, Good, Yes,
+	{Updated, Good, Yes, other,
 		"The system was already up to date, but something else was updated, such as a secret or a step.",
 		""},
-	{Switched, Good, Yes,
+	{Switched, Good, Yes, other,
 		"The host runs the new system and boots it by default.",
 		""},
-	{Staged, Good, Maybe,
+	{Staged, Good, Maybe, other,
 		"The node reached the goal that was asked for; nothing more was done.",
 		""},
-	{EvalFailed, Failed, No,
+	{EvalFailed, Failed, No, other,
 		"The node's system does not evaluate; nothing was activated.",
 		FixAndRetry},
-	{BuildFailed, Failed, No,
+	{BuildFailed, Failed, No, other,
 		"The node's system does not build; nothing was activated.",
 		"Fix the derivation that failed, then run again."},
-	{Unpinned, Failed, No,
+	{Unpinned, Failed, No, other,
 		"--require-pins was given, and the node has no pinned host key, or a setting weakens it; the host was not contacted.",
 		"Pin the host's key in the node's ssh.hostKey (deploy-ssh hostkeys prints it), or remove the setting that weakens the pin, then run again."},
-	{Unreachable, Failed, No,
+	{Unreachable, Failed, No, other,
 		"The host could not be reached, or the connection was lost before {anything}.",
 		"Check that the host is up and that its address and port are right, then run again."},
-	{HostKeyRefused, Failed, No,
+	{HostKeyRefused, Failed, No, other,
 		"The host's key is not trusted: it has changed, is revoked, or is unknown where only known keys are accepted. No login was tried.",
 		"Make sure that the key shown is the host's own before you trust it."},
-	{LoginRefused, Failed, No,
+	{LoginRefused, Failed, No, other,
 		"The host rejected the login with this user and key.",
 		"Check the user name, and that the user's authorized_keys on the host has the public key, then run again."},
-	{ElevationRefused, Failed, No,
+	{ElevationRefused, Failed, No, other,
 		"The login works, but the user did not become root.",
 		"Fix the password or the host's rule for becoming root, then run again."},
-	{Unusable, Failed, No,
+	{Unusable, Failed, No, other,
 		"The login works, but deploy-ssh can't switch the host with it.",
 		FixAndRetry},
-	{WrongHost, Failed, No,
+	{WrongHost, Failed, No, other,
 		"The host that answered is not this node's; nothing was written to it.",
 		"Fix the node's address or its expect setting, then run again."},
-	{Stale, Failed, No,
+	{Stale, Failed, No, other,
 		"The host, a secret or the file of a put step has changed since the plan was made, so {untouched}.",
 		"Make a new plan, read it, and apply that one."},
-	{Refused, Failed, No,
+	{Refused, Failed, No, other,
 		"The host, or a check before the switch, refused this system; nothing was activated.",
 		FixAndRetry},
-	{Unmet, Failed, No,
+	{Unmet, Failed, No, other,
 		"A requirement is not met, or a step can't be checked or run; nothing was written to the host.",
 		"Fix the error, then run again. To deploy without any steps, add --no-steps."},
-	{CopyFailed, Failed, No,
+	{CopyFailed, Failed, No, other,
 		"The system was not copied completely; nothing was activated.",
 		"Fix the error; after a timeout, check the network and the host's locks (lslocks). Then run again; paths that have arrived are not sent twice."},
-	{BeforeFailed, Failed, No,
+	{BeforeFailed, Failed, No, other,
 		"A step before the activation failed; nothing was activated.",
 		"Fix the error, then run again; the steps start over."},
-	{Unscheduled, Failed, No,
+	{Unscheduled, Failed, No, other,
 		"systemd on the host did not start the switch; nothing was activated.",
 		"Fix the error that systemd reports, then run again."},
-	{Locked, Failed, No,
+	{Locked, Failed, No, other,
 		"Another switch held the host's lock until the last try, or another deploy is in progress there; nothing was activated.",
 		"Wait for the other one to end, or stop it, then run again."},
-	{TimedOut, Failed, Maybe,
+	{TimedOut, Failed, Maybe, other,
 		"The switch ran longer than its limit and was stopped. {boots}",
 		"Look at the host's jobs (systemctl list-jobs), fix what hangs, then run again: the switch continues where it stopped. If it is only slow, raise --switch-timeout."},
-	{ActivationFailed, Failed, Maybe,
+	{ActivationFailed, Failed, Maybe, Damaged,
 		"The activation failed. {boots}",
 		"Read the switch's log, fix the system, then run again."},
-	{Partial, Failed, Yes,
+	{Partial, Failed, Yes, Damaged,
 		"The new system was activated, but not all of its units were started. {boots}",
 		"Run again: the next switch starts the units that are left."},
-	{Rebooted, Failed, Maybe,
+	{Rebooted, Failed, Maybe, other,
 		"{runs}. The host rebooted before the deploy had succeeded.",
 		"Find out why it rebooted, then run again."},
-	{Superseded, Failed, Maybe,
+	{Superseded, Failed, Maybe, other,
 		"Somebody else has since switched the host to a different system, or another deploy has taken over its lock.",
 		"Find out who else deploys to this host; run again only if your system should replace theirs."},
-	{Degraded, Failed, Yes,
+	{Degraded, Failed, Yes, Damaged,
 		"{runs}, but some units are down or out of date. {boots}",
 		"Fix these units and run again, or use deploy-ssh rollback."},
-	{NoLogin, Failed, Yes,
+	{NoLogin, Failed, Yes, other,
 		"{runs}, but new SSH logins fail. {boots}",
 		"Fix what blocks SSH logins; if you can't reach the host, {rescue}."},
-	{RolledBack, Failed, Maybe,
+	{RolledBack, Failed, Maybe, Undone,
 		"The host rolled back to its old system by itself, because no new SSH login succeeded in time.",
 		"Fix what blocks SSH in the new system. If you changed the address, port, key or password on purpose, deploy with --confirm-timeout 0, then again with the new settings."},
-	{AfterFailed, Failed, Yes,
+	{AfterFailed, Failed, Yes, other,
 		"{runs}, but a step after the activation failed. {boots}",
 		"Fix the error and run again, which repeats the steps after the activation. Or roll back with deploy-ssh rollback."},
-	{WentBack, Failed, Maybe,
+	{WentBack, Failed, Maybe, Undone,
 		"The activation, a unit or a step after it failed, so the host was rolled back to its old system or secrets.",
 		"Fix the new system or secret, then run again."},
-	{Unfinalized, Failed, Maybe,
+	{Unfinalized, Failed, Maybe, other,
 		"{runs}. The boot entry for the new system was not completed. {boots}",
 		"Fix the error, then run again; a host that already runs this system is not activated twice."},
-	{NotRebooted, Failed, Yes,
+	{NotRebooted, Failed, Yes, other,
 		"The host is set to boot the new system, but the requested reboot did not start.",
 		"Fix what kept the host from rebooting, then run again."},
-	{Skipped, Neither, No,
+	{Skipped, Neither, No, other,
 		"The host is offline, which is no failure for an optional node or with --skip-offline.",
 		"Run again when the host is back."},
-	{NotStarted, Neither, No,
+	{NotStarted, Neither, No, other,
 		"The node was not deployed: nothing was activated.",
 		"Fix any failure that stopped the run first, then run again."},
-	{Unknown, Open, Maybe,
+	{Unknown, Open, Maybe, other,
 		"The outcome is unknown: the switch or reboot may still be running, and may have succeeded or failed.",
 		"Check the host with deploy-ssh status, or run the same command again: it checks the host first."},
 }
@@ -233,6 +245,11 @@ func (v Verdict) On(s State) Row {
 
 // Good reports whether the node is as asked.
 func (v Verdict) Good() bool { return v.Row().Class == Good }
+
+// Is reports whether the verdict has this outcome. One that isn't in the table, as from a newer release's report, has none.
+func (v Verdict) Is(outcome Outcome) bool {
+	return slices.ContainsFunc(table, func(r Row) bool { return r.Verdict == v && r.Outcome == outcome })
+}
 
 // Exit codes of the program.
 const (

@@ -121,7 +121,7 @@ func TestActivation(t *testing.T) {
 		{name: "run time limit", before: aHost(oldSystem), s: Switch{Unit: "u.service", Ended: true, ServiceResult: "timeout", ExitCode: "killed", ExitStatus: "TERM"}, after: aHost(wanted), want: TimedOut, reason: "u.service"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			got := Activation(Activated{Wanted: wanted, Before: tt.before, Switch: tt.s, After: tt.after, Seen: !tt.unseen, Ignore: tt.ignore})
+			got := Activation(Activated{Wanted: wanted, Before: tt.before.Running, Baseline: Since(tt.before), Switch: tt.s, After: tt.after, Seen: !tt.unseen, Blame: Blame{Ignore: tt.ignore}})
 			if got.Verdict != tt.want || !strings.Contains(got.Reason, tt.reason) {
 				t.Errorf("Activation = %s (%s), want %s with %q", got.Verdict, got.Reason, tt.want, tt.reason)
 			}
@@ -148,7 +148,7 @@ func TestActivationNeverFalselyGood(t *testing.T) {
 						for _, seen := range []bool{true, false} {
 							after := aHost(running, lists(left...), failed(units...))
 							after.BootID = boot
-							got := Activation(Activated{Wanted: wanted, Before: aHost(oldSystem), Switch: s, After: after, Seen: seen})
+							got := Activation(Activated{Wanted: wanted, Before: oldSystem, Baseline: Since(aHost(oldSystem)), Switch: s, After: after, Seen: seen})
 							want := seen && s.Ended && s.ExitStatus == "0" && running == wanted && left == nil && units == nil && boot == "boot-1"
 							if got.Verdict.Good() != want {
 								t.Errorf("Activation(%+v, %+v, seen %v) = %s", s, after, seen, got.Verdict)
@@ -210,12 +210,12 @@ func TestFinalization(t *testing.T) {
 	}
 }
 
-func TestLate(t *testing.T) {
+func TestNewFailures(t *testing.T) {
 	activated := aHost(wanted, failed("old.service"))
 	finalized := aHost(wanted, failed("ignored.service", "late.service", "old.service", "user@1000.service"))
-	got := Late(activated.FailedUnits, finalized, func(unit string) bool { return unit == "ignored.service" })
+	got := Blame{Ignore: func(unit string) bool { return unit == "ignored.service" }}.Failures(Since(activated), finalized)
 	if want := []string{"late.service"}; !slices.Equal(got, want) {
-		t.Errorf("Late = %q, want %q", got, want)
+		t.Errorf("Failures = %q, want %q", got, want)
 	}
 }
 

@@ -59,13 +59,10 @@ func (p *Plan) changedSecrets() []report.PlannedSecret {
 	return all
 }
 
-// BrokenBySecrets are the units of a host that still count against a deploy with --no-secrets. Other deploys restart and
-// judge them, and a rollback must not be held up.
-func (j *Job) BrokenBySecrets(h host.Host) []string {
-	if !j.NoSecrets || j.Rollback != nil || j.AcceptDegraded {
-		return nil
-	}
-	return verdict.BrokenBySecrets(h, j.Node.Ignores)
+// AnswersForOldSecrets reports whether the activation counts the units that have failed with an earlier deploy's secrets. That
+// is so with --no-secrets. Other deploys restart and judge them later, and a rollback must not be held up.
+func (j *Job) AnswersForOldSecrets() bool {
+	return j.NoSecrets && j.Rollback == nil && !j.AcceptDegraded
 }
 
 // lacksSecrets refuses a deploy that would take a service's secret away, or bring a system without its secrets. A system

@@ -11,7 +11,10 @@ import (
 )
 
 func TestUnitsThatAnEarlierSecretHasBroken(t *testing.T) {
-	counts := question("the unit counts", func(p *job.Plan) bool { return len(p.BrokenBySecrets(p.Host)) > 0 })
+	counts := question("the unit counts", func(p *job.Plan) bool {
+		old := verdict.BaselineOf(p.Host, verdict.Notes{Secrets: p.AnswersForOldSecrets()})
+		return len(verdict.Blame{Ignore: p.Node.Ignores}.Failures(old, p.Host)) > 0
+	})
 	situations{
 		"a deploy restarts it anyway": {counts(false)},
 		"--no-secrets":                {noSecrets, counts(true)},

@@ -61,10 +61,12 @@ func (run *Run) judgeReturn(back verdict.Returned) verdict.Decision {
 	return explained
 }
 
-// returned judges a run that takes the host back from the wanted system to the old one of before.
-func (run *Run) returned(r *Record, before host.Host, old, why string) verdict.Returned {
-	before.Running = old
-	return verdict.Returned{Wanted: r.plan.ToRun(), Before: before, Why: why, Switch: run.Switch, After: run.Host, Seen: run.Seen}
+// returned judges a run that takes the host back from the wanted system to the old one.
+func (run *Run) returned(r *Record, baseline verdict.Baseline, old, why string) verdict.Returned {
+	return verdict.Returned{
+		Wanted: r.plan.ToRun(), Old: old, Baseline: baseline, Blame: r.System().blame(),
+		Why: why, Switch: run.Switch, After: run.Host, Seen: run.Seen,
+	}
 }
 
 // DryRan is a dry activation. It is the last phase of its deploy.
@@ -80,7 +82,8 @@ func (e DryRan) assess(*Record) finding {
 type Active struct{}
 
 func (Active) assess(r *Record) finding {
-	if broken := r.job.BrokenBySecrets(r.Last()); len(broken) > 0 {
+	old := verdict.BaselineOf(r.Last(), verdict.Notes{Secrets: r.job.AnswersForOldSecrets()})
+	if broken := r.System().blame().Failures(old, r.Last()); len(broken) > 0 {
 		f := ends(verdict.Degraded, "still fails with the secrets of an earlier deploy: "+strings.Join(broken, ", "))
 		f.end.Units = broken
 		return f
@@ -159,18 +162,13 @@ func loginFailure(f *cause.Failure, rollsBack bool) string {
 	return f.Text
 }
 
-// baseline is the host with the units that had failed before the first try.
-func (e *Activated) baseline(r *Record) host.Host {
-	before := e.From
-	switch noted := e.Run.Host.Unproven; {
-	case e.Run.Seen && noted != nil: // right before the switch
-		before.FailedUnits = noted.FailedBefore
-	case verdict.Unproven(e.From):
-		before.FailedUnits = e.From.Unproven.FailedBefore
+// baseline has the units that had failed before the first try.
+func (e *Activated) baseline(r *Record) verdict.Baseline {
+	notes := verdict.Notes{Activation: verdict.UnprovenActivation(e.From), Secrets: r.job.AnswersForOldSecrets()}
+	if noted := e.Run.Host.Unproven; e.Run.Seen && noted != nil { // the host has made it right before the switch
+		notes.Activation = noted
 	}
-	broken := r.job.BrokenBySecrets(e.From)
-	before.FailedUnits = slices.DeleteFunc(slices.Clone(before.FailedUnits), func(unit string) bool { return slices.Contains(broken, unit) })
-	return before
+	return verdict.BaselineOf(e.From, notes)
 }
 
 // judgeRun judges the switch alone.
@@ -182,8 +180,8 @@ func (e *Activated) judgeRun(r *Record, f *finding) verdict.Decision {
 		return run.GoesBack() && run.System == now.Running && earlier != nil && !earlier.GoesBack()
 	})
 	d := e.Run.explain(verdict.Activation(verdict.Activated{
-		Wanted: r.plan.ToRun(), Before: e.baseline(r), Switch: e.Run.Switch, After: now, Seen: e.Run.Seen,
-		Ignore: r.job.Node.Ignores, LastGood: r.System().blame().LastGood, Damage: verdict.DamageOf(now), TakenBack: takenBack,
+		Wanted: r.plan.ToRun(), Before: e.From.Running, Baseline: e.baseline(r), Switch: e.Run.Switch, After: now, Seen: e.Run.Seen,
+		Blame: r.System().blame(), Damage: verdict.DamageOf(now), TakenBack: takenBack,
 	}))
 	if d.Verdict == verdict.Unknown && !e.Run.Seen && (e.Login == nil || *e.Login != Login{}) {
 		d.Reason += e.withoutLogin(e.From)

@@ -48,7 +48,7 @@ func (r Outcome) wayBack(auto bool) (way Way) {
 		if restart, ok := e.(Restarted); ok && restart.Failure != nil {
 			return way
 		}
-		failed := slices.Contains([]verdict.Verdict{verdict.ActivationFailed, verdict.Partial, verdict.Degraded}, end.Verdict)
+		failed := end.Verdict.Is(verdict.Damaged)
 		// A unit that dies of its secret ends the deploy ahead of the check that would have asked for the old one.
 		bySystem, bySecrets = failed && auto && p.Work != steps.Nothing, failed && (auto || p.HasStepThatGoesBack())
 	}
@@ -113,9 +113,9 @@ type WentBack struct {
 }
 
 func (e WentBack) returned(r *Record) verdict.Returned {
-	before := r.Last()
+	before := verdict.Since(r.Last())
 	if a, ok := last[Activated](r); ok {
-		before.FailedUnits = a.baseline(r).FailedUnits
+		before.Failed = a.baseline(r).Failed
 	}
 	back := e.Run.returned(r, before, r.plan.OldSystem(), e.Why)
 	back.Damage = verdict.DamageOf(e.Host)

@@ -36,7 +36,7 @@ func (e Finalized) assess(r *Record) finding {
 	if f.detail = fmt.Sprintf("boots generation %d", e.Host.Generation); p.InstallBootloader {
 		f.detail, f.marks = "installed the boot loader; "+f.detail, maintained
 	}
-	late := verdict.Late(r.Last().FailedUnits, e.Host, r.System().ignores(e.Host))
+	late := r.System().failedBetween(r.Last(), e.Host)
 	judged := r.has(activated) || p.Trial.On
 	const made = "; the boot entry was made before that"
 	switch why := "failed after the activation: " + strings.Join(late, ", "); {
@@ -57,7 +57,7 @@ func (r System) lateUnits() []string {
 	if i < 0 || r.plan.Reboot != "" {
 		return nil
 	}
-	return verdict.Late(r.until(i).Last().FailedUnits, *r.entries[i].seen, r.ignores(*r.entries[i].seen))
+	return r.failedBetween(r.until(i).Last(), *r.entries[i].seen)
 }
 
 // NotRebooted is a reboot that did not begin. Without a failure, the host is the machine that we run on.
@@ -144,8 +144,12 @@ func (e Down) assess(r *Record) finding {
 	return f
 }
 
-// Booted is a host that has finished the boot that we asked for. Before has the units whose trouble is older.
-type Booted struct{ Before, Host host.Host }
+// Booted is a host that has finished the boot that we asked for.
+type Booted struct {
+	// Baseline is from before our first reboot.
+	Baseline verdict.Baseline
+	Host     host.Host
+}
 
 func (e Booted) assess(*Record) finding { return finding{seen: &e.Host} }
 
@@ -157,8 +161,8 @@ func (e Rebooted) assess(r *Record) (f finding) {
 	now := r.Last()
 	now.BootLog = booted.Host.BootLog
 	d := verdict.Reboot(verdict.Activated{
-		Wanted: r.plan.ToBoot(), Before: booted.Before, After: now, Ignore: r.job.Node.Ignores, LastGood: r.System().blame().LastGood,
-		Damage: verdict.CompareBoot(booted.Before.Units, now.Units),
+		Wanted: r.plan.ToBoot(), Baseline: booted.Baseline, After: now, Blame: r.System().blame(),
+		Damage: verdict.CompareBoot(booted.Baseline.Down, now.Units),
 	})
 	if e.Unplaced != nil && d.Verdict != verdict.Rebooted {
 		return ends(verdict.Degraded, "after the reboot into the new system: "+e.Unplaced.Text).because(cause.SecretsAmiss)
@@ -176,10 +180,10 @@ func (e Rebooted) assess(r *Record) (f finding) {
 // HasStarted reports whether this run has activated or booted the system, and judged the units after that.
 func (r System) HasStarted() bool { return r.has(activated) || happened[Booted](r.Record) }
 
-// BeforeReboot is the host before our first reboot, with only the units whose trouble is older.
-func (r System) BeforeReboot() host.Host {
+// BeforeReboot is the baseline of our first reboot.
+func (r System) BeforeReboot() verdict.Baseline {
 	booted, _ := last[Booted](r.Record)
-	return booted.Before
+	return booted.Baseline
 }
 
 // toRunNow is the system that the host should run, but the base between a reboot and the activation of the specialisation, and
@@ -250,7 +254,7 @@ func (e Pruned) assess(r *Record) (f finding) {
 	if len(left) > 0 {
 		f.note("could not remove " + report.Generations(left) + prefixed(": ", d.Reason))
 	}
-	f.note(prefixed("failed after the boot entry was made: ", strings.Join(verdict.Late(before.FailedUnits, e.Host, r.System().ignores(e.Host)), ", ")))
+	f.note(prefixed("failed after the boot entry was made: ", strings.Join(r.System().failedBetween(before, e.Host), ", ")))
 	if f.seen = &e.Host; e.Host.BootID != before.BootID {
 		f.note(rebootedLate)
 	}

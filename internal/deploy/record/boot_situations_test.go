@@ -44,7 +44,9 @@ func TestBootEntries(t *testing.T) {
 		"silence hides no failure":                  {tested, over, then(record.SecretsKept{Foreign: true, Failure: denied}), silence, is(verdict.Degraded)},
 		"a crash starts the new system":             {probe, activate(), finalize(restartsInto(newSystem)), is(verdict.Switched)},
 		"it works in a container":                   {func(w *world) { w.now.Container = "lxc" }, deploy, because(0)},
-		"a timer's unchanged job fails meanwhile":   {probe, activate(), finalize(appFails, func(w *world) { w.now.TimerJobs = []host.TimerJob{{Unit: app, SameIn: oldSystem}} }), is(verdict.Switched), says("its timer started it")},
+		"a timer's unchanged job fails meanwhile": {probe, activate(), finalize(appFails, func(w *world) {
+			w.now.Units = host.Units{{Name: app, Active: "failed", SameJobIn: []string{oldSystem}}}
+		}), is(verdict.Switched), says("its timer started it")},
 	}.run(t)
 }
 

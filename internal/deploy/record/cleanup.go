@@ -16,9 +16,9 @@ import (
 type Rejection struct {
 	// System is that one, and Old the last good one.
 	System, Old string
-	// Failed are the units whose failure is older. After our reboot, BeforeBoot has those in their place.
-	Failed     []string
-	BeforeBoot *host.Host
+	// Baseline has the trouble that is older, and AcrossBoot says that it is from before our reboot.
+	Baseline   verdict.Baseline
+	AcrossBoot bool
 }
 
 // Rejection is the note for a deploy that has failed although the wanted system runs; nil if it needs none. Usually the
@@ -37,13 +37,13 @@ func (r System) Rejection() *Rejection {
 		// The open steps tell it. Another activation would fail before the steps that can repair the host.
 	case rebooted && (now.Running == p.ToBoot() || now.Running == p.ToRun()):
 		// No switch leads back across a reboot. This also keeps a specialisation that is still to be activated.
-		return &Rejection{System: now.Running, Old: p.ToRun(), BeforeBoot: &booted.Before}
+		return &Rejection{System: now.Running, Old: p.ToRun(), Baseline: booted.Baseline, AcrossBoot: true}
 	case r.has(harmed) && p.Work != steps.Nothing && r.End().Verdict != verdict.WentBack:
-		return &Rejection{System: now.Running, Old: verdict.LastGood(p.Host, p.ToRun()), Failed: r.Steps().Watching().Failed}
+		return &Rejection{System: now.Running, Old: verdict.LastGood(p.Host, p.ToRun()), Baseline: r.Steps().Watching().Baseline}
 	case a != nil && seemsUpToDate && isUnchecked:
-		return &Rejection{System: now.Running, Old: verdict.LastGood(a.From, ""), Failed: a.baseline(r.Record).FailedUnits}
+		return &Rejection{System: now.Running, Old: verdict.LastGood(a.From, ""), Baseline: a.baseline(r.Record)}
 	case r.has(failedLate):
-		return &Rejection{System: p.ToRun(), Old: a.From.Running, Failed: a.baseline(r.Record).FailedUnits}
+		return &Rejection{System: p.ToRun(), Old: a.From.Running, Baseline: a.baseline(r.Record)}
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ var remembers = afterwards("the failed and the last good system", func(r *record
 func TestWhatAHostRemembersOfAFailure(t *testing.T) {
 	notes := afterwards("note on the host", func(r *record.Record) string {
 		note := r.System().Rejection()
-		return fmt.Sprint(note.System, note.Old, note.Failed)
+		return fmt.Sprint(note.System, note.Old, note.Baseline.Failed)
 	})
 	asFailed := notes(newSystem + oldSystem + "[old.service]")
 	dies := func(w *world) { w.now.FailedUnits = []string{app, "old.service"} }

@@ -23,7 +23,7 @@ func (a *Aftermath) assessDown(now Reading) Health {
 	if why := now.AllUnits.UnitsUnread; why != "" {
 		return Health{Trouble: "its units could not be listed: " + why, Pending: true}
 	}
-	ignored := a.record.System().ignores(now.Host)
+	ignored := a.record.System().blame().Spares(now.Host)
 	var names []string
 	var symptoms []verdict.Symptom
 	for _, u := range verdict.DownServices(now.AllUnits.Units) {
@@ -53,8 +53,8 @@ func (a *Aftermath) assessDown(now Reading) Health {
 func (a *Aftermath) ranAfterDeploy(unit string) bool {
 	for _, e := range slices.Backward(a.record.entries) {
 		if e.seen != nil && (e.seen.Compared || is[Booted](e)) {
-			u, listed := e.seen.Units.ByName()[unit]
-			return !listed || u.Active == "active"
+			state := e.seen.Units.ByName()[unit].Active
+			return state == "" || state == "active"
 		}
 	}
 	return false

@@ -47,7 +47,12 @@ func TestWatchingServicesThatAreDown(t *testing.T) {
 			return "healthy"
 		})(want)
 	}
-	deployed := all(func(w *world) { w.now.Compared, w.now.UnitsBefore = true, w.now.Units }, deploy, watch)
+	deployed := all(func(w *world) {
+		w.now.Compared = true
+		for i, u := range w.now.Units {
+			w.now.Units[i].Before = &u
+		}
+	}, deploy, watch)
 	lost := all(restartsInto(newSystem), appIs("inactive"))
 	situations{
 		"somebody stops it":           {deployed, appIs("inactive"), readsAll(false), at(0, "healthy")},
@@ -82,8 +87,8 @@ func TestStartingUnitsAgainAfterALateFailure(t *testing.T) {
 }
 
 func TestNamingStoppedServices(t *testing.T) {
-	stopped := all(upToDate, appIs("inactive"), func(w *world) { w.now.Stopped = w.now.Units })
-	interrupted := func(w *world) { w.now.Interrupted = []string{app} }
+	stopped := all(upToDate, appIs("inactive"), func(w *world) { w.now.Units[0].Stopped = true })
+	interrupted := func(w *world) { w.now.Units = host.Units{{Name: app, Interrupted: true}} }
 	situations{
 		"on an unchanged host":      {stopped, probe, is(verdict.Unchanged), says(verdict.WantedButStopped + app)},
 		"the goal boot starts none": {stopped, goal(job.GoalBoot), probe, omits(app)},

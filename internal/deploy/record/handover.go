@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -60,7 +61,7 @@ func (a *Aftermath) Notes() (notes []string) {
 	mentioned := slices.Concat(a.record.plan.Host.FailedUnits, a.record.End().Units)
 	for _, e := range a.record.entries {
 		if h := e.seen; h != nil {
-			mentioned = slices.Concat(mentioned, h.FailedUnits, h.Recovered, h.Workers, h.FailedOfUsers)
+			mentioned = slices.Concat(mentioned, h.FailedUnits, h.FailedOfUsers, h.Units.Names(func(u host.Unit) bool { return u.Recovered || u.Worker }))
 		}
 	}
 	inResult := a.record.System().harmless()

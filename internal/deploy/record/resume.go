@@ -34,15 +34,9 @@ func (a *Aftermath) resume(reported func(node string) *report.LateFailure) {
 	} else if reported != nil {
 		a.Earlier = a.reportedFailure(reported)
 	}
-	if a.Earlier == nil {
-		return
+	if a.Earlier != nil {
+		a.baseline = a.baseline.WithoutLateFailures(*a.Earlier)
 	}
-	a.excused = slices.DeleteFunc(slices.Clone(a.excused), func(unit string) bool {
-		if a.Earlier.State == host.WatchFailed {
-			return slices.Contains(a.Earlier.Units, unit)
-		}
-		return !slices.Contains(a.Earlier.Excused, unit)
-	})
 }
 
 // reportedFailure asks the reports about a host that keeps its system, and has no record of the run that brought it.

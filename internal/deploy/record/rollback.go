@@ -1,7 +1,6 @@
 package record
 
 import (
-	"slices"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
@@ -62,7 +61,7 @@ func (r Outcome) BlamesTheSystem() bool {
 	if step, ok := r.failure().(Stepped); ok && (step.Failure.Interrupted || step.Yielded) {
 		return false
 	}
-	failed := slices.Contains([]verdict.Verdict{verdict.Degraded, verdict.AfterFailed, verdict.Partial, verdict.ActivationFailed}, end.Verdict)
+	failed := end.Verdict.Is(verdict.Damaged) || end.Verdict == verdict.AfterFailed
 	hasOtherCause := end.Cause.Kind == cause.Halted || r.Profiles().endedBehindTheSystem()
 	isNew := p.Rollback == nil && p.Host.BaseOf(p.Host.Running) != p.ToBoot()
 	return failed && isNew && !hasOtherCause

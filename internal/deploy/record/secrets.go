@@ -87,7 +87,9 @@ func (e Restarted) assess(r *Record) finding {
 	}
 	spared := r.plan.SparedSecrets()
 	e.After.Secrets = slices.DeleteFunc(slices.Clone(e.After.Secrets), func(s host.Secret) bool { return slices.Contains(spared, s.Name) })
-	e.Wanted, e.Before, e.Ignore = r.System().toRunNow(), r.Last(), r.System().ignores(e.After)
+	e.Wanted = r.System().toRunNow()
+	e.Baseline = verdict.Since(r.Last())
+	e.Blame = r.System().blame()
 	if p := r.plan; p.Goal == job.GoalBoot && !p.MakesRun() {
 		e.Wanted = p.Host.Running
 		// The next boot makes the new users, and gives them the keys that precede an activation.
@@ -136,7 +138,7 @@ func (r Secrets) Cleanup() Cleanup {
 	p, v := r.plan, r.End().Verdict
 	wereUpToDate := !r.involved() && p.PlacesSecrets() && len(p.Node.Secrets) > 0 && !p.RollsBackLive()
 	mayHaveChanged := len(r.Steps().Taken()) > 0 || r.System().HasStarted()
-	switch wentBack := v == verdict.WentBack || v == verdict.RolledBack; {
+	switch {
 	case r.System().rescuedByReboot() && p.PlacesSecrets() && p.Node.LosesSecrets():
 		return PlaceAgain
 	case v.Good() && wereUpToDate && mayHaveChanged:
@@ -147,7 +149,7 @@ func (r Secrets) Cleanup() Cleanup {
 		return Forget
 	case r.Profiles().endedBehindTheSystem():
 	case p.RollsBackLive(): // the host keeps its notes for the next try
-	case happened[SecretsRejected](r.Record), (r.has(secretsWritten) || wentBack) && steps.Reverts(v, p.ToRun(), p.Host.Running, r.Last().Running, p.Host.SecretsOpen):
+	case happened[SecretsRejected](r.Record), (r.has(secretsWritten) || v.Is(verdict.Undone)) && steps.Reverts(v, p.ToRun(), p.Host.Running, r.Last().Running, p.Host.SecretsOpen):
 		return Revert
 	}
 	return Leave
@@ -254,7 +256,7 @@ func (e SecretsRestored) assess(r *Record) finding {
 	}
 	before, now := r.plan.Host, e.Restart.After
 	f := finding{seen: &now}
-	if end := r.End(); (end.Verdict == verdict.WentBack || end.Verdict == verdict.RolledBack) && now.Running != r.Last().Running {
+	if end := r.End(); end.Verdict.Is(verdict.Undone) && now.Running != r.Last().Running {
 		f.end = left(r.Last(), now, end.Reason+"; the host rolled back")
 	}
 	// Those that were missing may be there now.

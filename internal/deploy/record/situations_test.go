@@ -214,7 +214,7 @@ func comesUpWith(system string, meanwhile ...move) move {
 	return func(w *world) {
 		before := w.now
 		w.do(restartsInto(system), all(meanwhile...))
-		w.do(in(job.Reboot, record.Down{}, record.Booted{Before: before, Host: w.now}))
+		w.do(in(job.Reboot, record.Down{}, record.Booted{Baseline: verdict.Since(before), Host: w.now}))
 	}
 }
 

@@ -218,7 +218,7 @@ func (r Steps) NewWatch(part steps.Part, now host.Host, at time.Time) (w Watch, 
 	case w.Part != "":
 		old = w.Failed
 	case len(probe.OpenSteps) > 0:
-		old = probe.FailedBeforeSteps
+		old = verdict.BaselineOf(probe, verdict.Notes{Steps: true}).Failed
 	}
 	if r.System().HasStarted() {
 		w.Since, w.BootID = at, now.BootID
@@ -251,9 +251,9 @@ func (e Reviewed) assess(r *Record) finding {
 		return ends(verdict.Unknown, AllSucceeded+"; "+why.Text+"; the host ran the new system when it was last seen")
 	}
 	p, w, now := r.plan, r.Steps().Watching(), r.Last()
-	now.FailedUnits = slices.Compact(slices.Sorted(slices.Values(slices.Concat(now.FailedUnits, r.System().lateUnits()))))
-	f := finding{notes: verdict.Repaired(w.Failing, now), marks: reviewed}
-	harm := verdict.DuringSteps(w.Baseline, now, r.System().ignores(now))
+	late := r.System().lateUnits()
+	f := finding{notes: verdict.Repaired(w.Failing, now, late), marks: reviewed}
+	harm := verdict.DuringSteps(w.Baseline, now, late, r.System().blame())
 	if harm == nil || f.accepts(r, *harm) {
 		return f
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -150,7 +151,7 @@ func (r Outcome) rebootsBack(auto bool) bool {
 	case Stepped:
 		return e.asksForTheWayBack(r.Record)
 	case Rebooted, Activated, Restarted, Reviewed:
-		return auto && slices.Contains([]verdict.Verdict{verdict.ActivationFailed, verdict.Partial, verdict.Degraded}, end.Verdict)
+		return auto && end.Verdict.Is(verdict.Damaged)
 	}
 	return false
 }
@@ -242,13 +243,13 @@ func (e TrialFailed) assess(r *Record) (f finding) {
 	if e.Boot.OwnSwitch {
 		f.note("during the trial boot, the host switched to a system by itself, as system.autoUpgrade does; it undid that before it rebooted")
 	}
-	trouble := verdict.TroubleAfterTrial(booted.Before, now, r.System().ignores(now))
+	trouble := strings.Join(r.System().blame().Trouble(booted.Baseline, now), "; ")
 	if e.Unplaced != nil {
 		trouble, f.marks = "it has not got its secrets: "+e.Unplaced.Text+prefixed("; ", trouble), secretsLost
 	}
 	switch since := r.endSinceBoot(); {
 	case now.Booted != reached.System || now.Running != reached.System:
-		d = *left(booted.Before, now, d.Reason)
+		d = *left(r.plan.Host, now, d.Reason)
 	case since != nil && since.Verdict != verdict.Degraded:
 		d = verdict.Decision{Verdict: since.Verdict, Reason: d.Reason + "\nthe host rebooted into " + reached.Name() + ", but: " + since.Reason, Cause: since.Cause}
 	case since != nil && trouble == "":

@@ -12,12 +12,14 @@ func (r System) blame() verdict.Blame {
 	return verdict.Blame{LastGood: verdict.LastGood(r.plan.Host, r.plan.ToRun()), Ignore: r.job.Node.Ignores}
 }
 
-// ignores says whose failure does not count in this reading.
-func (r System) ignores(now host.Host) func(unit string) bool { return r.blame().Spares(now) }
+// failedBetween names the failures that count and are new in the second of two readings.
+func (r System) failedBetween(before, now host.Host) []string {
+	return r.blame().Failures(verdict.Since(before), now)
+}
 
-// leftFailing names the units whose trouble is no news after this deploy. A service in a crash loop runs at most moments, so
+// leftFailing is the baseline of the watch after this deploy. A service in a crash loop runs at most moments, so
 // only the readings that wait for services show it as failed, and the last one may not.
-func (r System) leftFailing() []string {
+func (r System) leftFailing() verdict.Baseline {
 	probe := r.plan.Host
 	old := probe.Restarting
 	if i := r.at(activated); i >= 0 {
@@ -25,7 +27,7 @@ func (r System) leftFailing() []string {
 	} else if booted, ok := last[Booted](r.Record); ok {
 		old = verdict.StillFailed(slices.Concat(probe.FailedUnits, old), booted.Host)
 	}
-	return slices.Concat(r.Last().FailedUnits, old)
+	return verdict.Baseline{Failed: slices.Concat(r.Last().FailedUnits, old)}
 }
 
 // harmless has notes about the trouble of units that is no failure, whichever phase has seen it.

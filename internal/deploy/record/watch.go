@@ -30,8 +30,8 @@ type Aftermath struct {
 
 	record *Record
 	ended  time.Time
-	// excused are the units that the deploy has left failing.
-	excused             []string
+	// baseline has the units that the deploy has left failing.
+	baseline            verdict.Baseline
 	units, down, checks verdict.Symptoms
 	// unreadSince is when readings began to fail, and troubledSince when they stopped being healthy; else they are zero.
 	unreadSince, troubledSince time.Time
@@ -50,7 +50,7 @@ func NewAftermath(r *Record, ended time.Time, earlier func(node string) *report.
 	}
 	p, a := r.plan, &Aftermath{record: r, ended: ended, checked: map[string]checkHistory{}}
 	changes := cmp.Or(r.Outcome().changes(), &report.Changes{})
-	a.excused = r.System().leftFailing()
+	a.baseline = r.System().leftFailing()
 	a.resume(earlier)
 	for _, step := range p.Node.After {
 		if step.Check != nil && !step.Acts() && !step.Unwatched() && (a.resumesCheck(step) || r.Steps().passedAtTheEnd(step)) {
@@ -221,7 +221,7 @@ func (a *Aftermath) unread(at time.Time, why string, rules WatchRules) Health {
 
 func (a *Aftermath) assessServices(now Reading) Health {
 	var troubles []string
-	failed := a.record.System().blame().Failures(a.excused, now.Host)
+	failed := a.record.System().blame().Failures(a.baseline, now.Host)
 	if len(failed) > 0 {
 		troubles = append(troubles, "failing since the deploy: "+strings.Join(failed, ", "))
 	}
@@ -284,12 +284,8 @@ type FailedLate struct {
 
 func (e FailedLate) assess(r *Record) finding {
 	f := finding{end: &e.decision}
-	if e.Host != nil { // the watch reads only a part of what a result says
-		seen := r.Last()
-		if seen.Running != e.Host.Running {
-			seen.Running, seen.Specialisation, seen.Base = e.Host.Running, "", ""
-		}
-		seen.BootID, seen.Booted, seen.FailedUnits = e.Host.BootID, e.Host.Booted, e.Host.FailedUnits
+	if e.Host != nil {
+		seen := r.Last().UpdatedBy(*e.Host)
 		if e.decision.Cause.Kind == cause.LateRollback { // which was read in full, and may have another default
 			seen.Systems = e.Host.Systems
 		}

@@ -70,21 +70,25 @@ func TestHostsUnderWatch(t *testing.T) {
 	offersRollback := question("offers a rollback", func(w *world) bool { return w.r.Outcome().MayAdviseRollback() })
 	lateCheck := watchAfter(&report.LateFailure{Checks: []string{"health"}})
 	situations{
-		"it stays healthy":             {deploy, watch, at(60, "healthy")},
-		"its deploy has failed":        {probe, activate(appFails), watch, watched(false)},
-		"it was unchanged":             {upToDate, probe, watch, watched(false)},
-		"only a secret was new":        {upToDate, newPassword, place(nil), restart, watch, appFails, at(1, "pending")},
-		"a service dies":               {deploy, watch, dies(app), at(5, "pending"), at(14, "pending"), at(15, "degraded"), says("; first seen 5s after"), journals(app), advises(true)},
-		"it recovers":                  {deploy, watch, dies(app), at(5, "pending"), appWorks, at(10, "healthy"), dies(app), at(15, "pending")},
-		"it never settles":             {deploy, watch, dies(app), at(1, "pending"), dies("b.service"), at(660, "pending"), dies(app), at(661, "unknown")},
-		"its failure is accepted":      {acceptDegraded, deploy, watch, dies(app), at(5, "warning")},
-		"it is ignored":                {ignoringApp, deploy, watch, dies(app), at(5, "healthy")},
-		"it had failed before":         {dies(app), deploy, watch, at(5, "healthy")},
-		"the deploy never touched it":  {deploy, watch, appFails, at(5, "pending")},
-		"a reboot touches everything":  {withReboot, probe, finalize(), reboot(), watch, appFails, at(5, "pending")},
-		"a timer's job fails":          {deploy, watch, dies(app), func(w *world) { w.now.TimerJobs = []host.TimerJob{{Unit: app, SameIn: oldSystem}} }, at(5, "healthy")},
-		"a changed one fails":          {deploy, watch, dies(app), func(w *world) { w.now.TimerJobs = []host.TimerJob{{Unit: app, SameIn: newSystem}} }, at(5, "pending")},
-		"somebody's systemd-run fails": {deploy, watch, dies(app), func(w *world) { w.now.Transient = []string{app} }, at(5, "healthy")},
+		"it stays healthy":            {deploy, watch, at(60, "healthy")},
+		"its deploy has failed":       {probe, activate(appFails), watch, watched(false)},
+		"it was unchanged":            {upToDate, probe, watch, watched(false)},
+		"only a secret was new":       {upToDate, newPassword, place(nil), restart, watch, appFails, at(1, "pending")},
+		"a service dies":              {deploy, watch, dies(app), at(5, "pending"), at(14, "pending"), at(15, "degraded"), says("; first seen 5s after"), journals(app), advises(true)},
+		"it recovers":                 {deploy, watch, dies(app), at(5, "pending"), appWorks, at(10, "healthy"), dies(app), at(15, "pending")},
+		"it never settles":            {deploy, watch, dies(app), at(1, "pending"), dies("b.service"), at(660, "pending"), dies(app), at(661, "unknown")},
+		"its failure is accepted":     {acceptDegraded, deploy, watch, dies(app), at(5, "warning")},
+		"it is ignored":               {ignoringApp, deploy, watch, dies(app), at(5, "healthy")},
+		"it had failed before":        {dies(app), deploy, watch, at(5, "healthy")},
+		"the deploy never touched it": {deploy, watch, appFails, at(5, "pending")},
+		"a reboot touches everything": {withReboot, probe, finalize(), reboot(), watch, appFails, at(5, "pending")},
+		"a timer's job fails": {deploy, watch, dies(app), func(w *world) {
+			w.now.Units = host.Units{{Name: app, Active: "failed", SameJobIn: []string{oldSystem}}}
+		}, at(5, "healthy")},
+		"a changed one fails": {deploy, watch, dies(app), func(w *world) {
+			w.now.Units = host.Units{{Name: app, Active: "failed", SameJobIn: []string{newSystem}}}
+		}, at(5, "pending")},
+		"somebody's systemd-run fails": {deploy, watch, dies(app), func(w *world) { w.now.Units[0].Transient = true }, at(5, "healthy")},
 		"a check stops passing":        {checked, at(1, "healthy"), func(*world) { reading.Answers[0].Holds = false }, at(2, "pending"), at(12, "after-failed"), says("did not pass\nfirst seen 2s")},
 		"a check can't be run":         {checked, func(*world) { reading.Answers[0].Err = cutOff }, at(2, "pending")},
 		"a later step may have ended what it checks": {with(dump, health, migrate), probe, pass(dump), activate(), pass(health), pass(migrate), review, finalize(),

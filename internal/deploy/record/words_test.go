@@ -27,7 +27,7 @@ func TestAcceptedFailureIsNamedOnce(t *testing.T) {
 	for _, e := range []Event{
 		activation(old, failing("a.service")),
 		Restarted{Renewed: verdict.Renewed{After: failing("a.service", "b.service"), Restarted: []verdict.Restarted{{Name: "a.service", After: "failed"}, {Name: "b.service", After: "failed"}}}},
-		Booted{Before: failing("a.service"), Host: failing("a.service", "b.service")}, Rebooted{},
+		Booted{Baseline: verdict.Since(failing("a.service")), Host: failing("a.service", "b.service")}, Rebooted{},
 	} {
 		r.Add(e)
 	}

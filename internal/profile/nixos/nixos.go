@@ -100,14 +100,15 @@ func (s *System) RecordFailure(ctx context.Context) {
 	if r == nil {
 		return
 	}
-	if r.BeforeBoot != nil {
-		r.Failed = activate.BootBaseline(*r.BeforeBoot)
+	note := r.Baseline.Failed
+	if r.AcrossBoot {
+		note = activate.BootBaseline(r.Baseline)
 	}
 	run := activate.Run{Toplevel: r.System, Old: r.Old}
 	if s.Record.Outcome().BlamesTheSystem() {
 		run.Change = s.change(host.ForFailure, s.Record.Plan().ToBoot())
 	}
-	err := s.Session.Retry(ctx, func() error { return activate.Reject(ctx, s.Session.Remote, run, r.Failed) })
+	err := s.Session.Retry(ctx, func() error { return activate.Reject(ctx, s.Session.Remote, run, note) })
 	s.Note("the host could not record this failure, so the next deploy may report it as unchanged", err)
 }
 

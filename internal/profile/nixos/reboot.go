@@ -33,7 +33,7 @@ func (s *System) Reboot(ctx context.Context) {
 		s.Record.Add(record.NotRebooted{})
 		return
 	}
-	before, err := s.readBeforeReboot(ctx)
+	before, baseline, err := s.readBeforeReboot(ctx)
 	if err != nil {
 		s.Record.Add(record.NotRebooted{Unread: s.Fail(ctx, err)})
 		return
@@ -41,7 +41,7 @@ func (s *System) Reboot(ctx context.Context) {
 	if !s.Record.Add(record.AboutToReboot{Host: before}) {
 		return
 	}
-	r := reboot{from: before, limit: p.RebootLimit(), into: []string{p.ToBoot()}, timer: p.Trial.Timer}
+	r := reboot{from: before, baseline: baseline, limit: p.RebootLimit(), into: []string{p.ToBoot()}, timer: p.Trial.Timer}
 	if p.Trial.On {
 		if !s.prepareTrial(ctx) {
 			return
@@ -50,7 +50,7 @@ func (s *System) Reboot(ctx context.Context) {
 		r.into = append(r.into, p.Trial.Systems()...)
 	}
 	s.Log.Line(report.Reboot, "rebooting: "+p.Reboot)
-	r.request = activate.RebootRequest(activate.Run{Toplevel: p.ToBoot(), Old: p.ToRun(), Change: p.SystemChange(s.ID).JSON()}, activate.BootBaseline(before), p.Trial.On)
+	r.request = activate.RebootRequest(activate.Run{Toplevel: p.ToBoot(), Old: p.ToRun(), Change: p.SystemChange(s.ID).JSON()}, activate.BootBaseline(baseline), p.Trial.On)
 	if failure := s.Fail(ctx, s.Session.Run(ctx, r.request)); failure != nil && failure.Exited {
 		s.Record.Add(record.NotRebooted{Refused: failure})
 		if p.Trial.On {
@@ -62,7 +62,7 @@ func (s *System) Reboot(ctx context.Context) {
 	if !s.Record.Add(down) {
 		return
 	}
-	s.Record.Add(record.Booted{Before: before, Host: now})
+	s.Record.Add(record.Booted{Baseline: baseline, Host: now})
 	if p.Trial.On && !s.Record.System().OnTrial() {
 		s.endFailedTrial(ctx, now, record.TrialFailed{Answered: down.Answered}, unplaced)
 		return
@@ -93,18 +93,20 @@ func (s *System) endReboot(ctx context.Context, judged bool) {
 }
 
 // readBeforeReboot reads the host with which its boot is compared.
-func (s *System) readBeforeReboot(ctx context.Context) (host.Host, error) {
+func (s *System) readBeforeReboot(ctx context.Context) (host.Host, verdict.Baseline, error) {
 	var changes host.Host
 	h, err := s.Session.Reread(ctx, session.Reading(probe.ObserveUnits(s.Record.Plan().ToBoot())))
 	if err == nil && verdict.Unproven(h) {
 		changes, err = s.Session.Reread(ctx, session.Reading(probe.ObserveChanges(s.Record.Plan().ToBoot())))
 	}
-	return verdict.BeforeReboot(h, changes), err
+	return h, verdict.BeforeReboot(h, changes, verdict.Notes{Activation: verdict.UnprovenActivation(h)}), err
 }
 
 // reboot is one that we have asked a host for.
 type reboot struct {
 	request remote.Script
+	// baseline has the trouble that is older than the reboot.
+	baseline verdict.Baseline
 	// from is the host before it, and into are the systems with which it may come back.
 	from host.Host
 	into []string
@@ -177,7 +179,7 @@ func (s *System) awaitBoot(ctx context.Context, r reboot) (now host.Host, down r
 		if err != nil {
 			continue
 		}
-		units := slices.DeleteFunc(verdict.CompareBoot(before.Units, now.Units).Waiting, p.Node.Ignores)
+		units := slices.DeleteFunc(verdict.CompareBoot(r.baseline.Down, now.Units).Waiting, p.Node.Ignores)
 		if len(units) == 0 || unplaced != nil || p.AcceptDegraded || now.Running != p.ToBoot() { // their start can't change the verdict
 			return now, down, unplaced
 		}

@@ -133,7 +133,7 @@ func (s *System) AbandonTrial(ctx context.Context) {
 		s.Record.Add(record.TrialAbandoned{Because: because, Refused: failure})
 		return
 	}
-	r := reboot{request: request, from: now, limit: time.Duration(len(p.Trial.Systems())) * p.Limits.Reboot, into: p.Trial.Systems()}
+	r := reboot{request: request, from: now, baseline: before, limit: time.Duration(len(p.Trial.Systems())) * p.Limits.Reboot, into: p.Trial.Systems()}
 	if s.Record.Outcome().SecretsLockedOut() {
 		r.withheld = errors.New("they may be what blocked the login, so deploy-ssh did not place them again")
 	}
@@ -142,7 +142,7 @@ func (s *System) AbandonTrial(ctx context.Context) {
 		s.Record.Add(record.TrialAbandoned{Because: because, Failure: down.Failure})
 		return
 	}
-	s.Record.Add(record.Booted{Before: before, Host: back})
+	s.Record.Add(record.Booted{Baseline: before, Host: back})
 	s.endFailedTrial(ctx, back, record.TrialFailed{Because: &because}, unplaced)
 }
 

@@ -5,14 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // BootBaseline is what a host's note keeps of the time before a reboot: the failed units, and the units that were down.
 // The line about init.scope marks it as such a note for unit_changes, also if no unit was down.
-func BootBaseline(h host.Host) []string {
-	return slices.Concat(h.FailedUnits, []string{"init.scope ActiveState=active"}, h.Units.Lines())
+func BootBaseline(b verdict.Baseline) []string {
+	return slices.Concat(b.Failed, []string{"init.scope ActiveState=active"}, b.Down.Lines())
 }
 
 // RebootRequest reboots the host. Until [Rebooted], it then answers probes as after [Reject] with the same arguments.
