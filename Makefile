@@ -11,7 +11,7 @@ RELEASE = $(GO) run ./tools/release/cmd/release
 SHELL = bash
 .SHELLFLAGS = -o pipefail -c
 
-.PHONY: build quick unit vet test test-slow test-race test-releases vet-tofu test-sandbox flake-check demo faults soak boots bench bench-delta bench-fleet bench-map bench-edit tofu deps dist dist-verify notes docs errors pictures screens manual fmt lint fuzz
+.PHONY: build quick unit vet test test-slow test-race test-releases vet-tofu test-sandbox flake-check demo faults soak boots bench bench-delta bench-fleet bench-map bench-edit bench-builds tofu deps dist dist-verify notes docs errors pictures screens manual fmt lint fuzz
 
 # The compiler, the linker and the tests then spend much less time on garbage collection. Benchmarks keep Go's default.
 quick unit vet test test-slow test-race test-releases staticcheck: export GOGC ?= 400
@@ -142,6 +142,9 @@ bench-map: ## measures a map of a thousand nodes, and the second run of an uncha
 
 bench-edit: build ## deploys edits to your own host, beside nixos-rebuild and the bare commands: make bench-edit EDIT='-module FILE FLAKE#NAME HOST'
 	$(GO) run ./tests/bench/edit -program bin/deploy-ssh $(EDIT)
+
+bench-builds: build ## times a fleet's build beside one nix build; BUILDS='-other PROGRAM' also compares with another build of deploy-ssh
+	$(GO) run ./tests/bench/builds -program bin/deploy-ssh $(BUILDS)
 
 deps: ## installs what this machine lacks, and builds the hosts' root file system
 	$(RIG) deps

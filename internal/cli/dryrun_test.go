@@ -28,3 +28,19 @@ func TestBuildDryRun(t *testing.T) {
 		f.expect(t, line, 2, "with "+strings.Fields(line)[2])
 	}
 }
+
+func TestDryRunOfSourcesAndContentAddressedSystems(t *testing.T) {
+	t.Parallel()
+	f := newFleetOnPaper(t, `let
+	  hashed = { outputHashMode = "recursive"; outputHashAlgo = "sha256"; };
+	  needing = name: part: node name // { toplevel = system "nixos-system-${name}-1" { inherit part; }; };
+	in { nodes = {
+	  web = needing "web" (system "libfloat-2.0" (hashed // { __contentAddressed = true; }));
+	  db = needing "db" (system "source" (hashed // { outputHash = "`+strings.Repeat("0", 64)+`"; }));
+	}; }`)
+	const dryRun = "build --dry-run --option extra-experimental-features ca-derivations"
+	f.expect(t, dryRun, 0, "Would fetch 1 source. Would build 1 derivation for configuration files and the like. Can't tell what web would need")
+	if said := f.expect(t, dryRun+" --on web", 0, "Can't tell what web"); strings.Contains(said, "Nothing to build") {
+		t.Errorf("got: %s", said)
+	}
+}

@@ -239,6 +239,7 @@ func (f *mapFlags) options(ctx context.Context, p Process, out *output) (o pipel
 	o.Say = func(format string, args ...any) { say(p.Stderr, format, args...) }
 	if out.kept != nil {
 		o.Origin = out.noteOrigin
+		o.Stopped = func(nodes []report.Planned) { out.keepFailures(nodes, ctx.Err() != nil) }
 	}
 	if traces(f.set) {
 		o.Trace = t.trace

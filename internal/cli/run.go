@@ -69,6 +69,7 @@ func (o *output) emit(r report.Record) {
 	defer o.mu.Unlock()
 	o.explainLockout(r)
 	if r.Result != nil && o.kept != nil {
+		o.kept.AddBuildLogs(*r.Result)
 		r.Result.Log = o.kept.EndLog(r.Result.Node)
 	}
 	if r.Output == nil { // exec shows what a command printed as it is
@@ -162,8 +163,8 @@ func (o *output) keep(p Process, given string, head history.Head) {
 	}
 }
 
-// keepFailures ends the report of a run that stops at its question. It has the nodes that the plan shows as failed or
-// skipped, so that --retry-failed finds them. Without any, the run leaves no report.
+// keepFailures ends the report of a run that stops at its question or during its builds. It has the nodes that the plan shows as
+// failed, skipped or not started, so that --retry-failed finds them. Without any, the run leaves no report.
 func (o *output) keepFailures(plan []report.Planned, interrupted bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -40,6 +41,8 @@ type Order struct {
 	// Output receives Nix's messages, and Report how far the build is.
 	Output io.Writer
 	Report func(building.Status)
+	// RunThere is the beginning of a command that runs a program on the host.
+	RunThere string
 }
 
 // Builds is what a build needs of an open connection.
@@ -60,6 +63,7 @@ func (b Build) Run(ctx context.Context, h Builds, o Order) error {
 	}
 	text := b.text(o)
 	watcher := nixlog.Watcher{Messages: o.Output, Logs: b.Logs, Wanted: map[string][]nodemap.Need{"": append(slices.Clip(o.Needs), o.System)}}
+	watcher.RunThere = o.RunThere
 	return reconnecting(ctx, h, func() (err error) {
 		if o.Report != nil {
 			watcher.Tracker = nixlog.NewTracker(o.Report) // after a lost connection, Nix counts what is left
@@ -105,7 +109,7 @@ func (b Build) text(o Order) string {
 		fmt.Fprintf(&settings, "%s = %s\n", option[0], strings.Join(strings.Fields(option[1]), " "))
 	}
 	return program("build.sh", shell.Vars{
-		"own_roots": o.Roots, "settings": settings.String(),
+		"own_roots": o.Roots, "settings": settings.String(), "keep_going": strconv.FormatBool(!building.StopsAtFirstError(b.Options)),
 		"system": o.System.Path.String(), "targets": strings.Join(targets, "\n"), "results": strings.Join(results, "\n"),
 	})
 }

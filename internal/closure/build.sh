@@ -1,7 +1,8 @@
 # Builds $targets, whose derivations this host has, so that it has $results. $system is the system among
 # them, if there is one. $own_roots, unless empty, is the folder for the gc roots, and $settings are lines for nix.conf.
+# $keep_going is false to stop at the first failed build.
 # uses: host/probe/store.sh
-# input: targets results system own_roots settings
+# input: targets results system own_roots settings keep_going
 # hook: attended
 set -f
 choose_store build
@@ -23,7 +24,7 @@ elif [ -w /nix/var/nix/gcroots ]; then
     [ -z "$system" ] || ln -sfn "$system" "$links/last" || exit
 fi
 # shellcheck disable=SC2069,SC2086 # only messages are wanted; a list of targets
-attended nix-store --realise --keep-going --no-gc-warning --log-format internal-json "$@" $targets 2>&1 >/dev/null
+attended nix-store --realise --option keep-going "$keep_going" --no-gc-warning --log-format internal-json "$@" $targets 2>&1 >/dev/null
 [ $? != 137 ] || echo 'error: nix-store was killed by signal 9'
 # Only the store's own answer proves that all is there.
 # shellcheck disable=SC2086 # a list of paths

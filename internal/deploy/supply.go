@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -272,14 +273,24 @@ func (s *supply) build(ctx context.Context) {
 	p, e := s.Record.Plan(), record.Built{Detail: "the system is already on the host"}
 	if p.Copies() {
 		began, lines := time.Now(), s.Log.FromHost(report.Build)
-		order := closure.Order{Needs: p.HostNeeds(), Output: lines}
-		order.Report = func(status building.Status) { s.Log.Say(report.BuildProgress(status, time.Now())) }
+		order := closure.Order{Needs: p.HostNeeds(), Output: lines, RunThere: RunThere(s.tools.Call, p.Node.Name, s.Session.Identity)}
+		firstError := ""
+		order.Report = func(status building.Status) {
+			if status.Failure != nil {
+				status.Failure.Nodes = []string{p.Node.Name}
+				firstError = cmp.Or(firstError, status.Failure.Error)
+			}
+			s.Log.Say(report.BuildProgress(status, time.Now()))
+		}
 		if !p.Host.Valid {
 			order.System = p.Node.SystemNeed()
 		}
 		err := s.tools.BuildThere.Run(ctx, s.Session, order)
 		lines.Flush()
 		e = record.Built{Detail: "built on the host in " + time.Since(began).Round(time.Second/10).String(), Failure: s.Fail(ctx, err)}
+		if e.Failure != nil && e.Failure.Interrupted && firstError != "" {
+			e.Failure = &cause.Failure{Text: firstError} // the build could no longer succeed
+		}
 	}
 	if e.Failure == nil {
 		notes, err := s.verify(ctx, p, report.Build)

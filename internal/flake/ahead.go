@@ -17,32 +17,47 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
-// pause is how long no further system may come before a build begins.
-const pause = 100 * time.Millisecond
+const (
+	// pause is how long no further system may come before downloads and configuration files begin.
+	pause = 100 * time.Millisecond
+	// longPause is the same before a package is compiled. It only ends if an evaluation is stuck, or waits for a build.
+	longPause = time.Minute
+)
 
-// BuildComing builds systems while others are still being evaluated. Each build has the systems that
-// came during the one before. After a failure it waits for all the others, and leaves out those that
-// need what failed: Nix would try it again. The capacity of coming, if it has one, says how many will come. The results are those
-// of [Builder.Build].
+// BuildComing builds systems while others are still being evaluated. Each build has the systems that came during the one
+// before. A running Nix takes no further work, so a build that would compile a package first waits for the other systems.
+// So does one after a failure, and it leaves out the systems that need what failed: Nix would try it again.
+// The capacity of coming, if it has one, says how many will come. The results are those of [Builder.Build], but the
+// failures so far are also returned with an error.
 func (b Builder) BuildComing(ctx context.Context, coming <-chan nodemap.Node) (map[string]error, error) {
 	limit := cmp.Or(b.Limit, BuildLimit)
 	left := limit // the time for builds, without the waits between them
 	all := map[string]error{}
 	roots := b.Roots
-	for i, expected := 0, cap(coming); ; i++ {
-		nodes := gather(coming, expected, len(all) > 0)
-		if expected -= len(nodes); len(nodes) == 0 {
+	queue := arrivals{coming: coming}
+	for i := 0; ; i++ {
+		nodes := queue.gather(nil, pause)
+		if len(nodes) == 0 {
 			return all, nil
+		}
+		if !queue.hasEnded && (len(all) > 0 || b.compiles(ctx, nodes)) {
+			b.Tracker.Wait("waiting for the other systems, to build them all together")
+			nodes = queue.gather(nodes, longPause)
 		}
 		b.Roots = filepath.Join(roots, strconv.Itoa(i))
 		if err := os.Mkdir(b.Roots, 0o700); err != nil {
-			return nil, fmt.Errorf("making a directory for gc roots: %w", err)
+			return all, fmt.Errorf("making a directory for gc roots: %w", err)
 		}
 		began := time.Now()
 		limited, cancel := context.WithTimeoutCause(ctx, left, fmt.Errorf("building took longer than %v", limit))
 		said := failures(all)
+		hasStopped := len(all) > 0 && building.StopsAtFirstError(b.Options)
 		nodes = slices.DeleteFunc(nodes, func(n nodemap.Node) bool {
-			if err := b.doomed(limited, n, said); err != nil {
+			err := b.doomed(limited, n, said)
+			if err == nil && hasStopped {
+				err = errStopped
+			}
+			if err != nil {
 				all[n.Name] = err
 				b.Tracker.Set(n.Name, building.Failed)
 			}
@@ -52,10 +67,21 @@ func (b Builder) BuildComing(ctx context.Context, coming <-chan nodemap.Node) (m
 		cancel()
 		left -= time.Since(began)
 		if err != nil {
-			return nil, err
+			return all, err
 		}
 		maps.Copy(all, failed)
 	}
+}
+
+// compiles reports whether a build of the nodes would compile a package. If Nix can't tell, the build will say why.
+func (b Builder) compiles(ctx context.Context, nodes []nodemap.Node) bool {
+	var derived []nodemap.Need
+	for _, n := range nodes {
+		derived = append(derived, slices.DeleteFunc(needsOf(n), func(need nodemap.Need) bool { return need.DrvPath.IsZero() })...)
+	}
+	b.Stderr = nil // the build repeats Nix's warnings
+	work, err := b.DryRun(ctx, derived)
+	return err == nil && len(work.Packages()) > 0
 }
 
 // failures are Nix's errors about the nodes that did not build, each once.
@@ -91,24 +117,33 @@ func (b Builder) doomed(ctx context.Context, n nodemap.Node, said []string) erro
 	return nil
 }
 
-// gather returns the nodes that have come, or every one that will come; none at the end. It waits for no more than expected.
-func gather(coming <-chan nodemap.Node, expected int, every bool) []nodemap.Node {
-	var nodes []nodemap.Node
-	for {
+// arrivals are the nodes whose systems have been evaluated.
+type arrivals struct {
+	coming <-chan nodemap.Node
+	taken  int
+	// hasEnded says that no more will come.
+	hasEnded bool
+}
+
+// gather adds the nodes that come, until none has come for a while. It waits for a first one as long as it takes.
+func (a *arrivals) gather(nodes []nodemap.Node, while time.Duration) []nodemap.Node {
+	for len(nodes) == 0 || !a.hasEnded {
 		var enough <-chan time.Time
-		if len(nodes) > 0 && !every {
-			enough = time.After(pause)
+		if len(nodes) > 0 {
+			enough = time.After(while)
 		}
 		select {
-		case n, more := <-coming:
-			if !more {
+		case n, isOpen := <-a.coming:
+			if !isOpen {
+				a.hasEnded = true
 				return nodes
 			}
-			if nodes = append(nodes, n); len(nodes) == expected {
-				return nodes
-			}
+			nodes = append(nodes, n)
+			a.taken++
+			a.hasEnded = a.taken == cap(a.coming)
 		case <-enough:
 			return nodes
 		}
 	}
+	return nodes
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -109,5 +110,62 @@ func TestLimitOfBuildComing(t *testing.T) {
 			for range coming { // what nobody builds any more
 			}
 		})
+	}
+}
+
+// dryRunSpy calls after when a dry run has ended.
+type dryRunSpy struct {
+	child.Runner
+	after func()
+}
+
+func (d dryRunSpy) Run(ctx context.Context, c child.Command) (child.Result, error) {
+	if slices.Contains(c.Args, "--dry-run") {
+		defer d.after()
+	}
+	return d.Runner.Run(ctx, c)
+}
+
+// The second system is evaluated just after Nix has said what the first one needs.
+func TestOnlyPackagesWaitForOtherSystems(t *testing.T) {
+	for needed, want := range map[string][]string{"browser-141": {"0 1"}, "etc": {"0", "1"}} {
+		store := nixtest.New(t)
+		m, err := evaluate(t, store, `{ nodes = builtins.genList (i: { name = "n${toString i}"; toplevel = system "nixos-system-${toString i}" { part = system "`+needed+`" { inherit i; }; }; }) 2; }`, "nodes", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		coming := make(chan nodemap.Node, 2)
+		coming <- m.Nodes[0]
+		run := &buildSpy{begin: func(int) {}, Runner: dryRunSpy{store.Runner, func() {
+			coming <- m.Nodes[1]
+			close(coming)
+		}}}
+		failed, err := Builder{Runner: run, Roots: t.TempDir()}.BuildComing(t.Context(), coming)
+		if err != nil || len(failed) > 0 || !slices.Equal(run.builds, want) {
+			t.Errorf("with %s: got the builds %q, want %q; %v, %v", needed, run.builds, want, failed, err)
+		}
+	}
+}
+
+// overlapSpy stands for a Nix that builds for a while, and notes how many run at once.
+type overlapSpy struct{ running, most atomic.Int32 }
+
+func (o *overlapSpy) Run(context.Context, child.Command) (child.Result, error) {
+	o.most.Store(max(o.most.Load(), o.running.Add(1)))
+	time.Sleep(10 * time.Millisecond)
+	o.running.Add(-1)
+	return child.Result{}, nil
+}
+
+func TestBuildersTakeTurns(t *testing.T) {
+	spy := &overlapSpy{}
+	b := Builder{Runner: spy, Turn: new(sync.Mutex)}
+	var builds sync.WaitGroup
+	for range 4 {
+		builds.Go(func() { _, _ = b.realise(t.Context(), "link", nil, b.watcher(nil, nil)) })
+	}
+	builds.Wait()
+	if most := spy.most.Load(); most != 1 {
+		t.Errorf("%d runs of Nix built at once", most)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
@@ -39,7 +40,15 @@ type Builder struct {
 	Stderr io.Writer
 	// Tracker learns how far the builds are; nil means nobody.
 	Tracker *nixlog.Tracker
+	// RunThere is the beginning of a command that runs a program on the other machine.
+	RunThere string
+	// Turn, if not nil, is held while Nix builds. Each run of Nix has max-jobs to itself, so builders that share a
+	// machine take turns.
+	Turn *sync.Mutex
 }
+
+// errStopped is the error of what was left unbuilt because of [building.StopsAtFirstError].
+var errStopped = errors.New("not built: another build has failed, and keep-going is off")
 
 // Build builds the systems that aren't in the store, and what the nodes' steps need, all together. The
 // first result has an error for each node that lacks something afterwards, by name. The second one is
@@ -118,6 +127,12 @@ func (b Builder) build(ctx context.Context, nodes []nodemap.Node, wanted []nodem
 			}
 			continue
 		}
+		if building.StopsAtFirstError(b.Options) {
+			for _, n := range cut {
+				failed[n] = errStopped
+			}
+			continue
+		}
 		groups = append(groups, b.regroup(ctx, cut)...)
 	}
 	return failed, nil
@@ -131,7 +146,7 @@ func (b Builder) watcher(nodes []nodemap.Node, group []nodemap.Need) nixlog.Watc
 			wanted[n.Name] = needsOf(n)
 		}
 	}
-	return nixlog.Watcher{Messages: b.Stderr, Logs: b.Logs, Tracker: b.Tracker, Wanted: wanted, Here: !b.Elsewhere}
+	return nixlog.Watcher{Messages: b.Stderr, Logs: b.Logs, Tracker: b.Tracker, Wanted: wanted, Here: !b.Elsewhere, RunThere: b.RunThere}
 }
 
 // regroup divides what Nix dropped into groups for another try.
@@ -164,6 +179,10 @@ var platform = cmp.Or(map[string]string{"amd64": "x86_64", "arm64": "aarch64", "
 // realise builds or fetches and returns the paths that are there now.
 // Each call needs a name of its own for its links.
 func (b Builder) realise(ctx context.Context, name string, targets []string, watcher nixlog.Watcher) ([]string, error) {
+	if b.Turn != nil {
+		b.Turn.Lock()
+		defer b.Turn.Unlock()
+	}
 	// No --no-build-output: it would switch the format back to plain text.
 	args := b.withOptions("--realise", "--keep-going", "--add-root", filepath.Join(b.Roots, name), "--indirect", "--log-format", "internal-json")
 	var result child.Result

@@ -1,6 +1,7 @@
 package flake
 
 import (
+	"context"
 	"slices"
 	"strings"
 )
@@ -16,7 +17,10 @@ func (s *Session) Caches() [][2]string {
 	})
 }
 
-// acceptsConfig reports whether the operator has told Nix to use the flake's nixConfig.
-func (r Request) acceptsConfig() bool {
-	return slices.Contains(r.Args, "--accept-flake-config") || slices.Contains(r.Options, [2]string{"accept-flake-config", "true"})
+// readConfig reads the settings that the flake may give to its builds.
+func (s *Session) readConfig(ctx context.Context) (err error) {
+	if s.answers != nil && !s.request.Untrusted {
+		s.Config, err = s.answers.FlakeConfig(ctx, slices.Concat(s.request.options(), s.request.Args), s.Cache.Env)
+	}
+	return err
 }

@@ -51,7 +51,7 @@ type Session struct {
 	Map nodemap.Map
 	// Revision is that of the flake; zero without [Evaluator.Cache].
 	Revision evaluation.Revision
-	// Config is the flake's nixConfig, if the operator has accepted that.
+	// Config has those settings of the flake's nixConfig that the operator has accepted.
 	Config [][2]string
 	// Progress is called each second while Nix evaluates systems, with those that it is at; nil means that nobody asks.
 	Progress func(done, total int, current []string)
@@ -119,8 +119,8 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 	s.useMachinesFile(doc.Theirs.Shared.MachinesFile)
 	s.compareWithClan(ctx)
 	err = doc.Theirs.Translate(&s.Map, r.Operator)
-	if err == nil && s.answers != nil && r.acceptsConfig() {
-		s.Config, err = s.answers.FlakeConfig(ctx)
+	if err == nil {
+		err = s.readConfig(ctx)
 	}
 	if err != nil {
 		s.Close()

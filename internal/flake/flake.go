@@ -63,6 +63,8 @@ type Request struct {
 	Args []string
 	// Options are settings of Nix, each a name and a value.
 	Options [][2]string
+	// Untrusted keeps the flake's nixConfig from the builds, even if the operator has accepted the same values for another flake.
+	Untrusted bool
 	// Impure and ShowTrace are Nix's own flags of that name.
 	Impure, ShowTrace bool
 	// Stderr returns a writer for what one run of Nix prints, as it comes. Several runs write at the

@@ -18,6 +18,9 @@ import (
 // errUnbuilt is about a content-addressed system in a run that builds nothing.
 var errUnbuilt = errors.New("the system is content-addressed, so only its build shows its path; build it first, with --goal build")
 
+// IsUnlocated reports whether all that a node lacks is the build of a content-addressed system.
+func IsUnlocated(n nodemap.Node) bool { return n.EvalError == errUnbuilt.Error() }
+
 // locate finds the paths of the systems that are content-addressed, or have such a part. Each then is a bare store path
 // that is copied from here: a build elsewhere might end at another path.
 func (s *systems) locate(ctx context.Context) error {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/nixlog"
@@ -22,6 +23,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
 )
 
 // builder is a build host during a run.
@@ -191,8 +193,17 @@ func (b *builder) build(ctx context.Context, nodes []nodemap.Node, how closure.B
 	roots := path.Join(b.store.Roots(), fmt.Sprint("batch-", b.batches)) // Nix creates the folder
 	return flake.Builder{
 		Runner: b.store, Elsewhere: true, Roots: roots, Limit: how.Limit, Options: how.Options, Logs: how.Logs, Stderr: lines,
-		Tracker: nixlog.NewTracker(b.reportBuilds),
+		Tracker: nixlog.NewTracker(b.reportBuilds), RunThere: b.runThere(),
 	}.Build(ctx, nodes)
+}
+
+// runThere is the beginning of a command with which a person runs a program on the machine.
+func (b *builder) runThere() string {
+	isNode := slices.Contains(b.run.Tools.Nodes, b.Node.Name) && !b.run.Call.ReplacesHost()
+	if b.own || isNode {
+		return deploy.RunThere(b.run.Call, b.Node.Name, b.Identity)
+	}
+	return b.Identity.CommandLine()
 }
 
 // supply sends the derivations and sources of what the machine is to build.
@@ -211,6 +222,9 @@ func (b *builder) messages() *report.Lines {
 
 func (b *builder) reportBuilds(s building.Status) {
 	s.Machine = b.Node.Name
+	if s.Failure != nil && diagnosis.DiskFull(s.Failure.Error) {
+		s.Failure.Nodes = nil // another build host may take them over
+	}
 	b.say(report.BuildProgress(s, time.Now()))
 }
 

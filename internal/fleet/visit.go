@@ -3,6 +3,7 @@ package fleet
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/sourcegraph/conc"
@@ -55,7 +56,9 @@ func (f *Fleet) Plan(ctx context.Context, nodes []nodemap.Node, buildErrors map[
 
 func (f *Fleet) foresee(ctx context.Context, tasks []*task, buildErrors map[string]error, options deploy.PlanOptions) []report.Planned {
 	link(tasks)
+	finished := f.meterPlan(tasks)
 	return visit(tasks, visitsAtOnce, func(t *task) func() report.Planned {
+		defer finished(t)
 		if ctx.Err() != nil {
 			t.Skip(record.HeldBack("the run was interrupted"))
 		} else if end := f.foregone(t.job, buildErrors[t.job.Node.Name], nil); end != nil {
@@ -73,6 +76,23 @@ func (f *Fleet) foresee(ctx context.Context, tasks []*task, buildErrors map[stri
 			return conclude(t.foregone)
 		}
 	})
+}
+
+// meterPlan reports which hosts a plan still reads and compares. Call the result when a node is done.
+func (f *Fleet) meterPlan(tasks []*task) (finished func(*task)) {
+	var mu sync.Mutex
+	var left []string
+	for _, t := range tasks {
+		left = append(left, t.job.Node.Name)
+	}
+	show := func() { f.emit(report.Record{Progress: new(report.PlanProgress(left, len(tasks), time.Now()))}) }
+	show()
+	return func(t *task) {
+		mu.Lock()
+		defer mu.Unlock()
+		left = slices.DeleteFunc(left, func(name string) bool { return name == t.job.Node.Name })
+		show()
+	}
 }
 
 // Status asks each node's host what it runs and boots.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/sourcegraph/conc"
@@ -28,6 +29,7 @@ type builds struct {
 	wait func() error
 	// failed has the errors of the systems that don't build, by node.
 	failed map[string]error
+	seen   seenFailures
 }
 
 // buildSystems evaluates the systems and builds each as soon as it is known. It returns when the evaluation has ended.
@@ -118,10 +120,11 @@ func (p *Pipeline) startBuilds(ctx context.Context, find func(context.Context, f
 	}
 	progress := p.lines(report.Build)
 	builder := flake.Builder{Runner: p.caller().nix(p.Untrusted), Roots: roots, Limit: p.BuildTimeout, Options: p.buildOptions, Logs: p.BuildLogs, Stderr: progress}
+	builder.Turn = new(sync.Mutex)
 	show := func(s building.Status) { p.Emit(report.Record{Progress: new(report.BuildProgress(s, time.Now()))}) }
 	builder.Tracker = nixlog.NewTracker(show)
 	if p.Flake != nil {
-		// With lines of its own, since both may build at once.
+		// With lines of its own, since both may write at once.
 		early, lines := builder, p.lines(report.Build)
 		defer lines.Flush()
 		early.Tracker = nixlog.NewTracker(show)
@@ -146,6 +149,7 @@ func (p *Pipeline) startBuilds(ctx context.Context, find func(context.Context, f
 	p.onClose(func() {
 		stop(nil)
 		working.Wait()
+		maps.Copy(p.builds.failed, failed) // for the report of a run that was stopped
 	})
 	err := find(ctx, func(n nodemap.Node) {
 		if began.IsZero() {

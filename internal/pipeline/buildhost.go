@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
@@ -26,12 +27,15 @@ func (p *Pipeline) buildHostOf(n nodemap.Node) string {
 	return ""
 }
 
-// hostBuild is how other machines build in this run. Of the flake's accepted nixConfig they get the binary caches; their
-// own settings decide the rest.
+// hostBuild is how other machines build in this run. Of the flake's accepted nixConfig they get the binary caches, and of
+// the user's options only keep-going; their own settings decide the rest.
 func (p *Pipeline) hostBuild() closure.Build {
 	how := closure.Build{Limit: p.BuildTimeout, Logs: p.BuildLogs}
 	if p.Flake != nil {
 		how.Options = p.Flake.Caches()
+	}
+	if building.StopsAtFirstError(p.NixOptions) {
+		how.Options = append(how.Options, [2]string{building.KeepGoing, "false"})
 	}
 	return how
 }

@@ -32,7 +32,13 @@ func (p *Pipeline) DryRun(ctx context.Context) ([]report.Result, error) {
 	for _, drv := range work.Packages() {
 		answer.Packages = append(answer.Packages, report.Compiled{Name: building.Name(drv), Derivation: drv, Nodes: []string{}})
 	}
-	answer.OtherBuilds = len(work.Builds) - len(answer.Packages)
+	answer.Sources = work.Sources()
+	answer.OtherBuilds = len(work.Builds) - len(answer.Packages) - answer.Sources
+	for _, n := range p.Nodes {
+		if flake.IsUnlocated(n) {
+			answer.ContentAddressed = append(answer.ContentAddressed, n.Name)
+		}
+	}
 	inDeploy := p.Overrides
 	inDeploy.BuildOnTarget = nil // only the goal build turns that off
 	for _, n := range p.online() {
@@ -55,7 +61,7 @@ func (p *Pipeline) DryRun(ctx context.Context) ([]report.Result, error) {
 	p.Emit(report.Record{DryRun: answer})
 	failed := slices.DeleteFunc(slices.Clone(p.Nodes), func(n nodemap.Node) bool {
 		_, hasSystem := wanted[n.Name]
-		return hasSystem && p.builds.failed[n.Name] == nil
+		return flake.IsUnlocated(n) || (hasSystem && p.builds.failed[n.Name] == nil)
 	})
 	return p.fleet.Run(ctx, failed, p.builds.failed), nil
 }

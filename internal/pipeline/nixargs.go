@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
 )
 
 // useNixArgs gives the builds those arguments after -- that concern them, and names the others.
@@ -24,12 +25,14 @@ func (p *Pipeline) useNixArgs(ctx context.Context) error {
 
 // noteLocalOptions says that the user's settings for Nix don't reach the other machines that build in this run.
 func (p *Pipeline) noteLocalOptions() {
-	if len(p.NixOptions) == 0 || !p.buildsSystems() {
-		return
-	}
 	var options []string
 	for _, option := range p.NixOptions {
-		options = append(options, option[0])
+		if option[0] != building.KeepGoing {
+			options = append(options, option[0])
+		}
+	}
+	if len(options) == 0 || !p.buildsSystems() {
+		return
 	}
 	for _, n := range p.Nodes {
 		if d := p.Overrides.Over(n.Deploy); d.OnTarget() || d.Builder() != "" {

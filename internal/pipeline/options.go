@@ -173,6 +173,8 @@ type Output struct {
 	DescribeUses func([]SharedUse) string
 	// Origin, if not nil, learns who deploys which revision, before the first host is contacted.
 	Origin func(history.Origin)
+	// Stopped, if not nil, learns how each node stands if a deploy ends early, as after Ctrl-C, and some have failed by then.
+	Stopped func([]report.Planned)
 	// Redactor learns each secret that the run reads.
 	Redactor *Redactor
 }

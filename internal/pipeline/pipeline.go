@@ -66,6 +66,8 @@ type Pipeline struct {
 	remote  remoteEval
 	builds  builds
 	fleet   *fleet.Fleet
+	// hasBegunTurns is set once every node is sure to get a result.
+	hasBegunTurns bool
 	// sealedFiles are the [looseFiles] of the nodes that have any, for a plan file.
 	sealedFiles map[string]map[string]string
 	cleanups    []func()
@@ -75,6 +77,8 @@ type Pipeline struct {
 // as [Pipeline.Deploy]. All secrets and passwords are read before the first build and the first login.
 func Run(ctx context.Context, o Options, finish func(*Pipeline) error) error {
 	p := &Pipeline{Options: o, workDir: o.Dir, flagRollout: o.Rollout, builds: builds{failed: map[string]error{}}}
+	p.noteBuildFailures()
+	defer p.reportStop()
 	defer p.Close()
 	fromFile, deploys := o.PlanFile != nil, o.Verb == Apply || o.Verb == Rollback || o.Verb == Secrets
 	newSystems := (o.Verb == Apply || o.Verb == Plan) && !fromFile

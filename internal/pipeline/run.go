@@ -101,6 +101,7 @@ func (p *Pipeline) Deploy(ctx context.Context, begin func()) ([]report.Result, e
 	if p.Rollback != nil && p.Origin != nil {
 		p.Origin(p.origin(ctx)) // with what the hosts have shown
 	}
+	p.hasBegunTurns = true
 	return run.Deploy(ctx, p.builds.failed), nil
 }
 

@@ -20,6 +20,7 @@ const NoUntrustedFile = "outside a flake, Nix code can read any of your files"
 func ConfineNix(r *flake.Request) {
 	r.Options = slices.Concat(trust.BuildOptions, trust.EvalOptions, r.Options)
 	r.Args = slices.Concat(trust.EvalArgs, r.Args)
+	r.Untrusted = true
 }
 
 // checkTrust says what the map can do on this machine, and takes all of it away if the map is untrusted. It must come

@@ -101,6 +101,8 @@ func (b *Board) progress(p report.Progress) {
 	case p.Builds != nil && p.Meter:
 		b.showBuilds(p)
 	case isFromNix(p), p.Builds != nil:
+	case isPlanMeter(p) && p.Done == p.Total:
+		b.remove("")
 	case i >= 0 && !p.RollbackAt.IsZero():
 		b.tasks[i].rollback = p.RollbackAt
 	case i >= 0:
@@ -169,6 +171,11 @@ func (b *Board) Lines(now time.Time, most int, interrupted bool) []string {
 		}
 	}
 	whole := fmt.Sprintf("%d of %d done", len(b.ended), b.total)
+	// Until a node's turn, only the tasks above can say how far the nodes are.
+	hasOnlyWholeTasks := len(b.tasks) > 0 && !slices.ContainsFunc(b.tasks, func(t *task) bool { return t.node != "" })
+	if len(b.ended) == 0 && hasOnlyWholeTasks {
+		whole = report.Counted(b.total, "node")
+	}
 	if n := classes[verdict.Failed]; n > 0 {
 		whole += ", " + b.Colours.Bad(fmt.Sprint(n, " failed"))
 	}

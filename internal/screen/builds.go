@@ -2,15 +2,18 @@ package screen
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/charmbracelet/x/ansi"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 const (
@@ -101,16 +104,41 @@ func (b *Board) nodeRows(s building.Status) (rows []string) {
 			delete(groups, key)
 		}
 	}
+	short := func(build string) string { return ansi.Truncate(headline(build), widestBuild, "…") }
 	for _, name := range names {
 		n := s.Nodes[name]
-		add(building.Failed, n.Build, b.Colours.Bad(building.Join(" at ", "failed", headline(n.Build))))
+		add(building.Failed, n.Build, b.Colours.Bad(building.Join(" at ", "failed", short(n.Build))))
 	}
 	add(building.Ready, "", b.Colours.Good("ready"))
 	for _, a := range s.Running {
-		add(building.Waiting, a.Name, building.Join(" for ", "waiting", headline(a.Name)))
+		add(building.Waiting, a.Name, building.Join(" for ", "waiting", short(a.Name)))
 	}
 	add(building.Waiting, "", "waiting")
 	return rows
+}
+
+// buildFailure shows a failed build at once, since the summary may be hours away.
+func (t *Text) buildFailure(p report.Progress) error {
+	failure := p.Builds.Failure
+	if failure.IsLast {
+		return nil
+	}
+	var err error
+	speaker := cmp.Or(p.Node, p.Builds.Machine, "nix")
+	for line := range strings.SplitSeq(report.Causes(verdict.BuildFailed, p.Text)[0], "\n") {
+		err = errors.Join(err, t.line("%s | %s", speaker, report.Printable(line)))
+	}
+	var sentences []string
+	if len(failure.Nodes) > 0 {
+		sentences = append(sentences, NodeSpans(failure.Nodes)+" can no longer succeed.")
+	}
+	if !p.Builds.Ended {
+		sentences = append(sentences, "Other builds go on.\nTo stop at the first error, use `--option keep-going false`.")
+	}
+	if len(sentences) == 0 {
+		return err
+	}
+	return errors.Join(err, t.say("", "%s", strings.Join(sentences, " ")))
 }
 
 // builds prints what should stay of a build's progress: the packages, and without a live view the builds that take long.

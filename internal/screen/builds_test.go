@@ -58,3 +58,77 @@ deploy-ssh: 330 of 500 built; linux-6.12, build, 5m30s | CC
 		t.Errorf("got:\n%swant:\n%s", &log, want)
 	}
 }
+
+func TestLongNamesLeaveRoomForNodes(t *testing.T) {
+	const long = "python3.13-shop-accounts-client-0.4.1-unstable-2026-10-03"
+	nodes := []string{"gateway", "mailserver", "monitoring"}
+	const table = `PACKAGE   NEEDED BY
+jq-1.8.1  gateway, mailserver, monitoring
+` + long + `  gateway, mailserver,
+          monitoring
+`
+	if got := packageTable([]report.Compiled{{Name: "jq-1.8.1", Nodes: nodes}, {Name: long, Nodes: nodes}}, 80); got != table {
+		t.Errorf("got:\n%swant:\n%s", got, table)
+	}
+
+	now := time.Now()
+	b := &Board{began: now}
+	b.update(report.Record{Plan: &report.Plan{Nodes: []string{"db", "web"}}})
+	b.update(report.Record{Progress: new(report.BuildProgress(building.Status{
+		Running: []building.Activity{{Name: long, Since: now}},
+		Nodes:   map[string]building.Node{"db": {State: building.Ready}, "web": {State: building.Waiting, Build: long}},
+	}, now))})
+	const ending = "  ready: db\n  waiting for python3.13-shop-accounts-cl…: web\n2 nodes, 0s"
+	if got := strings.Join(b.Lines(now, 12, false), "\n"); !strings.HasSuffix(got, ending) {
+		t.Errorf("got:\n%s", got)
+	}
+}
+
+func TestFailedBuildIsShownAtOnce(t *testing.T) {
+	const said = "error: builder for '/s/a.drv' failed;\n       last 1 log lines:\n       > no zlib"
+	quoted := func(speaker string) string {
+		return strings.ReplaceAll("X | error: builder for '/s/a.drv' failed;\nX | last 1 log lines:\nX | > no zlib\n", "X", speaker)
+	}
+	const goesOn = "Other builds go on.\n  To stop at the first error, use `--option keep-going false`.\n"
+	for _, tt := range []struct {
+		name, node, machine string
+		nodes               []string
+		ended, isLast       bool
+		want                string
+	}{
+		{name: "here", nodes: []string{"db", "web"}, want: quoted("nix") + "deploy-ssh: db, web can no longer succeed. " + goesOn},
+		{name: "for unknown nodes", machine: "big", want: quoted("big") + "deploy-ssh: " + goesOn},
+		{name: "a host has ended", node: "pi", nodes: []string{"pi"}, ended: true, want: quoted("pi") + "deploy-ssh: pi can no longer succeed.\n"},
+		{name: "the summary follows", nodes: []string{"web"}, ended: true, isLast: true},
+	} {
+		var log strings.Builder
+		failure := &building.Failure{Error: said, Nodes: tt.nodes, IsLast: tt.isLast}
+		p := report.BuildProgress(building.Status{Machine: tt.machine, Ended: tt.ended, Failure: failure}, time.Now())
+		p.Node = tt.node
+		if err := (&Text{Err: &log, NoProgress: true}).Handle(report.Record{Progress: &p}); err != nil || log.String() != tt.want {
+			t.Errorf("%s: %v, got:\n%swant:\n%s", tt.name, err, &log, tt.want)
+		}
+	}
+}
+
+func TestPlanSaysWhichHostsItCompares(t *testing.T) {
+	var log strings.Builder
+	now := time.Now()
+	text := &Text{Err: &log, Board: &Board{began: now}}
+	_ = text.Handle(report.Record{Plan: &report.Plan{Nodes: []string{"db", "web"}}})
+	for _, tt := range []struct {
+		left []string
+		want string
+	}{
+		{[]string{"db", "web"}, "probe       0s  0 of 2 read and compared; working on db, web;2 nodes, 0s"},
+		{[]string{"web"}, "probe       0s  1 of 2 read and compared; working on web;2 nodes, 0s"},
+		{nil, "0 of 2 done, 0s"},
+	} {
+		record := report.Record{Progress: new(report.PlanProgress(tt.left, 2, now))}
+		_ = text.Handle(record)
+		_ = (&Text{Err: &log}).Handle(record)
+		if got := strings.Join(text.Board.Lines(now, 12, false), ";"); got != tt.want || log.Len() > 0 {
+			t.Errorf("got %q, want %q; the log has %q", got, tt.want, &log)
+		}
+	}
+}

@@ -75,6 +75,8 @@ func isFromNix(p report.Progress) bool {
 	return p.Node == "" && !waits && p.Total == 0 && !p.Meter && !p.Begins
 }
 
+func isPlanMeter(p report.Progress) bool { return p.Phase == report.Probe && p.Total > 0 }
+
 func isRoutine(p report.Progress) bool {
 	activating := p.Phase == report.Switch || p.Phase == report.Finalize || p.Phase == report.Tidy || p.Phase == report.ProfilePhase
 	// The result covers these two: it names failed units, and a user's activation that has failed again on the second try.
@@ -88,6 +90,10 @@ func (t *Text) progress(p report.Progress) error {
 	switch {
 	case p.Verdict != "":
 		return t.finished(p.Time, p.Node, p.Verdict, p.Text)
+	case p.Builds != nil && p.Builds.Failure != nil:
+		return t.buildFailure(p)
+	case isPlanMeter(p): // only for the live view
+		return nil
 	case p.Warning:
 		return t.say(p.Node, "%s", p.Text)
 	case p.Begins:

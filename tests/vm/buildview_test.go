@@ -37,6 +37,9 @@ func TestBuildView(t *testing.T) {
 		text := &screen.Text{Err: &log, ErrWidth: 80, Board: &screen.Board{Colours: true}}
 		var frame []string
 		tracker := nixlog.NewTracker(func(s building.Status) {
+			if s.Failure != nil {
+				return // the picture is about the view, and the error has the paths of this test's store
+			}
 			_ = text.Handle(report.Record{Progress: new(report.BuildProgress(s, time.Now()))})
 			isSilent := func(a building.Activity) bool { return a.Detail == "" }
 			if frame == nil && len(s.Running) == 4 && !slices.ContainsFunc(s.Running, isSilent) && s.Failed == 1 {

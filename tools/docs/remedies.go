@@ -10,7 +10,7 @@ import (
 // remedies replace the next steps that only make sense below an error, which the manual's reader may not have.
 var remedies = map[verdict.Verdict]string{
 	verdict.EvalFailed:       "Run `deploy-ssh check NODE` to see Nix's error, and fix the configuration.",
-	verdict.BuildFailed:      "Run `deploy-ssh build NODE -L` to see the build's log, and fix the derivation.",
+	verdict.BuildFailed:      "Read the build's log with the command below its error, and fix the derivation.",
 	verdict.HostKeyRefused:   "Compare the key's fingerprint on the host's console. If it is right, [trust the new key](../hosts.md#reinstall-a-host).",
 	verdict.ElevationRefused: "Pass `--ask-password`, or fix the host's rule for [becoming root](../becoming-root.md).",
 	verdict.Unusable:         "Run `deploy-ssh plan NODE` to see what is missing. The host must run NixOS, and the user must [become root](../becoming-root.md).",

@@ -16,6 +16,8 @@ type Status struct {
 	Machine string
 	// Compiles names the packages that Nix is about to compile. Such a status has no counts, activities or nodes.
 	Compiles []string
+	// Failure is a build that has just failed. Such a status has none of those either.
+	Failure *Failure
 	Counts
 	// Running has the longest activity first.
 	Running []Activity

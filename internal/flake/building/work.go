@@ -21,6 +21,8 @@ type Work struct {
 	DownloadBytes    int64
 
 	read func(path string) string
+	// owners has a build that uses each path with the name "source".
+	owners map[string]string
 	// list is the heading of the list that Nix is printing.
 	list string
 }
@@ -28,12 +30,14 @@ type Work struct {
 // Derivation is one of [Work.Builds].
 type Derivation struct {
 	isPackage bool
-	inputs    []string
+	// isDownload is set for a derivation with a fixed output, such as a package's source.
+	isDownload bool
+	inputs     []string
 }
 
 // NewWork returns an empty list. read returns the text of a derivation, or nothing if this machine doesn't have it.
 func NewWork(read func(path string) string) *Work {
-	return &Work{Builds: map[string]Derivation{}, Fetches: map[string]bool{}, Unknown: map[string]bool{}, read: read}
+	return &Work{Builds: map[string]Derivation{}, Fetches: map[string]bool{}, Unknown: map[string]bool{}, read: read, owners: map[string]string{}}
 }
 
 // The list may come from a host, so it has limits.
@@ -64,13 +68,47 @@ func (w *Work) Add(message string) bool {
 		w.list = ""
 	case len(item) > maxPath || w.Len() >= maxListed:
 	case w.list == "built":
-		w.Builds[strings.Clone(item)] = parseDerivation(item, w.read(item))
+		w.addBuild(strings.Clone(item))
 	case w.list == "fetched":
 		w.Fetches[strings.Clone(item)] = true
 	case w.list == "unknown":
 		w.Unknown[strings.Clone(item)] = true
 	}
 	return w.list == "built" || w.list == "fetched"
+}
+
+// unnamedSource matches what fetchFromGitHub and similar functions make, and its derivation.
+var unnamedSource = regexp.MustCompile(`"(/[^" ]+/\w{32}-source(?:\.drv)?)\\?"`)
+
+func (w *Work) addBuild(drv string) {
+	text := w.read(drv)
+	w.Builds[drv] = parseDerivation(drv, text)
+	if Name(drv) == "source" {
+		return
+	}
+	for _, found := range unnamedSource.FindAllStringSubmatch(text, -1) {
+		if source := found[1]; !w.Builds[w.owners[source]].isPackage {
+			w.owners[strings.Clone(source)] = drv
+		}
+	}
+}
+
+// Label is the [Name] of a path. If that is only "source", it also says whose source it is.
+func (w *Work) Label(storePath string) string {
+	if owner, found := w.owners[storePath]; found {
+		return "source of " + Name(owner)
+	}
+	return Name(storePath)
+}
+
+// Sources is the number of builds that only download something.
+func (w *Work) Sources() (n int) {
+	for _, d := range w.Builds {
+		if d.isDownload {
+			n++
+		}
+	}
+	return n
 }
 
 // Len is the number of listed paths.
@@ -118,6 +156,7 @@ func parseDerivation(drv, text string) Derivation {
 	hasVersion := packages.IsPackage(strings.TrimSuffix(drv, ".drv")) && !assembled.MatchString(Name(drv))
 	switch {
 	case has("outputHash"):
+		d.isDownload = true
 	case has("src") || has("srcs"):
 		d.isPackage = hasVersion || !has("preferLocalBuild")
 	default:

@@ -45,3 +45,29 @@ func TestDownloads(t *testing.T) {
 		}
 	}
 }
+
+func TestSourcesHaveOwners(t *testing.T) {
+	in := func(hash, name string) string { return "/nix/store/" + strings.Repeat(hash, 32) + "-" + name }
+	built, cached, unused := in("a", "source.drv"), in("b", "source"), in("c", "source")
+	order := []string{built, in("d", "shop-2.0-vendor.drv"), in("e", "shop-2.0.drv"), in("f", "etc.drv"), in("g", "app-1.drv")}
+	texts := map[string]string{
+		order[0]: `("outputHash","x")`,
+		order[1]: `[("` + built + `",["out"])],("outputHash","x")`,
+		order[2]: `[("` + built + `",["out"])],("src","/s")`,
+		order[3]: `[("` + built + `",["out"])]`,
+		order[4]: `("__json","{\"src\":\"` + cached + `\"}")`,
+	}
+	w := NewWork(func(path string) string { return texts[path] })
+	w.Add("these 5 derivations will be built:")
+	for _, drv := range order {
+		w.Add("  " + drv)
+	}
+	for path, want := range map[string]string{built: "source of shop-2.0", cached: "source of app-1", unused: "source", order[3]: "etc"} {
+		if got := w.Label(path); got != want {
+			t.Errorf("%s: got %q, want %q", path, got, want)
+		}
+	}
+	if w.Sources() != 2 {
+		t.Errorf("got %d sources, want 2", w.Sources())
+	}
+}

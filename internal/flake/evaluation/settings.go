@@ -95,6 +95,9 @@ func nixEnvironment(env []string) []byte {
 
 // trustedSettings is the file in which Nix saves the user's answers about flakes' own settings.
 func trustedSettings(env []string) string {
+	if own := child.Getenv(env, "NIX_DATA_HOME"); own != "" {
+		return filepath.Join(own, "trusted-settings.json")
+	}
 	data := child.Getenv(env, "XDG_DATA_HOME")
 	if data == "" {
 		data = filepath.Join(child.Getenv(env, "HOME"), ".local", "share")

@@ -43,7 +43,7 @@ const (
 	maxText       = 1 << 20 // bytes of a line, and of all messages
 	maxStart      = 8 << 10 // bytes of the line that starts an activity
 	maxActivities = 1024
-	tailBytes     = 4 << 10
+	tailBytes     = 16 << 10
 	maxShown      = 500 // bytes of a builder's line in the meter; half of a longer one could show half a secret
 	tailLines     = 25
 )
@@ -60,6 +60,8 @@ type Watcher struct {
 	Wanted map[string][]nodemap.Need
 	// Here says that Nix builds in this machine's store.
 	Here bool
+	// RunThere is the beginning of a command that runs a program on the machine that builds. It is empty for this machine.
+	RunThere string
 }
 
 // Watch calls run, which must write Nix's standard error to its argument. It returns Nix's messages as plain text.
@@ -73,7 +75,7 @@ func (w Watcher) Watch(run func(io.Writer)) string {
 			case <-end:
 				return
 			case now := <-time.After(time.Second):
-				w.Tracker.update(l.status(now))
+				l.report(l.status(now))
 			}
 		}
 	})
@@ -87,9 +89,20 @@ func (w Watcher) Watch(run func(io.Writer)) string {
 		l.running = nil
 		last := l.status(time.Now())
 		last.Ended = true
-		w.Tracker.update(last)
+		l.report(last)
 	}
 	return l.words.Text()
+}
+
+// report gives the tracker a status, after the builds that have failed since the last one. If Nix does nothing else, it is
+// about to exit, and the failures wait for that.
+func (l *log) report(s building.Status) {
+	if s.Ended || len(s.Running) > 0 {
+		for _, failure := range l.newFailures() {
+			l.Tracker.fail(failure, s.Ended)
+		}
+	}
+	l.Tracker.update(s)
 }
 
 // activity is something that Nix has started.
@@ -103,6 +116,8 @@ type activity struct {
 	derivation string     // of a build
 	output     child.Tail // of a build
 	bytes      int64      // that a download has received, or that a copy expects
+	failure    string     // the error about a build
+	isReported bool       // the tracker knows that the build has failed
 }
 
 type log struct {
@@ -186,7 +201,7 @@ func (l *log) start(id uint64, e gjson.Result) {
 			return // a remote builder's own counts
 		}
 	case actCopyPath:
-		a.Name, a.Phase = building.Name(subject), "copy"
+		a.Name, a.Phase = l.work.Label(subject), "copy"
 		if l.work.Fetches[subject] {
 			a.Phase = "download"
 		}
@@ -199,7 +214,7 @@ func (l *log) start(id uint64, e gjson.Result) {
 			return
 		}
 		a.derivation, a.output.Limit = subject, tailBytes
-		a.Name = building.Name(subject)
+		a.Name = l.work.Label(subject)
 		if builder, err := url.Parse(e.Get("fields.1").Str); err == nil && builder.Host != "" {
 			a.Where = "on " + builder.Hostname()
 		}
@@ -223,16 +238,14 @@ func (l *log) result(a *activity, kind int64, fields gjson.Result) {
 	switch {
 	case kind == resLogLine && l.Logs:
 		fmt.Fprintf(l.Messages, "%s> %s\n", a.Name, redact.Plain(first.Str))
+		a.addOutput(first.Str)
 	case kind == resHookLine && l.Logs:
 		fmt.Fprintf(l.Messages, "post-build-hook> %s\n", redact.Plain(first.Str))
 	case kind == resLogLine && a.kind == actBuild:
 		if line := strings.Join(strings.Fields(redact.Plain(first.Str)), " "); line != "" && len(line) <= maxShown {
 			a.Detail = strings.Clone(line)
 		}
-		// In pieces, so that a long line leaves no large buffer behind.
-		for piece := range slices.Chunk([]byte(redact.Plain(first.Str)+"\n"), tailBytes) {
-			_, _ = a.output.Write(piece)
-		}
+		a.addOutput(first.Str)
 	case kind == resPhase && len(first.Str) <= maxShown:
 		a.Phase = strings.Clone(strings.TrimSuffix(redact.Plain(first.Str), "Phase"))
 	case kind == resExpected && first.Int() == actDownload:
@@ -254,6 +267,16 @@ func (l *log) result(a *activity, kind int64, fields gjson.Result) {
 	}
 }
 
+// addOutput keeps a line of a builder. It writes in pieces, so that a long line leaves no large buffer behind.
+func (a *activity) addOutput(line string) {
+	if a.kind != actBuild {
+		return
+	}
+	for piece := range slices.Chunk([]byte(redact.Plain(line)+"\n"), tailBytes) {
+		_, _ = a.output.Write(piece)
+	}
+}
+
 func (l *log) message(text string) {
 	if l.work.Add(text) {
 		return
@@ -264,25 +287,13 @@ func (l *log) message(text string) {
 	case !strings.HasPrefix(text, "error:") || !strings.Contains(first, ".drv"):
 		fmt.Fprintln(l.Messages, text)
 	case built >= 0 && !strings.HasPrefix(text, "error: build of '"):
-		// The result has the whole error, and those of all that depends on this build.
-		fmt.Fprintf(l.Messages, "building %s failed\n", l.builds[built].Name)
-		l.advance(l.builds[built].derivation, failed)
-		if !strings.Contains(text, " log lines:\n") { // only a daemon adds them in this format
-			text += l.builds[built].lastLines()
+		a := l.builds[built]
+		fmt.Fprintf(l.Messages, "building %s failed\n", a.Name)
+		l.advance(a.derivation, failed)
+		text = l.explain(a, text)
+		if !a.isReported {
+			a.failure = text
 		}
 	}
 	fmt.Fprintln(&l.words, text)
-}
-
-// lastLines continues an error with the end of the builder's output.
-func (a *activity) lastLines() string {
-	const indent = "\n       "
-	output := a.output.Text()
-	if output == "" {
-		return ""
-	}
-	lines := strings.Split(output, "\n")
-	lines = lines[max(0, len(lines)-tailLines):]
-	return fmt.Sprintf("%slast %d log lines:", indent, len(lines)) + indent + "> " + strings.Join(lines, indent+"> ") +
-		indent + "For full logs, run:" + indent + "  nix log " + a.derivation
 }

@@ -125,7 +125,7 @@ func (l *log) node(name string, running []string) building.Node {
 	var broken []string
 	for drv := range l.needed[name] {
 		if l.stages[drv] == failed {
-			broken = append(broken, building.Name(drv))
+			broken = append(broken, l.work.Label(drv))
 		}
 	}
 	if len(broken) > 0 {
@@ -136,7 +136,7 @@ func (l *log) node(name string, running []string) building.Node {
 	}
 	node := building.Node{State: building.Waiting}
 	if i := slices.IndexFunc(running, func(drv string) bool { return l.needed[name][drv] }); i >= 0 {
-		node.Build = building.Name(running[i])
+		node.Build = l.work.Label(running[i])
 	}
 	return node
 }

@@ -3,6 +3,7 @@ package nixlog
 import (
 	"maps"
 	"sync"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
 )
@@ -35,6 +36,20 @@ func (t *Tracker) Set(name string, state building.State) {
 	if t.nodes[name].State != state {
 		t.nodes[name] = building.Node{State: state}
 	}
+}
+
+// Wait reports that no build runs, and why.
+func (t *Tracker) Wait(why string) {
+	if t != nil {
+		t.update(building.Status{Running: []building.Activity{{Detail: why, Since: time.Now()}}})
+	}
+}
+
+// fail reports a failed build. hasEnded says that Nix has exited.
+func (t *Tracker) fail(failure building.Failure, hasEnded bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.report(building.Status{Failure: &failure, Ended: hasEnded})
 }
 
 // announce reports the packages of a run, except those that an earlier run had too.

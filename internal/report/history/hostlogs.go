@@ -36,6 +36,8 @@ type hostLogs struct {
 	made  bool
 	nodes map[string]*hostLog
 	size  int
+	// failedBuilds wait for the results that name them.
+	failedBuilds []report.Progress
 }
 
 type hostLog struct {

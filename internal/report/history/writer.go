@@ -66,6 +66,7 @@ func (w *Writer) Handle(r report.Record) error {
 	case r.Progress != nil:
 		w.logs.add(*r.Progress)
 		w.hosts.add(*r.Progress)
+		w.hosts.keepBuildLog(*r.Progress)
 		return nil
 	case r.Output != nil:
 		return nil

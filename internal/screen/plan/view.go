@@ -551,7 +551,7 @@ func (v *planView) ending() string {
 	case len(v.sum.Failed) == 0:
 	case v.Compared != "":
 		end += " Not compared: " + screen.NodeSpans(v.sum.Failed) + "."
-	case len(v.all[0].LeftOut) > 0: // the cause may be a rule of --untrusted, which apply doesn't have
+	case v.sum.Interrupted, len(v.all[0].LeftOut) > 0: // the cause may be Ctrl-C or a rule of --untrusted, which apply doesn't have
 		end += " There is no plan for " + screen.NodeSpans(v.sum.Failed) + "."
 	default:
 		end += " Apply would fail on " + screen.NodeSpans(v.sum.Failed) + "."

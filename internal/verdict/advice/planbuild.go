@@ -16,3 +16,9 @@ func (c Call) PlanWithBuild(nodes []string) string {
 	}
 	return c.line("plan", "", "--on", strings.Join(nodes, ","), "--build")
 }
+
+// Exec is the beginning of a command that runs a program on a node's host; empty if there is none.
+func (c Call) Exec(node string) string { return onHost("")(Case{Call: c, Node: node}).Line }
+
+// ReplacesHost reports whether the call leads its node to another host than the map does. Its commands then reach no other node.
+func (c Call) ReplacesHost() bool { return len(c.only("target-host", "local").Flags) > 0 }
