@@ -124,7 +124,7 @@ func (t *Text) buildFailure(p report.Progress) error {
 		return nil
 	}
 	var err error
-	speaker := cmp.Or(p.Node, p.Builds.Machine, "nix")
+	speaker := report.Printable(cmp.Or(p.Node, p.Builds.Machine, "nix"))
 	for line := range strings.SplitSeq(report.Causes(verdict.BuildFailed, p.Text)[0], "\n") {
 		err = errors.Join(err, t.line("%s | %s", speaker, report.Printable(line)))
 	}

@@ -1,0 +1,48 @@
+package scenario_test
+
+import (
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
+)
+
+const buildFailureFlake = `{
+  outputs = _:
+    let
+      first = (import ./toplevels { }).mkToplevel { name = "web"; };
+      run = name: script: derivation { inherit name; inherit (first) system; builder = "/bin/sh"; args = [ "-c" script ]; PATH = "/bin:/usr/bin"; };
+      shop = run "shop-2.0" "echo missing-header-$((6*7)); seq 60; exit 2";
+      browser = run "browser-141" "sleep 3600";
+    in {
+      inherit first;
+      nodes.web.toplevel = run "nixos-system-web-2" "echo ${shop} ${browser} >$out";
+    };
+}`
+
+// A package fails on another machine, while a second one builds for an hour. Its cause is above the lines that Nix quotes.
+//
+//test:slow
+func TestFailedBuildElsewhere(t *testing.T) {
+	t.Parallel()
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, buildFailureFlake)
+	deployer := rigworld.Script(t, r.Deployer, rigworld.Flake)
+	rigworld.Script(t, r.Host("web"), "/")(0, "echo 'max-jobs = 2' >>/etc/nix/nix.conf")
+	const cause, runOffered = "missing-header-42", `eval "$(grep 'nix-store -l' /tmp/said | tail -n 1)"`
+	const showLog = "cat $(ls -d ~/.local/state/deploy-ssh/*.logs | tail -n 1)/web.log"
+
+	deployer(0, `deploy-ssh apply --build-on-target >/tmp/said 2>&1 & run=$!
+		await 'grep "keep-going false" /tmp/said'; kill -TERM $run; wait $run || true; cat /tmp/said`,
+		`web \| > 60`, "web can no longer succeed", "deploy-ssh exec web -- nix-store -l")
+	deployer(0, "deploy-ssh report", "build-failed", "shop-2.0.drv")
+	deployer(0, runOffered, cause)
+	deployer(0, showLog, cause)
+
+	deployer(verdict.ExitFailed, "deploy-ssh apply --build-on-target --option keep-going false", "build-failed", "> 60")
+
+	deployer(0, "ssh -o StrictHostKeyChecking=accept-new web true")
+	deployer(0, "! deploy-ssh build --build-host root@web --option keep-going false >/tmp/said 2>&1; cat /tmp/said", "ssh root@web nix-store -l")
+	deployer(0, runOffered, cause)
+	deployer(0, showLog, cause)
+}
