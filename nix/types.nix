@@ -129,6 +129,7 @@ let
     count = other "count" (inRange "count");
     share = other "share" (share: inRange "share" share || texts.share.check share);
     rollbackMode = other "rollbackMode" (mode: builtins.isBool mode || texts.rollbackMode.check mode);
+    services = either lib.types.bool (listOf texts.service);
     trialMode = other "trialMode" (mode: builtins.isBool mode || texts.trialMode.check mode);
   };
 

@@ -25,3 +25,26 @@ func TestAutoRollbackInLayersAndInJSON(t *testing.T) {
 		}
 	}
 }
+
+func TestUpgradeFieldsOfAStep(t *testing.T) {
+	for written, want := range map[string]string{
+		`{"name":"a","goBack":true}`:                       `{"name":"a","goBack":true}`,
+		`{"name":"a","goBack":"unless-upgraded"}`:          `{"name":"a","goBack":true,"unlessUpgraded":true}`,
+		`{"name":"a","goBack":true,"unlessUpgraded":true}`: `{"name":"a","goBack":true,"unlessUpgraded":true}`,
+		`{"name":"a","goBack":null,"onUpgrade":null}`:      `{"name":"a"}`,
+		`{"name":"a","onUpgrade":false,"on":"deployer"}`:   `{"name":"a","on":"deployer"}`,
+		`{"name":"a","onUpgrade":true}`:                    `{"name":"a","onUpgrade":["*"]}`,
+		`{"name":"a","onUpgrade":["redis-*"]}`:             `{"name":"a","onUpgrade":["redis-*"]}`,
+	} {
+		var step Step
+		if err := json.Unmarshal([]byte(written), &step); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := json.Marshal(step); err != nil || string(got) != want {
+			t.Errorf("%s: got %s, %v; want %s", written, got, err, want)
+		}
+	}
+	if err := json.Unmarshal([]byte(`{"name":"a","later":1}`), new(Step)); err == nil {
+		t.Error("a field of a later release was dropped")
+	}
+}

@@ -46,6 +46,10 @@ type Step struct {
 	Always bool `json:"always,omitzero"`
 	// GoBack returns the host to its old system if the step fails after the activation.
 	GoBack bool `json:"goBack,omitzero"`
+	// UnlessUpgraded limits GoBack to deploys without an upgrade.
+	UnlessUpgraded bool `json:"unlessUpgraded,omitzero"`
+	// OnUpgrade, if not empty, makes the step due only if the deploy upgrades one of these services.
+	OnUpgrade Services `json:"onUpgrade,omitempty"`
 	// Watch, if false, keeps the watch from repeating the check. On the last step that acts, it ends the watch of the host.
 	Watch *bool `json:"watch,omitzero"`
 	// Module is the module that the step comes from. Its name begins with that, as in "postgres: dump".

@@ -65,6 +65,9 @@ func (c *stepChecks) node(n nodemap.Node) {
 			if step.GoBack && part.name == "before" {
 				c.add(at+".autoRollback", "there is nothing to roll back before the activation; this is only for steps in `after`")
 			}
+			if step.IsBackup() && part.name != "before" {
+				c.add(at+".onUpgrade", "after the activation the data has been migrated already; this is only for steps in `before`")
+			}
 			c.step(n, at, step)
 		}
 	}
@@ -97,6 +100,7 @@ func (c *stepChecks) step(n nodemap.Node, at string, s nodemap.Step) {
 	}{
 		{"undo", !s.Undo.IsZero() && len(actions) == 0, "there is no action to undo"},
 		{"undo", !s.Undo.IsZero() && s.Put != nil, "`put` restores the old file by itself; remove this"},
+		{"onUpgrade", s.IsBackup() && s.Always, "a step can't run both always and only before an upgrade; remove `always` or this"},
 		{"stdin", s.Stdin != nil && s.Run.IsZero(), "only `run` reads standard input"},
 		{"within", s.Within != 0 && s.Check == nil && s.Put == nil, "there is no check to wait for"},
 		{"as", s.As != "" && s.Run.IsZero() && s.Undo.IsZero(), "this applies only to `run` and `undo`; a check has its own `user`"},
