@@ -40,6 +40,9 @@ func explainSteps(n nodemap.Node) []explainedStep {
 			if step.When != nil {
 				e.When = steps.DescribeCheck(*step.When)
 			}
+			if step.IsBackup() {
+				e.When = strings.TrimSuffix(steps.DescribeUpgrade(step.OnUpgrade)+", and "+e.When, ", and ")
+			}
 			if step.Check != nil {
 				e.Check = steps.DescribeCheck(*step.Check)
 			}

@@ -129,6 +129,7 @@ func (f *mapFlags) offerUndo(out *output, results []report.Result) *report.UndoO
 			undo.Nodes = append(undo.Nodes, r.Node)
 		}
 	}
+	undo.Downgrades = report.DowngradesOf(results)
 	undo.Line = f.Call.UndoRun(history.NameAt(out.began), rebooted)
 	if !failed || len(undo.Nodes) == 0 || undo.Line == "" {
 		return nil

@@ -34,8 +34,7 @@ func (w *Worker) warnOfDangers(ctx context.Context) {
 	if !job.Recheck.Precedes(next) || next == job.Done || w.Record.Written() == job.System {
 		return
 	}
-	w.checkUpgrades(ctx)
-	finish := w.announceDowngrades(ctx)
+	finish := w.announceUpgrades(ctx)
 	found, due := w.findDangers(ctx, true)
 	finish()
 	if !due {

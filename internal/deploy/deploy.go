@@ -87,6 +87,7 @@ func (w *Worker) Finish(ctx context.Context) report.Result {
 	w.contain(func() { w.supply.releaseRoots(ctx) })
 	w.contain(func() { w.lock.release(ctx) })
 	w.Record.Add(abandoned)
+	w.services.systems = nil // a large fleet would otherwise keep them all until the run ends
 	return w.judge(w.tools.Call)
 }
 
@@ -105,6 +106,7 @@ func (w *Worker) cleanUp(ctx context.Context) {
 		w.Record.Add(record.LoggedIn{After: "the rollback", Failure: w.Login(patient)})
 	}
 	if w.system != nil {
+		w.keepUpgrade(ctx)
 		w.system.RecordFailure(patient)
 	}
 	if w.Record.Outcome().PhasesWentWell() {
@@ -124,6 +126,7 @@ func (w *Worker) cleanUp(ctx context.Context) {
 	w.noteRollbacks(patient)
 	w.diagnose(ctx)
 	w.readHistory(ctx)
+	w.findDowngrades(patient)
 }
 
 // lookLast reads a host that may have rebooted since its phases succeeded.
@@ -136,6 +139,7 @@ func (w *Worker) lookLast(ctx context.Context) {
 
 func (w *Worker) checkRequirements(ctx context.Context) {
 	w.supply.await()
+	w.findDueBackups(ctx)
 	w.steps.checkRequirements(ctx)
 }
 

@@ -214,6 +214,7 @@ func (w *Worker) Ahead(ctx context.Context) {
 	if w.entry.approached = false; !resumed {
 		w.meet(ctx)
 	}
+	w.contain(func() { w.findDueBackups(ctx) })
 	if p := w.Record.Plan(); w.Record.End() == nil && p.HasSteps() && p.End == nil {
 		w.contain(func() { w.entry.checked = &record.Checked{Failure: w.Fail(ctx, w.steps.look(ctx))} })
 	}

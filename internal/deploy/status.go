@@ -46,6 +46,7 @@ func (w Visit) Status(ctx context.Context) func() report.Status {
 					s.Notes = append(s.Notes, "the host lacks "+report.Some(missing)+"; run deploy-ssh secrets on a machine that can read the values")
 				}
 				w.findBootDangers(ctx, &s)
+				w.findDowngrades(ctx, &s)
 				return
 			}
 			s.Beside = w.steps.beside(ctx, node.PuttingAs(w.Record.Plan().Host.Account))
@@ -54,6 +55,7 @@ func (w Visit) Status(ctx context.Context) func() report.Status {
 			}
 			findBeside(&s)
 			w.findBootDangers(ctx, &s)
+			w.findDowngrades(ctx, &s)
 		}
 	})
 	return func() report.Status {
@@ -86,15 +88,23 @@ func (w Visit) advise(s *report.Status) {
 		Unfinished: applyHelps(s) && !wantsDangerousDefault(s),
 	}
 	broken.LacksSecrets = len(h.SecretFacts.Missing) > 0 || slices.ContainsFunc(h.Secrets, func(s host.Secret) bool { return s.State == host.SecretMissing })
-	// Without a failed deploy or boot, nothing says that the system is to blame.
-	if history := verdict.SystemHistory(h); verdict.Unproven(h) || history.Fates[h.Profile] != "" {
-		broken.Back = history.Rollback.Generation
-		if history.Rollback.Rule == verdict.Finishes && verdict.SystemSnapshot(h).Broken { // its units would only fail again
-			broken.Back = history.Before(history.Rollback.System).Generation
-		}
-		broken.Booted = leavesBootedSystem(h, history.To(broken.Back).System) && !w.Record.Plan().OnDeployer()
+	if to := rollbackToOffer(h); to.System != "" {
+		broken.Back = to.Generation
+		broken.Booted = leavesBootedSystem(h, to.System) && !w.Record.Plan().OnDeployer()
 	}
-	s.Commands = advice.ForBroken(broken)
+	s.Commands = append(advice.ForBroken(broken), s.Commands...)
+}
+
+// rollbackToOffer has no system if there has been no failed deploy or boot, because nothing says then that the system is to blame.
+func rollbackToOffer(h host.Host) verdict.Destination {
+	history := verdict.SystemHistory(h)
+	switch {
+	case !verdict.Unproven(h) && history.Fates[h.Profile] == "":
+		return verdict.Destination{}
+	case history.Rollback.Rule == verdict.Finishes && verdict.SystemSnapshot(h).Broken: // its units would only fail again
+		return history.Before(history.Rollback.System)
+	}
+	return history.Rollback
 }
 
 // findStopped adds the wanted services that somebody has stopped, and the command that starts them. A deploy stops some for a moment.

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
+	"time"
 
 	"github.com/sourcegraph/conc"
 	"github.com/sourcegraph/conc/panics"
@@ -19,88 +21,148 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
-// checkUpgrades finds out whether autoRollback = "unless-upgraded" may roll this deploy back.
-func (w *Worker) checkUpgrades(ctx context.Context) {
+// This file compares the services of the new system with those of the host, before the activation.
+
+// findDueBackups compares the systems before the requirements are checked, if the new one can be read by then.
+func (w *Worker) findDueBackups(ctx context.Context) {
 	plan := w.Record.Plan()
-	if plan.GoesBack() && plan.Settings.KeepsUpgrades() && !w.Record.KnowsUpgrades() {
-		w.Record.Add(w.compareServices(ctx, plan, true))
+	if !plan.HasBackups() || plan.Node.NoSystem || w.Record.End() != nil {
+		return
+	}
+	isReadable := plan.Host.Valid || inStore(plan.ToRun()) || w.supply.buildHost() != nil
+	isCompared := plan.KnowsUpgrades() && plan.Comparison.Services != nil
+	if isReadable && !isCompared {
+		w.Record.Add(w.compareServices(ctx, plan, thoroughly(plan.Host.Valid)))
 	}
 }
 
-// announceDowngrades starts to compare the systems of a rollback, which has no time to lose. Call the returned function
-// to wait for that and say the result.
-func (w *Worker) announceDowngrades(ctx context.Context) (finish func()) {
+// announceUpgrades compares the systems of a host that has the new one. Unless a decision depends on the answer, that happens beside
+// other work. Call the returned function to wait for it, and to warn of downgrades.
+func (w *Worker) announceUpgrades(ctx context.Context) (finish func()) {
 	plan := w.Record.Plan()
-	if plan.Rollback == nil || w.tools.Nodes == nil || w.Record.KnowsUpgrades() {
-		return func() {}
-	}
 	var found record.Compared
 	var comparing conc.WaitGroup
-	comparing.Go(func() { found = w.compareServices(ctx, plan, true) })
+	// A healthy deploy makes no round trip for this, so it learns of a downgrade only if this machine has both systems.
+	how := reading{limit: rollbackDangerLimit, asksHost: plan.Rollback != nil || plan.FollowsFailure(), copied: true}
+	switch {
+	case plan.KnowsUpgrades() && plan.Comparison.Failure == "":
+	case plan.DependsOnUpgrades():
+		w.Record.Add(w.compareServices(ctx, plan, thoroughly(true)))
+	case w.tools.Nodes != nil && !plan.KnowsUpgrades():
+		comparing.Go(func() { found = w.compareServices(ctx, plan, how) })
+	}
 	return func() {
 		comparing.Wait()
-		w.Record.Add(found)
-		if line := downgradeLine(plan, found); line != "" && ctx.Err() == nil {
-			w.Log.Say(report.Progress{Phase: w.Next().Name, Text: line, Warning: true})
+		if found.Moves != nil && (how.asksHost || found.Failure == "") {
+			w.Record.Add(found)
+		}
+		for _, line := range w.Record.Plan().UpgradeWarnings() {
+			if ctx.Err() == nil && !slices.Contains(w.services.said, line) {
+				w.services.said = append(w.services.said, line)
+				w.Log.Say(report.Progress{Phase: w.Next().Name, Text: line, Warning: true})
+			}
 		}
 	}
-}
-
-func downgradeLine(plan *job.Plan, found record.Compared) string {
-	changed := slices.DeleteFunc(slices.Clone(found.Upgrades), func(u upgrade.Upgrade) bool { return u.Before == "" })
-	switch {
-	case found.Failure != "":
-		return "could not check what this downgrades: " + found.Failure
-	case len(changed) > 0 && plan.Destination.Generation > plan.Host.Generation:
-		return "this upgrades " + upgrade.List(changed)
-	case len(changed) > 0:
-		return "this downgrades " + upgrade.List(changed) + "; data is not rolled back"
-	}
-	return ""
 }
 
 // planUpgrades adds the upgrades to a plan, and what they mean for a failure.
 func (w Planner) planUpgrades(ctx context.Context, p *report.Planned) {
 	plan := w.Record.Plan()
-	if w.tools.Nodes != nil && (p.Built || plan.Host.Valid) {
-		found := w.compareServices(ctx, plan, plan.Host.Valid)
-		w.Record.Add(found)
-		switch {
-		case plan.Rollback != nil:
-			if line := downgradeLine(plan, found); line != "" {
-				p.Warnings = append(p.Warnings, line)
-			}
-		case found.Failure != "":
-			p.Warnings = append(p.Warnings, "could not check for upgrades: "+found.Failure)
-		default:
-			p.Upgrades = found.Upgrades
-		}
+	if w.tools.Nodes != nil && (p.Built || plan.Host.Valid) && !plan.KnowsUpgrades() {
+		w.Record.Add(w.compareServices(ctx, plan, thoroughly(plan.Host.Valid)))
 	}
-	if p.GoesBack != "" && w.Record.WhyNoRollback() != "" {
+	w.Record.Plan().DescribeUpgrades(p)
+	if p.GoesBack != "" && plan.Settings.KeepsUpgrades() && plan.GoesBack() && w.Record.MayHaveMigrated() != "" {
 		p.GoesBack, p.KeepsUpgrade = "", true
 	}
 }
 
-// compareServices finds the upgrades of a plan. copied says that the host has the new system.
-func (w *Worker) compareServices(ctx context.Context, plan *job.Plan, copied bool) record.Compared {
-	limit, try := dangerLimit, w.Session.Retry
-	if plan.Rollback != nil { // only one goroutine may reconnect
-		limit = rollbackDangerLimit
-		try = func(_ context.Context, once func() error) error { return once() }
+// compareServices finds the upgrades of a plan.
+func (w *Worker) compareServices(ctx context.Context, plan *job.Plan, how reading) record.Compared {
+	moves := plan.UpgradeMoves()
+	services, err := w.readServices(ctx, plan.SystemsToCompare(), moves, how)
+	if err != nil {
+		return record.Compared{Moves: moves, Failure: err.Error()}
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, errors.New("no answer within "+limit.String()))
+	return record.Compared(plan.Compare(services))
+}
+
+// reading says how services are read.
+type reading struct {
+	limit time.Duration
+	// asksHost allows round trips. reconnects allows a new connection too, which only one goroutine may make.
+	asksHost, reconnects bool
+	// copied says that the host has the new system.
+	copied bool
+}
+
+func thoroughly(copied bool) reading {
+	return reading{limit: dangerLimit, asksHost: true, reconnects: true, copied: copied}
+}
+
+// knownServices has the systems that a deploy has read, so that it can still compare them after losing its host.
+type knownServices struct {
+	systems map[string]upgrade.System
+	// said are the warnings that the operator has seen.
+	said []string
+}
+
+// readServices reads some systems, and asks the host about the folders on which it depends whether a move is an upgrade.
+func (w *Worker) readServices(ctx context.Context, toplevels []string, moves []job.Move, how reading) (found job.Services, err error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, how.limit, errors.New("no answer within "+how.limit.String()))
 	defer cancel()
-	found := record.Compared{Moves: plan.UpgradeMoves()}
-	err := try(ctx, func() (err error) {
-		if caught := panics.Try(func() { found.Upgrades, err = w.upgradesOf(ctx, plan, copied) }); caught != nil {
+	onHost := storefiles.There{Host: beside{w.Session}, Dir: path.Dir(toplevels[0]), NoDigests: true}
+	read := func() error {
+		if err := w.readSystems(ctx, onHost, toplevels, how); err != nil {
+			return err
+		}
+		found = job.Services{Systems: w.services.systems}
+		folders := found.Folders(moves)
+		if len(folders) == 0 || !how.asksHost {
+			return nil
+		}
+		facts, err := onHost.Facts(ctx, "root", danger.Questions{Folders: folders})
+		found.HasFiles = facts.HasFiles
+		return err
+	}
+	once := func() (err error) {
+		if caught := panics.Try(func() { err = read() }); caught != nil {
 			return fmt.Errorf("deploy-ssh has a bug; please report it: %v", caught.Value)
 		}
 		return err
-	})
-	if err != nil {
-		found.Failure = err.Error()
 	}
-	return found
+	if how.reconnects {
+		err = w.Session.Retry(ctx, once)
+	} else {
+		err = once()
+	}
+	return found, err
+}
+
+// readSystems adds those that the worker doesn't know yet, each from the nearest store.
+func (w *Worker) readSystems(ctx context.Context, onHost storefiles.There, toplevels []string, how reading) error {
+	here := upgrade.Place{Store: storefiles.Here{Dir: onHost.Dir, NoDigests: true, Nix: w.tools.Copier.Runner}}
+	builder, target := upgrade.Place{}, upgrade.Place{Store: onHost}
+	for _, toplevel := range toplevels {
+		switch b := w.supply.buildHost(); {
+		case w.services.systems[toplevel] != nil:
+		case inStore(toplevel):
+			here.Toplevels = append(here.Toplevels, toplevel)
+		case !how.asksHost:
+			return errors.New("only the host has " + toplevel)
+		case b != nil && !how.copied && toplevel == w.Record.Plan().ToRun():
+			builder = upgrade.Place{Store: storefiles.There{Host: b.Reader(), Dir: onHost.Dir, NoDigests: true}, Toplevels: []string{toplevel}}
+		default:
+			target.Toplevels = append(target.Toplevels, toplevel)
+		}
+	}
+	systems, err := upgrade.Read(ctx, here, builder, target)
+	if err != nil {
+		return err
+	}
+	maps.Copy(systems, w.services.systems)
+	w.services.systems = systems
+	return nil
 }
 
 // beside runs scripts on a connection that other work may be using.
@@ -109,41 +171,4 @@ type beside struct{ storefiles.Runner }
 func (b beside) Run(ctx context.Context, s remote.Script) error {
 	s.Beside = true
 	return b.Runner.Run(ctx, s)
-}
-
-func (w *Worker) upgradesOf(ctx context.Context, plan *job.Plan, copied bool) ([]upgrade.Upgrade, error) {
-	onHost := storefiles.There{Host: beside{w.Session}, Dir: path.Dir(plan.ToRun()), NoDigests: true}
-	here := upgrade.Place{Store: storefiles.Here{Dir: onHost.Dir, NoDigests: true, Nix: w.tools.Local}}
-	builder, target := upgrade.Place{}, upgrade.Place{Store: onHost}
-	for _, move := range plan.UpgradeMoves() {
-		for _, toplevel := range []string{move.To, move.From} {
-			switch b := w.supply.buildHost(); {
-			case inStore(toplevel):
-				here.Toplevels = append(here.Toplevels, toplevel)
-			case b != nil && !copied && toplevel == plan.ToRun():
-				builder = upgrade.Place{Store: storefiles.There{Host: b.Reader(), Dir: onHost.Dir, NoDigests: true}, Toplevels: []string{toplevel}}
-			default:
-				target.Toplevels = append(target.Toplevels, toplevel)
-			}
-		}
-	}
-	systems, err := upgrade.Read(ctx, here, builder, target)
-	if err != nil {
-		return nil, err
-	}
-	var candidates []upgrade.Candidate
-	for _, move := range plan.UpgradeMoves() {
-		candidates = append(candidates, upgrade.Find(systems[move.From], systems[move.To])...)
-	}
-	var questions danger.Questions
-	for _, c := range candidates {
-		questions.Folders = append(questions.Folders, c.Folders...)
-	}
-	var facts danger.Host
-	if len(questions.Folders) > 0 {
-		if facts, err = onHost.Facts(ctx, "root", questions); err != nil {
-			return nil, err
-		}
-	}
-	return upgrade.Confirm(candidates, facts.HasFiles), nil
 }

@@ -141,6 +141,7 @@ func (w *Watcher) Explain(ctx context.Context, failed record.FailedLate) *report
 		}
 		w.worker.diagnose(ctx)
 		w.worker.readHistory(ctx)
+		w.worker.findDowngrades(ctx)
 	})
 	late := w.aftermath.Judge(w.worker.tools.Call)
 	if unrecorded != nil {

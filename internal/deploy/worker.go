@@ -30,6 +30,7 @@ type Worker struct {
 	supply   *supply
 	lock     *lock
 	entry    entry
+	services knownServices
 }
 
 // New prepares the job of a node. built, if not nil, is its system on a build host.

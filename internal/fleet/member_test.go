@@ -462,6 +462,8 @@ func (m *member) understand(script remotetest.Script, f *factLines, status *int,
 		return "survey", func() { *status = 127 }
 	case "verdict/diagnosis/journal.sh":
 		return "journal", func() {}
+	case "compare/storefiles/facts.sh":
+		return "", func() { f.WriteString("end\n") }
 	case "verdict/diagnosis/room.sh":
 		return "room", func() {}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
@@ -294,6 +295,8 @@ type Result struct {
 	Changes *Changes `json:"changes,omitempty"`
 	// Dangers are those that deploy-ssh saw in the new system before it activated anything.
 	Dangers []danger.Danger `json:"dangers,omitempty"`
+	// Upgrades are those that the host runs now because of this deploy, if it has compared the systems.
+	Upgrades []upgrade.Upgrade `json:"upgrades,omitempty"`
 	// Watched says that the host remembers the watch after this result as unfinished, until the run has ended it.
 	Watched bool `json:"watched,omitempty"`
 	// Rebooted says that the host was seen in another boot at the end than at its probe.

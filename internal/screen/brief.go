@@ -9,6 +9,7 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -37,6 +38,9 @@ func (b Brief) String() string {
 	}
 	if b.Undo != "" {
 		text.WriteString("undo: " + report.Printable(b.Undo) + "\n")
+		if downgrades := report.DowngradesOf(b.Results); len(downgrades) > 0 {
+			text.WriteString(ansi.Truncate(report.Printable("that would downgrade "+upgrade.List(downgrades)), briefWidth, "…") + "\n")
+		}
 	}
 	return text.String()
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -147,5 +148,9 @@ func (s Layout) undoOffer(u *report.UndoOffer) string {
 	if u.Earlier {
 		text = "An earlier run of the same deploy changed " + SomeNodes(u.Nodes) + ". To undo that too:"
 	}
-	return Flow("", text, "", s.Width) + "  " + report.Printable(u.Line) + "\n"
+	text = Flow("", text, "", s.Width) + "  " + report.Printable(u.Line) + "\n"
+	if len(u.Downgrades) > 0 {
+		text += Flow("", report.Printable("That would downgrade "+upgrade.List(u.Downgrades)+"; data is not rolled back."), "", s.Width)
+	}
+	return text
 }

@@ -2,6 +2,7 @@ package steps
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -93,4 +94,12 @@ func Line(text string) string {
 		}
 		return r
 	}, text)
+}
+
+// DescribeUpgrade is the condition of a step with onUpgrade.
+func DescribeUpgrade(services nodemap.Services) string {
+	if slices.Contains(services, nodemap.AnyService) {
+		return "an upgrade of a service with data"
+	}
+	return "an upgrade of " + strings.Join(services, " or ")
 }

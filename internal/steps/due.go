@@ -38,7 +38,7 @@ func Due(node nodemap.Node, part Part, work Work, seen map[string]Seen) []nodema
 	isDue, lastCloser := make([]bool, len(all)), -1
 	for i, step := range all {
 		drift := closes(step) || Checked(step) && changed
-		if drift && step.Acts() && !step.Always && !seen[step.Name].skipped() {
+		if drift && step.Acts() && !step.Always && !seen[step.Name].Skipped() {
 			lastCloser = i
 		}
 		isDue[i] = step.Always || work == Change || part == After && (work != Nothing || drift)
@@ -57,6 +57,7 @@ func Due(node nodemap.Node, part Part, work Work, seen map[string]Seen) []nodema
 func Checked(step nodemap.Step) bool { return step.Check != nil || step.Put != nil }
 
 // settled reports whether it is known that a step has nothing to do.
-func (s Seen) settled() bool { return s.skipped() || s.Check != nil && s.Check.Holds }
+func (s Seen) settled() bool { return s.Skipped() || s.Check != nil && s.Check.Holds }
 
-func (s Seen) skipped() bool { return s.Guard != nil && s.Guard.Err == nil && !s.Guard.Holds }
+// Skipped reports whether it is known that the step's condition is not met.
+func (s Seen) Skipped() bool { return s.Guard != nil && s.Guard.Err == nil && !s.Guard.Holds }

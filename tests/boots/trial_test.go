@@ -77,7 +77,7 @@ func TestTrialBoots(t *testing.T) {
 	}{
 		{"systemd-boot", setup{loader: "systemd-boot", bootFS: "vfat"}, append(slices.Clone(everyLoader),
 			trialCase{"switch first", (*trial).switchFirst}, trialCase{"a person's switch", (*trial).personsSwitch}, noRoomForFallback, brokenLoader)},
-		{"GRUB", setup{loader: "grub"}, append(slices.Clone(everyLoader), brokenLoader)},
+		{"GRUB", setup{loader: "grub"}, append(slices.Clone(everyLoader), trialCase{"kept upgrade", (*trial).keptUpgrade}, brokenLoader)},
 		{"wiped root", setup{loader: "grub", bootFS: "vfat", wiped: true, systemdInitrd: true}, []trialCase{
 			goodReboot, {"no network", fails("no-network", "")}, {"full partition", (*trial).fullPartition}, noRoomForFallback,
 			{"hanging job in the initrd", (*trial).hangingJob},

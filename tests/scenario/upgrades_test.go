@@ -22,6 +22,7 @@ const upgradesFlake = `{
       node = version: setting: [ {
         name = "web";
         deploy = { autoRollback = "unless-upgraded"; settleTime = "0s"; };
+        before = [ { name = "backup"; onUpgrade = [ "shop" ]; run = "cat /var/lib/shop/schema >>/var/lib/backups"; } ];
         toplevel = mkToplevel {
           name = "web";
           units."shop.service" = {
@@ -58,14 +59,17 @@ func TestTyposRollBackAndUpgradesStay(t *testing.T) {
 	t.Log("an upgrade stays, also with an old system that only the host has")
 	run(0, "nix-store --delete /nix/store/*-nixos-system-web-*")
 	run(0, "deploy-ssh plan .#routine", "upgrades +shop 1.0 → 1.1", "rollback +none")
-	run(0, "deploy-ssh plan .#upgrade --out /root/plan", "! web: shop 1.0 → 2.0 .*back up", "rollback +none")
-	run(4, "deploy-ssh apply --plan /root/plan --json", kept, "deploy-ssh rollback")
+	run(0, "deploy-ssh plan .#upgrade --out /root/plan", "! web: shop 1.0 → 2.0 .*back up", "rollback +none", "backup: will run")
+	run(4, "deploy-ssh apply --plan /root/plan --json", kept, "deploy-ssh rollback", "a rollback would downgrade shop 2.0 → 1.0", "backup steps that ran")
+	web(0, "test /run/current-system -ef /nix/var/nix/profiles/system")
+	run(0, "deploy-ssh plan .#good", "! web: would downgrade shop 2.0 → 1.0")
 	run(4, "deploy-ssh apply .#attempt --json", kept)
 
 	t.Log("once the upgrade works, typos roll back again")
 	run(0, "deploy-ssh apply .#fixed")
 	run(1, "deploy-ssh apply .#attempt", "web +rolled back")
 	web(0, "systemctl is-active shop && grep -x 2 shop/schema")
+	web(0, `test "$(cat backups)" = 1`)
 
 	t.Log("a rollback by hand says what it downgrades, and the old version refuses the data")
 	run(4, "deploy-ssh rollback .#fixed --to 2", "this downgrades shop 2.0 → 1.0")

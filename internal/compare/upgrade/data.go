@@ -12,9 +12,6 @@ type storage struct {
 	// kept is set if its files show that it keeps data, or hide whether it does. Otherwise folders has only a guess.
 	kept    bool
 	folders []string
-	// database is set if it needs a database server, and servers are those that it waits for.
-	database bool
-	servers  []string
 }
 
 var (
@@ -53,15 +50,9 @@ func (s *service) data() (d storage) {
 	}
 	d.folders = s.lasting(d.folders)
 
-	for _, unit := range s.unit.Words("Unit", "After", "Requires", "Wants", "BindsTo") {
-		if databaseUnit.MatchString(unit) {
-			d.servers = append(d.servers, s.qualify(strings.TrimSuffix(unit, path.Ext(unit))))
-		}
-	}
-	namesDatabase := databaseSetting.MatchString(text)
-	d.database = len(d.servers) > 0 || (namesDatabase && !strings.Contains(text, "sqlite"))
+	waitsForDatabase := slices.ContainsFunc(s.unit.Words("Unit", "After", "Requires", "Wants", "BindsTo"), databaseUnit.MatchString)
 	hidesSettings := strings.Contains(text, "EnvironmentFile=") || strings.Contains(text, "--env-file") || s.isPHPPool() || s.usesCompose()
-	d.kept = len(d.folders) > 0 || d.database || namesDatabase || hidesSettings
+	d.kept = len(d.folders) > 0 || waitsForDatabase || databaseSetting.MatchString(text) || hidesSettings
 	if !isConfined { // the path may be compiled in
 		d.folders = append(d.folders, "/var/lib/"+s.name)
 		for _, p := range s.programs {

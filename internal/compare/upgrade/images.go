@@ -43,7 +43,7 @@ func (s *service) images() (all []program) {
 		if i := strings.IndexAny(name, ":@"); i > 0 {
 			name, version = name[:i], name[i+1:]
 		}
-		all = append(all, program{path.Join(path.Dir(image), name), version, own})
+		all = append(all, program{name: path.Join(path.Dir(image), name), version: version, role: own})
 	}
 	return all
 }

@@ -12,6 +12,8 @@ import (
 type program struct {
 	name, version string
 	role          role
+	// code is the store path, if the package is the service's own code. references lists what that refers to.
+	code, references string
 }
 
 func (p program) is(other program) bool { return p.name == other.name && p.version == other.version }
@@ -42,6 +44,9 @@ var (
 	bundle = regexp.MustCompile(`-(?:env|wrapped|wrapper|with|and)\b.*`)
 	code   = regexp.MustCompile(`\.(?:py|[cm]?js|jar|rb|pl|dll)$`)
 	word   = regexp.MustCompile(`[\w-]+`)
+	// release matches the versions of packages, and not the number in a name such as mosquitto-acl-0.
+	release      = regexp.MustCompile(`^\d+(?:\.\d|-unstable-|-\d\d-\d\d)`)
+	settingsName = regexp.MustCompile(`[-._](?:conf|config|configuration|settings|etc|rules|provisioning)(?:$|[-._])`)
 )
 
 func nameOf(storePath string) string {
@@ -124,6 +129,11 @@ func (s *service) findPrograms() []program {
 			all = append(all, p)
 		}
 	}
+	for i, p := range all {
+		if p.role != own && (hasOwn || p.role != called) {
+			all[i].code = ""
+		}
+	}
 	slices.SortFunc(all, byImportance)
 	return all
 }
@@ -133,16 +143,33 @@ func (s *service) programsOf(paths []string, r role) (all []program) {
 	for _, p := range paths {
 		if name := nameOf(p); packages.IsPackage(p) && !s.isTool(p) && !interpreter.MatchString(name) {
 			_, version := packages.Split(p)
-			all = append(all, program{bundle.ReplaceAllString(name, ""), bundle.ReplaceAllString(version, ""), r})
+			found := program{name: bundle.ReplaceAllString(name, ""), version: bundle.ReplaceAllString(version, ""), role: r}
+			if s.isCode(p) {
+				others := slices.DeleteFunc(slices.Sorted(slices.Values(s.references[p])), func(other string) bool { return other == p })
+				found.code, found.references = p, strings.Join(others, " ")
+			}
+			all = append(all, found)
 		}
 	}
 	return all
 }
 
+// isCode tells a program from what NixOS generates from settings under a name with a number in it.
+func (s *service) isCode(storePath string) bool {
+	_, version := packages.Split(storePath)
+	isSettingsFile := isText(s.named[storePath]) && !s.scripts[storePath]
+	return release.MatchString(version) && !settingsName.MatchString(path.Base(storePath)) && !isBundle(storePath) && !isSettingsFile
+}
+
+func shortHash(storePath string) string {
+	hash, _, _ := strings.Cut(path.Base(storePath), "-")
+	return "#" + hash[:min(len(hash), 7)]
+}
+
 // unversioned describes a program whose every rebuild may be a new version.
 func unversioned(storePath string) program {
-	hash, name, _ := strings.Cut(path.Base(storePath), "-")
-	return program{name, "#" + hash[:min(len(hash), 7)], called}
+	_, name, _ := strings.Cut(path.Base(storePath), "-")
+	return program{name: name, version: shortHash(storePath), role: called}
 }
 
 func (s *service) isPHPPool() bool {

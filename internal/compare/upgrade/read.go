@@ -34,6 +34,8 @@ type service struct {
 	named    map[string]files.Content
 	roots    []string
 	programs []program
+	// scripts has the files that a command runs, or gives to a shell or another interpreter.
+	scripts map[string]bool
 	// container is the service that runs its machine; nil on the host.
 	container *service
 }
@@ -200,7 +202,9 @@ func (r reader) parseUnits(m *machine) {
 		if template, instance, _ := strings.Cut(name, "@"); instance != "" {
 			text = strings.ReplaceAll(texts[template+"@"]+text, "%i", instance)
 		}
-		m.services = append(m.services, &service{machine: m, name: name, text: text, unit: units.Parse(text), named: map[string]files.Content{}})
+		m.services = append(m.services, &service{
+			machine: m, name: name, text: text, unit: units.Parse(text), named: map[string]files.Content{}, scripts: map[string]bool{},
+		})
 	}
 }
 
@@ -262,7 +266,8 @@ func (p mention) follow(c files.Content) []mention {
 	}
 	switch {
 	case !isText(c):
-	case p.inCommand && (strings.HasPrefix(c.Text, "#!") || path.Ext(c.Real) == ".sh"):
+	case p.inCommand && (s.scripts[p.file] || strings.HasPrefix(c.Text, "#!") || path.Ext(c.Real) == ".sh"):
+		s.scripts[p.file] = true
 		return s.addCommands(c.Text)
 	default:
 		s.configs = append(s.configs, c.Text)
@@ -275,6 +280,13 @@ func isText(c files.Content) bool { return c.Whole && !strings.Contains(c.Text, 
 // searchPath matches the ways in which wrappers list all their dependencies.
 var searchPath = regexp.MustCompile(`PATH=\S+|site\.addsitedir.*`)
 
+// interpreted matches a call of a shell or another interpreter. Its group is the file after the options.
+var interpreted = regexp.MustCompile(`(?:^|[\s/;"'])(?:(?:ba|da|z|k|a)?sh|source|\.|python[\d.]*|perl|ruby|node|php)["']?` +
+	`(?:\s+["']?(?:-\w*o\s+\w+|-\S+))*\s+["']?(/[\w+.@/-]+)`)
+
+// firstWord matches the program of a command, behind the prefixes that systemd allows.
+var firstWord = regexp.MustCompile(`^\s*(?:exec\s+)?["']?[-@+!:]*(/[\w+.@/-]+)`)
+
 func (s *service) addCommands(script string) (named []mention) {
 	for line := range strings.Lines(strings.ReplaceAll(script, "\\\n", " ")) {
 		if strings.HasPrefix(strings.TrimSpace(line), "#") {
@@ -282,6 +294,9 @@ func (s *service) addCommands(script string) (named []mention) {
 		}
 		line = searchPath.ReplaceAllString(line, "")
 		s.commands = append(s.commands, line)
+		for _, file := range s.filesIn(strings.Join(slices.Concat(captures(firstWord, line), captures(interpreted, line)), " ")) {
+			s.scripts[file] = true
+		}
 		for _, file := range s.filesIn(line) {
 			if !s.isTool(s.root(file)) {
 				named = append(named, mention{s, file, true})

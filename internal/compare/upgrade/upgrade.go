@@ -7,7 +7,9 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"unicode"
 )
 
 // Upgrade is a change of the program that works on a service's data. It may also lead to an older version.
@@ -21,6 +23,19 @@ type Upgrade struct {
 	After  string `json:"after"`
 	// Major is set if the first number of the version changes, or if another program takes over.
 	Major bool `json:"major,omitempty"`
+	// Downgrade is set if After is an older version, or the one that the host had before a failed deploy.
+	Downgrade bool `json:"downgrade,omitempty"`
+}
+
+// Reversed is the change that undoes an upgrade.
+func (u Upgrade) Reversed() Upgrade {
+	u.Before, u.After, u.Downgrade = u.After, u.Before, !u.Downgrade
+	return u
+}
+
+// MayDowngrade reports whether a change toward an earlier system may start an older program. Hashes and other programs have no order.
+func (u Upgrade) MayDowngrade() bool {
+	return u.Before != "" && compareVersions(u.Before, u.After) >= 0
 }
 
 func (u Upgrade) String() string {
@@ -43,10 +58,19 @@ func List(all []Upgrade) string {
 	return strings.Join(texts, ", ")
 }
 
-// Candidate is an upgrade, unless it has Folders and all of them are missing or empty on the host.
+// Candidate is a service whose program changes. It is an upgrade if the service is sure to keep data, or if one of its folders has files.
 type Candidate struct {
 	Upgrade
-	Folders []string
+	KeepsData bool
+	Folders   []string
+}
+
+// IsUpgrade decides with the host's answers. A folder that hasFiles doesn't list may have files.
+func (c Candidate) IsUpgrade(hasFiles map[string]bool) bool {
+	return c.KeepsData || slices.ContainsFunc(c.Folders, func(folder string) bool {
+		has, known := hasFiles[folder]
+		return has || !known
+	})
 }
 
 // Find compares the services of two systems.
@@ -65,32 +89,40 @@ func Find(before, after System) (all []Candidate) {
 		}
 		u.Service = name
 		data := is.data()
-		var certain bool
-		if u.Before == "" {
-			hasNewDatabase := len(data.servers) > 0 && !slices.ContainsFunc(data.servers, func(server string) bool { return before[server] != nil })
-			certain = data.database && !hasNewDatabase
+		c := Candidate{Upgrade: u, Folders: data.folders}
+		if u.Before == "" { // no old program can be put on its data, unless it takes over from another service
+			c.KeepsData = data.kept && removesData(before, after)
 		} else {
-			certain = data.kept || (was != nil && was.data().kept)
+			c.KeepsData = data.kept || (was != nil && was.data().kept)
 		}
-		if certain {
-			all = append(all, Candidate{Upgrade: u})
-		} else if len(data.folders) > 0 {
-			all = append(all, Candidate{u, data.folders})
+		if c.KeepsData {
+			c.Folders = nil
 		}
+		all = append(all, c)
 	}
 	return all
 }
 
-// Confirm returns the upgrades among candidates, each program once. A folder that hasFiles doesn't list may have files.
-func Confirm(candidates []Candidate, hasFiles map[string]bool) (all []Upgrade) {
-	mayHaveFiles := func(folder string) bool {
-		has, known := hasFiles[folder]
-		return has || !known
+// removesData reports whether a service that keeps data goes away.
+func removesData(before, after System) bool {
+	for name, s := range before {
+		if after[name] == nil && s.data().kept {
+			return true
+		}
 	}
+	return false
+}
+
+// Confirm returns the upgrades among candidates, each program once. If they come from several comparisons, the first one that
+// has a service's program counts.
+func Confirm(candidates []Candidate, hasFiles map[string]bool) (all []Upgrade) {
+	seen := map[[2]string]bool{}
 	for _, c := range candidates {
-		if len(c.Folders) > 0 && !slices.ContainsFunc(c.Folders, mayHaveFiles) {
+		key := [2]string{c.Service, c.Program}
+		if seen[key] || !c.IsUpgrade(hasFiles) {
 			continue
 		}
+		seen[key] = true
 		i := slices.IndexFunc(all, func(u Upgrade) bool { return u.Program == c.Program && u.Before == c.Before && u.After == c.After })
 		if i < 0 {
 			all = append(all, c.Upgrade)
@@ -108,10 +140,27 @@ func changedProgram(was, is []program) (Upgrade, bool) {
 	if u, found := otherVersion(slices.Concat(gone, was), added); found {
 		return u, true
 	}
-	if len(gone) == 0 || len(added) == 0 || gone[0] != was[0] {
-		return Upgrade{}, false
+	if len(gone) == 0 || len(added) == 0 || !gone[0].is(was[0]) {
+		return newCode(was, is)
 	}
 	return Upgrade{Program: gone[0].name, Before: gone[0].version, After: added[0].name + " " + added[0].version, Major: added[0].role != nearby}, true
+}
+
+// newCode returns a package that keeps its version, as people's own programs do, although it is no mere rebuild: its path has
+// changed, while nothing that it refers to has.
+func newCode(was, is []program) (Upgrade, bool) {
+	for _, p := range is {
+		isUnchanged := slices.ContainsFunc(was, func(old program) bool { return old.code == p.code })
+		if isUnchanged || p.code == "" {
+			continue
+		}
+		for _, old := range was {
+			if old.code != "" && old.is(p) && old.references == p.references {
+				return Upgrade{Program: p.name, Before: old.version + shortHash(old.code), After: p.version + shortHash(p.code)}, true
+			}
+		}
+	}
+	return Upgrade{}, false
 }
 
 // newProgram returns a program of a new service that no old one runs. The service may only have been renamed.
@@ -122,7 +171,7 @@ func newProgram(before System, is []program) (Upgrade, bool) {
 	}
 	added := without(is, was)
 	if len(added) == 0 {
-		return Upgrade{}, false
+		return newCode(was, is)
 	}
 	if u, found := otherVersion(was, added[:1]); found {
 		return u, true
@@ -135,7 +184,8 @@ func otherVersion(earlier, added []program) (Upgrade, bool) {
 	for _, p := range added {
 		if i := slices.IndexFunc(earlier, func(old program) bool { return old.name == p.name }); i >= 0 {
 			old := earlier[i].version
-			return Upgrade{Program: p.name, Before: old, After: p.version, Major: p.role != nearby && isMajor(old, p.version)}, true
+			major := p.role != nearby && isMajor(old, p.version)
+			return Upgrade{Program: p.name, Before: old, After: p.version, Major: major, Downgrade: compareVersions(old, p.version) > 0}, true
 		}
 	}
 	return Upgrade{}, false
@@ -150,6 +200,25 @@ var majorVersion = regexp.MustCompile(`^v?(\d+)\b`)
 func isMajor(before, after string) bool {
 	was, is := majorVersion.FindStringSubmatch(before), majorVersion.FindStringSubmatch(after)
 	return was != nil && is != nil && was[1] != is[1]
+}
+
+// numbered matches the numbers with which a version begins, and the date of nixpkgs' unstable versions. A commit's hash has no match.
+var numbered = regexp.MustCompile(`^v?(\d+(?:[.p]\d+)*)(?:-unstable)?((?:-\d+)*)(?:$|[-+_~])`)
+
+// compareVersions orders two versions by those numbers. It returns 0 if they don't tell.
+func compareVersions(a, b string) int {
+	numbers := func(version string) (all []int) {
+		if m := numbered.FindStringSubmatch(version); m != nil {
+			for digits := range strings.FieldsFuncSeq(m[1]+m[2], func(r rune) bool { return !unicode.IsDigit(r) }) {
+				n, _ := strconv.Atoi(digits)
+				all = append(all, n)
+			}
+		}
+		return all
+	}
+	x, y := numbers(a), numbers(b)
+	shared := min(len(x), len(y)) // the tag 16 may be newer than 16.4
+	return slices.Compare(x[:shared], y[:shared])
 }
 
 // byImportance puts nextcloud before nextcloud-app-calendar.

@@ -31,10 +31,15 @@ var (
 	placeholder = regexp.MustCompile(`<[^<>]+>`)
 )
 
-// build makes the old system for "$1" and the new one for "$2". They share no store path, as after an update of nixpkgs.
+// build makes the old system for "$1" and the new one for "$2". As after an update of nixpkgs, all their store paths differ, and
+// refer to another glibc. But <NAME#CONTENT> depends on its content alone, and has no such reference.
 func (s source) build(side string) memory {
 	storePath := func(name string) string {
-		return fmt.Sprintf("/nix/store/%.16x-%s", sha256.Sum256([]byte(side+name)), strings.Trim(name, "<>"))
+		name, content, isOwn := strings.Cut(strings.Trim(name, "<>"), "#")
+		if !isOwn {
+			content = side
+		}
+		return fmt.Sprintf("/nix/store/%.16x-%s", sha256.Sum256([]byte(content+name)), name)
 	}
 	m := memory{storePath("<nixos-system-web>"), map[string]string{}, map[string][]string{}}
 	m.texts[m.toplevel+"/etc/systemd/system/multi-user.target"] = ""
@@ -53,6 +58,9 @@ func (s source) build(side string) memory {
 		for _, name := range placeholder.FindAllString(file+text, -1) {
 			m.references[owner] = append(m.references[owner], storePath(name))
 			m.references[storePath(name)] = append(m.references[storePath(name)], storePath(name))
+			if !strings.Contains(name, "#") {
+				m.references[storePath(name)] = append(m.references[storePath(name)], storePath("glibc-2.42"))
+			}
 		}
 		m.texts[placeholder.ReplaceAllStringFunc(file, storePath)] = placeholder.ReplaceAllStringFunc(text, storePath)
 	}
@@ -123,6 +131,11 @@ func script(settings, text string) source {
 	return source{"shop": settings + "ExecStart=<unit-script-start>/bin/start", "<unit-script-start>/bin/start": "#!<bash-{5.2|5.3}>/bin/bash\n" + text}
 }
 
+// unmarked has a script that doesn't look like one.
+func unmarked(command string) source {
+	return source{"shop": state + "ExecStartPre=<shop-1.0>/bin/check\nExecStart=" + command, "<start>": "exec <odoo-{17|18}>/bin/odoo"}
+}
+
 func container(unit, text string) source {
 	return source{
 		"container@":                   "EnvironmentFile=-/etc/nixos-containers/%i.conf",
@@ -180,9 +193,29 @@ var cases = []struct {
 	{"a pool with another name", bumped + " (phpfpm-www)", source{"phpfpm-www": pool, "nginx": nginx, "<nginx.conf>": "root <shop-{1.0|1.1}>/public;"}},
 	{"PHP itself", "", source{"phpfpm-shop": pool, "nginx": nginx, "<nginx.conf>": "root <shop-1.0>;"}},
 
+	{"new code under one version", "shop 0.1.0#", source{"shop": state + "ExecStart=<shop-0.1.0#{a|b}>/bin/shop"}},
+	{"new code with another name", "api 0.1.0# (shop)", source{"shop": state + "ExecStart=<api-0.1.0#{a|b}>/bin/api"}},
+	{"new code in its PATH", "shop 0.1.0#", script(state+"Environment=PATH=<shop-0.1.0#{a|b}>/bin\n", "exec shop")},
+	{"new code behind a wrapper", "shop-unwrapped 0.1.0#", source{"shop": state + "ExecStart=<shop-0.1.0#{a|b}>/bin/shop", "<shop-0.1.0#{a|b}>/bin/shop": "#!/bin/sh\nexec <shop-unwrapped-0.1.0#{a|b}>/bin/shop"}},
+	{"new code in one file", "shop 0.1.0#", source{"shop": state + "ExecStart=/bin/sh <shop-0.1.0#{a|b}>", "<shop-0.1.0#{a|b}>": "migrate"}},
+	{"new code without data", "", source{"shop": "ExecStart=<shop-0.1.0#{a|b}>/bin/shop"}},
+	{"the same code", "", source{"shop": state + "ExecStart=<shop-0.1.0#a>/bin/shop"}},
+	{"a rebuild of its own code", "", source{"shop": state + "ExecStart=<shop-0.1.0#{a|b}>/bin/shop", "<shop-0.1.0#{a|b}>/bin/shop": "\x00<openssl-3.5>"}},
+	{"new code of a helper", "", source{"shop": state + sameShop + "ExecStartPre=<notify-0.1.0#{a|b}>/bin/notify"}},
+	{"settings with a version", "", source{"shop": state + "ExecStart=<shop-1.0#a>/bin/shop -c <shop-site-1.0#{a|b}>", "<shop-site-1.0#{a|b}>": "port = {1|2}"}},
+	{"a folder of settings with a version", "", source{"shop": state + sameShop + "Environment=C=<shop-1.0-config#{a|b}>"}},
+	{"settings with a number", "", source{"shop": state + sameShop + "Environment=C=<shop-acl-0#{a|b}>"}},
+
+	{"a script for a shell", "odoo 17 → 18 (shop)", unmarked("<bash-5.3>/bin/bash -euo pipefail <start>")},
+	{"a script without a first line", "odoo 17 → 18 (shop)", unmarked("-<start> serve")},
+	{"a script that a shell sources", "odoo 17 → 18 (shop)", unmarked("/bin/sh -c '. <start>'")},
+	{"a file that only names a program", "", unmarked("<shop-1.0>/bin/shop --config <start>")},
+
 	{"a new service", "", source{"{|shop}": state + sameShop}},
 	{"a new service on old files", "shop 1.0 (the new service shop may use existing data)", source{"{|shop}": "StateDirectory=full\n" + sameShop}},
-	{"a new service on an old database", "shop 1.0 (the new service shop may use existing data)", source{"{|shop}": sameShop + afterDB, "postgresql": postgres}},
+	{"a new service on an old database", "", source{"{|shop}": sameShop + afterDB, "postgresql": postgres}},
+	{"a new service in place of one with data", "shop 1.0 (the new service shop may use existing data)", source{"{|shop}": sameShop + afterDB, "{mart|}": "ExecStart=<mart-3>/bin/mart\n" + afterDB}},
+	{"a new service in place of one without", "", source{"{|shop}": sameShop + afterDB, "{mart|}": "ExecStart=<mart-3>/bin/mart"}},
 	{"a new service with a new database", "", source{"{|shop}": sameShop + afterDB, "{|postgresql}": postgres}},
 	{"a new service with SQLite", "", source{"{|shop}": state + sameShop + "Environment=DB_TYPE=sqlite3"}},
 	{"an unmasked service on old files", "shop 1.0 (the new service shop may use existing data)", source{"/etc/systemd/system/shop.service": "{|[Service]\nStateDirectory=full\n" + sameShop + "}"}},
@@ -204,7 +237,7 @@ var cases = []struct {
 	{"Quadlet", "shop 1 → 2", source{"/etc/containers/systemd/shop.container": "[Container]\nVolume=shop:/d\nImage=shop:{1|2}"}},
 }
 
-var hashes = regexp.MustCompile(`#\w+ → #\w+`)
+var hashes = regexp.MustCompile(`#\w+ → [\d.]*#\w+`)
 
 func TestFind(t *testing.T) {
 	for _, c := range cases {
@@ -236,6 +269,19 @@ func TestMajorVersions(t *testing.T) {
 	for versions, want := range map[string]bool{"{16.4|17.0}": true, "{16.4|16.10}": false, "{1.9|19.0}": true, "{1a2b|3c4d}": false} {
 		if got := (source{"shop": state + "ExecStart=<shop-" + versions + ">/bin/shop"}).upgrades(t); len(got) != 1 || got[0].Major != want {
 			t.Errorf("%s: got %#v", versions, got)
+		}
+	}
+}
+
+func TestOrderOfVersions(t *testing.T) {
+	const older, newer, unordered = "older", "newer", "unordered"
+	for versions, want := range map[string]string{
+		"{1.10|1.9}": older, "{1.9|1.10}": newer, "{10.2p1|9.9p2}": older, "{2.0-rc1|2.0}": unordered, "{16.4|16}": unordered, "{9f3c|1a2b}": unordered,
+		"{0-unstable-2026-05-02|0-unstable-2026-04-30}": older, "{2026-01-09|2026-01-10}": newer,
+	} {
+		u := (source{"shop": state + "ExecStart=<shop-" + versions + ">/bin/shop"}).upgrades(t)[0]
+		if u.Downgrade != (want == older) || u.MayDowngrade() != (want != newer) {
+			t.Errorf("%s: got %#v, want %s", versions, u, want)
 		}
 	}
 }

@@ -23,6 +23,8 @@ type Known struct {
 	System host.System
 	// Steps has the answers to the guards and checks of steps, by the name of the step.
 	Steps map[string]steps.Seen
+	// Comparison says which services get another version.
+	Comparison Comparison
 	// Lineage is what the deployer knows about the systems of [Plan.Replaces], by toplevel.
 	Lineage map[string]Lineage
 	// Watched says that the rollout relies on the watch after this deploy.
@@ -97,7 +99,9 @@ func Decide(j Job, k Known) *Plan {
 	p.Work = p.work()
 	p.SecretsDue = p.PlacesSecrets() && (p.Needs(verdict.ActSecrets) || p.Force && len(p.Node.Secrets) > 0) || p.RestoresSecrets() || p.RefillsSecrets()
 	if p.HasSteps() {
-		p.Before, p.After = steps.Due(p.withRedone(), steps.Before, p.Work, p.Steps), steps.Due(p.withRedone(), steps.After, p.Work, p.Steps)
+		node := p.withDueBackups(p.withRedone())
+		p.Before = steps.Due(node, steps.Before, p.Work, p.Steps)
+		p.After = steps.Due(node, steps.After, p.Work, p.Steps)
 	}
 	p.Phases = p.phases()
 	if p.End == nil {

@@ -24,6 +24,7 @@ func (p *Plan) Describe(out *report.Planned, goesOn bool) {
 		out.Warnings = append(out.Warnings, "the boot loader itself would be installed anew")
 	}
 	out.Warnings = append(out.Warnings, warnings(p.Host)...)
+	out.Warnings = append(out.Warnings, p.BackupWarnings()...)
 	out.BootEntryUnreadable = slices.ContainsFunc(verdict.Differences(p.ToRun(), p.ToBoot(), p.Host), func(d verdict.Difference) bool {
 		return d.Kind == verdict.EntryUnreadable
 	})

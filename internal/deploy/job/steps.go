@@ -98,7 +98,7 @@ func (p *Plan) Foreseen() []steps.Planned {
 	if !p.HasSteps() {
 		return nil
 	}
-	all := steps.Foresee(p.withRedone(), p.Work, p.Steps)
+	all := p.foreseeSteps(p.withRedone())
 	for i := range all {
 		if step, _ := p.Step(all[i].Name); step.Acts() {
 			all[i].Command = steps.DescribeAction(step)

@@ -116,12 +116,15 @@ func (p *Plan) activates() bool {
 	return p.ActivateFirst
 }
 
+// RebootAdvised begins the [Plan.RebootAdvice].
+const RebootAdvised = "reboot advised: "
+
 // RebootAdvice names the parts of a host's running system that wait for a reboot; empty if none do, or if one follows.
 func (p *Plan) RebootAdvice(h host.Host) string {
 	if len(h.NeedsReboot) == 0 || p.Reboot != "" {
 		return ""
 	}
-	note := "reboot advised: the new " + strings.Join(h.NeedsReboot, ", ") + " will not run until then"
+	note := RebootAdvised + "the new " + strings.Join(h.NeedsReboot, ", ") + " will not run until then"
 	if !p.OnDeployer() {
 		note += " (--reboot=needed)"
 	}

@@ -1,8 +1,13 @@
 package job
 
 import (
+	"fmt"
+	"maps"
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -35,4 +40,173 @@ func (p *Plan) UpgradeMoves() (all []Move) {
 		add(h.Profile, p.ToRun())
 	}
 	return all
+}
+
+// KnowsUpgrades reports whether the last comparison is the one that the plan needs, or none is needed.
+func (p *Plan) KnowsUpgrades() bool { return slices.Equal(p.Comparison.Moves, p.UpgradeMoves()) }
+
+// DependsOnUpgrades reports whether the comparison decides about a rollback or a backup.
+func (p *Plan) DependsOnUpgrades() bool {
+	stepAsks := p.HasSteps() && slices.ContainsFunc(p.Node.After, func(step nodemap.Step) bool { return step.UnlessUpgraded })
+	nodeAsks := p.GoesBack() && p.Settings.KeepsUpgrades()
+	return p.Rollback == nil && len(p.UpgradeMoves()) > 0 && (nodeAsks || stepAsks || p.HasBackups())
+}
+
+// LastGoodSystem is the running system, unless that has failed or is only on test.
+func (p *Plan) LastGoodSystem() string {
+	h := p.Host
+	good := h.Running
+	switch history := verdict.SystemHistory(h).Good; {
+	case verdict.Unproven(h) && h.Unproven.Before != "" && h.Unproven.Before != h.Running: // the note of a boot has no earlier system
+		good = h.Unproven.Before
+	case len(h.Generations) > 0 && len(history) > 0:
+		good = history[0].System
+	case h.Profile != "" && !h.LinkOrder.Staged:
+		good = h.Profile
+	}
+	if good == h.BaseOf(h.Running) {
+		return h.Running
+	}
+	return good
+}
+
+// FollowsFailure reports whether the deploy may be a return from a system that has failed.
+func (p *Plan) FollowsFailure() bool {
+	return p.LastGoodSystem() != p.Host.Running || len(p.ReplacedFailures()) > 0
+}
+
+// SystemsOf returns the systems of some moves.
+func SystemsOf(moves []Move) (all []string) {
+	for _, move := range moves {
+		all = append(all, move.To, move.From)
+	}
+	return all
+}
+
+// SystemsToCompare are those that [Plan.Compare] needs.
+func (p *Plan) SystemsToCompare() []string {
+	all := append(SystemsOf(p.UpgradeMoves()), p.ToRun())
+	if good := p.LastGoodSystem(); good != "" && p.Rollback == nil && len(all) > 1 {
+		all = append(all, good)
+	}
+	return all
+}
+
+// Services has those of some systems, by toplevel, and the host's answers about their folders.
+type Services struct {
+	Systems  map[string]upgrade.System
+	HasFiles map[string]bool
+}
+
+func (s Services) candidates(moves []Move) (all []upgrade.Candidate) {
+	for _, move := range moves {
+		all = append(all, upgrade.Find(s.Systems[move.From], s.Systems[move.To])...)
+	}
+	return all
+}
+
+func (s Services) upgrades(moves []Move) []upgrade.Upgrade {
+	return upgrade.Confirm(s.candidates(moves), s.HasFiles)
+}
+
+// Folders are those that the host must be asked about.
+func (s Services) Folders(moves []Move) (all []string) {
+	for _, c := range s.candidates(moves) {
+		all = append(all, c.Folders...)
+	}
+	return all
+}
+
+// Comparison is what the systems of [Plan.UpgradeMoves] say about services.
+type Comparison struct {
+	Moves []Move
+	// Upgrades are those of all moves, and Brought those between the running system and the new one.
+	Upgrades, Brought []upgrade.Upgrade
+	// Leaving has each service that leaves the version which the host runs, except to return to its last good one.
+	Leaving []Leaving
+	// Services are the names of those in the running system and in the new one; nil if these were not read.
+	Services []string
+	// Failure is why the comparison has not finished; empty if it has.
+	Failure string
+}
+
+// Leaving is a service that gets another version.
+type Leaving struct {
+	Service   string
+	KeepsData bool
+}
+
+// Compare needs the [Plan.SystemsToCompare].
+func (p *Plan) Compare(s Services) Comparison {
+	running, wanted := s.Systems[p.Host.Running], s.Systems[p.ToRun()]
+	c := Comparison{Moves: p.UpgradeMoves(), Services: slices.AppendSeq(slices.AppendSeq([]string{}, maps.Keys(running)), maps.Keys(wanted))}
+	if len(c.Moves) == 0 {
+		return c
+	}
+	sinceGood := map[string]bool{}
+	for _, change := range upgrade.Find(s.Systems[p.LastGoodSystem()], wanted) {
+		sinceGood[change.Service] = true
+	}
+	direct := s.candidates(MovesTo(p.ToRun(), p.Host.Running))
+	for i, change := range direct {
+		keepsData := change.IsUpgrade(s.HasFiles)
+		switch {
+		case !sinceGood[change.Service]:
+			direct[i].Downgrade = change.MayDowngrade()
+		case change.Before != "" || change.KeepsData: // a new service has no old version, unless it replaces another one
+			c.Leaving = append(c.Leaving, Leaving{change.Service, keepsData})
+		}
+	}
+	c.Brought = upgrade.Confirm(direct, s.HasFiles)
+	c.Upgrades = upgrade.Confirm(slices.Concat(direct, s.candidates(c.Moves)), s.HasFiles)
+	return c
+}
+
+// UpgradeWarnings are what the operator should hear before the activation.
+func (p *Plan) UpgradeWarnings() []string {
+	c := p.Comparison
+	changed := slices.DeleteFunc(slices.Clone(c.Brought), func(u upgrade.Upgrade) bool {
+		return u.Before == "" || (p.Rollback == nil && !u.Downgrade)
+	})
+	switch {
+	case p.Rollback == nil:
+		return append(Downgrades{Made: changed}.Lines(), p.BackupWarnings()...)
+	case c.Failure != "":
+		return []string{"could not check what this downgrades: " + c.Failure}
+	case len(changed) > 0 && p.Destination.Generation > p.Host.Generation:
+		return []string{"this upgrades " + upgrade.List(changed)}
+	}
+	return Downgrades{Made: changed}.Lines()
+}
+
+// DescribeUpgrades fills in the record of the verb plan.
+func (p *Plan) DescribeUpgrades(out *report.Planned) {
+	if p.Rollback != nil {
+		out.Warnings = append(out.Warnings, p.UpgradeWarnings()...)
+		return
+	}
+	if p.Comparison.Failure != "" {
+		out.Warnings = append(out.Warnings, "could not check for upgrades: "+p.Comparison.Failure)
+	}
+	out.Upgrades = p.Comparison.Upgrades
+
+	var undone []upgrade.Upgrade
+	for _, u := range p.Comparison.Brought {
+		if u.Before != "" && !u.Downgrade {
+			undone = append(undone, u.Reversed())
+		}
+	}
+	alert := func(who string) {
+		if len(undone) > 0 && p.MakesRun() {
+			out.Alerts = append(out.Alerts, fmt.Sprintf("%s has autoRollback = true, so a failure would downgrade %s; %q prevents that", who, upgrade.List(undone), nodemap.UnlessUpgraded))
+		}
+	}
+	if p.GoesBack() && !p.Settings.KeepsUpgrades() {
+		alert("the node")
+	}
+	for _, step := range p.After {
+		if step.GoBack && !step.UnlessUpgraded && !p.Steps[step.Name].Skipped() {
+			alert(fmt.Sprintf("the step %q", step.Name))
+		}
+	}
 }

@@ -25,12 +25,13 @@ func (w Way) Stays() bool { return w.System == "" && !w.Secrets && !w.Reboot && 
 
 // WayBack is the one rule for when the failure that has just ended the phases sends the host back. That failure must have been
 // seen to its end on the host, and come before the boot entry: nothing goes back from a verdict that is unknown.
-func (r Outcome) WayBack() Way { return r.wayBack(r.plan.GoesBack() && r.WhyNoRollback() == "") }
+func (r Outcome) WayBack() Way { return r.wayBack(r.MayHaveMigrated() != "") }
 
-// wayBack is that rule with the node's autoRollback on or off.
-func (r Outcome) wayBack(auto bool) (way Way) {
+// wayBack is that rule for a deploy with or without an upgrade.
+func (r Outcome) wayBack(upgraded bool) (way Way) {
 	p, end := r.plan, r.End()
-	if r.rebootsBack(auto) {
+	auto := p.GoesBack() && !(upgraded && p.Settings.KeepsUpgrades())
+	if r.rebootsBack(auto, upgraded) {
 		return Way{Reboot: true, Profiles: r.Profiles().returnable()}
 	}
 	if _, login := r.ender().(LoggedIn); login && end != nil {
@@ -42,7 +43,7 @@ func (r Outcome) wayBack(auto bool) (way Way) {
 	var bySystem, bySecrets bool
 	switch e := r.ender().(type) {
 	case Stepped:
-		bySystem = e.asksForTheWayBack(r.Record)
+		bySystem = e.asksForTheWayBack(r.Record, upgraded)
 		bySecrets = bySystem
 	case Activated, Restarted, Reviewed:
 		if restart, ok := e.(Restarted); ok && restart.Failure != nil {

@@ -60,6 +60,9 @@ func Judge(r *Record, call advice.Call) report.Result {
 	if r.Answered() {
 		result.From, c.State = new(p.Host.Systems), verdict.StateOf(p.Host, now, p.ToRun(), p.ToBoot())
 		c.State.Touched, c.State.Profiled = r.Outcome().touched(), r.has(profileTouched)
+		if kept, ok := last[UpgradeKept](r); ok && !kept.Seen {
+			c.State.Boots = verdict.Unread
+		}
 	}
 	if r.has(admitted) {
 		result.Toplevel = p.ToBoot()
@@ -76,11 +79,12 @@ func Judge(r *Record, call advice.Call) report.Result {
 	row, advised := d.Verdict.Row(), advice.For(c)
 	result.Verdict, result.Class, result.HostChanged = row.Verdict, row.Class, r.Outcome().hostChanged(row)
 	lockOut, _ := last[LockOutSeen](r)
-	result.Reason = strings.Join(slices.Concat(diagnosed.Journal, []string{advised.Reason}, lockOut.lines(), r.Outcome().likelyCauses(), r.Outcome().withheldLines()), "\n")
+	result.Reason = strings.Join(slices.Concat(diagnosed.Journal, []string{advised.Reason}, lockOut.lines(), r.Outcome().likelyCauses()), "\n")
 	result.Dangers = r.Dangers()
 	result.Notes = append(result.Notes, r.Alerts()...)
 	result.Meaning, result.Next, result.Commands = advised.Meaning, advised.Next, advised.Commands
 	r.System().nameStopped(&result, c)
+	r.Outcome().tellAboutData(&result, c)
 	return result
 }
 

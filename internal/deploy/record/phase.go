@@ -74,6 +74,8 @@ func (r *Record) Report() *report.Phase {
 			out.Copied = e.Sent
 		case Undone:
 			out.OK = e.Failure == nil
+		case UpgradeKept:
+			out.OK = e.failure(r) == ""
 		case Ended:
 			out.Time, out.Seconds, out.Address, out.Output = e.At, e.Seconds, e.Address, e.Output
 		}

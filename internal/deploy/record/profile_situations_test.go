@@ -144,6 +144,6 @@ func TestProfileBesideASystem(t *testing.T) {
 		}, profileIs(verdict.WentBack)},
 
 		"a profile may be an upgrade": {autoRollback, func(w *world) { w.node.Deploy.UnlessUpgraded = new(true) }, alone, switched,
-			question("blames the profile", func(w *world) bool { return strings.Contains(w.r.WhyNoRollback(), "the profile tools has changed") })(true)},
+			question("blames the profile", func(w *world) bool { return strings.Contains(w.r.MayHaveMigrated(), "the profile tools has changed") })(true)},
 	}.run(t, outdated)
 }

@@ -120,12 +120,6 @@ func (r Outcome) adviseRollback(c *advice.Case) {
 	}
 	c.Secrets = r.Secrets().changedAlone()
 	read, _ := last[HistoryRead](r.Record)
-	next := func(history verdict.History, tried string) verdict.Destination {
-		if p.Rollback != nil {
-			return history.Before(tried)
-		}
-		return history.Rollback
-	}
 	switch r.toUndo() {
 	case undoSecrets:
 		c.OldSecrets, c.Left = true, true
@@ -136,13 +130,27 @@ func (r Outcome) adviseRollback(c *advice.Case) {
 		} else {
 			c.Profile = r.Profiles().returnable()[0].Name
 		}
-		c.Back = next(verdict.ProfileHistory(read.Host.ProfileNamed(c.Profile)), p.Target(c.Profile).Wanted).Generation
+		c.Back = r.nextTarget(verdict.ProfileHistory(read.Host.ProfileNamed(c.Profile)), p.Target(c.Profile).Wanted).Generation
 	case undoSystem:
-		to := next(verdict.SystemHistory(read.Host), p.ToBoot())
+		to := r.rollbackTarget()
 		c.Left, c.Back, c.Rebooted = true, to.Generation, r.Last().BootID != p.Host.BootID
 		good := verdict.LastGood(p.Host, p.ToRun())
 		if name := p.Host.AsSpecialisation(good).Name; p.Host.BaseOf(good) == to.System && (name != p.Variant.Name || name != "") {
 			c.BackTo = &name
 		}
 	}
+}
+
+// nextTarget is where a rollback would go after a deploy or rollback that has tried this system or package.
+func (r Outcome) nextTarget(history verdict.History, tried string) verdict.Destination {
+	if r.plan.Rollback != nil {
+		return history.Before(tried)
+	}
+	return history.Rollback
+}
+
+// rollbackTarget is that for the NixOS system.
+func (r Outcome) rollbackTarget() verdict.Destination {
+	read, _ := last[HistoryRead](r.Record)
+	return r.nextTarget(verdict.SystemHistory(read.Host), r.plan.ToBoot())
 }

@@ -68,16 +68,18 @@ func (e Stepped) assess(r *Record) finding {
 		return ends(verdict.AfterFailed, e.Why())
 	case r.plan.Reboot != "":
 		return ends(verdict.Degraded, e.Why()+"; the host had rebooted into the new system, which it boots by default").because(cause.StepFailed)
-	case e.asksForTheWayBack(r) && r.plan.OldSystem() == "" && !r.Last().HasOldSecrets() && len(r.Profiles().returnable()) == 0:
+	case e.asksForTheWayBack(r, false) && r.plan.OldSystem() == "" && !r.Last().HasOldSecrets() && len(r.Profiles().returnable()) == 0:
 		return ends(verdict.AfterFailed, e.Why()+"; there is no old system to roll back to")
 	}
 	return ends(verdict.AfterFailed, e.Why())
 }
 
-// asksForTheWayBack reports whether the step has failed by itself, and has goBack.
-func (e Stepped) asksForTheWayBack(r *Record) bool {
+// asksForTheWayBack reports whether the step has failed by itself, and its autoRollback applies to a deploy with or
+// without an upgrade.
+func (e Stepped) asksForTheWayBack(r *Record, upgraded bool) bool {
 	step, _ := r.job.Step(e.Name)
-	return step.GoBack && e.Part == steps.After && !e.Failure.Interrupted && !e.Yielded
+	applies := step.GoBack && !(upgraded && step.UnlessUpgraded)
+	return applies && e.Part == steps.After && !e.Failure.Interrupted && !e.Yielded
 }
 
 // Taken are the steps that the deploy has dealt with, in order.

@@ -140,7 +140,7 @@ func (r System) leftTrial() bool {
 
 // rebootsBack reports whether the failure that has just ended the phases calls for a reboot out of the trial boot. These are
 // the failures that roll back a switch.
-func (r Outcome) rebootsBack(auto bool) bool {
+func (r Outcome) rebootsBack(auto, upgraded bool) bool {
 	end := r.End()
 	if end == nil || !r.System().OnTrial() || r.Last().BootID != r.System().trialBootID() {
 		return false
@@ -149,7 +149,7 @@ func (r Outcome) rebootsBack(auto bool) bool {
 	case LoggedIn:
 		return r.Phase().Profile == "" // rolling back the profile is enough
 	case Stepped:
-		return e.asksForTheWayBack(r.Record)
+		return e.asksForTheWayBack(r.Record, upgraded)
 	case Rebooted, Activated, Restarted, Reviewed:
 		return auto && end.Verdict.Is(verdict.Damaged)
 	}

@@ -1,38 +1,25 @@
 package record
 
 import (
-	"slices"
-
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 )
 
 // Compared has the upgrades of a deploy.
-type Compared struct {
-	Moves    []job.Move
-	Upgrades []upgrade.Upgrade
-	// Failure is why the comparison has not finished; empty if it has.
-	Failure string
-}
+type Compared job.Comparison
 
+func (e Compared) update(k *job.Known)  { k.Comparison = job.Comparison(e) }
 func (Compared) assess(*Record) finding { return finding{} }
 
-// KnowsUpgrades reports whether the last comparison is the one that the plan needs, or none is needed.
-func (r *Record) KnowsUpgrades() bool {
-	e, _ := last[Compared](r)
-	return slices.Equal(e.Moves, r.plan.UpgradeMoves())
-}
-
-// WhyNoRollback says why autoRollback = "unless-upgraded" acts like false in this deploy; empty if it doesn't.
-func (r *Record) WhyNoRollback() string {
-	switch e, _ := last[Compared](r); {
-	case !r.plan.GoesBack() || !r.plan.Settings.KeepsUpgrades():
-	case !r.KnowsUpgrades():
+// MayHaveMigrated says why "unless-upgraded", of the node or of a step, acts like false in this deploy; empty if it doesn't.
+func (r *Record) MayHaveMigrated() string {
+	switch c := r.plan.Comparison; {
+	case !r.plan.KnowsUpgrades():
 		return "the systems were not checked for upgrades"
-	case len(e.Upgrades) > 0:
-		return "an upgrade may have migrated data: " + upgrade.List(e.Upgrades)
-	case e.Failure != "":
-		return "the check for upgrades failed: " + e.Failure
+	case len(c.Upgrades) > 0:
+		return "an upgrade may have migrated data: " + upgrade.List(c.Upgrades)
+	case c.Failure != "" && len(c.Moves) > 0:
+		return "the check for upgrades failed: " + c.Failure
 	case len(r.Profiles().returnable()) > 0:
 		return "the profile " + r.Profiles().returnable()[0].Name + " has changed, and profiles can't be checked for upgrades"
 	}
@@ -46,15 +33,8 @@ func (RollbackWithheld) assess(*Record) finding { return finding{} }
 
 // Withheld returns that event if only an upgrade keeps the host from rolling back now; otherwise it is empty.
 func (r Outcome) Withheld() RollbackWithheld {
-	if !r.WayBack().Stays() || r.wayBack(true).Stays() {
+	if !r.WayBack().Stays() || r.wayBack(false).Stays() {
 		return ""
 	}
-	return RollbackWithheld(r.WhyNoRollback())
-}
-
-func (r Outcome) withheldLines() []string {
-	if why, ok := last[RollbackWithheld](r.Record); ok {
-		return []string{"not rolled back, because " + string(why)}
-	}
-	return nil
+	return RollbackWithheld(r.MayHaveMigrated())
 }

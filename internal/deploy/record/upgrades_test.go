@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
@@ -32,6 +33,8 @@ func TestRollbackUnlessUpgraded(t *testing.T) {
 	stays := all(activate(appFails), rollsBack("nothing"), explain, is(verdict.Degraded), says("not rolled back, because"))
 	otherFailed := func(w *world) { w.now.Unproven = &host.Activation{Before: oldSystem, Systems: []string{otherSystem}} }
 	staged := func(w *world) { w.now.LinkOrder.Staged = true }
+	careful := health
+	careful.UnlessUpgraded = true
 	timedOut := func(w *world) { w.add(record.Compared{Moves: w.r.Plan().UpgradeMoves(), Failure: "no answer"}) }
 	situations{
 		"a typo":                              {compared(), activate(appFails), rollsBack(oldSystem)},
@@ -39,6 +42,8 @@ func TestRollbackUnlessUpgraded(t *testing.T) {
 		"a healthy upgrade":                   {compared(newSystem), activate(), explain, finalize(), is(verdict.Switched), omits("not rolled back")},
 		"true ignores it":                     {limited(false), compared(newSystem), activate(appFails), rollsBack(oldSystem)},
 		"so does a step":                      {with(health), compared(newSystem), activate(), fail(health, denied), rollsBack(oldSystem)},
+		"a step with the same limit":          {with(careful), compared(newSystem), activate(), fail(careful, denied), rollsBack("nothing"), explain, says("shop 1 → 2")},
+		"that step after an edit":             {with(careful), compared(), activate(), fail(careful, denied), rollsBack(oldSystem)},
 		"a failure that never rolls back":     {compared(newSystem), activate(), finalize(appFails), explain, omits("not rolled back")},
 		"no comparison":                       {probe, stays},
 		"a failed comparison":                 {probe, timedOut, stays, says("no answer")},
@@ -51,4 +56,36 @@ func TestRollbackUnlessUpgraded(t *testing.T) {
 		"a typo after a good upgrade":         {runs(otherSystem), boots(otherSystem), compared(otherSystem, newSystem), activate(appFails), rollsBack(otherSystem)},
 		"only a secret changes":               {upToDate, newPassword, place(nil), appFails, restart, rollsBack("secrets")},
 	}.run(t, autoRollback, limited(true))
+}
+
+func TestBootEntryOfAFailedUpgrade(t *testing.T) {
+	safe := afterwards("the entry is safe", func(r *record.Record) bool { return r.Outcome().EntryObstacle() == "" })
+	older := []upgrade.Upgrade{{Service: "shop", Program: "shop", Before: "2", After: "1", Downgrade: true}}
+	found := func(events ...record.Event) move {
+		return all(over, then(events...), then(record.Downgrades{ByReboot: older}))
+	}
+	keep := func(meanwhile ...move) move {
+		return func(w *world) {
+			w.do(over, then(record.EntryChecked{}, record.UpgradeKept{Run: w.supervise(boots(newSystem), meanwhile)}))
+		}
+	}
+	newKernel := func(w *world) { w.now.NeedsReboot = []string{"kernel"} }
+	wontBoot := then(record.Inspection{Dangers: []danger.Danger{{Name: "missing-device", Kind: danger.Boot}}})
+	situations{
+		"a failed unit":            {probe, activate(appFails), safe(true)},
+		"a failed check":           {with(health), probe, activate(), fail(health, denied), safe(true)},
+		"an interrupted check":     {with(health), probe, activate(), fail(health, ctrlC), safe(false)},
+		"a failed script":          {probe, activate(exits("2"), appFails), safe(false)},
+		"no login":                 {noTimer, probe, activate(appFails, loginFails(denied)), safe(false)},
+		"a test":                   {goal(job.GoalTest), probe, activate(appFails), safe(false)},
+		"a system that won't boot": {probe, wontBoot, activate(appFails), safe(false)},
+
+		"the command is offered": {probe, activate(appFails), found(record.EntryChecked{}), says("a reboot would downgrade shop 2 → 1"), says("--goal boot")},
+		"but not if it's unsafe": {probe, activate(appFails), found(record.EntryChecked{Obstacle: "sshd"}), says("a reboot would downgrade"), omits("--goal boot")},
+		"no reboot is advised":   {with(health), probe, activate(newKernel), fail(health, denied), found(), omits("reboot advised")},
+
+		"the entry is made": {probe, activate(appFails), keep(), is(verdict.Degraded), says("has its boot entry"), means("A reboot starts the new system")},
+		"the loader fails":  {probe, activate(appFails), keep(boots(oldSystem), exits("1")), is(verdict.Degraded), says("could not make the boot entry")},
+		"contact is lost":   {probe, activate(appFails), keep(unseen(cutOff)), is(verdict.Degraded), means("can't tell which system a reboot starts")},
+	}.run(t)
 }

@@ -47,7 +47,7 @@ func (s *System) Probe() string {
 	switch {
 	case p.Rollback != nil:
 		return probe.ObserveEarlier(p.Generation(), s.Examine, extras...)
-	case p.Settings.KeptNewest() > 0 || p.MayTrial():
+	case p.Settings.KeptNewest() > 0 || p.MayTrial() || p.HasBackups():
 		return probe.ObserveAll(p.ToBoot(), extras...)
 	default:
 		return probe.ObserveForDeploy(p.ToBoot(), extras...)

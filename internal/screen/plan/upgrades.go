@@ -7,16 +7,19 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
-// upgrades shows the routine updates of services that keep data. Major versions get an alert instead.
+// upgrades shows the routine updates of services that keep data. Major versions and downgrades get an alert instead.
 func (p *page) upgrades(n report.Planned) {
-	if routine := slices.DeleteFunc(slices.Clone(n.Upgrades), func(u upgrade.Upgrade) bool { return u.Major }); len(routine) > 0 {
+	if routine := slices.DeleteFunc(slices.Clone(n.Upgrades), func(u upgrade.Upgrade) bool { return u.Major || u.Downgrade }); len(routine) > 0 {
 		p.line("upgrades", "%s", upgrade.List(routine))
 	}
 }
 
 func upgradeAlerts(n report.Planned) (all []string) {
 	for _, u := range n.Upgrades {
-		if u.Major {
+		switch {
+		case u.Downgrade:
+			all = append(all, "would downgrade "+u.String()+", and the older program may not read its data")
+		case u.Major:
 			all = append(all, u.String()+" is another major version; back up its data first")
 		}
 	}
@@ -26,6 +29,8 @@ func upgradeAlerts(n report.Planned) (all []string) {
 // noRollback explains a plan in which a failed activation or unit may leave the host on the new system.
 func (p *page) noRollback(n report.Planned) {
 	switch {
+	case n.KeepsUpgrade && slices.ContainsFunc(n.Upgrades, func(u upgrade.Upgrade) bool { return u.Downgrade }):
+		p.line("rollback", "none if a unit fails, because a service with data changes its version")
 	case n.KeepsUpgrade && len(n.Upgrades) > 0:
 		p.line("rollback", "none if a unit fails, because an upgrade may migrate data")
 	case n.KeepsUpgrade:

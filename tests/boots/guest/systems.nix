@@ -73,6 +73,18 @@ let
     '';
   };
 
+  # A service with data, which notes each version that opens it.
+  shop = version: {
+    wantedBy = [ "multi-user.target" ];
+    text = ''
+      [Service]
+      Type=oneshot
+      RemainAfterExit=yes
+      StateDirectory=shop
+      ExecStart=/bin/sh ${builtins.toFile "shop-${version}" "echo ${version} >>/var/lib/shop/opened"}
+    '';
+  };
+
   make =
     name:
     {
@@ -164,6 +176,8 @@ build.tree "systems" {
     offline.networkAtBoot = false;
     offline-too.networkAtBoot = false;
     upgrades = { networkAtBoot = false; units."upgrade.service" = upgrade; };
+    old-shop.units."shop.service" = shop "1.0";
+    new-shop = { units."shop.service" = shop "2.0"; faults.unit = "fails"; };
     limited.limit = 1;
     limited-large = { limit = 1; initrdFolder = largeInitrd; };
     limited-no-disk = { limit = 1; params = [ "guest.root=/dev/missing" ]; };

@@ -1,0 +1,142 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/storefiles"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
+)
+
+// This file finds out what a return to an earlier system does to data, for results and for status.
+
+// downgradesOf compares the systems of some returns. It makes no new connection.
+func (w *Worker) downgradesOf(ctx context.Context, returns job.Returns, asksHost bool) job.Downgrades {
+	if w.tools.Nodes == nil || len(returns.Moves()) == 0 {
+		return job.Downgrades{}
+	}
+	asksHost = asksHost && w.Session.Alive()
+	services, err := w.readServices(ctx, job.SystemsOf(returns.Moves()), returns.Moves(), reading{limit: historyLimit, asksHost: asksHost, copied: true})
+	switch {
+	case err == nil:
+		return returns.Downgrades(services)
+	case asksHost || len(returns.Made) > 0:
+		return job.Downgrades{Failure: err.Error()}
+	}
+	return job.Downgrades{}
+}
+
+// findDowngrades adds to the record of an ended deploy what its returns downgrade. A healthy deploy doesn't wait for its host to
+// tell, and neither does one that has lost it.
+func (w *Worker) findDowngrades(ctx context.Context) {
+	v := w.Record.End().Verdict
+	w.Record.Add(record.Downgrades(w.downgradesOf(ctx, w.Record.Outcome().Returns(), !v.Good() && v != verdict.Unknown)))
+}
+
+// keepUpgrade finds out whether a failed deploy can get its boot entry, if a reboot would downgrade a service. It makes that
+// entry if "unless-upgraded" has kept the upgrade.
+func (w *Worker) keepUpgrade(ctx context.Context) {
+	outcome := w.Record.Outcome()
+	if ctx.Err() != nil || outcome.EntryObstacle() != "" {
+		return
+	}
+	if len(w.downgradesOf(ctx, job.Returns{ByReboot: outcome.Returns().ByReboot}, true).ByReboot) == 0 {
+		return
+	}
+	obstacle := w.whyNeeded(ctx, w.Record.Plan().ToRun(), outcome.BrokenUnits())
+	makesEntry := obstacle == "" && outcome.KeepsUpgrade()
+	if makesEntry { // a step or a late crash may have locked us out since the last test login
+		if failure := w.Login(ctx); failure != nil {
+			obstacle, makesEntry = "the test login failed: "+failure.Text, false
+		}
+	}
+	w.Record.Add(record.EntryChecked{Obstacle: obstacle})
+	if makesEntry {
+		w.system.KeepUpgrade(context.WithoutCancel(ctx))
+	}
+}
+
+// whyNeeded says why a system with these broken units must not be the boot default; empty if it can do without them.
+func (w *Worker) whyNeeded(ctx context.Context, toplevel string, broken []string) string {
+	if len(broken) == 0 {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, historyLimit)
+	defer cancel()
+	place := storedSystem{toplevel, storefiles.There{Host: w.Session, Dir: path.Dir(toplevel)}, true}.nearest()
+	_, system, err := danger.Read(ctx, place, place, w.loginMethod().User)
+	if err != nil {
+		return "the system's units could not be read: " + err.Error()
+	}
+	if needed := system.Needed(broken); len(needed) > 0 {
+		return "the boot, the network or the login may need " + report.Some(needed)
+	}
+	return ""
+}
+
+// findDowngrades adds to a status what a reboot and the rollback that it offers would downgrade, and what the last rollback has.
+func (w Visit) findDowngrades(ctx context.Context, s *report.Status) {
+	h, plan := s.Host, w.Record.Plan()
+	if s.Condition == report.Deploying {
+		return
+	}
+	var returns job.Returns
+	if next := cmp.Or(h.BootEntry, h.Profile); next != h.BaseOf(h.Running) {
+		returns.ByReboot = job.MovesTo(next, h.Running)
+	}
+	if s.Condition == report.Broken {
+		returns.ByRollback = job.MovesTo(rollbackToOffer(h).System, h.Running)
+	}
+	if h.Unproven != nil && h.Running == h.Unproven.Before {
+		returns.Made = job.MovesTo(h.Running, h.Unproven.Systems...)
+	}
+	found := w.downgradesOf(ctx, returns, true)
+	if h.LinkOrder.Staged { // the default is a later system, so only the order of versions can show a downgrade
+		found.ByReboot = slices.DeleteFunc(found.ByReboot, func(u upgrade.Upgrade) bool { return !u.Downgrade })
+	}
+	if len(found.Made) > 0 {
+		s.Notes = append(s.Notes, "the rollback of the last deploy has downgraded "+upgrade.List(found.Made)+job.DataStays)
+	}
+	s.Notes = append(s.Notes, job.Downgrades{ByRollback: found.ByRollback, Failure: found.Failure}.Lines()...)
+	if len(found.ByReboot) == 0 {
+		return
+	}
+	s.Find(report.Fine, "a reboot would downgrade "+upgrade.List(found.ByReboot))
+	if h.LinkOrder.Staged {
+		return
+	}
+	s.RebootPending = []string{} // they are the running system's, which a reboot doesn't start
+	s.Findings = slices.DeleteFunc(s.Findings, func(f report.Finding) bool {
+		return f.Condition == report.AwaitsReboot && strings.HasPrefix(f.Text, "new ")
+	})
+	s.Condition = s.Findings[0].Condition
+
+	needsTrial := plan.Settings.TrialMode() != nodemap.TrialNever && plan.Settings.RebootWhen() != nodemap.RebootNever
+	isDeployed := s.Wanted == h.BaseOf(h.Running) && activationHasEnded(h) && h.UnitsUnread == ""
+	_, damaged, _ := verdict.LastingDamage(h, nil)
+	if isDeployed && !needsTrial && w.whyNeeded(ctx, h.Running, slices.Concat(h.FailedUnits, damaged)) == "" {
+		c := advice.Case{Node: s.Node, Call: w.tools.Call}
+		s.Commands = append(s.Commands, advice.MakeBootEntry(c, plan.Settings.RebootWhen())...)
+	}
+}
+
+// activationHasEnded reports whether the activation script of the running system has succeeded. Exit code 4 blames only units.
+func activationHasEnded(h host.Host) bool {
+	for _, run := range slices.Backward(h.Runs) {
+		if run.Name == host.Activating {
+			return run.System == h.Running && len(h.Lists) == 0 && (run.ExitStatus == "0" || run.ExitStatus == "4")
+		}
+	}
+	return false
+}

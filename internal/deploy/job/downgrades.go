@@ -1,0 +1,61 @@
+package job
+
+import (
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
+)
+
+// Returns are moves to an earlier system: those that a host has made, and those that a reboot and a rollback would make.
+type Returns struct{ Made, ByReboot, ByRollback []Move }
+
+// MovesTo returns a move from each of some systems, leaving out those that are unknown or change nothing.
+func MovesTo(to string, from ...string) (all []Move) {
+	for _, system := range from {
+		if move := (Move{From: system, To: to}); system != "" && to != "" && system != to && !slices.Contains(all, move) {
+			all = append(all, move)
+		}
+	}
+	return all
+}
+
+// Moves lists them all.
+func (r Returns) Moves() []Move { return slices.Concat(r.Made, r.ByReboot, r.ByRollback) }
+
+// Downgrades are the services with data that [Returns] start with an older program, or may.
+type Downgrades struct {
+	Made, ByReboot, ByRollback []upgrade.Upgrade
+	// Failure is why the systems could not be compared; empty if they were.
+	Failure string
+}
+
+// Downgrades picks them from what the systems show.
+func (r Returns) Downgrades(s Services) Downgrades {
+	of := func(moves []Move) []upgrade.Upgrade {
+		return slices.DeleteFunc(s.upgrades(moves), func(u upgrade.Upgrade) bool { return !u.MayDowngrade() })
+	}
+	return Downgrades{Made: of(r.Made), ByReboot: of(r.ByReboot), ByRollback: of(r.ByRollback)}
+}
+
+// DataStays ends a line about a downgrade.
+const DataStays = "; data is not rolled back"
+
+// Lines tell the operator.
+func (d Downgrades) Lines() (lines []string) {
+	add := func(what string, downgrades []upgrade.Upgrade, end string) {
+		if len(downgrades) > 0 {
+			lines = append(lines, what+" "+upgrade.List(downgrades)+end)
+		}
+	}
+	if d.Failure != "" {
+		lines = append(lines, "could not check for downgrades of services with data: "+d.Failure)
+	}
+	add("this downgrades", d.Made, DataStays)
+	if slices.Equal(d.ByReboot, d.ByRollback) {
+		add("a reboot or a rollback would downgrade", d.ByReboot, DataStays)
+	} else {
+		add("a reboot would downgrade", d.ByReboot, "")
+		add("a rollback would downgrade", d.ByRollback, DataStays)
+	}
+	return lines
+}

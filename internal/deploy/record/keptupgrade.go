@@ -1,0 +1,86 @@
+package record
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// This file decides whether a failed upgrade may get its boot entry. Without that, the next reboot would downgrade its services.
+
+// EntryObstacle says why the boot entry of a failed deploy would not be safe, as far as the record shows; empty if it would be.
+// [Outcome.BrokenUnits] must be checked too.
+func (r Outcome) EntryObstacle() string {
+	p, end, now := r.plan, r.End(), r.Last()
+	step, stepFailed := r.failure().(Stepped)
+	onlyStepFailed := stepFailed && end.Verdict == verdict.AfterFailed && !step.Failure.Interrupted && !step.Yielded
+	onlyUnitsFailed := end.Verdict == verdict.Degraded && len(end.Units) > 0 && end.Cause.Kind != cause.Halted
+	stopsBoot := func(d danger.Danger) bool { return d.StopsBoot() && !d.Accepted }
+	switch {
+	case p.Trial.On:
+		return "the new system has not passed its trial boot"
+	case !p.Takes(job.Finalize) || r.took(job.Finalize) || p.Rollback != nil:
+		return "this deploy makes no boot entry"
+	case (!onlyStepFailed && !onlyUnitsFailed) || now.Running != p.ToRun() || len(now.Lists) > 0:
+		return "the activation itself has not succeeded"
+	case now.UnitsUnread != "":
+		return "the host's units could not be listed"
+	case slices.ContainsFunc(r.Dangers(), stopsBoot):
+		return "the new system may not boot"
+	}
+	return ""
+}
+
+// BrokenUnits are those that don't work on the new system, whether or not that counts against the deploy. One that has failed
+// on the old system too is no reason to prefer that.
+func (r Outcome) BrokenUnits() []string {
+	newlyFailed := slices.DeleteFunc(slices.Clone(r.Last().FailedUnits), func(unit string) bool {
+		return !verdict.Unproven(r.plan.Host) && slices.Contains(r.plan.Host.FailedUnits, unit)
+	})
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.End().Units, newlyFailed))))
+}
+
+// EntryChecked follows the checks on a host whose reboot would downgrade a service. Without an obstacle, its boot entry is safe.
+type EntryChecked struct{ Obstacle string }
+
+func (EntryChecked) assess(*Record) finding { return finding{} }
+
+// KeepsUpgrade reports whether "unless-upgraded" has kept the host from rolling back.
+func (r Outcome) KeepsUpgrade() bool { return happened[RollbackWithheld](r.Record) }
+
+// FailedWatch is what the host remembers about an upgrade that was kept. As after a late failure, rollbacks then skip the system,
+// and deploying it again fails until it works, even after a reboot.
+func (r Outcome) FailedWatch() *host.WatchRecord {
+	watch := &host.WatchRecord{State: host.WatchFailed, NewSystem: true, Units: r.End().Units}
+	if step, ok := r.failure().(Stepped); ok {
+		watch.Checks = []string{step.Name}
+	}
+	return watch
+}
+
+// UpgradeKept is the run that makes the boot entry of a failed upgrade. It changes no verdict.
+type UpgradeKept struct{ Run }
+
+// failure is empty if the host boots the new system now.
+func (e UpgradeKept) failure(r *Record) string {
+	if i := slices.IndexFunc(r.entries, is[UpgradeKept]); i >= 0 {
+		r = r.until(i)
+	}
+	if d := e.finalization(r); d.Verdict != verdict.Switched {
+		return d.Reason
+	}
+	return ""
+}
+
+func (e UpgradeKept) assess(r *Record) finding {
+	f := e.finding()
+	if f.detail = e.failure(r); f.detail == "" {
+		f.detail = fmt.Sprintf("boots generation %d", e.Host.Generation)
+	}
+	return f
+}

@@ -1,0 +1,278 @@
+package fleet
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// appEdits are the systems that each version of the app comes in.
+var appEdits = map[string]systemFlaw{"good": "", "edited": "", "typo": flawUnit, "snippet": flawSnippet, "lockout": flawLocksOut, "panic": flawPanics}
+
+const newestApp = 4
+
+// appStore has systems whose app.service keeps data, and is the Nix that lists their closures.
+type appStore struct {
+	fakeStore
+	versions map[string]int
+	flaws    map[string]systemFlaw
+	graph    string
+}
+
+func (s appStore) system(version int, edit string) string {
+	return s.path(fmt.Sprintf("%s_%d", edit, version))
+}
+
+func newAppStore(t *testing.T) appStore {
+	s := appStore{fakeStore: fakeStore{t.TempDir(), map[string]fakeSystem{}}, versions: map[string]int{}, flaws: map[string]systemFlaw{}}
+	for version := 1; version <= newestApp; version++ {
+		for edit, flaw := range appEdits {
+			dir, app := s.system(version, edit), s.path(fmt.Sprintf("app-%d.0", version))
+			s.systems[dir], s.versions[dir], s.flaws[dir] = fakeSystem{}, version, flaw
+			s.graph += fmt.Sprintf("%q [label = \"\"];\n%q [label = \"\"];\n%q -> %q [color = \"red\"];\n", dir, app, app, dir)
+			for file, text := range map[string]string{
+				"nixos-version": edit, "bin/switch-to-configuration": "", "system": "x86_64-linux",
+				"etc/systemd/system/app.service": "[Service]\nStateDirectory=app\nExecStart=" + app + "/bin/app --" + edit + "\n",
+			} {
+				file = filepath.Join(dir, file)
+				if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+					t.Fatal(err)
+				}
+				if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+	}
+	return s
+}
+
+func (s appStore) Run(ctx context.Context, c child.Command) (child.Result, error) {
+	if c.Name == "nix-store" && slices.Contains(c.Args, "--graph") {
+		return child.Result{Stdout: []byte(s.graph + "}\n")}, nil
+	}
+	return emptyStore{}.Run(ctx, c)
+}
+
+// appHost plays commands on one host, and follows the versions that open the app's data.
+type appHost struct {
+	*site
+	store appStore
+	m     *member
+	// mode is the autoRollback of the node and of its health check.
+	mode  nodemap.Deploy
+	story []string
+	// read is how much of the machine's history has been looked at.
+	read int
+	// wanted is the system of the last deploy, and warned what the last command that changed the host has said.
+	wanted, warned string
+}
+
+func newAppHost(t *testing.T, store appStore, mode string) *appHost {
+	h := &appHost{site: newSite(t), store: store, wanted: store.system(1, "good"), story: []string{"autoRollback = " + mode}}
+	h.m = h.add("a")
+	m, first := h.m, h.wanted
+	m.systems, m.flaws, m.restarts, m.generations = store.systems, store.flaws, 20*time.Second, map[int]string{7: first}
+	m.runs, m.profile, m.boots, m.booted = first, first, first, first
+	if err := h.mode.SetAutoRollback(mode); err != nil {
+		t.Fatal(err)
+	}
+	return h
+}
+
+func (h *appHost) fail(format string, args ...any) {
+	h.t.Helper()
+	h.t.Fatalf("%s\nafter:\n%s", fmt.Sprintf(format, args...), strings.Join(h.story, "\n"))
+}
+
+// command runs a verb, and returns all that it has said.
+func (h *appHost) command(title string, verb func(*Fleet, []nodemap.Node)) (said string) {
+	node := nodemap.Node{Name: "a", Toplevel: storepath.MustParse(h.wanted), Deploy: h.mode, Before: stepsOf("backup~"), After: stepsOf("health?")}
+	node.Before[0].OnUpgrade = nodemap.Services{nodemap.AnyService}
+	node.After[0].GoBack, node.After[0].UnlessUpgraded = h.mode.GoesBack(), h.mode.KeepsUpgrades()
+	f := h.fleetWith(func(f *Fleet) { f.Tools.Nodes, f.Copier.Runner = []string{"a"}, h.store })
+	f.Emit = func(r report.Record) {
+		switch {
+		case r.Progress != nil && r.Progress.Warning:
+			said += r.Progress.Text + "\n"
+		case r.Result != nil:
+			said += fmt.Sprintln(r.Result.Verdict, r.Result.Reason, r.Result.Notes)
+		case r.Status != nil:
+			said += fmt.Sprintln(r.Status.Findings, r.Status.Notes)
+		}
+	}
+	verb(f, []nodemap.Node{node})
+	h.story = append(h.story, title, "    "+strings.ReplaceAll(strings.TrimSpace(said), "\n", "\n    "))
+	return said
+}
+
+// downgrades returns each step backwards in the versions that have opened the data since the last call.
+func (h *appHost) downgrades() (all []string) {
+	h.m.touch(func() {})
+	for ; h.read+1 < len(h.m.history); h.read++ {
+		was, is := h.store.versions[h.m.history[h.read].Running], h.store.versions[h.m.history[h.read+1].Running]
+		if is < was {
+			all = append(all, fmt.Sprintf("app %d.0 → %d.0", was, is))
+		}
+	}
+	return all
+}
+
+// expectNamed returns whether anything was downgraded.
+func (h *appHost) expectNamed(outputs ...string) bool {
+	h.t.Helper()
+	downgrades := h.downgrades()
+	for _, downgrade := range downgrades {
+		for _, said := range outputs {
+			if !strings.Contains(said, downgrade) {
+				h.fail("%s has happened, and this output doesn't say so:\n%s", downgrade, said)
+			}
+		}
+	}
+	return len(downgrades) > 0
+}
+
+func (h *appHost) deploy(version int, edit string, healthy, onTrial bool) report.Result {
+	h.wanted = h.store.system(version, edit)
+	ran, flaw := h.store.versions[h.m.runs], appEdits[edit]
+	h.m.touch(func() { h.m.holds["health"] = healthy })
+	var result report.Result
+	said := h.command(fmt.Sprintf("deploy %s %d, check passes: %t, on trial: %t", edit, version, healthy, onTrial), func(f *Fleet, nodes []nodemap.Node) {
+		if onTrial {
+			f.Deploy.Reboot, f.Deploy.TrialBoot = when("always"), new(nodemap.TrialAuto)
+		}
+		result = h.apply(h.t.Context(), f, nodes, nil)[0]
+	})
+	h.warned = said
+	downgraded, backedUp := h.expectNamed(said), slices.Contains(h.heard["a"], "do backup")
+	keeps := h.mode.KeepsUpgrades() && version > ran && flaw != flawLocksOut && flaw != flawPanics
+	switch {
+	case flaw == "" && healthy && !result.Verdict.Good():
+		h.fail("a healthy deploy has failed")
+	case keeps && downgraded:
+		h.fail("unless-upgraded has rolled back an upgrade")
+	case keeps && !onTrial && flaw != flawSnippet && h.m.boots != h.wanted:
+		h.fail("a reboot would undo the upgrade that was kept")
+	case (flaw == flawSnippet || (onTrial && version != ran)) && !result.Verdict.Good() && result.From.BootEntry != h.wanted && h.m.boots == h.wanted:
+		h.fail("the system has a boot entry that isn't safe")
+	case backedUp && version == ran:
+		h.fail("the backup ran without an upgrade")
+	case !backedUp && version > ran && !slices.ContainsFunc(h.m.history[:h.m.since+1], func(s hostSnapshot) bool { return h.store.versions[s.Running] == version }):
+		h.fail("no backup ran before a new version")
+	case backedUp && !result.Verdict.Good() && !strings.Contains(said, `backup steps that ran: "backup"`):
+		h.fail("the result doesn't name the backup")
+	}
+	return result
+}
+
+func (h *appHost) status() string {
+	return h.command("status", func(f *Fleet, nodes []nodemap.Node) { h.site.status(h.t.Context(), f, nodes) })
+}
+
+func (h *appHost) reboot() {
+	said := h.status()
+	h.story = append(h.story, "reboot")
+	h.m.touch(h.m.reboot)
+	time.Sleep(time.Minute)
+	h.expectNamed(said, h.warned)
+}
+
+func (h *appHost) rollBack() {
+	h.m.touch(func() { h.m.holds["health"] = true })
+	said := h.command("rollback", func(f *Fleet, nodes []nodemap.Node) {
+		f.Rollback = &job.Rollback{}
+		if h.apply(h.t.Context(), f, nodes, nil)[0].HostChanged != verdict.No {
+			h.warned = ""
+		}
+	})
+	h.expectNamed(said)
+	if slices.Contains(h.heard["a"], "do backup") {
+		h.fail("the backup ran in a rollback")
+	}
+}
+
+// TestNoSilentDowngrade plays random histories. Whenever an older version opens the data, the output has named both versions.
+func TestNoSilentDowngrade(t *testing.T) {
+	t.Parallel()
+	store := newAppStore(t)
+	for seed := range howMany(t, 60) {
+		t.Run(fmt.Sprintf("%05d", seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				random := rand.New(rand.NewPCG(uint64(seed), tooltest.Seed(t)))
+				h := newAppHost(t, store, []string{"false", "true", nodemap.UnlessUpgraded, nodemap.UnlessUpgraded}[random.IntN(4)])
+				version, edit := 1, "good"
+				for range 10 {
+					switch action := random.IntN(10); {
+					case action == 0:
+						h.rollBack()
+					case action <= 2:
+						h.reboot()
+					case action == 3 && edit != "panic": // a retry
+						h.deploy(version, edit, true, false)
+					default:
+						version = min(max(version+[]int{-1, 0, 0, 1, 1}[random.IntN(5)], 1), newestApp)
+						edit = []string{"good", "edited", "typo", "typo", "snippet", "lockout", "panic"}[random.IntN(7)]
+						h.deploy(version, edit, random.IntN(4) > 0, edit == "panic" || (edit != "lockout" && random.IntN(6) == 0))
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestKeptUpgradeCountsAsFailed(t *testing.T) {
+	t.Parallel()
+	store := newAppStore(t)
+	for name, reboots := range map[string]bool{"at once": false, "after a reboot": true} {
+		start := func(t *testing.T) *appHost {
+			h := newAppHost(t, store, nodemap.UnlessUpgraded)
+			if r := h.deploy(2, "typo", true, false); r.Verdict != verdict.Degraded || !strings.Contains(r.Reason, "a rollback would downgrade app 2.0 → 1.0") {
+				h.fail("expected a degraded host, and a word about the rollback")
+			}
+			if reboots {
+				h.reboot()
+			}
+			return h
+		}
+		for then, check := range map[string]func(*appHost){
+			"a rollback leaves it": func(h *appHost) {
+				if h.rollBack(); h.m.runs != store.system(1, "good") {
+					h.fail("the host runs %s", h.m.runs)
+				}
+			},
+			"a later rollback skips it": func(h *appHost) {
+				h.deploy(2, "good", true, false)
+				if h.rollBack(); h.m.runs != store.system(1, "good") {
+					h.fail("the host runs %s", h.m.runs)
+				}
+			},
+			"a revert makes no backup": func(h *appHost) {
+				if h.deploy(1, "edited", true, false); slices.Contains(h.heard["a"], "do backup") {
+					h.fail("the backup ran")
+				}
+			},
+			"status says what its rollback would do": func(h *appHost) {
+				if !strings.Contains(h.status(), "a rollback would downgrade app 2.0 → 1.0") {
+					h.fail("it doesn't")
+				}
+			},
+		} {
+			t.Run(name+", "+then, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { check(start(t)) }) })
+		}
+	}
+}
