@@ -31,7 +31,7 @@ mkModule {
           name = "answers";
           check.run = [ "curl" "--silent" "--show-error" "--fail" "--insecure" "--output" "/dev/null" config.url ];
           within = "30s";
-          autoRollback = true;
+          autoRollback = "unless-upgraded";
         }
         (pool "enable" // { name = "return"; })
       ];

@@ -38,7 +38,7 @@
               # Not check.url, which refuses a self-signed certificate.
               check.run = "curl --silent --show-error --fail --insecure https://localhost/";
               within = "30s";
-              autoRollback = true;
+              autoRollback = "unless-upgraded";
             }
             {
               name = "back in the pool";
