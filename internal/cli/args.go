@@ -142,7 +142,7 @@ func notACommand(cmd *cobra.Command, a arguments) error {
 		return fmt.Errorf("%q is not a command; %s", word, answerToGuess(word))
 	case verb != "":
 		return fmt.Errorf("%q is not a command; did you mean %q?", word, verb)
-	case cmd.Flags().Changed("on") || cmd.Flags().Changed("exclude"):
+	case len(a.words) > 1 || cmd.Flags().Changed("on") || cmd.Flags().Changed("exclude"): // the nodes are elsewhere on the line
 		return fmt.Errorf("%q is not a command; deploy-ssh --help lists them", word)
 	}
 	words := a.words

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/peers"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
@@ -27,7 +28,9 @@ var guessedFlags = map[string]string{
 	"no-link": "leave it out: only --keep-result makes links", "out-link": "use --keep-result=DIR",
 	"no-pager": "leave it out: deploy-ssh starts no pager",
 	"doas":     "use --elevate doas", "run0": "use --elevate run0",
-	"ask": "only deploys and rollbacks ask for confirmation; for a password, use --ask-password",
+	"no-nom":     "leave it out: deploy-ssh doesn't use nix-output-monitor",
+	"log-format": "use -L for the output of builds, --no-progress for plain lines, or --json",
+	"ask":        "only deploys and rollbacks ask for confirmation; for a password, use --ask-password",
 }
 
 // flagError explains an error about flags. For an unknown flag it names the nearest one, or
@@ -52,8 +55,14 @@ func flagError(cmd *cobra.Command, err error) error {
 	if long, _, _ := strings.Cut(unknown.GetSpecifiedShortnames(), "="); cmd.Flags().Lookup(long) != nil {
 		return usageError{fmt.Errorf("%w; write --%s, with two dashes", err, long)}
 	}
-	if guess := cmd.Name() + " --" + name; guess == "rollback --dry-run" || guess == "plan --rollback" {
+	isDryRun := name == "dry-run" || name == "dry" || name == "n"
+	switch verb := cmd.Name(); {
+	case isDryRun && verb == "rollback", name == "rollback" && verb == "plan":
 		return usageError{fmt.Errorf("%w; deploy-ssh rollback --ask shows the plan of a rollback, and changes nothing unless you agree", err)}
+	case isDryRun && cmd.Flags().Lookup("dry-run") != nil:
+		return usageError{fmt.Errorf("%w; use --dry-run", err)}
+	case name == "n" && cmd.HasParent() && cmd.GroupID != deployGroup: // for these verbs it is not nh's flag
+		return usageError{err}
 	}
 	if answer, ok := guessedFlags[name]; ok {
 		return usageError{fmt.Errorf("%w; %s", err, answer)}
@@ -82,9 +91,11 @@ func flagError(cmd *cobra.Command, err error) error {
 	if near := nearest.Word("--"+name, names); near != "" {
 		hint = fmt.Sprintf("; did you mean %q?", "--"+ownFlag(cmd.Flags().Lookup(near[2:])).Name)
 	}
-	if cmd.Flags().Lookup("nix-arg") != nil {
+	switch {
+	case !flake.IsNixFlag("--" + name):
+	case cmd.Flags().Lookup("nix-arg") != nil:
 		hint += "\n  to pass a flag to Nix, use --nix-arg=" + shell.Line("--"+name) + "; for a Nix setting, use --option NAME VALUE"
-	} else if cmd.Flags().Lookup("option") != nil {
+	case cmd.Flags().Lookup("option") != nil:
 		hint += "\n  flags for Nix go after --"
 	}
 	return usageError{fmt.Errorf("%w%s", err, hint)}

@@ -48,6 +48,8 @@ func TestOtherTools(t *testing.T) {
 		return folder("flake.nix", `{ outputs = _: with import ./shapes.nix; { nixosConfigurations.web.config.system.build.toplevel = system "web"; `+outputs+` }; }`)
 	}
 	rs, hive, plain := flake("deploy = deploy;"), flake("colmenaHive = hive; colmena = throw \"read\";"), flake("")
+	const spare = `nixosConfigurations.spare.config.system.build.toplevel = system "spare"; `
+	outside := flake(spare + "colmenaHive = hive;")
 	keys := func(text string) string { return flake("colmenaHive = withKeys { " + text + " };") }
 	lazy := flake(`colmenaHive = hive // { nodes = hive.nodes // { broken = throw "its settings are read"; }; };`)
 	file := folder("hive.nix", "(import ./shapes.nix).raw")
@@ -132,6 +134,11 @@ func TestOtherTools(t *testing.T) {
 		{rs, ". --on web", 2, []string{"write deploy-ssh apply"}},
 		{rs, "explain .#nixosConfigurations", 0, []string{`ignores the addresses and users in .#deploy`, "web port 22 as root"}},
 
+		{outside, "explain --flake .#spare --target-host ann@10.0.0.9", 0, []string{`10.0.0.9 port 22 as ann`, `colmenaHive has no such node`}},
+		{outside, "explain web --target-host 10.0.0.9", 0, []string{`10.0.0.9 port 2022`}},
+		{outside, "explain spare", 2, []string{`but not in this map`}},
+		{outside, "explain .#colmenaHive spare --target-host 10.0.0.9", 2, []string{`but not in this map`}},
+		{flake(spare + "nodes.web = { };"), "explain spare --target-host 10.0.0.9", 2, []string{`but not in this map`}},
 		{hive, "check web alias", 0, []string{`web +ann@10.0.0.3 +2022`, `alias +bob@alias +22`, `env:prod`}},
 		{hive, "explain @eu", 0, []string{`elevate +sudo +deployment.privilegeEscalationCommand`, `Port=2022 +deployment.targetPort`}},
 		{hive, "apply", 2, []string{"--all"}},

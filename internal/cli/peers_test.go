@@ -17,6 +17,15 @@ import (
 func TestFlagsOfOthers(t *testing.T) {
 	for _, tt := range []struct{ args, want string }{
 		{"plan --keep-going", "flags for Nix go after --"},
+		{"plan --extra-substituters x", "flags for Nix go after --"},
+		{"plan --no-write-lock-file", "flags for Nix go after --"},
+		{"switch web --dry", "write:\n  deploy-ssh plan web\n"},
+		{"switch web -n", "write:\n  deploy-ssh plan web\n"},
+		{"rollback web -n", "rollback --ask"},
+		{"gc web --dry", "use --dry-run"},
+		{"build web --no-nom", "leave it out"},
+		{"build web --log-format bar", "use -L"},
+		{"info web", "deploy-ssh status NODE"},
 		{".#nodes --magic-rollback false", "--confirm-timeout 2m"},
 		{"status .#nodes --magic-rollback", "--confirm-timeout 2m"},
 		{"test", `unknown command "test", known from nixos-rebuild, colmena, wire and morph; write:` + "\n  deploy-ssh apply --goal test --local\n"},
@@ -32,6 +41,21 @@ func TestFlagsOfOthers(t *testing.T) {
 		code, stdout, stderr := run(t, strings.Fields(tt.args)...)
 		if code != verdict.ExitUsage || stdout != "" || !strings.Contains(stderr, tt.want) {
 			t.Errorf("deploy-ssh %s: exit code %d, want %d and %s:\n%s", tt.args, code, verdict.ExitUsage, tt.want, stderr)
+		}
+	}
+}
+
+func TestNoHintLeadsToAnotherError(t *testing.T) {
+	for args, deadEnd := range map[string]string{
+		"plan --frobnicate":       "after --",
+		"build --repair":          "after --",
+		"exec --frobnicate -- ls": "--nix-arg",
+		"ssh web -n":              "deploy-ssh plan",
+		"frobnicate web":          "plan frobnicate",
+	} {
+		code, _, stderr := run(t, strings.Fields(args)...)
+		if code != verdict.ExitUsage || strings.Contains(stderr, deadEnd) {
+			t.Errorf("deploy-ssh %s: exit code %d, and it must not suggest %q:\n%s", args, code, deadEnd, stderr)
 		}
 	}
 }

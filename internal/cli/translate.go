@@ -106,6 +106,9 @@ func parseForeign(args []string) (*translation, error) {
 	theirs.StringArrayVarP(&t.includes, "include", "I", nil, "")
 	theirs.BoolVar(&t.rollback, "rollback", false, "")
 	theirs.BoolVar(&t.dryRun, "dry-run", false, "")
+	if cmd.Flags().ShorthandLookup("n") == nil {
+		theirs.BoolVarP(&t.dryRun, "dry", "n", false, "")
+	}
 	if cmd.Flags().ShorthandLookup("f") == nil {
 		theirs.StringVarP(&t.file, "config", "f", "", "")
 	}

@@ -125,7 +125,8 @@ func (f *mapFlags) offerUndo(out *output, results []report.Result) *report.UndoO
 		failed = failed || (!r.Verdict.Good() && r.Verdict != verdict.Skipped)
 		rebooted = rebooted || r.Rebooted
 		returned := r.Verdict.Is(verdict.Undone) && len(r.Profiles) == 0
-		if r.HostChanged != verdict.No && !returned && r.Verdict != verdict.Updated {
+		canBeUndone := r.Verdict != verdict.Updated && r.Verdict != verdict.NoLogin // a rollback needs a login
+		if r.HostChanged != verdict.No && !returned && canBeUndone {
 			undo.Nodes = append(undo.Nodes, r.Node)
 		}
 	}

@@ -43,6 +43,7 @@ const (
 // verbs lists all commands. To add one, write its file and add a row.
 func verbs() []verb {
 	const listsNodes = "deploy-ssh list shows the nodes"
+	const describes = "try deploy-ssh status NODE for its host, or deploy-ssh explain NODE for its settings"
 	const systemctl = "for a unit, use:\n  deploy-ssh exec NODE --root -- systemctl "
 	const unlocks = "the lock of a deploy that has died expires by itself" +
 		"\n  to stop a running one and roll back:  deploy-ssh rollback NODE --force-unlock" +
@@ -63,7 +64,9 @@ func verbs() []verb {
 		{"secrets", newSecrets, deployGroup, neverAttribute, map[string]string{"keys": "try deploy-ssh secrets"}},
 		{"gc", newGC, deployGroup, contactsHosts, map[string]string{"clean": "try deploy-ssh gc NODE", "prune": "try deploy-ssh gc NODE"}},
 
-		{"status", newStatus, hostsGroup, contactsHosts | allowsUntrusted | neverAttribute, nil},
+		{"status", newStatus, hostsGroup, contactsHosts | allowsUntrusted | neverAttribute, map[string]string{
+			"info": describes, "describe": describes, "health": "try deploy-ssh status NODE",
+		}},
 		{"generations", newGenerations, hostsGroup, contactsHosts | allowsUntrusted, map[string]string{"gens": "try deploy-ssh generations"}},
 		{"diff", newDiff, hostsGroup, contactsHosts | allowsUntrusted, nil},
 		{"logs", newLogs, hostsGroup, contactsHosts | takesOperands, map[string]string{

@@ -46,6 +46,7 @@ func (s *Session) explainSelection(ctx context.Context, err error) {
 				remedy = "add it to a node: " + homeExample(selector)
 			}
 			bad.Problems[i].Text = fmt.Sprintf("%q selects no node: it is in %s, but not in this map\n  %s", selector, output, remedy)
+			bad.OutsideToolsMap = output == nodemap.Configurations && slices.ContainsFunc(otherMaps, func(m otherMap) bool { return m.output == strings.TrimPrefix(attribute, ".") })
 			delete(bad.unmatched, selector)
 		}
 	}

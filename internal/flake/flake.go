@@ -99,6 +99,8 @@ type MapError struct {
 	// OnlySelection says that the map is fine, and only the selection of nodes is wrong.
 	OnlySelection bool
 
+	// OutsideToolsMap says that a selected name is one of the flake's NixOS configurations, but no node in the map of another tool.
+	OutsideToolsMap bool
 	// unmatched has the index in Problems of each selector that matches no node.
 	unmatched map[string]int
 }

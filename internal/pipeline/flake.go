@@ -61,6 +61,24 @@ func (p *Pipeline) openFlake(ctx context.Context, r flake.Request) (*Flake, erro
 	return p.openExactly(ctx, r)
 }
 
+// openForTarget is [Pipeline.openFlake], but with --target-host it also finds a configuration that the flake's map for another
+// tool leaves out, as nixos-rebuild does. A map of ours always counts, because its defaults may have pins and jump hosts.
+func (p *Pipeline) openForTarget(ctx context.Context, r flake.Request) (*Flake, error) {
+	m, err := p.openFlake(ctx, r)
+	bad, isMapError := errors.AsType[*flake.MapError](err)
+	namesOneHost := p.TargetHost != nil && len(r.Include) == 1 && nodemap.IsFlake(r.Ref)
+	if !isMapError || !bad.OutsideToolsMap || !namesOneHost {
+		return m, err
+	}
+	r.Ref += "#" + nodemap.Configurations
+	if m, err = p.openExactly(ctx, r); err != nil {
+		return nil, err
+	}
+	m.Map.Remarks = []string{fmt.Sprintf("%s has no such node; using %s without the map's settings", bad.Ref, r.Ref)}
+	p.NoSecrets = true // a node with another name may have placed some there, and a configuration alone would remove them
+	return m, nil
+}
+
 // openExactly is [Pipeline.openFlake] without a look for hive.nix.
 func (p *Pipeline) openExactly(ctx context.Context, r flake.Request) (*Flake, error) {
 	if isHive(p.Deployer, r.Ref) && p.Untrusted {

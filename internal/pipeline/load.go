@@ -144,7 +144,7 @@ func (p *Pipeline) readMap(ctx context.Context, systems []givenSystem) (m nodema
 	for _, g := range systems {
 		r.Given = append(r.Given, g.node)
 	}
-	if p.Flake, err = p.openFlake(ctx, r); err != nil {
+	if p.Flake, err = p.openForTarget(ctx, r); err != nil {
 		return m, err
 	}
 	p.onClose(p.Flake.Close)

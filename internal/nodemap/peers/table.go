@@ -131,6 +131,7 @@ var table = []Row{
 	{Kind: Flag, Tools: deployRS, Theirs: "debug-logs", Ours: "--verbose", Note: "-vv adds ssh's debug log and the scripts"},
 	{Kind: Flag, Tools: deployRS, Theirs: "result-path", Ours: "--keep-result=DIR"},
 
+	{Kind: Flag, Tools: nh, Theirs: "dry", Short: "n", Ours: "deploy-ssh plan"},
 	{Kind: Flag, Tools: nh, Theirs: "update", Short: "u", Note: "run nix flake update first"},
 	{Kind: Flag, Tools: nh, Theirs: "update-input", Short: "U", Note: "run nix flake update INPUT first"},
 	{Kind: Flag, Tools: nh, Theirs: "keep-since", Short: "K", Note: "use deploy-ssh gc NODE --keep-days DAYS"},

@@ -1,0 +1,27 @@
+package cli
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+func TestNoRollbackIsOfferedWithoutALogin(t *testing.T) {
+	var f mapFlags
+	f.Verb = pipeline.Apply
+	f.Goal = job.GoalSwitch
+	f.Call.Reaches = true
+	lost := report.Result{Node: "lost", Verdict: verdict.NoLogin, HostChanged: verdict.Yes}
+	waiting := report.Result{Node: "db", Verdict: verdict.NotStarted, HostChanged: verdict.No}
+	if offer := f.offerUndo(&output{}, []report.Result{lost, waiting}); offer != nil {
+		t.Errorf("it offers %+v", offer)
+	}
+	switched := report.Result{Node: "web", Verdict: verdict.Switched, HostChanged: verdict.Yes}
+	if offer := f.offerUndo(&output{}, []report.Result{switched, lost}); offer == nil || !slices.Equal(offer.Nodes, []string{"web"}) {
+		t.Errorf("it offers %+v, want only web", offer)
+	}
+}
