@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -27,7 +28,7 @@ func (s Layout) changeLines(r report.Result) (lines []string) {
 		}
 	}
 	with := func(names []string, action units.Action) []string {
-		return slices.Concat(names, UserUnits(c.UserUnits, action))
+		return slices.Concat(files.NotableFirst(names), UserUnits(c.UserUnits, action))
 	}
 	for _, kind := range []struct {
 		words string

@@ -5,6 +5,7 @@ package packages
 import (
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -50,7 +51,7 @@ func Diff(before, after []string) Changes {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		was, is := old[name].sorted(), new[name].sorted()
+		was, is := withoutOutputs(old[name].sorted(), new[name].sorted())
 		change := Change{Name: name, Before: was, After: is}
 		switch {
 		case len(was) == 0:
@@ -65,6 +66,37 @@ func Diff(before, after []string) Changes {
 		}
 	}
 	return c
+}
+
+var (
+	// outputSuffix matches the end of a version that could be the name of an output, as in 4.19.4-su or 6.12.1-modules-shrunk.
+	outputSuffix = regexp.MustCompile(`(-[a-z]+)+$`)
+	preRelease   = regexp.MustCompile(`^-(alpha|beta|rc|pre|git|unstable)\b`)
+)
+
+// withoutOutputs removes from the versions of one package the names of outputs that [Split] doesn't know. A suffix is such a
+// name if either closure has the same version with and without it.
+func withoutOutputs(before, after []string) (was, is []string) {
+	isOutput := map[string]bool{}
+	for _, versions := range [][]string{before, after} {
+		for _, version := range versions {
+			suffix := outputSuffix.FindString(version)
+			if slices.Contains(versions, strings.TrimSuffix(version, suffix)) && !preRelease.MatchString(suffix) {
+				isOutput[suffix] = true
+			}
+		}
+	}
+	strip := func(versions []string) (bare []string) {
+		for _, version := range versions {
+			if suffix := outputSuffix.FindString(version); isOutput[suffix] {
+				version = strings.TrimSuffix(version, suffix)
+			}
+			bare = append(bare, version)
+		}
+		slices.Sort(bare)
+		return slices.Compact(bare)
+	}
+	return strip(before), strip(after)
 }
 
 // pkg is what a closure has under one name.

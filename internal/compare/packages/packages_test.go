@@ -100,3 +100,29 @@ func TestOutput(t *testing.T) {
 		}
 	}
 }
+
+func TestOutputsAreNoVersions(t *testing.T) {
+	for _, tt := range []struct{ before, after, want string }{
+		{"4.19.4", "4.19.4 4.19.4-su", ""},
+		{"4.19.4-su", "4.19.4 4.19.4-su", ""},
+		{"6.1 6.1-modules-shrunk", "6.2 6.2-modules-shrunk", "6.1 → 6.2"},
+		{"2.41-mount", "2.42 2.42-mount", "2.41 → 2.42"},
+		{"1.0-hardened", "1.0", "1.0-hardened → 1.0"},
+		{"1.0", "1.0 1.0-beta", "1.0 → 1.0 1.0-beta"},
+		{"2.40", "2.40 2.40-66", "2.40 → 2.40 2.40-66"},
+	} {
+		closure := func(versions string) (paths []string) {
+			for version := range strings.FieldsSeq(versions) {
+				paths = append(paths, in("a", "x-"+version))
+			}
+			return paths
+		}
+		got := ""
+		for _, c := range Diff(closure(tt.before), closure(tt.after)).Changed {
+			got = strings.Join(c.Before, " ") + " → " + strings.Join(c.After, " ")
+		}
+		if got != tt.want {
+			t.Errorf("%s to %s: got %q, want %q", tt.before, tt.after, got, tt.want)
+		}
+	}
+}

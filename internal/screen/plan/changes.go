@@ -18,7 +18,7 @@ func (p *page) contents(indent string, pkgs *packages.Changes, changes *files.Ch
 	if pkgs == nil {
 		return
 	}
-	p.packages(indent, pkgs, changes, verbose)
+	p.packages(indent, pkgs, verbose)
 	if changes == nil {
 		p.tally(indent+"config", pkgs.Configuration, "changed store path, not compared", "changed store paths, not compared")
 		return
@@ -48,12 +48,23 @@ func (p *page) contents(indent string, pkgs *packages.Changes, changes *files.Ch
 		{files.Installed, "installed", ""}, {files.Command, "PATH", ""}, {files.Certificate, "CA certs", ""}, {files.User, "users", ""},
 		{files.Group, "groups", ""}, {files.KernelParameter, "kernel", "boot parameters"},
 	} {
-		for _, i := range changes.Items {
+		listed := fact
+		if kind.kind == files.Command {
+			listed = program
+		}
+		for _, i := range removedProgramsFirst(changes.Items) {
 			if i.Kind == kind.kind {
-				p.list(fact, indent+kind.label, strings.TrimSpace(kind.remark+" "+inScope(i.Scope)), []string{itemWords(i)})
+				p.list(listed, indent+kind.label, strings.TrimSpace(kind.remark+" "+inScope(i.Scope)), []string{itemWords(i)})
 			}
 		}
 	}
+}
+
+// removedProgramsFirst keeps the programs of a new package from hiding one that a script may still need.
+func removedProgramsFirst(items []files.Item) []files.Item {
+	isRemoved := func(i files.Item) bool { return i.Kind == files.Command && i.State == files.Removed }
+	removed := slices.DeleteFunc(slices.Clone(items), func(i files.Item) bool { return !isRemoved(i) })
+	return append(removed, slices.DeleteFunc(slices.Clone(items), isRemoved)...)
 }
 
 // inScope is the remark for a change that is not the host's own.
@@ -76,14 +87,14 @@ func (p *page) list(kind entryKind, label, remark string, texts []string) {
 // fewRebuilt is how many rebuilt packages are named. So few were most likely edited, and not rebuilt by an update.
 const fewRebuilt = 6
 
-func (p *page) packages(indent string, c *packages.Changes, changes *files.Changes, verbose bool) {
+func (p *page) packages(indent string, c *packages.Changes, verbose bool) {
 	words := func(list []packages.Change) (all []string) {
 		for _, one := range list {
 			all = append(all, packageWords(one))
 		}
 		return all
 	}
-	p.list(item, indent+"changed", "", words(byWeight(c.Changed, changes)))
+	p.versions(indent+"changed", c.Changed)
 	p.list(item, indent+"added", "", words(c.Added))
 	p.list(item, indent+"removed", "", words(c.Removed))
 	if len(c.RebuiltNames) > 0 && (verbose || c.Rebuilt <= fewRebuilt) {
@@ -207,7 +218,8 @@ func effectsOf(p units.Prediction) (e unitEffects) {
 		}
 	}
 	slices.Sort(e.restart)
-	e.restart = slices.Compact(e.restart)
+	e.restart = files.NotableFirst(slices.Compact(e.restart))
+	e.reload = files.NotableFirst(e.reload)
 	e.kept = slices.Concat(p.Kept, p.Ignored)
 	for _, socket := range p.Moved {
 		e.kept = slices.DeleteFunc(e.kept, func(unit string) bool { return unit == socket.Unit })

@@ -8,36 +8,9 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 )
-
-// weighty are packages whose versions matter on every host.
-var weighty = []string{"linux", "systemd", "openssh", "openssl", "glibc"}
-
-// byWeight puts first what a short list must not lack: packages with a unit of their name, and the [weighty] ones.
-func byWeight(list []packages.Change, changes *files.Changes) []packages.Change {
-	first := map[string]bool{}
-	for _, name := range weighty {
-		first[name] = true
-	}
-	if changes != nil {
-		names := slices.Clone(changes.Rehashed)
-		for _, c := range changes.Changed {
-			names = append(names, c.Name)
-		}
-		for _, name := range names {
-			if unit, _, isService := strings.Cut(name, ".service"); isService {
-				first[strings.TrimSuffix(unit, "@")] = true
-			}
-		}
-	}
-	those := func(want bool) []packages.Change {
-		return slices.DeleteFunc(slices.Clone(list), func(c packages.Change) bool { return first[c.Name] != want })
-	}
-	return append(those(true), those(false)...)
-}
 
 // file adds a file. Hosts have the same change if they gain and lose the same lines. In whole diffs the lines around these
 // must be the same, too: a setting means something else in another block.

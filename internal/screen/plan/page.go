@@ -64,6 +64,8 @@ type entry struct {
 	file  *files.Change
 	// remark follows a list.
 	remark string
+	// isKey marks an item that gets as much room as a fact. Such items come first in their list.
+	isKey bool
 }
 
 type entryKind int
@@ -80,6 +82,8 @@ const (
 	tally
 	// fact is one of a list that even the shortest form has: units, users, secrets and the like.
 	fact
+	// program is one in the PATH. A single package can bring hundreds, so only a few are named.
+	program
 )
 
 // labelWidth is the width of the column of labels.

@@ -15,7 +15,9 @@ func (f Form) promptRows() int { return max(f.Rows-1, screen.ScreenRows) - 3 }
 // recaps are the shortest forms, for the screen before a question, from long to short.
 var recaps = []cut{
 	{packages: 12, files: 12, facts: 20},
-	{packages: 6, files: 8, facts: 12},
+	{packages: 12, files: 8, facts: 12},
+	{packages: 12, files: 8, facts: 8},
+	{packages: 6, files: 8, facts: 8},
 	{packages: 3, files: 5, facts: 8, minor: true},
 	{packages: 2, files: 3, facts: 4, minor: true},
 	{packages: 1, files: 1, facts: 2, minor: true},

@@ -46,7 +46,7 @@ type cut struct {
 	details bool
 	// table has one row for all nodes with the same plan.
 	table bool
-	// minor leaves out the packages and tallies of all sections but the first. The table counts packages.
+	// minor leaves out the tallies and the packages of all sections but the first, except for those of services. The table counts packages.
 	minor bool
 	// recap leaves out the tallies, and the lines around a change.
 	recap bool
@@ -388,14 +388,18 @@ func (v *planView) rows(s *section, minor bool) (rows []row) {
 		for run < len(entries) && e.continuedBy(entries[run].entry) {
 			run++
 		}
+		facts := cmp.Or(v.cut.facts, screen.Unlimited)
 		switch {
 		case e.kind == detail && !details, e.kind == tally && v.cut.recap:
-		case minor && (e.kind == item || e.kind == tally):
+		case minor && !e.isKey && (e.kind == item || e.kind == tally):
 			v.short = true
 		case e.kind == item:
-			rows = append(rows, v.listRow(entries[:run], v.cut.packages))
-		case e.kind == fact:
-			rows = append(rows, v.listRow(entries[:run], cmp.Or(v.cut.facts, screen.Unlimited)))
+			keyItems := min(countKeyItems(entries[:run]), facts)
+			rows = append(rows, v.listRow(entries[:run], max(v.cut.packages, keyItems)))
+		case e.kind == program && !v.All:
+			rows = append(rows, v.listRow(entries[:run], min(facts, fewPrograms)))
+		case e.kind == fact, e.kind == program:
+			rows = append(rows, v.listRow(entries[:run], facts))
 		case e.kind == fileLine:
 			rows = append(rows, v.fileRows(entries[:run])...)
 		case e.kind == tally:
@@ -408,9 +412,19 @@ func (v *planView) rows(s *section, minor bool) (rows []row) {
 	return rows
 }
 
+// fewPrograms is how many programs in the PATH are named without --verbose.
+const fewPrograms = 4
+
+func countKeyItems(entries []*common) (count int) {
+	for count < len(entries) && entries[count].isKey {
+		count++
+	}
+	return count
+}
+
 // continuedBy reports whether two entries belong to one list.
 func (e entry) continuedBy(next entry) bool {
-	isList := e.kind == item || e.kind == fact
+	isList := e.kind == item || e.kind == fact || e.kind == program
 	return e.kind == next.kind && (e.kind == fileLine || (isList && e.label == next.label && e.remark == next.remark))
 }
 

@@ -201,7 +201,7 @@ func TestAShortListNamesServices(t *testing.T) {
 		slices.Reverse(n.Packages.Changed)
 		n.Files.Rehashed[0] = "nginx.service"
 	}
-	if text := plannedText(all, report.Summary{}, screen.Layout{Width: 80}); !strings.Contains(text, "nginx 1.28.0 → 1.28.1, linux") || !strings.Contains(text, " more") {
+	if text := plannedText(all, report.Summary{}, screen.Layout{Width: 80}); !strings.Contains(text, "6.12.2, nginx 1.28.0 → 1.28.1,") || !strings.Contains(text, " more") {
 		t.Error(text)
 	}
 }

@@ -132,14 +132,6 @@ func plannedGenerations(n report.Planned) string {
 	return fmt.Sprintf("%s → %d", now, n.NextGeneration)
 }
 
-func packageWords(c packages.Change) string {
-	was, is := strings.Join(c.Before, ", "), strings.Join(c.After, ", ")
-	if was == "" || is == "" {
-		return c.Name + " " + was + is
-	}
-	return fmt.Sprintf("%s %s → %s", c.Name, was, is)
-}
-
 func packageCounts(c *packages.Changes) string {
 	if c == nil {
 		return "-"
