@@ -157,6 +157,7 @@ var table = []fact{
 		return nil
 	}), nil},
 	{"boot-once", yes(func(h *Host) *bool { return &h.BootsOnce }), nil},
+	{"boot-variable", text(func(h *Host) *string { return &h.BootVariable }), nil},
 	{"boot-spent", text(func(h *Host) *string { return &h.SpentEntry }), nil},
 	{"unmade-entry", path(func(h *Host) *string { return &h.UnmadeEntry }), nil},
 	{bootmenu.Fact, many(func(h *Host, value string) error { h.BootLayout.Read(value); return nil }), nil},

@@ -138,6 +138,8 @@ type Host struct {
 	Loader string `json:"-"`
 	// BootsOnce says that BootEntry was chosen for the next boot only, as with bootctl set-oneshot or grub-reboot.
 	BootsOnce bool `json:"-"`
+	// BootVariable names the variable of the firmware or of GRUB that has chosen BootEntry; empty if the loader's configuration has.
+	BootVariable string `json:"-"`
 	// SpentEntry is the file of the entry that would be the default if it had any boot
 	// tries left; empty when the loader skips none.
 	SpentEntry string `json:"-"`

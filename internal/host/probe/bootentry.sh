@@ -9,7 +9,7 @@
 # global: efi_value - set by efi_variable
 
 # boot_entry: prints "loader NAME" and "boot-entry TOPLEVEL", or nothing where we can't judge that. "boot-once yes" says that this
-# entry was chosen for the next boot only.
+# entry was chosen for the next boot only, and "boot-variable NAME" which variable has chosen it.
 boot_entry() {
     local proof='' doubt='' reader folder entries
     find_loaders
@@ -199,13 +199,17 @@ systemd_boot() {
             for (k = split(initrds, initrd, "\n"); k > 1; k--) if ((getline line < (partition initrd[k])) < 0) options[n] = ""
         }
         once = choose(ENVIRON["ONCE"])
-        if (!once && !choose(ENVIRON["PREFERRED"], 1) && !choose(conf["preferred"], 1) &&
-            !choose(ENVIRON["DEFAULT"]) && !choose(conf["default"])) choose("*")
+        if (once) variable = "LoaderEntryOneShot"
+        else if (choose(ENVIRON["PREFERRED"], 1)) variable = "LoaderEntryPreferred"
+        else if (choose(conf["preferred"], 1)) variable = ""
+        else if (choose(ENVIRON["DEFAULT"])) variable = "LoaderEntryDefault"
+        else if (!choose(conf["default"])) choose("*")
         if (unknown) exit
         print "loader systemd-boot"
         if (chosen && (toplevel = system_of(options[chosen])) != "") print "boot-entry " toplevel
         else if (program[chosen] != "") print "program " program[chosen]
         if (once) print "boot-once yes"
+        if (variable != "") print "boot-variable " variable
         if (passed != "") print "boot-spent " passed
     }' "$@"
 }
@@ -233,8 +237,9 @@ grub() {
     END {
         while ((getline line < ENVIRON["ENVIRONMENT"]) > 0)
             if (match(line, /^[a-z_]+=/)) saved[substr(line, 1, RLENGTH - 1)] = substr(line, RLENGTH + 1)
-        if (wish == "${saved_entry}") wish = saved["saved_entry"]
-        if (saved["next_entry"] != "") wish = saved["next_entry"]
+        if (wish == "${saved_entry}") variable = "saved_entry"
+        if (saved["next_entry"] != "") variable = "next_entry"
+        if (variable != "") wish = saved[variable]
         menu = ""
         do {
             part = wish; wish = ""
@@ -251,6 +256,7 @@ grub() {
         print "loader grub"
         if (chosen && !lacks[chosen]) print "boot-entry " starts[chosen]
         if (saved["next_entry"] != "") print "boot-once yes"
+        if (saved[variable] != "") print "boot-variable " variable
     }' "$1"
 }
 

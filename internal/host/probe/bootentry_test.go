@@ -213,14 +213,14 @@ func TestBootEntry(t *testing.T) {
 		{"grub, the default by its title", map[string]string{"boot/grub/grub.cfg": grubConf("\"NixOS - (rescue - 1970-01-01 - 26.05)\"", grubSpecs)}, boots("grub", "rescue")},
 		{"grub, saved", map[string]string{
 			"boot/grub/grub.cfg": grubConf(`"${saved_entry}"`, grubPlain), "boot/grub/grubenv": fmt.Sprintf(grubEnvironment, "saved_entry=NixOS - All configurations>NixOS - Configuration 6 (2026-07-06 - 26.05)"),
-		}, boots("grub", "old")},
+		}, boots("grub", "old") + "boot-variable saved_entry\n"},
 		{"grub, saved and gone since", map[string]string{
 			"boot/grub/grub.cfg": grubConf(`"${saved_entry}"`, grubPlain), "boot/grub/grubenv": fmt.Sprintf(grubEnvironment, "saved_entry=NixOS - Default"),
-		}, boots("grub", "new")},
+		}, boots("grub", "new") + "boot-variable saved_entry\n"},
 		{"grub, nothing saved", map[string]string{"boot/grub/grub.cfg": grubConf(`"${saved_entry}"`, grubPlain)}, boots("grub", "new")},
 		{"grub, another one once", map[string]string{
 			"boot/grub/grub.cfg": grubConf("0", grubPlain), "boot/grub/grubenv": fmt.Sprintf(grubEnvironment, "next_entry=1>1"),
-		}, boots("grub", "old") + "boot-once yes\n"},
+		}, boots("grub", "old") + "boot-once yes\nboot-variable next_entry\n"},
 		{"grub, after that boot", map[string]string{
 			"boot/grub/grub.cfg": grubConf("0", grubPlain), "boot/grub/grubenv": fmt.Sprintf(grubEnvironment, "next_entry="),
 		}, boots("grub", "new")},
@@ -240,8 +240,9 @@ func TestBootEntry(t *testing.T) {
 		return map[string]string{"boot/loader/loader.conf": counting, sdNew: entry(7, "new"), sdOld: entry(6, "old"), sdOther: entry(8, "other")}
 	}
 	for variable, want := range map[string]string{
-		"LoaderEntryOneShot": boots("systemd-boot", "old") + "boot-once yes\n", "LoaderEntryPreferred": boots("systemd-boot", "old"),
-		"LoaderEntryDefault": boots("systemd-boot", "new"), "LoaderEntryLastBooted": boots("systemd-boot", "new"),
+		"LoaderEntryOneShot":   boots("systemd-boot", "old") + "boot-once yes\nboot-variable LoaderEntryOneShot\n",
+		"LoaderEntryPreferred": boots("systemd-boot", "old") + "boot-variable LoaderEntryPreferred\n",
+		"LoaderEntryDefault":   boots("systemd-boot", "new"), "LoaderEntryLastBooted": boots("systemd-boot", "new"),
 	} {
 		t.Run(variable, func(t *testing.T) {
 			file, content := efi(variable, "nixos-3f1c0a.conf")
@@ -250,7 +251,7 @@ func TestBootEntry(t *testing.T) {
 			if variable == "LoaderEntryDefault" {
 				plain := with(files(), file, content)
 				plain["boot/loader/loader.conf"] = loaderConf("default nixos-0b77e2.conf")
-				wantBootEntry(t, plain, boots("systemd-boot", "old"))
+				wantBootEntry(t, plain, boots("systemd-boot", "old")+"boot-variable LoaderEntryDefault\n")
 			}
 			// Windows, chosen in the menu for good, has no file.
 			if variable == "LoaderEntryDefault" {
