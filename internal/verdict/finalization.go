@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // Finalization judges how the boot entry was made. before is the host after the activation: it
@@ -88,6 +89,9 @@ func finalization(wanted string, before host.Host, profileError string, s Switch
 	case !boots && after.Profile != wanted:
 		// The run had set the profile.
 		return Decision{Verdict: Superseded, Reason: "another deploy has meanwhile set the system profile to " + show(after.Profile)}
+	case !boots && clearing[after.BootVariable] != "":
+		return Decision{Verdict: Unfinalized, Cause: cause.Cause{Kind: cause.BootVariable, Subject: clearing[after.BootVariable]},
+			Reason: fmt.Sprintf("the variable %s overrides the default entry of %s\nthe host boots %s", after.BootVariable, after.Loader, show(after.BootEntry))}
 	case !boots:
 		return Decision{Verdict: Unfinalized,
 			Reason: fmt.Sprintf("the boot loader still starts another system%s\nswitch-to-configuration ended with exit code 0, but the default entry of %s boots %s", quoted(s.LastLines), after.Loader, show(after.BootEntry)) + spent(after.SpentEntry) + newestOnly(after.Loader)}
@@ -95,6 +99,15 @@ func finalization(wanted string, before host.Host, profileError string, s Switch
 		notes = append(notes, "the system profile is set, but deploy-ssh can't tell this boot loader's default entry and could not verify it")
 	}
 	return Decision{Verdict: Switched, Notes: notes}
+}
+
+// clearing has the command that clears each EFI variable of systemd-boot, and each variable of GRUB, that overrides the default entry.
+var clearing = map[string]string{
+	"LoaderEntryDefault":   "bootctl set-default ''",
+	"LoaderEntryPreferred": "bootctl set-preferred ''",
+	"LoaderEntryOneShot":   "bootctl set-oneshot ''",
+	"saved_entry":          "grub-editenv /boot/grub/grubenv unset saved_entry",
+	"next_entry":           "grub-editenv /boot/grub/grubenv unset next_entry",
 }
 
 // spent explains an entry that systemd-boot skips because its boots failed. Its file name keeps

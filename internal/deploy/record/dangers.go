@@ -121,7 +121,8 @@ func (r *Record) Alerts() []string {
 func (r Outcome) likelyCauses() (lines []string) {
 	v, rebooted := r.End().Verdict, happened[Down](r.Record)
 	lost := v == verdict.RolledBack || v == verdict.NoLogin || v == verdict.Unknown || r.RolledBackALockOut()
-	if !lost || (!rebooted && !happened[Activated](r.Record)) {
+	outlastsRollback := v == verdict.NoLogin && r.Last().Running != r.plan.ToRun() // then the new system's settings are not in use
+	if !lost || outlastsRollback || (!rebooted && !happened[Activated](r.Record)) {
 		return nil
 	}
 	for _, d := range r.Dangers() {

@@ -48,6 +48,7 @@ func Judge(r *Record, call advice.Call) report.Result {
 	} else if len(p.Targets) == 1 {
 		c.Chosen, c.Selector = p.Targets[0].Chosen, c.Node+"."+p.Targets[0].Name
 	}
+	c.OnDeployer = p.OnDeployer()
 	c.NoTimer = happened[Activated](r) && p.Settings.ConfirmTime() == 0
 	result.Rollback, c.Rollback = p.Rollback != nil, p.Rollback != nil
 	if p.Source != nil && p.BringsSystem() {
@@ -138,6 +139,8 @@ func (r Outcome) causeOf(d verdict.Decision) cause.Cause {
 		return cause.Cause{Kind: r.unapprovedLogin(v)}
 	case r.RolledBackALockOut():
 		return cause.Cause{Kind: cause.LockOutSentBack}
+	case p.Rollback != nil && v == verdict.RolledBack && slices.Contains(faultsOfTheSystem, d.Cause.Kind):
+		return cause.Cause{Kind: cause.TargetLockedOut}
 	case d.Cause.Kind != 0:
 	case p.Rollback != nil && (v == verdict.Unmet || v == verdict.BeforeFailed):
 		return cause.Cause{Kind: cause.StepBlocksRollback}
@@ -162,6 +165,10 @@ func (r Outcome) causeOf(d verdict.Decision) cause.Cause {
 	case v == verdict.Unfinalized && p.Host.Container != "":
 		manager, _, _ := strings.Cut(p.Host.Container, " ") // the host must not write our advice
 		return cause.Cause{Kind: cause.ContainerBoot, Subject: manager}
+	case diagnosis.Obstacle(d) != 0:
+		return cause.Cause{Kind: diagnosis.Obstacle(d)}
+	case r.targetFailure(v) != 0:
+		return cause.Cause{Kind: r.targetFailure(v)}
 	case v == verdict.Degraded && r.Secrets().refilledFor(d.Units):
 		return cause.Cause{Kind: cause.RefilledSecrets}
 	case v == verdict.Degraded && len(d.Units) > 0 && r.Secrets().OldKept() && p.Work == steps.Nothing:

@@ -55,6 +55,24 @@ func (e Stepped) inRollback(r *Record) finding {
 	return f.because(cause.StepAfterRollback)
 }
 
+// faultsOfTheSystem are the causes of an automatic rollback whose advice is to edit the system. 0 is a plain lock-out.
+var faultsOfTheSystem = []cause.Kind{0, cause.RescuedFromEmergency, cause.RescuedFromIsolation, cause.RescuedFromHang}
+
+// targetFailure is the cause of a rollback whose target has failed; 0 for other failures. The usual advice, to fix the system,
+// is of no use for an old generation.
+func (r Outcome) targetFailure(v verdict.Verdict) cause.Kind {
+	finalized, _ := last[Finalized](r.Record)
+	switchFailed := v == verdict.ActivationFailed || v == verdict.Partial
+	switch {
+	case r.plan.Rollback == nil:
+	case v == verdict.Unfinalized && finalized.Switch.Messages.LoaderFailed:
+		return cause.TargetLoaderFailed
+	case switchFailed && happened[Activated](r.Record) && r.Phase() != job.Specialise:
+		return cause.TargetSwitchFailed
+	}
+	return 0
+}
+
 // BlamesTheSystem reports whether the deploy has brought a new system and seen it fail, so that later rollbacks should skip it.
 func (r Outcome) BlamesTheSystem() bool {
 	p, end := r.plan, r.End()

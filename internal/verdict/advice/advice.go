@@ -29,6 +29,8 @@ type Case struct {
 	Secrets []string
 	// NoTimer says that the operator has turned the rollback timer off, as people do to change how they log in.
 	NoTimer bool
+	// OnDeployer says that the host is the machine that we run on, which we never reboot.
+	OnDeployer bool
 	// Rebooted says that the host has booted the new system.
 	Rebooted bool
 	// BackTo is the specialisation of that generation, "" for its base; nil if the deploy has to do with none.
@@ -186,7 +188,7 @@ var byCause = map[cause.Kind]row{
 		[]command{again}},
 	cause.NoBuilder: {"this machine can't build for SUBJECT, and Nix has no builder for it",
 		"Build on the host itself (--build-on-target, or deploy.buildOnTarget = true;) or on another SUBJECT machine (--build-host NAME), or give Nix a builder for SUBJECT (builders in nix.conf; on a Mac, nix-darwin's nix.linux-builder.enable).",
-		[]command{again}},
+		[]command{buildThere, again}},
 	cause.BuilderDown: {"Nix can't reach the builder SUBJECT",
 		"Start the builder or fix the connection to it. The Nix daemon connects as root, with root's SSH keys and known hosts. To do without the builder, add --build-on-target.",
 		[]command{again}},
@@ -195,7 +197,7 @@ var byCause = map[cause.Kind]row{
 		[]command{again}},
 	cause.BuildersIgnored: {"Nix ignored the builders, because its daemon doesn't trust your user",
 		"Add your user to trusted-users, or put the builders in the daemon's own nix.conf (nix.buildMachines). --build-host NAME and --build-on-target need neither.",
-		[]command{again}},
+		[]command{buildThere, again}},
 	cause.ForeignImport: {"evaluating the system needs a build for SUBJECT (import from derivation)",
 		"Evaluate on a SUBJECT machine (--remote-eval, with --build-on-target or --build-host NAME), or give Nix a builder for SUBJECT (builders in nix.conf, or boot.binfmt.emulatedSystems).",
 		[]command{again}},
@@ -217,12 +219,15 @@ var byCause = map[cause.Kind]row{
 	cause.NeedsReboot: {"",
 		"Run again with --reboot.",
 		[]command{reboot}},
+	cause.NoSystemBus: {"",
+		"A switch needs D-Bus and systemd-logind. Start them on the host and run again, or add --reboot, which needs no switch.",
+		[]command{log, again, rebootInstead, goBack}},
 	cause.RebootInterrupted: {"interrupted during the reboot; the boot entry is made",
 		"Wait until the host is back. Then run again to finish its secrets and steps.",
 		[]command{status, again}},
 	cause.Unprotected: {"",
 		"Remove the obstacle, or reboot this host without full protection: run again with --trial-boot=auto.",
-		[]command{again}},
+		[]command{again, withFlag("unprotected", "trial-boot", "=auto")}},
 	cause.TrialUnprepared: {"",
 		"Fix the error, then run again. To reboot without a trial boot, add --trial-boot=never.",
 		[]command{log, again}},
@@ -244,7 +249,7 @@ var byCause = map[cause.Kind]row{
 	cause.TrialIgnored: {"",
 		"Find out what boots this host; a provider's own GRUB or a firmware that forgets EFI variables can't do a trial boot. " +
 			"To reboot it without one, add --trial-boot=never, or set deploy.trialBoot = false for this node.",
-		[]command{again}},
+		[]command{again, withFlag("unprotected", "trial-boot", "=never")}},
 	cause.TrialFallbackFailed: {"",
 		"The fault is probably older than this deploy: look at what has changed since the host's last boot. Fix it, then run again.",
 		[]command{logs("-b", "-1", "-p", "warning"), again}},
@@ -370,7 +375,7 @@ var byVerdict = map[verdict.Verdict][]command{
 	verdict.WrongHost:        {explain},
 	verdict.Stale:            {},
 	verdict.Refused:          {log, again},
-	verdict.TimedOut:         {onHost("look", "systemctl", "list-jobs"), goBack, again, longer},
+	verdict.TimedOut:         {onHost("look", "systemctl", "list-jobs"), goBack, again, longer, rebootIntoTarget},
 	verdict.ActivationFailed: {log, goBack, again},
 	verdict.Partial:          {log, goBack, again},
 	verdict.Superseded:       {status},

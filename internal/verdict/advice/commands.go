@@ -141,6 +141,32 @@ func reboot(c Case) report.Command {
 	return c.repeat("reboot", "--reboot")
 }
 
+// rebootInstead starts the system by a reboot where a switch has failed. A goal that makes no boot entry must not become one that does.
+func rebootInstead(c Case) report.Command {
+	isOnlyTest := slices.ContainsFunc(c.Call.only("goal").Flags, func(f Flag) bool { return slices.Contains(f.Words, "test") })
+	if c.OnDeployer || isOnlyTest {
+		return report.Command{}
+	}
+	return reboot(c)
+}
+
+// withFlag repeats the call for this node alone, with a flag in place of any earlier value. value is empty or begins with "=".
+func withFlag(purpose, name, value string) command {
+	return func(c Case) report.Command {
+		c.Call = c.Call.without(name)
+		c.Call.Retries = false
+		return c.repeat(purpose, "--"+name+value)
+	}
+}
+
+// buildThere has the host build its own system, unless the call contacts no host or has chosen where to build.
+func buildThere(c Case) report.Command {
+	if c.Call.Verb != "apply" || len(c.Call.only("goal", "build-host", "build-on-target").Flags) > 0 {
+		return report.Command{}
+	}
+	return withFlag("build there", "build-on-target", "")(c)
+}
+
 // accept goes on despite failed units. The verb secrets has no such flag, and nothing to go on to.
 func accept(c Case) report.Command {
 	if c.Call.Verb == "secrets" {

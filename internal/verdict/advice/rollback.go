@@ -31,6 +31,16 @@ func init() {
 		cause.UnknownRun: {"",
 			"Name the run that you want to undo. Or leave out --run, and name the nodes to roll back.",
 			[]command{undoNewest}},
+		cause.TargetLoaderFailed: {"",
+			"Each generation runs its own boot loader installer. If the fault is on the host, fix it and run again. " +
+				"Otherwise deploy that configuration with boot.loader settings that work, or roll back further.",
+			[]command{log, again, goBack}},
+		cause.TargetSwitchFailed: {"",
+			"Read the switch's log. If the switch keeps failing, add --reboot to start the target without one, or roll back further.",
+			[]command{log, again, rebootInstead, goBack}},
+		cause.TargetLockedOut: {"",
+			"Choose another generation with --to. If this one has another address, port or key, add --confirm-timeout 0.",
+			[]command{generations, again}},
 		cause.StepBlocksRollback: {"",
 			"A rollback also runs the steps of your current flake. To roll back without them, add --no-steps.",
 			[]command{withoutSteps}},
@@ -63,6 +73,14 @@ func candidate(index int) command {
 		call := c.Call.without("retry-failed", "on", "exclude", "all", "to", "run")
 		return report.Command{Purpose: "choose", Line: call.line(call.Verb, cmp.Or(c.Selector, c.Node), "--to", strconv.Itoa(c.Candidates[index]))}
 	}
+}
+
+// rebootIntoTarget is for a rollback whose switch hangs.
+func rebootIntoTarget(c Case) report.Command {
+	if !c.Rollback {
+		return report.Command{}
+	}
+	return rebootInstead(c)
 }
 
 // undoNewest repeats rollback --run for the newest run that the hosts show.

@@ -139,6 +139,14 @@ const (
 	FilesInTheWay  // of home-manager; the subject is the profile
 	BackupInTheWay // of an earlier backup of such a file
 	UnknownMachine // nothing shows that a host is its node's, so it gets no flake
+	NoBootPartition
+	LoaderNotInstalled
+	BootVariable // the command that clears the variable which overrides the boot loader's default entry
+	NoSystemBus  // the switch can't reach D-Bus or logind
+	// These are failures of a rollback's target, which nobody can edit.
+	TargetLoaderFailed
+	TargetSwitchFailed
+	TargetLockedOut
 )
 
 // Cause is why a node failed.

@@ -26,6 +26,7 @@ type logScanner struct {
 	user       string // whose units the switch is working on
 	inhibitors bool   // the next lines name components that differ
 	refused    bool   // after an "Error:" line
+	traceback  bool   // the next lines are the frames of a Python traceback
 }
 
 // maxLogLine is how many bytes of one line of the log are kept.
@@ -59,7 +60,9 @@ func (s *logScanner) flush() {
 		line := strings.TrimRight(strings.ToValidUTF8(string(s.line), "�"), "\r")
 		s.take(line)
 		s.takeChanges(line)
-		s.remember(strings.TrimSpace(line))
+		if !s.takeTraceback(line) {
+			s.remember(strings.TrimSpace(line))
+		}
 	}
 	s.line, s.skip = s.line[:0], false
 }
@@ -89,6 +92,33 @@ func (s *logScanner) remember(line string) {
 }
 
 const maxRecent = 40
+
+// takeTraceback reports whether a line belongs to a Python traceback, such as that of systemd-boot's installer. It keeps only
+// the exception at the end, together with the lines before the traceback, which often have the cause.
+func (s *logScanner) takeTraceback(line string) bool {
+	switch {
+	case strings.HasPrefix(line, "Traceback (most recent call last):"):
+		s.traceback = true
+		return true
+	case hasAnyPrefix(line, "During handling of the above exception", "The above exception was the direct cause"):
+		return true
+	case !s.traceback:
+		return false
+	case strings.HasPrefix(line, " "):
+		return true
+	}
+	s.traceback = false
+	before := slices.Clone(s.last[max(0, len(s.last)-maxQuotes):])
+	s.remember(line)
+	switch {
+	case len(line) > maxQuote:
+	case strings.HasPrefix(line, "subprocess.CalledProcessError"): // it only says which program failed, so that program's words go last
+		s.last = slices.Insert(before, max(0, len(before)-1), line)
+	default:
+		s.last = append(before, line)
+	}
+	return true
+}
 
 var (
 	// alarming matches a line that announces a problem.

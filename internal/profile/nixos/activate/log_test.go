@@ -41,6 +41,27 @@ func TestLogQuotesTheCause(t *testing.T) {
 	}
 }
 
+// systemd-boot's installer is a Python program.
+func TestLogFindsTheCauseOfATraceback(t *testing.T) {
+	const frames = "Traceback (most recent call last):\n  File \"/nix/store/x\", line 3, in <module>\n    main()\n    ~~~~^^\n  File \"subprocess.py\", line 5, in run\n    raise\n"
+	const called = "subprocess.CalledProcessError: Command 'check' returned non-zero exit status 1."
+	for name, tt := range map[string]struct {
+		log  string
+		want lines
+	}{
+		"a tool has said why": {"/boot is not mounted\n" + frames + called, lines{called, "/boot is not mounted"}},
+		"a tool says nothing": {frames + called, lines{called}},
+		"its own exception":   {"a\nb\nc\nd\n" + frames + "Exception: no loader", lines{"b", "c", "d", "Exception: no loader"}},
+		"two exceptions": {frames + "OSError: full\n\nDuring handling of the above exception, another exception occurred:\n\n" + frames + "KeyError: 1",
+			lines{"OSError: full", "KeyError: 1"}},
+		"no traceback": {"  indented\ngrub-install: error: no disk", lines{"indented", "grub-install: error: no disk"}},
+	} {
+		if diff := cmp.Diff(tt.want, scan(tt.log+"\nFailed to install bootloader\n").last); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
 func TestLogChanges(t *testing.T) {
 	got := scan(`stopping the following units: a.service, b.service
 NOT restarting the following changed units: getty@tty1.service

@@ -3,7 +3,27 @@
 # uses: owners.sh wayin.sh
 # uses: host/probe/health.sh
 # input: dir - the deploy's folder
-# optional: had_peer - our login; see load_network
+# optional: had_peer - our login; see # sshd_complaints: prints sshd's last complaints, after the one that names a file with wrong permissions, which others often follow.
+# Those from before the last activation are about another system's settings.
+sshd_complaints() {
+    local since activated
+    since=$(($(date +%s) - 120))
+    activated=$(stat -c %Y /run/current-system) || activated=0
+    [ "$activated" -lt $since ] || since=$activated
+    timeout 5 journalctl -b -q -n 100 -o cat --since="@$since" -t sshd -t sshd-session -t sshd-auth _UID=0 2>/dev/null |
+        grep -iE 'refused|denied|not allowed|invalid|bad |error|fatal|unable|could not|expired|penalty|no hostkeys|too open' |
+        grep -Ev '^(debug[0-9]|pam_env)' | awk '
+            { kind = $0; gsub(/[0-9]/, "", kind) }
+            seen[kind]++ { next }
+            /too open|bad ownership/ { permissions = $0; next }
+            { other[++n] = $0 }
+            END {
+                if (permissions != "") print "sshd: " permissions
+                for (i = (n > 1 ? n - 1 : 1); i <= n; i++) print "sshd: " other[i]
+            }'
+}
+
+load_network
 
 # changed_rules KIND: prints the first few that have come or gone since the switch began. Rules about our address come first.
 changed_rules() {
@@ -23,9 +43,7 @@ changed_rules() {
 
 load_network
 evidence_of_failure
-timeout 5 journalctl -b -q -n 30 -o cat --since=-2min -t sshd -t sshd-session -t sshd-auth _UID=0 2>/dev/null |
-    grep -iE 'refused|denied|not allowed|invalid|bad |error|fatal|unable|could not|expired|penalty|no hostkeys' | grep -Ev '^(debug[0-9]|pam_env)' |
-    awk '{ kind = $0; gsub(/[0-9]/, "", kind) } !seen[kind]++ { print "sshd: " $0 }' | tail -n 2
+sshd_complaints
 for file in /run/nologin /etc/nologin; do [ ! -e $file ] || echo "$file exists"; done
 [ "$(stat -f -c %a /run)" != 0 ] || echo '/run is full'
 [ -e "$dir/before.files" ] || exit 0

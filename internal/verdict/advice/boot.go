@@ -1,0 +1,33 @@
+package advice
+
+import (
+	"maps"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// This file has the advice for a boot entry that could not be made.
+
+func init() {
+	maps.Copy(byCause, map[cause.Kind]row{
+		cause.NoBootPartition: {"",
+			"Mount the host's EFI system partition, or correct boot.loader in the system. Then run again.",
+			[]command{onHost("look", "lsblk", "--fs"), again}},
+		cause.LoaderNotInstalled: {"",
+			"If the host's boot loader is new or damaged, run again with --install-bootloader.",
+			[]command{log, withFlag("install", "install-bootloader", "")}},
+		cause.BootVariable: {"",
+			"Clear that variable on the host with SUBJECT, then run again.",
+			[]command{clearBootVariable, again}},
+	})
+}
+
+func clearBootVariable(c Case) report.Command {
+	args := strings.Fields(c.Cause.Subject)
+	for i, arg := range args {
+		args[i] = strings.Trim(arg, "'")
+	}
+	return onHost("clear", args...)(c)
+}
