@@ -3,6 +3,7 @@ package deploy
 import (
 	"bytes"
 	"context"
+	"strings"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
@@ -11,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
@@ -44,6 +46,14 @@ func (w *Worker) diagnose(ctx context.Context) {
 		}
 		w.Record.Add(record.Diagnosed{Cause: kind})
 	}
+	if old, units := w.Record.Outcome().MayBeEdited(); len(units) > 0 && w.Session.Alive() {
+		w.Record.Add(record.Edited(strings.Fields(ask(editedScript(old, w.Record.Plan().ToRun(), units)))))
+	}
+}
+
+// editedScript asks which of these units have other settings in the new system than in the old one.
+func editedScript(oldSystem, newSystem string, units []string) string {
+	return hostScripts.Program("edited.sh", shell.Vars{"old": oldSystem, "new": newSystem, "units": strings.Join(units, "\n")}).String()
 }
 
 // readHistory reads what a host's history says after a failure, so that the advice names the generation that a rollback would

@@ -337,7 +337,7 @@ func (m *member) understand(script remotetest.Script, f *factLines, status *int,
 	vars := shellVars(script.Inputs)
 	toplevel := vars["toplevel"]
 	switch script.Programs[0] {
-	case activation + "nologin.sh":
+	case activation + "nologin.sh", "deploy/edited.sh":
 		return "", func() {}
 	case "deploy/revive.sh":
 		return "revive", m.revive

@@ -69,6 +69,23 @@ func TestAdviceWhenTheTargetOfARollbackFails(t *testing.T) {
 	}.run(t, asRollback, probe)
 }
 
+func TestAUnitThatTheDeployBrokeIsNotForIgnoring(t *testing.T) {
+	asks := afterwards("units to compare", func(r *record.Record) int {
+		_, units := r.Outcome().MayBeEdited()
+		return len(units)
+	})
+	const accept = "--accept-degraded"
+	fails := all(probe, activate(appFails))
+	situations{
+		"the deploy has changed it": {fails, asks(1), then(record.Edited{app}), history, means("changed " + app), omits(accept), says("rollback")},
+		"the host has rolled back":  {autoRollback, fails, rollBack(appWorks), asks(1), then(record.Edited{app}), means("changed " + app), omits(accept)},
+		"it has not changed":        {fails, over, then(record.Edited{}), means("ignoreUnits"), says(accept)},
+		"the host names another":    {fails, over, then(record.Edited{"other.service"}), says(accept)},
+		"a rollback":                {asRollback, fails, asks(0), says(accept)},
+		"a good deploy":             {deploy, asks(0)},
+	}.run(t)
+}
+
 func TestTheNewSystemIsNotBlamedWhileTheOldOneRuns(t *testing.T) {
 	found := record.Inspection{Dangers: []danger.Danger{{Name: "ssh-settings", Kind: danger.LockOut, Text: "AllowUsers leaves you out"}}}
 	stillFails := func(w *world) { w.activation.Again = denied }

@@ -48,6 +48,7 @@ func Judge(r *Record, call advice.Call) report.Result {
 	} else if len(p.Targets) == 1 {
 		c.Chosen, c.Selector = p.Targets[0].Chosen, c.Node+"."+p.Targets[0].Name
 	}
+	c.Edited = r.Outcome().editedUnits()
 	c.OnDeployer = p.OnDeployer()
 	c.NoTimer = happened[Activated](r) && p.Settings.ConfirmTime() == 0
 	result.Rollback, c.Rollback = p.Rollback != nil, p.Rollback != nil

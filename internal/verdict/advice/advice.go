@@ -29,6 +29,8 @@ type Case struct {
 	Secrets []string
 	// NoTimer says that the operator has turned the rollback timer off, as people do to change how they log in.
 	NoTimer bool
+	// Edited are those of the failed units whose settings the deploy has changed.
+	Edited []string
 	// OnDeployer says that the host is the machine that we run on, which we never reboot.
 	OnDeployer bool
 	// Rebooted says that the host has booted the new system.
@@ -334,6 +336,16 @@ var byCause = map[cause.Kind]row{
 	cause.RejectedSecrets: {"", "Fix the new secrets, or what uses them, then run again.", []command{journal, again}},
 }
 
+// afterEdit replaces rows of [byCause] if the deploy has changed a unit that fails. To ignore that unit would keep a service broken.
+var afterEdit = map[cause.Kind]row{
+	cause.FailedUnits: {"",
+		"This deploy changed SUBJECT. Fix it, or roll back.",
+		[]command{journal, restartDeaf, goBack, again}},
+	cause.UnitsSentBack: {"",
+		"This deploy changed SUBJECT. Fix it, then run again. To debug it on the host, retry with --auto-rollback=false.",
+		[]command{journal, again}},
+}
+
 // meanings replace those of the verdicts, which would mislead after these causes.
 var meanings = map[cause.Kind]string{
 	cause.Unhonoured:          "deploy-ssh can't honour a setting of this node, so it did not contact the host.",
@@ -418,6 +430,10 @@ func For(c Case) Advice {
 		if r.commands, known = byVerdict[c.Verdict]; !known {
 			r.commands = []command{again}
 		}
+	}
+	if edited, applies := afterEdit[c.Cause.Kind]; applies && len(c.Edited) > 0 {
+		r = edited
+		c.Cause.Subject = report.Some(c.Edited)
 	}
 	if c.Verdict == verdict.NoLogin && c.NoTimer && c.Cause.Kind != cause.LocalElevation && r.headline == "" {
 		r = row{next: c.State.Say(changedLogin), commands: []command{again}}
