@@ -135,6 +135,7 @@ func notACommand(cmd *cobra.Command, a arguments) error {
 	if row, theirs := peers.Find(peers.Verb, word); theirs {
 		return unknownVerb(word, row)
 	}
+	comesBeforeNodes := len(a.words) > 1 && !a.named
 	switch verb := nearest.Word(word, verbsOf(cmd)); {
 	case verb == word && a.named:
 		return fmt.Errorf("the command comes first: deploy-ssh %s %s …", verb, shell.Line(a.ref))
@@ -142,7 +143,7 @@ func notACommand(cmd *cobra.Command, a arguments) error {
 		return fmt.Errorf("%q is not a command; %s", word, answerToGuess(word))
 	case verb != "":
 		return fmt.Errorf("%q is not a command; did you mean %q?", word, verb)
-	case len(a.words) > 1 || cmd.Flags().Changed("on") || cmd.Flags().Changed("exclude"): // the nodes are elsewhere on the line
+	case comesBeforeNodes || cmd.Flags().Changed("on") || cmd.Flags().Changed("exclude"):
 		return fmt.Errorf("%q is not a command; deploy-ssh --help lists them", word)
 	}
 	words := a.words
