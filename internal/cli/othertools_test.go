@@ -135,7 +135,7 @@ func TestOtherTools(t *testing.T) {
 		{rs, "explain .#nixosConfigurations", 0, []string{`ignores the addresses and users in .#deploy`, "web port 22 as root"}},
 
 		{outside, "explain --flake .#spare --target-host ann@10.0.0.9", 0, []string{`10.0.0.9 port 2345 as ann`, `colmenaHive has no such node`}},
-		{outside, "explain web --target-host 10.0.0.9", 0, []string{`connects to 10.0.0.9`, `deployment\.`}},
+		{outside, "explain web --target-host 10.0.0.9", 0, []string{`connects to 10.0.0.9`, `user +ann +deployment.targetUser`}},
 		{outside, "explain spare", 2, []string{`but not in this map`}},
 		{outside, "explain .#colmenaHive spare --target-host 10.0.0.9", 2, []string{`but not in this map`}},
 		{flake(spare + "nodes.web = { };"), "explain spare --target-host 10.0.0.9", 2, []string{`but not in this map`}},

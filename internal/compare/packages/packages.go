@@ -51,7 +51,7 @@ func Diff(before, after []string) Changes {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		was, is := withoutOutputs(old[name].sorted(), new[name].sorted())
+		was, is := old[name].sorted(), new[name].sorted()
 		change := Change{Name: name, Before: was, After: is}
 		switch {
 		case len(was) == 0:
@@ -68,43 +68,24 @@ func Diff(before, after []string) Changes {
 	return c
 }
 
-var (
-	// outputSuffix matches the end of a version that could be the name of an output, as in 4.19.4-su or 6.12.1-modules-shrunk.
-	outputSuffix = regexp.MustCompile(`(-[a-z]+)+$`)
-	preRelease   = regexp.MustCompile(`^-(alpha|beta|rc|pre|git|unstable)\b`)
-)
-
-// withoutOutputs removes from the versions of one package the names of outputs that [Split] doesn't know. A suffix is such a
-// name if either closure has the same version with and without it.
-func withoutOutputs(before, after []string) (was, is []string) {
-	isOutput := map[string]bool{}
-	for _, versions := range [][]string{before, after} {
-		for _, version := range versions {
-			suffix := outputSuffix.FindString(version)
-			if slices.Contains(versions, strings.TrimSuffix(version, suffix)) && !preRelease.MatchString(suffix) {
-				isOutput[suffix] = true
-			}
-		}
-	}
-	strip := func(versions []string) (bare []string) {
-		for _, version := range versions {
-			if suffix := outputSuffix.FindString(version); isOutput[suffix] {
-				version = strings.TrimSuffix(version, suffix)
-			}
-			bare = append(bare, version)
-		}
-		slices.Sort(bare)
-		return slices.Compact(bare)
-	}
-	return strip(before), strip(after)
-}
-
 // pkg is what a closure has under one name.
 type pkg struct {
 	paths, versions map[string]bool
 }
 
-func (p pkg) sorted() []string { return slices.Sorted(maps.Keys(p.versions)) }
+var (
+	// outputSuffix matches the end of a version that could be the name of an output, as in 6.12.1-modules-shrunk.
+	outputSuffix = regexp.MustCompile(`(-[a-z]+)+$`)
+	preRelease   = regexp.MustCompile(`-(alpha|beta|rc|pre|git|unstable)$`)
+)
+
+// sorted returns the versions. One that only adds a word to another is an output that [Split] doesn't know.
+func (p pkg) sorted() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(p.versions)), func(version string) bool {
+		bare := outputSuffix.ReplaceAllString(version, "")
+		return bare != version && p.versions[bare] && !preRelease.MatchString(version)
+	})
+}
 
 // group sorts a closure's paths into packages by name, and the rest.
 func group(paths []string) (all map[string]pkg, rest map[string]bool) {
@@ -149,6 +130,7 @@ var fileTypes = []string{
 // outputs are the outputs whose names nixpkgs adds to a store path: all but a package's first one.
 var outputs = []string{
 	"bin", "data", "debug", "dev", "devdoc", "dist", "doc", "getent", "info", "lib", "libgcc", "man", "modules", "out", "static", "terminfo",
+	"lastlog", "login", "mount", "su", "swap", // of shadow and util-linux, which a system often has without the first output
 }
 
 // Split returns the package's name and version in a store path. As in nixpkgs, the version begins

@@ -51,7 +51,7 @@ func TestAdviceWhereNoSwitchRuns(t *testing.T) {
 	timesOut := func(w *world) { w.activation.Run.Switch.ServiceResult = "timeout" }
 	situations{
 		"a deploy without D-Bus":     {probe, activate(noBus), because(cause.NoSystemBus), says("--on web --reboot")},
-		"a deploy without logind":    {probe, activate(switchSays("11", "Unable to list users with logind: gone")), because(cause.NoSystemBus)},
+		"a deploy without logind":    {probe, activate(switchSays("11", "Unable to list users with logind: gone")), because(cause.NoSystemBus), history, says("--to 5 --reboot")},
 		"only a user's bus fails":    {probe, activate(switchSays("2", "Error: Failed to open dbus connection")), because(0), omits("--reboot")},
 		"this machine never reboots": {func(w *world) { w.now.IsDeployer = true }, probe, activate(noBus), omits("--reboot")},
 		"a rollback without D-Bus":   {asRollback, probe, activate(noBus), says("--to 4 --reboot")},

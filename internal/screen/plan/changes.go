@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -49,22 +50,18 @@ func (p *page) contents(indent string, pkgs *packages.Changes, changes *files.Ch
 		{files.Group, "groups", ""}, {files.KernelParameter, "kernel", "boot parameters"},
 	} {
 		listed := fact
+		items := slices.Clone(changes.Items)
 		if kind.kind == files.Command {
 			listed = program
+			// Removed programs go first, so that those of a new package can't hide one that a script still needs.
+			slices.SortStableFunc(items, func(a, b files.Item) int { return cmp.Compare(b.State, a.State) })
 		}
-		for _, i := range removedProgramsFirst(changes.Items) {
+		for _, i := range items {
 			if i.Kind == kind.kind {
 				p.list(listed, indent+kind.label, strings.TrimSpace(kind.remark+" "+inScope(i.Scope)), []string{itemWords(i)})
 			}
 		}
 	}
-}
-
-// removedProgramsFirst keeps the programs of a new package from hiding one that a script may still need.
-func removedProgramsFirst(items []files.Item) []files.Item {
-	isRemoved := func(i files.Item) bool { return i.Kind == files.Command && i.State == files.Removed }
-	removed := slices.DeleteFunc(slices.Clone(items), func(i files.Item) bool { return !isRemoved(i) })
-	return append(removed, slices.DeleteFunc(slices.Clone(items), isRemoved)...)
 }
 
 // inScope is the remark for a change that is not the host's own.

@@ -159,12 +159,10 @@ func withFlag(purpose, name, value string) command {
 	}
 }
 
-// buildThere has the host build its own system, unless the call contacts no host or has chosen where to build.
-func buildThere(c Case) report.Command {
-	if c.Call.Verb != "apply" || len(c.Call.only("goal", "build-host", "build-on-target").Flags) > 0 {
-		return report.Command{}
-	}
-	return withFlag("build there", "build-on-target", "")(c)
+// goBackByReboot is for a host on which no switch runs.
+func goBackByReboot(c Case) report.Command {
+	c.Rebooted = !c.OnDeployer
+	return goBack(c)
 }
 
 // accept goes on despite failed units. The verb secrets has no such flag, and nothing to go on to.
