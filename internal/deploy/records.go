@@ -35,10 +35,13 @@ func (w *Worker) trace(ctx context.Context, records []host.Origin, refused bool)
 		for _, match := range theirs.Matches() {
 			matches[match.Commit] = git.Ancestry(ctx, ours, &host.Stamp{Revision: &match})
 		}
-		traced[theirs.System] = job.Lineage{
-			InStore: inStore(theirs.System), Ancestry: git.Ancestry(ctx, ours, theirs.Deployed), Matches: matches,
-			CanPull: refused && git.CanPull(ctx, ours, theirs.Deployed),
+		lineage := job.Lineage{InStore: inStore(theirs.System), Ancestry: git.Ancestry(ctx, ours, theirs.Deployed), Matches: matches}
+		mainWins := theirs.System != job.SecretsLineage
+		if mainWins {
+			lineage.ReachedMain = git.ReachedMain(ctx, ours)
 		}
+		lineage.CanPull = refused && git.CanPull(ctx, ours, theirs.Deployed, mainWins)
+		traced[theirs.System] = lineage
 	}
 	return traced
 }

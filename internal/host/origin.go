@@ -31,12 +31,22 @@ type Stamp struct {
 	Time time.Time `json:"time"`
 	// Revision is that of the flake; nil without git, for a store path and for a rollback.
 	Revision *Revision `json:"revision,omitempty"`
+	// Branch is the remote's branch that had the revision then, [MainBranch] or [NoBranch]. It is empty for a commit that was
+	// not pushed, and in the records of earlier releases.
+	Branch string `json:"branch,omitempty"`
 	// Left are the systems that a rollback took the host away from.
 	Left []string `json:"left,omitempty"`
 	// Matches are commits that have since found their own system or secrets in place. A deploy that contains one undoes nothing.
 	// The host keeps them as further lines of the record, which earlier releases don't read.
 	Matches []Revision `json:"-"`
 }
+
+const (
+	// MainBranch stands for the remote's main branch, whatever that is called.
+	MainBranch = "HEAD"
+	// NoBranch stands for a commit that was fetched without its branch and history, as CI does for a tag.
+	NoBranch = "[detached]"
+)
 
 // Deployer says who deploys, and from where.
 type Deployer struct {
@@ -199,6 +209,7 @@ func parseStamp(record string) *Stamp {
 	}
 	s.Deployer = Deployer{User: PlainName(s.User), Machine: PlainName(s.Machine), Author: PlainName(s.Author)}
 	s.Node = PlainName(s.Node)
+	s.Branch = PlainName(s.Branch)
 	s.Left = slices.DeleteFunc(s.Left, func(system string) bool { return !plain.MatchString(system) })
 	if !s.Revision.Valid() {
 		s.Revision = nil

@@ -22,8 +22,10 @@ import (
 func (p *Pipeline) readSource(ctx context.Context) error {
 	p.checkout = &checkout.Checkout{Local: p.caller().Local()}
 	s := &job.Source{Revisions: map[string]*host.Revision{}}
+	ref := ""
 	if p.Flake != nil {
 		p.checkout.Dir, s.Repository = p.Flake.Revision.Repository, p.Flake.Revision.Repository
+		ref = p.Flake.Revision.Ref
 		revision := p.checkout.Complete(ctx, p.Flake.Revision.Revision)
 		for _, n := range p.Nodes {
 			if n.Toplevel.IsZero() {
@@ -35,6 +37,11 @@ func (p *Pipeline) readSource(ctx context.Context) error {
 		p.checkout.Dir = "." // git only answers there if it has the plan's commit
 		for _, n := range p.PlanFile.Nodes {
 			s.Revisions[n.Name] = n.Revision // the checkout may have moved on
+		}
+	}
+	for _, revision := range s.Revisions {
+		if s.Branch == "" && (p.Verb == Apply || p.Verb == Plan) {
+			s.Branch = p.checkout.Branch(ctx, revision, ref)
 		}
 	}
 	s.Deployer, p.source = p.checkout.Deployer(ctx), s

@@ -1,7 +1,9 @@
 package verdict
 
 import (
+	"cmp"
 	"slices"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 )
@@ -37,6 +39,11 @@ type Replacement struct {
 	// Ancestry is about the commit of their deploy, and Matches has the same for the matches in their records, by commit.
 	Ancestry Ancestry
 	Matches  map[string]Ancestry
+	// ReachedMain is the date of our newest commit on the remote's main branch. It is zero without one, and for secrets,
+	// which the main branch alone must not replace: that could bring back a leaked value.
+	ReachedMain time.Time
+	// Branch is the [host.Stamp.Branch] of our deploy.
+	Branch string
 }
 
 // Undoes decides whether a deploy would undo somebody else's work, and says why. If it doesn't refuse, why is the
@@ -56,7 +63,7 @@ func Undoes(r Replacement) (refuse bool, why string) {
 	case !r.Revision.Committed.After(back.Time):
 		return true, r.yours("is older than the rollback")
 	}
-	return false, r.yours("is newer than the rollback")
+	return false, cmp.Or(why, r.yours("is newer than the rollback"))
 }
 
 const noRevision = "this deploy has no revision to compare"
@@ -83,14 +90,19 @@ func (r Replacement) undoesDeploy() (refuse bool, why string) {
 
 	byDate := r.Ancestry == Untold && r.Revision.Commit != theirs.Revision.Commit
 	switch {
-	case r.Ancestry == Merged:
-		return false, "assuming that it was merged, because the main branch has a later commit by " + theirs.Author
+	case r.Ancestry == Contains && !theirs.Revision.Dirty:
+		return false, ""
+	case r.Ancestry == Merged || r.mainHasMovedSince(theirs):
+		return false, replacesWork(theirs) + "the main branch has moved on since"
 	case r.Ancestry == Lacks || r.Ancestry == Behind:
 		return true, r.yours("does not contain that commit")
 	// Not the time of the deploy: the next commit is often made while a pipeline still deploys the last one.
 	case byDate && !r.Revision.Committed.After(theirs.Revision.Committed):
 		return true, r.yours("is not newer")
-	case !theirs.Revision.Dirty:
+	case theirs.Revision.Dirty:
+	case byDate && !r.follows(theirs):
+		return false, replacesWork(theirs) + "your commit is newer"
+	default:
 		return false, ""
 	}
 
@@ -100,7 +112,25 @@ func (r Replacement) undoesDeploy() (refuse bool, why string) {
 	if samePerson || later || r.Ancestry == Continues {
 		return false, "those changes are undone unless your flake has them"
 	}
-	return true, r.yours("contains no later commit by them")
+	return true, r.yours("may lack those changes")
+}
+
+// mainHasMovedSince reports whether we have a commit that reached the main branch after their deploy. That doesn't count
+// if we are merely out of date: the branch has their commit, or a later commit than ours has found their system in place.
+func (r Replacement) mainHasMovedSince(theirs *host.Stamp) bool {
+	isNewer := func(match host.Revision) bool { return match.Committed.After(r.ReachedMain) }
+	isOutdated := r.Ancestry == Behind || slices.ContainsFunc(theirs.Matches, isNewer)
+	return r.Ancestry != Untold && r.ReachedMain.After(theirs.Time) && !isOutdated
+}
+
+// follows reports whether a newer commit can be assumed to contain theirs, as with each run of a pipeline.
+func (r Replacement) follows(theirs *host.Stamp) bool {
+	return theirs.Branch == host.MainBranch || (theirs.Branch != "" && theirs.Branch == r.Branch)
+}
+
+// replacesWork is continued by the reason why that is allowed.
+func replacesWork(theirs *host.Stamp) string {
+	return "this deploy replaces the work of " + cmp.Or(theirs.Author, theirs.User) + " unless it was merged, because "
 }
 
 // containsMatch reports whether our revision has one of the commits that were added to a record.

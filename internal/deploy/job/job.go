@@ -117,6 +117,8 @@ type Source struct {
 	MapAt func(commit string) string
 	// Revisions are by node. A system that was given as a store path has none.
 	Revisions map[string]*host.Revision
+	// Branch is the [host.Stamp.Branch] of those revisions.
+	Branch string
 }
 
 // Job is what a run wants of one node, resolved once from the flags and the map.

@@ -13,9 +13,10 @@ import (
 type Lineage struct {
 	// InStore says that its own store has the system.
 	InStore bool
-	// Ancestry and Matches are those of [verdict.Replacement].
-	Ancestry verdict.Ancestry
-	Matches  map[string]verdict.Ancestry
+	// Ancestry, Matches and ReachedMain are those of [verdict.Replacement].
+	Ancestry    verdict.Ancestry
+	Matches     map[string]verdict.Ancestry
+	ReachedMain time.Time
 	// CanPull says that git pull can bring the missing work. It is only found out after a refusal.
 	CanPull bool
 }
@@ -24,8 +25,8 @@ type Lineage struct {
 func (p *Plan) replacement(theirs host.Origin) verdict.Replacement {
 	lineage := p.Lineage[theirs.System]
 	return verdict.Replacement{
-		Theirs: theirs, InStore: lineage.InStore, Ancestry: lineage.Ancestry, Matches: lineage.Matches,
-		We: p.Source.Deployer, Wanted: p.ToBoot(), Revision: p.Source.Revisions[p.Node.Name],
+		Theirs: theirs, InStore: lineage.InStore, Ancestry: lineage.Ancestry, Matches: lineage.Matches, ReachedMain: lineage.ReachedMain,
+		We: p.Source.Deployer, Wanted: p.ToBoot(), Revision: p.Source.Revisions[p.Node.Name], Branch: p.Source.Branch,
 	}
 }
 
@@ -49,6 +50,7 @@ func (p *Plan) Stamp(now time.Time) string {
 	s := host.Stamp{Deployer: p.Source.Deployer, Node: p.Node.Name, Time: now.UTC().Truncate(time.Second)}
 	if p.Rollback == nil {
 		s.Revision = p.Source.Revisions[p.Node.Name]
+		s.Branch = p.Source.Branch
 	} else if s.Left = []string{p.Host.Running}; p.Host.Profile != p.Host.Running {
 		s.Left = append(s.Left, p.Host.Profile)
 	}

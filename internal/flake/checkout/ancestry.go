@@ -49,7 +49,7 @@ func (c *Checkout) compare(ctx context.Context, ours, theirs string) verdict.Anc
 	if err == nil && missing == "" {
 		return verdict.Contains
 	}
-	if shallow, _ := c.git(ctx, "rev-parse", "--is-shallow-repository"); shallow != "false" || c.find(ctx, ours) != nil {
+	if !c.hasHistory(ctx, ours) {
 		return verdict.Untold
 	}
 	var failed *child.Error
@@ -57,6 +57,12 @@ func (c *Checkout) compare(ctx context.Context, ours, theirs string) verdict.Anc
 		return verdict.Lacks
 	}
 	return verdict.Untold
+}
+
+// hasHistory reports whether the repository has a commit with all its ancestors.
+func (c *Checkout) hasHistory(ctx context.Context, commit string) bool {
+	shallow, _ := c.git(ctx, "rev-parse", "--is-shallow-repository")
+	return shallow == "false" && c.find(ctx, commit) == nil
 }
 
 // hasLaterCommit reports whether a range has a commit by the author of a deploy that was committed after it.
@@ -74,14 +80,9 @@ func (c *Checkout) hasLaterCommit(ctx context.Context, commits string, theirs *h
 	return false
 }
 
-// isOnMain reports whether a remote's main branch had the commit at the last fetch. The checkouts of CI often lack the remote's HEAD.
-func (c *Checkout) isOnMain(ctx context.Context, commit string) bool {
-	branches, err := c.git(ctx, "for-each-ref", "--contains", commit, "refs/remotes/*/HEAD", "refs/remotes/*/main", "refs/remotes/*/master")
-	return err == nil && branches != ""
-}
-
 // CanPull reports whether git pull can bring the work of a deploy that our revision lacks. It doesn't contact the remote.
-func (c *Checkout) CanPull(ctx context.Context, ours *host.Revision, theirs *host.Stamp) bool {
+// With mainWins, any later commit of the main branch will do.
+func (c *Checkout) CanPull(ctx context.Context, ours *host.Revision, theirs *host.Stamp, mainWins bool) bool {
 	if !c.canCompare(ours, theirs) {
 		return false
 	}
@@ -89,12 +90,13 @@ func (c *Checkout) CanPull(ctx context.Context, ours *host.Revision, theirs *hos
 	if upstream == "" || c.commitOf(ctx, "HEAD") != ours.Commit {
 		return false
 	}
-	switch ancestry := c.Ancestry(ctx, &host.Revision{Commit: upstream}, theirs); {
-	case ancestry == verdict.Merged, ancestry == verdict.Continues, ancestry == verdict.Contains && !theirs.Revision.Dirty:
+	pulled := &host.Revision{Commit: upstream}
+	ancestry := c.Ancestry(ctx, pulled, theirs)
+	hasTheirWork := ancestry == verdict.Merged || ancestry == verdict.Continues || (ancestry == verdict.Contains && !theirs.Revision.Dirty)
+	if hasTheirWork || (mainWins && c.ReachedMain(ctx, pulled).After(theirs.Time)) {
 		return c.compare(ctx, ours.Commit, upstream) != verdict.Contains
-	default:
-		return c.isOnMain(ctx, upstream) && c.lastFetch(ctx).Before(theirs.Time)
 	}
+	return c.isOnMain(ctx, upstream) && c.lastFetch(ctx).Before(theirs.Time)
 }
 
 // lastFetch is zero if it is unknown. A clone writes packed-refs, and each later fetch writes FETCH_HEAD.
