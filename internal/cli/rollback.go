@@ -18,19 +18,31 @@ func newRollback(p Process) *cobra.Command {
 		Use:   "rollback [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Undo a deploy, or roll hosts back to an earlier system",
 		Long: `Without node names, undoes the last change among the selected hosts, whoever made it. The
-hosts that still have that change go back, and all others stay. Run it again to undo the
-change before. A node that you name goes back whatever the other hosts show; tags and
-patterns only select.
+systems and profiles that still have that change go back, and all others stay. Run it again
+to undo the change before. Tags, patterns and --all only select hosts.
 
-A change is a deploy, with the deploys next to it of the same commit. Without a commit, one
-person's deploys to different hosts within ten minutes count as one. A failed rotation of
-secrets is a change too, and so are switches by other tools. If your last deploy failed
-without changing any of the selected hosts, the healthy ones stay.
+A change is a run that changed a system, a profile or secrets, with its retries and the runs
+next to it of the same commit. Without a commit, one person's deploys to different hosts
+within ten minutes count as one. Switches by other tools since the last deploy count as one
+too. Rollbacks are not changes, and neither are runs that found nothing to do, uploaded
+secrets again after a reboot, or renewed a secret from a command.
+
+A run that changed only secrets is always a change of its own. If it failed, the old secrets
+come back. If it succeeded, they are gone: rollback then changes nothing and exits with 1,
+however often you repeat it, and shows how to undo the deploy before. If a run also changed
+a system or profile, those go back and the new secrets stay.
+
+If your last deploy failed without changing any selected host, healthy hosts stay, so
+"apply || rollback" is safe. If it changed no host at all, the rollback exits with 1. While
+an unreachable host may still have a change, no rollback goes past that change.
+
+A node that you name goes back whatever the last change was, and so does every selected node
+with --to. NODE takes back only its system, and NODE.PROFILE only that profile.
 
 A host goes back to its last good system, and makes that the boot default. It skips systems
 that have failed, were rolled back from or have never run; --to chooses any generation.
-Secrets that a failed deploy replaced are restored. If a host has rolled back automatically,
-the first rollback counts that as its own work, and leaves the host there.
+If a host has rolled back automatically, it still counts as having that change: the first
+rollback leaves the host where it is, and the second one goes further.
 
 --run undoes exactly one deploy, including its profiles, and is safe to repeat. It refuses
 hosts that were deployed since. Without a value it means this machine's last deploy, and

@@ -85,7 +85,7 @@ func (w *Worker) probe(ctx context.Context) {
 	if w.turnsOutAMac(ctx, h, failure) {
 		h, failure = w.readHost(ctx)
 	}
-	if failure == nil && w.retarget(*h) {
+	if failure == nil && (w.leavesSystemOut(*h) || w.retarget(*h)) {
 		h, failure = w.readHost(ctx)
 	}
 	w.probed(ctx, h, failure)

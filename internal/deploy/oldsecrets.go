@@ -5,6 +5,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
 )
 
 // KeepsOldSecrets reports whether the host has old values that wait for the end of the watch.
@@ -29,5 +30,15 @@ func (w *Worker) endWatchOfSecrets(ctx context.Context, failed bool) error {
 			return err
 		}
 	}
-	return w.Session.Retry(ctx, func() error { return set.EndWatch(ctx, w.Session.Remote, failed) })
+	err := w.Session.Retry(ctx, func() error { return set.EndWatch(ctx, w.Session.Remote, failed) })
+	if err == nil && failed && len(w.Record.Plan().RotatedSecrets()) > 0 {
+		return w.secrets.recordRotation(ctx, nil)
+	}
+	return err
+}
+
+// recordRotation adds a [host.ForSecrets] line to the host's history.
+func (s *secrets) recordRotation(ctx context.Context, names []string) error {
+	line := s.Record.Plan().RotationChange(s.ID, names).JSON()
+	return s.Session.Retry(ctx, func() error { return activate.RecordKept(ctx, s.Session.Remote, line) })
 }

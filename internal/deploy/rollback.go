@@ -18,12 +18,25 @@ func (w *Worker) retarget(h host.Host) bool {
 	return target != ""
 }
 
+// leavesSystemOut changes the job if a reading shows that only profiles go back. The host must then be read again.
+func (w *Worker) leavesSystemOut(h host.Host) bool {
+	p := w.Record.Plan()
+	j, changes := p.OnlyProfiles(w.job, h)
+	if changes {
+		w.Record.Restart(j)
+		w.Record.Add(record.Overlapping(p.Others))
+		w.equip(j)
+	}
+	return changes
+}
+
 // JoinRollbacks tells a node before its turn about rollbacks that are at work on other hosts, by their starts. They may
 // have finished with this host already. The node then chooses its target again.
 func (w *Worker) JoinRollbacks(ctx context.Context, others []time.Time) {
 	w.contain(func() {
 		w.Record.Add(record.Overlapping(others))
-		if w.Record.Answered() && w.Record.End() == nil && w.retarget(w.Record.Plan().Host) {
+		h := w.Record.Plan().Host
+		if w.Record.Answered() && w.Record.End() == nil && (w.leavesSystemOut(h) || w.retarget(h)) {
 			w.run(ctx, job.Probe, w.probe)
 		}
 	})
@@ -31,11 +44,10 @@ func (w *Worker) JoinRollbacks(ctx context.Context, others []time.Time) {
 
 // noteRollbacks has the host remember what later runs must know about rollbacks, where no activation has recorded that.
 func (w *Worker) noteRollbacks(ctx context.Context) {
-	switch purpose := w.Record.Outcome().Kept(); {
-	case purpose == "":
-	case w.system != nil:
+	if purpose := w.Record.Outcome().Kept(); purpose != "" && w.system != nil {
 		w.system.RecordKept(ctx, purpose)
-	default:
+	}
+	if w.Record.End().Verdict.Good() && w.job.Goal.ChangesHosts() {
 		w.profiles.RecordKept(ctx)
 	}
 	if id := w.Record.Outcome().SettledLockOut(); id != "" && w.system != nil {

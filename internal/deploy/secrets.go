@@ -261,6 +261,8 @@ func (s *secrets) cleanUp(ctx context.Context) {
 			if s.Record.Add(kept) && !kept.Foreign && !terms.KeepsExtra() && len(s.Record.Plan().Node.Secrets) > 0 {
 				compare() // the script may have failed before its comparison
 			}
+		} else if names := p.RotatedSecrets(); len(names) > 0 {
+			s.Note("the host could not record the change of its secrets, so a rollback would undo the deploy before it", s.recordRotation(ctx, names))
 		}
 	case record.PlaceAgain:
 		s.Record.Add(record.SecretsPlacedAgain{Failure: s.Fail(ctx, s.placeAgain(ctx))})

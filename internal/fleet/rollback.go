@@ -75,11 +75,11 @@ func (f *Fleet) survey(nodes []*task, recordOf func(*task) *record.Record) bool 
 			plans = append(plans, r.Plan())
 		}
 	}
-	f.Rollback.Decide(plans, unread)
-	for _, line := range f.Rollback.Describe(f.Source, f.Call.Naming) {
+	f.Rollback.Decision = f.Rollback.Decide(plans, unread)
+	for _, line := range f.Rollback.Describe(f.Call.Naming) {
 		f.emit(report.Record{Phase: &report.Phase{Time: time.Now(), Name: report.Probe, OK: true, Detail: line}})
 	}
-	return slices.ContainsFunc(plans, (*job.Plan).DependsOnSurvey)
+	return slices.ContainsFunc(plans, func(p *job.Plan) bool { return p.DependsOnSurvey() || p.ChoosesParts() })
 }
 
 // Consult reads the hosts of [job.Rollback.Bystanders], and returns the nodes that it could not read.

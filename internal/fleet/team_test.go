@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -51,7 +52,7 @@ func (d recordingDrawer) Tidy(ctx context.Context, h placement.Host, back bool) 
 	return err
 }
 
-// edits give new values to the parts of a flake: the systems of the nodes a and b, and the secret token.
+// edits give new values to the parts of a flake: the systems of the nodes a and b, the secret token, and perhaps the profile a.app.
 type edits map[string]string
 
 type teamCommit struct {
@@ -68,8 +69,10 @@ type teamBranch struct {
 // gitTeam works on a real git repository, and deploys it to hosts in memory. Nobody keeps reports.
 type gitTeam struct {
 	*site
-	random   *rand.Rand
-	dir      string
+	random *rand.Rand
+	dir    string
+	// shallow says that everybody's clone has only the commit that they deploy.
+	shallow  bool
 	main     []teamCommit
 	branches map[string]teamBranch
 	// tokens has the value of the secret on each host.
@@ -81,9 +84,18 @@ type gitTeam struct {
 
 var teamHosts = []string{"a", "b"}
 
-func newTeam(t *testing.T, seed uint64) *gitTeam {
+// withEachClone plays the same history with full and with shallow clones.
+func withEachClone(t *testing.T, name string, seed uint64, play func(*gitTeam)) {
+	for _, clone := range []string{"full", "shallow"} {
+		t.Run(name+"/"+clone, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { play(newTeam(t, seed, clone == "shallow")) })
+		})
+	}
+}
+
+func newTeam(t *testing.T, seed uint64, shallow bool) *gitTeam {
 	w := &gitTeam{
-		site: newSite(t), random: rand.New(rand.NewPCG(seed, 1)), dir: t.TempDir(),
+		site: newSite(t), random: rand.New(rand.NewPCG(seed, 1)), dir: t.TempDir(), shallow: shallow,
 		branches: map[string]teamBranch{}, tokens: map[string]string{}, rolledBack: map[string]string{},
 	}
 	w.git("", "init", "-q", "--bare", "--template=")
@@ -97,7 +109,7 @@ func newTeam(t *testing.T, seed uint64) *gitTeam {
 	return w
 }
 
-const remoteMain = "refs/remotes/origin/main"
+const remoteMain = "refs/remotes/origin/trunk"
 
 func (w *gitTeam) git(input string, args ...string) string {
 	cmd := exec.Command("git", args...)
@@ -167,23 +179,46 @@ func (w *gitTeam) freshRunner() host.Deployer {
 	return host.Deployer{User: "ci", Machine: fmt.Sprint("runner", len(w.story))}
 }
 
+// clone returns a checkout of the commit, which lasts until done is called. Git treats the commits in the file "shallow" as
+// having no parents.
+func (w *gitTeam) clone(c teamCommit) (git *checkout.Checkout, done func()) {
+	file := filepath.Join(w.dir, "shallow")
+	if w.shallow {
+		if err := os.WriteFile(file, []byte(c.Commit+"\n"), 0o600); err != nil {
+			w.t.Fatal(err)
+		}
+	}
+	return &checkout.Checkout{Local: child.Local{Env: []string{"PATH=" + os.Getenv("PATH")}}, Dir: w.dir}, func() { _ = os.Remove(file) }
+}
+
 func (w *gitTeam) apply(ctx context.Context, who host.Deployer, c teamCommit, changes ...func(*Fleet)) fleetRun {
 	time.Sleep(time.Minute)
+	git, done := w.clone(c)
+	defer done()
 	token := nodemap.Secret{Source: nodemap.Source{File: "/nix/store/token"}}
-	source := &job.Source{Deployer: who, Revisions: map[string]*host.Revision{}}
+	if c.parts["command"] != "" {
+		token.Source = nodemap.Source{Command: []string{"pass"}}
+	}
+	source := &job.Source{Deployer: who, Revisions: map[string]*host.Revision{}, Branch: git.Branch(ctx, &c.Revision, "")}
 	var nodes []nodemap.Node
 	for _, name := range teamHosts {
 		nodes = append(nodes, nodemap.Node{Name: name, Toplevel: storepath.MustParse(c.parts[name]), Secrets: map[string]nodemap.Secret{"token": token}})
 		source.Revisions[name] = &c.Revision
 		w.nodes[name].secrets = map[string]host.SecretState{"token": host.SecretChanged}
-		if w.tokens[name] == c.parts["token"] {
+		switch w.tokens[name] {
+		case c.parts["token"]:
 			w.nodes[name].secrets["token"] = host.SecretSame
+		case lostToken:
+			w.nodes[name].secrets["token"] = host.SecretMissing
 		}
+	}
+	if app := c.parts["a.app"]; app != "" {
+		nodes[0] = withApp(nodes[0], storepath.MustParse(app))
 	}
 	got := w.runNodes(ctx, nodes, func(f *Fleet) {
 		withCanary(f)
 		f.Source, f.RunRecord.Commit = source, c.CleanCommit()
-		f.Checkout = &checkout.Checkout{Local: child.Local{Env: []string{"PATH=" + os.Getenv("PATH")}}, Dir: w.dir}
+		f.Checkout = git
 		f.Vault = vault.New(map[string]redact.Secret{token.Key(): redact.New("value")})
 		f.Place = func(n nodemap.Node, set *placement.Set) deploy.Placer {
 			return recordingDrawer{drawer{w.nodes[n.Name], set}}
@@ -219,6 +254,17 @@ func (w *gitTeam) isRefused(run fleetRun) {
 	}
 }
 
+// replaces checks that the deploy has succeeded, and names whose work it has replaced on a; nobody's if the name is empty.
+func (w *gitTeam) replaces(name string, run fleetRun) {
+	w.t.Helper()
+	w.succeeds(run)
+	notes := fmt.Sprint(run.results[0].Notes)
+	isNamed := strings.Contains(notes, "deployed by "+name)
+	if isNamed != (name != "") {
+		w.fail("the last deploy has the notes " + notes)
+	}
+}
+
 // try deploys edits from somebody's branch, with or without committing them.
 func (w *gitTeam) try(name string, e edits, dirty bool) fleetRun {
 	b, exists := w.branches[name]
@@ -235,13 +281,15 @@ func (w *gitTeam) try(name string, e edits, dirty bool) fleetRun {
 	return w.apply(w.t.Context(), person(name), b.tip)
 }
 
-// merge squashes or merges somebody's branch under their name, with its uncommitted edits.
+// merge squashes or merges somebody's branch, with its uncommitted edits. Unless it has changed a secret, a squash may have the forge's name.
 func (w *gitTeam) merge(name string) {
 	b, exists := w.branches[name]
 	switch {
 	case !exists:
 	case w.random.IntN(3) == 0 && !b.tip.Dirty:
 		w.push(name, b.edits, b.tip)
+	case w.random.IntN(2) == 0 && b.edits["token"] == "":
+		w.push("Forge", b.edits)
 	default:
 		w.push(name, b.edits)
 	}
@@ -293,6 +341,10 @@ var teamEvents = []func(*gitTeam){
 	func(w *gitTeam) { w.apply(w.t.Context(), w.freshRunner(), w.main[w.random.IntN(len(w.main))]) },
 	func(w *gitTeam) { w.rollBackHost(w.pick(teamHosts...)) },
 	func(w *gitTeam) { w.nodes[w.pick(teamHosts...)].refuses = func() error { return refused } },
+	func(w *gitTeam) { // a try that nobody will merge
+		w.try("Eve", w.edit(w.pick(teamHosts...)), w.random.IntN(2) == 0)
+		delete(w.branches, "Eve")
+	},
 	(*gitTeam).revert,
 	(*gitTeam).endOutages,
 	func(w *gitTeam) {
@@ -316,34 +368,31 @@ var teamEvents = []func(*gitTeam){
 func TestMainAlwaysGetsThrough(t *testing.T) {
 	t.Parallel()
 	tooltest.Need(t, "git")
-	for seed := range uint64(historiesToPlay() / 2) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newTeam(t, seed+tooltest.Seed(t))
-				for range 8 {
-					teamEvents[w.random.IntN(len(teamEvents))](w)
-					time.Sleep(time.Hour)
+	for seed := range uint64(historiesToPlay() / 3) {
+		withEachClone(t, fmt.Sprint(seed), seed+tooltest.Seed(t), func(w *gitTeam) {
+			for range 8 {
+				teamEvents[w.random.IntN(len(teamEvents))](w)
+				time.Sleep(time.Hour)
+			}
+			if seed%2 == 0 { // few late failures would otherwise last, because any new system ends them
+				w.failLate()
+			}
+			w.endOutages()
+			w.merge("Ann")
+			w.merge("Bob")
+			w.revert()
+			w.push("Cy", w.randomEdit())
+			w.succeeds(w.ci())
+			for name, m := range w.nodes {
+				if want := w.head().parts; m.runs != want[name] || m.boots != want[name] || w.tokens[name] != want["token"] {
+					w.fail(name + " doesn't have the last commit")
 				}
-				if seed%2 == 0 { // few late failures would otherwise last, because any new system ends them
-					w.failLate()
-				}
-				w.endOutages()
-				w.merge("Ann")
-				w.merge("Bob")
-				w.revert()
-				w.push("Cy", w.randomEdit())
-				w.succeeds(w.ci())
-				for name, m := range w.nodes {
-					if want := w.head().parts; m.runs != want[name] || m.boots != want[name] || w.tokens[name] != want["token"] {
-						w.fail(name + " doesn't have the last commit")
-					}
-				}
-				w.push("Cy", nil)
-				w.succeeds(w.ci())
-				if calls := w.callsOf("a") + " " + w.callsOf("b"); calls != "probe probe" {
-					w.fail("a deploy with nothing to do has made the calls " + calls)
-				}
-			})
+			}
+			w.push("Cy", nil)
+			w.succeeds(w.ci())
+			if calls := w.callsOf("a") + " " + w.callsOf("b"); calls != "probe probe" {
+				w.fail("a deploy with nothing to do has made the calls " + calls)
+			}
 		})
 	}
 }
@@ -358,6 +407,14 @@ func TestStoriesOfATeam(t *testing.T) {
 	}
 	rerun := func(w *gitTeam, c teamCommit, changes ...func(*Fleet)) fleetRun {
 		return w.apply(w.t.Context(), w.freshRunner(), c, changes...)
+	}
+	// A shallow clone goes by dates, so it only names whose work a full clone would have protected.
+	fullOnly := func(w *gitTeam, name string, run fleetRun) {
+		if w.shallow {
+			w.replaces(name, run)
+		} else {
+			w.isRefused(run)
+		}
 	}
 	for name, play := range map[string]func(*gitTeam){
 		"somebody else squashes a branch": func(w *gitTeam) {
@@ -376,21 +433,49 @@ func TestStoriesOfATeam(t *testing.T) {
 			w.apply(w.t.Context(), person("Bob"), w.head())
 			w.succeeds(w.try("Ann", w.edit("a"), false))
 		},
-		"a hotfix stays until its author commits to main": func(w *gitTeam) {
-			w.push("Bob", nil)
-			w.try("Bob", w.edit("a"), false)
+		"a hotfix stays until main moves": func(w *gitTeam) {
 			w.push("Cy", w.edit("a"))
+			w.try("Bob", w.edit("a"), false)
 			w.isRefused(w.ci())
-			w.push("Bob", nil)
-			if got := w.ci(); !strings.Contains(fmt.Sprint(got.results[0].Notes), "later commit by Bob") {
-				w.fail("no note")
-			}
+			w.push("Cy", nil)
+			w.replaces("Bob", w.ci())
+			w.push("Cy", w.edit("a"))
+			w.replaces("", w.ci())
+		},
+		"so do uncommitted changes": func(w *gitTeam) {
+			w.try("Bob", w.edit("a"), true)
+			w.push("Cy", w.edit("a"))
+			w.replaces("Bob", w.ci())
+		},
+		"the forge squashes a branch that changed in review": func(w *gitTeam) {
+			w.try("Bob", w.edit("a"), false)
+			w.push("Forge", w.edit("a"))
+			w.replaces("Bob", w.ci())
+		},
+		"a bot refreshes its branch": func(w *gitTeam) {
+			rerun(w, w.commit("refs/heads/update", "Bot", w.edit("a"), w.head()))
+			w.push("Cy", nil)
+			w.replaces("ci", rerun(w, w.commit("refs/heads/update", "Bot", w.edit("a"), w.head())))
+		},
+		"an old job runs after the squash": func(w *gitTeam) {
+			w.try("Bob", w.edit("a"), false)
+			w.push("Cy", nil)
+			old := w.head()
+			lands(w, w.branches["Bob"].edits)
+			fullOnly(w, "Bob", rerun(w, old))
+		},
+		"main doesn't bring back a leaked secret": func(w *gitTeam) {
+			w.try("Bob", w.edit("a", "token"), false)
+			w.push("Cy", w.edit("a"))
+			fullOnly(w, "Bob", w.ci())
 		},
 		"--no-secrets doesn't vouch for secrets": func(w *gitTeam) {
 			w.try("Bob", w.edit("token"), false)
 			w.push("Cy", nil)
 			w.succeeds(w.ci(func(f *Fleet) { f.NoSecrets = true }))
-			w.isRefused(w.ci())
+			if !w.shallow {
+				w.isRefused(w.ci())
+			}
 		},
 		"--overwrite takes over the secrets too": func(w *gitTeam) {
 			w.try("Bob", w.edit("a", "token"), false)
@@ -419,11 +504,13 @@ func TestStoriesOfATeam(t *testing.T) {
 			w.push("Bob", w.edit("a"))
 			w.succeeds(w.apply(w.t.Context(), person("Bob"), w.head()))
 			stale := w.commit("refs/heads/stale", "Bob", w.edit("a"), w.main[0])
-			w.isRefused(w.apply(w.t.Context(), person("Ann"), stale))
-			w.isRefused(w.apply(w.t.Context(), host.Deployer{User: "Bob", Machine: "laptop", Author: "Bob"}, stale))
+			if !w.shallow { // the stale commit is the newer one
+				w.isRefused(w.apply(w.t.Context(), person("Ann"), stale))
+				w.isRefused(w.apply(w.t.Context(), host.Deployer{User: "Bob", Machine: "laptop", Author: "Bob"}, stale))
+			}
 			w.succeeds(w.apply(w.t.Context(), person("Bob"), stale))
 		},
 	} {
-		t.Run(name, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { play(newTeam(t, 0)) }) })
+		withEachClone(t, name, 0, play)
 	}
 }

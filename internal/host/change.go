@@ -3,6 +3,7 @@ package host
 import (
 	"encoding/json"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -33,6 +34,8 @@ type Change struct {
 	Specialisation string     `json:"specialisation,omitempty"`
 	// Watch is set in the lines of a deploy whose watch the rollout relies on, and in those with [ForWatch].
 	Watch *WatchRecord `json:"watch,omitempty"`
+	// Secrets are those that a line with [ForSecrets] is about.
+	Secrets []string `json:"secrets,omitempty"`
 }
 
 // ChangeStep says what a host did with a system.
@@ -61,6 +64,9 @@ const (
 	ForFailure ChangePurpose = "failure"
 	// ForWatch says only how the watch after the deploy of System has ended. Earlier releases skip these lines.
 	ForWatch ChangePurpose = "watch"
+	// ForSecrets says only that a run has changed secrets successfully. A later line without any takes that back, because the
+	// run has failed late. Earlier releases skip these lines.
+	ForSecrets ChangePurpose = "secrets"
 )
 
 // Snapshot is what one reading of a host shows about its history. A specialisation counts as its base.
@@ -142,7 +148,14 @@ func parseChange(line string) (c Change, ok bool) {
 
 // parseSystemChange skips what it can't read, because a damaged history must not prevent a rollback.
 func parseSystemChange(h *Host, line string) error {
-	if c, ok := parseChange(line); ok {
+	c, ok := parseChange(line)
+	rotations := &h.SecretFacts.Rotations
+	switch isRotation := c.Purpose == ForSecrets && c.Run != nil && c.JSON() != ""; {
+	case isRotation && len(c.Secrets) > 0:
+		*rotations = append(*rotations, c)
+	case isRotation:
+		*rotations = slices.DeleteFunc(*rotations, func(earlier Change) bool { return earlier.Deploy == c.Deploy })
+	case ok:
 		h.Changes = append(h.Changes, c)
 	}
 	return nil

@@ -24,6 +24,8 @@ type SecretFacts struct {
 	// Declared are the secrets that its map had.
 	Origin   *Stamp
 	Declared []string
+	// Rotations are the successful changes of secrets, the oldest first, if the host was asked for its history.
+	Rotations []Change
 }
 
 // SecretUse is a secret that a service of a rollback's target requires.

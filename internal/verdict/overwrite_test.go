@@ -28,6 +28,10 @@ func TestUndoes(t *testing.T) {
 		cmp.Or(o.RolledBack, o.Deployed).Matches = []host.Revision{*r}
 		return o
 	}
+	from := func(branch string, o host.Origin) host.Origin {
+		o.Deployed.Branch = branch
+		return o
+	}
 	const goes, notes, refuses = "goes", "notes", "refuses"
 	for _, c := range []struct {
 		name     string
@@ -57,7 +61,9 @@ func TestUndoes(t *testing.T) {
 		{"a colleague's dirty tree in a shared account", by(host.Deployer{User: "ann", Machine: "desk", Author: "Bob"}, dirty), b, Contains, refuses},
 		{"a namesake's dirty tree", by(host.Deployer{User: "ann2", Machine: "lap", Author: "Ann"}, dirty), b, Contains, refuses},
 		{"a shared account", by(host.Deployer{User: "ann", Machine: "desk", Author: "Bob"}, b), late, Lacks, refuses},
-		{"shallow, committed during the last pipeline", by(bob, b), early, Untold, goes},
+		{"shallow, committed during the last pipeline", from(host.MainBranch, by(bob, b)), early, Untold, goes},
+		{"shallow, after a hotfix", from("hotfix", by(bob, b)), early, Untold, notes},
+		{"shallow, after a commit that wasn't pushed", by(bob, b), early, Untold, notes},
 		{"shallow, an old pipeline", by(bob, b), a, Untold, refuses},
 		{"shallow, the same second", by(bob, b), commit("e", 8), Untold, refuses},
 		{"remote flake, the same commit", by(bob, b), b, Untold, goes},
@@ -85,6 +91,57 @@ func TestUndoes(t *testing.T) {
 		refuse, why := Undoes(Replacement{Theirs: c.theirs, InStore: strings.HasSuffix(c.name, "built here"), We: me, Wanted: wanted, Revision: c.ours, Ancestry: c.ancestry})
 		if refuse != (c.want == refuses) || (why == "") != (c.want == goes) {
 			t.Errorf("%s: refuse is %v (%q), want that it %s", c.name, refuse, why, c.want)
+		}
+	}
+}
+
+func TestTheMainBranchWins(t *testing.T) {
+	at := func(hour int) time.Time { return time.Date(2026, 1, 31, hour, 0, 0, 0, time.UTC) }
+	const silent, named, refused = "silent", "named", "refused"
+	dirty := func(r *Replacement) { r.Theirs.Deployed.Revision.Dirty = true }
+	branches := func(theirs, ours string) func(*Replacement) {
+		return func(r *Replacement) { r.Theirs.Deployed.Branch, r.Branch = theirs, ours }
+	}
+	matchedAt := func(hour int) func(*Replacement) {
+		return func(r *Replacement) {
+			r.Theirs.Deployed.Matches = []host.Revision{{Commit: "squash", Committed: at(hour)}}
+			r.Matches = map[string]Ancestry{"squash": Behind}
+		}
+	}
+	// Bob deployed at ten, and our own commit is from noon.
+	for name, c := range map[string]struct {
+		ancestry Ancestry
+		reached  time.Time
+		change   func(*Replacement)
+		want     string
+	}{
+		"main has moved":                  {Lacks, at(11), nil, named},
+		"main has not moved":              {Lacks, at(9), nil, refused},
+		"it moved as they deployed":       {Lacks, at(10), nil, refused},
+		"no main branch is known":         {Lacks, time.Time{}, nil, refused},
+		"we have their commit":            {Contains, at(11), nil, silent},
+		"main has merged it after ours":   {Behind, at(11), nil, refused},
+		"main has squashed it after ours": {Lacks, at(11), matchedAt(12), refused},
+		"an older commit has matched":     {Lacks, at(11), matchedAt(9), named},
+		"uncommitted changes":             {Contains, at(11), dirty, named},
+		"and main has not moved":          {Contains, at(9), dirty, refused},
+		"a rollback has restored their system": {Lacks, at(11), func(r *Replacement) {
+			r.Theirs.RolledBack = &host.Stamp{Time: at(11)}
+		}, named},
+		"shallow, after a hotfix":            {Untold, at(12), branches("hotfix", host.MainBranch), named},
+		"shallow, after main":                {Untold, at(12), branches(host.MainBranch, host.MainBranch), silent},
+		"shallow, after another branch":      {Untold, time.Time{}, branches("hotfix", "production"), named},
+		"a pipeline for a production branch": {Untold, time.Time{}, branches("production", "production"), silent},
+		"a pipeline for tags":                {Untold, time.Time{}, branches(host.NoBranch, host.NoBranch), silent},
+	} {
+		r := Replacement{Wanted: wanted, Ancestry: c.ancestry, ReachedMain: c.reached, Revision: &host.Revision{Commit: "b", Committed: at(12)}}
+		r.Theirs.Deployed = &host.Stamp{Deployer: host.Deployer{User: "bob", Author: "Bob"}, Time: at(10), Revision: &host.Revision{Commit: "a", Committed: at(8)}}
+		if c.change != nil {
+			c.change(&r)
+		}
+		refuse, why := Undoes(r)
+		if refuse != (c.want == refused) || (why == "") != (c.want == silent) || strings.Contains(why, "replaces the work of Bob") != (c.want == named) {
+			t.Errorf("%s: refuse is %t (%q), want %s", name, refuse, why, c.want)
 		}
 	}
 }

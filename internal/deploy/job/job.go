@@ -97,11 +97,9 @@ type Rollback struct {
 	Unnamed []string
 	// LastDeploy is what this machine's last deploy did, by node. It stands in for hosts that can't be read.
 	LastDeploy map[string]lastchange.Deploy
-	// Evidence is complete, and Decision is set, once the fleet has read all hosts.
+	// Evidence is what is known before the hosts answer. Decision is nil until the fleet has read them all.
 	Evidence lastchange.Evidence
 	Decision *lastchange.Decision
-	// IsGuess says that an unread host may have a newer change, and that the one found is not the checkout's own revision.
-	IsGuess bool
 	// NoMap says that the node is not from a map, so that its host must not remember its name.
 	NoMap bool
 	// CanaryGiven and MaxFailuresGiven say that these stop rules are from the command line, and not from the map.

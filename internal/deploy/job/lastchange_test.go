@@ -35,7 +35,7 @@ func broughtBy(run host.RunRecord) move {
 }
 
 // survey decides with what web shows.
-func survey(w *world) { w.Rollback.Decide([]*job.Plan{w.plan()}, nil) }
+func survey(w *world) { w.Rollback.Decision = w.Rollback.Decide([]*job.Plan{w.plan()}, nil) }
 
 func dbHas(run host.RunRecord) move {
 	return func(w *world) {
@@ -45,7 +45,7 @@ func dbHas(run host.RunRecord) move {
 
 func firstLines(want string) move {
 	return func(w *world) {
-		lines := w.Rollback.Describe(w.Source, func(node string) string { return "rollback " + node })
+		lines := w.Rollback.Describe(func(node string) string { return "rollback " + node })
 		if got := strings.Join(lines, "\n"); !regexp.MustCompile(want).MatchString(got) {
 			w.t.Errorf("got %q, want %q", got, want)
 		}
@@ -68,21 +68,27 @@ func TestWhatAHostShowsOfTheLastChange(t *testing.T) {
 			w.Rollback.LastDeploy = map[string]lastchange.Deploy{node: {RunRecord: last, Node: node, Kind: kind, Pending: true}}
 		}
 	}
+	goodRotation := func(w *world) {
+		w.Host.SecretFacts.Rotations = []host.Change{{Run: &host.RunRecord{Time: today.Add(-time.Minute)}, Secrets: []string{"token"}}}
+	}
+	named := runOf("20260101T100000.000Z-1", 1, 4, 15)
+	offers := question("the deploy before", func(p *job.Plan) string { return p.End.Cause.Subject })
+	retries := question("target of a retry", (*job.Plan).RetryTarget)
 	failedToday := func(w *world) { w.Rollback.Evidence.Attempt = &lastchange.Attempt{ID: "failed", Time: today} }
 	switchedToday := func(w *world) { w.Host.Generations[3].Time = today }
 	unread := func(w *world) {
-		db := &job.Plan{Job: job.Job{Node: nodemap.Node{NoSystem: true}}}
-		w.Rollback.Decide([]*job.Plan{db}, []nodemap.Node{w.node})
+		db := &job.Plan{Job: job.Job{Options: job.Options{Source: w.Source}, Node: nodemap.Node{Name: "db", NoSystem: true}}, Known: job.Known{At: today}}
+		w.Rollback.Decision = w.Rollback.Decide([]*job.Plan{db}, []nodemap.Node{w.node})
 	}
 	allUnread := func(w *world) {
 		w.Rollback.Evidence.Deploys = nil
-		w.Rollback.Decide(nil, []nodemap.Node{w.node})
+		w.Rollback.Decision = w.Rollback.Decide(nil, []nodemap.Node{w.node})
 	}
 	undoneByTimer := func(w *world) {
 		w.Host.Changes = []host.Change{{Step: host.ChangeActivates, Deploy: "last", System: system(5), Before: onGeneration(4), Run: &older}}
 	}
 	ownCommit := func(w *world) { w.Source.Revisions = map[string]*host.Revision{"db": {Commit: "b"}} }
-	isGuess := question("a guess", func(p *job.Plan) bool { return p.Rollback.IsGuess })
+	isGuess := question("a guess", func(p *job.Plan) bool { return p.Rollback.Decision.IsGuess })
 	needsSurvey := question("needs a survey", func(p *job.Plan) bool { return p.Rollback.NeedsSurvey() })
 	depends := question("depends on the survey", (*job.Plan).DependsOnSurvey)
 	isSpared := question("announced as staying", func(p *job.Plan) bool { return p.IsSpared() })
@@ -112,6 +118,13 @@ func TestWhatAHostShowsOfTheLastChange(t *testing.T) {
 		}, survey, goesTo(4), alone, firstLines("failed change of secrets")},
 		"or in the same run": {rotated(time.Minute), reported("web", lastchange.FailedRotation), survey, both},
 
+		"a rotation has succeeded since": {broughtBy(older), goodRotation, survey, because(cause.Rotated), retries(0), firstLines("^the last change can't be undone: .* the secret token on web$")},
+		"it offers the run before":       {broughtBy(named), dbHas(named), goodRotation, survey, offers("--run=" + named.ID)},
+		"or the parts of several runs":   {broughtBy(last), dbHas(last), goodRotation, survey, offers("db,web.system")},
+		"and then another has failed":    {broughtBy(last), goodRotation, rotated(2 * time.Hour), survey, goesOn, goesTo(4), alone},
+		"a named node ignores it":        {broughtBy(last), goodRotation, func(w *world) { w.Rollback.Unnamed = []string{"db"} }, survey, goesTo(3)},
+		"a deployer's clock was wrong":   {broughtBy(runOf("future", -24, 4, 0)), survey, goesTo(3), firstLines("^warning: a change on web is dated in the future")},
+
 		"the last deploy changed no host": {broughtBy(last), failedToday, survey, refused("changed no host")},
 		"but its own has failed":          {failedLate(4), dbHas(runOf("oldest", 99, 0, 13)), failedToday, survey, goesTo(3)},
 
@@ -129,6 +142,39 @@ func TestWhatAHostShowsOfTheLastChange(t *testing.T) {
 		w.Source = &job.Source{}
 		w.Rollback = &job.Rollback{Unnamed: []string{"web", "db"}}
 	}, dbHas(last))
+}
+
+func TestTheLastChangeOfANodeWithAProfile(t *testing.T) {
+	older, last := runOf("older", 9, 4, 0), runOf("newer", 1, 4, 0)
+	older.Commit, last.Commit = "a", "b"
+	profileBy := func(run host.RunRecord) move {
+		return func(w *world) {
+			has := &w.Host.Profiles[0]
+			first := has.Generations[0].System
+			before := host.Snapshot{Running: first, Profile: first, Generation: 1}
+			for _, step := range []host.ChangeStep{host.ChangeActivates, host.ChangeSetsDefault} {
+				has.Changes = append(has.Changes, host.Change{Step: step, Generation: 2, Deploy: run.ID, System: has.Package, Before: before, Run: &run})
+			}
+		}
+	}
+	isNew := func(w *world) { w.Host.Profiles[0].Generations = w.Host.Profiles[0].Generations[1:] }
+	unreadable := func(w *world) { w.Host.Profiles[0] = host.Profile{Name: "tools", Unread: "no such user"} }
+	targets := question("profiles that go back", func(p *job.Plan) int { return len(p.Targets) })
+	withoutSystem := question("leaves the system out", func(p *job.Plan) bool {
+		_, changes := p.OnlyProfiles(p.Job, p.Host)
+		return changes
+	})
+	situations{
+		"it changed the profile":      {broughtBy(older), profileBy(last), survey, withoutSystem(true), targets(1)},
+		"it changed the system":       {broughtBy(last), profileBy(older), survey, withoutSystem(false), goesTo(3), targets(0), omits("only the system")},
+		"it changed both":             {broughtBy(last), profileBy(last), survey, withoutSystem(false), goesOn, goesTo(3), targets(1)},
+		"it has added the profile":    {broughtBy(last), profileBy(last), isNew, survey, goesOn, targets(0), firstLines("they stay: the profile tools on web")},
+		"the profile can't be read":   {broughtBy(last), unreadable, survey, goesOn, goesTo(3), says("could not be read: no such user")},
+		"another host has the change": {broughtBy(older), profileBy(older), dbHas(last), survey, withoutSystem(false), because(cause.Spared)},
+	}.run(t, tools, func(w *world) {
+		w.node.ProfilesOrder = []string{nodemap.SystemProfile, "tools"}
+		w.Rollback = &job.Rollback{Unnamed: []string{"web", "db"}}
+	})
 }
 
 func TestUndoingARunThatTheHostsShow(t *testing.T) {

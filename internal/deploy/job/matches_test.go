@@ -81,7 +81,7 @@ func TestKeepingTheSecretsRecordCurrent(t *testing.T) {
 		"we have her secrets":           {hers, same, updatesRecords("deployed secrets"), comparesRecords(2)},
 		"and her commit":                {hers, same, ancestryOf(job.SecretsLineage, verdict.Contains), overwrite, updatesRecords("deployed")},
 		"one differs":                   {hers, changed, updatesRecords("deployed")},
-		"her commit was squashed":       {hers, changed, ancestryOf(job.SecretsLineage, verdict.Merged), goesOn, says("assuming that it was merged")},
+		"her commit was squashed":       {hers, changed, ancestryOf(job.SecretsLineage, verdict.Merged), goesOn, says("replaces the work of ann")},
 		"a lost one proves nothing":     {hers, missing, updatesRecords("deployed")},
 		"unless it is not in the flake": {hers, passwordIs(host.SecretMissing), updatesRecords("deployed secrets")},
 		"or is new":                     {sheDeclared("token"), missing, updatesRecords("deployed secrets")},

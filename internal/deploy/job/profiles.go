@@ -19,6 +19,8 @@ type Target struct {
 	// Wanted is the map's package, or in a rollback that of the generation Chosen.
 	Wanted string
 	Chosen int
+	// Restored says that the rollback has found the profile's last deploy undone already.
+	Restored bool
 	// Difference is that of [verdict.ProfileDifference].
 	Difference string
 }
@@ -32,13 +34,17 @@ func (j *Job) withoutSystem() {
 	}
 }
 
-// Profiles are those that the job is about. A plain rollback takes one thing back: the generation before is another deploy's for each.
+// Profiles are those that the job is about. The rollback of a named node takes one thing back, because the generation before
+// may be another deploy's for each.
 func (j *Job) Profiles() []nodemap.Profile {
-	if j.Goal == GoalSecrets || (j.rollsBackSystem() && !j.UndoesRun()) {
+	if j.Goal == GoalSecrets || (j.rollsBackSystem() && !j.undoesChange()) {
 		return nil
 	}
 	return j.Node.Profiles
 }
+
+// undoesChange reports whether the job is a rollback that takes back whatever a run or the last change has done to the node.
+func (j *Job) undoesChange() bool { return j.UndoesRun() || j.MaySpare() }
 
 // ProfileNames are those of [Job.Profiles].
 func (j *Job) ProfileNames() (names []string) {
@@ -57,10 +63,13 @@ func (p *Plan) targets() []Target {
 		t, has := Target{Profile: profile, Wanted: profile.Package.String()}, p.Host.ProfileNamed(profile.Name)
 		if p.Rollback != nil {
 			r := p.profileRollback(has)
-			if p.UndoesRun() && r.staysOut() && has.Unread == "" {
+			// A profile that can't be read refuses the node, but must not keep a bad system in place.
+			mayBeLeftOut := has.Unread == "" || (p.MaySpare() && !p.Node.NoSystem)
+			if p.undoesChange() && r.staysOut() && mayBeLeftOut {
 				continue
 			}
 			t.Wanted, t.Chosen = r.to.System, r.to.Generation
+			t.Restored = r.to.Rule == verdict.Restored
 		}
 		t.Difference = verdict.ProfileDifference(t.Kind, t.Wanted, has)
 		all = append(all, t)
@@ -93,7 +102,7 @@ func (p *Plan) HostNeeds() []nodemap.Need {
 
 // admitProfiles ends the deploy if the host can't have one of the profiles.
 func (p *Plan) admitProfiles() *verdict.Decision {
-	if p.Rollback != nil && len(p.Targets) > 1 && !p.UndoesRun() {
+	if p.Rollback != nil && len(p.Targets) > 1 && !p.undoesChange() {
 		return refuses("the node has several profiles; choose the one to roll back, for example --on "+p.Node.Name+"."+p.Targets[0].Name, cause.WhichProfile)
 	}
 	if p.Rollback != nil && p.Node.NoSystem && !p.ActivatesProfiles() {

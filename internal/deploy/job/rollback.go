@@ -67,7 +67,7 @@ func (p *Plan) choose(r rollbackChoice) rollbackChoice {
 		if r.obstacle == 0 {
 			r.to = r.earlier
 		}
-	case p.Generation() > 0:
+	case p.Generation() > 0 && (r.profile == "" || !p.ChoosesParts()): // a retry knows only the system's target
 		r.to = r.history.To(p.Generation())
 	case r.joins:
 		r.to = theirs
@@ -85,7 +85,7 @@ func (r rollbackChoice) part() string { return cmp.Or(r.profile, nodemap.SystemP
 // rollsBackSystem reports whether the job is a rollback that includes the node's NixOS system.
 func (j *Job) rollsBackSystem() bool { return j.Rollback != nil && !j.Node.NoSystem }
 
-// rollbacks are those of the system and of each profile. Only rollback --run can take several.
+// rollbacks are those of the system and of each profile. The rollback of a named node takes only one.
 func (p *Plan) rollbacks() (all []rollbackChoice) {
 	if !p.Node.NoSystem {
 		all = append(all, p.systemRollback(p.Host))
@@ -255,6 +255,11 @@ func (p *Plan) rollbackNotes() (notes []string) {
 	default:
 		notes = p.rollback().notes(p.Goal)
 	}
+	for _, has := range p.Host.Profiles {
+		if has.Unread != "" {
+			notes = append(notes, "warning: the profile "+has.Name+" stays as it is, because it could not be read: "+has.Unread)
+		}
+	}
 	if p.Goal == GoalDryActivate {
 		notes = append(notes, "the target is "+p.DescribeTarget())
 	}
@@ -292,6 +297,17 @@ func (p *Plan) DescribeTarget() string {
 		all = append(all, generationName(t.Chosen)+" of the profile "+t.Name)
 	}
 	return strings.Join(all, ", ")
+}
+
+// RetryTarget is the generation that a retry of this rollback goes to; 0 lets the retry choose again.
+func (p *Plan) RetryTarget() int {
+	switch {
+	case p.End != nil && p.End.Cause.Kind == cause.Rotated:
+		return 0
+	case p.Destination.Generation > 0 || len(p.Targets) == 0 || p.ChoosesParts():
+		return p.Destination.Generation
+	}
+	return p.Targets[0].Chosen
 }
 
 // KeepsRestored reports whether the plan is that of a rollback which has found the last deploy undone already.

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -107,6 +108,37 @@ func (p *Plan) SecretsStamp(now time.Time) string {
 		return ""
 	}
 	return p.secretsRecord(now)
+}
+
+// RotatedSecrets are those that the deploy adds, replaces or removes. Uploading one again after a reboot is no change, and
+// neither is a new value from a command.
+func (p *Plan) RotatedSecrets() []string {
+	if p.Source == nil {
+		return nil
+	}
+	facts := p.Host.SecretFacts
+	names := p.secretsIn(host.SecretChanged, host.SecretExtra)
+	for _, name := range p.secretsIn(host.SecretSame, host.SecretUnproven) {
+		if slices.Contains(facts.Old, name) { // an earlier try has placed it
+			names = append(names, name)
+		}
+	}
+	names = slices.DeleteFunc(names, func(name string) bool {
+		return len(p.Node.Secrets[name].Command) > 0 || slices.Contains(p.SparedSecrets(), name)
+	})
+	for _, name := range p.secretsIn(host.SecretMissing, host.SecretUnproven) {
+		// An old checkout leaves the record alone, so its secrets would count as new after each reboot.
+		if !slices.Contains(facts.Declared, name) && !p.behindOnSecrets() {
+			names = append(names, name)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
+// RotationChange is the line for the host's history after the deploy with this id has changed these secrets.
+func (p *Plan) RotationChange(id string, names []string) host.Change {
+	run := cmp.Or(p.RunRecord, &host.RunRecord{ID: id, Time: p.At.UTC(), By: p.Source.Deployer})
+	return host.Change{Deploy: id, System: p.ToBoot(), Purpose: host.ForSecrets, Run: run, Secrets: names}
 }
 
 func (p *Plan) secretsRecord(now time.Time) string {

@@ -45,7 +45,12 @@ func TestSecretsOfAColleague(t *testing.T) {
 	alone := goal(job.GoalSecrets)
 	spares := question("spared", func(p *job.Plan) string { return strings.Join(p.SparedSecrets(), " ") })
 	stamps := question("leaves a record", func(p *job.Plan) bool { return p.SecretsStamp(today) != "" })
+	rotates := question("rotated", func(p *job.Plan) string { return strings.Join(p.RotatedSecrets(), " ") })
 	situations{
+		"what a rollback stops at":    {pulled, replaces, removes, fills, renews, secret("e", age, host.SecretMissing), rotates("a b e")},
+		"a file counts too":           {secret("a", nodemap.Source{File: "/a"}, host.SecretChanged), rotates("a")},
+		"and so does a second try":    {pulled, secret("a", age, host.SecretUnproven), rotates(""), func(w *world) { w.Host.SecretFacts.Old = []string{"a"} }, rotates("a")},
+		"an old checkout's repair":    {alone, replaces, secret("e", age, host.SecretMissing), rotates("")},
 		"an old value":                {replaces, refused("does not contain"), alone, refused("remove a,")},
 		"the text of a colmena key":   {secret("a", nodemap.Source{Option: nodemap.KeyText{Key: "a"}}, host.SecretChanged), refused("remove a,")},
 		"a removal":                   {alone, removes, refused("remove b,")},

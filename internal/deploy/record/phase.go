@@ -1,7 +1,6 @@
 package record
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -81,10 +80,7 @@ func (r *Record) Report() *report.Phase {
 		}
 	}
 	if (p == job.Probe || p == job.Wait) && out.OK && !r.plan.Takes(job.Wait) {
-		out.Generation = r.plan.Destination.Generation
-		for _, t := range r.plan.Targets {
-			out.Generation = cmp.Or(out.Generation, t.Chosen)
-		}
+		out.Generation = r.plan.RetryTarget()
 	}
 	return out
 }

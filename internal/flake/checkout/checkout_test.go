@@ -73,11 +73,13 @@ func TestAncestry(t *testing.T) {
 		"fetched, but not merged":       {"behind", "c", "d", -time.Hour, true},
 		"deployed since the last fetch": {"clone", "d", unknown, time.Hour, true},
 		"a later fetch didn't bring it": {"clone", "d", unknown, -time.Hour, false},
+		"main has moved, and main wins": {"behind", "c", unknown, -time.Hour, true},
+		"but not for secrets":           {"behind", "c", unknown, -time.Hour, false},
 		"an old job":                    {"detached", "c", "d", -time.Hour, false},
 		"no remote":                     {"full", "rebased", unknown, time.Hour, false},
 	} {
 		theirs := &host.Stamp{Time: time.Now().Add(c.deployed), Revision: revision(c.theirs)}
-		if got := (&Checkout{Local: local, Dir: c.dir}).CanPull(t.Context(), revision(c.ours), theirs); got != c.want {
+		if got := (&Checkout{Local: local, Dir: c.dir}).CanPull(t.Context(), revision(c.ours), theirs, strings.HasSuffix(name, "main wins")); got != c.want {
 			t.Errorf("%s: can pull is %t", name, got)
 		}
 	}

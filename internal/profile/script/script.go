@@ -119,10 +119,13 @@ func (s Profiles) Accept(ctx context.Context) {
 	}
 }
 
-// RecordKept adds a [host.ChangeKeeps] line to the history of the profile that a rollback has found restored.
+// RecordKept adds a [host.ChangeKeeps] line to the history of each profile that a rollback has found restored.
 func (s Profiles) RecordKept(ctx context.Context) {
 	p := s.Record.Plan()
 	for _, t := range p.Targets {
+		if !t.Restored {
+			continue
+		}
 		err := s.AddToHistory(ctx, t.Profile, p.ProfileChange(s.ID, t, p.Host.ProfileNamed(t.Name)))
 		s.Note("the host could not add this run to its history, so give the next rollback its target with --to", err)
 	}

@@ -79,15 +79,12 @@ func systemState(s *host.Systems) host.Snapshot {
 // ID is the name that the run has on its hosts, which its retries share.
 func (r Run) ID() string { return cmp.Or(r.RunID, r.Name) }
 
-// LastAttempt returns the last deploy if a rollback may be meant for it although no system shows it, because it has failed
-// or has changed profiles. The runs come newest first.
+// LastAttempt returns the last deploy if a rollback may be meant for it although no system shows it, because it has failed.
+// The runs come newest first.
 func LastAttempt(runs iter.Seq[Run]) *lastchange.Attempt {
 	failed := func(n report.Result) bool { return !n.Verdict.Good() && n.Verdict != verdict.Skipped }
-	changedProfile := func(n report.Result) bool {
-		return slices.ContainsFunc(n.Profiles, func(p report.ProfileResult) bool { return p.Verdict == verdict.Switched })
-	}
-	updated := func(n report.Result) bool { return n.Verdict == verdict.Updated || changedProfile(n) }
-	isUndone := false // secrets and profiles leave no trace in a system's history
+	updated := func(n report.Result) bool { return n.Verdict == verdict.Updated }
+	isUndone := false // restoring secrets leaves no trace in a system's history
 	for run := range runs {
 		switch results := run.EveryResult(); {
 		case !run.IsDeploy():
@@ -95,7 +92,7 @@ func LastAttempt(runs iter.Seq[Run]) *lastchange.Attempt {
 			isUndone = isUndone || foundRotation || slices.ContainsFunc(results, updated)
 		case slices.ContainsFunc(results, failed) && len(run.Changed()) == 0:
 			return &lastchange.Attempt{ID: run.ID(), Time: run.end()}
-		case !isUndone && (slices.ContainsFunc(results, failed) || slices.ContainsFunc(results, changedProfile)):
+		case !isUndone && slices.ContainsFunc(results, failed):
 			return &lastchange.Attempt{ID: run.ID(), Time: run.Time.Truncate(time.Second), ChangedHost: true} // as in the ids of deploys
 		default:
 			return nil
@@ -109,7 +106,13 @@ func (r Run) AsDeploys(changed map[string]job.PastDeploy) map[string]lastchange.
 	all, run := map[string]lastchange.Deploy{}, r.asRecord()
 	for node, past := range changed {
 		d := lastchange.Deploy{RunRecord: run, Node: node, Pending: true}
-		if system := past.Parts[nodemap.SystemProfile]; system.System != "" && system.From.Profile == system.System {
+		system := past.Parts[nodemap.SystemProfile]
+		changedOnlySecrets := system.System != "" && system.From.Profile == system.System && len(past.Parts) == 1
+		if changedOnlySecrets && len(past.Secrets) > 0 {
+			d.Kind = lastchange.Rotation
+			d.Secrets = past.Secrets
+			d.Irreversible = true
+		} else if changedOnlySecrets {
 			d.Kind = lastchange.FailedRotation
 		}
 		all[node] = d

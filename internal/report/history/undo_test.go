@@ -45,20 +45,19 @@ func TestLastAttempt(t *testing.T) {
 		runs                []Run
 		counts, changedHost bool
 	}{
-		"no report":            {nil, false, false},
-		"a good deploy":        {[]Run{good, dead}, false, false},
-		"a dead canary":        {[]Run{dead, good}, true, false},
-		"and a build":          {[]Run{as("apply", "build", good), dead}, true, false},
-		"and good secrets":     {[]Run{as("secrets", "secrets", updated), dead}, true, false},
-		"a failed canary":      {[]Run{canary}, true, true},
-		"and its rollback":     {[]Run{as("rollback", "switch", good), canary}, true, true},
-		"lost contact":         {[]Run{applied("", "a 2 unknown")}, true, true},
-		"bad secrets":          {[]Run{rotation, good}, true, true},
-		"that were restored":   {[]Run{as("rollback", "switch", updated), rotation}, false, false},
-		"or found restored":    {[]Run{stayed, rotation}, false, false},
-		"or corrected":         {[]Run{as("secrets", "secrets", updated), rotation}, false, false},
-		"a profile":            {[]Run{profile}, true, true},
-		"that was rolled back": {[]Run{as("rollback", "switch", profile), profile}, false, false},
+		"no report":          {nil, false, false},
+		"a good deploy":      {[]Run{good, dead}, false, false},
+		"a dead canary":      {[]Run{dead, good}, true, false},
+		"and a build":        {[]Run{as("apply", "build", good), dead}, true, false},
+		"and good secrets":   {[]Run{as("secrets", "secrets", updated), dead}, true, false},
+		"a failed canary":    {[]Run{canary}, true, true},
+		"and its rollback":   {[]Run{as("rollback", "switch", good), canary}, true, true},
+		"lost contact":       {[]Run{applied("", "a 2 unknown")}, true, true},
+		"bad secrets":        {[]Run{rotation, good}, true, true},
+		"that were restored": {[]Run{as("rollback", "switch", updated), rotation}, false, false},
+		"or found restored":  {[]Run{stayed, rotation}, false, false},
+		"or corrected":       {[]Run{as("secrets", "secrets", updated), rotation}, false, false},
+		"a profile":          {[]Run{profile}, false, false},
 	} {
 		got := LastAttempt(slices.Values(c.runs))
 		if (got != nil) != c.counts || (got != nil && got.ChangedHost != c.changedHost) {

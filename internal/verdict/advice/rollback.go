@@ -25,6 +25,9 @@ func init() {
 		cause.MissedAll: {"",
 			"To undo the last deploy that did change a host, add --run. Or name the nodes to roll back.",
 			[]command{generations, byName}},
+		cause.Rotated: {"",
+			"To get the old secrets back, restore them in your flake or files, and deploy again. Undoing the deploy before this change leaves the secrets as they are.",
+			[]command{undoEarlier}},
 		cause.NewerRun: {"",
 			"Name the run that you want to undo.",
 			[]command{undoNewest, undoOwn}},
@@ -50,6 +53,7 @@ func init() {
 			[]command{status}},
 	})
 	meanings[cause.MissedAll] = "The host was not rolled back, and nothing was changed there."
+	meanings[cause.Rotated] = "The host was not rolled back, and nothing was changed there."
 	meanings[cause.NewerRun] = "No host was rolled back."
 	meanings[cause.UnknownRun] = "No host was rolled back."
 	meanings[cause.NotUndone] = "The run was not undone on this host, and nothing was changed there."
@@ -89,6 +93,18 @@ func undoNewest(c Case) report.Command {
 		return report.Command{}
 	}
 	return report.Command{Purpose: "undo the newest", Line: c.Call.without("run").line(c.Call.Verb, "", "--run="+c.Cause.Subject)}
+}
+
+// undoEarlier undoes the deploy before a change of secrets.
+func undoEarlier(c Case) report.Command {
+	if c.Cause.Subject == "" || !c.Call.Repeats {
+		return report.Command{}
+	}
+	line := c.Call.Naming(c.Cause.Subject)
+	if strings.HasPrefix(c.Cause.Subject, "--run=") {
+		line = c.Call.without("retry-failed").line(c.Call.Verb, "", c.Cause.Subject)
+	}
+	return report.Command{Purpose: "undo the deploy", Line: line}
 }
 
 // undoOwn repeats a bare --run, which the call has with the name of its run.

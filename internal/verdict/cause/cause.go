@@ -107,6 +107,9 @@ const (
 	NotUndone // rollback --run leaves the host alone
 	Spared    // so does a plain rollback, because the last deploy did
 	MissedAll // the same, but that deploy changed no other host either
+	// Rotated refuses a plain rollback after a successful change of secrets. Its subject selects the deploy before that, if any:
+	// "--run=NAME", or nodes and profiles.
+	Rotated
 	// NewerRun and UnknownRun refuse rollback --run. Their subject is the newest run that the hosts show, if any.
 	NewerRun
 	UnknownRun

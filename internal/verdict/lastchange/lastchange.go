@@ -2,6 +2,8 @@
 package lastchange
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -13,6 +15,7 @@ import (
 type Kind string
 
 const (
+	Rotation       Kind = "rotation"
 	FailedRotation Kind = "secrets"
 	OtherTool      Kind = "other-tool"
 )
@@ -30,6 +33,10 @@ type Deploy struct {
 	Pending, Failed bool `json:"-"`
 	// InPlace says that the host runs or boots its system, and Given that --run names it.
 	InPlace, Given bool `json:"-"`
+	// Irreversible says that the host has nothing to go back to: a rotation has dropped the old values, or a profile has no earlier generation.
+	Irreversible bool `json:"-"`
+	// Secrets are those that a rotation has changed.
+	Secrets []string `json:"-"`
 }
 
 // Evidence is what the hosts and this machine's reports show.
@@ -37,6 +44,9 @@ type Evidence struct {
 	Deploys []Deploy
 	// Unread has the selected parts of each node whose host has not answered.
 	Unread map[string][]string
+	// Now is when the hosts were read, and OwnCommit is the commit of the operator's checkout, if that is clean.
+	Now       time.Time
+	OwnCommit string
 	// Attempt is this machine's last deploy, if the operator may mean that although no host shows it; else nil.
 	Attempt *Attempt
 	// Retried are the [Decision.Runs] of an earlier try, whose change still counts.
@@ -58,30 +68,47 @@ type Action int
 const (
 	Stay Action = iota
 	Undo
+	// Refuse follows a deploy that changed no host, and RefuseRotation a successful rotation.
 	Refuse
+	RefuseRotation
 )
 
 // Decision is what a rollback undoes, and where.
 type Decision struct {
 	// Runs begin with the last run of the change, and go back in time. They are empty if there is no change to undo.
-	Runs    []Deploy
+	Runs []Deploy
+	// Actions are by node, and Parts has the system and profiles that go back on each.
 	Actions map[string]Action
+	Parts   map[string][]string
+	// Kept is what the change has done irreversibly. If that is a rotation and nothing else, Earlier is what the hosts
+	// still have of the last change that can be undone.
+	Kept, Earlier []Deploy
+	// Unread is that of the evidence. IsGuess says that such a host may have a newer change, and that the one found is
+	// not the operator's own commit.
+	Unread  map[string][]string
+	IsGuess bool
+	// Future are the nodes that have a deploy dated after the present, so that the order of changes may be wrong.
+	Future []string
 	// Refusal, if not 0, refuses --run on all nodes. Newest is then the latest deploy that it could undo, if any.
 	Refusal cause.Kind
 	Newest  Deploy
 }
 
-// mostRuns keeps the first line of a rollback's report short.
-const mostRuns = 32
+const (
+	// mostRuns keeps the first line of a rollback's report short.
+	mostRuns = 32
+	// clockTolerance is how far the clocks of deployers and hosts may differ without a warning.
+	clockTolerance = time.Minute
+)
 
 // Decide says for each node whether it goes back, stays or is refused.
 func Decide(e Evidence) Decision {
 	if e.Given != nil {
 		return e.checkGiven()
 	}
-	decision := Decision{Actions: map[string]Action{}}
+	decision := Decision{Actions: map[string]Action{}, Parts: map[string][]string{}, Unread: e.Unread, Future: e.future()}
 	changes := stack(slices.Concat(e.Deploys, e.Retried))
-	for len(changes) > 0 && !slices.ContainsFunc(changes[len(changes)-1], e.awaitsRollback) {
+	for len(changes) > 0 && !slices.ContainsFunc(decisive(changes[len(changes)-1]), e.awaitsRollback) {
 		changes = changes[:len(changes)-1]
 	}
 	if len(changes) == 0 {
@@ -89,20 +116,85 @@ func Decide(e Evidence) Decision {
 	}
 	last := changes[len(changes)-1]
 	isMissed := e.missesHosts(last)
-	for _, d := range last {
-		if d.Pending && (!isMissed || d.Failed) {
+	for _, d := range pending(decisive(last)) {
+		switch {
+		case isMissed && !d.Failed:
+			if !e.Attempt.ChangedHost && decision.Actions[d.Node] != Undo {
+				decision.Actions[d.Node] = Refuse
+			}
+		case isRotation(d):
+			decision.Actions[d.Node] = RefuseRotation
+		default:
 			decision.Actions[d.Node] = Undo
-		} else if d.Pending && !e.Attempt.ChangedHost {
-			decision.Actions[d.Node] = Refuse
+			decision.Parts[d.Node] = append(decision.Parts[d.Node], d.Part)
 		}
 	}
-	runs := slices.CompactFunc(slices.Concat(changes...), isSameRun)
-	for _, d := range slices.Backward(runs) {
-		if !isMissed && len(decision.Runs) < mostRuns {
-			decision.Runs = append(decision.Runs, Deploy{RunRecord: d.RunRecord, Kind: d.Kind, Switched: d.Switched})
-		}
+	if isMissed {
+		return decision
 	}
+	canUndo := slices.ContainsFunc(last, isReversible)
+	rotates := slices.ContainsFunc(last, isRotation)
+	if canUndo || rotates {
+		decision.Kept = slices.DeleteFunc(pending(last), func(d Deploy) bool { return isReversible(d) || d.Kind == OtherTool })
+	}
+	if rotates && !canUndo {
+		decision.Earlier = lastReversible(changes)
+		return decision
+	}
+	decision.Runs = runsOf(changes)
+	isOwn := e.OwnCommit != "" && e.OwnCommit == decision.Runs[0].Commit
+	decision.IsGuess = len(decision.Parts) > 0 && len(e.Retried) == 0 && !isOwn && len(decision.Unknown()) > 0
 	return decision
+}
+
+// Unknown are the unread nodes that nothing shows to have the change.
+func (d Decision) Unknown() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.Unread)), func(node string) bool { return d.Actions[node] != Stay })
+}
+
+func isReversible(d Deploy) bool { return !d.Irreversible }
+func isRotation(d Deploy) bool   { return d.Kind == Rotation }
+
+func pending(deploys []Deploy) []Deploy {
+	return slices.DeleteFunc(slices.Clone(deploys), func(d Deploy) bool { return !d.Pending })
+}
+
+// decisive returns the deploys that decide whether hosts still have a change. What is irreversible only counts if the change
+// has nothing else, or no rollback would ever get past a deploy that has also added a secret or a profile.
+func decisive(change []Deploy) []Deploy {
+	if !slices.ContainsFunc(change, isReversible) {
+		return change
+	}
+	return slices.DeleteFunc(slices.Clone(change), func(d Deploy) bool { return d.Irreversible })
+}
+
+// lastReversible returns what the hosts still have of the newest change that can be undone.
+func lastReversible(changes [][]Deploy) []Deploy {
+	for _, change := range slices.Backward(changes) {
+		if left := pending(decisive(change)); slices.ContainsFunc(left, isReversible) && !change[0].Time.IsZero() {
+			return left
+		}
+	}
+	return nil
+}
+
+// runsOf returns [Decision.Runs].
+func runsOf(changes [][]Deploy) (runs []Deploy) {
+	deploys := slices.DeleteFunc(slices.Concat(changes...), isRotation)
+	for _, d := range slices.Backward(slices.CompactFunc(deploys, isSameRun)) {
+		runs = append(runs, Deploy{RunRecord: d.RunRecord, Kind: d.Kind, Switched: d.Switched})
+	}
+	return runs[:min(len(runs), mostRuns)]
+}
+
+// future returns [Decision.Future].
+func (e Evidence) future() (nodes []string) {
+	for _, d := range pending(e.Deploys) {
+		if d.Time.After(e.Now.Add(clockTolerance)) && !slices.Contains(nodes, d.Node) {
+			nodes = append(nodes, d.Node)
+		}
+	}
+	return nodes
 }
 
 // awaitsRollback reports whether a host still has the deploy's run, or one that can't be read may have it.
@@ -154,7 +246,7 @@ func (d Deploy) follows(earlier Deploy) bool {
 		return false
 	case d.Kind == OtherTool:
 		return true
-	case d.Kind == FailedRotation:
+	case d.Kind == FailedRotation || d.Kind == Rotation:
 		return isSoon
 	case d.Commit != "" && earlier.Commit != "":
 		return d.Commit == earlier.Commit
@@ -174,12 +266,16 @@ func continues(run, change []Deploy) bool {
 		replaces := func(d Deploy) bool { return d.Node == old.Node && d.Part == old.Part && d.System != old.System }
 		return slices.ContainsFunc(run, replaces) || first.Contradicts(old.RunRecord)
 	}
-	return slices.ContainsFunc(change, isRetried) || (slices.ContainsFunc(change, first.follows) && !slices.ContainsFunc(change, isReplaced))
+	isNext := slices.ContainsFunc(change, first.follows) && isRotation(first) == isRotation(change[0])
+	return slices.ContainsFunc(change, isRetried) || (isNext && !slices.ContainsFunc(change, isReplaced))
 }
+
+// byTime puts a run's rotations after its other deploys, which decide whether the run joins earlier ones.
+func byTime(a, b Deploy) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Kind, b.Kind)) }
 
 // stack groups deploys into changes, the oldest first.
 func stack(deploys []Deploy) (changes [][]Deploy) {
-	rest := slices.SortedStableFunc(slices.Values(deploys), func(a, b Deploy) int { return a.Time.Compare(b.Time) })
+	rest := slices.SortedStableFunc(slices.Values(deploys), byTime)
 	for len(rest) > 0 {
 		n := 1
 		for n < len(rest) && isSameRun(rest[n], rest[0]) {

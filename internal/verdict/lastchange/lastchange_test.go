@@ -57,6 +57,7 @@ func deploys(t *testing.T, story string) (all []Deploy) {
 			run.Node = run.System[:1]
 			run.Pending = word[0] == '['
 			run.Failed = strings.HasSuffix(word, "!")
+			run.Irreversible = run.Kind == Rotation || strings.HasSuffix(run.System, "-first")
 			all = append(all, run)
 		}
 	}
@@ -99,6 +100,46 @@ func TestWhatMakesOneChange(t *testing.T) {
 	} {
 		if got := nodesThat(Undo, Decide(Evidence{Deploys: deploys(t, c.story)})); got != c.want {
 			t.Errorf("%s: %q go back, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestWhatCannotBeUndone(t *testing.T) {
+	const rotation = " kind=rotation "
+	for name, c := range map[string]struct{ story, undone, refused, kept, earlier string }{
+		"a rotation":                   {"0 [a1] [b1], 1" + rotation + "[a]", "", "a", "a", "ab"},
+		"of the same commit":           {"0 commit=x [a1], 1 commit=x" + rotation + "[b]", "", "b", "b", "a"},
+		"on one host after the other":  {"0 [a1], 1" + rotation + "[a], 2" + rotation + "[b]", "", "ab", "ab", "a"},
+		"two of them":                  {"0 [a1], 1" + rotation + "[a], 99" + rotation + "[b]", "", "b", "b", "a"},
+		"nothing came before it":       {"1" + rotation + "[a]", "", "a", "a", ""},
+		"a deploy since":               {"0 a1, 1" + rotation + "[a], 2 [a2]", "a", "", "", ""},
+		"that has been undone":         {"0 [a1], 1" + rotation + "[a], 2 a2", "", "a", "a", "a"},
+		"a failed rotation since":      {"0 a1, 1" + rotation + "[a], 2 kind=secrets [a1]", "a", "", "", ""},
+		"in a run with systems":        {"0 commit=x [c1], 1 commit=x" + rotation + "[b], 1 commit=x [a1]", "ac", "", "b", ""},
+		"which have gone back":         {"0 [a1], 99" + rotation + "[a], 99 a2", "a", "", "", ""},
+		"soon after such a run":        {"0" + rotation + "[a], 0 [a1], 1" + rotation + "[a]", "", "a", "a", "a"},
+		"a new profile with a system":  {"0 [a1] [b-first]", "a", "", "b", ""},
+		"and that system has gone":     {"0 [a1], 99 a2 [b-first]", "a", "", "", ""},
+		"a new profile is not skipped": {"0 [a1], 99 [b-first]", "b", "", "", ""},
+	} {
+		nodes := func(all []Deploy) (names string) {
+			for _, d := range all {
+				names += d.Node
+			}
+			return names
+		}
+		d := Decide(Evidence{Deploys: deploys(t, c.story)})
+		got := []string{nodesThat(Undo, d), nodesThat(RefuseRotation, d), nodes(d.Kept), nodes(d.Earlier)}
+		if want := []string{c.undone, c.refused, c.kept, c.earlier}; !slices.Equal(got, want) {
+			t.Errorf("%s: undone, refused, kept and earlier are %q, want %q", name, got, want)
+		}
+	}
+}
+
+func TestRecordsFromTheFuture(t *testing.T) {
+	for story, want := range map[string]string{"0 [a1], 11 [b1]": "", "0 [a1], 12 [b1]": "b", "0 [a1], 12 b1": ""} {
+		if got := strings.Join(Decide(Evidence{Deploys: deploys(t, story), Now: atMinute(10)}).Future, ""); got != want {
+			t.Errorf("%s: got %q, want %q", story, got, want)
 		}
 	}
 }
