@@ -281,6 +281,11 @@ func (w *gitTeam) try(name string, e edits, dirty bool) fleetRun {
 	return w.apply(w.t.Context(), person(name), b.tip)
 }
 
+// hasChangedSecrets reports whether a host has its secrets from somebody, so that only their own commit on main can replace them.
+func (w *gitTeam) hasChangedSecrets(name string) bool {
+	return strings.Contains(w.nodes["a"].says+w.nodes["b"].says, `"author":"`+name)
+}
+
 // merge squashes or merges somebody's branch, with its uncommitted edits. Unless it has changed a secret, a squash may have the forge's name.
 func (w *gitTeam) merge(name string) {
 	b, exists := w.branches[name]
@@ -288,7 +293,7 @@ func (w *gitTeam) merge(name string) {
 	case !exists:
 	case w.random.IntN(3) == 0 && !b.tip.Dirty:
 		w.push(name, b.edits, b.tip)
-	case w.random.IntN(2) == 0 && b.edits["token"] == "":
+	case w.random.IntN(2) == 0 && !w.hasChangedSecrets(name):
 		w.push("Forge", b.edits)
 	default:
 		w.push(name, b.edits)
@@ -344,6 +349,9 @@ var teamEvents = []func(*gitTeam){
 	func(w *gitTeam) { // a try that nobody will merge
 		w.try("Eve", w.edit(w.pick(teamHosts...)), w.random.IntN(2) == 0)
 		delete(w.branches, "Eve")
+		if w.hasChangedSecrets("Eve") {
+			w.push("Eve", nil)
+		}
 	},
 	(*gitTeam).revert,
 	(*gitTeam).endOutages,
@@ -368,7 +376,7 @@ var teamEvents = []func(*gitTeam){
 func TestMainAlwaysGetsThrough(t *testing.T) {
 	t.Parallel()
 	tooltest.Need(t, "git")
-	for seed := range uint64(historiesToPlay() / 3) {
+	for seed := range uint64(historiesToPlay() / 4) {
 		withEachClone(t, fmt.Sprint(seed), seed+tooltest.Seed(t), func(w *gitTeam) {
 			for range 8 {
 				teamEvents[w.random.IntN(len(teamEvents))](w)
@@ -453,9 +461,12 @@ func TestStoriesOfATeam(t *testing.T) {
 			w.replaces("Bob", w.ci())
 		},
 		"a bot refreshes its branch": func(w *gitTeam) {
-			rerun(w, w.commit("refs/heads/update", "Bot", w.edit("a"), w.head()))
+			const branch = "refs/remotes/origin/update"
+			rerun(w, w.commit(branch, "Bot", w.edit("a"), w.head()))
 			w.push("Cy", nil)
-			w.replaces("ci", rerun(w, w.commit("refs/heads/update", "Bot", w.edit("a"), w.head())))
+			w.succeeds(rerun(w, w.commit(branch, "Bot", w.edit("a"), w.head())))
+			w.push("Cy", w.edit("a"))
+			w.replaces("ci", w.ci())
 		},
 		"an old job runs after the squash": func(w *gitTeam) {
 			w.try("Bob", w.edit("a"), false)

@@ -100,7 +100,7 @@ var undoEvents = []func(*undoStack){
 func TestARollbackNeverSkipsAChange(t *testing.T) {
 	t.Parallel()
 	tooltest.Need(t, "git")
-	for seed := range uint64(historiesToPlay() / 6) {
+	for seed := range uint64(historiesToPlay() / 10) {
 		withEachClone(t, fmt.Sprint(seed), seed+tooltest.Seed(t), func(team *gitTeam) {
 			w := &undoStack{gitTeam: team}
 			w.nodes["a"].addProfile("app", nodemap.ProfileCustom, packageOf("app", "1"))

@@ -125,6 +125,11 @@ func TestProfilesBesideASystem(t *testing.T) {
 	run(0, "deploy-ssh rollback --on web", `web +rolled back +2 → 1`, `only\s+the\s+system\s+is\s+rolled\s+back`)
 	host(0, "cat /home/alice/greeting", "^three$")
 
+	t.Log("a rollback without names takes back only the profile that the last run has changed")
+	run(0, "printf four >home; deploy-ssh apply --on web.home; XDG_STATE_HOME=$(mktemp -d) deploy-ssh rollback --on 'w*'", `web.home +rolled back`)
+	host(0, "cat /home/alice/greeting; readlink /nix/var/nix/profiles/system", "^three\\s*system-1-link")
+	run(0, "printf three >home")
+
 	t.Log("a profile alone leaves the steps of the system's deploy open")
 	host(0, "touch sick")
 	run(1, "printf on >steps; printf one >app; "+apply, `web +after-failed`)

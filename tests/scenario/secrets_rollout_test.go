@@ -127,7 +127,11 @@ func TestSecretsArePartOfADeploy(t *testing.T) {
 	run(0, "deploy-ssh secrets .#hive")
 	run(1, colleague+"apply .#hive", "replace or remove token")
 	w2(0, asAfterAReboot)
-	run(0, "deploy-ssh rollback .#hive")
+
+	t.Log("a rollback stops at a successful rotation, and offers to undo the deploy before it")
+	run(1, "deploy-ssh rollback .#hive >/root/out 2>&1 || { cat /root/out; exit 1; }", "can't be undone", "the secret token on w2")
+	w2(0, "cat /run/current-system/nixos-version", "^v3")
+	run(0, `eval "$(grep -om1 'deploy-ssh rollback .*--run=.*' /root/out)"`)
 	w2(0, "systemctl -q is-active shop; cat /run/keys/token /run/current-system/nixos-version", "^good-value-7v2")
 	w2(1, "grep -r good-value /nix/var/deploy-ssh*")
 	run(1, "grep -r good-value /root/.local/state")

@@ -133,6 +133,9 @@ func (r Outcome) adviseRollback(c *advice.Case) {
 	switch {
 	case p.UndoesRun(): // repeating it has the same target, without --to
 		c.Chosen, c.Selector = 0, p.UndoSelector()
+	case p.MaySpare() && !p.Node.NoSystem && len(p.Targets) > 0: // no name selects both the system and a profile
+		c.Chosen, c.Selector = 0, ""
+		c.Call.Retries = true
 	case p.MaySpare() && c.Chosen == 0: // naming the node would roll it back in any case
 		c.Call.Retries = true
 	}

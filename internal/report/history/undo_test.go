@@ -3,6 +3,7 @@ package history
 import (
 	"encoding/json"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -70,7 +71,7 @@ func TestSurveyOfAnEarlierRelease(t *testing.T) {
 	var head Head
 	err := json.Unmarshal([]byte(`{"surveyed":[{"id":"run","time":"2026-01-01T00:00:00Z","commit":"a","selected":"12345678"}]}`), &head)
 	want := host.RunRecord{ID: "run", Time: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), Commit: "a", Selected: "12345678"}
-	if err != nil || !slices.Equal(head.Surveyed, []lastchange.Deploy{{RunRecord: want}}) {
+	if err != nil || !reflect.DeepEqual(head.Surveyed, []lastchange.Deploy{{RunRecord: want}}) {
 		t.Errorf("%+v, %v", head.Surveyed, err)
 	}
 }
