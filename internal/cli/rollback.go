@@ -21,10 +21,10 @@ func newRollback(p Process) *cobra.Command {
 systems and profiles that still have that change go back, and all others stay. Run it again
 to undo the change before. Tags, patterns and --all only select hosts.
 
-A change is a run that changed a system, a profile or secrets, with its retries and the runs
-next to it of the same commit. Without a commit, one person's deploys to different hosts
-within ten minutes count as one. Switches by other tools since the last deploy count as one
-too. Rollbacks are not changes, and neither are runs that found nothing to do, uploaded
+A change is a run that changed a system, a profile or secrets. Consecutive deploys of the
+same commit count as one change, including their retries. So do one person's uncommitted
+deploys to different hosts within ten minutes, and all switches by other tools since the last
+deploy. Rollbacks are not changes, and neither are runs that found nothing to do, uploaded
 secrets again after a reboot, or renewed a secret from a command.
 
 A run that changed only secrets is always a change of its own. If it failed, the old secrets

@@ -30,6 +30,7 @@ func (s *Session) resolve(ctx context.Context) {
 		s.Resolved[key] = found
 	}
 	s.Exact = cmp.Or(found.Locked, s.Exact)
+	s.GitRef = found.GitRef
 	if found.Stale {
 		// Nix would ask the server again for a tarball or a submodule, even with a locked reference.
 		s.request.Options = append(slices.Clip(r.Options), evaluation.KeepCached)

@@ -33,7 +33,7 @@ type Stamp struct {
 	Revision *Revision `json:"revision,omitempty"`
 	// Branch is the remote's branch that had the revision then, [MainBranch] or [NoBranch]. It is empty for a commit that was
 	// not pushed, and in the records of earlier releases.
-	Branch string `json:"branch,omitempty"`
+	Branch string `json:"-"`
 	// Left are the systems that a rollback took the host away from.
 	Left []string `json:"left,omitempty"`
 	// Matches are commits that have since found their own system or secrets in place. A deploy that contains one undoes nothing.
@@ -141,9 +141,15 @@ func (s State) Story(o Origin) string {
 	return "a switch is under way to a system " + o.String()
 }
 
+// storedStamp has a field that hosts keep, but that is no part of our JSON output.
+type storedStamp struct {
+	Stamp
+	Branch string `json:"branch,omitempty"`
+}
+
 // Line is the stamp as a host keeps it.
 func (s Stamp) Line() string {
-	text, _ := json.Marshal(s) // fails only for a year beyond 9999; the host then keeps nothing
+	text, _ := json.Marshal(storedStamp{s, s.Branch}) // fails only for a year beyond 9999; the host then keeps nothing
 	return string(text)
 }
 
@@ -201,15 +207,16 @@ func parseOrigin(h *Host, value string) error {
 
 // parseStamp reads a deploy record whose lines are joined by tabs, which JSON escapes within them.
 func parseStamp(record string) *Stamp {
-	var s Stamp
+	var stored storedStamp
 	text, matches, _ := strings.Cut(record, "\t")
 	// Go reads some times that it refuses to write, which would cost us the record.
-	if json.Unmarshal([]byte(text), &s) != nil || s.Time.IsZero() || s.Line() == "" {
+	if json.Unmarshal([]byte(text), &stored) != nil || stored.Time.IsZero() || stored.Line() == "" {
 		return nil
 	}
+	s := stored.Stamp
 	s.Deployer = Deployer{User: PlainName(s.User), Machine: PlainName(s.Machine), Author: PlainName(s.Author)}
 	s.Node = PlainName(s.Node)
-	s.Branch = PlainName(s.Branch)
+	s.Branch = PlainName(stored.Branch)
 	s.Left = slices.DeleteFunc(s.Left, func(system string) bool { return !plain.MatchString(system) })
 	if !s.Revision.Valid() {
 		s.Revision = nil

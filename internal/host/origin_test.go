@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+	"time"
 	"unicode"
 )
 
@@ -46,4 +47,28 @@ func FuzzOrigin(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestAHostKeepsTheBranchOfADeploy(t *testing.T) {
+	for _, branch := range []string{"", MainBranch, NoBranch, "hotfix"} {
+		if got := parseStamp(Stamp{Time: time.Unix(1, 0), Branch: branch}.Line()); got == nil || got.Branch != branch {
+			t.Errorf("%q: got %+v", branch, got)
+		}
+	}
+}
+
+func TestRotationsInTheHistory(t *testing.T) {
+	var h Host
+	for _, c := range []Change{
+		{Deploy: "good", Run: &RunRecord{}, Secrets: []string{"token"}},
+		{Deploy: "failed late", Run: &RunRecord{}, Secrets: []string{"token"}},
+		{Deploy: "failed late", Run: &RunRecord{}},
+		{Deploy: "damaged", Secrets: []string{"token"}},
+	} {
+		c.Purpose, c.System = ForSecrets, "/nix/store/system"
+		_ = parseSystemChange(&h, "kept 1 "+c.JSON())
+	}
+	if got := h.SecretFacts.Rotations; len(got) != 1 || got[0].Deploy != "good" || len(h.Changes) > 0 {
+		t.Errorf("got the rotations %+v and the changes %+v", got, h.Changes)
+	}
 }

@@ -25,7 +25,7 @@ func (p *Pipeline) readSource(ctx context.Context) error {
 	ref := ""
 	if p.Flake != nil {
 		p.checkout.Dir, s.Repository = p.Flake.Revision.Repository, p.Flake.Revision.Repository
-		ref = p.Flake.Revision.Ref
+		ref = p.Flake.GitRef
 		revision := p.checkout.Complete(ctx, p.Flake.Revision.Revision)
 		for _, n := range p.Nodes {
 			if n.Toplevel.IsZero() {

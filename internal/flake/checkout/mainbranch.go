@@ -64,6 +64,9 @@ func (c *Checkout) mainTips(ctx context.Context) []string {
 	}
 	named, _ := c.git(ctx, append(list, patterns...)...)
 	tips := strings.Fields(named)
+	if bare, _ := c.git(ctx, "rev-parse", "--is-bare-repository"); bare == "true" { // it is the remote, or its mirror
+		tips = append(tips, strings.Fields(c.commitOf(ctx, "HEAD"))...)
+	}
 	ciName, ciCommit := c.ciMain()
 	if ciCommit != "" {
 		tips = append(tips, ciCommit) // some runners fetch only this commit, and no branch

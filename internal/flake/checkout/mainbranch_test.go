@@ -21,7 +21,7 @@ func TestFindingTheMainBranch(t *testing.T) {
 		commit 100; commit 200; git checkout -qb fix; commit 400; git checkout -q live; commit 300; cd ..
 		url=file://$PWD/remote
 		fetch() { git init -q $1; git -C $1 remote add origin $url; dir=$1; shift; git -C $dir -c remote.origin.followRemoteHEAD=never fetch -q origin "$@"; }
-		git clone -q $url clone
+		git clone -q $url clone; git clone -q --bare $url bare
 		git clone -q --depth 1 $url shallow
 		git clone -q --single-branch -b fix $url single
 		fetch fetched; fetch configured; git -C configured config init.defaultBranch live
@@ -41,6 +41,7 @@ func TestFindingTheMainBranch(t *testing.T) {
 		"origin/HEAD":              {"clone", "", "", live, host.MainBranch, 300},
 		"a branch of it":           {"clone", "", "", fix, "fix", 200},
 		"a shallow clone":          {"shallow", "", "", live, host.MainBranch, 300},
+		"a bare repository":        {"bare", "", "", fix, "", 200},
 		"no remote":                {"remote", "", "", live, "", 0},
 		"no origin/HEAD":           {"fetched", "", "", live, "live", 0},
 		"init.defaultBranch":       {"configured", "", "", fix, "fix", 200},

@@ -1,6 +1,7 @@
 package evaluation
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -51,6 +52,8 @@ type Resolution struct {
 	Locked string
 	// Stale says that the flake is the cached one, and its server may have a newer one.
 	Stale bool
+	// GitRef is the commit, branch or tag that the reference asks for; empty for the default branch.
+	GitRef string
 }
 
 // Resolve finds the flake's present commit, or else the cached one. It leaves errors to the evaluation, which meets them again.
@@ -71,7 +74,8 @@ func (l Lookup) Resolve(ctx context.Context) Resolution {
 	if err != nil || found.inWorkingTree() {
 		return Resolution{}
 	}
-	return Resolution{Locked: l.confirmed(ctx, found), Stale: found.canMove() && !fresh}
+	gitRef := cmp.Or(found.Resolved.text("rev"), found.Resolved.text("ref"))
+	return Resolution{Locked: l.confirmed(ctx, found), Stale: found.canMove() && !fresh, GitRef: gitRef}
 }
 
 // isPath reports whether a reference is a folder on this machine, as opposed to a URL or a name in the registry.

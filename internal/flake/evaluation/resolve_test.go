@@ -64,6 +64,7 @@ func TestResolve(t *testing.T) {
 		waiting   = "waiting for Nix to fetch fleet"
 		outlook   = waiting + "; will use the cached commit after 2m0s, or at once with --offline"
 	)
+	pinned := Resolution{Locked: lockedURL, GitRef: "1"}
 	fresh, stale := Resolution{Locked: lockedURL}, Resolution{Locked: lockedURL, Stale: true}
 	for name, c := range map[string]struct {
 		args        []string
@@ -75,11 +76,12 @@ func TestResolve(t *testing.T) {
 		"a folder":            {nix: fetcher{locked: `"type":"path"`}, calls: "cached"},
 		"a bare repository":   {nix: fetcher{locked: `"type":"git","url":"file://` + bare + `"`}, calls: refreshed, want: fresh},
 		"an unknown type":     {nix: fetcher{resolved: `"type":"fossil"`}, calls: refreshed, want: fresh},
-		"a commit":            {nix: fetcher{resolved: `"type":"github","rev":"1"`}, calls: "cached locked", want: fresh},
-		"a tarball":           {nix: fetcher{resolved: `"type":"tarball","rev":"1"`}, calls: refreshed, want: fresh},
+		"a commit":            {nix: fetcher{resolved: `"type":"github","rev":"1"`}, calls: "cached locked", want: pinned},
+		"a branch":            {nix: fetcher{resolved: `"ref":"fix"`}, calls: refreshed, want: Resolution{Locked: lockedURL, GitRef: "fix"}},
+		"a tarball":           {nix: fetcher{resolved: `"type":"tarball","rev":"1"`}, calls: refreshed, want: pinned},
 		"a tarball's hash":    {nix: fetcher{resolved: `"type":"tarball","narHash":"1"`}, calls: "cached locked", want: fresh},
 		"--offline":           {args: []string{"--offline"}, calls: "cached locked", want: stale},
-		"--refresh":           {args: []string{"--refresh"}, nix: fetcher{resolved: `"rev":"1"`}, calls: "cached locked", want: fresh},
+		"--refresh":           {args: []string{"--refresh"}, nix: fetcher{resolved: `"rev":"1"`}, calls: "cached locked", want: pinned},
 		"the fetch fails":     {nix: fetcher{failing: []int{2}}, calls: fellBack, want: stale},
 		"Nix falls back":      {nix: fetcher{warning: "warning: timeout; using cached version"}, calls: refreshed, want: stale},
 		"only git complains":  {nix: fetcher{warning: "ssh: no route\nfatal: Could not read from remote repository."}, calls: refreshed, want: stale},

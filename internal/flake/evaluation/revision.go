@@ -14,8 +14,6 @@ type Revision struct {
 	host.Revision
 	// Repository is its directory on this machine; empty for a remote flake and for one without git.
 	Repository string
-	// Ref is the commit, branch or tag that the flake's reference asks for; empty for the default branch.
-	Ref string
 }
 
 // readRevision reads the answer of `nix flake metadata --json`.
@@ -23,7 +21,7 @@ func readRevision(answer []byte) Revision {
 	var doc struct {
 		Revision, DirtyRevision string
 		LastModified            int64
-		Locked, Resolved        lockedRef
+		Locked                  lockedRef
 	}
 	if json.Unmarshal(answer, &doc) != nil {
 		return Revision{}
@@ -31,7 +29,6 @@ func readRevision(answer []byte) Revision {
 	r := Revision{Revision: host.Revision{
 		Commit: cmp.Or(doc.Revision, strings.TrimSuffix(doc.DirtyRevision, "-dirty")), Committed: time.Unix(doc.LastModified, 0).UTC(), Dirty: doc.Revision == "",
 	}}
-	r.Ref = cmp.Or(doc.Resolved.Rev, doc.Resolved.Ref)
 	if place, local := doc.Locked.local(); local && doc.Locked.Type == "git" {
 		r.Repository = place
 	}

@@ -5,14 +5,6 @@ import (
 	"testing"
 )
 
-func TestRefOfAFlake(t *testing.T) {
-	for resolved, want := range map[string]string{`{}`: "", `{"ref":"fix"}`: "fix", `{"ref":"main","rev":"abc"}`: "abc"} {
-		if got := readRevision([]byte(`{"locked":{"ref":"refs/heads/main"},"resolved":` + resolved + `}`)).Ref; got != want {
-			t.Errorf("%s: got %q, want %q", resolved, got, want)
-		}
-	}
-}
-
 func TestReadRevision(t *testing.T) {
 	const local = `"lastModified":7,"locked":{"type":"git","url":"file:///my%20fleet"}}`
 	for answer, want := range map[string]string{
