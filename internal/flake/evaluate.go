@@ -51,9 +51,9 @@ type Session struct {
 	Map nodemap.Map
 	// Revision is that of the flake; zero without [Evaluator.Cache].
 	Revision evaluation.Revision
-	// Config has those settings of the flake's nixConfig that the operator has accepted.
 	// GitRef is [evaluation.Resolution.GitRef] of a remote flake.
 	GitRef string
+	// Config has those settings of the flake's nixConfig that the operator has accepted.
 	Config [][2]string
 	// Progress is called each second while Nix evaluates systems, with those that it is at; nil means that nobody asks.
 	Progress func(done, total int, current []string)
