@@ -120,6 +120,7 @@ func newHost(t *testing.T, shell, awk string) *Host {
 // stand-in in a way that the test has not foreseen.
 func (h *Host) Run(script string) Result {
 	h.t.Helper()
+	Ran(script)
 	h.Write("/.test/script", script)
 	h.Write("/.test/stdin", h.Stdin)
 	input, err := h.files.Open(".test/stdin")
