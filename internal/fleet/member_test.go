@@ -403,6 +403,9 @@ func (m *member) understand(script remotetest.Script, f *factLines, status *int,
 	case activation + "reject.sh":
 		return "doubt", func() {
 			m.recordChange("test", vars["change"])
+			if m.unproven == nil && m.profile == toplevel && m.unseenBoot() == nil {
+				m.unseen = noteOf(vars)
+			}
 			m.unproven = cmp.Or(m.unproven, noteOf(vars))
 		}
 	case activation + "history.sh":

@@ -87,6 +87,8 @@ var table = []fact{
 	{"worker", unitIs(func(u *Unit) *bool { return &u.Worker }), nil},
 	{"transient", unitIs(func(u *Unit) *bool { return &u.Transient }), nil},
 	{"earlier-job", unitIs(func(u *Unit) *bool { return &u.EarlierJob }), nil},
+	{"started", unitIs(func(u *Unit) *bool { return &u.Started }), nil},
+	{"network-wait", ofUnit(func(u *unitLines, system string) { u.facts.SameNetworkIn = append(u.facts.SameNetworkIn, system) }), nil},
 	{"up-again", ofUnit(func(u *unitLines, run string) { u.facts.Retry = Retry{Invocation: run, Up: true} }), nil},
 	{"restart-due", ofUnit(func(u *unitLines, run string) { u.facts.Retry = Retry{Invocation: run} }), nil},
 	{"units-error", text(func(h *Host) *string { return &h.UnitsUnread }), func(h Host) string {
@@ -106,6 +108,9 @@ var table = []fact{
 	{"across-boot", yes(func(h *Host) *bool { return &h.AcrossBoot }), nil},
 	{"boot-snippet", list(func(h *Host) *[]string { return &h.BootLog.Snippets }), nil},
 	{"boot-unlogged", yes(func(h *Host) *bool { return &h.BootLog.Missing }), nil},
+	{"sshd-broken", text(func(h *Host) *string { return &h.SSHD.Broken }), nil},
+	{"sshd-restored", list(func(h *Host) *[]string { return &h.SSHD.Restored }), nil},
+	{"sshd-fault", text(func(h *Host) *string { return &h.SSHD.Fault }), nil},
 	{"old-roots", many(parseOldRoots), Host.OldRootsNote},
 	{"deaf", unitIs(func(u *Unit) *bool { return &u.Deaf }), nil},
 

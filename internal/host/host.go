@@ -57,6 +57,9 @@ type State struct {
 	NoSystem bool `json:"-"`
 }
 
+// Failing names the failed units, and the services that may be in a crash loop.
+func (s State) Failing() []string { return slices.Concat(s.FailedUnits, s.Restarting) }
+
 // OpenStep is a step that a deploy has begun and neither done nor undone. Only its name is certain.
 type OpenStep struct {
 	Name string `json:"name"`
@@ -207,6 +210,7 @@ type Host struct {
 	OldRoots []string `json:"-"`
 	// FailedOfUsers are the failed units of lingering users, each as "UNIT (USER)". Only probes that wait for services read them.
 	FailedOfUsers []string `json:"-"`
+	SSHD          SSHD     `json:"-"`
 	// BootLog is read only by the probe after a reboot.
 	BootLog BootLog `json:"-"`
 	// HostKeys are the public keys in /etc/ssh, if the probe has asked for them.

@@ -41,6 +41,8 @@ type Unit struct {
 	Interrupted bool
 	// Recovered says that systemd has restarted a service, and that it has been steady since.
 	Recovered bool
+	// Started says that its last start since the activation began has succeeded. It is read only for units that have failed.
+	Started bool
 	// Worker says that a service has ended without a failure, and that systemd starts it again.
 	Worker bool
 	// Transient says that a program has made a failed unit at run time, or that a socket has started it for one connection.
@@ -50,6 +52,9 @@ type Unit struct {
 	// SameJobIn is set for a failed service that nothing but a timer has started. It has the systems that define the service,
 	// its timers and what it needs as the running system does.
 	SameJobIn []string
+	// SameNetworkIn is set for a failed unit that only waits for the network, if the host has kept its addresses and default
+	// routes. It has the systems with the same network settings as the running one.
+	SameNetworkIn []string
 	// Retry is set for a failing service that may yet recover. Only the watch after a deploy reads it.
 	Retry Retry
 }

@@ -3,6 +3,7 @@ package verdict
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -84,12 +85,24 @@ func Activation(a Activated) Decision {
 		return Decision{Verdict: ActivationFailed, Reason: s.snippets() + s.ending() + named("; failed units: ", newly)}
 	case exited && s.Unloaded:
 		return Decision{Verdict: Partial, Reason: "systemd has not loaded the new system's units, so the old ones keep running: " + s.ending() + left(after.Lists)}
+	case after.SSHD.Broken != "":
+		return Decision{Verdict: ActivationFailed, Reason: BrokenSSHD(after.SSHD) + named("; failed units: ", newly)}
 	case code == 4:
 		return a.units(newly)
 	case !exited || code != 0 || len(after.Lists) > 0:
 		return Decision{Verdict: Partial, Reason: s.ending() + left(after.Lists)}
 	}
 	return a.units(newly)
+}
+
+// BrokenSSHD says how an activation has left sshd unable to start, and what the host has done about it.
+func BrokenSSHD(sshd host.SSHD) string {
+	reason := "sshd could not start with the new system, so its next restart would lock you out\n" + QuoteMark + sshd.Broken
+	reason += named("\nthe host has restored the owner and mode of ", sshd.Restored)
+	if sshd.Fault == "" {
+		reason += "\nsshd can start for now, but booting the new system would break it again"
+	}
+	return reason
 }
 
 // StillFailing comes before the units that had failed before the deploy.
@@ -121,6 +134,9 @@ func (a Activated) units(newly []string) Decision {
 	if len(s.Messages.NoManager) > 0 {
 		notes = append(notes, "no user activation for users whose systemd instance is not running: "+strings.Join(s.Messages.NoManager, ", "))
 	}
+	if retried := a.retried(); len(retried) > 0 {
+		notes = append(notes, named("failed at first, but a later start succeeded: ", retried))
+	}
 	var reasons []string
 	if len(newly) > 0 {
 		reasons = append(reasons, "failed units: "+strings.Join(newly, ", "))
@@ -128,14 +144,17 @@ func (a Activated) units(newly []string) Decision {
 	reasons = append(reasons, damage.reasons()...)
 	if code, _ := s.code(); code == 4 {
 		reasons = append(reasons, a.said(slices.Concat(newly, damage.Stopped, damage.Unstarted, damage.Unreloaded))...)
-		retried := len(s.Messages.RefusedJobs) > 0 && slices.ContainsFunc(after.Units, hasRecovered)
-		explained := len(notes) > 0 || len(s.Messages.FailedUnits) > 0 || retried
+		recovered := len(s.Messages.RefusedJobs) > 0 && slices.ContainsFunc(after.Units, hasRecovered)
+		explained := len(notes) > 0 || len(s.Messages.FailedUnits) > 0 || recovered
 		if len(reasons) == 0 && !explained {
 			reasons = append(reasons, s.ending()+", and nothing on the host explains it")
 		}
 	}
 	if len(damage.Booting) > 0 { // it explains no exit code
 		notes = append(notes, Unbooted+strings.Join(damage.Booting, ", "))
+	}
+	if after.SSHD.Fault != "" {
+		notes = append(notes, "sshd still can't start, so its next restart or a reboot would lock you out: "+after.SSHD.Fault)
 	}
 	if len(reasons) > 0 {
 		units := slices.Concat(newly, damage.Stopped, damage.Unstarted, damage.Unreloaded, damage.Ended, damage.Deaf)
@@ -154,18 +173,38 @@ func (a Activated) units(newly []string) Decision {
 	return Decision{Verdict: Switched, Notes: notes}
 }
 
+// retried names the units whose start has failed during the switch, and that somebody else than Restart= has started since.
+func (a Activated) retried() []string {
+	failed := slices.Clone(a.Switch.Messages.FailedUnits)
+	for _, line := range a.Switch.Messages.RefusedJobs {
+		failed = append(failed, unitNotStarted(line))
+	}
+	return minus(intersect(startedWell(a.After), failed), a.After.Units.Names(hasRecovered))
+}
+
+var failedStart = regexp.MustCompile(`^Failed to (?:re)?start ([^ :]+)`)
+
+// unitNotStarted returns the unit of a refused job, unless that was a reload or a stop.
+func unitNotStarted(refusal string) string {
+	if m := failedStart.FindStringSubmatch(refusal); m != nil {
+		return m[1]
+	}
+	return ""
+}
+
 // said has the failures that the switch reported and that the host no longer shows.
 func (a Activated) said(seen []string) (reasons []string) {
 	words := a.Switch.Messages
 	noNews := setOf(slices.Concat(a.Baseline.Failed, a.Damage.Before, a.After.Units.Names(hasRecovered), a.After.Units.Names(isWorker), seen))
 	spared := a.Blame.Spares(a.After)
 	known := func(unit string) bool { return spared(unit) || noNews[unit] }
-	if named := filter(words.FailedUnits, func(u string) bool { return !known(u) }); len(named) > 0 {
+	retried := setOf(a.retried())
+	if named := filter(words.FailedUnits, func(u string) bool { return !known(u) && !retried[u] }); len(named) > 0 {
 		reasons = append(reasons, "failed during the switch: "+strings.Join(named, ", "))
 	}
 	for _, line := range words.RefusedJobs {
 		// "Failed to start UNIT" adds nothing for a unit that is named already or had failed before.
-		if !slices.ContainsFunc(strings.Fields(line), known) {
+		if !slices.ContainsFunc(strings.Fields(line), known) && !retried[unitNotStarted(line)] {
 			reasons = append(reasons, line)
 		}
 	}

@@ -24,6 +24,7 @@ const (
 	transientUnit
 	earlierJob
 	unchangedJob
+	networkWait
 	excuseCount
 )
 
@@ -40,6 +41,8 @@ func (b Blame) excuses(now host.Host) func(unit string) excuse {
 			return earlierJob
 		case slices.Contains(u.SameJobIn, b.LastGood):
 			return unchangedJob
+		case slices.Contains(u.SameNetworkIn, b.LastGood):
+			return networkWait
 		}
 		return noExcuse
 	}

@@ -9,6 +9,9 @@ import (
 
 // Harmless collects the trouble of units that is only a note.
 type Harmless struct {
+	// Touched are the units that the deploy has started, restarted or reloaded. Nobody needs to hear of other workers.
+	Touched []string
+
 	recovered, workers, ofUsers []string
 	excused                     [excuseCount][]string
 }
@@ -37,12 +40,23 @@ func (h *Harmless) Notes(old, blamed []string) (notes []string) {
 		}
 	}
 	note("restarted by systemd, and stable since then: ", minus(h.recovered, h.workers))
-	note("exited without a failure, and systemd starts it again: ", h.workers)
+	note("exited without a failure, and systemd starts it again: ", intersect(h.workers, h.Touched))
 	note("failed, but is a transient unit or serves a single connection: ", byTemplate(minus(h.excused[transientUnit], old)))
 	note("failed in a run that began before this deploy: ", minus(h.excused[earlierJob], old))
 	note("failed when its timer started it, but this deploy has not changed it: ", minus(h.excused[unchangedJob], old))
+	note("failed to see the network come online, but the host has kept its addresses and routes: ", minus(h.excused[networkWait], old))
 	note("failed units that belong to users: ", h.ofUsers)
 	return notes
+}
+
+// startedWell names the units that work after a failure, because a start since the activation began has succeeded.
+func startedWell(h host.Host) []string {
+	return minus(h.Units.Names(func(u host.Unit) bool { return u.Started && !u.Skipped }), h.FailedUnits)
+}
+
+// WorkAgain is a note about the failing units that an activation has repaired; empty if there are none.
+func WorkAgain(before, after host.Host) string {
+	return named("failed before this deploy, and working again: ", intersect(startedWell(after), before.Failing()))
 }
 
 // byTemplate replaces instances by a pattern for their template, because one port scan can leave hundreds.

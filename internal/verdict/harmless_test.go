@@ -52,7 +52,7 @@ func TestHarmlessNotes(t *testing.T) {
 		jobs, old, blamed []string
 	}
 	notes := func(d deploy) string {
-		var h Harmless
+		h := Harmless{Touched: []string{"touched"}}
 		for _, unit := range d.jobs {
 			d.first.Units = append(d.first.Units, host.Unit{Name: unit, SameJobIn: []string{"/old"}})
 		}
@@ -76,6 +76,11 @@ func TestHarmlessNotes(t *testing.T) {
 		{"an earlier job", func(d *deploy) {
 			d.first.FailedUnits, d.first.Units = app, host.Units{{Name: "app.service", EarlierJob: true}}
 		}, "before this deploy: app.service"},
+		{"a worker that the deploy has restarted", func(d *deploy) { d.first.Units = host.Units{{Name: "touched", Worker: true}} }, "starts it again: touched"},
+		{"one that it has left alone", func(d *deploy) { d.first.Units = host.Units{{Name: "other", Worker: true, Recovered: true}} }, ""},
+		{"a wait for the network", func(d *deploy) {
+			d.first.FailedUnits, d.first.Units = app, host.Units{{Name: "app.service", SameNetworkIn: []string{"/old"}}}
+		}, "addresses and routes: app.service"},
 		{"a user's service fails", func(d *deploy) { d.first.FailedOfUsers = app }, "belong to users: app.service"},
 	})
 }

@@ -50,6 +50,21 @@ func LastWatch(changes []host.Change, system string) *host.Change {
 	return nil
 }
 
+// OpenWatch returns the watch after the last deploy of a system if it has failed or not finished; else nil. Unlike [LastWatch], it
+// looks past the deploys of other systems, which may have failed too.
+func OpenWatch(changes []host.Change, system string) *host.WatchRecord {
+	for _, c := range slices.Backward(changes) {
+		switch {
+		case c.System != system, c.Step == host.ChangeKeeps && c.Watch == nil:
+		case c.Watch == nil || c.Watch.State == host.WatchPassed:
+			return nil
+		default:
+			return c.Watch
+		}
+	}
+	return nil
+}
+
 // withLateFailures turns each late failure of a new system into the line that an early one leaves, unless a later watch of the same
 // deploy has passed. It drops all other lines that have changed nothing.
 func withLateFailures(changes []host.Change) (all []host.Change) {

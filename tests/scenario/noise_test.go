@@ -34,6 +34,9 @@ const noiseFlake = `{
       base = { };
       noisy."hook.service" = hook "touch /run/asleep; systemd-run -u 3f9a-77c1 false; nc -w 1 127.0.0.1 7007; sleep 1";
       slow = {
+        "setup.service" = name: wanted "[Unit]\nOnFailure=again.service\n${run "Type=oneshot" "! mkdir /run/setup" name}";
+        "again.service" = name: idle (run "Type=oneshot" "sleep 10; systemctl start setup" name);
+        "lan-wait-online.service" = name: wanted "[Unit]\nBefore=network-online.target\n${run "Type=oneshot" "false" name}";
         "bridge.service" = service "Restart=on-failure\nRestartSec=30" "mkdir /run/tried && exit 1; sleep infinity";
         "retries.service" = service "Restart=on-failure\nRestartSec=2" "echo >>/run/tries; [ $(wc -l </run/tries) -gt 10 ] && sleep infinity";
       };
@@ -63,7 +66,8 @@ func TestNoiseOfHealthyHosts(t *testing.T) {
 	run(0, "deploy-ssh status .#noisy", "up to date")
 
 	t.Log("services wait for their database")
-	run(0, "deploy-ssh apply .#slow --json", `bridge.service has exited; waiting \d+s`, "stable since then: bridge.service, retries.service")
+	run(0, "deploy-ssh apply .#slow --json", `bridge.service has exited; waiting \d+s`, "stable since then: bridge.service, retries.service",
+		"a later start succeeded: setup.service", "kept its addresses and routes: lan-wait-online.service")
 
 	t.Log("real failures still count")
 	// The test hosts run no generators. Like a generated unit, this one is not among the system's files.

@@ -79,6 +79,8 @@ type Login struct {
 type Host struct {
 	// Server is what has let us in: "sshd" or "tailscaled".
 	Server string
+	// SSHDFault is why the running sshd could not start again.
+	SSHDFault string
 	// Local and Peer are the two ends of our connection, as the host sees them.
 	Local, Peer netip.AddrPort
 	// UDP is set by a rule that asks about the packets of a tunnel instead of our connection.
@@ -160,8 +162,8 @@ var rules = []struct {
 	find func(*Change) []finding
 }{
 	{"firewall", LockOut, onEveryWay(closesPort)},
-	{"sshd", LockOut, disablesSSHD},
-	{"ssh-port", LockOut, onEveryWay(movesSSHD)},
+	{"sshd", LockOut, combine(disablesSSHD, restartsBrokenSSHD)},
+	{"ssh-port", LockOut, onEveryWay(combine(movesSSHD, listensTooEarly))},
 	{"ssh-settings", LockOut, forbidsLogin},
 	{"login-user", LockOut, removesUser},
 	{"login-key", LockOut, combine(onEveryWay(removesKey), opensRoot)},
@@ -201,8 +203,10 @@ func Names() (names []string) {
 func (c *Change) Differs() bool {
 	// Many systems get a new label with each commit, and only an older one matters.
 	before, after := maps.Clone(c.Old.Files), maps.Clone(c.New.Files)
-	delete(before, version)
-	delete(after, version)
+	for _, file := range []string{version, sysctlConf} { // the latter only excuses other changes
+		delete(before, file)
+		delete(after, file)
+	}
 	if !maps.Equal(before, after) || downgrades(c) != nil {
 		return true
 	}

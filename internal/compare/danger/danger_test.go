@@ -184,7 +184,7 @@ func check(t *testing.T, cases []ruleCase) {
 }
 
 var allCases = slices.Concat(accountCases, bootCases, contentsCases, dataCases, diskCases, firewallCases, graphCases, hostKeyCases,
-	initrdCases, interfaceCases, keyCases, networkCases, nftablesCases, routeCases, sshdCases, vpnCases, wipedCases)
+	initrdCases, interfaceCases, keyCases, networkCases, nftablesCases, routeCases, sshdCases, sshdStartCases, vpnCases, wipedCases)
 
 // However broken a system looks, deploying it again is no danger.
 func TestNoChangeIsNoDanger(t *testing.T) {

@@ -53,6 +53,7 @@ const (
 	hostname      = "etc/hostname"
 	udevRules     = "etc/udev/rules.d/99-local.rules"
 	modprobeConf  = "etc/modprobe.d/nixos.conf"
+	sysctlConf    = "etc/sysctl.d/60-nixos.conf"
 	kernelParams  = "kernel-params"
 	version       = "nixos-version"
 	activate      = "activate"
@@ -69,7 +70,7 @@ const (
 	sudoProgram = "sw/bin/sudo"
 )
 
-var plainFiles = []string{sshdConfig, sudoers, doasConf, fstab, crypttab, hostname, udevRules, modprobeConf, kernelParams, version, activate, prepareRoot, bootspec, etcFlake, etcModule}
+var plainFiles = []string{sshdConfig, sudoers, doasConf, fstab, crypttab, hostname, udevRules, modprobeConf, sysctlConf, kernelParams, version, activate, prepareRoot, bootspec, etcFlake, etcModule}
 
 // wantedUnits are patterns for the units that go into [System.Files].
 var wantedUnits = slices.Concat([]string{

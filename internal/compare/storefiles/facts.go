@@ -71,6 +71,8 @@ func parseFacts(answer string) (danger.Host, error) {
 		switch name {
 		case "server":
 			h.Server = value
+		case "sshd-fault":
+			h.SSHDFault = value
 		case "accepted":
 			h.Key = danger.OtherLogin
 			if m := acceptedKey.FindStringSubmatch(value); m != nil {

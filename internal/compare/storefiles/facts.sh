@@ -1,5 +1,6 @@
 # Prints the facts about our login that package danger needs. It writes nothing.
 # uses: say.sh connection.sh
+# uses: host/probe/sshd.sh
 # input: user - the login user
 # input: key_files host_keys - the patterns of sshd's AuthorizedKeysFile, and the paths of host keys, one a line
 
@@ -16,6 +17,8 @@ while [ "$pid" -gt 1 ] && [ $steps -lt 50 ] && IFS= read -r stat <"/proc/$pid/st
 done
 if [ -n "$sshds" ]; then
     say server sshd
+    ask_sshd
+    [ -z "$sshd_fault" ] || say sshd-fault "$sshd_fault"
     # shellcheck disable=SC2086 # one word for each process
     set -- $sshds
     timeout 5 journalctl -b -q -o cat "_PID=$1" "_PID=${2:-$1}" 2>/dev/null | grep '^Accepted ' | tail -n 1 | each accepted

@@ -77,7 +77,7 @@ func (p *Plan) unfinishedWatch(name string) *host.WatchRecord {
 		case part.IsUnresolved(): // making its boot entry, for example, resolves nothing
 			return part.Earlier.Watch
 		case part.IsDue && p.Watched:
-			return &host.WatchRecord{State: host.WatchUnfinished, NewSystem: part.IsNew, Excused: p.Host.FailedUnits}
+			return &host.WatchRecord{State: host.WatchUnfinished, NewSystem: part.IsNew, Excused: p.excusedInWatch()}
 		}
 	}
 	return nil

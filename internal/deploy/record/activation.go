@@ -141,6 +141,9 @@ func (e *Activated) Unconfirmed(r *Record) string {
 	if e.rescue().Stuck {
 		return "the activation did not finish"
 	}
+	if sshd := e.Run.Host.SSHD; sshd.Broken != "" {
+		return verdict.BrokenSSHD(sshd)
+	}
 	if e.Login == nil {
 		return why
 	}
@@ -164,7 +167,7 @@ func loginFailure(f *cause.Failure, rollsBack bool) string {
 
 // baseline has the units that had failed before the first try.
 func (e *Activated) baseline(r *Record) verdict.Baseline {
-	notes := verdict.Notes{Activation: verdict.UnprovenActivation(e.From), Secrets: r.job.AnswersForOldSecrets()}
+	notes := r.plan.NotesOf(e.From)
 	if noted := e.Run.Host.Unproven; e.Run.Seen && noted != nil { // the host has made it right before the switch
 		notes.Activation = noted
 	}
@@ -266,6 +269,7 @@ func (e Activated) assess(r *Record) finding {
 		}
 		return r.System().specialising(f)
 	}
+	f.note(verdict.WorkAgain(e.From, e.Run.Host))
 	f.note(append(d.Notes, p.RebootAdvice(e.Run.Host))...)
 	if f.marks, f.detail = activated, "activated"; p.Variant.Name != "" {
 		f.detail = fmt.Sprintf("activated the specialisation %q; a reboot starts the base system", p.Variant.Name)

@@ -100,7 +100,7 @@ func (r Outcome) Diagnosis() (units []string, room bool) {
 	if d.Verdict.Row().Class != verdict.Failed || d.Verdict == verdict.WrongHost {
 		return nil, false
 	}
-	failed := r.Last().FailedUnits
+	failed := slices.Concat(r.Last().FailedUnits, r.Last().Units.Names(func(u host.Unit) bool { return u.ReloadFailed }))
 	units = slices.DeleteFunc(slices.Clone(d.Units), func(unit string) bool { return !r.seenAfter() || !slices.Contains(failed, unit) })
 	return units, d.Cause.Kind == 0 && diagnosis.MayLackRoom(d)
 }

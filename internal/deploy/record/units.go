@@ -1,9 +1,11 @@
 package record
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -23,16 +25,22 @@ func (r System) leftFailing() verdict.Baseline {
 	probe := r.plan.Host
 	old := probe.Restarting
 	if i := r.at(activated); i >= 0 {
-		old = verdict.StillFailed(slices.Concat(probe.FailedUnits, old), r.until(i+1).Last())
+		old = verdict.StillFailed(probe.Failing(), r.until(i+1).Last())
 	} else if booted, ok := last[Booted](r.Record); ok {
-		old = verdict.StillFailed(slices.Concat(probe.FailedUnits, old), booted.Host)
+		old = verdict.StillFailed(probe.Failing(), booted.Host)
 	}
 	return verdict.Baseline{Failed: slices.Concat(r.Last().FailedUnits, old)}
 }
 
+// touchedUnits names those that the deploy has started, restarted or reloaded.
+func (r System) touchedUnits() []string {
+	c := cmp.Or(r.Outcome().changes(), &report.Changes{})
+	return slices.Concat(c.Started, c.Restarted, c.Reloaded)
+}
+
 // harmless has notes about the trouble of units that is no failure, whichever phase has seen it.
 func (r System) harmless() []string {
-	var h verdict.Harmless
+	h := verdict.Harmless{Touched: r.touchedUnits()}
 	for _, e := range r.entries {
 		if e.seen != nil {
 			h.Add(*e.seen, r.blame())

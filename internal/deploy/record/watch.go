@@ -50,7 +50,8 @@ func NewAftermath(r *Record, ended time.Time, earlier func(node string) *report.
 	}
 	p, a := r.plan, &Aftermath{record: r, ended: ended, checked: map[string]checkHistory{}}
 	changes := cmp.Or(r.Outcome().changes(), &report.Changes{})
-	a.baseline = r.System().leftFailing()
+	a.baseline = r.System().leftFailing().WithoutLateFailures(p.OpenWatches()...)
+	a.harmless.Touched = r.System().touchedUnits()
 	a.resume(earlier)
 	for _, step := range p.Node.After {
 		if step.Check != nil && !step.Acts() && !step.Unwatched() && (a.resumesCheck(step) || r.Steps().passedAtTheEnd(step)) {

@@ -1,5 +1,5 @@
 # Finds out whether failed units may have nothing to do with a deploy. verdict.Blame has the rule.
-# uses: say.sh systems.sh notes.sh
+# uses: say.sh systems.sh notes.sh online.sh
 
 # explain_failures UNIT...: prints the facts that can excuse these units.
 explain_failures() {
@@ -22,6 +22,8 @@ explain_failures() {
             say transient "$unit"
         elif is_earlier_job "$unit"; then
             say earlier-job "$unit"
+        elif waits_for_network "$unit"; then
+            explain_network_wait "$unit"
         else
             others="$others $unit"
         fi

@@ -1,5 +1,5 @@
 # Reads what systemd has logged about units.
-# global: restart_message stop_message - matches for journalctl
+# global: restart_message stop_message job_failure_message - matches for journalctl
 # global: event_query read_events - the arguments for journalctl that export the events of units, and the awk rules that read them
 
 # systemd's messages about a unit, as fields of the journal; see sd-messages.h.
@@ -7,6 +7,8 @@ restart_message=MESSAGE_ID=5eb03494b6584870a536b337290809b3
 start_message=MESSAGE_ID=39f53479d3a045ac8e11786248231fbf
 # shellcheck disable=SC2034 # not every program reads it
 stop_message=MESSAGE_ID=9d1aaa27d60140bd96365438aad20286
+# shellcheck disable=SC2034 # not every program reads it
+job_failure_message=MESSAGE_ID=be02cf6855d2428ba40df7e9d022f03d
 failure_message=MESSAGE_ID=d9b373ed55a64feb8242e02dbe79a49c
 success_message=MESSAGE_ID=7ad2d189f7e94e70a38c781354912448
 

@@ -94,11 +94,13 @@ func TestSecretStates(t *testing.T) {
 
 func TestLastChange(t *testing.T) {
 	const (
-		brought = `test {"system":"/nix/store/a"}`
-		left    = `back {"running":"/nix/store/a"}`
-		unset   = `boot {"profile":"/nix/store/a"}`
-		watched = `kept {"system":"/nix/store/a","watch":"failed"}`
-		another = `kept {"system":"/nix/store/b","purpose":"watch","watch":{"state":"failed"}}`
+		brought    = `test {"system":"/nix/store/a"}`
+		left       = `back {"running":"/nix/store/a"}`
+		unset      = `boot {"profile":"/nix/store/a"}`
+		watched    = `kept {"system":"/nix/store/a","watch":"failed"}`
+		another    = `kept {"system":"/nix/store/b","purpose":"watch","watch":{"state":"failed"}}`
+		back       = `test {"system":"/nix/store/b"}`
+		unfinished = `boot {"system":"/nix/store/b","watch":{"state":"unfinished"}}`
 	)
 	history := func(lines ...string) tree {
 		return tree{"/nix/var/deploy-ssh-history": strings.Join(lines, "\n") + "\n"}
@@ -109,6 +111,9 @@ func TestLastChange(t *testing.T) {
 		{name: "rolled back", files: history(brought, watched, left), want: "change " + left},
 		{name: "no longer the default", files: history(brought, unset), want: "change " + unset},
 		{name: "another system has failed late", files: history(another), want: "change " + another},
+		{name: "and has come back", files: history(another, back), want: "change " + another + "; change " + back},
+		{name: "another one's watch has not ended", files: history(unfinished, brought), want: "change " + unfinished + "; change " + brought},
+		{name: "a later deploy of that needs none", files: history(unfinished, back)},
 		{name: "and recovered", files: history(another, strings.Replace(another, "failed", "passed", 1))},
 		{name: "watched", files: history(brought, watched), want: "change " + brought + "; change " + watched},
 	})

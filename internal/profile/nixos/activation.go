@@ -20,6 +20,7 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 	r := s.run(activate.Test, from)
 	r.ID, r.Generation = id, p.Destination.Generation
 	r.FreshBaseline, r.Settle, r.Limit = !verdict.Unproven(from), p.Settings.SettleTime(), p.SwitchLimit()
+	r.Failing, r.Inherited = from.Failing(), p.Inherited(from)
 	if r.Old = p.Refuge(from); r.Old != "" && !p.Here {
 		r.Confirm, r.Restore = p.Settings.ConfirmTime(), s.Secrets.RestoreScript(r.Old)
 		r.User, _ = s.Session.Login()

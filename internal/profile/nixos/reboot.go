@@ -99,7 +99,7 @@ func (s *System) readBeforeReboot(ctx context.Context) (host.Host, verdict.Basel
 	if err == nil && verdict.Unproven(h) {
 		changes, err = s.Session.Reread(ctx, session.Reading(probe.ObserveChanges(s.Record.Plan().ToBoot())))
 	}
-	return h, verdict.BeforeReboot(h, changes, verdict.Notes{Activation: verdict.UnprovenActivation(h)}), err
+	return h, verdict.BeforeReboot(h, changes, s.Record.Plan().NotesOf(h)), err
 }
 
 // reboot is one that we have asked a host for.

@@ -24,6 +24,11 @@ func failed(start, result string) string {
 `, start, result)
 }
 
+func reload(result string) string {
+	priority := map[bool]int{false: 6, true: 3}[result == "failed"]
+	return fmt.Sprintf(`{"_PID":"1","PRIORITY":"%d","INVOCATION_ID":"1","JOB_TYPE":"reload","JOB_RESULT":%q,"MESSAGE":"Reloading a %[2]s"}`+"\n", priority, result)
+}
+
 func TestJournal(t *testing.T) {
 	const restarted = `{"_PID":"1","PRIORITY":"6","INVOCATION_ID":"1","N_RESTARTS":"2","MESSAGE":"a: Scheduled restart job"}` + "\n"
 	exited := failed("1", "exit-code")
@@ -40,6 +45,10 @@ func TestJournal(t *testing.T) {
 		{"a long line", printed("1", strings.Repeat("x", longest+1)) + exited, "a failed: Main process exited"},
 		{"restarted after a failure", printed("1", "bye") + exited + restarted, "a failed: bye"},
 		{"restarted without one", printed("1", "usage") + restarted, "a failed: it no longer stays up, although its exit status is good\n  | usage"},
+		{"a reload", printed("1", "an old error") + reload("") + printed("1", "Error: no such matcher") + reload("failed"), "a failed to reload: Error: no such matcher"},
+		{"one without a word", exited + reload("") + reload("failed"), "a failed to reload: Reloading a failed"},
+		{"a good reload", reload("") + printed("1", "0 errors") + reload("done"), ""},
+		{"a crash after a reload", reload("failed") + printed("1", "bye") + exited, "a failed: bye"},
 		{"no failure", printed("1", "error"), ""},
 		{"a unit that we did not ask for", "unit b\n" + exited, ""},
 	} {

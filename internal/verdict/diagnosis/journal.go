@@ -37,6 +37,9 @@ type entry struct {
 	Result string `json:"UNIT_RESULT"`
 	// Restarts is set in its message that it will start the unit again, which also follows an end that is no failure.
 	Restarts string `json:"N_RESTARTS"`
+	// Job is set in its messages about the begin and the end of a job, and JobResult only in the latter.
+	Job       string `json:"JOB_TYPE"`
+	JobResult string `json:"JOB_RESULT"`
 	// About is the start of the unit that systemd writes about, From the one that wrote itself.
 	About string `json:"INVOCATION_ID"`
 	From  string `json:"_SYSTEMD_INVOCATION_ID"`
@@ -44,6 +47,11 @@ type entry struct {
 
 func (e entry) start() string   { return cmp.Or(e.About, e.From) }
 func (e entry) bySystemd() bool { return e.PID == "1" }
+
+func (e entry) isReload() bool { return e.bySystemd() && e.Job == "reload" }
+func (e entry) isFailedReload() bool {
+	return e.isReload() && e.JobResult != "" && e.JobResult != "done"
+}
 
 // message is a text, which journalctl writes as a list of bytes if it has colours.
 type message string
@@ -82,10 +90,17 @@ func Journal(units []string, answer string) []string {
 	return lines
 }
 
-// lastFailure returns the entries of the last start that failed or had to be repeated. Lines of a process that has ended quickly may name
+// lastFailure returns the entries of the last start that failed or had to be repeated, or of a later reload that failed. Lines of a process that has ended quickly may name
 // no start, and may even be stored before systemd's first line about it.
 func lastFailure(entries []entry) []entry {
-	for _, failed := range slices.Backward(entries) {
+	for i, failed := range slices.Backward(entries) {
+		if failed.isFailedReload() {
+			begin := i
+			for begin > 0 && !entries[begin-1].isReload() {
+				begin--
+			}
+			return entries[begin:]
+		}
 		if failed.bySystemd() && (failed.Result != "" || failed.Restarts != "") {
 			first := slices.IndexFunc(entries, func(e entry) bool { return e.start() == failed.start() })
 			if !slices.ContainsFunc(entries[first:], func(e entry) bool { return !e.bySystemd() }) {
@@ -125,6 +140,11 @@ func explain(unit string, entries []entry) []string {
 			}
 		}
 	}
+	verb := " failed: "
+	if slices.ContainsFunc(entries, entry.isFailedReload) && result == "" {
+		verb = " failed to reload: "
+		result = "exit-code"
+	}
 	// A program that was killed or took too long has not said why.
 	if result == "exit-code" && len(own) > 0 {
 		// What comes after the exit is mostly from ExecStopPost. But the journal can be late with a program's last lines.
@@ -138,7 +158,7 @@ func explain(unit string, entries []entry) []string {
 	if why == "" {
 		return nil
 	}
-	lines := []string{unit + " failed: " + why}
+	lines := []string{unit + verb + why}
 	for _, text := range own[max(0, len(own)-mostLines):] {
 		if text != why {
 			lines = append(lines, verdict.QuoteMark+text)

@@ -7,5 +7,5 @@ timeout 2 journalctl --sync
 for unit in $units; do
     printf 'unit %s\n' "$unit"
     SYSTEMD_COLORS=0 timeout 4 journalctl --quiet --no-pager --boot --lines=60 --output=json \
-        --output-fields=MESSAGE,PRIORITY,CONTAINER_NAME,UNIT_RESULT,N_RESTARTS,INVOCATION_ID,_SYSTEMD_INVOCATION_ID,_PID "_SYSTEMD_UNIT=$unit" + _PID=1 "UNIT=$unit"
+        --output-fields=MESSAGE,PRIORITY,CONTAINER_NAME,UNIT_RESULT,JOB_TYPE,JOB_RESULT,N_RESTARTS,INVOCATION_ID,_SYSTEMD_INVOCATION_ID,_PID "_SYSTEMD_UNIT=$unit" + _PID=1 "UNIT=$unit"
 done

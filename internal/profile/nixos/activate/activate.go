@@ -76,6 +76,8 @@ type Run struct {
 	// FreshBaseline says that the last deploy ended well, so that the units that have failed by
 	// now count as old failures.
 	FreshBaseline bool
+	// Failing are the units that were failing before a Test run, and Inherited those of them that an earlier deploy has broken.
+	Failing, Inherited []string
 	// Retracts takes back [Accept] for the running system, which a step has found bad.
 	Retracts bool
 	// Entry says that a Boot run follows a Test run that ends well. The host starts its unit early, which

@@ -3,6 +3,7 @@
 # uses: baseline.sh rerun.sh stamp.sh switch.sh turn.sh units.sh wayin.sh
 # uses: host/probe/say.sh host/probe/steady.sh host/probe/systems.sh
 # input: dir toplevel - the deploy's folder, and the system
+# input: inherited - see baseline.sh
 # optional: refuge login_user - the system that the rollback timer returns to, and whom it must let in again
 uptime
 unit_started=$at
@@ -22,7 +23,7 @@ while :; do
     note_clock "$unit_started" 9>&- &
     baseline || exit 77
     [ "$progressed" = yes ] || failing >"$dir/before.failing" # for revived.sh
-    [ "$note_is_ours" = yes ] || note_unsettled
+    if [ "$note_is_ours" = no ] || [ -n "$inherited" ]; then note_unsettled; fi
     [ ! -e /nix/var/deploy-ssh-rescue ] || rm -f /nix/var/deploy-ssh-rescue
     ln -sfn $$ "$dir/test.began" & # from now on, the rollback timer has something to undo
     record_deploy test

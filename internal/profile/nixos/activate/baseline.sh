@@ -2,11 +2,12 @@
 # activation has begun since. The failed units follow, and then the state of all units.
 #
 # uses: lists.sh
-# uses: host/probe/failures.sh host/probe/jobs.sh host/probe/steady.sh host/probe/systems.sh host/probe/notes.sh
+# uses: host/probe/failures.sh host/probe/jobs.sh host/probe/online.sh host/probe/say.sh host/probe/steady.sh host/probe/systems.sh host/probe/notes.sh
 # input: id toplevel test_unit - the deploy, its system, and the unit of this run
 # input: running - what ran when the deployer decided on this run
 # input: fresh - 1 if the last deploy had ended well by then
 # input: retracts - 1 if the running system has failed after its activation was accepted, so that its note counts again
+# input: inherited - the units that an earlier deploy has broken, one a line; their failure is not an old one
 # global: note_is_outdated - 1 while an existing note may be replaced
 # global: note_is_ours - yes once this run has made the note
 note_is_outdated=$fresh
@@ -55,13 +56,17 @@ extend_baseline() {
 
 # write_baseline OLD: makes a new note for a host that runs this system.
 write_baseline() {
+    local old_failures
+    note_network "$toplevel"
     look recent
     wait # for note_clock
     if [ -z "$states" ] || ! list_failed; then
         printf 'Error: could not list the units: %s\n' "${unread:-$failed_list}"
         return 1
     fi
-    printf '%s %s\n%s\n%s\n%s\n' "$1" "$toplevel" "$failed_list" "$(failing)" "$states" >"$baseline_note.new" &&
+    old_failures=$failed_list$newline$(failing)
+    [ -z "$inherited" ] || old_failures=$(printf '%s\n' "$old_failures" | grep -vxF -- "$inherited")
+    printf '%s %s\n%s\n%s\n' "$1" "$toplevel" "$old_failures" "$states" >"$baseline_note.new" &&
         mv "$baseline_note.new" "$baseline_note" && note_is_ours=yes
 }
 

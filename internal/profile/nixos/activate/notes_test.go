@@ -58,6 +58,8 @@ func TestAcceptScript(t *testing.T) {
 func TestRejectScript(t *testing.T) {
 	runCases(t, only(func(r Run) string { return rejectScript(r, lines{"a", "b"}) }), []scriptCase{
 		{name: "after a reboot", run: recorded, before: files{"/run/deploy-ssh": absent}, after: files{baselineNote: oldSystem + " " + newSystem + "\na\nb\n", historyFile: "test 1 {}\n"}},
+		{name: "the host boots that system", before: files{profile: "-> " + newSystem}, after: files{rebootNote: oldSystem + " " + newSystem + "\na\nb\n"}},
+		{name: "it boots another one", after: files{rebootNote: absent}},
 		{name: "a later activation's note stays", before: files{baselineNote: "n"}, after: files{baselineNote: "n"}},
 		{name: "without the lock", prelude: ousted, status: 75},
 	})
@@ -94,5 +96,24 @@ func TestShortScripts(t *testing.T) {
 		{name: "a preview", prelude: previewScript(newSystem), onSwitch: "echo would >&2; exit 3", actions: lines{"new dry-activate"}, says: lines{"would\n\nended with 3\n"}},
 		{name: "everybody can read the history", prelude: "umask 077\n" + keptScript("{}") + "stat -c %a " + historyFile, before: files{profile: "-> system-12-link"},
 			says: lines{"644"}, after: files{historyFile: "kept 12 {}\n"}},
+	})
+}
+
+func TestDismissScript(t *testing.T) {
+	runCases(t, only(dismissScript), []scriptCase{
+		{name: "a unit waits", prelude: "mkfifo " + ourDir + "boot.wake", before: files{ourDir + "boot.early": "x"}, after: files{ourDir + "boot.early": absent}},
+		{name: "none does", after: files{ourDir + "boot.wake": absent}},
+	})
+}
+
+func TestNoLoginScript(t *testing.T) {
+	const keys = "/etc/ssh/authorized_keys.d/root"
+	noted := "chmod 600 " + keys + "; stat -c '%u:%g %f %n' " + keys + " >" + ourDir + "before.files; "
+	hasKeys := files{keys: "key"}
+	runCases(t, only(func(r Run) string { return NoLoginScript(r.ID) }), []scriptCase{
+		{name: "nothing has changed", before: hasKeys, prelude: noted, omits: lines{keys, "nologin"}},
+		{name: "logins are forbidden", before: files{"/run/nologin": ""}, says: lines{"/run/nologin exists"}},
+		{name: "the keys are gone", before: hasKeys, prelude: noted + "rm " + keys, says: lines{keys + " is gone"}},
+		{name: "others may write them", before: hasKeys, prelude: noted + "chmod 666 " + keys, says: lines{keys + " no longer has owner", "mode 0600"}},
 	})
 }

@@ -112,6 +112,7 @@ func runInputs(r Run, name string) shell.Vars {
 		"state_version": host.StateVersion, "stamp": r.Stamp, "rollback": r.Rollback, "change": r.Change,
 		// For an activation:
 		"test_unit": r.unit(), "fresh": r.FreshBaseline, "retracts": r.Retracts,
+		"failing_before": strings.Join(r.Failing, " "), "inherited": strings.Join(r.Inherited, "\n"),
 		// For a boot entry:
 		"generation": r.Generation, "new_generation": r.NewGeneration, "installer_of": r.InstallerOf, "stays_at": r.Present,
 		"surplus": strings.Trim(fmt.Sprint(r.Surplus), "[]"), "delete_first": strings.Join(r.DeleteFirst, " "), "can_restore": r.CanRestore,

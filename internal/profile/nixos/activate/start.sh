@@ -1,6 +1,6 @@
 # Starts a run, follows it to its end, and reports the host.
 #
-# uses: accept.sh cleanup.sh launch.sh supervise.sh
+# uses: accept.sh cleanup.sh launch.sh sshd.sh supervise.sh
 # uses: host/probe/clock.sh host/probe/network.sh host/probe/say.sh
 # input: id dir name unit - the deploy, its folder, the run, and its unit
 # input: run_script limit - the run's program, and the seconds that it may take, or 0
@@ -125,6 +125,7 @@ start_run() {
         rm -f "$dir/back.sh"
         return 1
     fi
+    [ "$name" != test ] || note_sshd
     if has_timer && ! words=$(start_timer); then
         # Without its rollback timer the switch must not start.
         printf '%s\n' "$words" | tee "$dir/$name.refused" 2>/dev/null

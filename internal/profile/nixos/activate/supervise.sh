@@ -1,10 +1,11 @@
 # Follows a run to its end, waits until the host has come to rest, and reports it.
 #
-# uses: cleanup.sh log.sh
+# uses: cleanup.sh log.sh sshd.sh
 # uses: host/probe/clock.sh host/probe/lock.sh host/probe/observe.sh host/probe/say.sh host/probe/steady.sh
-# uses: host/probe/systems.sh host/probe/units.sh host/probe/failures.sh
+# uses: host/probe/systems.sh host/probe/units.sh host/probe/failures.sh host/probe/started.sh
 # input: dir name action - the deploy's folder, the run, and what that asks of switch-to-configuration
 # input: toplevel to_boot - the system and, if that is a specialisation, its base
+# input: log failing_before - the run's output, and the units that were failing before it
 # input: settle - how many milliseconds a service must run that doesn't say that it is ready; 0 to wait for none
 # input: patience - how many seconds to wait for somebody else's switch
 # input: hurry - 1 if a test login may begin before the services are known to be steady
@@ -39,6 +40,7 @@ finish_activation() {
     rested=0
     if [ "$settle" -gt 0 ] && has_started_units; then wait_for_services; fi
     if has_waited || wait $lock_check; then wait_for_others; fi
+    if [ "$name" = test ] && leads_to /run/current-system "$toplevel"; then check_sshd; fi
     if may_have_succeeded && ! early_login_counts; then invite_login; fi
     # The boot entry's run looks at these again.
     [ -z "$states" ] || started_services >"$dir/started" 2>/dev/null
@@ -113,6 +115,14 @@ announce_wait() {
     say settling "$3 $2 $1"
 }
 
+# say_repaired: prints the units that have failed before or during the activation, and that have been started since.
+say_repaired() {
+    local units="$failing_before"
+    [ "$run_status" != 4 ] || units="$units $(named_by_switch "$log")"
+    # shellcheck disable=SC2086 # a list of names
+    say_started "$dir/test.began" $units
+}
+
 # report_host: reports the host at the end of the run, where the run has recorded that, with the
 # links that have changed since. Otherwise it reports the host as it is now.
 report_host() {
@@ -134,6 +144,8 @@ report_host() {
         # After an activation its units are compared with those before.
         [ "$name" != test ] || unit_changes
         [ "$name" != test ] || [ -z "$states" ] || failed_units 2>/dev/null >"$dir/left-failed" # for rerun.sh
+        [ "$name" != test ] || say_repaired
+        say_sshd "$name"
         observe "$to_boot"
         ;;
     esac

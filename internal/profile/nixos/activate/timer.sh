@@ -84,6 +84,9 @@ if activation_is_running; then
     tell stuck "the switch had been idle for $stuck_after s, so the host stopped it"
     stop_unit "$test_unit"
     try_rollback unblock
+elif grep -qs '^sshd-broken ' "$dir/sshd"; then
+    echo 'deploy-ssh: sshd could not start again, so the host rolls back'
+    try_rollback switch
 else
     echo "deploy-ssh: no test login confirmed the new system within $confirm s, so the host rolls back"
     if [ "$idle" -gt $((confirm / 2)) ]; then try_rollback unblock; else try_rollback switch; fi

@@ -1,0 +1,77 @@
+package fleet
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+)
+
+// Whichever note a host keeps about the deploy that broke a unit, the canary fails until a deploy repairs that unit.
+func TestAFailedFixStopsAtTheCanary(t *testing.T) {
+	broken, fixes, good := system(t, "broken"), []string{system(t, "fix1"), system(t, "fix2")}, system(t, "good")
+	dies := func(m *member) { m.fail("app.service") }
+	type breakage func(ctx context.Context, s *site, nodes []nodemap.Node)
+	inThePause := func(event func(*member, context.CancelFunc)) breakage {
+		return func(ctx context.Context, s *site, nodes []nodemap.Node) {
+			ctx, cancel := context.WithCancel(ctx)
+			defer cancel()
+			s.runNodes(ctx, nodes, func(f *Fleet) {
+				withCanary(f)
+				afterResult(f, s.nodes["a"], func(m *member) { event(m, cancel) })
+			})
+		}
+	}
+	atOnce := func(change func(*Fleet)) breakage {
+		return func(ctx context.Context, s *site, nodes []nodemap.Node) {
+			s.nodes["a"].flaws[broken] = flawUnit
+			s.runNodes(ctx, nodes[:1], change)
+		}
+	}
+	for name, breaks := range inOrder(map[string]breakage{
+		"a failed activation": atOnce(withCanary),
+		"a failed boot":       atOnce(func(f *Fleet) { f.rebootWith(job.GoalBoot, true) }),
+		"a late failure":      inThePause(func(m *member, _ context.CancelFunc) { dies(m) }),
+		"an interrupted watch": inThePause(func(m *member, interrupt context.CancelFunc) {
+			dies(m)
+			interrupt()
+		}),
+		"unfinished steps": func(_ context.Context, s *site, _ []nodemap.Node) {
+			a := s.nodes["a"]
+			a.open, a.failedBeforeSteps, a.flaws[a.runs] = []string{"run after /old up"}, a.failed, flawUnit
+			dies(a)
+		},
+	}) {
+		for _, reboots := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				s, nodes := watchSite(t, broken)
+				a := s.nodes["a"]
+				a.flaws = map[string]systemFlaw{fixes[0]: flawUnit, fixes[1]: flawUnit}
+				breaks(t.Context(), s, nodes)
+				a.flaws[broken] = flawUnit
+				if reboots {
+					a.touch(a.reboot)
+				}
+				deploy := func(toplevel string) string {
+					for i := range nodes {
+						nodes[i].Toplevel = storepath.MustParse(toplevel)
+					}
+					return s.runNodes(t.Context(), nodes, withCanary).verdicts()
+				}
+				for _, fix := range fixes {
+					if got := deploy(fix); got != "a degraded, b not-started, c not-started" {
+						t.Fatalf("%s, reboots %t: a failed fix ends as %s", name, reboots, got)
+					}
+				}
+				// old.service has always failed, and still doesn't count.
+				if got := deploy(good); strings.Count(got, "switched") != 3 {
+					t.Errorf("%s, reboots %t: a good fix ends as %s", name, reboots, got)
+				}
+			})
+		}
+	}
+}

@@ -1,0 +1,30 @@
+package probe
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestUnitsThatStartedAfterAll(t *testing.T) {
+	logs := func(events string) func(*machine) {
+		ids := map[string]string{"start": "39f5", "failure": "d9b3", "dependency": "be02", "restart": "5eb0", "success": "7ad2"}
+		var export strings.Builder
+		for event := range strings.FieldsSeq(events) {
+			export.WriteString("UNIT=a.service\nMESSAGE_ID=" + ids[event] + "\n\n")
+		}
+		return withJournal(export.String())
+	}
+	const started = "started a.service"
+	check(t, "started.sh", example{files: tree{"/run/began": ""}, call: "say_started /run/began a.service"}, []example{
+		{name: "a job works at its second try", prepare: logs("failure success start"), want: started},
+		{name: "or once its dependency does", prepare: logs("dependency start success"), want: started},
+		{name: "its failure was only reset", prepare: logs("failure")},
+		{name: "its dependency fails again", prepare: logs("start dependency")},
+		{name: "it crashes again", prepare: logs("failure start failure restart")},
+		{name: "nothing has started it", prepare: logs("")},
+		{name: "no activation has begun", files: tree{"/run/began": absent}},
+		{name: "what the switch names", call: "named_by_switch /run/log", want: "a.service; b.mount; c.service  d.service", files: tree{
+			"/run/log": "Failed to start a.service\nFailed to restart b.mount: busy\nFailed to reload x.service\nwarning: the following units failed: c.service, d.service\n",
+		}},
+	})
+}

@@ -1,0 +1,73 @@
+# Keeps an activation from leaving sshd unable to start. Its next restart would lose the host, long after the rollback timer has ended.
+# host.SSHD describes the facts in $dir/sshd.
+#
+# uses: owners.sh
+# uses: host/probe/say.sh host/probe/sshd.sh
+# input: dir toplevel running - the deploy's folder, its system, and the one that ran before
+# input: fresh rollback - 1 if the last deploy had ended well, and 1 in a rollback
+# global: sshd_note - exists if a failed deploy has broken sshd, and has the reason if restoring modes has repaired that
+sshd_note=/run/deploy-ssh/broke-sshd
+
+# note_sshd: asks before the activation, if OpenSSH serves our login.
+note_sshd() {
+    if [ "$fresh" = 1 ] && [ -e $sshd_note ]; then rm -f $sshd_note; fi
+    is_served_by_sshd || return 0
+    ask_sshd
+    printf '%s\n' "$sshd_fault" >"$dir/sshd.before"
+} 2>/dev/null
+
+# could_start_before: a second try must not pass because the first one has done the harm.
+could_start_before() {
+    local fault
+    read -r fault <"$dir/sshd.before"
+    [ -z "$fault" ] || { [ -e $sshd_note ] && [ "$rollback" != 1 ]; }
+}
+
+# check_sshd: asks after the activation, once for each deploy. A switch doesn't repeat what has broken sshd, but the next boot would.
+check_sshd() {
+    [ -e "$dir/sshd.before" ] && [ ! -e "$dir/sshd" ] || return 0
+    if [ -s $sshd_note ] && [ "$running" = "$toplevel" ]; then
+        say sshd-broken "$(cat $sshd_note)" >"$dir/sshd"
+        return 0
+    fi
+    if [ -s $sshd_note ] && [ -s "$dir/before.files" ]; then
+        timeout 60 systemctl try-restart systemd-tmpfiles-resetup.service </dev/null >/dev/null 2>&1
+    fi
+    ask_sshd
+    if [ -z "$sshd_fault" ]; then
+        [ ! -e $sshd_note ] || rm -f $sshd_note
+    elif could_start_before; then
+        repair_sshd
+    else
+        say sshd-fault "$sshd_fault" >"$dir/sshd"
+    fi
+}
+
+# repair_sshd: restores the noted owners and modes. If that doesn't help, it has the rollback timer begin at once.
+repair_sshd() {
+    local broken="$sshd_fault" owner mode file
+    say sshd-broken "$broken" >"$dir/sshd"
+    changed_files | while read -r owner mode file; do
+        if restore_file "$owner" "$mode" "$file"; then say sshd-restored "$file"; fi
+    done >>"$dir/sshd"
+    ask_sshd
+    if [ -z "$sshd_fault" ]; then
+        printf '%s\n' "$broken" >$sshd_note
+        return 0
+    fi
+    : >$sshd_note
+    say sshd-fault "$sshd_fault" >>"$dir/sshd"
+    [ -e "$dir/back.sh" ] && ln -s back "$dir/decided" 2>/dev/null || return 0
+    [ ! -p "$dir/back.wake" ] || : <>"$dir/back.wake"
+}
+
+# say_sshd test|back: prints what check_sshd has found, or whether the rollback has helped.
+say_sshd() {
+    [ -s "$dir/sshd" ] || return 0
+    if [ "$1" = test ]; then
+        cat "$dir/sshd"
+    elif [ "$1" = back ]; then
+        ask_sshd
+        [ -z "$sshd_fault" ] || say sshd-fault "$sshd_fault"
+    fi
+}
