@@ -194,6 +194,7 @@ func (p *Plan) spareIfUntouched() {
 		spared.End.Cause.Subject = undoing(p.Rollback.Decision.Earlier)
 	case lastchange.Stay:
 		spared.End.Cause.Kind = cause.Spared
+		spared.note(p.unreadProfileNotes()...)
 		if history := p.rollback().history; history.HasFailed() && history.To(0).Rule != verdict.Restored {
 			spared.note("an earlier deploy of this host has failed or is unfinished; name the node to undo that")
 		}

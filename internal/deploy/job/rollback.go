@@ -255,13 +255,19 @@ func (p *Plan) rollbackNotes() (notes []string) {
 	default:
 		notes = p.rollback().notes(p.Goal)
 	}
+	notes = append(notes, p.unreadProfileNotes()...)
+	if p.Goal == GoalDryActivate {
+		notes = append(notes, "the target is "+p.DescribeTarget())
+	}
+	return notes
+}
+
+// unreadProfileNotes name the profiles that a rollback leaves alone without knowing whether they have the last change.
+func (p *Plan) unreadProfileNotes() (notes []string) {
 	for _, has := range p.Host.Profiles {
 		if has.Unread != "" {
 			notes = append(notes, "warning: the profile "+has.Name+" stays as it is, because it could not be read: "+has.Unread)
 		}
-	}
-	if p.Goal == GoalDryActivate {
-		notes = append(notes, "the target is "+p.DescribeTarget())
 	}
 	return notes
 }
