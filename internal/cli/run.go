@@ -193,6 +193,10 @@ func (o *output) keepFailures(plan []report.Planned, interrupted bool) {
 	records = append(records, report.Record{Summary: report.Summarize(results, interrupted, time.Since(o.began))})
 	if err := replay(kept, records); err != nil {
 		o.lost(err)
+		return
+	}
+	for _, result := range results {
+		kept.AddBuildLogs(result)
 	}
 }
 

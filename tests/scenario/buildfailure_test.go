@@ -29,20 +29,21 @@ func TestFailedBuildElsewhere(t *testing.T) {
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, buildFailureFlake)
 	deployer := rigworld.Script(t, r.Deployer, rigworld.Flake)
 	rigworld.Script(t, r.Host("web"), "/")(0, "echo 'max-jobs = 2' >>/etc/nix/nix.conf")
-	const cause, runOffered = "missing-header-42", `eval "$(grep 'nix-store -l' /tmp/said | tail -n 1)"`
-	const showLog = "cat $(ls -d ~/.local/state/deploy-ssh/*.logs | tail -n 1)/web.log"
-
-	deployer(0, `deploy-ssh apply --build-on-target >/tmp/said 2>&1 & run=$!
-		await 'grep "keep-going false" /tmp/said'; kill -TERM $run; wait $run || true; cat /tmp/said`,
-		`web \| > 60`, "web can no longer succeed", "deploy-ssh exec web -- nix-store -l")
-	deployer(0, "deploy-ssh report", "build-failed", "shop-2.0.drv")
-	deployer(0, runOffered, cause)
-	deployer(0, showLog, cause)
-
-	deployer(verdict.ExitFailed, "deploy-ssh apply --build-on-target --option keep-going false", "build-failed", "> 60")
+	const cause, runOffered = "missing-header-42", `eval "$(grep 'nix-store -l' /tmp/report | tail -n 1)"`
+	const showLog = "cat ~/.local/state/deploy-ssh/*.logs/web.log; rm -r ~/.local/state/deploy-ssh/*.logs"
+	const interrupt = ` >/tmp/said 2>&1 & run=$!
+		await 'grep "keep-going false" /tmp/said'; kill -TERM $run; wait $run || true; cat /tmp/said; rm /tmp/said`
 
 	deployer(0, "ssh -o StrictHostKeyChecking=accept-new web true")
-	deployer(0, "! deploy-ssh build --build-host root@web --option keep-going false >/tmp/said 2>&1; cat /tmp/said", "ssh root@web nix-store -l")
-	deployer(0, runOffered, cause)
-	deployer(0, showLog, cause)
+	for command, offered := range map[string]string{
+		"deploy-ssh apply --build-on-target":     "deploy-ssh exec web -- nix-store -l",
+		"deploy-ssh build --build-host root@web": "ssh root@web nix-store -l",
+	} {
+		deployer(0, command+interrupt, `web \| > 60`, "web can no longer succeed", offered)
+		deployer(0, "deploy-ssh report | tee /tmp/report", "build-failed", "shop-2.0.drv")
+		deployer(0, runOffered, cause)
+		deployer(0, showLog, cause)
+		deployer(verdict.ExitFailed, command+" --option keep-going false", "build-failed", "> 60")
+		deployer(0, showLog, cause)
+	}
 }

@@ -53,7 +53,10 @@ func (l *log) newFailures() (failures []building.Failure) {
 		// Nix may hold its own message back until it exits, see [log.settle].
 		text := cmp.Or(a.failure, l.explain(a, "error: builder for '"+a.derivation+"' failed"))
 		a.failure = ""
-		nodes := slices.DeleteFunc(slices.Sorted(maps.Keys(l.Wanted)), func(name string) bool { return !l.needed[name][a.derivation] })
+		nodes := slices.Sorted(maps.Keys(l.Wanted))
+		if len(nodes) > 1 { // a single node needs every build, also where this machine can't read the derivations
+			nodes = slices.DeleteFunc(nodes, func(name string) bool { return !l.needed[name][a.derivation] })
+		}
 		failures = append(failures, building.Failure{Derivation: a.derivation, Error: text, Log: a.output.Text(), Nodes: nodes})
 	}
 	return failures
