@@ -26,7 +26,8 @@ func TestEverySettingHasAFlagAndARow(t *testing.T) {
 		}
 	}
 	for field := range reflect.TypeFor[nodemap.Deploy]().Fields() {
-		if !explained[nodemap.FieldName(field)] {
+		isOnlyInTheMap := field.Name == "RestartStale"
+		if !explained[nodemap.FieldName(field)] && !isOnlyInTheMap {
 			t.Errorf("no flag sets %s; add a row to settingFlags", field.Name)
 		}
 	}

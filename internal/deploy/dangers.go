@@ -48,7 +48,7 @@ func (w *Worker) warnOfDangers(ctx context.Context) {
 	}
 	for _, alert := range found.Alerts {
 		if goesOn {
-			w.Log.Say(report.Progress{Phase: next.Name, Text: alert, Warning: true})
+			w.Log.Say(report.Progress{Phase: next.Name, Text: "! " + alert, Warning: true})
 		}
 	}
 	if goesOn && found.OwnService.Stops { // the run may not live to show its notes
@@ -96,7 +96,7 @@ func (w *Worker) checkNameAddresses(ctx context.Context, found *record.Inspectio
 		text := fmt.Sprintf("could not check whether %s resolves to an address that goes away, such as %s", name, found.Dropped[0])
 		found.Doubts = append(found.Doubts, danger.Danger{Name: "address", Text: text})
 	}
-	found.Alerts = danger.AddressAlerts(name, resolved, found.Dropped)
+	found.Alerts = append(found.Alerts, danger.AddressAlerts(name, resolved, found.Dropped)...)
 }
 
 const dontReboot = "don't reboot: "
@@ -148,6 +148,7 @@ func (w *Worker) inspect(ctx context.Context, moves []job.Move, copied bool, lim
 		}
 		found.Dangers, found.Doubts = addDangers(found.Dangers, more.Dangers, move), addDangers(found.Doubts, more.Doubts, move)
 		found.Dropped = append(found.Dropped, more.Dropped...)
+		found.Alerts = slices.Compact(slices.Sorted(slices.Values(append(found.Alerts, more.Alerts...))))
 	}
 	return found
 }
@@ -204,7 +205,7 @@ func (w *Worker) dangersOf(ctx context.Context, move job.Move, copied bool) (fou
 			dangers[i].Advice += " If one of the node's steps prepares this, pass `--accept-danger " + d.Name + "`."
 		}
 	}
-	return record.Inspection{Dangers: dangers, Doubts: doubts, Dropped: c.DroppedAddresses(dangers)}, nil
+	return record.Inspection{Dangers: dangers, Doubts: doubts, Dropped: c.DroppedAddresses(dangers), Alerts: c.PortAlerts()}, nil
 }
 
 func (w *Worker) loginMethod() danger.Login {

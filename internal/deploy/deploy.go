@@ -102,6 +102,7 @@ func (w *Worker) cleanUp(ctx context.Context) {
 		w.lookLast(patient)
 	}
 	w.secrets.cleanUp(patient) // first, because a host that returns to its pool needs those of its system
+	w.restartStaleAfterRollback(patient)
 	if w.Record.Outcome().RolledBackALockOut() {
 		w.Record.Add(record.LoggedIn{After: "the rollback", Failure: w.Login(patient)})
 	}
@@ -123,6 +124,7 @@ func (w *Worker) cleanUp(ctx context.Context) {
 	if w.Session.Reconnects() > 0 {
 		w.lookLast(patient)
 	}
+	w.rereadStale(ctx)
 	w.noteRollbacks(patient)
 	w.diagnose(ctx)
 	w.readHistory(ctx)

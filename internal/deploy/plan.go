@@ -116,6 +116,7 @@ func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 		p.Now.Label, p.NextGeneration = p.WantedLabel, plan.Host.Generation
 		p.Warnings = append(p.Warnings, w.steps.unheld(ctx)...)
 		p.Warnings = append(p.Warnings, w.Record.System().StoppedNotes()...)
+		p.Warnings = append(p.Warnings, w.Record.System().StaleNotes()...)
 	case !plan.SystemDue && (len(plan.Targets) > 0 || w.system == nil):
 	case p.Built && (v == "" || v == verdict.Refused || v == verdict.CopyFailed):
 		w.survey(ctx, p)

@@ -173,9 +173,10 @@ func (s *secrets) Restart(ctx context.Context) {
 	how := placement.Settling{Toplevel: s.Record.Plan().ToBoot(), Failed: s.Record.Last().FailedUnits}
 	how.Compares, how.Steady = s.Record.Secrets().RestartReads()
 	how.Unsupplied = s.Record.Secrets().Unsupplied()
+	how.Stale = s.Record.System().StaleToRestart()
 	var restart verdict.Renewed
 	err := ctx.Err()
-	if err == nil && s.Record.Phase() == job.Restart {
+	if err == nil && s.Record.Phase() == job.Restart && s.Record.Plan().SecretsDue {
 		err = s.placeLate(ctx)
 	}
 	if err == nil {
@@ -189,8 +190,12 @@ func (s *secrets) Restart(ctx context.Context) {
 // settle sets late owners and restarts units.
 func (s *secrets) settle(ctx context.Context, how placement.Settling) (restart verdict.Renewed, err error) {
 	how.Time = s.Record.Plan().Settings.SettleTime()
+	set := s.set
+	if set == nil { // the job leaves secrets alone, and restarts stale services
+		set = new(placement.Set)
+	}
 	err = s.Session.Retry(ctx, func() (err error) {
-		restart, err = s.set.Settle(ctx, s.Session.Remote, how)
+		restart, err = set.Settle(ctx, s.Session.Remote, how)
 		how.Steady = false // this try may have restarted units
 		return err
 	})

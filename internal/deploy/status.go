@@ -67,6 +67,7 @@ func (w Visit) Status(ctx context.Context) func() report.Status {
 		s.Verdict, s.Reason = w.outcome()
 		w.advise(&s)
 		w.findStopped(&s)
+		w.findStale(&s)
 		return s
 	}
 }

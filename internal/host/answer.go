@@ -111,6 +111,9 @@ var table = []fact{
 	{"sshd-broken", text(func(h *Host) *string { return &h.SSHD.Broken }), nil},
 	{"sshd-restored", list(func(h *Host) *[]string { return &h.SSHD.Restored }), nil},
 	{"sshd-fault", text(func(h *Host) *string { return &h.SSHD.Fault }), nil},
+	{"stale", many(parseStale), nil},
+	{"stale-unread", many(func(h *Host, _ string) error { h.StaleUnread = true; return nil }), nil},
+	{"closed-port", many(parseClosedPort), nil},
 	{"old-roots", many(parseOldRoots), Host.OldRootsNote},
 	{"deaf", unitIs(func(u *Unit) *bool { return &u.Deaf }), nil},
 

@@ -198,6 +198,13 @@ type Host struct {
 	// Needs are those of the running system, and ChosenNeeds those of Chosen.
 	Needs, ChosenNeeds Needs `json:"-"`
 
+	// Stale are the running services whose secrets, files or units have changed since they started. StaleUnread says that there may
+	// be more. They are read after a switch, by a status, and by the probe of an up-to-date host.
+	Stale       Stale `json:"stale,omitempty"`
+	StaleUnread bool  `json:"staleUnread,omitempty"`
+	// ClosedPorts are read only after an activation.
+	ClosedPorts []ClosedPort `json:"-"`
+
 	// UnitsUnread is why the failed units could not be listed; empty when they were.
 	UnitsUnread string `json:"unitsError,omitempty"`
 	// Units are read in full only after an activation or a reboot, or if asked for. Other readings explain the failed ones.

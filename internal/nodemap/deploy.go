@@ -33,6 +33,8 @@ type Deploy struct {
 	// in saved plans and in JSON.
 	UnlessUpgraded *bool `json:"unlessUpgraded,omitzero"`
 
+	RestartStale *bool `json:"restartStale,omitzero"`
+
 	RefuseDangers *bool     `json:"refuseDangers,omitzero"`
 	AcceptDangers *[]string `json:"acceptDangers,omitzero"`
 
@@ -84,6 +86,9 @@ func (d Deploy) Overwrites() bool { return d.Overwrite != nil && *d.Overwrite }
 
 // GoesBack reports whether the host returns to its old system and secrets if the activation or units fail.
 func (d Deploy) GoesBack() bool { return d.GoBack != nil && *d.GoBack }
+
+// RestartsStale reports whether a deploy restarts the services that still use an old secret or file.
+func (d Deploy) RestartsStale() bool { return d.RestartStale != nil && *d.RestartStale }
 
 // SettleTime is how long a started service must run if it doesn't say itself that it is ready. The
 // switch watches units for a quarter of a second only.

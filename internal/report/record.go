@@ -293,6 +293,10 @@ type Result struct {
 	Rollback bool `json:"rollback,omitempty"`
 	// Changes is what a successful deploy did to units and secrets; nil if it did nothing to them.
 	Changes *Changes `json:"changes,omitempty"`
+	// Stale are the running services that still use an old secret, file or unit.
+	Stale host.Stale `json:"stale,omitempty"`
+	// ClosedPorts are the TCP ports that listened before a successful switch, and didn't after it.
+	ClosedPorts []host.ClosedPort `json:"closedPorts,omitempty"`
 	// Dangers are those that deploy-ssh saw in the new system before it activated anything.
 	Dangers []danger.Danger `json:"dangers,omitempty"`
 	// Upgrades are those that the host runs now because of this deploy, if it has compared the systems.

@@ -36,7 +36,7 @@ func (s Layout) changeLines(r report.Result) (lines []string) {
 	}{
 		{"restarted", with(c.Restarted, units.Restart)}, {"reloaded", with(c.Reloaded, units.Reload)},
 		{"started", with(c.Started, units.Start)}, {"stopped", with(c.Stopped, units.Stop)},
-		{"changed, but not restarted", with(c.NotRestarted, units.Keep)},
+		{"changed, but not restarted", UserUnits(c.UserUnits, units.Keep)}, // a note names the system's own
 		{"updated secrets", c.Secrets}, {"removed secrets", c.RemovedSecrets}, {"ran steps", ran},
 	} {
 		names := strings.Join(kind.names, ", ")

@@ -3,11 +3,14 @@ package screen
 import (
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
 // routineNotes begin the notes about events that deploy-ssh has dealt with by itself. They are in every record, but
 // people see them only with --verbose, or below a failure that they may explain.
 var routineNotes = []string{
+	report.OthersNotRestarted,
 	probedAgain,
 	"lost the connection and reconnected",
 	"lost the connection during the switch and reconnected",

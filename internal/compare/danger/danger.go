@@ -129,6 +129,8 @@ type Host struct {
 	// Encrypted is set if the host has a LUKS device. Closed is set if one of those, or a member of LVM or RAID, is not in use, so
 	// that it may hold devices that we can't see.
 	Encrypted, Closed bool
+	// Listeners are the sockets of its units, if [Questions.Ports] is set.
+	Listeners []Listener
 	// Container is set if the host has no devices of its own.
 	Container bool
 }
@@ -145,6 +147,7 @@ type Questions struct {
 	// Early are the mount points that the initrd mounts.
 	Early []string
 	ZFS   bool
+	Ports bool
 }
 
 // finding is the text of a danger, and its advice.
@@ -222,6 +225,7 @@ func (c *Change) Differs() bool {
 // Questions says what to ask the host.
 func (c *Change) Questions() Questions {
 	q := Questions{KeyFiles: slices.Concat(c.oldKeyFiles(), c.newKeyFiles()), HostKeys: c.hostKeyQuestions(), Folders: c.dataFolders()}
+	q.Ports = c.Old.firewall() != c.New.firewall()
 	if c.New.Initrd.isRead() {
 		q.Early = []string{"/"}
 		for point, m := range c.New.mounts() {

@@ -99,14 +99,14 @@ func (c *Changes) scopes() map[string]bool {
 	return all
 }
 
-// inEtc returns the paths of the files that change in the host's /etc.
+// inEtc returns the paths of the files that change in the host's /etc, and the names of those in which only references change.
 func (c *Changes) inEtc() (paths []string) {
 	for _, change := range c.Changed {
 		if change.Kind == Etc && change.Scope == "" {
 			paths = append(paths, change.Path)
 		}
 	}
-	return paths
+	return append(paths, c.Rehashed...)
 }
 
 // Minor reports whether a change is most likely only a consequence of another.

@@ -1,7 +1,6 @@
 package files
 
 import (
-	"encoding/json"
 	"maps"
 	"regexp"
 	"slices"
@@ -141,11 +140,7 @@ func (c *comparison) activationRequests() (unknown []string, ready bool) {
 
 // unitsOfSecrets returns the units in a manifest of sops-nix.
 func unitsOfSecrets(text string) (all []string) {
-	type secret struct{ RestartUnits, ReloadUnits []string }
-	var manifest struct{ Secrets, Templates []secret }
-	if json.Unmarshal([]byte(text), &manifest) != nil {
-		return nil
-	}
+	manifest := parseManifest(text)
 	for _, s := range slices.Concat(manifest.Secrets, manifest.Templates) {
 		all = slices.Concat(all, s.RestartUnits, s.ReloadUnits)
 	}

@@ -15,7 +15,7 @@ import (
 
 func factsText(user string, q danger.Questions) string {
 	vars := shell.Vars{
-		"user": user, "zfs": q.ZFS, "paths": strings.Join(q.Paths, "\n"), "key_files": strings.Join(q.KeyFiles, "\n"),
+		"user": user, "zfs": q.ZFS, "ports": q.Ports, "paths": strings.Join(q.Paths, "\n"), "key_files": strings.Join(q.KeyFiles, "\n"),
 		"host_keys": strings.Join(q.HostKeys, "\n"), "folders": strings.Join(q.Folders, "\n"), "early": strings.Join(q.Early, "\n"),
 	}
 	return scripts.Program("facts.sh", vars).Then(scripts.Program("disks.sh", vars)).String()
@@ -51,6 +51,19 @@ func withFact(card danger.Card, name, value string) danger.Card {
 	return card
 }
 
+// parseListener reads "tcp|udp ADDRESS UNIT". ss writes a star for a socket that takes both IPv4 and IPv6.
+func parseListener(line string) []danger.Listener {
+	word := strings.Fields(scope.ReplaceAllString(strings.Replace(line, "*", "0.0.0.0", 1), ""))
+	if len(word) != 3 {
+		return nil
+	}
+	address, err := netip.ParseAddrPort(word[1])
+	if err != nil {
+		return nil
+	}
+	return []danger.Listener{{Unit: word[2], Address: address, UDP: word[0] == "udp"}}
+}
+
 func parseFacts(answer string) (danger.Host, error) {
 	if !strings.HasSuffix("\n"+answer, "\nend\n") {
 		return danger.Host{}, errors.New("the host's answer about its login and its devices is incomplete")
@@ -84,6 +97,8 @@ func parseFacts(answer string) (danger.Host, error) {
 			local, peer, _ := strings.Cut(scope.ReplaceAllString(value, ""), " ")
 			h.Local, _ = netip.ParseAddrPort(local) // without them the rules about the connection stay quiet
 			h.Peer, _ = netip.ParseAddrPort(peer)
+		case "listener":
+			h.Listeners = append(h.Listeners, parseListener(value)...)
 		case "ipv4":
 			h.IPv4, _ = netip.ParseAddr(value)
 		case "local-user":

@@ -1,8 +1,9 @@
 # Prints the facts about our login that package danger needs. It writes nothing.
-# uses: say.sh connection.sh
 # uses: host/probe/sshd.sh
+# uses: host/probe/ports.sh say.sh connection.sh
 # input: user - the login user
 # input: key_files host_keys - the patterns of sshd's AuthorizedKeysFile, and the paths of host keys, one a line
+# input: ports - 1 to list the sockets that listen
 
 # The processes above this one show who has let us in.
 pid=$$ sshds='' steps=0
@@ -25,6 +26,7 @@ if [ -n "$sshds" ]; then
     say_connection "$1|${2:-$1}"
 fi
 say_interfaces
+[ "$ports" = 0 ] || say_listeners
 
 if account=$(timeout 10 getent passwd -- "$user"); then
     IFS=: read -r _ _ uid _ _ home _ <<END

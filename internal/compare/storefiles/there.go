@@ -16,6 +16,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
@@ -125,6 +126,12 @@ func (f There) Units(ctx context.Context, ofUsers bool) (units.Host, error) {
 			h.UnreadUsers = append(h.UnreadUsers, fields[1])
 		case len(fields) == 2 && pending[fields[0]] != nil:
 			*pending[fields[0]] = append(*pending[fields[0]], fields[1])
+		case len(fields) > 1 && fields[0] == "input":
+			in, err := host.ParseInput(strings.Join(fields[1:], " "))
+			h.Inputs = append(h.Inputs, in)
+			h.InputsUnread = h.InputsUnread || err != nil
+		case line == "inputs-unread\n":
+			h.InputsUnread = true
 		case line == "diverged\n":
 			h.Diverged = true
 		}

@@ -1,10 +1,13 @@
 package units
 
 import (
+	"cmp"
 	"maps"
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 )
 
 // This file finds the changes that a switch doesn't bring into effect.
@@ -22,6 +25,10 @@ type Socket struct {
 type Stale struct {
 	Unit string `json:"unit"`
 	File string `json:"file"`
+	// Secret is set for a secret of agenix or sops-nix. Its value may stay the same, if it was only encrypted again.
+	Secret bool `json:"secret,omitempty"`
+	// Restarts is set if deploy-ssh restarts the service after the switch, because of restartStale.
+	Restarts bool `json:"restarts,omitempty"`
 }
 
 // addresses returns the settings that say where a socket listens.
@@ -66,40 +73,30 @@ func (p *predictor) movedSockets(out Prediction) (all []Socket) {
 	return all
 }
 
-// readAtStart returns the files that systemd reads for a service when it starts.
-func (d definition) readAtStart() (files []string) {
-	for _, value := range d.values[setting{"Service", "EnvironmentFile"}] {
-		files = append(files, strings.TrimPrefix(value, "-"))
+// stale returns the services that keep the old values of changed files.
+func (p *predictor) stale(out Prediction, changed map[string][]string) (all []Stale) {
+	for _, in := range p.host.Inputs {
+		movesWithSocket := slices.ContainsFunc(out.Moved, func(s Socket) bool { return s.Service == in.Unit && !s.Blocked })
+		restarts := p.stop[in.Unit] || p.restart[in.Unit] || slices.Contains(out.Dependents, in.Unit) || movesWithSocket
+		if restarts || (in.Reloadable && p.reload[in.Unit]) || !in.IsNotable() {
+			continue
+		}
+		for file, restarted := range changed {
+			if matches, _ := path.Match(in.Path, file); matches && !slices.Contains(restarted, in.Unit) {
+				all = append(all, Stale{in.Unit, file, in.Kind == host.SecretInput, p.host.RestartsStale && !in.Manual})
+			}
+		}
 	}
-	for _, value := range d.words("Service", "LoadCredential", "LoadCredentialEncrypted") {
-		_, file, _ := strings.Cut(value, ":")
-		files = append(files, file)
-	}
-	return files
+	slices.SortFunc(all, func(a, b Stale) int { return cmp.Or(cmp.Compare(a.Unit, b.Unit), cmp.Compare(a.File, b.File)) })
+	return slices.Compact(all)
 }
 
-// stale returns the services that keep the old values of changed files. A reload doesn't give a process another environment.
-func (p *predictor) stale(out Prediction, changed []string) (all []Stale) {
-	if len(changed) == 0 {
-		return nil
-	}
-	for _, unit := range slices.Sorted(maps.Keys(p.host.States)) {
-		if path.Ext(unit) != ".service" || !p.runs(unit) || p.stop[unit] || p.restart[unit] || slices.Contains(out.Dependents, unit) {
-			continue
-		}
-		if slices.ContainsFunc(out.Moved, func(s Socket) bool { return s.Service == unit && !s.Blocked }) {
-			continue
-		}
+// routine returns the changed units that keep running, and that nobody would restart.
+func (p *predictor) routine(out Prediction) (all []string) {
+	for _, unit := range slices.Concat(out.Kept, out.Ignored) {
 		is, _ := p.after.load(unit, p.after.fileOf(unit))
-		for _, pattern := range is.readAtStart() {
-			if _, instance, isInstance := strings.Cut(strings.TrimSuffix(unit, ".service"), "@"); isInstance {
-				pattern = strings.ReplaceAll(pattern, "%i", instance)
-			}
-			for _, file := range changed {
-				if matches, _ := path.Match(pattern, file); matches {
-					all = append(all, Stale{unit, file})
-				}
-			}
+		if host.IsRoutineUnit(unit) || slices.Contains(is.words("Service", "Type"), "oneshot") {
+			all = append(all, unit)
 		}
 	}
 	return all

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 )
 
 func TestSocketsAndFilesThatASwitchLeaves(t *testing.T) {
@@ -15,19 +17,23 @@ func TestSocketsAndFilesThatASwitchLeaves(t *testing.T) {
 			"kept.socket": "[Socket]\nListenStream=" + v, "kept.service": "[Service]\nX-RestartIfChanged=false\n",
 			"both.socket": "[Socket]\nListenStream=" + v, "both.service": "[Service]\nNice=" + v,
 			"mode.socket":      "[Socket]\nListenStream=1\nBacklog=" + v,
-			"stale.service":    "[Service]\nEnvironmentFile=-/etc/app.env\n",
-			"worker@.service":  "[Service]\nLoadCredential=conf:/etc/%i.env\n",
-			"restarts.service": "[Service]\nEnvironmentFile=/etc/app.env\nNice=" + v,
-			"stopped.service":  "[Service]\nEnvironmentFile=/etc/app.env\n",
+			"restarts.service": "[Service]\nNice=" + v,
+			"reloads.service":  "[Service]\nExecReload=" + v,
+			"job.service":      "[Service]\nType=oneshot\nX-RestartIfChanged=false\nNice=" + v,
+			"user@.service":    "[Service]\nX-RestartIfChanged=false\nNice=" + v,
 		} {
 			all[name] = File{Text: text}
 		}
-		return System{Files: all, ChangedEtc: []string{"/etc/app.env"}}
+		return System{Files: all, Changed: map[string][]string{"/etc/app.env": nil, "/etc/app.conf": nil}}
 	}
-	h := Host{States: map[string]string{}}
+	h := Host{States: map[string]string{}, RestartsStale: true, Inputs: []host.Input{
+		{Unit: "stale.service", Path: "/etc/*.env", Manual: true}, {Unit: "stale.service", Path: "/etc/other.env"},
+		{Unit: "restarts.service", Path: "/etc/app.env"}, {Unit: "user@0.service", Path: "/etc/app.env"},
+		{Unit: "reloads.service", Path: "/etc/app.env"}, {Unit: "reloads.service", Path: "/etc/app.conf", Reloadable: true},
+	}}
 	for _, unit := range []string{
 		"idle.socket", "busy.socket", "web.service", "both.socket", "both.service", "mode.socket", "kept.socket", "kept.service",
-		"stale.service", "worker@app.service", "worker@other.service", "restarts.service",
+		"stale.service", "restarts.service", "reloads.service", "job.service", "user@0.service",
 	} {
 		h.States[unit] = "active"
 	}
@@ -35,7 +41,11 @@ func TestSocketsAndFilesThatASwitchLeaves(t *testing.T) {
 	if diff := cmp.Diff([]Socket{{"busy.socket", "web.service", false}, {"idle.socket", "", false}, {"kept.socket", "kept.service", true}}, p.Moved); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
 	}
-	if diff := cmp.Diff([]Stale{{"stale.service", "/etc/app.env"}, {"worker@app.service", "/etc/app.env"}}, p.Stale); diff != "" {
+	if diff := cmp.Diff([]string{"job.service", "user@0.service"}, p.Routine); diff != "" {
+		t.Errorf("-want +got\n%s", diff)
+	}
+	stale := []Stale{{Unit: "reloads.service", File: "/etc/app.env", Restarts: true}, {Unit: "stale.service", File: "/etc/app.env"}}
+	if diff := cmp.Diff(stale, p.Stale); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
 	}
 }

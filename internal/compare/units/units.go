@@ -7,6 +7,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 )
 
 // System has the files of a system that decide what happens to units.
@@ -17,9 +19,10 @@ type System struct {
 	UserFiles map[string]File
 	// LeavesUserUnits is set for an older release, whose switch restarts no user units.
 	LeavesUserUnits bool
-	// ChangedEtc are the paths in /etc that differ from the old system's.
-	ChangedEtc []string
-	Fstab      string
+	// Changed has the files in /etc and the secrets that differ from the old system's, each with the units that the activation
+	// restarts for it.
+	Changed map[string][]string
+	Fstab   string
 	// Manager identifies systemd and its system.conf.
 	Manager string
 }
@@ -45,6 +48,11 @@ type Host struct {
 	Start, Restart, Reload []string
 	// Diverged is set if /etc/systemd/system is not that of the running system.
 	Diverged bool
+	// Inputs are the secrets and files that running services have read. InputsUnread says that there may be more.
+	Inputs       []host.Input
+	InputsUnread bool
+	// RestartsStale says that the deploy restarts stale services.
+	RestartsStale bool
 }
 
 // Prediction says what an activation would do to the host's units. Stop, Start, Restart, Reload, Kept and Systemd are
@@ -72,7 +80,9 @@ type Prediction struct {
 	Ignored []string `json:"ignored,omitempty"`
 	// Moved are those of Ignored whose addresses change.
 	Moved []Socket `json:"moved,omitempty"`
-	// Stale are services that keep the old values of a changed file in /etc, such as their EnvironmentFile.
+	// Routine are those of Kept and Ignored that nobody would restart, such as systemd's own and finished jobs.
+	Routine []string `json:"routine,omitempty"`
+	// Stale are services that the switch leaves with the old value of a secret, or of a file in /etc.
 	Stale []Stale `json:"stale,omitempty"`
 	// UserUnits are the units of users that are affected.
 	UserUnits []UserUnit `json:"userUnits,omitempty"`
@@ -133,10 +143,14 @@ func Predict(before, after System, h Host) Prediction {
 	}
 	out.StayDown = p.stayDown(out.Dependents)
 	out.Moved = p.movedSockets(out)
-	out.Stale = p.stale(out, after.ChangedEtc)
+	out.Stale = p.stale(out, after.Changed)
+	out.Routine = p.routine(out)
 	out.UserUnits, out.Unknown = predictUsers(before, after, h)
 	if len(p.unread) > 0 {
 		out.Unknown = append(out.Unknown, "the files of these units could not be read: "+strings.Join(p.unread.without(), ", "))
+	}
+	if h.InputsUnread {
+		out.Unknown = append(out.Unknown, "the host could not tell which secrets and files its services have read")
 	}
 	if h.Diverged {
 		out.Unknown = append(out.Unknown, "the host's /etc/systemd/system is not that of its running system, so other units may be affected")

@@ -192,6 +192,8 @@ func (p *Plan) admit() *verdict.Decision {
 	switch {
 	case p.SecretsDue:
 		p.Detail += ", but " + p.describeSecrets()
+	case p.StaleDue():
+		p.Detail += ", but has stale services"
 	case len(p.Before)+len(p.After) == 0 && !p.InstallBootloader && !p.clearsTrial() && len(p.Surplus(h.Generation)) == 0:
 		return ends(verdict.Unchanged, "")
 	}

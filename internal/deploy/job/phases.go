@@ -73,7 +73,7 @@ func (p Phase) Precedes(other Phase) bool {
 	return p.Rank < other.Rank || p.Rank == other.Rank && p.Index < other.Index
 }
 
-// phases lists what this host needs. A review and the removal of generations also depend on what happens until then.
+// phases lists what this host needs. A review, the restart of stale services and the removal of generations also depend on what happens until then.
 func (p *Plan) phases() []Phase {
 	all := []Phase{Connect, Probe}
 	add := func(phase Phase, needed bool) {
@@ -105,7 +105,7 @@ func (p *Plan) phases() []Phase {
 	add(Before, true)
 	all = append(all, p.profilePhases(FirstProfiles)...)
 	add(Switch, p.SystemDue && p.Activates)
-	add(Restart, secrets)
+	add(Restart, secrets || p.StaleDue() || p.RestartsStale() && p.SystemDue && p.Activates)
 	all = append(all, p.profilePhases(Profiles)...)
 	add(After, !reboots && !rollsBack)
 	add(Review, p.FinishesSteps() && !reviewsLate && !rollsBack)

@@ -40,6 +40,8 @@ func (r System) Rejection() *Rejection {
 		return &Rejection{System: now.Running, Old: p.ToRun(), Baseline: booted.Baseline, AcrossBoot: true}
 	case r.has(harmed) && p.Work != steps.Nothing && r.End().Verdict != verdict.WentBack:
 		return &Rejection{System: now.Running, Old: verdict.LastGood(p.Host, p.ToRun()), Baseline: r.Steps().Watching().Baseline}
+	case r.restartFailed():
+		return &Rejection{System: now.Running, Old: verdict.LastGood(p.Host, ""), Baseline: verdict.Since(p.Host)}
 	case a != nil && seemsUpToDate && isUnchecked:
 		return &Rejection{System: now.Running, Old: verdict.LastGood(a.From, ""), Baseline: a.baseline(r.Record)}
 	case r.has(failedLate):

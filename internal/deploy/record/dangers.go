@@ -16,7 +16,8 @@ type Inspection struct {
 	Dangers []danger.Danger
 	// Doubts say where a rule had to give up. They are notes, and refuse nothing.
 	Doubts []danger.Danger
-	// Dropped are the addresses that go away. Alerts describe those of the host's name, and refuse nothing.
+	// Dropped are the addresses that go away. Alerts describe those of the host's name, and the ports that the firewall
+	// closes. They refuse nothing.
 	Dropped []netip.Addr
 	Alerts  []string
 	// Failure is why the search has not finished; empty if it has.

@@ -87,6 +87,7 @@ func Judge(r *Record, call advice.Call) report.Result {
 	result.Meaning, result.Next, result.Commands = advised.Meaning, advised.Next, advised.Commands
 	r.System().nameStopped(&result, c)
 	r.Outcome().tellAboutData(&result, c)
+	r.System().nameLeftovers(&result, c)
 	return result
 }
 

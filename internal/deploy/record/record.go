@@ -153,7 +153,7 @@ func (r *Record) Next() job.Phase {
 	}
 	for _, p := range r.plan.Phases {
 		switch {
-		case r.took(p):
+		case r.took(p), r.System().skipsRestart(p):
 		case p.Name == report.Review && !r.Steps().reviewDue():
 		case p == job.Tidy && len(r.plan.Surplus(r.Last().Generation)) == 0:
 		default:

@@ -103,11 +103,16 @@ func (e Restarted) assess(r *Record) finding {
 	if r.plan.RestoresSecrets() {
 		which = "old"
 	}
+	detail := "restarted with " + which + " secrets: "
+	if !r.Secrets().involved() { // a stale service may also have a changed file
+		detail = "restarted stale services: "
+		d.Reason = strings.ReplaceAll(d.Reason, "new secrets", "changed secrets or files")
+	}
 	var names []string
 	for _, u := range e.Restarted {
 		names = append(names, u.Name)
 	}
-	f := finding{seen: &e.After, detail: prefixed("restarted with "+which+" secrets: ", strings.Join(names, ", ")), notes: d.Notes, marks: secretsProven}
+	f := finding{seen: &e.After, detail: prefixed(detail, strings.Join(names, ", ")), notes: d.Notes, marks: secretsProven}
 	if i := r.at(secretsWritten); i >= 0 && r.entries[i].phase == job.Restart { // the phase has one line for both
 		f.detail = r.entries[i].detail + prefixed("; ", f.detail)
 	}

@@ -1,10 +1,13 @@
 # Reads the host.
-# uses: observe.sh restarts.sh specialisations.sh stopped.sh systems.sh
+# uses: observe.sh restarts.sh specialisations.sh stale.sh stopped.sh systems.sh
 # input: toplevel - the wanted system
 # optional: names_stopped - set to read the stopped services even if a switch is due, which would start them
 
 {
     restarts
-    if [ -n "${names_stopped:-}" ] || leads_to /run/current-system "$toplevel" || specialises /run/current-system "$toplevel"; then say_stopped; fi
+    if [ -n "${names_stopped:-}" ] || leads_to /run/current-system "$toplevel" || specialises /run/current-system "$toplevel"; then
+        say_stopped
+        say_stale
+    fi
 } &
 observe "$toplevel"

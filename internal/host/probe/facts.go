@@ -31,6 +31,8 @@ var (
 	WithoutSystem = script("nosystem.sh", nil, identify)
 	// Failures is a script that reads only who a host is and which units have failed. Services in a crash loop count as failed.
 	Failures = script("askfailures.sh", nil, identify)
+	// Stale is a script that reads only who a host is and which services are stale.
+	Stale = script("askstale.sh", nil, identify)
 	// Secrets is a script that reads only who a host is, and compares the secrets that the variables in front of it describe.
 	Secrets = script("asksecrets.sh", nil, identify)
 )

@@ -26,7 +26,7 @@ var judged = map[string]struct{ kept, taken string }{
 	},
 	"profile":    {"package kind user link activate", ""},
 	"expect":     {"machineId hostName", ""},
-	"deploy":     {"autoRollback confirmTimeout keepGenerations settleTime confirm reboot trialBoot specialisation keep keepDays backupExtension settle switchTimeout goBack overwrite refuseDangers acceptDangers substitute delta buildOnTarget", "buildHost remoteEval"},
+	"deploy":     {"autoRollback confirmTimeout keepGenerations settleTime confirm reboot trialBoot specialisation keep keepDays backupExtension settle switchTimeout goBack overwrite restartStale refuseDangers acceptDangers substitute delta buildOnTarget", "buildHost remoteEval"},
 	"rollout":    {"parallel maxFailures canary batch pause strategy watch selection ask", ""},
 	"shared":     {"user port", "key options"},
 	"entry":      {"host user port hostKey", "key options"},

@@ -27,7 +27,7 @@ import (
 // doesn't know as coming from a newer program. A field that is removed or changes its meaning does need one.
 const (
 	kind    = "deploy-ssh plan"
-	version = 4
+	version = 5
 )
 
 // MaxAge is how old a plan may be to be applied.

@@ -237,7 +237,7 @@ func effectsOf(p units.Prediction) (e unitEffects) {
 }
 
 // units shows what would stop, start, restart and reload.
-func (p *page) units(n report.Planned) {
+func (p *page) units(n report.Planned, verbose bool) {
 	if n.NoUnits != "" {
 		p.line("dry run", "not possible: %s", n.NoUnits)
 	}
@@ -272,14 +272,11 @@ func (p *page) units(n report.Planned) {
 		p.list(fact, "start", "", e.start)
 		p.list(fact, "stop", "", e.stop)
 		p.list(fact, "stop", "because of a unit that it requires", u.StayDown)
-		p.list(fact, "no restart", "changed, but left running", e.kept)
+		p.leftRunning(*u, e.kept, verbose)
 		for _, socket := range u.Moved {
 			if socket.Blocked {
 				p.line("no restart", "%s stays closed until you restart it and %s, which a switch must not restart", socket.Unit, socket.Service)
 			}
-		}
-		for _, s := range u.Stale {
-			p.line("no restart", "%s keeps its old values from %s; add the file to its restartTriggers", s.Unit, s.File)
 		}
 	})
 	for _, text := range u.Unknown {

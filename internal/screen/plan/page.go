@@ -174,7 +174,7 @@ func (p *page) system(n report.Planned, verbose bool) {
 		p.line("changes", "unknown: the system is not built, so packages, files and units were not compared")
 	}
 	p.contents("", n.Packages, n.Files, verbose)
-	p.units(n)
+	p.units(n, verbose)
 	p.details(func() {
 		if n.Copy != nil && n.Copy.Patches != nil {
 			p.line("patches", "%s", patchWords(*n.Copy.Patches))

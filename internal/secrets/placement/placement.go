@@ -187,6 +187,8 @@ type Settling struct {
 	Failed []string
 	// Unsupplied are the units that need a secret which stays missing.
 	Unsupplied []string
+	// Stale are further services to restart, unless they have restarted since they were seen.
+	Stale host.Stale
 }
 
 // Settle gives late secrets their owners, which the activation has created, and restarts units that use a changed
@@ -198,6 +200,11 @@ func (s *Set) Settle(ctx context.Context, h Host, how Settling) (verdict.Renewed
 	vars["seen_failed"], vars["steady"] = strings.Join(how.Failed, "\n"), how.Steady
 	vars["spared"] = strings.Join(s.Terms.Spared, " ")
 	vars["unsupplied"] = strings.Join(how.Unsupplied, " ")
+	var stale []string
+	for _, in := range how.Stale {
+		stale = append(stale, in.Unit+","+in.Invocation)
+	}
+	vars["stale_runs"] = strings.Join(stale, " ")
 	var out bytes.Buffer
 	err := s.run(ctx, h, remote.Script{Doing: "restarting what uses the changed secrets", Text: s.script("settle.sh", vars, h), Output: &out, Timeout: 10 * time.Minute})
 	if err != nil {

@@ -14,10 +14,12 @@
 # input: seen_failed - the units that the deployer has seen failed, one a line
 # input: spared - the secrets to leave as they are
 # input: unsupplied - the units that need a secret which stays missing
+# optional: stale_runs - stale services to restart as well, each as UNIT,RUN
 # global: failed_before - those of them that are not our doing; set by compare_failures
 # global: scope - for await_steady and units
 
 settle_secrets() {
+    local stale_run
     if [ -e "$secrets_folder" ]; then
         enter there && one_at_a_time || return
         if [ -e "$memo/again" ]; then
@@ -27,6 +29,9 @@ settle_secrets() {
             read_notes "$memo/units"
         fi
     fi
+    for stale_run in ${stale_runs:-}; do
+        uses="$uses ${stale_run%,*}" old="$old $stale_run"
+    done
     find_due && compare_failures || return
     [ -z "$due" ] || restart_due || return
     say_stopped_dependents || return

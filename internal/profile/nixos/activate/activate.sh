@@ -1,7 +1,7 @@
 # The run "test": activates a system, without making it the boot default.
 #
 # uses: baseline.sh rerun.sh stamp.sh switch.sh turn.sh units.sh wayin.sh
-# uses: host/probe/say.sh host/probe/steady.sh host/probe/systems.sh
+# uses: host/probe/ports.sh host/probe/say.sh host/probe/steady.sh host/probe/systems.sh
 # input: dir toplevel - the deploy's folder, and the system
 # input: inherited - see baseline.sh
 # optional: refuge login_user - the system that the rollback timer returns to, and whom it must let in again
@@ -20,6 +20,7 @@ while :; do
         note_route 9>&- &
     fi
     note_sockets 9>&- &
+    if [ "$progressed" = no ]; then note_ports "$dir/ports" 9>&- & fi
     note_clock "$unit_started" 9>&- &
     baseline || exit 77
     [ "$progressed" = yes ] || failing >"$dir/before.failing" # for revived.sh

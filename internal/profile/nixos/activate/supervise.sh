@@ -3,6 +3,7 @@
 # uses: cleanup.sh log.sh sshd.sh
 # uses: host/probe/clock.sh host/probe/lock.sh host/probe/observe.sh host/probe/say.sh host/probe/steady.sh
 # uses: host/probe/systems.sh host/probe/units.sh host/probe/failures.sh host/probe/started.sh
+# uses: host/probe/ports.sh host/probe/stale.sh
 # input: dir name action - the deploy's folder, the run, and what that asks of switch-to-configuration
 # input: toplevel to_boot - the system and, if that is a specialisation, its base
 # input: log failing_before - the run's output, and the units that were failing before it
@@ -146,6 +147,8 @@ report_host() {
         [ "$name" != test ] || [ -z "$states" ] || failed_units 2>/dev/null >"$dir/left-failed" # for rerun.sh
         [ "$name" != test ] || say_repaired
         say_sshd "$name"
+        [ "$name" != test ] || say_closed_ports "$dir/ports"
+        case $name in test | back) say_stale ;; esac
         observe "$to_boot"
         ;;
     esac

@@ -1,7 +1,7 @@
 # Activates a system, for a deploy and for a rollback, and repairs what switch-to-configuration leaves undone.
 #
 # uses: lists.sh switch.sh
-# uses: host/probe/jobs.sh host/probe/steady.sh host/probe/systems.sh host/probe/units.sh host/probe/notes.sh
+# uses: host/probe/jobs.sh host/probe/stale.sh host/probe/steady.sh host/probe/systems.sh host/probe/units.sh host/probe/notes.sh
 # input: dir name toplevel - the deploy's folder, the run, and the system
 # global: link_before - what current_link printed before the last switch
 # global: progressed - yes once a switch of this run may have changed the host
@@ -13,6 +13,7 @@ activate_system() {
     wait
     unit_clock
     began=$at
+    note_inputs "$began" 9>&-
     link_before=$(current_link)
     run_switch exec_switch test
     if reload_was_refused "$began"; then plan_unloaded_units; fi

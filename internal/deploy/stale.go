@@ -1,0 +1,45 @@
+package deploy
+
+import (
+	"context"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
+)
+
+// restartStaleAfterRollback restarts the services that still use what an automatic rollback has changed back.
+func (w *Worker) restartStaleAfterRollback(ctx context.Context) {
+	v, stale := w.Record.End().Verdict, w.Record.System().StaleToRestart()
+	if (v != verdict.WentBack && v != verdict.RolledBack) || len(stale) == 0 {
+		return
+	}
+	now := w.Record.Last()
+	restart, err := w.secrets.settle(ctx, placement.Settling{Toplevel: now.Running, Failed: now.FailedUnits, Stale: stale})
+	w.Record.Add(record.StaleRestored{Renewed: restart, Failure: w.Fail(ctx, err)})
+}
+
+// rereadStale asks whether the services that were stale still are, if the deploy has changed the host.
+func (w *Worker) rereadStale(ctx context.Context) {
+	if len(w.Record.System().Stale()) == 0 || w.Record.Written() != job.System || !w.Session.Alive() {
+		return
+	}
+	now, err := w.Session.Reread(ctx, remote.Script{Doing: "looking for stale services", Text: probe.Stale})
+	w.Record.Add(record.StaleRead{Host: now, Failure: w.Fail(ctx, err)})
+}
+
+// findStale adds the stale services to a status, and the command that restarts them.
+func (w Visit) findStale(s *report.Status) {
+	if s.Condition == report.Deploying {
+		return
+	}
+	for _, note := range s.StaleNotes() {
+		s.Find(report.Fine, note)
+	}
+	s.Commands = append(s.Commands, advice.Restart(advice.Case{Node: s.Node, Call: w.tools.Call, Root: s.UID == 0}, s.Stale.Units())...)
+}

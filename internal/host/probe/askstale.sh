@@ -1,0 +1,3 @@
+# Reads only which services are stale.
+# uses: stale.sh
+say_stale

@@ -1,0 +1,48 @@
+# Finds out which services listen on which ports. It goes by the control group of a socket, which ss knows without reading all processes.
+# uses: say.sh
+# global: port_owner - set by find_port_owner
+
+# find_port_owner DETAILS: sets port_owner to the system's unit in a line of ss -e. Fails if that has none, or doesn't run.
+find_port_owner() {
+    case $1 in
+    *cgroup:*/user@*) return 1 ;;
+    *cgroup:*.service*) port_owner=${1%%.service*}.service ;;
+    *cgroup:*.socket*) port_owner=${1%%.socket*}.socket ;;
+    *) return 1 ;;
+    esac
+    port_owner=${port_owner##*/}
+    case $port_owner in
+    *.service) [ -L "/run/systemd/units/invocation:$port_owner" ] ;;
+    *) [ -e "/etc/systemd/system/$port_owner" ] ;;
+    esac
+}
+
+# say_listeners: prints "listener tcp|udp ADDRESS UNIT" for each socket.
+say_listeners() {
+    local protocol address details
+    ss -Hltune 2>/dev/null | while read -r protocol _ _ _ address details; do
+        if find_port_owner "$details"; then say listener "$protocol $address $port_owner"; fi
+    done
+}
+
+# note_ports FILE: becomes ss, so it needs a subshell.
+note_ports() { exec ss -Hltne >"$1" 2>/dev/null; }
+
+# say_closed_ports FILE: prints "closed-port PORT UNIT listening|silent" for each TCP port of note_ports on which nothing listens
+# now. The last word says whether the unit has another port.
+say_closed_ports() {
+    local listening address details port range
+    [ -s "$1" ] && listening=$(exec ss -Hltne 2>/dev/null) || return 0
+    while read -r _ _ _ address details; do
+        port=${address##*:}
+        case $listening in *":$port "*) continue ;; esac
+        find_port_owner "$details" || continue
+        # The kernel chooses ports from this range. The read of some shells gets only the first byte of such a file.
+        [ -n "${range:-}" ] || range=$(cat /proc/sys/net/ipv4/ip_local_port_range) || return 0
+        [ "$port" -lt "${range%%[!0-9]*}" ] || [ "$port" -gt "${range##*[!0-9]}" ] || continue
+        case $listening in
+        *"/$port_owner"*) say closed-port "$port $port_owner listening" ;;
+        *) say closed-port "$port $port_owner silent" ;;
+        esac
+    done <"$1"
+}

@@ -1,0 +1,130 @@
+package host
+
+import (
+	"cmp"
+	"errors"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Input is something that a running service has read at its start. If it has changed since, the service is stale.
+type Input struct {
+	Unit string `json:"unit"`
+	// Kind is "secret" for one of agenix or sops-nix, "file" for one in /etc, or "unit" for the service's own unit and program.
+	Kind InputKind `json:"kind"`
+	// Path is that of the secret or the file.
+	Path string `json:"path,omitempty"`
+	// Manual is set if restartStale leaves the service alone, so that a person must restart it.
+	Manual bool `json:"manual,omitempty"`
+	// Reloadable is set if a reload is enough for the service to read the file again.
+	Reloadable bool `json:"-"`
+	// Invocation is systemd's id for the start of the service.
+	Invocation string `json:"-"`
+}
+
+// InputKind is what an [Input] is.
+type InputKind string
+
+const (
+	SecretInput InputKind = "secret"
+	FileInput   InputKind = "file"
+	UnitInput   InputKind = "unit"
+)
+
+// ParseInput reads "UNIT KIND PATH manual|automatic INVOCATION"; see probe/stale.sh.
+func ParseInput(line string) (Input, error) {
+	word := strings.Fields(line)
+	if len(word) != 5 {
+		return Input{}, errors.New("is not an input of a service")
+	}
+	in := Input{Unit: word[0], Kind: InputKind(word[1]), Path: word[2], Manual: word[3] != "automatic", Invocation: word[4]}
+	switch in.Kind {
+	case SecretInput:
+	case UnitInput:
+		in.Path = ""
+	default:
+		in.Reloadable = in.Kind == FileInput
+		in.Kind = FileInput
+	}
+	return in, nil
+}
+
+var routineUnit = regexp.MustCompile(`^(systemd-.*|user@.*|user-runtime-dir@.*|(\w+-)?getty(@.*)?|autovt@.*|dbus(-broker)?|display-manager|greetd)\.\w+$`)
+
+// IsRoutineUnit reports whether a unit belongs to systemd or to login sessions. Updates change these, and nobody restarts them.
+func IsRoutineUnit(unit string) bool { return routineUnit.MatchString(unit) }
+
+// IsNotable reports whether a person would restart the service after a change of this input.
+func (in Input) IsNotable() bool { return in.Kind == SecretInput || !IsRoutineUnit(in.Unit) }
+
+// Stale are the inputs of running services that have changed, sorted.
+type Stale []Input
+
+func parseStale(h *Host, value string) error {
+	in, err := ParseInput(value)
+	if err != nil || !in.IsNotable() {
+		return err
+	}
+	at, isKnown := slices.BinarySearchFunc(h.Stale, in, func(a, b Input) int {
+		return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Unit, b.Unit))
+	})
+	if !isKnown {
+		h.Stale = slices.Insert(h.Stale, at, in)
+	}
+	return nil
+}
+
+// Units are the services, each once.
+func (s Stale) Units() (units []string) {
+	for _, in := range s {
+		units = append(units, in.Unit)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(units)))
+}
+
+// Restartable are those that restartStale may restart.
+func (s Stale) Restartable() Stale {
+	return slices.DeleteFunc(slices.Clone(s), func(in Input) bool { return in.Manual || in.Kind == UnitInput })
+}
+
+// StaleNotes name the stale services, with one sentence for each reason.
+func (h Host) StaleNotes() (notes []string) {
+	for i, in := range h.Stale {
+		switch {
+		case i > 0 && h.Stale[i-1].Path == in.Path:
+			notes[len(notes)-1] += ", " + in.Unit
+		case in.Kind == UnitInput:
+			notes = append(notes, "changed, but not restarted: "+in.Unit)
+		default:
+			notes = append(notes, "still using the old "+string(in.Kind)+" "+in.Path+": "+in.Unit)
+		}
+	}
+	if h.StaleUnread {
+		notes = append(notes, "could not check whether services still use old secrets or files")
+	}
+	return notes
+}
+
+// ClosedPort is a TCP port on which a unit listened before a switch, and on which nothing listens now.
+type ClosedPort struct {
+	Port int    `json:"port"`
+	Unit string `json:"unit"`
+	// Silent is set if the unit listens on no other port either.
+	Silent bool `json:"silent,omitempty"`
+}
+
+// parseClosedPort reads "PORT UNIT listening|silent". A port comes once for each address.
+func parseClosedPort(h *Host, value string) error {
+	word := strings.Fields(value)
+	if len(word) != 3 {
+		return errors.New("is not a port and its unit")
+	}
+	port, err := strconv.Atoi(word[0])
+	closed := ClosedPort{Port: port, Unit: word[1], Silent: word[2] == "silent"}
+	if !slices.Contains(h.ClosedPorts, closed) {
+		h.ClosedPorts = append(h.ClosedPorts, closed)
+	}
+	return err
+}

@@ -1,0 +1,63 @@
+package scenario_test
+
+import (
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
+)
+
+// A job writes the token where agenix would. Two services read it, and the shop refuses the token "bad".
+const staleFlake = `{
+  outputs = { self }:
+    let
+      inherit (import ./toplevels { }) mkToplevel;
+      service = text: { wantedBy = [ "multi-user.target" ]; text = "[Unit]\nAfter=decrypt.service\n[Service]\n${text}\n"; };
+      node = token: port: restartStale: [ {
+        name = "web";
+        deploy = { inherit restartStale; autoRollback = true; settleTime = "1s"; };
+        toplevel = mkToplevel {
+          name = "web";
+          units = {
+            "decrypt.service" = {
+              wantedBy = [ "multi-user.target" ];
+              text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh -c 'mkdir -p /run/agenix; echo TOKEN=${token} >/run/agenix/token'\n";
+            };
+            "billing.service" = service "EnvironmentFile=/run/agenix/token\nExecStart=/bin/sleep 9999";
+            "shop.service" = service "EnvironmentFile=/run/agenix/token\nExecStartPre=/usr/bin/test $TOKEN != bad\nExecStart=/bin/sleep 9999";
+            "site.service" = service "ExecStart=/usr/bin/python3 -m http.server --bind 127.0.0.1 ${port}";
+          };
+        };
+      } ];
+    in {
+      first = mkToplevel { name = "first"; };
+      leaked = node "leaked" "8471" false;
+      rotated = node "fresh" "8472" false;
+      restarting = node "fresh" "8472" true;
+      bad = node "bad" "8472" true;
+    };
+}
+`
+
+//test:slow
+func TestStaleServicesAndClosedPorts(t *testing.T) {
+	t.Parallel()
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, staleFlake)
+	run, web := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web"), "/")
+	const token = "grep -az ^TOKEN= /proc/$(systemctl -P MainPID show billing)/environ"
+
+	t.Log("a rotation names the services that keep the old token, until they restart")
+	run(0, "deploy-ssh apply .#leaked")
+	web(0, "timeout 60 sh -c 'until ss -Hltn | grep :8471; do sleep 0.1; done'")
+	run(0, "deploy-ssh apply .#rotated", "old secret /run/agenix/token: billing.service, shop.service", "systemctl restart billing.service shop.service", "site.service .* port 8471")
+	web(0, "systemctl restart shop && "+token, "leaked")
+	run(0, "deploy-ssh status .#rotated --json", `"stale":\[\{"unit":"billing.service","kind":"secret","path":"/run/agenix/token"\}\]`)
+
+	t.Log("restartStale restarts them, also on a host that is up to date")
+	run(0, "deploy-ssh apply .#restarting", "restarted: billing.service")
+	web(0, token, "fresh")
+
+	t.Log("a token that a service refuses is rolled back, also in the service that took it")
+	run(1, "deploy-ssh apply .#bad", "web +rolled back", "shop.service")
+	web(0, "systemctl is-active shop && "+token, "fresh")
+}
