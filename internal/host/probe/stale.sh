@@ -48,7 +48,7 @@ function read_unit(unit,    template, instance) {
 }
 
 function read_unit_file(unit, file, instance,    line, key, section, continues) {
-    file = current "/etc/systemd/system/" file
+    file = current "etc/systemd/system/" file
     while ((getline line < file) > 0) {
         if (line ~ /^[#;]/) continue
         if (!continues) key = substr(line, 1, index(line, "=") - 1)
@@ -69,7 +69,7 @@ function read_unit_file(unit, file, instance,    line, key, section, continues) 
 # source_of: where to read a script or a configuration file; empty for other paths, such as the files of a package.
 function source_of(path) {
     if (path in secrets || path ~ /[*]/) return ""
-    if (begins(path, etc)) return path ~ /(mtab|resolv[.]conf)$/ ? "" : current "/etc/" substr(path, length(etc) + 1)
+    if (begins(path, etc)) return path ~ /(mtab|resolv[.]conf)$/ ? "" : current "etc/" substr(path, length(etc) + 1)
     return begins(path, store) && substr(path, length(store) + 1) !~ "^[^/]*-[0-9]+[.][0-9][^/]*/|/s?bin$" ? path : ""
 }
 
@@ -126,7 +126,7 @@ function find_inputs(    unit, owners, line) {
         read_unit(unit)
         owners[unit]
     }
-    while ((getline line < (current "/activate")) > 0) {
+    while ((getline line < (current "activate")) > 0) {
         declare_secrets("", line)
         if (line ~ /sops-install-secrets/) add_paths("activate", line, "indirect")
     }
@@ -138,7 +138,7 @@ function find_inputs(    unit, owners, line) {
     }
 }
 
-function place_of(kind, path) { return kind == "secret" ? path : current "/etc/" substr(path, length(etc) + 1) }
+function place_of(kind, path) { return kind == "secret" ? path : current "etc/" substr(path, length(etc) + 1) }
 
 # read_digests: the paths are plain words, so the shell can expand a star. The name /dev/null ends the files of each path.
 function read_digests(    input, word, places, count, files, command, line) {
@@ -238,7 +238,7 @@ BEGIN {
 read_inputs() {
     umask 077
     exec timeout 20 awk -v task="$1" -v time="${2:-}" -v note="$inputs_note" \
-        -v current=/run/current-system -v etc=/etc/ -v run=/run/ -v store=/nix/store/ "$service_inputs" </dev/null 2>/dev/null
+        -v current=/run/current-system/ -v etc=/etc/ -v run=/run/ -v store=/nix/store/ "$service_inputs" </dev/null 2>/dev/null
 }
 
 # note_inputs TIME: records what the services have read, before a switch that begins at this time of systemd's clock. What is

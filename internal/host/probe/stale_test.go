@@ -57,7 +57,7 @@ func noteInputs(h *scripttest.Host) {
 
 func TestWhichServicesAreStale(t *testing.T) {
 	t.Parallel()
-	app := func(settings string, more ...tree) tree {
+	app := func(settings string, more ...map[string]string) tree {
 		return merged(append(more, serviceFiles("app.service", settings))...)
 	}
 	const (
@@ -81,11 +81,11 @@ func TestWhichServicesAreStale(t *testing.T) {
 		{"it has restarted", app(readsToken), merged(rotated, tree{invocations + "app.service": "-> second"}), nil, ""},
 		{"it has stopped", app(readsToken), merged(rotated, tree{invocations + "app.service": scripttest.Absent}), nil, ""},
 		{"a reload doesn't renew a secret", app("ExecStart=a --key=" + agenixToken), rotated, properties{"app.service": reloaded}, secret},
-		{"a credential in a drop-in", app("", tree{systemUnits + "app.service.d/overrides.conf": "LoadCredential=t:" + agenixToken}), rotated, nil, secret},
+		{"a credential in a drop-in", app("", tree{systemUnits + "app.service.d/overrides.conf": "[Service]\nLoadCredential=t:" + agenixToken}), rotated, nil, secret},
 		{"a continued line", app("ExecStart=a \\\n  --key " + agenixToken), rotated, nil, secret},
 		{"a script", app("ExecStart="+start, tree{start: "#!/bin/sh\nx=$(<" + agenixToken + ")\n"}), rotated, nil, secret},
 		{"the settings of a script", app("ExecStart="+start, tree{
-			start: "#!/bin/sh\nexec a -c /nix/store/b-app.json\n", "/nix/store/b-app.json": `{"key":"file://` + agenixToken + `"}`,
+			start: "#!/bin/sh\nexec a -c /nix/store/b-app.json\n", "/nix/store/b-app.json": `{"key":"file:` + agenixToken + `"}`,
 		}), rotated, nil, secret},
 		{"settings in /etc", app("ExecStart=a /etc/app.conf", tree{systemEtc + "app.conf": "key " + agenixToken + ";"}), rotated, nil, secret},
 		{"folders and programs beside it", app("ExecStart=/nix/store/c-a/a /nix/store/c-a /etc/systemd "+agenixToken, tree{"/nix/store/c-a/a": "\x00"}), rotated, nil, secret},
