@@ -41,10 +41,11 @@ func TestPortAlerts(t *testing.T) {
 		{"our own port is a danger", "", []edit{open(), listens("0.0.0.0:22", false)}},
 	} {
 		first := func(c *Change) {
+			c.Old = changed(open(http, "-p tcp --dport 22", "-p udp --dport 53")).New
 			c.Host.Interfaces = []string{"lo", "eth0", "wg0"}
 			c.Old.Units, c.New.Units = map[string]string{"web.service": "old"}, map[string]string{"web.service": "old"}
 		}
-		before := []edit{both(open(http, "-p tcp --dport 22", "-p udp --dport 53")), first, listens("0.0.0.0:80", false)}
+		before := []edit{first, listens("0.0.0.0:80", false)}
 		c := changed(append(before, tt.edits...)...)
 		if got := strings.Join(c.PortAlerts(), "\n"); got != tt.want || !c.Questions().Ports {
 			t.Errorf("%s: expected %q, got %q", tt.name, tt.want, got)

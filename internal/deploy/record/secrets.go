@@ -104,7 +104,7 @@ func (e Restarted) assess(r *Record) finding {
 		which = "old"
 	}
 	detail := "restarted with " + which + " secrets: "
-	if !r.Secrets().involved() { // a stale service may also have a changed file
+	if len(r.System().StaleToRestart()) > 0 && !r.Secrets().involved() { // a stale service may also have a changed file
 		detail = "restarted stale services: "
 		d.Reason = strings.ReplaceAll(d.Reason, "new secrets", "changed secrets or files")
 	}

@@ -23,22 +23,22 @@ func TestStaleServicesAndClosedPorts(t *testing.T) {
 	}
 	const named = "still using the old secret /run/agenix/token: " + app
 	situations{
-		"they are named":            {probe, activate(oldToken, vpn), next(job.Finalize), finalize(), is(verdict.Switched), says(named + ", tailscaled.service"), says("systemctl restart app.service tailscaled.service")},
+		"they are named":            {probe, in(job.Copy), activate(oldToken, vpn), next(job.Finalize), finalize(), is(verdict.Switched), says(named + ", tailscaled.service"), says("systemctl restart app.service tailscaled.service")},
 		"also when up to date":      {upToDate, oldToken, probe, is(verdict.Unchanged), says(named)},
-		"a step has restarted it":   {probe, activate(oldToken), finalize(), cured, noNotes},
-		"the last reading fails":    {probe, activate(oldToken), finalize(), over, then(record.StaleRead{Failure: cutOff}), is(verdict.Switched), says(named), says("could not check")},
-		"systemd's own are quiet":   {probe, activate(leftRunning, stale(host.Input{Unit: app, Kind: host.UnitInput})), finalize(), says("changed, but not restarted: " + app), says(report.OthersNotRestarted + "1"), omits("user@0")},
-		"a port has moved":          {probe, activate(restarts, closes(false)), finalize(), is(verdict.Switched), says(app + " no longer listens on port 80")},
-		"a service starts slowly":   {probe, activate(restarts, closes(true)), finalize(), says("may still be starting")},
-		"it has not even restarted": {probe, activate(closes(true)), finalize(), says("no longer listens")},
+		"a step has restarted it":   {probe, in(job.Copy), activate(oldToken), finalize(), cured, noNotes},
+		"the last reading fails":    {probe, in(job.Copy), activate(oldToken), finalize(), over, then(record.StaleRead{Failure: cutOff}), is(verdict.Switched), says(named), says("could not check")},
+		"systemd's own are quiet":   {probe, in(job.Copy), activate(leftRunning, stale(host.Input{Unit: app, Kind: host.UnitInput})), finalize(), says("changed, but not restarted: " + app), says(report.OthersNotRestarted + "1"), omits("user@0")},
+		"a port has moved":          {probe, in(job.Copy), activate(restarts, closes(false)), finalize(), is(verdict.Switched), says(app + " no longer listens on port 80")},
+		"a service starts slowly":   {probe, in(job.Copy), activate(restarts, closes(true)), finalize(), says("may still be starting")},
+		"it has not even restarted": {probe, in(job.Copy), activate(closes(true)), finalize(), says("no longer listens")},
 
-		"restartStale restarts it":      {restartStale, probe, activate(oldToken), next(job.Restart), restart, shows("restarted stale services: " + app), finalize(), cured, is(verdict.Switched), noNotes},
-		"nothing is stale":              {restartStale, probe, activate(), next(job.Finalize)},
-		"only a VPN is":                 {restartStale, probe, activate(vpn), next(job.Finalize)},
+		"restartStale restarts it":      {restartStale, probe, in(job.Copy), activate(oldToken), next(job.Restart), restart, shows("restarted stale services: " + app), finalize(), cured, is(verdict.Switched), noNotes},
+		"nothing is stale":              {restartStale, probe, in(job.Copy), activate(), next(job.Finalize)},
+		"only a VPN is":                 {restartStale, probe, in(job.Copy), activate(vpn), next(job.Finalize)},
 		"a reboot follows":              {restartStale, withReboot, oldToken, upToDate, probe, question("restarts", func(w *world) bool { return w.r.Plan().Takes(job.Restart) })(false)},
 		"an earlier deploy has left it": {restartStale, upToDate, oldToken, probe, next(job.Restart), restart, cured, is(verdict.Updated)},
-		"it fails":                      {restartStale, probe, activate(oldToken), appFails, restart, rollsBack("nothing"), is(verdict.Degraded), says("changed secrets or files"), rejects(true)},
-		"it fails with autoRollback":    {restartStale, autoRollback, probe, activate(oldToken), appFails, restart, rollsBack(oldSystem)},
-		"a rollback restarts it too":    {restartStale, asRollback, probe, activate(oldToken), next(job.Restart)},
+		"it fails":                      {restartStale, probe, in(job.Copy), activate(oldToken), appFails, restart, rollsBack("nothing"), is(verdict.Degraded), says("changed secrets or files"), rejects(true)},
+		"it fails with autoRollback":    {restartStale, autoRollback, probe, in(job.Copy), activate(oldToken), appFails, restart, rollsBack(oldSystem)},
+		"a rollback restarts it too":    {restartStale, asRollback, probe, in(job.Copy), activate(oldToken), next(job.Restart)},
 	}.run(t)
 }
