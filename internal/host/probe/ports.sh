@@ -1,5 +1,4 @@
 # Finds out which services listen on which ports. It goes by the control group of a socket, which ss knows without reading all processes.
-# uses: say.sh
 # global: port_owner - set by find_port_owner
 
 # find_port_owner DETAILS: sets port_owner to the system's unit in a line of ss -e. Fails if that has none, or doesn't run.
@@ -21,7 +20,7 @@ find_port_owner() {
 say_listeners() {
     local protocol address details
     ss -Hltune 2>/dev/null | while read -r protocol _ _ _ address details; do
-        if find_port_owner "$details"; then say listener "$protocol $address $port_owner"; fi
+        if find_port_owner "$details"; then printf 'listener %s %s %s\n' "$protocol" "$address" "$port_owner"; fi
     done
 }
 
@@ -31,7 +30,7 @@ note_ports() { exec ss -Hltne >"$1" 2>/dev/null; }
 # say_closed_ports FILE: prints "closed-port PORT UNIT listening|silent" for each TCP port of note_ports on which nothing listens
 # now. The last word says whether the unit has another port.
 say_closed_ports() {
-    local listening address details port range
+    local listening address details port range state
     [ -s "$1" ] && listening=$(exec ss -Hltne 2>/dev/null) || return 0
     while read -r _ _ _ address details; do
         port=${address##*:}
@@ -40,9 +39,7 @@ say_closed_ports() {
         # The kernel chooses ports from this range. The read of some shells gets only the first byte of such a file.
         [ -n "${range:-}" ] || range=$(cat /proc/sys/net/ipv4/ip_local_port_range) || return 0
         [ "$port" -lt "${range%%[!0-9]*}" ] || [ "$port" -gt "${range##*[!0-9]}" ] || continue
-        case $listening in
-        *"/$port_owner"*) say closed-port "$port $port_owner listening" ;;
-        *) say closed-port "$port $port_owner silent" ;;
-        esac
+        case $listening in *"/$port_owner"*) state=listening ;; *) state=silent ;; esac
+        printf 'closed-port %s %s %s\n' "$port" "$port_owner" "$state"
     done <"$1"
 }

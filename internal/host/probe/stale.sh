@@ -1,5 +1,4 @@
 # Finds the stale services: those that have read a secret, a file in /etc or their own unit, which has changed since.
-# uses: say.sh
 # global: inputs_note - a line "UNIT INVOCATION KIND PATH TIME VALUE" for each input of a service. It has digests, so only root may read it.
 inputs_note=/run/deploy-ssh/inputs
 
@@ -253,6 +252,6 @@ note_inputs() {
 
 # say_stale: prints "stale UNIT KIND PATH manual|automatic INVOCATION" for each input that has changed.
 say_stale() {
-    [ ! -e "$inputs_note.failed" ] || say stale-unread yes
-    [ ! -r "$inputs_note" ] || (read_inputs compare) || say stale-unread yes
+    [ ! -e "$inputs_note.failed" ] || echo stale-unread yes
+    [ ! -r "$inputs_note" ] || (read_inputs compare) || echo stale-unread yes
 }
