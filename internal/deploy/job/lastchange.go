@@ -240,7 +240,7 @@ func (r *Rollback) Describe(naming func(node string) string) (lines []string) {
 			lines = append(lines, "warning: these have no earlier version on their hosts, so they stay: "+describeKept(kept))
 		}
 	case len(kept) > 0:
-		return append(lines, "the last change can't be undone: "+describeChange(kept[len(kept)-1])+" changed "+describeKept(kept))
+		return append(lines, "the last change can't be undone: "+describeChange(kept[len(kept)-1])+", which changed "+describeKept(kept))
 	case len(staying) > 0:
 		lines = append(lines, "your last deploy changed none of the selected systems")
 	}
