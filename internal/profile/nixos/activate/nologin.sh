@@ -3,7 +3,25 @@
 # uses: owners.sh wayin.sh
 # uses: host/probe/health.sh
 # input: dir - the deploy's folder
-# optional: had_peer - our login; see # sshd_complaints: prints sshd's last complaints, after the one that names a file with wrong permissions, which others often follow.
+# optional: had_peer - our login; see load_network
+
+# changed_rules KIND: prints the first few that have come or gone since the switch began. Rules about our address come first.
+changed_rules() {
+    rules_can_be_compared "$1" || return 0
+    awk -v kind="$1" -v peer="${had_peer:-unknown}" '
+        {
+            gsub(/^[ \t]+| # handle .*| \[[0-9:]*\]$/, "")
+            $1 = $1
+        }
+        /^([#*}]|COMMIT|:[^ ]* (ACCEPT|-)$|$)/ { next }
+        NR == FNR { before[$0] = 1; next }
+        !($0 in before) && !($0 in after) { print (index($0, peer) ? 1 : /DROP|REJECT|drop|reject/ ? 2 : 4), "new in " kind ": " $0 }
+        { after[$0] = 1 }
+        END { for (rule in before) if (!(rule in after)) print 3, "gone from " kind ": " rule }' "$dir/before.$1" "$dir/after.$1" |
+        sort | sed -n '1,3s/^. //p'
+}
+
+# sshd_complaints: prints sshd's last complaints, after the one that names a file with wrong permissions, which others often follow.
 # Those from before the last activation are about another system's settings.
 sshd_complaints() {
     local since activated
@@ -21,24 +39,6 @@ sshd_complaints() {
                 if (permissions != "") print "sshd: " permissions
                 for (i = (n > 1 ? n - 1 : 1); i <= n; i++) print "sshd: " other[i]
             }'
-}
-
-load_network
-
-# changed_rules KIND: prints the first few that have come or gone since the switch began. Rules about our address come first.
-changed_rules() {
-    rules_can_be_compared "$1" || return 0
-    awk -v kind="$1" -v peer="${had_peer:-unknown}" '
-        {
-            gsub(/^[ \t]+| # handle .*| \[[0-9:]*\]$/, "")
-            $1 = $1
-        }
-        /^([#*}]|COMMIT|:[^ ]* (ACCEPT|-)$|$)/ { next }
-        NR == FNR { before[$0] = 1; next }
-        !($0 in before) && !($0 in after) { print (index($0, peer) ? 1 : /DROP|REJECT|drop|reject/ ? 2 : 4), "new in " kind ": " $0 }
-        { after[$0] = 1 }
-        END { for (rule in before) if (!(rule in after)) print 3, "gone from " kind ": " rule }' "$dir/before.$1" "$dir/after.$1" |
-        sort | sed -n '1,3s/^. //p'
 }
 
 load_network
