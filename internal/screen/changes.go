@@ -8,6 +8,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -70,7 +71,8 @@ func (s Layout) changeWidth(line string, results ...report.Result) int {
 // UserUnits names the user units with one action, such as "agent.service (user unit of alice)".
 func UserUnits(all []units.UserUnit, action units.Action) (names []string) {
 	for _, u := range all {
-		if u.Action == action {
+		isRoutine := action == units.Keep && host.IsRoutineUnit(u.Unit)
+		if u.Action == action && !isRoutine {
 			names = append(names, u.Unit+" (user unit of "+report.Some(u.Users)+")")
 		}
 	}
