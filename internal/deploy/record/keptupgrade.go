@@ -36,12 +36,12 @@ func (r Outcome) EntryObstacle() string {
 	return ""
 }
 
-// BrokenUnits are those that don't work on the new system, whether or not that counts against the deploy. One that has failed
-// on the old system too is no reason to prefer that.
+// BrokenUnits are those that have ended the deploy, or would have if a step had not. A healthy deploy makes its boot entry
+// despite all other failures, such as that of a unit which only waits for the network.
 func (r Outcome) BrokenUnits() []string {
-	newlyFailed := slices.DeleteFunc(slices.Clone(r.Last().FailedUnits), func(unit string) bool {
-		return !verdict.Unproven(r.plan.Host) && slices.Contains(r.plan.Host.FailedUnits, unit)
-	})
+	probe := r.plan.Host
+	baseline := verdict.BaselineOf(probe, verdict.Notes{Activation: verdict.UnprovenActivation(probe)})
+	newlyFailed := r.System().blame().Failures(baseline, r.Last())
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.End().Units, newlyFailed))))
 }
 

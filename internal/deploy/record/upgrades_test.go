@@ -2,6 +2,7 @@ package record_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
@@ -60,6 +61,7 @@ func TestRollbackUnlessUpgraded(t *testing.T) {
 
 func TestBootEntryOfAFailedUpgrade(t *testing.T) {
 	safe := afterwards("the entry is safe", func(r *record.Record) bool { return r.Outcome().EntryObstacle() == "" })
+	broken := afterwards("broken units", func(r *record.Record) string { return strings.Join(r.Outcome().BrokenUnits(), " ") })
 	older := []upgrade.Upgrade{{Service: "shop", Program: "shop", Before: "2", After: "1", Downgrade: true}}
 	found := func(events ...record.Event) move {
 		return all(over, then(events...), then(record.Downgrades{ByReboot: older}))
@@ -79,6 +81,10 @@ func TestBootEntryOfAFailedUpgrade(t *testing.T) {
 		"no login":                 {noTimer, probe, activate(appFails, loginFails(denied)), safe(false)},
 		"a test":                   {goal(job.GoalTest), probe, activate(appFails), safe(false)},
 		"a system that won't boot": {probe, wontBoot, activate(appFails), safe(false)},
+
+		"a unit that fails beside a check": {with(health), probe, activate(), appFails, look, fail(health, denied), broken(app)},
+		"one that had failed before":       {with(health), appFails, probe, activate(), fail(health, denied), broken("")},
+		"one that may fail":                {with(health), ignoringApp, probe, activate(appFails), fail(health, denied), broken("")},
 
 		"the command is offered": {probe, activate(appFails), found(record.EntryChecked{}), says("a reboot would downgrade shop 2 → 1"), says("--goal boot")},
 		"but not if it's unsafe": {probe, activate(appFails), found(record.EntryChecked{Obstacle: "sshd"}), says("a reboot would downgrade"), omits("--goal boot")},
