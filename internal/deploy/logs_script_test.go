@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
 func TestWhereTheLogsOfADeployBegin(t *testing.T) {
@@ -36,6 +37,7 @@ func TestWhereTheLogsOfADeployBegin(t *testing.T) {
 				}
 				prepare += fmt.Sprintf("touch -h -d @%d %s\n", seconds, path)
 			}
+			scripttest.Ran(shell.Label + "deploy/logs.sh") // it is no program of a library
 			if got, want := h.Output(prepare+sinceDeployScript), fmt.Sprintf("--since=@%d -u app\n", tt.want); got != want {
 				t.Errorf("expected %q, got %q", want, got)
 			}

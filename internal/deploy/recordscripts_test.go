@@ -12,10 +12,15 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
+// This test is skipped without shellcheck, so it stands apart from those that run the scripts.
+func TestRecordScriptsAreClean(t *testing.T) {
+	tooltest.CheckScript(t, "match", updateScript(job.RecordUpdate{}))
+	tooltest.CheckScript(t, "revive", reviveScript([]string{"a.service"}, time.Minute).Text)
+}
+
 func TestUpdatingARecord(t *testing.T) {
 	const system, file, secrets = "/nix/store/a", "/nix/var/deploy-ssh-origins/a", "/nix/var/deploy-ssh-secrets-origin"
 	stamp, match := host.Stamp{Time: time.Unix(60, 0).UTC()}, host.Revision{Commit: strings.Repeat("a", 40)}
-	tooltest.CheckScript(t, "match", updateScript(job.RecordUpdate{}))
 	read := probe.Scripts.Program("oldsecrets.sh", nil).Call("origin_of", system).Call("say_old_secrets").String()
 	for name, c := range map[string]struct {
 		update job.RecordUpdate
@@ -47,7 +52,6 @@ func TestUpdatingARecord(t *testing.T) {
 
 func TestReviveScript(t *testing.T) {
 	script := reviveScript([]string{"a.service"}, time.Minute).Text
-	tooltest.CheckScript(t, "revive", script)
 	for name, c := range map[string]struct {
 		start          string
 		resets, status int

@@ -35,7 +35,7 @@ var sshdStartCases = []ruleCase{
 	{"it keeps trying", "", []edit{overLease, onOurAddress, unit("sshd.service", "RestartSec=5")}},
 	{"it may bind any address", "", []edit{overLease, onOurAddress, add(sysctlConf, "net.ipv4.ip_nonlocal_bind=1")}},
 	{"it listens everywhere too", "", []edit{overLease, onOurAddress, add(sshdConfig, "ListenAddress 0.0.0.0")}},
-	{"the lease becomes static", "", []edit{overLease, onOurAddress, networkd("[Network]\nAddress=192.0.2.10/24\nGateway=192.0.2.1")}},
+	{"the lease becomes static", "", []edit{overLease, onOurAddress, networkd("[Network]\nDHCP=yes\nAddress=192.0.2.10/24")}},
 }
 
 func TestSSHDStartRules(t *testing.T) { check(t, sshdStartCases) }

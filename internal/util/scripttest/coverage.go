@@ -31,11 +31,11 @@ func Ran(script string) {
 }
 
 // Main is all of TestMain for a package with scripts. After a run of all its tests, it fails for each script in the package's folder
-// that none of them has run, as a program or as a file that one uses. elsewhere names those that only other packages' tests run.
-func Main(m *testing.M, elsewhere ...string) {
+// that none of them has run, as a program or as a file that one uses.
+func Main(m *testing.M) {
 	status := m.Run()
 	isPartial := slices.ContainsFunc([]string{"test.run", "test.skip", "test.list"}, func(name string) bool { return flag.Lookup(name).Value.String() != "" })
-	if status != 0 || isPartial {
+	if status != 0 || isPartial || os.Getuid() != 0 { // some tests need root
 		os.Exit(status)
 	}
 	var programs []string
@@ -46,7 +46,6 @@ func Main(m *testing.M, elsewhere ...string) {
 		return
 	}
 	unrun, err := neverRun(".", programs)
-	unrun = slices.DeleteFunc(unrun, func(name string) bool { return slices.Contains(elsewhere, name) })
 	if err != nil || len(unrun) > 0 {
 		fmt.Println("FAIL: no test of this package runs these scripts:", unrun, err)
 		os.Exit(1)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -355,6 +356,7 @@ func TestClaimStopsTheUnitsThatExist(t *testing.T) {
 shift
 cd "$root/active" && ls "$@" && rm "$@"`)
 		h.must(h.Run(t.Context(), remote.Script{Text: claimScript()}))
+		scripttest.Ran(claimScript())
 		if _, err := os.Stat(h.path("active/" + unit)); err == nil {
 			t.Errorf("%s is still active", unit)
 		}
