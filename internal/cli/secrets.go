@@ -162,12 +162,16 @@ func filesAndAudience(cmd *cobra.Command, p Process, args []string) ([]string, a
 	f := &mapFlags{}
 	f.add(unsorted(), "") // for the limits
 	f.Deployer = p.deployer()
+	f.Resolved = flake.Resolutions{}
 	evaluator, dir, err := f.Evaluator(cmd.Context(), request.Ref)
 	if err != nil {
 		return nil, audience{}, err
 	}
 	defer func() { _ = dir.Close() }()
-	keys, err := evaluator.Recipients(cmd.Context(), request)
+	keys, warnings, err := evaluator.Recipients(cmd.Context(), request)
+	for _, warning := range warnings {
+		say(p.Stderr, "note: %s", warning)
+	}
 	if err != nil {
 		return nil, audience{}, err
 	}

@@ -461,7 +461,7 @@ func TestRecipients(t *testing.T) {
 	for attribute, want := range map[string]string{
 		"nodes": "[age1a ssh-rsa b]", "list": "the map has no `recipients`", "text": "is not a list of public keys", "none": "does not provide attribute",
 	} {
-		keys, err := Evaluator{Runner: store.Runner}.Recipients(t.Context(), Request{Ref: ref + "#" + attribute})
+		keys, _, err := Evaluator{Runner: store.Runner}.Recipients(t.Context(), Request{Ref: ref + "#" + attribute})
 		if got := fmt.Sprint(keys, err); !strings.Contains(got, want) {
 			t.Errorf("%s: %s, want %s", attribute, got, want)
 		}

@@ -14,10 +14,17 @@ const ownOutput = "give the flake an output such as keys.recipients = [ … ], a
 
 // Recipients returns the map's recipients without evaluating anything else of it: it may name secrets that don't exist
 // yet. The error is a [*MapError].
-func (e Evaluator) Recipients(ctx context.Context, r Request) ([]string, error) {
+func (e Evaluator) Recipients(ctx context.Context, r Request) (keys, warnings []string, err error) {
 	s := &Session{Evaluator: e, request: r}
 	ctx, cancel := s.limited(ctx)
 	defer cancel()
+	s.resolve(ctx) // Nix's cache may still list a recipient who has been removed
+	keys, err = s.recipients(ctx)
+	return keys, s.Map.Evaluation.Warnings, err
+}
+
+func (s *Session) recipients(ctx context.Context) ([]string, error) {
+	r := s.request
 	result, err := s.eval(ctx, child.Command{}, "--json", "--apply", "map: map.recipients or [ ]")
 	if lacks(err, nodemap.Attribute) {
 		return nil, &MapError{Ref: r.Ref, Cause: errors.New("the flake has no node map to take recipients from; " + ownOutput)}

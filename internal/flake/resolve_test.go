@@ -133,6 +133,25 @@ func TestRunKeepsItsCommit(t *testing.T) {
 	}
 }
 
+func TestRecipientsComeFromTheNewestCommit(t *testing.T) {
+	t.Parallel()
+	f := newForge(t)
+	expect := func(want string, wantWarnings int) {
+		t.Helper()
+		keys, warnings, err := f.command().Recipients(t.Context(), Request{Ref: f.branch(), NeedsNewest: true})
+		if got := strings.Join(keys, " "); err != nil || got != want || len(warnings) != wantWarnings {
+			t.Errorf("expected the recipient %s and %d warnings, got %q, %q and %v", want, wantWarnings, got, warnings, err)
+		}
+	}
+	f.write("flake.nix", `{ outputs = _: { nodes.recipients = [ (import ./name.nix) ]; }; }`)
+	f.push("ann")
+	expect("ann", 0)
+	f.push("bob")
+	expect("bob", 0)
+	f.server.Close()
+	expect("bob", 1)
+}
+
 func TestBareRepositoryIsFetchedAgain(t *testing.T) {
 	t.Parallel()
 	f := newForge(t)
