@@ -89,8 +89,12 @@ func BriefEvalError(text string) string {
 }
 
 var (
+	// wrongSetting matches the value in our own errors about the map. Its quotes are escaped, so its end is certain.
+	wrongSetting = regexp.MustCompile(`: "(?:[^"\\\n]|\\.)*": expected `)
+	// parserTag matches the label before an error of builtins.fromJSON, which would pass for a list.
+	parserTag = regexp.MustCompile(`\[json\.exception\.[\w.]+\] `)
 	// printedValue matches the words after which Nix or the module system prints a value of any type, and all that follows.
-	printedValue = regexp.MustCompile(`(?s)((?:cannot coerce|cannot convert|but found|not a function but) [^:\n]*:|[Dd]efinition values:|values are|parsing TOML:).*`)
+	printedValue = regexp.MustCompile(`(?s)((?:cannot coerce|cannot convert|but found|not a function but) [^:\n]*:|[Dd]efinition values:|values are|parsing TOML:|response body:).*`)
 	// quotedText matches a quoted name, which is its first group, or else a string, set or list. A string can contain quotes, so it
 	// reaches to the last one.
 	quotedText = regexp.MustCompile(`(?s)((?:attribute|variable|argument|input|flake) '[^'\s]+'| '[^'\s]+\.(?:nix|drv)')|[\s(=](?:['"].*['"]\B|['"{\[].*)`)
@@ -98,6 +102,8 @@ var (
 
 // withoutValues leaves out the values that an error quotes, because any of them may be a token from the flake.
 func withoutValues(text string) string {
+	text = wrongSetting.ReplaceAllString(text, ": …: expected ")
+	text = parserTag.ReplaceAllString(text, "")
 	text = printedValue.ReplaceAllString(text, "$1 …")
 	return quotedText.ReplaceAllStringFunc(text, func(quoted string) string {
 		if isName := quotedText.FindStringSubmatch(quoted)[1] != ""; isName {

@@ -72,19 +72,22 @@ func TestBriefSaysWhyAnEvaluationFailed(t *testing.T) {
 func TestBriefLeavesOutValues(t *testing.T) {
 	const indent = "\n       "
 	for reason, want := range map[string]string{
-		`cannot coerce a set to a string: { registrar = "sesame"; }`:                          "cannot coerce a set to a string: …",
-		"expected a set but found an integer: 4711":                                           "expected a set but found an integer: …",
-		`attempt to call something which is not a function but a string: "sesame"`:            "attempt to call something which is not a function but a string: …",
-		"cannot compare a string with an integer; values are \"sesame\" and 1":                "cannot compare a string with an integer; values are …",
-		"string 'ses' ame' doesn't represent an absolute path":                                "string … doesn't represent an absolute path",
-		"string 'sesame" + indent + "sesame' doesn't represent an absolute path":              "string … doesn't represent an absolute path",
-		`toInt: Could not convert "sesame" to int.`:                                           "toInt: Could not convert … to int.",
-		`assertion '(token == "sesame")' failed`:                                              "assertion … failed",
-		"parse error at line 1, column 9: invalid string; last read: '\"sesame":               "parse error at line 1, column 9: invalid string; last read: …",
-		`unsupported value { a = 4711; }`:                                                     "unsupported value …",
-		"The option `a.b' does not exist. Definition values:" + indent + "- In `c.nix': 4711": "The option `a.b' does not exist. Definition values: …",
-		"undefined variable 'pkgs'":                                                           "undefined variable 'pkgs'",
-		"path '/fleet/web.nix' does not exist":                                                "path '/fleet/web.nix' does not exist",
+		`cannot coerce a set to a string: { registrar = "sesame"; }`:                                  "cannot coerce a set to a string: …",
+		"expected a set but found an integer: 4711":                                                   "expected a set but found an integer: …",
+		`attempt to call something which is not a function but a string: "sesame"`:                    "attempt to call something which is not a function but a string: …",
+		"cannot compare a string with an integer; values are \"sesame\" and 1":                        "cannot compare a string with an integer; values are …",
+		"string 'ses' ame' doesn't represent an absolute path":                                        "string … doesn't represent an absolute path",
+		"string 'sesame" + indent + "sesame' doesn't represent an absolute path":                      "string … doesn't represent an absolute path",
+		`toInt: Could not convert "sesame" to int.`:                                                   "toInt: Could not convert … to int.",
+		`assertion '(token == "sesame")' failed`:                                                      "assertion … failed",
+		"parse error at line 1, column 9: invalid string; last read: '\"sesame":                       "parse error at line 1, column 9: invalid string; last read: …",
+		`unsupported value { a = 4711; }`:                                                             "unsupported value …",
+		"The option `a.b' does not exist. Definition values:" + indent + "- In `c.nix': 4711":         "The option `a.b' does not exist. Definition values: …",
+		"[json.exception.parse_error.101] parse error at line 1: last read: 'sesame'":                 "parse error at line 1: last read: …",
+		`deploy.settleTime: "ses\"ame": expected a duration such as "30s"`:                            "deploy.settleTime: …: expected a duration such as …",
+		"unable to download 'http://a/sesame': HTTP error 401" + indent + `response body: <p id="a">`: "unable to download …: HTTP error 401",
+		"undefined variable 'pkgs'":                                                                   "undefined variable 'pkgs'",
+		"path '/fleet/web.nix' does not exist":                                                        "path '/fleet/web.nix' does not exist",
 	} {
 		got := BriefEvalError("error: " + reason)
 		if got != "error: "+want {
