@@ -164,6 +164,22 @@ func TestBareRepositoryIsFetchedAgain(t *testing.T) {
 	f.expectCommit(f.command(), r, "two", false)
 }
 
+func TestLookupFetchesNoSubmoduleThatGitRefuses(t *testing.T) {
+	t.Parallel()
+	private, f := newForge(t), newForge(t)
+	f.git("-c", "protocol.file.allow=always", "submodule", "add", "-q", private.dir, "private")
+	f.push("two")
+	clone := t.TempDir()
+	f.git("clone", "-q", ".", clone)
+	r := Request{Ref: "git+file://" + clone + "?ref=main&submodules=1#nodes"}
+	// Only old Nix leaves submodules to git, which refuses local ones.
+	_, withoutLookup := Evaluator{Runner: f.run}.Evaluate(t.Context(), r)
+	_, withLookup := f.command().Evaluate(t.Context(), r)
+	if (withLookup == nil) != (withoutLookup == nil) {
+		t.Errorf("got %v with the lookup, but %v without it", withLookup, withoutLookup)
+	}
+}
+
 func TestOtherMachinesGetTheRunsCommit(t *testing.T) {
 	t.Parallel()
 	f := newForge(t)

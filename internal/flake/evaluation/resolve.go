@@ -83,11 +83,13 @@ func isPath(flake string) bool {
 	return flake == "" || flake[0] == '.' || flake[0] == '/' || strings.HasPrefix(flake, "path:")
 }
 
-// cached asks about a flake as Nix's cache has it. git is kept off the network, because Nix fetches some references in every call.
+// cached asks about a flake as Nix's cache has it. git may use no protocol, because Nix fetches some references in every call.
+// Allowing even "file" would let an untrusted flake read this machine's repositories as submodules.
 func (l Lookup) cached(ctx context.Context, flake string) (refs, error) {
 	l.Args = slices.DeleteFunc(slices.Clone(l.Args), func(arg string) bool { return arg == "--refresh" })
-	c := child.Command{Args: []string{"--option", KeepCached[0], KeepCached[1]}, Env: []string{"GIT_ALLOW_PROTOCOL=file"}}
-	found, _, err := l.ask(ctx, flake, c, "")
+	c := child.Command{Args: []string{"--option", KeepCached[0], KeepCached[1]}, Env: []string{"GIT_ALLOW_PROTOCOL=none"}}
+	// Newer Nix locks its clone of a repository during a fetch, even against readers.
+	found, _, err := l.ask(ctx, flake, c, "; if another command is stuck fetching it, stop that one")
 	return found, err
 }
 
