@@ -295,7 +295,7 @@ type Result struct {
 	Changes *Changes `json:"changes,omitempty"`
 	// Stale are the running services that still use an old secret, file or unit.
 	Stale host.Stale `json:"stale,omitempty"`
-	// ClosedPorts are the TCP ports that listened before a successful switch, and didn't after it.
+	// ClosedPorts are the TCP ports that listened before the switch, and didn't after it.
 	ClosedPorts []host.ClosedPort `json:"closedPorts,omitempty"`
 	// Dangers are those that deploy-ssh saw in the new system before it activated anything.
 	Dangers []danger.Danger `json:"dangers,omitempty"`

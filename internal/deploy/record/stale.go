@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -91,22 +92,19 @@ func (r System) skipsRestart(phase job.Phase) bool {
 	return phase == job.Restart && !r.plan.SecretsDue && len(r.StaleToRestart()) == 0
 }
 
-// nameLeftovers adds to a result the stale services and, after a success, the closed ports and the command that restarts the services.
+// nameLeftovers adds to a result the stale services, the closed ports and, after a success, the command that restarts the services.
+// A deploy that fails and stays names its ports too, because its retry no longer sees them listen.
 func (r System) nameLeftovers(result *report.Result, c advice.Case) {
 	result.Stale = r.Stale()
 	result.Notes = append(result.Notes, r.StaleNotes()...)
-	if !result.Verdict.Good() {
+	if result.Verdict.Good() {
+		result.Commands = append(result.Commands, advice.Restart(c, result.Stale.Units())...)
+	}
+	activation, switched := last[Activated](r.Record)
+	if now := r.Last(); !switched || now.BootID != activation.From.BootID || now.Running != r.plan.ToRun() {
 		return
 	}
-	result.Commands = append(result.Commands, advice.Restart(c, result.Stale.Units())...)
-	activation := r.activation()
-	if activation == nil || activation.Run.Host.BootID != r.Last().BootID {
-		return
-	}
-	var changes report.Changes
-	if result.Changes != nil {
-		changes = *result.Changes
-	}
+	changes := cmp.Or(r.Outcome().changes(), &report.Changes{})
 	if others := len(notableUnits(slices.Clone(changes.NotRestarted), result.Stale.Units())); others > 0 {
 		result.Notes = append(result.Notes, fmt.Sprint(report.OthersNotRestarted, others))
 	}

@@ -23,14 +23,16 @@ func TestStaleServicesAndClosedPorts(t *testing.T) {
 	}
 	const named = "still using the old secret /run/agenix/token: " + app
 	situations{
-		"they are named":            {probe, in(job.Copy), activate(oldToken, vpn), next(job.Finalize), finalize(), is(verdict.Switched), says(named + ", tailscaled.service"), says("systemctl restart app.service tailscaled.service")},
-		"also when up to date":      {upToDate, oldToken, probe, is(verdict.Unchanged), says(named)},
-		"a step has restarted it":   {probe, in(job.Copy), activate(oldToken), finalize(), cured, noNotes},
-		"the last reading fails":    {probe, in(job.Copy), activate(oldToken), finalize(), over, then(record.StaleRead{Failure: cutOff}), is(verdict.Switched), says(named), says("could not check")},
-		"systemd's own are quiet":   {probe, in(job.Copy), activate(leftRunning, stale(host.Input{Unit: app, Kind: host.UnitInput})), finalize(), says("changed, but not restarted: " + app), says(report.OthersNotRestarted + "1"), omits("user@0")},
-		"a port has moved":          {probe, in(job.Copy), activate(restarts, closes(false)), finalize(), is(verdict.Switched), says(app + " no longer listens on port 80")},
-		"a service starts slowly":   {probe, in(job.Copy), activate(restarts, closes(true)), finalize(), says("may still be starting")},
-		"it has not even restarted": {probe, in(job.Copy), activate(closes(true)), finalize(), says("no longer listens")},
+		"they are named":             {probe, in(job.Copy), activate(oldToken, vpn), next(job.Finalize), finalize(), is(verdict.Switched), says(named + ", tailscaled.service"), says("systemctl restart app.service tailscaled.service")},
+		"also when up to date":       {upToDate, oldToken, probe, is(verdict.Unchanged), says(named)},
+		"a step has restarted it":    {probe, in(job.Copy), activate(oldToken), finalize(), cured, noNotes},
+		"the last reading fails":     {probe, in(job.Copy), activate(oldToken), finalize(), over, then(record.StaleRead{Failure: cutOff}), is(verdict.Switched), says(named), says("could not check")},
+		"systemd's own are quiet":    {probe, in(job.Copy), activate(leftRunning, stale(host.Input{Unit: app, Kind: host.UnitInput})), finalize(), says("changed, but not restarted: " + app), says(report.OthersNotRestarted + "1"), omits("user@0")},
+		"a port has moved":           {probe, in(job.Copy), activate(restarts, closes(false)), finalize(), is(verdict.Switched), says(app + " no longer listens on port 80")},
+		"the deploy fails and stays": {probe, activate(closes(false), appFails), is(verdict.Degraded), says("no longer listens")},
+		"the deploy is rolled back":  {autoRollback, probe, activate(closes(false), appFails), rollBack(appWorks), omits("no longer listens")},
+		"a service starts slowly":    {probe, in(job.Copy), activate(restarts, closes(true)), finalize(), says("may still be starting")},
+		"it has not even restarted":  {probe, in(job.Copy), activate(closes(true)), finalize(), says("no longer listens")},
 
 		"restartStale restarts it":      {restartStale, probe, in(job.Copy), activate(oldToken), next(job.Restart), restart, shows("restarted stale services: " + app), finalize(), cured, is(verdict.Switched), noNotes},
 		"nothing is stale":              {restartStale, probe, in(job.Copy), activate(), next(job.Finalize)},
