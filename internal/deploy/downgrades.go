@@ -123,7 +123,7 @@ func (w Visit) findDowngrades(ctx context.Context, s *report.Status) {
 	s.Condition = s.Findings[0].Condition
 
 	needsTrial := plan.Settings.TrialMode() != nodemap.TrialNever && plan.Settings.RebootWhen() != nodemap.RebootNever
-	isDeployed := s.Wanted == h.BaseOf(h.Running) && activationHasEnded(h) && h.UnitsUnread == ""
+	isDeployed := s.Wanted == h.BaseOf(h.Running) && activationHasWorked(h) && h.UnitsUnread == ""
 	_, damaged, _ := verdict.LastingDamage(h, nil)
 	if isDeployed && !needsTrial && w.whyNeeded(ctx, h.Running, slices.Concat(h.FailedUnits, damaged)) == "" {
 		c := advice.Case{Node: s.Node, Call: w.tools.Call}
@@ -131,11 +131,12 @@ func (w Visit) findDowngrades(ctx context.Context, s *report.Status) {
 	}
 }
 
-// activationHasEnded reports whether the activation script of the running system has succeeded. Exit code 4 blames only units.
-func activationHasEnded(h host.Host) bool {
+// activationHasWorked reports whether nothing but units has failed in the activation of the running system.
+func activationHasWorked(h host.Host) bool {
 	for _, run := range slices.Backward(h.Runs) {
 		if run.Name == host.Activating {
-			return run.System == h.Running && len(h.Lists) == 0 && (run.ExitStatus == "0" || run.ExitStatus == "4")
+			ranToItsEnd := len(h.Lists) == 0 && (run.ExitStatus == "0" || run.ExitStatus == "4")
+			return run.System == h.Running && ranToItsEnd && !slices.Contains(h.FaultyActivations, run.ID)
 		}
 	}
 	return false

@@ -200,6 +200,8 @@ func (m *machine) activate(r *fakeRun) {
 			status, m.halfway = 137, true
 		case flaw == flawSnippet:
 			status, r.log = 2, r.log+"Activation script snippet 'users' failed (1)\n"
+		case flaw == flawSecret:
+			status, r.log = 4, r.log+"Activation script snippet 'secrets' failed (1)\nwarning: the following units failed: app.service\n"
 		case len(m.failed) > 0:
 			status, r.log = 4, r.log+"warning: the following units failed: "+strings.Join(m.failed, ", ")+"\n"
 		}

@@ -122,6 +122,7 @@ const (
 	flawStops    systemFlaw = "a unit stops"
 	flawJob      systemFlaw = "a timer's job fails, as it may in any system"
 	flawSnippet  systemFlaw = "a snippet fails"
+	flawSecret   systemFlaw = "a snippet fails, and so does the unit that needs it"
 	flawEarly    systemFlaw = "the activation stops before it moves /run/current-system"
 	flawCheck    systemFlaw = "a pre-switch check fails"
 	flawHangs    systemFlaw = "the switch takes an hour"
@@ -210,7 +211,7 @@ func (m *machine) enter(system string) {
 	m.runs = system
 	m.touchLink(&m.currentLink)
 	m.repair("app.service", "late.service", "job.service")
-	if m.flawOf(system) == flawUnit {
+	if flaw := m.flawOf(system); flaw == flawUnit || flaw == flawSecret {
 		m.fail("app.service")
 	}
 	if m.flawOf(system) == flawJob {
@@ -402,6 +403,7 @@ func (m *machine) observation(toplevel string, asks bool) string {
 	f.sayIf(m.busy > 0, "run", "run-1 test running - "+m.busyWith)
 	for _, r := range m.supervised {
 		f.say("run", strings.Join([]string{r.id, r.name, r.state, cmp.Or(r.status, "-"), r.toplevel}, " "))
+		f.sayIf(r.status == "4" && strings.Contains(r.log, "Activation script snippet"), "faulty-activation", r.id)
 	}
 	if note := cmp.Or(m.unproven, m.unseenBoot()); note != nil {
 		f.say("baseline", note.before+" "+strings.Join(note.systems, " "))

@@ -19,10 +19,13 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
 // appEdits are the systems that each version of the app comes in.
-var appEdits = map[string]systemFlaw{"good": "", "edited": "", "typo": flawUnit, "snippet": flawSnippet, "lockout": flawLocksOut, "panic": flawPanics}
+var appEdits = map[string]systemFlaw{
+	"good": "", "edited": "", "typo": flawUnit, "snippet": flawSnippet, "secret": flawSecret, "lockout": flawLocksOut, "panic": flawPanics,
+}
 
 const newestApp = 4
 
@@ -106,14 +109,15 @@ func (h *appHost) command(title string, verb func(*Fleet, []nodemap.Node)) (said
 	node.Before[0].OnUpgrade = nodemap.Services{nodemap.AnyService}
 	node.After[0].GoBack, node.After[0].UnlessUpgraded = h.mode.GoesBack(), h.mode.KeepsUpgrades()
 	f := h.fleetWith(func(f *Fleet) { f.Tools.Nodes, f.Copier.Runner = []string{"a"}, h.store })
+	f.Call = advice.Call{Verb: "apply", Reaches: true}
 	f.Emit = func(r report.Record) {
 		switch {
 		case r.Progress != nil && r.Progress.Warning:
 			said += r.Progress.Text + "\n"
 		case r.Result != nil:
-			said += fmt.Sprintln(r.Result.Verdict, r.Result.Reason, r.Result.Notes)
+			said += fmt.Sprintln(r.Result.Verdict, r.Result.Reason, r.Result.Notes, r.Result.Commands)
 		case r.Status != nil:
-			said += fmt.Sprintln(r.Status.Findings, r.Status.Notes)
+			said += fmt.Sprintln(r.Status.Findings, r.Status.Notes, r.Status.Commands)
 		}
 	}
 	verb(f, []nodemap.Node{node})
@@ -274,5 +278,35 @@ func TestKeptUpgradeCountsAsFailed(t *testing.T) {
 		} {
 			t.Run(name+", "+then, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { check(start(t)) }) })
 		}
+	}
+}
+
+func TestBootEntryIsOfferedOnlyWhereItIsSafe(t *testing.T) {
+	t.Parallel()
+	store := newAppStore(t)
+	for name, c := range map[string]struct {
+		edit, alsoFails string
+		isSafe          bool
+	}{
+		"a service has failed":             {edit: "typo", isSafe: true},
+		"the network has failed too":       {edit: "typo", alsoFails: "dhcpcd.service"},
+		"the activation script has failed": {edit: "snippet"},
+		"a failed unit hides that":         {edit: "secret"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				h := newAppHost(t, store, "false")
+				h.deploy(2, c.edit, true, false)
+				if c.alsoFails != "" {
+					h.m.touch(func() { h.m.fail(c.alsoFails) })
+					h.deploy(2, c.edit, true, false)
+				}
+				for _, said := range []string{h.warned, h.status()} {
+					if !strings.Contains(said, "would downgrade app 2.0 → 1.0") || strings.Contains(said, "--goal boot") != c.isSafe {
+						h.fail("expected a word about the downgrade, and an offer of the entry only if it is safe:\n%s", said)
+					}
+				}
+			})
+		})
 	}
 }

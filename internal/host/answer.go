@@ -123,6 +123,7 @@ var table = []fact{
 	}},
 	{"hold", once(parseHold), Host.Held},
 	{"run", many(parseRun), nil},
+	{"faulty-activation", list(func(h *Host) *[]string { return &h.FaultyActivations }), nil},
 	{"switch-job", list(func(h *Host) *[]string { return &h.SwitchJobs }), Host.SwitchJobsNote},
 	{"rescue", many(parseRescue), Host.RescueNote},
 	{"origin", many(parseOrigin), nil},

@@ -166,6 +166,8 @@ type Host struct {
 	LastHold LastHold `json:"-"`
 	// Runs are the host's records of deploys since it booted.
 	Runs []Run `json:"-"`
+	// FaultyActivations are the ids of those in which more than units has failed, although the exit status doesn't show it.
+	FaultyActivations []string `json:"-"`
 	// SwitchJobs are the jobs that a running or interrupted switch waits for, each as "start of UNIT".
 	SwitchJobs []string `json:"-"`
 	Rescue     Rescue   `json:"-"`

@@ -20,6 +20,13 @@ read_decision() {
     fi
 }
 
+# hides_fault FOLDER STATUS: whether an activation has failed in a way that its exit status doesn't show. A failed unit turns the
+# status 2 of a failed activation script into 4.
+hides_fault() {
+    if [ -s "$1/sshd" ] || [ -e "$1/test.unloaded" ]; then return 0; fi
+    [ "$2" = 4 ] && grep -qs -e '^Failed to run activate script' -e "^Activation script snippet '.*' failed (" "$1/test.log"
+}
+
 # say_run FOLDER NAME: prints "run ID NAME STATE EXIT-STATUS TOPLEVEL".
 say_run() {
     local folder="$1" name="$2" id="${1##*/}" state status='' key value system=''
@@ -43,6 +50,7 @@ say_run() {
     fi
     [ -r "$folder/$name.toplevel" ] && IFS= read -r system <"$folder/$name.toplevel"
     say run "$id $name $state ${status:--} $system"
+    if [ "$name" = test ] && hides_fault "$folder" "$status"; then say faulty-activation "$id"; fi
     case $name in test | boot) [ "$state" != running ] || origin_of "$system" ;; esac
 }
 

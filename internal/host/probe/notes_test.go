@@ -34,8 +34,16 @@ func TestRunsOfDeploys(t *testing.T) {
 	activation := tree{dir + "test.sh": "", dir + "test.toplevel": "/nix/store/new\n", origins + "new": "ann\n"}
 	const running = "run x test running - /nix/store/new; origin /nix/store/new deployed ann"
 	timer := units{"deploy-ssh-x-back.service": ""}
+	ended := func(status, file, text string) tree {
+		return merged(activation, tree{dir + "test.result": "exit-status " + status + "\n", dir + file: text})
+	}
 	check(t, "deploys.sh", example{units: units{}, call: "deploys"}, []example{
 		{name: "ended", files: merged(activation, tree{dir + "test.result": "exit-status 4\nother 0\n"}), want: "run x test ended 4 /nix/store/new"},
+		{name: "only a unit has failed", files: ended("4", "test.log", "warning: the following units failed: a.service\n"), want: "run x test ended 4 /nix/store/new"},
+		{name: "the script has failed too", files: ended("4", "test.log", "Failed to run activate script\n"), want: "run x test ended 4 /nix/store/new; faulty-activation x"},
+		{name: "a snippet has failed too", files: ended("4", "test.log", "Activation script snippet 'a' failed (1)\n"), want: "run x test ended 4 /nix/store/new; faulty-activation x"},
+		{name: "it has broken sshd", files: ended("0", "sshd", "sshd-broken bad modes\n"), want: "run x test ended 0 /nix/store/new; faulty-activation x"},
+		{name: "its units were not loaded", files: ended("0", "test.unloaded", "yes\n"), want: "run x test ended 0 /nix/store/new; faulty-activation x"},
 		{name: "running", files: merged(activation, tree{invocation + "deploy-ssh-x-test.service": "-> id"}), want: running},
 		{name: "starting", files: activation, units: units{"deploy-ssh-x-test.service": "ActiveState=activating"}, want: running},
 		{name: "stopping", files: activation, units: units{"deploy-ssh-x-test.service": "ActiveState=deactivating"}, want: running},
