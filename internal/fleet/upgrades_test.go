@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -188,12 +189,15 @@ func (h *appHost) status() string {
 	return h.command("status", func(f *Fleet, nodes []nodemap.Node) { h.site.status(h.t.Context(), f, nodes) })
 }
 
+// aboutReboot matches the warning about a reboot, for which one about a rollback is no substitute.
+var aboutReboot = regexp.MustCompile(`a reboot (?:or a rollback )?would downgrade app \S+ → \S+`)
+
 func (h *appHost) reboot() {
 	said := h.status()
 	h.story = append(h.story, "reboot")
 	h.m.touch(h.m.reboot)
 	time.Sleep(time.Minute)
-	h.expectNamed(said, h.warned)
+	h.expectNamed(aboutReboot.FindString(said), aboutReboot.FindString(h.warned))
 }
 
 func (h *appHost) rollBack() {
