@@ -38,3 +38,30 @@ func TestSavedAnswersAboutNixConfig(t *testing.T) {
 		s.Close()
 	}
 }
+
+// A path leads into the flake, whatever the working directory is.
+func TestPathInNixConfig(t *testing.T) {
+	store := nixtest.New(t)
+	dir := t.TempDir()
+	const hook = "#!/bin/sh\n"
+	for name, text := range map[string]string{
+		"flake.nix": `{ nixConfig.post-build-hook = ./hook.sh; outputs = _: { nodes.web.toplevel = null; }; }`,
+		"hook.sh":   hook,
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	e := Evaluator{Runner: store.Runner, Cache: &evaluation.Cache{Env: store.Runner.Env}}
+	s, err := e.Open(t.Context(), Request{Ref: "path:" + dir + "#nodes", Args: []string{"--accept-flake-config"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if len(s.Config) != 1 {
+		t.Fatalf("got %q, want the hook", s.Config)
+	}
+	if text, err := os.ReadFile(s.Config[0][1]); string(text) != hook {
+		t.Errorf("%q has %q: %v", s.Config[0], text, err)
+	}
+}

@@ -377,15 +377,19 @@ func (a *Answers) flakeTexts(ctx context.Context) (all []string, err error) {
 		return all, nil
 	}
 	text, err := a.ask(ctx, child.Command{
-		Name: "nix", Subject: "reading flake.nix", Env: []string{"LOCKED_FLAKE=" + gjson.GetBytes(a.source.document, "locked").Raw},
-		Args: slices.Concat([]string{"eval", "--raw", "--impure"}, Features, a.options, []string{"--expr", readFlake}),
+		Name: "nix", Subject: "reading flake.nix", Env: []string{a.lockedVariable()},
+		Args: slices.Concat([]string{"eval", "--raw", "--impure"}, Features, a.options, []string{"--expr", "builtins.readFile (" + lockedFlake + ")"}),
 	}, nil)
 	return []string{string(text)}, err
 }
 
-// readFlake reads flake.nix from a locked source, and evaluates nothing of it.
-const readFlake = `with builtins; let locked = fromJSON (getEnv "LOCKED_FLAKE"); in
-  readFile "${fetchTree (removeAttrs locked [ "dir" "__final" ])}/${locked.dir or "."}/flake.nix"`
+func (a *Answers) lockedVariable() string {
+	return "LOCKED_FLAKE=" + gjson.GetBytes(a.source.document, "locked").Raw
+}
+
+// lockedFlake is the path of flake.nix in the locked source that [Answers.lockedVariable] names.
+const lockedFlake = `with builtins; let locked = fromJSON (getEnv "LOCKED_FLAKE"); in
+  "${fetchTree (removeAttrs locked [ "dir" "__final" ])}/${locked.dir or "."}/flake.nix"`
 
 // progressWords begin the lines in which Nix reports its own work during an evaluation.
 // Other lines come from what is evaluated, such as warnings and traces.

@@ -14,11 +14,12 @@ import (
 
 const acceptSetting = "accept-flake-config"
 
-// configOf turns the nixConfig of a flake.nix into pairs of a setting and its value. It leaves out paths: in a text without
-// a file they would lead into the working directory, and not into the flake.
-const configOf = `flake: with builtins; let config = flake.nixConfig or { }; in
-  map (name: [ name (let value = config.${name}; in if isBool value then toJSON value else toString value) ])
-    (filter (name: !isPath config.${name}) (attrNames config))`
+// readConfig turns the flake's nixConfig into pairs of a setting and its value. It imports flake.nix where it is, so that
+// a path such as ./hook.sh leads into the flake.
+const readConfig = `with builtins; let
+  files = filter pathExists (fromJSON (getEnv "FLAKE_FILES")) ++ [ (` + lockedFlake + `) ];
+  config = (import (head files)).nixConfig or { };
+in map (name: [ name (let value = config.${name}; in if isBool value then toJSON value else toString value) ]) (attrNames config)`
 
 // consent is what the user has allowed flakes to set. The rules are those of ConfigFile::apply in Nix's libflake/config.cc.
 type consent struct {
@@ -38,9 +39,13 @@ func (a *Answers) FlakeConfig(ctx context.Context, args, env []string) (settings
 	if err != nil || !strings.Contains(texts[0], "nixConfig") {
 		return nil, err
 	}
+	files, err := json.Marshal(append([]string{}, a.source.flakes...))
+	if err != nil {
+		return nil, err
+	}
 	answer, err := a.ask(ctx, child.Command{
-		Name: "nix", Subject: "reading the flake's nixConfig",
-		Args: slices.Concat([]string{"eval", "--json"}, Features, []string{"--apply", configOf, "--expr", texts[0]}),
+		Name: "nix", Subject: "reading the flake's nixConfig", Env: []string{a.lockedVariable(), "FLAKE_FILES=" + string(files)},
+		Args: slices.Concat([]string{"eval", "--json"}, Features, a.options, []string{"--impure", "--no-restrict-eval", "--expr", readConfig}),
 	}, nil)
 	if err == nil {
 		err = json.Unmarshal(answer, &settings)
