@@ -23,6 +23,8 @@ func TestFailuresAreReportedOnce(t *testing.T) {
 	list := say("these 2 derivations will be built:") + say("  "+shop) + say("  "+browser) + event(`"action":"start","id":9,"type":104`)
 	both := list + start(1, shop) + start(2, browser)
 	counted := event(`"action":"result","id":9,"type":105,"fields":[0,2,1,1]`) + event(`"action":"stop","id":1`)
+	fetching := say("this path will be fetched:") + say("  /nix/store/00000000000000000000000000000000-font") + list +
+		event(`"action":"start","id":8,"type":103`) + event(`"action":"result","id":8,"type":105,"fields":[0,1,1,0]`)
 	const (
 		failed = "error: builder for '" + shop + "' failed"
 		lines  = indent + "last 1 log lines:" + indent + "> why"
@@ -38,6 +40,7 @@ func TestFailuresAreReportedOnce(t *testing.T) {
 		{name: "beside a build", log: both + counted + say(failed), want: failed + lines + hint("nix log "+shop), early: true},
 		{name: "held back by Nix", log: both + counted, want: failed + lines + hint("nix log "+shop), early: true},
 		{name: "the last build", log: list + start(1, shop) + counted + say(failed), want: failed + lines + hint("nix log "+shop)},
+		{name: "beside a small download", log: fetching + start(1, shop) + counted + say(failed), want: failed + lines + hint("nix log "+shop), early: true},
 		{name: "with all output shown", log: both + counted + say(failed), logs: true, want: failed, early: true},
 		{name: "elsewhere", log: both + counted + say(failed), runThere: "ssh big", want: failed + lines + hint(there), early: true},
 		{

@@ -97,7 +97,8 @@ func (w Watcher) Watch(run func(io.Writer)) string {
 // report gives the tracker a status, after the builds that have failed since the last one. If Nix does nothing else, it is
 // about to exit, and the failures wait for that.
 func (l *log) report(s building.Status) {
-	if s.Ended || len(s.Running) > 0 {
+	isBusy := len(s.Running) > 0 || s.Fetched < s.ToFetch // small downloads have no row
+	if s.Ended || isBusy {
 		for _, failure := range l.newFailures() {
 			l.Tracker.fail(failure, s.Ended)
 		}
