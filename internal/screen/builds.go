@@ -132,7 +132,8 @@ func (t *Text) buildFailure(p report.Progress) error {
 	if len(failure.Nodes) > 0 {
 		sentences = append(sentences, NodeSpans(failure.Nodes)+" can no longer succeed.")
 	}
-	if !p.Builds.Ended {
+	if !p.Builds.Ended && !t.saidBuildsGoOn {
+		t.saidBuildsGoOn = true
 		sentences = append(sentences, "Other builds go on.\nTo stop at the first error, use `--option keep-going false`.")
 	}
 	if len(sentences) == 0 {

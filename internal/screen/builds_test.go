@@ -111,6 +111,18 @@ func TestFailedBuildIsShownAtOnce(t *testing.T) {
 	}
 }
 
+func TestAdviceOnFailedBuildsComesOnce(t *testing.T) {
+	var log strings.Builder
+	text := &Text{Err: &log}
+	for _, node := range []string{"db", "web"} {
+		status := building.Status{Failure: &building.Failure{Error: "error: no zlib", Nodes: []string{node}}}
+		_ = text.Handle(report.Record{Progress: new(report.BuildProgress(status, time.Now()))})
+	}
+	if said := log.String(); strings.Count(said, "can no longer succeed") != 2 || strings.Count(said, "keep-going") != 1 {
+		t.Errorf("got:\n%s", said)
+	}
+}
+
 func TestPlanSaysWhichHostsItCompares(t *testing.T) {
 	var log strings.Builder
 	now := time.Now()

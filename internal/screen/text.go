@@ -64,6 +64,8 @@ type Text struct {
 	profiles  []report.Profiles
 	collected []report.Collected
 	dryRun    *report.DryRun
+	// saidBuildsGoOn keeps the advice after a failed build from being repeated.
+	saidBuildsGoOn bool
 }
 
 // PlanScreen lays out the plans of all nodes. Package plan implements it.
