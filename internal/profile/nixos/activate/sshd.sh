@@ -5,7 +5,7 @@
 # uses: host/probe/say.sh host/probe/sshd.sh
 # input: dir toplevel running - the deploy's folder, its system, and the one that ran before
 # input: fresh rollback - 1 if the last deploy had ended well, and 1 in a rollback
-# global: sshd_note - exists if a failed deploy has broken sshd, and has the reason if restoring modes has repaired that
+# global: sshd_note - exists if a failed deploy has broken sshd, and has "SYSTEM REASON" if restoring modes has repaired that
 sshd_note=/run/deploy-ssh/broke-sshd
 
 # note_sshd: asks before the activation, if OpenSSH serves our login.
@@ -25,9 +25,11 @@ could_start_before() {
 
 # check_sshd: asks after the activation, once for each deploy. A switch doesn't repeat what has broken sshd, but the next boot would.
 check_sshd() {
+    local culprit='' reason
     [ -e "$dir/sshd.before" ] && [ ! -e "$dir/sshd" ] || return 0
-    if [ -s $sshd_note ] && [ "$running" = "$toplevel" ]; then
-        say sshd-broken "$(cat $sshd_note)" >"$dir/sshd"
+    [ ! -s $sshd_note ] || read -r culprit reason <$sshd_note
+    if [ "$culprit" = "$toplevel" ] && [ "$running" = "$toplevel" ]; then
+        say sshd-broken "$reason" >"$dir/sshd"
         return 0
     fi
     if [ -s $sshd_note ] && [ -s "$dir/before.files" ]; then
@@ -52,7 +54,7 @@ repair_sshd() {
     done >>"$dir/sshd"
     ask_sshd
     if [ -z "$sshd_fault" ]; then
-        printf '%s\n' "$broken" >$sshd_note
+        printf '%s %s\n' "$toplevel" "$broken" >$sshd_note
         return 0
     fi
     : >$sshd_note

@@ -22,20 +22,23 @@ func TestCheckOfSSHD(t *testing.T) {
 	script := func(r Run) string {
 		return Scripts.Program("sshd.sh", runInputs(r, "test")).Call("check_sshd").Call("say_sshd", "test").String()
 	}
+	repaired := files{note: newSystem + " too open\n"}
 	stays := files{ourDir + "decided": absent}
 	runCases(t, only(script), []scriptCase{
 		{name: "it can start", before: healthy, tools: starts, omits: lines{"sshd-"}, after: stays},
 		{name: "another server", before: with(healthy, files{ourDir + "sshd.before": absent}), tools: fails, omits: lines{"sshd-"}},
 		{name: "the noted mode helps", before: healthy, prelude: opensKey, tools: needsMode, says: lines{broken + "sshd-restored " + key}, omits: lines{fault},
-			after: with(stays, files{note: "too open\n"})},
+			after: with(stays, repaired)},
 		{name: "nothing helps", before: healthy, tools: fails, says: lines{broken + fault}, after: files{ourDir + "decided": "-> back", note: ""}},
 		{name: "and no timer runs", before: with(healthy, files{ourDir + "back.sh": absent}), tools: fails, says: lines{broken + fault}, after: stays},
 		{name: "it couldn't before", before: brokenBefore, tools: fails, says: lines{fault}, omits: lines{broken}, after: stays},
 		{name: "because of a failed deploy", before: with(brokenBefore, files{note: ""}), tools: fails, says: lines{broken}},
 		{name: "which doesn't hold up a rollback", run: func(r *Run) { r.Rollback = true }, before: with(brokenBefore, files{note: ""}), tools: fails,
 			says: lines{fault}, omits: lines{broken}, after: stays},
-		{name: "a retry on the repaired host", run: func(r *Run) { r.Running = newSystem }, before: with(healthy, files{note: "too open\n"}), tools: starts, says: lines{broken}},
-		{name: "a fix", before: with(healthy, files{note: "too open\n", ourDir + "before.files": "x"}), tools: starts, omits: lines{"sshd-"},
+		{name: "a retry on the repaired host", run: func(r *Run) { r.Running = newSystem }, before: with(healthy, repaired), tools: starts, says: lines{broken}},
+		{name: "somebody has switched back from the system that broke it", run: func(r *Run) { r.Running = newSystem },
+			before: with(healthy, files{note: oldSystem + " too open\n"}), tools: starts, omits: lines{"sshd-"}, after: files{note: absent}},
+		{name: "a fix", before: with(healthy, files{note: oldSystem + " too open\n", ourDir + "before.files": "x"}), tools: starts, omits: lines{"sshd-"},
 			actions: lines{"try-restart systemd-tmpfiles-resetup.service"}, after: files{note: absent}},
 		{name: "a second session", before: with(healthy, files{ourDir + "sshd": broken}), tools: starts, says: lines{broken}},
 	})
