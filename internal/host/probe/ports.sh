@@ -30,11 +30,14 @@ note_ports() { exec ss -Hltne >"$1" 2>/dev/null; }
 # say_closed_ports FILE: prints "closed-port PORT UNIT listening|silent" for each TCP port of note_ports on which nothing listens
 # now. The last word says whether the unit has another port.
 say_closed_ports() {
-    local listening address details port range state
+    local listening ports=' ' address details port range state
     [ -s "$1" ] && listening=$(exec ss -Hltne 2>/dev/null) || return 0
+    while read -r _ _ _ address _; do ports="$ports${address##*:} "; done <<END
+$listening
+END
     while read -r _ _ _ address details; do
         port=${address##*:}
-        case $listening in *":$port "*) continue ;; esac
+        case $ports in *" $port "*) continue ;; esac
         find_port_owner "$details" || continue
         # The kernel chooses ports from this range. The read of some shells gets only the first byte of such a file.
         [ -n "${range:-}" ] || range=$(cat /proc/sys/net/ipv4/ip_local_port_range) || return 0

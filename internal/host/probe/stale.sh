@@ -206,8 +206,10 @@ function is_stale(line,    word, unit, kind) {
 }
 
 BEGIN {
-    vital = "sshd?[.@]|dropbear|autossh|systemd-networkd|NetworkManager|network-|dhcpcd|wpa_supplicant|iwd|hostapd|pppd|bird|frr|firewall|nftables|" \
-        "wireguard|wg-quick|openvpn|tailscaled|zerotier|nebula|netbird|tinc|yggdrasil|strongswan|ipsec|cloudflared"
+    vital = "sshd?[.@]|dropbear|sslh|teleport|sssd|nslcd|kanidm-unixd|" \
+        "systemd-networkd|NetworkManager|connman|ModemManager|network-|dhcpcd|(wpa_)?supplicant|iwd|hostapd|pppd|bird|frr|babeld|firewall|nftables|" \
+        "wireguard|wg-quick|openvpn|openconnect|tailscaled|headscale|zerotier|nebula|netbird|tinc|yggdrasil|mycelium|easytier|strongswan|ipsec|xl2tpd|" \
+        "autossh|cloudflare(d|-warp)|frp|rathole|tor[.]"
     if (task != "compare") find_inputs()
     if (task == "list") {
         for (input in inputs) if (split(input, word) && is_at_work(word[1], word[2])) print_input("input", word[1], word[2], word[3])

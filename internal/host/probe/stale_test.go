@@ -119,6 +119,9 @@ func TestWhichServicesAreStale(t *testing.T) {
 		{"it forbids a restart", app(kept + readsToken), rotated, nil, secret + " manual"},
 		{"it sets up the network", app(readsToken), rotated, properties{"app.service": "Before=network.target"}, secret + " manual"},
 		{"a VPN", serviceFiles("tailscaled.service", readsToken), rotated, nil, "tailscaled.service secret " + agenixToken + " manual"},
+		{"a reverse tunnel", serviceFiles("frp-home.service", readsToken), rotated, nil, "frp-home.service secret " + agenixToken + " manual"},
+		{"the directory of users", serviceFiles("sssd.service", readsToken), rotated, nil, "sssd.service secret " + agenixToken + " manual"},
+		{"a name that begins like a tunnel's", serviceFiles("torrents.service", readsToken), rotated, nil, "torrents.service secret " + agenixToken},
 		{"sshd requires it", app(readsToken), rotated, properties{"app.service": "RequiredBy=a.target", "a.target": "BoundBy=sshd.service"}, secret + " manual"},
 		{"services require each other", app(readsToken), rotated, properties{"app.service": "RequiredBy=b.service", "b.service": "RequiredBy=app.service"}, secret},
 	} {
@@ -160,7 +163,7 @@ func TestAServiceStaysStaleUntilItsValueIsBack(t *testing.T) {
 
 func TestClosedPorts(t *testing.T) {
 	socket := func(address, unit string) string {
-		return "LISTEN 0 5 " + address + " 0.0.0.0:* ino:1 sk:2 cgroup:/system.slice/" + unit + " <->"
+		return "LISTEN 0 5 " + address + " 0.0.0.0:* uid:80 ino:1 sk:61000 cgroup:/system.slice/" + unit + " <->"
 	}
 	scripttest.Each(t, "", func(t *testing.T, h *scripttest.Host) {
 		h.Put(tree{"/proc/sys/net/ipv4/ip_local_port_range": "32768\t60999\n", invocations + "moved.service": "-> a", invocations + "slow.service": "-> a"})
