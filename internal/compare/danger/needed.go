@@ -13,7 +13,8 @@ var essentials = slices.Concat([]string{
 	"systemd-*", "dbus*", "sshd*", "dropbear*", "nscd.service", "sssd.service", "nslcd.service", "kanidm-unixd*", "userborn.service", wrappersUnit,
 	"firewall*.service", "nftables.service", "dhcpcd.service", "resolvconf.service", "*-netdev.service", "wpa_supplicant*", "iwd.service", "pppd-*",
 	"openvpn-*", "strongswan*", "ipsec.service", "tinc.*", "yggdrasil.service", "headscale.service", "tailscaled-*",
-	"cloudflared*", "autossh-*", "frp*.service", "rathole.service", "tor.service",
+	"cloudflared*", "autossh-*", "frp*.service", "rathole.service", "tor.service", "sslh.service", "teleport.service",
+	"ModemManager.service", "openconnect-*", "mycelium.service", "easytier-*", "xl2tpd.service", "cloudflare-warp.service",
 }, vpnUnits(), routingDaemons, addressUnits, networkManagers)
 
 // Needed returns those of some units that the boot, the network or a login may need. That is any unit that isn't an ordinary service.
