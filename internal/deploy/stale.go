@@ -3,7 +3,6 @@ package deploy
 import (
 	"context"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -24,9 +23,9 @@ func (w *Worker) restartStaleAfterRollback(ctx context.Context) {
 	w.Record.Add(record.StaleRestored{Renewed: restart, Failure: w.Fail(ctx, err)})
 }
 
-// rereadStale asks whether the services that were stale still are, if the deploy has changed the host.
+// rereadStale asks whether the services that were stale still are, if the deploy may have restarted them since.
 func (w *Worker) rereadStale(ctx context.Context) {
-	if len(w.Record.System().Stale()) == 0 || w.Record.Written() != job.System || !w.Session.Alive() {
+	if !w.Record.System().MayHaveCuredStale() || !w.Session.Alive() {
 		return
 	}
 	now, err := w.Session.Reread(ctx, remote.Script{Doing: "looking for stale services", Text: probe.Stale})

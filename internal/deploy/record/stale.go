@@ -81,6 +81,12 @@ func (r System) StaleToRestart() host.Stale {
 	return r.Stale().Restartable()
 }
 
+// MayHaveCuredStale reports whether services were stale, and the deploy has since done something that can restart them.
+func (r System) MayHaveCuredStale() bool {
+	restarted := happened[Restarted](r.Record) || happened[StaleRestored](r.Record) || happened[SecretsRestored](r.Record)
+	return len(r.Stale()) > 0 && (restarted || r.Outcome().touched() || r.Last().BootID != r.plan.Host.BootID)
+}
+
 // restartFailed reports whether the restart of stale services has ended the deploy, and nothing has undone it.
 func (r System) restartFailed() bool {
 	_, isRestart := r.Outcome().failure().(Restarted)

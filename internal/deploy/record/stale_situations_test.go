@@ -21,9 +21,13 @@ func TestStaleServicesAndClosedPorts(t *testing.T) {
 	closes := func(silent bool) move {
 		return func(w *world) { w.now.ClosedPorts = []host.ClosedPort{{Port: 80, Unit: app, Silent: silent}} }
 	}
+	asksAgain := afterwards("another reading is due", func(r *record.Record) bool { return r.System().MayHaveCuredStale() })
 	const named = "still using the old secret /run/agenix/token: " + app
 	situations{
 		"they are named":             {probe, in(job.Copy), activate(oldToken, vpn), next(job.Finalize), finalize(), is(verdict.Switched), says(named + ", tailscaled.service"), says("systemctl restart app.service tailscaled.service")},
+		"nothing restarts them":      {probe, activate(oldToken), finalize(), asksAgain(false)},
+		"a restart may cure them":    {probe, activate(oldToken), restart, finalize(), asksAgain(true)},
+		"so may a reboot":            {withReboot, probe, activate(oldToken), finalize(), reboot(), asksAgain(true)},
 		"also when up to date":       {upToDate, oldToken, probe, is(verdict.Unchanged), says(named)},
 		"a step has restarted it":    {probe, in(job.Copy), activate(oldToken), finalize(), cured, noNotes},
 		"the last reading fails":     {probe, in(job.Copy), activate(oldToken), finalize(), over, then(record.StaleRead{Failure: cutOff}), is(verdict.Switched), says(named), says("could not check")},

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 func TestUnitsThatAreLeftRunning(t *testing.T) {
@@ -25,5 +27,11 @@ func TestUnitsThatAreLeftRunning(t *testing.T) {
 		if isCounted := len(got) > len(want); !slices.Equal(got[:len(want)], want) || isCounted != verbose {
 			t.Errorf("verbose %t: got %q", verbose, got)
 		}
+	}
+}
+
+func TestAPlanThatOnlyRestartsStaleServices(t *testing.T) {
+	if got := beside(report.Planned{Verdict: verdict.Updated}); got != "restart stale services" {
+		t.Errorf("the plan says %q", got)
 	}
 }

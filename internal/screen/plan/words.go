@@ -66,6 +66,8 @@ func beside(n report.Planned) string {
 		return actionWords(n.Actions)
 	case !report.RunsSteps(n) && len(n.Secrets) == 0 && len(n.RemovedGenerations) > 0:
 		return "remove old generations"
+	case !report.RunsSteps(n) && len(n.Secrets) == 0 && !slices.Contains(n.Actions, verdict.ActSecrets):
+		return "restart stale services"
 	case !report.RunsSteps(n):
 		return "update secrets"
 	case !slices.Contains(n.Actions, verdict.ActSecrets):
