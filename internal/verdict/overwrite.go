@@ -107,9 +107,8 @@ func (r Replacement) undoesDeploy() (refuse bool, why string) {
 	}
 
 	// Nobody can prove where uncommitted changes went.
-	samePerson := theirs.User == r.We.User && theirs.Author == r.We.Author
 	later := (r.Ancestry == Untold || theirs.Author == "") && r.Revision.Committed.After(theirs.Time)
-	if samePerson || later || r.Ancestry == Continues {
+	if r.isSamePerson(theirs) || later || r.Ancestry == Continues {
 		return false, "those changes are undone unless your flake has them"
 	}
 	return true, r.yours("may lack those changes")
@@ -125,7 +124,18 @@ func (r Replacement) mainHasMovedSince(theirs *host.Stamp) bool {
 
 // follows reports whether a newer commit can be assumed to contain theirs, as with each run of a pipeline.
 func (r Replacement) follows(theirs *host.Stamp) bool {
-	return theirs.Branch == host.MainBranch || (theirs.Branch != "" && theirs.Branch == r.Branch)
+	switch theirs.Branch {
+	case host.MainBranch:
+		return true
+	case host.NoBranch: // a pipeline for tags, unless somebody else has deployed a hotfix by its commit or from a saved plan
+		return r.Branch == host.NoBranch && r.isSamePerson(theirs)
+	}
+	return theirs.Branch != "" && theirs.Branch == r.Branch
+}
+
+// isSamePerson ignores the machine, which changes with each job of a pipeline.
+func (r Replacement) isSamePerson(theirs *host.Stamp) bool {
+	return theirs.User == r.We.User && theirs.Author == r.We.Author
 }
 
 // replacesWork is continued by the reason why that is allowed.

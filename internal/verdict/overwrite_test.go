@@ -132,7 +132,12 @@ func TestTheMainBranchWins(t *testing.T) {
 		"shallow, after main":                {Untold, at(12), branches(host.MainBranch, host.MainBranch), silent},
 		"shallow, after another branch":      {Untold, time.Time{}, branches("hotfix", "production"), named},
 		"a pipeline for a production branch": {Untold, time.Time{}, branches("production", "production"), silent},
-		"a pipeline for tags":                {Untold, time.Time{}, branches(host.NoBranch, host.NoBranch), silent},
+		"a hotfix, deployed by its commit":   {Untold, time.Time{}, branches(host.NoBranch, host.NoBranch), named},
+		"a pipeline for tags": {Untold, time.Time{}, func(r *Replacement) {
+			branches(host.NoBranch, host.NoBranch)(r)
+			r.We = r.Theirs.Deployed.Deployer
+			r.We.Machine = "another runner"
+		}, silent},
 	} {
 		r := Replacement{Wanted: wanted, Ancestry: c.ancestry, ReachedMain: c.reached, Revision: &host.Revision{Commit: "b", Committed: at(12)}}
 		r.Theirs.Deployed = &host.Stamp{Deployer: host.Deployer{User: "bob", Author: "Bob"}, Time: at(10), Revision: &host.Revision{Commit: "a", Committed: at(8)}}
