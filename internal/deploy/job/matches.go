@@ -1,6 +1,7 @@
 package job
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -22,7 +23,7 @@ type RecordUpdate struct {
 
 // ComparedRecords are those whose [Lineage] the plan needs.
 func (p *Plan) ComparedRecords() []host.Origin {
-	all := slices.Concat(p.Replaces(), p.keptRecords())
+	all := slices.Concat(p.Replaces(), p.keptRecords(), slices.Collect(maps.Values(p.replacedProfiles())))
 	if secrets := p.secretsOrigin(); secrets.Deployed != nil {
 		all = append(all, secrets)
 	}

@@ -94,3 +94,15 @@ func TestKeepingTheSecretsRecordCurrent(t *testing.T) {
 		"if there are any":             {noSecrets, updatesRecords("deployed")},
 	}.run(t, annDeployedOurSystem)
 }
+
+func TestReplacingAColleaguesProfile(t *testing.T) {
+	const named = "replacing the profile tools, which was deployed by ann"
+	hers := func(w *world) { w.Host.Profiles[0].Deployed = annsStamp() }
+	situations{
+		"we lack her commit":    {goesOn, says(named), comparesRecords(2)},
+		"we have it":            {ancestryOf(system(12), verdict.Contains), omits(named)},
+		"the deploy was ours":   {func(w *world) { w.Source.Deployer.User = "ann" }, omits("replacing")},
+		"the profile stays":     {func(w *world) { w.Host.Profiles[0].Package = system(13) }, omits(named)},
+		"a rollback is no news": {noSystem, rollback, omits(named)},
+	}.run(t, annDeployedOurSystem, tools, hers, ancestryOf(system(12), verdict.Lacks))
+}

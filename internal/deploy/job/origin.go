@@ -1,6 +1,7 @@
 package job
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -85,7 +86,33 @@ func (p *Plan) overwrites() *verdict.Decision {
 			p.note(story)
 		}
 	}
+	p.noteReplacedProfiles()
 	return nil
+}
+
+// replacedProfiles are the records of the profiles that this deploy replaces, by name. Only those with a revision can be compared.
+func (p *Plan) replacedProfiles() map[string]host.Origin {
+	if p.Source == nil || p.Rollback != nil || !p.ActivatesProfiles() || p.Source.Revisions[p.Node.Name] == nil {
+		return nil
+	}
+	all := map[string]host.Origin{}
+	for _, t := range p.Targets {
+		has := p.Host.ProfileNamed(t.Name)
+		if has.Package != t.Wanted && has.Deployed != nil && has.Deployed.Revision != nil {
+			all[t.Name] = host.Origin{System: has.Package, Deployed: has.Deployed}
+		}
+	}
+	return all
+}
+
+// noteReplacedProfiles says whose work on a profile this deploy may undo. Unlike work on a system, that refuses nothing.
+func (p *Plan) noteReplacedProfiles() {
+	replaced := p.replacedProfiles()
+	for _, name := range slices.Sorted(maps.Keys(replaced)) {
+		if _, why := verdict.Undoes(p.replacement(replaced[name])); why != "" {
+			p.note("replacing the profile " + name + ", which was " + replaced[name].String() + "; " + why)
+		}
+	}
 }
 
 // mayOverwrite is also true for an applied plan. That has decided for the host as it was, and one that has changed since is stale.
