@@ -104,7 +104,7 @@ func undoEarlier(c Case) report.Command {
 	if strings.HasPrefix(c.Cause.Subject, "--run=") {
 		line = c.Call.without("retry-failed").line(c.Call.Verb, "", c.Cause.Subject)
 	}
-	return report.Command{Purpose: "undo the deploy", Line: line}
+	return report.Command{Purpose: "undo the deploy before", Line: line}
 }
 
 // undoOwn repeats a bare --run, which the call has with the name of its run.
