@@ -74,6 +74,8 @@ func TestActivation(t *testing.T) {
 				"/run/deploy-ssh/activated": "d1\n", "/run/deploy-ssh/ahead": "10000\n", profile: "-> system-1-link"}},
 		{name: "a retry adds to the history once", run: recorded, onSwitch: meetsLockOnce, takes: 2, actions: lines{"new test", "new test"},
 			after: files{historyFile: "test 1 {}\n"}, contains: files{baselineNote: newNote, "/nix/var/deploy-ssh-version": "\n"}},
+		{name: "a second switch keeps the mark of the first", takes: 12, actions: lines{"new test", "new test"}, after: files{ourDir + "test.began": "-> first"},
+			onSwitch: "activate; [ $n != 1 ] || { ln -sfn first " + ourDir + "test.began; echo warning: user activation for ann failed; exit 4; }"},
 		{name: "a failed one", prelude: hasBegun, onSwitch: "exit 1", status: 1, actions: lines{"new test", "begin"},
 			after: files{ourDir + "test.good": absent, historyFile: absent, origins: absent}, contains: files{baselineNote: newNote}},
 		{name: "a pre-switch check refuses", prelude: hasBegun, onSwitch: "echo Pre-switch checks failed; exit 1", systemctl: lines{"-P UnitsLoad*", "echo 5000"},
