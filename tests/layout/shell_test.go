@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -80,7 +81,7 @@ $1
 			return err
 		}
 		whole := read(string(text))
-		if name := filepath.Base(path); name == "bootentry.sh" || name == "steady.sh" || name == "exits.sh" {
+		if slices.Contains([]string{"bootentry.sh", "steady.sh", "exits.sh", "stale.sh"}, filepath.Base(path)) {
 			whole = shell.WithoutComments(whole) // their awk programs have comments, too
 		}
 		if read(shell.WithoutComments(string(text))) != whole {
