@@ -32,7 +32,7 @@ var judged = map[string]struct{ kept, taken string }{
 	"entry":      {"host user port hostKey", "key options"},
 	"stage":      {"program user", "password"},
 	"password":   {"", "age command file name"},
-	"step":       {"", "autoRollback description user name why when check run put get stdin undo within timeout always watch goBack on as programs"},
+	"step":       {"", "autoRollback description user name why when check run put get stdin undo within timeout always onUpgrade watch goBack on as programs"},
 	"rebootStep": {"", "description name why run stdin timeout programs"},
 	"check":      {"", "user equals name run unit port url fact args is matches timeout on as programs"},
 	"put":        {"", "path text file owner group mode absent"},
