@@ -33,13 +33,14 @@ const (
 	UnitInput   InputKind = "unit"
 )
 
-// ParseInput reads "UNIT KIND PATH manual|automatic INVOCATION"; see probe/stale.sh.
+// ParseInput reads "UNIT KIND PATH manual|automatic INVOCATION", and then the units that a restart would affect; see probe/stale.sh.
 func ParseInput(line string) (Input, error) {
 	word := strings.Fields(line)
-	if len(word) != 5 {
+	if len(word) < 5 {
 		return Input{}, errors.New("is not an input of a service")
 	}
-	in := Input{Unit: word[0], Kind: InputKind(word[1]), Path: word[2], Manual: word[3] != "automatic", Invocation: word[4]}
+	isManual := word[3] != "automatic" || slices.ContainsFunc(word[5:], LoginMayNeed)
+	in := Input{Unit: word[0], Kind: InputKind(word[1]), Path: word[2], Manual: isManual, Invocation: word[4]}
 	switch in.Kind {
 	case SecretInput:
 	case UnitInput:

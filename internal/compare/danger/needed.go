@@ -5,17 +5,15 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 )
 
-// essentials are patterns for the units without which a host doesn't boot, has no network, or lets nobody in.
-var essentials = slices.Concat([]string{
+// essentials are patterns for the units without which a host doesn't finish its boot.
+var essentials = []string{
 	"sysinit.target", "basic.target", "local-fs.target", "remote-fs.target", "network*.target", "nss-*.target",
-	"systemd-*", "dbus*", "sshd*", "dropbear*", "nscd.service", "sssd.service", "nslcd.service", "kanidm-unixd*", "userborn.service", wrappersUnit,
-	"firewall*.service", "nftables.service", "dhcpcd.service", "resolvconf.service", "*-netdev.service", "wpa_supplicant*", "iwd.service", "pppd-*",
-	"openvpn-*", "strongswan*", "ipsec.service", "tinc.*", "yggdrasil.service", "headscale.service", "tailscaled-*",
-	"cloudflared*", "autossh-*", "frp*.service", "rathole.service", "tor.service", "sslh.service", "teleport.service",
-	"ModemManager.service", "openconnect-*", "mycelium.service", "easytier-*", "xl2tpd.service", "cloudflare-warp.service",
-}, vpnUnits(), routingDaemons, addressUnits, networkManagers)
+	"systemd-*", "dbus*", "cloud-init.service", "userborn.service", wrappersUnit,
+}
 
 // Needed returns those of some units that the boot, the network or a login may need. That is any unit that isn't an ordinary service.
 func (s System) Needed(units []string) (needed []string) {
@@ -24,7 +22,7 @@ func (s System) Needed(units []string) (needed []string) {
 	var roots []string
 	earlier := map[string][]string{}
 	for _, name := range names {
-		if matchesAny(essentials, name) {
+		if matchesAny(essentials, name) || host.LoginMayNeed(name) {
 			roots = append(roots, name)
 		}
 		for _, later := range g.unit(name)["Before"] {

@@ -2,11 +2,10 @@ package files
 
 import (
 	"maps"
-	"path"
 	"slices"
-	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 )
 
 // Disruption is what an activation would do to a unit on which the way to the host depends.
@@ -35,19 +34,12 @@ const (
 	Stop    Action = "stop"
 )
 
-// networkUnits are patterns for the units of NixOS's modules.
-var networkUnits = []string{
-	"systemd-networkd", "NetworkManager", "dhcpcd", "network-setup", "network-addresses-*", "*-netdev", "wpa_supplicant*", "iwd",
-	"firewall", "nftables", "wireguard-*", "wg-quick-*", "openvpn-*", "tailscaled", "zerotierone",
-}
-
 // vitalRole is empty for most units.
 func vitalRole(unit string) Role {
-	name, isService := strings.CutSuffix(unit, ".service")
 	switch {
 	case unit == "sshd.service" || unit == "sshd.socket":
 		return SSHD
-	case isService && slices.ContainsFunc(networkUnits, func(pattern string) bool { ok, _ := path.Match(pattern, name); return ok }):
+	case host.IsNetworkService(unit):
 		return Network
 	}
 	return ""

@@ -176,19 +176,23 @@ function is_at_work(unit, kind) {
     return fact(unit, "SubState") != "exited" || unit in has_stop_command && kind != "unit"
 }
 
-# must_stay: whether only a person may restart a unit. systemd would also restart the units that require it.
+# must_stay: whether only a person may restart a unit. systemd would also restart the units that require it, so
+# this adds them all to restarted. The deployer knows which of them a login may need.
 function must_stay(unit, seen,    dependent, i) {
     if (seen[unit]++ || fact(unit, "ActiveState") != "active") return 0
+    restarted = restarted " " unit
     read_unit(unit)
     if (unit in keeps_running || unit in only_reloads || fact(unit, "SubState") == "exited") return 1
-    if (unit ~ "^(" vital ")" || fact(unit, "Before") ~ /(^| )network(-pre|-online)?[.]target/) return 1
+    if (fact(unit, "Before") ~ /(^| )network(-pre|-online)?[.]target/) return 1
     for (i = split(fact(unit, "RequiredBy") " " fact(unit, "BoundBy") " " fact(unit, "ConsistsOf"), dependent); i > 0; i--)
         if (must_stay(dependent[i], seen)) return 1
     return 0
 }
 
-function print_input(label, unit, kind, path,    seen) {
-    print label, unit, kind, path, (must_stay(unit, seen) ? "manual" : "automatic"), running[unit]
+function print_input(label, unit, kind, path,    seen, mode) {
+    restarted = ""
+    mode = must_stay(unit, seen) ? "manual" : "automatic"
+    print label, unit, kind, path, mode, running[unit] restarted
     fflush()
 }
 
@@ -206,10 +210,6 @@ function is_stale(line,    word, unit, kind) {
 }
 
 BEGIN {
-    vital = "sshd?[.@]|dropbear|sslh|teleport|sssd|nslcd|kanidm-unixd|" \
-        "systemd-networkd|NetworkManager|connman|ModemManager|network-|dhcpcd|(wpa_)?supplicant|iwd|hostapd|pppd|bird|frr|babeld|firewall|nftables|" \
-        "wireguard|wg-quick|openvpn|openconnect|tailscaled|headscale|zerotier|nebula|netbird|tinc|yggdrasil|mycelium|easytier|strongswan|ipsec|xl2tpd|" \
-        "autossh|cloudflare(d|-warp)|frp|rathole|tor[.]"
     if (task != "compare") find_inputs()
     if (task == "list") {
         for (input in inputs) if (split(input, word) && is_at_work(word[1], word[2])) print_input("input", word[1], word[2], word[3])
@@ -252,7 +252,7 @@ note_inputs() {
     fi
 }
 
-# say_stale: prints "stale UNIT KIND PATH manual|automatic INVOCATION" for each input that has changed.
+# say_stale: prints "stale UNIT KIND PATH manual|automatic INVOCATION RESTARTED..." for each input that has changed.
 say_stale() {
     [ ! -e "$inputs_note.failed" ] || echo stale-unread yes
     [ ! -r "$inputs_note" ] || (read_inputs compare) || echo stale-unread yes

@@ -122,6 +122,8 @@ func TestWhichServicesAreStale(t *testing.T) {
 		{"a reverse tunnel", serviceFiles("frp-home.service", readsToken), rotated, nil, "frp-home.service secret " + agenixToken + " manual"},
 		{"the directory of users", serviceFiles("sssd.service", readsToken), rotated, nil, "sssd.service secret " + agenixToken + " manual"},
 		{"a name that begins like a tunnel's", serviceFiles("torrents.service", readsToken), rotated, nil, "torrents.service secret " + agenixToken},
+		{"one that begins like a router's", serviceFiles("birdnet.service", readsToken), rotated, nil, "birdnet.service secret " + agenixToken},
+		{"a bridge requires it", app(readsToken), rotated, properties{"app.service": "RequiredBy=br0-netdev.service"}, secret + " manual"},
 		{"sshd requires it", app(readsToken), rotated, properties{"app.service": "RequiredBy=a.target", "a.target": "BoundBy=sshd.service"}, secret + " manual"},
 		{"services require each other", app(readsToken), rotated, properties{"app.service": "RequiredBy=b.service", "b.service": "RequiredBy=app.service"}, secret},
 	} {

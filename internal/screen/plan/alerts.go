@@ -94,7 +94,7 @@ func alertsOf(n report.Planned) (all []string) {
 }
 
 func isFirewall(d files.Disruption) bool {
-	return d.Unit == "firewall.service" || d.Unit == "nftables.service"
+	return d.Unit == "firewall.service" || d.Unit == "firewalld.service" || d.Unit == "nftables.service"
 }
 
 // dangersAbout names the dangers that say more about a unit than an alert would.
