@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -108,7 +107,7 @@ func wantsDangerousDefault(s *report.Status) bool {
 
 // findBootDangers adds to a status what may keep the default system from booting, unless it has booted already.
 func (w Visit) findBootDangers(ctx context.Context, s *report.Status) {
-	move := job.Move{From: s.Booted, To: cmp.Or(s.BootEntry, s.Profile), OnlyBoots: true}
+	move := job.Move{From: s.Booted, To: s.NextBoot(), OnlyBoots: true}
 	isUnbooted := move.From != "" && move.To != "" && move.From != move.To && s.BaseOf(move.From) != move.To
 	if w.tools.Nodes == nil || !isUnbooted || s.Condition == report.Deploying {
 		return

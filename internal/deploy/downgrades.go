@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
 	"path"
 	"slices"
@@ -92,7 +91,7 @@ func (w Visit) findDowngrades(ctx context.Context, s *report.Status) {
 		return
 	}
 	var returns job.Returns
-	if next := cmp.Or(h.BootEntry, h.Profile); next != h.BaseOf(h.Running) {
+	if next := h.NextBoot(); next != h.BaseOf(h.Running) {
 		returns.ByReboot = job.MovesTo(next, h.Running)
 	}
 	if s.Condition == report.Broken {
@@ -122,13 +121,25 @@ func (w Visit) findDowngrades(ctx context.Context, s *report.Status) {
 	})
 	s.Condition = s.Findings[0].Condition
 
-	needsTrial := plan.Settings.TrialMode() != nodemap.TrialNever && plan.Settings.RebootWhen() != nodemap.RebootNever
-	isDeployed := s.Wanted == h.BaseOf(h.Running) && activationHasWorked(h) && h.UnitsUnread == ""
-	_, damaged, _ := verdict.LastingDamage(h, nil)
-	if isDeployed && !needsTrial && w.whyNeeded(ctx, h.Running, slices.Concat(h.FailedUnits, damaged)) == "" {
+	if s.Wanted == h.BaseOf(h.Running) && w.entryIsSafe(ctx, h) {
 		c := advice.Case{Node: s.Node, Call: w.tools.Call}
 		s.Commands = append(s.Commands, advice.MakeBootEntry(c, plan.Settings.RebootWhen())...)
 	}
+}
+
+// entryIsSafe reports whether the running system of a failed deploy may become the boot default.
+func (w Visit) entryIsSafe(ctx context.Context, h host.Host) bool {
+	settings := w.Record.Plan().Settings
+	needsTrial := settings.TrialMode() != nodemap.TrialNever && settings.RebootWhen() != nodemap.RebootNever
+	if needsTrial || !activationHasWorked(h) || h.UnitsUnread != "" {
+		return false
+	}
+	_, damaged, _ := verdict.LastingDamage(h, nil)
+	if w.whyNeeded(ctx, h.Running, slices.Concat(h.FailedUnits, damaged)) != "" {
+		return false
+	}
+	move := job.Move{From: h.NextBoot(), To: h.BaseOf(h.Running), OnlyBoots: true}
+	return !w.Record.MayNotBoot(w.inspect(ctx, []job.Move{move}, true, statusDangerLimit))
 }
 
 // activationHasWorked reports whether nothing but units has failed in the activation of the running system.

@@ -5,6 +5,7 @@
 package host
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -323,6 +324,9 @@ type Generation struct {
 
 	Details GenerationDetails `json:"-"`
 }
+
+// NextBoot is the system of the default boot entry, or that of the system profile if no entry could be read.
+func (h Host) NextBoot() string { return cmp.Or(h.BootEntry, h.Profile) }
 
 // Boots reports whether the next boot starts toplevel, and whether that is proven.
 //

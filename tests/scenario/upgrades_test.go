@@ -1,6 +1,7 @@
 package scenario_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
@@ -25,6 +26,7 @@ const upgradesFlake = `{
         before = [ { name = "backup"; onUpgrade = [ "shop" ]; run = "cat /var/lib/shop/schema >>/var/lib/backups"; } ];
         toplevel = mkToplevel {
           name = "web";
+          etc.${if setting == "no-disk" then "fstab" else null} = "/dev/disk/by-label/backup /srv/backup ext4 defaults 0 2\n";
           units."shop.service" = {
             wantedBy = [ "multi-user.target" ];
             text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nStateDirectory=shop\nEnvironment=SETTING=${setting}\nExecStart=/bin/sh ${shop version}\n";
@@ -38,6 +40,7 @@ const upgradesFlake = `{
       routine = node "1.1" "good";
       upgrade = node "2.0" "typo";
       attempt = node "2.0" "wrong";
+      unbootable = node "3.0" "no-disk";
       fixed = node "2.0" "good";
     };
 }
@@ -71,6 +74,12 @@ func TestTyposRollBackAndUpgradesStay(t *testing.T) {
 	web(0, "systemctl is-active shop && grep -x 2 shop/schema")
 	web(0, `test "$(cat backups)" = 1`)
 
+	t.Log("an upgrade that won't boot gets no boot entry, and status offers none")
+	run(4, "deploy-ssh apply .#unbootable --json", "the boot entry stays old, because the new system may not boot")
+	if out := run(0, "deploy-ssh status .#unbootable --json", "a reboot would downgrade shop 3.0 → 2.0"); strings.Contains(out, "--goal boot") {
+		t.Errorf("status offers the boot entry:\n%s", out)
+	}
+
 	t.Log("a rollback by hand says what it downgrades, and the old version refuses the data")
-	run(4, "deploy-ssh rollback .#fixed --to 2", "this downgrades shop 2.0 → 1.0")
+	run(4, "deploy-ssh rollback .#fixed --to 2", "this downgrades shop 3.0 → 1.0")
 }

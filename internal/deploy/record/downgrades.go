@@ -35,7 +35,7 @@ func (r Outcome) Returns() (all job.Returns) {
 	if started && now.BaseOf(now.Running) != p.ToBoot() && v != verdict.Unknown {
 		all.Made = job.MovesTo(now.Running, p.ToRun(), p.Host.Running)
 	}
-	if next := cmp.Or(now.BootEntry, now.Profile); next != p.ToBoot() && next != now.BaseOf(now.Running) {
+	if next := now.NextBoot(); next != p.ToBoot() && next != now.BaseOf(now.Running) {
 		all.ByReboot = job.MovesTo(next, now.Running)
 	}
 	return all

@@ -20,7 +20,7 @@ func (r Outcome) EntryObstacle() string {
 	step, stepFailed := r.failure().(Stepped)
 	onlyStepFailed := stepFailed && end.Verdict == verdict.AfterFailed && !step.Failure.Interrupted && !step.Yielded
 	onlyUnitsFailed := end.Verdict == verdict.Degraded && len(end.Units) > 0 && end.Cause.Kind != cause.Halted
-	stopsBoot := func(d danger.Danger) bool { return d.StopsBoot() && !d.Accepted }
+	inspection, _ := last[Inspection](r.Record)
 	switch {
 	case p.Trial.On:
 		return "the new system has not passed its trial boot"
@@ -30,10 +30,15 @@ func (r Outcome) EntryObstacle() string {
 		return "the activation itself has not succeeded"
 	case now.UnitsUnread != "":
 		return "the host's units could not be listed"
-	case slices.ContainsFunc(r.Dangers(), stopsBoot):
+	case r.MayNotBoot(inspection):
 		return "the new system may not boot"
 	}
 	return ""
+}
+
+// MayNotBoot reports whether a search has found a danger for the boot that nobody has accepted, or has not finished.
+func (r *Record) MayNotBoot(e Inspection) bool {
+	return e.Failure != "" || slices.ContainsFunc(e.judged(r), func(d danger.Danger) bool { return d.StopsBoot() && !d.Accepted })
 }
 
 // BrokenUnits are those that have ended the deploy, or would have if a step had not. A healthy deploy makes its boot entry

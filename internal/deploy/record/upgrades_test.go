@@ -81,6 +81,7 @@ func TestBootEntryOfAFailedUpgrade(t *testing.T) {
 		"no login":                 {noTimer, probe, activate(appFails, loginFails(denied)), safe(false)},
 		"a test":                   {goal(job.GoalTest), probe, activate(appFails), safe(false)},
 		"a system that won't boot": {probe, wontBoot, activate(appFails), safe(false)},
+		"nobody could check that":  {probe, then(record.Inspection{Failure: "no answer"}), activate(appFails), safe(false)},
 
 		"a unit that fails beside a check": {with(health), probe, activate(), appFails, look, fail(health, denied), broken(app)},
 		"one that had failed before":       {with(health), appFails, probe, activate(), fail(health, denied), broken("")},
