@@ -115,7 +115,7 @@ func (doc document) chosen(r Request, problems []settings.Problem) (document, er
 		problems = append(problems, settings.Problem{Source: ref, Text: strings.Join(why, "; ")})
 	}
 	if len(problems) > 0 {
-		return document{Theirs: doc.Theirs}, &MapError{Ref: ref, Problems: problems, OnlySelection: onlySelection, unmatched: unmatched}
+		return document{Theirs: doc.Theirs}, &MapError{Ref: ref, Problems: problems, OnlySelection: onlySelection, Tool: doc.Theirs.Tool, Nodes: doc.Nodes, unmatched: unmatched}
 	}
 	return doc, nil
 }

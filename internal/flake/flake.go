@@ -101,6 +101,9 @@ type MapError struct {
 
 	// OutsideToolsMap says that a selected name is one of the flake's NixOS configurations, but no node in the map of another tool.
 	OutsideToolsMap bool
+	// Tool is the other tool whose map this is, and Nodes are the nodes that could be read.
+	Tool  string
+	Nodes []nodemap.Node
 	// unmatched has the index in Problems of each selector that matches no node.
 	unmatched map[string]int
 }

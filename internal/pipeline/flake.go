@@ -61,6 +61,13 @@ func (p *Pipeline) openFlake(ctx context.Context, r flake.Request) (*Flake, erro
 	return p.openExactly(ctx, r)
 }
 
+// bypassedMap is what still counts of a map that lacks the selected configuration: its tool's ssh_config leads to the right
+// network, and the machines of its nodes must not get that configuration by mistake.
+type bypassedMap struct {
+	tool  string
+	nodes []string
+}
+
 // openForTarget is [Pipeline.openFlake], but with --target-host it also finds a configuration that the flake's map for another
 // tool leaves out, as nixos-rebuild does. A map of ours always counts, because its defaults may have pins and jump hosts.
 func (p *Pipeline) openForTarget(ctx context.Context, r flake.Request) (*Flake, error) {
@@ -74,7 +81,8 @@ func (p *Pipeline) openForTarget(ctx context.Context, r flake.Request) (*Flake, 
 	if m, err = p.openExactly(ctx, r); err != nil {
 		return nil, err
 	}
-	m.Map.Remarks = []string{fmt.Sprintf("%s has no such node; using %s without the map's settings", bad.Ref, r.Ref)}
+	m.Map.Remarks = []string{fmt.Sprintf("%s has no such node; using %s without the map's settings and secrets", bad.Ref, r.Ref)}
+	p.bypassed = bypassedMap{tool: bad.Tool, nodes: names(bad.Nodes)}
 	p.NoSecrets = true // a node with another name may have placed some there, and a configuration alone would remove them
 	return m, nil
 }

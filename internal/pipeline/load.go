@@ -53,7 +53,7 @@ func (p *Pipeline) load(ctx context.Context) (err error) {
 		}
 	}
 	for _, name := range p.Replace {
-		if !slices.Contains(names(p.Map.Nodes), name) {
+		if !slices.Contains(names(p.Map.Nodes), name) && !slices.Contains(p.bypassed.nodes, name) {
 			return UsageError{fmt.Errorf("--replace %q: the map has no such node; you don't need this flag for a node that was removed from the map", name)}
 		}
 	}
@@ -221,7 +221,7 @@ func (p *Pipeline) completeSettings(m nodemap.Map) (_ nodemap.Map, err error) {
 		layer("NIX_SSHOPTS", settings.Entry{SSH: nodemap.SSH{User: flags.User, Options: flags.Options}})
 		layer("--target-host", settings.Entry{SSH: nodemap.SSH{Host: *p.TargetHost}})
 	}
-	if m.Tool == "colmena" && p.SSH.Config == "" {
+	if cmp.Or(m.Tool, p.bypassed.tool) == "colmena" && p.SSH.Config == "" {
 		if p.SSH.Config, err = readableConfig(p.Deployer, p.Getenv(ColmenaConfig)); err != nil {
 			return m, err
 		}

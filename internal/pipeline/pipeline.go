@@ -26,6 +26,8 @@ type Pipeline struct {
 	// Nodes are the selected nodes, in deploy order, and leftOut the names of the others.
 	Nodes   []nodemap.Node
 	leftOut []string
+	// bypassed is set by [Pipeline.openForTarget].
+	bypassed bypassedMap
 	// bystanders are the nodes that the run of a bare rollback --run left alone. They are only read.
 	bystanders []nodemap.Node
 	// Map has the settings of all nodes, but no systems.

@@ -114,7 +114,7 @@ func (p *Pipeline) peekAtMap(ctx context.Context, r flake.Request, systems []giv
 		return p.mapWithoutFlake(r, systems)
 	}
 	r.SettingsOnly, r.Profiles, r.Mentioned = true, false, slices.Concat(r.Mentioned, mentioned)
-	flakeMap, err := p.openFlake(ctx, r)
+	flakeMap, err := p.openForTarget(ctx, r)
 	if err != nil {
 		return nodemap.Map{}, err
 	}

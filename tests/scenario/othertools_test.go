@@ -44,4 +44,12 @@ func TestMapsOfOtherTools(t *testing.T) {
 		t.Errorf("the key has no unit, but the output names one:\n%s", out)
 	}
 	web(0, "cat /srv/app/.env; stat -c ' %U %a' /srv/app/.env; ls -A /srv/app", `^VERSION=four ann 600\n.env\n$`)
+
+	t.Log("colmena: a configuration outside the hive uses its ssh_config, and gets a node's machine only on request")
+	run(0, `printf 'Host alias\n HostName web\n Port 2201\n' >/root/hive.conf`)
+	const spare = "SSH_CONFIG_FILE=/root/hive.conf deploy-ssh switch --flake .#spare --target-host alias"
+	run(1, spare, `spare +wrong-host`, `host of node web`)
+	web(0, state, `-four\n$`)
+	run(0, spare+" --replace web --retry-failed")
+	web(0, state+"; test -e /srv/app/.env", `-spare\n$`)
 }

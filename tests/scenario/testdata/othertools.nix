@@ -19,6 +19,7 @@
     in
     {
       first = mkToplevel { name = "first"; };
+      nixosConfigurations.spare.config.system.build.toplevel = mkToplevel { name = "spare"; };
 
       deploy.nodes.web = ours // {
         hostname = "web";
