@@ -7,7 +7,6 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -34,7 +33,9 @@ func Ran(script string) {
 // that none of them has run, as a program or as a file that one uses.
 func Main(m *testing.M) {
 	status := m.Run()
-	isPartial := slices.ContainsFunc([]string{"test.run", "test.skip", "test.list"}, func(name string) bool { return flag.Lookup(name).Value.String() != "" })
+	isSet := func(name string) bool { return flag.Lookup(name).Value.String() != "" }
+	// make test sets CI, and skips only the slow tests.
+	isPartial := isSet("test.run") || isSet("test.list") || (isSet("test.skip") && os.Getenv("CI") == "")
 	if status != 0 || isPartial || os.Getuid() != 0 { // some tests need root
 		os.Exit(status)
 	}
