@@ -48,6 +48,7 @@ func TestFlagsOfOthers(t *testing.T) {
 func TestNoHintLeadsToAnotherError(t *testing.T) {
 	for args, deadEnd := range map[string]string{
 		"plan --frobnicate":       "after --",
+		"apply --no-timeout":      "after --",
 		"build --repair":          "after --",
 		"exec --frobnicate -- ls": "--nix-arg",
 		"ssh web -n":              "deploy-ssh plan",

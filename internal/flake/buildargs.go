@@ -32,19 +32,22 @@ var evaluationFlags = map[string]int{
 	"--impure": 0, "--refresh": 0, "--show-trace": 0, "--accept-flake-config": 0,
 }
 
-// commonSettings are the settings of Nix that people write as flags.
-var commonSettings = []string{
-	"keep-going", "keep-failed", "fallback", "sandbox", "substitute", "substituters", "trusted-public-keys", "builders-use-substitutes",
-	"max-jobs", "cores", "builders", "max-silent-time", "timeout", "log-lines", "system", "system-features", "platforms",
-	"experimental-features", "access-tokens", "netrc-file", "tarball-ttl", "allow-import-from-derivation", "pure-eval", "warn-dirty",
-}
+// These are the settings of Nix that people write as flags. A switch can begin with "no-", and a list with "extra-".
+var (
+	commonSwitches = []string{
+		"keep-going", "keep-failed", "fallback", "sandbox", "substitute", "builders-use-substitutes", "allow-import-from-derivation", "pure-eval", "warn-dirty",
+	}
+	commonLists  = []string{"substituters", "trusted-public-keys", "system-features", "experimental-features", "access-tokens"}
+	commonValues = []string{"max-jobs", "cores", "builders", "max-silent-time", "timeout", "log-lines", "system", "extra-platforms", "netrc-file", "tarball-ttl"}
+)
 
 // IsNixFlag reports whether a long flag is known to work after --. Nix has more, but it rejects most flags that people guess.
 func IsNixFlag(flag string) bool {
 	_, evaluates := evaluationFlags[flag]
 	setting := strings.TrimPrefix(flag, "--")
-	setting = strings.TrimPrefix(strings.TrimPrefix(setting, "no-"), "extra-")
-	return evaluates || slices.Contains(commonSettings, setting)
+	isSwitch := slices.Contains(commonSwitches, strings.TrimPrefix(setting, "no-"))
+	isList := slices.Contains(commonLists, strings.TrimPrefix(setting, "extra-"))
+	return evaluates || isSwitch || isList || slices.Contains(commonValues, setting)
 }
 
 // settingsLimit bounds the question which settings Nix has.
