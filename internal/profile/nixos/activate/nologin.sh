@@ -22,15 +22,16 @@ changed_rules() {
 }
 
 # sshd_complaints: prints sshd's last complaints, after the one that names a file with wrong permissions, which others often follow.
-# Those from before the last activation are about another system's settings.
+# Those from before the last activation are about another system's settings, and unknown users at other addresses are scanners.
 sshd_complaints() {
     local since activated
     since=$(($(date +%s) - 120))
     activated=$(stat -c %Y /run/current-system) || activated=0
     [ "$activated" -lt $since ] || since=$activated
     timeout 5 journalctl -b -q -n 100 -o cat --since="@$since" -t sshd -t sshd-session -t sshd-auth _UID=0 2>/dev/null |
-        grep -iE 'refused|denied|not allowed|invalid|bad |error|fatal|unable|could not|expired|penalty|no hostkeys|too open' |
-        grep -Ev '^(debug[0-9]|pam_env)' | awk '
+        grep -iE 'refused|denied|not allowed|not in Pubkey|invalid|bad |error|fatal|unable|could not|expired|penalty|no hostkeys|too open' |
+        grep -Ev '^(debug[0-9]|pam_env)' | awk -v peer="${had_peer:-}" '
+            peer != "" && /[Ii]nvalid user/ && !index($0 " ", " " peer " ") { next }
             { kind = $0; gsub(/[0-9]/, "", kind) }
             seen[kind]++ { next }
             /too open|bad ownership/ { permissions = $0; next }

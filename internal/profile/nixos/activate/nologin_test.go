@@ -17,10 +17,13 @@ cat /run/lines`
 		"a key's permissions": {
 			tooOpen + "\nUnable to load host key \"/etc/ssh/key\": bad permissions\nUnable to load host key: /etc/ssh/key\nno hostkeys available -- exiting.\n",
 			"sshd: " + tooOpen + "\nsshd: Unable to load host key: /etc/ssh/key\nsshd: no hostkeys available -- exiting.\n"},
-		"repeats": {"Invalid user ann port 1\nInvalid user ann port 2\n", "sshd: Invalid user ann port 1\n"},
+		"repeats": {"Invalid user ann from 10.0.0.1 port 1\nInvalid user ann from 10.0.0.1 port 2\n", "sshd: Invalid user ann from 10.0.0.1 port 1\n"},
+		"a scanner": {
+			"ssh-rsa not in PubkeyAcceptedAlgorithms\nInvalid user pi from 10.0.0.17 port 1\nConnection closed by invalid user pi 10.0.0.17 port 1\n",
+			"sshd: ssh-rsa not in PubkeyAcceptedAlgorithms\n"},
 	} {
 		scripttest.Each(t, name, func(t *testing.T, h *scripttest.Host) {
-			h.Put(files{"/run/lines": tt.lines, ourDir + "network": ""})
+			h.Put(files{"/run/lines": tt.lines, ourDir + "network": "had_peer=10.0.0.1\n"})
 			h.StandIn("journalctl", journal)
 			h.StandIn("date", "echo 1000")
 			h.StandIn("stat", "echo 990")
