@@ -107,6 +107,9 @@ func findSystem(s *report.Status, differences []verdict.Difference) {
 	case bootsOther && !has(verdict.RunsNone):
 		s.Find(report.Drifted, "a reboot starts another system")
 	}
+	if override := verdict.BootOverride(s.Host); override != "" && bootsOther {
+		s.Notes = append(s.Notes, override)
+	}
 	if run := s.LastRun; run.GoesBack() && run.State == "ended" && run.System == s.Running {
 		s.Notes = append(s.Notes, "the host rolled back to its old system, because no login confirmed the last deploy")
 	}

@@ -91,7 +91,7 @@ func finalization(wanted string, before host.Host, profileError string, s Switch
 		return Decision{Verdict: Superseded, Reason: "another deploy has meanwhile set the system profile to " + show(after.Profile)}
 	case !boots && clearing[after.BootVariable] != "":
 		return Decision{Verdict: Unfinalized, Cause: cause.Cause{Kind: cause.BootVariable, Subject: clearing[after.BootVariable]},
-			Reason: fmt.Sprintf("the variable %s overrides the default entry of %s\nthe host boots %s", after.BootVariable, after.Loader, show(after.BootEntry))}
+			Reason: fmt.Sprintf("the variable %s overrides the default entry of %s\nthe host boots %s", after.BootVariable, after.Loader, show(after.BootEntry)) + whereToFind(after.BootVariable)}
 	case !boots:
 		return Decision{Verdict: Unfinalized,
 			Reason: fmt.Sprintf("the boot loader still starts another system%s\nswitch-to-configuration ended with exit code 0, but the default entry of %s boots %s", quoted(s.LastLines), after.Loader, show(after.BootEntry)) + spent(after.SpentEntry) + newestOnly(after.Loader)}
@@ -99,6 +99,22 @@ func finalization(wanted string, before host.Host, profileError string, s Switch
 		notes = append(notes, "the system profile is set, but deploy-ssh can't tell this boot loader's default entry and could not verify it")
 	}
 	return Decision{Verdict: Switched, Notes: notes}
+}
+
+// whereToFind is a line about the program that clears a variable. With device = "nodev", NixOS has no GRUB in the PATH.
+func whereToFind(variable string) string {
+	if !strings.HasPrefix(clearing[variable], "grub-editenv") {
+		return ""
+	}
+	return "\nif the host lacks grub-editenv, get it with nix-shell -p grub2"
+}
+
+// BootOverride says which variable keeps a host from booting its system profile, and how to clear it; empty if none does.
+func BootOverride(h host.Host) string {
+	if clearing[h.BootVariable] == "" || h.NextBoot() == h.Profile {
+		return ""
+	}
+	return "the variable " + h.BootVariable + " overrides the default boot entry; to clear it, run this on the host: " + clearing[h.BootVariable]
 }
 
 // clearing has the command that clears each EFI variable of systemd-boot, and each variable of GRUB, that overrides the default entry.

@@ -2,6 +2,8 @@ package verdict
 
 import (
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
@@ -140,8 +142,16 @@ func (s Switch) loader() string {
 	if !s.Messages.LoaderFailed || last < 0 {
 		return ""
 	}
-	return "the boot loader failed: " + s.LastLines[last] + quoted(s.LastLines[:last]) + "\n"
+	for i, line := range s.LastLines {
+		if !namesNoCause.MatchString(line) {
+			last = i
+		}
+	}
+	return "the boot loader failed: " + s.LastLines[last] + quoted(slices.Concat(s.LastLines[:last], s.LastLines[last+1:])) + "\n"
 }
+
+// namesNoCause matches the lines of an installer that only say what it does, or which of its programs has failed.
+var namesNoCause = regexp.MustCompile(`CalledProcessError|^updating systemd-boot|warning:|installation of GRUB .* failed`)
 
 // QuoteMark begins a line of a reason that comes from a host's log.
 const QuoteMark = "  | "

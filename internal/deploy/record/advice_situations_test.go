@@ -21,6 +21,7 @@ func loaderSays(lines ...string) move {
 
 func TestAdviceForABootLoader(t *testing.T) {
 	const missing = "Exception: could not find any previously installed systemd-boot"
+	const called = "subprocess.CalledProcessError: Command '['bootctl', 'update']' returned non-zero exit status 1."
 	const install = "--install-bootloader"
 	overridden := func(variable, entry string) move {
 		return func(w *world) {
@@ -33,10 +34,19 @@ func TestAdviceForABootLoader(t *testing.T) {
 		"it was never installed":      {finalize(loaderSays(missing)), says("--on web " + install)},
 		"it can't be installed there": {finalize(loaderSays(`File system "/boot" is not a FAT EFI System Partition (ESP) file system.`, missing)), omits(install)},
 		"its update lacks room":       {finalize(loaderSays("No space left on device", "RuntimeError: bootctl update failed")), omits(install)},
-		"another failure":             {finalize(loaderSays("grub-install: error: no disk")), because(0)},
+		"its update can't write":      {finalize(loaderSays(`bootctl update failed: io.systemd.System {"errno": 30}`)), omits(install)},
+		"its update finds nothing":    {finalize(loaderSays(`bootctl update failed: io.systemd.System {"errno": 2}`)), says(install)},
+		"another loader owns the file": {finalize(loaderSays("it's owned by another boot loader", "updating systemd-boot", called)),
+			says("failed: it's owned by another"), omits(install)},
+		"bootctl says nothing":    {finalize(loaderSays(called)), says("failed: " + called)},
+		"the partition is a RAID": {finalize(loaderSays(`"/dev/md1" is not located on a partitioned block device.`, called)), because(cause.NoBootPartition)},
+		"the firmware is full":    {finalize(loaderSays("Failed to create EFI Boot variable entry: No space left on device", called)), means("canTouchEfiVariables")},
+		"GRUB has the wrong disk": {finalize(loaderSays("grub-install: error: no disk", "installation of GRUB on /dev/sda failed")),
+			says("failed: grub-install: error: no disk"), means("boot.loader.grub.device")},
+		"another failure": {finalize(loaderSays("grub-install: error: no disk")), because(0)},
 		"an EFI variable": {finalize(overridden("LoaderEntryDefault", oldSystem)), is(verdict.Unfinalized),
 			says("LoaderEntryDefault"), says("-- bootctl set-default ''"), means("bootctl set-default ''")},
-		"GRUB's saved entry":          {finalize(overridden("saved_entry", oldSystem)), says("unset saved_entry")},
+		"GRUB's saved entry":          {finalize(overridden("saved_entry", oldSystem)), says("unset saved_entry"), says("nix-shell -p grub2")},
 		"it leads to the new system":  {finalize(overridden("LoaderEntryDefault", newSystem)), is(verdict.Switched)},
 		"the host invents a variable": {finalize(overridden("$(reboot)", oldSystem)), is(verdict.Unfinalized), omits("$(reboot)")},
 	}.run(t, probe, activate())
@@ -63,9 +73,10 @@ func TestAdviceWhereNoSwitchRuns(t *testing.T) {
 
 func TestAdviceWhenTheTargetOfARollbackFails(t *testing.T) {
 	situations{
-		"its boot loader fails":     {activate(), finalize(loaderSays("grub-install: error: no disk")), history, means("boot.loader"), says("--to 4"), says("--to 3")},
-		"the host lacks its loader": {activate(), finalize(loaderSays("systemd-boot not installed in ESP.")), says("--to 4 --install-bootloader")},
-		"it locks us out":           {activate(loginFails(denied), timerEnds("ended", oldSystem)), because(cause.TargetLockedOut), says("generations")},
+		"its boot loader fails":        {activate(), finalize(loaderSays("grub-install: error: no disk")), history, means("boot.loader"), says("--to 4"), says("--to 3")},
+		"the host lacks its loader":    {activate(), finalize(loaderSays("systemd-boot not installed in ESP.")), says("--to 4 --install-bootloader")},
+		"it locks us out":              {activate(loginFails(denied), timerEnds("ended", oldSystem)), because(cause.TargetLockedOut), says("generations"), omits("--to 4")},
+		"it expects another partition": {activate(), finalize(loaderSays("'/efi' is not a mounted partition.")), history, says("--to 3")},
 	}.run(t, asRollback, probe)
 }
 

@@ -134,6 +134,7 @@ func (r Outcome) causeOf(d verdict.Decision) cause.Cause {
 	p, v := r.plan, d.Verdict
 	killed := (v == verdict.EvalFailed || v == verdict.BuildFailed || v == verdict.CopyFailed) && diagnosis.Killed(d.Reason)
 	builders := diagnosis.Builders(v, d.Reason)
+	obstacle := r.obstacle(d)
 	switch {
 	case d.Cause.Kind == cause.UnusedKernels && p.Host.BootEntry != p.Host.Profile: // one of them may be what the host boots
 		return cause.Cause{Kind: cause.BootFull}
@@ -141,7 +142,9 @@ func (r Outcome) causeOf(d verdict.Decision) cause.Cause {
 		return cause.Cause{Kind: r.unapprovedLogin(v)}
 	case r.RolledBackALockOut():
 		return cause.Cause{Kind: cause.LockOutSentBack}
-	case p.Rollback != nil && v == verdict.RolledBack && slices.Contains(faultsOfTheSystem, d.Cause.Kind):
+	case p.Rollback != nil && v == verdict.RolledBack && slices.Contains(rescues, d.Cause.Kind):
+		return cause.Cause{Kind: cause.TargetRescued}
+	case p.Rollback != nil && v == verdict.RolledBack && d.Cause.Kind == 0:
 		return cause.Cause{Kind: cause.TargetLockedOut}
 	case d.Cause.Kind != 0:
 	case p.Rollback != nil && (v == verdict.Unmet || v == verdict.BeforeFailed):
@@ -167,10 +170,8 @@ func (r Outcome) causeOf(d verdict.Decision) cause.Cause {
 	case v == verdict.Unfinalized && p.Host.Container != "":
 		manager, _, _ := strings.Cut(p.Host.Container, " ") // the host must not write our advice
 		return cause.Cause{Kind: cause.ContainerBoot, Subject: manager}
-	case diagnosis.Obstacle(d) != 0:
-		return cause.Cause{Kind: diagnosis.Obstacle(d)}
-	case r.targetFailure(v) != 0:
-		return cause.Cause{Kind: r.targetFailure(v)}
+	case obstacle != 0:
+		return cause.Cause{Kind: obstacle}
 	case v == verdict.Degraded && r.Secrets().refilledFor(d.Units):
 		return cause.Cause{Kind: cause.RefilledSecrets}
 	case v == verdict.Degraded && len(d.Units) > 0 && r.Secrets().OldKept() && p.Work == steps.Nothing:

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
@@ -8,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
 )
 
 // This file has what a result says about the verb rollback: as the advice after a failure, and when a rollback itself fails.
@@ -55,8 +57,17 @@ func (e Stepped) inRollback(r *Record) finding {
 	return f.because(cause.StepAfterRollback)
 }
 
-// faultsOfTheSystem are the causes of an automatic rollback whose advice is to edit the system. 0 is a plain lock-out.
-var faultsOfTheSystem = []cause.Kind{0, cause.RescuedFromEmergency, cause.RescuedFromIsolation, cause.RescuedFromHang}
+// rescues are the causes of an automatic rollback whose advice is to edit the system.
+var rescues = []cause.Kind{cause.RescuedFromEmergency, cause.RescuedFromIsolation, cause.RescuedFromHang}
+
+// obstacle is what a retry would fail on again; 0 if nothing shows that. A rollback keeps only the causes whose remedy needs no edit.
+func (r Outcome) obstacle(d verdict.Decision) cause.Kind {
+	found := diagnosis.Obstacle(d)
+	if found == cause.LoaderNotInstalled || found == cause.NoSystemBus {
+		return found
+	}
+	return cmp.Or(r.targetFailure(d.Verdict), found)
+}
 
 // targetFailure is the cause of a rollback whose target has failed; 0 for other failures. The usual advice, to fix the system,
 // is of no use for an old generation.

@@ -17,11 +17,26 @@ func init() {
 			[]command{onHost("look", "lsblk", "--fs"), again}},
 		cause.LoaderNotInstalled: {"",
 			"If the host's boot loader is new or damaged, run again with --install-bootloader.",
-			[]command{log, withFlag("install", "install-bootloader", "")}},
+			[]command{log, installLoader}},
+		cause.NoEFIVariable: {"",
+			"The firmware refused the boot loader's entry. Delete unused entries with efibootmgr, or set boot.loader.efi.canTouchEfiVariables = false. Then run again.",
+			[]command{log, again}},
+		cause.NoGRUBDevice: {"",
+			"Check that boot.loader.grub.device names the host's boot disk, which needs a BIOS boot partition if it uses GPT. Then run again.",
+			[]command{log, onHost("look", "lsblk", "--output", "NAME,SIZE,PTTYPE,PARTTYPENAME"), again}},
 		cause.BootVariable: {"",
 			"Clear that variable on the host with SUBJECT, then run again.",
 			[]command{clearBootVariable, again}},
 	})
+}
+
+// installLoader doesn't repeat a reboot, because no trial boot protects the installation of a loader.
+func installLoader(c Case) report.Command {
+	if len(c.Call.only("reboot").Flags) > 0 {
+		c.Call = c.Call.without("reboot", "trial-boot", "reboot-timeout")
+		c.Call.Flags = append(c.Call.Flags, Flag{Name: "reboot", Words: []string{"--reboot=never"}})
+	}
+	return withFlag("install", "install-bootloader", "")(c)
 }
 
 func clearBootVariable(c Case) report.Command {

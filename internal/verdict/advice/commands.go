@@ -161,7 +161,8 @@ func withFlag(purpose, name, value string) command {
 
 // goBackByReboot is for a host on which no switch runs.
 func goBackByReboot(c Case) report.Command {
-	c.Rebooted = !c.OnDeployer
+	forbidsReboot := slices.ContainsFunc(c.Call.only("reboot").Flags, func(f Flag) bool { return slices.Contains(f.Words, "--reboot=never") })
+	c.Rebooted = !c.OnDeployer && !forbidsReboot
 	return goBack(c)
 }
 

@@ -144,12 +144,15 @@ const (
 	UnknownMachine // nothing shows that a host is its node's, so it gets no flake
 	NoBootPartition
 	LoaderNotInstalled
-	BootVariable // the command that clears the variable which overrides the boot loader's default entry
-	NoSystemBus  // the switch can't reach D-Bus or logind
+	NoEFIVariable // the firmware has refused the loader's entry
+	NoGRUBDevice  // grub-install has failed on a disk
+	BootVariable  // the command that clears the variable which overrides the boot loader's default entry
+	NoSystemBus   // the switch can't reach D-Bus or logind
 	// These are failures of a rollback's target, which nobody can edit.
 	TargetLoaderFailed
 	TargetSwitchFailed
 	TargetLockedOut
+	TargetRescued
 )
 
 // Cause is why a node failed.

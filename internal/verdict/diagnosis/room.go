@@ -22,8 +22,8 @@ var scripts = shell.NewLibrary("verdict/diagnosis", scriptFiles)
 var RoomScript = scripts.Program("room.sh", nil).String()
 
 var (
-	// noRoom matches a failed write, in the words of libc, SQLite and dash, and a write that we have foreseen to fail.
-	noRoom = regexp.MustCompile(`No space left on device|disk is full|I/O error|left the boot menu as it is, .* free, but `)
+	// noRoom matches a failed write, in the words of libc, Varlink, SQLite and dash, and a write that we have foreseen to fail.
+	noRoom = regexp.MustCompile(`No space left on device|"errno": 28\b|disk is full|I/O error|left the boot menu as it is, .* free, but `)
 	// killed matches a SIGKILL or a failed allocation, in the words of Nix, Go and our scripts.
 	killed      = regexp.MustCompile(`signal 9\b|signal: killed|exit (code|status) 137\b|error: out of memory|std::bad_alloc`)
 	builderLine = regexp.MustCompile(`(?m)^ *> .*`)

@@ -110,11 +110,7 @@ func (s *logScanner) takeTraceback(line string) bool {
 	s.traceback = false
 	before := slices.Clone(s.last[max(0, len(s.last)-maxQuotes):])
 	s.remember(line)
-	switch {
-	case len(line) > maxQuote:
-	case strings.HasPrefix(line, "subprocess.CalledProcessError"): // it only says which program failed, so that program's words go last
-		s.last = slices.Insert(before, max(0, len(before)-1), line)
-	default:
+	if len(line) <= maxQuote {
 		s.last = append(before, line)
 	}
 	return true

@@ -49,7 +49,7 @@ func TestLogFindsTheCauseOfATraceback(t *testing.T) {
 		log  string
 		want lines
 	}{
-		"a tool has said why": {"/boot is not mounted\n" + frames + called, lines{called, "/boot is not mounted"}},
+		"a tool has said why": {"/boot is not mounted\n" + frames + called, lines{"/boot is not mounted", called}},
 		"a tool says nothing": {frames + called, lines{called}},
 		"its own exception":   {"a\nb\nc\nd\n" + frames + "Exception: no loader", lines{"b", "c", "d", "Exception: no loader"}},
 		"two exceptions": {frames + "OSError: full\n\nDuring handling of the above exception, another exception occurred:\n\n" + frames + "KeyError: 1",
