@@ -31,6 +31,8 @@ func TestBootEntries(t *testing.T) {
 		"the connection drops at the very end":      {deploy, silence, is(verdict.Switched), says("connection was lost")},
 		"after test, that may be a reboot":          {tested, silence, is(verdict.Unknown)},
 		"after test, it was a reboot":               {tested, restartsInto(oldSystem), lastLook, is(verdict.Rebooted)},
+		"a failed deploy notices a reboot too":      {probe, activate(appFails), restartsInto(oldSystem), history, is(verdict.Degraded), lastRuns(oldSystem), says("rebooted during")},
+		"and invents none":                          {probe, activate(appFails), history, lastRuns(newSystem), omits("rebooted during")},
 		"after test, it was no reboot":              {tested, lastLook, is(verdict.Staged), noNotes},
 		"the host reboots into the new system":      {deploy, restartsInto(newSystem), lastLook, is(verdict.Switched), says("rebooted at the end")},
 		"it fails in a container":                   {func(w *world) { w.now.Container = "lxc" }, probe, activate(), finalize(exits("1")), because(cause.ContainerBoot)},

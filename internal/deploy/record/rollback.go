@@ -17,7 +17,14 @@ import (
 // HistoryRead is a reading of a failed host with its generations and their history. It changes no verdict.
 type HistoryRead struct{ Host host.Host }
 
-func (HistoryRead) assess(*Record) finding { return finding{} }
+// assess keeps the verdict. But if the host has rebooted unnoticed, as it can while a profile fails, the result must say what it runs now.
+func (e HistoryRead) assess(r *Record) (f finding) {
+	if e.Host.BootID != r.Last().BootID && !r.plan.Node.NoSystem {
+		f.seen = &e.Host
+		f.note("the host rebooted during the deploy")
+	}
+	return f
+}
 
 // Overlapping has the starts of other rollbacks that were at work on any of the run's hosts.
 type Overlapping []time.Time
