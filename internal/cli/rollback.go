@@ -18,8 +18,8 @@ func newRollback(p Process) *cobra.Command {
 		Use:   "rollback [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Undo a deploy, or roll hosts back to an earlier system",
 		Long: `Without node names, undoes the last change among the selected hosts, whoever made it. The
-systems and profiles that still have that change go back, and all others stay. Run it again
-to undo the change before. Tags, patterns and --all only select hosts.
+systems and profiles that still have that change roll back, and all others stay. Run it
+again to undo the change before. Tags, patterns and --all only select hosts.
 
 A change is a run that changed a system, a profile or secrets. Consecutive deploys of the
 same commit count as one change, including their retries. So do one person's uncommitted
@@ -30,16 +30,16 @@ secrets again after a reboot, or renewed a secret from a command.
 A run that changed only secrets is always a change of its own. If it failed, the old secrets
 come back. If it succeeded, they are gone: rollback then changes nothing and exits with 1,
 however often you repeat it, and shows how to undo the deploy before. If a run also changed
-a system or profile, those go back and the new secrets stay.
+a system or profile, those roll back and the new secrets stay.
 
 If your last deploy failed without changing any selected host, healthy hosts stay, so
 "apply || rollback" is safe. If it changed no host at all, the rollback exits with 1. While
 an unreachable host may still have a change, no rollback goes past that change.
 
-A node that you name goes back whatever the last change was, and so does every selected node
+A node that you name rolls back whatever the last change was, and so does every selected node
 with --to. NODE takes back only its system, and NODE.PROFILE only that profile.
 
-A host goes back to its last good system, and makes that the boot default. It skips systems
+A host rolls back to its last good system, and makes that the boot default. It skips systems
 that have failed, were rolled back from or have never run; --to chooses any generation.
 If a host has rolled back automatically, it still counts as having that change: the first
 rollback leaves the host where it is, and the second one goes further.
