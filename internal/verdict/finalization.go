@@ -91,7 +91,7 @@ func finalization(wanted string, before host.Host, profileError string, s Switch
 		return Decision{Verdict: Superseded, Reason: "another deploy has meanwhile set the system profile to " + show(after.Profile)}
 	case !boots && clearing[after.BootVariable] != "":
 		return Decision{Verdict: Unfinalized, Cause: cause.Cause{Kind: cause.BootVariable, Subject: clearing[after.BootVariable]},
-			Reason: fmt.Sprintf("the variable %s overrides the default entry of %s\nthe host boots %s", after.BootVariable, after.Loader, show(after.BootEntry)) + whereToFind(after.BootVariable)}
+			Reason: fmt.Sprintf("the variable %s overrides the default entry of %s\nso the host boots %s", after.BootVariable, after.Loader, show(after.BootEntry)) + whereToFind(after.BootVariable)}
 	case !boots:
 		return Decision{Verdict: Unfinalized,
 			Reason: fmt.Sprintf("the boot loader still starts another system%s\nswitch-to-configuration ended with exit code 0, but the default entry of %s boots %s", quoted(s.LastLines), after.Loader, show(after.BootEntry)) + spent(after.SpentEntry) + newestOnly(after.Loader)}
@@ -110,8 +110,9 @@ func whereToFind(variable string) string {
 }
 
 // BootOverride says which variable keeps a host from booting its system profile, and how to clear it; empty if none does.
+// An entry for one boot is left out, because it may be that of a trial boot.
 func BootOverride(h host.Host) string {
-	if clearing[h.BootVariable] == "" || h.NextBoot() == h.Profile {
+	if clearing[h.BootVariable] == "" || h.BootsOnce || h.NextBoot() == h.Profile {
 		return ""
 	}
 	return "the variable " + h.BootVariable + " overrides the default boot entry; to clear it, run this on the host: " + clearing[h.BootVariable]

@@ -92,3 +92,22 @@ func TestDeletion(t *testing.T) {
 		{"it breaks the default", failsWithDefault(""), "don't reboot"},
 	})
 }
+
+func TestBootOverride(t *testing.T) {
+	for _, tt := range []struct {
+		variable, entry string
+		once, isNamed   bool
+	}{
+		{variable: "LoaderEntryDefault", entry: "/old", isNamed: true},
+		{variable: "LoaderEntryDefault", entry: "/new"},
+		{variable: "LoaderEntryOneShot", entry: "/old", once: true},
+		{variable: "$(reboot)", entry: "/old"},
+		{entry: "/old"},
+	} {
+		h := host.Host{BootVariable: tt.variable, BootsOnce: tt.once}
+		h.Systems = host.Systems{Profile: "/new", BootEntry: tt.entry}
+		if got := BootOverride(h); (got != "") != tt.isNamed {
+			t.Errorf("%+v: got %q", tt, got)
+		}
+	}
+}

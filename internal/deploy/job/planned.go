@@ -65,7 +65,7 @@ func warnings(h host.Host) []string {
 		case verdict.RunsNone, verdict.SwitchUnderWay, verdict.SecretsDiffer: // the plan has its own line for these
 		case verdict.BootsAnother:
 			if h.Running != "" {
-				all = append(all, "the host boots a different system than it runs")
+				all = append(all, cmp.Or(verdict.BootOverride(h), "the host boots a different system than it runs"))
 			}
 		default:
 			all = append(all, difference.String())

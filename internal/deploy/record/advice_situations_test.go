@@ -85,15 +85,19 @@ func TestAUnitThatTheDeployBrokeIsNotForIgnoring(t *testing.T) {
 		_, units := r.Outcome().MayBeEdited()
 		return len(units)
 	})
+	comparesWith := afterwards("the system to compare with", func(r *record.Record) string {
+		old, _ := r.Outcome().MayBeEdited()
+		return old
+	})
 	const accept = "--accept-degraded"
 	fails := all(probe, activate(appFails))
 	situations{
-		"the deploy has changed it": {fails, asks(1), then(record.Edited{app}), history, means("changed " + app), omits(accept), says("rollback")},
+		"the deploy has changed it": {fails, asks(1), comparesWith(oldSystem), then(record.Edited{app}), history, means("changed " + app), omits(accept), says("rollback")},
 		"the host has rolled back":  {autoRollback, fails, rollBack(appWorks), asks(1), then(record.Edited{app}), means("changed " + app), omits(accept)},
 		"it has not changed":        {fails, over, then(record.Edited{}), means("ignoreUnits"), says(accept)},
 		"the host names another":    {fails, over, then(record.Edited{"other.service"}), says(accept)},
 		"a rollback":                {asRollback, fails, asks(0), says(accept)},
-		"a good deploy":             {deploy, asks(0)},
+		"a good deploy":             {deploy, asks(0), comparesWith("")},
 	}.run(t)
 }
 

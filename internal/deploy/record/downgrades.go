@@ -66,8 +66,9 @@ func (r Outcome) tellAboutData(result *report.Result, c advice.Case) {
 	found, _ := last[Downgrades](r.Record)
 	kept, triedEntry := last[UpgradeKept](r.Record)
 	hasEntry := triedEntry && kept.failure(r.Record) == ""
+	rebootIsNoHelp := len(found.ByReboot) > 0 || (!result.Verdict.Good() && r.Last().NextBoot() != p.ToBoot())
 	result.Notes = slices.DeleteFunc(result.Notes, func(note string) bool {
-		advisesReboot := strings.HasPrefix(note, job.RebootAdvised) && len(found.ByReboot) > 0
+		advisesReboot := strings.HasPrefix(note, job.RebootAdvised) && rebootIsNoHelp
 		return advisesReboot || (triedEntry && strings.HasPrefix(note, "a reboot ")) // see verdict.RebootNote
 	})
 	result.Notes = append(result.Notes, p.BackupWarnings()...)

@@ -41,6 +41,7 @@ func TestHostsThatRescueThemselves(t *testing.T) {
 		}, rebooted, secrets(record.PlaceAgain)},
 		"it switches back":            {rescued(host.Rescue{}, runs(oldSystem)), triesLogin(true), is(verdict.RolledBack), because(0), says("lost its route")},
 		"it stops a stuck activation": {rescued(host.Rescue{Stuck: true, Emergency: true}, runs(oldSystem)), because(cause.RescuedFromHang), says("did not finish")},
+		"it does so in a rollback":    {asRollback, rescued(host.Rescue{Emergency: true}, runs(oldSystem)), because(cause.TargetRescued)},
 		"it leaves emergency mode":    {rescued(host.Rescue{Emergency: true}, runs(oldSystem)), because(cause.RescuedFromEmergency)},
 		"it gives up":                 {rescued(host.Rescue{Failed: true}, runs(newSystem)), triesLogin(false), is(verdict.NoLogin), because(cause.RescueFailed), cleanup(record.Leave)},
 		"its switch back fails":       {rescued(host.Rescue{Stuck: true}, runs(newSystem)), is(verdict.NoLogin), because(0)},

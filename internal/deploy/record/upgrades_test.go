@@ -87,12 +87,38 @@ func TestBootEntryOfAFailedUpgrade(t *testing.T) {
 		"one that had failed before":       {with(health), appFails, probe, activate(), fail(health, denied), broken("")},
 		"one that may fail":                {with(health), ignoringApp, probe, activate(appFails), fail(health, denied), broken("")},
 
-		"the command is offered": {probe, activate(appFails), found(record.EntryChecked{}), says("a reboot would downgrade shop 2 → 1"), says("--goal boot")},
-		"but not if it's unsafe": {probe, activate(appFails), found(record.EntryChecked{Obstacle: "sshd"}), says("a reboot would downgrade"), omits("--goal boot")},
-		"no reboot is advised":   {with(health), probe, activate(newKernel), fail(health, denied), found(), omits("reboot advised")},
+		"the command is offered":  {probe, activate(appFails), found(record.EntryChecked{}), says("a reboot would downgrade shop 2 → 1"), says("--goal boot")},
+		"but not if it's unsafe":  {probe, activate(appFails), found(record.EntryChecked{Obstacle: "sshd"}), says("a reboot would downgrade"), omits("--goal boot")},
+		"no reboot is advised":    {with(health), probe, activate(newKernel), fail(health, denied), found(), omits("reboot advised")},
+		"nor if the loader fails": {probe, activate(newKernel), finalize(loaderSays("no disk")), omits("reboot advised")},
+		"but after a success":     {probe, activate(newKernel), finalize(), says("reboot advised")},
 
 		"the entry is made": {probe, activate(appFails), keep(), is(verdict.Degraded), says("has its boot entry"), means("A reboot starts the new system")},
 		"the loader fails":  {probe, activate(appFails), keep(boots(oldSystem), exits("1")), is(verdict.Degraded), says("could not make the boot entry")},
 		"contact is lost":   {probe, activate(appFails), keep(unseen(cutOff)), is(verdict.Degraded), means("can't tell which system a reboot starts")},
+	}.run(t)
+}
+
+func TestReturnsToAnEarlierSystem(t *testing.T) {
+	back := []job.Move{{From: newSystem, To: oldSystem}}
+	returns := afterwards("returns to the old system", func(r *record.Record) string {
+		all := r.Outcome().Returns()
+		var found []string
+		for name, moves := range map[string][]job.Move{"made": all.Made, "reboot": all.ByReboot, "rollback": all.ByRollback} {
+			if slices.Equal(moves, back) {
+				found = append(found, name)
+			}
+		}
+		slices.Sort(found)
+		return strings.Join(found, " ")
+	})
+	situations{
+		"a good deploy":         {deploy, returns("")},
+		"a failed unit":         {probe, activate(appFails), history, returns("reboot rollback")},
+		"an automatic rollback": {autoRollback, probe, activate(appFails), rollBack(appWorks), returns("made")},
+		"a lock-out":            {probe, activate(loginFails(denied), timerEnds("ended", oldSystem)), returns("made")},
+		"an unnoticed reboot":   {probe, activate(appFails), restartsInto(oldSystem), history, returns("made")},
+		"contact is lost":       {probe, activate(unseen(cutOff)), returns("rollback")},
+		"a rollback that fails": {asRollback, probe, activate(appFails), returns("")},
 	}.run(t)
 }

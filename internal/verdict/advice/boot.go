@@ -17,7 +17,7 @@ func init() {
 			[]command{onHost("look", "lsblk", "--fs"), again}},
 		cause.LoaderNotInstalled: {"",
 			"If the host's boot loader is new or damaged, run again with --install-bootloader.",
-			[]command{log, installLoader}},
+			[]command{log, withFlag("install", "install-bootloader", "")}},
 		cause.NoEFIVariable: {"",
 			"The firmware refused the boot loader's entry. Delete unused entries with efibootmgr, or set boot.loader.efi.canTouchEfiVariables = false. Then run again.",
 			[]command{log, again}},
@@ -28,15 +28,6 @@ func init() {
 			"Clear that variable on the host with SUBJECT, then run again.",
 			[]command{clearBootVariable, again}},
 	})
-}
-
-// installLoader doesn't repeat a reboot, because no trial boot protects the installation of a loader.
-func installLoader(c Case) report.Command {
-	if len(c.Call.only("reboot").Flags) > 0 {
-		c.Call = c.Call.without("reboot", "trial-boot", "reboot-timeout")
-		c.Call.Flags = append(c.Call.Flags, Flag{Name: "reboot", Words: []string{"--reboot=never"}})
-	}
-	return withFlag("install", "install-bootloader", "")(c)
 }
 
 func clearBootVariable(c Case) report.Command {

@@ -42,7 +42,7 @@ func init() {
 			"Read the switch's log. If the switch keeps failing, add --reboot to start the target without one, or roll back further.",
 			[]command{log, again, rebootInstead, goBack}},
 		cause.TargetLockedOut: {"",
-			"Choose another generation with --to. If this one has another address, port or key, add --confirm-timeout 0.",
+			"Choose another generation with --to. If this one only has another address, port or key, add --confirm-timeout 0, which turns off the rollback timer.",
 			[]command{generations}},
 		cause.TargetRescued: {"",
 			"This generation doesn't work on the host as it is now. Choose another one with --to.",
