@@ -241,3 +241,23 @@ func TestARetryKeepsItsChange(t *testing.T) {
 		}
 	}
 }
+
+func TestWhenTheLastChangeIsAGuess(t *testing.T) {
+	last := Deploy{RunRecord: host.RunRecord{ID: "run", Commit: "abc", Time: time.Unix(1000, 0)}, Node: "web", Pending: true}
+	unread := map[string][]string{"db": nil}
+	for name, tt := range map[string]struct {
+		evidence Evidence
+		want     bool
+	}{
+		"an unread host may have a newer one": {Evidence{Unread: unread}, true},
+		"the checkout has another commit":     {Evidence{Unread: unread, OwnCommit: "def"}, true},
+		"the checkout has its commit":         {Evidence{Unread: unread, OwnCommit: "abc"}, false},
+		"all hosts were read":                 {Evidence{}, false},
+		"a retry keeps its change":            {Evidence{Unread: unread, Retried: []Deploy{{RunRecord: last.RunRecord}}}, false},
+	} {
+		tt.evidence.Deploys = []Deploy{last}
+		if got := Decide(tt.evidence).IsGuess; got != tt.want {
+			t.Errorf("%s: expected %t, got %t", name, tt.want, got)
+		}
+	}
+}
