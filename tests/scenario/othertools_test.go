@@ -40,16 +40,16 @@ func TestMapsOfOtherTools(t *testing.T) {
 	rigworld.Script(t, r.Host("builder"), "/root")(0, "ls -d /nix/store/*-four")
 
 	t.Log("colmena: a key's name may begin with a dot")
-	if out := run(0, "deploy-ssh apply .#colmenaHive; deploy-ssh status .#colmenaHive"); strings.Contains(out, "-key.service") {
+	if out := run(0, "printf five >version; deploy-ssh apply .#colmenaHive; deploy-ssh status .#colmenaHive"); strings.Contains(out, "-key.service") {
 		t.Errorf("the key has no unit, but the output names one:\n%s", out)
 	}
-	web(0, "cat /srv/app/.env; stat -c ' %U %a' /srv/app/.env; ls -A /srv/app", `^VERSION=four ann 600\n.env\n$`)
+	web(0, "cat /srv/app/.env; stat -c ' %U %a' /srv/app/.env; ls -A /srv/app", `^VERSION=five ann 600\n.env\n$`)
 
 	t.Log("colmena: a configuration outside the hive uses its ssh_config, and gets a node's machine only on request")
 	run(0, `printf 'Host alias\n HostName web\n Port 2201\n' >/root/hive.conf`)
-	const spare = "SSH_CONFIG_FILE=/root/hive.conf deploy-ssh switch --flake .#spare --target-host alias"
-	run(1, spare, `spare +wrong-host`, `host of node web`)
-	web(0, state, `-four\n$`)
-	run(0, spare+" --replace web --retry-failed")
+	const viaAlias = "SSH_CONFIG_FILE=/root/hive.conf deploy-ssh switch --target-host alias "
+	run(1, viaAlias+"--flake .#spare", `spare +wrong-host`, `host of node web`)
+	web(0, state, `-five\n$`)
+	run(0, viaAlias+"spare --replace web --retry-failed")
 	web(0, state+"; test -e /srv/app/.env", `-spare\n$`)
 }
