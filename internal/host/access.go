@@ -3,6 +3,7 @@ package host
 import (
 	pathpkg "path"
 	"slices"
+	"strings"
 )
 
 // This file names the units through which people reach a host. The names are those of NixOS's modules.
@@ -17,23 +18,24 @@ var networkServices = []string{
 
 // loginServices accept or forward a login, know its user, or help one of networkServices.
 var loginServices = []string{
-	"ssh", "ssh@*", "sshd*", "dropbear*", "sslh*", "teleport", "nscd", "sssd*", "nslcd", "kanidm-unixd*",
-	"autossh*", "cloudflared*", "frp*", "rathole*", "tor", "headscale",
-	"systemd-networkd-*", "NetworkManager-*", "connman-*", "ModemManager", "network-*", "resolvconf", "tailscaled-*", "netbird-*",
+	"ssh", "sshd", "dropbear", "sslh", "teleport", "nscd", "sssd", "nslcd", "kanidm-unixd",
+	"autossh*", "cloudflared", "frp*", "rathole", "tor", "headscale", "zerotier", "ModemManager", "network", "resolvconf",
 }
 
 // IsNetworkService reports whether a restart of a unit can interrupt the host's network.
-func IsNetworkService(unit string) bool { return isServiceOf(networkServices, unit) }
-
-// LoginMayNeed reports whether the failure of a unit can lock people out, on a host that they reach through it.
-func LoginMayNeed(unit string) bool {
-	isSSHSocket := unit == "sshd.socket" || unit == "ssh.socket"
-	return isSSHSocket || IsNetworkService(unit) || isServiceOf(loginServices, unit)
+func IsNetworkService(unit string) bool {
+	return slices.ContainsFunc(networkServices, func(pattern string) bool { return matchesUnit(pattern+".service", unit) })
 }
 
-func isServiceOf(patterns []string, unit string) bool {
-	return slices.ContainsFunc(patterns, func(pattern string) bool {
-		matches, _ := pathpkg.Match(pattern+".service", unit)
-		return matches
+// LoginMayNeed reports whether the failure of a unit can lock people out, on a host that they reach through it. To be safe, it
+// includes related names, such as sshd.socket, tailscaled-autoconnect.service, or somebody's own wireguard.service.
+func LoginMayNeed(unit string) bool {
+	return slices.ContainsFunc(slices.Concat(networkServices, loginServices), func(pattern string) bool {
+		return matchesUnit(pattern+".service", unit) || matchesUnit(strings.TrimRight(pattern, "-@.*")+`[\-@.0-9]*`, unit)
 	})
+}
+
+func matchesUnit(pattern, unit string) bool {
+	matches, _ := pathpkg.Match(pattern, unit)
+	return matches
 }
