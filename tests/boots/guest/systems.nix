@@ -36,6 +36,8 @@ let
   commonParams = [
     "console=ttyS0" "loglevel=6" "systemd.show_status=error" "printk.devkmsg=on"
     "mitigations=off" "nokaslr" "cryptomgr.notests" "audit=0" "lsm=capability" "init_on_alloc=0" "no_timer_check"
+    # qemu keeps translated code by its address. With random addresses, it would translate the libraries again for each process.
+    "norandmaps"
   ];
 
   # A build of the boot loader: the version of its systemd, and a package whose program installs it. A working one is on the disk already.
