@@ -43,10 +43,10 @@ func (b *buildSpy) Run(ctx context.Context, c child.Command) (child.Result, erro
 }
 
 // What is evaluated first is built while the rest is evaluated. After a failure nothing is built
-// before everything has come.
+// before everything has come. No name is that of a package, whose build would wait for the other systems.
 func TestBuildComing(t *testing.T) {
 	store := nixtest.New(t)
-	m, err := evaluate(t, store, `{ nodes = builtins.genList (i: { name = "n${toString i}"; toplevel = system "a-system-${toString i}" (if i == 1 || i == 5 then { package = system "shared" { args = [ "-c" "exit 3" ]; }; } else { }); }) 6; }`, "nodes", nil)
+	m, err := evaluate(t, store, `{ nodes = builtins.genList (i: { name = "n${toString i}"; toplevel = system "nixos-system-${toString i}" (if i == 1 || i == 5 then { part = system "etc" { args = [ "-c" "exit 3" ]; }; } else { }); }) 6; }`, "nodes", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +68,7 @@ func TestBuildComing(t *testing.T) {
 	}
 	coming <- m.Nodes[0]
 	failed, err := Builder{Runner: run, Roots: t.TempDir()}.BuildComing(t.Context(), coming)
-	if err != nil || len(failed) != 2 || failed["n1"] == nil || !strings.Contains(fmt.Sprint(failed["n5"]), "shared.drv") {
+	if err != nil || len(failed) != 2 || failed["n1"] == nil || !strings.Contains(fmt.Sprint(failed["n5"]), "etc.drv") {
 		t.Errorf("failed: %v, %v", failed, err)
 	}
 	if want := []string{"0", "1 2", "3 4"}; !slices.Equal(run.builds, want) {
