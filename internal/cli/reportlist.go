@@ -147,12 +147,13 @@ func (l listed) entry(colours screen.Colours, width int) string {
 		}
 		nodes[r.Verdict] = append(nodes[r.Verdict], r.Node)
 	}
+	isRollback := l.Verb == "rollback"
 	for _, v := range verdicts {
-		word := screen.VerdictWord(v, l.Verb == "rollback")
+		word := screen.VerdictWord(v, isRollback)
 		switch {
-		case v == verdict.RolledBack:
+		case v == verdict.RolledBack && !isRollback:
 			word += " by the host's timer"
-		case v == verdict.WentBack:
+		case v == verdict.WentBack && !isRollback:
 			word += " after a failure"
 		case v == verdict.Staged && !job.Goal(l.Goal).ChangesHosts():
 			word = screen.Done(l.Goal)

@@ -48,6 +48,22 @@ func TestGoodDeploySaysWhatItDid(t *testing.T) {
 	}
 }
 
+func TestAnUndoneRollbackDoesNotReadLikeASuccess(t *testing.T) {
+	for _, isRollback := range []bool{false, true} {
+		r := report.Result{Node: "web", Verdict: verdict.RolledBack, Rollback: isRollback, Reason: "no new login succeeded"}
+		screens := map[string]string{"brief": Brief{Results: []report.Result{r}}.String()}
+		for name, text := range map[string]*Text{"terminal": terminal(), "log": {}, "markdown": {Markdown: true}} {
+			out, errs := screenOf(t, text, report.Record{Result: &r}, report.Record{Summary: &report.Summary{}})
+			screens[name] = errs + out
+		}
+		for name, shown := range screens {
+			if strings.Contains(shown, "rollback failed") != isRollback || strings.Contains(shown, "rolled back") == isRollback {
+				t.Errorf("%s, rollback %v:\n%s", name, isRollback, shown)
+			}
+		}
+	}
+}
+
 func TestChangesOfAFleetFitAScreen(t *testing.T) {
 	results := alike("web", 12, verdict.Switched, "")
 	for i := range results {

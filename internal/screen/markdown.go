@@ -155,7 +155,7 @@ func MarkdownComment(head string, blocks []string, most int) (text string, compl
 
 // resultsMarkdown is the summary of a deploy for a pull request's comment.
 func (t *Text) resultsMarkdown(sum report.Summary) string {
-	on := Layout{Width: DefaultWidth}
+	on := Layout{Width: DefaultWidth, rollback: t.rollback}
 	rows := [][]string{{"Host", "Result", "Generation", "Time"}}
 	var revisions []string
 	var failed []report.Result
@@ -184,7 +184,7 @@ func (t *Text) resultsMarkdown(sum report.Summary) string {
 	}
 	var blocks []string
 	for _, group := range byAdvice(failed) {
-		blocks = append(blocks, Collapsed(NodeSpans(report.NodesOf(group)), ": "+VerdictWord(group[0].Verdict, false), Fenced("text", on.Failures(group)), true))
+		blocks = append(blocks, Collapsed(NodeSpans(report.NodesOf(group)), ": "+VerdictWord(group[0].Verdict, group[0].Rollback), Fenced("text", on.Failures(group)), true))
 	}
 	for _, d := range details {
 		blocks = append(blocks, Collapsed(NodeSpans(d.Nodes), "", d.text, false))

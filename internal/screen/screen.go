@@ -239,10 +239,13 @@ func (s Layout) list(nodes []string) string {
 func (s Layout) verdict(v verdict.Verdict) string { return s.Colours.Of(v, VerdictWord(v, s.rollback)) }
 
 // VerdictWord is what people read for a verdict. rollback says that the run is one. Several verdicts mean that a host has
-// rolled back, and differ in who started that, which the text beside the word says.
+// rolled back, and differ in who started that, which the text beside the word says. A rollback that was itself undone must not
+// read like one that succeeded.
 func VerdictWord(v verdict.Verdict, rollback bool) string {
-	requested := rollback && (v == verdict.Switched || v == verdict.Updated)
-	if v.Is(verdict.Undone) || requested {
+	switch {
+	case rollback && v.Is(verdict.Undone):
+		return "rollback failed"
+	case v.Is(verdict.Undone), rollback && (v == verdict.Switched || v == verdict.Updated):
 		return "rolled back"
 	}
 	return string(v)
