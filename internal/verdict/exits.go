@@ -14,7 +14,7 @@ func Exits() []Exit {
 		{ExitFailed, "a node failed"},
 		{ExitUsage, "usage, map or settings error; no host was changed"},
 		{ExitUnknown, "no node failed, but the result of one is unknown"},
-		{ExitDegraded, "no node failed, but units failed on one"},
+		{ExitDegraded, "a node is degraded because units have failed, and no node has a worse result"},
 		{ExitDrift, "only from status: a host is out of date"},
 		{ExitChanges, "only from plan --detailed-exitcode: no node would fail, and there are changes to deploy"},
 		{ExitBroken, "only from status --detailed-exitcode: all hosts have answered, and one is broken or has a service that has just crashed"},
