@@ -52,9 +52,6 @@ func TestMain(m *testing.M) {
 }
 
 //test:slow
-//test:slow
-//test:slow
-//test:slow
 func TestToplevels(t *testing.T) {
 	w := start(t)
 	t.Run("refusals", w.refusals)

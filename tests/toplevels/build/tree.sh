@@ -14,14 +14,23 @@ printf '%s\n' "$files" | while read -r variable path; do
   folder_of "$path"
   eval "cp \"\$${variable}Path\" \"\$out/\$path\""
 done
-printf '%s\n' "$links" | while read -r path target; do
+# One ln makes all links in bin that have the name of their target, because a system has over a hundred.
+set --
+while read -r path target; do
   [ -n "$path" ] || continue
   folder_of "$path"
   case $target in
   @out@/*) target=$out/${target#@out@/} ;;
   esac
-  ln -s "$target" "$out/$path"
-done
+  if [ "$path" = "bin/${target##*/}" ]; then
+    set -- "$@" "$target"
+  else
+    ln -s "$target" "$out/$path"
+  fi
+done <<END
+$links
+END
+[ $# = 0 ] || ln -s "$@" "$out/bin"
 printf '%s\n' "$executable" | while read -r path; do
   [ -n "$path" ] || continue
   chmod +x "$out/$path"

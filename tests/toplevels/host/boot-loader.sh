@@ -11,12 +11,16 @@ init_in() { sed -n 's/.*[ \t]init=\([^ \t]*\)\/init.*/\1/p' "$@" | head -n 1; }
 
 # The menu's order: entries without tries left at the end, else the newest version first.
 menu() {
-  local file name tries
+  local file name tries good key version
   for file in loader/entries/*.conf; do
     [ -e "$file" ] || continue
     name=${file##*/} tries=
     [[ $name =~ ^(.*)\+([0-9]+)(-[0-9]+)?\.conf$ ]] && name=${BASH_REMATCH[1]}.conf tries=${BASH_REMATCH[2]}
-    printf '%s\t%s\t%s\t%s\n' "$([ "$tries" = 0 ] && echo 0 || echo 1)" "$(sed -n 's/^version //p' "$file")" "$name" "$file"
+    good=1
+    [ "$tries" != 0 ] || good=0
+    while read -r key version && [ "$key" != version ]; do :; done <"$file"
+    [ "$key" = version ] || version=
+    printf '%s\t%s\t%s\t%s\n' "$good" "$version" "$name" "$file"
   done | sort -r -V
 }
 
