@@ -172,56 +172,58 @@ func relayed(relay *rig.Relay, options ...string) string {
 	return string(text)
 }
 
-// The engine on each generation of Nix, OpenSSH and systemd, with zstd and without. The
-// rigs are used for what else differs between those.
-//
 //test:slow
-func TestCopySuites(t *testing.T) {
+func TestCopyOnBookworm(t *testing.T) { copyOnSuite(t, "bookworm") }
+
+//test:slow
+func TestCopyOnTrixie(t *testing.T) { copyOnSuite(t, "trixie") }
+
+//test:slow
+func TestCopyOnForky(t *testing.T) { copyOnSuite(t, "forky") }
+
+// copyOnSuite tests copies, and whatever else differs, with one Debian release's Nix, OpenSSH and systemd. The releases aren't
+// parallel subtests, because Go would start those after all other scenarios, and they are among the longest.
+func copyOnSuite(t *testing.T, suite string) {
 	t.Parallel()
-	for _, suite := range []string{"bookworm", "trixie", "forky"} {
-		t.Run(suite, func(t *testing.T) {
-			t.Parallel()
-			w := copyWorld(t, suite)
-			o := w.deploy(t, "good", "")
-			o.want(t, "web1", verdict.Switched)
-			if c := o.direct(t); c.WireBytes >= c.NarBytes {
-				t.Errorf("counted %+v, want fewer bytes sent", c)
-			}
-			o = w.deploy(t, "good", "")
-			o.want(t, "web1", verdict.Unchanged)
-			if o.copied() != nil {
-				t.Errorf("an unchanged closure was copied: %+v", o.copied())
-			}
-			if left := w.sh(t, w.web1, "ls -d /run/deploy-ssh-copy.* /root/.cache/nix 2>/dev/null; ls /nix/var/nix/gcroots/deploy-ssh-copy"); strings.TrimSpace(left) != "" {
-				t.Errorf("left on the host: %q", left)
-			}
-			o = w.deploy(t, "other", "", "--goal push --compress none")
-			o.want(t, "web1", verdict.Staged)
-			if c := o.direct(t); c.WireBytes <= c.NarBytes {
-				t.Errorf("counted %+v, want what is not compressed", c)
-			}
-			o = w.deploy(t, "new.0", "", "--goal push --compress none")
-			o.want(t, "web1", verdict.Staged)
-			c := o.byCache(t)
-			if c.Missing == 0 || c.FromHere != c.Missing || c.FromCaches != 0 || c.WireBytes == 0 || c.Tries != 1 {
-				t.Errorf("counted %+v", c)
-			}
-			w.bulk(t, bulk.Spec{Name: "bulk", Paths: 100, MiB: 20})
-			o = w.deploy(t, "pushed", "", "--goal push")
-			o.want(t, "web1", verdict.Staged)
-			c = o.byCache(t)
-			// The paths are cut from the suite's own files, which shrink to between 43 and 51 percent.
-			if c.FromHere != 101 || c.WireBytes*3 > c.NarBytes*2 {
-				t.Errorf("counted %+v, want 101 paths in at most two thirds of their bytes", c)
-			}
-			t.Logf("%+v", c)
-			t.Run("nix copy with a password", func(t *testing.T) { nixCopyWithPassword(t, w) })
-			t.Run("kept evaluations", func(t *testing.T) { keptEvaluations(t, w) })
-			t.Run("built on the host", func(t *testing.T) { buildOnTarget(t, w, suite) })
-			t.Run("patches", func(t *testing.T) {
-				w.runVersionZero(t)
-				w.pushPatches(t, "").patched(t, w)
-			})
-		})
+	w := copyWorld(t, suite)
+	o := w.deploy(t, "good", "")
+	o.want(t, "web1", verdict.Switched)
+	if c := o.direct(t); c.WireBytes >= c.NarBytes {
+		t.Errorf("counted %+v, want fewer bytes sent", c)
 	}
+	o = w.deploy(t, "good", "")
+	o.want(t, "web1", verdict.Unchanged)
+	if o.copied() != nil {
+		t.Errorf("an unchanged closure was copied: %+v", o.copied())
+	}
+	if left := w.sh(t, w.web1, "ls -d /run/deploy-ssh-copy.* /root/.cache/nix 2>/dev/null; ls /nix/var/nix/gcroots/deploy-ssh-copy"); strings.TrimSpace(left) != "" {
+		t.Errorf("left on the host: %q", left)
+	}
+	o = w.deploy(t, "other", "", "--goal push --compress none")
+	o.want(t, "web1", verdict.Staged)
+	if c := o.direct(t); c.WireBytes <= c.NarBytes {
+		t.Errorf("counted %+v, want what is not compressed", c)
+	}
+	o = w.deploy(t, "new.0", "", "--goal push --compress none")
+	o.want(t, "web1", verdict.Staged)
+	c := o.byCache(t)
+	if c.Missing == 0 || c.FromHere != c.Missing || c.FromCaches != 0 || c.WireBytes == 0 || c.Tries != 1 {
+		t.Errorf("counted %+v", c)
+	}
+	w.bulk(t, bulk.Spec{Name: "bulk", Paths: 100, MiB: 20})
+	o = w.deploy(t, "pushed", "", "--goal push")
+	o.want(t, "web1", verdict.Staged)
+	c = o.byCache(t)
+	// The paths are cut from the suite's own files, which shrink to between 43 and 51 percent.
+	if c.FromHere != 101 || c.WireBytes*3 > c.NarBytes*2 {
+		t.Errorf("counted %+v, want 101 paths in at most two thirds of their bytes", c)
+	}
+	t.Logf("%+v", c)
+	t.Run("nix copy with a password", func(t *testing.T) { nixCopyWithPassword(t, w) })
+	t.Run("kept evaluations", func(t *testing.T) { keptEvaluations(t, w) })
+	t.Run("built on the host", func(t *testing.T) { buildOnTarget(t, w, suite) })
+	t.Run("patches", func(t *testing.T) {
+		w.runVersionZero(t)
+		w.pushPatches(t, "").patched(t, w)
+	})
 }
