@@ -30,6 +30,7 @@ func Require(t testing.TB) {
 func Start(t testing.TB, config Config) *Rig {
 	t.Helper()
 	Require(t)
+	awaitSlot(t)
 	if config.Log == nil {
 		config.Log = t.Output()
 	}
