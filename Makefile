@@ -14,7 +14,7 @@ SHELL = bash
 .PHONY: build quick unit vet test test-slow test-race test-releases vet-tofu test-sandbox flake-check demo faults soak boots bench bench-delta bench-fleet bench-map bench-edit bench-builds tofu deps dist dist-verify notes docs errors pictures screens manual fmt lint fuzz
 
 # The compiler, the linker and the tests then spend much less time on garbage collection. Benchmarks keep Go's default.
-quick unit vet test test-slow test-race test-releases staticcheck: export GOGC ?= 400
+quick unit vet test test-slow test-race test-releases staticcheck slow-scenarios slow-packages race-rollouts race-packages: export GOGC ?= 400
 
 build: ## compiles the program into bin/
 	$(GO) build -ldflags "-X github.com/deploy-ssh/deploy-ssh/internal/cli.Version=$$($(RELEASE) version)" -o bin/deploy-ssh ./cmd/deploy-ssh
@@ -45,19 +45,16 @@ IS_ROLLOUT = '^(TestRollout|TestWatchOfARollout)$$'
 # RACE=1 adds the race detector. It needs cgo, but the programs that tests build keep the flags of a release.
 # Without GORACE, each test binary would sleep for a second before it exits.
 RACE_TEST = CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test -race -exec 'env CGO_ENABLED=0'
-ifeq ($(RACE),1)
-GO_TEST = $(RACE_TEST)
-else
-GO_TEST = $(GO) test
-endif
+GO_TEST = $(if $(filter 1,$(RACE)),$(RACE_TEST),$(GO) test)
 
 # The tests with real hosts take longest and often wait, so they begin first, and the others run beside them. Of a package's
 # parallel tests, Go starts those in the last files first: a long one belongs there. Go prints in the order of the packages.
 # Without Go's test cache, which doesn't see the sources of what tests build with `go build`.
 # CI is set, so that a test that depends on it fails for its author too.
-# Each scenario has a rig of its own. A larger machine can run more at once: make test PARALLEL=8.
+# Each scenario has a rig of its own, and all packages share the limit. A larger machine can run more at once: make test PARALLEL=8.
 PARALLEL = 4
-SUITE = CI=true RIG=required $(GO_TEST) -vet=off -count=1 -p 2 -parallel $(PARALLEL) -timeout 60m $(TESTFLAGS)
+PACKAGES_AT_ONCE = 2
+SUITE = CI=true RIG=required RIG_SLOTS=$(PARALLEL) $(GO_TEST) -vet=off -count=1 -p $(PACKAGES_AT_ONCE) -parallel $(PARALLEL) -timeout 75m $(TESTFLAGS)
 
 # deps and vet need many of the same packages, so those are compiled first, and only once.
 test: ## format, vet, unit tests and the main scenarios on real hosts; RACE=1 adds the race detector
@@ -66,7 +63,15 @@ test: ## format, vet, unit tests and the main scenarios on real hosts; RACE=1 ad
 	$(SUITE) -skip $(IS_SLOW) ./tests/... ./...
 
 test-slow: deps ## the slow tests, except the two scenarios of test-race; RACE=1 adds the race detector
-	$(SUITE) -run $(IS_SLOW) -skip $(IS_ROLLOUT) $(filter ./tests/%,$(SLOW_PACKAGES)) $(filter-out ./tests/%,$(SLOW_PACKAGES))
+	$(MAKE) --jobs=2 --keep-going --output-sync slow-scenarios slow-packages
+
+.PHONY: slow-scenarios slow-packages
+slow-scenarios:
+	$(SUITE) -run $(IS_SLOW) -skip $(IS_ROLLOUT) ./tests/scenario
+
+slow-packages: PACKAGES_AT_ONCE = 1
+slow-packages:
+	$(SUITE) -run $(IS_SLOW) $(filter-out ./tests/scenario/,$(SLOW_PACKAGES))
 
 test-releases: deps ## takes over hosts from every release, and not only from the oldest and the newest; run it before a release
 	$(SUITE) ./tests/releases -all-releases
@@ -77,9 +82,11 @@ CONCURRENT = $(sort $(dir $(shell grep -rlE --include='*.go' --exclude='*_test.g
 # The scenarios mostly wait, so the packages run beside them. Both need the program's packages, which are compiled first.
 test-race: deps ## the race detector, on the quick tests of the concurrent packages and on two rollouts with real hosts
 	CGO_ENABLED=1 $(GO) build -race ./internal/cli
-	$(MAKE) --jobs=2 --output-sync RACE=1 race-rollouts race-packages
+	$(MAKE) --jobs=2 --output-sync race-rollouts race-packages
 
 .PHONY: race-rollouts race-packages
+race-rollouts race-packages: RACE = 1
+
 race-rollouts:
 	$(SUITE) -run $(IS_ROLLOUT) ./tests/scenario
 
@@ -93,6 +100,11 @@ vet-tofu:
 
 test-sandbox: ## runs the unit tests as the flake's check go does: in Nix's sandbox, without root, /usr/bin or a network
 	tests/sandbox/build.sh $(TESTFLAGS)
+
+# For CI, which runs all of these tests outside the sandbox. `make flake-check` runs all of them inside.
+.PHONY: quick-sandbox
+quick-sandbox:
+	tests/sandbox/build.sh -short
 
 # One process that evaluates all checks keeps their memory while the virtual machines run.
 NIX_SYSTEM = $$(nix eval --impure --raw --expr builtins.currentSystem)
