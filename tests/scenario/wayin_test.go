@@ -23,6 +23,8 @@ const leftoversFlake = `{
         };
       } ];
       filter = rule: "iptables ${rule}; ip6tables ${rule}";
+      # While systemd still tries to start sshd, the deploy's own check would restore the files before the rollback can.
+      failSSHD = "systemctl --no-block restart ssh; until systemctl show -P SubState ssh | grep -qx failed; do sleep 0.2; done";
     in
     { first = mkToplevel { name = "first"; }; } // builtins.mapAttrs node {
       good = "true";
@@ -31,7 +33,7 @@ const leftoversFlake = `{
       policy = filter "-P OUTPUT DROP";
       nft = "nft -f /root/rules.nft";
       route = "for f in -4 -6; do ip $f rule add pref 7 fwmark 1 unreachable; ip $f rule add pref 9 ipproto tcp sport 22 blackhole; done";
-      files = "chown nobody /root/.ssh /etc/ssh; chmod 644 /etc/ssh/ssh_host_ed25519_key; systemctl --no-block restart ssh";
+      files = "chown nobody /root/.ssh /etc/ssh; chmod 644 /etc/ssh/ssh_host_ed25519_key; ${failSSHD}";
       openKey = "chmod 644 /etc/ssh/ssh_host_*_key";
       badSetting = "echo Nonsense yes >/etc/ssh/sshd_config.d/bad.conf";
       full = "mount -o remount,size=64M /run; systemctl stop ssh; ! cat /dev/zero >/run/filler";
