@@ -24,7 +24,7 @@ const leftoversFlake = `{
       } ];
       filter = rule: "iptables ${rule}; ip6tables ${rule}";
       # While systemd still tries to start sshd, the deploy's own check would restore the files before the rollback can.
-      failSSHD = "systemctl --no-block restart ssh; until systemctl show -P SubState ssh | grep -qx failed; do sleep 0.2; done";
+      failSSHD = "systemctl --no-block restart ssh; /usr/local/bin/await \"systemctl show -P SubState ssh | grep -qx failed\"";
     in
     { first = mkToplevel { name = "first"; }; } // builtins.mapAttrs node {
       good = "true";
