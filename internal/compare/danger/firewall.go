@@ -48,9 +48,12 @@ func (f *filtering) note(applies match, fate fates, rule string) {
 	if applies == yes {
 		f.certain |= fate
 	} else {
-		f.unread = append(f.unread, strings.Join(strings.Fields(withoutHashes(rule)), " "))
+		f.unread = append(f.unread, rule)
 	}
 }
+
+// ruleText is a rule as we compare and show it.
+func ruleText(rule string) string { return strings.Join(strings.Fields(withoutHashes(rule)), " ") }
 
 // fates is a set of the things that may become of a packet.
 type fates int
@@ -77,14 +80,40 @@ func (f fates) blocks() match {
 	return matchIf(f == dropped)
 }
 
-func (h Host) through(s System) filtering {
+// firewallRules has the parsed rules of a system.
+type firewallRules struct {
+	iptables  iptablesRules
+	nftables  nftRuleset
+	firewalld bool
+	tailscale bool
+}
+
+func parseFirewall(s System) firewallRules {
+	return firewallRules{
+		iptables:  parseIPTables(s.Files[unitsFolder+"firewall.service"]),
+		nftables:  parseNFTables(s.Files[unitsFolder+"nftables.service"]),
+		firewalld: s.hasUnit("firewalld.service"),
+		tailscale: s.hasUnit("tailscaled.service"),
+	}
+}
+
+func (h Host) through(s System) filtering { return parseFirewall(s).filter(&h) }
+
+var netBirdInterfaces = []string{"wt+", "nb-+"}
+
+// interfaces returns all patterns by which the firewall tells interfaces apart.
+func (f firewallRules) interfaces() []string {
+	return slices.Concat([]string{"tailscale0"}, netBirdInterfaces, f.iptables.interfacePatterns, f.nftables.interfacePatterns)
+}
+
+func (f firewallRules) filter(h *Host) filtering {
 	// With iptables, Tailscale and NetBird put a rule for their own interface in front of all others.
-	ownRule := (h.usesInterface("tailscale0") != no && s.hasUnit("tailscaled.service")) || anyOf([]string{"wt+", "nb-+"}, h.usesInterface) == yes
-	iptables, nftables := h.throughIPTables(s.Files[unitsFolder+"firewall.service"]), h.throughNFTables(s.Files[unitsFolder+"nftables.service"])
+	ownRule := (h.usesInterface("tailscale0") != no && f.tailscale) || anyOf(netBirdInterfaces, h.usesInterface) == yes
+	iptables, nftables := f.iptables.filter(h), f.nftables.filter(h)
 	switch {
 	case !ownRule && iptables.blocks > nftables.blocks:
 		return iptables
-	case nftables.blocks == no && s.hasUnit("firewalld.service"):
+	case nftables.blocks == no && f.firewalld:
 		return filtering{blocks: maybe, unread: []string{"firewalld"}}
 	}
 	return nftables
@@ -93,39 +122,75 @@ func (h Host) through(s System) filtering {
 // iptablesRule is a rule of the chain INPUT or nixos-fw.
 type iptablesRule struct {
 	line, target string
-	matches      match
+	conditions   []condition
 }
 
-// throughIPTables reads the script firewall-start (nixos/modules/services/networking/firewall-iptables.nix).
-func (h Host) throughIPTables(text string) (f filtering) {
+// iptablesChains has the rules of one address family, by chain.
+type iptablesChains map[string][]iptablesRule
+
+// iptablesRules are those that a script adds. unread are its other lines that may open a port.
+type iptablesRules struct {
+	interfacePatterns
+	v4, v6 iptablesChains
+	unread []string
+}
+
+// parseIPTables reads the script firewall-start (nixos/modules/services/networking/firewall-iptables.nix).
+func parseIPTables(text string) iptablesRules {
+	r := iptablesRules{v4: iptablesChains{}, v6: iptablesChains{}}
+	familiesOf := map[string][]iptablesChains{"iptables": {r.v4}, "ip6tables": {r.v6}, "ip46tables": {r.v4, r.v6}}
+	unquote := strings.NewReplacer(`"`, "", "'", "")
 	_, script, _ := strings.Cut(text, "\n#!")
-	chains := map[string][]iptablesRule{}
 	for _, line := range strings.Split(strings.ReplaceAll(script, "\\\n", " "), "\n")[1:] {
 		line, _, _ = strings.Cut(line, "#")
-		words := strings.Fields(strings.NewReplacer(`"`, "", "'", "").Replace(line))
+		words := strings.Fields(unquote.Replace(line))
 		if len(words) == 0 {
 			continue
 		}
-		if !slices.Contains([]string{"iptables", "ip6tables", "ip46tables"}, path.Base(words[0])) {
+		families := familiesOf[path.Base(words[0])]
+		if families == nil {
 			if mayOpenPorts.MatchString(line) {
-				f.note(maybe, anyFate, line)
+				r.unread = append(r.unread, ruleText(line))
 			}
 			continue
 		}
-		chain, position, rule := h.parseIPTables(words)
-		rule.line = line
-		chains[chain] = slices.Insert(chains[chain], min(position, len(chains[chain])), rule)
+		chain, position, rule := r.parseRule(words)
+		rule.line = ruleText(line)
+		for _, chains := range families {
+			chains[chain] = slices.Insert(chains[chain], min(position, len(chains[chain])), rule)
+		}
 	}
-	rules := chains["INPUT"]
-	if i := slices.IndexFunc(rules, func(r iptablesRule) bool { return r.target == "nixos-fw" && r.matches == yes }); i >= 0 {
-		rules = slices.Concat(rules[:i], chains["nixos-fw"], rules[i+1:])
+	return r
+}
+
+func (r iptablesRules) filter(h *Host) filtering {
+	chains := r.v4
+	if h.Local.Addr().Is6() {
+		chains = r.v6
 	}
+	f := filtering{unread: slices.Clip(r.unread)}
 	ends := undecided
 	if f.unread != nil {
 		ends |= accepted
 	}
+	rules := chains["INPUT"]
+	if i := slices.IndexFunc(rules, func(r iptablesRule) bool { return r.target == "nixos-fw" && h.meets(r.conditions) == yes }); i >= 0 {
+		ends = f.follow(h, rules[:i], ends)
+		ends = f.follow(h, chains["nixos-fw"], ends)
+		rules = rules[i+1:]
+	}
+	f.blocks = f.follow(h, rules, ends).blocks()
+	return f
+}
+
+// follow takes a packet through more rules. ends is what may have become of it so far.
+func (f *filtering) follow(h *Host, rules []iptablesRule, ends fates) fates {
 	for _, rule := range rules {
-		if ends&undecided == 0 || rule.matches == no {
+		if ends&undecided == 0 {
+			break
+		}
+		matches := h.meets(rule.conditions)
+		if matches == no {
 			continue
 		}
 		var fate fates
@@ -137,31 +202,26 @@ func (h Host) throughIPTables(text string) (f filtering) {
 		case "ACCEPT", "nixos-fw-accept":
 			fate = accepted
 		default:
-			fate, rule.matches = anyFate, maybe
+			fate, matches = anyFate, maybe
 		}
-		if rule.matches == maybe {
+		if matches == maybe {
 			fate |= undecided
 		}
-		f.note(rule.matches, fate, rule.line)
+		f.note(matches, fate, rule.line)
 		ends = ends.replace(undecided, fate)
 	}
-	f.blocks = ends.blocks()
-	return f
+	return ends
 }
 
 // mayOpenPorts matches a line of shell that calls another script, or adds rules in a form that we don't read.
 var mayOpenPorts = regexp.MustCompile(`(?i)/[0-9a-z]{32}-|\bnft |tables-restore|-j +\S*accept|^\s*(?:source|\.|/\S+)(?: |$)`)
 
-// parseIPTables reads a call of iptables. The chain is empty unless it adds a rule to the table filter of our address family.
+// parseRule reads a call of iptables. The chain is empty unless it adds a rule to the table filter.
 // position is the number of rules that stay in front of the new one.
-func (h Host) parseIPTables(words []string) (chain string, position int, rule iptablesRule) {
-	if program := path.Base(words[0]); program != "ip46tables" && h.Local.Addr().Is6() != (program == "ip6tables") {
-		return "", 0, rule
-	}
-	rule.matches = yes
+func (r *iptablesRules) parseRule(words []string) (chain string, position int, rule iptablesRule) {
 	table := "filter"
 	for i := 1; i+1 < len(words); i++ {
-		option, list, matches := words[i], strings.Split(words[i+1], ","), yes
+		option, list, matches := words[i], strings.Split(words[i+1], ","), always(yes)
 		if !strings.HasPrefix(option, "-") {
 			continue
 		}
@@ -176,32 +236,32 @@ func (h Host) parseIPTables(words []string) (chain string, position int, rule ip
 		case "-j", "--jump", "-g", "--goto":
 			rule.target = words[i+1]
 		case "-p", "--protocol":
-			matches = anyOf(list, h.usesProtocol)
+			matches = protocolIn(list)
 		case "--dport", "--dports", "--destination-port", "--destination-ports":
-			matches = anyOf(list, h.hasPort)
+			matches = portIn(list)
 		case "-i", "--in-interface":
-			matches = anyOf(list, h.usesInterface)
+			matches = r.interfaceIn(list)
 		case "-s", "--source", "--src":
-			matches = anyOf(list, addressIn(h.Peer))
+			matches = sourceIn(list)
 		case "-d", "--destination", "--dst":
-			matches = anyOf(list, addressIn(h.Local))
+			matches = destinationIn(list)
 		case "--state", "--ctstate":
-			matches = anyOf(list, isNewState)
+			matches = stateIn(list)
 		case "-m", "--match":
 			if !slices.Contains([]string{"tcp", "multiport", "state", "conntrack", "comment"}, words[i+1]) {
-				matches = maybe
+				matches = always(maybe)
 			}
 		case "-w", "--wait", "--syn", "--comment", "--reject-with":
 		default:
-			matches = maybe
+			matches = always(maybe)
 		}
 		if words[i-1] == "!" {
 			matches = matches.not()
 		}
 		if strings.Contains(words[i+1], "$") {
-			matches = maybe
+			matches = always(maybe)
 		}
-		rule.matches = min(rule.matches, matches)
+		rule.conditions = append(rule.conditions, matches)
 	}
 	if table != "filter" {
 		chain = ""
@@ -223,22 +283,7 @@ func addressIn(end netip.AddrPort) func(string) match {
 }
 
 // hasPort matches our port against a number, a range or a name.
-func (h Host) hasPort(text string) match {
-	if known, ok := map[string]string{"ssh": "22", "http": "80", "https": "443", "domain": "53"}[text]; ok {
-		text = known
-	}
-	from, to, isRange := strings.Cut(strings.Replace(text, "-", ":", 1), ":")
-	if !isRange {
-		to = from
-	}
-	low, lowErr := strconv.Atoi(from)
-	high, highErr := strconv.Atoi(to)
-	if lowErr != nil || highErr != nil {
-		return maybe
-	}
-	port := int(h.Local.Port())
-	return matchIf(low <= port && port <= high)
-}
+func (h Host) hasPort(text string) match { return portIn([]string{text})(&h) }
 
 // usesInterface matches a name, which may end with the wildcard of iptables or nftables.
 func (h Host) usesInterface(name string) match {

@@ -116,3 +116,5 @@ func TestIPTablesOrder(t *testing.T) {
 		}
 	}
 }
+
+func (h Host) throughIPTables(text string) filtering { return parseIPTables(text).filter(&h) }

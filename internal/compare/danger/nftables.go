@@ -48,17 +48,32 @@ func nftBlock(words []string) (head []string, body [][]string) {
 	return words[:open], nftStatements(words[open+1 : len(words)-1])
 }
 
-// nftWalk is the way of a packet through a ruleset.
-type nftWalk struct {
-	filtering
-	host      Host
+// nftRuleset is a parsed ruleset.
+type nftRuleset struct {
+	interfacePatterns
 	tables    map[string]nftChains
 	variables map[string][]string
-	// incomplete is set if rules come from somewhere that we don't read.
-	incomplete bool
+	// unread are the statements that bring rules from somewhere that we don't read.
+	unread []string
+	hooks  []nftHook
 }
 
-func (w *nftWalk) load(text string) {
+// nftHook is a chain that filters incoming packets. table has the rules of all chains in its table.
+type nftHook struct {
+	family, chain string
+	policy        fates
+	table         map[string][]nftRule
+}
+
+// nftRule is a parsed rule. verdict has its words from the verdict on; the entries of a vmap have verdicts of their own.
+type nftRule struct {
+	text       string
+	conditions []condition
+	verdict    []string
+	vmap       []nftRule
+}
+
+func (r *nftRuleset) load(text string) {
 	for _, words := range nftStatements(nftToken.FindAllString(strings.ReplaceAll(text, "\\\n", " "), -1)) {
 		line := strings.Join(words, " ")
 		switch head, body := nftBlock(words); words[0] {
@@ -66,80 +81,99 @@ func (w *nftWalk) load(text string) {
 			if len(head) == 2 {
 				head = []string{"table", "ip", head[1]}
 			}
-			w.loadTable(strings.Join(head[1:], " "), body)
+			r.loadTable(strings.Join(head[1:], " "), body)
 		case "define":
-			w.define(words)
+			r.define(words)
 		case "include": // one from the store follows in the text, and NixOS's own only delete the previous rules
 			if !storeFile.MatchString(line) && !strings.Contains(line, "deletions") {
-				w.skip(words)
+				r.skip(words)
 			}
 		case "flush", "delete", "destroy":
 			if line == "flush ruleset" {
-				clear(w.tables)
+				clear(r.tables)
 			} else if len(words) > 2 && words[1] == "table" {
-				delete(w.tables, strings.Join(words[2:], " "))
+				delete(r.tables, strings.Join(words[2:], " "))
 			} else {
-				w.skip(words)
+				r.skip(words)
 			}
 		case "add", "insert", "replace", "create", "redefine":
-			w.skip(words)
+			r.skip(words)
 		}
 	}
 }
 
-func (w *nftWalk) loadTable(name string, body [][]string) {
-	if w.tables[name] == nil {
-		w.tables[name] = nftChains{}
+func (r *nftRuleset) loadTable(name string, body [][]string) {
+	if r.tables[name] == nil {
+		r.tables[name] = nftChains{}
 	}
 	for _, words := range body {
 		switch head, rules := nftBlock(words); {
 		case words[0] == "chain" && len(head) == 2:
-			w.tables[name][head[1]] = append(w.tables[name][head[1]], rules...)
+			r.tables[name][head[1]] = append(r.tables[name][head[1]], rules...)
 		case words[0] == "define":
-			w.define(words)
+			r.define(words)
 		case words[0] == "include", words[0] == "flags":
-			w.skip(words)
+			r.skip(words)
 		}
 	}
 }
 
-func (w *nftWalk) define(words []string) {
+func (r *nftRuleset) define(words []string) {
 	if len(words) > 3 {
-		w.variables["$"+words[1]], _ = w.list(words[3:])
+		r.variables["$"+words[1]], _ = r.list(words[3:])
 	}
 }
 
-func (w *nftWalk) skip(words []string) {
-	w.incomplete = true
-	w.note(maybe, anyFate, strings.Join(words, " "))
+func (r *nftRuleset) skip(words []string) {
+	r.unread = append(r.unread, ruleText(strings.Join(words, " ")))
 }
 
-func (h Host) throughNFTables(text string) filtering {
-	w := nftWalk{host: h, tables: map[string]nftChains{}, variables: map[string][]string{}}
-	w.load(text)
-	for _, name := range slices.Sorted(maps.Keys(w.tables)) {
-		if family, _, _ := strings.Cut(name, " "); family != "inet" && family != w.family() {
-			continue
-		}
-		chains := w.tables[name]
-		for _, chain := range slices.Sorted(maps.Keys(chains)) {
-			has := func(text string) bool {
-				return slices.ContainsFunc(chains[chain], func(words []string) bool { return strings.HasPrefix(strings.Join(words, " "), text) })
+func parseNFTables(text string) nftRuleset {
+	r := nftRuleset{tables: map[string]nftChains{}, variables: map[string][]string{}}
+	r.load(text)
+	for _, name := range slices.Sorted(maps.Keys(r.tables)) {
+		family, _, _ := strings.Cut(name, " ")
+		table := map[string][]nftRule{}
+		for _, chain := range slices.Sorted(maps.Keys(r.tables[name])) {
+			hook := nftHook{family: family, chain: chain, policy: accepted, table: table}
+			filtersInput := false
+			table[chain] = nil
+			for _, words := range r.tables[name][chain] {
+				switch line := strings.Join(words, " "); {
+				case strings.HasPrefix(line, "type filter hook input"):
+					filtersInput = true
+				case strings.HasPrefix(line, "policy drop"):
+					hook.policy = dropped
+				case words[0] != "type" && words[0] != "policy":
+					table[chain] = append(table[chain], r.parseRule(words))
+				}
 			}
-			if !has("type filter hook input") {
-				continue
+			if filtersInput {
+				r.hooks = append(r.hooks, hook)
 			}
-			ends, policy := w.chain(chains, chain, map[string]fates{}), accepted
-			if has("policy drop") {
-				policy = dropped
-			}
-			w.blocks = max(w.blocks, ends.replace(returned, policy).blocks())
 		}
 	}
-	if w.incomplete {
-		w.blocks = maybe
+	return r
+}
+
+// nftWalk is the way of a packet through a ruleset.
+type nftWalk struct {
+	filtering
+	host *Host
+}
+
+func (r nftRuleset) filter(h *Host) filtering {
+	walk := nftWalk{filtering{unread: slices.Clip(r.unread)}, h}
+	for _, hook := range r.hooks {
+		if hook.family == "inet" || hook.family == walk.family() {
+			ends := walk.chain(hook.table, hook.chain, map[string]fates{})
+			walk.blocks = max(walk.blocks, ends.replace(returned, hook.policy).blocks())
+		}
 	}
-	return w.filtering
+	if r.unread != nil {
+		walk.blocks = maybe
+	}
+	return walk.filtering
 }
 
 func (w *nftWalk) family() string {
@@ -150,17 +184,17 @@ func (w *nftWalk) family() string {
 }
 
 // chain returns what may become of the packet in a chain. known has the chains that were entered before.
-func (w *nftWalk) chain(chains nftChains, name string, known map[string]fates) fates {
+func (w *nftWalk) chain(chains map[string][]nftRule, name string, known map[string]fates) fates {
 	if _, exists := chains[name]; !exists || known[name] != 0 {
 		return cmp.Or(known[name], anyFate)
 	}
 	known[name] = anyFate
 	ends := undecided
-	for _, words := range chains[name] {
-		if ends&undecided == 0 || words[0] == "type" || words[0] == "policy" {
-			continue
+	for _, rule := range chains[name] {
+		if ends&undecided == 0 {
+			break
 		}
-		matches, verdict := w.rule(words)
+		matches, verdict := rule.decide(w.host)
 		if matches == no || verdict == nil {
 			continue
 		}
@@ -184,7 +218,7 @@ func (w *nftWalk) chain(chains nftChains, name string, known map[string]fates) f
 		if matches == maybe {
 			fate |= undecided
 		}
-		w.note(matches, fate, strings.Join(words, " "))
+		w.note(matches, fate, rule.text)
 		ends = ends.replace(undecided, fate)
 	}
 	known[name] = ends.replace(undecided, returned)
@@ -198,16 +232,35 @@ func wordAt(words []string, i int) string {
 	return ""
 }
 
-// rule returns whether a rule matches the packet, and its words from the verdict on; nil if it has no verdict.
-func (w *nftWalk) rule(words []string) (match, []string) {
-	if slices.Contains(words, "@temp-ports") { // NixOS's set for nixos-firewall-tool, which starts empty
-		return no, nil
+// decide returns whether a rule matches the packet, and its verdict; nil if it has none.
+func (r *nftRule) decide(h *Host) (match, []string) {
+	matches := h.meets(r.conditions)
+	if matches == no || r.vmap == nil {
+		return matches, r.verdict
 	}
-	matches, concatenates := yes, slices.Contains(words, ".")
+	best := no
+	for _, entry := range r.vmap {
+		applies := h.meets(entry.conditions)
+		if applies == yes && len(entry.verdict) > 0 {
+			return matches, entry.verdict
+		}
+		best = max(best, applies)
+	}
+	return min(matches, best), r.verdict
+}
+
+func (r *nftRuleset) parseRule(words []string) nftRule {
+	rule := nftRule{text: ruleText(strings.Join(words, " "))}
+	if slices.Contains(words, "@temp-ports") { // NixOS's set for nixos-firewall-tool, which starts empty
+		return rule
+	}
+	require := func(c condition) { rule.conditions = append(rule.conditions, c) }
+	concatenates := slices.Contains(words, ".")
 	for len(words) > 0 {
 		switch words[0] {
 		case "accept", "drop", "reject", "return", "continue", "jump", "goto", "queue", "vmap", "include":
-			return matches, words
+			rule.verdict = words
+			return rule
 		case "counter", "log", "meta":
 			words = words[1:]
 			continue
@@ -215,93 +268,95 @@ func (w *nftWalk) rule(words []string) (match, []string) {
 			words = words[min(2, len(words)):]
 			continue
 		case "{":
-			_, words = w.list(words)
-			matches = min(matches, maybe)
+			_, words = r.list(words)
+			require(always(maybe))
 			continue
 		}
-		test, length := w.selector(words)
-		matches = min(matches, w.hasHeader(words[0], wordAt(words, 1)))
+		test, length := r.selector(words)
+		require(hasHeader(words[0], wordAt(words, 1)))
 		if test == nil || concatenates {
-			matches, words = min(matches, maybe), words[1:]
+			require(always(maybe))
+			words = words[1:]
 			continue
 		}
 		words = words[length:]
 		operator := wordAt(words, 0)
 		if operator == "vmap" {
-			entry, verdict := lookUp(words, test)
-			return min(matches, entry), verdict
+			rule.verdict = words
+			rule.vmap = parseVmap(words, test)
+			return rule
 		}
 		if slices.Contains([]string{"!=", "ne", "==", "eq"}, operator) {
 			words = words[1:]
 		}
 		var items []string
-		items, words = w.list(words)
-		condition := anyOf(items, ifLiteral(test))
+		items, words = r.list(words)
+		matches := ifLiteral(test, items...)
 		if operator == "!=" || operator == "ne" {
-			condition = condition.not()
+			matches = matches.not()
 		}
-		matches = min(matches, condition)
+		require(matches)
 	}
-	return matches, nil
+	return rule
 }
 
 // ifLiteral makes a test unsure about sets, variables and operators.
-func ifLiteral(test func(string) match) func(string) match {
-	return func(item string) match {
-		if strings.ContainsAny(item, "$@&|<>!") || item == "and" {
-			return maybe
-		}
-		return test(item)
+func ifLiteral(test func([]string) condition, items ...string) condition {
+	literals := slices.DeleteFunc(slices.Clone(items), func(item string) bool { return strings.ContainsAny(item, "$@&|<>!") || item == "and" })
+	matches := test(literals)
+	if len(literals) == len(items) {
+		return matches
 	}
+	return func(h *Host) match { return max(maybe, matches(h)) }
 }
 
 // hasHeader is no for a field of a header that the packet lacks.
-func (w *nftWalk) hasHeader(protocol, field string) match {
+func hasHeader(protocol, field string) condition {
 	if !slices.Contains([]string{"saddr", "daddr", "protocol", "nexthdr", "dport", "sport", "type"}, field) {
-		return yes
+		return always(yes)
 	}
 	switch protocol {
 	case "ip", "ip6":
-		return matchIf(protocol == w.family())
+		return isIPv6(protocol == "ip6")
 	case "tcp", "udp", "icmp", "icmpv6", "igmp", "sctp":
-		return w.host.usesProtocol(protocol)
+		return protocolIn([]string{protocol})
 	}
-	return yes
+	return always(yes)
 }
 
 // selector returns the test for the expression that the words begin with, and its number of words.
-func (w *nftWalk) selector(words []string) (func(string) match, int) {
+func (r *nftRuleset) selector(words []string) (func([]string) condition, int) {
 	switch words[0] {
 	case "iif", "iifname":
-		return w.host.usesInterface, 1
+		return r.interfaceIn, 1
 	case "l4proto":
-		return w.host.usesProtocol, 1
+		return protocolIn, 1
 	case "nfproto":
-		return func(name string) match { return matchIf((name == "ipv6") == (w.family() == "ip6")) }, 1
+		return familyIn, 1
 	}
 	switch words[0] + " " + wordAt(words, 1) {
 	case "tcp dport", "udp dport", "th dport":
-		return w.host.hasPort, 2
+		return portIn, 2
 	case "ip saddr", "ip6 saddr":
-		return addressIn(w.host.Peer), 2
+		return sourceIn, 2
 	case "ip daddr", "ip6 daddr":
-		return addressIn(w.host.Local), 2
+		return destinationIn, 2
 	case "ip protocol", "ip6 nexthdr":
-		return w.host.usesProtocol, 2
+		return protocolIn, 2
 	case "ct state":
-		return isNewState, 2
+		return stateIn, 2
 	}
 	return nil, 0
 }
 
 // list takes one value, a list with commas or a set in braces from the front of some words.
-func (w *nftWalk) list(words []string) (items, rest []string) {
+func (r *nftRuleset) list(words []string) (items, rest []string) {
 	for depth := 0; len(words) > 0; {
 		word := words[0]
 		words = words[1:]
 		depth += strings.Count(word, "{") - strings.Count(word, "}")
 		for _, item := range strings.FieldsFunc(word, func(r rune) bool { return strings.ContainsRune("{},\"\n", r) }) {
-			if defined, ok := w.variables[item]; ok {
+			if defined, ok := r.variables[item]; ok {
 				items = append(items, defined...)
 			} else {
 				items = append(items, item)
@@ -316,23 +371,17 @@ func (w *nftWalk) list(words []string) (items, rest []string) {
 	return slices.Compact(slices.Sorted(slices.Values(items))), words
 }
 
-// lookUp finds the packet's entry in the words "vmap { KEY : VERDICT, … }".
-func lookUp(words []string, test func(string) match) (match, []string) {
+// parseVmap returns the entries in the words "vmap { KEY : VERDICT, … }"; nil if they have another form.
+func parseVmap(words []string, test func([]string) condition) (entries []nftRule) {
 	end := slices.Index(words, "}")
 	if wordAt(words, 1) != "{" || end < 0 {
-		return maybe, words
+		return nil
 	}
-	best := no
 	for entry := range strings.SplitSeq(strings.Join(words[2:end], " "), ",") {
-		colon := strings.LastIndex(entry, ":")
-		if colon < 0 {
-			continue
+		if colon := strings.LastIndex(entry, ":"); colon >= 0 {
+			key := ifLiteral(test, strings.Trim(entry[:colon], " \n\""))
+			entries = append(entries, nftRule{conditions: []condition{key}, verdict: strings.Fields(entry[colon+1:])})
 		}
-		matches, verdict := ifLiteral(test)(strings.Trim(entry[:colon], " \n\"")), strings.Fields(entry[colon+1:])
-		if matches == yes && len(verdict) > 0 {
-			return yes, verdict
-		}
-		best = max(best, matches)
 	}
-	return best, words
+	return entries
 }

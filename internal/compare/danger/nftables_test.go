@@ -129,8 +129,10 @@ func TestNFTablesRulesets(t *testing.T) {
 
 func TestAnNFTablesListThatIsCutOff(t *testing.T) {
 	for text, want := range map[string]string{"": "", "22,": "22", "{ 22, 80": "22 80"} {
-		if items, rest := new(nftWalk).list(strings.Fields(text)); strings.Join(items, " ") != want || len(rest) > 0 {
+		if items, rest := new(nftRuleset).list(strings.Fields(text)); strings.Join(items, " ") != want || len(rest) > 0 {
 			t.Errorf("%q: got %q, and %q is left", text, items, rest)
 		}
 	}
 }
+
+func (h Host) throughNFTables(text string) filtering { return parseNFTables(text).filter(&h) }
