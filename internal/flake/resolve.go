@@ -22,7 +22,10 @@ func (s *Session) resolve(ctx context.Context) {
 	key := strings.TrimPrefix(flake, "flake:")
 	found, known := s.Resolved[key]
 	if !known {
-		lookup := evaluation.Lookup{Runner: s.Runner, Flake: flake, Flags: r.flags(), Args: r.Args, Wait: evaluation.ShortWait, Stderr: r.stderr}
+		lookup := evaluation.Lookup{
+			Runner: s.Runner, Flake: flake, Flags: r.flags(), Args: r.Args, Untrusted: r.Untrusted,
+			Wait: evaluation.ShortWait, Stderr: r.stderr,
+		}
 		if r.NeedsNewest || slices.Contains(r.Args, "--refresh") {
 			lookup.Wait = evaluation.DeployWait
 		}

@@ -42,6 +42,8 @@ type Lookup struct {
 	Flags, Args []string
 	// Wait is how long the server may take, if the flake is cached.
 	Wait time.Duration
+	// Untrusted says that the flake may be hostile.
+	Untrusted bool
 	// Stderr returns a new writer for messages to the operator.
 	Stderr func() io.Writer
 }
@@ -83,11 +85,18 @@ func isPath(flake string) bool {
 	return flake == "" || flake[0] == '.' || flake[0] == '/' || strings.HasPrefix(flake, "path:")
 }
 
-// cached asks about a flake as Nix's cache has it. git may use no protocol, because Nix fetches some references in every call.
-// Allowing even "file" would let an untrusted flake read this machine's repositories as submodules.
+// gitWithoutNetwork leaves git its own rules for local repositories, because Nix reads the default branch from its clone with
+// git ls-remote (readHeadCached in git.cc). GIT_ALLOW_PROTOCOL=file would also allow local submodules, which git refuses.
+const gitWithoutNetwork = "GIT_CONFIG_PARAMETERS='protocol.git.allow=never' 'protocol.ssh.allow=never' " +
+	"'protocol.http.allow=never' 'protocol.https.allow=never'"
+
+// cached asks about a flake as Nix's cache has it. git must stay off the network, because Nix fetches some references in every call.
 func (l Lookup) cached(ctx context.Context, flake string) (refs, error) {
 	l.Args = slices.DeleteFunc(slices.Clone(l.Args), func(arg string) bool { return arg == "--refresh" })
-	c := child.Command{Args: []string{"--option", KeepCached[0], KeepCached[1]}, Env: []string{"GIT_ALLOW_PROTOCOL=none"}}
+	c := child.Command{Args: []string{"--option", KeepCached[0], KeepCached[1]}, Env: []string{gitWithoutNetwork}}
+	if l.Untrusted { // its runner sets this variable, which overrides git's settings
+		c.Env = []string{"GIT_ALLOW_PROTOCOL=none"}
+	}
 	// Newer Nix locks its clone of a repository during a fetch, even against readers.
 	found, _, err := l.ask(ctx, flake, c, "; if another command is stuck fetching it, stop that one")
 	return found, err
