@@ -145,6 +145,7 @@ var table = []fact{
 	{"old-secrets", path(func(h *Host) *string { return &h.OldSecrets }), nil},
 	{"old-secrets-time", number(func(h *Host) *int { return &h.SecretFacts.OldSince }), nil},
 	{"old-secret", list(func(h *Host) *[]string { return &h.SecretFacts.Old }), nil},
+	{"has-secret", list(func(h *Host) *[]string { return &h.SecretFacts.Present }), nil},
 	{"missing-secret", list(func(h *Host) *[]string { return &h.SecretFacts.Missing }), nil},
 	{"unfinished-refill", yes(func(h *Host) *bool { return &h.SecretFacts.UnfinishedRefill }), nil},
 	{"secret-use", many(parseSecretUse), nil},

@@ -8,6 +8,8 @@ import (
 
 // SecretFacts are what a host says about its secrets without comparing their values.
 type SecretFacts struct {
+	// Present are the names of the secrets in our folder.
+	Present []string
 	// Missing are the paths of the node's secrets that the host lacks. A rollback asks for them and for Uses, and
 	// a status asks for them if it can't read their values.
 	Missing []string

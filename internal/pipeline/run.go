@@ -24,7 +24,7 @@ func (p *Pipeline) newFleet() *fleet.Fleet {
 		Options: job.Options{
 			Goal: p.Goal, Deploy: p.Overrides, Limits: p.Limits, Source: p.source, Planned: p.planned,
 			ActivateFirst: p.ActivateFirst, InstallBootloader: p.InstallBootloader, AcceptDegraded: p.AcceptDegraded,
-			NoCheck: p.NoCheck, NoSteps: p.NoSteps, NoSecrets: p.NoSecrets, Force: p.Force,
+			NoCheck: p.NoCheck, NoSteps: p.NoSteps, NoSecrets: p.NoSecrets, SecretsUnknown: !p.canDeclareSecrets(), Force: p.Force,
 		},
 		Rules:      session.Rules{RequirePins: p.RequirePins, RootNeed: p.rootNeed},
 		Tools:      deploy.Tools{Copier: p.copier(), Local: p.Local(), Vault: p.vault, Checkout: p.checkout, Call: p.Call},

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
@@ -53,6 +54,12 @@ func (p *Pipeline) readSecrets(ctx context.Context) (err error) {
 		p.vault = p.vault.WithRest(func() *vault.Vault { return p.readForRefill(ctx) })
 	}
 	return nil
+}
+
+// canDeclareSecrets reports whether the nodes come from a map, and not from the environment or a flake's bare configurations.
+func (p *Pipeline) canDeclareSecrets() bool {
+	isBare := p.Map.Implied && !p.Map.OnlyDefaults || strings.HasSuffix(p.Map.Ref, "#"+nodemap.Configurations)
+	return p.Ref != "" && !isBare
 }
 
 // readForRefill reads as many of the nodes' own secrets as it can.

@@ -32,6 +32,9 @@ type Options struct {
 	Force bool
 	// NoSteps leaves the nodes' steps out, and NoSecrets leaves the secrets on the hosts as they are.
 	NoSteps, NoSecrets bool
+	// SecretsUnknown says that the nodes come from a source that can't declare secrets. Those on the hosts stay, as with
+	// NoSecrets, but a system is still refused if it would lack one.
+	SecretsUnknown bool
 	// Rollback, if not nil, takes hosts to an earlier generation of their own instead of to their node's toplevel.
 	Rollback *Rollback
 	// Source is what hosts remember of this run, and what protects the work of others; nil for neither.
@@ -215,5 +218,5 @@ func (j *Job) Step(name string) (nodemap.Step, bool) {
 // only makes a boot entry only if that boot can use one.
 func (j *Job) PlacesSecrets() bool {
 	own := j.Goal.Activates() || j.Goal == GoalSecrets || j.Goal == GoalBoot && j.Node.HasLastingSecrets()
-	return !j.NoSecrets && (j.Rollback == nil && own || j.RebootMode != nodemap.RebootNever)
+	return !j.LeavesSecrets() && (j.Rollback == nil && own || j.RebootMode != nodemap.RebootNever)
 }

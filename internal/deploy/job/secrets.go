@@ -59,10 +59,13 @@ func (p *Plan) changedSecrets() []report.PlannedSecret {
 	return all
 }
 
+// LeavesSecrets reports whether the host's secrets are not compared with the node's.
+func (o *Options) LeavesSecrets() bool { return o.NoSecrets || o.SecretsUnknown }
+
 // AnswersForOldSecrets reports whether the activation counts the units that have failed with an earlier deploy's secrets. That
 // is so with --no-secrets. Other deploys restart and judge them later, and a rollback must not be held up.
 func (j *Job) AnswersForOldSecrets() bool {
-	return j.NoSecrets && j.Rollback == nil && !j.AcceptDegraded
+	return j.LeavesSecrets() && j.Rollback == nil && !j.AcceptDegraded
 }
 
 // lacksSecrets refuses a deploy that would take a service's secret away, or bring a system without its secrets. A system
@@ -81,10 +84,27 @@ func (p *Plan) lacksSecrets() *verdict.Decision {
 	case p.Rollback != nil:
 		return p.targetLacksSecrets()
 	}
+	if p.SecretsUnknown {
+		return p.hostLacksSecrets(needed)
+	}
 	if names := p.Undeclared(needed); len(names) > 0 {
 		return refuses("the system's services need secrets that the node map doesn't declare: "+strings.Join(names, ", "), cause.UndeclaredSecrets)
 	}
 	return nil
+}
+
+// hostLacksSecrets is the same rule for a run that has only the secrets that are already on the host.
+func (p *Plan) hostLacksSecrets(needed []string) *verdict.Decision {
+	present, problem := p.Host.SecretFacts.Present, "the host lacks"
+	if p.Reboot != "" && len(present) > 0 {
+		p.note("warning: the reboot clears these secrets, which only their node map can upload again: " + strings.Join(present, ", "))
+		present, problem = nil, "the host would lack after the reboot"
+	}
+	needed = slices.DeleteFunc(needed, func(name string) bool { return slices.Contains(present, name) })
+	if len(needed) == 0 {
+		return nil
+	}
+	return refuses("the system's services need secrets that "+problem+", and only a node map can upload them: "+strings.Join(needed, ", "), cause.UndeclaredSecrets)
 }
 
 // Undeclared are those of the secrets that the node doesn't have. Nobody can tell for an untrusted map.

@@ -11,13 +11,17 @@ old_secrets() {
     return 1
 }
 
-# say_old_secrets: prints that system, its secrets, the units that have restarted for the change, and who made the last good change.
+# say_old_secrets: prints that system, its secrets and the present ones, the units that have restarted for the change, and who made
+# the last good change.
 say_old_secrets() {
     local restarted="$root/run/deploy-ssh-secrets/.old/restarted" unit file
     if old_secrets; then
         say old-secrets "$old_secrets"
         find "$root/run/deploy-ssh-secrets/.old/text" -type f 2>/dev/null | sort | while read -r file; do say old-secret "${file##*/}"; done
     fi
+    for file in "$root"/run/deploy-ssh-secrets/*; do
+        [ ! -f "$file" ] || say has-secret "${file##*/}"
+    done
     for file in "$root"/run/deploy-ssh-secrets/.watched-*; do
         [ ! -d "$file" ] || say watched-secrets "${file##*/.watched-}"
     done
