@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -74,10 +75,11 @@ func TestHostHistoriesOpenWhole(t *testing.T) {
 	for _, file := range files {
 		for line := range strings.SplitSeq(strings.TrimSpace(read(t, file)), "\n") {
 			h, err := host.Parse([]byte("change " + line + "\nobserved yes\n"))
-			if err != nil || len(h.Changes) != 1 {
+			changes := slices.Concat(h.Changes, h.SecretFacts.Rotations)
+			if err != nil || len(changes) != 1 {
 				t.Fatalf("%s: %s is not read: %v", file, line, err)
 			}
-			change := h.Changes[0]
+			change := changes[0]
 			stored, ok := strings.CutPrefix(line, fmt.Sprintf("%s %d ", change.Step, change.Generation))
 			diff := cmp.Diff(leaves("", gjson.Parse(stored), map[string]string{}), leaves("", jsonOf(t, change), map[string]string{}))
 			if !ok || diff != "" {
