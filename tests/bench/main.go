@@ -33,7 +33,7 @@ func run(ctx context.Context) error {
 	only := flag.String("only", "", "ways, separated by commas; empty means all")
 	cases := flag.String("cases", allCases, "cases, separated by commas; see docs/benchmarks.md")
 	flag.StringVar(&b.other, "other", "", "another build of deploy-ssh to compare with")
-	flag.StringVar(&b.suite, "suite", "trixie", "Debian release of both hosts")
+	flag.StringVar(&b.suite, "suite", rig.DefaultSuite(), "Debian release of both hosts")
 	flag.IntVar(&b.paths, "paths", 800, "store paths of the closure")
 	flag.IntVar(&b.mib, "mib", 255, "size of the closure in MiB")
 	flag.IntVar(&b.rounds, "rounds", 3, "how often each way is measured; one that takes over 30 s only once")

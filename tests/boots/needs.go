@@ -25,8 +25,8 @@ var packages = []string{
 	"u-boot-qemu", "debian-archive-keyring", "util-linux", "kmod", "xz-utils", "e2fsprogs", "btrfs-progs",
 }
 
-// suite is the Debian release that a [guest] runs. Trial boots need systemd 256, and it has 257.
-const suite = "trixie"
+// suite is the Debian release that a [guest] runs. Trial boots need systemd 256, and trixie has 257.
+var suite = rig.DefaultSuite()
 
 //go:embed parts.sh
 var partsScript string

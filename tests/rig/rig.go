@@ -12,6 +12,7 @@
 package rig
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -26,11 +27,14 @@ import (
 	"github.com/sourcegraph/conc/pool"
 )
 
+// DefaultSuite is the Debian release of every host whose test doesn't need a particular one. RIG_SUITE chooses it.
+func DefaultSuite() string { return cmp.Or(os.Getenv("RIG_SUITE"), "trixie") }
+
 // Config says what [Up] makes.
 type Config struct {
 	// Name names the rig on this machine. Empty means a unique one.
 	Name string
-	// Suite is the Debian release of the hosts that name none. Empty means trixie.
+	// Suite is the Debian release of the hosts that name none. Empty means [DefaultSuite].
 	Suite string
 	// Targets are the hosts beside the deployer.
 	Targets []Target
@@ -98,7 +102,7 @@ func Up(ctx context.Context, config Config) (*Rig, error) {
 		config.Log = io.Discard
 	}
 	if config.Suite == "" {
-		config.Suite = "trixie"
+		config.Suite = DefaultSuite()
 	}
 	if err := config.check(); err != nil {
 		return nil, err

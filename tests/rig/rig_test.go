@@ -345,7 +345,7 @@ func TestDetach(t *testing.T) {
 		}
 	})
 	run("up", "--name", name, "--targets", "1")
-	if out := run("list"); !strings.Contains(out, name+" (trixie, detached): deployer target1\n") {
+	if out := run("list"); !strings.Contains(out, name+" ("+rig.DefaultSuite()+", detached): deployer target1\n") {
 		t.Errorf("rig list: %s", out)
 	}
 	if err := rig.Sweep(t.Context(), t.Output()); err != nil {

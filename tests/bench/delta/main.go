@@ -33,7 +33,7 @@ func run(ctx context.Context) error {
 	links := flag.String("links", "10,30,50,100,200", "links in Mbit/s, separated by commas")
 	cases := flag.String("cases", release, "how the new generation differs, separated by commas: by point releases (release), only in its store hashes (rebuilt), or by all new versions (mixed)")
 	names := flag.String("ways", auto+","+always+","+never, "ways, separated by commas; there are also "+nixCopy+" and "+cache)
-	suite := flag.String("suite", "trixie", "Debian release of the hosts and the packages")
+	suite := flag.String("suite", rig.DefaultSuite(), "Debian release of the hosts and the packages")
 	mb := flag.Int64("mb", 220, "take packages until they have this many MB, unpacked")
 	flag.IntVar(&b.rounds, "rounds", 3, "how often each way is measured on each link; the median counts")
 	flag.DurationVar(&b.limit, "limit", 5*time.Minute, "how long one copy may take")

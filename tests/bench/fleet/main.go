@@ -26,7 +26,7 @@ func main() { stage.Main("bench-fleet", run) }
 
 func run(ctx context.Context) error {
 	var b bench
-	flag.StringVar(&b.suite, "suite", "trixie", "Debian release of all hosts")
+	flag.StringVar(&b.suite, "suite", rig.DefaultSuite(), "Debian release of all hosts")
 	flag.IntVar(&b.hosts, "hosts", 20, "how many hosts")
 	flag.IntVar(&b.parallel, "p", 0, "how many nodes at once; 0 means all")
 	flag.DurationVar(&b.roundTrip, "rtt", 0, "round trip between the deployer and each host")

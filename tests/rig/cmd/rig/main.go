@@ -67,7 +67,7 @@ func deps() *cobra.Command {
 			return rig.FetchKinds(c.Context(), path, log)
 		},
 	}
-	c.Flags().StringVar(&suite, "suite", "trixie", "Debian release of the hosts")
+	c.Flags().StringVar(&suite, "suite", rig.DefaultSuite(), "Debian release of the hosts")
 	return c
 }
 
@@ -96,7 +96,7 @@ func up() *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&config.Name, "name", "rig", "name of the rig")
-	c.Flags().StringVar(&config.Suite, "suite", "trixie", "Debian release of the hosts")
+	c.Flags().StringVar(&config.Suite, "suite", rig.DefaultSuite(), "Debian release of the hosts")
 	c.Flags().IntVar(&targets, "targets", 2, "number of targets")
 	return c
 }
