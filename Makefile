@@ -119,7 +119,8 @@ flake-check: ## builds the flake's checks one at a time, which needs less memory
 	  [ -z "$$failed" ] || { echo "failed checks:$$failed" >&2; exit 1; }
 
 demo: deps ## makes three real hosts, updates them one after the other and leaves them running
-	$(RIG) demo
+	$(GO) build -buildvcs=false -o bin/rig ./tests/rig/cmd/rig
+	bin/rig demo
 
 faults: deps ## prints the fault matrix: what goes wrong × the verdict, with the time until it is known
 	@RIG=required $(GO) test -timeout 40m -count=1 -v -run 'TestFaults|TestBootLoaders|TestGoals|TestContainer|TestRollbackAndStatus' ./tests/scenario | grep -v -e '^=== ' -e '^ *rig '

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"strings"
 	"syscall"
 
@@ -102,7 +103,15 @@ func up() *cobra.Command {
 }
 
 // me is how people call this command.
-const me = "go run ./tests/rig/cmd/rig"
+var me = invocation(os.Args[0])
+
+// invocation returns a command that starts this program again. With `go run`, the program is a temporary file or in Go's cache.
+func invocation(program string) string {
+	if filepath.IsAbs(program) {
+		return "go run ./tests/rig/cmd/rig"
+	}
+	return program
+}
 
 // describe says what is there and how to look inside.
 func describe(w io.Writer, r *rig.Rig) {
