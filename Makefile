@@ -4,24 +4,29 @@ GO ?= go
 # combination of flags would compile all packages again, which takes minutes with an empty cache.
 export CGO_ENABLED := 0
 export GOFLAGS := $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath
-RIG = $(GO) run ./tests/rig/cmd/rig
+RIG_TOOL = $(GO) run ./tests/rig/cmd/rig
 RELEASE = $(GO) run ./tools/release/cmd/release
 
 # A command fails when any part of its pipe does.
 SHELL = bash
 .SHELLFLAGS = -o pipefail -c
 
-.PHONY: build quick unit vet test test-slow test-race test-releases vet-tofu test-sandbox flake-check demo faults soak boots bench bench-delta bench-fleet bench-map bench-edit bench-builds tofu deps dist dist-verify notes docs errors pictures screens manual fmt lint fuzz
+.PHONY: build quick unit vet test test-all test-slow test-race test-releases vet-tofu test-sandbox flake-check demo faults soak boots bench bench-delta bench-fleet bench-map bench-edit bench-builds tofu deps dist dist-verify notes docs errors pictures screens manual fmt lint fuzz
 
 # The compiler, the linker and the tests then spend much less time on garbage collection. Benchmarks keep Go's default.
-quick unit vet test test-slow test-race test-releases staticcheck slow-scenarios slow-packages race-rollouts race-packages: export GOGC ?= 400
+quick unit vet test test-slow test-race test-releases staticcheck test-scenarios race-rollouts race-packages: export GOGC ?= 400
+
+# TEST_TIER chooses the tests: quick (the default), ci or all. Tests name their tier with tooltest.Slow and tooltest.Weekly.
+test-all test-slow test-releases race-rollouts boots tofu screens properties mutants: export TEST_TIER = all
 
 build: ## compiles the program into bin/
 	$(GO) build -ldflags "-X github.com/deploy-ssh/deploy-ssh/internal/cli.Version=$$($(RELEASE) version)" -o bin/deploy-ssh ./cmd/deploy-ssh
 
-# Many of these tests wait for child processes, so more packages run at once than a small machine has processors.
-quick: vet ## format, vet and unit tests, for each change: no real hosts
-	$(GO) test -short -vet=off -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) ./...
+# Many quick tests wait for child processes, so more packages run at once than a small machine has processors.
+MANY_PACKAGES = $$(($$(getconf _NPROCESSORS_ONLN 2>/dev/null || nproc) + 2))
+
+quick: vet ## format, vet and the quick unit tests, for each change: no real hosts
+	$(GO) test -short -vet=off -p $(MANY_PACKAGES) ./...
 
 # Without ./tests, whose rig compiles only for Linux. The usual TMPDIR of macOS is too long for the sockets of tests.
 unit: ## vet and unit tests of the program alone; works on macOS too
@@ -31,16 +36,6 @@ unit: ## vet and unit tests of the program alone; works on macOS too
 vet:
 	@out=$$(gofmt -l .); [ -z "$$out" ] || { echo "not gofmt-ed: $$out"; exit 1; }
 	$(GO) vet ./...
-
-# A test is slow if the line //test:slow is right above it. test skips these tests, and test-slow runs only them.
-SLOW = $(shell grep -rh --include='*_test.go' -A1 -x '//test:slow' . | sed -n 's/^func \(Test[[:alnum:]_]*\).*/\1/p')
-empty :=
-SLOW_NAMES = ($(subst $(empty) ,|,$(strip $(SLOW))))
-IS_SLOW = '^$(SLOW_NAMES)$$'
-# Selected by name and not by the marker, because -skip also skips a test of the same name in another package.
-SLOW_PACKAGES = $(sort $(dir $(shell grep -rlwE --include='*_test.go' --exclude-dir=tofu '^func $(SLOW_NAMES)' .)))
-# These slow scenarios deploy hosts side by side. They run once, in test-race.
-IS_ROLLOUT = '^(TestRollout|TestWatchOfARollout)$$'
 
 # RACE=1 adds the race detector. It needs cgo, but the programs that tests build keep the flags of a release.
 # Without GORACE, each test binary would sleep for a second before it exits.
@@ -53,25 +48,34 @@ GO_TEST = $(if $(filter 1,$(RACE)),$(RACE_TEST),$(GO) test)
 # CI is set, so that a test that depends on it fails for its author too.
 # Each scenario has a rig of its own, and all packages share the limit. A larger machine can run more at once: make test PARALLEL=8.
 PARALLEL = 4
-PACKAGES_AT_ONCE = 2
-SUITE = CI=true RIG=required RIG_SLOTS=$(PARALLEL) $(GO_TEST) -vet=off -count=1 -p $(PACKAGES_AT_ONCE) -parallel $(PARALLEL) -timeout 75m $(TESTFLAGS)
+IS_QUICK = $(filter quick,$(or $(TEST_TIER),quick))
+PACKAGES_AT_ONCE = $(if $(IS_QUICK),$(MANY_PACKAGES),2)
+TESTS = CI=true RIG_SLOTS=$(PARALLEL) $(GO_TEST) -vet=off -count=1 -p $(PACKAGES_AT_ONCE) -parallel $(PARALLEL) -timeout 150m $(TESTFLAGS)
+SUITE = RIG=required $(TESTS)
 
-# deps and vet need many of the same packages, so those are compiled first, and only once.
-test: ## format, vet, unit tests and the main scenarios on real hosts; RACE=1 adds the race detector
-	$(GO) build -o /dev/null ./tests/rig/cmd/rig
+# With RIG=required, a machine that can't have real hosts fails in deps.
+test: ## format, vet and the quick tests; as root on Debian, also the main scenarios on real hosts; RACE=1 adds the race detector
+	@obstacles=$$($(RIG_TOOL) obstacles) || exit; \
+	  if [ -z "$$obstacles" ] || [ "$$RIG" = required ]; then target=with-hosts; else target=without-hosts; fi; \
+	  $(MAKE) --no-print-directory $$target && bash tests/left-out.sh "$$obstacles"
+
+.PHONY: with-hosts without-hosts test-scenarios
+with-hosts:
 	$(MAKE) --jobs=2 --output-sync deps vet
-	$(SUITE) -skip $(IS_SLOW) ./tests/... ./...
+	$(SUITE) ./tests/scenario/... ./tests/... ./...
 
-test-slow: deps ## the slow tests, except the two scenarios of test-race; RACE=1 adds the race detector
-	$(MAKE) --jobs=2 --keep-going --output-sync slow-scenarios slow-packages
+without-hosts: vet
+	$(TESTS) ./...
 
-.PHONY: slow-scenarios slow-packages
-slow-scenarios:
-	$(SUITE) -run $(IS_SLOW) -skip $(IS_ROLLOUT) ./tests/scenario
+test-all: ## everything in .ci/run, the weekly tests, and the quick tests in Nix's sandbox
+	.ci/run
 
-slow-packages: PACKAGES_AT_ONCE = 1
-slow-packages:
-	$(SUITE) -run $(IS_SLOW) $(filter-out ./tests/scenario/,$(SLOW_PACKAGES))
+test-slow: deps ## the tests of all tiers, without the other stages of test-all; RACE=1 adds the race detector
+	$(SUITE) ./tests/scenario/... ./tests/... ./...
+
+test-scenarios: export TEST_TIER ?= ci
+test-scenarios: deps ## only CI's scenarios; RIG_SUITE=forky chooses another Debian release for their hosts
+	$(SUITE) ./tests/scenario/... ./tests/releases
 
 test-releases: deps ## takes over hosts from every release, and not only from the oldest and the newest; run it before a release
 	$(SUITE) ./tests/releases -all-releases
@@ -87,12 +91,14 @@ test-race: deps ## the race detector, on the quick tests of the concurrent packa
 .PHONY: race-rollouts race-packages
 race-rollouts race-packages: RACE = 1
 
+# These scenarios deploy hosts side by side. They are marked as weekly, so that CI runs them only here.
 race-rollouts:
-	$(SUITE) -run $(IS_ROLLOUT) ./tests/scenario
+	$(SUITE) -run '^(TestRollout|TestWatchOfARollout)$$' ./tests/scenario
 
 race-packages: PARALLEL = 2
+race-packages: PACKAGES_AT_ONCE = 2
 race-packages:
-	$(SUITE) -short -skip $(IS_SLOW) $(CONCURRENT)
+	TEST_TIER=quick $(SUITE) -short $(CONCURRENT)
 
 # Named by their files, the tests compile in the project's own module, which spares the download of OpenTofu.
 vet-tofu:
@@ -101,7 +107,7 @@ vet-tofu:
 test-sandbox: ## runs the unit tests as the flake's check go does: in Nix's sandbox, without root, /usr/bin or a network
 	tests/sandbox/build.sh $(TESTFLAGS)
 
-# For CI, which runs all of these tests outside the sandbox. `make flake-check` runs all of them inside.
+# For test-all, which runs all of these tests outside the sandbox. `make flake-check` runs all of them inside.
 .PHONY: quick-sandbox
 quick-sandbox:
 	tests/sandbox/build.sh -short
@@ -160,7 +166,7 @@ bench-builds: build ## times a fleet's build beside one nix build; BUILDS='-othe
 	$(GO) run ./tests/bench/builds -program bin/deploy-ssh $(BUILDS)
 
 deps: ## installs what this machine lacks, and builds the hosts' root file system
-	$(RIG) deps
+	$(RIG_TOOL) deps
 
 dist: ## makes archives for Linux and (untested) Darwin in dist/, with manual, completions and checksums
 	$(RELEASE) dist

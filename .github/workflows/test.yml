@@ -8,7 +8,7 @@ permissions:
   contents: read
 
 jobs:
-  # Everything but the NixOS tests; the hosts are containers of this machine.
+  # Everything but the weekly tests and the NixOS tests; the hosts are containers of this machine.
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 90

@@ -13,7 +13,14 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [soak, boots, tofu, fuzz, properties, mutants, test-releases]
+        target: [test-all, soak, boots, tofu, fuzz, properties, mutants, test-releases]
+        suite: [trixie]
+        include:
+          # Its systemd and Nix are nearest to those of today's NixOS.
+          - target: test-scenarios
+            suite: forky
+    env:
+      RIG_SUITE: ${{ matrix.suite }}
     runs-on: ubuntu-24.04
     timeout-minutes: 240
     container:

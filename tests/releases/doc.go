@@ -7,7 +7,7 @@
 // To add a release, at its commit:
 //
 //	make test-releases
-//	RIG=required go test ./tests/releases -record COMMIT
+//	RIG=required TEST_TIER=all go test ./tests/releases -record COMMIT
 //
 // Then add it to commits.txt, and put the next number in VERSION, cli.Version and a new heading of the changelog.
 //

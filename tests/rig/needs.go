@@ -52,8 +52,9 @@ func Needs() error {
 func machineNeeds() []string {
 	var missing []string
 	if os.Geteuid() != 0 {
-		missing = append(missing, "it takes root")
-	} else if !mayMount() {
+		return []string{"it takes root"} // and so does modprobe below
+	}
+	if !mayMount() {
 		missing = append(missing, "root may not mount here (no CAP_SYS_ADMIN: an unprivileged container?)")
 	}
 	known, err := os.ReadFile("/proc/filesystems")
@@ -90,20 +91,33 @@ var packages = []string{
 	"nix-bin", "git", "openssh-client", "python3-minimal", "mksh", "gawk", "shellcheck", "gcc", "libc6-dev", "ca-certificates", "tmux",
 }
 
+// CanInstall returns why this machine would have no rig even after [Install], or nil.
+func CanInstall() error {
+	if missing := machineNeeds(); len(missing) > 0 {
+		return &NeedsError{missing}
+	}
+	if err := Needs(); err != nil && !hasApt() {
+		return fmt.Errorf("%w (and there is no apt-get to install it)", err)
+	}
+	return nil
+}
+
+func hasApt() bool {
+	_, err := exec.LookPath("apt-get")
+	return err == nil
+}
+
 // Install installs what is missing of the Debian packages that the rig and
 // the project's other tests need, and mounts devpts where pseudoterminals are missing.
 // Log gets apt's own words.
 func Install(ctx context.Context, log io.Writer) error {
-	if missing := machineNeeds(); len(missing) > 0 {
-		return &NeedsError{missing}
+	if err := CanInstall(); err != nil {
+		return err
 	}
 	if err := pseudoterminals("/dev", log); err != nil {
 		return err
 	}
-	if _, err := exec.LookPath("apt-get"); err != nil {
-		if err := Needs(); err != nil {
-			return fmt.Errorf("%w (and there is no apt-get to install it)", err)
-		}
+	if !hasApt() {
 		return nil
 	}
 	return InstallPackages(ctx, log, packages...)

@@ -21,7 +21,7 @@ func Require(t testing.TB) {
 	if os.Getenv("RIG") == "required" {
 		t.Fatal(err)
 	}
-	t.Skipf("%v (go run ./tests/rig/cmd/rig deps installs what is missing)", err)
+	t.Skipf("%v (make deps installs what is missing)", err)
 }
 
 // Start makes a rig for one test, as [Require] says, and takes it down after it.

@@ -34,8 +34,7 @@ func Ran(script string) {
 func Main(m *testing.M) {
 	status := m.Run()
 	isSet := func(name string) bool { return flag.Lookup(name).Value.String() != "" }
-	// make test sets CI, and skips only the slow tests.
-	isPartial := isSet("test.run") || isSet("test.list") || (isSet("test.skip") && os.Getenv("CI") == "")
+	isPartial := isSet("test.run") || isSet("test.list") || isSet("test.skip")
 	if status != 0 || isPartial || os.Getuid() != 0 { // some tests need root
 		os.Exit(status)
 	}

@@ -56,7 +56,7 @@ type Result struct {
 }
 
 // Each runs a subtest on two new hosts: one with bash and gawk, like NixOS, and one with dash and mawk, like Debian.
-// With -short it runs only the first. The subtests run in parallel with others.
+// A quick run has only the first. The subtests run in parallel with others.
 func Each(t *testing.T, name string, test func(t *testing.T, h *Host)) {
 	t.Helper()
 	for _, tools := range []struct{ shell, awk string }{{"bash", "gawk"}, {"dash", "mawk"}} {
@@ -64,7 +64,7 @@ func Each(t *testing.T, name string, test func(t *testing.T, h *Host)) {
 			t.Parallel()
 			test(t, newHost(t, tools.shell, tools.awk))
 		})
-		if testing.Short() {
+		if tooltest.Quick(t) {
 			return
 		}
 	}

@@ -21,9 +21,10 @@ func Seed(t testing.TB) uint64 {
 	return seed
 }
 
-// Cases is how many random cases a property test tries: all, or a fifth of them with -short.
+// Cases is how many random cases a property test tries: all, or a fifth of them in a [Quick] run.
 func Cases(all uint64) uint64 {
-	if testing.Short() {
+	current, err := requestedTier()
+	if (err == nil && current == tierQuick) || testing.Short() {
 		return max(all/5, 1)
 	}
 	return all

@@ -40,12 +40,16 @@ func Quick(t testing.TB) bool {
 
 func currentTier(t testing.TB) tier {
 	t.Helper()
-	isSet := func(name string) bool { return flag.Lookup(name).Value.String() != "" }
-	current, err := chooseTier(os.Getenv("TEST_TIER"), isSet("test.run") || isSet("test.bench") || isSet("test.fuzz"))
+	current, err := requestedTier()
 	if err != nil {
 		t.Fatal(err)
 	}
 	return current
+}
+
+func requestedTier() (tier, error) {
+	isSet := func(name string) bool { return flag.Lookup(name).Value.String() != "" }
+	return chooseTier(os.Getenv("TEST_TIER"), isSet("test.run") || isSet("test.bench") || isSet("test.fuzz"))
 }
 
 // chooseTier interprets the value of TEST_TIER. Without one, tests that are selected by name run whatever their tier is.

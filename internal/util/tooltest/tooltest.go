@@ -2,8 +2,8 @@
 // A test whose program is missing is skipped, or fails when the environment
 // has RIG=required: there, everything is to be tried.
 //
-// With -short, for tests in less than a minute, only quick tests run such a program, and
-// scripts run in one shell.
+// It also sorts tests into tiers: see [Slow] and [Weekly]. In a [Quick] run, few tests run such a
+// program, and scripts run in one shell.
 //
 // For tests of screens, it also fills values with hostile texts.
 package tooltest
@@ -18,16 +18,17 @@ import (
 
 func required() bool { return os.Getenv("RIG") == "required" }
 
-// Need skips or fails the test when one of the programs isn't on the PATH.
+// Need skips or fails the test when one of the programs isn't on the PATH. It also makes the test [Slow].
 func Need(t testing.TB, programs ...string) {
 	t.Helper()
+	Slow(t)
 	if testing.Short() {
 		t.Skipf("-short: it runs %s", programs[0])
 	}
 	NeedEvenIfShort(t, programs...)
 }
 
-// NeedEvenIfShort is [Need] for a test that is quick enough to run with -short.
+// NeedEvenIfShort is [Need] for a test that is quick enough for every run.
 func NeedEvenIfShort(t testing.TB, programs ...string) {
 	t.Helper()
 	for _, program := range programs {
@@ -47,7 +48,7 @@ func NeedEvenIfShort(t testing.TB, programs ...string) {
 // must be there.
 func Shells(t testing.TB) []string {
 	t.Helper()
-	if testing.Short() {
+	if Quick(t) {
 		return []string{"sh"}
 	}
 	var found []string

@@ -20,6 +20,8 @@ type recorder struct {
 
 func (r *recorder) Helper()              {}
 func (r *recorder) Logf(string, ...any)  { r.logs++ }
+func (r *recorder) Skip(...any)          { r.end("skipped") }
+func (r *recorder) Fatal(...any)         { r.end("failed") }
 func (r *recorder) Skipf(string, ...any) { r.end("skipped") }
 func (r *recorder) Fatalf(string, ...any) {
 	r.end("failed")
@@ -43,8 +45,8 @@ func play(f func(*recorder)) *recorder {
 }
 
 func TestWhatIsMissing(t *testing.T) {
-	if testing.Short() {
-		t.Skip("-short: no program is looked for")
+	if Quick(t) {
+		t.Skip("a quick run looks for no program")
 	}
 	for _, tt := range []struct {
 		name, rig      string

@@ -42,8 +42,21 @@ func command() *cobra.Command {
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	root.AddCommand(deps(), up(), down(), shell(), list(), demo())
+	root.AddCommand(obstacles(), deps(), up(), down(), shell(), list(), demo())
 	return root
+}
+
+func obstacles() *cobra.Command {
+	return &cobra.Command{
+		Use:   "obstacles",
+		Short: "Print why deps can't prepare this machine, or nothing if it can",
+		Args:  cobra.NoArgs,
+		Run: func(c *cobra.Command, _ []string) {
+			if err := rig.CanInstall(); err != nil {
+				fmt.Fprintln(c.OutOrStdout(), err)
+			}
+		},
+	}
 }
 
 func deps() *cobra.Command {
