@@ -69,7 +69,11 @@
 
       devShells = each (linux ++ darwin) (pkgs: {
         default = pkgs.mkShell {
-          inputsFrom = [ (programs pkgs).deploy-ssh ];
+          # The check has the programs that the unit tests run.
+          inputsFrom = [
+            (programs pkgs).deploy-ssh
+          ]
+          ++ (if builtins.elem pkgs.stdenv.hostPlatform.system linux then [ (programs pkgs).check ] else [ ]);
           packages = [
             pkgs.gopls
             pkgs.mdbook
