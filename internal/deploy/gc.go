@@ -45,6 +45,11 @@ func (w Visit) GC(ctx context.Context, o GCOptions) report.Collected {
 		w.Record.Add(record.Note(c.Note))
 		g := collection{Visit: w, Collection: c, on: collect.Collector{Host: w.Session, Limit: o.Limit}, result: &r}
 		if g.run(ctx) {
+			measured := r.BootAvailable
+			if o.Preview {
+				measured = nil
+			}
+			w.Record.Add(record.Note(c.BootNote(w.Record.Plan().Host, measured)))
 			w.Record.Add(record.Foregone{Decision: c.Blocked})
 		}
 	})

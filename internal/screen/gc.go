@@ -3,7 +3,6 @@ package screen
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -23,7 +22,7 @@ func collectedText(all []report.Collected, s report.Summary, on Layout) string {
 		if c.Verdict != "" {
 			failed = append(failed, report.Result{Node: c.Node, Verdict: c.Verdict, Reason: c.Reason, Notes: c.Notes})
 		} else {
-			answered = append(answered, report.Result{Node: c.Node, Notes: collectedNotes(c)})
+			answered = append(answered, report.Result{Node: c.Node, Notes: c.Notes})
 		}
 		if f := c.Freed; f != nil {
 			rows = append(rows, []string{c.Node, freedText(f.StoreBytes, &c.StoreAvailable), freedText(f.BootBytes, c.BootAvailable), deletedText(f)})
@@ -42,17 +41,6 @@ func collectedText(all []report.Collected, s report.Summary, on Layout) string {
 	}
 	s.FailedBy = report.GroupByVerdict(failed)
 	return strings.Join(append(parts, on.Failures(failed)+Flow("", ending(len(all), len(answered), done, s), "", on.Width)), "\n")
-}
-
-// smallestKernel is about the least that a kernel takes in /boot.
-const smallestKernel = 8 << 20
-
-// collectedNotes adds a note if gc could not make room in /boot.
-func collectedNotes(c report.Collected) []string {
-	if c.Preview || c.BootAvailable == nil || *c.BootAvailable >= smallestKernel {
-		return c.Notes
-	}
-	return append(slices.Clip(c.Notes), "/boot still has no room for a kernel; look for other files there")
 }
 
 // freedText is what was freed on a file system, with the space that is free there now if that is known.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/bootmenu"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -57,13 +58,37 @@ func (p *Plan) lacksBootRoom() *verdict.Decision {
 	if !entry.LacksRoom() || p.NoCheck || p.Rollback != nil {
 		return nil
 	}
-	why := cause.Cause{Kind: cause.BootFull}
+	why := cause.Cause{Kind: p.whyBootIsFull()}
 	unused := entry.UnusedKernels()
 	unused = unused[:min(len(unused), mostUnusedKernels)]
 	if !p.entryOn(p.bootLayout().Without(unused)).LacksRoom() {
 		why = cause.Cause{Kind: cause.UnusedKernels, Subject: strings.Join(unused, " ")}
 	}
 	return &verdict.Decision{Verdict: verdict.CopyFailed, Reason: entry.Problem() + " (if that is wrong, add --no-check)", Cause: why}
+}
+
+// whyBootIsFull tells a boot partition on which gc may make room from one on which it would delete generations in vain.
+func (p *Plan) whyBootIsFull() cause.Kind {
+	h := p.Host
+	if len(h.Generations) == 0 { // an ordinary deploy reads no history, so we assume that a rollback goes by the numbers
+		h.Changes = nil
+		for _, g := range h.BootLayout.Generations {
+			if g.Profile == "system" {
+				h.Generations = append(h.Generations, host.Generation{Number: g.Number, System: g.System})
+			}
+		}
+	}
+	mayFitWithout := func(generations []int) bool {
+		gc := p.bootLayout().DeleteGenerations(h.Profile, generations)
+		return gc.Unknown != "" || !p.entryOn(gc.After).LacksRoom()
+	}
+	switch {
+	case mayFitWithout(surplus(verdict.Retention{Newest: 1}, h)):
+		return cause.BootFull
+	case mayFitWithout(oldGenerations(h)):
+		return cause.ProtectedKernels
+	}
+	return cause.BootTooSmall
 }
 
 // BootIsFull reports whether a layout that was read after a failure of the installer explains it.

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/bootmenu"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -73,6 +75,37 @@ func (c Collection) RewritesMenu() bool { return len(c.Generations) > 0 || c.Sta
 // surplus are the generations that the rule doesn't keep, and that the host needs for nothing.
 func surplus(keep verdict.Retention, h host.Host) []int {
 	return verdict.Surplus(keep, h, h.BaseOf(h.Running), h.Generation)
+}
+
+// oldGenerations are all but the current one.
+func oldGenerations(h host.Host) (numbers []int) {
+	for _, g := range h.Generations {
+		if g.Number != h.Generation {
+			numbers = append(numbers, g.Number)
+		}
+	}
+	return numbers
+}
+
+// BootNote says why the collection leaves the boot partition too full for a kernel; empty if it doesn't. measured is the
+// free space after the collection, or nil for a preview.
+func (c Collection) BootNote(before host.Host, measured *int64) string {
+	const smallestKernel = 8 << 20
+	forecast := before.BootLayout.DeleteGenerations(c.Default, c.Generations)
+	boot, known := forecast.After.Main()
+	if !known || boot.WithStore || (measured == nil && forecast.Unknown != "") {
+		return ""
+	}
+	free := *cmp.Or(measured, &boot.Free)
+	kept := before.BootLayout.DeleteGenerations(c.Default, oldGenerations(before)).After.FreedSince(forecast.After)
+	present := before.BootLayout.Systems[c.Default]
+	switch {
+	case kept > bootmenu.Margin && free < present.Kernel.Size+present.Initrd.Size:
+		return "this leaves no room for another kernel in /boot, because the old generations that gc keeps take " + bytesize.Text(kept)
+	case kept <= bootmenu.Margin && free < smallestKernel:
+		return "this leaves no room for another kernel in /boot; look for other files there"
+	}
+	return ""
 }
 
 // keptNote says why generations stay that the rule would delete, or that the rule keeps all; empty otherwise.

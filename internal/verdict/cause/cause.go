@@ -23,6 +23,8 @@ const (
 	NoInodes
 	RunFull
 	BootFull
+	ProtectedKernels // gc keeps their generations
+	BootTooSmall     // even without any old generation
 	LoaderLacksRoom
 	UnusedKernels // the files, which fill /boot, separated by spaces
 	DeployerMemory
