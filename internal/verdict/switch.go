@@ -78,6 +78,8 @@ type Messages struct {
 	// failures, or that of a pre-switch check.
 	Snippets      []string
 	BeforeFailure []string
+	// Undecrypted are the secrets on which agenix failed, if its snippet is the first of them.
+	Undecrypted []string
 	// LoaderFailed says that the boot loader's installer failed.
 	LoaderFailed bool
 	// RefusedJobs are the lines "Failed to start|restart|reload|stop UNIT".
@@ -128,6 +130,9 @@ func (s Switch) snippets() string {
 	m := s.Messages
 	if len(m.Snippets) == 0 {
 		return ""
+	}
+	if len(m.Undecrypted) > 0 {
+		return named("agenix can't decrypt ", m.Undecrypted) + quoted(m.BeforeFailure) + named("\nfailed snippets: ", m.Snippets) + "\n"
 	}
 	return "activation snippet '" + m.Snippets[0] + "' failed" + quoted(m.BeforeFailure) + named("\nother failed snippets: ", m.Snippets[1:]) + "\n"
 }

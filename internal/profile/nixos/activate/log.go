@@ -23,6 +23,9 @@ type logScanner struct {
 	line     []byte
 	skip     bool // the rest of an overlong line
 
+	secret    string // the one that agenix is decrypting
+	ageErrors []string
+
 	user       string // whose units the switch is working on
 	inhibitors bool   // the next lines name components that differ
 	refused    bool   // after an "Error:" line
@@ -60,6 +63,7 @@ func (s *logScanner) flush() {
 		line := strings.TrimRight(strings.ToValidUTF8(string(s.line), "�"), "\r")
 		s.take(line)
 		s.takeChanges(line)
+		s.takeAgenix(line)
 		if !s.takeTraceback(line) {
 			s.remember(strings.TrimSpace(line))
 		}
@@ -76,6 +80,8 @@ const loaderFailed = "Failed to install bootloader"
 func (s *logScanner) remember(line string) {
 	switch {
 	case line == "" || len(line) > maxQuote || strings.HasPrefix(line, loaderFailed):
+	case strings.HasPrefix(line, "[agenix] ") && strings.HasSuffix(line, "..."): // its progress also follows an error
+		s.recent = slices.DeleteFunc(s.recent, decrypting.MatchString)
 	case strings.HasPrefix(line, "decrypting '"): // agenix goes on with the next secret, and fails at the end
 		if !slices.ContainsFunc(s.recent, isError) {
 			s.recent = []string{line}
@@ -254,7 +260,7 @@ func (s *logScanner) take(line string) {
 		w.ActivateFailed, w.LastError = true, line
 	case strings.HasPrefix(line, "Activation script snippet '") && strings.Contains(line, "' failed ("):
 		if len(w.Snippets) == 0 {
-			w.BeforeFailure = explaining(s.recent)
+			w.BeforeFailure = s.explainSnippet()
 		}
 		name, _, _ := strings.Cut(strings.TrimPrefix(line, "Activation script snippet '"), "' failed (")
 		w.ActivateFailed, w.LastError, w.Snippets = true, line, add(w.Snippets, name)

@@ -18,7 +18,6 @@ func scan(log string) *logScanner {
 
 // The line before a failure is often a question, or a consequence of the real error.
 func TestLogQuotesTheCause(t *testing.T) {
-	const failedSnippet = "Activation script snippet 'agenixInstall' failed (1)\n"
 	const consequences = "chmod: cannot access 'a.tmp'\nmv: cannot stat 'a.tmp'\n"
 	for name, tt := range map[string]struct{ log, cause string }{
 		"a check that asks": {
@@ -80,5 +79,32 @@ would restart the following units: dry.service
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
+	}
+}
+
+// failedSnippet is what agenix prints after its last secret, if one has failed.
+const failedSnippet = "[agenix] symlinking new secrets to /run/agenix (generation 2)...\n[agenix] removing old secrets (generation 1)...\n" +
+	"Activation script snippet 'agenixInstall' failed (1)\n"
+
+func TestLogNamesUndecryptedSecrets(t *testing.T) {
+	const noIdentity = "age: error: no identity matched any of the recipients"
+	const otherFails = "Error: no user\nActivation script snippet 'users' failed (1)\n"
+	good := func(name string) string {
+		return "decrypting '/nix/store/x.age' to '/run/agenix.d/2/" + name + "'...\n"
+	}
+	bad := func(name string) string {
+		return good(name) + noIdentity + "\nchmod: cannot access it\nmv: cannot stat it\n"
+	}
+	for name, tt := range map[string]struct{ log, secrets, quoted string }{
+		"one among others":   {good("a") + bad("b") + good("c") + failedSnippet + otherFails, "b", noIdentity},
+		"two":                {bad("a") + good("b") + bad("c") + failedSnippet, "a c", noIdentity},
+		"rage":               {good("a") + "Error: No matching keys found\n" + failedSnippet, "a", "Error: No matching keys found"},
+		"a later snippet":    {good("a") + "[agenix] symlinking...\n" + otherFails, "", "Error: no user"},
+		"an earlier snippet": {otherFails + bad("a") + failedSnippet, "", "Error: no user"},
+	} {
+		m := scan(tt.log).messages
+		if strings.Join(m.Undecrypted, " ") != tt.secrets || strings.Join(m.BeforeFailure, "\n") != tt.quoted {
+			t.Errorf("%s: got the secrets %q and the lines %q", name, m.Undecrypted, m.BeforeFailure)
+		}
 	}
 }
