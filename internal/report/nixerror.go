@@ -19,6 +19,7 @@ func Causes(v verdict.Verdict, reason string) []string {
 		if failed := failedDerivations(reason); len(failed) > 0 {
 			return failed
 		}
+		return []string{reasonFirst(reason)}
 	}
 	return []string{reason}
 }
@@ -79,5 +80,11 @@ func tidy(text string) string {
 	if strings.Count(text, nixIndent) == len(lines)-1 {
 		text = strings.ReplaceAll(text, nixIndent, "\n")
 	}
-	return strings.Replace(text, "error:\n", "error: ", 1)
+	return reasonFirst(strings.Replace(text, "error:\n", "error: ", 1))
 }
+
+// reasonBelow matches a failed build of Nix 2.29 or later, which has the reason in its second line.
+var reasonBelow = regexp.MustCompile(`(?m)Cannot (build '[^'\n]+')\.\n *Reason: (.*?)\.?$`)
+
+// reasonFirst moves that reason to the front, because short forms show only the first line.
+func reasonFirst(text string) string { return reasonBelow.ReplaceAllString(text, "$2; cannot $1") }

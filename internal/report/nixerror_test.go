@@ -21,6 +21,10 @@ func TestCauses(t *testing.T) {
 		{verdict.BuildFailed, screentest.BuildError, []string{"error: builder for '/s/app.drv' failed with exit code 1;\nlast 1 log lines:\n> error: no compiler"}},
 		{verdict.BuildFailed, "building x: error: a\nerror: b\nerror: Cannot build 'x'.\n       Reason: 2 dependencies failed.", []string{"error: a", "error: b"}},
 		{verdict.BuildFailed, "error: 1 dependencies of derivation 'x' failed", []string{"error: 1 dependencies of derivation 'x' failed"}},
+		{verdict.BuildFailed, "error: Cannot build 'x'.\n       Reason: builder failed with exit code 1.\n       > a", []string{"error: builder failed with exit code 1; cannot build 'x'\n> a"}},
+		{verdict.BuildFailed, "on big: error: Cannot build 'x'.\n       Reason: platform mismatch", []string{"on big: error: platform mismatch; cannot build 'x'"}},
+		{verdict.EvalFailed, "error: Cannot build 'x'.\n       Reason: 1 dependency failed.", []string{"error: 1 dependency failed; cannot build 'x'"}},
+		{verdict.BuildFailed, "error: a\n> Cannot build 'x'.\n> Reason: sesame", []string{"error: a\n> Cannot build 'x'.\n> Reason: sesame"}},
 		{verdict.CopyFailed, screentest.BuildError, []string{screentest.BuildError}},
 	} {
 		if got := Causes(tt.verdict, tt.reason); !slices.Equal(got, tt.want) {

@@ -16,8 +16,8 @@ var (
 	requiredSystem = regexp.MustCompile(`^required \(system, features\): \(([\w-]+),`)
 	// buildersIgnored is the daemon's warning to a user who isn't in trusted-users (ClientSettings in daemon.cc).
 	buildersIgnored = regexp.MustCompile(`warning: ignoring the (?:client|user)-specified setting 'builders'.*`)
-	// noMachine is Nix's error when local builds are turned off and no remote builder took the job.
-	noMachine = regexp.MustCompile(`(?i)unable to start any build|Reason: local builds are disabled`)
+	// noMachine is Nix's error when local builds are turned off or lack a feature, and no remote builder took the job.
+	noMachine = regexp.MustCompile(`(?i)unable to start any build|Reason: (local builds are disabled|missing system features)`)
 	// requiredFeatures finds the features that a derivation needs and those that this machine has.
 	requiredFeatures = regexp.MustCompile(`(?s)(?:' with features|Required features:) \{([\w, -]{1,200})\}.*?(?:' with features|Available features:) \{([\w, -]*)\}`)
 )

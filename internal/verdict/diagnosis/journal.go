@@ -68,6 +68,8 @@ func (m *message) UnmarshalJSON(data []byte) error {
 
 var (
 	complaint = regexp.MustCompile(`(?i)error|fatal|panic|emerg|exception|fail|refused|denied|invalid|cannot|can't|could not|unable|no such|not found`)
+	// ignoredProblem matches a line about a problem that didn't stop the program, in systemd's wording.
+	ignoredProblem = regexp.MustCompile(`, ignoring(\.?$|: )`)
 )
 
 // Journal reads the answer of [JournalScript]. It returns a line "UNIT failed: CAUSE" for each unit whose journal shows
@@ -129,7 +131,7 @@ func explain(unit string, entries []entry) []string {
 	for _, e := range entries {
 		for text := range strings.Lines(strings.ToValidUTF8(string(e.Message), "�")) {
 			switch text = strings.TrimSpace(strings.TrimPrefix(text, unit+": ")); {
-			case text == "" || len(text) > longest:
+			case text == "" || len(text) > longest || ignoredProblem.MatchString(text):
 			case !e.bySystemd():
 				own = append(own, text)
 			case e.Priority <= "5": // a notice or worse
@@ -169,6 +171,10 @@ func explain(unit string, entries []entry) []string {
 
 // lastComplaint returns the last line that reads like an error, or else the last line.
 func lastComplaint(lines []string) string {
+	// agenix's unit goes on after this error, and complains about the missing file.
+	if i := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "age: error: ") }); i >= 0 {
+		return lines[i]
+	}
 	for _, line := range slices.Backward(lines) {
 		if complaint.MatchString(line) {
 			return line

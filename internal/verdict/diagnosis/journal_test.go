@@ -35,3 +35,20 @@ func TestAContainerSpeaksForItself(t *testing.T) {
 		}
 	}
 }
+
+func TestLinesThatAreNoCause(t *testing.T) {
+	own := func(text string) entry { return entry{Message: message(text)} }
+	systemd := func(text string) entry { return entry{Message: message(text), PID: "1", Priority: "4"} }
+	exit := entry{Message: "exited", PID: "1", Priority: "4", Result: "exit-code"}
+	for want, entries := range map[string][]entry{
+		"no database":                {own("no database"), own("Failed to set a limit, ignoring: Permission denied"), exit},
+		"exited":                     {own("Failed to parse a line, ignoring"), exit},
+		"timed out":                  {systemd("Unknown key 'A' in section [Service], ignoring."), systemd("timed out")},
+		"fatal, ignoring all others": {own("fatal, ignoring all others"), exit},
+		"age: error: no identity":    {own("age: error: no identity"), own("chown: cannot access it"), exit},
+	} {
+		if got := explain("app", entries); got[0] != "app failed: "+want {
+			t.Errorf("expected the cause %q, got %q", want, got)
+		}
+	}
+}
