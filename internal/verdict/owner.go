@@ -98,8 +98,13 @@ func (c Claim) Holds(ours, theirs storepath.Path) bool {
 
 // Renaming warns that a system gives a host another name; empty if it doesn't.
 func Renaming(h host.Host, wanted string) string {
-	if now := cmp.Or(h.SystemHostName, h.HostName); wanted != "" && now != "" && wanted != now {
-		return "the host name changes from " + host.PlainName(now) + " to " + host.PlainName(wanted)
+	now := cmp.Or(h.SystemHostName, h.HostName)
+	if wanted == "" || now == "" || wanted == now {
+		return ""
 	}
-	return ""
+	text := "the host name changes from " + host.PlainName(now) + " to " + host.PlainName(wanted)
+	if wanted == h.HostName {
+		return text
+	}
+	return "at the next boot, " + text // a switch only writes /etc/hostname
 }

@@ -127,10 +127,11 @@ func TestSignsOfAnotherNodesMachine(t *testing.T) {
 }
 
 func TestRenaming(t *testing.T) {
-	const warning = "the host name changes from web to db"
+	const warning = "at the next boot, the host name changes from web to db"
 	for _, tt := range []struct{ kernel, configured, next, want string }{
 		{"web", "web", "db", warning},
 		{"web", "", "db", warning},
+		{"db", "web", "db", "the host name changes from web to db"},
 		{"web", "db", "db", ""},
 		{"web", "web", "", ""},
 		{"", "", "db", ""},
