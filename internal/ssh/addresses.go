@@ -236,6 +236,9 @@ func noAddress(all []*attempt) error {
 			e.Kind = failed.Kind
 		}
 	}
+	if e.Kind == remote.HostKeyRefused && all[0].failure().Words != "" {
+		e.Words, _, _ = strings.Cut(all[0].failure().Words, "\n") // it says what is wrong with the key
+	}
 	for _, a := range all {
 		if a.failure().Known.Kind == cause.KeyRevoked && e.Kind != remote.LoginRefused {
 			e.Known = a.failure().Known

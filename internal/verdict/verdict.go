@@ -137,7 +137,7 @@ var table = []Row{
 		"The host could not be reached, or the connection was lost before {anything}.",
 		"Check that the host is up and that its address and port are right, then run again."},
 	{HostKeyRefused, Failed, No, other,
-		"The host's key is not trusted: it has changed, is revoked, or is unknown where only known keys are accepted. No login was tried.",
+		"The host's key is not trusted, so no login was tried.",
 		"Make sure that the key shown is the host's own before you trust it."},
 	{LoginRefused, Failed, No, other,
 		"The host rejected the login with this user and key.",
