@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -183,7 +184,7 @@ func (v *planView) fit(layout func() string, size func(string) int, room, forDif
 		}
 		wanted := 0
 		for c, rows := range v.shownDiffs() {
-			if !c.file.Minor() {
+			if c.diffOrder() == 0 {
 				wanted += size(strings.Join(rows, ""))
 			}
 		}
@@ -207,15 +208,30 @@ func (v *planView) shownDiffs() map[*common][]string {
 	return rows
 }
 
-// addDiffs fills the room that is left with diffs: small ones first, and those of packages last.
+// isGeneratedScript reports whether a diff is most likely shell code that a module has made from a few lines of configuration.
+func (c *common) isGeneratedScript() bool {
+	const mostByHand = 10
+	isScript := c.file.Kind == files.Activation || c.file.Name == "agenix-install"
+	return isScript && c.file.Added+c.file.Removed > mostByHand
+}
+
+// diffOrder is 0 for the diffs that somebody has most likely written, and higher for those that matter less.
+func (c *common) diffOrder() int {
+	switch {
+	case c.file.Minor():
+		return 2
+	case c.isGeneratedScript():
+		return 1
+	}
+	return 0
+}
+
+// addDiffs fills the room that is left with diffs: small ones first, and those of generated scripts and packages last.
 func (v *planView) addDiffs(size func(string) int, left int) {
 	rows := v.shownDiffs()
 	measure := func(rows []string) int { return size(strings.Join(rows, "")) }
 	slices.SortStableFunc(v.shown, func(a, b *common) int {
-		if a.file.Minor() != b.file.Minor() {
-			return a.file.Rank() - b.file.Rank()
-		}
-		return len(rows[a]) - len(rows[b])
+		return cmp.Or(a.diffOrder()-b.diffOrder(), len(rows[a])-len(rows[b]))
 	})
 	v.diffs = map[*common]string{}
 	const fewest = 6
@@ -226,7 +242,7 @@ func (v *planView) addDiffs(size func(string) int, left int) {
 			for used := 2 * measure(shown[:min(1, len(shown))]); n < len(shown) && used < left; n++ {
 				used += measure(shown[n : n+1])
 			}
-			if n <= fewest || v.Markdown {
+			if n <= fewest || v.Markdown || c.isGeneratedScript() {
 				continue
 			}
 			shown = append(shown[:n-1:n-1], fmt.Sprintf("%s… and %d more lines (-v)\n", diffIndent, len(shown)-n+1))
