@@ -33,7 +33,7 @@ func (f *mapFlags) printMetrics(ctx context.Context, p Process) error {
 				say(p.Stderr, "%s: %s: %s", st.Node, st.Verdict, all[i].Reason)
 			}
 		}
-		_, out.failed = io.WriteString(p.Stdout, screen.Metrics(all, time.Now()))
+		_, out.failed = io.WriteString(p.Stdout, screen.Metrics(all, time.Now())+screen.CacheMetric(f.Resolved.AnyStale()))
 		return out.exit(verdict.ExitGood)
 	})
 }

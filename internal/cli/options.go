@@ -222,6 +222,7 @@ func (f *mapFlags) options(ctx context.Context, p Process, out *output) (o pipel
 	if f.Resolved == nil {
 		f.Resolved = flake.Resolutions{}
 	}
+	out.resolved = f.Resolved
 	o = f.plain(p)
 	o.NixOptions = f.nix.options()
 	for _, item := range f.nixOptionItems {

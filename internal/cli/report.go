@@ -58,11 +58,22 @@ Only you can read that file, because logs can contain secrets.`, history.MaxRuns
 			if err != nil {
 				return err
 			}
-			mapError, isNewest := history.LastMapError(where, runs)
+			if mapError, isNewest := history.LastMapError(where, runs); isNewest && !list && len(args) == 0 {
+				text := briefOfMapError(mapError).String()
+				if len(runs) > 0 && !brief {
+					text += "What follows is an earlier run.\n\n"
+				}
+				w := p.Stdout
+				if asJSON || html != "" {
+					w = p.Stderr
+				} else if markdown {
+					text = screen.Fenced("text", text)
+				}
+				if _, err := io.WriteString(w, text); err != nil || brief {
+					return err
+				}
+			}
 			switch {
-			case brief && len(args) == 0 && isNewest:
-				_, err := fmt.Fprint(p.Stdout, briefOfMapError(mapError))
-				return err
 			case len(runs) == 0:
 				return fmt.Errorf("there is no report in %s", where)
 			case !list && len(args) == 0:
@@ -151,6 +162,8 @@ func outcome(run history.Run) string {
 		return text + ", cut off"
 	case run.Summary.Interrupted:
 		return text + ", interrupted"
+	case run.Summary.CachedCommit:
+		return text + ", from a cached commit"
 	}
 	return text
 }
@@ -163,7 +176,11 @@ func showRun(w io.Writer, colours screen.Colours, run history.Run, logs string, 
 		if logs != "" {
 			logs = "output of the hosts: " + logs + "/\n"
 		}
-		if _, err := fmt.Fprintf(w, "%s %s, goal %s, started %s (run %s)\n%s\n", run.Verb, report.Printable(run.Source), run.Goal, report.When(run.Time), run.Name, logs); err != nil {
+		source := report.Printable(run.Source)
+		if run.Summary != nil && run.Summary.CachedCommit {
+			source += " (a cached commit)"
+		}
+		if _, err := fmt.Fprintf(w, "%s %s, goal %s, started %s (run %s)\n%s\n", run.Verb, source, run.Goal, report.When(run.Time), run.Name, logs); err != nil {
 			return err
 		}
 		handler, records = &screen.Text{Out: w, Err: io.Discard, Plans: plan.Form{}, Verbose: true, Width: widthOf(w), OutColours: colours}, run.Ending()

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -30,6 +31,8 @@ type output struct {
 	history pipeline.History
 	// undo goes into the summary.
 	undo *report.UndoOffer
+	// resolved lets the summary say whether the flake came from Nix's cache.
+	resolved flake.Resolutions
 	// lacksRun is nil for verbs that deploy nothing; see [output.exitCodeOf].
 	lacksRun func() bool
 
@@ -68,6 +71,9 @@ func (o *output) emit(r report.Record) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.explainLockout(r)
+	if r.Summary != nil {
+		r.Summary.CachedCommit = o.resolved.AnyStale()
+	}
 	if r.Result != nil && o.kept != nil {
 		o.kept.AddBuildLogs(*r.Result)
 		r.Result.Log = o.kept.EndLog(r.Result.Node)

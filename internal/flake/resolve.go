@@ -12,6 +12,16 @@ import (
 // Resolutions say which commit each flake reference stands for during one command.
 type Resolutions map[string]evaluation.Resolution
 
+// AnyStale reports whether the command uses a commit from Nix's cache, although the flake's server may have a newer one.
+func (r Resolutions) AnyStale() bool {
+	for _, found := range r {
+		if found.Stale {
+			return true
+		}
+	}
+	return false
+}
+
 // resolve makes all of the session's calls of Nix use one commit of a remote flake: the one that the command found first.
 func (s *Session) resolve(ctx context.Context) {
 	r := s.request

@@ -2,10 +2,10 @@ package pipeline
 
 import "testing"
 
-func TestOnlyDeploysWaitForTheFlakesServer(t *testing.T) {
+func TestWhichVerbsWaitForTheFlakesServer(t *testing.T) {
 	for verb, want := range map[Verb]bool{
-		Apply: true, Secrets: true, GC: true,
-		Rollback: false, Exec: false, Status: false, Facts: false, Diff: false, Plan: false, Check: false, "": false,
+		Apply: true, Secrets: true, GC: true, Diff: true, Plan: true, Check: true,
+		Rollback: false, Exec: false, Status: false, Facts: false, "": false,
 	} {
 		p := &Pipeline{Options: Options{Verb: verb}}
 		if got := p.request().NeedsNewest; got != want {

@@ -371,6 +371,8 @@ type Summary struct {
 	// Skipped names the nodes whose hosts are offline and may be so. They are not among the failed ones.
 	Skipped []string `json:"skipped,omitempty"`
 	Seconds float64  `json:"seconds"`
+	// CachedCommit says that the run took a remote flake from Nix's cache, and could not check it for a newer commit.
+	CachedCommit bool `json:"cachedCommit,omitempty"`
 	// Undo is offered after a rollout that has failed and left hosts changed, and after a rollback of only its retry.
 	Undo *UndoOffer `json:"undo,omitempty"`
 }

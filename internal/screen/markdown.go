@@ -92,6 +92,14 @@ func Collapsed(nodes, rest, body string, open bool) string {
 	return fmt.Sprintf("%s<summary><code>%s</code>%s</summary>\n\n%s\n\n</details>\n\n", tag, html.EscapeString(report.Printable(nodes)), html.EscapeString(rest), strings.TrimRight(body, "\n"))
 }
 
+// CacheWarning is a paragraph for a run that may have missed the flake's newest commit; empty for other runs.
+func CacheWarning(s report.Summary) string {
+	if !s.CachedCommit {
+		return ""
+	}
+	return "> [!WARNING]\n> The flake could not be fetched, so this run used a cached commit. There may be a newer one.\n\n"
+}
+
 // RevisionLine names the commits that a run is about.
 func RevisionLine(revisions []string) string {
 	slices.Sort(revisions)
@@ -191,6 +199,6 @@ func (t *Text) resultsMarkdown(sum report.Summary) string {
 	}
 	sum.FailedBy = report.GroupByVerdict(t.results)
 	title := endingWith(len(t.results), len(t.results)-len(failed), Done(t.goal), sum, SomeNodes)
-	text, _ := MarkdownComment("### deploy-ssh: "+MarkdownText(title)+"\n\n"+dangersOf(t.results).Markdown()+RevisionLine(revisions)+MarkdownTable(rows), blocks, LongestComment)
+	text, _ := MarkdownComment("### deploy-ssh: "+MarkdownText(title)+"\n\n"+dangersOf(t.results).Markdown()+CacheWarning(sum)+RevisionLine(revisions)+MarkdownTable(rows), blocks, LongestComment)
 	return text
 }

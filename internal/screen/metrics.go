@@ -41,6 +41,12 @@ func Metrics(all []report.Status, read time.Time) string {
 	return b.String()
 }
 
+// CacheMetric says whether the statuses compare the hosts with a cached commit.
+func CacheMetric(cached bool) string {
+	const help = "Whether the flake came from Nix's cache, and may have a newer commit."
+	return fmt.Sprintf("# HELP %s %s\n# TYPE %[1]s gauge\n%[1]s %[3]d\n", "deploy_ssh_status_cached_commit", help, oneIf(cached))
+}
+
 // samples has the lines of each metric.
 type samples map[string][]string
 

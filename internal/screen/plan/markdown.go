@@ -42,7 +42,7 @@ func (v *planView) markdown() string {
 	for _, n := range v.all {
 		revisions = append(revisions, n.Revision)
 	}
-	head := "### " + screen.MarkdownText(strings.TrimSuffix(v.ending(), ".")) + "\n\n" + v.dangers().Markdown() + screen.RevisionLine(revisions)
+	head := "### " + screen.MarkdownText(strings.TrimSuffix(v.ending(), ".")) + "\n\n" + v.dangers().Markdown() + screen.CacheWarning(v.sum) + screen.RevisionLine(revisions)
 	if all := alerts(v.all); len(all) > 0 {
 		head += "> [!WARNING]\n"
 		for _, alert := range all {
