@@ -77,6 +77,11 @@ func (w *Worker) connect(ctx context.Context) {
 	} else {
 		e.Detail, e.Notes, e.Failure = w.Session.Connect(ctx)
 	}
+	if e.Failure == nil {
+		if note := w.Session.AwaitFirstBoot(ctx); note != "" {
+			e.Notes = append(e.Notes, note)
+		}
+	}
 	w.Record.Add(e)
 }
 

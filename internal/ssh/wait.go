@@ -22,7 +22,7 @@ const (
 // firstLoginWait is the time that a node's host gets to start. All connections of a run to that node share it.
 type firstLoginWait struct {
 	mu       sync.Mutex
-	deadline time.Time // zero before the first try
+	deadline time.Time // zero before the first try, and without a wait
 	over     bool
 }
 
@@ -33,7 +33,7 @@ func (w *firstLoginWait) begin(limit time.Duration) time.Time {
 	if w.over {
 		return time.Time{}
 	}
-	if w.deadline.IsZero() {
+	if w.deadline.IsZero() && limit > 0 {
 		w.deadline = time.Now().Add(limit)
 	}
 	return w.deadline
@@ -44,6 +44,13 @@ func (w *firstLoginWait) end() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.over = true
+}
+
+// StartDeadline is when the time that the host gets to start is over; zero if the run gives it none.
+func (id *Identity) StartDeadline() time.Time {
+	id.wait.mu.Lock()
+	defer id.wait.mu.Unlock()
+	return id.wait.deadline
 }
 
 // openPatiently is [Connection.open], which it repeats for up to [Client.WaitForHost] while the host seems to be starting.
@@ -67,7 +74,7 @@ func (c *Connection) openPatiently(ctx context.Context) error {
 			id.wait.end()
 			return err
 		case !time.Now().Before(deadline):
-			if limit == 0 || deadline.IsZero() {
+			if deadline.IsZero() {
 				return err
 			}
 			late := *failed
