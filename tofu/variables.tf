@@ -61,7 +61,7 @@ variable "goal" {
 }
 
 variable "wait" {
-  description = "How long to wait for a new machine to accept a login, such as 90s or 10m; 0 doesn't wait. Changing it doesn't cause a deploy."
+  description = "How long to wait for a new machine to accept a login and finish cloud-init, such as 90s or 10m; 0 doesn't wait. Changing it doesn't cause a deploy."
   type        = string
   default     = "5m"
   nullable    = false

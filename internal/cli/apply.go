@@ -18,6 +18,8 @@ type applyFlags struct {
 	planFile string
 	// dryRun is a flag of the verb build.
 	dryRun bool
+	// fingerprint is the value of [fingerprintFlag].
+	fingerprint string
 }
 
 // errNeedsVerb ends a command line without a verb at another tool's map. Somebody who tries us must not deploy by accident.
@@ -96,9 +98,15 @@ back by itself (--confirm-timeout).`,
   deploy-ssh apply --plan fleet.plan
   deploy-ssh apply web --target-host ann@10.0.0.2 --sudo`,
 		Args: refOrPlan,
-		RunE: func(cmd *cobra.Command, args []string) error { return f.apply(cmd, p, args) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			err := f.apply(cmd, p, args)
+			hintAtModule(p, err)
+			return err
+		},
 	}
 	f.add(cmd.Flags())
+	cmd.Flags().StringVar(&f.fingerprint, fingerprintFlag, "", "for the OpenTofu module: the `DIGEST` that the node must have, or print to show it and deploy nothing")
+	cmd.Flags().Lookup(fingerprintFlag).Hidden = true
 	return cmd
 }
 
@@ -124,6 +132,9 @@ func (f *applyFlags) apply(cmd *cobra.Command, p Process, args []string) error {
 	}
 	if f.dryRun {
 		return f.buildDryRun(cmd.Context(), p)
+	}
+	if f.given(fingerprintFlag) {
+		return f.applyFingerprinted(cmd.Context(), p)
 	}
 	return f.deploy(cmd.Context(), p, pipeline.Apply)
 }

@@ -2,8 +2,11 @@ package pipeline
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
@@ -15,6 +18,33 @@ const CallerVariable = "DEPLOY_CALLER"
 
 // callerWaitVariable is a front-end's --wait-for-host. Earlier releases ignore it, where they would refuse the flag.
 const callerWaitVariable = "DEPLOY_CALLER_WAIT"
+
+// callerInput, followed by the front-end's command, is the origin of the settings that it passes.
+const callerInput = "the input of "
+
+// UnderOpenTofu reports whether one of our OpenTofu modules has started this deploy.
+func (d Deployer) UnderOpenTofu() bool { return d.Getenv(CallerVariable) == "tofu apply" }
+
+// CopiesWorkDir returns the folder of a flake that contains the working directory, if Nix would copy all of it to the store
+// instead of the files that git tracks. Otherwise it returns "".
+func CopiesWorkDir(ctx context.Context, d Deployer, ref string) string {
+	place, _, _ := strings.Cut(ref, "#")
+	place, _, _ = strings.Cut(place, "?")
+	place, ignoresGit := strings.CutPrefix(place, "path:")
+	if strings.Contains(place, ":") || isHive(d, ref) {
+		return ""
+	}
+	here, _ := filepath.Abs(d.Path("."))
+	work := Deployer{Dir: real(here)}
+	dir := flakeRoot(real(work.Path(place)))
+	if !HasFile(Deployer{Dir: dir}, "flake.nix") || !strings.HasPrefix(work.Dir+"/", dir+"/") {
+		return ""
+	}
+	if git, _ := localGit(ctx, d, dir); git != nil && !ignoresGit {
+		return ""
+	}
+	return dir
+}
 
 func callerWait(d Deployer) (time.Duration, error) {
 	wait, err := time.ParseDuration(cmp.Or(d.Getenv(callerWaitVariable), "0"))
@@ -29,7 +59,7 @@ func parseEnvironment(d Deployer) (settings.Environment, error) {
 	env, err := settings.ParseEnvironment(d.Env)
 	rename := func(source *string) {
 		if caller := d.Getenv(CallerVariable); caller != "" && *source == settings.KeyOverlay {
-			*source = "the input of " + caller
+			*source = callerInput + caller
 		}
 	}
 	for i := range env.Maps {

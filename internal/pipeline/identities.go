@@ -117,7 +117,8 @@ func (p *Pipeline) identifyAll(ctx context.Context, nodes []nodemap.Node) (map[s
 func (p *Pipeline) keyRemedy(n nodemap.Node, err error) string {
 	refused, ok := errors.AsType[*ssh.SettingsError](err)
 	aboutKey := ok && slices.ContainsFunc(refused.Problems, func(p ssh.Problem) bool { return p.Field == "key" })
-	if !aboutKey || strings.HasPrefix(n.Origin("ssh.key"), "DEPLOY_") {
+	isOverride := strings.HasPrefix(n.Origin("ssh.key"), "DEPLOY_") || strings.HasPrefix(n.Origin("ssh.key"), callerInput)
+	if !aboutKey || isOverride {
 		return ""
 	}
 	override := map[string]any{"key": cmp.Or(p.Getenv(settings.KeyKey), "FILE")}

@@ -72,6 +72,8 @@ type Options struct {
 	StorePaths []string
 	// PlanFile decides the map, the nodes and their systems.
 	PlanFile *PlanFile
+	// PlannedFingerprint, if not nil, is the [Fingerprint.Whole] that the node must still have.
+	PlannedFingerprint *string
 	// Accept, if not nil, may refuse a flake's map.
 	Accept func(nodemap.Map) error
 	// AskFirst, if not nil, is called when the map wants a run to be confirmed. It fails if nobody can be asked.

@@ -107,6 +107,7 @@ func Run(ctx context.Context, o Options, finish func(*Pipeline) error) error {
 		// build
 		{newSystems && o.NoBuild, p.evaluateAll},
 		{newSystems && !o.NoBuild, p.buildSystems},
+		{o.PlannedFingerprint != nil, p.checkFingerprint},
 		{fromFile, p.keepPlannedSystems},
 		{o.Verb == Rollback, p.buildStepNeeds},
 		{!streams, p.awaitBuilds},

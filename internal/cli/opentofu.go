@@ -1,0 +1,53 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// fingerprintFlag is the hidden flag of apply for the module tofu/flake. With the value [printFingerprint], apply only prints
+// the node's [pipeline.Fingerprint]. With the whole digest from that answer, it deploys the node unless that has changed.
+const (
+	fingerprintFlag  = "fingerprint"
+	printFingerprint = "print"
+)
+
+// applyFingerprinted is apply with [fingerprintFlag].
+func (f *applyFlags) applyFingerprinted(ctx context.Context, p Process) error {
+	if dir := pipeline.CopiesWorkDir(ctx, p.deployer(), f.Ref); dir != "" {
+		return fmt.Errorf("OpenTofu's state would be readable in the Nix store\n"+
+			"  Nix copies all of %s there, including this folder\n"+
+			"  keep the flake in git, have git ignore the state, and don't use a path: URL", dir)
+	}
+	f.Overrides.RemoteEval = new(false) // a plan contacts no host, and the deploy reuses its evaluation
+	if f.fingerprint != printFingerprint {
+		f.PlannedFingerprint = &f.fingerprint
+		return f.deploy(ctx, p, pipeline.Apply)
+	}
+	f.Verb = pipeline.Apply
+	f.DescribeUses = describeUses // OpenTofu hides a plan's notes, so the deploy must still give this one
+	m, err := f.load(ctx, p)
+	if err != nil {
+		return err
+	}
+	defer m.Close()
+	answer, err := m.EvaluateFingerprint(ctx)
+	if err != nil {
+		return err
+	}
+	return printJSON(p.Stdout, answer)
+}
+
+// hintAtModule says how to follow the advice of a failed deploy under OpenTofu.
+func hintAtModule(p Process, err error) {
+	code, hasResult := errors.AsType[exitCode](err)
+	if hasResult && int(code) != verdict.ExitInterrupted && p.deployer().UnderOpenTofu() {
+		say(p.Stderr, "hint: with OpenTofu, flags go in the module's `flags`\n"+
+			"  Its inputs, such as `host` and `key`, win over the map and the environment.\n"+
+			"  Commands such as deploy-ssh rollback don't know them, so add --target-host.")
+	}
+}
