@@ -1,29 +1,23 @@
-# Hosts that are deployed by OpenTofu, one deploy-ssh each: docs/automation.md.
+# Deploys the nodes of a flake: tofu init && tofu apply. The guide is docs/automation.md.
 
-variable "toplevels" {
-  description = "The store path of each node's system, by the node's name; see toplevels.sh."
+variable "flake" {
+  description = "The flake that has the nodes."
+  type        = string
+  default     = "../nixos"
+}
+
+variable "hosts" {
+  description = "Each node's address. In a real configuration, it comes from the resource that creates the machine."
   type        = map(string)
 }
 
-variable "nodes" {
-  description = "How each node is reached."
-  type = map(object({
-    host     = string
-    host_key = optional(string)
-    options  = optional(list(string))
-  }))
-}
-
 module "node" {
-  source   = "../../tofu"
-  for_each = var.nodes
+  source   = "../../tofu/flake"
+  for_each = var.hosts
 
-  name     = each.key
-  toplevel = var.toplevels[each.key]
-  host     = each.value.host
-  host_key = each.value.host_key
-  options  = each.value.options
-  flags    = ["--settle", "2s"]
+  flake = var.flake
+  name  = each.key
+  host  = each.value
 }
 
 output "toplevels" {

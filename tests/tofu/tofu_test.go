@@ -1,4 +1,4 @@
-// Package tofu tests the OpenTofu module with the real program against real hosts.
+// Package tofu tests the OpenTofu modules with the real program against real hosts.
 //
 // It is a Go module of its own, so that the project doesn't depend on OpenTofu, and is
 // run by `make tofu`. The program is the one that the variable TOFU names.
@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -25,7 +24,7 @@ const root = "../.."
 // each other as they do here.
 const (
 	project        = "/root/project"
-	infrastructure = project + "/examples/opentofu"
+	infrastructure = project + "/examples/opentofu/store-paths"
 )
 
 // flake has a system for each host in each generation. Generation "bad" fails on n1.
@@ -55,39 +54,25 @@ type world struct {
 	environment string
 }
 
-func newWorld(t *testing.T) *world {
+func newWorld(t *testing.T) *world { return startWorld(t, flake, "n1", "n2") }
+
+func startWorld(t *testing.T, flake string, hosts ...string) *world {
 	t.Helper()
 	ctx := t.Context()
 	tofu, err := os.ReadFile(os.Getenv("TOFU"))
 	if err != nil {
-		t.Fatalf("the variable TOFU must name the tofu program, see the Makefile: %v", err)
+		t.Fatalf("the variable TOFU must name the tofu program, see with-tofu.sh: %v", err)
 	}
-	binary := filepath.Join(t.TempDir(), "deploy-ssh")
-	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-ldflags=-s -w", "-o", binary, "./cmd/deploy-ssh")
-	build.Dir, build.Env = root, append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("building the program: %v\n%s", err, out)
+	var config rig.Config
+	for _, name := range hosts {
+		config.Targets = append(config.Targets, rigworld.Target(name, 22))
 	}
-	program, err := os.ReadFile(binary)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := rig.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("n1", 22), rigworld.Target("n2", 22)}})
-	if err := rigworld.Prepare(ctx, r, program, flake); err != nil {
-		t.Fatal(err)
-	}
-	first, err := rigworld.BuildToplevel(ctx, r, ".#first")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := rigworld.Install(ctx, r, first, r.Targets...); err != nil {
-		t.Fatal(err)
-	}
+	r, _ := rigworld.Start(t, config, flake)
 	w := &world{t: t, rig: r}
 	if err := r.Deployer.WriteFile(ctx, "/usr/local/bin/tofu", tofu, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	for from, to := range map[string]string{"tofu": project + "/tofu", "examples/opentofu": infrastructure} {
+	for from, to := range map[string]string{"tofu": project + "/tofu", "examples/opentofu": project + "/examples/opentofu"} {
 		if err := r.Deployer.CopyTree(ctx, os.DirFS(filepath.Join(root, from)), to); err != nil {
 			t.Fatal(err)
 		}

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Builds the systems of a flake's nixosConfigurations and writes their store paths to
 # toplevels.auto.tfvars.json, where OpenTofu finds them.
-# usage: toplevels.sh FLAKE, such as toplevels.sh ../nixos
+# usage: toplevels.sh FLAKE, such as toplevels.sh ../../nixos
 set -eu
 evaluate() {
     nix --extra-experimental-features 'nix-command flakes' eval "$1" "$flake#nixosConfigurations" --apply "$2"
