@@ -56,6 +56,8 @@ type Options struct {
 	NixArgs []string
 	// Resolved is shared by all attempts of a command, so that they use the same commit of a remote flake.
 	Resolved flake.Resolutions
+	// NeedsNewest has any verb wait for the server of a remote flake as long as a deploy does.
+	NeedsNewest bool
 	// EvalArgs are further arguments for an evaluation, and NixOptions settings for builds, too.
 	EvalArgs   []string
 	NixOptions [][2]string
