@@ -25,7 +25,7 @@ func (w Visit) Status(ctx context.Context) func() report.Status {
 	node, ask := w.job.Node, ""
 	if node.EvalError != "" || node.Refusal(true) != "" && len(node.Payload()) == 0 {
 		w.Record.Add(record.Foregone{Decision: w.job.Foregone(job.Preamble{})})
-	} else if w.job.NoSecrets {
+	} else if w.job.LeavesSecrets() {
 		node.Secrets = nil
 	} else if set, err := placement.New(node, w.tools.Vault); err == nil { // those that apply would refuse are not compared
 		ask = set.Ask()
