@@ -100,7 +100,7 @@ func (p *Pipeline) request() flake.Request {
 		Profiles:    p.Profiles || p.Verb == Rollback || p.Verb == Status, Listing: p.Listing, Mentioned: p.env.Names(), NoSSH: p.ThisMachine,
 	}
 	// The other commands are needed in an outage, which may include the flake's server. gc deletes by the map's settings.
-	r.NeedsNewest = slices.Contains([]Verb{Apply, Secrets, GC, Plan, Check, Diff}, p.Verb)
+	r.NeedsNewest = p.NeedsNewest || slices.Contains([]Verb{Apply, Secrets, GC, Plan, Check, Diff}, p.Verb)
 	if p.Untrusted {
 		ConfineNix(&r)
 	}
