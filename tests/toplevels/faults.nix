@@ -71,7 +71,7 @@ let
     "activate" "activateSeconds" "build" "killSessions" "loader" "loaderSeconds" "log" "mount"
     "preSwitchCheck" "switch" "system" "unit"
   ] faults;
-  activate = oneOf "activate" [ "fails" "missing" ] (given.activate or null);
+  activate = oneOf "activate" [ "fails" "missing" "agenix" ] (given.activate or null);
   unit = oneOf "unit" (builtins.attrNames unitFaults) (given.unit or null);
   mount = oneOf "mount" [ "fails" "fails-until-reboot" ] (given.mount or null);
   log = oneOf "log" (builtins.attrNames logs) (given.log or null);
@@ -90,6 +90,18 @@ in
     + (if log == null then "" else logs.${log});
   after = concatStringsSep "\n" [
     (if activate == "fails" then "false; snippet fault" else "")
+    (
+      if activate == "agenix" then
+        ''
+          echo "decrypting '/srv/shop-env.age' to '/run/agenix.d/2/shop-env'..."
+          echo "age: error: no identity matched any of the recipients" >&2
+          chmod 0400 /run/agenix.d/2/shop-env.tmp
+          echo "[agenix] symlinking new secrets to /run/agenix (generation 2)..."
+          snippet agenixInstall
+        ''
+      else
+        ""
+    )
     (
       if given.killSessions or false then
         ''
