@@ -101,7 +101,8 @@ func TestSurface(t *testing.T) {
 	now.addResults()
 	now.addSchema(t)
 	now.addNix(t)
-	now.addTofu(t)
+	now.addTofu(t, "tofu")
+	now.addTofu(t, "tofu/flake")
 	if *record != "" && released[*record] == nil {
 		write(t, surfaceFile, recorded+"## "+*record+"\n"+now.additions(released))
 	}
@@ -296,10 +297,10 @@ var (
 	tofuType  = regexp.MustCompile(`(?m)^  type += (.*)$`)
 )
 
-// addTofu adds the variables and outputs of the OpenTofu module.
-func (s surface) addTofu(t *testing.T) {
-	for _, block := range tofuBlock.FindAllStringSubmatch(read(t, "../../tofu/variables.tf")+read(t, "../../tofu/outputs.tf"), -1) {
-		thing := "tofu " + block[1] + " " + block[2]
+// addTofu adds the variables and outputs of the OpenTofu module in a folder.
+func (s surface) addTofu(t *testing.T, module string) {
+	for _, block := range tofuBlock.FindAllStringSubmatch(read(t, "../../"+module+"/variables.tf")+read(t, "../../"+module+"/outputs.tf"), -1) {
+		thing := module + " " + block[1] + " " + block[2]
 		s.add(thing)
 		if found := tofuType.FindStringSubmatch(block[3]); found != nil {
 			s.add(thing, strings.ReplaceAll(found[1], " ", ""))

@@ -29,14 +29,13 @@ func read(t *testing.T, file string) string {
 
 // newFlakeWorld lays out a repository as the guide does, with this configuration, which takes the module from a git URL.
 func newFlakeWorld(t *testing.T, configuration string, hosts ...string) (*world, func(int, string, ...string) string) {
-	w := startWorld(t, read(t, "testdata/flake.nix"), hosts...)
+	w := startWorld(t, read(t, "tests/tofu/testdata/flake.nix"), hosts...)
 	if err := w.rig.Deployer.CopyTree(t.Context(), os.DirFS(os.Getenv("TOFU_PLUGINS")), "/root/plugins"); err != nil {
 		t.Fatalf("TOFU_PLUGINS must name the folder with the providers, see with-tofu.sh: %v", err)
 	}
 	for name, text := range map[string]string{
 		"infra/main.tf": strings.ReplaceAll(configuration, "../../tofu/flake", "git::file://"+project+"//tofu/flake"),
-		".gitignore":    ".terraform/\n*.tfstate*\n*.tfplan\n",
-		"shapes.nix":    read(t, root+"/internal/cli/testdata/othertools/shapes.nix"),
+		"shapes.nix":    read(t, "internal/cli/testdata/othertools/shapes.nix"),
 		"versions/n1":   "one", "versions/n2": "one", "versions/n3": "one",
 	} {
 		if err := w.rig.Deployer.WriteFile(t.Context(), rigworld.Flake+"/"+name, []byte(text), 0o644); err != nil {
@@ -45,8 +44,18 @@ func newFlakeWorld(t *testing.T, configuration string, hosts ...string) (*world,
 	}
 	run := rigworld.Script(t, w.rig.Deployer, rigworld.Flake+"/infra")
 	run(0, `git config --global user.name test; git config --global user.email test@example.org
-		for dir in `+project+` ..; do (cd $dir; git init -q -b main; `+commit+`); done; `+initialise)
+		cd `+project+`; git init -q; `+commit)
+	run(0, "cd ..; export TF_CLI_ARGS_init=-plugin-dir=/root/plugins\n"+setUpOfGuide(t))
 	return w, run
+}
+
+// setUpOfGuide returns the guide's commands before its first tofu apply.
+func setUpOfGuide(t *testing.T) string {
+	block := regexp.MustCompile(`(?s)run by: TestFlake -->\n\S+(.*?)\$ tofu apply`).FindStringSubmatch(read(t, "docs/automation.md"))
+	if block == nil {
+		t.Fatal("the guide has no commands for TestFlake")
+	}
+	return strings.ReplaceAll(block[1], "\n$ ", "\n")
 }
 
 // deployed returns the nodes for which the output of tofu apply has a deploy.
@@ -59,7 +68,7 @@ func deployed(out string) (nodes []string) {
 }
 
 func TestFlake(t *testing.T) {
-	w, run := newFlakeWorld(t, read(t, root+"/examples/opentofu/main.tf"), "n1", "n2", "n3")
+	w, run := newFlakeWorld(t, read(t, "examples/opentofu/main.tf"), "n1", "n2", "n3")
 	n1, n2 := rigworld.Script(t, w.rig.Host("n1"), "/root"), rigworld.Script(t, w.rig.Host("n2"), "/root")
 	input := func(line string) string { return `echo 'module "node" { ` + line + ` }' >input_override.tf; ` }
 	run(0, `echo '{"flake": "..", "hosts": {"n1": "n1", "n2": "n2", "n3": "n3"}}' >terraform.tfvars.json; `+commit)
@@ -71,7 +80,7 @@ func TestFlake(t *testing.T) {
 
 	t.Log("of three nodes at once, one fails its health check and rolls back")
 	run(0, "umask 077; echo made-up-value >/root/token")
-	t.Log(run(1, "printf bad >../versions/n2; "+commit+"; "+apply, `module.node\["n2"\]`, "healthy", "retry +tofu apply", "flags go in the module"))
+	run(1, "printf bad >../versions/n2; "+commit+"; "+apply, `module.node\["n2"\]`, "healthy", "retry +tofu apply", "flags go in the module")
 	w.want("the hosts run", w.runs(), "n1-one first n3-one")
 	n1(0, "cat /run/deploy-ssh-secrets/token", "made-up-value")
 	run(0, "! ls -d /nix/store/*-system-n1-one*/") // its host has built it
@@ -92,7 +101,7 @@ func TestFlake(t *testing.T) {
 	run(1, input(`host = ""`)+plan, "The host is empty")
 	run(1, input(`flags = ["--ask"]`)+plan, "Remove --ask")
 	run(1, input(`flags = ["--skip-offline"]`)+plan, "never try again")
-	t.Log(run(1, "rm input_override.tf; git rm -q ../versions/n3; "+plan, `node\s+n3\s+does\s+not\s+evaluate`, "versions/n3"))
+	run(1, "rm input_override.tf; git rm -q ../versions/n3; "+plan, `node\s+n3\s+does\s+not\s+evaluate`, "versions/n3")
 
 	t.Log("a saved plan deploys only the nodes that are still as planned")
 	run(2, "git reset -q --hard; printf two | tee ../versions/n1 >../versions/n3; "+plan+" -out=saved.tfplan")
@@ -105,7 +114,6 @@ func TestFlake(t *testing.T) {
 	if advice == nil {
 		t.Fatalf("no advice:\n%s", out)
 	}
-	t.Log(out)
 	w.want("deploys", deployed(run(0, input(`flags = ["`+advice[2]+`"]`)+apply+" -replace='"+advice[1]+"'")), "[n3]")
 	rigworld.Script(t, w.rig.Host("n3"), "/")(0, "readlink /run/booted-system", "n3-kernel")
 
@@ -114,9 +122,9 @@ func TestFlake(t *testing.T) {
 }
 
 func TestValuesAndOtherMaps(t *testing.T) {
-	w, run := newFlakeWorld(t, read(t, "testdata/values.tf"), "n1")
+	w, run := newFlakeWorld(t, read(t, "tests/tofu/testdata/values.tf"), "n1")
 	host := rigworld.Script(t, w.rig.Host("n1"), "/run/current-system/etc")
-	run(0, "echo '{}' >../tofu.json; "+commit+"; umask 077; echo made-up-value >/root/token")
+	run(0, "echo '{}' >../tofu.json; git add ../tofu.json; umask 077; echo made-up-value >/root/token")
 
 	t.Log("a value reaches the host in the apply that writes it")
 	for _, address := range []string{"192.0.2.2", "192.0.2.1"} {
@@ -135,10 +143,10 @@ func TestValuesAndOtherMaps(t *testing.T) {
 
 func TestModulesHaveTheSameInputs(t *testing.T) {
 	inputs := func(module, own string) []string {
-		all := regexp.MustCompile(`(?m)^variable "\w+"`).FindAllString(read(t, root+module+"/variables.tf"), -1)
+		all := regexp.MustCompile(`(?m)^variable "\w+"`).FindAllString(read(t, module+"/variables.tf"), -1)
 		return slices.DeleteFunc(all, func(line string) bool { return line == `variable "`+own+`"` })
 	}
-	if paths, flakes := inputs("/tofu", "toplevel"), inputs("/tofu/flake", "flake"); len(paths) == 0 || !slices.Equal(paths, flakes) {
+	if paths, flakes := inputs("tofu", "toplevel"), inputs("tofu/flake", "flake"); len(paths) == 0 || !slices.Equal(paths, flakes) {
 		t.Errorf("the inputs differ:\n%q\n%q", paths, flakes)
 	}
 }

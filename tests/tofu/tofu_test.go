@@ -7,8 +7,8 @@ package tofu
 import (
 	"encoding/json"
 	"fmt"
+	"log"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -17,8 +17,13 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
 
-// root is the project's folder.
-const root = "../.."
+// TestMain runs the tests in the project's folder, so that the program is built with the project's own dependencies.
+func TestMain(m *testing.M) {
+	if err := os.Chdir("../.."); err != nil {
+		log.Fatal(err)
+	}
+	m.Run()
+}
 
 // project and infrastructure are the module and its example on the deployer, lying to
 // each other as they do here.
@@ -73,7 +78,7 @@ func startWorld(t *testing.T, flake string, hosts ...string) *world {
 		t.Fatal(err)
 	}
 	for from, to := range map[string]string{"tofu": project + "/tofu", "examples/opentofu": project + "/examples/opentofu"} {
-		if err := r.Deployer.CopyTree(ctx, os.DirFS(filepath.Join(root, from)), to); err != nil {
+		if err := r.Deployer.CopyTree(ctx, os.DirFS(from), to); err != nil {
 			t.Fatal(err)
 		}
 	}
