@@ -37,6 +37,7 @@ var table = []fact{
 	{"host-key", list(func(h *Host) *[]string { return &h.HostKeys }), nil},
 	{"container", text(func(h *Host) *string { return &h.Container }), nil},
 	{"nixos", yes(func(h *Host) *bool { return &h.NixOS }), nil},
+	{"nixos-installer", yes(func(h *Host) *bool { return &h.RunsInstaller }), Host.InstallerNote},
 	{"darwin", yes(func(h *Host) *bool { return &h.Darwin }), nil},
 	{"no-system", yes(func(h *Host) *bool { return &h.NoSystem }), nil},
 	{"profile-name", many(parseProfileName), nil},

@@ -113,6 +113,8 @@ type Host struct {
 	// NixOS says that the host has /etc/NIXOS or an os-release of NixOS: switch-to-configuration
 	// demands one of them.
 	NixOS bool `json:"-"`
+	// RunsInstaller says that the host has booted or runs the NixOS installer.
+	RunsInstaller bool `json:"-"`
 	// Darwin says that the host is a Mac.
 	Darwin bool `json:"-"`
 	// Systemd says that systemd runs the host.

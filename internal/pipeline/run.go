@@ -50,6 +50,7 @@ func (p *Pipeline) newFleet() *fleet.Fleet {
 		f.RunRecord = p.runRecord()
 	}
 	f.Rollback = p.Rollback
+	f.UnderOpenTofu = p.UnderOpenTofu()
 	return f
 }
 

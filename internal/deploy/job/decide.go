@@ -155,7 +155,7 @@ func (p *Plan) asWanted() string {
 func (p *Plan) admit() *verdict.Decision {
 	h := p.Host
 	if p.Goal != GoalSecrets {
-		p.note(wentBack(h))
+		p.note(h.InstallerNote(), wentBack(h))
 		if !p.Activates { // only an activation confirms
 			p.note(verdict.PendingReturn(h))
 		}

@@ -20,6 +20,8 @@ type Options struct {
 	// Deploy has the values of the flags, which win over those of each node.
 	Deploy nodemap.Deploy
 	Limits Limits
+	// UnderOpenTofu says that OpenTofu has started the deploy, and won't repeat a successful one for a new flag.
+	UnderOpenTofu bool
 	// ActivateFirst activates the system even on hosts that get every system by a reboot.
 	ActivateFirst bool
 	// InstallBootloader installs the boot loader itself anew, also on a host that is as wanted.

@@ -125,7 +125,11 @@ func (p *Plan) RebootAdvice(h host.Host) string {
 		return ""
 	}
 	note := RebootAdvised + "the new " + strings.Join(h.NeedsReboot, ", ") + " will not run until then"
-	if !p.OnDeployer() {
+	switch {
+	case p.OnDeployer():
+	case p.UnderOpenTofu:
+		note += "; add --reboot=needed to the module's flags, and run tofu apply -replace='ADDRESS' with the address that begins this line"
+	default:
 		note += " (--reboot=needed)"
 	}
 	return note

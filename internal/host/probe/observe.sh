@@ -28,6 +28,7 @@ observe() {
 observe_rest() {
     specialisations "$1"
     say_machine
+    say_nixos_installer
     say_generation
     say_tools
     compatibility /run/current-system ''
@@ -65,6 +66,18 @@ say_machine() {
     first_line /run/systemd/container container
     { [ -e /etc/NIXOS ] || grep -Eqs '^ID="?nixos"?$' /etc/os-release; } && say nixos yes
     [ -d /run/systemd/system ] && say systemd yes
+}
+
+# say_nixos_installer: prints whether this is the NixOS installer, whose installation-device.nix sets the variant. After a deploy,
+# only the booted system still shows that.
+say_nixos_installer() {
+    local file line
+    for file in /run/booted-system/etc/os-release /run/current-system/etc/os-release; do
+        [ -r "$file" ] || continue
+        while read -r line; do
+            case $line in VARIANT_ID=installer | 'VARIANT_ID="installer"') say nixos-installer yes && return ;; esac
+        done <"$file"
+    done
 }
 
 # say_generation: prints the profile's generation, and when the links to the host's systems were made.
