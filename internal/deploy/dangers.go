@@ -11,13 +11,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sourcegraph/conc/panics"
-
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/storefiles"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
 )
 
 // dangerLimit bounds the search for dangers on one host. A rollback and a status are in a hurry.
@@ -136,7 +135,7 @@ func (w *Worker) inspect(ctx context.Context, moves []job.Move, copied bool, lim
 		var more record.Inspection
 		err := w.Session.Retry(ctx, func() (err error) {
 			// A bug in a rule is a failed search, and doesn't end the deploy.
-			if caught := panics.Try(func() { more, err = w.dangersOf(ctx, move, copied) }); caught != nil {
+			if caught := bug.Catch(func() { more, err = w.dangersOf(ctx, move, copied) }); caught != nil {
 				return fmt.Errorf("deploy-ssh has a bug; please report it: %v", caught.Value)
 			}
 			return err

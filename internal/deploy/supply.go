@@ -8,8 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/sourcegraph/conc/panics"
-
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
@@ -19,6 +17,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/profile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -78,7 +77,7 @@ func (w *Worker) CopyAhead(ctx context.Context) func() {
 		defer close(c.done)
 		defer cancel()
 		began := time.Now()
-		if caught := panics.Try(func() { c.copied = w.supply.send(ctx, p) }); caught != nil {
+		if caught := bug.Catch(func() { c.copied = w.supply.send(ctx, p) }); caught != nil {
 			c.copied = record.Panicked(caught.String())
 		}
 		c.ended = w.Ended(began)

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/sourcegraph/conc"
-	"github.com/sourcegraph/conc/panics"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/storefiles"
@@ -19,6 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
 )
 
 // This file compares the services of the new system with those of the host, before the activation.
@@ -126,7 +126,7 @@ func (w *Worker) readServices(ctx context.Context, toplevels []string, moves []j
 		return err
 	}
 	once := func() (err error) {
-		if caught := panics.Try(func() { err = read() }); caught != nil {
+		if caught := bug.Catch(func() { err = read() }); caught != nil {
 			return fmt.Errorf("deploy-ssh has a bug; please report it: %v", caught.Value)
 		}
 		return err

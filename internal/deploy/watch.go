@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sourcegraph/conc/panics"
-
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
@@ -15,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
 )
 
 // Watcher reads a host after its deploy has succeeded. It takes no lock, and writes only how the watch has ended.
@@ -77,7 +76,7 @@ func (w *Worker) recordWatchEnd(ctx context.Context, end record.WatchEnd) error 
 func (w *Watcher) Check(ctx context.Context, rules record.WatchRules) (record.Health, error) {
 	var now record.Reading
 	var err error
-	if caught := panics.Try(func() { now, err = w.read(ctx, rules) }); caught != nil {
+	if caught := bug.Catch(func() { now, err = w.read(ctx, rules) }); caught != nil {
 		err = caught.AsError()
 	}
 	if ctx.Err() != nil {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/sourcegraph/conc/panics"
-
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
@@ -13,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile/script"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
@@ -170,13 +169,13 @@ func (w *Worker) Publish() {
 
 // contain keeps a panic with its node.
 func (w *Worker) contain(work func()) {
-	if caught := panics.Try(work); caught != nil {
+	if caught := bug.Catch(work); caught != nil {
 		w.Record.Add(record.Panicked(caught.String()))
 	}
 }
 
 func (w *Worker) judge(call advice.Call) (result report.Result) {
-	if caught := panics.Try(func() { result = record.Judge(w.Record, call) }); caught != nil {
+	if caught := bug.Catch(func() { result = record.Judge(w.Record, call) }); caught != nil {
 		w.Skip(record.Panicked(caught.String()))
 		result = record.Judge(w.Record, call)
 	}

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/sourcegraph/conc"
-	"github.com/sourcegraph/conc/panics"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -223,7 +223,7 @@ func (t *task) identify(ctx context.Context) {
 func (t *task) askApart(ctx context.Context, ask func(*session.Session) *cause.Failure) (failure *cause.Failure) {
 	s := t.Session.Another()
 	defer s.Close()
-	_ = panics.Try(func() {
+	_ = bug.Catch(func() {
 		if _, _, failure = s.Connect(ctx); failure == nil {
 			failure = ask(s)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
@@ -58,7 +59,7 @@ func TestOfflineAndDependencies(t *testing.T) {
 			f.Rollout.MaxFailures, f.Rollout.Batch = limit("25%"), 1
 		}},
 		{name: "a panic stays with its node", nodes: "a b<a c", want: "a unknown, b not-started, c switched", code: 1, change: func(_ *Fleet, s *site) {
-			s.nodes["a"].refuses = func() error { panic("a bug") }
+			s.nodes["a"].refuses = func() error { panic(bug.Planted) }
 		}},
 		{name: "all are offline", nodes: "a?", want: "a skipped", change: func(_ *Fleet, s *site) { s.nodes["a"].refuses = off }},
 		{name: "another key is not offline", nodes: "a?", want: "a host-key-refused", code: 1, change: func(_ *Fleet, s *site) {

@@ -17,6 +17,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -193,7 +194,7 @@ func TestPanicStaysWithItsNode(t *testing.T) {
 				f.Rollout = strategy
 				call := func(node string) {
 					if node == "b" && calls.Add(1) == int64(at) {
-						panic("a bug")
+						panic(bug.Planted)
 					}
 				}
 				f.Open = func(ctx context.Context, n nodemap.Node) (remote.Connection, error) {

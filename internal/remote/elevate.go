@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io"
 
-	"github.com/sourcegraph/conc/panics"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
 )
 
 // Elevator makes a login user root.
@@ -60,7 +60,7 @@ func (r *Runner) open(ctx context.Context, root bool, s Session) (status int, er
 // contain makes an error of a panic. Sessions and the readers of a host's answers run in goroutines of their own, and a bug
 // that one host brings out must not end the deploys of the others.
 func contain(work func() error) (err error) {
-	if caught := panics.Try(func() { err = work() }); caught != nil {
+	if caught := bug.Catch(func() { err = work() }); caught != nil {
 		return errors.New("deploy-ssh has a bug; please report it: " + caught.String())
 	}
 	return err

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -88,7 +89,9 @@ func (h *Host) Run(ctx context.Context, c Cmd) (Result, error) {
 	err := runAwake(cmd)
 	result := Result{Stdout: stdout.String(), Stderr: stderr.String()}
 	var exit *exec.ExitError
-	switch {
+	switch output := result.Stdout + result.Stderr; {
+	case recoveredPanic.MatchString(output):
+		return result, fmt.Errorf("deploy-ssh has panicked on host %s:\n%s", h.Name, output)
 	case err == nil, errors.Is(err, exec.ErrWaitDelay):
 		return result, nil
 	case ctx.Err() != nil:
@@ -102,6 +105,9 @@ func (h *Host) Run(ctx context.Context, c Cmd) (Result, error) {
 	}
 	return result, fmt.Errorf("running %s on host %s: %w", c.Args[0], h.Name, err)
 }
+
+// recoveredPanic matches a panic that deploy-ssh has kept with its node. It must also fail a test that expects that node to fail.
+var recoveredPanic = regexp.MustCompile(`has\s+a\s+bug;\s+please\s+report`)
 
 // runAwake runs nsenter, and keeps it from staying stopped. It stops itself whenever its child is stopped, which systemd does to
 // all processes during a shutdown. The host can't wake it, and can't finish its reboot until nsenter has reaped that child.
