@@ -134,7 +134,7 @@ func (w Visit) entryIsSafe(ctx context.Context, h host.Host) bool {
 	if needsTrial || !activationHasWorked(h) || h.UnitsUnread != "" {
 		return false
 	}
-	_, damaged, _ := verdict.LastingDamage(h, nil)
+	_, damaged, _ := verdict.LastingDamage(h, w.job.Node.Ignores)
 	if w.whyNeeded(ctx, h.Running, slices.Concat(h.FailedUnits, damaged)) != "" {
 		return false
 	}
