@@ -123,7 +123,7 @@ var (
 	// quotedSource matches a line of a Nix file in an error message.
 	quotedSource = regexp.MustCompile(`(?m)^ *\d+\| .*`)
 	// ownWords matches the end of a line in which a program says why it failed, and unitList a mere list of units there.
-	ownWords = regexp.MustCompile(`(?m)\b(?:failed|did not pass|code \d+|status \d+): .*`)
+	ownWords = regexp.MustCompile(`(?m)\b(?:failed|failed to reload|did not pass|code \d+|status \d+): .*`)
 	unitList = regexp.MustCompile(`^(?:[\w@\\.-]+\.(?:service|socket|timer|mount|automount|path|swap|target)(?:, |$))+$`)
 )
 

@@ -56,3 +56,14 @@ func TestMarkdownHidesCredentialsThatNixQuotes(t *testing.T) {
 		t.Errorf("got:\n%s", got)
 	}
 }
+
+func TestStoredReloadFailureQuotesNoLog(t *testing.T) {
+	stored := report.Result{Node: "web", Verdict: verdict.Degraded,
+		Reason: "proxy.service failed to reload: bad word TOKEN\n  | TOKEN\nfailed to reload and keeps its old settings: proxy.service"}
+	text := Text{results: []report.Result{stored}}
+	for _, shown := range []string{Brief{Results: text.results}.String(), text.resultsMarkdown(report.Summary{})} {
+		if strings.Contains(shown, "TOKEN") || !strings.Contains(shown, "proxy.service failed to reload") {
+			t.Errorf("expected the unit without its log, got:\n%s", shown)
+		}
+	}
+}
