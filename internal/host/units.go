@@ -22,7 +22,7 @@ type Unit struct {
 	Queued bool
 	// Done is whether its work ended by itself, so nobody told it to stop.
 	Done bool
-	// ReloadFailed is whether its last reload failed, so it keeps its old settings.
+	// ReloadFailed is whether its last reload failed.
 	ReloadFailed bool
 	// Run is the id of its last start; a reload of systemd or of the unit keeps it.
 	Run string

@@ -49,7 +49,7 @@ func unreloaded(us host.Units) []string {
 type Damage struct {
 	// Stopped and Unstarted are wanted and don't run. Stopped units ran before the activation.
 	Stopped, Unstarted []string
-	// Unreloaded units keep their old settings, because their reload failed.
+	// Unreloaded units are active, but their reload has failed.
 	Unreloaded []string
 	// Ended units had a process before the activation, were restarted, and ended by themselves.
 	Ended []string
@@ -166,13 +166,16 @@ func (d Damage) reasons() []string {
 		{"was running, but is down now: ", d.Stopped},
 		{"did not start: ", d.Unstarted},
 		{Unbooted, d.Waiting},
-		{"failed to reload and keeps its old settings: ", d.Unreloaded},
+		{"could not be reloaded: ", d.Unreloaded},
 		{"was running, but exited after its restart: ", d.Ended},
 		{NotListening, d.Deaf},
 	} {
 		if len(part.names) > 0 {
 			all = append(all, part.text+strings.Join(part.names, ", "))
 		}
+	}
+	if slices.Contains(d.Unreloaded, "firewall.service") { // NixOS's iptables script then removes all its rules; see firewall-iptables.nix
+		all = append(all, "the host may have no firewall now")
 	}
 	return all
 }
