@@ -3,10 +3,8 @@ package cli
 import (
 	"context"
 	"io"
-	"slices"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
@@ -22,12 +20,8 @@ func (f *mapFlags) printMetrics(ctx context.Context, p Process) error {
 		if code := summarize(ctx, out, all); code == verdict.ExitInterrupted {
 			return out.exit(code) // the hosts that weren't read would seem to be down
 		}
-		nodes := map[string]nodemap.Node{}
-		for _, n := range run.Nodes {
-			nodes[n.Name] = n
-		}
 		for i, st := range all {
-			st.FailedUnits = slices.DeleteFunc(slices.Clone(st.FailedUnits), nodes[st.Node].Ignores)
+			st.FailedUnits = st.BrokenUnits
 			all[i] = *out.redactor.Record(report.Record{Status: &st}).Status
 			if st.Verdict != "" && st.Verdict != verdict.Skipped {
 				say(p.Stderr, "%s: %s: %s", st.Node, st.Verdict, all[i].Reason)

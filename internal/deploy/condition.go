@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // This file tells a broken host from one that only needs a deploy or a reboot.
@@ -46,19 +47,21 @@ func findDeploy(s *report.Status, p *job.Plan) {
 }
 
 func findUnits(s *report.Status, p *job.Plan) {
-	failed := slices.DeleteFunc(slices.Clone(s.FailedUnits), p.Node.Ignores)
-	if len(failed) > 0 {
-		findFault(s, "failed: "+strings.Join(failed, ", "))
+	a := p.Assessment
+	if len(a.Failed) > 0 {
+		findFault(s, "failed: "+strings.Join(a.Failed, ", "))
 	}
-	reasons, _, _ := verdict.LastingDamage(s.Host, p.Node.Ignores)
-	for _, reason := range reasons {
+	for _, reason := range a.Damage.Reasons() {
 		findFault(s, reason)
 	}
 	if s.UnitsUnread != "" {
 		findFault(s, "can't list its units")
 	}
-	if ignored := slices.DeleteFunc(slices.Clone(s.FailedUnits), func(unit string) bool { return !p.Node.Ignores(unit) }); len(ignored) > 0 {
-		s.Find(report.Fine, "failed, but ignored: "+strings.Join(ignored, ", "))
+	if len(a.Ignored) > 0 {
+		s.Find(report.Fine, "failed, but ignored: "+strings.Join(a.Ignored, ", "))
+	}
+	if len(a.Excused) > 0 {
+		s.Find(report.Fine, "failed, but the host has its addresses and routes: "+strings.Join(a.Excused, ", "))
 	}
 	if crashed := slices.DeleteFunc(slices.Clone(s.Restarting), p.Node.Ignores); len(crashed) > 0 {
 		s.Find(report.Restarting, "just restarted by systemd: "+strings.Join(crashed, ", "))
@@ -76,21 +79,41 @@ func findOpenSteps(s *report.Status, p *job.Plan) {
 	}
 }
 
-// findRejectedDefault adds a boot default that the host has left for a good reason, because the next reboot would return to it.
-func findRejectedDefault(s *report.Status) {
-	fate := verdict.SystemHistory(s.Host).Fates[s.Profile]
+// findFailure adds how the last deploy has ended, unless the units or the boot entry tell that.
+func findFailure(s *report.Status, a verdict.Assessment) {
+	isUnproven := verdict.Unproven(s.Host)
+	lacksEntry := a.Boots != s.BaseOf(s.Running)
+	namesUnits := a.StillFails && (a.Failure == nil || len(a.Failure.Units) > 0)
 	switch {
-	case s.BaseOf(s.Running) == s.Profile:
+	case s.Condition == report.Deploying, namesUnits:
+	case a.RolledBack && isUnproven:
+		s.Find(report.Drifted, "rolled back; the next deploy finishes its steps")
+	case a.Failure != nil && (isUnproven || lacksEntry) && !a.EntryFailed:
+		findFault(s, verdict.DescribeFailure(a.Failure))
+	case isUnproven:
+		findFault(s, "the last deploy did not finish")
+	}
+	if f := a.LeftBehind; f != nil && !a.EntryFailed && (s.Wanted == f.System || s.Wanted == "" || isUnproven) {
+		s.Find(report.Fine, verdict.DescribeFailure(f)+", which the host no longer runs")
+	}
+}
+
+// findBoot adds a failed boot entry, or a default that the host has left for a good reason and to which a reboot would return.
+func findBoot(s *report.Status, a verdict.Assessment) {
+	switch fate := a.RejectedDefault; {
+	case a.EntryFailed && s.Failure != nil && cause.Stored(s.Failure.Cause) == cause.LoaderLacksRoom:
+		findFault(s, "the last boot loader update failed, because /boot is full")
+	case a.EntryFailed:
+		findFault(s, "the last boot loader update failed")
 	case fate == verdict.FateNotBooted:
 		findFault(s, fmt.Sprintf("booted an older system instead of its default, generation %d", s.Generation))
-	case s.LinkOrder.Staged: // somebody has since chosen it again
-	case fate == verdict.FateRolledBack || fate == verdict.FateFailed:
+	case fate != "":
 		findFault(s, fmt.Sprintf("a reboot starts generation %d, which %s", s.Generation, fate.Predicate()))
 	}
 }
 
 // findSystem adds how the host differs from the systems that it should run and boot.
-func findSystem(s *report.Status, differences []verdict.Difference) {
+func findSystem(s *report.Status, a verdict.Assessment, differences []verdict.Difference) {
 	has := func(kind verdict.Kind) bool {
 		return slices.ContainsFunc(differences, func(d verdict.Difference) bool { return d.Kind == kind })
 	}
@@ -100,21 +123,22 @@ func findSystem(s *report.Status, differences []verdict.Difference) {
 		return
 	case runsOther && s.BaseOf(s.Running) == s.Wanted:
 		s.Find(report.Outdated, cmp.Or(s.ShouldRun(), "runs another system"))
-	case runsOther && !bootsOther && s.WantedSpecialisation == "":
+	case runsOther && !bootsOther && a.RebootHelps && s.WantedSpecialisation == "":
 		s.Find(report.AwaitsReboot, "the new system starts at the next boot")
 	case runsOther:
 		s.Find(report.Outdated, "runs "+cmp.Or(s.Provenance(), "another system"))
 	case bootsOther && !has(verdict.RunsNone):
-		s.Find(report.Drifted, "a reboot starts another system")
+		s.Find(report.Drifted, "a reboot starts "+s.NameOf(a.Boots))
 	}
 	if override := verdict.BootOverride(s.Host); override != "" && bootsOther {
 		s.Notes = append(s.Notes, override)
 	}
-	if run := s.LastRun; run.GoesBack() && run.State == "ended" && run.System == s.Running {
+	if run := s.LastRun; run.GoesBack() && run.State == "ended" && run.System == s.Running && a.LeftBehind == nil {
 		s.Notes = append(s.Notes, "the host rolled back to its old system, because no login confirmed the last deploy")
 	}
 	for _, d := range differences {
-		if !slices.Contains([]verdict.Kind{verdict.RunsAnother, verdict.BootsAnother, verdict.SwitchUnderWay, verdict.StepsOpen, verdict.SecretsDiffer}, d.Kind) {
+		if !slices.Contains([]verdict.Kind{verdict.RunsAnother, verdict.BootsAnother, verdict.SwitchUnderWay, verdict.StepsOpen, verdict.SecretsDiffer,
+			verdict.ActivationUnproven, verdict.LoaderFailed}, d.Kind) {
 			findFault(s, verdict.Difference{Kind: d.Kind}.String())
 		}
 	}

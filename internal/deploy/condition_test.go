@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 func TestCondition(t *testing.T) {
@@ -32,7 +33,7 @@ func TestCondition(t *testing.T) {
 		{"an ignored service", changes{failed, func(p *job.Plan) { p.Node.IgnoreUnits = []string{"web.*"} }}, nil, report.Fine, "failed, but ignored: web.service", ""},
 		{"a crash loop", changes{old, func(p *job.Plan) { p.Host.Restarting = []string{"web.service"} }}, nil, report.Restarting, "web.service", "boots another"},
 		{"a new kernel", changes{func(p *job.Plan) { p.Host.RebootPending = []string{"kernel"} }}, nil, report.AwaitsReboot, "new kernel", ""},
-		{"after apply boot", changes{func(p *job.Plan) { p.Host.Running = "/old" }}, nil, report.AwaitsReboot, "the new system starts at the next boot", "runs another"},
+		{"after apply boot", changes{func(p *job.Plan) { p.Host.Running, p.Host.LinkOrder.Staged = "/old", true }}, nil, report.AwaitsReboot, "the new system starts at the next boot", "runs another"},
 		{"after apply test", changes{old, func(p *job.Plan) { p.Host.Running = newSystem }}, nil, report.Drifted, "a reboot starts another system", "boots another"},
 		{"open steps", changes{open}, nil, report.Broken, "unfinished steps: drain", "drain"},
 		{"open steps of a live deploy", changes{open, held, failed}, nil, report.Deploying, "the deploy r is under way", "a deploy is under way"},
@@ -45,6 +46,7 @@ func TestCondition(t *testing.T) {
 		for _, change := range tt.changes {
 			change(p)
 		}
+		p.Assessment = verdict.Assess(p.Host, p.Node.Ignores)
 		s := report.Status{Wanted: newSystem}
 		if describe(&s, p); tt.item != nil {
 			s.Beside = []drift.Part{{Items: []drift.Item{*tt.item}}}

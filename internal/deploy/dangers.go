@@ -97,19 +97,12 @@ func (w *Worker) checkNameAddresses(ctx context.Context, found *record.Inspectio
 	found.Alerts = append(found.Alerts, danger.AddressAlerts(name, resolved, found.Dropped)...)
 }
 
-const dontReboot = "don't reboot: "
-
-// wantsDangerousDefault reports whether an apply would only activate the system that the status warns of.
-func wantsDangerousDefault(s *report.Status) bool {
-	return s.Wanted == s.Profile && slices.ContainsFunc(s.Findings, func(f report.Finding) bool { return strings.HasPrefix(f.Text, dontReboot) })
-}
-
 // findBootDangers adds to a status what may keep the default system from booting, unless it has booted already.
-func (w Visit) findBootDangers(ctx context.Context, s *report.Status) {
+func (w Visit) findBootDangers(ctx context.Context, s *report.Status) (mayNotBoot bool) {
 	move := job.Move{From: s.Booted, To: s.NextBoot(), OnlyBoots: true}
 	isUnbooted := move.From != "" && move.To != "" && move.From != move.To && s.BaseOf(move.From) != move.To
 	if w.tools.Nodes == nil || !isUnbooted || s.Condition == report.Deploying {
-		return
+		return false
 	}
 	found := w.inspect(ctx, []job.Move{move}, true, statusDangerLimit)
 	if found.Failure != "" {
@@ -120,11 +113,13 @@ func (w Visit) findBootDangers(ctx context.Context, s *report.Status) {
 		case w.Record.Plan().Settings.Accepts(d.Name):
 			s.Find(report.Fine, "accepted danger: "+text)
 		case d.StopsBoot():
-			s.Find(report.Broken, dontReboot+text)
+			s.Find(report.Broken, "don't reboot: "+text)
+			mayNotBoot = true
 		default:
 			s.Find(report.Fine, "danger: "+text)
 		}
 	}
+	return mayNotBoot
 }
 
 func (w *Worker) inspect(ctx context.Context, moves []job.Move, copied bool, limit time.Duration) record.Inspection {

@@ -129,6 +129,7 @@ func (w *Worker) cleanUp(ctx context.Context) {
 	w.diagnose(ctx)
 	w.readHistory(ctx)
 	w.findDowngrades(patient)
+	w.recordOutcome(patient)
 }
 
 // lookLast reads a host that may have rebooted since its phases succeeded.

@@ -77,3 +77,12 @@ func (w *Worker) historyReading() remote.Script {
 	}
 	return session.Reading(w.profiles.Reading(true) + system)
 }
+
+// recordOutcome has the host remember a failure, or that the last one is over. It makes no new connection.
+func (w *Worker) recordOutcome(ctx context.Context) {
+	if line := w.Record.Outcome().OutcomeLine(w.ID); line != nil && w.system != nil && w.Session.Alive() {
+		ctx, cancel := context.WithTimeout(ctx, diagnosisLimit)
+		defer cancel()
+		w.Note("the host could not record this result for status", activate.RecordKept(ctx, w.Session.Remote, line.JSON()))
+	}
+}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/storefiles"
@@ -90,18 +89,16 @@ func (w Visit) findDowngrades(ctx context.Context, s *report.Status) {
 	if s.Condition == report.Deploying {
 		return
 	}
-	var returns job.Returns
-	if next := h.NextBoot(); next != h.BaseOf(h.Running) {
-		returns.ByReboot = job.MovesTo(next, h.Running)
+	returns := job.ReturnsOf(h, plan.Assessment)
+	if s.Condition != report.Broken {
+		returns.ByRollback = nil
 	}
-	if s.Condition == report.Broken {
-		returns.ByRollback = job.MovesTo(rollbackToOffer(h).System, h.Running)
-	}
-	if h.Unproven != nil && h.Running == h.Unproven.Before {
+	s.Notes = append(s.Notes, job.Downgraded(plan.Assessment)...)
+	if h.Failure == nil && h.Unproven != nil && h.Running == h.Unproven.Before { // the deployer was gone when the timer rolled back
 		returns.Made = job.MovesTo(h.Running, h.Unproven.Systems...)
 	}
 	found := w.downgradesOf(ctx, returns, true)
-	if h.LinkOrder.Staged { // the default is a later system, so only the order of versions can show a downgrade
+	if plan.Assessment.RebootHelps { // the default is a later system, so only the order of versions can show a downgrade
 		found.ByReboot = slices.DeleteFunc(found.ByReboot, func(u upgrade.Upgrade) bool { return !u.Downgrade })
 	}
 	if len(found.Made) > 0 {
@@ -112,16 +109,7 @@ func (w Visit) findDowngrades(ctx context.Context, s *report.Status) {
 		return
 	}
 	s.Find(report.Fine, "a reboot would downgrade "+upgrade.List(found.ByReboot))
-	if h.LinkOrder.Staged {
-		return
-	}
-	s.RebootPending = []string{} // they are the running system's, which a reboot doesn't start
-	s.Findings = slices.DeleteFunc(s.Findings, func(f report.Finding) bool {
-		return f.Condition == report.AwaitsReboot && strings.HasPrefix(f.Text, "new ")
-	})
-	s.Condition = s.Findings[0].Condition
-
-	if s.Wanted == h.BaseOf(h.Running) && w.entryIsSafe(ctx, h) {
+	if !plan.Assessment.RebootHelps && s.Wanted == h.BaseOf(h.Running) && w.entryIsSafe(ctx, h) {
 		c := advice.Case{Node: s.Node, Call: w.tools.Call}
 		s.Commands = append(s.Commands, advice.MakeBootEntry(c, plan.Settings.RebootWhen())...)
 	}
@@ -129,26 +117,11 @@ func (w Visit) findDowngrades(ctx context.Context, s *report.Status) {
 
 // entryIsSafe reports whether the running system of a failed deploy may become the boot default.
 func (w Visit) entryIsSafe(ctx context.Context, h host.Host) bool {
-	settings := w.Record.Plan().Settings
+	settings, a := w.Record.Plan().Settings, w.Record.Plan().Assessment
 	needsTrial := settings.TrialMode() != nodemap.TrialNever && settings.RebootWhen() != nodemap.RebootNever
-	if needsTrial || !activationHasWorked(h) || h.UnitsUnread != "" {
-		return false
-	}
-	_, damaged, _ := verdict.LastingDamage(h, w.job.Node.Ignores)
-	if w.whyNeeded(ctx, h.Running, slices.Concat(h.FailedUnits, damaged)) != "" {
+	if needsTrial || a.EntryObstacle != "" || w.whyNeeded(ctx, h.Running, a.BrokenUnits()) != "" {
 		return false
 	}
 	move := job.Move{From: h.NextBoot(), To: h.BaseOf(h.Running), OnlyBoots: true}
 	return !w.Record.MayNotBoot(w.inspect(ctx, []job.Move{move}, true, statusDangerLimit))
-}
-
-// activationHasWorked reports whether nothing but units has failed in the activation of the running system.
-func activationHasWorked(h host.Host) bool {
-	for _, run := range slices.Backward(h.Runs) {
-		if run.Name == host.Activating {
-			ranToItsEnd := len(h.Lists) == 0 && (run.ExitStatus == "0" || run.ExitStatus == "4")
-			return run.System == h.Running && ranToItsEnd && !slices.Contains(h.FaultyActivations, run.ID)
-		}
-	}
-	return false
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // Status asks the host what it runs and boots. Call the returned function when all hosts have answered.
@@ -38,24 +39,7 @@ func (w Visit) Status(ctx context.Context) func() report.Status {
 	w.entry.system = ask + probe.ObserveAll(s.Wanted, probe.WithUnitChanges(), probe.WithStoppedServices(s.Wanted), probe.WithMissingSecrets())
 	at, seconds := w.visit(ctx, func() {
 		if s.Notes = slices.Concat(w.Record.Notes(), w.Log.Warnings); w.Record.End() == nil {
-			describe(&s, w.Record.Plan())
-			s.SecretsUnread = w.tools.Vault.Lacks(node.Sources())
-			if s.SecretsUnread { // the output of a check, or a file's diff, could show a secret that we can't hide
-				s.Notes = append(s.Notes, "secrets and steps were not compared, because a secret can't be read")
-				if missing := s.SecretFacts.Missing; len(missing) > 0 {
-					s.Notes = append(s.Notes, "the host lacks "+report.Some(missing)+"; run deploy-ssh secrets on a machine that can read the values")
-				}
-				w.findBootDangers(ctx, &s)
-				w.findDowngrades(ctx, &s)
-				return
-			}
-			s.Beside = w.steps.beside(ctx, node.PuttingAs(w.Record.Plan().Host.Account))
-			for _, item := range drift.Differing(s.Beside) {
-				s.Drift = append(s.Drift, item.Sentence())
-			}
-			findBeside(&s)
-			w.findBootDangers(ctx, &s)
-			w.findDowngrades(ctx, &s)
+			w.examine(ctx, &s, node)
 		}
 	})
 	return func() report.Status {
@@ -65,64 +49,72 @@ func (w Visit) Status(ctx context.Context) func() report.Status {
 		}
 		s.Time, s.Seconds = at, seconds
 		s.Verdict, s.Reason = w.outcome()
-		w.advise(&s)
-		w.findStopped(&s)
-		w.findStale(&s)
+		if s.Verdict != "" {
+			s.Next = w.judge(advice.Call{}).Next
+		}
 		return s
 	}
 }
 
-// advise adds the next step for a host that did not answer, or that is broken.
-func (w Visit) advise(s *report.Status) {
-	if s.Verdict != "" {
-		s.Next = w.judge(advice.Call{}).Next
-		return
+// examine compares a host that has answered with its node, and adds the next steps.
+func (w Visit) examine(ctx context.Context, s *report.Status, node nodemap.Node) {
+	plan := w.Record.Plan()
+	describe(s, plan)
+	s.SecretsUnread = w.tools.Vault.Lacks(node.Sources())
+	if s.SecretsUnread { // the output of a check, or a file's diff, could show a secret that we can't hide
+		s.Notes = append(s.Notes, "secrets and steps were not compared, because a secret can't be read")
+		if missing := s.SecretFacts.Missing; len(missing) > 0 {
+			s.Notes = append(s.Notes, "the host lacks "+report.Some(missing)+"; run deploy-ssh secrets on a machine that can read the values")
+		}
+	} else {
+		s.Beside = w.steps.beside(ctx, node.PuttingAs(plan.Host.Account))
+		for _, item := range drift.Differing(s.Beside) {
+			s.Drift = append(s.Drift, item.Sentence())
+		}
+		findBeside(s)
 	}
-	if s.Condition != report.Broken {
-		return
+	mayNotBoot := w.findBootDangers(ctx, s)
+	if s.Condition == report.Broken {
+		next := nextSteps(s, plan, w.tools.Call, mayNotBoot)
+		s.Next, s.Commands = strings.TrimSpace(next.Next), next.Commands
 	}
-	h := s.Host
-	_, damaged, deaf := verdict.LastingDamage(h, w.job.Node.Ignores)
-	broken := advice.Broken{
-		Node: s.Node, Selector: w.job.Node.PartialSelector(), Call: w.tools.Call, Root: h.UID == 0, Sockets: deaf,
-		Units:      append(slices.DeleteFunc(slices.Clone(h.FailedUnits), w.job.Node.Ignores), damaged...),
-		Unfinished: applyHelps(s) && !wantsDangerousDefault(s),
-	}
-	broken.LacksSecrets = len(h.SecretFacts.Missing) > 0 || slices.ContainsFunc(h.Secrets, func(s host.Secret) bool { return s.State == host.SecretMissing })
-	if to := rollbackToOffer(h); to.System != "" {
-		broken.Back = to.Generation
-		broken.Booted = leavesBootedSystem(h, to.System) && !w.Record.Plan().OnDeployer()
-	}
-	s.Commands = append(advice.ForBroken(broken), s.Commands...)
+	w.findDowngrades(ctx, s)
+	w.findStopped(s)
+	w.findStale(s)
 }
 
-// rollbackToOffer has no system if there has been no failed deploy or boot, because nothing says then that the system is to blame.
-func rollbackToOffer(h host.Host) verdict.Destination {
-	history := verdict.SystemHistory(h)
-	switch {
-	case !verdict.Unproven(h) && history.Fates[h.Profile] == "":
-		return verdict.Destination{}
-	case history.Rollback.Rule == verdict.Finishes && verdict.SystemSnapshot(h).Broken: // its units would only fail again
-		return history.Before(history.Rollback.System)
+// nextSteps returns the advice for a broken host.
+func nextSteps(s *report.Status, p *job.Plan, call advice.Call, mayNotBoot bool) advice.Advice {
+	c := advice.Case{Node: s.Node, Selector: p.Node.PartialSelector(), Call: call, Root: s.UID == 0, OnDeployer: p.OnDeployer()}
+	c.Log = s.FailedLog()
+	b := advice.Broken{Assessment: p.Assessment, MayNotBoot: mayNotBoot, LacksSecrets: len(s.SecretFacts.Missing) > 0}
+	isBad := mayNotBoot && s.Wanted == s.Profile
+	if f := s.Failure; f != nil {
+		c.Cause.Kind = cause.Stored(f.Cause)
+		isBad = isBad || (b.LeftBehind != nil && s.Wanted == f.System && (len(f.Units) > 0 || f.Step != ""))
+		if _, isInMap := p.Step(f.Step); isInMap {
+			c.FailedStep = f.Step
+		}
 	}
-	return history.Rollback
+	b.Unfinished = applyHelps(s) && !isBad
+	b.HasFix = s.Wanted != "" && s.Wanted != s.BaseOf(s.Running) && !isBad && !b.RolledBack
+	b.CheckFails = slices.ContainsFunc(drift.Differing(s.Beside), func(item drift.Item) bool { return item.ClosedBy == "" && item.State != drift.Unread })
+	for _, secret := range s.Secrets {
+		b.LacksSecrets = b.LacksSecrets || secret.State == host.SecretMissing
+		b.HasFix = b.HasFix || secret.State == host.SecretChanged
+	}
+	return advice.ForBroken(c, b)
 }
 
 // findStopped adds the wanted services that somebody has stopped, and the command that starts them. A deploy stops some for a moment.
 func (w Visit) findStopped(s *report.Status) {
-	_, damaged, _ := verdict.LastingDamage(s.Host, w.job.Node.Ignores)
+	damaged := w.Record.Plan().Assessment.Damage.Units()
 	stopped := verdict.StoppedByHand(s.Host, func(unit string) bool { return w.job.Node.Ignores(unit) || slices.Contains(damaged, unit) })
 	if len(stopped) == 0 || s.Condition == report.Deploying {
 		return
 	}
 	s.Find(report.Fine, verdict.WantedButStopped+strings.Join(stopped, ", "))
 	s.Commands = append(s.Commands, advice.Start(advice.Case{Node: s.Node, Call: w.tools.Call, Root: s.UID == 0}, stopped)...)
-}
-
-// leavesBootedSystem reports whether a rollback to target takes a host off the system that it has booted.
-func leavesBootedSystem(h host.Host, target string) bool {
-	booted := h.BaseOf(h.Booted)
-	return booted == h.BaseOf(h.Running) && booted != target
 }
 
 // applyHelps reports whether a deploy has something to repair, and no check fails of which the status says that apply doesn't fix it.
@@ -146,6 +138,10 @@ const deployUnderWay = "a deploy is under way"
 func describe(s *report.Status, p *job.Plan) {
 	h := p.Host
 	s.Host, s.Condition = h, report.Fine
+	s.BrokenUnits = p.Assessment.Failed
+	if !p.Assessment.RebootHelps {
+		s.RebootPending = []string{}
+	}
 	for _, r := range h.Runs {
 		if r.State == "confirmed" {
 			continue // a way back that was not needed is no news
@@ -176,8 +172,9 @@ func describe(s *report.Status, p *job.Plan) {
 	findDeploy(s, p)
 	findUnits(s, p)
 	findOpenSteps(s, p)
-	findRejectedDefault(s)
-	findSystem(s, differences)
+	findFailure(s, p.Assessment)
+	findBoot(s, p.Assessment)
+	findSystem(s, p.Assessment, differences)
 	findProfiles(s, p)
 	if h.LacksSecrets() && h.Running == runs { // another system may not have had any
 		s.Notes = append(s.Notes, "the host has none of its secrets, as after a reboot; deploy-ssh secrets places them without a deploy")

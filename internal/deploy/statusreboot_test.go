@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 func TestStatusOffersARebootOnlyAfterABadBoot(t *testing.T) {
@@ -19,7 +20,7 @@ func TestStatusOffersARebootOnlyAfterABadBoot(t *testing.T) {
 		var h host.Host
 		h.Booted = tt.booted
 		h.Running = tt.running
-		if got := leavesBootedSystem(h, "/good"); got != tt.want {
+		if got := verdict.RollbackTo(h, verdict.Destination{System: "/good"}).Reboots; got != tt.want {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}

@@ -38,6 +38,13 @@ func (s *stepper) cleanUp(ctx context.Context) {
 		}
 		s.Record.Add(e)
 	default:
+		var stay []host.OpenStep
+		for _, name := range s.Record.Steps().Unfinished() {
+			stay = append(stay, s.Record.Steps().AsNoted(name, s.ID))
+		}
+		if len(stay) < len(s.Record.Steps().Open()) && s.Session.Alive() {
+			s.Note("the host could not record that its backups are done", s.deployActor().Close(ctx, stay...))
+		}
 		s.Record.Add(record.StepsLeft{})
 	}
 }

@@ -74,6 +74,7 @@ func (w Planner) planUpgrades(ctx context.Context, p *report.Planned) {
 	w.Record.Plan().DescribeUpgrades(p)
 	if p.GoesBack != "" && plan.Settings.KeepsUpgrades() && plan.GoesBack() && w.Record.MayHaveMigrated() != "" {
 		p.GoesBack, p.KeepsUpgrade = "", true
+		p.OnlyDowngrades = w.Record.Plan().OnlyDowngrades()
 	}
 }
 

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -10,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
@@ -110,7 +110,9 @@ func (w *week) run(system string, flaw systemFlaw, fault *hostFault, flags func(
 	if f.Rollback == nil {
 		node.Toplevel = storepath.MustParse(system)
 	}
+	f.Call.Reaches = true
 	result := w.apply(ctx, f, []nodemap.Node{node}, nil)[0]
+	current := w.m.stillTrue(result)
 	w.m.touch(func() { w.m.gone, w.m.killed, w.m.fault = false, false, nil })
 	time.Sleep(time.Hour)
 	w.m.touch(func() { w.m.flaws = nil })
@@ -121,7 +123,19 @@ func (w *week) run(system string, flaw systemFlaw, fault *hostFault, flags func(
 		}
 	}
 	w.story[len(w.story)-1] += fmt.Sprintf(" %s: %s", short(system), result.Verdict)
+	w.checkStory(cmp.Or(system, w.m.profile), current)
 	return result
+}
+
+func (w *week) colleague(wanted string) colleague {
+	return colleague{site: w.site, m: w.m, node: nodemap.Node{Name: "n", Toplevel: storepath.MustParse(wanted)}}
+}
+
+func (w *week) checkStory(wanted string, r *report.Result) {
+	w.colleague(wanted).checkStory(r)
+	if w.t.Failed() {
+		w.t.Fatal(strings.Join(w.story, "\n"))
+	}
 }
 
 func short(system string) string { return system[strings.LastIndex(system, "-")+1:] }
@@ -130,6 +144,7 @@ func short(system string) string { return system[strings.LastIndex(system, "-")+
 func (w *week) byOthers(do func(*machine)) {
 	w.m.touch(func() { do(w.m.machine) })
 	time.Sleep(time.Hour)
+	w.checkStory(w.m.profile, nil)
 	w.unseen++
 	w.blurred = w.blurred || w.unseen > 1
 }
@@ -360,7 +375,7 @@ func TestRandomHistories(t *testing.T) {
 	t.Parallel()
 	const length = 10
 	var systems []string
-	for i := range length + 1 {
+	for i := range length + 2 {
 		systems = append(systems, system(t, fmt.Sprint("s", i)))
 	}
 	names := slices.Sorted(maps.Keys(events))
@@ -373,7 +388,7 @@ func TestRandomHistories(t *testing.T) {
 	slices.Sort(seeds)
 	for _, seed := range slices.Compact(seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			playWithEachRepair(t, func(t *testing.T, repair func(colleague)) {
 				w := &week{site: newSite(t), random: rand.New(rand.NewPCG(seed+tooltest.Seed(t), 71)), unused: systems[1:]}
 				w.operator = &operator{served: []string{systems[0]}, rejected: map[string]bool{}}
 				w.m = w.add("n")
@@ -394,6 +409,9 @@ func TestRandomHistories(t *testing.T) {
 					})
 					events[name](w)
 				}
+				w.story = append(w.story, "deploy with a failing unit")
+				w.run(systems[length+1], flawUnit, nil, nil)
+				repair(w.colleague(systems[length+1]))
 			})
 		})
 	}

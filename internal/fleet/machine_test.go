@@ -302,6 +302,13 @@ func (m *machine) sayHistory(f *factLines) {
 		f.say("past", fmt.Sprint(number, " ", 946000000+number, " ", m.generations[number], " x"))
 	}
 	f.say("change", m.changes...)
+	kernel, booted := m.systems[m.baseOf(m.runs)].kernel, m.systems[m.booted].kernel
+	f.sayIf(kernel != "" && booted != "" && kernel != booted, "reboot-pending", "kernel")
+}
+
+// mayBeUnwell reports whether lastchange.sh prints the whole history.
+func (m *machine) mayBeUnwell() bool {
+	return m.runs != m.profile || m.unproven != nil || m.unseen != nil || strings.Contains(strings.Join(m.changes, ""), `"fail`)
 }
 
 // touchLink gives a link a later time than all others.

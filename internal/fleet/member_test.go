@@ -435,8 +435,12 @@ func (m *member) understand(script remotetest.Script, f *factLines, status *int,
 				m.sayDown(f)
 				f.sayIf(m.hadOutage && slices.Contains(m.failed, "late.service"), "unit", "late.service LoadState=loaded ActiveState=failed WantedBy=multi-user.target")
 			}
+			if script.Runs(probes+"unitchanges.sh") && m.unproven != nil {
+				f.WriteString("units-compared yes\nunit-before app.service LoadState=loaded ActiveState=active\n")
+				m.sayDown(f)
+			}
 			observe(toplevel)
-			if script.Runs(probes + "askhistory.sh") {
+			if script.Runs(probes+"askhistory.sh") || (script.Runs(probes+"lastchange.sh") && m.mayBeUnwell()) {
 				m.sayHistory(f)
 			} else if script.Runs(probes + "lastchange.sh") {
 				f.say("change", m.changes...)

@@ -9,11 +9,11 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
@@ -26,7 +26,7 @@ func TestRandomJobs(t *testing.T) {
 	for seed := range howMany(t, 250) {
 		t.Run(fmt.Sprintf("%05d", seed), func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			playWithEachRepair(t, func(t *testing.T, repair func(colleague)) {
 				j := newRandomJob(newSite(t), store, uint64(seed)+tooltest.Seed(t))
 				defer func() {
 					if t.Failed() {
@@ -34,6 +34,11 @@ func TestRandomJobs(t *testing.T) {
 					}
 				}()
 				j.play(t.Context())
+				for _, node := range j.nodes {
+					if c := j.colleague(node); len(c.m.members) == 1 {
+						repair(c)
+					}
+				}
 			})
 		})
 	}
@@ -87,7 +92,19 @@ func (j *randomJob) play(ctx context.Context) {
 		}
 		results = j.run(ctx, planned)
 	}
+	var current []*report.Result
+	for _, r := range results {
+		current = append(current, s.nodes[r.Node].stillTrue(r))
+	}
 	s.statusAgrees(j.fleet(), j.nodes, results)
+	for i, node := range j.nodes {
+		j.colleague(node).checkStory(current[i])
+	}
+}
+
+func (j *randomJob) colleague(node nodemap.Node) colleague {
+	own := j.fleet()
+	return colleague{j.site, j.site.nodes[node.Name], node, func(f *Fleet) { f.Vault, f.BuildThere = own.Vault, own.BuildThere }}
 }
 
 func (j *randomJob) run(ctx context.Context, planned map[string]report.Planned) (results []report.Result) {

@@ -20,7 +20,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
 // appEdits are the systems that each version of the app comes in.
@@ -104,13 +103,28 @@ func (h *appHost) fail(format string, args ...any) {
 	h.t.Fatalf("%s\nafter:\n%s", fmt.Sprintf(format, args...), strings.Join(h.story, "\n"))
 }
 
-// command runs a verb, and returns all that it has said.
-func (h *appHost) command(title string, verb func(*Fleet, []nodemap.Node)) (said string) {
+func (h *appHost) colleague() colleague {
 	node := nodemap.Node{Name: "a", Toplevel: storepath.MustParse(h.wanted), Deploy: h.mode, Before: stepsOf("backup~"), After: stepsOf("health?")}
 	node.Before[0].OnUpgrade = nodemap.Services{nodemap.AnyService}
 	node.After[0].GoBack, node.After[0].UnlessUpgraded = h.mode.GoesBack(), h.mode.KeepsUpgrades()
-	f := h.fleetWith(func(f *Fleet) { f.Tools.Nodes, f.Copier.Runner = []string{"a"}, h.store })
-	f.Call = advice.Call{Verb: "apply", Reaches: true}
+	return colleague{h.site, h.m, node, func(f *Fleet) { f.Tools.Nodes, f.Copier.Runner = []string{"a"}, h.store }}
+}
+
+// checkStory also holds what status says about a rollback's downgrade to the versions themselves.
+func (h *appHost) checkStory(r *report.Result) {
+	st := h.colleague().checkStory(r)
+	runs, target := h.store.versions[h.m.runs], h.store.versions[h.m.generations[offerAmong(st.Commands, "a").to]]
+	if warns := aboutRollback.MatchString(fmt.Sprint(st.Findings, st.Notes)); warns != (target > 0 && target < runs) {
+		h.t.Errorf("story: status names the rollback's downgrade\nfrom %d to %d: %q", runs, target, st.Notes)
+	}
+	if h.t.Failed() {
+		h.fail("the commands disagree")
+	}
+}
+
+// command runs a verb, and returns all that it has said.
+func (h *appHost) command(title string, verb func(*Fleet, []nodemap.Node)) (said string) {
+	f, node := h.colleague().fleet(), h.colleague().node
 	f.Emit = func(r report.Record) {
 		switch {
 		case r.Progress != nil && r.Progress.Warning:
@@ -197,7 +211,7 @@ func (h *appHost) reboot() {
 	h.story = append(h.story, "reboot")
 	h.m.touch(h.m.reboot)
 	time.Sleep(time.Minute)
-	h.expectNamed(aboutReboot.FindString(said), aboutReboot.FindString(h.warned))
+	h.expectNamed(aboutReboot.FindString(said), aboutReboot.FindString(h.warned), h.status())
 }
 
 func (h *appHost) rollBack() {
@@ -220,24 +234,27 @@ func TestNoSilentDowngrade(t *testing.T) {
 	store := newAppStore(t)
 	for seed := range howMany(t, 60) {
 		t.Run(fmt.Sprintf("%05d", seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			playWithEachRepair(t, func(t *testing.T, repair func(colleague)) {
 				random := rand.New(rand.NewPCG(uint64(seed), tooltest.Seed(t)))
 				h := newAppHost(t, store, []string{"false", "true", nodemap.UnlessUpgraded, nodemap.UnlessUpgraded}[random.IntN(4)])
 				version, edit := 1, "good"
 				for range 10 {
+					var result *report.Result
 					switch action := random.IntN(10); {
 					case action == 0:
 						h.rollBack()
 					case action <= 2:
 						h.reboot()
 					case action == 3 && edit != "panic": // a retry
-						h.deploy(version, edit, true, false)
+						result = h.m.stillTrue(h.deploy(version, edit, true, false))
 					default:
 						version = min(max(version+[]int{-1, 0, 0, 1, 1}[random.IntN(5)], 1), newestApp)
 						edit = []string{"good", "edited", "typo", "typo", "snippet", "lockout", "panic"}[random.IntN(7)]
-						h.deploy(version, edit, random.IntN(4) > 0, edit == "panic" || (edit != "lockout" && random.IntN(6) == 0))
+						result = h.m.stillTrue(h.deploy(version, edit, random.IntN(4) > 0, edit == "panic" || (edit != "lockout" && random.IntN(6) == 0)))
 					}
+					h.checkStory(result)
 				}
+				repair(h.colleague())
 			})
 		})
 	}

@@ -36,6 +36,8 @@ type Change struct {
 	Watch *WatchRecord `json:"watch,omitempty"`
 	// Secrets are those that a line with [ForSecrets] is about.
 	Secrets []string `json:"secrets,omitempty"`
+	// Failed is set in a line with [ForOutcome], unless that line says that the last failure is over.
+	Failed *Failure `json:"failed,omitempty"`
 }
 
 // ChangeStep says what a host did with a system.
@@ -67,6 +69,8 @@ const (
 	// ForSecrets says only that a run has changed secrets successfully. A later line without any takes that back, because the
 	// run has failed late. Earlier releases skip these lines.
 	ForSecrets ChangePurpose = "secrets"
+	// ForOutcome says only how a deploy or rollback has ended. Earlier releases skip these lines.
+	ForOutcome ChangePurpose = "outcome"
 )
 
 // Snapshot is what one reading of a host shows about its history. A specialisation counts as its base.
@@ -149,6 +153,7 @@ func parseChange(line string) (c Change, ok bool) {
 // parseSystemChange skips what it can't read, because a damaged history must not prevent a rollback.
 func parseSystemChange(h *Host, line string) error {
 	c, ok := parseChange(line)
+	h.followFailure(c)
 	rotations := &h.SecretFacts.Rotations
 	switch isRotation := c.Purpose == ForSecrets && c.Run != nil && c.JSON() != ""; {
 	case isRotation && len(c.Secrets) > 0:

@@ -1,6 +1,10 @@
 package host
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+	"slices"
+)
 
 // GenerationDetails are what only the verb generations reads of a generation. Each is empty if the host doesn't know it.
 type GenerationDetails struct {
@@ -33,4 +37,14 @@ func (s *Stamp) RevisionName() string {
 		return s.Revision.Commit + "-dirty"
 	}
 	return s.Revision.Commit
+}
+
+// NameOf names a system that the host doesn't run by its newest generation.
+func (h Host) NameOf(system string) string {
+	for _, g := range slices.Backward(h.Generations) {
+		if g.System == system && system != h.Running {
+			return fmt.Sprint("generation ", g.Number)
+		}
+	}
+	return "another system"
 }

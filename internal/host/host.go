@@ -5,7 +5,6 @@
 package host
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -182,6 +181,8 @@ type Host struct {
 	// Changes are the lines of the host's history, the oldest first. They are read with Generations.
 	Changes   []Change  `json:"-"`
 	LinkOrder LinkOrder `json:"-"`
+	// Failure is that of the last deploy or rollback; nil if the history shows none.
+	Failure *Failure `json:"-"`
 	// OtherProfiles has the generations in system-profiles, each with its profile's name as its label. They are read with Generations.
 	OtherProfiles []Generation `json:"-"`
 	// Chosen is the toplevel that the probe of a rollback has examined; empty when there is none or the host was not asked.
@@ -327,8 +328,17 @@ type Generation struct {
 	Details GenerationDetails `json:"-"`
 }
 
-// NextBoot is the system of the default boot entry, or that of the system profile if no entry could be read.
-func (h Host) NextBoot() string { return cmp.Or(h.BootEntry, h.Profile) }
+// NextBoot is the system that a reboot starts; empty if nobody can tell. Without a readable entry that is the profile's, unless the
+// loader has failed on it.
+func (h Host) NextBoot() string {
+	switch {
+	case h.Container == "" && h.Loader != "":
+		return h.BootEntry
+	case h.UnmadeEntry != "":
+		return ""
+	}
+	return h.Profile
+}
 
 // Boots reports whether the next boot starts toplevel, and whether that is proven.
 //

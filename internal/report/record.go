@@ -349,6 +349,8 @@ type Status struct {
 	// Beside compares what belongs beside the system: the checks and files of steps, and secrets.
 	Beside []drift.Part `json:"beside,omitempty"`
 	host.Host
+	// BrokenUnits are the failed units that make the host broken.
+	BrokenUnits []string `json:"-"`
 	// Runs are the earlier deploys that the host has recorded since its boot, each
 	// "ID NAME: how it ended".
 	Runs []string `json:"runs"`

@@ -141,7 +141,7 @@ func (a Activated) units(newly []string) Decision {
 	if len(newly) > 0 {
 		reasons = append(reasons, "failed units: "+strings.Join(newly, ", "))
 	}
-	reasons = append(reasons, damage.reasons()...)
+	reasons = append(reasons, damage.Reasons()...)
 	if code, _ := s.code(); code == 4 {
 		reasons = append(reasons, a.said(slices.Concat(newly, damage.Stopped, damage.Unstarted, damage.Unreloaded))...)
 		recovered := len(s.Messages.RefusedJobs) > 0 && slices.ContainsFunc(after.Units, hasRecovered)
@@ -157,8 +157,8 @@ func (a Activated) units(newly []string) Decision {
 		notes = append(notes, "sshd still can't start, so its next restart or a reboot would lock you out: "+after.SSHD.Fault)
 	}
 	if len(reasons) > 0 {
-		units := slices.Concat(newly, damage.Stopped, damage.Unstarted, damage.Unreloaded, damage.Ended, damage.Deaf)
-		d := Decision{Verdict: Degraded, Reason: strings.Join(reasons, "; ") + left(after.Lists), Notes: notes, Units: units}
+		units := slices.Concat(newly, damage.Units())
+		d := Decision{Verdict: Degraded, Reason: strings.Join(reasons, "; ") + left(after.Lists), Notes: notes, Units: units, Sockets: damage.Deaf}
 		if users := s.Messages.UserActivation; len(users) > 0 {
 			d.Reason += quoted(minus(s.Messages.UserErrors[users[0]], reasons))
 		}
@@ -235,9 +235,9 @@ func Reboot(a Activated) Decision {
 	return d
 }
 
-// LastGood is the system that a host ran before this deploy and before the failed ones that led up to it. If an
-// earlier deploy has activated the wanted system well, it is the profile's.
-func LastGood(h host.Host, wanted string) string {
+// StartingPoint is the system that a host ran before this deploy and before the failed activations that led up to it, whether
+// that system was good or not. If an earlier deploy has activated the wanted system well, it is the profile's.
+func StartingPoint(h host.Host, wanted string) string {
 	switch {
 	case Unproven(h) && h.Unproven.Before != "":
 		return h.Unproven.Before
@@ -276,10 +276,10 @@ func RefusedNotes(h host.Host, wanted string) []string {
 // RebootNote says which system a reboot starts, for a deploy that ended before its boot entry.
 // Empty when that is the one that ran before, as people expect, or when nobody knows. An earlier
 // deploy may have made the entry of another one.
-func RebootNote(h host.Host, wanted string) string {
-	leads := h.BootEntry
-	if h.Container != "" {
-		leads = h.Profile
+func RebootNote(h host.Host, wanted, wantedName string) string {
+	leads := h.NextBoot()
+	if h.Container == "" && h.Loader == "" { // the profile is only a guess
+		return ""
 	}
 	if leads != "" && leads == wanted && h.Booted == wanted && h.Running == wanted {
 		return "the host has already booted this system, and a reboot starts the same system"
@@ -290,13 +290,13 @@ func RebootNote(h host.Host, wanted string) string {
 	case h.Base:
 		return fmt.Sprintf("a reboot starts the previous base system, not its specialisation %q", h.Specialisation)
 	case wanted:
-		return "a reboot starts the new system, not the one that ran before: an earlier deploy made its boot entry"
+		return "a reboot starts " + wantedName + ", not the one that ran before: an earlier deploy made its boot entry"
 	}
 	name := leads
 	if leads == h.Profile && h.Generation > 0 {
 		name = fmt.Sprintf("generation %d", h.Generation)
 	}
-	if leads == LastGood(h, wanted) {
+	if leads == StartingPoint(h, wanted) {
 		return "a reboot returns to " + name
 	}
 	return "a reboot starts " + name + ", not the system that ran before: an earlier deploy made its boot entry"

@@ -96,7 +96,7 @@ func TestActivationDuringABoot(t *testing.T) {
 
 func TestNotesOnAHostThatIsSetToBootTheNewSystem(t *testing.T) {
 	staged := func() host.Host { return systems("old", "new", host.GRUB, "new") }
-	check(t, staged, func(h host.Host) string { return RebootNote(h, "new") }, []situation[host.Host]{
+	check(t, staged, func(h host.Host) string { return RebootNote(h, "new", "the new system") }, []situation[host.Host]{
 		{"it has booted it", func(h *host.Host) { h.Running, h.Booted = "new", "new" }, "already booted"},
 		{"it has only switched to it", func(h *host.Host) { h.Running = "new" }, ""},
 		{"it has left it since the boot", func(h *host.Host) { h.Booted = "new" }, "starts the new system"},

@@ -9,7 +9,7 @@ import (
 
 // Blame decides whether a deploy answers for the trouble of a unit, in every phase and in the watch. README.md has the reasons.
 type Blame struct {
-	// LastGood is the system with which the job of a timer is compared; see [LastGood].
+	// LastGood is the system with which the job of a timer is compared; see [Assessment].
 	LastGood string
 	// Ignore reports whether the node ignores a unit; nil ignores none.
 	Ignore func(unit string) bool

@@ -18,6 +18,8 @@ type Decision struct {
 	Cause cause.Cause
 	Units []string
 	Log   string
+	// Sockets are those of the units that don't listen on their new addresses.
+	Sockets []string
 }
 
 // DryRun judges the run of `switch-to-configuration dry-activate`, which changes nothing.

@@ -49,7 +49,7 @@ var kinds = map[Kind]struct {
 	RunsNone:           {ActActivate, true, "runs no NixOS system"},
 	RunsAnother:        {ActActivate, true, "runs another system"},
 	SwitchUnfinished:   {ActActivate, true, "a switch was not finished"},
-	ActivationUnproven: {ActActivate, true, "the last activation failed or was not confirmed"},
+	ActivationUnproven: {ActActivate, true, "the last deploy has not succeeded"},
 	SwitchUnderWay:     {ActActivate, true, "a switch is under way"},
 	StepsOpen:          {ActSteps, true, "an earlier deploy left steps unfinished"},
 	SecretsDiffer:      {ActSecrets, true, "its secrets are out of date"},

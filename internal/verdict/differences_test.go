@@ -48,16 +48,16 @@ func TestDifferences(t *testing.T) {
 		{"the loader failed", asWanted(func(h *host.Host) { h.UnmadeEntry = "/new" }), "[the last boot loader update failed]", 1},
 		{"the loader runs", asWanted(func(h *host.Host) { h.UnmadeEntry = "/new" }, run("boot", "running")), "[a switch is under way]", 1},
 		{"collected since", asWanted(func(h *host.Host) { h.Valid = false }), "[the host's store does not have the whole system]", 0},
-		{"an activation that failed", asWanted(unproven("/old", "/new")), "[the last activation failed or was not confirmed]", 1},
-		{"one whose note is torn", asWanted(unproven("/new")), "[the last activation failed or was not confirmed]", 1},
+		{"an activation that failed", asWanted(unproven("/old", "/new")), "[the last deploy has not succeeded]", 1},
+		{"one whose note is torn", asWanted(unproven("/new")), "[the last deploy has not succeeded]", 1},
 		{"one that failed before a switch whose entry can't be read", asWanted(unproven("/old", "/x"), func(h *host.Host) { h.Loader = "" }),
-			"[the last activation failed or was not confirmed (/x) the boot entry can't be read]", 1},
-		{"the second one that failed", asWanted(unproven("/old", "/x", "/new")), "[the last activation failed or was not confirmed]", 1},
-		{"the first one of two", asWanted(unproven("/old", "/new", "/x")), "[the last activation failed or was not confirmed (/x)]", 1},
-		{"another one that failed", asWanted(unproven("/new", "/x")), "[the last activation failed or was not confirmed (/x)]", 1},
+			"[the last deploy has not succeeded (/x) the boot entry can't be read]", 1},
+		{"the second one that failed", asWanted(unproven("/old", "/x", "/new")), "[the last deploy has not succeeded]", 1},
+		{"the first one of two", asWanted(unproven("/old", "/new", "/x")), "[the last deploy has not succeeded (/x)]", 1},
+		{"another one that failed", asWanted(unproven("/new", "/x")), "[the last deploy has not succeeded (/x)]", 1},
 		{"one that failed before somebody else's switch", asWanted(unproven("/old", "/x")), "[]", 0},
 		{"one that failed before a switch that doesn't boot", asWanted(unproven("/old", "/x"), func(h *host.Host) { h.BootEntry = "/old" }),
-			"[the last activation failed or was not confirmed (/x) boots another system]", 2},
+			"[the last deploy has not succeeded (/x) boots another system]", 2},
 	} {
 		got := Differences("/new", "/new", tt.host)
 		if fmt.Sprint(got) != tt.all || len(Drift(got)) != tt.drift {

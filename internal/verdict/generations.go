@@ -37,7 +37,7 @@ func Surplus(keep Retention, before host.Host, deployed string, present int) []i
 		return nil
 	}
 	needed := map[string]bool{}
-	for _, system := range []string{before.Running, before.Booted, before.BootEntry, LastGood(before, "")} {
+	for _, system := range []string{before.Running, before.Booted, before.BootEntry, StartingPoint(before, "")} {
 		needed[before.BaseOf(system)] = true
 	}
 	history, generations := SystemHistory(before), before.Generations

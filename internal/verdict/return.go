@@ -62,7 +62,7 @@ func Return(r Returned) Decision {
 
 // trouble says what went wrong although the host runs its old system again; empty when nothing did.
 func (r Returned) trouble() string {
-	wrong := slices.Concat(r.Blame.Trouble(r.Baseline, r.After), r.Damage.without(r.Blame.Spares(r.After)).reasons())
+	wrong := slices.Concat(r.Blame.Trouble(r.Baseline, r.After), r.Damage.without(r.Blame.Spares(r.After)).Reasons())
 	if fault := r.After.SSHD.Fault; fault != "" {
 		wrong = append(wrong, "sshd still can't start: "+fault)
 	}

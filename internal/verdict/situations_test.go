@@ -171,7 +171,7 @@ func TestWhatAnEarlierDeployHasLeft(t *testing.T) {
 		{"a running timer", timer("waiting"), "back to older"},
 		{"an untested secret", func(h *host.Host) { h.Secrets = []host.Secret{{Name: "key", State: host.SecretUnproven}} }, "stay on the host: key"},
 	})
-	check(t, onOld, func(h host.Host) string { return LastGood(h, "new") }, []situation[host.Host]{
+	check(t, onOld, func(h host.Host) string { return StartingPoint(h, "new") }, []situation[host.Host]{
 		{"a test of another system", func(h *host.Host) { h.Running = "tested" }, "tested"},
 		{"a failed activation after an unknown system", func(h *host.Host) { h.Running, h.Unproven = "new", failedSince("", "new") }, "old"},
 		{"a test of this one", func(h *host.Host) { h.Running = "new" }, "old"},

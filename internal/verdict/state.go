@@ -54,19 +54,7 @@ func StateOf(probe, last host.Host, toRun, toBoot string) State {
 	if probe.NoSystem {
 		return State{Runs: None, Boots: None}
 	}
-	return State{Runs: which(last.Running, probe.Running, toRun), Boots: which(starts(last), starts(probe), toBoot)}
-}
-
-// starts is the system that a reboot starts; empty if nobody can tell. Without a readable entry that is the profile's,
-// unless the loader has failed on it.
-func starts(h host.Host) string {
-	switch {
-	case h.Container == "" && h.Loader != "":
-		return h.BootEntry
-	case h.UnmadeEntry != "":
-		return ""
-	}
-	return h.Profile
+	return State{Runs: which(last.Running, probe.Running, toRun), Boots: which(last.NextBoot(), probe.NextBoot(), toBoot)}
 }
 
 var phrases = map[Which]struct{ runs, boots, rescue string }{

@@ -144,20 +144,13 @@ func (d Damage) without(ignored func(string) bool) Damage {
 // Unbooted comes before the units of [Damage.Waiting] and [Damage.Booting].
 const Unbooted = "the boot has not finished; still waiting: "
 
-// NotListening comes before the units of [Damage.Deaf].
-const NotListening = "does not listen on its new addresses until it and its service are restarted: "
-
-// LastingDamage describes what an activation that has not ended well did to units that don't count as failed.
-func LastingDamage(h host.Host, ignored func(string) bool) (reasons, units, deaf []string) {
-	if !Unproven(h) {
-		return nil, nil, nil
-	}
-	d := DamageOf(h).without(ignored)
-	return d.reasons(), slices.Concat(d.Stopped, d.Unstarted, d.Unreloaded, d.Ended, d.Deaf), d.Deaf
+// Units names the damaged units, without those that only wait for the boot.
+func (d Damage) Units() []string {
+	return slices.Concat(d.Stopped, d.Unstarted, d.Unreloaded, d.Ended, d.Deaf)
 }
 
-// reasons says it in words.
-func (d Damage) reasons() []string {
+// Reasons says it in words.
+func (d Damage) Reasons() []string {
 	var all []string
 	for _, part := range []struct {
 		text  string
@@ -168,7 +161,7 @@ func (d Damage) reasons() []string {
 		{Unbooted, d.Waiting},
 		{"could not be reloaded: ", d.Unreloaded},
 		{"was running, but exited after its restart: ", d.Ended},
-		{NotListening, d.Deaf},
+		{"does not listen on its new addresses until it and its service are restarted: ", d.Deaf},
 	} {
 		if len(part.names) > 0 {
 			all = append(all, part.text+strings.Join(part.names, ", "))

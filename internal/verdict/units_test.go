@@ -182,7 +182,7 @@ func TestWhatCountsAgainstABoot(t *testing.T) {
 		if tt.changes != nil {
 			h.Unproven, changes = &host.Activation{}, *tt.changes
 		}
-		if got := strings.Join(CompareBoot(BeforeReboot(h, changes, Notes{Activation: h.Unproven}).Down, tt.after).reasons(), "; "); got != tt.want {
+		if got := strings.Join(CompareBoot(BeforeReboot(h, changes, Notes{Activation: h.Unproven}).Down, tt.after).Reasons(), "; "); got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
 	}
@@ -218,7 +218,10 @@ func TestLastingDamage(t *testing.T) {
 	damaged := func() host.Host {
 		return host.Host{Unproven: failedSince("old", "new"), Compared: true, Units: host.Units{service("db.service"), service("app.service")}}
 	}
-	judge := func(h host.Host) string { return fmt.Sprint(LastingDamage(h, isApp)) }
+	judge := func(h host.Host) string {
+		d := Assess(h, isApp).Damage
+		return fmt.Sprint(d.Reasons(), d.Units(), d.Deaf)
+	}
 	const none = "[] [] []"
 	check(t, damaged, judge, []situation[host.Host]{
 		{"a failed deploy has left it down", nil, "[did not start: db.service] [db.service] []"},

@@ -326,7 +326,7 @@ func TestRebootNote(t *testing.T) {
 		{"a container with a third", container("old", "third"), "starts third,"},
 		{"no profile", systems("old", "", "grub", "old"), ""},
 	} {
-		if got := RebootNote(tt.host, "new"); (got == "") != (tt.want == "") || !strings.Contains(got, tt.want) {
+		if got := RebootNote(tt.host, "new", "the new system"); (got == "") != (tt.want == "") || !strings.Contains(got, tt.want) {
 			t.Errorf("%s: RebootNote = %q, want %q", tt.name, got, tt.want)
 		}
 	}

@@ -15,7 +15,8 @@ var essentials = []string{
 	"systemd-*", "dbus*", "cloud-init.service", "userborn.service", wrappersUnit,
 }
 
-// Needed returns those of some units that the boot, the network or a login may need. That is any unit that isn't an ordinary service.
+// Needed returns those of some units that the boot, the network or a login may need. That is any unit that isn't an ordinary service,
+// or an application's own target, such as postgresql.target.
 func (s System) Needed(units []string) (needed []string) {
 	g := s.bootGraph()
 	names := slices.Concat(slices.Sorted(maps.Keys(s.Units)), slices.Sorted(maps.Keys(g.linked)), units)
@@ -43,8 +44,10 @@ func (s System) Needed(units []string) (needed []string) {
 		}
 		return next
 	})
+	isService := func(name string) bool { return path.Ext(name) == ".service" }
 	for _, name := range units {
-		isOrdinary := path.Ext(name) == ".service" && g.unit(name).hasDefaults()
+		isOwnTarget := path.Ext(name) == ".target" && name != "multi-user.target" && slices.ContainsFunc(g.unit(name).pulls(), isService)
+		isOrdinary := (isService(name) || isOwnTarget) && g.unit(name).hasDefaults()
 		if !isOrdinary || vital[name] || required[name] {
 			needed = append(needed, name)
 		}

@@ -38,6 +38,9 @@ func (u Upgrade) MayDowngrade() bool {
 	return u.Before != "" && compareVersions(u.Before, u.After) >= 0
 }
 
+// IsLower reports whether the numbers of the versions prove a downgrade.
+func (u Upgrade) IsLower() bool { return u.Downgrade && compareVersions(u.Before, u.After) > 0 }
+
 func (u Upgrade) String() string {
 	if u.Before == "" {
 		return u.Program + " " + u.After + " (the new service " + u.Service + " may use existing data)"

@@ -8,6 +8,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // This file has the rules for steps with onUpgrade, which the code calls backups.
@@ -25,7 +26,7 @@ func (p *Plan) backupIsDue(step nodemap.Step) (isDue, isSettled bool) {
 		return false, true
 	case p.Node.NoSystem: // profiles can't be compared
 		return true, true
-	case p.Host.Running == "" || p.Host.Running == p.ToRun() || p.ToRun() == p.LastGoodSystem():
+	case p.Host.Running == "" || slices.Contains([]string{p.Host.Running, verdict.StartingPoint(p.Host, ""), p.Assessment.LastGood}, p.ToRun()):
 		return false, true
 	case !p.KnowsUpgrades():
 		return true, false

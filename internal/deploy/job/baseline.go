@@ -28,7 +28,7 @@ func (p *Plan) OpenWatches() (open []host.WatchRecord) {
 		}
 	}
 	add(h.Changes, h.BaseOf(h.Running))
-	add(h.Changes, h.BaseOf(verdict.LastGood(h, "")))
+	add(h.Changes, h.BaseOf(verdict.StartingPoint(h, "")))
 	for _, profile := range h.Profiles {
 		add(profile.Changes, verdict.ProfileSnapshot(profile).Running)
 	}

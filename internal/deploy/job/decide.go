@@ -38,6 +38,8 @@ type Plan struct {
 	// Job has the toplevel that the host should boot. In a rollback, and for secrets alone, the host has named that.
 	Job
 	Known
+	// Assessment is that of the probe.
+	Assessment verdict.Assessment
 	// Destination is the target of a rollback of the system.
 	Destination verdict.Destination
 	// Variant is what the host should run: that system, or a specialisation of it.
@@ -75,6 +77,7 @@ func Begin(j Job) *Plan { return &Plan{Job: j, Phases: []Phase{Connect, Probe}} 
 func Decide(j Job, k Known) *Plan {
 	p := Begin(j)
 	p.Node = p.Node.PuttingAs(k.Host.Account)
+	p.Assessment = verdict.Assess(k.Host, j.Node.Ignores)
 	if p.Known = k; j.Goal == GoalVisit {
 		return p
 	}
@@ -188,7 +191,10 @@ func (p *Plan) admit() *verdict.Decision {
 		p.Detail = p.describeDifference()
 		return nil
 	}
-	p.note(h.Restarts(), p.RebootAdvice(h))
+	p.note(h.Restarts())
+	if p.Assessment.RebootHelps {
+		p.note(p.RebootAdvice(h))
+	}
 	switch {
 	case p.SecretsDue:
 		p.Detail += ", but " + p.describeSecrets()

@@ -92,7 +92,7 @@ func TestActions(t *testing.T) {
 func TestHostWarnings(t *testing.T) {
 	well := host.Host{}
 	well.Running, well.Profile, well.BootEntry, well.Loader = "/a", "/a", "/a", "grub"
-	if got := warnings(well); got != nil {
+	if got := warnings(well, verdict.Assessment{}); got != nil {
 		t.Errorf("of a host that is well: %q", got)
 	}
 	ill := well
@@ -101,10 +101,10 @@ func TestHostWarnings(t *testing.T) {
 	want := []string{
 		"another deploy is under way: run x, test of /c",
 		"a switch was not finished (start-list)",
-		"the last activation failed or was not confirmed",
+		"the last deploy has not succeeded",
 		"the host boots a different system than it runs",
 	}
-	if diff := cmp.Diff(want, warnings(ill)); diff != "" {
+	if diff := cmp.Diff(want, warnings(ill, verdict.Assessment{})); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }

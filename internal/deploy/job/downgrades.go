@@ -2,8 +2,11 @@ package job
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // Returns are moves to an earlier system: those that a host has made, and those that a reboot and a rollback would make.
@@ -17,6 +20,23 @@ func MovesTo(to string, from ...string) (all []Move) {
 		}
 	}
 	return all
+}
+
+// ReturnsOf has the moves that a reboot and the offered rollback would make.
+func ReturnsOf(h host.Host, a verdict.Assessment) Returns {
+	returns := Returns{ByRollback: MovesTo(a.Rollback.System, a.Runs)}
+	if a.Boots != h.BaseOf(a.Runs) {
+		returns.ByReboot = MovesTo(a.Boots, a.Runs)
+	}
+	return returns
+}
+
+// Downgraded has a line about the services that a return from a failed deploy has downgraded, if there are any.
+func Downgraded(a verdict.Assessment) []string {
+	if len(a.Downgraded) == 0 {
+		return nil
+	}
+	return []string{"the return from a failed deploy has downgraded " + strings.Join(a.Downgraded, ", ") + DataStays}
 }
 
 // Moves lists them all.

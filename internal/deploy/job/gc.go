@@ -49,7 +49,7 @@ func (p *Plan) Collection() Collection {
 		}
 	}
 	c := Collection{Generations: surplus(keep, h), Default: h.BootEntry}
-	c.Stale = h.BootLayout.StaleEntries(h.BootLayout.Installers[h.NextBoot()].Kind)
+	c.Stale = h.BootLayout.StaleEntries(h.BootLayout.Installers[cmp.Or(h.NextBoot(), h.Profile)].Kind)
 	if h.Container != "" {
 		c.Default = h.Profile
 	}

@@ -206,6 +206,14 @@ func (j *Job) DuringReboot() []nodemap.Step {
 	return j.Node.DuringReboot
 }
 
+// StepNames names all steps of the node.
+func (j *Job) StepNames() (names []string) {
+	for _, step := range slices.Concat(j.Node.Before, j.Node.DuringReboot, j.Node.After) {
+		names = append(names, step.Name)
+	}
+	return names
+}
+
 // Step returns the step of that name, if the map has it.
 func (j *Job) Step(name string) (nodemap.Step, bool) {
 	for _, step := range slices.Concat(j.Node.Before, j.Node.After) {

@@ -23,7 +23,7 @@ func (p *Plan) Describe(out *report.Planned, goesOn bool) {
 	if p.InstallBootloader && goesOn {
 		out.Warnings = append(out.Warnings, "the boot loader itself would be installed anew")
 	}
-	out.Warnings = append(out.Warnings, warnings(p.Host)...)
+	out.Warnings = append(out.Warnings, warnings(p.Host, p.Assessment)...)
 	out.Warnings = append(out.Warnings, p.BackupWarnings()...)
 	out.BootEntryUnreadable = slices.ContainsFunc(verdict.Differences(p.ToRun(), p.ToBoot(), p.Host), func(d verdict.Difference) bool {
 		return d.Kind == verdict.EntryUnreadable
@@ -47,8 +47,11 @@ func (p *Plan) DescribeReboot(out *report.Planned) {
 }
 
 // warnings are what an operator should know about a host before a deploy, whatever system is wanted.
-func warnings(h host.Host) []string {
-	var all []string
+func warnings(h host.Host, a verdict.Assessment) []string {
+	all := Downgraded(a)
+	if a.Failure != nil {
+		all = append(all, verdict.DescribeFailure(a.Failure))
+	}
 	if h.Hold != nil {
 		all = append(all, "the host is "+h.Held())
 	}
@@ -63,6 +66,10 @@ func warnings(h host.Host) []string {
 	for _, difference := range verdict.Drift(verdict.Differences(h.Running, h.BaseOf(h.Running), h)) {
 		switch difference.Kind {
 		case verdict.RunsNone, verdict.SwitchUnderWay, verdict.SecretsDiffer: // the plan has its own line for these
+		case verdict.ActivationUnproven:
+			if a.Failure == nil {
+				all = append(all, difference.String())
+			}
 		case verdict.BootsAnother:
 			if h.Running != "" {
 				all = append(all, cmp.Or(verdict.BootOverride(h), "the host boots a different system than it runs"))

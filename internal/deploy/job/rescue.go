@@ -44,7 +44,7 @@ func (p *Plan) Refuge(from host.Host) string {
 	if !p.StopsSwitch() {
 		return verdict.Refuge(from, p.ToRun())
 	}
-	if good := verdict.LastGood(from, p.ToRun()); good != p.ToRun() {
+	if good := verdict.StartingPoint(from, p.ToRun()); good != p.ToRun() {
 		return good
 	}
 	return ""

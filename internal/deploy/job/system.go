@@ -116,15 +116,12 @@ func (p *Plan) activates() bool {
 	return p.ActivateFirst
 }
 
-// RebootAdvised begins the [Plan.RebootAdvice].
-const RebootAdvised = "reboot advised: "
-
 // RebootAdvice names the parts of a host's running system that wait for a reboot; empty if none do, or if one follows.
 func (p *Plan) RebootAdvice(h host.Host) string {
 	if len(h.NeedsReboot) == 0 || p.Reboot != "" {
 		return ""
 	}
-	note := RebootAdvised + "the new " + strings.Join(h.NeedsReboot, ", ") + " will not run until then"
+	note := "reboot advised: the new " + strings.Join(h.NeedsReboot, ", ") + " will not run until then"
 	switch {
 	case p.OnDeployer():
 	case p.UnderOpenTofu:

@@ -52,27 +52,9 @@ func (p *Plan) DependsOnUpgrades() bool {
 	return p.Rollback == nil && len(p.UpgradeMoves()) > 0 && (nodeAsks || stepAsks || p.HasBackups())
 }
 
-// LastGoodSystem is the running system, unless that has failed or is only on test.
-func (p *Plan) LastGoodSystem() string {
-	h := p.Host
-	good := h.Running
-	switch history := verdict.SystemHistory(h).Good; {
-	case verdict.Unproven(h) && h.Unproven.Before != "" && h.Unproven.Before != h.Running: // the note of a boot has no earlier system
-		good = h.Unproven.Before
-	case len(h.Generations) > 0 && len(history) > 0:
-		good = history[0].System
-	case h.Profile != "" && !h.LinkOrder.Staged:
-		good = h.Profile
-	}
-	if good == h.BaseOf(h.Running) {
-		return h.Running
-	}
-	return good
-}
-
 // FollowsFailure reports whether the deploy may be a return from a system that has failed.
 func (p *Plan) FollowsFailure() bool {
-	return p.LastGoodSystem() != p.Host.Running || len(p.ReplacedFailures()) > 0
+	return p.Assessment.LastGood != p.Host.Running || len(p.ReplacedFailures()) > 0
 }
 
 // SystemsOf returns the systems of some moves.
@@ -86,7 +68,7 @@ func SystemsOf(moves []Move) (all []string) {
 // SystemsToCompare are those that [Plan.Compare] needs.
 func (p *Plan) SystemsToCompare() []string {
 	all := append(SystemsOf(p.UpgradeMoves()), p.ToRun())
-	if good := p.LastGoodSystem(); good != "" && p.Rollback == nil && len(all) > 1 {
+	if good := p.Assessment.LastGood; good != "" && p.Rollback == nil && len(all) > 1 {
 		all = append(all, good)
 	}
 	return all
@@ -136,7 +118,15 @@ type Leaving struct {
 	KeepsData bool
 }
 
-// Compare needs the [Plan.SystemsToCompare].
+// OnlyDowngrades reports whether the deploy takes a host from its last good system to lower versions of its services. A rollback
+// then starts the programs that wrote the data.
+func (p *Plan) OnlyDowngrades() bool {
+	changes := p.Comparison.Upgrades
+	runsGood := p.Assessment.LastGood == p.Host.Running && !verdict.Unproven(p.Host) && len(p.ReplacedFailures()) == 0
+	return runsGood && len(changes) > 0 && !slices.ContainsFunc(changes, func(u upgrade.Upgrade) bool { return !u.IsLower() })
+}
+
+// Compare finds the services that change their version, given those of the [Plan.SystemsToCompare].
 func (p *Plan) Compare(s Services) Comparison {
 	running, wanted := s.Systems[p.Host.Running], s.Systems[p.ToRun()]
 	c := Comparison{Moves: p.UpgradeMoves(), Services: slices.AppendSeq(slices.AppendSeq([]string{}, maps.Keys(running)), maps.Keys(wanted))}
@@ -144,7 +134,7 @@ func (p *Plan) Compare(s Services) Comparison {
 		return c
 	}
 	sinceGood := map[string]bool{}
-	for _, change := range upgrade.Find(s.Systems[p.LastGoodSystem()], wanted) {
+	for _, change := range upgrade.Find(s.Systems[p.Assessment.LastGood], wanted) {
 		sinceGood[change.Service] = true
 	}
 	direct := s.candidates(MovesTo(p.ToRun(), p.Host.Running))

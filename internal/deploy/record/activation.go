@@ -256,25 +256,37 @@ func (e Activated) assess(r *Record) finding {
 	}
 	if d = e.judgeLogin(r, d); d.Verdict != verdict.Switched {
 		d = withRescue(d, e.rescue())
-		ran, now := e.From, cmp.Or(f.seen, &e.From)
-		ran.BootEntry, ran.Profile, ran.Generation = now.BootEntry, now.Profile, now.Generation
-		if note := verdict.RebootNote(ran, p.ToRun()); note != "" {
-			if p.Rollback != nil {
-				note = strings.Replace(note, "the new system", "the rollback's target", 1)
-			}
-			d.Notes = append(d.Notes, note)
-		}
 		if f.end = &d; !e.Expired() {
 			d.Log = e.Run.Log
 		}
 		return r.System().specialising(f)
 	}
 	f.note(verdict.WorkAgain(e.From, e.Run.Host))
-	f.note(append(d.Notes, p.RebootAdvice(e.Run.Host))...)
+	f.note(d.Notes...)
 	if f.marks, f.detail = activated, "activated"; p.Variant.Name != "" {
 		f.detail = fmt.Sprintf("activated the specialisation %q; a reboot starts the base system", p.Variant.Name)
 	}
 	return f
+}
+
+// rebootNotes say what a reboot would bring after the activation, now that the boot entry is made or left alone.
+func (r System) rebootNotes() []string {
+	var f finding
+	p, now := r.plan, r.Last()
+	switch e, tried := last[Activated](r.Record); {
+	case r.has(activated):
+		if now.Running == p.ToRun() && now.NextBoot() == p.ToBoot() && r.Outcome().assessment().RebootHelps {
+			f.note(p.RebootAdvice(r.activation().Run.Host))
+		}
+	case tried && !happened[UpgradeKept](r.Record):
+		ran, name := e.From, "the new system"
+		ran.BootEntry, ran.Profile, ran.Generation = now.BootEntry, now.Profile, now.Generation
+		if p.Rollback != nil {
+			name = "the rollback's target"
+		}
+		f.note(verdict.RebootNote(ran, p.ToRun(), name))
+	}
+	return f.notes
 }
 
 // specialising corrects the failure of an activation that follows our reboot, which has changed the host in any case.

@@ -28,7 +28,7 @@ func (r System) Rejection() *Rejection {
 	if r.End().Verdict.Good() || !r.seenAfter() || r.Steps().yielded() || r.Profiles().endedBehindTheSystem() && len(r.plan.After) == 0 {
 		return nil
 	}
-	p, now, a, open := r.plan, r.Last(), r.activation(), len(r.Steps().Open()) > 0
+	p, now, a, open := r.plan, r.Last(), r.activation(), len(r.Steps().Unfinished()) > 0
 	boots, _ := now.Boots(p.ToBoot())
 	seemsUpToDate := now.Running == p.ToRun() && !open && (boots || !p.Goal.Boots())
 	isUnchecked := r.Steps().reviewDue() || r.Steps().Untaken() != ""
@@ -39,11 +39,11 @@ func (r System) Rejection() *Rejection {
 		// No switch leads back across a reboot. This also keeps a specialisation that is still to be activated.
 		return &Rejection{System: now.Running, Old: p.ToRun(), Baseline: booted.Baseline, AcrossBoot: true}
 	case r.has(harmed) && p.Work != steps.Nothing && r.End().Verdict != verdict.WentBack:
-		return &Rejection{System: now.Running, Old: verdict.LastGood(p.Host, p.ToRun()), Baseline: r.Steps().Watching().Baseline}
+		return &Rejection{System: now.Running, Old: verdict.StartingPoint(p.Host, p.ToRun()), Baseline: r.Steps().Watching().Baseline}
 	case r.restartFailed():
-		return &Rejection{System: now.Running, Old: verdict.LastGood(p.Host, ""), Baseline: verdict.Since(p.Host)}
+		return &Rejection{System: now.Running, Old: verdict.StartingPoint(p.Host, ""), Baseline: verdict.Since(p.Host)}
 	case a != nil && seemsUpToDate && isUnchecked:
-		return &Rejection{System: now.Running, Old: verdict.LastGood(a.From, ""), Baseline: a.baseline(r.Record)}
+		return &Rejection{System: now.Running, Old: verdict.StartingPoint(a.From, ""), Baseline: a.baseline(r.Record)}
 	case r.has(failedLate):
 		return &Rejection{System: p.ToRun(), Old: a.From.Running, Baseline: a.baseline(r.Record)}
 	}

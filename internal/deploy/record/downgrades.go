@@ -35,8 +35,8 @@ func (r Outcome) Returns() (all job.Returns) {
 	if started && now.BaseOf(now.Running) != p.ToBoot() && v != verdict.Unknown {
 		all.Made = job.MovesTo(now.Running, p.ToRun(), p.Host.Running)
 	}
-	if next := now.NextBoot(); next != p.ToBoot() && next != now.BaseOf(now.Running) {
-		all.ByReboot = job.MovesTo(next, now.Running)
+	if a := r.assessment(); a.Boots != p.ToBoot() {
+		all.ByReboot = job.ReturnsOf(now, a).ByReboot
 	}
 	return all
 }
@@ -66,11 +66,6 @@ func (r Outcome) tellAboutData(result *report.Result, c advice.Case) {
 	found, _ := last[Downgrades](r.Record)
 	kept, triedEntry := last[UpgradeKept](r.Record)
 	hasEntry := triedEntry && kept.failure(r.Record) == ""
-	rebootIsNoHelp := len(found.ByReboot) > 0 || (!result.Verdict.Good() && r.Last().NextBoot() != p.ToBoot())
-	result.Notes = slices.DeleteFunc(result.Notes, func(note string) bool {
-		advisesReboot := strings.HasPrefix(note, job.RebootAdvised) && rebootIsNoHelp
-		return advisesReboot || (triedEntry && strings.HasPrefix(note, "a reboot ")) // see verdict.RebootNote
-	})
 	result.Notes = append(result.Notes, p.BackupWarnings()...)
 
 	var lines []string
@@ -113,4 +108,19 @@ func (r Steps) backups() (names []string) {
 		}
 	}
 	return names
+}
+
+// backupBlocksRepair reports whether a backup has failed on a host that runs a failed deploy, whose database may be down.
+func (r Outcome) backupBlocksRepair() bool {
+	e, _ := r.failure().(Stepped)
+	step, _ := r.job.Step(e.Name)
+	return step.IsBackup() && r.plan.FollowsFailure()
+}
+
+// Unfinished are the open steps without the backups that have succeeded and leave nothing to undo.
+func (r Steps) Unfinished() []string {
+	return slices.DeleteFunc(r.Open(), func(name string) bool {
+		step, _ := r.job.Step(name)
+		return slices.Contains(r.backups(), name) && step.Undo.IsZero() && step.Put == nil
+	})
 }

@@ -21,7 +21,7 @@ func (r Outcome) MayBeEdited() (old string, units []string) {
 	if !isAboutUnits || !p.SystemDue || p.Rollback != nil {
 		return "", nil
 	}
-	return verdict.LastGood(p.Host, p.ToRun()), end.Units
+	return p.Assessment.LastGood, end.Units
 }
 
 // editedUnits leaves out any name that the host has added to its answer.

@@ -35,7 +35,7 @@ func Judge(r *Record, call advice.Call) report.Result {
 	if only := p.Node.SelectedParts(); len(only) < len(p.Node.Parts()) {
 		result.Only = only
 	}
-	result.Notes = append(result.Notes, r.Outcome().trialNote()...)
+	result.Notes = slices.Concat(result.Notes, r.System().rebootNotes(), r.Outcome().trialNote())
 	diagnosed, _ := last[Diagnosed](r)
 	d.Cause = r.Outcome().Cause()
 	if d.Verdict == verdict.Locked {
@@ -149,6 +149,8 @@ func (r Outcome) causeOf(d verdict.Decision) cause.Cause {
 	case d.Cause.Kind != 0:
 	case p.Rollback != nil && (v == verdict.Unmet || v == verdict.BeforeFailed):
 		return cause.Cause{Kind: cause.StepBlocksRollback}
+	case v == verdict.BeforeFailed && r.backupBlocksRepair():
+		return cause.Cause{Kind: cause.BackupBlocksRepair, Subject: quoted(p.StepNames())}
 	case v == verdict.NoLogin && p.Here:
 		return cause.Cause{Kind: cause.LocalElevation}
 	case killed && r.Answered():

@@ -8,7 +8,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // This file decides whether a failed upgrade may get its boot entry. Without that, the next reboot would downgrade its services.
@@ -16,20 +15,17 @@ import (
 // EntryObstacle says why the boot entry of a failed deploy would not be safe, as far as the record shows; empty if it would be.
 // [Outcome.BrokenUnits] must be checked too.
 func (r Outcome) EntryObstacle() string {
-	p, end, now := r.plan, r.End(), r.Last()
-	step, stepFailed := r.failure().(Stepped)
-	onlyStepFailed := stepFailed && end.Verdict == verdict.AfterFailed && !step.Failure.Interrupted && !step.Yielded
-	onlyUnitsFailed := end.Verdict == verdict.Degraded && len(end.Units) > 0 && end.Cause.Kind != cause.Halted
+	p, a := r.plan, r.assessment()
 	inspection, _ := last[Inspection](r.Record)
 	switch {
 	case p.Trial.On:
 		return "the new system has not passed its trial boot"
 	case !p.Takes(job.Finalize) || r.took(job.Finalize) || p.Rollback != nil:
 		return "this deploy makes no boot entry"
-	case (!onlyStepFailed && !onlyUnitsFailed) || now.Running != p.ToRun() || len(now.Lists) > 0:
+	case r.ownFailure() == nil || a.Runs != p.ToRun():
 		return "the activation itself has not succeeded"
-	case now.UnitsUnread != "":
-		return "the host's units could not be listed"
+	case a.EntryObstacle != "":
+		return a.EntryObstacle
 	case r.MayNotBoot(inspection):
 		return "the new system may not boot"
 	}

@@ -134,7 +134,7 @@ func (r Outcome) toUndo() rollbackKind {
 		return undoProfile
 	case p.Goal == job.GoalSecrets || (!p.SystemDue && len(p.Targets) > 0):
 		return undoNothing
-	case last.Running != verdict.LastGood(p.Host, p.ToRun()):
+	case last.Running != verdict.StartingPoint(p.Host, p.ToRun()), p.SystemDue && last.Running != p.Assessment.LastGood && last.Running == p.ToRun():
 		return undoSystem
 	case verdict.Unproven(last) && last.Running != p.ToRun() && happened[Activated](r.Record) && r.End().Verdict.Row().HostChanged != verdict.No:
 		return undoSystem // the activation has stopped before it moved /run/current-system
@@ -162,7 +162,7 @@ func (r Outcome) adviseRollback(c *advice.Case) {
 	switch r.toUndo() {
 	case undoSecrets:
 		c.OldSecrets, c.Left = true, true
-		c.Back = verdict.SystemHistory(read.Host).Rollback.Generation
+		c.Back = r.rollbackTarget().Generation
 	case undoProfile:
 		if resumed, ok := r.failedAgain(); ok {
 			c.Profile = resumed.Name()
@@ -171,12 +171,10 @@ func (r Outcome) adviseRollback(c *advice.Case) {
 		}
 		c.Back = r.nextTarget(verdict.ProfileHistory(read.Host.ProfileNamed(c.Profile)), p.Target(c.Profile).Wanted).Generation
 	case undoSystem:
-		to := r.rollbackTarget()
-		c.Left, c.Back, c.Rebooted = true, to.Generation, r.Last().BootID != p.Host.BootID
-		good := verdict.LastGood(p.Host, p.ToRun())
-		if name := p.Host.AsSpecialisation(good).Name; p.Host.BaseOf(good) == to.System && (name != p.Variant.Name || name != "") {
-			c.BackTo = &name
-		}
+		c.Offer(r.rollbackTarget())
+	}
+	if f := r.ownFailure(); f != nil {
+		c.FailedStep = f.Step
 	}
 }
 
@@ -188,8 +186,14 @@ func (r Outcome) nextTarget(history verdict.History, tried string) verdict.Desti
 	return history.Rollback
 }
 
-// rollbackTarget is that for the NixOS system.
-func (r Outcome) rollbackTarget() verdict.Destination {
-	read, _ := last[HistoryRead](r.Record)
-	return r.nextTarget(verdict.SystemHistory(read.Host), r.plan.ToBoot())
+// rollbackTarget is that for the NixOS system. A rollback that its retry can finish is offered the system before its own target.
+func (r Outcome) rollbackTarget() verdict.Rollback {
+	switch a := r.assessment(); {
+	case a.History == nil:
+		return verdict.Rollback{}
+	case r.plan.Rollback != nil:
+		return verdict.RollbackTo(r.leftHost(), r.nextTarget(*a.History, r.plan.ToBoot()))
+	default:
+		return a.Rollback
+	}
 }

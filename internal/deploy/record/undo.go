@@ -30,7 +30,7 @@ func (r Steps) Cleanup() Cleanup {
 // LeftOpen reports whether steps are still unfinished after the cleanup.
 func (r Steps) LeftOpen() bool {
 	reverted, ok := last[StepsReverted](r.Record)
-	return len(r.Open()) > 0 && !happened[StepsForgotten](r.Record) && (!ok || len(reverted.Stay) > 0 || r.anyStays())
+	return len(r.Unfinished()) > 0 && !happened[StepsForgotten](r.Record) && (!ok || len(reverted.Stay) > 0 || r.anyStays())
 }
 
 // complete reports whether the host runs the wanted system, and all due steps were taken. Later trouble with secrets
@@ -107,7 +107,7 @@ func (r Steps) AsNoted(name, id string) host.OpenStep {
 type StepsLeft struct{}
 
 func (StepsLeft) assess(r *Record) (f finding) {
-	p, open := r.plan, r.Steps().Open()
+	p, open := r.plan, r.Steps().Unfinished()
 	switch {
 	case len(open) == 0, p.BesideAnother() && !r.Steps().acted(): // they are those of a deploy that goes on
 		return f

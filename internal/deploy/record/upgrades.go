@@ -1,6 +1,8 @@
 package record
 
 import (
+	"slices"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 )
@@ -16,7 +18,7 @@ func (r *Record) MayHaveMigrated() string {
 	switch c := r.plan.Comparison; {
 	case !r.plan.KnowsUpgrades():
 		return "the systems were not checked for upgrades"
-	case len(c.Upgrades) > 0:
+	case len(c.Upgrades) > 0 && !r.downgradeHasFailed():
 		return "an upgrade may have migrated data: " + upgrade.List(c.Upgrades)
 	case c.Failure != "" && len(c.Moves) > 0:
 		return "the check for upgrades failed: " + c.Failure
@@ -24,6 +26,14 @@ func (r *Record) MayHaveMigrated() string {
 		return "the profile " + r.Profiles().returnable()[0].Name + " has changed, and profiles can't be checked for upgrades"
 	}
 	return ""
+}
+
+// downgradeHasFailed reports whether an older version has failed, probably because it refuses the newer data.
+func (r *Record) downgradeHasFailed() bool {
+	return r.End() != nil && r.plan.OnlyDowngrades() && slices.ContainsFunc(r.plan.Comparison.Upgrades, func(u upgrade.Upgrade) bool {
+		unit := u.Service + ".service"
+		return slices.Contains(r.Last().FailedUnits, unit) && slices.Contains(r.Outcome().BrokenUnits(), unit)
+	})
 }
 
 // RollbackWithheld has the reason why an automatic rollback was left out.

@@ -29,6 +29,8 @@ func upgradeAlerts(n report.Planned) (all []string) {
 // noRollback explains a plan in which a failed activation or unit may leave the host on the new system.
 func (p *page) noRollback(n report.Planned) {
 	switch {
+	case n.OnlyDowngrades:
+		p.line("rollback", "only if a downgraded service fails")
 	case n.KeepsUpgrade && slices.ContainsFunc(n.Upgrades, func(u upgrade.Upgrade) bool { return u.Downgrade }):
 		p.line("rollback", "none if a unit fails, because a service with data changes its version")
 	case n.KeepsUpgrade && len(n.Upgrades) > 0:

@@ -3,7 +3,9 @@ package advice
 
 import (
 	"cmp"
+	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -37,6 +39,8 @@ type Case struct {
 	Rebooted bool
 	// BackTo is the specialisation of that generation, "" for its base; nil if the deploy has to do with none.
 	BackTo *string
+	// FailedStep has failed after the activation, and a rollback runs it again.
+	FailedStep string
 	// Rollback says that the run is one, and Chosen is the generation that it went to.
 	Rollback bool
 	Chosen   int
@@ -46,6 +50,9 @@ type Case struct {
 	Selector string
 	// Profile is the one that Back is about; empty for the NixOS system.
 	Profile string
+
+	// retryPurpose replaces "again" where no deploy has come before the advice.
+	retryPurpose string
 }
 
 // Advice is what a result says.
@@ -320,6 +327,9 @@ var byCause = map[cause.Kind]row{
 	cause.SecretsAmiss: {"",
 		"Check that the system has each secret's owner and group, and that nothing else changes these files. Then run again.",
 		[]command{goBack, again}},
+	cause.BackupBlocksRepair: {"",
+		"The host still runs a failed deploy, so the backup may need a service that is down. If you have an earlier backup, deploy the repair with --no-steps, which skips SUBJECT.",
+		[]command{again, withoutSteps}},
 	cause.LostWork: {"", "Run again to restore what the host has lost.", []command{again}},
 	cause.LostSecrets: {"",
 		"Find out what changed them: a step, the activation, a reboot, their owner or another deploy. Then run again.",
@@ -463,15 +473,33 @@ func For(c Case) Advice {
 	if c.Log != "" && c.Verdict != verdict.Degraded && c.Cause.Kind != cause.UnitsSentBack { // there the units' journals say more
 		a.Reason += report.HostLog + c.Log
 	}
-	for _, command := range r.commands {
-		if made := command(c); made.Line != "" {
-			a.Commands = append(a.Commands, made)
-		}
-	}
+	a.add(c, r.commands...)
 	if len(a.Commands) > 0 && len(c.Call.Variables) > 0 {
 		a.Next += " Keep " + strings.Join(c.Call.Variables, ", ") + " set for these commands."
 	}
 	return a
+}
+
+// add adds those of some commands that fit the case.
+func (a *Advice) add(c Case, commands ...command) {
+	for _, command := range commands {
+		made := command(c)
+		if made.Line == "" || slices.Contains(a.Commands, made) {
+			continue
+		}
+		a.Commands = append(a.Commands, made)
+		if made.Purpose == "go back" && c.FailedStep != "" {
+			a.Next += fmt.Sprintf(" The rollback runs the step %q again, unless you add --no-steps.", c.FailedStep)
+		}
+	}
+}
+
+// Offer makes this rollback the one that the advice suggests.
+func (c *Case) Offer(r verdict.Rollback) {
+	c.Left = true
+	c.Back, c.BackTo = r.Generation, r.Specialisation
+	c.Rebooted = r.Reboots && !c.OnDeployer && !c.Call.forbidsReboot()
+	c.OldSecrets = r.OnlySecrets
 }
 
 // A host names units and runs. Only names of these forms go into a command.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // Call is how the program was called, as far as commands may repeat it. With the zero value no command calls the program.
@@ -120,7 +119,7 @@ func (c Case) repeat(purpose string, more ...string) report.Command {
 	return report.Command{Purpose: purpose, Line: call.line(call.Verb, node, append(which, more...)...)}
 }
 
-func again(c Case) report.Command { return c.repeat("again") }
+func again(c Case) report.Command { return c.repeat(cmp.Or(c.retryPurpose, "again")) }
 
 func later(c Case) report.Command { return c.repeat("later") }
 
@@ -161,9 +160,12 @@ func withFlag(purpose, name, value string) command {
 
 // goBackByReboot is for a host on which no switch runs.
 func goBackByReboot(c Case) report.Command {
-	forbidsReboot := slices.ContainsFunc(c.Call.only("reboot").Flags, func(f Flag) bool { return slices.Contains(f.Words, "--reboot=never") })
-	c.Rebooted = !c.OnDeployer && !forbidsReboot
+	c.Rebooted = !c.OnDeployer && !c.Call.forbidsReboot()
 	return goBack(c)
+}
+
+func (c Call) forbidsReboot() bool {
+	return slices.ContainsFunc(c.only("reboot").Flags, func(f Flag) bool { return slices.Contains(f.Words, "--reboot=never") })
 }
 
 // accept goes on despite failed units. The verb secrets has no such flag, and nothing to go on to.
@@ -180,18 +182,11 @@ func removeKernels(c Case) report.Command {
 	return onHost("make room", append([]string{"rm"}, strings.Fields(c.Cause.Subject)...)...)(c)
 }
 
-// restartDeaf is for the sockets that the reason names as not listening.
-func restartDeaf(c Case) report.Command {
-	_, rest, _ := strings.Cut(c.Reason, verdict.NotListening)
-	list, _, _ := strings.Cut(rest, ";")
-	return restartSockets(c, strings.Fields(strings.ReplaceAll(list, ",", " ")))
-}
-
 //go:embed restartsockets.sh
 var restartSocketsScript string
 
-func restartSockets(c Case, sockets []string) report.Command {
-	sockets = slices.DeleteFunc(slices.Clone(sockets), func(name string) bool { return !unitName.MatchString(name) })
+func restartDeaf(c Case) report.Command {
+	sockets := slices.DeleteFunc(slices.Clone(c.Sockets), func(name string) bool { return !unitName.MatchString(name) })
 	if len(sockets) == 0 {
 		return report.Command{}
 	}

@@ -2,51 +2,86 @@ package advice
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// Broken describes a host that status has found broken.
+// Broken describes a host that status has found broken: its assessment, and what the comparison with the flake has added.
 type Broken struct {
-	Node string
-	// Selector, if not empty, selects those of the node's profiles that status was asked about.
-	Selector string
-	Call     Call
-	// Root says that the login leads to root on the host.
-	Root bool
-	// Units have failed or are down. Sockets are those of them that don't listen on their new addresses.
-	Units, Sockets []string
-	// Back is the generation that the host ran before a deploy that failed; 0 if there is none.
-	Back int
-	// Booted says that the host has booted the system that failed, so that a rollback needs a reboot too.
-	Booted bool
+	verdict.Assessment
+	// HasFix says that the flake has another system or other secrets than those that fail.
+	HasFix bool
 	// Unfinished says that a deploy would change the host, or finish an earlier one.
 	Unfinished bool
-	// LacksSecrets says that some of the node's secrets are missing.
-	LacksSecrets bool
+	// CheckFails says that a health check fails, and LacksSecrets that some of the node's secrets are missing.
+	CheckFails, LacksSecrets bool
+	// MayNotBoot says that the default system has a danger for the boot.
+	MayNotBoot bool
 }
 
-// ForBroken returns the commands that help with a broken host.
-func ForBroken(b Broken) (commands []report.Command) {
-	c := Case{Node: b.Node, Call: b.Call, Root: b.Root, Left: b.Back > 0, Back: b.Back, Rebooted: b.Booted}
-	c.Units = b.Units
-	inspect := journal(c)
-	if inspect.Line == "" {
-		inspect = c.other("look", "status", statusFlags, "--verbose")
+// ForBroken returns the next steps for a broken host. c says how to reach it.
+func ForBroken(c Case, b Broken) Advice {
+	c.Units, c.Sockets = b.BrokenUnits(), b.Damage.Deaf
+	c.Call = c.Call.only(statusFlags...)
+	c.Call.Verb, c.Call.Caller = "apply", ""
+	c.Call.Repeats, c.Call.Retries = c.Call.Reaches && !c.Call.NoMap, false
+	c.retryPurpose = "deploy"
+	if b.Rollback.System != "" {
+		c.Offer(b.Rollback)
+	} else if b.MayNotBoot && b.History != nil && b.History.Rollback.Rule == verdict.KeepsRunning {
+		c.Offer(verdict.Rollback{Destination: b.History.Rollback})
 	}
-	all := []report.Command{inspect, restartSockets(c, b.Sockets), goBack(c)}
-	if b.LacksSecrets {
-		all = slices.Insert(all, 1, placeSecrets(c))
+
+	r := b.remedy(c)
+	a := Advice{Next: r.next}
+	if len(c.Units) > 0 {
+		a.add(c, journal, restartDeaf)
 	}
-	if b.Unfinished {
-		c.Node = cmp.Or(b.Selector, b.Node)
-		all = append(all, c.other("deploy", "apply", statusFlags))
+	a.add(c, r.commands...)
+	if b.HasFix {
+		a.add(c, again)
 	}
-	for _, command := range all {
-		if command.Line != "" {
-			commands = append(commands, command)
-		}
+	if len(a.Commands) == 0 {
+		a.add(c, logs("-b", "-p", "warning"))
 	}
-	return commands
+	return a
 }
+
+// remedy is the table of next steps. The first row that fits the host counts.
+func (b Broken) remedy(c Case) row {
+	const ifItHasPassed = " If the cause was on the host and is gone, deploy again."
+	switch fails := b.StillFails || b.CheckFails; {
+	case b.MayNotBoot:
+		return row{next: "Replace the default system before the next reboot.", commands: []command{goBack}}
+	case b.LacksSecrets && b.Unfinished && !b.StillFails:
+		return row{next: "Upload the missing secrets, or deploy.", commands: []command{placeSecrets, goBack, again}}
+	case b.LacksSecrets:
+		return row{next: "Upload the missing secrets.", commands: []command{placeSecrets, goBack}}
+	case b.EntryFailed && b.Rollback.Rule == verdict.Finishes:
+		return row{next: "Fix what stopped the boot loader, then finish the rollback.", commands: []command{log, goBack}}
+	case b.EntryFailed && c.Cause.Kind != 0:
+		return byCause[c.Cause.Kind]
+	case b.EntryFailed:
+		return row{next: "Fix what stopped the boot loader, then deploy to make the boot entry.", commands: []command{log, again}}
+	case fails && c.Left:
+		return row{next: "Roll back, or deploy a fix." + ifItHasPassed, commands: []command{journal, goBack}}
+	case b.StillFails:
+		return row{next: "Deploy a fix." + ifItHasPassed, commands: []command{journal, generations}}
+	case b.CheckFails && b.RolledBack:
+		return row{next: "The host is back on its last good system. The check is from your flake, so revert or fix the change there."}
+	case b.CheckFails:
+		return row{next: "Repair what the check tests. No deploy has failed, so a rollback is unlikely to help."}
+	case b.Rollback.Rule == verdict.Finishes:
+		return row{next: "Finish the rollback.", commands: []command{goBack}}
+	case b.Unfinished:
+		return row{commands: []command{journal, goBack, again}}
+	case c.Left:
+		return row{next: "Roll back, or deploy a fix." + ifItHasPassed, commands: []command{goBack}}
+	case len(b.Failed) > 0:
+		return row{next: "Fix the cause, then start the failed units again.", commands: []command{startFailed}}
+	}
+	return row{}
+}
+
+func startFailed(c Case) report.Command { return cmp.Or(Start(c, c.Units)...) }

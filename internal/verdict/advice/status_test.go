@@ -3,6 +3,9 @@ package advice
 import (
 	"slices"
 	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 func TestForBroken(t *testing.T) {
@@ -10,21 +13,32 @@ func TestForBroken(t *testing.T) {
 	withFlags, local := call, call
 	local.Flags = []Flag{{"local", []string{"--local"}}}
 	withFlags.Ref, withFlags.Flags = "./fleet", []Flag{{"ask-password", []string{"--ask-password"}}, {"on", []string{"--on", "@eu"}}}
+	type assessment = verdict.Assessment
+	web, app := Case{Node: "web", Call: call}, []string{"app.service"}
+	back := verdict.Rollback{Destination: verdict.Destination{System: "/old", Generation: 4}}
+	byReboot, noLoader := back, web
+	byReboot.Reboots = true
+	noLoader.Cause.Kind = cause.Stored(cause.LoaderNotInstalled.StoredName())
+	failedDeploy := assessment{Failed: app, StillFails: true, Rollback: back}
 	for _, tt := range []struct {
+		c      Case
 		broken Broken
 		want   []string
 	}{
-		{Broken{Node: "web", Call: call, Root: true, Units: []string{"app.service"}}, []string{"deploy-ssh logs web -u app"}},
-		{Broken{Node: "web", Call: call, Back: 4, Unfinished: true}, []string{"deploy-ssh status web --verbose", "deploy-ssh rollback web --to 4", "deploy-ssh apply web"}},
-		{Broken{Node: "web", Call: call, Back: 4, Booted: true}, []string{"deploy-ssh status web --verbose", "deploy-ssh rollback web --to 4 --reboot"}},
-		{Broken{Node: "test", Call: call, Unfinished: true}, []string{"deploy-ssh status --on test --verbose", "deploy-ssh apply --on test"}},
-		{Broken{Node: "web", Selector: "web.system", Call: call, Unfinished: true}, []string{"deploy-ssh status web --verbose", "deploy-ssh apply web.system"}},
-		{Broken{Node: "web", Call: local, Units: []string{"app.service"}}, []string{"deploy-ssh logs --local --on web -u app"}},
-		{Broken{Node: "web", Call: withFlags}, []string{"deploy-ssh status ./fleet web --ask-password --verbose"}},
-		{Broken{Node: "web", Units: []string{"app.service"}, Unfinished: true}, nil},
+		{web, Broken{Assessment: assessment{Failed: app}}, []string{"deploy-ssh logs web -u app", "deploy-ssh exec web -- systemctl start app.service"}},
+		{web, Broken{Assessment: assessment{Rollback: back}, Unfinished: true}, []string{"deploy-ssh rollback web --to 4", "deploy-ssh apply web"}},
+		{web, Broken{Assessment: assessment{Rollback: byReboot}}, []string{"deploy-ssh rollback web --to 4 --reboot"}},
+		{web, Broken{Assessment: failedDeploy, Unfinished: true}, []string{"deploy-ssh logs web -u app", "deploy-ssh rollback web --to 4"}},
+		{web, Broken{Assessment: failedDeploy, HasFix: true}, []string{"deploy-ssh logs web -u app", "deploy-ssh rollback web --to 4", "deploy-ssh apply web"}},
+		{noLoader, Broken{Assessment: assessment{EntryFailed: true}}, []string{"deploy-ssh apply web --install-bootloader"}},
+		{Case{Node: "test", Call: call}, Broken{Unfinished: true}, []string{"deploy-ssh apply --on test"}},
+		{Case{Node: "web", Selector: "web.system", Call: call}, Broken{Unfinished: true}, []string{"deploy-ssh apply web.system"}},
+		{Case{Node: "web", Call: local}, Broken{Assessment: failedDeploy}, []string{"deploy-ssh logs --local --on web -u app", "deploy-ssh rollback web --local --to 4"}},
+		{Case{Node: "web", Call: withFlags}, Broken{}, []string{"deploy-ssh logs ./fleet web --ask-password -b -p warning"}},
+		{Case{Node: "web"}, Broken{Assessment: failedDeploy, Unfinished: true}, nil},
 	} {
 		var got []string
-		for _, c := range ForBroken(tt.broken) {
+		for _, c := range ForBroken(tt.c, tt.broken).Commands {
 			got = append(got, c.Line)
 		}
 		if !slices.Equal(got, tt.want) {

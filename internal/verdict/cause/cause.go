@@ -155,7 +155,27 @@ const (
 	TargetSwitchFailed
 	TargetLockedOut
 	TargetRescued
+	BackupBlocksRepair // the names of all steps
 )
+
+// storedNames are for the causes that a host remembers. The numbers of the kinds differ between releases.
+var storedNames = map[Kind]string{
+	LoaderLacksRoom: "boot-full", NoBootPartition: "no-boot-partition", LoaderNotInstalled: "no-loader",
+	NoEFIVariable: "no-efi-variable", NoGRUBDevice: "no-grub-device",
+}
+
+// StoredName is empty for a kind that hosts don't remember.
+func (k Kind) StoredName() string { return storedNames[k] }
+
+// Stored returns the kind with this name, or 0.
+func Stored(name string) Kind {
+	for kind, stored := range storedNames {
+		if stored == name {
+			return kind
+		}
+	}
+	return 0
+}
 
 // Cause is why a node failed.
 type Cause struct {

@@ -1,0 +1,204 @@
+package verdict
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+)
+
+// Assessment is the one story about a host, which plans, results, status and rollbacks all tell. It follows from a single reading,
+// and says nothing about which deploy is to blame.
+type Assessment struct {
+	// Runs is the running system, and Boots the one that a reboot starts. Each is empty if it could not be read.
+	Runs, Boots string
+	// History is nil if the reading lacks the generations. Then nothing is known about a rollback.
+	History *History
+	// LastGood is the most recent system that has been in service and has not failed since. If the history shows none, it is
+	// the [StartingPoint].
+	LastGood string
+
+	// Failed units make the host broken. Ignored ones don't, and neither do Excused ones, which only wait for a working network.
+	Failed, Ignored, Excused []string
+	// Damage is what the last deploy did to other units, if it has not succeeded.
+	Damage Damage
+	// Failure is that of the last deploy or rollback if the host still runs its system, and LeftBehind is that failure otherwise.
+	Failure, LeftBehind *host.Failure
+	// StillFails says that units are down, or the activation has failed, since the running system was deployed.
+	StillFails bool
+	// EntryFailed says that the last attempt to make a boot entry has failed.
+	EntryFailed bool
+	// RejectedDefault is why the host has left the system to which a reboot would return; empty if there is no such reason.
+	RejectedDefault Fate
+	// RolledBack says that a rollback has brought the host to its last good system, even if a step has failed after that.
+	RolledBack bool
+
+	// Rollback repairs what a deploy has left. It has no system if the host needs none, or has no good system.
+	Rollback Rollback
+	// Downgraded are the services that now run an older version on data which a failed deploy has opened.
+	Downgraded []string
+	// RebootHelps says that a reboot starts the running system or one that was staged, and doesn't undo anything.
+	RebootHelps bool
+	// EntryObstacle is why the running system must not become the boot default. If it is empty, the system's files decide.
+	EntryObstacle string
+}
+
+// Rollback is a destination, and how to get there.
+type Rollback struct {
+	Destination
+	// Specialisation is the one that ran there, "" for the base; nil if neither that system nor the running one is a specialisation.
+	Specialisation *string
+	// Reboots says that the host has booted the system that it leaves. OnlySecrets says that it keeps its system.
+	Reboots, OnlySecrets bool
+}
+
+// Assess tells the story of a host. ignores reports whether its node ignores a unit.
+func Assess(h host.Host, ignores func(unit string) bool) Assessment {
+	a := Assessment{Runs: h.Running, Boots: h.NextBoot(), LastGood: StartingPoint(h, "")}
+	base := h.BaseOf(h.Running)
+	if f := h.Failure; f != nil {
+		a.Downgraded = f.Downgrades[base]
+		if f.System == base && !Verdict(f.Verdict).Is(Undone) {
+			a.Failure = f
+		} else {
+			a.LeftBehind = f
+		}
+	}
+	var fates map[string]Fate
+	if len(h.Generations) > 0 {
+		a.History = new(SystemHistory(h))
+		fates = a.History.Fates
+		a.assessHistory(h)
+	}
+	a.assessUnits(h, ignores)
+	a.assessBoot(h, fates[h.Profile])
+	return a
+}
+
+func (a *Assessment) assessHistory(h host.Host) {
+	history, base := a.History, h.BaseOf(h.Running)
+	last, _, isRollback := history.LastRollback()
+	isTarget := isRollback && last.System == base
+	targetFails := isTarget && (history.now.Broken || (a.Failure != nil && a.Failure.Step == "" && Verdict(a.Failure.Verdict).Is(Damaged)))
+	// A system can have its boot entry before it fails, and the history then takes it for a good one.
+	isUnproven := Unproven(h) && history.now.Unproven == base && h.BaseOf(h.Unproven.Before) != base
+	hasFailed := a.Failure != nil && a.Failure.NewSystem && Verdict(a.Failure.Verdict) != Unfinalized
+	isSuspect := !isTarget && (isUnproven || hasFailed)
+
+	good := history.Before("")
+	if targetFails || (isSuspect && history.isSettled()) {
+		good = history.Before(base)
+	}
+	a.LastGood = cmp.Or(variantOf(h, good.System), a.LastGood)
+	switch {
+	case targetFails:
+		a.Rollback = RollbackTo(h, good)
+	case !history.isSettled(), isSuspect, rejectedDefault(h, history.Fates[h.Profile]) != "":
+		a.Rollback = RollbackTo(h, history.Rollback)
+	default:
+		a.RolledBack = isTarget
+	}
+}
+
+// variantOf returns the specialisation in which a host has last run a base system, or else that system.
+func variantOf(h host.Host, base string) string {
+	for _, system := range []string{StartingPoint(h, ""), h.Running} {
+		if h.BaseOf(system) == base {
+			return system
+		}
+	}
+	return base
+}
+
+// RollbackTo says how a host gets to a destination.
+func RollbackTo(h host.Host, to Destination) Rollback {
+	if to.System == "" {
+		return Rollback{}
+	}
+	base := h.BaseOf(h.Running)
+	r := Rollback{Destination: to, Reboots: h.BaseOf(h.Booted) == base && base != to.System, OnlySecrets: h.HasOldSecrets() && base == to.System}
+	name := h.AsSpecialisation(variantOf(h, to.System)).Name
+	for _, c := range h.Changes {
+		if c.Before.Running == to.System && c.System != to.System && base != to.System {
+			name = cmp.Or(c.Specialisation, h.AsSpecialisation(variantOf(h, to.System)).Name)
+		}
+	}
+	if name != "" || h.Specialisation != "" {
+		r.Specialisation = &name
+	}
+	return r
+}
+
+func (a *Assessment) assessUnits(h host.Host, ignores func(unit string) bool) {
+	a.Ignored = filter(h.FailedUnits, ignores)
+	a.Excused = Blame{LastGood: a.LastGood, Ignore: ignores}.excused(networkWait, h)
+	a.Failed = minus(h.FailedUnits, slices.Concat(a.Ignored, a.Excused))
+	var newlyFailed []string
+	if Unproven(h) {
+		a.Damage = DamageOf(h).without(ignores)
+		newlyFailed = failedSinceActivation(h)
+	}
+	scriptFailed := a.Failure != nil && Verdict(a.Failure.Verdict) == ActivationFailed
+	a.StillFails = scriptFailed || len(intersect(a.Failed, newlyFailed))+len(a.Damage.Units()) > 0
+}
+
+// assessBoot gets the fate of the profile's system.
+func (a *Assessment) assessBoot(h host.Host, fate Fate) {
+	base := h.BaseOf(h.Running)
+	unmade := h.UnmadeEntry
+	if f := h.Failure; unmade == "" && f != nil && Verdict(f.Verdict) == Unfinalized && a.Boots != f.System {
+		unmade = f.System
+	}
+	a.EntryFailed = unmade != "" && (unmade == base || unmade == h.Profile) && h.ActiveRun("boot", unmade) == nil
+	a.RejectedDefault = rejectedDefault(h, fate)
+	isStaged := a.Boots == h.Profile && (h.LinkOrder.Staged || fate == FateNeverRan) && a.RejectedDefault == ""
+	a.RebootHelps = !a.EntryFailed && (a.Boots == base || isStaged)
+	switch {
+	case len(h.Lists) > 0 || !a.activationHasWorked(h):
+		a.EntryObstacle = "the activation itself has not succeeded"
+	case h.UnitsUnread != "":
+		a.EntryObstacle = "the host's units could not be listed"
+	}
+}
+
+func rejectedDefault(h host.Host, fate Fate) Fate {
+	wasLeft := (fate == FateRolledBack || fate == FateFailed) && !h.LinkOrder.Staged // else somebody has since chosen it again
+	if h.BaseOf(h.Running) != h.Profile && (wasLeft || fate == FateNotBooted) {
+		return fate
+	}
+	return ""
+}
+
+// activationHasWorked reports whether nothing but units or a step has failed in the deploy of the running system.
+func (a *Assessment) activationHasWorked(h host.Host) bool {
+	if f := a.Failure; f != nil {
+		return (Verdict(f.Verdict) == Degraded && len(f.Units) > 0) || (Verdict(f.Verdict) == AfterFailed && f.Step != "")
+	}
+	for _, run := range slices.Backward(h.Runs) {
+		if run.Name == host.Activating {
+			ranToItsEnd := run.ExitStatus == "0" || run.ExitStatus == "4"
+			return run.System == h.Running && ranToItsEnd && !slices.Contains(h.FaultyActivations, run.ID)
+		}
+	}
+	return false
+}
+
+// BrokenUnits names the units that have failed or are damaged.
+func (a Assessment) BrokenUnits() []string { return slices.Concat(a.Failed, a.Damage.Units()) }
+
+// DescribeFailure says in a few words how the last deploy or rollback has failed.
+func DescribeFailure(f *host.Failure) string {
+	switch v := Verdict(f.Verdict); {
+	case f.Step != "":
+		return fmt.Sprintf("the step %q failed in the last deploy", f.Step)
+	case f.Snippet != "":
+		return fmt.Sprintf("the activation snippet '%s' failed in the last deploy", f.Snippet)
+	case len(f.Units) > 0:
+		return strings.Join(f.Units, ", ") + " failed in the last deploy"
+	case v == RolledBack || v == NoLogin:
+		return "no SSH login succeeded after the last deploy"
+	}
+	return fmt.Sprintf("the last deploy ended as %q", f.Verdict)
+}
