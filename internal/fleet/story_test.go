@@ -146,6 +146,8 @@ func (c *colleague) endOutages() {
 		m.gone, m.denies = false, false
 		m.holds = map[string]bool{"room": true, "pooled": true, "health": true, "drain": false, "conf": true, "enable": true}
 		m.locked.Store(false)
+		m.repair("db.service", "old.service", "dies.service")
+		m.keptFor = m.oldSecrets()
 	})
 	isOdd := func(step nodemap.Step) bool { return step.Name == "dump" || step.Name == "warm" }
 	c.node.Before = slices.DeleteFunc(slices.Clone(c.node.Before), isOdd)
