@@ -119,13 +119,14 @@ func RollbackTo(h host.Host, to Destination) Rollback {
 	}
 	base := h.BaseOf(h.Running)
 	r := Rollback{Destination: to, Reboots: h.BaseOf(h.Booted) == base && base != to.System, OnlySecrets: h.HasOldSecrets() && base == to.System}
-	name := h.AsSpecialisation(variantOf(h, to.System)).Name
+	var whenLeft string
 	for _, c := range h.Changes {
 		if c.Before.Running == to.System && c.System != to.System && base != to.System {
-			name = cmp.Or(c.Specialisation, h.AsSpecialisation(variantOf(h, to.System)).Name)
+			whenLeft = c.Specialisation
 		}
 	}
-	if name != "" || h.Specialisation != "" {
+	name := cmp.Or(whenLeft, h.AsSpecialisation(variantOf(h, to.System)).Name)
+	if name != "" || h.Running != base {
 		r.Specialisation = &name
 	}
 	return r

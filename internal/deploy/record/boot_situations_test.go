@@ -255,7 +255,9 @@ func TestDeployingASpecialisation(t *testing.T) {
 		"or to the earlier specialisation": {func(w *world) {
 			w.now.Running = oldSystem + "-gui"
 			w.now.Specialisations = append(w.now.Specialisations, host.Specialisation{Name: "gui", System: w.now.Running, Base: oldSystem})
-		}, probe, activate(runs(otherSystem), appFails), history, says("--specialisation=gui")},
+		}, probe, activate(runs(otherSystem), appFails), func(w *world) {
+			w.now.Unproven = &host.Activation{Before: oldSystem + "-gui", Systems: []string{otherSystem}}
+		}, history, says("--specialisation=gui")},
 		"with steps": {with(migrate), probe, start(), pass(migrate), review, finalize(), cleanup(record.Forget), toplevel(newSystem),
 			question("system of the step", func(w *world) string { return w.r.Steps().AsNoted("migrate", "ours").System })(newSystem)},
 		"it locks us out for good":          {probe, start(loginFails(denied), timerEnds("ended", otherSystem)), is(verdict.NoLogin), means("runs the new system")},
