@@ -147,6 +147,10 @@ func (w *Worker) checkRequirements(ctx context.Context) {
 }
 
 func (w *Worker) restartUnits(ctx context.Context) {
+	decidesActivation := len(w.Record.System().SecondStarts()) > 0
 	w.secrets.Restart(ctx)
+	if decidesActivation {
+		w.system.Accept(ctx)
+	}
 	w.steps.forgetChecks() // they have seen the host with its old secrets
 }

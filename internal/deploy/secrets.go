@@ -174,6 +174,7 @@ func (s *secrets) Restart(ctx context.Context) {
 	how.Compares, how.Steady = s.Record.Secrets().RestartReads()
 	how.Unsupplied = s.Record.Secrets().Unsupplied()
 	how.Stale = s.Record.System().StaleToRestart()
+	how.SecondStarts = s.Record.System().SecondStarts()
 	var restart verdict.Renewed
 	err := ctx.Err()
 	if err == nil && s.Record.Phase() == job.Restart && s.Record.Plan().SecretsDue {
@@ -276,7 +277,7 @@ func (s *secrets) cleanUp(ctx context.Context) {
 		var restart verdict.Renewed
 		err := s.restore(ctx, "")
 		if err == nil {
-			restart, err = s.settle(ctx, placement.Settling{Toplevel: s.Record.Last().Running, Failed: s.Record.Plan().Host.FailedUnits})
+			restart, err = s.settle(ctx, placement.Settling{Toplevel: s.Record.Last().Running, Failed: p.Host.FailedUnits, SecondStarts: s.Record.System().SecondStarts()})
 		}
 		if err == nil {
 			if e.Restart, err = &restart, s.tidy(ctx, true); placement.Foreign(err) { // the old ones are foreign to this deploy

@@ -19,7 +19,8 @@ func (w *Worker) restartStaleAfterRollback(ctx context.Context) {
 		return
 	}
 	now := w.Record.Last()
-	restart, err := w.secrets.settle(ctx, placement.Settling{Toplevel: now.Running, Failed: now.FailedUnits, Stale: stale})
+	how := placement.Settling{Toplevel: now.Running, Failed: now.FailedUnits, Stale: stale, SecondStarts: w.Record.System().SecondStarts()}
+	restart, err := w.secrets.settle(ctx, how)
 	w.Record.Add(record.StaleRestored{Renewed: restart, Failure: w.Fail(ctx, err)})
 }
 
@@ -40,5 +41,5 @@ func (w Visit) findStale(s *report.Status) {
 	for _, note := range s.StaleNotes() {
 		s.Find(report.Fine, note)
 	}
-	s.Commands = append(s.Commands, advice.Restart(advice.Case{Node: s.Node, Call: w.tools.Call, Root: s.UID == 0}, s.Stale.Units())...)
+	s.Commands = append(s.Commands, advice.Restart(advice.Case{Node: s.Node, Call: w.tools.Call, Root: s.UID == 0}, s.Stale.ToRestartByHand())...)
 }

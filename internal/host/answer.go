@@ -113,6 +113,7 @@ var table = []fact{
 	{"sshd-restored", list(func(h *Host) *[]string { return &h.SSHD.Restored }), nil},
 	{"sshd-fault", text(func(h *Host) *string { return &h.SSHD.Fault }), nil},
 	{"stale", many(parseStale), nil},
+	{"secret-sharer", many(parseSharer), nil},
 	{"stale-unread", many(func(h *Host, _ string) error { h.StaleUnread = true; return nil }), nil},
 	{"closed-port", many(parseClosedPort), nil},
 	{"old-roots", many(parseOldRoots), Host.OldRootsNote},

@@ -14,6 +14,8 @@ type SecretFacts struct {
 	// a status asks for them if it can't read their values.
 	Missing []string
 	Uses    []SecretUse
+	// Sharers are the services that have a changed secret's new value, or have failed, while a stale one has the old value.
+	Sharers Stale
 	// UnfinishedRefill says that a rollback has placed missing secrets, and has not seen their units work.
 	UnfinishedRefill bool
 	// Old are the file names of the secrets that the host has kept for [Host.OldSecrets].

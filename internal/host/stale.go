@@ -18,7 +18,12 @@ type Input struct {
 	Path string `json:"path,omitempty"`
 	// Manual is set if restartStale leaves the service alone, so that a person must restart it.
 	Manual bool `json:"manual,omitempty"`
-	// Reloadable is set if a reload is enough for the service to read the file again.
+	// Obstacle is the reason for that. Blocker is the unit that has it: the service itself, or one that would restart with it.
+	Obstacle Obstacle `json:"-"`
+	Blocker  string   `json:"-"`
+	// Rank is higher than that of the services that start after this one.
+	Rank int `json:"-"`
+	// Reloadable is set if the service reads the file itself, and so can do that again in a reload.
 	Reloadable bool `json:"-"`
 	// Invocation is systemd's id for the start of the service.
 	Invocation string `json:"-"`
@@ -33,16 +38,55 @@ const (
 	UnitInput   InputKind = "unit"
 )
 
-// ParseInput reads "UNIT KIND PATH manual|automatic INVOCATION", and then the units that a restart would affect; see probe/stale.sh.
+// Obstacle is why restartStale leaves a service alone.
+type Obstacle string
+
+const (
+	NeededForLogin Obstacle = "login"
+	FinishedJob    Obstacle = "finished"
+	TimerJob       Obstacle = "timer"
+	ForbidsRestart Obstacle = "forbidden"
+	Unanswered     Obstacle = "unanswered"
+)
+
+var obstacleTexts = map[Obstacle]string{
+	NeededForLogin: "may be needed to log in",
+	FinishedJob:    "is a finished job that may not be safe to run again",
+	TimerJob:       "is a timer's running job",
+	ForbidsRestart: "forbids restarts",
+	Unanswered:     "could not be looked up in systemd",
+}
+
+// WhyManual continues "not restarted, because".
+func (in Input) WhyManual() string {
+	if in.Blocker == in.Unit {
+		return "it " + obstacleTexts[in.Obstacle]
+	}
+	return "that would also restart " + in.Blocker + ", which " + obstacleTexts[in.Obstacle]
+}
+
+// ParseInput reads "UNIT KIND PATH OBSTACLE|- INVOCATION RANK", and then the units that a restart would affect; see probe/stale.sh.
 func ParseInput(line string) (Input, error) {
 	word := strings.Fields(line)
-	if len(word) < 5 {
+	if len(word) < 7 {
 		return Input{}, errors.New("is not an input of a service")
 	}
-	isManual := word[3] != "automatic" || slices.ContainsFunc(word[5:], LoginMayNeed)
-	in := Input{Unit: word[0], Kind: InputKind(word[1]), Path: word[2], Manual: isManual, Invocation: word[4]}
+	rank, err := strconv.Atoi(word[5])
+	if err != nil {
+		return Input{}, err
+	}
+	in := Input{Unit: word[0], Kind: InputKind(word[1]), Path: word[2], Invocation: word[4], Rank: rank}
+	affected := word[6:]
+	if i := slices.IndexFunc(affected, LoginMayNeed); i >= 0 {
+		in.Obstacle, in.Blocker = NeededForLogin, affected[i]
+	} else if word[3] != "-" {
+		in.Obstacle, in.Blocker = Obstacle(word[3]), affected[len(affected)-1]
+	}
+	in.Manual = in.Obstacle != ""
 	switch in.Kind {
 	case SecretInput:
+	case "reloadable-secret":
+		in.Kind, in.Reloadable = SecretInput, true
 	case UnitInput:
 		in.Path = ""
 	default:
@@ -77,12 +121,29 @@ func parseStale(h *Host, value string) error {
 	return nil
 }
 
-// Units are the services, each once.
+func parseSharer(h *Host, value string) error {
+	in, err := ParseInput(value)
+	h.SecretFacts.Sharers = append(h.SecretFacts.Sharers, in)
+	return err
+}
+
+// Units are the services, each once, in the order in which they start.
 func (s Stale) Units() (units []string) {
-	for _, in := range s {
+	byStart := func(a, b Input) int { return cmp.Or(cmp.Compare(b.Rank, a.Rank), cmp.Compare(a.Unit, b.Unit)) }
+	for _, in := range slices.SortedFunc(slices.Values(s), byStart) {
 		units = append(units, in.Unit)
 	}
-	return slices.Compact(slices.Sorted(slices.Values(units)))
+	return slices.Compact(units)
+}
+
+// With returns those that have this obstacle.
+func (s Stale) With(obstacle Obstacle) Stale {
+	return slices.DeleteFunc(slices.Clone(s), func(in Input) bool { return in.Obstacle != obstacle })
+}
+
+// ToRestartByHand are the services for a suggested restart, which must not end a timer's job either.
+func (s Stale) ToRestartByHand() []string {
+	return slices.DeleteFunc(slices.Clone(s), func(in Input) bool { return in.Obstacle == TimerJob }).Units()
 }
 
 // Restartable are those that restartStale may restart.

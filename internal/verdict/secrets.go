@@ -64,6 +64,8 @@ type Renewed struct {
 	Absent []string
 	// Stopped use a changed secret and are wanted, but somebody had stopped them; or they are dependents that a condition keeps down.
 	Stopped []string
+	// Busy are running jobs of timers, which keep their old secret until they end.
+	Busy []string
 	// Starved are wanted, but down, and need a secret that stays missing.
 	Starved []string
 	// Broken have failed during restarts, so their failure is not old.
@@ -121,6 +123,9 @@ func Renewal(r Renewed) Decision {
 	}
 	if len(r.Stopped) > 0 {
 		notes = append(notes, "these units depend on a changed secret, but stay down because they were stopped or their condition fails: "+strings.Join(r.Stopped, ", "))
+	}
+	if len(r.Busy) > 0 {
+		notes = append(notes, named("not restarted, because it is a timer's running job; its next run reads the changed secret: ", r.Busy))
 	}
 	if len(ignored) > 0 {
 		notes = append(notes, "does not run with its new secrets, but ignored: "+strings.Join(ignored, ", "))

@@ -89,7 +89,7 @@ func Compare(ctx context.Context, before, after System, updated []packages.Chang
 	out := &Comparison{Changes: c.result()}
 	if switching.hasUnits {
 		out.switching = switching
-		switching.after.Changed = c.changedSecrets(out.Changes)
+		switching.after.Changed, switching.after.Reloaded = c.changedSecrets(out.Changes)
 		for _, file := range out.Changes.inEtc() {
 			switching.after.Changed[file] = nil
 		}

@@ -34,18 +34,19 @@ var agenixSecret = regexp.MustCompile(`(?s)echo "decrypting '([^']+)' to .*?\[ "
 
 // encryptedSecret is a secret of agenix or sops-nix as the store has it.
 type encryptedSecret struct {
-	ciphertext   string
-	restartUnits []string
+	ciphertext                string
+	restartUnits, reloadUnits []string
 }
 
 // changedSecrets returns the paths of the secrets and templates whose values may change, each with the units that sops-nix then
-// restarts. Only the host can tell a new value from one that was encrypted again.
-func (c *comparison) changedSecrets(changes *Changes) map[string][]string {
+// restarts or reloads. Only the host can tell a new value from one that was encrypted again.
+func (c *comparison) changedSecrets(changes *Changes) (changed, reloaded map[string][]string) {
 	before, after := c.secretsIn(c.old, c.gone), c.secretsIn(c.new, c.came)
-	changed := map[string][]string{}
+	changed, reloaded = map[string][]string{}, map[string][]string{}
 	for file, secret := range after {
 		if before[file].ciphertext != secret.ciphertext {
 			changed[file] = secret.restartUnits
+			reloaded[file] = secret.reloadUnits
 		}
 	}
 	for _, change := range changes.Changed {
@@ -54,7 +55,7 @@ func (c *comparison) changedSecrets(changes *Changes) map[string][]string {
 			changed["/run/agenix/"+name] = nil
 		}
 	}
-	return changed
+	return changed, reloaded
 }
 
 // secretsIn returns the secrets that a system's activation script or some of its store paths declare, by path.
@@ -80,14 +81,14 @@ func (c *comparison) secretsIn(s *side, roots []string) map[string]encryptedSecr
 		for _, secret := range manifest.Secrets {
 			whole := textOf(secret.SopsFile)
 			ciphertext := cmp.Or(sopsValues(whole)[secret.Key], whole)
-			all[secret.Path] = encryptedSecret{ciphertext, secret.RestartUnits}
+			all[secret.Path] = encryptedSecret{ciphertext, secret.RestartUnits, secret.ReloadUnits}
 			if placeholder := manifest.PlaceholderBySecretName[secret.Name]; placeholder != "" {
 				placeholders = append(placeholders, placeholder, ciphertext)
 			}
 		}
 		for _, template := range manifest.Templates {
 			rendered := strings.NewReplacer(placeholders...).Replace(cmp.Or(template.Content, textOf(template.File)))
-			all[template.Path] = encryptedSecret{rendered, template.RestartUnits}
+			all[template.Path] = encryptedSecret{rendered, template.RestartUnits, template.ReloadUnits}
 		}
 	}
 	return all

@@ -21,6 +21,8 @@ func TestWhichSecretsMayChange(t *testing.T) {
 		d.activate += d.file("manifest.json", fmt.Sprintf(`{"placeholderBySecretName": {"db": "<db>", "same": "<same>"}, "secrets": [
 			{"name": "db", "key": "db", "path": "/run/secrets/db", "sopsFile": %[1]q},
 			{"name": "again", "key": "db", "path": "/run/secrets/restarted", "sopsFile": %[1]q, "restartUnits": ["app.service"]},
+			{"name": "key", "key": "db", "path": "/run/secrets/reloaded", "sopsFile": %[1]q, "reloadUnits": ["app.service"]},
+			{"name": "env", "key": "db", "path": "/var/env", "sopsFile": %[1]q, "reloadUnits": ["app.service"]},
 			{"name": "same", "key": "same", "path": "/run/secrets/same", "sopsFile": %[1]q}
 		], "templates": [{"path": "/run/secrets/rendered/db", "content": "x=<db>"}, {"path": "/run/secrets/rendered/same", "content": "x=<same>"}]}`,
 			d.file("secrets.yaml", "db: ENC[AES256_GCM,data:"+v+"]\nsame: ENC[AES256_GCM,data:x]\n")))
@@ -34,13 +36,13 @@ func TestWhichSecretsMayChange(t *testing.T) {
 	}
 	var h units.Host
 	for _, pattern := range []string{"/var/*", "/run/*/*", "/run/*/*/*"} {
-		h.Inputs = append(h.Inputs, host.Input{Unit: "app.service", Kind: host.SecretInput, Path: pattern})
+		h.Inputs = append(h.Inputs, host.Input{Unit: "app.service", Kind: host.SecretInput, Path: pattern, Reloadable: pattern != "/var/*"})
 	}
 	var got []string
 	for _, stale := range comparison.Predict(h).Stale {
 		got = append(got, stale.File)
 	}
-	if want := []string{"/run/secrets/db", "/run/secrets/rendered/db", "/var/key"}; !slices.Equal(got, want) {
+	if want := []string{"/run/secrets/db", "/run/secrets/rendered/db", "/var/env", "/var/key"}; !slices.Equal(got, want) {
 		t.Errorf("expected %q, got %q", want, got)
 	}
 }

@@ -29,6 +29,8 @@ type Stale struct {
 	Secret bool `json:"secret,omitempty"`
 	// Restarts is set if deploy-ssh restarts the service after the switch, because of restartStale.
 	Restarts bool `json:"restarts,omitempty"`
+	// UnlessReloaded is set if a reload would do, which another unit may ask for, as with nginx's enableReload.
+	UnlessReloaded bool `json:"unlessReloaded,omitempty"`
 }
 
 // addresses returns the settings that say where a socket listens.
@@ -74,21 +76,29 @@ func (p *predictor) movedSockets(out Prediction) (all []Socket) {
 }
 
 // stale returns the services that keep the old values of changed files.
-func (p *predictor) stale(out Prediction, changed map[string][]string) (all []Stale) {
+func (p *predictor) stale(out Prediction, after System) (all []Stale) {
 	for _, in := range p.host.Inputs {
 		movesWithSocket := slices.ContainsFunc(out.Moved, func(s Socket) bool { return s.Service == in.Unit && !s.Blocked })
 		restarts := p.stop[in.Unit] || p.restart[in.Unit] || slices.Contains(out.Dependents, in.Unit) || movesWithSocket
-		if restarts || (in.Reloadable && p.reload[in.Unit]) || !in.IsNotable() {
+		isSecret := in.Kind == host.SecretInput
+		reloadWouldDo := in.Reloadable && !isSecret
+		if restarts || (reloadWouldDo && p.reload[in.Unit]) || !in.IsNotable() {
 			continue
 		}
-		for file, restarted := range changed {
-			if matches, _ := path.Match(in.Path, file); matches && !slices.Contains(restarted, in.Unit) {
-				all = append(all, Stale{in.Unit, file, in.Kind == host.SecretInput, p.host.RestartsStale && !in.Manual})
+		for file, restarted := range after.Changed {
+			isRenewed := slices.Contains(restarted, in.Unit) || in.Reloadable && slices.Contains(after.Reloaded[file], in.Unit)
+			if matches, _ := path.Match(in.Path, file); matches && !isRenewed {
+				all = append(all, Stale{in.Unit, file, isSecret, p.host.RestartsStale && !in.Manual, reloadWouldDo && p.canReload(in.Unit)})
 			}
 		}
 	}
 	slices.SortFunc(all, func(a, b Stale) int { return cmp.Or(cmp.Compare(a.Unit, b.Unit), cmp.Compare(a.File, b.File)) })
 	return slices.Compact(all)
+}
+
+func (p *predictor) canReload(unit string) bool {
+	d, _ := p.after.load(unit, p.after.fileOf(unit))
+	return len(d.words("Service", "ExecReload")) > 0 || slices.Contains(d.words("Service", "Type"), "notify-reload")
 }
 
 // routine returns the changed units that keep running, and that nobody would restart.

@@ -19,6 +19,7 @@ func TestSocketsAndFilesThatASwitchLeaves(t *testing.T) {
 			"mode.socket":      "[Socket]\nListenStream=1\nBacklog=" + v,
 			"restarts.service": "[Service]\nNice=" + v,
 			"reloads.service":  "[Service]\nExecReload=" + v,
+			"proxy.service":    "[Service]\nExecReload=a",
 			"job.service":      "[Service]\nType=oneshot\nX-RestartIfChanged=false\nNice=" + v,
 			"user@.service":    "[Service]\nX-RestartIfChanged=false\nNice=" + v,
 		} {
@@ -30,6 +31,7 @@ func TestSocketsAndFilesThatASwitchLeaves(t *testing.T) {
 		{Unit: "stale.service", Path: "/etc/*.env", Manual: true}, {Unit: "stale.service", Path: "/etc/other.env"},
 		{Unit: "restarts.service", Path: "/etc/app.env"}, {Unit: "user@0.service", Path: "/etc/app.env"},
 		{Unit: "reloads.service", Path: "/etc/app.env"}, {Unit: "reloads.service", Path: "/etc/app.conf", Reloadable: true},
+		{Unit: "proxy.service", Path: "/etc/app.conf", Reloadable: true}, {Unit: "plain.service", Path: "/etc/app.conf", Reloadable: true},
 	}}
 	for _, unit := range []string{
 		"idle.socket", "busy.socket", "web.service", "both.socket", "both.service", "mode.socket", "kept.socket", "kept.service",
@@ -44,7 +46,10 @@ func TestSocketsAndFilesThatASwitchLeaves(t *testing.T) {
 	if diff := cmp.Diff([]string{"job.service", "user@0.service"}, p.Routine); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
 	}
-	stale := []Stale{{Unit: "reloads.service", File: "/etc/app.env", Restarts: true}, {Unit: "stale.service", File: "/etc/app.env"}}
+	stale := []Stale{
+		{Unit: "plain.service", File: "/etc/app.conf", Restarts: true}, {Unit: "proxy.service", File: "/etc/app.conf", Restarts: true, UnlessReloaded: true},
+		{Unit: "reloads.service", File: "/etc/app.env", Restarts: true}, {Unit: "stale.service", File: "/etc/app.env"},
+	}
 	if diff := cmp.Diff(stale, p.Stale); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
 	}

@@ -22,7 +22,9 @@ type System struct {
 	// Changed has the files in /etc and the secrets that differ from the old system's, each with the units that the activation
 	// restarts for it.
 	Changed map[string][]string
-	Fstab   string
+	// Reloaded has the units that it reloads for each of these secrets.
+	Reloaded map[string][]string
+	Fstab    string
 	// Manager identifies systemd and its system.conf.
 	Manager string
 }
@@ -143,7 +145,7 @@ func Predict(before, after System, h Host) Prediction {
 	}
 	out.StayDown = p.stayDown(out.Dependents)
 	out.Moved = p.movedSockets(out)
-	out.Stale = p.stale(out, after.Changed)
+	out.Stale = p.stale(out, after)
 	out.Routine = p.routine(out)
 	out.UserUnits, out.Unknown = predictUsers(before, after, h)
 	if len(p.unread) > 0 {

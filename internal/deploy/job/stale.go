@@ -1,8 +1,40 @@
 package job
 
+import (
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
 // RestartsStale reports whether the deploy restarts the services that it finds stale. A reboot makes that unnecessary.
 func (p *Plan) RestartsStale() bool {
 	return p.Settings.RestartsStale() && p.Goal.Activates() && p.Reboot == "" && !p.Node.NoSystem
+}
+
+// SharersOfChangedSecrets are the units that have one in common with a service that restarts after the switch, on a host that
+// was read after it. Only those that may be started again count.
+func (p *Plan) SharersOfChangedSecrets(now host.Host) (units []string) {
+	stale := now.Stale.Restartable()
+	for _, sharer := range now.SecretFacts.Sharers.Restartable() {
+		if p.RestartsStale() && slices.ContainsFunc(stale, func(in host.Input) bool { return in.Path == sharer.Path }) {
+			units = append(units, sharer.Unit)
+		}
+	}
+	known := now.Units.ByName()
+	runs := func(unit string) bool { return known[unit].Active == "" && !slices.Contains(now.FailedUnits, unit) }
+	for name, secret := range p.Node.Secrets {
+		isReplaced := p.SecretsDue && slices.Contains(now.SecretFacts.Old, name) || p.changes(name)
+		if isReplaced && slices.ContainsFunc(secret.Restart, runs) {
+			units = append(units, slices.DeleteFunc(slices.Clone(secret.Restart), func(unit string) bool { return known[unit].Triggered })...)
+		}
+	}
+	return units
+}
+
+// changes reports whether the deploy writes or restores a secret.
+func (p *Plan) changes(secret string) bool {
+	return slices.ContainsFunc(p.changedSecrets(), func(s report.PlannedSecret) bool { return s.Name == secret })
 }
 
 // StaleDue reports whether the probe has already found services to restart.

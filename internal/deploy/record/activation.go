@@ -182,10 +182,15 @@ func (e *Activated) judgeRun(r *Record, f *finding) verdict.Decision {
 		earlier := e.From.WayBack(run.ID)
 		return run.GoesBack() && run.System == now.Running && earlier != nil && !earlier.GoesBack()
 	})
-	d := e.Run.explain(verdict.Activation(verdict.Activated{
+	a := verdict.Activated{
 		Wanted: r.plan.ToRun(), Before: e.From.Running, Baseline: e.baseline(r), Switch: e.Run.Switch, After: now, Seen: e.Run.Seen,
 		Blame: r.System().blame(), Damage: verdict.DamageOf(now), TakenBack: takenBack,
-	}))
+	}
+	d := e.Run.explain(verdict.Activation(a))
+	f.secondStarts = e.secondStarts(r, a)
+	if len(f.secondStarts) > 0 {
+		return verdict.Decision{Verdict: verdict.Switched, Notes: append(d.Notes, secondStartNote(f.secondStarts))}
+	}
 	if d.Verdict == verdict.Unknown && !e.Run.Seen && (e.Login == nil || *e.Login != Login{}) {
 		d.Reason += e.withoutLogin(e.From)
 		if e.Confirm > 0 && !e.Run.Switch.Ended {

@@ -27,6 +27,8 @@ type news interface {
 
 // finding is what an event means.
 type finding struct {
+	// secondStarts are the units whose failure in an activation is judged after the restarts.
+	secondStarts []string
 	// detail is for the record of the phase, and notes are for that and the result.
 	detail string
 	notes  []string

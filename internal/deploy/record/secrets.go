@@ -89,6 +89,7 @@ func (e Restarted) assess(r *Record) finding {
 	e.After.Secrets = slices.DeleteFunc(slices.Clone(e.After.Secrets), func(s host.Secret) bool { return slices.Contains(spared, s.Name) })
 	e.Wanted = r.System().toRunNow()
 	e.Baseline = verdict.Since(r.Last())
+	e.Broken = slices.Concat(e.Broken, r.System().SecondStarts())
 	e.Blame = r.System().blame()
 	if p := r.plan; p.Goal == job.GoalBoot && !p.MakesRun() {
 		e.Wanted = p.Host.Running
@@ -260,7 +261,7 @@ func (e SecretsRestored) assess(r *Record) finding {
 		return finding{alarm: "NOT RESTORED: the old secrets of the host: " + e.Failure.Text, marks: secretsLost}
 	}
 	before, now := r.plan.Host, e.Restart.After
-	f := finding{seen: &now}
+	f := finding{seen: &now, end: r.System().rollbackAfter(*e.Restart)}
 	if end := r.End(); end.Verdict.Is(verdict.Undone) && now.Running != r.Last().Running {
 		f.end = left(r.Last(), now, end.Reason+"; the host rolled back")
 	}

@@ -3,6 +3,7 @@ package record
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
@@ -19,7 +20,17 @@ type StaleRead struct {
 	Failure *cause.Failure
 }
 
-func (StaleRead) assess(*Record) finding { return finding{} }
+// Services that restartStale had to skip, because systemd didn't answer, must not pass for a finished rotation.
+func (e StaleRead) assess(r *Record) finding {
+	skipped := r.System().Stale().With(host.Unanswered)
+	if e.Failure == nil && len(skipped) > 0 {
+		skipped = slices.Concat(e.Host.Stale.Restartable(), e.Host.Stale.With(host.Unanswered))
+	}
+	if len(skipped) == 0 || !r.plan.RestartsStale() || !r.End().Verdict.Good() {
+		return finding{}
+	}
+	return r.Secrets().degraded(cause.UnseenSecrets, "systemd did not answer in time, so stale services were not restarted: "+report.Some(skipped.Units()))
+}
 
 // StaleRestored is the restart of the services whose secrets or files a rollback has changed back.
 type StaleRestored struct {
@@ -32,6 +43,7 @@ func (e StaleRestored) assess(r *Record) (f finding) {
 		return Note("could not restart the services that the rollback has left stale: " + e.Failure.Text).assess(r)
 	}
 	f.seen = &e.After
+	f.end = r.System().rollbackAfter(e.Renewed)
 	for _, u := range e.Restarted {
 		if u.Works(e.After) {
 			f.note("restarted " + u.Name + " with the secrets and files of the old system")
@@ -82,9 +94,11 @@ func (r System) StaleToRestart() host.Stale {
 }
 
 // MayHaveCuredStale reports whether services were stale, and the deploy has since done something that can restart them.
+// That is also assumed if systemd has not described them.
 func (r System) MayHaveCuredStale() bool {
 	restarted := happened[Restarted](r.Record) || happened[StaleRestored](r.Record) || happened[SecretsRestored](r.Record)
-	return len(r.Stale()) > 0 && (restarted || r.Outcome().touched() || r.Last().BootID != r.plan.Host.BootID)
+	isUnsure := len(r.Stale().With(host.Unanswered)) > 0
+	return len(r.Stale()) > 0 && (restarted || isUnsure || r.Outcome().touched() || r.Last().BootID != r.plan.Host.BootID)
 }
 
 // restartFailed reports whether the restart of stale services has ended the deploy, and nothing has undone it.
@@ -98,15 +112,47 @@ func (r System) skipsRestart(phase job.Phase) bool {
 	return phase == job.Restart && !r.plan.SecretsDue && len(r.StaleToRestart()) == 0
 }
 
-// nameLeftovers adds to a result the stale services, the closed ports and, after a success, the command that restarts the services.
+// whyNotRestarted has one note for each reason that has left services with an old secret or file.
+func (r System) whyNotRestarted() (notes []string) {
+	byReason := map[string]host.Stale{}
+	for _, in := range r.Stale() {
+		var why string
+		switch {
+		case in.Kind == host.UnitInput:
+			continue
+		case in.Obstacle != "":
+			why = in.WhyManual()
+		case !r.plan.Settings.RestartsStale():
+			why = "deploy.restartStale is off"
+		case !r.End().Verdict.Good():
+			why = "the deploy has failed"
+		default:
+			continue
+		}
+		byReason[why] = append(byReason[why], in)
+	}
+	for _, why := range slices.Sorted(maps.Keys(byReason)) {
+		notes = append(notes, "not restarted, because "+why+": "+report.Some(byReason[why].Units()))
+	}
+	return notes
+}
+
+// nameLeftovers adds to a result the stale services, the closed ports and the command that restarts the services. After a failure,
+// that is only for finished jobs, which may be its cause.
 // A deploy that fails and stays names its ports too, because its retry no longer sees them listen.
 func (r System) nameLeftovers(result *report.Result, c advice.Case) {
 	result.Stale = r.Stale()
-	result.Notes = append(result.Notes, r.StaleNotes()...)
-	if result.Verdict.Good() {
-		result.Commands = append(result.Commands, advice.Restart(c, result.Stale.Units())...)
+	result.Notes = append(result.Notes, slices.Concat(r.StaleNotes(), r.whyNotRestarted())...)
+	offered := result.Stale
+	if !result.Verdict.Good() {
+		offered = offered.With(host.FinishedJob)
 	}
+	result.Commands = append(result.Commands, advice.Restart(c, offered.ToRestartByHand())...)
 	activation, switched := last[Activated](r.Record)
+	if jobs := activation.Run.Host.Stale.With(host.FinishedJob); len(jobs) > 0 && result.Verdict == verdict.WentBack {
+		result.Notes = append(result.Notes, "kept the old secret until the rollback, because finished jobs don't run again: "+
+			report.Some(jobs.Units())+"; if that was the cause, add the encrypted file to their restartTriggers")
+	}
 	if now := r.Last(); !switched || now.BootID != activation.From.BootID || now.Running != r.plan.ToRun() {
 		return
 	}

@@ -58,6 +58,7 @@ function read_unit_file(unit, file, instance,    line, key, section, continues) 
         if (line == "X-ReloadIfChanged=true") only_reloads[unit]
         if (key ~ /^ExecStop/) has_stop_command[unit]
         if (key ~ /^(EnvironmentFile|LoadCredential)/) add_paths(unit, line, "fixed")
+        if (key ~ /^(EnvironmentFile|LoadCredential|StandardInput|Bind.*Paths)/) add_paths("systemd " unit, line, "fixed")
         if (key ~ /^(ExecStart|Environment$|StandardInput)/) add_paths(unit, line, "file")
         if (key ~ /^(Bind.*Paths|X-Re.*-Triggers)/) add_paths(unit, line, "indirect")
         if (key == "X-Restart-Triggers" || section == "[Service]" && key !~ /^(ExecReload|X-.*|)$/) settings[unit] = settings[unit] line ";"
@@ -95,13 +96,16 @@ function read_named(owners, depth,    owner, path, i, files, found, command, lin
 }
 
 # declare_secrets: a secret can have any path. Those of sops-nix are in its manifest, and those of agenix in its script.
-function declare_secrets(file, line,    word, i) {
+function declare_secrets(file, line,    word, i, path) {
     if (line ~ /^ *\[ "[^"]*" != "[^"]*" \] && mkdir -p "[$][(]dirname /) {
         split(line, word, "\"")
         secrets[word[2]]
     }
-    if (file ~ /-manifest[.]json$/ && line ~ /"sopsFile"/) for (i = split(line, word, /"path": *"/); i > 1; i--)
-        secrets[substr(word[i], 1, index(word[i], "\"") - 1)]
+    if (file ~ /-manifest[.]json$/ && line ~ /"sopsFile"/) for (i = split(line, word, /"path": *"/); i > 1; i--) {
+        path = substr(word[i], 1, index(word[i], "\"") - 1)
+        secrets[path]
+        if (match(word[i], /"reloadUnits":[^]]*/)) reload_units[path] = substr(word[i], RSTART, RLENGTH)
+    }
 }
 
 # collect: adds to inputs what an owner names. A file in /etc counts only if the unit or its own script names it.
@@ -161,59 +165,141 @@ function value_of(unit, kind, path) {
     return kind == "unit" ? settings[unit] : digests[place_of(kind, path)]
 }
 
-function fact(unit, key,    command, line) {
-    if (!is_described[unit]++) {
-        command = "exec systemctl show -p ActiveState,SubState,StateChangeTimestampMonotonic,ReloadResult,Before,RequiredBy,BoundBy,ConsistsOf --" quoted(unit)
-        while ((command | getline line) > 0) facts[unit, substr(line, 1, index(line, "=") - 1)] = substr(line, index(line, "=") + 1)
-        if (close(command)) exit 1
+# ask: adds a unit to the next question to systemd.
+function ask(unit) { if (!is_asked[unit]++) asked[++asked_count] = unit }
+
+function dependents_of(unit, dependent) { return split(fact(unit, "RequiredBy") " " fact(unit, "BoundBy") " " fact(unit, "ConsistsOf"), dependent) }
+
+# describe_asked: asks that question, and prepares the next one, about the dependents.
+function describe_asked(    first, command, n, line, dependent, i) {
+    first = described_count + 1
+    described_count = asked_count
+    command = "exec timeout 60 systemctl show -p ActiveState,SubState,StateChangeTimestampMonotonic,ReloadResult,Before,RequiredBy,BoundBy,ConsistsOf"
+    command = command ",WantedBy,TriggeredBy,Restart --"
+    for (n = first; n <= described_count; n++) {
+        command = command quoted(asked[n])
+        is_described[asked[n]]
     }
+    for (n = first; (command | getline line) > 0; ) {
+        if (line == "") n++
+        else facts[asked[n], substr(line, 1, index(line, "=") - 1)] = substr(line, index(line, "=") + 1)
+    }
+    if (close(command) || n < described_count) is_unanswered = 1
+    for (n = first; n <= described_count; n++) for (i = dependents_of(asked[n], dependent); i > 0; i--) ask(dependent[i])
+}
+
+function fact(unit, key) {
+    ask(unit)
+    if (!(unit in is_described) && !is_unanswered) describe_asked()
     return facts[unit, key]
 }
 
-# is_at_work: a finished job holds nothing, unless it has something to stop, as that of a tunnel has.
+# is_at_work: a finished job may have passed a secret on. It holds no file, unless it has something to stop, as that of a tunnel has.
 function is_at_work(unit, kind) {
     if (fact(unit, "ActiveState") != "active") return 0
-    return fact(unit, "SubState") != "exited" || unit in has_stop_command && kind != "unit"
+    return fact(unit, "SubState") != "exited" || kind == "secret" || unit in has_stop_command && kind != "unit"
 }
 
-# must_stay: whether only a person may restart a unit. systemd would also restart the units that require it, so
-# this adds them all to restarted. The deployer knows which of them a login may need.
-function must_stay(unit, seen,    dependent, i) {
-    if (seen[unit]++ || fact(unit, "ActiveState") != "active") return 0
-    restarted = restarted " " unit
+# own_obstacle: says why only a person may restart a unit; see host.Obstacle. A daemon may have a timer too.
+function own_obstacle(unit,    is_daemon) {
     read_unit(unit)
-    if (unit in keeps_running || unit in only_reloads || fact(unit, "SubState") == "exited") return 1
-    if (fact(unit, "Before") ~ /(^| )network(-pre|-online)?[.]target/) return 1
-    for (i = split(fact(unit, "RequiredBy") " " fact(unit, "BoundBy") " " fact(unit, "ConsistsOf"), dependent); i > 0; i--)
-        if (must_stay(dependent[i], seen)) return 1
-    return 0
+    is_daemon = fact(unit, "Restart") == "always" || fact(unit, "WantedBy") ~ /multi-user[.]target/
+    if (fact(unit, "Before") ~ /(^| )network(-pre|-online)?[.]target/) return "login"
+    if (fact(unit, "SubState") == "exited") return "finished"
+    if (fact(unit, "TriggeredBy") ~ /[.]timer/ && !is_daemon) return "timer"
+    return unit in keeps_running || unit in only_reloads ? "forbidden" : ""
 }
 
-function print_input(label, unit, kind, path,    seen, mode) {
-    restarted = ""
-    mode = must_stay(unit, seen) ? "manual" : "automatic"
-    print label, unit, kind, path, mode, running[unit] restarted
-    fflush()
+# obstacle: systemd would also restart the units that require a unit, so this adds them to restarted, up to the first one with
+# an obstacle. The deployer knows which of them a login may need.
+function obstacle(unit, seen,    found, dependent, i) {
+    if (seen[unit]++) return ""
+    restarted = restarted " " unit
+    found = own_obstacle(unit)
+    for (i = dependents_of(unit, dependent); i > 0 && found == ""; i--)
+        if (fact(dependent[i], "ActiveState") ~ /^activ/) found = obstacle(dependent[i], seen)
+    return found
 }
 
-# is_stale: judges a line of the note. A reload is a change of state that leaves the invocation as it is.
-function is_stale(line,    word, unit, kind) {
+# rank: a unit has a higher one than the described units that start after it.
+function rank(unit,    later, i) {
+    if (unit in ranks) return ranks[unit]
+    ranks[unit] = 0
+    for (i = split(facts[unit, "Before"], later); i > 0; i--) if (rank(later[i]) >= ranks[unit]) ranks[unit] = ranks[later[i]] + 1
+    return ranks[unit]
+}
+
+# print_inputs: prints a line for each of the chosen inputs; see host.ParseInput.
+function print_inputs(label, chosen,    input, word, seen, found, affected) {
+    for (input in chosen) if (split(input, word)) ask(word[1])
+    for (input in chosen) if (split(input, word)) {
+        split("", seen)
+        restarted = ""
+        found[input] = obstacle(word[1], seen)
+        affected[input] = restarted
+    }
+    for (input in chosen) if (split(input, word)) {
+        if (word[2] == "secret" && !is_read_by_systemd(word[1], word[3])) word[2] = "reloadable-secret"
+        if (is_unanswered) found[input] = "unanswered"
+        print label, word[1], word[2], word[3], (found[input] == "" ? "-" : found[input]), running[word[1]], rank(word[1]) affected[input]
+    }
+}
+
+function is_read_by_systemd(unit, path) { return kinds["systemd " unit, path] != "" }
+
+# is_outdated: whether the value in a line of the note has changed while its service kept running. It also fills changed_secrets.
+function is_outdated(line,    word) {
+    split(line, word)
+    sub(/^[^ ]* [^ ]* [^ ]* [^ ]* [^ ]* /, "", line)
+    if (line == value_of(word[1], word[3], word[4])) return 0
+    if (word[3] == "secret") changed_secrets[word[4]]
+    if (word[3] == "unit" && (!(word[1] in keeps_running) || word[1] in only_reloads)) return 0
+    list_running()
+    return word[1] in running && running[word[1]] == word[2]
+}
+
+# is_stale: judges such a line. A reload is a change of state that leaves the invocation as it is.
+function is_stale(line,    word, unit, may_reload) {
     split(line, word)
     unit = word[1]
-    kind = word[3]
-    sub(/^[^ ]* [^ ]* [^ ]* [^ ]* [^ ]* /, "", line)
-    if (line == value_of(unit, kind, word[4])) return 0
-    if (kind == "unit" && (!(unit in keeps_running) || unit in only_reloads)) return 0
-    list_running()
-    if (!(unit in running) || running[unit] != word[2] || !is_at_work(unit, kind)) return 0
-    return kind != "file" || fact(unit, "StateChangeTimestampMonotonic") / 1000 < word[5] + 0 || fact(unit, "ReloadResult") != "success"
+    if (!is_at_work(unit, word[3])) return is_unanswered
+    may_reload = word[3] == "file" || index(reload_units[word[4]], "\"" unit "\"") && !is_read_by_systemd(unit, word[4])
+    return !may_reload || fact(unit, "StateChangeTimestampMonotonic") / 1000 < word[5] + 0 || fact(unit, "ReloadResult") != "success"
+}
+
+# add_failed: has find_inputs read the failed services too.
+function add_failed(    command, line, word) {
+    command = "exec timeout 20 systemctl list-units --state=failed,activating --plain --no-legend --full"
+    while ((command | getline line) > 0) if (split(line, word) && !(word[1] in running)) running[word[1]] = "-"
+    close(command)
+}
+
+# find_sharers: finds the other services that name the secret of a stale one. A password often comes in two files, so a changed
+# secret of their own counts too, if they start after the stale service.
+function find_sharers(    input, word, later, i, awaited, path) {
+    for (input in stale) if (split(input, word) && word[2] == "secret")
+        for (i = split(facts[word[1], "Before"], later); i > 0; i--) awaited[later[i]] = awaited[later[i]] " " word[3]
+    for (input in inputs) if (split(input, word) && word[3] in changed_secrets && !(input in outdated))
+        for (i = split(word[3] awaited[word[1]], path); i > 0; i--) sharers[word[1] " secret " path[i]]
+}
+
+# write_note: a secret stays in the note when its service is down, so that a later switch can tell whether it has changed.
+function write_note(    input, word) {
+    printf "" > note
+    for (input in inputs) if (split(input, word)) {
+        if (input in stale) print noted[input] > note
+        else if (!(input in is_gone)) print word[1], running[word[1]], word[2], word[3], time, value_of(word[1], word[2], word[3]) > note
+        else if (word[2] == "secret") print word[1], "gone", word[2], word[3], time, value_of(word[1], word[2], word[3]) > note
+    }
 }
 
 BEGIN {
     if (task != "compare") find_inputs()
     if (task == "list") {
-        for (input in inputs) if (split(input, word) && is_at_work(word[1], word[2])) print_input("input", word[1], word[2], word[3])
-        exit
+        for (input in inputs) if (split(input, word)) ask(word[1])
+        for (input in inputs) if (split(input, word) && is_at_work(word[1], word[2])) listed[input]
+        print_inputs("input", listed)
+        exit is_unanswered
     }
     while ((getline line < note) > 0) if (split(line, word) > 4) {
         input = word[1] " " word[3] " " word[4]
@@ -223,22 +309,31 @@ BEGIN {
     }
     close(note)
     read_digests()
-    for (input in inputs) {
-        split(input, word)
-        if (input in noted && is_stale(noted[input])) {
-            if (task == "compare") print_input("stale", word[1], word[2], word[3])
-            lines = lines noted[input] "\n"
-        } else if (!(input in is_gone)) {
-            lines = lines word[1] " " running[word[1]] " " word[2] " " word[3] " " time " " value_of(word[1], word[2], word[3]) "\n"
-        }
+    for (input in noted) if (split(input, word) && is_outdated(noted[input])) {
+        outdated[input]
+        ask(word[1])
+        if (word[2] == "secret") has_old_secret = 1
     }
-    if (task == "note") printf "%s", lines > note
+    if (task == "compare" && has_old_secret) {
+        split("", inputs)
+        add_failed()
+        find_inputs()
+    }
+    for (input in outdated) if (is_stale(noted[input])) stale[input]
+    if (task == "note") {
+        write_note()
+        exit
+    }
+    print_inputs("stale", stale)
+    if (has_old_secret) find_sharers()
+    print_inputs("secret-sharer", sharers)
+    exit is_unanswered
 }'
 
 # read_inputs TASK [TIME]: becomes the program above, so it needs a subshell.
 read_inputs() {
     umask 077
-    exec timeout 20 awk -v task="$1" -v time="${2:-}" -v note="$inputs_note" \
+    exec timeout 100 awk -v task="$1" -v time="${2:-}" -v note="$inputs_note" \
         -v current=/run/current-system/ -v etc=/etc/ -v run=/run/ -v store=/nix/store/ "$service_inputs" </dev/null 2>/dev/null
 }
 
@@ -252,7 +347,7 @@ note_inputs() {
     fi
 }
 
-# say_stale: prints "stale UNIT KIND PATH manual|automatic INVOCATION RESTARTED..." for each input that has changed.
+# say_stale: prints the inputs that have changed, and the services that share such a secret.
 say_stale() {
     [ ! -e "$inputs_note.failed" ] || echo stale-unread yes
     [ ! -r "$inputs_note" ] || (read_inputs compare) || echo stale-unread yes

@@ -1,7 +1,10 @@
 package probe
 
 import (
+	"maps"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -25,26 +28,39 @@ func serviceFiles(name, settings string) tree {
 
 // answerAbout makes a systemctl for which each unit runs, with further properties for some.
 func answerAbout(h *scripttest.Host, properties map[string]string) {
-	usual := scripttest.Print("ActiveState=active", "SubState=running", "StateChangeTimestampMonotonic=1000", "ReloadResult=success")
-	var answers []string
-	for unit, more := range properties {
-		answers = append(answers, "show * -- "+unit, usual+"; "+scripttest.Print(strings.Fields(more)...))
+	units := scripttest.Units{}
+	running, _ := filepath.Glob(h.Path(invocations) + "*")
+	for _, link := range running {
+		units[strings.TrimPrefix(link, h.Path(invocations))] = ""
 	}
-	h.Answer("systemctl", append(answers, "show *", usual)...)
+	maps.Copy(units, properties)
+	for unit, more := range units {
+		units[unit] = "StateChangeTimestampMonotonic=1000 ReloadResult=success " + more
+	}
+	h.SetUnits(units)
 }
 
-// staleOn describes each stale service as "UNIT KIND PATH", with "manual" if only a person may restart it.
-func staleOn(t *testing.T, h *scripttest.Host) string {
+func readStale(t *testing.T, h *scripttest.Host) host.Host {
 	t.Helper()
 	seen, err := host.Parse([]byte(h.Output(script("askstale.sh", nil)) + "observed yes\n"))
-	if err != nil || seen.StaleUnread {
-		t.Fatalf("the stale services were not read: %v", err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return seen
+}
+
+// staleOn describes each stale service as "UNIT KIND PATH", with the obstacle if only a person may restart it.
+func staleOn(t *testing.T, h *scripttest.Host) string {
+	t.Helper()
+	seen := readStale(t, h)
+	if seen.StaleUnread {
+		t.Fatal("the stale services were not read")
 	}
 	var all []string
 	for _, in := range seen.Stale {
 		line := strings.TrimSpace(in.Unit + " " + string(in.Kind) + " " + in.Path)
 		if in.Manual {
-			line += " manual"
+			line += " " + string(in.Obstacle)
 		}
 		all = append(all, line)
 	}
@@ -69,6 +85,13 @@ func TestWhichServicesAreStale(t *testing.T) {
 		kept       = "X-RestartIfChanged=false\n"
 	)
 	rotated, edited := tree{agenixToken: "new"}, tree{systemEtc + "app.conf": "new"}
+	reloadUnits := func(unit string) tree {
+		return tree{
+			"/run/current-system/activate": "sops-install-secrets /nix/store/d-manifest.json",
+			"/nix/store/d-manifest.json": `{"secrets":[{"path":"` + agenixToken + `","reloadUnits":["` + unit + `"],"restartUnits":[],"sopsFile":"x"},` +
+				`{"path":"/var/key","reloadUnits":["app.service"]}]}`,
+		}
+	}
 	type properties = map[string]string
 	for _, tt := range []struct {
 		name          string
@@ -109,22 +132,31 @@ func TestWhichServicesAreStale(t *testing.T) {
 		{"a file that is only mounted", app("BindReadOnlyPaths=/etc/app.conf"), edited, nil, ""},
 		{"a file of a getty", serviceFiles("getty@tty1.service", "ExecStart=a /etc/app.conf"), edited, nil, ""},
 
-		{"its program", app(kept + "ExecStart=a"), app(kept + "ExecStart=b"), nil, "app.service unit manual"},
+		{"its program", app(kept + "ExecStart=a"), app(kept + "ExecStart=b"), nil, "app.service unit forbidden"},
 		{"its description", app(kept), app(kept + "[Unit]\nDescription=b"), nil, ""},
 		{"a unit that the switch reloads", app(kept + "X-ReloadIfChanged=true\nNice=1"), app(kept + "X-ReloadIfChanged=true\nNice=2"), nil, ""},
 		{"a unit of systemd", serviceFiles("user@0.service", kept+"Nice=1"), serviceFiles("user@0.service", kept+"Nice=2"), nil, ""},
 
-		{"a finished job", app(readsToken), rotated, properties{"app.service": "SubState=exited"}, ""},
-		{"a job with something to stop", app(readsToken + "\nExecStop=a"), rotated, properties{"app.service": "SubState=exited"}, secret + " manual"},
-		{"it forbids a restart", app(kept + readsToken), rotated, nil, secret + " manual"},
-		{"it sets up the network", app(readsToken), rotated, properties{"app.service": "Before=network.target"}, secret + " manual"},
-		{"a VPN", serviceFiles("tailscaled.service", readsToken), rotated, nil, "tailscaled.service secret " + agenixToken + " manual"},
-		{"a reverse tunnel", serviceFiles("frp-home.service", readsToken), rotated, nil, "frp-home.service secret " + agenixToken + " manual"},
-		{"the directory of users", serviceFiles("sssd.service", readsToken), rotated, nil, "sssd.service secret " + agenixToken + " manual"},
+		{"a finished job", app(readsToken), rotated, properties{"app.service": "SubState=exited"}, secret + " finished"},
+		{"a finished job's file", app("ExecStart=a /etc/app.conf"), edited, properties{"app.service": "SubState=exited"}, ""},
+		{"a timer's job", app(readsToken), rotated, properties{"app.service": "TriggeredBy=app.timer"}, secret + " timer"},
+		{"a daemon with a timer", app(readsToken), rotated, properties{"app.service": "TriggeredBy=app.timer WantedBy=multi-user.target"}, secret},
+		{"a running dump requires it", app(readsToken), rotated, properties{"app.service": "RequiredBy=dump.service", "dump.service": "ActiveState=activating TriggeredBy=dump.timer"}, secret + " timer"},
+		{"an idle one does", app(readsToken), rotated, properties{"app.service": "RequiredBy=dump.service", "dump.service": scripttest.Inactive + "TriggeredBy=dump.timer"}, secret},
+		{"sops-nix has reloaded it", app("ExecStart=a "+agenixToken, reloadUnits("app.service")), rotated, properties{"app.service": reloaded}, ""},
+		{"sops-nix should have", app("ExecStart=a "+agenixToken, reloadUnits("app.service")), rotated, nil, secret},
+		{"sops-nix reloads another unit", app("ExecStart=a "+agenixToken, reloadUnits("myapp.service")), rotated, properties{"app.service": reloaded}, secret},
+		{"systemd reads what sops-nix reloads for", app(readsToken, reloadUnits("app.service")), rotated, properties{"app.service": reloaded}, secret},
+		{"a job with something to stop", app(readsToken + "\nExecStop=a"), rotated, properties{"app.service": "SubState=exited"}, secret + " finished"},
+		{"it forbids a restart", app(kept + readsToken), rotated, nil, secret + " forbidden"},
+		{"it sets up the network", app(readsToken), rotated, properties{"app.service": "Before=network.target"}, secret + " login"},
+		{"a VPN", serviceFiles("tailscaled.service", readsToken), rotated, nil, "tailscaled.service secret " + agenixToken + " login"},
+		{"a reverse tunnel", serviceFiles("frp-home.service", readsToken), rotated, nil, "frp-home.service secret " + agenixToken + " login"},
+		{"the directory of users", serviceFiles("sssd.service", readsToken), rotated, nil, "sssd.service secret " + agenixToken + " login"},
 		{"a name that begins like a tunnel's", serviceFiles("torrents.service", readsToken), rotated, nil, "torrents.service secret " + agenixToken},
 		{"one that begins like a router's", serviceFiles("birdnet.service", readsToken), rotated, nil, "birdnet.service secret " + agenixToken},
-		{"a bridge requires it", app(readsToken), rotated, properties{"app.service": "RequiredBy=br0-netdev.service"}, secret + " manual"},
-		{"sshd requires it", app(readsToken), rotated, properties{"app.service": "RequiredBy=a.target", "a.target": "BoundBy=sshd.service"}, secret + " manual"},
+		{"a bridge requires it", app(readsToken), rotated, properties{"app.service": "RequiredBy=br0-netdev.service", "br0-netdev.service": ""}, secret + " login"},
+		{"sshd requires it", app(readsToken), rotated, properties{"app.service": "RequiredBy=a.target", "a.target": "BoundBy=sshd.service", "sshd.service": ""}, secret + " login"},
 		{"services require each other", app(readsToken), rotated, properties{"app.service": "RequiredBy=b.service", "b.service": "RequiredBy=app.service"}, secret},
 	} {
 		scripttest.Each(t, tt.name, func(t *testing.T, h *scripttest.Host) {
@@ -157,8 +189,43 @@ func TestAServiceStaysStaleUntilItsValueIsBack(t *testing.T) {
 		}
 
 		h.StandIn("systemctl", "exit 1")
-		if got := h.Output(script("askstale.sh", nil)); got != "stale-unread yes\n" {
-			t.Errorf("without an answer from systemd, the host says %q", got)
+		if got := readStale(t, h); !got.StaleUnread || len(got.Stale.With(host.Unanswered)) != 1 {
+			t.Errorf("without an answer from systemd, the host says %v, %v", got.StaleUnread, got.Stale)
+		}
+	})
+}
+
+func TestServicesThatShareASecret(t *testing.T) {
+	scripttest.Each(t, "", func(t *testing.T, h *scripttest.Host) {
+		const copied, other = "/run/agenix/copy", "/run/agenix/other"
+		h.Put(tree{"/run/deploy-ssh": scripttest.Folder, agenixToken: "old", copied: "old", other: "old"})
+		units := map[string]string{"db.service": "Before=api.service,later.service,unchanged.service"}
+		h.Put(merged(serviceFiles("db.service", "EnvironmentFile="+agenixToken), serviceFiles("api.service", "EnvironmentFile="+agenixToken)))
+		failures := tree{}
+		for name, secret := range map[string]string{
+			"app": agenixToken, "later": copied, "unordered": copied, "unchanged": other, "job": agenixToken, "kept": agenixToken + "\nX-RestartIfChanged=false",
+		} {
+			h.Put(serviceFiles(name+".service", "EnvironmentFile="+secret))
+			units[name+".service"] = scripttest.Failed
+			failures[invocations+name+".service"] = scripttest.Absent
+		}
+		units["job.service"] += "TriggeredBy=job.timer"
+		answerAbout(h, units)
+		noteInputs(h)
+		h.Put(failures)
+		noteInputs(h) // as before a rollback
+		h.Put(tree{agenixToken: "new", copied: "new"})
+
+		seen := readStale(t, h)
+		sharers := slices.DeleteFunc(seen.SecretFacts.Sharers.Restartable(), func(in host.Input) bool { return in.Path != agenixToken })
+		if diff := cmp.Diff([]string{"app.service", "later.service"}, sharers.Units()); diff != "" {
+			t.Errorf("the sharers (-want +got):\n%s", diff)
+		}
+		if diff := cmp.Diff([]string{"db.service", "api.service"}, seen.Stale.Units()); diff != "" {
+			t.Errorf("the stale services (-want +got):\n%s", diff)
+		}
+		if calls := h.Calls("systemctl show"); len(calls) != 2 {
+			t.Errorf("expected one question about the stale services and one about the sharers, got %q", calls)
 		}
 	})
 }

@@ -66,10 +66,18 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 	}
 	s.confirm(ctx, r, login, timer, &e)
 	switch goesOn := s.Record.Add(e); {
-	case goesOn && !e.Accepts:
-		s.Note("the next deploy activates again, because the host could not record that this activation succeeded", activate.Accept(ctx, s.Session.Remote, r))
-	case !goesOn && r.Entry && s.Session.Alive():
+	case goesOn:
+		s.Accept(ctx)
+	case r.Entry && s.Session.Alive():
 		_ = activate.Dismiss(ctx, s.Session.Remote, r)
+	}
+}
+
+// Accept tells the host that the activation went well, unless it is too early for that.
+func (s *System) Accept(ctx context.Context) {
+	if id, due := s.Record.System().AcceptanceDue(); due {
+		err := activate.Accept(ctx, s.Session.Remote, activate.Run{ID: id})
+		s.Note("the next deploy activates again, because the host could not record that this activation succeeded", err)
 	}
 }
 

@@ -14,6 +14,10 @@ func (p *page) leftRunning(u units.Prediction, kept []string, verbose bool) {
 		switch {
 		case s.Restarts && s.Secret:
 			p.line("restart", "%s, if the value of %s changes", s.Unit, s.File)
+		case s.Restarts && s.UnlessReloaded:
+			p.line("restart", "%s, unless it is reloaded after %s changes", s.Unit, s.File)
+		case s.UnlessReloaded:
+			p.line("no restart", "%s keeps its old values from %s, unless it is reloaded", s.Unit, s.File)
 		case s.Restarts:
 			p.line("restart", "%s, because %s changes", s.Unit, s.File)
 		case s.Secret:

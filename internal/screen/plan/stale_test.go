@@ -12,10 +12,11 @@ import (
 func TestUnitsThatAreLeftRunning(t *testing.T) {
 	predicted := units.Prediction{Routine: []string{"user@0.service"}, Stale: []units.Stale{
 		{Unit: "a.service", File: "/run/agenix/a", Secret: true}, {Unit: "b.service", File: "/run/agenix/b", Secret: true, Restarts: true},
+		{Unit: "c.service", File: "/etc/c", Restarts: true, UnlessReloaded: true},
 	}}
 	want := []string{
 		"no restart: docker.service", "no restart: a.service may keep using the old secret /run/agenix/a",
-		"restart: b.service, if the value of /run/agenix/b changes",
+		"restart: b.service, if the value of /run/agenix/b changes", "restart: c.service, unless it is reloaded after /etc/c changes",
 	}
 	for _, verbose := range []bool{false, true} {
 		var p page

@@ -10,6 +10,9 @@ has() { case " $1 " in *" $2 "*) ;; *) return 1 ;; esac; }
 # names_of LINES [STATES]: prints the units of lines "UNIT STATE RUN", or those whose state matches the pattern.
 names_of() { [ -z "$1" ] || printf '%s\n' "$1" | sed -nE "/ (${2:-.})/s/ .*//p"; }
 
+# without LINES UNITS: prints the lines about other units.
+without() { printf '%s\n' "$1" | UNITS=" $2 " awk '!index(ENVIRON["UNITS"], " " $1 " ")'; }
+
 # related PROPERTIES UNIT...: prints the units that these properties name. systemctl quotes a name with a backslash.
 related() {
     local properties="$1" named

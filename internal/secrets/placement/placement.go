@@ -189,6 +189,8 @@ type Settling struct {
 	Unsupplied []string
 	// Stale are further services to restart, unless they have restarted since they were seen.
 	Stale host.Stale
+	// SecondStarts are units that the switch could not start ahead of these restarts.
+	SecondStarts []string
 }
 
 // Settle gives late secrets their owners, which the activation has created, and restarts units that use a changed
@@ -204,6 +206,7 @@ func (s *Set) Settle(ctx context.Context, h Host, how Settling) (verdict.Renewed
 	for _, in := range how.Stale {
 		stale = append(stale, in.Unit+","+in.Invocation)
 	}
+	vars["second_starts"] = strings.Join(how.SecondStarts, " ")
 	vars["stale_runs"] = strings.Join(stale, " ")
 	var out bytes.Buffer
 	err := s.run(ctx, h, remote.Script{Doing: "restarting what uses the changed secrets", Text: s.script("settle.sh", vars, h), Output: &out, Timeout: 10 * time.Minute})

@@ -33,7 +33,7 @@ func (s *Set) ownProgram() shell.Program {
 // orphaned is how long a script can last on the host after the connection was lost.
 func orphaned(h Host) time.Duration { return h.Patience() + 15*time.Second }
 
-// parseSettled reads lines "restarted UNIT BEFORE AFTER", "absent UNIT", "stopped UNIT", "starved UNIT" and "broken UNIT", and the observation of a host.
+// parseSettled reads the lines of settle.sh about units, and the observation of a host.
 func parseSettled(answer []byte) (verdict.Renewed, error) {
 	var all verdict.Renewed
 	var rest bytes.Buffer
@@ -47,6 +47,8 @@ func parseSettled(answer []byte) (verdict.Renewed, error) {
 			all.Absent = append(all.Absent, word[1])
 		case len(word) == 2 && word[0] == "stopped":
 			all.Stopped = append(all.Stopped, word[1])
+		case len(word) == 2 && word[0] == "busy":
+			all.Busy = append(all.Busy, word[1])
 		case len(word) == 2 && word[0] == "starved":
 			all.Starved = append(all.Starved, word[1])
 		default:

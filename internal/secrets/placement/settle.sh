@@ -2,9 +2,10 @@
 #   restarted UNIT BEFORE AFTER   for each of these units
 #   absent UNIT                   if it should use a changed secret and can't run
 #   stopped UNIT                  if somebody, or a dependent's condition, has stopped it
+#   busy UNIT                     if it is a timer's running job, which we leave alone
 #   starved UNIT                  if it is wanted, and down with one in $unsupplied
 #   broken UNIT                   if it is in $seen_failed, and had not failed before the first restart
-# uses: folder.sh owners.sh outside.sh uses.sh dependents.sh due.sh steps/command/turn.sh
+# uses: folder.sh owners.sh outside.sh uses.sh dependents.sh due.sh order.sh steps/command/turn.sh
 # uses: host/probe/say.sh host/probe/clock.sh host/probe/secrets.sh host/probe/observe.sh host/probe/units.sh host/probe/steady.sh
 # input: secrets_folder secrets - see host/probe/secrets.sh
 # input: toplevel - the wanted system
@@ -15,7 +16,8 @@
 # input: spared - the secrets to leave as they are
 # input: unsupplied - the units that need a secret which stays missing
 # optional: stale_runs - stale services to restart as well, each as UNIT,RUN
-# global: failed_before - those of them that are not our doing; set by compare_failures
+# optional: second_starts - units that the switch could not start ahead of these restarts
+# global: failed_before - the failed units that are not our doing; set by compare_failures
 # global: scope - for await_steady and units
 
 settle_secrets() {
@@ -32,7 +34,8 @@ settle_secrets() {
     for stale_run in ${stale_runs:-}; do
         uses="$uses ${stale_run%,*}" old="$old $stale_run"
     done
-    find_due && compare_failures || return
+    [ -z "${second_starts:-}" ] || uses="$uses $second_starts" barred="$barred $second_starts" tried="$tried $second_starts"
+    find_due && spare_timer_jobs && compare_failures || return
     [ -z "$due" ] || restart_due || return
     say_stopped_dependents || return
     release "$secrets"
@@ -67,6 +70,20 @@ END
     return 0
 }
 
+# spare_timer_jobs: takes the running jobs of timers out of $due, by the rule of own_obstacle in host/probe/stale.sh.
+# shellcheck disable=SC2086 # lists of names
+spare_timer_jobs() {
+    local running properties unit
+    running=$(names_of "$due" 'active |activating ')
+    [ -n "$running" ] || return 0
+    properties=$(timeout 60 systemctl -p Id,SubState,TriggeredBy,WantedBy,Restart show -- $running) || return
+    case $properties in *.timer*) ;; *) return 0 ;; esac
+    for unit in $(printf '%s\n' "$properties" | awk -v RS= '/[.]timer/ && !/SubState=exited|Restart=always|multi-user[.]target/' | sed -n '/[.]service$/s/^Id=//p'); do
+        say busy "$unit"
+        due=$(without "$due" "$unit")
+    done
+}
+
 # compare_failures: prints the units that have failed since an earlier try's restarts.
 compare_failures() {
     local unit
@@ -78,12 +95,14 @@ compare_failures() {
     printf '%s\n' "$failed_before" >"$memo/failed"
 }
 
-# restart_due: restarts the due units, and then starts those of them and of their dependents that are still down.
+# restart_due: restarts the due units, those of $second_starts last, and then starts those of them and of their dependents that
+# are still down.
 # shellcheck disable=SC2046,SC2086 # lists of names
 restart_due() {
-    local stale failed needy names deadline
-    stale=$(names_of "$due" "$runs|deactivating|failed|skipped|done|ended")
-    failed=$(names_of "$due" failed)
+    local first="$due" stale failed needy names deadline
+    [ -z "${second_starts:-}" ] || first=$(without "$due" "$second_starts")
+    stale=$(names_of "$first" "$runs|deactivating|failed|skipped|done|ended")
+    failed=$(names_of "$first" failed)
     needy=$(wanted_dependents "$due") || return
     add_due "$needy"
     names=$(names_of "$due")
@@ -94,12 +113,24 @@ restart_due() {
     [ -z "$failed" ] || timeout 30 systemctl reset-failed -- $failed
     clock
     deadline=$((now + 300))
-    # systemd restarts their dependents itself, once and in the right order. It starts no socket whose service runs.
-    enqueue_jobs restart $(printf '%s\n' $stale | grep '[.]socket$') $(printf '%s\n' $stale | grep -v '[.]socket$') >&2
-    await_jobs $deadline $names
+    # systemd restarts their dependents itself, once and in the right order.
+    run_jobs restart $deadline "$names" $stale || return
+    if [ -n "${second_starts:-}" ]; then
+        timeout 30 systemctl reset-failed -- $second_starts
+        run_jobs restart $deadline "$names" $second_starts || return
+    fi
     described=$(describe_uses $names) || return
-    enqueue_jobs start $(names_of "$described" inactive) $(names_of "$needy" skipped) >&2
-    await_jobs $deadline $names
+    run_jobs start $deadline "$names" $(names_of "$described" inactive) $(names_of "$needy" skipped)
+}
+
+# run_jobs VERB DEADLINE ALL UNIT...: starts or restarts the units in order, and waits for the jobs of ALL.
+# shellcheck disable=SC2086 # lists of names
+run_jobs() {
+    local verb="$1" deadline="$2" all="$3" sorted
+    shift 3
+    sorted=$(in_start_order "$all" "$@") || return
+    enqueue_jobs "$verb" $sorted >&2
+    await_jobs "$deadline" $all
 }
 
 # enqueue_jobs VERB UNIT...: asks systemd for all jobs in one command, so that a shared dependent restarts only once. If one of them
@@ -160,10 +191,11 @@ await_services() {
 # say_outcomes: prints what has become of each due unit.
 say_outcomes() {
     local unit before run after new name state
-    [ -z "$due" ] || printf '%s\n' "$due" | while read -r unit before run; do
-        read -r _ after new <<END
-$(describe_uses "$unit")
-END
+    [ -n "$due" ] || return 0
+    # shellcheck disable=SC2046 # a list of names
+    described=$(describe_uses $(names_of "$due"))
+    printf '%s\n' "$due" | while read -r unit before run; do
+        read -r _ after new <&3
         # An earlier try can have caused the state that this one has found.
         [ ! -e "$memo/restarted" ] || while read -r name state _; do
             [ "$name" != "$unit" ] || { before=$state && break; }
@@ -177,7 +209,9 @@ END
         # systemd can refuse a restart.
         case $after in active | reloading | restarting | done) [ "$run" = - ] || [ "$run" != "$new" ] || after=not-restarted ;; esac
         say restarted "$unit $before ${after:-unknown}"
-    done
+    done 3<<END
+$described
+END
 }
 
 settle_secrets

@@ -40,6 +40,7 @@ func (h *scriptHost) settle(how Settling, secrets ...file) []string {
 	}
 	add("absent", renewed.Absent)
 	add("stopped", renewed.Stopped)
+	add("busy", renewed.Busy)
 	add("broken", renewed.Broken)
 	add("failed", renewed.After.FailedUnits)
 	return story
@@ -72,6 +73,18 @@ func TestWhichUnitsRestart(t *testing.T) {
 		after:  units{"a": "", "b": restarted, "c": done + restarted, "d": ended + restarted, "e": ""},
 		want: []string{"reset-failed a", "restart a b c d", "start e",
 			"a: failed, then active", "b: skipped, then active", "c: done, then done", "d: ended, then done", "e: inactive, then active"},
+	}, {
+		name:   "in the order of After=, also by way of a dependent",
+		uses:   "app cache db",
+		before: units{"app": "After=db.target,other", "cache": "After=app", "db": "RequiredBy=db.target", "db.target": wanted + "After=db"},
+		after:  units{"app": restarted, "cache": restarted, "db": restarted},
+		want:   []string{"restart db app cache", "app: active, then active", "cache: active, then active", "db: active, then active", "db.target: active, then active"},
+	}, {
+		name:   "no running job of a timer",
+		uses:   "borg.service daemon.service dump.service",
+		before: units{"borg.service": "TriggeredBy=a.timer", "daemon.service": wanted + "TriggeredBy=b.timer", "dump.service": "ActiveState=activating TriggeredBy=c.timer"},
+		after:  units{"daemon.service": restarted},
+		want:   []string{"restart daemon.service", "daemon.service: active, then active", "busy: borg.service dump.service"},
 	}, {
 		name:   "a second try",
 		files:  tree{".old/restarted": "a active x\nb active x\nc done x\n"},
@@ -138,6 +151,16 @@ func TestSettle(t *testing.T) {
 			t.Errorf("the mode is %o (-want +got):\n%s", h.Mode(Folder+"/a"), diff)
 		}
 		h.expect(tree{".late": absent, ".old/failed": "old\n", ".old/restarted": "app.service active first\n"})
+	})
+	onHosts(t, "second starts follow the restarts", func(t *testing.T, h *scriptHost) {
+		h.put(tree{".old/units": "db first\n"})
+		h.SetUnits(units{"app": failed, "db": "", "loop": "NRestarts=3", "proxy": inactive + wanted})
+		h.SetUnitsOnStart(units{"app": restarted, "db": restarted, "loop": restarted, "proxy": restarted})
+		want := []string{"restart db", "reset-failed app loop proxy", "restart app loop proxy",
+			"app: failed, then active", "db: active, then active", "loop: restarting, then active", "proxy: inactive, then active"}
+		if diff := cmp.Diff(want, h.settle(Settling{SecondStarts: []string{"app", "loop", "proxy"}})); diff != "" {
+			t.Errorf("(-want +got):\n%s", diff)
+		}
 	})
 	onHosts(t, "a job that never ends", func(t *testing.T, h *scriptHost) {
 		h.put(tree{".old/units": "app.service first\n"})
