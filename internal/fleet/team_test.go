@@ -37,8 +37,12 @@ func (m *member) updateRecord(vars shellVars) {
 	case vars["action"] == "add":
 		m.says += "\t" + vars["update"]
 	default:
-		m.says = "secrets-origin " + vars["update"]
+		m.says = secretsOriginFact(vars["update"])
 	}
+}
+
+func secretsOriginFact(record string) string {
+	return "secrets-origin " + strings.ReplaceAll(record, "\n", "\t")
 }
 
 // recordingDrawer also keeps that record, as tidy.sh does.
@@ -47,7 +51,7 @@ type recordingDrawer struct{ drawer }
 func (d recordingDrawer) Tidy(ctx context.Context, h placement.Host, back bool) error {
 	err := d.drawer.Tidy(ctx, h, back)
 	if err == nil && !back && d.Terms.Origin != "" {
-		d.touch(func() { d.says = "secrets-origin " + d.Terms.Origin })
+		d.touch(func() { d.says = secretsOriginFact(d.Terms.Origin) })
 	}
 	return err
 }
@@ -109,7 +113,10 @@ func newTeam(t *testing.T, seed uint64, shallow bool) *gitTeam {
 	return w
 }
 
-const remoteMain = "refs/remotes/origin/trunk"
+const (
+	remoteMain = "refs/remotes/origin/trunk"
+	tokenFile  = "/nix/store/token.age"
+)
 
 func (w *gitTeam) git(input string, args ...string) string {
 	cmd := exec.Command("git", args...)
@@ -195,7 +202,7 @@ func (w *gitTeam) apply(ctx context.Context, who host.Deployer, c teamCommit, ch
 	time.Sleep(time.Minute)
 	git, done := w.clone(c)
 	defer done()
-	token := nodemap.Secret{Source: nodemap.Source{File: "/nix/store/token"}}
+	token := nodemap.Secret{Source: nodemap.Source{Age: tokenFile}}
 	if c.parts["command"] != "" {
 		token.Source = nodemap.Source{Command: []string{"pass"}}
 	}
@@ -219,6 +226,7 @@ func (w *gitTeam) apply(ctx context.Context, who host.Deployer, c teamCommit, ch
 		withCanary(f)
 		f.Source, f.RunRecord.Commit = source, c.CleanCommit()
 		f.Checkout = git
+		f.Ciphertexts = map[string]string{tokenFile: c.parts["token"] + c.parts["rekeyed"]}
 		f.Vault = vault.New(map[string]redact.Secret{token.Key(): redact.New("value")})
 		f.Place = func(n nodemap.Node, set *placement.Set) deploy.Placer {
 			return recordingDrawer{drawer{w.nodes[n.Name], set}}
@@ -283,7 +291,10 @@ func (w *gitTeam) try(name string, e edits, dirty bool) fleetRun {
 
 // hasChangedSecrets reports whether a host has its secrets from somebody, so that only their own commit on main can replace them.
 func (w *gitTeam) hasChangedSecrets(name string) bool {
-	return strings.Contains(w.nodes["a"].says+w.nodes["b"].says, `"author":"`+name)
+	return slices.ContainsFunc(teamHosts, func(node string) bool {
+		stamp, _, _ := strings.Cut(w.nodes[node].says, "\t")
+		return strings.Contains(stamp, `"author":"`+name)
+	})
 }
 
 // merge squashes or merges somebody's branch, with its uncommitted edits. Unless it has changed a secret, a squash may have the forge's name.
@@ -478,15 +489,46 @@ func TestStoriesOfATeam(t *testing.T) {
 		"main doesn't bring back a leaked secret": func(w *gitTeam) {
 			w.try("Bob", w.edit("a", "token"), false)
 			w.push("Cy", w.edit("a"))
+			w.isRefused(w.ci())
+		},
+		"somebody deploys and then pushes": func(w *gitTeam) {
+			w.try("Ann", w.edit("a", "token"), false)
+			w.main = append(w.main, w.branches["Ann"].tip)
+			w.git("", "update-ref", remoteMain, w.head().Commit)
+			w.succeeds(w.ci())
+			w.push("Cy", w.edit("a", "token"))
+			w.replaces("", w.ci())
+		},
+		"main gets yet another value": func(w *gitTeam) {
+			w.try("Bob", w.edit("token"), false)
+			w.push("Cy", w.edit("token"))
 			fullOnly(w, "Bob", w.ci())
+		},
+		"somebody takes back their own rotation and merges it later": func(w *gitTeam) {
+			rotation := w.edit("token")
+			w.try("Bob", rotation, false)
+			w.succeeds(w.try("Bob", w.main[0].parts, false))
+			w.push("Bob", rotation)
+			w.succeeds(w.ci())
+		},
+		"an old branch has the old value": func(w *gitTeam) {
+			lands(w, w.edit("token"))
+			fullOnly(w, "ci", w.apply(w.t.Context(), person("Bob"), w.commit("refs/heads/old", "Bob", nil, w.main[0])))
+			lands(w, nil)
+		},
+		"a reboot loses the new value": func(w *gitTeam) {
+			w.try("Bob", w.edit("token"), false)
+			w.tokens["a"] = lostToken
+			w.push("Cy", nil)
+			if run := w.ci(); !strings.Contains(fmt.Sprint(run.results[0].Notes), "the value of token that Bob") {
+				w.fail("the old value is back without a warning")
+			}
 		},
 		"--no-secrets doesn't vouch for secrets": func(w *gitTeam) {
 			w.try("Bob", w.edit("token"), false)
 			w.push("Cy", nil)
 			w.succeeds(w.ci(func(f *Fleet) { f.NoSecrets = true }))
-			if !w.shallow {
-				w.isRefused(w.ci())
-			}
+			w.isRefused(w.ci())
 		},
 		"--overwrite takes over the secrets too": func(w *gitTeam) {
 			w.try("Bob", w.edit("a", "token"), false)

@@ -170,6 +170,10 @@ func PlainName(name string) string {
 	return strings.TrimSpace(string(letters[:min(len(letters), 64)]))
 }
 
+func (d Deployer) plain() Deployer {
+	return Deployer{User: PlainName(d.User), Machine: PlainName(d.Machine), Author: PlainName(d.Author)}
+}
+
 // mostOrigins and mostMatches bound how often a host can make us ask git.
 const mostOrigins, mostMatches = 8, 8
 
@@ -214,7 +218,7 @@ func parseStamp(record string) *Stamp {
 		return nil
 	}
 	s := stored.Stamp
-	s.Deployer = Deployer{User: PlainName(s.User), Machine: PlainName(s.Machine), Author: PlainName(s.Author)}
+	s.Deployer = s.Deployer.plain()
 	s.Node = PlainName(s.Node)
 	s.Branch = PlainName(stored.Branch)
 	s.Left = slices.DeleteFunc(s.Left, func(system string) bool { return !plain.MatchString(system) })

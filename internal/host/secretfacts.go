@@ -28,6 +28,8 @@ type SecretFacts struct {
 	// Declared are the secrets that its map had.
 	Origin   *Stamp
 	Declared []string
+	// Ciphertexts are part of that record, by secret, the oldest first.
+	Ciphertexts []Ciphertext
 	// Rotations are the successful changes of secrets, the oldest first, if the host was asked for its history.
 	Rotations []Change
 }
@@ -61,6 +63,7 @@ func SecretsOriginLine(s Stamp, declared []string) string {
 func parseSecretsOrigin(h *Host, value string) error {
 	names, stamp, _ := strings.Cut(value, " ")
 	h.SecretFacts.Origin = parseStamp(stamp)
+	h.SecretFacts.Ciphertexts = parseCiphertexts(stamp)
 	h.SecretFacts.Declared = strings.Split(strings.Trim(names, "[]"), ",")
 	return nil
 }

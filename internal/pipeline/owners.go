@@ -41,7 +41,7 @@ func (p *Pipeline) readSource(ctx context.Context) error {
 		}
 	}
 	for _, revision := range s.Revisions {
-		if s.Branch == "" && (p.Verb == Apply || p.Verb == Plan) {
+		if s.Branch == "" && (p.Verb == Apply || p.Verb == Plan || p.Verb == Secrets) {
 			s.Branch = p.checkout.Branch(ctx, revision, ref)
 		}
 	}

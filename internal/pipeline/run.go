@@ -25,6 +25,7 @@ func (p *Pipeline) newFleet() *fleet.Fleet {
 			Goal: p.Goal, Deploy: p.Overrides, Limits: p.Limits, Source: p.source, Planned: p.planned,
 			ActivateFirst: p.ActivateFirst, InstallBootloader: p.InstallBootloader, AcceptDegraded: p.AcceptDegraded,
 			NoCheck: p.NoCheck, NoSteps: p.NoSteps, NoSecrets: p.NoSecrets, SecretsUnknown: !p.canDeclareSecrets(), Force: p.Force,
+			Ciphertexts: p.vault.Ciphertexts(),
 		},
 		Rules:      session.Rules{RequirePins: p.RequirePins, RootNeed: p.rootNeed},
 		Tools:      deploy.Tools{Copier: p.copier(), Local: p.Local(), Vault: p.vault, Checkout: p.checkout, Call: p.Call},

@@ -160,11 +160,16 @@ func UndoesDeploy(r Replacement) bool {
 }
 
 // MatchesDeploy reports whether our revision, which has found its own work in place, is to be added to the record of their
-// deploy. It is if that record would refuse anybody's next commit on top of ours, unless ours is merely out of date.
+// deploy. It is if that record would refuse anybody's next commit on top of ours, or warn a shallow clone of it, unless
+// ours is merely out of date.
 func MatchesDeploy(r Replacement) bool {
 	theirs := r.Theirs.Deployed
 	if theirs == nil || theirs.Revision == nil || r.Revision.CleanCommit() == "" || r.containsMatch(theirs) {
 		return false
+	}
+	isCurrent := r.Ancestry == Contains || r.Ancestry == Untold && !r.Revision.Committed.Before(theirs.Revision.Committed)
+	if isCurrent && r.Branch == host.MainBranch && theirs.Branch != host.MainBranch {
+		return true
 	}
 	return r.Ancestry == Lacks || r.Ancestry == Merged || (r.Ancestry == Contains && theirs.Revision.Dirty)
 }

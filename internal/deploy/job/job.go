@@ -37,6 +37,8 @@ type Options struct {
 	// SecretsUnknown says that the nodes come from a source that can't declare secrets. Those on the hosts stay, as with
 	// NoSecrets, but a system is still refused if it would lack one.
 	SecretsUnknown bool
+	// Ciphertexts has the digests of the encrypted files that the run has read, by path.
+	Ciphertexts map[string]string
 	// Rollback, if not nil, takes hosts to an earlier generation of their own instead of to their node's toplevel.
 	Rollback *Rollback
 	// Source is what hosts remember of this run, and what protects the work of others; nil for neither.

@@ -16,7 +16,7 @@ type RecordUpdate struct {
 	// Kind is "deployed" or "rolled-back" for the records of System, or else [SecretsLineage]. Time is that of the record.
 	Kind, System string
 	Time         time.Time
-	// Line is a match to add or, with Replaces, a whole new record.
+	// Line is a match or a list of ciphertexts to add or, with Replaces, a whole new record.
 	Line     string
 	Replaces bool
 }
@@ -79,12 +79,19 @@ func (p *Plan) RecordUpdates(now time.Time) (all []RecordUpdate) {
 			match("rolled-back", theirs, theirs.RolledBack)
 		}
 	}
-	switch theirs := p.secretsOrigin(); {
-	case !hasSecretsRecord || theirs.Deployed == nil:
-	case p.Settings.Overwrites() && p.behindOnSecrets() && len(p.Node.LeftOut) == 0:
-		all = append(all, RecordUpdate{Kind: SecretsLineage, Time: theirs.Deployed.Time, Line: p.secretsRecord(now), Replaces: true})
-	case p.findsOwnSecrets() && verdict.MatchesDeploy(p.replacement(theirs)):
+	theirs := p.secretsOrigin()
+	if !hasSecretsRecord || theirs.Deployed == nil {
+		return all
+	}
+	if p.Settings.Overwrites() && p.behindOnSecrets() && len(p.Node.LeftOut) == 0 {
+		return append(all, RecordUpdate{Kind: SecretsLineage, Time: theirs.Deployed.Time, Line: p.secretsRecord(now), Replaces: true})
+	}
+	if p.findsOwnSecrets() && verdict.MatchesDeploy(p.replacement(theirs)) {
 		match(SecretsLineage, theirs, theirs.Deployed)
+	}
+	hasNewRecord := p.SecretsDue && p.SecretsStamp(now) != ""
+	if line := host.CiphertextsLine(p.nextCiphertexts()); !hasNewRecord && line != host.CiphertextsLine(p.Host.SecretFacts.Ciphertexts) {
+		all = append(all, RecordUpdate{Kind: SecretsLineage, Time: theirs.Deployed.Time, Line: line})
 	}
 	return all
 }

@@ -33,7 +33,7 @@ func (p *Plan) replacement(theirs host.Origin) verdict.Replacement {
 
 // protects is the refusal that such records cause.
 func (p *Plan) protects(theirs host.Origin, reason string) *verdict.Decision {
-	if !verdict.UndoesDeploy(p.replacement(theirs)) {
+	if theirs.RolledBack != nil && !verdict.UndoesDeploy(p.replacement(theirs)) {
 		return refuses(reason, cause.OthersRollback)
 	}
 	end := refuses(reason, cause.OthersWork)

@@ -58,7 +58,11 @@ func (p *Plan) secretsOrigin() host.Origin {
 // behindOnSecrets reports whether our revision may lack that deploy's changes.
 func (p *Plan) behindOnSecrets() bool {
 	theirs := p.secretsOrigin()
-	return theirs.Deployed != nil && verdict.UndoesDeploy(p.replacement(theirs))
+	if theirs.Deployed == nil {
+		return false
+	}
+	refuse, _ := p.undoesSecrets(theirs)
+	return refuse
 }
 
 // SparedSecrets are those that the verb secrets leaves to a colleague, so that it can repair or renew others from an old checkout.
@@ -76,13 +80,19 @@ func (p *Plan) SparedSecrets() []string {
 // overwritesSecrets ends a deploy that would undo somebody else's change of the secrets.
 func (p *Plan) overwritesSecrets() *verdict.Decision {
 	names, theirs := strings.Join(p.versionedSecrets(), ", "), p.secretsOrigin()
-	if names == "" || theirs.Deployed == nil {
+	if theirs.Deployed == nil {
 		return nil
 	}
-	refuse, doubt := verdict.Undoes(p.replacement(theirs))
+	if values := p.replacedValues(host.SecretMissing, p.isRevoked); values != "" {
+		p.note("warning: the host has lost secrets, and gets " + values)
+	}
+	if names == "" {
+		return nil
+	}
+	refuse, doubt := p.undoesSecrets(theirs)
 	switch why := "the host's secrets were " + theirs.String() + "; " + doubt; {
 	case !refuse:
-		if doubt != "" && p.Lineage[SecretsLineage].Ancestry == verdict.Merged {
+		if doubt != "" {
 			p.note(why)
 		}
 	case p.mayOverwrite():
@@ -142,8 +152,8 @@ func (p *Plan) RotationChange(id string, names []string) host.Change {
 }
 
 func (p *Plan) secretsRecord(now time.Time) string {
-	stamp := host.Stamp{Deployer: p.Source.Deployer, Time: now.UTC().Truncate(time.Second), Revision: p.Source.Revisions[p.Node.Name]}
-	return host.SecretsOriginLine(stamp, slices.Sorted(maps.Keys(p.Node.Secrets)))
+	stamp := host.Stamp{Deployer: p.Source.Deployer, Time: now.UTC().Truncate(time.Second), Revision: p.Source.Revisions[p.Node.Name], Branch: p.Source.Branch}
+	return host.SecretsOriginLine(stamp, slices.Sorted(maps.Keys(p.Node.Secrets))) + "\n" + host.CiphertextsLine(p.nextCiphertexts())
 }
 
 // undrainedNote warns that a change of secrets alone restarts units without the steps that precede an activation.

@@ -48,7 +48,7 @@ func TestSecondStarts(t *testing.T) {
 	rolledBack := all(autoRollback, probe, activate(tooEarly), restart, rollsBack(oldSystem), rollBack(), waiting(app), over)
 	restored := func(w *world) { w.add(record.StaleRestored{Renewed: w.restarted()}) }
 	situations{
-		"it then works":                {probe, activate(tooEarly), waiting(app), accepts(false), next(job.Restart), appWorks, restart, accepts(true), finalize(), is(verdict.Switched), says("still had the old secret: " + app)},
+		"it then works":                {probe, in(job.Copy), activate(tooEarly), waiting(app), accepts(false), next(job.Restart), appWorks, restart, accepts(true), finalize(), is(verdict.Switched), says("still had the old secret: " + app)},
 		"it fails again":               {probe, activate(tooEarly), restart, accepts(false), is(verdict.Degraded)},
 		"the restart leaves it out":    {probe, activate(tooEarly), func(w *world) { w.do(in(job.Restart, record.Restarted{Renewed: verdict.Renewed{After: w.now}})) }, next(job.Done), is(verdict.Degraded)},
 		"a dependent is down with it":  {probe, activate(tooEarly, isDown("proxy.service")), waiting(app + " proxy.service")},

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/sourcegraph/conc/pool"
@@ -89,7 +90,7 @@ func open(ctx context.Context, local child.Local, nodes []nodemap.Node, evaluate
 			options = append(options, p.Source.Option)
 		}
 	}
-	r := reader{local: local, keys: NewKeys(ctx, local).ring}
+	r := reader{local: local, keys: NewKeys(ctx, local).ring, digests: new(sync.Map)}
 	if len(options) > 0 {
 		r.options, r.unread = evaluate(ctx, options)
 	}
@@ -97,7 +98,10 @@ func open(ctx context.Context, local child.Local, nodes []nodemap.Node, evaluate
 	if err := ctx.Err(); err != nil {
 		return nil, context.Cause(ctx)
 	}
-	found := New(map[string]redact.Secret{})
+	found := &Vault{texts: map[string]redact.Secret{}, digests: map[string]string{}}
+	for file, digest := range r.digests.Range {
+		found.digests[file.(string)] = fmt.Sprintf("%.12x", digest)
+	}
 	for i, p := range wanted {
 		if wanted[i].Why = failures[i]; failures[i] == nil {
 			found.texts[p.Source.Key()] = texts[i]

@@ -3,6 +3,7 @@ package vault
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"golang.org/x/sys/unix"
 
@@ -29,6 +31,8 @@ type reader struct {
 	// options has the values of options, and unread is why it has none.
 	options map[nodemap.KeyText]redact.Secret
 	unread  error
+	// digests, if not nil, gets the digest of each age file, by path.
+	digests *sync.Map
 }
 
 // read returns the text of a secret, exactly as its source has it.
@@ -66,6 +70,9 @@ func (r reader) readAge(ctx context.Context, file string) ([]byte, error) {
 	text, err := r.readFile(ctx, file, input.SecretFile)
 	if err != nil {
 		return nil, err
+	}
+	if r.digests != nil {
+		r.digests.Store(file, sha256.Sum256(text))
 	}
 	keys, err := r.keys()
 	if err != nil {

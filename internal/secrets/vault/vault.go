@@ -15,7 +15,8 @@ import (
 
 // Vault has the texts of secrets by their sources. A nil Vault has none.
 type Vault struct {
-	texts map[string]redact.Secret
+	texts   map[string]redact.Secret
+	digests map[string]string
 	// rest, if not nil, reads the secrets that the run needs only in some cases.
 	rest func() *Vault
 }
@@ -48,6 +49,14 @@ func (v *Vault) Get(source nodemap.Source) (redact.Secret, error) {
 		}
 	}
 	return redact.Secret{}, fmt.Errorf("%s was not read", source)
+}
+
+// Ciphertexts returns a digest of each age file that [Open] has read, by path. It says nothing about the value.
+func (v *Vault) Ciphertexts() map[string]string {
+	if v == nil {
+		return nil
+	}
+	return v.digests
 }
 
 // Lacks reports whether one of these secrets was not read.
