@@ -41,3 +41,12 @@ func TestWhetherGCMakesRoomInBoot(t *testing.T) {
 		}
 	}
 }
+
+func TestGCSaysThatBootIsStillFull(t *testing.T) {
+	p := smallBootPlan(10, 1)
+	for available, want := range map[int64]bool{0: true, 200 << 20: false} {
+		if note := p.Collection().BootNote(p.Host, &available); strings.Contains(note, "no room for another kernel") != want {
+			t.Errorf("with %d bytes free: %q", available, note)
+		}
+	}
+}
