@@ -185,7 +185,7 @@ func (o *output) keepFailures(plan []report.Planned, interrupted bool) {
 		nodes = append(nodes, n.Node)
 		results = append(results, report.Result{
 			Time: time.Now(), Node: n.Node, Verdict: n.Verdict, Class: n.Verdict.Row().Class, HostChanged: verdict.No,
-			Reason: n.Reason, Meaning: n.Meaning, Next: n.Next, Commands: n.Commands, Toplevel: n.Wanted,
+			Reason: n.Reason, Meaning: n.Meaning, Next: n.Next, Commands: n.Commands, Toplevel: n.Wanted, Messages: n.Messages, Dangers: n.Dangers,
 		})
 	}
 	if kept == nil || len(nodes) == 0 {

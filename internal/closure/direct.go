@@ -18,6 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
@@ -61,7 +62,7 @@ func (t *transfer) inOneCommand(ctx context.Context, paths []narinfo.NarInfo) er
 	sent.Missing, sent.MissingBytes = len(paths), narBytes(paths)
 	giveUp := func(why error) error {
 		sent.By, sent.WireBytes, sent.Tries = "", 0, 0
-		return whyNot{note: "sending everything in one command failed: " + why.Error()}
+		return whyNot{note: message.OneCommandFailed + ": " + why.Error()}
 	}
 	p, err := pack(t.root, t.job.roots(), paths, t.Compress, directLength)
 	if errors.Is(err, errTooLong) {

@@ -20,6 +20,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
@@ -295,7 +296,7 @@ func (p *patcher) failed(paths int, why string) {
 	case paths == 0:
 	case p.Whole[why] > 0:
 	case len(p.notes) < mostFailures:
-		p.notes = append(p.notes, "paths were sent in full instead of as patches: "+why)
+		p.notes = append(p.notes, message.SentInFull+": "+why)
 	default:
 		why = "further failures"
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -41,9 +42,20 @@ func findDeploy(s *report.Status, p *job.Plan) {
 	case verdict.UnderWay(p.Host):
 		s.Find(report.Deploying, verdict.Difference{Kind: verdict.SwitchUnderWay}.String())
 		if s.LastRun != nil && s.LastRun.State == "waiting" {
-			s.Find(report.Deploying, "will roll back unless you apply again")
+			s.Find(report.Deploying, "will roll back"+whenTimerFires(p.Host)+" unless you apply again")
 		}
 	}
+}
+
+func whenTimerFires(h host.Host) string {
+	left := time.Duration(h.TimerLeft) * time.Second
+	switch {
+	case left == 0:
+		return ""
+	case h.Switching():
+		return fmt.Sprintf(" %v after the switch ends,", left)
+	}
+	return fmt.Sprintf(" in about %v,", left)
 }
 
 func findUnits(s *report.Status, p *job.Plan) {

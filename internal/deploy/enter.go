@@ -12,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/process"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -255,7 +256,7 @@ func (w *Worker) Refresh(ctx context.Context, overtaken, gateway bool) (again bo
 // probeAgain repeats the probe of a host that has answered before.
 func (w *Worker) probeAgain(ctx context.Context) {
 	if !w.entry.overtaken {
-		w.entry.again = fmt.Sprintf("probed again: the first probe was %.0f s old", time.Since(w.entry.triedAt).Seconds())
+		w.entry.again = fmt.Sprintf(message.ProbedAgain+": the first probe was %.0f s old", time.Since(w.entry.triedAt).Seconds())
 	}
 	w.entry.overtaken = false
 	w.run(ctx, job.Probe, w.probe)

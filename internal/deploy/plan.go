@@ -54,6 +54,7 @@ func (w Planner) Foresee(ctx context.Context, o PlanOptions) func(*verdict.Decis
 		if w.Record.End() != nil {
 			r := w.judge(w.tools.Call)
 			p.Verdict, p.Meaning, p.Next, p.Reason, p.Commands = r.Verdict, r.Meaning, r.Next, r.Reason, r.Commands
+			p.Messages = r.Messages
 		}
 	}
 	// overrule replaces the plan of a node that an apply would leave alone after all.

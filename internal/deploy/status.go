@@ -36,7 +36,7 @@ func (w Visit) Status(ctx context.Context) func() report.Status {
 	blank := report.Status{Node: node.Name, Wanted: node.Toplevel.String(), Host: host.New(), Drift: []string{}, Runs: []string{}, LeftOut: node.LeftOut}
 	s := blank
 	node.DuringReboot = nil // status doesn't read the secrets of these steps
-	w.entry.system = ask + probe.ObserveAll(s.Wanted, probe.WithUnitChanges(), probe.WithStoppedServices(s.Wanted), probe.WithMissingSecrets())
+	w.entry.system = ask + probe.ObserveAll(s.Wanted, probe.WithUnitChanges(), probe.WithStoppedServices(s.Wanted), probe.WithMissingSecrets(), probe.WithTimer())
 	at, seconds := w.visit(ctx, func() {
 		if s.Notes = slices.Concat(w.Record.Notes(), w.Log.Warnings); w.Record.End() == nil {
 			w.examine(ctx, &s, node)

@@ -3,7 +3,6 @@ package deploy
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // take deals with the step of the present phase, and looks at the host where that may have changed it.
@@ -126,10 +126,7 @@ func notHolding(text string, step nodemap.Step, answer steps.Answer) error {
 	if step.Within != 0 {
 		text += fmt.Sprintf(" within %v", time.Duration(step.Within))
 	}
-	if answer.Saw != "" {
-		text += ": " + answer.Saw
-	}
-	return errors.New(text)
+	return message.Quoting(text, answer.Saw)
 }
 
 // answerNow reads the checks of a step, unless an earlier answer still counts. A requirement has time to hold;

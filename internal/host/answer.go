@@ -75,6 +75,7 @@ var table = []fact{
 	}},
 	{"change", many(parseSystemChange), nil},
 	{"other-profile", many(parseOtherProfile), nil},
+	{"timer-left", number(func(h *Host) *int { return &h.TimerLeft }), nil},
 	{"link-times", once(parseLinkTimes), nil},
 	{"chosen", path(func(h *Host) *string { return &h.Chosen }), nil},
 

@@ -45,7 +45,7 @@ func (s State) Held() string {
 	if s.Hold == nil {
 		return ""
 	}
-	return "held by " + s.Hold.String()
+	return "locked for " + s.Hold.String()
 }
 
 // LastHold is the last deploy that has changed a host, whether or not it still holds it. Until changes with each renewal.

@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -38,6 +39,8 @@ type Planned struct {
 	Meaning string          `json:"meaning,omitempty"`
 	Next    string          `json:"next,omitempty"`
 	Reason  string          `json:"reason,omitempty"`
+	// Messages are those of the reason.
+	Messages message.List `json:"-"`
 	// Commands are what to run next after a failure, in order.
 	Commands []Command `json:"commands,omitempty"`
 	// Actions are the changes of the apply, in order: "copy", "secrets", "activate", "profiles", "steps", "boot-entry", "reboot". "steps" is

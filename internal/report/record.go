@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -270,6 +271,8 @@ type Result struct {
 	// Reason says what deploy-ssh saw.
 	Reason string   `json:"reason,omitempty"`
 	Notes  []string `json:"notes,omitempty"`
+	// Messages has those parts of the reason and the notes that are of a known kind, with quoted logs apart from our own words.
+	Messages message.List `json:"messages,omitempty"`
 	// Toplevel is the new system; empty if it did not evaluate.
 	Toplevel string `json:"toplevel,omitempty"`
 	// Built has the store paths of the system and the profiles, if the goal was build and it succeeded.
@@ -383,9 +386,3 @@ type Summary struct {
 type Handler interface {
 	Handle(Record) error
 }
-
-// This file removes from a failure what another of its lines already says. Only the short summary does that: records
-// and logs keep everything.
-
-// HostLog precedes the path of the switch's log on the host, on the last line of a reason.
-const HostLog = "\nlog on the host: "

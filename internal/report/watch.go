@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -28,6 +29,8 @@ type LateFailure struct {
 	Next     string        `json:"next,omitempty"`
 	Commands []Command     `json:"commands,omitempty"`
 	To       *host.Systems `json:"to,omitempty"`
+	// Messages are added to those of the result.
+	Messages message.List `json:"messages,omitempty"`
 }
 
 // WatchNote says why deploy-ssh can't confirm that a node is still healthy. The node keeps its verdict.
@@ -51,6 +54,7 @@ func Amend(results []Result, r Record) {
 			}
 			result.Class = result.Verdict.Row().Class
 			result.Reason, result.Meaning, result.Next, result.Commands = late.Reason, late.Meaning, late.Next, late.Commands
+			result.Messages = slices.Concat(result.Messages, late.Messages)
 			result.To = cmp.Or(late.To, result.To)
 		}
 	}

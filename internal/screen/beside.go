@@ -52,11 +52,11 @@ func partTitle(part drift.Part) string {
 	case part.Module != "":
 		return part.Module
 	case !secrets:
-		return "its own steps"
+		return "the node's steps"
 	case !steps:
-		return "its own secrets"
+		return "the node's secrets"
 	}
-	return "its own steps and secrets"
+	return "the node's steps and secrets"
 }
 
 // itemLines show an item below the title of its part.

@@ -3,15 +3,18 @@ package screen
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/charmbracelet/x/ansi"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -33,7 +36,7 @@ type Brief struct {
 // String puts the worst news first, because a locked screen shows only the first line.
 func (b Brief) String() string {
 	var text strings.Builder
-	for _, line := range slices.Concat(firstFew(b.failures(), "more failure"), firstFew(b.dangers(), "more danger"), b.others(), []string{b.Outcome}) {
+	for _, line := range slices.Concat(firstFew(b.failures(), "more failure"), firstFew(b.dangers(), "more danger"), b.important(), b.others(), []string{b.Outcome}) {
 		text.WriteString(ansi.Truncate(report.Printable(line), briefWidth, "…") + "\n")
 	}
 	if b.Undo != "" {
@@ -63,7 +66,7 @@ var storePrefix = regexp.MustCompile(`/nix/store/[0-9a-z]{32}-`)
 
 // briefReason is the first line of a failure's cause.
 func briefReason(r report.Result) string {
-	cause := strings.TrimSpace(WithoutLogs(report.Causes(r.Verdict, r.Reason)[0]))
+	cause := strings.TrimSpace(WithoutLogs(report.Causes(r.Verdict, forPublic(r).Reason)[0]))
 	if r.Verdict == verdict.EvalFailed {
 		cause = BriefEvalError(r.Reason)
 	}
@@ -116,12 +119,36 @@ func withoutValues(text string) string {
 func (b Brief) dangers() (lines []string) {
 	var all Dangers
 	for _, r := range b.Results {
-		all = all.With(r.Node, r.Dangers)
+		isRefused := func(d danger.Danger) bool {
+			return slices.Contains(r.Messages.Of(message.RefusedDanger).Strings(), d.Text)
+		}
+		all = all.With(r.Node, slices.DeleteFunc(slices.Clone(r.Dangers), isRefused))
 	}
 	for _, d := range all {
 		if !d.Accepted {
 			lines = append(lines, fmt.Sprintf("DANGER on %s: %s", report.Some(d.nodes), d.Text))
 		}
+	}
+	return lines
+}
+
+// important has the messages that no format may leave out, unless a line about a failure has them already.
+func (b Brief) important() (lines []string) {
+	said := strings.Join(firstFew(b.failures(), ""), "\n")
+	byKind := map[message.Kind][]Shared{}
+	for _, r := range b.Results {
+		for _, m := range r.Messages.Important() {
+			if !strings.Contains(said, m.Text) {
+				byKind[m.Kind] = Share(byKind[m.Kind], r.Node, m.Text, m.Text)
+			}
+		}
+	}
+	for _, kind := range slices.Sorted(maps.Keys(byKind)) {
+		var ofKind []string
+		for _, shared := range byKind[kind] {
+			ofKind = append(ofKind, SomeNodes(shared.Nodes)+": "+shared.text)
+		}
+		lines = append(lines, firstFew(ofKind, "similar line")...)
 	}
 	return lines
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -85,7 +86,11 @@ func TestFailureSaysEachThingOnce(t *testing.T) {
 	row := verdict.Degraded.Row()
 	r := report.Result{
 		Node: "web", Verdict: row.Verdict, HostChanged: row.HostChanged, Meaning: "The host runs it.", Log: "/state/web.log",
-		Reason:   "app.service failed: no database\nfailed units: app.service; did not start: b.service" + report.HostLog + hostLog,
+		Reason: "app.service failed: no database\nfailed units: app.service; did not start: b.service\nlog on the host: " + hostLog,
+		Messages: message.List{
+			verdict.FailedUnits([]string{"app.service"}), {Kind: message.UnitLog, Units: []string{"app.service"}},
+			{Kind: message.HostLog, Text: "log on the host: " + hostLog, File: hostLog},
+		},
 		Commands: []report.Command{{Purpose: "look", Line: "deploy-ssh exec web -- tail " + hostLog}, {Purpose: "go back", Line: "deploy-ssh rollback web --to 4"}},
 	}
 	hostSays := func(text string) report.Record {
@@ -106,7 +111,8 @@ func TestFailureSaysEachThingOnce(t *testing.T) {
 	}
 
 	// Nothing else names the second unit, or leads to a log.
-	r.Reason, r.Log, r.Commands = "app.service failed: no database\nfailed units: app.service, c.service"+report.HostLog+hostLog, "", nil
+	r.Reason, r.Log, r.Commands = "app.service failed: no database\nfailed units: app.service, c.service\nlog on the host: "+hostLog, "", nil
+	r.Messages[0] = verdict.FailedUnits([]string{"app.service", "c.service"})
 	if out := summaryOf(*terminal(), []report.Result{r}); !strings.Contains(out, "c.service") || !strings.Contains(out, hostLog) {
 		t.Error(out)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -49,7 +50,7 @@ func (t *Text) exec(e report.Exec) error {
 
 // journalEnded says at once why a host's journal has ended early, because the others may go on for hours.
 func (t *Text) journalEnded(e report.Exec) error {
-	why, _, _ := strings.Cut(e.Reason, "; the host stops the command")
+	why, _, _ := strings.Cut(e.Reason, message.HostStopsCommand)
 	switch {
 	case e.Good(), why == "interrupted", e.Verdict == verdict.NotStarted:
 		return nil

@@ -176,7 +176,7 @@ func (s Layout) causes(group []report.Result) (causes []Shared) {
 		for _, cause := range report.Causes(r.Verdict, r.Reason) {
 			key := cause // the first line of an error of Nix says too little
 			if !byNix(r.Verdict) {
-				key = s.key(r.Node, cause)
+				key = s.key(r.Node, cause) + strings.Join(r.Messages.Important().Strings(), "\n")
 			}
 			causes = Share(causes, r.Node, key, cause)
 		}
@@ -187,7 +187,7 @@ func (s Layout) causes(group []report.Result) (causes []Shared) {
 func byNix(v verdict.Verdict) bool { return v == verdict.EvalFailed || v == verdict.BuildFailed }
 
 func (s Layout) clips(r report.Result) bool {
-	return s.brevity == clipped && r.HostChanged == verdict.No && !byNix(r.Verdict)
+	return s.brevity == clipped && r.HostChanged == verdict.No && !byNix(r.Verdict) && len(r.Messages.Important()) == 0
 }
 
 var (

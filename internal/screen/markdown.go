@@ -8,8 +8,6 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // LongestComment leaves some of the 65,536 characters that GitHub takes in a comment.
@@ -117,36 +115,6 @@ func RevisionLine(revisions []string) string {
 	return "Revision " + strings.Join(words, ", ") + ".\n\n"
 }
 
-var (
-	// quotedLog matches a line that a reason quotes from a host's log or from a builder's.
-	quotedLog = regexp.MustCompile(`(?m)\n?^(?:` + regexp.QuoteMeta(verdict.QuoteMark) + `| *>).*`)
-	// quotedSource matches a line of a Nix file in an error message.
-	quotedSource = regexp.MustCompile(`(?m)^ *\d+\| .*`)
-	// ownWords matches the end of a line in which a program says why it failed, and unitList a mere list of units there.
-	ownWords = regexp.MustCompile(`(?m)\b(?:failed|failed to reload|did not pass|code \d+|status \d+): .*`)
-	unitList = regexp.MustCompile(`^(?:[\w@\\.-]+\.(?:service|socket|timer|mount|automount|path|swap|target)(?:, |$))+$`)
-)
-
-// WithoutLogs removes what programs have printed from a reason. Logs can contain secrets, and more people read a comment than a log.
-// In the source lines that Nix quotes, it hides credentials.
-func WithoutLogs(reason string) string {
-	reason = quotedSource.ReplaceAllStringFunc(reason, redact.Credentials)
-	return ownWords.ReplaceAllStringFunc(quotedLog.ReplaceAllString(reason, ""), func(end string) string {
-		ours, theirs, _ := strings.Cut(end, ": ")
-		if unitList.MatchString(theirs) {
-			return end
-		}
-		return ours + " (see the log)"
-	})
-}
-
-func AllWithoutLogs(texts []string) (clean []string) {
-	for _, text := range texts {
-		clean = append(clean, WithoutLogs(text))
-	}
-	return clean
-}
-
 // MarkdownComment joins as many blocks as fit into a comment.
 func MarkdownComment(head string, blocks []string, most int) (text string, complete bool) {
 	var b strings.Builder
@@ -169,7 +137,8 @@ func (t *Text) resultsMarkdown(sum report.Summary) string {
 	var failed []report.Result
 	var details []Shared
 	for _, r := range t.results {
-		r.Reason, r.Notes, r.Log = WithoutLogs(r.Reason), AllWithoutLogs(r.Notes), ""
+		r = forPublic(r)
+		r.Reason = WithoutLogs(r.Reason)
 		revisions = append(revisions, r.Revision)
 		rows = append(rows, []string{r.Node, VerdictWord(r.Verdict, r.Rollback), generations(r), duration(r.Seconds)})
 		for _, p := range r.Profiles {

@@ -5,21 +5,20 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // routineNotes begin the notes about events that deploy-ssh has dealt with by itself. They are in every record, but
 // people see them only with --verbose, or below a failure that they may explain.
 var routineNotes = []string{
 	report.OthersNotRestarted,
-	probedAgain,
-	"lost the connection and reconnected",
-	"lost the connection during the switch and reconnected",
-	"connected on the second attempt",
-	"paths were sent in full instead of as patches",
-	"sending everything in one command failed",
+	message.ProbedAgain,
+	message.Reconnected,
+	message.ReconnectedInSwitch,
+	message.SecondAttempt,
+	message.SentInFull,
+	message.OneCommandFailed,
 }
-
-const probedAgain = "probed again"
 
 // notable returns the notes that a person should read when all is well.
 func (t *Text) notable(notes []string) []string {

@@ -1,36 +1,41 @@
 package screen
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-var failedUnits = regexp.MustCompile(`(?m)^failed units: ([^;\n]+)(; |$)`)
-
-// withoutRepeats returns the result as the short summary shows it.
+// withoutRepeats removes from a failure what another of its lines already says. Only the short summary does that: records
+// and logs keep everything.
 func withoutRepeats(r report.Result) report.Result {
-	if at := strings.LastIndex(r.Reason, report.HostLog); at >= 0 {
-		path, _, _ := strings.Cut(r.Reason[at+len(report.HostLog):], "\n")
-		readsIt := func(c report.Command) bool { return strings.HasSuffix(c.Line, " "+path) }
+	for _, log := range r.Messages.Of(message.HostLog) {
+		readsIt := func(c report.Command) bool { return strings.HasSuffix(c.Line, " "+log.File) }
 		if r.Log != "" || slices.ContainsFunc(r.Commands, readsIt) {
-			r.Reason = r.Reason[:at] + r.Reason[at+len(report.HostLog+path):]
+			r.Reason = without(r.Reason, log)
 		}
 		if r.Log != "" { // the copy on this machine can be read without the host
 			r.Commands = slices.DeleteFunc(slices.Clone(r.Commands), readsIt)
 		}
 	}
-	if list := failedUnits.FindStringSubmatch(r.Reason); list != nil {
-		unexplained := func(unit string) bool { return !strings.Contains("\n"+r.Reason, "\n"+unit+" failed: ") }
-		if !slices.ContainsFunc(strings.Split(list[1], ", "), unexplained) {
-			r.Reason = strings.TrimSpace(strings.Replace(r.Reason, list[0], "", 1))
+	isUnexplained := func(unit string) bool {
+		return !slices.ContainsFunc(r.Messages.Of(message.UnitLog), func(m message.Message) bool { return slices.Contains(m.Units, unit) })
+	}
+	for _, list := range r.Messages.Of(message.FailedUnits) {
+		if !slices.ContainsFunc(list.Units, isUnexplained) {
+			r.Reason = without(r.Reason, list)
 		}
 	}
 	if r.Next == verdict.FixAndRetry && len(r.Commands) > 0 {
 		r.Next = ""
 	}
 	return r
+}
+
+// without removes a message that begins a later line of a reason.
+func without(reason string, m message.Message) string {
+	return strings.TrimSpace(strings.NewReplacer("\n"+m.Text+"; ", "\n", "\n"+m.Text+"\n", "\n").Replace(reason + "\n"))
 }

@@ -29,7 +29,11 @@ func statusTable(all []report.Status, s report.Summary, verbose bool, on Layout)
 			notes = append(slices.Clip(notes), "left out: "+strings.Join(st.LeftOut, ", "))
 		}
 		answered = append(answered, report.Result{Node: st.Node, Notes: notes})
-		details += on.statusDetails(st, verbose)
+	}
+	for _, group := range report.GroupBy(all, func(st report.Status) string { return troubleOf(st, verbose) }) {
+		if group[0].Verdict == "" {
+			details += on.statusDetails(group, verbose)
+		}
 	}
 	notes := on.notes("", answered)
 	if notes != "" {
@@ -52,28 +56,53 @@ func runningGeneration(st report.Status) int {
 	return 0
 }
 
-// statusDetails is what follows the table about one host, ending with the commands that help; empty if the table says it all.
-func (s Layout) statusDetails(st report.Status, verbose bool) string {
-	lines := statusLines(st, verbose)
-	if s.Width > 0 && !verbose && st.Condition == report.Broken {
-		lines = briefStatusLines(st)
+// troubleOf is equal for the hosts whose details are shown together.
+func troubleOf(st report.Status, verbose bool) string {
+	if verbose || st.Verdict != "" {
+		return "node " + st.Node
 	}
-	text := s.commands(jointCommands([]report.Result{{Node: st.Node, Commands: st.Commands}}), nil)
-	if len(lines) > 0 {
-		text = Flow("  ", strings.Join(lines, "\n"), "  ", s.Width) + text
+	worst := slices.DeleteFunc(slices.Clone(st.Findings), func(f report.Finding) bool { return f.Condition != st.Condition })
+	return fmt.Sprint(worst, st.Next, len(st.Commands) > 0)
+}
+
+// statusDetails is what follows the table about hosts with the same trouble, ending with the commands that help. It is empty if the
+// table says it all.
+func (s Layout) statusDetails(group []report.Status, verbose bool) (text string) {
+	var blocks []Shared
+	var advised []report.Result
+	for _, st := range group {
+		lines := statusLines(st, verbose)
+		if s.Width > 0 && !verbose && st.Condition == report.Broken {
+			lines = briefStatusLines(st)
+		}
+		if block := strings.Join(lines, "\n"); block != "" {
+			blocks = Share(blocks, st.Node, block, block)
+		}
+		advised = append(advised, report.Result{Node: st.Node, Commands: st.Commands})
 	}
+	for _, block := range blocks {
+		under := "  "
+		if len(block.Nodes) < len(group) {
+			text += Flow(under, strings.Join(block.Nodes, ", ")+":", under, s.Width)
+			under += "  "
+		}
+		text += Flow(under, block.text, under, s.Width)
+	}
+	commands := jointCommands(advised)
+	if label := s.labeller(commands); group[0].Next != "" {
+		text += Flow(label("next"), group[0].Next, label(""), s.prose())
+	}
+	text += s.commands(commands, nil)
 	if text == "" {
 		return ""
 	}
-	return "\n" + st.Node + ":\n" + text
+	return "\n" + Flow("", strings.Join(report.NodesOf(advised), ", ")+":", "", s.Width) + text
 }
 
 // briefStatusLines are those details of a broken host that its row in the table lacks.
 func briefStatusLines(st report.Status) (lines []string) {
-	for _, o := range st.Origins {
-		if o.System == st.Running {
-			lines = append(lines, st.Story(o))
-		}
+	if origin := st.Provenance(); len(st.Origins) > 0 {
+		lines = append(lines, "runs "+origin)
 	}
 	if should := st.ShouldRun(); should != "" {
 		lines = append(lines, should)

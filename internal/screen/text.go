@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -176,7 +177,7 @@ func (t *Text) result(r report.Result) error {
 	if r.Verdict.Good() {
 		r.Notes = t.unsaid(r.Node, t.notable(r.Notes))
 	} else if !t.Verbose { // the other routine notes may explain a failure
-		r.Notes = slices.DeleteFunc(slices.Clone(r.Notes), func(note string) bool { return strings.HasPrefix(note, probedAgain) })
+		r.Notes = slices.DeleteFunc(slices.Clone(r.Notes), func(note string) bool { return strings.HasPrefix(note, message.ProbedAgain) })
 	}
 	t.rollback = t.rollback || r.Rollback
 	t.results = append(t.results, r)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // Connection is an open master connection to one node.
@@ -107,7 +108,7 @@ func (c *Connection) openOne(ctx context.Context, urgent bool) error {
 	if visit, again := g.only(ctx, urgent); again == nil {
 		defer visit.leave()
 		if err = c.dial(ctx); err == nil {
-			c.Notes = append(c.Notes, "connected on the second attempt; the first one, at the same time as other logins, failed: "+failed.Error())
+			c.Notes = append(c.Notes, message.SecondAttempt+"; the first one, at the same time as other logins, failed: "+failed.Error())
 		}
 	}
 	return err

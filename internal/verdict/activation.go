@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -138,8 +139,9 @@ func (a Activated) units(newly []string) Decision {
 		notes = append(notes, named("failed at first, but a later start succeeded: ", retried))
 	}
 	var reasons []string
+	failed := FailedUnits(newly)
 	if len(newly) > 0 {
-		reasons = append(reasons, "failed units: "+strings.Join(newly, ", "))
+		reasons = append(reasons, failed.Text)
 	}
 	reasons = append(reasons, damage.Reasons()...)
 	if code, _ := s.code(); code == 4 {
@@ -159,6 +161,7 @@ func (a Activated) units(newly []string) Decision {
 	if len(reasons) > 0 {
 		units := slices.Concat(newly, damage.Units())
 		d := Decision{Verdict: Degraded, Reason: strings.Join(reasons, "; ") + left(after.Lists), Notes: notes, Units: units, Sockets: damage.Deaf}
+		d.Messages = message.List{failed}
 		if users := s.Messages.UserActivation; len(users) > 0 {
 			d.Reason += quoted(minus(s.Messages.UserErrors[users[0]], reasons))
 		}
@@ -171,6 +174,11 @@ func (a Activated) units(newly []string) Decision {
 		return Decision{Verdict: Partial, Reason: s.ending() + left(after.Lists), Notes: notes}
 	}
 	return Decision{Verdict: Switched, Notes: notes}
+}
+
+// FailedUnits lists the units that count against a deploy.
+func FailedUnits(units []string) message.Message {
+	return message.Message{Kind: message.FailedUnits, Text: named("failed units: ", units), Units: units}
 }
 
 // retried names the units whose start has failed during the switch, and that somebody else than Restart= has started since.

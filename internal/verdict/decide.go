@@ -3,6 +3,7 @@ package verdict
 import (
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -13,6 +14,8 @@ type Decision struct {
 	Reason string
 	// Notes are facts that don't change the verdict.
 	Notes []string
+	// Messages are those parts of the reason that have a kind.
+	Messages message.List
 	// Cause, Units and Log are for the advice: why it happened, which units don't work, and the file on the host
 	// with the output of the run that failed. Each may be empty.
 	Cause cause.Cause

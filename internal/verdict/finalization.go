@@ -112,7 +112,7 @@ func whereToFind(variable string) string {
 // BootOverride says which variable keeps a host from booting its system profile, and how to clear it; empty if none does.
 // An entry for one boot is left out, because it may be that of a trial boot.
 func BootOverride(h host.Host) string {
-	if clearing[h.BootVariable] == "" || h.BootsOnce || h.NextBoot() == h.Profile {
+	if clearing[h.BootVariable] == "" || h.BootsOnce || cmp.Or(h.BootEntry, h.Profile) == h.Profile {
 		return ""
 	}
 	return "the variable " + h.BootVariable + " overrides the default boot entry; to clear it, run this on the host: " + clearing[h.BootVariable]

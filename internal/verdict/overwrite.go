@@ -66,6 +66,15 @@ func Undoes(r Replacement) (refuse bool, why string) {
 	return false, cmp.Or(why, r.yours("is newer than the rollback"))
 }
 
+// UndoesOwnCommit reports whether a deployer replaces its own deploy of a newer commit, as when an old job runs again. That is allowed.
+func UndoesOwnCommit(r Replacement) bool {
+	theirs := r.Theirs.Deployed
+	if theirs == nil || theirs.Revision == nil || r.Revision == nil || !r.ours(theirs) {
+		return false
+	}
+	return r.Ancestry < Contains && r.Revision.Committed.Before(theirs.Revision.Committed)
+}
+
 const noRevision = "this deploy has no revision to compare"
 
 func (r Replacement) undoesDeploy() (refuse bool, why string) {

@@ -32,6 +32,8 @@ type State struct {
 	Touched bool
 	// Profiled says that it has activated a profile beside the system.
 	Profiled bool
+	// OnlySecrets names those that it has placed, if it has left the system alone.
+	OnlySecrets string
 }
 
 var anyHost = State{Runs: Wanted, Boots: whichever}
@@ -72,12 +74,14 @@ func (s State) Say(text string) string {
 	unactivated := "nothing was activated"
 	if s.Profiled {
 		unactivated = "the system was not activated"
-		text = strings.ReplaceAll(text, "nothing was activated", unactivated)
 	}
 	if !strings.Contains(text, "{") {
 		return text
 	}
-	if rest, ok := strings.CutPrefix(text, "{runs}, but "); ok && s.Runs == None {
+	switch rest, isContrast := strings.CutPrefix(text, "{runs}, but "); {
+	case isContrast && s.OnlySecrets != "" && s.Runs != None:
+		text = "Only secrets have changed (" + s.OnlySecrets + "), but " + strings.TrimSuffix(rest, "{boots}")
+	case isContrast && s.Runs == None:
 		text = strings.ToUpper(rest[:1]) + rest[1:]
 	}
 	anything, untouched := "anything was changed on the host", "the host was not touched"
@@ -85,5 +89,5 @@ func (s State) Say(text string) string {
 		anything, untouched = "the activation", unactivated
 	}
 	return strings.TrimSpace(strings.NewReplacer("{runs}", phrases[s.Runs].runs, "{boots}", phrases[s.Boots].boots, "{rescue}", phrases[s.Boots].rescue,
-		"{anything}", anything, "{untouched}", untouched).Replace(text))
+		"{anything}", anything, "{untouched}", untouched, "{unactivated}", unactivated).Replace(text))
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // Switch is what we know about one supervised run of switch-to-configuration.
@@ -110,19 +111,24 @@ func (s Switch) code() (int, bool) {
 }
 
 // ending says in words how the run ended.
-func (s Switch) ending() string {
+func (s Switch) ending() string { return s.endMessage().String() }
+
+// Quotes are the messages in which a reason may quote the run. It marks all other lines of the log with [QuoteMark].
+func (s Switch) Quotes() message.List {
+	failure, _ := s.loaderFailure()
+	return message.List{s.endMessage(), s.lastEntry(), failure}
+}
+
+func (s Switch) endMessage() message.Message {
 	n, exited := s.code()
 	text := "switch-to-configuration ended with exit code " + s.ExitStatus
 	if !exited {
 		text = fmt.Sprintf("switch-to-configuration was killed by signal %s", s.ExitStatus)
 	}
 	if exited && n == 0 {
-		return "switch-to-configuration ended with exit code 0"
+		return message.Quoting(text, "")
 	}
-	if s.Messages.LastError != "" {
-		text += ": " + s.Messages.LastError
-	}
-	return text
+	return message.Quoting(text, s.Messages.LastError)
 }
 
 // snippets are the first lines of a reason, if activation snippets have failed.
@@ -143,16 +149,24 @@ func (m Messages) failedCheck() string {
 
 // loader is the first lines of a reason, if the boot loader's installer has failed with a message.
 func (s Switch) loader() string {
+	if failure, others := s.loaderFailure(); failure.Quote != "" {
+		return failure.String() + quoted(others) + "\n"
+	}
+	return ""
+}
+
+// loaderFailure picks the cause from the installer's last lines.
+func (s Switch) loaderFailure() (failure message.Message, others []string) {
 	last := len(s.LastLines) - 1
 	if !s.Messages.LoaderFailed || last < 0 {
-		return ""
+		return failure, nil
 	}
 	for i, line := range s.LastLines {
 		if !namesNoCause.MatchString(line) {
 			last = i
 		}
 	}
-	return "the boot loader failed: " + s.LastLines[last] + quoted(slices.Concat(s.LastLines[:last], s.LastLines[last+1:])) + "\n"
+	return message.Quoting("the boot loader failed", s.LastLines[last]), slices.Concat(s.LastLines[:last], s.LastLines[last+1:])
 }
 
 // namesNoCause matches the lines of an installer that only say what it does, or which of its programs has failed.
@@ -188,5 +202,9 @@ func journal(s Switch) string {
 	if s.Journal == "" {
 		return ""
 	}
-	return "; its last journal entry: " + s.Journal
+	return "; " + s.lastEntry().String()
+}
+
+func (s Switch) lastEntry() message.Message {
+	return message.Quoting("its last journal entry", s.Journal)
 }

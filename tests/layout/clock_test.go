@@ -24,6 +24,7 @@ var byTheClock = map[string]string{
 	"host/probe/hold.sh":                `-mmin "-$((held_reboot`,
 	"host/probe/exits.sh":               "since=$(($(date +%s)", // journalctl selects by the time of day
 	"profile/nixos/activate/nologin.sh": "since=$(($(date +%s)", // for journalctl too
+	"host/probe/asktimer.sh":            "ended - $(date +%s)",  // only an estimate in status depends on it
 	"host/probe/restarts.sh":            "-mmin -0.2",
 	"host/probe/users.sh":               `-mmin "-$1"`, // only a note depends on it
 	"host/probe/units.sh":               `-mmin "-${recent:-0.2}"`,

@@ -235,13 +235,13 @@ func (w *stepsWorld) drift(t *testing.T) {
        c
     unit: /run/systemd/system/page.service is missing
     served: there is no such unit
-  its own steps: 0 of 2 in sync
+  the node's steps: 0 of 2 in sync
     level: 2 → 3
     no old page: /root/old page is left over
 `)
 	got, _ = w.apply(t, ".#beside --on w1", 0)
 	want(t, "results of the apply", got, "w1 updated")
-	has(t, w.call(t, "status .#beside --on w1 --verbose", 0).Stdout, "in sync: the system, page, its own steps\n")
+	has(t, w.call(t, "status .#beside --on w1 --verbose", 0).Stdout, "in sync: the system, page, the node's steps\n")
 }
 
 // Only two hosts have ZFS, and only one of them the dataset.

@@ -187,7 +187,8 @@ func (g *group) apply(ctx context.Context, deploys []*deploy, options string) er
 		}
 		d.target.past.follow(d)
 	}
-	return g.report(wrong, out)
+	contradictions, err := g.checkStory(ctx, deploys)
+	return errors.Join(err, g.report(append(wrong, contradictions...), out))
 }
 
 // describeHosts shows what a run that has not ended may be waiting for, before the rig goes down.
@@ -233,31 +234,32 @@ func writeSecrets(deploys []*deploy) (script string) {
 
 // call writes the secrets and runs the program. The script is standard input, so that no secret is in an argument.
 func (g *group) call(ctx context.Context, deploys []*deploy, options string) (rig.Result, error) {
-	var script strings.Builder
-	nodes := map[string]map[string]any{}
+	script, round := "", deploys[0].round
 	if deploys[0].way != two { // the other operator may be reading them
-		script.WriteString(writeSecrets(deploys))
+		script, round = writeSecrets(deploys), g.round
 	}
+	script += fmt.Sprintf("echo $$ >%s\nexec env --default-signal=INT SOAK_PID=$$ deploy-ssh %s %s --json -p 0 %s %s",
+		g.pidFile(), deploys[0].way.command(round), deploys[0].way.nodeMap(round), limits, options)
+	return g.runOn(ctx, deploys, script)
+}
+
+// runOn runs a script whose last command is a call of the program, for the nodes of these deploys.
+func (g *group) runOn(ctx context.Context, deploys []*deploy, script string) (rig.Result, error) {
+	nodes := map[string]map[string]any{}
 	for _, d := range deploys {
 		t := d.target
 		nodes[t.Name] = t.kind.Settings(fmt.Sprint("Port=", t.relay.Port))
 		nodes[t.Name]["host"] = t.relay.Addr
-		options += " --on " + t.Name
+		script += " --on " + t.Name
 	}
 	settings, err := json.Marshal(map[string]any{"nodes": nodes})
 	if err != nil {
 		return rig.Result{}, err
 	}
-	round := g.round
-	if deploys[0].way == two {
-		round = deploys[0].round
-	}
-	fmt.Fprintf(&script, "echo $$ >%s\nexec env --default-signal=INT SOAK_PID=$$ deploy-ssh %s %s --json -p 0 %s %s </dev/null\n",
-		g.pidFile(), deploys[0].way.command(round), deploys[0].way.nodeMap(round), limits, options)
 	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("the run has not ended after %v", patience))
 	defer cancel()
 	return g.rig.Deployer.Run(ctx, rig.Cmd{
-		Args: []string{"sh"}, Stdin: strings.NewReader(script.String()), Dir: rigworld.Flake,
+		Args: []string{"sh"}, Stdin: strings.NewReader(script + " </dev/null\n"), Dir: rigworld.Flake,
 		Env: []string{"DEPLOY_SSH_NODES=" + string(settings)},
 	})
 }

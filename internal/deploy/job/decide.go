@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -66,6 +67,8 @@ type Plan struct {
 	// Detail and Notes describe the host for the operator.
 	Detail string
 	Notes  []string
+	// Messages are those of the notes that have a kind.
+	Messages message.List
 	// End, if not nil, leaves the host alone: it is refused, or there is nothing to do.
 	End *verdict.Decision
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -61,14 +62,19 @@ func (r Returns) Downgrades(s Services) Downgrades {
 const DataStays = "; data is not rolled back"
 
 // Lines tell the operator.
-func (d Downgrades) Lines() (lines []string) {
+func (d Downgrades) Lines() []string {
+	if d.Failure != "" {
+		return append([]string{"could not check for downgrades of services with data: " + d.Failure}, d.Messages().Strings()...)
+	}
+	return d.Messages().Strings()
+}
+
+// Messages name the downgrades that were found.
+func (d Downgrades) Messages() (all message.List) {
 	add := func(what string, downgrades []upgrade.Upgrade, end string) {
 		if len(downgrades) > 0 {
-			lines = append(lines, what+" "+upgrade.List(downgrades)+end)
+			all = append(all, message.Message{Kind: message.Downgrade, Text: what + " " + upgrade.List(downgrades) + end})
 		}
-	}
-	if d.Failure != "" {
-		lines = append(lines, "could not check for downgrades of services with data: "+d.Failure)
 	}
 	add("this downgrades", d.Made, DataStays)
 	if slices.Equal(d.ByReboot, d.ByRollback) {
@@ -77,5 +83,5 @@ func (d Downgrades) Lines() (lines []string) {
 		add("a reboot would downgrade", d.ByReboot, "")
 		add("a rollback would downgrade", d.ByRollback, DataStays)
 	}
-	return lines
+	return all
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -81,13 +82,21 @@ func (p *Plan) overwrites() *verdict.Decision {
 		case refuse && !p.mayOverwrite():
 			return p.protects(theirs, story)
 		case refuse:
-			p.note("overwriting: " + story)
+			p.noteReplaced("overwriting: " + story)
 		case why != "":
-			p.note(story)
+			p.noteReplaced(story)
+		case verdict.UndoesOwnCommit(p.replacement(theirs)):
+			p.noteReplaced(story + "this deploy replaces it with the older revision " + p.Source.Revisions[p.Node.Name].String())
 		}
 	}
 	p.noteReplacedProfiles()
 	return nil
+}
+
+// noteReplaced adds a note about work that this deploy may undo.
+func (p *Plan) noteReplaced(text string) {
+	p.note(text)
+	p.Messages = append(p.Messages, message.Message{Kind: message.ReplacedWork, Text: text})
 }
 
 // replacedProfiles are the records of the profiles that this deploy replaces, by name. Only those with a revision can be compared.
@@ -110,7 +119,7 @@ func (p *Plan) noteReplacedProfiles() {
 	replaced := p.replacedProfiles()
 	for _, name := range slices.Sorted(maps.Keys(replaced)) {
 		if _, why := verdict.Undoes(p.replacement(replaced[name])); why != "" {
-			p.note("replacing the profile " + name + ", which was " + replaced[name].String() + "; " + why)
+			p.noteReplaced("replacing the profile " + name + ", which was " + replaced[name].String() + "; " + why)
 		}
 	}
 }

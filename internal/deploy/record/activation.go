@@ -9,8 +9,8 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -34,7 +34,7 @@ func (run *Run) finding() (f finding) {
 		f.seen = &run.Host
 	}
 	if run.Reconnects > 0 {
-		f.note("lost the connection during the switch and reconnected" + times(run.Reconnects))
+		f.note(message.ReconnectedInSwitch + times(run.Reconnects))
 	}
 	return f
 }
@@ -44,7 +44,8 @@ func (run *Run) explain(d verdict.Decision) verdict.Decision {
 	switch {
 	case d.Verdict != verdict.Unknown || run.Failure == nil:
 	case run.Failure.Interrupted:
-		d.Reason = advice.LeftRunning + prefixed(" in ", run.Switch.Unit)
+		d.Reason = "interrupted; deploy-ssh left the switch running" + prefixed(" in ", run.Switch.Unit)
+		d.Cause.Kind = cause.SwitchLeftRunning
 	default:
 		d.Reason += "\n" + run.Failure.Text
 	}
@@ -55,7 +56,7 @@ func (run *Run) explain(d verdict.Decision) verdict.Decision {
 func (run *Run) judgeReturn(back verdict.Returned) verdict.Decision {
 	d := verdict.Return(back)
 	explained := run.explain(d)
-	if !strings.HasPrefix(explained.Reason, d.Reason) {
+	if explained.Cause.Kind == cause.SwitchLeftRunning {
 		explained.Reason += "\n" + d.Reason
 	}
 	return explained
@@ -159,7 +160,7 @@ func loginFailure(f *cause.Failure, rollsBack bool) string {
 	if rollsBack && f.Class == cause.KeyRefused {
 		return "the test login failed, because the host showed a different host key after the activation"
 	}
-	if why, ok := strings.CutPrefix(f.Text, "trying a test login: "); ok {
+	if why, ok := strings.CutPrefix(f.Text, message.TestLogin+": "); ok {
 		return "the test login failed: " + why
 	}
 	return f.Text
@@ -230,7 +231,8 @@ func (e *Activated) judgeLogin(r *Record, d verdict.Decision) verdict.Decision {
 			d.Notes = append(d.Notes, "the test login did not succeed in time either")
 			return d
 		}
-		return overrule(back.Verdict, back.Reason)
+		back.Notes = d.Notes
+		return back
 	case e.Again != nil && e.Again.Interrupted:
 		return overrule(verdict.Unknown, interruptedLogin+judged)
 	case e.Again != nil:

@@ -7,6 +7,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
@@ -109,7 +110,7 @@ func (r Outcome) Diagnosis() (units []string, room bool) {
 
 // Diagnosed is what the host has said about a failure. It changes no verdict.
 type Diagnosed struct {
-	Journal []string
+	Journal message.List
 	Cause   cause.Kind
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -44,7 +45,7 @@ func TestDiagnosingAFailure(t *testing.T) {
 	situations{
 		"a copy fails":                    {then(record.Copied{Failure: cutOff}), asksForRoom(true), then(record.Diagnosed{Cause: cause.StoreFull}), because(cause.StoreFull)},
 		"its cause is known":              {then(record.Copied{Failure: &cause.Failure{Cause: cause.Cause{Kind: cause.BootFull}}}), asksForRoom(false)},
-		"a service fails":                 {activate(appFails), asksForRoom(false), then(record.Diagnosed{Journal: []string{"bad port"}}), says("bad port")},
+		"a service fails":                 {activate(appFails), asksForRoom(false), then(record.Diagnosed{Journal: message.List{{Text: "bad port"}}}), says("bad port")},
 		"the wrong machine is left alone": {then(record.Claimed{Refusal: full}), asksForRoom(false)},
 		"so is one that may be switching": {activate(unseen(&cause.Failure{Text: full})), asksForRoom(false)},
 	}.run(t, probe)

@@ -7,7 +7,9 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // Inspection has the dangers of the new system.
@@ -39,15 +41,10 @@ func (e Inspection) assess(r *Record) finding {
 		f.note(prefixed(uncheckedText, e.Failure))
 		return f
 	}
-	names := unacceptedNames(e.judged(r))
-	if len(names) == 0 {
+	if len(unacceptedNames(e.judged(r))) == 0 {
 		return f
 	}
-	why := "the new system has a danger"
-	if names[0] == danger.Unchecked {
-		why = "the new system could not be checked for dangers"
-	}
-	refusal := ends(verdict.Refused, why+", and refuseDangers is set. To deploy it anyway, pass --accept-danger "+strings.Join(names, ","))
+	refusal := refuseFor(e.judged(r), cause.RefusedDanger)
 	refusal.note(f.notes...)
 	return refusal
 }
@@ -64,8 +61,24 @@ func unacceptedNames(dangers []danger.Danger) (names []string) {
 // Declined has the dangers because of which the operator has said no.
 type Declined []danger.Danger
 
-func (e Declined) assess(*Record) finding {
-	return ends(verdict.Refused, "you chose not to deploy a system that has a danger. To deploy it anyway, pass --accept-danger "+strings.Join(unacceptedNames(e), ","))
+func (e Declined) assess(*Record) finding { return refuseFor(e, cause.DeclinedDanger) }
+
+// refuseFor ends a deploy, with those of the dangers that nobody has accepted as its reason.
+func refuseFor(dangers []danger.Danger, why cause.Kind) finding {
+	end := &verdict.Decision{Verdict: verdict.Refused, Cause: cause.Cause{Kind: why, Subject: strings.Join(unacceptedNames(dangers), ",")}}
+	var lines []string
+	for _, d := range dangers {
+		if d.Accepted {
+			continue
+		}
+		end.Messages = append(end.Messages, message.Message{Kind: message.RefusedDanger, Text: d.Text})
+		lines = append(lines, d.Text+" ["+d.Name+"]")
+		if d.Advice != "" && !slices.Contains(lines, d.Advice) {
+			lines = append(lines, d.Advice)
+		}
+	}
+	end.Reason = strings.Join(lines, "\n")
+	return finding{end: end}
 }
 
 // UnconfirmedDangers are those that no rollback timer can undo, and that the operator has neither accepted nor seen in a plan.

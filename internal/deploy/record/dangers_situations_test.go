@@ -8,6 +8,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 func TestDangersInADeploy(t *testing.T) {
@@ -28,14 +29,14 @@ func TestDangersInADeploy(t *testing.T) {
 	const likely = "likely cause"
 	situations{
 		"the plan has shown another disk": {planned(danger.Danger{Name: disk.Name, Text: "other"}, false), finds(disk), asks(1)},
-		"two disks are missing":           {strict, finds(disk, disk), is(verdict.Refused), because(0), says("has a danger"), omits("device,")},
+		"two disks are missing":           {strict, finds(disk, disk), is(verdict.Refused), because(cause.RefusedDanger), says(disk.Text), omits("{again"), omits("device,")},
 		"a rollback is never refused":     {strict, asRollback, finds(disk), next(job.Copy)},
 		"the plan has accepted it":        {strict, planned(disk, true), finds(disk), next(job.Copy)},
 		"the plan has only shown it":      {strict, planned(disk, false), finds(disk), is(verdict.Refused)},
 		"the plan has accepted another":   {strict, planned(firewall, true), finds(disk), asks(1), is(verdict.Refused)},
 		"the operator says no":            {finds(data), asks(1), then(record.Declined{data}), is(verdict.Refused), says("--accept-danger database")},
 		"the search fails":                {unchecked, says("no find"), listed(0)},
-		"it fails with refuseDangers":     {strict, unchecked, says("could not be checked"), says(disk.Text)},
+		"it fails with refuseDangers":     {strict, unchecked, says("could not check the new system"), says(disk.Text)},
 		"an accepted doubt":               {func(w *world) { w.node.Deploy.AcceptDangers = &[]string{disk.Name} }, unchecked, omits(disk.Text)},
 		"the timer rolls back":            {finds(firewall), activate(loginFails(denied), timerEnds("ended", oldSystem)), says(likely)},
 		"a later login fails":             {finds(firewall), activate(), then(record.LoggedIn{Failure: denied}), rollBack(), says(likely)},

@@ -89,6 +89,7 @@ func (r Outcome) tellAboutData(result *report.Result, c advice.Case) {
 		found.Made = slices.DeleteFunc(slices.Clone(result.Upgrades), func(u upgrade.Upgrade) bool { return !u.Downgrade })
 	}
 	lines = append(lines, job.Downgrades(found).Lines()...)
+	result.Messages = append(result.Messages, job.Downgrades(found).Messages()...)
 	if result.Verdict.Good() {
 		result.Notes = append(result.Notes, lines...)
 		return

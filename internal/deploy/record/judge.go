@@ -81,13 +81,15 @@ func Judge(r *Record, call advice.Call) report.Result {
 	row, advised := d.Verdict.Row(), advice.For(c)
 	result.Verdict, result.Class, result.HostChanged = row.Verdict, row.Class, r.Outcome().hostChanged(row)
 	lockOut, _ := last[LockOutSeen](r)
-	result.Reason = strings.Join(slices.Concat(diagnosed.Journal, []string{advised.Reason}, lockOut.lines(), r.Outcome().likelyCauses()), "\n")
+	result.Reason = strings.Join(slices.Concat(diagnosed.Journal.Strings(), []string{advised.Reason}, lockOut.lines(), r.Outcome().likelyCauses()), "\n")
+	result.Messages = advised.Messages
 	result.Dangers = r.Dangers()
 	result.Notes = append(result.Notes, r.Alerts()...)
 	result.Meaning, result.Next, result.Commands = advised.Meaning, advised.Next, advised.Commands
 	r.System().nameStopped(&result, c)
 	r.Outcome().tellAboutData(&result, c)
 	r.System().nameLeftovers(&result, c)
+	result.Messages = r.Outcome().messages(&result)
 	return result
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -53,7 +54,7 @@ func Reconnected(n int) []string {
 	if n == 0 {
 		return nil
 	}
-	return []string{"lost the connection and reconnected" + times(n)}
+	return []string{message.Reconnected + times(n)}
 }
 
 // Report describes the phase that has just ended.

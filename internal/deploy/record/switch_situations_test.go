@@ -13,7 +13,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -152,7 +151,7 @@ func TestActivations(t *testing.T) {
 		"nixos-rebuild has the switch's lock":  {probe, activate(switchLocked, runs(oldSystem)), is(verdict.Locked), because(cause.SwitchLock), hostChanged(verdict.No)},
 		"contact is lost":                      {autoRollback, probe, activate(unseen(cutOff)), rollsBack("nothing"), is(verdict.Unknown), says("broken pipe"), says("set to roll back"), says("--force-unlock"), lastRuns("unread"), blames(false), advises(false)},
 		"contact is lost without a timer":      {noTimer, probe, activate(unseen(cutOff)), is(verdict.Unknown), omits("set to roll back"), noNotes},
-		"Ctrl-C during the switch":             {probe, activate(unseen(ctrlC)), is(verdict.Unknown), says(advice.LeftRunning)},
+		"Ctrl-C during the switch":             {probe, activate(unseen(ctrlC)), is(verdict.Unknown), says("left the switch running")},
 		"Ctrl-C during the test login":         {probe, activate(loginFails(ctrlC)), is(verdict.Unknown)},
 		"locked out without a timer":           {noTimer, probe, activate(lockedOut), is(verdict.NoLogin), because(0), says("permission denied")},
 		"locked out, and the timer rolls back": {probe, activate(lockedOut, timerEnds("ended", oldSystem)), is(verdict.RolledBack), says("permission denied"), advises(false)},

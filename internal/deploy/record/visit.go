@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -48,9 +49,9 @@ func (e Executed) assess(*Record) finding {
 	case why.Class == cause.NotRoot:
 		return ends(verdict.ElevationRefused, why.Text)
 	case why.Interrupted:
-		return ends(verdict.Unknown, "interrupted; the host stops the command")
+		return ends(verdict.Unknown, "interrupted"+message.HostStopsCommand)
 	case e.TimedOut:
 		return ends(verdict.TimedOut, fmt.Sprintf("the command did not finish within %v, so the host stops it", e.Limit))
 	}
-	return ends(verdict.Unknown, e.Failure.Text+"; the host stops the command, but its exit status is lost")
+	return ends(verdict.Unknown, e.Failure.Text+message.HostStopsCommand+", but its exit status is lost")
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -230,10 +231,11 @@ func (a *Aftermath) assessServices(now Reading) Health {
 		failed = nil
 	}
 	if units, since := a.units.Update(now.At, verdict.UnitSymptoms(failed, now.Host)); len(units) > 0 {
-		return a.fail(FailedLate{Host: &now.Host, units: units}, verdict.Degraded, cause.LateUnits, "failed units: "+strings.Join(units, ", "), since)
+		return a.fail(FailedLate{Host: &now.Host, units: units}, verdict.Degraded, cause.LateUnits, verdict.FailedUnits(units).Text, since)
 	}
 
 	var symptoms []verdict.Symptom
+	var failures message.List
 	for i, step := range a.Checks {
 		answer := now.Answers[i]
 		if answer.Err != nil {
@@ -241,12 +243,12 @@ func (a *Aftermath) assessServices(now Reading) Health {
 		}
 		if !answer.Holds && a.checked[step.Name].excusedBy == "" {
 			symptoms = append(symptoms, verdict.Symptom{Name: step.Name, Grace: max(verdict.Grace, time.Duration(step.Within))})
-			troubles = append(troubles, fmt.Sprintf("the check %q did not pass", step.Name)+prefixed(": ", answer.Saw))
+			failures = append(failures, message.Quoting(fmt.Sprintf("the check %q did not pass", step.Name), answer.Saw))
 		}
 	}
-	trouble := strings.Join(troubles, "; ")
+	trouble := strings.Join(append(troubles, failures.Strings()...), "; ")
 	if checks, since := a.checks.Update(now.At, symptoms); len(checks) > 0 {
-		return a.fail(FailedLate{Host: &now.Host, checks: checks}, verdict.AfterFailed, cause.LateCheck, trouble, since)
+		return a.fail(FailedLate{Host: &now.Host, checks: checks, messages: failures}, verdict.AfterFailed, cause.LateCheck, trouble, since)
 	}
 	return Health{Trouble: trouble, Pending: len(failed)+len(symptoms) > 0}
 }
@@ -269,6 +271,7 @@ func (a *Aftermath) fail(e FailedLate, v verdict.Verdict, kind cause.Kind, reaso
 		separator = "; "
 	}
 	e.decision = verdict.Decision{Verdict: v, Reason: reason + separator + when, Units: e.units, Cause: cause.Cause{Kind: kind}}
+	e.decision.Messages = append(e.messages, verdict.FailedUnits(e.units))
 	return Health{Over: true, Failed: &e}
 }
 
@@ -279,6 +282,7 @@ type FailedLate struct {
 
 	decision      verdict.Decision
 	units, checks []string
+	messages      message.List
 	resumed       bool
 	after         time.Duration
 }
@@ -304,6 +308,6 @@ func (a *Aftermath) Judge(call advice.Call) *report.LateFailure {
 	}
 	return &report.LateFailure{
 		Node: result.Node, Verdict: result.Verdict, AfterSeconds: e.after.Seconds(), Units: e.units, Checks: e.checks,
-		Reason: result.Reason, Meaning: result.Meaning, Next: result.Next, Commands: result.Commands, To: result.To,
+		Reason: result.Reason, Meaning: result.Meaning, Next: result.Next, Commands: result.Commands, To: result.To, Messages: result.Messages,
 	}
 }

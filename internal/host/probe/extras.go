@@ -24,3 +24,6 @@ func WithMissingSecrets() Extra { return Scripts.Program("askmissing.sh", nil) }
 func WithStoppedServices(toplevel string) Extra {
 	return Scripts.Program("askhost.sh", shell.Vars{"toplevel": toplevel, "names_stopped": "yes"})
 }
+
+// WithTimer adds when the host rolls back, if it waits for a test login.
+func WithTimer() Extra { return Scripts.Program("asktimer.sh", nil) }

@@ -16,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -219,6 +220,9 @@ func (s *Session) Explain(ctx context.Context, err error) *cause.Failure {
 		return refusal
 	}
 	f := &cause.Failure{Text: err.Error(), Cause: cause.Of(err), Lost: remote.IsLost(err), Interrupted: ctx.Err() != nil}
+	if quoted, ok := errors.AsType[message.Message](err); ok {
+		f.Quoted = message.List{quoted}
+	}
 	way, connection := errors.AsType[*remote.Error](err)
 	limit, tooLong := errors.AsType[*remote.LimitError](err)
 	_, f.Exited = errors.AsType[*remote.ExitError](err)

@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -262,8 +263,11 @@ func (p *page) reboot(n report.Planned) {
 // refused shows a node on which an apply would fail.
 func (p *page) refused(n report.Planned) {
 	p.what = string(n.Verdict)
-	p.line("meaning", "%s", n.Meaning)
-	if n.Reason != "" {
+	isForDanger := len(n.Messages.Of(message.RefusedDanger)) > 0 // the plan shows its dangers apart
+	if !isForDanger {
+		p.line("meaning", "%s", n.Meaning)
+	}
+	if n.Reason != "" && !isForDanger {
 		p.line("reason", "%s", n.Reason)
 	}
 	if n.Now != nil && !n.Now.NoSystem {

@@ -16,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -93,5 +94,5 @@ func tooLong(limit time.Duration) string {
 
 // failed is the error of a command that ended without success.
 func failed(doing, how string, tail *child.Tail) error {
-	return fmt.Errorf("%s: %s: %s", doing, how, cmp.Or(tail.Text(), "it printed nothing"))
+	return message.Quoting(doing+": "+how, cmp.Or(tail.Text(), "it printed nothing"))
 }

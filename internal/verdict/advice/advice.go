@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -62,6 +63,8 @@ type Advice struct {
 	Meaning  string
 	Next     string
 	Commands []report.Command
+	// Messages are those that the advice has added to the reason.
+	Messages message.List
 }
 
 // row is the advice for a cause or a verdict. SUBJECT in a text stands for the subject of the cause.
@@ -78,12 +81,9 @@ const FreeMemory = "Free memory or add swap. A build needs less with --option ma
 
 const collect = "Free space with deploy-ssh gc, then run again. If that is not enough, add --keep-generations N to delete old generations too."
 
-const noRoom = "The host has no room for the system; nothing was activated."
+const noRoom = "The host has no room for the system; {unactivated}."
 
 const mayFail = " To allow a unit to fail, list it in ignoreUnits."
-
-// LeftRunning begins the reason of a deploy that was interrupted during a switch.
-const LeftRunning = "interrupted; deploy-ssh left the switch running"
 
 // changedLogin is for a lock-out that may be intended. A reboot comes last, because it would undo an intended change.
 const changedLogin = "If you changed the SSH port, address or key on purpose, don't reboot: put the new value in the node and run again to finish. " +
@@ -383,8 +383,8 @@ var meanings = map[cause.Kind]string{
 	cause.LoginUnchecked:      "The change is in place, but it may have locked you out.",
 	cause.StepSentBack:        "A step after the activation failed, so the host was rolled back to its old system.",
 	cause.ActivationSentBack:  "The activation failed, so the host was rolled back to its old system.",
-	cause.SwitchLock:          "Another switch held the host's lock until the last try; nothing was activated.",
-	cause.OtherDeploy:         "Another deploy is in progress on the host; nothing was activated.",
+	cause.SwitchLock:          "Another switch held the host's lock until the last try; {unactivated}.",
+	cause.OtherDeploy:         "Another deploy is in progress on the host; {unactivated}.",
 	cause.StepFailed:          "{runs}, but a step after the reboot failed. {boots}",
 	cause.Halted:              "{runs}, but the rollout stopped before its deploy was finished. {boots}",
 	cause.NoUnit:              "{runs}, but something is wrong with it. {boots}",
@@ -396,6 +396,7 @@ var meanings = map[cause.Kind]string{
 	cause.ProtectedKernels:    noRoom,
 	cause.BootTooSmall:        noRoom,
 	cause.UnusedKernels:       noRoom,
+	cause.SwitchLeftRunning:   "The switch may still succeed or fail on the host.",
 	cause.UnseenSecrets:       "The host's secrets may have changed during the deploy.",
 }
 
@@ -442,6 +443,7 @@ func For(c Case) Advice {
 	case c.Verdict == verdict.WentBack && len(c.Units) > 0:
 		c.Cause.Kind = cause.UnitsSentBack
 	}
+	c.State.OnlySecrets = report.Some(c.Secrets)
 	general := c.Verdict.On(c.State)
 	r, known := byCause[c.Cause.Kind]
 	if !known {
@@ -459,8 +461,6 @@ func For(c Case) Advice {
 	fill := strings.NewReplacer("SUBJECT", c.Cause.Subject).Replace
 	a := Advice{Reason: Reason(c.Decision), Meaning: cmp.Or(c.State.Say(meanings[c.Cause.Kind]), general.Meaning), Next: cmp.Or(fill(r.next), general.Next)}
 	switch { // in these cases the reason already has the rest of the verdict's meaning
-	case strings.HasPrefix(c.Reason, LeftRunning):
-		a.Meaning = "The switch may still succeed or fail on the host."
 	case c.Verdict == verdict.WentBack && (c.Cause.Kind == cause.TestLoginUnsigned || c.Cause.Kind == cause.TestLoginHeld):
 		a.Meaning = meanings[cause.LockOutSentBack]
 	case c.Verdict == verdict.RolledBack && c.Cause.Kind != cause.TrialIgnored && c.Cause.Kind != cause.TrialFallbackFailed:
@@ -471,7 +471,8 @@ func For(c Case) Advice {
 		a.Meaning = rollbackWords.Replace(a.Meaning)
 	}
 	if c.Log != "" && c.Verdict != verdict.Degraded && c.Cause.Kind != cause.UnitsSentBack { // there the units' journals say more
-		a.Reason += report.HostLog + c.Log
+		a.Messages = message.List{{Kind: message.HostLog, Text: "log on the host: " + c.Log, File: c.Log}}
+		a.Reason += "\n" + a.Messages[0].Text
 	}
 	a.add(c, r.commands...)
 	if len(a.Commands) > 0 && len(c.Call.Variables) > 0 {

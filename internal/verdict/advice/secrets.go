@@ -1,8 +1,6 @@
 package advice
 
 import (
-	"strings"
-
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -15,10 +13,6 @@ func (a Advice) aboutSecrets(c Case) Advice {
 	}
 	if len(c.Secrets) == 0 {
 		return a
-	}
-	if _, failure, ok := strings.Cut(a.Meaning, ", but "); ok && strings.HasPrefix(a.Meaning, c.State.Say("{runs}")) {
-		failure = strings.TrimSuffix(failure, " "+c.State.Say("{boots}"))
-		a.Meaning = "Only secrets have changed (" + report.Some(c.Secrets) + "), but " + failure
 	}
 	if c.OldSecrets && (c.Cause.Kind == cause.LateUnits || c.Cause.Kind == cause.LateCheck) {
 		a.Next = "Correct the secrets and run again, or roll back to restore their old values."

@@ -155,6 +155,9 @@ const (
 	TargetSwitchFailed
 	TargetLockedOut
 	TargetRescued
+	RefusedDanger      // the names of the dangers, as --accept-danger takes them
+	DeclinedDanger     // the same, after a question
+	SwitchLeftRunning  // the operator has interrupted the deploy
 	BackupBlocksRepair // the names of all steps
 )
 

@@ -1,5 +1,7 @@
 package cause
 
+import "github.com/deploy-ssh/deploy-ssh/internal/util/message"
+
 // Class says what kept us from a host, or from its answer.
 type Class int
 
@@ -23,9 +25,11 @@ const (
 
 // Failure is an error as a value, for code that judges it and knows nothing of connections.
 type Failure struct {
-	Text  string
-	Class Class
-	Cause Cause
+	Text string
+	// Quoted is the part of Text that quotes a step or a check, if any.
+	Quoted message.List
+	Class  Class
+	Cause  Cause
 	// Connection says that the way to the host failed, not the work there; Lost, that an open connection broke.
 	Connection, Lost bool
 	// Exited says that a script ran and failed, and Unanswered that a login worked and then nothing came.

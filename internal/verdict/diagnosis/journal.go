@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
-
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -28,9 +28,9 @@ func JournalScript(units []string) string {
 
 // entry is an entry of the journal; see systemd.journal-fields(7).
 type entry struct {
-	Message  message `json:"MESSAGE"`
-	Priority string  `json:"PRIORITY"`
-	PID      string  `json:"_PID"`
+	Message  entryText `json:"MESSAGE"`
+	Priority string    `json:"PRIORITY"`
+	PID      string    `json:"_PID"`
 	// Container is set in what podman passes on from a container.
 	Container string `json:"CONTAINER_NAME"`
 	// Result is set in systemd's message that the unit has failed.
@@ -53,16 +53,16 @@ func (e entry) isFailedReload() bool {
 	return e.isReload() && e.JobResult != "" && e.JobResult != "done"
 }
 
-// message is a text, which journalctl writes as a list of bytes if it has colours.
-type message string
+// entryText is a text, which journalctl writes as a list of bytes if it has colours.
+type entryText string
 
-func (m *message) UnmarshalJSON(data []byte) error {
+func (m *entryText) UnmarshalJSON(data []byte) error {
 	if json.Unmarshal(data, (*string)(m)) == nil {
 		return nil
 	}
 	var raw []byte
 	err := json.Unmarshal(data, &raw)
-	*m = message(redact.Plain(string(raw)))
+	*m = entryText(redact.Plain(string(raw)))
 	return err
 }
 
@@ -72,9 +72,9 @@ var (
 	ignoredProblem = regexp.MustCompile(`, ignoring(\.?$|: )`)
 )
 
-// Journal reads the answer of [JournalScript]. It returns a line "UNIT failed: CAUSE" for each unit whose journal shows
+// Journal reads the answer of [JournalScript]. It returns a message "UNIT failed: CAUSE" for each unit whose journal shows
 // a failure, and below it the unit's other last lines.
-func Journal(units []string, answer string) []string {
+func Journal(units []string, answer string) (all message.List) {
 	entries := map[string][]entry{}
 	unit := ""
 	for line := range strings.Lines(answer) {
@@ -85,11 +85,10 @@ func Journal(units []string, answer string) []string {
 			entries[unit] = append(entries[unit], e)
 		}
 	}
-	var lines []string
 	for _, unit := range units[:min(len(units), mostUnits)] {
-		lines = append(lines, explain(unit, withoutRuntime(lastFailure(entries[unit])))...)
+		all = append(all, explain(unit, withoutRuntime(lastFailure(entries[unit])))...)
 	}
-	return lines
+	return all
 }
 
 // lastFailure returns the entries of the last start that failed or had to be repeated, or of a later reload that failed. Lines of a process that has ended quickly may name
@@ -124,7 +123,7 @@ func withoutRuntime(entries []entry) []entry {
 	return slices.DeleteFunc(entries, func(e entry) bool { return e.Container == "" && !e.bySystemd() })
 }
 
-func explain(unit string, entries []entry) []string {
+func explain(unit string, entries []entry) message.List {
 	var own []string
 	var why, result string
 	beforeExit := 0
@@ -142,9 +141,9 @@ func explain(unit string, entries []entry) []string {
 			}
 		}
 	}
-	verb := " failed: "
+	verb := " failed"
 	if slices.ContainsFunc(entries, entry.isFailedReload) && result == "" {
-		verb = " failed to reload: "
+		verb = " failed to reload"
 		result = "exit-code"
 	}
 	// A program that was killed or took too long has not said why.
@@ -160,13 +159,13 @@ func explain(unit string, entries []entry) []string {
 	if why == "" {
 		return nil
 	}
-	lines := []string{unit + verb + why}
+	lines := []string{why}
 	for _, text := range own[max(0, len(own)-mostLines):] {
 		if text != why {
 			lines = append(lines, verdict.QuoteMark+text)
 		}
 	}
-	return lines
+	return message.List{{Kind: message.UnitLog, Text: unit + verb, Quote: strings.Join(lines, "\n"), Units: []string{unit}}}
 }
 
 // lastComplaint returns the last line that reads like an error, or else the last line.

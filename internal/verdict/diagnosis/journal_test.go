@@ -30,15 +30,15 @@ func TestAContainerSpeaksForItself(t *testing.T) {
 		`{"MESSAGE":"DB_HOST is not set\n","CONTAINER_NAME":"app"}`: "app failed: DB_HOST is not set",
 		"": "app failed: conmon: Failed to open cgroups file",
 	} {
-		if got := strings.Join(Journal([]string{"app"}, "unit app\n"+output+"\n"+cleanup), "\n"); got != want {
+		if got := strings.Join(Journal([]string{"app"}, "unit app\n"+output+"\n"+cleanup).Strings(), "\n"); got != want {
 			t.Errorf("expected %q, got %q", want, got)
 		}
 	}
 }
 
 func TestLinesThatAreNoCause(t *testing.T) {
-	own := func(text string) entry { return entry{Message: message(text)} }
-	systemd := func(text string) entry { return entry{Message: message(text), PID: "1", Priority: "4"} }
+	own := func(text string) entry { return entry{Message: entryText(text)} }
+	systemd := func(text string) entry { return entry{Message: entryText(text), PID: "1", Priority: "4"} }
 	exit := entry{Message: "exited", PID: "1", Priority: "4", Result: "exit-code"}
 	for want, entries := range map[string][]entry{
 		"no database":                {own("no database"), own("Failed to set a limit, ignoring: Permission denied"), exit},
@@ -47,7 +47,7 @@ func TestLinesThatAreNoCause(t *testing.T) {
 		"fatal, ignoring all others": {own("fatal, ignoring all others"), exit},
 		"age: error: no identity":    {own("age: error: no identity"), own("chown: cannot access it"), exit},
 	} {
-		if got := explain("app", entries); got[0] != "app failed: "+want {
+		if got := explain("app", entries); got[0].String() != "app failed: "+want {
 			t.Errorf("expected the cause %q, got %q", want, got)
 		}
 	}

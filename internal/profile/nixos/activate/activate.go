@@ -19,6 +19,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -301,7 +302,7 @@ func Confirm(ctx context.Context, login FreshLogin, r Run) (Answer, error) {
 		ctx, cancel = context.WithTimeoutCause(ctx, r.Confirm, fmt.Errorf("no new SSH connection succeeded within %v of the activation", r.Confirm))
 		defer cancel()
 	}
-	script := remote.Script{Doing: "trying a test login", Text: confirmScript(r), Attended: true}
+	script := remote.Script{Doing: message.TestLogin, Text: confirmScript(r), Attended: true}
 	var failed error
 	for try := 0; try < 2 || r.goesBack(); try++ {
 		if try > 0 {

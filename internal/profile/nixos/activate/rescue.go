@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -36,7 +37,7 @@ func reachedScript(r Run, worked bool) string {
 
 // ProveReachable makes a new login to a host that may be cut off during a run, so that it doesn't stop that run.
 func ProveReachable(ctx context.Context, login FreshLogin, r Run) error {
-	return login.RunAfterLogin(ctx, remote.Script{Doing: "trying a test login", Text: reachedScript(r, true)})
+	return login.RunAfterLogin(ctx, remote.Script{Doing: message.TestLogin, Text: reachedScript(r, true)})
 }
 
 // ReportRefusal tells the host over the open connection that [ProveReachable] has failed.

@@ -1,0 +1,124 @@
+package fleet
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
+func (h *appHost) expectRuns(version int, edit string) {
+	h.t.Helper()
+	if h.m.runs != h.store.system(version, edit) {
+		h.fail("the host runs %s", short(h.m.runs))
+	}
+}
+
+// expect checks that a text has each part, or lacks it if the part begins with "!".
+func (h *appHost) expect(text string, parts ...string) {
+	h.t.Helper()
+	for _, part := range parts {
+		if part, lacks := strings.CutPrefix(part, "!"); strings.Contains(text, part) == lacks {
+			h.fail("wrong about %q:\n%s", part, text)
+		}
+	}
+}
+
+// attempt deploys after a change of the fleet or the node, and expects nothing of the result.
+func (h *appHost) attempt(version int, edit string, change func(*Fleet, *nodemap.Node)) (r report.Result) {
+	h.wanted = h.store.system(version, edit)
+	h.command("deploy "+short(h.wanted), func(f *Fleet, nodes []nodemap.Node) {
+		change(f, &nodes[0])
+		r = h.apply(h.t.Context(), f, nodes, nil)[0]
+	})
+	return r
+}
+
+func TestAfterAFailure(t *testing.T) {
+	t.Parallel()
+	store := newAppStore(t)
+	const stays, keepsUpgrades = "false", nodemap.UnlessUpgraded
+	for name, c := range map[string]struct {
+		autoRollback string
+		play         func(*appHost)
+	}{
+		"a failed check, and a rollback that fails it too": {stays, func(h *appHost) {
+			h.expect(h.deploy(1, "edited", false, false).Next, `runs the step "health" again`)
+			h.expect(h.status(), "--to 7", "!deploy-ssh apply")
+			h.attempt(1, "good", func(f *Fleet, _ *nodemap.Node) { f.Rollback = &job.Rollback{} })
+			h.expect(h.status(), "!deploy-ssh rollback")
+			h.m.holds["health"] = true
+			h.expect(h.status(), "!broken")
+		}},
+		"a check that passes by now gets its retry": {stays, func(h *appHost) {
+			h.deploy(1, "edited", false, false)
+			h.m.holds["health"] = true
+			h.expect(h.status(), `broken the step "health" failed`, "deploy-ssh apply")
+		}},
+		"a test is only drift": {stays, func(h *appHost) {
+			h.m.holds["health"] = true
+			h.attempt(1, "edited", func(f *Fleet, _ *nodemap.Node) { f.Goal = job.GoalTest })
+			h.expect(h.status(), "drifted", "!broken")
+		}},
+		"a failed boot loader outlasts an edit and a reboot": {stays, func(h *appHost) {
+			h.m.holds["health"], h.m.loaderFails = true, true
+			h.attempt(1, "edited", func(*Fleet, *nodemap.Node) {})
+			h.wanted = store.system(2, "good")
+			h.expect(h.status(), "broken the last boot loader update failed", "boot.log", "deploy-ssh apply")
+			h.reboot()
+			h.expect(h.status(), "broken the last boot loader update failed")
+		}},
+		"a reboot's downgrade is named until a good deploy": {stays, func(h *appHost) {
+			h.deploy(2, "typo", true, false)
+			h.reboot()
+			h.deploy(1, "lockout", true, false)
+			h.expect(h.status(), "has downgraded app 2.0 → 1.0")
+			h.expect(string(h.deploy(1, "good", true, false).Verdict), "unchanged")
+			h.expect(h.status(), "!downgrade")
+		}},
+		"a typo after an upgrade downgrades nothing": {keepsUpgrades, func(h *appHost) {
+			h.deploy(2, "good", true, false)
+			h.expect(h.deploy(2, "typo", true, false).Reason+h.status(), "!downgrade")
+		}},
+		"a failed downgrade is rolled back": {keepsUpgrades, func(h *appHost) {
+			h.deploy(2, "good", true, false)
+			h.deploy(1, "typo", true, false)
+			h.expectRuns(2, "good")
+		}},
+		"unless only a check has failed": {keepsUpgrades, func(h *appHost) {
+			h.deploy(2, "good", true, false)
+			h.deploy(1, "edited", false, false)
+			h.expectRuns(1, "edited")
+		}},
+		"or the host ran a failed upgrade": {keepsUpgrades, func(h *appHost) {
+			h.deploy(3, "typo", true, false)
+			h.deploy(2, "typo", true, false)
+			h.expectRuns(2, "typo")
+		}},
+		"a finished backup is done": {keepsUpgrades, func(h *appHost) {
+			h.deploy(2, "typo", true, false)
+			h.expect(h.warned+h.status(), "backup steps that ran", "!unfinished")
+		}},
+		"a backup blocks the repair": {keepsUpgrades, func(h *appHost) {
+			failingBackup := func(_ *Fleet, n *nodemap.Node) { n.Before[0].Run = stepsOf("backup-")[0].Run }
+			h.expect(fmt.Sprint(h.attempt(2, "good", failingBackup).Commands), "!--no-steps")
+			h.deploy(2, "typo", true, false)
+			r := h.attempt(3, "good", failingBackup)
+			h.expect(r.Next+r.Commands[len(r.Commands)-1].Line, `skips "backup", "health"`, "--on a --no-steps")
+		}},
+		"a kept upgrade gets no boot entry after a failed login": {keepsUpgrades, func(h *appHost) {
+			r := h.attempt(2, "typo", func(*Fleet, *nodemap.Node) {
+				h.m.fault = &hostFault{kind: faultLockOut, at: "phase switch", late: true}
+			})
+			h.expect(r.Reason+h.m.boots, "the boot entry stays old, because the test login failed", "good_1")
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { c.play(newAppHost(t, store, c.autoRollback)) })
+		})
+	}
+}

@@ -1,0 +1,14 @@
+package message
+
+// These phrases are in notes and errors that travel as plain strings. The code that writes one and the code that looks for it
+// both use its constant, so each can be reworded here.
+const (
+	ProbedAgain         = "probed again"
+	Reconnected         = "lost the connection and reconnected"
+	ReconnectedInSwitch = "lost the connection during the switch and reconnected"
+	SecondAttempt       = "connected on the second attempt"
+	SentInFull          = "paths were sent in full instead of as patches"
+	OneCommandFailed    = "sending everything in one command failed"
+	TestLogin           = "trying a test login"
+	HostStopsCommand    = "; the host stops the command"
+)
