@@ -40,7 +40,7 @@ func (g *group) checkStory(ctx context.Context, deploys []*deploy) (wrong []stri
 	return wrong, nil
 }
 
-var systemRollback = regexp.MustCompile(`\{go back deploy-ssh rollback \S+ (?:--on )?[\w-]+ [^}]*?(--to \d+)`)
+var systemRollback = regexp.MustCompile(`\{go back deploy-ssh rollback \S+ (?:--on )?\w[\w-]* [^}]*?(--to \d+)`)
 
 // offeredRollback is the flag that names the target of the system's rollback among some commands; empty without one.
 func offeredRollback(commands []report.Command) string {

@@ -25,7 +25,7 @@ func TestWhatAPlanShows(t *testing.T) {
 	situations{
 		"a new kernel":        {newKernel, needsReboot("[kernel]")},
 		"an unknown loader":   {unreadable(false), upToDate, func(w *world) { w.Host.Loader = "" }, unreadable(true)},
-		"a colleague's lock":  {locked, says("held by")},
+		"a colleague's lock":  {locked, says("locked for the deploy")},
 		"a refusal":           {installLoader, newInit, omits("boot loader")},
 		"no reboot is needed": {upToDate, reboot(nodemap.RebootNeeded), omits("may reboot")},
 		"steps":               {dump, health, commands("dump"), noSteps, commands("")},

@@ -225,7 +225,7 @@ func TestAutoRollback(t *testing.T) {
 		"a migration breaks a service":                           {with(migrate), probe, activate(), pass(migrate), appFails, review, rollsBack(oldSystem)},
 		"it does so after a reboot":                              {withReboot, with(migrate), probe, finalize(), reboot(), pass(migrate), appFails, in(job.LateReview), look, then(record.Reviewed{}), rollsBack("nothing")},
 		"it does so in a second test":                            {goal(job.GoalTest), runs(newSystem), with(migrate), probe, pass(migrate), appFails, review, rollsBack("nothing")},
-		"Ctrl-C in the rollback":                                 {broken, rollBack(unseen(ctrlC)), is(verdict.Unknown), says(app), because(0)},
+		"Ctrl-C in the rollback":                                 {broken, rollBack(unseen(ctrlC)), is(verdict.Unknown), says(app), because(cause.SwitchLeftRunning)},
 		"a socket stays deaf":                                    {broken, rollBack(appWorks, func(w *world) { w.now.Compared, w.now.Units = true, host.Units{{Name: "app.socket", Deaf: true}} }), says(doubt)},
 		"an old failure casts no doubt":                          {runs(newSystem), appFails, with(health), probe, fail(health, denied), rollBack(), omits(doubt)},
 		"a login has worked before":                              {probe, then(record.LoggedIn{}), activate(appFails), rollBack(appWorks), because(cause.UnitsSentBack)},

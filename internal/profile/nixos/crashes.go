@@ -3,6 +3,7 @@ package nixos
 import (
 	"bytes"
 	"context"
+	"strings"
 	"time"
 
 	"github.com/sourcegraph/conc"
@@ -26,8 +27,10 @@ func (s *System) explainCrashes(ctx context.Context, phase report.PhaseName) (cr
 			units := []string{unit}
 			// Without an answer, the result still has the cause.
 			_ = conn.Run(ctx, remote.Script{Doing: "reading the journal", Text: diagnosis.JournalScript(units), Output: &answer, Beside: true, Timeout: 10 * time.Second})
-			for _, line := range diagnosis.Journal(units, answer.String()) {
-				s.Log.Line(phase, line)
+			for _, failure := range diagnosis.Journal(units, answer.String()) {
+				for line := range strings.SplitSeq(failure.String(), "\n") {
+					s.Log.Line(phase, line)
+				}
 			}
 		}
 	})

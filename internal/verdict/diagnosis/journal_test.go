@@ -13,7 +13,7 @@ import (
 func TestSecretInAMessageThatIsNotUTF8(t *testing.T) {
 	for b := 0x80; b <= 0xff; b++ {
 		text := "Canary" + string([]byte{byte(b)}) + "abcdef-12345678"
-		var m message
+		var m entryText
 		if err := json.Unmarshal([]byte(strings.ReplaceAll(fmt.Sprint([]byte(text)), " ", ",")), &m); err != nil {
 			t.Fatal(err)
 		}
@@ -47,7 +47,7 @@ func TestLinesThatAreNoCause(t *testing.T) {
 		"fatal, ignoring all others": {own("fatal, ignoring all others"), exit},
 		"age: error: no identity":    {own("age: error: no identity"), own("chown: cannot access it"), exit},
 	} {
-		if got := explain("app", entries); got[0].String() != "app failed: "+want {
+		if got := explain("app", entries); strings.Split(got[0].String(), "\n")[0] != "app failed: "+want {
 			t.Errorf("expected the cause %q, got %q", want, got)
 		}
 	}
