@@ -1,6 +1,6 @@
 package host
 
-// SSHD says whether OpenSSH could start again. It is read after an activation, if OpenSSH serves our login.
+// SSHD says whether OpenSSH could start again, with the host keys that it had. It is read after an activation, if OpenSSH serves our login.
 type SSHD struct {
 	// Broken is why it couldn't after the activation, although it could before.
 	Broken string

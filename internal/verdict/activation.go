@@ -98,7 +98,7 @@ func Activation(a Activated) Decision {
 
 // BrokenSSHD says how an activation has left sshd unable to start, and what the host has done about it.
 func BrokenSSHD(sshd host.SSHD) string {
-	reason := "sshd could not start with the new system, so its next restart would lock you out\n" + QuoteMark + sshd.Broken
+	reason := "sshd could not start properly with the new system, so its next restart could lock you out\n" + QuoteMark + sshd.Broken
 	reason += named("\nthe host has restored the owner and mode of ", sshd.Restored)
 	if sshd.Fault == "" {
 		reason += "\nsshd can start for now, but booting the new system would break it again"
@@ -156,7 +156,7 @@ func (a Activated) units(newly []string) Decision {
 		notes = append(notes, Unbooted+strings.Join(damage.Booting, ", "))
 	}
 	if after.SSHD.Fault != "" {
-		notes = append(notes, "sshd still can't start, so its next restart or a reboot would lock you out: "+after.SSHD.Fault)
+		notes = append(notes, "sshd still can't start properly, so its next restart or a reboot could lock you out: "+after.SSHD.Fault)
 	}
 	if len(reasons) > 0 {
 		units := slices.Concat(newly, damage.Units())

@@ -64,7 +64,7 @@ func Return(r Returned) Decision {
 func (r Returned) trouble() string {
 	wrong := slices.Concat(r.Blame.Trouble(r.Baseline, r.After), r.Damage.without(r.Blame.Spares(r.After)).Reasons())
 	if fault := r.After.SSHD.Fault; fault != "" {
-		wrong = append(wrong, "sshd still can't start: "+fault)
+		wrong = append(wrong, "sshd still can't start properly: "+fault)
 	}
 	if len(r.After.Lists) > 0 {
 		wrong = append(wrong, "not all of its units were started"+left(r.After.Lists))

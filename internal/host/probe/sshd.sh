@@ -1,5 +1,5 @@
 # Asks OpenSSH whether it could start again. A running sshd keeps its keys and settings in memory, so a login doesn't show that.
-# global: sshd_fault - set by ask_sshd
+# global: sshd_fault sshd_keys - set by ask_sshd
 # global: sshd_command sshd_makes_keys - set by read_sshd_unit
 
 # is_served_by_sshd: whether an sshd has started this script, and not Tailscale SSH, for example.
@@ -27,11 +27,12 @@ read_sshd_unit() {
     done
 }
 
-# ask_sshd: sets $sshd_fault to the reason why the running sshd could not start again. It stays empty if nobody can tell. With
-# socket activation, no sshd keeps running, and each login proves that one can start.
+# ask_sshd KEYS: sets $sshd_fault to the reason why the running sshd could not start again, or not with all of these host keys, and
+# $sshd_keys to those that it loads. Both stay empty if nobody can tell. With socket activation, no sshd keeps running, and each
+# login proves that one can start.
 ask_sshd() {
-    local unit word output
-    sshd_fault='' sshd_command='' sshd_makes_keys=no
+    local needed="${1:-}" unit word output status
+    sshd_fault='' sshd_keys='' sshd_command='' sshd_makes_keys=no
     for unit in sshd.service ssh.service; do
         [ ! -L "/run/systemd/units/invocation:$unit" ] || read_sshd_unit $unit
     done
@@ -42,12 +43,40 @@ ask_sshd() {
     done
     # Only root can read the host keys.
     case $1 in */sshd) [ -w /run ] || return 0 ;; *) return 0 ;; esac
-    output=$(exec timeout 10 "$@" -t 2>&1 </dev/null)
-    case $? in 0 | 124) return 0 ;; esac
+    output=$(exec timeout 10 "$@" -T 2>&1 </dev/null)
+    status=$?
+    [ $status != 124 ] || return 0
+    check_host_keys "$needed" "$output"
+    [ $status != 0 ] && [ -z "$sshd_fault" ] || return 0
     output=$(printf '%s\n' "$output" | tr -d '\r')
     if [ $sshd_makes_keys = yes ] && lacks_host_key "$output"; then return 0; fi
     sshd_fault=$(printf '%s\n' "$output" | grep -Ev '^(@|debug|$)|(Deprecated|Unsupported) option' | head -n 1)
-    sshd_fault=${sshd_fault:-sshd -t fails without a message}
+    sshd_fault=${sshd_fault:-sshd -T fails without a message}
+}
+
+# check_host_keys KEYS OUTPUT: sets $sshd_keys, and $sshd_fault if one of KEYS exists but doesn't load. sshd starts as long as any key
+# loads (see main in sshd.c), but clients may know only the lost one. Its complaints come before its settings.
+check_host_keys() {
+    local line file unloaded=' '
+    while read -r line; do
+        case $line in
+        'Unable to load host key: '*)
+            file=${line#*: }
+            unloaded="$unloaded${file%[[:space:]]} " # sshd ends its messages with CR LF
+            ;;
+        [Hh]ost[Kk]ey\ *)
+            file=${line#* }
+            case $unloaded in *" $file "*) ;; *) sshd_keys="$sshd_keys $file" ;; esac
+            ;;
+        esac
+    done <<END
+$2
+END
+    for file in $1; do
+        case $unloaded in *" $file "*) [ -e "$file" ] || continue ;; *) continue ;; esac
+        sshd_fault=$(printf '%s\n' "$2" | tr -d '\r' | grep -Fw -- "$file" | head -n 1)
+        return 0
+    done
 }
 
 # lacks_host_key OUTPUT: whether sshd has failed for want of a host key, and a key is missing that its start would make. It names no

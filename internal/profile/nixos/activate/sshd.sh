@@ -6,15 +6,27 @@
 # input: dir toplevel running - the deploy's folder, its system, and the one that ran before
 # input: fresh rollback - 1 if the last deploy had ended well, and 1 in a rollback
 # global: sshd_note - exists if a failed deploy has broken sshd, and has "SYSTEM REASON" if restoring modes has repaired that
+# global: keys_note - the host keys that sshd loaded before a deploy broke it, until it works again
 sshd_note=/run/deploy-ssh/broke-sshd
+keys_note=/run/deploy-ssh/sshd-keys
 
 # note_sshd: asks before the activation, if OpenSSH serves our login.
 note_sshd() {
+    local earlier=''
     if [ "$fresh" = 1 ] && [ -e $sshd_note ]; then rm -f $sshd_note; fi
     is_served_by_sshd || return 0
-    ask_sshd
+    [ ! -s $keys_note ] || read -r earlier <$keys_note
+    ask_sshd "$earlier"
     printf '%s\n' "$sshd_fault" >"$dir/sshd.before"
+    printf '%s\n' "$earlier$sshd_keys" >"$dir/sshd.keys"
 } 2>/dev/null
+
+# ask_sshd_again: asks whether sshd could start with the host keys that note_sshd has found.
+ask_sshd_again() {
+    local keys=''
+    [ ! -s "$dir/sshd.keys" ] || read -r keys <"$dir/sshd.keys"
+    ask_sshd "$keys"
+}
 
 # could_start_before: a second try must not pass because the first one has done the harm.
 could_start_before() {
@@ -35,9 +47,10 @@ check_sshd() {
     if [ -s $sshd_note ] && [ -s "$dir/before.files" ]; then
         timeout 60 systemctl try-restart systemd-tmpfiles-resetup.service </dev/null >/dev/null 2>&1
     fi
-    ask_sshd
+    ask_sshd_again
     if [ -z "$sshd_fault" ]; then
         [ ! -e $sshd_note ] || rm -f $sshd_note
+        [ ! -e $keys_note ] || rm -f $keys_note
     elif could_start_before; then
         repair_sshd
     else
@@ -52,12 +65,13 @@ repair_sshd() {
     changed_files | while read -r owner mode file; do
         if restore_file "$owner" "$mode" "$file"; then say sshd-restored "$file"; fi
     done >>"$dir/sshd"
-    ask_sshd
+    ask_sshd_again
     if [ -z "$sshd_fault" ]; then
         printf '%s %s\n' "$toplevel" "$broken" >$sshd_note
         return 0
     fi
     : >$sshd_note
+    [ ! -s "$dir/sshd.keys" ] || cp "$dir/sshd.keys" $keys_note
     say sshd-fault "$sshd_fault" >>"$dir/sshd"
     [ -e "$dir/back.sh" ] && ln -s back "$dir/decided" 2>/dev/null || return 0
     [ ! -p "$dir/back.wake" ] || : <>"$dir/back.wake"
@@ -69,7 +83,7 @@ say_sshd() {
     if [ "$1" = test ]; then
         cat "$dir/sshd"
     elif [ "$1" = back ]; then
-        ask_sshd
+        ask_sshd_again
         [ -z "$sshd_fault" ] || say sshd-fault "$sshd_fault"
     fi
 }

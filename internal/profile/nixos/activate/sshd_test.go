@@ -43,3 +43,33 @@ func TestCheckOfSSHD(t *testing.T) {
 		{name: "a second session", before: with(healthy, files{ourDir + "sshd": broken}), tools: starts, says: lines{broken}},
 	})
 }
+
+// The stand-in loads a key that has content, and starts either way.
+func TestLostHostKey(t *testing.T) {
+	const (
+		sshd   = "/run/ssh/sshd"
+		key    = "/etc/ssh/key"
+		note   = "/run/deploy-ssh/broke-sshd"
+		keys   = "/run/deploy-ssh/sshd-keys"
+		unread = "Unable to load host key: " + key
+	)
+	healthy := files{
+		"/run/systemd/units/invocation:sshd.service": "-> 1", unitFiles + "sshd.service": "ExecStart=" + sshd + " -D\n",
+		ourDir + "back.sh": "", key: "secret", "/etc/ssh/next": "",
+	}
+	lost := with(healthy, files{key: "", keys: key + "\n"})
+	starts := tools{sshd: "[ -s " + key + " ] || echo " + unread + "; echo hostkey " + key}
+	script := func(r Run) string {
+		activation := "cat /etc/ssh/next >" + key
+		return Scripts.Program("sshd.sh", runInputs(r, "test")).String() +
+			"\nfresh=0; is_served_by_sshd() { :; }; note_sshd; " + activation + "; check_sshd; say_sshd test"
+	}
+	runCases(t, only(script), []scriptCase{
+		{name: "this deploy loses it", before: healthy, tools: starts, says: lines{"sshd-broken " + unread},
+			after: files{ourDir + "decided": "-> back", keys: " " + key + "\n"}},
+		{name: "it never loaded", before: with(healthy, files{key: ""}), tools: starts, omits: lines{"sshd-"}},
+		{name: "a retry", before: with(lost, files{note: ""}), tools: starts, says: lines{"sshd-broken " + unread}},
+		{name: "a later deploy", before: lost, tools: starts, says: lines{"sshd-fault " + unread}, omits: lines{"sshd-broken"}},
+		{name: "a fix", before: with(lost, files{note: "", "/etc/ssh/next": "secret"}), tools: starts, omits: lines{"sshd-"}, after: files{note: absent, keys: absent}},
+	})
+}
