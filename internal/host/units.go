@@ -16,6 +16,8 @@ type Unit struct {
 	WantedBy []string
 	// Triggered is whether a socket, timer, path or automount starts it when needed.
 	Triggered bool
+	// ServiceRuns is whether it is a socket whose service is active.
+	ServiceRuns bool
 	// Skipped is whether a condition that was not met kept it from starting.
 	Skipped bool
 	// Queued is whether a job for it still waits or runs.
@@ -151,6 +153,7 @@ func (u Unit) described(properties string) Unit {
 	}
 	u.Load, u.Active = is("LoadState"), is("ActiveState")
 	u.Triggered = is("TriggeredBy") != ""
+	u.ServiceRuns = is("ServiceRuns") == "yes"
 	u.Queued = is("Job") != ""
 	u.ReloadFailed = is("ReloadResult") != ""
 	u.Oneshot = is("Type") == "oneshot"

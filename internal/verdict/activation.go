@@ -138,6 +138,7 @@ func (a Activated) units(newly []string) Decision {
 	if retried := a.retried(); len(retried) > 0 {
 		notes = append(notes, named("failed at first, but a later start succeeded: ", retried))
 	}
+	sockets := after.Units.Names(isRefusedSocket)
 	var reasons []string
 	failed := FailedUnits(newly)
 	if len(newly) > 0 {
@@ -145,15 +146,19 @@ func (a Activated) units(newly []string) Decision {
 	}
 	reasons = append(reasons, damage.Reasons()...)
 	if code, _ := s.code(); code == 4 {
-		reasons = append(reasons, a.said(slices.Concat(newly, damage.Stopped, damage.Unstarted, damage.Unreloaded))...)
+		reasons = append(reasons, a.said(slices.Concat(newly, damage.Stopped, damage.Unstarted, damage.Unreloaded, sockets))...)
 		recovered := len(s.Messages.RefusedJobs) > 0 && slices.ContainsFunc(after.Units, hasRecovered)
-		explained := len(notes) > 0 || len(s.Messages.FailedUnits) > 0 || recovered
+		refused := slices.ContainsFunc(s.Messages.RefusedJobs, func(line string) bool { return slices.Contains(sockets, unitNotStarted(line)) })
+		explained := len(notes) > 0 || len(s.Messages.FailedUnits) > 0 || recovered || refused
 		if len(reasons) == 0 && !explained {
 			reasons = append(reasons, s.ending()+", and nothing on the host explains it")
 		}
 	}
 	if len(damage.Booting) > 0 { // it explains no exit code
 		notes = append(notes, Unbooted+strings.Join(damage.Booting, ", "))
+	}
+	if len(sockets) > 0 {
+		notes = append(notes, named("not listening yet, because its service was already running: ", sockets))
 	}
 	if after.SSHD.Fault != "" {
 		notes = append(notes, "sshd still can't start properly, so its next restart or a reboot could lock you out: "+after.SSHD.Fault)

@@ -17,9 +17,16 @@ func idle(u host.Unit) bool {
 	if strings.HasPrefix(u.Name, trialUnits) {
 		return false
 	}
-	mayRest := u.Triggered || u.Skipped || u.Done
+	mayRest := u.Triggered || u.Skipped || u.Done || isRefusedSocket(u)
 	isRemoved := u.Load == "not-found" || u.Load == "masked"
 	return u.Active == "inactive" && !u.Queued && !mayRest && !isRemoved
+}
+
+// isRefusedSocket reports whether a socket of systemd's own can't start because its service runs; see socket_start in systemd's
+// socket.c. Updates add such sockets to services that work without them. An application's socket may be its only way in.
+func isRefusedSocket(u host.Unit) bool {
+	isDown := u.Load == "loaded" && u.Active == "inactive" && !u.Queued && !u.Skipped
+	return strings.HasPrefix(u.Name, "systemd-") && isDown && u.ServiceRuns && len(u.WantedBy) > 0
 }
 
 // bootTarget wants the services of a system. A switch starts only active targets, so it starts no new service while this one

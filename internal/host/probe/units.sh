@@ -74,7 +74,7 @@ stirred() {
 
 # describe_states UNIT...: what unit_states says of these units, as systemctl prints it.
 describe_states() {
-    describe "Id,LoadState,ActiveState,SubState,Job,InvocationID,Before,WantedBy,RequiredBy,BoundBy,UpheldBy,TriggeredBy,\
+    describe "Id,LoadState,ActiveState,SubState,Job,InvocationID,Before,WantedBy,RequiredBy,BoundBy,UpheldBy,TriggeredBy,Triggers,\
 ConditionResult,ConditionTimestampMonotonic,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,\
 StateChangeTimestampMonotonic,Type,NotifyAccess,Result,\
 NRestarts,RestartUSec,RestartUSecNext,Transient,RemainAfterExit,ReloadResult,ExecMainStartTimestampMonotonic,ExecMainExitTimestampMonotonic" "$@"
@@ -135,6 +135,7 @@ END { if (!complete) exit 1; print names others }'
 # idle_units is an awk program. It prints the units of unit_states that don't simply run, and these units from the
 # note of baseline, with those that did not run then. Only a note from before a reboot has the line about init.scope.
 # The note doesn't say what wanted a unit that was down, because describing them all would slow every deploy. The old system's files do.
+# An idle socket whose service is active also gets ServiceRuns=yes.
 idle_units='
 function wanted_before(unit, target,    file, line, found) {
     file = old_units target
@@ -145,11 +146,14 @@ function wanted_before(unit, target,    file, line, found) {
 }
 { idle = / ReloadResult=/ || !/ ActiveState=(active|activating|re)/ }
 !noted && idle { print "unit", $0; now[$1] = $0 }
+!noted && / ActiveState=active( |$)/ { active[$1] }
+!noted && idle && $1 ~ /[.]socket$/ && match($0, / Triggers=[^ ]+/) { service[$1] = substr($0, RSTART + 10, RLENGTH - 10) }
 noted && FNR == 1 { old_units = $1 "/etc/systemd/system/" }
 noted && $0 == "init.scope ActiveState=active" { print "across-boot yes" }
 noted && !idle && $1 ~ /[.]target$/ { reached[$1] }
 noted && / ActiveState=/ && (idle || $1 in now) { names[++count] = $1; before[count] = $0 }
 END {
+    for (socket in service) if (service[socket] in active) print "unit", socket, "ServiceRuns=yes"
     for (n = 1; n <= count; n++) {
         is_undescribed = before[n] ~ / ActiveState=inactive SubState=dead$/
         for (i = is_undescribed ? split(now[names[n]], word, /[ =]/) : 0; i > 1; i--)
