@@ -1,8 +1,10 @@
 package rig
 
 import (
+	"crypto"
 	"crypto/ed25519"
 	"crypto/rand"
+	"crypto/rsa"
 	"encoding/hex"
 	"encoding/pem"
 	"fmt"
@@ -15,6 +17,9 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/tests/await"
 )
+
+// rsaKeyFile is the second host key, as NixOS has one. The usual name stays free for tests that put a key of their own there.
+const rsaKeyFile = "/etc/ssh/ssh_host_rsa2048_key"
 
 // lay writes what makes each host itself, before its first boot.
 func (r *Rig) lay(config Config) error {
@@ -38,6 +43,10 @@ func (r *Rig) lay(config Config) error {
 			return err
 		}
 		h.HostKey = hostPublic
+		rsaKey, rsaPublic, err := newRSAKey()
+		if err != nil {
+			return err
+		}
 		files := map[string]File{
 			// Without an id a host takes its first boot for an installation.
 			"/etc/machine-id":               {Content: machineID() + "\n", Mode: 0o444},
@@ -50,9 +59,11 @@ func (r *Rig) lay(config Config) error {
 				// A Match block in the given lines ends with the file.
 				Content: t.SSHConfig + "\n",
 			},
-			"/etc/ssh/sshd_config.d/20-port.conf": {Content: fmt.Sprintf("Port %d\nHostKey /etc/ssh/ssh_host_ed25519_key\n", h.SSHPort)},
+			"/etc/ssh/sshd_config.d/20-port.conf": {Content: fmt.Sprintf("Port %d\nHostKey %s\nHostKey /etc/ssh/ssh_host_ed25519_key\n", h.SSHPort, rsaKeyFile)},
 		}
 		files["/etc/ssh/ssh_host_ed25519_key.pub"] = File{Content: hostPublic + "\n"}
+		files[rsaKeyFile] = File{Content: rsaKey, Mode: 0o600}
+		files[rsaKeyFile+".pub"] = File{Content: rsaPublic + "\n"}
 		if !t.Container {
 			// Detection reads that one file. It is written by pid 1 at boot, and only then.
 			files["/usr/lib/tmpfiles.d/rig.conf"] = File{Content: "r! /run/systemd/container\n"}
@@ -145,15 +156,27 @@ func layFile(root *os.Root, name string, file File) error {
 
 // newKey makes an ed25519 key: the private half as OpenSSH's file, the public one as a line.
 func newKey() (private, public string, err error) {
-	pub, priv, err := ed25519.GenerateKey(rand.Reader)
+	_, priv, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
 		return "", "", err
 	}
+	return marshalKey(priv)
+}
+
+func newRSAKey() (private, public string, err error) {
+	priv, err := rsa.GenerateKey(rand.Reader, 2048)
+	if err != nil {
+		return "", "", err
+	}
+	return marshalKey(priv)
+}
+
+func marshalKey(priv crypto.Signer) (private, public string, err error) {
 	block, err := ssh.MarshalPrivateKey(priv, "")
 	if err != nil {
 		return "", "", err
 	}
-	sshPub, err := ssh.NewPublicKey(pub)
+	sshPub, err := ssh.NewPublicKey(priv.Public())
 	if err != nil {
 		return "", "", err
 	}
