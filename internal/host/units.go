@@ -59,6 +59,8 @@ type Unit struct {
 	SameNetworkIn []string
 	// Retry is set for a failing service that may yet recover. Only the watch after a deploy reads it.
 	Retry Retry
+	// Inside is set for the unit of a NixOS container, if the reading has looked into it.
+	Inside *Container
 }
 
 // Retry describes a service that has crashed, and that systemd has not given up.

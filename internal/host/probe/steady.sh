@@ -43,9 +43,10 @@ function watched(unit) {
 
 # silent: whether an active service has not said that it is ready. One that sets up the network says so
 # before the addresses have changed. With NotifyAccess=all another process may say it, as podman does before its container runs.
+# A NixOS container says it as soon as its own services have been started.
 function silent(unit) {
     if (is(unit, "Type") == "oneshot") return 0
-    if (is(unit, "NotifyAccess") == "all") return 1
+    if (is(unit, "NotifyAccess") == "all" || unit ~ /^container@/) return 1
     return is(unit, "Type") ~ /^(simple|exec|idle|forking)$/ || is(unit, "Before") ~ /(^| )network(-pre|-online)?[.]target( |$)/
 }
 

@@ -31,6 +31,7 @@ func TestUnsteady(t *testing.T) {
 		{"says that it is ready", "a.service Type=notify " + active + "\nb.service Type=dbus " + active, ""},
 		{"has only forked", "a.service Type=forking " + active, "3000 a.service silent\n"},
 		{"podman says so for its container", "a.service Type=notify NotifyAccess=all " + active + "\nb.service Type=notify NotifyAccess=main " + active, "3000 a.service silent\n"},
+		{"a NixOS container", "container@a.service Type=notify " + active, "3000 container@a.service silent\n"},
 		{"has done its work", "a.service Type=oneshot RemainAfterExit=yes " + active, ""},
 		{"ended or failed", "a.service Type=simple ActiveState=inactive StateChangeTimestampMonotonic=99000000\nb.service Type=simple ActiveState=failed StateChangeTimestampMonotonic=99000000", ""},
 		{"still starting", "a.service Type=notify ActiveState=activating StateChangeTimestampMonotonic=96000000", "1000 a.service activating\n"},
