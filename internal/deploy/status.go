@@ -81,6 +81,7 @@ func (w Visit) examine(ctx context.Context, s *report.Status, node nodemap.Node)
 	w.findDowngrades(ctx, s)
 	w.findStopped(s)
 	w.findStale(s)
+	w.findInContainers(s)
 }
 
 // nextSteps returns the advice for a broken host.

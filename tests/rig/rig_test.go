@@ -111,7 +111,7 @@ func TestHosts(t *testing.T) {
 				t.Errorf("%d hosts have %d different %s", len(r.Hosts()), len(seen), file)
 			}
 		}
-		if got := sh(t, web, "ls /etc/ssh/*_key"); got != "/etc/ssh/ssh_host_ed25519_key\n" {
+		if got := sh(t, web, "ls /etc/ssh/*_key"); got != "/etc/ssh/ssh_host_ed25519_key\n/etc/ssh/ssh_host_rsa2048_key\n" {
 			t.Errorf("host keys: %q", got)
 		}
 	})

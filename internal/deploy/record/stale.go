@@ -148,6 +148,7 @@ func (r System) nameLeftovers(result *report.Result, c advice.Case) {
 		offered = offered.With(host.FinishedJob)
 	}
 	result.Commands = append(result.Commands, advice.Restart(c, offered.ToRestartByHand())...)
+	r.nameContainers(result, c)
 	activation, switched := last[Activated](r.Record)
 	if jobs := activation.Run.Host.Stale.With(host.FinishedJob); len(jobs) > 0 && result.Verdict == verdict.WentBack {
 		result.Notes = append(result.Notes, "kept the old secret until the rollback, because finished jobs don't run again: "+
@@ -163,7 +164,8 @@ func (r System) nameLeftovers(result *report.Result, c advice.Case) {
 	result.ClosedPorts = activation.Run.Host.ClosedPorts
 	for _, closed := range result.ClosedPorts {
 		note := fmt.Sprintf("%s no longer listens on port %d", closed.Unit, closed.Port)
-		if closed.Silent && slices.Contains(changes.Restarted, closed.Unit) {
+		hasFailedInside := len(r.containers()[closed.Unit].Failed) > 0
+		if closed.Silent && !hasFailedInside && slices.Contains(changes.Restarted, closed.Unit) {
 			note = fmt.Sprintf("%s doesn't listen on port %d yet; it may still be starting", closed.Unit, closed.Port)
 		}
 		result.Notes = append(result.Notes, note)

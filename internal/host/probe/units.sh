@@ -1,5 +1,5 @@
 # Reads the states of units, and compares them with those before an activation.
-# uses: say.sh journal.sh stopped.sh steady.sh jobs.sh users.sh notes.sh
+# uses: say.sh journal.sh stopped.sh steady.sh jobs.sh users.sh notes.sh containers.sh
 # optional: scope recent - which units to describe; see unit_states
 # optional: log - the file with the switch's output
 
@@ -178,6 +178,7 @@ units() {
     # shellcheck disable=SC2086 # a list of names
     explain_failures $troubled
     user_failures
+    say_containers described
     printf '%s\n' "$states" | awk "$idle_units" - noted=1 "${1:-/dev/null}"
 }
 
