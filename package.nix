@@ -49,7 +49,7 @@ let
         ./docs
       ];
     };
-    # The hash of what `go mod vendor` makes. `go test ./tests/vm` compares it
+    # The hash of what `go mod vendor` makes. TestVendorHash in tests/vm compares it
     # and, when go.mod or an import has changed, prints the new one.
     vendorHash = "sha256-umASUhWIj2FTZfbLCNYMl9kONpj3gXtdqXAotqD+Oj0=";
     env.CGO_ENABLED = 0;
