@@ -13,7 +13,7 @@ left_out() {
 printf '\nThe tests have passed.\n'
 
 missing=''
-for program in awk cmp find flock getent git groff setpriv ssh-keygen xargs; do
+for program in awk cmp find flock getent git groff script setpriv ssh ssh-keygen xargs; do
     command -v "$program" >/dev/null || missing="$missing $program"
 done
 if [ -n "$missing" ]; then
@@ -21,7 +21,7 @@ if [ -n "$missing" ]; then
 fi
 
 if [ -n "$obstacles" ]; then
-    left_out "real hosts, because $obstacles" 'As root on Debian 12, run: make test'
+    left_out "tests that need root or real hosts ($obstacles)" 'As root on Debian 12, run: make test'
 fi
 
 case ${TEST_TIER:-quick} in
