@@ -102,6 +102,8 @@ func TestAfterAFailure(t *testing.T) {
 		"a finished backup is done": {keepsUpgrades, func(h *appHost) {
 			h.deploy(2, "typo", true, false)
 			h.expect(h.warned+h.status(), "backup steps that ran", "!unfinished")
+			h.wanted = store.system(2, "good")
+			h.expect(fmt.Sprint(h.colleague().plan(nil).RunsAlready), "app 1.0 → 2.0")
 		}},
 		"a backup blocks the repair": {keepsUpgrades, func(h *appHost) {
 			failingBackup := func(_ *Fleet, n *nodemap.Node) { n.Before[0].Run = stepsOf("backup-")[0].Run }

@@ -19,7 +19,7 @@ var KeptOnHosts = []Kept{
 	{"/nix/var/deploy-ssh-version", "the format version of these files; a deploy-ssh that finds a newer one changes nothing"},
 	{"/nix/var/deploy-ssh-origins", "a deploy record for each system: who deployed it, when, from which revision and as which node"},
 	{"/nix/var/deploy-ssh-secrets-origin", "the secrets' names, digests of their encrypted files, and who last changed them"},
-	{"/nix/var/deploy-ssh-history", "the last activations, boot entries, trial boots and rollbacks, with their runs and how each watch ended, from which `rollback` works out what ran before"},
+	{"/nix/var/deploy-ssh-history", "the last activations, boot entries, trial boots and rollbacks, with their runs and failures, from which `rollback` works out what ran before"},
 	{"/nix/var/deploy-ssh-hold", "the deploy that holds the lock, or that held it last"},
 	{"/nix/var/deploy-ssh", "unfinished steps, the units that had failed before them, and the files that they replaced; removed when the steps are done or undone"},
 	{"/nix/var/deploy-ssh-reboot", "the units that were failed or down before a reboot, until a deploy has seen how it ended"},

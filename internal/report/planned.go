@@ -112,6 +112,8 @@ type Planned struct {
 	Upgrades []upgrade.Upgrade `json:"upgrades,omitempty"`
 	// KeepsUpgrade is set if GoesBack is empty only because the deploy has an upgrade, or may have one.
 	KeepsUpgrade bool `json:"keepsUpgrade,omitempty"`
+	// RunsAlready are those of the upgrades that an earlier, failed deploy has made.
+	RunsAlready []upgrade.Upgrade `json:"-"`
 	// OnlyDowngrades says that the failure of a downgraded service is rolled back all the same.
 	OnlyDowngrades bool `json:"-"`
 	// NeedsReboot are the parts of the new system that take effect only after a reboot.

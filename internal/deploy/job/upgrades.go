@@ -179,6 +179,9 @@ func (p *Plan) DescribeUpgrades(out *report.Planned) {
 		out.Warnings = append(out.Warnings, "could not check for upgrades: "+p.Comparison.Failure)
 	}
 	out.Upgrades = p.Comparison.Upgrades
+	out.RunsAlready = slices.DeleteFunc(slices.Clone(out.Upgrades), func(u upgrade.Upgrade) bool {
+		return slices.ContainsFunc(p.Comparison.Brought, func(brought upgrade.Upgrade) bool { return brought.Service == u.Service })
+	})
 
 	var undone []upgrade.Upgrade
 	for _, u := range p.Comparison.Brought {

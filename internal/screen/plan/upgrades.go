@@ -19,6 +19,8 @@ func upgradeAlerts(n report.Planned) (all []string) {
 		switch {
 		case u.Downgrade:
 			all = append(all, "would downgrade "+u.String()+", and the older program may not read its data")
+		case u.Major && slices.Contains(n.RunsAlready, u):
+			all = append(all, u.String()+" is another major version, which an earlier deploy has already started")
 		case u.Major:
 			all = append(all, u.String()+" is another major version; back up its data first")
 		}

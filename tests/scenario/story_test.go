@@ -1,0 +1,74 @@
+package scenario_test
+
+import (
+	"regexp"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
+)
+
+const storyFlake = `{
+  outputs = { self }:
+    let
+      inherit (import ./toplevels { }) mkToplevel;
+      node = version: faults: [ {
+        name = "web";
+        deploy.settleTime = "0s";
+        before = [ { name = "backup"; onUpgrade = true; run = "true"; } ];
+        after = [ { name = "healthy"; within = "1s"; check.run = "echo private$((6*7)); grep -qx 1.0 /run/current-system/nixos-version"; } ];
+        toplevel = mkToplevel {
+          name = "web";
+          label = version;
+          inherit faults;
+          units."shop.service" = {
+            wantedBy = [ "multi-user.target" ];
+            text = "[Service]\nStateDirectory=shop\nExecStart=/bin/sh ${builtins.toFile "shop-${version}" "touch /var/lib/shop/data; exec sleep infinity"}\n";
+          };
+        };
+      } ];
+    in {
+      first = mkToplevel { name = "first"; };
+      good = node "1.0" { };
+      unhealthy = node "2.0" { };
+      noLoader = node "1.0" { loader = "fails"; };
+    };
+}
+`
+
+func TestAColleagueRepairsAHostFromItsStatus(t *testing.T) {
+	tooltest.Slow(t)
+	t.Parallel()
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, storyFlake)
+	run, web := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web"), "/")
+	const colleague = "XDG_STATE_HOME=/root/colleague "
+	lacks := func(out, pattern string) {
+		t.Helper()
+		if regexp.MustCompile(pattern).MatchString(out) {
+			t.Errorf("unexpected %q in:\n%s", pattern, out)
+		}
+	}
+
+	t.Log("after a failed check, status offers the result's rollback, and no second one")
+	run(0, "deploy-ssh apply .#good")
+	const rollback = "deploy-ssh rollback .*web --to 2"
+	run(1, "deploy-ssh apply .#unhealthy", rollback, "private42")
+	lacks(run(0, "deploy-ssh report --brief; deploy-ssh report --markdown", "web: a reboot or a rollback would downgrade shop"), "private42")
+	status := run(5, colleague+"deploy-ssh status .#unhealthy", "web +broken", rollback, "a rollback would downgrade shop 2.0 → 1.0")
+	lacks(status, "unfinished|deploy-ssh (apply [^-]*\n|status)")
+	run(0, colleague+regexp.MustCompile(rollback).FindString(status))
+	lacks(run(0, colleague+"deploy-ssh status .#good", "web +up to date"), "deploy-ssh rollback|downgrade")
+
+	t.Log("a return that deploy-ssh has not made is named until the next good deploy")
+	run(1, "deploy-ssh apply .#unhealthy")
+	web(0, "/nix/var/nix/profiles/system/bin/switch-to-configuration test")
+	run(0, colleague+"deploy-ssh status .#good", "has downgraded shop 2.0 → 1.0")
+	run(0, "deploy-ssh apply .#good", "unchanged")
+	lacks(run(0, colleague+"deploy-ssh status .#good"), "downgrade")
+
+	t.Log("a failed boot loader makes the host broken, whatever the flake has by now")
+	run(1, "deploy-ssh apply .#noLoader", "unfinalized")
+	status = run(5, colleague+"deploy-ssh status .#good", "web +broken .*boot loader", "deploy-ssh apply", "boot.log")
+	run(0, colleague+regexp.MustCompile("deploy-ssh exec .*").FindString(status), "bootloader")
+}
