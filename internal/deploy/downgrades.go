@@ -94,7 +94,7 @@ func (w Visit) findDowngrades(ctx context.Context, s *report.Status) {
 		returns.ByRollback = nil
 	}
 	s.Notes = append(s.Notes, job.Downgraded(plan.Assessment)...)
-	if h.Failure == nil && h.Unproven != nil && h.Running == h.Unproven.Before { // the deployer was gone when the timer rolled back
+	if len(plan.Assessment.Downgraded) == 0 && h.Unproven != nil && h.Running == h.Unproven.Before { // the deployer was gone when the timer rolled back
 		returns.Made = job.MovesTo(h.Running, h.Unproven.Systems...)
 	}
 	found := w.downgradesOf(ctx, returns, true)

@@ -54,7 +54,7 @@ func (w Planner) Foresee(ctx context.Context, o PlanOptions) func(*verdict.Decis
 		if w.Record.End() != nil {
 			r := w.judge(w.tools.Call)
 			p.Verdict, p.Meaning, p.Next, p.Reason, p.Commands = r.Verdict, r.Meaning, r.Next, r.Reason, r.Commands
-			p.Messages = r.Messages
+			p.Messages = append(p.Messages, r.Messages...)
 		}
 	}
 	// overrule replaces the plan of a node that an apply would leave alone after all.
@@ -115,7 +115,8 @@ func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 	switch v, _ := w.Visit().outcome(); {
 	case v == verdict.Unchanged || v == verdict.Updated:
 		p.Now.Label, p.NextGeneration = p.WantedLabel, plan.Host.Generation
-		p.Warnings = append(p.Warnings, w.steps.unheld(ctx)...)
+		p.Messages = w.steps.unheld(ctx)
+		p.Warnings = append(p.Warnings, p.Messages.Strings()...)
 		p.Warnings = append(p.Warnings, w.Record.System().StoppedNotes()...)
 		p.Warnings = append(p.Warnings, w.Record.System().StaleNotes()...)
 	case !plan.SystemDue && (len(plan.Targets) > 0 || w.system == nil):

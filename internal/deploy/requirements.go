@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // recheck reads the requirements after the activation once more, all in one exchange: a process of the old system may have
@@ -60,7 +61,7 @@ func (s *stepper) holdsAgain(ctx context.Context, step nodemap.Step) error {
 
 // unheld has a note for each requirement that doesn't hold on a host whose system is as wanted. No deploy takes these, but
 // status reports them. A node without any costs no exchange.
-func (s *stepper) unheld(ctx context.Context) (notes []string) {
+func (s *stepper) unheld(ctx context.Context) (notes message.List) {
 	p := s.Record.Plan()
 	if !p.HasSteps() || p.Work != steps.Nothing {
 		return nil
@@ -71,16 +72,16 @@ func (s *stepper) unheld(ctx context.Context) (notes []string) {
 	seen := maps.Clone(s.seen)
 	maps.DeleteFunc(seen, func(name string, _ steps.Seen) bool { return !s.counts(name) })
 	if err := s.inquire(ctx, seen, agenda{guards: idle, checks: idle, copied: p.Goal == job.GoalSecrets}); err != nil {
-		return []string{"could not read the requirements of the steps: " + err.Error()}
+		return message.List{{Kind: message.Output, Text: "could not read the requirements of the steps: " + err.Error()}}
 	}
 	for _, step := range idle {
 		switch answer := seen[step.Name].Check; {
 		case answer == nil || answer.Holds:
 		case answer.Err != nil:
-			notes = append(notes, fmt.Sprintf("the requirement %q gave no answer: %v", step.Name, answer.Err))
+			notes = append(notes, message.Quoting(fmt.Sprintf("the requirement %q gave no answer", step.Name), answer.Err.Error()))
 		default:
 			step.Within = 0 // nobody has waited
-			notes = append(notes, notHolding(fmt.Sprintf("the requirement %q is not met", step.Name), step, *answer).Error())
+			notes = append(notes, notHolding(fmt.Sprintf("the requirement %q is not met", step.Name), step, *answer))
 		}
 	}
 	return notes

@@ -89,7 +89,9 @@ func nextSteps(s *report.Status, p *job.Plan, call advice.Call, mayNotBoot bool)
 	c := advice.Case{Node: s.Node, Selector: p.Node.PartialSelector(), Call: call, Root: s.UID == 0, OnDeployer: p.OnDeployer()}
 	c.Log = s.FailedLog()
 	b := advice.Broken{Assessment: p.Assessment, MayNotBoot: mayNotBoot, LacksSecrets: len(s.SecretFacts.Missing) > 0}
-	isBad := mayNotBoot && s.Wanted == s.Profile
+	wasLeft := b.History != nil && s.Wanted != s.BaseOf(s.Running) &&
+		slices.Contains([]verdict.Fate{verdict.FateRolledBack, verdict.FateFailed}, b.History.Fates[s.Wanted])
+	isBad := wasLeft || (mayNotBoot && s.Wanted == s.Profile)
 	if f := s.Failure; f != nil {
 		c.Cause.Kind = cause.Stored(f.Cause)
 		isBad = isBad || (b.LeftBehind != nil && s.Wanted == f.System && (len(f.Units) > 0 || f.Step != ""))
@@ -98,7 +100,8 @@ func nextSteps(s *report.Status, p *job.Plan, call advice.Call, mayNotBoot bool)
 		}
 	}
 	b.Unfinished = applyHelps(s) && !isBad
-	b.HasFix = s.Wanted != "" && s.Wanted != s.BaseOf(s.Running) && !isBad && !b.RolledBack
+	b.HasFix = s.Wanted != "" && s.Wanted != s.BaseOf(s.Running) && !isBad
+	b.WantsBadSystem = isBad
 	b.CheckFails = slices.ContainsFunc(drift.Differing(s.Beside), func(item drift.Item) bool { return item.ClosedBy == "" && item.State != drift.Unread })
 	for _, secret := range s.Secrets {
 		b.LacksSecrets = b.LacksSecrets || secret.State == host.SecretMissing

@@ -122,7 +122,7 @@ func (s *stepper) attempt(ctx context.Context, step nodemap.Step, e *record.Step
 	return nil
 }
 
-func notHolding(text string, step nodemap.Step, answer steps.Answer) error {
+func notHolding(text string, step nodemap.Step, answer steps.Answer) message.Message {
 	if step.Within != 0 {
 		text += fmt.Sprintf(" within %v", time.Duration(step.Within))
 	}

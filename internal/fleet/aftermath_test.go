@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -79,6 +80,31 @@ func TestAfterAFailure(t *testing.T) {
 			h.expect(h.status(), "has downgraded app 2.0 → 1.0")
 			h.expect(string(h.deploy(1, "good", true, false).Verdict), "unchanged")
 			h.expect(h.status(), "!downgrade")
+		}},
+		"so is one by the boot menu, after a kept upgrade": {keepsUpgrades, func(h *appHost) {
+			h.deploy(2, "typo", true, false)
+			h.m.boots = store.system(1, "good")
+			h.m.touch(h.m.reboot)
+			time.Sleep(time.Minute)
+			h.expect(h.status(), "has downgraded app 2.0 → 1.0")
+		}},
+		"another tool finishes the deploy, and a job fails later": {stays, func(h *appHost) {
+			h.deploy(1, "edited", false, false)
+			h.m.touch(func() {
+				h.m.install(h.wanted, 0)
+				h.m.enter(h.wanted)
+				h.m.boots, h.m.holds["health"] = h.wanted, true
+				h.m.fail("backup.service")
+			})
+			h.expect(h.status(), "systemctl start backup", "!rollback", "!last deploy")
+		}},
+		"the flake still has what was rolled back": {stays, func(h *appHost) {
+			h.deploy(1, "typo", true, false)
+			h.rollBack()
+			h.m.touch(func() { h.m.fail("backup.service") })
+			h.expect(h.status(), "!deploy-ssh apply")
+			h.wanted = store.system(1, "edited")
+			h.expect(h.status(), "deploy-ssh apply")
 		}},
 		"a typo after an upgrade downgrades nothing": {keepsUpgrades, func(h *appHost) {
 			h.deploy(2, "good", true, false)

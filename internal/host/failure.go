@@ -8,7 +8,8 @@ type Failure struct {
 	// System is the base system that was deployed. NewSystem says that the host had another good one, and that this was no rollback.
 	System    string `json:"-"`
 	NewSystem bool   `json:"newSystem,omitempty"`
-	Verdict   string `json:"verdict"`
+	// Verdict is empty if another tool has set the profile since, so that only the downgrades still count.
+	Verdict string `json:"verdict"`
 	// Cause names a known cause of a failed boot entry.
 	Cause string `json:"cause,omitempty"`
 	// Units, Step and Snippet name what has failed.
@@ -24,6 +25,8 @@ type Failure struct {
 // one by an earlier release.
 func (h *Host) followFailure(c Change) {
 	switch {
+	case c.Purpose == ForOutcome && c.Failed != nil && c.Generation != h.Generation:
+		h.Failure = &Failure{System: c.System, Downgrades: c.Failed.Downgrades}
 	case c.Purpose == ForOutcome && c.Failed != nil:
 		h.Failure = c.Failed
 		h.Failure.System = c.System

@@ -39,7 +39,7 @@ type Planned struct {
 	Meaning string          `json:"meaning,omitempty"`
 	Next    string          `json:"next,omitempty"`
 	Reason  string          `json:"reason,omitempty"`
-	// Messages are those of the reason.
+	// Messages are those of the reason and the warnings.
 	Messages message.List `json:"-"`
 	// Commands are what to run next after a failure, in order.
 	Commands []Command `json:"commands,omitempty"`

@@ -22,6 +22,8 @@ import (
 const (
 	briefItems = 3
 	briefWidth = 200
+	// importantWidth is for the messages that must not get lost.
+	importantWidth = 500
 )
 
 // Brief is a run as a few plain lines for a notification. It quotes no logs, because it passes through other people's services.
@@ -36,9 +38,14 @@ type Brief struct {
 // String puts the worst news first, because a locked screen shows only the first line.
 func (b Brief) String() string {
 	var text strings.Builder
-	for _, line := range slices.Concat(firstFew(b.failures(), "more failure"), firstFew(b.dangers(), "more danger"), b.important(), b.others(), []string{b.Outcome}) {
-		text.WriteString(ansi.Truncate(report.Printable(line), briefWidth, "…") + "\n")
+	write := func(width int, lines []string) {
+		for _, line := range lines {
+			text.WriteString(ansi.Truncate(report.Printable(line), width, "…") + "\n")
+		}
 	}
+	write(briefWidth, slices.Concat(firstFew(b.failures(), "more failure"), firstFew(b.dangers(), "more danger")))
+	write(importantWidth, b.important(text.String()))
+	write(briefWidth, append(b.others(), b.Outcome))
 	if b.Undo != "" {
 		text.WriteString("undo: " + report.Printable(b.Undo) + "\n")
 		if downgrades := report.DowngradesOf(b.Results); len(downgrades) > 0 {
@@ -132,9 +139,8 @@ func (b Brief) dangers() (lines []string) {
 	return lines
 }
 
-// important has the messages that no format may leave out, unless a line about a failure has them already.
-func (b Brief) important() (lines []string) {
-	said := strings.Join(firstFew(b.failures(), ""), "\n")
+// important has the messages that no format may leave out, unless they have been said already.
+func (b Brief) important(said string) (lines []string) {
 	byKind := map[message.Kind][]Shared{}
 	for _, r := range b.Results {
 		for _, m := range r.Messages.Important() {

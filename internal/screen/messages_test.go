@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -43,6 +44,14 @@ func TestStatusGroupsHostsWithTheSameTrouble(t *testing.T) {
 	}
 	text := statusTable(all, report.Summary{}, false, Layout{Width: 80})
 	if !strings.Contains(text, "rollback web0 web2 --to 4") || !strings.Contains(text, "rollback web1 --to 4") {
+		t.Error(text)
+	}
+}
+
+func TestPublicPlanQuotesNoCheck(t *testing.T) {
+	failed := []steps.Planned{{Name: "room", State: steps.Fails, Saw: "TOKEN", Refuses: true}, {Name: "api", State: steps.Unanswered, Saw: "TOKEN"}}
+	n := PlanForPublic(report.Planned{Steps: failed, Reason: steps.Refusal(failed), Messages: steps.Quotes(failed)})
+	if text := fmt.Sprint(n.Reason, n.Steps); strings.Contains(text, "TOKEN") || !strings.Contains(text, "room") {
 		t.Error(text)
 	}
 }

@@ -2,10 +2,12 @@ package screen
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -48,9 +50,15 @@ func WithoutLogs(reason string) string {
 	})
 }
 
-func AllWithoutLogs(texts []string) (clean []string) {
-	for _, text := range texts {
-		clean = append(clean, WithoutLogs(text))
+// PlanForPublic returns a node's plan without the words of other programs.
+func PlanForPublic(n report.Planned) report.Planned {
+	clean := forPublic(report.Result{Reason: n.Reason, Notes: n.Warnings, Messages: n.Messages})
+	n.Reason, n.Warnings, n.Messages = WithoutLogs(clean.Reason), clean.Notes, clean.Messages
+	n.Steps = slices.Clone(n.Steps)
+	for i, step := range n.Steps {
+		if step.State == steps.Fails || step.State == steps.Unanswered {
+			n.Steps[i].Saw = ""
+		}
 	}
-	return clean
+	return n
 }

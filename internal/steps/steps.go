@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -138,14 +139,28 @@ func (p Planned) String() string {
 	case Later:
 		return "checked after " + p.Saw
 	case Unanswered:
-		return "no answer: " + p.Saw
+		return p.quote().String()
 	case Stuck:
 		return "can't run: " + p.Saw
 	}
-	if p.Saw == "" {
-		return "check fails"
+	return p.quote().String()
+}
+
+func (p Planned) quote() message.Message {
+	if p.State == Unanswered {
+		return message.Quoting("no answer", p.Saw)
 	}
-	return "check fails: " + p.Saw
+	return message.Quoting("check fails", p.Saw)
+}
+
+// Quotes has what the checks of some steps have printed, where they failed or gave no answer.
+func Quotes(all []Planned) (quotes message.List) {
+	for _, p := range all {
+		if p.State == Fails || p.State == Unanswered {
+			quotes = append(quotes, p.quote())
+		}
+	}
+	return quotes
 }
 
 // Unmet says why a step with this guard is skipped.

@@ -32,7 +32,7 @@ type Assessment struct {
 	EntryFailed bool
 	// RejectedDefault is why the host has left the system to which a reboot would return; empty if there is no such reason.
 	RejectedDefault Fate
-	// RolledBack says that a rollback has brought the host to its last good system, even if a step has failed after that.
+	// RolledBack says that the last change was a rollback to the last good system, even if a step has failed after that.
 	RolledBack bool
 
 	// Rollback repairs what a deploy has left. It has no system if the host needs none, or has no good system.
@@ -60,9 +60,11 @@ func Assess(h host.Host, ignores func(unit string) bool) Assessment {
 	base := h.BaseOf(h.Running)
 	if f := h.Failure; f != nil {
 		a.Downgraded = f.Downgrades[base]
-		if f.System == base && !Verdict(f.Verdict).Is(Undone) {
+		switch {
+		case f.Verdict == "":
+		case f.System == base && !Verdict(f.Verdict).Is(Undone):
 			a.Failure = f
-		} else {
+		default:
 			a.LeftBehind = f
 		}
 	}
@@ -77,6 +79,8 @@ func Assess(h host.Host, ignores func(unit string) bool) Assessment {
 	return a
 }
 
+// assessHistory finds the last good system and the rollback. A system that is only on test gets one too, because a failed deploy
+// looks the same if it could not leave its line.
 func (a *Assessment) assessHistory(h host.Host) {
 	history, base := a.History, h.BaseOf(h.Running)
 	last, _, isRollback := history.LastRollback()

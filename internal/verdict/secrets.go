@@ -54,6 +54,8 @@ func UnprovenNote(h host.Host) []string {
 
 // Renewed is what we know about a host whose units have restarted because their secrets have changed.
 type Renewed struct {
+	// OnlyStale says that the units have restarted because they were stale, which a changed file can cause too.
+	OnlyStale bool
 	// Wanted is the system that the host should run.
 	Wanted string
 	// Baseline is from before the restart, and After is the host when its services were steady again.
@@ -86,13 +88,17 @@ func (r Restarted) Works(after host.Host) bool {
 func Renewal(r Renewed) Decision {
 	before, after, spared := r.Baseline, r.After, r.Blame.Spares(r.After)
 	before.Failed = minus(before.Failed, r.Broken)
+	what := "new secrets"
+	if r.OnlyStale {
+		what = "changed secrets or files"
+	}
 	switch {
 	case after.BootID != before.BootID:
-		return Decision{Verdict: Rebooted, Reason: "the host rebooted while units restarted with new secrets, and it runs " + show(after.Running)}
+		return Decision{Verdict: Rebooted, Reason: "the host rebooted while units restarted with " + what + ", and it runs " + show(after.Running)}
 	case after.Running != r.Wanted:
-		return Decision{Verdict: Superseded, Reason: "while units restarted with new secrets, somebody switched the host to " + show(after.Running)}
+		return Decision{Verdict: Superseded, Reason: "while units restarted with " + what + ", somebody switched the host to " + show(after.Running)}
 	case after.UnitsUnread != "":
-		return Decision{Verdict: Unknown, Reason: "units have restarted with new secrets, but they could not be listed: " + after.UnitsUnread}
+		return Decision{Verdict: Unknown, Reason: "units have restarted with " + what + ", but they could not be listed: " + after.UnitsUnread}
 	}
 	var reasons, notes, down, ignored []string
 	var restarted, broken []string
@@ -112,9 +118,9 @@ func Renewal(r Renewed) Decision {
 			reasons = append(reasons, text+strings.Join(names, ", "))
 		}
 	}
-	add("does not run with its new secrets: ", down)
+	add("does not run with its "+what+": ", down)
 	others := minus(r.Blame.Failures(before, after), restarted)
-	add("failed when units restarted with new secrets: ", others)
+	add("failed when units restarted with "+what+": ", others)
 	if why := SecretsAmiss(after); why != "" {
 		reasons = append(reasons, why)
 	}

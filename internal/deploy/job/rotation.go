@@ -84,7 +84,7 @@ func (p *Plan) overwritesSecrets() *verdict.Decision {
 		return nil
 	}
 	if values := p.replacedValues(host.SecretMissing, p.isRevoked); values != "" {
-		p.note("warning: the host has lost secrets, and gets " + values)
+		p.noteReplaced("warning: the host has lost secrets, and gets " + values)
 	}
 	if names == "" {
 		return nil
@@ -93,10 +93,10 @@ func (p *Plan) overwritesSecrets() *verdict.Decision {
 	switch why := "the host's secrets were " + theirs.String() + "; " + doubt; {
 	case !refuse:
 		if doubt != "" {
-			p.note(why)
+			p.noteReplaced(why)
 		}
 	case p.mayOverwrite():
-		p.note("overwriting " + names + ": " + why)
+		p.noteReplaced("overwriting " + names + ": " + why)
 	case len(p.SparedSecrets()) > 0:
 		p.note("warning: not replacing or removing " + names + " without --overwrite: " + why)
 	default:

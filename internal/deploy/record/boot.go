@@ -117,7 +117,7 @@ func (e Down) taken(j *job.Job) (all []steps.Taken, lines []string) {
 			t.State = steps.Skipped
 			lines = append(lines, fmt.Sprintf("the host was back before the step %q succeeded", t.Name))
 		case t.State == steps.Failed:
-			lines = append(lines, fmt.Sprintf("the step %q: %s", t.Name, t.Saw))
+			lines = append(lines, stepOutput(t).String())
 		}
 		all = append(all, t)
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -42,7 +43,8 @@ func (r Outcome) ownFailure() *host.Failure {
 func (r Outcome) openFailure() *host.Failure {
 	p := r.plan
 	hasRepaired := r.End().Verdict.Good() && p.MakesRun() && p.Destination.Rule != verdict.Untouched
-	hasMadeEntry := r.End().Verdict.Good() && p.Assessment.EntryFailed && p.Goal.Boots()
+	isPast := p.Assessment.Failure == nil && len(p.Assessment.Downgraded) == 0
+	hasMadeEntry := r.End().Verdict.Good() && p.Goal == job.GoalBoot && (p.Assessment.EntryFailed || isPast)
 	if hasRepaired || hasMadeEntry || happened[FailedLate](r.Record) {
 		return nil
 	}
@@ -52,7 +54,7 @@ func (r Outcome) openFailure() *host.Failure {
 // OutcomeLine returns the line that the host's history needs after the deploy with this id; nil if it needs none.
 func (r Outcome) OutcomeLine(id string) *host.Change {
 	p, f := r.plan, r.openFailure()
-	if f != nil && f != p.Host.Failure && p.Rollback == nil {
+	if r.ownFailure() != nil && p.Rollback == nil {
 		f.Downgrades = r.downgradesBySystem()
 	}
 	remembered := p.Host.Failure
@@ -86,6 +88,7 @@ func (r Outcome) downgradesBySystem() (all map[string][]string) {
 	now := r.Last()
 	add(now.BaseOf(now.Running), found.Made)
 	add(now.NextBoot(), found.ByReboot)
+	add(r.rollbackTarget().System, found.ByRollback) // the boot menu and nixos-rebuild go there without a word
 	return all
 }
 

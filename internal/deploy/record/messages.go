@@ -1,11 +1,13 @@
 package record
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
@@ -29,6 +31,8 @@ func (r Outcome) messages(result *report.Result) (kept message.List) {
 			if e.Failure != nil {
 				all = append(all, e.Failure.Quoted...)
 			}
+		case Checked:
+			all = append(all, steps.Quotes(r.plan.Foreseen())...)
 		case Activated:
 			all = append(all, e.Run.Switch.Quotes()...)
 			if e.Return != nil {
@@ -50,3 +54,20 @@ func (r Outcome) messages(result *report.Result) (kept message.List) {
 
 func (run Run) quotes() message.List     { return run.Switch.Quotes() }
 func (e Diagnosed) quotes() message.List { return e.Journal }
+func (e Quoted) quotes() message.List    { return message.List{message.Message(e)} }
+
+func (e Down) quotes() (all message.List) {
+	for _, t := range e.Steps {
+		all = append(all, stepOutput(t))
+	}
+	return all
+}
+
+func stepOutput(t steps.Taken) message.Message {
+	return message.Quoting(fmt.Sprintf("the step %q", t.Name), t.Saw)
+}
+
+// Quoted is a note with another program's words.
+type Quoted message.Message
+
+func (e Quoted) assess(*Record) finding { return finding{notes: e.quotes().Strings()} }

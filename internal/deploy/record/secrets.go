@@ -99,15 +99,15 @@ func (e Restarted) assess(r *Record) finding {
 			return s.State == host.SecretLate && key.Path != "" && !key.AfterActivation
 		})
 	}
+	e.OnlyStale = len(r.System().StaleToRestart()) > 0 && !r.Secrets().involved()
 	d := verdict.Renewal(e.Renewed)
 	which := "new"
 	if r.plan.RestoresSecrets() {
 		which = "old"
 	}
 	detail := "restarted with " + which + " secrets: "
-	if len(r.System().StaleToRestart()) > 0 && !r.Secrets().involved() { // a stale service may also have a changed file
+	if e.OnlyStale {
 		detail = "restarted stale services: "
-		d.Reason = strings.ReplaceAll(d.Reason, "new secrets", "changed secrets or files")
 	}
 	var names []string
 	for _, u := range e.Restarted {

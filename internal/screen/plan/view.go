@@ -135,7 +135,7 @@ func (v *planView) sort() {
 	var pages []*page
 	for _, n := range v.all {
 		if v.Markdown {
-			n.Reason, n.Warnings = screen.WithoutLogs(n.Reason), screen.AllWithoutLogs(n.Warnings)
+			n = screen.PlanForPublic(n)
 		}
 		if v.Prompt && n.SameBootParts && slices.ContainsFunc(v.all, wouldActivate) {
 			n.NeedsReboot = nil // the deploy's result has the reminder

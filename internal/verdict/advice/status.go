@@ -12,6 +12,8 @@ type Broken struct {
 	verdict.Assessment
 	// HasFix says that the flake has another system or other secrets than those that fail.
 	HasFix bool
+	// WantsBadSystem says that the flake still has a system that has failed here, or that was rolled back.
+	WantsBadSystem bool
 	// Unfinished says that a deploy would change the host, or finish an earlier one.
 	Unfinished bool
 	// CheckFails says that a health check fails, and LacksSecrets that some of the node's secrets are missing.
@@ -68,18 +70,20 @@ func (b Broken) remedy(c Case) row {
 		return row{next: "Roll back, or deploy a fix." + ifItHasPassed, commands: []command{journal, goBack}}
 	case b.StillFails:
 		return row{next: "Deploy a fix." + ifItHasPassed, commands: []command{journal, generations}}
-	case b.CheckFails && b.RolledBack:
-		return row{next: "The host is back on its last good system. The check is from your flake, so revert or fix the change there."}
-	case b.CheckFails:
-		return row{next: "Repair what the check tests. No deploy has failed, so a rollback is unlikely to help."}
 	case b.Rollback.Rule == verdict.Finishes:
 		return row{next: "Finish the rollback.", commands: []command{goBack}}
+	case b.WantsBadSystem && !c.Left && len(b.Failed) == 0:
+		return row{next: "The host is back on its last good system, but your flake still has the change that it left. Revert or fix that, then deploy."}
+	case len(b.Failed) > 0 && !c.Left && b.Unfinished:
+		return row{next: "Fix the cause, then start the failed units again, or deploy.", commands: []command{startFailed, again}}
+	case len(b.Failed) > 0 && !c.Left:
+		return row{next: "Fix the cause, then start the failed units again.", commands: []command{startFailed}}
+	case b.CheckFails:
+		return row{next: "Repair what the check tests, or deploy a fix."}
 	case b.Unfinished:
 		return row{commands: []command{journal, goBack, again}}
 	case c.Left:
 		return row{next: "Roll back, or deploy a fix." + ifItHasPassed, commands: []command{goBack}}
-	case len(b.Failed) > 0:
-		return row{next: "Fix the cause, then start the failed units again.", commands: []command{startFailed}}
 	}
 	return row{}
 }
