@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -25,6 +26,7 @@ func exitOf(err error) int {
 
 // A verb that only prints fails if it can't print.
 func TestOutputThatCannotBeWritten(t *testing.T) {
+	tooltest.NeedEvenIfShort(t, "ssh")
 	for _, tt := range []struct{ code, want int }{
 		{verdict.ExitGood, verdict.ExitFailed}, {verdict.ExitDrift, verdict.ExitDrift}, {verdict.ExitInterrupted, verdict.ExitInterrupted},
 	} {

@@ -196,6 +196,7 @@ func TestRefusedEdits(t *testing.T) {
 }
 
 func TestRekey(t *testing.T) {
+	tooltest.NeedEvenIfShort(t, "git")
 	d, colleague := newDesk(t), newDesk(t)
 	git := exec.Command("git", "init", "-q", d.dir)
 	if out, err := git.CombinedOutput(); err != nil {

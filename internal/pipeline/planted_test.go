@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 func TestPlantedRepositories(t *testing.T) {
+	tooltest.NeedEvenIfShort(t, "git")
 	t.Parallel()
 	top := t.TempDir()
 	plant := exec.CommandContext(t.Context(), "sh", "-ec", `git init -q; git init -q --bare bare; git init -q bare/checkout

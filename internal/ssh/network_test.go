@@ -190,6 +190,7 @@ func TestPinsThatAJumpHostDoesNotGet(t *testing.T) {
 }
 
 func TestJumpHostGetsTheRevocationsWithThePin(t *testing.T) {
+	tooltest.NeedEvenIfShort(t, "ssh-keygen")
 	t.Parallel()
 	node, gateway, keys := newReinstalled(t), newReinstalled(t), t.TempDir()
 	key, port := gateway.install(t), jumping(t, gateway, node.port)

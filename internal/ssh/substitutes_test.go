@@ -59,6 +59,7 @@ func TestNothingReplacesTheHostKey(t *testing.T) {
 
 // An option of the operator wins, and a note names it.
 func TestSubstitutesOfTheOperator(t *testing.T) {
+	tooltest.NeedEvenIfShort(t, "ssh")
 	t.Parallel()
 	if _, words := gather(t, "-F", "none", "-o", "GSSAPIKeyExchange=yes", "--", "web1"); words != "" {
 		t.Skipf("this ssh has no Kerberos key exchange: %s", words)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 // tree is a folder with a few files, and functions to change it.
@@ -156,6 +157,7 @@ func (l listing) Run(_ context.Context, c child.Command) (child.Result, error) {
 
 // A branch can make a folder look like a repository, and name it in its lock file.
 func TestContentOfRunsNoMonitor(t *testing.T) {
+	tooltest.NeedEvenIfShort(t, "git")
 	tr, run := tree{t, t.TempDir()}, child.Local{Env: os.Environ()}
 	_, err := run.Run(t.Context(), child.Command{Name: "sh", Dir: tr.dir, Args: []string{"-ec", "git init -q; touch a; git add a; git config core.fsmonitor 'touch ran #'"}})
 	tr.must(err)

@@ -125,6 +125,7 @@ func (m *machine) run(ctx context.Context, e *Elevator) error {
 }
 
 func TestPrograms(t *testing.T) {
+	tooltest.NeedEvenIfShort(t, "script")
 	for _, test := range []struct {
 		name, program, body, password string
 		// tries is how many passwords the program gets in two sessions.
@@ -175,6 +176,7 @@ func TestPrograms(t *testing.T) {
 }
 
 func TestThreeStages(t *testing.T) {
+	tooltest.NeedEvenIfShort(t, "script")
 	t.Parallel()
 	m := newMachine(t, map[string]string{"doas": openDoas, "sudo": asksThrice, "su": shadowSu})
 	e := m.elevator(right, "doas", "sudo", "su")
@@ -254,8 +256,6 @@ func TestOneTry(t *testing.T) {
 }
 
 // What a login does is not the elevation's fault.
-//
-//test:slow
 func TestLogins(t *testing.T) {
 	t.Parallel()
 	for login, want := range map[string]string{

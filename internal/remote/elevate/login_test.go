@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 func TestForwardedAgent(t *testing.T) {
+	tooltest.NeedEvenIfShort(t, "script")
 	const byAgent = `needs; exec "$@"`
 	for _, tt := range []struct {
 		name, program, body string
