@@ -69,8 +69,8 @@ const clanShape = `let
   };
 in `
 
-//test:slow
 func TestClan(t *testing.T) {
+	tooltest.Slow(t)
 	tooltest.Need(t, "ssh")
 	store := nixtest.New(t)
 	contacted, config := filepath.Join(store.Runner.Dir, "contacted"), filepath.Join(store.Runner.Dir, "config")

@@ -5,12 +5,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 // Each map lacks one credential. A command stops before any contact exactly if it needs that one.
-//
-//test:slow
 func TestACommandNeedsOnlyWhatItUses(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	f := newFleetOnPaper(t, `{
 		key.web = node "web" // { ssh.key = "`+t.TempDir()+`/key"; optional = true; };

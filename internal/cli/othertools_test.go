@@ -15,9 +15,8 @@ import (
 )
 
 // Maps of other tools and flakes without a map, with the real Nix and ssh. A try to connect leaves a file and fails.
-//
-//test:slow
 func TestOtherTools(t *testing.T) {
+	tooltest.Slow(t)
 	tooltest.Need(t, "ssh")
 	store := nixtest.New(t)
 	root := store.Runner.Dir

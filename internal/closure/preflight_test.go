@@ -10,6 +10,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/nix-community/go-nix/pkg/narinfo"
 	"github.com/nix-community/go-nix/pkg/narinfo/signature"
 )
@@ -85,9 +86,8 @@ func FuzzPreflight(f *testing.F) {
 }
 
 // The answer of a host that lacks a whole huge closure is not too long.
-//
-//test:slow
 func TestAnswerAboutManyPaths(t *testing.T) {
+	tooltest.Slow(t)
 	var paths []narinfo.NarInfo
 	var answer strings.Builder
 	for i := range 100_000 {

@@ -17,8 +17,6 @@ import (
 )
 
 // Steps arrive as they are written, with what they refer to. No system is evaluated for that.
-//
-//test:slow
 func TestSteps(t *testing.T) {
 	store := nixtest.New(t)
 	const outputs = `{ nodes = {

@@ -45,6 +45,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 // bird is in each secret of the canary. In base64 it has one of three forms, by what stands before it.
@@ -67,9 +68,8 @@ type canary struct {
 
 // TestCanary takes 100 random maps, or DEPLOY_SSH_JOBS, with secrets in all places through apply, plan, status and report. Their hosts print
 // what they get in many forms, and fail with it. The plain text is in no output and in no file of the deployer.
-//
-//test:slow
 func TestCanary(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	c := &canary{T: t, home: t.TempDir(), toplevel: system(t, "new"), seals: planfile.NewSealer([]byte("key")), hidden: map[string]int{}}
 	c.makeSources()

@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -69,7 +70,7 @@ func (j sweptJob) play(t *testing.T, toplevel string, fault *hostFault) (result 
 func TestFaultAtEveryPoint(t *testing.T) {
 	t.Parallel()
 	toplevel, kinds := system(t, "new"), []faultKind{faultInterrupt, faultDenied, faultLost}
-	if testing.Short() {
+	if tooltest.Quick(t) {
 		kinds = kinds[:1]
 	}
 	for _, j := range []sweptJob{

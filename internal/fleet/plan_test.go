@@ -15,11 +15,12 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/planfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-//test:slow
 func TestPlanOfAHostThatSaysTooMuch(t *testing.T) {
+	tooltest.Slow(t)
 	toplevel := system(t, "new")
 	for _, fact := range []string{"open-step", "failed", "list"} {
 		synctest.Test(t, func(t *testing.T) {

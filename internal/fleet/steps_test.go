@@ -88,7 +88,6 @@ func TestStepsThatStay(t *testing.T) {
 	}
 }
 
-//test:slow
 func TestSteps(t *testing.T) {
 	toplevel := system(t, "new")
 	asWanted := func(_ *Fleet, m *member) {

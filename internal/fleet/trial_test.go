@@ -15,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -318,7 +319,7 @@ func TestTheLastResortStaysWithoutADeployer(t *testing.T) {
 func TestTrialBootWithAFaultAtEveryPoint(t *testing.T) {
 	t.Parallel()
 	store, kinds := newFakeStore(t), []faultKind{faultKill, faultInterrupt, faultLost, faultDenied}
-	if testing.Short() {
+	if tooltest.Quick(t) {
 		kinds = kinds[:1]
 	}
 	for _, flaw := range []systemFlaw{"", flawPanics, flawLocksOut, flawOffline} {

@@ -16,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
@@ -252,7 +253,7 @@ func TestWatchCosts(t *testing.T) {
 		{100, rollout.Policy{Batch: 10}, 90 + 99, 20},
 		{100, rollout.Policy{Canary: 1}, 1 + 2*98 + 99, 21},
 	} {
-		if testing.Short() && tt.hosts > 50 {
+		if tooltest.Quick(t) && tt.hosts > 50 {
 			continue
 		}
 		synctest.Test(t, func(t *testing.T) {

@@ -9,10 +9,11 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
-//test:slow
 func TestLongTextsOfAHost(t *testing.T) {
+	tooltest.Slow(t)
 	if testing.Short() {
 		t.Skip("its texts take seconds")
 	}

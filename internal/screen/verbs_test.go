@@ -14,9 +14,8 @@ import (
 )
 
 // A new field is covered without a word here.
-//
-//test:slow
 func TestNoFieldOfARecordBeginsALine(t *testing.T) {
+	tooltest.Slow(t)
 	node := []string{"web1"}
 	checked := map[string][]string{
 		"Node": node, "Nodes": node, "Failed": node, "Skipped": node,

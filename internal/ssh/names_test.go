@@ -15,9 +15,8 @@ import (
 
 // What our own saved keys mean beside the user's configuration. The domains are too long for DNS, so no question leaves
 // this machine.
-//
-//test:slow
 func TestSavedKeysAndTheConfiguration(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	tooltest.Need(t, "ssh", "ssh-keygen", "bash")
 	const domains, away = "CanonicalizeHostname always\nCanonicalDomains <A> <B>\n", "Host web\nProxyCommand false\nHost *\n"

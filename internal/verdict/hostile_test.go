@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 // With a search for each unit this takes far longer than any test may.
 func TestHostWithEndlessUnits(t *testing.T) {
+	tooltest.Slow(t)
 	units := make(host.Units, 200_000)
 	for i := range units {
 		units[i] = host.Unit{Name: fmt.Sprint(i), Active: "inactive", ReloadFailed: true, WantedBy: []string{"a.target"}}

@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/cli"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 const project = "../.."
@@ -156,6 +157,7 @@ func goTests(t *testing.T) map[string]bool {
 
 // Commands that need no host are run in the project's folder. The first one installs the program.
 func TestCommandsInCheckout(t *testing.T) {
+	tooltest.Slow(t)
 	bin := t.TempDir()
 	ran := 0
 	for name, text := range documents(t) {

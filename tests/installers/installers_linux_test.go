@@ -13,12 +13,13 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host/bootmenu"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 var cases = flag.Int("cases", 30, "how many random hosts to compare")
 
 func TestForecasts(t *testing.T) {
-	if testing.Short() {
+	if tooltest.Quick(t) {
 		t.Skip("it runs the installers many times")
 	}
 	if os.Getenv("INSTALLERS_NAMESPACE") == "" {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -48,11 +49,15 @@ func releasesToTakeOver(t *testing.T) []string {
 }
 
 // A release deploys a real host, writes a plan and is killed during a switch. Today's program takes over.
-//
-//test:slow
 func TestTakingOver(t *testing.T) {
-	for _, commit := range releasesToTakeOver(t) {
+	tooltest.Slow(t)
+	commits := releasesToTakeOver(t)
+	newest := commits[len(commits)-1]
+	for _, commit := range commits {
 		t.Run(commit, func(t *testing.T) {
+			if commit != newest {
+				tooltest.Weekly(t)
+			}
 			t.Parallel()
 			takeOver(t, commit)
 		})

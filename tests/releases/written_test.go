@@ -5,6 +5,7 @@ import (
 	"flag"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -16,9 +17,8 @@ var release = flag.String("release", "", "run TestWhatWorkedBefore with the rele
 
 // Each case is a setup that worked with bd7515b, and that a later safety check refused. It looks only at exit codes, verdicts
 // and the host, so that the release itself passes, too.
-//
-//test:slow
 func TestWhatWorkedBefore(t *testing.T) {
+	tooltest.Weekly(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, writtenFlake)
 	const program = "/usr/local/bin/program"

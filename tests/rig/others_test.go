@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 )
 
 func TestOtherHosts(t *testing.T) {
+	tooltest.Weekly(t)
 	t.Parallel()
 	r, ctx := rig.Start(t, rig.Config{Targets: []rig.Target{{Name: "mac"}, {Name: "single"}}}), t.Context()
 	if err := r.Host("mac").PoseAsMac(ctx); err != nil {

@@ -6,10 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 )
 
 func TestRelay(t *testing.T) {
+	tooltest.Weekly(t)
 	r := rig.Start(t, rig.Config{Targets: []rig.Target{{
 		Name: "web",
 		Files: map[string]rig.File{

@@ -15,6 +15,7 @@ import (
 	"testing/fstest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 )
 
@@ -41,6 +42,7 @@ func own(name string) {
 }
 
 func TestHosts(t *testing.T) {
+	tooltest.Weekly(t)
 	r := rig.Start(t, rig.Config{Targets: []rig.Target{
 		{
 			Name: "web", SSHPort: 2222,
@@ -257,6 +259,7 @@ func TestHosts(t *testing.T) {
 
 // A rig whose owner is killed is gone but for what the next Up removes.
 func TestOwnerKilled(t *testing.T) {
+	tooltest.Weekly(t)
 	rig.Require(t)
 	name := fmt.Sprintf("orphan-%d", os.Getpid())
 	owner := exec.Command("/proc/self/exe")
@@ -320,6 +323,7 @@ func TestOwnerKilled(t *testing.T) {
 
 // A detached rig outlives its owner, and anyone can take it down.
 func TestDetach(t *testing.T) {
+	tooltest.Weekly(t)
 	rig.Require(t)
 	name := fmt.Sprintf("detached-%d", os.Getpid())
 	bin := filepath.Join(t.TempDir(), "rig")

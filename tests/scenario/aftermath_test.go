@@ -3,6 +3,7 @@ package scenario_test
 import (
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -48,9 +49,8 @@ const aftermathFlake = `{
 }`
 
 // What a host says and keeps after deploys that failed, were interrupted or ran inside each other.
-//
-//test:slow
 func TestAftermath(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, aftermathFlake)
 	type shell = func(int, string, ...string) string

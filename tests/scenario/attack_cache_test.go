@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
@@ -57,9 +58,8 @@ const debrisFlake = `{
 `
 
 // A cache that stalls leaves files of its choice in the store, which Nix has not verified.
-//
-//test:slow
 func TestUnverifiedPaths(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22)}}, debrisFlake)
 	w := &identities{rig: r, web1: r.Host("web1"), sshd: 4000}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -52,8 +53,8 @@ const colleagueFlake = `{
 }
 `
 
-//test:slow
 func TestAttacksOnTheDeployer(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22)}}, colleagueFlake)
 	// run wants an exit code, and patterns in the output; those after ! must not be there.

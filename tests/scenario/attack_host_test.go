@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
@@ -40,9 +41,8 @@ const takenFlake = `{
 `
 
 // The root of one host attacks the deployer, and the node after its own.
-//
-//test:slow
 func TestHostTakenOver(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("taken", 22), rigworld.Target("good", 22)}}, takenFlake)
 	w, taken, good := &identities{rig: r, sshd: 4000}, r.Host("taken"), r.Host("good")

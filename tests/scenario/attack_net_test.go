@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
@@ -36,8 +37,8 @@ const netFlake = `{
 // netWorld is a rig whose jump host belongs to the attacker.
 type netWorld struct{ *identities }
 
-//test:slow
 func TestAttacksOnTheWay(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22), rigworld.Target("web2", 22), {Name: "gw", SSHPort: 22}}}, netFlake)
 	w := netWorld{&identities{rig: r, web1: r.Host("web1"), web2: r.Host("web2"), gw: r.Host("gw"), sshd: 4000}}

@@ -7,6 +7,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
@@ -76,9 +77,8 @@ try "$to" 'touch /tmp/stolen'
 `
 
 // Mallory has an ordinary account on a host and on a build host.
-//
-//test:slow
 func TestOrdinaryUser(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22), {Name: "big"}}}, ordinaryUserFlake)
 	w, big := &identities{rig: r, web1: r.Host("web1")}, r.Host("big")

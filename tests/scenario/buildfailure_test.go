@@ -3,6 +3,7 @@ package scenario_test
 import (
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
@@ -22,9 +23,8 @@ const buildFailureFlake = `{
 }`
 
 // A package fails on another machine, while a second one builds for an hour. Its cause is above the lines that Nix quotes.
-//
-//test:slow
 func TestFailedBuildElsewhere(t *testing.T) {
+	tooltest.Weekly(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, buildFailureFlake)
 	deployer := rigworld.Script(t, r.Deployer, rigworld.Flake)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
@@ -42,9 +43,8 @@ const buildHostFlake = `{
 }`
 
 // The build host is no NixOS, and its user is neither root nor trusted by Nix, and has a login shell that prints.
-//
-//test:slow
 func TestBuildHost(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{
 		rigworld.Target("web1", 22), rigworld.Target("board", 22), {Name: "big", SSHPort: 2222},

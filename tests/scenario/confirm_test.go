@@ -7,12 +7,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario"
 )
 
 func TestConfirm(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w, r := faultsWorld(t)
 	t.Run("without a deployer", func(t *testing.T) { confirmWithoutDeployer(t, w, r) })

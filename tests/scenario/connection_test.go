@@ -6,15 +6,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario"
 )
 
 // What a deploy makes of its connection, and of losing it.
-//
-//test:slow
 func TestConnectionOfADeploy(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w, r := faultsWorld(t)
 	t.Run("compressed", func(t *testing.T) { copyIsCompressed(t, w, r) })

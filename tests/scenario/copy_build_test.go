@@ -41,7 +41,7 @@ func buildOnTarget(t *testing.T, w *identities, suite string) {
 	if reason := o.results["web1"].Reason; !strings.HasPrefix(reason, "error:") {
 		t.Errorf("the reason does not begin with Nix's words:\n%s", reason)
 	}
-	if suite != "trixie" {
+	if suite != rig.DefaultSuite() {
 		return
 	}
 	t.Run("what steps need", func(t *testing.T) {

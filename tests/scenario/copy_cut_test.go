@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/bulk"
@@ -26,11 +27,10 @@ func untilSent(ctx context.Context, relay *rig.Relay, more int64) {
 // The connection is cut at random points of a large copy and stays away: each next run
 // sends what is still missing and nothing else, and the garbage collector takes
 // nothing of what has arrived.
-//
-//test:slow
 func TestCopyCut(t *testing.T) {
+	tooltest.Weekly(t)
 	t.Parallel()
-	w := copyWorld(t, "trixie")
+	w := copyWorld(t, rig.DefaultSuite())
 	w.bulk(t, bulk.Spec{Name: "bulk", Paths: 200, MiB: 60})
 	relay, err := w.rig.Relay(t.Context(), w.web1, 22, rig.LinkSpec{Latency: 5 * time.Millisecond, BytesPerSecond: 6_000_000})
 	if err != nil {
@@ -91,17 +91,16 @@ func TestCopyCut(t *testing.T) {
 }
 
 // What can happen to a copy, on one rig.
-//
-//test:slow
 func TestCopyDisturbed(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
-	w := copyWorld(t, "trixie")
+	w := copyWorld(t, rig.DefaultSuite())
 	for _, tt := range []identityTest{
 		{"goes on", copyGoesOn},
-		{"lost before", lostBeforeTheCopy},
+		{"lost before", weekly(lostBeforeTheCopy)},
 		{"an attacker on the host", attackerOnTheHost},
-		{"waits for a lock", copyWaits},
-		{"a host that sends without end", hostSendsWithoutEnd},
+		{"waits for a lock", weekly(copyWaits)},
+		{"a host that sends without end", weekly(hostSendsWithoutEnd)},
 		{"kept results", keepResult},
 	} {
 		t.Run(tt.name, func(t *testing.T) { tt.test(t, w) })

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/bulk"
@@ -24,11 +25,10 @@ func (o outcome) told(words string) bool {
 // A connection that freezes in silence leaves the fetch alone on the host, with the locks of
 // its paths. It ends by itself, so that the copy is taken up again: by the same run, and
 // by the next one when the first has died.
-//
-//test:slow
 func TestCopyFrozen(t *testing.T) {
+	tooltest.Weekly(t)
 	t.Parallel()
-	w := copyWorld(t, "trixie")
+	w := copyWorld(t, rig.DefaultSuite())
 	w.bulk(t, bulk.Spec{Name: "bulk", Paths: 60, MiB: 30})
 	relay, err := w.rig.Relay(t.Context(), w.web1, 22, rig.LinkSpec{BytesPerSecond: 3_000_000})
 	if err != nil {

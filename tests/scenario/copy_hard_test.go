@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/bench/trial"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
@@ -23,17 +24,16 @@ chmod +x /usr/bin/nix-store
 `
 
 // Copies to a small host, over a poor link, from a poor cache and after a power cut.
-//
-//test:slow
 func TestCopyHardships(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
-	w := copyWorld(t, "trixie")
+	w := copyWorld(t, rig.DefaultSuite())
 	for _, tt := range []identityTest{
-		{"a link that keeps dropping", linkKeepsDropping},
-		{"a small host", smallHost},
-		{"a cache that stalls", cacheStalls},
-		{"too little memory for threads", fewThreads},
-		{"a repair over a link that drops", repairOverDrops},
+		{"a link that keeps dropping", weekly(linkKeepsDropping)},
+		{"a small host", weekly(smallHost)},
+		{"a cache that stalls", weekly(cacheStalls)},
+		{"too little memory for threads", weekly(fewThreads)},
+		{"a repair over a link that drops", weekly(repairOverDrops)},
 		{"a power cut before a build", powerCutBeforeBuild},
 		{"a power cut", powerCutAfterCopy},
 	} {

@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 )
@@ -138,11 +138,10 @@ func disturbed(t *testing.T, relay *rig.Relay, after int64, disturb func(), depl
 }
 
 // Patches, and what can happen to them, on one rig. The last test changes the host for good.
-//
-//test:slow
 func TestCopyPatches(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
-	w := copyWorld(t, os.Getenv("RIG_SUITE"))
+	w := copyWorld(t, rig.DefaultSuite())
 	w.runVersionZero(t)
 	w.sh(t, w.web1, `for user in sudoer trusted; do
   useradd -m -s /bin/bash $user && cp -r /root/.ssh /home/$user && chown -R $user /home/$user/.ssh
@@ -152,25 +151,30 @@ echo 'trusted-users = root trusted' >>/etc/nix/nix.conf
 systemd-run --unit=nix-daemon nix-daemon`)
 	for _, tt := range []identityTest{
 		{"they arrive", func(t *testing.T, w *identities) { w.pushPatches(t, "").patched(t, w) }},
-		{"plan", patchesInAPlan},
-		{"the store of a Mac", copyWithCaseHack},
+		{"plan", weekly(patchesInAPlan)},
+		{"the store of a Mac", weekly(copyWithCaseHack)},
 		{"bash, behind the daemon", func(t *testing.T, w *identities) {
+			tooltest.Weekly(t)
 			meanwhile(t, w, w.web1, "cp -P /bin/sh /root/sh; ln -sf bash /bin/sh", "mv /root/sh /bin/sh")
 			port := w.ownSSHD(t, w.web1, "SetEnv NIX_REMOTE=unix:///nix/var/nix/daemon-socket/socket\n")
 			w.pushPatches(t, options("web1", fmt.Sprint("Port=", port))).patched(t, w)
 		}},
 		{"not root", func(t *testing.T, w *identities) {
+			tooltest.Weekly(t)
 			w.pushPatches(t, settingsOf(map[string]any{"user": "trusted"})).wentWhole(t, w, "only root")
 		}},
 		{"no zstd", func(t *testing.T, w *identities) {
+			tooltest.Weekly(t)
 			meanwhile(t, w, w.web1, "mv /usr/bin/zstd /root", "mv /root/zstd /usr/bin")
 			w.pushPatches(t, "").wentWhole(t, w, "the host has no zstd")
 		}},
 		{"no --serve", func(t *testing.T, w *identities) {
+			tooltest.Weekly(t)
 			meanwhile(t, w, w.web1, withoutServe, "mv /usr/bin/nix-store.whole /usr/bin/nix-store")
 			w.pushPatches(t, "").patched(t, w)
 		}},
 		{"little memory", func(t *testing.T, w *identities) {
+			tooltest.Weekly(t)
 			meanwhile(t, w, w.web1, "echo 'MemAvailable: 4000 kB' >/root/meminfo; mount --bind /root/meminfo /proc/meminfo", "umount -l /proc/meminfo")
 			w.pushPatches(t, "").wentWhole(t, w, "too little free memory")
 		}},
@@ -184,21 +188,23 @@ systemd-run --unit=nix-daemon nix-daemon`)
 				t.Error("want the other paths as patches")
 			}
 		}},
-		{"a base that is collected", baseCollected},
-		{"a full disk", patchesOnAFullDisk},
-		{"cut", patchesCut},
+		{"a base that is collected", weekly(baseCollected)},
+		{"a full disk", weekly(patchesOnAFullDisk)},
+		{"cut", weekly(patchesCut)},
 		{"frozen", func(t *testing.T, w *identities) {
+			tooltest.Weekly(t)
 			relay := relayTo(t, w, 22, 2_000_000)
 			o := disturbed(t, relay, 150_000, relay.Freeze, func() outcome { return w.pushPatches(t, relayed(relay), "--keepalive-timeout 4s") })
 			if c := o.patched(t, w); c.Tries < 2 {
 				t.Error("want another try")
 			}
 		}},
-		{"auto, slow link", patchesOverASlowLink},
-		{"auto, fast link", noPatchesOverAFastLink},
-		{"the host's cache", patchesOrTheHostsCache},
+		{"auto, slow link", weekly(patchesOverASlowLink)},
+		{"auto, fast link", weekly(noPatchesOverAFastLink)},
+		{"the host's cache", weekly(patchesOrTheHostsCache)},
 		{"the deployer's bases", basesOfTheDeployer},
 		{"another architecture", func(t *testing.T, w *identities) {
+			tooltest.Weekly(t)
 			meanwhile(t, w, w.web1, "cp /etc/nix/nix.conf /usr/bin/uname /root", "mv /root/nix.conf /etc/nix; mv /root/uname /usr/bin")
 			if err := w.web1.PoseAsARM(t.Context()); err != nil {
 				t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/bulk"
@@ -172,18 +173,19 @@ func relayed(relay *rig.Relay, options ...string) string {
 	return string(text)
 }
 
-//test:slow
 func TestCopyOnBookworm(t *testing.T) { copyOnSuite(t, "bookworm") }
 
-//test:slow
 func TestCopyOnTrixie(t *testing.T) { copyOnSuite(t, "trixie") }
 
-//test:slow
 func TestCopyOnForky(t *testing.T) { copyOnSuite(t, "forky") }
 
 // copyOnSuite tests copies, and whatever else differs, with one Debian release's Nix, OpenSSH and systemd. The releases aren't
 // parallel subtests, because Go would start those after all other scenarios, and they are among the longest.
 func copyOnSuite(t *testing.T, suite string) {
+	tooltest.Slow(t)
+	if suite != rig.DefaultSuite() {
+		tooltest.Weekly(t)
+	}
 	t.Parallel()
 	w := copyWorld(t, suite)
 	o := w.deploy(t, "good", "")

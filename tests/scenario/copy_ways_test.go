@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
@@ -30,11 +31,10 @@ func (o outcome) byNix(t *testing.T, why string) {
 
 // The ways to a host and its store: who may do what, and what is done where the
 // engine's own way is barred.
-//
-//test:slow
 func TestCopyWays(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
-	w := copyWorld(t, "trixie", rigworld.Target("web2", 22), rig.Target{Name: "gw", SSHPort: 22})
+	w := copyWorld(t, rig.DefaultSuite(), rigworld.Target("web2", 22), rig.Target{Name: "gw", SSHPort: 22})
 	w.sh(t, w.web1, `for user in sudoer trusted plain; do
   useradd -m -s /bin/bash $user && mkdir -p /home/$user/.ssh && cp /root/.ssh/authorized_keys /home/$user/.ssh/ && chown -R $user /home/$user/.ssh && chmod 700 /home/$user/.ssh
 done

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -43,8 +44,8 @@ func (w daily) hosts(t *testing.T) (deployer, web runner) {
 	return rigworld.Script(t, w.r.Deployer, rigworld.Flake), rigworld.Script(t, w.r.Host("web"), "/")
 }
 
-//test:slow
 func TestDailyCommands(t *testing.T) {
+	tooltest.Weekly(t)
 	t.Parallel()
 	flake := strings.Replace(dailyFlake, "MAP", excerpt(t, "ssh.md", "```nix\n(.*?)```"), 1)
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 2222)}}, flake)

@@ -3,6 +3,7 @@ package scenario_test
 import (
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -30,6 +31,7 @@ const deployRSFlake = `{
 
 // deploy-rs leaves a profile that leads to a wrapper around the system.
 func TestAfterDeployRS(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, first := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 2201)}}, deployRSFlake)
 	run, web := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web"), "/root")

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/guide"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
@@ -27,6 +28,7 @@ const installed = `{ outputs = _: { first = (import ./toplevels { }).mkToplevel 
 // its contents. DEPLOY_SSH_NODES has what is another host's here: addresses, the
 // key to log in with, the pins.
 func TestDocuments(t *testing.T) {
+	tooltest.Weekly(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("db", 22), rigworld.Target("web", 2222)}}, installed)
 	ctx := t.Context()

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -13,9 +14,8 @@ import (
 var elsewhereFlake string
 
 // Copies and steps on hosts that aren't NixOS: for a user with a Nix of her own, and on a Mac with and without root.
-//
-//test:slow
 func TestCopiesAndStepsElsewhere(t *testing.T) {
+	tooltest.Weekly(t)
 	t.Parallel()
 	r, ctx := rigworld.StartDeployer(t, rig.Config{Targets: []rig.Target{{Name: "single"}, {Name: "mac"}}}, elsewhereFlake), t.Context()
 	if err := r.Host("single").PoseAsDebian(ctx, true); err != nil {

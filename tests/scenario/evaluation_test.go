@@ -5,7 +5,9 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
 
@@ -112,11 +114,10 @@ const unusualFlake = `{
 `
 
 // TestUnusualSystems deploys a content-addressed system, with a file of the flake itself, beside one that never evaluates.
-//
-//test:slow
 func TestUnusualSystems(t *testing.T) {
+	tooltest.Weekly(t)
 	t.Parallel()
-	w := copyWorld(t, "trixie")
+	w := copyWorld(t, rig.DefaultSuite())
 	d := w.rig.Deployer
 	w.sh(t, d, "mkdir /root/unusual && cp -r "+rigworld.Flake+"/toplevels /root/unusual && echo hello >/root/unusual/word")
 	w.write(t, d, "/root/unusual/flake.nix", unusualFlake, 0o644)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -63,8 +64,8 @@ func onScreen(text string) string {
 	return "await " + shell.Line("grep -qF -e 'Script done' -e "+shell.Line(text)+" /root/screen") + " >&2"
 }
 
-//test:slow
 func TestEverydayCommands(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	flake := strings.Replace(everydayFlake, "PLATFORM", nixtest.Platform(), 1)
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22), rigworld.Target("web2", 22)}}, flake)

@@ -6,15 +6,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario"
 	"github.com/deploy-ssh/deploy-ssh/tests/toplevels"
 )
 
 // The boot entry of each loader is proved, also one that leads elsewhere.
-//
-//test:slow
 func TestBootLoaders(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w, r := faultsWorld(t)
 	web1 := r.Host("web1")

@@ -7,14 +7,14 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario"
 )
 
 // Systems that go wrong by themselves, and hosts that can't be switched, looked into or written to.
-//
-//test:slow
 func TestFaultsOfTheSystem(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w, r := faultsWorld(t)
 	web1 := r.Host("web1")
@@ -38,9 +38,8 @@ func TestFaultsOfTheSystem(t *testing.T) {
 
 // False successes that were found by trying: failures that only look old, that come late or
 // that can't be seen.
-//
-//test:slow
 func TestFaultsThatHide(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w, r := faultsWorld(t)
 	web1 := r.Host("web1")

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario"
@@ -14,6 +15,7 @@ import (
 // The units that run are compared with those that ran and those that are wanted, whatever the
 // switch reports and whatever the host's environment does to its tools.
 func TestFaultsOfUnits(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w, r := faultsWorldOf(t, "related.first", func(*rig.Target) {})
 	web1 := r.Host("web1")

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 	"github.com/deploy-ssh/deploy-ssh/tests/toplevels"
@@ -23,6 +24,7 @@ import (
 // for the first system's users, those that the module describes, made by hand. The
 // host's key takes the place of `ssh-ed25519 AAAA…`, and DEPLOY_SSH_ASK=0 that of the answer y.
 func TestFirstDeploy(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	guide, err := os.ReadFile("../../docs/first-deploy.md")
 	if err != nil {

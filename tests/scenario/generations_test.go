@@ -4,13 +4,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/toplevels"
 )
 
 // One host goes through specialisations, the removal of generations and a new boot loader.
-//
-//test:slow
 func TestGenerations(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w, r := faultsWorld(t)
 	const (

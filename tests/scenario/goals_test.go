@@ -7,12 +7,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario"
 )
 
 func TestGoals(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w, r := faultsWorld(t)
 	web1 := r.Host("web1")
@@ -53,9 +55,8 @@ func TestGoals(t *testing.T) {
 // Other users than root: those who log in with sudo, and those who are there during the switch.
 // Any of them can break his own units; the deploy notes it and goes on.
 // The scenario Elevation has what goes well and what a user may not do.
-//
-//test:slow
 func TestFaultsOfUsers(t *testing.T) {
+	tooltest.Weekly(t)
 	t.Parallel()
 	w, r := faultsWorld(t)
 	web1 := r.Host("web1")
@@ -102,8 +103,6 @@ echo 'asked ALL=(ALL) ALL' >/etc/sudoers.d/asked; chmod 440 /etc/sudoers.d/*`); 
 
 // A host that is a container: its switch has a run time limit, its boot is its
 // manager's, and where its boot entry fails the hint names the tool for it.
-//
-//test:slow
 func TestContainer(t *testing.T) {
 	t.Parallel()
 	w, r := faultsWorldOf(t, "first", func(target *rig.Target) { target.Container = true })
@@ -131,6 +130,7 @@ func TestContainer(t *testing.T) {
 
 // Rollback and status, through the program as a person calls it.
 func TestRollbackAndStatus(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w, r := faultsWorld(t)
 	web1 := r.Host("web1")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -65,8 +66,8 @@ echo "other $boot 999999999 0" '{"user":"root","machine":"elsewhere"}' >/nix/var
 	switched = `(?s)web +switched.*exit 0`
 )
 
-//test:slow
 func TestOneDeployAtATime(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	o := newOperators(t)
 
@@ -133,8 +134,8 @@ func TestOneDeployAtATime(t *testing.T) {
 	o.deployer(0, "deploy-ssh .#b", `web +switched`)
 }
 
-//test:slow
 func TestHoldLastsAndEnds(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	o := newOperators(t)
 

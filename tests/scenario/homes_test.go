@@ -4,6 +4,7 @@ import (
 	_ "embed"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -12,9 +13,8 @@ import (
 var homesFlake string
 
 // home-manager moves and deletes profile links itself, and a home can run a specialisation.
-//
-//test:slow
 func TestHomeManagerLinksAndSpecialisations(t *testing.T) {
+	tooltest.Weekly(t)
 	t.Parallel()
 	r := rigworld.StartDeployer(t, rig.Config{Targets: []rig.Target{{Name: "debian"}}}, homesFlake)
 	if err := r.Host("debian").PoseAsDebian(t.Context(), false); err != nil {

@@ -7,12 +7,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 )
 
-//test:slow
 func TestConnections(t *testing.T) {
+	tooltest.Slow(t)
 	testIdentity(t, []identityTest{
 		{"Jumps", jumps},
 		{"EveryConnection", everyConnection},

@@ -5,19 +5,20 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 )
 
-//test:slow
 func TestLogins(t *testing.T) {
+	tooltest.Slow(t)
 	testIdentity(t, []identityTest{
-		{"Addresses", addresses},
-		{"Users", users},
+		{"Addresses", weekly(addresses)},
+		{"Users", weekly(users)},
 		{"Certificates", certificates},
-		{"Noise", noise},
-		{"LoginShells", loginShells},
-		{"Waits", waits},
+		{"Noise", weekly(noise)},
+		{"LoginShells", weekly(loginShells)},
+		{"Waits", weekly(waits)},
 	})
 }
 

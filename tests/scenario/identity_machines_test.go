@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
@@ -40,9 +41,8 @@ ln -s ../forget.service sysinit.target.wants/
 systemctl daemon-reload; systemctl start forget`
 
 // Machines can share a machine id, and one machine can have a new one in each boot.
-//
-//test:slow
 func TestMachineIDs(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22), rigworld.Target("web2", 22)}}, machinesFlake)
 	w := &identities{rig: r, web1: r.Host("web1"), web2: r.Host("web2"), sshd: 4000}

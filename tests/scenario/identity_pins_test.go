@@ -7,12 +7,14 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 )
 
 // Pinned keys, and what else is decided before a login.
 func TestPinnedKeys(t *testing.T) {
+	tooltest.Slow(t)
 	testIdentity(t, []identityTest{
 		{"LooseUserConfiguration", looseUserConfiguration},
 		{"OperatorWins", operatorWins},

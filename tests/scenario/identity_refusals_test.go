@@ -5,20 +5,20 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
 
 // Logins that real sshds with their default penalties refuse or hold.
-//
-//test:slow
 func TestRefusedLogins(t *testing.T) {
+	tooltest.Slow(t)
 	testIdentity(t, []identityTest{
 		{"DroppedKey", droppedKey},
-		{"JumpHost", refusingJumpHost},
-		{"Causes", causesOfRefusals},
-		{"LockedKeyOfAnInput", lockedKeyOfAnInput},
+		{"JumpHost", weekly(refusingJumpHost)},
+		{"Causes", weekly(causesOfRefusals)},
+		{"LockedKeyOfAnInput", weekly(lockedKeyOfAnInput)},
 	})
 }
 

@@ -7,13 +7,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
 
-//test:slow
 func TestSavedKeys(t *testing.T) {
+	tooltest.Slow(t)
 	testIdentity(t, []identityTest{
 		{"SavedKeys", savedKeys},
 		{"SavedPlaces", savedPlaces},

@@ -79,8 +79,8 @@ func testIdentity(t *testing.T, tests []identityTest) {
 
 func identityWorld(t *testing.T) *identities {
 	t.Helper()
-	// Another Debian has another OpenSSH: bookworm 9.2, trixie 10.0, forky 10.6.
-	r, _ := rigworld.Start(t, rig.Config{Suite: os.Getenv("RIG_SUITE"), Targets: []rig.Target{
+	// RIG_SUITE chooses the version of OpenSSH: bookworm 9.2, trixie 10.0, forky 10.6.
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{
 		rigworld.Target("web1", 2201), rigworld.Target("web2", 2202), {Name: "gw", SSHPort: 2222},
 	}}, identityFlake)
 	w := &identities{rig: r, web1: r.Host("web1"), web2: r.Host("web2"), gw: r.Host("gw"), sshd: 4000}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario"
@@ -58,9 +59,8 @@ func nothingLeft(ctx context.Context, w scenario.World, attribute string) error 
 
 // The deployer is killed at random moments of a deploy. After each, the host has
 // a boot entry that boots, and the next deploy ends as wanted and leaves nothing to do.
-//
-//test:slow
 func TestDeployerKilled(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w, r := faultsWorld(t)
 	web1 := r.Host("web1")
@@ -109,6 +109,7 @@ func TestDeployerKilled(t *testing.T) {
 // A signal before the switch stops everything of ours; during it, the switch is
 // left running and the result says so. Exit code 130, and no other node starts.
 func TestInterrupted(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	_, r := faultsWorld(t)
 	web1 := r.Host("web1")

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
@@ -67,8 +68,8 @@ func kindsWorld(t *testing.T) (w *identities, env string) {
 	return &identities{rig: r}, "DEPLOY_SSH_NODES=" + shell.Quote(string(settings))
 }
 
-//test:slow
 func TestKindsOfHost(t *testing.T) {
+	tooltest.Weekly(t)
 	t.Parallel()
 	w, env := kindsWorld(t)
 	run := func(args string) outcome { return w.program(t, env, args+" --json --settle 0s -p 0").read(t) }

@@ -3,6 +3,7 @@ package scenario_test
 import (
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -25,9 +26,8 @@ const lateFlake = `{
 `
 
 // Things go wrong after the phases that judge a host.
-//
-//test:slow
 func TestFaultsAtTheEnd(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, lateFlake)
 	w, w1 := &stepsWorld{planner{r: r}}, r.Host("w1")

@@ -3,6 +3,7 @@ package scenario_test
 import (
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -37,9 +38,8 @@ const memoryFlake = `{
 `
 
 // What happens between two tries must not turn the second one into a success.
-//
-//test:slow
 func TestHostRemembersAFailure(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, memoryFlake)
 	w, w1 := &stepsWorld{planner{r: r}}, r.Host("w1")

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 	"github.com/deploy-ssh/deploy-ssh/tests/toplevels"
@@ -47,9 +48,8 @@ const mixedFlake = `{
 `
 
 // TestMixedFleet deploys a fleet as people have it with one command.
-//
-//test:slow
 func TestMixedFleet(t *testing.T) {
+	tooltest.Weekly(t)
 	t.Parallel()
 	var targets []rig.Target
 	for _, name := range strings.Fields("router web db board laptop") {

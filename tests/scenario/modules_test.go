@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/guide"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
@@ -14,6 +15,7 @@ import (
 // The example of modules and secrets, with the commands of its documents word for word: a server leaves the pool,
 // its database gets a new major version, and it returns.
 func TestModules(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22)}}, `{ outputs = _: { first = (import ./toplevels { }).mkToplevel { name = "first"; }; }; }`)
 	w := planner{r: r}

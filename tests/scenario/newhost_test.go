@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -26,8 +27,8 @@ func startNewHost(t *testing.T) (run, host func(code int, script string, pattern
 
 func hasVerdict(verdict string) string { return `"verdict":"` + verdict + `"` }
 
-//test:slow
 func TestWaitForHost(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	run, host := startNewHost(t)
 	const waits = "deploy-ssh apply --json --wait-for-host 1h"
@@ -53,8 +54,8 @@ func TestWaitForHost(t *testing.T) {
 	run(1, afterBackground, hasVerdict("host-key-refused"))
 }
 
-//test:slow
 func TestFirstHome(t *testing.T) {
+	tooltest.Weekly(t)
 	t.Parallel()
 	run, host := startNewHost(t)
 	// This sudo writes down each call.
@@ -95,8 +96,8 @@ func TestFirstHome(t *testing.T) {
 	host(0, "cat .bashrc", "^three\n$")
 }
 
-//test:slow
 func TestMinFree(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	run, host := startNewHost(t)
 	// Nothing protects the library, which the home needs, and 20 MB of garbage leave too little room for the rest.

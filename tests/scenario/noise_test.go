@@ -3,6 +3,7 @@ package scenario_test
 import (
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -50,8 +51,8 @@ const noiseFlake = `{
 }
 `
 
-//test:slow
 func TestNoiseOfHealthyHosts(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, noiseFlake)
 	run, w1 := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("w1"), "/")

@@ -3,6 +3,7 @@ package scenario_test
 import (
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -49,9 +50,8 @@ const otherBuildersFlake = `{
 }`
 
 // TestOtherBuilders has hosts and build hosts build, and checks what they get from the deployer for that.
-//
-//test:slow
 func TestOtherBuilders(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22), rigworld.Target("db", 22)}}, otherBuildersFlake)
 	sh := rigworld.Script(t, r.Deployer, rigworld.Flake)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -12,8 +13,8 @@ import (
 //go:embed testdata/othertools.nix
 var otherToolsFlake string
 
-//test:slow
 func TestMapsOfOtherTools(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	targets := []rig.Target{rigworld.Target("web", 2201), rigworld.Target("builder", 2202)}
 	r, _ := rigworld.Start(t, rig.Config{Targets: targets}, otherToolsFlake)

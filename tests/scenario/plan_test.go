@@ -11,6 +11,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
@@ -160,6 +161,7 @@ func has(t *testing.T, text string, words ...string) {
 // A plan says what an apply would do and changes nothing. Applying it does exactly that, and
 // only on hosts that have not changed since.
 func TestPlan(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w := planWorld(t)
 	t.Run("describes and changes nothing", w.describes)

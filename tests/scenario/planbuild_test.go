@@ -3,6 +3,7 @@ package scenario_test
 import (
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
@@ -29,8 +30,8 @@ const planBuildFlake = `{
     };
 }`
 
-//test:slow
 func TestPlanOfAHostThatBuilds(t *testing.T) {
+	tooltest.Weekly(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, planBuildFlake)
 	deployer := rigworld.Script(t, r.Deployer, rigworld.Flake)

@@ -4,6 +4,7 @@ import (
 	_ "embed"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -22,9 +23,8 @@ func inBackground(arguments string) string {
 const afterBackground = "await '[ -s /root/run.code ]'; cat /root/run.log; exit $(cat /root/run.code)"
 
 // A user without root has home-manager and a profile of her own on a host that is no NixOS.
-//
-//test:slow
 func TestProfilesWithoutRoot(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r := rigworld.StartDeployer(t, rig.Config{Targets: []rig.Target{{Name: "debian"}}}, profilesFlake)
 	if err := r.Host("debian").PoseAsDebian(t.Context(), false); err != nil {
@@ -105,9 +105,8 @@ func TestProfilesWithoutRoot(t *testing.T) {
 }
 
 // A NixOS host has a profile before its system, and another user's after it.
-//
-//test:slow
 func TestProfilesBesideASystem(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, profilesFlake)
 	run, host := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web"), "/root")
@@ -142,9 +141,8 @@ func TestProfilesBesideASystem(t *testing.T) {
 }
 
 // nix-darwin's protocol, on a host without systemd, /proc and GNU's tools.
-//
-//test:slow
 func TestProfilesOnAMac(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r := rigworld.StartDeployer(t, rig.Config{Targets: []rig.Target{{Name: "mac"}}}, profilesFlake)
 	if err := r.Host("mac").PoseAsMac(t.Context()); err != nil {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -46,9 +47,8 @@ ln -s ../locked.service sysinit.target.wants/
 cut -d ' ' -f 2 /root/initrd_key.pub`
 
 // A host that only waits for its new kernel is rebooted, once, and its boot goes on when the deployer has unlocked it.
-//
-//test:slow
 func TestRebootWithALockedDisk(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, rebootFlake)
 	w, w1 := &stepsWorld{planner{r: r}}, r.Host("w1")
@@ -104,9 +104,8 @@ const badBootFlake = `{
 `
 
 // Neither a reboot nor the run after it may hide what a system has broken.
-//
-//test:slow
 func TestBadBoots(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, badBootFlake)
 	w := &stepsWorld{planner{r: r}}

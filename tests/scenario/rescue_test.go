@@ -8,6 +8,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/trial"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -111,6 +112,7 @@ func (w rescueWorld) interrupt(t *testing.T, command, condition string) {
 }
 
 func TestRescue(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w := newRescueWorld(t)
 
@@ -131,8 +133,8 @@ func TestRescue(t *testing.T) {
 	w.run(0, "deploy-ssh apply .#slow --goal dry-activate", `nothing\s+listened`)
 }
 
-//test:slow
 func TestRescueDependsOnNothing(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w := newRescueWorld(t)
 	web1 := w.rig.Host("web1")
@@ -160,8 +162,8 @@ func TestRescueDependsOnNothing(t *testing.T) {
 	w.isBack()
 }
 
-//test:slow
 func TestRescueRebootsOnce(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w := newRescueWorld(t)
 	w.run(1, impatientApply("lasting"), `"verdict":"rebooted"`, "data.mount failed", "rebooted as a last resort", "got those of the current map")
@@ -174,8 +176,8 @@ func TestRescueRebootsOnce(t *testing.T) {
 	w.web(0, "cat /proc/sys/kernel/random/boot_id /nix/var/deploy-ssh-rescue", boot, "did not reboot, because reboot is set to never")
 }
 
-//test:slow
 func TestRescueLeavesWorkAlone(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w := newRescueWorld(t)
 	web1 := w.rig.Host("web1")
@@ -213,6 +215,7 @@ func TestRescueLeavesWorkAlone(t *testing.T) {
 }
 
 func TestRollbackPastAHungSwitch(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w := newRescueWorld(t)
 	web1 := w.rig.Host("web1")
@@ -232,8 +235,8 @@ func TestRollbackPastAHungSwitch(t *testing.T) {
 	w.web(0, "systemctl list-jobs --no-legend; "+noWayBack, `^[^\n]*backup.service[^\n]*\n$`)
 }
 
-//test:slow
 func TestRescueOnTheWayIntoEmergencyMode(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w := newRescueWorld(t)
 	w.web(0, "systemd-run -u stubborn -p KillSignal=SIGCONT -p TimeoutStopSec=infinity sleep infinity")
@@ -241,8 +244,8 @@ func TestRescueOnTheWayIntoEmergencyMode(t *testing.T) {
 	w.isBack()
 }
 
-//test:slow
 func TestRollbackPastAHungRescue(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w := newRescueWorld(t)
 	w.run(0, "deploy-ssh apply .#goodOnce --settle 0")
@@ -254,9 +257,8 @@ func TestRollbackPastAHungRescue(t *testing.T) {
 }
 
 // doas removes SSH_CONNECTION, which tells the host on which port it must listen.
-//
-//test:slow
 func TestRescueBehindDoas(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w := newRescueWorld(t)
 	w.web(0, "useradd -m -p '*' doer; cp -r /root/.ssh ~doer; chown -R doer ~doer; echo 'permit nopass doer' >/etc/doas.conf")
@@ -274,8 +276,8 @@ func (h onTrial) Run(ctx context.Context, s remote.Script) error {
 	return err
 }
 
-//test:slow
 func TestExtendedTrialTimerSurvivesEmergencyMode(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w := newRescueWorld(t)
 	web1 := w.rig.Host("web1")

@@ -3,6 +3,7 @@ package scenario_test
 import (
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
@@ -28,9 +29,8 @@ const rollbackFlake = `{
 }`
 
 // Where a plain rollback goes after the things that happen to a host in a bad week.
-//
-//test:slow
 func TestRollbackHistories(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, rollbackFlake)
 	run, web := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web"), "/")

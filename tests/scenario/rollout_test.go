@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
@@ -84,8 +85,8 @@ func outcomes(records []report.Record) (words []string, by map[string]report.Res
 	return words, by
 }
 
-//test:slow
 func TestRollout(t *testing.T) {
+	tooltest.Weekly(t) // CI runs it with the race detector
 	t.Parallel()
 	names := strings.Fields("h1 h2 h3 j1 j2 j3 j4 j5 fails")
 	targets := []rig.Target{{Name: "gate", SSHConfig: "MaxStartups 2\nLogLevel VERBOSE\n"}}

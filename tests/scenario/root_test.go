@@ -10,6 +10,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
@@ -76,9 +77,8 @@ func wrap(program, name string) string {
 }
 
 // Each way to become root, with the real programs and with PAM. The password is found nowhere afterwards.
-//
-//test:slow
 func TestBecomingRoot(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r := rigworld.StartDeployer(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22), rigworld.Target("web2", 22)}}, rootFlake)
 	w, ctx := rootWorld{&identities{rig: r, web1: r.Host("web1"), sshd: 4000}}, t.Context()

@@ -3,6 +3,7 @@ package scenario_test
 import (
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -44,8 +45,8 @@ const dependentsFlake = `{
 }
 `
 
-//test:slow
 func TestServicesThatNeedARestartedOne(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, dependentsFlake)
 	w, w1 := &stepsWorld{planner{r: r}}, r.Host("w1")
@@ -149,8 +150,8 @@ const kindsFlake = `{
 }
 `
 
-//test:slow
 func TestKindsOfUnitsWithASecret(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, kindsFlake)
 	w, w1 := &stepsWorld{planner{r: r}}, r.Host("w1")

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -72,8 +73,8 @@ func (w servicesWorld) apply(t *testing.T, args string, code int, words ...strin
 	has(t, out[strings.LastIndex(out, `{"result":`)+1:], words...)
 }
 
-//test:slow
 func TestServicesThatStumble(t *testing.T) {
+	tooltest.Weekly(t)
 	w := startServices(t)
 	const recovered = "restarted by systemd, and stable since then: app.service"
 	w.scripts(t, "app", "rm /root/stumble && exit 1; exec sleep infinity", "step", "systemctl restart app", "hook", "sleep 2")
@@ -86,9 +87,8 @@ func TestServicesThatStumble(t *testing.T) {
 }
 
 // The service lives longer than a restarted one must in any case.
-//
-//test:slow
 func TestSlowCrashLoop(t *testing.T) {
+	tooltest.Slow(t)
 	w := startServices(t)
 	w.scripts(t, "app", "sleep 14; exit 1", "hook", "sleep 19")
 	w.apply(t, ".#app --settle 1s", 4, "failed units: app.service")
@@ -97,8 +97,8 @@ func TestSlowCrashLoop(t *testing.T) {
 	w.apply(t, ".#app --settle 1s", 4, "app.service")
 }
 
-//test:slow
 func TestJobsOfTimers(t *testing.T) {
+	tooltest.Weekly(t)
 	w := startServices(t)
 	const (
 		untouched = "failed when its timer started it, but this deploy has not changed it: job.service"
@@ -130,8 +130,8 @@ func TestJobsOfTimers(t *testing.T) {
 	}
 }
 
-//test:slow
 func TestUsersAndTheirShells(t *testing.T) {
+	tooltest.Slow(t)
 	w := startServices(t)
 	t.Run("a unit of a lingering user", func(t *testing.T) {
 		w.sh(t, w.w1, `useradd -m alice; mkdir -p /home/alice/.config/systemd/user

@@ -3,6 +3,7 @@ package scenario_test
 import (
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -26,6 +27,7 @@ const slipFlake = `{
 
 // A slip in an address must not bring one node's system to another node's machine.
 func TestSlipInAnAddress(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("one", 22), rigworld.Target("two", 22)}}, slipFlake)
 	run, two := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("two"), "/")

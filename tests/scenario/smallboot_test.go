@@ -4,14 +4,15 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 	"github.com/deploy-ssh/deploy-ssh/tests/toplevels"
 )
 
-//test:slow
 func TestSmallBootPartition(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, wayOutFlake)
 	w := &wayOut{planner{r: r}, r.Host("web")}

@@ -3,6 +3,7 @@ package scenario_test
 import (
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -39,8 +40,8 @@ const staleFlake = `{
 }
 `
 
-//test:slow
 func TestStaleServicesAndClosedPorts(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, staleFlake)
 	run, web := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web"), "/")

@@ -16,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 )
 
@@ -29,9 +30,8 @@ type order struct {
 }
 
 // What steps do on a real host: as other users, with large files, when the deployer is killed, over a reboot.
-//
-//test:slow
 func TestStepsOnAHost(t *testing.T) {
+	tooltest.Weekly(t)
 	t.Parallel()
 	rig.Require(t)
 	act := filepath.Join(t.TempDir(), "act")

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/guide"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
@@ -117,8 +118,8 @@ func (w *stepsWorld) apply(t *testing.T, args string, code int) (string, map[str
 	return strings.Join(words, ", "), by
 }
 
-//test:slow
 func TestSteps(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22), rigworld.Target("w2", 22), rigworld.Target("w3", 22)}}, stepsFlake)
 	w := &stepsWorld{planner{r: r}}

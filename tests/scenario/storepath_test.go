@@ -4,12 +4,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
@@ -41,7 +41,7 @@ type givenWorld struct {
 
 func newGivenWorld(t *testing.T) *givenWorld {
 	t.Helper()
-	r, _ := rigworld.Start(t, rig.Config{Suite: os.Getenv("RIG_SUITE"), Targets: []rig.Target{
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{
 		rigworld.Target("n1", 22), rigworld.Target("n2", 22), rigworld.Target("n3", 22), {Name: "cache"},
 	}}, givenFlake)
 	ctx := t.Context()
@@ -106,9 +106,8 @@ func (w *givenWorld) sent(before []int64) []int64 {
 }
 
 // Systems that are there already, with the ways to the hosts from the environment.
-//
-//test:slow
 func TestStorePath(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w := newGivenWorld(t)
 	t.Run("without a flake", func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 	"github.com/deploy-ssh/deploy-ssh/tests/toplevels"
@@ -40,9 +41,8 @@ const suggestedFlake = `{
 var suggestion = regexp.MustCompile(`(?m)^ +(retry|roll back|inspect|accept) +(deploy-ssh .*?)\r?$`)
 
 // Each command that a failure suggests is pasted into a terminal, and must do what its label says.
-//
-//test:slow
 func TestSuggestionsWork(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, suggestedFlake)
 	for path, f := range toplevels.HostFiles() {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario"
@@ -44,8 +45,8 @@ func faultsOfTheHost(t *testing.T, w scenario.World, r *rig.Rig) {
 	})
 }
 
-//test:slow
 func TestFaultsOfSystemd(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w, r := faultsWorld(t)
 	web1 := r.Host("web1")

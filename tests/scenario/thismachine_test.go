@@ -3,6 +3,7 @@ package scenario_test
 import (
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 	"github.com/deploy-ssh/deploy-ssh/tests/toplevels"
@@ -26,9 +27,8 @@ const thisMachineFlake = `{
 `
 
 // TestThisMachine deploys the deployer itself, as an ordinary user and without an sshd.
-//
-//test:slow
 func TestThisMachine(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	d := rigworld.StartDeployer(t, rig.Config{}, thisMachineFlake).Deployer
 	for path, f := range toplevels.HostFiles() {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
@@ -13,9 +14,8 @@ import (
 
 // Two deploys at once on one host: the later one waits for the first, and follows one that was killed. A switch by hand
 // takes no hold.
-//
-//test:slow
 func TestFaultsOfTwoDeploys(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w, r := faultsWorld(t)
 	web1 := r.Host("web1")

@@ -3,6 +3,7 @@ package scenario_test
 import (
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 	"github.com/deploy-ssh/deploy-ssh/tests/toplevels"
@@ -26,9 +27,8 @@ const unattendedFlake = `{
 `
 
 // A service without a terminal, an agent or HOME deploys its own machine over SSH.
-//
-//test:slow
 func TestDeployerInItsOwnFleet(t *testing.T) {
+	tooltest.Weekly(t)
 	t.Parallel()
 	d := rigworld.StartDeployer(t, rig.Config{}, unattendedFlake).Deployer
 	for path, f := range toplevels.HostFiles() {

@@ -3,6 +3,7 @@ package scenario_test
 import (
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -29,8 +30,8 @@ const undoFlake = `{
     };
 }`
 
-//test:slow
 func TestUndoARollout(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22), rigworld.Target("w2", 22)}}, undoFlake)
 	run := rigworld.Script(t, r.Deployer, rigworld.Flake)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -40,8 +41,8 @@ const watchFlake = `{
 }
 `
 
-//test:slow
 func TestWatchOfARollout(t *testing.T) {
+	tooltest.Weekly(t) // CI runs it with the race detector
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22), rigworld.Target("w2", 22)}}, watchFlake)
 	run := func(args string, code int, patterns ...string) string {

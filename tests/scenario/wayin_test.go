@@ -3,6 +3,7 @@ package scenario_test
 import (
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -55,8 +56,8 @@ func newLeftoversWorld(t *testing.T, packages ...string) rescueWorld {
 	return w
 }
 
-//test:slow
 func TestWayInIsRestored(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w := newLeftoversWorld(t, "iptables", "nftables")
 	w.web(0, `printf 'table inet own {\nchain in {\ntype filter hook input priority 0\ntcp dport 22 tcp flags syn reject\n}\n}\n' >/root/rules.nft`)
@@ -78,9 +79,8 @@ func TestWayInIsRestored(t *testing.T) {
 }
 
 // The running sshd lets us in after all of these.
-//
-//test:slow
 func TestSSHDThatCannotStartAgain(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w := newLeftoversWorld(t)
 	const apply = "deploy-ssh apply --settle 0 --json .#"
@@ -93,8 +93,8 @@ func TestSSHDThatCannotStartAgain(t *testing.T) {
 	w.run(0, apply+"good", "sshd still can't start")
 }
 
-//test:slow
 func TestLastWayIn(t *testing.T) {
+	tooltest.Slow(t)
 	t.Parallel()
 	w := newLeftoversWorld(t)
 	w.web(0, "useradd -m -p '*' ann; cp -r /root/.ssh ~ann; chown -R ann ~ann; echo 'ann ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ann")

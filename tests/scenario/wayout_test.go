@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
@@ -88,8 +89,8 @@ func (w *wayOut) begin(t *testing.T, system, node string) string {
 	return w.is(t)
 }
 
-//test:slow
 func TestWaysOut(t *testing.T) {
+	tooltest.Weekly(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, wayOutFlake)
 	w := &wayOut{planner{r: r}, r.Host("web")}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 )
@@ -209,9 +210,8 @@ func TestStrays(t *testing.T) {
 }
 
 // The soak plays on one real host, and its census finds a leak of each kind.
-//
-//test:slow
 func TestCensus(t *testing.T) {
+	tooltest.Weekly(t)
 	rig.Require(t)
 	ctx := t.Context()
 	s := &soak{hosts: 1, log: t.Output()}

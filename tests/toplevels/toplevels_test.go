@@ -15,6 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/toplevels"
 )
@@ -51,8 +52,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-//test:slow
 func TestToplevels(t *testing.T) {
+	tooltest.Weekly(t)
 	w := start(t)
 	t.Run("refusals", w.refusals)
 	t.Run("example", w.example)

@@ -12,12 +12,12 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/nixlog"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 // With each version of Nix a build shows how far it is, and only its error has the builder's output.
-//
-//test:slow
 func TestBuildLog(t *testing.T) {
+	tooltest.Slow(t)
 	everyNix(t, func(t *testing.T, n nixOf) {
 		seen := filepath.Join(t.TempDir(), "seen")
 		ref := n.store.Flake(t, `{ top = system "top" { bad = system "bad-1.0" {

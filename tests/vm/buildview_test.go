@@ -20,15 +20,15 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/screenshot"
 )
 
 var updatePictures = flag.Bool("update-pictures", false, "rewrite docs/pictures/build.svg")
 
 // With each version of Nix, the live view of a build comes to look like the manual's picture.
-//
-//test:slow
 func TestBuildView(t *testing.T) {
+	tooltest.Slow(t)
 	const picture = "../../docs/pictures/build.svg"
 	everyNix(t, func(t *testing.T, n nixOf) {
 		gate := filepath.Join(t.TempDir(), "gate")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 )
 
@@ -30,6 +31,10 @@ func machineNix(t *testing.T) nixOf { return nixOf{store: nixtest.New(t)} }
 // only takes that release's /usr for its own, in a mount namespace that ends with it.
 func debianNix(t *testing.T, suite string) nixOf {
 	t.Helper()
+	tooltest.Slow(t)
+	if suite == newestSuite {
+		tooltest.Weekly(t)
+	}
 	rig.Require(t)
 	if _, err := os.Readlink("/bin"); err != nil {
 		t.Skipf("this machine's /bin is no link to /usr/bin, so another /usr isn't enough: %v", err)
@@ -41,7 +46,7 @@ func debianNix(t *testing.T, suite string) nixOf {
 	return nixOf{store: nixtest.New(t), usr: filepath.Join(dir, "usr")}
 }
 
-// newestSuite is the Debian release with the newest Nix. Only slow tests use it, because its
+// newestSuite is the Debian release with the newest Nix. Only weekly tests use it, because its
 // root file system takes minutes to download and build.
 const newestSuite = "forky"
 
@@ -60,8 +65,8 @@ func everyNix(t *testing.T, test func(t *testing.T, n nixOf)) {
 	t.Run(newestSuite, func(t *testing.T) { test(t, debianNix(t, newestSuite)) })
 }
 
-//test:slow
 func TestNewestNix(t *testing.T) {
+	tooltest.Weekly(t)
 	for name, test := range map[string]func(*testing.T, nixOf){
 		"EveryNixFileParses": testEveryNixFileParses,
 		"LockFile":           testLockFile,

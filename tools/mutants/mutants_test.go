@@ -35,8 +35,8 @@ func example(t *testing.T) (string, []mutant) {
 	return dir, mutants
 }
 
-//test:slow
 func TestMutantsAreScoredWithinAMemoryLimit(t *testing.T) {
+	tooltest.Slow(t)
 	tooltest.Linux(t, "ulimit -d")
 	if testing.Short() {
 		t.Skip("it compiles a package several times")

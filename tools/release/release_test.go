@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 func TestNotes(t *testing.T) {
@@ -153,9 +155,8 @@ func headers(t *testing.T, archive []byte) []*tar.Header {
 
 // A release for this machine has the same bytes from two folders, and a static program that
 // prints its version.
-//
-//test:slow
 func TestDist(t *testing.T) {
+	tooltest.Slow(t)
 	if testing.Short() {
 		t.Skip("-short: it compiles the program twice")
 	}

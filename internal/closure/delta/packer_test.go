@@ -19,6 +19,7 @@ import (
 	"github.com/nix-community/go-nix/pkg/narinfo"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 // junk is bytes that don't compress.
@@ -191,8 +192,8 @@ func TestFailures(t *testing.T) {
 	}
 }
 
-//test:slow
 func TestEstimate(t *testing.T) {
+	tooltest.Slow(t)
 	s, base := newStore(t), junk(1, 100_000)
 	bundles := []Bundle{{s.pair(t, slices.Concat(base[:90_000], junk(2, 10_000)), base)}, {s.pair(t, junk(3, 50_000), base)}}
 	check := func(wantPatches, wantWhole int64) {

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 var graphCases = []ruleCase{
@@ -27,9 +29,8 @@ var graphCases = []ruleCase{
 func TestGraphRules(t *testing.T) { check(t, graphCases) }
 
 // systemd itself must find a cycle in exactly those random systems in which we do.
-//
-//test:slow
 func TestCyclesAgainstSystemd(t *testing.T) {
+	tooltest.Slow(t)
 	if _, err := exec.LookPath("systemd-analyze"); err != nil {
 		t.Skip(err)
 	}

@@ -147,7 +147,7 @@ func TestRandomEditsAreNamed(t *testing.T) {
 }
 
 func TestAFolderWithTooManyFilesIsNotCompared(t *testing.T) {
-	if testing.Short() {
+	if tooltest.Quick(t) {
 		t.Skip("it makes many files")
 	}
 	dir := storeDir(t)

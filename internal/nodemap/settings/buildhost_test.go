@@ -8,7 +8,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
-//test:slow
 func TestBuildHost(t *testing.T) {
 	const pin = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl"
 	m, err := Complete(nodemap.Map{Defaults: nodemap.SSH{User: "ops"}, Nodes: []nodemap.Node{

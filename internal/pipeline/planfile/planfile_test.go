@@ -63,8 +63,6 @@ func TestRoundTrip(t *testing.T) {
 }
 
 // Steps are in a plan as they are in the map, and a step that would now do something else is a change.
-//
-//test:slow
 func TestSteps(t *testing.T) {
 	p, text := some(), ""
 	n := &p.Nodes[0].Node

@@ -8,13 +8,13 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // The bound is on what a record adds to the file.
-//
-//test:slow
 func TestFits(t *testing.T) {
+	tooltest.Slow(t)
 	empty := len(encoded(t, some()))
 	change := packages.Change{Name: "python3.13-cryptography", Before: []string{"44.0.1"}, After: []string{"45.0.7"}}
 	for count := 10_000; count <= 20_000; count += 1000 {

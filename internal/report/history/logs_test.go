@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 func TestEachPhaseKeepsTheEndOfItsOwnLog(t *testing.T) {
@@ -27,8 +28,8 @@ func TestEachPhaseKeepsTheEndOfItsOwnLog(t *testing.T) {
 	}
 }
 
-//test:slow
 func TestHostsCannotFillAReport(t *testing.T) {
+	tooltest.Slow(t)
 	var l logs
 	size := 0
 	for range 1000 {

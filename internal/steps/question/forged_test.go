@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 // forging is a check that writes its status in the place of its parent, which runs as the check's user. dash has moved the
@@ -43,7 +44,7 @@ func TestCheckHoldsNoFile(t *testing.T) {
 
 // A daemon keeps the pipes open until the time is up, and the check's status must not be lost with them.
 func TestCheckThatLeavesADaemon(t *testing.T) {
-	if testing.Short() {
+	if tooltest.Quick(t) {
 		t.Skip("it waits nine seconds")
 	}
 	t.Parallel()

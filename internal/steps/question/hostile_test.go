@@ -15,6 +15,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 func TestFactsThatWouldCostTooMuch(t *testing.T) {
@@ -57,9 +58,8 @@ func TestFactsWithEndlessDifferences(t *testing.T) {
 }
 
 // The library would take hours or gigabytes for each of these.
-//
-//test:slow
 func TestExpensiveComparisons(t *testing.T) {
+	tooltest.Slow(t)
 	if testing.Short() {
 		t.Skip("it computes until a time limit")
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 // rescueFunctions returns the rollback timer's functions without its steps.
@@ -79,6 +80,7 @@ switch_jobs() { :; }
 }
 
 func TestWhenASwitchIsStuck(t *testing.T) {
+	tooltest.Slow(t)
 	// Process 10 is the switch, 20 its job and 30 another service. Each reading is 30 seconds after the one before.
 	const usual = `stuck_after=120 unit=app.service job_ticks=0 job_bytes=0 own_bytes=0
 clock() { now=$((n * 30)); }

@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 // stageAll prepares a trial of "new", with "old" as its fallback and "booted" as its last resort.
@@ -135,6 +136,7 @@ exit 3`)
 }
 
 func TestOnlyEvidenceLeadsToTheLastResort(t *testing.T) {
+	tooltest.Slow(t)
 	t.Setenv("SSH_CONNECTION", "10.9.0.1 50000 10.9.0.2 22")
 	for _, tt := range []struct {
 		name  string

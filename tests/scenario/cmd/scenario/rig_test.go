@@ -28,8 +28,6 @@ const (
 // Recovery and Verdicts are left out: TestFaults* in tests/scenario have their steps on the
 // same kind of hosts, and they would take two thirds of the time here. The other scenarios that are
 // left out need NixOS's own modules or a boot loader.
-//
-//test:slow
 func TestOnADeployer(t *testing.T) {
 	w, r := rigworld.World(t)
 	install(t, r)
