@@ -151,10 +151,8 @@ bench-fleet: deps ## measures runs over many hosts (HOSTS=100): time, CPU, memor
 	$(GO) run ./tests/bench/fleet -hosts $(HOSTS)
 	$(GO) run ./tests/bench/fleet -hosts $(HOSTS) -rtt 50ms -loop
 
-# The module has its own go.mod, which -mod=mod updates after the project's.
-tofu: deps ## tests the OpenTofu module with the real tofu, which takes minutes to build the first time
-	cd tests/tofu && $(GO) build -mod=mod -o ../../bin/tofu github.com/opentofu/opentofu/cmd/tofu
-	cd tests/tofu && TOFU=../../bin/tofu RIG=required $(GO) test -mod=mod -count=1 -timeout 30m -v .
+tofu: deps ## tests the OpenTofu modules with the real tofu; without micromamba, building that takes minutes the first time
+	GO=$(GO) RIG=required tests/tofu/with-tofu.sh $(GO) test -count=1 -timeout 45m -v tests/tofu/*_test.go
 
 bench-map: ## measures a map of a thousand nodes, and the second run of an unchanged flake
 	$(GO) test -run '^$$' -bench 'ThousandNodes|UnchangedFlake' -benchtime 5x ./internal/cli
