@@ -103,6 +103,9 @@ func (w *Worker) cleanUp(ctx context.Context) {
 	}
 	w.secrets.cleanUp(patient) // first, because a host that returns to its pool needs those of its system
 	w.restartStaleAfterRollback(patient)
+	if w.system != nil {
+		w.system.Accept(patient) // a rollback that works only since those restarts
+	}
 	if w.Record.Outcome().RolledBackALockOut() {
 		w.Record.Add(record.LoggedIn{After: "the rollback", Failure: w.Login(patient)})
 	}

@@ -85,6 +85,7 @@ func rotateSharedPassword(t *testing.T, nodeMap string) {
 	t.Log("if that fails too, both get the old password back")
 	run(1, apply("bad", 3), "web +rolled back")
 	web(0, inUse, allRun, "third")
+	run(0, apply("third", 2), "web +(unchanged|up to date)")
 	web(0, "systemctl -P MainPID show backup | cmp - /run/backup")
 }
 

@@ -109,6 +109,8 @@ func (SecretsRejected) assess(*Record) finding { return finding{} }
 
 // WentBack is the activation of the old system, because the new one has failed.
 type WentBack struct {
+	// ID names the run.
+	ID  string
 	Why string
 	Run
 }
@@ -134,9 +136,7 @@ func (e WentBack) assess(r *Record) finding {
 	switch f.end = new(e.judgeReturn(e.returned(r))); f.end.Verdict {
 	case verdict.RolledBack:
 		f.end.Verdict, f.end.Units, f.end.Log, f.end.Notes = verdict.WentBack, failure.Units, failure.Log, slices.Clone(failure.Notes)
-		if !e.Proves(r) {
-			f.end.Notes = append(f.end.Notes, "the old system is not known to work either, so deploying it will activate it again")
-		}
+		f.doubtsRollback = !e.Proves(r)
 	case verdict.NoLogin: // the host stays where it has failed
 		failure.Reason, f.end = f.end.Reason, &failure
 	}

@@ -29,6 +29,8 @@ type news interface {
 type finding struct {
 	// secondStarts are the units whose failure in an activation is judged after the restarts.
 	secondStarts []string
+	// doubtsRollback says that the old system is not known to work, and provesRollback that such restarts have made it work.
+	doubtsRollback, provesRollback bool
 	// detail is for the record of the phase, and notes are for that and the result.
 	detail string
 	notes  []string
@@ -226,6 +228,9 @@ func (r *Record) Notes() []string {
 	var all []string
 	for _, e := range r.entries {
 		all = append(all, e.notes...)
+		if e.doubtsRollback && !r.System().isRollbackRepaired() {
+			all = append(all, "the old system is not known to work either, so deploying it will activate it again")
+		}
 	}
 	return all
 }

@@ -66,6 +66,9 @@ func (r System) SecondStarts() []string {
 // AcceptanceDue reports whether the host is to learn now that an activation went well, and names that. Before the second starts
 // have succeeded, the next deploy would take their units for old failures.
 func (r System) AcceptanceDue() (id string, due bool) {
+	if back, ok := last[WentBack](r.Record); ok {
+		return back.ID, r.isRollbackRepaired()
+	}
 	a := r.activation()
 	if a == nil || a.Accepts || r.End() != nil || len(r.SecondStarts()) > 0 {
 		return "", false
@@ -73,19 +76,30 @@ func (r System) AcceptanceDue() (id string, due bool) {
 	return a.ID, true
 }
 
-// rollbackAfter judges an automatic rollback again, without the trouble of the units that a restart has since repaired. It
-// returns nil if no rollback has left any.
-func (r System) rollbackAfter(restart verdict.Renewed) *verdict.Decision {
+func (r System) isRollbackRepaired() bool {
+	return slices.ContainsFunc(r.entries, func(e entry) bool { return e.provesRollback })
+}
+
+// rollbackAfter is the finding of a restart during the cleanup. If an automatic rollback has left units for it, this judges
+// the rollback again.
+func (r System) rollbackAfter(restart verdict.Renewed) finding {
+	f := finding{seen: &restart.After}
 	i := slices.IndexFunc(r.entries, is[WentBack])
 	if i < 0 || r.End().Verdict != verdict.WentBack || len(r.SecondStarts()) == 0 {
-		return nil
+		return f
+	}
+	var repaired []string
+	for _, unit := range restart.Restarted {
+		if unit.Works(restart.After) {
+			repaired = append(repaired, unit.Name)
+		}
 	}
 	back := r.entries[i].event.(WentBack).returned(r.until(i))
-	back.Blame.Ignore = func(unit string) bool {
-		isRepaired := func(u verdict.Restarted) bool { return u.Name == unit && u.Works(restart.After) }
-		return slices.ContainsFunc(restart.Restarted, isRepaired) || r.job.Node.Ignores(unit)
-	}
-	end := *r.End()
-	end.Reason = verdict.Return(back).Reason
-	return &end
+	back.Blame.Ignore = func(unit string) bool { return slices.Contains(repaired, unit) || r.job.Node.Ignores(unit) }
+	back.After.FailedUnits = sortedOnce(slices.Concat(back.After.FailedUnits, restart.After.FailedUnits))
+	back.After.UnitsUnread = restart.After.UnitsUnread
+	f.end = new(*r.End())
+	f.end.Reason = verdict.Return(back).Reason
+	f.provesRollback = back.Proves() && len(repaired) == len(restart.Restarted)
+	return f
 }

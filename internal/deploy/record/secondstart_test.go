@@ -63,8 +63,9 @@ func TestSecondStarts(t *testing.T) {
 		"our own secret":               {ownPassword(app, "db.service"), activate(appFails), waiting(app)},
 		"our own, but not shared":      {ownPassword(app), activate(appFails), judgedAtOnce},
 		"in a rollback":                {asRollback, probe, activate(tooEarly), waiting(app)},
-		"after an automatic rollback":  {rolledBack, appWorks, restored, is(verdict.WentBack), omits("newly failed")},
-		"which doesn't help":           {rolledBack, restored, says("newly failed")},
+		"after an automatic rollback":  {rolledBack, appWorks, restored, is(verdict.WentBack), omits("newly failed"), omits("not known to work"), accepts(true)},
+		"which doesn't help":           {rolledBack, restored, says("newly failed"), accepts(false)},
+		"or breaks another unit":       {rolledBack, appWorks, otherFails, restored, says("newly failed: other.service"), accepts(false)},
 	}.run(t, restartsStale(true))
 }
 

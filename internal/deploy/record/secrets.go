@@ -261,7 +261,7 @@ func (e SecretsRestored) assess(r *Record) finding {
 		return finding{alarm: "NOT RESTORED: the old secrets of the host: " + e.Failure.Text, marks: secretsLost}
 	}
 	before, now := r.plan.Host, e.Restart.After
-	f := finding{seen: &now, end: r.System().rollbackAfter(*e.Restart)}
+	f := r.System().rollbackAfter(*e.Restart)
 	if end := r.End(); end.Verdict.Is(verdict.Undone) && now.Running != r.Last().Running {
 		f.end = left(r.Last(), now, end.Reason+"; the host rolled back")
 	}

@@ -42,8 +42,7 @@ func (e StaleRestored) assess(r *Record) (f finding) {
 	if e.Failure != nil {
 		return Note("could not restart the services that the rollback has left stale: " + e.Failure.Text).assess(r)
 	}
-	f.seen = &e.After
-	f.end = r.System().rollbackAfter(e.Renewed)
+	f = r.System().rollbackAfter(e.Renewed)
 	for _, u := range e.Restarted {
 		if u.Works(e.After) {
 			f.note("restarted " + u.Name + " with the secrets and files of the old system")

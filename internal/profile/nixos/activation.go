@@ -178,7 +178,7 @@ func (s *System) RollBack(ctx context.Context, why string) {
 	}
 	r.Settle, r.Limit, r.NoCheck = p.Settings.SettleTime(), p.SwitchLimit(), true
 	r.FreshBaseline, r.Retracts = !verdict.Unproven(now), true
-	back := record.WentBack{Why: why, Run: s.supervise(ctx, r)}
+	back := record.WentBack{ID: r.ID, Why: why, Run: s.supervise(ctx, r)}
 	proves := back.Proves(s.Record)
 	if s.Record.Add(back); proves {
 		s.Note("the next deploy activates again, because the host could not record that its rollback succeeded", activate.Accept(ctx, s.Session.Remote, r))
