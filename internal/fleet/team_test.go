@@ -68,6 +68,8 @@ type teamCommit struct {
 type teamBranch struct {
 	tip   teamCommit
 	edits edits
+	// baseToken is the one that main had when the branch began.
+	baseToken string
 }
 
 // gitTeam works on a real git repository, and deploys it to hosts in memory. Nobody keeps reports.
@@ -278,6 +280,7 @@ func (w *gitTeam) try(name string, e edits, dirty bool) fleetRun {
 	b, exists := w.branches[name]
 	if !exists {
 		b.tip = w.head()
+		b.baseToken = b.tip.parts["token"]
 	}
 	b.edits = b.edits.with(e)
 	if dirty {
@@ -300,6 +303,9 @@ func (w *gitTeam) hasChangedSecrets(name string) bool {
 // merge squashes or merges somebody's branch, with its uncommitted edits. Unless it has changed a secret, a squash may have the forge's name.
 func (w *gitTeam) merge(name string) {
 	b, exists := w.branches[name]
+	if b.edits["token"] != "" && b.baseToken != w.head().parts["token"] { // git can't merge encrypted files
+		b.edits = b.edits.with(w.edit("token"))
+	}
 	switch {
 	case !exists:
 	case w.random.IntN(3) == 0 && !b.tip.Dirty:
@@ -515,6 +521,15 @@ func TestStoriesOfATeam(t *testing.T) {
 			lands(w, w.edit("token"))
 			fullOnly(w, "ci", w.apply(w.t.Context(), person("Bob"), w.commit("refs/heads/old", "Bob", nil, w.main[0])))
 			lands(w, nil)
+		},
+		"the record has missed a rotation": func(w *gitTeam) {
+			w.push("Cy", w.edit("token"))
+			w.tokens["a"] = w.head().parts["token"]
+			w.succeeds(w.ci())
+			w.apply(w.t.Context(), person("Bob"), w.commit("refs/heads/old", "Bob", nil, w.main[0]))
+			w.push("Bob", nil)
+			w.succeeds(w.ci())
+			w.hasToken(w.head().parts["token"])
 		},
 		"a reboot loses the new value": func(w *gitTeam) {
 			w.try("Bob", w.edit("token"), false)

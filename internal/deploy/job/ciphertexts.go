@@ -97,8 +97,9 @@ func (p *Plan) nextCiphertexts() (all []host.Ciphertext) {
 func (p *Plan) withInPlace(known []host.Ciphertext, ours host.Ciphertext, isNew bool) (all []host.Ciphertext) {
 	revision := p.Source.Revisions[p.Node.Name]
 	isOnMain := p.Source.Branch == host.MainBranch && revision.CleanCommit() != ""
+	goesBack := ours.IsReplaced() || isNew && slices.Contains(known, ours)
 	for _, c := range known {
-		isUndone := ours.IsReplaced() && !c.IsReplaced() // going back to an old value says nothing against the newer one
+		isUndone := goesBack && !c.IsReplaced() // going back to an old value says nothing against the newer one
 		if c.Digest == ours.Digest || isUndone {
 			continue
 		}
