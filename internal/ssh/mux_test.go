@@ -16,8 +16,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 )
 
-// message is one of the mux protocol, made of numbers and strings.
-func message(fields ...any) string {
+// muxPacket is one of the mux protocol, made of numbers and strings.
+func muxPacket(fields ...any) string {
 	var body []byte
 	for _, field := range fields {
 		switch f := field.(type) {
@@ -35,7 +35,7 @@ func message(fields ...any) string {
 // Whatever a master answers, or doesn't, is an error that says so.
 func TestMuxAnswers(t *testing.T) {
 	t.Parallel()
-	hello := message(muxHello, muxVersion)
+	hello := muxPacket(muxHello, muxVersion)
 	for _, tt := range []struct {
 		name, says string
 		stays      bool   // whether the master keeps the socket open then
@@ -43,18 +43,18 @@ func TestMuxAnswers(t *testing.T) {
 	}{
 		{"nothing", "", false, "EOF"},
 		{"half a message", hello[:6], false, "unexpected EOF"},
-		{"another version", message(muxHello, 3), false, "another protocol"},
-		{"another message", message(muxOK, muxVersion), false, "another protocol"},
-		{"an empty message", message(), false, "a message of 0 bytes"},
+		{"another version", muxPacket(muxHello, 3), false, "another protocol"},
+		{"another message", muxPacket(muxOK, muxVersion), false, "another protocol"},
+		{"an empty message", muxPacket(), false, "a message of 0 bytes"},
 		{"no end", "\xff\xff\xff\xff", false, "a message of 4294967295 bytes"},
 		{"silence", hello, true, "enough"},
 		{"silence from the beginning", "", true, "enough"},
 		{"gone before the session", hello, false, "EOF"},
-		{"refused", hello + message(muxFailure, 0, "no"), false, "refused: no"},
-		{"refused without a word", hello + message(muxDenied), false, "refused"},
-		{"a word that is cut", hello + message(muxFailure, 0, 99), false, "refused"},
-		{"an end without a status", hello + message(muxSessionOpened, 0, 1), false, ""},
-		{"a status", hello + message(muxSessionOpened, 0, 1) + message(muxExit, 1, 7), false, ""},
+		{"refused", hello + muxPacket(muxFailure, 0, "no"), false, "refused: no"},
+		{"refused without a word", hello + muxPacket(muxDenied), false, "refused"},
+		{"a word that is cut", hello + muxPacket(muxFailure, 0, 99), false, "refused"},
+		{"an end without a status", hello + muxPacket(muxSessionOpened, 0, 1), false, ""},
+		{"a status", hello + muxPacket(muxSessionOpened, 0, 1) + muxPacket(muxExit, 1, 7), false, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
