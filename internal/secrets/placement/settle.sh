@@ -139,7 +139,8 @@ enqueue_jobs() {
     local verb="$1" complaint unit
     shift
     [ $# -gt 0 ] || return 0
-    complaint=$(timeout 60 systemctl --no-block "$verb" -- "$@" 2>&1)
+    # Between two units, systemd works on the jobs that it already has. For a thousand, that takes minutes on a busy host.
+    complaint=$(timeout 300 systemctl --no-block "$verb" -- "$@" 2>&1)
     case $complaint in
     *'Failed to enqueue jobs:'*) for unit; do timeout 60 systemctl --no-block "$verb" -- "$unit"; done ;;
     ?*) printf '%s\n' "$complaint" ;;
@@ -150,7 +151,7 @@ enqueue_jobs() {
 await_jobs() {
     local deadline="$1"
     shift
-    while clock && [ "$now" -lt "$deadline" ] && timeout 30 systemctl -P Job show -- "$@" | grep -q '[0-9]'; do sleep 0.1; done
+    while clock && [ "$now" -lt "$deadline" ] && timeout 60 systemctl -P Job show -- "$@" | grep -q '[0-9]'; do sleep 0.1; done
     return 0
 }
 
