@@ -64,6 +64,10 @@ check_host_keys() {
             file=${line#*: }
             unloaded="$unloaded${file%[[:space:]]} " # sshd ends its messages with CR LF
             ;;
+        *'Host key '*': Invalid key length'*)
+            file=${line#*Host key }
+            unloaded="$unloaded${file%%: *} "
+            ;;
         [Hh]ost[Kk]ey\ *)
             file=${line#* }
             case $unloaded in *" $file "*) ;; *) sshd_keys="$sshd_keys $file" ;; esac

@@ -15,7 +15,7 @@ note_sshd() {
     local earlier=''
     if [ "$fresh" = 1 ] && [ -e $sshd_note ]; then rm -f $sshd_note; fi
     is_served_by_sshd || return 0
-    [ ! -s $keys_note ] || read -r earlier <$keys_note
+    if [ -e $sshd_note ] && [ -s $keys_note ]; then read -r earlier <$keys_note; fi
     ask_sshd "$earlier"
     printf '%s\n' "$sshd_fault" >"$dir/sshd.before"
     printf '%s\n' "$earlier$sshd_keys" >"$dir/sshd.keys"
@@ -50,12 +50,21 @@ check_sshd() {
     ask_sshd_again
     if [ -z "$sshd_fault" ]; then
         [ ! -e $sshd_note ] || rm -f $sshd_note
-        [ ! -e $keys_note ] || rm -f $keys_note
+        recall_lost_keys
     elif could_start_before; then
         repair_sshd
     else
         say sshd-fault "$sshd_fault" >"$dir/sshd"
     fi
+}
+
+# recall_lost_keys: names a key that an earlier deploy has lost. It is asked for apart, so that it excuses no new fault.
+recall_lost_keys() {
+    local keys
+    [ -s $keys_note ] || return 0
+    read -r keys <$keys_note
+    ask_sshd "$keys"
+    if [ -z "$sshd_fault" ]; then rm -f $keys_note; else say sshd-fault "$sshd_fault" >"$dir/sshd"; fi
 }
 
 # repair_sshd: restores the noted owners and modes. If that doesn't help, it has the rollback timer begin at once.

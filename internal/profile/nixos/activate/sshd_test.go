@@ -70,6 +70,10 @@ func TestLostHostKey(t *testing.T) {
 		{name: "it never loaded", before: with(healthy, files{key: ""}), tools: starts, omits: lines{"sshd-"}},
 		{name: "a retry", before: with(lost, files{note: ""}), tools: starts, says: lines{"sshd-broken " + unread}},
 		{name: "a later deploy", before: lost, tools: starts, says: lines{"sshd-fault " + unread}, omits: lines{"sshd-broken"}},
+		{name: "one that breaks sshd altogether", before: with(lost, files{"/etc/ssh/next": "bad"}), says: lines{"sshd-broken bad setting"},
+			tools: tools{sshd: "[ ! -s " + key + " ] || { echo bad setting; exit 1; }; " + starts[sshd]}},
+		{name: "a key that has become too short", before: healthy, says: lines{"sshd-broken main: Host key"},
+			tools: tools{sshd: "[ -s " + key + " ] || echo main: Host key " + key + ": Invalid key length; echo hostkey " + key}},
 		{name: "a fix", before: with(lost, files{note: "", "/etc/ssh/next": "secret"}), tools: starts, omits: lines{"sshd-"}, after: files{note: absent, keys: absent}},
 	})
 }
