@@ -20,7 +20,7 @@ const (
 func (f *applyFlags) applyFingerprinted(ctx context.Context, p Process) error {
 	if dir := pipeline.CopiesWorkDir(ctx, p.deployer(), f.Ref); dir != "" {
 		return fmt.Errorf("OpenTofu's state would be readable in the Nix store\n"+
-			"  Nix copies all of %s there, including this folder\n"+
+			"  Nix copies %s there, including the state in this folder\n"+
 			"  keep the flake in git, have git ignore the state, and don't use a path: URL", dir)
 	}
 	f.Overrides.RemoteEval = new(false) // a plan contacts no host, and the deploy reuses its evaluation
@@ -48,6 +48,7 @@ func hintAtModule(p Process, err error) {
 	if hasResult && int(code) != verdict.ExitInterrupted && p.deployer().UnderOpenTofu() {
 		say(p.Stderr, "hint: with OpenTofu, flags go in the module's `flags`\n"+
 			"  Its inputs, such as `host` and `key`, win over the map and the environment.\n"+
-			"  Commands such as deploy-ssh rollback don't know them, so add --target-host.")
+			"  Commands such as deploy-ssh rollback don't know them, so add --target-host,\n"+
+			"  and set any user, port or host key that only the module has.")
 	}
 }

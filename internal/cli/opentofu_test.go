@@ -163,4 +163,8 @@ func TestStateStaysOutOfTheStore(t *testing.T) {
 	}
 	f.says(t, plan+"path:"+top, 2, refusal)
 	f.fingerprint(t, "..")
+	if out, err := exec.CommandContext(t.Context(), "sh", "-c", `cd "$0" && : >terraform.tfstate && git add .`, f.dir).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	f.says(t, plan+"..", 2, refusal)
 }

@@ -26,7 +26,7 @@ const callerInput = "the input of "
 func (d Deployer) UnderOpenTofu() bool { return d.Getenv(CallerVariable) == "tofu apply" }
 
 // CopiesWorkDir returns the folder of a flake that contains the working directory, if Nix would copy all of it to the store
-// instead of the files that git tracks. Otherwise it returns "".
+// instead of the files that git tracks, or if git tracks OpenTofu's state. Otherwise it returns "".
 func CopiesWorkDir(ctx context.Context, d Deployer, ref string) string {
 	place, _, _ := strings.Cut(ref, "#")
 	place, _, _ = strings.Cut(place, "?")
@@ -40,7 +40,7 @@ func CopiesWorkDir(ctx context.Context, d Deployer, ref string) string {
 	if !HasFile(Deployer{Dir: dir}, "flake.nix") || !strings.HasPrefix(work.Dir+"/", dir+"/") {
 		return ""
 	}
-	if git, _ := localGit(ctx, d, dir); git != nil && !ignoresGit {
+	if git, _ := localGit(ctx, d, dir); git != nil && !ignoresGit && !git.Tracks(ctx, "*.tfstate", "*.tfstate.backup") {
 		return ""
 	}
 	return dir

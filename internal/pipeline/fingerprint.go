@@ -164,13 +164,12 @@ func (d *digester) digest(values ...any) string {
 	return fmt.Sprintf("%x", sum[:16])
 }
 
-// source returns a stand-in in which an encrypted file counts by its ciphertext, and any other source by how it is written.
+// source returns a stand-in in which an encrypted file counts by its ciphertext, and any other source by its file or program.
 func (d *digester) source(s nodemap.Source) nodemap.Source {
 	s.Age = cmp.Or(d.ciphertexts[s.Age], s.Age)
 	s.File = withoutHashes(s.File)
-	s.Command = slices.Clone(s.Command)
-	for i, word := range s.Command {
-		s.Command[i] = withoutHashes(word)
+	if len(s.Command) > 0 { // its arguments may be the value itself
+		s.Command = []string{withoutHashes(s.Program())}
 	}
 	return s
 }

@@ -29,3 +29,9 @@ func (c *Checkout) Place(ctx context.Context) (top, prefix string, shallow bool)
 	top, prefix, _ = strings.Cut(paths, "\n")
 	return top, strings.TrimSuffix(prefix, "/"), isShallow == "true"
 }
+
+// Tracks reports whether git tracks a file that matches one of these patterns.
+func (c *Checkout) Tracks(ctx context.Context, patterns ...string) bool {
+	files, _ := c.git(ctx, append([]string{"ls-files", "--"}, patterns...)...) // if git fails, so does Nix's fetch
+	return files != ""
+}
