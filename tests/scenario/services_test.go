@@ -98,7 +98,7 @@ func TestSlowCrashLoop(t *testing.T) {
 }
 
 func TestJobsOfTimers(t *testing.T) {
-	tooltest.Weekly(t)
+	tooltest.Slow(t)
 	w := startServices(t)
 	const (
 		untouched = "failed when its timer started it, but this deploy has not changed it: job.service"
@@ -119,6 +119,9 @@ func TestJobsOfTimers(t *testing.T) {
 		{"changed, in a reboot", ".#job --reboot", []string{"hook", breaks}, 4, "job.service"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
+			if tt.args != ".#other" && tt.args != ".#job" {
+				tooltest.Weekly(t)
+			}
 			w.scripts(t, append([]string{"job", fails}, tt.scripts...)...)
 			w.apply(t, tt.args+" --settle 0s", tt.code, tt.words)
 		})

@@ -31,7 +31,7 @@ type order struct {
 
 // What steps do on a real host: as other users, with large files, when the deployer is killed, over a reboot.
 func TestStepsOnAHost(t *testing.T) {
-	tooltest.Weekly(t)
+	tooltest.Slow(t)
 	t.Parallel()
 	rig.Require(t)
 	act := filepath.Join(t.TempDir(), "act")

@@ -28,7 +28,7 @@ const unattendedFlake = `{
 
 // A service without a terminal, an agent or HOME deploys its own machine over SSH.
 func TestDeployerInItsOwnFleet(t *testing.T) {
-	tooltest.Weekly(t)
+	tooltest.Slow(t)
 	t.Parallel()
 	d := rigworld.StartDeployer(t, rig.Config{}, unattendedFlake).Deployer
 	for path, f := range toplevels.HostFiles() {

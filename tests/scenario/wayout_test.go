@@ -90,18 +90,18 @@ func (w *wayOut) begin(t *testing.T, system, node string) string {
 }
 
 func TestWaysOut(t *testing.T) {
-	tooltest.Weekly(t)
+	tooltest.Slow(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, wayOutFlake)
 	w := &wayOut{planner{r: r}, r.Host("web")}
-	t.Run("the setting", w.setting)
+	t.Run("the setting", weekly(w.setting))
 	t.Run("a secret and rollback", w.secretByRollback)
 	t.Run("a secret and goBack", w.secretByGoBack)
-	t.Run("a check that held", w.checkThatHeld)
-	t.Run("a requirement of a host as wanted", w.idleRequirement)
-	t.Run("a unit that always fails", w.alwaysFails)
-	t.Run("refusals", w.refusals)
-	t.Run("old kernels", w.oldKernels)
+	t.Run("a check that held", weekly(w.checkThatHeld))
+	t.Run("a requirement of a host as wanted", weekly(w.idleRequirement))
+	t.Run("a unit that always fails", weekly(w.alwaysFails))
+	t.Run("refusals", weekly(w.refusals))
+	t.Run("old kernels", weekly(w.oldKernels))
 }
 
 func (w *wayOut) setting(t *testing.T) {
