@@ -45,6 +45,7 @@ const (
 	NeededForLogin Obstacle = "login"
 	FinishedJob    Obstacle = "finished"
 	TimerJob       Obstacle = "timer"
+	WaitsForSharer Obstacle = "sharer"
 	ForbidsRestart Obstacle = "forbidden"
 	Unanswered     Obstacle = "unanswered"
 )
@@ -53,6 +54,7 @@ var obstacleTexts = map[Obstacle]string{
 	NeededForLogin: "may be needed to log in",
 	FinishedJob:    "is a finished job that may not be safe to run again",
 	TimerJob:       "is a timer's running job",
+	WaitsForSharer: "shares its secret with a service that a timer's running job requires",
 	ForbidsRestart: "forbids restarts",
 	Unanswered:     "could not be looked up in systemd",
 }
@@ -118,7 +120,23 @@ func parseStale(h *Host, value string) error {
 	if !isKnown {
 		h.Stale = slices.Insert(h.Stale, at, in)
 	}
+	h.Stale.keepTogether(in.Path)
 	return nil
+}
+
+// keepTogether holds back the users of a secret while a backup keeps one of them from restarting. Otherwise an application
+// would get a password that its database doesn't have yet.
+func (s Stale) keepTogether(path string) {
+	isHeld := func(in Input) bool { return in.Path == path && in.Obstacle == TimerJob && in.Blocker != in.Unit }
+	if !slices.ContainsFunc(s, isHeld) {
+		return
+	}
+	for i, in := range s {
+		if in.Path == path && in.Kind == SecretInput && !in.Manual {
+			s[i].Manual = true
+			s[i].Obstacle, s[i].Blocker = WaitsForSharer, in.Unit
+		}
+	}
 }
 
 func parseSharer(h *Host, value string) error {
@@ -143,7 +161,7 @@ func (s Stale) With(obstacle Obstacle) Stale {
 
 // ToRestartByHand are the services for a suggested restart, which must not end a timer's job either.
 func (s Stale) ToRestartByHand() []string {
-	return slices.DeleteFunc(slices.Clone(s), func(in Input) bool { return in.Obstacle == TimerJob }).Units()
+	return slices.DeleteFunc(slices.Clone(s), func(in Input) bool { return in.Obstacle == TimerJob || in.Obstacle == WaitsForSharer }).Units()
 }
 
 // Restartable are those that restartStale may restart.

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -58,7 +59,10 @@ func (p *Plan) undoesSecrets(theirs host.Origin) (refuse bool, why string) {
 	if r.Ancestry != verdict.Untold {
 		return refuse, why
 	}
-	if values := p.replacedValues(host.SecretChanged, p.isRevoked); values != "" {
+	wasRemoved := func(c host.Ciphertext) bool {
+		return p.isRevoked(c) && !slices.Contains(p.Host.SecretFacts.Declared, c.Secret)
+	}
+	if values := cmp.Or(p.replacedValues(host.SecretChanged, p.isRevoked), p.replacedValues(host.SecretMissing, wasRemoved)); values != "" {
 		return true, "your flake has " + values
 	}
 	// On the main branch this is a revert, but another branch may just be older than the rotation.
@@ -73,8 +77,12 @@ func (p *Plan) nextCiphertexts() (all []host.Ciphertext) {
 	bySecret := map[string][]host.Ciphertext{}
 	isBehind := p.behindOnSecrets()
 	for _, c := range p.Host.SecretFacts.Ciphertexts {
-		if isBehind || len(p.Undeclared([]string{c.Secret})) == 0 {
-			bySecret[c.Secret] = append(bySecret[c.Secret], c)
+		bySecret[c.Secret] = append(bySecret[c.Secret], c)
+	}
+	for _, name := range p.Undeclared(slices.Collect(maps.Keys(bySecret))) {
+		if !isBehind { // a removed secret counts as replaced, until the main branch lacks it too
+			removed := p.withInPlace(bySecret[name], host.Ciphertext{}, true)
+			bySecret[name] = slices.DeleteFunc(removed, func(c host.Ciphertext) bool { return !c.Merged.IsZero() })
 		}
 	}
 	rotated, spared, missing := p.RotatedSecrets(), p.SparedSecrets(), p.secretsIn(host.SecretMissing)

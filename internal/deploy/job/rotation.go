@@ -84,7 +84,7 @@ func (p *Plan) overwritesSecrets() *verdict.Decision {
 		return nil
 	}
 	if values := p.replacedValues(host.SecretMissing, p.isRevoked); values != "" {
-		p.noteReplaced("warning: the host has lost secrets, and gets " + values)
+		p.noteReplaced("warning: the host lacks secrets, and would get " + values)
 	}
 	if names == "" {
 		return nil

@@ -47,12 +47,21 @@ func TestSecretsOfAColleague(t *testing.T) {
 	stamps := question("leaves a record", func(p *job.Plan) bool { return p.SecretsStamp(today) != "" })
 	rotates := question("rotated", func(p *job.Plan) string { return strings.Join(p.RotatedSecrets(), " ") })
 	situations{
-		"what a rollback stops at":    {pulled, replaces, removes, fills, renews, secret("e", age, host.SecretMissing), rotates("a b e")},
-		"a file counts too":           {secret("a", nodemap.Source{File: "/a"}, host.SecretChanged), rotates("a")},
-		"and so does a second try":    {pulled, secret("a", age, host.SecretUnproven), rotates(""), func(w *world) { w.Host.SecretFacts.Old = []string{"a"} }, rotates("a")},
-		"an old checkout's repair":    {alone, replaces, secret("e", age, host.SecretMissing), rotates("")},
-		"an old value":                {replaces, refused("does not contain"), alone, refused("remove a,")},
-		"the text of a colmena key":   {secret("a", nodemap.Source{Option: nodemap.KeyText{Key: "a"}}, host.SecretChanged), refused("remove a,")},
+		"what a rollback stops at":  {pulled, replaces, removes, fills, renews, secret("e", age, host.SecretMissing), rotates("a b e")},
+		"a file counts too":         {secret("a", nodemap.Source{File: "/a"}, host.SecretChanged), rotates("a")},
+		"and so does a second try":  {pulled, secret("a", age, host.SecretUnproven), rotates(""), func(w *world) { w.Host.SecretFacts.Old = []string{"a"} }, rotates("a")},
+		"an old checkout's repair":  {alone, replaces, secret("e", age, host.SecretMissing), rotates("")},
+		"an old value":              {replaces, refused("does not contain"), alone, refused("remove a,")},
+		"the text of a colmena key": {secret("a", nodemap.Source{Option: nodemap.KeyText{Key: "a"}}, host.SecretChanged), refused("remove a,")},
+		"they have renamed a secret": {removes, secret("e", age, host.SecretMissing), func(w *world) {
+			w.Lineage[job.SecretsLineage] = job.Lineage{}
+			w.Source.Revisions["web"].Committed = today
+			w.Ciphertexts = map[string]string{age.Age: "leaked"}
+		}, goesOn, func(w *world) {
+			w.Host.SecretFacts.Ciphertexts = []host.Ciphertext{{Secret: "e", Digest: "leaked", ReplacedBy: host.Deployer{User: "ann"}}}
+		}, refused("the value of e that ann")},
+		"a removal is remembered": {pulled, removes, func(w *world) { w.Host.SecretFacts.Ciphertexts = []host.Ciphertext{{Secret: "b", Digest: "leaked"}} },
+			question("it counts as replaced", func(p *job.Plan) bool { return strings.Contains(p.SecretsStamp(today), `"leaked","replacedBy"`) })(true)},
 		"a removal":                   {alone, removes, refused("remove b,")},
 		"after an earlier release":    {earlierRelease, removes, refused("remove b,")},
 		"after a pull":                {pulled, replaces, removes, goesOn, noNotes, stamps(true)},

@@ -21,12 +21,15 @@ func (p *Plan) SharersOfChangedSecrets(now host.Host) (units []string) {
 			units = append(units, sharer.Unit)
 		}
 	}
-	known := now.Units.ByName()
+	known := now.Units.ByName() // it leaves out the states of units that simply run
 	runs := func(unit string) bool { return known[unit].Active == "" && !slices.Contains(now.FailedUnits, unit) }
+	mayBeTimerJob := func(unit string) bool {
+		return known[unit].Triggered && !slices.Contains(known[unit].WantedBy, "multi-user.target")
+	}
 	for name, secret := range p.Node.Secrets {
 		isReplaced := p.SecretsDue && slices.Contains(now.SecretFacts.Old, name) || p.changes(name)
 		if isReplaced && slices.ContainsFunc(secret.Restart, runs) {
-			units = append(units, slices.DeleteFunc(slices.Clone(secret.Restart), func(unit string) bool { return known[unit].Triggered })...)
+			units = append(units, slices.DeleteFunc(slices.Clone(secret.Restart), mayBeTimerJob)...)
 		}
 	}
 	return units

@@ -74,13 +74,14 @@ func TestWhyAStaleServiceIsNotRestarted(t *testing.T) {
 	reread := func(stale host.Stale) move { return all(over, then(record.StaleRead{Host: host.Host{Stale: stale}})) }
 	const command = "systemctl restart db.service"
 	situations{
-		"the setting is off":        {restartsStale(false), leaves(""), says("because deploy.restartStale is off: db.service"), says(command)},
-		"a timer's job":             {leaves(host.TimerJob), is(verdict.Switched), says("because it is a timer's running job"), omits(command)},
-		"a finished job":            {leaves(host.FinishedJob), is(verdict.Switched), says("because it is a finished job"), says(command)},
-		"and the deploy fails":      {probe, activate(staleDatabase(host.FinishedJob), appFails), is(verdict.Degraded), says(command)},
-		"and is rolled back":        {autoRollback, probe, activate(staleDatabase(host.FinishedJob), appFails), rollBack(func(w *world) { w.now.Stale = nil }), says("don't run again: db.service"), omits(command)},
-		"systemd has not answered":  {leaves(host.Unanswered), reread(passwordOf("db.service", "")), is(verdict.Degraded), says("did not answer in time")},
-		"but nothing was stale":     {leaves(host.Unanswered), reread(nil), is(verdict.Switched)},
-		"or no restart is intended": {restartsStale(false), leaves(host.Unanswered), reread(passwordOf("db.service", "")), is(verdict.Switched)},
+		"the setting is off":         {restartsStale(false), leaves(""), says("because deploy.restartStale is off: db.service"), says(command)},
+		"a timer's job":              {leaves(host.TimerJob), is(verdict.Switched), says("because it is a timer's running job"), omits(command)},
+		"a finished job":             {leaves(host.FinishedJob), is(verdict.Switched), says("because it is a finished job"), says(command)},
+		"and the deploy fails":       {probe, activate(staleDatabase(host.FinishedJob), appFails), is(verdict.Degraded), says(command)},
+		"and is rolled back":         {autoRollback, probe, activate(staleDatabase(host.FinishedJob), appFails), rollBack(func(w *world) { w.now.Stale = nil }), says("don't run again: db.service"), omits(command)},
+		"systemd has not answered":   {leaves(host.Unanswered), reread(passwordOf("db.service", "")), is(verdict.Degraded), says("did not answer in time")},
+		"the whole check has failed": {probe, activate(func(w *world) { w.now.StaleUnread = true }), finalize(), over, then(record.StaleRead{Failure: cutOff}), is(verdict.Degraded)},
+		"but nothing was stale":      {leaves(host.Unanswered), reread(nil), is(verdict.Switched)},
+		"or no restart is intended":  {restartsStale(false), leaves(host.Unanswered), reread(passwordOf("db.service", "")), is(verdict.Switched)},
 	}.run(t, restartsStale(true))
 }

@@ -22,14 +22,17 @@ type StaleRead struct {
 
 // Services that restartStale had to skip, because systemd didn't answer, must not pass for a finished rotation.
 func (e StaleRead) assess(r *Record) finding {
-	skipped := r.System().Stale().With(host.Unanswered)
-	if e.Failure == nil && len(skipped) > 0 {
-		skipped = slices.Concat(e.Host.Stale.Restartable(), e.Host.Stale.With(host.Unanswered))
-	}
-	if len(skipped) == 0 || !r.plan.RestartsStale() || !r.End().Verdict.Good() {
+	nothingLeft := e.Failure == nil && !e.Host.StaleUnread && len(e.Host.Stale.Restartable()) == 0
+	if nothingLeft || !r.System().mayHaveMissedStale() || !r.End().Verdict.Good() {
 		return finding{}
 	}
-	return r.Secrets().degraded(cause.UnseenSecrets, "systemd did not answer in time, so stale services were not restarted: "+report.Some(skipped.Units()))
+	return r.Secrets().degraded(cause.UnseenSecrets, "the check for stale services failed or did not answer in time, so some may not have been restarted")
+}
+
+// mayHaveMissedStale reports whether restartStale has had to work with an incomplete reading.
+func (r System) mayHaveMissedStale() bool {
+	seen := r.staleReading()
+	return r.plan.RestartsStale() && (len(seen.Stale.With(host.Unanswered)) > 0 || seen.StaleUnread && r.has(activated))
 }
 
 // StaleRestored is the restart of the services whose secrets or files a rollback has changed back.
@@ -93,11 +96,13 @@ func (r System) StaleToRestart() host.Stale {
 }
 
 // MayHaveCuredStale reports whether services were stale, and the deploy has since done something that can restart them.
-// That is also assumed if systemd has not described them.
+// That is also assumed if the reading was incomplete.
 func (r System) MayHaveCuredStale() bool {
 	restarted := happened[Restarted](r.Record) || happened[StaleRestored](r.Record) || happened[SecretsRestored](r.Record)
-	isUnsure := len(r.Stale().With(host.Unanswered)) > 0
-	return len(r.Stale()) > 0 && (restarted || isUnsure || r.Outcome().touched() || r.Last().BootID != r.plan.Host.BootID)
+	if r.mayHaveMissedStale() {
+		return true
+	}
+	return len(r.Stale()) > 0 && (restarted || r.Outcome().touched() || r.Last().BootID != r.plan.Host.BootID)
 }
 
 // restartFailed reports whether the restart of stale services has ended the deploy, and nothing has undone it.

@@ -142,6 +142,8 @@ func TestWhichServicesAreStale(t *testing.T) {
 		{"a timer's job", app(readsToken), rotated, properties{"app.service": "TriggeredBy=app.timer"}, secret + " timer"},
 		{"a daemon with a timer", app(readsToken), rotated, properties{"app.service": "TriggeredBy=app.timer WantedBy=multi-user.target"}, secret},
 		{"a running dump requires it", app(readsToken), rotated, properties{"app.service": "RequiredBy=dump.service", "dump.service": "ActiveState=activating TriggeredBy=dump.timer"}, secret + " timer"},
+		{"a dump requires its database", app(readsToken, serviceFiles("db.service", readsToken)), rotated,
+			properties{"db.service": "RequiredBy=dump.service", "dump.service": "TriggeredBy=dump.timer"}, secret + " sharer; db.service secret " + agenixToken + " timer"},
 		{"an idle one does", app(readsToken), rotated, properties{"app.service": "RequiredBy=dump.service", "dump.service": scripttest.Inactive + "TriggeredBy=dump.timer"}, secret},
 		{"sops-nix has reloaded it", app("ExecStart=a "+agenixToken, reloadUnits("app.service")), rotated, properties{"app.service": reloaded}, ""},
 		{"sops-nix should have", app("ExecStart=a "+agenixToken, reloadUnits("app.service")), rotated, nil, secret},

@@ -114,13 +114,27 @@ restart_due() {
     clock
     deadline=$((now + 300))
     # systemd restarts their dependents itself, once and in the right order.
-    run_jobs restart $deadline "$names" $stale || return
-    if [ -n "${second_starts:-}" ]; then
-        timeout 30 systemctl reset-failed -- $second_starts
-        run_jobs restart $deadline "$names" $second_starts || return
+    if [ -z "${second_starts:-}" ]; then
+        run_jobs restart $deadline "$names" $stale || return
+    else
+        restart_in_two_rounds $deadline "$names" $stale || return
     fi
     described=$(describe_uses $names) || return
     run_jobs start $deadline "$names" $(names_of "$described" inactive) $(names_of "$needy" skipped)
+}
+
+# restart_in_two_rounds DEADLINE ALL UNIT...: the second round has $second_starts, and the units that are ordered after those.
+# shellcheck disable=SC2086 # lists of names
+restart_in_two_rounds() {
+    local deadline="$1" all="$2" sorted unit early='' late=''
+    shift 2
+    sorted=$(in_start_order "$(without "$all" "$second_starts") $second_starts" "$@" $second_starts) || return
+    for unit in $sorted; do
+        if [ -n "$late" ] || has "$second_starts" "$unit"; then late="$late $unit"; else early="$early $unit"; fi
+    done
+    run_jobs restart "$deadline" "$all" $early || return
+    timeout 30 systemctl reset-failed -- $second_starts
+    run_jobs restart "$deadline" "$all" $late
 }
 
 # run_jobs VERB DEADLINE ALL UNIT...: starts or restarts the units in order, and waits for the jobs of ALL.

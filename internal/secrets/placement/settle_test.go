@@ -153,11 +153,11 @@ func TestSettle(t *testing.T) {
 		h.expect(tree{".late": absent, ".old/failed": "old\n", ".old/restarted": "app.service active first\n"})
 	})
 	onHosts(t, "second starts follow the restarts", func(t *testing.T, h *scriptHost) {
-		h.put(tree{".old/units": "db first\n"})
-		h.SetUnits(units{"app": failed, "db": "", "loop": "NRestarts=3", "proxy": inactive + wanted})
-		h.SetUnitsOnStart(units{"app": restarted, "db": restarted, "loop": restarted, "proxy": restarted})
-		want := []string{"restart db", "reset-failed app loop proxy", "restart app loop proxy",
-			"app: failed, then active", "db: active, then active", "loop: restarting, then active", "proxy: inactive, then active"}
+		h.put(tree{".old/units": "db first\nworker first\n"})
+		h.SetUnits(units{"app": failed, "db": "", "loop": "NRestarts=3", "proxy": inactive + wanted, "worker": "After=app"})
+		h.SetUnitsOnStart(units{"app": restarted, "db": restarted, "loop": restarted, "proxy": restarted, "worker": restarted})
+		want := []string{"restart db", "reset-failed app loop proxy", "restart app loop proxy worker",
+			"app: failed, then active", "db: active, then active", "loop: restarting, then active", "proxy: inactive, then active", "worker: active, then active"}
 		if diff := cmp.Diff(want, h.settle(Settling{SecondStarts: []string{"app", "loop", "proxy"}})); diff != "" {
 			t.Errorf("(-want +got):\n%s", diff)
 		}
