@@ -106,7 +106,7 @@ func findFailure(s *report.Status, a verdict.Assessment) {
 		findFault(s, "the last deploy did not finish")
 	}
 	if f := a.LeftBehind; f != nil && !a.EntryFailed && (s.Wanted == f.System || s.Wanted == "" || isUnproven) {
-		s.Find(report.Fine, verdict.DescribeFailure(f)+", which the host no longer runs")
+		s.Find(report.Fine, verdict.DescribeFailure(f)+", and the host has left that system")
 	}
 }
 

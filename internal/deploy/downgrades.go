@@ -105,6 +105,9 @@ func (w Visit) findDowngrades(ctx context.Context, s *report.Status) {
 		s.Notes = append(s.Notes, "the rollback of the last deploy has downgraded "+upgrade.List(found.Made)+job.DataStays)
 	}
 	s.Notes = append(s.Notes, job.Downgrades{ByRollback: found.ByRollback, Failure: found.Failure}.Lines()...)
+	if len(found.ByRollback) > 0 {
+		s.Next += " " + advice.MindTheData
+	}
 	if len(found.ByReboot) == 0 {
 		return
 	}

@@ -77,6 +77,8 @@ func (w Visit) examine(ctx context.Context, s *report.Status, node nodemap.Node)
 	if s.Condition == report.Broken {
 		next := nextSteps(s, plan, w.tools.Call, mayNotBoot)
 		s.Next, s.Commands = strings.TrimSpace(next.Next), next.Commands
+	} else if s.Condition == report.Outdated && plan.Assessment.HasLeft(s.Host, s.Wanted) {
+		s.Next = advice.FixTheFlake
 	}
 	w.findDowngrades(ctx, s)
 	w.findStopped(s)
@@ -89,12 +91,9 @@ func nextSteps(s *report.Status, p *job.Plan, call advice.Call, mayNotBoot bool)
 	c := advice.Case{Node: s.Node, Selector: p.Node.PartialSelector(), Call: call, Root: s.UID == 0, OnDeployer: p.OnDeployer()}
 	c.Log = s.FailedLog()
 	b := advice.Broken{Assessment: p.Assessment, MayNotBoot: mayNotBoot, LacksSecrets: len(s.SecretFacts.Missing) > 0}
-	wasLeft := b.History != nil && s.Wanted != s.BaseOf(s.Running) &&
-		slices.Contains([]verdict.Fate{verdict.FateRolledBack, verdict.FateFailed}, b.History.Fates[s.Wanted])
-	isBad := wasLeft || (mayNotBoot && s.Wanted == s.Profile)
+	isBad := b.HasLeft(s.Host, s.Wanted) || (mayNotBoot && s.Wanted == s.Profile)
 	if f := s.Failure; f != nil {
 		c.Cause.Kind = cause.Stored(f.Cause)
-		isBad = isBad || (b.LeftBehind != nil && s.Wanted == f.System && (len(f.Units) > 0 || f.Step != ""))
 		if _, isInMap := p.Step(f.Step); isInMap {
 			c.FailedStep = f.Step
 		}
@@ -118,6 +117,9 @@ func (w Visit) findStopped(s *report.Status) {
 		return
 	}
 	s.Find(report.Fine, verdict.WantedButStopped+strings.Join(stopped, ", "))
+	if w.Record.Plan().Assessment.StillFails { // they may need what has failed, and its repair starts them anyway
+		return
+	}
 	s.Commands = append(s.Commands, advice.Start(advice.Case{Node: s.Node, Call: w.tools.Call, Root: s.UID == 0}, stopped)...)
 }
 

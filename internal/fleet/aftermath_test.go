@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
 func (h *appHost) expectRuns(version int, edit string) {
@@ -101,6 +102,7 @@ func TestAfterAFailure(t *testing.T) {
 		"the flake still has what was rolled back": {stays, func(h *appHost) {
 			h.deploy(1, "typo", true, false)
 			h.rollBack()
+			h.expect(h.colleague().status().Next, advice.FixTheFlake)
 			h.m.touch(func() { h.m.fail("backup.service") })
 			h.expect(h.status(), "!deploy-ssh apply")
 			h.wanted = store.system(1, "edited")

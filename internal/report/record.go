@@ -338,7 +338,7 @@ type Status struct {
 	Condition Condition `json:"condition,omitempty"`
 	// Findings are what people should know about the host, the worst first.
 	Findings []Finding `json:"findings,omitempty"`
-	// Next and Commands say what to do about a host that is broken or did not answer.
+	// Next and Commands say what to do about a host that is broken, has left the system in the flake, or did not answer.
 	Next     string    `json:"next,omitempty"`
 	Commands []Command `json:"commands,omitempty"`
 	// WantedProfiles are the packages of the profiles beside it, if they were evaluated.

@@ -190,6 +190,14 @@ func (a *Assessment) activationHasWorked(h host.Host) bool {
 	return false
 }
 
+// HasLeft reports whether the host has left a system because that failed, or was rolled back.
+func (a Assessment) HasLeft(h host.Host, system string) bool {
+	if f := a.LeftBehind; f != nil && f.System == system && (len(f.Units) > 0 || f.Step+f.Snippet != "") {
+		return true
+	}
+	return a.History != nil && system != h.BaseOf(a.Runs) && slices.Contains([]Fate{FateRolledBack, FateFailed}, a.History.Fates[system])
+}
+
 // BrokenUnits names the units that have failed or are damaged.
 func (a Assessment) BrokenUnits() []string { return slices.Concat(a.Failed, a.Damage.Units()) }
 

@@ -94,17 +94,18 @@ func TestWaysOut(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, wayOutFlake)
 	w := &wayOut{planner{r: r}, r.Host("web")}
-	t.Run("the setting", weekly(w.setting))
+	t.Run("the setting", w.setting)
 	t.Run("a secret and rollback", w.secretByRollback)
 	t.Run("a secret and goBack", w.secretByGoBack)
-	t.Run("a check that held", weekly(w.checkThatHeld))
-	t.Run("a requirement of a host as wanted", weekly(w.idleRequirement))
-	t.Run("a unit that always fails", weekly(w.alwaysFails))
-	t.Run("refusals", weekly(w.refusals))
-	t.Run("old kernels", weekly(w.oldKernels))
+	t.Run("a check that held", w.checkThatHeld)
+	t.Run("a requirement of a host as wanted", w.idleRequirement)
+	t.Run("a unit that always fails", w.alwaysFails)
+	t.Run("refusals", w.refusals)
+	t.Run("old kernels", w.oldKernels)
 }
 
 func (w *wayOut) setting(t *testing.T) {
+	tooltest.Weekly(t)
 	const on = "deploy.goBack = true;"
 	good := w.begin(t, "", "")
 	w.password(t, "newer")
@@ -159,6 +160,7 @@ func (w *wayOut) secretByGoBack(t *testing.T) {
 
 // What answers the check is gone when the next step ends.
 func (w *wayOut) checkThatHeld(t *testing.T) {
+	tooltest.Weekly(t)
 	good := w.begin(t, "", "")
 	w.sh(t, w.web, "touch /root/answers")
 	w.wants(t, `etc.motd = "deaf";`, `after = [ { name = "answers"; check.run = "ls /root/answers"; goBack = true; } { name = "enable"; run = "rm /root/answers"; } ];`)
@@ -167,6 +169,7 @@ func (w *wayOut) checkThatHeld(t *testing.T) {
 }
 
 func (w *wayOut) idleRequirement(t *testing.T) {
+	tooltest.Weekly(t)
 	w.begin(t, "", "")
 	w.wants(t, "", `after = [ { name = "answers"; check.run = "echo 502; false"; } { name = "fine"; check.run = "true"; } ];`)
 	const note = `the requirement "answers" is not met`
@@ -178,6 +181,7 @@ func (w *wayOut) idleRequirement(t *testing.T) {
 }
 
 func (w *wayOut) alwaysFails(t *testing.T) {
+	tooltest.Weekly(t)
 	w.begin(t, "", "")
 	w.wants(t, "units = waitOnline;", "deploy.goBack = true;")
 	has(t, w.call(t, "apply .#map --go-back=false", verdict.ExitDegraded).Stdout, "ignoreUnits", "--accept-degraded")
@@ -186,6 +190,7 @@ func (w *wayOut) alwaysFails(t *testing.T) {
 }
 
 func (w *wayOut) refusals(t *testing.T) {
+	tooltest.Weekly(t)
 	w.wants(t, `preSwitchChecks.database = "false";`, "")
 	has(t, w.ends(t, "apply .#map", verdict.Refused).Next, "--no-check")
 	w.ends(t, "apply .#map --no-check", verdict.Switched)
@@ -198,6 +203,7 @@ func (w *wayOut) refusals(t *testing.T) {
 
 // /boot is full of the kernel of a generation that somebody has deleted.
 func (w *wayOut) oldKernels(t *testing.T) {
+	tooltest.Weekly(t)
 	const stale = "/00000000000000000000000000000000-linux-6.1-bzImage"
 	w.sh(t, w.web, "rm -r /boot/*")
 	w.begin(t, `loader = "grub";`, "")

@@ -277,7 +277,9 @@ func (p *Plan) rejectedNotes() (notes []string) {
 	h := p.Host
 	inPlace := h.BaseOf(h.Running) == p.ToBoot() && h.Profile == p.ToBoot()
 	// Releases that kept no history have noted their rollbacks in the deploy records.
-	left := slices.ContainsFunc(h.Origins, func(o host.Origin) bool { return o.RolledBack != nil && slices.Contains(o.RolledBack.Left, p.ToBoot()) })
+	left := slices.ContainsFunc(h.Origins, func(o host.Origin) bool {
+		return o.RolledBack != nil && slices.Contains(o.RolledBack.Left, p.ToBoot()) && h.BaseOf(o.System) != p.ToBoot()
+	})
 	switch fate := verdict.Rejected(h.Changes, p.ToBoot()); {
 	case !p.SystemDue || inPlace:
 	case left || fate == verdict.FateRolledBack:

@@ -22,6 +22,12 @@ type Broken struct {
 	MayNotBoot bool
 }
 
+// FixTheFlake is for a host that differs from the flake for a good reason.
+const FixTheFlake = "Your flake still has the system that the host has rolled back from. Fix or revert that change before you deploy."
+
+// MindTheData follows advice that offers a rollback which downgrades a service.
+const MindTheData = "A rollback starts an older version on newer data, so have a backup ready."
+
 // ForBroken returns the next steps for a broken host. c says how to reach it.
 func ForBroken(c Case, b Broken) Advice {
 	c.Units, c.Sockets = b.BrokenUnits(), b.Damage.Deaf
@@ -73,15 +79,17 @@ func (b Broken) remedy(c Case) row {
 	case b.Rollback.Rule == verdict.Finishes:
 		return row{next: "Finish the rollback.", commands: []command{goBack}}
 	case b.WantsBadSystem && !c.Left && len(b.Failed) == 0:
-		return row{next: "The host is back on its last good system, but your flake still has the change that it left. Revert or fix that, then deploy."}
+		return row{next: FixTheFlake}
 	case len(b.Failed) > 0 && !c.Left && b.Unfinished:
 		return row{next: "Fix the cause, then start the failed units again, or deploy.", commands: []command{startFailed, again}}
 	case len(b.Failed) > 0 && !c.Left:
 		return row{next: "Fix the cause, then start the failed units again.", commands: []command{startFailed}}
 	case b.CheckFails:
 		return row{next: "Repair what the check tests, or deploy a fix."}
+	case b.Unfinished && c.Left:
+		return row{next: "The last deploy has stopped before its end. Deploy again to finish it, or roll back.", commands: []command{journal, goBack, again}}
 	case b.Unfinished:
-		return row{commands: []command{journal, goBack, again}}
+		return row{commands: []command{journal, again}}
 	case c.Left:
 		return row{next: "Roll back, or deploy a fix." + ifItHasPassed, commands: []command{goBack}}
 	}
