@@ -45,7 +45,7 @@ func (e *Activated) secondStarts(r *Record, a verdict.Activated) []string {
 }
 
 func secondStartNote(units []string) string {
-	return "did not start while another service still had the old secret: " + strings.Join(units, ", ")
+	return "failed at first, while a service that it needs still had the old secret: " + strings.Join(units, ", ")
 }
 
 // SecondStarts are the units that the last switch, forward or back, has left for the restart that follows it.
