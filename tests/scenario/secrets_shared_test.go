@@ -57,7 +57,7 @@ func TestRotatingASharedPasswordOfAgenix(t *testing.T) {
 }
 
 func TestRotatingASharedPasswordOfOurOwn(t *testing.T) {
-	tooltest.Weekly(t)
+	tooltest.Slow(t)
 	t.Parallel()
 	rotateSharedPassword(t, "own")
 }
