@@ -158,3 +158,28 @@ func TestOwnDeployFromACheckoutWithoutAnAuthor(t *testing.T) {
 		t.Errorf("got %t, %q", refuse, why)
 	}
 }
+
+func TestUndoingOnesOwnCommit(t *testing.T) {
+	runner, bob := host.Deployer{User: "ci", Machine: "runner"}, host.Deployer{User: "bob", Machine: "lap"}
+	older := &host.Revision{Commit: "a", Committed: time.Unix(1, 0)}
+	newer := &host.Revision{Commit: "b", Committed: time.Unix(2, 0)}
+	for name, c := range map[string]struct {
+		deployed *host.Stamp
+		ours     *host.Revision
+		ancestry Ancestry
+		want     bool
+	}{
+		"an old job runs again":        {&host.Stamp{Deployer: runner, Revision: newer}, older, Untold, true},
+		"the same job runs again":      {&host.Stamp{Deployer: runner, Revision: newer}, newer, Untold, false},
+		"the next job":                 {&host.Stamp{Deployer: runner, Revision: older}, newer, Untold, false},
+		"a descendant with a bad date": {&host.Stamp{Deployer: runner, Revision: newer}, older, Contains, false},
+		"a colleague's commit":         {&host.Stamp{Deployer: bob, Revision: newer}, older, Lacks, false},
+		"a store path":                 {&host.Stamp{Deployer: runner, Revision: newer}, nil, Untold, false},
+		"a fresh host":                 {nil, older, Untold, false},
+	} {
+		r := Replacement{Theirs: host.Origin{Deployed: c.deployed}, We: runner, Revision: c.ours, Ancestry: c.ancestry}
+		if got := UndoesOwnCommit(r); got != c.want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}

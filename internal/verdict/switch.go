@@ -138,7 +138,9 @@ func (s Switch) snippets() string {
 		return ""
 	}
 	if len(m.Undecrypted) > 0 {
-		return named("agenix can't decrypt ", m.Undecrypted) + quoted(m.BeforeFailure) + named("\nfailed snippets: ", m.Snippets) + "\n"
+		return named("agenix can't decrypt ", m.Undecrypted) + quoted(m.BeforeFailure) +
+			"\nCheck that secrets.nix lists this host's key (see `deploy-ssh hostkeys`), then run `agenix --rekey`." +
+			named("\nfailed snippets: ", m.Snippets) + "\n"
 	}
 	return "activation snippet '" + m.Snippets[0] + "' failed" + quoted(m.BeforeFailure) + named("\nother failed snippets: ", m.Snippets[1:]) + "\n"
 }

@@ -118,20 +118,25 @@ func TestApplyingASavedPlan(t *testing.T) {
 		planned.Profiles = []report.PlannedProfile{{Name: "tools", Wanted: w.plan().Target("tools").Wanted}}
 		w.Planned = map[string]report.Planned{"web": planned}
 	}
+	timer := func(w *world) { w.Host.Runs = []host.Run{{Name: "back", State: "waiting", System: w.Host.Running}} }
+	switchEnds := func(w *world) { w.Host.Running = w.plan().ToRun() }
 	situations{
-		"nothing has changed":                     {dump, newPassword, savePlan, goesOn, checks("")},
-		"somebody has rolled back":                {savePlan, runs(3), boots(3), stale},
-		"it was applied already":                  {dump, savePlan, upToDate, is(verdict.Unchanged), checks("")},
-		"but to another machine":                  {savePlan, upToDate, func(w *world) { w.Host.MachineID = "other" }, stale},
-		"a secret has changed":                    {passwordIs(host.SecretSame), savePlan, newPassword, stale},
-		"a step is new":                           {savePlan, dump, checks(verdict.Stale)},
-		"the rollback's target is gone":           {rollback, savePlan, goesOn, func(w *world) { w.Host.Generations = slices.Delete(w.Host.Generations, 2, 3) }, stale},
-		"a trial boot is no longer possible":      {trial(nodemap.TrialAuto), savePlan, goesOn, func(w *world) { w.Host.Trial.Passphrase = true }, stale},
-		"it never was":                            {trial(nodemap.TrialAuto), container, savePlan, goesOn},
-		"a step is no longer due":                 {dump, savePlan, noSteps, checks(verdict.Stale)},
-		"only its secrets are left to apply":      {newPassword, savePlan, upToDate, goesOn},
-		"a profile":                               {tools, planTools, goesOn},
-		"a profile's rollback has a new target":   {tools, noSystem, rollback, planTools, goesOn, func(w *world) { w.Host.Profiles[0].Generations[0].System = system(10) }, stale},
-		"without a plan, only requirements count": {dump, checks(""), func(w *world) { w.Steps = map[string]steps.Seen{"dump": {Obstacles: []string{"no such user"}}} }, checks(verdict.Unmet)},
+		"an interrupted switch to this system has ended": {timer, savePlan, switchEnds, goesOn},
+		"one to another system has ended":                {timer, savePlan, runs(3), stale},
+		"somebody is testing this system":                {savePlan, switchEnds, stale},
+		"nothing has changed":                            {dump, newPassword, savePlan, goesOn, checks("")},
+		"somebody has rolled back":                       {savePlan, runs(3), boots(3), stale},
+		"it was applied already":                         {dump, savePlan, upToDate, is(verdict.Unchanged), checks("")},
+		"but to another machine":                         {savePlan, upToDate, func(w *world) { w.Host.MachineID = "other" }, stale},
+		"a secret has changed":                           {passwordIs(host.SecretSame), savePlan, newPassword, stale},
+		"a step is new":                                  {savePlan, dump, checks(verdict.Stale)},
+		"the rollback's target is gone":                  {rollback, savePlan, goesOn, func(w *world) { w.Host.Generations = slices.Delete(w.Host.Generations, 2, 3) }, stale},
+		"a trial boot is no longer possible":             {trial(nodemap.TrialAuto), savePlan, goesOn, func(w *world) { w.Host.Trial.Passphrase = true }, stale},
+		"it never was":                                   {trial(nodemap.TrialAuto), container, savePlan, goesOn},
+		"a step is no longer due":                        {dump, savePlan, noSteps, checks(verdict.Stale)},
+		"only its secrets are left to apply":             {newPassword, savePlan, upToDate, goesOn},
+		"a profile":                                      {tools, planTools, goesOn},
+		"a profile's rollback has a new target":          {tools, noSystem, rollback, planTools, goesOn, func(w *world) { w.Host.Profiles[0].Generations[0].System = system(10) }, stale},
+		"without a plan, only requirements count":        {dump, checks(""), func(w *world) { w.Steps = map[string]steps.Seen{"dump": {Obstacles: []string{"no such user"}}} }, checks(verdict.Unmet)},
 	}.run(t)
 }

@@ -105,7 +105,13 @@ func (p *Plan) movedSincePlan() string {
 	case p.AsWanted != "" && (p.End == nil || p.End.Verdict.Good()) && planned.Now.MachineID == p.Host.MachineID:
 		return ""
 	}
-	return verdict.Moved(host.Host{State: planned.Now.State, Identity: planned.Now.Identity}, p.Host)
+	then := host.Host{State: planned.Now.State, Identity: planned.Now.Identity}
+	// An interrupted deploy of the same system has finished its switch since the plan, and the host will roll back unless we go on.
+	awaitsLogin := func(r host.Run) bool { return r.State == "waiting" && r.System == then.Running }
+	if p.Host.Running == p.ToRun() && slices.ContainsFunc(p.Host.Runs, awaitsLogin) {
+		then.Running = p.Host.Running
+	}
+	return verdict.Moved(then, p.Host)
 }
 
 // secretsMoved says which secrets of the host differ in another way than in the plan. Those that are as wanted by now stay.

@@ -263,12 +263,13 @@ func (p *page) reboot(n report.Planned) {
 // refused shows a node on which an apply would fail.
 func (p *page) refused(n report.Planned) {
 	p.what = string(n.Verdict)
-	isForDanger := len(n.Messages.Of(message.RefusedDanger)) > 0 // the plan shows its dangers apart
-	if !isForDanger {
+	reason := strings.Join(n.Messages.Of(message.RefusedDanger).Strings(), "; ") // their remedies follow the plan
+	if reason == "" {
+		reason = n.Reason
 		p.line("meaning", "%s", n.Meaning)
 	}
-	if n.Reason != "" && !isForDanger {
-		p.line("reason", "%s", n.Reason)
+	if reason != "" {
+		p.line("reason", "%s", reason)
 	}
 	if n.Now != nil && !n.Now.NoSystem {
 		p.line("system", "%s", systems(n))

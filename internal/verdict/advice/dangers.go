@@ -8,8 +8,8 @@ import (
 // This file has the advice for a system that was refused because of a danger. A plain retry would be refused again.
 
 func init() {
-	byCause[cause.RefusedDanger] = row{"", "Fix that, or override refuseDangers with --accept-danger SUBJECT.", []command{acceptDanger}}
-	byCause[cause.DeclinedDanger] = row{"", "Fix that, or deploy it anyway with --accept-danger SUBJECT.", []command{acceptDanger}}
+	byCause[cause.RefusedDanger] = row{"", "Fix the danger, or override refuseDangers with --accept-danger SUBJECT.", []command{acceptDanger}}
+	byCause[cause.DeclinedDanger] = row{"", "Fix the danger, or deploy it anyway with --accept-danger SUBJECT.", []command{acceptDanger}}
 	meanings[cause.RefusedDanger] = "The new system has a danger, so {unactivated}."
 	meanings[cause.DeclinedDanger] = "You chose not to deploy a system that has a danger."
 }

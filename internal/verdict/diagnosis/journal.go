@@ -70,6 +70,8 @@ var (
 	complaint = regexp.MustCompile(`(?i)error|fatal|panic|emerg|exception|fail|refused|denied|invalid|cannot|can't|could not|unable|no such|not found`)
 	// ignoredProblem matches a line about a problem that didn't stop the program, in systemd's wording.
 	ignoredProblem = regexp.MustCompile(`, ignoring(\.?$|: )`)
+	// closingRemark matches what mount, nginx and Redis say after they have named the cause.
+	closingRemark = regexp.MustCompile(`dmesg\(1\) may have more|configuration file \S+ test failed$|, aborting\.$`)
 )
 
 // Journal reads the answer of [JournalScript]. It returns a message "UNIT failed: CAUSE" for each unit whose journal shows
@@ -174,8 +176,9 @@ func lastComplaint(lines []string) string {
 	if i := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "age: error: ") }); i >= 0 {
 		return lines[i]
 	}
-	for _, line := range slices.Backward(lines) {
-		if complaint.MatchString(line) {
+	for i, line := range slices.Backward(lines) {
+		followsCause := i > 0 && closingRemark.MatchString(line) && complaint.MatchString(lines[i-1])
+		if complaint.MatchString(line) && !followsCause {
 			return line
 		}
 	}

@@ -45,6 +45,9 @@ func TestLinesThatAreNoCause(t *testing.T) {
 		"exited":                     {own("Failed to parse a line, ignoring"), exit},
 		"timed out":                  {systemd("Unknown key 'A' in section [Service], ignoring."), systemd("timed out")},
 		"fatal, ignoring all others": {own("fatal, ignoring all others"), exit},
+		"fsconfig() failed":          {own("fsconfig() failed"), own("dmesg(1) may have more information after failed mount system call."), exit},
+		"[emerg] no certificate":     {own("[emerg] no certificate"), own("nginx: configuration file /a test failed"), exit},
+		"No such user, aborting.":    {own("starting"), own("No such user, aborting."), exit},
 		"age: error: no identity":    {own("age: error: no identity"), own("chown: cannot access it"), exit},
 	} {
 		if got := explain("app", entries); strings.Split(got[0].String(), "\n")[0] != "app failed: "+want {
