@@ -13,7 +13,7 @@ type Compression struct {
 	Level int
 }
 
-// DefaultCompression is the best in our measurements, see docs/benchmarks.md.
+// DefaultCompression is the best in our measurements, see README.md.
 var DefaultCompression = Compression{Level: 3}
 
 const maxLevel = 19
