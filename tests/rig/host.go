@@ -90,7 +90,7 @@ func (h *Host) Run(ctx context.Context, c Cmd) (Result, error) {
 	result := Result{Stdout: stdout.String(), Stderr: stderr.String()}
 	var exit *exec.ExitError
 	switch output := result.Stdout + result.Stderr; {
-	case recoveredPanic.MatchString(output):
+	case recoveredPanic.MatchString(output) && !strings.HasPrefix(output, "\x7fELF"): // the program itself contains these words
 		return result, fmt.Errorf("deploy-ssh has panicked on host %s:\n%s", h.Name, output)
 	case err == nil, errors.Is(err, exec.ErrWaitDelay):
 		return result, nil
