@@ -41,12 +41,13 @@ func TestDangers(t *testing.T) {
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, dangersFlake)
 	deployer := rigworld.Script(t, r.Deployer, rigworld.Flake)
 	const closes = `DANGER  web: the firewall would no longer accept port 22`
+	const refused = `web  refused \(host not changed\)  the firewall would no longer accept port 22`
 
 	deployer(0, "deploy-ssh plan .#harmless --json | { ! grep -F dangers; }")
 	deployer(verdict.ExitFailed, "deploy-ssh plan .#closed", closes, `--accept-danger\s+firewall`, "firewall-start")
 	deployer(0, "deploy-ssh plan .#closed --refuse-dangers=false --json", `"dangers":\[\{"name":"firewall","kind":"lock-out"`)
-	deployer(verdict.ExitFailed, "deploy-ssh apply .#closed --build-on-target", "refused", closes)
-	deployer(verdict.ExitFailed, "deploy-ssh boot .#closed web --accept-danger older-nixpkgs", "refused", closes)
+	deployer(verdict.ExitFailed, "deploy-ssh apply .#closed --build-on-target", refused)
+	deployer(verdict.ExitFailed, "deploy-ssh boot .#closed web --accept-danger older-nixpkgs", refused)
 	deployer(0, "deploy-ssh apply .#closed --refuse-dangers=false --settle-time 0 2>&1", `(?s)web: DANGER: the firewall.*activating.*`+closes)
 
 	// What a saved plan has accepted stays accepted.
