@@ -34,8 +34,9 @@ const leftoversFlake = `{
       policy = filter "-P OUTPUT DROP";
       nft = "nft -f /root/rules.nft";
       route = "for f in -4 -6; do ip $f rule add pref 7 fwmark 1 unreachable; ip $f rule add pref 9 ipproto tcp sport 22 blackhole; done";
-      files = "chown nobody /root/.ssh /etc/ssh; chmod 644 /etc/ssh/ssh_host_ed25519_key; ${failSSHD}";
+      files = "chown nobody /root/.ssh /etc/ssh; chmod 644 /etc/ssh/ssh_host_*_key; ${failSSHD}";
       openKey = "chmod 644 /etc/ssh/ssh_host_*_key";
+      lostKey = "chmod 644 /etc/ssh/ssh_host_ed25519_key; systemctl restart ssh";
       badSetting = "echo Nonsense yes >/etc/ssh/sshd_config.d/bad.conf";
       full = "mount -o remount,size=64M /run; systemctl stop ssh; ! cat /dev/zero >/run/filler";
       keys = "cd /home/ann/.ssh; mv authorized_keys away";
@@ -78,7 +79,7 @@ func TestWayInIsRestored(t *testing.T) {
 	w.web(0, "! grep 'Broken pipe' /run/deploy-ssh/*/back.log")
 }
 
-// The running sshd lets us in after all of these.
+// The running sshd lets us in after all of these but lostKey.
 func TestSSHDThatCannotStartAgain(t *testing.T) {
 	tooltest.Slow(t)
 	t.Parallel()
@@ -87,6 +88,10 @@ func TestSSHDThatCannotStartAgain(t *testing.T) {
 	w.run(1, apply+"openKey --accept-degraded", `"verdict":"activation-failed"`, "are too open", "restored the owner and mode of /etc/ssh/ssh_host_")
 	w.web(0, "systemctl restart ssh")
 	w.run(1, apply+"openKey", `"verdict":"activation-failed"`, "are too open")
+	w.run(0, apply+"next")
+
+	// This sshd has started without the only key that we know.
+	w.run(1, apply+"lostKey", `"verdict":"activation-failed"`, "restored the owner and mode of /etc/ssh/ssh_host_ed25519_key")
 	w.run(0, apply+"next")
 
 	w.run(1, apply+"badSetting", `"verdict":"rolled-back"`, "Bad configuration option: Nonsense", "old system runs again, but sshd still can't start")

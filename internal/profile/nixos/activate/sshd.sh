@@ -77,6 +77,7 @@ repair_sshd() {
     ask_sshd_again
     if [ -z "$sshd_fault" ]; then
         printf '%s %s\n' "$toplevel" "$broken" >$sshd_note
+        restart_new_sshd
         return 0
     fi
     : >$sshd_note
@@ -84,6 +85,15 @@ repair_sshd() {
     say sshd-fault "$sshd_fault" >>"$dir/sshd"
     [ -e "$dir/back.sh" ] && ln -s back "$dir/decided" 2>/dev/null || return 0
     [ ! -p "$dir/back.wake" ] || : <>"$dir/back.wake"
+}
+
+# restart_new_sshd: an sshd that has started during the switch serves only the keys that it could load then. An older one has them all.
+restart_new_sshd() {
+    local unit started
+    for unit in sshd.service ssh.service; do
+        started=$(stat -c %Y "/run/systemd/units/invocation:$unit") || continue
+        [ "$started" -lt "$(stat -c %Y "$dir/sshd.before")" ] || timeout 30 systemctl try-restart $unit
+    done </dev/null >/dev/null 2>&1
 }
 
 # say_sshd test|back: prints what check_sshd has found, or whether the rollback has helped.

@@ -27,8 +27,10 @@ func TestCheckOfSSHD(t *testing.T) {
 	runCases(t, only(script), []scriptCase{
 		{name: "it can start", before: healthy, tools: starts, omits: lines{"sshd-"}, after: stays},
 		{name: "another server", before: with(healthy, files{ourDir + "sshd.before": absent}), tools: fails, omits: lines{"sshd-"}},
-		{name: "the noted mode helps", before: healthy, prelude: opensKey, tools: needsMode, says: lines{broken + "sshd-restored " + key}, omits: lines{fault},
-			after: with(stays, repaired)},
+		{name: "the noted mode helps", before: healthy, prelude: opensKey + "; touch -h -d @1 /run/systemd/units/invocation:sshd.service", tools: needsMode,
+			says: lines{broken + "sshd-restored " + key}, omits: lines{fault}, after: with(stays, repaired)},
+		{name: "but sshd has started without the key", before: healthy, prelude: opensKey + "; touch -d @1 " + ourDir + "sshd.before", tools: needsMode,
+			actions: lines{"try-restart sshd.service"}, after: with(stays, repaired)},
 		{name: "nothing helps", before: healthy, tools: fails, says: lines{broken + fault}, after: files{ourDir + "decided": "-> back", note: ""}},
 		{name: "and no timer runs", before: with(healthy, files{ourDir + "back.sh": absent}), tools: fails, says: lines{broken + fault}, after: stays},
 		{name: "it couldn't before", before: brokenBefore, tools: fails, says: lines{fault}, omits: lines{broken}, after: stays},
