@@ -79,7 +79,7 @@ func rotateSharedPassword(t *testing.T, nodeMap string) {
 	web(0, inUse, allRun, "second")
 
 	t.Log("an edited application gets a second start")
-	run(0, apply("third", 2), `did not start while`)
+	run(0, apply("third", 2), `failed at first, while`)
 	web(0, inUse, allRun, "third")
 
 	t.Log("if that fails too, both get the old password back")
