@@ -37,6 +37,7 @@ const leftoversFlake = `{
       files = "chown nobody /root/.ssh /etc/ssh; chmod 644 /etc/ssh/ssh_host_*_key; ${failSSHD}";
       openKey = "chmod 644 /etc/ssh/ssh_host_*_key";
       lostKey = "chmod 644 /etc/ssh/ssh_host_ed25519_key; systemctl restart ssh";
+      reloadsKey = "chmod 644 /etc/ssh/ssh_host_ed25519_key; systemctl reload ssh";
       badSetting = "echo Nonsense yes >/etc/ssh/sshd_config.d/bad.conf";
       full = "mount -o remount,size=64M /run; systemctl stop ssh; ! cat /dev/zero >/run/filler";
       keys = "cd /home/ann/.ssh; mv authorized_keys away";
@@ -79,7 +80,7 @@ func TestWayInIsRestored(t *testing.T) {
 	w.web(0, "! grep 'Broken pipe' /run/deploy-ssh/*/back.log")
 }
 
-// The running sshd lets us in after all of these but lostKey.
+// The running sshd lets us in after all of these but lostKey and reloadsKey.
 func TestSSHDThatCannotStartAgain(t *testing.T) {
 	tooltest.Slow(t)
 	t.Parallel()
@@ -91,8 +92,10 @@ func TestSSHDThatCannotStartAgain(t *testing.T) {
 	w.run(0, apply+"next")
 
 	// This sshd has started without the only key that we know.
-	w.run(1, apply+"lostKey", `"verdict":"activation-failed"`, "restored the owner and mode of /etc/ssh/ssh_host_ed25519_key")
-	w.run(0, apply+"next")
+	for _, system := range []string{"lostKey", "reloadsKey"} {
+		w.run(1, apply+system, `"verdict":"activation-failed"`, "restored the owner and mode of /etc/ssh/ssh_host_ed25519_key")
+		w.run(0, apply+"next")
+	}
 
 	w.run(1, apply+"badSetting", `"verdict":"rolled-back"`, "Bad configuration option: Nonsense", "old system runs again, but sshd still can't start")
 	w.run(0, apply+"good", "sshd still can't start")

@@ -88,10 +88,13 @@ repair_sshd() {
 }
 
 # restart_new_sshd: an sshd that has started during the switch serves only the keys that it could load then. An older one has them all.
+# A reload starts it anew too, which shows only in its pid file.
 restart_new_sshd() {
-    local unit started
+    local unit started reloaded
+    reloaded=$(stat -c %Y /run/sshd.pid 2>/dev/null) || reloaded=0
     for unit in sshd.service ssh.service; do
         started=$(stat -c %Y "/run/systemd/units/invocation:$unit") || continue
+        [ "$reloaded" -le "$started" ] || started=$reloaded
         [ "$started" -lt "$(stat -c %Y "$dir/sshd.before")" ] || timeout 30 systemctl try-restart $unit
     done </dev/null >/dev/null 2>&1
 }

@@ -27,9 +27,12 @@ func TestCheckOfSSHD(t *testing.T) {
 	runCases(t, only(script), []scriptCase{
 		{name: "it can start", before: healthy, tools: starts, omits: lines{"sshd-"}, after: stays},
 		{name: "another server", before: with(healthy, files{ourDir + "sshd.before": absent}), tools: fails, omits: lines{"sshd-"}},
-		{name: "the noted mode helps", before: healthy, prelude: opensKey + "; touch -h -d @1 /run/systemd/units/invocation:sshd.service", tools: needsMode,
+		{name: "the noted mode helps", before: healthy, prelude: opensKey + "; touch -h -d @1 /run/systemd/units/invocation:sshd.service; touch -d @2 /run/sshd.pid", tools: needsMode,
 			says: lines{broken + "sshd-restored " + key}, omits: lines{fault}, after: with(stays, repaired)},
 		{name: "but sshd has started without the key", before: healthy, prelude: opensKey + "; touch -d @1 " + ourDir + "sshd.before", tools: needsMode,
+			actions: lines{"try-restart sshd.service"}, after: with(stays, repaired)},
+		{name: "or was reloaded without it", before: healthy, tools: needsMode,
+			prelude: opensKey + "; touch -h -d @1 /run/systemd/units/invocation:sshd.service; touch /run/sshd.pid",
 			actions: lines{"try-restart sshd.service"}, after: with(stays, repaired)},
 		{name: "nothing helps", before: healthy, tools: fails, says: lines{broken + fault}, after: files{ourDir + "decided": "-> back", note: ""}},
 		{name: "and no timer runs", before: with(healthy, files{ourDir + "back.sh": absent}), tools: fails, says: lines{broken + fault}, after: stays},
