@@ -59,6 +59,11 @@ func TestAftermath(t *testing.T) {
 			f(rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web"), "/"))
 		})
 	}
+	playWeekly := func(name string, f func(run, web shell)) {
+		if tooltest.IsWeekly(t) {
+			play(name, f)
+		}
+	}
 	ended := func(verdict string) string { return `"verdict":"` + verdict + `"` }
 	// dead and alive are scripts that fail unless the garbage collector may, or may not, delete the paths that match.
 	dead := func(pattern string) string {
@@ -67,14 +72,14 @@ func TestAftermath(t *testing.T) {
 	alive := func(pattern string) string { return "nix-store --gc --print-live | grep -e '" + pattern + "'" }
 	const deployedAt = "cat /nix/var/deploy-ssh-origins/$(basename $(readlink -f /run/current-system))"
 
-	play("a rollback after a failed unit", func(run, web shell) {
+	playWeekly("a rollback after a failed unit", func(run, web shell) {
 		run(0, "deploy-ssh apply .#good")
 		record := web(0, deployedAt)
 		run(1, "sleep 1; deploy-ssh apply .#broken --go-back --json", ended("returned"))
 		web(0, "[ \"$("+deployedAt+")\" = \"$(cat <<'END'\n"+record+"END\n)\" ]")
 		web(0, dead("system-broken"))
 	})
-	play("a lock-out", func(run, web shell) {
+	playWeekly("a lock-out", func(run, web shell) {
 		run(0, "deploy-ssh apply .#good")
 		run(1, "deploy-ssh apply .#locks --confirm 3s --json", ended("rolled-back"), "within 3s of the activation")
 		run(0, "deploy-ssh status .#good")
@@ -89,7 +94,7 @@ func TestAftermath(t *testing.T) {
 		web(0, "await 'ls /run/deploy-ssh/*/back.result'; "+dead("system-locks"))
 		run(0, "deploy-ssh status .#good; deploy-ssh apply .#good --json", ended("unchanged"))
 	})
-	play("a refusal by a pre-switch check", func(run, web shell) {
+	playWeekly("a refusal by a pre-switch check", func(run, web shell) {
 		run(0, "deploy-ssh apply .#good")
 		run(1, "deploy-ssh apply .#refused --json", ended("refused"))
 		run(0, "deploy-ssh status .#good")
@@ -103,13 +108,13 @@ func TestAftermath(t *testing.T) {
 		run(0, "deploy-ssh apply .#good")
 		web(0, dead("system-other")+"; "+dead("system-broken"))
 	})
-	play("the programs of steps", func(run, web shell) {
+	playWeekly("the programs of steps", func(run, web shell) {
 		tool := func(text string) string { return `'$(grep -l "` + text + `" /nix/store/*-tool)'` }
 		run(0, "deploy-ssh apply .#tool1; deploy-ssh apply .#tool2")
 		run(1, "deploy-ssh apply .#tool3 --json", ended("returned"))
 		web(0, dead(tool("true 1"))+"; "+alive(tool("true 2"))+"; "+dead(tool("false 3")))
 	})
-	play("a full store", func(run, web shell) {
+	playWeekly("a full store", func(run, web shell) {
 		run(0, "deploy-ssh apply .#good")
 		web(0, "nix-store --gc")
 		run(0, "deploy-ssh apply .#other --goal push")
@@ -123,7 +128,7 @@ func TestAftermath(t *testing.T) {
 		run(1, "deploy-ssh apply .#large --json", ended("copy-failed"), "deploy-ssh gc")
 		web(0, dead("system-other")+"; "+alive("system-good"))
 	})
-	play("a step that places the secrets of its own node", func(run, _ shell) {
+	playWeekly("a step that places the secrets of its own node", func(run, _ shell) {
 		run(0, "echo good >/root/key; deploy-ssh apply .#nested --json", ended("switched"))
 		run(0, "deploy-ssh status .#secret")
 	})
@@ -139,7 +144,7 @@ func TestAftermath(t *testing.T) {
 		run(1, "deploy-ssh apply .#variants --on db --json", ended("wrong-host"))
 		run(1, "deploy-ssh apply .#variants --on web2 --json", ended("wrong-host"))
 	})
-	play("secrets beside a deploy", func(run, web shell) {
+	playWeekly("secrets beside a deploy", func(run, web shell) {
 		run(0, "deploy-ssh apply .#slow >/root/out 2>&1 </dev/null & echo $! >/root/pid")
 		web(0, "await 'grep -s \"takes its time\" /run/deploy-ssh/*/test.log'")
 		const secrets = `deploy-ssh secrets .#slow --json >/root/secrets; cat /root/secrets; ! grep drain /root/secrets`

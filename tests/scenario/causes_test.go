@@ -23,7 +23,7 @@ const editedSystemFlake = `{
 func editSystem(attributes string) string { return "echo '{ " + attributes + " }' >system.nix; " }
 
 func TestFlakeOnASlowGitServer(t *testing.T) {
-	tooltest.Slow(t)
+	tooltest.Weekly(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, editedSystemFlake)
 	run := rigworld.Script(t, r.Deployer, rigworld.Flake)

@@ -20,8 +20,8 @@ func TestConfirm(t *testing.T) {
 	t.Run("without a deployer", func(t *testing.T) { confirmWithoutDeployer(t, w, r) })
 	t.Run("by a later deploy", func(t *testing.T) { confirmedByALaterDeploy(t, w, r) })
 	t.Run("behind a firewall", func(t *testing.T) { confirmBehindAFirewall(t, w, r) })
-	t.Run("settings in the map", func(t *testing.T) { settingsInTheMap(t, w) })
-	t.Run("only for a lost login", func(t *testing.T) {
+	runWeekly(t, "settings in the map", func(t *testing.T) { settingsInTheMap(t, w) })
+	runWeekly(t, "only for a lost login", func(t *testing.T) {
 		play(t, w, r.Host("web1"), []row{
 			{fault: "services settle for longer than the host waits", attribute: "other", flags: "--confirm 12s --settle 16s", want: verdict.Switched},
 		})

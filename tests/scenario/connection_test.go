@@ -19,7 +19,7 @@ func TestConnectionOfADeploy(t *testing.T) {
 	w, r := faultsWorld(t)
 	t.Run("compressed", func(t *testing.T) { copyIsCompressed(t, w, r) })
 	t.Run("cut", func(t *testing.T) { cutDuringSwitch(t, w, r) })
-	t.Run("frozen", func(t *testing.T) { frozenHost(t, w, r) })
+	runWeekly(t, "frozen", func(t *testing.T) { frozenHost(t, w, r) })
 }
 
 // The connection is cut in the middle of the activation, and the host can't be reached for a

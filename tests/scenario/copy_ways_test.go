@@ -60,12 +60,12 @@ systemd-run --unit=nix-daemon nix-daemon`)
 		o.want(t, "web1", verdict.Staged)
 		o.byCache(t)
 	})
-	t.Run("trusted user", func(t *testing.T) {
+	runWeekly(t, "trusted user", func(t *testing.T) {
 		o := push(t, 1, settingsOf(map[string]any{"user": "trusted"}))
 		o.want(t, "web1", verdict.Staged)
 		o.byCache(t)
 	})
-	t.Run("root behind the daemon", func(t *testing.T) {
+	runWeekly(t, "root behind the daemon", func(t *testing.T) {
 		port := w.ownSSHD(t, w.web1, "SetEnv NIX_REMOTE=unix:///nix/var/nix/daemon-socket/socket\n")
 		o := push(t, 2, options("web1", fmt.Sprint("Port=", port)))
 		o.want(t, "web1", verdict.Staged)
@@ -87,7 +87,7 @@ systemd-run --unit=nix-daemon nix-daemon`)
 		}
 		o.want(t, "web2", verdict.Staged)
 	})
-	t.Run("signed for an untrusted user", func(t *testing.T) {
+	runWeekly(t, "signed for an untrusted user", func(t *testing.T) {
 		public := strings.TrimSpace(w.sh(t, w.rig.Deployer, "nix key generate-secret --key-name k-1 >/root/secret && nix key convert-secret-to-public </root/secret"))
 		w.sh(t, w.web1, "echo 'extra-trusted-public-keys = "+public+"' >>/etc/nix/nix.conf; systemctl restart nix-daemon || systemd-run --unit=nix-daemon nix-daemon")
 		path := w.build(t, "new.3")
@@ -138,7 +138,7 @@ await "grep -q ':9C53 00000000:0000 0A' /proc/net/tcp"`)
 		o.byNix(t, "sshd does not hold the forwarded port")
 	})
 	// It is about the forwards of the user's own configuration.
-	t.Run("ClearAllForwardings", func(t *testing.T) {
+	runWeekly(t, "ClearAllForwardings", func(t *testing.T) {
 		o := push(t, 5, options("web1", "ClearAllForwardings=yes"))
 		o.want(t, "web1", verdict.Staged)
 		o.byCache(t)
@@ -161,7 +161,7 @@ sed -i '1s/sh/bash/' /usr/bin/nix-store; chmod +x /usr/bin/nix-store`)
 		stub(t, "exit 0")
 		push(t, 6, "").want(t, "web1", verdict.CopyFailed, "still lacks", "gives no reason")
 	})
-	t.Run("lacks a signature", func(t *testing.T) {
+	runWeekly(t, "lacks a signature", func(t *testing.T) {
 		stub(t, `echo "error: cannot add path '/nix/store/x' because it lacks a signature by a trusted key" >&2; exit 1`)
 		o := push(t, 7, "")
 		o.want(t, "web1", verdict.CopyFailed, "trusted-users")
@@ -190,7 +190,7 @@ sed -i '1s/sh/bash/' /usr/bin/nix-store; chmod +x /usr/bin/nix-store`)
 		}
 	})
 	for name, user := range map[string]string{"sudo": "sudoer", "trusted": "trusted"} {
-		t.Run("little, "+name, func(t *testing.T) {
+		runWeekly(t, "little, "+name, func(t *testing.T) {
 			settings := map[string]any{"user": user}
 			if name == "sudo" {
 				settings["elevate"] = "sudo"
@@ -200,7 +200,7 @@ sed -i '1s/sh/bash/' /usr/bin/nix-store; chmod +x /usr/bin/nix-store`)
 			o.direct(t)
 		})
 	}
-	t.Run("little, untrusted", func(t *testing.T) {
+	runWeekly(t, "little, untrusted", func(t *testing.T) {
 		o := little(t, 5, settingsOf(map[string]any{"user": "plain"}))
 		o.want(t, "web1", verdict.CopyFailed, "lacks a signature by a trusted key")
 	})
@@ -239,13 +239,13 @@ sed -i '1s/sh/bash/' /usr/bin/nix-store; chmod +x /usr/bin/nix-store`)
 		w.sh(t, w.web1, "umount -l /nix/store /root/kept")
 		o.want(t, "web1", verdict.CopyFailed, "store is full", "kB free", "the missing paths need")
 	})
-	t.Run("a store without inodes", func(t *testing.T) {
+	runWeekly(t, "a store without inodes", func(t *testing.T) {
 		w.sh(t, w.web1, "mount -t tmpfs -o nr_inodes=2 tmpfs /nix/store")
 		o := push(t, 21, "")
 		w.sh(t, w.web1, "umount -l /nix/store")
 		o.want(t, "web1", verdict.CopyFailed, "has run out of inodes")
 	})
-	t.Run("a Nix that is killed", func(t *testing.T) {
+	runWeekly(t, "a Nix that is killed", func(t *testing.T) {
 		w.sh(t, w.web1, `cd /usr/bin && mv nix-store nix-store.kept &&
 			printf '%s\n' '#!/bin/bash' 'case $1 in --realise | --serve) kill -KILL $$ ;; esac' 'exec -a nix-store nix-store.kept "$@"' >nix-store && chmod +x nix-store`)
 		// The fallback to nix copy fails too, without a reason of its own.

@@ -51,6 +51,9 @@ func TestDeadServicesAreNamed(t *testing.T) {
 	for _, verb := range []string{"status", "plan", "apply"} {
 		run(0, "deploy-ssh "+verb+" .#base", "enabled, but stopped: db.service\n", "-- systemctl start db.service\n")
 	}
+	if !tooltest.IsWeekly(t) {
+		return
+	}
 
 	t.Log("a job fails until its cause is gone, and a restart takes two services down")
 	web(0, "systemctl start game; systemctl start --no-block dump")

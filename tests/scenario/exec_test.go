@@ -142,7 +142,7 @@ func TestExec(t *testing.T) {
 		want(t, out, "web1 | oper\nweb1 | root\n")
 		want(t, ends(records(t, 1, `deploy-ssh exec .#plain --root --json -- id -un`)), map[string]string{"web1": "elevation-refused"})
 	})
-	t.Run("arguments through any login shell", func(t *testing.T) {
+	runWeekly(t, "arguments through any login shell", func(t *testing.T) {
 		defer func() { _, _ = web1.Sh(ctx, "usermod -s /bin/bash oper") }()
 		for _, shell := range []string{"bash", "fish", "tcsh", "zsh", "mksh"} {
 			if _, err := web1.Sh(ctx, "usermod -s $(command -v "+shell+") oper"); err != nil {

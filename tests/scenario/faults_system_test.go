@@ -31,8 +31,8 @@ func TestFaultsOfTheSystem(t *testing.T) {
 		{fault: "loader slow", attribute: "loader-slow", flags: "--boot-timeout 1s", want: verdict.Unfinalized, code: 1, reason: "left it alone"},
 		{fault: "loader slow, ended since", attribute: "loader-slow", before: on(web1, "await '! systemctl list-units --plain --no-legend \"deploy-ssh-*-boot.service\" | grep -q .'"),
 			want: verdict.Unchanged},
-		{fault: "huge log", attribute: "log-huge", want: verdict.Switched},
-		{fault: "binary log", attribute: "log-binary", want: verdict.Switched},
+		{fault: "huge log", weekly: true, attribute: "log-huge", want: verdict.Switched},
+		{fault: "binary log", weekly: true, attribute: "log-binary", want: verdict.Switched},
 	})
 }
 
@@ -49,7 +49,7 @@ func TestFaultsThatHide(t *testing.T) {
 		{fault: "a repair that repairs nothing", attribute: "broken2", want: verdict.Degraded, code: 4, reason: "fault.service"},
 		{fault: "the failure wiped by hand", attribute: "broken2", before: sh("systemctl reset-failed"), want: verdict.Degraded, code: 4, reason: "fault.service"},
 		{fault: "repaired at last", attribute: "good", want: verdict.Switched},
-		{fault: "a unit says why it fails", attribute: "billing", want: verdict.Degraded, code: 4, reason: "billing.service failed: no database on port 5432\n",
+		{fault: "a unit says why it fails", weekly: true, attribute: "billing", want: verdict.Degraded, code: 4, reason: "billing.service failed: no database on port 5432\n",
 			stays: true, check: func(ctx context.Context, got scenario.Result) error {
 				return errors.Join(
 					on(r.Deployer, "deploy-ssh report --html /tmp/run.html && grep -q 'failed: no database' /tmp/run.html && grep -q 'activating the configuration' /tmp/run.html")(ctx),
@@ -91,7 +91,7 @@ func TestFaultsThatHide(t *testing.T) {
 			want: verdict.Unfinalized, code: 1, reason: "No space left on device"},
 		{fault: "rebooted while the boot entry is made", attribute: "loader-slow", at: "^finished switching\\|^the following new units\\|^setting up", during: sh("await 'grep . /run/deploy-ssh/*-*/boot.log' && exec systemctl reboot --force"),
 			want: verdict.Rebooted, code: 1},
-		{fault: "lock held longer than the limit", attribute: "other", flags: "--switch-timeout 3s", before: sh(fmt.Sprintf(hold, 604)), after: sh("kill $(pgrep -f '^sleep 604')"),
+		{fault: "lock held longer than the limit", weekly: true, attribute: "other", flags: "--switch-timeout 3s", before: sh(fmt.Sprintf(hold, 604)), after: sh("kill $(pgrep -f '^sleep 604')"),
 			want: verdict.Locked, code: 1, reason: "sleep 604", stays: true, check: func(ctx context.Context, _ scenario.Result) error {
 				return on(web1, `[ -z "$(systemctl list-units --state=failed --plain --no-legend 'deploy-ssh-*')" ]`)(ctx)
 			}},

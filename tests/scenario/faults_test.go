@@ -10,6 +10,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario"
@@ -162,6 +163,8 @@ func faultsWorldOf(t *testing.T, first string, change func(*rig.Target)) (scenar
 type row struct {
 	// fault names what goes wrong, and where.
 	fault string
+	// weekly leaves the row out of CI. Later rows must not depend on it.
+	weekly bool
 	// attribute is the map that is deployed; flags and env are the call's.
 	attribute, flags, env string
 	// before and after are done on the rig around the deploy.
@@ -203,6 +206,9 @@ func play(t *testing.T, w scenario.World, web1 *rig.Host, rows []row) {
 	t.Helper()
 	for _, tt := range rows {
 		t.Run(tt.fault, func(t *testing.T) {
+			if tt.weekly {
+				tooltest.Weekly(t)
+			}
 			ctx := t.Context()
 			before := running(t, ctx, web1)
 			if tt.before != nil {

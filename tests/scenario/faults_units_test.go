@@ -77,7 +77,7 @@ func TestFaultsOfUnits(t *testing.T) {
 			want: verdict.Switched, note: "fault.service"},
 		{fault: "units die late, odd environment", attribute: "late", flags: "--settle 5s", after: sh(">/etc/environment; systemctl unset-environment POSIXLY_CORRECT SYSTEMD_COLORS SYSTEMD_URLIFY"),
 			want: verdict.Degraded, code: 4, reason: "failed units: exec.service, flaps.service, idle.service, loops.service, simple.service, timed.service"},
-		{fault: "a unit still dies again and again", attribute: "late", flags: "--settle 3s", want: verdict.Degraded, code: 4, reason: "loops.service"},
+		{fault: "a unit still dies again and again", weekly: true, attribute: "late", flags: "--settle 3s", want: verdict.Degraded, code: 4, reason: "loops.service"},
 		{fault: "units die while the boot entry is made", attribute: "lateLoader", at: "^Not checking\\|^updating", during: on(web1, "systemctl kill -s KILL watched returns; await 'systemctl is-failed watched && systemctl is-active returns'"),
 			want: verdict.Degraded, code: 4, reason: "failed after the activation: returns.service, watched.service; the boot entry was made before that"},
 		{fault: "it is no old failure", attribute: "lateLoader", want: verdict.Switched, check: runs(web1, "watched.service", "sleep infinity")},

@@ -104,6 +104,9 @@ func TestOneDeployAtATime(t *testing.T) {
 	o.ends("b", "superseded", "has taken over the host's lock")
 	o.took("b drain,b enable")
 	o.web(0, "readlink -f /run/current-system /nix/var/nix/profiles/system", "-a\n.*-a\n")
+	if !tooltest.IsWeekly(t) {
+		return
+	}
 
 	t.Log("a deploy that comes between the probe and the switch has the host")
 	o.web(0, `touch /run/gate; flock /run/deploy-ssh/holding sh -c 'touch /run/locked; while [ -e /run/gate ]; do sleep 0.1; done' >/dev/null 2>&1 & `+eventually("[ -e /run/locked ]"))
@@ -135,7 +138,7 @@ func TestOneDeployAtATime(t *testing.T) {
 }
 
 func TestHoldLastsAndEnds(t *testing.T) {
-	tooltest.Slow(t)
+	tooltest.Weekly(t)
 	t.Parallel()
 	o := newOperators(t)
 

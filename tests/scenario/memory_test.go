@@ -64,6 +64,9 @@ func TestHostRemembersAFailure(t *testing.T) {
 	deploy(".#touchy", 4, "failed units: app.service")
 	w.sh(t, w1, "rm /root/bad")
 	deploy(".#touchy", 0, `"verdict":"switched"`)
+	if !tooltest.IsWeekly(t) {
+		return
+	}
 
 	// Somebody reboots the host after a second try.
 	deploy(".#bad", 4)

@@ -52,7 +52,7 @@ const noiseFlake = `{
 `
 
 func TestNoiseOfHealthyHosts(t *testing.T) {
-	tooltest.Slow(t)
+	tooltest.Weekly(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, noiseFlake)
 	run, w1 := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("w1"), "/")

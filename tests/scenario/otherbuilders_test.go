@@ -51,7 +51,7 @@ const otherBuildersFlake = `{
 
 // TestOtherBuilders has hosts and build hosts build, and checks what they get from the deployer for that.
 func TestOtherBuilders(t *testing.T) {
-	tooltest.Slow(t)
+	tooltest.Weekly(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22), rigworld.Target("db", 22)}}, otherBuildersFlake)
 	sh := rigworld.Script(t, r.Deployer, rigworld.Flake)

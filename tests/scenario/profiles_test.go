@@ -60,6 +60,9 @@ func TestProfilesWithoutRoot(t *testing.T) {
 	run(1, "printf locks >home; "+apply, `debian +rolled back`, `after the profile home`)
 	host(0, state, "^two\nhome-manager-2-link\napp-1-link\n$")
 	run(1, "printf lies >home; "+apply, `debian +activation-failed`, `exited\s+successfully,\s+but\s+the\s+active\s+generation`)
+	if !tooltest.IsWeekly(t) {
+		return
+	}
 
 	t.Log("an activation outlives its connection and its deployer")
 	run(0, "printf slow-one >home; "+inBackground("--on debian -v"))

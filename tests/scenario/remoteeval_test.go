@@ -58,6 +58,9 @@ git init -q; git add .; git -c user.name=a -c user.email=a@b commit -qm one; ech
 	sh(1, "deploy-ssh apply .#swapped db", "wrong-host", "host of node web1")
 	sh(1, "deploy-ssh status db --build-host $(getent hosts web1 | cut -d ' ' -f 1)", "flake was not sent", "name web1 as the build host")
 	web1(1, `grep -x '"3"' /nix/store/*-source/version.nix`)
+	if !tooltest.IsWeekly(t) {
+		return
+	}
 
 	sh(1, "deploy-ssh apply .#broken --settle 0s", `web1 +switched`, `db +eval-failed`, `gone +unreachable`, "attribute 'missing' missing", ` broken\.nix:1`)
 	sh(1, "deploy-ssh plan .#broken gone --out /root/plan")

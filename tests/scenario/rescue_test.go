@@ -245,7 +245,7 @@ func TestRescueOnTheWayIntoEmergencyMode(t *testing.T) {
 }
 
 func TestRollbackPastAHungRescue(t *testing.T) {
-	tooltest.Slow(t)
+	tooltest.Weekly(t)
 	t.Parallel()
 	w := newRescueWorld(t)
 	w.run(0, "deploy-ssh apply .#goodOnce --settle 0")

@@ -30,7 +30,7 @@ const rollbackFlake = `{
 
 // Where a plain rollback goes after the things that happen to a host in a bad week.
 func TestRollbackHistories(t *testing.T) {
-	tooltest.Slow(t)
+	tooltest.Weekly(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, rollbackFlake)
 	run, web := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web"), "/")

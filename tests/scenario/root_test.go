@@ -100,8 +100,8 @@ func TestBecomingRoot(t *testing.T) {
 
 	t.Run("programs", w.programs)
 	t.Run("sources", w.sources)
-	t.Run("verbs", w.verbs)
-	t.Run("refusals", w.refusals)
+	runWeekly(t, "verbs", w.verbs)
+	runWeekly(t, "refusals", w.refusals)
 
 	want(t, "processes with the password", here()+there(), "")
 	for _, h := range []*rig.Host{r.Deployer, w.web1} {

@@ -30,7 +30,7 @@ const runsFlake = `{
 }`
 
 func TestHostsRememberARun(t *testing.T) {
-	tooltest.Slow(t)
+	tooltest.Weekly(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22), rigworld.Target("w2", 22)}}, runsFlake)
 	run := rigworld.Script(t, r.Deployer, rigworld.Flake)

@@ -70,6 +70,9 @@ func TestServicesThatNeedARestartedOne(t *testing.T) {
 	has(t, w.call(t, ".#nodes --settle 0s --no-secrets --json", 4, "").Stdout, "still fails with the secrets of an earlier deploy: shop.service")
 	deploy("good", 0, well)
 	want(t, "starts of a finished job, and of what needs only that", w.sh(t, w1, runs), apart)
+	if !tooltest.IsWeekly(t) {
+		return
+	}
 
 	w.sh(t, w1, "touch /run/slow; systemctl restart --no-block slow; await 'pgrep -f \"^sleep infinity\"'; rm /run/slow")
 	deploy("db", 4, "failed inactive inactive inactive")
@@ -151,7 +154,7 @@ const kindsFlake = `{
 `
 
 func TestKindsOfUnitsWithASecret(t *testing.T) {
-	tooltest.Slow(t)
+	tooltest.Weekly(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, kindsFlake)
 	w, w1 := &stepsWorld{planner{r: r}}, r.Host("w1")

@@ -91,6 +91,9 @@ func TestSecretsArePartOfADeploy(t *testing.T) {
 	failLate(w1, "apply w1")
 	run(0, "deploy-ssh rollback --run", "token (for app.service")
 	w1(0, worksWith, "^good-value-2\n$")
+	if !tooltest.IsWeekly(t) {
+		return
+	}
 
 	t.Log("a rollback that can't read a missing secret leaves the host drained")
 	w1(0, asAfterAReboot)

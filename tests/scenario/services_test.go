@@ -149,13 +149,13 @@ func TestUsersAndTheirShells(t *testing.T) {
 		w.apply(t, ".#steps --settle 0s", 0, "switched")
 		w.sh(t, w.w1, "test $(wc -l </run/stepped) = 1")
 	})
-	t.Run("or that of a user with sudo", func(t *testing.T) {
+	runWeekly(t, "or that of a user with sudo", func(t *testing.T) {
 		w.sh(t, w.w1, `ln -s /bin/bash /bin/gone; useradd -m -p '*' -s /bin/gone ops; cp -r /root/.ssh ~ops; chown -R ops ~ops
 			echo 'ops ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ops`)
 		w.scripts(t, "hook", "sed -i s,/bin/gone,/bin/bash, /etc/passwd; rm /bin/gone")
 		w.apply(t, ".#sudo --settle 0s", 0, "switched")
 	})
-	t.Run("an activation that doesn't end", func(t *testing.T) {
+	runWeekly(t, "an activation that doesn't end", func(t *testing.T) {
 		w.scripts(t, "hook", "sleep 7")
 		o := w.call(t, "apply .#other --settle 0s --confirm 3s", 0, "")
 		has(t, o.Stdout+o.Stderr, "has no time limit", "--force-unlock")

@@ -84,7 +84,7 @@ func TestShells(t *testing.T) {
 		}
 	})
 
-	t.Run("commands share the server's process group", func(t *testing.T) {
+	runWeekly(t, "commands share the server's process group", func(t *testing.T) {
 		w.write(t, w.web1, "/root/.bashrc", greeting, 0o644)
 		w.write(t, w.web1, "/root/tailnetssh", compiled(t, "./cmd/tailnetssh"), 0o755)
 		w.sh(t, w.web1, "systemd-run -q --unit=tailnetssh -p Restart=on-failure /root/tailnetssh 2022 && await 'ss -ltn | grep :2022'")

@@ -39,6 +39,9 @@ func TestSmallBootPartition(t *testing.T) {
 	w.sh(t, w.web, "rm /boot/fill")
 	w.call(t, "rollback .#map", 0)
 	runsAndBoots("v2v2")
+	if !tooltest.IsWeekly(t) {
+		return
+	}
 
 	t.Log("a system that was pushed is checked too")
 	w.wants(t, system(5, "systemd-boot", 2), "")

@@ -72,6 +72,7 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 		deploy(t, ".#nodes", breaks, repairs, 0, "no longer failing after the steps: app.service")
 	})
 	play("accepted, and old since then", func(t *testing.T) {
+		tooltest.Weekly(t)
 		deploy(t, ".#nodes --accept-degraded", ":", breaks, 0, "accepted: "+named)
 		deploy(t, ".#nodes", ":", "false", 1, `"verdict":"after-failed"`)
 		deploy(t, ".#nodes", ":", ":", 0, "failed before this deploy: app.service")
@@ -89,6 +90,7 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 		deploy(t, ".#nodes", "systemctl kill -s KILL direct; sleep 1", ":", 4, "failed during the steps: direct.service")
 	})
 	play("an old crash loop, while its service runs", func(t *testing.T) {
+		tooltest.Weekly(t)
 		deploy(t, ".#nodes", ":", ":", 0)
 		define(t, "old", "RestartSec=0\nExecStart=sh -c 'mkdir /run/old || sleep 8; exit 1'")
 		w.sh(t, w1, `systemctl start old
@@ -110,10 +112,12 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 		has(t, w.sh(t, w1, "readlink -f /nix/var/nix/profiles/system"), "-second")
 	})
 	play("after a reboot", func(t *testing.T) {
+		tooltest.Weekly(t)
 		deploy(t, ".#third --reboot", breaks, ":", 4, named, `"rebooted":true`)
 		deploy(t, ".#third", repairs, ":", 0)
 	})
 	play("one crash in a rollback", func(t *testing.T) {
+		tooltest.Weekly(t)
 		deploy(t, ".#flaky", ":", ":", 0)
 		deploy(t, ".#third", ":", ":", 0)
 		w.sh(t, w1, "echo 'systemctl kill -s KILL flaky; sleep 1' >/root/first")
@@ -121,10 +125,12 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 		has(t, w.call(t, "rollback --settle 1s --json", 0, "").Stdout, "restarted by systemd, and stable since then: flaky.service")
 	})
 	play("in a rollback", func(t *testing.T) {
+		tooltest.Weekly(t)
 		w.sh(t, w1, "echo '"+breaks+"' >/root/first; : >/root/second")
 		has(t, w.call(t, "rollback --to 2 --settle 0s --json", 4, "").Stdout, named+"; the host boots this system")
 	})
 	play("in a specialisation", func(t *testing.T) {
+		tooltest.Weekly(t)
 		deploy(t, ".#third --specialisation other", ":", ":", 0, `"verdict":"switched"`)
 	})
 }

@@ -126,16 +126,16 @@ func TestSteps(t *testing.T) {
 	if err := r.Deployer.WriteFile(t.Context(), "/root/pool", []byte(pool), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	t.Run("guide", w.guide)
+	runWeekly(t, "guide", w.guide)
 	t.Run("rolling update", w.rolling)
 	t.Run("unhealthy", w.unhealthy)
 	t.Run("drift", w.drift)
 	t.Run("requirements", w.requirements)
 	t.Run("secrets", w.secrets)
 	t.Run("killed", w.killed)
-	t.Run("half switched", w.halfSwitched)
-	t.Run("first secret", w.firstSecret)
-	t.Run("broken by the way back", w.brokenByTheWayBack)
+	runWeekly(t, "half switched", w.halfSwitched)
+	runWeekly(t, "first secret", w.firstSecret)
+	runWeekly(t, "broken by the way back", w.brokenByTheWayBack)
 }
 
 // want compares what was seen with what should be.

@@ -130,7 +130,7 @@ func TestStorePath(t *testing.T) {
 		o = w.apply(t, w.new[0], "n1")
 		o.want(t, "n1", verdict.Unchanged)
 	})
-	t.Run("as a user with sudo", func(t *testing.T) {
+	runWeekly(t, "as a user with sudo", func(t *testing.T) {
 		w.sh(t, w.hosts[2], `useradd -m -s /bin/bash ann && cp -r /root/.ssh /home/ann/ && chown -R ann /home/ann/.ssh &&
 echo 'ann ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ann && chmod 440 /etc/sudoers.d/ann`)
 		args := "apply --json --store-path n3=" + w.new[0]

@@ -68,6 +68,9 @@ func TestSuggestionsWork(t *testing.T) {
 		{local, `faults.unit = "fails";`, "degraded", 4, "inspect roll back retry accept"},
 	} {
 		t.Run(tt.call+" "+tt.verdict, func(t *testing.T) {
+			if tt.call != "apply .#asking" {
+				tooltest.Weekly(t)
+			}
 			target := r.Host("web")
 			if tt.call == local {
 				target = r.Deployer

@@ -57,18 +57,18 @@ func TestFaultsOfSystemd(t *testing.T) {
 		busBack = "systemctl start dbus.socket dbus.service; systemctl restart systemd-logind"
 	)
 	play(t, w, web1, []row{
-		{fault: "bus dead before", attribute: "other", before: sh(busDies), after: sh(busBack), want: verdict.ActivationFailed, code: 1, reason: "Failed to open dbus connection", stays: true},
+		{fault: "bus dead before", weekly: true, attribute: "other", before: sh(busDies), after: sh(busBack), want: verdict.ActivationFailed, code: 1, reason: "Failed to open dbus connection", stays: true},
 		{fault: "bus stopped during activation", attribute: "slow", at: going, during: sh(busDies), after: sh(busBack), want: verdict.Partial, code: 1, reason: "Failed to reset failed units"},
 		{fault: "after the lost bus", attribute: "slow", want: verdict.Switched},
-		{fault: "logind masked", attribute: "good", before: sh("systemctl mask --runtime systemd-logind.service; systemctl stop systemd-logind.service"), after: sh("systemctl unmask --runtime systemd-logind.service; systemctl start systemd-logind.service"),
+		{fault: "logind masked", weekly: true, attribute: "good", before: sh("systemctl mask --runtime systemd-logind.service; systemctl stop systemd-logind.service"), after: sh("systemctl unmask --runtime systemd-logind.service; systemctl start systemd-logind.service"),
 			want: verdict.Partial, code: 1, reason: "Unable to list users with logind"},
-		{fault: "slow logins", attribute: "other", before: sh("cp /etc/pam.d/sshd /root/pam.kept; sed -i '1i session required pam_exec.so /bin/sleep 25' /etc/pam.d/sshd; sed -i '/pam_exec/{h;d};${p;x}' /etc/pam.d/sshd"), after: sh("mv /root/pam.kept /etc/pam.d/sshd"),
+		{fault: "slow logins", weekly: true, attribute: "other", before: sh("cp /etc/pam.d/sshd /root/pam.kept; sed -i '1i session required pam_exec.so /bin/sleep 25' /etc/pam.d/sshd; sed -i '/pam_exec/{h;d};${p;x}' /etc/pam.d/sshd"), after: sh("mv /root/pam.kept /etc/pam.d/sshd"),
 			want: verdict.Switched, note: "slow login"},
-		{fault: "transient units refused", attribute: "good", before: sh("mkdir -p /run/systemd/transient; mount --bind /run/systemd/transient /run/systemd/transient && mount -o remount,bind,ro /run/systemd/transient"), after: sh("umount -l /run/systemd/transient"),
+		{fault: "transient units refused", weekly: true, attribute: "good", before: sh("mkdir -p /run/systemd/transient; mount --bind /run/systemd/transient /run/systemd/transient && mount -o remount,bind,ro /run/systemd/transient"), after: sh("umount -l /run/systemd/transient"),
 			want: verdict.Unscheduled, code: 1, reason: "Read-only file system", stays: true},
 		// On some machines the signal also hits ExecStopPost, and on others it doesn't. An empty script records nothing on either.
 		{fault: "all of the switch killed", attribute: "slow", at: going, during: sh("truncate -s 0 /run/deploy-ssh/*/test.end; systemctl kill -s KILL 'deploy-ssh-*-test.service'"), want: verdict.ActivationFailed, code: 1, reason: "ended without a result"},
-		{fault: "switch stopped by somebody", attribute: "slow", at: going, during: sh("systemctl stop 'deploy-ssh-*-test.service'"), want: verdict.ActivationFailed, code: 1, reason: "signal TERM"},
+		{fault: "switch stopped by somebody", weekly: true, attribute: "slow", at: going, during: sh("systemctl stop 'deploy-ssh-*-test.service'"), want: verdict.ActivationFailed, code: 1, reason: "signal TERM"},
 		{fault: "after the killed ones, confirmed, with a stale reload-list", attribute: "good", flags: "--confirm 5m", before: sh("mkdir -p /run/nixos; echo gone.service >/run/nixos/reload-list"),
 			want: verdict.Switched, check: func(ctx context.Context, _ scenario.Result) error {
 				return on(web1, `await "! systemctl is-active 'deploy-ssh-*-back.service'"`)(ctx)
@@ -84,11 +84,11 @@ func TestFaultsOfSystemd(t *testing.T) {
 			}},
 		{fault: "sshd still gone", attribute: "slow", after: sh("systemctl unmask --runtime ssh.service; systemctl start ssh.service"),
 			want: verdict.Unreachable, code: 1, note: "logins stopped working with the deploy of", stays: true},
-		{fault: "bus restarted while a unit starts", attribute: "starting", at: "^restarting sysinit-reactivation", during: sh("sleep 2; systemctl restart dbus.service"), after: sh("systemctl restart systemd-logind"),
+		{fault: "bus restarted while a unit starts", weekly: true, attribute: "starting", at: "^restarting sysinit-reactivation", during: sh("sleep 2; systemctl restart dbus.service"), after: sh("systemctl restart systemd-logind"),
 			want: verdict.Partial, code: 1, reason: "Failed to process dbus messages while waiting for jobs"},
-		{fault: "boot entry with a dead bus", attribute: "good", flags: "--goal boot", before: sh(busDies), after: sh(busBack), want: verdict.Staged},
+		{fault: "boot entry with a dead bus", weekly: true, attribute: "good", flags: "--goal boot", before: sh(busDies), after: sh(busBack), want: verdict.Staged},
 		// The switch meets the frozen bus, and then the frozen logind.
-		{fault: "address, bus and logind away for a while", attribute: "slow", at: going,
+		{fault: "address, bus and logind away for a while", weekly: true, attribute: "slow", at: going,
 			during: func(ctx context.Context) error {
 				if err := errors.Join(sh("kill -STOP $(pgrep -x 'dbus-daemon|systemd-logind')")(ctx), web1.Unplug(ctx)); err != nil {
 					return err
@@ -99,7 +99,7 @@ func TestFaultsOfSystemd(t *testing.T) {
 				}
 				return sh("sleep 3; kill -CONT $(pgrep -x dbus-daemon); sleep 5; kill -CONT $(pgrep -x systemd-logind)")(ctx)
 			}, want: verdict.Switched},
-		{fault: "start job hangs, named meanwhile", attribute: "unit-hangs", flags: "--switch-timeout 50s", want: verdict.TimedOut, code: 1, reason: "start of fault.service",
+		{fault: "start job hangs, named meanwhile", weekly: true, attribute: "unit-hangs", flags: "--switch-timeout 50s", want: verdict.TimedOut, code: 1, reason: "start of fault.service",
 			check: func(_ context.Context, got scenario.Result) error {
 				if lines := strings.Join(got.Lines, "\n"); !strings.Contains(lines, "systemd is still busy with: start of fault.service (") {
 					return fmt.Errorf("the job waited for was not named meanwhile:\n%s", lines)

@@ -33,3 +33,12 @@ func weekly(part func(*testing.T, *identities)) func(*testing.T, *identities) {
 		part(t, w)
 	}
 }
+
+// runWeekly is t.Run for a part that [weekly] can't wrap, because its scenario has another kind of world.
+func runWeekly(t *testing.T, name string, part func(*testing.T)) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) {
+		tooltest.Weekly(t)
+		part(t)
+	})
+}

@@ -20,8 +20,8 @@ func TestTraps(t *testing.T) {
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, wayOutFlake)
 	w := &wayOut{planner{r: r}, r.Host("web")}
 	t.Run("secrets and a health check with a rollback", w.secretsWithRollback)
-	t.Run("secrets and a plain health check", w.secretsWithPlainCheck)
-	t.Run("a socket gets another port", w.movedSocket)
+	runWeekly(t, "secrets and a plain health check", w.secretsWithPlainCheck)
+	runWeekly(t, "a socket gets another port", w.movedSocket)
 	t.Run("a key without a terminal", w.keyWithoutTerminal)
 	t.Run("roots of an earlier release", w.oldRoots)
 }

@@ -74,6 +74,9 @@ func TestTyposRollBackAndUpgradesStay(t *testing.T) {
 	run(1, "deploy-ssh apply .#attempt", "web +rolled back")
 	web(0, "systemctl is-active shop && grep -x 2 shop/schema")
 	web(0, `test "$(cat backups)" = 1`)
+	if !tooltest.IsWeekly(t) {
+		return
+	}
 
 	t.Log("an upgrade that won't boot gets no boot entry, and status offers none")
 	run(4, "deploy-ssh apply .#unbootable --json", "the boot entry stays old, because the new system may not boot")

@@ -90,7 +90,7 @@ func (w *wayOut) begin(t *testing.T, system, node string) string {
 }
 
 func TestWaysOut(t *testing.T) {
-	tooltest.Slow(t)
+	tooltest.Weekly(t)
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, wayOutFlake)
 	w := &wayOut{planner{r: r}, r.Host("web")}
@@ -105,7 +105,6 @@ func TestWaysOut(t *testing.T) {
 }
 
 func (w *wayOut) setting(t *testing.T) {
-	tooltest.Weekly(t)
 	const on = "deploy.goBack = true;"
 	good := w.begin(t, "", "")
 	w.password(t, "newer")
@@ -160,7 +159,6 @@ func (w *wayOut) secretByGoBack(t *testing.T) {
 
 // What answers the check is gone when the next step ends.
 func (w *wayOut) checkThatHeld(t *testing.T) {
-	tooltest.Weekly(t)
 	good := w.begin(t, "", "")
 	w.sh(t, w.web, "touch /root/answers")
 	w.wants(t, `etc.motd = "deaf";`, `after = [ { name = "answers"; check.run = "ls /root/answers"; goBack = true; } { name = "enable"; run = "rm /root/answers"; } ];`)
@@ -169,7 +167,6 @@ func (w *wayOut) checkThatHeld(t *testing.T) {
 }
 
 func (w *wayOut) idleRequirement(t *testing.T) {
-	tooltest.Weekly(t)
 	w.begin(t, "", "")
 	w.wants(t, "", `after = [ { name = "answers"; check.run = "echo 502; false"; } { name = "fine"; check.run = "true"; } ];`)
 	const note = `the requirement "answers" is not met`
@@ -181,7 +178,6 @@ func (w *wayOut) idleRequirement(t *testing.T) {
 }
 
 func (w *wayOut) alwaysFails(t *testing.T) {
-	tooltest.Weekly(t)
 	w.begin(t, "", "")
 	w.wants(t, "units = waitOnline;", "deploy.goBack = true;")
 	has(t, w.call(t, "apply .#map --go-back=false", verdict.ExitDegraded).Stdout, "ignoreUnits", "--accept-degraded")
@@ -190,7 +186,6 @@ func (w *wayOut) alwaysFails(t *testing.T) {
 }
 
 func (w *wayOut) refusals(t *testing.T) {
-	tooltest.Weekly(t)
 	w.wants(t, `preSwitchChecks.database = "false";`, "")
 	has(t, w.ends(t, "apply .#map", verdict.Refused).Next, "--no-check")
 	w.ends(t, "apply .#map --no-check", verdict.Switched)
@@ -203,7 +198,6 @@ func (w *wayOut) refusals(t *testing.T) {
 
 // /boot is full of the kernel of a generation that somebody has deleted.
 func (w *wayOut) oldKernels(t *testing.T) {
-	tooltest.Weekly(t)
 	const stale = "/00000000000000000000000000000000-linux-6.1-bzImage"
 	w.sh(t, w.web, "rm -r /boot/*")
 	w.begin(t, `loader = "grub";`, "")

@@ -27,9 +27,15 @@ func Slow(t testing.TB) {
 // Weekly leaves a test or subtest out of both `make test` and CI. It is for costly variations of a case that CI has.
 func Weekly(t testing.TB) {
 	t.Helper()
-	if currentTier(t) < tierAll {
+	if !IsWeekly(t) {
 		t.Skip("a weekly test: select it with -run, or set TEST_TIER=all")
 	}
+}
+
+// IsWeekly reports whether the weekly tests run. A long scenario asks after its main case, and otherwise ends there.
+func IsWeekly(t testing.TB) bool {
+	t.Helper()
+	return currentTier(t) == tierAll
 }
 
 // Quick reports whether a test should try fewer cases, as it does in `make test` and with -short.
