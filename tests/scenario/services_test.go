@@ -126,7 +126,7 @@ func TestJobsOfTimers(t *testing.T) {
 			w.apply(t, tt.args+" --settle 0s", tt.code, tt.words)
 		})
 		w.scripts(t, "hook", ":", "step", ":")
-		w.sh(t, w.w1, "rm -f /run/broken; systemctl reset-failed; systemctl start job.timer")
+		w.sh(t, w.w1, "rm -f /run/broken; systemctl reset-failed; systemctl restart job.timer")
 		if tt.code != 0 {
 			w.apply(t, ".#base --settle 0s", 0)
 		}
