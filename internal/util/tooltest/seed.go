@@ -21,11 +21,14 @@ func Seed(t testing.TB) uint64 {
 	return seed
 }
 
-// Cases is how many random cases a property test tries: all, or a fifth of them in a [Quick] run.
+// Cases is how many random cases a property test tries: all in the weekly tier, half in CI, and a fifth in a [Quick] run.
 func Cases(all uint64) uint64 {
 	current, err := requestedTier()
-	if (err == nil && current == tierQuick) || testing.Short() {
+	switch {
+	case err == nil && current == tierQuick, testing.Short():
 		return max(all/5, 1)
+	case current == tierCI:
+		return max(all/2, 1)
 	}
 	return all
 }
