@@ -62,6 +62,8 @@ func TestAftermath(t *testing.T) {
 	playWeekly := func(name string, f func(run, web shell)) {
 		if tooltest.IsWeekly(t) {
 			play(name, f)
+		} else {
+			t.Run(name, func(t *testing.T) { tooltest.Weekly(t) }) // reports the skip
 		}
 	}
 	ended := func(verdict string) string { return `"verdict":"` + verdict + `"` }

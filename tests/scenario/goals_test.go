@@ -191,7 +191,7 @@ func TestRollbackAndStatus(t *testing.T) {
 	has(call("rollback .#good --goal dry-activate", 0), "dry-activating an earlier generation on root@web1", "1 node dry-activated")
 	has(call("report --list", 0), "1 of 1 dry-activated", "1 of 1 built", "1 of 1 succeeded")
 	is("good good system-2-link")
-	runWeekly(t, "--ask", func(t *testing.T) { asksFirst(t, w, web1) })
+	t.Run("--ask", func(t *testing.T) { asksFirst(t, w, web1) })
 	if _, err := web1.Sh(ctx, "systemctl mask --runtime --now ssh.service"); err != nil {
 		t.Fatal(err)
 	}

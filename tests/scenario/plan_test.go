@@ -166,9 +166,9 @@ func TestPlan(t *testing.T) {
 	w := planWorld(t)
 	t.Run("describes and changes nothing", w.describes)
 	runWeekly(t, "the host's caches", w.caches)
-	runWeekly(t, "files that are no such plan", w.files)
+	t.Run("files that are no such plan", w.files)
 	t.Run("the map has changed", w.changedMap)
-	runWeekly(t, "a file to put has changed", w.changedFile)
+	t.Run("a file to put has changed", w.changedFile)
 	t.Run("somebody switched the host", w.switched)
 	runWeekly(t, "somebody rebooted the host", w.rebooted)
 	runWeekly(t, "a host that was down", w.wasDown)
@@ -176,7 +176,7 @@ func TestPlan(t *testing.T) {
 	t.Run("applied", w.applied)
 	runWeekly(t, "systems that don't build", w.unbuilt)
 	t.Run("status", w.status)
-	runWeekly(t, "diffs", w.diffs)
+	t.Run("diffs", w.diffs)
 }
 
 // The old texts come from the hosts, and get only to where somebody has asked for them.

@@ -138,9 +138,6 @@ func TestBadBoots(t *testing.T) {
 
 	deploy(".#snippet --reboot", 4, "activation snippets failed (see journalctl -b): fault")
 	deploy(".#snippet --reboot", 1, "activation-failed")
-	if !tooltest.IsWeekly(t) {
-		return
-	}
 
 	unseen(".#missing", "test ! -e /run/current-system")
 	deploy(".#repaired --reboot", 0, "switched")

@@ -58,9 +58,6 @@ git init -q; git add .; git -c user.name=a -c user.email=a@b commit -qm one; ech
 	sh(1, "deploy-ssh apply .#swapped db", "wrong-host", "host of node web1")
 	sh(1, "deploy-ssh status db --build-host $(getent hosts web1 | cut -d ' ' -f 1)", "flake was not sent", "name web1 as the build host")
 	web1(1, `grep -x '"3"' /nix/store/*-source/version.nix`)
-	if !tooltest.IsWeekly(t) {
-		return
-	}
 
 	sh(1, "deploy-ssh apply .#broken --settle 0s", `web1 +switched`, `db +eval-failed`, `gone +unreachable`, "attribute 'missing' missing", ` broken\.nix:1`)
 	sh(1, "deploy-ssh plan .#broken gone --out /root/plan")
@@ -72,6 +69,9 @@ git init -q; git add .; git -c user.name=a -c user.email=a@b commit -qm one; ech
 	db(1, `grep -x '"4"' /nix/store/*-source/version.nix`)
 	sh(0, "deploy-ssh status db --build-host web1", "up to date")
 	sh(0, "deploy-ssh status db --remote-eval=false", "up to date")
+	if !tooltest.IsWeekly(t) {
+		return
+	}
 
 	// Only the host can build what its system imports.
 	if err := r.Host("db").PoseAsARM(t.Context()); err != nil {

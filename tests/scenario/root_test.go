@@ -100,7 +100,7 @@ func TestBecomingRoot(t *testing.T) {
 
 	t.Run("programs", w.programs)
 	t.Run("sources", w.sources)
-	runWeekly(t, "verbs", w.verbs)
+	t.Run("verbs", w.verbs)
 	runWeekly(t, "refusals", w.refusals)
 
 	want(t, "processes with the password", here()+there(), "")

@@ -62,6 +62,11 @@ func TestSecretsArePartOfADeploy(t *testing.T) {
 		return "printf " + text + " >" + file + "; git add .; git commit -qm edit; "
 	}
 	value := func(text string) string { return "echo " + text + " >/root/token; " }
+	nothingHasLeaked := func() {
+		t.Helper()
+		w2(1, "grep -r good-value /nix/var/deploy-ssh*")
+		run(1, "grep -r good-value /root/.local/state")
+	}
 	// failLate kills a service once the watch has begun.
 	failLate := func(onHost func(int, string, ...string) string, args string) {
 		t.Helper()
@@ -91,6 +96,7 @@ func TestSecretsArePartOfADeploy(t *testing.T) {
 	failLate(w1, "apply w1")
 	run(0, "deploy-ssh rollback --run", "token (for app.service")
 	w1(0, worksWith, "^good-value-2\n$")
+	nothingHasLeaked()
 	if !tooltest.IsWeekly(t) {
 		return
 	}
@@ -137,6 +143,5 @@ func TestSecretsArePartOfADeploy(t *testing.T) {
 	w2(0, "cat /run/current-system/nixos-version", "^v3")
 	run(0, `eval "$(grep -om1 'deploy-ssh rollback .*--run=.*' /root/out)"`)
 	w2(0, "systemctl -q is-active shop; cat /run/keys/token /run/current-system/nixos-version", "^good-value-7v2")
-	w2(1, "grep -r good-value /nix/var/deploy-ssh*")
-	run(1, "grep -r good-value /root/.local/state")
+	nothingHasLeaked()
 }

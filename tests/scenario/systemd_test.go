@@ -66,6 +66,7 @@ func TestFaultsOfSystemd(t *testing.T) {
 			want: verdict.Switched, note: "slow login"},
 		{fault: "transient units refused", weekly: true, attribute: "good", before: sh("mkdir -p /run/systemd/transient; mount --bind /run/systemd/transient /run/systemd/transient && mount -o remount,bind,ro /run/systemd/transient"), after: sh("umount -l /run/systemd/transient"),
 			want: verdict.Unscheduled, code: 1, reason: "Read-only file system", stays: true},
+		{fault: "systemd is well again", attribute: "good", want: verdict.Switched},
 		// On some machines the signal also hits ExecStopPost, and on others it doesn't. An empty script records nothing on either.
 		{fault: "all of the switch killed", attribute: "slow", at: going, during: sh("truncate -s 0 /run/deploy-ssh/*/test.end; systemctl kill -s KILL 'deploy-ssh-*-test.service'"), want: verdict.ActivationFailed, code: 1, reason: "ended without a result"},
 		{fault: "switch stopped by somebody", weekly: true, attribute: "slow", at: going, during: sh("systemctl stop 'deploy-ssh-*-test.service'"), want: verdict.ActivationFailed, code: 1, reason: "signal TERM"},

@@ -55,9 +55,6 @@ func TestUndoARollout(t *testing.T) {
 	run(0, "deploy-ssh rollback --run", "w1 +unchanged", "w2 +unchanged")
 	have("v2", "v2", "v2")
 	run(0, "deploy-ssh plan w1", `system\s+that\s+was\s+rolled\s+back`, `profile\s+app\s+that\s+was\s+rolled\s+back`)
-	if !tooltest.IsWeekly(t) {
-		return
-	}
 
 	t.Log("a canary that has rolled back by itself stays once, and the host behind it stays in a retry too")
 	run(1, apply("worse")+" --auto-rollback")

@@ -88,7 +88,7 @@ repair_sshd() {
 }
 
 # restart_new_sshd: an sshd that has started during the switch serves only the keys that it could load then. An older one has them all.
-# A reload starts it anew too, which shows only in its pid file.
+# A reload also starts it again, which shows only in its pid file.
 restart_new_sshd() {
     local unit started reloaded
     reloaded=$(stat -c %Y /run/sshd.pid 2>/dev/null) || reloaded=0
