@@ -351,7 +351,7 @@ func (cfg configurer) refusedOptions(ctx context.Context, err error) []Problem {
 	if len(problems) > 0 {
 		return problems
 	}
-	words := strings.ReplaceAll(failed.Stderr, cfg.file("client"), cfg.Settings.ClientConfig)
+	words := strings.NewReplacer("\r\n", "\n", cfg.file("client"), cfg.Settings.ClientConfig).Replace(failed.Stderr)
 	if strings.Contains(words, jumpLoop) {
 		return []Problem{{Field: "options", Index: -1, Text: loopText(words, cfg.Settings.Host)}}
 	}

@@ -126,7 +126,7 @@ func TestPrepareNamesTheItem(t *testing.T) {
 		t.Parallel()
 		path := write(t, "Foo bar\n")
 		_, err := client(t).Prepare(t.Context(), "web1", Settings{Host: "web1", ClientConfig: path})
-		if err == nil || !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), "Bad configuration option: foo") {
+		if err == nil || !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), "Bad configuration option: foo\n") {
 			t.Errorf("got %v, want ssh's words with the file %s", err, path)
 		}
 	})
