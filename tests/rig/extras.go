@@ -37,7 +37,7 @@ func (h *Host) Install(ctx context.Context, packages ...string) error {
 // ShadowSu is where [Host.InstallShadowSu] puts su. It is outside PATH, so a test can choose either su.
 const ShadowSu = "/opt/shadow/su"
 
-// InstallShadowSu puts shadow's su, which NixOS has, on a running trixie host, setuid root.
+// InstallShadowSu puts shadow's su, which NixOS has, on a running host with trixie or later, setuid root.
 // Unlike Debian's su from util-linux, it refuses a user who has no terminal (shadow's src/su.c).
 // No Debian package has it, so the machine builds it into the cache, once.
 func (h *Host) InstallShadowSu(ctx context.Context) error {
@@ -74,7 +74,12 @@ func (h *Host) extra(ctx context.Context, args []string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	root, err := Root(ctx, strings.TrimSpace(suite), h.rig.log)
+	suite = strings.TrimSpace(suite)
+	if args[0] == "su" {
+		// The sources of a stable release stay on the mirrors, and the program also runs on later releases.
+		suite = "trixie"
+	}
+	root, err := Root(ctx, suite, h.rig.log)
 	if err != nil {
 		return "", err
 	}

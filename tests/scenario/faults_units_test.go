@@ -36,11 +36,12 @@ func TestFaultsOfUnits(t *testing.T) {
 	damage := says("was running, but is down now: app.service", "could not be reloaded: keeps.service")
 	const (
 		breaks = "touch /run/break; systemctl kill -s KILL flaky; await 'systemctl is-failed flaky'"
-		// systemd refuses a daemon-reload when less than 16 MiB of /run are free.
+		// systemd 257 refuses a daemon-reload when less than 16 MiB of /run are free, but 262 doesn't.
 		fills = "mount -o remount,size=$(($(df --output=used -B1 /run | tail -n 1) + 12000000)) /run"
 		frees = "mount -o remount,size=20% /run"
 		odd   = "POSIXLY_CORRECT=1 SYSTEMD_COLORS=1 SYSTEMD_URLIFY=1"
 	)
+	refusesReload := sh(fills+"; trap '"+frees+"' EXIT; systemctl daemon-reload")(t.Context()) != nil
 	play(t, w, web1, []row{
 		// flaky gives exit code 4 from now on, whatever else happens.
 		{fault: "an old failure; a unit that needs it changes, and one that does not reload", attribute: "related.second", before: sh(breaks), want: verdict.Degraded, code: 4, check: damage},
@@ -57,8 +58,14 @@ func TestFaultsOfUnits(t *testing.T) {
 			return runs(web1, "app.service", "sleep 10002")(ctx, got)
 		}},
 		{fault: "an old failure alone", attribute: "related.lone", before: sh(breaks), want: verdict.Switched, note: "still failing, as before this deploy: flaky.service"},
-		{fault: "new units refused, an old failure", attribute: "related.fresh", before: sh(fills), after: sh(frees), want: verdict.Partial, code: 1, reason: "/run is full\nsystemd has not loaded"},
-		{fault: "new units refused", attribute: "related.fresh", before: sh("rm /run/break; systemctl restart flaky; " + fills), after: sh(frees), want: verdict.Partial, code: 1, reason: "exit code 3"},
+	})
+	if refusesReload {
+		play(t, w, web1, []row{
+			{fault: "new units refused, an old failure", attribute: "related.fresh", before: sh(fills), after: sh(frees), want: verdict.Partial, code: 1, reason: "/run is full\nsystemd has not loaded"},
+			{fault: "new units refused", attribute: "related.fresh", before: sh("rm /run/break; systemctl restart flaky; " + fills), after: sh(frees), want: verdict.Partial, code: 1, reason: "exit code 3"},
+		})
+	}
+	play(t, w, web1, []row{
 		{fault: "new units loaded", attribute: "related.fresh", want: verdict.Switched, check: func(ctx context.Context, got scenario.Result) error {
 			if err := hears(ctx, "7001"); err != nil {
 				return err

@@ -54,7 +54,7 @@ var loosest = []string{
 	"VisualHostKey yes",
 	"ControlMaster auto\n    ControlPath /root/cm-%C",
 	"BatchMode no",
-	"IgnoreUnknown GSSAPIKeyExchange\n    GSSAPIKeyExchange yes",
+	"GSSAPIKeyExchange yes",
 }
 
 // manyNodes gives the nodes k0, k1, … of the map one keyword each, and a wrong pin.
@@ -64,6 +64,8 @@ func manyNodes(t *testing.T, w *identities) (settings, config string, nodes []st
 	var relay *rig.Relay
 	all := strings.Join(loosest, "\n    ")
 	lines := append(append([]string{}, loosest...), all)
+	// An ssh without the Kerberos patch refuses the option even in the block of another host.
+	config = "IgnoreUnknown GSSAPIKeyExchange\n"
 	var entries []string
 	for i := range 40 {
 		line := lines[i%20%len(lines)]
