@@ -234,10 +234,10 @@ END`)
 		run(t, 2, `cd /tmp/mine; printf '#!/bin/sh\ncp -p /tmp/team/flake.nix /tmp; exec /usr/bin/nix "$@"\n' >nix; chmod +x nix
 			PATH=$PWD:$PATH deploy-ssh hostkeys`, "no flake.nix", "!theirs")
 		// So does a repository that root owns, as all in the store.
-		run(t, 2, `cd /tmp/mine; echo '{ outputs = _: throw "here"; }' >flake.nix
+		run(t, 2, `cd /tmp/mine; echo '{ outputs = _: throw "folder ${baseNameOf ./.}"; }' >flake.nix
 			git init -q /root/planted; cp -r /tmp/mine /root/planted; git -C /root/planted add .; trap 'rm /tmp/.git' EXIT
 			printf '#!/bin/sh\nln -sfn /root/planted/.git /tmp/.git; exec /usr/bin/nix "$@"\n' >nix
-			PATH=$PWD:$PATH deploy-ssh check`, `at flake\.nix:1`, "!mine/flake")
+			PATH=$PWD:$PATH deploy-ssh check`, `folder \S*source`, "!folder mine", "!mine/flake")
 	})
 	t.Run("another user's folders", func(t *testing.T) {
 		run(t, 0, `other mkdir -m 1777 /tmp/theirs; mkdir /tmp/theirs/below /root/kept; touch /root/kept/lock; install -d -m 770 -g 4321 /tmp/group

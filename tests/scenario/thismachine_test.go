@@ -143,7 +143,7 @@ func TestThisMachine(t *testing.T) {
 
 	// sudo -E leaves nothing of root's in the user's home, and what an earlier release has left is explained.
 	root(0, `rm -r ~ann/.cache ~ann/.local; echo 'ann ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ann`)
-	ann(0, "sudo -E deploy-ssh switch --local --settle-time 0", "switched")
+	ann(0, "sudo -E "+rigworld.Program+" switch --local --settle-time 0", "switched")
 	root(0, `test -z "$(find ~ann -user root ! -name flake.nix | tee /dev/stderr)"; mkdir -p ~ann/.local/state/deploy-ssh`)
 	ann(0, "deploy-ssh list", "sudo chown -R ann: /home/ann/.local")
 
