@@ -10,6 +10,9 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
+// withEmptyState begins a script whose command has no reports, and leaves no file for the census to find.
+const withEmptyState = `state=$(mktemp -d); trap 'rm -r "$state"' EXIT; XDG_STATE_HOME=$state `
+
 // checkStory runs status and plan without this deployer's reports, on the hosts that have come to rest after a failure. It returns
 // where they contradict the host or the result.
 func (g *group) checkStory(ctx context.Context, deploys []*deploy) (wrong []string, err error) {
@@ -19,7 +22,7 @@ func (g *group) checkStory(ctx context.Context, deploys []*deploy) (wrong []stri
 		}
 		var answers report.Record
 		for _, verb := range []string{"status", "plan"} {
-			script := fmt.Sprintf("XDG_STATE_HOME=/root/soak/colleague deploy-ssh %s %s --json", verb, d.way.nodeMap(g.round))
+			script := withEmptyState + fmt.Sprintf("deploy-ssh %s %s --json", verb, d.way.nodeMap(g.round))
 			out, err := g.runOn(ctx, []*deploy{d}, script)
 			if err != nil {
 				return nil, err
