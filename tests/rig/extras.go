@@ -23,11 +23,16 @@ const extrasTimeout = 10 * time.Minute
 // so the machine downloads them into the cache, once for each list of packages.
 func (h *Host) Install(ctx context.Context, packages ...string) error {
 	const dir = "/var/cache/rig-debs"
-	if err := h.copyExtra(ctx, dir, append([]string{"debs"}, packages...)...); err != nil {
+	// A NixOS system may replace /etc/os-release, but not this file.
+	suite, err := h.ok(ctx, Cmd{Args: []string{"sed", "-n", "s/^VERSION_CODENAME=//p", "/usr/lib/os-release"}})
+	if err != nil {
+		return err
+	}
+	if err := h.copyExtra(ctx, strings.TrimSpace(suite), dir, append([]string{"debs"}, packages...)...); err != nil {
 		return err
 	}
 	// find runs nothing when the root has all the packages already.
-	_, err := h.ok(ctx, Cmd{
+	_, err = h.ok(ctx, Cmd{
 		Args: []string{"find", dir, "-name", "*.deb", "-exec", "dpkg", "--install", "--skip-same-version", "{}", "+"},
 		Env:  []string{"DEBIAN_FRONTEND=noninteractive"},
 	})
@@ -41,7 +46,8 @@ const ShadowSu = "/opt/shadow/su"
 // Unlike Debian's su from util-linux, it refuses a user who has no terminal (shadow's src/su.c).
 // No Debian package has it, so the machine builds it into the cache, once.
 func (h *Host) InstallShadowSu(ctx context.Context) error {
-	if err := h.copyExtra(ctx, filepath.Dir(ShadowSu), "su"); err != nil {
+	// The sources of a stable release stay on the mirrors, and the program also runs on later releases.
+	if err := h.copyExtra(ctx, "trixie", filepath.Dir(ShadowSu), "su"); err != nil {
 		return err
 	}
 	_, err := h.ok(ctx, Cmd{Args: []string{"chmod", "4755", ShadowSu}})
@@ -56,37 +62,22 @@ func (h *Host) AddLocale(ctx context.Context, name string) error {
 	return err
 }
 
-// copyExtra copies what extras.sh makes for args into a folder of the host.
-func (h *Host) copyExtra(ctx context.Context, to string, args ...string) error {
+// copyExtra copies what extras.sh makes for args and a Debian release into a folder of the host.
+func (h *Host) copyExtra(ctx context.Context, suite, to string, args ...string) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, extrasTimeout, fmt.Errorf("not done within %v", extrasTimeout))
 	defer cancel()
-	dir, err := h.extra(ctx, args)
+	root, err := Root(ctx, suite, h.rig.log)
+	if err != nil {
+		return err
+	}
+	dir, err := extraFor(ctx, root, args, h.rig.log)
 	if err != nil {
 		return fmt.Errorf("getting %s for host %s: %w", strings.Join(args, " "), h.Name, err)
 	}
 	return h.CopyTree(ctx, os.DirFS(dir), to)
 }
 
-// extra returns the cache's folder with what extras.sh makes for args, and makes it if it is missing.
-func (h *Host) extra(ctx context.Context, args []string) (string, error) {
-	// A NixOS system may replace /etc/os-release, but not this file.
-	suite, err := h.ok(ctx, Cmd{Args: []string{"sed", "-n", "s/^VERSION_CODENAME=//p", "/usr/lib/os-release"}})
-	if err != nil {
-		return "", err
-	}
-	suite = strings.TrimSpace(suite)
-	if args[0] == "su" {
-		// The sources of a stable release stay on the mirrors, and the program also runs on later releases.
-		suite = "trixie"
-	}
-	root, err := Root(ctx, suite, h.rig.log)
-	if err != nil {
-		return "", err
-	}
-	return extraFor(ctx, root, args, h.rig.log)
-}
-
-// extraFor is [Host.extra] for any host with this root.
+// extraFor returns the cache's folder with what extras.sh makes for args and this root, and makes it if it is missing.
 func extraFor(ctx context.Context, root string, args []string, log io.Writer) (string, error) {
 	what := strings.Join(args, " ")
 	recipe := sha256.Sum256([]byte(what + "\x00" + extrasScript))
