@@ -54,18 +54,13 @@ func TestAftermath(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, aftermathFlake)
 	type shell = func(int, string, ...string) string
-	play := func(name string, f func(run, web shell)) {
-		t.Run(name, func(t *testing.T) {
+	withShells := func(f func(run, web shell)) func(*testing.T) {
+		return func(t *testing.T) {
 			f(rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web"), "/"))
-		})
-	}
-	playWeekly := func(name string, f func(run, web shell)) {
-		if tooltest.IsWeekly(t) {
-			play(name, f)
-		} else {
-			t.Run(name, func(t *testing.T) { tooltest.Weekly(t) }) // reports the skip
 		}
 	}
+	play := func(name string, f func(run, web shell)) { t.Run(name, withShells(f)) }
+	playWeekly := func(name string, f func(run, web shell)) { runWeekly(t, name, withShells(f)) }
 	ended := func(verdict string) string { return `"verdict":"` + verdict + `"` }
 	// dead and alive are scripts that fail unless the garbage collector may, or may not, delete the paths that match.
 	dead := func(pattern string) string {

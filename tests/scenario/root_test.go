@@ -166,7 +166,8 @@ func (w rootWorld) programs(t *testing.T) {
 		{"run0 without a password", "free", `"run0"`, "", "", nil, 0},
 		{"run0", "runner", `"run0"`, byFile, "", nil, 0},
 		{"run0, wrong", "runner", `"run0"`, byWrongFile, "", []string{"Access denied"}, 1},
-		{"run0, missing", "runner", `"run0"`, "", "", []string{"Failed to start transient service unit: ", " authentication", "security.polkit"}, 0},
+		// Whether "interactive" begins the sentence depends on the version of systemd.
+		{"run0, missing", "runner", `"run0"`, "", "", []string{"Failed to start transient service unit: ", "nteractive authentication", "security.polkit"}, 0},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			w.sh(t, w.web1, "rm -f /run/wrappers/bin/*; "+test.before)
