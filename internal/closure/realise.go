@@ -68,13 +68,15 @@ func (t *transfer) serve(ctx context.Context) error {
 	}, func(err error) bool { return !remote.IsLost(err) })
 	if err != nil && !remote.IsLost(err) && ctx.Err() == nil && overwhelmed.MatchString(err.Error()) {
 		t.overload = err
-		return whyNot{why: "the host's Nix ran out of resources (" + overwhelmed.FindString(err.Error()) + ")"}
+		return whyNot{why: "the host's Nix probably ran out of resources (" + overwhelmed.FindString(err.Error()) + ")"}
 	}
 	return err
 }
 
 // overwhelmed matches what Nix says at a limit that the host has not told us. `nix copy` adds one path at a time, and needs less.
-var overwhelmed = regexp.MustCompile(`Resource temporarily unavailable|Cannot allocate memory|out of memory|std::bad_alloc|Too many open files|killed by signal 9`)
+// If a worker fails while Nix still hands out work, Nix reports the pool's shutdown instead of the cause (ThreadPool::enqueue).
+var overwhelmed = regexp.MustCompile(`Resource temporarily unavailable|Cannot allocate memory|out of memory|std::bad_alloc|Too many open files|killed by signal 9|` +
+	`the thread pool is shutting down`)
 
 // realise sends the patches, and has the host fetch what it lacks then. output receives what its Nix prints meanwhile.
 func (t *transfer) realise(ctx context.Context, patches *patcher, output *nixOutput) error {

@@ -1,0 +1,50 @@
+package closure
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+)
+
+// hostWithFailingNix answers every script with the same error.
+type hostWithFailingNix struct {
+	Host
+	says string
+}
+
+func (hostWithFailingNix) User() string { return "root" }
+
+func (h hostWithFailingNix) Run(context.Context, remote.Script) error {
+	return &remote.ExitError{Status: 1, Words: h.says}
+}
+
+func TestOnlyAnOverwhelmedNixFallsBackToNixCopy(t *testing.T) {
+	var compression binarycache.Compression
+	cache, err := binarycache.New(nil, compression, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	done := make(chan struct{})
+	close(done)
+	for says, wantFallback := range map[string]bool{
+		"error: Resource temporarily unavailable":                                  true,
+		"error: cannot enqueue a work item while the thread pool is shutting down": true,
+		"error: writing to file: No space left on device":                          false,
+	} {
+		c := &transfer{
+			h: hostWithFailingNix{says: says}, cache: cache, tunnel: &tunnel{}, link: &linkWatch{begun: done, judged: done},
+			job: Job{Progress: func(string) {}, Meter: func(string) {}},
+		}
+		err := c.serve(t.Context())
+		if fallsBack := errors.As(err, new(whyNot)); fallsBack != wantFallback {
+			t.Errorf("%s: falls back: %v, want %v", says, fallsBack, wantFallback)
+		}
+		if kept := errors.Join(err, c.overload); kept == nil || !strings.Contains(kept.Error(), says) {
+			t.Errorf("%s: Nix's error is lost: %v", says, kept)
+		}
+	}
+}
