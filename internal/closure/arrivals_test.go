@@ -36,6 +36,7 @@ type scriptedHost struct {
 func (h scriptedHost) Run(ctx context.Context, s remote.Script) error { return h.run(ctx, s) }
 func (scriptedHost) AwaitLink(context.Context) error                  { return nil }
 func (scriptedHost) Reopen(context.Context) error                     { return nil }
+func (scriptedHost) User() string                                     { return "root" }
 
 func TestOnlyAStalledCacheIsLeft(t *testing.T) {
 	const (

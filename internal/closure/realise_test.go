@@ -10,18 +10,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 )
 
-// hostWithFailingNix answers every script with the same error.
-type hostWithFailingNix struct {
-	Host
-	says string
-}
-
-func (hostWithFailingNix) User() string { return "root" }
-
-func (h hostWithFailingNix) Run(context.Context, remote.Script) error {
-	return &remote.ExitError{Status: 1, Words: h.says}
-}
-
 func TestOnlyAnOverwhelmedNixFallsBackToNixCopy(t *testing.T) {
 	var compression binarycache.Compression
 	cache, err := binarycache.New(nil, compression, nil)
@@ -35,8 +23,9 @@ func TestOnlyAnOverwhelmedNixFallsBackToNixCopy(t *testing.T) {
 		"error: cannot enqueue a work item while the thread pool is shutting down": true,
 		"error: writing to file: No space left on device":                          false,
 	} {
+		fail := func(context.Context, remote.Script) error { return &remote.ExitError{Status: 1, Words: says} }
 		c := &transfer{
-			h: hostWithFailingNix{says: says}, cache: cache, tunnel: &tunnel{}, link: &linkWatch{begun: done, judged: done},
+			h: scriptedHost{run: fail}, cache: cache, tunnel: &tunnel{}, link: &linkWatch{begun: done, judged: done},
 			job: Job{Progress: func(string) {}, Meter: func(string) {}},
 		}
 		err := c.serve(t.Context())
