@@ -18,7 +18,7 @@ const servicesFlake = `{
       idle = text: { wantedBy = [ ]; inherit text; };
       system = name: { app ? "", job ? "", hook ? name }: mkToplevel { inherit name; units = {
         "app.service" = wanted "[Service]\nEnvironment=V=${app}\nRestart=always\nRestartSec=4\nExecStart=/bin/sh /root/app";
-        "job.timer" = wanted "[Timer]\nOnActiveSec=1\nOnUnitInactiveSec=2\nAccuracySec=1ms";
+        "job.timer" = wanted "[Timer]\nOnActiveSec=1\nOnUnitInactiveSec=1h\nAccuracySec=1ms";
         "job.service" = idle "[Unit]\nStartLimitIntervalSec=0\n[Service]\nEnvironment=V=${job}\nType=oneshot\nExecStart=/bin/sh /root/job";
         "hook.service" = wanted "[Service]\nEnvironment=V=${hook}\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh /root/hook";
       }; };
@@ -97,12 +97,14 @@ func TestSlowCrashLoop(t *testing.T) {
 	w.apply(t, ".#app --settle 1s", 4, "app.service")
 }
 
+// The timer elapses once after each restart. A job that ran every few seconds could be running again, and so not be failed,
+// when the deploy reads the host.
 func TestJobsOfTimers(t *testing.T) {
 	tooltest.Slow(t)
 	w := startServices(t)
 	const (
 		untouched = "failed when its timer started it, but this deploy has not changed it: job.service"
-		breaks    = "touch /run/broken; sleep 4"
+		breaks    = "touch /run/broken; systemctl restart job.timer; sleep 4"
 		fails     = "test ! -e /run/broken"
 	)
 	for _, tt := range []struct {
