@@ -43,7 +43,8 @@ var faults = []fault{
 	{name: "network down briefly", strike: outage(3 * time.Second)},
 	{name: "network down past --confirm", strike: outage(confirm + 8*time.Second), blinds: true},
 	// A login that has stalled is in sshd-auth, which has no time limit once its sshd-session is gone.
-	{name: "sshd's sessions killed", strike: script("pkill -KILL -x 'sshd-session|sshd-auth'")},
+	// A killed session can't remove the socket of its forwarded agent, which the census would take for our leak.
+	{name: "sshd's sessions killed", strike: script(`set -- /tmp/ssh-*; pkill -KILL -x 'sshd-session|sshd-auth' && rm -rf "$@"`)},
 	{name: "power cut", strike: powerCut, blinds: true, reboots: true},
 	{name: "switch killed", strike: script("systemctl kill -s KILL 'deploy-ssh-*-test.service' 'deploy-ssh-*-boot.service'")},
 	{name: "lock held", strike: script("mkdir -p /run/nixos; flock -w 10 /run/nixos/switch-to-configuration.lock sleep 4")},
