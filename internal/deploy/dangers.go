@@ -97,31 +97,6 @@ func (w *Worker) checkNameAddresses(ctx context.Context, found *record.Inspectio
 	found.Alerts = append(found.Alerts, danger.AddressAlerts(name, resolved, found.Dropped)...)
 }
 
-// findBootDangers adds to a status what may keep the default system from booting, unless it has booted already.
-func (w Visit) findBootDangers(ctx context.Context, s *report.Status) (mayNotBoot bool) {
-	move := job.Move{From: s.Booted, To: s.NextBoot(), OnlyBoots: true}
-	isUnbooted := move.From != "" && move.To != "" && move.From != move.To && s.BaseOf(move.From) != move.To
-	if w.tools.Nodes == nil || !isUnbooted || s.Condition == report.Deploying {
-		return false
-	}
-	found := w.inspect(ctx, []job.Move{move}, true, statusDangerLimit)
-	if found.Failure != "" {
-		s.Notes = append(s.Notes, "could not check the next boot for dangers: "+found.Failure)
-	}
-	for _, d := range found.Dangers {
-		switch text := d.Text + " [" + d.Name + "]"; {
-		case w.Record.Plan().Settings.Accepts(d.Name):
-			s.Find(report.Fine, "accepted danger: "+text)
-		case d.StopsBoot():
-			s.Find(report.Broken, "don't reboot: "+text)
-			mayNotBoot = true
-		default:
-			s.Find(report.Fine, "danger: "+text)
-		}
-	}
-	return mayNotBoot
-}
-
 func (w *Worker) inspect(ctx context.Context, moves []job.Move, copied bool, limit time.Duration) record.Inspection {
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, errors.New("no answer within "+limit.String()))
 	defer cancel()

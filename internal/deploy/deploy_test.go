@@ -1,14 +1,12 @@
 package deploy
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
@@ -39,24 +37,6 @@ func TestNextGeneration(t *testing.T) {
 		got := nextGeneration(h, closure.Survey{Newest: tt.newest, NewestSystem: tt.newestSystem}, newSystem)
 		if got != tt.want {
 			t.Errorf("%s: %d, want %d", tt.name, got, tt.want)
-		}
-	}
-}
-
-// A host is as wanted only if its boot loader's last run ended well.
-func TestStatusOfALoaderThatFailed(t *testing.T) {
-	for _, tt := range []struct{ loader, entry, unmade, want string }{
-		{"", "", "", ""},
-		{"", "", newSystem, "the last boot loader update failed"},
-		{"grub", newSystem, newSystem, "the last boot loader update failed"},
-		{"grub", "/old", newSystem, "boots another system"},
-	} {
-		var h host.Host
-		h.Running, h.Profile, h.Loader, h.BootEntry, h.UnmadeEntry = newSystem, newSystem, tt.loader, tt.entry, tt.unmade
-		s := report.Status{Wanted: newSystem}
-		describe(&s, &job.Plan{Known: job.Known{Host: h}})
-		if got := strings.Join(s.Drift, "; "); got != tt.want {
-			t.Errorf("%+v: drift %q, want %q", tt, got, tt.want)
 		}
 	}
 }

@@ -1,9 +1,7 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
@@ -51,34 +49,6 @@ func (w *Worker) turnsOutAMac(ctx context.Context, h *host.Host, failure *cause.
 	w.Record.Restart(j)
 	w.equip(j)
 	return true
-}
-
-// findProfiles adds how the profiles differ from what is wanted or, without an evaluation, from what their links lead to.
-func findProfiles(s *report.Status, p *job.Plan) {
-	for _, want := range p.Profiles() {
-		has, name := p.Host.ProfileNamed(want.Name), "the profile "+want.Name
-		wanted := cmp.Or(want.Package.String(), has.Package)
-		if !want.Package.IsZero() {
-			s.WantedProfiles = append(s.WantedProfiles, report.WantedProfile{Name: want.Name, Package: wanted})
-		}
-		difference := verdict.ProfileDifference(want.Kind, wanted, has)
-		if difference != "" {
-			s.Drift = append(s.Drift, name+" "+difference)
-		}
-		has.OtherScript = false // that is no fault
-		switch own := verdict.ProfileDifference(want.Kind, has.Package, has); {
-		case has.Run.Busy():
-			s.Find(report.Deploying, want.Name+" is being activated")
-		case has.Unread != "" || has.Unproven() || (own != "" && has.Package != "" && has.Has(wanted)):
-			findFault(s, want.Name+" "+own)
-		case difference != "":
-			s.Find(report.Outdated, want.Name+" "+difference)
-		case p.Node.NoSystem && has.Specialisation != "":
-			s.Find(report.Fine, fmt.Sprintf("%s: generation %d, specialisation %s", want.Name, has.Generation, has.Specialisation))
-		case p.Node.NoSystem:
-			s.Find(report.Fine, fmt.Sprintf("%s: generation %d", want.Name, has.Generation))
-		}
-	}
 }
 
 // profileGenerations lists those of a profile. The note says what its marks can't.

@@ -6,10 +6,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
 // restartStaleAfterRollback restarts the services that still use what an automatic rollback has changed back.
@@ -31,15 +29,4 @@ func (w *Worker) rereadStale(ctx context.Context) {
 	}
 	now, err := w.Session.Reread(ctx, remote.Script{Doing: "looking for stale services", Text: probe.Stale})
 	w.Record.Add(record.StaleRead{Host: now, Failure: w.Fail(ctx, err)})
-}
-
-// findStale adds the stale services to a status, and the command that restarts them.
-func (w Visit) findStale(s *report.Status) {
-	if s.Condition == report.Deploying {
-		return
-	}
-	for _, note := range s.StaleNotes() {
-		s.Find(report.Fine, note)
-	}
-	s.Commands = append(s.Commands, advice.Restart(advice.Case{Node: s.Node, Call: w.tools.Call, Root: s.UID == 0}, s.Stale.ToRestartByHand())...)
 }

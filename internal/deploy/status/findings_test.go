@@ -1,4 +1,4 @@
-package deploy
+package status
 
 import (
 	"slices"
@@ -11,6 +11,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
+
+const newSystem = "/nix/store/00000000000000000000000000000001-new"
 
 func TestCondition(t *testing.T) {
 	old := func(p *job.Plan) { p.Host.Running, p.Host.Profile, p.Host.BootEntry = "/old", "/old", "/old" }
@@ -55,6 +57,24 @@ func TestCondition(t *testing.T) {
 		first, last := append(s.Findings, report.Finding{})[0].Text, slices.Concat([]string{""}, s.Drift)[len(s.Drift)]
 		if s.Condition != tt.want || !strings.Contains(first, tt.first) || (first == "") != (tt.first == "") || !strings.Contains(last, tt.drift) || (last == "") != (tt.drift == "") {
 			t.Errorf("%s: %s, findings %v, drift %q", tt.name, s.Condition, s.Findings, s.Drift)
+		}
+	}
+}
+
+// A host is as wanted only if its boot loader's last run ended well.
+func TestStatusOfALoaderThatFailed(t *testing.T) {
+	for _, tt := range []struct{ loader, entry, unmade, want string }{
+		{"", "", "", ""},
+		{"", "", newSystem, "the last boot loader update failed"},
+		{"grub", newSystem, newSystem, "the last boot loader update failed"},
+		{"grub", "/old", newSystem, "boots another system"},
+	} {
+		var h host.Host
+		h.Running, h.Profile, h.Loader, h.BootEntry, h.UnmadeEntry = newSystem, newSystem, tt.loader, tt.entry, tt.unmade
+		s := report.Status{Wanted: newSystem}
+		describe(&s, &job.Plan{Known: job.Known{Host: h}})
+		if got := strings.Join(s.Drift, "; "); got != tt.want {
+			t.Errorf("%+v: drift %q, want %q", tt, got, tt.want)
 		}
 	}
 }

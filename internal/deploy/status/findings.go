@@ -1,4 +1,4 @@
-package deploy
+package status
 
 import (
 	"cmp"
@@ -16,6 +16,60 @@ import (
 )
 
 // This file tells a broken host from one that only needs a deploy or a reboot.
+
+// deployUnderWay stands for the steps and secrets that a deploy has not finished yet.
+const deployUnderWay = "a deploy is under way"
+
+// describe fills in the host as probed, and how it differs from what is wanted.
+func describe(s *report.Status, p *job.Plan) {
+	h := p.Host
+	s.Host, s.Condition = h, report.Fine
+	s.BrokenUnits = p.Assessment.Failed
+	if !p.Assessment.RebootHelps {
+		s.RebootPending = []string{}
+	}
+	for _, r := range h.Runs {
+		if r.State == "confirmed" {
+			continue // a way back that was not needed is no news
+		}
+		s.Runs = append(s.Runs, fmt.Sprintf("%s %s: %s", r.ID, r.Name, r.Describe()))
+		// Their names begin with the time, so the last one of the list is the last run.
+		s.LastRun = &r
+	}
+	runs, boots := h.Running, h.BaseOf(h.Running) // without an evaluation any base will do
+	if s.Wanted != "" {
+		v := verdict.Choose(verdict.Wish{Base: s.Wanted, Offered: h.SpecialisationsOfWanted(s.Wanted), Asked: p.Settings.Specialisation}, h)
+		if runs, boots, s.WantedSpecialisation = v.System, s.Wanted, v.Name; v.Refusal != "" {
+			s.Notes = append(s.Notes, v.Refusal)
+		}
+	}
+	differences := verdict.Drift(verdict.Differences(runs, boots, h))
+	for _, difference := range differences {
+		switch {
+		case difference.Kind == verdict.SecretsDiffer: // each of them is named
+		case (difference.Kind == verdict.StepsOpen || difference.Kind == verdict.SecretsOpen) && holder(p) != nil:
+			if !slices.Contains(s.Drift, deployUnderWay) {
+				s.Drift = append(s.Drift, deployUnderWay)
+			}
+		default:
+			s.Drift = append(s.Drift, difference.String())
+		}
+	}
+	findDeploy(s, p)
+	findUnits(s, p)
+	findOpenSteps(s, p)
+	findFailure(s, p.Assessment)
+	findBoot(s, p.Assessment)
+	findSystem(s, p.Assessment, differences)
+	findProfiles(s, p)
+	if h.LacksSecrets() && h.Running == runs { // another system may not have had any
+		s.Notes = append(s.Notes, "the host has none of its secrets, as after a reboot; deploy-ssh secrets places them without a deploy")
+	}
+	if why := job.Lacking(p.Undeclared(h.Needs.Missing)); why != "" && !p.NoSecrets {
+		s.Drift = append(s.Drift, why)
+		findFault(s, "lacks secrets that its services need")
+	}
+}
 
 // holder is the deploy that is changing the host; nil if there is none, or if its process has ended.
 func holder(p *job.Plan) *host.Hold {
@@ -179,5 +233,33 @@ func findBeside(s *report.Status) {
 	}
 	if len(differ) > 0 {
 		s.Find(report.Drifted, "out of date: "+strings.Join(differ, ", "))
+	}
+}
+
+// findProfiles adds how the profiles differ from what is wanted or, without an evaluation, from what their links lead to.
+func findProfiles(s *report.Status, p *job.Plan) {
+	for _, want := range p.Profiles() {
+		has, name := p.Host.ProfileNamed(want.Name), "the profile "+want.Name
+		wanted := cmp.Or(want.Package.String(), has.Package)
+		if !want.Package.IsZero() {
+			s.WantedProfiles = append(s.WantedProfiles, report.WantedProfile{Name: want.Name, Package: wanted})
+		}
+		difference := verdict.ProfileDifference(want.Kind, wanted, has)
+		if difference != "" {
+			s.Drift = append(s.Drift, name+" "+difference)
+		}
+		has.OtherScript = false // that is no fault
+		switch own := verdict.ProfileDifference(want.Kind, has.Package, has); {
+		case has.Run.Busy():
+			s.Find(report.Deploying, want.Name+" is being activated")
+		case has.Unread != "" || has.Unproven() || (own != "" && has.Package != "" && has.Has(wanted)):
+			findFault(s, want.Name+" "+own)
+		case difference != "":
+			s.Find(report.Outdated, want.Name+" "+difference)
+		case p.Node.NoSystem && has.Specialisation != "":
+			s.Find(report.Fine, fmt.Sprintf("%s: generation %d, specialisation %s", want.Name, has.Generation, has.Specialisation))
+		case p.Node.NoSystem:
+			s.Find(report.Fine, fmt.Sprintf("%s: generation %d", want.Name, has.Generation))
+		}
 	}
 }

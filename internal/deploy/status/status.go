@@ -1,0 +1,90 @@
+// Package status turns the readings of a host into its status. It is pure.
+//
+// Package deploy reads the host. The methods of [Readings] tell it which further readings are worth their cost, and [Judge]
+// makes the status, which nothing edits afterwards.
+package status
+
+import (
+	"slices"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
+)
+
+// Readings are all that a visit has found out about one host.
+type Readings struct {
+	// Node is the node as the map has it.
+	Node nodemap.Node
+	// Time is when the visit ended, and Seconds how long it took.
+	Time    time.Time
+	Seconds float64
+	// Notes are remarks about the connection.
+	Notes []string
+	// Failure is the result of a visit that has failed. No other reading counts then.
+	Failure *report.Result
+
+	// Plan has the probe of the host, and its assessment.
+	Plan *job.Plan
+	// SecretsUnread says that a secret of the node can't be read here. Nothing that could show one is then read from the host.
+	SecretsUnread bool
+	// Beside compares the node's checks, files and secrets with the host.
+	Beside []drift.Part
+	// Boot answers [Readings.UntriedBoot].
+	Boot record.Inspection
+	// Downgrades answers [Readings.Returns].
+	Downgrades job.Downgrades
+	// EntryIsSafe answers [Readings.WantsBootEntry]: the running system's files show no reason against making it the default.
+	EntryIsSafe bool
+}
+
+// Judge makes the status of a host. call is for the commands that it suggests.
+func Judge(r Readings, call advice.Call) report.Status {
+	if f := r.Failure; f != nil {
+		s := r.blank()
+		s.Verdict, s.Reason, s.Next = f.Verdict, f.Reason, f.Next
+		return s
+	}
+	s := r.compared()
+	r.advise(&s, call)
+	if s.Condition != report.Deploying {
+		r.findDowngrades(&s, call)
+		r.findStopped(&s, call)
+		r.findStale(&s, call)
+	}
+	r.findInContainers(&s, call)
+	return s
+}
+
+// blank is the status of a host about which nothing is known.
+func (r Readings) blank() report.Status {
+	return report.Status{
+		Time: r.Time, Seconds: r.Seconds, Node: r.Node.Name, Wanted: r.Node.Toplevel.String(), LeftOut: r.Node.LeftOut,
+		Host: host.New(), Drift: []string{}, Runs: []string{}, Notes: slices.Clone(r.Notes),
+	}
+}
+
+// compared is the status with all findings that decide its condition, and without advice.
+func (r Readings) compared() report.Status {
+	s := r.blank()
+	describe(&s, r.Plan)
+	s.SecretsUnread = r.SecretsUnread
+	if s.SecretsUnread {
+		s.Notes = append(s.Notes, "secrets and steps were not compared, because a secret can't be read")
+		if missing := s.SecretFacts.Missing; len(missing) > 0 {
+			s.Notes = append(s.Notes, "the host lacks "+report.Some(missing)+"; run deploy-ssh secrets on a machine that can read the values")
+		}
+	}
+	s.Beside = r.Beside
+	for _, item := range drift.Differing(s.Beside) {
+		s.Drift = append(s.Drift, item.Sentence())
+	}
+	findBeside(&s)
+	r.findBootDangers(&s)
+	return s
+}
