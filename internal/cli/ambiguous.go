@@ -56,8 +56,8 @@ func (f *applyFlags) takeGoal(p Process, a arguments) error {
 	if a.goal == "" {
 		return nil
 	}
-	if f.given("goal") && string(f.Goal) != a.goal {
-		return usageError{fmt.Errorf("the goal %q conflicts with --goal %s; for a node of that name, use --on %[1]s", a.goal, f.Goal)}
+	if f.given("goal") && string(f.job.Goal) != a.goal {
+		return usageError{fmt.Errorf("the goal %q conflicts with --goal %s; for a node of that name, use --on %[1]s", a.goal, f.job.Goal)}
 	}
 	if isFlakeDir(p, a.goal) && !a.named {
 		return usageError{fmt.Errorf("%q is a goal and a flake; write --goal %[1]s or ./%[1]s", a.goal)}
@@ -87,37 +87,37 @@ func (f *applyFlags) checkGoalWord(p Process, m nodemap.Map, a arguments) error 
 		return nil
 	}
 	spellings := fmt.Sprintf("\n  for the goal, write --goal %s\n  for the %s, write --on %s", a.goal, kind, selector)
-	chosen := len(a.words) == 0 && (f.ThisMachine || slices.ContainsFunc([]string{"on", "all", "retry-failed", "plan"}, f.given))
+	chosen := len(a.words) == 0 && (f.nodes.ThisMachine || slices.ContainsFunc([]string{"on", "all", "retry-failed", "plan"}, f.given))
 	return ambiguity{
 		what: fmt.Sprintf("%q is a goal and a %s", a.goal, kind), reading: "it as the goal", spellings: spellings,
-		stopsScripts: !chosen && f.Goal != job.GoalBuild,
+		stopsScripts: !chosen && f.job.Goal != job.GoalBuild,
 	}.resolve(p)
 }
 
 // mapAndNode handles `apply .#web` when web is an output with a node map, and also a node of the flake's default map.
 func (f *mapFlags) mapAndNode(p Process, node string) error {
-	flake, _, _ := strings.Cut(f.Ref, "#")
+	flake, _, _ := strings.Cut(f.ref, "#")
 	forNode := shell.Line(flake, "--on", node)
 	if flake == nodemap.DefaultFlake {
 		forNode = shell.Line("--on", node)
 	}
-	spellings := fmt.Sprintf("\n  for all nodes of that map, write %s --all\n  for the node, write %s", shell.Line(f.Ref), forNode)
+	spellings := fmt.Sprintf("\n  for all nodes of that map, write %s --all\n  for the node, write %s", shell.Line(f.ref), forNode)
 	return ambiguity{what: fmt.Sprintf("%q is a node map and a node", node), reading: "it as the map", spellings: spellings}.resolve(p)
 }
 
 // checkFolder handles `apply web/`, which a shell completes from a folder that is named after a node. If the folder has
 // no flake of its own, Nix uses the flake above it, and the run would reach all of its nodes.
 func (f *mapFlags) checkFolder(p Process, m nodemap.Map) error {
-	dir := filepath.Clean(f.Ref)
+	dir := filepath.Clean(f.ref)
 	node := filepath.Base(dir)
-	if !f.ChangesHosts || f.All || f.ThisMachine || len(f.on) > 0 || !nodemap.IsFlake(f.Ref) || noFlake(f.NixArgs) || isFlakeDir(p, dir) {
+	if !f.forChange() || f.nodes.All || f.nodes.ThisMachine || len(f.on) > 0 || !nodemap.IsFlake(f.ref) || noFlake(f.source.NixArgs) || isFlakeDir(p, dir) {
 		return nil
 	}
 	if _, err := os.Stat(p.path(dir)); err != nil || !slices.ContainsFunc(m.Nodes, func(n nodemap.Node) bool { return n.Name == node }) {
 		return nil
 	}
 	spellings := fmt.Sprintf("\n  for the node, write --on %s\n  for all nodes of the flake, add --all", shell.Line(node))
-	return ambiguity{what: fmt.Sprintf("%q is a folder of the flake and not a node", f.Ref), reading: "all nodes", spellings: spellings}.resolve(p)
+	return ambiguity{what: fmt.Sprintf("%q is a folder of the flake and not a node", f.ref), reading: "all nodes", spellings: spellings}.resolve(p)
 }
 
 // interactive reports whether a person has typed the command. Some CI services give their jobs a terminal.
@@ -127,25 +127,34 @@ func (p Process) interactive() bool {
 
 func (p Process) inCI() bool { return !slices.Contains([]string{"", "false", "0"}, p.getenv("CI")) }
 
-// orAsNode calls attempt. If that fails because the flake has no output such as .#web, it selects the node web of the
-// flake's default map and calls attempt again. Beside any other selection the word must have meant a map, and without a
+// errSelectionChanged has a run start again, because the map has shown that some arguments are nodes.
+var errSelectionChanged = errors.New("the selection has changed")
+
+// orAsNode calls once, and repeats that after [errSelectionChanged]. If that fails because the flake has no output such as .#web, it selects the node web of the
+// flake's default map and tries again. Beside any other selection the word must have meant a map, and without a
 // verb a node deploys nothing, so these keep their error.
-func (f *mapFlags) orAsNode(attempt func() error) error {
+func (f *mapFlags) orAsNode(once func() error) error {
+	attempt := func() error {
+		if err := once(); !errors.Is(err, errSelectionChanged) {
+			return err
+		}
+		return once()
+	}
 	err := attempt()
-	ref, node := flake.NodeInRef(f.Ref)
+	ref, node := flake.NodeInRef(f.ref)
 	selects := slices.ContainsFunc([]string{"on", "all", "exclude", "combined", "retry-failed", "plan"}, f.given)
-	if node == "" || !flake.LacksOutput(err, f.Ref) {
+	if node == "" || !flake.LacksOutput(err, f.ref) {
 		return err
 	}
 	// Without --local, a variable that somebody has forgotten would choose the host.
-	if f.fromVariable && (!f.ThisMachine || selects) {
+	if f.fromVariable && (!f.nodes.ThisMachine || selects) {
 		return fmt.Errorf("%s: the flake has no output %q. The variable can name a node only for --local without another selection; otherwise name just the flake:\n  export %[1]s=%[3]s",
 			settings.KeyFlake, node, shell.Line(ref))
 	}
 	if selects || f.withoutVerb {
 		return err
 	}
-	f.Ref = ref
+	f.ref = ref
 	f.selectNodes(node)
 	second := attempt()
 	if errors.Is(second, flake.ErrNoNodes) {

@@ -35,22 +35,22 @@ func (f *applyFlags) add(flags *pflag.FlagSet) {
 	f.addLogin()
 	f.addNoSecrets("don't touch the secrets on the hosts, for example if you don't have the decryption key")
 	f.addBuild()
-	flags.StringVar(&f.KeepResult, "keep-result", "", "keep the built systems from garbage collection with result-NODE links in `DIR` (default: the current folder)")
+	flags.StringVar(&f.building.KeepResult, "keep-result", "", "keep the built systems from garbage collection with result-NODE links in `DIR` (default: the current folder)")
 	flags.Lookup("keep-result").NoOptDefVal = "."
 	flags.Bool(printOutPaths, false, "print the built store paths on standard output, and everything else on standard error (as in nix build)")
 	flags.Lookup(printOutPaths).Hidden = true
 	f.copy.add(flags)
-	limitVar(flags, &f.CopyTimeout, "copy-timeout", closure.DefaultTimeout, positive, "time limit for copying one closure")
-	flags.BoolVar(&f.BuildHostRelay, "build-host-relay", false, "copy closures from the build host through this machine, so that hosts never log in to the build host")
-	flags.BoolVar(&f.Force, "force", false, "run steps and upload secrets even if they are up to date; with --reboot, also reboot hosts that have already booted their system")
+	limitVar(flags, &f.copy.Timeout, "copy-timeout", closure.DefaultTimeout, positive, "time limit for copying one closure")
+	flags.BoolVar(&f.building.Relay, "build-host-relay", false, "copy closures from the build host through this machine, so that hosts never log in to the build host")
+	flags.BoolVar(&f.job.Force, "force", false, "run steps and upload secrets even if they are up to date; with --reboot, also reboot hosts that have already booted their system")
 	flags.StringVar(&f.planFile, "plan", "", "deploy exactly what plan --out saved in `FILE`, skipping hosts that have changed since")
 }
 
 func (f *applyFlags) check() error {
 	switch {
-	case f.Overrides.OnTarget() && f.Goal == job.GoalBuild:
+	case f.job.Deploy.OnTarget() && f.job.Goal == job.GoalBuild:
 		return usageError{errors.New("--build-on-target can't be used with --goal build: that goal contacts no host; --goal push builds on the hosts and activates nothing")}
-	case f.Overrides.OnTarget() && f.KeepResult != "":
+	case f.job.Deploy.OnTarget() && f.building.KeepResult != "":
 		return usageError{errors.New("--keep-result can't be used with --build-on-target: the hosts build the systems, and their system profiles keep them")}
 	}
 	return cmp.Or(f.checkOutPaths(), f.checkCopy(), f.checkBuildHost(), f.checkSwitch())
@@ -59,10 +59,10 @@ func (f *applyFlags) check() error {
 // checkBuildHost refuses the flags that contradict --build-host.
 func (f *applyFlags) checkBuildHost() error {
 	switch {
-	case f.Overrides.BuildHost == nil || *f.Overrides.BuildHost == "":
-	case f.Overrides.OnTarget():
+	case f.job.Deploy.BuildHost == nil || *f.job.Deploy.BuildHost == "":
+	case f.job.Deploy.OnTarget():
 		return usageError{errors.New("--build-host can't be used with --build-on-target: choose one, or set deploy.buildHost and deploy.buildOnTarget for individual nodes")}
-	case f.KeepResult != "":
+	case f.building.KeepResult != "":
 		return usageError{errors.New("--keep-result can't be used with --build-host: the systems never reach this machine")}
 	case f.copy.via.to != "":
 		return usageError{errors.New("--via-cache can't be used with --build-host: this machine has nothing to push; let the build host push to a substituter of the hosts")}
@@ -112,6 +112,7 @@ back by itself (--confirm-timeout).`,
 
 // apply runs the verb apply, and the verbs that are short for it.
 func (f *applyFlags) apply(cmd *cobra.Command, p Process, args []string) error {
+	f.verb = pipeline.Apply
 	a := f.takeArguments(cmd, args)
 	if err := cmp.Or(f.takeGoal(p, a), f.check()); err != nil {
 		return err
@@ -121,10 +122,10 @@ func (f *applyFlags) apply(cmd *cobra.Command, p Process, args []string) error {
 			return err
 		}
 	}
-	if noFlake(f.NixArgs) && f.given("target-host") { // that flag accepts only one node
-		f.NeedsNodes = ""
+	if noFlake(f.source.NixArgs) && f.given("target-host") { // that flag accepts only one node
+		f.nodes.NeedsNodes = ""
 	}
-	f.Accept = func(m nodemap.Map) error {
+	f.accept = func(m nodemap.Map) error {
 		if f.withoutVerb && m.Tool != "" {
 			return errNeedsVerb
 		}
@@ -136,5 +137,5 @@ func (f *applyFlags) apply(cmd *cobra.Command, p Process, args []string) error {
 	if f.given(fingerprintFlag) {
 		return f.applyFingerprinted(cmd.Context(), p)
 	}
-	return f.deploy(cmd.Context(), p, pipeline.Apply)
+	return f.deploy(cmd.Context(), p)
 }

@@ -42,7 +42,7 @@ func (f *applyFlags) takePlan(ctx context.Context, p Process) error {
 	if err := f.passwords.check(p); err != nil {
 		return err
 	}
-	if f.Goal == job.GoalBuild {
+	if f.job.Goal == job.GoalBuild {
 		return usageError{fmt.Errorf("--goal build can't be used with --plan: the plan's systems are already built")}
 	}
 	plan, err := pipeline.ReadPlan(p.deployer(), f.planFile, time.Now())
@@ -50,18 +50,18 @@ func (f *applyFlags) takePlan(ctx context.Context, p Process) error {
 		return err
 	}
 	switch {
-	case plan.Source.NixArgs != (len(f.NixArgs) > 0):
+	case plan.Source.NixArgs != (len(f.source.NixArgs) > 0):
 		how := "with arguments for Nix after --, which a plan file doesn't contain; pass the same ones"
 		if !plan.Source.NixArgs {
 			how = "without arguments for Nix; pass none"
 		}
 		return usageError{fmt.Errorf("the plan %s was made %s", f.planFile, how)}
-	case f.Impure && !plan.Source.Impure:
+	case f.source.Impure && !plan.Source.Impure:
 		return usageError{fmt.Errorf("--impure: the plan %s was made without it", f.planFile)}
 	}
-	f.PlanFile, f.Ref, f.Combined = plan, plan.Source.Ref, plan.Source.Combined
-	if f.Overrides.Reboot == nil && f.Goal == job.GoalSwitch {
-		f.Overrides.Reboot = ifGiven(plan.Reboot != "", plan.Reboot)
+	f.source.Plan, f.ref, f.source.Combined = plan, plan.Source.Ref, plan.Source.Combined
+	if f.job.Deploy.Reboot == nil && f.job.Goal == job.GoalSwitch {
+		f.job.Deploy.Reboot = ifGiven(plan.Reboot != "", plan.Reboot)
 	}
 	if err := f.checkReboot(); err != nil {
 		return err

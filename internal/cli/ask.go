@@ -33,27 +33,30 @@ func (f *mapFlags) addAsk() {
 type asker struct {
 	// tty is nil if the run doesn't ask.
 	tty *os.File
+	// ifMapAsks opens the terminal for the map's rollout.ask; nil if a flag or the variable has decided.
+	ifMapAsks func() error
 }
 
 func (a *asker) close() { _ = a.tty.Close() }
 
 // asking decides whether the run asks: by its flags, or else by the variable, or else by the map. It opens the terminal as
 // soon as it knows, so that a run without one fails before it evaluates a system or contacts a host.
-func (f *mapFlags) asking(p Process, verb pipeline.Verb) (*asker, error) {
-	a := &asker{}
+func (f *mapFlags) asking(p Process) (*asker, error) {
+	a, verb := &asker{}, f.verb
+	f.asker = a
 	switch variable := p.getenv(settings.KeyAsk); {
 	case f.ask && f.yes:
 		return nil, usageError{errors.New("--ask and --yes can't be used together")}
-	case f.ask && !f.Goal.ChangesHosts():
-		return nil, usageError{fmt.Errorf("--ask can't be used with --goal %s: there is nothing to confirm, because that goal doesn't change what hosts run or boot", f.Goal)}
+	case f.ask && !f.job.Goal.ChangesHosts():
+		return nil, usageError{fmt.Errorf("--ask can't be used with --goal %s: there is nothing to confirm, because that goal doesn't change what hosts run or boot", f.job.Goal)}
 	case f.ask:
 		return a, a.open(verb, "--ask: there is no terminal to ask on, so no host was contacted")
-	case f.yes || f.given("ask") || verb == pipeline.Secrets || !f.Goal.ChangesHosts():
-	case f.PlanFile != nil || p.nested(): // somebody has already agreed: to the plan, or to the outer run
+	case f.yes || f.given("ask") || verb == pipeline.Secrets || !f.job.Goal.ChangesHosts():
+	case f.source.Plan != nil || p.nested(): // somebody has already agreed: to the plan, or to the outer run
 	case variable == "1":
 		return a, a.openByDefault(p, verb, settings.KeyAsk+"=1")
 	case variable == "":
-		f.AskFirst = func() error { return a.openByDefault(p, verb, "the map's rollout.ask") }
+		a.ifMapAsks = func() error { return a.openByDefault(p, verb, "the map's rollout.ask") }
 	}
 	return a, nil
 }
@@ -108,7 +111,7 @@ func (f *mapFlags) agree(ctx context.Context, p Process, tty *os.File, out *outp
 			choices += "/b"
 			fmt.Fprint(tty, screen.Flow("", "Answer b to build on "+screen.NodeSpans(unbuilt)+" first, and see the whole plan.", "", widthOf(tty)))
 		}
-		answer := askChoice(ctx, tty, question(f.Verb, changing), choices)
+		answer := askChoice(ctx, tty, question(f.verb, changing), choices)
 		if answer == "y" || (answer == "b" && len(unbuilt) > 0) {
 			out.began = out.began.Add(time.Since(began)) // the time that a person takes is not the run's
 			resume()
@@ -163,7 +166,7 @@ func notAsWanted(plan []report.Planned, changing []string) (nodes []string) {
 func (f *mapFlags) showPlan(p Process, tty *os.File, out *output, planned []report.Planned, summary *report.Summary) {
 	p.Stdout, p.display = tty, display{}
 	outputs := []*output{newOutput(p, false, true, false)}
-	outputs[0].handler.(*screen.Text).Plans = plan.Form{All: f.verbose, Prompt: true, Rows: heightOf(tty), Rollback: f.Verb == pipeline.Rollback}
+	outputs[0].handler.(*screen.Text).Plans = plan.Form{All: f.verbose, Prompt: true, Rows: heightOf(tty), Rollback: f.verb == pipeline.Rollback}
 	if f.json {
 		outputs = append(outputs, &output{handler: out.handler, redactor: out.redactor})
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 )
 
 // This file deals with `deploy-ssh WORD -- -f FILE`. That has always deployed the file's attribute WORD, so a new verb
@@ -22,7 +23,7 @@ func verbOrAttribute(ctx context.Context, p Process, cmd *cobra.Command, line []
 	if f == nil || distrust(p, f.set) != "" { // an untrusted file is never evaluated
 		return line, nil
 	}
-	word := f.Ref
+	word := f.ref
 	spellings := fmt.Sprintf("\n  for the command:    deploy-ssh %s nodes -- …\n  for the attribute:  put a command in front of it", word)
 	isMap, err := f.isOwnMap(ctx, p)
 	switch {
@@ -55,18 +56,18 @@ func asDeployOfAttribute(cmd *cobra.Command, line []string) *applyFlags {
 	if has(cmd, neverAttribute) {
 		return nil
 	}
-	f.Ref, f.NixArgs, f.namesFlake = own[0], nix, true
+	f.ref, f.source.NixArgs, f.namesFlake = own[0], nix, true
 	return f
 }
 
 // isOwnMap reports whether the reference leads to a node map of ours. It prints nothing and contacts no host.
 func (f *mapFlags) isOwnMap(ctx context.Context, p Process) (bool, error) {
-	p.Stdin, p.Stderr, p.display = nil, io.Discard, display{}
-	f.on, f.exclude, f.passwords, f.StorePaths = nil, nil, passwordFlags{}, nil
-	f.SettingsOnly, f.ThisMachine, f.DescribeUses = true, false, describeUses
-	f.OnlyMaps = true // a host that is called build must not turn that command into a deploy
-	f.set.Lookup("target-host").Changed = false
-	m, err := f.load(ctx, p)
+	from, err := f.sourcePart()
+	if err != nil {
+		return false, err
+	}
+	from.OnlyMaps = true // a host that is called build must not turn that command into a deploy
+	m, err := pipeline.Load(ctx, pipeline.Request{Deployer: p.deployer(), Source: from, Login: f.login, Job: f.job, Out: pipeline.Silent()})
 	if err != nil {
 		return false, err
 	}

@@ -16,8 +16,7 @@ import (
 )
 
 func newCheck(p Process) *cobra.Command {
-	f := &applyFlags{}
-	f.Verb, f.DescribeUses = pipeline.Check, describeUses
+	f := &applyFlags{mapFlags: mapFlags{verb: pipeline.Check, describesUses: true}}
 	cmd := &cobra.Command{
 		Use:   "check [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Check the configuration without contacting any host",
@@ -52,7 +51,7 @@ a commit and in CI. A key file that this machine doesn't have gets only a note.
 					}
 				}
 				all := explanations(m)
-				problems := undeployable(m.Nodes, f.NoSteps)
+				problems := undeployable(m.Nodes, f.job.NoSteps)
 				if f.json {
 					return cmp.Or(printJSON(p.Stdout, all), problems)
 				}

@@ -2,8 +2,8 @@
 // codes; the packages below return values and errors.
 //
 // Each verb has a file of its name, and [verbs] declares them all. The flags that verbs share
-// are in flags.go. For a verb on the nodes of a map, options.go turns them into the options of package
-// pipeline, which does the work. run.go starts the run's records and ends them with a summary and the exit code.
+// are in flags.go. For a verb on the nodes of a map, request.go turns them into the request for package
+// pipeline, which does the work, and pipeline.go calls it. output.go starts the run's records and ends them with a summary and the exit code.
 package cli
 
 import (

@@ -203,9 +203,9 @@ func (c completer) nodes(cmd *cobra.Command, args []string, word string) []nodem
 	}
 	pipeline.ConfineNix(&r) // nobody decides to trust a flake by pressing TAB
 	// An earlier completion may have evaluated the map already.
-	o := pipeline.Options{Deployer: c.p.deployer(), Untrusted: true, EvalTimeout: completionLimit}
-	o.NoEvalCache, _ = cmd.Flags().GetBool("no-eval-cache")
-	evaluator, dir, err := o.Evaluator(cmd.Context(), r.Ref)
+	from := pipeline.Source{Untrusted: true, Timeout: completionLimit}
+	from.NoEvalCache, _ = cmd.Flags().GetBool("no-eval-cache")
+	evaluator, dir, err := pipeline.Request{Deployer: c.p.deployer(), Source: from}.Evaluator(cmd.Context(), r.Ref)
 	if err != nil {
 		return nil
 	}
@@ -233,7 +233,7 @@ func (c completer) references(ctx context.Context, word string) ([]string, cobra
 		}
 		ask = ".#"
 	}
-	evaluator, dir, err := (&pipeline.Options{Deployer: c.p.deployer(), Untrusted: true}).Evaluator(ctx, ask)
+	evaluator, dir, err := pipeline.Request{Deployer: c.p.deployer(), Source: pipeline.Source{Untrusted: true}}.Evaluator(ctx, ask)
 	if err != nil {
 		return nil, nothing
 	}

@@ -23,10 +23,18 @@ func defaultFlake(p Process) (string, error) {
 	return ref, nil
 }
 
+// chooseMap decides where the map comes from if the command line doesn't say: the variable, the system's flake for --local, or nowhere.
+func (f *mapFlags) chooseMap(p Process) error {
+	if err := f.useDefaultFlake(p); err != nil {
+		return err
+	}
+	return f.useTargetHostAlone(p)
+}
+
 // useDefaultFlake takes the reference from the environment if the command line has none, and says so unless that is the flake
 // of the current folder.
 func (f *mapFlags) useDefaultFlake(p Process) error {
-	if f.namesFlake || f.PlanFile != nil || f.Ref != nodemap.DefaultFlake || p.getenv(settings.KeyFlake) == "" {
+	if f.namesFlake || f.source.Plan != nil || f.ref != nodemap.DefaultFlake || p.getenv(settings.KeyFlake) == "" {
 		f.useSystemFlake(p)
 		return nil
 	}
@@ -34,7 +42,7 @@ func (f *mapFlags) useDefaultFlake(p Process) error {
 	if err != nil {
 		return err
 	}
-	f.Ref, f.namesFlake, f.fromVariable = ref, true, true
+	f.ref, f.namesFlake, f.fromVariable = ref, true, true
 	flake, _, _ := strings.Cut(ref, "#")
 	if pipeline.MapSum(p.deployer(), flake, nil, false) != pipeline.MapSum(p.deployer(), nodemap.DefaultFlake, nil, false) {
 		say(p.Stderr, "using %s, from %s", p.redactor.Text(ref), settings.KeyFlake)

@@ -27,7 +27,6 @@ func (f *applyFlags) addForChecking(flags *pflag.FlagSet, jsonMeaning string) {
 	ofApply := unsorted()
 	f.add(ofApply)
 	f.mapFlags.add(flags, jsonMeaning)
-	f.BecomesRoot = false
 	ofApply.VisitAll(func(flag *pflag.Flag) {
 		flag.Hidden = slices.Contains(unlistedFlags, flag.Name)
 		if flag.Hidden || slices.Contains(checkedFlags, flag.Name) {

@@ -104,20 +104,35 @@ func (f *diffFlags) compare(ctx context.Context, p Process) error {
 	if err := f.check(); err != nil {
 		return err
 	}
+	f.verb = pipeline.Diff
 	if byGeneration {
-		f.SettingsOnly = true
-		return f.run(ctx, p, pipeline.Diff, func(run *pipeline.Pipeline, out *output) error {
+		f.source.NoSystems = true
+		return f.run(ctx, p, func(run *pipeline.Pipeline, out *output) error {
 			return f.show(ctx, p, out, run.DiffGenerations(ctx, numberOf(f.from), numberOf(f.to)), f.generationsTitle())
 		})
 	}
-	from := cmp.Or(f.from, f.to+"^")
-	return f.attempt(ctx, p, pipeline.Diff, func(o pipeline.Options, out *output) error {
-		all, err := pipeline.DiffRevisions(ctx, o, from, f.to)
-		if err != nil {
-			return err
+	return f.compareRevisions(ctx, p, cmp.Or(f.from, f.to+"^"))
+}
+
+// compareRevisions is like [mapFlags.run], but reads two maps.
+func (f *diffFlags) compareRevisions(ctx context.Context, p Process, from string) error {
+	out, err := f.begin(p)
+	if err != nil {
+		return err
+	}
+	defer out.close()
+	var all []report.Planned
+	err = f.orAsNode(func() error {
+		r, err := f.runRequest(ctx, p, out)
+		if err == nil {
+			all, err = pipeline.DiffRevisions(ctx, r, from, f.to)
 		}
-		return f.show(ctx, p, out, all, "From "+from+" to "+cmp.Or(f.to, "the working tree"))
+		return err
 	})
+	if err != nil {
+		return f.end(ctx, p, out, err)
+	}
+	return f.show(ctx, p, out, all, "From "+from+" to "+cmp.Or(f.to, "the working tree"))
 }
 
 func (f *diffFlags) generationsTitle() string {

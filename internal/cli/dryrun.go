@@ -14,11 +14,10 @@ func (f *applyFlags) buildDryRun(ctx context.Context, p Process) error {
 			return usageError{fmt.Errorf("--dry-run can't be used with --%s", name)}
 		}
 	}
-	f.NoBuild = true
+	f.building.Skip = true
 	f.noReport = true
-	f.BecomesRoot = false
-	f.Overrides.RemoteEval = new(false) // which would contact another machine
-	return f.run(ctx, p, pipeline.Apply, func(run *pipeline.Pipeline, out *output) error {
+	f.job.Deploy.RemoteEval = new(false) // which would contact another machine
+	return f.run(ctx, p, func(run *pipeline.Pipeline, out *output) error {
 		out.answers = true
 		failed, err := run.DryRun(ctx)
 		if err != nil {

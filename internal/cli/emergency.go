@@ -49,7 +49,7 @@ func (f *mapFlags) withNextStep(ctx context.Context, p Process, h pipeline.Histo
 			return nextStep{err, fmt.Sprintf("%q was read as a node; for the flake in that folder, write ./%[1]s", word)}
 		}
 	}
-	if !slices.Contains([]pipeline.Verb{pipeline.Rollback, pipeline.Exec, pipeline.Status, pipeline.Facts, pipeline.GC}, f.Verb) {
+	if !f.verb.Has(pipeline.HelpsInOutage) {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, searchLimit)
@@ -57,24 +57,24 @@ func (f *mapFlags) withNextStep(ctx context.Context, p Process, h pipeline.Histo
 	if !f.flakeIsBroken(ctx, p, bad) {
 		return err
 	}
-	if source, _, _ := strings.Cut(f.Ref, "#"); !noFlake(f.NixArgs) {
+	if source, _, _ := strings.Cut(f.ref, "#"); !noFlake(f.source.NixArgs) {
 		// If the word after # is a node, its deploys are in the history of the default map.
-		ofDefault := pipeline.Recall(p.deployer(), f.ReportDir, pipeline.MapSum(p.deployer(), source, nil, false))
+		ofDefault := pipeline.Recall(p.deployer(), f.reportDir, pipeline.MapSum(p.deployer(), source, nil, false))
 		for _, revision := range pipeline.EarlierRevisions(ctx, p.deployer(), source, h, ofDefault) {
 			// The attribute is gone once it has turned out to be a node.
-			_, attribute, _ := strings.Cut(f.Ref, "#")
-			f.Ref = strings.TrimSuffix(revision.Flake+"#"+attribute, "#")
+			_, attribute, _ := strings.Cut(f.ref, "#")
+			f.ref = strings.TrimSuffix(revision.Flake+"#"+attribute, "#")
 			if !f.loads(ctx, p) {
 				continue
 			}
 			// That commit may keep fewer generations than today's map.
-			if f.Verb == pipeline.GC && !f.given("keep-generations") && !f.given("keep-days") {
+			if f.verb == pipeline.GC && !f.given("keep-generations") && !f.given("keep-days") {
 				_ = f.set.Set("keep-generations", "0") // gc has this flag, and 0 is valid
 			}
 			return nextStep{err, describeRevision(revision) + "\n  " + f.commandLine(p)}
 		}
 	}
-	if f.Verb == pipeline.Rollback {
+	if f.verb == pipeline.Rollback {
 		return nextStep{err, byHand}
 	}
 	return err
@@ -95,8 +95,7 @@ func (f *mapFlags) flakeIsBroken(ctx context.Context, p Process, bad *flake.MapE
 // loads reports whether the map evaluates and has the selected nodes. It prints nothing and contacts no host.
 func (f *mapFlags) loads(ctx context.Context, p Process) bool {
 	p.Stdin, p.Stderr, p.display = nil, io.Discard, display{}
-	f.Undo = nil
-	f.Accept, f.MapAndNode, f.Retry, f.ChangesHosts, f.DescribeUses = nil, nil, nil, false, describeUses
+	f.describesUses = true // so that the next run still mentions them
 	m, err := f.load(ctx, p)
 	if err == nil {
 		m.Close()
@@ -122,10 +121,10 @@ func describeRevision(r pipeline.EarlierRevision) string {
 // commandLine repeats the run's command with its present reference. If an argument may be secret, or came from standard
 // input, the line ends in an ellipsis, which is no valid argument.
 func (f *mapFlags) commandLine(p Process) string {
-	call := callOf(p, f.set, string(f.Verb), f.Ref, f.NixArgs)
+	call := callOf(p, f.set, string(f.verb), f.ref, f.source.NixArgs)
 	words := []string{"deploy-ssh", f.set.Name()}
-	if f.Ref != "" && (f.Ref != nodemap.DefaultFlake || f.given("store-path") || p.getenv(settings.KeyFlake) != "") {
-		words = append(words, f.Ref)
+	if f.ref != "" && (f.ref != nodemap.DefaultFlake || f.given("store-path") || p.getenv(settings.KeyFlake) != "") {
+		words = append(words, f.ref)
 	}
 	fromStdin := slices.Contains(strings.Split(strings.Join(slices.Concat(f.on, f.exclude), ","), ","), "-")
 	keep := ""

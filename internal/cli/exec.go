@@ -16,7 +16,7 @@ import (
 )
 
 func newExec(p Process) *cobra.Command {
-	f := &mapFlags{}
+	f := &mapFlags{verb: pipeline.Exec}
 	var c deploy.Command
 	cmd := &cobra.Command{
 		Use:   "exec [FLAKE] [NODE...] [flags] -- COMMAND [ARG...]",
@@ -52,7 +52,7 @@ then SIGKILL after 5 seconds).`,
 
 // addNixArg adds the flag of the verbs that take a command after `--`.
 func (f *mapFlags) addNixArg() {
-	f.set.StringArrayVar(&f.NixArgs, "nix-arg", nil, "pass `ARGUMENT` to Nix (here, -- introduces the command); may be repeated")
+	f.set.StringArrayVar(&f.source.NixArgs, "nix-arg", nil, "pass `ARGUMENT` to Nix (here, -- introduces the command); may be repeated")
 }
 
 // refAndCommand accepts an optional flake reference, nodes and, after `--`, a command.
@@ -68,8 +68,8 @@ func refAndCommand(cmd *cobra.Command, args []string) error {
 }
 
 func (f *mapFlags) exec(ctx context.Context, p Process, c deploy.Command) error {
-	f.SettingsOnly, f.ChangesHosts, f.BecomesRoot = true, true, c.Root
-	return f.run(ctx, p, pipeline.Exec, func(run *pipeline.Pipeline, out *output) error {
+	f.login.WithoutRoot = !c.Root
+	return f.run(ctx, p, func(run *pipeline.Pipeline, out *output) error {
 		all := run.Exec(ctx, c)
 		code := summarize(ctx, out, all)
 		missing := slices.ContainsFunc(all, func(e report.Exec) bool { return e.Status != nil && *e.Status == 127 })

@@ -17,8 +17,7 @@ import (
 )
 
 func newExplain(p Process) *cobra.Command {
-	f := &applyFlags{}
-	f.SettingsOnly, f.Profiles, f.DescribeUses = true, true, describeUses
+	f := &applyFlags{mapFlags: mapFlags{verb: pipeline.Explain, describesUses: true}}
 	cmd := &cobra.Command{
 		Use:   "explain [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Show a node's settings and where they come from",
@@ -164,13 +163,13 @@ func explain(n nodemap.Node, clientConfig string, id *ssh.Identity) explanation 
 func explanations(m *pipeline.Pipeline) []explanation {
 	all := []explanation{}
 	for _, n := range m.Nodes {
-		if m.NoSteps {
+		if m.Job.NoSteps {
 			n.Before, n.DuringReboot, n.After = nil, nil, nil
 		}
-		if m.NoSecrets {
+		if m.SkipsSecrets() {
 			n.Secrets = nil
 		}
-		e := explain(n, m.SSH.Config, m.Identities[n.Name])
+		e := explain(n, m.SSHConfig, m.Identities[n.Name])
 		e.Deploy = explainDeploy(n, m.Overrides)
 		e.Rollout = explainRollout(rolloutWithFlags(m), m.Map.Ref).changedFrom(explainRollout(m.Map.Rollout, m.Map.Ref))
 		e.Uses, e.LeftOut = m.Uses[n.Name], n.LeftOut

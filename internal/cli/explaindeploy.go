@@ -94,22 +94,22 @@ func (s namedSettings) withRescueNote() namedSettings {
 // rolloutWithFlags is the map's rollout with the values of the flags that were given.
 func rolloutWithFlags(m *pipeline.Pipeline) nodemap.Rollout {
 	r := m.Map.Rollout
-	for _, flag := range m.RolloutGiven {
+	for _, flag := range m.Pace.Given {
 		switch flag {
 		case "parallel":
-			r.Parallel = rollout.Width(m.Rollout.Parallel)
+			r.Parallel = rollout.Width(m.Pace.Parallel)
 		case "max-failures":
-			r.MaxFailures = m.Rollout.MaxFailures
+			r.MaxFailures = m.Pace.MaxFailures
 		case "canary":
-			r.Canary = m.Rollout.Canary
+			r.Canary = m.Pace.Canary
 		case "batch":
-			r.Batch = m.Rollout.Batch
+			r.Batch = m.Pace.Batch
 		case "pause":
-			r.Pause = nodemap.Duration(m.Rollout.Pause)
+			r.Pause = nodemap.Duration(m.Pace.Pause)
 		case "watch":
-			r.Watch = nodemap.Duration(m.Rollout.Watch)
+			r.Watch = nodemap.Duration(m.Pace.Watch)
 		case "strategy":
-			r.Strategy = m.Rollout.Strategy
+			r.Strategy = m.Pace.Strategy
 		}
 	}
 	return r

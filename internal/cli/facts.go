@@ -13,7 +13,7 @@ import (
 )
 
 func newFacts(p Process) *cobra.Command {
-	f := &mapFlags{Options: pipeline.Options{SettingsOnly: true}}
+	f := &mapFlags{verb: pipeline.Facts}
 	cmd := &cobra.Command{
 		Use:   "facts [FLAKE] [NODE...] [FACT [ARG=VALUE...]]... [flags]",
 		Short: "Show facts about hosts side by side",
@@ -33,7 +33,7 @@ The exit code is 0 if every fact could be read, and 1 otherwise.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f.takeOperands(cmd, args, beginsWithFact)
 			ctx := cmd.Context()
-			return f.run(ctx, p, pipeline.Facts, func(run *pipeline.Pipeline, out *output) error {
+			return f.run(ctx, p, func(run *pipeline.Pipeline, out *output) error {
 				wanted, err := parseFacts(f.operands)
 				if err != nil {
 					return usageError{err}

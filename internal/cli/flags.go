@@ -16,12 +16,13 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 )
 
 // This file has the flags that several verbs share; a flag of one verb is in the verb's file.
-// To add a flag, add a field to pipeline.Options, a line to one of the add methods, and the flag's name to
+// To add a flag, add a field to its part of pipeline.Request, a line to one of the add methods, and the flag's name to
 // flagGroups. check refuses flags that contradict one another. A flag that overrides a node's setting only needs a
 // row in settingflags.go.
 
@@ -92,10 +93,31 @@ var commonFlags = []string{
 	"dry-run", "follow", "lines", "unit", "since", "until", "boot", "priority", "grep", "dmesg", "print-out-paths",
 }
 
-// mapFlags are the flags of a verb that reads a node map. Each verb adds those that it has. Most set an option of the
-// pipeline; [mapFlags.options] turns the others into options.
+// mapFlags are the flags and arguments of a verb that reads a node map. Each verb adds those that it has, and request.go
+// turns them into the request for the pipeline.
 type mapFlags struct {
-	pipeline.Options
+	verb pipeline.Verb
+	// ref leads to the map: the command line's reference, or what [mapFlags.chooseMap] has put in its place.
+	ref string
+	// onlyNode names the node at --target-host in a run without a map.
+	onlyNode string
+
+	// Most flags are bound to a field of these parts of the request.
+	source   pipeline.Source
+	nodes    pipeline.Selection
+	login    pipeline.Login
+	building pipeline.Build
+	copy     copyFlags
+	job      job.Options
+	pace     rollout.Policy
+	back     pipeline.Back
+
+	// accept and asker are the verb's own part of the prompts; both may be nil.
+	accept func(nodemap.Map) error
+	asker  *asker
+	// planPrepares says that a plan writes to hosts or to a file, and describesUses that the verb's answer lists what the map can do here.
+	planPrepares, describesUses bool
+
 	// set has all flags of the verb.
 	set *pflag.FlagSet
 	// withoutVerb says that the command line has no verb, as in `deploy-ssh .#nodes`.
@@ -108,12 +130,11 @@ type mapFlags struct {
 	json, noProgress, verbose   bool
 	resultsAsMarkdown           bool
 	on, exclude, nixOptionItems []string
-	targetHost                  string
+	targetHost, reportDir       string
 	skipOffline, sudo           bool
 	nix                         nixFlags
 	passwords                   passwordFlags
 	noReport, retry, ask, yes   bool
-	copy                        copyFlags
 }
 
 // given reports whether the operator wrote a flag. Only then it wins over the map.
@@ -121,67 +142,69 @@ func (f *mapFlags) given(flag string) bool { return f.set.Changed(flag) }
 
 // add adds the flags; jsonMeaning describes --json.
 func (f *mapFlags) add(flags *pflag.FlagSet, jsonMeaning string) {
-	f.set, f.Compression = flags, binarycache.DefaultCompression
+	f.set = flags
+	f.copy.Compression = binarycache.DefaultCompression
+	f.source.Resolved = flake.Resolutions{}
 	flags.BoolVar(&f.json, "json", false, jsonMeaning)
 	flags.StringArrayVar(&f.on, "on", nil, "select the nodes that match `NAME,GLOB,@TAG`, like NODE arguments; @a&@b needs both tags, and - reads names from standard input; may be repeated")
 	flags.String("flake", "", "use this `FLAKE`, or FLAKE#NODE (as in nixos-rebuild); the same as giving it as an argument")
-	flags.BoolVar(&f.All, "all", false, "select all nodes, where a selection is required")
-	flags.BoolVar(&f.ThisMachine, "local", false, "select this machine by its host name (as in nixos-rebuild), and use sudo instead of ssh")
+	flags.BoolVar(&f.nodes.All, "all", false, "select all nodes, where a selection is required")
+	flags.BoolVar(&f.nodes.ThisMachine, "local", false, "select this machine by its host name (as in nixos-rebuild), and use sudo instead of ssh")
 	flags.StringArrayVar(&f.exclude, "exclude", nil, "skip the nodes that match `NAME,GLOB,@TAG`")
-	flags.BoolVar(&f.Combined, "combined", false, "use the map's combined system on the first node's host, instead of each node's own system")
+	flags.BoolVar(&f.source.Combined, "combined", false, "use the map's combined system on the first node's host, instead of each node's own system")
 	flags.BoolVar(&f.noProgress, "no-progress", false, "hide the output of Nix and the hosts")
-	flags.BoolVar(&f.Untrusted, "untrusted", false, untrustedMeaning)
-	flags.BoolVar(&f.Impure, "impure", false, "let the evaluation read environment variables and files outside the flake (as in nix)")
-	flags.BoolVar(&f.NoEvalCache, "no-eval-cache", false, "don't use or save cached evaluations")
-	countVar(flags, &f.EvalProcesses, "eval-processes", "", 0, "evaluate systems in `N` processes at once (default: "+settings.KeyEvalProcesses+", or as many as the CPUs and free memory allow)")
-	flags.BoolVar(&f.ShowTrace, "show-trace", false, "show the full trace of evaluation errors (as in nix)")
+	flags.BoolVar(&f.source.Untrusted, "untrusted", false, untrustedMeaning)
+	flags.BoolVar(&f.source.Impure, "impure", false, "let the evaluation read environment variables and files outside the flake (as in nix)")
+	flags.BoolVar(&f.source.NoEvalCache, "no-eval-cache", false, "don't use or save cached evaluations")
+	countVar(flags, &f.source.Processes, "eval-processes", "", 0, "evaluate systems in `N` processes at once (default: "+settings.KeyEvalProcesses+", or as many as the CPUs and free memory allow)")
+	flags.BoolVar(&f.source.ShowTrace, "show-trace", false, "show the full trace of evaluation errors (as in nix)")
 	flags.StringArrayVar(&f.nixOptionItems, "option", nil, "set the Nix option `NAME VALUE` (as in nix), or NAME=VALUE; may be repeated")
-	flags.StringVarP(&f.SSH.Config, "ssh-config", "F", "", "use the ssh client configuration in `FILE` for every connection, instead of "+settings.KeyConfig)
-	limitVar(flags, &f.EvalTimeout, "eval-timeout", flake.EvaluationLimit, positive, "time limit for evaluating the map, and for each system")
-	flags.Var(&f.SSH.HostKeyCheck, "host-key-check", "the `RULE` for a host whose key is neither pinned nor saved: strict refuses it, accept-new saves its key (default: accept-new, unless your ssh config is strict)")
-	limitVar(flags, &f.SSH.ConnectTimeout, "connect-timeout", 15*time.Second, time.Second, "time limit for each connection attempt")
-	limitVar(flags, &f.SSH.LoginTimeout, "login-timeout", 150*time.Second, time.Second, "time limit for connecting and logging in together")
-	limitVar(flags, &f.SSH.Keepalive, "keepalive-timeout", 30*time.Second, 4*time.Second, "how long a connection, or one to a jump host, may be silent before it counts as lost; at least 4s")
-	limitVar(flags, &f.SSH.CommandTimeout, "command-timeout", 2*time.Minute, time.Second, "time limit for each remote command other than the activation")
+	flags.StringVarP(&f.login.SSH.Config, "ssh-config", "F", "", "use the ssh client configuration in `FILE` for every connection, instead of "+settings.KeyConfig)
+	limitVar(flags, &f.source.Timeout, "eval-timeout", flake.EvaluationLimit, positive, "time limit for evaluating the map, and for each system")
+	flags.Var(&f.login.SSH.HostKeyCheck, "host-key-check", "the `RULE` for a host whose key is neither pinned nor saved: strict refuses it, accept-new saves its key (default: accept-new, unless your ssh config is strict)")
+	limitVar(flags, &f.login.SSH.ConnectTimeout, "connect-timeout", 15*time.Second, time.Second, "time limit for each connection attempt")
+	limitVar(flags, &f.login.SSH.LoginTimeout, "login-timeout", 150*time.Second, time.Second, "time limit for connecting and logging in together")
+	limitVar(flags, &f.login.SSH.Keepalive, "keepalive-timeout", 30*time.Second, 4*time.Second, "how long a connection, or one to a jump host, may be silent before it counts as lost; at least 4s")
+	limitVar(flags, &f.login.SSH.CommandTimeout, "command-timeout", 2*time.Minute, time.Second, "time limit for each remote command other than the activation")
 	f.nix.add(flags)
 	flags.StringVar(&f.targetHost, "target-host", "", "connect to the single selected node at `[USER@]HOST`, with the ssh flags in NIX_SSHOPTS (as in nixos-rebuild)")
 	flags.BoolVar(&f.sudo, "sudo", false, "become root with sudo on the selected nodes (as in nixos-rebuild)")
-	flags.Var((*elevation)(&f.Elevate), "elevate", "become root with `PROGRAM` on the selected nodes: sudo, doas, run0, su or none (as in nixos-rebuild)")
+	flags.Var((*elevation)(&f.login.Elevate), "elevate", "become root with `PROGRAM` on the selected nodes: sudo, doas, run0, su or none (as in nixos-rebuild)")
 }
 
 // addStorePath adds the flag of the verbs that need the nodes' systems.
 func (f *mapFlags) addStorePath() {
-	f.set.StringArrayVar(&f.StorePaths, "store-path", nil, "use an existing system for a node, as `NAME=PATH`, instead of evaluating it; may be repeated. "+
+	f.set.StringArrayVar(&f.nodes.StorePaths, "store-path", nil, "use an existing system for a node, as `NAME=PATH`, instead of evaluating it; may be repeated. "+
 		"Without a flake reference, the nodes come from "+settings.KeyNodes+", in the order of these flags")
 }
 
 // addLogin adds the flags of the verbs that log in to hosts.
 func (f *mapFlags) addLogin() {
-	f.BecomesRoot = true
 	f.passwords.add(f.set)
-	limitVar(f.set, &f.SSH.WaitForHost, "wait-for-host", 0, 0, "how long to wait for a host that is still starting to accept the first login (default: don't wait)")
-	f.set.BoolVar(&f.RequirePins, "require-pins", false, "don't contact nodes whose host key isn't pinned, or whose pin an ssh setting weakens")
+	limitVar(f.set, &f.login.SSH.WaitForHost, "wait-for-host", 0, 0, "how long to wait for a host that is still starting to accept the first login (default: don't wait)")
+	f.set.BoolVar(&f.login.RequirePins, "require-pins", false, "don't contact nodes whose host key isn't pinned, or whose pin an ssh setting weakens")
 	f.set.BoolVar(&f.skipOffline, "skip-offline", false, "skip unreachable hosts, as if all nodes were optional; with =false, skip none")
 }
 
 // addReplace adds the flag of the verbs that refuse another node's machine.
 func (f *mapFlags) addReplace() {
-	f.set.StringSliceVar(&f.Replace, "replace", nil, "continue even if a host turns out to be the machine of another `NODE`, for example after you swapped two names; may be repeated")
+	f.set.StringSliceVar(&f.nodes.Replace, "replace", nil, "continue even if a host turns out to be the machine of another `NODE`, for example after you swapped two names; may be repeated")
 }
 
 // addNoSecrets adds the flag of the verbs that deal with the secrets of nodes.
 func (f *mapFlags) addNoSecrets(usage string) {
-	f.set.BoolVar(&f.NoSecrets, "no-secrets", false, usage)
+	f.set.BoolVar(&f.job.NoSecrets, "no-secrets", false, usage)
 }
 
 // addBuild adds the flags of the verbs that build systems.
 func (f *mapFlags) addBuild() {
-	f.set.BoolVarP(&f.BuildLogs, "print-build-logs", "L", false, "show the build logs (as in nix)")
-	limitVar(f.set, &f.BuildTimeout, "build-timeout", flake.BuildLimit, positive, "time limit for building all systems")
+	f.set.BoolVarP(&f.building.Logs, "print-build-logs", "L", false, "show the build logs (as in nix)")
+	limitVar(f.set, &f.building.Timeout, "build-timeout", flake.BuildLimit, positive, "time limit for building all systems")
 }
 
 // copyFlags say how closures get to the hosts.
 type copyFlags struct {
+	pipeline.Copy
 	compress string
 	via      viaFlags
 }
@@ -193,7 +216,7 @@ func (f *copyFlags) add(flags *pflag.FlagSet) {
 
 // checkCopy reads the flags of the copy.
 func (f *mapFlags) checkCopy() (err error) {
-	if f.Compression, err = binarycache.ParseCompression(f.copy.compress); err != nil {
+	if f.copy.Compression, err = binarycache.ParseCompression(f.copy.compress); err != nil {
 		return usageError{fmt.Errorf("--compress %w", err)}
 	}
 	return f.copy.via.check()
@@ -251,20 +274,20 @@ func (f *viaFlags) check() error {
 // addSwitch adds the flags of the verbs that switch hosts.
 func (f *mapFlags) addSwitch() {
 	flags := f.set
-	f.Goal = job.GoalSwitch
+	f.job.Goal = job.GoalSwitch
 	f.addSettings(forSwitching)
-	flags.StringVar(&f.ReportDir, "report", "", "save the report of this run in `DIR`"+defaultReportDir)
+	flags.StringVar(&f.reportDir, "report", "", "save the report of this run in `DIR`"+defaultReportDir)
 	flags.BoolVar(&f.resultsAsMarkdown, "markdown", false, markdownMeaning)
 	flags.BoolVar(&f.noReport, "no-report", false, "don't save a report of this run")
 	flags.BoolVar(&f.retry, "retry-failed", false, "select the nodes for which the last run of this command failed, was skipped or was cut off")
-	flags.Var(&f.Goal, "goal", "how far to go: build, push, dry-activate, test, boot or switch")
-	flags.BoolVar(&f.NoCheck, "no-check", false, "skip the hosts' pre-switch checks, their switch inhibitors and the check for free disk space")
-	flags.BoolVar(&f.AcceptDegraded, "accept-degraded", false, "make the new system the boot default even if units have failed")
-	flags.BoolVar(&f.NoSteps, "no-steps", false, "skip the nodes' steps: all checks, requirements and actions before and after the activation")
+	flags.Var(&f.job.Goal, "goal", "how far to go: build, push, dry-activate, test, boot or switch")
+	flags.BoolVar(&f.job.NoCheck, "no-check", false, "skip the hosts' pre-switch checks, their switch inhibitors and the check for free disk space")
+	flags.BoolVar(&f.job.AcceptDegraded, "accept-degraded", false, "make the new system the boot default even if units have failed")
+	flags.BoolVar(&f.job.NoSteps, "no-steps", false, "skip the nodes' steps: all checks, requirements and actions before and after the activation")
 	verboseVar(flags, &f.verbose, "show each phase and the hosts' output")
-	flags.BoolVar(&f.InstallBootloader, "install-bootloader", false, "reinstall the boot loader, even on hosts that are up to date")
+	flags.BoolVar(&f.job.InstallBootloader, "install-bootloader", false, "reinstall the boot loader, even on hosts that are up to date")
 
-	l := &f.Limits
+	l := &f.job.Limits
 	*l = job.DefaultLimits()
 	countVar(flags, &l.LockAttempts, "lock-attempts", "", l.LockAttempts, "how many times to try for a host's deploy lock or switch lock")
 	limitVar(flags, &l.LockInterval, "lock-interval", l.LockInterval, positive, "how long to wait between attempts to get a lock")
@@ -277,7 +300,7 @@ func (f *mapFlags) addSwitch() {
 
 // addRollout adds the flags for the pace and the stop rules. action is what the verb does with a node.
 func (f *mapFlags) addRollout(action string) {
-	flags, p := f.set, &f.Rollout
+	flags, p := f.set, &f.pace
 	parallelVar(flags, &p.Parallel, action)
 	flags.Var(count{&p.Canary, 0}, "canary", "deploy the first `N` nodes that change, and continue only if they all succeed")
 	flags.Var(count{&p.Batch, 0}, "batch", "deploy in batches of `N` nodes, and finish each batch before the next")
@@ -288,7 +311,7 @@ func (f *mapFlags) addRollout(action string) {
 }
 
 func (f *mapFlags) checkSwitch() error {
-	if f.noReport && f.ReportDir != "" {
+	if f.noReport && f.reportDir != "" {
 		return usageError{errors.New("--report and --no-report can't be used together")}
 	}
 	if f.resultsAsMarkdown && f.json {
@@ -298,17 +321,17 @@ func (f *mapFlags) checkSwitch() error {
 		return err
 	}
 	switch {
-	case f.asksForTimer() && f.Goal != job.GoalTest && f.Goal != job.GoalSwitch:
-		return usageError{fmt.Errorf("--confirm-timeout can't be used with --goal %s: only test and switch activate anything", f.Goal)}
+	case f.asksForTimer() && f.job.Goal != job.GoalTest && f.job.Goal != job.GoalSwitch:
+		return usageError{fmt.Errorf("--confirm-timeout can't be used with --goal %s: only test and switch activate anything", f.job.Goal)}
 	}
-	if f.InstallBootloader && !f.Goal.Covers(job.GoalBoot) {
-		return usageError{fmt.Errorf("--install-bootloader can't be used with --goal %s: only boot and switch update the boot loader", f.Goal)}
+	if f.job.InstallBootloader && !f.job.Goal.Covers(job.GoalBoot) {
+		return usageError{fmt.Errorf("--install-bootloader can't be used with --goal %s: only boot and switch update the boot loader", f.job.Goal)}
 	}
-	if err := f.checkGenerations(f.Goal); err != nil {
+	if err := f.checkGenerations(f.job.Goal); err != nil {
 		return err
 	}
-	if f.Goal == job.GoalBuild {
-		p := f.Rollout
+	if f.job.Goal == job.GoalBuild {
+		p := f.pace
 		for _, flag := range []struct {
 			name  string
 			given bool
@@ -318,7 +341,7 @@ func (f *mapFlags) checkSwitch() error {
 			}
 		}
 	}
-	if err := f.Rollout.Contradiction(); err != nil {
+	if err := f.pace.Contradiction(); err != nil {
 		return usageError{err}
 	}
 	return nil

@@ -17,7 +17,7 @@ import (
 )
 
 func newGC(p Process) *cobra.Command {
-	f := &mapFlags{Options: pipeline.Options{SettingsOnly: true, Profiles: true, ChangesHosts: true, Limits: job.DefaultLimits()}}
+	f := &mapFlags{verb: pipeline.GC, job: job.Options{Limits: job.DefaultLimits()}}
 	var o deploy.GCOptions
 	cmd := &cobra.Command{
 		Use:   "gc [FLAKE] NODE... [flags] [-- NIX ARGS]",
@@ -36,8 +36,8 @@ space that Nix has reserved for that.`,
 		Args: refAndNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f.takeArguments(cmd, args)
-			f.Accept = func(m nodemap.Map) error {
-				if len(f.on) == 0 && !f.All && !f.ThisMachine {
+			f.accept = func(m nodemap.Map) error {
+				if len(f.on) == 0 && !f.nodes.All && !f.nodes.ThisMachine {
 					return usageError{fmt.Errorf("name the nodes that you want, or pass --all\n  --all means: %s", report.Some(nodeNames(m.Nodes)))}
 				}
 				return nil
@@ -54,7 +54,7 @@ space that Nix has reserved for that.`,
 	flags.BoolVar(&o.Preview, "dry-run", false, "show what would be deleted, and delete nothing")
 	parallelVar(flags, &o.Parallel, "clean up")
 	limitVar(flags, &o.Limit, "timeout", time.Hour, time.Second, "time limit for collecting the garbage of a host")
-	limitVar(flags, &f.Limits.Finalize, "boot-timeout", f.Limits.Finalize, time.Second, "time limit for updating the boot loader")
+	limitVar(flags, &f.job.Limits.Finalize, "boot-timeout", f.job.Limits.Finalize, time.Second, "time limit for updating the boot loader")
 	return cmd
 }
 
@@ -63,12 +63,12 @@ func (f *mapFlags) gc(ctx context.Context, p Process, o deploy.GCOptions) error 
 		return usageError{errors.New("--ask can't be used with --dry-run: there is nothing to confirm")}
 	}
 	f.yes = f.yes || o.Preview
-	ask, err := f.asking(p, pipeline.GC)
+	ask, err := f.asking(p)
 	if err != nil {
 		return err
 	}
 	defer ask.close()
-	return f.run(ctx, p, pipeline.GC, func(run *pipeline.Pipeline, out *output) error {
+	return f.run(ctx, p, func(run *pipeline.Pipeline, out *output) error {
 		if ask.tty != nil {
 			if o.Agreed, err = f.agreeToGC(ctx, p, ask, out, run.PreviewGC(ctx, o)); err != nil {
 				return err

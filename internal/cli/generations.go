@@ -20,7 +20,7 @@ func (f *mapFlags) checkGenerations(goal job.Goal) error {
 		return usageError{errors.New("--specialisation needs a name; for the base system, use --no-specialisation")}
 	case strings.ContainsFunc(name, func(r rune) bool { return r == '/' || unicode.IsControl(r) }):
 		return usageError{fmt.Errorf("--specialisation %q: expected the NAME of specialisation.NAME, without slashes or control characters", name)}
-	case f.Overrides.KeptNewest() > 0 && !goal.Covers(job.GoalBoot):
+	case f.job.Deploy.KeptNewest() > 0 && !goal.Covers(job.GoalBoot):
 		return usageError{fmt.Errorf("--keep-generations can't be used with --goal %s: only boot and switch create a generation", goal)}
 	}
 	return nil

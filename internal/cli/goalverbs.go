@@ -54,7 +54,7 @@ needs none of the nodes' keys or passwords. This is apply --goal build.`,
 func withGoal(p Process, goal job.Goal, cmd *cobra.Command) *cobra.Command {
 	f := &applyFlags{}
 	f.add(cmd.Flags())
-	f.NeedsNodes = cmd.Name()
+	f.nodes.NeedsNodes = cmd.Name()
 	hidden := []string{"goal"}
 	switch goal {
 	case job.GoalBuild:
@@ -71,8 +71,8 @@ func withGoal(p Process, goal job.Goal, cmd *cobra.Command) *cobra.Command {
 	}
 	cmd.Args = refOrPlan
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if f.given("goal") && f.Goal != goal {
-			return usageError{fmt.Errorf("%s conflicts with --goal %s; use deploy-ssh apply --goal %[2]s", goal, f.Goal)}
+		if f.given("goal") && f.job.Goal != goal {
+			return usageError{fmt.Errorf("%s conflicts with --goal %s; use deploy-ssh apply --goal %[2]s", goal, f.job.Goal)}
 		}
 		if err := f.set.Set("goal", string(goal)); err != nil {
 			return err

@@ -18,7 +18,7 @@ import (
 )
 
 func newHostKeys(p Process) *cobra.Command {
-	f := &mapFlags{Options: pipeline.Options{SettingsOnly: true}}
+	f := &mapFlags{verb: pipeline.HostKeys}
 	cmd := &cobra.Command{
 		Use:   "hostkeys [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Print the nodes' host keys, without logging in",

@@ -7,7 +7,7 @@ import (
 )
 
 func newGenerations(p Process) *cobra.Command {
-	f := &mapFlags{Options: pipeline.Options{SettingsOnly: true}}
+	f := &mapFlags{verb: pipeline.Generations}
 	cmd := &cobra.Command{
 		Use:   "generations [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "List the generations on each host",
@@ -22,9 +22,7 @@ The exit code is 0 if every host answered, and 1 otherwise.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
 			f.takeArguments(cmd, args)
-			// It needs the stages of facts: no system and no secret.
-			f.Profiles = true
-			return f.run(ctx, p, pipeline.Facts, func(run *pipeline.Pipeline, out *output) error {
+			return f.run(ctx, p, func(run *pipeline.Pipeline, out *output) error {
 				return out.exit(summarize(ctx, out, run.Generations(ctx)))
 			})
 		},

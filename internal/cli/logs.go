@@ -34,7 +34,7 @@ const (
 var timeOfDay = regexp.MustCompile(`^\d\d?:\d\d(:\d\d)?$`)
 
 func newLogs(p Process) *cobra.Command {
-	f := &mapFlags{Options: pipeline.Options{SettingsOnly: true}}
+	f := &mapFlags{verb: pipeline.Logs}
 	cmd := &cobra.Command{
 		Use:   "logs [FLAKE] [NODE...] [UNIT...] [flags] [-- NIX ARGS]",
 		Short: "Show or follow the journals of hosts",
@@ -64,10 +64,10 @@ It reads the journal as root if the node can become root, and otherwise as the l
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			byFlag := f.All || f.ThisMachine || f.given("on") || f.hasOnlyTargetHost(p, argumentsOf(cmd, args))
+			byFlag := f.nodes.All || f.nodes.ThisMachine || f.given("on") || f.hasOnlyTargetHost(p, argumentsOf(cmd, args))
 			f.takeOperands(cmd, args, func(words []string, m nodemap.Map) bool { return byFlag || isUnit(words[0], m) })
 			// The first word is a node in any case, so that a misspelt one is an error and not a unit.
-			if len(f.operands) > 0 && !byFlag && !strings.Contains(f.Ref, "#") && !noFlake(f.NixArgs) {
+			if len(f.operands) > 0 && !byFlag && !strings.Contains(f.ref, "#") && !noFlake(f.source.NixArgs) {
 				f.selectNodes(f.operands[0])
 				f.operands = f.operands[1:]
 			}
@@ -115,9 +115,9 @@ func isUnit(word string, m nodemap.Map) bool {
 
 func (f *mapFlags) logs(ctx context.Context, p Process) error {
 	follows, _ := f.set.GetBool("follow")
-	return f.run(ctx, p, pipeline.Exec, func(run *pipeline.Pipeline, out *output) error {
-		namedByAttribute := len(run.Nodes) == 1 && run.Nodes[0].Name == f.Ref
-		selected := len(f.on) > 0 || f.All || f.ThisMachine || namedByAttribute || f.OnlyNode != ""
+	return f.run(ctx, p, func(run *pipeline.Pipeline, out *output) error {
+		namedByAttribute := len(run.Nodes) == 1 && run.Nodes[0].Name == f.ref
+		selected := len(f.on) > 0 || f.nodes.All || f.nodes.ThisMachine || namedByAttribute || f.onlyNode != ""
 		if len(f.operands) > 0 && !selected {
 			return usageError{fmt.Errorf("the map has no node %q; for that unit on all nodes, add --all", f.operands[0])}
 		}

@@ -15,7 +15,7 @@ import (
 func (f *mapFlags) printMetrics(ctx context.Context, p Process) error {
 	quiet := p
 	quiet.Stdout = io.Discard
-	return f.run(ctx, quiet, pipeline.Status, func(run *pipeline.Pipeline, out *output) error {
+	return f.run(ctx, quiet, func(run *pipeline.Pipeline, out *output) error {
 		all := run.Status(ctx)
 		if code := summarize(ctx, out, all); code == verdict.ExitInterrupted {
 			return out.exit(code) // the hosts that weren't read would seem to be down
@@ -27,7 +27,7 @@ func (f *mapFlags) printMetrics(ctx context.Context, p Process) error {
 				say(p.Stderr, "%s: %s: %s", st.Node, st.Verdict, all[i].Reason)
 			}
 		}
-		_, out.failed = io.WriteString(p.Stdout, screen.Metrics(all, time.Now())+screen.CacheMetric(f.Resolved.AnyStale()))
+		_, out.failed = io.WriteString(p.Stdout, screen.Metrics(all, time.Now())+screen.CacheMetric(f.source.Resolved.AnyStale()))
 		return out.exit(verdict.ExitGood)
 	})
 }

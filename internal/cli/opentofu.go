@@ -18,18 +18,17 @@ const (
 
 // applyFingerprinted is apply with [fingerprintFlag].
 func (f *applyFlags) applyFingerprinted(ctx context.Context, p Process) error {
-	if dir := pipeline.CopiesWorkDir(ctx, p.deployer(), f.Ref); dir != "" {
+	if dir := pipeline.CopiesWorkDir(ctx, p.deployer(), f.ref); dir != "" {
 		return fmt.Errorf("OpenTofu's state would be readable in the Nix store\n"+
 			"  Nix copies %s there, including the state in this folder\n"+
 			"  keep the flake in git, have git ignore the state, and don't use a path: URL", dir)
 	}
-	f.Overrides.RemoteEval = new(false) // a plan contacts no host, and the deploy reuses its evaluation
+	f.job.Deploy.RemoteEval = new(false) // a plan contacts no host, and the deploy reuses its evaluation
 	if f.fingerprint != printFingerprint {
-		f.PlannedFingerprint = &f.fingerprint
-		return f.deploy(ctx, p, pipeline.Apply)
+		f.source.Fingerprint = &f.fingerprint
+		return f.deploy(ctx, p)
 	}
-	f.Verb = pipeline.Apply
-	f.DescribeUses = describeUses // OpenTofu hides a plan's notes, so the deploy must still give this one
+	f.describesUses = true // OpenTofu hides a plan's notes, so the deploy must still give this one
 	m, err := f.load(ctx, p)
 	if err != nil {
 		return err

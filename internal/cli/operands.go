@@ -13,10 +13,10 @@ import (
 // nodes become the selection, and f.operands has the rest. claims may keep a word for the verb although it names a node.
 func (f *mapFlags) takeOperands(cmd *cobra.Command, args []string, claims func(words []string, m nodemap.Map) bool) {
 	a := argumentsOf(cmd, args)
-	f.Ref, f.NixArgs, f.namesFlake = a.ref, a.nix, a.named
+	f.ref, f.source.NixArgs, f.namesFlake = a.ref, a.nix, a.named
 	_, f.afterDash = atDash(cmd, args)
 	f.operands = a.words
-	f.Accept = func(m nodemap.Map) error {
+	f.accept = func(m nodemap.Map) error {
 		count := 0
 		for count < len(f.operands) && !claims(f.operands[count:], m) && selectsNodes(f.operands[count], m) {
 			count++

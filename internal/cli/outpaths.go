@@ -19,10 +19,10 @@ func (f *mapFlags) printsOutPaths() bool {
 
 func (f *mapFlags) checkOutPaths() error {
 	switch {
-	case slices.Contains(f.NixArgs, "--"+printOutPaths):
+	case slices.Contains(f.source.NixArgs, "--"+printOutPaths):
 		return usageError{errors.New("--print-out-paths goes before --, because the arguments after it are for nix eval")}
 	case !f.printsOutPaths():
-	case f.Goal != job.GoalBuild:
+	case f.job.Goal != job.GoalBuild:
 		return usageError{errors.New("--print-out-paths is a flag of the build command; for a deploy, --json has each node's toplevel")}
 	case f.json || f.resultsAsMarkdown:
 		return usageError{errors.New("--print-out-paths can't be used with --json or --markdown")}

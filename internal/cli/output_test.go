@@ -73,7 +73,8 @@ func TestRecordsHaveNoSecret(t *testing.T) {
 		p := Process{Stdout: &text, Stderr: &text, redactor: &pipeline.Redactor{}, Dir: t.TempDir()}
 		p.redactor.Add(secrets.Secrets(), []nodemap.Node{{Name: name}})
 		out := newOutput(p, asJSON, false, true)
-		out.keep(p, "reports", history.Head{Verb: "apply", Time: now})
+		out.head = history.Head{Verb: "apply", Time: now}
+		out.keep(p, "reports")
 		for _, r := range records {
 			out.emit(r)
 		}

@@ -40,7 +40,7 @@ func TestFlagsOverDeploy(t *testing.T) {
 		{"--goal boot --keep-result", all, "5m0s 9s true"},
 	} {
 		f, node := overMap[nodemap.Deploy](t, tt.args, tt.node)
-		d := f.plain(Process{}).Overrides.Over(node)
+		d := f.jobPart().Deploy.Over(node)
 		if got := fmt.Sprint(d.ConfirmTime(), d.SettleTime(), d.OnTarget()); got != tt.want {
 			t.Errorf("%s over %s: %s, want %s", tt.args, tt.node, got, tt.want)
 		}
@@ -67,15 +67,15 @@ func TestFlagsOverRollout(t *testing.T) {
 	} {
 		f, written := overMap[nodemap.Rollout](t, tt.args, tt.written)
 		want, _ := overMap[nodemap.Rollout](t, tt.want, `{}`)
-		o := f.plain(Process{})
+		o := pipeline.Request{Job: f.jobPart(), Pace: f.pacePart()}
 		got, err := o.RolloutOver(written)
-		if got.Parallel = got.AtOnce(); err != nil || got != want.Rollout {
-			t.Errorf("%s over %s: %+v, %v; want %+v", tt.args, tt.written, got, err, want.Rollout)
+		if got.Parallel = got.AtOnce(); err != nil || got != want.pace {
+			t.Errorf("%s over %s: %+v, %v; want %+v", tt.args, tt.written, got, err, want.pace)
 		}
 	}
 	for args, want := range map[string]string{"--strategy parallel": "add --parallel N", "-p 2 --pause 1m": "add --batch or --canary"} {
 		f, written := overMap[nodemap.Rollout](t, args, `{}`)
-		o := f.plain(Process{})
+		o := pipeline.Request{Job: f.jobPart(), Pace: f.pacePart()}
 		if _, err := o.RolloutOver(written); !errors.As(err, new(pipeline.UsageError)) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want a usage error with %q", args, err, want)
 		}
@@ -90,7 +90,7 @@ func TestDeltaOverDeploy(t *testing.T) {
 		{"--delta auto", `{"delta":"never"}`, "auto"},
 	} {
 		f, node := overMap[nodemap.Deploy](t, tt.args, tt.node)
-		if got := f.plain(Process{}).Overrides.Over(node).DeltaWhen(); string(got) != tt.want {
+		if got := f.jobPart().Deploy.Over(node).DeltaWhen(); string(got) != tt.want {
 			t.Errorf("%s over %s: %s, want %s", tt.args, tt.node, got, tt.want)
 		}
 	}

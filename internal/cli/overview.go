@@ -54,7 +54,7 @@ const firstSteps = `deploy-ssh updates NixOS hosts over SSH. There is no flake i
 `
 
 func newList(p Process) *cobra.Command {
-	f := &mapFlags{}
+	f := &mapFlags{verb: pipeline.List}
 	cmd := &cobra.Command{
 		Use:   "list [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "List the nodes, with their addresses and tags",
@@ -84,9 +84,9 @@ func overview(ctx context.Context, p Process, ref string, nix nixFlags) error {
 		_, err := io.WriteString(p.Stdout, firstSteps)
 		return err
 	}
-	f := &mapFlags{withoutVerb: true}
+	f := &mapFlags{verb: pipeline.List, withoutVerb: true}
 	f.add(unsorted(), "") // for the limits
-	f.nix, f.Ref, f.namesFlake = nix, or(ref, nodemap.DefaultFlake), named
+	f.nix, f.ref, f.namesFlake = nix, or(ref, nodemap.DefaultFlake), named
 	return f.list(ctx, p)
 }
 
@@ -100,7 +100,6 @@ type listedNode struct {
 
 // list shows the selected nodes and the commands that come next. It evaluates no system and contacts no host.
 func (f *mapFlags) list(ctx context.Context, p Process) error {
-	f.SettingsOnly, f.Listing = true, true
 	m, err := f.load(ctx, p)
 	if err != nil {
 		return err
@@ -129,7 +128,7 @@ func (f *mapFlags) list(ctx context.Context, p Process) error {
 	case !f.withoutVerb:
 		return listNodes(p.Stdout, "", m.Nodes)
 	}
-	return showOverview(p.Stdout, f.Ref, f.nix.typed(), m.Flake.Map, m.Nodes)
+	return showOverview(p.Stdout, f.ref, f.nix.typed(), m.Flake.Map, m.Nodes)
 }
 
 // listNodes writes one line for each node.

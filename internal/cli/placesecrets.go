@@ -8,7 +8,7 @@ import (
 )
 
 func newPlaceSecrets(p Process) *cobra.Command {
-	f := &mapFlags{Options: pipeline.Options{SettingsOnly: true, Goal: job.GoalSecrets, Limits: job.DefaultLimits()}}
+	f := &mapFlags{verb: pipeline.Secrets, job: job.Options{Goal: job.GoalSecrets, Limits: job.DefaultLimits()}}
 	cmd := &cobra.Command{
 		Use:   "secrets [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Upload secrets without deploying, or edit them",
@@ -27,13 +27,13 @@ All secrets are read before the first host is contacted.`,
 		Args: refAndNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f.takeArguments(cmd, args)
-			return f.deploy(cmd.Context(), p, pipeline.Secrets)
+			return f.deploy(cmd.Context(), p)
 		},
 	}
 	flags := cmd.Flags()
 	f.add(flags, "print JSON lines instead of text")
-	flags.BoolVar(&f.Force, "force", false, "upload secrets even if they are up to date")
-	flags.BoolVar(&f.NoSteps, "no-steps", false, "skip the nodes' health checks")
+	flags.BoolVar(&f.job.Force, "force", false, "upload secrets even if they are up to date")
+	flags.BoolVar(&f.job.NoSteps, "no-steps", false, "skip the nodes' health checks")
 	verboseVar(flags, &f.verbose, "show each phase and the hosts' output")
 	f.addSettings(forSecrets)
 	f.addLogin()

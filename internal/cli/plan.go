@@ -74,7 +74,7 @@ changes to deploy.`,
 	f.addSettings(forPlan)
 	f.addBuild()
 	flags.BoolVar(&f.build, "build", false, "let hosts that build their own systems do so first, as apply push does; activate nothing")
-	flags.BoolVar(&f.NoBuild, "no-build", false, "build nothing; the plan shows only the path of a system that is not built")
+	flags.BoolVar(&f.building.Skip, "no-build", false, "build nothing; the plan shows only the path of a system that is not built")
 	flags.BoolVar(&f.dryActivate, "dry-activate", false, "instead of predicting what happens to units, run the dry activation on hosts that already have the new system (this briefly takes the host's switch lock)")
 	f.addNoSecrets("don't compare the secrets on the hosts, for apply --no-secrets")
 	f.addLogin()
@@ -87,10 +87,10 @@ changes to deploy.`,
 }
 
 func (f *planFlags) check() error {
-	if f.NoBuild && f.out != "" {
+	if f.building.Skip && f.out != "" {
 		return usageError{errors.New("--out with --no-build: apply --plan needs systems that are built")}
 	}
-	if f.build && f.NoBuild {
+	if f.build && f.building.Skip {
 		return usageError{errors.New("--build with --no-build: choose one")}
 	}
 	if f.build && f.out != "" {
@@ -106,15 +106,16 @@ func (f *planFlags) plan(ctx context.Context, p Process) error {
 	if err := f.check(); err != nil {
 		return err
 	}
-	f.Goal, f.Limits = job.GoalSwitch, job.DefaultLimits()
-	f.ChangesHosts = f.dryActivate || f.build || f.out != "" // apply --plan has no selection of its own
-	f.ForPlanFile = f.out != ""
+	f.verb = pipeline.Plan
+	f.job.Goal, f.job.Limits = job.GoalSwitch, job.DefaultLimits()
+	f.planPrepares = f.dryActivate || f.build || f.out != "" // apply --plan has no selection of its own
+	f.building.ForPlanFile = f.out != ""
 	file, err := f.createFile(p)
 	if err != nil {
 		return err
 	}
 	defer file.discard()
-	return f.run(ctx, p, pipeline.Plan, func(run *pipeline.Pipeline, out *output) error {
+	return f.run(ctx, p, func(run *pipeline.Pipeline, out *output) error {
 		f.chooseForm(p, out)
 		if f.build {
 			run.BuildBeforePlan(ctx)
@@ -137,12 +138,12 @@ func (f *planFlags) plan(ctx context.Context, p Process) error {
 		if f.targetHost != "" {
 			words = append(words, "--target-host", f.targetHost)
 		}
-		if f.ThisMachine {
+		if f.nodes.ThisMachine {
 			words = append(words, "--local")
 		}
 		if f.sudo {
 			words = append(words, "--sudo")
-		} else if f.Elevate != nil {
+		} else if f.login.Elevate != nil {
 			words = append(words, "--elevate", f.set.Lookup("elevate").Value.String())
 		}
 		say(p.Stderr, "wrote the plan to %s; %s, run: deploy-ssh apply --plan %s", f.out, next, shell.Line(words...))
@@ -153,8 +154,8 @@ func (f *planFlags) plan(ctx context.Context, p Process) error {
 // chooseForm tells the output how to show the plan. Some CI services give a job a terminal, and keep all that it shows.
 func (f *planFlags) chooseForm(p Process, out *output) {
 	form := plan.Form{All: f.everything, Markdown: f.markdown, Compared: f.compared}
-	if !f.Untrusted && !f.build {
-		form.BuildCommand = f.Call.PlanWithBuild
+	if !f.source.Untrusted && !f.build {
+		form.BuildCommand = out.call.PlanWithBuild
 	}
 	if f.diff {
 		form.Diffs = plan.AllDiffs
@@ -176,7 +177,7 @@ func (f *planFlags) createFile(p Process) (*newFile, error) {
 	if f.out == "" {
 		return nil, nil
 	}
-	if redact.InURL(f.Ref) {
+	if redact.InURL(f.ref) {
 		return nil, usageError{fmt.Errorf("--out %s: the flake reference contains a password or token, which a plan file must not contain; give it to Nix with access-tokens or a netrc file", f.out)}
 	}
 	file, err := createFile(p.path(f.out))

@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -13,7 +12,7 @@ import (
 )
 
 func newRollback(p Process) *cobra.Command {
-	f := &mapFlags{Options: pipeline.Options{SettingsOnly: true}}
+	f := &mapFlags{verb: pipeline.Rollback}
 	cmd := &cobra.Command{
 		Use:   "rollback [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Undo a deploy, or roll hosts back to an earlier system",
@@ -59,15 +58,14 @@ refuses if a host that it selected has a newer one.`,
 			return refAndNodes(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			f.Started = time.Now()
 			if err := f.checkSwitch(); err != nil {
 				return err
 			}
-			if f.Goal == job.GoalBuild || f.Goal == job.GoalPush {
-				return usageError{fmt.Errorf("rollback has no --goal %s, because earlier generations are on the host already", f.Goal)}
+			if f.job.Goal == job.GoalBuild || f.job.Goal == job.GoalPush {
+				return usageError{fmt.Errorf("rollback has no --goal %s, because earlier generations are on the host already", f.job.Goal)}
 			}
 			f.takeArguments(cmd, args)
-			return f.deploy(cmd.Context(), p, pipeline.Rollback)
+			return f.deploy(cmd.Context(), p)
 		},
 	}
 	f.add(cmd.Flags(), "print JSON lines instead of text")
@@ -77,10 +75,10 @@ refuses if a host that it selected has a newer one.`,
 	f.addReplace()
 	f.addNoSecrets("don't upload missing secrets, and roll back even if the target needs them")
 	cmd.Flags().Lookup("goal").Usage = "how far to go: dry-activate, test, boot or switch"
-	cmd.Flags().Var(count{&f.Generation, 0}, "to", "roll back to this `GENERATION` number (default: the last good one before the present system)")
+	cmd.Flags().Var(count{&f.back.Generation, 0}, "to", "roll back to this `GENERATION` number (default: the last good one before the present system)")
 	cmd.Flags().String("run", "", "undo this machine's last deploy that changed a host, or `RUN`: the name of any machine's run, or a report file")
 	cmd.Flags().Lookup("run").NoOptDefVal = lastRun
-	cmd.Flags().BoolVar(&f.TakeOver, "force-unlock", false, "take the lock from a deploy that is in progress instead of waiting, and stop its switch; that deploy makes no further changes")
+	cmd.Flags().BoolVar(&f.back.TakeOver, "force-unlock", false, "take the lock from a deploy that is in progress instead of waiting, and stop its switch; that deploy makes no further changes")
 	return cmd
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
@@ -161,9 +162,7 @@ func filesAndAudience(cmd *cobra.Command, p Process, args []string) ([]string, a
 	}
 	f := &mapFlags{}
 	f.add(unsorted(), "") // for the limits
-	f.Deployer = p.deployer()
-	f.Resolved = flake.Resolutions{}
-	evaluator, dir, err := f.Evaluator(cmd.Context(), request.Ref)
+	evaluator, dir, err := pipeline.Request{Deployer: p.deployer(), Source: f.source, Login: f.login}.Evaluator(cmd.Context(), request.Ref)
 	if err != nil {
 		return nil, audience{}, err
 	}

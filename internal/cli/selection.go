@@ -21,9 +21,18 @@ import (
 // them may need a while.
 const stdinLimit = 5 * time.Minute
 
-// selection converts --on and --exclude to selectors.
-func (f *mapFlags) selection(ctx context.Context, p Process, r *pipeline.Options) error {
-	if f.All && (len(f.on) > 0 || r.Include != nil) {
+// selection returns the nodes that the flags ask for.
+func (f *mapFlags) selection(ctx context.Context, p Process) (pipeline.Selection, error) {
+	s := f.nodes
+	s.TargetHost = ifGiven(f.given("target-host"), f.targetHost)
+	s.SkipOffline = ifGiven(f.given("skip-offline"), f.skipOffline)
+	err := f.addSelectors(ctx, p, &s)
+	return s, err
+}
+
+// addSelectors converts --on and --exclude to selectors.
+func (f *mapFlags) addSelectors(ctx context.Context, p Process, r *pipeline.Selection) error {
+	if r.All && len(f.on) > 0 {
 		return usageError{errors.New("--all can't be used with a selection of nodes: use one or the other")}
 	}
 	reader := f.passwords.stdinReader()

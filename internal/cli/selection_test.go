@@ -43,8 +43,8 @@ func TestSelection(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := mapFlags{on: tt.on, exclude: tt.exclude}
-			var r pipeline.Options
-			err := f.selection(t.Context(), Process{Stdin: strings.NewReader(tt.stdin)}, &r)
+			var r pipeline.Selection
+			err := f.addSelectors(t.Context(), Process{Stdin: strings.NewReader(tt.stdin)}, &r)
 			if tt.err != "" {
 				var usage usageError
 				if !errors.As(err, &usage) || !strings.Contains(err.Error(), tt.err) {

@@ -125,7 +125,7 @@ func settingFlags(d *nodemap.Deploy) []settingFlag {
 
 // addSettings adds the [settingFlags] that a verb takes.
 func (f *mapFlags) addSettings(verb verbSet) {
-	for _, s := range settingFlags(&f.Overrides) {
+	for _, s := range settingFlags(&f.job.Deploy) {
 		for verbs, usage := range s.usage {
 			if verbs&verb != 0 {
 				s.addTo(f.set, usage)

@@ -21,7 +21,7 @@ func TestEverySettingHasAFlagAndARow(t *testing.T) {
 		if !slices.ContainsFunc([]string{nodemap.UnlessUpgraded, "true", "7", "7s", "never", "firewall"}, accepts) {
 			t.Errorf("check and explain don't take --%s", name)
 		}
-		for field, row := range explainDeploy(nodemap.Node{}, f.Overrides) {
+		for field, row := range explainDeploy(nodemap.Node{}, f.job.Deploy) {
 			explained[field] = explained[field] || row.Origin == commandLine
 		}
 	}

@@ -28,7 +28,7 @@ import (
 const exitNoLogin = 255
 
 func newSSH(p Process) *cobra.Command {
-	f := &mapFlags{}
+	f := &mapFlags{verb: pipeline.Shell}
 	cmd := &cobra.Command{
 		Use:   "ssh [FLAKE] NODE [flags] [-- COMMAND]",
 		Short: "Open a shell on a node's host",
@@ -80,8 +80,7 @@ func refAndOneNode(cmd *cobra.Command, args []string) error {
 
 // shell enters the host as exec does, so that the same checks protect against the wrong machine, and then hands over the terminal.
 func (f *mapFlags) shell(ctx context.Context, p Process, command string) error {
-	f.SettingsOnly, f.BecomesRoot = true, false
-	return f.run(ctx, p, pipeline.Exec, func(run *pipeline.Pipeline, out *output) error {
+	return f.run(ctx, p, func(run *pipeline.Pipeline, out *output) error {
 		if len(run.Nodes) != 1 {
 			return usageError{fmt.Errorf("ssh takes one node, but %d are selected: %s", len(run.Nodes), report.Some(nodeNames(run.Nodes)))}
 		}

@@ -13,7 +13,7 @@ import (
 )
 
 func newStatus(p Process) *cobra.Command {
-	f := &mapFlags{}
+	f := &mapFlags{verb: pipeline.Status}
 	var detailed, prometheus bool
 	cmd := &cobra.Command{
 		Use:   "status [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
@@ -51,11 +51,11 @@ for one that only waits for a reboot. The first of 1, 7, 5 and 8 that applies co
 			ctx := cmd.Context()
 			f.takeArguments(cmd, args)
 			// A program would take an answer about the cached commit for one about the newest.
-			f.NeedsNewest = !f.SettingsOnly && (f.json || prometheus || detailed)
+			f.source.NeedsNewest = !f.source.NoSystems && (f.json || prometheus || detailed)
 			if prometheus {
 				return f.printMetrics(ctx, p)
 			}
-			return f.run(ctx, p, pipeline.Status, func(run *pipeline.Pipeline, out *output) error {
+			return f.run(ctx, p, func(run *pipeline.Pipeline, out *output) error {
 				all := run.Status(ctx)
 				code := summarize(ctx, out, statusOutcomes(all, detailed))
 				if slices.ContainsFunc(all, func(s report.Status) bool { return s.Verdict == verdict.EvalFailed }) {
@@ -70,7 +70,7 @@ for one that only waits for a reboot. The first of 1, 7, 5 and 8 that applies co
 	cmd.Flags().BoolVar(&prometheus, "prometheus", false, "print metrics for node_exporter's textfile collector, and exit with 0 however the hosts are")
 	f.addStorePath()
 	verboseVar(cmd.Flags(), &f.verbose, "show each host's systems, generations and earlier deploys, and the diffs of files")
-	cmd.Flags().BoolVar(&f.SettingsOnly, "no-eval", false, "only show what the hosts run, without evaluating the flake's systems")
+	cmd.Flags().BoolVar(&f.source.NoSystems, "no-eval", false, "only show what the hosts run, without evaluating the flake's systems")
 	f.addNoSecrets("don't compare the secrets on the hosts, for example if you don't have the decryption key")
 	f.addSettings(forStatus)
 	f.addLogin()

@@ -28,32 +28,30 @@ func (f *mapFlags) hasOnlyTargetHost(p Process, a arguments) bool {
 
 // useTargetHostAlone sets up a run without a map, if the command is one.
 func (f *mapFlags) useTargetHostAlone(p Process) error {
-	if !f.hasOnlyTargetHost(p, arguments{ref: f.Ref, named: f.namesFlake}) {
+	if !f.hasOnlyTargetHost(p, arguments{ref: f.ref, named: f.namesFlake}) {
 		return nil
 	}
-	f.OnlyNode = nodeNameOf(f.targetHost)
+	f.onlyNode = nodeNameOf(f.targetHost)
 	if len(f.on) > 0 {
-		f.OnlyNode = f.on[0]
+		f.onlyNode = f.on[0]
 	}
 	// NODE.PROFILE must not be taken for a name, which would roll back the system.
-	mayBeProfile := len(f.on) > 0 && strings.Contains(f.OnlyNode, ".")
-	if len(f.on) > 1 || len(f.exclude) > 0 || mayBeProfile || !schema.Matches("name", f.OnlyNode) {
+	mayBeProfile := len(f.on) > 0 && strings.Contains(f.onlyNode, ".")
+	if len(f.on) > 1 || len(f.exclude) > 0 || mayBeProfile || !schema.Matches("name", f.onlyNode) {
 		return usageError{errors.New("there is no flake here, so --target-host means one host's system; leave out the selection of nodes and profiles")}
 	}
-	f.Ref, f.SettingsOnly, f.NoSteps = "", true, true
-	// The host's secrets must not count as undeclared. Only a rollback without a reboot never compares them with the node's.
-	f.NoSecrets = f.NoSecrets || f.Verb != pipeline.Rollback || f.given("reboot")
+	f.ref = ""
 	say(p.Stderr, "note: there is no flake here, so no steps or host key pins of a node map apply")
 	return nil
 }
 
-// callWithoutMap adapts the suggested commands to a run without a map.
-func (f *mapFlags) callWithoutMap() {
-	if f.OnlyNode == "" || f.Call.Verb == "" {
-		return
+// withoutMap adapts the suggested commands to a run without a map.
+func (f *mapFlags) withoutMap(call advice.Call) advice.Call {
+	if f.onlyNode != "" && call.Verb != "" {
+		// The node is never an argument, because logs would take it for a unit.
+		call.NoMap, call.Reaches, call.Bare, call.Implied = true, true, nil, nodeNameOf(f.targetHost)
 	}
-	// The node is never an argument, because logs would take it for a unit.
-	f.Call.NoMap, f.Call.Reaches, f.Call.Bare, f.Call.Implied = true, true, nil, nodeNameOf(f.targetHost)
+	return call
 }
 
 var notInName = regexp.MustCompile(`[^A-Za-z0-9_.-]+`)

@@ -18,8 +18,8 @@ func (f *mapFlags) checkLocal() error {
 	for _, other := range []struct {
 		flag  string
 		given bool
-	}{{"all", f.All}, {"combined", f.Combined}, {"target-host", f.given("target-host")}} {
-		if f.ThisMachine && other.given {
+	}{{"all", f.nodes.All}, {"combined", f.source.Combined}, {"target-host", f.given("target-host")}} {
+		if f.nodes.ThisMachine && other.given {
 			return usageError{fmt.Errorf("--local can't be used with --%s: it selects only this machine, and uses no ssh", other.flag)}
 		}
 	}
@@ -29,8 +29,7 @@ func (f *mapFlags) checkLocal() error {
 // confirmMachine decides about --local for a node that nothing ties to this machine. A run that can change the machine
 // needs a yes, because no rollback timer would undo the wrong system. Turning rollout.ask off is not such a yes.
 func (f *mapFlags) confirmMachine(ctx context.Context, p Process, node, doubt string) error {
-	onlyReads := f.Verb == "" || f.Verb.OnlyReads()
-	if onlyReads || f.yes || (f.Verb == pipeline.Apply && !f.Goal.ChangesHosts()) {
+	if f.verb.Has(pipeline.OnlyReads) || f.yes || (f.verb == pipeline.Apply && !f.job.Goal.ChangesHosts()) {
 		say(p.Stderr, "note: %s", doubt)
 		return nil
 	}
@@ -47,7 +46,7 @@ func (f *mapFlags) confirmMachine(ctx context.Context, p Process, node, doubt st
 	}
 	defer p.display.pause()()
 	say(tty, "%s", doubt)
-	if f.Verb == pipeline.Apply {
+	if f.verb == pipeline.Apply {
 		say(tty, "a local deploy has no rollback timer")
 	}
 	if !askYes(ctx, tty, "Is this machine "+node+"?") {
@@ -63,7 +62,7 @@ func (f *mapFlags) confirmMachine(ctx context.Context, p Process, node, doubt st
 // useSystemFlake lets --local outside any flake use the one that nixos-rebuild or darwin-rebuild would. As in those
 // tools, flake.nix may be a link into the real flake.
 func (f *mapFlags) useSystemFlake(p Process) {
-	if !f.ThisMachine || f.namesFlake || f.PlanFile != nil || f.Ref != nodemap.DefaultFlake {
+	if !f.nodes.ThisMachine || f.namesFlake || f.source.Plan != nil || f.ref != nodemap.DefaultFlake {
 		return
 	}
 	if pipeline.HasFlake(p.deployer()) || pipeline.NearestHive(p.deployer()) != "" {
@@ -74,8 +73,8 @@ func (f *mapFlags) useSystemFlake(p Process) {
 		dir = "/etc/nix-darwin"
 	}
 	if file, err := filepath.EvalSymlinks(filepath.Join(dir, "flake.nix")); err == nil {
-		f.Ref = filepath.Dir(file)
-		say(p.Stderr, "note: there is no flake in this folder; using %s", f.Ref)
+		f.ref = filepath.Dir(file)
+		say(p.Stderr, "note: there is no flake in this folder; using %s", f.ref)
 	}
 }
 

@@ -59,14 +59,19 @@ func (f *mapFlags) findRunToUndo(p Process, out *output) error {
 	case run.Running:
 		return fmt.Errorf("--run: the run %s is still deploying; stop it with Ctrl-C first, or it would go on to other hosts", run.Name)
 	}
-	f.Undo = &run
-	f.UndoesLast = value == lastRun
-	for i, flag := range f.Call.Flags {
-		if flag.Name == "run" && f.UndoesLast && run.HasReport() { // by the time of a retry, the last deploy may be another one
-			f.Call.Flags[i].Words = []string{"--run=" + run.Name}
+	out.undoes = &run
+	for i, flag := range out.call.Flags {
+		if flag.Name == "run" && f.undoesLast() && run.HasReport() { // by the time of a retry, the last deploy may be another one
+			out.call.Flags[i].Words = []string{"--run=" + run.Name}
 		}
 	}
 	return nil
+}
+
+// undoesLast reports whether --run has no value.
+func (f *mapFlags) undoesLast() bool {
+	value, _ := f.set.GetString("run")
+	return value == lastRun
 }
 
 func (f *mapFlags) readRun(p Process, ofMap pipeline.History, value string) (history.Run, error) {
@@ -83,7 +88,7 @@ func (f *mapFlags) readRun(p Process, ofMap pipeline.History, value string) (his
 		}
 		return run, nil
 	}
-	dir, heads, err := pipeline.Reports(p.deployer(), f.ReportDir)
+	dir, heads, err := pipeline.Reports(p.deployer(), f.reportDir)
 	if err != nil {
 		return history.Run{}, err
 	}
@@ -109,14 +114,14 @@ func (o *output) exitCodeOf(summary *report.Summary) int {
 // offerUndo returns the command that undoes a failed deploy of several nodes; nil if there is nothing to undo.
 // After rollback --run, it offers the rest of a deploy that took several runs.
 func (f *mapFlags) offerUndo(out *output, results []report.Result) *report.UndoOffer {
-	if f.Undo != nil && f.Goal.ChangesHosts() && slices.ContainsFunc(results, func(r report.Result) bool { return r.Verdict != verdict.Refused }) {
-		name, nodes := out.history.ContinuedBy(*f.Undo)
+	if out.undoes != nil && f.job.Goal.ChangesHosts() && slices.ContainsFunc(results, func(r report.Result) bool { return r.Verdict != verdict.Refused }) {
+		name, nodes := out.history.ContinuedBy(*out.undoes)
 		rebooted := slices.ContainsFunc(results, func(r report.Result) bool { return r.Rebooted })
-		if line := f.Call.UndoRun(name, rebooted); len(nodes) > 0 && line != "" {
+		if line := out.call.UndoRun(name, rebooted); len(nodes) > 0 && line != "" {
 			return &report.UndoOffer{Nodes: nodes, Line: line, Earlier: true}
 		}
 	}
-	if f.Verb != pipeline.Apply || !f.Goal.ChangesHosts() || len(results) < 2 {
+	if f.verb != pipeline.Apply || !f.job.Goal.ChangesHosts() || len(results) < 2 {
 		return nil
 	}
 	var undo report.UndoOffer
@@ -131,7 +136,7 @@ func (f *mapFlags) offerUndo(out *output, results []report.Result) *report.UndoO
 		}
 	}
 	undo.Downgrades = report.DowngradesOf(results)
-	undo.Line = f.Call.UndoRun(history.NameAt(out.began), rebooted)
+	undo.Line = out.call.UndoRun(history.NameAt(out.began), rebooted)
 	if !failed || len(undo.Nodes) == 0 || undo.Line == "" {
 		return nil
 	}

@@ -70,7 +70,7 @@ func (p *Pipeline) keepPlannedSystems(ctx context.Context) error {
 func (p *Pipeline) buildStepNeeds(ctx context.Context) error {
 	var nodes []nodemap.Node
 	for _, n := range p.Nodes {
-		if p.NoSteps {
+		if p.Job.NoSteps {
 			n.Needs = nil
 		}
 		if len(n.Needs)+len(n.ProfileNeeds()) > 0 {
@@ -94,7 +94,7 @@ func (p *Pipeline) deployersPart(build func(nodemap.Node)) func(nodemap.Node) {
 		if p.builtElsewhere(n) {
 			n.Toplevel, n.DrvPath, n.Profiles, n.Needs = storepath.Path{}, storepath.Path{}, nil, n.DeployerNeeds()
 		}
-		if p.NoSteps {
+		if p.Job.NoSteps {
 			n.Needs = nil
 		}
 		if len(n.Payload())+len(n.Needs) > 0 {
@@ -119,7 +119,7 @@ func (p *Pipeline) startBuilds(ctx context.Context, find func(context.Context, f
 		return fmt.Errorf("making a directory for gc roots: %w", err)
 	}
 	progress := p.lines(report.Build)
-	builder := flake.Builder{Runner: p.caller().nix(p.Untrusted), Roots: roots, Limit: p.BuildTimeout, Options: p.buildOptions, Logs: p.BuildLogs, Stderr: progress}
+	builder := flake.Builder{Runner: p.caller().nix(p.Source.Untrusted), Roots: roots, Limit: p.Build.Timeout, Options: p.buildOptions, Logs: p.buildLogs, Stderr: progress}
 	builder.Turn = new(sync.Mutex)
 	show := func(s building.Status) { p.Emit(report.Record{Progress: new(report.BuildProgress(s, time.Now()))}) }
 	builder.Tracker = nixlog.NewTracker(show)
@@ -179,16 +179,16 @@ func (p *Pipeline) startBuilds(ctx context.Context, find func(context.Context, f
 	return nil
 }
 
-// awaitBuilds waits for the end of the builds, and makes the links of [Options.KeepResult].
+// awaitBuilds waits for the end of the builds, and makes the links of [Build.KeepResult].
 func (p *Pipeline) awaitBuilds(ctx context.Context) error {
 	wait := p.builds.wait
 	if p.builds.wait = nil; wait == nil {
 		return nil
 	}
-	if err := wait(); err != nil || p.KeepResult == "" {
+	if err := wait(); err != nil || p.Build.KeepResult == "" {
 		return err
 	}
-	dir, err := filepath.Abs(p.caller().Path(p.KeepResult))
+	dir, err := filepath.Abs(p.caller().Path(p.Build.KeepResult))
 	if err != nil {
 		return err
 	}

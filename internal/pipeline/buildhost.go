@@ -18,7 +18,7 @@ func (p *Pipeline) buildHostOf(n nodemap.Node) string {
 	if p.evaluatesElsewhere(n) {
 		return p.remoteBuilder(n)
 	}
-	if p.PlanFile == nil {
+	if p.Source.Plan == nil {
 		return n.BuildHost(p.Overrides)
 	}
 	if planned := p.planned[n.Name]; planned.Verdict != verdict.BuildFailed && planned.Verdict != verdict.Skipped {
@@ -30,11 +30,11 @@ func (p *Pipeline) buildHostOf(n nodemap.Node) string {
 // hostBuild is how other machines build in this run. Of the flake's accepted nixConfig they get the binary caches, and of
 // the user's options only keep-going; their own settings decide the rest.
 func (p *Pipeline) hostBuild() closure.Build {
-	how := closure.Build{Limit: p.BuildTimeout, Logs: p.BuildLogs}
+	how := closure.Build{Limit: p.Build.Timeout, Logs: p.buildLogs}
 	if p.Flake != nil {
 		how.Options = p.Flake.Caches()
 	}
-	if building.StopsAtFirstError(p.NixOptions) {
+	if building.StopsAtFirstError(p.nixOptions) {
 		how.Options = append(how.Options, [2]string{building.KeepGoing, "false"})
 	}
 	return how
@@ -56,7 +56,7 @@ func (p *Pipeline) buildOrders(ctx context.Context) (hosts []fleet.BuildHost, or
 			if err != nil {
 				return nil, nil, fmt.Errorf("the build host of node %s: %w", n.Name, err)
 			}
-			hosts = append(hosts, fleet.BuildHost{Node: way, Relay: p.BuildHostRelay})
+			hosts = append(hosts, fleet.BuildHost{Node: way, Relay: p.Build.Relay})
 		}
 	}
 	if len(hosts) == 0 {

@@ -36,7 +36,7 @@ func (p *Pipeline) checkPins() error {
 	var unpinned []string
 	for _, n := range p.Nodes {
 		id := p.Identities[n.Name]
-		if p.RequirePins && id != nil && id.Here == nil && (!id.Pinned || len(id.Weakened) > 0) {
+		if p.Login.RequirePins && id != nil && id.Here == nil && (!id.Pinned || len(id.Weakened) > 0) {
 			unpinned = append(unpinned, n.Name)
 		}
 	}
@@ -48,7 +48,7 @@ func (p *Pipeline) checkPins() error {
 
 // checkRemoteEval says why a deploy would not send the flake to the machines that are to evaluate it.
 func (p *Pipeline) checkRemoteEval(ctx context.Context) error {
-	if p.Flake == nil || p.SettingsOnly || p.Untrusted {
+	if p.Flake == nil || p.settingsOnly() || p.Source.Untrusted {
 		return nil
 	}
 	chosen := p.forRemoteEval()

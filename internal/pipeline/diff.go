@@ -36,17 +36,17 @@ func (p *Pipeline) DiffGenerations(ctx context.Context, from, to int) []report.P
 
 // DiffRevisions compares the nodes of two git revisions of the flake; an empty to is the working tree. It builds both on this
 // machine, contacts no host, and runs none of the map's commands. It emits no plan.
-func DiffRevisions(ctx context.Context, o Options, from, to string) ([]report.Planned, error) {
-	o.DescribeUses = func([]SharedUse) string { return "" } // none of them happens
+func DiffRevisions(ctx context.Context, o Request, from, to string) ([]report.Planned, error) {
+	o.Out.DescribeUses = func([]SharedUse) string { return "" } // none of them happens
 	old := o
 	var earlier, later string
-	repository := o.Ref
+	repository := o.Source.Ref
 	var err error
-	if old.Ref, earlier, err = o.atRevision(ctx, from); err != nil {
+	if old.Source.Ref, earlier, err = o.atRevision(ctx, from); err != nil {
 		return nil, err
 	}
 	if to != "" {
-		if o.Ref, later, err = o.atRevision(ctx, to); err != nil {
+		if o.Source.Ref, later, err = o.atRevision(ctx, to); err != nil {
 			return nil, err
 		}
 	}
@@ -69,8 +69,8 @@ func DiffRevisions(ctx context.Context, o Options, from, to string) ([]report.Pl
 	return all, err
 }
 
-// compareRevisions builds and compares the maps of two sets of options. from names the revision of the old one.
-func compareRevisions(ctx context.Context, old, o Options, from string) ([]report.Planned, error) {
+// compareRevisions builds and compares the maps of two requests. from names the revision of the old one.
+func compareRevisions(ctx context.Context, old, o Request, from string) ([]report.Planned, error) {
 	after, err := buildHere(ctx, o)
 	if err != nil {
 		return nil, err
@@ -96,12 +96,11 @@ func compareRevisions(ctx context.Context, old, o Options, from string) ([]repor
 }
 
 // buildHere loads a map and builds its systems and profiles on this machine, wherever a deploy would build them.
-func buildHere(ctx context.Context, o Options) (*Pipeline, error) {
+func buildHere(ctx context.Context, o Request) (*Pipeline, error) {
 	p, err := Load(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	p.builds.failed = map[string]error{}
 	p.runDir, err = p.newRunDir()
 	if err == nil {
 		err = p.readSource(ctx)
@@ -121,7 +120,7 @@ func buildHere(ctx context.Context, o Options) (*Pipeline, error) {
 		p.Close()
 		return nil, err
 	}
-	if !p.NoSecrets {
+	if !p.SkipsSecrets() {
 		p.vault = vault.AtHand(ctx, p.Local(), p.Nodes)
 		p.Redactor.addVault(p.vault, p.Nodes)
 	}
@@ -130,23 +129,24 @@ func buildHere(ctx context.Context, o Options) (*Pipeline, error) {
 
 // buildEarlier is [buildHere] for the nodes that the later revision has selected, as far as this one has them. removed are
 // those that only this one has, if the run has no selection.
-func buildEarlier(ctx context.Context, o Options, later *Pipeline) (_ *Pipeline, removed []nodemap.Node, _ error) {
-	selects := o.Include != nil || o.Exclude != nil
-	o.Include, o.Exclude, o.Accept = nil, nil, nil
+func buildEarlier(ctx context.Context, o Request, later *Pipeline) (_ *Pipeline, removed []nodemap.Node, _ error) {
+	selects := o.Select.Include != nil || o.Select.Exclude != nil
+	o.Select.Include, o.Select.Exclude = nil, nil
+	o.Ask = Prompts{} // they were answered for the later revision
 	listing := o
-	listing.SettingsOnly, listing.Listing = true, true
+	listing.Verb = List
 	m, err := Load(ctx, listing)
 	if err != nil {
 		return nil, nil, err
 	}
 	for _, n := range m.Map.Nodes {
 		if slices.Contains(names(later.Nodes), n.Name) {
-			o.Include = append(o.Include, nodemap.Selector{Text: n.Name, Terms: []nodemap.Term{{Text: n.Name, Kind: nodemap.ExactName, Value: n.Name}}})
+			o.Select.Include = append(o.Select.Include, nodemap.Selector{Text: n.Name, Terms: []nodemap.Term{{Text: n.Name, Kind: nodemap.ExactName, Value: n.Name}}})
 		} else if !selects && n.Selected && !slices.Contains(names(later.Map.Nodes), n.Name) {
 			removed = append(removed, n)
 		}
 	}
-	if o.Include == nil {
+	if o.Select.Include == nil {
 		m.Nodes = nil
 		return m, removed, nil
 	}
@@ -198,7 +198,7 @@ func compareNode(ctx context.Context, before, after *Pipeline, n nodemap.Node, f
 
 // lacksSecrets reports whether the node has secrets that a plan would hide, and that this run doesn't know.
 func (p *Pipeline) lacksSecrets(n nodemap.Node) bool {
-	return !p.NoSecrets && p.vault.Lacks(n.Sources())
+	return !p.SkipsSecrets() && p.vault.Lacks(n.Sources())
 }
 
 // withholdContents removes the diffs of all files, and says so if there were any.

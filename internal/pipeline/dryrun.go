@@ -16,14 +16,14 @@ func (p *Pipeline) DryRun(ctx context.Context) ([]report.Result, error) {
 	var all []nodemap.Need
 	wanted := map[string][]nodemap.Need{}
 	for _, n := range p.online() {
-		if p.NoSteps {
+		if p.Job.NoSteps {
 			n.Needs = nil
 		}
 		wanted[n.Name] = append(n.Payload(), n.Needs...)
 		all = append(all, wanted[n.Name]...)
 	}
 	lines := p.lines(report.Build)
-	work, err := flake.Builder{Runner: p.caller().nix(p.Untrusted), Options: p.buildOptions, Stderr: lines}.DryRun(ctx, all)
+	work, err := flake.Builder{Runner: p.caller().nix(p.Source.Untrusted), Options: p.buildOptions, Stderr: lines}.DryRun(ctx, all)
 	if err != nil {
 		return nil, err
 	}

@@ -45,8 +45,8 @@ func (p *Pipeline) screenForSecrets() func(evaluation.Source) error {
 	defaults := nodemap.Node{Name: "defaults", SSH: written.Defaults, Elevate: written.Elevate}
 	files := vault.PlainFilesOf(slices.Concat(p.Map.Nodes, written.Nodes, []nodemap.Node{defaults}))
 	files = append(files, vault.OwnKeyFiles(p.Env)...)
-	if p.Passwords.File != "" {
-		files = append(files, vault.PlainFile{Use: "--password-file", Path: p.Passwords.File})
+	if p.passwords.File != "" {
+		files = append(files, vault.PlainFile{Use: "--password-file", Path: p.passwords.File})
 	}
 	return func(source evaluation.Source) error {
 		found, err := vault.FindPlain(p.Local(), files, source.Path)

@@ -44,7 +44,7 @@ func (p *Pipeline) EvaluateFingerprint(ctx context.Context) (Fingerprint, error)
 // checkFingerprint ends a run whose node is no longer the one that OpenTofu has planned.
 func (p *Pipeline) checkFingerprint(ctx context.Context) error {
 	now, err := p.nodeFingerprint(ctx)
-	if err != nil || now.Whole == *p.PlannedFingerprint {
+	if err != nil || now.Whole == *p.Source.Fingerprint {
 		return err
 	}
 	return fmt.Errorf("node %s has changed since the plan, so its host was left alone\n"+
@@ -61,10 +61,10 @@ func (p *Pipeline) nodeFingerprint(ctx context.Context) (Fingerprint, error) {
 	}
 	n := p.Nodes[0]
 	// What a flag leaves out must not count as deployed once that flag is gone.
-	if p.NoSecrets {
+	if p.SkipsSecrets() {
 		n.Secrets = nil
 	}
-	if p.NoSteps {
+	if p.Job.NoSteps {
 		n.Before, n.DuringReboot, n.After = nil, nil, nil
 	}
 	d, err := p.newDigester(ctx, n)

@@ -73,7 +73,7 @@ type bypassedMap struct {
 func (p *Pipeline) openForTarget(ctx context.Context, r flake.Request) (*Flake, error) {
 	m, err := p.openFlake(ctx, r)
 	bad, isMapError := errors.AsType[*flake.MapError](err)
-	namesOneHost := p.TargetHost != nil && len(r.Include) == 1 && nodemap.IsFlake(r.Ref)
+	namesOneHost := p.Select.TargetHost != nil && len(r.Include) == 1 && nodemap.IsFlake(r.Ref)
 	if !isMapError || !bad.OutsideToolsMap || !namesOneHost {
 		return m, err
 	}
@@ -83,13 +83,13 @@ func (p *Pipeline) openForTarget(ctx context.Context, r flake.Request) (*Flake, 
 	}
 	m.Map.Remarks = []string{fmt.Sprintf("%s has no such node; using %s without the map's settings and secrets", bad.Ref, r.Ref)}
 	p.bypassed = bypassedMap{tool: bad.Tool, nodes: names(bad.Nodes)}
-	p.NoSecrets = true // a node with another name may have placed some there, and a configuration alone would remove them
+	p.outsideMap = true
 	return m, nil
 }
 
 // openExactly is [Pipeline.openFlake] without a look for hive.nix.
 func (p *Pipeline) openExactly(ctx context.Context, r flake.Request) (*Flake, error) {
-	if isHive(p.Deployer, r.Ref) && p.Untrusted {
+	if isHive(p.Deployer, r.Ref) && p.Source.Untrusted {
 		return nil, fmt.Errorf("--untrusted can't evaluate %s: %s", r.Ref, NoUntrustedFile)
 	}
 	m := &Flake{began: time.Now()}
@@ -137,7 +137,7 @@ func (o *nixOutput) writer() io.Writer {
 		o.shown[text] = true
 		o.mu.Unlock()
 		isNoise := evaluation.Busy(text) || evaluation.AboutKeepCached(text)
-		if o.p.ShowTrace || !inError && !again && !isNoise {
+		if o.p.Source.ShowTrace || !inError && !again && !isNoise {
 			show(text)
 		}
 	}
@@ -156,39 +156,39 @@ func (o *nixOutput) flush() {
 
 // Evaluator returns one that may read the flake ref, and makes git's ssh follow the same rules as ours. The caller must
 // close the directory of its files.
-func (o *Options) Evaluator(ctx context.Context, ref string) (flake.Evaluator, *ssh.RunDir, error) {
-	exact, err := refuseForeign(o.Deployer, ref)
+func (r Request) Evaluator(ctx context.Context, ref string) (flake.Evaluator, *ssh.RunDir, error) {
+	exact, err := refuseForeign(r.Deployer, ref)
 	if err != nil {
 		return flake.Evaluator{}, nil, err
 	}
-	runner, err := flakeRunner(o.Deployer, o.Untrusted)
+	runner, err := flakeRunner(r.Deployer, r.Source.Untrusted)
 	if err != nil {
 		return flake.Evaluator{}, nil, err
 	}
-	dir, err := ssh.NewRunDir(o.Getenv)
+	dir, err := ssh.NewRunDir(r.Getenv)
 	if err != nil {
 		return flake.Evaluator{}, nil, err
 	}
-	env, err := o.fetchEnv(ctx, dir)
+	env, err := r.fetchEnv(ctx, dir)
 	if err != nil {
 		_ = dir.Close()
 		return flake.Evaluator{}, nil, err
 	}
 	runner.Env = slices.Concat(runner.Env, env)
 	return flake.Evaluator{
-		Runner: runner, Exact: exact, Limit: o.EvalTimeout, Cache: o.evalCache(), Processes: o.EvalProcesses, OwnHeap: o.Getenv(flake.HeapVariable) != "",
-		MapBuilders: !o.Untrusted, Hive: isHive(o.Deployer, ref), Resolved: o.Resolved,
+		Runner: runner, Exact: exact, Limit: r.Source.Timeout, Cache: r.evalCache(), Processes: r.Source.Processes, OwnHeap: r.Getenv(flake.HeapVariable) != "",
+		MapBuilders: !r.Source.Untrusted, Hive: isHive(r.Deployer, ref), Resolved: r.Source.Resolved,
 	}, dir, nil
 }
 
 // fetchEnv is for the programs that Nix starts to fetch inputs.
-func (o *Options) fetchEnv(ctx context.Context, dir *ssh.RunDir) ([]string, error) {
-	config, err := readableConfig(o.Deployer, o.SSH.Config)
+func (r Request) fetchEnv(ctx context.Context, dir *ssh.RunDir) ([]string, error) {
+	config, err := readableConfig(r.Deployer, r.Login.SSH.Config)
 	if err != nil {
 		return nil, err
 	}
-	env, err := o.sshClient(dir).GitEnv(ctx, config, o.Untrusted)
-	if err != nil || !o.Untrusted {
+	env, err := r.sshClient(dir).GitEnv(ctx, config, r.Source.Untrusted)
+	if err != nil || !r.Source.Untrusted {
 		return env, err
 	}
 	hgrc, err := dir.Write("hgrc", trust.NoMercurial)
@@ -198,11 +198,11 @@ func (o *Options) fetchEnv(ctx context.Context, dir *ssh.RunDir) ([]string, erro
 }
 
 // evalCache is where to keep evaluations, unless --no-eval-cache forbids it.
-func (o *Options) evalCache() *evaluation.Cache {
+func (r Request) evalCache() *evaluation.Cache {
 	// Running Nix reports it if it is missing.
-	nix, _ := o.Local().Find("nix")
-	cache := &evaluation.Cache{Base: cacheDir(o.Deployer), Nix: nix, Env: o.Env}
-	if o.NoEvalCache {
+	nix, _ := r.Local().Find("nix")
+	cache := &evaluation.Cache{Base: cacheDir(r.Deployer), Nix: nix, Env: r.Env}
+	if r.Source.NoEvalCache {
 		cache.Off = "--no-eval-cache"
 	}
 	return cache

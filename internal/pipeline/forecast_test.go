@@ -14,11 +14,11 @@ import (
 func TestNoForecastAboveAPlan(t *testing.T) {
 	last := history.Run{Head: history.Head{Goal: "switch"}, Results: []report.Result{{Node: "web", HostChanged: verdict.Yes}}}
 	var p Pipeline
-	p.Goal = job.GoalSwitch
+	p.Job.Goal = job.GoalSwitch
 	p.Nodes = []nodemap.Node{{Name: "web"}, {Name: "db"}}
-	p.History = History{runs: slices.Values([]history.Run{last})}
+	p.Past.History = History{runs: slices.Values([]history.Run{last})}
 	for _, showsPlan := range []bool{false, true} {
-		p.ShowsPlan = func() bool { return showsPlan }
+		p.Ask.ShowsPlan = func() bool { return showsPlan }
 		if got := p.guessChanges(); (got == nil) != showsPlan {
 			t.Errorf("shows a plan: %v; got %q", showsPlan, got)
 		}

@@ -58,10 +58,10 @@ func runsOf(d Deployer, given, mapSum string) iter.Seq[history.Run] {
 
 // guessChanges returns the forecast as a note, unless the real plan follows.
 func (p *Pipeline) guessChanges() []string {
-	if p.ShowsPlan != nil && p.ShowsPlan() {
+	if p.Ask.ShowsPlan != nil && p.Ask.ShowsPlan() {
 		return nil
 	}
-	return p.History.forecast(p.Goal, p.online())
+	return p.Past.History.forecast(p.Job.Goal, p.online())
 }
 
 // forecast says how many hosts a deploy will change, if they are more than last time. It asks the kept reports, because

@@ -24,10 +24,10 @@ import (
 // the login users, and nobody should wait for a build to be asked for one. Offline hosts are looked for during the
 // evaluation. A plan file has no evaluation left.
 func (p *Pipeline) prepareLogins(ctx context.Context) (err error) {
-	if (p.Passwords.Ask != nil || p.Passwords.File != "") && !slices.ContainsFunc(p.Nodes, elevates) && p.PlanFile == nil {
+	if (p.passwords.Ask != nil || p.passwords.File != "") && !slices.ContainsFunc(p.Nodes, elevates) && p.Source.Plan == nil {
 		p.Say(`note: no password is needed, because no selected node sets elevate (such as elevate = "sudo")`)
 	}
-	if p.PlanFile != nil || slices.ContainsFunc(p.Nodes, func(n nodemap.Node) bool { return elevates(n) || n.MaySkip }) {
+	if p.Source.Plan != nil || slices.ContainsFunc(p.Nodes, func(n nodemap.Node) bool { return elevates(n) || n.MaySkip }) {
 		return p.prepareLoginsNow(ctx)
 	}
 	p.identifyLater = true
@@ -54,11 +54,9 @@ func (p *Pipeline) newRunDir() (*ssh.RunDir, error) {
 	return dir, err
 }
 
-func (o *Options) sshClient(dir *ssh.RunDir) *ssh.Client {
-	return &ssh.Client{
-		Local: o.Local(), Dir: dir,
-		ConnectTimeout: o.SSH.ConnectTimeout, LoginTimeout: o.SSH.LoginTimeout, Keepalive: o.SSH.Keepalive, WaitForHost: o.SSH.WaitForHost,
-	}
+func (r Request) sshClient(dir *ssh.RunDir) *ssh.Client {
+	o := r.Login.SSH
+	return &ssh.Client{Local: r.Local(), Dir: dir, ConnectTimeout: o.ConnectTimeout, LoginTimeout: o.LoginTimeout, Keepalive: o.Keepalive, WaitForHost: o.WaitForHost}
 }
 
 // parallelChecks is how many nodes' settings ssh checks at once.
@@ -155,15 +153,19 @@ func identify(ctx context.Context, client *ssh.Client, n nodemap.Node, s ssh.Set
 func isHere(n nodemap.Node) bool { return n.Local && local.This().Differs(n) == "" }
 
 // sshSettings converts a node's settings.
-func (o *Options) sshSettings(n nodemap.Node) ssh.Settings {
+func (p *Pipeline) sshSettings(n nodemap.Node) ssh.Settings {
+	o := p.Login.SSH
+	if p.Source.Untrusted {
+		o.HostKeyCheck = ssh.Strict
+	}
 	return ssh.Settings{
 		Host: n.Host, User: n.SSH.User, DefaultUser: n.Origin("ssh.user") == nodemap.OriginBuiltIn, Key: n.SSH.Key,
 		HostKeys: n.SSH.HostKeys(), PinOrigin: origin(n.Origin("ssh.hostKey"), "hostKey"), Taken: n.Taken.Keys,
-		Options: n.SSH.Options, SpareKeys: n.Theirs != nil, ClientConfig: o.SSH.Config, Fallbacks: n.FallbackHosts, Check: o.SSH.HostKeyCheck, Untrusted: o.Untrusted,
-		Remote: remote.Settings{Timeout: o.SSH.CommandTimeout, LoginTimeout: o.SSH.LoginTimeout, Patience: o.SSH.Keepalive},
+		Options: n.SSH.Options, SpareKeys: n.Theirs != nil, ClientConfig: p.SSHConfig, Fallbacks: n.FallbackHosts, Check: o.HostKeyCheck, Untrusted: p.Source.Untrusted,
+		Remote: remote.Settings{Timeout: o.CommandTimeout, LoginTimeout: o.LoginTimeout, Patience: o.Keepalive},
 		OtherPins: func(yield func(ssh.Settings) bool) {
 			for _, other := range n.Taken.Pinned {
-				if !yield(o.sshSettings(other)) {
+				if !yield(p.sshSettings(other)) {
 					return
 				}
 			}

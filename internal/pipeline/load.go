@@ -14,29 +14,58 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/othertools"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 )
+
+// Loaded is what [Pipeline.load] has found out.
+type Loaded struct {
+	// Nodes are the selected nodes, in deploy order, and leftOut the names of the others.
+	Nodes   []nodemap.Node
+	leftOut []string
+	// Map has the settings of all nodes, but no systems.
+	Map nodemap.Map
+	// Flake evaluates the systems; nil without a flake.
+	Flake *Flake
+	// Uses are what the map can do on this machine, by node.
+	Uses map[string][]trust.Use
+	// Overrides are the flags that win over each node's settings, without this machine among the build hosts.
+	Overrides nodemap.Deploy
+
+	env settings.Environment
+	// SSHConfig is the path of the ssh client configuration, from a flag or a variable; empty for none.
+	SSHConfig string
+	// nixOptions and buildLogs are the request's, with those in the arguments for Nix.
+	nixOptions [][2]string
+	buildLogs  bool
+	// buildOptions are the settings of Nix for builds and copies: the flake's, then nixOptions.
+	buildOptions [][2]string
+	// passwords is the request's source of passwords, or a prompt if this machine has turned out to need one.
+	passwords vault.Operator
+	// bypassed is set by [Pipeline.openForTarget].
+	bypassed bypassedMap
+	// outsideMap says that the run uses a configuration for which the flake's map has no node. A node with another name
+	// may have put secrets on that host, which the configuration alone would remove.
+	outsideMap bool
+	// notes are about the selection, and retried are the runs that decided it.
+	notes   []string
+	retried []history.Run
+	fetch   refusedFetch
+}
 
 // load reads the map without its systems, selects the nodes, combines their layers of settings, and confines them if the
 // map is untrusted. It contacts no host.
 func (p *Pipeline) load(ctx context.Context) (err error) {
 	defer func() { err = p.fetch.explain(ctx, err) }()
-	if p.env, err = parseEnvironment(p.Deployer); err != nil {
-		return err
-	}
 	p.warnOfRootsFolders()
-	wait, err := callerWait(p.Deployer)
-	if err != nil {
+	if p.SSHConfig, err = readableConfig(p.Deployer, p.Login.SSH.Config); err != nil {
 		return err
 	}
-	p.SSH.WaitForHost = cmp.Or(p.SSH.WaitForHost, wait)
-	p.EvalProcesses, p.Untrusted = cmp.Or(p.EvalProcesses, p.env.EvalProcesses), p.Untrusted || p.env.Untrusted
-	if p.SSH.Config, err = readableConfig(p.Deployer, p.SSH.Config); err != nil {
-		return err
-	}
-	p.fetch.client, p.fetch.clientConfig = p.sshClient(nil), p.SSH.Config
-	systems, err := givenSystems(ctx, p.Deployer, p.StorePaths)
+	p.fetch.client, p.fetch.clientConfig = p.sshClient(nil), p.SSHConfig
+	systems, err := givenSystems(ctx, p.Deployer, p.Select.StorePaths)
 	if err != nil {
 		return err
 	}
@@ -47,12 +76,12 @@ func (p *Pipeline) load(ctx context.Context) (err error) {
 	if p.Map, err = p.completeSettings(m); err != nil {
 		return err
 	}
-	if p.ThisMachine {
+	if p.Select.ThisMachine {
 		if err := p.useThisMachine(ctx); err != nil {
 			return err
 		}
 	}
-	for _, name := range p.Replace {
+	for _, name := range p.Select.Replace {
 		if !slices.Contains(names(p.Map.Nodes), name) && !slices.Contains(p.bypassed.nodes, name) {
 			return UsageError{fmt.Errorf("--replace %q: the map has no such node; you don't need this flag for a node that was removed from the map", name)}
 		}
@@ -69,13 +98,13 @@ func (p *Pipeline) load(ctx context.Context) (err error) {
 		}
 	}
 	p.notes = slices.Concat(p.notes, p.Map.Remarks, unusedSystems(p.Map, systems))
-	if !p.ThisMachine {
+	if !p.Select.ThisMachine {
 		p.notes = slices.Concat(p.notes, p.Map.Notes(), nodemap.WithheldNote(p.Map.Nodes))
 	}
 	if err := p.checkTrust(); err != nil {
 		return err
 	}
-	if p.ThisMachine {
+	if p.Select.ThisMachine {
 		p.askIfNeeded(ctx)
 	} else {
 		p.noteOwnName()
@@ -87,21 +116,20 @@ func (p *Pipeline) load(ctx context.Context) (err error) {
 	return nil
 }
 
-// request is what the options ask of the flake.
-func (p *Pipeline) request() flake.Request {
+// flakeRequest is what the run asks of the flake.
+func (p *Pipeline) flakeRequest() flake.Request {
 	// A build host may be a node that is not selected. That matters only to commands that build or describe a deploy.
-	aboutBuilds := !p.SettingsOnly || p.DescribeUses != nil
+	aboutBuilds := !p.settingsOnly() || p.DescribeUses != nil
 	usesBuildHosts := aboutBuilds && (p.Overrides.BuildHost != nil || p.env.HasBuildHosts())
 	r := flake.Request{
-		Ref: p.Ref, Args: slices.Concat(p.EvalArgs, p.NixArgs), Options: p.NixOptions, Impure: p.Impure, ShowTrace: p.ShowTrace,
-		Include: p.Include, Exclude: p.Exclude, Combined: p.Combined, ForChange: p.ChangesHosts || p.Verb == Plan,
-		SettingsOnly: p.SettingsOnly, Operator: operator(p.env), OnlyMaps: p.OnlyMaps,
-		AllSettings: usesBuildHosts || p.PlanFile.hasBuildHosts(),
-		Profiles:    p.Profiles || p.Verb == Rollback || p.Verb == Status, Listing: p.Listing, Mentioned: p.env.Names(), NoSSH: p.ThisMachine,
+		Ref: p.Source.Ref, Args: slices.Concat(p.Source.EvalArgs, p.Source.NixArgs), Options: p.nixOptions, Impure: p.Source.Impure, ShowTrace: p.Source.ShowTrace,
+		Include: p.Select.Include, Exclude: p.Select.Exclude, Combined: p.Source.Combined, ForChange: p.Select.ForChange || p.Verb == Plan,
+		SettingsOnly: p.settingsOnly(), Operator: operator(p.env), OnlyMaps: p.Source.OnlyMaps,
+		AllSettings: usesBuildHosts || p.Source.Plan.hasBuildHosts(),
+		Profiles:    p.Verb.Has(readsProfiles), Listing: p.Verb.Has(listsAll), Mentioned: p.env.Names(), NoSSH: p.Select.ThisMachine,
+		NeedsNewest: p.Source.NeedsNewest || p.Verb.Has(needsNewest),
 	}
-	// The other commands are needed in an outage, which may include the flake's server. gc deletes by the map's settings.
-	r.NeedsNewest = p.NeedsNewest || slices.Contains([]Verb{Apply, Secrets, GC, Plan, Check, Diff}, p.Verb)
-	if p.Untrusted {
+	if p.Source.Untrusted {
 		ConfineNix(&r)
 	}
 	return r
@@ -109,36 +137,36 @@ func (p *Pipeline) request() flake.Request {
 
 // readMap returns the flake's map, or else the environment's, with the nodes selected and the given systems in place.
 func (p *Pipeline) readMap(ctx context.Context, systems []givenSystem) (m nodemap.Map, err error) {
-	r := p.request()
+	r := p.flakeRequest()
 	switch {
-	case !p.Combined:
+	case !p.Source.Combined:
 	case r.Include != nil || r.Exclude != nil:
 		return m, UsageError{errors.New("--combined can't be used with a selection of nodes: the combined system covers all nodes")}
 	case len(systems) > 0:
 		return m, UsageError{errors.New("--combined can't be used with --store-path: the map provides the combined system")}
 	case r.Ref == "":
 		return m, UsageError{errors.New("--combined needs a flake reference: only a flake's map has a combined system")}
-	case p.Retry != nil:
+	case p.Select.Retry != nil:
 		return m, UsageError{errors.New("--combined can't be used with --retry-failed: there is only one host; run the command without --retry-failed")}
 	}
 	mapAsks := false
-	if p.ThisMachine {
+	if p.Select.ThisMachine {
 		mapAsks, err = p.selectThisMachine(ctx, &r, systems)
 		if err != nil {
 			return m, err
 		}
 	}
-	if p.Retry != nil {
+	if p.Select.Retry != nil {
 		if err := p.selectFailed(ctx, &r, systems); err != nil {
 			return m, err
 		}
 	}
-	if p.Undo != nil && !p.Combined {
+	if p.Select.Undo != nil && !p.Source.Combined {
 		if err := p.selectChanged(ctx, &r); err != nil {
 			return m, err
 		}
 	}
-	if p.buildOptions = p.NixOptions; r.Ref == "" {
+	if p.buildOptions = p.nixOptions; r.Ref == "" {
 		return p.mapWithoutFlake(r, systems)
 	}
 	for _, g := range systems {
@@ -151,20 +179,20 @@ func (p *Pipeline) readMap(ctx context.Context, systems []givenSystem) (m nodema
 	if err := p.useNixArgs(ctx); err != nil {
 		return m, err
 	}
-	m, p.buildOptions = p.Flake.Map, slices.Concat(p.Flake.Config, p.NixOptions)
+	m, p.buildOptions = p.Flake.Map, slices.Concat(p.Flake.Config, p.nixOptions)
 	m.Nodes = slices.Clone(m.Nodes)
 	if mapAsks {
 		m.Rollout.Ask = p.askWithoutNode()
 	}
-	if p.Accept != nil {
-		err = p.Accept(m)
+	if p.Ask.Accept != nil {
+		err = p.Ask.Accept(m)
 	}
 	if err := cmp.Or(err, p.checkChosen(m, r)); err != nil {
 		return m, err
 	}
-	if p.MapAndNode != nil && p.ChangesHosts && !p.All && r.Include == nil && !p.Combined {
+	if p.Ask.MapAndNode != nil && p.Select.ForChange && !p.Select.All && r.Include == nil && !p.Source.Combined {
 		if node := p.Flake.AlsoNode(ctx); node != "" {
-			err = p.MapAndNode(node)
+			err = p.Ask.MapAndNode(node)
 		}
 	}
 	return m, cmp.Or(err, useGivenSystems(m, systems))
@@ -172,7 +200,7 @@ func (p *Pipeline) readMap(ctx context.Context, systems []givenSystem) (m nodema
 
 // checkChosen refuses to change hosts that neither a map nor the operator has chosen.
 func (p *Pipeline) checkChosen(m nodemap.Map, r flake.Request) error {
-	if !p.ChangesHosts || p.All || r.Include != nil {
+	if !p.Select.ForChange || p.Select.All || r.Include != nil {
 		return nil
 	}
 	var why string
@@ -183,14 +211,14 @@ func (p *Pipeline) checkChosen(m nodemap.Map, r flake.Request) error {
 		why = "the flake has no node map, and " + m.Ref + " may include installers and test machines"
 	case m.Rollout.Explicit():
 		why = m.Ref + ` has rollout.selection = "explicit"`
-	case p.NeedsNodes != "":
-		why = fmt.Sprintf("unlike nixos-rebuild %s, deploy-ssh %[1]s doesn't default to this machine", p.NeedsNodes)
+	case p.Select.NeedsNodes != "":
+		why = fmt.Sprintf("unlike nixos-rebuild %s, deploy-ssh %[1]s doesn't default to this machine", p.Select.NeedsNodes)
 	default:
 		return nil
 	}
 	nodes, _ := m.Chosen()
 	text := fmt.Sprintf("name the nodes that you want, or pass --all\n  %s\n  --all means: %s", why, report.Some(names(nodes)))
-	if p.NeedsNodes != "" || slices.ContainsFunc(nodes, local.This().HasNameOf) {
+	if p.Select.NeedsNodes != "" || slices.ContainsFunc(nodes, local.This().HasNameOf) {
 		text += "\n  for this machine, pass --local"
 	}
 	return errors.New(text)
@@ -206,12 +234,12 @@ func (p *Pipeline) completeSettings(m nodemap.Map) (_ nodemap.Map, err error) {
 		}
 		p.env.Maps = append(p.env.Maps, l)
 	}
-	if p.Elevate != nil {
-		layer(p.ElevateFlag, settings.Entry{Elevate: p.Elevate})
+	if p.Login.Elevate != nil {
+		layer(p.Login.ElevateFlag, settings.Entry{Elevate: p.Login.Elevate})
 	}
 	switch flags := othertools.ReadFlags(strings.Fields(p.Getenv("NIX_SSHOPTS"))); {
-	case p.TargetHost == nil:
-	case *p.TargetHost == "": // as from a variable that is not set
+	case p.Select.TargetHost == nil:
+	case *p.Select.TargetHost == "": // as from a variable that is not set
 		return m, UsageError{errors.New("--target-host is empty; expected [USER@]HOST")}
 	case len(selected) != 1:
 		return m, UsageError{fmt.Errorf("--target-host is the address of one node, but %d are selected; name one of them: %s", len(selected), report.Some(names(selected)))}
@@ -219,14 +247,15 @@ func (p *Pipeline) completeSettings(m nodemap.Map) (_ nodemap.Map, err error) {
 		return m, fmt.Errorf("NIX_SSHOPTS: deploy-ssh doesn't support %s; put the setting in an ssh_config file and pass that with --ssh-config", cmp.Or(flags.Unknown, "-F"))
 	default:
 		layer("NIX_SSHOPTS", settings.Entry{SSH: nodemap.SSH{User: flags.User, Options: flags.Options}})
-		layer("--target-host", settings.Entry{SSH: nodemap.SSH{Host: *p.TargetHost}})
+		layer("--target-host", settings.Entry{SSH: nodemap.SSH{Host: *p.Select.TargetHost}})
 	}
-	if cmp.Or(m.Tool, p.bypassed.tool) == "colmena" && p.SSH.Config == "" {
-		if p.SSH.Config, err = readableConfig(p.Deployer, p.Getenv(ColmenaConfig)); err != nil {
+	if cmp.Or(m.Tool, p.bypassed.tool) == "colmena" && p.SSHConfig == "" {
+		if p.SSHConfig, err = readableConfig(p.Deployer, p.Getenv(ColmenaConfig)); err != nil {
 			return m, err
 		}
 	}
-	p.env.Config, p.env.NoSecrets = p.SSH.Config, p.NoSecrets
+	p.env.Config = p.SSHConfig
+	p.env.NoSecrets = p.Job.NoSecrets || p.outsideMap // the secrets of an untrusted map are still listed among its uses
 	return settings.Complete(m, p.env)
 }
 
@@ -237,17 +266,17 @@ func (p *Pipeline) inheritRollout(context.Context) (err error) {
 }
 
 // RolloutOver puts the options of the rollout over a map's. A value of the map that doesn't fit the run is left out.
-func (o *Options) RolloutOver(m nodemap.Rollout) (rollout.Policy, error) {
-	if o.Verb == Rollback {
+func (r Request) RolloutOver(m nodemap.Rollout) (rollout.Policy, error) {
+	if r.Verb == Rollback {
 		m.Watch, m.Pause = 0, 0 // nobody should have to wait in an outage
 	}
-	switch o.Goal {
+	switch r.Job.Goal {
 	case job.GoalBuild:
-		return o.Rollout, nil
+		return r.Pace.Policy, nil
 	case job.GoalPush, job.GoalDryActivate:
 		m.Pause = 0 // nothing changes that somebody could watch meanwhile
 	}
-	policy := o.Rollout.Over(m.Policy(), func(flag string) bool { return slices.Contains(o.RolloutGiven, flag) })
+	policy := r.Pace.Over(m.Policy(), func(flag string) bool { return slices.Contains(r.Pace.Given, flag) })
 	if err := policy.Check(); err != nil {
 		return policy, UsageError{err}
 	}

@@ -52,7 +52,7 @@ func (p *Pipeline) buildsHere(ctx context.Context, name string) (bool, error) {
 	if name != localhost || slices.Contains(names(p.Map.Nodes), localhost) {
 		return isHere(way), nil
 	}
-	configured, err := p.sshClient(nil).Configures(ctx, p.SSH.Config, localhost, way.SSH.Options)
+	configured, err := p.sshClient(nil).Configures(ctx, p.SSHConfig, localhost, way.SSH.Options)
 	if err != nil {
 		return false, fmt.Errorf("reading the ssh configuration of the build host localhost: %w", err)
 	}

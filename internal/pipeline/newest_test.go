@@ -7,13 +7,13 @@ func TestWhichVerbsWaitForTheFlakesServer(t *testing.T) {
 		Apply: true, Secrets: true, GC: true, Diff: true, Plan: true, Check: true,
 		Rollback: false, Exec: false, Status: false, Facts: false, "": false,
 	} {
-		p := &Pipeline{Options: Options{Verb: verb}}
-		if got := p.request().NeedsNewest; got != want {
+		p := &Pipeline{Request: Request{Verb: verb}}
+		if got := p.flakeRequest().NeedsNewest; got != want {
 			t.Errorf("%q: got %t", verb, got)
 		}
 	}
-	saved := &Pipeline{Options: Options{Verb: Plan, ForPlanFile: true}}
-	if !saved.request().NeedsNewest {
+	saved := &Pipeline{Request: Request{Verb: Plan, Build: Build{ForPlanFile: true}}}
+	if !saved.flakeRequest().NeedsNewest {
 		t.Error("a saved plan decides what is deployed, so it must wait too")
 	}
 }

@@ -11,12 +11,12 @@ import (
 
 // useNixArgs gives the builds those arguments after -- that concern them, and names the others.
 func (p *Pipeline) useNixArgs(ctx context.Context) error {
-	args, err := flake.ReadBuildArgs(ctx, p.caller().nix(p.Untrusted), p.NixArgs)
+	args, err := flake.ReadBuildArgs(ctx, p.caller().nix(p.Source.Untrusted), p.Source.NixArgs)
 	if err != nil {
 		return err
 	}
-	p.NixOptions = slices.Concat(p.NixOptions, args.Options)
-	p.BuildLogs = p.BuildLogs || args.Logs
+	p.nixOptions = slices.Concat(p.nixOptions, args.Options)
+	p.buildLogs = p.buildLogs || args.Logs
 	if len(args.Dropped) > 0 && p.buildsSystems() {
 		p.notes = append(p.notes, "only the evaluation gets these flags, not the build: "+strings.Join(args.Dropped, ", "))
 	}
@@ -26,7 +26,7 @@ func (p *Pipeline) useNixArgs(ctx context.Context) error {
 // noteLocalOptions says that the user's settings for Nix don't reach the other machines that build in this run.
 func (p *Pipeline) noteLocalOptions() {
 	var options []string
-	for _, option := range p.NixOptions {
+	for _, option := range p.nixOptions {
 		if option[0] != building.KeepGoing {
 			options = append(options, option[0])
 		}
@@ -43,5 +43,5 @@ func (p *Pipeline) noteLocalOptions() {
 }
 
 func (p *Pipeline) buildsSystems() bool {
-	return !p.SettingsOnly && !p.NoBuild && slices.Contains([]Verb{Apply, Plan, Diff}, p.Verb)
+	return !p.settingsOnly() && !p.Build.Skip && p.Verb.Has(compiles)
 }

@@ -16,12 +16,12 @@ func (p *Pipeline) maySkip(n nodemap.Node) bool {
 	switch {
 	case history.Unsettled(p.retried, n.Name):
 		return false
-	case p.SkipOffline != nil:
-		return *p.SkipOffline
+	case p.Select.SkipOffline != nil:
+		return *p.Select.SkipOffline
 	case !n.Optional || n.Combined || n.Named:
 		return false
 	}
-	return !slices.Contains(history.Lasts(p.retried), history.Last{Node: n.Name, Verdict: verdict.Unreachable}) && p.History.Lockout(n.Name).Verdict == ""
+	return !slices.Contains(history.Lasts(p.retried), history.Last{Node: n.Name, Verdict: verdict.Unreachable}) && p.Past.History.Lockout(n.Name).Verdict == ""
 }
 
 // evaluateOnline is [Pipeline.evaluate], but finds the offline hosts meanwhile, and doesn't call each with their nodes.

@@ -37,7 +37,7 @@ const ColmenaConfig = "SSH_CONFIG_FILE"
 
 // honourOtherTool applies what another tool's map says about the whole run.
 func (p *Pipeline) honourOtherTool() {
-	if p.Map.Builders != "" && !p.Untrusted {
+	if p.Map.Builders != "" && !p.Source.Untrusted {
 		p.buildOptions = slices.Concat([][2]string{{"builders", p.Map.Builders}}, p.buildOptions) // the operator's own come later, and so win
 	}
 	if p.Overrides.BuildHost != nil || p.Overrides.OnTarget() { // the flag replaces a build host that we can't use

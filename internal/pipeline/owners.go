@@ -12,7 +12,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/lastchange"
@@ -34,14 +33,14 @@ func (p *Pipeline) readSource(ctx context.Context) error {
 			}
 		}
 	}
-	if p.PlanFile != nil {
+	if p.Source.Plan != nil {
 		p.checkout.Dir = "." // git only answers there if it has the plan's commit
-		for _, n := range p.PlanFile.Nodes {
+		for _, n := range p.Source.Plan.Nodes {
 			s.Revisions[n.Name] = n.Revision // the checkout may have moved on
 		}
 	}
 	for _, revision := range s.Revisions {
-		if s.Branch == "" && (p.Verb == Apply || p.Verb == Plan || p.Verb == Secrets) {
+		if s.Branch == "" && p.Verb.Has(readsBranch) {
 			s.Branch = p.checkout.Branch(ctx, revision, ref)
 		}
 	}
@@ -55,8 +54,8 @@ func (p *Pipeline) readSource(ctx context.Context) error {
 // origin describes the run for its report. All nodes that have a revision have the same one.
 func (p *Pipeline) origin(ctx context.Context) history.Origin {
 	o := history.Origin{By: &p.source.Deployer}
-	if p.Undo != nil {
-		o.Undoes = p.Undo.Name
+	if p.Select.Undo != nil {
+		o.Undoes = p.Select.Undo.Name
 	}
 	if p.Rollback != nil {
 		o.Missed = p.Rollback.Unnamed
@@ -76,7 +75,7 @@ func (p *Pipeline) origin(ctx context.Context) history.Origin {
 
 // owners tells the machines of a map's nodes apart, by the systems that are evaluated by now, and by others on demand.
 func (p *Pipeline) owners() *session.Owners {
-	o := &session.Owners{Systems: map[string]storepath.Path{}, Replaced: p.Replace, Alternatives: p.Map.Alternatives}
+	o := &session.Owners{Systems: map[string]storepath.Path{}, Replaced: p.Select.Replace, Alternatives: p.Map.Alternatives}
 	o.HostName = func(toplevel storepath.Path) string {
 		system, _ := closure.Inspect(toplevel.String()) // one that isn't built has no name
 		return system.HostName
@@ -92,8 +91,8 @@ func (p *Pipeline) owners() *session.Owners {
 	o.Evaluate = func(ctx context.Context, node string) storepath.Path {
 		one.Lock()
 		defer one.Unlock()
-		if _, tried := known[node]; !tried && p.Ref != "" {
-			known[node] = systemOf(ctx, p.Options, node)
+		if _, tried := known[node]; !tried && p.Source.Ref != "" {
+			known[node] = systemOf(ctx, p.Request, node)
 		}
 		return known[node]
 	}
@@ -101,11 +100,11 @@ func (p *Pipeline) owners() *session.Owners {
 }
 
 // systemOf evaluates the system of one node, silently; a zero path if that fails.
-func systemOf(ctx context.Context, o Options, node string) (system storepath.Path) {
-	o.Emit, o.SettingsOnly, o.Exclude, o.StorePaths, o.Retry, o.Accept = func(report.Record) {}, false, nil, nil, nil, nil
-	o.ThisMachine, o.NeedsNodes, o.Undo = false, "", nil
-	o.Include = []nodemap.Selector{nodemap.SelectorOf(node, nodemap.SystemProfile)}
-	p, err := Load(ctx, o)
+func systemOf(ctx context.Context, of Request, node string) (system storepath.Path) {
+	which := Selection{Include: []nodemap.Selector{nodemap.SelectorOf(node, nodemap.SystemProfile)}, TargetHost: of.Select.TargetHost}
+	from := of.Source
+	from.NoSystems = false
+	p, err := Load(ctx, Request{Deployer: of.Deployer, Verb: evaluateSystem, Source: from, Select: which, Login: of.Login, Job: of.Job, Out: Silent()})
 	if err != nil {
 		return system
 	}

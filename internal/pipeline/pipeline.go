@@ -3,6 +3,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -11,31 +12,20 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 )
 
-// Pipeline is one run of a verb. Each stage adds to it.
+// Pipeline is one run of a verb: what it was asked, and what its stages have found.
 type Pipeline struct {
-	Options
+	Request
+	// Output is the request's, but also notes the builds that fail.
+	Output
+	Loaded
 
-	// Nodes are the selected nodes, in deploy order, and leftOut the names of the others.
-	Nodes   []nodemap.Node
-	leftOut []string
-	// bypassed is set by [Pipeline.openForTarget].
-	bypassed bypassedMap
-	// bystanders are the nodes that the run of a bare rollback --run left alone. They are only read.
-	bystanders []nodemap.Node
-	// Map has the settings of all nodes, but no systems.
-	Map nodemap.Map
-	// Flake evaluates the systems; nil without a flake.
-	Flake *Flake
-	// Uses are what the map can do on this machine, by node.
-	Uses map[string][]trust.Use
+	// Rollout has the flags' values over the map's.
+	Rollout rollout.Policy
 	// Identities say how to connect, by node.
 	Identities map[string]*ssh.Identity
 	Rollback   *job.Rollback // nil for other verbs
@@ -44,15 +34,8 @@ type Pipeline struct {
 
 	// workDir is where the command started. With a plan file, Dir becomes the folder of the plan's map.
 	workDir string
-	env     settings.Environment
-	// buildOptions are the settings of Nix for builds and copies: the flake's, then the operator's.
-	buildOptions [][2]string
-	// notes are about the selection, and retried are the runs that decided it.
-	notes   []string
-	retried []history.Run
-	fetch   refusedFetch
-	// flagRollout is the rollout without the map's values.
-	flagRollout rollout.Policy
+	// bystanders are the nodes that the run of a bare rollback --run left alone. They are only read.
+	bystanders []nodemap.Node
 	// runDir is the run's private directory.
 	runDir *ssh.RunDir
 	// identifyLater is set while the identities wait for the evaluation.
@@ -75,17 +58,44 @@ type Pipeline struct {
 	cleanups    []func()
 }
 
+// newPipeline completes a request with the environment's settings. From then on, it stays as it is.
+func newPipeline(r Request) (*Pipeline, error) {
+	env, err := parseEnvironment(r.Deployer)
+	if err != nil {
+		return nil, err
+	}
+	wait, err := callerWait(r.Deployer)
+	if err != nil {
+		return nil, err
+	}
+	r.Login.SSH.WaitForHost = cmp.Or(r.Login.SSH.WaitForHost, wait)
+	r.Source.Processes = cmp.Or(r.Source.Processes, env.EvalProcesses)
+	r.Source.Untrusted = r.Source.Untrusted || env.Untrusted
+	return &Pipeline{
+		Request: r, Output: r.Out, Rollout: r.Pace.Policy, workDir: r.Dir, builds: builds{failed: map[string]error{}},
+		Loaded: Loaded{env: env, Overrides: r.Job.Deploy, nixOptions: r.Source.NixOptions, buildLogs: r.Build.Logs, passwords: r.Login.Passwords},
+	}, nil
+}
+
 // Run takes the nodes through the stages that the verb needs, and calls finish, which calls the method of the verb, such
 // as [Pipeline.Deploy]. All secrets and passwords are read before the first build and the first login.
-func Run(ctx context.Context, o Options, finish func(*Pipeline) error) error {
-	p := &Pipeline{Options: o, workDir: o.Dir, flagRollout: o.Rollout, builds: builds{failed: map[string]error{}}}
+func Run(ctx context.Context, asked Request, finish func(*Pipeline) error) error {
+	r, err := asked.forPlan()
+	if err != nil {
+		return err
+	}
+	p, err := newPipeline(r)
+	if err != nil {
+		return err
+	}
+	p.workDir = asked.Dir
 	p.noteBuildFailures()
 	defer p.reportStop()
 	defer p.Close()
-	fromFile, deploys := o.PlanFile != nil, o.Verb == Apply || o.Verb == Rollback || o.Verb == Secrets
-	newSystems := (o.Verb == Apply || o.Verb == Plan) && !fromFile
+	fromFile, rollsBack := r.Source.Plan != nil, r.Verb == Rollback
+	newSystems := r.Verb.Has(compiles) && !r.settingsOnly()
 	// Only these overlap: apply evaluates, builds and copies at the same time.
-	streams := o.Verb == Apply && !fromFile
+	streams := newSystems && r.Verb.Has(RollsOut)
 	for _, stage := range []struct {
 		needed bool
 		run    func(context.Context) error
@@ -93,28 +103,28 @@ func Run(ctx context.Context, o Options, finish func(*Pipeline) error) error {
 		// load
 		{!fromFile, p.load},
 		{fromFile, p.loadPlanned},
-		{newSystems || o.Verb == Status, p.chooseEvaluators},
-		{o.ForPlanFile, p.buildBeforeApply},
-		{p.AskFirst != nil, p.prepareAsking},
-		{deploys, p.inheritRollout},
-		{o.Verb == Rollback, p.prepareRollback},
+		{!r.settingsOnly(), p.chooseEvaluators},
+		{r.Build.ForPlanFile, p.buildBeforeApply},
+		{r.Ask.First != nil, p.prepareAsking},
+		{r.Verb.Has(RollsOut), p.inheritRollout},
+		{rollsBack, p.prepareRollback},
 		{true, p.prepareLogins},
 		{!newSystems && !fromFile, p.evaluateAll},
-		{deploys || o.Verb == Plan || o.Verb == GC, p.readSource},
-		{o.Verb == Rollback, p.findEarlierMaps},
-		{o.needsSecrets(), p.readSecrets},
+		{r.Verb.Has(readsSource), p.readSource},
+		{rollsBack, p.findEarlierMaps},
+		{r.credentials().secrets != unused, p.readSecrets},
 		{fromFile, p.checkSeals},
 		// build
-		{newSystems && o.NoBuild, p.evaluateAll},
-		{newSystems && !o.NoBuild, p.buildSystems},
-		{o.PlannedFingerprint != nil, p.checkFingerprint},
+		{newSystems && r.Build.Skip, p.evaluateAll},
+		{newSystems && !r.Build.Skip, p.buildSystems},
+		{r.Source.Fingerprint != nil, p.checkFingerprint},
 		{fromFile, p.keepPlannedSystems},
-		{o.Verb == Rollback, p.buildStepNeeds},
+		{rollsBack, p.buildStepNeeds},
 		{!streams, p.awaitBuilds},
 		// run
-		{o.UndoesLast, p.askBystanders},
+		{r.Select.UndoesLast, p.askBystanders},
 		{true, p.assemble},
-		{fromFile || newSystems || o.Verb == Status, p.buildElsewhere},
+		{fromFile || !r.settingsOnly(), p.buildElsewhere},
 	} {
 		if !stage.needed {
 			continue
@@ -127,8 +137,11 @@ func Run(ctx context.Context, o Options, finish func(*Pipeline) error) error {
 }
 
 // Load reads the map without its systems, and contacts no host. The caller must close what it returns.
-func Load(ctx context.Context, o Options) (*Pipeline, error) {
-	p := &Pipeline{Options: o, workDir: o.Dir}
+func Load(ctx context.Context, r Request) (*Pipeline, error) {
+	p, err := newPipeline(r)
+	if err != nil {
+		return nil, err
+	}
 	if err := p.load(ctx); err != nil {
 		p.Close()
 		return nil, err

@@ -39,13 +39,13 @@ func (p *Pipeline) ToFile(all []report.Planned) (planfile.Plan, error) {
 	if err != nil {
 		return planfile.Plan{}, err
 	}
-	config, err := configSum(p.SSH.Config)
+	config, err := configSum(p.SSHConfig)
 	if err != nil {
 		return planfile.Plan{}, err
 	}
 	plan := planfile.Plan{
-		ClientConfig: config, NoSecrets: p.NoSecrets,
-		Source: planfile.Source{Ref: p.Ref, Dir: dir, Whole: len(p.leftOut) == 0, NixArgs: len(p.NixArgs) > 0, Impure: p.Impure, Combined: p.Combined},
+		ClientConfig: config, NoSecrets: p.SkipsSecrets(),
+		Source: planfile.Source{Ref: p.Source.Ref, Dir: dir, Whole: len(p.leftOut) == 0, NixArgs: len(p.Source.NixArgs) > 0, Impure: p.Source.Impure, Combined: p.Source.Combined},
 		Generations: nodemap.Deploy{
 			Specialisation: p.Overrides.Specialisation, Keep: p.Overrides.Keep, KeepDays: p.Overrides.KeepDays,
 			GoBack: p.Overrides.GoBack, UnlessUpgraded: p.Overrides.UnlessUpgraded, TrialBoot: p.Overrides.TrialBoot,
@@ -69,35 +69,48 @@ func (p *Pipeline) ToFile(all []report.Planned) (planfile.Plan, error) {
 	return plan, nil
 }
 
-// loadPlanned reads the map of a plan file again, without its systems, because a plan whose map has changed must not be
-// applied. The nodes get the plan's systems.
-func (p *Pipeline) loadPlanned(ctx context.Context) (err error) {
-	plan := p.PlanFile
-	if _, err := os.Stat(plan.Source.Dir); err != nil {
-		return fmt.Errorf("applying the plan %s: finding the directory of its map: %w", plan.Name, err)
+// forPlan returns the request that reads the map of a saved plan again, without its systems. It returns any other request as it is.
+func (r Request) forPlan() (_ Request, err error) {
+	plan := r.Source.Plan
+	if plan == nil {
+		return r, nil
 	}
-	if config := cmp.Or(p.SSH.Config, p.Getenv(settings.KeyConfig)); config != "" {
-		if p.SSH.Config, err = filepath.Abs(p.Path(config)); err != nil {
-			return err
+	if _, err := os.Stat(plan.Source.Dir); err != nil {
+		return r, fmt.Errorf("applying the plan %s: finding the directory of its map: %w", plan.Name, err)
+	}
+	if config := cmp.Or(r.Login.SSH.Config, r.Getenv(settings.KeyConfig)); config != "" {
+		if r.Login.SSH.Config, err = filepath.Abs(r.Path(config)); err != nil {
+			return r, err
 		}
 	}
-	// Relative paths of keys, secrets and steps start where the plan was made.
-	p.Dir, p.Ref, p.Impure, p.Combined, p.SettingsOnly = plan.Source.Dir, plan.Source.Ref, plan.Source.Impure, plan.Source.Combined, true
+	r.Dir = plan.Source.Dir // relative paths of keys, secrets and steps start where the plan was made
+	r.Source.Ref, r.Source.Impure, r.Source.Combined = plan.Source.Ref, plan.Source.Impure, plan.Source.Combined
+	r.Source.NoSystems = true
 	// Like --reboot, --trial-boot wins over the plan.
-	p.Overrides = nodemap.Deploy{TrialBoot: p.Overrides.TrialBoot}.Over(plan.Generations.Over(p.Overrides))
-	p.NoSecrets = p.NoSecrets || plan.NoSecrets
-	p.planned = map[string]report.Planned{}
+	r.Job.Deploy = nodemap.Deploy{TrialBoot: r.Job.Deploy.TrialBoot}.Over(plan.Generations.Over(r.Job.Deploy))
+	r.Job.NoSecrets = r.Job.NoSecrets || plan.NoSecrets
 	var selected []nodemap.Selector
 	whole := plan.Source.Whole
 	for _, n := range plan.Nodes {
-		p.planned[n.Name], selected = n.Planned, append(selected, n.Selectors()...)
+		selected = append(selected, n.Selectors()...)
 		whole = whole && len(n.ProfilesOrder)+len(n.Profiles) == 0 // it may have only some of them, or be a Mac that needs its name
-		if p.Ref == "" {
-			p.StorePaths = append(p.StorePaths, n.Name+"="+n.Toplevel.String())
+		if r.Source.Ref == "" {
+			r.Select.StorePaths = append(r.Select.StorePaths, n.Name+"="+n.Toplevel.String())
 		}
 	}
-	if !whole && p.Ref != "" && !p.Combined {
-		p.Include = selected
+	if !whole && r.Source.Ref != "" && !r.Source.Combined {
+		r.Select.Include = selected
+	}
+	return r, nil
+}
+
+// loadPlanned reads the map of a plan file again, because a plan whose map has changed must not be applied. The nodes get
+// the plan's systems.
+func (p *Pipeline) loadPlanned(ctx context.Context) (err error) {
+	plan := p.Source.Plan
+	p.planned = map[string]report.Planned{}
+	for _, n := range plan.Nodes {
+		p.planned[n.Name] = n.Planned
 	}
 	if err = p.load(ctx); err == nil {
 		err = p.evaluateAll(ctx)
@@ -109,7 +122,7 @@ func (p *Pipeline) loadPlanned(ctx context.Context) (err error) {
 		return err
 	}
 	for i, n := range plan.Nodes {
-		p.Nodes[i].MaySkip = p.SkipOffline != nil && *p.SkipOffline // a host that the plan has seen is expected
+		p.Nodes[i].MaySkip = p.Select.SkipOffline != nil && *p.Select.SkipOffline // a host that the plan has seen is expected
 		if n.Planned.Verdict != verdict.Skipped {
 			p.Nodes[i].SetParts(n.Node)
 			p.Nodes[i].Toplevel, p.Nodes[i].Profiles = n.Toplevel, n.BuiltProfiles()
@@ -126,7 +139,7 @@ func (p *Pipeline) loadPlanned(ctx context.Context) (err error) {
 
 // checkUnchanged compares the map with the one of the plan file.
 func (p *Pipeline) checkUnchanged() error {
-	config, err := configSum(p.SSH.Config)
+	config, err := configSum(p.SSHConfig)
 	if err != nil {
 		return err
 	}
@@ -138,8 +151,8 @@ func (p *Pipeline) checkUnchanged() error {
 			now.Others = append(now.Others, n.Name)
 		}
 	}
-	if changes := p.PlanFile.Changes(now); len(changes) > 0 {
-		return fmt.Errorf("the map or the settings have changed since the plan %s was made; plan again:\n  %s", p.PlanFile.Name, strings.Join(changes, "\n  "))
+	if changes := p.Source.Plan.Changes(now); len(changes) > 0 {
+		return fmt.Errorf("the map or the settings have changed since the plan %s was made; plan again:\n  %s", p.Source.Plan.Name, strings.Join(changes, "\n  "))
 	}
 	return nil
 }

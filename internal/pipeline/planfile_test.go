@@ -42,7 +42,7 @@ func TestPlanAsPeopleSaveIt(t *testing.T) {
 
 // A plan file keeps why a node did not evaluate.
 func TestPlanFileHasNoPassword(t *testing.T) {
-	p := &Pipeline{Nodes: []nodemap.Node{{Name: "web"}}, source: &job.Source{}}
+	p := &Pipeline{Loaded: Loaded{Nodes: []nodemap.Node{{Name: "web"}}}, source: &job.Source{}}
 	plan, err := p.ToFile([]report.Planned{{Reason: "error: unable to download 'https://me:t0ps@git.example'"}})
 	if err != nil {
 		t.Fatal(err)

@@ -14,7 +14,7 @@ func (p *Pipeline) prepareAsking(context.Context) error {
 	if !p.Map.Rollout.Ask {
 		return nil
 	}
-	return p.AskFirst()
+	return p.Ask.First()
 }
 
 // BuildBeforePlan lets the hosts that build their own systems do so, for [Pipeline.Plan].
@@ -58,7 +58,7 @@ func (p *Pipeline) Preview(ctx context.Context, agree func([]report.Planned) err
 // filesToPut are the [looseFiles] of the run, by node.
 func (p *Pipeline) filesToPut(ctx context.Context) map[string]map[string]string {
 	all := map[string]map[string]string{}
-	if !p.NoSteps {
+	if !p.Job.NoSteps {
 		for _, n := range p.Nodes {
 			all[n.Name] = looseFiles(ctx, p.Deployer, n)
 		}

@@ -29,12 +29,12 @@ func (p *Pipeline) evaluatesElsewhere(n nodemap.Node) bool {
 func (p *Pipeline) remoteBuilder(n nodemap.Node) string { return p.remote.builders[n.Name] }
 
 // onlyEvaluates reports whether the run builds no system.
-func (p *Pipeline) onlyEvaluates() bool { return p.Verb == Status || p.NoBuild }
+func (p *Pipeline) onlyEvaluates() bool { return p.Verb.Has(buildsNothing) || p.Build.Skip }
 
 // chooseEvaluators decides which nodes other machines evaluate. It refuses the run if they might get other systems than
 // this machine would.
 func (p *Pipeline) chooseEvaluators(ctx context.Context) error {
-	if p.Flake == nil || p.SettingsOnly || p.Untrusted {
+	if p.Flake == nil || p.settingsOnly() || p.Source.Untrusted {
 		return nil
 	}
 	builders := map[string]string{}

@@ -80,7 +80,7 @@ func effect(goal string) string {
 // find them it reads the map without its systems. The error is [NothingToRetry] if there
 // are none.
 func (p *Pipeline) selectFailed(ctx context.Context, r *flake.Request, systems []givenSystem) error {
-	runs, err := earlierRuns(p.Deployer, p.ReportDir, *p.Retry)
+	runs, err := earlierRuns(p.Deployer, p.Past.ReportDir, *p.Select.Retry)
 	if err != nil {
 		return err
 	}
@@ -166,7 +166,7 @@ func lastFailed(lasts []history.Last, nodes []nodemap.Node) (failed, notes []str
 // runRecord names the run for its hosts. A retry of the last deploy's failures continues that run. Bringing an offline host
 // up to date later doesn't, or undoing that would take the whole fleet back.
 func (p *Pipeline) runRecord() *host.RunRecord {
-	run := &host.RunRecord{ID: history.NameAt(p.Started), By: p.source.Deployer}
+	run := &host.RunRecord{ID: history.NameAt(p.Past.Started), By: p.source.Deployer}
 	for _, revision := range p.source.Revisions {
 		run.Commit = cmp.Or(run.Commit, revision.CleanCommit())
 	}

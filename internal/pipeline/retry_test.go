@@ -140,7 +140,7 @@ func TestRetrySkipsNoHostThatADeployMayHaveCutOff(t *testing.T) {
 		"only probed since": {[]history.Run{run(verdict.CopyFailed, seen), run(verdict.Unknown, seen)}, false},
 		"the deployer died": {[]history.Run{{Begun: map[string]bool{"a": true}}}, false},
 	} {
-		p := Pipeline{retried: tt.runs}
+		p := Pipeline{Loaded: Loaded{retried: tt.runs}}
 		if got := p.maySkip(nodemap.Node{Name: "a", Optional: true}); got != tt.skip {
 			t.Errorf("%s: may skip is %v", name, got)
 		}

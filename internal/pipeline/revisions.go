@@ -94,9 +94,9 @@ func (p *Pipeline) findEarlierMaps(ctx context.Context) error {
 }
 
 // atRevision returns a reference to the run's map at a revision such as origin/main, and the revision's commit.
-func (o *Options) atRevision(ctx context.Context, revision string) (ref, commit string, err error) {
-	flake, attribute, _ := strings.Cut(o.Ref, "#")
-	git, at := localGit(ctx, o.Deployer, flake)
+func (r Request) atRevision(ctx context.Context, revision string) (ref, commit string, err error) {
+	flake, attribute, _ := strings.Cut(r.Source.Ref, "#")
+	git, at := localGit(ctx, r.Deployer, flake)
 	if git == nil {
 		return "", "", UsageError{fmt.Errorf("%q is not a generation's number, and revisions can be compared only for a flake in a git repository on this machine", revision)}
 	}
@@ -105,7 +105,7 @@ func (o *Options) atRevision(ctx context.Context, revision string) (ref, commit 
 		return "", "", err
 	}
 	if name != revision {
-		o.Say("note: this clone has no %s, so using %s", revision, name)
+		r.Out.Say("note: this clone has no %s, so using %s", revision, name)
 	}
 	return strings.TrimSuffix(at(commit)+"#"+attribute, "#"), commit, nil
 }

@@ -64,10 +64,10 @@ func (h History) findDeploy(fits func(history.Run) bool) history.Run {
 // selectChanged narrows the selection to the systems and profiles that the run of --run has changed. A bare --run also keeps the
 // nodes that its run left alone, because they may show a newer one.
 func (p *Pipeline) selectChanged(ctx context.Context, r *flake.Request) error {
-	if !p.Undo.HasReport() { // then every selected host is asked
+	if !p.Select.Undo.HasReport() { // then every selected host is asked
 		return nil
 	}
-	changed := p.History.ChangedBy(*p.Undo)
+	changed := p.Past.History.ChangedBy(*p.Select.Undo)
 	recorded := slices.Sorted(maps.Keys(changed))
 	m, err := p.peekAtMap(ctx, *r, nil, recorded)
 	if err != nil {
@@ -75,9 +75,9 @@ func (p *Pipeline) selectChanged(ctx context.Context, r *flake.Request) error {
 	}
 	var selectors, bystanders []nodemap.Selector
 	var known []string
-	asksOthers := p.UndoesLast && p.TargetHost == nil && !p.ThisMachine
-	firstTry := p.History.findDeploy(func(run history.Run) bool { return run.Name == p.Undo.Name })
-	results := append(firstTry.EveryResult(), p.Undo.EveryResult()...)
+	asksOthers := p.Select.UndoesLast && p.Select.TargetHost == nil && !p.Select.ThisMachine
+	firstTry := p.Past.History.findDeploy(func(run history.Run) bool { return run.Name == p.Select.Undo.Name })
+	results := append(firstTry.EveryResult(), p.Select.Undo.EveryResult()...)
 	for _, n := range m.Nodes {
 		untouched := func(part string) bool {
 			_, ok := changed[n.Name].Parts[part]
@@ -103,15 +103,15 @@ func (p *Pipeline) selectChanged(ctx context.Context, r *flake.Request) error {
 	gone := slices.DeleteFunc(slices.Clone(recorded), func(name string) bool { return slices.Contains(known, name) })
 	switch {
 	case len(selectors) == 0:
-		return fmt.Errorf("--run: the run %s changed none of the selected nodes of %s; it changed %s", p.Undo.Name, m.Ref, report.Some(recorded))
-	case len(gone) > 0 && r.Include == nil && p.OnlyNode == "":
+		return fmt.Errorf("--run: the run %s changed none of the selected nodes of %s; it changed %s", p.Select.Undo.Name, m.Ref, report.Some(recorded))
+	case len(gone) > 0 && r.Include == nil && p.Source.OnlyNode == "":
 		return fmt.Errorf("--run: the run %s changed %s, which %s doesn't have\n  to undo it on the other hosts, add --on %s",
-			p.Undo.Name, report.Some(gone), m.Ref, strings.Join(known, ","))
+			p.Select.Undo.Name, report.Some(gone), m.Ref, strings.Join(known, ","))
 	}
 	r.Include, r.Exclude = append(selectors, bystanders...), nil
-	note := fmt.Sprintf("undoing the run %s of %s", p.Undo.Name, report.When(p.Undo.Time))
-	if p.Undo.Revision.Valid() {
-		note += fmt.Sprintf(", commit %.8s %s", p.Undo.Revision.Commit, p.Undo.Subject)
+	note := fmt.Sprintf("undoing the run %s of %s", p.Select.Undo.Name, report.When(p.Select.Undo.Time))
+	if p.Select.Undo.Revision.Valid() {
+		note += fmt.Sprintf(", commit %.8s %s", p.Select.Undo.Revision.Commit, p.Select.Undo.Subject)
 	}
 	p.notes = append(p.notes, note+", which changed "+report.Some(recorded))
 	return nil
@@ -133,26 +133,26 @@ func (h History) ContinuedBy(run history.Run) (name string, nodes []string) {
 // prepareRollback works out what a rollback knows before it asks the hosts.
 func (p *Pipeline) prepareRollback(context.Context) error {
 	p.Rollback = &job.Rollback{
-		To: p.Generation, TakeOver: p.TakeOver, Started: p.Started, NoMap: p.OnlyNode != "", Retried: map[string]int{},
-		CanaryGiven: slices.Contains(p.RolloutGiven, "canary"), MaxFailuresGiven: slices.Contains(p.RolloutGiven, "max-failures"),
+		To: p.Back.Generation, TakeOver: p.Back.TakeOver, Started: p.Past.Started, NoMap: p.Source.OnlyNode != "", Retried: map[string]int{},
+		CanaryGiven: slices.Contains(p.Pace.Given, "canary"), MaxFailuresGiven: slices.Contains(p.Pace.Given, "max-failures"),
 	}
-	if p.Undo != nil {
-		p.Rollback.Undo = p.History.ChangedBy(*p.Undo)
+	if p.Select.Undo != nil {
+		p.Rollback.Undo = p.Past.History.ChangedBy(*p.Select.Undo)
 		for _, n := range p.Nodes {
-			if p.Undo.HasReport() && !p.Combined && p.Rollback.Undo[n.Name].Parts == nil {
+			if p.Select.Undo.HasReport() && !p.Source.Combined && p.Rollback.Undo[n.Name].Parts == nil {
 				p.bystanders = append(p.bystanders, n)
 				p.leftOut = append(p.leftOut, n.Name)
 			}
 		}
 		p.Nodes = slices.DeleteFunc(p.Nodes, func(n nodemap.Node) bool { return slices.Contains(p.leftOut, n.Name) })
-		if p.UndoesLast || !p.Undo.HasReport() {
-			p.Rollback.Evidence.Given = &lastchange.Attempt{ID: p.Undo.Name, Time: p.Undo.Time}
+		if p.Select.UndoesLast || !p.Select.Undo.HasReport() {
+			p.Rollback.Evidence.Given = &lastchange.Attempt{ID: p.Select.Undo.Name, Time: p.Select.Undo.Time}
 		}
 		return nil
 	}
 	for _, n := range p.Nodes {
 		p.Rollback.Retried[n.Name] = history.Target(p.retried, n.Name)
-		named := n.Named || n.Combined || p.ThisMachine || p.TargetHost != nil
+		named := n.Named || n.Combined || p.Select.ThisMachine || p.Select.TargetHost != nil
 		// --retry-failed selects by name, so there the rollback that has failed decides.
 		if i := slices.IndexFunc(p.retried, func(r history.Run) bool { return slices.Contains(r.Nodes, n.Name) }); i >= 0 {
 			failed := p.retried[i]
@@ -162,14 +162,14 @@ func (p *Pipeline) prepareRollback(context.Context) error {
 			named = !slices.Contains(failed.Missed, n.Name)
 			p.Rollback.Evidence.Retried = failed.Surveyed
 		}
-		if !named && p.Generation == 0 {
+		if !named && p.Back.Generation == 0 {
 			p.Rollback.Unnamed = append(p.Rollback.Unnamed, n.Name)
 		}
 	}
 	if len(p.Rollback.Unnamed) > 0 {
-		last := p.History.LastDeploy()
-		p.Rollback.LastDeploy = last.AsDeploys(p.History.ChangedBy(last))
-		p.Rollback.Evidence.Attempt = history.LastAttempt(p.History.runs)
+		last := p.Past.History.LastDeploy()
+		p.Rollback.LastDeploy = last.AsDeploys(p.Past.History.ChangedBy(last))
+		p.Rollback.Evidence.Attempt = history.LastAttempt(p.Past.History.runs)
 	}
 	return nil
 }

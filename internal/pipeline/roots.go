@@ -16,7 +16,7 @@ import (
 // roots are made.
 func (p *Pipeline) keepDerivations(ctx context.Context) (keep func(nodemap.Node), wait func()) {
 	evaluated := make(chan nodemap.Node, len(p.Nodes))
-	builder := flake.Builder{Runner: p.caller().nix(p.Untrusted), Options: p.NixOptions}
+	builder := flake.Builder{Runner: p.caller().nix(p.Source.Untrusted), Options: p.nixOptions}
 	var keeping conc.WaitGroup
 	keeping.Go(func() {
 		batches := 0

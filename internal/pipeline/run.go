@@ -9,7 +9,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/delta"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -20,57 +19,53 @@ import (
 
 // newFleet is the one place that makes a fleet. It has what the stages have found so far.
 func (p *Pipeline) newFleet() *fleet.Fleet {
+	o := p.Job
+	o.Deploy, o.Source, o.Planned, o.Rollback = p.Overrides, p.source, p.planned, p.Rollback
+	o.NoSecrets, o.SecretsUnknown, o.Ciphertexts = p.SkipsSecrets(), !p.canDeclareSecrets(), p.vault.Ciphertexts()
+	o.UnderOpenTofu = p.UnderOpenTofu()
 	f := &fleet.Fleet{
-		Options: job.Options{
-			Goal: p.Goal, Deploy: p.Overrides, Limits: p.Limits, Source: p.source, Planned: p.planned,
-			ActivateFirst: p.ActivateFirst, InstallBootloader: p.InstallBootloader, AcceptDegraded: p.AcceptDegraded,
-			NoCheck: p.NoCheck, NoSteps: p.NoSteps, NoSecrets: p.NoSecrets, SecretsUnknown: !p.canDeclareSecrets(), Force: p.Force,
-			Ciphertexts: p.vault.Ciphertexts(),
-		},
-		Rules:      session.Rules{RequirePins: p.RequirePins, RootNeed: p.rootNeed},
+		Options:    o,
+		Rules:      session.Rules{RequirePins: p.Login.RequirePins, RootNeed: p.rootNeed},
 		Tools:      deploy.Tools{Copier: p.copier(), Local: p.Local(), Vault: p.vault, Checkout: p.checkout, Call: p.Call},
 		Identities: p.Identities, Offline: p.offline, Outdated: p.outdated, Rollout: p.Rollout, Emit: p.Emit,
-		FailedLate: p.History.lateFailures(), Lockout: p.History.Lockout,
+		FailedLate: p.Past.History.lateFailures(), Lockout: p.Past.History.Lockout,
 	}
 	for _, n := range slices.Concat(p.Nodes, p.Map.Nodes) {
 		f.Tools.Nodes = append(f.Tools.Nodes, n.Name)
 	}
-	deploys := p.Verb == Apply || p.Verb == Rollback || p.Verb == Secrets
-	if deploys {
+	if p.Verb.Has(RollsOut) {
 		// A command that follows a switch runs for longer, but reports something now and then.
-		f.Limits.Silence = p.SSH.CommandTimeout + 10*time.Second
+		f.Limits.Silence = p.Login.SSH.CommandTimeout + 10*time.Second
 	}
 	// With a combined system all nodes mean one machine. A plan has told the machines apart already.
-	if (deploys || p.Verb == Plan || p.Verb == GC) && !p.Combined && p.PlanFile == nil {
+	if p.Verb.Has(checksOwners) && !p.Source.Combined && p.Source.Plan == nil {
 		f.Owners = p.owners()
 	}
-	if p.Verb == Apply && p.PlanFile == nil {
+	if p.Verb == Apply && p.Source.Plan == nil {
 		f.BuildThere = new(p.hostBuild())
 	}
 	if p.Verb == Apply && p.source != nil {
 		f.RunRecord = p.runRecord()
 	}
-	f.Rollback = p.Rollback
-	f.UnderOpenTofu = p.UnderOpenTofu()
 	return f
 }
 
 // rootNeed says whether this run needs the elevation of a node. A host that builds for itself gets only derivations and their
 // sources, which need no signature.
 func (p *Pipeline) rootNeed(n nodemap.Node, login string) nodemap.RootNeed {
-	if p.NoSteps {
+	if p.Job.NoSteps {
 		n.Before, n.After = nil, nil
 	}
-	builtElsewhere := !n.BuildsOnHost(p.Overrides) || p.PlanFile != nil || p.Verb == Rollback
-	return n.RootNeed(login, p.Verb != Status && builtElsewhere && !isHere(n))
+	builtElsewhere := !n.BuildsOnHost(p.Overrides) || p.Source.Plan != nil || p.Verb == Rollback
+	return n.RootNeed(login, !p.Verb.Has(buildsNothing) && builtElsewhere && !isHere(n))
 }
 
 // copier keeps patches in /var/tmp, because /tmp is often in memory.
 func (p *Pipeline) copier() closure.Engine {
-	e := closure.New(p.Compression)
+	e := closure.New(p.Copy.Compression)
 	e.Packer = delta.NewPacker("", cmp.Or(p.Getenv("TMPDIR"), "/var/tmp"))
-	e.Runner, e.Options, e.Timeout, e.Via = p.caller().Local(), p.buildOptions, p.CopyTimeout, p.ViaCache
-	e.NoCheck = p.NoCheck && p.Verb == Apply
+	e.Runner, e.Options, e.Timeout, e.Via = p.caller().Local(), p.buildOptions, p.Copy.Timeout, p.Copy.Via
+	e.NoCheck = p.Job.NoCheck && p.Verb == Apply
 	return e
 }
 
@@ -100,7 +95,7 @@ func (p *Pipeline) Deploy(ctx context.Context, begin func()) ([]report.Result, e
 			return nil, err
 		}
 	}
-	run.ExemptRepairs(ctx, p.flagRollout)
+	run.ExemptRepairs(ctx, p.Pace.Policy)
 	if p.Rollback != nil && p.Origin != nil {
 		p.Origin(p.origin(ctx)) // with what the hosts have shown
 	}
@@ -110,7 +105,7 @@ func (p *Pipeline) Deploy(ctx context.Context, begin func()) ([]report.Result, e
 
 // Plan says what an apply would do with each node. forFile makes the answer fit for [Pipeline.ToFile].
 func (p *Pipeline) Plan(ctx context.Context, dryActivate, forFile bool) []report.Planned {
-	options := deploy.PlanOptions{DryActivate: dryActivate, NotBuilt: p.NoBuild}
+	options := deploy.PlanOptions{DryActivate: dryActivate, NotBuilt: p.Build.Skip}
 	if forFile {
 		options.Fits, p.sealedFiles = planfile.Fits, map[string]map[string]string{}
 		for _, n := range p.Nodes {

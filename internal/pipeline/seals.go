@@ -19,7 +19,7 @@ import (
 
 // checkSeals finds out, by node, whether the plan file still holds for its secrets and files.
 func (p *Pipeline) checkSeals(ctx context.Context) (err error) {
-	plan := p.PlanFile
+	plan := p.Source.Plan
 	var now planfile.Sealer
 	if plan.SealedBy != "" {
 		if now, err = sealer(p.Deployer); err != nil {
@@ -31,7 +31,7 @@ func (p *Pipeline) checkSeals(ctx context.Context) (err error) {
 	}
 	p.outdated = map[string]string{}
 	for _, n := range plan.Nodes {
-		if p.NoSteps {
+		if p.Job.NoSteps {
 			n.Before, n.DuringReboot, n.After = nil, nil, nil
 		}
 		if why := n.Broken(now.Seals(n.Node, p.vault.Get, looseFiles(ctx, p.Deployer, n.Node)), now.Name() == plan.SealedBy); why != "" {

@@ -27,15 +27,15 @@ func (p *Pipeline) readSecrets(ctx context.Context) (err error) {
 	nodes := slices.Clone(p.Nodes)
 	for i := range nodes {
 		n := &nodes[i]
-		reboots := p.Verb != Status && p.Verb != Diff && job.RebootMode(p.Goal, p.Overrides, *n) != nodemap.RebootNever
-		onlyEntry := p.Verb == Apply && p.Goal == job.GoalBoot && !reboots
-		if p.NoSecrets || p.Verb == Rollback && !reboots || onlyEntry && !n.HasLastingSecrets() {
+		reboots := p.credentials().secrets == required && job.RebootMode(p.Job.Goal, p.Overrides, *n) != nodemap.RebootNever
+		onlyEntry := p.Verb == Apply && p.Job.Goal == job.GoalBoot && !reboots
+		if p.SkipsSecrets() || p.Verb == Rollback && !reboots || onlyEntry && !n.HasLastingSecrets() {
 			n.Secrets = nil
 		}
-		if !p.NoSecrets && (p.Verb != Rollback || reboots) {
+		if !p.SkipsSecrets() && (p.Verb != Rollback || reboots) {
 			p.Nodes[i].Unhonoured = refuseBadKeys(n.Unhonoured)
 		}
-		if p.NoSteps || p.Verb == Secrets || onlyEntry {
+		if p.Job.NoSteps || p.Verb == Secrets || onlyEntry {
 			n.Before, n.DuringReboot, n.After = nil, nil, nil
 		} else if !reboots {
 			n.DuringReboot = nil // only a reboot needs a disk's passphrase
@@ -49,17 +49,20 @@ func (p *Pipeline) readSecrets(ctx context.Context) (err error) {
 		defer p.warnOfUnreadSecrets(err) // once the redactor knows the other secrets
 	}
 	p.Redactor.addVault(p.vault, nodes)
-	if p.Verb == Rollback && !p.NoSecrets {
+	if p.Verb == Rollback && !p.SkipsSecrets() {
 		p.Redactor.addVault(vault.AtHand(ctx, p.Local(), p.Nodes), p.Nodes)
 		p.vault = p.vault.WithRest(func() *vault.Vault { return p.readForRefill(ctx) })
 	}
 	return nil
 }
 
+// SkipsSecrets reports whether the run leaves the hosts' secrets as they are.
+func (p *Pipeline) SkipsSecrets() bool { return p.Job.NoSecrets || p.Source.Untrusted || p.outsideMap }
+
 // canDeclareSecrets reports whether the nodes come from a map, and not from the environment or a flake's bare configurations.
 func (p *Pipeline) canDeclareSecrets() bool {
 	isBare := p.Map.Implied && !p.Map.OnlyDefaults || strings.HasSuffix(p.Map.Ref, "#"+nodemap.Configurations)
-	return p.Ref != "" && !isBare
+	return p.Source.Ref != "" && !isBare
 }
 
 // readForRefill reads as many of the nodes' own secrets as it can.
@@ -118,8 +121,9 @@ const unmistakable = 12
 
 // readPasswords reads the passwords of the nodes, and adds to their identities how they become root.
 func (p *Pipeline) readPasswords(ctx context.Context) error {
-	if p.Passwords.Ask == nil && p.Passwords.File == "" {
-		p.Passwords.Command = p.env.PasswordCommand
+	source := p.passwords
+	if source.Ask == nil && source.File == "" {
+		source.Command = p.env.PasswordCommand
 	}
 	var logins []vault.Login
 	for _, n := range p.Nodes {
@@ -131,7 +135,7 @@ func (p *Pipeline) readPasswords(ctx context.Context) error {
 		return err
 	}
 	defer p.Pause()()
-	passwords, err := vault.Passwords(ctx, p.Local(), logins, p.Passwords)
+	passwords, err := vault.Passwords(ctx, p.Local(), logins, source)
 	if err != nil {
 		return err
 	}

@@ -21,10 +21,9 @@ func TestRollbackHidesSecrets(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	p := Pipeline{Options: Options{
+	p := Pipeline{Output: Output{Pause: func() func() { return func() {} }, Redactor: &Redactor{}}, Request: Request{
 		Deployer: Deployer{Dir: dir, Env: []string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "DEPLOY_SSH_AGE_KEY_FILE=keys"}},
-		Output:   Output{Pause: func() func() { return func() {} }, Redactor: &Redactor{}},
-		Verb:     Rollback, Goal: job.GoalSwitch,
+		Verb:     Rollback, Job: job.Options{Goal: job.GoalSwitch},
 	}}
 	if err := os.WriteFile(dir+"/keys", []byte(key.String()), 0o600); err != nil {
 		t.Fatal(err)

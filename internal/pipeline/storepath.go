@@ -137,10 +137,10 @@ func unknownGiven(g givenSystem, source string, known []string) settings.Problem
 
 // mapWithoutFlake is the node map of the environment, or one with just the node of --target-host.
 func (p *Pipeline) mapWithoutFlake(r flake.Request, systems []givenSystem) (nodemap.Map, error) {
-	if p.OnlyNode == "" {
+	if p.Source.OnlyNode == "" {
 		return environmentMap(p.env, systems, r.Include, r.Exclude)
 	}
-	return nodemap.Map{Ref: "--target-host", Ordered: true, Nodes: []nodemap.Node{{Name: p.OnlyNode, Selected: true, Named: true}}}, nil
+	return nodemap.Map{Ref: "--target-host", Ordered: true, Nodes: []nodemap.Node{{Name: p.Source.OnlyNode, Selected: true, Named: true}}}, nil
 }
 
 // environmentMap is the node map of a run without a flake: the nodes of the environment's map. Those

@@ -25,8 +25,8 @@ import (
 // to the configuration that has this machine's name, or the name that the operator has given. It then reports whether
 // that map wants deploys to be confirmed.
 func (p *Pipeline) selectThisMachine(ctx context.Context, r *flake.Request, systems []givenSystem) (mapAsks bool, err error) {
-	if r.Include == nil && p.PlanFile != nil && len(p.PlanFile.Nodes) == 1 && r.Ref != "" {
-		r.Include = p.PlanFile.Nodes[0].Selectors()
+	if r.Include == nil && p.Source.Plan != nil && len(p.Source.Plan.Nodes) == 1 && r.Ref != "" {
+		r.Include = p.Source.Plan.Nodes[0].Selectors()
 	}
 	this := local.This()
 	name, named := this.Name(), r.Include != nil
@@ -84,7 +84,7 @@ func (p *Pipeline) selectThisMachine(ctx context.Context, r *flake.Request, syst
 	}
 	if !m.Implied || m.OnlyDefaults {
 		p.notes = append(p.notes, fmt.Sprintf("%s has no node for this machine; using %s.%s without the map's settings", m.Ref, r.Ref, name))
-		p.NoSecrets = true // a node with another name may have placed some here, and a configuration alone would remove them
+		p.outsideMap = true
 	}
 	for _, layer := range p.env.Maps { // settings for the nodes of the map are not mistakes
 		maps.DeleteFunc(layer.Nodes, func(node string, _ settings.Entry) bool {
@@ -110,10 +110,10 @@ func candidates(m nodemap.Map, machine local.Machine) []nodemap.Node {
 // askWithoutNode applies the rollout.ask of a map that has no node for this machine, and reports whether the run asks.
 // Earlier releases didn't, so a script continues.
 func (p *Pipeline) askWithoutNode() bool {
-	if p.AskFirst != nil && !p.Interactive {
+	if p.Ask.First != nil && !p.Ask.Interactive {
 		p.Say("warning: the map's rollout.ask requires a confirmation, but this is a script and the map has no node for this machine, so the run continues; add --yes")
 	}
-	return p.Interactive
+	return p.Ask.Interactive
 }
 
 // readAllNodes reads the settings of all nodes of the request's map; see [flake.Request] for namesOnly. The caller must
@@ -185,7 +185,7 @@ func (p *Pipeline) useThisMachine(ctx context.Context) error {
 	n.Unhonoured = slices.DeleteFunc(slices.Clone(n.Unhonoured), func(u nodemap.Unhonoured) bool {
 		return slices.Contains([]nodemap.WayOut{nodemap.OwnHost, nodemap.OwnUser, nodemap.OwnOptions, nodemap.SameConfig}, u.Unless)
 	})
-	if !elevates(*n) && p.Elevate == nil && includesSystem(*n) && local.User() != nodemap.Root {
+	if !elevates(*n) && p.Login.Elevate == nil && includesSystem(*n) && local.User() != nodemap.Root {
 		n.Elevate, n.Origins["elevate"] = nodemap.Elevation{{Program: nodemap.Sudo}}, "--local"
 	}
 	return nil
@@ -195,11 +195,11 @@ func (p *Pipeline) useThisMachine(ctx context.Context) error {
 // for a rename. It refuses if the node's address or proofs are another machine's, or if this machine is another node.
 func (p *Pipeline) confirmThisMachine(ctx context.Context, this local.Machine, n nodemap.Node) error {
 	elsewhere := n.Host != "" && n.Host != n.Name && !local.HasAddress(n.Host)
-	if this.RuledOutBy(n) || elsewhere || p.ConfirmMachine == nil || (!n.Named && n.Name != this.Name()) {
+	if this.RuledOutBy(n) || elsewhere || p.Ask.ConfirmMachine == nil || (!n.Named && n.Name != this.Name()) {
 		return fmt.Errorf("--local: %w", this.Check(n))
 	}
 	// Without a proof, the node would be reached over ssh, perhaps on another machine of that name.
-	if p.ChangesHosts && this.ID == "" && local.IsCommonName(this.HostName) {
+	if p.Select.ForChange && this.ID == "" && local.IsCommonName(this.HostName) {
 		return fmt.Errorf("--local: many machines are called %s, and this one has no /etc/machine-id; give it that file or a name of its own", this.HostName)
 	}
 	rival, err := p.rivalOf(ctx, this, n.Name)
@@ -213,7 +213,7 @@ func (p *Pipeline) confirmThisMachine(ctx context.Context, this local.Machine, n
 	if n.Name == this.Name() {
 		doubt = fmt.Sprintf("this machine and the configuration are both called %s, a name that many machines have", n.Name)
 	}
-	return p.ConfirmMachine(ctx, n.Name, doubt)
+	return p.Ask.ConfirmMachine(ctx, n.Name, doubt)
 }
 
 // rivalOf returns a node or a configuration of the flake that matches this machine and is not the chosen one; "" if none does.
@@ -222,7 +222,7 @@ func (p *Pipeline) rivalOf(ctx context.Context, this local.Machine, chosen strin
 	if p.Flake == nil {
 		return this.Rival(nodes, chosen), nil
 	}
-	whole := p.request() // the run itself may have read only one node, or have turned to the configurations
+	whole := p.flakeRequest() // the run itself may have read only one node, or have turned to the configurations
 	m, session, err := p.readAllNodes(ctx, &whole, nil, false)
 	if err != nil {
 		return "", err
@@ -259,7 +259,7 @@ func (p *Pipeline) rivalOf(ctx context.Context, this local.Machine, chosen strin
 
 // noteOwnName points to --local if a verb of nixos-rebuild is about to log in to the machine that it runs on.
 func (p *Pipeline) noteOwnName() {
-	if p.NeedsNodes == "" || !p.ChangesHosts || len(p.Nodes) != 1 {
+	if p.Select.NeedsNodes == "" || !p.Select.ForChange || len(p.Nodes) != 1 {
 		return
 	}
 	if n := p.Nodes[0]; !n.Local && n.Host == n.Name && local.This().HasNameOf(n) {
@@ -275,20 +275,20 @@ func includesSystem(n nodemap.Node) bool {
 // by becoming root without one, in the same way as the deploy will.
 func (p *Pipeline) askIfNeeded(ctx context.Context) {
 	n, user := p.Nodes[0], local.User()
-	hasSource := p.Passwords.Ask != nil || p.Passwords.File != "" || p.env.PasswordCommand != ""
-	needsRoot := p.BecomesRoot && elevates(n) && includesSystem(n) && user != nodemap.Root
+	hasSource := p.passwords.Ask != nil || p.passwords.File != "" || p.env.PasswordCommand != ""
+	needsRoot := p.credentials().passwords != unused && elevates(n) && includesSystem(n) && user != nodemap.Root
 	inMap := !slices.ContainsFunc(n.Elevate, func(s nodemap.Stage) bool {
 		_, has := s.Password.Source()
 		return !has
 	})
-	if p.AskPassword == nil || p.Untrusted || hasSource || !needsRoot || inMap {
+	if p.Ask.Password == nil || p.Source.Untrusted || hasSource || !needsRoot || inMap {
 		return
 	}
-	here := remote.New(local.Open(p.Env), remote.Settings{Timeout: p.SSH.CommandTimeout, Elevator: elevate.New(n.Elevate, user, nil)})
+	here := remote.New(local.Open(p.Env), remote.Settings{Timeout: p.Login.SSH.CommandTimeout, Elevator: elevate.New(n.Elevate, user, nil)})
 	defer here.Close()
 	// The deploy reports any other failure, with advice.
 	err := here.Run(ctx, remote.Script{Doing: "becoming root", Text: ":"})
 	if refused, ok := errors.AsType[*remote.Error](err); ok && refused.Known.Kind == cause.PasswordWanted {
-		p.Passwords.Ask = p.AskPassword
+		p.passwords.Ask = p.Ask.Password
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 )
 
 // NoUntrustedFile says why an untrusted map must be a flake.
@@ -44,7 +43,7 @@ func (p *Pipeline) checkTrust() error {
 	for _, use := range p.SharedUses(false) {
 		reach.Uses = append(reach.Uses, report.Use{Kind: string(use.Kind), Place: use.Place, Nodes: use.Nodes})
 	}
-	if p.Untrusted {
+	if p.Source.Untrusted {
 		confined, err := trust.Confine(p.Nodes, p.env.Key)
 		if err != nil && p.DescribeUses != nil { // one refused option must not hide the rest from a reviewer
 			return fmt.Errorf("%w\n%s", err, p.DescribeUses(p.SharedUses(true)))
@@ -52,7 +51,7 @@ func (p *Pipeline) checkTrust() error {
 			return err
 		}
 		p.Nodes, p.buildOptions = confined, slices.Concat(trust.BuildOptions, p.buildOptions)
-		p.env.PasswordCommand, p.SSH.HostKeyCheck, p.NoSecrets = "", ssh.Strict, true
+		p.env.PasswordCommand = ""
 		for _, n := range p.Nodes {
 			reach.LeftOut = append(reach.LeftOut, n.LeftOut...)
 		}
@@ -60,8 +59,8 @@ func (p *Pipeline) checkTrust() error {
 		reach.LeftOut = slices.Compact(reach.LeftOut)
 	}
 	if len(reach.LeftOut) > 0 || len(reach.Uses) > 0 && p.DescribeUses == nil {
-		if !p.Untrusted {
-			markKnownUses(p.Deployer, MapSum(p.Deployer, p.Ref, p.NixArgs, false), reach.Uses)
+		if !p.Source.Untrusted {
+			markKnownUses(p.Deployer, MapSum(p.Deployer, p.Source.Ref, p.Source.NixArgs, false), reach.Uses)
 		}
 		p.Emit(report.Record{Reach: &reach})
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/screen/plan"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
 // output passes the records of a run, one at a time, to what shows them and to what keeps
@@ -29,6 +30,11 @@ type output struct {
 	answers bool
 	// history explains why a host lets nobody in.
 	history pipeline.History
+	// head describes the run for its report, and call is how suggested commands repeat it.
+	head history.Head
+	call advice.Call
+	// undoes is the run that rollback --run names.
+	undoes *history.Run
 	// undo goes into the summary.
 	undo *report.UndoOffer
 	// resolved lets the summary say whether the flake came from Nix's cache.
@@ -155,13 +161,13 @@ func (o *output) close() {
 }
 
 // keep also writes the records to the run's report. If that fails, the run continues. given is the value of --report.
-func (o *output) keep(p Process, given string, head history.Head) {
+func (o *output) keep(p Process, given string) {
 	dir, err := pipeline.ReportDir(p.deployer(), given)
 	if err != nil {
 		o.lost(err)
 		return
 	}
-	o.kept = history.NewWriter(dir, head)
+	o.kept = history.NewWriter(dir, o.head)
 	if given == "" {
 		o.setLongForm("deploy-ssh report")
 	} else {

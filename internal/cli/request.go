@@ -1,0 +1,165 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/pflag"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
+// This file is the one place that turns flags into a [pipeline.Request].
+
+// request returns what the flags ask for. That is enough to load the map; a run needs [mapFlags.runRequest].
+func (f *mapFlags) request(ctx context.Context, p Process, out *output) (r pipeline.Request, err error) {
+	if err := cmp.Or(f.passwords.check(p), f.checkLocal(), f.checkSudo()); err != nil {
+		return r, err
+	}
+	r = pipeline.Request{
+		Deployer: p.deployer(), Verb: f.verb, Login: f.loginPart(), Build: f.building, Copy: f.copyPart(p),
+		Job: f.jobPart(), Pace: f.pacePart(), Back: f.back, Ask: f.prompts(p), Out: f.outputPart(ctx, p, out),
+		Past: pipeline.Past{History: out.history, ReportDir: f.reportDir, Started: out.began},
+	}
+	out.resolved = f.source.Resolved
+	if r.Source, err = f.sourcePart(); err != nil {
+		return r, err
+	}
+	r.Select, err = f.selection(ctx, p)
+	return r, err
+}
+
+// runRequest adds what only a run has: the selections that depend on earlier runs, and the checks of ambiguous arguments.
+func (f *mapFlags) runRequest(ctx context.Context, p Process, out *output) (pipeline.Request, error) {
+	f.identifyMap(p, out)
+	if err := f.findRunToUndo(p, out); err != nil {
+		return pipeline.Request{}, err
+	}
+	r, err := f.request(ctx, p, out)
+	r.Select.ForChange = f.forChange()
+	r.Select.Retry = ifGiven(f.retry, out.head)
+	r.Select.Undo, r.Select.UndoesLast = out.undoes, f.undoesLast()
+	r.Ask.MapAndNode = func(node string) error { return f.mapAndNode(p, node) }
+	r.Ask.Accept = f.accept
+	if f.accept == nil {
+		r.Ask.Accept = func(m nodemap.Map) error { return f.checkFolder(p, m) }
+	}
+	if ask := f.asker; ask != nil {
+		r.Ask.First = ask.ifMapAsks
+		r.Ask.ShowsPlan = func() bool { return ask.tty != nil }
+	}
+	return r, err
+}
+
+// forChange reports whether somebody must have chosen the nodes. apply --plan has no selection of its own, so its plan counts instead.
+func (f *mapFlags) forChange() bool {
+	return f.planPrepares || f.verb.Has(pipeline.ChangesHosts) && f.job.Goal != job.GoalBuild && f.source.Plan == nil
+}
+
+func (f *mapFlags) sourcePart() (s pipeline.Source, err error) {
+	s = f.source
+	s.Ref, s.OnlyNode = f.ref, f.onlyNode
+	s.NoSystems = s.NoSystems || f.onlyNode != ""
+	s.NixOptions = f.nix.options()
+	for _, item := range f.nixOptionItems {
+		name, value, ok := cut(item)
+		if !ok {
+			return s, usageError{fmt.Errorf("--option %q: expected a name and a value", item)}
+		}
+		s.NixOptions = append(s.NixOptions, [2]string{name, value})
+	}
+	s.EvalArgs, err = f.nix.args()
+	return s, err
+}
+
+func (f *mapFlags) checkSudo() error {
+	if f.sudo && f.login.Elevate != nil && f.login.Elevate.String() != nodemap.Sudo {
+		return usageError{errors.New("--sudo conflicts with --elevate; use one of them")}
+	}
+	return nil
+}
+
+func (f *mapFlags) loginPart() pipeline.Login {
+	l := f.login
+	l.Passwords.File, l.Passwords.FileFrom = f.passwords.file, f.passwords.from
+	if f.passwords.ask {
+		l.Passwords.Ask = askPassword
+	}
+	l.ElevateFlag = "--elevate"
+	if f.sudo {
+		l.Elevate, l.ElevateFlag = nodemap.Elevation{{Program: nodemap.Sudo}}, "--sudo"
+	}
+	return l
+}
+
+func (f *mapFlags) copyPart(p Process) pipeline.Copy {
+	c := f.copy.Copy
+	if via := f.copy.via.via; f.copy.via.to != "" {
+		via.Store, via.NixConfig = p.getenv("NIX_REMOTE"), p.getenv("NIX_CONFIG")
+		c.Via = via.Ready()
+	}
+	return c
+}
+
+func (f *mapFlags) jobPart() job.Options {
+	o := f.job
+	o.ActivateFirst = f.given("goal")
+	if o.Goal == job.GoalBuild { // it contacts no node, so none builds its own system
+		o.Deploy.BuildOnTarget = new(false)
+	}
+	if f.onlyNode != "" {
+		o.NoSteps = true
+		// The host's secrets must not count as undeclared. Only a rollback without a reboot never compares them with the node's.
+		o.NoSecrets = o.NoSecrets || f.verb != pipeline.Rollback || f.given("reboot")
+	}
+	return o
+}
+
+func (f *mapFlags) pacePart() pipeline.Pace {
+	pace := pipeline.Pace{Policy: f.pace}
+	f.set.VisitAll(func(flag *pflag.Flag) {
+		if flag.Changed {
+			pace.Given = append(pace.Given, flag.Name)
+		}
+	})
+	return pace
+}
+
+func (f *mapFlags) prompts(p Process) pipeline.Prompts {
+	ask := pipeline.Prompts{Interactive: p.interactive()}
+	ask.ConfirmMachine = func(ctx context.Context, node, doubt string) error { return f.confirmMachine(ctx, p, node, doubt) }
+	if ask.Interactive {
+		ask.Password = askPassword
+	}
+	return ask
+}
+
+func (f *mapFlags) outputPart(ctx context.Context, p Process, out *output) pipeline.Output {
+	t := &tracer{p: p}
+	o := pipeline.Output{Emit: out.emit, Pause: p.display.pause, Banner: t.banner, Redactor: p.redactor, Call: out.call}
+	o.Say = func(format string, args ...any) { say(p.Stderr, format, args...) }
+	if out.kept != nil {
+		o.Origin = out.noteOrigin
+		o.Stopped = func(nodes []report.Planned) { out.keepFailures(nodes, ctx.Err() != nil) }
+	}
+	if traces(f.set) {
+		o.Trace = t.trace
+	}
+	if f.describesUses {
+		o.DescribeUses = describeUses
+	}
+	return o
+}
+
+// ifGiven is a flag's value; nil if the user did not write the flag.
+func ifGiven[T any](given bool, value T) *T {
+	if !given {
+		return nil
+	}
+	return &value
+}

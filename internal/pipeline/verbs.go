@@ -1,0 +1,119 @@
+package pipeline
+
+import (
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+)
+
+// Verb is what a run does with its nodes. The empty verb only reads the map's settings.
+type Verb string
+
+// The verbs that read a node map.
+const (
+	Apply       Verb = "apply"
+	Plan        Verb = "plan"
+	Rollback    Verb = "rollback"
+	Secrets     Verb = "secrets"
+	GC          Verb = "gc"
+	Status      Verb = "status"
+	Diff        Verb = "diff"
+	Generations Verb = "generations"
+	Facts       Verb = "facts"
+	Exec        Verb = "exec"
+	Logs        Verb = "logs"
+	Shell       Verb = "ssh"
+	Check       Verb = "check"
+	Explain     Verb = "explain"
+	List        Verb = "list"
+	HostKeys    Verb = "hostkeys"
+	// evaluateSystem is no command: a run uses it to look up the system of a node that it hasn't selected.
+	evaluateSystem Verb = "evaluate"
+)
+
+// Trait is something that a verb needs or does.
+type Trait int
+
+const (
+	evaluates      Trait = 1 << iota // needs the nodes' systems, and not only their settings
+	compiles                         // builds those systems
+	buildsNothing                    // not even on a build host
+	readsProfiles                    // needs the settings of profiles, even without systems
+	listsAll                         // needs every node of the flake
+	needsNewest                      // waits for a remote flake's server; the other verbs are needed in an outage
+	checksOwners                     // refuses a machine that belongs to another node
+	readsSource                      // needs to know who deploys which commit
+	readsBranch                      // and from which branch
+	ChangesHosts                     // needs a selection of nodes unless a map has chosen them
+	RollsOut                         // follows the map's rollout, and keeps a report
+	OnlyReads                        // never changes a host
+	OffersCommands                   // ends with commands to run next
+	HelpsInOutage                    // offers the map of an earlier commit if the flake is broken
+
+	likeADeploy = checksOwners | readsSource | OffersCommands
+)
+
+// need says how much a run depends on a kind of credential.
+type need int
+
+const (
+	// unused credentials are not read.
+	unused need = iota
+	// optional ones are read, but the run continues without them and says what it has left out.
+	optional
+	// required ones are read before the first login, and the run stops without them.
+	required
+)
+
+// needs is a row of [verbs]. Its credentials are the nodes' SSH keys, the keys of their secrets, and the passwords for becoming root.
+type needs struct {
+	sshKeys            ssh.KeyNeed
+	secrets, passwords need
+	traits             Trait
+}
+
+// verbs says what each verb needs.
+var verbs = map[Verb]needs{
+	Apply:          {ssh.KeyRequired, required, required, likeADeploy | evaluates | compiles | needsNewest | readsBranch | ChangesHosts | RollsOut},
+	Plan:           {ssh.KeyRequired, required, required, likeADeploy | evaluates | compiles | needsNewest | readsBranch | OnlyReads},
+	Rollback:       {ssh.KeyRequired, required, required, likeADeploy | readsProfiles | ChangesHosts | RollsOut | HelpsInOutage},
+	Secrets:        {ssh.KeyRequired, required, required, likeADeploy | needsNewest | readsBranch | ChangesHosts | RollsOut},
+	GC:             {ssh.KeyRequired, unused, required, checksOwners | readsSource | readsProfiles | needsNewest | ChangesHosts | HelpsInOutage},
+	Status:         {ssh.KeyRequired, optional, required, evaluates | buildsNothing | readsProfiles | OnlyReads | OffersCommands | HelpsInOutage},
+	Diff:           {ssh.KeyRequired, optional, required, evaluates | compiles | needsNewest | OnlyReads},
+	Generations:    {ssh.KeyRequired, unused, required, readsProfiles | OnlyReads | HelpsInOutage},
+	Facts:          {ssh.KeyRequired, unused, required, OnlyReads | HelpsInOutage},
+	Exec:           {ssh.KeyRequired, unused, required, ChangesHosts | HelpsInOutage},
+	Logs:           {ssh.KeyRequired, unused, required, HelpsInOutage},
+	Shell:          {ssh.KeyRequired, unused, unused, HelpsInOutage},
+	Check:          {ssh.KeyOptional, unused, unused, evaluates | needsNewest | OnlyReads},
+	Explain:        {ssh.KeyUnused, unused, unused, readsProfiles | OnlyReads},
+	List:           {ssh.KeyUnused, unused, unused, listsAll | OnlyReads},
+	HostKeys:       {ssh.KeyUnused, unused, unused, OnlyReads},
+	evaluateSystem: {ssh.KeyUnused, unused, unused, evaluates | OnlyReads},
+	"":             {ssh.KeyUnused, unused, unused, OnlyReads},
+}
+
+// Has reports whether the verb has a trait.
+func (v Verb) Has(t Trait) bool { return verbs[v].traits&t != 0 }
+
+// credentials returns the verb's needs, without those that the goal or the flags make unnecessary.
+func (r Request) credentials() needs {
+	needs := verbs[r.Verb]
+	if r.Login.WithoutRoot {
+		needs.passwords = unused
+	}
+	if r.Verb != Apply {
+		return needs
+	}
+	if r.Job.Goal == job.GoalBuild {
+		needs.sshKeys, needs.passwords = ssh.KeyUnused, unused
+	}
+	if !r.Job.Goal.ChangesHosts() && r.Job.Deploy.RebootWhen() != nodemap.RebootAlways {
+		needs.secrets = unused
+	}
+	return needs
+}
+
+// settingsOnly reports whether the run evaluates no system.
+func (r Request) settingsOnly() bool { return !r.Verb.Has(evaluates) || r.Source.NoSystems }
