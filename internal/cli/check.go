@@ -24,8 +24,8 @@ func newCheck(p Process) *cobra.Command {
 and jump hosts. It reports all problems at once, and lists what the map can run, read and
 write on this machine.
 
-It builds nothing, decrypts no secrets and contacts no host, so it is safe to run before
-a commit and in CI. A key file that this machine doesn't have gets only a note.
+It builds only what the evaluation imports, decrypts no secrets and contacts no host, so you
+can run it before a commit and in CI. A key file that this machine doesn't have gets only a note.
 
 ` + takesDeployFlags,
 		Example: `  deploy-ssh check

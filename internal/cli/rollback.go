@@ -16,41 +16,17 @@ func newRollback(p Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rollback [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Undo a deploy, or roll hosts back to an earlier system",
-		Long: `Without node names, undoes the last change among the selected hosts, whoever made it. The
-systems and profiles that still have that change roll back, and all others stay. Run it
-again to undo the change before. Tags, patterns and --all only select hosts.
-
-A change is a run that changed a system, a profile or secrets. Consecutive deploys of the
-same commit count as one change, including their retries. So do one person's uncommitted
-deploys to different hosts within ten minutes, and all switches by other tools since the last
-deploy. Rollbacks are not changes, and neither are runs that found nothing to do, uploaded
-secrets again after a reboot, or renewed a secret from a command.
-
-A run that changed only secrets is always a change of its own. If it failed, the old secrets
-come back. If it succeeded, they are gone: rollback then changes nothing and exits with 1,
-however often you repeat it, and shows how to undo the deploy before. If a run also changed
-a system or profile, those roll back and the new secrets stay.
-
-If your last deploy failed without changing any selected host, healthy hosts stay, so
-"apply || rollback" is safe. If it changed no host at all, the rollback exits with 1. While
-an unreachable host may still have a change, no rollback goes past that change.
-
-A node that you name rolls back whatever the last change was, and so does every selected node
-with --to. NODE takes back only its system, and NODE.PROFILE only that profile.
-
-A host rolls back to its last good system, and makes that the boot default. It skips systems
-that have failed, were rolled back from or have never run; --to chooses any generation.
-If a host has rolled back automatically, it still counts as having that change: the first
-rollback leaves the host where it is, and the second one goes further.
-
---run undoes exactly one deploy, including its profiles, and is safe to repeat. It refuses
-hosts that were deployed since. Without a value it means this machine's last deploy, and
-refuses if a host that it selected has a newer one.`,
-		Example: `  deploy-ssh rollback
-  deploy-ssh rollback --run
-  deploy-ssh rollback web
-  deploy-ssh rollback web --to 41 --ask
-  deploy-ssh rollback --target-host root@10.0.0.2`,
+		Long: `Returns each node that you name to its last good system, and makes that the boot default.
+Without names, it undoes the last change, whoever made it, on the hosts that have it; tags,
+globs and --all only select the hosts to consider. Run it again to go further back. It
+restores no data and doesn't change your flake, so revert the bad commit afterwards.`,
+		Example: `  deploy-ssh rollback web                   back to its last good system
+  deploy-ssh rollback                       undo the fleet's last change
+  deploy-ssh rollback --run                 undo this machine's last deploy
+  deploy-ssh rollback web --to 41           return to generation 41
+  deploy-ssh rollback web.home              roll back only the profile home
+  deploy-ssh rollback web --force-unlock    stop a deploy that hangs
+  deploy-ssh rollback --target-host HOST    roll back without the flake`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if err := f.checkRun(args); err != nil {
 				return usageError{err}
