@@ -69,32 +69,55 @@ func TestPictures(t *testing.T) {
 	// The notes about a first contact don't belong to an everyday deploy.
 	deployer(0, "deploy-ssh exec -- true")
 
+	checkPicture(t, deployer, "plan", "deploy-ssh plan", 0)
+	checkPicture(t, deployer, "failed-deploy", "deploy-ssh apply web1", verdict.ExitDegraded)
+}
+
+// Three nodes get a new setting, and db is already up to date.
+const healthyFleetFlake = `{
+  outputs = _:
+    let
+      system = workers: (import ./toplevels { }).mkToplevel { name = "shop"; label = "26.05"; etc."shop.conf" = "workers = ${workers}\n"; };
+    in {
+      first = system "4";
+      nodes = { db.toplevel = system "4"; web1.toplevel = system "8"; web2.toplevel = system "8"; web3.toplevel = system "8"; };
+    };
+}`
+
+func TestPicturesOfAHealthyFleet(t *testing.T) {
+	tooltest.Weekly(t)
+	t.Parallel()
+	var targets []rig.Target
+	for _, name := range []string{"db", "web1", "web2", "web3"} {
+		targets = append(targets, rigworld.Target(name, 22))
+	}
+	r, _ := rigworld.Start(t, rig.Config{Targets: targets}, healthyFleetFlake)
+	deployer := rigworld.Script(t, r.Deployer, rigworld.Flake)
+	deployer(0, "deploy-ssh exec -- true")
+	checkPicture(t, deployer, "fleet", "deploy-ssh apply -p 10", 0)
+}
+
+// checkPicture runs a command in a terminal, and compares the final screen with the picture of that name.
+func checkPicture(t *testing.T, deployer runner, name, command string, exitCode int) {
+	t.Helper()
 	const columns = 88
-	for _, picture := range []struct {
-		name, command string
-		code          int
-	}{
-		{"plan", "deploy-ssh plan", 0},
-		{"failed-deploy", "deploy-ssh apply web1", verdict.ExitDegraded},
-	} {
-		output := deployer(picture.code, fmt.Sprintf("TERM=xterm LANG=C.UTF-8 script -qec 'stty cols %d rows 50; %s' /dev/null", columns, picture.command))
-		drawn, err := screenshot.SVG("$ \x1b[1m"+picture.command+"\x1b[0m\r\n"+output, columns)
-		if err != nil {
+	output := deployer(exitCode, fmt.Sprintf("TERM=xterm LANG=C.UTF-8 script -qec 'stty cols %d rows 50; %s' /dev/null", columns, command))
+	drawn, err := screenshot.SVG("$ \x1b[1m"+command+"\x1b[0m\r\n"+output, columns)
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := "../../docs/pictures/" + name + ".svg"
+	if *updatePictures {
+		if err := os.WriteFile(path, []byte(drawn), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		path := "../../docs/pictures/" + picture.name + ".svg"
-		if *updatePictures {
-			if err := os.WriteFile(path, []byte(drawn), 0o644); err != nil {
-				t.Fatal(err)
-			}
-		}
-		committed, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if diff := cmp.Diff(comparableLines(string(committed)), comparableLines(drawn)); diff != "" {
-			t.Errorf("%s is out of date (-picture +program); make pictures draws it again:\n%s", path, diff)
-		}
+	}
+	committed, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(comparableLines(string(committed)), comparableLines(drawn)); diff != "" {
+		t.Errorf("%s is out of date (-picture +program); make pictures draws it again:\n%s", path, diff)
 	}
 }
 
