@@ -100,24 +100,28 @@ func TestDocuments(t *testing.T) {
 	if ran < 20 {
 		t.Errorf("only %d commands were run", ran)
 	}
-	t.Run("flake of the README", func(t *testing.T) { readmeFlake(t, r.Deployer) })
+	t.Run("first flake", func(t *testing.T) { firstFlake(t, r.Deployer) })
 	t.Run("newcomer", func(t *testing.T) { newcomer(t, r.Deployer, r.Host("db")) })
 }
 
-// The README calls its flake complete, so it must evaluate with nothing but a configuration.nix beside it.
-func readmeFlake(t *testing.T, deployer *rig.Host) {
-	readme, err := os.ReadFile("../../README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, flake, _ := strings.Cut(string(readme), "```nix\n")
-	flake, _, _ = strings.Cut(flake, "```")
-	for name, text := range map[string]string{"flake.nix": flake, "configuration.nix": `{ networking.hostName = "web"; }`} {
-		if err := deployer.WriteFile(t.Context(), "/root/readme/"+name, []byte(text), 0o644); err != nil {
+// The manual calls its first flake complete, so it must evaluate with nothing but a configuration.nix beside it.
+// The README's settings must then work in the place of its node map.
+func firstFlake(t *testing.T, deployer *rig.Host) {
+	const firstNixBlock = "```nix\n(.*?)```"
+	write := func(name, text string) {
+		if err := deployer.WriteFile(t.Context(), "/root/first/"+name, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
-	rigworld.Script(t, deployer, "/root/readme")(0, "deploy-ssh check && deploy-ssh list", `web +root@web\.example\.org`)
+	run := rigworld.Script(t, deployer, "/root/first")
+	flake := excerpt(t, "install.md", firstNixBlock)
+	write("configuration.nix", `{ networking.hostName = "web"; }`)
+	write("flake.nix", flake)
+	run(0, "deploy-ssh check && deploy-ssh list", `web +root@web\.example\.org`)
+
+	withoutMap, _, _ := strings.Cut(flake, "nodes = {")
+	write("flake.nix", withoutMap+excerpt(t, "../README.md", firstNixBlock)+"}; }")
+	run(0, "deploy-ssh check && deploy-ssh explain web", "unless-upgraded")
 }
 
 // A newcomer starts from the template, edits two lines and deploys. The template asks first, hence --yes.

@@ -28,7 +28,7 @@ const optionsHead = `# The flake's library and modules
 <!-- Made from nix/target.nix, nix/secrets.nix and nix/flake-module.nix by
      go test ./tests/vm -run TestOptionsReference -update -->
 
-A node map is plain data, and needs none of this. With deploy-ssh [as an input](install.md#with-nix), you also get:
+A node map is plain data, and needs none of this. With deploy-ssh [as an input](install.md#pin-deploy-ssh-in-your-flake), you also get:
 
 ` + "| output | |\n|---|---|\n" +
 	"| `packages`, `apps`, `overlays.default` | the program |\n" +

@@ -49,15 +49,15 @@ func commands(root *cobra.Command) string {
 
 // explainedIn has links for the verbs whose help would repeat other pages.
 var explainedIn = map[string]string{
-	"apply":        "[the guide](../deploying.md) and [deploys in detail](deploys.md)",
-	"diff":         "[generations and revisions](plans.md#generations-and-revisions)",
-	"facts":        "[the guide](../steps.md#facts) and [the built-in facts](node-map.md#built-in-facts)",
-	"gc":           "[the guide](../reboots.md#remove-old-generations) and [what it keeps](reboots.md#removing-generations)",
-	"plan":         "[the guide](../deploying.md#look-first) and [plans in detail](plans.md)",
-	"rollback":     "[the guide](../deploying.md#roll-back) and [rollbacks in detail](rollbacks.md)",
-	"secrets":      "[the guide](../secrets.md) and [secrets in detail](secrets.md)",
-	"secrets edit": "[add a secret](../secrets.md#add-a-secret) and [editing](secrets.md#editing)",
-	"status":       "[the states of a host](deploys.md#the-states-of-a-host), with the exit codes",
+	"apply":        "[plan, deploy and roll out](../deploying.md)",
+	"diff":         "[compare generations or commits](../deploying.md#compare-generations-or-commits)",
+	"facts":        "[facts](../steps.md#facts)",
+	"gc":           "[remove old generations](../reboots.md#remove-old-generations)",
+	"plan":         "[review a deploy](../deploying.md#review-a-deploy)",
+	"rollback":     "[rollbacks](../rollbacks.md)",
+	"secrets":      "[secrets](../secrets.md)",
+	"secrets edit": "[add a secret](../secrets.md#add-a-secret)",
+	"status":       "[the states of a host](../deploying.md#check-the-state-of-your-hosts), with the exit codes",
 }
 
 func description(cmd *cobra.Command) string {

@@ -176,7 +176,7 @@ the node of that name. Its form is the [environment map](node-map.md#environment
 the [OpenTofu module](../automation.md#opentofu): the operator's own map, with its pinned host keys, still applies.
 ` + "`deploy-ssh explain`" + ` shows where each setting comes from.
 
-` + "`NO_COLOR`, `TERM`, `CI`, `GITHUB_ACTIONS`, `GITLAB_CI`, `TF_BUILD` and `TEAMCITY_VERSION`" + ` decide [what you see](../deploying.md#what-you-see).
+` + "`NO_COLOR`, `TERM`, `CI`, `GITHUB_ACTIONS`, `GITLAB_CI`, `TF_BUILD` and `TEAMCITY_VERSION`" + ` decide [what you see](../deploying.md#output-and-earlier-runs).
 `
 }
 
