@@ -1,4 +1,4 @@
-#!/bin/bash
+#!/usr/bin/env bash
 # Has shellcheck read every shell file of the checkout, also those that Git doesn't track yet.
 #
 # usage: scripts.sh SHELLCHECK_VERSION

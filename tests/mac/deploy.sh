@@ -1,4 +1,4 @@
-#!/bin/bash
+#!/usr/bin/env bash
 # Deploys real nix-darwin and home-manager to this Mac through an sshd of its own on loopback, twice, and rolls both back.
 # It changes the machine for good, so it is for a CI runner that is thrown away. It needs Nix, and sudo without a password.
 #

@@ -1,4 +1,4 @@
-#!/bin/bash
+#!/usr/bin/env bash
 # Builds the flake's check `go` in Nix's real sandbox, without nixpkgs: the sources, the list of programs and the commands
 # come from package.nix, and the programs themselves from Debian. It needs root, and installs the packages that are missing.
 #

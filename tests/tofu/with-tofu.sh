@@ -1,4 +1,4 @@
-#!/bin/bash
+#!/usr/bin/env bash
 # Runs a command with OpenTofu in TOFU, and a folder with the providers that the tests need in TOFU_PLUGINS. Both are kept in the
 # user's cache. They come from conda-forge if there is micromamba. Otherwise this builds OpenTofu, which then downloads the providers.
 #

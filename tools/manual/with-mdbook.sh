@@ -1,4 +1,4 @@
-#!/bin/bash
+#!/usr/bin/env bash
 # Runs a command with mdbook on the PATH. If the machine has none, this puts one into the user's cache: conda-forge's
 # if there is micromamba, and otherwise Debian 13's, because Debian 12 has no such package.
 #
