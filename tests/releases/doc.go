@@ -1,6 +1,7 @@
 // Package releases tests the two promises to users of earlier releases: what they wrote against one keeps working, and
 // what it stored still opens. Each folder in testdata is named after the commit of a release, and commits.txt has their numbers.
 // surface.txt lists what people can write against, below the release that has introduced it.
+// Since 0.10.0, a folder also has the fingerprints that OpenTofu keeps in its state for the nodes of fingerprints.nix.
 //
 // TestTakingOver runs the oldest and the newest release, and with -all-releases also those in between.
 //
