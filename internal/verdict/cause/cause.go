@@ -159,6 +159,9 @@ const (
 	DeclinedDanger     // the same, after a question
 	SwitchLeftRunning  // the operator has interrupted the deploy
 	BackupBlocksRepair // the names of all steps
+	RootRefused        // USER@HOST, with the user that the operator's ssh configuration has for the host
+	UnderSudo          // the user who has started us with sudo
+	NoAgent            // the socket of the ssh agent
 )
 
 // storedNames are for the causes that a host remembers. The numbers of the kinds differ between releases.
@@ -184,6 +187,8 @@ func Stored(name string) Kind {
 type Cause struct {
 	Kind    Kind
 	Subject string
+	// Tool is for [RootRefused]. It names the tool whose settings choose the login user, if that isn't our node map.
+	Tool string
 }
 
 // Mark returns an error that reads like err and has the cause.

@@ -1,0 +1,75 @@
+package advice
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// These rows are for a first login that fails because of something on the deployer.
+var (
+	rootRefused = row{"the host refused root, but your ssh configuration logs in as SUBJECT",
+		"Log in as that user, with --target-host USER@HOST and --sudo.",
+		[]command{againAsUser}}
+	underSudo = row{"under sudo, ssh has root's keys and ssh configuration, not those of SUBJECT",
+		"Run the command as SUBJECT, without sudo. deploy-ssh needs no sudo on this machine; to use it on the host, add --sudo.",
+		[]command{againWithoutReports}}
+	noAgent = row{"the ssh agent at SUBJECT is not running, or has no keys",
+		"Start and unlock the agent or password manager that holds your key.",
+		[]command{again}}
+)
+
+// userSettings say how to change the login user, by [cause.Cause.Tool].
+var userSettings = map[string]string{
+	"":                    `set ssh.user = "USER" and elevate = "sudo" in the node or in the map's defaults`,
+	"nixosConfigurations": `add the output nodes.defaults = { ssh.user = "USER"; elevate = "sudo"; } to the flake`,
+	"colmena":             `set deployment.targetUser = "USER" in the hive`,
+	"deploy-rs":           `set sshUser = "USER" and user = "root" for the node in deploy.nodes`,
+	"clan":                `begin the machine's targetHost with USER@`,
+	"OpenTofu":            `set user = "USER" and elevate = "sudo" in the module`,
+}
+
+// permanentLogin returns the sentence that follows the advice of [rootRefused]; empty for any other cause.
+func permanentLogin(c Case) string {
+	if c.Cause.Kind != cause.RootRefused {
+		return ""
+	}
+	user, _ := cutLogin(c.Cause.Subject)
+	setting := cmp.Or(userSettings[c.Cause.Tool], userSettings[""])
+	return " To make that permanent, " + strings.ReplaceAll(setting, "USER", user) + "."
+}
+
+// cutLogin splits [USER@]HOST. The user's name may contain an @ too.
+func cutLogin(login string) (user, host string) {
+	at := strings.LastIndex(login, "@")
+	return login[:max(at, 0)], login[at+1:]
+}
+
+// againAsUser logs in as the user of the ssh configuration. DEPLOY_SSH_USER would not do, because any map's user wins over it.
+func againAsUser(c Case) report.Command {
+	target := c.Cause.Subject
+	if given := c.Call.only("target-host").Flags; len(given) > 0 { // it may have a port
+		user, _ := cutLogin(target)
+		address, isURL := strings.CutPrefix(given[0].Words[1], "ssh://")
+		_, address = cutLogin(address)
+		target = user + "@" + address
+		if isURL {
+			target = "ssh://" + target
+		}
+	}
+	c.Call = c.Call.without("target-host")
+	c.Call.Retries = false // the address is that of one node
+	if len(c.Call.only("elevate").Flags) > 0 {
+		return c.repeat("again", "--target-host", target)
+	}
+	c.Call = c.Call.without("sudo")
+	return c.repeat("again", "--target-host", target, "--sudo")
+}
+
+// againWithoutReports names the node, because another user's --retry-failed doesn't find the report of this run.
+func againWithoutReports(c Case) report.Command {
+	c.Call.Retries = false
+	return again(c)
+}
