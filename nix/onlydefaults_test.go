@@ -15,6 +15,8 @@ func TestChecksOfAMapWithOnlyDefaults(t *testing.T) {
 		`{ ` + flake + ` nodes.defaults.ssh.user = "ops"; nixosConfigurations.web = abort "forced"; }`: "",
 		`{ ` + flake + ` nodes.defaults.ssh.usr = "ops"; nixosConfigurations.web = { }; }`:             "unknown field",
 		`{ ` + flake + ` nodes.defaults.ssh.user = "ops"; }`:                                           "there are no nodes",
+		`{ ` + flake + ` nodes.rollout.ask = true; colmenaHive = abort "forced"; }`:                    "",
+		`{ ` + flake + ` nodes.rollout.aks = true; deploy.nodes = abort "forced"; }`:                   "unknown field",
 	} {
 		_, err := eval(t, store, `builtins.isAttrs (lib.checks `+given+`)`)
 		if (err == nil) != (problem == "") || (err != nil && !strings.Contains(err.Error(), problem)) {

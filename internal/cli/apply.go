@@ -126,7 +126,9 @@ func (f *applyFlags) apply(cmd *cobra.Command, p Process, args []string) error {
 		f.nodes.NeedsNodes = ""
 	}
 	f.accept = func(m nodemap.Map) error {
-		if f.withoutVerb && m.Tool != "" {
+		// Scripts that name their nodes have always worked without a verb if the flake has an output `nodes`.
+		isOwnMap := m.Additions != "" && nodemap.WithAttribute(f.ref) == m.Additions && (f.nodes.All || len(f.on) > 0)
+		if f.withoutVerb && m.Tool != "" && !isOwnMap {
 			return errNeedsVerb
 		}
 		return cmp.Or(f.checkGoalWord(p, m, a), f.checkFolder(p, m))

@@ -171,7 +171,7 @@ func explanations(m *pipeline.Pipeline) []explanation {
 		}
 		e := explain(n, m.SSHConfig, m.Identities[n.Name])
 		e.Deploy = explainDeploy(n, m.Overrides)
-		e.Rollout = explainRollout(rolloutWithFlags(m), m.Map.Ref).changedFrom(explainRollout(m.Map.Rollout, m.Map.Ref))
+		e.Rollout = explainRollout(rolloutWithFlags(m), m.Map).changedFrom(explainRollout(m.Map.Rollout, m.Map))
 		e.Uses, e.LeftOut = m.Uses[n.Name], n.LeftOut
 		e.Turn, e.Profiles = explainTurn(n, m.Map.Ref), explainProfiles(n)
 		if e.Here {

@@ -115,11 +115,15 @@ func rolloutWithFlags(m *pipeline.Pipeline) nodemap.Rollout {
 	return r
 }
 
-func explainRollout(r nodemap.Rollout, source string) namedSettings {
-	return onlySet(source+" rollout", map[string]any{
+func explainRollout(r nodemap.Rollout, m nodemap.Map) namedSettings {
+	all := onlySet(m.DefaultsRef()+" rollout", map[string]any{
 		"parallel": r.Parallel, "maxFailures": r.MaxFailures.String(), "canary": r.Canary, "batch": r.Batch, "pause": r.Pause, "strategy": r.Strategy,
-		"watch": r.Watch, "selection": r.Selection, "ask": r.Ask,
+		"watch": r.Watch, "ask": r.Ask,
 	})
+	if r.Selection != "" {
+		all["selection"] = setting[any]{r.Selection, m.SelectionRef() + " rollout"}
+	}
+	return all
 }
 
 // explainTurn shows dependsOn as the names of all nodes that come first.

@@ -89,7 +89,7 @@ func TestOtherTools(t *testing.T) {
 		code      int
 		want      []string // regular expressions
 	}{
-		{rs, "", 0, []string{`using .#deploy`, `: home, web: magicRollback`, `web +ann@10.0.0.2:2222 +profiles system, home +optional`, `db +root@db.example:2200\n`, `home +root@laptop:2200 +profiles tools, home-manager\n`, `tunnel .* refused`}},
+		{rs, "", 0, []string{`\.#deploy has 5 nodes`, `: home, web: magicRollback`, `web +ann@10.0.0.2:2222 +profiles system, home +optional`, `db +root@db.example:2200\n`, `home +root@laptop:2200 +profiles tools, home-manager\n`, `tunnel .* refused`}},
 		{rs, "--accept-flake-config", 0, []string{"has 5 nodes", "deploy-ssh plan --accept-flake-config "}},
 		{rs, ".#deploy --offline -j 2", 0, []string{"has 5 nodes", `deploy-ssh plan '?.#deploy'? --max-jobs 2 --offline `}},
 		{rs, "--offline --all", 2, []string{"the command is missing"}},

@@ -15,7 +15,7 @@ import (
 func (s *Session) ReadOtherNodes(ctx context.Context) ([]string, error) {
 	var skipped []string
 	for _, n := range s.Map.Nodes {
-		if s.Map.Tool != "" && n.Theirs == nil {
+		if s.Map.Tool != "" && n.Theirs == nil && !slices.Contains(s.defaulted, n.Name) {
 			skipped = append(skipped, n.Name)
 		}
 	}

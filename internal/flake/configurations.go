@@ -43,10 +43,15 @@ func (s *Session) decode(ctx context.Context, answer []byte) (document, error) {
 	if err := s.checkOnlyDefaults(ctx, answer); err != nil {
 		return document{}, err
 	}
+	isTheirs := gjson.GetBytes(answer, "theirs.tool").Exists()
+	if isTheirs {
+		if err := s.readAdditions(ctx, answer); err != nil {
+			return document{}, err
+		}
+	}
 	r := s.request
-	r.configurations = nil
 	needed := gjson.GetBytes(answer, `problems.#(configuration!="")`).Exists()
-	if needed && !gjson.GetBytes(answer, "theirs.tool").Exists() {
+	if needed && !isTheirs && r.configurations == nil {
 		var err error
 		if r.configurations, err = s.configurations(ctx); err != nil {
 			return document{}, err

@@ -81,6 +81,9 @@ func decode(r Request, answer []byte) (document, error) {
 			problems = append(problems, r.configurations.explain(p).of(ref))
 		}
 	}
+	if r.additions != nil {
+		doc = doc.withAdditions(r)
+	}
 	doc.Theirs.AddProfileTags(doc.Nodes)
 	return doc.chosen(r, problems)
 }

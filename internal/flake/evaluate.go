@@ -67,6 +67,8 @@ type Session struct {
 	macs []string
 	// defaulted are the nodes whose systems are the flake's NixOS configurations of the same name.
 	defaulted []string
+	// adds is the answer of [Session.hasAdditions]; nil until it is known.
+	adds *bool
 	// evaluations counts the runs of nix eval.
 	evaluations int
 	// short is set once the memory has run out.
@@ -118,6 +120,7 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 	s.Map.Steps, s.Map.Nodes, s.Map.Combined = doc.Defaults.Steps, doc.Nodes, r.Combined
 	s.defaulted = doc.withoutSystem()
 	s.Map.Recipients, s.Map.Deploy, s.Map.Rollout = doc.Recipients, doc.Defaults.Deploy, doc.Rollout
+	s.noteOutside()
 	s.useMachinesFile(doc.Theirs.Shared.MachinesFile)
 	s.compareWithClan(ctx)
 	err = doc.Theirs.Translate(&s.Map, r.Operator)
@@ -205,7 +208,7 @@ func (s *Session) readMap(ctx context.Context) (document, error) {
 			return doc, err
 		}
 	}
-	return s.readWithAllConfigurations(ctx)
+	return s.readOnlyDefaults(ctx)
 }
 
 // readAnswer returns the map that the request's expression yields, from the cache or from Nix.

@@ -75,8 +75,8 @@ func (s *Session) findMap(ctx context.Context, ref string) (document, error) {
 		if unrelated != nil || bare != nil {
 			s.remark("the flake's `%s` is not a node map", nodemap.Attribute)
 		}
-		s.remark("using %s#%s; to use another map, name it: %[1]s#%[3]s", flake, others[0], alternative(others))
-		return s.readOutput(ctx, flake, others[0])
+		s.adds = new(false)
+		return s.readOtherMap(ctx, flake, others)
 	case bare != nil:
 		return *bare, nil
 	case unrelated != nil:
@@ -85,12 +85,13 @@ func (s *Session) findMap(ctx context.Context, ref string) (document, error) {
 	return s.readImplied(ctx, flake)
 }
 
-// alternative is the output that an operator may have meant in place of the first one.
-func alternative(others []string) string {
+// readOtherMap reads the first of the flake's maps for other tools, and says so if there is a choice. A raw hive beside an
+// evaluated one is the same map.
+func (s *Session) readOtherMap(ctx context.Context, flake string, others []string) (document, error) {
 	if last := others[len(others)-1]; last != others[0] && last != rawHive {
-		return last
+		s.remark("using %s#%s; the flake also has %[1]s#%[3]s", flake, others[0], last)
 	}
-	return "ATTRIBUTE"
+	return s.readOutput(ctx, flake, others[0])
 }
 
 func (s *Session) remark(format string, args ...any) {

@@ -77,6 +77,8 @@ type Request struct {
 	configurations *configurationNames
 	// impliedNodes are the nodes of a map that has only defaults.
 	impliedNodes []string
+	// additions are the settings that the output `nodes` adds to another tool's map; nil if there are none.
+	additions *document
 	// byConfiguration says that Ref names the flake's nixosConfigurations, to supply the systems of such nodes.
 	byConfiguration bool
 }

@@ -1,6 +1,7 @@
 package flake
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,30 +20,61 @@ const onlyDefaults = "does the map have only defaults?"
 
 var errOnlyDefaults = errors.New("the map has only defaults")
 
-// checkOnlyDefaults returns errOnlyDefaults if Nix's answer is about such a map, and the flake has configurations for it.
+// checkOnlyDefaults returns errOnlyDefaults if Nix's answer is about such a map, and the flake has nodes for it.
 func (s *Session) checkOnlyDefaults(ctx context.Context, answer []byte) error {
 	if !gjson.GetBytes(answer, "onlyDefaults").Bool() {
 		return nil
 	}
 	known, err := s.configurations(ctx)
-	if err != nil || known == nil || len(known.names) == 0 {
+	if known == nil {
 		return err
+	}
+	if err != nil || len(known.names) == 0 {
+		if extended, other := s.extendedMaps(ctx); len(extended) == 0 {
+			return cmp.Or(err, other)
+		}
 	}
 	s.remember(onlyDefaults, true)
 	return errOnlyDefaults
 }
 
-// readWithAllConfigurations reads the map with an empty node for each configuration.
-func (s *Session) readWithAllConfigurations(ctx context.Context) (_ document, err error) {
+// extendedMaps returns the maps of other tools if the session's map only adds settings to them; see additions.go.
+func (s *Session) extendedMaps(ctx context.Context) ([]string, error) {
+	flake, attribute, _ := strings.Cut(s.request.Ref, "#")
+	if attribute != nodemap.Attribute {
+		return nil, nil
+	}
+	if adds, err := s.hasAdditions(ctx); !adds {
+		return nil, err
+	}
+	return s.otherOutputs(ctx, flake)
+}
+
+// readOnlyDefaults reads the map of another tool that gets these settings, or else the map with an empty node for each configuration.
+func (s *Session) readOnlyDefaults(ctx context.Context) (document, error) {
+	flake, _, _ := strings.Cut(s.request.Ref, "#")
+	extended, err := s.extendedMaps(ctx)
+	if err != nil {
+		return document{}, err
+	}
+	if len(extended) > 0 {
+		return s.readOtherMap(ctx, flake, extended)
+	}
 	if s.request.impliedNodes, err = s.namesIn(ctx, nodemap.Configurations); err != nil {
 		return document{}, err
 	}
 	s.Map.Implied, s.Map.OnlyDefaults = true, true
-	flake, _, _ := strings.Cut(s.request.Ref, "#")
-	if others, _ := s.otherOutputs(ctx, flake); len(others) > 0 {
+	others, othersErr := s.otherOutputs(ctx, flake)
+	if len(others) > 0 {
 		s.remark("%s ignores the addresses and users in %s#%s; to use them, name that map", s.request.Ref, flake, others[0])
 	}
-	return s.readAnswer(ctx)
+	clan, clanErr := s.namesIn(ctx, clanInternals)
+	mayHaveOtherMap := len(others) > 0 || len(clan) > 0 || othersErr != nil || clanErr != nil
+	doc, err := s.readAnswer(ctx)
+	for i := range doc.Nodes {
+		doc.Nodes[i].SharesSecrets = mayHaveOtherMap
+	}
+	return doc, err
 }
 
 // mapValue is the expression for the map, given the attribute's value as `value`.

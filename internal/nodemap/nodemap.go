@@ -26,6 +26,10 @@ type Map struct {
 	Unvetted bool
 	// Tool is the other tool whose map this is; empty for one of ours.
 	Tool string
+	// Additions is the reference of the output that adds our defaults and rollout to such a map; empty if none does.
+	Additions string
+	// TheirSelection says that Rollout.Selection comes from the other tool's map.
+	TheirSelection bool
 	// Builders is the value of Nix's setting `builders` that such a map asks for; empty for none.
 	Builders string
 	// Remarks say how the map was found, and what of another tool's map works differently here.
@@ -51,6 +55,17 @@ type Map struct {
 	Combined bool
 	// Evaluation says how Nix's answer was got.
 	Evaluation Evaluation
+}
+
+// DefaultsRef is the reference of the output that has the map's defaults and rollout.
+func (m Map) DefaultsRef() string { return cmp.Or(m.Additions, m.Ref) }
+
+// SelectionRef is the reference of the output that has decided Rollout.Selection.
+func (m Map) SelectionRef() string {
+	if m.TheirSelection {
+		return m.Ref
+	}
+	return m.DefaultsRef()
 }
 
 // Evaluation says how Nix's answer was got.
@@ -116,6 +131,10 @@ type Node struct {
 	Theirs *Theirs `json:"-"`
 	// Unhonoured are the settings of that tool that refuse the node; see [Node.Refusal].
 	Unhonoured []Unhonoured `json:"-"`
+	// Outside says that it is a configuration which that map lacks. It only counts as a node if its name selects it.
+	Outside bool `json:"-"`
+	// SharesSecrets says that another map of the flake may have placed secrets on the host, so those that the node lacks stay.
+	SharesSecrets bool `json:"-"`
 
 	// Selected is false when the node was left out. It has no system then.
 	Selected bool `json:"selected,omitzero"`
@@ -226,7 +245,7 @@ func (m Map) Chosen() (nodes []Node, others []string) {
 	for _, n := range m.Nodes {
 		if n.Selected {
 			nodes = append(nodes, n)
-		} else {
+		} else if !n.Outside {
 			others = append(others, n.Name)
 		}
 	}

@@ -210,7 +210,7 @@ func (p *Pipeline) checkChosen(m nodemap.Map, r flake.Request) error {
 	case m.Implied:
 		why = "the flake has no node map, and " + m.Ref + " may include installers and test machines"
 	case m.Rollout.Explicit():
-		why = m.Ref + ` has rollout.selection = "explicit"`
+		why = m.SelectionRef() + ` has rollout.selection = "explicit"`
 	case p.Select.NeedsNodes != "":
 		why = fmt.Sprintf("unlike nixos-rebuild %s, deploy-ssh %[1]s doesn't default to this machine", p.Select.NeedsNodes)
 	default:

@@ -85,6 +85,15 @@ let
     in
     concatMap (set: if set ? deploy-ssh then [ set.deploy-ssh ] else [ ]) definitions;
 
+  # Whether a node leaves a setting at colmena's default. Without the module system's priority, only the value can tell.
+  hasDefault =
+    name: setting: default:
+    let
+      node = known.nodes.${name};
+      priority = if (tryEval node).success then node.options.deployment.${setting}.highestPrio or 1500 else 1500;
+    in
+    (deploymentOf name).${setting} or default == default && priority >= 1500;
+
   plain = {
     targetHost = "string";
     targetPort = "int";
@@ -161,6 +170,7 @@ in
       settings = intersectAttrs plain deployment // {
         inherit name keys missing;
         unknown = unknownIn given (attrNames settingTypes);
+        unset = (if hasDefault name "buildOnTarget" false then [ "buildOnTarget" ] else [ ]) ++ (if hasDefault name "replaceUnknownProfiles" true then [ "overwrite" ] else [ ]);
         otherTags = filter (tag: !isName tag) deployment.tags;
       };
     };

@@ -4,6 +4,7 @@
 # optional: salt - goes in front of each text whose digest is made
 # optional: secrets - a line "NAME OWNER GROUP MODE DIGEST LENGTH FILE UNIT..." for each
 # optional: secrets_folder - where those are that have no path of their own
+# optional: shares_secrets - set if the secrets that are not wanted belong to another map, and so are not extra
 # global: kept - set by kept_as
 
 # salted_digest LENGTH FILE: prints the digest of the salt and the file. The owner of a secret can make it endless, or hold a
@@ -62,6 +63,7 @@ secret_states() {
 ${secrets:-}
 END
     for file in "$secrets_folder"/*; do
+        [ -z "${shares_secrets:-}" ] || break
         case $known in *" ${file##*/} "*) continue ;; esac
         if [ -e "$file" ] || [ -L "$file" ]; then say secret "extra ${file##*/}"; fi
     done

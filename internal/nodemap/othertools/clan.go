@@ -167,6 +167,7 @@ func (n *clan) target(t *translation) (first endpoint) {
 func (n *clan) buildHost(t *translation, target endpoint) {
 	if len(n.BuildHosts) == 0 {
 		set(t, &t.Deploy.BuildOnTarget, "buildOnTarget", true, "clan's default without a buildHost")
+		t.unset = []string{"buildOnTarget"}
 		return
 	}
 	origin := n.BuildHosts[0].Origin

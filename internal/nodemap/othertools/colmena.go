@@ -23,6 +23,8 @@ type colmena struct {
 	Keys                                                        map[string]key
 	// Unknown are the settings that we ignore. Missing are those that a hive with an unknown schema lacks.
 	Unknown, Missing []string
+	// Unset are our names for the settings that the hive leaves at colmena's default.
+	Unset []string
 }
 
 func (n *colmena) translate(t *translation) {
@@ -64,6 +66,7 @@ func (n *colmena) translate(t *translation) {
 
 	set(t, &t.Deploy.BuildOnTarget, "buildOnTarget", n.BuildOnTarget, "deployment.buildOnTarget")
 	set(t, &t.Deploy.Overwrite, "overwrite", n.ReplaceUnknownProfiles, "deployment.replaceUnknownProfiles")
+	t.unset = n.Unset
 	if !n.ReplaceUnknownProfiles {
 		t.note("replaceUnknownProfiles = false only protects hosts that deploy-ssh has deployed before, and compares their git revisions")
 	}

@@ -191,6 +191,17 @@ func (n *deployRS) settings(t *translation) {
 	if limit, origin := value(n, "activationTimeout", func(l layer) *int { return l.ActivationTimeout }, 0); limit > 0 {
 		set(t, &t.Deploy.SwitchTimeout, "switchTimeout", seconds(limit), origin)
 	}
+
+	for name, isSet := range map[string]func(layer) bool{
+		"substitute":    func(l layer) bool { return l.FastConnection != nil },
+		"buildOnTarget": func(l layer) bool { return l.RemoteBuild != nil },
+		"confirm":       func(l layer) bool { return l.ConfirmTimeout != nil || confirm == 0 },
+		"goBack":        func(l layer) bool { return l.AutoRollback != nil },
+	} {
+		if !slices.ContainsFunc(n.Layers, isSet) {
+			t.unset = append(t.unset, name)
+		}
+	}
 }
 
 // login is who logs in.

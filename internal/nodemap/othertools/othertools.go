@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -38,7 +39,7 @@ type Login struct{ User, Origin string }
 func (f Found) Translate(m *nodemap.Map, operator Login) error {
 	m.Tool = f.Tool
 	if all := f.Shared.AllowApplyAll; all != nil && !*all {
-		m.Rollout.Selection = "explicit"
+		m.Rollout.Selection, m.TheirSelection = "explicit", true
 	}
 	if f.Shared.MachinesFile != "" {
 		m.Builders = "@" + f.Shared.MachinesFile
@@ -64,6 +65,7 @@ func (f Found) Translate(m *nodemap.Map, operator Login) error {
 		}
 		t := translation{Theirs: nodemap.Theirs{Origins: map[string]string{}}}
 		tool.translate(&t)
+		t.yieldTo(m.Deploy)
 		m.Nodes[i].Theirs = &t.Theirs
 		if n.Host == "" && n.SSH.Host == "" && len(n.FallbackHosts) == 0 {
 			m.Nodes[i].FallbackHosts = t.fallbackHosts
@@ -113,6 +115,20 @@ type translation struct {
 	notes         []note
 	// ignored are the settings of a hive that we don't know.
 	ignored []string
+	// unset names the settings in Deploy that only have the tool's default, because the flake doesn't set them.
+	unset []string
+}
+
+// yieldTo removes the tool's defaults for the settings that the flake's own defaults have.
+func (t *translation) yieldTo(defaults nodemap.Deploy) {
+	theirs, ours := reflect.ValueOf(&t.Deploy).Elem(), reflect.ValueOf(defaults.Explicit())
+	for i := range ours.NumField() {
+		name := nodemap.FieldName(ours.Type().Field(i))
+		if slices.Contains(t.unset, name) && !ours.Field(i).IsNil() {
+			theirs.Field(i).SetZero()
+			delete(t.Origins, "deploy."+name)
+		}
+	}
 }
 
 // note is said once in a run, with or without the names of the nodes that have it.

@@ -85,9 +85,9 @@ func Complete(m nodemap.Map, env Environment) (nodemap.Map, error) {
 		problems = append(problems, l.check()...)
 	}
 	if err := m.Rollout.Policy().Check(); err != nil {
-		problems = append(problems, Problem{Source: m.Ref, Path: "rollout", Text: "these settings conflict. In terms of flags: " + err.Error()})
+		problems = append(problems, Problem{Source: m.DefaultsRef(), Path: "rollout", Text: "these settings conflict. In terms of flags: " + err.Error()})
 	}
-	steps := newStepChecks(m.Ref)
+	steps := newStepChecks(m.Ref, m.DefaultsRef())
 	nodes := make([]nodemap.Node, len(m.Nodes))
 	for i, node := range m.Nodes {
 		var found []Problem
@@ -107,7 +107,7 @@ func sharedLayers(m nodemap.Map, env Environment) []layer {
 	shared := []layer{
 		{source: KeyUser, Entry: Entry{SSH: nodemap.SSH{User: env.User}}},
 		{source: KeyKey, Entry: Entry{SSH: nodemap.SSH{Key: env.Key}}},
-		{source: m.Ref, path: "defaults.ssh", above: "defaults", Entry: Entry{SSH: m.Defaults, Elevate: m.Elevate}, deploy: m.Deploy},
+		{source: m.DefaultsRef(), path: "defaults.ssh", above: "defaults", Entry: Entry{SSH: m.Defaults, Elevate: m.Elevate}, deploy: m.Deploy},
 	}
 	for _, e := range env.Maps {
 		shared = append(shared, layer{source: e.Source, path: "defaults", above: "defaults", Entry: e.Defaults, deploy: e.Defaults.Deploy})

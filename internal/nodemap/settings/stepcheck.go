@@ -16,8 +16,9 @@ import (
 
 // stepChecks find what is wrong with steps and facts that the schema can't find.
 type stepChecks struct {
-	source   string
-	problems []Problem
+	// source is the reference of the map, and defaults that of the output with its defaults.
+	source, defaults string
+	problems         []Problem
 	// said are the problems, since all nodes have the steps of defaults.
 	said map[Problem]bool
 	// scripts are those that were parsed.
@@ -26,12 +27,15 @@ type stepChecks struct {
 	configurations map[string]*schema.Configuration
 }
 
-func newStepChecks(source string) *stepChecks {
-	return &stepChecks{source: source, said: map[Problem]bool{}, scripts: map[string]error{}, configurations: map[string]*schema.Configuration{}}
+func newStepChecks(source, defaults string) *stepChecks {
+	return &stepChecks{source: source, defaults: defaults, said: map[Problem]bool{}, scripts: map[string]error{}, configurations: map[string]*schema.Configuration{}}
 }
 
 func (c *stepChecks) add(path, format string, args ...any) {
 	p := Problem{Source: c.source, Path: path, Text: fmt.Sprintf(format, args...)}
+	if inDefaults, found := strings.CutPrefix(path, c.defaults+" "); found {
+		p.Source, p.Path = c.defaults, inDefaults
+	}
 	if !c.said[p] {
 		c.said[p], c.problems = true, append(c.problems, p)
 	}

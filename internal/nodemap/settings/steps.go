@@ -28,7 +28,7 @@ func placedIn(place string, steps []nodemap.Step) []placed {
 // in this order in `before`, and in the reverse order in `after`: the shared modules, the shared steps, the node's
 // modules, and the node's steps. Steps within a group keep their order.
 func (c *stepChecks) combine(shared nodemap.Steps, node *nodemap.Node) {
-	defaults, own := c.source+" defaults", c.source+" "+schema.Location([]string{"nodes", node.Name})
+	defaults, own := c.defaults+" defaults", c.source+" "+schema.Location([]string{"nodes", node.Name})
 	node.Facts = named(node, "facts", shared.Facts, node.Facts, defaults, own)
 	node.Secrets = named(node, "secrets", shared.Secrets, node.Secrets, defaults, own)
 
@@ -37,7 +37,7 @@ func (c *stepChecks) combine(shared nodemap.Steps, node *nodemap.Node) {
 	for i, m := range node.Modules {
 		place, group := c.source+" "+m.Place, 2
 		if m.Shared {
-			group = 0
+			place, group = c.defaults+" "+m.Place, 0
 		}
 		node.Origins["modules."+m.Name] = place
 		before[group] = append(before[group], c.ofModule(m, place+".before", m.Before)...)

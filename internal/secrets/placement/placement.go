@@ -58,6 +58,8 @@ type Terms struct {
 	// Spared are secrets of the set that stay as the host has them, and Refills says that the set has only those that a rollback misses.
 	Spared  []string
 	Refills bool
+	// Shared says that the host may have secrets of another map; see [nodemap.Node.SharesSecrets].
+	Shared bool
 	// Origin, if not empty, is the deploy record that the host keeps after a success.
 	Origin string
 	// Watch, if not empty, is the id of a deploy that will be watched. The host keeps the old values until [Set.EndWatch], for the
@@ -66,7 +68,7 @@ type Terms struct {
 }
 
 // KeepsExtra reports whether the secrets that are not in the set stay on the host.
-func (t Terms) KeepsExtra() bool { return t.Refills || len(t.Spared) > 0 }
+func (t Terms) KeepsExtra() bool { return t.Refills || t.Shared || len(t.Spared) > 0 }
 
 // file is a secret as a host should have it.
 type file struct {
@@ -79,7 +81,7 @@ type file struct {
 
 // New returns the secrets of a node. The vault has their texts.
 func New(node nodemap.Node, secrets *vault.Vault) (*Set, error) {
-	set := &Set{salt: rand.Text()}
+	set := &Set{salt: rand.Text(), Terms: Terms{Shared: node.SharesSecrets}}
 	var wrong []error
 	for _, name := range slices.Sorted(maps.Keys(node.Secrets)) {
 		f, err := newFile(name, node.Secrets[name], secrets)
@@ -109,7 +111,11 @@ func (s *Set) Ask() string {
 	if s == nil {
 		return ""
 	}
-	return shell.Assign(s.vars())
+	vars := s.vars()
+	if s.Terms.Shared {
+		vars["shares_secrets"] = true
+	}
+	return shell.Assign(vars)
 }
 
 // AskMissing goes in front of the probe of a rollback or a status, which then says which of the node's secrets the host lacks. It needs no value.
