@@ -87,3 +87,16 @@ func TestDefaultsWithALoginKeepTheConfigurations(t *testing.T) {
 		t.Errorf("the named hive has settings of the other output; exit code %d\n%s%s", code, out, errs)
 	}
 }
+
+func TestWhatAMigrantReadsFirst(t *testing.T) {
+	tooltest.Slow(t)
+	t.Parallel()
+	one := newFleetOnPaper(t, `{ deploy.nodes.web = { hostname = "web.invalid"; sshOpts = [ "-A" "-o" "CheckHostIP=no" ];
+		profiles = { }; deploy-ssh.toplevel = system "web" { }; }; }`)
+	code, _, errs, _ := one.run(t, nil, "build --flake .#web --show-trace")
+	if code != 0 || strings.Contains(errs, "error:") || strings.Contains(errs, "using .#") || !strings.Contains(errs, "ssh options: ForwardAgent, CheckHostIP\n") {
+		t.Errorf("exit code %d:\n%s", code, errs)
+	}
+	one.says(t, "build .#absent --all --show-trace", 2, `does not provide attribute`)
+	fleetWithOtherMap(t, "deploy", otherMaps["colmenaHive"]).says(t, "list", 0, `using \.#colmenaHive; the flake also has \.#deploy\n`)
+}

@@ -38,7 +38,12 @@ func LacksOutput(err error, ref string) bool {
 		return false
 	}
 	first, _, _ := strings.Cut(fromError(failed.Stderr), "\n")
-	return strings.HasPrefix(first, "error: flake '") && strings.Contains(first, "' does not provide attribute '")
+	return SaysNotProvided(first)
+}
+
+// SaysNotProvided reports whether a line is Nix's error about an output that a flake doesn't have.
+func SaysNotProvided(line string) bool {
+	return strings.HasPrefix(line, "error: flake '") && strings.Contains(line, "' does not provide attribute '")
 }
 
 // glanceLimit bounds the look at a map that the run doesn't use.

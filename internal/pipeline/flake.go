@@ -129,15 +129,17 @@ type nixOutput struct {
 // writer returns a writer for one run of Nix.
 func (o *nixOutput) writer() io.Writer {
 	lines := o.p.lines(report.Evaluate)
-	show, inError := lines.Line, false
+	show, inError, isProbe := lines.Line, false, false
 	lines.Line = func(text string) {
 		inError = strings.HasPrefix(text, "error:") || inError && (text == "" || strings.HasPrefix(text, " "))
+		// We ask for outputs that a flake needn't have. If one is required, the run's own error says so.
+		isProbe = inError && (flake.SaysNotProvided(text) || isProbe && !strings.HasPrefix(text, "error:"))
 		o.mu.Lock()
 		again := o.shown[text]
 		o.shown[text] = true
 		o.mu.Unlock()
 		isNoise := evaluation.Busy(text) || evaluation.AboutKeepCached(text)
-		if o.p.Source.ShowTrace || !inError && !again && !isNoise {
+		if o.p.Source.ShowTrace && !isProbe || !inError && !again && !isNoise {
 			show(text)
 		}
 	}

@@ -43,8 +43,12 @@ func (t *Text) reach(r report.Reach) error {
 	if len(places) == 0 {
 		return nil
 	}
+	onlyOptions := slices.Equal(kinds, []string{"sets"})
 	if more := len(places) - fewUses; more > 0 {
 		places = append(places[:fewUses], fmt.Sprintf("%d more", more))
+	}
+	if onlyOptions {
+		return t.say("", "using the flake's ssh options: %s", strings.ReplaceAll(strings.Join(places, ", "), "ssh option ", ""))
 	}
 	return t.say("", "the map can %s on this machine: %s\ndeploy-ssh check shows the details; --untrusted forbids it", describeUses(kinds), strings.Join(places, ", "))
 }
