@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -15,8 +16,8 @@ import (
 
 func (h *appHost) expectRuns(version int, edit string) {
 	h.t.Helper()
-	if h.m.runs != h.store.system(version, edit) {
-		h.fail("the host runs %s", short(h.m.runs))
+	if h.m.Running != h.store.system(version, edit) {
+		h.fail("the host runs %s", short(h.m.Running))
 	}
 }
 
@@ -53,21 +54,21 @@ func TestAfterAFailure(t *testing.T) {
 			h.expect(h.status(), "--to 7", "!deploy-ssh apply")
 			h.attempt(1, "good", func(f *Fleet, _ *nodemap.Node) { f.Rollback = &job.Rollback{} })
 			h.expect(h.status(), "!deploy-ssh rollback")
-			h.m.holds["health"] = true
+			h.m.Checks["health"] = true
 			h.expect(h.status(), "!broken")
 		}},
 		"a check that passes by now gets its retry": {stays, func(h *appHost) {
 			h.deploy(1, "edited", false, false)
-			h.m.holds["health"] = true
+			h.m.Checks["health"] = true
 			h.expect(h.status(), `broken the step "health" failed`, "deploy-ssh apply")
 		}},
 		"a test is only drift": {stays, func(h *appHost) {
-			h.m.holds["health"] = true
+			h.m.Checks["health"] = true
 			h.attempt(1, "edited", func(f *Fleet, _ *nodemap.Node) { f.Goal = job.GoalTest })
 			h.expect(h.status(), "drifted", "!broken")
 		}},
 		"a failed boot loader outlasts an edit and a reboot": {stays, func(h *appHost) {
-			h.m.holds["health"], h.m.loaderFails = true, true
+			h.m.Checks["health"], h.m.LoaderFails = true, true
 			h.attempt(1, "edited", func(*Fleet, *nodemap.Node) {})
 			h.wanted = store.system(2, "good")
 			h.expect(h.status(), "broken the last boot loader update failed", "boot.log", "deploy-ssh apply")
@@ -84,18 +85,18 @@ func TestAfterAFailure(t *testing.T) {
 		}},
 		"so is one by the boot menu, after a kept upgrade": {keepsUpgrades, func(h *appHost) {
 			h.deploy(2, "typo", true, false)
-			h.m.boots = store.system(1, "good")
-			h.m.touch(h.m.reboot)
+			h.m.BootEntry = store.system(1, "good")
+			h.m.Update(h.m.Reboot)
 			time.Sleep(time.Minute)
 			h.expect(h.status(), "has downgraded app 2.0 → 1.0")
 		}},
 		"another tool finishes the deploy, and a job fails later": {stays, func(h *appHost) {
 			h.deploy(1, "edited", false, false)
-			h.m.touch(func() {
-				h.m.install(h.wanted, 0)
-				h.m.enter(h.wanted)
-				h.m.boots, h.m.holds["health"] = h.wanted, true
-				h.m.fail("backup.service")
+			h.m.Update(func() {
+				h.m.SetProfile(h.wanted, 0)
+				h.m.SetRunning(h.wanted)
+				h.m.BootEntry, h.m.Checks["health"] = h.wanted, true
+				h.m.FailUnit("backup.service")
 			})
 			h.expect(h.status(), "systemctl start backup", "!rollback", "!last deploy")
 		}},
@@ -103,7 +104,7 @@ func TestAfterAFailure(t *testing.T) {
 			h.deploy(1, "typo", true, false)
 			h.rollBack()
 			h.expect(h.colleague().status().Next, advice.FixTheFlake)
-			h.m.touch(func() { h.m.fail("backup.service") })
+			h.m.Update(func() { h.m.FailUnit("backup.service") })
 			h.expect(h.status(), "!deploy-ssh apply")
 			h.wanted = store.system(1, "edited")
 			h.expect(h.status(), "deploy-ssh apply")
@@ -134,7 +135,7 @@ func TestAfterAFailure(t *testing.T) {
 			h.expect(fmt.Sprint(h.colleague().plan(nil).RunsAlready), "app 1.0 → 2.0")
 		}},
 		"a backup blocks the repair": {keepsUpgrades, func(h *appHost) {
-			failingBackup := func(_ *Fleet, n *nodemap.Node) { n.Before[0].Run = stepsOf("backup-")[0].Run }
+			failingBackup := func(_ *Fleet, n *nodemap.Node) { n.Before[0].Run = hosttest.ParseSteps("backup-")[0].Run }
 			h.expect(fmt.Sprint(h.attempt(2, "good", failingBackup).Commands), "!--no-steps")
 			h.deploy(2, "typo", true, false)
 			r := h.attempt(3, "good", failingBackup)
@@ -142,9 +143,9 @@ func TestAfterAFailure(t *testing.T) {
 		}},
 		"a kept upgrade gets no boot entry after a failed login": {keepsUpgrades, func(h *appHost) {
 			r := h.attempt(2, "typo", func(*Fleet, *nodemap.Node) {
-				h.m.fault = &hostFault{kind: faultLockOut, at: "phase switch", late: true}
+				h.m.Fault = &hosttest.Fault{Kind: hosttest.FaultLockOut, At: "phase switch", Late: true}
 			})
-			h.expect(r.Reason+h.m.boots, "the boot entry stays old, because the test login failed", "good_1")
+			h.expect(r.Reason+h.m.BootEntry, "the boot entry stays old, because the test login failed", "good_1")
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

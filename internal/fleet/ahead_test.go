@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -21,11 +22,11 @@ import (
 
 // Hosts are probed before their turn, a bounded number of them, and no record shows it before.
 func TestProbesAhead(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
 		for _, name := range strings.Fields(names(40)) {
-			s.add(name).connects = time.Second
+			s.Add(name).ConnectTime = time.Second
 		}
 		began := time.Now()
 		got := s.run(t, t.Context(), toplevel, names(40), nil)
@@ -36,8 +37,8 @@ func TestProbesAhead(t *testing.T) {
 		if diff := cmp.Diff(strings.Join(want, " "), got.shown()); diff != "" {
 			t.Errorf("records (-want +got):\n%s", diff)
 		}
-		if s.most < 2 || s.most > probesAhead+1 {
-			t.Errorf("%d connections were open at once, want some, and at most %d", s.most, probesAhead+1)
+		if s.MaxConnections < 2 || s.MaxConnections > probesAhead+1 {
+			t.Errorf("%d connections were open at once, want some, and at most %d", s.MaxConnections, probesAhead+1)
 		}
 		if took := time.Since(began); took > 6*time.Second {
 			t.Errorf("connecting to 40 hosts that take a second each took %v", took)
@@ -47,14 +48,14 @@ func TestProbesAhead(t *testing.T) {
 
 // A host that never answers and one that refuses connections keep nobody waiting.
 func TestDeadHostsHoldNobodyUp(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
 		for _, name := range strings.Fields("a b c d") {
-			s.add(name)
+			s.Add(name)
 		}
-		s.nodes["a"].connects, s.nodes["a"].refuses = 15*time.Second, func() error { return refused }
-		s.nodes["c"].refuses = func() error { return refused }
+		s.Nodes["a"].ConnectTime, s.Nodes["a"].Refuses = 15*time.Second, func() error { return hosttest.ErrRefused }
+		s.Nodes["c"].Refuses = func() error { return hosttest.ErrRefused }
 		began := time.Now()
 		var at time.Duration
 		got := s.run(t, t.Context(), toplevel, "a b c d", func(f *Fleet) {
@@ -81,40 +82,42 @@ func TestDeadHostsHoldNobodyUp(t *testing.T) {
 
 // A probe is repeated if it is old or if its connection is gone.
 func TestProbesAgain(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, tt := range []struct {
 		name    string
-		happens func(second *member)
+		happens func(second *hosttest.Node)
 		copies  time.Duration // of the first node
 		want    string        // calls on the second
 		verdict verdict.Verdict
 		note    string
 	}{
-		{"fresh", func(*member) {}, 58 * time.Second, "connect probe copy test accept finalize", verdict.Switched, ""},
-		{"old", func(m *member) { m.runs = "/other" }, 60 * time.Second, "connect probe copy probe test accept finalize", verdict.Switched, "probed again: the first probe was 61 s old"},
-		{"deployed meanwhile", func(m *member) { m.runs, m.profile, m.boots, m.valid[toplevel] = toplevel, toplevel, toplevel, true }, time.Hour, "connect probe copy probe", verdict.Unchanged, "probed again"},
-		{"lost", func(m *member) { m.dead = true }, time.Second, "connect probe copy reopen identify probe test accept finalize", verdict.Switched, "lost the connection and reconnected"},
-		{"another machine", func(m *member) { m.id = "id-stranger" }, time.Hour, "connect probe copy probe", verdict.WrongHost, ""},
-		{"the first one's machine", func(m *member) { m.id = "id-a" }, time.Hour, "connect probe copy probe", verdict.WrongHost, ""},
+		{"fresh", func(*hosttest.Node) {}, 58 * time.Second, "connect probe copy test accept finalize", verdict.Switched, ""},
+		{"old", func(m *hosttest.Node) { m.Running = "/other" }, 60 * time.Second, "connect probe copy probe test accept finalize", verdict.Switched, "probed again: the first probe was 61 s old"},
+		{"deployed meanwhile", func(m *hosttest.Node) {
+			m.Running, m.SystemProfile, m.BootEntry, m.Valid[toplevel] = toplevel, toplevel, toplevel, true
+		}, time.Hour, "connect probe copy probe", verdict.Unchanged, "probed again"},
+		{"lost", func(m *hosttest.Node) { m.Disconnected = true }, time.Second, "connect probe copy reopen identify probe test accept finalize", verdict.Switched, "lost the connection and reconnected"},
+		{"another machine", func(m *hosttest.Node) { m.ID = "id-stranger" }, time.Hour, "connect probe copy probe", verdict.WrongHost, ""},
+		{"the first one's machine", func(m *hosttest.Node) { m.ID = "id-a" }, time.Hour, "connect probe copy probe", verdict.WrongHost, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSite(t)
-				s.add("a").copies, s.nodes["a"].switches = tt.copies, time.Second
-				second := s.add("b")
+				s.Add("a").CopyTime, s.Nodes["a"].SwitchTime = tt.copies, time.Second
+				second := s.Add("b")
 				got := s.run(t, t.Context(), toplevel, "a b", func(f *Fleet) {
 					emit := f.Emit
 					f.Emit = func(r report.Record) {
 						emit(r)
 						if r.Result != nil && r.Result.Node == "a" {
-							second.mu.Lock()
-							defer second.mu.Unlock()
+							second.Mu.Lock()
+							defer second.Mu.Unlock()
 							tt.happens(second)
 						}
 					}
 				})
 				var calls []string
-				for _, call := range s.calls {
+				for _, call := range s.Calls {
 					if rest, ok := strings.CutPrefix(call, "b "); ok {
 						calls = append(calls, rest)
 					}
@@ -139,11 +142,11 @@ func TestProbesAgain(t *testing.T) {
 
 // The record of a second probe says, too, that the first one lost its connection.
 func TestProbesAgainAfterALoss(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		s.add("a").copies = time.Hour
-		s.add("b").loses = probes + "askhost.sh"
+		s.Add("a").CopyTime = time.Hour
+		s.Add("b").DisconnectsAt = hosttest.ProbeScripts + "askhost.sh"
 		b := s.run(t, t.Context(), toplevel, "a b", nil).results[1]
 		for _, want := range []string{"lost the connection and reconnected", "probed again"} {
 			if b.Verdict != verdict.Switched || !strings.Contains(strings.Join(b.Notes, "\n"), want) {
@@ -156,7 +159,7 @@ func TestProbesAgainAfterALoss(t *testing.T) {
 // When a plan is applied, a host that changes during the deploy of earlier nodes, or during its own
 // copy, is left alone.
 func TestPlannedProbesAgain(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, tt := range []struct {
 		name, node string
 		phase      report.PhaseName
@@ -172,9 +175,9 @@ func TestPlannedProbesAgain(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSite(t)
-				s.add("a").copies, s.nodes["a"].switches = tt.copies, time.Second
-				b := s.add("b")
-				b.copies = tt.copies
+				s.Add("a").CopyTime, s.Nodes["a"].SwitchTime = tt.copies, time.Second
+				b := s.Add("b")
+				b.CopyTime = tt.copies
 				got := s.run(t, t.Context(), toplevel, "a b", func(f *Fleet) {
 					f.Planned = map[string]report.Planned{}
 					for _, name := range []string{"a", "b"} {
@@ -184,9 +187,9 @@ func TestPlannedProbesAgain(t *testing.T) {
 					}
 					move := func(node string, phase report.PhaseName) {
 						if node == tt.node && phase == tt.phase {
-							b.mu.Lock()
-							defer b.mu.Unlock()
-							b.runs = "/other"
+							b.Mu.Lock()
+							defer b.Mu.Unlock()
+							b.Running = "/other"
 						}
 					}
 					f.Emit = func(r report.Record) {
@@ -197,14 +200,14 @@ func TestPlannedProbesAgain(t *testing.T) {
 					// The record of an early copy can follow the next probe.
 					f.Copy = func(ctx context.Context, node string, h closure.Host, job closure.Job) (closure.Sent, error) {
 						defer move(node, report.Copy)
-						return s.copy(ctx, node, h, job)
+						return s.Copy(ctx, node, h, job)
 					}
 				})
 				if got.verdicts() != tt.want {
 					t.Errorf("%s (b: %s), want %s", got.verdicts(), got.reason("b"), tt.want)
 				}
 				var calls []string
-				for _, call := range s.calls {
+				for _, call := range s.Calls {
 					if rest, ok := strings.CutPrefix(call, "b "); ok {
 						calls = append(calls, rest)
 					}
@@ -219,14 +222,14 @@ func TestPlannedProbesAgain(t *testing.T) {
 
 // The second probe notices a connection that died in silence, and replaces it.
 func TestProbeOverADeadConnection(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		s.add("a").copies = time.Hour
-		second := s.add("b")
+		s.Add("a").CopyTime = time.Hour
+		second := s.Add("b")
 		got := s.run(t, t.Context(), toplevel, "a b", func(f *Fleet) {
 			f.Open = func(ctx context.Context, n nodemap.Node) (remote.Connection, error) {
-				connection, err := s.connect(ctx, n)
+				connection, err := s.Connect(ctx, n)
 				if n.Name == "b" && err == nil {
 					return losesInSilence(second, connection.(*remotetest.Host)), nil
 				}
@@ -234,7 +237,7 @@ func TestProbeOverADeadConnection(t *testing.T) {
 			}
 			f.Emit = func(r report.Record) {
 				if r.Result != nil && r.Result.Node == "a" {
-					second.dead = true
+					second.Disconnected = true
 				}
 			}
 		})
@@ -245,16 +248,16 @@ func TestProbeOverADeadConnection(t *testing.T) {
 }
 
 // losesInSilence makes a connection know of its end only when it has been used.
-func losesInSilence(m *member, h *remotetest.Host) *remotetest.Host {
+func losesInSilence(m *hosttest.Node, h *remotetest.Host) *remotetest.Host {
 	known := false
 	h.IsAlive = func() bool { return !known }
 	h.OnScript = func(ctx context.Context, text string, output io.Writer) (int, error) {
-		known = m.dead
-		return m.script(ctx, text, output)
+		known = m.Disconnected
+		return m.RunScript(ctx, text, output)
 	}
 	h.OnReopen = func(ctx context.Context) error {
 		known = false
-		return m.reopen(ctx)
+		return m.Reopen(ctx)
 	}
 	return h
 }
@@ -262,25 +265,25 @@ func losesInSilence(m *member, h *remotetest.Host) *remotetest.Host {
 // One node at a time, a host that answers only after the deploy of an earlier one is not
 // unreachable.
 func TestEarlierNodeIsTheGateway(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		s.add("gateway")
-		s.add("behind").refuses = func() error {
-			if !s.has("gateway test") {
-				return refused
+		s.Add("gateway")
+		s.Add("behind").Refuses = func() error {
+			if !s.HasCall("gateway test") {
+				return hosttest.ErrRefused
 			}
 			return nil
 		}
-		s.add("down").refuses = func() error { return refused }
-		s.add("closed").refuses = func() error {
+		s.Add("down").Refuses = func() error { return hosttest.ErrRefused }
+		s.Add("closed").Refuses = func() error {
 			return &remote.Error{Kind: remote.LoginRefused, Doing: "connecting", Words: "Permission denied (publickey)."}
 		}
 		if got := s.run(t, t.Context(), toplevel, "gateway behind down closed", nil); got.verdicts() != "gateway switched, behind switched, down unreachable, closed login-refused" {
 			t.Error(got.verdicts())
 		}
 		logins := 0
-		for _, call := range s.calls {
+		for _, call := range s.Calls {
 			if call == "closed connect" {
 				logins++
 			}

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
@@ -17,8 +18,8 @@ func TestProbeDuringTheBuild(t *testing.T) {
 	for _, tt := range []struct {
 		name     string
 		build    time.Duration
-		before   func(*member)
-		during   func(m *member, built string) error
+		before   func(*hosttest.Node)
+		during   func(m *hosttest.Node, built string) error
 		unbuilt  error
 		want     string
 		probes   int
@@ -26,23 +27,23 @@ func TestProbeDuringTheBuild(t *testing.T) {
 	}{
 		{name: "a short build", build: 5 * time.Second, want: "a switched", probes: 1, wantFrom: "/old"},
 		{name: "a colleague deploys during a long one", build: 30 * time.Second, want: "a switched", probes: 2, wantFrom: "/theirs",
-			during: func(m *member, _ string) error { m.touch(func() { m.runs = "/theirs" }); return nil }},
+			during: func(m *hosttest.Node, _ string) error { m.Update(func() { m.Running = "/theirs" }); return nil }},
 		{name: "the host comes up during a long one", build: 30 * time.Second, want: "a switched", probes: 1, wantFrom: "/old",
-			before: func(m *member) { m.refuses = off },
-			during: func(m *member, _ string) error { m.touch(func() { m.refuses = nil }); return nil }},
+			before: func(m *hosttest.Node) { m.Refuses = off },
+			during: func(m *hosttest.Node, _ string) error { m.Update(func() { m.Refuses = nil }); return nil }},
 		{name: "the system is for another processor", build: 5 * time.Second, want: "a refused", probes: 1,
-			during: func(_ *member, built string) error {
+			during: func(_ *hosttest.Node, built string) error {
 				return os.WriteFile(filepath.Join(built, "system"), []byte("aarch64-linux"), 0o644)
 			}},
 		{name: "it is no system", build: 5 * time.Second, want: "a refused", probes: 1,
-			during: func(_ *member, built string) error { return os.Remove(filepath.Join(built, "nixos-version")) }},
+			during: func(_ *hosttest.Node, built string) error { return os.Remove(filepath.Join(built, "nixos-version")) }},
 		{name: "it doesn't build", build: 5 * time.Second, unbuilt: errUnbuilt, want: "a build-failed", probes: 1},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				toplevel := system(t, "new")
+				toplevel := hosttest.WriteSystem(t, "new")
 				s, f, nodes := siteOf(t, toplevel, "a")
-				m, err := s.nodes["a"], os.Rename(toplevel, toplevel+".tmp")
+				m, err := s.Nodes["a"], os.Rename(toplevel, toplevel+".tmp")
 				if tt.before != nil {
 					tt.before(m)
 				}
@@ -51,8 +52,8 @@ func TestProbeDuringTheBuild(t *testing.T) {
 					run := f.Start(t.Context(), nodes)
 					run.Approach()
 					time.Sleep(tt.build)
-					if synctest.Wait(); !s.has("a connect") || s.has("a copy") {
-						t.Errorf("during the build: %q", s.calls)
+					if synctest.Wait(); !s.HasCall("a connect") || s.HasCall("a copy") {
+						t.Errorf("during the build: %q", s.Calls)
 					}
 					if tt.during != nil {
 						err = errors.Join(err, tt.during(m, toplevel+".tmp"))
@@ -62,11 +63,11 @@ func TestProbeDuringTheBuild(t *testing.T) {
 					}
 					got.results = run.Deploy(t.Context(), map[string]error{"a": tt.unbuilt})
 				})
-				if probes := strings.Count(strings.Join(s.calls, ","), "a probe"); got.verdicts() != tt.want || probes != tt.probes {
-					t.Fatalf("%s after %d probes, want %s after %d; calls %q", got.verdicts(), probes, tt.want, tt.probes, s.calls)
+				if probes := strings.Count(strings.Join(s.Calls, ","), "a probe"); got.verdicts() != tt.want || probes != tt.probes {
+					t.Fatalf("%s after %d probes, want %s after %d; calls %q", got.verdicts(), probes, tt.want, tt.probes, s.Calls)
 				}
-				if tt.wantFrom == "" && s.has("a copy") || tt.wantFrom != "" && got.results[0].From.Running != tt.wantFrom {
-					t.Errorf("from %+v, want %q; calls %q", got.results[0].From, tt.wantFrom, s.calls)
+				if tt.wantFrom == "" && s.HasCall("a copy") || tt.wantFrom != "" && got.results[0].From.Running != tt.wantFrom {
+					t.Errorf("from %+v, want %q; calls %q", got.results[0].From, tt.wantFrom, s.Calls)
 				}
 				for _, r := range records {
 					if p := r.Phase; p != nil && p.Name == report.Connect && !p.OK && tt.wantFrom != "" {
@@ -80,11 +81,11 @@ func TestProbeDuringTheBuild(t *testing.T) {
 
 // A node whose system doesn't build keeps no other from its machine, whether its host has answered by then or not.
 func TestAFailedBuildClaimsNoMachine(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, connects := range []time.Duration{time.Second, 8 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			s, f, nodes := siteOf(t, toplevel, "a b")
-			s.nodes["a"].id, s.nodes["a"].connects, s.nodes["b"].id = "same", connects, "same"
+			s.Nodes["a"].ID, s.Nodes["a"].ConnectTime, s.Nodes["b"].ID = "same", connects, "same"
 			var got fleetRun
 			s.watch(f, nodes, func() {
 				run := f.Start(t.Context(), nodes)

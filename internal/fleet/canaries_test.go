@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -22,7 +23,7 @@ import (
 func recordsRun(f *Fleet) { f.RunRecord = &host.RunRecord{ID: history.NameAt(time.Now())} }
 
 func TestCanariesAreTheFirstNodesThatChange(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	// A host is up to date (=), needs only a step (s), gets a good or a bad system (+, !), is down (x), or was cut off by an earlier deploy (c).
 	for _, tt := range []struct {
 		hosts          string
@@ -47,22 +48,22 @@ func TestCanariesAreTheFirstNodesThatChange(t *testing.T) {
 			var nodes []nodemap.Node
 			lockouts := map[string]report.Result{}
 			for i, kind := range tt.hosts {
-				m := s.add(fmt.Sprint("n", i))
-				nodes = append(nodes, nodemap.Node{Name: m.name, Toplevel: storepath.MustParse(toplevel)})
+				m := s.Add(fmt.Sprint("n", i))
+				nodes = append(nodes, nodemap.Node{Name: m.Name, Toplevel: storepath.MustParse(toplevel)})
 				switch kind {
 				case 's':
-					nodes[i].After = stepsOf("warm?!")
-					m.holds["warm"] = false
+					nodes[i].After = hosttest.ParseSteps("warm?!")
+					m.Checks["warm"] = false
 					fallthrough
 				case '=':
-					m.runs, m.profile, m.boots = toplevel, toplevel, toplevel
+					m.Running, m.SystemProfile, m.BootEntry = toplevel, toplevel, toplevel
 				case '!':
-					m.flaws = map[string]systemFlaw{toplevel: flawUnit}
+					m.Flaws = map[string]hosttest.Flaw{toplevel: hosttest.FlawUnit}
 				case 'c':
-					lockouts[m.name] = report.Result{Verdict: verdict.NoLogin}
+					lockouts[m.Name] = report.Result{Verdict: verdict.NoLogin}
 					fallthrough
 				case 'x':
-					m.refuses = func() error { return refused }
+					m.Refuses = func() error { return hosttest.ErrRefused }
 				}
 			}
 			began := time.Now()
@@ -82,15 +83,15 @@ func TestCanariesAreTheFirstNodesThatChange(t *testing.T) {
 }
 
 func TestAnUnfinishedWatchIsResumed(t *testing.T) {
-	toplevel := system(t, "new")
-	for want, meanwhile := range map[string]func(*member){
-		"a degraded, b not-started, c not-started":     func(m *member) { m.fail("web.service") },
-		"a after-failed, b not-started, c not-started": func(m *member) { m.holds["up"] = false },
-		"a unchanged, b switched, c switched":          func(*member) {},
+	toplevel := hosttest.WriteSystem(t, "new")
+	for want, meanwhile := range map[string]func(*hosttest.Node){
+		"a degraded, b not-started, c not-started":     func(m *hosttest.Node) { m.FailUnit("web.service") },
+		"a after-failed, b not-started, c not-started": func(m *hosttest.Node) { m.Checks["up"] = false },
+		"a unchanged, b switched, c switched":          func(*hosttest.Node) {},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s, nodes := watchSite(t, toplevel)
-			a := s.nodes["a"]
+			a := s.Nodes["a"]
 			apply := func(ctx context.Context) fleetRun {
 				return s.runNodes(ctx, nodes, func(f *Fleet) {
 					recordsRun(f)
@@ -102,27 +103,27 @@ func TestAnUnfinishedWatchIsResumed(t *testing.T) {
 			if got := apply(ctx); !got.results[0].Watched {
 				t.Errorf("the result doesn't tell a retry about the watch: %s", got.verdicts())
 			}
-			a.touch(func() { meanwhile(a) })
+			a.Update(func() { meanwhile(a) })
 			got := apply(t.Context())
 			if got.verdicts() != want {
 				t.Fatalf("got %s, want %s", got.verdicts(), want)
 			}
 			// From now on only a recorded failure counts, and the host's history doesn't grow.
-			lines := len(a.changes)
-			a.touch(func() { a.fail("other.service") })
-			if again := apply(t.Context()); again.results[0].Verdict != got.results[0].Verdict || len(a.changes) != lines {
-				t.Errorf("then %s, with the new lines %q", again.verdicts(), a.changes[lines:])
+			lines := len(a.Changes)
+			a.Update(func() { a.FailUnit("other.service") })
+			if again := apply(t.Context()); again.results[0].Verdict != got.results[0].Verdict || len(a.Changes) != lines {
+				t.Errorf("then %s, with the new lines %q", again.verdicts(), a.Changes[lines:])
 			}
 		})
 	}
 }
 
 func TestADependencyIsReadFirst(t *testing.T) {
-	toplevel := system(t, "new")
-	for want, event := range map[string]func(*member){
-		"a degraded, b switched, c not-started": func(m *member) { m.fail("web.service") },
-		"a unknown, b switched, c not-started":  func(m *member) { m.dead, m.gone = true, true },
-		"a switched, b switched, c switched":    func(*member) {},
+	toplevel := hosttest.WriteSystem(t, "new")
+	for want, event := range map[string]func(*hosttest.Node){
+		"a degraded, b switched, c not-started": func(m *hosttest.Node) { m.FailUnit("web.service") },
+		"a unknown, b switched, c not-started":  func(m *hosttest.Node) { m.Disconnected, m.Gone = true, true },
+		"a switched, b switched, c switched":    func(*hosttest.Node) {},
 	} {
 		for _, policy := range []rollout.Policy{{}, {Parallel: 3}, {Strategy: rollout.Lockstep}} {
 			synctest.Test(t, func(t *testing.T) {
@@ -132,7 +133,7 @@ func TestADependencyIsReadFirst(t *testing.T) {
 				nodes[2].Awaits = []string{"a", "b"}
 				got := s.runNodes(t.Context(), nodes, func(f *Fleet) {
 					f.Rollout = policy
-					afterResult(f, s.nodes["a"], event)
+					afterResult(f, s.Nodes["a"], event)
 				})
 				if got.verdicts() != want {
 					t.Errorf("%+v: got %s, want %s", policy, got.verdicts(), want)
@@ -143,7 +144,7 @@ func TestADependencyIsReadFirst(t *testing.T) {
 }
 
 func TestACanaryRebootsInThePause(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	const skipped = "unit app.service LoadState=loaded ActiveState=inactive ConditionTimestampMonotonic=5 WantedBy=multi-user.target"
 	for name, c := range map[string]struct {
 		before, after string
@@ -158,16 +159,16 @@ func TestACanaryRebootsInThePause(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s, nodes := watchSite(t, toplevel)
-			s.nodes["a"].says = c.before
+			s.Nodes["a"].ExtraFacts = c.before
 			got := s.runNodes(t.Context(), nodes, func(f *Fleet) {
 				f.Rollout = rollout.Policy{Canary: 1, Pause: 20 * time.Second}
-				afterResult(f, s.nodes["a"], func(m *member) {
-					m.reboot()
-					m.says = c.after
+				afterResult(f, s.Nodes["a"], func(m *hosttest.Node) {
+					m.Reboot()
+					m.ExtraFacts = c.after
 					if unit, fails := strings.CutPrefix(c.after, "failed "); fails {
-						m.fail(unit)
+						m.FailUnit(unit)
 					}
-					m.after(time.Minute, func() { m.says = "" })
+					m.After(time.Minute, func() { m.ExtraFacts = "" })
 				})
 			})
 			if strings.Contains(got.reason("a"), "has rebooted") != c.fails || got.results[1].Verdict.Good() == c.fails {
@@ -178,12 +179,12 @@ func TestACanaryRebootsInThePause(t *testing.T) {
 }
 
 func TestPreviewWithAHostDown(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for down, want := range map[int]verdict.Verdict{0: verdict.NotStarted, 1: ""} {
 		synctest.Test(t, func(t *testing.T) {
 			s, nodes := watchSite(t, toplevel)
-			s.nodes[nodes[down].Name].refuses = func() error { return refused }
-			s.nodes["a"].runs, s.nodes["a"].profile, s.nodes["a"].boots = toplevel, toplevel, toplevel
+			s.Nodes[nodes[down].Name].Refuses = func() error { return hosttest.ErrRefused }
+			s.Nodes["a"].Running, s.Nodes["a"].SystemProfile, s.Nodes["a"].BootEntry = toplevel, toplevel, toplevel
 			f := s.fleetWith(nil)
 			f.Rollout.Canary = 1
 			f.Call = advice.Call{Verb: "apply", Repeats: true}

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"filippo.io/age"
 	"fmt"
 	"io"
 	"io/fs"
@@ -22,9 +23,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"filippo.io/age"
-
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -71,7 +71,7 @@ type canary struct {
 func TestCanary(t *testing.T) {
 	tooltest.Slow(t)
 	t.Parallel()
-	c := &canary{T: t, home: t.TempDir(), toplevel: system(t, "new"), seals: planfile.NewSealer([]byte("key")), hidden: map[string]int{}}
+	c := &canary{T: t, home: t.TempDir(), toplevel: hosttest.WriteSystem(t, "new"), seals: planfile.NewSealer([]byte("key")), hidden: map[string]int{}}
 	c.makeSources()
 	for i := range uint64(howMany(t, 100)) {
 		c.fly(i)
@@ -240,19 +240,19 @@ func (f *flight) fleet(verb string, more ...report.Handler) (*Fleet, func(*repor
 		}
 	}
 	s := newSite(f.T)
-	s.transcript = nil // its hosts are random
+	s.SkipTranscript() // its hosts are random
 	states := []host.SecretState{host.SecretMissing, host.SecretChanged, host.SecretSame}
 	for _, node := range f.nodes {
-		m := s.add(node.Name)
-		m.secrets, m.latency = map[string]host.SecretState{}, 0 // its time is real
+		m := s.Add(node.Name)
+		m.SecretStates, m.Latency = map[string]host.SecretState{}, 0 // its time is real
 		for name := range node.Secrets {
-			m.secrets[name] = states[f.random.IntN(len(states))]
+			m.SecretStates[name] = states[f.random.IntN(len(states))]
 		}
 	}
 	fleet := s.secretFleet(f.vault, emit)
-	fleet.Copier.Runner = emptyStore{}
+	fleet.Copier.Runner = hosttest.EmptyStore{}
 	fleet.Open = func(ctx context.Context, n nodemap.Node) (remote.Connection, error) {
-		way, err := s.connect(ctx, n)
+		way, err := s.Connect(ctx, n)
 		if way, ok := way.(*remotetest.Host); ok {
 			run := way.OnScript
 			way.OnScript = func(ctx context.Context, script string, output io.Writer) (int, error) {
@@ -265,7 +265,7 @@ func (f *flight) fleet(verb string, more ...report.Handler) (*Fleet, func(*repor
 	fleet.Ask = func(question.Asker) deploy.Asker { return parrot{f} }
 	fleet.Act = func(action.Actor) deploy.Actor { return parrot{f} }
 	fleet.Place = func(n nodemap.Node, set *placement.Set) deploy.Placer {
-		return parrotDrawer{drawer{s.nodes[n.Name], set}, parrot{f}}
+		return parrotDrawer{s.Placer(n, set), parrot{f}}
 	}
 	emit(report.Record{Run: &report.Run{Protocol: report.Protocol, Source: ".#nodes", Goal: string(job.GoalSwitch)}})
 	return fleet, func(summary *report.Summary) {
@@ -438,18 +438,18 @@ func (p parrot) Contents(_ context.Context, files []nodemap.Put) ([]action.Conte
 	return all, p.fails(20)
 }
 
-// parrotDrawer is a drawer that often fails with a secret.
+// parrotDrawer is a placer that often fails with a secret.
 type parrotDrawer struct {
-	drawer
+	hosttest.Secrets
 	parrot parrot
 }
 
 func (d parrotDrawer) Place(ctx context.Context, h placement.Host, due []string, since string) error {
-	return errors.Join(d.parrot.fails(20), d.drawer.Place(ctx, h, due, since))
+	return errors.Join(d.parrot.fails(20), d.Secrets.Place(ctx, h, due, since))
 }
 
 func (d parrotDrawer) Restore(ctx context.Context, h placement.Host, next string) error {
-	return errors.Join(d.parrot.fails(20), d.drawer.Restore(ctx, h, next))
+	return errors.Join(d.parrot.fails(20), d.Secrets.Restore(ctx, h, next))
 }
 
 func (p parrot) Try(ctx context.Context, step nodemap.Step, output io.Writer) error {

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -15,8 +16,8 @@ import (
 
 func TestClonesForEveryVerb(t *testing.T) {
 	eachVerb(t, func(t *testing.T, s *site, run func(string, func(*Fleet)) string) {
-		s.add("a").cloned, s.add("b").cloned = true, true
-		s.lead("c", s.nodes["b"].machine)
+		s.Add("a").Cloned, s.Add("b").Cloned = true, true
+		s.AddOn("c", s.Nodes["b"].Machine)
 		if got, want := run("a b c", nil), "a good, b good, c wrong-host"; got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
@@ -25,7 +26,7 @@ func TestClonesForEveryVerb(t *testing.T) {
 
 // It doesn't matter who answers first if one clone is expected, or both.
 func TestExpectedClones(t *testing.T) {
-	toplevel := storepath.MustParse(system(t, "new"))
+	toplevel := storepath.MustParse(hosttest.WriteSystem(t, "new"))
 	for _, strategy := range rollout.Strategies() {
 		for _, expecting := range []string{"a", "b", "a b"} {
 			for _, late := range []string{"a", "b"} {
@@ -33,14 +34,14 @@ func TestExpectedClones(t *testing.T) {
 					s := newSite(t)
 					var nodes []nodemap.Node
 					for _, name := range []string{"a", "b"} {
-						s.add(name).cloned = true
+						s.Add(name).Cloned = true
 						node := nodemap.Node{Name: name, Toplevel: toplevel}
 						if strings.Contains(expecting, name) {
 							node.Expect.MachineID = "id-clone"
 						}
 						nodes = append(nodes, node)
 					}
-					s.nodes[late].connects = 5 * time.Second
+					s.Nodes[late].ConnectTime = 5 * time.Second
 					f := s.fleetWith(func(f *Fleet) {
 						if f.Rollout.Strategy = strategy; strategy == rollout.Parallel {
 							f.Rollout.Parallel = 2
@@ -58,31 +59,25 @@ func TestExpectedClones(t *testing.T) {
 }
 
 func TestNewIDInEachBoot(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, tt := range []struct {
 		name   string
-		set    func(*member)
+		set    func(*hosttest.Node)
 		want   verdict.Verdict
 		reason string
 	}{
-		{"our reboot", func(*member) {}, verdict.Switched, ""},
-		{"the loader falls back", func(m *member) { m.flaws = map[string]systemFlaw{toplevel: flawFallback} }, verdict.Unknown, "not the wanted one"},
+		{"our reboot", func(*hosttest.Node) {}, verdict.Switched, ""},
+		{"the loader falls back", func(m *hosttest.Node) { m.Flaws = map[string]hosttest.Flaw{toplevel: hosttest.FlawFallback} }, verdict.Unknown, "not the wanted one"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t)
-			m := s.add("a")
-			m.forgets = true
+			m := s.Add("a")
+			m.VolatileID = true
 			tt.set(m)
 			got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(job.GoalSwitch, true) }).results[0]
-			if got.Verdict != tt.want || !strings.Contains(got.Reason, tt.reason) || m.reboots != 1 {
-				t.Errorf("%s: %s (%s) after %d reboots", tt.name, got.Verdict, got.Reason, m.reboots)
+			if got.Verdict != tt.want || !strings.Contains(got.Reason, tt.reason) || m.Reboots != 1 {
+				t.Errorf("%s: %s (%s) after %d reboots", tt.name, got.Verdict, got.Reason, m.Reboots)
 			}
 		})
 	}
-}
-
-// seemsAnother reports whether the machine gives another id than at first. After a reboot that no deploy has asked for, nobody
-// can tell it from another one with its key.
-func (h hearing) seemsAnother() bool {
-	return h.is.id != h.first.id || h.m.forgets && h.is.reboots != h.first.reboots
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -22,12 +23,12 @@ import (
 // Closures are copied while earlier nodes switch, to a bounded number of nodes. Nodes still switch one
 // at a time and in list order, and the records are those of copies in their turn.
 func TestCopiesAhead(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
 		for _, name := range strings.Fields(names(12)) {
-			m := s.add(name)
-			m.copies, m.switches = 10*time.Second, 3*time.Second
+			m := s.Add(name)
+			m.CopyTime, m.SwitchTime = 10*time.Second, 3*time.Second
 		}
 		began := time.Now()
 		got := s.run(t, t.Context(), toplevel, names(12), func(f *Fleet) { f.Limits.ProbeAge = time.Hour })
@@ -44,7 +45,7 @@ func TestCopiesAhead(t *testing.T) {
 		}
 		var switches []string
 		copied := 0
-		for _, call := range s.calls {
+		for _, call := range s.Calls {
 			switch name, what, _ := strings.Cut(call, " "); what {
 			case "copy":
 				if copied++; copied > len(switches)+1+copiesAhead {
@@ -62,12 +63,12 @@ func TestCopiesAhead(t *testing.T) {
 
 // With several nodes at once, as many get their closures ahead.
 func TestCopiesAheadInParallel(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
 		for _, name := range strings.Fields(names(12)) {
-			m := s.add(name)
-			m.copies, m.switches = 10*time.Second, 10*time.Second
+			m := s.Add(name)
+			m.CopyTime, m.SwitchTime = 10*time.Second, 10*time.Second
 		}
 		began := time.Now()
 		got := s.run(t, t.Context(), toplevel, names(12), func(f *Fleet) { f.Rollout.Parallel = 4 })
@@ -83,7 +84,7 @@ func TestCopiesAheadInParallel(t *testing.T) {
 
 // Nothing is copied to a node that may never get its turn, nor to the machine of another one.
 func TestNoCopyAhead(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, tt := range []struct {
 		name   string
 		change func(*Fleet, *site)
@@ -91,42 +92,42 @@ func TestNoCopyAhead(t *testing.T) {
 		copies string
 	}{
 		{"behind a failed canary", func(f *Fleet, s *site) {
-			f.Rollout.Canary, s.nodes["a"].loaderFails = 1, true
+			f.Rollout.Canary, s.Nodes["a"].LoaderFails = 1, true
 		}, "a unfinalized, b not-started, c not-started, d not-started", "a"},
 		{"behind a failed batch", func(f *Fleet, s *site) {
-			f.Rollout, s.nodes["b"].loaderFails = rollout.Policy{Batch: 2, MaxFailures: limit("0")}, true
+			f.Rollout, s.Nodes["b"].LoaderFails = rollout.Policy{Batch: 2, MaxFailures: limit("0")}, true
 		}, "a switched, b unfinalized, c not-started, d not-started", "a b"},
 		{"behind a pause", func(f *Fleet, s *site) {
-			f.Rollout, s.nodes["a"].loaderFails = rollout.Policy{Pause: time.Hour, MaxFailures: limit("0")}, true
+			f.Rollout, s.Nodes["a"].LoaderFails = rollout.Policy{Pause: time.Hour, MaxFailures: limit("0")}, true
 		}, "a unfinalized, b not-started, c not-started, d not-started", "a"},
 		{"after a stop rule", func(f *Fleet, s *site) {
-			f.Rollout.MaxFailures, s.nodes["a"].copyFails = limit("0"), true
+			f.Rollout.MaxFailures, s.Nodes["a"].CopyFails = limit("0"), true
 		}, "a copy-failed, b not-started, c not-started, d not-started", "a"},
 		{"the machine of an earlier node", func(_ *Fleet, s *site) {
-			s.nodes["b"].id, s.nodes["a"].connects = "id-a", 5*time.Second
+			s.Nodes["b"].ID, s.Nodes["a"].ConnectTime = "id-a", 5*time.Second
 		}, "a switched, b wrong-host, c switched, d switched", "a c d"},
 		{"the machine of an earlier node that answers late", func(_ *Fleet, s *site) {
-			s.nodes["c"].id = "id-b"
-			s.nodes["b"].refuses = func() error {
-				if !s.has("a test") {
-					return refused
+			s.Nodes["c"].ID = "id-b"
+			s.Nodes["b"].Refuses = func() error {
+				if !s.HasCall("a test") {
+					return hosttest.ErrRefused
 				}
 				return nil
 			}
 		}, "a switched, b switched, c wrong-host, d switched", "a b d"},
 		{"the goal", func(f *Fleet, s *site) {
-			f.Goal, f.Rollout.MaxFailures, s.nodes["b"].copyFails = job.GoalPush, limit("0"), true
+			f.Goal, f.Rollout.MaxFailures, s.Nodes["b"].CopyFails = job.GoalPush, limit("0"), true
 		}, "a staged, b copy-failed, c not-started, d not-started", "a b"},
 		{"in lockstep", func(f *Fleet, s *site) {
-			f.Rollout, s.nodes["b"].copyFails = rollout.Policy{Strategy: rollout.Lockstep, Canary: 2}, true
+			f.Rollout, s.Nodes["b"].CopyFails = rollout.Policy{Strategy: rollout.Lockstep, Canary: 2}, true
 		}, "a not-started, b copy-failed, c not-started, d not-started", "a b"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSite(t)
 				for _, name := range strings.Fields("a b c d") {
-					m := s.add(name)
-					m.copies, m.switches = time.Second, time.Minute
+					m := s.Add(name)
+					m.CopyTime, m.SwitchTime = time.Second, time.Minute
 				}
 				got := s.run(t, t.Context(), toplevel, "a b c d", func(f *Fleet) { tt.change(f, s) })
 				if diff := cmp.Diff(tt.want, got.verdicts()); diff != "" {
@@ -143,7 +144,7 @@ func TestNoCopyAhead(t *testing.T) {
 // copied are the nodes to which copies began.
 func (s *site) copied() string {
 	var nodes []string
-	for _, call := range s.calls {
+	for _, call := range s.Calls {
 		if name, isCopy := strings.CutSuffix(call, " copy"); isCopy {
 			nodes = append(nodes, name)
 		}
@@ -155,14 +156,14 @@ func (s *site) copied() string {
 // When a rule or the operator stops the run, copies ahead end at once, and the results say what they
 // left on the hosts.
 func TestCopiesAheadEnd(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, interrupted := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t)
 			for _, name := range strings.Fields("a b c d") {
-				s.add(name).copies = time.Second
+				s.Add(name).CopyTime = time.Second
 			}
-			s.nodes["a"].switches, s.nodes["a"].loaderFails, s.nodes["c"].copies = time.Minute, true, time.Hour
+			s.Nodes["a"].SwitchTime, s.Nodes["a"].LoaderFails, s.Nodes["c"].CopyTime = time.Minute, true, time.Hour
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			if interrupted {
@@ -192,7 +193,7 @@ func TestCopiesAheadEnd(t *testing.T) {
 // A copy that fails before the turn is tried again in the turn. One that fails in the turn ends the
 // node.
 func TestCopyAheadFails(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, tt := range []struct {
 		name    string
 		copies  time.Duration // of b
@@ -208,17 +209,17 @@ func TestCopyAheadFails(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSite(t)
-				s.add("a").switches = 10 * time.Second
-				b := s.add("b")
-				b.copies, b.copyFails = tt.copies, true
+				s.Add("a").SwitchTime = 10 * time.Second
+				b := s.Add("b")
+				b.CopyTime, b.CopyFails = tt.copies, true
 				got := s.run(t, t.Context(), toplevel, "a b", func(f *Fleet) {
 					emit := f.Emit
 					f.Emit = func(r report.Record) {
 						emit(r)
 						if r.Result != nil && r.Result.Node == "a" {
-							b.mu.Lock()
-							defer b.mu.Unlock()
-							b.copyFails = !tt.heals
+							b.Mu.Lock()
+							defer b.Mu.Unlock()
+							b.CopyFails = !tt.heals
 						}
 					}
 				})
@@ -235,16 +236,16 @@ func TestCopyAheadFails(t *testing.T) {
 
 // A host that changes during a copy that began before its turn is judged as it is after the copy.
 func TestHostChangesDuringACopyAhead(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		s.add("a").switches = 10 * time.Second
-		b := s.add("b")
-		b.copies = time.Hour
+		s.Add("a").SwitchTime = 10 * time.Second
+		b := s.Add("b")
+		b.CopyTime = time.Hour
 		time.AfterFunc(time.Minute, func() {
-			b.mu.Lock()
-			defer b.mu.Unlock()
-			b.runs = "/other"
+			b.Mu.Lock()
+			defer b.Mu.Unlock()
+			b.Running = "/other"
 		})
 		got := s.run(t, t.Context(), toplevel, "a b", nil)
 		if r := got.results[1]; r.Verdict != verdict.Switched || r.From.Running != "/other" {
@@ -259,13 +260,13 @@ func TestHostChangesDuringACopyAhead(t *testing.T) {
 // A host that reboots during its copy, before or in its turn, is probed again before its switch, which belongs to
 // one boot.
 func TestRebootDuringACopy(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, copies := range []time.Duration{time.Second, 20 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t)
 			for _, name := range []string{"a", "b"} {
-				m := s.add(name)
-				m.copies, m.switches, m.rebootsInCopy = copies, 10*time.Second, true
+				m := s.Add(name)
+				m.CopyTime, m.SwitchTime, m.RebootsInCopy = copies, 10*time.Second, true
 			}
 			got := s.run(t, t.Context(), toplevel, "a b", nil)
 			if want := "a switched, b switched"; got.verdicts() != want {
@@ -279,19 +280,19 @@ func TestRebootDuringACopy(t *testing.T) {
 func TestDerivationAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		s.add("a").switches = time.Hour
-		s.add("b")
+		s.Add("a").SwitchTime = time.Hour
+		s.Add("b")
 		f := s.fleetWith(func(f *Fleet) {
 			f.BuildThere = &closure.Build{}
 			f.Deploy = onTarget()
 		})
 		var nodes []nodemap.Node
 		for _, name := range []string{"a", "b"} {
-			nodes = append(nodes, nodemap.Node{Name: name, Toplevel: storepath.MustParse(newSystem), DrvPath: storepath.MustParse(newSystem + ".drv")})
+			nodes = append(nodes, nodemap.Node{Name: name, Toplevel: storepath.MustParse(hosttest.NewSystem), DrvPath: storepath.MustParse(hosttest.NewSystem + ".drv")})
 		}
 		got := fleetRun{results: s.apply(t.Context(), f, nodes, nil)}
 		var calls []string
-		for _, call := range s.calls {
+		for _, call := range s.Calls {
 			if rest, ok := strings.CutPrefix(call, "b "); ok {
 				calls = append(calls, rest)
 			}

@@ -7,16 +7,17 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 func TestInterruptedDuringAReboot(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		m := s.add("a")
-		m.loses, m.gone = activation+"reboot.sh", true
+		m := s.Add("a")
+		m.DisconnectsAt, m.Gone = hosttest.ActivateScripts+"reboot.sh", true
 		ctx, interrupt := context.WithCancel(t.Context())
 		defer time.AfterFunc(20*time.Second, interrupt).Stop()
 		got := s.run(t, ctx, toplevel, "a", func(f *Fleet) { f.rebootWith(job.GoalSwitch, true) }).results[0]

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -21,7 +22,7 @@ type sweptJob struct {
 	// system is what the NixOS host has to do: "new", "same" or "reboot". Without a system it is "none", or another OS.
 	system string
 	goal   job.Goal
-	// secrets, after and profiles are as statesOf, stepsOf and profileNamed read them.
+	// secrets, after and profiles are as ParseSecrets, ParseSteps and ProfileNamed read them.
 	secrets, after, profiles string
 	// locksOut is the profile whose new package lets nobody in, or "nixos".
 	locksOut string
@@ -30,53 +31,53 @@ type sweptJob struct {
 }
 
 // play deploys with the fault, and reports whether that has struck.
-func (j sweptJob) play(t *testing.T, toplevel string, fault *hostFault) (result report.Result, struck bool) {
+func (j sweptJob) play(t *testing.T, toplevel string, fault *hosttest.Fault) (result report.Result, struck bool) {
 	s := newSite(t)
-	m := s.add("n")
-	m.secrets, m.drops, m.switches, m.fault = statesOf(j.secrets), true, 4*time.Second, fault
-	node, v := withSecrets(toplevel, m.secrets)
-	node.After = stepsOf(j.after)
+	m := s.Add("n")
+	m.SecretStates, m.DropsPackets, m.SwitchTime, m.Fault = hosttest.ParseSecrets(j.secrets), true, 4*time.Second, fault
+	node, v := hosttest.NodeWithSecrets(toplevel, m.SecretStates)
+	node.After = hosttest.ParseSteps(j.after)
 	switch j.system {
 	case "new":
 	case "reboot":
 		node.Deploy.Reboot = when("always")
 	case "same":
-		m.runs, m.profile, m.boots = toplevel, toplevel, toplevel
-	case otherLinux, macOS:
-		m.leaveNixOS(j.system)
+		m.Running, m.SystemProfile, m.BootEntry = toplevel, toplevel, toplevel
+	case hosttest.OtherLinux, hosttest.MacOS:
+		m.LeaveNixOS(j.system)
 		dropSystem(&node)
 	default:
 		dropSystem(&node)
 	}
 	for name := range strings.FieldsSeq(j.profiles) {
-		p := profileNamed(name)
+		p := hosttest.ProfileNamed(name)
 		node.Profiles = append(node.Profiles, p)
-		m.addProfile(name, p.Kind, packageOf(name, "old"))
+		m.AddProfile(name, p.Kind, hosttest.PackageOf(name, "old"))
 	}
-	m.holds["health"] = false
-	m.flaws = map[string]systemFlaw{packageOf(j.locksOut, "new"): flawLocksOut}
+	m.Checks["health"] = false
+	m.Flaws = map[string]hosttest.Flaw{hosttest.PackageOf(j.locksOut, "new"): hosttest.FlawLocksOut}
 	if j.locksOut == "nixos" {
-		m.flaws[toplevel] = flawLocksOut
+		m.Flaws[toplevel] = hosttest.FlawLocksOut
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	s.interrupt = cancel
+	s.Interrupt = cancel
 	f := s.fleetWith(func(f *Fleet) { f.Vault, f.Goal = v, j.goal })
-	return s.apply(ctx, f, []nodemap.Node{node}, nil)[0], m.faulted
+	return s.apply(ctx, f, []nodemap.Node{node}, nil)[0], m.Faulted
 }
 
 // TestFaultAtEveryPoint interrupts a deploy, fails a call and cuts the connection, before and during each call and login in
 // turn. The oracle judges the results. A deploy that locks everybody out must not succeed, whatever happens.
 func TestFaultAtEveryPoint(t *testing.T) {
 	t.Parallel()
-	toplevel, kinds := system(t, "new"), []faultKind{faultInterrupt, faultDenied, faultLost}
+	toplevel, kinds := hosttest.WriteSystem(t, "new"), []hosttest.FaultKind{hosttest.FaultInterrupt, hosttest.FaultDenied, hosttest.FaultLost}
 	if tooltest.Quick(t) {
 		kinds = kinds[:1]
 	}
 	for _, j := range []sweptJob{
 		{name: "everything", system: "new", secrets: "used:changed", after: "warm!", profiles: "home", want: verdict.Switched},
 		{name: "a secret", system: "same", secrets: "used:changed", want: verdict.Updated},
-		{name: "profiles alone", system: otherLinux, after: "warm!", profiles: "home app", want: verdict.Switched},
+		{name: "profiles alone", system: hosttest.OtherLinux, after: "warm!", profiles: "home app", want: verdict.Switched},
 		{name: "a step rolls all back", system: "new", after: "health?<", profiles: "home", want: verdict.WentBack},
 		{name: "a system locks out", system: "new", locksOut: "nixos", want: verdict.RolledBack},
 		{name: "a secret locks out", system: "same", secrets: "sshd:changed", want: verdict.WentBack},
@@ -86,8 +87,8 @@ func TestFaultAtEveryPoint(t *testing.T) {
 		{name: "a step locks out", system: "same", after: "firewall^*", want: verdict.NoLogin},
 		{name: "a step locks out without a system", system: "none", after: "firewall^", profiles: "app", want: verdict.NoLogin},
 		{name: "a home locks out beside a system", system: "new", profiles: "home", locksOut: "home", want: verdict.WentBack},
-		{name: "a custom profile locks out", system: otherLinux, profiles: "home app", locksOut: "app", want: verdict.WentBack},
-		{name: "nix-darwin locks out", system: macOS, profiles: "system", locksOut: "system", want: verdict.WentBack},
+		{name: "a custom profile locks out", system: hosttest.OtherLinux, profiles: "home app", locksOut: "app", want: verdict.WentBack},
+		{name: "nix-darwin locks out", system: hosttest.MacOS, profiles: "system", locksOut: "system", want: verdict.WentBack},
 	} {
 		t.Run(j.name, func(t *testing.T) {
 			t.Parallel()
@@ -98,7 +99,7 @@ func TestFaultAtEveryPoint(t *testing.T) {
 			})
 			for _, kind := range kinds {
 				for _, late := range []bool{false, true} {
-					j.sweep(t, toplevel, hostFault{kind: kind, at: anyMoment, late: late})
+					j.sweep(t, toplevel, hosttest.Fault{Kind: kind, At: hosttest.AnyMoment, Late: late})
 				}
 			}
 		})
@@ -106,10 +107,10 @@ func TestFaultAtEveryPoint(t *testing.T) {
 }
 
 // sweep moves a fault through the deploy until that ends before the fault's moment.
-func (j sweptJob) sweep(t *testing.T, toplevel string, fault hostFault) {
+func (j sweptJob) sweep(t *testing.T, toplevel string, fault hosttest.Fault) {
 	// Later moments only repeat the tries to log in to a host that lets nobody in.
 	const most = 60
-	for struck := true; struck && fault.skips < most; fault.skips++ {
+	for struck := true; struck && fault.Skips < most; fault.Skips++ {
 		struck = false
 		t.Run(fmt.Sprint(fault), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

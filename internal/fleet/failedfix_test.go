@@ -6,6 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
@@ -13,48 +14,48 @@ import (
 
 // Whichever note a host keeps about the deploy that broke a unit, the canary fails until a deploy repairs that unit.
 func TestAFailedFixStopsAtTheCanary(t *testing.T) {
-	broken, fixes, good := system(t, "broken"), []string{system(t, "fix1"), system(t, "fix2")}, system(t, "good")
-	dies := func(m *member) { m.fail("app.service") }
+	broken, fixes, good := hosttest.WriteSystem(t, "broken"), []string{hosttest.WriteSystem(t, "fix1"), hosttest.WriteSystem(t, "fix2")}, hosttest.WriteSystem(t, "good")
+	dies := func(m *hosttest.Node) { m.FailUnit("app.service") }
 	type breakage func(ctx context.Context, s *site, nodes []nodemap.Node)
-	inThePause := func(event func(*member, context.CancelFunc)) breakage {
+	inThePause := func(event func(*hosttest.Node, context.CancelFunc)) breakage {
 		return func(ctx context.Context, s *site, nodes []nodemap.Node) {
 			ctx, cancel := context.WithCancel(ctx)
 			defer cancel()
 			s.runNodes(ctx, nodes, func(f *Fleet) {
 				withCanary(f)
-				afterResult(f, s.nodes["a"], func(m *member) { event(m, cancel) })
+				afterResult(f, s.Nodes["a"], func(m *hosttest.Node) { event(m, cancel) })
 			})
 		}
 	}
 	atOnce := func(change func(*Fleet)) breakage {
 		return func(ctx context.Context, s *site, nodes []nodemap.Node) {
-			s.nodes["a"].flaws[broken] = flawUnit
+			s.Nodes["a"].Flaws[broken] = hosttest.FlawUnit
 			s.runNodes(ctx, nodes[:1], change)
 		}
 	}
 	for name, breaks := range inOrder(map[string]breakage{
 		"a failed activation": atOnce(withCanary),
 		"a failed boot":       atOnce(func(f *Fleet) { f.rebootWith(job.GoalBoot, true) }),
-		"a late failure":      inThePause(func(m *member, _ context.CancelFunc) { dies(m) }),
-		"an interrupted watch": inThePause(func(m *member, interrupt context.CancelFunc) {
+		"a late failure":      inThePause(func(m *hosttest.Node, _ context.CancelFunc) { dies(m) }),
+		"an interrupted watch": inThePause(func(m *hosttest.Node, interrupt context.CancelFunc) {
 			dies(m)
 			interrupt()
 		}),
 		"unfinished steps": func(_ context.Context, s *site, _ []nodemap.Node) {
-			a := s.nodes["a"]
-			a.open, a.failedBeforeSteps, a.flaws[a.runs] = []string{"run after /old up"}, a.failed, flawUnit
+			a := s.Nodes["a"]
+			a.OpenSteps, a.FailedBeforeSteps, a.Flaws[a.Running] = []string{"run after /old up"}, a.FailedUnits, hosttest.FlawUnit
 			dies(a)
 		},
 	}) {
 		for _, reboots := range []bool{false, true} {
 			synctest.Test(t, func(t *testing.T) {
 				s, nodes := watchSite(t, broken)
-				a := s.nodes["a"]
-				a.flaws = map[string]systemFlaw{fixes[0]: flawUnit, fixes[1]: flawUnit}
+				a := s.Nodes["a"]
+				a.Flaws = map[string]hosttest.Flaw{fixes[0]: hosttest.FlawUnit, fixes[1]: hosttest.FlawUnit}
 				breaks(t.Context(), s, nodes)
-				a.flaws[broken] = flawUnit
+				a.Flaws[broken] = hosttest.FlawUnit
 				if reboots {
-					a.touch(a.reboot)
+					a.Update(a.Reboot)
 				}
 				deploy := func(toplevel string) string {
 					for i := range nodes {

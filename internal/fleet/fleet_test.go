@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -24,7 +25,7 @@ import (
 )
 
 func TestStopRules(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, tt := range []struct {
 		name    string
 		policy  rollout.Policy
@@ -48,12 +49,12 @@ func TestStopRules(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSite(t)
 				for _, name := range strings.Fields("a b c d e f") {
-					m := s.add(name)
-					m.copies = time.Second
+					m := s.Add(name)
+					m.CopyTime = time.Second
 					if slices.Contains(strings.Fields(tt.bad), name) {
-						m.connects, m.refuses = time.Millisecond, func() error { return refused }
+						m.ConnectTime, m.Refuses = time.Millisecond, func() error { return hosttest.ErrRefused }
 					} else if strings.HasSuffix(tt.bad, " done") {
-						m.runs, m.profile, m.boots, m.valid[toplevel] = toplevel, toplevel, toplevel, true
+						m.Running, m.SystemProfile, m.BootEntry, m.Valid[toplevel] = toplevel, toplevel, toplevel, true
 					}
 				}
 				got := s.run(t, t.Context(), toplevel, "a b c d e f", func(f *Fleet) { f.Rollout = tt.policy })
@@ -69,7 +70,7 @@ func TestStopRules(t *testing.T) {
 					t.Errorf("f: %q, want %q", got.reason("f"), tt.reason)
 				}
 				if tt.contact != "" {
-					for _, call := range s.calls {
+					for _, call := range s.Calls {
 						if name, _, _ := strings.Cut(call, " "); !slices.Contains(strings.Fields(tt.contact), name) {
 							t.Errorf("%s, but only %s may be contacted", call, tt.contact)
 						}
@@ -82,12 +83,12 @@ func TestStopRules(t *testing.T) {
 
 // What is known about a node before anything begins is in its result, whatever stops the run.
 func TestStopRulesHideNoFailure(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, strategy := range rollout.Strategies() {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t)
 			for _, name := range []string{"a", "b", "c", "d"} {
-				s.add(name)
+				s.Add(name)
 			}
 			f := s.fleetWith(nil)
 			f.Rollout = rollout.Policy{Strategy: strategy, MaxFailures: limit("0")}
@@ -103,13 +104,13 @@ func TestStopRulesHideNoFailure(t *testing.T) {
 // No more nodes are under way at once than allowed, and those under way finish when a rule stops the
 // others.
 func TestParallel(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
 		for i, name := range strings.Fields(names(8)) {
-			s.add(name).copies = time.Duration(i+1) * time.Second
+			s.Add(name).CopyTime = time.Duration(i+1) * time.Second
 		}
-		s.nodes["n00"].loaderFails = true
+		s.Nodes["n00"].LoaderFails = true
 		copying, most := 0, 0
 		got := s.run(t, t.Context(), toplevel, names(8), func(f *Fleet) {
 			f.Rollout = rollout.Policy{Parallel: 3, MaxFailures: limit("0")}
@@ -136,7 +137,7 @@ func TestParallel(t *testing.T) {
 }
 
 func TestPause(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, tt := range []struct {
 		name      string
 		policy    rollout.Policy
@@ -153,7 +154,7 @@ func TestPause(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSite(t)
 				for _, name := range strings.Fields("a b c") {
-					s.add(name)
+					s.Add(name)
 				}
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
@@ -185,13 +186,13 @@ func TestPause(t *testing.T) {
 
 // An interrupt ends early probes and leaves no connection open.
 func TestInterruptedAhead(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, strategy := range rollout.Strategies() {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t)
-			s.add("a").copies = time.Second
-			s.add("b").connects = time.Hour
-			s.add("c")
+			s.Add("a").CopyTime = time.Second
+			s.Add("b").ConnectTime = time.Hour
+			s.Add("c")
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			time.AfterFunc(time.Second/2, cancel)
@@ -213,13 +214,13 @@ func TestInterruptedAhead(t *testing.T) {
 // If two nodes lead to one machine, the first of the list has it, however fast the other one
 // answers.
 func TestOneMachineSideBySide(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, strategy := range []rollout.Strategy{rollout.Serial, rollout.Lockstep} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t)
-			s.add("a").connects = time.Second
-			s.add("b")
-			s.nodes["a"].id, s.nodes["b"].id = "same", "same"
+			s.Add("a").ConnectTime = time.Second
+			s.Add("b")
+			s.Nodes["a"].ID, s.Nodes["b"].ID = "same", "same"
 			got := s.run(t, t.Context(), toplevel, "a b", func(f *Fleet) { f.Rollout.Strategy = strategy })
 			if want := "a switched, b wrong-host"; got.verdicts() != want {
 				t.Errorf("%s: %s, want %s", strategy, got.verdicts(), want)
@@ -229,9 +230,9 @@ func TestOneMachineSideBySide(t *testing.T) {
 	// At once, one of them goes on, and one alone.
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		s.add("a").connects = time.Second
-		s.add("b").copies = time.Minute
-		s.nodes["a"].id, s.nodes["b"].id = "same", "same"
+		s.Add("a").ConnectTime = time.Second
+		s.Add("b").CopyTime = time.Minute
+		s.Nodes["a"].ID, s.Nodes["b"].ID = "same", "same"
 		got := s.run(t, t.Context(), toplevel, "a b", func(f *Fleet) { f.Rollout.Parallel = 2 })
 		if want := "a wrong-host, b switched"; got.verdicts() != want {
 			t.Errorf("%s, want %s", got.verdicts(), want)
@@ -242,15 +243,15 @@ func TestOneMachineSideBySide(t *testing.T) {
 // A host that claims the machine id of a pinned node doesn't keep that node from being deployed, and
 // is not deployed itself, whoever answers first.
 func TestProofBeatsTheFirstAnswer(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, strategy := range rollout.Strategies() {
 		for _, order := range []string{"liar pinned", "pinned liar"} {
 			for _, late := range []string{"liar", "pinned"} {
 				synctest.Test(t, func(t *testing.T) {
 					s := newSite(t)
-					s.add("liar").id = "same"
-					s.add("pinned").id = "same"
-					s.nodes[late].connects = 5 * time.Second
+					s.Add("liar").ID = "same"
+					s.Add("pinned").ID = "same"
+					s.Nodes[late].ConnectTime = 5 * time.Second
 					got := s.run(t, t.Context(), toplevel, order, func(f *Fleet) {
 						f.Rollout.Strategy = strategy
 						if strategy == rollout.Parallel {
@@ -275,9 +276,9 @@ func TestProofBeatsTheFirstAnswer(t *testing.T) {
 func TestRollbackProbesAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		s.add("a")
+		s.Add("a")
 		var asked []string
-		m := s.add("b")
+		m := s.Add("b")
 		f := s.fleetWith(func(f *Fleet) {
 			f.Rollback = &job.Rollback{}
 			f.Emit = func(r report.Record) {
@@ -287,10 +288,10 @@ func TestRollbackProbesAgain(t *testing.T) {
 			}
 		})
 		f.Open = func(context.Context, nodemap.Node) (remote.Connection, error) {
-			h := m.connection()
+			h := m.Connection()
 			h.OnScript = func(_ context.Context, text string, output io.Writer) (int, error) {
 				kind := "told"
-				if remotetest.Parse(text).Runs(probes + "askearlier.sh") {
+				if remotetest.Parse(text).Runs(hosttest.ProbeScripts + "askearlier.sh") {
 					kind = "chooses"
 				}
 				asked = append(asked, kind)
@@ -298,7 +299,7 @@ func TestRollbackProbesAgain(t *testing.T) {
 				if len(asked) > 3 {
 					return 0, errors.New("asked too often")
 				}
-				_, err := io.WriteString(output, "chosen "+earlier+"\npast 3 0 "+earlier+" x\n"+m.observation(earlier, false))
+				_, err := io.WriteString(output, "chosen "+hosttest.EarlierSystem+"\npast 3 0 "+hosttest.EarlierSystem+" x\n"+m.Observation(hosttest.EarlierSystem, false))
 				return 0, err
 			}
 			return h, nil
@@ -312,18 +313,18 @@ func TestRollbackProbesAgain(t *testing.T) {
 
 // A node that is not contacted, such as one that doesn't evaluate, leaves its address to one other node.
 func TestAddressOfANodeThatIsNotContacted(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		s.add("b").id, s.add("c").id = "same", "same"
+		s.Add("b").ID, s.Add("c").ID = "same", "same"
 		f := s.fleetWith(func(f *Fleet) {
 			f.Rollout = rollout.Policy{Parallel: 3}
 			f.Identities = map[string]*ssh.Identity{"a": {}, "b": {SameAddressAs: "a"}, "c": {SameAddressAs: "a"}}
 		})
-		s.nodes["b"].connects = time.Minute
+		s.Nodes["b"].ConnectTime = time.Minute
 		wanted := storepath.MustParse(toplevel)
 		got := fleetRun{results: s.apply(t.Context(), f, []nodemap.Node{{Name: "a", EvalError: "broken"}, {Name: "b", Toplevel: wanted}, {Name: "c", Toplevel: wanted}}, nil)}
-		if want := "a eval-failed, b switched, c wrong-host"; got.verdicts() != want || s.has("c connect") {
+		if want := "a eval-failed, b switched, c wrong-host"; got.verdicts() != want || s.HasCall("c connect") {
 			t.Errorf("%s, want %s and no connection to c", got.verdicts(), want)
 		}
 	})
@@ -332,7 +333,7 @@ func TestAddressOfANodeThatIsNotContacted(t *testing.T) {
 // If two nodes have one address, the first of the list has the machine, also when several go at once
 // and chance would decide.
 func TestOneAddressSideBySide(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, tt := range []struct {
 		policy rollout.Policy
 		want   string
@@ -343,7 +344,7 @@ func TestOneAddressSideBySide(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t)
 			for _, name := range []string{"a", "b", "c"} {
-				s.add(name)
+				s.Add(name)
 			}
 			got := s.run(t, t.Context(), toplevel, "a b c", func(f *Fleet) {
 				f.Rollout = tt.policy
@@ -352,7 +353,7 @@ func TestOneAddressSideBySide(t *testing.T) {
 			if got.verdicts() != tt.want {
 				t.Errorf("%+v: %s, want %s", tt.policy, got.verdicts(), tt.want)
 			}
-			if tt.policy.Parallel > 1 && s.has("b connect") {
+			if tt.policy.Parallel > 1 && s.HasCall("b connect") {
 				t.Error("the twin was contacted")
 			}
 		})

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/checkout"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
@@ -27,7 +28,7 @@ import (
 
 // modelHost is what somebody knows about a host who has watched everything. The model reads nothing that the program records.
 type modelHost struct {
-	*member
+	*hosttest.Node
 	// good are the systems that have been in service, the latest last. failing is a failed system that still runs.
 	good    []string
 	failing string
@@ -123,30 +124,30 @@ func (w *fleetWeek) deploy(c *modelCommit, hosts []*modelHost, flawed bool) *mod
 		run.report.Nodes = append(run.report.Nodes, h.node)
 		switch luck := w.random.IntN(9); {
 		case luck == 0:
-			h.refuses = func() error { return refused }
+			h.Refuses = func() error { return hosttest.ErrRefused }
 		case !flawed || system == h.current():
 		case luck <= 2:
-			h.flaws[system], nodes[i].Deploy.GoBack = flawUnit, new(luck == 1 && h.failing == "")
+			h.Flaws[system], nodes[i].Deploy.GoBack = hosttest.FlawUnit, new(luck == 1 && h.failing == "")
 		case luck == 3 && h.failing == "":
-			h.flaws[system] = flawLocksOut
+			h.Flaws[system] = hosttest.FlawLocksOut
 		}
 	}
 	run.report.Records = w.watch(f, nodes, func() { run.report.Results = f.Run(w.t.Context(), nodes, nil) })
 	for i, r := range run.report.Results {
 		h, system := hosts[i], c.systems[hosts[i].name]
-		h.refuses = nil
+		h.Refuses = nil
 		w.tell(" %s %s %s,", h.name, short(system), r.Verdict)
-		if h.deeds&didActivate == 0 {
+		if !h.WasActivated() {
 			continue
 		}
 		if len(w.stack) == 0 || w.stack[len(w.stack)-1] != c {
 			w.stack = append(w.stack, c)
 		}
-		run.before[h.name], h.restored = h.current(), h.runs != system
+		run.before[h.name], h.restored = h.current(), h.Running != system
 		h.broughtBy[system], h.tried = len(w.stack), len(w.stack)
-		if h.profile == system {
+		if h.SystemProfile == system {
 			h.good, h.failing = append(h.good, system), ""
-		} else if h.runs == system {
+		} else if h.Running == system {
 			h.failing = system
 		}
 	}
@@ -163,7 +164,7 @@ func (w *fleetWeek) deployWithEarlierRelease() {
 		}
 	}
 	for _, h := range w.hosts {
-		h.touch(func() { h.changes = nil })
+		h.Update(func() { h.Changes = nil })
 	}
 }
 
@@ -269,7 +270,7 @@ func (w *fleetWeek) undo(run *modelRun) {
 	time.Sleep(time.Minute)
 	w.expect(job.Rollback{Undo: changed}, hosts, succeeds)
 	for _, h := range hosts {
-		if h.deeds != 0 {
+		if h.WasChanged() {
 			w.fail("repeating it has changed %s", h.name)
 		}
 	}
@@ -296,7 +297,7 @@ var fleetEvents = map[string]func(*fleetWeek){
 	"rename a node": func(w *fleetWeek) {
 		h := w.some()[0]
 		h.node = "new-" + h.node
-		h.member = w.lead(h.node, h.machine)
+		h.Node = w.AddOn(h.node, h.Machine)
 	},
 	"rollback":        func(w *fleetWeek) { w.undoLastChange(w.hosts) },
 	"rollback by tag": func(w *fleetWeek) { w.undoLastChange(w.some()) },
@@ -321,7 +322,7 @@ var fleetEvents = map[string]func(*fleetWeek){
 			before := h.current()
 			w.stepBack(h)
 			if h.current() != before {
-				busy += h.switches
+				busy += h.SwitchTime
 			}
 		}
 		// The second operator starts at any time before the first one has finished.
@@ -348,7 +349,7 @@ func TestRandomHistoriesOfFleets(t *testing.T) {
 	const length = 8
 	var systems []string
 	for i := range length + 1 {
-		systems = append(systems, system(t, fmt.Sprint("s", i)))
+		systems = append(systems, hosttest.WriteSystem(t, fmt.Sprint("s", i)))
 	}
 	names := slices.Sorted(maps.Keys(fleetEvents))
 	for seed := range uint64(historiesToPlay()) {
@@ -356,12 +357,12 @@ func TestRandomHistoriesOfFleets(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := &fleetWeek{site: newSite(t), random: rand.New(rand.NewPCG(seed+tooltest.Seed(t), 1)), unused: systems[1:]}
 				for _, name := range []string{"a", "b", "c"} {
-					m := w.add(name)
-					w.lead("their-"+name, m.machine)
-					m.generations, m.generation, m.switches, m.flaws = map[int]string{}, 1, 2*time.Second, map[string]systemFlaw{}
-					m.runs, m.profile, m.boots, m.booted = systems[0], systems[0], systems[0], systems[0]
-					m.touch(func() { m.touchLink(&m.bootedLink) })
-					w.hosts = append(w.hosts, &modelHost{member: m, name: name, node: name, broughtBy: map[string]int{}, good: []string{systems[0]}})
+					m := w.Add(name)
+					w.AddOn("their-"+name, m.Machine)
+					m.Generations, m.Generation, m.SwitchTime, m.Flaws = map[int]string{}, 1, 2*time.Second, map[string]hosttest.Flaw{}
+					m.Running, m.SystemProfile, m.BootEntry, m.Booted = systems[0], systems[0], systems[0], systems[0]
+					m.Update(func() { m.TouchLink(&m.BootedLink) })
+					w.hosts = append(w.hosts, &modelHost{Node: m, name: name, node: name, broughtBy: map[string]int{}, good: []string{systems[0]}})
 				}
 				for i := range length {
 					name := names[w.random.IntN(len(names))]
@@ -373,8 +374,8 @@ func TestRandomHistoriesOfFleets(t *testing.T) {
 					event(w)
 					time.Sleep(time.Hour)
 					for _, h := range w.hosts {
-						if boots := h.good[len(h.good)-1]; h.runs != h.current() || h.boots != boots {
-							w.fail("%s runs %s and boots %s, want %s and %s", h.name, short(h.runs), short(h.boots), short(h.current()), short(boots))
+						if boots := h.good[len(h.good)-1]; h.Running != h.current() || h.BootEntry != boots {
+							w.fail("%s runs %s and boots %s, want %s and %s", h.name, short(h.Running), short(h.BootEntry), short(h.current()), short(boots))
 						}
 					}
 				}
@@ -400,17 +401,17 @@ func TestStopRulesOfARollback(t *testing.T) {
 		"a flag for the other rule":  {canary, job.Rollback{MaxFailuresGiven: true}, true, verdict.Switched},
 		"down in the map's lockstep": {rollout.Policy{Strategy: rollout.Lockstep, MaxFailures: limit("0")}, job.Rollback{}, true, verdict.Switched},
 	} {
-		good, bad := system(t, "good"), system(t, "bad")
+		good, bad := hosttest.WriteSystem(t, "good"), hosttest.WriteSystem(t, "bad")
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSite(t)
-				a := s.add("a")
-				s.add("b")
+				a := s.Add("a")
+				s.Add("b")
 				s.run(t, t.Context(), good, "a b", nil)
 				s.run(t, t.Context(), bad, "a b", nil)
-				a.flaws = map[string]systemFlaw{good: flawUnit}
+				a.Flaws = map[string]hosttest.Flaw{good: hosttest.FlawUnit}
 				if c.down {
-					a.refuses = func() error { return refused }
+					a.Refuses = func() error { return hosttest.ErrRefused }
 				}
 				var records []report.Record
 				f := s.fleet(func(r report.Record) { records = append(records, r) })

@@ -7,31 +7,32 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 func TestChecksThatMayEnd(t *testing.T) {
-	toplevel := system(t, "new")
-	sickens := func(m *member) { m.holds["up"] = false }
-	vanishes := func(m *member) { m.dead, m.gone = true, true }
-	acts := func(n []nodemap.Node) { n[1].Before = stepsOf("promote!") }
+	toplevel := hosttest.WriteSystem(t, "new")
+	sickens := func(m *hosttest.Node) { m.Checks["up"] = false }
+	vanishes := func(m *hosttest.Node) { m.Disconnected, m.Gone = true, true }
+	acts := func(n []nodemap.Node) { n[1].Before = hosttest.ParseSteps("promote!") }
 	depends := func(n []nodemap.Node) { n[1].DependsOn, n[1].Awaits = []string{"a"}, []string{"a"} }
 	handsOver := func(n []nodemap.Node) { acts(n); depends(n) }
-	sleeps := func(n []nodemap.Node) { n[0].After = stepsOf("up? sleep!") }
+	sleeps := func(n []nodemap.Node) { n[0].After = hosttest.ParseSteps("up? sleep!") }
 	for _, tt := range []struct {
 		name   string
 		pause  time.Duration
 		change func([]nodemap.Node)
-		event  func(*member)
+		event  func(*hosttest.Node)
 		want   verdict.Verdict
 		says   string
 	}{
 		{"a handover", 0, handsOver, sickens, verdict.Switched, "since a step of b"},
 		{"before the handover", time.Minute, handsOver, sickens, verdict.AfterFailed, "watch = false"},
-		{"long after it", 0, handsOver, func(m *member) { m.after(140*time.Second, func() { sickens(m) }) }, verdict.AfterFailed, ""},
-		{"a unit fails in it", 0, handsOver, func(m *member) { m.fail("web.service") }, verdict.Degraded, ""},
+		{"long after it", 0, handsOver, func(m *hosttest.Node) { m.After(140*time.Second, func() { sickens(m) }) }, verdict.AfterFailed, ""},
+		{"a unit fails in it", 0, handsOver, func(m *hosttest.Node) { m.FailUnit("web.service") }, verdict.Degraded, ""},
 		{"no step acts", 0, depends, sickens, verdict.AfterFailed, ""},
 		{"no dependency", 0, acts, sickens, verdict.AfterFailed, ""},
 		{"an indirect dependency", 0, func(n []nodemap.Node) { handsOver(n); n[1].DependsOn = []string{"x"} }, sickens, verdict.AfterFailed, ""},
@@ -44,12 +45,12 @@ func TestChecksThatMayEnd(t *testing.T) {
 			tt.change(nodes)
 			a := s.runNodes(t.Context(), nodes, func(f *Fleet) {
 				f.Rollout = rollout.Policy{Canary: 1, Pause: tt.pause, Watch: time.Minute}
-				afterResult(f, s.nodes["a"], tt.event)
+				afterResult(f, s.Nodes["a"], tt.event)
 			}).results[0]
 			if said := fmt.Sprint(a.Notes, a.Next); a.Verdict != tt.want || !strings.Contains(said, tt.says) {
 				t.Errorf("%s: got %s: %s %s", tt.name, a.Verdict, a.Reason, said)
 			}
-			if lines := s.nodes["a"].changes; a.Verdict.Good() && strings.Contains(lines[len(lines)-1], "unfinished") {
+			if lines := s.Nodes["a"].Changes; a.Verdict.Good() && strings.Contains(lines[len(lines)-1], "unfinished") {
 				t.Errorf("%s: the watch has stayed unfinished", tt.name)
 			}
 		})

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -47,10 +48,10 @@ func (o *operator) serve(system string) {
 }
 
 // leave goes back from the host's running and default systems to an earlier one.
-func (o *operator) leave(m *machine, to string, seen bool) {
-	o.rejected[m.runs] = o.rejected[m.runs] || seen
-	if m.profile == o.present() || !slices.Contains(o.served, m.profile) { // else a good system was waiting for a reboot
-		o.rejected[m.profile] = o.rejected[m.profile] || seen
+func (o *operator) leave(m *hosttest.Machine, to string, seen bool) {
+	o.rejected[m.Running] = o.rejected[m.Running] || seen
+	if m.SystemProfile == o.present() || !slices.Contains(o.served, m.SystemProfile) { // else a good system was waiting for a reboot
+		o.rejected[m.SystemProfile] = o.rejected[m.SystemProfile] || seen
 	}
 	for slices.Contains(o.served, to) && o.present() != to {
 		o.served = o.served[:len(o.served)-1]
@@ -59,29 +60,25 @@ func (o *operator) leave(m *machine, to string, seen bool) {
 }
 
 // target is empty if no system that has served is left.
-func (o *operator) target(m *machine) string {
-	if o.pending != "" && m.hasGeneration(o.pending) {
+func (o *operator) target(m *hosttest.Machine) string {
+	if o.pending != "" && m.HasGeneration(o.pending) {
 		return o.pending
 	}
-	leavesRunning := m.runs == m.profile && !o.disturbed && (o.tried == "" || o.tried == m.runs || o.fallback != m.profile)
+	leavesRunning := m.Running == m.SystemProfile && !o.disturbed && (o.tried == "" || o.tried == m.Running || o.fallback != m.SystemProfile)
 	for _, system := range slices.Backward(o.served) {
 		_, rejected := o.rejected[system]
-		if !rejected && (m.hasGeneration(system) || system == m.runs) && (system != m.runs || !leavesRunning) {
+		if !rejected && (m.HasGeneration(system) || system == m.Running) && (system != m.Running || !leavesRunning) {
 			return system
 		}
 	}
 	return ""
 }
 
-func (m *machine) hasGeneration(system string) bool {
-	return slices.Contains(slices.Collect(maps.Values(m.generations)), system)
-}
-
 // week plays one random history of a host.
 type week struct {
 	*site
 	*operator
-	m      *member
+	m      *hosttest.Node
 	random *rand.Rand
 	unused []string
 	story  []string
@@ -100,11 +97,11 @@ func (w *week) fresh() string {
 }
 
 // run deploys a system that has this flaw during the run. It then lets the host come to rest.
-func (w *week) run(system string, flaw systemFlaw, fault *hostFault, flags func(*Fleet)) report.Result {
+func (w *week) run(system string, flaw hosttest.Flaw, fault *hosttest.Fault, flags func(*Fleet)) report.Result {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	defer cancel()
-	w.interrupt = cancel
-	w.m.touch(func() { w.m.flaws, w.m.fault = map[string]systemFlaw{system: flaw}, fault })
+	w.Interrupt = cancel
+	w.m.Update(func() { w.m.Flaws, w.m.Fault = map[string]hosttest.Flaw{system: flaw}, fault })
 	node := nodemap.Node{Name: "n"}
 	f := w.fleetWith(flags)
 	if f.Rollback == nil {
@@ -112,18 +109,18 @@ func (w *week) run(system string, flaw systemFlaw, fault *hostFault, flags func(
 	}
 	f.Call.Reaches = true
 	result := w.apply(ctx, f, []nodemap.Node{node}, nil)[0]
-	current := w.m.stillTrue(result)
-	w.m.touch(func() { w.m.gone, w.m.killed, w.m.fault = false, false, nil })
+	current := w.m.CurrentResult(result)
+	w.m.Update(func() { w.m.Gone, w.m.Killed, w.m.Fault = false, false, nil })
 	time.Sleep(time.Hour)
-	w.m.touch(func() { w.m.flaws = nil })
+	w.m.Update(func() { w.m.Flaws = nil })
 	if result.Verdict != verdict.Refused && result.Verdict != verdict.Unchanged {
-		w.unseen, w.tried, w.fallback = 0, "", w.m.profile
-		if f.Rollback == nil && w.m.profile != system {
+		w.unseen, w.tried, w.fallback = 0, "", w.m.SystemProfile
+		if f.Rollback == nil && w.m.SystemProfile != system {
 			w.tried = system
 		}
 	}
 	w.story[len(w.story)-1] += fmt.Sprintf(" %s: %s", short(system), result.Verdict)
-	w.checkStory(cmp.Or(system, w.m.profile), current)
+	w.checkStory(cmp.Or(system, w.m.SystemProfile), current)
 	return result
 }
 
@@ -141,10 +138,10 @@ func (w *week) checkStory(wanted string, r *report.Result) {
 func short(system string) string { return system[strings.LastIndex(system, "-")+1:] }
 
 // byOthers does something of which deploy-ssh records nothing.
-func (w *week) byOthers(do func(*machine)) {
-	w.m.touch(func() { do(w.m.machine) })
+func (w *week) byOthers(do func(*hosttest.Machine)) {
+	w.m.Update(func() { do(w.m.Machine) })
 	time.Sleep(time.Hour)
-	w.checkStory(w.m.profile, nil)
+	w.checkStory(w.m.SystemProfile, nil)
 	w.unseen++
 	w.blurred = w.blurred || w.unseen > 1
 }
@@ -158,12 +155,12 @@ func (w *week) deploy(system string, flags func(*Fleet)) {
 
 // rollBack runs a plain rollback, and compares its target with the operator's.
 func (w *week) rollBack(goal job.Goal) {
-	want, before := w.target(w.m.machine), &machine{runs: w.m.runs, profile: w.m.profile}
+	want, before := w.target(w.m.Machine), &hosttest.Machine{Running: w.m.Running, SystemProfile: w.m.SystemProfile}
 	r := w.run("", "", nil, func(f *Fleet) { f.Rollback, f.Goal = &job.Rollback{}, goal })
 	guessed := strings.Contains(strings.Join(r.Notes, "\n"), "by its number")
 	fail := func(problem string) {
 		w.t.Fatalf("%s: %s to %q, want %q; %s %q\n%s\n%s", problem, r.Verdict, short(r.Toplevel), short(want), r.Reason, r.Notes,
-			strings.Join(w.story, "\n"), strings.Join(w.m.changes, "\n"))
+			strings.Join(w.story, "\n"), strings.Join(w.m.Changes, "\n"))
 	}
 	switch {
 	case r.Verdict == verdict.Refused && (want == "" || w.blurred):
@@ -178,18 +175,18 @@ func (w *week) rollBack(goal job.Goal) {
 	default:
 		w.blurred = true
 	}
-	if goal == job.GoalSwitch && (w.m.runs != r.Toplevel || w.m.boots != r.Toplevel) {
+	if goal == job.GoalSwitch && (w.m.Running != r.Toplevel || w.m.BootEntry != r.Toplevel) {
 		fail("the host doesn't run and boot the target")
 	}
 	w.story[len(w.story)-1] += " to " + short(r.Toplevel)
 	if r.Verdict == verdict.Unchanged {
-		if w.m.runs == w.m.profile {
+		if w.m.Running == w.m.SystemProfile {
 			w.tried = ""
 		}
 		return
 	}
 	w.leave(before, r.Toplevel, true)
-	if goal == job.GoalTest && w.m.profile != r.Toplevel {
+	if goal == job.GoalTest && w.m.SystemProfile != r.Toplevel {
 		w.pending = r.Toplevel
 	}
 }
@@ -198,8 +195,8 @@ func (w *week) rollBack(goal job.Goal) {
 func (w *week) earlier() (system string, generation int) {
 	system = w.served[w.random.IntN(len(w.served))]
 	_, rejected := w.rejected[system]
-	for _, number := range slices.Sorted(maps.Keys(w.m.generations)) {
-		if w.m.generations[number] == system && number < w.m.generation && !rejected && system != w.present() {
+	for _, number := range slices.Sorted(maps.Keys(w.m.Generations)) {
+		if w.m.Generations[number] == system && number < w.m.Generation && !rejected && system != w.present() {
 			generation = number
 		}
 	}
@@ -217,15 +214,15 @@ func onTrial(f *Fleet) { f.Deploy.Reboot, f.Deploy.TrialBoot = when("always"), n
 var events = map[string]func(*week){
 	"deploy": func(w *week) {
 		w.deploy(w.fresh(), nil)
-		w.serve(w.m.runs)
+		w.serve(w.m.Running)
 	},
 	"deploy and keep one generation": func(w *week) {
 		w.deploy(w.fresh(), func(f *Fleet) { f.Deploy.Keep = new(1) })
 		served := slices.Clone(w.served)
-		w.serve(w.m.runs)
+		w.serve(w.m.Running)
 		for _, system := range slices.Backward(served) {
 			if _, rejected := w.rejected[system]; !rejected {
-				if !w.blurred && w.hadGeneration[system] && !w.m.hasGeneration(system) {
+				if !w.blurred && w.hadGeneration[system] && !w.m.HasGeneration(system) {
 					w.t.Fatalf("keepGenerations has deleted %s\n%s", short(system), strings.Join(w.story, "\n"))
 				}
 				break
@@ -239,22 +236,22 @@ var events = map[string]func(*week){
 		}
 	},
 	"deploy with a failing unit": func(w *week) {
-		w.run(w.fresh(), flawUnit, nil, nil)
+		w.run(w.fresh(), hosttest.FlawUnit, nil, nil)
 		w.pending = ""
 	},
 	"deploy that stops early": func(w *week) {
-		w.run(w.fresh(), flawEarly, nil, nil)
+		w.run(w.fresh(), hosttest.FlawEarly, nil, nil)
 		w.pending, w.disturbed = "", true
 	},
 	"deploy that locks us out": func(w *week) {
-		w.run(w.fresh(), flawLocksOut, nil, nil)
+		w.run(w.fresh(), hosttest.FlawLocksOut, nil, nil)
 		w.pending, w.disturbed = "", false // the timer has activated the old system again
 	},
 	"deploy that is killed": func(w *week) {
 		system := w.fresh()
-		w.run(system, "", &hostFault{kind: faultKill, at: []string{"test", "finalize"}[w.random.IntN(2)], late: true}, nil)
+		w.run(system, "", &hosttest.Fault{Kind: hosttest.FaultKill, At: []string{"test", "finalize"}[w.random.IntN(2)], Late: true}, nil)
 		w.pending, w.disturbed = "", false
-		if w.m.runs == system && w.m.profile == system {
+		if w.m.Running == system && w.m.SystemProfile == system {
 			w.serve(system)
 		}
 	},
@@ -266,17 +263,17 @@ var events = map[string]func(*week){
 		if system, _ := w.earlier(); system != "" {
 			w.deploy(system, withGoal(job.GoalBoot))
 			w.pending = ""
-			if w.m.runs == system {
+			if w.m.Running == system {
 				w.serve(system)
 			}
 		}
 	},
 	"rollback with a full /boot, and again": func(w *week) {
-		if want := w.target(w.m.machine); want != "" && want != w.m.boots && !w.blurred {
-			before := &machine{runs: w.m.runs, profile: w.m.profile}
-			w.m.touch(func() { w.m.loaderFails = true })
+		if want := w.target(w.m.Machine); want != "" && want != w.m.BootEntry && !w.blurred {
+			before := &hosttest.Machine{Running: w.m.Running, SystemProfile: w.m.SystemProfile}
+			w.m.Update(func() { w.m.LoaderFails = true })
 			w.run("", "", nil, func(f *Fleet) { f.Rollback = &job.Rollback{} })
-			w.m.touch(func() { w.m.loaderFails = false })
+			w.m.Update(func() { w.m.LoaderFails = false })
 			w.leave(before, want, true)
 			w.pending = want
 			w.rollBack(job.GoalSwitch)
@@ -287,23 +284,23 @@ var events = map[string]func(*week){
 		w.pending, w.disturbed = "", false
 	},
 	"test an earlier system": func(w *week) {
-		if system, _ := w.earlier(); system != "" && system != w.m.runs {
+		if system, _ := w.earlier(); system != "" && system != w.m.Running {
 			w.deploy(system, withGoal(job.GoalTest))
 			w.pending, w.disturbed = "", false
-			if w.m.profile == system {
+			if w.m.SystemProfile == system {
 				w.serve(system)
 			}
 		}
 	},
 	"good trial boot": func(w *week) {
 		w.deploy(w.fresh(), onTrial)
-		w.serve(w.m.runs)
+		w.serve(w.m.Running)
 	},
 	"failed trial boot": func(w *week) {
 		system := w.fresh()
-		w.run(system, flawPanics, nil, onTrial)
+		w.run(system, hosttest.FlawPanics, nil, onTrial)
 		w.rejected[system] = true
-		w.serve(w.m.runs)
+		w.serve(w.m.Running)
 	},
 	"rollback":             func(w *week) { w.rollBack(job.GoalSwitch) },
 	"rollback again":       func(w *week) { w.rollBack(job.GoalSwitch) },
@@ -315,57 +312,57 @@ var events = map[string]func(*week){
 	},
 	"rollback --to": func(w *week) {
 		if system, generation := w.earlier(); system != "" {
-			before := &machine{runs: w.m.runs, profile: w.m.profile}
+			before := &hosttest.Machine{Running: w.m.Running, SystemProfile: w.m.SystemProfile}
 			w.deploy(system, func(f *Fleet) { f.Rollback = &job.Rollback{To: generation} })
 			w.leave(before, system, true)
 		}
 	},
 	"reboot": func(w *week) {
-		w.byOthers((*machine).reboot)
-		w.serve(w.m.runs)
+		w.byOthers((*hosttest.Machine).Reboot)
+		w.serve(w.m.Running)
 	},
 	"boot menu": func(w *week) {
-		if system, _ := w.earlier(); system != "" && system != w.m.profile {
-			w.byOthers(func(m *machine) {
-				entry := m.boots
-				m.boots = system
-				m.reboot()
-				m.boots = entry
+		if system, _ := w.earlier(); system != "" && system != w.m.SystemProfile {
+			w.byOthers(func(m *hosttest.Machine) {
+				entry := m.BootEntry
+				m.BootEntry = system
+				m.Reboot()
+				m.BootEntry = entry
 			})
 			w.rejected[w.present()] = false
-			w.leave(&machine{runs: w.m.profile, profile: w.m.profile}, system, false)
+			w.leave(&hosttest.Machine{Running: w.m.SystemProfile, SystemProfile: w.m.SystemProfile}, system, false)
 		}
 	},
 	"nixos-rebuild switch": func(w *week) {
 		system := w.fresh()
-		w.byOthers(func(m *machine) {
-			m.install(system, 0)
-			m.boots = system
-			m.enter(system)
+		w.byOthers(func(m *hosttest.Machine) {
+			m.SetProfile(system, 0)
+			m.BootEntry = system
+			m.SetRunning(system)
 		})
 		w.serve(system)
 	},
 	"nixos-rebuild boot": func(w *week) {
 		system := w.fresh()
-		w.byOthers(func(m *machine) {
-			m.install(system, 0)
-			m.boots = system
+		w.byOthers(func(m *hosttest.Machine) {
+			m.SetProfile(system, 0)
+			m.BootEntry = system
 		})
 	},
 	"nixos-rebuild switch --rollback": func(w *week) {
-		if system, generation := w.earlier(); system != "" && w.m.runs == w.m.profile && w.pending == "" && !w.disturbed {
-			w.leave(w.m.machine, system, false)
-			w.byOthers(func(m *machine) {
-				m.install(system, generation)
-				m.boots = system
-				m.enter(system)
+		if system, generation := w.earlier(); system != "" && w.m.Running == w.m.SystemProfile && w.pending == "" && !w.disturbed {
+			w.leave(w.m.Machine, system, false)
+			w.byOthers(func(m *hosttest.Machine) {
+				m.SetProfile(system, generation)
+				m.BootEntry = system
+				m.SetRunning(system)
 			})
 		}
 	},
 	"delete a generation": func(w *week) {
-		numbers := slices.Sorted(maps.Keys(w.m.generations))
-		if number := numbers[w.random.IntN(len(numbers))]; number != w.m.generation {
-			w.m.touch(func() { delete(w.m.generations, number) })
+		numbers := slices.Sorted(maps.Keys(w.m.Generations))
+		if number := numbers[w.random.IntN(len(numbers))]; number != w.m.Generation {
+			w.m.Update(func() { delete(w.m.Generations, number) })
 		}
 	},
 }
@@ -376,7 +373,7 @@ func TestRandomHistories(t *testing.T) {
 	const length = 10
 	var systems []string
 	for i := range length + 2 {
-		systems = append(systems, system(t, fmt.Sprint("s", i)))
+		systems = append(systems, hosttest.WriteSystem(t, fmt.Sprint("s", i)))
 	}
 	names := slices.Sorted(maps.Keys(events))
 	// These have rare sequences: the boot menu after a failed trial boot, a staged system that another tool replaces, and
@@ -391,10 +388,10 @@ func TestRandomHistories(t *testing.T) {
 			playWithEachRepair(t, func(t *testing.T, repair func(colleague)) {
 				w := &week{site: newSite(t), random: rand.New(rand.NewPCG(seed+tooltest.Seed(t), 71)), unused: systems[1:]}
 				w.operator = &operator{served: []string{systems[0]}, rejected: map[string]bool{}}
-				w.m = w.add("n")
-				w.m.generations, w.m.generation, w.m.restarts = map[int]string{}, 1, 20*time.Second
-				w.m.runs, w.m.profile, w.m.boots, w.m.booted = systems[0], systems[0], systems[0], systems[0]
-				w.m.touch(func() { w.m.touchLink(&w.m.bootedLink) })
+				w.m = w.Add("n")
+				w.m.Generations, w.m.Generation, w.m.RebootTime = map[int]string{}, 1, 20*time.Second
+				w.m.Running, w.m.SystemProfile, w.m.BootEntry, w.m.Booted = systems[0], systems[0], systems[0], systems[0]
+				w.m.Update(func() { w.m.TouchLink(&w.m.BootedLink) })
 				for i := range length + 2 {
 					name := names[w.random.IntN(len(names))]
 					if i >= length {
@@ -402,15 +399,15 @@ func TestRandomHistories(t *testing.T) {
 					}
 					w.story = append(w.story, name)
 					w.hadGeneration = map[string]bool{}
-					w.m.touch(func() {
-						for _, system := range w.m.generations {
+					w.m.Update(func() {
+						for _, system := range w.m.Generations {
 							w.hadGeneration[system] = true
 						}
 					})
 					events[name](w)
 				}
 				w.story = append(w.story, "deploy with a failing unit")
-				w.run(systems[length+1], flawUnit, nil, nil)
+				w.run(systems[length+1], hosttest.FlawUnit, nil, nil)
 				repair(w.colleague(systems[length+1]))
 			})
 		})

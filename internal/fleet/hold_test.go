@@ -6,44 +6,47 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 )
 
 func TestHold(t *testing.T) {
-	rival := func(at string, late bool) func(*Fleet, *member) {
-		return func(_ *Fleet, m *member) { m.fault = &hostFault{kind: faultRivalHold, at: at, late: late} }
+	rival := func(at string, late bool) func(*Fleet, *hosttest.Node) {
+		return func(_ *Fleet, m *hosttest.Node) {
+			m.Fault = &hosttest.Fault{Kind: hosttest.FaultRivalLock, At: at, Late: late}
+		}
 	}
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	const whole = "n copy, n do drain, n test, n do enable, n finalize, n close"
 	for _, tt := range []struct {
 		name, before, after string
-		arrange             func(*Fleet, *member)
+		arrange             func(*Fleet, *hosttest.Node)
 		// own are the exchanges that serve only the hold.
 		want, did, own string
 	}{
 		{"a plain switch needs no exchange for it", "", "", nil, "switched", "n copy, n test, n finalize", ""},
 		{"steps need two", "drain!/", "enable!", nil, "switched", whole, "hold release_hold"},
-		{"the host is held for a while", "drain!/", "enable!", func(_ *Fleet, m *member) { m.heldBy("ann", 50*time.Second) }, "switched", whole, "hold release_hold"},
-		{"the host is held for too long", "drain!/", "", func(_ *Fleet, m *member) { m.heldBy("ann", time.Hour) },
+		{"the host is held for a while", "drain!/", "enable!", func(_ *Fleet, m *hosttest.Node) { m.LockFor("ann", 50*time.Second) }, "switched", whole, "hold release_hold"},
+		{"the host is held for too long", "drain!/", "", func(_ *Fleet, m *hosttest.Node) { m.LockFor("ann", time.Hour) },
 			"locked: waited 1m0s for the deploy by ann@elsewhere", "", ""},
-		{"a copy doesn't wait", "", "", func(f *Fleet, m *member) { f.Goal = job.GoalPush; m.heldBy("ann", time.Hour) }, "staged", "n copy", ""},
-		{"the holder brings the same system", "drain!/", "", func(_ *Fleet, m *member) {
-			m.heldBy("ann", 20*time.Second)
-			m.now = time.Now()
-			m.after(10*time.Second, func() { m.install(toplevel, 0); m.runs, m.boots = toplevel, toplevel })
+		{"a copy doesn't wait", "", "", func(f *Fleet, m *hosttest.Node) { f.Goal = job.GoalPush; m.LockFor("ann", time.Hour) }, "staged", "n copy", ""},
+		{"the holder brings the same system", "drain!/", "", func(_ *Fleet, m *hosttest.Node) {
+			m.LockFor("ann", 20*time.Second)
+			m.Now = time.Now()
+			m.After(10*time.Second, func() { m.SetProfile(toplevel, 0); m.Running, m.BootEntry = toplevel, toplevel })
 		}, "unchanged", "", ""},
-		{"the holder finishes and exits while the probe's answer is on its way", "drain!/", "", func(_ *Fleet, m *member) {
-			m.hold = fakeHold{id: "ours", who: host.Hold{Process: endedProcess}.Line(), until: time.Now().Add(time.Minute)}
-			m.now, m.connects, m.latency = time.Now(), 0, 10*time.Second
-			m.after(25*time.Second, func() { // the host is read after 20 s, and its answer arrives after 30
-				m.install(toplevel, 0)
-				m.runs, m.boots, m.hold.until = toplevel, toplevel, time.Time{}
+		{"the holder finishes and exits while the probe's answer is on its way", "drain!/", "", func(_ *Fleet, m *hosttest.Node) {
+			m.Lock = hosttest.Lock{ID: "ours", Who: host.Hold{Process: hosttest.EndedProcess}.Line(), Until: time.Now().Add(time.Minute)}
+			m.Now, m.ConnectTime, m.Latency = time.Now(), 0, 10*time.Second
+			m.After(25*time.Second, func() { // the host is read after 20 s, and its answer arrives after 30
+				m.SetProfile(toplevel, 0)
+				m.Running, m.BootEntry, m.Lock.Until = toplevel, toplevel, time.Time{}
 			})
 		}, "unchanged", "", ""},
 		{"another one comes ahead of the switch", "", "", rival("copy", true), "switched", "n copy, n test, n test, n finalize", ""},
-		{"and so in lockstep", "", "", func(f *Fleet, m *member) {
+		{"and so in lockstep", "", "", func(f *Fleet, m *hosttest.Node) {
 			f.Rollout.Strategy = rollout.Lockstep
 			rival("copy", true)(f, m)
 		}, "switched", "n copy, n test, n test, n finalize", ""},
@@ -55,7 +58,7 @@ func TestHold(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSite(t)
-				m := s.add("n")
+				m := s.Add("n")
 				got := s.runSteps(t.Context(), toplevel, "n", tt.before, tt.after, func(f *Fleet) {
 					if tt.arrange != nil {
 						tt.arrange(f, m)
@@ -63,7 +66,7 @@ func TestHold(t *testing.T) {
 				})
 				s.ended(t, got.results[0], tt.want, tt.did)
 				var own []string
-				for _, call := range s.heard["n"] {
+				for _, call := range s.NodeCalls["n"] {
 					if call == " hold" || call == " release_hold" {
 						own = append(own, call[1:])
 					}

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -44,7 +45,7 @@ func (w *twinFleet) commit() {
 			w.flake[i].Toplevel = storepath.MustParse(system)
 		}
 		if luck == 2 {
-			w.nodes[n.Name].flaws[system] = flawUnit
+			w.Nodes[n.Name].Flaws[system] = hosttest.FlawUnit
 		}
 	}
 }
@@ -68,14 +69,14 @@ func (w *twinFleet) apply(nodes []nodemap.Node, retries string) []report.Result 
 			cancel()
 		}
 		if r.Result != nil && r.Result.Verdict == verdict.Switched && w.dies[r.Result.Toplevel] {
-			m := w.nodes[r.Result.Node]
-			m.touch(func() { m.after(12*time.Second, func() { m.fail("late.service") }) })
+			m := w.Nodes[r.Result.Node]
+			m.Update(func() { m.After(12*time.Second, func() { m.FailUnit("late.service") }) })
 		}
 	}
 	for _, n := range nodes {
 		run.Nodes = append(run.Nodes, n.Name)
 		if w.random.IntN(12) == 0 {
-			w.nodes[n.Name].refuses = func() error { return refused }
+			w.Nodes[n.Name].Refuses = func() error { return hosttest.ErrRefused }
 		}
 	}
 	deadCanary := len(nodes) > 0 && w.isDeadCanary(nodes[0])
@@ -86,22 +87,22 @@ func (w *twinFleet) apply(nodes []nodemap.Node, retries string) []report.Result 
 	stopped := deadCanary
 	sawCanary := false
 	for _, n := range nodes {
-		m, system := w.nodes[n.Name], n.Toplevel.String()
-		m.refuses = nil
-		activated := m.deeds&didActivate != 0
+		m, system := w.Nodes[n.Name], n.Toplevel.String()
+		m.Refuses = nil
+		activated := m.WasActivated()
 		if activated && stopped {
 			w.t.Errorf("%s was changed behind a failed canary: %s", n.Name, fleetRun{results: run.Results}.verdicts())
 		}
-		stopped = stopped || (activated && !sawCanary && (w.dies[system] || m.flaws[system] != ""))
-		sawCanary = sawCanary || activated || m.watched
+		stopped = stopped || (activated && !sawCanary && (w.dies[system] || m.Flaws[system] != ""))
+		sawCanary = sawCanary || activated || m.Watched
 	}
 	return run.Results
 }
 
 // isDeadCanary reports whether the node has got its present system as the first of several, and its service has died since.
 func (w *twinFleet) isDeadCanary(n nodemap.Node) (dead bool) {
-	m := w.nodes[n.Name]
-	m.touch(func() { dead = m.runs == n.Toplevel.String() && slices.Contains(m.failed, "late.service") })
+	m := w.Nodes[n.Name]
+	m.Update(func() { dead = m.Running == n.Toplevel.String() && slices.Contains(m.FailedUnits, "late.service") })
 	for _, run := range w.reports {
 		if run.Changed()[n.Name].Parts != nil {
 			return dead && len(run.Nodes) > 1 && run.Nodes[0] == n.Name
@@ -159,7 +160,7 @@ func (w *twinFleet) play() (story string) {
 	time.Sleep(time.Hour)
 	story += ": " + fleetRun{results: results}.verdicts() + ";"
 	for _, n := range w.flake {
-		story += fmt.Sprintf(" %s/%s", short(w.nodes[n.Name].runs), short(w.nodes[n.Name].boots))
+		story += fmt.Sprintf(" %s/%s", short(w.Nodes[n.Name].Running), short(w.Nodes[n.Name].BootEntry))
 	}
 	return story
 }
@@ -169,7 +170,7 @@ func TestEveryHomeGetsTheSameAnswer(t *testing.T) {
 	const length = 8
 	var systems []string
 	for i := range length + 1 {
-		systems = append(systems, system(t, fmt.Sprint("s", i)))
+		systems = append(systems, hosttest.WriteSystem(t, fmt.Sprint("s", i)))
 	}
 	for seed := range uint64(historiesToPlay() / 2) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -180,9 +181,9 @@ func TestEveryHomeGetsTheSameAnswer(t *testing.T) {
 						keepsReports: keepsReports, unused: systems[1:], dies: map[string]bool{},
 					}
 					for _, name := range []string{"a", "b", "c"} {
-						m := w.add(name)
-						m.runs, m.profile, m.boots, m.booted = systems[0], systems[0], systems[0], systems[0]
-						m.flaws = map[string]systemFlaw{}
+						m := w.Add(name)
+						m.Running, m.SystemProfile, m.BootEntry, m.Booted = systems[0], systems[0], systems[0], systems[0]
+						m.Flaws = map[string]hosttest.Flaw{}
 						w.flake = append(w.flake, nodemap.Node{Name: name, Toplevel: storepath.MustParse(systems[0])})
 					}
 					return w

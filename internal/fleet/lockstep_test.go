@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -22,15 +23,15 @@ import (
 // In lockstep no node begins a phase before all have finished the previous one. A node that fails
 // drops out.
 func TestLockstep(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, atOnce := range []int{1, 2} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t)
 			for i, name := range strings.Fields("a b c d") {
-				s.add(name).copies = time.Duration(4-i) * time.Second
+				s.Add(name).CopyTime = time.Duration(4-i) * time.Second
 			}
-			s.nodes["b"].refuses = func() error { return refused }
-			s.nodes["c"].loginFails = true
+			s.Nodes["b"].Refuses = func() error { return hosttest.ErrRefused }
+			s.Nodes["c"].LoginFails = true
 			got := s.run(t, t.Context(), toplevel, "a b c d", func(f *Fleet) {
 				f.Rollout = rollout.Policy{Strategy: rollout.Lockstep, Parallel: atOnce}
 			})
@@ -66,7 +67,7 @@ var phaseOrder = []report.PhaseName{report.Connect, report.Probe, report.Copy, r
 // built already, one is as wanted. Each takes all of its own, in whatever order they stand, and none
 // begins a phase before the previous one is over everywhere.
 func TestLockstepOfMixedNodes(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, tt := range []struct {
 		goal   job.Goal
 		reboot bool
@@ -89,14 +90,14 @@ func TestLockstepOfMixedNodes(t *testing.T) {
 					s := newSite(t)
 					var nodes []nodemap.Node
 					for _, name := range strings.Fields(order) {
-						m := s.add(name)
+						m := s.Add(name)
 						node := nodemap.Node{Name: name, Toplevel: storepath.MustParse(toplevel)}
 						switch name {
 						case "builds":
-							node.DrvPath = storepath.MustParse(newSystem + ".drv")
+							node.DrvPath = storepath.MustParse(hosttest.NewSystem + ".drv")
 						case "done":
-							m.runs, m.profile, m.boots, m.valid[toplevel] = toplevel, toplevel, toplevel, true
-							m.booted = toplevel
+							m.Running, m.SystemProfile, m.BootEntry, m.Valid[toplevel] = toplevel, toplevel, toplevel, true
+							m.Booted = toplevel
 						}
 						nodes = append(nodes, node)
 					}
@@ -110,7 +111,7 @@ func TestLockstepOfMixedNodes(t *testing.T) {
 					f.rebootWith(tt.goal, tt.reboot)
 					got.results = s.apply(t.Context(), f, nodes, nil)
 					for _, r := range got.results {
-						m := s.nodes[r.Node]
+						m := s.Nodes[r.Node]
 						if r.Node == "done" {
 							if tt.goal.Activates() || tt.goal.Boots() {
 								if r.Verdict != verdict.Unchanged {
@@ -122,11 +123,11 @@ func TestLockstepOfMixedNodes(t *testing.T) {
 						if r.Verdict != tt.want {
 							t.Errorf("%s is %s (%s), want %s", r.Node, r.Verdict, r.Reason, tt.want)
 						}
-						if runs, boots := m.runs == toplevel, m.boots == toplevel; runs != tt.runs || boots != tt.boots {
+						if runs, boots := m.Running == toplevel, m.BootEntry == toplevel; runs != tt.runs || boots != tt.boots {
 							t.Errorf("%s runs the system: %v, boots it: %v; want %v and %v", r.Node, runs, boots, tt.runs, tt.boots)
 						}
 					}
-					if diff := cmp.Diff(tt.build, s.callsOf("builds")); diff != "" {
+					if diff := cmp.Diff(tt.build, s.CallsOf("builds")); diff != "" {
 						t.Errorf("calls of the host that builds (-want +got):\n%s", diff)
 					}
 					at := 0
@@ -151,43 +152,43 @@ func TestLockstepOfMixedNodes(t *testing.T) {
 func TestLockstepGoesBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		s.add("a")
-		done := s.add("b")
-		done.runs, done.profile, done.boots = earlier, earlier, earlier
-		s.add("c").loaderFails = true
+		s.Add("a")
+		done := s.Add("b")
+		done.Running, done.SystemProfile, done.BootEntry = hosttest.EarlierSystem, hosttest.EarlierSystem, hosttest.EarlierSystem
+		s.Add("c").LoaderFails = true
 		f := s.fleetWith(func(f *Fleet) {
 			f.Rollback = &job.Rollback{To: 3}
 			f.BuildThere = &closure.Build{}
 			f.Deploy = onTarget()
 			f.Rollout = rollout.Policy{Strategy: rollout.Lockstep}
 		})
-		got := fleetRun{results: s.apply(t.Context(), f, []nodemap.Node{{Name: "a", DrvPath: storepath.MustParse(newSystem + ".drv")}, {Name: "b"}, {Name: "c"}}, nil)}
+		got := fleetRun{results: s.apply(t.Context(), f, []nodemap.Node{{Name: "a", DrvPath: storepath.MustParse(hosttest.NewSystem + ".drv")}, {Name: "b"}, {Name: "c"}}, nil)}
 		if want := "a switched, b unchanged, c unfinalized"; got.verdicts() != want {
 			t.Errorf("%s, want %s", got.verdicts(), want)
 		}
-		if a := s.nodes["a"]; a.runs != earlier || a.boots != earlier {
-			t.Errorf("a runs %s and boots %s", a.runs, a.boots)
+		if a := s.Nodes["a"]; a.Running != hosttest.EarlierSystem || a.BootEntry != hosttest.EarlierSystem {
+			t.Errorf("a runs %s and boots %s", a.Running, a.BootEntry)
 		}
 	})
 }
 
 // A rule that breaks before a phase doesn't stop a node without that phase.
 func TestLockstepStopsWhoHasMoreToDo(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		s.add("bare")
-		s.add("builds")
-		s.add("closed").refuses = func() error { return refused }
+		s.Add("bare")
+		s.Add("builds")
+		s.Add("closed").Refuses = func() error { return hosttest.ErrRefused }
 		f := s.fleetWith(func(f *Fleet) {
 			f.Goal = job.GoalPush
 			f.BuildThere = &closure.Build{}
 			f.Deploy = onTarget()
 			f.Rollout = rollout.Policy{Strategy: rollout.Lockstep, MaxFailures: limit("1")}
 		})
-		s.nodes["builds"].copyFails = true
+		s.Nodes["builds"].CopyFails = true
 		got := fleetRun{results: s.apply(t.Context(), f, []nodemap.Node{
-			{Name: "bare", Toplevel: storepath.MustParse(toplevel)}, {Name: "builds", Toplevel: storepath.MustParse(toplevel), DrvPath: storepath.MustParse(newSystem + ".drv")},
+			{Name: "bare", Toplevel: storepath.MustParse(toplevel)}, {Name: "builds", Toplevel: storepath.MustParse(toplevel), DrvPath: storepath.MustParse(hosttest.NewSystem + ".drv")},
 			{Name: "closed", Toplevel: storepath.MustParse(toplevel)},
 		}, nil)}
 		if want := "bare staged, builds copy-failed, closed unreachable"; got.verdicts() != want {
@@ -198,11 +199,11 @@ func TestLockstepStopsWhoHasMoreToDo(t *testing.T) {
 
 // A rule that breaks between two phases reports how far each node came.
 func TestLockstepStopsBetweenPhases(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		s.add("a")
-		s.add("b").loginFails = true
+		s.Add("a")
+		s.Add("b").LoginFails = true
 		got := s.run(t, t.Context(), toplevel, "a b", func(f *Fleet) {
 			f.Rollout = rollout.Policy{Strategy: rollout.Lockstep, MaxFailures: limit("0")}
 		})
@@ -212,7 +213,7 @@ func TestLockstepStopsBetweenPhases(t *testing.T) {
 		if want := "--max-failures 0: 1 of 2 nodes have failed (b); the boot entry was not made"; got.reason("a") != want {
 			t.Errorf("%q, want %q", got.reason("a"), want)
 		}
-		if s.nodes["a"].boots != "/old" {
+		if s.Nodes["a"].BootEntry != "/old" {
 			t.Error("the boot entry was made in spite of the rule")
 		}
 	})
@@ -220,12 +221,12 @@ func TestLockstepStopsBetweenPhases(t *testing.T) {
 
 // A reboot that was asked for and did not begin is a failure.
 func TestNotRebooted(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, goal := range []job.Goal{job.GoalBoot, job.GoalSwitch} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t)
-			s.add("a")
-			s.add("b").loaderFails = true
+			s.Add("a")
+			s.Add("b").LoaderFails = true
 			got := s.run(t, t.Context(), toplevel, "a b", func(f *Fleet) {
 				f.rebootWith(goal, true)
 				f.Rollout = rollout.Policy{Strategy: rollout.Lockstep, MaxFailures: limit("0")}
@@ -240,19 +241,19 @@ func TestNotRebooted(t *testing.T) {
 // In lockstep a long phase of another node makes a probe old, too. The next one notices that the
 // closure is gone.
 func TestLockstepProbesAgain(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		s.add("a").switches = time.Hour
-		second := s.add("b")
-		second.valid[toplevel] = true
+		s.Add("a").SwitchTime = time.Hour
+		second := s.Add("b")
+		second.Valid[toplevel] = true
 		got := s.run(t, t.Context(), toplevel, "a b", func(f *Fleet) {
 			f.Rollout.Strategy = rollout.Lockstep
 			emit := f.Emit
 			f.Emit = func(r report.Record) {
 				emit(r)
 				if r.Phase != nil && r.Phase.Node == "a" && r.Phase.Name == report.Switch {
-					delete(second.valid, toplevel)
+					delete(second.Valid, toplevel)
 				}
 			}
 		})

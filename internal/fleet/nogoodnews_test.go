@@ -4,21 +4,22 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
 // A request for the lock that fails has not taken it, so no step may begin.
 func TestFailedRequestForTheLock(t *testing.T) {
-	toplevel := system(t, "new")
-	for _, kind := range []faultKind{faultDenied, faultGone} {
+	toplevel := hosttest.WriteSystem(t, "new")
+	for _, kind := range []hosttest.FaultKind{hosttest.FaultDenied, hosttest.FaultGone} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t)
-			m := s.add("n")
-			m.fault = &hostFault{kind: kind, at: "phase copy", late: true}
-			m.holds = map[string]bool{}
+			m := s.Add("n")
+			m.Fault = &hosttest.Fault{Kind: kind, At: "phase copy", Late: true}
+			m.Checks = map[string]bool{}
 			got := s.runSteps(t.Context(), toplevel, "n", "", "", func(f *Fleet) { f.Goal = "boot" })
-			if r := got.results[0]; r.Verdict.Good() || s.has("n finalize") || r.HostChanged != "no" {
-				t.Errorf("%s: %s (%s), changed: %s; calls: %s", kind, r.Verdict, r.Reason, r.HostChanged, s.callsOf("n"))
+			if r := got.results[0]; r.Verdict.Good() || s.HasCall("n finalize") || r.HostChanged != "no" {
+				t.Errorf("%s: %s (%s), changed: %s; calls: %s", kind, r.Verdict, r.Reason, r.HostChanged, s.CallsOf("n"))
 			}
 		})
 	}
@@ -26,7 +27,7 @@ func TestFailedRequestForTheLock(t *testing.T) {
 
 // A reboot undoes --goal test. The test login after the last step may be all that notices it.
 func TestRebootAtTheLastLogin(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := stepsSite(t, "n", "", "warm!", "")
 		got := s.runSteps(t.Context(), toplevel, "n", "", "warm!", func(f *Fleet) {
@@ -35,12 +36,12 @@ func TestRebootAtTheLastLogin(t *testing.T) {
 			f.Emit = func(r report.Record) {
 				emit(r)
 				if r.Phase != nil && r.Phase.Name == report.After {
-					s.nodes["n"].fault = &hostFault{kind: faultReboot, at: "login"}
+					s.Nodes["n"].Fault = &hosttest.Fault{Kind: hosttest.FaultReboot, At: "login"}
 				}
 			}
 		})
 		if got.verdicts() != "n rebooted" {
-			t.Errorf("%s; the host runs %s", got.verdicts(), s.nodes["n"].runs)
+			t.Errorf("%s; the host runs %s", got.verdicts(), s.Nodes["n"].Running)
 		}
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -25,21 +26,21 @@ func siteOf(t *testing.T, toplevel, words string) (*site, *Fleet, []nodemap.Node
 	for _, word := range strings.Fields(words) {
 		parts := strings.Split(word, "<")
 		name, optional := strings.CutSuffix(parts[0], "?")
-		s.add(name).switches = time.Second
+		s.Add(name).SwitchTime = time.Second
 		nodes = append(nodes, nodemap.Node{Name: name, MaySkip: optional, Awaits: parts[1:], DependsOn: parts[1:], Toplevel: storepath.MustParse(toplevel)})
 	}
 	t.Cleanup(func() {
-		if s.open != 0 {
-			t.Errorf("%d connections are still open", s.open)
+		if s.OpenConnections != 0 {
+			t.Errorf("%d connections are still open", s.OpenConnections)
 		}
 	})
 	return s, s.fleet(func(report.Record) {}), nodes
 }
 
-func off() error { return refused }
+func off() error { return hosttest.ErrRefused }
 
 func TestOfflineAndDependencies(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, tt := range []struct {
 		name, nodes string
 		change      func(*Fleet, *site)
@@ -49,36 +50,36 @@ func TestOfflineAndDependencies(t *testing.T) {
 		inOrder []string
 	}{
 		{name: "offline is no failure", nodes: "a? b? c", want: "a skipped, b switched, c switched", change: func(f *Fleet, s *site) {
-			s.nodes["a"].refuses, f.Rollout.MaxFailures = off, limit("0")
+			s.Nodes["a"].Refuses, f.Rollout.MaxFailures = off, limit("0")
 		}},
 		{name: "the next node is the canary", nodes: "a? b<a c d", want: "a skipped, b not-started, c copy-failed, d not-started", code: 1, change: func(f *Fleet, s *site) {
-			s.nodes["a"].refuses, s.nodes["c"].copyFails, f.Rollout.Canary = off, true, 1
+			s.Nodes["a"].Refuses, s.Nodes["c"].CopyFails, f.Rollout.Canary = off, true, 1
 		}},
 		{name: "a share is one of the online hosts", nodes: "a? b? c d", want: "a skipped, b skipped, c copy-failed, d not-started", code: 1, change: func(f *Fleet, s *site) {
-			s.nodes["a"].refuses, s.nodes["b"].refuses, s.nodes["c"].copyFails = off, off, true
+			s.Nodes["a"].Refuses, s.Nodes["b"].Refuses, s.Nodes["c"].CopyFails = off, off, true
 			f.Rollout.MaxFailures, f.Rollout.Batch = limit("25%"), 1
 		}},
 		{name: "a panic stays with its node", nodes: "a b<a c", want: "a unknown, b not-started, c switched", code: 1, change: func(_ *Fleet, s *site) {
-			s.nodes["a"].refuses = func() error { panic(bug.Planted) }
+			s.Nodes["a"].Refuses = func() error { panic(bug.Planted) }
 		}},
-		{name: "all are offline", nodes: "a?", want: "a skipped", change: func(_ *Fleet, s *site) { s.nodes["a"].refuses = off }},
+		{name: "all are offline", nodes: "a?", want: "a skipped", change: func(_ *Fleet, s *site) { s.Nodes["a"].Refuses = off }},
 		{name: "another key is not offline", nodes: "a?", want: "a host-key-refused", code: 1, change: func(_ *Fleet, s *site) {
-			s.nodes["a"].refuses = func() error { return &remote.Error{Kind: remote.HostKeyRefused} }
+			s.Nodes["a"].Refuses = func() error { return &remote.Error{Kind: remote.HostKeyRefused} }
 		}},
 		{name: "a host that the run cuts off", nodes: "a b?", want: "a switched, b unreachable", code: 1, change: func(f *Fleet, s *site) {
 			f.Rollout.Batch = 1
-			s.nodes["b"].refuses = func() error { return map[bool]error{true: refused}[s.has("a test")] }
+			s.Nodes["b"].Refuses = func() error { return map[bool]error{true: hosttest.ErrRefused}[s.HasCall("a test")] }
 		}},
 		{name: "a chain", nodes: "a b<a c<a<b", want: "a switched, b switched, c switched", inOrder: []string{"a finalize", "b test", "b finalize", "c test"}},
 		{name: "a failure holds back only its dependents", nodes: "a b<a c", want: "a copy-failed, b not-started, c switched", code: 1, change: func(_ *Fleet, s *site) {
-			s.nodes["a"].copyFails = true
+			s.Nodes["a"].CopyFails = true
 		}},
 		{name: "a push has no order", nodes: "a b<a", want: "a copy-failed, b staged", code: 1, change: func(f *Fleet, s *site) {
-			s.nodes["a"].copyFails, f.Goal = true, job.GoalPush
+			s.Nodes["a"].CopyFails, f.Goal = true, job.GoalPush
 		}},
 		{name: "a dependency outside the run", nodes: "b<a", want: "b switched"},
 		{name: "the router opens the way", nodes: "a b<a", want: "a switched, b switched", change: func(_ *Fleet, s *site) {
-			s.nodes["b"].refuses = func() error { return map[bool]error{false: refused}[s.has("a test")] }
+			s.Nodes["b"].Refuses = func() error { return map[bool]error{false: hosttest.ErrRefused}[s.HasCall("a test")] }
 		}},
 	} {
 		for _, policy := range []rollout.Policy{{}, {Parallel: rollout.All}, {Parallel: 2, Strategy: rollout.Lockstep}} {
@@ -92,10 +93,10 @@ func TestOfflineAndDependencies(t *testing.T) {
 					if code := report.Summarize(got.results, false, 0).ExitCode; got.verdicts() != tt.want || code != tt.code {
 						t.Errorf("%s, exit code %d; want %s, %d", got.verdicts(), code, tt.want, tt.code)
 					}
-					for i, call := range s.calls {
-						s.calls[i] = strings.Replace(call, "accept ", "", 1)
+					for i, call := range s.Calls {
+						s.Calls[i] = strings.Replace(call, "accept ", "", 1)
 					}
-					if calls := slices.DeleteFunc(s.calls, func(c string) bool { return !slices.Contains(tt.inOrder, c) }); !slices.Equal(calls, tt.inOrder) {
+					if calls := slices.DeleteFunc(s.Calls, func(c string) bool { return !slices.Contains(tt.inOrder, c) }); !slices.Equal(calls, tt.inOrder) {
 						t.Errorf("calls %q, want %q", calls, tt.inOrder)
 					}
 				})
@@ -105,24 +106,24 @@ func TestOfflineAndDependencies(t *testing.T) {
 }
 
 func TestAWaitingNodeHoldsNobodyUp(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s, f, nodes := siteOf(t, toplevel, "a b<a c d")
-		s.nodes["a"].switches, f.Rollout.Parallel = 10*time.Second, 2
+		s.Nodes["a"].SwitchTime, f.Rollout.Parallel = 10*time.Second, 2
 		began := time.Now()
 		s.apply(t.Context(), f, nodes, nil)
 		if took := time.Since(began).Round(time.Second); took != 11*time.Second {
-			t.Errorf("it took %v: %q", took, s.calls)
+			t.Errorf("it took %v: %q", took, s.Calls)
 		}
 	})
 }
 
 func TestCopiesDuringBuilds(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, builds := range []time.Duration{0, 5 * time.Second, time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
 			s, f, nodes := siteOf(t, toplevel, "slow quick broken later")
-			s.nodes["quick"].copies, s.nodes["broken"].copies, f.Rollout.Batch = 10*time.Second, 10*time.Second, 3
+			s.Nodes["quick"].CopyTime, s.Nodes["broken"].CopyTime, f.Rollout.Batch = 10*time.Second, 10*time.Second, 3
 			var got fleetRun
 			s.watch(f, nodes, func() {
 				run := f.Start(t.Context(), nodes)
@@ -130,12 +131,12 @@ func TestCopiesDuringBuilds(t *testing.T) {
 					run.Supply(n.Name)
 				}
 				time.Sleep(builds)
-				if builds > 0 && !s.has("quick copy") || s.has("quick test") || s.has("slow copy") || s.has("later connect") {
-					t.Errorf("during builds of %v: %q", builds, s.calls)
+				if builds > 0 && !s.HasCall("quick copy") || s.HasCall("quick test") || s.HasCall("slow copy") || s.HasCall("later connect") {
+					t.Errorf("during builds of %v: %q", builds, s.Calls)
 				}
 				got.results = run.Deploy(t.Context(), map[string]error{"broken": errors.New("no")})
 			})
-			copies := len(slices.DeleteFunc(s.calls, func(c string) bool { return c != "quick copy" }))
+			copies := len(slices.DeleteFunc(s.Calls, func(c string) bool { return c != "quick copy" }))
 			if got.verdicts() != "slow switched, quick switched, broken build-failed, later switched" || copies != 1 {
 				t.Errorf("after builds of %v: %s, with %d copies to quick", builds, got.verdicts(), copies)
 			}
@@ -143,7 +144,7 @@ func TestCopiesDuringBuilds(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		s, f, nodes := siteOf(t, toplevel, "a")
-		s.nodes["a"].copies = time.Hour
+		s.Nodes["a"].CopyTime = time.Hour
 		run, began := f.Start(t.Context(), nodes), time.Now()
 		run.Supply("a")
 		synctest.Wait()
@@ -154,10 +155,10 @@ func TestCopiesDuringBuilds(t *testing.T) {
 }
 
 func TestPlanBehindASkippedNode(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s, f, nodes := siteOf(t, toplevel, "a? b<a c<b")
-		s.nodes["a"].refuses, s.nodes["b"].refuses, s.nodes["c"].refuses = off, off, off
+		s.Nodes["a"].Refuses, s.Nodes["b"].Refuses, s.Nodes["c"].Refuses = off, off, off
 		var got []string
 		for _, p := range s.plan(t.Context(), f, nodes, nil, deploy.PlanOptions{}) {
 			got = append(got, string(p.Verdict))
@@ -170,16 +171,16 @@ func TestPlanBehindASkippedNode(t *testing.T) {
 
 // What somebody else does during a long copy must reach the guard.
 func TestProbeAfterALongCopy(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for copies, want := range inOrder(map[time.Duration]string{time.Second: "/old", 20 * time.Second: "/theirs"}) {
 		synctest.Test(t, func(t *testing.T) {
 			s, f, nodes := siteOf(t, toplevel, "a")
-			m := s.nodes["a"]
-			m.copies, f.Source = copies, &job.Source{}
+			m := s.Nodes["a"]
+			m.CopyTime, f.Source = copies, &job.Source{}
 			time.AfterFunc(copies/2, func() {
-				m.mu.Lock()
-				defer m.mu.Unlock()
-				m.runs = "/theirs"
+				m.Mu.Lock()
+				defer m.Mu.Unlock()
+				m.Running = "/theirs"
 			})
 			if got := s.apply(t.Context(), f, nodes, nil)[0]; got.From.Running != want {
 				t.Errorf("after a copy of %v the host was judged by %s, want %s", copies, got.From.Running, want)

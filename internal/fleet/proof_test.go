@@ -5,12 +5,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 )
 
 // A node without a pin doesn't get the machine of a pinned one because it has a head start.
 func TestProofBeatsAHeadStart(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, tt := range []struct {
 		name, nodes string
 		strategy    rollout.Strategy
@@ -22,8 +23,8 @@ func TestProofBeatsAHeadStart(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s, f, nodes := siteOf(t, toplevel, tt.nodes)
 				f.Identities, f.Rollout.Strategy = pinnedKeys("stray router", "pinned"), tt.strategy
-				s.nodes["stray"].id, s.nodes["stray"].copies = "same", 10*time.Second
-				s.nodes["pinned"].id, s.nodes["pinned"].connects = "same", time.Second
+				s.Nodes["stray"].ID, s.Nodes["stray"].CopyTime = "same", 10*time.Second
+				s.Nodes["pinned"].ID, s.Nodes["pinned"].ConnectTime = "same", time.Second
 				var got fleetRun
 				s.watch(f, nodes, func() {
 					run := f.Start(t.Context(), nodes)
@@ -31,8 +32,8 @@ func TestProofBeatsAHeadStart(t *testing.T) {
 					synctest.Wait()
 					got.results = run.Deploy(t.Context(), nil)
 				})
-				if want := "stray wrong-host, router switched, pinned switched"; got.verdicts() != want || s.has("stray copy") || s.has("stray test") {
-					t.Errorf("%s, want %s; calls %q", got.verdicts(), want, s.calls)
+				if want := "stray wrong-host, router switched, pinned switched"; got.verdicts() != want || s.HasCall("stray copy") || s.HasCall("stray test") {
+					t.Errorf("%s, want %s; calls %q", got.verdicts(), want, s.Calls)
 				}
 			})
 		})
@@ -41,11 +42,11 @@ func TestProofBeatsAHeadStart(t *testing.T) {
 
 // A system that is built first doesn't reach the store of an earlier node's machine.
 func TestNoCopyToAnotherNodesMachine(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, connects := range []time.Duration{time.Second, 2 * proofWait} {
 		synctest.Test(t, func(t *testing.T) {
 			s, f, nodes := siteOf(t, toplevel, "building stray")
-			s.nodes["building"].id, s.nodes["building"].connects, s.nodes["stray"].id = "same", connects, "same"
+			s.Nodes["building"].ID, s.Nodes["building"].ConnectTime, s.Nodes["stray"].ID = "same", connects, "same"
 			var got fleetRun
 			s.watch(f, nodes, func() {
 				run := f.Start(t.Context(), nodes)
@@ -53,8 +54,8 @@ func TestNoCopyToAnotherNodesMachine(t *testing.T) {
 				time.Sleep(time.Hour)
 				got.results = run.Deploy(t.Context(), nil)
 			})
-			if want := "building switched, stray wrong-host"; got.verdicts() != want || s.has("stray copy") {
-				t.Errorf("%s, want %s; calls %q", got.verdicts(), want, s.calls)
+			if want := "building switched, stray wrong-host"; got.verdicts() != want || s.HasCall("stray copy") {
+				t.Errorf("%s, want %s; calls %q", got.verdicts(), want, s.Calls)
 			}
 		})
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -22,7 +23,7 @@ import (
 // DEPLOY_SSH_JOBS says how many. The name of a subtest is its seed.
 func TestRandomJobs(t *testing.T) {
 	t.Parallel()
-	store := newFakeStore(t)
+	store := hosttest.NewStore(t)
 	for seed := range howMany(t, 250) {
 		t.Run(fmt.Sprintf("%05d", seed), func(t *testing.T) {
 			t.Parallel()
@@ -35,7 +36,7 @@ func TestRandomJobs(t *testing.T) {
 				}()
 				j.play(t.Context())
 				for _, node := range j.nodes {
-					if c := j.colleague(node); len(c.m.members) == 1 {
+					if c := j.colleague(node); len(c.m.Nodes) == 1 {
 						repair(c)
 					}
 				}
@@ -56,7 +57,7 @@ func howMany(t *testing.T, usual uint64) int {
 // play plans the job, runs it with its fault, and asks for the status. After a failure it mostly runs again, or goes back.
 func (j *randomJob) play(ctx context.Context) {
 	s := j.site
-	s.tell("%s", strings.Join(j.words, "\n"))
+	s.Logf("%s", strings.Join(j.words, "\n"))
 	var planned map[string]report.Planned
 	if !j.rollback {
 		all := s.plan(ctx, j.fleet(), j.nodes, j.unbuilt, deploy.PlanOptions{DryActivate: true})
@@ -67,23 +68,23 @@ func (j *randomJob) play(ctx context.Context) {
 			}
 		}
 	}
-	j.victim.fault = j.fault
+	j.victim.Fault = j.fault
 	results := j.run(ctx, planned)
-	j.victim.fault = nil
+	j.victim.Fault = nil
 
-	failed := j.victim.killed
+	failed := j.victim.Killed
 	for _, r := range results {
 		failed = failed || !r.Verdict.Good()
 	}
-	for _, m := range s.nodes {
-		m.touch(func() { m.gone, m.unitsUnknown, m.denies = false, false, false })
+	for _, m := range s.Nodes {
+		m.Update(func() { m.Gone, m.UnitsUnknown, m.FailsNextCall = false, false, false })
 	}
 	if failed && j.then != "" {
 		time.Sleep(j.waits)
-		for _, m := range s.nodes {
+		for _, m := range s.Nodes {
 			if j.then == "repaired" {
-				m.touch(func() {
-					m.quirks, m.flaws, m.copyFails, m.refuses, m.lockedOut, m.badKey = quirks{}, nil, false, nil, false, false
+				m.Update(func() {
+					m.Quirks, m.Flaws, m.CopyFails, m.Refuses, m.LockedOut, m.BadKey = hosttest.Quirks{}, nil, false, nil, false, false
 				})
 			}
 		}
@@ -94,7 +95,7 @@ func (j *randomJob) play(ctx context.Context) {
 	}
 	var current []*report.Result
 	for _, r := range results {
-		current = append(current, s.nodes[r.Node].stillTrue(r))
+		current = append(current, s.Nodes[r.Node].CurrentResult(r))
 	}
 	s.statusAgrees(j.fleet(), j.nodes, results)
 	for i, node := range j.nodes {
@@ -104,13 +105,13 @@ func (j *randomJob) play(ctx context.Context) {
 
 func (j *randomJob) colleague(node nodemap.Node) colleague {
 	own := j.fleet()
-	return colleague{j.site, j.site.nodes[node.Name], node, func(f *Fleet) { f.Vault, f.BuildThere = own.Vault, own.BuildThere }}
+	return colleague{j.site, j.site.Nodes[node.Name], node, func(f *Fleet) { f.Vault, f.BuildThere = own.Vault, own.BuildThere }}
 }
 
 func (j *randomJob) run(ctx context.Context, planned map[string]report.Planned) (results []report.Result) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	j.site.interrupt = cancel
+	j.site.Interrupt = cancel
 	f, unbuilt := j.fleet(), j.unbuilt
 	if f.Planned = planned; j.rollback {
 		f.Rollback, unbuilt = &job.Rollback{To: j.to}, nil

@@ -3,14 +3,12 @@ package fleet
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-	"testing"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -22,56 +20,10 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
-// fakeStore has the systems of random jobs on disk.
-type fakeStore struct {
-	dir     string
-	systems map[string]fakeSystem
-}
-
-func (s fakeStore) path(name string) string {
-	return filepath.Join(s.dir, strings.Repeat("0", 32)+"-"+name)
-}
-
-func newFakeStore(t *testing.T) fakeStore {
-	s := fakeStore{dir: t.TempDir(), systems: map[string]fakeSystem{}}
-	check := func(err error) {
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	write := func(path, text string) {
-		check(os.MkdirAll(filepath.Dir(path), 0o755))
-		check(os.WriteFile(path, []byte(text), 0o644))
-	}
-	linux, dbus := s.path("linux"), `{"dbus":"old"}`
-	for name, system := range map[string]fakeSystem{
-		"first": {linux, dbus, "", ""}, "second": {linux, dbus, "", ""}, "needy": {linux, dbus, "", "db"}, "old": {linux, dbus, s.path("old-gui"), ""},
-		"new": {linux, dbus, "", ""}, "new-kernel": {s.path("linux-2"), dbus, "", ""}, "new-dbus": {linux, `{"dbus":"new"}`, "", ""},
-		"new-special": {linux, dbus, s.path("new-gui"), ""}, "new-needy": {linux, dbus, "", "db"},
-	} {
-		dir := s.path(name)
-		s.systems[dir] = system
-		for file, text := range map[string]string{
-			"nixos-version": name, "bin/switch-to-configuration": "", "system": "x86_64-linux", "switch-inhibitors": system.inhibitors, "etc/deploy-ssh-secrets": system.needs,
-		} {
-			if write(filepath.Join(dir, file), text); system.special != "" {
-				write(filepath.Join(system.special, file), text)
-			}
-		}
-		write(system.kernel, "")
-		check(os.Symlink(system.kernel, filepath.Join(dir, "kernel")))
-		if system.special != "" {
-			check(os.Mkdir(filepath.Join(dir, "specialisation"), 0o755))
-			check(os.Symlink(system.special, filepath.Join(dir, "specialisation", "gui")))
-		}
-	}
-	return s
-}
-
 // randomJob is a deploy with its hosts and its fault. All of it follows from a seed.
 type randomJob struct {
 	site   *site
-	store  fakeStore
+	store  hosttest.Store
 	random *rand.Rand
 	// ids chooses the kinds of machine id, apart from all else.
 	ids *rand.Rand
@@ -102,8 +54,8 @@ type randomJob struct {
 
 	// calm says that little but the fault is wrong, so that the deploy gets to late moments.
 	calm   bool
-	victim *member
-	fault  *hostFault
+	victim *hosttest.Node
+	fault  *hosttest.Fault
 	// then is what follows a failure after the time waits: "again", "repaired", "rollback" or nothing.
 	then  string
 	waits time.Duration
@@ -129,7 +81,7 @@ func (j *randomJob) say(words string) {
 	}
 }
 
-func newRandomJob(s *site, store fakeStore, seed uint64) *randomJob {
+func newRandomJob(s *site, store hosttest.Store, seed uint64) *randomJob {
 	j := &randomJob{site: s, store: store, random: rand.New(rand.NewPCG(seed, 51)), texts: map[string]redact.Secret{}, unbuilt: map[string]error{}}
 	j.ids, j.profileDice = rand.New(rand.NewPCG(seed, 1)), rand.New(rand.NewPCG(seed, 2))
 	j.trialDice = rand.New(rand.NewPCG(seed, 3))
@@ -230,7 +182,7 @@ func (j *randomJob) chooseFlags(count int) {
 	}
 }
 
-// chooseSteps returns steps as stepsOf reads them.
+// chooseSteps returns steps as ParseSteps reads them.
 func (j *randomJob) chooseSteps() (before, after string) {
 	if j.random.IntN(5) < 2 {
 		return "", ""
@@ -265,37 +217,37 @@ func (j *randomJob) addNode(i int, before, after string) {
 	j.words = append(j.words, "node "+name+":")
 	wanted := oneOf(j, "new", "new", "new", "new", "new", "new-kernel", "new-kernel", "new-dbus", "new-special", "new-special", "new-needy")
 	j.say(fmt.Sprintf("wants %s; before %q; after %q", wanted, before, after))
-	node := nodemap.Node{Name: name, Toplevel: storepath.MustParse(j.store.path(wanted)), Before: stepsOf(before), After: stepsOf(after)}
-	node.DrvPath = storepath.MustParse(newSystem + ".drv")
+	node := nodemap.Node{Name: name, Toplevel: storepath.MustParse(j.store.Path(wanted)), Before: hosttest.ParseSteps(before), After: hosttest.ParseSteps(after)}
+	node.DrvPath = storepath.MustParse(hosttest.NewSystem + ".drv")
 
-	var m *member
+	var m *hosttest.Node
 	if i > 0 && j.maybe(14, "leads to the machine of a") {
-		m = j.site.lead(name, j.site.nodes["a"].machine)
+		m = j.site.AddOn(name, j.site.Nodes["a"].Machine)
 	} else {
-		m = j.site.add(name)
-		if m.cloned = j.ids.IntN(3) == 0; m.cloned {
+		m = j.site.Add(name)
+		if m.Cloned = j.ids.IntN(3) == 0; m.Cloned {
 			j.say("is a clone")
 		}
-		if m.drops = j.ids.IntN(2) == 0; m.drops {
+		if m.DropsPackets = j.ids.IntN(2) == 0; m.DropsPackets {
 			j.say("logins that fail hang")
 		}
-		if m.forgets = j.ids.IntN(8) == 0; m.forgets {
+		if m.VolatileID = j.ids.IntN(8) == 0; m.VolatileID {
 			j.say("has a new id in each boot")
 		}
 		j.chooseHost(m, node)
 		j.chooseTrial(m, node)
 		j.chooseSecrets(m, &node, wanted == "new-needy")
 	}
-	m.settles, m.unnoticedAsks = true, j.sideBySide
-	m.connects, m.copies = 7*m.latency, oneOf[time.Duration](j, 1, 1, 1, 15, 70)*time.Second+m.latency
-	j.say(fmt.Sprint("a copy takes ", m.copies.Truncate(time.Second)))
+	m.Settles, m.UnnoticedAsks = true, j.sideBySide
+	m.ConnectTime, m.CopyTime = 7*m.Latency, oneOf[time.Duration](j, 1, 1, 1, 15, 70)*time.Second+m.Latency
+	j.say(fmt.Sprint("a copy takes ", m.CopyTime.Truncate(time.Second)))
 
 	if wanted == "new-special" && j.maybe(2, "its specialisation") {
 		node.Deploy.Specialisation = new("gui")
 	}
 	if j.maybe(10, "builds on the host") {
 		node.Deploy.BuildOnTarget = new(true)
-		m.buildFails = j.maybe(6, "the build fails")
+		m.BuildFails = j.maybe(6, "the build fails")
 	}
 	if j.maybe(12, "reboots when needed") {
 		node.Deploy.Reboot = when("needed")
@@ -307,15 +259,15 @@ func (j *randomJob) addNode(i int, before, after string) {
 		node.Deploy.KeepDays = new(30)
 	}
 	if j.maybe(12, "expects its machine") {
-		node.Expect.MachineID = strings.Replace(m.machineID(), m.id, "id-"+name, 1)
+		node.Expect.MachineID = strings.Replace(m.MachineID(), m.ID, "id-"+name, 1)
 	}
 	if j.maybe(16, "ignores app.service") {
 		node.IgnoreUnits = []string{"app.service"}
 	}
 	if during := oneOf(j, "unlock!", "unlock!", "knock~ unlock#", "unlock-"); j.maybe(8, "during a reboot "+during) {
-		node.DuringReboot = stepsOf(during)
-		m.locked.Store(true)
-		m.sharesKey = j.maybe(3, "the initrd has its key")
+		node.DuringReboot = hosttest.ParseSteps(during)
+		m.DiskLocked.Store(true)
+		m.SharesKey = j.maybe(3, "the initrd has its key")
 	}
 	if j.maybe(8, "waits 5s for checks") {
 		for i := range node.Before {
@@ -330,10 +282,10 @@ func (j *randomJob) addNode(i int, before, after string) {
 	}
 	node.MaySkip = j.maybe(10, "optional")
 	if j.maybe(map[bool]int{true: 2, false: 40}[node.MaySkip], "offline") {
-		m.refuses = func() error { return refused }
+		m.Refuses = func() error { return hosttest.ErrRefused }
 	}
 	// Behind a node that ends at once, chance decides whether a copy is one ahead, which gets a second try.
-	m.copyFails = (i == 0 || j.sideBySide) && j.trouble(30, "the copy fails")
+	m.CopyFails = (i == 0 || j.sideBySide) && j.trouble(30, "the copy fails")
 	if !j.racy && j.trouble(60, "does not build") {
 		j.unbuilt[name] = errUnbuilt
 	}
@@ -345,119 +297,119 @@ func (j *randomJob) addNode(i int, before, after string) {
 }
 
 // chooseHost gives a machine its past, and its troubles.
-func (j *randomJob) chooseHost(m *member, node nodemap.Node) {
-	old, wanted := j.store.path("old"), node.Toplevel.String()
-	m.systems, m.now = j.store.systems, time.Now()
-	m.generations = map[int]string{2: j.store.path("first"), 3: earlier, 5: j.store.path(oneOf(j, "second", "second", "second", "needy")), 7: old}
-	m.runs, m.profile, m.boots, m.booted = old, old, old, old
-	m.switches, m.installs, m.restarts = 8*time.Second, time.Second, oneOf(j, 0, 5*time.Second, 20*time.Second)
-	j.say(fmt.Sprint("a boot takes ", m.restarts))
+func (j *randomJob) chooseHost(m *hosttest.Node, node nodemap.Node) {
+	old, wanted := j.store.Path("old"), node.Toplevel.String()
+	m.Systems, m.Now = j.store.Systems, time.Now()
+	m.Generations = map[int]string{2: j.store.Path("first"), 3: hosttest.EarlierSystem, 5: j.store.Path(oneOf(j, "second", "second", "second", "needy")), 7: old}
+	m.Running, m.SystemProfile, m.BootEntry, m.Booted = old, old, old, old
+	m.SwitchTime, m.InstallTime, m.RebootTime = 8*time.Second, time.Second, oneOf(j, 0, 5*time.Second, 20*time.Second)
+	j.say(fmt.Sprint("a boot takes ", m.RebootTime))
 	if j.maybe(25, "has one generation") {
-		m.generations = map[int]string{7: old}
+		m.Generations = map[int]string{7: old}
 	}
 	if j.maybe(25, "is a container") {
-		m.container = "incus"
+		m.Container = "incus"
 	}
 	if says := oneOf(j, "restarting loop.service", "wrapped yes", "system-hostname before", "tool-flock /x\nstates-error no answer"); j.maybe(15, fmt.Sprintf("says %q", says)) {
-		m.says = says
+		m.ExtraFacts = says
 	}
 
-	if flaw := oneOf(j, flawUnit, flawUnit, flawUnit, flawLateUnit, flawLateUnit, flawJob, flawStops, flawSnippet, flawCheck, flawHangs, flawKilled, flawLocksOut, flawLocksOut, flawNoBoot, flawSlowBoot, flawFallback); j.trouble(3, "in the new system "+string(flaw)) {
-		m.flaws = map[string]systemFlaw{wanted: flaw}
+	if flaw := oneOf(j, hosttest.FlawUnit, hosttest.FlawUnit, hosttest.FlawUnit, hosttest.FlawLateUnit, hosttest.FlawLateUnit, hosttest.FlawJob, hosttest.FlawStops, hosttest.FlawSnippet, hosttest.FlawCheck, hosttest.FlawHangs, hosttest.FlawKilled, hosttest.FlawLocksOut, hosttest.FlawLocksOut, hosttest.FlawNoBoot, hosttest.FlawSlowBoot, hosttest.FlawFallback); j.trouble(3, "in the new system "+string(flaw)) {
+		m.Flaws = map[string]hosttest.Flaw{wanted: flaw}
 	}
 	if j.maybe(6, "has an old failure") {
-		m.fail("old.service")
+		m.FailUnit("old.service")
 	}
 	past := oneOf(j, "", "", "", "", "", "", "", "", "", "", "stores it", "runs it", "runs it unproven", "boots it", "runs and boots it", "runs and boots it", "runs and boots it",
 		"has booted it", "has booted it", "has booted it unseen", "runs a specialisation", "somebody activates it", "somebody activates another", "waits for a login")
-	if m.flaws[wanted] == flawLocksOut || m.flaws[wanted] == flawNoBoot {
+	if m.Flaws[wanted] == hosttest.FlawLocksOut || m.Flaws[wanted] == hosttest.FlawNoBoot {
 		past = ""
 	}
 	j.say(past)
 	switch past {
 	case "stores it":
-		m.valid[wanted] = true
+		m.Valid[wanted] = true
 	case "runs a specialisation":
-		m.runs = m.systems[old].special
+		m.Running = m.Systems[old].Specialisation
 	case "somebody activates it", "somebody activates another":
-		system := map[bool]string{true: wanted, false: rivalSystem}[past == "somebody activates it"]
-		m.valid[system] = true
-		m.start(nil, shellVars{"id": "theirs", "name": "test", "toplevel": system, "boot_id": m.bootID(), "run_script": "attempts='1'\n"})
+		system := map[bool]string{true: wanted, false: hosttest.RivalSystem}[past == "somebody activates it"]
+		m.Valid[system] = true
+		m.StartRun(nil, hosttest.Vars{"id": "theirs", "name": "test", "toplevel": system, "boot_id": m.BootID(), "run_script": "attempts='1'\n"})
 	case "waits for a login":
-		m.valid[wanted] = true
+		m.Valid[wanted] = true
 		confirm := oneOf(j, "2", "10", "100")
 		j.say("for " + confirm + " s")
-		m.start(nil, shellVars{
-			"id": "theirs", "name": "test", "toplevel": wanted, "boot_id": m.bootID(), "run_script": "attempts='1'\n",
+		m.StartRun(nil, hosttest.Vars{
+			"id": "theirs", "name": "test", "toplevel": wanted, "boot_id": m.BootID(), "run_script": "attempts='1'\n",
 			"back_unit": "back", "old": old, "back_script": "attempts='600'\nconfirm='" + confirm + "'\nundone='" + wanted + "'\n",
 		})
 	case "runs it unproven":
-		m.unproven = &failedBefore{old, []string{wanted}, m.failed}
-		m.enter(wanted)
+		m.Unproven = &hosttest.Baseline{Before: old, Systems: []string{wanted}, FailedUnits: m.FailedUnits}
+		m.SetRunning(wanted)
 	case "has booted it unseen":
-		m.unseen = &failedBefore{wanted, []string{wanted}, m.failed}
+		m.UnseenReboot = &hosttest.Baseline{Before: wanted, Systems: []string{wanted}, FailedUnits: m.FailedUnits}
 	}
 	if strings.Contains(past, "boot") {
-		m.install(wanted, 0)
-		m.boots = wanted
+		m.SetProfile(wanted, 0)
+		m.BootEntry = wanted
 	}
 	if strings.HasPrefix(past, "has booted") {
-		m.booted = wanted
+		m.Booted = wanted
 	}
-	if past == "runs it" || past == "runs and boots it" || m.booted == wanted {
-		m.enter(wanted)
+	if past == "runs it" || past == "runs and boots it" || m.Booted == wanted {
+		m.SetRunning(wanted)
 	}
 
 	for _, check := range []string{"room", "pooled", "health"} {
-		m.holds[check] = !j.trouble(map[string]int{"room": 8, "pooled": 6, "health": 3}[check], "not "+check)
+		m.Checks[check] = !j.trouble(map[string]int{"room": 8, "pooled": 6, "health": 3}[check], "not "+check)
 	}
-	m.holds["drain"], m.holds["conf"], m.holds["enable"] = false, j.maybe(2, "conf holds"), j.maybe(2, "enable holds")
+	m.Checks["drain"], m.Checks["conf"], m.Checks["enable"] = false, j.maybe(2, "conf holds"), j.maybe(2, "enable holds")
 	if check := oneOf(j, "pooled", "health", "conf"); j.trouble(20, "no answer about "+check) {
-		delete(m.holds, check)
+		delete(m.Checks, check)
 	}
-	m.holds["lacks undo"] = j.trouble(40, "lacks a program")
-	m.holds["stuck"] = j.maybe(14, "undos fail")
+	m.Checks["lacks undo"] = j.trouble(40, "lacks a program")
+	m.Checks["stuck"] = j.maybe(14, "undos fail")
 	if step := oneOf(j, "drain", "drain", "dropped"); j.maybe(9, step+" is open") {
-		m.open = []string{"theirs before " + oneOf(j, wanted, wanted, old) + " " + step}
-		m.failedBeforeSteps = oneOf(j, m.failed, m.failed, nil)
+		m.OpenSteps = []string{"theirs before " + oneOf(j, wanted, wanted, old) + " " + step}
+		m.FailedBeforeSteps = oneOf(j, m.FailedUnits, m.FailedUnits, nil)
 	}
 	if j.trouble(16, "a colleague has deployed a newer revision") {
 		then := time.Date(1999, 9, 1, 0, 0, 0, 0, time.UTC)
-		m.origins[old+" deployed"] = host.Stamp{
+		m.DeployRecords[old+" deployed"] = host.Stamp{
 			Deployer: host.Deployer{User: "you", Machine: "laptop"}, Time: then, Revision: &host.Revision{Commit: strings.Repeat("a", 40), Committed: then},
 		}.Line()
 	}
-	m.loaderFails, m.loaderLies, m.profileFails = j.trouble(30, "the loader fails"), j.trouble(60, "the loader lies"), j.trouble(60, "the profile can't be set")
-	m.unscheduled, m.rebootFails = j.trouble(60, "systemd starts no run"), j.trouble(25, "refuses to reboot")
+	m.LoaderFails, m.LoaderLies, m.ProfileFails = j.trouble(30, "the loader fails"), j.trouble(60, "the loader lies"), j.trouble(60, "the profile can't be set")
+	m.Unscheduled, m.RebootFails = j.trouble(60, "systemd starts no run"), j.trouble(25, "refuses to reboot")
 	if j.trouble(50, "the lock is held") {
-		m.lockHolder = "nixos-rebuild (pid 7)"
+		m.LockHolder = "nixos-rebuild (pid 7)"
 	}
 }
 
 // chooseTrial gives a machine what matters to a trial boot.
-func (j *randomJob) chooseTrial(m *member, node nodemap.Node) {
+func (j *randomJob) chooseTrial(m *hosttest.Node, node nodemap.Node) {
 	wanted := node.Toplevel.String()
 	switch throw := j.trialDice.IntN(16); {
 	case throw == 0:
-		m.trial.staged = wanted
+		m.Trial.Staged = wanted
 		j.say("a trial boot was cut off")
 	case !j.trials:
 	case throw == 1:
-		m.trial.obstacle = "grubenv"
+		m.Trial.Obstacle = "grubenv"
 		j.say("can't boot on trial")
 	case throw == 2:
-		m.trial.lateObstacle = "variables"
+		m.Trial.LateObstacle = "variables"
 		j.say("an obstacle appears")
 	case throw == 3:
-		m.trial.passphrase = true
+		m.Trial.Passphrase = true
 		j.say("has an encrypted disk")
-	case throw < 8 && m.booted != wanted:
-		m.flaws = map[string]systemFlaw{wanted: flawPanics}
-		j.say("in the new system " + string(flawPanics))
+	case throw < 8 && m.Booted != wanted:
+		m.Flaws = map[string]hosttest.Flaw{wanted: hosttest.FlawPanics}
+		j.say("in the new system " + string(hosttest.FlawPanics))
 	}
 }
 
-func (j *randomJob) chooseSecrets(m *member, node *nodemap.Node, needed bool) {
+func (j *randomJob) chooseSecrets(m *hosttest.Node, node *nodemap.Node, needed bool) {
 	state := func(name string) string { return name + oneOf(j, "", ":same", ":same", ":changed", ":changed") + " " }
 	text := ""
 	if j.random.IntN(5) < 2 || j.goal == job.GoalSecrets || needed && j.random.IntN(4) > 0 {
@@ -465,15 +417,15 @@ func (j *randomJob) chooseSecrets(m *member, node *nodemap.Node, needed bool) {
 			state("disk"), state("post"), state("post"))
 		j.say("secrets " + strings.TrimSpace(text))
 	}
-	m.secrets, node.Secrets = statesOf(text), map[string]nodemap.Secret{}
+	m.SecretStates, node.Secrets = hosttest.ParseSecrets(text), map[string]nodemap.Secret{}
 	if text != "" && j.maybe(7, "a deploy of secrets has not ended well") {
-		if m.keeps = statesOf("db:changed"); m.secrets["dies"] == host.SecretSame {
-			m.keeps["dies"] = host.SecretChanged
-			m.fail("dies.service")
+		if m.KeptSecrets = hosttest.ParseSecrets("db:changed"); m.SecretStates["dies"] == host.SecretSame {
+			m.KeptSecrets["dies"] = host.SecretChanged
+			m.FailUnit("dies.service")
 		}
 	}
-	for name, state := range m.secrets {
-		if secret := secretNamed(name); state != host.SecretExtra {
+	for name, state := range m.SecretStates {
+		if secret := hosttest.SecretNamed(name); state != host.SecretExtra {
 			secret.Restart = []string{name + ".service"}
 			node.Secrets[name], j.texts[secret.Key()] = secret, redact.New("text of "+name)
 		}
@@ -485,7 +437,7 @@ func (j *randomJob) chooseSecrets(m *member, node *nodemap.Node, needed bool) {
 func (j *randomJob) chooseFault() {
 	j.words = append(j.words, "then:")
 	node := oneOf(j, j.nodes...)
-	j.victim = j.site.nodes[node.Name]
+	j.victim = j.site.Nodes[node.Name]
 	j.then, j.waits = oneOf(j, "", "again", "again", "repaired", "repaired", "rollback"), oneOf(j, 0, 0, 10*time.Minute)
 	defer j.say(fmt.Sprintf("after a failure %q in %v", j.then, j.waits))
 	if !j.calm && j.random.IntN(3) == 0 {
@@ -493,15 +445,15 @@ func (j *randomJob) chooseFault() {
 	}
 	j.fault = j.faultFor(node)
 	if j.random.IntN(4) == 0 { // while the deploy cleans up
-		j.fault.next = &hostFault{
-			kind: oneOf(j, faultLost, faultGone, faultDenied, faultDenied, faultReboot, faultInterrupt), late: oneOf(j, false, true),
-			at: oneOf(j, "probe", "probe", "identify", "doubt", "restore", "settle", "tidy", "undo", "close", "accept", "follow", "test"),
+		j.fault.Next = &hosttest.Fault{
+			Kind: oneOf(j, hosttest.FaultLost, hosttest.FaultGone, hosttest.FaultDenied, hosttest.FaultDenied, hosttest.FaultReboot, hosttest.FaultInterrupt), Late: oneOf(j, false, true),
+			At: oneOf(j, "probe", "probe", "identify", "doubt", "restore", "settle", "tidy", "undo", "close", "accept", "follow", "test"),
 		}
 	}
 	j.say(fmt.Sprintf("on %s %v", node.Name, j.fault))
 }
 
-func (j *randomJob) faultFor(node nodemap.Node) *hostFault {
+func (j *randomJob) faultFor(node nodemap.Node) *hosttest.Fault {
 	moments := []string{"probe", "copy", "test", "test", "test", "login", "login", "finalize", "finalize", "phase probe", "phase copy", "phase switch", "phase finalize"}
 	for _, step := range slices.Concat(node.Before, node.After) {
 		if step.Acts() {
@@ -519,7 +471,7 @@ func (j *randomJob) faultFor(node nodemap.Node) *hostFault {
 	for range node.Profiles {
 		moments = append(moments, "profile prepare", "profile begin", "profile begin", "profile follow", "profile follow", "profile accept", "phase profile", "login")
 	}
-	if j.victim.mayLockOut(node) {
+	if mayLockOut(j.victim, node) {
 		moments = append(moments, slices.Repeat([]string{"hanging login"}, len(moments)/2)...)
 	}
 	if len(node.Secrets) > 0 {
@@ -537,39 +489,41 @@ func (j *randomJob) faultFor(node nodemap.Node) *hostFault {
 	if j.goal == job.GoalDryActivate {
 		moments = []string{"probe", "copy", "dry", "dry", "phase copy"}
 	}
-	kinds := []faultKind{
-		faultLost, faultLost, faultGone, faultGone, faultReboot, faultReboot, faultReboot, faultInterrupt, faultInterrupt, faultInterrupt, faultRival, faultRivalTest,
-		faultRivalStep, faultRivalHold, faultUnit, faultUnit, faultNoUnits, faultLockOut, faultGarbage, faultSecrets, faultSwapped, faultOutage, faultDenied, faultDenied,
+	kinds := []hosttest.FaultKind{
+		hosttest.FaultLost, hosttest.FaultLost, hosttest.FaultGone, hosttest.FaultGone, hosttest.FaultReboot, hosttest.FaultReboot, hosttest.FaultReboot, hosttest.FaultInterrupt, hosttest.FaultInterrupt, hosttest.FaultInterrupt, hosttest.FaultRival, hosttest.FaultRivalTest,
+		hosttest.FaultRivalStep, hosttest.FaultRivalLock, hosttest.FaultUnit, hosttest.FaultUnit, hosttest.FaultNoUnits, hosttest.FaultLockOut, hosttest.FaultGarbage, hosttest.FaultSecrets, hosttest.FaultSwapped, hosttest.FaultOutage, hosttest.FaultDenied, hosttest.FaultDenied,
 	}
 	if len(j.nodes) == 1 {
-		kinds = append(kinds, faultKill, faultKill, faultKill)
+		kinds = append(kinds, hosttest.FaultKill, hosttest.FaultKill, hosttest.FaultKill)
 	}
 	if len(node.Profiles) > 0 {
-		kinds = append(kinds, faultRivalHome, faultRivalHome)
+		kinds = append(kinds, hosttest.FaultRivalProfiles, hosttest.FaultRivalProfiles)
 	}
-	if j.victim.os != "" {
-		kinds = slices.DeleteFunc(kinds, func(kind faultKind) bool { return kind == faultRival || kind == faultRivalTest })
+	if j.victim.OS != "" {
+		kinds = slices.DeleteFunc(kinds, func(kind hosttest.FaultKind) bool {
+			return kind == hosttest.FaultRival || kind == hosttest.FaultRivalTest
+		})
 	}
-	f := &hostFault{kind: oneOf(j, kinds...), at: oneOf(j, moments...), late: oneOf(j, false, true)}
+	f := &hosttest.Fault{Kind: oneOf(j, kinds...), At: oneOf(j, moments...), Late: oneOf(j, false, true)}
 	if j.trials && j.trialDice.IntN(3) == 0 {
-		f.at = []string{"stage", "reboot", "extend", "booted", "claim", "clear", "postmortem", "finalize"}[j.trialDice.IntN(8)]
+		f.At = []string{"stage", "reboot", "extend", "booted", "claim", "clear", "postmortem", "finalize"}[j.trialDice.IntN(8)]
 	}
-	switch at := f.at; {
+	switch at := f.At; {
 	case at == "test" && j.random.IntN(8) == 0:
-		f.kind, f.late = faultOutage, true
+		f.Kind, f.Late = hosttest.FaultOutage, true
 	case at == "hanging login":
-		f.kind, f.late = oneOf(j, f.kind, faultInterrupt), true
+		f.Kind, f.Late = oneOf(j, f.Kind, hosttest.FaultInterrupt), true
 	case at == "login":
-		f.skips = oneOf(j, 0, 0, min(len(node.Profiles)+len(node.Secrets)+len(node.After), 1))
-		f.kind = oneOf(j, f.kind, f.kind, faultTimeUp, faultLastLogin, faultReboot)
+		f.Skips = oneOf(j, 0, 0, min(len(node.Profiles)+len(node.Secrets)+len(node.After), 1))
+		f.Kind = oneOf(j, f.Kind, f.Kind, hosttest.FaultTimeUp, hosttest.FaultLastLogin, hosttest.FaultReboot)
 	case at == "place" && strings.Contains(j.words[0], "--reboot"):
-		f.skips = j.random.IntN(2)
+		f.Skips = j.random.IntN(2)
 	case strings.HasPrefix(at, "phase "):
-		f.late = true
+		f.Late = true
 	case at == "probe" || at == "ask":
-		f.skips = j.random.IntN(3)
+		f.Skips = j.random.IntN(3)
 	case at == "finalize" && strings.Contains(j.words[0], "--keep"), at == "test" && len(node.After) > 0:
-		f.skips = oneOf(j, 0, 0, 1)
+		f.Skips = oneOf(j, 0, 0, 1)
 	}
 	return f
 }

@@ -1,9 +1,6 @@
 package fleet
 
 import (
-	"context"
-	"errors"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +8,7 @@ import (
 	"testing/synctest"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -32,29 +30,6 @@ func when(mode nodemap.Reboot) *nodemap.Reboot {
 	return &mode
 }
 
-// Try unlocks a member whose boot waits for that. The first try of all is too early.
-func (h hand) Try(ctx context.Context, step nodemap.Step, output io.Writer) error {
-	if err := passTime(ctx, h.latency/7); err != nil {
-		return err
-	}
-	if !h.site.has(h.name + " too early") {
-		h.site.saw(h.name, "too early")
-		return errors.New("refused")
-	}
-	if step.Run.Words[0] == "fail" {
-		_, _ = io.WriteString(output, "no key fits\n")
-		return errors.New("wrong passphrase")
-	}
-	h.site.saw(h.name, "try "+step.Name)
-	if step.Run.Words[0] != "nothing" {
-		h.locked.Store(false)
-	}
-	if step.Run.Words[0] == "vanish" {
-		<-ctx.Done()
-	}
-	return ctx.Err()
-}
-
 // What a host says that differs from a [bootable] system.
 const (
 	oldKernel = "booted-kernel /old-kernel"
@@ -64,13 +39,13 @@ const (
 // bootable is a node whose system has a kernel and an inhibitor.
 func bootable(t *testing.T) nodemap.Node {
 	t.Helper()
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for file, text := range map[string]string{"kernel": "", "switch-inhibitors": `{"dbus":"new"}`} {
 		if err := os.WriteFile(filepath.Join(toplevel, file), []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
-	return nodemap.Node{Name: "n", Toplevel: storepath.MustParse(toplevel), Before: stepsOf("drain!/"), After: stepsOf("enable!")}
+	return nodemap.Node{Name: "n", Toplevel: storepath.MustParse(toplevel), Before: hosttest.ParseSteps("drain!/"), After: hosttest.ParseSteps("enable!")}
 }
 
 func TestWhenAHostReboots(t *testing.T) {
@@ -81,26 +56,28 @@ func TestWhenAHostReboots(t *testing.T) {
 		boots    = "n do drain, n finalize, n reboot, n identify, n booted, n do enable, n close"
 		both     = "n do drain, n test, n finalize, n reboot, n identify, n booted, n do enable, n close"
 	)
-	runs := func(_ *Fleet, m *member) { m.runs, m.profile, m.boots = toplevel, toplevel, toplevel }
-	booted := func(f *Fleet, m *member) { runs(f, m); m.booted = toplevel }
-	forced := func(f *Fleet, m *member) { booted(f, m); f.Force = true }
+	runs := func(_ *Fleet, m *hosttest.Node) {
+		m.Running, m.SystemProfile, m.BootEntry = toplevel, toplevel, toplevel
+	}
+	booted := func(f *Fleet, m *hosttest.Node) { runs(f, m); m.Booted = toplevel }
+	forced := func(f *Fleet, m *hosttest.Node) { booted(f, m); f.Force = true }
 	for _, tt := range []struct {
 		name        string
 		flag, inMap nodemap.Reboot
 		says        string
-		change      func(*Fleet, *member)
+		change      func(*Fleet, *hosttest.Node)
 		want, did   string
 	}{
 		{"nobody asks", "", "", oldKernel, nil, "switched", switches},
 		{"always", "always", "", "", nil, "switched", boots},
 		{"always, by the map", "", "always", inhibited, nil, "switched", boots},
 		{"the flag wins", "never", "always", oldKernel, nil, "switched", switches},
-		{"the goal switch is named", "always", "", "", func(f *Fleet, _ *member) { f.ActivateFirst = true }, "switched", both},
-		{"only a boot entry", "", "always", "", func(f *Fleet, _ *member) { f.Goal = job.GoalBoot }, "staged", "n finalize"},
+		{"the goal switch is named", "always", "", "", func(f *Fleet, _ *hosttest.Node) { f.ActivateFirst = true }, "switched", both},
+		{"only a boot entry", "", "always", "", func(f *Fleet, _ *hosttest.Node) { f.Goal = job.GoalBoot }, "staged", "n finalize"},
 		{"runs it, and has not booted it", "always", "", "", runs, "switched", boots},
-		{"has booted it, and runs another", "always", "", "", func(_ *Fleet, m *member) { m.booted = toplevel }, "switched", boots},
+		{"has booted it, and runs another", "always", "", "", func(_ *Fleet, m *hosttest.Node) { m.Booted = toplevel }, "switched", boots},
 		{"has booted it", "always", "", "", booted, "unchanged", ""},
-		{"has booted it, and steps are left", "always", "", "", func(f *Fleet, m *member) { booted(f, m); m.open = []string{"drain"} },
+		{"has booted it, and steps are left", "always", "", "", func(f *Fleet, m *hosttest.Node) { booted(f, m); m.OpenSteps = []string{"drain"} },
 			"switched", "n do enable, n finalize, n close"},
 		{"forced", "always", "", "", forced, "switched", boots},
 		{"forced without the flag", "", "always", "", forced, "unchanged", ""},
@@ -109,21 +86,21 @@ func TestWhenAHostReboots(t *testing.T) {
 		{"a kernel", "needed", "", oldKernel, nil, "switched", both},
 		{"a kernel that waits", "needed", "", oldKernel, runs, "switched", boots},
 		{"a kernel in a container", "needed", "", oldKernel + "\ncontainer lxc", nil, "switched", switches},
-		{"a kernel, and we are locked out", "needed", "", oldKernel, func(_ *Fleet, m *member) { m.loginFails = true }, "no-login", "n do drain, n test"},
+		{"a kernel, and we are locked out", "needed", "", oldKernel, func(_ *Fleet, m *hosttest.Node) { m.LoginFails = true }, "no-login", "n do drain, n test"},
 		{"an inhibitor", "needed", "", inhibited, nil, "switched", boots},
-		{"an inhibitor that doesn't count", "needed", "", inhibited, func(f *Fleet, _ *member) { f.NoCheck = true }, "switched", switches},
-		{"back to another init", "needed", "", "interface 2\nchosen-interface 1", func(f *Fleet, _ *member) { f.Rollback = &job.Rollback{} }, "switched", boots},
-		{"back to another kernel", "needed", "", "needs-reboot kernel", func(f *Fleet, _ *member) { f.Rollback = &job.Rollback{} }, "switched", both},
-		{"the build on the host shows it", "needed", "", inhibited, func(f *Fleet, m *member) {
-			f.BuildThere, f.Deploy, m.built = &closure.Build{}, f.Deploy.Over(onTarget()), `switch-inhibitors {"dbus":"new"}`
+		{"an inhibitor that doesn't count", "needed", "", inhibited, func(f *Fleet, _ *hosttest.Node) { f.NoCheck = true }, "switched", switches},
+		{"back to another init", "needed", "", "interface 2\nchosen-interface 1", func(f *Fleet, _ *hosttest.Node) { f.Rollback = &job.Rollback{} }, "switched", boots},
+		{"back to another kernel", "needed", "", "needs-reboot kernel", func(f *Fleet, _ *hosttest.Node) { f.Rollback = &job.Rollback{} }, "switched", both},
+		{"the build on the host shows it", "needed", "", inhibited, func(f *Fleet, m *hosttest.Node) {
+			f.BuildThere, f.Deploy, m.BuiltFacts = &closure.Build{}, f.Deploy.Over(onTarget()), `switch-inhibitors {"dbus":"new"}`
 		}, "switched", "n inspect, " + boots},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s, node := newSite(t), node
-				m := s.add("n")
-				m.holds, m.says, m.valid[toplevel] = map[string]bool{}, tt.says, true
-				node.Deploy.Reboot, node.DrvPath = when(tt.inMap), storepath.MustParse(newSystem+".drv")
+				m := s.Add("n")
+				m.Checks, m.ExtraFacts, m.Valid[toplevel] = map[string]bool{}, tt.says, true
+				node.Deploy.Reboot, node.DrvPath = when(tt.inMap), storepath.MustParse(hosttest.NewSystem+".drv")
 				got := s.runNodes(t.Context(), []nodemap.Node{node}, func(f *Fleet) {
 					if f.Deploy.Reboot = when(tt.flag); tt.change != nil {
 						tt.change(f, m)
@@ -143,16 +120,16 @@ func TestLockstepRebootsSome(t *testing.T) {
 		var nodes []nodemap.Node
 		for i, says := range []string{inhibited, "", oldKernel} {
 			node.Name, node.Before = string(rune('a'+i)), nil
-			m := s.add(node.Name)
-			m.holds, m.says, m.valid[node.Toplevel.String()] = map[string]bool{}, says, true
+			m := s.Add(node.Name)
+			m.Checks, m.ExtraFacts, m.Valid[node.Toplevel.String()] = map[string]bool{}, says, true
 			nodes = append(nodes, node)
 		}
 		got := s.runNodes(t.Context(), nodes, func(f *Fleet) {
 			f.Deploy.Reboot, f.Rollout = when("needed"), rollout.Policy{Strategy: rollout.Lockstep, Parallel: 1}
 		})
 		const want = "b test, c test, b do enable, a finalize, b finalize, c finalize, a reboot, a identify, a booted, c reboot, c identify, c booted, a do enable, c do enable, "
-		if got.verdicts() != "a switched, b switched, c switched" || !strings.HasPrefix(s.did(), want) {
-			t.Errorf("%s after %s", got.verdicts(), s.did())
+		if got.verdicts() != "a switched, b switched, c switched" || !strings.HasPrefix(s.NotableCalls(), want) {
+			t.Errorf("%s after %s", got.verdicts(), s.NotableCalls())
 		}
 	})
 }
@@ -163,22 +140,22 @@ func TestStepsDuringAReboot(t *testing.T) {
 	const late = "unknown: rebooting the host: not back within 10m0s; an sshd with another host key answered, as in an initrd"
 	for _, tt := range []struct {
 		name, steps       string
-		change            func(*Fleet, *member)
+		change            func(*Fleet, *hosttest.Node)
 		want, did, states string
 	}{
 		{"in their order", "knock~ unlock!", nil, "switched", ", n too early, n try knock, n try unlock, n identify, n booted", "done done"},
 		{"one hangs after its work", "unlock# more!", nil, "switched", ", n too early, n try unlock, n identify, n booted", "skipped skipped"},
 		{"one never succeeds", "unlock- more!", nil, late + "\nthe step \"unlock\": wrong passphrase", ", n too early", "failed skipped"},
-		{"the host needs no help", "unlock!", func(_ *Fleet, m *member) { m.locked.Store(false) }, "switched", ", n identify, n booted", "skipped"},
-		{"--no-steps", "unlock!", func(f *Fleet, _ *member) { f.NoSteps = true }, late, "", ""},
-		{"the initrd lets us in", "unlock!", func(_ *Fleet, m *member) { m.sharesKey = true }, "switched", ", n too early, n try unlock, n identify, n booted", "done"},
+		{"the host needs no help", "unlock!", func(_ *Fleet, m *hosttest.Node) { m.DiskLocked.Store(false) }, "switched", ", n identify, n booted", "skipped"},
+		{"--no-steps", "unlock!", func(f *Fleet, _ *hosttest.Node) { f.NoSteps = true }, late, "", ""},
+		{"the initrd lets us in", "unlock!", func(_ *Fleet, m *hosttest.Node) { m.SharesKey = true }, "switched", ", n too early, n try unlock, n identify, n booted", "done"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSite(t)
-				m := s.add("n")
-				m.locked.Store(true)
-				node.DuringReboot = stepsOf(tt.steps)
+				m := s.Add("n")
+				m.DiskLocked.Store(true)
+				node.DuringReboot = hosttest.ParseSteps(tt.steps)
 				r := s.runNodes(t.Context(), []nodemap.Node{node}, func(f *Fleet) {
 					if tt.change != nil {
 						tt.change(f, m)
@@ -205,22 +182,22 @@ func TestAFailureOutlastsItsRun(t *testing.T) {
 		goal   job.Goal
 		reboot nodemap.Reboot
 		after  string
-		change func(*member)
+		change func(*hosttest.Node)
 	}{
-		"a check after a reboot":       {job.GoalSwitch, "always", "well?", func(*member) {}},
-		"the same with the goal boot":  {job.GoalBoot, "always", "well?", func(*member) {}},
-		"a check with the goal test":   {job.GoalTest, "", "well?", func(*member) {}},
-		"a check, with the entry made": {job.GoalSwitch, "", "well?", func(m *member) { m.profile, m.boots = toplevel, toplevel }},
-		"a reboot after a bad switch": {job.GoalSwitch, "always", "", func(m *member) {
-			m.runs, m.unproven, m.failed = toplevel, &failedBefore{before: "/old", systems: []string{toplevel}}, []string{"old.service"}
+		"a check after a reboot":       {job.GoalSwitch, "always", "well?", func(*hosttest.Node) {}},
+		"the same with the goal boot":  {job.GoalBoot, "always", "well?", func(*hosttest.Node) {}},
+		"a check with the goal test":   {job.GoalTest, "", "well?", func(*hosttest.Node) {}},
+		"a check, with the entry made": {job.GoalSwitch, "", "well?", func(m *hosttest.Node) { m.SystemProfile, m.BootEntry = toplevel, toplevel }},
+		"a reboot after a bad switch": {job.GoalSwitch, "always", "", func(m *hosttest.Node) {
+			m.Running, m.Unproven, m.FailedUnits = toplevel, &hosttest.Baseline{Before: "/old", Systems: []string{toplevel}}, []string{"old.service"}
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s, node := newSite(t), node
-				m := s.add("n")
-				m.holds, m.valid[toplevel] = map[string]bool{}, true
-				node.Before, node.After = nil, stepsOf(tt.after)
+				m := s.Add("n")
+				m.Checks, m.Valid[toplevel] = map[string]bool{}, true
+				node.Before, node.After = nil, hosttest.ParseSteps(tt.after)
 				tt.change(m)
 				for run := range 3 {
 					got := s.runNodes(t.Context(), []nodemap.Node{node}, func(f *Fleet) { f.Goal, f.Deploy.Reboot = tt.goal, when(tt.reboot) })

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -17,13 +18,13 @@ import (
 
 // A connection that is lost before the host was changed is replaced, to the same machine.
 func TestLostBeforeAChange(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, tt := range []struct {
 		name, loses, other string
 		want               verdict.Verdict
 		phase              report.PhaseName // that says so
 	}{
-		{"during the probe", probes + "askhost.sh", "", verdict.Switched, report.Probe},
+		{"during the probe", hosttest.ProbeScripts + "askhost.sh", "", verdict.Switched, report.Probe},
 		{"during the build", "closure/build.sh", "", verdict.Switched, report.Build},
 		{"during the build, and another machine answers", "closure/build.sh", "id-other", verdict.WrongHost, report.Build},
 		{"after the build", "closure/system.sh", "", verdict.Switched, report.Build},
@@ -32,8 +33,8 @@ func TestLostBeforeAChange(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSite(t)
-				m := s.add("a")
-				m.loses, m.other = tt.loses, tt.other
+				m := s.Add("a")
+				m.DisconnectsAt, m.NextMachineID = tt.loses, tt.other
 				var notes string
 				f := s.fleetWith(func(f *Fleet) {
 					f.BuildThere = &closure.Build{}
@@ -44,14 +45,14 @@ func TestLostBeforeAChange(t *testing.T) {
 						}
 					}
 				})
-				got := s.apply(t.Context(), f, []nodemap.Node{{Name: "a", Toplevel: storepath.MustParse(toplevel), DrvPath: storepath.MustParse(newSystem + ".drv")}}, nil)[0]
+				got := s.apply(t.Context(), f, []nodemap.Node{{Name: "a", Toplevel: storepath.MustParse(toplevel), DrvPath: storepath.MustParse(hosttest.NewSystem + ".drv")}}, nil)[0]
 				if got.Verdict != tt.want {
 					t.Errorf("%s (%s), want %s", got.Verdict, got.Reason, tt.want)
 				}
 				if !strings.Contains(notes, "lost the connection and reconnected") || strings.Contains(notes, " times") {
 					t.Errorf("the notes of %s are %q", tt.phase, notes)
 				}
-				if changed := m.runs == toplevel; changed != (tt.want == verdict.Switched) {
+				if changed := m.Running == toplevel; changed != (tt.want == verdict.Switched) {
 					t.Errorf("the host was changed: %v", changed)
 				}
 			})
@@ -61,25 +62,25 @@ func TestLostBeforeAChange(t *testing.T) {
 
 // If the request to reboot is lost with the connection, it is repeated.
 func TestLostRequestToReboot(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		m := s.add("a")
-		m.loses = activation + "reboot.sh"
+		m := s.Add("a")
+		m.DisconnectsAt = hosttest.ActivateScripts + "reboot.sh"
 		got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(job.GoalSwitch, true) })
-		if got.results[0].Verdict != verdict.Switched || m.reboots != 1 {
-			t.Errorf("%s (%s) after %d reboots", got.results[0].Verdict, got.results[0].Reason, m.reboots)
+		if got.results[0].Verdict != verdict.Switched || m.Reboots != 1 {
+			t.Errorf("%s (%s) after %d reboots", got.results[0].Verdict, got.results[0].Reason, m.Reboots)
 		}
 	})
 }
 
 // A host that stays away holds nobody up for long.
 func TestLostForGood(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		m := s.add("a")
-		m.loses, m.gone = probes+"askhost.sh", true
+		m := s.Add("a")
+		m.DisconnectsAt, m.Gone = hosttest.ProbeScripts+"askhost.sh", true
 		began := time.Now()
 		got := s.run(t, t.Context(), toplevel, "a", nil)
 		if got.results[0].Verdict != verdict.Unreachable {
@@ -93,25 +94,25 @@ func TestLostForGood(t *testing.T) {
 
 // The other machine of a pair can have the host's address while the host is down.
 func TestAnotherMachineAfterAReboot(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		m := s.add("a")
-		m.loses, m.other = activation+"reboot.sh", "id-other"
+		m := s.Add("a")
+		m.DisconnectsAt, m.NextMachineID = hosttest.ActivateScripts+"reboot.sh", "id-other"
 		got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(job.GoalSwitch, true) }).results[0]
-		if got.Verdict != verdict.Unknown || !strings.Contains(got.Reason, "another machine answered") || m.reboots != 0 {
-			t.Errorf("%s (%s) after %d reboots", got.Verdict, got.Reason, m.reboots)
+		if got.Verdict != verdict.Unknown || !strings.Contains(got.Reason, "another machine answered") || m.Reboots != 0 {
+			t.Errorf("%s (%s) after %d reboots", got.Verdict, got.Reason, m.Reboots)
 		}
 	})
 }
 
 // If a new connection leads to another machine, what that one runs proves nothing.
 func TestAnotherMachineAfterASwitch(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		m := s.add("a")
-		m.loses, m.other = activation+"bootentry.sh", "id-other"
+		m := s.Add("a")
+		m.DisconnectsAt, m.NextMachineID = hosttest.ActivateScripts+"bootentry.sh", "id-other"
 		got := s.run(t, t.Context(), toplevel, "a", nil).results[0]
 		if got.Verdict != verdict.Unknown || !strings.Contains(got.Reason, "its machine id is id-other, and was id-a at the first probe") {
 			t.Errorf("%s (%s)", got.Verdict, got.Reason)
@@ -121,18 +122,18 @@ func TestAnotherMachineAfterASwitch(t *testing.T) {
 
 // Wherever a connection is lost, another machine is only asked who it is.
 func TestAnotherMachineGetsNothing(t *testing.T) {
-	toplevel := system(t, "new")
-	for _, loses := range []string{activation + "activate.sh", activation + "bootentry.sh", activation + "reboot.sh"} {
+	toplevel := hosttest.WriteSystem(t, "new")
+	for _, loses := range []string{hosttest.ActivateScripts + "activate.sh", hosttest.ActivateScripts + "bootentry.sh", hosttest.ActivateScripts + "reboot.sh"} {
 		t.Run(loses, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSite(t)
-				m := s.add("a")
-				m.loses, m.other = loses, "id-other"
+				m := s.Add("a")
+				m.DisconnectsAt, m.NextMachineID = loses, "id-other"
 				got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(job.GoalSwitch, true) }).results[0]
-				if got.Verdict != verdict.Unknown || len(m.overheard) == 0 {
-					t.Errorf("%s (%s) after %d scripts for the other machine", got.Verdict, got.Reason, len(m.overheard))
+				if got.Verdict != verdict.Unknown || len(m.Overheard) == 0 {
+					t.Errorf("%s (%s) after %d scripts for the other machine", got.Verdict, got.Reason, len(m.Overheard))
 				}
-				for _, text := range m.overheard {
+				for _, text := range m.Overheard {
 					if !strings.Contains(text, session.Identifying(false).Text) {
 						t.Fatalf("the other machine got %.200q", text)
 					}

@@ -7,25 +7,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
-
-func (m *member) beginOutage() {
-	m.inOutage, m.hadOutage = true, true
-	m.fail("late.service")
-}
-
-// revive is revive.sh.
-func (m *member) revive() {
-	m.repair("late.service")
-	if m.inOutage {
-		m.after(40*time.Second, func() { m.fail("late.service") })
-	}
-}
 
 func withCanary(f *Fleet) {
 	recordsRun(f)
@@ -34,11 +22,11 @@ func withCanary(f *Fleet) {
 }
 
 // siteWithLateFailure has a canary a that has failed in its pause.
-func siteWithLateFailure(t *testing.T, toplevel string, event func(*member)) (*site, []nodemap.Node) {
+func siteWithLateFailure(t *testing.T, toplevel string, event func(*hosttest.Node)) (*site, []nodemap.Node) {
 	s, nodes := watchSite(t, toplevel)
 	got := s.runNodes(t.Context(), nodes, func(f *Fleet) {
 		withCanary(f)
-		afterResult(f, s.nodes["a"], event)
+		afterResult(f, s.Nodes["a"], event)
 	})
 	if got.results[0].Verdict.Good() {
 		t.Fatal(got.verdicts())
@@ -47,7 +35,7 @@ func siteWithLateFailure(t *testing.T, toplevel string, event func(*member)) (*s
 }
 
 func TestAServiceIsStartedAgain(t *testing.T) {
-	toplevel, urgent := system(t, "new"), system(t, "urgent")
+	toplevel, urgent := hosttest.WriteSystem(t, "new"), hosttest.WriteSystem(t, "urgent")
 	const stopped = "a degraded, b not-started, c not-started"
 	for name, c := range map[string]struct {
 		lasts, bypass bool
@@ -60,8 +48,8 @@ func TestAServiceIsStartedAgain(t *testing.T) {
 	} {
 		for _, strategy := range []rollout.Strategy{rollout.Serial, rollout.Lockstep} {
 			synctest.Test(t, func(t *testing.T) {
-				s, nodes := siteWithLateFailure(t, toplevel, (*member).beginOutage)
-				s.nodes["a"].inOutage = c.lasts
+				s, nodes := siteWithLateFailure(t, toplevel, (*hosttest.Node).BeginOutage)
+				s.Nodes["a"].InOutage = c.lasts
 				if c.behind == "" {
 					nodes = nodes[:1]
 				} else {
@@ -72,8 +60,8 @@ func TestAServiceIsStartedAgain(t *testing.T) {
 					f.Rollout.Strategy = strategy
 				})
 				commands := fmt.Sprint(got.results[0].Commands)
-				if got.verdicts() != c.want || strings.Count(s.callsOf("a"), "revive") != 1 || strings.Contains(commands, "apply --on b,c") != c.bypass {
-					t.Errorf("%s, %s: got %s and %s after the calls %s", name, strategy, got.verdicts(), commands, s.callsOf("a"))
+				if got.verdicts() != c.want || strings.Count(s.CallsOf("a"), "revive") != 1 || strings.Contains(commands, "apply --on b,c") != c.bypass {
+					t.Errorf("%s, %s: got %s and %s after the calls %s", name, strategy, got.verdicts(), commands, s.CallsOf("a"))
 				}
 			})
 		}
@@ -81,26 +69,26 @@ func TestAServiceIsStartedAgain(t *testing.T) {
 }
 
 func TestARollbackReturnsToARecoveredSystem(t *testing.T) {
-	second, third := system(t, "second"), system(t, "third")
-	for name, event := range map[string]func(*member){"unit": (*member).beginOutage, "check": func(m *member) { m.holds["up"] = false }} {
+	second, third := hosttest.WriteSystem(t, "second"), hosttest.WriteSystem(t, "third")
+	for name, event := range map[string]func(*hosttest.Node){"unit": (*hosttest.Node).BeginOutage, "check": func(m *hosttest.Node) { m.Checks["up"] = false }} {
 		for _, recovers := range []bool{true, false} {
 			synctest.Test(t, func(t *testing.T) {
 				s, nodes := siteWithLateFailure(t, second, event)
-				a := s.nodes["a"]
+				a := s.Nodes["a"]
 				mend := func() {
-					a.repair("late.service")
-					a.holds["up"] = true
+					a.RepairUnits("late.service")
+					a.Checks["up"] = true
 				}
-				a.generations[7] = earlier
-				a.touch(func() { a.after(30*time.Second, mend) }) // during the next switch
+				a.Generations[7] = hosttest.EarlierSystem
+				a.Update(func() { a.After(30*time.Second, mend) }) // during the next switch
 				if recovers {
-					a.touch(mend)
+					a.Update(mend)
 				}
 				nodes[0].Toplevel = storepath.MustParse(third)
 				s.runNodes(t.Context(), nodes[:1], recordsRun)
 				got := s.runNodes(t.Context(), []nodemap.Node{{Name: "a"}}, func(f *Fleet) { f.Rollback = &job.Rollback{} })
-				if got.verdicts() != "a switched" || (a.runs == second) != recovers {
-					t.Errorf("%s, recovers %t: %s on %s", name, recovers, got.verdicts(), a.runs)
+				if got.verdicts() != "a switched" || (a.Running == second) != recovers {
+					t.Errorf("%s, recovers %t: %s on %s", name, recovers, got.verdicts(), a.Running)
 				}
 			})
 		}

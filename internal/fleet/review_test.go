@@ -7,6 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -15,20 +16,20 @@ import (
 
 // A node that has taken all its steps finishes them, although another node breaks a stop rule.
 func TestReviewInSpiteOfAStopRule(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := stepsSite(t, "a b", "drain!/", "healthy?", "b.healthy")
 		got := s.runSteps(t.Context(), toplevel, "a b", "drain!/", "healthy?", func(f *Fleet) {
 			f.Rollout.Strategy, f.Rollout.MaxFailures = rollout.Lockstep, limit("0")
 		})
-		if want := "a unfinalized, b after-failed"; got.verdicts() != want || len(s.nodes["a"].open) > 0 {
-			t.Errorf("%s, want %s; open on a: %q", got.verdicts(), want, s.nodes["a"].open)
+		if want := "a unfinalized, b after-failed"; got.verdicts() != want || len(s.Nodes["a"].OpenSteps) > 0 {
+			t.Errorf("%s, want %s; open on a: %q", got.verdicts(), want, s.Nodes["a"].OpenSteps)
 		}
 	})
 }
 
 func TestInterruptedReviewLeavesStepsOpen(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := stepsSite(t, "a", "", "restart!", "")
 		ctx, cancel := context.WithCancel(t.Context())
@@ -40,14 +41,14 @@ func TestInterruptedReviewLeavesStepsOpen(t *testing.T) {
 				}
 			}
 		})
-		if m := s.nodes["a"]; got.verdicts() != "a unknown" || len(m.open) == 0 || m.boots == toplevel {
-			t.Errorf("%s; open steps %q; the host boots %s", got.verdicts(), m.open, m.boots)
+		if m := s.Nodes["a"]; got.verdicts() != "a unknown" || len(m.OpenSteps) == 0 || m.BootEntry == toplevel {
+			t.Errorf("%s; open steps %q; the host boots %s", got.verdicts(), m.OpenSteps, m.BootEntry)
 		}
 	})
 }
 
 func TestLockoutWithoutAnActivation(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := stepsSite(t, "a", "", "", "")
 		s.runSteps(t.Context(), toplevel, "a", "", "", nil)
@@ -74,12 +75,12 @@ func breakAfter(step string, holds map[string]bool, checks ...string) func(*Flee
 
 // A step that acts against the first reading of its check makes the later checks due, too.
 func TestUnforeseenAction(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		const after = "slow?* conf?!* health?"
 		s := stepsSite(t, "a", "", after, "")
 		s.runSteps(t.Context(), toplevel, "a", "", "", nil)
-		holds := s.nodes["a"].holds
+		holds := s.Nodes["a"].Checks
 		holds["slow"], holds["conf"], holds["health"] = true, true, true
 		got := s.runSteps(t.Context(), toplevel, "a", "", after, breakAfter("slow", holds, "conf", "health"))
 		if got.verdicts() != "a after-failed" {
@@ -90,12 +91,12 @@ func TestUnforeseenAction(t *testing.T) {
 
 // A requirement whose turn has passed still stands before a step that an unforeseen action makes due.
 func TestRequirementBeforeAnUnforeseenAction(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		const after = "health? slow?* conf?!* pool?!"
 		s := stepsSite(t, "a", "", after, "")
 		s.runSteps(t.Context(), toplevel, "a", "", "", nil)
-		holds := s.nodes["a"].holds
+		holds := s.Nodes["a"].Checks
 		got := s.runSteps(t.Context(), toplevel, "a", "", after, breakAfter("slow", holds, "health", "conf", "pool"))
 		if got.verdicts() != "a after-failed" || holds["pool"] {
 			t.Errorf("%s; in the pool: %t", got.verdicts(), holds["pool"])
@@ -105,14 +106,14 @@ func TestRequirementBeforeAnUnforeseenAction(t *testing.T) {
 
 // A deploy that finishes another one takes no step in before, but their guards decide about the undo.
 func TestGuardOfAnInheritedStep(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, pooled := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			s := stepsSite(t, "a", "", "health?<", "a.health")
 			s.runSteps(t.Context(), toplevel, "a", "", "", nil)
-			m := s.nodes["a"]
-			m.open, m.profile, m.boots, m.holds["pooled"] = []string{"drain"}, "/old", "/old", pooled
-			node := nodemap.Node{Name: "a", Toplevel: storepath.MustParse(toplevel), Before: stepsOf("pooled:drain!/>"), After: stepsOf("health?<")}
+			m := s.Nodes["a"]
+			m.OpenSteps, m.SystemProfile, m.BootEntry, m.Checks["pooled"] = []string{"drain"}, "/old", "/old", pooled
+			node := nodemap.Node{Name: "a", Toplevel: storepath.MustParse(toplevel), Before: hosttest.ParseSteps("pooled:drain!/>"), After: hosttest.ParseSteps("health?<")}
 			node.Before[0].When.On = "deployer"
 			got := s.runNodes(t.Context(), []nodemap.Node{node}, nil)
 			if undone := slices.Contains(got.results[0].Notes, `undone: "drain"`); got.verdicts() != "a returned" || undone != pooled {
@@ -123,7 +124,7 @@ func TestGuardOfAnInheritedStep(t *testing.T) {
 }
 
 func TestOpenStepsAreNotSkippedSilently(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, tt := range []struct{ before, after, want string }{
 		{"pooled:drain!/", "pooled:enable!", `"drain", "enable"`},
 		{"pooled:drain!", "pooled:enable!", `"drain", "enable"`},
@@ -132,7 +133,7 @@ func TestOpenStepsAreNotSkippedSilently(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := stepsSite(t, "a", "", "", "")
-			s.nodes["a"].open, s.nodes["a"].holds["pooled"] = []string{"drain"}, false
+			s.Nodes["a"].OpenSteps, s.Nodes["a"].Checks["pooled"] = []string{"drain"}, false
 			got := s.runSteps(t.Context(), toplevel, "a", tt.before, tt.after, nil)
 			_, note, _ := strings.Cut(strings.Join(got.results[0].Notes, "\n"), `began "drain", and this one skipped `)
 			if skipped, _, _ := strings.Cut(note, ";"); skipped != tt.want {

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -15,12 +16,12 @@ import (
 
 func TestRollbackAfterOneHostWasRepaired(t *testing.T) {
 	t.Parallel()
-	older, good, bad := system(t, "older"), system(t, "good"), system(t, "bad")
+	older, good, bad := hosttest.WriteSystem(t, "older"), hosttest.WriteSystem(t, "good"), hosttest.WriteSystem(t, "bad")
 	for _, mode := range []string{"serial", "lockstep", "ask", "slow", "down at first"} {
 		t.Run(mode, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s, nodes := newSite(t), []nodemap.Node{{Name: "a"}, {Name: "b"}}
-				a, b := s.add("a"), s.add("b")
+				a, b := s.Add("a"), s.Add("b")
 				for _, system := range []string{older, good, bad} {
 					s.run(t, t.Context(), system, "a b", recordsRun)
 				}
@@ -38,20 +39,20 @@ func TestRollbackAfterOneHostWasRepaired(t *testing.T) {
 						f.Preview(t.Context(), nodes, nil)
 					}
 					results := s.rollBack(f, *f.Rollback, nodes)
-					if got := []string{a.runs, b.runs}; !slices.Equal(got, want) || !results[0].Verdict.Good() {
+					if got := []string{a.Running, b.Running}; !slices.Equal(got, want) || !results[0].Verdict.Good() {
 						t.Fatalf("%s (%s): the hosts run %q, want %q", fleetRun{results: results}.verdicts(), results[1].Reason, got, want)
 					}
 				}
 				switch mode {
 				case "slow":
-					b.refuses = func() error {
+					b.Refuses = func() error {
 						time.Sleep(targetWait + time.Second)
 						return nil
 					}
 				case "down at first":
-					b.refuses = func() error { return refused }
+					b.Refuses = func() error { return hosttest.ErrRefused }
 					rollBackTo(good, bad)
-					b.refuses = nil
+					b.Refuses = nil
 				}
 				rollBackTo(good, good)
 				rollBackTo(older, older)

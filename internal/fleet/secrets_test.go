@@ -10,46 +10,16 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
-	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
-
-// secretsOf reads "NAME:STATE ..."; the state is missing if it is left out.
-func statesOf(text string) map[string]host.SecretState {
-	all := map[string]host.SecretState{}
-	for word := range strings.FieldsSeq(text) {
-		name, state, given := strings.Cut(word, ":")
-		all[name] = host.SecretMissing
-		if given {
-			all[name] = host.SecretState(state)
-		}
-	}
-	return all
-}
-
-// withSecrets is a node with these secrets, and a vault that has them.
-func withSecrets(toplevel string, states map[string]host.SecretState) (nodemap.Node, *vault.Vault) {
-	node := nodemap.Node{Name: "n", Secrets: map[string]nodemap.Secret{}}
-	if toplevel != "" {
-		node.Toplevel = storepath.MustParse(toplevel)
-	}
-	texts := map[string]redact.Secret{}
-	for name, state := range states {
-		if state != host.SecretExtra {
-			secret := secretNamed(name)
-			node.Secrets[name], texts[secret.Key()] = secret, redact.New("text of "+name)
-		}
-	}
-	return node, vault.New(texts)
-}
 
 func (s *site) secretFleet(v *vault.Vault, emit func(report.Record)) *Fleet {
 	f := s.fleet(emit)
@@ -58,15 +28,15 @@ func (s *site) secretFleet(v *vault.Vault, emit func(report.Record)) *Fleet {
 }
 
 func TestSecrets(t *testing.T) {
-	toplevel := system(t, "new")
-	asWanted := func(_ *Fleet, m *member) {
-		m.runs, m.profile, m.boots, m.valid[toplevel] = toplevel, toplevel, toplevel, true
+	toplevel := hosttest.WriteSystem(t, "new")
+	asWanted := func(_ *Fleet, m *hosttest.Node) {
+		m.Running, m.SystemProfile, m.BootEntry, m.Valid[toplevel] = toplevel, toplevel, toplevel, true
 	}
 	for _, tt := range []struct {
 		name          string
 		secrets       string
 		before, after string
-		change        func(*Fleet, *member)
+		change        func(*Fleet, *hosttest.Node)
 		want          string
 		did           string
 		left          string // secrets of the host at the end, if others than the wanted ones
@@ -82,8 +52,11 @@ func TestSecrets(t *testing.T) {
 		{"an owner that never comes", "nobody", "", "", nil, "degraded: the host lacks the owner or group of these secrets, or somebody has changed their permissions: nobody", "n copy, n place nobody, n test, n settle", "nobody:late", true},
 		{"a unit dies of its secret", "dies:changed", "", "", nil, "degraded: does not run with its new secrets: dies.service (failed)", "n copy, n place dies, n test, n settle, n journal", "", true},
 		{"and the system is as wanted", "dies:changed", "", "", asWanted, "degraded: does not run with its new secrets: dies.service (failed)", "n place dies, n settle, n journal", "", true},
-		{"again", "dies:same", "", "", func(f *Fleet, m *member) { asWanted(f, m); m.keeps = statesOf("dies:changed") }, "degraded: does not run with its new secrets: dies.service (failed)", "n settle, n journal", "", true},
-		{"an earlier deploy was cut off", "db:same", "", "", func(f *Fleet, m *member) { asWanted(f, m); m.keeps = statesOf("db:changed") }, "updated", "n settle, n tidy", "", false},
+		{"again", "dies:same", "", "", func(f *Fleet, m *hosttest.Node) {
+			asWanted(f, m)
+			m.KeptSecrets = hosttest.ParseSecrets("dies:changed")
+		}, "degraded: does not run with its new secrets: dies.service (failed)", "n settle, n journal", "", true},
+		{"an earlier deploy was cut off", "db:same", "", "", func(f *Fleet, m *hosttest.Node) { asWanted(f, m); m.KeptSecrets = hosttest.ParseSecrets("db:changed") }, "updated", "n settle, n tidy", "", false},
 		{"no room", "full:changed", "", "", nil, "before-failed: no room", "n copy, n place full, n restore, n settle, n tidy", "full:changed", false},
 		{"the host vanishes", "vanish:changed", "", "", nil, "unknown: connecting: refused; the host ran its old system when it was last seen", "n copy, n place vanish", "vanish:changed", true},
 		{"a step before the activation fails", "db:changed", "drain!/ dump-", "", nil, `before-failed: the step "dump": exit status 1`,
@@ -92,48 +65,48 @@ func TestSecrets(t *testing.T) {
 			"n copy, n place db, n test, n settle, n ask answers, n restore /old, n test, n restore, n settle, n tidy", "db:changed", false},
 		{"an unhealthy host keeps the new ones", "db:changed", "", "answers?", nil, `after-failed: the step "answers": check did not pass: no`,
 			"n copy, n place db, n test, n settle, n ask answers", "", true},
-		{"only a boot entry", "db:changed", "", "", func(f *Fleet, _ *member) { f.Goal = job.GoalBoot }, "staged", "n copy, n finalize", "db:changed", false},
-		{"a reboot", "db", "", "warm!", func(f *Fleet, _ *member) { f.rebootWith(job.GoalBoot, true) }, "switched",
+		{"only a boot entry", "db:changed", "", "", func(f *Fleet, _ *hosttest.Node) { f.Goal = job.GoalBoot }, "staged", "n copy, n finalize", "db:changed", false},
+		{"a reboot", "db", "", "warm!", func(f *Fleet, _ *hosttest.Node) { f.rebootWith(job.GoalBoot, true) }, "switched",
 			"n copy, n finalize, n reboot, n identify, n place db, n booted, n settle, n do warm, n tidy, n close", "", false},
-		{"a switch and a reboot", "db", "", "", func(f *Fleet, _ *member) { f.rebootWith(job.GoalSwitch, true) }, "switched",
+		{"a switch and a reboot", "db", "", "", func(f *Fleet, _ *hosttest.Node) { f.rebootWith(job.GoalSwitch, true) }, "switched",
 			"n copy, n place db, n test, n settle, n finalize, n reboot, n identify, n place db, n booted, n settle, n tidy", "", false},
-		{"a reboot, and none is left", "old:extra", "", "", func(f *Fleet, _ *member) { f.rebootWith(job.GoalBoot, true) }, "switched",
+		{"a reboot, and none is left", "old:extra", "", "", func(f *Fleet, _ *hosttest.Node) { f.rebootWith(job.GoalBoot, true) }, "switched",
 			"n copy, n finalize, n reboot, n identify, n booted, n tidy", "", false},
 		{"a key for after the activation", "db post", "", "", nil, "switched", "n copy, n place db, n test, n place post, n settle, n finalize, n tidy", "", false},
 		{"and no activation", "db post", "", "", asWanted, "updated", "n place db,post, n settle, n tidy", "", false},
 		{"and the host goes back", "db:changed post:changed", "", "answers?<", nil, `returned: the step "answers": check did not pass: no`,
 			"n copy, n place db, n test, n place post, n settle, n ask answers, n restore /old, n test, n restore, n settle, n tidy", "db:changed post:changed", false},
-		{"a key for the next boot", "disk:changed", "", "", func(f *Fleet, _ *member) { f.Goal = job.GoalBoot }, "staged", "n copy, n place disk, n settle, n finalize, n tidy", "", false},
-		{"keys around a reboot", "disk post", "", "", func(f *Fleet, _ *member) { f.rebootWith(job.GoalBoot, true) }, "switched",
+		{"a key for the next boot", "disk:changed", "", "", func(f *Fleet, _ *hosttest.Node) { f.Goal = job.GoalBoot }, "staged", "n copy, n place disk, n settle, n finalize, n tidy", "", false},
+		{"keys around a reboot", "disk post", "", "", func(f *Fleet, _ *hosttest.Node) { f.rebootWith(job.GoalBoot, true) }, "switched",
 			"n copy, n place disk, n finalize, n reboot, n identify, n place post, n booted, n settle, n tidy", "", false},
-		{"a reboot during the copy", "db:same", "", "", func(_ *Fleet, m *member) { m.rebootsInCopy = true }, "switched",
+		{"a reboot during the copy", "db:same", "", "", func(_ *Fleet, m *hosttest.Node) { m.RebootsInCopy = true }, "switched",
 			"n copy, n identify, n place db, n test, n settle, n finalize, n tidy", "", false},
-		{"none are wanted", "db:changed", "", "", func(f *Fleet, _ *member) { f.NoSecrets = true }, "switched", "n copy, n test, n finalize", "db:changed", false},
-		{"all anew", "db:same", "", "", func(f *Fleet, m *member) { asWanted(f, m); f.Force = true }, "updated", "n place db, n settle, n tidy", "", false},
-		{"without a deploy", "db", "drain!/", "warm!", func(f *Fleet, m *member) { f.Goal, m.runs = job.GoalSecrets, earlier }, "updated", "n place db, n settle, n tidy", "", false},
-		{"without a deploy, as they are", "db:same", "", "", func(f *Fleet, m *member) { f.Goal, m.runs = job.GoalSecrets, earlier }, "unchanged", "", "", false},
+		{"none are wanted", "db:changed", "", "", func(f *Fleet, _ *hosttest.Node) { f.NoSecrets = true }, "switched", "n copy, n test, n finalize", "db:changed", false},
+		{"all anew", "db:same", "", "", func(f *Fleet, m *hosttest.Node) { asWanted(f, m); f.Force = true }, "updated", "n place db, n settle, n tidy", "", false},
+		{"without a deploy", "db", "drain!/", "warm!", func(f *Fleet, m *hosttest.Node) { f.Goal, m.Running = job.GoalSecrets, hosttest.EarlierSystem }, "updated", "n place db, n settle, n tidy", "", false},
+		{"without a deploy, as they are", "db:same", "", "", func(f *Fleet, m *hosttest.Node) { f.Goal, m.Running = job.GoalSecrets, hosttest.EarlierSystem }, "unchanged", "", "", false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSite(t)
-				m := s.add("n")
-				m.holds, m.secrets = map[string]bool{"answers": false}, statesOf(tt.secrets)
-				node, v := withSecrets(toplevel, m.secrets)
-				node.Before, node.After = stepsOf(tt.before), stepsOf(tt.after)
+				m := s.Add("n")
+				m.Checks, m.SecretStates = map[string]bool{"answers": false}, hosttest.ParseSecrets(tt.secrets)
+				node, v := hosttest.NodeWithSecrets(toplevel, m.SecretStates)
+				node.Before, node.After = hosttest.ParseSteps(tt.before), hosttest.ParseSteps(tt.after)
 				f := s.secretFleet(v, func(report.Record) {})
 				if tt.change != nil {
 					tt.change(f, m)
 				}
 				r := s.apply(t.Context(), f, []nodemap.Node{node}, nil)[0]
 				s.ended(t, r, tt.want, tt.did)
-				left := statesOf(tt.left)
+				left := hosttest.ParseSecrets(tt.left)
 				if tt.left == "" {
 					for name := range node.Secrets {
 						left[name] = host.SecretSame
 					}
 				}
-				if diff := cmp.Diff(left, m.secrets); diff != "" || tt.open != (m.keeps != nil) {
-					t.Errorf("the host keeps old secrets: %v, want %v; secrets (-want +got):\n%s", m.keeps, tt.open, diff)
+				if diff := cmp.Diff(left, m.SecretStates); diff != "" || tt.open != (m.KeptSecrets != nil) {
+					t.Errorf("the host keeps old secrets: %v, want %v; secrets (-want +got):\n%s", m.KeptSecrets, tt.open, diff)
 				}
 			})
 		})
@@ -142,18 +115,18 @@ func TestSecrets(t *testing.T) {
 
 // Nobody can hide a change of a secret by keeping the host from its last answer.
 func TestSecretsUnseenAtTheEnd(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for secrets, want := range inOrder(map[string]verdict.Verdict{"db:same": verdict.Unknown, "db:changed": verdict.Unknown, "old:extra": verdict.Switched, "": verdict.Switched}) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t)
-			m := s.add("n")
-			m.secrets = statesOf(secrets)
-			node, v := withSecrets(toplevel, m.secrets)
+			m := s.Add("n")
+			m.SecretStates = hosttest.ParseSecrets(secrets)
+			node, v := hosttest.NodeWithSecrets(toplevel, m.SecretStates)
 			f := s.secretFleet(v, func(r report.Record) {
 				if r.Phase != nil && r.Phase.Name == report.Finalize {
-					m.mu.Lock()
-					defer m.mu.Unlock()
-					m.dead, m.gone = true, true
+					m.Mu.Lock()
+					defer m.Mu.Unlock()
+					m.Disconnected, m.Gone = true, true
 				}
 			})
 			if r := s.apply(t.Context(), f, []nodemap.Node{node}, nil)[0]; r.Verdict != want {
@@ -165,13 +138,13 @@ func TestSecretsUnseenAtTheEnd(t *testing.T) {
 
 // "Host not changed" needs the very secrets that the host had.
 func TestSecretsThatStay(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for secrets, want := range inOrder(map[string]verdict.Changed{"db:changed full:changed": verdict.No, "db full:changed": verdict.Maybe}) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t)
-			m := s.add("n")
-			m.secrets = statesOf(secrets)
-			node, v := withSecrets(toplevel, m.secrets)
+			m := s.Add("n")
+			m.SecretStates = hosttest.ParseSecrets(secrets)
+			node, v := hosttest.NodeWithSecrets(toplevel, m.SecretStates)
 			r := s.apply(t.Context(), s.secretFleet(v, func(report.Record) {}), []nodemap.Node{node}, nil)[0]
 			if r.Verdict != verdict.BeforeFailed || r.HostChanged != want {
 				t.Errorf("%s: got %s, host changed: %s; want before-failed, %s\n%s", secrets, r.Verdict, r.HostChanged, want, r.Reason)
@@ -182,17 +155,17 @@ func TestSecretsThatStay(t *testing.T) {
 
 // The way back of a host has the old secrets also if an earlier deploy has placed the new ones, and was cut off.
 func TestWayBackAfterACutDeploy(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for open, want := range inOrder(map[bool]int{true: 1, false: 0}) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t)
-			m := s.add("n")
-			if m.secrets = statesOf("db:same"); open {
-				m.keeps = statesOf("db:changed")
+			m := s.Add("n")
+			if m.SecretStates = hosttest.ParseSecrets("db:same"); open {
+				m.KeptSecrets = hosttest.ParseSecrets("db:changed")
 			}
-			node, v := withSecrets(toplevel, m.secrets)
+			node, v := hosttest.NodeWithSecrets(toplevel, m.SecretStates)
 			f, asked := s.secretFleet(v, func(report.Record) {}), 0
-			f.Place = func(_ nodemap.Node, set *placement.Set) deploy.Placer { return returning{drawer{m, set}, &asked} }
+			f.Place = func(n nodemap.Node, set *placement.Set) deploy.Placer { return returning{s.Placer(n, set), &asked} }
 			if r := s.apply(t.Context(), f, []nodemap.Node{node}, nil)[0]; r.Verdict != "switched" || asked != want {
 				t.Errorf("open: %v: %s (%s), the way back restores secrets: %d, want %d", open, r.Verdict, r.Reason, asked, want)
 			}
@@ -202,7 +175,7 @@ func TestWayBackAfterACutDeploy(t *testing.T) {
 
 // returning counts the ways back.
 type returning struct {
-	drawer
+	hosttest.Secrets
 	asked *int
 }
 
@@ -210,18 +183,18 @@ func (r returning) RestoreScript(placement.Host, string) string { *r.asked++; re
 
 // In lockstep no unit restarts before all hosts are activated, and a node without secrets waits for no one.
 func TestSecretsInLockstep(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		states := statesOf("db:changed")
-		_, v := withSecrets(toplevel, states)
+		states := hosttest.ParseSecrets("db:changed")
+		_, v := hosttest.NodeWithSecrets(toplevel, states)
 		var nodes []nodemap.Node
 		for _, name := range []string{"a", "b", "c"} {
-			node, _ := withSecrets(toplevel, states)
+			node, _ := hosttest.NodeWithSecrets(toplevel, states)
 			node.Name = name
-			m := s.add(name)
-			if m.secrets = maps.Clone(states); name == "b" {
-				node.Secrets, m.secrets = nil, nil
+			m := s.Add(name)
+			if m.SecretStates = maps.Clone(states); name == "b" {
+				node.Secrets, m.SecretStates = nil, nil
 			}
 			nodes = append(nodes, node)
 		}
@@ -232,7 +205,7 @@ func TestSecretsInLockstep(t *testing.T) {
 			t.Errorf("%s, want %s", results.verdicts(), want)
 		}
 		want := "a copy, b copy, c copy, a place db, c place db, a test, b test, c test, a settle, c settle, a finalize, b finalize, c finalize"
-		if did, _, _ := strings.Cut(s.did(), ", a tidy"); strings.TrimSuffix(did, ", c tidy") != want {
+		if did, _, _ := strings.Cut(s.NotableCalls(), ", a tidy"); strings.TrimSuffix(did, ", c tidy") != want {
 			t.Errorf("done: %s\nwant: %s", did, want)
 		}
 	})
@@ -240,7 +213,7 @@ func TestSecretsInLockstep(t *testing.T) {
 
 // Who interrupts a deploy gets the old secrets back, or a host that works with the new ones.
 func TestInterruptedSecrets(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for phase, want := range inOrder(map[report.PhaseName]string{
 		report.Copy: "not-started changed", report.Secrets: "not-started changed", report.Switch: "unknown same", report.Restart: "unfinalized same",
 	}) {
@@ -248,19 +221,19 @@ func TestInterruptedSecrets(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			s := newSite(t)
-			m := s.add("n")
-			m.secrets = statesOf("db:changed")
-			node, v := withSecrets(toplevel, m.secrets)
+			m := s.Add("n")
+			m.SecretStates = hosttest.ParseSecrets("db:changed")
+			node, v := hosttest.NodeWithSecrets(toplevel, m.SecretStates)
 			f := s.secretFleet(v, func(r report.Record) {
 				if r.Phase != nil && r.Phase.Name == phase {
 					cancel()
 				}
 			})
 			r := s.apply(ctx, f, []nodemap.Node{node}, nil)[0]
-			if got := string(r.Verdict) + " " + string(m.secrets["db"]); got != want {
-				t.Errorf("after the phase %s: %s (%s), want %s; %s", phase, got, r.Reason, want, s.did())
+			if got := string(r.Verdict) + " " + string(m.SecretStates["db"]); got != want {
+				t.Errorf("after the phase %s: %s (%s), want %s; %s", phase, got, r.Reason, want, s.NotableCalls())
 			}
-			if open := m.keeps != nil; open != (m.secrets["db"] == host.SecretSame) {
+			if open := m.KeptSecrets != nil; open != (m.SecretStates["db"] == host.SecretSame) {
 				t.Errorf("after the phase %s: the host keeps old secrets: %v", phase, open)
 			}
 		})

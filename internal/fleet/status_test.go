@@ -5,6 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
@@ -13,13 +14,13 @@ import (
 
 // A status compares what each module wants. It reads files only if they differ, in one exchange more.
 func TestStatusByModule(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	put := func(module, path string) nodemap.Step {
 		return nodemap.Step{Name: module + ": " + path, Module: module, Put: &nodemap.Put{Path: path, Text: nodemap.Plain("new\n")}}
 	}
 	node := nodemap.Node{
 		Name: "n", Toplevel: storepath.MustParse(toplevel), Modules: []nodemap.Module{{Name: "web"}, {Name: "db"}},
-		After: append(stepsOf("answers?"), put("db", "/db"), put("web", "/a"), put("web", "/b")),
+		After: append(hosttest.ParseSteps("answers?"), put("db", "/db"), put("web", "/a"), put("web", "/b")),
 	}
 	for _, tt := range []struct{ holds, want, did string }{
 		{"answers /db /a /b", "web: same same, db: same, : same", "n ask answers,/db,/a,/b"},
@@ -28,11 +29,11 @@ func TestStatusByModule(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t)
-			m := s.add("n")
-			m.runs, m.profile, m.boots, m.valid[toplevel] = toplevel, toplevel, toplevel, true
-			m.holds = map[string]bool{}
+			m := s.Add("n")
+			m.Running, m.SystemProfile, m.BootEntry, m.Valid[toplevel] = toplevel, toplevel, toplevel, true
+			m.Checks = map[string]bool{}
 			for name := range strings.FieldsSeq(tt.holds) {
-				m.holds[name] = true
+				m.Checks[name] = true
 			}
 			status := s.status(t.Context(), s.fleet(func(report.Record) {}), []nodemap.Node{node})[0]
 			var got []string
@@ -46,8 +47,8 @@ func TestStatusByModule(t *testing.T) {
 				}
 				got = append(got, text)
 			}
-			if text := strings.Join(got, ", "); text != tt.want || s.did() != tt.did {
-				t.Errorf("%s after %s\nwant %s after %s", text, s.did(), tt.want, tt.did)
+			if text := strings.Join(got, ", "); text != tt.want || s.NotableCalls() != tt.did {
+				t.Errorf("%s after %s\nwant %s after %s", text, s.NotableCalls(), tt.want, tt.did)
 			}
 			if differ := len(drift.Differing(status.Beside)); len(status.Drift) != differ {
 				t.Errorf("%d items differ, and the drift is %q", differ, status.Drift)

@@ -10,11 +10,11 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
-// A member has no files to search, so only the note about the failed search shows that there was one.
+// A node has no files to search, so only the note about the failed search shows that there was one.
 func TestStatusChecksTheNextBootWithoutSecrets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		s.add("a").booted = "/older"
+		s.Add("a").Booted = "/older"
 		f := s.fleet(func(report.Record) {})
 		f.Tools.Nodes = []string{"a"}
 		node := nodemap.Node{Name: "a", Secrets: map[string]nodemap.Secret{"token": {Source: nodemap.Source{File: "/missing"}}}}

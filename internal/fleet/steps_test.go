@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -21,11 +22,11 @@ import (
 
 // Who waits for a check hears what it sees once, however long each try took.
 func TestWaiting(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := stepsSite(t, "n", "", "answers?", "n.answers")
-		s.nodes["n"].holds["slow"] = true
-		after := stepsOf("answers?")
+		s.Nodes["n"].Checks["slow"] = true
+		after := hosttest.ParseSteps("answers?")
 		after[0].Within = nodemap.Duration(time.Minute)
 		node := nodemap.Node{Name: "n", Toplevel: storepath.MustParse(toplevel), After: after}
 		var said []string
@@ -42,10 +43,10 @@ func TestWaiting(t *testing.T) {
 
 // A step's record has what its own command printed, and no other one.
 func TestOutputOfSteps(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		s.add("n").holds = map[string]bool{"held": true}
+		s.Add("n").Checks = map[string]bool{"held": true}
 		got := map[string]string{}
 		for _, r := range s.runSteps(t.Context(), toplevel, "n", "drain!/ held?! broken-", "", func(*Fleet) {}).records {
 			if r.Phase != nil && r.Phase.Step != "" {
@@ -63,7 +64,7 @@ func TestOutputOfSteps(t *testing.T) {
 
 // "Host not changed" is false if a step has left something, also when the host runs its old system.
 func TestStepsThatStay(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, tt := range []struct {
 		name, before string
 		stuck        bool
@@ -78,7 +79,7 @@ func TestStepsThatStay(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSite(t)
-				s.add("n").holds = map[string]bool{"stuck": tt.stuck}
+				s.Add("n").Checks = map[string]bool{"stuck": tt.stuck}
 				r := s.runSteps(t.Context(), toplevel, "n", tt.before, "", func(*Fleet) {}).results[0]
 				if r.Verdict != verdict.BeforeFailed || r.HostChanged != tt.want {
 					t.Errorf("got %s, host changed: %s; want before-failed, %s\n%s", r.Verdict, r.HostChanged, tt.want, r.Reason)
@@ -89,15 +90,15 @@ func TestStepsThatStay(t *testing.T) {
 }
 
 func TestSteps(t *testing.T) {
-	toplevel := system(t, "new")
-	asWanted := func(_ *Fleet, m *member) {
-		m.runs, m.profile, m.boots, m.valid[toplevel] = toplevel, toplevel, toplevel, true
+	toplevel := hosttest.WriteSystem(t, "new")
+	asWanted := func(_ *Fleet, m *hosttest.Node) {
+		m.Running, m.SystemProfile, m.BootEntry, m.Valid[toplevel] = toplevel, toplevel, toplevel, true
 	}
 	for _, tt := range []struct {
 		name          string
 		before, after string
 		holds         string // the checks that hold
-		change        func(*Fleet, *member)
+		change        func(*Fleet, *hosttest.Node)
 		want          string // verdict and reason
 		did           string
 		open          string // steps that the host has noted at the end
@@ -106,14 +107,14 @@ func TestSteps(t *testing.T) {
 			"n copy, n do drain, n do dump, n test, n ask answers, n do enable, n ask answers, n finalize, n close", ""},
 		{"a requirement that holds", "disk?", "", "disk", nil, "switched", "n ask disk, n copy, n test, n finalize", ""},
 		{"one that doesn't", "disk?", "", "", nil, `unmet: disk: check fails: no`, "n ask disk", ""},
-		{"a question without an answer", "odd?!", "", "", func(_ *Fleet, m *member) { delete(m.holds, "odd") }, `unmet: odd: no answer: no answer`, "n ask odd", ""},
-		{"a program is missing", "drain!/ dump!", "", "", func(_ *Fleet, m *member) { m.holds["lacks undo"] = true },
+		{"a question without an answer", "odd?!", "", "", func(_ *Fleet, m *hosttest.Node) { delete(m.Checks, "odd") }, `unmet: odd: no answer: no answer`, "n ask odd", ""},
+		{"a program is missing", "drain!/ dump!", "", "", func(_ *Fleet, m *hosttest.Node) { m.Checks["lacks undo"] = true },
 			"unmet: drain: can't run: the host has no program undo", "", ""},
-		{"one that is missing on the deployer", "drain!/>", "", "", func(_ *Fleet, m *member) { m.holds["lacks undo"] = true },
+		{"one that is missing on the deployer", "drain!/>", "", "", func(_ *Fleet, m *hosttest.Node) { m.Checks["lacks undo"] = true },
 			"unmet: drain: can't run: the deployer has no program undo", "", ""},
-		{"one that is not needed", "zfs:pool! dataset?!", "", "dataset", func(_ *Fleet, m *member) { m.holds["lacks do"] = true },
+		{"one that is not needed", "zfs:pool! dataset?!", "", "dataset", func(_ *Fleet, m *hosttest.Node) { m.Checks["lacks do"] = true },
 			"switched", "n ask zfs, n ask dataset, n copy, n test, n finalize", ""},
-		{"one that the new system brings", "", "enable!", "", func(_ *Fleet, m *member) { m.holds["lacks do"] = true },
+		{"one that the new system brings", "", "enable!", "", func(_ *Fleet, m *hosttest.Node) { m.Checks["lacks do"] = true },
 			"switched", "n copy, n test, n do enable, n finalize, n close", ""},
 		{"one that is fixed", "dataset?!", "", "", nil, "switched", "n ask dataset, n copy, n do dataset, n ask dataset, n test, n finalize, n close", ""},
 		{"one that is fixed in vain", "drain!/ dataset?~", "", "", nil,
@@ -129,20 +130,20 @@ func TestSteps(t *testing.T) {
 			`returned: the step "answers": check did not pass: no`, "n copy, n do drain, n test, n ask answers, n test, n undo drain, n close", ""},
 		{"an undo that fails", "drain!/", "answers?<", "stuck", nil,
 			"returned: NOT UNDONE: the step \"drain\": exit status 2; undo it by hand on the host: export DEPLOY_NODE=n; undo drain\nthe step \"answers\": check did not pass: no", "n copy, n do drain, n test, n ask answers, n test, n undo drain", "drain"},
-		{"the switch fails", "drain!/", "enable!", "", func(_ *Fleet, m *member) { m.loginFails = true },
+		{"the switch fails", "drain!/", "enable!", "", func(_ *Fleet, m *hosttest.Node) { m.LoginFails = true },
 			"no-login", "n copy, n do drain, n test", "drain"},
 		{"a step keeps people from logging in", "drain!/", "sshd^ enable!", "", nil,
 			"no-login", "n copy, n do drain, n test, n do sshd, n do enable", "drain sshd enable"},
-		{"the host reboots before the fresh login", "drain!/", "enable!", "", func(_ *Fleet, m *member) { m.crashesLater = true },
+		{"the host reboots before the fresh login", "drain!/", "enable!", "", func(_ *Fleet, m *hosttest.Node) { m.CrashesLater = true },
 			"rebooted", "n copy, n do drain, n test, n undo drain, n close", ""},
-		{"the boot entry fails", "drain!/", "enable!", "", func(_ *Fleet, m *member) { m.loaderFails = true },
+		{"the boot entry fails", "drain!/", "enable!", "", func(_ *Fleet, m *hosttest.Node) { m.LoaderFails = true },
 			"unfinalized", "n copy, n do drain, n test, n do enable, n finalize, n close", ""},
 		{"another deploy is in progress", "drain!/ dump&", "", "", nil, `locked: the step "dump": dump: another deploy`, "n copy, n do drain, n do dump", "drain"},
-		{"another deploy activates the system", "drain!/ dump!", "enable!", "", func(_ *Fleet, m *member) {
-			m.open, m.busy, m.busyWith = []string{"run-1 before " + toplevel + " drain"}, 4, toplevel
+		{"another deploy activates the system", "drain!/ dump!", "enable!", "", func(_ *Fleet, m *hosttest.Node) {
+			m.OpenSteps, m.Busy, m.BusyWith = []string{"run-1 before " + toplevel + " drain"}, 4, toplevel
 		}, "switched", "n do enable, n finalize, n close", ""},
-		{"another deploy takes longer than ours may", "drain!/", "", "", func(f *Fleet, m *member) {
-			f.Deploy.SwitchTimeout, m.busy, m.busyWith = new(nodemap.Duration(time.Minute)), 100, toplevel
+		{"another deploy takes longer than ours may", "drain!/", "", "", func(f *Fleet, m *hosttest.Node) {
+			f.Deploy.SwitchTimeout, m.Busy, m.BusyWith = new(nodemap.Duration(time.Minute)), 100, toplevel
 		},
 			"locked: waited 1m0s for run run-1, which activates " + toplevel, "", ""},
 		{"another deploy begins", "", "migrate& enable!", "", nil, `after-failed: the step "migrate": dump: another deploy`, "n copy, n test, n do migrate", ""},
@@ -152,21 +153,21 @@ func TestSteps(t *testing.T) {
 			`before-failed: the step "dump": vanish: gone`, "n copy, n do drain, n do dump, n identify, n undo drain, n close", ""},
 		{"the host vanishes after the activation", "drain!/", "migrate#<", "", nil,
 			`unknown: the step "migrate": vanish: gone; the host ran the new system when it was last seen`, "n copy, n do drain, n test, n do migrate", "drain migrate"},
-		{"the host reboots after the activation", "drain!/", "warm@ enable!", "", func(f *Fleet, _ *member) { f.Goal = job.GoalTest },
+		{"the host reboots after the activation", "drain!/", "warm@ enable!", "", func(f *Fleet, _ *hosttest.Node) { f.Goal = job.GoalTest },
 			`rebooted: the step "warm" succeeded; meanwhile the host has rebooted, and it runs /old`, "n copy, n do drain, n test, n do warm, n identify, n undo drain, n close", ""},
 		{"it reboots, and a step fails", "drain!/", "warm@ answers?< enable!", "", nil,
 			`rebooted: the step "answers": check did not pass: no; meanwhile the host has rebooted, and it runs /old`, "n copy, n do drain, n test, n do warm, n identify, n ask answers, n undo drain, n close", ""},
-		{"only a boot entry", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *member) { f.Goal = job.GoalBoot }, "staged", "n copy, n finalize", ""},
-		{"only a copy", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *member) { f.Goal = job.GoalPush }, "staged", "n copy", ""},
-		{"a test", "drain!/", "enable!", "", func(f *Fleet, _ *member) { f.Goal = job.GoalTest }, "staged", "n copy, n do drain, n test, n do enable, n close", ""},
-		{"a reboot", "drain!/", "enable!", "", func(f *Fleet, _ *member) { f.rebootWith(job.GoalBoot, true) }, "switched",
+		{"only a boot entry", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *hosttest.Node) { f.Goal = job.GoalBoot }, "staged", "n copy, n finalize", ""},
+		{"only a copy", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *hosttest.Node) { f.Goal = job.GoalPush }, "staged", "n copy", ""},
+		{"a test", "drain!/", "enable!", "", func(f *Fleet, _ *hosttest.Node) { f.Goal = job.GoalTest }, "staged", "n copy, n do drain, n test, n do enable, n close", ""},
+		{"a reboot", "drain!/", "enable!", "", func(f *Fleet, _ *hosttest.Node) { f.rebootWith(job.GoalBoot, true) }, "switched",
 			"n copy, n do drain, n finalize, n reboot, n identify, n booted, n do enable, n close", ""},
-		{"a step fails after a reboot", "drain!/", "answers?<", "", func(f *Fleet, _ *member) { f.rebootWith(job.GoalBoot, true) },
+		{"a step fails after a reboot", "drain!/", "answers?<", "", func(f *Fleet, _ *hosttest.Node) { f.rebootWith(job.GoalBoot, true) },
 			`degraded: the step "answers": check did not pass: no; the host had rebooted into the new system, which it boots by default`,
 			"n copy, n do drain, n finalize, n reboot, n identify, n booted, n ask answers", "drain"},
-		{"none are wanted", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *member) { f.NoSteps = true }, "switched", "n copy, n test, n finalize", ""},
+		{"none are wanted", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *hosttest.Node) { f.NoSteps = true }, "switched", "n copy, n test, n finalize", ""},
 		{"a step keeps people from logging in to an unchanged host", "", "sshd^* enable!", "", asWanted, "no-login", "n do sshd", "sshd"},
-		{"or in a test", "", "sshd^ enable!", "", func(f *Fleet, _ *member) { f.Goal = job.GoalTest }, "no-login", "n copy, n test, n do sshd", "sshd"},
+		{"or in a test", "", "sshd^ enable!", "", func(f *Fleet, _ *hosttest.Node) { f.Goal = job.GoalTest }, "no-login", "n copy, n test, n do sshd", "sshd"},
 		{"an unchanged host", "drain!/ disk?", "enable!", "", asWanted, "unchanged", "n ask disk", ""},
 		{"always", "drain!/ disk?", "enable! motd!*", "", asWanted, "updated", "n do motd, n close, n ask disk", ""},
 		{"always, as it is already", "drain!/", "motd?!*", "motd", asWanted, "unchanged", "n ask motd", ""},
@@ -176,60 +177,62 @@ func TestSteps(t *testing.T) {
 		{"drift on a sick host", "drain!/", "answers? enable?!", "", asWanted, `after-failed: the step "answers": check did not pass: no`,
 			"n ask answers,enable, n ask answers", ""},
 		{"a requirement alone is no drift to close", "disk?", "answers?", "", asWanted, "unchanged", "n ask disk,answers", ""},
-		{"drift that nobody can read", "", "enable?!", "", func(f *Fleet, m *member) { asWanted(f, m); delete(m.holds, "enable") },
+		{"drift that nobody can read", "", "enable?!", "", func(f *Fleet, m *hosttest.Node) { asWanted(f, m); delete(m.Checks, "enable") },
 			`after-failed: the step "enable": no answer`, "n ask enable", ""},
 		{"drift that can't be closed", "", "enable?~", "", asWanted,
 			`after-failed: the step "enable": the action succeeded, but the check did not pass: no`, "n ask enable, n do enable, n ask enable", "enable"},
-		{"--force", "disk? dataset?!", "answers? enable?!", "disk dataset answers enable", func(f *Fleet, m *member) { asWanted(f, m); f.Force = true },
+		{"--force", "disk? dataset?!", "answers? enable?!", "disk dataset answers enable", func(f *Fleet, m *hosttest.Node) { asWanted(f, m); f.Force = true },
 			"updated", "n ask answers,enable, n do enable, n ask enable, n close, n ask disk", ""},
-		{"--force with a change", "disk? dataset?!", "answers? enable?!", "disk dataset answers enable", func(f *Fleet, _ *member) { f.Force = true },
+		{"--force with a change", "disk? dataset?!", "answers? enable?!", "disk dataset answers enable", func(f *Fleet, _ *hosttest.Node) { f.Force = true },
 			"switched", "n ask disk,dataset, n copy, n do dataset, n ask dataset, n test, n ask answers, n ask enable, n do enable, n ask enable, n ask answers, n finalize, n close", ""},
-		{"an earlier deploy ended after the activation", "drain!/", "answers? enable!", "answers", func(f *Fleet, m *member) {
+		{"an earlier deploy ended after the activation", "drain!/", "answers? enable!", "answers", func(f *Fleet, m *hosttest.Node) {
 			asWanted(f, m)
-			m.open = []string{"drain"}
+			m.OpenSteps = []string{"drain"}
 		}, "switched", "n ask answers, n do enable, n ask answers, n finalize, n close", ""},
-		{"it was unhealthy, and still is", "drain!/", "answers?< enable!", "", func(f *Fleet, m *member) {
+		{"it was unhealthy, and still is", "drain!/", "answers?< enable!", "", func(f *Fleet, m *hosttest.Node) {
 			asWanted(f, m)
-			m.open, m.profile, m.boots = []string{"drain"}, "/old", "/old"
+			m.OpenSteps, m.SystemProfile, m.BootEntry = []string{"drain"}, "/old", "/old"
 		}, `returned: the step "answers": check did not pass: no`, "n ask answers, n ask answers, n test, n undo drain, n close", ""},
-		{"an earlier activation did not end well", "drain!/ dump!", "answers? enable!", "answers", func(f *Fleet, m *member) {
+		{"an earlier activation did not end well", "drain!/ dump!", "answers? enable!", "answers", func(f *Fleet, m *hosttest.Node) {
 			asWanted(f, m)
-			m.open, m.unproven = []string{"drain"}, &failedBefore{before: "/old", systems: []string{toplevel}}
+			m.OpenSteps, m.Unproven = []string{"drain"}, &hosttest.Baseline{Before: "/old", Systems: []string{toplevel}}
 		}, "switched", "n test, n ask answers, n do enable, n ask answers, n finalize, n close", ""},
-		{"an earlier deploy ended while the host rebooted", "drain!/ dump!", "enable!", "", func(f *Fleet, m *member) {
+		{"an earlier deploy ended while the host rebooted", "drain!/ dump!", "enable!", "", func(f *Fleet, m *hosttest.Node) {
 			asWanted(f, m)
 			f.rebootWith(job.GoalBoot, true)
-			m.open = []string{"run-1 before " + toplevel + " drain"}
+			m.OpenSteps = []string{"run-1 before " + toplevel + " drain"}
 		}, "switched", "n finalize, n reboot, n identify, n booted, n do enable, n close", ""},
-		{"a step that is always taken fails on an unhealthy host", "drain!/ renew-*", "answers? enable!", "", func(f *Fleet, m *member) {
+		{"a step that is always taken fails on an unhealthy host", "drain!/ renew-*", "answers? enable!", "", func(f *Fleet, m *hosttest.Node) {
 			asWanted(f, m)
-			m.open = []string{"drain"}
+			m.OpenSteps = []string{"drain"}
 		}, `before-failed: the step "renew": exit status 1`, "n ask answers, n do renew", "drain renew"},
-		{"an earlier deploy ended before the activation", "drain!/", "enable!", "", func(_ *Fleet, m *member) { m.open = []string{"drain"} },
+		{"an earlier deploy ended before the activation", "drain!/", "enable!", "", func(_ *Fleet, m *hosttest.Node) { m.OpenSteps = []string{"drain"} },
 			"switched", "n copy, n do drain, n test, n do enable, n finalize, n close", ""},
-		{"steps that are gone", "", "", "", func(f *Fleet, m *member) {
+		{"steps that are gone", "", "", "", func(f *Fleet, m *hosttest.Node) {
 			asWanted(f, m)
-			m.open = []string{"drain"}
+			m.OpenSteps = []string{"drain"}
 		}, "switched", "n finalize, n close", ""},
-		{"a requirement fails, and steps are gone", "disk?", "", "", func(_ *Fleet, m *member) { m.open = []string{"drain"} },
+		{"a requirement fails, and steps are gone", "disk?", "", "", func(_ *Fleet, m *hosttest.Node) { m.OpenSteps = []string{"drain"} },
 			"unmet: disk: check fails: no", "n ask disk", "drain"},
 		// The copy takes time: one that had failed before the turn would be tried again.
-		{"a copy fails after an earlier deploy", "drain!/", "", "", func(_ *Fleet, m *member) { m.open, m.copyFails, m.copies = []string{"drain"}, true, time.Second },
+		{"a copy fails after an earlier deploy", "drain!/", "", "", func(_ *Fleet, m *hosttest.Node) {
+			m.OpenSteps, m.CopyFails, m.CopyTime = []string{"drain"}, true, time.Second
+		},
 			"copy-failed: no room", "n copy, n room", "drain"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSite(t)
-				m := s.add("n")
-				m.holds = map[string]bool{}
-				for _, step := range slices.Concat(stepsOf(tt.before), stepsOf(tt.after)) {
-					m.holds[step.Name] = false
+				m := s.Add("n")
+				m.Checks = map[string]bool{}
+				for _, step := range slices.Concat(hosttest.ParseSteps(tt.before), hosttest.ParseSteps(tt.after)) {
+					m.Checks[step.Name] = false
 					if step.When != nil {
-						m.holds[step.When.Name] = false
+						m.Checks[step.When.Name] = false
 					}
 				}
 				for name := range strings.FieldsSeq(tt.holds) {
-					m.holds[name] = true
+					m.Checks[name] = true
 				}
 				got := s.runSteps(t.Context(), toplevel, "n", tt.before, tt.after, func(f *Fleet) {
 					if tt.change != nil {
@@ -238,7 +241,7 @@ func TestSteps(t *testing.T) {
 				})
 				r := got.results[0]
 				s.ended(t, r, tt.want, tt.did)
-				if open := m.openSteps(); open != tt.open {
+				if open := m.OpenStepNames(); open != tt.open {
 					t.Errorf("the host has noted %q as open, want %q", open, tt.open)
 				}
 				for name := range strings.FieldsSeq(tt.open) {
@@ -259,12 +262,12 @@ func TestSteps(t *testing.T) {
 func stepsSite(t *testing.T, names, before, after, not string) *site {
 	s := newSite(t)
 	for name := range strings.FieldsSeq(names) {
-		m := s.add(name)
-		m.holds = map[string]bool{}
-		for _, step := range slices.Concat(stepsOf(before), stepsOf(after)) {
-			m.holds[step.Name] = step.Check != nil && !strings.Contains(not, name+"."+step.Name)
+		m := s.Add(name)
+		m.Checks = map[string]bool{}
+		for _, step := range slices.Concat(hosttest.ParseSteps(before), hosttest.ParseSteps(after)) {
+			m.Checks[step.Name] = step.Check != nil && !strings.Contains(not, name+"."+step.Name)
 			if step.When != nil {
-				m.holds[step.When.Name] = !strings.Contains(not, name+"."+step.When.Name)
+				m.Checks[step.When.Name] = !strings.Contains(not, name+"."+step.When.Name)
 			}
 		}
 	}
@@ -273,7 +276,7 @@ func stepsSite(t *testing.T, names, before, after, not string) *site {
 
 // A rolling update whose second node is unhealthy: it goes back and is enabled again, and the third is not begun.
 func TestRollingUpdate(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		before, after := "drain!/", "healthy?< enable!"
 		s := stepsSite(t, "a b c", before, after, "b.healthy")
@@ -281,9 +284,9 @@ func TestRollingUpdate(t *testing.T) {
 		if want := "a switched, b returned, c not-started"; got.verdicts() != want {
 			t.Errorf("%s, want %s", got.verdicts(), want)
 		}
-		for name, m := range s.nodes {
-			if m.holds["drain"] && !m.holds["enable"] || len(m.open) > 0 || m.runs != map[string]string{"a": toplevel, "b": "/old", "c": "/old"}[name] {
-				t.Errorf("%s runs %s, holds %v, open steps %q", name, m.runs, m.holds, m.open)
+		for name, m := range s.Nodes {
+			if m.Checks["drain"] && !m.Checks["enable"] || len(m.OpenSteps) > 0 || m.Running != map[string]string{"a": toplevel, "b": "/old", "c": "/old"}[name] {
+				t.Errorf("%s runs %s, holds %v, open steps %q", name, m.Running, m.Checks, m.OpenSteps)
 			}
 		}
 	})
@@ -291,19 +294,19 @@ func TestRollingUpdate(t *testing.T) {
 
 // Each step is a barrier by its name. A node whose guard doesn't hold, or that lacks the step, waits.
 func TestStepsInLockstep(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := stepsSite(t, "a b c", "zfs:dataset! drain!/ dump!", "enable!", "b.zfs")
 		var nodes []nodemap.Node
 		for name, before := range inOrder(map[string]string{"a": "zfs:dataset! drain!/ dump!", "b": "zfs:dataset! drain!/", "c": "drain!/ dump!"}) {
-			nodes = append(nodes, nodemap.Node{Name: name, Toplevel: storepath.MustParse(toplevel), Before: stepsOf(before), After: stepsOf("enable!")})
+			nodes = append(nodes, nodemap.Node{Name: name, Toplevel: storepath.MustParse(toplevel), Before: hosttest.ParseSteps(before), After: hosttest.ParseSteps("enable!")})
 		}
 		slices.SortFunc(nodes, func(a, b nodemap.Node) int { return strings.Compare(a.Name, b.Name) })
 		got := s.runNodes(t.Context(), nodes, func(f *Fleet) { f.Rollout.Strategy = rollout.Lockstep })
 		if want := "a switched, b switched, c switched"; got.verdicts() != want {
 			t.Errorf("%s, want %s", got.verdicts(), want)
 		}
-		did := strings.Join(slices.DeleteFunc(strings.Split(s.did(), ", "), func(call string) bool { return !strings.Contains(call, " do ") }), ", ")
+		did := strings.Join(slices.DeleteFunc(strings.Split(s.NotableCalls(), ", "), func(call string) bool { return !strings.Contains(call, " do ") }), ", ")
 		if want := "a do dataset, a do drain, b do drain, c do drain, a do dump, c do dump, a do enable, b do enable, c do enable"; did != want {
 			t.Errorf("done: %s\nwant: %s", did, want)
 		}
@@ -312,7 +315,7 @@ func TestStepsInLockstep(t *testing.T) {
 
 // Who interrupts a deploy before the switch gets its steps undone; undoing has a time of its own.
 func TestInterruptedSteps(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, strategy := range []rollout.Strategy{rollout.Serial, rollout.Lockstep} {
 		synctest.Test(t, func(t *testing.T) {
 			s := stepsSite(t, "a b", "drain!/ slow?", "enable!", "a.slow")
@@ -330,9 +333,9 @@ func TestInterruptedSteps(t *testing.T) {
 			if want := "a not-started, b not-started"; got.verdicts() != want {
 				t.Errorf("%s: %s, want %s", strategy, got.verdicts(), want)
 			}
-			for name, m := range s.nodes {
-				if m.holds["drain"] || len(m.open) > 0 {
-					t.Errorf("%s: %s is drained: %v, open steps %q", strategy, name, m.holds["drain"], m.open)
+			for name, m := range s.Nodes {
+				if m.Checks["drain"] || len(m.OpenSteps) > 0 {
+					t.Errorf("%s: %s is drained: %v, open steps %q", strategy, name, m.Checks["drain"], m.OpenSteps)
 				}
 			}
 		})
@@ -342,16 +345,16 @@ func TestInterruptedSteps(t *testing.T) {
 // What does not hold on several hosts is reported together, before the first is written to, and without
 // waiting for a host that does not answer.
 func TestUnmetTogether(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for before, want := range inOrder(map[string]string{
 		"disk?": "b, d: disk: check fails: no",
 		"dump!": "b, d: dump: can't run: the host has no program do",
 	}) {
 		synctest.Test(t, func(t *testing.T) {
 			s := stepsSite(t, "a b c d", before, "", "b.disk d.disk")
-			s.nodes["b"].holds["lacks do"], s.nodes["d"].holds["lacks do"] = true, true
-			s.nodes["c"].connects = time.Hour
-			s.nodes["c"].refuses = func() error { return refused }
+			s.Nodes["b"].Checks["lacks do"], s.Nodes["d"].Checks["lacks do"] = true, true
+			s.Nodes["c"].ConnectTime = time.Hour
+			s.Nodes["c"].Refuses = func() error { return hosttest.ErrRefused }
 			got := s.runSteps(t.Context(), toplevel, "a b c d", before, "", nil)
 			if want := "a switched, b unmet, c unreachable, d unmet"; got.verdicts() != want {
 				t.Errorf("%s, want %s", got.verdicts(), want)
@@ -366,26 +369,26 @@ func TestUnmetTogether(t *testing.T) {
 // A node costs two exchanges more than one without steps, whatever its guards and checks are, and one
 // without steps costs nothing more.
 func TestExchanges(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		before := "x:a? y:b? z:c? d? e?"
 		s := stepsSite(t, "n", before, "f?", "")
 		s.runSteps(t.Context(), toplevel, "n", before, "", nil)
-		if asked := strings.Count(s.did(), " ask "); asked != 2 {
-			t.Errorf("%d exchanges: %s", asked, s.did())
+		if asked := strings.Count(s.NotableCalls(), " ask "); asked != 2 {
+			t.Errorf("%d exchanges: %s", asked, s.NotableCalls())
 		}
 	})
 }
 
 // A plan shows what an apply would do, and a status what no longer holds.
 func TestPlannedSteps(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		before, after := "drain?!/ zfs:dataset?! disk?", "healthy?"
 		s := stepsSite(t, "n", before, after, "n.drain n.dataset n.healthy")
-		node := nodemap.Node{Name: "n", Toplevel: storepath.MustParse(toplevel), Before: stepsOf(before), After: stepsOf(after)}
+		node := nodemap.Node{Name: "n", Toplevel: storepath.MustParse(toplevel), Before: hosttest.ParseSteps(before), After: hosttest.ParseSteps(after)}
 		f := s.fleet(func(report.Record) {})
-		f.Copier.Runner = emptyStore{}
+		f.Copier.Runner = hosttest.EmptyStore{}
 		var got []string
 		for _, p := range s.plan(t.Context(), f, []nodemap.Node{node}, nil, deploy.PlanOptions{})[0].Steps {
 			got = append(got, p.Name+": "+p.String())
@@ -396,16 +399,16 @@ func TestPlannedSteps(t *testing.T) {
 		f = s.fleet(func(report.Record) {})
 		status := s.status(t.Context(), f, []nodemap.Node{node})[0]
 		drift := strings.Join(status.Drift, "\n")
-		if asked := strings.Count(s.did(), " ask "); asked != 4 {
-			t.Errorf("%d exchanges for a plan and a status: %s", asked, s.did())
+		if asked := strings.Count(s.NotableCalls(), " ask "); asked != 4 {
+			t.Errorf("%d exchanges for a plan and a status: %s", asked, s.NotableCalls())
 		}
 		if !strings.Contains(drift, `"dataset": check fails`) || !strings.Contains(drift, `"healthy": check fails`) || strings.Contains(drift, "drain") || strings.Contains(drift, "disk") {
 			t.Errorf("drift:\n%s", drift)
 		}
-		s.nodes["n"].holds["lacks undo"] = true
-		node.Before, node.After = stepsOf("drain!/"), nil
+		s.Nodes["n"].Checks["lacks undo"] = true
+		node.Before, node.After = hosttest.ParseSteps("drain!/"), nil
 		planned := s.fleet(func(report.Record) {})
-		planned.Copier.Runner = emptyStore{}
+		planned.Copier.Runner = hosttest.EmptyStore{}
 		if p := s.plan(t.Context(), planned, []nodemap.Node{node}, nil, deploy.PlanOptions{})[0]; p.Steps[0].String() != "can't run: the host has no program undo" {
 			t.Errorf("a plan for a host that lacks a program: %s", p.Steps[0])
 		}

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -22,7 +23,7 @@ import (
 // colleague comes to a host after somebody else's deploy. They have the flake, but neither the reports nor the flags of that run.
 type colleague struct {
 	*site
-	m    *member
+	m    *hosttest.Node
 	node nodemap.Node
 	// equip gives a fleet the secrets and the store that the node needs.
 	equip func(*Fleet)
@@ -70,39 +71,27 @@ var (
 	aboutRollback      = regexp.MustCompile(`a rollback would downgrade app \S+ → [\d.]+`)
 )
 
-// stillTrue returns the result if its run has seen the host as it is now, and nil otherwise. Call it before any other verb.
-func (m *member) stillTrue(r report.Result) (result *report.Result) {
-	m.touch(func() {
-		seen, now := m.history[m.lastReading()], m.history[len(m.history)-1]
-		isSame := seen.Systems == now.Systems && seen.reboots == now.reboots && slices.Equal(seen.failed, now.failed)
-		if isSame && !m.killed && !m.faulted && len(m.members) == 1 {
-			result = &r
-		}
-	})
-	return result
-}
-
 // checkStory holds status and plan to the machine's truth, and to the result unless that is nil.
 func (c colleague) checkStory(r *report.Result) report.Status {
 	c.t.Helper()
 	m, st := c.m, c.status()
-	if st.Verdict != "" || st.Condition == report.Deploying || c.node.NoSystem || len(m.agenda) > 0 {
+	if st.Verdict != "" || st.Condition == report.Deploying || c.node.NoSystem || m.HasPendingEvents() {
 		return st
 	}
 	expect := func(holds bool, claim string) {
 		c.t.Helper()
 		if !holds {
-			c.t.Errorf("story: %s\n%s: %v %q %v\nruns %s, boots %s\nresult: %s", claim, st.Node, st.Findings, st.Notes, st.Commands, short(m.runs), short(m.boots), gist(r))
+			c.t.Errorf("story: %s\n%s: %v %q %v\nruns %s, boots %s\nresult: %s", claim, st.Node, st.Findings, st.Notes, st.Commands, short(m.Running), short(m.BootEntry), gist(r))
 		}
 	}
 	isBroken, offered := st.Condition == report.Broken, offerAmong(st.Commands, st.Node)
-	hasFailedUnits := slices.ContainsFunc(m.failed, func(unit string) bool { return !c.node.Ignores(unit) })
-	expect(st.Running == m.runs && st.BootEntry == m.boots, "status names the systems that run and boot")
+	hasFailedUnits := slices.ContainsFunc(m.FailedUnits, func(unit string) bool { return !c.node.Ignores(unit) })
+	expect(st.Running == m.Running && st.BootEntry == m.BootEntry, "status names the systems that run and boot")
 	expect(isBroken || !hasFailedUnits, "a failed unit makes its host broken")
-	expect(isBroken || m.unmade != m.profile, "a failed boot loader makes its host broken")
+	expect(isBroken || m.UnmadeEntry != m.SystemProfile, "a failed boot loader makes its host broken")
 	expect(!isBroken || len(st.Commands) > 0, "a broken host has a next step")
 	expect(!strings.Contains(fmt.Sprint(st.Commands), "deploy-ssh status"), "status doesn't offer itself")
-	expect(!st.NeedsReboot() || m.boots != m.booted || m.profileLink > m.currentLink, "an advised reboot starts something new")
+	expect(!st.NeedsReboot() || m.BootEntry != m.Booted || m.ProfileLink > m.CurrentLink, "an advised reboot starts something new")
 	if now := c.plan(nil).Now; now != nil {
 		expect(now.Systems == st.Systems && slices.Equal(now.FailedUnits, st.FailedUnits), "plan sees the same host")
 	}
@@ -113,11 +102,11 @@ func (c colleague) checkStory(r *report.Result) report.Status {
 	advised := offerAmong(r.Commands, r.Node)
 	wasCutShort := strings.Contains(r.Meaning, "the rollout stopped") || slices.ContainsFunc(r.Profiles, func(p report.ProfileResult) bool { return p.Verdict.Row().Class == verdict.Failed })
 	switch {
-	case r.Rollback && !r.Verdict.Good() && m.generations[offered.to] == r.Toplevel: // it offers the retry
+	case r.Rollback && !r.Verdict.Good() && m.Generations[offered.to] == r.Toplevel: // it offers the retry
 	case advised.to > 0 && (isBroken || !wasCutShort):
 		expect(offered == advised, "status offers the result's rollback")
 		expect(aboutRollback.FindString(fmt.Sprint(st.Findings, st.Notes)) == aboutRollback.FindString(r.Reason), "both name the same downgrade")
-	case r.Verdict == verdict.Switched && m.keeps == nil:
+	case r.Verdict == verdict.Switched && m.KeptSecrets == nil:
 		expect(offered.to == 0, "a good deploy or rollback is not to be undone")
 	case r.Verdict.Is(verdict.Undone) && offered.to == 0:
 		expect(!aboutRollback.MatchString(r.Reason), "no warning about a rollback that isn't needed")
@@ -126,7 +115,7 @@ func (c colleague) checkStory(r *report.Result) report.Status {
 	expect(st.NeedsReboot() || !strings.Contains(fmt.Sprint(r.Notes), "reboot advised"), "status advises the result's reboot")
 	if offered.to > 0 && !r.Rollback && len(c.node.Profiles) == 0 {
 		preview := c.plan(&job.Rollback{})
-		expect(preview.Verdict != "" || preview.Wanted == m.generations[offered.to], "a plain rollback goes to the offered generation")
+		expect(preview.Verdict != "" || preview.Wanted == m.Generations[offered.to], "a plain rollback goes to the offered generation")
 	}
 	return st
 }
@@ -141,13 +130,13 @@ func gist(r *report.Result) string {
 // endOutages takes away all that is wrong with the machine whichever system it runs, and the steps and secrets that can't work.
 func (c *colleague) endOutages() {
 	m := c.m
-	m.touch(func() {
-		m.quirks, m.copyFails, m.refuses, m.lockedOut, m.badKey = quirks{}, false, nil, false, false
-		m.gone, m.denies = false, false
-		m.holds = map[string]bool{"room": true, "pooled": true, "health": true, "drain": false, "conf": true, "enable": true}
-		m.locked.Store(false)
-		m.repair("db.service", "old.service", "dies.service")
-		m.keptFor = m.oldSecrets()
+	m.Update(func() {
+		m.Quirks, m.CopyFails, m.Refuses, m.LockedOut, m.BadKey = hosttest.Quirks{}, false, nil, false, false
+		m.Gone, m.FailsNextCall = false, false
+		m.Checks = map[string]bool{"room": true, "pooled": true, "health": true, "drain": false, "conf": true, "enable": true}
+		m.DiskLocked.Store(false)
+		m.RepairUnits("db.service", "old.service", "dies.service")
+		m.KeptFor = m.OldSecrets()
 	})
 	isOdd := func(step nodemap.Step) bool { return step.Name == "dump" || step.Name == "warm" }
 	c.node.Before = slices.DeleteFunc(slices.Clone(c.node.Before), isOdd)
@@ -157,7 +146,7 @@ func (c *colleague) endOutages() {
 	c.node.Secrets = maps.Clone(c.node.Secrets)
 	for _, name := range []string{"dies", "nobody", "full", "sshd"} {
 		delete(c.node.Secrets, name)
-		m.touch(func() { delete(m.secrets, name); delete(m.keeps, name) })
+		m.Update(func() { delete(m.SecretStates, name); delete(m.KeptSecrets, name) })
 	}
 	time.Sleep(2 * time.Hour)
 }
@@ -166,8 +155,8 @@ func (c *colleague) endOutages() {
 func (c colleague) followRollback() {
 	c.t.Helper()
 	offered := offerAmong(c.status().Commands, c.node.Name)
-	m, target := c.m, c.m.generations[offered.to]
-	if offered.to == 0 || m.flawOf(target) != "" || m.systems[target].needs != "" || len(m.agenda) > 0 {
+	m, target := c.m, c.m.Generations[offered.to]
+	if offered.to == 0 || m.FlawOf(target) != "" || m.Systems[target].NeedsSecret != "" || m.HasPendingEvents() {
 		return
 	}
 	c.endOutages()
@@ -181,7 +170,7 @@ func (c colleague) followRollback() {
 		f.Deploy.Specialisation = &name
 	}
 	r := c.run(f)
-	if m.baseOf(m.runs) != target || m.boots != target {
+	if m.BaseOf(m.Running) != target || m.BootEntry != target {
 		c.t.Errorf("story: the offered rollback reaches its target\n%s: %+v: %s", r.Node, offered, gist(&r))
 	} else if st := c.status(); offerAmong(st.Commands, r.Node).to > 0 {
 		c.t.Errorf("story: one rollback is enough\n%s: %s\nthen %v %v", r.Node, gist(&r), st.Findings, st.Commands)
@@ -203,9 +192,9 @@ func (c colleague) deployRepair() {
 	c.t.Helper()
 	c.endOutages()
 	m := c.m
-	m.touch(func() { m.flaws, m.failed = nil, nil })
+	m.Update(func() { m.Flaws, m.FailedUnits = nil, nil })
 	_, hasSecret := c.node.Secrets["db"]
-	isRefused := m.systems[c.node.Toplevel.String()].needs != "" && !hasSecret
+	isRefused := m.Systems[c.node.Toplevel.String()].NeedsSecret != "" && !hasSecret
 	if c.node.NoSystem || isRefused || c.status().Verdict != "" {
 		return
 	}

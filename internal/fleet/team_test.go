@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/checkout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -28,30 +29,13 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
-// updateRecord is match.sh. A team's hosts keep the record of their secrets in says.
-func (m *member) updateRecord(vars shellVars) {
-	switch {
-	case vars["kind"] != "secrets":
-		m.origins[vars["toplevel"]+" "+vars["kind"]] += "\t" + vars["update"]
-	case !strings.Contains(m.says, `"time":"`+vars["recorded"]):
-	case vars["action"] == "add":
-		m.says += "\t" + vars["update"]
-	default:
-		m.says = secretsOriginFact(vars["update"])
-	}
-}
-
-func secretsOriginFact(record string) string {
-	return "secrets-origin " + strings.ReplaceAll(record, "\n", "\t")
-}
-
 // recordingDrawer also keeps that record, as tidy.sh does.
-type recordingDrawer struct{ drawer }
+type recordingDrawer struct{ hosttest.Secrets }
 
 func (d recordingDrawer) Tidy(ctx context.Context, h placement.Host, back bool) error {
-	err := d.drawer.Tidy(ctx, h, back)
+	err := d.Secrets.Tidy(ctx, h, back)
 	if err == nil && !back && d.Terms.Origin != "" {
-		d.touch(func() { d.says = secretsOriginFact(d.Terms.Origin) })
+		d.Update(func() { d.ExtraFacts = hosttest.SecretsOriginFact(d.Terms.Origin) })
 	}
 	return err
 }
@@ -106,9 +90,9 @@ func newTeam(t *testing.T, seed uint64, shallow bool) *gitTeam {
 	}
 	w.git("", "init", "-q", "--bare", "--template=")
 	for _, name := range teamHosts {
-		m, installed := w.add(name), system(t, "installed")
-		m.switches, m.generations = 2*time.Second, map[int]string{}
-		m.runs, m.profile, m.boots = installed, installed, installed
+		m, installed := w.Add(name), hosttest.WriteSystem(t, "installed")
+		m.SwitchTime, m.Generations = 2*time.Second, map[int]string{}
+		m.Running, m.SystemProfile, m.BootEntry = installed, installed, installed
 	}
 	w.main = []teamCommit{w.commit(remoteMain, "Cy", w.edit("a", "b", "token"))}
 	w.succeeds(w.ci())
@@ -142,7 +126,7 @@ func (w *gitTeam) fail(what string) {
 func (w *gitTeam) edit(parts ...string) edits {
 	e := edits{}
 	for _, part := range parts {
-		e[part] = system(w.t, fmt.Sprint(part, len(w.story)))
+		e[part] = hosttest.WriteSystem(w.t, fmt.Sprint(part, len(w.story)))
 	}
 	return e
 }
@@ -213,12 +197,12 @@ func (w *gitTeam) apply(ctx context.Context, who host.Deployer, c teamCommit, ch
 	for _, name := range teamHosts {
 		nodes = append(nodes, nodemap.Node{Name: name, Toplevel: storepath.MustParse(c.parts[name]), Secrets: map[string]nodemap.Secret{"token": token}})
 		source.Revisions[name] = &c.Revision
-		w.nodes[name].secrets = map[string]host.SecretState{"token": host.SecretChanged}
+		w.Nodes[name].SecretStates = map[string]host.SecretState{"token": host.SecretChanged}
 		switch w.tokens[name] {
 		case c.parts["token"]:
-			w.nodes[name].secrets["token"] = host.SecretSame
+			w.Nodes[name].SecretStates["token"] = host.SecretSame
 		case lostToken:
-			w.nodes[name].secrets["token"] = host.SecretMissing
+			w.Nodes[name].SecretStates["token"] = host.SecretMissing
 		}
 	}
 	if app := c.parts["a.app"]; app != "" {
@@ -231,14 +215,14 @@ func (w *gitTeam) apply(ctx context.Context, who host.Deployer, c teamCommit, ch
 		f.Ciphertexts = map[string]string{tokenFile: c.parts["token"] + c.parts["rekeyed"]}
 		f.Vault = vault.New(map[string]redact.Secret{token.Key(): redact.New("value")})
 		f.Place = func(n nodemap.Node, set *placement.Set) deploy.Placer {
-			return recordingDrawer{drawer{w.nodes[n.Name], set}}
+			return recordingDrawer{w.Placer(n, set)}
 		}
 		for _, change := range changes {
 			change(f)
 		}
 	})
 	for _, name := range teamHosts {
-		if w.nodes[name].secrets["token"] == host.SecretSame {
+		if w.Nodes[name].SecretStates["token"] == host.SecretSame {
 			w.tokens[name] = c.parts["token"]
 		}
 	}
@@ -295,7 +279,7 @@ func (w *gitTeam) try(name string, e edits, dirty bool) fleetRun {
 // hasChangedSecrets reports whether a host has its secrets from somebody, so that only their own commit on main can replace them.
 func (w *gitTeam) hasChangedSecrets(name string) bool {
 	return slices.ContainsFunc(teamHosts, func(node string) bool {
-		stamp, _, _ := strings.Cut(w.nodes[node].says, "\t")
+		stamp, _, _ := strings.Cut(w.Nodes[node].ExtraFacts, "\t")
 		return strings.Contains(stamp, `"author":"`+name)
 	})
 }
@@ -320,16 +304,16 @@ func (w *gitTeam) merge(name string) {
 
 func (w *gitTeam) rollBackHost(name string) {
 	time.Sleep(time.Minute)
-	m := w.nodes[name]
-	m.touch(func() {})
-	left := []string{m.runs, m.profile}
+	m := w.Nodes[name]
+	m.Update(func() {})
+	left := []string{m.Running, m.SystemProfile}
 	got := w.runNodes(w.t.Context(), []nodemap.Node{{Name: name}}, func(f *Fleet) {
 		f.Rollback, f.Source = &job.Rollback{Started: time.Now()}, &job.Source{Deployer: person("Dee")}
 	})
 	for _, system := range left {
-		w.rolledBack[system] = m.runs
+		w.rolledBack[system] = m.Running
 	}
-	delete(w.rolledBack, m.runs)
+	delete(w.rolledBack, m.Running)
 	w.tell("Dee rolls back: %s", got.verdicts())
 }
 
@@ -345,13 +329,13 @@ func (w *gitTeam) revert() {
 
 func (w *gitTeam) failLate() {
 	w.push("Cy", w.edit("a", "b"))
-	w.ci(func(f *Fleet) { afterResult(f, w.nodes["a"], (*member).beginOutage) })
+	w.ci(func(f *Fleet) { afterResult(f, w.Nodes["a"], (*hosttest.Node).BeginOutage) })
 }
 
 func (w *gitTeam) endOutages() {
 	w.tell("all outages end")
-	for _, m := range w.nodes {
-		m.touch(func() { m.inOutage, m.refuses = false, nil })
+	for _, m := range w.Nodes {
+		m.Update(func() { m.InOutage, m.Refuses = false, nil })
 	}
 }
 
@@ -362,7 +346,7 @@ var teamEvents = []func(*gitTeam){
 	func(w *gitTeam) { w.ci() },
 	func(w *gitTeam) { w.apply(w.t.Context(), w.freshRunner(), w.main[w.random.IntN(len(w.main))]) },
 	func(w *gitTeam) { w.rollBackHost(w.pick(teamHosts...)) },
-	func(w *gitTeam) { w.nodes[w.pick(teamHosts...)].refuses = func() error { return refused } },
+	func(w *gitTeam) { w.Nodes[w.pick(teamHosts...)].Refuses = func() error { return hosttest.ErrRefused } },
 	func(w *gitTeam) { // a try that nobody will merge
 		w.try("Eve", w.edit(w.pick(teamHosts...)), w.random.IntN(2) == 0)
 		delete(w.branches, "Eve")
@@ -383,8 +367,8 @@ var teamEvents = []func(*gitTeam){
 		ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute+[]time.Duration{1, 10, 63}[w.random.IntN(3)]*time.Second)
 		defer cancel()
 		w.apply(ctx, w.freshRunner(), w.head())
-		if a := w.nodes["a"]; w.random.IntN(2) == 0 {
-			a.touch(a.beginOutage)
+		if a := w.Nodes["a"]; w.random.IntN(2) == 0 {
+			a.Update(a.BeginOutage)
 		}
 	},
 }
@@ -408,14 +392,14 @@ func TestMainAlwaysGetsThrough(t *testing.T) {
 			w.revert()
 			w.push("Cy", w.randomEdit())
 			w.succeeds(w.ci())
-			for name, m := range w.nodes {
-				if want := w.head().parts; m.runs != want[name] || m.boots != want[name] || w.tokens[name] != want["token"] {
+			for name, m := range w.Nodes {
+				if want := w.head().parts; m.Running != want[name] || m.BootEntry != want[name] || w.tokens[name] != want["token"] {
 					w.fail(name + " doesn't have the last commit")
 				}
 			}
 			w.push("Cy", nil)
 			w.succeeds(w.ci())
-			if calls := w.callsOf("a") + " " + w.callsOf("b"); calls != "probe probe" {
+			if calls := w.CallsOf("a") + " " + w.CallsOf("b"); calls != "probe probe" {
 				w.fail("a deploy with nothing to do has made the calls " + calls)
 			}
 		})

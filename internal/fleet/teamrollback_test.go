@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -33,7 +34,7 @@ type undoStack struct {
 }
 
 func (w *undoStack) state() edits {
-	return edits{"a": w.nodes["a"].runs, "b": w.nodes["b"].runs, "a.app": w.nodes["a"].profiles["app"].active}
+	return edits{"a": w.Nodes["a"].Running, "b": w.Nodes["b"].Running, "a.app": w.Nodes["a"].Profiles["app"].Active}
 }
 
 // land commits edits on top of what the hosts have, and deploys them.
@@ -74,7 +75,7 @@ func (w *undoStack) rollBackFleet() {
 	} else if slices.ContainsFunc(run.results, func(r report.Result) bool { return r.Verdict != verdict.Refused }) {
 		w.fail("the rollback has not stopped at the rotation")
 	}
-	if got := w.state(); !maps.Equal(got, want) || w.nodes["a"].boots != want["a"] {
+	if got := w.state(); !maps.Equal(got, want) || w.Nodes["a"].BootEntry != want["a"] {
 		w.fail(fmt.Sprintf("the hosts have %s, want %s", got, want))
 	}
 }
@@ -103,7 +104,7 @@ func TestARollbackNeverSkipsAChange(t *testing.T) {
 	for seed := range uint64(historiesToPlay() / 10) {
 		withEachClone(t, fmt.Sprint(seed), seed+tooltest.Seed(t), func(team *gitTeam) {
 			w := &undoStack{gitTeam: team}
-			w.nodes["a"].addProfile("app", nodemap.ProfileCustom, packageOf("app", "1"))
+			w.Nodes["a"].AddProfile("app", nodemap.ProfileCustom, hosttest.PackageOf("app", "1"))
 			w.land(w.edit("token")) // no rollback gets past this
 			w.land(w.edit("a", "a.app"))
 			for range 10 {

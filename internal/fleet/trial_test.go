@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -27,13 +28,13 @@ type trialSite struct {
 	flags       func(*Fleet)
 }
 
-func newTrialSite(t *testing.T, store fakeStore, names ...string) *trialSite {
-	s := &trialSite{site: newSite(t), old: store.path("old"), wanted: store.path("new-kernel"), flags: func(*Fleet) {}}
+func newTrialSite(t *testing.T, store hosttest.Store, names ...string) *trialSite {
+	s := &trialSite{site: newSite(t), old: store.Path("old"), wanted: store.Path("new-kernel"), flags: func(*Fleet) {}}
 	for _, name := range names {
-		m := s.add(name)
-		m.systems, m.restarts, m.flaws = store.systems, 20*time.Second, map[string]systemFlaw{}
-		m.generations = map[int]string{5: store.path("second"), 7: s.old}
-		m.runs, m.profile, m.boots, m.booted = s.old, s.old, s.old, s.old
+		m := s.Add(name)
+		m.Systems, m.RebootTime, m.Flaws = store.Systems, 20*time.Second, map[string]hosttest.Flaw{}
+		m.Generations = map[int]string{5: store.Path("second"), 7: s.old}
+		m.Running, m.SystemProfile, m.BootEntry, m.Booted = s.old, s.old, s.old, s.old
 		s.maps = append(s.maps, nodemap.Node{Name: name, Toplevel: storepath.MustParse(s.wanted)})
 	}
 	return s
@@ -49,46 +50,48 @@ func (s *trialSite) trialFleet() *Fleet {
 func (s *trialSite) deploy(ctx context.Context) []report.Result {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	s.interrupt = cancel
+	s.Interrupt = cancel
 	return s.apply(ctx, s.trialFleet(), s.maps, nil)
 }
 
 func TestTrialBoot(t *testing.T) {
 	t.Parallel()
-	store := newFakeStore(t)
-	flawed := func(flaw systemFlaw) func(*trialSite, *member) {
-		return func(s *trialSite, m *member) { m.flaws[s.wanted] = flaw }
+	store := hosttest.NewStore(t)
+	flawed := func(flaw hosttest.Flaw) func(*trialSite, *hosttest.Node) {
+		return func(s *trialSite, m *hosttest.Node) { m.Flaws[s.wanted] = flaw }
 	}
-	flags := func(set func(*Fleet)) func(*trialSite, *member) {
-		return func(s *trialSite, _ *member) { s.flags = set }
+	flags := func(set func(*Fleet)) func(*trialSite, *hosttest.Node) {
+		return func(s *trialSite, _ *hosttest.Node) { s.flags = set }
 	}
-	switched := func(s *trialSite, m *member) {
-		m.install(s.wanted, 0)
-		m.runs, m.boots = s.wanted, s.wanted
+	switched := func(s *trialSite, m *hosttest.Node) {
+		m.SetProfile(s.wanted, 0)
+		m.Running, m.BootEntry = s.wanted, s.wanted
 	}
-	after := func(steps string) func(*trialSite, *member) {
-		return func(s *trialSite, m *member) { s.maps[0].After, m.holds["health"] = stepsOf(steps), false }
-	}
-	noLoader := func(_ *trialSite, m *member) { m.trial.obstacle = "loader" }
-	encrypted := func(_ *trialSite, m *member) { m.trial.passphrase = true }
-	unlocked := func(s *trialSite, m *member) {
-		s.maps[0].DuringReboot = stepsOf("unlock!")
-		m.locked.Store(true)
-	}
-	// The host has switched to the system "new" as generation 8, and has not booted it.
-	unbooted := func(flaw systemFlaw) func(*trialSite, *member) {
-		return func(_ *trialSite, m *member) {
-			previous := store.path("new")
-			m.install(previous, 0)
-			m.runs, m.boots, m.flaws[previous] = previous, previous, flaw
+	after := func(steps string) func(*trialSite, *hosttest.Node) {
+		return func(s *trialSite, m *hosttest.Node) {
+			s.maps[0].After, m.Checks["health"] = hosttest.ParseSteps(steps), false
 		}
 	}
-	newLoader := func(s *trialSite, m *member) {
-		m.trial.loaders = map[string]string{s.old: "/grub-1", s.wanted: "/grub-2"}
+	noLoader := func(_ *trialSite, m *hosttest.Node) { m.Trial.Obstacle = "loader" }
+	encrypted := func(_ *trialSite, m *hosttest.Node) { m.Trial.Passphrase = true }
+	unlocked := func(s *trialSite, m *hosttest.Node) {
+		s.maps[0].DuringReboot = hosttest.ParseSteps("unlock!")
+		m.DiskLocked.Store(true)
+	}
+	// The host has switched to the system "new" as generation 8, and has not booted it.
+	unbooted := func(flaw hosttest.Flaw) func(*trialSite, *hosttest.Node) {
+		return func(_ *trialSite, m *hosttest.Node) {
+			previous := store.Path("new")
+			m.SetProfile(previous, 0)
+			m.Running, m.BootEntry, m.Flaws[previous] = previous, previous, flaw
+		}
+	}
+	newLoader := func(s *trialSite, m *hosttest.Node) {
+		m.Trial.Loaders = map[string]string{s.old: "/grub-1", s.wanted: "/grub-2"}
 	}
 	required := flags(func(f *Fleet) { f.Deploy.TrialBoot = new(nodemap.TrialRequired) })
 	autoRollback := flags(func(f *Fleet) { f.Deploy.GoBack = new(true) })
-	type setups = []func(*trialSite, *member)
+	type setups = []func(*trialSite, *hosttest.Node)
 	for _, tt := range []struct {
 		name   string
 		setups setups
@@ -100,75 +103,75 @@ func TestTrialBoot(t *testing.T) {
 		{"good", nil, report.TrialFull, verdict.Switched, "new-kernel new-kernel 1", ""},
 		{"good when needed", setups{flags(func(f *Fleet) { f.Deploy.Reboot = when("needed") })}, report.TrialFull, verdict.Switched, "new-kernel new-kernel 1", ""},
 		{"good after a switch", setups{switched}, report.TrialFull, verdict.Switched, "new-kernel new-kernel 1", ""},
-		{"panic", setups{flawed(flawPanics)}, report.TrialFull, verdict.RolledBack, "old old 2", "back on generation 7"},
-		{"panic after a switch", setups{switched, flawed(flawPanics)}, report.TrialFull, verdict.RolledBack, "old old 2", "set the host to boot generation 7"},
-		{"no login", setups{flawed(flawLocksOut)}, report.TrialFull, verdict.RolledBack, "old old 2", "back on generation 7"},
-		{"hang", setups{flawed(flawNoBoot)}, report.TrialFull, verdict.Unknown, "new-kernel old 1", "a power cycle starts"},
-		{"the loader ignores it", setups{flawed(flawFallback)}, report.TrialFull, verdict.RolledBack, "old old 1", "--trial-boot=never, or set"},
-		{"the loader ignores it after a switch", setups{unbooted(""), flawed(flawFallback)}, report.TrialFull, verdict.RolledBack, "new new 1", "never started"},
-		{"good after another switch", setups{unbooted(flawOffline), required}, report.TrialFull, verdict.Switched, "new-kernel new-kernel 1", ""},
-		{"the previous system works", setups{unbooted(""), flawed(flawOffline)}, report.TrialFull, verdict.RolledBack, "new new 2", "back on generation 8"},
-		{"the previous system works after a panic", setups{unbooted(""), flawed(flawPanics)}, report.TrialFull, verdict.RolledBack, "new new 2", "back on generation 8"},
-		{"the previous system works after a switch", setups{unbooted(""), switched, flawed(flawOffline)},
+		{"panic", setups{flawed(hosttest.FlawPanics)}, report.TrialFull, verdict.RolledBack, "old old 2", "back on generation 7"},
+		{"panic after a switch", setups{switched, flawed(hosttest.FlawPanics)}, report.TrialFull, verdict.RolledBack, "old old 2", "set the host to boot generation 7"},
+		{"no login", setups{flawed(hosttest.FlawLocksOut)}, report.TrialFull, verdict.RolledBack, "old old 2", "back on generation 7"},
+		{"hang", setups{flawed(hosttest.FlawNoBoot)}, report.TrialFull, verdict.Unknown, "new-kernel old 1", "a power cycle starts"},
+		{"the loader ignores it", setups{flawed(hosttest.FlawFallback)}, report.TrialFull, verdict.RolledBack, "old old 1", "--trial-boot=never, or set"},
+		{"the loader ignores it after a switch", setups{unbooted(""), flawed(hosttest.FlawFallback)}, report.TrialFull, verdict.RolledBack, "new new 1", "never started"},
+		{"good after another switch", setups{unbooted(hosttest.FlawOffline), required}, report.TrialFull, verdict.Switched, "new-kernel new-kernel 1", ""},
+		{"the previous system works", setups{unbooted(""), flawed(hosttest.FlawOffline)}, report.TrialFull, verdict.RolledBack, "new new 2", "back on generation 8"},
+		{"the previous system works after a panic", setups{unbooted(""), flawed(hosttest.FlawPanics)}, report.TrialFull, verdict.RolledBack, "new new 2", "back on generation 8"},
+		{"the previous system works after a switch", setups{unbooted(""), switched, flawed(hosttest.FlawOffline)},
 			report.TrialFull, verdict.RolledBack, "new new 2", "set the host to boot generation 8"},
-		{"the previous system has the same fault", setups{unbooted(flawOffline), flawed(flawOffline), required},
+		{"the previous system has the same fault", setups{unbooted(hosttest.FlawOffline), flawed(hosttest.FlawOffline), required},
 			report.TrialFull, verdict.RolledBack, "old old 3", "generation 8 failed too: it had no default route\nthe host is back on generation 7"},
-		{"both panic", setups{unbooted(flawPanics), flawed(flawPanics)}, report.TrialFull, verdict.RolledBack, "old old 3", "generation 8 failed too: it crashed"},
-		{"the previous system hangs", setups{unbooted(flawNoBoot), flawed(flawOffline)}, report.TrialFull, verdict.Unknown, "new new 2", "which starts generation 7"},
-		{"the deployer dies", setups{unbooted(""), func(_ *trialSite, m *member) {
-			m.fault = &hostFault{kind: faultKill, at: "reboot", late: true}
+		{"both panic", setups{unbooted(hosttest.FlawPanics), flawed(hosttest.FlawPanics)}, report.TrialFull, verdict.RolledBack, "old old 3", "generation 8 failed too: it crashed"},
+		{"the previous system hangs", setups{unbooted(hosttest.FlawNoBoot), flawed(hosttest.FlawOffline)}, report.TrialFull, verdict.Unknown, "new new 2", "which starts generation 7"},
+		{"the deployer dies", setups{unbooted(""), func(_ *trialSite, m *hosttest.Node) {
+			m.Fault = &hosttest.Fault{Kind: hosttest.FaultKill, At: "reboot", Late: true}
 		}}, report.TrialFull, verdict.Unknown, "new new 2", ""},
-		{"the last resort never finishes its boot", setups{unbooted(flawOffline), flawed(flawOffline), func(s *trialSite, m *member) {
-			m.trial.bootHangs = s.old
+		{"the last resort never finishes its boot", setups{unbooted(hosttest.FlawOffline), flawed(hosttest.FlawOffline), func(s *trialSite, m *hosttest.Node) {
+			m.Trial.BootHangs = s.old
 		}}, report.TrialFull, verdict.Unknown, "old old 3", "was starting generation 7"},
-		{"autoRollback to a system without a network", setups{unbooted(flawOffline), flawed(flawUnit), autoRollback},
+		{"autoRollback to a system without a network", setups{unbooted(hosttest.FlawOffline), flawed(hosttest.FlawUnit), autoRollback},
 			report.TrialFull, verdict.WentBack, "old old 3", "back on generation 7"},
-		{"no room for the last resort", setups{unbooted(""), flawed(flawOffline), required, func(_ *trialSite, m *member) {
-			m.trial.full = true
-			m.systems = map[string]fakeSystem{store.path("new"): {kernel: "/another"}}
+		{"no room for the last resort", setups{unbooted(""), flawed(hosttest.FlawOffline), required, func(_ *trialSite, m *hosttest.Node) {
+			m.Trial.Full = true
+			m.Systems = map[string]hosttest.System{store.Path("new"): {Kernel: "/another"}}
 		}}, report.TrialPartial, verdict.RolledBack, "new new 2", "may not recover"},
-		{"the host upgrades itself", setups{flawed(flawUpgrades)}, report.TrialFull, verdict.RolledBack, "old old 2", "it undid that"},
+		{"the host upgrades itself", setups{flawed(hosttest.FlawUpgrades)}, report.TrialFull, verdict.RolledBack, "old old 2", "it undid that"},
 		{"a new loader", setups{newLoader}, report.TrialFull, verdict.Switched, "new-kernel new-kernel 1", ""},
-		{"a new loader, and a panic", setups{newLoader, flawed(flawPanics)}, report.TrialFull, verdict.RolledBack, "old old 2", "keeps the new system's boot loader"},
-		{"a broken loader", setups{newLoader, flawed(flawLoader)}, report.TrialFull, verdict.Unknown, "old old 1", "a reset won't help"},
-		{"the installer fails", setups{func(_ *trialSite, m *member) { m.loaderFails = true }}, report.TrialFull, verdict.Unfinalized, "old old 0", "could not be installed"},
-		{"another kind of loader", setups{func(_ *trialSite, m *member) { m.trial.newKind = "systemd-boot" }},
+		{"a new loader, and a panic", setups{newLoader, flawed(hosttest.FlawPanics)}, report.TrialFull, verdict.RolledBack, "old old 2", "keeps the new system's boot loader"},
+		{"a broken loader", setups{newLoader, flawed(hosttest.FlawLoader)}, report.TrialFull, verdict.Unknown, "old old 1", "a reset won't help"},
+		{"the installer fails", setups{func(_ *trialSite, m *hosttest.Node) { m.LoaderFails = true }}, report.TrialFull, verdict.Unfinalized, "old old 0", "could not be installed"},
+		{"another kind of loader", setups{func(_ *trialSite, m *hosttest.Node) { m.Trial.NewKind = "systemd-boot" }},
 			report.TrialImpossible, verdict.Switched, "new-kernel new-kernel 1", "replaces or moves"},
-		{"nixos-rebuild boot during the trial", setups{func(_ *trialSite, m *member) { m.trial.rival = store.path("second") }},
-			report.TrialFull, verdict.Switched, "new-kernel new-kernel 1", "somebody set the host to boot " + store.path("second")},
-		{"a pre-switch check fails", setups{flawed(flawCheck)}, report.TrialFull, verdict.Unfinalized, "old old 0", "not rebooted"},
-		{"a unit fails", setups{flawed(flawUnit)}, report.TrialFull, verdict.Degraded, "new-kernel old 1", "A reboot starts the previous system"},
-		{"a unit fails with autoRollback", setups{flawed(flawUnit), flags(func(f *Fleet) { f.Deploy.GoBack = new(true) })},
+		{"nixos-rebuild boot during the trial", setups{func(_ *trialSite, m *hosttest.Node) { m.Trial.Rival = store.Path("second") }},
+			report.TrialFull, verdict.Switched, "new-kernel new-kernel 1", "somebody set the host to boot " + store.Path("second")},
+		{"a pre-switch check fails", setups{flawed(hosttest.FlawCheck)}, report.TrialFull, verdict.Unfinalized, "old old 0", "not rebooted"},
+		{"a unit fails", setups{flawed(hosttest.FlawUnit)}, report.TrialFull, verdict.Degraded, "new-kernel old 1", "A reboot starts the previous system"},
+		{"a unit fails with autoRollback", setups{flawed(hosttest.FlawUnit), flags(func(f *Fleet) { f.Deploy.GoBack = new(true) })},
 			report.TrialFull, verdict.WentBack, "old old 2", "app.service"},
 		{"a step fails", setups{after("health?")}, report.TrialFull, verdict.AfterFailed, "new-kernel old 1", "health"},
 		{"a step rolls back", setups{after("health?<")}, report.TrialFull, verdict.WentBack, "old old 2", "health"},
-		{"only the first login works", setups{func(_ *trialSite, m *member) { m.loginFails = true }}, report.TrialFull, verdict.NoLogin, "old old 2", ""},
-		{"the network goes after the first login", setups{func(_ *trialSite, m *member) {
-			m.fault = &hostFault{kind: faultLockOut, at: "booted", next: &hostFault{kind: faultLost, at: "booted", late: true}}
+		{"only the first login works", setups{func(_ *trialSite, m *hosttest.Node) { m.LoginFails = true }}, report.TrialFull, verdict.NoLogin, "old old 2", ""},
+		{"the network goes after the first login", setups{func(_ *trialSite, m *hosttest.Node) {
+			m.Fault = &hosttest.Fault{Kind: hosttest.FaultLockOut, At: "booted", Next: &hosttest.Fault{Kind: hosttest.FaultLost, At: "booted", Late: true}}
 		}},
 			report.TrialFull, verdict.RolledBack, "old old 2", "back on generation 7"},
 		{"a step locks out", setups{after("firewall^")}, report.TrialFull, verdict.WentBack, "old old 2", "test login"},
-		{"the default has never run", setups{flawed(flawPanics), func(_ *trialSite, m *member) {
-			m.install(store.path("new"), 0)
-			m.runs, m.boots = store.path("second"), store.path("new")
+		{"the default has never run", setups{flawed(hosttest.FlawPanics), func(_ *trialSite, m *hosttest.Node) {
+			m.SetProfile(store.Path("new"), 0)
+			m.Running, m.BootEntry = store.Path("second"), store.Path("new")
 		}}, report.TrialFull, verdict.RolledBack, "second second 2", "back on generation 5"},
-		{"an obstacle appears", setups{func(_ *trialSite, m *member) { m.trial.lateObstacle = "variables" }}, report.TrialFull, verdict.Unfinalized, "old old 0", "EFI variables"},
-		{"the host refuses to reboot", setups{func(_ *trialSite, m *member) { m.rebootFails = true }}, report.TrialFull, verdict.Unfinalized, "old old 0", ""},
+		{"an obstacle appears", setups{func(_ *trialSite, m *hosttest.Node) { m.Trial.LateObstacle = "variables" }}, report.TrialFull, verdict.Unfinalized, "old old 0", "EFI variables"},
+		{"the host refuses to reboot", setups{func(_ *trialSite, m *hosttest.Node) { m.RebootFails = true }}, report.TrialFull, verdict.Unfinalized, "old old 0", ""},
 		{"another loader", setups{noLoader}, report.TrialImpossible, verdict.Switched, "new-kernel new-kernel 1", "won't recover"},
 		{"another loader, required", setups{noLoader, flags(func(f *Fleet) { f.Deploy.TrialBoot = new(nodemap.TrialRequired) })},
 			"", verdict.Refused, "old old 0", "boot loader"},
 		{"a passphrase", setups{encrypted}, report.TrialImpossible, verdict.Switched, "new-kernel new-kernel 1", "passphrase"},
 		{"a passphrase with a step", setups{encrypted, unlocked}, report.TrialPartial, verdict.Switched, "new-kernel new-kernel 1", "duringReboot"},
-		{"a passphrase with a step, no login", setups{encrypted, unlocked, flawed(flawLocksOut)}, report.TrialPartial, verdict.Unknown, "new-kernel old 1", "power cycle"},
-		{"a new address on purpose", setups{flawed(flawLocksOut), flags(func(f *Fleet) { f.Deploy.Confirm = new(nodemap.Duration) })},
+		{"a passphrase with a step, no login", setups{encrypted, unlocked, flawed(hosttest.FlawLocksOut)}, report.TrialPartial, verdict.Unknown, "new-kernel old 1", "power cycle"},
+		{"a new address on purpose", setups{flawed(hosttest.FlawLocksOut), flags(func(f *Fleet) { f.Deploy.Confirm = new(nodemap.Duration) })},
 			report.TrialImpossible, verdict.Unknown, "new-kernel new-kernel 1", ""},
-		{"off", setups{flawed(flawLocksOut), flags(func(f *Fleet) { f.Deploy.TrialBoot = nil })}, report.TrialOff, verdict.Unknown, "new-kernel new-kernel 1", ""},
+		{"off", setups{flawed(hosttest.FlawLocksOut), flags(func(f *Fleet) { f.Deploy.TrialBoot = nil })}, report.TrialOff, verdict.Unknown, "new-kernel new-kernel 1", ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				s := newTrialSite(t, store, "n")
-				m := s.nodes["n"]
+				m := s.Nodes["n"]
 				for _, setup := range tt.setups {
 					setup(s, m)
 				}
@@ -179,10 +182,10 @@ func TestTrialBoot(t *testing.T) {
 				r := s.deploy(t.Context())[0]
 				time.Sleep(time.Hour) // no timer may be left
 				var ends string
-				m.touch(func() {
-					ends = strings.ReplaceAll(fmt.Sprint(m.runs, " ", m.boots, " ", m.reboots), store.path(""), "")
+				m.Update(func() {
+					ends = strings.ReplaceAll(fmt.Sprint(m.Running, " ", m.BootEntry, " ", m.Reboots), store.Path(""), "")
 				})
-				text := hearing{Result: r}.text()
+				text := hosttest.TextOf(r)
 				if plans != tt.plans || r.Verdict != tt.want || ends != tt.ends || !strings.Contains(text, tt.says) {
 					t.Errorf("got the plan %q, %s and the host %q; want %q, %s, %q and the words %q:\n%s", plans, r.Verdict, ends, tt.plans, tt.want, tt.ends, tt.says, text)
 				}
@@ -193,13 +196,13 @@ func TestTrialBoot(t *testing.T) {
 
 func TestTrialBootOfARollback(t *testing.T) {
 	t.Parallel()
-	store := newFakeStore(t)
-	for flaw, want := range map[systemFlaw]string{"": "switched 5", flawPanics: "rolled-back 7"} {
+	store := hosttest.NewStore(t)
+	for flaw, want := range map[hosttest.Flaw]string{"": "switched 5", hosttest.FlawPanics: "rolled-back 7"} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newTrialSite(t, store, "n")
-			s.nodes["n"].flaws = map[string]systemFlaw{store.path("second"): flaw}
+			s.Nodes["n"].Flaws = map[string]hosttest.Flaw{store.Path("second"): flaw}
 			s.flags = func(f *Fleet) { f.Rollback = &job.Rollback{} }
-			if got := fmt.Sprint(s.deploy(t.Context())[0].Verdict, " ", s.nodes["n"].generation); got != want {
+			if got := fmt.Sprint(s.deploy(t.Context())[0].Verdict, " ", s.Nodes["n"].Generation); got != want {
 				t.Errorf("%s: got %s, want %s", flaw, got, want)
 			}
 		})
@@ -209,42 +212,42 @@ func TestTrialBootOfARollback(t *testing.T) {
 // The host has booted the system of the first trial, but that must not become what it falls back to.
 func TestSecondTrialAfterADegradedOne(t *testing.T) {
 	t.Parallel()
-	store := newFakeStore(t)
+	store := hosttest.NewStore(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newTrialSite(t, store, "n")
-		m := s.nodes["n"]
-		m.flaws = map[string]systemFlaw{s.wanted: flawUnit, store.path("new"): flawPanics}
+		m := s.Nodes["n"]
+		m.Flaws = map[string]hosttest.Flaw{s.wanted: hosttest.FlawUnit, store.Path("new"): hosttest.FlawPanics}
 		first := s.deploy(t.Context())[0]
-		s.maps[0].Toplevel = storepath.MustParse(store.path("new"))
-		if second := s.deploy(t.Context())[0]; first.Verdict != verdict.Degraded || second.Verdict != verdict.RolledBack || m.runs != s.old {
-			t.Errorf("got %s and %s, and the host runs %s", first.Verdict, second.Verdict, m.runs)
+		s.maps[0].Toplevel = storepath.MustParse(store.Path("new"))
+		if second := s.deploy(t.Context())[0]; first.Verdict != verdict.Degraded || second.Verdict != verdict.RolledBack || m.Running != s.old {
+			t.Errorf("got %s and %s, and the host runs %s", first.Verdict, second.Verdict, m.Running)
 		}
 	})
 }
 
 func TestTrialBootWithASecretThatLocksOut(t *testing.T) {
 	t.Parallel()
-	store := newFakeStore(t)
+	store := hosttest.NewStore(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newTrialSite(t, store, "n")
-		m := s.nodes["n"]
-		m.secrets = statesOf("sshd:changed")
-		node, vault := withSecrets(s.wanted, m.secrets)
+		m := s.Nodes["n"]
+		m.SecretStates = hosttest.ParseSecrets("sshd:changed")
+		node, vault := hosttest.NodeWithSecrets(s.wanted, m.SecretStates)
 		s.maps[0], s.flags = node, func(f *Fleet) { f.Vault = vault }
-		if r := s.deploy(t.Context())[0]; r.Verdict != verdict.WentBack || !m.letsIn() || !strings.Contains(r.Reason, "has not got its secrets") {
-			t.Errorf("got %s (%s), and logins work: %v", r.Verdict, r.Reason, m.letsIn())
+		if r := s.deploy(t.Context())[0]; r.Verdict != verdict.WentBack || !m.LetsIn() || !strings.Contains(r.Reason, "has not got its secrets") {
+			t.Errorf("got %s (%s), and logins work: %v", r.Verdict, r.Reason, m.LetsIn())
 		}
 	})
 }
 
 func TestAFailedTrialStopsAtTheCanary(t *testing.T) {
 	t.Parallel()
-	store := newFakeStore(t)
-	for flaw, canary := range map[systemFlaw]verdict.Verdict{flawPanics: verdict.RolledBack, flawLoader: verdict.Unknown} {
+	store := hosttest.NewStore(t)
+	for flaw, canary := range map[hosttest.Flaw]verdict.Verdict{hosttest.FlawPanics: verdict.RolledBack, hosttest.FlawLoader: verdict.Unknown} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newTrialSite(t, store, "a", "b", "c")
-			for _, m := range s.nodes {
-				m.flaws[s.wanted] = flaw
+			for _, m := range s.Nodes {
+				m.Flaws[s.wanted] = flaw
 			}
 			s.flags = func(f *Fleet) { f.Rollout.Canary = 1 }
 			got := fleetRun{results: s.deploy(t.Context())}.verdicts()
@@ -257,12 +260,12 @@ func TestAFailedTrialStopsAtTheCanary(t *testing.T) {
 
 func TestPlanNamesTheFallbacks(t *testing.T) {
 	t.Parallel()
-	store := newFakeStore(t)
+	store := hosttest.NewStore(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newTrialSite(t, store, "n")
-		m, previous := s.nodes["n"], store.path("new")
-		m.install(previous, 0)
-		m.runs, m.boots, m.trial.loaders = previous, previous, map[string]string{s.old: "/grub-1", s.wanted: "/grub-2"}
+		m, previous := s.Nodes["n"], store.Path("new")
+		m.SetProfile(previous, 0)
+		m.Running, m.BootEntry, m.Trial.Loaders = previous, previous, map[string]string{s.old: "/grub-1", s.wanted: "/grub-2"}
 		got := s.plan(t.Context(), s.trialFleet(), s.maps, nil, deploy.PlanOptions{})[0].TrialBoot
 		age := time.Since(time.Unix(946000000, 0)).Truncate(time.Second).Seconds() // the host makes generation N so many seconds later
 		want := &report.PlannedTrial{
@@ -277,18 +280,18 @@ func TestPlanNamesTheFallbacks(t *testing.T) {
 
 func TestRollbackSkipsAFallbackThatFailed(t *testing.T) {
 	t.Parallel()
-	store := newFakeStore(t)
+	store := hosttest.NewStore(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newTrialSite(t, store, "n")
-		m, previous := s.nodes["n"], store.path("new")
-		m.install(previous, 0)
-		m.runs, m.boots = previous, previous
-		m.flaws = map[string]systemFlaw{previous: flawOffline, s.wanted: flawOffline}
+		m, previous := s.Nodes["n"], store.Path("new")
+		m.SetProfile(previous, 0)
+		m.Running, m.BootEntry = previous, previous
+		m.Flaws = map[string]hosttest.Flaw{previous: hosttest.FlawOffline, s.wanted: hosttest.FlawOffline}
 		s.deploy(t.Context())
 		s.flags = func(f *Fleet) { f.Rollback, f.Deploy.Reboot = &job.Rollback{}, when("never") }
 		s.deploy(t.Context()) // the first rollback stays on the system that the host has fallen back to
-		if r := s.deploy(t.Context())[0]; m.generation != 5 {
-			t.Errorf("expected generation 5, got %d: %s (%s)", m.generation, r.Verdict, r.Reason)
+		if r := s.deploy(t.Context())[0]; m.Generation != 5 {
+			t.Errorf("expected generation 5, got %d: %s (%s)", m.Generation, r.Verdict, r.Reason)
 		}
 	})
 }
@@ -296,21 +299,21 @@ func TestRollbackSkipsAFallbackThatFailed(t *testing.T) {
 // The deployer dies, and the host goes on to its last resort. Later deploys must not make the failed fallback the default again.
 func TestTheLastResortStaysWithoutADeployer(t *testing.T) {
 	t.Parallel()
-	store := newFakeStore(t)
+	store := hosttest.NewStore(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newTrialSite(t, store, "n")
-		m, previous := s.nodes["n"], store.path("new")
-		m.install(previous, 0)
-		m.runs, m.boots = previous, previous
-		m.flaws = map[string]systemFlaw{previous: flawOffline, s.wanted: flawOffline, store.path("second"): flawCheck}
-		m.fault = &hostFault{kind: faultKill, at: "reboot", late: true}
+		m, previous := s.Nodes["n"], store.Path("new")
+		m.SetProfile(previous, 0)
+		m.Running, m.BootEntry = previous, previous
+		m.Flaws = map[string]hosttest.Flaw{previous: hosttest.FlawOffline, s.wanted: hosttest.FlawOffline, store.Path("second"): hosttest.FlawCheck}
+		m.Fault = &hosttest.Fault{Kind: hosttest.FaultKill, At: "reboot", Late: true}
 		s.deploy(t.Context())
 		time.Sleep(time.Hour)
-		m.touch(func() { m.fault, m.gone = nil, false })
+		m.Update(func() { m.Fault, m.Gone = nil, false })
 
-		s.maps[0].Toplevel, s.flags = storepath.MustParse(store.path("second")), func(f *Fleet) { f.Deploy.Reboot = when("never") }
-		if r := s.deploy(t.Context())[0]; r.Verdict != verdict.Refused || m.runs != s.old || m.boots != s.old || m.reboots != 3 {
-			t.Errorf("got %s (%s), and after %d reboots the host runs %s and boots %s", r.Verdict, r.Reason, m.reboots, m.runs, m.boots)
+		s.maps[0].Toplevel, s.flags = storepath.MustParse(store.Path("second")), func(f *Fleet) { f.Deploy.Reboot = when("never") }
+		if r := s.deploy(t.Context())[0]; r.Verdict != verdict.Refused || m.Running != s.old || m.BootEntry != s.old || m.Reboots != 3 {
+			t.Errorf("got %s (%s), and after %d reboots the host runs %s and boots %s", r.Verdict, r.Reason, m.Reboots, m.Running, m.BootEntry)
 		}
 	})
 }
@@ -318,18 +321,18 @@ func TestTheLastResortStaysWithoutADeployer(t *testing.T) {
 // Wherever the deployer dies or is disturbed, the host lets people in again by itself, and the next deploy finishes or cleans up.
 func TestTrialBootWithAFaultAtEveryPoint(t *testing.T) {
 	t.Parallel()
-	store, kinds := newFakeStore(t), []faultKind{faultKill, faultInterrupt, faultLost, faultDenied}
+	store, kinds := hosttest.NewStore(t), []hosttest.FaultKind{hosttest.FaultKill, hosttest.FaultInterrupt, hosttest.FaultLost, hosttest.FaultDenied}
 	if tooltest.Quick(t) {
 		kinds = kinds[:1]
 	}
-	for _, flaw := range []systemFlaw{"", flawPanics, flawLocksOut, flawOffline} {
+	for _, flaw := range []hosttest.Flaw{"", hosttest.FlawPanics, hosttest.FlawLocksOut, hosttest.FlawOffline} {
 		for _, switched := range []bool{false, true} {
 			for _, kind := range kinds {
 				t.Run(fmt.Sprintf("%s, switched %v, %s", flaw, switched, kind), func(t *testing.T) {
 					t.Parallel()
 					for point, struck := 0, true; struck; point++ {
-						fault := hostFault{kind: kind, at: anyMoment, skips: point / 2, late: point%2 == 1}
-						synctest.Test(t, func(t *testing.T) { struck = playTrial(t, store, flaw, switched, fault) || !fault.late })
+						fault := hosttest.Fault{Kind: kind, At: hosttest.AnyMoment, Skips: point / 2, Late: point%2 == 1}
+						synctest.Test(t, func(t *testing.T) { struck = playTrial(t, store, flaw, switched, fault) || !fault.Late })
 					}
 				})
 			}
@@ -338,25 +341,25 @@ func TestTrialBootWithAFaultAtEveryPoint(t *testing.T) {
 }
 
 // playTrial deploys with a fault and again without one, and reports whether the fault has struck.
-func playTrial(t *testing.T, store fakeStore, flaw systemFlaw, switched bool, fault hostFault) (struck bool) {
+func playTrial(t *testing.T, store hosttest.Store, flaw hosttest.Flaw, switched bool, fault hosttest.Fault) (struck bool) {
 	s := newTrialSite(t, store, "n")
-	m := s.nodes["n"]
-	s.maps[0].After = stepsOf("warm!")
-	if flaw == flawOffline { // a switch has not shown that the previous system has the same fault
-		previous := store.path("new")
-		m.install(previous, 0)
-		m.runs, m.boots, m.flaws[previous] = previous, previous, flaw
+	m := s.Nodes["n"]
+	s.maps[0].After = hosttest.ParseSteps("warm!")
+	if flaw == hosttest.FlawOffline { // a switch has not shown that the previous system has the same fault
+		previous := store.Path("new")
+		m.SetProfile(previous, 0)
+		m.Running, m.BootEntry, m.Flaws[previous] = previous, previous, flaw
 	}
-	if switched && flaw != flawLocksOut {
-		m.install(s.wanted, 0)
-		m.runs, m.boots = s.wanted, s.wanted
+	if switched && flaw != hosttest.FlawLocksOut {
+		m.SetProfile(s.wanted, 0)
+		m.Running, m.BootEntry = s.wanted, s.wanted
 	}
-	m.flaws[s.wanted], m.fault = flaw, new(fault)
+	m.Flaws[s.wanted], m.Fault = flaw, new(fault)
 	s.deploy(t.Context())
 	time.Sleep(time.Hour)
-	m.touch(func() {
-		struck, m.fault, m.gone, m.denies = m.faulted, nil, false, false
-		if !m.letsIn() {
+	m.Update(func() {
+		struck, m.Fault, m.Gone, m.FailsNextCall = m.Faulted, nil, false, false
+		if !m.LetsIn() {
 			t.Errorf("%v: the host is lost", fault)
 		}
 	})
@@ -365,8 +368,8 @@ func playTrial(t *testing.T, store fakeStore, flaw systemFlaw, switched bool, fa
 		want = verdict.Failed
 	}
 	r := s.deploy(t.Context())[0]
-	if r.Class != want || m.trial.staged != "" || !m.letsIn() {
-		t.Errorf("%v: the next deploy is %s (%s), and leaves %+v", fault, r.Verdict, r.Reason, m.trial)
+	if r.Class != want || m.Trial.Staged != "" || !m.LetsIn() {
+		t.Errorf("%v: the next deploy is %s (%s), and leaves %+v", fault, r.Verdict, r.Reason, m.Trial)
 	}
 	return struck
 }

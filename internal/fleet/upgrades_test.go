@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -23,30 +24,30 @@ import (
 )
 
 // appEdits are the systems that each version of the app comes in.
-var appEdits = map[string]systemFlaw{
-	"good": "", "edited": "", "typo": flawUnit, "snippet": flawSnippet, "secret": flawSecret, "lockout": flawLocksOut, "panic": flawPanics,
+var appEdits = map[string]hosttest.Flaw{
+	"good": "", "edited": "", "typo": hosttest.FlawUnit, "snippet": hosttest.FlawSnippet, "secret": hosttest.FlawSecret, "lockout": hosttest.FlawLocksOut, "panic": hosttest.FlawPanics,
 }
 
 const newestApp = 4
 
 // appStore has systems whose app.service keeps data, and is the Nix that lists their closures.
 type appStore struct {
-	fakeStore
+	hosttest.Store
 	versions map[string]int
-	flaws    map[string]systemFlaw
+	flaws    map[string]hosttest.Flaw
 	graph    string
 }
 
 func (s appStore) system(version int, edit string) string {
-	return s.path(fmt.Sprintf("%s_%d", edit, version))
+	return s.Path(fmt.Sprintf("%s_%d", edit, version))
 }
 
 func newAppStore(t *testing.T) appStore {
-	s := appStore{fakeStore: fakeStore{t.TempDir(), map[string]fakeSystem{}}, versions: map[string]int{}, flaws: map[string]systemFlaw{}}
+	s := appStore{Store: hosttest.Store{Dir: t.TempDir(), Systems: map[string]hosttest.System{}}, versions: map[string]int{}, flaws: map[string]hosttest.Flaw{}}
 	for version := 1; version <= newestApp; version++ {
 		for edit, flaw := range appEdits {
-			dir, app := s.system(version, edit), s.path(fmt.Sprintf("app-%d.0", version))
-			s.systems[dir], s.versions[dir], s.flaws[dir] = fakeSystem{}, version, flaw
+			dir, app := s.system(version, edit), s.Path(fmt.Sprintf("app-%d.0", version))
+			s.Systems[dir], s.versions[dir], s.flaws[dir] = hosttest.System{}, version, flaw
 			s.graph += fmt.Sprintf("%q [label = \"\"];\n%q [label = \"\"];\n%q -> %q [color = \"red\"];\n", dir, app, app, dir)
 			for file, text := range map[string]string{
 				"nixos-version": edit, "bin/switch-to-configuration": "", "system": "x86_64-linux",
@@ -69,14 +70,14 @@ func (s appStore) Run(ctx context.Context, c child.Command) (child.Result, error
 	if c.Name == "nix-store" && slices.Contains(c.Args, "--graph") {
 		return child.Result{Stdout: []byte(s.graph + "}\n")}, nil
 	}
-	return emptyStore{}.Run(ctx, c)
+	return hosttest.EmptyStore{}.Run(ctx, c)
 }
 
 // appHost plays commands on one host, and follows the versions that open the app's data.
 type appHost struct {
 	*site
 	store appStore
-	m     *member
+	m     *hosttest.Node
 	// mode is the autoRollback of the node and of its health check.
 	mode  nodemap.Deploy
 	story []string
@@ -88,10 +89,10 @@ type appHost struct {
 
 func newAppHost(t *testing.T, store appStore, mode string) *appHost {
 	h := &appHost{site: newSite(t), store: store, wanted: store.system(1, "good"), story: []string{"autoRollback = " + mode}}
-	h.m = h.add("a")
+	h.m = h.Add("a")
 	m, first := h.m, h.wanted
-	m.systems, m.flaws, m.restarts, m.generations = store.systems, store.flaws, 20*time.Second, map[int]string{7: first}
-	m.runs, m.profile, m.boots, m.booted = first, first, first, first
+	m.Systems, m.Flaws, m.RebootTime, m.Generations = store.Systems, store.flaws, 20*time.Second, map[int]string{7: first}
+	m.Running, m.SystemProfile, m.BootEntry, m.Booted = first, first, first, first
 	if err := h.mode.SetAutoRollback(mode); err != nil {
 		t.Fatal(err)
 	}
@@ -104,7 +105,7 @@ func (h *appHost) fail(format string, args ...any) {
 }
 
 func (h *appHost) colleague() colleague {
-	node := nodemap.Node{Name: "a", Toplevel: storepath.MustParse(h.wanted), Deploy: h.mode, Before: stepsOf("backup~"), After: stepsOf("health?")}
+	node := nodemap.Node{Name: "a", Toplevel: storepath.MustParse(h.wanted), Deploy: h.mode, Before: hosttest.ParseSteps("backup~"), After: hosttest.ParseSteps("health?")}
 	node.Before[0].OnUpgrade = nodemap.Services{nodemap.AnyService}
 	node.After[0].GoBack, node.After[0].UnlessUpgraded = h.mode.GoesBack(), h.mode.KeepsUpgrades()
 	return colleague{h.site, h.m, node, func(f *Fleet) { f.Tools.Nodes, f.Copier.Runner = []string{"a"}, h.store }}
@@ -113,7 +114,7 @@ func (h *appHost) colleague() colleague {
 // checkStory also holds what status says about a rollback's downgrade to the versions themselves.
 func (h *appHost) checkStory(r *report.Result) {
 	st := h.colleague().checkStory(r)
-	runs, target := h.store.versions[h.m.runs], h.store.versions[h.m.generations[offerAmong(st.Commands, "a").to]]
+	runs, target := h.store.versions[h.m.Running], h.store.versions[h.m.Generations[offerAmong(st.Commands, "a").to]]
 	if warns := aboutRollback.MatchString(fmt.Sprint(st.Findings, st.Notes)); warns != (target > 0 && target < runs) {
 		h.t.Errorf("story: status names the rollback's downgrade\nfrom %d to %d: %q", runs, target, st.Notes)
 	}
@@ -142,9 +143,9 @@ func (h *appHost) command(title string, verb func(*Fleet, []nodemap.Node)) (said
 
 // downgrades returns each step backwards in the versions that have opened the data since the last call.
 func (h *appHost) downgrades() (all []string) {
-	h.m.touch(func() {})
-	for ; h.read+1 < len(h.m.history); h.read++ {
-		was, is := h.store.versions[h.m.history[h.read].Running], h.store.versions[h.m.history[h.read+1].Running]
+	h.m.Update(func() {})
+	for ; h.read+1 < len(h.m.Snapshots); h.read++ {
+		was, is := h.store.versions[h.m.Snapshots[h.read].Running], h.store.versions[h.m.Snapshots[h.read+1].Running]
 		if is < was {
 			all = append(all, fmt.Sprintf("app %d.0 → %d.0", was, is))
 		}
@@ -168,8 +169,8 @@ func (h *appHost) expectNamed(outputs ...string) bool {
 
 func (h *appHost) deploy(version int, edit string, healthy, onTrial bool) report.Result {
 	h.wanted = h.store.system(version, edit)
-	ran, flaw := h.store.versions[h.m.runs], appEdits[edit]
-	h.m.touch(func() { h.m.holds["health"] = healthy })
+	ran, flaw := h.store.versions[h.m.Running], appEdits[edit]
+	h.m.Update(func() { h.m.Checks["health"] = healthy })
 	var result report.Result
 	said := h.command(fmt.Sprintf("deploy %s %d, check passes: %t, on trial: %t", edit, version, healthy, onTrial), func(f *Fleet, nodes []nodemap.Node) {
 		if onTrial {
@@ -178,20 +179,20 @@ func (h *appHost) deploy(version int, edit string, healthy, onTrial bool) report
 		result = h.apply(h.t.Context(), f, nodes, nil)[0]
 	})
 	h.warned = said
-	downgraded, backedUp := h.expectNamed(said), slices.Contains(h.heard["a"], "do backup")
-	keeps := h.mode.KeepsUpgrades() && version > ran && flaw != flawLocksOut && flaw != flawPanics
+	downgraded, backedUp := h.expectNamed(said), slices.Contains(h.NodeCalls["a"], "do backup")
+	keeps := h.mode.KeepsUpgrades() && version > ran && flaw != hosttest.FlawLocksOut && flaw != hosttest.FlawPanics
 	switch {
 	case flaw == "" && healthy && !result.Verdict.Good():
 		h.fail("a healthy deploy has failed")
 	case keeps && downgraded:
 		h.fail("unless-upgraded has rolled back an upgrade")
-	case keeps && !onTrial && flaw != flawSnippet && h.m.boots != h.wanted:
+	case keeps && !onTrial && flaw != hosttest.FlawSnippet && h.m.BootEntry != h.wanted:
 		h.fail("a reboot would undo the upgrade that was kept")
-	case (flaw == flawSnippet || (onTrial && version != ran)) && !result.Verdict.Good() && result.From.BootEntry != h.wanted && h.m.boots == h.wanted:
+	case (flaw == hosttest.FlawSnippet || (onTrial && version != ran)) && !result.Verdict.Good() && result.From.BootEntry != h.wanted && h.m.BootEntry == h.wanted:
 		h.fail("the system has a boot entry that isn't safe")
 	case backedUp && version == ran:
 		h.fail("the backup ran without an upgrade")
-	case !backedUp && version > ran && !slices.ContainsFunc(h.m.history[:h.m.since+1], func(s hostSnapshot) bool { return h.store.versions[s.Running] == version }):
+	case !backedUp && version > ran && !slices.ContainsFunc(h.m.Snapshots[:h.m.Since+1], func(s hosttest.Snapshot) bool { return h.store.versions[s.Running] == version }):
 		h.fail("no backup ran before a new version")
 	case backedUp && !result.Verdict.Good() && !strings.Contains(said, `backup steps that ran: "backup"`):
 		h.fail("the result doesn't name the backup")
@@ -209,13 +210,13 @@ var aboutReboot = regexp.MustCompile(`a reboot (?:or a rollback )?would downgrad
 func (h *appHost) reboot() {
 	said := h.status()
 	h.story = append(h.story, "reboot")
-	h.m.touch(h.m.reboot)
+	h.m.Update(h.m.Reboot)
 	time.Sleep(time.Minute)
 	h.expectNamed(aboutReboot.FindString(said), aboutReboot.FindString(h.warned), h.status())
 }
 
 func (h *appHost) rollBack() {
-	h.m.touch(func() { h.m.holds["health"] = true })
+	h.m.Update(func() { h.m.Checks["health"] = true })
 	said := h.command("rollback", func(f *Fleet, nodes []nodemap.Node) {
 		f.Rollback = &job.Rollback{}
 		if h.apply(h.t.Context(), f, nodes, nil)[0].HostChanged != verdict.No {
@@ -223,7 +224,7 @@ func (h *appHost) rollBack() {
 		}
 	})
 	h.expectNamed(said)
-	if slices.Contains(h.heard["a"], "do backup") {
+	if slices.Contains(h.NodeCalls["a"], "do backup") {
 		h.fail("the backup ran in a rollback")
 	}
 }
@@ -246,11 +247,11 @@ func TestNoSilentDowngrade(t *testing.T) {
 					case action <= 2:
 						h.reboot()
 					case action == 3 && edit != "panic": // a retry
-						result = h.m.stillTrue(h.deploy(version, edit, true, false))
+						result = h.m.CurrentResult(h.deploy(version, edit, true, false))
 					default:
 						version = min(max(version+[]int{-1, 0, 0, 1, 1}[random.IntN(5)], 1), newestApp)
 						edit = []string{"good", "edited", "typo", "typo", "snippet", "lockout", "panic"}[random.IntN(7)]
-						result = h.m.stillTrue(h.deploy(version, edit, random.IntN(4) > 0, edit == "panic" || (edit != "lockout" && random.IntN(6) == 0)))
+						result = h.m.CurrentResult(h.deploy(version, edit, random.IntN(4) > 0, edit == "panic" || (edit != "lockout" && random.IntN(6) == 0)))
 					}
 					h.checkStory(result)
 				}
@@ -276,18 +277,18 @@ func TestKeptUpgradeCountsAsFailed(t *testing.T) {
 		}
 		for then, check := range map[string]func(*appHost){
 			"a rollback leaves it": func(h *appHost) {
-				if h.rollBack(); h.m.runs != store.system(1, "good") {
-					h.fail("the host runs %s", h.m.runs)
+				if h.rollBack(); h.m.Running != store.system(1, "good") {
+					h.fail("the host runs %s", h.m.Running)
 				}
 			},
 			"a later rollback skips it": func(h *appHost) {
 				h.deploy(2, "good", true, false)
-				if h.rollBack(); h.m.runs != store.system(1, "good") {
-					h.fail("the host runs %s", h.m.runs)
+				if h.rollBack(); h.m.Running != store.system(1, "good") {
+					h.fail("the host runs %s", h.m.Running)
 				}
 			},
 			"a revert makes no backup": func(h *appHost) {
-				if h.deploy(1, "edited", true, false); slices.Contains(h.heard["a"], "do backup") {
+				if h.deploy(1, "edited", true, false); slices.Contains(h.NodeCalls["a"], "do backup") {
 					h.fail("the backup ran")
 				}
 			},
@@ -319,7 +320,7 @@ func TestBootEntryIsOfferedOnlyWhereItIsSafe(t *testing.T) {
 				h := newAppHost(t, store, "false")
 				h.deploy(2, c.edit, true, false)
 				if c.alsoFails != "" {
-					h.m.touch(func() { h.m.fail(c.alsoFails) })
+					h.m.Update(func() { h.m.FailUnit(c.alsoFails) })
 					h.deploy(2, c.edit, true, false)
 				}
 				for _, said := range []string{h.warned, h.status()} {

@@ -2,33 +2,20 @@ package fleet
 
 import (
 	"context"
-	"fmt"
-	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
-
-// emptyStore is a Nix that knows no path.
-type emptyStore struct{}
-
-func (emptyStore) Run(_ context.Context, c child.Command) (child.Result, error) {
-	if c.Name != "nix" || c.Subject != "nix path-info" {
-		return child.Result{}, fmt.Errorf("%s %q is not expected", c.Name, c.Args)
-	}
-	_, err := io.WriteString(c.Stdout, "{}")
-	return child.Result{}, err
-}
 
 // ending is how a verb ended with a node; the verdict is empty where it went well.
 type ending struct {
@@ -107,7 +94,7 @@ var verbs = map[string]func(context.Context, *Fleet, []nodemap.Node) []ending{
 
 // eachVerb runs a test with each verb.
 func eachVerb(t *testing.T, test func(t *testing.T, s *site, run func(names string, change func(*Fleet)) string)) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for name, verb := range verbs {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -137,8 +124,8 @@ func eachVerb(t *testing.T, test func(t *testing.T, s *site, run func(names stri
 						}
 						words = append(words, nodes[i].Name+" "+string(e.verdict))
 					}
-					if s.open != 0 {
-						t.Errorf("%d connections are still open", s.open)
+					if s.OpenConnections != 0 {
+						t.Errorf("%d connections are still open", s.OpenConnections)
 					}
 					return strings.Join(words, ", ")
 				})
@@ -164,7 +151,7 @@ func pinnedKeys(all, pinned string) map[string]*ssh.Identity {
 func TestOneMachineForEveryVerb(t *testing.T) {
 	t.Run("the first of the list has it", func(t *testing.T) {
 		eachVerb(t, func(t *testing.T, s *site, run func(string, func(*Fleet)) string) {
-			s.add("a").id, s.add("b").id = "same", "same"
+			s.Add("a").ID, s.Add("b").ID = "same", "same"
 			if got, want := run("a b", nil), "a good, b wrong-host"; got != want {
 				t.Errorf("%s, want %s", got, want)
 			}
@@ -172,14 +159,14 @@ func TestOneMachineForEveryVerb(t *testing.T) {
 	})
 	t.Run("a pinned key has it", func(t *testing.T) {
 		eachVerb(t, func(t *testing.T, s *site, run func(string, func(*Fleet)) string) {
-			s.add("liar").id, s.add("pinned").id = "same", "same"
-			s.nodes["pinned"].connects = 5 * time.Second
+			s.Add("liar").ID, s.Add("pinned").ID = "same", "same"
+			s.Nodes["pinned"].ConnectTime = 5 * time.Second
 			got := run("liar pinned", func(f *Fleet) { f.Identities = pinnedKeys("liar", "pinned") })
 			if want := "liar wrong-host, pinned good"; got != want {
 				t.Errorf("%s, want %s", got, want)
 			}
 			for _, call := range []string{"liar exec", "liar copy", "liar test", "liar finalize"} {
-				if s.has(call) {
+				if s.HasCall(call) {
 					t.Errorf("%s: something was done on the host of another node", call)
 				}
 			}
@@ -187,7 +174,7 @@ func TestOneMachineForEveryVerb(t *testing.T) {
 	})
 	t.Run("the expected id has it", func(t *testing.T) {
 		eachVerb(t, func(t *testing.T, s *site, run func(string, func(*Fleet)) string) {
-			s.add("liar").id, s.add("expects-x").id = "id-x", "id-x"
+			s.Add("liar").ID, s.Add("expects-x").ID = "id-x", "id-x"
 			if got, want := run("liar expects-x", nil), "liar wrong-host, expects-x good"; got != want {
 				t.Errorf("%s, want %s", got, want)
 			}
@@ -195,8 +182,8 @@ func TestOneMachineForEveryVerb(t *testing.T) {
 	})
 	t.Run("another machine than expected", func(t *testing.T) {
 		eachVerb(t, func(t *testing.T, s *site, run func(string, func(*Fleet)) string) {
-			s.add("expects-x").id = "id-y"
-			s.add("y")
+			s.Add("expects-x").ID = "id-y"
+			s.Add("y")
 			if got, want := run("expects-x y", nil), "expects-x wrong-host, y good"; got != want {
 				t.Errorf("%s, want %s", got, want)
 			}
@@ -208,7 +195,7 @@ func TestOneMachineForEveryVerb(t *testing.T) {
 func TestPinsForEveryVerb(t *testing.T) {
 	eachVerb(t, func(t *testing.T, s *site, run func(string, func(*Fleet)) string) {
 		for _, name := range []string{"open", "pinned", "weak"} {
-			s.add(name)
+			s.Add(name)
 		}
 		got := run("open pinned weak", func(f *Fleet) {
 			f.RequirePins, f.Identities = true, pinnedKeys("open", "pinned weak")
@@ -217,7 +204,7 @@ func TestPinsForEveryVerb(t *testing.T) {
 		if want := "open unpinned, pinned good, weak unpinned"; got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
-		if s.has("open connect") || s.has("weak connect") {
+		if s.HasCall("open connect") || s.HasCall("weak connect") {
 			t.Error("a node without a pin that holds was contacted")
 		}
 	})
@@ -226,11 +213,11 @@ func TestPinsForEveryVerb(t *testing.T) {
 // A connection that is lost while a host is only read is made again for every verb.
 func TestLostProbeForEveryVerb(t *testing.T) {
 	eachVerb(t, func(t *testing.T, s *site, run func(string, func(*Fleet)) string) {
-		s.add("a").loses = anyProgram
+		s.Add("a").DisconnectsAt = hosttest.AnyProgram
 		if got, want := run("a", nil), "a good"; got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
-		if !s.has("a reopen") {
+		if !s.HasCall("a reopen") {
 			t.Error("the connection was not lost")
 		}
 	})
@@ -238,11 +225,11 @@ func TestLostProbeForEveryVerb(t *testing.T) {
 
 // A plan made of two machines would be of neither.
 func TestAnotherMachineDuringAPlan(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
-		m := s.add("a")
-		m.loses, m.other = "closure/survey.sh", "id-other"
+		m := s.Add("a")
+		m.DisconnectsAt, m.NextMachineID = "closure/survey.sh", "id-other"
 		f := s.fleetWith(nil)
 		got := s.plan(t.Context(), f, []nodemap.Node{{Name: "a", Toplevel: storepath.MustParse(toplevel)}}, nil, deploy.PlanOptions{})[0]
 		if got.Verdict != verdict.WrongHost || len(got.Actions) > 0 {

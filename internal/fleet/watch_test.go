@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -20,65 +21,50 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
-// sayWatched is what watch.sh prints.
-func (m *member) sayWatched(f *factLines) {
-	m.watchReadings++
-	m.watched = true
-	m.sayFailures(f)
-	for _, unit := range m.failed {
-		f.say("unit", unit+" ActiveState=failed")
-	}
-	f.say("transient", "sshd@3-10.0.0.1:22.service")
-	f.say("hold", m.sayHold())
-	f.say("running", m.runs)
-	f.say("profile", m.profile)
-	f.WriteString(m.identified())
-}
-
 // watchSite has three nodes with a health check. Each switch takes a minute.
 func watchSite(t *testing.T, toplevel string) (s *site, nodes []nodemap.Node) {
 	s = newSite(t)
 	for _, name := range strings.Fields("a b c") {
-		m := s.add(name)
-		m.switches, m.holds["up"] = time.Minute, true
-		m.fail("old.service")
-		nodes = append(nodes, nodemap.Node{Name: name, Toplevel: storepath.MustParse(toplevel), After: stepsOf("up?<")})
+		m := s.Add(name)
+		m.SwitchTime, m.Checks["up"] = time.Minute, true
+		m.FailUnit("old.service")
+		nodes = append(nodes, nodemap.Node{Name: name, Toplevel: storepath.MustParse(toplevel), After: hosttest.ParseSteps("up?<")})
 	}
 	return s, nodes
 }
 
-// afterResult has something happen to a member 12 seconds after its result.
-func afterResult(f *Fleet, m *member, event func(*member)) {
+// afterResult has something happen to a node 12 seconds after its result.
+func afterResult(f *Fleet, m *hosttest.Node, event func(*hosttest.Node)) {
 	emit := f.Emit
 	f.Call = advice.Call{Verb: "apply", Reaches: true, Repeats: true}
 	f.Emit = func(r report.Record) {
-		if r.Result != nil && r.Result.Node == m.name {
-			m.touch(func() { m.after(12*time.Second, func() { event(m) }) })
+		if r.Result != nil && r.Result.Node == m.Name {
+			m.Update(func() { m.After(12*time.Second, func() { event(m) }) })
 		}
 		emit(r)
 	}
 }
 
 func TestWatch(t *testing.T) {
-	toplevel := system(t, "new")
-	fails := func(unit string) func(*member) { return func(m *member) { m.fail(unit) } }
-	dies, sickens := fails("web.service"), func(m *member) { m.holds["up"] = false }
-	vanishes := func(m *member) { m.dead, m.gone = true, true }
-	briefly := func(event func(*member), lasts time.Duration) func(*member) {
-		return func(m *member) {
+	toplevel := hosttest.WriteSystem(t, "new")
+	fails := func(unit string) func(*hosttest.Node) { return func(m *hosttest.Node) { m.FailUnit(unit) } }
+	dies, sickens := fails("web.service"), func(m *hosttest.Node) { m.Checks["up"] = false }
+	vanishes := func(m *hosttest.Node) { m.Disconnected, m.Gone = true, true }
+	briefly := func(event func(*hosttest.Node), lasts time.Duration) func(*hosttest.Node) {
+		return func(m *hosttest.Node) {
 			event(m)
-			m.after(lasts, func() {
-				m.repair("web.service")
-				m.gone, m.holds["up"] = false, true
+			m.After(lasts, func() {
+				m.RepairUnits("web.service")
+				m.Gone, m.Checks["up"] = false, true
 			})
 		}
 	}
-	colleague := func(purpose host.ChangePurpose, system string) func(*member) {
-		return func(m *member) {
-			m.heldBy("bob", 70*time.Second)
-			m.after(time.Minute, func() {
-				m.recordChange("test", host.Change{Deploy: "bob", System: system, Purpose: purpose}.JSON())
-				m.enter(system)
+	colleague := func(purpose host.ChangePurpose, system string) func(*hosttest.Node) {
+		return func(m *hosttest.Node) {
+			m.LockFor("bob", 70*time.Second)
+			m.After(time.Minute, func() {
+				m.RecordChange("test", host.Change{Deploy: "bob", System: system, Purpose: purpose}.JSON())
+				m.SetRunning(system)
 			})
 		}
 	}
@@ -89,7 +75,7 @@ func TestWatch(t *testing.T) {
 		name   string
 		policy rollout.Policy
 		change func(*Fleet, []nodemap.Node)
-		event  func(*member)
+		event  func(*hosttest.Node)
 		// says is a part of a's reason, notes or commands. minutes is the run's time, rounded down.
 		want, says string
 		minutes    time.Duration
@@ -116,27 +102,27 @@ func TestWatch(t *testing.T) {
 
 		{"a health check", canary, nil, sickens, "a after-failed" + stopped, `the check "up" did not pass`, 1},
 		{"within", short, func(_ *Fleet, n []nodemap.Node) { n[0].After[0].Within = nodemap.Duration(2 * time.Minute) }, briefly(sickens, time.Minute), good, "", 4},
-		{"a check before an action", short, func(_ *Fleet, n []nodemap.Node) { n[0].After = stepsOf("up? warm!") }, sickens, "a after-failed" + stopped, "up", 1},
-		{"the check of an action", short, func(_ *Fleet, n []nodemap.Node) { n[0].After = stepsOf("up?!") }, sickens, good, "", 3},
+		{"a check before an action", short, func(_ *Fleet, n []nodemap.Node) { n[0].After = hosttest.ParseSteps("up? warm!") }, sickens, "a after-failed" + stopped, "up", 1},
+		{"the check of an action", short, func(_ *Fleet, n []nodemap.Node) { n[0].After = hosttest.ParseSteps("up?!") }, sickens, good, "", 3},
 
 		{"a lost canary", short, nil, vanishes, "a unknown" + stopped, "could not be read for 5m0s", 6},
 		{"a canary that returns", short, nil, briefly(vanishes, 2*time.Minute), good, "", 5},
-		{"units that can't be listed", short, nil, func(m *member) { m.unitsUnknown = true }, "a unknown" + stopped, "could not be listed", 6},
-		{"another machine", short, nil, func(m *member) { m.dead, m.id = true, "id-x" }, "a unknown" + stopped, "machine id", 6},
+		{"units that can't be listed", short, nil, func(m *hosttest.Node) { m.UnitsUnknown = true }, "a unknown" + stopped, "could not be listed", 6},
+		{"another machine", short, nil, func(m *hosttest.Node) { m.Disconnected, m.ID = true, "id-x" }, "a unknown" + stopped, "machine id", 6},
 		{"a closed laptop", rollout.Policy{}, nil, vanishes, good, "can't read the host any more", 3},
 		{"lost with max-failures", rollout.Policy{MaxFailures: limit("0")}, nil, vanishes, "a unknown" + others, "could not be read", 8},
 		{"lost in a rollback", short, func(f *Fleet, _ []nodemap.Node) { f.Rollback = &job.Rollback{} }, vanishes, good, "can't read the host any more", 3},
 
-		{"a reboot into the same system", short, nil, (*member).reboot, good, "", 3},
-		{"a reboot into the old system", canary, func(f *Fleet, _ []nodemap.Node) { f.Goal = job.GoalTest }, (*member).reboot, "a rebooted" + stopped, "into another system, /old", 1},
-		{"a switch by hand", canary, nil, func(m *member) { dies(m); m.enter("/other") }, good, "somebody has switched", 63},
-		{"a rollback by hand", canary, nil, func(m *member) { m.enter("/old") }, "a superseded" + stopped, "rolled the canary back", 1},
+		{"a reboot into the same system", short, nil, (*hosttest.Node).Reboot, good, "", 3},
+		{"a reboot into the old system", canary, func(f *Fleet, _ []nodemap.Node) { f.Goal = job.GoalTest }, (*hosttest.Node).Reboot, "a rebooted" + stopped, "into another system, /old", 1},
+		{"a switch by hand", canary, nil, func(m *hosttest.Node) { dies(m); m.SetRunning("/other") }, good, "somebody has switched", 63},
+		{"a rollback by hand", canary, nil, func(m *hosttest.Node) { m.SetRunning("/old") }, "a superseded" + stopped, "rolled the canary back", 1},
 		{"a rollback that begins as the pause ends", short, nil, colleague(host.ForRollback, "/older"), "a superseded" + stopped, "rolled the canary back", 2},
 		{"a rollback of another host than a canary", rollout.Policy{MaxFailures: limit("0")}, nil, colleague(host.ForRollback, "/old"), good, "another run has changed", 3},
 		{"a colleague's deploy", short, nil, colleague("", "/other"), good, "another run has changed", 4},
 		{"a colleague returns to our system", short, nil, colleague(host.ForRollback, toplevel), good, "another run has changed", 4},
-		{"a lock that stays", short, nil, func(m *member) { m.heldBy("bob", time.Hour) }, good, "another run has changed", 8},
-		{"another run", canary, nil, func(m *member) { dies(m); m.hold.id = "other" }, good, "another run has changed", 63},
+		{"a lock that stays", short, nil, func(m *hosttest.Node) { m.LockFor("bob", time.Hour) }, good, "another run has changed", 8},
+		{"another run", canary, nil, func(m *hosttest.Node) { dies(m); m.Lock.ID = "other" }, good, "another run has changed", 63},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -144,16 +130,16 @@ func TestWatch(t *testing.T) {
 				began, callsOfDeploy := time.Now(), 0
 				got := s.runNodes(t.Context(), nodes, func(f *Fleet) {
 					f.Rollout = tt.policy
-					afterResult(f, s.nodes["a"], tt.event)
+					afterResult(f, s.Nodes["a"], tt.event)
 					if tt.change != nil {
 						tt.change(f, nodes)
 					}
 					emit := f.Emit
 					f.Emit = func(r report.Record) {
 						if r.Result != nil && r.Result.Node == "a" {
-							s.mu.Lock()
-							callsOfDeploy = len(s.heard["a"])
-							s.mu.Unlock()
+							s.Mu.Lock()
+							callsOfDeploy = len(s.NodeCalls["a"])
+							s.Mu.Unlock()
 						}
 						emit(r)
 					}
@@ -177,7 +163,7 @@ func TestWatch(t *testing.T) {
 				if amendments != min(1, len(tt.says)) {
 					t.Errorf("got %d records of the watch", amendments)
 				}
-				for _, call := range s.heard["a"][callsOfDeploy:] {
+				for _, call := range s.NodeCalls["a"][callsOfDeploy:] {
 					if !slices.Contains([]string{"connect", "ask", "journal", "probe"}, strings.Fields(call)[0]) {
 						t.Fatalf("the watch has made the call %q", call)
 					}
@@ -188,16 +174,16 @@ func TestWatch(t *testing.T) {
 }
 
 func TestWatchRemembersALateFailure(t *testing.T) {
-	toplevel := system(t, "new")
-	for want, event := range map[string]func(*member){
-		"degraded":     func(m *member) { m.fail("web.service") },
-		"after-failed": func(m *member) { m.holds["up"] = false },
+	toplevel := hosttest.WriteSystem(t, "new")
+	for want, event := range map[string]func(*hosttest.Node){
+		"degraded":     func(m *hosttest.Node) { m.FailUnit("web.service") },
+		"after-failed": func(m *hosttest.Node) { m.Checks["up"] = false },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s, nodes := watchSite(t, toplevel)
-			a := s.nodes["a"]
+			a := s.Nodes["a"]
 			var late *report.LateFailure
-			run := func(nodes []nodemap.Node, event func(*member), want string) {
+			run := func(nodes []nodemap.Node, event func(*hosttest.Node), want string) {
 				t.Helper()
 				got := s.runNodes(t.Context(), nodes, func(f *Fleet) {
 					f.Rollout = rollout.Policy{Canary: 1, Pause: time.Minute}
@@ -210,26 +196,26 @@ func TestWatchRemembersALateFailure(t *testing.T) {
 					t.Errorf("got %s with %+v, want %s", got.verdicts(), late, want)
 				}
 			}
-			nothing := func(*member) {}
+			nothing := func(*hosttest.Node) {}
 			run(nodes[:2], event, "a "+want+", b not-started")
 			run(nodes[:2], nothing, "a "+want+", b not-started")
 			run(nodes[:1], nothing, "a "+want)
-			a.repair("web.service")
-			a.holds["up"] = true
+			a.RepairUnits("web.service")
+			a.Checks["up"] = true
 			run(nodes[:2], nothing, "a unchanged, b switched")
 		})
 	}
 }
 
 func TestWatchInterrupted(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		s, nodes := watchSite(t, toplevel)
 		ctx, cancel := context.WithTimeout(t.Context(), 80*time.Second)
 		defer cancel()
 		got := s.runNodes(ctx, nodes[:1], func(f *Fleet) {
 			f.Rollout.Watch = time.Hour
-			afterResult(f, s.nodes["a"], func(m *member) { m.fail("web.service") })
+			afterResult(f, s.Nodes["a"], func(m *hosttest.Node) { m.FailUnit("web.service") })
 		})
 		if notes := got.results[0].Notes; got.verdicts() != "a switched" || !slices.Contains(notes, "failing since the deploy: web.service") {
 			t.Errorf("got %s with the notes %q", got.verdicts(), notes)
@@ -238,7 +224,7 @@ func TestWatchInterrupted(t *testing.T) {
 }
 
 func TestWatchCosts(t *testing.T) {
-	toplevel := system(t, "new")
+	toplevel := hosttest.WriteSystem(t, "new")
 	for _, tt := range []struct {
 		hosts          int
 		policy         rollout.Policy
@@ -259,16 +245,16 @@ func TestWatchCosts(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s, readings := newSite(t), 0
 			for name := range strings.FieldsSeq(names(tt.hosts)) {
-				s.add(name)
+				s.Add(name)
 			}
 			for range 2 { // the second run changes nothing, and so watches nothing
 				s.run(t, t.Context(), toplevel, names(tt.hosts), func(f *Fleet) { f.Rollout = tt.policy })
 			}
-			for _, m := range s.nodes {
-				readings += m.watchReadings
+			for _, m := range s.Nodes {
+				readings += m.WatchReadings
 			}
-			if readings != tt.readings || s.most > tt.open {
-				t.Errorf("%+v: got %d readings, and %d connections at once", tt, readings, s.most)
+			if readings != tt.readings || s.MaxConnections > tt.open {
+				t.Errorf("%+v: got %d readings, and %d connections at once", tt, readings, s.MaxConnections)
 			}
 		})
 	}

@@ -1,4 +1,4 @@
-package fleet
+package hosttest
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// profileTruth is what a result can be right or wrong about in a profile; see [fakeProfile].
+// profileTruth is what a result can be right or wrong about in a profile; see [Profile].
 type profileTruth struct {
 	generation     int
 	linked, active string
@@ -20,24 +20,24 @@ type profileTruth struct {
 
 func (p profileTruth) has(pkg string) bool { return pkg != "" && p.linked == pkg && p.active == pkg }
 
-func (m *machine) profileTruths() map[string]profileTruth {
+func (m *Machine) profileTruths() map[string]profileTruth {
 	all := map[string]profileTruth{}
-	for name, p := range m.profiles {
-		if truth := (profileTruth{p.generation, p.linked(), p.active}); truth != (profileTruth{}) {
+	for name, p := range m.Profiles {
+		if truth := (profileTruth{p.generation, p.linked(), p.Active}); truth != (profileTruth{}) {
 			all[name] = truth
 		}
 	}
 	return all
 }
 
-func (s hostSnapshot) hasRivalProfile() bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(s.profiles)), func(p profileTruth) bool { return p.linked == rivalPackage })
+func (s Snapshot) hasRivalProfile() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(s.profiles)), func(p profileTruth) bool { return p.linked == RivalPackage })
 }
 
 // deliveredProfiles notes that a reading of these profiles has reached the deployer.
-func (m *member) deliveredProfiles(ctx context.Context, reading int, calls []profileCall) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+func (m *Node) deliveredProfiles(ctx context.Context, reading int, calls []profileCall) {
+	m.Mu.Lock()
+	defer m.Mu.Unlock()
 	if reading < 0 || ctx.Err() != nil {
 		return
 	}
@@ -51,20 +51,20 @@ func (m *member) deliveredProfiles(ctx context.Context, reading int, calls []pro
 
 // profileIs reports whether a profile is so in the end, or was so before it changed by itself after its last reading.
 func (h hearing) profileIs(name string, so func(profileTruth) bool) bool {
-	last := slices.Max(append([]int{h.m.since}, h.m.profileReadings[name]...))
-	return slices.ContainsFunc(h.m.statesSince(last), func(is hostTruth) bool { return so(is.profiles[name]) })
+	last := slices.Max(append([]int{h.m.Since}, h.m.profileReadings[name]...))
+	return slices.ContainsFunc(h.m.statesSince(last), func(is State) bool { return so(is.profiles[name]) })
 }
 
 // wasRead reports whether the deploy has read the profile in this state.
 func (h hearing) wasRead(p *host.Profile) bool {
 	return p == nil || p.Unread != "" || slices.ContainsFunc(h.m.profileReadings[p.Name], func(at int) bool {
-		truth := h.m.history[at].profiles[p.Name]
+		truth := h.m.Snapshots[at].profiles[p.Name]
 		return truth.generation == p.Generation && truth.linked == p.Package
 	})
 }
 
 func (h hearing) activated(profile string) bool {
-	return slices.Contains(h.m.activatedProfiles, h.m.profiles[profile])
+	return slices.Contains(h.m.activatedProfiles, h.m.Profiles[profile])
 }
 
 // changedProfiles reports whether a profile that the deploy has activated is not as it was.
@@ -92,7 +92,7 @@ var profileClaims = []oracleClaim{
 	{"has rolled the profile back", func(h hearing) bool { return h.good() && h.profiles && h.rollback != nil }, func(h hearing) bool {
 		return len(h.Profiles) == 1 && h.profileIs(h.Profiles[0].Name, func(is profileTruth) bool {
 			if to := h.rollback.To; to != 0 {
-				return is.has(is.linked) && is.linked == h.m.profiles[h.Profiles[0].Name].generations[to]
+				return is.has(is.linked) && is.linked == h.m.Profiles[h.Profiles[0].Name].generations[to]
 			}
 			return is.has(is.linked) && is.linked != h.Profiles[0].From.Package
 		})
@@ -126,5 +126,5 @@ func (h hearing) profileVerdicts() (all []string) {
 
 // followed reports whether the deploy has waited for an activation that another one has begun.
 func (h hearing) followed() bool {
-	return slices.ContainsFunc(h.m.site.heard[h.Node], func(call string) bool { return call == "follow test" || strings.HasPrefix(call, "profile follow ") })
+	return slices.ContainsFunc(h.m.site.NodeCalls[h.Node], func(call string) bool { return call == "follow test" || strings.HasPrefix(call, "profile follow ") })
 }

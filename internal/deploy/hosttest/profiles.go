@@ -1,4 +1,4 @@
-package fleet
+package hosttest
 
 import (
 	"cmp"
@@ -14,74 +14,69 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
-// fakeProfile is a home-manager, nix-darwin or custom profile on a machine, as profile.sh of package script sees it.
-type fakeProfile struct {
+// Profile is a home-manager, nix-darwin or custom profile on a machine, as profile.sh of package script sees it.
+type Profile struct {
 	kind nodemap.ProfileKind
 	// generations are the packages by number, and generation is the one that the link leads to; 0 without a link.
 	generations map[int]string
 	generation  int
-	// running is what home-manager or nix-darwin say that they have activated last.
-	running string
-	// active is the package whose activation has completed. It is empty while the profile is half activated. No script
+	// Running is what home-manager or nix-darwin say that they have activated last.
+	Running string
+	// Active is the package whose activation has completed. It is empty while the profile is half activated. No script
 	// prints it: only the oracle knows.
-	active string
-	// noUser says that the profile's user does not exist, and readOnly that no run can be recorded.
-	noUser, readOnly bool
-	// stamps and scripts are the deploy record and the activation script of each package.
-	stamps, scripts map[string]string
-	runs            []*fakeProfileRun
+	Active string
+	// NoUser says that the profile's user does not exist, and ReadOnly that no run can be recorded.
+	NoUser, ReadOnly bool
+	// stamps and Scripts are the deploy record and the activation script of each package.
+	stamps, Scripts map[string]string
+	Runs            []*ProfileRun
 	// changes are the lines of its history.
 	changes []string
 }
 
-// fakeProfileRun is an activation of a profile, with its rollback.
-type fakeProfileRun struct {
-	number         int
-	id, pkg, state string
-	// result and open are the files of those names.
-	result, open string
+// ProfileRun is an activation of a profile, with its rollback.
+type ProfileRun struct {
+	Number             int
+	ID, Package, State string
+	// Result and Open are the files of those names.
+	Result, Open string
 	log          []string
-	// by is the member whose deploy has started it; nil for a stranger's.
-	by *member
+	// by is the node whose deploy has started it; nil for a stranger's.
+	by *Node
 }
 
-// What goes wrong when a profile's package is activated. flawHangs, flawKilled and flawLocksOut apply to packages, too.
-const (
-	flawExits systemFlaw = "the activation fails"
-	flawIdle  systemFlaw = "the activation succeeds and does nothing"
-)
+// RivalPackage is what other people put into a profile.
+const RivalPackage = "/nix/store/00000000000000000000000000000004-rival-profile"
 
-// rivalPackage is what other people put into a profile.
-const rivalPackage = "/nix/store/00000000000000000000000000000004-rival-profile"
-
-// packageOf is the store path of a version of a profile.
-func packageOf(profile, version string) string {
+// PackageOf is the store path of a version of a profile.
+func PackageOf(profile, version string) string {
 	return "/nix/store/" + strings.Repeat("0", 32) + "-" + profile + "-" + version
 }
 
-// addProfile gives the machine a profile whose generations are these packages. The last one is active.
-func (m *machine) addProfile(name string, kind nodemap.ProfileKind, packages ...string) *fakeProfile {
-	p := &fakeProfile{kind: kind, generations: map[int]string{}, stamps: map[string]string{}, scripts: map[string]string{}}
+// AddProfile gives the machine a profile whose generations are these packages. The last one is active.
+func (m *Machine) AddProfile(name string, kind nodemap.ProfileKind, packages ...string) *Profile {
+	p := &Profile{kind: kind, generations: map[int]string{}, stamps: map[string]string{}, Scripts: map[string]string{}}
 	for _, pkg := range packages {
-		p.switchTo(pkg)
+		p.SwitchTo(pkg)
 	}
-	if m.profiles == nil {
-		m.profiles = map[string]*fakeProfile{}
+	if m.Profiles == nil {
+		m.Profiles = map[string]*Profile{}
 	}
-	m.profiles[name] = p
+	m.Profiles[name] = p
 	return p
 }
 
-func (p *fakeProfile) linked() string { return p.generations[p.generation] }
+func (p *Profile) linked() string { return p.generations[p.generation] }
 
-func (p *fakeProfile) newest() int {
+func (p *Profile) newest() int {
 	return slices.Max(append(slices.Collect(maps.Keys(p.generations)), 0))
 }
 
-// set is nix-env --set, which reuses the newest generation if that has the package.
-func (p *fakeProfile) set(pkg string) {
+// Set is nix-env --set, which reuses the newest generation if that has the package.
+func (p *Profile) Set(pkg string) {
 	p.generation = p.newest()
 	if p.linked() != pkg {
 		p.generation++
@@ -89,16 +84,16 @@ func (p *fakeProfile) set(pkg string) {
 	}
 }
 
-// switchTo is a successful deploy by another tool.
-func (p *fakeProfile) switchTo(pkg string) {
-	p.set(pkg)
-	p.running, p.active = pkg, pkg
+// SwitchTo is a successful deploy by another tool.
+func (p *Profile) SwitchTo(pkg string) {
+	p.Set(pkg)
+	p.Running, p.Active = pkg, pkg
 }
 
 // run returns the run with this number, or the last one for 0; nil if there is none.
-func (p *fakeProfile) run(number int) *fakeProfileRun {
-	for _, r := range slices.Backward(p.runs) {
-		if number == 0 || r.number == number {
+func (p *Profile) run(number int) *ProfileRun {
+	for _, r := range slices.Backward(p.Runs) {
+		if number == 0 || r.Number == number {
 			return r
 		}
 	}
@@ -106,30 +101,30 @@ func (p *fakeProfile) run(number int) *fakeProfileRun {
 }
 
 // cutRuns is what a reboot does to a profile.
-func (p *fakeProfile) cutRuns() {
-	for _, r := range p.runs {
-		if r.state == "running" {
-			r.state = "cut"
+func (p *Profile) cutRuns() {
+	for _, r := range p.Runs {
+		if r.State == "running" {
+			r.State = "cut"
 		}
 	}
 }
 
-// beginProfileRun is begin and supervise of profile.sh.
-func (m *machine) beginProfileRun(by *member, p *fakeProfile, vars shellVars) {
-	r := &fakeProfileRun{number: vars.number("number"), id: vars["id"], pkg: vars["package"], state: "running", by: by}
-	p.runs = append(p.runs, r)
+// BeginProfileRun is begin and supervise of profile.sh.
+func (m *Machine) BeginProfileRun(by *Node, p *Profile, vars Vars) {
+	r := &ProfileRun{Number: vars.number("number"), ID: vars["id"], Package: vars["package"], State: "running", by: by}
+	p.Runs = append(p.Runs, r)
 	before, old, newest := p.generation, p.linked(), p.newest()
 	if vars["since"] != "" || vars.is("open") {
-		r.open = cmp.Or(vars["since"], fmt.Sprint(before, " ", old))
+		r.Open = cmp.Or(vars["since"], fmt.Sprint(before, " ", old))
 	}
 	end := func(status, back string) {
 		if (status == "0" && !vars.is("open")) || (status != "0" && vars["since"] == "") {
-			r.open = ""
+			r.Open = ""
 		}
-		r.state, r.result = "ended", fmt.Sprint(p.generation, " ", status, " ", back)
+		r.State, r.Result = "ended", fmt.Sprint(p.generation, " ", status, " ", back)
 	}
 	p.changes = append(p.changes, fmt.Sprint("test ", before, " ", vars["change"]))
-	m.attempt(p, r, r.pkg, vars.number("chosen"), vars.seconds("seconds"), func(status string) {
+	m.attempt(p, r, r.Package, vars.number("chosen"), vars.seconds("seconds"), func(status string) {
 		failed := p.generation
 		endRollback := func(back string) {
 			if failed > newest && failed != p.generation {
@@ -140,9 +135,9 @@ func (m *machine) beginProfileRun(by *member, p *fakeProfile, vars shellVars) {
 		switch {
 		case status == "0":
 			p.changes = append(p.changes, fmt.Sprint("boot ", p.generation, " ", vars["change"]))
-			p.stamps[r.pkg] = cmp.Or(vars["stamp"], p.stamps[r.pkg])
+			p.stamps[r.Package] = cmp.Or(vars["stamp"], p.stamps[r.Package])
 			if vars.number("chosen") == 0 {
-				p.scripts[r.pkg] = vars["activation"]
+				p.Scripts[r.Package] = vars["activation"]
 			}
 			end(status, "-")
 		case failed == before:
@@ -159,45 +154,45 @@ func (m *machine) beginProfileRun(by *member, p *fakeProfile, vars shellVars) {
 
 // attempt sets the link and activates a package, in the given generation or else in a new one. Unless the run is killed, it
 // calls then with the exit status.
-func (m *machine) attempt(p *fakeProfile, r *fakeProfileRun, pkg string, generation int, limit time.Duration, then func(status string)) {
+func (m *Machine) attempt(p *Profile, r *ProfileRun, pkg string, generation int, limit time.Duration, then func(status string)) {
 	if generation == 0 {
-		p.set(pkg)
+		p.Set(pkg)
 	} else {
 		p.generation = generation
 	}
-	p.active, r.log = "", append(r.log, "activating "+pkg)
+	p.Active, r.log = "", append(r.log, "activating "+pkg)
 	if r.by != nil {
 		r.by.deeds |= didProfile
 		r.by.activatedProfiles = append(r.by.activatedProfiles, p)
 	}
-	flaw, takes, status := m.flaws[pkg], m.switches/4, "0"
+	flaw, takes, status := m.Flaws[pkg], m.SwitchTime/4, "0"
 	switch flaw {
-	case flawExits:
+	case FlawExits:
 		status = "1"
-	case flawHangs:
+	case FlawHangs:
 		takes = 10 * time.Minute
 	}
 	if limit > 0 && takes > limit {
 		takes, status = limit, host.Late
 	}
-	m.after(takes, func() {
+	m.After(takes, func() {
 		r.by.risks("the activation of " + pkg)
-		if flaw == flawKilled {
-			r.state = "cut"
+		if flaw == FlawKilled {
+			r.State = "cut"
 			return
 		}
 		// Somebody who has switched the profile meanwhile has the last word.
-		if status == "0" && flaw != flawIdle && p.linked() == pkg {
-			p.running, p.active = pkg, pkg
+		if status == "0" && flaw != FlawIdle && p.linked() == pkg {
+			p.Running, p.Active = pkg, pkg
 		}
 		then(status)
 	})
 }
 
 // profileLocksOut reports whether an active profile keeps people from logging in.
-func (m *machine) profileLocksOut() bool {
-	for _, p := range m.profiles {
-		if m.flaws[p.running] == flawLocksOut {
+func (m *Machine) profileLocksOut() bool {
+	for _, p := range m.Profiles {
+		if m.Flaws[p.Running] == FlawLocksOut {
 			return true
 		}
 	}
@@ -207,7 +202,7 @@ func (m *machine) profileLocksOut() bool {
 // profileCall is a call of ask_profile.
 type profileCall struct {
 	name, user, verb string
-	vars             shellVars
+	vars             Vars
 }
 
 // profileCallsOf takes the calls of ask_profile, and the functions in front of them, out of a script.
@@ -230,46 +225,46 @@ func profileCallsOf(script string) (calls []profileCall, rest string) {
 }
 
 // answerProfile does what a verb of profile.sh does, and prints its answer.
-func (m *member) answerProfile(f *factLines, c profileCall) {
+func (m *Node) answerProfile(f *factLines, c profileCall) {
 	var own factLines
 	defer func() {
 		f.say("profile-name", c.name)
 		f.say("of-profile", strings.Split(own.String(), "\n")...)
 	}()
-	p, number := m.profiles[c.name], c.vars.number("number")
+	p, number := m.Profiles[c.name], c.vars.number("number")
 	if p == nil {
-		p = m.addProfile(c.name, nodemap.ProfileKind(c.vars["kind"]))
+		p = m.AddProfile(c.name, nodemap.ProfileKind(c.vars["kind"]))
 	}
-	if p.noUser {
+	if p.NoUser {
 		own.WriteString("the host has no user " + c.user + "\n")
 		return
 	}
 	switch c.verb {
 	case "read", "prepare", "follow":
 	case "begin":
-		if p.readOnly {
+		if p.ReadOnly {
 			own.WriteString("unbegun yes\nmkdir: Read-only file system\n")
 			return
 		}
 		if p.run(number) == nil {
-			m.beginProfileRun(m, p, c.vars)
+			m.BeginProfileRun(m, p, c.vars)
 		}
 	case "keep":
 		p.changes = append(p.changes, fmt.Sprint("kept ", p.generation, " ", c.vars["change"]))
 		own.say("read", "yes")
 		return
 	case "accept":
-		p.run(number).open = ""
+		p.run(number).Open = ""
 		own.say("read", "yes")
 		return
 	default:
 		panic("the host in memory does not know the verb " + c.verb + " of profile.sh")
 	}
 	if r := p.run(number); r != nil {
-		own.say("run", fmt.Sprint(r.number, " ", r.state, " ", r.id, " ", r.pkg))
+		own.say("run", fmt.Sprint(r.Number, " ", r.State, " ", r.ID, " ", r.Package))
 		own.say("process", "7")
-		own.say("result", r.result)
-		own.say("open", r.open)
+		own.say("result", r.Result)
+		own.say("open", r.Open)
 		if number > 0 {
 			own.say("log", r.log[min(c.vars.number("seen"), len(r.log)):]...)
 		}
@@ -278,15 +273,15 @@ func (m *member) answerProfile(f *factLines, c profileCall) {
 }
 
 // describe is the function of that name in profile.sh.
-func (p *fakeProfile) describe(f *factLines, c profileCall) {
+func (p *Profile) describe(f *factLines, c profileCall) {
 	f.say("link", cmp.Or(c.vars["link"], "/nix/var/nix/profiles/per-user/root/"+c.name))
 	f.sayIf(p.generation > 0, "holds", fmt.Sprint(p.generation, " ", p.linked()))
 	if p.kind != nodemap.ProfileCustom {
-		f.say("running", p.running)
+		f.say("running", p.Running)
 		f.say("starts", p.linked())
 	}
 	f.say("stamp", p.stamps[p.linked()])
-	script, known := p.scripts[p.linked()]
+	script, known := p.Scripts[p.linked()]
 	f.sayIf(known && p.linked() == c.vars["wanted"] && script != c.vars["activation"], "other-script", "yes")
 	for _, number := range slices.Sorted(maps.Keys(p.generations)) {
 		pkg := p.generations[number]
@@ -297,11 +292,11 @@ func (p *fakeProfile) describe(f *factLines, c profileCall) {
 }
 
 // actOnProfile runs a script that has one call of ask_profile, with another verb than "read".
-func (m *member) actOnProfile(ctx context.Context, c profileCall, output io.Writer) error {
+func (m *Node) actOnProfile(ctx context.Context, c profileCall, output io.Writer) error {
 	if c.verb == "follow" {
 		// The script waits up to a second. A longer wait spares the test hundreds of calls for an activation that hangs.
 		wait := time.Second
-		m.touch(func() {
+		m.Update(func() {
 			if len(m.agenda) > 0 {
 				wait = min(20*time.Second, time.Until(m.agenda[0].at))
 			}
@@ -333,26 +328,15 @@ func (m *member) actOnProfile(ctx context.Context, c profileCall, output io.Writ
 	return err
 }
 
-// withoutSystem is what nosystem.sh prints.
-func (m *machine) withoutSystem() string {
-	var f factLines
-	f.WriteString("no-system yes\nvalid yes\nmachine x86_64\nhostname m\ntool-nix-store /x\ntool-nix-env /x\n")
-	if m.os == "" {
-		f.say("nixos", "yes")
-		f.say("hold", m.sayHold())
+// ProfileNamed is a profile of a node: "home" is home-manager's, "system" is nix-darwin's, and any other is a custom one.
+func ProfileNamed(name string) nodemap.Profile {
+	p := nodemap.Profile{Name: name, Kind: nodemap.ProfileCustom, Activate: "bin/start", Package: storepath.MustParse(PackageOf(name, "new"))}
+	p.DrvPath = storepath.MustParse(p.Package.String() + ".drv")
+	switch name {
+	case "home":
+		p.Kind, p.User, p.Activate = nodemap.ProfileHome, "alice", ""
+	case nodemap.SystemProfile:
+		p.Kind, p.User, p.Activate = nodemap.ProfileDarwin, nodemap.Root, ""
 	}
-	f.say("open-step", m.open...)
-	return f.String() + m.identified()
-}
-
-// The systems of machines that don't run NixOS.
-const (
-	otherLinux = "another Linux"
-	macOS      = "macOS"
-)
-
-// leaveNixOS makes the machine one with another system.
-func (m *machine) leaveNixOS(os string) {
-	m.os, m.generation, m.generations = os, 0, map[int]string{}
-	m.runs, m.profile, m.boots, m.booted = "", "", "", ""
+	return p
 }

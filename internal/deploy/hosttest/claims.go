@@ -1,4 +1,4 @@
-package fleet
+package hosttest
 
 import (
 	"maps"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -23,13 +24,13 @@ var asInADeploy = strings.NewReplacer(
 	"starts the same system as before the rollback", "starts the previous system", "runs the system that you wanted to leave", "runs its old system",
 )
 
-// text is all that the result says in words.
-func (h hearing) text() string {
-	return strings.Join(append([]string{asInADeploy.Replace(h.Meaning), h.Next, h.Reason}, h.Notes...), "\n")
+// TextOf is all that a result says in words.
+func TextOf(r report.Result) string {
+	return strings.Join(append([]string{asInADeploy.Replace(r.Meaning), r.Next, r.Reason}, r.Notes...), "\n")
 }
 
 func (h hearing) says(phrases ...string) bool {
-	text := strings.ToLower(h.text())
+	text := strings.ToLower(TextOf(h.Result))
 	return slices.ContainsFunc(phrases, func(phrase string) bool { return strings.Contains(text, strings.ToLower(phrase)) })
 }
 
@@ -44,7 +45,7 @@ func (h hearing) bootsWanted() bool {
 	return h.is.BootEntry == h.Toplevel && h.is.Profile == h.Toplevel
 }
 func (h hearing) runsWanted() bool {
-	return h.m.baseOf(h.is.Running) == h.Toplevel || h.is.Running == h.Toplevel
+	return h.m.BaseOf(h.is.Running) == h.Toplevel || h.is.Running == h.Toplevel
 }
 
 // wrote reports whether the deploy has left the host other than it was.
@@ -64,17 +65,17 @@ func (h hearing) hasOldSecrets(only bool) bool {
 }
 
 func (h hearing) unitIsDown() bool {
-	return len(h.is.failed) > 0 || h.m.flawOf(h.is.Running) == flawStops
+	return len(h.is.FailedUnits) > 0 || h.m.FlawOf(h.is.Running) == FlawStops
 }
 
 // read reports whether the deploy has read this at a place of the history.
 func (h hearing) read(systems *host.Systems, at int) bool {
-	return h.m.history[at].Systems == host.Systems{Running: systems.Running, Profile: systems.Profile, BootEntry: systems.BootEntry, Generation: systems.Generation}
+	return h.m.Snapshots[at].Systems == host.Systems{Running: systems.Running, Profile: systems.Profile, BootEntry: systems.BootEntry, Generation: systems.Generation}
 }
 
 // ever reports whether the machine was so at some time of the run.
-func (h hearing) ever(was func(hostSnapshot) bool) bool {
-	return slices.ContainsFunc(h.m.history[h.m.since:], was)
+func (h hearing) ever(was func(Snapshot) bool) bool {
+	return slices.ContainsFunc(h.m.Snapshots[h.m.Since:], was)
 }
 
 func (h hearing) switchedSystem() bool { return h.Verdict == verdict.Switched && !h.m.wants.NoSystem }
@@ -93,39 +94,39 @@ var oracleClaims = []oracleClaim{
 	{"boots what was asked for", func(h hearing) bool { return (h.good() && h.boots && !h.staysFailed()) || h.switchedSystem() }, hearing.bootsWanted},
 	{"a rollback has left it alone", hearing.staysFailed, func(h hearing) bool { return h.Rollback && h.Verdict == verdict.Unchanged && h.m.deeds == 0 }},
 	{"stores what was asked for", func(h hearing) bool { return h.good() && h.goal == job.GoalPush && !h.m.wants.NoSystem }, func(h hearing) bool {
-		return h.m.stores(h.Toplevel) || slices.Contains(h.m.site.heard[h.Node], "FAULT: "+string(faultGarbage))
+		return h.m.stores(h.Toplevel) || slices.Contains(h.m.site.NodeCalls[h.Node], "FAULT: "+string(FaultGarbage))
 	}},
 	{"has its secrets", func(h hearing) bool { return h.good() && h.secrets && !h.lenient }, func(h hearing) bool {
 		return !slices.ContainsFunc(slices.Collect(maps.Keys(h.m.wants.Secrets)), func(name string) bool { return h.is.secrets[name] != host.SecretSame })
 	}},
 	{"names each unit that has failed", func(h hearing) bool { return h.good() && h.did(didActivate|didReboot) }, func(h hearing) bool {
-		return !slices.ContainsFunc(h.is.failed, func(unit string) bool {
-			return !slices.Contains(h.first.failed, unit) && !h.m.wants.Ignores(unit) && !h.says(unit)
+		return !slices.ContainsFunc(h.is.FailedUnits, func(unit string) bool {
+			return !slices.Contains(h.first.FailedUnits, unit) && !h.m.wants.Ignores(unit) && !h.says(unit)
 		})
 	}},
 	{"a new login has worked since the last change", hearing.good, func(h hearing) bool { return h.m.untested == "" && !h.m.turnedAway }},
 	{"the deploy has locked nobody out", func(h hearing) bool { return h.good() && h.m.deeds != 0 }, func(h hearing) bool {
-		return h.is.letsIn || h.m.faulted
+		return h.is.letsIn || h.m.Faulted
 	}},
 	{"the rollback lets people in again", func(h hearing) bool { return h.Verdict == verdict.WentBack || h.Verdict == verdict.RolledBack }, func(h hearing) bool {
-		return h.is.letsIn || h.m.lockedOut || h.m.down // no rollback undoes a step or a fault
+		return h.is.letsIn || h.m.LockedOut || h.m.down // no rollback undoes a step or a fault
 	}},
 	{"a login has failed", func(h hearing) bool { return h.Verdict == verdict.NoLogin }, func(h hearing) bool {
-		return h.m.turnedAway || !h.is.letsIn || h.m.faulted
+		return h.m.turnedAway || !h.is.letsIn || h.m.Faulted
 	}},
 	{"the host will not roll back", hearing.good, func(h hearing) bool {
-		return h.says("rolls the host back") || !h.runs || !slices.ContainsFunc(h.m.supervised, func(r *fakeRun) bool { return r.state == "waiting" })
+		return h.says("rolls the host back") || !h.runs || !slices.ContainsFunc(h.m.supervised, func(r *supervisedRun) bool { return r.state == "waiting" })
 	}},
-	{"the host will not reboot by itself", func(h hearing) bool { return h.good() && (h.runs || h.boots) }, func(h hearing) bool { return !h.m.trial.ticking }},
+	{"the host will not reboot by itself", func(h hearing) bool { return h.good() && (h.runs || h.boots) }, func(h hearing) bool { return !h.m.Trial.ticking }},
 	{"leaves nothing of its trial boot", func(h hearing) bool {
-		return h.Verdict != verdict.Unknown && slices.Contains(h.m.site.heard[h.Node], "stage") && len(h.m.members) == 1
+		return h.Verdict != verdict.Unknown && slices.Contains(h.m.site.NodeCalls[h.Node], "stage") && len(h.m.Nodes) == 1
 	}, func(h hearing) bool {
-		return h.m.trial.staged == "" || h.says("may be left in /boot", "could not reboot into its old system")
+		return h.m.Trial.Staged == "" || h.says("may be left in /boot", "could not reboot into its old system")
 	}},
-	{"has freed the host", func(h hearing) bool { return h.good() && !h.m.faulted && !h.m.dead }, func(h hearing) bool { return !h.m.ownsHold() || !h.m.held() }},
+	{"has freed the host", func(h hearing) bool { return h.good() && !h.m.Faulted && !h.m.Disconnected }, func(h hearing) bool { return !h.m.ownsHold() || !h.m.held() }},
 	{"wrote only with the hold", func(hearing) bool { return true }, func(h hearing) bool { return !h.m.trespassed }},
 	{"labels no other system with its revision", func(h hearing) bool { return len(h.m.stamped) > 0 }, func(h hearing) bool {
-		return !slices.ContainsFunc(h.m.stamped, func(system string) bool { return h.m.baseOf(system) != h.m.wants.Toplevel.String() })
+		return !slices.ContainsFunc(h.m.stamped, func(system string) bool { return h.m.BaseOf(system) != h.m.wants.Toplevel.String() })
 	}},
 	{"spoke to one machine", func(hearing) bool { return true }, func(h hearing) bool { return !h.m.strayed }},
 	{"went no further than the goal", func(hearing) bool { return true }, func(h hearing) bool {
@@ -136,7 +137,7 @@ var oracleClaims = []oracleClaim{
 	{"hostChanged is no", func(h hearing) bool { return h.HostChanged == verdict.No }, func(h hearing) bool { return !h.wrote() }},
 	{"hostChanged is yes", func(h hearing) bool { return h.HostChanged == verdict.Yes }, func(h hearing) bool {
 		// Nobody knows how far a call came that has failed.
-		return h.m.deeds != 0 || h.m.faulted || h.is.Systems != h.first.Systems || !slices.Equal(h.is.open, h.first.open) || h.followed()
+		return h.m.deeds != 0 || h.m.Faulted || h.is.Systems != h.first.Systems || !slices.Equal(h.is.open, h.first.open) || h.followed()
 	}},
 	{"from was read", func(h hearing) bool { return h.From != nil && h.From.Running != "" }, func(h hearing) bool {
 		return len(h.m.readings) == 0 || slices.ContainsFunc(h.m.readings, func(at int) bool { return h.read(h.From, at) })
@@ -144,7 +145,7 @@ var oracleClaims = []oracleClaim{
 	{"to is the last reading", func(h hearing) bool { return h.To != nil && h.To.Running != "" }, func(h hearing) bool { return h.read(h.To, h.m.lastReading()) }},
 	{"rebooted is true", func(h hearing) bool { return h.Rebooted }, hearing.hasRebooted},
 	{"rebooted is false", func(h hearing) bool { return !h.Rebooted && h.did(didReboot) }, func(h hearing) bool {
-		return h.m.history[h.m.lastReading()].reboots < h.m.reboots || h.Verdict == verdict.Unknown
+		return h.m.Snapshots[h.m.lastReading()].reboots < h.m.Reboots || h.Verdict == verdict.Unknown
 	}},
 	{"removedGenerations are gone", func(h hearing) bool { return len(h.RemovedGenerations) > 0 }, func(h hearing) bool {
 		return !slices.ContainsFunc(h.RemovedGenerations, func(n int) bool { return h.is.generations[n] != "" })
@@ -170,14 +171,14 @@ var oracleClaims = []oracleClaim{
 		if h.From != nil {
 			from = *h.From
 		}
-		return !h.did(didActivate|didMakeEntry) && (len(h.m.members) > 1 || h.From == nil || h.is.Running == from.Running && h.is.BootEntry == from.BootEntry)
+		return !h.did(didActivate|didMakeEntry) && (len(h.m.Nodes) > 1 || h.From == nil || h.is.Running == from.Running && h.is.BootEntry == from.BootEntry)
 	}, "runs and boots what it did before"),
 	{"the host runs the new system", func(h hearing) bool {
 		return strings.HasPrefix(h.Meaning, "The host runs the new system")
 	}, hearing.runsWanted},
-	inWords(func(h hearing) bool { return !h.runsWanted() || h.m.systems[h.Toplevel].special != "" }, "does not run the new system"),
+	inWords(func(h hearing) bool { return !h.runsWanted() || h.m.Systems[h.Toplevel].Specialisation != "" }, "does not run the new system"),
 	inWords(func(h hearing) bool {
-		return h.did(didActivate|didReboot) && (h.is.Running != rivalSystem || h.From.Running == rivalSystem || h.first.Running == rivalSystem)
+		return h.did(didActivate|didReboot) && (h.is.Running != RivalSystem || h.From.Running == RivalSystem || h.first.Running == RivalSystem)
 	}, "rolled back to its old system"),
 	inWords(func(h hearing) bool {
 		return h.is.BootEntry != h.Toplevel || h.says("unless a note says otherwise") && h.says("already points to the new system", "a reboot starts the new system")
@@ -198,24 +199,24 @@ var oracleClaims = []oracleClaim{
 	inWords(func(h hearing) bool { return h.is.BootEntry != h.Toplevel }, "so a power cycle starts that", "a reboot starts the system that the host had booted before"),
 	inWords(hearing.hasRebooted, "the host rebooted", "the host had rebooted", "the host has rebooted"),
 	inWords(func(h hearing) bool {
-		return h.m.hold.id == "rival" || h.ever(hostSnapshot.hasRivalProfile) || h.ever(func(s hostSnapshot) bool {
-			return s.by == unprompted && s.Running != h.first.Running && h.m.baseOf(s.Running) != h.Toplevel && s.reboots == h.is.reboots
+		return h.m.Lock.ID == "rival" || h.ever(Snapshot.hasRivalProfile) || h.ever(func(s Snapshot) bool {
+			return s.by == unprompted && s.Running != h.first.Running && h.m.BaseOf(s.Running) != h.Toplevel && s.reboots == h.is.reboots
 		}) ||
-			h.ever(func(s hostSnapshot) bool { return s.Running == rivalSystem }) || slices.ContainsFunc(h.m.supervised, func(r *fakeRun) bool { return r.name == "back" && r.tries > 0 })
+			h.ever(func(s Snapshot) bool { return s.Running == RivalSystem }) || slices.ContainsFunc(h.m.supervised, func(r *supervisedRun) bool { return r.name == "back" && r.tries > 0 })
 	}, "somebody else has since switched the host"),
 	inWords(func(h hearing) bool { return h.m.turnedAway || !h.is.letsIn }, "new ssh logins fail"),
 	inWords(func(h hearing) bool {
-		named := func(s hostTruth) bool {
-			return slices.ContainsFunc(s.failed, func(unit string) bool { return strings.Contains(h.Reason, unit) }) || h.m.flawOf(s.Running) == flawStops
+		named := func(s State) bool {
+			return slices.ContainsFunc(s.FailedUnits, func(unit string) bool { return strings.Contains(h.Reason, unit) }) || h.m.FlawOf(s.Running) == FlawStops
 		}
 		// After a rollback they are those of the new system.
-		return named(h.is) || (h.Verdict == verdict.WentBack && h.ever(func(s hostSnapshot) bool { return named(s.hostTruth) }))
+		return named(h.is) || (h.Verdict == verdict.WentBack && h.ever(func(s Snapshot) bool { return named(s.State) }))
 	}, "fix these units"),
 	inWords(func(h hearing) bool {
 		return h.runsWanted() && slices.Contains(slices.Collect(maps.Values(h.is.secrets)), host.SecretChanged)
 	}, "the old ones were restored"),
 	inWords(hearing.unitIsDown, "some units are down"),
 	inWords(func(h hearing) bool {
-		return h.hasOldSecrets(false) || h.hasRebooted() || h.m.faulted || h.says("earlier deploy that did not succeed")
+		return h.hasOldSecrets(false) || h.hasRebooted() || h.m.Faulted || h.says("earlier deploy that did not succeed")
 	}, "has its old secrets again"),
 }

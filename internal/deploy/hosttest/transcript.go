@@ -1,10 +1,8 @@
-package fleet
+package hosttest
 
 import (
 	"encoding/json"
 	"fmt"
-	"iter"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -27,7 +25,7 @@ var transcriptsOf = struct {
 }{count: map[string]int{}}
 
 // transcriptOf returns a transcript that is written when the test ends; nil if none is wanted.
-func transcriptOf(t *testing.T) *strings.Builder {
+func transcriptOf(t testing.TB) *strings.Builder {
 	dir := os.Getenv("DEPLOY_SSH_TRANSCRIPTS")
 	if dir == "" {
 		return nil
@@ -54,17 +52,6 @@ func transcriptOf(t *testing.T) *strings.Builder {
 	return text
 }
 
-// inOrder goes through the cases of a test in one order, so that their transcripts keep their numbers.
-func inOrder[K comparable, V any](cases map[K]V) iter.Seq2[K, V] {
-	return func(yield func(K, V) bool) {
-		for _, key := range slices.SortedFunc(maps.Keys(cases), func(a, b K) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) }) {
-			if !yield(key, cases[key]) {
-				return
-			}
-		}
-	}
-}
-
 // accidents are what differs between two runs, and what takes its place.
 var accidents = []struct {
 	pattern *regexp.Regexp
@@ -86,15 +73,15 @@ func normalised(text string) string {
 	return text
 }
 
-// tell adds a line to the transcript.
-func (s *site) tell(format string, args ...any) {
+// Logf adds a line to the transcript.
+func (s *Site) Logf(format string, args ...any) {
 	if s.transcript != nil {
 		fmt.Fprintf(s.transcript, format+"\n", args...)
 	}
 }
 
 // transcribe adds a verb to the transcript. It goes node by node, because nodes that work side by side have no order.
-func (s *site) transcribe(nodes []nodemap.Node, records []report.Record, untruths map[string][]string) {
+func (s *Site) transcribe(nodes []nodemap.Node, records []report.Record, untruths map[string][]string) {
 	if s.transcript == nil {
 		return
 	}
@@ -112,22 +99,25 @@ func (s *site) transcribe(nodes []nodemap.Node, records []report.Record, untruth
 			lines[kind.Node] = append(lines[kind.Node], string(line))
 		}
 	}
-	s.tell("\n== a verb%s", strings.Join(append([]string{""}, lines[""]...), "\n"))
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.Logf("\n== a verb%s", strings.Join(append([]string{""}, lines[""]...), "\n"))
+	s.Mu.Lock()
+	defer s.Mu.Unlock()
 	for _, node := range nodes {
-		s.tell("-- %s", node.Name)
+		s.Logf("-- %s", node.Name)
 		for _, line := range lines[node.Name] {
-			s.tell("%s", line)
+			s.Logf("%s", line)
 		}
-		calls := s.heard[node.Name]
+		calls := s.NodeCalls[node.Name]
 		for i, call := range calls {
 			if i < 3 || slices.ContainsFunc(calls[i-3:i], func(c string) bool { return c != call }) { // a wait repeats its call
-				s.tell("call %s", call)
+				s.Logf("call %s", call)
 			}
 		}
 		for _, untruth := range untruths[node.Name] {
-			s.tell("UNTRUE %s", untruth)
+			s.Logf("UNTRUE %s", untruth)
 		}
 	}
 }
+
+// SkipTranscript is for a test whose records differ from run to run.
+func (s *Site) SkipTranscript() { s.transcript = nil }
