@@ -56,7 +56,8 @@ func TestNoCodeLooksForOurOwnWords(t *testing.T) {
 	found := map[string]bool{}
 	for folder, p := range packages(t) {
 		for _, name := range p.GoFiles {
-			if !strings.HasPrefix(folder, "internal/") {
+			// The simulated hosts check what our sentences claim, and are no part of the program.
+			if !strings.HasPrefix(folder, "internal/") || folder == "internal/deploy/hosttest" {
 				continue
 			}
 			file, err := parser.ParseFile(token.NewFileSet(), filepath.Join("../..", folder, name), nil, parser.SkipObjectResolution)
