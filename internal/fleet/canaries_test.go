@@ -146,7 +146,7 @@ func TestADependencyIsReadFirst(t *testing.T) {
 func TestACanaryRebootsInThePause(t *testing.T) {
 	toplevel := hosttest.WriteSystem(t, "new")
 	const skipped = "unit app.service LoadState=loaded ActiveState=inactive ConditionTimestampMonotonic=5 WantedBy=multi-user.target"
-	for name, c := range map[string]struct {
+	for name, c := range inOrder(map[string]struct {
 		before, after string
 		fails         bool
 	}{
@@ -156,7 +156,7 @@ func TestACanaryRebootsInThePause(t *testing.T) {
 		"a oneshot is skipped":        {"", skipped + " Type=oneshot", false},
 		"a socket will start it":      {"", skipped + " TriggeredBy=app.socket", false},
 		"it has to wait for a minute": {"", skipped + " Job=7", false},
-	} {
+	}) {
 		synctest.Test(t, func(t *testing.T) {
 			s, nodes := watchSite(t, toplevel)
 			s.Nodes["a"].ExtraFacts = c.before

@@ -243,7 +243,7 @@ func TestTrialBootWithASecretThatLocksOut(t *testing.T) {
 func TestAFailedTrialStopsAtTheCanary(t *testing.T) {
 	t.Parallel()
 	store := hosttest.NewStore(t)
-	for flaw, canary := range map[hosttest.Flaw]verdict.Verdict{hosttest.FlawPanics: verdict.RolledBack, hosttest.FlawLoader: verdict.Unknown} {
+	for flaw, canary := range inOrder(map[hosttest.Flaw]verdict.Verdict{hosttest.FlawPanics: verdict.RolledBack, hosttest.FlawLoader: verdict.Unknown}) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newTrialSite(t, store, "a", "b", "c")
 			for _, m := range s.Nodes {
