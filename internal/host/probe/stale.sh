@@ -1,9 +1,11 @@
 # Finds the stale services: those that have read a secret, a file in /etc or their own unit, which has changed since.
-# global: inputs_note - a line "UNIT INVOCATION KIND PATH TIME VALUE" for each input of a service. It has digests, so only root may read it.
+# global: inputs_note - a line "UNIT INVOCATION KIND PATH TIME VALUE" for each input of a service, and "before PATH VALUE" for each secret.
+#   It has digests, so only root may read it.
 inputs_note=/run/deploy-ssh/inputs
 
-# service_inputs is an awk program with three tasks: "list" prints the inputs of the running services, "note" records their values
-# before a switch, and "compare" prints those that differ from the record. An input is of one of these kinds:
+# service_inputs is an awk program with four tasks: "list" prints the inputs of the running services, "note" records their values
+# before a switch, "amend" adds the secrets that services have read too early during the switch, and "compare" prints the inputs that
+# differ from the record. An input is of one of these kinds:
 #   secret  a secret of agenix or sops-nix
 #   fixed   a file in /etc that systemd reads for the service when it starts
 #   file    another file in /etc, for which a reload is enough
@@ -18,8 +20,11 @@ function begins(text, start) { return index(text, start) == 1 }
 
 function list_running(    command, line, word) {
     if (has_listed++) return
-    command = "exec find " run "systemd/units -name \"invocation:*.service\" -printf \"%f %l\\n\""
-    while ((command | getline line) > 0) if (split(line, word) == 2) running[substr(word[1], 12)] = word[2]
+    command = "exec find " run "systemd/units -name \"invocation:*.service\" -printf \"%f %l %T+\\n\""
+    while ((command | getline line) > 0) if (split(line, word) == 3) {
+        running[substr(word[1], 12)] = word[2]
+        started_at[substr(word[1], 12)] = word[3]
+    }
     close(command)
 }
 
@@ -175,7 +180,7 @@ function describe_asked(    first, command, n, line, dependent, i) {
     first = described_count + 1
     described_count = asked_count
     command = "exec timeout 60 systemctl show -p ActiveState,SubState,StateChangeTimestampMonotonic,ReloadResult,Before,RequiredBy,BoundBy,ConsistsOf"
-    command = command ",WantedBy,TriggeredBy,Restart --"
+    command = command ",WantedBy,TriggeredBy,Restart,After,ActiveEnterTimestampMonotonic --"
     for (n = first; n <= described_count; n++) {
         command = command quoted(asked[n])
         is_described[asked[n]]
@@ -258,13 +263,65 @@ function is_outdated(line,    word) {
     return word[1] in running && running[word[1]] == word[2]
 }
 
-# is_stale: judges such a line. A reload is a change of state that leaves the invocation as it is.
-function is_stale(line,    word, unit, may_reload) {
+# is_stale: judges such a line. Its TIME can end in "@" and the date on which the new value arrived.
+function is_stale(line,    word, since) {
     split(line, word)
-    unit = word[1]
-    if (!is_at_work(unit, word[3])) return is_unanswered
-    may_reload = word[3] == "file" || index(reload_units[word[4]], "\"" unit "\"") && !is_read_by_systemd(unit, word[4])
-    return !may_reload || fact(unit, "StateChangeTimestampMonotonic") / 1000 < word[5] + 0 || fact(unit, "ReloadResult") != "success"
+    if (!is_at_work(word[1], word[3])) return is_unanswered
+    split(word[5], since, "@")
+    if (!has_reloaded(word[1], word[3], word[4], since[1])) return 1
+    return since[2] != "" && reload_date(word[1]) <= since[2]
+}
+
+# has_reloaded: whether a reload can renew the input, and one has succeeded since that time. A reload is a change of state that
+# leaves the service active.
+function has_reloaded(unit, kind, path, since,    may_reload, changed_at) {
+    may_reload = kind == "file" || index(reload_units[path], "\"" unit "\"") && !is_read_by_systemd(unit, path)
+    if (!may_reload || fact(unit, "ReloadResult") != "success") return 0
+    changed_at = fact(unit, "StateChangeTimestampMonotonic") + 0
+    return changed_at / 1000 >= since + 0 && changed_at > fact(unit, "ActiveEnterTimestampMonotonic") + 0
+}
+
+# reload_date: when the last reload began, in the format of find. Without ExecReload, systemd only tells when it ended.
+function reload_date(unit,    command, line, date, earliest) {
+    command = "exec timeout 60 systemctl show --timestamp=us -p ExecReload,StateChangeTimestamp --" quoted(unit)
+    while ((command | getline line) > 0) if (sub(/^StateChangeTimestamp=|.* start_time=[[]/, "", line) && split(line, date) > 2)
+        if (date[2] ~ /^[0-9]/ && (earliest == "" || date[2] "+" date[3] < earliest)) earliest = date[2] "+" date[3]
+    close(command)
+    return earliest
+}
+
+# arrival_date: when the present value of a secret became readable. Both tools fill a new folder, and then point a link in /run
+# to it. agenix can also move a file into place. For a file that something else has written, the date is empty.
+function arrival_date(path,    command, line, file, link, date) {
+    command = "exec find $(realpath -e " path ") " run "* -maxdepth 0 -printf \"%C+ %p %l\\n\""
+    if ((command | getline line) > 0 && split(line, file) && path in secrets) date = file[1]
+    while ((command | getline line) > 0) if (split(line, link) == 3 && begins(file[2], link[3] "/")) date = link[1]
+    close(command)
+    return date
+}
+
+# has_read_early: whether a service has started or reloaded during the switch, but before the new value arrived. The dates of
+# files advance in ticks of some milliseconds, so only an ordering can decide a tie.
+function has_read_early(unit, path, arrival,    old, date) {
+    split(noted[unit " secret " path], old)
+    if (has_reloaded(unit, "secret", path, old[5])) date = reload_date(unit)
+    else if (running[unit] != old[2]) date = started_at[unit]
+    else return 0
+    return date < arrival || date == arrival && fact(unit, "After") !~ installer
+}
+
+# amend_note: such a service has the value from before the switch. This must be noted now, because the next activation moves the
+# link again, even if no value changes.
+function amend_note(    path, changed, count, arrivals, input, word) {
+    for (path in before) if (digests[path] != before[path] && digests[path] != "=") changed[path] = ++count
+    if (!count) return
+    split("", inputs)
+    find_inputs()
+    for (path in changed) arrivals[path] = arrival_date(path)
+    for (input in inputs) if (split(input, word) && word[3] in changed && word[1] !~ installer) {
+        path = word[3]
+        if (has_read_early(word[1], path, arrivals[path])) print word[1], running[word[1]], "secret", path, time "@" arrivals[path], before[path] >> note
+    }
 }
 
 # add_failed: has find_inputs read the failed services too.
@@ -287,6 +344,7 @@ function find_sharers(    input, word, later, i, awaited, path) {
 function write_note(    input, word) {
     printf "" > note
     for (input in inputs) if (split(input, word)) {
+        if (word[2] == "secret") print "before", word[3], digests[word[3]] > note
         if (input in stale) print noted[input] > note
         else if (!(input in is_gone)) print word[1], running[word[1]], word[2], word[3], time, value_of(word[1], word[2], word[3]) > note
         else if (word[2] == "secret") print word[1], "gone", word[2], word[3], time, value_of(word[1], word[2], word[3]) > note
@@ -294,7 +352,8 @@ function write_note(    input, word) {
 }
 
 BEGIN {
-    if (task != "compare") find_inputs()
+    installer = "(sops|agenix)-install-secrets"
+    if (task == "list" || task == "note") find_inputs()
     if (task == "list") {
         for (input in inputs) if (split(input, word)) ask(word[1])
         for (input in inputs) if (split(input, word) && is_at_work(word[1], word[2])) listed[input]
@@ -306,9 +365,13 @@ BEGIN {
         noted[input] = line
         if (!(input in inputs)) is_gone[input]
         inputs[input]
-    }
+    } else if (word[1] == "before") before[word[2]] = word[3]
     close(note)
     read_digests()
+    if (task == "amend") {
+        amend_note()
+        exit is_unanswered
+    }
     for (input in noted) if (split(input, word) && is_outdated(noted[input])) {
         outdated[input]
         ask(word[1])
@@ -333,6 +396,7 @@ BEGIN {
 # read_inputs TASK [TIME]: becomes the program above, so it needs a subshell.
 read_inputs() {
     umask 077
+    export TZ=UTC
     exec timeout 100 awk -v task="$1" -v time="${2:-}" -v note="$inputs_note" \
         -v current=/run/current-system/ -v etc=/etc/ -v run=/run/ -v store=/nix/store/ "$service_inputs" </dev/null 2>/dev/null
 }
@@ -345,6 +409,12 @@ note_inputs() {
     else
         true 2>/dev/null >"$inputs_note.failed"
     fi
+}
+
+# amend_inputs TIME: call it after a switch that has ended at this time. Where a unit installs the secrets, sops-nix restarts
+# services before it moves its link (installSecrets in its main.go), and no service waits for agenix.
+amend_inputs() {
+    [ ! -r "$inputs_note" ] || [ -e "$inputs_note.failed" ] || (read_inputs amend "$1") || true 2>/dev/null >"$inputs_note.failed"
 }
 
 # say_stale: prints the inputs that have changed, and the services that share such a secret.

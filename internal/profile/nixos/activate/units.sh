@@ -16,6 +16,8 @@ activate_system() {
     note_inputs "$began" 9>&-
     link_before=$(current_link)
     run_switch exec_switch test
+    unit_clock
+    amend_inputs "$at" 9>&-
     if reload_was_refused "$began"; then plan_unloaded_units; fi
     restart_moved_sockets "$(cat "$dir/sockets")" "$began" 9>&-
     return "$switch_status"
