@@ -81,6 +81,8 @@ type Messages struct {
 	BeforeFailure []string
 	// Undecrypted are the secrets on which agenix failed, if its snippet is the first of them.
 	Undecrypted []string
+	// Sops is set if the first of them has failed because sops-nix can't decrypt.
+	Sops Undecrypted
 	// LoaderFailed says that the boot loader's installer failed.
 	LoaderFailed bool
 	// RefusedJobs are the lines "Failed to start|restart|reload|stop UNIT".
@@ -138,9 +140,10 @@ func (s Switch) snippets() string {
 		return ""
 	}
 	if len(m.Undecrypted) > 0 {
-		return named("agenix can't decrypt ", m.Undecrypted) + quoted(m.BeforeFailure) +
-			"\nCheck that secrets.nix lists this host's key (see `deploy-ssh hostkeys`), then run `agenix --rekey`." +
-			named("\nfailed snippets: ", m.Snippets) + "\n"
+		return named("agenix can't decrypt ", m.Undecrypted) + quoted(m.BeforeFailure) + "\n" + AgenixRemedy + named("\nfailed snippets: ", m.Snippets) + "\n"
+	}
+	if m.Sops.Cause != "" {
+		return m.Sops.Cause + quoted(m.Sops.Lines) + "\n" + m.Sops.Remedy + named("\nfailed snippets: ", m.Snippets) + "\n"
 	}
 	return "activation snippet '" + m.Snippets[0] + "' failed" + quoted(m.BeforeFailure) + named("\nother failed snippets: ", m.Snippets[1:]) + "\n"
 }

@@ -125,8 +125,8 @@ func (s *logScanner) takeTraceback(line string) bool {
 var (
 	// alarming matches a line that announces a problem.
 	alarming = regexp.MustCompile(`(?i)\b(error|warning|fatal|failed)\b`)
-	// routine matches what NixOS and the programs of agenix print whether or not it helps.
-	routine = regexp.MustCompile(`^(stopping|NOT restarting) the following |ing the following user units: |^(age: report unexpected|\[ Did rage not|\[ Tell us: )`)
+	// routine matches what NixOS, sops-nix and the programs of agenix print whether or not it helps.
+	routine = regexp.MustCompile(`^(stopping|NOT restarting) the following |ing the following user units: |^(age: report unexpected|\[ Did rage not|\[ Tell us: |sops-install-secrets: Imported )`)
 )
 
 func isError(line string) bool { return strings.Contains(strings.ToLower(line), "error") }
@@ -261,6 +261,7 @@ func (s *logScanner) take(line string) {
 	case strings.HasPrefix(line, "Activation script snippet '") && strings.Contains(line, "' failed ("):
 		if len(w.Snippets) == 0 {
 			w.BeforeFailure = s.explainSnippet()
+			w.Sops = verdict.SopsUndecrypted(s.recent)
 		}
 		name, _, _ := strings.Cut(strings.TrimPrefix(line, "Activation script snippet '"), "' failed (")
 		w.ActivateFailed, w.LastError, w.Snippets = true, line, add(w.Snippets, name)

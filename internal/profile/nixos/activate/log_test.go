@@ -108,3 +108,21 @@ func TestLogNamesUndecryptedSecrets(t *testing.T) {
 		}
 	}
 }
+
+func TestLogShowsWhySopsHasFailed(t *testing.T) {
+	const (
+		imported    = "sops-install-secrets: Imported /etc/ssh/ssh_host_rsa_key as GPG key with fingerprint 55d2\n"
+		undecrypted = "/bin/sops-install-secrets: failed to decrypt '/a.yaml': Error getting data key\n"
+		failed      = "Activation script snippet 'setupSecrets' failed (1)\n"
+	)
+	for name, tt := range map[string]struct{ log, cause, quoted string }{
+		"it can't decrypt":   {imported + undecrypted + failed, "sops-nix can't decrypt /a.yaml", strings.TrimSpace(undecrypted)},
+		"another error":      {imported + "no such user\n" + failed, "", "no such user"},
+		"an earlier snippet": {"no disk\nActivation script snippet 'a' failed (1)\n" + undecrypted + failed, "", "no disk"},
+	} {
+		m := scan(tt.log).messages
+		if m.Sops.Cause != tt.cause || strings.Join(m.BeforeFailure, "\n") != tt.quoted {
+			t.Errorf("%s: got the cause %q and the lines %q", name, m.Sops.Cause, m.BeforeFailure)
+		}
+	}
+}

@@ -1,0 +1,37 @@
+package diagnosis
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// With userborn or sysusers, these units install the secrets of sops-nix and agenix.
+const sopsUnit, agenixUnit = "sops-install-secrets", "agenix-install-secrets"
+
+// installersFirst moves those units to the front of a list of failed units, because the others may only lack their secrets.
+func installersFirst(units []string) []string {
+	isOther := func(unit string) bool {
+		return !strings.HasPrefix(unit, sopsUnit) && !strings.HasPrefix(unit, agenixUnit)
+	}
+	installers := slices.DeleteFunc(slices.Clone(units), isOther)
+	return append(installers, slices.DeleteFunc(slices.Clone(units), func(unit string) bool { return !isOther(unit) })...)
+}
+
+// undecrypted returns the cause and the remedy, if a unit's output shows that sops-nix or agenix can't decrypt.
+func undecrypted(unit string, output []string) message.List {
+	u := verdict.SopsUndecrypted(output)
+	isAgeError := func(line string) bool {
+		return strings.HasPrefix(line, "age: error: ") || strings.HasPrefix(line, "Error: ")
+	}
+	if i := slices.IndexFunc(output, isAgeError); i >= 0 && strings.HasPrefix(unit, agenixUnit) {
+		u = verdict.Undecrypted{Cause: "agenix can't decrypt a secret", Remedy: verdict.AgenixRemedy, Lines: output[i : i+1]}
+	}
+	if u.Cause == "" {
+		return nil
+	}
+	quote := strings.Join(u.Lines, "\n"+verdict.QuoteMark)
+	return message.List{{Kind: message.UnitLog, Text: u.Cause, Quote: quote, Units: []string{unit}}, message.Quoting(u.Remedy, "")}
+}

@@ -1,0 +1,36 @@
+package diagnosis
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestAnInstallerThatCannotDecrypt(t *testing.T) {
+	const sopsError = "/bin/sops-install-secrets: failed to decrypt '/a.yaml': Error getting data key"
+	for _, tt := range []struct{ unit, line, cause, remedy string }{
+		{"sops-install-secrets.service", sopsError, "sops-nix can't decrypt /a.yaml", "sops updatekeys"},
+		{"sops-install-secrets-for-users.service", sopsError, "sops-nix can't decrypt /a.yaml", "sops updatekeys"},
+		{"agenix-install-secrets.service", "age: error: no identity matched", "agenix can't decrypt a secret", "agenix --rekey"},
+		{"agenix-install-secrets.service", "chown: invalid user", "", ""},
+		{"backup.service", "age: error: no identity matched", "", ""},
+	} {
+		got := undecrypted(tt.unit, []string{"starting", tt.line})
+		if tt.cause == "" {
+			if got != nil {
+				t.Errorf("%s, %q: expected nothing, got %q", tt.unit, tt.line, got)
+			}
+			continue
+		}
+		if len(got) != 2 || got[0].Text != tt.cause || !strings.HasSuffix(tt.line, got[0].Quote) || !strings.Contains(got[1].Text, tt.remedy) {
+			t.Errorf("%s, %q: got %q", tt.unit, tt.line, got)
+		}
+	}
+}
+
+func TestInstallersComeFirst(t *testing.T) {
+	got := installersFirst([]string{"a.service", "b.service", "sops-install-secrets.service", "z.service"})
+	if want := []string{"sops-install-secrets.service", "a.service", "b.service", "z.service"}; !slices.Equal(got, want) {
+		t.Errorf("expected %q, got %q", want, got)
+	}
+}
