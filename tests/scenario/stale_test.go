@@ -9,6 +9,7 @@ import (
 )
 
 // A job writes the token where agenix would. Two services read it, and the shop refuses the token "bad".
+// Another job restarts the mail service before it moves the link to its new secret, as sops-nix does.
 const staleFlake = `{
   outputs = { self }:
     let
@@ -24,6 +25,12 @@ const staleFlake = `{
               wantedBy = [ "multi-user.target" ];
               text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh -c 'mkdir -p /run/agenix; echo TOKEN=${token} >/run/agenix/token'\n";
             };
+            "sops-install-secrets.service" = {
+              wantedBy = [ "multi-user.target" ];
+              text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh -c 'mkdir -p /run/${token}; echo TOKEN=${token} >/run/${token}/token; "
+                + "systemctl try-restart mail; ln -sfn /run/${token} /run/secrets'\n";
+            };
+            "mail.service" = service "EnvironmentFile=-/run/secrets/token\nExecStart=/bin/sleep 9999";
             "billing.service" = service "EnvironmentFile=/run/agenix/token\nExecStart=/bin/sleep 9999";
             "shop.service" = service "EnvironmentFile=/run/agenix/token\nExecStartPre=/usr/bin/test $TOKEN != bad\nExecStart=/bin/sleep 9999";
             "site.service" = service "ExecStart=/usr/bin/python3 -m http.server --bind 127.0.0.1 ${port}";
@@ -45,20 +52,21 @@ func TestStaleServicesAndClosedPorts(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, staleFlake)
 	run, web := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web"), "/")
-	const token = "grep -az ^TOKEN= /proc/$(systemctl -P MainPID show billing)/environ"
+	const token = "for unit in billing mail; do grep -az ^TOKEN= /proc/$(systemctl -P MainPID show $unit)/environ; done | tr '\\0' ' '"
 
 	t.Log("a rotation names the services that keep the old token, until they restart")
 	run(0, "deploy-ssh apply .#leaked")
-	web(0, "timeout 60 sh -c 'until ss -Hltn | grep :8471; do sleep 0.1; done'")
-	run(0, "deploy-ssh apply .#rotated", "old secret /run/agenix/token: billing.service, shop.service", "systemctl restart billing.service shop.service", "site.service .* port 8471")
-	web(0, "systemctl restart shop && "+token, "leaked")
-	run(0, "deploy-ssh status .#rotated --json", `"stale":\[\{"unit":"billing.service","kind":"secret","path":"/run/agenix/token"\}\]`)
+	web(0, "systemctl restart mail && timeout 60 sh -c 'until ss -Hltn | grep :8471; do sleep 0.1; done'")
+	run(0, "deploy-ssh apply .#rotated", "old secret /run/agenix/token: billing.service, shop.service", "old secret /run/secrets/token: mail.service",
+		"systemctl restart billing.service mail.service shop.service", "site.service .* port 8471")
+	web(0, "systemctl restart shop && "+token, "leaked TOKEN=leaked")
+	run(0, "deploy-ssh status .#rotated --json", `"stale":\[\{"unit":"billing.service","kind":"secret","path":"/run/agenix/token"\},\{"unit":"mail.service",[^}]*\}\]`)
 
 	t.Log("restartStale restarts them, also on a host that is up to date")
-	run(0, "deploy-ssh apply .#restarting", "restarted: billing.service")
-	web(0, token, "fresh")
+	run(0, "deploy-ssh apply .#restarting", "restarted: billing.service, mail.service")
+	web(0, token, "fresh TOKEN=fresh")
 
 	t.Log("a token that a service refuses is rolled back, also in the service that took it")
 	run(1, "deploy-ssh apply .#bad", "web +rolled back", "shop.service")
-	web(0, "systemctl is-active shop && "+token, "fresh")
+	web(0, "systemctl is-active shop && "+token, "fresh TOKEN=fresh")
 }
