@@ -16,9 +16,9 @@ type Undecrypted struct {
 
 // These match lines of sops-install-secrets; see its main.go.
 var (
-	sopsFile    = regexp.MustCompile(`sops-install-secrets: failed to decrypt '(?:/nix/store/\w{32}-(?:source/)?)?([\w.@+/-]{1,100}')?`)
-	sopsAgeKey  = regexp.MustCompile(`^sops-install-secrets: Imported \S+ as age key with fingerprint (age1[a-z0-9]{58})$`)
-	sopsProgram = regexp.MustCompile(`^/\S*/sops-install-secrets: `)
+	sopsFile   = regexp.MustCompile(`sops-install-secrets: failed to decrypt '(?:/nix/store/\w{32}-(?:source/)?)?([\w.@+/-]{1,100}')?`)
+	sopsAgeKey = regexp.MustCompile(`^sops-install-secrets: Imported \S+ as age key with fingerprint (age1[a-z0-9]{58})$`)
+	sopsPrefix = regexp.MustCompile(`^\S*sops-install-secrets: (?:failed to decrypt '[^']*': )?`)
 )
 
 // SopsUndecrypted reads the output of sops-nix's installer. The result has no cause for other failures, and for other programs.
@@ -36,7 +36,7 @@ func SopsUndecrypted(output []string) Undecrypted {
 			return Undecrypted{
 				Cause:  "sops-nix can't decrypt without its key file",
 				Remedy: "Put the host's age key at the path in sops.age.keyFile.",
-				Lines:  []string{sopsProgram.ReplaceAllString(line, "")},
+				Lines:  []string{sopsPrefix.ReplaceAllString(line, "")},
 			}
 		case file != nil:
 			u.Cause = "sops-nix can't decrypt " + cmp.Or(strings.TrimSuffix(file[1], "'"), "a file")
@@ -44,7 +44,7 @@ func SopsUndecrypted(output []string) Undecrypted {
 			if strings.Contains(line, "Error getting data key") {
 				u.Remedy = "Run `sops updatekeys` on that file, once .sops.yaml lists this host's age key" + key
 			}
-			u.Lines = slices.Insert(u.Lines, 0, sopsProgram.ReplaceAllString(line, ""))
+			u.Lines = slices.Insert(u.Lines, 0, sopsPrefix.ReplaceAllString(line, ""))
 			return u
 		}
 	}

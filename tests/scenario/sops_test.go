@@ -85,7 +85,7 @@ func TestSecretsThatAUnitInstalls(t *testing.T) {
 	web(0, tokens, "three three three")
 
 	t.Log("a file that isn't encrypted for the host has a cause and a remedy")
-	t.Log(run(1, "deploy-ssh apply .#foreign", "sops-nix can't decrypt /a.yaml", "sops updatekeys", "age10{58}"))
+	run(4, "deploy-ssh apply .#foreign", "sops-nix can't decrypt /a.yaml", "sops updatekeys", "age10{58}")
 	if out := run(0, "deploy-ssh report --brief", "sops-nix can't decrypt"); strings.Contains(out, "data key") {
 		t.Errorf("the notification quotes the host's log:\n%s", out)
 	}
