@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"maps"
+	"reflect"
 	"slices"
 	"sync"
 
@@ -64,25 +65,26 @@ func (h *Redactor) addVault(secrets *vault.Vault, nodes []nodemap.Node) {
 	}
 }
 
-// redactorFor is for words of a node's host that go back there. A mark in them would confirm the host's guess, so it hides only
-// what the host has anyway.
-func (h *Redactor) redactorFor(node string) redact.Redactor {
-	if h == nil {
-		return redact.Redactor{}
+// redactFor is for words of a node's host that go back there. A mark in them would confirm the host's guess, so it hides only
+// what the host has anyway. With a large secret, such a redactor is costly to make, so it is only made if there is something to hide.
+func redactFor[T any](h *Redactor, node string, words T) T {
+	clean := redact.In(h.redactor(), words, h.public())
+	if h == nil || reflect.DeepEqual(clean, words) {
+		return clean
 	}
 	h.mu.RLock()
 	defer h.mu.RUnlock()
-	return redact.NewRedactor(h.given[node]...)
+	return redact.In(redact.NewRedactor(h.given[node]...), words, h.names)
 }
 
 // Record returns a copy without secrets.
 func (h *Redactor) Record(r report.Record) report.Record {
 	clean := redact.In(h.redactor(), r, h.public())
 	if r.Result != nil && len(r.Result.Commands) > 0 {
-		clean.Result.Commands = redact.In(h.redactorFor(r.Result.Node), r.Result.Commands, h.public())
+		clean.Result.Commands = redactFor(h, r.Result.Node, r.Result.Commands)
 	}
 	if late := r.LateFailure; late != nil && len(late.Commands) > 0 {
-		clean.LateFailure.Commands = redact.In(h.redactorFor(late.Node), late.Commands, h.public())
+		clean.LateFailure.Commands = redactFor(h, late.Node, late.Commands)
 	}
 	return clean
 }
@@ -91,7 +93,7 @@ func (h *Redactor) Record(r report.Record) report.Record {
 func (h *Redactor) planned(p report.Planned) report.Planned {
 	clean := planfile.Redact(h.redactor(), p, h.public())
 	if len(p.Secrets) > 0 {
-		clean.Secrets = redact.In(h.redactorFor(p.Node), p.Secrets, h.public())
+		clean.Secrets = redactFor(h, p.Node, p.Secrets)
 	}
 	return clean
 }

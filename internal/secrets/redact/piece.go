@@ -77,11 +77,7 @@ func cut(of *form, from, to int) []piece {
 		at = end - pieceLength // the last one overlaps
 		p := newPiece(of, at, end)
 		survivesEscaping = survivesEscaping || p.anchored == anchorLength
-		if p.anchored < anchorLength {
-			// Binary data. It is found as it is, or from a neighbour on.
-			p.anchor, p.anchored = at, anchorLength
-		}
-		all = append(all, p)
+		all = append(all, p.withAnchor())
 		if end == to {
 			break
 		}
@@ -108,15 +104,30 @@ func newPiece(of *form, from, to int) piece {
 	return p
 }
 
-// encoded returns the pieces of a text in base64. There it has one of three forms, by what stands before it. Its first
-// and last byte share a character with what surrounds them.
-func encoded(text string) []piece {
-	var all []piece
+// withAnchor anchors a piece of binary data at its first bytes. It is then found as it is, or from a neighbour on.
+func (p piece) withAnchor() piece {
+	if p.anchored < anchorLength {
+		p.anchor, p.anchored = p.from, anchorLength
+	}
+	return p
+}
+
+// encoded returns the pieces of a text in base64.
+func encoded(text string) (all []piece) {
+	for _, code := range codes(text) {
+		all = append(all, cut(code, 0, len(code.text))...)
+	}
+	return all
+}
+
+// codes returns the three forms that a text can have in base64, depending on what precedes it. Its first and last byte share
+// a character with what surrounds them.
+func codes(text string) (all []*form) {
 	for before := range 3 {
 		first, last := (before*8+5)/6, (before+len(text))*8/6
 		if last-first >= longEnough {
 			code := base64.RawStdEncoding.EncodeToString([]byte("xxx"[:before] + text))[first:last]
-			all = append(all, cut(newForm(code, true), 0, len(code))...)
+			all = append(all, newForm(code, true))
 		}
 	}
 	return all

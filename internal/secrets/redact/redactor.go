@@ -44,15 +44,26 @@ func NewRedactor(secrets ...Secret) Redactor {
 		code, word bool
 	}
 	known := map[content]int{}
-	for _, s := range secrets {
-		for _, p := range allPieces(s.Reveal()) {
+	addAll := func(all []piece, withEnds bool) {
+		r.pieces = slices.Grow(r.pieces, len(all))
+		for _, p := range all {
 			same := content{p.of.text[p.from:p.to], p.of.code, p.word}
 			if known[same]++; known[same] <= mostAlike {
 				r.add(p)
 			}
-			if known[same] == 1 {
+			if known[same] == 1 && withEnds {
 				r.addEnds(same.text, same.code)
 			}
+		}
+	}
+	for _, s := range secrets {
+		texts := []string{s.Reveal()}
+		if isLargeBinary(s.Reveal()) {
+			addAll(binaryPieces(s.Reveal()), false)
+			texts = passwordsIn(s.Reveal())
+		}
+		for _, text := range texts {
+			addAll(allPieces(text), true)
 		}
 	}
 	return r
