@@ -10,7 +10,7 @@ import (
 )
 
 // wallClock is what reads the time of day in a script, or compares files by it.
-var wallClock = regexp.MustCompile(`\bdate\b|\bSECONDS\b|-[acm]?newer\b|-[acm](min|time)\b|\s-[no]t\s|OnCalendar|EPOCH`)
+var wallClock = regexp.MustCompile(`\bdate\b|\bSECONDS\b|-[acm]?newer\b|-[acm](min|time)\b|\s-[no]t\s|OnCalendar|EPOCH|%[CT]\+`)
 
 // byTheClock are the exceptions. They compare times over a reboot, which only the time of day outlasts, or only
 // choose which units systemd describes in more detail.
@@ -26,6 +26,7 @@ var byTheClock = map[string]string{
 	"profile/nixos/activate/nologin.sh": "since=$(($(date +%s)", // for journalctl too
 	"host/probe/asktimer.sh":            "ended - $(date +%s)",  // only an estimate in status depends on it
 	"host/probe/restarts.sh":            "-mmin -0.2",
+	"host/probe/stale.sh":               "-printf",     // only its file time says when a link has moved; nothing waits by it
 	"host/probe/users.sh":               `-mmin "-$1"`, // only a note depends on it
 	"host/probe/units.sh":               `-mmin "-${recent:-0.2}"`,
 }

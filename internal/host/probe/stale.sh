@@ -282,32 +282,32 @@ function has_reloaded(unit, kind, path, since,    may_reload, changed_at) {
 }
 
 # reload_date: when the last reload began, in the format of find. Without ExecReload, systemd only tells when it ended.
-function reload_date(unit,    command, line, date, earliest) {
+function reload_date(unit,    command, line, stamp, earliest) {
     command = "exec timeout 60 systemctl show --timestamp=us -p ExecReload,StateChangeTimestamp --" quoted(unit)
-    while ((command | getline line) > 0) if (sub(/^StateChangeTimestamp=|.* start_time=[[]/, "", line) && split(line, date) > 2)
-        if (date[2] ~ /^[0-9]/ && (earliest == "" || date[2] "+" date[3] < earliest)) earliest = date[2] "+" date[3]
+    while ((command | getline line) > 0) if (sub(/^StateChangeTimestamp=|.* start_time=[[]/, "", line) && split(line, stamp) > 2)
+        if (stamp[2] ~ /^[0-9]/ && (earliest == "" || stamp[2] "+" stamp[3] < earliest)) earliest = stamp[2] "+" stamp[3]
     close(command)
     return earliest
 }
 
 # arrival_date: when the present value of a secret became readable. Both tools fill a new folder, and then point a link in /run
 # to it. agenix can also move a file into place. For a file that something else has written, the date is empty.
-function arrival_date(path,    command, line, file, link, date) {
+function arrival_date(path,    command, line, file, link, stamp) {
     command = "exec find $(realpath -e " path ") " run "* -maxdepth 0 -printf \"%C+ %p %l\\n\""
-    if ((command | getline line) > 0 && split(line, file) && path in secrets) date = file[1]
-    while ((command | getline line) > 0) if (split(line, link) == 3 && begins(file[2], link[3] "/")) date = link[1]
+    if ((command | getline line) > 0 && split(line, file) && path in secrets) stamp = file[1]
+    while ((command | getline line) > 0) if (split(line, link) == 3 && begins(file[2], link[3] "/")) stamp = link[1]
     close(command)
-    return date
+    return stamp
 }
 
 # has_read_early: whether a service has started or reloaded during the switch, but before the new value arrived. The dates of
 # files advance in ticks of some milliseconds, so only an ordering can decide a tie.
-function has_read_early(unit, path, arrival,    old, date) {
+function has_read_early(unit, path, arrival,    old, stamp) {
     split(noted[unit " secret " path], old)
-    if (has_reloaded(unit, "secret", path, old[5])) date = reload_date(unit)
-    else if (running[unit] != old[2]) date = started_at[unit]
+    if (has_reloaded(unit, "secret", path, old[5])) stamp = reload_date(unit)
+    else if (running[unit] != old[2]) stamp = started_at[unit]
     else return 0
-    return date < arrival || date == arrival && fact(unit, "After") !~ installer
+    return stamp < arrival || stamp == arrival && fact(unit, "After") !~ installer
 }
 
 # amend_note: such a service has the value from before the switch. This must be noted now, because the next activation moves the
