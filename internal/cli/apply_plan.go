@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -60,13 +61,29 @@ func (f *applyFlags) takePlan(ctx context.Context, p Process) error {
 		return usageError{fmt.Errorf("--impure: the plan %s was made without it", f.planFile)}
 	}
 	f.source.Plan, f.ref, f.source.Combined = plan, plan.Source.Ref, plan.Source.Combined
-	if f.job.Deploy.Reboot == nil && f.job.Goal == job.GoalSwitch {
+	if err := f.takePlannedGoal(plan.Goal); err != nil {
+		return err
+	}
+	if f.job.Deploy.Reboot == nil && string(f.job.Goal) == cmp.Or(plan.Goal, string(job.GoalSwitch)) {
 		f.job.Deploy.Reboot = ifGiven(plan.Reboot != "", plan.Reboot)
 	}
 	if err := f.checkReboot(); err != nil {
 		return err
 	}
 	return plan.CheckSystems(ctx, p.deployer())
+}
+
+// takePlannedGoal uses the goal that a plan was made for, if it has one. A goal that changes no host may still prepare it.
+func (f *applyFlags) takePlannedGoal(goal string) error {
+	switch {
+	case goal == "":
+		return nil
+	case !f.given("goal"):
+		return cmp.Or(f.set.Set("goal", goal), f.check())
+	case string(f.job.Goal) != goal && f.job.Goal.ChangesHosts():
+		return usageError{fmt.Errorf("the plan %s was made for the goal %s, not %s; use deploy-ssh apply --plan without a goal, or plan again", f.planFile, goal, f.job.Goal)}
+	}
+	return nil
 }
 
 // sayStale names the nodes for which the plan is out of date. One new plan helps them all.

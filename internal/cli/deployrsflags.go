@@ -17,7 +17,7 @@ import (
 func addDeployRSFlags(root *cobra.Command) {
 	for _, cmd := range append([]*cobra.Command{root}, root.Commands()...) {
 		flags := cmd.Flags()
-		if own := flags.Lookup("goal"); own != nil {
+		if own := flags.Lookup("goal"); own != nil && cmd.Name() != "plan" {
 			for _, goal := range []job.Goal{job.GoalTest, job.GoalBoot} {
 				addTranslated(flags, string(goal), "true", func(text string) error { return setGoal(own, goal, text) })
 			}

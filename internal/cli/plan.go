@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,7 +31,12 @@ type planFlags struct {
 	compared string
 }
 
-func newPlan(p Process) *cobra.Command { return planWith(p, &planFlags{}) }
+func newPlan(p Process) *cobra.Command {
+	f := &planFlags{}
+	cmd := planWith(p, f)
+	cmd.Flags().Var(&f.job.Goal, "goal", "plan for apply --goal: test, boot or switch")
+	return cmd
+}
 
 // planWith makes the verb plan with these flags. The verb diff adds to it.
 func planWith(p Process, f *planFlags) *cobra.Command {
@@ -54,7 +60,7 @@ and files that are not world-readable on the host never get a diff.
 The map's checks and other commands run, here and on the hosts; --untrusted runs none.
 
 --out writes the plan to a file. apply --plan deploys exactly the systems of that
-file, and only to hosts that have not changed since.
+file, with the same --goal, and only to hosts that have not changed since.
 
 The exit code is 0 if apply would deploy every node, and 1 if it would fail on one:
 its host does not answer or would refuse the system, or a requirement is not met.
@@ -68,6 +74,7 @@ changes to deploy.`,
 		},
 	}
 	flags := cmd.Flags()
+	f.job.Goal = job.GoalSwitch
 	f.mapFlags.add(flags, "print each node's plan as a JSON line")
 	f.addStorePath()
 	f.addReplace()
@@ -99,7 +106,10 @@ func (f *planFlags) check() error {
 	if f.markdown && f.json {
 		return usageError{errors.New("--markdown with --json: choose one")}
 	}
-	return f.checkGenerations(job.GoalSwitch)
+	if !f.job.Goal.ChangesHosts() {
+		return usageError{fmt.Errorf("--goal %s changes no host, so it has no plan; use test, boot or switch", f.job.Goal)}
+	}
+	return cmp.Or(f.checkReboot(), f.checkGenerations(f.job.Goal))
 }
 
 func (f *planFlags) plan(ctx context.Context, p Process) error {
@@ -107,7 +117,7 @@ func (f *planFlags) plan(ctx context.Context, p Process) error {
 		return err
 	}
 	f.verb = pipeline.Plan
-	f.job.Goal, f.job.Limits = job.GoalSwitch, job.DefaultLimits()
+	f.job.Limits = job.DefaultLimits()
 	f.planPrepares = f.dryActivate || f.build || f.out != "" // apply --plan has no selection of its own
 	f.building.ForPlanFile = f.out != ""
 	file, err := f.createFile(p)

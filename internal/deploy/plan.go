@@ -8,6 +8,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -17,6 +18,8 @@ import (
 
 // PlanOptions say how much a plan asks.
 type PlanOptions struct {
+	// Goal is that of the deploy that is planned; empty for a switch.
+	Goal job.Goal
 	// DryActivate asks hosts that have the wanted system already what its activation would do to units.
 	DryActivate bool
 	// NotBuilt says that the systems were not built for the plan, so the deployer's store may lack them.

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -47,8 +48,12 @@ func visit[T any](nodes []*task, atOnce int, ask func(*task) func() T) []T {
 
 // Plan reports what [Fleet.Run] would do with each node. buildErrors has the nodes that did not build.
 func (f *Fleet) Plan(ctx context.Context, nodes []nodemap.Node, buildErrors map[string]error, options deploy.PlanOptions) []report.Planned {
-	all := f.foresee(ctx, f.tasks(ctx, nodes, job.GoalSwitch), buildErrors, options)
+	tasks := f.tasks(ctx, nodes, cmp.Or(options.Goal, job.GoalSwitch))
+	all := f.foresee(ctx, tasks, buildErrors, options)
 	for i := range all {
+		if options.Goal == job.GoalTest {
+			tasks[i].Planner().Aim(&all[i])
+		}
 		f.emit(report.Record{Planned: &all[i]})
 	}
 	return all

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/planfile"
@@ -54,6 +55,11 @@ func (p *Pipeline) ToFile(all []report.Planned) (planfile.Plan, error) {
 	}
 	if p.Overrides.Reboot != nil {
 		plan.Reboot = *p.Overrides.Reboot
+	}
+	// A switch that was asked for by name differs from an ordinary one only on hosts that reboot.
+	reboots := func(n nodemap.Node) bool { return job.RebootMode(p.Job.Goal, p.Overrides, n) != nodemap.RebootNever }
+	if p.Job.Goal != job.GoalSwitch || p.Job.ActivateFirst && slices.ContainsFunc(p.Nodes, reboots) {
+		plan.Goal = string(p.Job.Goal)
 	}
 	var seals planfile.Sealer
 	if p.vault != nil || len(p.sealedFiles) > 0 {

@@ -105,7 +105,7 @@ func (p *Pipeline) Deploy(ctx context.Context, begin func()) ([]report.Result, e
 
 // Plan says what an apply would do with each node. forFile makes the answer fit for [Pipeline.ToFile].
 func (p *Pipeline) Plan(ctx context.Context, dryActivate, forFile bool) []report.Planned {
-	options := deploy.PlanOptions{DryActivate: dryActivate, NotBuilt: p.Build.Skip}
+	options := deploy.PlanOptions{Goal: p.Job.Goal, DryActivate: dryActivate, NotBuilt: p.Build.Skip}
 	if forFile {
 		options.Fits, p.sealedFiles = planfile.Fits, map[string]map[string]string{}
 		for _, n := range p.Nodes {

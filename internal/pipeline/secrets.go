@@ -28,7 +28,7 @@ func (p *Pipeline) readSecrets(ctx context.Context) (err error) {
 	for i := range nodes {
 		n := &nodes[i]
 		reboots := p.credentials().secrets == required && job.RebootMode(p.Job.Goal, p.Overrides, *n) != nodemap.RebootNever
-		onlyEntry := p.Verb == Apply && p.Job.Goal == job.GoalBoot && !reboots
+		onlyEntry := (p.Verb == Apply || p.Verb == Plan) && p.Job.Goal == job.GoalBoot && !reboots
 		if p.SkipsSecrets() || p.Verb == Rollback && !reboots || onlyEntry && !n.HasLastingSecrets() {
 			n.Secrets = nil
 		}
