@@ -45,6 +45,8 @@ type Loaded struct {
 	buildOptions [][2]string
 	// passwords is the request's source of passwords, or a prompt if this machine has turned out to need one.
 	passwords vault.Operator
+	// Target is the node that --target-host has selected without its name; zero in all other runs.
+	Target Target
 	// bypassed is set by [Pipeline.openForTarget].
 	bypassed bypassedMap
 	// outsideMap says that the run uses a configuration for which the flake's map has no node. A node with another name
@@ -149,6 +151,9 @@ func (p *Pipeline) readMap(ctx context.Context, systems []givenSystem) (m nodema
 	case p.Select.Retry != nil:
 		return m, UsageError{errors.New("--combined can't be used with --retry-failed: there is only one host; run the command without --retry-failed")}
 	}
+	if p.Target.Node != "" {
+		r.Include = []nodemap.Selector{nodemap.SelectorOf(p.Target.Node, "")}
+	}
 	mapAsks := false
 	if p.Select.ThisMachine {
 		mapAsks, err = p.selectThisMachine(ctx, &r, systems)
@@ -187,6 +192,9 @@ func (p *Pipeline) readMap(ctx context.Context, systems []givenSystem) (m nodema
 	if p.Ask.Accept != nil {
 		err = p.Ask.Accept(m)
 	}
+	if err == nil && p.needsTarget(m, r) {
+		return p.readMapForTarget(ctx, m, systems)
+	}
 	if err := cmp.Or(err, p.checkChosen(m, r)); err != nil {
 		return m, err
 	}
@@ -221,7 +229,7 @@ func (p *Pipeline) checkChosen(m nodemap.Map, r flake.Request) error {
 	if p.Select.NeedsNodes != "" || slices.ContainsFunc(nodes, local.This().HasNameOf) {
 		text += "\n  for this machine, pass --local"
 	}
-	return errors.New(text)
+	return SelectionError{text: text}
 }
 
 // completeSettings puts the environment's settings over the map's, and those of the options over both.
