@@ -74,7 +74,7 @@ func TestWithoutReference(t *testing.T) {
 		{with(`deploy.nodes.web.hostname = "10.0.0.9";`), "exec --on web -- true", 2, "hostname"},
 		{with(`colmenaHive = throw "broken";`), "", 2, "evaluating .#colmenaHive: "},
 		{with(`packages = { x86_64-linux.colmena = system "colmena" { }; aarch64-linux.colmena = system "colmena" { }; };`), "", 0, "has 2 nodes"},
-		{mapped, ".#web", 2, "deploy-ssh apply --on web"},
+		{mapped, ".#web", 2, "deploy-ssh apply '.#web'"},
 		{with(`nodes = null;`), "apply --all", 2, "null"},
 		{store.Flake(t, "{ }"), "apply", 2, "neither `nodes` nor `nixosConfigurations`"},
 	} {

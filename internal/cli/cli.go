@@ -82,7 +82,7 @@ func Run(ctx context.Context, p Process) int {
 		say(p.Stderr, "interrupted")
 		return verdict.ExitInterrupted
 	}
-	err = withPlanFileHint(p, cmd, withTranslation(p, cmd, err))
+	err = withPlanFileHint(p, cmd, withTranslation(ctx, p, cmd, err))
 	text := p.redactor.Text(err.Error())
 	if !errors.As(err, new(*trust.Refusal)) { // it quotes the map's commands, and suggests none
 		text = keepDistrust(p, cmd, text)

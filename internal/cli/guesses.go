@@ -24,13 +24,11 @@ const (
 // guessedFlags answers flags that people try because many programs have them.
 var guessedFlags = map[string]string{
 	"yes": onlyAsking, "y": onlyAsking, "tag": byTag, "tags": byTag,
-	"patches": "use --delta always, auto or never",
-	"no-link": "leave it out: only --keep-result makes links", "out-link": "use --keep-result=DIR",
+	"patches":  "use --delta always, auto or never",
+	"no-link":  "leave it out: only --keep-result makes links",
 	"no-pager": "leave it out: deploy-ssh starts no pager",
 	"doas":     "use --elevate doas", "run0": "use --elevate run0",
-	"no-nom":     "leave it out: deploy-ssh doesn't use nix-output-monitor",
-	"log-format": "use -L for the output of builds, --no-progress for plain lines, or --json",
-	"ask":        "only deploys and rollbacks ask for confirmation; for a password, use --ask-password",
+	"ask": "only deploys and rollbacks ask for confirmation; for a password, use --ask-password",
 }
 
 // flagError explains an error about flags. For an unknown flag it names the nearest one, or

@@ -102,7 +102,7 @@ func TestWhichNodesACommandTakes(t *testing.T) {
 		{line: "apply .#wbe", says: `did you mean "web"`},
 		{line: "apply .#web --all", says: "does not provide attribute"},
 		{line: "apply .#web --on lab", says: "does not provide attribute"},
-		{line: ".#web", says: "does not provide attribute"},
+		{line: ".#web", says: "a node needs a command"},
 
 		{line: "apply .#lab", typed: true, says: "write --on lab"},
 		{line: "apply .#lab", takes: "switch one,two", says: `warning: "lab" is a node map and a node`},

@@ -130,7 +130,7 @@ func TestOtherTools(t *testing.T) {
 		{rs, ".#deploy", 0, []string{"has 5 nodes", `deploy-ssh apply '?.#deploy`}},
 		{configured, "check a --ssh-config ./a.conf", 0, []string{"no problems"}},
 		{configured, "check --ssh-config ./a.conf", 2, []string{`node b: .* --ssh-config b.conf`}},
-		{rs, ". --on web", 2, []string{"write deploy-ssh apply"}},
+		{rs, ". --on web", 2, []string{`write:\n  deploy-ssh apply \. --on web\n`}},
 		{rs, "explain .#nixosConfigurations", 0, []string{`ignores the addresses and users in .#deploy`, "web port 22 as root"}},
 
 		{outside, "explain --flake .#spare --target-host ann@10.0.0.9", 0, []string{`10.0.0.9 port 2345 as ann`, `colmenaHive has no such node`}},
@@ -198,7 +198,7 @@ func TestOtherTools(t *testing.T) {
 		{plain, "explain web --target-host ann@10.0.0.9 --sudo", 0, []string{"10.0.0.9 port 2345 as ann", `elevate +sudo +--sudo`}},
 		{hive, "explain web --target-host 10.0.0.9", 0, []string{"Compression=yes", "port 2345", "Port=2022"}},
 		{below, "", 0, []string{"hive.nix has 2 nodes"}},
-		{hive, "explain --target-host 10.0.0.9", 2, []string{"4 are selected"}},
+		{hive, "explain --target-host 10.0.0.9", 2, []string{"none has the name or address", "--on vault"}},
 		{flake(`nodes.alias = { toplevel = system "a"; ssh.user = "@ssh-config"; };`), "check", 0, []string{"bob@alias"}},
 		{flake(`nodes.web.toplevel = package "hello-2.12";`), "check", 0, []string{"warning: .*hello-2.12", "1 node checked"}},
 	} {

@@ -16,17 +16,17 @@ import (
 
 func TestFlagsOfOthers(t *testing.T) {
 	for _, tt := range []struct{ args, want string }{
-		{"plan --keep-going", "flags for Nix go after --"},
-		{"plan --extra-substituters x", "flags for Nix go after --"},
-		{"plan --no-write-lock-file", "flags for Nix go after --"},
+		{"plan --keep-going", "deploy-ssh plan -- --keep-going\n"},
+		{"plan --extra-substituters x", "deploy-ssh plan -- --extra-substituters x\n"},
+		{"plan --override-flake a b", "flags for Nix go after --"},
 		{"switch web --dry", "write:\n  deploy-ssh plan web\n"},
 		{"switch web -n", "write:\n  deploy-ssh plan web\n"},
 		{"rollback web -n", "rollback --ask"},
 		{"gc web --dry", "use --dry-run"},
-		{"build web --no-nom", "leave it out"},
+		{"build web --no-nom", "dropped --no-nom: "},
 		{"build web --log-format bar", "use -L"},
 		{"info web", "deploy-ssh status NODE"},
-		{".#nodes --magic-rollback false", "--confirm-timeout 2m"},
+		{".#nodes --magic-rollback false", "--confirm-timeout 0\n"},
 		{"status .#nodes --magic-rollback", "--confirm-timeout 2m"},
 		{"test", `unknown command "test", known from nixos-rebuild, colmena, wire and morph; write:` + "\n  deploy-ssh apply --goal test --local\n"},
 		{"repl", "write nix repl"},
@@ -35,7 +35,7 @@ func TestFlagsOfOthers(t *testing.T) {
 		{"apply push --ask", "with --goal push"},
 		{"secrets --yes", "never asks"},
 		{"apply --tag eu", "--on @eu"},
-		{"-s .#web", "for --skip-checks of deploy-rs: leave it out"},
+		{"-s .#web", "dropped --skip-checks: "},
 		{"push .#nodes", "--goal push"},
 	} {
 		code, stdout, stderr := run(t, strings.Fields(tt.args)...)

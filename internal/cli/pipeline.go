@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
@@ -74,6 +75,9 @@ func (f *mapFlags) deploy(ctx context.Context, p Process) error {
 		}
 		out.undo = f.offerUndo(out, results)
 		code := summarize(ctx, out, results)
+		if node := run.Target.Node; node != "" && results[0].Verdict == verdict.WrongHost {
+			say(p.Stderr, "hint: if the host is the node %s all the same, %s", node, withEachNode(ctx, p, []string{node}))
+		}
 		chosen := f.given("parallel") || run.Map.Rollout.Policy().Parallel > 0 || run.Rollout != rollout.Policy{Parallel: run.Rollout.Parallel, Canary: run.Rollout.Canary}
 		if hint := parallelHint(run.Nodes, results); hint != "" && f.verb == pipeline.Apply && f.job.Goal.ChangesHosts() && !chosen && !f.json {
 			say(p.Stderr, "%s", hint)

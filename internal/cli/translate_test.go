@@ -40,6 +40,21 @@ func TestTranslation(t *testing.T) {
 		"exec --file a.nix -- uptime":       "exec --nix-arg=--file --nix-arg=a.nix -- uptime",
 		"logs --file a.nix -f":              "logs --follow -- --file a.nix",
 
+		"switch --flake .#web --fast --target-host ann@h --ask-sudo-password -s -k": "switch --flake .#web --target-host ann@h --ask-password --substitute-on-destination --sudo -- --keep-going",
+		"--fast boot --flake -c work":                                                  "boot --flake /etc/nixos --specialisation work --local",
+		"dry-activate --flake .#":                                                      "apply --goal dry-activate --flake . --local",
+		"os switch . -H web --target-host ann@h -s work -d never":                      "switch . --target-host ann@h --specialisation work --on web --sudo",
+		"os boot -H web -n -a":                                                         "plan --on web --local --goal boot",
+		"apply test web --dry-run":                                                     "plan web --goal test",
+		"-sk .#web.system --auto-rollback false -- --impure":                           "apply .#web.system --keep-result --auto-rollback=false -- --impure",
+		"--targets .#a .#b --confirm-timeout 60 --magic-rollback true":                 "apply . --confirm-timeout 60s --on a,b",
+		".#a --confirm-timeout 60 --magic-rollback false":                              "apply .#a --confirm-timeout 0",
+		".#a --dry-activate --boot --magic-rollback true":                              "apply .#a --goal dry-activate",
+		".#a -k --remote-build --hostname h":                                           "apply .#a --build-on-target --target-host h",
+		".#a --groups eu us -s":                                                        "apply . --on a&@eu,a&@us",
+		"--skip-checks --groups eu us":                                                 "apply --groups eu,us",
+		"--color never apply --on @eu --nix-option substituters https://cache.invalid": "apply --on @eu --option substituters=https://cache.invalid",
+
 		"machines delete web":                     "",
 		"status web --rollback":                   "",
 		"switch web --rollback --dry-run":         "",
@@ -51,6 +66,29 @@ func TestTranslation(t *testing.T) {
 		code, _, errs := call(t, nil, strings.Fields(line)...)
 		if got := suggestedLine(errs); code != 2 || got != want || strings.Contains(errs, " …") != (want == "") {
 			t.Errorf("%s: exit code %d, suggests %q, want %q\n%s", line, code, got, want, errs)
+		}
+	}
+}
+
+func TestNoSuggestionDoesMoreThanTheOriginal(t *testing.T) {
+	for line, want := range map[string]string{
+		"--targets .#a ../other#b":                  "one run deploys one flake",
+		".#a -s --profile-user ann":                 "--profile-user",
+		"switch web --fast --profile-name test":     "--profile-name",
+		"apply --tagged eu --fast":                  "--on @TAG",
+		"apply --fast --exclude db web":             "--fast",
+		"switch --fast --ask-password hunter2":      "takes no value",
+		"switch --fast --ask-password=hunter2":      "--fast",
+		"apply -auto-approve":                       "two dashes",
+		"web --skip-checks":                         "--skip-checks",
+		"switch web --fast --frobnicate":            "--fast",
+		"apply web --dry-run --retry-failed":        "--dry-run",
+		"switch -I nixos-config=c.nix --upgrade":    "unknown",
+		"switch --fast --flake https://a:b@h/x#web": "--fast",
+	} {
+		code, _, errs := call(t, nil, strings.Fields(line)...)
+		if code != 2 || suggestedLine(errs) != "" || strings.Contains(errs, "hunter2") || !strings.Contains(errs, want) {
+			t.Errorf("%s: exit code %d, want no command and %q:\n%s", line, code, want, errs)
 		}
 	}
 }

@@ -39,19 +39,36 @@ const (
 	Variable Kind = "variable"
 )
 
+// Translation says what becomes of a flag when a whole command is translated.
+type Translation int
+
+const (
+	// ByHand means that only the user can translate the flag, so no command is offered.
+	ByHand Translation = iota
+	// Replace writes Ours, with the flag's value in place of the capitals at its end.
+	Replace
+	// Drop leaves the flag out. That is never right for one that narrows the hosts or makes a dry run.
+	Drop
+	// ByRule is for a flag whose meaning depends on the rest of the command.
+	ByRule
+)
+
 // Row is one name of another tool.
 type Row struct {
 	Kind  Kind
 	Tools []Tool
 	// Theirs is the name; for a field only its last part, which is unique among fields.
 	Theirs string
-	// Short is the letter of a flag, if people use it.
-	Short string
+	// HasValue says that a value other than true or false follows a flag. How says what a translated command does with it.
+	HasValue bool
+	How      Translation
 	// In is the place of a field in the other map, such as deployment; may be empty.
 	In string
 	// Ours is what to write instead: a field of a node such as ssh.user, a line of the map,
 	// a flag, or a whole command. Empty if there is no equivalent.
 	Ours string
+	// Off is what to write for a flag with the value false; empty if that is our default.
+	Off string
 	// Note says how Ours differs, or why it is empty.
 	Note string
 	// Shared is set if deploy-ssh has the same name with its own meaning. Errors ignore such
@@ -92,17 +109,20 @@ func (r Row) Remedy() string {
 
 // Find returns the row of a name, regardless of case, unless deploy-ssh has the same name.
 func Find(kind Kind, name string) (Row, bool) {
-	for _, r := range table {
-		if r.Kind == kind && !r.Shared && strings.EqualFold(r.Theirs, name) {
-			return r, true
-		}
+	if r, found := Lookup(kind, name); found && !r.Shared {
+		return r, true
 	}
 	return Row{}, false
 }
 
-// Short returns the flags that other tools abbreviate with a letter.
-func Short(letter string) []Row {
-	return slices.DeleteFunc(Table(), func(r Row) bool { return r.Short != letter })
+// Lookup is [Find] for all names.
+func Lookup(kind Kind, name string) (Row, bool) {
+	for _, r := range table {
+		if r.Kind == kind && strings.EqualFold(r.Theirs, name) {
+			return r, true
+		}
+	}
+	return Row{}, false
 }
 
 // Table returns all rows. The caller owns the slice.

@@ -1,0 +1,279 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/peers"
+)
+
+// This file reads the flags of a command line that was written for another tool; see translate.go.
+
+// rebuildVerbs are the verbs of nixos-rebuild that we translate. The first four mean this machine, unless a flag names a host.
+var rebuildVerbs = []string{"switch", "boot", "test", "dry-activate", "build", "dry-build", "dry-run"}
+
+// parseForeign reads a command line with our flags and those of other tools. The tools disagree about short flags, so the
+// verb decides whose command it is. colmena has almost none, and counts as deploy-rs.
+func parseForeign(p Process) (*translation, error) {
+	if t, err := parseAs(peers.Nh, p); t.typedVerb() == "os" {
+		return t, err
+	}
+	if t, err := parseAs(peers.NixosRebuild, p); slices.Contains(rebuildVerbs, t.typedVerb()) {
+		return t, err
+	}
+	return parseAs(peers.DeployRS, p)
+}
+
+// joinValues is [joinOptions] for other tools. It also attaches the values in --auto-rollback false, and gives a bare
+// --flake the meaning that it has in nixos-rebuild.
+func joinValues(args []string) []string {
+	args = slices.Clone(args)
+	for i := 0; i < len(args) && args[i] != "--"; i++ {
+		next := slices.Concat(args[i+1:], []string{"-"})[0]
+		switch {
+		case args[i] == "--nix-option" && i+2 < len(args):
+			args = slices.Replace(args, i, i+3, args[i]+"="+next+"="+args[i+2])
+		case args[i] == "--option" || args[i] == "--override-input":
+		case args[i] == "--flake" && strings.HasPrefix(next, "-"):
+			args[i] = "--flake="
+		case strings.HasPrefix(args[i], "--") && !strings.Contains(args[i], "=") && (next == "true" || next == "false"):
+			args = slices.Replace(args, i, i+2, args[i]+"="+next)
+		}
+	}
+	return joinOptions(args)
+}
+
+func parseAs(tool peers.Tool, p Process) (*translation, error) {
+	args := joinValues(p.Args)
+	t := &translation{tool: tool, theirs: map[string][]string{}}
+	// cobra only finds the verb if it knows which of the flags before it have a value.
+	root, finder := Root(), Root()
+	t.ours = root.Flags()
+	all, _ := t.allFlags(args)
+	finder.Flags().AddFlagSet(all)
+	found, rest, err := finder.Find(args)
+	if err != nil {
+		return t, err
+	}
+	if found.HasParent() {
+		t.verb = strings.Fields(found.CommandPath())[1:]
+		cmd, _, _ := root.Find(t.verb) // both have the same verbs
+		t.ours = cmd.Flags()
+	}
+	all, longNames := t.allFlags(args)
+	err = all.ParseAll(rest, func(f *pflag.Flag, value string) error {
+		if name, isLetter := longNames[f.Name]; isLetter {
+			f, t.isForeign = all.Lookup(name), true
+		}
+		t.take(f, value)
+		return nil
+	})
+	t.words = all.Args()
+	if dash := all.ArgsLenAtDash(); dash >= 0 {
+		t.words, t.afterDash = t.words[:dash:dash], t.words[dash:]
+	}
+	if err != nil {
+		return t, err
+	}
+	withAll := &cobra.Command{Use: found.Name()}
+	withAll.Flags().AddFlagSet(all)
+	return t, cmp.Or(strayPassword(withAll, p), checkUnambiguous(withAll, args))
+}
+
+// oneDash matches a word that may be a long flag with one dash, as OpenTofu has them, or a row of letters.
+var oneDash = regexp.MustCompile(`^-([a-z][a-z-]+)(=|$)`)
+
+// checkUnambiguous refuses a line whose translation would decide what the user has left open.
+func checkUnambiguous(cmd *cobra.Command, args []string) error {
+	for _, arg := range args {
+		if word := oneDash.FindStringSubmatch(arg); word != nil && (len(word[1]) > 3 || cmd.Flags().Lookup(word[1]) != nil) {
+			return fmt.Errorf("%s needs two dashes", arg)
+		}
+	}
+	for _, f := range flagsWithWords(cmd, args) {
+		if (f.Name == "exclude" || f.Name == "replace") && !isRef(f.words[0]) {
+			return fmt.Errorf("%q after --%s is ambiguous", f.words[0], f.Name)
+		}
+	}
+	return nil
+}
+
+// allFlags returns our flags with those of other tools and of Nix. Each of their letters is a flag of its own, whose long
+// name is in longNames.
+func (t *translation) allFlags(args []string) (all *pflag.FlagSet, longNames map[string]string) {
+	all = unsorted()
+	all.SetOutput(io.Discard)
+	all.AddFlagSet(t.ours)
+	add := func(name, letter string, hasValue bool) {
+		if all.Lookup(name) != nil {
+			return
+		}
+		all.StringP(name, letter, "", "")
+		if !hasValue {
+			all.Lookup(name).NoOptDefVal = "true"
+		}
+	}
+	for _, row := range peers.Table() {
+		if row.Kind == peers.Flag && !row.Shared {
+			add(row.Theirs, "", row.HasValue && (row.Theirs != "diff" || t.tool == peers.Nh))
+		}
+	}
+	for _, arg := range slices.Concat(args, []string{"--keep-going", "--keep-failed"}) {
+		if flag, _, _ := strings.Cut(arg, "="); strings.HasPrefix(flag, "--") && flake.IsNixFlag(flag) && flake.NixFlagValues(flag) < 2 {
+			add(flag[2:], "", flake.NixFlagValues(flag) == 1)
+		}
+	}
+	longNames = map[string]string{}
+	for letter, name := range peers.Letters(t.tool) {
+		if long := all.Lookup(name); long != nil && all.ShorthandLookup(letter) == nil {
+			longNames[letter] = name
+			add(letter, letter, long.NoOptDefVal == "")
+			all.Lookup(letter).NoOptDefVal = long.NoOptDefVal
+		}
+	}
+	return all, longNames
+}
+
+var (
+	// placeholder is where a hint has the flag's value.
+	placeholder = regexp.MustCompile(`[A-Z]+( [A-Z]+)?$`)
+	wholeNumber = regexp.MustCompile(`^[1-9][0-9]*$`)
+)
+
+// take translates one flag.
+func (t *translation) take(f *pflag.Flag, value string) {
+	if t.ours.Lookup(f.Name) == f {
+		t.takeOurs(f, value)
+		return
+	}
+	t.isForeign = true
+	row, isTheirs := peers.Find(peers.Flag, f.Name)
+	t.isDeployRS = t.isDeployRS || slices.Equal(row.Tools, []peers.Tool{peers.DeployRS})
+	replacement := row.Ours
+	if value == "false" && !row.HasValue {
+		replacement = row.Off
+	}
+	switch {
+	case !isTheirs:
+		t.nix = append(t.nix, flagWords(f, value)...)
+	case row.How == peers.ByRule:
+		t.theirs[f.Name] = append(t.theirs[f.Name], value)
+	case row.How == peers.Drop:
+		t.drop("--"+f.Name, strings.TrimPrefix(row.Note, "leave it out: "))
+	case row.How == peers.ByHand:
+		t.refused = append(t.refused, row)
+	case replacement != "":
+		words := strings.Fields(replacement)
+		if place := placeholder.FindStringIndex(replacement); place != nil {
+			words = strings.Fields(replacement[:place[0]] + "?")
+			words[len(words)-1] = strings.TrimSuffix(words[len(words)-1], "?") + value
+		}
+		t.add(words...)
+	}
+}
+
+// takeOurs keeps a flag that we have too. Other tools give some of them other values.
+func (t *translation) takeOurs(f *pflag.Flag, value string) {
+	name := ownFlag(f).Name
+	row, _ := peers.Lookup(peers.Flag, f.Name)
+	t.isDeployRS = t.isDeployRS || slices.Equal(row.Tools, []peers.Tool{peers.DeployRS})
+	switch isFlake := strings.Contains(value, "#") || value == "."; {
+	case (f.Name == "confirm-timeout" || f.Name == "activation-timeout") && wholeNumber.MatchString(value):
+		t.isForeign = true
+		t.add("--"+name, value+"s")
+	case name == "ssh-config" && isFlake && t.tool == peers.NixosRebuild: // its -F
+		t.fixesRef = true
+		t.add("--flake", value)
+	case name == "flake" && value == "":
+		t.isForeign = true
+		t.add("--flake", "/etc/nixos")
+	case isGoal(name) && value == "true" && t.ours.Lookup("goal") != nil: // deploy-rs's --boot
+		t.add("--goal", name)
+	default:
+		t.isForeign = t.isForeign || name == "auto-rollback"
+		t.add(flagWords(&pflag.Flag{Name: name, NoOptDefVal: f.NoOptDefVal}, value)...)
+	}
+	t.needsSudo = t.needsSudo || f.Name == "ask-sudo-password"
+}
+
+// flagName is the name of the flag in some words, such as reboot for --reboot=needed.
+func flagName(words []string) string {
+	name, _, _ := strings.Cut(strings.TrimPrefix(words[0], "--"), "=")
+	return name
+}
+
+// add adds one of our flags with its value.
+func (t *translation) add(words ...string) { t.flags = append(t.flags, words) }
+
+func (t *translation) hasAny(names ...string) bool {
+	return slices.ContainsFunc(t.flags, func(words []string) bool { return slices.Contains(names, flagName(words)) })
+}
+
+// valueOf is the last word of one of our flags; empty without that flag.
+func (t *translation) valueOf(name string) (value string) {
+	for _, words := range t.flags {
+		if flagName(words) == name {
+			value = words[len(words)-1]
+		}
+	}
+	return value
+}
+
+func (t *translation) remove(name string) {
+	t.flags = slices.DeleteFunc(t.flags, func(words []string) bool { return flagName(words) == name })
+}
+
+// their is the last value of another tool's flag; empty without that flag.
+func (t *translation) their(names ...string) (value string) {
+	for _, name := range names {
+		if values := t.theirs[name]; len(values) > 0 {
+			value = values[len(values)-1]
+		}
+	}
+	return value
+}
+
+func (t *translation) drop(flag, why string) {
+	t.dropped = append(t.dropped, fmt.Sprintf("dropped %s: %s", flag, why))
+}
+
+// reconcile settles the flags whose meaning depends on others.
+func (t *translation) reconcile() {
+	dryGoal := []string{"--goal", "dry-activate"}
+	if slices.ContainsFunc(t.flags, func(words []string) bool { return slices.Equal(words, dryGoal) }) { // it wins over --boot
+		t.remove("goal")
+		t.add(dryGoal...)
+	}
+	activates := !slices.Contains([]string{"boot", "dry-activate"}, t.valueOf("goal"))
+	switch magic := t.their("magic-rollback"); {
+	case !activates && (magic != "" || t.hasAny("confirm-timeout")):
+		t.remove("confirm-timeout")
+		t.drop("the rollback timer's flags", "this goal activates nothing")
+	case magic == "false":
+		t.remove("confirm-timeout")
+		t.add("--confirm-timeout", "0")
+	case magic != "" && !t.hasAny("confirm-timeout"):
+		t.add("--confirm-timeout", "2m")
+	}
+	if dir := t.their("result-path"); dir != "" {
+		t.remove("keep-result")
+		t.add("--keep-result=" + dir)
+	}
+	if t.hasAny("keep-result") && t.hasAny("build-on-target", "build-host") && t.valueOf("build-on-target") != "--build-on-target=false" {
+		t.remove("keep-result")
+		t.drop("--keep-result", "the systems are built on other machines")
+	}
+	user, _, hasUser := strings.Cut(t.valueOf("target-host"), "@")
+	elevatesByItself := t.tool == peers.Nh && hasUser && user != "root"
+	if (t.needsSudo || elevatesByItself) && !t.hasAny("sudo", "elevate") {
+		t.add("--sudo")
+	}
+}
