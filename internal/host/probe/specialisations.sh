@@ -1,6 +1,6 @@
 # A system has a link to each of its specialisations, and they have none back. See
 # nixos/modules/system/activation/specialisation.nix in nixpkgs.
-# uses: say.sh systems.sh
+# uses: notes.sh say.sh systems.sh
 
 # specialises SYSTEM BASE: whether a system is a specialisation of another one.
 specialises() {
@@ -22,18 +22,23 @@ specialisations_of() {
     done
 }
 
-# specialisations TOPLEVEL: prints those of the profile's system, of the wanted one, and of the bases of what runs
-# and what was booted. After --goal test only our own root leads to the base.
+# specialisations TOPLEVEL: prints those of the profile's system, of the wanted one, and of the bases of what runs, what was booted,
+# and what ran before a failed deploy. After --goal test only our own root leads to the base.
 specialisations() {
-    local present_system used parent
+    local present_system used parent earlier=''
     unwrap /nix/var/nix/profiles/system
     present_system=$unwrapped
     specialisations_of "$present_system"
     [ -z "$1" ] || leads_to "$present_system" "$1" || specialisations_of "$1"
-    for used in /run/current-system /run/booted-system; do
-        leads_to $used "$present_system" || specialises $used "$present_system" && continue
+    if [ -r "$baseline_note" ]; then
+        read -r earlier _ <"$baseline_note"
+    elif unseen_boot; then
+        read -r earlier _ <"$reboot_note"
+    fi
+    for used in /run/current-system /run/booted-system $earlier; do
+        leads_to "$used" "$present_system" || specialises "$used" "$present_system" && continue
         for parent in /nix/var/nix/profiles/system-*-link /nix/var/nix/gcroots/deploy-ssh-*; do
-            specialises $used "$parent" || continue
+            specialises "$used" "$parent" || continue
             specialisations_of "$(system_of "$parent")"
             break
         done

@@ -43,6 +43,12 @@ func TestSpecialisations(t *testing.T) {
 		{name: "a booted one", files: tree{"/nix/store/old/specialisation/.c": link, "/run/booted-system": link}, want: "specialisation /nix/store/old /nix/store/gui .c"},
 		{name: "a tested one", files: tree{"/nix/store/x/specialisation/c": link, "/nix/var/nix/gcroots/deploy-ssh-1": "-> /nix/store/x", "/run/current-system": link},
 			want: "specialisation /nix/store/x /nix/store/gui c"},
+		{name: "one that ran before a failed deploy", files: tree{"/nix/store/old/specialisation/c": link, baseline: "/nix/store/gui /nix/store/new\n"},
+			want: "specialisation /nix/store/old /nix/store/gui c"},
+		{name: "or before a reboot that nobody saw end", want: "specialisation /nix/store/old /nix/store/gui c", files: tree{
+			"/nix/store/old/specialisation/c": link, "/run/booted-system": "-> /nix/store/new", "/nix/var/deploy-ssh-reboot": "/nix/store/gui /nix/store/new\n",
+		}},
+		{name: "a base ran before it", files: tree{"/nix/store/old/specialisation/c": link, baseline: "/nix/store/old /nix/store/new\n"}},
 		{name: "links out of the store", files: tree{"/nix/store/new/specialisation/a": "-> /run", "/nix/store/next/specialisation": "-> /run"}},
 		{name: "etc of a system", files: tree{"/nix/store/new/etc": folder, "/etc/static": "-> /nix/store/new/etc"}, call: provides, want: "new"},
 		{name: "etc of a specialisation", files: tree{"/nix/store/old/specialisation/c": link, "/etc/static": link + "/etc"}, call: provides, want: "old"},
