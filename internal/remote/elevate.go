@@ -17,6 +17,14 @@ type Elevator interface {
 	HasPassword() bool
 	// Renamed says that the machine with the id was has the id now, and may still get passwords.
 	Renamed(was, now string)
+	// RetryPasswords allows one more try in the whole run for each password that the host has accepted and later rejected.
+	// If there is such a password, it calls restored, which must find out that it may work again. It reports whether it has allowed a try.
+	RetryPasswords(restored func() bool) bool
+}
+
+// RetryPasswords is that of the [Elevator], if there is one.
+func (r *Runner) RetryPasswords(restored func() bool) bool {
+	return r.Elevates() && r.settings.Elevator.RetryPasswords(restored)
 }
 
 // Renamed is that of the [Elevator], if there is one.

@@ -145,6 +145,9 @@ func (e *Activated) Unconfirmed(r *Record) string {
 	if sshd := e.Run.Host.SSHD; sshd.Broken != "" {
 		return verdict.BrokenSSHD(sshd)
 	}
+	if !e.Run.Seen && e.Run.Failure != nil {
+		return "during the activation, " + e.Run.Failure.Text
+	}
 	if e.Login == nil {
 		return why
 	}
@@ -192,7 +195,7 @@ func (e *Activated) judgeRun(r *Record, f *finding) verdict.Decision {
 	if len(f.secondStarts) > 0 {
 		return verdict.Decision{Verdict: verdict.Switched, Notes: append(d.Notes, secondStartNote(f.secondStarts))}
 	}
-	if d.Verdict == verdict.Unknown && !e.Run.Seen && (e.Login == nil || *e.Login != Login{}) {
+	if d.Verdict == verdict.Unknown && !e.Run.Seen && e.Return == nil && (e.Login == nil || *e.Login != Login{}) {
 		d.Reason += e.withoutLogin(e.From)
 		if e.Confirm > 0 && !e.Run.Switch.Ended {
 			d.Notes = append(d.Notes, "if the activation hangs, the host rolls back only if it sees that it is cut off; otherwise use rollback --force-unlock")
@@ -230,6 +233,9 @@ func (e *Activated) judgeLogin(r *Record, d verdict.Decision) verdict.Decision {
 		if back.Verdict == verdict.RolledBack && neverLeft && timerDidNothing {
 			d.Notes = append(d.Notes, "the test login did not succeed in time either")
 			return d
+		}
+		if back.Verdict == verdict.RolledBack && e.hasFailed(d) {
+			back.Cause.Kind = cause.ActivationSentBack // without the timer, it would only fail again and lock us out
 		}
 		back.Notes = d.Notes
 		return back

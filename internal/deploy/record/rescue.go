@@ -3,6 +3,7 @@ package record
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -25,6 +26,18 @@ func (e *Activated) rescue() host.Rescue {
 func (e *Activated) NeedsAnotherLogin(r *Record) bool {
 	now := e.Return.Host
 	return e.ConfirmedAfterAll(r) || (e.Return.Seen && now.BootID == e.From.BootID && now.Running == e.Old)
+}
+
+// hasFailed reports whether the activation itself has failed. If we did not see it end, the host's record after the rollback decides.
+func (e *Activated) hasFailed(seen verdict.Decision) bool {
+	if seen.Verdict != verdict.Unknown {
+		return seen.Verdict.Is(verdict.Damaged)
+	}
+	h := e.Return.Host
+	return slices.Contains(h.FaultyActivations, e.ID) || slices.ContainsFunc(h.Runs, func(run host.Run) bool {
+		mayBeOldFailure := run.ExitStatus == "4" && len(e.From.FailedUnits) > 0
+		return run.ID == e.ID && run.Name == host.Activating && run.ExitStatus != "0" && !mayBeOldFailure
+	})
 }
 
 // afterFailedLogin overrules the decision about a host that runs its old system again, if the login after that has failed.

@@ -65,7 +65,7 @@ func (e Stepped) inRollback(r *Record) finding {
 }
 
 // rescues are the causes of an automatic rollback whose advice is to edit the system.
-var rescues = []cause.Kind{cause.RescuedFromEmergency, cause.RescuedFromIsolation, cause.RescuedFromHang}
+var rescues = []cause.Kind{cause.RescuedFromEmergency, cause.RescuedFromIsolation, cause.RescuedFromHang, cause.ActivationSentBack}
 
 // obstacle is what a retry would fail on again; 0 if nothing shows that. A rollback keeps only the causes whose remedy needs no edit.
 func (r Outcome) obstacle(d verdict.Decision) cause.Kind {

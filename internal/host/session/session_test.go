@@ -57,8 +57,9 @@ func (r asRoot) Session(ctx context.Context, _ remote.Connection, s remote.Sessi
 	return r.Connection.Session(ctx, s)
 }
 
-func (asRoot) HasPassword() bool   { return false }
-func (asRoot) Renamed(_, _ string) {}
+func (asRoot) HasPassword() bool               { return false }
+func (asRoot) RetryPasswords(func() bool) bool { return false }
+func (asRoot) Renamed(_, _ string)             {}
 
 // knowing is a session that has met the machine with this id.
 func knowing(id string) *Session {

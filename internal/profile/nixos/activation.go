@@ -96,7 +96,9 @@ func (s *System) confirm(ctx context.Context, r activate.Run, login *freshLogin,
 		if login.latest() != nil && (r.Confirm > 0 || verdict.PendingReturn(e.From) != "") {
 			wait() // it may have kept the host from going back
 		}
-		return
+		if e.Run.Reconnects == 0 || !s.regainPassword(ctx, r) {
+			return
+		}
 	// A host that has rebooted let this connection in since, and its fresh login would prove
 	// nothing about the activation. Its way back is gone, too.
 	case now.BootID != r.BootID, r.Confirm == 0 && now.Running != r.Toplevel && verdict.PendingReturn(now) == "":
@@ -124,11 +126,23 @@ func (s *System) confirm(ctx context.Context, r activate.Run, login *freshLogin,
 	}
 	s.Log.Doing(report.Switch, "waiting for the host to roll back: "+e.Unconfirmed(s.Record))
 	e.Return = new(s.follow(ctx, r, activate.Return, activate.Sink{}))
+	if s.regainPassword(ctx, r) && !e.Return.Seen {
+		e.Return = new(s.follow(ctx, r, activate.Return, activate.Sink{}))
+	}
 	if e.NeedsAnotherLogin(s.Record) {
 		s.Log.Meter(report.Switch, "trying another test login")
 		r.Confirm = max(r.Confirm/2, leastLoginPatience)
 		e.Again = s.testLogin(ctx, r)
 	}
+}
+
+// regainPassword waits for the end of the timer's rollback if the new system has rejected our password, which the old one may accept
+// again. It reports whether the password gets another try.
+func (s *System) regainPassword(ctx context.Context, r activate.Run) bool {
+	return r.Confirm > 0 && s.Session.Remote.RetryPasswords(func() bool {
+		s.Log.Meter(report.Switch, "the password was rejected; trying it again after the rollback")
+		return s.Session.Retry(ctx, func() error { return activate.AwaitRollback(ctx, s.Session.Remote, r) }) == nil
+	})
 }
 
 // leastLoginPatience outlasts the penalty that sshd gives us for the logins that have failed before a rollback.

@@ -68,6 +68,17 @@ func New(stages nodemap.Elevation, login string, passwords []vault.Password) *El
 // HasPassword implements [remote.Elevator].
 func (e *Elevator) HasPassword() bool { return slices.ContainsFunc(e.passwords, (*password).usable) }
 
+// RetryPasswords implements [remote.Elevator].
+func (e *Elevator) RetryPasswords(restored func() bool) bool {
+	if !slices.ContainsFunc(e.passwords, (*password).mayRetry) || !restored() {
+		return false
+	}
+	for _, p := range e.passwords {
+		p.retry()
+	}
+	return true
+}
+
 // Renamed implements [remote.Elevator].
 func (e *Elevator) Renamed(was, now string) {
 	if first := e.machine.Load(); first != nil && *first == was {

@@ -16,6 +16,7 @@ type password struct {
 	turn    chan struct{}
 	wasLate bool
 	proven  atomic.Bool
+	retried atomic.Bool
 	// spent is why it is not sent any more.
 	spent atomic.Pointer[remote.Error]
 }
@@ -37,6 +38,18 @@ const (
 )
 
 func (p *password) usable() bool { return !p.Text.IsZero() && p.spent.Load() == nil }
+
+func (p *password) mayRetry() bool {
+	return p.spent.Load() != nil && p.proven.Load() && !p.retried.Load()
+}
+
+// retry makes the password usable again, if it may be. Like a new one, it is spent by any try that doesn't succeed.
+func (p *password) retry() {
+	if p.mayRetry() && p.retried.CompareAndSwap(false, true) {
+		p.proven.Store(false)
+		p.spent.Store(nil)
+	}
+}
 
 // supply is the state of the password, as stage.sh calls it.
 func (p *password) supply() string {

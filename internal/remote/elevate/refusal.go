@@ -32,8 +32,8 @@ func (e *Elevator) refusal(stage int, how ending, status int, words string) *rem
 	what := fmt.Sprintf("%s refused %s", s, caller)
 	check := fmt.Sprintf("check the password from %s; it is tried only once per host\n"+
 		"is the account locked? On the host: passwd -S %s; faillock --user %[2]s", password.From, account)
-	if password.proven.Load() {
-		check = "the password worked earlier in this run; if the deploy changes it, deploy with --confirm-timeout 0, then again with the new one"
+	if password.proven.Load() || password.retried.Load() {
+		check = "the password worked earlier in this run, so the deploy may have changed or disabled it"
 	}
 	give := "pass --ask-password"
 	if password.From != "" {
