@@ -16,9 +16,9 @@ const servicesFlake = `{
       inherit (import ./toplevels { }) mkToplevel;
       wanted = text: { wantedBy = [ "multi-user.target" ]; inherit text; };
       idle = text: { wantedBy = [ ]; inherit text; };
-      system = name: { app ? "", job ? "", hook ? name }: mkToplevel { inherit name; units = {
+      system = name: { app ? "", job ? "", pause ? "1h", hook ? name }: mkToplevel { inherit name; units = {
         "app.service" = wanted "[Service]\nEnvironment=V=${app}\nRestart=always\nRestartSec=4\nExecStart=/bin/sh /root/app";
-        "job.timer" = wanted "[Timer]\nOnActiveSec=1\nOnUnitInactiveSec=1h\nAccuracySec=1ms";
+        "job.timer" = wanted "[Timer]\nOnActiveSec=1\nOnUnitInactiveSec=${pause}\nAccuracySec=1ms";
         "job.service" = idle "[Unit]\nStartLimitIntervalSec=0\n[Service]\nEnvironment=V=${job}\nType=oneshot\nExecStart=/bin/sh /root/job";
         "hook.service" = wanted "[Service]\nEnvironment=V=${hook}\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh /root/hook";
       }; };
@@ -33,6 +33,7 @@ const servicesFlake = `{
       sudo = node "sudo" { } { inherit after; ssh.user = "ops"; elevate = "sudo"; };
       app = node "app" { app = "2"; } { };
       job = node "job" { job = "2"; } { };
+      busyJob = node "busyJob" { job = "2"; pause = "10ms"; } { };
       appSecret = node "base" { } (secret "app.service");
       hookSecret = node "base" { } (secret "hook.service");
     };
@@ -97,8 +98,7 @@ func TestSlowCrashLoop(t *testing.T) {
 	w.apply(t, ".#app --settle 1s", 4, "app.service")
 }
 
-// The timer elapses once after each restart. A job that ran every few seconds could be running again, and so not be failed,
-// when the deploy reads the host.
+// The timer elapses once after each restart. That of busyJob starts its job again as soon as it has ended.
 func TestJobsOfTimers(t *testing.T) {
 	tooltest.Slow(t)
 	w := startServices(t)
@@ -106,6 +106,7 @@ func TestJobsOfTimers(t *testing.T) {
 		untouched = "failed when its timer started it, but this deploy has not changed it: job.service"
 		breaks    = "touch /run/broken; systemctl restart job.timer; sleep 4"
 		fails     = "test ! -e /run/broken"
+		failsOnce = "if rm /run/broken; then : >/run/slow; exit 1; fi; while [ -e /run/slow ]; do sleep 1; done; sleep 1"
 	)
 	for _, tt := range []struct {
 		name, args string
@@ -118,17 +119,18 @@ func TestJobsOfTimers(t *testing.T) {
 		{"in a step", ".#steps", []string{"step", breaks}, 0, untouched},
 		{"in a restart for a secret", ".#hookSecret", []string{"hook", breaks}, 0, untouched},
 		{"changed", ".#job", []string{"hook", breaks}, 4, "job.service"},
+		{"changed, and running again", ".#busyJob", []string{"job", failsOnce, "hook", "touch /run/broken; until [ -e /run/slow ]; do sleep 1; done"}, 4, "job.service"},
 		{"changed, in a reboot", ".#job --reboot", []string{"hook", breaks}, 4, "job.service"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			if tt.args != ".#other" && tt.args != ".#job" {
+			if tt.args != ".#other" && tt.args != ".#job" && tt.args != ".#busyJob" {
 				tooltest.Weekly(t)
 			}
 			w.scripts(t, append([]string{"job", fails}, tt.scripts...)...)
 			w.apply(t, tt.args+" --settle 0s", tt.code, tt.words)
 		})
 		w.scripts(t, "hook", ":", "step", ":")
-		w.sh(t, w.w1, "rm -f /run/broken; systemctl reset-failed; systemctl restart job.timer")
+		w.sh(t, w.w1, "rm -f /run/broken /run/slow; systemctl reset-failed; systemctl restart job.timer")
 		if tt.code != 0 {
 			w.apply(t, ".#base --settle 0s", 0)
 		}

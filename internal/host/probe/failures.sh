@@ -1,33 +1,40 @@
 # Lists the failed units.
-# uses: say.sh jobs.sh
+# uses: say.sh jobs.sh timerjobs.sh
 # optional: states - set by look in steady.sh
 # global: failed_list - set by list_failed
 
-# list_failed: sets $failed_list to the failed units, one a line, with those that wait for their next restart after a failure.
-# When systemd doesn't list them, it fails and puts the reason there, so that this doesn't pass for "none". It doesn't ask systemd
-# again when look has just done so.
+# list_failed: sets $failed_list to the failed units, one a line, with those that wait for their next restart after a failure, and the
+# jobs that a timer has started again after one. When systemd doesn't list them, it fails and puts the reason there, so that this doesn't
+# pass for "none". It doesn't ask systemd again when look has just done so.
 list_failed() {
-    local listed unit active
-    failed_list=
-    case ${states:-} in
-    *' ActiveState=failed'* | *' SubState=auto-restart'*)
-        failed_list=$(printf '%s\n' "$states" | sed -nE '/ ActiveState=failed/s/ .*//p;/ SubState=auto-restart/{/ Result=/s/ .*//p;}')
+    local listed
+    if [ -n "${states:-}" ]; then
+        failed_list=$(printf '%s\n' "$states" | sed -nE -e '/ ActiveState=failed/s/ .*/ - failed/p' \
+            -e '/ SubState=auto-restart/{/ Result=/s/ .*/ - failed/p;}' -e '/^[^ ]*[.]timer .*SubState=running/s/ .*/ - active/p' | choose_failed)
         return 0
-        ;;
-    ?*) return 0 ;;
-    esac
-    { listed=$(timeout 30 systemctl --state=failed,auto-restart --plain --no-legend --no-pager --full list-units); } 2>/dev/null || {
+    fi
+    { listed=$(timeout 30 systemctl --state=failed,auto-restart,running --plain --no-legend --no-pager --full list-units); } 2>/dev/null || {
         # The second call is for the message alone: in the list it would pass for units.
         listed=$(timeout 30 systemctl --state=failed --no-legend --no-pager list-units 2>&1 >/dev/null)
         failed_list=${listed:-systemctl gave no answer within 30 s}
         return 1
     }
-    [ -z "$listed" ] || failed_list=$(printf '%s\n' "$listed" | while read -r unit _ active _; do
-        [ -n "$unit" ] || continue
-        [ "$active" = activating ] && [ "$(timeout 10 systemctl -P Result show "$unit")" = success ] && continue
-        printf '%s\n' "$unit"
-    done)
+    failed_list=$(printf '%s\n' "$listed" | choose_failed)
     return 0
+}
+
+# choose_failed: reads the failed, pausing and running units as systemctl lists them, and prints the names for list_failed.
+choose_failed() {
+    local unit active
+    set --
+    while read -r unit _ active _; do
+        case $active,$unit in
+        active,*.timer) set -- "$@" "$unit" ;;
+        failed,*) printf '%s\n' "$unit" ;;
+        activating,*) [ "$(timeout 10 systemctl -P Result show "$unit")" = success ] || printf '%s\n' "$unit" ;;
+        esac
+    done
+    failed_timer_jobs "$@"
 }
 
 # failed_units: prints what list_failed finds, and fails like it.

@@ -35,10 +35,22 @@ needs_another_run() {
     [ $# != 0 ] && timeout 10 systemctl -q is-active -- "$@"
 }
 
+# await_running_job SERVICE: waits for a job that its timer has started again since it failed a deploy. If that run fails too, it may
+# have begun before the switch, so the job gets another.
+await_running_job() {
+    grep -qsxF -- "$1" /run/deploy-ssh/*/left-failed || return 0
+    case $(timeout 10 systemctl -P TriggeredBy show -- "$1") in *.timer) ;; *) return 0 ;; esac
+    case $(timeout 10 systemctl -P SubState show -- "$1") in start | running) ;; *) return 0 ;; esac
+    printf 'deploy-ssh: waiting for %s, because it failed in an earlier deploy\n' "$1"
+    timeout 90 systemctl --wait start -- "$1" </dev/null
+    [ $? != 1 ] || timeout 90 systemctl --wait start -- "$1" </dev/null
+}
+
 # rerun_unsettled: the reading after the activation judges the result. A job that takes longer than this waits goes on by itself.
 rerun_unsettled() {
     local unit
     for unit in $unsettled; do
+        await_running_job "$unit"
         needs_another_run "$unit" || continue
         printf 'deploy-ssh: starting %s, because it failed in an earlier deploy\n' "$unit"
         timeout 90 systemctl start -- "$unit" </dev/null

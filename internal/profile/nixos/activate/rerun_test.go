@@ -15,6 +15,9 @@ func TestFailedJobsRunAgain(t *testing.T) {
 	}
 	and := func(more ...string) lines { return slices.Concat(more, hasFailed) }
 	wanted, timed := and("-P WantedBy*", "echo cert.service"), and("-P *TriggeredBy*", "echo app.timer")
+	running := and("-P TriggeredBy *", "echo app.timer", "-P SubState *", "echo start", "-P ActiveState show -- *", "echo activating")
+	leftFailed := files{theirDir + "left-failed": "app.service\n"}
+	waits := lines{"new test", "--wait start app.service"}
 	switches, reruns := lines{"new test"}, lines{"new test", "start app.service"}
 	runCases(t, func(h *scripttest.Host, r Run) string {
 		h.Put(files{baselineNote: systems, newSystem + unitFiles + "app.service": "x"})
@@ -22,7 +25,12 @@ func TestFailedJobsRunAgain(t *testing.T) {
 	}, []scriptCase{
 		{name: "an active service wants it", systemctl: wanted, actions: reruns},
 		{name: "beside an old failure", systemctl: wanted, onSwitch: "activate; exit 4", status: 4, actions: reruns},
-		{name: "a timer's job has failed a deploy", systemctl: timed, before: files{theirDir + "left-failed": "app.service\n"}, actions: reruns},
+		{name: "a timer's job has failed a deploy", systemctl: timed, before: leftFailed, actions: reruns},
+		{name: "it runs again, and works", systemctl: running, before: leftFailed, actions: waits},
+		{name: "that run fails too", systemctl: append(lines{"*start *", "exit 1"}, running...), before: leftFailed, actions: append(waits, waits[1])},
+		{name: "that run takes long", systemctl: append(lines{"*start *", "exit 124"}, running...), before: leftFailed, actions: waits},
+		{name: "a daemon is no job", systemctl: append(lines{"-P TriggeredBy *", ":"}, running...), before: leftFailed, actions: switches},
+		{name: "it runs, and has failed no deploy", systemctl: running, actions: switches},
 		{name: "it has failed later", systemctl: timed, actions: switches},
 		{name: "nothing wants it", systemctl: hasFailed, actions: switches},
 		{name: "only a stopped service does", systemctl: and("-P WantedBy*", "echo other.service"), actions: switches},
