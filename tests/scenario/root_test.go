@@ -37,7 +37,16 @@ const rootFlake = `{
         before = [ { name = "file"; put = { path = "/root/put"; text = name; }; } ];
         after = [ { name = "as another"; as = "ops"; run = "id -un >/tmp/as"; } ];
       }) ];
+      locks = name: more: [ (node "web1" {
+        inherit name;
+        units."lock.service" = {
+          wantedBy = [ "multi-user.target" ];
+          text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/usr/sbin/usermod -L alice\nExecStop=/usr/sbin/usermod -U alice\n${more}";
+        };
+      }) ];
     in {
+      locks = locks "locks" "";
+      locksAndCuts = locks "cuts" "ExecStart=/usr/bin/pkill -u alice sshd-session";
       first = toplevels.mkToplevel { name = "first"; };
       sudo = whole "by-sudo";
       su = whole "by-su";
@@ -101,6 +110,7 @@ func TestBecomingRoot(t *testing.T) {
 	t.Run("programs", w.programs)
 	t.Run("sources", w.sources)
 	t.Run("verbs", w.verbs)
+	runWeekly(t, "a disabled password", w.disabledPassword)
 	runWeekly(t, "refusals", w.refusals)
 
 	want(t, "processes with the password", here()+there(), "")
@@ -234,6 +244,15 @@ func (w rootWorld) verbs(t *testing.T) {
 		call("facts MAP os")
 		has(t, call("rollback MAP --settle 0s --no-steps"), "rolled back")
 	}
+}
+
+// The timer's rollback restores the password, whether or not our session as root has lasted.
+func (w rootWorld) disabledPassword(t *testing.T) {
+	for _, system := range []string{".#locks", ".#locksAndCuts"} {
+		o := w.as(t, "alice", `"sudo"`, system+" --confirm-timeout 10s --json --settle 0s"+byFile).read(t)
+		o.want(t, "web1", verdict.RolledBack, "sudo rejected the password of alice")
+	}
+	w.failures(t, w.web1)
 }
 
 func (w rootWorld) refusals(t *testing.T) {
