@@ -82,7 +82,7 @@ switch_jobs() { :; }
 func TestWhenASwitchIsStuck(t *testing.T) {
 	tooltest.Slow(t)
 	// Process 10 is the switch, 20 its job and 30 another service. Each reading is 30 seconds after the one before.
-	const usual = `stuck_after=120 unit=app.service job_ticks=0 job_bytes=0 own_bytes=0
+	const usual = `stuck_after=120 unit=app.service job=4 job_ticks=0 job_bytes=0 own_bytes=0
 clock() { now=$((n * 30)); }
 switch_jobs() { echo "4 start $unit"; }
 process_table() {
@@ -93,7 +93,7 @@ process_table() {
 ss() { echo 'u_str ESTAB 0 0 * 51 * 50 users:(("app",pid=20,fd=3))'; echo "u_str ESTAB 0 0 $server 50 * 51 users:((\"x\",pid=30,fd=9))"; echo "$tcp"; }
 server=/run/systemd/journal/stdout tcp=
 helper_units() { :; }
-timeout() { case $* in *Timeout*) echo "$timeouts" ;; *) echo "$requires" ;; esac; }
+timeout() { case $* in *Timeout*) echo "Job=$job $timeouts" ;; *) echo "$requires" ;; esac; }
 readlink() { echo net; }
 `
 	const measure = `
@@ -114,6 +114,8 @@ for n in 1 2 3 4 5 6 7 8 9 10 11 12; do measure_idleness 10; [ $idle -lt $stuck_
 		{"a stop without a timeout", "timeouts='SubState=stop-sigterm TimeoutStartUSec=1min TimeoutStopUSec=infinity'", true},
 		{"a timeout of more than ten minutes", "timeouts='SubState=start TimeoutStartUSec=1h'; clock() { now=$((n * 60)); }", true},
 		{"a slow stop within its timeout", "timeouts='SubState=stop-sigterm TimeoutStartUSec=infinity TimeoutStopUSec=8min'", false},
+		{"its timeout runs out during a reading", `timeout() { if [ $n -lt 12 ]; then echo Job=4 SubState=stop TimeoutStopUSec=6min; else echo Job= SubState=failed; fi; }`, false},
+		{"no answer about its timeout", "timeout() { false; }", false},
 		{"a slow start within its timeout", "timeouts='SubState=start TimeoutStartUSec=8min'", false},
 		{"a slow mount within its timeout", "timeouts='SubState=mounting TimeoutUSec=8min'", false},
 		{"a job that computes", "job_ticks=300", false},

@@ -85,11 +85,13 @@ without_crash_loops() {
 
 # any_job_times_out: reads lines of switch_jobs, and succeeds if systemd will end one of these jobs by itself. A reload has the
 # timeout of a start. Mounts, swaps and sockets have TimeoutUSec, and devices JobRunningTimeoutUSec.
+# It also succeeds if a job has ended since it was listed: its timeout may just have run out, and what waited for it goes on now.
 any_job_times_out() {
-    local unit shown applies
-    while read -r _ _ unit; do
+    local job unit shown applies
+    while read -r job _ unit; do
         [ -n "$unit" ] || continue
-        shown=$(timeout 10 systemctl --property=SubState,TimeoutStartUSec,TimeoutStopUSec,TimeoutUSec,JobTimeoutUSec,JobRunningTimeoutUSec show -- "$unit")
+        shown=$(timeout 10 systemctl --property=Job,SubState,TimeoutStartUSec,TimeoutStopUSec,TimeoutUSec,JobTimeoutUSec,JobRunningTimeoutUSec show -- "$unit")
+        case $shown in *"Job=$job"*) ;; *) return 0 ;; esac
         case $shown in *SubState=stop* | *SubState=final*) applies=TimeoutStop ;; *) applies=TimeoutStart ;; esac
         case $shown in *"$applies"USec=[1-9]* | *TimeoutUSec=[1-9]*) return 0 ;; esac
     done

@@ -96,8 +96,9 @@ fi
 if ! rollback_has_finished || in_emergency_mode; then
     [ "$rollback_stuck" = yes ] || tell event "its first try to switch back ended with exit code $rollback_status"
     try_rollback direct
-    # A service that is slow to stop holds up the way into emergency mode, and so the way out. That job is gone now.
-    if [ "$rollback_stuck" = yes ] && [ -n "$stopped_jobs" ]; then try_rollback direct; fi
+    # A service that is slow to stop holds up the way into emergency mode, and so the way out. That job is gone now:
+    # we have stopped it, or it has ended by itself just then.
+    if [ "$rollback_stuck" = yes ] && { [ -n "$stopped_jobs" ] || in_emergency_mode; }; then try_rollback direct; fi
 fi
 
 # 6. If rules or permissions have outlived the switch back, and no login comes, undo them.

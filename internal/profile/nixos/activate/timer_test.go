@@ -71,7 +71,7 @@ func TestRollbackTimer(t *testing.T) {
 		"/boot/grub/grub.cfg": "set default=0\nmenuentry \"NixOS\" {\n  linux /k init=" + oldSystem + "/init\n}\n",
 	}
 	link := tools{"ip": `case $* in *link*) echo '<UP> link/ether' ;; *address*) [ ! -e /run/online ] || echo 2: eth0 inet 192.0.2.7/24 ;; esac`}
-	hungJob := lines{"*list-jobs", "echo 7 app.service stop running"}
+	hungJob := lines{"*list-jobs", "echo 7 app.service stop running", "--property=Job,*", "echo Job=7"}
 	runCases(t, wholeTimer(t), []scriptCase{
 		{name: "a login comes at the last moment", at: map[int]string{5: confirms}, takes: 5, after: files{gcRoot + "d1": "-> " + newSystem}},
 		{name: "one comes while the timer reads the host", before: activating, systemctl: lines{"*list-jobs", confirms + " 2>/dev/null; :"}, takes: 2},
@@ -109,6 +109,9 @@ func TestRollbackTimer(t *testing.T) {
 			takes: 5, actions: slices.Concat(switchesBack, activatesDirectly), contains: files{rescueNote: "emergency it left"}},
 		{name: "it is stuck too", onSwitch: "[ $n != 1 ] || { ln -s no " + ourDir + "refused; " + hangs + "; }",
 			takes: 10, actions: slices.Concat(switchesBack, activatesDirectly), says: lines{"stuck too"}, omits: lines{"exit code"}},
+		{name: "emergency mode comes just when the second try is given up", systemctl: lines{"-q is-active emergency.target", "[ -e /run/emergency ]"},
+			onSwitch: "case $n in 1) exit 1 ;; 2) : >/run/emergency; " + hangs + " ;; esac", takes: 10,
+			actions: slices.Concat(switchesBack, activatesDirectly, activatesDirectly), says: lines{"exit code 1", "stuck too", "left emergency mode"}, omits: lines{"reboot"}},
 
 		{name: "the network returns by itself", before: offline, tools: link, at: map[int]string{6: ": >/run/online"}, takes: 6, actions: switchesBack},
 		{name: "it returns after a restart", before: offline, tools: link, at: map[int]string{9: ": >/run/online"}, takes: 9, actions: append(switchesBack, "restart dhcpcd.service")},
