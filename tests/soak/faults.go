@@ -2,8 +2,14 @@ package main
 
 import (
 	"context"
+	_ "embed"
 	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
+
+//go:embed lasting.sh
+var lastingScript string
 
 // fault is something that goes wrong in a deploy.
 type fault struct {
@@ -20,12 +26,17 @@ type fault struct {
 	inProfile, rollsBack bool
 	// cutsOff says that the host must rescue itself, if the deploy switches it to another system.
 	cutsOff bool
+	// outlastsRollback says that only a reboot ends the fault.
+	outlastsRollback bool
 }
 
 // fits reports whether the fault can hit a deploy of this way.
 func (f fault) fits(w way) bool {
 	if f.name == diesLate {
 		return w == waves
+	}
+	if f.outlastsRollback {
+		return w == plain
 	}
 	if f.inProfile {
 		return w.hasProfiles()
@@ -57,6 +68,8 @@ var faults = []fault{
 	{name: diesLate, set: "mkdir -p /var/soak; touch /var/soak/late"},
 	{name: "health check fails", set: "mkdir -p /var/soak; touch /var/soak/check", fails: true, rollsBack: true},
 	{name: "emergency mode", set: "mkdir -p /var/soak; touch /var/soak/emergency", cutsOff: true},
+	{name: "emergency mode until a reboot", set: "mkdir -p /var/soak; printf %s " + shell.Quote(lastingScript) + " >/var/soak/lasting",
+		outlastsRollback: true, reboots: true, blinds: true},
 	{name: "switch hangs without sshd", set: "mkdir -p /var/soak; touch /var/soak/hang", cutsOff: true},
 	{name: "profile's activation killed", strike: script(killProfileRuns), inProfile: true},
 	{name: "profile fails", set: breakProfile("/home/alice/active", "home"), fails: true, inProfile: true},

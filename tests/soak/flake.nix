@@ -67,18 +67,22 @@
             ExecStart=/bin/sh -c 'until grep -q " 0 0 " /nix/var/deploy-ssh-hold; do sleep 0.5; done; sleep 1; exit 1'
           '';
         };
-        # It cuts the host off once, in a switch that has a rollback timer.
+        # It cuts the host off once, in a switch that has a rollback timer. Now and then it misses the SIGTERM of emergency mode,
+        # and holds that up until its timeout, which must be shorter than the deployer's patience.
         units."trap.service" = {
           wantedBy = [ "multi-user.target" ];
           text = ''
             [Unit]
             ConditionPathExists=|/var/soak/emergency
             ConditionPathExists=|/var/soak/hang
+            ConditionPathExists=|/var/soak/lasting
             [Service]
             Type=oneshot
+            TimeoutStopSec=50
             ExecCondition=/bin/sh -c 'for run in /run/deploy-ssh/*/; do cd $run; [ ! -e back.sh ] || [ -e test.result ] || exit 0; done; exit 1'
             ExecStart=/bin/sh -c 'if rm /var/soak/hang; then systemctl stop ssh.service; fi'
             ExecStart=/bin/sh -c 'if rm /var/soak/emergency; then systemctl --no-block --job-mode=replace-irreversibly start emergency.target; fi'
+            ExecStart=/bin/sh -c 'if mv /var/soak/lasting /var/soak/lasts; then sh /var/soak/lasts; fi'
             ExecStart=/bin/sleep infinity
           '';
         };

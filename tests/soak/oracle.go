@@ -157,6 +157,8 @@ func (d *deploy) judge() (broken findings) {
 
 	must(after.Boots != "" || after.Busy, "the default boot entry starts no system")
 	must(!rebooted || cut || d.way == reboot, "the host has rebooted, and nobody has asked for that")
+	lastResort := rebooted && d.result != nil && strings.Contains(d.result.Reason, "rebooted as a last resort")
+	must(!lastResort || d.fault.outlastsRollback, "the host has rebooted as a last resort, although a rollback could have worked")
 	must(!d.wanted(after.Boots) || started || !triesFirst, "the host boots a system whose service has never started")
 	startedByPowerCut := cut && d.way == rollback && d.wanted(before.Boots)
 	must(!d.wanted(after.Runs) || d.wanted(after.Dumped) || d.stays() || startedByPowerCut, "the system runs without the step before it")

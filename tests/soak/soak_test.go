@@ -41,6 +41,12 @@ func TestOracle(t *testing.T) {
 	says := func(reason, meaning, next string) func(*deploy) {
 		return func(d *deploy) { d.result.Reason, d.result.Meaning, d.result.Next = reason, meaning, next }
 	}
+	lastResort := func(name string) func(*deploy) {
+		return func(d *deploy) {
+			d.fault = faults[slices.IndexFunc(faults, func(f fault) bool { return f.name == name })]
+			d.after.Boot, d.result.Reason = "b", "it rebooted as a last resort"
+		}
+	}
 	const oldEntry = "A reboot starts the previous system."
 	for _, tt := range []struct {
 		verdict verdict.Verdict
@@ -108,6 +114,9 @@ func TestOracle(t *testing.T) {
 		{verdict.Unfinalized, halted, in(lockstep, stopped, func(d *deploy) { d.otherFailed = false }), "without a fault"},
 		{verdict.Unfinalized, done, in(lockstep, stopped), "hides"},
 
+		{verdict.Rebooted, before, lastResort("emergency mode until a reboot"), ""},
+		{verdict.Rebooted, before, lastResort("emergency mode"), "a rollback could have worked"},
+		{verdict.Rebooted, before, in(reboot, lastResort("emergency mode")), "a rollback could have worked"},
 		{verdict.Rebooted, done, power, "runs the new"},
 		{verdict.Rebooted, booted, in(reboot, power), ""},
 		{verdict.Rebooted, booted, in(reboot, power, says("", "The host does not run the new system.", "")), "denies"},
