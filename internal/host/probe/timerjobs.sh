@@ -2,10 +2,10 @@
 # uses: journal.sh
 
 # previous_run_failed is an awk program. It reads the events of a job, the newest first, and prints the job if the last run that
-# ended has failed after RECENT. That run's start must be among the events too. After a restart by systemd, steady.sh judges the job.
+# ended has failed. That run's start must be among the events too. After a restart by systemd, steady.sh judges the job.
 previous_run_failed='
 event == "start" || event == "" { if (failed != "" && run == failed) { print unit; exit } next }
-failed != "" || event != "failure" || field["__REALTIME_TIMESTAMP"] / 1000000 < ENVIRON["RECENT"] + 0 { exit }
+failed != "" || event != "failure" { exit }
 { failed = run }'
 
 # failed_timer_jobs TIMER...: takes timers whose jobs run now, and prints the jobs whose previous run has failed in the last five minutes.
@@ -15,8 +15,9 @@ failed_timer_jobs() {
     local job loaded starting_message=MESSAGE_ID=7d4958e842da4a758f6c1cdc7b36dcc5
     [ $# != 0 ] && loaded=$(stat -c %.6Y /run/systemd/systemd-units-load) || return 0
     for job in $(timeout 10 systemctl -P Unit show -- "$@"); do
+        [ -n "$(logged_units 5 "$failure_message" "UNIT=$job")" ] || continue
         # shellcheck disable=SC2086 # a list of arguments
         logged 1440 --since="@$loaded" --boot --reverse --lines=6 $event_query $starting_message "UNIT=$job" |
-            RECENT=$(($(date +%s) - 300)) awk "$read_events$previous_run_failed"
+            awk "$read_events$previous_run_failed"
     done
 } 2>/dev/null
