@@ -16,7 +16,7 @@ import (
 func TestScripts(t *testing.T) {
 	for name, text := range map[string]string{
 		"attended":        wrap("marker", attendedScript(time.Minute)+"attended true\n"),
-		"a shell session": scripts, "its script": framed("marker", "true") + lastLine,
+		"a shell session": scripts, "its script": strings.TrimLeft(numbered("marker", "true"), "0123456789"),
 		"a command": wrapCommand("marker", []string{"echo", "it's"}), "its shell": commandShell, "the clean shell": CleanShell,
 	} {
 		tooltest.CheckScript(t, name, text)

@@ -49,19 +49,15 @@ func begins(marker string) string {
 		"printf '\\n%s begin\\n' " + marker + "\n"
 }
 
-// framed is a script between its marks, in a subshell without our input.
-func framed(marker, script string) string {
-	return begins(marker) +
-		"(\n" + script + "\n) </dev/null\n" +
+// numbered is a script as a shell session takes it: after its length, between its marks, and in a subshell without our input.
+func numbered(marker, script string) string {
+	head := begins(marker) + "(\n"
+	tail := "\n) </dev/null\n" +
 		"status=$?\n" +
 		"printf '%s end %s\\n' " + marker + " $status\n" +
-		"printf '%s end %s\\n' " + ofErrors(marker) + " $status >&2\n"
-}
-
-// numbered is a script as a shell session takes it.
-func numbered(marker, script string) string {
-	text := framed(marker, script) + lastLine
-	return strconv.Itoa(len(text)) + "\n" + text
+		"printf '%s end %s\\n' " + ofErrors(marker) + " $status >&2\n" +
+		lastLine
+	return strconv.Itoa(len(head)+len(script)+len(tail)) + "\n" + head + script + tail // copies the script only once
 }
 
 // newShell begins a session. It has nothing to run before the first script is sent.

@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/process"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
 // Lock is the line of hold.sh.
@@ -94,6 +95,9 @@ func (m *Node) guard(call string) error {
 
 // holdScript takes the functions of hold.sh from the front of a script, and runs one that only calls one of them.
 func (m *Node) holdScript(ctx context.Context, text string) (rest string, handled bool, err error) {
+	if !strings.Contains(text, shell.Label+"deploy/hold.sh") { // far quicker than the next search
+		return text, false, nil
+	}
 	front, rest, armed := strings.Cut(text, "eval \"$hold_script\"\n")
 	if !armed {
 		return text, false, nil

@@ -208,8 +208,12 @@ type profileCall struct {
 // profileCallsOf takes the calls of ask_profile, and the functions in front of them, out of a script.
 func profileCallsOf(script string) (calls []profileCall, rest string) {
 	const call = "ask_profile '"
-	begin, first := strings.Index(script, shell.Label+"profile/script/ask.sh"), strings.Index(script, "\n"+call)
-	if begin < 0 || first < 0 {
+	begin := strings.Index(script, shell.Label+"profile/script/ask.sh")
+	if begin < 0 {
+		return nil, script
+	}
+	first := strings.Index(script, "\n"+call)
+	if first < 0 {
 		return nil, script
 	}
 	for rest = script[first+1:]; strings.HasPrefix(rest, call); {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -101,6 +102,7 @@ func (h *Host) Session(ctx context.Context, s remote.Session) (status int, err e
 		}
 		return ended(ctx, h.run(ctx, text.String(), s))
 	}
+	var next []byte
 	for {
 		line, err := in.ReadString('\n')
 		if errors.Is(err, io.EOF) {
@@ -112,7 +114,7 @@ func (h *Host) Session(ctx context.Context, s remote.Session) (status int, err e
 		if err != nil {
 			return remote.NoStatus, fmt.Errorf("the test's host wants the length of a script: %w", err)
 		}
-		next := make([]byte, size)
+		next = slices.Grow(next[:0], size)[:size]
 		if _, err := io.ReadFull(in, next); err != nil {
 			return ended(ctx, err)
 		}
@@ -138,7 +140,9 @@ func (h *Host) run(ctx context.Context, text string, s remote.Session) error {
 	ofErrors, framed, _ := strings.Cut(framed, " >&2\n")
 	_, framed, _ = strings.Cut(framed, beginMark)
 	marker, framed, _ := strings.Cut(framed, "\n")
-	if _, rest, ok := strings.Cut("\n"+framed, commandBegin); ok && !strings.HasPrefix(framed, scriptBegin[1:]) {
+	script, isScript := strings.CutPrefix(framed, scriptBegin[1:])
+	if !isScript && strings.Contains("\n"+framed, commandBegin) {
+		_, rest, _ := strings.Cut("\n"+framed, commandBegin)
 		command, _, _ := strings.Cut(rest, commandEnd)
 		if h.OnCommand == nil {
 			return fmt.Errorf("the test's host runs no commands: %s", command)
@@ -148,9 +152,8 @@ func (h *Host) run(ctx context.Context, text string, s remote.Session) error {
 		status, err := h.OnCommand(ctx, command, s.Stdout, s.Stderr)
 		return end(s.Stderr, ofErrors, status, end(s.Stdout, marker, status, err))
 	}
-	script, ok := strings.CutPrefix(framed, scriptBegin[1:])
 	last := strings.LastIndex(script, scriptEnd)
-	if !ok || last < 0 {
+	if !isScript || last < 0 {
 		return fmt.Errorf("the test's host doesn't know how to run this text: %s", text)
 	}
 	script, after := script[:last], script[last:]

@@ -26,15 +26,15 @@ func (s Script) Runs(programs ...string) bool {
 func Parse(text string) Script {
 	var s Script
 	s.Inputs, text = Assignments(text)
-	for text != "" {
-		line, rest, _ := strings.Cut(text, "\n")
-		names, isLabel := strings.CutPrefix(line, shell.Label)
-		if !isLabel {
-			next := strings.Index(text, "\n"+shell.Label)
-			if next < 0 {
-				break
-			}
-			text = text[next+1:]
+	for {
+		// A search for the label alone is far quicker than one with the newline in front, because scripts have few "#".
+		before, rest, found := strings.Cut(text, shell.Label)
+		if !found {
+			break
+		}
+		names, rest, _ := strings.Cut(rest, "\n")
+		if before != "" && !strings.HasSuffix(before, "\n") {
+			text = rest
 			continue
 		}
 		s.Programs = append(s.Programs, strings.Fields(names)...)

@@ -16,6 +16,7 @@ type Library struct {
 	files  fs.FS
 	others map[string]*Library // by folder; includes this one
 	loaded sync.Map            // from a file's name to its *file
+	used   sync.Map            // from a program's name to its []*file
 }
 
 // file is a script with its comments removed.
@@ -72,7 +73,7 @@ type Program struct {
 // A missing file or input is a bug that no user can cause, so it panics.
 func (l *Library) Program(name string, vars Vars) Program {
 	name = resolve(l.folder, name)
-	p := Program{names: []string{name}, files: l.withUsed(name, map[string]bool{}), inputs: Vars{}, nested: map[string]Program{}}
+	p := Program{names: []string{name}, files: l.filesOf(name), inputs: Vars{}, nested: map[string]Program{}}
 	for _, f := range p.files {
 		for _, input := range slices.Concat(f.Inputs, f.Optional) {
 			switch value := vars[input].(type) {
@@ -88,6 +89,15 @@ func (l *Library) Program(name string, vars Vars) Program {
 		}
 	}
 	return p
+}
+
+// filesOf returns the files of a program, which it collects only once. All callers share the slice.
+func (l *Library) filesOf(name string) []*file {
+	files, ok := l.used.Load(name)
+	if !ok {
+		files, _ = l.used.LoadOrStore(name, l.withUsed(name, map[string]bool{}))
+	}
+	return files.([]*file)
 }
 
 // withUsed returns the files that a file uses, and then the file itself, without those that were seen before.
