@@ -167,7 +167,7 @@ func (t *translation) take(f *pflag.Flag, value string) {
 	case row.How == peers.ByRule:
 		t.theirs[f.Name] = append(t.theirs[f.Name], value)
 	case row.How == peers.Drop:
-		t.drop("--"+f.Name, strings.TrimPrefix(row.Note, "leave it out: "))
+		t.drop("--"+f.Name, row.Note)
 	case row.How == peers.ByHand:
 		t.refused = append(t.refused, row)
 	case replacement != "":

@@ -99,6 +99,8 @@ func (r Row) Names() string {
 // Remedy ends an error about this row: it says what to write, or why there is no equivalent.
 func (r Row) Remedy() string {
 	switch {
+	case r.How == Drop:
+		return "leave it out: " + r.Note
 	case r.Ours == "":
 		return r.Note
 	case r.Note == "":
