@@ -12,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -26,18 +27,13 @@ const historyLimit = 30 * time.Second
 
 // diagnose asks the host why the node has failed. It makes no new connection.
 func (w *Worker) diagnose(ctx context.Context) {
-	ask := func(script string) string {
-		var answer bytes.Buffer
-		// Part of an answer still helps, and without one the reason stays as it is.
-		_ = w.Session.Run(ctx, remote.Script{Doing: "asking the host for the cause", Text: script, Output: &answer, Timeout: diagnosisLimit})
-		return answer.String()
-	}
+	ask := func(script string) string { return w.askForCause(ctx, script) }
 	switch units, room := w.Record.Outcome().Diagnosis(); {
 	case !w.Session.Alive():
 	case w.IsLastWayIn() && w.system != nil:
 		w.Record.Add(record.LockOutSeen(ask(activate.NoLoginScript(w.ID))))
 	case len(units) > 0:
-		w.Record.Add(record.Diagnosed{Journal: diagnosis.Journal(units, ask(diagnosis.JournalScript(units)))})
+		w.Record.Add(record.Diagnosed{Journal: w.readJournal(ctx, units)})
 	case room:
 		p, end := w.Record.Plan(), *w.Record.End()
 		kind := diagnosis.Room(end, ask(diagnosis.RoomScript))
@@ -49,6 +45,18 @@ func (w *Worker) diagnose(ctx context.Context) {
 	if old, units := w.Record.Outcome().MayBeEdited(); len(units) > 0 && w.Session.Alive() {
 		w.Record.Add(record.Edited(strings.Fields(ask(editedScript(old, w.Record.Plan().ToRun(), units)))))
 	}
+}
+
+// askForCause returns what a script prints. Part of an answer still helps, and without one the cause stays unknown.
+func (w *Worker) askForCause(ctx context.Context, script string) string {
+	var answer bytes.Buffer
+	_ = w.Session.Run(ctx, remote.Script{Doing: "asking the host for the cause", Text: script, Output: &answer, Timeout: diagnosisLimit})
+	return answer.String()
+}
+
+// readJournal asks why the first few of these units have failed.
+func (w *Worker) readJournal(ctx context.Context, units []string) message.List {
+	return diagnosis.Journal(units, w.askForCause(ctx, diagnosis.JournalScript(units)))
 }
 
 // editedScript asks which of these units have other settings in the new system than in the old one.

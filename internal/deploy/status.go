@@ -8,7 +8,9 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/status"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
@@ -43,8 +45,8 @@ func (w Visit) Status(ctx context.Context) func() report.Status {
 	r.Time, r.Seconds = at, seconds
 	return func() report.Status {
 		if w.Record.End() != nil || !w.claimLate(&r.Notes) {
-			r.Failure = &report.Result{Next: w.judge(advice.Call{}).Next}
-			r.Failure.Verdict, r.Failure.Reason = w.outcome()
+			r.Verdict, r.Reason = w.outcome()
+			r.Next = w.judge(advice.Call{}).Next
 		}
 		return status.Judge(r, w.tools.Call)
 	}
@@ -57,11 +59,28 @@ func (w Visit) examine(ctx context.Context, r *status.Readings, node nodemap.Nod
 	if !r.SecretsUnread { // the output of a check, or a file's diff, could show a secret that we can't hide
 		r.Beside = w.steps.beside(ctx, node.PuttingAs(r.Plan.Host.Account))
 	}
+	r.KnowsAllSecrets = w.knowsAllSecrets(r.Plan.Host)
+	if units := r.UnitsToExplain(); len(units) > 0 && w.Session.Alive() {
+		r.Journal = w.readJournal(ctx, units)
+	}
+	if len(r.OutdatedProfiles()) > 0 && w.Session.Alive() {
+		histories, _ := w.Session.Read(ctx, session.Reading(w.profiles.Reading(true)+probe.WithoutSystem)) // only a warning depends on them
+		r.ProfileHistories = histories.State
+	}
 	if move, due := r.UntriedBoot(); due && w.tools.Nodes != nil {
 		r.Boot = w.inspect(ctx, []job.Move{move}, true, statusDangerLimit)
 	}
 	r.Downgrades = w.downgradesOf(ctx, r.Returns(), true)
 	r.EntryIsSafe = r.WantsBootEntry() && w.entryIsSafe(ctx, r.Plan)
+}
+
+// knowsAllSecrets reports whether this run has read the secrets that the host's services may have logged. It hasn't with
+// --no-secrets or --untrusted, or without the map that has them.
+func (w Visit) knowsAllSecrets(h host.Host) bool {
+	node := w.job.Node
+	node.DuringReboot = nil
+	hasOtherMap := len(node.Secrets) == 0 && len(h.SecretFacts.Present) > 0
+	return len(node.LeftOut) == 0 && !hasOtherMap && !w.tools.Vault.Lacks(node.Sources())
 }
 
 // entryIsSafe reports whether the files of the running system allow it to become the boot default.

@@ -1,6 +1,8 @@
 package host
 
-import "slices"
+import (
+	"slices"
+)
 
 // Failure is what a failed deploy or rollback adds to the history. Without it, a failed check looks like --goal test, and so does
 // a failed unit after a reboot. Anybody on the host can read it, so it quotes no program.
@@ -19,6 +21,8 @@ type Failure struct {
 	// Downgrades has, for each base system that the host may return to, the services whose data a newer version has opened.
 	// The garbage collector may delete the failed system before anybody asks.
 	Downgrades map[string][]string `json:"downgrades,omitempty"`
+	// FailedDowngrades are those after which units have failed, in this deploy or in the failed ones right before it.
+	FailedDowngrades []string `json:"failedDowngrades,omitempty"`
 }
 
 // followFailure updates [Host.Failure] with the next line of the history. Any activation, boot entry or rollback ends it, also

@@ -36,14 +36,21 @@ type Finding struct {
 	Condition Condition `json:"condition"`
 	// Text says it in a few words.
 	Text string `json:"text"`
+	// Quote is the cause in another program's words: a line of a unit's journal, or what a check has seen. It may contain anything.
+	Quote string `json:"quote,omitempty"`
 }
 
-// Find adds a finding. The worst one comes first, and decides the host's condition.
-func (s *Status) Find(c Condition, text string) {
-	at := slices.IndexFunc(s.Findings, func(f Finding) bool { return f.Condition.Rank() < c.Rank() })
+// Find adds a finding without a quote.
+func (s *Status) Find(c Condition, text string) { s.Add(Finding{Condition: c, Text: text}) }
+
+// Add adds a finding. The worst one comes first, and decides the host's condition. Among equals, those that quote a cause come first.
+func (s *Status) Add(added Finding) {
+	at := slices.IndexFunc(s.Findings, func(f Finding) bool {
+		return f.Condition.Rank() < added.Condition.Rank() || (f.Condition == added.Condition && f.Quote == "" && added.Quote != "")
+	})
 	if at < 0 {
 		at = len(s.Findings)
 	}
-	s.Findings = slices.Insert(s.Findings, at, Finding{c, text})
+	s.Findings = slices.Insert(s.Findings, at, added)
 	s.Condition = s.Findings[0].Condition
 }

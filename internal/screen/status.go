@@ -3,11 +3,13 @@ package screen
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -19,7 +21,7 @@ func statusTable(all []report.Status, s report.Summary, verbose bool, on Layout)
 	var answered, failed []report.Result
 	var details string
 	for _, st := range all {
-		rows = append(rows, []string{st.Node, on.state(st), cmp.Or(Number(runningGeneration(st)), "-"), report.Printable(gistOf(st))})
+		rows = append(rows, []string{st.Node, on.state(st), cmp.Or(Number(runningGeneration(st)), "-"), gistOf(st)})
 		if st.Verdict != "" {
 			failed = append(failed, report.Result{Node: st.Node, Verdict: st.Verdict, Reason: st.Reason, Notes: st.Notes, Next: st.Next, Commands: st.Commands})
 			continue
@@ -61,8 +63,13 @@ func troubleOf(st report.Status, verbose bool) string {
 	if verbose || st.Verdict != "" {
 		return "node " + st.Node
 	}
-	worst := slices.DeleteFunc(slices.Clone(st.Findings), func(f report.Finding) bool { return f.Condition != st.Condition })
-	return fmt.Sprint(worst, st.Next, len(st.Commands) > 0)
+	var worst []string
+	for _, f := range st.Findings {
+		if f.Condition == st.Condition {
+			worst = append(worst, f.Text)
+		}
+	}
+	return fmt.Sprint(st.Condition, worst, st.Next, len(st.Commands) > 0)
 }
 
 // statusDetails is what follows the table about hosts with the same trouble, ending with the commands that help. It is empty if the
@@ -107,9 +114,12 @@ func briefStatusLines(st report.Status) (lines []string) {
 	if should := st.ShouldRun(); should != "" {
 		lines = append(lines, should)
 	}
-	lines = append(lines, besideLines(st, false)...)
+	isInRow := func(item drift.Item) bool { return item.ClosedBy == "" }
+	if slices.ContainsFunc(drift.Differing(st.Beside), func(item drift.Item) bool { return !isInRow(item) }) {
+		lines = append(lines, besideLines(st, false)...)
+	}
 	rest := st.Host
-	rest.FailedUnits, rest.OpenSteps, rest.RebootPending = nil, nil, nil
+	rest.FailedUnits, rest.Restarting, rest.OpenSteps, rest.RebootPending = nil, nil, nil, nil
 	return append(lines, rest.Remarks()...)
 }
 
@@ -176,19 +186,22 @@ func (s Layout) state(st report.Status) string {
 	}
 }
 
-// gistOf says why a host is as it is or, without a finding, what it runs.
+// gistOf says why a host is as it is or, without a finding, what it runs. A finding with a quote has a line of its own.
 func gistOf(st report.Status) string {
-	var texts []string
+	var gist, separator string
 	for _, f := range st.Findings {
 		if f.Condition == report.Outdated && st.Condition != report.Outdated {
 			f.Text = string(report.Outdated) // what it runs is the lesser news
 		}
-		texts = append(texts, f.Text)
+		if f.Quote != "" {
+			gist = strings.TrimPrefix(gist+"\n", "\n") + report.Printable(f.Text+": "+strings.Join(strings.Fields(f.Quote), " "))
+			separator = "\n"
+			continue
+		}
+		gist += separator + report.Printable(f.Text)
+		separator = "; "
 	}
-	if len(texts) == 0 {
-		return st.Provenance()
-	}
-	return strings.Join(texts, "; ")
+	return cmp.Or(gist, report.Printable(st.Provenance()))
 }
 
 // statusEnding counts the hosts by state. all has the worst last.
@@ -202,10 +215,10 @@ func statusEnding(all []report.Status, s report.Summary) string {
 		if partly := st.SecretsUnread && wasCompared(st); severity(st) <= 0 && !partly {
 			good++
 		} else {
-			others = Share(others, st.Node, report.Printable(stateWord(st)), "")
+			others = Share(others, st.Node, report.Printable(countedAs(st)), "")
 		}
 	}
-	if what == "answered" { // which is true of a broken host too
+	if !slices.ContainsFunc(all, wasCompared) { // a broken host has answered too
 		good = len(slices.DeleteFunc(slices.Clone(all), func(st report.Status) bool { return st.Verdict != "" }))
 	}
 	text := report.Counted(len(all), "node") + " " + what
@@ -213,12 +226,20 @@ func statusEnding(all []report.Status, s report.Summary) string {
 		text = fmt.Sprintf("%d of %s", good, text)
 	}
 	for _, state := range others {
-		text += fmt.Sprintf(", %d %s", len(state.Nodes), strings.Replace(state.Key, "needs reboot", "to reboot", 1))
+		text += fmt.Sprintf(", %d %s", len(state.Nodes), state.Key)
 	}
 	if s.Interrupted {
 		text = "interrupted: " + text
 	}
 	return text + ", in " + duration(s.Seconds)
+}
+
+// countedAs is the word for a host's state after a number.
+func countedAs(st report.Status) string {
+	if st.Condition == report.AwaitsReboot {
+		return "to reboot"
+	}
+	return stateWord(st)
 }
 
 // statusLines returns the details of a host that is broken or, if verbose is set, all that is known about any host.
@@ -250,7 +271,7 @@ func statusLines(st report.Status, verbose bool) []string {
 		}
 	}
 	for _, r := range notableRuns(st, verbose) {
-		say("run %s", failedActivation.ReplaceAllString(r, ": the activation failed (exit code $1)"))
+		say("run %s", r)
 	}
 	if should := st.ShouldRun(); should != "" {
 		say("%s", should)
@@ -262,20 +283,24 @@ func statusLines(st report.Status, verbose bool) []string {
 	return append(lines, st.Remarks()...)
 }
 
-// failedActivation matches the end of such a run, as the JSON of a status has it.
-var failedActivation = regexp.MustCompile(` test: ended with ([1-9][0-9]*)$`)
-
 // notableRuns returns the records of earlier deploys to show: the last one, unless it succeeded
 // and the host is as wanted, or all of them.
 func notableRuns(st report.Status, all bool) []string {
-	well := st.LastRun != nil && st.LastRun.State == "ended" && st.LastRun.ExitStatus == "0"
+	if len(st.Runs) == 0 {
+		return nil
+	}
+	runs, last := slices.Clone(st.Runs), cmp.Or(st.LastRun, &host.Run{})
+	well := last.State == "ended" && last.ExitStatus == "0"
+	if code, _ := strconv.Atoi(last.ExitStatus); code > 0 && last.Name == host.Activating {
+		runs[len(runs)-1] = fmt.Sprintf("%s: the activation failed (exit code %d)", last.ID, code)
+	}
 	switch {
-	case all || len(st.Runs) == 0:
-		return st.Runs
+	case all:
+		return runs
 	case well && len(systemDrift(st)) == 0:
 		return nil
 	}
-	return st.Runs[len(st.Runs)-1:]
+	return runs[len(runs)-1:]
 }
 
 // generationLines lists the generations, the newest first.

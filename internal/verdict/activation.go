@@ -230,8 +230,14 @@ func (a Activated) said(seen []string) (reasons []string) {
 // Reboot compares a host after a reboot with what it was before. [Switched] means that it runs
 // the wanted system and that no unit has suffered.
 func Reboot(a Activated) Decision {
-	if a.After.Running != a.Wanted {
-		return Decision{Verdict: Rebooted, Reason: "the host rebooted into " + show(a.After.Running)}
+	switch booted, running := a.After.Booted, a.After.Running; {
+	case running == a.Wanted:
+	case booted == a.Wanted && running != "":
+		return Decision{Verdict: Superseded, Reason: "the host booted the new system, but something has since switched it to " + show(running)}
+	case booted != "" && booted != running:
+		return Decision{Verdict: Rebooted, Reason: "the host rebooted into " + show(booted) + ", and now runs " + show(running)}
+	default:
+		return Decision{Verdict: Rebooted, Reason: "the host rebooted into " + show(running)}
 	}
 	d := a.units(a.Blame.Failures(a.Baseline, a.After))
 	log := a.After.BootLog

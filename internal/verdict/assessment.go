@@ -20,8 +20,13 @@ type Assessment struct {
 	// the [StartingPoint].
 	LastGood string
 
-	// Failed units make the host broken. Ignored ones don't, and neither do Excused ones, which only wait for a working network.
-	Failed, Ignored, Excused []string
+	// Failed units make the host broken. Ignored and Transient ones don't, and neither do Excused ones, which only wait for a
+	// working network.
+	Failed, Ignored, Transient, Excused []string
+	// Crashing are the services that run for now, but that systemd has just restarted.
+	Crashing []string
+	// Blamed are the failed and crashing units that count against the last deploy.
+	Blamed []string
 	// Damage is what the last deploy did to other units, if it has not succeeded.
 	Damage Damage
 	// Failure is that of the last deploy or rollback if the host still runs its system, and LeftBehind is that failure otherwise.
@@ -39,6 +44,8 @@ type Assessment struct {
 	Rollback Rollback
 	// Downgraded are the services that now run an older version on data which a failed deploy has opened.
 	Downgraded []string
+	// FailedDowngrades are those after which units have failed. No rollback to another system helps then.
+	FailedDowngrades []string
 	// RebootHelps says that a reboot starts the running system or one that was staged, and doesn't undo anything.
 	RebootHelps bool
 	// EntryObstacle is why the running system must not become the boot default. If it is empty, the system's files decide.
@@ -52,6 +59,8 @@ type Rollback struct {
 	Specialisation *string
 	// Reboots says that the host has booted the system that it leaves. OnlySecrets says that it keeps its system.
 	Reboots, OnlySecrets bool
+	// Unconfirmed says that the rollback timer has undone the last switch to that system, so it may lock us out.
+	Unconfirmed bool
 }
 
 // Assess tells the story of a host. ignores reports whether its node ignores a unit.
@@ -59,7 +68,7 @@ func Assess(h host.Host, ignores func(unit string) bool) Assessment {
 	a := Assessment{Runs: h.Running, Boots: h.NextBoot(), LastGood: StartingPoint(h, "")}
 	base := h.BaseOf(h.Running)
 	if f := h.Failure; f != nil {
-		a.Downgraded = f.Downgrades[base]
+		a.Downgraded, a.FailedDowngrades = f.Downgrades[base], f.FailedDowngrades
 		switch {
 		case f.Verdict == "":
 		case f.System == base && !Verdict(f.Verdict).Is(Undone):
@@ -75,6 +84,7 @@ func Assess(h host.Host, ignores func(unit string) bool) Assessment {
 		a.assessHistory(h)
 	}
 	a.assessUnits(h, ignores)
+	a.assessData(h)
 	a.assessBoot(h, fates[h.Profile])
 	return a
 }
@@ -123,6 +133,7 @@ func RollbackTo(h host.Host, to Destination) Rollback {
 	}
 	base := h.BaseOf(h.Running)
 	r := Rollback{Destination: to, Reboots: h.BaseOf(h.Booted) == base && base != to.System, OnlySecrets: h.HasOldSecrets() && base == to.System}
+	r.Unconfirmed = TimerUndid(h, to.System)
 	var whenLeft string
 	for _, c := range h.Changes {
 		if c.Before.Running == to.System && c.System != to.System && base != to.System {
@@ -138,15 +149,44 @@ func RollbackTo(h host.Host, to Destination) Rollback {
 
 func (a *Assessment) assessUnits(h host.Host, ignores func(unit string) bool) {
 	a.Ignored = filter(h.FailedUnits, ignores)
+	a.Transient = minus(intersect(h.FailedUnits, h.Units.Names(func(u host.Unit) bool { return u.Transient })), a.Ignored)
 	a.Excused = Blame{LastGood: a.LastGood, Ignore: ignores}.excused(networkWait, h)
-	a.Failed = minus(h.FailedUnits, slices.Concat(a.Ignored, a.Excused))
-	var newlyFailed []string
+	a.Failed = minus(h.FailedUnits, slices.Concat(a.Ignored, a.Transient, a.Excused))
+	a.Crashing = filter(h.Restarting, func(unit string) bool { return !ignores(unit) })
 	if Unproven(h) {
 		a.Damage = DamageOf(h).without(ignores)
-		newlyFailed = failedSinceActivation(h)
 	}
+	a.Blamed = intersect(slices.Concat(a.Failed, a.Crashing), a.suspects(h))
 	scriptFailed := a.Failure != nil && Verdict(a.Failure.Verdict) == ActivationFailed
-	a.StillFails = scriptFailed || len(intersect(a.Failed, newlyFailed))+len(a.Damage.Units()) > 0
+	a.StillFails = scriptFailed || len(a.Blamed)+len(a.Damage.Units()) > 0
+}
+
+// suspects are the units whose trouble counts against the last deploy: by the host's notes from before it, or by what that
+// deploy and its watch have seen.
+func (a *Assessment) suspects(h host.Host) (units []string) {
+	if Unproven(h) {
+		units = slices.Concat(failedSinceActivation(h), minus(h.Restarting, h.Unproven.FailedBefore))
+	}
+	if h.SecretsOpen {
+		units = append(units, h.SecretUnits...)
+	}
+	if a.Failure != nil {
+		units = append(units, a.Failure.Units...)
+	}
+	if watch := OpenWatch(h.Changes, h.BaseOf(h.Running)); watch != nil {
+		units = append(units, watch.Units...)
+	}
+	return units
+}
+
+// assessData withdraws a rollback that would lead further away from data which a newer version has opened.
+func (a *Assessment) assessData(h host.Host) {
+	if len(a.FailedDowngrades) == 0 && len(a.Blamed) > 0 && !h.HasOldSecrets() {
+		a.FailedDowngrades = a.Downgraded
+	}
+	if len(a.FailedDowngrades) > 0 && a.Rollback.System != h.BaseOf(h.Running) {
+		a.Rollback = Rollback{}
+	}
 }
 
 // assessBoot gets the fate of the profile's system.
@@ -190,16 +230,10 @@ func (a *Assessment) activationHasWorked(h host.Host) bool {
 	return false
 }
 
-// HasLeft reports whether the host has left a system because that failed, or was rolled back.
-func (a Assessment) HasLeft(h host.Host, system string) bool {
-	if f := a.LeftBehind; f != nil && f.System == system && (len(f.Units) > 0 || f.Step+f.Snippet != "") {
-		return true
-	}
-	return a.History != nil && system != h.BaseOf(a.Runs) && slices.Contains([]Fate{FateRolledBack, FateFailed}, a.History.Fates[system])
+// BrokenUnits names the units that have failed, that keep crashing since the last deploy, or that are damaged.
+func (a Assessment) BrokenUnits() []string {
+	return slices.Concat(a.Failed, intersect(a.Crashing, a.Blamed), a.Damage.Units())
 }
-
-// BrokenUnits names the units that have failed or are damaged.
-func (a Assessment) BrokenUnits() []string { return slices.Concat(a.Failed, a.Damage.Units()) }
 
 // DescribeFailure says in a few words how the last deploy or rollback has failed.
 func DescribeFailure(f *host.Failure) string {
@@ -214,4 +248,9 @@ func DescribeFailure(f *host.Failure) string {
 		return "no SSH login succeeded after the last deploy"
 	}
 	return fmt.Sprintf("the last deploy ended as %q", f.Verdict)
+}
+
+// HasKernelParts reports whether the parts of a system that wait for a reboot include one that a driver depends on.
+func HasKernelParts(pending []string) bool {
+	return slices.Contains(pending, "kernel") || slices.Contains(pending, "kernel-modules")
 }

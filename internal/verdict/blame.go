@@ -70,12 +70,16 @@ func (b Blame) among(failed []string, old Baseline, now host.Host) []string {
 }
 
 // Trouble says what doesn't work on a host that has returned to its old system.
-func (b Blame) Trouble(old Baseline, now host.Host) (wrong []string) {
-	if failed := b.Failures(old, now); len(failed) > 0 {
+func (b Blame) Trouble(old Baseline, now host.Host) []string {
+	return unitTrouble(b.Failures(old, now), now.UnitsUnread)
+}
+
+func unitTrouble(failed []string, unread string) (wrong []string) {
+	if len(failed) > 0 {
 		wrong = append(wrong, named("these units have newly failed: ", failed))
 	}
-	if now.UnitsUnread != "" {
-		wrong = append(wrong, "its failed units could not be listed: "+now.UnitsUnread)
+	if unread != "" {
+		wrong = append(wrong, "its failed units could not be listed: "+unread)
 	}
 	return wrong
 }

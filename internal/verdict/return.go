@@ -24,6 +24,8 @@ type Returned struct {
 	// After is the host after it, if Seen.
 	After host.Host
 	Seen  bool
+	// Later is a reading of the failed units after restarts that have followed; nil without one.
+	Later *host.Host
 	// Damage names units that stopped working without failing.
 	Damage Damage
 }
@@ -62,7 +64,12 @@ func Return(r Returned) Decision {
 
 // trouble says what went wrong although the host runs its old system again; empty when nothing did.
 func (r Returned) trouble() string {
-	wrong := slices.Concat(r.Blame.Trouble(r.Baseline, r.After), r.Damage.without(r.Blame.Spares(r.After)).Reasons())
+	failed, unread := r.After.FailedUnits, r.After.UnitsUnread
+	if r.Later != nil {
+		failed = slices.Compact(slices.Sorted(slices.Values(slices.Concat(failed, r.Later.FailedUnits))))
+		unread = r.Later.UnitsUnread
+	}
+	wrong := slices.Concat(unitTrouble(r.Blame.among(failed, r.Baseline, r.After), unread), r.Damage.without(r.Blame.Spares(r.After)).Reasons())
 	if fault := r.After.SSHD.Fault; fault != "" {
 		wrong = append(wrong, "sshd still can't start properly: "+fault)
 	}

@@ -34,6 +34,10 @@ type State struct {
 	Profiled bool
 	// OnlySecrets names those that it has placed, if it has left the system alone.
 	OnlySecrets string
+	// Rollback says that the run is one, so that its "new" system is the older one.
+	Rollback bool
+	// BootsIsNoted says that a note names the system that a reboot starts, so that no text has to.
+	BootsIsNoted bool
 }
 
 var anyHost = State{Runs: Wanted, Boots: whichever}
@@ -61,10 +65,10 @@ func StateOf(probe, last host.Host, toRun, toBoot string) State {
 
 var phrases = map[Which]struct{ runs, boots, rescue string }{
 	Unread:     {"deploy-ssh can't tell which system the host runs", "deploy-ssh can't tell which system a reboot starts.", "use its console"},
-	Old:        {"The host runs its old system", "A reboot starts the previous system.", "reboot it"},
-	Wanted:     {"The host runs the new system", "A reboot starts the new system.", "choose an earlier generation in its boot menu"},
+	Old:        {"The host runs {old}", "A reboot starts {previous}.", "reboot it"},
+	Wanted:     {"The host runs {new}", "A reboot starts {new}.", "choose an earlier generation in its boot menu"},
 	LastBooted: {"The host runs the system that it had booted before", "A reboot starts the system that the host had booted before.", "reboot it"},
-	Other:      {"The host runs another system", "A reboot starts neither the new system nor the previous one.", "use its console"},
+	Other:      {"The host runs another system", "A reboot starts neither {new} nor the previous one.", "use its console"},
 	None:       {"The host has its profiles", "", "use its console"},
 	whichever:  {"", "The result says which system a reboot starts.", "reboot it into the old system"},
 }
@@ -84,10 +88,22 @@ func (s State) Say(text string) string {
 	case isContrast && s.Runs == None:
 		text = strings.ToUpper(rest[:1]) + rest[1:]
 	}
+	if s.BootsIsNoted {
+		text = strings.TrimSuffix(text, "{boots}")
+	}
 	anything, untouched := "anything was changed on the host", "the host was not touched"
 	if s.Touched {
 		anything, untouched = "the activation", unactivated
 	}
-	return strings.TrimSpace(strings.NewReplacer("{runs}", phrases[s.Runs].runs, "{boots}", phrases[s.Boots].boots, "{rescue}", phrases[s.Boots].rescue,
+	text = strings.TrimSpace(strings.NewReplacer("{runs}", phrases[s.Runs].runs, "{boots}", phrases[s.Boots].boots, "{rescue}", phrases[s.Boots].rescue,
 		"{anything}", anything, "{untouched}", untouched, "{unactivated}", unactivated).Replace(text))
+	if s.Rollback {
+		return rollbackNames.Replace(text)
+	}
+	return deployNames.Replace(text)
 }
+
+var (
+	deployNames   = strings.NewReplacer("{new}", "the new system", "{old}", "its old system", "{previous}", "the previous system")
+	rollbackNames = strings.NewReplacer("{new}", "the rollback's target", "{old}", "the system that you wanted to leave", "{previous}", "the same system as before the rollback")
+)

@@ -6,7 +6,9 @@
 // A verdict never follows from an ssh exit status. What nobody has read from the host is [Unknown].
 package verdict
 
-import "slices"
+import (
+	"slices"
+)
 
 // Verdict is the result of one node. The zero value means that there is none.
 type Verdict string
@@ -203,10 +205,10 @@ var table = []Row{
 		"The activation, a unit or a step after it failed, so the host was rolled back to its old system or secrets.",
 		"Fix the new system or secret, then run again."},
 	{Unfinalized, Failed, Maybe, other,
-		"{runs}. The boot entry for the new system was not completed. {boots}",
+		"{runs}. The boot entry for {new} was not completed. {boots}",
 		"Fix the error, then run again; a host that already runs this system is not activated twice."},
 	{NotRebooted, Failed, Yes, other,
-		"The host is set to boot the new system, but the requested reboot did not start.",
+		"The host is set to boot {new}, but the requested reboot did not start.",
 		"Fix what kept the host from rebooting, then run again."},
 	{Skipped, Neither, No, other,
 		"The host is offline, which is no failure for an optional node or with --skip-offline.",

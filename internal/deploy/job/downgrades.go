@@ -37,7 +37,7 @@ func Downgraded(a verdict.Assessment) []string {
 	if len(a.Downgraded) == 0 {
 		return nil
 	}
-	return []string{"leaving the failed system has downgraded " + strings.Join(a.Downgraded, ", ") + DataStays}
+	return []string{"returning to this system has downgraded " + strings.Join(a.Downgraded, ", ") + DataStays}
 }
 
 // Moves lists them all.

@@ -155,18 +155,35 @@ func (p *Plan) Compare(s Services) Comparison {
 // UpgradeWarnings are what the operator should hear before the activation.
 func (p *Plan) UpgradeWarnings() []string {
 	c := p.Comparison
-	changed := slices.DeleteFunc(slices.Clone(c.Brought), func(u upgrade.Upgrade) bool {
-		return u.Before == "" || (p.Rollback == nil && !u.Downgrade)
-	})
-	switch {
-	case p.Rollback == nil:
-		return append(Downgrades{Made: changed}.Lines(), p.BackupWarnings()...)
-	case c.Failure != "":
-		return []string{"could not check what this downgrades: " + c.Failure}
-	case len(changed) > 0 && p.Destination.Generation > p.Host.Generation:
-		return []string{"this upgrades " + upgrade.List(changed)}
+	if p.Rollback == nil {
+		downgrades := slices.DeleteFunc(slices.Clone(c.Brought), func(u upgrade.Upgrade) bool { return u.Before == "" || !u.Downgrade })
+		return append(Downgrades{Made: downgrades}.Lines(), p.BackupWarnings()...)
 	}
-	return Downgrades{Made: changed}.Lines()
+	if c.Failure != "" {
+		return []string{"could not check what this downgrades: " + c.Failure}
+	}
+	downgrades, upgrades := p.RollbackChanges()
+	warnings := Downgrades{Made: downgrades}.Lines()
+	if len(upgrades) > 0 {
+		warnings = append(warnings, "this upgrades "+upgrade.List(upgrades))
+	}
+	return warnings
+}
+
+// RollbackChanges sorts the services that get another version in a rollback. Where the versions have no order, the order of the
+// generations decides.
+func (p *Plan) RollbackChanges() (downgrades, upgrades []upgrade.Upgrade) {
+	goesForward := p.Destination.Generation > p.Host.Generation
+	for _, u := range p.Comparison.Brought {
+		switch {
+		case u.Before == "":
+		case u.IsLower(), u.MayDowngrade() && !goesForward:
+			downgrades = append(downgrades, u)
+		default:
+			upgrades = append(upgrades, u)
+		}
+	}
+	return downgrades, upgrades
 }
 
 // DescribeUpgrades fills in the record of the verb plan.

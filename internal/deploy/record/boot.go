@@ -164,7 +164,7 @@ func (e Rebooted) assess(r *Record) (f finding) {
 		Wanted: r.plan.ToBoot(), Baseline: booted.Baseline, After: now, Blame: r.System().blame(),
 		Damage: verdict.CompareBoot(booted.Baseline.Down, now.Units),
 	})
-	if e.Unplaced != nil && d.Verdict != verdict.Rebooted {
+	if e.Unplaced != nil && now.Running == r.plan.ToBoot() {
 		return ends(verdict.Degraded, "after the reboot into the new system: "+e.Unplaced.Text).because(cause.SecretsAmiss)
 	}
 	if f.note(d.Notes...); d.Verdict != verdict.Switched && !f.accepts(r, d) {

@@ -64,6 +64,9 @@ func (Downgrades) assess(*Record) finding { return finding{} }
 func (r Outcome) tellAboutData(result *report.Result, c advice.Case) {
 	p := r.plan
 	found, _ := last[Downgrades](r.Record)
+	if len(c.FailedDowngrades) > 0 { // no rollback is offered
+		found.ByRollback = nil
+	}
 	kept, triedEntry := last[UpgradeKept](r.Record)
 	hasEntry := triedEntry && kept.failure(r.Record) == ""
 	result.Notes = append(result.Notes, p.BackupWarnings()...)

@@ -36,7 +36,42 @@ func (r Outcome) ownFailure() *host.Failure {
 	}
 	isBroken := end.Verdict.Is(verdict.Damaged) || f.Step != ""
 	f.NewSystem = isBroken && p.Rollback == nil && p.Host.BaseOf(p.Assessment.LastGood) != p.ToBoot()
+	f.FailedDowngrades = r.failedDowngrades()
 	return f
+}
+
+// failedDowngrades are the downgrades after which units have failed: in this run, or in the failed ones right before it. A deploy
+// of an older version doesn't count if the last good system has the newer one, because its rollback then leads back to the data.
+func (r Outcome) failedDowngrades() []string {
+	p := r.plan
+	all := slices.Clone(p.Assessment.FailedDowngrades)
+	hasMoved := p.Host.BaseOf(p.Host.Running) != p.ToBoot() && r.Last().Running == p.ToRun()
+	if !hasMoved || len(r.End().Units) == 0 {
+		return all
+	}
+	earlier := cmp.Or(p.Host.Failure, &host.Failure{}).Downgrades
+	all = append(all, earlier[p.ToBoot()]...)
+	var own []upgrade.Upgrade
+	switch lastGoodIsOlder := len(earlier[p.Host.BaseOf(p.Assessment.LastGood)]) > 0; {
+	case p.Rollback != nil:
+		own, _ = p.RollbackChanges()
+	case lastGoodIsOlder:
+		own = slices.DeleteFunc(slices.Clone(p.Comparison.Brought), func(u upgrade.Upgrade) bool { return !u.Downgrade })
+	}
+	for _, u := range own {
+		all = append(all, u.String())
+	}
+	return sortedOnce(all)
+}
+
+// lastingDowngrades are the failed downgrades that status will find after this run. They include those of an automatic rollback.
+func (r Outcome) lastingDowngrades() []string {
+	h := r.leftHost()
+	if f := r.ownFailure(); f != nil {
+		f.Downgrades = r.downgradesBySystem()
+		h.Failure = f
+	}
+	return verdict.Assess(h, r.job.Node.Ignores).FailedDowngrades
 }
 
 // openFailure is the one that the host should remember now: this deploy's own, or an earlier one that it has not repaired.
@@ -54,7 +89,7 @@ func (r Outcome) openFailure() *host.Failure {
 // OutcomeLine returns the line that the host's history needs after the deploy with this id; nil if it needs none.
 func (r Outcome) OutcomeLine(id string) *host.Change {
 	p, f := r.plan, r.openFailure()
-	if r.ownFailure() != nil && p.Rollback == nil {
+	if r.ownFailure() != nil {
 		f.Downgrades = r.downgradesBySystem()
 	}
 	remembered := p.Host.Failure

@@ -49,6 +49,8 @@ func Judge(r *Record, call advice.Call) report.Result {
 		c.Chosen, c.Selector = p.Targets[0].Chosen, c.Node+"."+p.Targets[0].Name
 	}
 	c.Edited = r.Outcome().editedUnits()
+	c.FailedDowngrades = r.Outcome().lastingDowngrades()
+	c.PendingKernel = happened[Activated](r) && !happened[Down](r) && verdict.HasKernelParts(now.NeedsReboot)
 	c.OnDeployer = p.OnDeployer()
 	c.NoTimer = happened[Activated](r) && p.Settings.ConfirmTime() == 0
 	result.Rollback, c.Rollback = p.Rollback != nil, p.Rollback != nil
@@ -62,6 +64,7 @@ func Judge(r *Record, call advice.Call) report.Result {
 	if r.Answered() {
 		result.From, c.State = new(p.Host.Systems), verdict.StateOf(p.Host, now, p.ToRun(), p.ToBoot())
 		c.State.Touched, c.State.Profiled = r.Outcome().touched(), r.has(profileTouched)
+		c.State.BootsIsNoted = !r.has(activated) && len(r.System().rebootNotes()) > 0
 		if kept, ok := last[UpgradeKept](r); ok && !kept.Seen {
 			c.State.Boots = verdict.Unread
 		}

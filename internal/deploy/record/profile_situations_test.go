@@ -120,7 +120,7 @@ func TestProfileBesideASystem(t *testing.T) {
 		"a busy first one restores the secrets":       {newPassword, first(record.ProfileRun{Waited: time.Minute}), then(record.Placed{Names: []string{"password"}}), secrets(record.Revert)},
 		"it is no fault of the rebooted system":       {withReboot, probe, finalize(), reboot(), busy, rejects(false)},
 		"but that system's check has not run":         {withReboot, with(health), probe, finalize(), reboot(), busy, rejects(true)},
-		"two roll back, the last one first":           {withHome, with(health), alone, switched, homeSwitched, fail(health, denied), rollsBack("hometools"), omits("no old system"), putBack("0"), is(verdict.AfterFailed)},
+		"two roll back, the last one first":           {withHome, with(health), alone, switched, homeSwitched, fail(health, denied), rollsBack("hometools"), omits("had this system before"), putBack("0"), is(verdict.AfterFailed)},
 		"it is busy when it should roll back": {unhealthy, func(w *world) {
 			w.add(record.ProfileReturned{Target: w.r.Profiles().Switched()[0], ProfileRun: record.ProfileRun{Waited: time.Minute}})
 		}, profileIs(verdict.Switched), says("NOT ROLLED BACK")},

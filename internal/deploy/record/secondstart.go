@@ -96,8 +96,7 @@ func (r System) rollbackAfter(restart verdict.Renewed) finding {
 	}
 	back := r.entries[i].event.(WentBack).returned(r.until(i))
 	back.Blame.Ignore = func(unit string) bool { return slices.Contains(repaired, unit) || r.job.Node.Ignores(unit) }
-	back.After.FailedUnits = sortedOnce(slices.Concat(back.After.FailedUnits, restart.After.FailedUnits))
-	back.After.UnitsUnread = restart.After.UnitsUnread
+	back.Later = &restart.After
 	f.end = new(*r.End())
 	f.end.Reason = verdict.Return(back).Reason
 	f.provesRollback = back.Proves() && len(repaired) == len(restart.Restarted)

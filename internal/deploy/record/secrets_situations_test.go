@@ -82,7 +82,7 @@ func TestRotatingASecret(t *testing.T) {
 			shows("placed password; restarted with new secrets: " + app)},
 		"the verb rollback restores the old one": {asRollback, func(w *world) { w.now.Generation, w.now.OldSecrets = 4, newSystem }, probe, in(job.Secrets, record.Placed{}),
 			restart, shows("restarted with old secrets: " + app), is(verdict.Updated), says("restored the secrets")},
-		"a check rejects it":                        {with(health), rotated, fail(health, denied), rollsBack("secrets"), omits("no old system")},
+		"a check rejects it":                        {with(health), rotated, fail(health, denied), rollsBack("secrets"), omits("had this system before")},
 		"the units can't be listed":                 {autoRollback, place(nil), systemdHangs, restart, rollsBack("nothing"), is(verdict.Unknown)},
 		"the host has kept no old one":              {autoRollback, place(nil), func(w *world) { w.now.OldSecrets = "" }, appFails, restart, rollsBack("nothing"), hostChanged(verdict.Yes)},
 		"a retry has nothing to write":              {autoRollback, earlierFailure, passwordIs(host.SecretSame), keptOld, probe, then(record.Placed{}), appFails, restart, rollsBack("secrets"), hostChanged(verdict.Yes)},

@@ -69,7 +69,7 @@ func (e Stepped) assess(r *Record) finding {
 	case r.plan.Reboot != "":
 		return ends(verdict.Degraded, e.Why()+"; the host had rebooted into the new system, which it boots by default").because(cause.StepFailed)
 	case e.asksForTheWayBack(r, false) && r.plan.OldSystem() == "" && !r.Last().HasOldSecrets() && len(r.Profiles().returnable()) == 0:
-		return ends(verdict.AfterFailed, e.Why()+"; there is no old system to roll back to")
+		return ends(verdict.AfterFailed, e.Why()+"; not rolled back, because the host had this system before the deploy")
 	}
 	return ends(verdict.AfterFailed, e.Why())
 }

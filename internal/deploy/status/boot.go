@@ -84,9 +84,6 @@ func (r Readings) findDowngrades(s *report.Status, call advice.Call) {
 		s.Notes = append(s.Notes, "the rollback of the last deploy has downgraded "+upgrade.List(found.Made)+job.DataStays)
 	}
 	s.Notes = append(s.Notes, job.Downgrades{ByRollback: found.ByRollback, Failure: found.Failure}.Lines()...)
-	if len(found.ByRollback) > 0 {
-		s.Next += " " + advice.MindTheData
-	}
 	if byReboot := r.downgradesByReboot(); len(byReboot) > 0 {
 		s.Find(report.Fine, "a reboot would downgrade "+upgrade.List(byReboot))
 	}

@@ -21,20 +21,20 @@ import (
 const deployUnderWay = "a deploy is under way"
 
 // describe fills in the host as probed, and how it differs from what is wanted.
-func describe(s *report.Status, p *job.Plan) {
-	h := p.Host
+func (r Readings) describe(s *report.Status) {
+	p, h := r.Plan, r.Plan.Host
 	s.Host, s.Condition = h, report.Fine
 	s.BrokenUnits = p.Assessment.Failed
 	if !p.Assessment.RebootHelps {
 		s.RebootPending = []string{}
 	}
-	for _, r := range h.Runs {
-		if r.State == "confirmed" {
+	for _, run := range h.Runs {
+		if run.State == "confirmed" {
 			continue // a way back that was not needed is no news
 		}
-		s.Runs = append(s.Runs, fmt.Sprintf("%s %s: %s", r.ID, r.Name, r.Describe()))
+		s.Runs = append(s.Runs, fmt.Sprintf("%s %s: %s", run.ID, run.Name, run.Describe()))
 		// Their names begin with the time, so the last one of the list is the last run.
-		s.LastRun = &r
+		s.LastRun = &run
 	}
 	runs, boots := h.Running, h.BaseOf(h.Running) // without an evaluation any base will do
 	if s.Wanted != "" {
@@ -56,7 +56,8 @@ func describe(s *report.Status, p *job.Plan) {
 		}
 	}
 	findDeploy(s, p)
-	findUnits(s, p)
+	r.findFailedUnits(s)
+	findUnits(s, p.Assessment)
 	findOpenSteps(s, p)
 	findFailure(s, p.Assessment)
 	findBoot(s, p.Assessment)
@@ -79,14 +80,15 @@ func holder(p *job.Plan) *host.Hold {
 	return p.Host.Hold
 }
 
-// findFault adds what makes a host broken. In the middle of a deploy it is no fault yet.
-func findFault(s *report.Status, text string) {
+// faultIn is the condition for a fault. In the middle of a deploy, it doesn't make a host broken yet.
+func faultIn(s *report.Status) report.Condition {
 	if s.Condition == report.Deploying {
-		s.Find(report.Deploying, text)
-	} else {
-		s.Find(report.Broken, text)
+		return report.Deploying
 	}
+	return report.Broken
 }
+
+func findFault(s *report.Status, text string) { s.Find(faultIn(s), text) }
 
 // findDeploy adds the deploy that is under way. It must come before all other findings.
 func findDeploy(s *report.Status, p *job.Plan) {
@@ -112,25 +114,18 @@ func whenTimerFires(h host.Host) string {
 	return fmt.Sprintf(" in about %v,", left)
 }
 
-func findUnits(s *report.Status, p *job.Plan) {
-	a := p.Assessment
-	if len(a.Failed) > 0 {
-		findFault(s, "failed: "+strings.Join(a.Failed, ", "))
-	}
+// findUnits adds the damage to units that have not failed, and the failures that don't count.
+func findUnits(s *report.Status, a verdict.Assessment) {
 	for _, reason := range a.Damage.Reasons() {
 		findFault(s, reason)
 	}
 	if s.UnitsUnread != "" {
 		findFault(s, "can't list its units")
 	}
-	if len(a.Ignored) > 0 {
-		s.Find(report.Fine, "failed, but ignored: "+strings.Join(a.Ignored, ", "))
-	}
-	if len(a.Excused) > 0 {
-		s.Find(report.Fine, "failed, but the host has its addresses and routes: "+strings.Join(a.Excused, ", "))
-	}
-	if crashed := slices.DeleteFunc(slices.Clone(s.Restarting), p.Node.Ignores); len(crashed) > 0 {
-		s.Find(report.Restarting, "just restarted by systemd: "+strings.Join(crashed, ", "))
+	findNamed(s, report.Fine, "failed, but ignored: ", a.Ignored)
+	findNamed(s, report.Fine, "failed, but the host has its addresses and routes: ", a.Excused)
+	if len(a.Transient) > 0 { // a port scan can leave hundreds
+		s.Find(report.Fine, "failed, but transient: "+report.Some(a.Transient))
 	}
 }
 
@@ -156,6 +151,8 @@ func findFailure(s *report.Status, a verdict.Assessment) {
 		s.Find(report.Drifted, "rolled back; the next deploy finishes its steps")
 	case a.Failure != nil && (isUnproven || lacksEntry) && !a.EntryFailed:
 		findFault(s, verdict.DescribeFailure(a.Failure))
+	case isUnproven && a.LeftBehind != nil: // so it had a verdict
+		findFault(s, "the last deploy has not succeeded")
 	case isUnproven:
 		findFault(s, "the last deploy did not finish")
 	}
@@ -184,6 +181,7 @@ func findSystem(s *report.Status, a verdict.Assessment, differences []verdict.Di
 		return slices.ContainsFunc(differences, func(d verdict.Difference) bool { return d.Kind == kind })
 	}
 	runsOther, bootsOther := has(verdict.RunsAnother), has(verdict.BootsAnother)
+	namesDefault := a.RejectedDefault != "" && !a.EntryFailed && a.Boots == s.Profile // see findBoot
 	switch {
 	case s.Condition == report.Deploying: // all of this is what a deploy looks like half-way
 		return
@@ -193,8 +191,11 @@ func findSystem(s *report.Status, a verdict.Assessment, differences []verdict.Di
 		s.Find(report.AwaitsReboot, "the new system starts at the next boot")
 	case runsOther:
 		s.Find(report.Outdated, "runs "+cmp.Or(s.Provenance(), "another system"))
-	case bootsOther && !has(verdict.RunsNone):
+	case bootsOther && !has(verdict.RunsNone) && !namesDefault:
 		s.Find(report.Drifted, "a reboot starts "+s.NameOf(a.Boots))
+	}
+	if run := s.LastRun; runsOther && foundLocked(run) && run.System == s.Wanted && !verdict.Unproven(s.Host) {
+		s.Find(report.Fine, "the last deploy found the host locked, and activated nothing")
 	}
 	if override := verdict.BootOverride(s.Host); override != "" && bootsOther {
 		s.Notes = append(s.Notes, override)
@@ -216,15 +217,20 @@ func findSystem(s *report.Status, a verdict.Assessment, differences []verdict.Di
 	}
 }
 
+// foundLocked reports whether an activation has given up waiting for a lock; see activate/turn.sh.
+func foundLocked(run *host.Run) bool {
+	return run != nil && run.Name == host.Activating && run.ExitStatus == "75"
+}
+
 // findBeside adds the steps and secrets that differ. What no apply mends is a fault.
 func findBeside(s *report.Status) {
 	var differ []string
 	for _, item := range drift.Differing(s.Beside) {
 		switch {
 		case item.State == drift.Unread && item.Step != "":
-			findFault(s, "can't check: "+item.Step)
+			s.Add(report.Finding{Condition: faultIn(s), Text: "can't check: " + item.Step, Quote: item.Saw})
 		case item.ClosedBy == "":
-			findFault(s, "check fails: "+item.Step)
+			s.Add(report.Finding{Condition: faultIn(s), Text: "check fails: " + item.Step, Quote: whatCheckSaw(item)})
 		case item.Secret != "":
 			differ = append(differ, "secret "+item.Secret)
 		default:
@@ -262,4 +268,11 @@ func findProfiles(s *report.Status, p *job.Plan) {
 			s.Find(report.Fine, fmt.Sprintf("%s: generation %d", want.Name, has.Generation))
 		}
 	}
+}
+
+func whatCheckSaw(item drift.Item) string {
+	if len(item.Changes) > 0 {
+		return item.String()
+	}
+	return item.Saw
 }

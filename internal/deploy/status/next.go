@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
@@ -22,11 +21,43 @@ func (r Readings) reach(call advice.Call) advice.Case {
 }
 
 func (r Readings) advise(s *report.Status, call advice.Call) {
-	if s.Condition == report.Broken {
-		next := nextSteps(s, r.Plan, r.reach(call), r.mayNotBoot())
-		s.Next, s.Commands = strings.TrimSpace(next.Next), next.Commands
-	} else if s.Condition == report.Outdated && r.Plan.Assessment.HasLeft(s.Host, s.Wanted) {
-		s.Next = advice.FixTheFlake
+	c := r.reach(call)
+	if s.Condition != report.Broken {
+		s.Next = r.rejected().Warning()
+		s.Commands = advice.ForRestarting(c, r.Plan.Assessment.Crashing)
+		return
+	}
+	c.Log = s.FailedLog()
+	if f := s.Failure; f != nil {
+		c.Cause.Kind = cause.Stored(f.Cause)
+		if _, isInMap := r.Plan.Step(f.Step); isInMap {
+			c.FailedStep = f.Step
+		}
+	}
+	next := advice.ForBroken(c, r.broken(s))
+	s.Next, s.Commands = next.Next, next.Commands
+}
+
+// broken collects the facts that the advice goes by.
+func (r Readings) broken(s *report.Status) advice.Broken {
+	h, a := r.Plan.Host, r.Plan.Assessment
+	hasSecret := func(state host.SecretState) bool {
+		return slices.ContainsFunc(h.Secrets, func(secret host.Secret) bool { return secret.State == state })
+	}
+	runsWanted := s.Wanted == h.BaseOf(h.Running)
+	systemIsOpen := verdict.Unproven(h) || a.Failure != nil || len(h.Lists) > 0
+	return advice.Broken{
+		Assessment:         a,
+		Rejected:           r.rejected(),
+		HasFix:             (s.Wanted != "" && !runsWanted) || hasSecret(host.SecretChanged),
+		Unfinished:         systemIsOpen || h.SecretsOpen || len(h.OpenSteps) > 0 || slices.ContainsFunc(h.Profiles, host.Profile.Unproven),
+		DeployHelps:        applyHelps(s),
+		CheckFails:         slices.ContainsFunc(drift.Differing(s.Beside), func(item drift.Item) bool { return item.ClosedBy == "" }),
+		LacksSecrets:       len(h.SecretFacts.Missing) > 0 || hasSecret(host.SecretMissing),
+		MayNotBoot:         r.mayNotBoot(),
+		WantsDefault:       s.Wanted == h.Profile,
+		PendingKernel:      runsWanted && verdict.HasKernelParts(h.RebootPending),
+		RollbackDowngrades: len(r.Downgrades.ByRollback) > 0,
 	}
 }
 
@@ -62,37 +93,12 @@ func (r Readings) findInContainers(s *report.Status, call advice.Call) {
 	}
 }
 
-// nextSteps returns the advice for a broken host.
-func nextSteps(s *report.Status, p *job.Plan, c advice.Case, mayNotBoot bool) advice.Advice {
-	c.Log = s.FailedLog()
-	b := advice.Broken{Assessment: p.Assessment, MayNotBoot: mayNotBoot, LacksSecrets: len(s.SecretFacts.Missing) > 0}
-	isBad := b.HasLeft(s.Host, s.Wanted) || (mayNotBoot && s.Wanted == s.Profile)
-	if f := s.Failure; f != nil {
-		c.Cause.Kind = cause.Stored(f.Cause)
-		if _, isInMap := p.Step(f.Step); isInMap {
-			c.FailedStep = f.Step
-		}
-	}
-	b.Unfinished = applyHelps(s) && !isBad
-	b.HasFix = s.Wanted != "" && s.Wanted != s.BaseOf(s.Running) && !isBad
-	b.WantsBadSystem = isBad
-	b.CheckFails = slices.ContainsFunc(drift.Differing(s.Beside), func(item drift.Item) bool { return item.ClosedBy == "" && item.State != drift.Unread })
-	for _, secret := range s.Secrets {
-		b.LacksSecrets = b.LacksSecrets || secret.State == host.SecretMissing
-		b.HasFix = b.HasFix || secret.State == host.SecretChanged
-	}
-	return advice.ForBroken(c, b)
-}
-
-// applyHelps reports whether a deploy has something to repair, and no check fails of which the status says that apply doesn't fix it.
+// applyHelps reports whether the host differs from the flake in something that a deploy would repair.
 func applyHelps(s *report.Status) bool {
 	repairable := len(s.Drift)
 	for _, item := range drift.Differing(s.Beside) {
-		switch {
-		case item.State == drift.Unread, item.ClosedBy == drift.Change:
+		if item.State == drift.Unread || item.ClosedBy != drift.Apply {
 			repairable--
-		case item.ClosedBy == "":
-			return false
 		}
 	}
 	return repairable > 0

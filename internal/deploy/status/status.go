@@ -14,6 +14,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
@@ -26,13 +28,19 @@ type Readings struct {
 	Seconds float64
 	// Notes are remarks about the connection.
 	Notes []string
-	// Failure is the result of a visit that has failed. No other reading counts then.
-	Failure *report.Result
+	// Verdict, Reason and Next are set if the visit has failed. No other reading counts then.
+	Verdict      verdict.Verdict
+	Reason, Next string
 
 	// Plan has the probe of the host, and its assessment.
 	Plan *job.Plan
 	// SecretsUnread says that a secret of the node can't be read here. Nothing that could show one is then read from the host.
 	SecretsUnread bool
+	// KnowsAllSecrets says that the run can hide each of the node's secrets in a line of the host's journal.
+	KnowsAllSecrets bool
+	// Journal answers [Readings.UnitsToExplain], and ProfileHistories [Readings.OutdatedProfiles].
+	Journal          message.List
+	ProfileHistories host.State
 	// Beside compares the node's checks, files and secrets with the host.
 	Beside []drift.Part
 	// Boot answers [Readings.UntriedBoot].
@@ -45,14 +53,14 @@ type Readings struct {
 
 // Judge makes the status of a host. call is for the commands that it suggests.
 func Judge(r Readings, call advice.Call) report.Status {
-	if f := r.Failure; f != nil {
+	if r.Verdict != "" {
 		s := r.blank()
-		s.Verdict, s.Reason, s.Next = f.Verdict, f.Reason, f.Next
+		s.Verdict, s.Reason, s.Next = r.Verdict, r.Reason, r.Next
 		return s
 	}
 	s := r.compared()
-	r.advise(&s, call)
 	if s.Condition != report.Deploying {
+		r.advise(&s, call)
 		r.findDowngrades(&s, call)
 		r.findStopped(&s, call)
 		r.findStale(&s, call)
@@ -72,7 +80,7 @@ func (r Readings) blank() report.Status {
 // compared is the status with all findings that decide its condition, and without advice.
 func (r Readings) compared() report.Status {
 	s := r.blank()
-	describe(&s, r.Plan)
+	r.describe(&s)
 	s.SecretsUnread = r.SecretsUnread
 	if s.SecretsUnread {
 		s.Notes = append(s.Notes, "secrets and steps were not compared, because a secret can't be read")

@@ -34,6 +34,10 @@ type Case struct {
 	NoTimer bool
 	// Edited are those of the failed units whose settings the deploy has changed.
 	Edited []string
+	// FailedDowngrades are those after which units have failed, in this run or in the failed ones right before it.
+	FailedDowngrades []string
+	// PendingKernel says that the run has switched to a system whose kernel or kernel modules the host has not booted.
+	PendingKernel bool
 	// OnDeployer says that the host is the machine that we run on, which we never reboot.
 	OnDeployer bool
 	// Rebooted says that the host has booted the new system.
@@ -123,6 +127,9 @@ var byCause = map[cause.Kind]row{
 	cause.OpenKey: {"ssh ignores the key SUBJECT, because others may read it",
 		"Make the file private with chmod 600.",
 		[]command{protect, again}},
+	cause.RootRefused: rootRefused,
+	cause.UnderSudo:   underSudo,
+	cause.NoAgent:     noAgent,
 	cause.NoKey: {"",
 		"Add your key to your ssh agent, or name it in the node's ssh.key or in DEPLOY_SSH_KEY. deploy-ssh never logs in with a password.",
 		[]command{again}},
@@ -444,6 +451,7 @@ func For(c Case) Advice {
 		c.Cause.Kind = cause.UnitsSentBack
 	}
 	c.State.OnlySecrets = report.Some(c.Secrets)
+	c.State.Rollback = c.Rollback
 	general := c.Verdict.On(c.State)
 	r, known := byCause[c.Cause.Kind]
 	if !known {
@@ -455,6 +463,13 @@ func For(c Case) Advice {
 		r = edited
 		c.Cause.Subject = report.Some(c.Edited)
 	}
+	isAboutUnits := c.Cause.Kind == cause.FailedUnits || c.Cause.Kind == cause.UnitsSentBack
+	if len(c.FailedDowngrades) > 0 {
+		c.Left = false
+		if isAboutUnits {
+			r.next = afterFailedDowngrade(c.FailedDowngrades)
+		}
+	}
 	if c.Verdict == verdict.NoLogin && c.NoTimer && c.Cause.Kind != cause.LocalElevation && r.headline == "" {
 		r = row{next: c.State.Say(changedLogin), commands: []command{again}}
 	}
@@ -465,16 +480,20 @@ func For(c Case) Advice {
 		a.Meaning = meanings[cause.LockOutSentBack]
 	case c.Verdict == verdict.RolledBack && c.Cause.Kind != cause.TrialIgnored && c.Cause.Kind != cause.TrialFallbackFailed:
 		a.Meaning = "The host rolled back to its old system by itself."
+		if c.Rollback {
+			a.Meaning = "The host undid the rollback by itself."
+		}
 	}
+	a.Next += permanentLogin(c)
 	a = a.aboutSecrets(c)
-	if c.Rollback {
-		a.Meaning = rollbackWords.Replace(a.Meaning)
-	}
 	if c.Log != "" && c.Verdict != verdict.Degraded && c.Cause.Kind != cause.UnitsSentBack { // there the units' journals say more
 		a.Messages = message.List{{Kind: message.HostLog, Text: "log on the host: " + c.Log, File: c.Log}}
 		a.Reason += "\n" + a.Messages[0].Text
 	}
 	a.add(c, r.commands...)
+	if c.PendingKernel && isAboutUnits && len(c.FailedDowngrades) == 0 {
+		a.suggestKernel(c)
+	}
 	if len(a.Commands) > 0 && len(c.Call.Variables) > 0 {
 		a.Next += " Keep " + strings.Join(c.Call.Variables, ", ") + " set for these commands."
 	}
@@ -499,6 +518,9 @@ func (a *Advice) add(c Case, commands ...command) {
 func (c *Case) Offer(r verdict.Rollback) {
 	c.Left = true
 	c.Back, c.BackTo = r.Generation, r.Specialisation
+	if r.Unconfirmed {
+		c.Back = 0 // so that the operator chooses another generation
+	}
 	c.Rebooted = r.Reboots && !c.OnDeployer && !c.Call.forbidsReboot()
 	c.OldSecrets = r.OnlySecrets
 }

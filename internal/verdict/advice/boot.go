@@ -37,3 +37,14 @@ func clearBootVariable(c Case) report.Command {
 	}
 	return onHost("clear", args...)(c)
 }
+
+// suggestKernel adds a kernel that waits for a reboot as one possible cause of failed units.
+func (a *Advice) suggestKernel(c Case) {
+	const pending = "The host has not booted this system's kernel and modules yet. If a failed unit needs them, as a graphics driver does, "
+	if c.OnDeployer {
+		a.Next = sentences(a.Next, pending+"deploy with --goal boot, and reboot.")
+		return
+	}
+	a.Next = sentences(a.Next, pending+"deploy with --reboot.")
+	a.add(c, rebootInstead)
+}

@@ -27,6 +27,8 @@ type Call struct {
 	Bare func(node string) bool
 	// Caller is the command of a front-end that has made this call; people repeat that one.
 	Caller string
+	// Program, if not empty, takes the place of "deploy-ssh" in a command. It is shell text, and may begin with variables.
+	Program string
 	// NoMap says that --target-host alone leads to the host, so that only the verbs of [WithoutMap] reach it. Implied is the
 	// node's name if no command has to give it.
 	NoMap   bool
@@ -64,7 +66,7 @@ func (c Call) selectsOnly(node string) bool {
 
 // line calls a verb on a node, with the call's arguments and more. Without a node, the flags select the nodes.
 func (c Call) line(verb, node string, more ...string) string {
-	words := []string{"deploy-ssh", verb}
+	words := []string{verb}
 	if c.Ref != "" {
 		words = append(words, c.Ref)
 	}
@@ -85,7 +87,7 @@ func (c Call) line(verb, node string, more ...string) string {
 	} else if len(c.NixArgs) > 0 {
 		more = slices.Concat(more, []string{"--"}, c.NixArgs)
 	}
-	return shell.Line(append(words, more...)...)
+	return cmp.Or(c.Program, "deploy-ssh") + " " + shell.Line(append(words, more...)...)
 }
 
 // command makes a command for a case. Its line is empty if it would not do what it says.
@@ -186,7 +188,7 @@ func removeKernels(c Case) report.Command {
 var restartSocketsScript string
 
 func restartDeaf(c Case) report.Command {
-	sockets := slices.DeleteFunc(slices.Clone(c.Sockets), func(name string) bool { return !unitName.MatchString(name) })
+	sockets := plainUnits(c.Sockets)
 	if len(sockets) == 0 {
 		return report.Command{}
 	}
@@ -296,7 +298,7 @@ func log(c Case) report.Command {
 }
 
 // mostUnits keeps the command of [journal] short.
-const mostUnits = 3
+const mostUnits = 10
 
 func journal(c Case) report.Command {
 	var units []string

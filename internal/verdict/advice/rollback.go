@@ -63,14 +63,6 @@ func init() {
 	meanings[cause.StepAfterRollback] = "The rollback is done, but a step after it failed. {boots}"
 }
 
-// rollbackWords rename the systems in the meaning of a result, because the "new" system of a rollback is the older one.
-var rollbackWords = strings.NewReplacer(
-	"The host rolled back to its old system by itself.", "The host undid the rollback by itself.",
-	"the new system", "the rollback's target",
-	"the previous system", "the same system as before the rollback",
-	"runs its old system", "runs the system that you wanted to leave",
-)
-
 // candidate rolls back to one of [Case.Candidates].
 func candidate(index int) command {
 	return func(c Case) report.Command {

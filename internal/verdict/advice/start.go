@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
 // Start returns the command that starts stopped services on a node's host, if there is one.
@@ -12,8 +13,22 @@ func Start(c Case, services []string) []report.Command { return systemctl(c, "st
 // Restart returns the command that restarts stale services, if there is one.
 func Restart(c Case, services []string) []report.Command { return systemctl(c, "restart", services) }
 
+// resetAndStart starts failed units. systemd refuses to start one that has reached its start limit, until its failure is reset.
+func resetAndStart(c Case, units []string) report.Command {
+	names := shell.Line(plainUnits(units)...)
+	if names == "" {
+		return report.Command{}
+	}
+	return onHost("start", "sh", "-c", "systemctl reset-failed "+names+"; systemctl start "+names)(c)
+}
+
+// plainUnits leaves out the names that must not go into a command.
+func plainUnits(names []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !unitName.MatchString(name) })
+}
+
 func systemctl(c Case, verb string, services []string) []report.Command {
-	services = slices.DeleteFunc(slices.Clone(services), func(name string) bool { return !unitName.MatchString(name) })
+	services = plainUnits(services)
 	command := onHost(verb, append([]string{"systemctl", verb}, services...)...)(c)
 	if len(services) == 0 || command.Line == "" {
 		return nil

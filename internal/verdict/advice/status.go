@@ -1,29 +1,69 @@
 package advice
 
 import (
-	"cmp"
+	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
+// This file has the advice of status, which goes by the state of a host. That of a result goes by the cause of a run's failure.
+
 // Broken describes a host that status has found broken: its assessment, and what the comparison with the flake has added.
 type Broken struct {
 	verdict.Assessment
-	// HasFix says that the flake has another system or other secrets than those that fail.
+	Rejected Rejected
+	// HasFix says that the flake has another system or other secrets than the host.
 	HasFix bool
-	// WantsBadSystem says that the flake still has a system that has failed here, or that was rolled back.
-	WantsBadSystem bool
-	// Unfinished says that a deploy would change the host, or finish an earlier one.
-	Unfinished bool
-	// CheckFails says that a health check fails, and LacksSecrets that some of the node's secrets are missing.
+	// Unfinished says that the last deploy has not succeeded, and DeployHelps that another one has something to repair.
+	Unfinished, DeployHelps bool
+	// CheckFails says that a health check fails or gives no answer, and LacksSecrets that some of the node's secrets are missing.
 	CheckFails, LacksSecrets bool
-	// MayNotBoot says that the default system has a danger for the boot.
-	MayNotBoot bool
+	// MayNotBoot says that the default system has a danger for the boot, and WantsDefault that the flake has that system.
+	MayNotBoot, WantsDefault bool
+	// PendingKernel says that the host runs the flake's system, but not yet its kernel or kernel modules.
+	PendingKernel bool
+	// RollbackDowngrades says that the rollback would start an older version of a service with data.
+	RollbackDowngrades bool
+}
+
+// Rejected is what the flake still has although the host has rolled back from it.
+type Rejected struct {
+	// System has failed, or somebody has rolled it back. Unconfirmed says only that no login has confirmed it.
+	System, Unconfirmed bool
+	Profiles            []string
+	// Secrets differ from those that a rollback has restored. They may have been corrected since.
+	Secrets []string
 }
 
 // FixTheFlake is for a host that differs from the flake for a good reason.
-const FixTheFlake = "Your flake still has the system that the host has rolled back from. Fix or revert that change before you deploy."
+const FixTheFlake = stillInFlake + " Fix or revert that change before you deploy."
+
+const stillInFlake = "Your flake still has the system that the host has rolled back from."
+
+// Warning is empty if nothing was rejected.
+func (r Rejected) Warning() string {
+	var all []string
+	switch {
+	case r.System:
+		all = append(all, FixTheFlake)
+	case r.Unconfirmed:
+		all = append(all, "No login confirmed the system that your flake has, so the host rolled back from it. Find out why before you deploy it again.")
+	}
+	if len(r.Profiles) > 0 {
+		all = append(all, "Your flake still has the version of "+report.Some(r.Profiles)+" that the host has rolled back from. Fix or revert that change before you deploy.")
+	}
+	if len(r.Secrets) > 0 {
+		all = append(all, "The host has rolled back its last change of secrets. Make sure that you have corrected "+report.Some(r.Secrets)+" before you deploy.")
+	}
+	return sentences(all...)
+}
+
+func (r Rejected) any() bool {
+	return r.System || r.Unconfirmed || len(r.Profiles)+len(r.Secrets) > 0
+}
 
 // MindTheData follows advice that offers a rollback which downgrades a service.
 const MindTheData = "A rollback starts an older version on newer data, so have a backup ready."
@@ -32,13 +72,12 @@ const MindTheData = "A rollback starts an older version on newer data, so have a
 func ForBroken(c Case, b Broken) Advice {
 	c.Units, c.Sockets = b.BrokenUnits(), b.Damage.Deaf
 	c.Call = c.Call.only(statusFlags...)
-	c.Call.Verb, c.Call.Caller = "apply", ""
-	c.Call.Repeats, c.Call.Retries = c.Call.Reaches && !c.Call.NoMap, false
+	c.Call.Verb, c.Call.Caller, c.Call.Retries = "apply", "", false
+	c.Call.Repeats = c.Call.Reaches && !c.Call.NoMap && b.mayDeploy() // no row can offer a deploy without this
 	c.retryPurpose = "deploy"
-	if b.Rollback.System != "" {
-		c.Offer(b.Rollback)
-	} else if b.MayNotBoot && b.History != nil && b.History.Rollback.Rule == verdict.KeepsRunning {
-		c.Offer(verdict.Rollback{Destination: b.History.Rollback})
+	target := b.target()
+	if target.System != "" && !target.Unconfirmed {
+		c.Offer(target)
 	}
 
 	r := b.remedy(c)
@@ -50,50 +89,126 @@ func ForBroken(c Case, b Broken) Advice {
 	if b.HasFix {
 		a.add(c, again)
 	}
+	if b.RollbackDowngrades && slices.Contains(a.Commands, goBack(c)) {
+		a.Next = sentences(a.Next, MindTheData)
+	}
+	if target.Unconfirmed {
+		a.Next = sentences(a.Next, fmt.Sprintf("No login confirmed generation %d when the host last switched to it, so choose another one for a rollback.", target.Generation))
+		a.add(c, generations)
+	}
+	if b.mayNeedKernel() {
+		c.Call.Repeats = c.Call.Reaches && !c.Call.NoMap
+		a.suggestKernel(c)
+	}
+	a.Next = sentences(a.Next, b.warning())
 	if len(a.Commands) == 0 {
-		a.add(c, logs("-b", "-p", "warning"))
+		a.add(c, warnings)
 	}
 	return a
 }
 
-// remedy is the table of next steps. The first row that fits the host counts.
+// target is the rollback that would help; it has no system if there is none.
+func (b Broken) target() verdict.Rollback {
+	switch {
+	case b.Rollback.System != "" && !b.failsAfterDowngrade():
+		return b.Rollback
+	case b.MayNotBoot && b.History != nil && b.History.Rollback.Rule == verdict.KeepsRunning:
+		return verdict.Rollback{Destination: b.History.Rollback}
+	}
+	return verdict.Rollback{}
+}
+
+// fails reports whether the host shows right now that what was deployed doesn't work.
+func (b Broken) fails() bool { return b.StillFails || b.CheckFails }
+
+func (b Broken) failsAfterDowngrade() bool { return b.fails() && len(b.FailedDowngrades) > 0 }
+
+func (b Broken) wantsBadSystem() bool { return b.Rejected.any() || (b.MayNotBoot && b.WantsDefault) }
+
+// mayDeploy reports whether nothing shows that a deploy would repeat a failure. After a failed downgrade, any other system
+// may be a still older one.
+func (b Broken) mayDeploy() bool {
+	return !b.wantsBadSystem() && !b.failsAfterDowngrade() && (b.HasFix || !b.fails())
+}
+
+func (b Broken) mayNeedKernel() bool {
+	return b.PendingKernel && len(b.BrokenUnits()) > 0 && !b.wantsBadSystem() && !b.failsAfterDowngrade() && !b.EntryFailed
+}
+
+// warning is about what the flake still has. After a failed downgrade, a revert would lead away from the data.
+func (b Broken) warning() string {
+	if r := b.Rejected; r.System && b.failsAfterDowngrade() {
+		return sentences(stillInFlake, Rejected{Profiles: r.Profiles, Secrets: r.Secrets}.Warning())
+	}
+	return b.Rejected.Warning()
+}
+
+// remedy is the table of next steps. The first row that fits the host counts, and each needs evidence.
 func (b Broken) remedy(c Case) row {
 	const ifItHasPassed = " If the cause was on the host and is gone, deploy again."
-	switch fails := b.StillFails || b.CheckFails; {
+	orRollBack := "."
+	if c.Left {
+		orRollBack = ", or roll back."
+	}
+	startFailed := func(c Case) report.Command { return resetAndStart(c, b.Failed) }
+	canFinish := c.Left && b.Rollback.Rule == verdict.Finishes
+	canRetry := b.DeployHelps && b.mayDeploy()
+	switch {
 	case b.MayNotBoot:
 		return row{next: "Replace the default system before the next reboot.", commands: []command{goBack}}
-	case b.LacksSecrets && b.Unfinished && !b.StillFails:
+	case b.LacksSecrets && len(b.Rejected.Secrets) > 0:
+		return row{next: "Upload the missing secrets."}
+	case b.LacksSecrets && canRetry:
 		return row{next: "Upload the missing secrets, or deploy.", commands: []command{placeSecrets, goBack, again}}
 	case b.LacksSecrets:
 		return row{next: "Upload the missing secrets.", commands: []command{placeSecrets, goBack}}
-	case b.EntryFailed && b.Rollback.Rule == verdict.Finishes:
+	case b.failsAfterDowngrade():
+		return row{next: afterFailedDowngrade(b.FailedDowngrades), commands: []command{journal}}
+	case b.EntryFailed && canFinish:
 		return row{next: "Fix what stopped the boot loader, then finish the rollback.", commands: []command{log, goBack}}
 	case b.EntryFailed && c.Cause.Kind != 0:
 		return byCause[c.Cause.Kind]
 	case b.EntryFailed:
 		return row{next: "Fix what stopped the boot loader, then deploy to make the boot entry.", commands: []command{log, again}}
-	case fails && c.Left:
+	case b.fails() && c.Left && b.RollbackDowngrades:
+		return row{next: "Deploy a fix, or roll back." + ifItHasPassed, commands: []command{journal, goBack}}
+	case b.fails() && c.Left:
 		return row{next: "Roll back, or deploy a fix." + ifItHasPassed, commands: []command{journal, goBack}}
 	case b.StillFails:
 		return row{next: "Deploy a fix." + ifItHasPassed, commands: []command{journal, generations}}
-	case b.Rollback.Rule == verdict.Finishes:
+	case canFinish:
 		return row{next: "Finish the rollback.", commands: []command{goBack}}
-	case b.WantsBadSystem && !c.Left && len(b.Failed) == 0:
-		return row{next: FixTheFlake}
-	case len(b.Failed) > 0 && !c.Left && b.Unfinished:
+	case b.Unfinished && canRetry && !b.CheckFails:
+		return row{next: "The last deploy has not succeeded. Fix what stopped it, then deploy again" + orRollBack, commands: []command{journal, goBack, again}}
+	case len(b.Failed) > 0 && len(b.Downgraded) > 0:
+		return row{next: "Fix the cause, then start the failed units again. If they refuse the data of the newer version, deploy a fix for that one, or restore a backup.", commands: []command{startFailed}}
+	case len(b.Failed) > 0 && canRetry && !c.Left:
 		return row{next: "Fix the cause, then start the failed units again, or deploy.", commands: []command{startFailed, again}}
-	case len(b.Failed) > 0 && !c.Left:
-		return row{next: "Fix the cause, then start the failed units again.", commands: []command{startFailed}}
+	case len(b.Failed) > 0:
+		return row{next: "Fix the cause, then start the failed units again" + orRollBack, commands: []command{startFailed, goBack}}
 	case b.CheckFails:
 		return row{next: "Repair what the check tests, or deploy a fix."}
+	case b.RejectedDefault != "" && c.Left:
+		return row{next: "Roll back, so that a reboot doesn't start that system again.", commands: []command{goBack}}
 	case b.Unfinished && c.Left:
-		return row{next: "The last deploy has stopped before its end. Deploy again to finish it, or roll back.", commands: []command{journal, goBack, again}}
-	case b.Unfinished:
-		return row{commands: []command{journal, again}}
-	case c.Left:
-		return row{next: "Roll back, or deploy a fix." + ifItHasPassed, commands: []command{goBack}}
+		return row{next: "The last deploy has not succeeded. Deploy a fix, or roll back.", commands: []command{journal, goBack}}
+	case canRetry:
+		return row{next: "A deploy restores what differs from your flake.", commands: []command{warnings, again}}
 	}
-	return row{}
+	return row{commands: []command{log}}
 }
 
-func startFailed(c Case) report.Command { return cmp.Or(Start(c, c.Units)...) }
+var warnings = logs("-b", "-p", "warning")
+
+// ForRestarting returns the command that shows why services have crashed, if there is one.
+func ForRestarting(c Case, services []string) []report.Command {
+	var a Advice
+	c.Units = services
+	a.add(c, journal)
+	return a.Commands
+}
+
+// sentences joins those that are not empty.
+func sentences(all ...string) string {
+	return strings.Join(slices.DeleteFunc(all, func(s string) bool { return s == "" }), " ")
+}

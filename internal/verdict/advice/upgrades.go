@@ -1,6 +1,8 @@
 package advice
 
 import (
+	"strings"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
@@ -16,4 +18,10 @@ func MakeBootEntry(c Case, reboots nodemap.Reboot) []report.Command {
 		return []report.Command{command}
 	}
 	return nil
+}
+
+// afterFailedDowngrade is the next step once an older version has failed on data that a newer one had opened.
+func afterFailedDowngrade(downgrades []string) string {
+	return "Units have failed after a downgrade (" + strings.Join(downgrades, ", ") + "). The newer version has opened their data, " +
+		"so an older system is unlikely to help. Deploy a fix for the newer version, or restore a backup."
 }

@@ -23,6 +23,7 @@ const (
 
 // JournalScript asks for the journals of the first few of these failed units.
 func JournalScript(units []string) string {
+	units = installersFirst(units)
 	return scripts.Program("journal.sh", shell.Vars{"units": strings.Join(units[:min(len(units), mostUnits)], "\n")}).String()
 }
 
@@ -67,17 +68,23 @@ func (m *entryText) UnmarshalJSON(data []byte) error {
 }
 
 var (
-	complaint = regexp.MustCompile(`(?i)error|fatal|panic|emerg|exception|fail|refused|denied|invalid|cannot|can't|could not|unable|no such|not found`)
+	complaint = regexp.MustCompile(`(?i)error|fatal|panic|emerg|exception|fail|refused|denied|invalid|cannot|can't|could not|unable|no such|not found|unrecognized|unknown (?:directive|option|setting)`)
 	// ignoredProblem matches a line about a problem that didn't stop the program, in systemd's wording.
 	ignoredProblem = regexp.MustCompile(`, ignoring(\.?$|: )`)
-	// closingRemark matches what mount, nginx and Redis say after they have named the cause.
-	closingRemark = regexp.MustCompile(`dmesg\(1\) may have more|configuration file \S+ test failed$|, aborting\.$`)
+	// closingRemark matches what mount, nginx, Redis and PostgreSQL say after they have named the cause.
+	closingRemark = regexp.MustCompile(`dmesg\(1\) may have more|configuration file \S+ (test failed|contains errors)$|, aborting\.$|` +
+		`still could not bind\(\)$|could not create (any .* sockets|listen socket for \S+)$|due to startup process failure$`)
+	// ownPrefix matches the time and the process id with which many programs begin a line. Its group is nginx's level.
+	ownPrefix = regexp.MustCompile(`^(?:\d+:[A-Z] \d\d \w{3} \d{4} [\d:.]{8,} [#*.-] )?` +
+		`(?:(?:time=|t=|\[)?"?\d{4}[-/]\d\d[-/]\d\d[ T]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z| ?[-+]\d\d:?\d\d| UTC)?["\]]?:?\s+)?` +
+		`(?:\[\d+\]:? +|(\[\w+\] )\d+#\d+: )?`)
 )
 
 // Journal reads the answer of [JournalScript]. It returns a message "UNIT failed: CAUSE" for each unit whose journal shows
 // a failure, and below it the unit's other last lines.
 func Journal(units []string, answer string) (all message.List) {
-	entries := map[string][]entry{}
+	units = installersFirst(units)
+	entries, settings := map[string][]entry{}, map[string][]string{}
 	unit := ""
 	for line := range strings.Lines(answer) {
 		var e entry
@@ -85,12 +92,35 @@ func Journal(units []string, answer string) (all message.List) {
 			unit = strings.TrimSpace(name)
 		} else if json.Unmarshal([]byte(line), &e) == nil {
 			entries[unit] = append(entries[unit], e)
+		} else {
+			settings[unit] = append(settings[unit], strings.TrimSpace(line))
 		}
 	}
 	for _, unit := range units[:min(len(units), mostUnits)] {
-		all = append(all, explain(unit, withoutRuntime(lastFailure(entries[unit])))...)
+		all = append(all, explain(unit, withSettings(withoutRuntime(lastFailure(entries[unit])), settings[unit]))...)
 	}
 	return all
+}
+
+// settingErrors are systemd's errors that don't name the value of their setting, by what systemctl shows of that setting.
+var settingErrors = []struct{ error, setting *regexp.Regexp }{
+	{regexp.MustCompile(`Failed to load environment files`), regexp.MustCompile(`^(EnvironmentFile)s(=.*) \(ignore_errors=no\)$`)},
+	{regexp.MustCompile(`Failed at step USER `), regexp.MustCompile(`^(User)(=.+)$`)},
+	{regexp.MustCompile(`Failed at step GROUP `), regexp.MustCompile(`^(Group)(=.+)$`)},
+}
+
+// withSettings adds to such errors the settings that they are about.
+func withSettings(entries []entry, settings []string) []entry {
+	for i, e := range entries {
+		for _, known := range settingErrors {
+			for _, line := range settings {
+				if m := known.setting.FindStringSubmatch(line); m != nil && known.error.MatchString(string(e.Message)) {
+					entries[i].Message += entryText(" (" + m[1] + m[2] + ")")
+				}
+			}
+		}
+	}
+	return entries
 }
 
 // lastFailure returns the entries of the last start that failed or had to be repeated, or of a later reload that failed. Lines of a process that has ended quickly may name
@@ -134,7 +164,7 @@ func explain(unit string, entries []entry) message.List {
 			switch text = strings.TrimSpace(strings.TrimPrefix(text, unit+": ")); {
 			case text == "" || len(text) > longest || ignoredProblem.MatchString(text):
 			case !e.bySystemd():
-				own = append(own, text)
+				own = append(own, ownPrefix.ReplaceAllString(text, "$1"))
 			case e.Priority <= "5": // a notice or worse
 				if why == "" {
 					beforeExit = len(own)
@@ -142,6 +172,9 @@ func explain(unit string, entries []entry) message.List {
 				why, result = cmp.Or(why, text), cmp.Or(result, e.Result)
 			}
 		}
+	}
+	if known := undecrypted(unit, own); known != nil {
+		return known
 	}
 	verb := " failed"
 	if slices.ContainsFunc(entries, entry.isFailedReload) && result == "" {
@@ -163,7 +196,12 @@ func explain(unit string, entries []entry) message.List {
 	}
 	lines := []string{why}
 	for _, text := range own[max(0, len(own)-mostLines):] {
-		if text != why {
+		// nginx writes an error twice, once after its name.
+		isRepeated := func(shown string) bool {
+			shown = strings.TrimPrefix(shown, verdict.QuoteMark)
+			return shown == text || strings.HasSuffix(shown, ": "+text) || strings.HasSuffix(text, ": "+shown)
+		}
+		if !slices.ContainsFunc(lines, isRepeated) {
 			lines = append(lines, verdict.QuoteMark+text)
 		}
 	}
@@ -177,7 +215,7 @@ func lastComplaint(lines []string) string {
 		return lines[i]
 	}
 	for i, line := range slices.Backward(lines) {
-		followsCause := i > 0 && closingRemark.MatchString(line) && complaint.MatchString(lines[i-1])
+		followsCause := closingRemark.MatchString(line) && slices.ContainsFunc(lines[max(0, i-2):i], complaint.MatchString)
 		if complaint.MatchString(line) && !followsCause {
 			return line
 		}

@@ -55,3 +55,50 @@ func TestLinesThatAreNoCause(t *testing.T) {
 		}
 	}
 }
+
+func TestTheCauseInRealJournals(t *testing.T) {
+	for _, tt := range []struct{ lines, want string }{
+		{`nginx: [emerg] bind() to 0.0.0.0:80 failed (98: Address already in use)
+2027/01/03 08:33:06 [emerg] 2831#2831: bind() to 0.0.0.0:80 failed (98: Address already in use)
+2027/01/03 08:33:07 [emerg] 2831#2831: bind() to 0.0.0.0:80 failed (98: Address already in use)
+2027/01/03 08:33:07 [emerg] 2831#2831: still could not bind()`,
+			"[emerg] bind() to 0.0.0.0:80 failed (98: Address already in use)\n  | [emerg] still could not bind()"},
+		{"2027/01/03 08:33:06 [emerg] 7#7: unknown directive \"a\"\nnginx: [emerg] unknown directive \"a\"", `nginx: [emerg] unknown directive "a"`},
+		{`[5511] LOG:  unrecognized configuration parameter "a" in file "/p.conf" line 3
+[5511] FATAL:  configuration file "/p.conf" contains errors`,
+			"LOG:  unrecognized configuration parameter \"a\" in file \"/p.conf\" line 3\n  | FATAL:  configuration file \"/p.conf\" contains errors"},
+		{`2027-01-03 08:33:07.123 UTC [9] LOG:  could not bind IPv4 address "127.0.0.1": Address already in use
+2027-01-03 08:33:07.123 UTC [9] HINT:  Is another postmaster already running on port 5432?
+2027-01-03 08:33:07.123 UTC [9] WARNING:  could not create listen socket for "localhost"
+2027-01-03 08:33:07.123 UTC [9] FATAL:  could not create any TCP/IP sockets`, `LOG:  could not bind IPv4 address "127.0.0.1": Address already in use` + "\n  | HINT"},
+		{"[9] FATAL:  could not write to file \"a\": No space left on device\n[8] LOG:  startup process (PID 9) exited with exit code 1\n[8] LOG:  aborting startup due to startup process failure",
+			"FATAL:  could not write to file \"a\": No space left on device\n"},
+		{"12:M 03 Jan 2027 08:33:07.123 # Fatal error loading the DB", "Fatal error loading the DB"},
+		{`time="2027-01-03T08:33:07Z" level=fatal msg="no token"`, `level=fatal msg="no token"`},
+		{"[2027-01-03 08:33:07 +0000] [12] [ERROR] no module", "[ERROR] no module"},
+		{"backup of 2027-01-03 08:33:07 failed [12] times", "backup of 2027-01-03 08:33:07 failed [12] times"},
+	} {
+		answer := "unit a\n"
+		for line := range strings.SplitSeq(tt.lines, "\n") {
+			answer += printed("1", line)
+		}
+		got := Journal([]string{"a"}, answer+failed("1", "exit-code"))[0].Quote
+		if isWhole := !strings.HasSuffix(tt.want, "\n") && !strings.HasSuffix(tt.want, "HINT"); !strings.HasPrefix(got, tt.want) || (isWhole && got != tt.want) {
+			t.Errorf("expected %q, got %q", tt.want, got)
+		}
+	}
+}
+
+func TestAMissingSettingIsNamed(t *testing.T) {
+	const settings = "EnvironmentFiles=/optional (ignore_errors=yes)\nEnvironmentFiles=/app.env (ignore_errors=no)\nUser=shop\nGroup=\n"
+	for line, want := range map[string]string{
+		"Failed to load environment files: No such file or directory": " (EnvironmentFile=/app.env)",
+		"Failed at step USER spawning /bin/app: No such process":      " (User=shop)",
+		"Failed at step GROUP spawning /bin/app: No such process":     "",
+		"no database": "",
+	} {
+		if got := Journal([]string{"a"}, "unit a\n"+printed("1", line)+failed("1", "exit-code")+settings)[0].Quote; got != line+want {
+			t.Errorf("expected %q, got %q", line+want, got)
+		}
+	}
+}

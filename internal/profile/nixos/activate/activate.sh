@@ -39,6 +39,7 @@ while :; do
     fi
 
     if link_is_unchanged && switch_was_refused; then forget_baseline; fi
+    if [ "$progressed" = no ] && switch_met_lock; then forget_baseline; fi
     note_progress
     prepare_retry || exit "$switch_status"
 done
