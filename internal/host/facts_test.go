@@ -176,3 +176,63 @@ func TestOriginsInWords(t *testing.T) {
 		"those of both":       {Origin{Deployed: &Stamp{Matches: []Revision{*clean}}, RolledBack: &Stamp{Matches: []Revision{*dirty}}}.Matches(), []Revision{*dirty, *clean}},
 	}.check(t)
 }
+
+func TestDamagedRecordsAreSkipped(t *testing.T) {
+	const good, unwritable = `{"user":"u","time":"2024-01-01T12:00:00Z"}`, `"2024-01-01T12:00:00+24:00"`
+	for _, line := range []string{
+		"/a deployed", "/a deployed torn", "/a rolled-back torn", "/a odd " + good, "/a odd 7",
+		`/a deployed {"user":"u"}`, `/a deployed {"time":"2024-01-01T12:00:00Z","user":7}`,
+	} {
+		if got := answering("origin " + line).Origins; len(got) > 0 {
+			t.Errorf("%s: got %+v", line, got)
+		}
+	}
+	var many []string
+	for i := range mostOrigins + 1 {
+		many = append(many, "origin /"+strings.Repeat("a", i)+" foreign 7")
+	}
+	hash := strings.Repeat("a", 40)
+	matches := func(line string) int {
+		return len(answering("origin /a deployed " + good + "\t" + line).Origins[0].Matches())
+	}
+	rotation := func(when string) int {
+		return len(answering(`change kept 1 {"system":"/a","purpose":"secrets","secrets":["db"],"run":{"time":` + when + `}}`).SecretFacts.Rotations)
+	}
+	rows[int]{
+		"too many origins":               {len(answering(many...).Origins), mostOrigins},
+		"a match":                        {matches(`{"commit":"` + hash + `"}`), 1},
+		"a match without a hash":         {matches(`{"commit":"--help"}`), 0},
+		"a match with a wrong type":      {matches(`{"commit":"` + hash + `","dirty":7}`), 0},
+		"a change with a wrong type":     {len(answering(`change test 1 {"system":"/a","deploy":7}`).Changes), 0},
+		"a change that we can't write":   {len(answering(`change test 1 {"system":"/a","started":` + unwritable + `}`).Changes), 0},
+		"a rotation":                     {rotation(`"2024-01-01T12:00:00Z"`), 1},
+		"a rotation that we can't write": {rotation(unwritable), 0},
+	}.check(t)
+	rows[any]{
+		"a lock that we can't write": {answering(`hold r 9 1 {"user":"u","since":` + unwritable + `}`).Hold, &Hold{Run: "r"}},
+		"two records of one system":  {answering("origin /a deployed "+good, "origin /a foreign 7").Origins[0].Deployed != nil, true},
+	}.check(t)
+}
+
+func TestFactsThatComeInSeveralLines(t *testing.T) {
+	if _, err := Parse([]byte("observed yes\nlabel " + strings.Repeat("x", 1<<20))); err == nil {
+		t.Error("an answer whose last line is too long was accepted")
+	}
+	rows[any]{
+		"a baseline":                {answering("baseline /old /a /b", "baseline-failed app").Unproven, &Activation{"/old", []string{"/a", "/b"}, []string{"app"}}},
+		"the installer":             {strings.Contains(answering("nixos-installer yes").InstallerNote(), "NixOS installer"), true},
+		"an unknown kind of kernel": {answering().CanRun("aarch64-linux"), true},
+	}.check(t)
+}
+
+func TestRunsThatDifferInOneOfManyNodes(t *testing.T) {
+	for range 50 { // the nodes are compared in a random order
+		if !runOf("- a=1 b=1 c=1").Contradicts(runOf("- a=1 b=2 c=1")) {
+			t.Fatal("a node with two systems is no contradiction")
+		}
+	}
+	rows[bool]{
+		"only ours has a commit":   {runOf("c1 a=1").SameRevision(runOf("- b=1")), false},
+		"only theirs has a commit": {runOf("- a=1").SameRevision(runOf("c1 b=1")), false},
+	}.check(t)
+}

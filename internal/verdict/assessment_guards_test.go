@@ -118,6 +118,9 @@ func TestAssessLastGoodSystem(t *testing.T) {
 		"a healthy host":                       {h, "good new"},
 		"a failure after the boot entry":       {h.failed(AfterFailed, brought), "good old, to old"},
 		"a failure that brought no new system": {h.failed(AfterFailed, host.Failure{}), "good new"},
+		"failed units without a new system":    {h.failed(Degraded, host.Failure{}), "good new"},
+		"a failure, and then a staged system":  {h.staged().failed(AfterFailed, brought), "good old, to new"},
+		"no system runs":                       {h.with(func(h *host.Host) { h.Running = "" }), "good new"},
 		"only the boot entry has failed":       {h.failed(Unfinalized, brought), "good new"},
 		"an unproven default":                  {h.unproven("old", "new"), "good old, to old"},
 		"an unproven second activation":        {h.unproven("new", "new"), "good new"},
@@ -130,6 +133,8 @@ func TestAssessLastGoodSystem(t *testing.T) {
 		"a rollback":                        {back, "good old, rolled back"},
 		"a rollback with an unproven note":  {back.unproven("new", "old"), "good old, rolled back"},
 		"a rollback that has broken a unit": {back.unproven("new", "old", "app"), "good first, to first"},
+		"the same before its boot entry":    {back.unproven("new", "old", "app").with(func(h *host.Host) { h.BootEntry = "new" }), "good first, to first"},
+		"a step has found it degraded":      {back.failed(Degraded, host.Failure{Step: "health"}), "good old, rolled back"},
 		"a rollback that was degraded":      {back.failed(Degraded, host.Failure{}), "good first, to first"},
 		"a step has failed after it":        {back.failed(AfterFailed, host.Failure{Step: "warm"}), "good old, rolled back"},
 		"its boot entry has failed":         {back.failed(Unfinalized, host.Failure{}), "good old, rolled back"},
@@ -234,6 +239,9 @@ func TestAssessBoot(t *testing.T) {
 		})
 	}
 	rolledBack, failed := markedDefault(host.ForRollback, "old"), markedDefault(host.ForFailure, "new")
+	passedOver := h.leftDefault().with(func(h *host.Host) {
+		h.Changes = append(h.Changes, host.Change{Step: host.ChangeActivates, Deploy: "x", System: "old", Before: SystemSnapshot(*h)})
+	})
 	assessedRows{
 		"a healthy host":                  {h, "reboot helps"},
 		"a staged system":                 {h.staged(), "reboot helps"},
@@ -253,11 +261,12 @@ func TestAssessBoot(t *testing.T) {
 		"the note is newer than that line": {h.with(unmade("new")).failed(Unfinalized, host.Failure{System: "old"}), "entry failed"},
 		"a host without a profile":         {h.with(func(h *host.Host) { h.Profile = "" }), "reboot helps"},
 
-		"another system was booted":     {h.leftDefault(), "not-booted"},
-		"a rollback without its entry":  {rolledBack, "rolled-back"},
-		"somebody has chosen it again":  {rolledBack.with(staged(true)), "reboot helps"},
-		"a default that has failed":     {failed, "failed"},
-		"the failed default still runs": {failed.with(func(h *host.Host) { h.Running = "new" }), "reboot helps"},
+		"another system was booted":       {h.leftDefault(), "not-booted"},
+		"the profile was set again since": {passedOver.with(staged(true)), "not-booted"},
+		"a rollback without its entry":    {rolledBack, "rolled-back"},
+		"somebody has chosen it again":    {rolledBack.with(staged(true)), "reboot helps"},
+		"a default that has failed":       {failed, "failed"},
+		"the failed default still runs":   {failed.with(func(h *host.Host) { h.Running = "new" }), "reboot helps"},
 	}.check(t, func(a Assessment) string {
 		text := string(a.RejectedDefault)
 		if a.EntryFailed {

@@ -1,10 +1,12 @@
 package job
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -63,6 +65,12 @@ func TestWhetherADeployOnlyDowngrades(t *testing.T) {
 
 func rollsBackAlways(p *Plan) { p.Settings.GoBack = new(true) }
 
+func unlessUpgraded(p *Plan) {
+	if err := p.Settings.SetAutoRollback(nodemap.UnlessUpgraded); err != nil {
+		panic(err)
+	}
+}
+
 func isRollback(p *Plan) { p.Rollback = &Rollback{} }
 
 func withAfterStep(step nodemap.Step) func(*Plan) {
@@ -70,11 +78,6 @@ func withAfterStep(step nodemap.Step) func(*Plan) {
 }
 
 func TestWhatDependsOnUpgrades(t *testing.T) {
-	unlessUpgraded := func(p *Plan) {
-		if err := p.Settings.SetAutoRollback(nodemap.UnlessUpgraded); err != nil {
-			t.Fatal(err)
-		}
-	}
 	check := withAfterStep(nodemap.Step{Name: "health", GoBack: true, UnlessUpgraded: true})
 	backup := func(p *Plan) { p.Node.Before = []nodemap.Step{{Name: "dump", OnUpgrade: nodemap.Services{"db"}}} }
 	for name, c := range map[string]struct {
@@ -121,6 +124,7 @@ func TestWhatAPlanSaysAboutUpgrades(t *testing.T) {
 	step := func(goBack, unlessUpgraded bool) func(*Plan) {
 		return withAfterStep(nodemap.Step{Name: "health", GoBack: goBack, UnlessUpgraded: unlessUpgraded})
 	}
+	skipped := func(p *Plan) { p.Steps = map[string]steps.Seen{"health": {Guard: &steps.Answer{}}} }
 	const wouldDowngrade = ` has autoRollback = true, so a failure would downgrade db 2 → 1; "unless-upgraded" prevents that`
 	downgrades := func(u upgrade.Upgrade) string {
 		return strings.Join(Downgrades{Made: []upgrade.Upgrade{u}}.Lines(), "; ")
@@ -132,6 +136,8 @@ func TestWhatAPlanSaysAboutUpgrades(t *testing.T) {
 		"an upgrade":                  {planFromGoodSystem(dbUpgrade), ""},
 		"a failed comparison":         {planFromGoodSystem().changed(failure), "could not check for upgrades: no answer"},
 		"the node would undo it":      {planFromGoodSystem(dbUpgrade).changed(rollsBackAlways), "the node" + wouldDowngrade},
+		"the node would keep it":      {planFromGoodSystem(dbUpgrade).changed(unlessUpgraded), ""},
+		"a step is skipped":           {planFromGoodSystem(dbUpgrade).changed(step(true, false), skipped), ""},
 		"a step would undo it":        {planFromGoodSystem(dbUpgrade).changed(step(true, false)), `the step "health"` + wouldDowngrade},
 		"a step would keep it":        {planFromGoodSystem(dbUpgrade).changed(step(true, true)), ""},
 		"a step never rolls back":     {planFromGoodSystem(dbUpgrade).changed(step(false, false)), ""},
@@ -156,7 +162,104 @@ func TestWhatAPlanSaysAboutUpgrades(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
-	if got := planFromGoodSystem(dbUpgrade, dbDowngrade).UpgradeWarnings(); strings.Join(got, "; ") != downgrades(dbDowngrade) {
+	if got := planFromGoodSystem(dbUpgrade, dbDowngrade).changed(failure).UpgradeWarnings(); strings.Join(got, "; ") != downgrades(dbDowngrade) {
 		t.Errorf("a deploy warns only of its downgrades, got %q", got)
+	}
+}
+
+func TestWhichMovesAreCompared(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*Plan)
+		want   string
+	}{
+		"no NixOS system":         {func(p *Plan) { p.Node.NoSystem = true }, ""},
+		"only secrets":            {func(p *Plan) { p.Goal = GoalSecrets }, ""},
+		"no system runs":          {func(p *Plan) { p.Host.Running, p.Host.Profile = "", "" }, ""},
+		"the target is not known": {func(p *Plan) { p.Variant.System = "" }, ""},
+		"the running specialisation's base": {func(p *Plan) {
+			p.Host.Running, p.Host.Specialisations = "/gui", []host.Specialisation{{System: "/gui", Base: "/old"}}
+		}, "/gui"},
+		"the new specialisation's base": {func(p *Plan) { p.Host.Profile, p.Variant.System = p.ToBoot(), "/new-gui" }, "/old"},
+	} {
+		var from []string
+		for _, move := range planFromGoodSystem().changed(c.change).UpgradeMoves() {
+			from = append(from, move.From)
+		}
+		if got := fmt.Sprintf("%q", from); got != fmt.Sprintf("%q", strings.Fields(c.want)) {
+			t.Errorf("%s: got moves from %s, want %q", name, got, c.want)
+		}
+	}
+}
+
+// oneServiceStore has systems with at most one service, by their toplevels.
+type oneServiceStore map[string]oneService
+
+// oneService runs a version of the package db; the zero value is no service.
+type oneService struct{ version, settings string }
+
+func (s oneService) pkg() string { return "/nix/store/" + strings.Repeat("0", 32) + "-db-" + s.version }
+
+const unitFolder, unitFile = "/etc/systemd/system", unitFolder + "/db.service"
+
+func (s oneServiceStore) References(context.Context, []string) (map[string][]string, error) {
+	all := map[string][]string{}
+	for toplevel, service := range s {
+		all[toplevel], all[service.pkg()] = []string{service.pkg()}, nil
+	}
+	return all, nil
+}
+
+func (s oneServiceStore) List(_ context.Context, folders []files.Folder) ([]files.Listing, error) {
+	all := make([]files.Listing, len(folders))
+	for i, folder := range folders {
+		if toplevel, ok := strings.CutSuffix(folder.Path, unitFolder); ok && s[toplevel].version != "" {
+			all[i] = files.Listing{{Path: toplevel + unitFile}}
+		}
+	}
+	return all, nil
+}
+
+func (s oneServiceStore) Read(_ context.Context, paths []string, _ int64) ([]files.Content, error) {
+	all := make([]files.Content, len(paths))
+	for i, path := range paths {
+		if toplevel, ok := strings.CutSuffix(path, unitFile); ok {
+			text := "[Service]\nExecStart=" + s[toplevel].pkg() + "/bin/db\n" + s[toplevel].settings + "\n"
+			all[i] = files.Content{Real: path, Size: int64(len(text)), Whole: true, Text: text}
+		} else if strings.HasSuffix(path, unitFolder) {
+			all[i] = files.Content{Real: path, Folder: true}
+		}
+	}
+	return all, nil
+}
+
+func TestWhichServicesLeaveTheirVersion(t *testing.T) {
+	const data = "StateDirectory=db"
+	v1, v2, none := oneService{"1.0", data}, oneService{"2.0", data}, oneService{}
+	for name, c := range map[string]struct {
+		good, running, wanted oneService
+		want                  string
+	}{
+		"no change":                {v1, v1, v1, "leaving [], brought []"},
+		"an upgrade":               {v1, v1, v2, "leaving [{db true}], brought [db 1.0 → 2.0]"},
+		"one without data":         {oneService{"1.0", ""}, oneService{"1.0", ""}, oneService{"2.0", ""}, "leaving [{db false}], brought []"},
+		"a return to the good one": {v1, v2, v1, "leaving [], brought [db 2.0 → 1.0]"},
+		"a new service":            {none, none, v1, "leaving [], brought [db 1.0 (the new service db may use existing data)]"},
+	} {
+		p := planFromGoodSystem()
+		good, running := strings.Replace(p.ToRun(), "new", "good", 1), strings.Replace(p.ToRun(), "new", "old", 1)
+		p.Host.Running, p.Host.Profile, p.Assessment.LastGood = running, running, good
+		store := oneServiceStore{good: c.good, running: c.running, p.ToRun(): c.wanted}
+		systems, err := upgrade.Read(t.Context(), upgrade.Place{Store: store, Toplevels: p.SystemsToCompare()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		found := p.Compare(Services{Systems: systems})
+		if got := fmt.Sprintf("leaving %v, brought %v", found.Leaving, found.Brought); got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+		p.Work = steps.Nothing
+		if found := p.Compare(Services{Systems: systems}); len(found.Leaving)+len(found.Brought) > 0 {
+			t.Errorf("%s: a plan without work has %+v", name, found)
+		}
 	}
 }
