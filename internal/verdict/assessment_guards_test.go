@@ -120,7 +120,7 @@ func TestAssessLastGoodSystem(t *testing.T) {
 		"a failure that brought no new system": {h.failed(AfterFailed, host.Failure{}), "good new"},
 		"failed units without a new system":    {h.failed(Degraded, host.Failure{}), "good new"},
 		"a failure, and then a staged system":  {h.staged().failed(AfterFailed, brought), "good old, to new"},
-		"no system runs":                       {h.with(func(h *host.Host) { h.Running = "" }), "good new"},
+		"no system runs":                       {h.with(func(h *host.Host) { h.Running = "" }), "good new, to new"},
 		"only the boot entry has failed":       {h.failed(Unfinalized, brought), "good new"},
 		"an unproven default":                  {h.unproven("old", "new"), "good old, to old"},
 		"an unproven second activation":        {h.unproven("new", "new"), "good new"},
@@ -129,6 +129,8 @@ func TestAssessLastGoodSystem(t *testing.T) {
 		"a staged system":                      {h.staged(), "good new"},
 		"the note of another activation":       {h.staged().unproven("old", "next"), "good new"},
 		"a default that the host has left":     {h.leftDefault(), "good old, to old"},
+
+		"a failed default behind a good system": {h.failedDefault(), "good old, to old"},
 
 		"a rollback":                        {back, "good old, rolled back"},
 		"a rollback with an unproven note":  {back.unproven("new", "old"), "good old, rolled back"},
@@ -151,6 +153,13 @@ func TestAssessLastGoodSystem(t *testing.T) {
 		}
 		return text
 	})
+}
+
+// failedDefault has returned to "old" after "new" had got its boot entry.
+func (h assessed) failedDefault() assessed {
+	h.Changes = append(h.Changes, host.Change{Step: host.ChangeActivates, Purpose: host.ForFailure, Deploy: "d", System: "new"})
+	h.Running, h.BootEntry = "old", "old"
+	return h
 }
 
 // leftDefault has booted "old" from the boot menu, while "new" is still the default.
@@ -210,19 +219,34 @@ func TestHowAHostGetsToARollbackTarget(t *testing.T) {
 func TestAssessUnits(t *testing.T) {
 	h := afterDeploy()
 	failedBefore := func(h *host.Host) { h.Unproven.FailedBefore = []string{"app"} }
+	appFails := func(h *host.Host) { h.FailedUnits = []string{"app"} }
+	restarts := func(units ...string) func(*host.Host) { return func(h *host.Host) { h.Restarting = units } }
+	watchSawApp := func(h *host.Host) {
+		h.Changes[1].Watch = &host.WatchRecord{State: host.WatchFailed, Units: []string{"app"}}
+	}
+	secretOfApp := func(isOpen bool) func(*host.Host) {
+		return func(h *host.Host) { h.SecretsOpen, h.SecretUnits = isOpen, []string{"app"} }
+	}
 	deaf := func(name string) func(*host.Host) {
 		return func(h *host.Host) { h.Compared, h.Units = true, host.Units{{Name: name, Deaf: true}} }
 	}
 	assessedRows{
-		"a failure long after the deploy": {h.with(func(h *host.Host) { h.FailedUnits = []string{"app", "ignored"} }), "[app] [ignored] false"},
-		"one since the activation":        {h.unproven("old", "new", "app"), "[app] [] true"},
-		"one from before it":              {h.unproven("old", "new", "app").with(failedBefore), "[app] [] false"},
-		"an ignored one since it":         {h.unproven("old", "new", "ignored"), "[] [ignored] false"},
-		"a damaged unit":                  {h.unproven("old", "new").with(deaf("web")), "[web] [] true"},
-		"an ignored damaged unit":         {h.unproven("old", "new").with(deaf("ignored")), "[] [] false"},
-		"damage after a good deploy":      {h.with(deaf("web")), "[] [] false"},
-		"a failed activation script":      {h.failed(ActivationFailed, host.Failure{}), "[] [] true"},
-		"a failed step":                   {h.failed(AfterFailed, host.Failure{Step: "warm"}), "[] [] false"},
+		"a failure long after the deploy":    {h.with(func(h *host.Host) { h.FailedUnits = []string{"app", "ignored"} }), "[app] [ignored] false"},
+		"one since the activation":           {h.unproven("old", "new", "app"), "[app] [] true"},
+		"one from before it":                 {h.unproven("old", "new", "app").with(failedBefore), "[app] [] false"},
+		"an ignored one since it":            {h.unproven("old", "new", "ignored"), "[] [ignored] false"},
+		"a damaged unit":                     {h.unproven("old", "new").with(deaf("web")), "[web] [] true"},
+		"an ignored damaged unit":            {h.unproven("old", "new").with(deaf("ignored")), "[] [] false"},
+		"damage after a good deploy":         {h.with(deaf("web")), "[] [] false"},
+		"a failed activation script":         {h.failed(ActivationFailed, host.Failure{}), "[] [] true"},
+		"one that the deploy has seen":       {h.failed(Degraded, host.Failure{Units: []string{"app"}}).with(appFails), "[app] [] true"},
+		"one that its watch has seen":        {afterDeploy().with(appFails).with(watchSawApp), "[app] [] true"},
+		"one since a new secret":             {h.with(appFails).with(secretOfApp(true)), "[app] [] true"},
+		"one since a secret that has worked": {h.with(appFails).with(secretOfApp(false)), "[app] [] false"},
+		"a transient unit":                   {h.with(appFails).with(func(h *host.Host) { h.Units = host.Units{{Name: "app", Transient: true}} }), "[] [] false"},
+		"a crash loop since the activation":  {h.unproven("old", "new").with(restarts("app", "ignored")), "[app] [] true"},
+		"a restart long after the deploy":    {h.with(restarts("app")), "[] [] false"},
+		"a failed step":                      {h.failed(AfterFailed, host.Failure{Step: "warm"}), "[] [] false"},
 	}.check(t, func(a Assessment) string { return fmt.Sprint(a.BrokenUnits(), a.Ignored, a.StillFails) })
 }
 
@@ -307,6 +331,9 @@ func TestAssessWhetherTheRunningSystemMayBecomeTheDefault(t *testing.T) {
 
 func TestWhichSystemsAHostHasLeft(t *testing.T) {
 	h := afterDeploy()
+	rescued := func(r host.Rescue) assessed {
+		return h.tested().with(func(h *host.Host) { h.Running, h.Rescue = "new", r })
+	}
 	left := func(f host.Failure) assessed {
 		f.System = "fix"
 		return h.failed(NoLogin, f)
@@ -316,16 +343,21 @@ func TestWhichSystemsAHostHasLeft(t *testing.T) {
 		system string
 		want   bool
 	}{
-		"an earlier good one":            {h, "old", false},
-		"one that was rolled back":       {h.rolledBack(), "new", true},
-		"a staged one":                   {h.staged(), "next", false},
-		"one with a failed unit":         {left(host.Failure{Units: []string{"app"}}), "fix", true},
-		"one with a failed step":         {left(host.Failure{Step: "warm"}), "fix", true},
-		"one with a failed snippet":      {left(host.Failure{Snippet: "users"}), "fix", true},
-		"one without a fault of its own": {left(host.Failure{}), "fix", false},
-		"another one has failed":         {left(host.Failure{Step: "warm"}), "old", false},
-		"a failed one that still runs":   {h.unproven("old", "new", "app"), "new", false},
-		"without a history":              {h.rolledBack().with(func(h *host.Host) { h.Generations = nil }), "new", false},
+		"an earlier good one":               {h, "old", false},
+		"one that was rolled back":          {h.rolledBack(), "new", true},
+		"a staged one":                      {h.staged(), "next", false},
+		"one with a failed unit":            {left(host.Failure{Units: []string{"app"}}), "fix", true},
+		"one with a failed step":            {left(host.Failure{Step: "warm"}), "fix", true},
+		"one with a failed snippet":         {left(host.Failure{Snippet: "users"}), "fix", true},
+		"one without a fault of its own":    {left(host.Failure{}), "fix", false},
+		"one that a deploy has rolled back": {h.failed(WentBack, host.Failure{System: "fix"}), "fix", true},
+		"one that went into emergency mode": {rescued(host.Rescue{Run: "t", Emergency: true}), "fix", true},
+		"one whose switch was stuck":        {rescued(host.Rescue{Run: "t", Stuck: true}), "fix", true},
+		"one that only lacked a login":      {rescued(host.Rescue{Run: "t"}), "fix", false},
+		"a torn note of a rescue":           {rescued(host.Rescue{Stuck: true}), "other", false},
+		"another one has failed":            {left(host.Failure{Step: "warm"}), "old", false},
+		"a failed one that still runs":      {h.unproven("old", "new", "app"), "new", false},
+		"without a history":                 {h.rolledBack().with(func(h *host.Host) { h.Generations = nil }), "new", false},
 	} {
 		if got := c.host.assess().HasLeft(c.host.Host, c.system); got != c.want {
 			t.Errorf("%s: got %t", name, got)
@@ -347,6 +379,101 @@ func TestDescribeEachFailure(t *testing.T) {
 	} {
 		if got := DescribeFailure(&c.failure); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
+		}
+	}
+}
+
+func TestAssessOffersNoRollbackAwayFromTheData(t *testing.T) {
+	back := afterDeploy().rolledBack()
+	downgrades, units := map[string][]string{"old": {"db"}}, []string{"app"}
+	downgraded := back.failed(Degraded, host.Failure{Units: units, Downgrades: downgrades})
+	appFails := func(h *host.Host) { h.FailedUnits = units }
+	oldSecrets := func(h *host.Host) { h.OldSecrets = h.Running }
+	noted := host.Failure{Units: units, Downgrades: downgrades, FailedDowngrades: []string{"mail"}}
+	assessedRows{
+		"a failure without a downgrade":  {back.failed(Degraded, host.Failure{Units: units}).with(appFails), `[] "first"`},
+		"a failure after one":            {downgraded.with(appFails), `[db] ""`},
+		"the units work again":           {downgraded, `[] "first"`},
+		"a new secret may be the cause":  {downgraded.with(appFails).with(oldSecrets), `[] "first"`},
+		"the deploy has noted the cause": {back.failed(Degraded, noted).with(appFails), `[mail] ""`},
+		"a repair that keeps the system": {afterDeploy().failed(Degraded, noted).with(oldSecrets), `[mail] "new"`},
+	}.check(t, func(a Assessment) string { return fmt.Sprintf("%v %q", a.FailedDowngrades, a.Rollback.System) })
+}
+
+func TestWhichPendingPartsBelongToTheKernel(t *testing.T) {
+	for part, want := range map[string]bool{"kernel": true, "kernel-modules": true, "initrd": false} {
+		if got := HasKernelParts([]string{part}); got != want {
+			t.Errorf("%s: got %t", part, got)
+		}
+	}
+}
+
+func timerOf(deploy, state, system string) host.Run {
+	return host.Run{ID: deploy, Name: "back", State: state, System: system}
+}
+
+func TestWhetherTheTimerUndidASystem(t *testing.T) {
+	tested := afterDeploy().tested()
+	h := tested.with(func(h *host.Host) { h.Running = "new" })
+	followedBy := func(c host.Change) func(*host.Host) { return func(h *host.Host) { h.Changes = append(h.Changes, c) } }
+	fired := h.ran(timerOf("t", "ended", "new"))
+	for name, c := range map[string]struct {
+		host   assessed
+		system string
+		want   bool
+	}{
+		"no timer":                     {h, "fix", false},
+		"it has fired":                 {fired, "fix", true},
+		"it is still at work":          {h.ran(timerOf("t", "running", "new")), "fix", false},
+		"the system runs again":        {tested.ran(timerOf("t", "ended", "new")), "fix", false},
+		"a system that never came":     {h, "other", false},
+		"another system came later":    {fired.with(followedBy(host.Change{Step: host.ChangeActivates, Deploy: "u", System: "other"})), "fix", true},
+		"a later line changed nothing": {fired.with(followedBy(host.Change{Step: host.ChangeKeeps, Deploy: "u", System: "fix"})), "fix", true},
+		"only its rescue is noted":     {h.with(func(h *host.Host) { h.Rescue.Run = "t" }), "fix", true},
+		"only the verdict is noted":    {h.failed(RolledBack, host.Failure{System: "fix"}), "fix", true},
+		"another verdict is":           {h.failed(WentBack, host.Failure{System: "fix"}), "fix", false},
+		"that of another system is":    {h.failed(RolledBack, host.Failure{System: "other"}), "fix", false},
+	} {
+		if got := TimerUndid(c.host.Host, c.system); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
+
+func TestWhetherAHostHasRestoredItsSecrets(t *testing.T) {
+	var h assessed
+	timer := timerOf("2", "ended", "new")
+	activation := func(deploy, system string) host.Run {
+		return host.Run{ID: deploy, Name: host.Activating, System: system}
+	}
+	last := func(step host.ChangeStep, purpose host.ChangePurpose, before string) assessed {
+		change := host.Change{Step: step, Purpose: purpose, Deploy: "2", System: "new", Before: host.Snapshot{Running: before, Profile: before}}
+		return h.with(func(h *host.Host) { h.Changes = []host.Change{change} })
+	}
+	rotated := func(deploy string) func(*host.Host) {
+		return func(h *host.Host) { h.SecretFacts.Rotations = []host.Change{{Deploy: deploy}} }
+	}
+	failure := last(host.ChangeKeeps, host.ForFailure, "new")
+	for name, c := range map[string]struct {
+		host assessed
+		want bool
+	}{
+		"no history":                        {h, false},
+		"the timer has":                     {h.ran(activation("1", "old"), activation("2", "new"), timer), true},
+		"the timer has restored a system":   {h.ran(activation("2", "fix"), timer), false},
+		"the timer is still at work":        {h.ran(timerOf("2", "running", "new")), false},
+		"the last run is no timer":          {h.ran(host.Run{Name: host.Activating, State: "ended"}), false},
+		"a rotation has followed the timer": {h.ran(timer).with(rotated("3")), false},
+		"a failed deploy has":               {failure, true},
+		"that of its own rotation":          {failure.with(rotated("2")), true},
+		"a rotation has followed it":        {failure.with(rotated("3")), false},
+		"a failed deploy has switched back": {last(host.ChangeActivates, host.ForFailure, "new"), false},
+		"a watch has ended":                 {last(host.ChangeKeeps, host.ForWatch, "new"), false},
+		"a rollback has":                    {last(host.ChangeActivates, host.ForRollback, "new"), true},
+		"a rollback has left a system":      {last(host.ChangeActivates, host.ForRollback, "fix"), false},
+	} {
+		if got := RestoredSecrets(c.host.Host); got != c.want {
+			t.Errorf("%s: got %t", name, got)
 		}
 	}
 }

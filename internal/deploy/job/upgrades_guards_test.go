@@ -119,6 +119,7 @@ func TestLastGoodSystemIsComparedToo(t *testing.T) {
 
 func TestWhatAPlanSaysAboutUpgrades(t *testing.T) {
 	newService := upgrade.Upgrade{Service: "db", Program: "db", After: "2"}
+	otherHash := upgrade.Upgrade{Service: "db", Program: "db", Before: "abcdefg", After: "hijklmn"}
 	failure := func(p *Plan) { p.Comparison.Failure = "no answer" }
 	to := func(generation int) func(*Plan) { return func(p *Plan) { p.Destination.Generation = generation } }
 	step := func(goBack, unlessUpgraded bool) func(*Plan) {
@@ -146,8 +147,12 @@ func TestWhatAPlanSaysAboutUpgrades(t *testing.T) {
 		"a new service would be":      {planFromGoodSystem(newService).changed(rollsBackAlways), ""},
 		"the host has it already":     {planFromGoodSystem(dbUpgrade).changed(func(p *Plan) { p.Comparison.Brought = nil }), "runs db"},
 
-		"a rollback":                     {planFromGoodSystem(dbDowngrade).changed(isRollback, to(1)), downgrades(dbDowngrade)},
-		"one within a generation":        {planFromGoodSystem(dbUpgrade).changed(isRollback, to(2)), downgrades(dbUpgrade)},
+		"a rollback":                 {planFromGoodSystem(dbDowngrade).changed(isRollback, to(1)), downgrades(dbDowngrade)},
+		"one within a generation":    {planFromGoodSystem(otherHash).changed(isRollback, to(2)), downgrades(otherHash)},
+		"forward to another hash":    {planFromGoodSystem(otherHash).changed(isRollback, to(3)), "this upgrades " + otherHash.String()},
+		"forward to a lower version": {planFromGoodSystem(dbDowngrade).changed(isRollback, to(3)), downgrades(dbDowngrade)},
+		"back to a higher version":   {planFromGoodSystem(dbUpgrade).changed(isRollback, to(1)), "this upgrades db 1 → 2"},
+
 		"one that goes forward":          {planFromGoodSystem(dbUpgrade).changed(isRollback, to(3)), "this upgrades db 1 → 2"},
 		"one that only adds a service":   {planFromGoodSystem(newService).changed(isRollback, to(3)), ""},
 		"one that could not be compared": {planFromGoodSystem().changed(isRollback, failure), "could not check what this downgrades: no answer"},
@@ -162,7 +167,7 @@ func TestWhatAPlanSaysAboutUpgrades(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
-	if got := planFromGoodSystem(dbUpgrade, dbDowngrade).changed(failure).UpgradeWarnings(); strings.Join(got, "; ") != downgrades(dbDowngrade) {
+	if got := planFromGoodSystem(dbUpgrade, dbDowngrade, upgrade.Upgrade{After: "2", Downgrade: true}).changed(failure).UpgradeWarnings(); strings.Join(got, "; ") != downgrades(dbDowngrade) {
 		t.Errorf("a deploy warns only of its downgrades, got %q", got)
 	}
 }
@@ -212,8 +217,9 @@ func (s oneServiceStore) References(context.Context, []string) (map[string][]str
 func (s oneServiceStore) List(_ context.Context, folders []files.Folder) ([]files.Listing, error) {
 	all := make([]files.Listing, len(folders))
 	for i, folder := range folders {
+		all[i] = files.Listing{{Path: folder.Path + "/multi-user.target"}}
 		if toplevel, ok := strings.CutSuffix(folder.Path, unitFolder); ok && s[toplevel].version != "" {
-			all[i] = files.Listing{{Path: toplevel + unitFile}}
+			all[i] = append(all[i], files.Entry{Path: toplevel + unitFile})
 		}
 	}
 	return all, nil
@@ -239,11 +245,12 @@ func TestWhichServicesLeaveTheirVersion(t *testing.T) {
 		good, running, wanted oneService
 		want                  string
 	}{
-		"no change":                {v1, v1, v1, "leaving [], brought []"},
-		"an upgrade":               {v1, v1, v2, "leaving [{db true}], brought [db 1.0 → 2.0]"},
-		"one without data":         {oneService{"1.0", ""}, oneService{"1.0", ""}, oneService{"2.0", ""}, "leaving [{db false}], brought []"},
-		"a return to the good one": {v1, v2, v1, "leaving [], brought [db 2.0 → 1.0]"},
-		"a new service":            {none, none, v1, "leaving [], brought [db 1.0 (the new service db may use existing data)]"},
+		"no change":                  {v1, v1, v1, "leaving [], brought []"},
+		"an upgrade":                 {v1, v1, v2, "leaving [{db true}], brought [db 1.0 → 2.0]"},
+		"one without data":           {oneService{"1.0", ""}, oneService{"1.0", ""}, oneService{"2.0", ""}, "leaving [{db false}], brought []"},
+		"a return to the good one":   {v1, v2, v1, "leaving [], brought [db 2.0 → 1.0]"},
+		"a new service without data": {none, none, oneService{"1.0", ""}, "leaving [], brought []"},
+		"a new service":              {none, none, v1, "leaving [], brought [db 1.0 (the new service db may use existing data)]"},
 	} {
 		p := planFromGoodSystem()
 		good, running := strings.Replace(p.ToRun(), "new", "good", 1), strings.Replace(p.ToRun(), "new", "old", 1)
@@ -253,12 +260,16 @@ func TestWhichServicesLeaveTheirVersion(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		found := p.Compare(Services{Systems: systems})
+		services := Services{Systems: systems, HasFiles: map[string]bool{}}
+		for _, folder := range services.Folders(p.UpgradeMoves()) {
+			services.HasFiles[folder] = c.wanted.settings == data
+		}
+		found := p.Compare(services)
 		if got := fmt.Sprintf("leaving %v, brought %v", found.Leaving, found.Brought); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
 		p.Work = steps.Nothing
-		if found := p.Compare(Services{Systems: systems}); len(found.Leaving)+len(found.Brought) > 0 {
+		if found := p.Compare(services); len(found.Leaving)+len(found.Brought) > 0 {
 			t.Errorf("%s: a plan without work has %+v", name, found)
 		}
 	}
