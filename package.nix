@@ -47,6 +47,7 @@ let
         ./README.md
         ./VERSION
         ./docs
+        ./tofu
       ];
     };
     # The hash of what `go mod vendor` makes. TestVendorHash in tests/vm compares it

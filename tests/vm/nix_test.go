@@ -111,7 +111,7 @@ func (n nixOf) source(t *testing.T) (ref string, override []string) {
 			t.Fatal(err)
 		}
 	}
-	for _, name := range []string{"cmd", "docs", "internal", "nix", "templates", "tests", "tools"} {
+	for _, name := range []string{"cmd", "docs", "internal", "nix", "templates", "tests", "tofu", "tools"} {
 		if err := os.CopyFS(filepath.Join(dir, name), withoutGo{os.DirFS(filepath.Join(root, name))}); err != nil {
 			t.Fatal(err)
 		}

@@ -1,5 +1,5 @@
-// Package release makes the parts of a release: archives of the program with its manual and
-// completions, their checksums, and the notes of a version.
+// Package release makes the parts of a release: archives of the program with its manual,
+// completions and OpenTofu modules, their checksums, and the notes of a version.
 //
 // The same sources and the same Go make the same bytes on every machine: names, order, owners,
 // modes and times in the archives are fixed, and the program contains no path of the machine.
@@ -14,6 +14,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path"
@@ -116,6 +117,11 @@ func (d Dist) shared(ctx context.Context) ([]File, error) {
 	for name, text := range pages {
 		files = append(files, File{Name: name, Mode: 0o644, Data: []byte(text)})
 	}
+	modules, err := d.tofuModules()
+	if err != nil {
+		return nil, err
+	}
+	files = append(files, modules...)
 	generated, err := docs.Generate(os.DirFS(d.Source))
 	if err != nil {
 		return nil, err
@@ -131,6 +137,25 @@ func (d Dist) shared(ctx context.Context) ([]File, error) {
 	}
 	for name, text := range completions {
 		files = append(files, File{Name: "share/" + name, Mode: 0o644, Data: []byte(text)})
+	}
+	return files, nil
+}
+
+// tofuModules returns the files of the OpenTofu modules. The patterns leave out any state or provider that a trial has left there.
+func (d Dist) tofuModules() (files []File, err error) {
+	source := os.DirFS(d.Source)
+	for _, pattern := range []string{"tofu/README.md", "tofu/*.tf", "tofu/flake/*.tf", "tofu/flake/*.sh"} {
+		names, _ := fs.Glob(source, pattern) // the patterns are valid
+		if len(names) == 0 {
+			return nil, fmt.Errorf("the sources have no %s", pattern)
+		}
+		for _, name := range names {
+			data, err := fs.ReadFile(source, name)
+			if err != nil {
+				return nil, err
+			}
+			files = append(files, File{Name: name, Mode: 0o644, Data: data})
+		}
 	}
 	return files, nil
 }

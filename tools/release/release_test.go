@@ -8,6 +8,7 @@ import (
 	"debug/elf"
 	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -176,7 +177,7 @@ func TestDist(t *testing.T) {
 	for _, name := range []string{"go.mod", "go.sum", "LICENSE", "README.md", "CHANGELOG.md"} {
 		copyFile(t, filepath.Join("../..", name), filepath.Join(other, name))
 	}
-	copied := []string{"cmd", "internal", "tools", "nix", "docs"}
+	copied := []string{"cmd", "internal", "tools", "nix", "docs", "tofu"}
 	if _, err := os.Stat("../../vendor"); err == nil {
 		copied = append(copied, "vendor") // as in a build by Nix
 	}
@@ -245,5 +246,23 @@ func TestTargetsSayWhatIsUntried(t *testing.T) {
 	}
 	if diff := cmp.Diff([]string{"deploy-ssh-1-linux-amd64", "deploy-ssh-1-linux-arm64", "deploy-ssh-1-darwin-amd64-untried", "deploy-ssh-1-darwin-arm64-untried"}, names); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
+	}
+}
+
+func TestArchivesHaveTheWholeModules(t *testing.T) {
+	files, err := Dist{Source: "../.."}.shared(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, pattern := range []string{"tofu/*.*", "tofu/*/*.*"} {
+		names, _ := fs.Glob(os.DirFS("../.."), pattern)
+		if len(names) == 0 {
+			t.Errorf("no file matches %s", pattern)
+		}
+		for _, name := range names {
+			if !slices.ContainsFunc(files, func(f File) bool { return f.Name == name && len(f.Data) > 0 }) {
+				t.Errorf("the archives lack %s", name)
+			}
+		}
 	}
 }
