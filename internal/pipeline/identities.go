@@ -75,6 +75,7 @@ func (p *Pipeline) identifyAll(ctx context.Context, nodes []nodemap.Node) (map[s
 			continue
 		}
 		s := p.sshSettings(n)
+		s.Tool = p.loginTool()
 		s.KeyNeed = p.credentials().sshKeys
 		s.Waiting = func(text string) { p.Banner(n.Name, text) }
 		if p.Trace != nil {
@@ -93,8 +94,11 @@ func (p *Pipeline) identifyAll(ctx context.Context, nodes []nodemap.Node) (map[s
 			remedy = cmp.Or(remedy, p.keyRemedy(n, refused))
 			for _, problem := range refused.Problems {
 				placed := withOrigin(n, problem)
-				// Report a wrong setting of the defaults only once.
-				if !slices.Contains(problems, placed) {
+				// Report a wrong setting of the defaults, or an error in the ssh configuration, only once.
+				same := slices.IndexFunc(problems, func(earlier settings.Problem) bool { return earlier.Text == placed.Text })
+				if problem.Field == "" && same >= 0 {
+					problems[same].Source = ""
+				} else if !slices.Contains(problems, placed) {
 					problems = append(problems, placed)
 				}
 			}
@@ -109,6 +113,18 @@ func (p *Pipeline) identifyAll(ctx context.Context, nodes []nodemap.Node) (map[s
 		return byName, fmt.Errorf("%w%s", err, remedy)
 	}
 	return byName, nil
+}
+
+// loginTool names the tool whose settings choose the nodes' login user; empty for our own node map.
+func (p *Pipeline) loginTool() string {
+	switch tool := cmp.Or(p.Map.Tool, p.bypassed.tool); {
+	case p.UnderOpenTofu():
+		return "OpenTofu"
+	case tool == "" && p.Map.Implied:
+		return nodemap.Configurations
+	default:
+		return tool
+	}
 }
 
 // keyRemedy returns lines to append to an error about the key file that a map names; empty for any other error.

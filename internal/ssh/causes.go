@@ -93,7 +93,7 @@ func (c *Client) whyRefused(ctx context.Context, e Effective, m messages) cause.
 	case slices.ContainsFunc(m.others, func(line string) bool { return strings.HasPrefix(line, "sign_and_send_pubkey: signing failed ") }):
 		return cause.Cause{Kind: cause.NoSignature}
 	}
-	if skipped := cmp.Or(c.lockedKey(ctx, e), c.openKey(e)); skipped.Kind != 0 {
+	if skipped := cmp.Or(c.idleAgent(ctx, e), c.lockedKey(ctx, e), c.openKey(e)); skipped.Kind != 0 {
 		return skipped
 	}
 	if expired := outOfDate(c.certificates(ctx, e), time.Now()); expired.Kind != 0 {
@@ -117,7 +117,7 @@ func (c *Client) openKey(e Effective) cause.Cause {
 		if unix.Stat(path, &info) != nil || info.Mode&unix.S_IFMT != unix.S_IFREG || int(info.Uid) != os.Getuid() || info.Mode&0o077 == 0 {
 			continue
 		}
-		if text, _ := os.ReadFile(path); strings.Contains(string(text), "PRIVATE KEY-----") {
+		if isPrivateKey(path) {
 			return cause.Cause{Kind: cause.OpenKey, Subject: path}
 		}
 	}

@@ -27,6 +27,8 @@ type Settings struct {
 	User string
 	// DefaultUser is whether nobody has set it, so that it is the program's own choice.
 	DefaultUser bool
+	// Tool names the tool whose settings choose the user, for advice; empty for our own node map.
+	Tool string `json:"-"`
 	// Key is the path of the private key; empty leaves it to ssh's own list and the agent.
 	Key string
 	// KeyNeed says whether that file, and those of the options, must be usable.

@@ -50,6 +50,12 @@ type Identity struct {
 	Here    remote.Connection
 	NotHere string
 
+	// configuredUser is the login user in the operator's ssh configuration, if we log in as root instead.
+	configuredUser string
+	// userNote is the one of Notes that says so; it may be empty.
+	userNote string
+	// sudoer is the user who has started us with sudo; it may be empty.
+	sudoer string
 	// first is the node at its first address; nil if this is that one.
 	first *Identity
 	// refusal is the first one since the last login; nil if there is none.
@@ -152,7 +158,7 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 	if err != nil {
 		return nil, fmt.Errorf("preparing the connection of %s: %w", name, err)
 	}
-	id := &Identity{Name: name, Settings: s, Pinned: len(s.HostKeys) > 0, client: c, dir: dir, lists: map[string]string{}}
+	id := &Identity{Name: name, Settings: s, Pinned: len(s.HostKeys) > 0, sudoer: c.sudoer(os.Getuid()), client: c, dir: dir, lists: map[string]string{}}
 	if err := id.config().write(ctx); err != nil {
 		return nil, fmt.Errorf("preparing the connection of %s: %w", name, err)
 	}
@@ -213,6 +219,7 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 	if note, err := id.config().otherUser(ctx); err != nil {
 		return nil, fmt.Errorf("preparing the connection of %s: %w", name, err)
 	} else if note != "" {
+		id.userNote = note
 		id.Notes = append(id.Notes, note)
 	}
 	if s.Key == "" {
@@ -237,15 +244,19 @@ func (cfg configurer) expectedCommand() string {
 }
 
 // otherUser is a note that the user's own files name another login user than the program's
-// default, which wins; empty when they don't.
+// default, which wins; empty when they don't. It also sets configuredUser.
 func (cfg configurer) otherUser(ctx context.Context) (string, error) {
 	s := cfg.Settings
-	if !s.DefaultUser || hasOption(s, "User") {
+	if s.User != "root" && !s.DefaultUser || hasOption(s, "User") {
 		return "", nil
 	}
 	config, err := cfg.userConfig(ctx, loginOf(s.Host, cfg.via(len(cfg.Hops)), cfg.Effective))
 	if err != nil || config.login == "" || config.login == s.User {
 		return "", err
+	}
+	cfg.configuredUser = config.login
+	if !s.DefaultUser {
+		return "", nil
 	}
 	return fmt.Sprintf("logs in as %s, not as %s (User, %s); to log in as another user, set the node's user or DEPLOY_SSH_USER", s.User, config.login, setterOf(s, "User")), nil
 }

@@ -72,6 +72,8 @@ type messages struct {
 	// known are these sentences. others is the rest, which any host or program on the way may
 	// have written.
 	known, others []string
+	// warnings are about the deployer's key files, see [messages.claimKeyWarnings].
+	warnings []string
 	// last is the last line of either kind.
 	last string
 }
@@ -120,7 +122,14 @@ func (m messages) silence() bool {
 // noise reports whether a line has nothing to do with a failure.
 func noise(line string) bool {
 	return strings.TrimSpace(line) == "" || strings.HasPrefix(line, "Warning: Permanently added") || strings.HasPrefix(line, "@@@") ||
-		slices.Contains(notPostQuantum, strings.TrimSpace(line))
+		slices.Contains(notPostQuantum, strings.TrimSpace(line)) || slices.Contains(unprotectedKey, strings.TrimSpace(line))
+}
+
+// unprotectedKey are the lines of ssh's warning about a key file that don't name the file (sshkey_perm_ok in authfile.c).
+var unprotectedKey = []string{
+	"@         WARNING: UNPROTECTED PRIVATE KEY FILE!          @",
+	"It is required that your private key files are NOT accessible by others.",
+	"This private key will be ignored.",
 }
 
 // notPostQuantum is ssh's own warning about an older server, since OpenSSH 10.1 (warn_nonpq_kex in sshconnect.c).
@@ -133,7 +142,8 @@ var notPostQuantum = []string{
 // String shows ssh's own sentences as they are, and the rest as a quotation. ssh ends with its refusal, so a
 // refusal that is not the result comes from somebody else.
 func (m messages) String() string {
-	var own, quoted []string
+	var quoted []string
+	own := slices.Clone(m.warnings)
 	for _, line := range m.known {
 		if kind, _ := meaning(line); kind == m.kind || kind == remote.Unreachable {
 			own = append(own, line)

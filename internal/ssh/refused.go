@@ -20,6 +20,7 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 		return &remote.Error{Kind: remote.HostKeyRefused, Doing: doing, Cause: taken}
 	}
 	m := readMessages(words)
+	m.claimKeyWarnings(c.client, c.identity.Effective)
 	// A jump host's banner can make ssh's refusal look like a quotation.
 	if m.kind != remote.HostKeyRefused && slices.Contains(m.known, "Host key verification failed.") && c.sawOtherKey(ctx) {
 		m.kind = remote.HostKeyRefused
@@ -67,7 +68,12 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 			e.Kind, e.Words = remote.Unreachable, m.unrefused()
 			break
 		}
-		if e.Known = c.identity.witness().whyRefused(ctx, m); e.Known.Kind == cause.NoKey {
+		e.Known = c.identity.witness().whyRefused(ctx, m)
+		switch e.Known.Kind {
+		case cause.NoAgent: // ssh has then taken a public key's file for a private one, and its warnings mislead
+			m.warnings = nil
+			e.Words = m.String()
+		case cause.NoKey:
 			e.Words += "\nthere was nothing to log in with: no key file is set (ssh.key or DEPLOY_SSH_KEY), no agent has a key, and none of ssh's default key files exists"
 		}
 	}

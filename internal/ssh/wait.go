@@ -116,7 +116,7 @@ type patientLogin struct {
 // mayPass reports whether a failure can end by itself when the host has finished starting.
 func (p *patientLogin) mayPass(failed *remote.Error) bool {
 	switch failed.Known.Kind {
-	case cause.NoAlgorithm, cause.KeyRevoked, cause.NoKey, cause.NoSignature, cause.CertificateExpired, cause.LoginPrompts,
+	case cause.NoAlgorithm, cause.KeyRevoked, cause.NoKey, cause.NoAgent, cause.NoSignature, cause.CertificateExpired, cause.LoginPrompts,
 		cause.JumpRefuses, cause.JumpKeyLocked:
 		return false
 	case cause.LockedKey, cause.OpenKey:

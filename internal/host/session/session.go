@@ -123,6 +123,8 @@ func (s *Session) Connect(ctx context.Context) (detail string, notes []string, f
 	}
 	if s.missedThisMachine(failure) {
 		failure.Cause = cause.Cause{Kind: cause.OwnMachine}
+	} else if failure != nil && s.Identity != nil {
+		notes = s.Identity.ExplainFirstLogin(failure, notes)
 	}
 	return detail, notes, failure
 }
