@@ -35,6 +35,8 @@ resource "terraform_data" "deploy" {
       DEPLOY_SSH_OVERLAY = jsonencode({ nodes = { (var.name) = local.entry } })
       # After a failure, deploy-ssh advises this command instead of its own.
       DEPLOY_CALLER = "tofu apply"
+      # The other commands that it advises start this program.
+      DEPLOY_CALLER_PROGRAM = var.program
       # A cloud provider returns a machine's address before its sshd listens. A flag would fail with an older program.
       DEPLOY_CALLER_WAIT = var.wait
     }

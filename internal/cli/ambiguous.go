@@ -142,7 +142,8 @@ func (f *mapFlags) orAsNode(once func() error) error {
 	}
 	err := attempt()
 	ref, node := flake.NodeInRef(f.ref)
-	selects := slices.ContainsFunc([]string{"on", "all", "exclude", "combined", "retry-failed", "plan"}, f.given)
+	isSelected := slices.Equal(f.on, []string{node}) && !f.fromVariable
+	selects := f.given("on") && !isSelected || slices.ContainsFunc([]string{"all", "exclude", "combined", "retry-failed", "plan"}, f.given)
 	if node == "" || !flake.LacksOutput(err, f.ref) {
 		return err
 	}
@@ -155,7 +156,9 @@ func (f *mapFlags) orAsNode(once func() error) error {
 		return err
 	}
 	f.ref = ref
-	f.selectNodes(node)
+	if !isSelected {
+		f.selectNodes(node)
+	}
 	second := attempt()
 	if errors.Is(second, flake.ErrNoNodes) {
 		return err

@@ -23,12 +23,20 @@ var plainOption = regexp.MustCompile(`^[a-z-]+=(\d{1,4}|true|false)$`)
 // callOf describes a call for the commands that its results suggest. These go into logs and reports, so they repeat no
 // value that may be a secret. A command that would need one is left out.
 func callOf(p Process, flags *pflag.FlagSet, verb, ref string, nixArgs []string) advice.Call {
-	// The overlay and the arguments are the front-end's, so no command of ours would find the same host.
-	if caller := p.getenv(pipeline.CallerVariable); caller != "" {
+	switch caller := p.getenv(pipeline.CallerVariable); {
+	case p.deployer().UnderOpenTofu() && verb == "apply":
+		return callOfModule(p, callAsGiven(p, flags, verb, ref, nixArgs), ref)
+	case caller != "": // we don't know in which folder and environment another front-end has called us
 		return advice.Call{Caller: caller}
 	}
-	private := func(text string) bool { return redact.Redactor{}.Text(text) != text }
-	if private(ref) || slices.ContainsFunc(nixArgs, private) || !plainNixArgs(nixArgs) {
+	return callAsGiven(p, flags, verb, ref, nixArgs)
+}
+
+func isPrivate(text string) bool { return redact.Redactor{}.Text(text) != text }
+
+// callAsGiven is [callOf] for a command that the reader has typed.
+func callAsGiven(p Process, flags *pflag.FlagSet, verb, ref string, nixArgs []string) advice.Call {
+	if isPrivate(ref) || slices.ContainsFunc(nixArgs, isPrivate) || !plainNixArgs(nixArgs) {
 		return advice.Call{}
 	}
 	// A suggested rollback names its node and generation, so that the reader sees where it leads.
@@ -42,7 +50,7 @@ func callOf(p Process, flags *pflag.FlagSet, verb, ref string, nixArgs []string)
 		for _, value := range givenValues(f) {
 			once := value == "-" || strings.HasPrefix(value, "/dev/fd/") || strings.HasPrefix(value, "/proc/") || value == "/dev/stdin"
 			switch name := f.Name; {
-			case name == "plan" || name == "out" || name == "option" && !plainOption.MatchString(value) || name == "via-cache-push" || private(value):
+			case name == "plan" || name == "out" || name == "option" && !plainOption.MatchString(value) || name == "via-cache-push" || isPrivate(value):
 				c.Repeats = false
 			case name == "goal" && flags.Changed("dry-run"): // apply --goal build has no such flag
 				c.Verb = "build"

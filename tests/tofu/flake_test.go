@@ -27,12 +27,16 @@ func read(t *testing.T, file string) string {
 	return string(text)
 }
 
+func (w *world) installProviders() {
+	if err := w.rig.Deployer.CopyTree(w.t.Context(), os.DirFS(os.Getenv("TOFU_PLUGINS")), "/root/plugins"); err != nil {
+		w.t.Fatalf("TOFU_PLUGINS must name the folder with the providers, see with-tofu.sh: %v", err)
+	}
+}
+
 // newFlakeWorld lays out a repository as the guide does, with this configuration, which takes the module from a git URL.
 func newFlakeWorld(t *testing.T, configuration string, hosts ...string) (*world, func(int, string, ...string) string) {
 	w := startWorld(t, read(t, "tests/tofu/testdata/flake.nix"), hosts...)
-	if err := w.rig.Deployer.CopyTree(t.Context(), os.DirFS(os.Getenv("TOFU_PLUGINS")), "/root/plugins"); err != nil {
-		t.Fatalf("TOFU_PLUGINS must name the folder with the providers, see with-tofu.sh: %v", err)
-	}
+	w.installProviders()
 	for name, text := range map[string]string{
 		"infra/main.tf": strings.ReplaceAll(configuration, "../../tofu/flake", "git::file://"+project+"//tofu/flake"),
 		"shapes.nix":    read(t, "internal/cli/testdata/othertools/shapes.nix"),

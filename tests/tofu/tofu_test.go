@@ -166,6 +166,11 @@ func (w *world) want(what string, got, want any) {
 	}
 }
 
+// namesVariable reports whether an output names one of our variables, other than at the start of a command to paste.
+func namesVariable(out string) bool {
+	return strings.Contains(strings.ReplaceAll(out, "  DEPLOY_SSH_OVERLAY='", ""), "DEPLOY_SSH_")
+}
+
 func TestOpenTofu(t *testing.T) {
 	w := newWorld(t)
 	if out, code := w.tofu("fmt -check -recursive -diff " + project); code != 0 {
@@ -230,12 +235,12 @@ func TestOpenTofu(t *testing.T) {
 	out, calls = w.apply(1, "")
 	w.want("calls", calls, "[n1 n2]")
 	w.want("n2 runs", strings.Fields(w.runs())[1], "n2-two")
-	for _, words := range []string{`module.node["n1"]`, "activation-failed", "Failed to run activate script", "The activation failed.", "failed: n1", "retry  tofu apply"} {
+	for _, words := range []string{`module.node["n1"]`, "activation-failed", "Failed to run activate script", "The activation failed.", "failed: n1", "  tofu apply\n"} {
 		if !strings.Contains(out, words) {
 			t.Errorf("the output of the failure lacks %q:\n%s", words, out)
 		}
 	}
-	if strings.Contains(out, "DEPLOY_SSH_") || strings.Contains(out, "deploy-ssh apply --") {
+	if namesVariable(out) || strings.Contains(out, "deploy-ssh apply --") {
 		t.Errorf("the failure names a variable or a call of the module:\n%s", out)
 	}
 	// What failed is tried again although nothing changes, what went well is not.
@@ -251,7 +256,7 @@ func TestOpenTofu(t *testing.T) {
 	nodes["n1"]["host_key"] = w.rig.Host("n2").HostKey
 	w.variables(nodes, toplevels)
 	out, _ = w.apply(1, "")
-	if !strings.Contains(out, "host-key-refused") || strings.Contains(out, "DEPLOY_SSH_") {
+	if !strings.Contains(out, "host-key-refused") || namesVariable(out) {
 		t.Errorf("a foreign key:\n%s", out)
 	}
 	nodes["n1"]["host_key"] = w.rig.Host("n1").HostKey

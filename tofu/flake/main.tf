@@ -19,13 +19,15 @@ locals {
   ]
 
   arguments = concat(["--flake=${var.flake}", "--on=${var.name}", "--goal=${var.goal}"], local.flags)
-  node      = data.external.node.result
   command   = concat([var.program, "apply", "--fingerprint=${local.node.whole}"], local.arguments)
+
+  # The empty values are for tofu destroy, which goes on without a node.
+  node = merge({ toplevel = "", specialisation = "", profiles = "", steps = "", secrets = "", whole = "" }, data.external.node.result)
 }
 
 # Only evaluates the node. This must not depend on local.settings, which are unknown until the machine exists.
 data "external" "node" {
-  program = concat([var.program, "apply", "--fingerprint=print"], local.arguments)
+  program = concat(["sh", "${path.module}/catch.sh", var.program, "apply", "--fingerprint=print"], local.arguments)
 }
 
 # A failed deploy leaves this resource tainted, so the next apply tries again. Destroying it leaves the host as it is.
@@ -42,14 +44,24 @@ resource "terraform_data" "deploy" {
     triggers       = var.triggers
   }
 
+  # An error in the data source would stop tofu destroy too, where a failed condition is only a warning. As a postcondition
+  # there, it would put off the evaluation whenever a resource behind the module's name or for_each has a change.
+  lifecycle {
+    precondition {
+      condition     = !contains(keys(local.node), "error")
+      error_message = "deploy-ssh can't plan the node ${var.name}:\n\n${try(base64decode(local.node.error), "its error is not valid UTF-8")}"
+    }
+  }
+
   provisioner "local-exec" {
     # No shell is involved: OpenTofu appends the command to the interpreter's arguments.
     interpreter = slice(local.command, 0, length(local.command) - 1)
     command     = local.command[length(local.command) - 1]
     environment = {
-      DEPLOY_SSH_OVERLAY = jsonencode({ nodes = { (var.name) = local.settings } })
-      DEPLOY_CALLER      = "tofu apply"
-      DEPLOY_CALLER_WAIT = var.wait
+      DEPLOY_SSH_OVERLAY    = jsonencode({ nodes = { (var.name) = local.settings } })
+      DEPLOY_CALLER         = "tofu apply"
+      DEPLOY_CALLER_PROGRAM = var.program
+      DEPLOY_CALLER_WAIT    = var.wait
     }
   }
 }

@@ -1,5 +1,5 @@
 variable "flake" {
-  description = "The flake's path or URL, such as \"..\" or \"..#staging\", or the path of a hive.nix. Paths start in the folder where OpenTofu runs."
+  description = "The flake's path or URL, such as \"..\" or \"..#staging\", or the path of a hive.nix. The word after # is a node map's output, or the node's name. Paths start in the folder where OpenTofu runs."
   type        = string
   nullable    = false
 }

@@ -54,6 +54,8 @@ type Resolution struct {
 	Locked string
 	// Stale says that the flake is the cached one, and its server may have a newer one.
 	Stale bool
+	// Unreachable says that it is stale because the fetch has failed, and not because of --offline.
+	Unreachable bool
 	// GitRef is the commit, branch or tag that the reference asks for; empty for the default branch.
 	GitRef string
 }
@@ -66,7 +68,8 @@ func (l Lookup) Resolve(ctx context.Context) Resolution {
 	found, err := l.cached(ctx, l.Flake)
 	isCached := err == nil
 	fresh := false
-	if (!isCached || found.canMove()) && !slices.Contains(l.Args, "--offline") {
+	isOffline := slices.Contains(l.Args, "--offline")
+	if (!isCached || found.canMove()) && !isOffline {
 		found, fresh, err = l.refresh(ctx, isCached)
 		if err != nil && isCached {
 			// We ask again because the fetch may have worked. A broken new commit must fail the run.
@@ -77,7 +80,8 @@ func (l Lookup) Resolve(ctx context.Context) Resolution {
 		return Resolution{}
 	}
 	gitRef := cmp.Or(found.Resolved.text("rev"), found.Resolved.text("ref"))
-	return Resolution{Locked: l.confirmed(ctx, found), Stale: found.canMove() && !fresh, GitRef: gitRef}
+	isStale := found.canMove() && !fresh
+	return Resolution{Locked: l.confirmed(ctx, found), Stale: isStale, Unreachable: isStale && !isOffline, GitRef: gitRef}
 }
 
 // isPath reports whether a reference is a folder on this machine, as opposed to a URL or a name in the registry.
