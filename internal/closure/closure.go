@@ -174,13 +174,20 @@ func (s Sent) String() string {
 	case s.BuildHost != "":
 		return s.ways()
 	case s.By == byVia:
-		return fmt.Sprintf("%d paths, %s unpacked, fetched by the host from caches", s.FromCaches, bytesize.Text(s.MissingBytes))
+		return fmt.Sprintf("%s, %s unpacked, fetched by the host from caches", countPaths(s.FromCaches), bytesize.Text(s.MissingBytes))
 	case s.By == byNix:
-		return fmt.Sprintf("%d paths, %s unpacked, by %s, because %s", s.Missing, bytesize.Text(s.MissingBytes), s.By, s.Why)
+		return fmt.Sprintf("%s, %s unpacked, by %s, because %s", countPaths(s.Missing), bytesize.Text(s.MissingBytes), s.By, s.Why)
 	}
-	text := fmt.Sprintf("%d paths, %s unpacked, sent as %s", s.FromHere, bytesize.Text(s.NarBytes), bytesize.Text(s.WireBytes))
+	text := fmt.Sprintf("%s, %s unpacked, sent as %s", countPaths(s.FromHere), bytesize.Text(s.NarBytes), bytesize.Text(s.WireBytes))
 	if s.FromCaches > 0 {
-		text += fmt.Sprintf("; %d paths from the host's own caches", s.FromCaches)
+		text += fmt.Sprintf("; %s from the host's own caches", countPaths(s.FromCaches))
 	}
 	return text
+}
+
+func countPaths(n int) string {
+	if n == 1 {
+		return "1 path"
+	}
+	return fmt.Sprintf("%d paths", n)
 }

@@ -201,5 +201,5 @@ func (s Sent) ways() string {
 	if s.FromHere > 0 {
 		ways = append(ways, fmt.Sprintf("%d relayed from %s as %s (%s)", s.FromHere, s.BuildHost, bytesize.Text(s.WireBytes), s.Why))
 	}
-	return fmt.Sprintf("%d paths, %s unpacked: %s", s.Missing, bytesize.Text(s.MissingBytes), strings.Join(ways, ", "))
+	return fmt.Sprintf("%s, %s unpacked: %s", countPaths(s.Missing), bytesize.Text(s.MissingBytes), strings.Join(ways, ", "))
 }
