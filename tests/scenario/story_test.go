@@ -60,6 +60,22 @@ func TestAColleagueRepairsAHostFromItsStatus(t *testing.T) {
 	run(0, colleague+regexp.MustCompile(rollback).FindString(status))
 	lacks(run(0, colleague+"deploy-ssh status .#good", "web +up to date"), "deploy-ssh rollback|downgrade")
 
+	t.Log("status says why a unit fails, and its command starts the unit despite systemd's start limit")
+	web(0, `cat >/run/systemd/system/db.service <<'END'
+[Unit]
+StartLimitIntervalSec=605
+StartLimitBurst=1
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=/bin/sh -c "test -e /root/room || { echo [55] FATAL: no room; sleep 0.2; exit 1; }"
+END
+systemctl daemon-reload; ! systemctl start db && touch /root/room`)
+	status = run(0, colleague+"deploy-ssh status .#good", "web +broken .*db.service failed: FATAL: no room")
+	lacks(run(0, colleague+"deploy-ssh status .#good --prometheus", "db.service"), "no room")
+	run(0, colleague+regexp.MustCompile("deploy-ssh exec .*").FindString(status))
+	web(0, "systemctl is-active db")
+
 	t.Log("a return that deploy-ssh has not made is named until the next good deploy")
 	run(1, "deploy-ssh apply .#unhealthy")
 	web(0, "/nix/var/nix/profiles/system/bin/switch-to-configuration test")

@@ -142,7 +142,7 @@ func TestRulesOfStatusForEveryCombination(t *testing.T) {
 		rule("no deploy of what fails", fails && !h.HasFix, !deploysPlainly)
 		rule("no deploy of what was rolled back", isRejected, !deploys)
 		rule("no deploy of what may not boot", h.MayNotBoot && h.WantsDefault, !deploys)
-		rule("no upload of secrets that were rolled back", len(h.Rejected.Secrets) > 0, !a.offers(" secrets "))
+		rule("an upload of secrets that were rolled back has a warning", len(h.Rejected.Secrets) > 0 && a.offers(" secrets "), a.says("corrected key"))
 		rule("no rollback that locked us out", h.Rollback.Unconfirmed && !refusesData, !rollsBack && a.says("generation 4") && a.offers(" generations "))
 		rule("a retry follows its remedy", deploysPlainly && !h.HasFix && (h.Unfinished || h.EntryFailed || hasUnits), a.says("Fix ") || a.says("Upload") || a.says("If the host's boot loader"))
 		rule("a fix is offered", h.HasFix && !isRejected && !refusesData && !(h.MayNotBoot && h.WantsDefault), deploys)

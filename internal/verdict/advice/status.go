@@ -156,8 +156,6 @@ func (b Broken) remedy(c Case) row {
 	switch {
 	case b.MayNotBoot:
 		return row{next: "Replace the default system before the next reboot.", commands: []command{goBack}}
-	case b.LacksSecrets && len(b.Rejected.Secrets) > 0:
-		return row{next: "Upload the missing secrets."}
 	case b.LacksSecrets && canRetry:
 		return row{next: "Upload the missing secrets, or deploy.", commands: []command{placeSecrets, goBack, again}}
 	case b.LacksSecrets:
