@@ -199,6 +199,7 @@ func TestDamagedRecordsAreSkipped(t *testing.T) {
 		return len(answering(`change kept 1 {"system":"/a","purpose":"secrets","secrets":["db"],"run":{"time":` + when + `}}`).SecretFacts.Rotations)
 	}
 	rows[int]{
+		"no user id is not root's":       {answering().UID, -1},
 		"too many origins":               {len(answering(many...).Origins), mostOrigins},
 		"a match":                        {matches(`{"commit":"` + hash + `"}`), 1},
 		"a match without a hash":         {matches(`{"commit":"--help"}`), 0},

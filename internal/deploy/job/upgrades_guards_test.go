@@ -199,12 +199,14 @@ func TestWhichMovesAreCompared(t *testing.T) {
 // oneServiceStore has systems with at most one service, by their toplevels.
 type oneServiceStore map[string]oneService
 
-// oneService runs a version of the package db; the zero value is no service.
-type oneService struct{ version, settings string }
+// oneService runs a version of the package with its name; the zero value is no service.
+type oneService struct{ name, version, settings string }
 
-func (s oneService) pkg() string { return "/nix/store/" + strings.Repeat("0", 32) + "-db-" + s.version }
+func (s oneService) pkg() string {
+	return "/nix/store/" + strings.Repeat("0", 32) + "-" + s.name + "-" + s.version
+}
 
-const unitFolder, unitFile = "/etc/systemd/system", unitFolder + "/db.service"
+const unitFolder = "/etc/systemd/system"
 
 func (s oneServiceStore) References(context.Context, []string) (map[string][]string, error) {
 	all := map[string][]string{}
@@ -219,7 +221,7 @@ func (s oneServiceStore) List(_ context.Context, folders []files.Folder) ([]file
 	for i, folder := range folders {
 		all[i] = files.Listing{{Path: folder.Path + "/multi-user.target"}}
 		if toplevel, ok := strings.CutSuffix(folder.Path, unitFolder); ok && s[toplevel].version != "" {
-			all[i] = append(all[i], files.Entry{Path: toplevel + unitFile})
+			all[i] = append(all[i], files.Entry{Path: folder.Path + "/" + s[toplevel].name + ".service"})
 		}
 	}
 	return all, nil
@@ -228,8 +230,8 @@ func (s oneServiceStore) List(_ context.Context, folders []files.Folder) ([]file
 func (s oneServiceStore) Read(_ context.Context, paths []string, _ int64) ([]files.Content, error) {
 	all := make([]files.Content, len(paths))
 	for i, path := range paths {
-		if toplevel, ok := strings.CutSuffix(path, unitFile); ok {
-			text := "[Service]\nExecStart=" + s[toplevel].pkg() + "/bin/db\n" + s[toplevel].settings + "\n"
+		if toplevel, unit, _ := strings.Cut(path, unitFolder); strings.HasSuffix(unit, ".service") {
+			text := "[Service]\nExecStart=" + s[toplevel].pkg() + "/bin/start\n" + s[toplevel].settings + "\n"
 			all[i] = files.Content{Real: path, Size: int64(len(text)), Whole: true, Text: text}
 		} else if strings.HasSuffix(path, unitFolder) {
 			all[i] = files.Content{Real: path, Folder: true}
@@ -240,16 +242,17 @@ func (s oneServiceStore) Read(_ context.Context, paths []string, _ int64) ([]fil
 
 func TestWhichServicesLeaveTheirVersion(t *testing.T) {
 	const data = "StateDirectory=db"
-	v1, v2, none := oneService{"1.0", data}, oneService{"2.0", data}, oneService{}
+	v1, v2, none := oneService{"db", "1.0", data}, oneService{"db", "2.0", data}, oneService{}
 	for name, c := range map[string]struct {
 		good, running, wanted oneService
 		want                  string
 	}{
 		"no change":                  {v1, v1, v1, "leaving [], brought []"},
 		"an upgrade":                 {v1, v1, v2, "leaving [{db true}], brought [db 1.0 → 2.0]"},
-		"one without data":           {oneService{"1.0", ""}, oneService{"1.0", ""}, oneService{"2.0", ""}, "leaving [{db false}], brought []"},
+		"one without data":           {oneService{"db", "1.0", ""}, oneService{"db", "1.0", ""}, oneService{"db", "2.0", ""}, "leaving [{db false}], brought []"},
 		"a return to the good one":   {v1, v2, v1, "leaving [], brought [db 2.0 → 1.0]"},
-		"a new service without data": {none, none, oneService{"1.0", ""}, "leaving [], brought []"},
+		"one in place of another":    {oneService{"shop", "3.0", data}, oneService{"shop", "3.0", data}, v1, "leaving [{db true}], brought [db 1.0 (the new service db may use existing data)]"},
+		"a new service without data": {none, none, oneService{"db", "1.0", ""}, "leaving [], brought []"},
 		"a new service":              {none, none, v1, "leaving [], brought [db 1.0 (the new service db may use existing data)]"},
 	} {
 		p := planFromGoodSystem()
