@@ -203,9 +203,9 @@ func (c completer) nodes(cmd *cobra.Command, args []string, word string) []nodem
 	}
 	pipeline.ConfineNix(&r) // nobody decides to trust a flake by pressing TAB
 	// An earlier completion may have evaluated the map already.
-	from := pipeline.Source{Untrusted: true, Timeout: completionLimit}
+	from := pipeline.Source{Timeout: completionLimit}
 	from.NoEvalCache, _ = cmd.Flags().GetBool("no-eval-cache")
-	evaluator, dir, err := pipeline.Request{Deployer: c.p.deployer(), Source: from}.Evaluator(cmd.Context(), r.Ref)
+	evaluator, dir, err := pipeline.Request{Deployer: c.p.deployer(), Source: from}.CompletionEvaluator(cmd.Context(), r.Ref)
 	if err != nil {
 		return nil
 	}
@@ -233,7 +233,7 @@ func (c completer) references(ctx context.Context, word string) ([]string, cobra
 		}
 		ask = ".#"
 	}
-	evaluator, dir, err := pipeline.Request{Deployer: c.p.deployer(), Source: pipeline.Source{Untrusted: true}}.Evaluator(ctx, ask)
+	evaluator, dir, err := pipeline.Request{Deployer: c.p.deployer()}.CompletionEvaluator(ctx, ask)
 	if err != nil {
 		return nil, nothing
 	}
