@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -28,8 +29,15 @@ import (
 // a second.
 const (
 	directPaths  = 64
-	directBytes  = 2 << 20
+	directBytes  = 16 << 20
 	directLength = 256 << 10
+)
+
+// A copy of more than uncheckedBytes ends with the status exitNoRoom if the store has less space than that. A smaller one
+// is tried anyway: it may fit into what the disk reserves for root, and bring the fix for a full disk.
+const (
+	uncheckedBytes = 2 << 20
+	exitNoRoom     = 75
 )
 
 // asksForDirect reports whether a job may go direct when little is missing.
@@ -51,7 +59,7 @@ func small(paths []narinfo.NarInfo) bool {
 
 // direct is the way in one command, which saves the round trips of a cache.
 func (t *transfer) direct(ctx context.Context) error {
-	if t.goesUnasked(t.job, t.others) || !t.goesDirect(t.job, t.host, t.missing) {
+	if t.directFailed || !t.goesDirect(t.job, t.host, t.missing) {
 		return whyNot{}
 	}
 	return t.inOneCommand(ctx, t.missing)
@@ -61,6 +69,7 @@ func (t *transfer) inOneCommand(ctx context.Context, paths []narinfo.NarInfo) er
 	sent := &t.sent
 	sent.Missing, sent.MissingBytes = len(paths), narBytes(paths)
 	giveUp := func(why error) error {
+		t.directFailed = true
 		sent.By, sent.WireBytes, sent.Tries = "", 0, 0
 		return whyNot{note: message.OneCommandFailed + ": " + why.Error()}
 	}
@@ -80,6 +89,10 @@ func (t *transfer) inOneCommand(ctx context.Context, paths []narinfo.NarInfo) er
 		err := t.h.Run(ctx, remote.Script{Doing: "sending the closure in one command", Text: directText(t.job, p), Output: &said, Most: -1, Timeout: -1})
 		sent.By, sent.WireBytes = byDirect, sent.WireBytes+int64(len(p.text))
 		if failed, ok := errors.AsType[*remote.ExitError](err); ok && ctx.Err() == nil {
+			if failed.Status == exitNoRoom { // the next way measures the store, and makes room or refuses
+				sent.By, sent.WireBytes, sent.Tries = "", 0, 0
+				return whyNot{}
+			}
 			return giveUp(t.job.refusal(said.Text() + "\n" + failed.Words))
 		}
 		if err == nil {
@@ -95,10 +108,11 @@ type packed struct {
 	paths  string // one a line
 	text   string // in base64
 	unpack string // the command that unpacks the decoded text
+	room   int64  // how many KiB the store must have free; 0 for no check
 }
 
 func directText(job Job, p packed) string {
-	return program("direct.sh", shell.Vars{"toplevel": job.Toplevel, "roots": job.lines(), "missing": p.paths, "unpack": p.unpack, "sent": p.text})
+	return program("direct.sh", shell.Vars{"toplevel": job.Toplevel, "roots": job.lines(), "missing": p.paths, "unpack": p.unpack, "sent": p.text, "room": p.room})
 }
 
 var errTooLong = errors.New("the paths don't fit into one command")
@@ -120,24 +134,28 @@ func (b *boundedBuffer) Write(p []byte) (int, error) {
 // pack stops with [errTooLong] as soon as the text would be longer than maxLength.
 func pack(root string, roots []string, missing []narinfo.NarInfo, c binarycache.Compression, maxLength int) (packed, error) {
 	missing = referencesFirst(missing)
-	var plain bytes.Buffer
-	if err := addToStore(&plain, root, missing); err != nil {
-		return packed{}, err
-	}
-	askFor(&plain, roots)
 	p := packed{unpack: "cat"}
 	for _, m := range missing {
 		p.paths += m.StorePath + "\n"
 	}
+	if size := narBytes(missing); size > uncheckedBytes {
+		p.room = size >> 10
+	}
+	// The paths are compressed as they are read, because many hosts may be packed for at once.
+	write := func(w io.Writer) error {
+		if err := addToStore(w, root, missing); err != nil {
+			return err
+		}
+		return encodeTo(w, func(b *bytes.Buffer) { askFor(b, roots) })
+	}
 	sent := boundedBuffer{limit: base64.StdEncoding.DecodedLen(maxLength)}
 	var err error
 	if c.Level == 0 {
-		_, err = plain.WriteTo(&sent)
+		err = write(&sent)
 	} else {
 		p.unpack = "gzip -dc" // every host has that, but not zstd
 		w := gzip.NewWriter(&sent)
-		_, err = plain.WriteTo(w)
-		err = errors.Join(err, w.Close())
+		err = errors.Join(write(w), w.Close())
 	}
 	if err != nil {
 		return packed{}, err
@@ -160,21 +178,43 @@ const (
 // path must come after those that it refers to. The receiver keeps everything that the deployer's
 // store knows about a path, and checks its hash. The stream of `nix-store --import` has neither
 // signatures nor content addresses, and nobody checks its hashes.
-func addToStore(w *bytes.Buffer, root string, paths []narinfo.NarInfo) error {
-	numbers(w, serveMagic, serveVersion)
+func addToStore(w io.Writer, root string, paths []narinfo.NarInfo) error {
+	if err := encodeTo(w, func(b *bytes.Buffer) { numbers(b, serveMagic, serveVersion) }); err != nil {
+		return err
+	}
 	for _, p := range paths {
-		announce(w, p)
-		before := w.Len()
-		if err := nar.Write(w, root+p.StorePath, p.NarSize); err != nil {
+		if err := encodeTo(w, func(b *bytes.Buffer) { announce(b, p) }); err != nil {
 			return err
 		}
-		// #nosec G115 -- the buffer only grows
-		if n := uint64(w.Len() - before); n != p.NarSize {
+		archive := sizedWriter{to: w}
+		if err := nar.Write(&archive, root+p.StorePath, p.NarSize); err != nil {
+			return err
+		}
+		if n := archive.size; n != p.NarSize {
 			// The receiver would read everything after it wrongly.
 			return fmt.Errorf("packing %s: its archive has %d bytes, not %d", p.StorePath, n, p.NarSize)
 		}
 	}
 	return nil
+}
+
+// encodeTo passes on what encode writes to a buffer.
+func encodeTo(w io.Writer, encode func(*bytes.Buffer)) error {
+	var b bytes.Buffer
+	encode(&b)
+	_, err := b.WriteTo(w)
+	return err
+}
+
+// sizedWriter counts the bytes that it passes on.
+type sizedWriter struct {
+	to   io.Writer
+	size uint64
+}
+
+func (w *sizedWriter) Write(p []byte) (int, error) {
+	w.size += uint64(len(p))
+	return w.to.Write(p)
 }
 
 // announce writes what comes before the archive of a path.

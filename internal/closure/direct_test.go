@@ -292,6 +292,7 @@ func TestDirect(t *testing.T) {
 	}{
 		{name: "taken", missing: small, answers: []error{nil}, done: true},
 		{name: "not taken", missing: small, answers: []error{&remote.ExitError{Words: "noise\nerror: no space"}}, notes: "sending everything in one command failed: error: no space"},
+		{name: "no room", missing: small, answers: []error{&remote.ExitError{Status: exitNoRoom}}},
 		{name: "not a word", missing: small, answers: []error{&remote.ExitError{}}, notes: "sending everything in one command failed: the host's store still lacks " + small.StorePath + " and gives no reason"},
 		{name: "changed here", missing: changed, notes: "sending everything in one command failed: packing " + nartest.Small + fmt.Sprintf(": its archive has %d bytes, not %d", small.NarSize, changed.NarSize)},
 		{name: "too much when packed", missing: noisy},

@@ -74,6 +74,7 @@ type transfer struct {
 	overload   error    // how the host's Nix ran out of resources, if it did
 	cachesUsed bool     // the host has fetched all that its own caches have
 
+	directFailed bool // sending the paths in one command has failed, and is not tried again
 	waitedInVain bool // more time has made none of the host's caches answer
 
 	// These are set by [transfer.retry].

@@ -27,7 +27,7 @@ const shellsFlake = `{
         inherit name;
         system = "x86_64-linux";
         builder = "/bin/dash";
-        args = [ "-c" "/usr/bin/head -c 3M /dev/zero >$out" ];
+        args = [ "-c" "/usr/bin/head -c 17M /dev/zero >$out" ];
       };
       system = name: file: [{
         name = "web1";
