@@ -8,12 +8,16 @@ clock() {
     now=${now%.*}
 }
 
-# nap SECONDS FIFO: sleeps for so long, or until somebody opens the FIFO. Looking more often for what is
-# awaited would cost a small host more than that does.
+# nap SECONDS FIFO [FILE...]: sleeps for so long, or until somebody opens the FIFO. Looking more often for what is
+# awaited would cost a small host more than that does. A FIFO doesn't remember a wake-up that came while the waiting process
+# was still starting, so that process first looks for the awaited FILEs itself.
 nap() {
-    if [ -p "$2" ]; then
-        timeout "$1" cat "$2"
+    local seconds="$1"
+    shift
+    if [ -p "$1" ]; then
+        # shellcheck disable=SC2016 # the inner shell expands it
+        timeout "$seconds" sh -c 'fifo=$1; shift; for file; do [ ! -e "$file" ] || exit 0; done; : <"$fifo"' nap "$@"
     else
-        sleep "$1"
+        sleep "$seconds"
     fi
 }

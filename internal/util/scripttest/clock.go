@@ -29,10 +29,15 @@ for event in "$test_dir"/at-*; do
 done
 exit 0`
 
-// timeout sets no limit. Waiting for a FIFO takes the whole time, on the host's clock.
+// timeout sets no limit. Waiting for a FIFO takes the whole time, on the host's clock, unless nap finds a file that it awaits.
 const timeout = `while :; do
     case $1 in -k | -s) shift 2 ;; -*) shift ;; *) break ;; esac
 done
+if [ "${5:-}" = nap ]; then
+    if [ -e "${7:-}" ] || [ -e "${8:-}" ]; then exit 0; fi
+    sleep "$1"
+    exit 124
+fi
 if [ "$2" = cat ] && [ -p "${3:-}" ]; then
     sleep "$1"
     exit 124

@@ -13,11 +13,14 @@ log_position=$offset
 # follow_log COMMAND: follows the run until it has ended or is gone, or until the deadline. Once the run has said that its
 # activation went well, each round calls COMMAND.
 follow_log() {
-    local began alive jobs_listed absent=0 pause
+    local began alive jobs_listed absent=0 pause awaited="$dir/$name.good"
     clock
     began=$now alive=$now jobs_listed=$now
     while :; do
-        [ ! -e "$dir/$name.good" ] || "$1"
+        if [ -e "$dir/$name.good" ]; then
+            awaited=$dir/$name.result
+            "$1"
+        fi
         if [ -e "$dir/$name.result" ]; then
             send_log # it is complete now
             send_result
@@ -48,7 +51,7 @@ follow_log() {
         fi
         # A long run may mean a busy host. Its end wakes us.
         if [ $((now - began)) -lt 2 ] || [ -e "$dir/$name.good" ]; then pause=0.5; else pause=1; fi
-        [ -e "$dir/$name.result" ] || nap $pause "$dir/$name.wake"
+        [ -e "$dir/$name.result" ] || nap $pause "$dir/$name.wake" "$awaited" "$dir/$name.result"
     done
 }
 
