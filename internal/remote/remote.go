@@ -75,6 +75,8 @@ type Runner struct {
 	answer atomic.Int64
 	// prelude is that of [Runner.Prepend].
 	prelude atomic.Pointer[string]
+	// cannotUnpack is set once the host has failed to unpack a script; see [Runner.runCompressed].
+	cannotUnpack atomic.Bool
 
 	renewing sync.Mutex // see [Runner.renew]
 

@@ -77,7 +77,7 @@ func (r *Runner) Run(ctx context.Context, s Script) error {
 	if s.Attended || s.AsLogin {
 		return r.runAlone(ctx, s)
 	}
-	return r.runInShell(ctx, s)
+	return r.runCompressed(ctx, s)
 }
 
 // Prepend puts definitions in front of root's later scripts, in place of earlier ones. Scripts with a cue, a login of
