@@ -27,15 +27,16 @@ type LinkSpec struct {
 // the deployer's connection is accepted before the target has been asked,
 // and at most 16 MiB are on their way at once in each direction of a connection.
 type Relay struct {
-	// Addr is 127.0.0.1, the address on the deployer.
+	// Addr is the address on the deployer: 127.0.0.1, or the far end of a [DelayedLink].
 	Addr string
 	// Port is the port there.
 	Port int
 
-	network string // path of the deployer's network namespace; empty for our own
-	target  string
-	up      *lane // to the target
-	down    *lane
+	network  string // path of the deployer's network namespace; empty for our own
+	listenIn string // the same for the namespace that has Addr
+	target   string
+	up       *lane // to the target
+	down     *lane
 
 	ctx         context.Context // ends at Close
 	cancel      context.CancelCauseFunc
@@ -59,15 +60,22 @@ func RelayTo(ctx context.Context, target string, spec LinkSpec) (*Relay, error) 
 	return openRelay(ctx, "", target, spec)
 }
 
+const loopback = "127.0.0.1"
+
 func openRelay(ctx context.Context, network, target string, spec LinkSpec) (*Relay, error) {
+	return openRelayAt(ctx, network, loopback, network, target, spec)
+}
+
+func openRelayAt(ctx context.Context, listenIn, addr, network, target string, spec LinkSpec) (*Relay, error) {
 	relay := &Relay{
-		Addr:    "127.0.0.1",
-		network: network,
-		target:  target,
-		up:      newLane(spec),
-		down:    newLane(spec),
-		live:    map[*net.TCPConn]bool{},
-		frozen:  make(chan struct{}),
+		Addr:     addr,
+		listenIn: listenIn,
+		network:  network,
+		target:   target,
+		up:       newLane(spec),
+		down:     newLane(spec),
+		live:     map[*net.TCPConn]bool{},
+		frozen:   make(chan struct{}),
 	}
 	// The relay ends at Close, not with the context of its making.
 	relay.ctx, relay.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
@@ -77,11 +85,12 @@ func openRelay(ctx context.Context, network, target string, spec LinkSpec) (*Rel
 	return relay, nil
 }
 
-func (r *Relay) inNetwork(f func() error) error {
-	if r.network == "" {
+// inNetworkOrOurs is [inNetwork], where an empty path means our own namespace.
+func inNetworkOrOurs(path string, f func() error) error {
+	if path == "" {
 		return f()
 	}
-	return inNetwork(r.network, f)
+	return inNetwork(path, f)
 }
 
 // Sent is the number of bytes that have reached the target.
@@ -125,7 +134,7 @@ func (r *Relay) Restore(ctx context.Context) error {
 		return nil
 	}
 	var listener net.Listener
-	err := r.inNetwork(func() (err error) {
+	err := inNetworkOrOurs(r.listenIn, func() (err error) {
 		var config net.ListenConfig
 		listener, err = config.Listen(ctx, "tcp4", net.JoinHostPort(r.Addr, strconv.Itoa(r.Port)))
 		return err
@@ -196,7 +205,7 @@ func (r *Relay) drop(c *net.TCPConn) {
 func (r *Relay) serve(near *net.TCPConn, frozen <-chan struct{}) {
 	defer r.drop(near)
 	var far *net.TCPConn
-	err := r.inNetwork(func() error {
+	err := inNetworkOrOurs(r.network, func() error {
 		c, err := (&net.Dialer{}).DialContext(r.ctx, "tcp", r.target)
 		if err == nil {
 			far = c.(*net.TCPConn)

@@ -39,6 +39,28 @@ func TestRelay(t *testing.T) {
 				relay.Connections(), relay.Sent(), relay.Received())
 		}
 	})
+	t.Run("over a delayed link, TCP starts slowly", func(t *testing.T) {
+		if err := rig.InstallPackages(t.Context(), t.Output(), "vde-switch", "vde-wirefilter"); err != nil {
+			t.Fatal(err)
+		}
+		const roundTrip = 300 * time.Millisecond
+		link, err := r.Delay(t.Context(), roundTrip)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer link.Close()
+		relay, err := link.Relay(t.Context(), web, 7, rig.LinkSpec{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer relay.Close()
+		start := time.Now()
+		got := bash(t, r, `exec 3<>/dev/tcp/`+relay.Addr+`/%d; head -c 200000 /dev/zero >&3 & head -c 200000 <&3 | wc -c`, relay.Port)
+		// The handshake takes one round trip, and a window that starts at ten segments and doubles takes four.
+		if took := time.Since(start); got != "200000\n" || took < 4*roundTrip {
+			t.Errorf("%q bytes came back after %v, with a round trip of %v", got, took, roundTrip)
+		}
+	})
 	t.Run("a bandwidth does not shorten the delay", func(t *testing.T) {
 		const latency, trips = 15 * time.Millisecond, 20
 		relay := open(t, r, web, 7, rig.LinkSpec{Latency: latency, BytesPerSecond: 1 << 20})

@@ -24,8 +24,8 @@ func TestTimesAreMediansAndRatios(t *testing.T) {
 	})
 	want := `| changed | round trip | ours | theirs | ratio |
 |---|---|---|---|---|
-| a file | 0 ms | 2.00 s | 4.00 s | 0.50 |
-| a service | 50 ms | 3.00 s | 2.00 s | 1.50 |
+| a file | 0 ms | 2.00 s (1.00 to 9.00) | 4.00 s (3.00 to 5.00) | 0.50 |
+| a service | 50 ms | 3.00 s (2.00 to 4.00) | 2.00 s (2.00 to 2.00) | 1.50 |
 `
 	if diff := cmp.Diff(want, out.String()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

@@ -1,5 +1,6 @@
 // Edit measures what people wait for: the whole command after an edit, with evaluation and build. It deploys to your own
-// hosts, by deploy-ssh and by other tools in turns, and prints medians and ratios. See docs/benchmarks.md.
+// hosts, by deploy-ssh and by other tools in turns, and prints medians, spreads and ratios. See docs/benchmarks.md.
+// To add a round trip, it needs root, and either netem in the kernel or the Debian packages vde-switch and vde-wirefilter.
 //
 //	go run ./tests/bench/edit -module /etc/nixos/bench.nix /etc/nixos#web root@web.example.org
 //	go run ./tests/bench/edit -module /etc/nixos/bench.nix -hive /etc/nixos
@@ -30,7 +31,7 @@ func run(ctx context.Context) (err error) {
 	fleet := flag.String("build", "", "a flake with the outputs nodes and colmenaHive: only evaluate and build all systems, here and on a build host")
 	trips := map[change]*string{
 		file:    flag.String("file", "0s,50ms,100ms", "round trips to add for a changed file"),
-		service: flag.String("service", "0s", "round trips to add for a changed service"),
+		service: flag.String("service", "0s,50ms", "round trips to add for a changed service"),
 		nothing: flag.String("nothing", "0s", "round trips to add without a change"),
 	}
 	flag.Parse()

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -27,7 +28,14 @@ func median(samples []sample, figure func(sample) float64) float64 {
 	return (all[(len(all)-1)/2] + all[len(all)/2]) / 2
 }
 
-// printTimes prints a line for each case: the seconds of each way, and deploy-ssh's as a share of them.
+// withSpread returns the median time of the samples, followed by the shortest and the longest.
+func withSpread(samples []sample) string {
+	byTime := func(a, b sample) int { return cmp.Compare(a.wall, b.wall) }
+	shortest, longest := slices.MinFunc(samples, byTime), slices.MaxFunc(samples, byTime)
+	return fmt.Sprintf("%.2f s (%.2f to %.2f)", median(samples, seconds), seconds(shortest), seconds(longest))
+}
+
+// printTimes prints a line for each case: the seconds of each way, and deploy-ssh's median as a share of the others'.
 func printTimes(w io.Writer, ways []way, rows []row) {
 	fmt.Fprintf(w, "| changed | round trip | %s |", ways[0].name)
 	for _, other := range ways[1:] {
@@ -36,10 +44,9 @@ func printTimes(w io.Writer, ways []way, rows []row) {
 	fmt.Fprintf(w, "\n|%s\n", strings.Repeat("---|", 1+2*len(ways)))
 	for _, r := range rows {
 		ours := median(r.samples[0], seconds)
-		fmt.Fprintf(w, "| %s | %d ms | %.2f s |", r.change, r.trip.Milliseconds(), ours)
+		fmt.Fprintf(w, "| %s | %d ms | %s |", r.change, r.trip.Milliseconds(), withSpread(r.samples[0]))
 		for _, samples := range r.samples[1:] {
-			theirs := median(samples, seconds)
-			fmt.Fprintf(w, " %.2f s | %.2f |", theirs, ours/theirs)
+			fmt.Fprintf(w, " %s | %.2f |", withSpread(samples), ours/median(samples, seconds))
 		}
 		fmt.Fprintln(w)
 	}

@@ -37,13 +37,15 @@ func installed(ways ...way) []way {
 	})...)
 }
 
-// oneHost prints the table for one host. All ways reach it through a relay, which adds the round trip.
+// oneHost prints the table for one host. All ways reach it over a link that delays packets by the round trip.
 func (b *bench) oneHost(ctx context.Context, flake, name, host string, cases []benchCase) error {
 	check := []string{"ssh", "--", host}
+	rebuild := []string{"nixos-rebuild", "switch", "--flake", flake + "#" + name, "--target-host", host}
 	ways := installed(
 		way{"deploy-ssh", []string{b.program, "apply", flake, "--on", name, "--target-host", host}, check},
 		way{"the bare commands", []string{"sh", "-c", bareScript, "bare.sh", flake, name, host}, check},
-		way{"nixos-rebuild", []string{"nixos-rebuild", "switch", "--flake", flake + "#" + name, "--target-host", host}, check},
+		way{"nixos-rebuild", rebuild, check},
+		way{"nixos-rebuild --no-reexec", append(slices.Clip(rebuild), "--no-reexec"), check},
 	)
 	if b.other != "" {
 		ways = []way{ways[0], {"the other program", append([]string{b.other}, ways[0].command[1:]...), check}}
@@ -54,19 +56,30 @@ func (b *bench) oneHost(ctx context.Context, flake, name, host string, cases []b
 	}
 	var rows []row
 	for _, c := range cases {
-		relay, err := rig.RelayTo(ctx, address, rig.LinkSpec{Latency: c.trip / 2})
+		r, err := b.compareOverLink(ctx, c, ways, address, keyName)
 		if err != nil {
-			return err
-		}
-		options := fmt.Sprintf("NIX_SSHOPTS=-o HostName=%s -o Port=%d -o HostKeyAlias=%s", relay.Addr, relay.Port, keyName)
-		r, err := b.compare(ctx, c, ways, options)
-		if err := errors.Join(err, relay.Close()); err != nil {
 			return err
 		}
 		rows = append(rows, r)
 	}
 	printTimes(os.Stdout, ways, rows)
 	return nil
+}
+
+// compareOverLink measures one case over a link with its round trip.
+func (b *bench) compareOverLink(ctx context.Context, c benchCase, ways []way, address, keyName string) (r row, err error) {
+	link, err := rig.Delay(ctx, c.trip)
+	if err != nil {
+		return row{}, err
+	}
+	defer func() { err = errors.Join(err, link.Close()) }()
+	relay, err := link.RelayTo(ctx, address, rig.LinkSpec{})
+	if err != nil {
+		return row{}, err
+	}
+	defer func() { err = errors.Join(err, relay.Close()) }()
+	options := fmt.Sprintf("NIX_SSHOPTS=-o HostName=%s -o Port=%d -o HostKeyAlias=%s", relay.Addr, relay.Port, keyName)
+	return b.compare(ctx, c, ways, options)
 }
 
 // resolve asks ssh for the address of a host, and for the name under which known_hosts has its key.

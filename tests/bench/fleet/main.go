@@ -77,6 +77,7 @@ type bench struct {
 	only            string
 
 	rig    *rig.Rig
+	link   *rig.DelayedLink
 	relays []*rig.Relay
 	// env leads the nodes to the relays; empty without any.
 	env string
@@ -110,9 +111,14 @@ func (b *bench) lead(ctx context.Context) error {
 		Host    string   `json:"host"`
 		Options []string `json:"options"`
 	}
+	link, err := b.rig.Delay(ctx, b.roundTrip)
+	if err != nil {
+		return err
+	}
+	b.link = link
 	nodes := map[string]node{}
 	for _, h := range b.rig.Targets {
-		relay, err := b.rig.Relay(ctx, h, 22, rig.LinkSpec{Latency: b.roundTrip / 2, BytesPerSecond: b.mbit * 1e6 / 8})
+		relay, err := link.Relay(ctx, h, 22, rig.LinkSpec{BytesPerSecond: b.mbit * 1e6 / 8})
 		if err != nil {
 			return err
 		}
@@ -124,10 +130,13 @@ func (b *bench) lead(ctx context.Context) error {
 	return err
 }
 
-// close closes the relays.
+// close closes the relays and their link.
 func (b *bench) close() {
 	for _, relay := range b.relays {
 		_ = relay.Close()
+	}
+	if b.link != nil {
+		_ = b.link.Close()
 	}
 }
 

@@ -41,7 +41,12 @@ func run(ctx context.Context) error {
 		if err := r.Deployer.WriteFile(ctx, "/usr/local/bin/other", binary, 0o755); err != nil {
 			return err
 		}
-		relay, err := r.Relay(ctx, r.Targets[0], 22, rig.LinkSpec{Latency: *roundTrip / 2})
+		link, err := r.Delay(ctx, *roundTrip)
+		if err != nil {
+			return err
+		}
+		defer link.Close()
+		relay, err := link.Relay(ctx, r.Targets[0], 22, rig.LinkSpec{})
 		if err != nil {
 			return err
 		}
