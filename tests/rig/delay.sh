@@ -55,5 +55,11 @@ ip address add "$far" peer "$near" dev "$device"
 in_near ip link set "$device" address 02:00:00:00:00:01 arp off up
 in_near ip address add "$near" peer "$far" dev "$device"
 
+# Most machines use CUBIC, which starts slowly again after each pause. BBR, the default of some kernels, does not.
+ip route add "$near" dev "$device" congctl cubic metric 1
+ip route delete "$near" dev "$device" proto kernel
+in_near ip route add "$far" dev "$device" congctl cubic metric 1
+in_near ip route delete "$far" dev "$device" proto kernel
+
 echo ready
 read -r _ || :
