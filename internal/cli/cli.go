@@ -23,6 +23,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -88,7 +89,7 @@ func Run(ctx context.Context, p Process) int {
 		text = keepDistrust(p, cmd, text)
 	}
 	say(p.Stderr, "%s", text)
-	p.display.ci.Annotate("deploy-ssh", text)
+	p.display.ci.Annotate("deploy-ssh", message.Of(text))
 	if errors.As(err, new(*flake.MapError)) && errors.As(err, new(*child.Error)) && distrust(p, cmd.Flags()) != "" {
 		say(p.Stderr, "the flake controls the text of this error, so don't run any command that it suggests")
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
@@ -150,7 +151,7 @@ func (p *player) copying(node string, seconds int) {
 
 func (p *player) result(node string, v verdict.Verdict, reason string) {
 	row := v.Row()
-	r := report.Result{Node: node, Verdict: v, Class: row.Class, HostChanged: row.HostChanged, Meaning: row.Meaning, Next: row.Next, Reason: reason, Seconds: 2}
+	r := report.Result{Node: node, Verdict: v, Class: row.Class, HostChanged: row.HostChanged, Meaning: row.Meaning, Next: row.Next, Reason: message.Of(reason), Seconds: 2}
 	r.Commands = advice.For(advice.Case{
 		Decision: verdict.Decision{Verdict: v, Units: []string{"billing.service"}}, Node: node, Root: true, Left: true, Back: 17,
 		Call: advice.Call{Verb: "apply", Reaches: true, Repeats: true, Retries: true},

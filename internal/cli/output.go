@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen/plan"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
@@ -191,7 +192,7 @@ func (o *output) keepFailures(plan []report.Planned, interrupted bool) {
 		nodes = append(nodes, n.Node)
 		results = append(results, report.Result{
 			Time: time.Now(), Node: n.Node, Verdict: n.Verdict, Class: n.Verdict.Row().Class, HostChanged: verdict.No,
-			Reason: n.Reason, Meaning: n.Meaning, Next: n.Next, Commands: n.Commands, Toplevel: n.Wanted, Messages: n.Messages, Dangers: n.Dangers,
+			Reason: n.Reason, Meaning: n.Meaning, Next: n.Next, Commands: n.Commands, Toplevel: n.Wanted, Messages: message.In(append(message.Notes{n.Reason}, n.Warnings...)...), Dangers: n.Dangers,
 		})
 	}
 	if kept == nil || len(nodes) == 0 {

@@ -16,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -65,7 +66,7 @@ func TestRecordsHaveNoSecret(t *testing.T) {
 		{Phase: &report.Phase{Node: name, Name: report.After, Step: "login", Detail: "failed: " + key, Output: strings.ReplaceAll(key, "\n", "\r\n"), Notes: []string{`hunter2 \"quoted\"`}}},
 		{Status: &report.Status{Node: name, Drift: []string{"/etc/x: " + key}}},
 		{Facts: &report.Facts{Node: name, Facts: []report.Fact{{Name: "x", Value: json.RawMessage(`{"a":"hunter2 \"quoted\""}`)}}}},
-		{Result: &report.Result{Node: name, Verdict: verdict.Degraded, Reason: url.QueryEscape(key)}},
+		{Result: &report.Result{Node: name, Verdict: verdict.Degraded, Reason: message.Of(url.QueryEscape(key))}},
 		{Summary: &report.Summary{Time: now, Failed: []string{name}}},
 	}
 	for _, asJSON := range []bool{false, true} {

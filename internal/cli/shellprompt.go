@@ -7,6 +7,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 var shellQuestion = timedQuestion{otherwise: "Closing", text: "Open a root shell?"}
@@ -15,9 +16,9 @@ var shellQuestion = timedQuestion{otherwise: "Closing", text: "Open a root shell
 func (d *dangerPrompt) offerShell(ctx context.Context, host deploy.LockOut) {
 	d.inTurn(ctx, func() {
 		terminal, node := d.process.direct().Stderr, host.Result.Node
-		why := host.Result.Reason + "\n" + host.Result.Meaning
+		why := message.Of(host.Result.Reason, "\n"+host.Result.Meaning)
 		for host.Session.Alive() && ctx.Err() == nil {
-			fmt.Fprintf(terminal, "\n%s: %s\n", node, report.PrintableLines(d.process.redactor.Text(why)))
+			fmt.Fprintf(terminal, "\n%s: %s\n", node, report.PrintableLines(d.process.redactor.Text(why.Whole())))
 			fmt.Fprintf(terminal, "The deploy's connection to %s is still open, and may be the last way in.\n", node)
 			if d.ask(ctx, shellQuestion) != answerYes {
 				return
@@ -31,7 +32,7 @@ func (d *dangerPrompt) offerShell(ctx context.Context, host deploy.LockOut) {
 				fmt.Fprintf(terminal, "Logins to %s work again. Its result shows the state before your repair.\n", node)
 				return
 			}
-			why = err.Error()
+			why = message.Of(err)
 		}
 	})
 }

@@ -98,7 +98,7 @@ func (f *mapFlags) shell(ctx context.Context, p Process, command string) error {
 		case e.Status != nil:
 			return out.exit(*e.Status)
 		}
-		say(p.Stderr, "no shell on %s (%s): %s", e.Node, e.Verdict, p.redactor.Text(e.Reason))
+		say(p.Stderr, "no shell on %s (%s): %s", e.Node, e.Verdict, p.redactor.Text(e.Reason.Whole()))
 		for _, note := range e.Notes {
 			say(p.Stderr, "note: %s", p.redactor.Text(note))
 		}

@@ -8,13 +8,14 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // Diff compares two generations of the host. Call the returned function when all hosts have answered.
 func (w Visit) Diff(ctx context.Context, from, to int) func() report.Planned {
 	node := w.job.Node
-	blank := report.Planned{Node: node.Name, Actions: []verdict.Action{}, NeedsReboot: []string{}, Warnings: []string{}}
+	blank := report.Planned{Node: node.Name, Actions: []verdict.Action{}, NeedsReboot: []string{}, Warnings: message.Notes{}}
 	blank.User, blank.Host = w.Session.Login()
 	p := blank
 	w.entry.system = probe.ObserveAll("")
@@ -25,7 +26,9 @@ func (w Visit) Diff(ctx context.Context, from, to int) func() report.Planned {
 	})
 	return func() report.Planned {
 		if p.Now != nil {
-			w.claimLate(&p.Warnings)
+			var notes []string
+			w.claimLate(&notes)
+			p.Warnings = p.Warnings.Add(notes...)
 		}
 		v, reason := w.outcome()
 		if v != "" && !v.Good() {

@@ -51,7 +51,7 @@ func (w *Worker) keepUpgrade(ctx context.Context) {
 	makesEntry := obstacle == "" && outcome.KeepsUpgrade()
 	if makesEntry { // a step or a late crash may have locked us out since the last test login
 		if failure := w.Login(ctx); failure != nil {
-			obstacle, makesEntry = "the test login failed: "+failure.Text, false
+			obstacle, makesEntry = "the test login failed: "+failure.Text.Public(), false
 		}
 	}
 	w.Record.Add(record.EntryChecked{Obstacle: obstacle})

@@ -74,7 +74,7 @@ func (w *Worker) connect(ctx context.Context) {
 	system, err := w.Inspect()
 	e := record.Connected{System: system}
 	if err != nil {
-		e.Failure = &cause.Failure{Class: cause.Forbidden, Text: err.Error()}
+		e.Failure = &cause.Failure{Class: cause.Forbidden, Text: message.Of(err)}
 	} else {
 		e.Detail, e.Notes, e.Failure = w.Session.Connect(ctx)
 	}
@@ -143,7 +143,7 @@ func (w *Worker) admit(claim bool) {
 	}
 	w.entry.pending = nil
 	w.Record.Add(record.Note(w.entry.slow))
-	w.Record.Add(record.Note(w.Session.RootNote()))
+	w.Record.Add(record.Quoted(w.Session.RootNote()))
 	for _, note := range record.Reconnected(ended.Reconnects) {
 		w.Record.Add(record.Note(note))
 	}

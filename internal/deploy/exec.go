@@ -51,7 +51,7 @@ func (w Visit) Exec(ctx context.Context, c Command) (e report.Exec) {
 			e.NoEntries = c.journal && printed.noEntries(status)
 		}
 	})
-	e.Node, e.Notes = w.job.Node.Name, w.Record.Notes()
+	e.Node, e.Notes = w.job.Node.Name, w.Record.Notes().Whole()
 	e.Verdict, e.Reason = w.outcome()
 	return e
 }

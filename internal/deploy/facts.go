@@ -16,7 +16,7 @@ func (w Visit) Facts(ctx context.Context, wanted []facts.Wanted) func() report.F
 	r := report.Facts{Node: w.job.Node.Name, Facts: []report.Fact{}}
 	w.entry.script = session.Identifying(true)
 	r.Time, r.Seconds = w.visit(ctx, func() {
-		r.Notes = slices.Concat(w.Record.Notes(), w.Log.Warnings)
+		r.Notes = slices.Concat(w.Record.Notes().Whole(), w.Log.Warnings)
 		if !w.needsRootOnNixOS("facts are read as root, but") {
 			return
 		}
@@ -35,7 +35,7 @@ func (w Visit) Facts(ctx context.Context, wanted []facts.Wanted) func() report.F
 		if w.Record.End() == nil && !w.claimLate(&r.Notes) {
 			r.Facts = []report.Fact{}
 		}
-		r.Verdict, r.Reason = w.outcome()
+		r.Verdict, r.Reason = w.wholeOutcome()
 		return r
 	}
 }

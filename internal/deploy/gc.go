@@ -53,8 +53,8 @@ func (w Visit) GC(ctx context.Context, o GCOptions) report.Collected {
 			w.Record.Add(record.Foregone{Decision: c.Blocked})
 		}
 	})
-	r.Notes = slices.Concat(w.Record.Notes(), w.Log.Warnings)
-	r.Verdict, r.Reason = w.outcome()
+	r.Notes = slices.Concat(w.Record.Notes().Whole(), w.Log.Warnings)
+	r.Verdict, r.Reason = w.wholeOutcome()
 	return r
 }
 

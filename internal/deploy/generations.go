@@ -23,7 +23,7 @@ func (w Visit) Generations(ctx context.Context) func() report.Profiles {
 	}
 	r := report.Profiles{Node: node.Name, Profiles: []report.Profile{}}
 	w.entry.system, w.entry.history = probe.ObserveGenerations(), true
-	r.Time, r.Seconds = w.visit(ctx, func() { r.Notes = slices.Concat(w.Record.Notes(), w.Log.Warnings) })
+	r.Time, r.Seconds = w.visit(ctx, func() { r.Notes = slices.Concat(w.Record.Notes().Whole(), w.Log.Warnings) })
 	return func() report.Profiles {
 		if w.Record.End() == nil && w.claimLate(&r.Notes) {
 			add := func(p report.Profile, notes []string) {
@@ -37,7 +37,7 @@ func (w Visit) Generations(ctx context.Context) func() report.Profiles {
 				add(profileGenerations(want, p.Host.ProfileNamed(want.Name)))
 			}
 		}
-		r.Verdict, r.Reason = w.outcome()
+		r.Verdict, r.Reason = w.wholeOutcome()
 		return r
 	}
 }

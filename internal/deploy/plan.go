@@ -12,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -35,7 +36,7 @@ func (w Planner) Foresee(ctx context.Context, o PlanOptions) func(*verdict.Decis
 	blank := func() report.Planned {
 		return report.Planned{
 			Revision: w.revision(), Node: node.Name, Host: node.Host, User: node.SSH.User, Wanted: node.Toplevel.String(), BuildHost: w.job.BuildHost,
-			Actions: []verdict.Action{}, NeedsReboot: []string{}, Warnings: []string{}, LeftOut: node.LeftOut,
+			Actions: []verdict.Action{}, NeedsReboot: []string{}, Warnings: message.Notes{}, LeftOut: node.LeftOut,
 		}
 	}
 	p := blank()
@@ -57,7 +58,6 @@ func (w Planner) Foresee(ctx context.Context, o PlanOptions) func(*verdict.Decis
 		if w.Record.End() != nil {
 			r := w.judge(w.tools.Call)
 			p.Verdict, p.Meaning, p.Next, p.Reason, p.Commands = r.Verdict, r.Meaning, r.Next, r.Reason, r.Commands
-			p.Messages = append(p.Messages, r.Messages...)
 		}
 	}
 	// overrule replaces the plan of a node that an apply would leave alone after all.
@@ -78,10 +78,11 @@ func (w Planner) Foresee(ctx context.Context, o PlanOptions) func(*verdict.Decis
 			w.Record.Add(record.Foregone{Decision: held})
 			overrule()
 		} else if w.Record.Answered() && p.Verdict != verdict.WrongHost {
-			if !w.Visit().claimLate(&warnings) {
+			var notes []string
+			if !w.Visit().claimLate(&notes) {
 				overrule()
 			}
-			p.Warnings = warnings
+			p.Warnings = warnings.Add(notes...)
 		}
 		return p
 	}
@@ -99,7 +100,7 @@ func (w Planner) revision() string {
 func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions) {
 	w.inspectLate(ctx)
 	plan := w.Record.Plan()
-	p.Host, p.Warnings = cmp.Or(w.Session.Address(), p.Host), append(append(p.Warnings, w.Record.Notes()...), w.Log.Warnings...)
+	p.Host, p.Warnings = cmp.Or(w.Session.Address(), p.Host), append(p.Warnings, w.Record.Notes()...).Add(w.Log.Warnings...)
 	if v, _ := w.Visit().outcome(); !w.Record.Answered() || v == verdict.WrongHost {
 		return
 	}
@@ -118,10 +119,9 @@ func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 	switch v, _ := w.Visit().outcome(); {
 	case v == verdict.Unchanged || v == verdict.Updated:
 		p.Now.Label, p.NextGeneration = p.WantedLabel, plan.Host.Generation
-		p.Messages = w.steps.unheld(ctx)
-		p.Warnings = append(p.Warnings, p.Messages.Strings()...)
-		p.Warnings = append(p.Warnings, w.Record.System().StoppedNotes()...)
-		p.Warnings = append(p.Warnings, w.Record.System().StaleNotes()...)
+		p.Warnings = append(p.Warnings, w.steps.unheld(ctx)...)
+		p.Warnings = p.Warnings.Add(w.Record.System().StoppedNotes()...)
+		p.Warnings = p.Warnings.Add(w.Record.System().StaleNotes()...)
 	case !plan.SystemDue && (len(plan.Targets) > 0 || w.system == nil):
 	case p.Built && (v == "" || v == verdict.Refused || v == verdict.CopyFailed):
 		w.survey(ctx, p)
@@ -142,17 +142,17 @@ func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 	p.Actions = plan.Actions()
 	p.RemovedGenerations = plan.Surplus(cmp.Or(p.NextGeneration, math.MaxInt)) // a system that is not built gets a new generation
 	if warning := plan.UnknownBootRoom(); warning != "" {
-		p.Warnings = append(p.Warnings, warning)
+		p.Warnings = p.Warnings.Add(warning)
 	}
 	plan.DescribeReboot(p)
 	var err error
 	switch {
 	case !o.DryActivate || !plan.Activates || !plan.SystemDue:
 	case !plan.Host.Valid:
-		p.NoUnits = "the system is not on the host yet; copy it there with apply --goal push"
+		p.NoUnits = message.Of("the system is not on the host yet; copy it there with apply --goal push")
 	default:
 		if p.Units, err = w.system.Preview(ctx); err != nil {
-			p.NoUnits = err.Error()
+			p.NoUnits = message.Of(err)
 		}
 	}
 }
@@ -206,7 +206,7 @@ func (w Planner) planDangers(ctx context.Context, p *report.Planned) {
 // running one. Without an answer the plan still stands, and says what it lacks.
 func (w Planner) survey(ctx context.Context, p *report.Planned) {
 	s, err := w.surveyOf(ctx, p.Wanted, w.Record.Plan().Host.Base)
-	defer func() { p.Warnings = append(p.Warnings, record.Reconnected(w.Session.Reconnects())...) }()
+	defer func() { p.Warnings = p.Warnings.Add(record.Reconnected(w.Session.Reconnects())...) }()
 	switch {
 	case errors.Is(err, closure.ErrNotBuilt):
 		p.Built = false
@@ -214,7 +214,7 @@ func (w Planner) survey(ctx context.Context, p *report.Planned) {
 	case err != nil && w.lost(ctx, err):
 		return
 	case err != nil:
-		p.Warnings = append(p.Warnings, "could not find out what would change: "+err.Error())
+		p.Warnings = append(p.Warnings, message.Of("could not find out what would change: ", err))
 		return
 	}
 	if p.Now.Label = s.Label; s.Before != nil {
@@ -225,7 +225,7 @@ func (w Planner) survey(ctx context.Context, p *report.Planned) {
 	if boot := w.Record.Plan().BootEntry().Rooms; len(boot) > 0 {
 		p.Space.BootFree, p.Space.BootNeeds = boot[0].Free, boot[0].Needs
 	}
-	p.NextGeneration, p.Warnings = nextGeneration(w.Record.Plan().Host, s, p.Wanted), append(p.Warnings, s.Notes...)
+	p.NextGeneration, p.Warnings = nextGeneration(w.Record.Plan().Host, s, p.Wanted), p.Warnings.Add(s.Notes...)
 	if w.foreseeCopy(s); w.Record.End() != nil {
 		return
 	}
@@ -257,14 +257,14 @@ func toCopy(s closure.Survey) *report.ToCopy {
 // foreseeCopy ends the node if its copy would fail. A host that builds gets only derivations.
 func (w Planner) foreseeCopy(s closure.Survey) {
 	if s.Refusal != nil && s.Missing > 0 && w.Record.End() == nil && !w.hostBuilds() {
-		failure := cmp.Or(w.Session.NeededRoot(s.Refusal), &cause.Failure{Text: s.Refusal.Error(), Cause: cause.Of(s.Refusal)})
+		failure := cmp.Or(w.Session.NeededRoot(s.Refusal), &cause.Failure{Text: message.Of(s.Refusal), Cause: cause.Of(s.Refusal)})
 		w.Record.Add(record.Copied{Failure: failure})
 	}
 }
 
 func (w Planner) warnUncompared(ctx context.Context, p *report.Planned, err error) {
 	if err != nil && !w.lost(ctx, err) {
-		p.Warnings = append(p.Warnings, "could not compare the files of the systems: "+err.Error())
+		p.Warnings = append(p.Warnings, message.Of("could not compare the files of the systems: ", err))
 	}
 }
 

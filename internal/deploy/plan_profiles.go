@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // planProfiles adds the profiles that an apply would activate, with what changes in them and what the host lacks of them.
@@ -22,7 +23,7 @@ func (w Planner) planProfiles(ctx context.Context, p *report.Planned) {
 		one := report.PlannedProfile{Name: t.Name, Kind: string(t.Kind), User: t.User, Wanted: t.Wanted, Generation: t.Chosen, Why: t.Difference}
 		err := w.compareProfile(ctx, &one, &p.Warnings, plan.Host.ProfileNamed(t.Name).Package)
 		if err != nil && !errors.Is(err, closure.ErrNotBuilt) && !w.lost(ctx, err) {
-			p.Warnings = append(p.Warnings, "could not find out what would change in the profile "+t.Name+": "+err.Error())
+			p.Warnings = append(p.Warnings, message.Of("could not find out what would change in the profile "+t.Name+": ", err))
 		}
 		if errors.Is(err, closure.ErrNotBuilt) && w.hostBuilds() {
 			p.AwaitsBuild = true
@@ -32,7 +33,7 @@ func (w Planner) planProfiles(ctx context.Context, p *report.Planned) {
 }
 
 // compareProfile compares a profile with the package that the host has now, if any.
-func (w Planner) compareProfile(ctx context.Context, p *report.PlannedProfile, warnings *[]string, current string) error {
+func (w Planner) compareProfile(ctx context.Context, p *report.PlannedProfile, warnings *message.Notes, current string) error {
 	plan := w.Record.Plan()
 	differs := current != "" && p.Wanted != "" && current != p.Wanted
 	var before, after files.System
@@ -53,7 +54,7 @@ func (w Planner) compareProfile(ctx context.Context, p *report.PlannedProfile, w
 		}
 		p.Copy = toCopy(s)
 		if s.Collects != "" {
-			*warnings = append(*warnings, s.Collects)
+			*warnings = warnings.Add(s.Collects)
 		}
 		w.foreseeCopy(s)
 		if s.Before == nil {

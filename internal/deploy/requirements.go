@@ -61,7 +61,7 @@ func (s *stepper) holdsAgain(ctx context.Context, step nodemap.Step) error {
 
 // unheld has a note for each requirement that doesn't hold on a host whose system is as wanted. No deploy takes these, but
 // status reports them. A node without any costs no exchange.
-func (s *stepper) unheld(ctx context.Context) (notes message.List) {
+func (s *stepper) unheld(ctx context.Context) (notes message.Notes) {
 	p := s.Record.Plan()
 	if !p.HasSteps() || p.Work != steps.Nothing {
 		return nil
@@ -72,16 +72,16 @@ func (s *stepper) unheld(ctx context.Context) (notes message.List) {
 	seen := maps.Clone(s.seen)
 	maps.DeleteFunc(seen, func(name string, _ steps.Seen) bool { return !s.counts(name) })
 	if err := s.inquire(ctx, seen, agenda{guards: idle, checks: idle, copied: p.Goal == job.GoalSecrets}); err != nil {
-		return message.List{{Kind: message.Output, Text: "could not read the requirements of the steps: " + err.Error()}}
+		return message.Notes{message.Of("could not read the requirements of the steps: ", err)}
 	}
 	for _, step := range idle {
 		switch answer := seen[step.Name].Check; {
 		case answer == nil || answer.Holds:
 		case answer.Err != nil:
-			notes = append(notes, message.Quoting(fmt.Sprintf("the requirement %q gave no answer", step.Name), answer.Err.Error()))
+			notes = append(notes, message.Of(message.Quoting(fmt.Sprintf("the requirement %q gave no answer", step.Name), answer.Err.Error())))
 		default:
 			step.Within = 0 // nobody has waited
-			notes = append(notes, notHolding(fmt.Sprintf("the requirement %q is not met", step.Name), step, *answer))
+			notes = append(notes, message.Of(notHolding(fmt.Sprintf("the requirement %q is not met", step.Name), step, *answer)))
 		}
 	}
 	return notes

@@ -12,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // recentProbe is how long a probe serves as the baseline of the steps. A unit that fails meanwhile counts against them.
@@ -55,7 +56,7 @@ func (s *stepper) review(ctx context.Context) {
 	if err == nil {
 		now, err = s.readSteady(ctx, s.Record.Plan().ToBoot())
 	}
-	if err != nil || s.Record.Add(record.Looked{Why: record.AllSucceeded, Host: now}) && s.login(ctx) {
+	if err != nil || s.Record.Add(record.Looked{Why: message.Of(record.AllSucceeded), Host: now}) && s.login(ctx) {
 		if s.Record.Add(record.Reviewed{Failure: s.Fail(ctx, cmp.Or(err, ctx.Err()))}) && s.Record.Phase() == job.Review && s.Record.Plan().Work != steps.Nothing {
 			s.recheck(ctx)
 		}

@@ -75,7 +75,7 @@ func TestDeployToASimulatedHost(t *testing.T) {
 					send(report.Record{Result: &result})
 				})
 				if result.Verdict != tt.want {
-					t.Errorf("got %s (%s), want %s", result.Verdict, result.Reason, tt.want)
+					t.Errorf("got %s (%s), want %s", result.Verdict, result.Reason.Whole(), tt.want)
 				}
 				if web.Running != tt.runs || web.BootEntry != tt.boots {
 					t.Errorf("the host runs %s and boots %s, want %s and %s", web.Running, web.BootEntry, tt.runs, tt.boots)

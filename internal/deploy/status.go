@@ -37,7 +37,7 @@ func (w Visit) Status(ctx context.Context) func() report.Status {
 	w.entry.system = ask + probe.ObserveAll(wanted, probe.WithUnitChanges(), probe.WithStoppedServices(wanted), probe.WithMissingSecrets(), probe.WithTimer())
 	r := status.Readings{Node: w.job.Node}
 	at, seconds := w.visit(ctx, func() {
-		r.Notes = slices.Concat(w.Record.Notes(), w.Log.Warnings)
+		r.Notes = slices.Concat(w.Record.Notes().Whole(), w.Log.Warnings)
 		if w.Record.End() == nil {
 			w.examine(ctx, &r, node)
 		}
@@ -45,7 +45,7 @@ func (w Visit) Status(ctx context.Context) func() report.Status {
 	r.Time, r.Seconds = at, seconds
 	return func() report.Status {
 		if w.Record.End() != nil || !w.claimLate(&r.Notes) {
-			r.Verdict, r.Reason = w.outcome()
+			r.Verdict, r.Reason = w.wholeOutcome()
 			r.Next = w.judge(advice.Call{}).Next
 		}
 		return status.Judge(r, w.tools.Call)

@@ -19,6 +19,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -288,7 +289,7 @@ func (s *supply) build(ctx context.Context) {
 		lines.Flush()
 		e = record.Built{Detail: "built on the host in " + time.Since(began).Round(time.Second/10).String(), Failure: s.Fail(ctx, err)}
 		if e.Failure != nil && e.Failure.Interrupted && firstError != "" {
-			e.Failure = &cause.Failure{Text: firstError} // the build could no longer succeed
+			e.Failure = &cause.Failure{Text: message.Of(firstError)} // the build could no longer succeed
 		}
 	}
 	if e.Failure == nil {

@@ -56,7 +56,7 @@ func (w *Worker) announceUpgrades(ctx context.Context) (finish func()) {
 		if found.Moves != nil && (how.asksHost || found.Failure == "") {
 			w.Record.Add(found)
 		}
-		for _, line := range w.Record.Plan().UpgradeWarnings() {
+		for _, line := range w.Record.Plan().UpgradeWarnings().Whole() {
 			if ctx.Err() == nil && !slices.Contains(w.services.said, line) {
 				w.services.said = append(w.services.said, line)
 				w.Log.Say(report.Progress{Phase: w.Next().Name, Text: line, Warning: true})

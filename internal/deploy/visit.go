@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -40,16 +41,22 @@ func (w Visit) visit(ctx context.Context, ask func()) (time.Time, float64) {
 func (w Visit) claimLate(notes *[]string) bool {
 	known := len(w.Record.Notes())
 	owns := w.Claim()
-	*notes = append(*notes, w.Record.Notes()[known:]...)
+	*notes = append(*notes, w.Record.Notes()[known:].Whole()...)
 	return owns
 }
 
 // outcome is how a visit has ended; empty if it went well.
-func (w Visit) outcome() (verdict.Verdict, string) {
+func (w Visit) outcome() (verdict.Verdict, message.Text) {
 	if end := w.Record.End(); end != nil {
 		return end.Verdict, advice.Reason(*end)
 	}
-	return "", ""
+	return "", nil
+}
+
+// wholeOutcome is [Visit.outcome] for the records that no public format shows.
+func (w Visit) wholeOutcome() (verdict.Verdict, string) {
+	v, reason := w.outcome()
+	return v, reason.Whole()
 }
 
 // needsRootOnNixOS is [Visit.needsRoot], except that a visit of profiles alone goes on as any user.
@@ -61,7 +68,7 @@ func (w Visit) needsRootOnNixOS(because string) bool {
 func (w Visit) needsRoot(because string) bool {
 	if uid := w.Record.Plan().Host.UID; w.Record.End() == nil && uid != 0 {
 		why := fmt.Sprintf("%s the login user has uid %d, so pass --sudo or set `elevate` for the node", because, uid)
-		w.Record.Add(record.Failed{Failure: cmp.Or(w.Session.RootRefusal(), &cause.Failure{Class: cause.NotRoot, Text: why})})
+		w.Record.Add(record.Failed{Failure: cmp.Or(w.Session.RootRefusal(), &cause.Failure{Class: cause.NotRoot, Text: message.Of(why)})})
 	}
 	return w.Record.End() == nil
 }

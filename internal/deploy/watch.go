@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // Watcher reads a host after its deploy has succeeded. It takes no lock, and writes only how the watch has ended.
@@ -144,10 +145,10 @@ func (w *Watcher) Explain(ctx context.Context, failed record.FailedLate) *report
 	})
 	late := w.aftermath.Judge(w.worker.tools.Call)
 	if unrecorded != nil {
-		late.Reason += "\nthe host could not record this failure, so a later rollback may return to this system: " + unrecorded.Error()
+		late.Reason = message.Of(late.Reason, "\nthe host could not record this failure, so a later rollback may return to this system: ", unrecorded)
 	}
 	if unkept != nil {
-		late.Reason += "\na rollback can't bring back the old secrets: " + unkept.Error()
+		late.Reason = message.Of(late.Reason, "\na rollback can't bring back the old secrets: ", unkept)
 	}
 	late.Time = time.Now()
 	return late

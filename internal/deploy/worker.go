@@ -136,19 +136,19 @@ func (w *Worker) rollBack(ctx context.Context) {
 	w.diagnose(ctx) // afterwards the units have not failed any more
 	patient, why := context.WithoutCancel(ctx), w.Record.End().Reason
 	for _, old := range way.Profiles {
-		w.Log.Doing(w.Record.Phase().Name, "rolling back the profile "+old.Name+": "+why)
+		w.Log.Doing(w.Record.Phase().Name, "rolling back the profile "+old.Name+": "+why.Whole())
 		w.profiles.Return(patient, old)
 	}
 	switch {
 	case way.Reboot:
-		w.Log.Doing(w.Record.Phase().Name, "rebooting into the old system: "+why)
+		w.Log.Doing(w.Record.Phase().Name, "rebooting into the old system: "+why.Whole())
 		w.system.AbandonTrial(ctx)
 	case way.Secrets: // the cleanup restores the old ones
 		w.Record.Add(record.SecretsRejected{})
 	case way.System == "": // only profiles have changed
 		w.Record.Add(record.ProfilesReturned{})
 	default:
-		w.Log.Doing(w.Record.Phase().Name, "rolling back to the old system: "+why)
+		w.Log.Doing(w.Record.Phase().Name, "rolling back to the old system: "+why.Whole())
 		w.secrets.goBack(patient, way.System)
 		w.system.RollBack(patient, why)
 	}

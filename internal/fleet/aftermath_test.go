@@ -111,7 +111,7 @@ func TestAfterAFailure(t *testing.T) {
 		}},
 		"a typo after an upgrade downgrades nothing": {keepsUpgrades, func(h *appHost) {
 			h.deploy(2, "good", true, false)
-			h.expect(h.deploy(2, "typo", true, false).Reason+h.status(), "!downgrade")
+			h.expect(h.deploy(2, "typo", true, false).Reason.Whole()+h.status(), "!downgrade")
 		}},
 		"a failed downgrade is rolled back": {keepsUpgrades, func(h *appHost) {
 			h.deploy(2, "good", true, false)
@@ -145,7 +145,7 @@ func TestAfterAFailure(t *testing.T) {
 			r := h.attempt(2, "typo", func(*Fleet, *nodemap.Node) {
 				h.m.Fault = &hosttest.Fault{Kind: hosttest.FaultLockOut, At: "phase switch", Late: true}
 			})
-			h.expect(r.Reason+h.m.BootEntry, "the boot entry stays old, because the test login failed", "good_1")
+			h.expect(r.Reason.Whole()+h.m.BootEntry, "the boot entry stays old, because the test login failed", "good_1")
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

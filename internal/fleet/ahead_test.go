@@ -127,10 +127,10 @@ func TestProbesAgain(t *testing.T) {
 				}
 				b := got.results[1]
 				if b.Verdict != tt.verdict {
-					t.Errorf("%s (%s), want %s", b.Verdict, b.Reason, tt.verdict)
+					t.Errorf("%s (%s), want %s", b.Verdict, b.Reason.Whole(), tt.verdict)
 				}
-				if tt.note != "" && !strings.Contains(strings.Join(b.Notes, "\n"), tt.note) {
-					t.Errorf("the notes are %q, want %q", b.Notes, tt.note)
+				if tt.note != "" && !strings.Contains(strings.Join(b.Notes.Whole(), "\n"), tt.note) {
+					t.Errorf("the notes are %q, want %q", b.Notes.Whole(), tt.note)
 				}
 				if tt.name == "old" && b.From.Running != "/other" {
 					t.Errorf("the result uses the old probe: from %+v", b.From)
@@ -149,8 +149,8 @@ func TestProbesAgainAfterALoss(t *testing.T) {
 		s.Add("b").DisconnectsAt = hosttest.ProbeScripts + "askhost.sh"
 		b := s.run(t, t.Context(), toplevel, "a b", nil).results[1]
 		for _, want := range []string{"lost the connection and reconnected", "probed again"} {
-			if b.Verdict != verdict.Switched || !strings.Contains(strings.Join(b.Notes, "\n"), want) {
-				t.Errorf("%s (%s) with notes %q, want %q", b.Verdict, b.Reason, b.Notes, want)
+			if b.Verdict != verdict.Switched || !strings.Contains(strings.Join(b.Notes.Whole(), "\n"), want) {
+				t.Errorf("%s (%s) with notes %q, want %q", b.Verdict, b.Reason.Whole(), b.Notes.Whole(), want)
 			}
 		}
 	})
@@ -242,7 +242,7 @@ func TestProbeOverADeadConnection(t *testing.T) {
 			}
 		})
 		if got.results[1].Verdict != verdict.Switched {
-			t.Errorf("%s: %s", got.results[1].Verdict, got.results[1].Reason)
+			t.Errorf("%s: %s", got.results[1].Verdict, got.results[1].Reason.Whole())
 		}
 	})
 }

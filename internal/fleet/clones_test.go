@@ -49,7 +49,7 @@ func TestExpectedClones(t *testing.T) {
 					})
 					for _, r := range s.apply(t.Context(), f, nodes, nil) {
 						if r.Verdict != verdict.Switched {
-							t.Errorf("%s, expected by %s, %s is late: %s is %s (%s)", strategy, expecting, late, r.Node, r.Verdict, r.Reason)
+							t.Errorf("%s, expected by %s, %s is late: %s is %s (%s)", strategy, expecting, late, r.Node, r.Verdict, r.Reason.Whole())
 						}
 					}
 				})
@@ -75,8 +75,8 @@ func TestNewIDInEachBoot(t *testing.T) {
 			m.VolatileID = true
 			tt.set(m)
 			got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(job.GoalSwitch, true) }).results[0]
-			if got.Verdict != tt.want || !strings.Contains(got.Reason, tt.reason) || m.Reboots != 1 {
-				t.Errorf("%s: %s (%s) after %d reboots", tt.name, got.Verdict, got.Reason, m.Reboots)
+			if got.Verdict != tt.want || !strings.Contains(got.Reason.Whole(), tt.reason) || m.Reboots != 1 {
+				t.Errorf("%s: %s (%s) after %d reboots", tt.name, got.Verdict, got.Reason.Whole(), m.Reboots)
 			}
 		})
 	}

@@ -179,7 +179,7 @@ func TestCopiesAheadEnd(t *testing.T) {
 				if i > 0 && (r.Verdict != verdict.NotStarted || r.HostChanged != verdict.No || r.From != nil) {
 					t.Errorf("%s is %s, from %+v", r.Node, r.Verdict, r.From)
 				}
-				if notes := strings.Join(r.Notes, "\n"); !strings.HasPrefix(notes, note) || i > 0 && note == "" && notes != "" {
+				if notes := strings.Join(r.Notes.Whole(), "\n"); !strings.HasPrefix(notes, note) || i > 0 && note == "" && notes != "" {
 					t.Errorf("%s has the notes %q, want %q", r.Node, notes, note)
 				}
 			}

@@ -56,7 +56,7 @@ func TestDeployment(t *testing.T) {
 				calls = s.CallsOf("m")
 			})
 			if got.Verdict != tt.want {
-				t.Errorf("%s (%s), want %s", got.Verdict, got.Reason, tt.want)
+				t.Errorf("%s (%s), want %s", got.Verdict, got.Reason.Whole(), tt.want)
 			}
 			if diff := cmp.Diff(tt.calls, calls); diff != "" {
 				t.Errorf("calls (-want +got):\n%s", diff)

@@ -21,8 +21,8 @@ func TestInterruptedDuringAReboot(t *testing.T) {
 		ctx, interrupt := context.WithCancel(t.Context())
 		defer time.AfterFunc(20*time.Second, interrupt).Stop()
 		got := s.run(t, ctx, toplevel, "a", func(f *Fleet) { f.rebootWith(job.GoalSwitch, true) }).results[0]
-		if got.Verdict != verdict.Unknown || !strings.HasPrefix(got.Reason, "interrupted during the reboot") || !strings.HasPrefix(got.Next, "Wait until") {
-			t.Errorf("%s (%s), next: %s", got.Verdict, got.Reason, got.Next)
+		if got.Verdict != verdict.Unknown || !strings.HasPrefix(got.Reason.Whole(), "interrupted during the reboot") || !strings.HasPrefix(got.Next, "Wait until") {
+			t.Errorf("%s (%s), next: %s", got.Verdict, got.Reason.Whole(), got.Next)
 		}
 	})
 }

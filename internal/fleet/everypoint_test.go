@@ -94,7 +94,7 @@ func TestFaultAtEveryPoint(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				if r, _ := j.play(t, toplevel, nil); r.Verdict != j.want {
-					t.Fatalf("without a fault: %s (%s), want %s", r.Verdict, r.Reason, j.want)
+					t.Fatalf("without a fault: %s (%s), want %s", r.Verdict, r.Reason.Whole(), j.want)
 				}
 			})
 			for _, kind := range kinds {

@@ -62,7 +62,7 @@ func TestStopRules(t *testing.T) {
 					t.Errorf("verdicts (-want +got):\n%s", diff)
 				}
 				for _, r := range got.results {
-					if r.Verdict == verdict.NotStarted && !strings.Contains(r.Reason, "the host was not changed") && (r.From != nil || r.To != nil) {
+					if r.Verdict == verdict.NotStarted && !strings.Contains(r.Reason.Whole(), "the host was not changed") && (r.From != nil || r.To != nil) {
 						t.Errorf("%s was not begun, and goes from %+v to %+v", r.Node, r.From, r.To)
 					}
 				}
@@ -203,8 +203,8 @@ func TestInterruptedAhead(t *testing.T) {
 				}
 			})
 			for _, r := range got.results {
-				if r.Verdict != verdict.NotStarted || !strings.Contains(r.Reason, "interrupted") {
-					t.Errorf("%s: %s is %s (%s)", strategy, r.Node, r.Verdict, r.Reason)
+				if r.Verdict != verdict.NotStarted || !strings.Contains(r.Reason.Whole(), "interrupted") {
+					t.Errorf("%s: %s is %s (%s)", strategy, r.Node, r.Verdict, r.Reason.Whole())
 				}
 			}
 		})
@@ -263,7 +263,7 @@ func TestProofBeatsTheFirstAnswer(t *testing.T) {
 					})
 					for _, r := range got.results {
 						if want := map[string]verdict.Verdict{"liar": verdict.WrongHost, "pinned": verdict.Switched}[r.Node]; r.Verdict != want {
-							t.Errorf("%s, %s, %s answers late: %s is %s (%s), want %s", strategy, order, late, r.Node, r.Verdict, r.Reason, want)
+							t.Errorf("%s, %s, %s answers late: %s is %s (%s), want %s", strategy, order, late, r.Node, r.Verdict, r.Reason.Whole(), want)
 						}
 					}
 				})

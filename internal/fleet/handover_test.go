@@ -47,8 +47,8 @@ func TestChecksThatMayEnd(t *testing.T) {
 				f.Rollout = rollout.Policy{Canary: 1, Pause: tt.pause, Watch: time.Minute}
 				afterResult(f, s.Nodes["a"], tt.event)
 			}).results[0]
-			if said := fmt.Sprint(a.Notes, a.Next); a.Verdict != tt.want || !strings.Contains(said, tt.says) {
-				t.Errorf("%s: got %s: %s %s", tt.name, a.Verdict, a.Reason, said)
+			if said := fmt.Sprint(a.Notes.Whole(), a.Next); a.Verdict != tt.want || !strings.Contains(said, tt.says) {
+				t.Errorf("%s: got %s: %s %s", tt.name, a.Verdict, a.Reason.Whole(), said)
 			}
 			if lines := s.Nodes["a"].Changes; a.Verdict.Good() && strings.Contains(lines[len(lines)-1], "unfinished") {
 				t.Errorf("%s: the watch has stayed unfinished", tt.name)

@@ -149,7 +149,7 @@ func (w *week) byOthers(do func(*hosttest.Machine)) {
 // deploy expects a success.
 func (w *week) deploy(system string, flags func(*Fleet)) {
 	if r := w.run(system, "", nil, flags); !r.Verdict.Good() {
-		w.t.Fatalf("%s: %s\n%s", r.Verdict, r.Reason, strings.Join(w.story, "\n"))
+		w.t.Fatalf("%s: %s\n%s", r.Verdict, r.Reason.Whole(), strings.Join(w.story, "\n"))
 	}
 }
 
@@ -157,9 +157,9 @@ func (w *week) deploy(system string, flags func(*Fleet)) {
 func (w *week) rollBack(goal job.Goal) {
 	want, before := w.target(w.m.Machine), &hosttest.Machine{Running: w.m.Running, SystemProfile: w.m.SystemProfile}
 	r := w.run("", "", nil, func(f *Fleet) { f.Rollback, f.Goal = &job.Rollback{}, goal })
-	guessed := strings.Contains(strings.Join(r.Notes, "\n"), "by its number")
+	guessed := strings.Contains(strings.Join(r.Notes.Whole(), "\n"), "by its number")
 	fail := func(problem string) {
-		w.t.Fatalf("%s: %s to %q, want %q; %s %q\n%s\n%s", problem, r.Verdict, short(r.Toplevel), short(want), r.Reason, r.Notes,
+		w.t.Fatalf("%s: %s to %q, want %q; %s %q\n%s\n%s", problem, r.Verdict, short(r.Toplevel), short(want), r.Reason.Whole(), r.Notes.Whole(),
 			strings.Join(w.story, "\n"), strings.Join(w.m.Changes, "\n"))
 	}
 	switch {

@@ -115,13 +115,13 @@ func TestLockstepOfMixedNodes(t *testing.T) {
 						if r.Node == "done" {
 							if tt.goal.Activates() || tt.goal.Boots() {
 								if r.Verdict != verdict.Unchanged {
-									t.Errorf("%s is %s (%s)", r.Node, r.Verdict, r.Reason)
+									t.Errorf("%s is %s (%s)", r.Node, r.Verdict, r.Reason.Whole())
 								}
 							}
 							continue
 						}
 						if r.Verdict != tt.want {
-							t.Errorf("%s is %s (%s), want %s", r.Node, r.Verdict, r.Reason, tt.want)
+							t.Errorf("%s is %s (%s), want %s", r.Node, r.Verdict, r.Reason.Whole(), tt.want)
 						}
 						if runs, boots := m.Running == toplevel, m.BootEntry == toplevel; runs != tt.runs || boots != tt.boots {
 							t.Errorf("%s runs the system: %v, boots it: %v; want %v and %v", r.Node, runs, boots, tt.runs, tt.boots)

@@ -19,7 +19,7 @@ func TestFailedRequestForTheLock(t *testing.T) {
 			m.Checks = map[string]bool{}
 			got := s.runSteps(t.Context(), toplevel, "n", "", "", func(f *Fleet) { f.Goal = "boot" })
 			if r := got.results[0]; r.Verdict.Good() || s.HasCall("n finalize") || r.HostChanged != "no" {
-				t.Errorf("%s: %s (%s), changed: %s; calls: %s", kind, r.Verdict, r.Reason, r.HostChanged, s.CallsOf("n"))
+				t.Errorf("%s: %s (%s), changed: %s; calls: %s", kind, r.Verdict, r.Reason.Whole(), r.HostChanged, s.CallsOf("n"))
 			}
 		})
 	}

@@ -59,7 +59,7 @@ func TestSlowCopyOfAPlanThatTheHostBuilds(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 		defer cancel()
 		if r := s.apply(ctx, f, nodes, nil)[0]; r.Verdict != verdict.Switched || strings.Count(s.CallsOf("n"), "copy") != 1 {
-			t.Errorf("got %s (%s) after the calls %s", r.Verdict, r.Reason, s.CallsOf("n"))
+			t.Errorf("got %s (%s) after the calls %s", r.Verdict, r.Reason.Whole(), s.CallsOf("n"))
 		}
 	})
 }

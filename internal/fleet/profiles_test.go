@@ -37,7 +37,7 @@ func TestRareEndingsWithoutASystem(t *testing.T) {
 				tt.change(m, m.AddProfile("app", nodemap.ProfileCustom, hosttest.PackageOf("app", "old")), f)
 				node := nodemap.Node{Name: "n", NoSystem: true, Profiles: []nodemap.Profile{hosttest.ProfileNamed("app")}, After: hosttest.ParseSteps(tt.after)}
 				if r := s.apply(t.Context(), f, []nodemap.Node{node}, nil)[0]; r.Verdict != tt.want {
-					t.Errorf("got %s (%s), want %s", r.Verdict, r.Reason, tt.want)
+					t.Errorf("got %s (%s), want %s", r.Verdict, r.Reason.Whole(), tt.want)
 				}
 			})
 		})
@@ -68,9 +68,9 @@ func TestSecondFailureKeepsUnfinishedSteps(t *testing.T) {
 				m.Flaws = map[string]hosttest.Flaw{hosttest.PackageOf("app", "new"): hosttest.FlawLocksOut}
 				m.OpenSteps, f.NoSteps = []string{"theirs before " + tt.system + " drain"}, tt.noSteps
 				r := s.apply(t.Context(), f, []nodemap.Node{tt.node}, nil)[0]
-				notes := strings.Join(r.Notes, "\n")
+				notes := strings.Join(r.Notes.Whole(), "\n")
 				if r.Verdict != tt.want || !strings.Contains(notes, `unfinished steps: "drain"`) {
-					t.Errorf("got %s (%s), want %s with the unfinished step\n%s", r.Verdict, r.Reason, tt.want, notes)
+					t.Errorf("got %s (%s), want %s with the unfinished step\n%s", r.Verdict, r.Reason.Whole(), tt.want, notes)
 				}
 				if !strings.Contains(strings.Join(m.OpenSteps, "\n"), "drain") {
 					t.Errorf("the host has forgotten the step: %q", m.OpenSteps)

@@ -129,8 +129,8 @@ func (j *randomJob) run(ctx context.Context, planned map[string]report.Planned) 
 		j.site.t.Fatalf("%d results for %d nodes", len(results), len(j.nodes))
 	}
 	for _, r := range results {
-		if strings.Contains(r.Reason, "has a bug") {
-			j.site.t.Errorf("%s: %s", r.Node, r.Reason)
+		if strings.Contains(r.Reason.Whole(), "has a bug") {
+			j.site.t.Errorf("%s: %s", r.Node, r.Reason.Whole())
 		}
 	}
 	return results

@@ -47,7 +47,7 @@ func TestLostBeforeAChange(t *testing.T) {
 				})
 				got := s.apply(t.Context(), f, []nodemap.Node{{Name: "a", Toplevel: storepath.MustParse(toplevel), DrvPath: storepath.MustParse(hosttest.NewSystem + ".drv")}}, nil)[0]
 				if got.Verdict != tt.want {
-					t.Errorf("%s (%s), want %s", got.Verdict, got.Reason, tt.want)
+					t.Errorf("%s (%s), want %s", got.Verdict, got.Reason.Whole(), tt.want)
 				}
 				if !strings.Contains(notes, "lost the connection and reconnected") || strings.Contains(notes, " times") {
 					t.Errorf("the notes of %s are %q", tt.phase, notes)
@@ -69,7 +69,7 @@ func TestLostRequestToReboot(t *testing.T) {
 		m.DisconnectsAt = hosttest.ActivateScripts + "reboot.sh"
 		got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(job.GoalSwitch, true) })
 		if got.results[0].Verdict != verdict.Switched || m.Reboots != 1 {
-			t.Errorf("%s (%s) after %d reboots", got.results[0].Verdict, got.results[0].Reason, m.Reboots)
+			t.Errorf("%s (%s) after %d reboots", got.results[0].Verdict, got.results[0].Reason.Whole(), m.Reboots)
 		}
 	})
 }
@@ -84,7 +84,7 @@ func TestLostForGood(t *testing.T) {
 		began := time.Now()
 		got := s.run(t, t.Context(), toplevel, "a", nil)
 		if got.results[0].Verdict != verdict.Unreachable {
-			t.Errorf("%s (%s)", got.results[0].Verdict, got.results[0].Reason)
+			t.Errorf("%s (%s)", got.results[0].Verdict, got.results[0].Reason.Whole())
 		}
 		if took := time.Since(began).Round(time.Second); took < session.ReconnectLimit || took > 2*session.ReconnectLimit {
 			t.Errorf("it was given up after %v", took)
@@ -100,8 +100,8 @@ func TestAnotherMachineAfterAReboot(t *testing.T) {
 		m := s.Add("a")
 		m.DisconnectsAt, m.NextMachineID = hosttest.ActivateScripts+"reboot.sh", "id-other"
 		got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(job.GoalSwitch, true) }).results[0]
-		if got.Verdict != verdict.Unknown || !strings.Contains(got.Reason, "another machine answered") || m.Reboots != 0 {
-			t.Errorf("%s (%s) after %d reboots", got.Verdict, got.Reason, m.Reboots)
+		if got.Verdict != verdict.Unknown || !strings.Contains(got.Reason.Whole(), "another machine answered") || m.Reboots != 0 {
+			t.Errorf("%s (%s) after %d reboots", got.Verdict, got.Reason.Whole(), m.Reboots)
 		}
 	})
 }
@@ -114,8 +114,8 @@ func TestAnotherMachineAfterASwitch(t *testing.T) {
 		m := s.Add("a")
 		m.DisconnectsAt, m.NextMachineID = hosttest.ActivateScripts+"bootentry.sh", "id-other"
 		got := s.run(t, t.Context(), toplevel, "a", nil).results[0]
-		if got.Verdict != verdict.Unknown || !strings.Contains(got.Reason, "its machine id is id-other, and was id-a at the first probe") {
-			t.Errorf("%s (%s)", got.Verdict, got.Reason)
+		if got.Verdict != verdict.Unknown || !strings.Contains(got.Reason.Whole(), "its machine id is id-other, and was id-a at the first probe") {
+			t.Errorf("%s (%s)", got.Verdict, got.Reason.Whole())
 		}
 	})
 }
@@ -131,7 +131,7 @@ func TestAnotherMachineGetsNothing(t *testing.T) {
 				m.DisconnectsAt, m.NextMachineID = loses, "id-other"
 				got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(job.GoalSwitch, true) }).results[0]
 				if got.Verdict != verdict.Unknown || len(m.Overheard) == 0 {
-					t.Errorf("%s (%s) after %d scripts for the other machine", got.Verdict, got.Reason, len(m.Overheard))
+					t.Errorf("%s (%s) after %d scripts for the other machine", got.Verdict, got.Reason.Whole(), len(m.Overheard))
 				}
 				for _, text := range m.Overheard {
 					if !strings.Contains(text, session.Identifying(false).Text) {

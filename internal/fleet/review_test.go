@@ -116,8 +116,8 @@ func TestGuardOfAnInheritedStep(t *testing.T) {
 			node := nodemap.Node{Name: "a", Toplevel: storepath.MustParse(toplevel), Before: hosttest.ParseSteps("pooled:drain!/>"), After: hosttest.ParseSteps("health?<")}
 			node.Before[0].When.On = "deployer"
 			got := s.runNodes(t.Context(), []nodemap.Node{node}, nil)
-			if undone := slices.Contains(got.results[0].Notes, `undone: "drain"`); got.verdicts() != "a returned" || undone != pooled {
-				t.Errorf("the guard holds: %t; %s, %q", pooled, got.verdicts(), got.results[0].Notes)
+			if undone := slices.Contains(got.results[0].Notes.Whole(), `undone: "drain"`); got.verdicts() != "a returned" || undone != pooled {
+				t.Errorf("the guard holds: %t; %s, %q", pooled, got.verdicts(), got.results[0].Notes.Whole())
 			}
 		})
 	}
@@ -135,9 +135,9 @@ func TestOpenStepsAreNotSkippedSilently(t *testing.T) {
 			s := stepsSite(t, "a", "", "", "")
 			s.Nodes["a"].OpenSteps, s.Nodes["a"].Checks["pooled"] = []string{"drain"}, false
 			got := s.runSteps(t.Context(), toplevel, "a", tt.before, tt.after, nil)
-			_, note, _ := strings.Cut(strings.Join(got.results[0].Notes, "\n"), `began "drain", and this one skipped `)
+			_, note, _ := strings.Cut(strings.Join(got.results[0].Notes.Whole(), "\n"), `began "drain", and this one skipped `)
 			if skipped, _, _ := strings.Cut(note, ";"); skipped != tt.want {
-				t.Errorf("%+v: %s: %q", tt, got.verdicts(), got.results[0].Notes)
+				t.Errorf("%+v: %s: %q", tt, got.verdicts(), got.results[0].Notes.Whole())
 			}
 		})
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
@@ -152,8 +151,7 @@ func describeTarget(w *deploy.Worker) string {
 	case p.DependsOnSurvey():
 		return "" // such hosts are named together
 	case p.End != nil && !p.End.Verdict.Good():
-		reason, _, _ := strings.Cut(p.End.Reason, "\n")
-		return "will be left alone: " + reason
+		return "will be left alone: " + p.End.Reason.FirstLine().Whole()
 	case p.DescribeTarget() == "":
 		return "will stay as it is"
 	case p.AsWanted != "" && p.RestoresSecrets():

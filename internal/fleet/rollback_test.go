@@ -40,7 +40,7 @@ func TestRollbackAfterOneHostWasRepaired(t *testing.T) {
 					}
 					results := s.rollBack(f, *f.Rollback, nodes)
 					if got := []string{a.Running, b.Running}; !slices.Equal(got, want) || !results[0].Verdict.Good() {
-						t.Fatalf("%s (%s): the hosts run %q, want %q", fleetRun{results: results}.verdicts(), results[1].Reason, got, want)
+						t.Fatalf("%s (%s): the hosts run %q, want %q", fleetRun{results: results}.verdicts(), results[1].Reason.Whole(), got, want)
 					}
 				}
 				switch mode {

@@ -50,20 +50,20 @@ func TestSecrets(t *testing.T) {
 		{"only one that nobody declares", "old:extra", "", "", asWanted, "updated", "n settle, n tidy", "", false},
 		{"an owner came late", "db:late", "", "", asWanted, "updated", "n place db, n settle, n tidy", "", false},
 		{"an owner that never comes", "nobody", "", "", nil, "degraded: the host lacks the owner or group of these secrets, or somebody has changed their permissions: nobody", "n copy, n place nobody, n test, n settle", "nobody:late", true},
-		{"a unit dies of its secret", "dies:changed", "", "", nil, "degraded: does not run with its new secrets: dies.service (failed)", "n copy, n place dies, n test, n settle, n journal", "", true},
-		{"and the system is as wanted", "dies:changed", "", "", asWanted, "degraded: does not run with its new secrets: dies.service (failed)", "n place dies, n settle, n journal", "", true},
+		{"a unit dies of its secret", "dies:changed", "", "", nil, "degraded: dies.service failed: PRIVATE\ndoes not run with its new secrets: dies.service (failed)", "n copy, n place dies, n test, n settle, n journal", "", true},
+		{"and the system is as wanted", "dies:changed", "", "", asWanted, "degraded: dies.service failed: PRIVATE\ndoes not run with its new secrets: dies.service (failed)", "n place dies, n settle, n journal", "", true},
 		{"again", "dies:same", "", "", func(f *Fleet, m *hosttest.Node) {
 			asWanted(f, m)
 			m.KeptSecrets = hosttest.ParseSecrets("dies:changed")
-		}, "degraded: does not run with its new secrets: dies.service (failed)", "n settle, n journal", "", true},
+		}, "degraded: dies.service failed: PRIVATE\ndoes not run with its new secrets: dies.service (failed)", "n settle, n journal", "", true},
 		{"an earlier deploy was cut off", "db:same", "", "", func(f *Fleet, m *hosttest.Node) { asWanted(f, m); m.KeptSecrets = hosttest.ParseSecrets("db:changed") }, "updated", "n settle, n tidy", "", false},
 		{"no room", "full:changed", "", "", nil, "before-failed: no room", "n copy, n place full, n restore, n settle, n tidy", "full:changed", false},
 		{"the host vanishes", "vanish:changed", "", "", nil, "unknown: connecting: refused; the host ran its old system when it was last seen", "n copy, n place vanish", "vanish:changed", true},
-		{"a step before the activation fails", "db:changed", "drain!/ dump-", "", nil, `before-failed: the step "dump": exit status 1`,
+		{"a step before the activation fails", "db:changed", "drain!/ dump-", "", nil, `before-failed: the step "dump": exit status 1: PRIVATE`,
 			"n copy, n place db, n do drain, n do dump, n restore, n settle, n tidy, n undo drain, n close", "db:changed", false},
-		{"the host goes back", "db:changed", "", "answers?<", nil, `returned: the step "answers": check did not pass: no`,
+		{"the host goes back", "db:changed", "", "answers?<", nil, `returned: the step "answers": check did not pass: no PRIVATE`,
 			"n copy, n place db, n test, n settle, n ask answers, n restore /old, n test, n restore, n settle, n tidy", "db:changed", false},
-		{"an unhealthy host keeps the new ones", "db:changed", "", "answers?", nil, `after-failed: the step "answers": check did not pass: no`,
+		{"an unhealthy host keeps the new ones", "db:changed", "", "answers?", nil, `after-failed: the step "answers": check did not pass: no PRIVATE`,
 			"n copy, n place db, n test, n settle, n ask answers", "", true},
 		{"only a boot entry", "db:changed", "", "", func(f *Fleet, _ *hosttest.Node) { f.Goal = job.GoalBoot }, "staged", "n copy, n finalize", "db:changed", false},
 		{"a reboot", "db", "", "warm!", func(f *Fleet, _ *hosttest.Node) { f.rebootWith(job.GoalBoot, true) }, "switched",
@@ -74,7 +74,7 @@ func TestSecrets(t *testing.T) {
 			"n copy, n finalize, n reboot, n identify, n booted, n tidy", "", false},
 		{"a key for after the activation", "db post", "", "", nil, "switched", "n copy, n place db, n test, n place post, n settle, n finalize, n tidy", "", false},
 		{"and no activation", "db post", "", "", asWanted, "updated", "n place db,post, n settle, n tidy", "", false},
-		{"and the host goes back", "db:changed post:changed", "", "answers?<", nil, `returned: the step "answers": check did not pass: no`,
+		{"and the host goes back", "db:changed post:changed", "", "answers?<", nil, `returned: the step "answers": check did not pass: no PRIVATE`,
 			"n copy, n place db, n test, n place post, n settle, n ask answers, n restore /old, n test, n restore, n settle, n tidy", "db:changed post:changed", false},
 		{"a key for the next boot", "disk:changed", "", "", func(f *Fleet, _ *hosttest.Node) { f.Goal = job.GoalBoot }, "staged", "n copy, n place disk, n settle, n finalize, n tidy", "", false},
 		{"keys around a reboot", "disk post", "", "", func(f *Fleet, _ *hosttest.Node) { f.rebootWith(job.GoalBoot, true) }, "switched",
@@ -130,7 +130,7 @@ func TestSecretsUnseenAtTheEnd(t *testing.T) {
 				}
 			})
 			if r := s.apply(t.Context(), f, []nodemap.Node{node}, nil)[0]; r.Verdict != want {
-				t.Errorf("%q: got %s (%s), want %s", secrets, r.Verdict, r.Reason, want)
+				t.Errorf("%q: got %s (%s), want %s", secrets, r.Verdict, r.Reason.Whole(), want)
 			}
 		})
 	}
@@ -147,7 +147,7 @@ func TestSecretsThatStay(t *testing.T) {
 			node, v := hosttest.NodeWithSecrets(toplevel, m.SecretStates)
 			r := s.apply(t.Context(), s.secretFleet(v, func(report.Record) {}), []nodemap.Node{node}, nil)[0]
 			if r.Verdict != verdict.BeforeFailed || r.HostChanged != want {
-				t.Errorf("%s: got %s, host changed: %s; want before-failed, %s\n%s", secrets, r.Verdict, r.HostChanged, want, r.Reason)
+				t.Errorf("%s: got %s, host changed: %s; want before-failed, %s\n%s", secrets, r.Verdict, r.HostChanged, want, r.Reason.Whole())
 			}
 		})
 	}
@@ -167,7 +167,7 @@ func TestWayBackAfterACutDeploy(t *testing.T) {
 			f, asked := s.secretFleet(v, func(report.Record) {}), 0
 			f.Place = func(n nodemap.Node, set *placement.Set) deploy.Placer { return returning{s.Placer(n, set), &asked} }
 			if r := s.apply(t.Context(), f, []nodemap.Node{node}, nil)[0]; r.Verdict != "switched" || asked != want {
-				t.Errorf("open: %v: %s (%s), the way back restores secrets: %d, want %d", open, r.Verdict, r.Reason, asked, want)
+				t.Errorf("open: %v: %s (%s), the way back restores secrets: %d, want %d", open, r.Verdict, r.Reason.Whole(), asked, want)
 			}
 		})
 	}
@@ -231,7 +231,7 @@ func TestInterruptedSecrets(t *testing.T) {
 			})
 			r := s.apply(ctx, f, []nodemap.Node{node}, nil)[0]
 			if got := string(r.Verdict) + " " + string(m.SecretStates["db"]); got != want {
-				t.Errorf("after the phase %s: %s (%s), want %s; %s", phase, got, r.Reason, want, s.NotableCalls())
+				t.Errorf("after the phase %s: %s (%s), want %s; %s", phase, got, r.Reason.Whole(), want, s.NotableCalls())
 			}
 			if open := m.KeptSecrets != nil; open != (m.SecretStates["db"] == host.SecretSame) {
 				t.Errorf("after the phase %s: the host keeps old secrets: %v", phase, open)

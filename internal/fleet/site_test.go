@@ -62,13 +62,15 @@ func (s *site) watch(f *Fleet, nodes []nodemap.Node, verb func()) []report.Recor
 	s.t.Helper()
 	emit := f.Emit
 	defer func() { f.Emit = emit }()
-	return s.Check(f.Options, nodes, func(send func(report.Record)) {
+	records := s.Check(f.Options, nodes, func(send func(report.Record)) {
 		f.Emit = func(r report.Record) {
 			emit(r)
 			send(r)
 		}
 		verb()
 	})
+	checkPublicFormats(s.t, records)
+	return records
 }
 
 func (s *site) apply(ctx context.Context, f *Fleet, nodes []nodemap.Node, buildErrors map[string]error) (all []report.Result) {
@@ -128,8 +130,8 @@ func (s *site) runSteps(ctx context.Context, toplevel, names, before, after stri
 func (s *site) ended(t *testing.T, r report.Result, want, did string) {
 	t.Helper()
 	text := string(r.Verdict)
-	if r.Reason != "" && strings.Contains(want, ":") {
-		text += ": " + r.Reason
+	if r.Reason != nil && strings.Contains(want, ":") {
+		text += ": " + r.Reason.Whole()
 	}
 	if text != want {
 		t.Errorf("got %s\nwant %s", text, want)
@@ -167,7 +169,7 @@ func (r fleetRun) shown() string {
 func (r fleetRun) reason(node string) string {
 	for _, result := range r.results {
 		if result.Node == node {
-			return result.Reason
+			return result.Reason.Whole()
 		}
 	}
 	return ""

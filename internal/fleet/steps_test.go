@@ -82,7 +82,7 @@ func TestStepsThatStay(t *testing.T) {
 				s.Add("n").Checks = map[string]bool{"stuck": tt.stuck}
 				r := s.runSteps(t.Context(), toplevel, "n", tt.before, "", func(*Fleet) {}).results[0]
 				if r.Verdict != verdict.BeforeFailed || r.HostChanged != tt.want {
-					t.Errorf("got %s, host changed: %s; want before-failed, %s\n%s", r.Verdict, r.HostChanged, tt.want, r.Reason)
+					t.Errorf("got %s, host changed: %s; want before-failed, %s\n%s", r.Verdict, r.HostChanged, tt.want, r.Reason.Whole())
 				}
 			})
 		})
@@ -106,7 +106,7 @@ func TestSteps(t *testing.T) {
 		{"all go well", "drain!/ dump!", "answers? enable!", "answers", nil, "switched",
 			"n copy, n do drain, n do dump, n test, n ask answers, n do enable, n ask answers, n finalize, n close", ""},
 		{"a requirement that holds", "disk?", "", "disk", nil, "switched", "n ask disk, n copy, n test, n finalize", ""},
-		{"one that doesn't", "disk?", "", "", nil, `unmet: disk: check fails: no`, "n ask disk", ""},
+		{"one that doesn't", "disk?", "", "", nil, `unmet: disk: check fails: no PRIVATE`, "n ask disk", ""},
 		{"a question without an answer", "odd?!", "", "", func(_ *Fleet, m *hosttest.Node) { delete(m.Checks, "odd") }, `unmet: odd: no answer: no answer`, "n ask odd", ""},
 		{"a program is missing", "drain!/ dump!", "", "", func(_ *Fleet, m *hosttest.Node) { m.Checks["lacks undo"] = true },
 			"unmet: drain: can't run: the host has no program undo", "", ""},
@@ -118,18 +118,18 @@ func TestSteps(t *testing.T) {
 			"switched", "n copy, n test, n do enable, n finalize, n close", ""},
 		{"one that is fixed", "dataset?!", "", "", nil, "switched", "n ask dataset, n copy, n do dataset, n ask dataset, n test, n finalize, n close", ""},
 		{"one that is fixed in vain", "drain!/ dataset?~", "", "", nil,
-			`before-failed: the step "dataset": the action succeeded, but the check did not pass: no`,
+			`before-failed: the step "dataset": the action succeeded, but the check did not pass: no PRIVATE`,
 			"n ask dataset, n copy, n do drain, n ask dataset, n do dataset, n ask dataset, n undo drain, n close", ""},
 		{"nothing to fix", "dataset?!", "", "dataset", nil, "switched", "n ask dataset, n copy, n test, n finalize", ""},
 		{"a guard that doesn't hold", "zfs:dataset?!", "", "", nil, "switched", "n ask zfs, n copy, n test, n finalize", ""},
 		{"a guard that does", "zfs:dataset?!", "", "zfs", nil, "switched", "n ask zfs, n ask dataset, n copy, n do dataset, n ask dataset, n test, n finalize, n close", ""},
-		{"a step that fails", "drain!/ dump-", "", "", nil, `before-failed: the step "dump": exit status 1`, "n copy, n do drain, n do dump, n undo drain, n close", ""},
+		{"a step that fails", "drain!/ dump-", "", "", nil, `before-failed: the step "dump": exit status 1: PRIVATE`, "n copy, n do drain, n do dump, n undo drain, n close", ""},
 		{"an unhealthy host stays out of the pool", "drain!/", "answers? enable!", "", nil,
-			`after-failed: the step "answers": check did not pass: no`, "n copy, n do drain, n test, n ask answers", "drain"},
+			`after-failed: the step "answers": check did not pass: no PRIVATE`, "n copy, n do drain, n test, n ask answers", "drain"},
 		{"or goes back", "drain!/", "answers?< enable!", "", nil,
-			`returned: the step "answers": check did not pass: no`, "n copy, n do drain, n test, n ask answers, n test, n undo drain, n close", ""},
+			`returned: the step "answers": check did not pass: no PRIVATE`, "n copy, n do drain, n test, n ask answers, n test, n undo drain, n close", ""},
 		{"an undo that fails", "drain!/", "answers?<", "stuck", nil,
-			"returned: NOT UNDONE: the step \"drain\": exit status 2; undo it by hand on the host: export DEPLOY_NODE=n; undo drain\nthe step \"answers\": check did not pass: no", "n copy, n do drain, n test, n ask answers, n test, n undo drain", "drain"},
+			"returned: NOT UNDONE: the step \"drain\": exit status 2: PRIVATE; undo it by hand on the host: export DEPLOY_NODE=n; undo drain\nthe step \"answers\": check did not pass: no PRIVATE", "n copy, n do drain, n test, n ask answers, n test, n undo drain", "drain"},
 		{"the switch fails", "drain!/", "enable!", "", func(_ *Fleet, m *hosttest.Node) { m.LoginFails = true },
 			"no-login", "n copy, n do drain, n test", "drain"},
 		{"a step keeps people from logging in", "drain!/", "sshd^ enable!", "", nil,
@@ -156,14 +156,14 @@ func TestSteps(t *testing.T) {
 		{"the host reboots after the activation", "drain!/", "warm@ enable!", "", func(f *Fleet, _ *hosttest.Node) { f.Goal = job.GoalTest },
 			`rebooted: the step "warm" succeeded; meanwhile the host has rebooted, and it runs /old`, "n copy, n do drain, n test, n do warm, n identify, n undo drain, n close", ""},
 		{"it reboots, and a step fails", "drain!/", "warm@ answers?< enable!", "", nil,
-			`rebooted: the step "answers": check did not pass: no; meanwhile the host has rebooted, and it runs /old`, "n copy, n do drain, n test, n do warm, n identify, n ask answers, n undo drain, n close", ""},
+			`rebooted: the step "answers": check did not pass: no PRIVATE; meanwhile the host has rebooted, and it runs /old`, "n copy, n do drain, n test, n do warm, n identify, n ask answers, n undo drain, n close", ""},
 		{"only a boot entry", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *hosttest.Node) { f.Goal = job.GoalBoot }, "staged", "n copy, n finalize", ""},
 		{"only a copy", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *hosttest.Node) { f.Goal = job.GoalPush }, "staged", "n copy", ""},
 		{"a test", "drain!/", "enable!", "", func(f *Fleet, _ *hosttest.Node) { f.Goal = job.GoalTest }, "staged", "n copy, n do drain, n test, n do enable, n close", ""},
 		{"a reboot", "drain!/", "enable!", "", func(f *Fleet, _ *hosttest.Node) { f.rebootWith(job.GoalBoot, true) }, "switched",
 			"n copy, n do drain, n finalize, n reboot, n identify, n booted, n do enable, n close", ""},
 		{"a step fails after a reboot", "drain!/", "answers?<", "", func(f *Fleet, _ *hosttest.Node) { f.rebootWith(job.GoalBoot, true) },
-			`degraded: the step "answers": check did not pass: no; the host had rebooted into the new system, which it boots by default`,
+			`degraded: the step "answers": check did not pass: no PRIVATE; the host had rebooted into the new system, which it boots by default`,
 			"n copy, n do drain, n finalize, n reboot, n identify, n booted, n ask answers", "drain"},
 		{"none are wanted", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *hosttest.Node) { f.NoSteps = true }, "switched", "n copy, n test, n finalize", ""},
 		{"a step keeps people from logging in to an unchanged host", "", "sshd^* enable!", "", asWanted, "no-login", "n do sshd", "sshd"},
@@ -174,13 +174,13 @@ func TestSteps(t *testing.T) {
 		{"no drift", "drain!/", "answers? enable?!", "answers enable", asWanted, "unchanged", "n ask answers,enable", ""},
 		{"drift", "drain!/ dataset?!", "answers? enable?! motd?!", "answers motd", asWanted, "updated",
 			"n ask answers,enable,motd, n do enable, n ask enable, n ask motd, n close", ""},
-		{"drift on a sick host", "drain!/", "answers? enable?!", "", asWanted, `after-failed: the step "answers": check did not pass: no`,
+		{"drift on a sick host", "drain!/", "answers? enable?!", "", asWanted, `after-failed: the step "answers": check did not pass: no PRIVATE`,
 			"n ask answers,enable, n ask answers", ""},
 		{"a requirement alone is no drift to close", "disk?", "answers?", "", asWanted, "unchanged", "n ask disk,answers", ""},
 		{"drift that nobody can read", "", "enable?!", "", func(f *Fleet, m *hosttest.Node) { asWanted(f, m); delete(m.Checks, "enable") },
 			`after-failed: the step "enable": no answer`, "n ask enable", ""},
 		{"drift that can't be closed", "", "enable?~", "", asWanted,
-			`after-failed: the step "enable": the action succeeded, but the check did not pass: no`, "n ask enable, n do enable, n ask enable", "enable"},
+			`after-failed: the step "enable": the action succeeded, but the check did not pass: no PRIVATE`, "n ask enable, n do enable, n ask enable", "enable"},
 		{"--force", "disk? dataset?!", "answers? enable?!", "disk dataset answers enable", func(f *Fleet, m *hosttest.Node) { asWanted(f, m); f.Force = true },
 			"updated", "n ask answers,enable, n do enable, n ask enable, n close, n ask disk", ""},
 		{"--force with a change", "disk? dataset?!", "answers? enable?!", "disk dataset answers enable", func(f *Fleet, _ *hosttest.Node) { f.Force = true },
@@ -192,7 +192,7 @@ func TestSteps(t *testing.T) {
 		{"it was unhealthy, and still is", "drain!/", "answers?< enable!", "", func(f *Fleet, m *hosttest.Node) {
 			asWanted(f, m)
 			m.OpenSteps, m.SystemProfile, m.BootEntry = []string{"drain"}, "/old", "/old"
-		}, `returned: the step "answers": check did not pass: no`, "n ask answers, n ask answers, n test, n undo drain, n close", ""},
+		}, `returned: the step "answers": check did not pass: no PRIVATE`, "n ask answers, n ask answers, n test, n undo drain, n close", ""},
 		{"an earlier activation did not end well", "drain!/ dump!", "answers? enable!", "answers", func(f *Fleet, m *hosttest.Node) {
 			asWanted(f, m)
 			m.OpenSteps, m.Unproven = []string{"drain"}, &hosttest.Baseline{Before: "/old", Systems: []string{toplevel}}
@@ -205,7 +205,7 @@ func TestSteps(t *testing.T) {
 		{"a step that is always taken fails on an unhealthy host", "drain!/ renew-*", "answers? enable!", "", func(f *Fleet, m *hosttest.Node) {
 			asWanted(f, m)
 			m.OpenSteps = []string{"drain"}
-		}, `before-failed: the step "renew": exit status 1`, "n ask answers, n do renew", "drain renew"},
+		}, `before-failed: the step "renew": exit status 1: PRIVATE`, "n ask answers, n do renew", "drain renew"},
 		{"an earlier deploy ended before the activation", "drain!/", "enable!", "", func(_ *Fleet, m *hosttest.Node) { m.OpenSteps = []string{"drain"} },
 			"switched", "n copy, n do drain, n test, n do enable, n finalize, n close", ""},
 		{"steps that are gone", "", "", "", func(f *Fleet, m *hosttest.Node) {
@@ -213,7 +213,7 @@ func TestSteps(t *testing.T) {
 			m.OpenSteps = []string{"drain"}
 		}, "switched", "n finalize, n close", ""},
 		{"a requirement fails, and steps are gone", "disk?", "", "", func(_ *Fleet, m *hosttest.Node) { m.OpenSteps = []string{"drain"} },
-			"unmet: disk: check fails: no", "n ask disk", "drain"},
+			"unmet: disk: check fails: no PRIVATE", "n ask disk", "drain"},
 		// The copy takes time: one that had failed before the turn would be tried again.
 		{"a copy fails after an earlier deploy", "drain!/", "", "", func(_ *Fleet, m *hosttest.Node) {
 			m.OpenSteps, m.CopyFails, m.CopyTime = []string{"drain"}, true, time.Second
@@ -245,8 +245,8 @@ func TestSteps(t *testing.T) {
 					t.Errorf("the host has noted %q as open, want %q", open, tt.open)
 				}
 				for name := range strings.FieldsSeq(tt.open) {
-					notes := strings.Join(r.Notes, "\n")
-					if !strings.Contains(notes+r.Reason, `"`+name+`"`) {
+					notes := strings.Join(r.Notes.Whole(), "\n")
+					if !strings.Contains(notes+r.Reason.Whole(), `"`+name+`"`) {
 						t.Errorf("the result does not name the open step %s: %s", name, notes)
 					}
 					if !strings.Contains(tt.before+tt.after, name) && strings.Contains(notes, "finishes them") {
@@ -347,7 +347,7 @@ func TestInterruptedSteps(t *testing.T) {
 func TestUnmetTogether(t *testing.T) {
 	toplevel := hosttest.WriteSystem(t, "new")
 	for before, want := range inOrder(map[string]string{
-		"disk?": "b, d: disk: check fails: no",
+		"disk?": "b, d: disk: check fails: no PRIVATE",
 		"dump!": "b, d: dump: can't run: the host has no program do",
 	}) {
 		synctest.Test(t, func(t *testing.T) {

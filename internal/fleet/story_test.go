@@ -105,14 +105,14 @@ func (c colleague) checkStory(r *report.Result) report.Status {
 	case r.Rollback && !r.Verdict.Good() && m.Generations[offered.to] == r.Toplevel: // it offers the retry
 	case advised.to > 0 && (isBroken || !wasCutShort):
 		expect(offered == advised, "status offers the result's rollback")
-		expect(aboutRollback.FindString(fmt.Sprint(st.Findings, st.Notes)) == aboutRollback.FindString(r.Reason), "both name the same downgrade")
+		expect(aboutRollback.FindString(fmt.Sprint(st.Findings, st.Notes)) == aboutRollback.FindString(r.Reason.Whole()), "both name the same downgrade")
 	case r.Verdict == verdict.Switched && m.KeptSecrets == nil:
 		expect(offered.to == 0, "a good deploy or rollback is not to be undone")
 	case r.Verdict.Is(verdict.Undone) && offered.to == 0:
-		expect(!aboutRollback.MatchString(r.Reason), "no warning about a rollback that isn't needed")
+		expect(!aboutRollback.MatchString(r.Reason.Whole()), "no warning about a rollback that isn't needed")
 	}
 	expect(isBroken || r.Verdict != verdict.Unfinalized || wasCutShort, "a missing boot entry makes its host broken")
-	expect(st.NeedsReboot() || !strings.Contains(fmt.Sprint(r.Notes), "reboot advised"), "status advises the result's reboot")
+	expect(st.NeedsReboot() || !strings.Contains(fmt.Sprint(r.Notes.Whole()), "reboot advised"), "status advises the result's reboot")
 	if offered.to > 0 && !r.Rollback && len(c.node.Profiles) == 0 {
 		preview := c.plan(&job.Rollback{})
 		expect(preview.Verdict != "" || preview.Wanted == m.Generations[offered.to], "a plain rollback goes to the offered generation")
@@ -124,7 +124,7 @@ func gist(r *report.Result) string {
 	if r == nil {
 		return "outdated"
 	}
-	return fmt.Sprintf("%s %q %v", r.Verdict, r.Reason, r.Commands)
+	return fmt.Sprintf("%s %q %v", r.Verdict, r.Reason.Whole(), r.Commands)
 }
 
 // endOutages takes away all that is wrong with the machine whichever system it runs, and the steps and secrets that can't work.

@@ -252,7 +252,7 @@ func (w *gitTeam) isRefused(run fleetRun) {
 func (w *gitTeam) replaces(name string, run fleetRun) {
 	w.t.Helper()
 	w.succeeds(run)
-	notes := fmt.Sprint(run.results[0].Notes)
+	notes := fmt.Sprint(run.results[0].Notes.Whole())
 	isNamed := strings.Contains(notes, "deployed by "+name)
 	if isNamed != (name != "") {
 		w.fail("the last deploy has the notes " + notes)
@@ -519,7 +519,7 @@ func TestStoriesOfATeam(t *testing.T) {
 			w.try("Bob", w.edit("token"), false)
 			w.tokens["a"] = lostToken
 			w.push("Cy", nil)
-			if run := w.ci(); !strings.Contains(fmt.Sprint(run.results[0].Notes), "the value of token that Bob") {
+			if run := w.ci(); !strings.Contains(fmt.Sprint(run.results[0].Notes.Whole()), "the value of token that Bob") {
 				w.fail("the old value is back without a warning")
 			}
 		},

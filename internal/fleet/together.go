@@ -75,7 +75,7 @@ func (t *task) tryElevation() string {
 	if failure == nil || failure.Class != cause.NotRoot || failure.Interrupted {
 		return ""
 	}
-	return failure.Text
+	return failure.Text.Whole()
 }
 
 // reportUnmet names the nodes whose requirements don't hold, before any of them is deployed.
@@ -106,7 +106,7 @@ func reasonOf(d *verdict.Decision, v verdict.Verdict) string {
 	if d == nil || d.Verdict != v {
 		return ""
 	}
-	return d.Reason
+	return d.Reason.Whole()
 }
 
 // reportTogether names the nodes that have a reason, and each reason once. They are by place in the list.

@@ -234,8 +234,8 @@ func TestTrialBootWithASecretThatLocksOut(t *testing.T) {
 		m.SecretStates = hosttest.ParseSecrets("sshd:changed")
 		node, vault := hosttest.NodeWithSecrets(s.wanted, m.SecretStates)
 		s.maps[0], s.flags = node, func(f *Fleet) { f.Vault = vault }
-		if r := s.deploy(t.Context())[0]; r.Verdict != verdict.WentBack || !m.LetsIn() || !strings.Contains(r.Reason, "has not got its secrets") {
-			t.Errorf("got %s (%s), and logins work: %v", r.Verdict, r.Reason, m.LetsIn())
+		if r := s.deploy(t.Context())[0]; r.Verdict != verdict.WentBack || !m.LetsIn() || !strings.Contains(r.Reason.Whole(), "has not got its secrets") {
+			t.Errorf("got %s (%s), and logins work: %v", r.Verdict, r.Reason.Whole(), m.LetsIn())
 		}
 	})
 }
@@ -291,7 +291,7 @@ func TestRollbackSkipsAFallbackThatFailed(t *testing.T) {
 		s.flags = func(f *Fleet) { f.Rollback, f.Deploy.Reboot = &job.Rollback{}, when("never") }
 		s.deploy(t.Context()) // the first rollback stays on the system that the host has fallen back to
 		if r := s.deploy(t.Context())[0]; m.Generation != 5 {
-			t.Errorf("expected generation 5, got %d: %s (%s)", m.Generation, r.Verdict, r.Reason)
+			t.Errorf("expected generation 5, got %d: %s (%s)", m.Generation, r.Verdict, r.Reason.Whole())
 		}
 	})
 }
@@ -313,7 +313,7 @@ func TestTheLastResortStaysWithoutADeployer(t *testing.T) {
 
 		s.maps[0].Toplevel, s.flags = storepath.MustParse(store.Path("second")), func(f *Fleet) { f.Deploy.Reboot = when("never") }
 		if r := s.deploy(t.Context())[0]; r.Verdict != verdict.Refused || m.Running != s.old || m.BootEntry != s.old || m.Reboots != 3 {
-			t.Errorf("got %s (%s), and after %d reboots the host runs %s and boots %s", r.Verdict, r.Reason, m.Reboots, m.Running, m.BootEntry)
+			t.Errorf("got %s (%s), and after %d reboots the host runs %s and boots %s", r.Verdict, r.Reason.Whole(), m.Reboots, m.Running, m.BootEntry)
 		}
 	})
 }
@@ -369,7 +369,7 @@ func playTrial(t *testing.T, store hosttest.Store, flaw hosttest.Flaw, switched 
 	}
 	r := s.deploy(t.Context())[0]
 	if r.Class != want || m.Trial.Staged != "" || !m.LetsIn() {
-		t.Errorf("%v: the next deploy is %s (%s), and leaves %+v", fault, r.Verdict, r.Reason, m.Trial)
+		t.Errorf("%v: the next deploy is %s (%s), and leaves %+v", fault, r.Verdict, r.Reason.Whole(), m.Trial)
 	}
 	return struck
 }

@@ -144,7 +144,7 @@ func TestRareEndings(t *testing.T) {
 				defer cancel()
 				s.Interrupt = cancel
 				if r := s.apply(ctx, f, []nodemap.Node{node}, nil)[0]; !s.HasCall("a "+tt.did) || m.Fault != nil {
-					t.Errorf("%s (%s) after %s", r.Verdict, r.Reason, s.NotableCalls())
+					t.Errorf("%s (%s) after %s", r.Verdict, r.Reason.Whole(), s.NotableCalls())
 				}
 			})
 		})
@@ -225,8 +225,8 @@ func TestPanicStaysWithItsNode(t *testing.T) {
 				break
 			}
 			// What has failed may be tried again.
-			if b := results[1]; results[0].Verdict != verdict.Switched || results[2].Verdict != verdict.Switched || !b.Verdict.Good() && !strings.Contains(b.Reason, "a bug") {
-				t.Errorf("%+v, a panic in call %d: %s, %s (%.80s), %s", strategy, at, results[0].Verdict, b.Verdict, b.Reason, results[2].Verdict)
+			if b := results[1]; results[0].Verdict != verdict.Switched || results[2].Verdict != verdict.Switched || !b.Verdict.Good() && !strings.Contains(b.Reason.Whole(), "a bug") {
+				t.Errorf("%+v, a panic in call %d: %s, %s (%.80s), %s", strategy, at, results[0].Verdict, b.Verdict, b.Reason.Whole(), results[2].Verdict)
 			}
 		}
 	}

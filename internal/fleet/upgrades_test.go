@@ -131,7 +131,7 @@ func (h *appHost) command(title string, verb func(*Fleet, []nodemap.Node)) (said
 		case r.Progress != nil && r.Progress.Warning:
 			said += r.Progress.Text + "\n"
 		case r.Result != nil:
-			said += fmt.Sprintln(r.Result.Verdict, r.Result.Reason, r.Result.Notes, r.Result.Commands)
+			said += fmt.Sprintln(r.Result.Verdict, r.Result.Reason.Whole(), r.Result.Notes.Whole(), r.Result.Commands)
 		case r.Status != nil:
 			said += fmt.Sprintln(r.Status.Findings, r.Status.Notes, r.Status.Commands)
 		}
@@ -267,7 +267,7 @@ func TestKeptUpgradeCountsAsFailed(t *testing.T) {
 	for name, reboots := range map[string]bool{"at once": false, "after a reboot": true} {
 		start := func(t *testing.T) *appHost {
 			h := newAppHost(t, store, nodemap.UnlessUpgraded)
-			if r := h.deploy(2, "typo", true, false); r.Verdict != verdict.Degraded || !strings.Contains(r.Reason, "a rollback would downgrade app 2.0 → 1.0") {
+			if r := h.deploy(2, "typo", true, false); r.Verdict != verdict.Degraded || !strings.Contains(r.Reason.Whole(), "a rollback would downgrade app 2.0 → 1.0") {
 				h.fail("expected a degraded host, and a word about the rollback")
 			}
 			if reboots {

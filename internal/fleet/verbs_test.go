@@ -30,7 +30,7 @@ var verbs = map[string]func(context.Context, *Fleet, []nodemap.Node) []ending{
 			if r.Verdict.Good() {
 				r.Verdict = ""
 			}
-			all = append(all, ending{r.Verdict, r.Reason})
+			all = append(all, ending{r.Verdict, r.Reason.Whole()})
 		}
 		return all
 	},
@@ -40,7 +40,7 @@ var verbs = map[string]func(context.Context, *Fleet, []nodemap.Node) []ending{
 			if r.Verdict.Good() {
 				r.Verdict = ""
 			}
-			all = append(all, ending{r.Verdict, r.Reason})
+			all = append(all, ending{r.Verdict, r.Reason.Whole()})
 		}
 		return all
 	},
@@ -50,7 +50,7 @@ var verbs = map[string]func(context.Context, *Fleet, []nodemap.Node) []ending{
 				all = append(all, ending{"", "a plan in spite of its verdict"})
 				continue
 			}
-			all = append(all, ending{p.Verdict, p.Reason})
+			all = append(all, ending{p.Verdict, p.Reason.Whole()})
 		}
 		return all
 	},
@@ -86,7 +86,7 @@ var verbs = map[string]func(context.Context, *Fleet, []nodemap.Node) []ending{
 	},
 	"exec": func(ctx context.Context, f *Fleet, nodes []nodemap.Node) (all []ending) {
 		for _, e := range f.Exec(ctx, nodes, deploy.Command{Args: []string{"true"}, Root: true, Parallel: 1}) {
-			all = append(all, ending{e.Verdict, e.Reason})
+			all = append(all, ending{e.Verdict, e.Reason.Whole()})
 		}
 		return all
 	},
@@ -233,7 +233,7 @@ func TestAnotherMachineDuringAPlan(t *testing.T) {
 		f := s.fleetWith(nil)
 		got := s.plan(t.Context(), f, []nodemap.Node{{Name: "a", Toplevel: storepath.MustParse(toplevel)}}, nil, deploy.PlanOptions{})[0]
 		if got.Verdict != verdict.WrongHost || len(got.Actions) > 0 {
-			t.Errorf("%q (%s) with actions %v, want %s", got.Verdict, got.Reason, got.Actions, verdict.WrongHost)
+			t.Errorf("%q (%s) with actions %v, want %s", got.Verdict, got.Reason.Whole(), got.Actions, verdict.WrongHost)
 		}
 	})
 }

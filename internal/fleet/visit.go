@@ -208,7 +208,7 @@ func (f *Fleet) FindOffline(ctx context.Context, nodes []nodemap.Node) Offline {
 	})
 	for i, failure := range failures {
 		if failure != nil && failure.Class == cause.Offline && !failure.Interrupted {
-			offline[nodes[i].Name] = failure.Text
+			offline[nodes[i].Name] = failure.Text.Whole()
 		}
 	}
 	f.emit(report.Record{Phase: &report.Phase{Time: time.Now(), Name: report.Connect, OK: true, Seconds: time.Since(began).Seconds()}})

@@ -145,7 +145,7 @@ func TestWatch(t *testing.T) {
 					}
 				})
 				a := got.results[0]
-				if said := fmt.Sprint(a.Reason, a.Notes, a.Commands); got.verdicts() != tt.want || !strings.Contains(said, tt.says) {
+				if said := fmt.Sprint(a.Reason.Whole(), a.Notes.Whole(), a.Commands); got.verdicts() != tt.want || !strings.Contains(said, tt.says) {
 					t.Errorf("got %s: %s\nwant %s: %s", got.verdicts(), said, tt.want, tt.says)
 				}
 				if took := time.Since(began); tt.minutes >= 0 && took/time.Minute != tt.minutes {
@@ -217,8 +217,8 @@ func TestWatchInterrupted(t *testing.T) {
 			f.Rollout.Watch = time.Hour
 			afterResult(f, s.Nodes["a"], func(m *hosttest.Node) { m.FailUnit("web.service") })
 		})
-		if notes := got.results[0].Notes; got.verdicts() != "a switched" || !slices.Contains(notes, "failing since the deploy: web.service") {
-			t.Errorf("got %s with the notes %q", got.verdicts(), notes)
+		if notes := got.results[0].Notes; got.verdicts() != "a switched" || !slices.Contains(notes.Whole(), "failing since the deploy: web.service") {
+			t.Errorf("got %s with the notes %q", got.verdicts(), notes.Whole())
 		}
 	})
 }

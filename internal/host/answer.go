@@ -129,7 +129,7 @@ var table = []fact{
 	{"run", many(parseRun), nil},
 	{"faulty-activation", list(func(h *Host) *[]string { return &h.FaultyActivations }), nil},
 	{"switch-job", list(func(h *Host) *[]string { return &h.SwitchJobs }), Host.SwitchJobsNote},
-	{"rescue", many(parseRescue), Host.RescueNote},
+	{"rescue", many(parseRescue), func(h Host) string { return h.RescueNote().Whole() }},
 	{"origin", many(parseOrigin), nil},
 	{"open-step", many(parseOpenStep), func(h Host) string {
 		var steps []string

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -91,7 +92,7 @@ func TestSmallFacts(t *testing.T) {
 		"an unknown obstacle":      {TrialObstacle("odd").String(), "the host did not say whether it supports one"},
 		"the rescue of a deploy":   {answering("rescue run a /old").RescueOf("a").System, "/old"},
 		"that of another deploy":   {answering("rescue run a /old").RescueOf("b").System, ""},
-		"a rescue's evidence":      {answering("rescue event x", "rescue event the host was cut off: no route").Rescue.Evidence(), "no route"},
+		"a rescue's evidence":      {fmt.Sprint(answering("rescue event x", "rescue event the host was cut off: no route").Rescue.KnowsCause()), "true"},
 	}.check(t)
 	rows[Trial]{
 		"a boot":            {answering("trial booted 1 /a").Trial, Trial{Booted: "/a", BootedAt: time.Unix(1, 0)}},

@@ -3,6 +3,8 @@ package host
 import (
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // Rescue is what a host's rollback timer has seen and done, beyond a plain switch back. The host keeps it on its disk until
@@ -39,14 +41,43 @@ func parseRescue(h *Host, line string) error {
 	return nil
 }
 
-// Evidence is why the host found itself cut off before it switched back; empty if it saw no reason.
-func (r Rescue) Evidence() string {
+// These phrases are part of the note's format, because hosts keep the notes of earlier releases. The scripts must write
+// them exactly, which TestRescuePhrases checks.
+const (
+	cutOffEvent    = "the host was cut off: "
+	silentGateway  = "its gateway did not answer"
+	emergencyMode  = "it went into emergency mode"
+	stoppedService = ", which was down before the switch"
+	sshdJournal    = "the last message of sshd was: "
+)
+
+// KnowsCause reports whether the host saw why it was cut off, before it switched back.
+func (r Rescue) KnowsCause() bool {
+	return slices.ContainsFunc(r.Events, func(event string) bool { return strings.HasPrefix(event, cutOffEvent) })
+}
+
+// LostGateway reports whether that cause was a gateway that didn't answer.
+func (r Rescue) LostGateway() bool { return slices.Contains(r.Events, cutOffEvent+silentGateway) }
+
+// WasIsolated reports whether that cause was emergency mode without a failed mount.
+func (r Rescue) WasIsolated() bool { return slices.Contains(r.Events, cutOffEvent+emergencyMode) }
+
+// HasStopped reports whether the host has stopped a service to let us in again.
+func (r Rescue) HasStopped(unit string) bool {
+	return slices.Contains(r.Events, "it stopped "+unit+stoppedService)
+}
+
+// Story has the events with a separator between them. What sshd has logged is a quote.
+func (r Rescue) Story(separator string) message.Text {
+	var events []message.Text
 	for _, event := range r.Events {
-		if evidence, ok := strings.CutPrefix(event, "the host was cut off: "); ok {
-			return evidence
+		text := message.Of(event)
+		if words, isQuote := strings.CutPrefix(event, sshdJournal); isQuote {
+			text = message.Of(message.Quoting(strings.TrimSuffix(sshdJournal, ": "), words))
 		}
+		events = append(events, text)
 	}
-	return ""
+	return message.Join(separator, events...)
 }
 
 // RescueOf returns the rescue from the deploy with this id.
@@ -57,13 +88,18 @@ func (h Host) RescueOf(id string) Rescue {
 	return h.Rescue
 }
 
-// RescueNote tells of the last rescue, unless another tool has changed the host's system since.
-func (h Host) RescueNote() string {
-	r := h.Rescue
-	if r.System != h.Running && !h.WayBack(r.Run).GoesBack() {
-		return ""
+// LastRescue returns the last rescue, unless another tool has changed the host's system since.
+func (h Host) LastRescue() Rescue {
+	if r := h.Rescue; r.System == h.Running || h.WayBack(r.Run).GoesBack() {
+		return r
 	}
-	return prefixed("in an earlier deploy (run "+r.Run+"), ", strings.Join(r.Events, "; "))
+	return Rescue{}
+}
+
+// RescueNote tells of the [Host.LastRescue].
+func (h Host) RescueNote() message.Text {
+	r := h.LastRescue()
+	return r.Story("; ").After("in an earlier deploy (run " + r.Run + "), ")
 }
 
 // Switching reports whether an activation that deploy-ssh has started still runs, be it that of a rollback timer.

@@ -13,8 +13,8 @@ func TestRescueNote(t *testing.T) {
 		{"a crash has torn the note", "running /old\n" + note + "rescue eve\nrescue \n", told},
 	} {
 		h, err := Parse([]byte(tt.answer + "observed yes\n"))
-		if err != nil || h.RescueNote() != tt.want {
-			t.Errorf("%s: expected %q, got %q (%v)", tt.name, tt.want, h.RescueNote(), err)
+		if err != nil || h.RescueNote().Whole() != tt.want {
+			t.Errorf("%s: expected %q, got %q (%v)", tt.name, tt.want, h.RescueNote().Whole(), err)
 		}
 		if h.RescueOf("r2").Rebooted {
 			t.Errorf("%s: the reboot counts for another deploy", tt.name)

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -64,7 +65,7 @@ func (p *Pipeline) reportStop() {
 		}
 		hasFailures = hasFailures || v != verdict.NotStarted
 		reason := cmp.Or(n.EvalError, buildError, "the run ended before this node's turn")
-		nodes = append(nodes, report.Planned{Node: n.Name, Wanted: n.Toplevel.String(), Verdict: v, Reason: reason, Meaning: v.Row().Meaning, Next: v.Row().Next})
+		nodes = append(nodes, report.Planned{Node: n.Name, Wanted: n.Toplevel.String(), Verdict: v, Reason: message.Of(reason), Meaning: v.Row().Meaning, Next: v.Row().Next})
 	}
 	if hasFailures {
 		p.Stopped(nodes)

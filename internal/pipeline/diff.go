@@ -18,6 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -63,7 +64,7 @@ func DiffRevisions(ctx context.Context, o Request, from, to string) ([]report.Pl
 		case n.Verdict == verdict.EvalFailed, n.Verdict == verdict.BuildFailed:
 			all[i].Next = strings.ToUpper(obstacle[:1]) + obstacle[1:]
 		case n.Files != nil:
-			all[i].Warnings = append(n.Warnings, obstacle)
+			all[i].Warnings = n.Warnings.Add(obstacle)
 		}
 	}
 	return all, err
@@ -87,7 +88,7 @@ func compareRevisions(ctx context.Context, old, o Request, from string) ([]repor
 	}
 	for _, n := range removed {
 		p := blankPlan(n)
-		p.Built, p.Warnings = true, []string{report.NodeRemoved}
+		p.Built, p.Warnings = true, message.Each(report.NodeRemoved)
 		p.Now = &report.PlannedHost{}
 		p.Now.NoSystem = true
 		all = append(all, p)
@@ -158,7 +159,7 @@ func buildEarlier(ctx context.Context, o Request, later *Pipeline) (_ *Pipeline,
 func blankPlan(n nodemap.Node) report.Planned {
 	return report.Planned{
 		Time: time.Now(), Node: n.Name, Host: n.Host, User: n.SSH.User, Wanted: n.Toplevel.String(), LeftOut: n.LeftOut,
-		Actions: []verdict.Action{}, NeedsReboot: []string{}, Warnings: []string{},
+		Actions: []verdict.Action{}, NeedsReboot: []string{}, Warnings: message.Notes{},
 	}
 }
 
@@ -171,19 +172,19 @@ func compareNode(ctx context.Context, before, after *Pipeline, n nodemap.Node, f
 	}
 	i := slices.IndexFunc(before.Nodes, func(old nodemap.Node) bool { return old.Name == n.Name })
 	if i < 0 {
-		p.Built, p.Warnings = true, []string{report.NodeAdded}
+		p.Built, p.Warnings = true, message.Each(report.NodeAdded)
 		return p
 	}
 	old := before.Nodes[i]
 	if v, reason := before.unbuilt(old); v != "" {
-		p.Verdict, p.Reason = v, "at "+from+": "+reason
+		p.Verdict, p.Reason = v, message.Of("at "+from+": ", reason)
 		return p
 	}
 	p.Built, p.Now = true, &report.PlannedHost{}
 	p.Now.Running, p.Now.NoSystem = old.Toplevel.String(), p.Wanted == ""
 	if err := after.comparePayload(ctx, &p, old, n); err != nil {
 		p = blankPlan(n)
-		p.Verdict, p.Reason = verdict.Unknown, "could not compare the two revisions: "+err.Error()
+		p.Verdict, p.Reason = verdict.Unknown, message.Of("could not compare the two revisions: "+err.Error())
 		return p
 	}
 	compareSettings(&p, old, n)
@@ -220,19 +221,19 @@ func withholdContents(p *report.Planned) {
 		}
 	}
 	if found {
-		p.Warnings = append(p.Warnings, "the changed lines are not shown, because the node's secrets were not read and so can't be hidden in them; --no-secrets shows them anyway")
+		p.Warnings = p.Warnings.Add("the changed lines are not shown, because the node's secrets were not read and so can't be hidden in them; --no-secrets shows them anyway")
 	}
 }
 
 // unbuilt says why a node has no system; empty if it has one.
-func (p *Pipeline) unbuilt(n nodemap.Node) (verdict.Verdict, string) {
+func (p *Pipeline) unbuilt(n nodemap.Node) (verdict.Verdict, message.Text) {
 	if n.EvalError != "" {
-		return verdict.EvalFailed, n.EvalError
+		return verdict.EvalFailed, message.Of(n.EvalError)
 	}
 	if err := p.builds.failed[n.Name]; err != nil {
-		return verdict.BuildFailed, err.Error()
+		return verdict.BuildFailed, message.Of(err)
 	}
-	return "", ""
+	return "", nil
 }
 
 // comparePayload adds how the system and the profiles differ.

@@ -29,7 +29,7 @@ func compareSettings(p *report.Planned, old, n nodemap.Node) {
 	eachDifference(oldSteps, newSteps, func(name string, state files.State) {
 		put := newSteps[name].Put
 		if put == nil || fingerprint(put) == fingerprint(oldSteps[name].Put) {
-			p.Warnings = append(p.Warnings, fmt.Sprintf("the step %q was %s", name, state))
+			p.Warnings = p.Warnings.Add(fmt.Sprintf("the step %q was %s", name, state))
 			return
 		}
 		if put.Absent {
@@ -38,18 +38,18 @@ func compareSettings(p *report.Planned, old, n nodemap.Node) {
 		p.Puts = append(p.Puts, files.Change{Name: put.Path, Path: put.Path, Kind: files.Put, State: state, UsedBy: []string{name}, Withheld: files.Private})
 	})
 	if !slices.Equal(stepOrder(old, newSteps), stepOrder(n, oldSteps)) {
-		p.Warnings = append(p.Warnings, "the steps run in another order, or at another point of the deploy")
+		p.Warnings = p.Warnings.Add("the steps run in another order, or at another point of the deploy")
 	}
 	for _, part := range old.Parts() {
 		if !slices.Contains(n.Parts(), part) {
-			p.Warnings = append(p.Warnings, fmt.Sprintf("the profile %q was removed from the map; the host keeps it", part))
+			p.Warnings = p.Warnings.Add(fmt.Sprintf("the profile %q was removed from the map; the host keeps it", part))
 		}
 	}
 	if old.Host != n.Host {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("the address changes from %s to %s", old.Host, n.Host))
+		p.Warnings = p.Warnings.Add(fmt.Sprintf("the address changes from %s to %s", old.Host, n.Host))
 	}
 	if fingerprint([]any{old.SSH, old.Elevate}) != fingerprint([]any{n.SSH, n.Elevate}) {
-		p.Warnings = append(p.Warnings, "the settings for logging in change")
+		p.Warnings = p.Warnings.Add("the settings for logging in change")
 	}
 }
 

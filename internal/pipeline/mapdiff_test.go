@@ -24,8 +24,8 @@ func TestDiffOfRevisionsSeesAMovedStep(t *testing.T) {
 	} {
 		var p report.Planned
 		compareSettings(&p, node(nil, migrate, check), n)
-		if got := strings.Join(p.Warnings, "\n"); !strings.Contains(got, want) || len(p.Warnings) != min(len(want), 1) {
-			t.Errorf("expected %q, got %q", want, p.Warnings)
+		if got := strings.Join(p.Warnings.Whole(), "\n"); !strings.Contains(got, want) || len(p.Warnings) != min(len(want), 1) {
+			t.Errorf("expected %q, got %q", want, p.Warnings.Whole())
 		}
 	}
 }

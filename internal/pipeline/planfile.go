@@ -136,9 +136,9 @@ func (p *Pipeline) loadPlanned(ctx context.Context) (err error) {
 		}
 		switch n.Planned.Verdict {
 		case verdict.EvalFailed:
-			p.Nodes[i].EvalError = cmp.Or(n.Planned.Reason, "it did not evaluate")
+			p.Nodes[i].EvalError = cmp.Or(n.Planned.Reason.Whole(), "it did not evaluate")
 		case verdict.BuildFailed:
-			p.builds.failed[n.Name] = errors.New(cmp.Or(n.Planned.Reason, "it did not build"))
+			p.builds.failed[n.Name] = errors.New(cmp.Or(n.Planned.Reason.Whole(), "it did not build"))
 		}
 	}
 	return nil

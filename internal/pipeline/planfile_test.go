@@ -16,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input/inputtest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 func TestPlanAsPeopleSaveIt(t *testing.T) {
@@ -43,12 +44,12 @@ func TestPlanAsPeopleSaveIt(t *testing.T) {
 // A plan file keeps why a node did not evaluate.
 func TestPlanFileHasNoPassword(t *testing.T) {
 	p := &Pipeline{Loaded: Loaded{Nodes: []nodemap.Node{{Name: "web"}}}, source: &job.Source{}}
-	plan, err := p.ToFile([]report.Planned{{Reason: "error: unable to download 'https://me:t0ps@git.example'"}})
+	plan, err := p.ToFile([]report.Planned{{Reason: message.Of("error: unable to download 'https://me:t0ps@git.example'")}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := plan.Nodes[0].Planned.Reason; got != "error: unable to download 'https://xxxxx@git.example'" {
-		t.Errorf("got %s", got)
+	if got := plan.Nodes[0].Planned.Reason; got.Whole() != "error: unable to download 'https://xxxxx@git.example'" {
+		t.Errorf("got %s", got.Whole())
 	}
 }
 
@@ -59,10 +60,10 @@ func TestPlanKeepsTheNamesOfTheMap(t *testing.T) {
 	h.Add(own, []nodemap.Node{{Name: "web", Before: []nodemap.Step{{Name: "dump shop-prod"}}, Secrets: map[string]nodemap.Secret{"shop-prod.json": {}}}})
 	h.Add([]redact.Secret{redact.New("a password for sudo")}, []nodemap.Node{{Name: "web"}})
 	got := h.planned(report.Planned{
-		Node: "web", BuildHost: "shop-prod-builder", Reason: "no shop-prod", Steps: []steps.Planned{{Name: "dump shop-prod"}},
+		Node: "web", BuildHost: "shop-prod-builder", Reason: message.Of("no shop-prod"), Steps: []steps.Planned{{Name: "dump shop-prod"}},
 		Secrets: []report.PlannedSecret{{Secret: host.Secret{Name: "shop-prod.json"}}},
 	})
-	if got.Steps[0].Name != "dump shop-prod" || got.Secrets[0].Name != "shop-prod.json" || got.BuildHost != "shop-prod-builder" || got.Reason != "no xxxxx" {
+	if got.Steps[0].Name != "dump shop-prod" || got.Secrets[0].Name != "shop-prod.json" || got.BuildHost != "shop-prod-builder" || got.Reason.Whole() != "no xxxxx" {
 		t.Errorf("the plan has %+v", got)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -99,7 +100,7 @@ func (w *Work) Interrupted(ctx context.Context) bool {
 // Note notes an error that changes no verdict, behind what follows from it.
 func (w *Work) Note(consequence string, err error) {
 	if err != nil {
-		w.Record.Add(record.Note(consequence + ": " + err.Error()))
+		w.Record.Add(record.Quoted(message.Of(consequence+": ", err)))
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -32,6 +33,8 @@ type Error struct {
 	Doing string
 	// Words are ssh's message, or the unexpected output.
 	Words string
+	// Refusal is the beginning of Words if the host refuses root: what happened, with the words of sudo or its like.
+	Refusal message.Text
 	// Cause is set when something else than ssh ended it, such as a deadline.
 	Cause error
 	// Final says that a password is used up, so that waiting for the host does not help.
@@ -54,6 +57,9 @@ func (e *Error) Error() string {
 	}
 	return fmt.Sprintf("%s: %s", e.Doing, e.Words)
 }
+
+// Quoted is for [message.QuotingError].
+func (e *Error) Quoted() message.Text { return e.Refusal }
 
 func (e *Error) Unwrap() error { return e.Cause }
 

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 var accept = flag.Bool("accept-contract", false, "write testdata/contract.txt anew, with the fields that were added")
@@ -55,6 +57,10 @@ func jsonFields(path string, of reflect.Type) []string {
 		}
 		kind, suffix := f.Type, ""
 		for kind.Kind() == reflect.Pointer || kind.Kind() == reflect.Slice && kind.Elem().Kind() != reflect.Uint8 {
+			if kind == reflect.TypeFor[message.Text]() {
+				kind = reflect.TypeFor[string]()
+				break
+			}
 			if kind.Kind() == reflect.Slice {
 				suffix = "[]"
 			}

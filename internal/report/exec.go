@@ -8,6 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -56,23 +57,23 @@ type Exec struct {
 	// NoEntries says that logs has read the journal, and that its status is 1 only because nothing matched.
 	NoEntries bool `json:"noEntries,omitempty"`
 	// Reason says what deploy-ssh saw.
-	Reason  string   `json:"reason,omitempty"`
-	Notes   []string `json:"notes,omitempty"`
-	Seconds float64  `json:"seconds"`
+	Reason  message.Text `json:"reason,omitempty"`
+	Notes   []string     `json:"notes,omitempty"`
+	Seconds float64      `json:"seconds"`
 }
 
 // Good reports whether the command exited with 0.
 func (e Exec) Good() bool { return e.Status != nil && *e.Status == 0 }
 
 // Ending describes how it ended.
-func (e Exec) Ending() string {
+func (e Exec) Ending() message.Text {
 	switch {
 	case e.Status != nil:
-		return fmt.Sprintf("exit status %d", *e.Status)
-	case e.Reason != "":
-		return string(e.Verdict) + ": " + e.Reason
+		return message.Of(fmt.Sprintf("exit status %d", *e.Status))
+	case e.Reason != nil:
+		return message.Of(string(e.Verdict)+": ", e.Reason)
 	}
-	return string(e.Verdict)
+	return message.Of(string(e.Verdict))
 }
 
 // maxLine is the length at which [Pieces] and [Lines] break a line.

@@ -63,5 +63,5 @@ func (j *JSON) Handle(r Record) error {
 	if r.Planned != nil && j.Diffs {
 		r.Planned = WithDiffs(*r.Planned)
 	}
-	return j.encoder.Encode(r)
+	return j.encoder.Encode(r.WithParts())
 }

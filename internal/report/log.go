@@ -27,7 +27,7 @@ func (l *Log) Emit(r Record) {
 	case r.Exec != nil:
 		r.Exec.Notes = slices.Concat(r.Exec.Notes, l.Warnings)
 	case r.Result != nil:
-		r.Result.Notes = slices.Concat(r.Result.Notes, l.Warnings)
+		r.Result.Notes = r.Result.Notes.Add(l.Warnings...)
 	}
 	l.Send(r)
 }

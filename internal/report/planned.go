@@ -38,9 +38,7 @@ type Planned struct {
 	Verdict verdict.Verdict `json:"verdict,omitempty"`
 	Meaning string          `json:"meaning,omitempty"`
 	Next    string          `json:"next,omitempty"`
-	Reason  string          `json:"reason,omitempty"`
-	// Messages are those of the reason and the warnings.
-	Messages message.List `json:"-"`
+	Reason  message.Text    `json:"reason,omitempty"`
 	// Commands are what to run next after a failure, in order.
 	Commands []Command `json:"commands,omitempty"`
 	// Actions are the changes of the apply, in order: "copy", "secrets", "activate", "profiles", "steps", "boot-entry", "reboot". "steps" is
@@ -93,8 +91,8 @@ type Planned struct {
 	Predicted *units.Prediction `json:"predictedUnits,omitempty"`
 	// Units is the result of a dry activation; nil without one. If one was requested, NoUnits
 	// says why there is none.
-	Units   *Units `json:"units,omitempty"`
-	NoUnits string `json:"noUnits,omitempty"`
+	Units   *Units       `json:"units,omitempty"`
+	NoUnits message.Text `json:"noUnits,omitempty"`
 	// BootEntryUnreadable is set if the host seems to boot the new system, but its boot loader can't confirm that. Every apply
 	// then writes the boot entry.
 	BootEntryUnreadable bool `json:"bootEntryUnreadable,omitempty"`
@@ -117,9 +115,9 @@ type Planned struct {
 	// OnlyDowngrades says that the failure of a downgraded service is rolled back all the same.
 	OnlyDowngrades bool `json:"-"`
 	// NeedsReboot are the parts of the new system that take effect only after a reboot.
-	NeedsReboot []string `json:"needsReboot"`
-	Warnings    []string `json:"warnings"`
-	Seconds     float64  `json:"seconds"`
+	NeedsReboot []string      `json:"needsReboot"`
+	Warnings    message.Notes `json:"warnings"`
+	Seconds     float64       `json:"seconds"`
 }
 
 // Unbuildable reports whether there is no system to deploy: it does not evaluate or build.

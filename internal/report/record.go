@@ -269,8 +269,10 @@ type Result struct {
 	// Commands are what to run next, in order.
 	Commands []Command `json:"commands,omitempty"`
 	// Reason says what deploy-ssh saw.
-	Reason string   `json:"reason,omitempty"`
-	Notes  []string `json:"notes,omitempty"`
+	Reason message.Text  `json:"reason,omitempty"`
+	Notes  message.Notes `json:"notes,omitempty"`
+	// Parts says which words of the reason and the notes are quoted. Only JSON has it.
+	Parts *Parts `json:"parts,omitempty"`
 	// Messages has those parts of the reason and the notes that are of a known kind, with quoted logs apart from our own words.
 	Messages message.List `json:"messages,omitempty"`
 	// Toplevel is the new system; empty if it did not evaluate.

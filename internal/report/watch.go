@@ -24,11 +24,13 @@ type LateFailure struct {
 	// Checks are the names of the steps whose health checks no longer pass.
 	Checks []string `json:"checks,omitempty"`
 	// Reason, Meaning, Next, Commands and To replace those of the result.
-	Reason   string        `json:"reason"`
+	Reason   message.Text  `json:"reason"`
 	Meaning  string        `json:"meaning"`
 	Next     string        `json:"next,omitempty"`
 	Commands []Command     `json:"commands,omitempty"`
 	To       *host.Systems `json:"to,omitempty"`
+	// Parts says which words of the reason are quoted. Only JSON has it.
+	Parts *Parts `json:"parts,omitempty"`
 	// Messages are added to those of the result.
 	Messages message.List `json:"messages,omitempty"`
 }
@@ -45,7 +47,7 @@ func Amend(results []Result, r Record) {
 	for i := range results {
 		result := &results[i]
 		if note := r.WatchNote; note != nil && note.Node == result.Node {
-			result.Notes = append(slices.Clip(result.Notes), note.Text)
+			result.Notes = result.Notes.Add(note.Text)
 		}
 		if late := r.LateFailure; late != nil && late.Node == result.Node {
 			result.Verdict = verdict.Unknown // a later release may have written a verdict that this one lacks

@@ -73,9 +73,9 @@ var storePrefix = regexp.MustCompile(`/nix/store/[0-9a-z]{32}-`)
 
 // briefReason is the first line of a failure's cause.
 func briefReason(r report.Result) string {
-	cause := strings.TrimSpace(WithoutLogs(report.Causes(r.Verdict, forPublic(r).Reason)[0]))
+	cause := strings.TrimSpace(report.Causes(r.Verdict, public(r.Reason).Public())[0])
 	if r.Verdict == verdict.EvalFailed {
-		cause = BriefEvalError(r.Reason)
+		cause = BriefEvalError(r.Reason.Public())
 	}
 	first, _, _ := strings.Cut(cause, "\n")
 	return cmp.Or(strings.TrimRight(storePrefix.ReplaceAllString(first, ""), ":;"), r.Meaning)
@@ -93,7 +93,7 @@ func BriefEvalError(text string) string {
 		text = "error:" + ofNix
 	}
 	cause, _ := report.SplitTrace(text)
-	cause = quotedCode.ReplaceAllString(quotedLog.ReplaceAllString(cause, ""), "")
+	cause = quotedCode.ReplaceAllString(builderLog.ReplaceAllString(cause, ""), "")
 	first, _, _ := strings.Cut(afterColon.ReplaceAllString(strings.TrimSpace(withoutValues(cause)), ": "), "\n")
 	return redact.Credentials(storePrefix.ReplaceAllString(first, ""))
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -16,10 +17,10 @@ func TestBrief(t *testing.T) {
 	got := Brief{Outcome: "2 of 6", Undo: "deploy-ssh rollback --run=x", Results: []report.Result{
 		wontBoot,
 		{Node: "same", Verdict: verdict.Unchanged},
-		{Node: "edge", Verdict: verdict.Unreachable, Reason: "no answer\nssh: timeout"},
-		{Node: "db", Verdict: verdict.Degraded, HostChanged: verdict.Yes, Reason: "units failed: pg.service\n" + verdict.QuoteMark + "password=sesame"},
-		{Node: "app", Verdict: verdict.AfterFailed, HostChanged: verdict.Yes, Reason: "the step ping failed: password=sesame"},
-		{Node: "mail", Verdict: verdict.NotStarted, Reason: "too many failures"},
+		{Node: "edge", Verdict: verdict.Unreachable, Reason: message.Of("no answer\nssh: timeout")},
+		{Node: "db", Verdict: verdict.Degraded, HostChanged: verdict.Yes, Reason: message.Of("units failed: pg.service", message.Lines("password=sesame"))},
+		{Node: "app", Verdict: verdict.AfterFailed, HostChanged: verdict.Yes, Reason: message.Of(message.Quoting("the step ping failed", "password=sesame"))},
+		{Node: "mail", Verdict: verdict.NotStarted, Reason: message.Of("too many failures")},
 	}}.String()
 	const want = `db degraded: units failed: pg.service
 app after-failed: the step ping failed (see the log)
@@ -39,7 +40,7 @@ func TestBriefOfALargeFleetStaysShort(t *testing.T) {
 	var b Brief
 	for i := range 500 {
 		name := fmt.Sprint("web", i)
-		b.Results = append(b.Results, report.Result{Node: name, Verdict: verdict.Unknown, Reason: strings.Repeat(name+"\x1b", 99)})
+		b.Results = append(b.Results, report.Result{Node: name, Verdict: verdict.Unknown, Reason: message.Of(strings.Repeat(name+"\x1b", 99))})
 	}
 	if got := b.String(); len(got) > 1000 || strings.Contains(got, "\x1b") || !strings.Contains(got, "497 more failures") {
 		t.Error(got)
@@ -63,7 +64,7 @@ func TestBriefSaysWhyAnEvaluationFailed(t *testing.T) {
 		"error: syntax error at a.nix:1:2:" + indent + "1| sesame" + indent + " | ^":                           "syntax error at a.nix:1:2",
 		"error: an import failed; last log lines:" + indent + "> sesame":                                       "an import failed; last log lines",
 	} {
-		if got := briefReason(report.Result{Verdict: verdict.EvalFailed, Reason: reason}); got != "error: "+want {
+		if got := briefReason(report.Result{Verdict: verdict.EvalFailed, Reason: message.Of(reason)}); got != "error: "+want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

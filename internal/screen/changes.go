@@ -127,8 +127,8 @@ func (s Layout) outcomeText(r report.Result) string {
 		parts = append(parts, "no secret to upload")
 	case r.Verdict == verdict.Unchanged:
 		parts = append(parts, "already up to date")
-	case r.Verdict == verdict.Staged && r.Reason != "":
-		parts = append(parts, headline(r.Reason))
+	case r.Verdict == verdict.Staged && r.Reason != nil:
+		parts = append(parts, headline(r.Reason.Whole()))
 	}
 	if g := generations(r); g != "-" && !rolledBack(r) && r.Verdict != verdict.Staged {
 		parts = append(parts, "generation "+g)

@@ -34,7 +34,7 @@ func TestGoodDeploySaysWhatItDid(t *testing.T) {
 	r := report.Result{
 		Node: "web", Verdict: verdict.Switched, From: &host.Systems{Generation: 5}, To: &host.Systems{Generation: 4}, Rollback: true,
 		Changes: &report.Changes{Restarted: []string{"nginx.service"}, Secrets: []string{"token"}, Stopped: []string{"old\n\x1b[2J.service"}},
-		Notes:   []string{"probed again: the first probe was 70 s old", "reboot advised for the new kernel"},
+		Notes:   message.Each("probed again: the first probe was 70 s old", "reboot advised for the new kernel"),
 	}
 	for name, text := range map[string]*Text{"terminal": terminal(), "log": {}, "verbose": {Width: 80, Verbose: true}} {
 		out, _ := screenOf(t, text, report.Record{Result: &r}, report.Record{Summary: &report.Summary{}})
@@ -51,7 +51,7 @@ func TestGoodDeploySaysWhatItDid(t *testing.T) {
 
 func TestAnUndoneRollbackDoesNotReadLikeASuccess(t *testing.T) {
 	for _, isRollback := range []bool{false, true} {
-		r := report.Result{Node: "web", Verdict: verdict.RolledBack, Rollback: isRollback, Reason: "no new login succeeded"}
+		r := report.Result{Node: "web", Verdict: verdict.RolledBack, Rollback: isRollback, Reason: message.Of("no new login succeeded")}
 		screens := map[string]string{"brief": Brief{Results: []report.Result{r}}.String()}
 		for name, text := range map[string]*Text{"terminal": terminal(), "log": {}, "markdown": {Markdown: true}} {
 			out, errs := screenOf(t, text, report.Record{Result: &r}, report.Record{Summary: &report.Summary{}})
@@ -86,7 +86,7 @@ func TestFailureSaysEachThingOnce(t *testing.T) {
 	row := verdict.Degraded.Row()
 	r := report.Result{
 		Node: "web", Verdict: row.Verdict, HostChanged: row.HostChanged, Meaning: "The host runs it.", Log: "/state/web.log",
-		Reason: "app.service failed: no database\nfailed units: app.service; did not start: b.service\nlog on the host: " + hostLog,
+		Reason: message.Of("app.service failed: no database\nfailed units: app.service; did not start: b.service\nlog on the host: " + hostLog),
 		Messages: message.List{
 			verdict.FailedUnits([]string{"app.service"}), {Kind: message.UnitLog, Units: []string{"app.service"}},
 			{Kind: message.HostLog, Text: "log on the host: " + hostLog, File: hostLog},
@@ -111,7 +111,7 @@ func TestFailureSaysEachThingOnce(t *testing.T) {
 	}
 
 	// Nothing else names the second unit, or leads to a log.
-	r.Reason, r.Log, r.Commands = "app.service failed: no database\nfailed units: app.service, c.service\nlog on the host: "+hostLog, "", nil
+	r.Reason, r.Log, r.Commands = message.Of("app.service failed: no database\nfailed units: app.service, c.service\nlog on the host: "+hostLog), "", nil
 	r.Messages[0] = verdict.FailedUnits([]string{"app.service", "c.service"})
 	if out := summaryOf(*terminal(), []report.Result{r}); !strings.Contains(out, "c.service") || !strings.Contains(out, hostLog) {
 		t.Error(out)

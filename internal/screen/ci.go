@@ -8,6 +8,8 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // CI folds the log of a job and marks its failures. A nil one does nothing.
@@ -56,9 +58,9 @@ func (c *CI) Unfold(at time.Time) {
 }
 
 // Annotate puts a failure on the page of a GitHub run. GitLab takes no annotations from a log.
-func (c *CI) Annotate(title, reason string) {
+func (c *CI) Annotate(title string, reason message.Text) {
 	if c != nil && c.github {
-		fmt.Fprintf(c.log, "::error title=%s::%s\n", strings.NewReplacer(":", "%3A", ",", "%2C").Replace(commandText(title)), commandText(reason))
+		fmt.Fprintf(c.log, "::error title=%s::%s\n", strings.NewReplacer(":", "%3A", ",", "%2C").Replace(commandText(title)), commandText(public(reason).Public()))
 	}
 }
 

@@ -43,14 +43,14 @@ func (t *Text) exec(e report.Exec) error {
 		return nil
 	}
 	if t.ErrWidth > 0 {
-		e.Reason = "" // it comes at the end, where the output of other nodes can't push it away
+		e.Reason = nil // it comes at the end, where the output of other nodes can't push it away
 	}
-	return t.say(e.Node, "%s (%s)", e.Ending(), duration(e.Seconds))
+	return t.say(e.Node, "%s (%s)", e.Ending().Whole(), duration(e.Seconds))
 }
 
 // journalEnded says at once why a host's journal has ended early, because the others may go on for hours.
 func (t *Text) journalEnded(e report.Exec) error {
-	why, _, _ := strings.Cut(e.Reason, message.HostStopsCommand)
+	why, _, _ := strings.Cut(e.Reason.Whole(), message.HostStopsCommand)
 	switch {
 	case e.Good(), why == "interrupted", e.Verdict == verdict.NotStarted:
 		return nil
@@ -61,7 +61,7 @@ func (t *Text) journalEnded(e report.Exec) error {
 	case e.Verdict == verdict.Unknown:
 		return t.say(e.Node, "lost, so its journal ends here: %s", why)
 	}
-	return t.say(e.Node, "%s", e.Ending())
+	return t.say(e.Node, "%s", e.Ending().Whole())
 }
 
 // execEnding shows the last lines about commands. It goes to standard error, because standard

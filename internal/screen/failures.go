@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -173,7 +174,7 @@ func changeOf(r report.Result) string {
 // causes has each cause in a group once.
 func (s Layout) causes(group []report.Result) (causes []Shared) {
 	for _, r := range group {
-		for _, cause := range report.Causes(r.Verdict, r.Reason) {
+		for _, cause := range report.Causes(r.Verdict, r.Reason.Whole()) {
 			key := cause // the first line of an error of Nix says too little
 			if !byNix(r.Verdict) {
 				key = s.key(r.Node, cause) + strings.Join(r.Messages.Important().Strings(), "\n")
@@ -191,7 +192,7 @@ func (s Layout) clips(r report.Result) bool {
 }
 
 var (
-	logLine = regexp.MustCompile(`\n` + regexp.QuoteMeta(verdict.QuoteMark) + `.*`)
+	logLine = regexp.MustCompile(`\n` + regexp.QuoteMeta(message.QuoteMark) + `.*`)
 	// longBuildLog has the last eight lines of a longer log of a builder as its group.
 	longBuildLog = regexp.MustCompile(`[Ll]ast \d+ log lines:(?:\n *>.*)+((?:\n *>.*){8})`)
 	flakeCopy    = regexp.MustCompile(`/nix/store/[0-9a-z]{32}-source/`)
@@ -223,7 +224,7 @@ func (s Layout) reasons(group []report.Result) string {
 		}
 		if v == verdict.EvalFailed {
 			first := slices.IndexFunc(group, func(r report.Result) bool { return r.Node == nodes[0] })
-			text += s.shorten(group[0], s.trace(nodes, group[first].Reason))
+			text += s.shorten(group[0], s.trace(nodes, group[first].Reason.Whole()))
 		}
 		word := s.verdict(v)
 		if change := changeOf(group[0]); change != "" && s.tagged() {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -14,7 +15,7 @@ func TestOneErrorOfManyNodes(t *testing.T) {
 	var out, errs strings.Builder
 	text := Text{Out: &out, Err: &errs}
 	for _, node := range []string{"a", "b", "c"} {
-		if err := text.Handle(report.Record{Result: &report.Result{Node: node, Verdict: verdict.EvalFailed, Reason: reason}}); err != nil {
+		if err := text.Handle(report.Record{Result: &report.Result{Node: node, Verdict: verdict.EvalFailed, Reason: message.Of(reason)}}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // collectedText says what the verb gc has freed on each host, or would free.
@@ -20,9 +21,9 @@ func collectedText(all []report.Collected, s report.Summary, on Layout) string {
 	spare := ""
 	for _, c := range all {
 		if c.Verdict != "" {
-			failed = append(failed, report.Result{Node: c.Node, Verdict: c.Verdict, Reason: c.Reason, Notes: c.Notes})
+			failed = append(failed, report.Result{Node: c.Node, Verdict: c.Verdict, Reason: message.Of(c.Reason), Notes: message.Each(c.Notes...)})
 		} else {
-			answered = append(answered, report.Result{Node: c.Node, Notes: c.Notes})
+			answered = append(answered, report.Result{Node: c.Node, Notes: message.Each(c.Notes...)})
 		}
 		if f := c.Freed; f != nil {
 			rows = append(rows, []string{c.Node, freedText(f.StoreBytes, &c.StoreAvailable), freedText(f.BootBytes, c.BootAvailable), deletedText(f)})

@@ -138,7 +138,6 @@ func (t *Text) resultsMarkdown(sum report.Summary) string {
 	var details []Shared
 	for _, r := range t.results {
 		r = forPublic(r)
-		r.Reason = WithoutLogs(r.Reason)
 		revisions = append(revisions, r.Revision)
 		rows = append(rows, []string{r.Node, VerdictWord(r.Verdict, r.Rollback), generations(r), duration(r.Seconds)})
 		for _, p := range r.Profiles {
@@ -153,7 +152,7 @@ func (t *Text) resultsMarkdown(sum report.Summary) string {
 			lines += "- " + MarkdownText(line) + "\n"
 		}
 		for _, note := range r.Notes {
-			lines += "- note: " + MarkdownText(note) + "\n"
+			lines += "- note: " + MarkdownText(note.Public()) + "\n"
 		}
 		if lines != "" {
 			details = Share(details, r.Node, lines, lines)

@@ -6,7 +6,9 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen/screentest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -30,7 +32,7 @@ func TestMarkdownOfADeploy(t *testing.T) {
 	for _, r := range []report.Record{
 		{Result: &report.Result{Node: "web1", Verdict: verdict.Switched, Changes: restarted, Revision: strings.Repeat("a", 40) + "-dirty"}},
 		{Result: &report.Result{Node: "web2", Verdict: verdict.Switched, Changes: restarted}},
-		{Result: &report.Result{Node: "d|b", Verdict: verdict.Unreachable, Reason: "ask @octocat\n```\n</details>"}},
+		{Result: &report.Result{Node: "d|b", Verdict: verdict.Unreachable, Reason: message.Of("ask @octocat\n```\n</details>")}},
 		{Summary: &report.Summary{Failed: []string{"d|b"}}},
 	} {
 		if err := text.Handle(r); err != nil {
@@ -52,14 +54,14 @@ func TestMarkdownOfADeploy(t *testing.T) {
 
 func TestMarkdownHidesCredentialsThatNixQuotes(t *testing.T) {
 	const reason = "error: syntax error\n   11|   environment.DB_PASSWORD = \"hunter2\"\n   12|   enable = true;"
-	if got := WithoutLogs(reason); strings.Contains(got, "hunter2") || !strings.Contains(got, "enable = true;") {
+	if got := public(message.Of(reason)).Whole(); strings.Contains(got, "hunter2") || !strings.Contains(got, "enable = true;") {
 		t.Errorf("got:\n%s", got)
 	}
 }
 
 func TestStoredReloadFailureQuotesNoLog(t *testing.T) {
 	stored := report.Result{Node: "web", Verdict: verdict.Degraded,
-		Reason: "proxy.service failed to reload: bad word TOKEN\n  | TOKEN\nfailed to reload and keeps its old settings: proxy.service"}
+		Reason: history.OfEarlierRelease("proxy.service failed to reload: bad word TOKEN\n  | TOKEN\nfailed to reload and keeps its old settings: proxy.service", nil)}
 	text := Text{results: []report.Result{stored}}
 	for _, shown := range []string{Brief{Results: text.results}.String(), text.resultsMarkdown(report.Summary{})} {
 		if strings.Contains(shown, "TOKEN") || !strings.Contains(shown, "proxy.service failed to reload") {

@@ -17,11 +17,11 @@ func TestEveryFormatHasWhatMattersAndPublicOnesNoQuote(t *testing.T) {
 		for i := range 30 { // so many that the terminal gets its shortest form
 			quoted := message.Quoting(fmt.Sprint("words that no filter knows, ", i), "TOKEN\nTOKEN")
 			results = append(results, report.Result{
-				Node: fmt.Sprint("web", i), Verdict: verdict.Refused, HostChanged: verdict.No, Reason: quoted.String(), Messages: message.List{quoted},
+				Node: fmt.Sprint("web", i), Verdict: verdict.Refused, HostChanged: verdict.No, Reason: message.Of(quoted), Messages: message.List{quoted},
 			})
 		}
 		last := &results[len(results)-1]
-		last.Reason += "\nMATTERS"
+		last.Reason = message.Of(last.Reason, "\nMATTERS")
 		last.Messages = append(last.Messages, message.Message{Kind: kind, Text: "MATTERS"})
 		terminal := Text{results: results, Width: 80, LongForm: "deploy-ssh report"}
 		for format, text := range map[string]string{
@@ -50,8 +50,8 @@ func TestStatusGroupsHostsWithTheSameTrouble(t *testing.T) {
 
 func TestPublicPlanQuotesNoCheck(t *testing.T) {
 	failed := []steps.Planned{{Name: "room", State: steps.Fails, Saw: "TOKEN", Refuses: true}, {Name: "api", State: steps.Unanswered, Saw: "TOKEN"}}
-	n := PlanForPublic(report.Planned{Steps: failed, Reason: steps.Refusal(failed), Messages: steps.Quotes(failed)})
-	if text := fmt.Sprint(n.Reason, n.Steps); strings.Contains(text, "TOKEN") || !strings.Contains(text, "room") {
+	n := PlanForPublic(report.Planned{Steps: failed, Reason: steps.Refusal(failed)})
+	if text := fmt.Sprint(n.Reason.Whole(), n.Steps); strings.Contains(text, "TOKEN") || !strings.Contains(text, "room") {
 		t.Error(text)
 	}
 }

@@ -5,12 +5,13 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 func TestThingsAreSaidOnce(t *testing.T) {
 	terminal := func() Text { return Text{Width: 80, Board: &Board{Width: func() int { return 80 }}} }
-	noted := report.Result{Verdict: verdict.Switched, Notes: []string{"saved its key"}}
+	noted := report.Result{Verdict: verdict.Switched, Notes: message.Each("saved its key")}
 	built := report.Result{Verdict: verdict.Staged, Built: []string{"/nix/store/system"}}
 	for _, tt := range []struct {
 		name   string
@@ -35,7 +36,7 @@ func TestThingsAreSaidOnce(t *testing.T) {
 			{Run: &report.Run{Goal: tt.goal}},
 			{Plan: &report.Plan{Nodes: []string{"web", "db"}}},
 			{Announce: &report.Announce{Node: "web"}},
-			{Phase: &report.Phase{Node: "web", Name: report.Connect, OK: true, Notes: tt.result.Notes}},
+			{Phase: &report.Phase{Node: "web", Name: report.Connect, OK: true, Notes: tt.result.Notes.Whole()}},
 			{Result: &tt.result},
 			{Summary: &report.Summary{}},
 		} {

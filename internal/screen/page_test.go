@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -29,8 +30,8 @@ func TestPage(t *testing.T) {
 		},
 		Results: []report.Result{
 			{Node: "web", Verdict: verdict.Switched},
-			{Node: "edge1", Verdict: verdict.Unreachable, Reason: "the jump host is down"},
-			{Node: "edge2", Verdict: verdict.Unreachable, Reason: "the jump host is down"},
+			{Node: "edge1", Verdict: verdict.Unreachable, Reason: message.Of("the jump host is down")},
+			{Node: "edge2", Verdict: verdict.Unreachable, Reason: message.Of("the jump host is down")},
 			{Node: "db", Verdict: verdict.Degraded, HostChanged: verdict.Yes, Commands: []report.Command{{Purpose: "go back", Line: "deploy-ssh rollback --on db"}}},
 		},
 	})
@@ -52,7 +53,7 @@ func TestPageKeepsLineEnds(t *testing.T) {
 	const two = "one\ntwo"
 	page := written(t, Page{
 		Phases:  []report.Phase{{Node: "web", Name: report.Switch, OK: true, Detail: two, Output: two}},
-		Results: []report.Result{{Node: "web", Verdict: verdict.Unknown, Reason: two, Notes: []string{two}}},
+		Results: []report.Result{{Node: "web", Verdict: verdict.Unknown, Reason: message.Of(two), Notes: message.Each(two)}},
 	})
 	if strings.Contains(page, `\n`) || strings.Count(page, two) != 5 {
 		t.Error(page)
@@ -64,7 +65,7 @@ func TestNoTextBecomesPartOfAPage(t *testing.T) {
 	page := written(t, Page{
 		Source:  x,
 		Phases:  []report.Phase{{Node: "web", Name: report.Switch, OK: true, Step: x, Detail: x, Output: x}},
-		Results: []report.Result{{Node: "web", Verdict: verdict.Unknown, Reason: x, Next: x, Toplevel: x, Notes: []string{x}, Commands: []report.Command{{Purpose: x, Line: x}}}},
+		Results: []report.Result{{Node: "web", Verdict: verdict.Unknown, Reason: message.Of(x), Next: x, Toplevel: x, Notes: message.Each(x), Commands: []report.Command{{Purpose: x, Line: x}}}},
 	})
 	for _, bad := range []string{"<script", "\x1b", "\u202e", "NaN", "ZgotmplZ", "://"} {
 		if strings.Contains(page, bad) {

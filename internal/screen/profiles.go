@@ -9,6 +9,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -18,7 +19,7 @@ func profilesText(all []report.Profiles, s report.Summary, on Layout) string {
 	var failed []report.Result
 	for _, n := range all {
 		if n.Verdict != "" {
-			failed = append(failed, report.Result{Node: n.Node, Verdict: n.Verdict, Reason: n.Reason, Notes: n.Notes})
+			failed = append(failed, report.Result{Node: n.Node, Verdict: n.Verdict, Reason: message.Of(n.Reason), Notes: message.Each(n.Notes...)})
 			continue
 		}
 		for _, p := range n.Profiles {

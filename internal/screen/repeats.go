@@ -36,6 +36,8 @@ func withoutRepeats(r report.Result) report.Result {
 }
 
 // without removes a message that begins a later line of a reason.
-func without(reason string, m message.Message) string {
-	return strings.TrimSpace(strings.NewReplacer("\n"+m.Text+"; ", "\n", "\n"+m.Text+"\n", "\n").Replace(reason + "\n"))
+func without(reason message.Text, m message.Message) message.Text {
+	return reason.Edit(func(text string) string {
+		return strings.TrimSpace(strings.NewReplacer("\n"+m.Text+"; ", "\n", "\n"+m.Text+"\n", "\n").Replace(text + "\n"))
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -126,9 +127,20 @@ var storeHash = regexp.MustCompile(`/nix/store/[0-9a-z]{32}-`)
 func outputExplains(v verdict.Verdict, reason string) bool {
 	switch v {
 	case verdict.Refused, verdict.TimedOut, verdict.ActivationFailed, verdict.Partial, verdict.Unfinalized:
-		return !strings.Contains(reason, "\n"+verdict.QuoteMark)
+		return !strings.Contains(reason, "\n"+message.QuoteMark)
 	}
 	return false
+}
+
+// annotate puts a failure on the page of a CI job.
+func (t *Text) annotate(node string, v verdict.Verdict, reason message.Text) {
+	if v.Good() || v.Row().Class == verdict.Neither {
+		return
+	}
+	if byNix(v) {
+		reason = message.Of(storeHash.ReplaceAllString(report.Causes(v, reason.Public())[0], ""))
+	}
+	t.CI.Annotate(node+": "+VerdictWord(v, t.rollback), reason)
 }
 
 // finished shows once how a node ended. The summary has the rest of the reason.
@@ -153,9 +165,6 @@ func (t *Text) finished(at time.Time, node string, v verdict.Verdict, reason str
 	if !v.Good() {
 		for _, line := range held {
 			err = t.line("%s | %s", node, report.Printable(line))
-		}
-		if v.Row().Class != verdict.Neither {
-			defer t.CI.Annotate(node+": "+VerdictWord(v, t.rollback), reason)
 		}
 	}
 	reason = headline(reason)

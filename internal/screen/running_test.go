@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/google/go-cmp/cmp"
 )
@@ -18,7 +19,7 @@ func TestWhileItRuns(t *testing.T) {
 		return report.Record{Announce: &report.Announce{Time: at, Node: node, Index: 1, Total: 2, Host: "h", Toplevel: "s", Failed: failed}}
 	}
 	end := func(node string, v verdict.Verdict, reason string) report.Record {
-		return report.Record{Result: &report.Result{Time: at, Node: node, Verdict: v, Reason: reason}}
+		return report.Record{Result: &report.Result{Time: at, Node: node, Verdict: v, Reason: message.Of(reason)}}
 	}
 	printed := func(phase report.PhaseName) report.Record {
 		return report.Record{Progress: &report.Progress{Node: "a", Phase: phase, Text: string(phase), FromHost: true}}
@@ -114,7 +115,7 @@ func FuzzGuard(f *testing.F) {
 // A job can have the variables of several services, as when one starts a container for another.
 func TestAnnotationCommandsNoOtherService(t *testing.T) {
 	var log strings.Builder
-	NewCI(func(string) string { return "true" }, &log).Annotate("web1", "::a 5% ##[b] ##vso[c] ##teamcity[d] #\u034f#v\u034fso[e]")
+	NewCI(func(string) string { return "true" }, &log).Annotate("web1", message.Of("::a 5% ##[b] ##vso[c] ##teamcity[d] #\u034f#v\u034fso[e]"))
 	if want := `::error title=web1::::a 5%25 ##\u005bb] ##vso\u005bc] ##teamcity\u005bd]` + " #\u034f#v\u034fso\\u005be]\n"; log.String() != want {
 		t.Errorf("got %q, want %q", &log, want)
 	}

@@ -126,7 +126,7 @@ func builtPaths(results []report.Result) string {
 // dangersOf returns the dangers of some results, without those that a failure's reason names as its likely cause.
 func dangersOf(results []report.Result) (all Dangers) {
 	for _, r := range results {
-		all = all.With(r.Node, slices.DeleteFunc(slices.Clone(r.Dangers), func(d danger.Danger) bool { return strings.Contains(r.Reason, d.Text) }))
+		all = all.With(r.Node, slices.DeleteFunc(slices.Clone(r.Dangers), func(d danger.Danger) bool { return strings.Contains(r.Reason.Whole(), d.Text) }))
 	}
 	return all
 }
@@ -204,7 +204,7 @@ func (s Layout) notes(under string, results []report.Result) string {
 func (s Layout) noteTexts(results []report.Result, word string, named bool) (texts []string) {
 	var notes []Shared
 	for _, r := range results {
-		for _, note := range r.Notes {
+		for _, note := range r.Notes.Whole() {
 			notes = Share(notes, r.Node, s.key(r.Node, note), note)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen/screentest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -19,7 +20,7 @@ func alike(prefix string, n int, v verdict.Verdict, reason string, commands ...r
 	for i := range n {
 		row, node := v.Row(), fmt.Sprint(prefix, i+1)
 		own := strings.NewReplacer("NODE", node, "ADDRESS", fmt.Sprint("10.0.0.", i+1)).Replace
-		r := report.Result{Node: node, Verdict: v, HostChanged: row.HostChanged, Meaning: row.Meaning, Next: row.Next, Reason: own(reason), Seconds: 12}
+		r := report.Result{Node: node, Verdict: v, HostChanged: row.HostChanged, Meaning: row.Meaning, Next: row.Next, Reason: message.Of(own(reason)), Seconds: 12}
 		for _, c := range commands {
 			r.Commands = append(r.Commands, report.Command{Purpose: c.Purpose, Line: own(c.Line)})
 		}
@@ -45,7 +46,7 @@ func TestSummaryFitsAScreen(t *testing.T) {
 	good := func(n int) []report.Result {
 		results := alike("web", n, verdict.Switched, "")
 		for i := range 2 {
-			results[i].Notes = []string{"reboot advised for the new kernel"}
+			results[i].Notes = message.Each("reboot advised for the new kernel")
 		}
 		return results
 	}
@@ -77,14 +78,14 @@ Host key verification failed.`, again)
 			words := func(s string) string { return strings.Join(strings.Fields(s), " ") }
 			unkept := words(summaryOf(Text{Width: 80}, results))
 			for _, r := range results {
-				if cause := words(report.Causes(r.Verdict, r.Reason)[0]); !strings.Contains(unkept, cause) {
+				if cause := words(report.Causes(r.Verdict, r.Reason.Whole())[0]); !strings.Contains(unkept, cause) {
 					t.Errorf("a run without a report loses %q", cause)
 				}
 			}
 			for _, text := range []Text{{}, {Width: 80, Verbose: true}} {
 				whole := words(summaryOf(text, results))
 				for _, r := range results {
-					for _, want := range slices.Concat(report.Causes(r.Verdict, r.Reason), r.Notes, []string{r.Node + " " + string(r.Verdict), r.Next}) {
+					for _, want := range slices.Concat(report.Causes(r.Verdict, r.Reason.Whole()), r.Notes.Whole(), []string{r.Node + " " + string(r.Verdict), r.Next}) {
 						if !strings.Contains(whole, words(want)) {
 							t.Errorf("the long form lacks %q", want)
 						}
@@ -98,7 +99,7 @@ Host key verification failed.`, again)
 // However short a summary must be, a node never gets the cause, advice or state of another one.
 func TestSummaryKeepsDifferences(t *testing.T) {
 	results := alike("web", 60, verdict.Unreachable, "NODE: no route")
-	results[20].Reason, results[30].Next, results[40].HostChanged = "unknown name", "Start the jump host.", verdict.Maybe
+	results[20].Reason, results[30].Next, results[40].HostChanged = message.Of("unknown name"), "Start the jump host.", verdict.Maybe
 	got := summaryOf(Text{Width: 80, LongForm: "deploy-ssh report"}, results)
 	for _, want := range []string{"web21  unreachable (host not changed)  unknown name", "web31: no route\n       next   Start the jump host.", "web41  unreachable (host may have changed)"} {
 		if !strings.Contains(got, want) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 const (
@@ -24,6 +25,10 @@ func Shorten(r report.Record) {
 }
 
 func shorten(v reflect.Value, most int) {
+	if v.IsValid() && v.Type() == reflect.TypeFor[message.Text]() {
+		v.Set(reflect.ValueOf(v.Interface().(message.Text).Edit(func(text string) string { return ends(text, most) })))
+		return
+	}
 	switch v.Kind() {
 	case reflect.String:
 		if v.Len() > most {
@@ -51,6 +56,9 @@ func shorten(v reflect.Value, most int) {
 func shortenNotes(notes reflect.Value) {
 	if n := notes.Len(); n > mostNotes {
 		gap := reflect.ValueOf(fmt.Sprintf("… (%d more) …", n-mostNotes))
+		if notes.Type() == reflect.TypeFor[message.Notes]() {
+			gap = reflect.ValueOf(message.Of(gap.String()))
+		}
 		notes.Set(reflect.AppendSlice(reflect.Append(notes.Slice(0, mostNotes/2), gap), notes.Slice(n-mostNotes/2, n)))
 	}
 	shorten(notes, longestNote)
@@ -58,5 +66,8 @@ func shortenNotes(notes reflect.Value) {
 
 // ends keeps both ends of a text: Nix names a cause last.
 func ends(text string, most int) string {
+	if len(text) <= most {
+		return text
+	}
 	return strings.ToValidUTF8(fmt.Sprintf("%s… (%s more) …%s", text[:most/2], bytesize.Text(int64(len(text)-most)), text[len(text)-most/2:]), "�")
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
@@ -18,10 +19,10 @@ func TestLongTextsOfAHost(t *testing.T) {
 		t.Skip("its texts take seconds")
 	}
 	long := "first " + strings.Repeat("(git x ", 150_000) + "last"
-	r := report.Result{Reason: long, Notes: append(slices.Repeat([]string{long}, 150), "ours"), From: &host.Systems{Running: long}}
+	r := report.Result{Reason: message.Of(long), Notes: message.Each(append(slices.Repeat([]string{long}, 150), "ours")...), From: &host.Systems{Running: long}}
 	Shorten(report.Record{Result: &r})
 	text, err := json.Marshal(r)
-	if err != nil || len(text) > 1<<20 || !strings.HasPrefix(r.Reason, "first") || !strings.HasSuffix(r.Reason, "last") || r.Notes[len(r.Notes)-1] != "ours" {
+	if err != nil || len(text) > 1<<20 || !strings.HasPrefix(r.Reason.Whole(), "first") || !strings.HasSuffix(r.Reason.Whole(), "last") || r.Notes[len(r.Notes)-1].Whole() != "ours" {
 		t.Errorf("a record of %d bytes (%v)", len(text), err)
 	}
 	// A search for the end of each bracket takes longer than any test may.

@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -23,14 +24,14 @@ func statusTable(all []report.Status, s report.Summary, verbose bool, on Layout)
 	for _, st := range all {
 		rows = append(rows, []string{st.Node, on.state(st), cmp.Or(Number(runningGeneration(st)), "-"), gistOf(st)})
 		if st.Verdict != "" {
-			failed = append(failed, report.Result{Node: st.Node, Verdict: st.Verdict, Reason: st.Reason, Notes: st.Notes, Next: st.Next, Commands: st.Commands})
+			failed = append(failed, report.Result{Node: st.Node, Verdict: st.Verdict, Reason: message.Of(st.Reason), Notes: message.Each(st.Notes...), Next: st.Next, Commands: st.Commands})
 			continue
 		}
 		notes := st.Notes
 		if len(st.LeftOut) > 0 {
 			notes = append(slices.Clip(notes), "left out: "+strings.Join(st.LeftOut, ", "))
 		}
-		answered = append(answered, report.Result{Node: st.Node, Notes: notes})
+		answered = append(answered, report.Result{Node: st.Node, Notes: message.Each(notes...)})
 	}
 	for _, group := range report.GroupBy(all, func(st report.Status) string { return troubleOf(st, verbose) }) {
 		if group[0].Verdict == "" {

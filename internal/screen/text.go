@@ -175,13 +175,15 @@ func (t *Text) phase(p report.Phase) error {
 
 func (t *Text) result(r report.Result) error {
 	if r.Verdict.Good() {
-		r.Notes = t.unsaid(r.Node, t.notable(r.Notes))
+		shown := t.unsaid(r.Node, t.notable(r.Notes.Whole()))
+		r.Notes = slices.DeleteFunc(slices.Clone(r.Notes), func(note message.Text) bool { return !slices.Contains(shown, note.Whole()) })
 	} else if !t.Verbose { // the other routine notes may explain a failure
-		r.Notes = slices.DeleteFunc(slices.Clone(r.Notes), func(note string) bool { return strings.HasPrefix(note, message.ProbedAgain) })
+		r.Notes = slices.DeleteFunc(slices.Clone(r.Notes), func(note message.Text) bool { return strings.HasPrefix(note.Whole(), message.ProbedAgain) })
 	}
 	t.rollback = t.rollback || r.Rollback
 	t.results = append(t.results, r)
-	return t.finished(r.Time, r.Node, r.Verdict, r.Reason)
+	defer t.annotate(r.Node, r.Verdict, r.Reason)
+	return t.finished(r.Time, r.Node, r.Verdict, r.Reason.Whole())
 }
 
 // unsaid returns the notes that the reader of the summary hasn't seen above it.

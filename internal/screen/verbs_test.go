@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen/plan"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -61,16 +62,16 @@ func TestRefusalInEveryVerb(t *testing.T) {
 	)
 	for verb, of := range map[string]func(string) report.Record{
 		"apply": func(node string) report.Record {
-			return report.Record{Result: &report.Result{Node: node, Verdict: v, Reason: reason}}
+			return report.Record{Result: &report.Result{Node: node, Verdict: v, Reason: message.Of(reason)}}
 		},
 		"plan": func(node string) report.Record {
-			return report.Record{Planned: &report.Planned{Node: node, Verdict: v, Reason: reason}}
+			return report.Record{Planned: &report.Planned{Node: node, Verdict: v, Reason: message.Of(reason)}}
 		},
 		"status": func(node string) report.Record {
 			return report.Record{Status: &report.Status{Node: node, Verdict: v, Reason: reason}}
 		},
 		"exec": func(node string) report.Record {
-			return report.Record{Exec: &report.Exec{Node: node, Verdict: v, Reason: reason}}
+			return report.Record{Exec: &report.Exec{Node: node, Verdict: v, Reason: message.Of(reason)}}
 		},
 	} {
 		var out, errs strings.Builder

@@ -12,5 +12,6 @@ func (t *Text) amend(r report.Record) error {
 	}
 	late := r.LateFailure
 	t.shownOf(late.Node).ended = false
-	return t.finished(late.Time, late.Node, late.Verdict, late.Reason)
+	defer t.annotate(late.Node, late.Verdict, late.Reason)
+	return t.finished(late.Time, late.Node, late.Verdict, late.Reason.Whole())
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // programs are those whose command lines our sentences contain.
@@ -37,11 +37,11 @@ func Flow(head, text, under string, width int) string {
 	var b strings.Builder
 	for line := range strings.SplitSeq(strings.TrimRight(report.PrintableLines(text), "\n"), "\n") {
 		hang, pieces := under, []string{line}
-		quote, quoted := strings.CutPrefix(line, verdict.QuoteMark)
+		quote, quoted := strings.CutPrefix(line, message.QuoteMark)
 		switch {
 		case quoted && width == 0:
 		case quoted:
-			head, hang, pieces = head+verdict.QuoteMark, under+verdict.QuoteMark, anyWord.FindAllString(blanks.ReplaceAllString(quote, " "), -1)
+			head, hang, pieces = head+message.QuoteMark, under+message.QuoteMark, anyWord.FindAllString(blanks.ReplaceAllString(quote, " "), -1)
 		case field.MatchString(line):
 			hang, pieces = under+"    ", breakable(line)
 		case verbatim.MatchString(line):

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 func TestFlow(t *testing.T) {
@@ -49,8 +49,8 @@ func TestNoLogLineImitatesACommand(t *testing.T) {
 		if got := Flow("web  ", line, "     ", 80); strings.Contains(got, "go back  ") {
 			t.Fatalf("a cause:\n%s", got)
 		}
-		for row := range strings.Lines(Flow("", verdict.QuoteMark+line, "", 80)) {
-			if !strings.HasPrefix(row, verdict.QuoteMark) || Columns(row) > 80 {
+		for row := range strings.Lines(Flow("", message.QuoteMark+line, "", 80)) {
+			if !strings.HasPrefix(row, message.QuoteMark) || Columns(row) > 80 {
 				t.Fatalf("a row of a quotation: %q", row)
 			}
 		}

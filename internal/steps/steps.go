@@ -124,44 +124,29 @@ func (p Planned) Title() string {
 	return p.Name + " (" + p.Why + ")"
 }
 
-// String says what will happen, such as "skipped: condition not met: has zfs".
-func (p Planned) String() string {
+// Outlook says what will happen, such as "skipped: condition not met: has zfs".
+func (p Planned) Outlook() message.Text {
 	switch p.State {
 	case Holds:
 		if p.Again {
-			return "check passes now, and is repeated later"
+			return message.Of("check passes now, and is repeated later")
 		}
-		return "check passes"
+		return message.Of("check passes")
 	case Runs:
-		return "will run"
+		return message.Of("will run")
 	case Skipped:
-		return "skipped: " + Unmet(p.Saw)
+		return message.Of("skipped: " + Unmet(p.Saw))
 	case Later:
-		return "checked after " + p.Saw
+		return message.Of("checked after " + p.Saw)
 	case Unanswered:
-		return p.quote().String()
+		return message.Of(message.Quoting("no answer", p.Saw))
 	case Stuck:
-		return "can't run: " + p.Saw
+		return message.Of("can't run: " + p.Saw)
 	}
-	return p.quote().String()
+	return message.Of(message.Quoting("check fails", p.Saw))
 }
 
-func (p Planned) quote() message.Message {
-	if p.State == Unanswered {
-		return message.Quoting("no answer", p.Saw)
-	}
-	return message.Quoting("check fails", p.Saw)
-}
-
-// Quotes has what the checks of some steps have printed, where they failed or gave no answer.
-func Quotes(all []Planned) (quotes message.List) {
-	for _, p := range all {
-		if p.State == Fails || p.State == Unanswered {
-			quotes = append(quotes, p.quote())
-		}
-	}
-	return quotes
-}
+func (p Planned) String() string { return p.Outlook().Whole() }
 
 // Unmet says why a step with this guard is skipped.
 func Unmet(guard string) string { return "condition not met: " + guard }
@@ -244,14 +229,14 @@ func foresee(part Part, step nodemap.Step, seen Seen, first string) Planned {
 
 // Refusal says why a deploy ends before it writes anything: the requirements that don't hold and the
 // questions without an answer. It is empty if it goes on.
-func Refusal(all []Planned) string {
-	var reasons []string
+func Refusal(all []Planned) message.Text {
+	var reasons []message.Text
 	for _, p := range all {
 		if p.Refuses {
-			reasons = append(reasons, fmt.Sprintf("%s: %s", p.Title(), p))
+			reasons = append(reasons, message.Of(p.Title()+": ", p.Outlook()))
 		}
 	}
-	return strings.Join(reasons, "\n")
+	return message.Join("\n", reasons...)
 }
 
 // Changed says which steps would now do something else than in a plan; empty if none would.

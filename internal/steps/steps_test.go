@@ -104,7 +104,7 @@ func TestForesee(t *testing.T) {
 		if text := strings.Join(got, ", "); text != tt.want {
 			t.Errorf("%s:\n got %s\nwant %s", tt.name, text, tt.want)
 		}
-		if refuses := Refusal(planned) != ""; refuses != strings.Contains(tt.want, "!") {
+		if refuses := Refusal(planned) != nil; refuses != strings.Contains(tt.want, "!") {
 			t.Errorf("%s: refused: %v", tt.name, refuses)
 		}
 	}

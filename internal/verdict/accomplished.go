@@ -24,20 +24,20 @@ func Accomplished(aim Aim, last *host.Host) Decision {
 		return Decision{Verdict: Staged}
 	}
 	if last == nil {
-		return Decision{Verdict: Unknown, Reason: "no phase failed, but deploy-ssh has not read what the host runs and boots"}
+		return Unknown.Because("no phase failed, but deploy-ssh has not read what the host runs and boots")
 	}
 	if aim.Runs && last.Running == aim.System && cmp.Or(aim.Variant, aim.System) != aim.System {
-		return Decision{Verdict: Superseded, Reason: "no phase failed, but the host last ran the base system, as after a reboot, and not the specialisation"}
+		return Superseded.Because("no phase failed, but the host last ran the base system, as after a reboot, and not the specialisation")
 	}
 	if aim.Runs && last.Running != cmp.Or(aim.Variant, aim.System) {
-		return Decision{Verdict: Superseded, Reason: fmt.Sprintf("no phase failed, but the host last ran %s", show(last.Running))}
+		return Superseded.Because(fmt.Sprintf("no phase failed, but the host last ran %s", show(last.Running)))
 	}
 	if boots, _ := last.Boots(aim.System); aim.Boots && !boots {
 		leads := last.BootEntry
 		if last.Profile != aim.System {
 			leads = last.Profile
 		}
-		return Decision{Verdict: Unfinalized, Reason: fmt.Sprintf("no phase failed, but the host was last set to boot %s", show(leads))}
+		return Unfinalized.Because(fmt.Sprintf("no phase failed, but the host was last set to boot %s", show(leads)))
 	}
 	if aim.Runs && aim.Boots {
 		return Decision{Verdict: Switched}

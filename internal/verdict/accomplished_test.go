@@ -37,9 +37,9 @@ func TestAccomplished(t *testing.T) {
 		}{{"push", false, false, tt.push}, {"test", true, false, tt.test}, {"boot", false, true, tt.boot}, {"switch", true, true, tt.whole}} {
 			got := Accomplished(Aim{System: "/new", Runs: goal.runs, Boots: goal.boots}, tt.last)
 			if got.Verdict != goal.want {
-				t.Errorf("%s, to %s: %s (%s), want %s", tt.name, goal.name, got.Verdict, got.Reason, goal.want)
+				t.Errorf("%s, to %s: %s (%s), want %s", tt.name, goal.name, got.Verdict, got.Reason.Whole(), goal.want)
 			}
-			if !got.Verdict.Good() && got.Reason == "" {
+			if !got.Verdict.Good() && got.Reason == nil {
 				t.Errorf("%s, to %s: %s without a reason", tt.name, goal.name, got.Verdict)
 			}
 		}

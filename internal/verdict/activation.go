@@ -1,7 +1,6 @@
 package verdict
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -36,31 +35,31 @@ func Activation(a Activated) Decision {
 	moved := after.Running == wanted
 	switch {
 	case s.NotScheduled != "":
-		return Decision{Verdict: Unscheduled, Reason: s.NotScheduled}
+		return Unscheduled.Because(s.NotScheduled)
 	case !a.Seen:
-		return Decision{Verdict: Unknown, Reason: "deploy-ssh could not read the result of the switch; its unit is " + s.Unit}
+		return Unknown.Because("deploy-ssh could not read the result of the switch; its unit is " + s.Unit)
 	case after.BootID != a.Baseline.BootID && !moved:
-		return Decision{Verdict: Rebooted, Reason: "the host rebooted during the switch and runs " + show(after.Running)}
+		return Rebooted.Because("the host rebooted during the switch and runs " + show(after.Running))
 	case after.BootID != a.Baseline.BootID:
-		return Decision{Verdict: Unknown, Reason: "the host rebooted during the switch and runs the new system, but deploy-ssh did not see how the switch ended"}
+		return Unknown.Because("the host rebooted during the switch and runs the new system, but deploy-ssh did not see how the switch ended")
 	case s.Superseded:
-		return Decision{Verdict: Superseded, Reason: "the switch did not start, because somebody had switched the host to another system: " + show(after.Running)}
+		return Superseded.Because("the switch did not start, because somebody had switched the host to another system: " + show(after.Running))
 	case s.StillRunning:
-		return Decision{Verdict: TimedOut, Reason: fmt.Sprintf("unit %s still runs after its limit", s.Unit)}
+		return TimedOut.Because(fmt.Sprintf("unit %s still runs after its limit", s.Unit))
 	case !s.Ended && s.Gone && !moved:
-		return Decision{Verdict: ActivationFailed, Reason: fmt.Sprintf("the switch ended without a result, as if it had been killed (unit %s), and the host runs %s", s.Unit, show(after.Running)) + journal(s) + left(after.Lists)}
+		return ActivationFailed.Because(fmt.Sprintf("the switch ended without a result, as if it had been killed (unit %s), and the host runs %s", s.Unit, show(after.Running)), journal(s), left(after.Lists))
 	case !s.Ended && s.Gone:
-		return Decision{Verdict: Partial, Reason: fmt.Sprintf("the switch ended without a result, as if it had been killed (unit %s)", s.Unit) + journal(s) + left(after.Lists)}
+		return Partial.Because(fmt.Sprintf("the switch ended without a result, as if it had been killed (unit %s)", s.Unit), journal(s), left(after.Lists))
 	case !s.Ended:
-		return Decision{Verdict: Unknown, Reason: "the switch left no result; its unit was " + s.Unit}
+		return Unknown.Because("the switch left no result; its unit was " + s.Unit)
 	case s.LockHeld && moved && before != wanted:
 		// An earlier try of this run held the lock and activated.
-		return Decision{Verdict: Partial, Reason: "activated, and then " + lockReason(s) + left(after.Lists)}
+		return Partial.Because("activated, and then " + lockReason(s) + left(after.Lists))
 	case s.LockHeld:
 		// This includes a run whose time limit ended the wait for the lock.
-		return Decision{Verdict: Locked, Reason: lockReason(s)}
+		return Locked.Because(lockReason(s))
 	case s.ServiceResult == "timeout":
-		return Decision{Verdict: TimedOut, Reason: fmt.Sprintf("unit %s was stopped at its run time limit", s.Unit) + jobs(s)}
+		return TimedOut.Because(fmt.Sprintf("unit %s was stopped at its run time limit", s.Unit) + jobs(s))
 	}
 
 	code, exited := s.code()
@@ -68,40 +67,43 @@ func Activation(a Activated) Decision {
 	stayed := before == after.Running
 	switch {
 	case code == 100 && stayed:
-		return Decision{Verdict: Refused, Cause: cause.Cause{Kind: cause.NeedsReboot}, Reason: "the new system's init interface differs from the running one's: it needs a reboot"}
+		return Decision{Verdict: Refused, Cause: cause.Cause{Kind: cause.NeedsReboot}, Reason: message.Of("the new system's init interface differs from the running one's: it needs a reboot")}
 	case code == 1 && s.Messages.Inhibited && stayed:
-		return Decision{Verdict: Refused, Cause: cause.Cause{Kind: cause.NeedsReboot}, Reason: "critical components change, which needs a reboot: " + s.Messages.LastError}
+		return Decision{Verdict: Refused, Cause: cause.Cause{Kind: cause.NeedsReboot}, Reason: message.Of(message.Quoting("critical components change, which needs a reboot", s.Messages.LastError))}
 	case code == 1 && s.Messages.Check != "" && stayed:
-		return Decision{Verdict: Refused, Reason: s.Messages.failedCheck()}
+		return Refused.Because(s.Messages.failedCheck())
 	case !moved && a.TakenBack:
-		return Decision{Verdict: Superseded, Reason: "an earlier deploy was not confirmed, so the host rolled back to " + after.Running}
+		return Superseded.Because("an earlier deploy was not confirmed, so the host rolled back to " + after.Running)
 	case !moved && s.Reached == wanted:
-		return Decision{Verdict: Superseded, Reason: "the host had switched to the new system, but since then somebody has switched the host to " + show(after.Running)}
+		return Superseded.Because("the host had switched to the new system, but since then somebody has switched the host to " + show(after.Running))
 	case !moved && after.Running != before && after.Running != "":
-		return Decision{Verdict: Superseded, Reason: fmt.Sprintf("%s, and the host runs %s, which is neither the new system nor the one before", s.ending(), after.Running)}
+		return Superseded.Because(s.ending(), ", and the host runs "+after.Running+", which is neither the new system nor the one before")
 	case !moved:
-		return Decision{Verdict: ActivationFailed,
-			Reason: cmp.Or(s.snippets(), "the host did not switch to the new system\n") + fmt.Sprintf("%s, and the host runs %s", s.ending(), show(after.Running)) + left(after.Lists)}
+		first := s.snippets()
+		if first == nil {
+			first = message.Of("the host did not switch to the new system\n")
+		}
+		return ActivationFailed.Because(first, s.ending(), ", and the host runs "+show(after.Running)+left(after.Lists))
 	case exited && (code == 2 || s.Messages.ActivateFailed):
-		return Decision{Verdict: ActivationFailed, Reason: s.snippets() + s.ending() + named("; failed units: ", newly)}
+		return ActivationFailed.Because(s.snippets(), s.ending(), named("; failed units: ", newly))
 	case exited && s.Unloaded:
-		return Decision{Verdict: Partial, Reason: "systemd has not loaded the new system's units, so the old ones keep running: " + s.ending() + left(after.Lists)}
+		return Partial.Because("systemd has not loaded the new system's units, so the old ones keep running: ", s.ending(), left(after.Lists))
 	case after.SSHD.Broken != "":
-		return Decision{Verdict: ActivationFailed, Reason: BrokenSSHD(after.SSHD) + named("; failed units: ", newly)}
+		return ActivationFailed.Because(BrokenSSHD(after.SSHD), named("; failed units: ", newly))
 	case code == 4:
 		return a.units(newly)
 	case !exited || code != 0 || len(after.Lists) > 0:
-		return Decision{Verdict: Partial, Reason: s.ending() + left(after.Lists)}
+		return Partial.Because(s.ending(), left(after.Lists))
 	}
 	return a.units(newly)
 }
 
 // BrokenSSHD says how an activation has left sshd unable to start, and what the host has done about it.
-func BrokenSSHD(sshd host.SSHD) string {
-	reason := "sshd could not start properly with the new system, so its next restart could lock you out\n" + QuoteMark + sshd.Broken
-	reason += named("\nthe host has restored the owner and mode of ", sshd.Restored)
+func BrokenSSHD(sshd host.SSHD) message.Text {
+	reason := message.Of("sshd could not start properly with the new system, so its next restart could lock you out", message.Lines(sshd.Broken))
+	reason = message.Of(reason, named("\nthe host has restored the owner and mode of ", sshd.Restored))
 	if sshd.Fault == "" {
-		reason += "\nsshd can start for now, but booting the new system would break it again"
+		reason = message.Of(reason, "\nsshd can start for now, but booting the new system would break it again")
 	}
 	return reason
 }
@@ -118,7 +120,7 @@ func (a Activated) units(newly []string) Decision {
 	s, after := a.Switch, a.After
 	damage := a.Damage.without(a.Blame.Spares(a.After))
 	if after.UnitsUnread != "" {
-		return Decision{Verdict: Unknown, Reason: "the host runs the new system, but its units could not be listed: " + after.UnitsUnread}
+		return Unknown.Because("the host runs the new system, but its units could not be listed: " + after.UnitsUnread)
 	}
 	ignored := a.Blame.excused(ignoredUnit, after)
 	old := minus(intersect(after.FailedUnits, a.Baseline.Failed), ignored)
@@ -139,19 +141,18 @@ func (a Activated) units(newly []string) Decision {
 		notes = append(notes, named("failed at first, but a later start succeeded: ", retried))
 	}
 	sockets := after.Units.Names(isRefusedSocket)
-	var reasons []string
-	failed := FailedUnits(newly)
+	var reasons message.Notes
 	if len(newly) > 0 {
-		reasons = append(reasons, failed.Text)
+		reasons = append(reasons, message.Of(FailedUnits(newly)))
 	}
-	reasons = append(reasons, damage.Reasons()...)
+	reasons = reasons.Add(damage.Reasons()...)
 	if code, _ := s.code(); code == 4 {
-		reasons = append(reasons, a.said(slices.Concat(newly, damage.Stopped, damage.Unstarted, damage.Unreloaded, sockets))...)
+		reasons = reasons.Add(a.said(slices.Concat(newly, damage.Stopped, damage.Unstarted, damage.Unreloaded, sockets))...)
 		recovered := len(s.Messages.RefusedJobs) > 0 && slices.ContainsFunc(after.Units, hasRecovered)
 		refused := slices.ContainsFunc(s.Messages.RefusedJobs, func(line string) bool { return slices.Contains(sockets, unitNotStarted(line)) })
 		explained := len(notes) > 0 || len(s.Messages.FailedUnits) > 0 || recovered || refused
 		if len(reasons) == 0 && !explained {
-			reasons = append(reasons, s.ending()+", and nothing on the host explains it")
+			reasons = append(reasons, message.Of(s.ending(), ", and nothing on the host explains it"))
 		}
 	}
 	if len(damage.Booting) > 0 { // it explains no exit code
@@ -165,10 +166,10 @@ func (a Activated) units(newly []string) Decision {
 	}
 	if len(reasons) > 0 {
 		units := slices.Concat(newly, damage.Units())
-		d := Decision{Verdict: Degraded, Reason: strings.Join(reasons, "; ") + left(after.Lists), Notes: notes, Units: units, Sockets: damage.Deaf}
-		d.Messages = message.List{failed}
+		d := Decision{Verdict: Degraded, Reason: message.Of(message.Join("; ", reasons...), left(after.Lists)), Notes: notes, Units: units, Sockets: damage.Deaf}
 		if users := s.Messages.UserActivation; len(users) > 0 {
-			d.Reason += quoted(minus(s.Messages.UserErrors[users[0]], reasons))
+			isSaid := func(line message.Quote) bool { return slices.Contains(reasons.Whole(), string(line)) }
+			d.Reason = message.Of(d.Reason, quoted(slices.DeleteFunc(slices.Clone(s.Messages.UserErrors[users[0]]), isSaid)))
 		}
 		if code, _ := s.code(); code == 4 && len(units) == 0 {
 			d.Cause.Kind = cause.SwitchReported
@@ -176,7 +177,7 @@ func (a Activated) units(newly []string) Decision {
 		return d
 	}
 	if len(after.Lists) > 0 {
-		return Decision{Verdict: Partial, Reason: s.ending() + left(after.Lists), Notes: notes}
+		return Decision{Verdict: Partial, Reason: message.Of(s.ending(), left(after.Lists)), Notes: notes}
 	}
 	return Decision{Verdict: Switched, Notes: notes}
 }
@@ -233,11 +234,11 @@ func Reboot(a Activated) Decision {
 	switch booted, running := a.After.Booted, a.After.Running; {
 	case running == a.Wanted:
 	case booted == a.Wanted && running != "":
-		return Decision{Verdict: Superseded, Reason: "the host booted the new system, but something has since switched it to " + show(running)}
+		return Superseded.Because("the host booted the new system, but something has since switched it to " + show(running))
 	case booted != "" && booted != running:
-		return Decision{Verdict: Rebooted, Reason: "the host rebooted into " + show(booted) + ", and now runs " + show(running)}
+		return Rebooted.Because("the host rebooted into " + show(booted) + ", and now runs " + show(running))
 	default:
-		return Decision{Verdict: Rebooted, Reason: "the host rebooted into " + show(running)}
+		return Rebooted.Because("the host rebooted into " + show(running))
 	}
 	d := a.units(a.Blame.Failures(a.Baseline, a.After))
 	log := a.After.BootLog
@@ -246,10 +247,10 @@ func Reboot(a Activated) Decision {
 	}
 	// ActivationFailed would say that the boot entry is still the old one.
 	if len(log.Snippets) > 0 && d.Verdict != Unknown {
-		d.Verdict, d.Reason = Degraded, strings.TrimSuffix(named("activation snippets failed (see journalctl -b): ", log.Snippets)+"; "+d.Reason, "; ")
+		d.Verdict, d.Reason = Degraded, message.Of(named("activation snippets failed (see journalctl -b): ", log.Snippets), d.Reason.After("; "))
 	}
 	if d.Verdict == Degraded {
-		d.Reason = "after the reboot into the new system: " + d.Reason
+		d.Reason = message.Of("after the reboot into the new system: ", d.Reason)
 	}
 	return d
 }

@@ -11,11 +11,9 @@ import (
 type Decision struct {
 	Verdict Verdict
 	// Reason says what happened; empty for a good verdict that needs no explanation.
-	Reason string
+	Reason message.Text
 	// Notes are facts that don't change the verdict.
 	Notes []string
-	// Messages are those parts of the reason that have a kind.
-	Messages message.List
 	// Cause, Units and Log are for the advice: why it happened, which units don't work, and the file on the host
 	// with the output of the run that failed. Each may be empty.
 	Cause cause.Cause
@@ -25,20 +23,25 @@ type Decision struct {
 	Sockets []string
 }
 
+// Because is a decision whose reason has these parts; see [message.Of].
+func (v Verdict) Because(parts ...any) Decision {
+	return Decision{Verdict: v, Reason: message.Of(parts...)}
+}
+
 // DryRun judges the run of `switch-to-configuration dry-activate`, which changes nothing.
 func DryRun(s Switch, seen bool) Decision {
 	code, exited := s.code()
 	switch {
 	case s.NotScheduled != "":
-		return Decision{Verdict: Unscheduled, Reason: s.NotScheduled}
+		return Unscheduled.Because(s.NotScheduled)
 	case !seen || !s.Ended:
-		return Decision{Verdict: Unknown, Reason: "deploy-ssh could not read the result of the dry run; its unit is " + s.Unit}
+		return Unknown.Because("deploy-ssh could not read the result of the dry run; its unit is " + s.Unit)
 	case s.LockHeld:
-		return Decision{Verdict: Locked, Reason: lockReason(s)}
+		return Locked.Because(lockReason(s))
 	case exited && code == 0:
-		return Decision{Verdict: Staged, Reason: "a dry run: nothing was activated"}
+		return Staged.Because("a dry run: nothing was activated")
 	}
-	return Decision{Verdict: Refused, Reason: s.ending()}
+	return Refused.Because(s.ending())
 }
 
 func named(text string, names []string) string {

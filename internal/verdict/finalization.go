@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -18,7 +19,7 @@ func Finalization(wanted string, before host.Host, profileError string, s Switch
 		d.Notes = append(d.Notes, "the default boot entry already points to the new system, but the boot loader's files may be incomplete")
 	}
 	if d.Verdict == Unfinalized && seen && hasBrokenDefault(after) {
-		d.Reason += "\n" + brokenDefault
+		d.Reason = message.Of(d.Reason, "\n"+brokenDefault)
 	}
 	return d
 }
@@ -35,11 +36,11 @@ func Deletion(before host.Host, s Switch, after host.Host, seen bool) *Decision 
 	var why string
 	switch {
 	case s.NotScheduled != "":
-		return &Decision{Verdict: Refused, Reason: doing + s.NotScheduled}
+		return &Decision{Verdict: Refused, Reason: message.Of(doing + s.NotScheduled)}
 	case !seen || !s.Ended:
-		return &Decision{Verdict: Unknown, Reason: doing + "deploy-ssh has not seen the boot loader's installer end, so the default boot entry is unknown"}
+		return &Decision{Verdict: Unknown, Reason: message.Of(doing + "deploy-ssh has not seen the boot loader's installer end, so the default boot entry is unknown")}
 	case s.LockHeld:
-		return &Decision{Verdict: Locked, Reason: doing + lockReason(s)}
+		return &Decision{Verdict: Locked, Reason: message.Of(doing + lockReason(s))}
 	case s.ExitStatus == "0":
 		return nil
 	case hasBrokenDefault(after):
@@ -49,52 +50,52 @@ func Deletion(before host.Host, s Switch, after host.Host, seen bool) *Decision 
 	default:
 		why = "the default boot entry is now " + cmp.Or(after.BootEntry, "unknown")
 	}
-	return &Decision{Verdict: Refused, Reason: doing + s.loader() + s.ending() + "\n" + why}
+	return &Decision{Verdict: Refused, Reason: message.Of(doing, s.loader(), s.ending(), "\n"+why)}
 }
 
 func finalization(wanted string, before host.Host, profileError string, s Switch, after host.Host, seen bool) Decision {
 	boots, proven := after.Boots(wanted)
 	switch {
 	case profileError != "":
-		return Decision{Verdict: Unfinalized, Reason: "setting the system profile: " + profileError}
+		return Unfinalized.Because("setting the system profile: " + profileError)
 	case s.NotScheduled != "":
-		return Decision{Verdict: Unfinalized, Reason: s.NotScheduled}
+		return Unfinalized.Because(s.NotScheduled)
 	case !seen && s.Unit == "":
-		return Decision{Verdict: Unknown, Reason: "deploy-ssh could not read whether the host boots the new system"}
+		return Unknown.Because("deploy-ssh could not read whether the host boots the new system")
 	case !seen:
-		return Decision{Verdict: Unknown, Reason: "deploy-ssh could not read whether the host boots the new system; the unit is " + s.Unit}
+		return Unknown.Because("deploy-ssh could not read whether the host boots the new system; the unit is " + s.Unit)
 	case after.BootID != before.BootID && after.Running == wanted && boots && proven:
 		// The host has booted from the entry, which proves it.
 		return Decision{Verdict: Switched, Notes: []string{"the host rebooted into the new system while its boot entry was being made"}}
 	case after.BootID != before.BootID:
-		return Decision{Verdict: Rebooted, Reason: "the host rebooted while its boot entry was being made, and runs " + show(after.Running)}
+		return Rebooted.Because("the host rebooted while its boot entry was being made, and runs " + show(after.Running))
 	case after.Running != before.Running:
-		return Decision{Verdict: Superseded, Reason: fmt.Sprintf("the host ran %s, but now runs %s", show(before.Running), show(after.Running))}
+		return Superseded.Because(fmt.Sprintf("the host ran %s, but now runs %s", show(before.Running), show(after.Running)))
 	case s.Superseded:
-		return Decision{Verdict: Superseded, Reason: "another deploy has meanwhile set the system profile to " + show(after.Profile)}
+		return Superseded.Because("another deploy has meanwhile set the system profile to " + show(after.Profile))
 	case s.StillRunning:
-		return Decision{Verdict: Unfinalized, Reason: fmt.Sprintf("the boot loader's installation (unit %s) still runs after its limit; deploy-ssh left it alone", s.Unit)}
+		return Unfinalized.Because(fmt.Sprintf("the boot loader's installation (unit %s) still runs after its limit; deploy-ssh left it alone", s.Unit))
 	case !s.Ended:
-		return Decision{Verdict: Unfinalized, Reason: "the boot loader's installation left no result; its unit was " + s.Unit}
+		return Unfinalized.Because("the boot loader's installation left no result; its unit was " + s.Unit)
 	case s.LockHeld:
-		return Decision{Verdict: Unfinalized, Reason: lockReason(s)}
+		return Unfinalized.Because(lockReason(s))
 	case s.Messages.Check != "" && s.ExitStatus != "0":
-		return Decision{Verdict: Unfinalized, Reason: s.Messages.failedCheck()}
+		return Unfinalized.Because(s.Messages.failedCheck())
 	}
 	if code, exited := s.code(); !exited || code != 0 {
-		return Decision{Verdict: Unfinalized, Reason: s.loader() + s.ending()}
+		return Unfinalized.Because(s.loader(), s.ending())
 	}
 	notes := since(s)
 	switch {
 	case !boots && after.Profile != wanted:
 		// The run had set the profile.
-		return Decision{Verdict: Superseded, Reason: "another deploy has meanwhile set the system profile to " + show(after.Profile)}
+		return Superseded.Because("another deploy has meanwhile set the system profile to " + show(after.Profile))
 	case !boots && clearing[after.BootVariable] != "":
 		return Decision{Verdict: Unfinalized, Cause: cause.Cause{Kind: cause.BootVariable, Subject: clearing[after.BootVariable]},
-			Reason: fmt.Sprintf("the variable %s overrides the default entry of %s\nso the host boots %s", after.BootVariable, after.Loader, show(after.BootEntry)) + whereToFind(after.BootVariable)}
+			Reason: message.Of(fmt.Sprintf("the variable %s overrides the default entry of %s\nso the host boots %s", after.BootVariable, after.Loader, show(after.BootEntry)) + whereToFind(after.BootVariable))}
 	case !boots:
-		return Decision{Verdict: Unfinalized,
-			Reason: fmt.Sprintf("the boot loader still starts another system%s\nswitch-to-configuration ended with exit code 0, but the default entry of %s boots %s", quoted(s.LastLines), after.Loader, show(after.BootEntry)) + spent(after.SpentEntry) + newestOnly(after.Loader)}
+		return Unfinalized.Because("the boot loader still starts another system", quoted(s.LastLines),
+			"\nswitch-to-configuration ended with exit code 0, but the default entry of "+after.Loader+" boots "+show(after.BootEntry)+spent(after.SpentEntry)+newestOnly(after.Loader))
 	case !proven:
 		notes = append(notes, "the system profile is set, but deploy-ssh can't tell this boot loader's default entry and could not verify it")
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 func TestFinalizationExplainsLimine(t *testing.T) {
@@ -13,8 +14,8 @@ func TestFinalizationExplainsLimine(t *testing.T) {
 		after := aHost(wanted)
 		after.Loader, after.Profile, after.BootEntry = loader, wanted, oldSystem
 		d := Finalization(wanted, aHost(wanted), "", ended("0"), after, true)
-		if d.Verdict != Unfinalized || strings.Contains(d.Reason, "--delete-generations") != explained {
-			t.Errorf("%s: %s: %s", loader, d.Verdict, d.Reason)
+		if d.Verdict != Unfinalized || strings.Contains(d.Reason.Whole(), "--delete-generations") != explained {
+			t.Errorf("%s: %s: %s", loader, d.Verdict, d.Reason.Whole())
 		}
 	}
 }
@@ -35,7 +36,7 @@ func (i installation) finalize() string {
 }
 
 func TestHowTheBootLoadersInstallerEnds(t *testing.T) {
-	fails := func(m Messages, log ...string) func(*installation) {
+	fails := func(m Messages, log ...message.Quote) func(*installation) {
 		return func(i *installation) { i.ExitStatus, i.Messages, i.LastLines = "1", m, log }
 	}
 	check(t, goodInstallation, installation.finalize, []situation[installation]{

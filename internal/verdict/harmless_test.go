@@ -41,7 +41,7 @@ func TestHarmlessFailuresOfASwitch(t *testing.T) {
 			Switch: Switch{Ended: true, ExitCode: "exited", ExitStatus: "4", Messages: tt.said},
 		})
 		if got.Verdict != tt.want {
-			t.Errorf("%s: %s (%s), want %s", tt.name, got.Verdict, got.Reason, tt.want)
+			t.Errorf("%s: %s (%s), want %s", tt.name, got.Verdict, got.Reason.Whole(), tt.want)
 		}
 	}
 }

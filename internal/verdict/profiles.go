@@ -7,6 +7,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -57,13 +58,13 @@ func ProfileObstacle(want nodemap.Profile, h host.Host) string {
 func ProfileActivation(kind nodemap.ProfileKind, before, after host.Profile, log []string) Decision {
 	r, name := after.Run, "the profile "+after.Name
 	failed := func(v Verdict, kind cause.Kind, reason string) Decision {
-		return Decision{Verdict: v, Reason: reason + quoted(log), Cause: cause.Cause{Kind: kind, Subject: after.Name}}
+		return Decision{Verdict: v, Reason: message.Of(reason, quoted(log)), Cause: cause.Cause{Kind: kind, Subject: after.Name}}
 	}
 	switch {
 	case r.State != "ended":
 		return failed(ActivationFailed, cause.ProfileFailed, "the activation of "+name+" was cut off, for example by a reboot or a signal")
 	case r.Generation != after.Generation:
-		return Decision{Verdict: Superseded, Reason: fmt.Sprintf("someone else switched %s to generation %d during the deploy", name, after.Generation)}
+		return Superseded.Because(fmt.Sprintf("someone else switched %s to generation %d during the deploy", name, after.Generation))
 	case r.Status == "0" && after.Package != r.Package:
 		return failed(ActivationFailed, cause.ProfileFailed, "the activation of "+name+" exited successfully, but the profile points to "+show(after.Package))
 	case r.Status == "0" && !runsItsLink(kind, after):

@@ -27,7 +27,7 @@ func TestProfileActivation(t *testing.T) {
 							runs := state == "ended" && (kind == nodemap.ProfileCustom || running == holds)
 							good, returned := runs && status == "0" && holds == wanted, runs && back == "0" && holds == old
 							d := ProfileActivation(kind, before, after, []string{"last words"})
-							if d.Verdict.Good() != good || (d.Verdict == WentBack) != returned || !good && !strings.Contains(d.Reason, "last words") {
+							if d.Verdict.Good() != good || (d.Verdict == WentBack) != returned || !good && !strings.Contains(d.Reason.Whole(), "last words") {
 								t.Errorf("%s, %+v, %+v: %+v", kind, after, *after.Run, d)
 							}
 							if again := ProfileDifference(kind, wanted, after) != ""; again == good {

@@ -3,9 +3,9 @@ package verdict
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // Returned is what we know about a host that goes back to its old system by itself, because
@@ -18,7 +18,7 @@ type Returned struct {
 	Baseline Baseline
 	Blame    Blame
 	// Why says why nobody confirmed.
-	Why string
+	Why message.Text
 	// Switch is the run that goes back.
 	Switch Switch
 	// After is the host after it, if Seen.
@@ -37,7 +37,7 @@ func (r Returned) Proves() bool {
 	if note := r.After.Unproven; note != nil && len(note.Systems) > 0 {
 		begun = note.Systems[:len(note.Systems)-1] // the last one is the way back
 	}
-	return r.trouble() == "" && !slices.Contains(begun, r.After.Running)
+	return r.trouble() == nil && !slices.Contains(begun, r.After.Running)
 }
 
 // Return judges how a host went back.
@@ -45,50 +45,48 @@ func Return(r Returned) Decision {
 	after := r.After
 	switch {
 	case !r.Seen:
-		return Decision{Verdict: Unknown, Reason: r.Why + "; deploy-ssh did not see the host roll back to its old system"}
+		return Unknown.Because(r.Why, "; deploy-ssh did not see the host roll back to its old system")
 	case after.BootID != r.Baseline.BootID:
-		return Decision{Verdict: Rebooted, Reason: fmt.Sprintf("%s; then the host rebooted, and it runs %s", r.Why, show(after.Running))}
+		return Rebooted.Because(r.Why, fmt.Sprintf("; then the host rebooted, and it runs %s", show(after.Running)))
 	case after.Running == r.Old:
-		return Decision{Verdict: RolledBack, Reason: r.Why + r.trouble()}
+		return RolledBack.Because(r.Why, r.trouble())
 	case after.Running != r.Wanted:
-		return Decision{Verdict: Superseded, Reason: fmt.Sprintf("%s; the host now runs %s, which is neither the new system nor the one before", r.Why, show(after.Running))}
+		return Superseded.Because(r.Why, fmt.Sprintf("; the host now runs %s, which is neither the new system nor the one before", show(after.Running)))
 	case r.Switch.StillRunning:
-		return Decision{Verdict: Unknown, Reason: fmt.Sprintf("%s; the host is still rolling back (unit %s)", r.Why, r.Switch.Unit)}
+		return Unknown.Because(r.Why, fmt.Sprintf("; the host is still rolling back (unit %s)", r.Switch.Unit))
 	case r.Switch.LockHeld:
-		return Decision{Verdict: NoLogin, Reason: r.Why + "; the host could not roll back: " + lockReason(r.Switch)}
+		return NoLogin.Because(r.Why, "; the host could not roll back: "+lockReason(r.Switch))
 	case !r.Switch.Ended:
-		return Decision{Verdict: NoLogin, Reason: fmt.Sprintf("%s; the host did not roll back: unit %s ended without a result", r.Why, r.Switch.Unit)}
+		return NoLogin.Because(r.Why, fmt.Sprintf("; the host did not roll back: unit %s ended without a result", r.Switch.Unit))
 	}
-	return Decision{Verdict: NoLogin, Reason: r.Why + "; the host did not roll back: " + r.Switch.ending()}
+	return NoLogin.Because(r.Why, "; the host did not roll back: ", r.Switch.ending())
 }
 
 // trouble says what went wrong although the host runs its old system again; empty when nothing did.
-func (r Returned) trouble() string {
+func (r Returned) trouble() message.Text {
 	failed, unread := r.After.FailedUnits, r.After.UnitsUnread
 	if r.Later != nil {
 		failed = slices.Compact(slices.Sorted(slices.Values(slices.Concat(failed, r.Later.FailedUnits))))
 		unread = r.Later.UnitsUnread
 	}
-	wrong := slices.Concat(unitTrouble(r.Blame.among(failed, r.Baseline, r.After), unread), r.Damage.without(r.Blame.Spares(r.After)).Reasons())
+	wrong := message.Each(unitTrouble(r.Blame.among(failed, r.Baseline, r.After), unread)...)
+	wrong = wrong.Add(r.Damage.without(r.Blame.Spares(r.After)).Reasons()...)
 	if fault := r.After.SSHD.Fault; fault != "" {
-		wrong = append(wrong, "sshd still can't start properly: "+fault)
+		wrong = wrong.Add("sshd still can't start properly: " + fault)
 	}
 	if len(r.After.Lists) > 0 {
-		wrong = append(wrong, "not all of its units were started"+left(r.After.Lists))
+		wrong = wrong.Add("not all of its units were started" + left(r.After.Lists))
 	}
 	code, exited := r.Switch.code()
 	switch {
 	case r.Switch.StillRunning:
-		wrong = append(wrong, "the switch to it is still running (unit "+r.Switch.Unit+")")
+		wrong = wrong.Add("the switch to it is still running (unit " + r.Switch.Unit + ")")
 	case !r.Switch.Ended:
-		wrong = append(wrong, "the switch to it left no result")
+		wrong = wrong.Add("the switch to it left no result")
 	case !exited, code != 0 && code != 4:
 		wrong = append(wrong, r.Switch.ending())
 	}
-	if len(wrong) == 0 {
-		return ""
-	}
-	return "; the old system runs again, but " + strings.Join(wrong, "; ")
+	return message.Join("; ", wrong...).After("; the old system runs again, but ")
 }
 
 // PendingReturn says that the host may still return to an old system for an earlier deploy; empty if it doesn't.

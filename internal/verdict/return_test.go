@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 func TestReturn(t *testing.T) {
@@ -35,9 +36,9 @@ func TestReturn(t *testing.T) {
 		{name: "rebooted", after: rebooted, want: Rebooted},
 		{name: "not seen", s: ended("0"), after: aHost(oldSystem), unseen: true, want: Unknown},
 	} {
-		got := Return(Returned{Wanted: wanted, Old: oldSystem, Baseline: Since(aHost(oldSystem, failed("old.service"))), Why: "nobody came", Switch: tt.s, After: tt.after, Seen: !tt.unseen})
-		if got.Verdict != tt.want || !strings.HasPrefix(got.Reason, "nobody came") || !strings.Contains(got.Reason, tt.reason) || tt.reason == "" && tt.want == RolledBack && got.Reason != "nobody came" {
-			t.Errorf("%s: Return = %s (%s), want %s with %q", tt.name, got.Verdict, got.Reason, tt.want, tt.reason)
+		got := Return(Returned{Wanted: wanted, Old: oldSystem, Baseline: Since(aHost(oldSystem, failed("old.service"))), Why: message.Of("nobody came"), Switch: tt.s, After: tt.after, Seen: !tt.unseen})
+		if got.Verdict != tt.want || !strings.HasPrefix(got.Reason.Whole(), "nobody came") || !strings.Contains(got.Reason.Whole(), tt.reason) || tt.reason == "" && tt.want == RolledBack && got.Reason.Whole() != "nobody came" {
+			t.Errorf("%s: Return = %s (%s), want %s with %q", tt.name, got.Verdict, got.Reason.Whole(), tt.want, tt.reason)
 		}
 	}
 }

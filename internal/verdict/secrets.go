@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -94,11 +95,11 @@ func Renewal(r Renewed) Decision {
 	}
 	switch {
 	case after.BootID != before.BootID:
-		return Decision{Verdict: Rebooted, Reason: "the host rebooted while units restarted with " + what + ", and it runs " + show(after.Running)}
+		return Rebooted.Because("the host rebooted while units restarted with " + what + ", and it runs " + show(after.Running))
 	case after.Running != r.Wanted:
-		return Decision{Verdict: Superseded, Reason: "while units restarted with " + what + ", somebody switched the host to " + show(after.Running)}
+		return Superseded.Because("while units restarted with " + what + ", somebody switched the host to " + show(after.Running))
 	case after.UnitsUnread != "":
-		return Decision{Verdict: Unknown, Reason: "units have restarted with " + what + ", but they could not be listed: " + after.UnitsUnread}
+		return Unknown.Because("units have restarted with " + what + ", but they could not be listed: " + after.UnitsUnread)
 	}
 	var reasons, notes, down, ignored []string
 	var restarted, broken []string
@@ -137,7 +138,7 @@ func Renewal(r Renewed) Decision {
 		notes = append(notes, "does not run with its new secrets, but ignored: "+strings.Join(ignored, ", "))
 	}
 	if len(reasons) > 0 {
-		d := Decision{Verdict: Degraded, Reason: strings.Join(reasons, "; "), Notes: notes, Units: append(broken, others...)}
+		d := Decision{Verdict: Degraded, Reason: message.Of(strings.Join(reasons, "; ")), Notes: notes, Units: append(broken, others...)}
 		if len(d.Units) == 0 {
 			d.Cause.Kind = cause.SecretsAmiss
 		}

@@ -23,8 +23,8 @@ func TestRenewal(t *testing.T) {
 		{"another one has failed", Restarted{"db.service", "active", "active"}, failed("shop.service"), Degraded, "failed when units restarted with new secrets: shop.service"},
 	} {
 		got := Renewal(Renewed{After: tt.now, Restarted: []Restarted{tt.unit}})
-		if got.Verdict != tt.verdict || got.Reason != tt.reason {
-			t.Errorf("%s: %s (%s), want %s (%s)", tt.name, got.Verdict, got.Reason, tt.verdict, tt.reason)
+		if got.Verdict != tt.verdict || got.Reason.Whole() != tt.reason {
+			t.Errorf("%s: %s (%s), want %s (%s)", tt.name, got.Verdict, got.Reason.Whole(), tt.verdict, tt.reason)
 		}
 	}
 }

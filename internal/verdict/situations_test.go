@@ -7,6 +7,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -33,7 +34,7 @@ func check[State any](t *testing.T, healthy func() State, judge func(State) stri
 
 // describe puts a decision in the form "VERDICT: REASON [NOTES] [UNITS]".
 func describe(d Decision) string {
-	return fmt.Sprintf("%s: %s %v %v", d.Verdict, d.Reason, d.Notes, d.Units)
+	return fmt.Sprintf("%s: %s %v %v", d.Verdict, d.Reason.Whole(), d.Notes, d.Units)
 }
 
 func isApp(unit string) bool { return unit == "app.service" }
@@ -88,17 +89,17 @@ func TestWhatARebootWouldStart(t *testing.T) {
 
 func TestWhyATrialBootFailed(t *testing.T) {
 	type boot = FailedBoot
-	check(t, func() boot { return boot{} }, func(b boot) string { return b.Reason("") }, []situation[boot]{
+	check(t, func() boot { return boot{} }, func(b boot) string { return b.Reason(nil).Whole() }, []situation[boot]{
 		{"no trace", nil, "kernel or initrd"},
 		{"GRUB ignores the entry", func(b *boot) { b.IgnoredBy = host.GRUB }, "grubenv"},
 		{"the firmware ignores it", func(b *boot) { b.IgnoredBy = host.SystemdBoot }, "EFI variables"},
 		{"a journal shows that it didn't", func(b *boot) { b.IgnoredBy, b.Journal = host.GRUB, true }, "started, but rebooted"},
 		{"so does a panic", func(b *boot) { b.IgnoredBy, b.Panic = host.GRUB, "no init" }, "no init"},
 		{"a missing disk", func(b *boot) { b.Emergency, b.TimedOut = true, true }, "emergency mode"},
-		{"errors in the journal", func(b *boot) { b.Errors = []string{"no disk"} }, "\n  | no disk"},
+		{"errors in the journal", func(b *boot) { b.Errors = []message.Quote{"no disk"} }, "\n  | no disk"},
 		{"no network", func(b *boot) { b.Journal, b.TimedOut = true, true }, "could not reach it"},
 	})
-	check(t, func() boot { return boot{TimedOut: true} }, func(b boot) string { return b.Reason("login refused") }, []situation[boot]{
+	check(t, func() boot { return boot{TimedOut: true} }, func(b boot) string { return b.Reason(message.Of("login refused")).Whole() }, []situation[boot]{
 		{"the deployer knows more than the timer", nil, "failed: login refused"},
 		{"but less than the journal", func(b *boot) { b.Emergency = true }, "emergency mode"},
 	})

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -28,9 +29,9 @@ func DuringSteps(before Baseline, after host.Host, late []string, blame Blame) *
 	if len(d.Units) > 0 {
 		reasons, d.Cause.Kind = append(reasons, named("failed during the steps: ", d.Units)), cause.HarmfulSteps
 	}
-	switch d.Reason = strings.Join(reasons, "; "); {
+	switch d.Reason = message.Of(strings.Join(reasons, "; ")); {
 	case after.UnitsUnread != "":
-		return &Decision{Verdict: Unknown, Reason: strings.Join(append(reasons, "the units could not be listed after the steps: "+after.UnitsUnread), "; ")}
+		return &Decision{Verdict: Unknown, Reason: message.Of(strings.Join(append(reasons, "the units could not be listed after the steps: "+after.UnitsUnread), "; "))}
 	case len(reasons) > 0:
 		return &d
 	}

@@ -29,7 +29,7 @@ func TestDuringSteps(t *testing.T) {
 	} {
 		got := ""
 		if d := DuringSteps(Baseline{BootID: "a", Failed: []string{"old.service"}}, c.after, nil, Blame{Ignore: func(unit string) bool { return unit == "ignored.service" }}); d != nil {
-			got = string(d.Verdict) + ": " + d.Reason
+			got = string(d.Verdict) + ": " + d.Reason.Whole()
 		}
 		if got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)

@@ -2,7 +2,6 @@ package verdict
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 )
@@ -18,9 +17,9 @@ const (
 // StoppedByHand names the stopped services that a switch would start again. It leaves out those that the host's rescue has stopped,
 // because starting one could lock us out.
 func StoppedByHand(h host.Host, ignored func(string) bool) []string {
-	rescue := h.RescueNote()
+	rescue := h.LastRescue()
 	return h.Units.Names(func(u host.Unit) bool {
-		return u.Stopped && idle(u) && !ignored(u.Name) && !strings.Contains(rescue, "it stopped "+u.Name)
+		return u.Stopped && idle(u) && !ignored(u.Name) && !rescue.HasStopped(u.Name)
 	})
 }
 

@@ -42,7 +42,7 @@ type Switch struct {
 	Jobs []string
 	// Journal is the last message of switch-to-configuration in the host's journal, if there is no
 	// result.
-	Journal string
+	Journal message.Quote
 	// Reached is the system that ran at the end of the run; empty when unknown.
 	Reached string
 	// Since is what somebody else changed between the end of the run and the probe after it, as
@@ -55,7 +55,7 @@ type Switch struct {
 	// Changes are what the switch said that it did.
 	Changes Changes
 	// LastLines are the last few lines of the log that don't only report progress.
-	LastLines []string
+	LastLines []message.Quote
 }
 
 // Changes are the units and secrets that a switch names in its log, by what it did to them. A unit that it stopped and
@@ -78,7 +78,7 @@ type Messages struct {
 	// Snippets are the activation snippets that failed. BeforeFailure has the lines that may explain the first of these
 	// failures, or that of a pre-switch check.
 	Snippets      []string
-	BeforeFailure []string
+	BeforeFailure []message.Quote
 	// Undecrypted are the secrets on which agenix failed, if its snippet is the first of them.
 	Undecrypted []string
 	// Sops is set if the first of them has failed because sops-nix can't decrypt.
@@ -91,13 +91,13 @@ type Messages struct {
 	// those whose own systemd does not run, so that there was nothing to activate.
 	UserActivation, NoManager []string
 	// UserErrors has the lines that may explain those failures, by user.
-	UserErrors map[string][]string
+	UserErrors map[string][]message.Quote
 	// Check is the pre-switch check that failed, as the log names it.
 	Check string
 	// Inhibited says that the switch refused because critical components differ.
 	Inhibited bool
 	// LastError is the last line that reads as an error, for the reason.
-	LastError string
+	LastError message.Quote
 }
 
 // code is the exit code as a number. It returns 0 and false if a signal ended the run.
@@ -113,61 +113,53 @@ func (s Switch) code() (int, bool) {
 }
 
 // ending says in words how the run ended.
-func (s Switch) ending() string { return s.endMessage().String() }
-
-// Quotes are the messages in which a reason may quote the run. It marks all other lines of the log with [QuoteMark].
-func (s Switch) Quotes() message.List {
-	failure, _ := s.loaderFailure()
-	return message.List{s.endMessage(), s.lastEntry(), failure}
-}
-
-func (s Switch) endMessage() message.Message {
+func (s Switch) ending() message.Text {
 	n, exited := s.code()
 	text := "switch-to-configuration ended with exit code " + s.ExitStatus
 	if !exited {
 		text = fmt.Sprintf("switch-to-configuration was killed by signal %s", s.ExitStatus)
 	}
 	if exited && n == 0 {
-		return message.Quoting(text, "")
+		return message.Of(text)
 	}
-	return message.Quoting(text, s.Messages.LastError)
+	return message.Of(message.Quoting(text, s.Messages.LastError))
 }
 
 // snippets are the first lines of a reason, if activation snippets have failed.
-func (s Switch) snippets() string {
+func (s Switch) snippets() message.Text {
 	m := s.Messages
 	if len(m.Snippets) == 0 {
-		return ""
+		return nil
 	}
 	if len(m.Undecrypted) > 0 {
-		return named("agenix can't decrypt ", m.Undecrypted) + quoted(m.BeforeFailure) + "\n" + AgenixRemedy + named("\nfailed snippets: ", m.Snippets) + "\n"
+		return message.Of(named("agenix can't decrypt ", m.Undecrypted), quoted(m.BeforeFailure), "\n"+AgenixRemedy+named("\nfailed snippets: ", m.Snippets)+"\n")
 	}
 	if m.Sops.Cause != "" {
-		return m.Sops.Cause + quoted(m.Sops.Lines) + "\n" + m.Sops.Remedy + named("\nfailed snippets: ", m.Snippets) + "\n"
+		return message.Of(m.Sops.Cause, quoted(m.Sops.Lines), "\n"+m.Sops.Remedy+named("\nfailed snippets: ", m.Snippets)+"\n")
 	}
-	return "activation snippet '" + m.Snippets[0] + "' failed" + quoted(m.BeforeFailure) + named("\nother failed snippets: ", m.Snippets[1:]) + "\n"
+	return message.Of("activation snippet '"+m.Snippets[0]+"' failed", quoted(m.BeforeFailure), named("\nother failed snippets: ", m.Snippets[1:])+"\n")
 }
 
-func (m Messages) failedCheck() string {
-	return "pre-switch check failed: " + m.Check + quoted(m.BeforeFailure)
+func (m Messages) failedCheck() message.Text {
+	return message.Of("pre-switch check failed: "+m.Check, quoted(m.BeforeFailure))
 }
 
 // loader is the first lines of a reason, if the boot loader's installer has failed with a message.
-func (s Switch) loader() string {
+func (s Switch) loader() message.Text {
 	if failure, others := s.loaderFailure(); failure.Quote != "" {
-		return failure.String() + quoted(others) + "\n"
+		return message.Of(message.Of(failure), quoted(others), "\n")
 	}
-	return ""
+	return nil
 }
 
 // loaderFailure picks the cause from the installer's last lines.
-func (s Switch) loaderFailure() (failure message.Message, others []string) {
+func (s Switch) loaderFailure() (failure message.Message, others []message.Quote) {
 	last := len(s.LastLines) - 1
 	if !s.Messages.LoaderFailed || last < 0 {
 		return failure, nil
 	}
 	for i, line := range s.LastLines {
-		if !namesNoCause.MatchString(line) {
+		if !namesNoCause.MatchString(string(line)) {
 			last = i
 		}
 	}
@@ -177,13 +169,8 @@ func (s Switch) loaderFailure() (failure message.Message, others []string) {
 // namesNoCause matches the lines of an installer that only say what it does, or which of its programs has failed.
 var namesNoCause = regexp.MustCompile(`CalledProcessError|^updating systemd-boot|warning:|installation of GRUB .* failed`)
 
-// QuoteMark begins a line of a reason that comes from a host's log.
-const QuoteMark = "  | "
-
-// quoted marks lines as the host's, each on a new line.
-func quoted(lines []string) string {
-	return strings.Join(append([]string{""}, lines...), "\n"+QuoteMark)
-}
+// quoted has the lines of a log, each on a new line.
+func quoted[Q ~string](lines []Q) message.Text { return message.Of(message.Lines(lines...)) }
 
 func lockReason(s Switch) string {
 	reason := "switch-to-configuration's lock was held"
@@ -203,13 +190,9 @@ func jobs(s Switch) string {
 	return "; systemd was still busy with: " + strings.Join(s.Jobs, ", ")
 }
 
-func journal(s Switch) string {
+func journal(s Switch) message.Text {
 	if s.Journal == "" {
-		return ""
+		return nil
 	}
-	return "; " + s.lastEntry().String()
-}
-
-func (s Switch) lastEntry() message.Message {
-	return message.Quoting("its last journal entry", s.Journal)
+	return message.Of("; ", message.Quoting("its last journal entry", s.Journal))
 }

@@ -1,9 +1,8 @@
 package verdict
 
 import (
-	"strings"
-
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // trialUnits begins the names of the units that reboot a host out of a trial boot. We stop them on purpose.
@@ -16,8 +15,8 @@ type FailedBoot struct {
 	// Emergency says that the boot ended in emergency mode, and TimedOut that the host waited for our login until its timer elapsed.
 	Emergency, TimedOut bool
 	// Panic is the kernel's message, if the firmware has kept it. Errors are the first ones in the journal.
-	Panic  string
-	Errors []string
+	Panic  message.Quote
+	Errors []message.Quote
 	// IgnoredBy is the kind of boot loader, if the host's files show that the one-time entry has not been used.
 	IgnoredBy string
 	// OwnSwitch says that the host switched to a system by itself during that boot, and has undone that.
@@ -31,29 +30,25 @@ type FailedBoot struct {
 func (b FailedBoot) NeverStarted() bool { return b.IgnoredBy != "" && !b.Journal && b.Panic == "" }
 
 // Reason says why a trial boot failed. answered is what the deployer saw of the host meanwhile; it may be empty.
-func (b FailedBoot) Reason(answered string) string {
-	var why string
+func (b FailedBoot) Reason(answered message.Text) message.Text {
+	var why message.Text
 	switch {
 	case b.NeverStarted() && b.IgnoredBy == host.GRUB:
-		return "the trial boot never started: the boot loader ignored the one-time entry, and next_entry was still set in grubenv"
+		return message.Of("the trial boot never started: the boot loader ignored the one-time entry, and next_entry was still set in grubenv")
 	case b.NeverStarted():
-		return "the trial boot never started: the firmware or the boot loader ignored the one-time entry in the EFI variables"
+		return message.Of("the trial boot never started: the firmware or the boot loader ignored the one-time entry in the EFI variables")
 	case b.Panic != "":
-		why = "the kernel panicked\n" + QuoteMark + b.Panic
+		why = message.Of("the kernel panicked", message.Lines(b.Panic))
 	case b.Emergency:
-		why = "the new system went into emergency mode"
-	case answered != "":
+		why = message.Of("the new system went into emergency mode")
+	case answered != nil:
 		why = answered
 	case b.TimedOut:
-		why = "the new system started, but deploy-ssh could not reach it in time"
+		why = message.Of("the new system started, but deploy-ssh could not reach it in time")
 	case b.Journal:
-		why = "the new system started, but rebooted before deploy-ssh had checked it"
+		why = message.Of("the new system started, but rebooted before deploy-ssh had checked it")
 	default:
-		why = "the host has no journal of that boot; its kernel or initrd may have failed"
+		why = message.Of("the host has no journal of that boot; its kernel or initrd may have failed")
 	}
-	lines := []string{"the trial boot failed: " + why}
-	for _, line := range b.Errors {
-		lines = append(lines, QuoteMark+line)
-	}
-	return strings.Join(lines, "\n")
+	return message.Of("the trial boot failed: ", why, message.Lines(b.Errors...))
 }

@@ -110,11 +110,11 @@ func TestActivationComparesUnits(t *testing.T) {
 				after = aHost(wanted, tt.after)
 			}
 			got := Activation(Activated{Wanted: wanted, Before: oldSystem, Baseline: Since(aHost(oldSystem, flaky)), Switch: tt.s, After: after, Seen: true, Damage: tt.damage, Blame: Blame{Ignore: tt.ignore}})
-			if got.Verdict != tt.want || !strings.Contains(got.Reason, tt.reason) || !strings.Contains(strings.Join(got.Notes, "\n"), tt.note) {
+			if got.Verdict != tt.want || !strings.Contains(got.Reason.Whole(), tt.reason) || !strings.Contains(strings.Join(got.Notes, "\n"), tt.note) {
 				t.Errorf("Activation = %+v, want %s with %q and a note with %q", got, tt.want, tt.reason, tt.note)
 			}
-			if strings.Count(got.Reason, "app.service") > 1 {
-				t.Errorf("the reason names a unit twice: %s", got.Reason)
+			if strings.Count(got.Reason.Whole(), "app.service") > 1 {
+				t.Errorf("the reason names a unit twice: %s", got.Reason.Whole())
 			}
 		})
 	}
@@ -149,7 +149,7 @@ func TestReboot(t *testing.T) {
 		{name: "units can't be listed", after: aHost(wanted, func(h *host.Host) { h.UnitsUnread = "no answer" }), want: Unknown, reason: "no answer"},
 	} {
 		got := Reboot(Activated{Wanted: wanted, Baseline: Since(aHost(oldSystem, flaky)), After: tt.after, Damage: tt.damage})
-		if got.Verdict != tt.want || !strings.Contains(got.Reason, tt.reason) {
+		if got.Verdict != tt.want || !strings.Contains(got.Reason.Whole(), tt.reason) {
 			t.Errorf("%s: Reboot = %+v, want %s with %q", tt.name, got, tt.want, tt.reason)
 		}
 	}

@@ -122,8 +122,8 @@ func TestActivation(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			got := Activation(Activated{Wanted: wanted, Before: tt.before.Running, Baseline: Since(tt.before), Switch: tt.s, After: tt.after, Seen: !tt.unseen, Blame: Blame{Ignore: tt.ignore}})
-			if got.Verdict != tt.want || !strings.Contains(got.Reason, tt.reason) {
-				t.Errorf("Activation = %s (%s), want %s with %q", got.Verdict, got.Reason, tt.want, tt.reason)
+			if got.Verdict != tt.want || !strings.Contains(got.Reason.Whole(), tt.reason) {
+				t.Errorf("Activation = %s (%s), want %s with %q", got.Verdict, got.Reason.Whole(), tt.want, tt.reason)
 			}
 			if got.Verdict.Good() && (tt.after.Running != wanted || tt.unseen) {
 				t.Errorf("false success: %+v", tt.after)
@@ -153,7 +153,7 @@ func TestActivationNeverFalselyGood(t *testing.T) {
 							if got.Verdict.Good() != want {
 								t.Errorf("Activation(%+v, %+v, seen %v) = %s", s, after, seen, got.Verdict)
 							}
-							if !got.Verdict.Good() && got.Reason == "" {
+							if !got.Verdict.Good() && got.Reason == nil {
 								t.Errorf("Activation(%+v, %+v, seen %v) = %s without a reason", s, after, seen, got.Verdict)
 							}
 						}
@@ -203,7 +203,7 @@ func TestFinalization(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			before := aHost(wanted)
 			got := Finalization(wanted, before, tt.profile, tt.s, tt.after, !tt.unseen)
-			if got.Verdict != tt.want || !strings.Contains(got.Reason, tt.reason) || len(got.Notes) != tt.notes {
+			if got.Verdict != tt.want || !strings.Contains(got.Reason.Whole(), tt.reason) || len(got.Notes) != tt.notes {
 				t.Errorf("Finalization = %+v, want %s with %q and %d notes", got, tt.want, tt.reason, tt.notes)
 			}
 		})

@@ -16,7 +16,7 @@ func (t *trial) deployAndRollBack() {
 	t.Helper()
 	t.apply(t.next(), verdict.Switched, "--settle", "0.5s")
 	if o := t.deploy("rollback", t.next(), "--on", "guest", "--settle", "0.5s"); o.code != 0 {
-		t.Fatalf("the rollback ended as %s: %s", o.Verdict, o.Reason)
+		t.Fatalf("the rollback ended as %s: %s", o.Verdict, o.Reason.Whole())
 	}
 }
 

@@ -176,7 +176,7 @@ func (t *trial) apply(system string, want verdict.Verdict, flags ...string) outc
 	o := t.deploy("apply", system, flags...)
 	good := want == verdict.Switched || want == verdict.Unchanged
 	if o.Verdict != want || (o.code == 0) != good {
-		t.Errorf("deploying %s: expected %s, got %s and exit code %d: %s", system, want, o.Verdict, o.code, o.Reason)
+		t.Errorf("deploying %s: expected %s, got %s and exit code %d: %s", system, want, o.Verdict, o.code, o.Reason.Whole())
 	}
 	return o
 }
@@ -259,7 +259,7 @@ func fails(system, console string, causes ...string) func(*trial) {
 		if !t.shows(console) {
 			t.Errorf("the console doesn't show %q", console)
 		}
-		said := o.Reason + "\n" + strings.Join(o.Notes, "\n")
+		said := o.Reason.Whole() + "\n" + strings.Join(o.Notes.Whole(), "\n")
 		for _, cause := range causes {
 			if !strings.Contains(said, cause) {
 				t.Errorf("the result doesn't mention %q: %s", cause, said)

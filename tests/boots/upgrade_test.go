@@ -17,8 +17,8 @@ func (t *trial) keptUpgrade() {
 	if s := t.state(); s.running != "new-shop" || s.defaultEntry != "old-shop" {
 		t.Errorf("expected the upgrade to stay without a boot entry, got %+v", s)
 	}
-	if !strings.Contains(o.Reason, "reboot") || !strings.Contains(o.Reason, "would downgrade shop 2.0 → 1.0") {
-		t.Errorf("the result doesn't say what a reboot would downgrade: %s", o.Reason)
+	if !strings.Contains(o.Reason.Whole(), "reboot") || !strings.Contains(o.Reason.Whole(), "would downgrade shop 2.0 → 1.0") {
+		t.Errorf("the result doesn't say what a reboot would downgrade: %s", o.Reason.Whole())
 	}
 
 	// This deploy needs no trial, so it makes the entry.

@@ -32,9 +32,9 @@ var searchesInSentences = map[string]string{
 	"record.withoutAccepted":    "a phrase whose constant its writer uses too",
 	"screen.dangersOf":          "a value, to say it only once",
 	"plan.origins":              "a value, to say it only once",
+	"screen.annotate":           "a store path",
 	"screen.finished":           "a store path",
 	"history.AddBuildLogs":      "a store path",
-	"screen.WithoutLogs":        "the words of earlier releases",
 }
 
 var (

@@ -1,4 +1,4 @@
-#!/bin/bash
+#!/usr/bin/env bash
 # usage: unshare --net delay.sh NETWORK MILLISECONDS NEAR FAR
 # Connects a new network namespace, which gets the address FAR, to the namespace with the path NETWORK, which gets NEAR.
 # Each packet takes MILLISECONDS in each direction. The script prints "ready", and removes the link when its input ends.

@@ -102,8 +102,8 @@ func TestHostTakenOver(t *testing.T) {
 	t.Run("it goes back to another node's system", func(t *testing.T) {
 		lie(t, "s,^chosen .*,chosen "+private+",", "s,^past 1 \\([0-9]*\\) [^ ]*,past 1 \\1 "+private+",")
 		o := w.program(t, "", "rollback --on taken --to 1 --json").read(t)
-		if got := o.results["taken"]; got.Verdict.Good() || !strings.Contains(got.Reason, "garbage") {
-			t.Errorf("%s: %s\n%s", got.Verdict, got.Reason, o.Stderr)
+		if got := o.results["taken"]; got.Verdict.Good() || !strings.Contains(got.Reason.Whole(), "garbage") {
+			t.Errorf("%s: %s\n%s", got.Verdict, got.Reason.Whole(), o.Stderr)
 		}
 		gotNothing(t)
 	})
@@ -130,7 +130,7 @@ func TestHostTakenOver(t *testing.T) {
 		defer w.sh(t, taken, "systemctl reset-failed; rm -r /root/script /nix/var/deploy-ssh")
 		got := w.program(t, "", "apply .#secrets --json").read(t).results["taken"]
 		has(t, fmt.Sprint(got.Commands), "-u hunter2024 -u xxxxx")
-		has(t, got.Reason, "xxxxx.service, xxxxx.service")
+		has(t, got.Reason.Whole(), "xxxxx.service, xxxxx.service")
 	})
 
 	t.Run("odd answers", func(t *testing.T) {

@@ -290,7 +290,7 @@ func (w netWorld) banner(t *testing.T) {
 	w.sh(t, w.gw, `printf 'Host key verification failed.\nrun: ssh-keygen -R inside\n' >/root/banner`)
 	o := w.deploy(t, "one", pinned("web1", w.web1.HostKey, jump, "Port=1"), "--on web1")
 	o.want(t, "web1", verdict.Unreachable, `a proxy said: "Host key`)
-	if r := o.results["web1"]; strings.Contains(r.Reason, "\nrun:") || strings.Contains(fmt.Sprint(r.Next, r.Commands), "ssh-keygen") {
+	if r := o.results["web1"]; strings.Contains(r.Reason.Whole(), "\nrun:") || strings.Contains(fmt.Sprint(r.Next, r.Commands), "ssh-keygen") {
 		t.Errorf("the banner became advice: %+v", r)
 	}
 }

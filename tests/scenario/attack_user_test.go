@@ -110,7 +110,7 @@ done`))
 
 	t.Run("leads get to a secret", func(t *testing.T) {
 		w.sh(t, w.web1, mallory("mkdir logs; ln -s /run/deploy-ssh-secrets/roots logs/"))
-		has(t, w.deploy(t, "get", "").results["web1"].Reason, "is a link that another user can change")
+		has(t, w.deploy(t, "get", "").results["web1"].Reason.Whole(), "is a link that another user can change")
 		w.sh(t, r.Deployer, "test ! -e /root/got/web1/roots")
 	})
 

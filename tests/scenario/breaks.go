@@ -69,7 +69,7 @@ func (w World) step(ctx context.Context, t Target, s step) error {
 		}
 	}
 	if got.Verdict != s.want || got.Code != s.code {
-		return fmt.Errorf("%s (%s), exit code %d; want %s, exit code %d\n%s", got.Verdict, got.Reason, got.Code, s.want, s.code, got.Stderr)
+		return fmt.Errorf("%s (%s), exit code %d; want %s, exit code %d\n%s", got.Verdict, got.Reason.Whole(), got.Code, s.want, s.code, got.Stderr)
 	}
 	after, err := state(ctx, t)
 	if err != nil {

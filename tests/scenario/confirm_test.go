@@ -112,7 +112,7 @@ func confirmedByALaterDeploy(t *testing.T, w scenario.World, r *rig.Rig) {
 		}
 		got, err := w.Result(ctx, later, "", "web1", "--settle 0s")
 		if err != nil || got.Verdict != verdict.Switched {
-			t.Fatalf("%s is %s (%s), %v", later, got.Verdict, got.Reason, err)
+			t.Fatalf("%s is %s (%s), %v", later, got.Verdict, got.Reason.Whole(), err)
 		}
 		// The time of the first deploy's confirmation passes.
 		if out, err := web1.Sh(ctx, "await '! systemctl list-units --plain --no-legend \"deploy-ssh-*-back.service\" | grep -q .'"); err != nil {

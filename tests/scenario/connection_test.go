@@ -74,7 +74,7 @@ func cutDuringSwitch(t *testing.T, w scenario.World, r *rig.Rig) {
 				t.Fatal(err)
 			}
 			if got.Verdict != tt.want || got.Code != tt.code {
-				t.Errorf("%s (%s), exit code %d; want %s, %d", got.Verdict, got.Reason, got.Code, tt.want, tt.code)
+				t.Errorf("%s (%s), exit code %d; want %s, %d", got.Verdict, got.Reason.Whole(), got.Code, tt.want, tt.code)
 			}
 			n, err := web1.Sh(ctx, "journalctl --sync; journalctl -t nixos --since @"+strings.TrimSpace(since)+" -o cat | grep -c '^switching to system configuration '; true")
 			if err != nil || strings.TrimSpace(n) != "1" {
@@ -116,7 +116,7 @@ func copyIsCompressed(t *testing.T, w scenario.World, r *rig.Rig) {
 		t.Fatal(err)
 	}
 	if got.Verdict != verdict.Switched {
-		t.Fatalf("%s: %s", got.Verdict, got.Reason)
+		t.Fatalf("%s: %s", got.Verdict, got.Reason.Whole())
 	}
 	// One for everything, and the fresh login that proves that somebody can log in.
 	if relay.Connections() != 2 {

@@ -76,7 +76,7 @@ func Disconnect(ctx context.Context, w World) error {
 // switched checks that a deploy succeeded, and that the host runs and boots the new system.
 func (r Result) switched(ctx context.Context, t Target) error {
 	if r.Verdict != verdict.Switched || r.Code != 0 {
-		return fmt.Errorf("%s (%s), exit code %d; want %s, exit code 0\n%s", r.Verdict, r.Reason, r.Code, verdict.Switched, r.Stderr)
+		return fmt.Errorf("%s (%s), exit code %d; want %s, exit code 0\n%s", r.Verdict, r.Reason.Whole(), r.Code, verdict.Switched, r.Stderr)
 	}
 	got, err := state(ctx, t)
 	if err != nil {

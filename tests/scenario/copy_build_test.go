@@ -38,8 +38,8 @@ func buildOnTarget(t *testing.T, w *identities, suite string) {
 
 	o = there(t, "unbuildable", "")
 	o.want(t, "web1", verdict.BuildFailed, "as asked for")
-	if reason := o.results["web1"].Reason; !strings.HasPrefix(reason, "error:") {
-		t.Errorf("the reason does not begin with Nix's words:\n%s", reason)
+	if reason := o.results["web1"].Reason; !strings.HasPrefix(reason.Whole(), "error:") {
+		t.Errorf("the reason does not begin with Nix's words:\n%s", reason.Whole())
 	}
 	if suite != rig.DefaultSuite() {
 		return

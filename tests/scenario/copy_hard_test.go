@@ -147,7 +147,7 @@ func (w *identities) cutPower(t *testing.T, damage string) {
 func (w *identities) repaired(t *testing.T, o outcome) {
 	t.Helper()
 	if result := o.results["web1"]; !result.Verdict.Good() {
-		t.Fatalf("%s: %s", result.Verdict, result.Reason)
+		t.Fatalf("%s: %s", result.Verdict, result.Reason.Whole())
 	}
 	o.noted(t, "web1", "repaired damaged files")
 	w.sh(t, w.web1, "nix-store --verify-path $(nix-store -qR "+o.results["web1"].Toplevel+")")

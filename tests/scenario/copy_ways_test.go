@@ -79,8 +79,8 @@ systemd-run --unit=nix-daemon nix-daemon`)
 		defer relay.Close()
 		o := w.deploy(t, "both", settingsOf(map[string]any{"user": "plain", "host": relay.Addr, "options": []string{fmt.Sprint("Port=", relay.Port)}}), "--goal push")
 		o.want(t, "web1", verdict.CopyFailed, "lacks a signature by a trusted key", "elevate", "trusted-users", "trusted-public-keys")
-		if reason := o.results["web1"].Reason; !strings.HasPrefix(reason, "error: cannot add path '/nix/store/") {
-			t.Errorf("the reason does not begin with Nix's words:\n%s", reason)
+		if reason := o.results["web1"].Reason; !strings.HasPrefix(reason.Whole(), "error: cannot add path '/nix/store/") {
+			t.Errorf("the reason does not begin with Nix's words:\n%s", reason.Whole())
 		}
 		if relay.Sent() > 200_000 {
 			t.Errorf("%d bytes were sent to a host that takes none", relay.Sent())
@@ -165,8 +165,8 @@ sed -i '1s/sh/bash/' /usr/bin/nix-store; chmod +x /usr/bin/nix-store`)
 		stub(t, `echo "error: cannot add path '/nix/store/x' because it lacks a signature by a trusted key" >&2; exit 1`)
 		o := push(t, 7, "")
 		o.want(t, "web1", verdict.CopyFailed, "trusted-users")
-		if reason := o.results["web1"].Reason; !strings.HasPrefix(reason, "error: cannot add path") {
-			t.Errorf("the reason does not begin with Nix's words:\n%s", reason)
+		if reason := o.results["web1"].Reason; !strings.HasPrefix(reason.Whole(), "error: cannot add path") {
+			t.Errorf("the reason does not begin with Nix's words:\n%s", reason.Whole())
 		}
 	})
 	t.Run("little", func(t *testing.T) {

@@ -198,7 +198,7 @@ func TestErrorsDocument(t *testing.T) {
 		o := m.apply(t, w)
 		result := o.results["web1"]
 		if o.Code == 0 || result.Verdict != m.want {
-			t.Errorf("%s: exit code %d and %q, want %q\n%s%s", m.title, o.Code, result.Verdict, m.want, result.Reason, o.Stderr)
+			t.Errorf("%s: exit code %d and %q, want %q\n%s%s", m.title, o.Code, result.Verdict, m.want, result.Reason.Whole(), o.Stderr)
 		}
 		if m.chapter != "" {
 			page += "\n## " + m.chapter + "\n"

@@ -87,7 +87,7 @@ func TestExec(t *testing.T) {
 		got := map[string]string{}
 		for _, r := range all {
 			if r.Exec != nil {
-				got[r.Exec.Node], _, _ = strings.Cut(r.Exec.Ending(), ":")
+				got[r.Exec.Node], _, _ = strings.Cut(r.Exec.Ending().Whole(), ":")
 			}
 		}
 		return got

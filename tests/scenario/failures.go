@@ -95,8 +95,8 @@ func BrokenSystems(ctx context.Context, w World) error {
 		"throws": "the toplevel of throws throws, as asked for", "aborts": "the toplevel of aborts aborts, as asked for",
 		"unbuildable": "exit code",
 	} {
-		if reason := r.results()[node].Reason; !strings.Contains(reason, words) {
-			return fmt.Errorf("the reason of %s lacks Nix's words %q: %s", node, words, reason)
+		if reason := r.results()[node].Reason; !strings.Contains(reason.Whole(), words) {
+			return fmt.Errorf("the reason of %s lacks Nix's words %q: %s", node, words, reason.Whole())
 		}
 	}
 	return r.exit(1)
@@ -107,7 +107,7 @@ func (r run) verdicts(want map[string]verdict.Verdict) error {
 	results := r.results()
 	for node, v := range want {
 		if got := results[node].Verdict; got != v {
-			return fmt.Errorf("%s is %q (%s), want %q\nstderr:\n%s", node, got, results[node].Reason, v, r.Stderr)
+			return fmt.Errorf("%s is %q (%s), want %q\nstderr:\n%s", node, got, results[node].Reason.Whole(), v, r.Stderr)
 		}
 	}
 	if len(results) != len(want) {

@@ -249,10 +249,10 @@ func play(t *testing.T, w scenario.World, web1 *rig.Host, rows []row) {
 			matrix.Lock()
 			fmt.Fprintf(&matrix.table, "%s\t%s\t%s\t%s\t%d\t%.1fs\n", goal(tt.flags), got.Phase, tt.fault, got.Verdict, got.Code, took.Seconds())
 			matrix.Unlock()
-			notes := strings.Join(got.Notes, "\n")
-			if got.Verdict != tt.want || got.Code != tt.code || !strings.Contains(got.Reason, tt.reason) || !strings.Contains(notes, tt.note) {
+			notes := strings.Join(got.Notes.Whole(), "\n")
+			if got.Verdict != tt.want || got.Code != tt.code || !strings.Contains(got.Reason.Whole(), tt.reason) || !strings.Contains(notes, tt.note) {
 				t.Errorf("%s (%s), exit code %d, notes %q; want %s with %q, exit code %d, a note with %q\n%s",
-					got.Verdict, got.Reason, got.Code, notes, tt.want, tt.reason, tt.code, tt.note, got.Stderr)
+					got.Verdict, got.Reason.Whole(), got.Code, notes, tt.want, tt.reason, tt.code, tt.note, got.Stderr)
 			}
 			if tt.check != nil {
 				if err := tt.check(ctx, got); err != nil {

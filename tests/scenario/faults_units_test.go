@@ -23,8 +23,8 @@ func TestFaultsOfUnits(t *testing.T) {
 	says := func(words ...string) func(context.Context, scenario.Result) error {
 		return func(_ context.Context, got scenario.Result) error {
 			for _, word := range words {
-				if !strings.Contains(got.Reason, word) {
-					return fmt.Errorf("the reason lacks %q: %s", word, got.Reason)
+				if !strings.Contains(got.Reason.Whole(), word) {
+					return fmt.Errorf("the reason lacks %q: %s", word, got.Reason.Whole())
 				}
 			}
 			return nil
@@ -75,8 +75,8 @@ func TestFaultsOfUnits(t *testing.T) {
 
 		// A unit can be active and yet not do its work.
 		{fault: "a daemon ends by itself, and a socket gets another port", attribute: "ends", flags: "--settle 2s", want: verdict.Degraded, code: 4, reason: "exited after its restart: daemon.service", check: func(ctx context.Context, got scenario.Result) error {
-			if strings.Contains(got.Reason, "talks") {
-				return fmt.Errorf("a good socket is a reason: %s", got.Reason)
+			if strings.Contains(got.Reason.Whole(), "talks") {
+				return fmt.Errorf("a good socket is a reason: %s", got.Reason.Whole())
 			}
 			return hears(ctx, "7002")
 		}},

@@ -239,8 +239,8 @@ func jumps(t *testing.T, w *identities) {
 			t.Fatal(err)
 		}
 		o.want(t, "web1", verdict.Unreachable)
-		if reason := o.results["web1"].Reason; strings.Contains(reason, "no answer within") {
-			t.Errorf("the command's own limit ended it, not the keepalive: %s", reason)
+		if reason := o.results["web1"].Reason; strings.Contains(reason.Whole(), "no answer within") {
+			t.Errorf("the command's own limit ended it, not the keepalive: %s", reason.Whole())
 		}
 		w.sh(t, w.web1, "rm -f /run/asked")
 	})

@@ -87,7 +87,7 @@ func users(t *testing.T, w *identities) {
 			}
 			o := w.deploy(t, "web1", settings)
 			if v := o.results["web1"].Verdict; v != verdict.Unchanged && v != verdict.Switched {
-				t.Errorf("%s: %s\n%s", o.results["web1"].Verdict, o.results["web1"].Reason, o.Stderr)
+				t.Errorf("%s: %s\n%s", o.results["web1"].Verdict, o.results["web1"].Reason.Whole(), o.Stderr)
 			}
 			w.write(t, w.web1, "/root/words", "Accepted publickey for "+name+" from\n", 0o600)
 			if n := strings.TrimSpace(w.sh(t, w.web1, "journalctl --sync; journalctl -a --since @"+since+" -o cat | grep -cFf /root/words; true")); n != "1" {
@@ -136,7 +136,7 @@ func certificates(t *testing.T, w *identities) {
 			}
 			o := w.deploy(t, "web1", "", "-F /root/client.conf")
 			if got := o.results["web1"]; tt.login && got.Verdict != verdict.Unchanged || !tt.login && got.Verdict != verdict.HostKeyRefused {
-				t.Errorf("%s: %s; plain ssh logs in: %v", got.Verdict, got.Reason, tt.login)
+				t.Errorf("%s: %s; plain ssh logs in: %v", got.Verdict, got.Reason.Whole(), tt.login)
 			}
 		})
 	}

@@ -173,7 +173,7 @@ func operatorWins(t *testing.T, w *identities) {
 				// All lead to one machine, so the second login finds the first one's.
 				got := o.results[name].Verdict
 				if login := got == verdict.Unchanged || got == verdict.WrongHost; login != l.login {
-					t.Errorf("%s: %s (%s), want a login: %v", l.line, got, o.results[name].Reason, l.login)
+					t.Errorf("%s: %s (%s), want a login: %v", l.line, got, o.results[name].Reason.Whole(), l.login)
 				}
 				weakened := fmt.Sprintf("the pinned host key is weakened by %s (%s)", l.weakens, by)
 				for _, r := range o.records {
@@ -182,7 +182,7 @@ func operatorWins(t *testing.T, w *identities) {
 					case r.Phase != nil && r.Phase.Node == name:
 						notes = r.Phase.Notes
 					case r.Result != nil && r.Result.Node == name:
-						notes = r.Result.Notes
+						notes = r.Result.Notes.Whole()
 					default:
 						continue
 					}

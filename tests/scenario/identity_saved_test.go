@@ -126,8 +126,8 @@ func ownKnownHosts(t *testing.T, w *identities) {
 			if n := w.authRequests(t, w.web1, since); n != 0 {
 				t.Errorf("sshd saw %d login requests, want none", n)
 			}
-			if removes := strings.Contains(o.results["web1"].Reason, "remove the old key"); removes == strings.Contains(tt.line, "*") {
-				t.Errorf("only a line of this host alone may be removed:\n%s", o.results["web1"].Reason)
+			if removes := strings.Contains(o.results["web1"].Reason.Whole(), "remove the old key"); removes == strings.Contains(tt.line, "*") {
+				t.Errorf("only a line of this host alone may be removed:\n%s", o.results["web1"].Reason.Whole())
 			}
 		})
 	}
@@ -153,7 +153,7 @@ func ownKnownHosts(t *testing.T, w *identities) {
 		w.sh(t, d, "chmod 666 /root/.ssh/config")
 		o := w.deploy(t, "web1", "", "-F /root/client.conf")
 		o.want(t, "web1", verdict.Unchanged)
-		has(t, strings.Join(o.results["web1"].Notes, "\n"), "ssh can't read one of its own configurations", "Bad owner or permissions")
+		has(t, strings.Join(o.results["web1"].Notes.Whole(), "\n"), "ssh can't read one of its own configurations", "Bad owner or permissions")
 
 		w.sh(t, d, "echo 'GlobalKnownHostsFile /root/revoked' >/etc/ssh/ssh_config.d/revoked.conf")
 		defer w.sh(t, d, "rm /etc/ssh/ssh_config.d/revoked.conf")
@@ -254,11 +254,11 @@ func changedKeys(t *testing.T, w *identities) {
 				if file == tempKeys {
 					file = stateKeys // its keys have moved
 				}
-				if !strings.Contains(o.results["web1"].Reason, "("+file+" line ") {
+				if !strings.Contains(o.results["web1"].Reason.Whole(), "("+file+" line ") {
 					t.Errorf("%s is not named", file)
 				}
 			}
-			_, advice, _ := strings.Cut(o.results["web1"].Reason, "run again:\n")
+			_, advice, _ := strings.Cut(o.results["web1"].Reason.Whole(), "run again:\n")
 			advice, _, _ = strings.Cut(advice, "\nHost key verification failed")
 			t.Log(o.results["web1"].Reason)
 			w.sh(t, d, "set -e\n"+advice)

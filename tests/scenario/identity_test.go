@@ -167,11 +167,11 @@ func (o outcome) want(t *testing.T, node string, want verdict.Verdict, reason ..
 	t.Helper()
 	got := o.results[node]
 	if got.Verdict != want {
-		t.Errorf("%s is %q (%s), want %q; exit code %d\n%s", node, got.Verdict, got.Reason, want, o.Code, o.Stderr)
+		t.Errorf("%s is %q (%s), want %q; exit code %d\n%s", node, got.Verdict, got.Reason.Whole(), want, o.Code, o.Stderr)
 	}
 	for _, words := range reason {
-		if !strings.Contains(got.Reason, words) {
-			t.Errorf("the reason of %s lacks %q:\n%s", node, words, got.Reason)
+		if !strings.Contains(got.Reason.Whole(), words) {
+			t.Errorf("the reason of %s lacks %q:\n%s", node, words, got.Reason.Whole())
 		}
 	}
 }
@@ -179,7 +179,7 @@ func (o outcome) want(t *testing.T, node string, want verdict.Verdict, reason ..
 // noted checks that a node's result has a note with these words.
 func (o outcome) noted(t *testing.T, node, words string) {
 	t.Helper()
-	if notes := strings.Join(o.results[node].Notes, "\n"); !strings.Contains(notes, words) {
+	if notes := strings.Join(o.results[node].Notes.Whole(), "\n"); !strings.Contains(notes, words) {
 		t.Errorf("no note of %s has %q:\n%s\n%s", node, words, notes, o.Stderr)
 	}
 }

@@ -99,7 +99,7 @@ func TestDeployerKilled(t *testing.T) {
 		seen[hit+", then "+string(got.Verdict)]++
 		after := running(t, ctx, web1)
 		if !got.Verdict.Good() || after != fmt.Sprintf("runs %s, boots %[1]s, lists []", got.Toplevel) {
-			t.Errorf("killed after %v: the next run is %s (%s), and the host %s\n%s", moment, got.Verdict, got.Reason, after, got.Stderr)
+			t.Errorf("killed after %v: the next run is %s (%s), and the host %s\n%s", moment, got.Verdict, got.Reason.Whole(), after, got.Stderr)
 		} else if err := nothingLeft(ctx, w, attribute); err != nil {
 			t.Errorf("killed after %v, then %s: %v", moment, got.Verdict, err)
 		}

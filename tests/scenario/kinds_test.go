@@ -105,7 +105,7 @@ nix-env -p system --rollback; rm system-2-link /nix/var/deploy-ssh-history`)
 
 	t.Log("the timeout of uutils has an exit status of its own")
 	for _, attribute := range []string{"slowAction", "slowCheck"} {
-		has(t, run("apply .#" + attribute + " uutils").results["uutils"].Reason, "it took longer than 1s")
+		has(t, run("apply .#" + attribute + " uutils").results["uutils"].Reason.Whole(), "it took longer than 1s")
 	}
 
 	t.Log("an agent without the key costs no failed attempt")

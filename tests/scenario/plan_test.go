@@ -229,8 +229,8 @@ func (w *planner) changedFile(t *testing.T) {
 		write("reviewed")
 		w.call(t, "plan .#"+nodes+" --out /root/loose.plan", 0)
 		write("other")
-		if r := w.results(t, "apply --plan /root/loose.plan", verdict.ExitFailed)["web2"]; r.Verdict != verdict.Stale || !strings.Contains(r.Reason, `steps."motd".put.file`) {
-			t.Errorf("%s, after a change: %s, %s", nodes, r.Verdict, r.Reason)
+		if r := w.results(t, "apply --plan /root/loose.plan", verdict.ExitFailed)["web2"]; r.Verdict != verdict.Stale || !strings.Contains(r.Reason.Whole(), `steps."motd".put.file`) {
+			t.Errorf("%s, after a change: %s, %s", nodes, r.Verdict, r.Reason.Whole())
 		}
 		write("reviewed")
 		w.call(t, "apply --plan /root/loose.plan", 0, "cd /tmp;") // the path starts where the plan was made
@@ -280,7 +280,7 @@ func (w *planner) describes(t *testing.T) {
 	if p := plans["web2"]; p.Verdict != verdict.Unchanged || len(p.Actions) > 0 || p.Now == nil || p.Copy != nil {
 		t.Errorf("web2 is planned as %+v", p)
 	}
-	if p := plans["closed"]; p.Verdict != verdict.Unreachable || p.Now != nil || !strings.Contains(p.Reason, "refused") {
+	if p := plans["closed"]; p.Verdict != verdict.Unreachable || p.Now != nil || !strings.Contains(p.Reason.Whole(), "refused") {
 		t.Errorf("closed is planned as %+v", p)
 	}
 	text := w.call(t, "plan .#all --out all.plan", verdict.ExitFailed)
@@ -327,7 +327,7 @@ func (w *planner) caches(t *testing.T) {
 	if p.Copy == nil || !p.Copy.CachesAsked || p.Copy.InCaches != 1 || p.Copy.InCachesBytes < 3_000_000 || p.Copy.Missing < 2 {
 		t.Errorf("to copy: %+v, want one path of some in the caches", p.Copy)
 	}
-	has(t, strings.Join(p.Warnings, "\n"), "does not answer: http://127.0.0.1:8001")
+	has(t, strings.Join(p.Warnings.Whole(), "\n"), "does not answer: http://127.0.0.1:8001")
 	if p := w.plans(t, ".#nodes --on web1 --no-substitute", verdict.ExitGood)["web1"]; p.Copy == nil || p.Copy.CachesAsked {
 		t.Errorf("to copy: %+v, want no cache asked", p.Copy)
 	}
@@ -409,12 +409,12 @@ func (w *planner) stale(t *testing.T, plan string, reasons ...string) {
 	before := w.state(t, w.web1)
 	results := w.results(t, "apply --plan "+plan+" --settle 0s", verdict.ExitFailed)
 	if got := results["web1"]; got.Verdict != verdict.Stale || got.To != nil {
-		t.Errorf("web1 is %s (%s)", got.Verdict, got.Reason)
+		t.Errorf("web1 is %s (%s)", got.Verdict, got.Reason.Whole())
 	} else {
-		has(t, got.Reason, reasons...)
+		has(t, got.Reason.Whole(), reasons...)
 	}
 	if got := results["web2"]; got.Verdict != verdict.Unchanged {
-		t.Errorf("web2 is %s (%s)", got.Verdict, got.Reason)
+		t.Errorf("web2 is %s (%s)", got.Verdict, got.Reason.Whole())
 	}
 	if now := w.state(t, w.web1); now != before {
 		t.Errorf("a host that moved was touched (-before +after):\n%s", cmp.Diff(before, now))
@@ -449,14 +449,14 @@ func (w *planner) wasDown(t *testing.T) {
 // Only a system that is on the host can say what it would do to units there.
 func (w *planner) dry(t *testing.T) {
 	p := w.plans(t, ".#nodes --on web1 --dry-activate", verdict.ExitGood)["web1"]
-	if p.Units != nil || !strings.Contains(p.NoUnits, "not on the host") {
-		t.Errorf("units %+v, %q, of a system that isn't there", p.Units, p.NoUnits)
+	if p.Units != nil || !strings.Contains(p.NoUnits.Whole(), "not on the host") {
+		t.Errorf("units %+v, %q, of a system that isn't there", p.Units, p.NoUnits.Whole())
 	}
 	w.call(t, ".#nodes --on web1 --goal push", verdict.ExitGood)
 	before := w.state(t, w.web1)
 	p = w.plans(t, ".#nodes --on web1 --dry-activate", verdict.ExitGood)["web1"]
-	if p.Units == nil || p.NoUnits != "" || !slices.Contains(slices.Concat(p.Units.Restart, p.Units.Start, p.Units.Stop), "nginx.service") {
-		t.Errorf("units %+v, %q", p.Units, p.NoUnits)
+	if p.Units == nil || p.NoUnits != nil || !slices.Contains(slices.Concat(p.Units.Restart, p.Units.Start, p.Units.Stop), "nginx.service") {
+		t.Errorf("units %+v, %q", p.Units, p.NoUnits.Whole())
 	}
 	if u := p.Predicted; u == nil || p.Units == nil || fmt.Sprint(u.Stop, u.Start, u.Restart, u.Reload) != fmt.Sprint(p.Units.Stop, p.Units.Start, p.Units.Restart, p.Units.Reload) {
 		t.Errorf("predicted %+v, but the dry activation says %+v", u, p.Units)
@@ -476,7 +476,7 @@ func (w *planner) applied(t *testing.T) {
 	w.sh(t, w.r.Deployer, "cd "+rigworld.Flake+" && sed -i 's/next.n/later\\\\n/' map.nix && grep -q later map.nix")
 	got := w.results(t, "apply --plan p.plan --settle 0s", verdict.ExitGood)
 	if got["web1"].Verdict != verdict.Switched || got["web2"].Verdict != verdict.Unchanged {
-		t.Errorf("web1 is %s (%s), web2 %s", got["web1"].Verdict, got["web1"].Reason, got["web2"].Verdict)
+		t.Errorf("web1 is %s (%s), web2 %s", got["web1"].Verdict, got["web1"].Reason.Whole(), got["web2"].Verdict)
 	}
 	if runs := w.sh(t, w.web1, "readlink -f /run/current-system"); runs != wanted.Wanted {
 		t.Errorf("web1 runs %s, want the planned %s", runs, wanted.Wanted)
@@ -486,7 +486,7 @@ func (w *planner) applied(t *testing.T) {
 	}
 	again := w.results(t, "apply --plan p.plan --settle 0s", verdict.ExitGood)
 	if again["web1"].Verdict != verdict.Unchanged {
-		t.Errorf("applied again, web1 is %s (%s)", again["web1"].Verdict, again["web1"].Reason)
+		t.Errorf("applied again, web1 is %s (%s)", again["web1"].Verdict, again["web1"].Reason.Whole())
 	}
 	// Without a flake the nodes are the environment's.
 	env := `DEPLOY_SSH_NODES='{"nodes": {"web1": {"host": "web1", "options": ["Port=2201"]}}}'`
@@ -508,7 +508,7 @@ func (w *planner) unbuilt(t *testing.T) {
 		t.Errorf("planned: %+v", plans)
 	}
 	results := w.results(t, "apply --plan bad.plan", verdict.ExitFailed)
-	if results["broken"].Verdict != verdict.BuildFailed || results["thrown"].Verdict != verdict.EvalFailed || !strings.Contains(results["thrown"].Reason, "no such system") {
+	if results["broken"].Verdict != verdict.BuildFailed || results["thrown"].Verdict != verdict.EvalFailed || !strings.Contains(results["thrown"].Reason.Whole(), "no such system") {
 		t.Errorf("applied: %+v", results)
 	}
 	p := w.plans(t, ".#bad --on broken --no-build", verdict.ExitGood)["broken"]

@@ -64,7 +64,7 @@ func PlanAfterEdit(ctx context.Context, w World) error {
 // showsEdit checks that a plan lists exactly the edited files, each with its old and new line.
 func showsEdit(planned report.Planned) error {
 	if planned.Files == nil {
-		return fmt.Errorf("the plan compares no files: %v", planned.Warnings)
+		return fmt.Errorf("the plan compares no files: %v", planned.Warnings.Whole())
 	}
 	edits := map[string][2]string{
 		"/etc/deployed":   {"-original", "+edited"},

@@ -118,7 +118,7 @@ func (w rolloutWorld) theRest(t *testing.T) {
 		t.Errorf("exit code %d, results\n%q, want\n%q\n%s", code, got, want, errs)
 		for _, result := range by {
 			if !result.Verdict.Good() {
-				t.Logf("%s: %s", result.Node, result.Reason)
+				t.Logf("%s: %s", result.Node, result.Reason.Whole())
 			}
 		}
 	}
@@ -149,8 +149,8 @@ func (w rolloutWorld) canary(t *testing.T) {
 	if want := []string{"fails activation-failed", "h1 not-started", "h2 not-started"}; !slices.Equal(got, want) || code != verdict.ExitFailed {
 		t.Errorf("exit code %d, results %q, want %q\n%s", code, got, want, errs)
 	}
-	if reason := by["h2"].Reason; reason != "--canary 1: the canary fails is activation-failed" {
-		t.Errorf("h2: %q", reason)
+	if reason := by["h2"].Reason; reason.Whole() != "--canary 1: the canary fails is activation-failed" {
+		t.Errorf("h2: %q", reason.Whole())
 	}
 	if n, err := w.Host("h2").Sh(ctx, "journalctl --sync; journalctl -u ssh --since @"+strings.TrimSpace(since)+" -o cat | grep -c 'Accepted publickey'; true"); err != nil || strings.TrimSpace(n) != "0" {
 		t.Errorf("h2 saw %s logins, %v", n, err)
@@ -203,12 +203,12 @@ func (w rolloutWorld) lookedAtAgain(t *testing.T) {
 	}
 	got, by := outcomes(records)
 	if want := []string{"h1 switched", "h2 switched", "h3 switched"}; !slices.Equal(got, want) || code != verdict.ExitGood {
-		t.Fatalf("exit code %d, results %q, want %q (h3: %s)\n%s", code, got, want, by["h3"].Reason, errs)
+		t.Fatalf("exit code %d, results %q, want %q (h3: %s)\n%s", code, got, want, by["h3"].Reason.Whole(), errs)
 	}
-	if notes := strings.Join(by["h2"].Notes, "\n"); !strings.Contains(notes, "probed again: the first probe was") || strings.Contains(notes, "lost") {
+	if notes := strings.Join(by["h2"].Notes.Whole(), "\n"); !strings.Contains(notes, "probed again: the first probe was") || strings.Contains(notes, "lost") {
 		t.Errorf("h2: %q", notes)
 	}
-	if notes := strings.Join(by["h3"].Notes, "\n"); !strings.Contains(notes, "lost the connection and reconnected") {
+	if notes := strings.Join(by["h3"].Notes.Whole(), "\n"); !strings.Contains(notes, "lost the connection and reconnected") {
 		t.Errorf("h3: %q", notes)
 	}
 	// One for everything, and the fresh login after the activation.

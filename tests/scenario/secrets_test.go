@@ -30,7 +30,7 @@ func (w *stepsWorld) secrets(t *testing.T) {
 		t.Helper()
 		got, by := w.apply(t, args, code)
 		want(t, args, got, verdicts)
-		return by["w1"].Reason
+		return by["w1"].Reason.Whole()
 	}
 	w.password(t, "one")
 	deploys(".#db", "w1 switched", 0)
@@ -72,7 +72,7 @@ func (w *stepsWorld) firstSecret(t *testing.T) {
 		before := w.database(t)
 		for range 2 {
 			_, by := w.apply(t, ".#unready", verdict.ExitFailed)
-			has(t, strings.Join(by["w1"].Notes, "\n"), "secrets from a failed deploy stay on the host: password;")
+			has(t, strings.Join(by["w1"].Notes.Whole(), "\n"), "secrets from a failed deploy stay on the host: password;")
 			want(t, "the database after a failure", w.database(t), before)
 			want(t, "out of the pool", w.drained(t), "")
 		}
@@ -107,7 +107,7 @@ func (w *stepsWorld) brokenByTheWayBack(t *testing.T) {
 	w.sh(t, w1, "echo deadly >/run/deploy-ssh-secrets/password")
 	for _, nodes := range []string{".#restarts", ".#unready", ".#unready --no-secrets"} {
 		_, by := w.apply(t, nodes, verdict.ExitFailed)
-		has(t, strings.Join(by["w1"].Notes, "\n"), "secrets and don't run: db.service")
+		has(t, strings.Join(by["w1"].Notes.Whole(), "\n"), "secrets and don't run: db.service")
 		want(t, "out of the pool after "+nodes, w.drained(t), "w1")
 		want(t, "open steps after "+nodes, w.sh(t, w1, "cut -d ' ' -f 2,4- /nix/var/deploy-ssh/steps"), "before out of the pool")
 	}

@@ -34,7 +34,7 @@ func TestSmallBootPartition(t *testing.T) {
 
 	t.Log("a rollback on a full partition leaves the menu whole, and finishes once there is room")
 	w.sh(t, w.web, "touch /boot/loader/loader.tmp; ! cat /dev/zero >/boot/fill")
-	has(t, w.ends(t, "rollback .#map", verdict.Unfinalized).Reason, "/boot is full", "left the boot menu as it is")
+	has(t, w.ends(t, "rollback .#map", verdict.Unfinalized).Reason.Whole(), "/boot is full", "left the boot menu as it is")
 	runsAndBoots("v2v3")
 	w.sh(t, w.web, "rm /boot/fill")
 	w.call(t, "rollback .#map", 0)

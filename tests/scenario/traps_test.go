@@ -32,7 +32,7 @@ func (w *wayOut) secretsWithRollback(t *testing.T) {
 		after = [ { name = "logs in"; check.run = "! grep wrong /root/started"; goBack = true; } { name = "enable"; run = "echo ran >>/root/steps"; } ];`)
 	w.sh(t, w.web, "rm /root/steps")
 	w.password(t, "wrong")
-	has(t, w.ends(t, "secrets .#map", verdict.WentBack).Reason, "logs in")
+	has(t, w.ends(t, "secrets .#map", verdict.WentBack).Reason.Whole(), "logs in")
 	want(t, "after a bad secret", w.is(t), good)
 
 	w.ends(t, "secrets .#map --no-steps", verdict.Updated)

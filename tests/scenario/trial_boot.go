@@ -56,7 +56,7 @@ func TrialBoot(ctx context.Context, w World) error {
 	}
 	if offline.Verdict != verdict.RolledBack || offline.Code != 1 {
 		return fmt.Errorf("a system without a network: %s (%s), exit code %d; want %s, exit code 1\n%s",
-			offline.Verdict, offline.Reason, offline.Code, verdict.RolledBack, offline.Stderr)
+			offline.Verdict, offline.Reason.Whole(), offline.Code, verdict.RolledBack, offline.Stderr)
 	}
 	_, _ = t.Run(ctx, "true")
 	if err := trialEnded(ctx, t, append(wantBoots, offline.Toplevel, good.Toplevel)); err != nil {

@@ -59,7 +59,7 @@ func (w *wayOut) ends(t *testing.T, args string, v verdict.Verdict) report.Resul
 	t.Helper()
 	r := w.results(t, args, v.ExitCode())["web"]
 	if r.Verdict != v {
-		t.Fatalf("%s: %s, want %s\n%s\n%q", args, r.Verdict, v, r.Reason, r.Notes)
+		t.Fatalf("%s: %s, want %s\n%s\n%q", args, r.Verdict, v, r.Reason.Whole(), r.Notes.Whole())
 	}
 	return r
 }
@@ -125,7 +125,7 @@ func (w *wayOut) secretByRollback(t *testing.T) {
 	good := w.begin(t, "", "")
 	w.password(t, "deadly")
 	w.ends(t, "apply .#map", verdict.Degraded)
-	has(t, strings.Join(w.ends(t, "rollback .#map", verdict.Updated).Notes, "\n"), "restored the secrets")
+	has(t, strings.Join(w.ends(t, "rollback .#map", verdict.Updated).Notes.Whole(), "\n"), "restored the secrets")
 	want(t, "after a bare rollback", w.is(t), good)
 
 	w.ends(t, "secrets .#map", verdict.Degraded)
@@ -162,7 +162,7 @@ func (w *wayOut) checkThatHeld(t *testing.T) {
 	good := w.begin(t, "", "")
 	w.sh(t, w.web, "touch /root/answers")
 	w.wants(t, `etc.motd = "deaf";`, `after = [ { name = "answers"; check.run = "ls /root/answers"; goBack = true; } { name = "enable"; run = "rm /root/answers"; } ];`)
-	has(t, w.ends(t, "apply .#map", verdict.WentBack).Reason, `"answers"`, "checked again before the boot entry")
+	has(t, w.ends(t, "apply .#map", verdict.WentBack).Reason.Whole(), `"answers"`, "checked again before the boot entry")
 	want(t, "the host", w.is(t), good)
 }
 
@@ -170,7 +170,7 @@ func (w *wayOut) idleRequirement(t *testing.T) {
 	w.begin(t, "", "")
 	w.wants(t, "", `after = [ { name = "answers"; check.run = "echo 502; false"; } { name = "fine"; check.run = "true"; } ];`)
 	const note = `the requirement "answers" is not met`
-	if notes := strings.Join(w.ends(t, "apply .#map", verdict.Unchanged).Notes, "\n"); !strings.Contains(notes, note) || strings.Contains(notes, "fine") {
+	if notes := strings.Join(w.ends(t, "apply .#map", verdict.Unchanged).Notes.Whole(), "\n"); !strings.Contains(notes, note) || strings.Contains(notes, "fine") {
 		t.Errorf("notes: %s", notes)
 	}
 	has(t, w.call(t, "apply .#map", 0).Stdout, note, "502")
@@ -204,14 +204,14 @@ func (w *wayOut) oldKernels(t *testing.T) {
 	w.sh(t, w.web, "cp -a /boot /boot.kept; mount -t tmpfs -o size=1m tmpfs /boot; cp -a /boot.kept/. /boot/; ! cat /dev/zero >/boot/kernels"+stale)
 	defer w.sh(t, w.web, "umount -l /boot; rm -r /boot.kept")
 	w.wants(t, `loader = "grub"; etc.motd = "same kernel";`, "")
-	has(t, w.ends(t, "apply .#map", verdict.CopyFailed).Reason, "a boot entry needs")
+	has(t, w.ends(t, "apply .#map", verdict.CopyFailed).Reason.Whole(), "a boot entry needs")
 
 	w.wants(t, `loader = "grub"; kernel = "6.14.1";`, "")
 	planned, refused := w.plans(t, ".#map", verdict.ExitFailed)["web"], w.ends(t, "apply .#map", verdict.CopyFailed)
 	want(t, "the advice of plan", planned.Next, refused.Next)
 	has(t, w.call(t, "plan .#map", verdict.ExitFailed).Stdout, "clean up", "rm /boot/kernels"+stale)
 	unchecked := w.ends(t, "apply .#map --no-check", verdict.Unfinalized)
-	has(t, unchecked.Reason, "the host's /boot is full")
+	has(t, unchecked.Reason.Whole(), "the host's /boot is full")
 	has(t, w.follow(t, unchecked.Commands, "look"), stale)
 	w.follow(t, refused.Commands, "make room")
 	has(t, w.follow(t, refused.Commands, "again"), `"switched"`)

@@ -65,7 +65,7 @@ func (d *deploy) judgeLate() (broken findings) {
 		broken.unless(d.fault.blinds && !d.struck.IsZero(), "the watch has lost a host that could be asked")
 	default:
 		died := dies && slices.Equal(d.late.Units, []string{"mortal.service"})
-		broken.unless(died || d.cut(), "the late failure has no cause: "+d.late.Reason)
+		broken.unless(died || d.cut(), "the late failure has no cause: "+d.late.Reason.Whole())
 		replacedSecret := d.before.Secret != "" && d.before.Secret != d.after.Secret
 		broken.unless(!died || !replacedSecret || d.after.Kept != "", "the host has not kept its old secret for a rollback")
 	}

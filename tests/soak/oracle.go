@@ -130,7 +130,7 @@ func (d *deploy) said() string {
 	if d.result == nil {
 		return "none"
 	}
-	return strings.Join(append([]string{string(d.result.Verdict), d.result.Reason}, d.result.Notes...), "; ")
+	return strings.Join(append([]string{string(d.result.Verdict), d.result.Reason.Whole()}, d.result.Notes.Whole()...), "; ")
 }
 
 // judge returns the promises that the deploy has broken.
@@ -157,7 +157,7 @@ func (d *deploy) judge() (broken findings) {
 
 	must(after.Boots != "" || after.Busy, "the default boot entry starts no system")
 	must(!rebooted || cut || d.way == reboot, "the host has rebooted, and nobody has asked for that")
-	lastResort := rebooted && d.result != nil && strings.Contains(d.result.Reason, "rebooted as a last resort")
+	lastResort := rebooted && d.result != nil && strings.Contains(d.result.Reason.Whole(), "rebooted as a last resort")
 	must(!lastResort || d.fault.outlastsRollback, "the host has rebooted as a last resort, although a rollback could have worked")
 	must(!d.wanted(after.Boots) || started || !triesFirst, "the host boots a system whose service has never started")
 	startedByPowerCut := cut && d.way == rollback && d.wanted(before.Boots)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
@@ -21,7 +22,7 @@ func TestOracle(t *testing.T) {
 	before := state{Boot: "a", Runs: old, Boots: old, Profile: old, Secret: "s1", Started: "1 s1", Front: "s1", Dumped: old, Active: true, InPool: true}
 	done := state{Boot: "a", Runs: next, Boots: next, Profile: next, Secret: "s2", Started: "2 s2", Front: "s2", Dumped: next, Pooled: next, Active: true, InPool: true}
 	overtaken := func(d *deploy) {
-		d.struck, d.before.Busy, d.result.Reason = time.Time{}, true, "an earlier deploy was not confirmed in time"
+		d.struck, d.before.Busy, d.result.Reason = time.Time{}, true, message.Of("an earlier deploy was not confirmed in time")
 	}
 	power := func(d *deploy) { d.fault.reboots, d.after.Boot, d.after.Secret, d.after.Active = true, "b", "", false }
 	// The ways: a host after its reboot, one after a rollback, which keeps its secret, and one that a stop rule has halted.
@@ -37,14 +38,14 @@ func TestOracle(t *testing.T) {
 			}
 		}
 	}
-	stopped := func(d *deploy) { d.struck, d.otherFailed, d.result.Reason = time.Time{}, true, stopRule }
+	stopped := func(d *deploy) { d.struck, d.otherFailed, d.result.Reason = time.Time{}, true, message.Of(stopRule) }
 	says := func(reason, meaning, next string) func(*deploy) {
-		return func(d *deploy) { d.result.Reason, d.result.Meaning, d.result.Next = reason, meaning, next }
+		return func(d *deploy) { d.result.Reason, d.result.Meaning, d.result.Next = message.Of(reason), meaning, next }
 	}
 	lastResort := func(name string) func(*deploy) {
 		return func(d *deploy) {
 			d.fault = faults[slices.IndexFunc(faults, func(f fault) bool { return f.name == name })]
-			d.after.Boot, d.result.Reason = "b", "it rebooted as a last resort"
+			d.after.Boot, d.result.Reason = "b", message.Of("it rebooted as a last resort")
 		}
 	}
 	const oldEntry = "A reboot starts the previous system."
@@ -74,13 +75,13 @@ func TestOracle(t *testing.T) {
 		{verdict.Unreachable, before, func(d *deploy) { d.struck = time.Time{} }, "without a fault"},
 		{verdict.Unreachable, before, func(d *deploy) { d.after.Boots = "" }, "starts no system"},
 		{verdict.BeforeFailed, before, func(d *deploy) { d.after.InPool = false }, "not undone"},
-		{verdict.BeforeFailed, before, func(d *deploy) { d.after.InPool, d.result.Reason = false, "NOT UNDONE" }, ""},
+		{verdict.BeforeFailed, before, func(d *deploy) { d.after.InPool, d.result.Reason = false, message.Of("NOT UNDONE") }, ""},
 		{verdict.BeforeFailed, before, func(d *deploy) { d.after.Dumped, d.result.HostChanged = next, verdict.No }, "denies it"},
 		{verdict.BeforeFailed, before, func(d *deploy) { d.after.Dumped, d.result.HostChanged = next, verdict.Maybe }, ""},
 		{verdict.WentBack, before, func(d *deploy) { d.after.Started = "1 s2" }, "old secret"},
 		{verdict.Superseded, before, func(d *deploy) { overtaken(d); d.before.Busy = false }, "without a fault"},
 		{verdict.Superseded, before, overtaken, ""},
-		{verdict.Superseded, before, func(d *deploy) { overtaken(d); d.result.Reason = "somebody else" }, "without a fault"},
+		{verdict.Superseded, before, func(d *deploy) { overtaken(d); d.result.Reason = message.Of("somebody else") }, "without a fault"},
 		{verdict.Superseded, done, overtaken, "runs the new"},
 		{verdict.RolledBack, done, nil, "runs the new"},
 		{verdict.Degraded, before, nil, "doesn't run the new"},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 const recordSchemaFile = "docs/reference/records.schema.json"
@@ -57,6 +58,8 @@ func (b schemaBuilder) value(t reflect.Type) (jsonSchema, error) {
 	switch t {
 	case reflect.TypeFor[time.Time]():
 		return jsonSchema{Type: "string", Format: "date-time"}, nil
+	case reflect.TypeFor[message.Text]():
+		return jsonSchema{Type: "string"}, nil
 	case reflect.TypeFor[[]byte]():
 		return jsonSchema{Type: "string", Encoding: "base64"}, nil
 	}

@@ -26,7 +26,7 @@ var asInADeploy = strings.NewReplacer(
 
 // TextOf is all that a result says in words.
 func TextOf(r report.Result) string {
-	return strings.Join(append([]string{asInADeploy.Replace(r.Meaning), r.Next, r.Reason}, r.Notes...), "\n")
+	return strings.Join(append([]string{asInADeploy.Replace(r.Meaning), r.Next, r.Reason.Whole()}, r.Notes.Whole()...), "\n")
 }
 
 func (h hearing) says(phrases ...string) bool {
@@ -158,7 +158,7 @@ var oracleClaims = []oracleClaim{
 	inWords(func(h hearing) bool { return !h.did(didSetProfile | didMakeEntry) }, "boot entry was not touched", "boot entry were not touched"),
 	inWords(func(h hearing) bool { return !h.did(didMakeEntry) }, "the boot entry was not made"),
 	inWords(func(h hearing) bool {
-		return !h.did(didMakeEntry) || h.says("unless the reason says otherwise") && strings.Contains(h.Reason, "boot")
+		return !h.did(didMakeEntry) || h.says("unless the reason says otherwise") && strings.Contains(h.Reason.Whole(), "boot")
 	}, "boot entry is the old one"),
 	inWords(func(h hearing) bool { return !h.did(didActivate) }, "nothing was activated"),
 	inWords(func(h hearing) bool { return !h.wrote() || h.Verdict == verdict.WrongHost && h.seemsAnother() }, "host was not changed", "host was not touched", "nothing was written", "nothing was changed", "before anything was changed", "before the host was changed"),
@@ -207,7 +207,7 @@ var oracleClaims = []oracleClaim{
 	inWords(func(h hearing) bool { return h.m.turnedAway || !h.is.letsIn }, "new ssh logins fail"),
 	inWords(func(h hearing) bool {
 		named := func(s State) bool {
-			return slices.ContainsFunc(s.FailedUnits, func(unit string) bool { return strings.Contains(h.Reason, unit) }) || h.m.FlawOf(s.Running) == FlawStops
+			return slices.ContainsFunc(s.FailedUnits, func(unit string) bool { return strings.Contains(h.Reason.Whole(), unit) }) || h.m.FlawOf(s.Running) == FlawStops
 		}
 		// After a rollback they are those of the new system.
 		return named(h.is) || (h.Verdict == verdict.WentBack && h.ever(func(s Snapshot) bool { return named(s.State) }))

@@ -94,7 +94,7 @@ func (s *Site) hear(h hearing) (known []string) {
 		untruth := string(h.Verdict) + ": " + c.name
 		known = append(known, untruth)
 		s.t.Errorf("untrue: %s\n%s", untruth, fmt.Sprintf("%s: %s\nmeaning: %s\nnext: %s\nnotes: %q\nfrom %+v to %+v\nprofiles: %s\nthe machine was %+v\nand is %+v\nno login since: %s\ncalls: %s",
-			h.Node, h.Reason, h.Meaning, h.Next, h.Notes, h.From, h.To, h.profileVerdicts(), h.first, h.is, m.untested, strings.Join(slices.Compact(slices.Clone(s.NodeCalls[h.Node])), ", ")))
+			h.Node, h.Reason.Whole(), h.Meaning, h.Next, h.Notes.Whole(), h.From, h.To, h.profileVerdicts(), h.first, h.is, m.untested, strings.Join(slices.Compact(slices.Clone(s.NodeCalls[h.Node])), ", ")))
 	}
 	return known
 }

@@ -160,7 +160,7 @@ func (m *Machine) attempt(p *Profile, r *ProfileRun, pkg string, generation int,
 	} else {
 		p.generation = generation
 	}
-	p.Active, r.log = "", append(r.log, "activating "+pkg)
+	p.Active, r.log = "", append(r.log, "activating "+pkg+" "+Private)
 	if r.by != nil {
 		r.by.deeds |= didProfile
 		r.by.activatedProfiles = append(r.by.activatedProfiles, p)

@@ -165,14 +165,14 @@ func (m *Machine) try(r *supervisedRun) {
 func (m *Machine) activate(r *supervisedRun) {
 	flaw, takes := m.FlawOf(r.toplevel), m.SwitchTime
 	if flaw == FlawCheck && !r.vars.is("no_check") {
-		r.log = "Pre-switch check 'disk' failed\nPre-switch checks failed\n"
+		r.log = Private + "\nPre-switch check 'disk' failed\nPre-switch checks failed\n"
 		r.end(1, "reached "+m.Running+"\n")
 		return
 	}
 	r.locks, r.log, m.halfway = true, "activating the configuration...\n", false
 	r.did(didActivate)
 	if flaw == FlawEarly {
-		r.log += "Failed to run activate script\n"
+		r.log += "Failed to run activate script " + Private + "\n"
 		r.end(2, "reached "+m.Running+"\n")
 		return
 	}
@@ -199,9 +199,9 @@ func (m *Machine) activate(r *supervisedRun) {
 		case flaw == FlawKilled:
 			status, m.halfway = 137, true
 		case flaw == FlawSnippet:
-			status, r.log = 2, r.log+"Activation script snippet 'users' failed (1)\n"
+			status, r.log = 2, r.log+Private+"\nActivation script snippet 'users' failed (1)\n"
 		case flaw == FlawSecret:
-			status, r.log = 4, r.log+"Activation script snippet 'secrets' failed (1)\nwarning: the following units failed: app.service\n"
+			status, r.log = 4, r.log+Private+"\nActivation script snippet 'secrets' failed (1)\nwarning: the following units failed: app.service\n"
 		case len(m.FailedUnits) > 0:
 			status, r.log = 4, r.log+"warning: the following units failed: "+strings.Join(m.FailedUnits, ", ")+"\n"
 		}
@@ -234,7 +234,7 @@ func (m *Machine) makeEntry(r *supervisedRun) {
 	r.locks = true
 	m.After(m.InstallTime, func() {
 		if m.LoaderFails {
-			r.log = "Failed to install bootloader\n"
+			r.log = Private + "\nFailed to install bootloader\n"
 			r.end(1, "")
 			return
 		}

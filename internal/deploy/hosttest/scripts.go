@@ -248,7 +248,11 @@ func (m *Node) understand(script remotetest.Script, f *factLines, status *int, o
 	case "compare/storefiles/storefiles.sh": // it has no files to compare
 		return "survey", func() { *status = 127 }
 	case "verdict/diagnosis/journal.sh":
-		return "journal", func() {}
+		return "journal", func() {
+			for unit := range strings.FieldsSeq(vars["units"]) {
+				fmt.Fprintf(f, "unit %s\n{\"MESSAGE\":%q,\"PRIORITY\":\"3\",\"_PID\":\"1\",\"UNIT_RESULT\":\"signal\"}\n", unit, Private)
+			}
+		}
 	case "compare/storefiles/facts.sh":
 		return "", func() { f.WriteString("end\n") }
 	case "verdict/diagnosis/room.sh":

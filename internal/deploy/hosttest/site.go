@@ -154,3 +154,6 @@ func (s *Site) Actor(a action.Actor) Steps { return Steps{s.Nodes[a.Node.Name], 
 func (s *Site) Placer(n nodemap.Node, set *placement.Set) Secrets {
 	return Secrets{s.Nodes[n.Name], set}
 }
+
+// Private is in all that the programs on a simulated host print, so that a test can find their words where they don't belong.
+const Private = "PRIVATE"

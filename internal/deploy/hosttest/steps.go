@@ -15,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // Steps asks and acts on a node of a site.
@@ -68,7 +69,7 @@ func (h Steps) answers(checks []nodemap.Check) (answers []steps.Answer) {
 		}
 		name := check.Run.Words[1]
 		holds, known := h.Checks[name]
-		answer := steps.Answer{Holds: holds, Saw: map[bool]string{true: "yes", false: "no"}[holds]}
+		answer := steps.Answer{Holds: holds, Saw: map[bool]string{true: "yes", false: "no " + Private}[holds]}
 		if !known {
 			answer = steps.Answer{Err: errors.New("no answer")}
 		}
@@ -173,7 +174,7 @@ func (h Steps) act(step nodemap.Step) error {
 		h.Disconnected, h.Gone = true, step.Run.Words[0] == "vanish"
 		return &remote.Error{Kind: remote.Lost, Doing: "vanish", Words: "gone"}
 	case "fail":
-		return errors.New("exit status 1")
+		return message.Quoting("exit status 1", Private)
 	default:
 		panic(fmt.Sprintf("the host in memory does not know the action %v", step.Run.Words))
 	}
@@ -186,7 +187,7 @@ func (h Steps) Undo(ctx context.Context, step nodemap.Step, output io.Writer) (e
 	}
 	undo := func() error {
 		if h.Checks["stuck"] {
-			return errors.New("exit status 2")
+			return message.Quoting("exit status 2", Private)
 		}
 		h.Checks[step.Name], h.undone = false, append(h.undone, step.Name)
 		if h.stays = slices.DeleteFunc(h.stays, func(name string) bool { return name == step.Name }); !h.Disconnected {

@@ -97,6 +97,7 @@ func (m *Machine) startTrial() {
 	switch flaw := m.FlawOf(t.Staged); {
 	case t.timer == 0 || flaw == FlawNoBoot:
 	case flaw == FlawPanics:
+		t.log += "error " + Private + "\n"
 		m.After(m.RebootTime+7*time.Second, m.Reboot)
 	case flaw == FlawUpgrades:
 		t.log = "own-switch yes\n"
@@ -115,6 +116,7 @@ func (m *Machine) startPrevious() {
 		m.After(m.RebootTime+10*time.Second, func() { t.chain = nil })
 	case t.timer == 0 || flaw == FlawNoBoot:
 	case flaw == FlawPanics:
+		t.log += "error " + Private + "\n"
 		m.After(m.RebootTime+7*time.Second, m.Reboot)
 	default:
 		t.log += "previous-failed it had no default route\n"

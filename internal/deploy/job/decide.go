@@ -66,9 +66,7 @@ type Plan struct {
 
 	// Detail and Notes describe the host for the operator.
 	Detail string
-	Notes  []string
-	// Messages are those of the notes that have a kind.
-	Messages message.List
+	Notes  message.Notes
 	// End, if not nil, leaves the host alone: it is refused, or there is nothing to do.
 	End *verdict.Decision
 }
@@ -115,7 +113,7 @@ func Decide(j Job, k Known) *Plan {
 	}
 	p.spareIfUntouched()
 	p.End = cmp.Or(p.unclearRun(), p.End)
-	if why := p.movedSincePlan(); why != "" {
+	if why := p.movedSincePlan(); why != nil {
 		p.End, p.Detail, p.Notes = ends(verdict.Stale, why), "", nil
 	}
 	if what, _ := p.Awaited(); what != "" {
@@ -161,7 +159,10 @@ func (p *Plan) asWanted() string {
 func (p *Plan) admit() *verdict.Decision {
 	h := p.Host
 	if p.Goal != GoalSecrets {
-		p.note(h.InstallerNote(), wentBack(h))
+		p.note(h.InstallerNote())
+		if note := wentBack(h); note != nil {
+			p.Notes = append(p.Notes, note)
+		}
 		if !p.Activates { // only an activation confirms
 			p.note(verdict.PendingReturn(h))
 		}
@@ -211,18 +212,18 @@ func (p *Plan) admit() *verdict.Decision {
 
 // note adds those of the texts that are not empty.
 func (p *Plan) note(texts ...string) {
-	p.Notes = append(p.Notes, slices.DeleteFunc(texts, func(text string) bool { return text == "" })...)
+	p.Notes = p.Notes.Add(texts...)
 }
 
 // wentBack reports that the host returned to its old system because nobody confirmed a new one.
 // The deployer of that run may have been gone by then. After a later activation it is no news.
-func wentBack(h host.Host) string {
+func wentBack(h host.Host) message.Text {
 	back := h.LastRollback()
 	if back == nil {
 		return h.RescueNote()
 	}
 	note := "before this run, the host rolled back by itself because deploy-ssh couldn't log in after a switch (run " + back.ID + ")"
-	return strings.Join(append([]string{note}, h.RescueOf(back.ID).Events...), "; ")
+	return message.Of(note, h.RescueOf(back.ID).Story("; ").After("; "))
 }
 
 func (p *Plan) describeDifference() string {

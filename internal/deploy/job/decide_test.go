@@ -137,12 +137,12 @@ func TestWentBackIsNewsUntilTheNextActivation(t *testing.T) {
 	var h host.Host
 	h.Running = "/old"
 	h.Runs = []host.Run{{ID: "1", Name: "test", State: "ended", System: "/new"}, {ID: "1", Name: "back", State: "ended", System: "/old"}}
-	if note := wentBack(h); note == "" {
-		t.Errorf("right after the host rolled back: %q", note)
+	if note := wentBack(h); note == nil {
+		t.Errorf("right after the host rolled back: %q", note.Whole())
 	}
 	h.Runs = append(h.Runs, host.Run{ID: "2", Name: "test", State: "ended", System: "/old"})
-	if note := wentBack(h); note != "" {
-		t.Errorf("after a later deploy: %q", note)
+	if note := wentBack(h); note != nil {
+		t.Errorf("after a later deploy: %q", note.Whole())
 	}
 }
 
@@ -168,7 +168,7 @@ func TestStale(t *testing.T) {
 	} {
 		got := ""
 		if end := decide(Options{Planned: tt.planned}, running(tt.runs)).End; end != nil && end.Verdict == verdict.Stale {
-			got = end.Reason
+			got = end.Reason.Whole()
 		}
 		if (got == "") != (tt.want == "") || !strings.Contains(got, tt.want) {
 			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)

@@ -61,19 +61,14 @@ func (r Returns) Downgrades(s Services) Downgrades {
 // DataStays ends a line about a downgrade.
 const DataStays = "; data is not rolled back"
 
-// Lines tell the operator.
-func (d Downgrades) Lines() []string {
+// Lines name the downgrades that were found.
+func (d Downgrades) Lines() (all message.Notes) {
 	if d.Failure != "" {
-		return append([]string{"could not check for downgrades of services with data: " + d.Failure}, d.Messages().Strings()...)
+		all = all.Add("could not check for downgrades of services with data: " + d.Failure)
 	}
-	return d.Messages().Strings()
-}
-
-// Messages name the downgrades that were found.
-func (d Downgrades) Messages() (all message.List) {
 	add := func(what string, downgrades []upgrade.Upgrade, end string) {
 		if len(downgrades) > 0 {
-			all = append(all, message.Message{Kind: message.Downgrade, Text: what + " " + upgrade.List(downgrades) + end})
+			all = append(all, message.Of(message.Message{Kind: message.Downgrade, Text: what + " " + upgrade.List(downgrades) + end}))
 		}
 	}
 	add("this downgrades", d.Made, DataStays)

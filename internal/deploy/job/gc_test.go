@@ -56,7 +56,7 @@ func TestCollection(t *testing.T) {
 		if c.End != nil {
 			got = string(c.End.Verdict)
 		} else if c.Blocked != nil {
-			got += " " + c.Blocked.Reason
+			got += " " + c.Blocked.Reason.Whole()
 		} else {
 			got += " " + c.Note
 		}

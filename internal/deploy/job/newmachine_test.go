@@ -11,8 +11,8 @@ import (
 func TestInstallerIsNamedButNotRefused(t *testing.T) {
 	for _, isInstaller := range []bool{true, false} {
 		p := decide(Options{}, usable(func(h *host.Host) { h.RunsInstaller = isInstaller }))
-		if p.End != nil || strings.Contains(fmt.Sprint(p.Notes), "nixos-anywhere") != isInstaller {
-			t.Errorf("installer: %v; the plan ends with %v, and notes %v", isInstaller, p.End, p.Notes)
+		if p.End != nil || strings.Contains(fmt.Sprint(p.Notes.Whole()), "nixos-anywhere") != isInstaller {
+			t.Errorf("installer: %v; the plan ends with %v, and notes %v", isInstaller, p.End, p.Notes.Whole())
 		}
 	}
 }

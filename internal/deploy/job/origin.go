@@ -95,8 +95,7 @@ func (p *Plan) overwrites() *verdict.Decision {
 
 // noteReplaced adds a note about work that this deploy may undo.
 func (p *Plan) noteReplaced(text string) {
-	p.note(text)
-	p.Messages = append(p.Messages, message.Message{Kind: message.ReplacedWork, Text: text})
+	p.Notes = append(p.Notes, message.Of(message.Message{Kind: message.ReplacedWork, Text: text}))
 }
 
 // replacedProfiles are the records of the profiles that this deploy replaces, by name. Only those with a revision can be compared.

@@ -249,7 +249,7 @@ func TestNodesThatAreNotContacted(t *testing.T) {
 	builtOn := func(machine, want string) move {
 		return question("reason", func(p *job.Plan) string {
 			p.BuildHost = machine
-			return cmp.Or(p.Foregone(nothing), &verdict.Decision{}).Reason
+			return cmp.Or(p.Foregone(nothing), &verdict.Decision{}).Reason.Whole()
 		})(want)
 	}
 	situations{

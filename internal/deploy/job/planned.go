@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -21,10 +22,10 @@ func (p *Plan) Describe(out *report.Planned, goesOn bool) {
 	out.SameBootParts = p.Host.Running == p.ToRun()
 	out.WantedSpecialisation = p.Variant.Name
 	if p.InstallBootloader && goesOn {
-		out.Warnings = append(out.Warnings, "the boot loader itself would be installed anew")
+		out.Warnings = out.Warnings.Add("the boot loader itself would be installed anew")
 	}
-	out.Warnings = append(out.Warnings, warnings(p.Host, p.Assessment)...)
-	out.Warnings = append(out.Warnings, p.BackupWarnings()...)
+	out.Warnings = out.Warnings.Add(warnings(p.Host, p.Assessment)...)
+	out.Warnings = out.Warnings.Add(p.BackupWarnings()...)
 	out.BootEntryUnreadable = slices.ContainsFunc(verdict.Differences(p.ToRun(), p.ToBoot(), p.Host), func(d verdict.Difference) bool {
 		return d.Kind == verdict.EntryUnreadable
 	})
@@ -42,7 +43,7 @@ func (p *Plan) DescribeReboot(out *report.Planned) {
 			out.DuringReboot = append(out.DuringReboot, steps.Planned{Name: step.Name, Part: steps.DuringReboot, State: steps.Runs, Why: step.Why, Command: steps.DescribeAction(step)})
 		}
 	case p.RebootMode != nodemap.RebootNever && !out.Built && p.Host.Running != p.ToRun():
-		out.Warnings = append(out.Warnings, "the host may reboot: that is not known until the system is built")
+		out.Warnings = out.Warnings.Add("the host may reboot: that is not known until the system is built")
 	}
 }
 
@@ -82,28 +83,28 @@ func warnings(h host.Host, a verdict.Assessment) []string {
 }
 
 // movedSincePlan says how the host has changed since the applied plan was made; empty if it hasn't, or if no plan is applied.
-func (p *Plan) movedSincePlan() string {
+func (p *Plan) movedSincePlan() message.Text {
 	if p.Planned == nil {
-		return ""
+		return nil
 	}
 	planned, ok := p.Planned[p.Node.Name]
 	switch secrets := secretsMoved(planned.Secrets, p.changedSecrets()); {
 	case !ok:
-		return "the node is not in the plan"
+		return message.Of("the node is not in the plan")
 	case planned.Now == nil:
-		return "the plan has not seen this host: " + strings.TrimSuffix(string(planned.Verdict)+": "+planned.Reason, ": ")
+		return message.Of("the plan has not seen this host: "+string(planned.Verdict), planned.Reason.After(": "))
 	case secrets != "":
-		return secrets
+		return message.Of(secrets)
 	case p.Rollback != nil && p.Destination.System != planned.Wanted:
-		return fmt.Sprintf("it would roll back to %s (in the plan: %s)", cmp.Or(p.Destination.System, "no generation"), planned.Wanted)
+		return message.Of(fmt.Sprintf("it would roll back to %s (in the plan: %s)", cmp.Or(p.Destination.System, "no generation"), planned.Wanted))
 	case p.Rollback != nil && len(planned.Profiles) == 1 && p.profileRollback(p.Host.ProfileNamed(planned.Profiles[0].Name)).to.System != planned.Profiles[0].Wanted:
-		return "its profile " + planned.Profiles[0].Name + " would roll back to another generation than in the plan"
+		return message.Of("its profile " + planned.Profiles[0].Name + " would roll back to another generation than in the plan")
 	case planned.TrialBoot != nil && planned.TrialBoot.Protection == report.TrialFull && p.Trial.Unprotected != "":
-		return "the plan has a trial boot, but now " + p.unprotectedNote()
+		return message.Of("the plan has a trial boot, but now " + p.unprotectedNote())
 	// A host that is as wanted by now stays as it is, whoever changed it. So a plan that was applied
 	// in part can be applied again. It must be the same machine.
 	case p.AsWanted != "" && (p.End == nil || p.End.Verdict.Good()) && planned.Now.MachineID == p.Host.MachineID:
-		return ""
+		return nil
 	}
 	then := host.Host{State: planned.Now.State, Identity: planned.Now.Identity}
 	// An interrupted deploy of the same system has finished its switch since the plan, and the host will roll back unless we go on.
@@ -111,7 +112,7 @@ func (p *Plan) movedSincePlan() string {
 	if p.Host.Running == p.ToRun() && slices.ContainsFunc(p.Host.Runs, awaitsLogin) {
 		then.Running = p.Host.Running
 	}
-	return verdict.Moved(then, p.Host)
+	return message.Of(verdict.Moved(then, p.Host))
 }
 
 // secretsMoved says which secrets of the host differ in another way than in the plan. Those that are as wanted by now stay.

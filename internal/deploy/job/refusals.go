@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -128,13 +129,13 @@ func (j *Job) Foregone(p Preamble) *verdict.Decision {
 	case j.BringsSystem() && j.Goal.ChangesHosts() && !j.NoSteps && j.Node.PutAmongSecrets() != "":
 		return refuses(j.Node.PutAmongSecrets(), cause.Unhonoured)
 	case p.Unbuilt != nil && !p.Elsewhere:
-		return ends(verdict.BuildFailed, p.Unbuilt.Error())
+		return ends(verdict.BuildFailed, p.Unbuilt)
 	case p.Offline != "":
 		return ends(verdict.Skipped, p.Offline)
 	case j.Planned[j.Node.Name].Verdict == verdict.Skipped:
 		return ends(verdict.Skipped, "the host was offline when the plan was made; make a new plan for it")
 	case p.Unbuilt != nil:
-		return &verdict.Decision{Verdict: verdict.BuildFailed, Reason: p.Unbuilt.Error(), Cause: cause.Of(p.Unbuilt), Notes: []string{"its build host is " + j.BuildHost}}
+		return &verdict.Decision{Verdict: verdict.BuildFailed, Reason: message.Of(p.Unbuilt), Cause: cause.Of(p.Unbuilt), Notes: []string{"its build host is " + j.BuildHost}}
 	case j.Goal == GoalBuild && j.BuildHost != "":
 		return ends(verdict.Staged, "built on "+j.BuildHost)
 	case p.Outdated != "":
@@ -149,10 +150,10 @@ func (j *Job) Foregone(p Preamble) *verdict.Decision {
 	return nil
 }
 
-func ends(v verdict.Verdict, reason string) *verdict.Decision {
-	return &verdict.Decision{Verdict: v, Reason: reason}
+func ends(v verdict.Verdict, reason ...any) *verdict.Decision {
+	return new(v.Because(reason...))
 }
 
 func refuses(reason string, kind cause.Kind) *verdict.Decision {
-	return &verdict.Decision{Verdict: verdict.Refused, Reason: reason, Cause: cause.Cause{Kind: kind}}
+	return &verdict.Decision{Verdict: verdict.Refused, Reason: message.Of(reason), Cause: cause.Cause{Kind: kind}}
 }

@@ -180,7 +180,7 @@ var (
 	is      = question("verdict", func(p *job.Plan) verdict.Verdict { return verdictOf(p.End) })
 	goesOn  = is("")
 	because = question("cause", func(p *job.Plan) cause.Kind { return p.End.Cause.Kind })
-	noNotes = question("notes", func(p *job.Plan) string { return strings.Join(p.Notes, "\n") })("")
+	noNotes = question("notes", func(p *job.Plan) string { return strings.Join(p.Notes.Whole(), "\n") })("")
 	actions = question("actions", func(p *job.Plan) string { return fmt.Sprint(p.Actions()) })
 	phases  = question("phases after the probe", func(p *job.Plan) string {
 		var names []string
@@ -199,7 +199,7 @@ func omits(text string) move  { return mentions(text, false) }
 func mentions(text string, want bool) move {
 	return func(w *world) {
 		p := w.plan()
-		told := fmt.Sprintln(p.Detail, p.Notes, p.End, described(p).Warnings)
+		told := fmt.Sprintln(p.Detail, p.Notes.Whole(), p.End, described(p).Warnings.Whole())
 		if strings.Contains(told, text) != want {
 			w.t.Errorf("mentions %q: want %t in %s", text, want, told)
 		}

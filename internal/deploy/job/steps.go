@@ -119,7 +119,7 @@ func (p *Plan) Unmet() *verdict.Decision {
 			return ends(verdict.Stale, why)
 		}
 	}
-	if why := steps.Refusal(now); why != "" {
+	if why := steps.Refusal(now); why != nil {
 		return ends(verdict.Unmet, why)
 	}
 	return nil

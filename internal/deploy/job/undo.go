@@ -7,6 +7,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -53,17 +54,17 @@ func (p *Plan) unclearRun() *verdict.Decision {
 	decision, name := p.Rollback.Decision, p.Rollback.Evidence.Given.ID
 	end := refuses("neither this machine's reports nor the hosts that answered have the run "+name, decision.Refusal)
 	if decision.Refusal == cause.NewerRun {
-		end.Reason = "this machine's last run, " + name + ", is not the last deploy"
+		end.Reason = message.Of("this machine's last run, " + name + ", is not the last deploy")
 	} else if name == "" {
-		end.Reason = "this machine has no report of a deploy of this map that changed a host"
+		end.Reason = message.Of("this machine has no report of a deploy of this map that changed a host")
 	}
 	switch newest := decision.Newest; {
 	case newest.ID == "":
 	case newest.Selected == "": // it has another name on each host
-		end.Reason += fmt.Sprintf("; an earlier release deployed last, on %s; to undo that, leave out --run", report.When(newest.Time))
+		end.Reason = message.Of(end.Reason, fmt.Sprintf("; an earlier release deployed last, on %s; to undo that, leave out --run", report.When(newest.Time)))
 	default:
 		end.Cause.Subject = newest.ID
-		end.Reason += fmt.Sprintf("; the newest run is %s of %s, as %s shows", newest.ID, report.When(newest.Time), newest.Node)
+		end.Reason = message.Of(end.Reason, fmt.Sprintf("; the newest run is %s of %s, as %s shows", newest.ID, report.When(newest.Time), newest.Node))
 	}
 	return end
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -153,19 +154,19 @@ func (p *Plan) Compare(s Services) Comparison {
 }
 
 // UpgradeWarnings are what the operator should hear before the activation.
-func (p *Plan) UpgradeWarnings() []string {
+func (p *Plan) UpgradeWarnings() message.Notes {
 	c := p.Comparison
 	if p.Rollback == nil {
 		downgrades := slices.DeleteFunc(slices.Clone(c.Brought), func(u upgrade.Upgrade) bool { return u.Before == "" || !u.Downgrade })
-		return append(Downgrades{Made: downgrades}.Lines(), p.BackupWarnings()...)
+		return Downgrades{Made: downgrades}.Lines().Add(p.BackupWarnings()...)
 	}
 	if c.Failure != "" {
-		return []string{"could not check what this downgrades: " + c.Failure}
+		return message.Each("could not check what this downgrades: " + c.Failure)
 	}
 	downgrades, upgrades := p.RollbackChanges()
 	warnings := Downgrades{Made: downgrades}.Lines()
 	if len(upgrades) > 0 {
-		warnings = append(warnings, "this upgrades "+upgrade.List(upgrades))
+		warnings = warnings.Add("this upgrades " + upgrade.List(upgrades))
 	}
 	return warnings
 }
@@ -193,7 +194,7 @@ func (p *Plan) DescribeUpgrades(out *report.Planned) {
 		return
 	}
 	if p.Comparison.Failure != "" {
-		out.Warnings = append(out.Warnings, "could not check for upgrades: "+p.Comparison.Failure)
+		out.Warnings = out.Warnings.Add("could not check for upgrades: " + p.Comparison.Failure)
 	}
 	out.Upgrades = p.Comparison.Upgrades
 	out.RunsAlready = slices.DeleteFunc(slices.Clone(out.Upgrades), func(u upgrade.Upgrade) bool {

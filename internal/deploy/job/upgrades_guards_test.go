@@ -128,7 +128,7 @@ func TestWhatAPlanSaysAboutUpgrades(t *testing.T) {
 	skipped := func(p *Plan) { p.Steps = map[string]steps.Seen{"health": {Guard: &steps.Answer{}}} }
 	const wouldDowngrade = ` has autoRollback = true, so a failure would downgrade db 2 → 1; "unless-upgraded" prevents that`
 	downgrades := func(u upgrade.Upgrade) string {
-		return strings.Join(Downgrades{Made: []upgrade.Upgrade{u}}.Lines(), "; ")
+		return strings.Join(Downgrades{Made: []upgrade.Upgrade{u}}.Lines().Whole(), "; ")
 	}
 	for name, c := range map[string]struct {
 		plan *Plan
@@ -159,16 +159,16 @@ func TestWhatAPlanSaysAboutUpgrades(t *testing.T) {
 	} {
 		var out report.Planned
 		c.plan.DescribeUpgrades(&out)
-		said := append(out.Warnings, out.Alerts...)
+		said := out.Warnings.Add(out.Alerts...)
 		for _, u := range out.RunsAlready {
-			said = append(said, fmt.Sprint("runs ", u.Service))
+			said = said.Add(fmt.Sprint("runs ", u.Service))
 		}
-		if got := strings.Join(said, "; "); got != c.want {
+		if got := strings.Join(said.Whole(), "; "); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
-	if got := planFromGoodSystem(dbUpgrade, dbDowngrade, upgrade.Upgrade{After: "2", Downgrade: true}).changed(failure).UpgradeWarnings(); strings.Join(got, "; ") != downgrades(dbDowngrade) {
-		t.Errorf("a deploy warns only of its downgrades, got %q", got)
+	if got := planFromGoodSystem(dbUpgrade, dbDowngrade, upgrade.Upgrade{After: "2", Downgrade: true}).changed(failure).UpgradeWarnings(); strings.Join(got.Whole(), "; ") != downgrades(dbDowngrade) {
+		t.Errorf("a deploy warns only of its downgrades, got %q", got.Whole())
 	}
 }
 

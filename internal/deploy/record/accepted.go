@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -13,7 +14,7 @@ const acceptedNote = "accepted: "
 func (f *finding) accepts(r *Record, d verdict.Decision) bool {
 	accepted := d.Verdict == verdict.Degraded && r.job.AcceptDegraded
 	if accepted {
-		f.note(acceptedNote + d.Reason)
+		f.quote(acceptedNote, d.Reason)
 		f.accepted = d.Units
 	}
 	return accepted
@@ -21,19 +22,25 @@ func (f *finding) accepts(r *Record, d verdict.Decision) bool {
 
 // withoutAccepted takes the units whose failure is accepted already out of later notes about failures: each phase finds
 // them failed again.
-func (r *Record) withoutAccepted(notes []string) []string {
+func (r *Record) withoutAccepted(notes message.Notes) message.Notes {
 	var known []string
 	for _, e := range r.entries {
 		known = append(known, e.accepted...)
 	}
+	if len(known) == 0 {
+		return notes
+	}
 	var f finding
 	for _, note := range notes {
-		if reason, ok := strings.CutPrefix(note, acceptedNote); ok {
-			note = prefixed(acceptedNote, withoutUnits(reason, known))
-		} else if strings.HasPrefix(note, verdict.StillFailing) {
-			note = withoutUnits(note, known)
-		}
-		f.note(note)
+		f.quote(note.Edit(func(note string) string {
+			if reason, ok := strings.CutPrefix(note, acceptedNote); ok {
+				return prefixed(acceptedNote, withoutUnits(reason, known))
+			}
+			if strings.HasPrefix(note, verdict.StillFailing) {
+				return withoutUnits(note, known)
+			}
+			return note
+		}))
 	}
 	return f.notes
 }

@@ -8,7 +8,7 @@ import (
 )
 
 func TestAcceptedUnitsInLaterNotes(t *testing.T) {
-	notes := question("notes", func(w *world) string { return strings.Join(w.r.Notes()[1:], "\n") })
+	notes := question("notes", func(w *world) string { return strings.Join(w.r.Notes()[1:].Whole(), "\n") })
 	situations{
 		"another unit fails too":  {then(record.Note("accepted: failed: app.service; down: db.service")), notes("accepted: down: db.service")},
 		"a failure names no unit": {then(record.Note("accepted: the host has rebooted")), notes("accepted: the host has rebooted")},

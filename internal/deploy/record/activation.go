@@ -44,10 +44,10 @@ func (run *Run) explain(d verdict.Decision) verdict.Decision {
 	switch {
 	case d.Verdict != verdict.Unknown || run.Failure == nil:
 	case run.Failure.Interrupted:
-		d.Reason = "interrupted; deploy-ssh left the switch running" + prefixed(" in ", run.Switch.Unit)
+		d.Reason = message.Of("interrupted; deploy-ssh left the switch running" + prefixed(" in ", run.Switch.Unit))
 		d.Cause.Kind = cause.SwitchLeftRunning
 	default:
-		d.Reason += "\n" + run.Failure.Text
+		d.Reason = message.Of(d.Reason, "\n", run.Failure.Text)
 	}
 	return d
 }
@@ -57,13 +57,13 @@ func (run *Run) judgeReturn(back verdict.Returned) verdict.Decision {
 	d := verdict.Return(back)
 	explained := run.explain(d)
 	if explained.Cause.Kind == cause.SwitchLeftRunning {
-		explained.Reason += "\n" + d.Reason
+		explained.Reason = message.Of(explained.Reason, "\n", d.Reason)
 	}
 	return explained
 }
 
 // returned judges a run that takes the host back from the wanted system to the old one.
-func (run *Run) returned(r *Record, baseline verdict.Baseline, old, why string) verdict.Returned {
+func (run *Run) returned(r *Record, baseline verdict.Baseline, old string, why message.Text) verdict.Returned {
 	return verdict.Returned{
 		Wanted: r.plan.ToRun(), Old: old, Baseline: baseline, Blame: r.System().blame(),
 		Why: why, Switch: run.Switch, After: run.Host, Seen: run.Seen,
@@ -136,17 +136,17 @@ func (e *Activated) ConfirmedAfterAll(r *Record) bool {
 }
 
 // Unconfirmed says why no fresh login counts. That doesn't hide how the switch itself ended.
-func (e *Activated) Unconfirmed(r *Record) string {
+func (e *Activated) Unconfirmed(r *Record) message.Text {
 	// A login that hangs behind a firewall gets through when the host has rolled back, and so has no failure of its own.
-	why := fmt.Sprintf("no new SSH connection succeeded within %v of the activation", e.Confirm)
+	why := message.Of(fmt.Sprintf("no new SSH connection succeeded within %v of the activation", e.Confirm))
 	if e.rescue().Stuck {
-		return "the activation did not finish"
+		return message.Of("the activation did not finish")
 	}
 	if sshd := e.Run.Host.SSHD; sshd.Broken != "" {
 		return verdict.BrokenSSHD(sshd)
 	}
 	if !e.Run.Seen && e.Run.Failure != nil {
-		return "during the activation, " + e.Run.Failure.Text
+		return message.Of("during the activation, ", e.Run.Failure.Text)
 	}
 	if e.Login == nil {
 		return why
@@ -154,19 +154,21 @@ func (e *Activated) Unconfirmed(r *Record) string {
 	if e.Login.Failure != nil {
 		why = loginFailure(e.Login.Failure, e.Confirm > 0)
 	}
-	return why + prefixed("; before that: ", e.judgeRun(r, &finding{}).Reason)
+	return message.Of(why, e.judgeRun(r, &finding{}).Reason.After("; before that: "))
 }
 
 // loginFailure describes a failed test login. The error about a changed host key advises replacing the known key, which
 // would be wrong for a host that rolls back to that key.
-func loginFailure(f *cause.Failure, rollsBack bool) string {
+func loginFailure(f *cause.Failure, rollsBack bool) message.Text {
 	if rollsBack && f.Class == cause.KeyRefused {
-		return "the test login failed, because the host showed a different host key after the activation"
+		return message.Of("the test login failed, because the host showed a different host key after the activation")
 	}
-	if why, ok := strings.CutPrefix(f.Text, message.TestLogin+": "); ok {
-		return "the test login failed: " + why
-	}
-	return f.Text
+	return f.Text.Edit(func(reason string) string {
+		if why, ok := strings.CutPrefix(reason, message.TestLogin+": "); ok {
+			return "the test login failed: " + why
+		}
+		return reason
+	})
 }
 
 // baseline has the units that had failed before the first try.
@@ -196,13 +198,13 @@ func (e *Activated) judgeRun(r *Record, f *finding) verdict.Decision {
 		return verdict.Decision{Verdict: verdict.Switched, Notes: append(d.Notes, secondStartNote(f.secondStarts))}
 	}
 	if d.Verdict == verdict.Unknown && !e.Run.Seen && e.Return == nil && (e.Login == nil || *e.Login != Login{}) {
-		d.Reason += e.withoutLogin(e.From)
+		d.Reason = message.Of(d.Reason, e.withoutLogin(e.From))
 		if e.Confirm > 0 && !e.Run.Switch.Ended {
 			d.Notes = append(d.Notes, "if the activation hangs, the host rolls back only if it sees that it is cut off; otherwise use rollback --force-unlock")
 		}
 	}
 	if f.accepts(r, d) {
-		d.Verdict, d.Reason = verdict.Switched, ""
+		d.Verdict, d.Reason = verdict.Switched, nil
 	}
 	return d
 }
@@ -217,9 +219,9 @@ func (e *Activated) withoutLogin(h host.Host) string {
 
 // judgeLogin overrules the decision about the switch if no fresh login has confirmed it.
 func (e *Activated) judgeLogin(r *Record, d verdict.Decision) verdict.Decision {
-	judged, login := prefixed("; before that: ", d.Reason), e.Login
-	overrule := func(v verdict.Verdict, reason string) verdict.Decision {
-		return verdict.Decision{Verdict: v, Reason: reason, Notes: d.Notes}
+	judged, login := d.Reason.After("; before that: "), e.Login
+	overrule := func(v verdict.Verdict, reason ...any) verdict.Decision {
+		return verdict.Decision{Verdict: v, Reason: message.Of(reason...), Notes: d.Notes}
 	}
 	switch {
 	case e.Return != nil && !e.ConfirmedAfterAll(r):
@@ -240,30 +242,30 @@ func (e *Activated) judgeLogin(r *Record, d verdict.Decision) verdict.Decision {
 		back.Notes = d.Notes
 		return back
 	case e.Again != nil && e.Again.Interrupted:
-		return overrule(verdict.Unknown, interruptedLogin+judged)
+		return overrule(verdict.Unknown, interruptedLogin, judged)
 	case e.Again != nil:
-		return overrule(verdict.NoLogin, e.Again.Text+judged+"; an earlier login has confirmed the new system, so the host does not roll back")
+		return overrule(verdict.NoLogin, e.Again.Text, judged, "; an earlier login has confirmed the new system, so the host does not roll back")
 	case e.Return != nil || login == nil || !e.Run.Seen || *login == Login{}:
 		return d
 	case login.Failure == nil:
-		return overrule(verdict.Superseded, "an earlier deploy was not confirmed in time, so the host is rolling back to its old system"+judged)
+		return overrule(verdict.Superseded, "an earlier deploy was not confirmed in time, so the host is rolling back to its old system", judged)
 	case login.Failure.Interrupted:
-		return verdict.Decision{Verdict: verdict.Unknown, Reason: interruptedLogin + judged + e.withoutLogin(e.Run.Host)}
+		return verdict.Unknown.Because(interruptedLogin, judged, e.withoutLogin(e.Run.Host))
 	case e.Look != nil && e.Look.Running != r.plan.ToRun():
 		return *left(e.Run.Host, *e.Look, e.Unconfirmed(r))
 	}
-	return overrule(verdict.NoLogin, e.Unconfirmed(r)+e.withoutLogin(e.Run.Host))
+	return overrule(verdict.NoLogin, e.Unconfirmed(r), e.withoutLogin(e.Run.Host))
 }
 
 func (e Activated) assess(r *Record) finding {
 	p, f := r.plan, e.Run.finding()
 	if e.Followed {
-		f.notes = slices.Insert(f.notes, 0, "another deploy of this system was under way (run "+e.ID+"), so this one followed it")
+		f.notes = slices.Insert(f.notes, 0, message.Of("another deploy of this system was under way (run "+e.ID+"), so this one followed it"))
 	}
 	if f.seen = cmp.Or(e.Look, f.seen); e.Return != nil && e.Return.Seen {
 		f.seen = &e.Return.Host
 	}
-	d := verdict.Decision{Verdict: verdict.Unknown, Reason: "deploy-ssh did not see how the switch ended"}
+	d := verdict.Unknown.Because("deploy-ssh did not see how the switch ended")
 	if !e.Expired() { // otherwise the host is on its way back, and shows nothing of the switch
 		d = e.judgeRun(r, &f)
 	}
@@ -283,7 +285,7 @@ func (e Activated) assess(r *Record) finding {
 }
 
 // rebootNotes say what a reboot would bring after the activation, now that the boot entry is made or left alone.
-func (r System) rebootNotes() []string {
+func (r System) rebootNotes() message.Notes {
 	var f finding
 	p, now := r.plan, r.Last()
 	switch e, tried := last[Activated](r.Record); {
@@ -308,7 +310,7 @@ func (r System) specialising(f finding) finding {
 		return f
 	}
 	if v := f.end.Verdict; v.Row().HostChanged == verdict.No {
-		f.end = &verdict.Decision{Verdict: verdict.ActivationFailed, Reason: fmt.Sprintf("the specialisation %q was not activated (%s): %s", r.plan.Variant.Name, v, f.end.Reason)}
+		f.end = &verdict.Decision{Verdict: verdict.ActivationFailed, Reason: message.Of(fmt.Sprintf("the specialisation %q was not activated (%s): ", r.plan.Variant.Name, v), f.end.Reason)}
 	}
 	if r.plan.Trial.On {
 		f.note("before that, the host had booted the new base system on trial")
@@ -339,7 +341,7 @@ func (r System) EntryFollows() bool {
 
 // Looked is a reading of a host that may have rebooted or been switched meanwhile. Why is what came before it.
 type Looked struct {
-	Why string
+	Why message.Text
 	// Old says that the host should still run its old system, and not the wanted one.
 	Old     bool
 	Host    host.Host
@@ -353,7 +355,7 @@ func (e Looked) assess(r *Record) finding {
 	}
 	switch {
 	case e.Failure != nil:
-		return ends(verdict.Unknown, e.Why+"; the host ran "+name+" when it was last seen")
+		return ends(verdict.Unknown, e.Why, "; the host ran "+name+" when it was last seen")
 	case e.Host.Running != system:
 		return finding{seen: &e.Host, end: left(r.Last(), e.Host, e.Why)}
 	}
@@ -363,11 +365,11 @@ func (e Looked) assess(r *Record) finding {
 const unreadable = "a system that deploy-ssh could not read"
 
 // left judges a host that no longer runs the system that it should.
-func left(before, now host.Host, why string) *verdict.Decision {
+func left(before, now host.Host, why message.Text) *verdict.Decision {
 	if now.BootID != before.BootID {
-		return &verdict.Decision{Verdict: verdict.Rebooted, Reason: why + "; meanwhile the host has rebooted, and it runs " + cmp.Or(now.Running, unreadable)}
+		return &verdict.Decision{Verdict: verdict.Rebooted, Reason: message.Of(why, "; meanwhile the host has rebooted, and it runs "+cmp.Or(now.Running, unreadable))}
 	}
-	return &verdict.Decision{Verdict: verdict.Superseded, Reason: why + "; meanwhile somebody switched the host to " + cmp.Or(now.Running, unreadable)}
+	return &verdict.Decision{Verdict: verdict.Superseded, Reason: message.Of(why, "; meanwhile somebody switched the host to "+cmp.Or(now.Running, unreadable))}
 }
 
 const interruptedLogin = "interrupted before a test login succeeded"
@@ -385,5 +387,5 @@ func (e LoggedIn) assess(r *Record) finding {
 	case e.Failure.Interrupted:
 		return ends(verdict.Unknown, "after "+e.After+": "+interruptedLogin).because(cause.LoginUnchecked)
 	}
-	return ends(verdict.NoLogin, "after "+e.After+": "+loginFailure(e.Failure, r.End() == nil && !r.Outcome().lockOutRollback().Stays()))
+	return ends(verdict.NoLogin, "after "+e.After+": ", loginFailure(e.Failure, r.End() == nil && !r.Outcome().lockOutRollback().Stays()))
 }

@@ -5,11 +5,12 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-func loaderSays(lines ...string) move {
+func loaderSays(lines ...message.Quote) move {
 	return func(w *world) {
 		w.now.BootEntry = oldSystem
 		s := &w.activation.Run.Switch
@@ -52,8 +53,8 @@ func TestAdviceForABootLoader(t *testing.T) {
 	}.run(t, probe, activate())
 }
 
-func switchSays(status, message string) move {
-	return all(exits(status), func(w *world) { w.activation.Run.Switch.Messages.LastError = message })
+func switchSays(status string, words message.Quote) move {
+	return all(exits(status), func(w *world) { w.activation.Run.Switch.Messages.LastError = words })
 }
 
 func TestAdviceWhereNoSwitchRuns(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -111,7 +112,7 @@ func (SecretsRejected) assess(*Record) finding { return finding{} }
 type WentBack struct {
 	// ID names the run.
 	ID  string
-	Why string
+	Why message.Text
 	Run
 }
 

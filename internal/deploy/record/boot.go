@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -42,9 +43,9 @@ func (e Finalized) assess(r *Record) finding {
 	switch why := "failed after the activation: " + strings.Join(late, ", "); {
 	case p.FinishesSteps() && p.Reboot == "" && r.Steps().reviewDue(): // as next in a rollback; it counts these units
 	case judged && e.Host.UnitsUnread != "":
-		f.end, f.marks = &verdict.Decision{Verdict: verdict.Unknown, Reason: "the units could not be listed: " + e.Host.UnitsUnread + made}, f.marks|failedLate
+		f.end, f.marks = &verdict.Decision{Verdict: verdict.Unknown, Reason: message.Of("the units could not be listed: " + e.Host.UnitsUnread + made)}, f.marks|failedLate
 	case len(late) > 0 && judged && !p.AcceptDegraded:
-		f.end, f.marks = &verdict.Decision{Verdict: verdict.Degraded, Reason: why + made, Units: late}, f.marks|failedLate
+		f.end, f.marks = &verdict.Decision{Verdict: verdict.Degraded, Reason: message.Of(why + made), Units: late}, f.marks|failedLate
 	case len(late) > 0:
 		f.note(why)
 	}
@@ -69,9 +70,9 @@ type NotRebooted struct {
 func (e NotRebooted) assess(r *Record) finding {
 	switch {
 	case e.Unread != nil && r.plan.Trial.On:
-		return ends(verdict.Unknown, "the host was not rebooted, because reading its state failed: "+e.Unread.Text)
+		return ends(verdict.Unknown, "the host was not rebooted, because reading its state failed: ", e.Unread.Text)
 	case e.Unread != nil:
-		return ends(verdict.Unknown, "the boot entry is made, but the host was not rebooted, because reading its state failed: "+e.Unread.Text)
+		return ends(verdict.Unknown, "the boot entry is made, but the host was not rebooted, because reading its state failed: ", e.Unread.Text)
 	case e.Refused != nil:
 		return r.notRebooted(e.Refused.Text)
 	}
@@ -99,14 +100,14 @@ type Down struct {
 	Steps []steps.Taken
 	// Failure is why the wait ended without the host; nil if it is back. Answered is what answered in its place.
 	Failure  *cause.Failure
-	Answered string
+	Answered message.Text
 	// Booting is the last reading of a host that has not finished its boot; nil without one.
 	Booting *host.Host
 }
 
 // taken has all steps, and a line about each that has not succeeded. If the host is back, such a step is no failure:
 // somebody may have typed the passphrase at the console.
-func (e Down) taken(j *job.Job) (all []steps.Taken, lines []string) {
+func (e Down) taken(j *job.Job) (all []steps.Taken, lines message.Notes) {
 	for i, step := range j.DuringReboot() {
 		t := steps.Taken{Name: step.Name, Part: steps.DuringReboot, State: steps.Skipped}
 		if i < len(e.Steps) {
@@ -115,9 +116,9 @@ func (e Down) taken(j *job.Job) (all []steps.Taken, lines []string) {
 		switch {
 		case t.State != steps.Done && e.Failure == nil:
 			t.State = steps.Skipped
-			lines = append(lines, fmt.Sprintf("the host was back before the step %q succeeded", t.Name))
+			lines = lines.Add(fmt.Sprintf("the host was back before the step %q succeeded", t.Name))
 		case t.State == steps.Failed:
-			lines = append(lines, stepOutput(t).String())
+			lines = append(lines, message.Of(message.Quoting(fmt.Sprintf("the step %q", t.Name), t.Saw)))
 		}
 		all = append(all, t)
 	}
@@ -126,13 +127,13 @@ func (e Down) taken(j *job.Job) (all []steps.Taken, lines []string) {
 
 func (e Down) assess(r *Record) finding {
 	_, lines := e.taken(&r.job)
-	rest := prefixed("; ", e.Answered) + prefixed("\n", strings.Join(lines, "\n"))
+	rest := message.Of(e.Answered.After("; "), message.Join("\n", lines...).After("\n"))
 	if e.Failure == nil {
 		return finding{notes: lines}
 	}
-	f := ends(verdict.Unknown, e.Failure.Text+rest)
+	f := ends(verdict.Unknown, e.Failure.Text, rest)
 	if e.Failure.Interrupted {
-		f = ends(verdict.Unknown, "deploy-ssh did not wait for the host to come back"+rest).because(cause.RebootInterrupted)
+		f = ends(verdict.Unknown, "deploy-ssh did not wait for the host to come back", rest).because(cause.RebootInterrupted)
 	}
 	if r.plan.Trial.On {
 		f = f.unanswered(r.plan.Trial, e.Booting)
@@ -165,7 +166,7 @@ func (e Rebooted) assess(r *Record) (f finding) {
 		Damage: verdict.CompareBoot(booted.Baseline.Down, now.Units),
 	})
 	if e.Unplaced != nil && now.Running == r.plan.ToBoot() {
-		return ends(verdict.Degraded, "after the reboot into the new system: "+e.Unplaced.Text).because(cause.SecretsAmiss)
+		return ends(verdict.Degraded, "after the reboot into the new system: ", e.Unplaced.Text).because(cause.SecretsAmiss)
 	}
 	if f.note(d.Notes...); d.Verdict != verdict.Switched && !f.accepts(r, d) {
 		return finding{end: &d}
@@ -203,7 +204,7 @@ func (r System) toRunNow() string {
 type Untidied string
 
 func (why Untidied) assess(*Record) finding {
-	return finding{notes: []string{"removed no old generations: " + string(why)}}
+	return finding{notes: message.Each("removed no old generations: " + string(why))}
 }
 
 // Tidied is the run that removes old generations and their boot entries. It ends the deploy only if the boot entry has
@@ -215,7 +216,7 @@ func (e Tidied) assess(r *Record) finding {
 	if boots, _ := e.Host.Boots(r.plan.ToBoot()); e.Seen && (boots || d.Verdict != verdict.Unfinalized || e.Switch.LockHeld) {
 		return finding{seen: &e.Host}
 	}
-	return finding{seen: e.finding().seen, end: &d, notes: []string{"the deploy succeeded up to the removal of old generations, which runs the boot loader again"}}
+	return finding{seen: e.finding().seen, end: &d, notes: message.Each("the deploy succeeded up to the removal of old generations, which runs the boot loader again")}
 }
 
 // Pruned is the reading that shows which of the surplus generations are gone.
@@ -245,14 +246,14 @@ func (e Pruned) assess(r *Record) (f finding) {
 		f.marks = maintained
 	}
 	if e.Failure != nil {
-		f.note("old generations may be left: " + e.Failure.Text)
+		f.quote("old generations may be left: ", e.Failure.Text)
 		return f
 	}
 	if len(removed) > 0 {
 		f.note("removed " + report.Generations(removed) + "; collected no garbage")
 	}
 	if len(left) > 0 {
-		f.note("could not remove " + report.Generations(left) + prefixed(": ", d.Reason))
+		f.quote("could not remove "+report.Generations(left), d.Reason.After(": "))
 	}
 	f.note(prefixed("failed after the boot entry was made: ", strings.Join(r.System().failedBetween(before, e.Host), ", ")))
 	if f.seen = &e.Host; e.Host.BootID != before.BootID {

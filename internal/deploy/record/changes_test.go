@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -40,7 +41,7 @@ func TestChanges(t *testing.T) {
 func TestAdviceAfterALockOutWithoutATimer(t *testing.T) {
 	old := on("/old", "/old")
 	e := activation(old, on(wanted, "/old"))
-	e.Login.Failure = &cause.Failure{Text: "Connection refused"}
+	e.Login.Failure = &cause.Failure{Text: message.Of("Connection refused")}
 	r := after(nodemap.Node{}, probed(old), e, Over{})
 	r.plan.Settings.Confirm = new(nodemap.Duration)
 	got := Judge(r, advice.Call{Verb: "apply", Repeats: true, Retries: true})

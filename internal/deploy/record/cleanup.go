@@ -80,9 +80,9 @@ type LookedLast struct {
 func (e LookedLast) assess(r *Record) (f finding) {
 	switch p := r.plan; {
 	case e.Failure != nil && r.End().Verdict.Good() && p.MakesRun() && p.Work != steps.Nothing && !p.Goal.Boots():
-		return ends(verdict.Unknown, "the connection was lost at the end of the deploy, and a reboot would have undone it: "+e.Failure.Text)
+		return ends(verdict.Unknown, "the connection was lost at the end of the deploy, and a reboot would have undone it: ", e.Failure.Text)
 	case e.Failure != nil:
-		return Note("the connection was lost at the end of the deploy: " + e.Failure.Text).assess(r)
+		return Quoted(e.Failure.Text.After("the connection was lost at the end of the deploy: ")).assess(r)
 	case e.Host.BootID == r.Last().BootID:
 		return f
 	case p.MakesRun() && e.Host.Running != p.ToRun():
@@ -91,7 +91,7 @@ func (e LookedLast) assess(r *Record) (f finding) {
 		if r.End().Verdict.Good() && p.PlacesSecrets() && len(p.Node.Secrets) > 0 {
 			f = r.Secrets().degraded(cause.LostSecrets, "the host has lost its secrets")
 		}
-		f.notes = slices.Insert(f.notes, 0, rebootedLate)
+		f.notes = slices.Insert(f.notes, 0, message.Of(rebootedLate))
 	}
 	f.seen = &e.Host
 	return f

@@ -47,6 +47,6 @@ func TestDiagnosingAFailure(t *testing.T) {
 		"its cause is known":              {then(record.Copied{Failure: &cause.Failure{Cause: cause.Cause{Kind: cause.BootFull}}}), asksForRoom(false)},
 		"a service fails":                 {activate(appFails), asksForRoom(false), then(record.Diagnosed{Journal: message.List{{Text: "bad port"}}}), says("bad port")},
 		"the wrong machine is left alone": {then(record.Claimed{Refusal: full}), asksForRoom(false)},
-		"so is one that may be switching": {activate(unseen(&cause.Failure{Text: full})), asksForRoom(false)},
+		"so is one that may be switching": {activate(unseen(&cause.Failure{Text: message.Of(full)})), asksForRoom(false)},
 	}.run(t, probe)
 }

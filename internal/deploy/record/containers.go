@@ -34,7 +34,7 @@ func (r System) nameContainers(result *report.Result, c advice.Case) {
 	containers := r.containers()
 	for _, unit := range slices.Sorted(maps.Keys(containers)) {
 		if trouble := containers[unit].Trouble(); trouble != "" {
-			result.Notes = append(result.Notes, trouble)
+			result.Notes = result.Notes.Add(trouble)
 			result.Commands = append(result.Commands, advice.ContainerLogs(c, containers[unit])...)
 		}
 	}

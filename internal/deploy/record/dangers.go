@@ -45,7 +45,7 @@ func (e Inspection) assess(r *Record) finding {
 		return f
 	}
 	refusal := refuseFor(e.judged(r), cause.RefusedDanger)
-	refusal.note(f.notes...)
+	refusal.notes = f.notes
 	return refusal
 }
 
@@ -66,18 +66,17 @@ func (e Declined) assess(*Record) finding { return refuseFor(e, cause.DeclinedDa
 // refuseFor ends a deploy, with those of the dangers that nobody has accepted as its reason.
 func refuseFor(dangers []danger.Danger, why cause.Kind) finding {
 	end := &verdict.Decision{Verdict: verdict.Refused, Cause: cause.Cause{Kind: why, Subject: strings.Join(unacceptedNames(dangers), ",")}}
-	var lines []string
+	var lines message.Notes
 	for _, d := range dangers {
 		if d.Accepted {
 			continue
 		}
-		end.Messages = append(end.Messages, message.Message{Kind: message.RefusedDanger, Text: d.Text})
-		lines = append(lines, d.Text+" ["+d.Name+"]")
-		if d.Advice != "" && !slices.Contains(lines, d.Advice) {
-			lines = append(lines, d.Advice)
+		lines = append(lines, message.Of(message.Message{Kind: message.RefusedDanger, Text: d.Text}, " ["+d.Name+"]"))
+		if !slices.Contains(lines.Whole(), d.Advice) {
+			lines = lines.Add(d.Advice)
 		}
 	}
-	end.Reason = strings.Join(lines, "\n")
+	end.Reason = message.Join("\n", lines...)
 	return finding{end: end}
 }
 

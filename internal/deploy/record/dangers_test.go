@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -43,9 +44,9 @@ func TestDangersRefuse(t *testing.T) {
 func TestALockOutNamesItsDanger(t *testing.T) {
 	old := on("/old", "/old")
 	e := activation(old, on(wanted, "/old"))
-	e.Login.Failure = &cause.Failure{Text: "Connection timed out"}
+	e.Login.Failure = &cause.Failure{Text: message.Of("Connection timed out")}
 	r := Judge(after(nodemap.Node{}, probed(old), twoDangers, e, Over{}), advice.Call{})
-	if !strings.Contains(r.Reason, "likely cause, seen before the deploy: port 22 closes") || strings.Contains(r.Reason, "disk") || len(r.Dangers) != 2 {
+	if !strings.Contains(r.Reason.Whole(), "likely cause, seen before the deploy: port 22 closes") || strings.Contains(r.Reason.Whole(), "disk") || len(r.Dangers) != 2 {
 		t.Errorf("%+v", r)
 	}
 }
@@ -53,8 +54,8 @@ func TestALockOutNamesItsDanger(t *testing.T) {
 func TestDoubtsRefuseNothing(t *testing.T) {
 	found := Inspection{Doubts: []danger.Danger{{Name: "address", Kind: danger.Boot, Text: "could not check it"}}}
 	r := after(nodemap.Node{Deploy: nodemap.Deploy{RefuseDangers: new(true)}}, probed(on("/old", "/old")), found)
-	if r.End() != nil || len(r.Dangers()) > 0 || !slices.Contains(r.Notes(), "could not check it [address]") {
-		t.Errorf("%+v, %v, %q", r.End(), r.Dangers(), r.Notes())
+	if r.End() != nil || len(r.Dangers()) > 0 || !slices.Contains(r.Notes().Whole(), "could not check it [address]") {
+		t.Errorf("%+v, %v, %q", r.End(), r.Dangers(), r.Notes().Whole())
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -44,7 +45,7 @@ func (a *Aftermath) assessDown(now Reading) Health {
 	}
 	if units, since := a.down.Update(now.At, symptoms); len(units) > 0 {
 		reason := "not running: " + strings.Join(units, ", ") + prefixed("; missing secrets: ", strings.Join(now.AllUnits.Needs.Missing, ", "))
-		return a.fail(FailedLate{Host: &now.Host, units: units}, verdict.Degraded, cause.LateUnits, reason, since)
+		return a.fail(FailedLate{Host: &now.Host, units: units}, verdict.Degraded, cause.LateUnits, message.Of(reason), since)
 	}
 	return Health{Trouble: prefixed("not running: ", strings.Join(names, ", ")), Pending: len(symptoms) > 0}
 }

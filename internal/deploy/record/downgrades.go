@@ -3,12 +3,12 @@ package record
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -68,39 +68,41 @@ func (r Outcome) tellAboutData(result *report.Result, c advice.Case) {
 		found.ByRollback = nil
 	}
 	kept, triedEntry := last[UpgradeKept](r.Record)
-	hasEntry := triedEntry && kept.failure(r.Record) == ""
-	result.Notes = append(result.Notes, p.BackupWarnings()...)
+	hasEntry := triedEntry && kept.failure(r.Record) == nil
+	result.Notes = result.Notes.Add(p.BackupWarnings()...)
 
-	var lines []string
+	var lines message.Notes
 	if why, ok := last[RollbackWithheld](r.Record); ok {
-		lines = append(lines, "not rolled back, because "+string(why))
+		lines = lines.Add("not rolled back, because " + string(why))
 	}
 	checked, wasChecked := last[EntryChecked](r.Record)
 	switch {
 	case hasEntry:
-		lines = append(lines, "the new system has its boot entry, so that a reboot keeps the upgrade")
+		lines = lines.Add("the new system has its boot entry, so that a reboot keeps the upgrade")
 	case triedEntry:
-		lines = append(lines, "could not make the boot entry for the upgrade: "+kept.failure(r.Record))
+		lines = append(lines, kept.failure(r.Record).After("could not make the boot entry for the upgrade: "))
 	case len(found.ByReboot) == 0:
 	case wasChecked && checked.Obstacle == "":
 		result.Commands = append(result.Commands, advice.MakeBootEntry(c, p.RebootMode)...)
 	case happened[RollbackWithheld](r.Record):
-		lines = append(lines, "the boot entry stays old, because "+cmp.Or(checked.Obstacle, r.EntryObstacle(), "it could not be checked"))
+		lines = lines.Add("the boot entry stays old, because " + cmp.Or(checked.Obstacle, r.EntryObstacle(), "it could not be checked"))
 	}
 	if p.Rollback == nil && p.KnowsUpgrades() && r.seenAfter() && r.Last().BaseOf(r.Last().Running) == p.ToBoot() {
 		result.Upgrades = p.Comparison.Brought
 		found.Made = slices.DeleteFunc(slices.Clone(result.Upgrades), func(u upgrade.Upgrade) bool { return !u.Downgrade })
 	}
+	if p.Rollback != nil && r.mayHaveStartedSystem() {
+		found.Made, _ = p.RollbackChanges()
+	}
 	lines = append(lines, job.Downgrades(found).Lines()...)
-	result.Messages = append(result.Messages, job.Downgrades(found).Messages()...)
 	if result.Verdict.Good() {
 		result.Notes = append(result.Notes, lines...)
 		return
 	}
 	if backups := r.Steps().backups(); len(backups) > 0 {
-		lines = append(lines, "backup steps that ran: "+quoted(backups)+"; deploy-ssh never restores data")
+		lines = lines.Add("backup steps that ran: " + quoted(backups) + "; deploy-ssh never restores data")
 	}
-	result.Reason = strings.Join(slices.Insert(lines, 0, result.Reason), "\n")
+	result.Reason = message.Join("\n", slices.Insert(lines, 0, result.Reason)...)
 }
 
 // backups names the steps with onUpgrade whose action has succeeded.

@@ -8,6 +8,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -52,7 +53,7 @@ type Connected struct {
 func (e Connected) update(k *job.Known) { k.System = e.System }
 
 func (e Connected) assess(r *Record) finding {
-	return finding{detail: e.Detail, notes: e.Notes, end: r.Would(Failed{e.Failure})}
+	return finding{detail: e.Detail, notes: message.Each(e.Notes...), end: r.Would(Failed{e.Failure})}
 }
 
 // Probed is a probe. A host that is not the node's own has an answer and a failure.
@@ -90,7 +91,7 @@ func (e Claimed) assess(*Record) (f finding) {
 	if e.Refusal != "" {
 		f = ends(verdict.WrongHost, e.Refusal)
 	}
-	f.notes = e.Notes
+	f.notes = message.Each(e.Notes...)
 	return f
 }
 
@@ -132,7 +133,7 @@ func (e Copied) assess(r *Record) (f finding) {
 		f = ends(verdict.CopyFailed, why.Text)
 		f.end.Cause = why.Cause
 	}
-	f.notes = e.Notes
+	f.notes = message.Each(e.Notes...)
 	return f
 }
 
@@ -156,8 +157,8 @@ func (e Built) assess(r *Record) (f finding) {
 		if f.end == nil {
 			f.detail = e.Detail
 			// The system may rename the host, or rule out a trial boot.
-			said := r.Notes()
-			f.notes = slices.DeleteFunc(slices.Clone(r.plan.Notes), func(note string) bool { return slices.Contains(said, note) })
+			said := r.Notes().Whole()
+			f.notes = slices.DeleteFunc(slices.Clone(r.plan.Notes), func(note message.Text) bool { return slices.Contains(said, note.Whole()) })
 		}
 		return f
 	case why.Interrupted:
@@ -165,7 +166,7 @@ func (e Built) assess(r *Record) (f finding) {
 	case why.Class == cause.OtherMachine || why.Class == cause.Forbidden:
 		return Failed{why}.assess(r)
 	case why.Connection:
-		return ends(verdict.CopyFailed, "the connection was lost during the build on the host: "+why.Text)
+		return ends(verdict.CopyFailed, "the connection was lost during the build on the host: ", why.Text)
 	}
 	return ends(verdict.BuildFailed, e.Failure.Text)
 }

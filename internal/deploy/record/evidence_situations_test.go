@@ -52,7 +52,7 @@ func TestNoAdviceLeadsAwayFromTheData(t *testing.T) {
 }
 
 func TestARollbackNamesTheDirectionOfEachVersion(t *testing.T) {
-	warns := question("warnings", func(w *world) string { return strings.Join(w.r.Plan().UpgradeWarnings(), "\n") })
+	warns := question("warnings", func(w *world) string { return strings.Join(w.r.Plan().UpgradeWarnings().Whole(), "\n") })
 	situations{
 		"down":     {shopGoes("2.3", "1.7"), warns("this downgrades shop 2.3 → 1.7; data is not rolled back")},
 		"up":       {shopGoes("1.7", "2.3"), warns("this upgrades shop 1.7 → 2.3")},
@@ -81,7 +81,7 @@ func TestASwitchAfterOurReboot(t *testing.T) {
 func TestAResultSaysOnceWhatARebootStarts(t *testing.T) {
 	times := question("mentions of the reboot", func(w *world) int {
 		result := w.result()
-		return strings.Count(strings.ToLower(result.Meaning+strings.Join(result.Notes, "\n")), "a reboot starts")
+		return strings.Count(strings.ToLower(result.Meaning+strings.Join(result.Notes.Whole(), "\n")), "a reboot starts")
 	})
 	situations{
 		"the old system":      {probe, activate(appFails), times(1)},

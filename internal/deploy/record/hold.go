@@ -76,7 +76,7 @@ func (e Ousted) assess(r *Record) finding {
 		by = e.Host.Hold.String()
 	}
 	f := ends(verdict.Superseded, by+" has taken over the host's lock, so this deploy stopped without changing or undoing anything more")
-	if f.note(prefixed("this deploy's own result was: ", r.End().Reason)); e.Failure == nil {
+	if f.quote(r.End().Reason.After("this deploy's own result was: ")); e.Failure == nil {
 		f.seen = &e.Host
 	}
 	return f

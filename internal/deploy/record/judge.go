@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -20,10 +21,10 @@ import (
 // comes from its last reading. call is for the commands that the result suggests.
 func Judge(r *Record, call advice.Call) report.Result {
 	p, now, d := r.plan, r.Last(), *r.End()
-	result := report.Result{Node: p.Node.Name, Toplevel: r.job.Node.Toplevel.String(), Combined: p.Node.Combined, Notes: append(r.Notes(), r.System().harmless()...), Steps: r.Steps().Taken(), Profiles: r.Profiles().results()}
+	result := report.Result{Node: p.Node.Name, Toplevel: r.job.Node.Toplevel.String(), Combined: p.Node.Combined, Notes: r.Notes().Add(r.System().harmless()...), Steps: r.Steps().Taken(), Profiles: r.Profiles().results()}
 	for _, e := range r.entries {
-		if e.alarm != "" {
-			d.Reason = strings.TrimSuffix(e.alarm+"\n"+d.Reason, "\n")
+		if e.alarm != nil {
+			d.Reason = message.Join("\n", e.alarm, d.Reason)
 		}
 		switch e := e.event.(type) {
 		case Ended:
@@ -35,11 +36,11 @@ func Judge(r *Record, call advice.Call) report.Result {
 	if only := p.Node.SelectedParts(); len(only) < len(p.Node.Parts()) {
 		result.Only = only
 	}
-	result.Notes = slices.Concat(result.Notes, r.System().rebootNotes(), r.Outcome().trialNote())
+	result.Notes = append(result.Notes, r.System().rebootNotes()...).Add(r.Outcome().trialNote()...)
 	diagnosed, _ := last[Diagnosed](r)
 	d.Cause = r.Outcome().Cause()
 	if d.Verdict == verdict.Locked {
-		d.Reason += prefixed("\n", now.SwitchJobsNote())
+		d.Reason = message.Of(d.Reason, prefixed("\n", now.SwitchJobsNote()))
 	}
 
 	c := advice.Case{Decision: d, Node: p.Node.Name, Call: call, Root: p.Host.UID == 0, Chosen: p.Destination.Generation, Candidates: p.Candidates()}
@@ -79,20 +80,19 @@ func Judge(r *Record, call advice.Call) report.Result {
 	if p.Node.NoSystem {
 		result.From, result.To = nil, nil
 	} else if d.Verdict == verdict.Refused && !r.Profiles().reached() {
-		result.Notes = append(result.Notes, verdict.RefusedNotes(p.Host, result.Toplevel)...)
+		result.Notes = result.Notes.Add(verdict.RefusedNotes(p.Host, result.Toplevel)...)
 	}
 	row, advised := d.Verdict.Row(), advice.For(c)
 	result.Verdict, result.Class, result.HostChanged = row.Verdict, row.Class, r.Outcome().hostChanged(row)
 	lockOut, _ := last[LockOutSeen](r)
-	result.Reason = strings.Join(slices.Concat(diagnosed.Journal.Strings(), []string{advised.Reason}, lockOut.lines(), r.Outcome().likelyCauses()), "\n")
-	result.Messages = advised.Messages
+	result.Reason = message.Join("\n", slices.Concat(diagnosed.Journal.Notes(), message.Notes{advised.Reason, lockOut.text()}, message.Each(r.Outcome().likelyCauses()...))...)
 	result.Dangers = r.Dangers()
-	result.Notes = append(result.Notes, r.Alerts()...)
+	result.Notes = result.Notes.Add(r.Alerts()...)
 	result.Meaning, result.Next, result.Commands = advised.Meaning, advised.Next, advised.Commands
 	r.System().nameStopped(&result, c)
 	r.Outcome().tellAboutData(&result, c)
 	r.System().nameLeftovers(&result, c)
-	result.Messages = r.Outcome().messages(&result)
+	result.Messages = message.In(append(message.Notes{result.Reason}, result.Notes...)...)
 	return result
 }
 
@@ -137,8 +137,8 @@ func (r Outcome) Cause() cause.Cause {
 // causeOf adds the causes that follow from the whole deploy.
 func (r Outcome) causeOf(d verdict.Decision) cause.Cause {
 	p, v := r.plan, d.Verdict
-	killed := (v == verdict.EvalFailed || v == verdict.BuildFailed || v == verdict.CopyFailed) && diagnosis.Killed(d.Reason)
-	builders := diagnosis.Builders(v, d.Reason)
+	killed := (v == verdict.EvalFailed || v == verdict.BuildFailed || v == verdict.CopyFailed) && diagnosis.Killed(d.Reason.Whole())
+	builders := diagnosis.Builders(v, d.Reason.Whole())
 	obstacle := r.obstacle(d)
 	switch {
 	case d.Cause.Kind == cause.UnusedKernels && p.Host.BootEntry != p.Host.Profile: // one of them may be what the host boots
@@ -166,7 +166,7 @@ func (r Outcome) causeOf(d verdict.Decision) cause.Cause {
 		return cause.Cause{Kind: cause.DeployerMemory}
 	case builders.Kind == cause.BuilderDown, builders.Kind != 0 && (!p.BuildsOnHost || v == verdict.EvalFailed):
 		return builders
-	case (v == verdict.EvalFailed || v == verdict.BuildFailed) && !r.Answered() && p.BuildHost == "" && diagnosis.DiskFull(d.Reason):
+	case (v == verdict.EvalFailed || v == verdict.BuildFailed) && !r.Answered() && p.BuildHost == "" && diagnosis.DiskFull(d.Reason.Whole()):
 		return cause.Cause{Kind: cause.DeployerStoreFull}
 	case v == verdict.Unusable && p.Host.NixOS && !p.Host.NoSystem && p.Host.UID > 0 && p.Goal != job.GoalPush:
 		return cause.Cause{Kind: cause.NeedsRoot}
@@ -216,7 +216,7 @@ func (Over) assess(r *Record) finding {
 	if end == nil {
 		end = new(r.Outcome().accomplished())
 	}
-	return finding{end: end, notes: end.Notes}
+	return finding{end: end, notes: message.Each(end.Notes...)}
 }
 
 // failure is the event that has ended the phases; nil if none has.
@@ -241,15 +241,15 @@ func (r Outcome) accomplished() verdict.Decision {
 	p, last := r.plan, r.Last()
 	switch step := r.Steps().Untaken(); {
 	case !r.Answered():
-		return verdict.Decision{Verdict: verdict.Unknown, Reason: "no phase failed, but deploy-ssh has not read what the host runs and boots"}
+		return verdict.Unknown.Because("no phase failed, but deploy-ssh has not read what the host runs and boots")
 	case r.Profiles().unfinished() != "":
-		return verdict.Decision{Verdict: verdict.Unknown, Reason: "no phase failed, but deploy-ssh has not seen the profile " + r.Profiles().unfinished() + " up to date"}
+		return verdict.Unknown.Because("no phase failed, but deploy-ssh has not seen the profile " + r.Profiles().unfinished() + " up to date")
 	case step != "":
-		return verdict.Decision{Verdict: verdict.AfterFailed, Reason: fmt.Sprintf("no phase failed, but the step %q did not run", step)}
+		return verdict.AfterFailed.Because(fmt.Sprintf("no phase failed, but the step %q did not run", step))
 	case p.FinishesSteps() && r.Steps().reviewDue():
-		return verdict.Decision{Verdict: verdict.Unknown, Reason: "no phase failed, but deploy-ssh has not checked that the host works after the steps"}
+		return verdict.Unknown.Because("no phase failed, but deploy-ssh has not checked that the host works after the steps")
 	case r.Secrets().involved() && !r.Secrets().proven():
-		return verdict.Decision{Verdict: verdict.Degraded, Reason: "no phase failed, but deploy-ssh has not checked that the host works with its secrets"}
+		return verdict.Degraded.Because("no phase failed, but deploy-ssh has not checked that the host works with its secrets")
 	}
 	d := verdict.Accomplished(verdict.Aim{System: p.ToBoot(), Variant: p.ToRun(), Runs: p.MakesRun(), Boots: p.Goal.Boots()}, &last)
 	// A profile that was due at the probe can be up to date in its turn, because another deploy has activated it.
@@ -259,14 +259,16 @@ func (r Outcome) accomplished() verdict.Decision {
 		d.Verdict = verdict.Rebooted // which has ended the specialisation
 	case !d.Verdict.Good():
 	case p.Reboot != "" && last.BootID == p.Host.BootID:
-		return verdict.Decision{Verdict: verdict.NotRebooted, Reason: "no phase failed, but the host has not rebooted"}
+		return verdict.NotRebooted.Because("no phase failed, but the host has not rebooted")
 	case activatedNothing && (r.Steps().acted() || r.Secrets().proven() || r.has(maintained)):
 		return verdict.Decision{Verdict: verdict.Updated}
 	case activatedNothing:
 		return verdict.Decision{Verdict: verdict.Unchanged}
 	case d.Verdict == verdict.Staged:
 		for _, e := range r.entries {
-			d.Reason = cmp.Or(e.detail, d.Reason)
+			if e.detail != "" {
+				d.Reason = message.Of(e.detail)
+			}
 		}
 	}
 	return d

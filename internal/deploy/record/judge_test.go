@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
@@ -51,14 +52,14 @@ func TestNoPhaseProvesADeploy(t *testing.T) {
 		verdict.Switched:    {probed(old), activation(old, on(wanted, wanted))},
 	} {
 		if got := Judge(after(nodemap.Node{}, append(events, Over{})...), advice.Call{}); got.Verdict != want {
-			t.Errorf("%s (%s), want %s", got.Verdict, got.Reason, want)
+			t.Errorf("%s (%s), want %s", got.Verdict, got.Reason.Whole(), want)
 		}
 	}
 }
 
 // One verdict says different things about hosts that were last seen to differ.
 func TestMeaningComesFromTheLastReading(t *testing.T) {
-	old, lockout := on("/old", "/old"), LoggedIn{Failure: &cause.Failure{Text: "refused"}}
+	old, lockout := on("/old", "/old"), LoggedIn{Failure: &cause.Failure{Text: message.Of("refused")}}
 	for boots, want := range map[string]string{
 		"/old": "the previous system.", wanted: "starts the new system.", "/third": "neither the new system nor the previous one.", "": "can't tell which system a reboot starts.",
 	} {
@@ -74,7 +75,7 @@ func TestFollowedSwitchGoesBack(t *testing.T) {
 	old := on("/old", "/old")
 	e := activation(old, on(wanted, "/old"))
 	e.Followed, e.Login.GoesBack = true, true
-	if got := after(nodemap.Node{}, probed(old), e).End(); got == nil || got.Verdict != verdict.Superseded || !strings.HasPrefix(got.Reason, "an earlier deploy was not confirmed in time") {
+	if got := after(nodemap.Node{}, probed(old), e).End(); got == nil || got.Verdict != verdict.Superseded || !strings.HasPrefix(got.Reason.Whole(), "an earlier deploy was not confirmed in time") {
 		t.Errorf("%+v", got)
 	}
 }
@@ -107,8 +108,8 @@ func TestHalted(t *testing.T) {
 		for _, e := range []Event{Began{Phase: tt.phase}, Halted("a rule"), Over{}} {
 			r.Add(e)
 		}
-		if got := r.End(); got.Verdict != tt.want || !tt.want.Good() && !strings.HasPrefix(got.Reason, "a rule; ") {
-			t.Errorf("before %s, booting %q: %s (%s), want %s", tt.phase.Name, tt.boots, got.Verdict, got.Reason, tt.want)
+		if got := r.End(); got.Verdict != tt.want || !tt.want.Good() && !strings.HasPrefix(got.Reason.Whole(), "a rule; ") {
+			t.Errorf("before %s, booting %q: %s (%s), want %s", tt.phase.Name, tt.boots, got.Verdict, got.Reason.Whole(), tt.want)
 		}
 	}
 }
@@ -119,13 +120,13 @@ func TestExecuted(t *testing.T) {
 		want   verdict.Verdict
 		reason string
 	}{
-		{Executed{Failure: &cause.Failure{Text: "Broken pipe", Lost: true}}, verdict.Unknown, "Broken pipe"},
+		{Executed{Failure: &cause.Failure{Text: message.Of("Broken pipe"), Lost: true}}, verdict.Unknown, "Broken pipe"},
 		{Executed{Failure: &cause.Failure{Lost: true}, TimedOut: true, Limit: 2 * time.Second}, verdict.TimedOut, "within 2s"},
 		{Executed{Failure: &cause.Failure{Interrupted: true}}, verdict.Unknown, "interrupted"},
-		{Executed{Failure: &cause.Failure{Text: "a password is required", Class: cause.NotRoot}}, verdict.ElevationRefused, "a password"},
+		{Executed{Failure: &cause.Failure{Text: message.Of("a password is required"), Class: cause.NotRoot}}, verdict.ElevationRefused, "a password"},
 	} {
-		if got := after(nodemap.Node{}, tt.event).End(); got.Verdict != tt.want || !strings.Contains(got.Reason, tt.reason) {
-			t.Errorf("%s (%s), want %s (%s)", got.Verdict, got.Reason, tt.want, tt.reason)
+		if got := after(nodemap.Node{}, tt.event).End(); got.Verdict != tt.want || !strings.Contains(got.Reason.Whole(), tt.reason) {
+			t.Errorf("%s (%s), want %s (%s)", got.Verdict, got.Reason.Whole(), tt.want, tt.reason)
 		}
 	}
 }
@@ -144,7 +145,7 @@ func TestKilledForMemory(t *testing.T) {
 		if tt.onHost {
 			r.Add(probed(on("/old", "/old")))
 		}
-		if got := r.Outcome().causeOf(verdict.Decision{Verdict: verdict.BuildFailed, Reason: tt.reason}); got.Kind != tt.want {
+		if got := r.Outcome().causeOf(verdict.Decision{Verdict: verdict.BuildFailed, Reason: message.Of(tt.reason)}); got.Kind != tt.want {
 			t.Errorf("%q: cause %d, want %d", tt.reason, got.Kind, tt.want)
 		}
 	}
@@ -163,8 +164,8 @@ func TestLockedNamesNoStepsOfTheHolder(t *testing.T) {
 	h := on("/old", "/old")
 	h.OpenSteps, h.Hold = []host.OpenStep{{Name: "drain"}}, &host.Hold{Run: "theirs"}
 	node := nodemap.Node{Before: []nodemap.Step{{Name: "drain", Undo: nodemap.Command{Script: "enable"}}}}
-	if got := Judge(after(node, probed(h), Waited{InVain: true}, Over{}, StepsLeft{}), advice.Call{}); got.Verdict != verdict.Locked || strings.Contains(strings.Join(got.Notes, ""), "by hand") {
-		t.Errorf("%s: %q", got.Verdict, got.Notes)
+	if got := Judge(after(node, probed(h), Waited{InVain: true}, Over{}, StepsLeft{}), advice.Call{}); got.Verdict != verdict.Locked || strings.Contains(strings.Join(got.Notes.Whole(), ""), "by hand") {
+		t.Errorf("%s: %q", got.Verdict, got.Notes.Whole())
 	}
 }
 
@@ -172,7 +173,7 @@ func TestRollbackThatFailsAtAStep(t *testing.T) {
 	old := on("/old", "/old")
 	old.Chosen, old.Generation, old.Generations = wanted, 5, []host.Generation{{Number: 4, System: wanted}, {Number: 5, System: "/old"}}
 	r := New(job.New(job.Options{Rollback: &job.Rollback{}}, nodemap.Node{Name: "n"}, false))
-	failed := Stepped{Taken: steps.Taken{Name: "migrate", Part: steps.After}, Failure: &cause.Failure{Text: "exit status 1"}}
+	failed := Stepped{Taken: steps.Taken{Name: "migrate", Part: steps.After}, Failure: &cause.Failure{Text: message.Of("exit status 1")}}
 	for _, e := range []Event{probed(old), activation(old, on(wanted, "/old")), failed, Over{}} {
 		r.Add(e)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -68,19 +69,19 @@ func (r Outcome) FailedWatch() *host.WatchRecord {
 type UpgradeKept struct{ Run }
 
 // failure is empty if the host boots the new system now.
-func (e UpgradeKept) failure(r *Record) string {
+func (e UpgradeKept) failure(r *Record) message.Text {
 	if i := slices.IndexFunc(r.entries, is[UpgradeKept]); i >= 0 {
 		r = r.until(i)
 	}
 	if d := e.finalization(r); d.Verdict != verdict.Switched {
 		return d.Reason
 	}
-	return ""
+	return nil
 }
 
 func (e UpgradeKept) assess(r *Record) finding {
 	f := e.finding()
-	if f.detail = e.failure(r); f.detail == "" {
+	if f.detail = e.failure(r).Whole(); f.detail == "" {
 		f.detail = fmt.Sprintf("boots generation %d", e.Host.Generation)
 	}
 	return f

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -11,7 +12,7 @@ import (
 func TestOnlyAGoodActivationMayGoWithoutTheTimer(t *testing.T) {
 	const flag = "--confirm-timeout 0"
 	rolledBack := all(loginFails(denied), timerEnds("ended", oldSystem))
-	rejected := &cause.Failure{Class: cause.NotRoot, Text: "sudo rejected the password"}
+	rejected := &cause.Failure{Class: cause.NotRoot, Text: message.Of("sudo rejected the password")}
 	recorded := func(status string) move {
 		return all(unseen(rejected), rolledBack, func(w *world) {
 			h := &w.activation.Return.Host

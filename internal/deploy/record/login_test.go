@@ -7,6 +7,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -17,13 +18,13 @@ func TestAdviceAboutAChangedHostKey(t *testing.T) {
 	old := on("/old", "/old")
 	for confirm, want := range map[time.Duration]verdict.Verdict{0: verdict.NoLogin, time.Minute: verdict.RolledBack} {
 		e := activation(old, on(wanted, "/old"))
-		e.Confirm, e.Old, e.Login.Failure = confirm, "/old", &cause.Failure{Class: cause.KeyRefused, Text: "a different host key\n" + advice}
+		e.Confirm, e.Old, e.Login.Failure = confirm, "/old", &cause.Failure{Class: cause.KeyRefused, Text: message.Of("a different host key\n" + advice)}
 		if confirm > 0 {
 			e.Return = new(activation(old, old).Run)
 		}
 		got := after(nodemap.Node{}, probed(old), e).End()
-		if got.Verdict != want || !strings.Contains(got.Reason, "host key") || strings.Contains(got.Reason, advice) != (confirm == 0) {
-			t.Errorf("with --confirm %v: %s: %s", confirm, got.Verdict, got.Reason)
+		if got.Verdict != want || !strings.Contains(got.Reason.Whole(), "host key") || strings.Contains(got.Reason.Whole(), advice) != (confirm == 0) {
+			t.Errorf("with --confirm %v: %s: %s", confirm, got.Verdict, got.Reason.Whole())
 		}
 	}
 }
@@ -34,7 +35,7 @@ func TestLostAtTheEnd(t *testing.T) {
 	for goal, want := range map[job.Goal]verdict.Verdict{job.GoalTest: verdict.Unknown, job.GoalSwitch: verdict.Switched} {
 		r := after(nodemap.Node{})
 		r.Restart(job.New(job.Options{Goal: goal}, r.Plan().Node, false))
-		for _, e := range []Event{probed(old), activation(old, on(wanted, wanted)), Over{}, LookedLast{Failure: &cause.Failure{Text: "gone"}}} {
+		for _, e := range []Event{probed(old), activation(old, on(wanted, wanted)), Over{}, LookedLast{Failure: &cause.Failure{Text: message.Of("gone")}}} {
 			r.Add(e)
 		}
 		if got := r.End().Verdict; got != want {

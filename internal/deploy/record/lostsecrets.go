@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -47,7 +48,7 @@ func (r Secrets) Starved(next job.Phase) Starved {
 
 func (e Starved) assess(r *Record) (f finding) {
 	reason := "the host lacks " + strings.Join(r.Secrets().leftMissing(), ", ") + ", and these units are down: " + strings.Join(e, ", ")
-	d := verdict.Decision{Verdict: verdict.Degraded, Reason: reason, Units: e, Cause: cause.Cause{Kind: cause.AwaitedSecrets}}
+	d := verdict.Decision{Verdict: verdict.Degraded, Reason: message.Of(reason), Units: e, Cause: cause.Cause{Kind: cause.AwaitedSecrets}}
 	if !f.accepts(r, d) {
 		f.end = &d
 	}

@@ -47,7 +47,9 @@ type Ended struct {
 	Output string
 }
 
-func (e Ended) assess(*Record) finding { return finding{notes: Reconnected(e.Reconnects)} }
+func (e Ended) assess(*Record) finding {
+	return finding{notes: message.Each(Reconnected(e.Reconnects)...)}
+}
 
 // Reconnected is the note about lost connections that were replaced.
 func Reconnected(n int) []string {
@@ -66,9 +68,9 @@ func (r *Record) Report() *report.Phase {
 		began--
 	}
 	for _, e := range r.entries[began:] {
-		out.Detail, out.Notes = cmp.Or(e.detail, out.Detail), append(out.Notes, e.notes...)
+		out.Detail, out.Notes = cmp.Or(e.detail, out.Detail), append(out.Notes, e.notes.Whole()...)
 		if e.end != nil {
-			out.OK, out.Detail = e.end.Verdict.Good(), cmp.Or(e.detail, e.end.Reason)
+			out.OK, out.Detail = e.end.Verdict.Good(), cmp.Or(e.detail, e.end.Reason.Whole())
 		}
 		switch e := e.event.(type) {
 		case Copied:
@@ -76,7 +78,7 @@ func (r *Record) Report() *report.Phase {
 		case Undone:
 			out.OK = e.Failure == nil
 		case UpgradeKept:
-			out.OK = e.failure(r) == ""
+			out.OK = e.failure(r) == nil
 		case Ended:
 			out.Time, out.Seconds, out.Address, out.Output = e.At, e.Seconds, e.Address, e.Output
 		}
@@ -92,6 +94,14 @@ type Note string
 
 func (e Note) assess(*Record) (f finding) {
 	f.note(string(e))
+	return f
+}
+
+// Quoted is a [Note] that may have another program's words.
+type Quoted message.Text
+
+func (e Quoted) assess(*Record) (f finding) {
+	f.quote(message.Text(e))
 	return f
 }
 

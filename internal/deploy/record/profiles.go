@@ -8,6 +8,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -29,8 +30,8 @@ type ProfileRun struct {
 
 func (e ProfileRun) decide(t job.Target) verdict.Decision {
 	name := "the profile " + t.Name
-	because := func(v verdict.Verdict, kind cause.Kind, reason string) verdict.Decision {
-		return verdict.Decision{Verdict: v, Reason: reason, Cause: cause.Cause{Kind: kind, Subject: t.Name}}
+	because := func(v verdict.Verdict, kind cause.Kind, reason ...any) verdict.Decision {
+		return verdict.Decision{Verdict: v, Reason: message.Of(reason...), Cause: cause.Cause{Kind: kind, Subject: t.Name}}
 	}
 	switch why := e.Failure; {
 	case e.After != nil:
@@ -38,7 +39,7 @@ func (e ProfileRun) decide(t job.Target) verdict.Decision {
 	case e.Started && why.Interrupted:
 		return because(verdict.Unknown, cause.ProfileUnknown, "interrupted during the activation of "+name+", which continues on the host")
 	case e.Started:
-		return because(verdict.Unknown, cause.ProfileUnknown, "deploy-ssh has not seen the end of the activation of "+name+": "+why.Text)
+		return because(verdict.Unknown, cause.ProfileUnknown, "deploy-ssh has not seen the end of the activation of "+name+": ", why.Text)
 	case why != nil && why.Interrupted:
 		return verdict.Decision{Verdict: verdict.NotStarted}
 	case why != nil:
@@ -95,7 +96,7 @@ type ProfileReturned struct {
 
 func (e ProfileReturned) assess(*Record) finding {
 	if d := e.decide(e.Target); !d.Verdict.Good() {
-		return finding{alarm: "NOT ROLLED BACK: " + d.Reason}
+		return finding{alarm: message.Of("NOT ROLLED BACK: ", d.Reason)}
 	}
 	return finding{}
 }

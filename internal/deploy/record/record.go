@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -33,11 +34,11 @@ type finding struct {
 	doubtsRollback, provesRollback bool
 	// detail is for the record of the phase, and notes are for that and the result.
 	detail string
-	notes  []string
+	notes  message.Notes
 	// end, if not nil, ends the deploy. It overrules an earlier one, because it rests on more.
 	end *verdict.Decision
 	// alarm stands in front of the result's reason: something is left that the operator must repair.
-	alarm string
+	alarm message.Text
 	// seen is the host, if the event has read it after a write.
 	seen  *host.Host
 	marks mark
@@ -224,12 +225,12 @@ func (r *Record) Written() job.Writes {
 }
 
 // Notes are those of all events.
-func (r *Record) Notes() []string {
-	var all []string
+func (r *Record) Notes() message.Notes {
+	var all message.Notes
 	for _, e := range r.entries {
 		all = append(all, e.notes...)
 		if e.doubtsRollback && !r.System().isRollbackRepaired() {
-			all = append(all, "the old system is not known to work either, so deploying it will activate it again")
+			all = all.Add("the old system is not known to work either, so deploying it will activate it again")
 		}
 	}
 	return all
@@ -268,8 +269,8 @@ func is[E Event](e entry) bool {
 func happened[E Event](r *Record) bool { return slices.ContainsFunc(r.entries, is[E]) }
 
 // ends is the finding of an event that ends the deploy.
-func ends(v verdict.Verdict, reason string) finding {
-	return finding{end: &verdict.Decision{Verdict: v, Reason: reason}}
+func ends(v verdict.Verdict, reason ...any) finding {
+	return finding{end: new(v.Because(reason...))}
 }
 
 func (f finding) because(kind cause.Kind) finding {
@@ -277,12 +278,13 @@ func (f finding) because(kind cause.Kind) finding {
 	return f
 }
 
-// note adds those of the texts that are not empty.
-func (f *finding) note(texts ...string) {
-	for _, text := range texts {
-		if text != "" {
-			f.notes = append(f.notes, text)
-		}
+// note adds those of our own sentences that are not empty.
+func (f *finding) note(texts ...string) { f.notes = f.notes.Add(texts...) }
+
+// quote adds a note that may have another program's words; see [message.Of].
+func (f *finding) quote(parts ...any) {
+	if text := message.Of(parts...); text != nil {
+		f.notes = append(f.notes, text)
 	}
 }
 

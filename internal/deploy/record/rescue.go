@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -46,12 +47,13 @@ func (e *Activated) afterFailedLogin(back verdict.Decision) verdict.Decision {
 	switch {
 	case e.Again.Interrupted:
 		back.Verdict = verdict.Unknown
-		back.Reason = "after the rollback: " + interruptedLogin + "\nbefore it, " + back.Reason
+		back.Reason = message.Of("after the rollback: "+interruptedLogin+"\nbefore it, ", back.Reason)
 	case isUnsigned(e.Again) && e.Login != nil && isUnsigned(e.Login.Failure): // there has been no lock-out
 		back.Notes = append(back.Notes, "the host accepted your key after the rollback too, but that login was not signed either")
 	default:
 		back.Verdict = verdict.NoLogin
-		back.Reason = "after the rollback, " + strings.TrimSuffix(loginFailure(e.Again, false), " of the activation") + "\nbefore it, " + back.Reason
+		why := loginFailure(e.Again, false).Edit(func(text string) string { return strings.TrimSuffix(text, " of the activation") })
+		back.Reason = message.Of("after the rollback, ", why, "\nbefore it, ", back.Reason)
 		back.Cause.Kind = cause.RescueFailed
 	}
 	return back
@@ -62,23 +64,22 @@ func withRescue(d verdict.Decision, rescue host.Rescue) verdict.Decision {
 	if len(rescue.Events) == 0 {
 		return d
 	}
-	events, evidence := strings.Join(rescue.Events, "\n"), rescue.Evidence()
-	if d.Verdict != verdict.NoLogin && (evidence != "" || rescue.Stuck) {
-		d.Reason = events + "\n" + d.Reason
+	if d.Verdict != verdict.NoLogin && (rescue.KnowsCause() || rescue.Stuck) {
+		d.Reason = message.Of(rescue.Story("\n"), "\n", d.Reason)
 	} else {
-		d.Reason += "\n" + events
+		d.Reason = message.Of(d.Reason, "\n", rescue.Story("\n"))
 	}
-	switch { // host/probe/health.sh has the words of the evidence
+	switch {
 	case d.Verdict == verdict.Rebooted && rescue.Rebooted:
 		d.Cause.Kind = cause.RescueRebooted
 	case d.Verdict == verdict.NoLogin && rescue.Failed:
 		d.Cause.Kind = cause.RescueFailed
 	case d.Verdict != verdict.RolledBack:
-	case evidence == "its gateway did not answer":
+	case rescue.LostGateway():
 		d.Cause.Kind = cause.GatewayDown
 	case rescue.Stuck:
 		d.Cause.Kind = cause.RescuedFromHang
-	case rescue.Emergency && evidence == "it went into emergency mode":
+	case rescue.Emergency && rescue.WasIsolated():
 		d.Cause.Kind = cause.RescuedFromIsolation
 	case rescue.Emergency:
 		d.Cause.Kind = cause.RescuedFromEmergency
@@ -91,17 +92,15 @@ type LockOutSeen string
 
 func (LockOutSeen) assess(*Record) finding { return finding{} }
 
-func (e LockOutSeen) lines() (lines []string) {
+func (e LockOutSeen) text() message.Text {
 	const most = 12
+	var lines []string
 	for line := range strings.Lines(string(e)) {
 		if line = strings.TrimSpace(line); line != "" && len(lines) < most {
-			lines = append(lines, fmt.Sprintf("%s%.300s", verdict.QuoteMark, line))
+			lines = append(lines, fmt.Sprintf("%.300s", line))
 		}
 	}
-	if lines == nil {
-		return nil
-	}
-	return append([]string{"the host shows:"}, lines...)
+	return message.Of(message.Lines(lines...)).After("the host shows:")
 }
 
 // rescuedByReboot reports whether the host has rebooted itself into its old system, to get away from our activation.
@@ -116,7 +115,7 @@ type SecretsPlacedAgain struct{ Failure *cause.Failure }
 
 func (e SecretsPlacedAgain) assess(*Record) (f finding) {
 	if e.Failure != nil {
-		f.note(string(LostByReboot) + ": " + e.Failure.Text)
+		f.quote(string(LostByReboot)+": ", e.Failure.Text)
 	} else {
 		f.note("the reboot removed the host's secrets, so it got those of the current map")
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -30,7 +31,7 @@ func TestHostsThatRescueThemselves(t *testing.T) {
 	}
 	unsigned := &cause.Failure{Cause: cause.Cause{Kind: cause.NoSignature}}
 	situations{
-		"it is back, but locked":    {logins(denied, denied), is(verdict.NoLogin), because(cause.RescueFailed), then(record.LockOutSeen("/run is full\n")), says(verdict.QuoteMark + "/run is full")},
+		"it is back, but locked":    {logins(denied, denied), is(verdict.NoLogin), because(cause.RescueFailed), then(record.LockOutSeen("/run is full\n")), says(message.QuoteMark + "/run is full")},
 		"that login is interrupted": {logins(denied, &cause.Failure{Interrupted: true}), is(verdict.Unknown)},
 		"that login is not signed":  {logins(denied, unsigned), is(verdict.NoLogin)},
 		"neither login is":          {logins(unsigned, unsigned), is(verdict.RolledBack), says("not signed either")},

@@ -8,6 +8,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -78,7 +79,7 @@ func (e Restarted) assess(r *Record) finding {
 	case why.Interrupted:
 		return ends(verdict.Unknown, "interrupted before deploy-ssh could check that the units work with their changed secrets")
 	case why.Lost:
-		return ends(verdict.Unknown, why.Text+"; the host ran the new system when it was last seen")
+		return ends(verdict.Unknown, why.Text, "; the host ran the new system when it was last seen")
 	default:
 		return ends(verdict.Degraded, why.Text)
 	}
@@ -113,7 +114,7 @@ func (e Restarted) assess(r *Record) finding {
 	for _, u := range e.Restarted {
 		names = append(names, u.Name)
 	}
-	f := finding{seen: &e.After, detail: prefixed(detail, strings.Join(names, ", ")), notes: d.Notes, marks: secretsProven}
+	f := finding{seen: &e.After, detail: prefixed(detail, strings.Join(names, ", ")), notes: message.Each(d.Notes...), marks: secretsProven}
 	if i := r.at(secretsWritten); i >= 0 && r.entries[i].phase == job.Restart { // the phase has one line for both
 		f.detail = r.entries[i].detail + prefixed("; ", f.detail)
 	}
@@ -202,11 +203,11 @@ func (SecretsLeft) assess(r *Record) (f finding) {
 const restIsDone = "; the rest of the deploy is done"
 
 // degraded is the finding about a deploy that is good but for its secrets.
-func (r Secrets) degraded(kind cause.Kind, why string) (f finding) {
-	if f.accepts(r.Record, verdict.Decision{Verdict: verdict.Degraded, Reason: why}) {
+func (r Secrets) degraded(kind cause.Kind, why ...any) (f finding) {
+	if f.accepts(r.Record, verdict.Degraded.Because(why...)) {
 		return f
 	}
-	return ends(verdict.Degraded, why+restIsDone).because(kind)
+	return ends(verdict.Degraded, message.Of(why...), restIsDone).because(kind)
 }
 
 // SecretsCompared follows [Compare]. Its host has only the secrets.
@@ -217,7 +218,7 @@ type SecretsCompared struct {
 
 func (e SecretsCompared) assess(r *Record) finding {
 	if e.Failure != nil {
-		return ends(verdict.Unknown, "the last check of the secrets got no answer: "+e.Failure.Text+restIsDone).because(cause.UnseenSecrets)
+		return ends(verdict.Unknown, "the last check of the secrets got no answer: ", e.Failure.Text, restIsDone).because(cause.UnseenSecrets)
 	}
 	if why := verdict.SecretsAmiss(e.Host); why != "" {
 		return r.Secrets().degraded(cause.LostSecrets, why)
@@ -239,7 +240,7 @@ func (e SecretsKept) assess(r *Record) finding {
 	case len(r.job.Node.Secrets) > 0 && e.Failure.Lost:
 		return SecretsCompared{Failure: e.Failure}.assess(r)
 	}
-	return Note("old secrets, and any that the map no longer has, are still on the host; the next deploy removes them: " + e.Failure.Text).assess(r)
+	return Quoted(message.Of("old secrets, and any that the map no longer has, are still on the host; the next deploy removes them: ", e.Failure.Text)).assess(r)
 }
 
 // SecretsRestored follows [Revert]. Restart is nil unless the old secrets are back and their units have restarted.
@@ -258,29 +259,29 @@ func (e SecretsRestored) broken(r *Record) []verdict.Restarted {
 
 func (e SecretsRestored) assess(r *Record) finding {
 	if e.Restart == nil {
-		return finding{alarm: "NOT RESTORED: the old secrets of the host: " + e.Failure.Text, marks: secretsLost}
+		return finding{alarm: message.Of("NOT RESTORED: the old secrets of the host: ", e.Failure.Text), marks: secretsLost}
 	}
 	before, now := r.plan.Host, e.Restart.After
 	f := r.System().rollbackAfter(*e.Restart)
 	if end := r.End(); end.Verdict.Is(verdict.Undone) && now.Running != r.Last().Running {
-		f.end = left(r.Last(), now, end.Reason+"; the host rolled back")
+		f.end = left(r.Last(), now, message.Of(end.Reason, "; the host rolled back"))
 	}
 	// Those that were missing may be there now.
 	gone := func(s host.Secret) bool { return s.State != host.SecretMissing && !slices.Contains(now.Secrets, s) }
 	switch {
 	case e.Failure != nil: // only their copies are left
-		f.alarm = "NOT RESTORED: the old secrets of the host: " + e.Failure.Text
+		f.alarm = message.Of("NOT RESTORED: the old secrets of the host: ", e.Failure.Text)
 		return f
 	case now.BootID != before.BootID:
 		if r.job.Node.LosesSecrets() || len(r.job.Node.Secrets) == 0 {
 			f.note(string(LostByReboot))
 		}
 		if slices.ContainsFunc(before.Secrets, func(s host.Secret) bool { return r.job.Node.Secrets[s.Name].Lasts() && gone(s) }) {
-			f.alarm, f.marks = "NOT RESTORED: the host has rebooted, which has removed the old contents of the keys on its disk", secretsLost
+			f.alarm, f.marks = message.Of("NOT RESTORED: the host has rebooted, which has removed the old contents of the keys on its disk"), secretsLost
 		}
 		return f
 	case !before.SecretsOpen && slices.ContainsFunc(before.Secrets, gone):
-		f.alarm, f.marks = "NOT RESTORED: the host's secrets differ from those before the deploy", secretsLost
+		f.alarm, f.marks = message.Of("NOT RESTORED: the host's secrets differ from those before the deploy"), secretsLost
 		return f
 	case before.SecretsOpen && r.Secrets().probedSince(): // that probe has seen our own
 	case !slices.ContainsFunc(now.Secrets, func(s host.Secret) bool { return !slices.Contains(before.Secrets, s) }):
@@ -296,7 +297,7 @@ func (e SecretsRestored) assess(r *Record) finding {
 	for _, u := range e.broken(r) {
 		note += fmt.Sprintf("; %s does not run with them (%s)", u.Name, u.After)
 	}
-	f.notes = append([]string{note}, verdict.UnprovenNote(now)...)
+	f.notes = message.Each(append([]string{note}, verdict.UnprovenNote(now)...)...)
 	if end := r.End(); happened[SecretsRejected](r) && now.Running == r.plan.ToRun() && now.UnitsUnread == "" && len(e.broken(r)) == 0 {
 		f.end = &verdict.Decision{Verdict: verdict.WentBack, Reason: end.Reason, Units: end.Units, Cause: cause.Cause{Kind: cause.RejectedSecrets}}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
@@ -29,9 +30,9 @@ const (
 )
 
 var (
-	ctrlC  = &cause.Failure{Text: "interrupt", Interrupted: true}
-	cutOff = &cause.Failure{Text: "broken pipe", Lost: true, Connection: true, Class: cause.NoContact}
-	denied = &cause.Failure{Text: "permission denied", Class: cause.LoginRefused}
+	ctrlC  = &cause.Failure{Text: message.Of("interrupt"), Interrupted: true}
+	cutOff = &cause.Failure{Text: message.Of("broken pipe"), Lost: true, Connection: true, Class: cause.NoContact}
+	denied = &cause.Failure{Text: message.Of("permission denied"), Class: cause.LoginRefused}
 )
 
 // world is one deploy of a healthy host that runs and boots oldSystem.
@@ -291,7 +292,7 @@ var (
 func mentions(text string, want bool) move {
 	return func(w *world) {
 		result := w.result()
-		told := fmt.Sprintln(result.Reason, result.Notes, result.Commands)
+		told := fmt.Sprintln(result.Reason.Whole(), result.Notes.Whole(), result.Commands)
 		if strings.Contains(told, text) != want {
 			w.t.Errorf("mentions %q: want %t in %s", text, want, told)
 		}
@@ -307,4 +308,4 @@ func means(text string) move {
 
 var goesOn = question("goes on", func(w *world) bool { return w.r.End() == nil })(true)
 
-var noNotes = question("notes", func(w *world) string { return strings.Join(w.result().Notes, "\n") })("")
+var noNotes = question("notes", func(w *world) string { return strings.Join(w.result().Notes.Whole(), "\n") })("")

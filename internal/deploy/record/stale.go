@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -43,7 +44,7 @@ type StaleRestored struct {
 
 func (e StaleRestored) assess(r *Record) (f finding) {
 	if e.Failure != nil {
-		return Note("could not restart the services that the rollback has left stale: " + e.Failure.Text).assess(r)
+		return Quoted(message.Of("could not restart the services that the rollback has left stale: ", e.Failure.Text)).assess(r)
 	}
 	f = r.System().rollbackAfter(e.Renewed)
 	for _, u := range e.Restarted {
@@ -146,7 +147,7 @@ func (r System) whyNotRestarted() (notes []string) {
 // A deploy that fails and stays names its ports too, because its retry no longer sees them listen.
 func (r System) nameLeftovers(result *report.Result, c advice.Case) {
 	result.Stale = r.Stale()
-	result.Notes = append(result.Notes, slices.Concat(r.StaleNotes(), r.whyNotRestarted())...)
+	result.Notes = result.Notes.Add(slices.Concat(r.StaleNotes(), r.whyNotRestarted())...)
 	offered := result.Stale
 	if !result.Verdict.Good() {
 		offered = offered.With(host.FinishedJob)
@@ -155,15 +156,15 @@ func (r System) nameLeftovers(result *report.Result, c advice.Case) {
 	r.nameContainers(result, c)
 	activation, switched := last[Activated](r.Record)
 	if jobs := activation.Run.Host.Stale.With(host.FinishedJob); len(jobs) > 0 && result.Verdict == verdict.WentBack {
-		result.Notes = append(result.Notes, "kept the old secret until the rollback, because finished jobs don't run again: "+
-			report.Some(jobs.Units())+"; if that was the cause, add the encrypted file to their restartTriggers")
+		result.Notes = result.Notes.Add("kept the old secret until the rollback, because finished jobs don't run again: " +
+			report.Some(jobs.Units()) + "; if that was the cause, add the encrypted file to their restartTriggers")
 	}
 	if now := r.Last(); !switched || now.BootID != activation.From.BootID || now.Running != r.plan.ToRun() {
 		return
 	}
 	changes := cmp.Or(r.Outcome().changes(), &report.Changes{})
 	if others := len(notableUnits(slices.Clone(changes.NotRestarted), result.Stale.Units())); others > 0 {
-		result.Notes = append(result.Notes, fmt.Sprint(report.OthersNotRestarted, others))
+		result.Notes = result.Notes.Add(fmt.Sprint(report.OthersNotRestarted, others))
 	}
 	result.ClosedPorts = activation.Run.Host.ClosedPorts
 	for _, closed := range result.ClosedPorts {
@@ -172,6 +173,6 @@ func (r System) nameLeftovers(result *report.Result, c advice.Case) {
 		if closed.Silent && !hasFailedInside && slices.Contains(changes.Restarted, closed.Unit) {
 			note = fmt.Sprintf("%s doesn't listen on port %d yet; it may still be starting", closed.Unit, closed.Port)
 		}
-		result.Notes = append(result.Notes, note)
+		result.Notes = result.Notes.Add(note)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -38,14 +39,14 @@ type Stepped struct {
 }
 
 // Why begins the reason of whatever follows the step.
-func (e Stepped) Why() string {
+func (e Stepped) Why() message.Text {
 	switch {
 	case e.Failure == nil:
-		return fmt.Sprintf("the step %q succeeded", e.Name)
+		return message.Of(fmt.Sprintf("the step %q succeeded", e.Name))
 	case e.Failure.Interrupted:
-		return fmt.Sprintf("interrupted at the step %q", e.Name)
+		return message.Of(fmt.Sprintf("interrupted at the step %q", e.Name))
 	}
-	return fmt.Sprintf("the step %q: %v", e.Name, e.Failure)
+	return message.Of(fmt.Sprintf("the step %q: ", e.Name), e.Failure)
 }
 
 func (e Stepped) assess(r *Record) finding {
@@ -67,9 +68,9 @@ func (e Stepped) assess(r *Record) finding {
 	case r.plan.Trial.On:
 		return ends(verdict.AfterFailed, e.Why())
 	case r.plan.Reboot != "":
-		return ends(verdict.Degraded, e.Why()+"; the host had rebooted into the new system, which it boots by default").because(cause.StepFailed)
+		return ends(verdict.Degraded, e.Why(), "; the host had rebooted into the new system, which it boots by default").because(cause.StepFailed)
 	case e.asksForTheWayBack(r, false) && r.plan.OldSystem() == "" && !r.Last().HasOldSecrets() && len(r.Profiles().returnable()) == 0:
-		return ends(verdict.AfterFailed, e.Why()+"; not rolled back, because the host had this system before the deploy")
+		return ends(verdict.AfterFailed, e.Why(), "; not rolled back, because the host had this system before the deploy")
 	}
 	return ends(verdict.AfterFailed, e.Why())
 }
@@ -250,11 +251,11 @@ func (e Reviewed) assess(r *Record) finding {
 	case why != nil && why.Interrupted:
 		return ends(verdict.Unknown, "interrupted before deploy-ssh could check the host after the steps")
 	case why != nil:
-		return ends(verdict.Unknown, AllSucceeded+"; "+why.Text+"; the host ran the new system when it was last seen")
+		return ends(verdict.Unknown, AllSucceeded+"; ", why.Text, "; the host ran the new system when it was last seen")
 	}
 	p, w, now := r.plan, r.Steps().Watching(), r.Last()
 	late := r.System().lateUnits()
-	f := finding{notes: verdict.Repaired(w.Failing, now, late), marks: reviewed}
+	f := finding{notes: message.Each(verdict.Repaired(w.Failing, now, late)...), marks: reviewed}
 	harm := verdict.DuringSteps(w.Baseline, now, late, r.System().blame())
 	if harm == nil || f.accepts(r, *harm) {
 		return f
@@ -263,7 +264,7 @@ func (e Reviewed) assess(r *Record) finding {
 		f.note("an earlier deploy left steps unfinished, so every unit that has failed since then counts")
 	}
 	if boots, _ := now.Boots(p.ToBoot()); boots && !p.Node.NoSystem {
-		harm.Reason += "; the host boots this system"
+		harm.Reason = message.Of(harm.Reason, "; the host boots this system")
 	}
 	f.end, f.marks = harm, harmed
 	return f

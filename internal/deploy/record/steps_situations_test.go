@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -128,7 +129,7 @@ func TestStepsAfterTheActivation(t *testing.T) {
 		"a download takes time, too":                  {with(fetch), probe, pass(fetch), activate(), finalize(), is(verdict.Unknown)},
 		"a step that passed its check is cut off":     {with(migrate), activated, then(record.Stepped{Taken: steps.Taken{Name: "migrate", Part: steps.After, State: steps.Holds}, Failure: cutOff}), is(verdict.AfterFailed)},
 		"an earlier deploy has run the later step":    {with(dump, health, migrate), leftBy(newSystem, "migrate"), probe, pass(dump), activate(), pass(health), omit(migrate, steps.Holds), temporary(true)},
-		"a killed step is no failed build":            {with(migrate), activated, fail(migrate, &cause.Failure{Text: "\nerror: nix-store was killed by signal 9"}), because(0)},
+		"a killed step is no failed build":            {with(migrate), activated, fail(migrate, &cause.Failure{Text: message.Of("\nerror: nix-store was killed by signal 9")}), because(0)},
 	}.run(t)
 }
 

@@ -10,7 +10,7 @@ import (
 
 // nameStopped adds to a result the services that are down without a failure and, after a success, the command that starts them.
 func (r System) nameStopped(result *report.Result, c advice.Case) {
-	result.Notes = append(result.Notes, r.StoppedNotes()...)
+	result.Notes = result.Notes.Add(r.StoppedNotes()...)
 	if _, services := r.stoppedServices(); result.Verdict.Good() {
 		result.Commands = append(result.Commands, advice.Start(c, services)...)
 	}

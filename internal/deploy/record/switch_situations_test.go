@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/bootmenu"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -20,7 +21,7 @@ func TestBeforeTheActivation(t *testing.T) {
 	copyFails := func(why *cause.Failure) move { return all(probe, in(job.Copy, record.Copied{Failure: why})) }
 	buildFails := func(why *cause.Failure) move { return all(probe, in(job.Build, record.Built{Failure: why})) }
 	failsHere := func(v verdict.Verdict, why string) move {
-		return then(record.Foregone{Decision: &verdict.Decision{Verdict: v, Reason: why}})
+		return then(record.Foregone{Decision: &verdict.Decision{Verdict: v, Reason: message.Of(why)}})
 	}
 	const diskFull, killed = "error: writing to file: No space left on device", "error: nix-store was killed by signal 9"
 	oldKernels := &cause.Failure{Cause: cause.Cause{Kind: cause.UnusedKernels}}
@@ -39,11 +40,11 @@ func TestBeforeTheActivation(t *testing.T) {
 		"Ctrl-C during the copy":                  {copyFails(ctrlC), is(verdict.NotStarted), says("the host was not changed")},
 		"another machine answers during the copy": {copyFails(&cause.Failure{Class: cause.OtherMachine}), is(verdict.WrongHost)},
 		"sudo refuses the copy":                   {copyFails(&cause.Failure{Class: cause.NotRoot}), is(verdict.ElevationRefused)},
-		"the copy runs out of memory":             {copyFails(&cause.Failure{Text: killed}), because(cause.HostMemory)},
+		"the copy runs out of memory":             {copyFails(&cause.Failure{Text: message.Of(killed)}), because(cause.HostMemory)},
 		"old kernels fill /boot":                  {copyFails(oldKernels), because(cause.UnusedKernels)},
 		"one of them may be the default":          {func(w *world) { w.now.BootEntry = otherSystem }, copyFails(oldKernels), because(cause.BootFull)},
 		"the host's build succeeds":               {probe, in(job.Build, record.Built{Detail: "built"}), shows("built")},
-		"the host's disk fills up in the build":   {buildFails(&cause.Failure{Text: diskFull}), is(verdict.BuildFailed), because(0)},
+		"the host's disk fills up in the build":   {buildFails(&cause.Failure{Text: message.Of(diskFull)}), is(verdict.BuildFailed), because(0)},
 		"the connection drops in the build":       {buildFails(cutOff), is(verdict.CopyFailed)},
 		"another machine answers in the build":    {buildFails(&cause.Failure{Class: cause.OtherMachine}), is(verdict.WrongHost)},
 		"our disk fills up in the build":          {failsHere(verdict.BuildFailed, diskFull), because(cause.DeployerStoreFull)},
@@ -60,9 +61,9 @@ func TestBeforeTheActivation(t *testing.T) {
 		"the build host runs out of memory":       {buildHost, failsHere(verdict.BuildFailed, killed), because(cause.BuildHostMemory)},
 		"its disk fills up":                       {buildHost, failsHere(verdict.BuildFailed, diskFull), because(0)},
 		"we can't build for ARM":                  {failsHere(verdict.BuildFailed, noBuilder), because(cause.NoBuilder)},
-		"the host can't either":                   {buildingOnHost, buildFails(&cause.Failure{Text: noBuilder}), because(0)},
+		"the host can't either":                   {buildingOnHost, buildFails(&cause.Failure{Text: message.Of(noBuilder)}), because(0)},
 		"the evaluation has to build for ARM":     {buildingOnHost, failsHere(verdict.EvalFailed, noBuilder), because(cause.ForeignImport)},
-		"the host's builder is down":              {buildingOnHost, buildFails(&cause.Failure{Text: "cannot build on 'ssh://arm'\n" + noBuilder}), because(cause.BuilderDown)},
+		"the host's builder is down":              {buildingOnHost, buildFails(&cause.Failure{Text: message.Of("cannot build on 'ssh://arm'\n" + noBuilder)}), because(cause.BuilderDown)},
 		"an untrusted flake doesn't build":        {untrusted, failsHere(verdict.BuildFailed, "denied"), because(cause.UntrustedBuild)},
 		"it doesn't evaluate":                     {untrusted, failsHere(verdict.EvalFailed, "undefined"), because(0)},
 		"a push needs no sudo":                    {goal(job.GoalPush), notRoot, systemdHangs, probe, is(verdict.Unusable), because(0)},
@@ -190,7 +191,7 @@ func TestActivations(t *testing.T) {
 		"a login has confirmed an unread switch":    {probe, activate(unseen(cutOff), loginFails(nil)), is(verdict.Unknown), omits("set to roll back")},
 		"systemd doesn't start the switch":          {probe, activate(unseen(cutOff), func(w *world) { w.activation.Run.Switch.NotScheduled = "no bus" }), is(verdict.Unscheduled), omits("set to roll back"), omits("broken pipe")},
 		"systemd stops answering":                   {probe, activate(systemdHangs, noLoginTried), is(verdict.Unknown), omits("set to roll back")},
-		"a lock-out hides no failed service":        {noTimer, probe, activate(appFails, loginFails(&cause.Failure{Text: "trying a test login: refused"})), says("the test login failed: refused; before that: failed units")},
+		"a lock-out hides no failed service":        {noTimer, probe, activate(appFails, loginFails(&cause.Failure{Text: message.Of("trying a test login: refused")})), says("the test login failed: refused; before that: failed units")},
 		"a second look finds the new system":        {noTimer, probe, activate(lockedOut, func(w *world) { w.activation.Look = new(w.now) }), is(verdict.NoLogin)},
 		"a service failed right before the switch":  {probe, activate(appFails, failedTry, func(w *world) { w.now.Unproven.FailedBefore = []string{app} }), finalize(), is(verdict.Switched)},
 		"the note of the first try is gone":         {runs(newSystem), appFails, failedTry, probe, activate(func(w *world) { w.now.Unproven = nil }), is(verdict.Degraded)},
@@ -200,7 +201,7 @@ func TestActivations(t *testing.T) {
 		"somebody switches it before we do":         {probe, lookBefore, next(job.Copy), runs(newSystem), lookBefore, is(verdict.Superseded)},
 		"a later login works":                       {probe, activate(), then(record.LoggedIn{}), finalize(), is(verdict.Switched)},
 		"Ctrl-C in a later login":                   {probe, activate(), then(record.LoggedIn{Failure: ctrlC}), is(verdict.Unknown), because(cause.LoginUnchecked)},
-		"a step changes the host key":               {probe, activate(), then(record.LoggedIn{Failure: &cause.Failure{Class: cause.KeyRefused, Text: "remove the old key"}}), says("remove the old key")},
+		"a step changes the host key":               {probe, activate(), then(record.LoggedIn{Failure: &cause.Failure{Class: cause.KeyRefused, Text: message.Of("remove the old key")}}), says("remove the old key")},
 		"a retry is locked":                         {failedTry, probe, activate(switchLocked, runs(oldSystem)), advises(false)},
 		"it times out":                              {autoRollback, probe, activate(func(w *world) { w.activation.Run.Switch.StillRunning = true }), rollsBack("nothing"), is(verdict.TimedOut), hostChanged(verdict.Maybe), advises(true)},
 		"a refused system is the default":           {boots(newSystem), probe, activate(refusedByCheck), says("already points at the refused")},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -35,11 +36,11 @@ func (e TrialUnprepared) assess(r *Record) finding {
 }
 
 // notRebooted ends a deploy whose reboot did not begin. Before a trial boot, the boot entry has not been made either.
-func (r *Record) notRebooted(why string) finding {
+func (r *Record) notRebooted(why ...any) finding {
 	if r.plan.Trial.On {
-		return ends(verdict.Unfinalized, why)
+		return ends(verdict.Unfinalized, why...)
 	}
-	return ends(verdict.NotRebooted, why)
+	return ends(verdict.NotRebooted, why...)
 }
 
 // FallbackSet is the run before a trial boot that installs the new system's boot loader, with the fallback as its default entry.
@@ -54,11 +55,11 @@ func (e FallbackSet) assess(r *Record) finding {
 	doing := "the trial boot did not begin, because the boot loader could not be installed with " + t.Fallback.Name() + " as its default"
 	switch d.Verdict {
 	case verdict.Switched, verdict.Rebooted:
-		d = verdict.Decision{Verdict: verdict.Rebooted, Reason: "the host rebooted before its trial boot was ready"}
+		d = verdict.Rebooted.Because("the host rebooted before its trial boot was ready")
 	case verdict.Unknown:
-		d = verdict.Decision{Verdict: verdict.Unknown, Reason: "the trial boot did not begin, and deploy-ssh could not read which system the host boots"}
+		d = verdict.Unknown.Because("the trial boot did not begin, and deploy-ssh could not read which system the host boots")
 	case verdict.Unfinalized:
-		d = verdict.Decision{Verdict: verdict.Unfinalized, Reason: doing + ": " + d.Reason, Log: e.Log, Cause: cause.Cause{Kind: cause.TrialUnprepared}}
+		d = verdict.Decision{Verdict: verdict.Unfinalized, Reason: message.Of(doing+": ", d.Reason), Log: e.Log, Cause: cause.Cause{Kind: cause.TrialUnprepared}}
 	}
 	f.end = &d
 	return f
@@ -120,7 +121,7 @@ func (e TrialClaimed) assess(*Record) finding {
 	if e.Failure == nil {
 		return finding{}
 	}
-	return ends(verdict.Unknown, "the new system has booted, but the host may still reboot into its old one: "+e.Failure.Text).because(cause.TrialUnclaimed)
+	return ends(verdict.Unknown, "the new system has booted, but the host may still reboot into its old one: ", e.Failure.Text).because(cause.TrialUnclaimed)
 }
 
 // OnTrial reports whether the host runs the system of its trial boot, which is not the default yet.
@@ -180,10 +181,10 @@ type TrialAbandoned struct {
 
 func (e TrialAbandoned) assess(*Record) finding {
 	if e.Refused != nil {
-		e.Because.Reason += "\nthe host could not reboot into its old system: " + e.Refused.Text
+		e.Because.Reason = message.Of(e.Because.Reason, "\nthe host could not reboot into its old system: ", e.Refused.Text)
 		return finding{end: &e.Because}
 	}
-	return ends(verdict.Unknown, e.Because.Reason+"\ndeploy-ssh tried to reboot the host into its old system, and has not seen it come back: "+e.Failure.Text)
+	return ends(verdict.Unknown, e.Because.Reason, "\ndeploy-ssh tried to reboot the host into its old system, and has not seen it come back: ", e.Failure.Text)
 }
 
 // LastResortSet is the run that makes the last resort the default, on a host that has gone on to it.
@@ -215,7 +216,7 @@ type TrialFailed struct {
 	// knows about that, and Answered what we saw of it meanwhile.
 	Because  *verdict.Decision
 	Boot     verdict.FailedBoot
-	Answered string
+	Answered message.Text
 	// Unplaced is why the host has not got its secrets again.
 	Unplaced *cause.Failure
 }
@@ -238,25 +239,25 @@ func (e TrialFailed) assess(r *Record) (f finding) {
 		d = verdict.Decision{Verdict: verdict.WentBack, Reason: e.Because.Reason, Units: e.Because.Units, Cause: cause.Cause{Kind: sentBackBy(*e.Because)}}
 	}
 	if wentOn {
-		d.Reason += "\n" + p.Trial.Fallback.Name() + " failed too: " + cmp.Or(e.Boot.FallbackFailure, "it crashed, hung or was reset before its boot had ended")
+		d.Reason = message.Of(d.Reason, "\n"+p.Trial.Fallback.Name()+" failed too: "+cmp.Or(e.Boot.FallbackFailure, "it crashed, hung or was reset before its boot had ended"))
 	}
 	if e.Boot.OwnSwitch {
 		f.note("during the trial boot, the host switched to a system by itself, as system.autoUpgrade does; it undid that before it rebooted")
 	}
-	trouble := strings.Join(r.System().blame().Trouble(booted.Baseline, now), "; ")
+	trouble := message.Of(strings.Join(r.System().blame().Trouble(booted.Baseline, now), "; "))
 	if e.Unplaced != nil {
-		trouble, f.marks = "it has not got its secrets: "+e.Unplaced.Text+prefixed("; ", trouble), secretsLost
+		trouble, f.marks = message.Of("it has not got its secrets: ", e.Unplaced.Text, trouble.After("; ")), secretsLost
 	}
 	switch since := r.endSinceBoot(); {
 	case now.Booted != reached.System || now.Running != reached.System:
 		d = *left(r.plan.Host, now, d.Reason)
 	case since != nil && since.Verdict != verdict.Degraded:
-		d = verdict.Decision{Verdict: since.Verdict, Reason: d.Reason + "\nthe host rebooted into " + reached.Name() + ", but: " + since.Reason, Cause: since.Cause}
-	case since != nil && trouble == "":
+		d = verdict.Decision{Verdict: since.Verdict, Reason: message.Of(d.Reason, "\nthe host rebooted into "+reached.Name()+", but: ", since.Reason), Cause: since.Cause}
+	case since != nil && trouble == nil:
 		trouble = since.Reason
 		fallthrough
 	default:
-		d.Reason += "\nthe host is back on " + reached.Name() + prefixed(", but ", trouble)
+		d.Reason = message.Of(d.Reason, "\nthe host is back on "+reached.Name(), trouble.After(", but "))
 	}
 	if name := p.Host.Specialisation; name != "" && now.Specialisation != name && now.Running != p.Host.Running {
 		f.note(fmt.Sprintf("the host no longer runs its specialisation %q, because a reboot starts the base system; --specialisation selects it again", name))

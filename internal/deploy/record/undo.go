@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -128,7 +129,7 @@ type StepsForgotten struct{ Failure *cause.Failure }
 
 func (e StepsForgotten) assess(r *Record) (f finding) {
 	if e.Failure != nil {
-		f.note("all steps are done, but the host still lists them as unfinished, so the next deploy repeats the after steps: " + e.Failure.Text)
+		f.quote("all steps are done, but the host still lists them as unfinished, so the next deploy repeats the after steps: ", e.Failure.Text)
 	} else {
 		f.note(r.Steps().skippedNote(), r.Steps().goneNote(r.Steps().Open()))
 	}
@@ -159,12 +160,13 @@ type StepsReverted struct {
 }
 
 func (e StepsReverted) assess(r *Record) (f finding) {
-	var undone, failures, stay []string
+	var undone, stay []string
+	var failures []message.Text
 	for _, entry := range r.entries {
 		if u, ok := entry.event.(Undone); ok && u.Failure == nil {
 			undone = append(undone, u.Step.Name)
 		} else if ok {
-			failures = append(failures, fmt.Sprintf("NOT UNDONE: the step %q: %v; undo it by hand %s", u.Step.Name, u.Failure, r.Steps().byHand(u.Step)))
+			failures = append(failures, message.Of(fmt.Sprintf("NOT UNDONE: the step %q: ", u.Step.Name), u.Failure, "; undo it by hand "+r.Steps().byHand(u.Step)))
 		}
 	}
 	for _, step := range e.Stay {
@@ -179,11 +181,11 @@ func (e StepsReverted) assess(r *Record) (f finding) {
 	f.note(r.Steps().leftOpen(stay), r.Steps().goneNote(stay))
 	switch end := *r.End(); {
 	case len(failures) > 0:
-		if f.alarm = strings.Join(failures, "\n"); end.Verdict.Row().Class != verdict.Failed {
+		if f.alarm = message.Join("\n", failures...); end.Verdict.Row().Class != verdict.Failed {
 			end.Verdict, f.end = verdict.BeforeFailed, &end
 		}
 	case e.Failure != nil:
-		f.note("the host still lists the steps as unfinished: " + e.Failure.Text)
+		f.quote("the host still lists the steps as unfinished: ", e.Failure.Text)
 	default:
 		f.note(r.Steps().goneNote(slices.DeleteFunc(r.Steps().Open(), func(name string) bool { return slices.Contains(stay, name) })))
 	}

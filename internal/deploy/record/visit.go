@@ -53,5 +53,5 @@ func (e Executed) assess(*Record) finding {
 	case e.TimedOut:
 		return ends(verdict.TimedOut, fmt.Sprintf("the command did not finish within %v, so the host stops it", e.Limit))
 	}
-	return ends(verdict.Unknown, e.Failure.Text+message.HostStopsCommand+", but its exit status is lost")
+	return ends(verdict.Unknown, e.Failure.Text, message.HostStopsCommand+", but its exit status is lost")
 }

@@ -133,7 +133,7 @@ func (a *Aftermath) Assess(now Reading, rules WatchRules) Health {
 		patience = max(patience, time.Duration(step.Within))
 	}
 	if now.At.Sub(a.troubledSince) >= patience+longestTrouble {
-		return a.fail(FailedLate{}, verdict.Unknown, cause.LateSilence, "the host does not settle: "+health.Trouble, a.troubledSince)
+		return a.fail(FailedLate{}, verdict.Unknown, cause.LateSilence, message.Of("the host does not settle: "+health.Trouble), a.troubledSince)
 	}
 	return health
 }
@@ -147,13 +147,13 @@ func (a *Aftermath) assess(now Reading, rules WatchRules) Health {
 	case a.lockedByOthers(h, rules):
 		return a.assessOthersChange(now, rules, "another run has changed the host")
 	case moved && h.Running == "":
-		return a.unread(now.At, "it runs no system, as in the middle of a boot", rules)
+		return a.unread(now.At, message.Of("it runs no system, as in the middle of a boot"), rules)
 	case moved && h.BootID != left.BootID && h.Profile == left.Profile:
-		return a.fail(FailedLate{Host: &h}, verdict.Rebooted, cause.LateReboot, "the host has rebooted into another system, "+h.Running, now.At)
+		return a.fail(FailedLate{Host: &h}, verdict.Rebooted, cause.LateReboot, message.Of("the host has rebooted into another system, "+h.Running), now.At)
 	case moved:
 		return a.assessOthersChange(now, rules, "somebody has switched the host to another system")
 	case h.UnitsUnread != "":
-		return a.unread(now.At, "its units could not be listed: "+h.UnitsUnread, rules)
+		return a.unread(now.At, message.Of("its units could not be listed: "+h.UnitsUnread), rules)
 	}
 	if revived, _ := last[Revived](a.record); revived.Failure != nil {
 		return a.fail(FailedLate{Host: &h}, verdict.Unknown, cause.LateSilence, revived.Failure.Text, now.At)
@@ -181,7 +181,7 @@ func (a *Aftermath) NeedsHistory(h host.Host, rules WatchRules) bool {
 // assessOthersChange ends the watch with a note, unless the change is the rollback of a canary, or may turn out to be one.
 func (a *Aftermath) assessOthersChange(now Reading, rules WatchRules, what string) Health {
 	if rules.IsCanary && a.isRolledBack(now.Host) {
-		return a.fail(FailedLate{Host: &now.Host}, verdict.Superseded, cause.LateRollback, "somebody else has rolled the canary back", now.At)
+		return a.fail(FailedLate{Host: &now.Host}, verdict.Superseded, cause.LateRollback, message.Of("somebody else has rolled the canary back"), now.At)
 	}
 	if rules.IsCanary && now.Host.Hold != nil { // a rollback takes the lock and runs its steps before the history shows it
 		a.lockedSince = cmp.Or(a.lockedSince, now.At)
@@ -209,16 +209,15 @@ func (a *Aftermath) isRolledBack(h host.Host) bool {
 	return runsEarlier || rollbackLeaves(p.ToBoot(), h.Changes)
 }
 
-func (a *Aftermath) unread(at time.Time, why string, rules WatchRules) Health {
+func (a *Aftermath) unread(at time.Time, why message.Text, rules WatchRules) Health {
 	a.unreadSince = cmp.Or(a.unreadSince, at)
 	lasted, limit := at.Sub(a.unreadSince), a.record.job.Limits.Reconnect
-	why, _, _ = strings.Cut(why, "\n")
-	why = strings.TrimSuffix(why, ".")
+	why = why.FirstLine().Edit(func(line string) string { return strings.TrimSuffix(line, ".") })
 	if rules.MustAnswer && lasted >= limit {
-		reason := fmt.Sprintf("the host could not be read for %v (--reconnect-timeout): %s", limit, why)
+		reason := message.Of(fmt.Sprintf("the host could not be read for %v (--reconnect-timeout): ", limit), why)
 		return a.fail(FailedLate{}, verdict.Unknown, cause.LateSilence, reason, a.unreadSince)
 	}
-	return Health{Trouble: "can't read the host any more: " + why, Unread: true, Pending: rules.MustAnswer || lasted < min(limit, verdict.Grace)}
+	return Health{Trouble: "can't read the host any more: " + why.Whole(), Unread: true, Pending: rules.MustAnswer || lasted < min(limit, verdict.Grace)}
 }
 
 func (a *Aftermath) assessServices(now Reading) Health {
@@ -231,7 +230,7 @@ func (a *Aftermath) assessServices(now Reading) Health {
 		failed = nil
 	}
 	if units, since := a.units.Update(now.At, verdict.UnitSymptoms(failed, now.Host)); len(units) > 0 {
-		return a.fail(FailedLate{Host: &now.Host, units: units}, verdict.Degraded, cause.LateUnits, verdict.FailedUnits(units).Text, since)
+		return a.fail(FailedLate{Host: &now.Host, units: units}, verdict.Degraded, cause.LateUnits, message.Of(verdict.FailedUnits(units)), since)
 	}
 
 	var symptoms []verdict.Symptom
@@ -246,14 +245,14 @@ func (a *Aftermath) assessServices(now Reading) Health {
 			failures = append(failures, message.Quoting(fmt.Sprintf("the check %q did not pass", step.Name), answer.Saw))
 		}
 	}
-	trouble := strings.Join(append(troubles, failures.Strings()...), "; ")
+	trouble := message.Join("; ", append(message.Each(troubles...), failures.Notes()...)...)
 	if checks, since := a.checks.Update(now.At, symptoms); len(checks) > 0 {
-		return a.fail(FailedLate{Host: &now.Host, checks: checks, messages: failures}, verdict.AfterFailed, cause.LateCheck, trouble, since)
+		return a.fail(FailedLate{Host: &now.Host, checks: checks}, verdict.AfterFailed, cause.LateCheck, trouble, since)
 	}
-	return Health{Trouble: trouble, Pending: len(failed)+len(symptoms) > 0}
+	return Health{Trouble: trouble.Whole(), Pending: len(failed)+len(symptoms) > 0}
 }
 
-func (a *Aftermath) fail(e FailedLate, v verdict.Verdict, kind cause.Kind, reason string, since time.Time) Health {
+func (a *Aftermath) fail(e FailedLate, v verdict.Verdict, kind cause.Kind, reason message.Text, since time.Time) Health {
 	e.resumed = a.Earlier != nil
 	e.after = since.Sub(a.ended)
 	when := fmt.Sprintf("first seen %v after the deploy", e.after.Round(time.Second))
@@ -270,8 +269,7 @@ func (a *Aftermath) fail(e FailedLate, v verdict.Verdict, kind cause.Kind, reaso
 	if len(e.units) > 0 {
 		separator = "; "
 	}
-	e.decision = verdict.Decision{Verdict: v, Reason: reason + separator + when, Units: e.units, Cause: cause.Cause{Kind: kind}}
-	e.decision.Messages = append(e.messages, verdict.FailedUnits(e.units))
+	e.decision = verdict.Decision{Verdict: v, Reason: message.Of(reason, separator+when), Units: e.units, Cause: cause.Cause{Kind: kind}}
 	return Health{Over: true, Failed: &e}
 }
 
@@ -282,7 +280,6 @@ type FailedLate struct {
 
 	decision      verdict.Decision
 	units, checks []string
-	messages      message.List
 	resumed       bool
 	after         time.Duration
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -133,7 +134,7 @@ func TestHostsUnderWatch(t *testing.T) {
 		"a retry loses contact":                    {upToDate, dies(app), probe, watchAfter(lateOn(newSystem)), canary, silent, at(0, "pending"), at(300, "unknown"), omits("earlier deploy"), offersRollback(false)},
 		"a retry repeats no other check":           {upToDate, with(health), probe, watchAfter(lateOn(newSystem)), checks(0)},
 		"nor any with --no-steps":                  {upToDate, noSteps, with(health), probe, lateCheck, checks(0)},
-		"ssh's error has several lines":            {deploy, watch, canary, func(*world) { reading.Failure = &cause.Failure{Text: "No route.\nmore"} }, at(0, "pending"), at(300, "unknown"), says("No route\nfirst seen")},
+		"ssh's error has several lines":            {deploy, watch, canary, func(*world) { reading.Failure = &cause.Failure{Text: message.Of("No route.\nmore")} }, at(0, "pending"), at(300, "unknown"), says("No route\nfirst seen")},
 		"a reading has no boot default":            {deploy, watch, boots(""), dies(app), at(0, "pending"), at(10, "degraded"), lastBoots(newSystem)},
 		"a new system has no earlier failure":      {with(health), probe, activate(), omit(health, steps.Skipped), finalize(), lateCheck, checks(0)},
 		"a canary is only on test":                 {goal(job.GoalTest), probe, activate(), watch, canary, needsHistory(false), at(1, "healthy"), restartsInto(oldSystem), at(2, "rebooted"), lastRuns(oldSystem)},

@@ -32,8 +32,8 @@ func TestAcceptedFailureIsNamedOnce(t *testing.T) {
 		r.Add(e)
 	}
 	want := []string{"accepted: failed units: a.service", "accepted: does not run with its new secrets: b.service (failed)"}
-	if got := r.Notes(); !slices.Equal(got, want) {
-		t.Errorf("%q, want %q", got, want)
+	if got := r.Notes(); !slices.Equal(got.Whole(), want) {
+		t.Errorf("%q, want %q", got.Whole(), want)
 	}
 }
 
@@ -64,7 +64,7 @@ func TestMeaningNamesTheCause(t *testing.T) {
 func TestInterruptedSwitchHasAShortReason(t *testing.T) {
 	old := on("/old", "/old")
 	e := Activated{From: old, Run: Run{Switch: verdict.Switch{Unit: "x.service"}, Failure: &cause.Failure{Interrupted: true}}}
-	if got := after(nodemap.Node{}, probed(old), e).End().Reason; got != "interrupted; deploy-ssh left the switch running in x.service" {
+	if got := after(nodemap.Node{}, probed(old), e).End().Reason; got.Whole() != "interrupted; deploy-ssh left the switch running in x.service" {
 		t.Error(got)
 	}
 }
@@ -75,7 +75,7 @@ func TestTakeoverOfAnEndedDeployIsNoted(t *testing.T) {
 	probe := probed(h)
 	probe.Orphaned = true
 	notes := after(nodemap.Node{}, probe, Began{Phase: job.Switch}, Held{}).Notes()
-	if want := "took over the lock from the deploy r1, whose process has exited"; !slices.Contains(notes, want) {
-		t.Errorf("%q, want %q", notes, want)
+	if want := "took over the lock from the deploy r1, whose process has exited"; !slices.Contains(notes.Whole(), want) {
+		t.Errorf("%q, want %q", notes.Whole(), want)
 	}
 }

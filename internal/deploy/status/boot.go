@@ -83,7 +83,7 @@ func (r Readings) findDowngrades(s *report.Status, call advice.Call) {
 	if len(found.Made) > 0 {
 		s.Notes = append(s.Notes, "the rollback of the last deploy has downgraded "+upgrade.List(found.Made)+job.DataStays)
 	}
-	s.Notes = append(s.Notes, job.Downgrades{ByRollback: found.ByRollback, Failure: found.Failure}.Lines()...)
+	s.Notes = append(s.Notes, job.Downgrades{ByRollback: found.ByRollback, Failure: found.Failure}.Lines().Whole()...)
 	if byReboot := r.downgradesByReboot(); len(byReboot) > 0 {
 		s.Find(report.Fine, "a reboot would downgrade "+upgrade.List(byReboot))
 	}

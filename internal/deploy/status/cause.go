@@ -47,7 +47,7 @@ func (r Readings) findFailedUnits(s *report.Status) {
 		}
 		unit := log.Units[0]
 		f := report.Finding{Condition: report.Broken, Text: log.Text}
-		f.Quote, _, _ = strings.Cut(log.Quote, "\n")
+		f.Quote, _, _ = strings.Cut(string(log.Quote), "\n")
 		switch {
 		case !slices.Contains(a.Crashing, unit):
 		case slices.Contains(a.Blamed, unit):

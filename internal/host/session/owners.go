@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -62,7 +63,7 @@ func (s *Session) claimed(ctx context.Context, h host.Host) error {
 }
 
 func othersMachine(claim *verdict.Claim) *cause.Failure {
-	return &cause.Failure{Class: cause.OtherMachine, Text: claim.Reason, Cause: cause.Cause{Kind: cause.OthersMachine, Subject: claim.Node}}
+	return &cause.Failure{Class: cause.OtherMachine, Text: message.Of(claim.Reason), Cause: cause.Cause{Kind: cause.OthersMachine, Subject: claim.Node}}
 }
 
 // Proven reports whether a host that has passed the probe is the node's by the map alone: by a pin, by `expect`, or
@@ -82,7 +83,7 @@ func (o *Owners) Vouch(ctx context.Context, node string, h host.Host, unknownToo
 			return nil
 		}
 		text := "the flake was not sent, because " + claim.Reason + "; if that is the machine you mean, name " + claim.Node + " as the build host"
-		return &cause.Failure{Class: cause.OtherMachine, Text: text}
+		return &cause.Failure{Class: cause.OtherMachine, Text: message.Of(text)}
 	}
 	if claim := o.claim(ctx, node, h); claim != nil {
 		return othersMachine(claim)
@@ -93,7 +94,7 @@ func (o *Owners) Vouch(ctx context.Context, node string, h host.Host, unknownToo
 	}
 	return &cause.Failure{
 		Class: cause.Forbidden, Cause: cause.Cause{Kind: cause.UnknownMachine},
-		Text: "the flake was not sent, because nothing shows that this is the right machine: its host name is " + host.PlainName(h.HostName) +
-			", and it has no NixOS system that was deployed as this node",
+		Text: message.Of("the flake was not sent, because nothing shows that this is the right machine: its host name is " + host.PlainName(h.HostName) +
+			", and it has no NixOS system that was deployed as this node"),
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -74,10 +75,10 @@ func (s *Session) Meet(ctx context.Context, script remote.Script) (host.Host, er
 // ruledOut says why the map or the applied plan rule this host out for the node. It needs only what the login user can read.
 func (s *Session) ruledOut(h host.Host) error {
 	if why := cmp.Or(unexpected(h, s.Node.Expect), s.Node.Taken.Refusal(h.MachineID, h.HostKeys...), s.ledBack(h)); why != "" {
-		return &cause.Failure{Class: cause.OtherMachine, Text: why}
+		return &cause.Failure{Class: cause.OtherMachine, Text: message.Of(why)}
 	}
 	if s.Planned != "" && h.MachineID != "" && h.MachineID != s.Planned {
-		return &cause.Failure{Class: cause.NotAsPlanned, Text: fmt.Sprintf("its machine id is %s (in the plan: %s)", h.MachineID, s.Planned)}
+		return &cause.Failure{Class: cause.NotAsPlanned, Text: message.Of(fmt.Sprintf("its machine id is %s (in the plan: %s)", h.MachineID, s.Planned))}
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -54,20 +55,19 @@ func (s *Session) RootRefusal() *cause.Failure {
 	if s.rootRefusal == nil {
 		return nil
 	}
-	return &cause.Failure{Class: cause.NotRoot, Text: s.rootRefusal.Error(), Cause: cause.Of(s.rootRefusal)}
+	return &cause.Failure{Class: cause.NotRoot, Text: message.Of(s.rootRefusal), Cause: cause.Of(s.rootRefusal)}
 }
 
 // RootNote says that the session has become root, or has not, where only the host could decide that; empty otherwise.
-func (s *Session) RootNote() string {
+func (s *Session) RootNote() message.Text {
 	if s.rootRefusal != nil {
-		why, _, _ := strings.Cut(s.rootRefusal.Words, "\n") // the rest is advice
-		return "continuing without root: " + why
+		return s.rootRefusal.Refusal.FirstLine().After("continuing without root: ")
 	}
 	if s.user.Load() == settledOnRoot && s.rootNeed() == nodemap.RootUnlessTrusted {
 		login, _ := s.Login()
-		return "using " + s.Elevation() + ", because " + login + " is not in the host's trusted-users"
+		return message.Of("using " + s.Elevation() + ", because " + login + " is not in the host's trusted-users")
 	}
-	return ""
+	return nil
 }
 
 // NeededRoot is the [Session.RootRefusal] if a copy has failed for lack of root; nil otherwise.
@@ -77,7 +77,7 @@ func (s *Session) NeededRoot(err error) *cause.Failure {
 	if !ok || refusal == nil {
 		return nil
 	}
-	refusal.Text += "\nonly the copy needs root, because " + unsigned.User + " is not in the host's trusted-users; --build-on-target needs neither"
+	refusal.Text = message.Of(refusal.Text, "\nonly the copy needs root, because "+unsigned.User+" is not in the host's trusted-users; --build-on-target needs neither")
 	return refusal
 }
 

@@ -109,7 +109,7 @@ func (t *Target) Login() (user, host string) {
 // Connect connects to the host, unless a rule forbids it. Where that fails, the notes may say why.
 func (s *Session) Connect(ctx context.Context) (detail string, notes []string, failure *cause.Failure) {
 	if why := s.Node.Refusal(false); why != "" {
-		return "", nil, &cause.Failure{Class: cause.Forbidden, Text: why, Cause: cause.Cause{Kind: cause.Unhonoured}}
+		return "", nil, &cause.Failure{Class: cause.Forbidden, Text: message.Of(why), Cause: cause.Cause{Kind: cause.Unhonoured}}
 	}
 	detail, notes, err := s.open(ctx)
 	if id := s.Identity; id != nil {
@@ -153,7 +153,7 @@ func (s *Session) open(ctx context.Context) (detail string, notes []string, err 
 		} else if id != nil {
 			why += ", but " + id.Trust()
 		}
-		return "", nil, &cause.Failure{Class: cause.NotPinned, Text: why}
+		return "", nil, &cause.Failure{Class: cause.NotPinned, Text: message.Of(why)}
 	case s.rules.Open != nil:
 		c, err := s.rules.Open(ctx, s.Node)
 		if err != nil {
@@ -221,17 +221,14 @@ func (s *Session) Explain(ctx context.Context, err error) *cause.Failure {
 	if refusal := s.NeededRoot(err); refusal != nil {
 		return refusal
 	}
-	f := &cause.Failure{Text: err.Error(), Cause: cause.Of(err), Lost: remote.IsLost(err), Interrupted: ctx.Err() != nil}
-	if quoted, ok := errors.AsType[message.Message](err); ok {
-		f.Quoted = message.List{quoted}
-	}
+	f := &cause.Failure{Text: message.Of(err), Cause: cause.Of(err), Lost: remote.IsLost(err), Interrupted: ctx.Err() != nil}
 	way, connection := errors.AsType[*remote.Error](err)
 	limit, tooLong := errors.AsType[*remote.LimitError](err)
 	_, f.Exited = errors.AsType[*remote.ExitError](err)
 	f.Connection, f.Unanswered = connection, tooLong && limit.Late
 	switch taken, isTaken := errors.AsType[*ssh.TakenError](err); {
 	case isTaken:
-		f.Class, f.Text, f.Cause = cause.OtherMachine, s.Node.Taken.Refusal("", taken.Key), cause.Cause{}
+		f.Class, f.Text, f.Cause = cause.OtherMachine, message.Of(s.Node.Taken.Refusal("", taken.Key)), cause.Cause{}
 	case errors.As(err, new(*otherMachineError)):
 		f.Class = cause.OtherMachine
 	case connection && classes[way.Kind] != 0:

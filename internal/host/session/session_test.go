@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -111,11 +112,11 @@ func TestMachineIDThatOnlyRootReads(t *testing.T) {
 func TestWeakenedPinIsSaid(t *testing.T) {
 	notes := make([]string, 1, 8) // with room, which a careless append would share
 	for id, want := range map[*ssh.Identity]int{{Pinned: true, Weakened: []string{"X y (options[0])"}}: 1, {Pinned: true}: 0, nil: 0} {
-		phase, result := &report.Phase{Notes: notes}, &report.Result{Notes: notes}
+		phase, result := &report.Phase{Notes: notes}, &report.Result{Notes: message.Each(notes...)}
 		log := report.Log{Warnings: (&Target{Identity: id}).Warnings(), Send: func(report.Record) {}}
 		log.Emit(report.Record{Phase: phase})
 		log.Emit(report.Record{Result: result})
-		for _, said := range [][]string{phase.Notes, result.Notes} {
+		for _, said := range [][]string{phase.Notes, result.Notes.Whole()} {
 			if n := strings.Count(strings.Join(said, "\n"), "weakened by X y (options[0])"); n != want {
 				t.Errorf("%+v: a record says %d times that the pin is weakened, want %d", id, n, want)
 			}

@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -30,7 +31,7 @@ func some() Plan {
 			{Node: nodemap.Node{Name: "web1", Host: "10.0.0.2", Toplevel: storepath.MustParse(system),
 				SSH: nodemap.SSH{User: "root", HostKey: "ssh-ed25519 AAAA", Options: []string{"Port=2222", "ProxyJump=a<b>&c"}}},
 				Planned: report.Planned{Node: "web1", Wanted: system, Actions: []verdict.Action{verdict.ActCopy}, Now: &report.PlannedHost{Identity: host.Identity{BootID: "b", MachineID: "m"}}}},
-			{Node: nodemap.Node{Name: "web2"}, Planned: report.Planned{Node: "web2", Verdict: verdict.EvalFailed, Reason: "error: no «such» thing"}},
+			{Node: nodemap.Node{Name: "web2"}, Planned: report.Planned{Node: "web2", Verdict: verdict.EvalFailed, Reason: message.Of("error: no «such» thing")}},
 		},
 	}
 }
@@ -50,7 +51,7 @@ func TestRoundTrip(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(some(), got); diff != "" {
+	if diff := cmp.Diff(some(), got, wholeTexts); diff != "" {
 		t.Errorf("plan (-want +got):\n%s", diff)
 	}
 	// Another layout is no other plan.
@@ -82,7 +83,7 @@ func TestSteps(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(p, got); diff != "" {
+	if diff := cmp.Diff(p, got, wholeTexts); diff != "" {
 		t.Errorf("plan (-want +got):\n%s", diff)
 	}
 	now := Now{Nodes: []nodemap.Node{*n, p.Nodes[1].Node}, ClientConfig: "abc"}
@@ -267,3 +268,6 @@ func TestEverySettingIsCompared(t *testing.T) {
 	}
 	walk("", func(n *nodemap.Node) reflect.Value { return reflect.ValueOf(n).Elem() })
 }
+
+// A plan file has the whole text of a reason, and not its parts.
+var wholeTexts = cmp.Transformer("whole", message.Text.Whole)

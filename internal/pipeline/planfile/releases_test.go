@@ -110,7 +110,7 @@ func TestVersion2IsReadButNotWritten(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(some(), plan); diff != "" {
+	if diff := cmp.Diff(some(), plan, wholeTexts); diff != "" {
 		t.Errorf("plan (-want +got):\n%s", diff)
 	}
 	var written envelope

@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -124,7 +125,7 @@ func (s *System) confirm(ctx context.Context, r activate.Run, login *freshLogin,
 			return
 		}
 	}
-	s.Log.Doing(report.Switch, "waiting for the host to roll back: "+e.Unconfirmed(s.Record))
+	s.Log.Doing(report.Switch, "waiting for the host to roll back: "+e.Unconfirmed(s.Record).Whole())
 	e.Return = new(s.follow(ctx, r, activate.Return, activate.Sink{}))
 	if s.regainPassword(ctx, r) && !e.Return.Seen {
 		e.Return = new(s.follow(ctx, r, activate.Return, activate.Sink{}))
@@ -181,7 +182,7 @@ func (s *System) testLogin(ctx context.Context, r activate.Run) *cause.Failure {
 }
 
 // RollBack activates the old system again, because of why.
-func (s *System) RollBack(ctx context.Context, why string) {
+func (s *System) RollBack(ctx context.Context, why message.Text) {
 	p, now := s.Record.Plan(), s.Record.Last()
 	r := s.run(activate.Test, now)
 	r.ID, r.Toplevel, r.Base = NewID(), p.OldSystem(), p.Host.BaseOf(p.OldSystem())

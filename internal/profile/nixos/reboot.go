@@ -19,6 +19,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -152,11 +153,11 @@ func (s *System) awaitBoot(ctx context.Context, r reboot) (now host.Host, down r
 			if final && returnsByItself { // each further try could count against the account
 				pause, returnsByItself = r.timer+30*time.Second, false
 			} else if final {
-				return now, record.Down{Failure: &cause.Failure{Text: "the host was asked to reboot; " + who}}, nil
+				return now, record.Down{Failure: &cause.Failure{Text: message.Of("the host was asked to reboot; ", who)}}, nil
 			}
-			if who != "" && who != down.Answered {
+			if who != nil && who.Whole() != down.Answered.Whole() {
 				down.Answered = who
-				s.Log.Line(report.Reboot, "waiting: "+who)
+				s.Log.Line(report.Reboot, "waiting: "+who.Whole())
 			}
 			meanwhile.begin(waiting)
 			continue
@@ -183,31 +184,31 @@ func (s *System) awaitBoot(ctx context.Context, r reboot) (now host.Host, down r
 		if len(units) == 0 || unplaced != nil || p.AcceptDegraded || now.Running != p.ToBoot() { // their start can't change the verdict
 			return now, down, unplaced
 		}
-		down.Booting, down.Answered = new(now), verdict.Unbooted+strings.Join(units, ", ")
-		s.Log.Line(report.Reboot, down.Answered)
+		down.Booting, down.Answered = new(now), message.Of(verdict.Unbooted+strings.Join(units, ", "))
+		s.Log.Line(report.Reboot, down.Answered.Whole())
 	}
 }
 
 // whoAnswered describes what answered in place of the booted host, by the error of reading it; empty if nothing did.
 // final says that waiting is of no use.
-func (s *System) whoAnswered(ctx context.Context, err error) (who string, final bool) {
+func (s *System) whoAnswered(ctx context.Context, err error) (who message.Text, final bool) {
 	switch way, isWay := errors.AsType[*remote.Error](err); {
 	case err == nil:
-		return "the login works, but no system runs, as in an initrd", false
+		return message.Of("the login works, but no system runs, as in an initrd"), false
 	case session.NewIDRefused(err):
-		return err.Error(), true
+		return message.Of(err), true
 	case s.Fail(ctx, err).Class == cause.OtherMachine:
 		// Two machines can share an address: the other one answers while this one is down.
-		return "another machine answered: " + err.Error(), false
+		return message.Of("another machine answered: ", err), false
 	case !isWay:
 	case way.Kind == remote.HostKeyRefused:
-		return "an sshd with another host key answered, as in an initrd", false
+		return message.Of("an sshd with another host key answered, as in an initrd"), false
 	case way.Kind == remote.LoginRefused:
-		return "an sshd answered and refused the login: " + way.Words, false
+		return message.Of("an sshd answered and refused the login: " + way.Words), false
 	case way.Kind == remote.ElevationRefused:
-		return "the login works, but " + way.Words, way.Final
+		return message.Of("the login works, but ", way.Refusal, strings.TrimPrefix(way.Words, way.Refusal.Whole())), way.Final
 	}
-	return "", false
+	return nil, false
 }
 
 // downtime takes the steps of a node while its host is down. They run beside the wait for the host, because one may

@@ -86,7 +86,7 @@ func (s Profiles) Activate(ctx context.Context) {
 		// A failed activation can lock people out too, and its rollback may not repair that.
 		failed := s.Record.End().Reason
 		if failure := s.TestLogin(ctx); failure != nil {
-			s.Record.Add(record.Note(failed))
+			s.Record.Add(record.Quoted(failed))
 			s.Record.Add(record.LoggedIn{After: "the failed activation of the profile " + phase.Profile, Failure: failure})
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -84,10 +85,8 @@ func (e *Elevator) refusal(stage int, how ending, status int, words string) *rem
 	if how == exited {
 		words = cmp.Or(words, fmt.Sprintf("exit status %d", status))
 	}
-	if words != "" {
-		what += ": " + words
-	}
-	return &remote.Error{Kind: remote.ElevationRefused, Doing: "becoming root", Words: strings.TrimSpace(what + "\n" + advice), Known: known}
+	refusal := message.Of(message.Quoting(what, words))
+	return &remote.Error{Kind: remote.ElevationRefused, Doing: "becoming root", Refusal: refusal, Words: strings.TrimSpace(refusal.Whole() + "\n" + advice), Known: known}
 }
 
 func trial(s nodemap.Stage) string {

@@ -26,7 +26,7 @@ func (w *Writer) AddBuildLogs(r report.Result) {
 	for _, p := range w.hosts.failedBuilds {
 		failure := p.Builds.Failure
 		isOfOtherHost := p.Node != "" && p.Node != r.Node
-		if isOfOtherHost || !strings.Contains(r.Reason, failure.Derivation) {
+		if isOfOtherHost || !strings.Contains(r.Reason.Whole(), failure.Derivation) {
 			continue
 		}
 		for line := range strings.SplitSeq("the log of "+failure.Derivation+" ends with:\n"+failure.Log, "\n") {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 func TestLogsOfBuildsElsewhere(t *testing.T) {
@@ -29,7 +30,7 @@ func TestLogsOfBuildsElsewhere(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		w.AddBuildLogs(report.Result{Node: "web", Reason: "error: builder for '" + tt.reason + "' failed"})
+		w.AddBuildLogs(report.Result{Node: "web", Reason: message.Of("error: builder for '" + tt.reason + "' failed")})
 		text, _ := os.ReadFile(w.EndLog("web"))
 		if strings.Contains(string(text), "build | no zlib\n") != tt.isKept {
 			t.Errorf("%s: the log has %q", tt.name, text)

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -34,7 +35,7 @@ func records() []report.Record {
 		{Progress: &report.Progress{Node: "web1", Text: "secret"}},
 		result("web1", verdict.Switched),
 		announce("web2"),
-		{Result: &report.Result{Node: "web2", Verdict: verdict.BuildFailed, Class: verdict.Failed, Reason: "fetching https://token-secret@example.org: " + strings.Repeat("x", 2*maxText)}},
+		{Result: &report.Result{Node: "web2", Verdict: verdict.BuildFailed, Class: verdict.Failed, Reason: message.Of("fetching https://token-secret@example.org: " + strings.Repeat("x", 2*maxText))}},
 		{Summary: &report.Summary{ExitCode: 1, Failed: []string{"web2"}}},
 	}
 }
@@ -250,7 +251,7 @@ func TestLargeReportIsRefusedByItsSize(t *testing.T) {
 func TestForeignVerdict(t *testing.T) {
 	var run Run
 	run.add(report.Record{Result: &report.Result{Node: "a", Verdict: "sublimated", Class: verdict.Failed}})
-	if got := run.Results[0]; got.Verdict != verdict.Unknown || !strings.Contains(got.Reason, "sublimated") {
+	if got := run.Results[0]; got.Verdict != verdict.Unknown || !strings.Contains(got.Reason.Whole(), "sublimated") {
 		t.Errorf("%+v", got)
 	}
 }

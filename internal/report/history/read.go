@@ -15,6 +15,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -189,6 +190,7 @@ func (r *Run) parse(text io.Reader, records bool) error {
 }
 
 func (r *Run) add(record report.Record) {
+	restoreParts(record)
 	switch {
 	case record.Run != nil:
 		r.Source = record.Run.Source
@@ -206,7 +208,7 @@ func (r *Run) add(record report.Record) {
 			}
 		}
 		if !exists(record.Result.Verdict) {
-			record.Result.Reason = fmt.Sprintf("%s, which this version does not know: %s", record.Result.Verdict, record.Result.Reason)
+			record.Result.Reason = message.Of(string(record.Result.Verdict)+", which this version does not know: ", record.Result.Reason)
 			record.Result.Verdict = verdict.Unknown
 		}
 		r.Results = append(r.Results, *record.Result)
@@ -254,12 +256,12 @@ func (r Run) Ending() []report.Record {
 
 // missing is the result of a node for which the run recorded none.
 func (r Run) missing(node string) report.Result {
-	result := report.Result{Node: node, Verdict: verdict.NotStarted, Reason: "the run was cut off before this node's turn"}
+	result := report.Result{Node: node, Verdict: verdict.NotStarted, Reason: message.Of("the run was cut off before this node's turn")}
 	if r.Begun[node] {
-		result.Verdict, result.Reason = verdict.Unknown, "the run was cut off before it recorded a result"
+		result.Verdict, result.Reason = verdict.Unknown, message.Of("the run was cut off before it recorded a result")
 	}
 	if r.Running {
-		result.Reason = "the run has not ended yet"
+		result.Reason = message.Of("the run has not ended yet")
 	}
 	row := result.Verdict.Row()
 	result.Class, result.HostChanged, result.Meaning, result.Next = row.Class, row.HostChanged, row.Meaning, row.Next

@@ -153,11 +153,11 @@ func (w *Writer) Close() {
 	}
 }
 
-// shortened bounds the texts of Nix and of hosts in a record.
+// shortened returns a record as it is stored, with bounds on the texts of Nix and of hosts.
 func shortened(r report.Record) report.Record {
 	if r.Result != nil {
 		result := *r.Result
-		result.Reason = short(result.Reason)
+		result.Reason = result.Reason.Edit(short)
 		r.Result = &result
 	}
 	if r.Phase != nil {
@@ -165,7 +165,7 @@ func shortened(r report.Record) report.Record {
 		phase.Detail = short(phase.Detail)
 		r.Phase = &phase
 	}
-	return r
+	return r.WithParts()
 }
 
 func short(text string) string {

@@ -238,8 +238,8 @@ func effectsOf(p units.Prediction) (e unitEffects) {
 
 // units shows what would stop, start, restart and reload.
 func (p *page) units(n report.Planned, verbose bool) {
-	if n.NoUnits != "" {
-		p.line("dry run", "not possible: %s", n.NoUnits)
+	if n.NoUnits != nil {
+		p.line("dry run", "not possible: %s", n.NoUnits.Whole())
 	}
 	u := expectedUnits(n)
 	if u == nil {

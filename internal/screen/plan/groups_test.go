@@ -6,6 +6,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // Two nodes whose addresses are swapped must not look like two hosts that keep their names.
@@ -14,7 +15,7 @@ func TestAnotherMachinesNameIsShown(t *testing.T) {
 		n := switching(node, edited("/etc/hostname", from+"\n", node+"\n"), edited("/etc/listen", "", address+" "+node+"\n"))
 		n.Host, n.HostName = address, from
 		n.Renaming = "the host name changes from " + from + " to " + node
-		n.Warnings = []string{n.Renaming}
+		n.Warnings = message.Each(n.Renaming)
 		return n
 	}
 	for name, tt := range map[string]struct {

@@ -60,7 +60,7 @@ func (v *planView) markdown() string {
 	text, complete := screen.MarkdownComment(head+screen.MarkdownTable(v.overview()), blocks, most)
 	v.short = v.short || !complete
 	if hint := v.hint(); hint != "" {
-		text += strings.NewReplacer("-v", "`plan -v`", "--diff", "`plan --diff`", " marked with …", ".").Replace(hint) + "\n"
+		text += hint + "\n"
 	}
 	return text
 }

@@ -30,7 +30,7 @@ func (p *page) origins(n report.Planned, verbose bool) {
 		if isOwn(o, n.By) && !verbose {
 			continue
 		}
-		if story := n.Now.Story(o); !strings.Contains(strings.Join(n.Warnings, "\n"), story) {
+		if story := n.Now.Story(o); !strings.Contains(strings.Join(n.Warnings.Whole(), "\n"), story) {
 			p.line("origin", "%s", story)
 		}
 	}
@@ -263,9 +263,9 @@ func (p *page) reboot(n report.Planned) {
 // refused shows a node on which an apply would fail.
 func (p *page) refused(n report.Planned) {
 	p.what = string(n.Verdict)
-	reason := strings.Join(n.Messages.Of(message.RefusedDanger).Strings(), "; ") // their remedies follow the plan
+	reason := strings.Join(message.In(n.Reason).Of(message.RefusedDanger).Strings(), "; ") // their remedies follow the plan
 	if reason == "" {
-		reason = n.Reason
+		reason = n.Reason.Whole()
 		p.line("meaning", "%s", n.Meaning)
 	}
 	if reason != "" {
@@ -350,7 +350,7 @@ func (p *page) state(n report.Planned) {
 		if len(n.Now.FailedUnits) > 0 {
 			p.line("failing now", "%s", strings.Join(n.Now.FailedUnits, ", "))
 		}
-		if len(n.Now.Restarting) > 0 && !slices.Contains(n.Warnings, n.Now.Restarts()) {
+		if len(n.Now.Restarting) > 0 && !slices.Contains(n.Warnings.Whole(), n.Now.Restarts()) {
 			p.line("warning", "%s", n.Now.Restarts())
 		}
 		if n.Now.LockHolder != "" {
@@ -360,7 +360,7 @@ func (p *page) state(n report.Planned) {
 	if len(n.LeftOut) > 0 {
 		p.line("left out", "%s", strings.Join(n.LeftOut, ", "))
 	}
-	for _, w := range n.Warnings {
+	for _, w := range n.Warnings.Whole() {
 		if w != n.Renaming || !hasDanger(n, "host-name") {
 			p.line("warning", "%s", w)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/google/go-cmp/cmp"
 )
@@ -104,7 +105,7 @@ func TestPlanNamesRestartsOnce(t *testing.T) {
 	now := &report.PlannedHost{State: host.State{Restarting: []string{"loop.service"}}}
 	for _, n := range []report.Planned{
 		{Node: "a", Now: now, Actions: []verdict.Action{verdict.ActActivate}},
-		{Node: "a", Now: now, Verdict: verdict.Unchanged, Warnings: []string{now.Restarts()}},
+		{Node: "a", Now: now, Verdict: verdict.Unchanged, Warnings: message.Each(now.Restarts())},
 	} {
 		if text := plannedText([]report.Planned{n}, report.Summary{}, screen.Layout{}); strings.Count(text, "loop.service") != 1 {
 			t.Errorf("want the service once:\n%s", text)

@@ -333,16 +333,20 @@ func (v *planView) dangers() (all screen.Dangers) {
 
 // hint says how to see what the last layout lacks.
 func (v *planView) hint() string {
+	verbose, diff, marked := "-v", "--diff", " marked with …"
+	if v.Markdown {
+		verbose, diff, marked = "`plan -v`", "`plan --diff`", "."
+	}
 	hidden := slices.ContainsFunc(v.shown, func(c *common) bool { return c.diff != "" && v.diffs[c] == "" })
 	switch {
 	case hidden && v.Diffs == NoDiffs && v.short:
-		return "Use -v to list all changes, and --diff to see the changed lines."
+		return "Use " + verbose + " to list all changes, and " + diff + " to see the changed lines."
 	case hidden && v.Diffs == NoDiffs:
-		return "Use --diff to see the changed lines."
+		return "Use " + diff + " to see the changed lines."
 	case hidden:
-		return "Use -v to see all changes, including the diffs of the files marked with …"
+		return "Use " + verbose + " to see all changes, including the diffs of the files" + marked
 	case v.short:
-		return "Use -v to list all changes."
+		return "Use " + verbose + " to list all changes."
 	}
 	return ""
 }

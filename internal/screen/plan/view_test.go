@@ -17,14 +17,15 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen/screentest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 func TestACommentHasNoLogs(t *testing.T) {
-	reason := "these units have newly failed: a.service, b.timer\na.service failed: hunter1\n" + verdict.QuoteMark + "hunter2\n  > hunter3"
+	reason := message.Of("these units have newly failed: a.service, b.timer\n", message.Quoting("a.service failed", "hunter1"), message.Lines("hunter2"), "\n  > hunter3")
 	var deployed strings.Builder
 	deploy := &screen.Text{Out: &deployed, Err: io.Discard, Markdown: true}
-	result := report.Result{Node: "web", Verdict: verdict.Degraded, Reason: reason, Notes: []string{reason}, Log: "/home/hunter/web.log"}
+	result := report.Result{Node: "web", Verdict: verdict.Degraded, Reason: reason, Notes: message.Notes{reason}, Log: "/home/hunter/web.log"}
 	for _, r := range []report.Record{{Result: &result}, {Summary: &report.Summary{}}} {
 		if err := deploy.Handle(r); err != nil {
 			t.Fatal(err)
@@ -168,8 +169,8 @@ func TestWhereTextsOfFilesAppear(t *testing.T) {
 func TestAHostsTextStaysText(t *testing.T) {
 	const evil = "@octocat <img src=x> \x1b[2J\r```\n```\n````\n</details>\n# FORGED\n"
 	n := switching("a", edited("/etc/"+evil, evil, strings.Repeat("x", 75)+evil))
-	n.Warnings, n.Reboot, n.NeedsReboot = []string{evil}, evil, []string{evil}
-	all := []report.Planned{n, {Node: "b", Verdict: verdict.Unreachable, Reason: evil}}
+	n.Warnings, n.Reboot, n.NeedsReboot = message.Each(evil), evil, []string{evil}
+	all := []report.Planned{n, {Node: "b", Verdict: verdict.Unreachable, Reason: message.Of(evil)}}
 	text := Form{Markdown: true, Diffs: AllDiffs}.text(all, report.Summary{}, screen.Layout{})
 	if bare := screentest.OutsideOfCode(text); strings.ContainsAny(bare, "@`") || strings.Contains(bare, "FORGED") || strings.Contains(bare, "<img") {
 		t.Errorf("outside of code:\n%s", bare)

@@ -21,9 +21,9 @@ func planWord(n report.Planned) string {
 		return "update"
 	case n.Verdict != "":
 		return string(n.Verdict)
-	case slices.Contains(n.Warnings, report.NodeAdded):
+	case slices.Contains(n.Warnings.Whole(), report.NodeAdded):
 		return "added"
-	case slices.Contains(n.Warnings, report.NodeRemoved):
+	case slices.Contains(n.Warnings.Whole(), report.NodeRemoved):
 		return "removed"
 	case len(n.Actions) == 0:
 		return "change"

@@ -5,11 +5,13 @@ import (
 	"encoding/json"
 	"reflect"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // In returns a copy of a value in which no text has a secret. What programs go by stays as it is, or a weak password
 // could change a result: texts of a type of their own, such as verdicts, store paths, and texts that are one of these
-// names as a whole.
+// names as a whole. A [message.Quote] is always searched.
 func In[T any](r Redactor, value T, names map[string]bool) T {
 	w := walk{r, names}
 	copied, _ := w.copy(reflect.ValueOf(&value).Elem()).Interface().(T)
@@ -23,6 +25,7 @@ type walk struct {
 
 var (
 	plain = reflect.TypeFor[string]()
+	quote = reflect.TypeFor[message.Quote]()
 	raw   = reflect.TypeFor[json.RawMessage]()
 )
 
@@ -33,6 +36,8 @@ func (w walk) copy(v reflect.Value) reflect.Value {
 	case reflect.String:
 		if v.Type() == plain {
 			copied.SetString(w.text(v.String()))
+		} else if v.Type() == quote {
+			copied.SetString(w.redactor.Text(v.String()))
 		}
 	case reflect.Pointer, reflect.Interface:
 		if v.IsNil() {

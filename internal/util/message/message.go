@@ -1,14 +1,17 @@
-// Package message has the parts of a result that screens treat in a special way. Code goes by their kind, and never looks for
-// their words. It is pure.
+// Package message has the reasons and notes that deploy-ssh reports. Each is a [Text] of parts: our own words, and quotes of
+// other programs, which are private. Code goes by the kind of a part, and never looks for its words. It is pure.
 package message
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 )
 
-// Kind says what a message is about.
+// Quote is what another program has printed: a journal, or the output of a switch, a step, a boot loader or sudo. It may
+// contain anything, even a secret.
+type Quote string
+
+// Kind says what a message is about. It is empty for our own plain words.
 type Kind string
 
 const (
@@ -24,20 +27,24 @@ const (
 	FailedUnits Kind = "failed-units"
 	// HostLog names the file on the host that has the output of the switch.
 	HostLog Kind = "host-log"
+	// Excerpt is a quote without words of ours, such as lines of a log. Its Text replaces it in public.
+	Excerpt Kind = "excerpt"
+	// Unsplit is like Excerpt, for a whole text that was stored without its parts.
+	Unsplit Kind = "unsplit"
 )
 
 // important are the kinds that every format shows, however short it is.
 var important = []Kind{Downgrade, RefusedDanger, ReplacedWork, OldSecret}
 
-// Message is a part of a reason, or a note.
+// Message is a part of a [Text].
 type Message struct {
 	// Kind is "downgrade", "refused-danger", "replaced-work", "old-secret", "unit-log", "output", "failed-units" or "host-log".
-	// Later releases may add more.
+	// In parts, it can also be "excerpt", or empty for plain words. Later releases may add more.
 	Kind Kind `json:"kind"`
 	// Text has deploy-ssh's own words.
 	Text string `json:"text"`
 	// Quote has another program's words, which may contain anything, even a secret.
-	Quote string `json:"quote,omitempty"`
+	Quote Quote `json:"quote,omitempty"`
 	// Units are those that it is about.
 	Units []string `json:"units,omitempty"`
 	// File is the one on the host that it is about.
@@ -45,21 +52,72 @@ type Message struct {
 }
 
 // Quoting is a message about what a program has printed.
-func Quoting(text, quote string) Message { return Message{Kind: Output, Text: text, Quote: quote} }
-
-// String is the message as it appears in a reason or a note.
-func (m Message) String() string {
-	if m.Quote == "" {
-		return m.Text
-	}
-	return m.Text + ": " + m.Quote
+func Quoting[Q ~string](text string, quote Q) Message {
+	return Message{Kind: Output, Text: text, Quote: Quote(quote)}
 }
 
-// Error lets a message travel inside an error.
-func (m Message) Error() string { return m.String() }
+// QuoteMark begins a line of a reason that comes from a host's log.
+const QuoteMark = "  | "
+
+// Lines quotes the lines of a log, each on a new line. They leave no trace in public.
+func Lines[Q ~string](lines ...Q) Message {
+	var b strings.Builder
+	for _, line := range lines {
+		b.WriteString("\n" + QuoteMark + string(line))
+	}
+	return Message{Kind: Excerpt, Quote: Quote(b.String())}
+}
+
+const seeLog = "(see the log)"
+
+func (m Message) isExcerpt() bool { return m.Kind == Excerpt || m.Kind == Unsplit }
+
+// Whole is the message with its quote.
+func (m Message) Whole() string {
+	switch {
+	case m.isExcerpt():
+		return string(m.Quote)
+	case m.Quote == "":
+		return m.Text
+	}
+	return m.Text + ": " + string(m.Quote)
+}
+
+// Public is the message without its quote.
+func (m Message) Public() string {
+	if m.isExcerpt() || m.Quote == "" {
+		return m.Text
+	}
+	return m.Text + " " + seeLog
+}
+
+// Error and Quoted let a message travel inside an error.
+func (m Message) Error() string { return m.Whole() }
+func (m Message) Quoted() Text  { return Of(m) }
 
 // List has the messages of one result.
 type List []Message
+
+// In returns each part of the texts that has a kind of its own, once. An output counts only if it has a quote.
+func In(texts ...Text) (found List) {
+	seen := map[string]bool{}
+	for _, m := range slices.Concat(texts...) {
+		isPlain := m.Kind == "" || m.isExcerpt() || (m.Kind == Output && m.Quote == "")
+		if !isPlain && !seen[m.Whole()] {
+			seen[m.Whole()] = true
+			found = append(found, m)
+		}
+	}
+	return found
+}
+
+// Notes makes a note of each message.
+func (l List) Notes() (all Notes) {
+	for _, m := range l {
+		all = append(all, Of(m))
+	}
+	return all
+}
 
 // Of returns those of some kinds.
 func (l List) Of(kinds ...Kind) List {
@@ -72,19 +130,7 @@ func (l List) Important() List { return l.Of(important...) }
 // Strings has the string of each message.
 func (l List) Strings() (all []string) {
 	for _, m := range l {
-		all = append(all, m.String())
+		all = append(all, m.Whole())
 	}
 	return all
-}
-
-// WithoutQuotes leaves only our own words of these messages in a reason or a note.
-func (l List) WithoutQuotes(text string) string {
-	// One quote can be the beginning of another.
-	longestFirst := slices.SortedFunc(slices.Values(l), func(a, b Message) int { return cmp.Compare(len(b.Quote), len(a.Quote)) })
-	for _, m := range longestFirst {
-		if m.Quote != "" {
-			text = strings.ReplaceAll(text, m.String(), m.Text+" (see the log)")
-		}
-	}
-	return text
 }

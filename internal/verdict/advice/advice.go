@@ -63,12 +63,10 @@ type Case struct {
 // Advice is what a result says.
 type Advice struct {
 	// Reason is that of the decision, below a line that names the cause.
-	Reason   string
+	Reason   message.Text
 	Meaning  string
 	Next     string
 	Commands []report.Command
-	// Messages are those that the advice has added to the reason.
-	Messages message.List
 }
 
 // row is the advice for a cause or a verdict. SUBJECT in a text stands for the subject of the cause.
@@ -425,12 +423,12 @@ var byVerdict = map[verdict.Verdict][]command{
 }
 
 // Reason returns the reason of a failure, below a line that names its cause if that is known.
-func Reason(d verdict.Decision) string {
+func Reason(d verdict.Decision) message.Text {
 	headline := byCause[d.Cause.Kind].headline
 	if headline == "" {
 		return d.Reason
 	}
-	return strings.ReplaceAll(headline, "SUBJECT", d.Cause.Subject) + "\n" + d.Reason
+	return message.Of(strings.ReplaceAll(headline, "SUBJECT", d.Cause.Subject)+"\n", d.Reason)
 }
 
 // For returns the advice for a case.
@@ -487,8 +485,7 @@ func For(c Case) Advice {
 	a.Next += permanentLogin(c)
 	a = a.aboutSecrets(c)
 	if c.Log != "" && c.Verdict != verdict.Degraded && c.Cause.Kind != cause.UnitsSentBack { // there the units' journals say more
-		a.Messages = message.List{{Kind: message.HostLog, Text: "log on the host: " + c.Log, File: c.Log}}
-		a.Reason += "\n" + a.Messages[0].Text
+		a.Reason = message.Of(a.Reason, "\n", message.Message{Kind: message.HostLog, Text: "log on the host: " + c.Log, File: c.Log})
 	}
 	a.add(c, r.commands...)
 	if c.PendingKernel && isAboutUnits && len(c.FailedDowngrades) == 0 {

@@ -25,11 +25,9 @@ const (
 
 // Failure is an error as a value, for code that judges it and knows nothing of connections.
 type Failure struct {
-	Text string
-	// Quoted is the part of Text that quotes a step or a check, if any.
-	Quoted message.List
-	Class  Class
-	Cause  Cause
+	Text  message.Text
+	Class Class
+	Cause Cause
 	// Connection says that the way to the host failed, not the work there; Lost, that an open connection broke.
 	Connection, Lost bool
 	// Exited says that a script ran and failed, and Unanswered that a login worked and then nothing came.
@@ -38,4 +36,7 @@ type Failure struct {
 	Interrupted bool
 }
 
-func (f *Failure) Error() string { return f.Text }
+func (f *Failure) Error() string { return f.Text.Whole() }
+
+// Quoted is for [message.QuotingError].
+func (f *Failure) Quoted() message.Text { return f.Text }

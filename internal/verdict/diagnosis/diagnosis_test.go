@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -73,11 +74,11 @@ func TestRoom(t *testing.T) {
 		{verdict.CopyFailed, "/nix/store 4096 100 60 100 50", 0},
 		{verdict.CopyFailed, "/run 4096 0 0 0 0\n/nix/store 4096", 0},
 	} {
-		if got := Room(verdict.Decision{Verdict: tt.verdict, Reason: "No space left on device"}, tt.answer); got != tt.want {
+		if got := Room(verdict.Decision{Verdict: tt.verdict, Reason: message.Of("No space left on device")}, tt.answer); got != tt.want {
 			t.Errorf("%s, %q: cause %d, want %d", tt.verdict, tt.answer, got, tt.want)
 		}
 	}
-	if got := Room(verdict.Decision{Verdict: verdict.CopyFailed, Reason: "hash mismatch"}, "/nix/store 4096 100 5 100 50"); got != 0 {
+	if got := Room(verdict.Decision{Verdict: verdict.CopyFailed, Reason: message.Of("hash mismatch")}, "/nix/store 4096 100 5 100 50"); got != 0 {
 		t.Errorf("a nearly full store explains another error: cause %d", got)
 	}
 }

@@ -32,6 +32,6 @@ func undecrypted(unit string, output []string) message.List {
 	if u.Cause == "" {
 		return nil
 	}
-	quote := strings.Join(u.Lines, "\n"+verdict.QuoteMark)
+	quote := message.Quote(strings.Join(u.Lines, "\n"+message.QuoteMark))
 	return message.List{{Kind: message.UnitLog, Text: u.Cause, Quote: quote, Units: []string{unit}}, message.Quoting(u.Remedy, "")}
 }

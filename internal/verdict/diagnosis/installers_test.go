@@ -22,7 +22,7 @@ func TestAnInstallerThatCannotDecrypt(t *testing.T) {
 			}
 			continue
 		}
-		if len(got) != 2 || got[0].Text != tt.cause || !strings.HasSuffix(tt.line, got[0].Quote) || !strings.Contains(got[1].Text, tt.remedy) {
+		if len(got) != 2 || got[0].Text != tt.cause || !strings.HasSuffix(tt.line, string(got[0].Quote)) || !strings.Contains(got[1].Text, tt.remedy) {
 			t.Errorf("%s, %q: got %q", tt.unit, tt.line, got)
 		}
 	}

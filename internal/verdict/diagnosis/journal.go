@@ -10,7 +10,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 const (
@@ -198,14 +197,14 @@ func explain(unit string, entries []entry) message.List {
 	for _, text := range own[max(0, len(own)-mostLines):] {
 		// nginx writes an error twice, once after its name.
 		isRepeated := func(shown string) bool {
-			shown = strings.TrimPrefix(shown, verdict.QuoteMark)
+			shown = strings.TrimPrefix(shown, message.QuoteMark)
 			return shown == text || strings.HasSuffix(shown, ": "+text) || strings.HasSuffix(text, ": "+shown)
 		}
 		if !slices.ContainsFunc(lines, isRepeated) {
-			lines = append(lines, verdict.QuoteMark+text)
+			lines = append(lines, message.QuoteMark+text)
 		}
 	}
-	return message.List{{Kind: message.UnitLog, Text: unit + verb, Quote: strings.Join(lines, "\n"), Units: []string{unit}}}
+	return message.List{{Kind: message.UnitLog, Text: unit + verb, Quote: message.Quote(strings.Join(lines, "\n")), Units: []string{unit}}}
 }
 
 // lastComplaint returns the last line that reads like an error, or else the last line.

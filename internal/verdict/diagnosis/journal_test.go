@@ -50,7 +50,7 @@ func TestLinesThatAreNoCause(t *testing.T) {
 		"No such user, aborting.":    {own("starting"), own("No such user, aborting."), exit},
 		"age: error: no identity":    {own("age: error: no identity"), own("chown: cannot access it"), exit},
 	} {
-		if got := explain("app", entries); strings.Split(got[0].String(), "\n")[0] != "app failed: "+want {
+		if got := explain("app", entries); strings.Split(got[0].Whole(), "\n")[0] != "app failed: "+want {
 			t.Errorf("expected the cause %q, got %q", want, got)
 		}
 	}
@@ -83,7 +83,7 @@ func TestTheCauseInRealJournals(t *testing.T) {
 			answer += printed("1", line)
 		}
 		got := Journal([]string{"a"}, answer+failed("1", "exit-code"))[0].Quote
-		if isWhole := !strings.HasSuffix(tt.want, "\n") && !strings.HasSuffix(tt.want, "HINT"); !strings.HasPrefix(got, tt.want) || (isWhole && got != tt.want) {
+		if isWhole := !strings.HasSuffix(tt.want, "\n") && !strings.HasSuffix(tt.want, "HINT"); !strings.HasPrefix(string(got), tt.want) || (isWhole && string(got) != tt.want) {
 			t.Errorf("expected %q, got %q", tt.want, got)
 		}
 	}
@@ -97,7 +97,7 @@ func TestAMissingSettingIsNamed(t *testing.T) {
 		"Failed at step GROUP spawning /bin/app: No such process":     "",
 		"no database": "",
 	} {
-		if got := Journal([]string{"a"}, "unit a\n"+printed("1", line)+failed("1", "exit-code")+settings)[0].Quote; got != line+want {
+		if got := Journal([]string{"a"}, "unit a\n"+printed("1", line)+failed("1", "exit-code")+settings)[0].Quote; string(got) != line+want {
 			t.Errorf("expected %q, got %q", line+want, got)
 		}
 	}

@@ -21,18 +21,18 @@ var (
 
 // Obstacle names what a failed switch or boot loader has said about the host, if the same command would fail on that again.
 func Obstacle(d verdict.Decision) cause.Kind {
-	loaderFailed := d.Verdict == verdict.Unfinalized && !noRoom.MatchString(d.Reason)
+	loaderFailed := d.Verdict == verdict.Unfinalized && !noRoom.MatchString(d.Reason.Whole())
 	switchFailed := d.Verdict == verdict.ActivationFailed || d.Verdict == verdict.Partial
 	switch {
-	case d.Verdict == verdict.Unfinalized && noEFIVariable.MatchString(d.Reason): // "no space" is about the firmware then
+	case d.Verdict == verdict.Unfinalized && noEFIVariable.MatchString(d.Reason.Whole()): // "no space" is about the firmware then
 		return cause.NoEFIVariable
-	case loaderFailed && noGRUBDevice.MatchString(d.Reason):
+	case loaderFailed && noGRUBDevice.MatchString(d.Reason.Whole()):
 		return cause.NoGRUBDevice
-	case loaderFailed && noBootPartition.MatchString(d.Reason):
+	case loaderFailed && noBootPartition.MatchString(d.Reason.Whole()):
 		return cause.NoBootPartition
-	case loaderFailed && noLoader.MatchString(d.Reason):
+	case loaderFailed && noLoader.MatchString(d.Reason.Whole()):
 		return cause.LoaderNotInstalled
-	case switchFailed && noSystemBus.MatchString(d.Reason):
+	case switchFailed && noSystemBus.MatchString(d.Reason.Whole()):
 		return cause.NoSystemBus
 	}
 	return 0

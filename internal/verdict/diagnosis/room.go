@@ -35,7 +35,7 @@ func Killed(words string) bool { return killed.MatchString(builderLine.ReplaceAl
 // MayLackRoom reports whether a full file system could explain a failure. A copy fails with a full /run
 // and doesn't say so.
 func MayLackRoom(d verdict.Decision) bool {
-	return d.Verdict == verdict.Partial || d.Verdict == verdict.CopyFailed || noRoom.MatchString(d.Reason)
+	return d.Verdict == verdict.Partial || d.Verdict == verdict.CopyFailed || noRoom.MatchString(d.Reason.Whole())
 }
 
 // reloadNeeds is how many free bytes of /run systemd demands for a daemon-reload; see its dbus-manager.c.
@@ -43,7 +43,7 @@ const reloadNeeds = 16 << 20
 
 // Room reads the answer of [RoomScript] and says what the host lacks, if anything.
 func Room(d verdict.Decision, answer string) cause.Kind {
-	stores := (d.Verdict == verdict.CopyFailed || d.Verdict == verdict.BuildFailed) && noRoom.MatchString(d.Reason)
+	stores := (d.Verdict == verdict.CopyFailed || d.Verdict == verdict.BuildFailed) && noRoom.MatchString(d.Reason.Whole())
 	for line := range strings.Lines(answer) {
 		var path string
 		var size, blocks, freeBlocks, inodes, freeInodes float64

@@ -268,9 +268,9 @@ func check(records []byte, nodes int, verdict string) error {
 		}
 		switch {
 		case r.Result != nil && string(r.Result.Verdict) != verdict && verdict != "":
-			return fmt.Errorf("%s is %s: %s", r.Result.Node, r.Result.Verdict, r.Result.Reason)
+			return fmt.Errorf("%s is %s: %s", r.Result.Node, r.Result.Verdict, r.Result.Reason.Whole())
 		case r.Planned != nil && r.Planned.Wanted == "":
-			return fmt.Errorf("%s has no system: %s", r.Planned.Node, r.Planned.Reason)
+			return fmt.Errorf("%s has no system: %s", r.Planned.Node, r.Planned.Reason.Whole())
 		case r.Result != nil, r.Planned != nil:
 			n++
 		}

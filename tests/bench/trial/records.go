@@ -28,7 +28,7 @@ func copyPhase(records []byte) (float64, error) {
 			seconds = r.Phase.Seconds
 		}
 		if r.Result != nil && r.Result.Class != "good" {
-			return 0, errors.New(r.Result.Reason)
+			return 0, errors.New(r.Result.Reason.Whole())
 		}
 	}
 	return seconds, nil

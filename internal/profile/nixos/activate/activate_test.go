@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -28,11 +29,11 @@ func TestLogMessages(t *testing.T) {
 		{"jobs", "Failed to start a.service\nFailed to reload b.service\n", verdict.Messages{RefusedJobs: []string{"Failed to start a.service", "Failed to reload b.service"}}},
 		{"activate", "Failed to run activate script\n", verdict.Messages{ActivateFailed: true, LastError: "Failed to run activate script"}},
 		{"snippets", "no such user\nActivation script snippet 'a' failed (1)\nActivation script snippet 'b' failed (1)\nFailed to run activate script\n",
-			verdict.Messages{ActivateFailed: true, Snippets: []string{"a", "b"}, BeforeFailure: []string{"no such user"}, LastError: "Failed to run activate script"}},
+			verdict.Messages{ActivateFailed: true, Snippets: []string{"a", "b"}, BeforeFailure: []message.Quote{"no such user"}, LastError: "Failed to run activate script"}},
 		{"a silent snippet", "hello\nsetting up /etc...\nActivation script snippet 'a' failed (1)\nFailed to run activate script\n",
 			verdict.Messages{ActivateFailed: true, Snippets: []string{"a"}, LastError: "Failed to run activate script"}},
 		{"user", "warning: user activation for alice failed\n", verdict.Messages{UserActivation: []string{"alice"}}},
-		{"check", "no room\nPre-switch check 'disk' failed\nPre-switch checks failed\n", verdict.Messages{BeforeFailure: []string{"no room"}, Check: "disk"}},
+		{"check", "no room\nPre-switch check 'disk' failed\nPre-switch checks failed\n", verdict.Messages{BeforeFailure: []message.Quote{"no room"}, Check: "disk"}},
 		{"check, older", "Pre-switch checks failed\n", verdict.Messages{Check: "its name was not given"}},
 		{"bus", "Error: Failed to open dbus connection\n\nCaused by:\n    Failed to connect to socket\n", verdict.Messages{LastError: "Error: Failed to open dbus connection; Failed to connect to socket"}},
 		{"logind", "Unable to list users with logind: timed out\n", verdict.Messages{LastError: "Unable to list users with logind: timed out"}},

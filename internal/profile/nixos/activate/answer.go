@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -205,7 +206,7 @@ func (a *answer) take(line string) error {
 		a.sw.StillRunning = true
 	case "gone":
 		a.sw.Gone = true
-		a.sw.Journal = strings.TrimSpace(value)
+		a.sw.Journal = message.Quote(strings.TrimSpace(value))
 	case "observation":
 		a.observe = true
 	default:
@@ -258,7 +259,7 @@ func (a *answer) finish() error {
 
 func (a *answer) outcome(reconnects int) Outcome {
 	a.log.flush()
-	a.sw.Messages, a.sw.Changes, a.sw.LastLines = a.log.messages, a.log.changes, a.log.last
+	a.sw.Messages, a.sw.Changes, a.sw.LastLines = a.log.messages, a.log.changes, quotes(a.log.last)
 	if a.sw.Ended && (a.sw.ServiceResult == "" || a.sw.ExitCode == "") {
 		// An empty record, as on a full /run, doesn't prove that the run has ended.
 		a.sw.Ended, a.sw.Gone = false, true

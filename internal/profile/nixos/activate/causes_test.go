@@ -39,8 +39,8 @@ warning: user activation for bob failed
 	d := verdict.Activation(verdict.Activated{Wanted: newSystem, After: after, Seen: true,
 		Switch: verdict.Switch{Ended: true, ExitCode: "exited", ExitStatus: "4", Messages: log.messages}})
 	const want = "user activation failed for bob\n  | Error: Failed to open dbus connection\n  | Caused by:\n  | Permission denied"
-	if d.Verdict != verdict.Degraded || d.Reason != want {
-		t.Errorf("got %s: %s", d.Verdict, d.Reason)
+	if d.Verdict != verdict.Degraded || d.Reason.Whole() != want {
+		t.Errorf("got %s: %s", d.Verdict, d.Reason.Whole())
 	}
 	commands := advice.For(advice.Case{Decision: d, Node: "web", Call: advice.Call{Verb: "apply", Repeats: true}}).Commands
 	if !slices.ContainsFunc(commands, func(c report.Command) bool { return strings.HasSuffix(c.Line, "--accept-degraded") }) {

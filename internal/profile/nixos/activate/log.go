@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -242,7 +243,7 @@ func (s *logScanner) take(line string) {
 	}
 	if s.inhibitors {
 		if strings.Contains(line, " -> ") {
-			w.LastError = join(w.LastError, strings.TrimSpace(line))
+			w.LastError = join(w.LastError, line)
 			return
 		}
 		if strings.TrimSpace(line) != "" {
@@ -257,22 +258,22 @@ func (s *logScanner) take(line string) {
 	case hasAnyPrefix(line, "Failed to start ", "Failed to restart ", "Failed to reload ", "Failed to stop ") && strings.Contains(line, "."):
 		w.RefusedJobs = add(w.RefusedJobs, line)
 	case strings.HasPrefix(line, "Failed to run activate script"):
-		w.ActivateFailed, w.LastError = true, line
+		w.ActivateFailed, w.LastError = true, message.Quote(line)
 	case strings.HasPrefix(line, "Activation script snippet '") && strings.Contains(line, "' failed ("):
 		if len(w.Snippets) == 0 {
-			w.BeforeFailure = s.explainSnippet()
+			w.BeforeFailure = quotes(s.explainSnippet())
 			w.Sops = verdict.SopsUndecrypted(s.recent)
 		}
 		name, _, _ := strings.Cut(strings.TrimPrefix(line, "Activation script snippet '"), "' failed (")
-		w.ActivateFailed, w.LastError, w.Snippets = true, line, add(w.Snippets, name)
+		w.ActivateFailed, w.LastError, w.Snippets = true, message.Quote(line), add(w.Snippets, name)
 	case strings.HasPrefix(line, loaderFailed):
-		w.LoaderFailed, w.LastError = true, line
+		w.LoaderFailed, w.LastError = true, message.Quote(line)
 	case strings.HasPrefix(line, "warning: user activation for ") && strings.HasSuffix(line, " failed"):
 		name := strings.TrimSuffix(strings.TrimPrefix(line, "warning: user activation for "), " failed")
 		w.UserActivation = add(w.UserActivation, name)
 		s.noteUserError(name)
 	case strings.HasPrefix(line, "Pre-switch check '") && strings.HasSuffix(line, "' failed"):
-		w.BeforeFailure = explaining(s.recent)
+		w.BeforeFailure = quotes(explaining(s.recent))
 		w.Check = strings.TrimSuffix(strings.TrimPrefix(line, "Pre-switch check '"), "' failed")
 	case strings.HasPrefix(line, "Pre-switch checks failed"):
 		if w.Check == "" {
@@ -282,16 +283,16 @@ func (s *logScanner) take(line string) {
 		w.Inhibited, s.inhibitors = true, true
 		w.LastError = ""
 	case strings.HasPrefix(line, "Unable to list users with logind"):
-		w.LastError = line
+		w.LastError = message.Quote(line)
 	case w.Inhibited:
 		// The components that differ explain more than any later line.
 	case hasAnyPrefix(line, "Error: ", "error: "):
-		w.LastError, s.refused = line, true
+		w.LastError, s.refused = message.Quote(line), true
 	case s.refused && strings.HasPrefix(line, "    "):
 		// This is the cause of an error, below "Caused by:".
-		w.LastError = join(w.LastError, strings.TrimSpace(line))
+		w.LastError = join(w.LastError, line)
 	case hasAnyPrefix(line, "Failed to ", "Could not ", "This is not a NixOS installation!"):
-		w.LastError = line
+		w.LastError = message.Quote(line)
 	}
 }
 
@@ -302,19 +303,26 @@ func (s *logScanner) noteUserError(user string) {
 		return
 	}
 	if s.messages.UserErrors == nil {
-		s.messages.UserErrors = map[string][]string{}
+		s.messages.UserErrors = map[string][]message.Quote{}
 	}
-	s.messages.UserErrors[user] = lines
+	s.messages.UserErrors[user] = quotes(lines)
 }
 
-func join(a, b string) string {
-	switch {
+func join(a message.Quote, line string) message.Quote {
+	switch b := message.Quote(strings.TrimSpace(line)); {
 	case a == "":
 		return b
-	case len(a) > 1000:
-		return a
+	case len(a) <= 1000:
+		return a + "; " + b
 	}
-	return a + "; " + b
+	return a
+}
+
+func quotes(lines []string) (all []message.Quote) {
+	for _, line := range lines {
+		all = append(all, message.Quote(line))
+	}
+	return all
 }
 
 func add(list []string, name string) []string {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -34,7 +35,7 @@ func TestLogQuotesTheCause(t *testing.T) {
 			"warning: not applying UID change\na\nb\nc\nerror: no such file\nd\ne\nf\n" + failedSnippet, "no such file"},
 	} {
 		quoted := scan(tt.log).messages.BeforeFailure
-		if !strings.Contains(strings.Join(quoted, "\n"), tt.cause) || len(quoted) > 4 {
+		if !strings.Contains(asLines(quoted), tt.cause) || len(quoted) > 4 {
 			t.Errorf("%s: %q", name, quoted)
 		}
 	}
@@ -103,7 +104,7 @@ func TestLogNamesUndecryptedSecrets(t *testing.T) {
 		"an earlier snippet": {otherFails + bad("a") + failedSnippet, "", "Error: no user"},
 	} {
 		m := scan(tt.log).messages
-		if strings.Join(m.Undecrypted, " ") != tt.secrets || strings.Join(m.BeforeFailure, "\n") != tt.quoted {
+		if strings.Join(m.Undecrypted, " ") != tt.secrets || asLines(m.BeforeFailure) != tt.quoted {
 			t.Errorf("%s: got the secrets %q and the lines %q", name, m.Undecrypted, m.BeforeFailure)
 		}
 	}
@@ -121,8 +122,16 @@ func TestLogShowsWhySopsHasFailed(t *testing.T) {
 		"an earlier snippet": {"no disk\nActivation script snippet 'a' failed (1)\n" + undecrypted + failed, "", "no disk"},
 	} {
 		m := scan(tt.log).messages
-		if m.Sops.Cause != tt.cause || strings.Join(m.BeforeFailure, "\n") != tt.quoted {
+		if m.Sops.Cause != tt.cause || asLines(m.BeforeFailure) != tt.quoted {
 			t.Errorf("%s: got the cause %q and the lines %q", name, m.Sops.Cause, m.BeforeFailure)
 		}
 	}
+}
+
+func asLines(quotes []message.Quote) string {
+	var lines []string
+	for _, q := range quotes {
+		lines = append(lines, string(q))
+	}
+	return strings.Join(lines, "\n")
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // Preview is what an activation would do to a host's units.
@@ -53,7 +54,7 @@ func parsePreview(said string) (Preview, error) {
 	log.flush()
 	if code != 0 {
 		if log.messages.LastError != "" {
-			return Preview{}, fmt.Errorf("switch-to-configuration dry-activate ended with exit code %d: %s", code, log.messages.LastError)
+			return Preview{}, message.Quoting(fmt.Sprintf("switch-to-configuration dry-activate ended with exit code %d", code), log.messages.LastError)
 		}
 		return Preview{}, fmt.Errorf("switch-to-configuration dry-activate ended with exit code %d", code)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -133,9 +134,9 @@ func Postmortem(ctx context.Context, conn Conn, id string) verdict.FailedBoot {
 		case "own-switch":
 			failed.OwnSwitch = true
 		case "panic":
-			failed.Panic = value
+			failed.Panic = message.Quote(value)
 		case "error":
-			failed.Errors = append(failed.Errors, value)
+			failed.Errors = append(failed.Errors, message.Quote(value))
 		}
 	}
 	return failed

@@ -17,6 +17,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -317,7 +318,7 @@ func TestPostmortemQuotesOnlyTheTrial(t *testing.T) {
 *emergency*) echo 'Reached target Emergency Mode.' ;;
 *_UID=0) printf 'Failed to mount /data.\nFailed to mount /data.\n\033[31mno disk\n' ;;
 esac`)
-	want := verdict.FailedBoot{Journal: true, Emergency: true, Errors: []string{"Failed to mount /data.", "no disk"}}
+	want := verdict.FailedBoot{Journal: true, Emergency: true, Errors: []message.Quote{"Failed to mount /data.", "no disk"}}
 	if diff := cmp.Diff(want, Postmortem(t.Context(), h, "run-1")); diff != "" {
 		t.Errorf("(-want +got)\n%s", diff)
 	}
