@@ -65,7 +65,7 @@ func TestResolve(t *testing.T) {
 		outlook   = waiting + "; will use the cached commit after 2m0s, or at once with --offline"
 	)
 	pinned := Resolution{Locked: lockedURL, GitRef: "1"}
-	fresh, stale := Resolution{Locked: lockedURL}, Resolution{Locked: lockedURL, Stale: true}
+	fresh, stale := Resolution{Locked: lockedURL}, Resolution{Locked: lockedURL, Stale: true, Unreachable: true}
 	for name, c := range map[string]struct {
 		args        []string
 		nix         fetcher
@@ -80,7 +80,7 @@ func TestResolve(t *testing.T) {
 		"a branch":            {nix: fetcher{resolved: `"ref":"fix"`}, calls: refreshed, want: Resolution{Locked: lockedURL, GitRef: "fix"}},
 		"a tarball":           {nix: fetcher{resolved: `"type":"tarball","rev":"1"`}, calls: refreshed, want: pinned},
 		"a tarball's hash":    {nix: fetcher{resolved: `"type":"tarball","narHash":"1"`}, calls: "cached locked", want: fresh},
-		"--offline":           {args: []string{"--offline"}, calls: "cached locked", want: stale},
+		"--offline":           {args: []string{"--offline"}, calls: "cached locked", want: Resolution{Locked: lockedURL, Stale: true}},
 		"--refresh":           {args: []string{"--refresh"}, nix: fetcher{resolved: `"rev":"1"`}, calls: "cached locked", want: pinned},
 		"the fetch fails":     {nix: fetcher{failing: []int{2}}, calls: fellBack, want: stale},
 		"Nix falls back":      {nix: fetcher{warning: "warning: timeout; using cached version"}, calls: refreshed, want: stale},
