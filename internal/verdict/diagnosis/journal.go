@@ -70,14 +70,38 @@ var (
 	complaint = regexp.MustCompile(`(?i)error|fatal|panic|emerg|exception|fail|refused|denied|invalid|cannot|can't|could not|unable|no such|not found|unrecognized|unknown (?:directive|option|setting)`)
 	// ignoredProblem matches a line about a problem that didn't stop the program, in systemd's wording.
 	ignoredProblem = regexp.MustCompile(`, ignoring(\.?$|: )`)
-	// closingRemark matches what mount, nginx, Redis and PostgreSQL say after they have named the cause.
-	closingRemark = regexp.MustCompile(`dmesg\(1\) may have more|configuration file \S+ (test failed|contains errors)$|, aborting\.$|` +
-		`still could not bind\(\)$|could not create (any .* sockets|listen socket for \S+)$|due to startup process failure$`)
+	// warning matches the label with which a line calls itself a warning.
+	warning = regexp.MustCompile(`\bWARN(ING)?\b|(?i:warn(ing)?[:\]]|level"?[=:]"?warn)`)
+	// closingRemark matches what systemd, mount, nginx, Redis and PostgreSQL say after they have named the cause.
+	closingRemark = regexp.MustCompile(`^Failed at step [A-Z_]+ spawning |dmesg\(1\) may have more|configuration file \S+ (test failed|contains errors)$|, aborting\.$|` +
+		`still could not bind\(\)$|could not create any .* sockets$|due to startup process failure$`)
 	// ownPrefix matches the time and the process id with which many programs begin a line. Its group is nginx's level.
 	ownPrefix = regexp.MustCompile(`^(?:\d+:[A-Z] \d\d \w{3} \d{4} [\d:.]{8,} [#*.-] )?` +
 		`(?:(?:time=|t=|\[)?"?\d{4}[-/]\d\d[-/]\d\d[ T]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z| ?[-+]\d\d:?\d\d| UTC)?["\]]?:?\s+)?` +
 		`(?:\[\d+\]:? +|(\[\w+\] )\d+#\d+: )?`)
 )
+
+// clutter is what pushes a cause out of sight, and what replaces it. The patterns are narrow, because the redactor would miss a secret
+// that we have changed.
+var clutter = []struct {
+	pattern *regexp.Regexp
+	short   string
+}{
+	{ownPrefix, "$1"},
+	// The folder of a script or program that begins the line with its own name.
+	{regexp.MustCompile(`^/nix/store/\w{32}-(?:\S+/)?([^/\s]+: )`), "$1"},
+	// The hash of a store path that comes before its error.
+	{regexp.MustCompile(`/nix/store/\w{32}(-\S+(?::| failed) )`), "…$1"},
+	// OpenSSL's stack of errors, whose first reason is the cause.
+	{regexp.MustCompile(`(?:: \w+\(\) failed)? \(SSL: error:[0-9A-F]{8}:[^:]*:[^:]*:([^:]+?)(?:(?::| error:).*)?\)$`), ": $1"},
+}
+
+func withoutClutter(line string) string {
+	for _, c := range clutter {
+		line = c.pattern.ReplaceAllString(line, c.short)
+	}
+	return line
+}
 
 // Journal reads the answer of [JournalScript]. It returns a message "UNIT failed: CAUSE" for each unit whose journal shows
 // a failure, and below it the unit's other last lines.
@@ -103,18 +127,21 @@ func Journal(units []string, answer string) (all message.List) {
 
 // settingErrors are systemd's errors that don't name the value of their setting, by what systemctl shows of that setting.
 var settingErrors = []struct{ error, setting *regexp.Regexp }{
-	{regexp.MustCompile(`Failed to load environment files`), regexp.MustCompile(`^(EnvironmentFile)s(=.*) \(ignore_errors=no\)$`)},
-	{regexp.MustCompile(`Failed at step USER `), regexp.MustCompile(`^(User)(=.+)$`)},
-	{regexp.MustCompile(`Failed at step GROUP `), regexp.MustCompile(`^(Group)(=.+)$`)},
+	{regexp.MustCompile(`Failed to load environment files`), regexp.MustCompile(`^EnvironmentFiles=(.*) \(ignore_errors=no\)$`)},
+	{regexp.MustCompile(`Failed (at step USER |to determine user credentials)`), regexp.MustCompile(`^(User=.+)$`)},
+	{regexp.MustCompile(`Failed (at step GROUP |to determine group credentials)`), regexp.MustCompile(`^(Group=.+)$`)},
+	{regexp.MustCompile(`Changing to the requested working directory failed`), regexp.MustCompile(`^WorkingDirectory=(.+)$`)},
 }
 
-// withSettings adds to such errors the settings that they are about.
+// withSettings adds to such errors the settings that they are about, before the reason at their end.
 func withSettings(entries []entry, settings []string) []entry {
-	for i, e := range entries {
+	for i := range entries {
 		for _, known := range settingErrors {
 			for _, line := range settings {
-				if m := known.setting.FindStringSubmatch(line); m != nil && known.error.MatchString(string(e.Message)) {
-					entries[i].Message += entryText(" (" + m[1] + m[2] + ")")
+				text := string(entries[i].Message)
+				reason := strings.LastIndex(text, ": ")
+				if m := known.setting.FindStringSubmatch(line); m != nil && reason >= 0 && known.error.MatchString(text[:reason]) {
+					entries[i].Message = entryText(text[:reason] + " (" + m[1] + ")" + text[reason:])
 				}
 			}
 		}
@@ -163,7 +190,7 @@ func explain(unit string, entries []entry) message.List {
 			switch text = strings.TrimSpace(strings.TrimPrefix(text, unit+": ")); {
 			case text == "" || len(text) > longest || ignoredProblem.MatchString(text):
 			case !e.bySystemd():
-				own = append(own, ownPrefix.ReplaceAllString(text, "$1"))
+				own = append(own, withoutClutter(text))
 			case e.Priority <= "5": // a notice or worse
 				if why == "" {
 					beforeExit = len(own)
@@ -213,6 +240,7 @@ func lastComplaint(lines []string) string {
 	if i := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "age: error: ") }); i >= 0 {
 		return lines[i]
 	}
+	lines = withoutWarnings(lines)
 	for i, line := range slices.Backward(lines) {
 		followsCause := closingRemark.MatchString(line) && slices.ContainsFunc(lines[max(0, i-2):i], complaint.MatchString)
 		if complaint.MatchString(line) && !followsCause {
@@ -220,4 +248,18 @@ func lastComplaint(lines []string) string {
 		}
 	}
 	return lines[len(lines)-1]
+}
+
+// withoutWarnings leaves out the warnings after which the program went on. It keeps one after which the program only gave up,
+// as Redis does if its port is in use.
+func withoutWarnings(lines []string) (kept []string) {
+	for i, line := range lines {
+		label := warning.FindStringIndex(line)
+		isWarning := label != nil && !complaint.MatchString(line[:label[0]])
+		wentOn := i+1 < len(lines) && !strings.HasSuffix(lines[i+1], ", aborting.")
+		if !isWarning || !wentOn {
+			kept = append(kept, line)
+		}
+	}
+	return kept
 }

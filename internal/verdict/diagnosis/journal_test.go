@@ -89,16 +89,69 @@ func TestTheCauseInRealJournals(t *testing.T) {
 	}
 }
 
-func TestAMissingSettingIsNamed(t *testing.T) {
-	const settings = "EnvironmentFiles=/optional (ignore_errors=yes)\nEnvironmentFiles=/app.env (ignore_errors=no)\nUser=shop\nGroup=\n"
-	for line, want := range map[string]string{
-		"Failed to load environment files: No such file or directory": " (EnvironmentFile=/app.env)",
-		"Failed at step USER spawning /bin/app: No such process":      " (User=shop)",
-		"Failed at step GROUP spawning /bin/app: No such process":     "",
-		"no database": "",
+// causeIn returns the cause that we find in the output of a unit with these settings.
+func causeIn(output, settings string) string {
+	answer := "unit a\n"
+	for line := range strings.SplitSeq(output, "\n") {
+		answer += printed("1", line)
+	}
+	cause, _, _ := strings.Cut(string(Journal([]string{"a"}, answer+failed("1", "exit-code")+settings)[0].Quote), "\n")
+	return cause
+}
+
+func TestAWarningIsRarelyTheCause(t *testing.T) {
+	const portInUse = "Warning: Could not create server TCP listening socket *:6379: bind: Address already in use"
+	for output, want := range map[string]string{
+		"WARNING Memory overcommit must be enabled! A save may fail\nServer initialized\nBad file format": "Bad file format",
+		"nginx: [warn] could not build optimal types_hash\nbye":                                           "bye",
+		"level=warning msg=\"cannot read a\"\nbye":                                                        "bye",
+		`{"level":"warn","msg":"cannot read a"}` + "\nbye":                                                "bye",
+		"error: no database\nwarning: cannot clean up\nbye":                                               "error: no database",
+		"WARN cannot read a\nnginx: configuration file /a test failed":                                    "nginx: configuration file /a test failed",
+		"starting\nWARNING: no database":                                                                  "WARNING: no database",
+		"invalid log level WARN\nbye":                                                                     "invalid log level WARN",
+		"warnings.conf not found\nbye":                                                                    "warnings.conf not found",
+		portInUse + "\nFailed listening on port 6379 (tcp), aborting.":                                    portInUse,
 	} {
-		if got := Journal([]string{"a"}, "unit a\n"+printed("1", line)+failed("1", "exit-code")+settings)[0].Quote; string(got) != line+want {
-			t.Errorf("expected %q, got %q", line+want, got)
+		if got := causeIn(output, ""); got != want {
+			t.Errorf("expected %q, got %q", want, got)
+		}
+	}
+}
+
+func TestClutterIsLeftOut(t *testing.T) {
+	const store = "/nix/store/2pi4ia8fr09y4yw7w1s0nfshlwbzjdlq-"
+	for line, want := range map[string]string{
+		store + "unit-script-a-start/bin/a-start: line 3: jq: command not found": "a-start: line 3: jq: command not found",
+		store + "start.sh: line 3: no":                                           "start.sh: line 3: no",
+		"Failed to execute " + store + "a-1.0/bin/a: Permission denied":          "Failed to execute …-a-1.0/bin/a: Permission denied",
+		`open() "` + store + `a/b" failed (2: No such file)`:                     `open() "…-a/b" failed (2: No such file)`,
+		"unknown directive in " + store + "nginx.conf:12":                        "unknown directive in " + store + "nginx.conf:12",
+		"command=" + store + "a/bin/a a-secret":                                  "command=" + store + "a/bin/a a-secret",
+		`cannot load certificate key "/k": BIO_new_file() failed (SSL: error:8000000D:system library::Permission denied:calling fopen(/k, r) error:10080002:BIO routines::system lib)`: `cannot load certificate key "/k": Permission denied`,
+		`SSL_CTX_use_PrivateKey("/k") failed (SSL: error:05800074:x509 certificate routines::key values mismatch)`:                                                                     `SSL_CTX_use_PrivateKey("/k") failed: key values mismatch`,
+	} {
+		if got := causeIn(line, ""); got != want {
+			t.Errorf("expected %q, got %q", want, got)
+		}
+	}
+}
+
+func TestWhatSystemdLacksIsNamed(t *testing.T) {
+	const settings = "EnvironmentFiles=/optional (ignore_errors=yes)\nEnvironmentFiles=/app.env (ignore_errors=no)\nUser=shop\nGroup=\nWorkingDirectory=/srv/shop\n"
+	step := func(name string) string { return "a: Failed at step " + name + " spawning /bin/app: No such thing" }
+	for output, want := range map[string]string{
+		"a: Failed to load environment files: No such file":                                     "Failed to load environment files (/app.env): No such file",
+		"a: Failed to set up mount namespacing: /srv/a: No such file\n" + step("NAMESPACE"):     "Failed to set up mount namespacing: /srv/a: No such file",
+		"a: Changing to the requested working directory failed: No such file\n" + step("CHDIR"): "Changing to the requested working directory failed (/srv/shop): No such file",
+		"a: Failed to determine user credentials: No such process\n" + step("USER"):             "Failed to determine user credentials (User=shop): No such process",
+		"starting\n" + step("USER"):        "Failed at step USER spawning /bin/app (User=shop): No such thing",
+		step("GROUP"):                      "Failed at step GROUP spawning /bin/app: No such thing",
+		"Failed to load environment files": "Failed to load environment files",
+		"no database":                      "no database",
+	} {
+		if got := causeIn(output, settings); got != want {
+			t.Errorf("expected %q, got %q", want, got)
 		}
 	}
 }
