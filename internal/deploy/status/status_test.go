@@ -189,7 +189,7 @@ func TestJudge(t *testing.T) {
 		{"a failed unit on an old system", all(runsOld, fails(app)), report.Broken, []string{"^broken: failed", deploy}},
 		{"an ignored unit", all(fails(app), ignored), report.Fine, []string{"^fine: failed, but ignored: app.service$"}},
 		{"a transient unit", all(fails(app), units(host.Unit{Name: app, Transient: true})), report.Fine, []string{"^fine: failed, but transient: app.service$"}},
-		{"a transient unit beside a failed one", all(fails(app, "probe.service"), units(host.Unit{Name: "probe.service", Transient: true})), report.Broken, []string{"start app.service'", "!-u probe"}},
+		{"a transient unit beside a failed one", all(fails(app, "probe.service"), units(host.Unit{Name: "probe.service", Transient: true})), report.Broken, []string{"start app.service && ", "!-u probe"}},
 		{"a stopped unit", units(host.Unit{Name: app, Stopped: true, Active: "inactive"}), report.Fine, []string{"enabled, but stopped: app.service", "systemctl start app.service"}},
 		{"one that may need a failed unit", all(failedDeploy, fails(app), units(host.Unit{Name: "job.service", Stopped: true, Active: "inactive"})), report.Broken, []string{"stopped: job.service", "!systemctl"}},
 		{"unread units", func(_ *Readings, h *host.Host) { h.UnitsUnread = "no bus" }, report.Broken, []string{"can't list its units", "!next", "logs web -b"}},

@@ -132,6 +132,7 @@ func TestRulesOfStatusForEveryCombination(t *testing.T) {
 
 		rule("there is always a command", true, len(a.Commands) > 0)
 		rule("the log of broken units comes first", hasUnits, a.position("logs web -u app") == 0)
+		rule("only a failed check without broken units needs the output of all services", true, (a.position("_TRANSPORT=stdout") == 0) == (h.CheckFails && !hasUnits))
 		rule("only an unfinished deploy is called one", a.says("last deploy"), h.Unfinished)
 		rule("only failed units are started", a.offers("systemctl start"), len(h.Failed) > 0)
 		rule("only missing secrets are uploaded", a.offers(" secrets "), h.LacksSecrets)
@@ -188,13 +189,13 @@ func TestRemedies(t *testing.T) {
 		{together(noLoader), "If the host's boot loader is new", "install"},
 		{together(entryFailed, oldFailure, pendingKernel), "Fix what stopped the boot loader", "look, deploy"},
 		{together(crashLoop, older, unfinished, deployHelps), "Roll back, or deploy a fix.", "look, go back"},
-		{together(checkFails, older), "Roll back, or deploy a fix.", "go back"},
+		{together(checkFails, older), "Roll back, or deploy a fix.", "look, go back"},
 		{together(newFailure, older, wouldDowngrade), "Deploy a fix, or roll back.", "look, go back"},
 		{together(newFailure, older, pendingKernel), "Roll back, or deploy a fix.", "look, go back, reboot"},
 		{together(newFailure), "Deploy a fix.", "look, history"},
 		{together(finishes), "Finish the rollback.", "go back"},
 		{together(unfinished, deployHelps, older, oldFailure), "The last deploy has not succeeded. Fix", "look, go back, deploy"},
-		{together(unfinished, deployHelps, checkFails, hasFix), "Repair what the check tests", "deploy"},
+		{together(unfinished, deployHelps, checkFails, hasFix), "Repair what the check tests", "look, deploy"},
 		{together(unfinished, older), "The last deploy has not succeeded. Deploy a fix", "go back"},
 		{together(oldFailure), "Fix the cause, then start the failed units again.", "look, start"},
 		{together(oldFailure, downgraded), "Fix the cause, then start the failed units again. If they refuse the data", "look, start"},

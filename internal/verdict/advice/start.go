@@ -14,12 +14,15 @@ func Start(c Case, services []string) []report.Command { return systemctl(c, "st
 func Restart(c Case, services []string) []report.Command { return systemctl(c, "restart", services) }
 
 // resetAndStart starts failed units. systemd refuses to start one that has reached its start limit, until its failure is reset.
+// "systemctl start" doesn't wait for a simple service, so the command then asks for the results. Unlike a unit's state, its result
+// is good after a job has finished, and bad while a service waits for its restart.
 func resetAndStart(c Case, units []string) report.Command {
 	names := shell.Line(plainUnits(units)...)
 	if names == "" {
 		return report.Command{}
 	}
-	return onHost("start", "sh", "-c", "systemctl reset-failed "+names+"; systemctl start "+names)(c)
+	stillWorks := "sleep 5 && ! systemctl show -p Result " + names + " | grep = | grep -v success"
+	return onHost("start", "sh", "-c", "systemctl reset-failed "+names+"; systemctl start "+names+" && "+stillWorks)(c)
 }
 
 // plainUnits leaves out the names that must not go into a command.

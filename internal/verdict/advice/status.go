@@ -84,6 +84,8 @@ func ForBroken(c Case, b Broken) Advice {
 	a := Advice{Next: r.next}
 	if len(c.Units) > 0 {
 		a.add(c, journal, restartDeaf)
+	} else if b.CheckFails {
+		a.add(c, serviceOutput)
 	}
 	a.add(c, r.commands...)
 	if b.HasFix {
@@ -197,6 +199,10 @@ func (b Broken) remedy(c Case) row {
 }
 
 var warnings = logs("-b", "-p", "warning")
+
+// serviceOutput shows what services have printed last. Those lines have the priority "info" even if they are errors, and in the
+// whole journal they are lost among the lines about our own logins.
+var serviceOutput = onHost("look", "journalctl", "-n", "100", "_TRANSPORT=stdout")
 
 // ForRestarting returns the command that shows why services have crashed, if there is one.
 func ForRestarting(c Case, services []string) []report.Command {

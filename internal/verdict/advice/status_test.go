@@ -25,7 +25,9 @@ func TestForBroken(t *testing.T) {
 		broken Broken
 		want   []string
 	}{
-		{web, Broken{Assessment: assessment{Failed: app}}, []string{"deploy-ssh logs web -u app", "deploy-ssh exec web -- sh -c 'systemctl reset-failed app.service; systemctl start app.service'"}},
+		{web, Broken{Assessment: assessment{Failed: app}}, []string{"deploy-ssh logs web -u app", "deploy-ssh exec web -- sh -c 'systemctl reset-failed app.service; systemctl start app.service" +
+			" && sleep 5 && ! systemctl show -p Result app.service | grep = | grep -v success'"}},
+		{web, Broken{CheckFails: true}, []string{"deploy-ssh exec web -- journalctl -n 100 _TRANSPORT=stdout"}},
 		{web, Broken{Assessment: assessment{Rollback: back}, Unfinished: true, DeployHelps: true}, []string{"deploy-ssh rollback web --to 4", "deploy-ssh apply web"}},
 		{web, Broken{Assessment: assessment{Rollback: byReboot}, Unfinished: true}, []string{"deploy-ssh rollback web --to 4 --reboot"}},
 		{web, Broken{Assessment: failedDeploy, Unfinished: true, DeployHelps: true}, []string{"deploy-ssh logs web -u app", "deploy-ssh rollback web --to 4"}},
