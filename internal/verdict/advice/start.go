@@ -14,8 +14,7 @@ func Start(c Case, services []string) []report.Command { return systemctl(c, "st
 func Restart(c Case, services []string) []report.Command { return systemctl(c, "restart", services) }
 
 // resetAndStart starts failed units. systemd refuses to start one that has reached its start limit, until its failure is reset.
-// "systemctl start" doesn't wait for a simple service, so the command then asks for the results. Unlike a unit's state, its result
-// is good after a job has finished, and bad while a service waits for its restart.
+// The command then checks their results, not their states: a finished job is inactive, and a service that awaits its restart is not failed.
 func resetAndStart(c Case, units []string) report.Command {
 	names := shell.Line(plainUnits(units)...)
 	if names == "" {
