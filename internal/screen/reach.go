@@ -48,7 +48,7 @@ func (t *Text) reach(r report.Reach) error {
 		places = append(places[:fewUses], fmt.Sprintf("%d more", more))
 	}
 	if onlyOptions {
-		return t.say("", "using the flake's ssh options: %s", strings.ReplaceAll(strings.Join(places, ", "), "ssh option ", ""))
+		return t.say("", "using extra ssh options: %s", strings.ReplaceAll(strings.Join(places, ", "), "ssh option ", ""))
 	}
 	return t.say("", "the map can %s on this machine: %s\ndeploy-ssh check shows the details; --untrusted forbids it", describeUses(kinds), strings.Join(places, ", "))
 }
