@@ -75,6 +75,8 @@ func (f *Fleet) BuildOn(ctx context.Context, hosts []BuildHost, orders []BuildOr
 		e := &deploy.Elsewhere{On: m.store, System: o.System, Err: o.Err}
 		if len(j.Machines) > 1 {
 			e.Replace = func(ctx context.Context) (*closure.BuildHost, error) { return t.replace(ctx, j, o.Node) }
+		} else {
+			e.Err = explainRefusedRoot(o.Err, m.Node, o.Node)
 		}
 		f.elsewhere[j.Name] = e
 		nodes = append(nodes, o.Node)
@@ -253,6 +255,22 @@ func noMachineLeft(j *pool.Job) error {
 		err = errors.New(strings.Join(reasons, "\n"))
 	}
 	return cause.Cause{Kind: cause.BuildHostFails, Subject: strings.Join(names, ", ")}.Mark(err)
+}
+
+// explainRefusedRoot gives the error of a node's only build host a more precise cause, if another user may log in there.
+func explainRefusedRoot(err error, buildHost, n nodemap.Node) error {
+	failure, ok := errors.AsType[*cause.Failure](err)
+	hasOwnOptions := n.Theirs != nil && len(n.Theirs.BuildHostOptions) > 0 // --build-host would lose them
+	if !ok || failure.Cause.Kind != cause.RootRefused || hasOwnOptions {
+		return err
+	}
+	user := strings.TrimSuffix(failure.Cause.Subject, "@"+buildHost.Host)
+	name := buildHost.Name[strings.LastIndex(buildHost.Name, "@")+1:]
+	why := cause.Cause{Kind: cause.BuildRootRefused, Subject: user + "@" + name, Tool: failure.Cause.Tool}
+	if n.Host == buildHost.Host && n.SSH.User == buildHost.SSH.User && slices.Equal(n.SSH.Options, buildHost.SSH.Options) {
+		why.Target = failure.Cause.Subject
+	}
+	return why.Mark(err)
 }
 
 // report says what a build host has done.

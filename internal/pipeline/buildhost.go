@@ -69,6 +69,7 @@ func (p *Pipeline) buildOrders(ctx context.Context) (hosts []fleet.BuildHost, or
 	client := p.sshClient(dir)
 	for i, h := range hosts {
 		s := p.sshSettings(h.Node)
+		s.Tool = p.loginTool()
 		if p.Verb != Apply { // even the goal build logs in to a build host
 			s.KeyNeed = p.credentials().sshKeys
 		}

@@ -125,9 +125,10 @@ var byCause = map[cause.Kind]row{
 	cause.OpenKey: {"ssh ignores the key SUBJECT, because others may read it",
 		"Make the file private with chmod 600.",
 		[]command{protect, again}},
-	cause.RootRefused: rootRefused,
-	cause.UnderSudo:   underSudo,
-	cause.NoAgent:     noAgent,
+	cause.RootRefused:      rootRefused,
+	cause.BuildRootRefused: buildRootRefused,
+	cause.UnderSudo:        underSudo,
+	cause.NoAgent:          noAgent,
 	cause.NoKey: {"",
 		"Add your key to your ssh agent, or name it in the node's ssh.key or in DEPLOY_SSH_KEY. deploy-ssh never logs in with a password.",
 		[]command{again}},
@@ -370,6 +371,8 @@ var afterEdit = map[cause.Kind]row{
 // meanings replace those of the verdicts, which would mislead after these causes.
 var meanings = map[cause.Kind]string{
 	cause.Unhonoured:          "deploy-ssh can't honour a setting of this node, so it did not contact the host.",
+	cause.BuildHostFails:      "The build host did not deliver the node's system; {unactivated}.",
+	cause.BuildRootRefused:    "The build did not start; {unactivated}.",
 	cause.Unprotected:         "The host was not changed, because its reboot would not be protected.",
 	cause.TrialUnprepared:     "{runs}, and it was not rebooted. {boots}",
 	cause.TrialIgnored:        "The host rebooted into its old system, so the new one has not been tested.",

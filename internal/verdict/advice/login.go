@@ -13,6 +13,9 @@ var (
 	rootRefused = row{"the host refused root, but your ssh configuration logs in as SUBJECT",
 		"Log in as that user, with --target-host USER@HOST and --sudo.",
 		[]command{againAsUser}}
+	buildRootRefused = row{"the build host refused root, but your ssh configuration logs in as SUBJECT",
+		"Name the build host with that user, as in --build-host SUBJECT.",
+		[]command{buildAsUser}}
 	underSudo = row{"under sudo, ssh has root's keys and ssh configuration, not those of SUBJECT",
 		"Run the command as SUBJECT, without sudo. deploy-ssh needs no sudo on this machine; to use it on the host, add --sudo.",
 		[]command{againWithoutReports}}
@@ -31,8 +34,11 @@ var userSettings = map[string]string{
 	"OpenTofu":            `set user = "USER" and elevate = "sudo" in the module`,
 }
 
-// permanentLogin returns the sentence that follows the advice of [rootRefused]; empty for any other cause.
+// permanentLogin returns what follows the advice if the node needs another login user; otherwise it is empty.
 func permanentLogin(c Case) string {
+	if login, isNeeded := c.asRefusedTarget(); isNeeded {
+		return " The node is the same host, so it needs that user too, and --sudo." + permanentLogin(login)
+	}
 	if c.Cause.Kind != cause.RootRefused {
 		return ""
 	}
@@ -66,6 +72,27 @@ func againAsUser(c Case) report.Command {
 	}
 	c.Call = c.Call.without("sudo")
 	return c.repeat("again", "--target-host", target, "--sudo")
+}
+
+// asRefusedTarget returns the case that would come next, because the node's host is the build host that has refused root.
+func (c Case) asRefusedTarget() (next Case, isNeeded bool) {
+	isNeeded = c.Cause.Target != "" && c.Call.Verb != "build" // that verb doesn't log in to the node
+	c.Cause = cause.Cause{Kind: cause.RootRefused, Subject: c.Cause.Target, Tool: c.Cause.Tool}
+	return c, isNeeded
+}
+
+// buildAsUser logs in to the build host as the user of the ssh configuration, and also to the node if that is the same host.
+func buildAsUser(c Case) report.Command {
+	if len(c.Call.only("build-host", "build-hosts").Flags) == 0 {
+		c.Call.Retries = false // the other failed nodes may build elsewhere
+	}
+	c.Call = c.Call.without("build-host", "build-hosts")
+	words := []string{"--build-host", c.Cause.Subject}
+	if login, isNeeded := c.asRefusedTarget(); isNeeded {
+		login.Call.Flags = append(login.Call.Flags, Flag{Name: "build-host", Words: words})
+		return againAsUser(login)
+	}
+	return c.repeat("again", words...)
 }
 
 // againWithoutReports names the node, because another user's --retry-failed doesn't find the report of this run.

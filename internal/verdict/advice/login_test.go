@@ -55,3 +55,37 @@ func TestARetryWithoutSudoNeedsNoReport(t *testing.T) {
 		t.Errorf("got %q", a.Commands)
 	}
 }
+
+func TestTheFirstCommandLogsInToTheBuildHostAsTheConfiguredUser(t *testing.T) {
+	for _, tt := range []struct{ verb, flags, target, want string }{
+		{"apply", "all,build-host big", "", "apply --all --retry-failed --build-host ann@big"},
+		{"apply", "all,build-hosts root@big", "", "apply --all --retry-failed --build-host ann@big"},
+		{"apply", "all", "", "apply --on web --build-host ann@big"},
+		{"apply", "all,build-host big", "ann@big.lan", "apply --build-host ann@big --on web --target-host ann@big.lan --sudo"},
+		{"apply", "build-host big,sudo,target-host big:23", "ann@big", "apply --build-host ann@big --on web --target-host ann@big:23 --sudo"},
+		{"build", "on web,build-host big", "ann@big.lan", "build --on web --build-host ann@big"},
+	} {
+		call := Call{Verb: tt.verb, Reaches: true, Repeats: true, Retries: tt.verb == "apply"}
+		for flag := range strings.SplitSeq(tt.flags, ",") {
+			words := strings.Fields("--" + flag)
+			call.Flags = append(call.Flags, Flag{Name: words[0][2:], Words: words})
+		}
+		why := cause.Cause{Kind: cause.BuildRootRefused, Subject: "ann@big", Target: tt.target}
+		a := For(Case{Decision: verdict.Decision{Verdict: verdict.BuildFailed, Cause: why}, Node: "web", Call: call})
+		if len(a.Commands) != 1 || a.Commands[0].Line != "deploy-ssh "+tt.want {
+			t.Errorf("after %s: expected %q, got %q", tt.flags, tt.want, a.Commands)
+		}
+		if strings.Contains(a.Next, `ssh.user = "ann"`) != strings.Contains(tt.want, "--sudo") {
+			t.Errorf("after %s: the advice %q doesn't fit the command", tt.flags, a.Next)
+		}
+	}
+}
+
+func TestAnUnusableBuildHostDoesNotBlameTheSystem(t *testing.T) {
+	for kind, blames := range map[cause.Kind]bool{0: true, cause.BuildHostFails: false, cause.BuildRootRefused: false} {
+		a := For(Case{Decision: verdict.Decision{Verdict: verdict.BuildFailed, Cause: cause.Cause{Kind: kind}}})
+		if strings.Contains(a.Meaning, "does not build") != blames {
+			t.Errorf("for cause %d: got %q", kind, a.Meaning)
+		}
+	}
+}

@@ -159,6 +159,7 @@ const (
 	DeclinedDanger     // the same, after a question
 	SwitchLeftRunning  // the operator has interrupted the deploy
 	BackupBlocksRepair // the names of all steps
+	BuildRootRefused   // USER@NAME of the build host, with the user that the operator's ssh configuration has for it
 	RootRefused        // USER@HOST, with the user that the operator's ssh configuration has for the host
 	UnderSudo          // the user who has started us with sudo
 	NoAgent            // the socket of the ssh agent
@@ -187,8 +188,10 @@ func Stored(name string) Kind {
 type Cause struct {
 	Kind    Kind
 	Subject string
-	// Tool is for [RootRefused]. It names the tool whose settings choose the login user, if that isn't our node map.
+	// Tool is for [RootRefused] and [BuildRootRefused]. It names the tool whose settings choose the login user, if that isn't our node map.
 	Tool string
+	// Target is for [BuildRootRefused]. It is USER@HOST for the node, if that would log in to the same host as root.
+	Target string
 }
 
 // Mark returns an error that reads like err and has the cause.
