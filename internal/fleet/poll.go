@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 const (
@@ -27,7 +28,7 @@ type watch struct {
 	// watcher is nil unless the node's host is under watch.
 	watcher *deploy.Watcher
 	// trouble is what the last reading found wrong; empty for nothing.
-	trouble string
+	trouble message.Text
 	// late is nil unless the node has failed after its result.
 	late *report.LateFailure
 	// readAt is when the host was last known to be healthy, and hasPassed says that it has been watched for as long as the rollout asks.
@@ -123,7 +124,7 @@ func (p *round) follow(ctx context.Context, t *task) {
 // read reads a host once, and reports what has changed.
 func (p *round) read(ctx context.Context, t *task) (record.Health, error) {
 	mustAnswer := p.mustAnswer(ctx, t)
-	isRoutine := p.ending && t.trouble == "" && !t.isCanary && !t.watcher.IsMarked()
+	isRoutine := p.ending && t.trouble == nil && !t.isCanary && !t.watcher.IsMarked()
 	if isRoutine && !t.Session.Alive() && t.Session.MayNeedTouch(ctx) {
 		p.endWatch(t, "not checked again at the end, because a new login may need a touch of your security key")
 		return record.Health{Over: true}, nil
@@ -139,17 +140,17 @@ func (p *round) read(ctx context.Context, t *task) (record.Health, error) {
 		}
 	case health.Over:
 		p.endWatch(t, health.Trouble)
-	case t.trouble == "" && health.Unread && mustAnswer:
-		t.Log.Line(report.Watch, fmt.Sprintf("%s; trying for %v", health.Trouble, p.fleet.Limits.Reconnect))
-	case t.trouble != health.Trouble && health.Locked:
-		t.Log.Line(report.Watch, health.Trouble+"; waiting to see if it is a rollback")
-	case t.trouble == "" && health.Pending:
-		t.Log.Line(report.Watch, health.Trouble+"; waiting to see if it recovers")
-	case t.trouble != "" && health.Trouble == "":
+	case t.trouble == nil && health.Unread && mustAnswer:
+		t.Log.Line(report.Watch, fmt.Sprintf("%s; trying for %v", health.Trouble.Whole(), p.fleet.Limits.Reconnect))
+	case t.trouble.Whole() != health.Trouble.Whole() && health.Locked:
+		t.Log.Line(report.Watch, health.Trouble.Whole()+"; waiting to see if it is a rollback")
+	case t.trouble == nil && health.Pending:
+		t.Log.Line(report.Watch, health.Trouble.Whole()+"; waiting to see if it recovers")
+	case t.trouble != nil && health.Trouble == nil:
 		t.Log.Line(report.Watch, "healthy again")
 	}
 	t.trouble = health.Trouble
-	if health.Trouble == "" {
+	if health.Trouble == nil {
 		t.readAt = time.Now()
 	}
 	return health, nil
@@ -170,14 +171,14 @@ func (r *Run) failLate(t *task, late *report.LateFailure) {
 	r.countFailure(t, late.Verdict)
 	r.mu.Unlock()
 	r.amend(t, report.Record{LateFailure: late})
-	r.endWatch(t, "")
+	r.endWatch(t)
 }
 
-// endWatch stops watching a host, with a note unless that is empty.
-func (r *Run) endWatch(t *task, note string) {
-	notes := t.watcher.Notes()
-	if note != "" {
-		notes = append(notes, note)
+// endWatch stops watching a host, with a note of these parts unless that is empty.
+func (r *Run) endWatch(t *task, note ...any) {
+	notes := message.Each(t.watcher.Notes()...)
+	if text := message.Of(note...); text != nil {
+		notes = append(notes, text)
 	}
 	t.watcher = nil
 	r.disconnect(t)
@@ -192,7 +193,7 @@ func (r *Run) notePassed(ctx context.Context, t *task) {
 		return
 	}
 	if err := t.watcher.Pass(ctx); err != nil {
-		r.endWatch(t, "the host could not record the end of its watch, so the next deploy watches it again: "+err.Error())
+		r.endWatch(t, "the host could not record the end of its watch, so the next deploy watches it again: ", err)
 	}
 }
 

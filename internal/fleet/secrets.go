@@ -8,6 +8,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // ExemptRepairs reads the hosts of the verb secrets, so that no stop rule holds back one that only lacks its secrets. If no host
@@ -38,7 +39,7 @@ func (r *Run) dropOldSecrets(ctx context.Context, t *task) {
 	}
 	t.awaitClosed()
 	if err := t.DropOldSecrets(ctx); err != nil {
-		text := "old secrets are still on the host; the next deploy removes them: " + err.Error()
+		text := message.Of("old secrets are still on the host; the next deploy removes them: ", err)
 		r.amend(t, report.Record{WatchNote: &report.WatchNote{Time: time.Now(), Node: t.job.Node.Name, Text: text}})
 	}
 	r.disconnect(t)

@@ -102,7 +102,7 @@ func (r *Run) watchToTheEnd(ctx context.Context) {
 	case duration > 0 && len(hosts) > 0 && r.stopReason(ctx) == "":
 		r.watchFor(ctx, report.Watch, hosts, duration, fmt.Sprintf("watching %s for %v (%s)", someNames(hosts), duration, flag))
 	default:
-		justRead := func(t *task) bool { return t == r.endedLast && !t.watcher.IsMarked() && t.trouble == "" }
+		justRead := func(t *task) bool { return t == r.endedLast && !t.watcher.IsMarked() && t.trouble == nil }
 		r.checkAgain(ctx, slices.DeleteFunc(hosts, justRead))
 	}
 	sideBySide(r.counted, visitsAtOnce, func(t *task) { r.dropOldSecrets(ctx, t) })

@@ -45,6 +45,10 @@ func (r Record) WithParts() Record {
 		r.LateFailure = new(*r.LateFailure)
 		r.LateFailure.Parts = partsOf(r.LateFailure.Reason, nil)
 	}
+	if r.WatchNote != nil {
+		r.WatchNote = new(*r.WatchNote)
+		r.WatchNote.Parts = partsOf(r.WatchNote.Text, nil)
+	}
 	return r
 }
 

@@ -37,9 +37,11 @@ type LateFailure struct {
 
 // WatchNote says why deploy-ssh can't confirm that a node is still healthy. The node keeps its verdict.
 type WatchNote struct {
-	Time time.Time `json:"time"`
-	Node string    `json:"node"`
-	Text string    `json:"text"`
+	Time time.Time    `json:"time"`
+	Node string       `json:"node"`
+	Text message.Text `json:"text"`
+	// Parts has the pieces of the text as its reason. Only JSON has it.
+	Parts *Parts `json:"parts,omitempty"`
 }
 
 // Amend applies a late failure or a note of the watch to its node's result, in place. It ignores other records.
@@ -47,7 +49,7 @@ func Amend(results []Result, r Record) {
 	for i := range results {
 		result := &results[i]
 		if note := r.WatchNote; note != nil && note.Node == result.Node {
-			result.Notes = result.Notes.Add(note.Text)
+			result.Notes = append(slices.Clip(result.Notes), note.Text)
 		}
 		if late := r.LateFailure; late != nil && late.Node == result.Node {
 			result.Verdict = verdict.Unknown // a later release may have written a verdict that this one lacks

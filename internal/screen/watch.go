@@ -8,7 +8,7 @@ import (
 func (t *Text) amend(r report.Record) error {
 	report.Amend(t.results, r)
 	if note := r.WatchNote; note != nil {
-		return t.say(note.Node, "note: %s", note.Text)
+		return t.say(note.Node, "note: %s", note.Text.Whole())
 	}
 	late := r.LateFailure
 	t.shownOf(late.Node).ended = false

@@ -146,7 +146,8 @@ func (p Planned) Outlook() message.Text {
 	return message.Of(message.Quoting("check fails", p.Saw))
 }
 
-func (p Planned) String() string { return p.Outlook().Whole() }
+// String leaves out what a check has printed.
+func (p Planned) String() string { return p.Outlook().Public() }
 
 // Unmet says why a step with this guard is skipped.
 func Unmet(guard string) string { return "condition not met: " + guard }
@@ -240,23 +241,23 @@ func Refusal(all []Planned) message.Text {
 }
 
 // Changed says which steps would now do something else than in a plan; empty if none would.
-func Changed(then, now []Planned) string {
-	var changes []string
+func Changed(then, now []Planned) message.Text {
+	var changes message.Notes
 	for _, p := range now {
 		was, planned := find(then, p)
 		switch {
 		case !planned:
-			changes = append(changes, fmt.Sprintf("the step %q is due (in the plan: it is not)", p.Name))
+			changes = changes.Add(fmt.Sprintf("the step %q is due (in the plan: it is not)", p.Name))
 		case was.State != p.State:
-			changes = append(changes, fmt.Sprintf("the step %q %s (in the plan: %s)", p.Name, p, was))
+			changes = append(changes, message.Of(fmt.Sprintf("the step %q ", p.Name), p.Outlook(), " (in the plan: ", was.Outlook(), ")"))
 		}
 	}
 	for _, p := range then {
 		if _, due := find(now, p); !due {
-			changes = append(changes, fmt.Sprintf("the step %q is not due (in the plan: %s)", p.Name, p))
+			changes = append(changes, message.Of(fmt.Sprintf("the step %q is not due (in the plan: ", p.Name), p.Outlook(), ")"))
 		}
 	}
-	return strings.Join(changes, "; ")
+	return message.Join("; ", changes...)
 }
 
 func find(all []Planned, p Planned) (Planned, bool) {
@@ -268,7 +269,7 @@ func find(all []Planned, p Planned) (Planned, bool) {
 }
 
 // Unplanned says which steps would now run that would not have in a plan; empty if there are none.
-func Unplanned(then, now []Planned) string {
+func Unplanned(then, now []Planned) message.Text {
 	var more []Planned
 	for _, p := range now {
 		if was, _ := find(then, p); p.State == Runs && was.State != Runs && was.State != Later {

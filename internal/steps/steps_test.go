@@ -95,7 +95,7 @@ func TestForesee(t *testing.T) {
 		planned := Foresee(n, tt.work, seen)
 		var got []string
 		for _, p := range planned {
-			text := p.Name + ": " + p.String()
+			text := p.Name + ": " + p.Outlook().Whole()
 			if p.Refuses {
 				text += "!"
 			}
@@ -124,7 +124,7 @@ func TestChanged(t *testing.T) {
 		{[]Planned{a}, []Planned{a, b}, `the step "b" is due (in the plan: it is not)`},
 		{[]Planned{a, b}, []Planned{a}, `the step "b" is not due (in the plan: will run)`},
 	} {
-		if got := Changed(tt.then, tt.now); got != tt.want {
+		if got := Changed(tt.then, tt.now).Whole(); got != tt.want {
 			t.Errorf("got %q, want %q", got, tt.want)
 		}
 	}
@@ -146,7 +146,7 @@ func TestUnplanned(t *testing.T) {
 		{nil, []Planned{a}, `the step "a" is due (in the plan: it is not)`},
 		{nil, []Planned{held}, ""},
 	} {
-		if got := Unplanned(tt.then, tt.now); got != tt.want {
+		if got := Unplanned(tt.then, tt.now).Whole(); got != tt.want {
 			t.Errorf("got %q, want %q", got, tt.want)
 		}
 	}

@@ -115,7 +115,7 @@ func (p *Plan) Unmet() *verdict.Decision {
 		if p.Work == steps.Nothing { // perhaps because the plan was applied in part
 			compare = steps.Unplanned
 		}
-		if why := compare(planned.Steps, now); why != "" {
+		if why := compare(planned.Steps, now); why != nil {
 			return ends(verdict.Stale, why)
 		}
 	}

@@ -22,7 +22,7 @@ func (a *Aftermath) NeedsAllUnits(now host.Host) bool {
 // assessDown judges the services that ran before a reboot, or that an earlier watch has seen fail.
 func (a *Aftermath) assessDown(now Reading) Health {
 	if why := now.AllUnits.UnitsUnread; why != "" {
-		return Health{Trouble: "its units could not be listed: " + why, Pending: true}
+		return Health{Trouble: message.Of("its units could not be listed: " + why), Pending: true}
 	}
 	ignored := a.record.System().blame().Spares(now.Host)
 	var names []string
@@ -47,7 +47,7 @@ func (a *Aftermath) assessDown(now Reading) Health {
 		reason := "not running: " + strings.Join(units, ", ") + prefixed("; missing secrets: ", strings.Join(now.AllUnits.Needs.Missing, ", "))
 		return a.fail(FailedLate{Host: &now.Host, units: units}, verdict.Degraded, cause.LateUnits, message.Of(reason), since)
 	}
-	return Health{Trouble: prefixed("not running: ", strings.Join(names, ", ")), Pending: len(symptoms) > 0}
+	return Health{Trouble: message.Of(strings.Join(names, ", ")).After("not running: "), Pending: len(symptoms) > 0}
 }
 
 // ranAfterDeploy reports whether a unit was active when the deploy last listed those that weren't.

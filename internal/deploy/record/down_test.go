@@ -41,7 +41,7 @@ func TestWatchingServicesThatAreDown(t *testing.T) {
 				return string(aftermath.Judge(advice.Call{}).Verdict)
 			case health.Pending:
 				return "pending"
-			case health.Trouble != "":
+			case health.Trouble != nil:
 				return "warning"
 			}
 			return "healthy"

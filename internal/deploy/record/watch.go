@@ -105,7 +105,7 @@ type WatchRules struct {
 // Health is what the readings so far say about a host. The zero value means that it is healthy.
 type Health struct {
 	// Trouble describes what is wrong, but doesn't count as a failure.
-	Trouble string
+	Trouble message.Text
 	// Pending says that more readings must show whether the trouble lasts, and Over that they would be useless.
 	Pending, Over bool
 	// Unread says that the trouble is a failed reading, and Locked that it is another run at work.
@@ -133,7 +133,7 @@ func (a *Aftermath) Assess(now Reading, rules WatchRules) Health {
 		patience = max(patience, time.Duration(step.Within))
 	}
 	if now.At.Sub(a.troubledSince) >= patience+longestTrouble {
-		return a.fail(FailedLate{}, verdict.Unknown, cause.LateSilence, message.Of("the host does not settle: "+health.Trouble), a.troubledSince)
+		return a.fail(FailedLate{}, verdict.Unknown, cause.LateSilence, message.Of("the host does not settle: ", health.Trouble), a.troubledSince)
 	}
 	return health
 }
@@ -161,7 +161,7 @@ func (a *Aftermath) assess(now Reading, rules WatchRules) Health {
 	a.harmless.Add(h, a.record.System().blame())
 	a.followChecks(now, rules.Handovers)
 	health := a.assessServices(now)
-	if health.Trouble == "" && health.Failed == nil {
+	if health.Trouble == nil && health.Failed == nil {
 		return a.assessDown(now)
 	}
 	return health
@@ -186,10 +186,10 @@ func (a *Aftermath) assessOthersChange(now Reading, rules WatchRules, what strin
 	if rules.IsCanary && now.Host.Hold != nil { // a rollback takes the lock and runs its steps before the history shows it
 		a.lockedSince = cmp.Or(a.lockedSince, now.At)
 		if now.At.Sub(a.lockedSince) < a.record.job.Limits.Reconnect {
-			return Health{Pending: true, Locked: true, Trouble: "another run is changing the host"}
+			return Health{Pending: true, Locked: true, Trouble: message.Of("another run is changing the host")}
 		}
 	}
-	return Health{Over: true, Trouble: "no longer watched, because " + what}
+	return Health{Over: true, Trouble: message.Of("no longer watched, because " + what)}
 }
 
 // isRolledBack reports whether the host's system, or one of its profiles, has been rolled back from what the deploy left.
@@ -217,7 +217,7 @@ func (a *Aftermath) unread(at time.Time, why message.Text, rules WatchRules) Hea
 		reason := message.Of(fmt.Sprintf("the host could not be read for %v (--reconnect-timeout): ", limit), why)
 		return a.fail(FailedLate{}, verdict.Unknown, cause.LateSilence, reason, a.unreadSince)
 	}
-	return Health{Trouble: "can't read the host any more: " + why.Whole(), Unread: true, Pending: rules.MustAnswer || lasted < min(limit, verdict.Grace)}
+	return Health{Trouble: message.Of("can't read the host any more: ", why), Unread: true, Pending: rules.MustAnswer || lasted < min(limit, verdict.Grace)}
 }
 
 func (a *Aftermath) assessServices(now Reading) Health {
@@ -249,7 +249,7 @@ func (a *Aftermath) assessServices(now Reading) Health {
 	if checks, since := a.checks.Update(now.At, symptoms); len(checks) > 0 {
 		return a.fail(FailedLate{Host: &now.Host, checks: checks}, verdict.AfterFailed, cause.LateCheck, trouble, since)
 	}
-	return Health{Trouble: trouble.Whole(), Pending: len(failed)+len(symptoms) > 0}
+	return Health{Trouble: trouble, Pending: len(failed)+len(symptoms) > 0}
 }
 
 func (a *Aftermath) fail(e FailedLate, v verdict.Verdict, kind cause.Kind, reason message.Text, since time.Time) Health {

@@ -41,7 +41,7 @@ func TestHostsUnderWatch(t *testing.T) {
 				return "not ours"
 			case health.Pending:
 				return "pending"
-			case health.Trouble != "":
+			case health.Trouble != nil:
 				return "warning"
 			}
 			return "healthy"

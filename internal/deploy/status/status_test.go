@@ -184,7 +184,9 @@ func TestJudge(t *testing.T) {
 
 		{"a failed unit", fails(app), report.Broken, []string{"^broken: failed: app.service\n", "logs web -u app", "reset-failed app.service", "!" + deploy, "!rollback"}},
 		{"its cause", all(fails("a.service", app), logged(app)), report.Broken, []string{"^broken: app.service failed > no database\nbroken: failed: a.service\n", "!bye"}},
-		{"its remedy", all(fails(app), logged(app), func(r *Readings, _ *host.Host) { r.Journal = append(r.Journal, message.Quoting("add the host's key", "")) }),
+		{"its remedy", all(fails(app), logged(app), func(r *Readings, _ *host.Host) {
+			r.Journal = append(r.Journal, message.Quoting("add the host's key", ""))
+		}),
 			report.Broken, []string{"note: add the host's key"}},
 		{"a failed unit on an old system", all(runsOld, fails(app)), report.Broken, []string{"^broken: failed", deploy}},
 		{"an ignored unit", all(fails(app), ignored), report.Fine, []string{"^fine: failed, but ignored: app.service$"}},
@@ -218,6 +220,7 @@ func TestJudge(t *testing.T) {
 		{"one without an answer", all(bootsOld, tried, unproven, beside(drift.Item{Step: "healthy", State: drift.Unread, Saw: "timed out"})), report.Broken, []string{"^broken: can't check: healthy > timed out", "!" + deploy}},
 		{"a file that only a change of the system restores", all(fails(app), beside(drift.Item{Step: "motd", State: drift.Differs, ClosedBy: drift.Change})), report.Broken, []string{"!" + deploy}},
 		{"one that any deploy restores", all(fails(app), beside(drift.Item{Step: "motd", State: drift.Differs, ClosedBy: drift.Apply})), report.Broken, []string{deploy}},
+		{"unless it could not be read", all(fails(app), beside(drift.Item{Step: "motd", State: drift.Unread, ClosedBy: drift.Apply})), report.Broken, []string{"!" + deploy}},
 		{"open steps", open, report.Broken, []string{"unfinished steps: drain", deploy}},
 		{"open steps of a live deploy", all(open, held, fails(app)), report.Deploying, []string{"^deploying: the deploy r is under way", "drift: a deploy is under way", "!deploy-ssh", "!unfinished"}},
 		{"open steps of a killed deploy", all(open, held, func(r *Readings, _ *host.Host) { r.Plan.Orphaned = true }), report.Broken, []string{"unfinished steps: drain"}},

@@ -20,6 +20,10 @@ func restoreParts(record report.Record) {
 		late.Reason, _ = texts(late.Parts, late.Reason, nil, late.Messages)
 		late.Parts = nil
 	}
+	if note := record.WatchNote; note != nil {
+		note.Text, _ = texts(note.Parts, note.Text, nil, nil)
+		note.Parts = nil
+	}
 }
 
 func texts(parts *report.Parts, reason message.Text, notes message.Notes, known message.List) (message.Text, message.Notes) {

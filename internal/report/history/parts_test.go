@@ -27,7 +27,8 @@ func TestStoredTextsKeepTheirQuotes(t *testing.T) {
 	for _, text := range []message.Text{message.Of("ours, ", message.Quoting("in new words", "TOKEN")), message.Of("it failed: our own words")} {
 		result := reread(t, report.Record{Result: &report.Result{Reason: text, Notes: message.Notes{text}}}).Result
 		late := reread(t, report.Record{LateFailure: &report.LateFailure{Reason: text}}).LateFailure
-		for _, got := range []message.Text{result.Reason, result.Notes[0], late.Reason} {
+		note := reread(t, report.Record{WatchNote: &report.WatchNote{Text: text}}).WatchNote
+		for _, got := range []message.Text{result.Reason, result.Notes[0], late.Reason, note.Text} {
 			if got.Whole() != text.Whole() || got.Public() != text.Public() {
 				t.Errorf("got %#v", got)
 			}

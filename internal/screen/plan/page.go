@@ -295,7 +295,7 @@ func (p *page) steps(n report.Planned) {
 			if s.Refuses {
 				continue // it is the reason
 			}
-			text := s.Title() + ": " + s.String()
+			text := s.Title() + ": " + s.Outlook().Whole()
 			if s.State == steps.Runs && s.Command != "" {
 				text += ": " + s.Command
 			}
