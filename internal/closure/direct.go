@@ -57,6 +57,9 @@ func small(paths []narinfo.NarInfo) bool {
 	return len(paths) <= directPaths && narBytes(paths) <= directBytes
 }
 
+// tiny reports whether so little is missing that neither a patch nor a login to a build host pays, however badly it compresses.
+func tiny(paths []narinfo.NarInfo) bool { return small(paths) && narBytes(paths) <= uncheckedBytes }
+
 // direct is the way in one command, which saves the round trips of a cache.
 func (t *transfer) direct(ctx context.Context) error {
 	if t.directFailed || !t.goesDirect(t.job, t.host, t.missing) {

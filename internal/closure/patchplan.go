@@ -193,7 +193,7 @@ func candidates(ctx context.Context, h Surveyor, host preflight, paths, missing 
 // estimatePatches says what patches would save; nil if a copy would not think of them. It fetches no base.
 func (e Engine) estimatePatches(ctx context.Context, h Surveyor, host preflight, paths []narinfo.NarInfo) (*Patches, error) {
 	missing := host.lacks(paths)
-	if !e.thinksOfPatches(missing) || small(missing) || host.untrusted != "" || host.noNix {
+	if !e.thinksOfPatches(missing) || tiny(missing) || host.untrusted != "" || host.noNix {
 		return nil, nil
 	}
 	p := &Patches{Whole: map[string]int{}}

@@ -57,7 +57,7 @@ func (t *transfer) login(ctx context.Context) error {
 		return errors.New("only a Linux host can get its paths from a build host; build them here or on the host itself")
 	case t.sent.Why != "": // the build host allows no login, or an earlier try has decided
 		return whyNot{}
-	case small(t.missing):
+	case tiny(t.missing):
 		return whyNot{why: "little was missing"}
 	}
 	t.sent.By = byBuildHost
