@@ -101,7 +101,7 @@ var mishaps = []mishap{
 	{title: "The host's /boot is full", inManual: true, system: `kernel = "6.12.2"; initrdMiB = 24;`, want: verdict.CopyFailed,
 		there: "cp -a /boot /root/boot && mount -t tmpfs -o size=1m tmpfs /boot && cp -a /root/boot/. /boot && ! cat /dev/zero >/boot/fill",
 		undo:  "umount -l /boot"},
-	{title: "The host's /run is full", system: edited, want: verdict.CopyFailed,
+	{title: "The host's /run is full", system: edited, want: verdict.Unscheduled,
 		there: "mount -o remount,size=64m /run && ! cat /dev/zero >/run/fill", undo: "rm /run/fill"},
 	{title: "A requirement is not met", system: edited, node: `before = [ { name = "backup"; check.run = "ls /srv/backup"; } ];`, want: verdict.Unmet},
 	{title: "A step before the switch fails", system: edited, node: `before = [ { name = "drain"; run = "echo 'the balancer does not answer'; exit 1"; } ];`, want: verdict.BeforeFailed},
