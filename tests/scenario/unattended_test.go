@@ -58,7 +58,7 @@ func TestDeployerInItsOwnFleet(t *testing.T) {
 	job(0, "plan .#restarts") // with KillMode=process, the run outlives its service
 
 	job(8, "status .#keeps --detailed-exitcode")
-	sh(0, "! systemd-run --quiet --wait --unit billing false")
+	sh(0, `printf "[Service]\nType=oneshot\nExecStart=false\n" >/run/systemd/system/billing.service; systemctl daemon-reload; ! systemctl start billing`)
 	job(7, "status .#keeps --detailed-exitcode")
 	job(0, "status .#keeps --prometheus", `unit_failed{node="deployer",unit="billing.service"} 1`, `reboot_required{node="deployer"} 1`, `outdated{node="deployer"} 0`)
 }
