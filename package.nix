@@ -52,7 +52,7 @@ let
     };
     # The hash of what `go mod vendor` makes. TestVendorHash in tests/vm compares it
     # and, when go.mod or an import has changed, prints the new one.
-    vendorHash = "sha256-umASUhWIj2FTZfbLCNYMl9kONpj3gXtdqXAotqD+Oj0=";
+    vendorHash = "sha256-HXog1yKhTtaJ95qTGH7BNXpAQ5apjbj5Ct2QJO0LmMs=";
     env.CGO_ENABLED = 0;
     meta = {
       description = "Updates NixOS hosts over SSH";
