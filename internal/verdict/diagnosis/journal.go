@@ -139,9 +139,9 @@ func withSettings(entries []entry, settings []string) []entry {
 		for _, known := range settingErrors {
 			for _, line := range settings {
 				text := string(entries[i].Message)
-				reason := strings.LastIndex(text, ": ")
-				if m := known.setting.FindStringSubmatch(line); m != nil && reason >= 0 && known.error.MatchString(text[:reason]) {
-					entries[i].Message = entryText(text[:reason] + " (" + m[1] + ")" + text[reason:])
+				lastColon := strings.LastIndex(text, ": ")
+				if m := known.setting.FindStringSubmatch(line); m != nil && lastColon >= 0 && known.error.MatchString(text[:lastColon]) {
+					entries[i].Message = entryText(text[:lastColon] + " (" + m[1] + ")" + text[lastColon:])
 				}
 			}
 		}
