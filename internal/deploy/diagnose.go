@@ -56,7 +56,7 @@ func (w *Worker) askForCause(ctx context.Context, script string) string {
 
 // readJournal asks why the first few of these units have failed.
 func (w *Worker) readJournal(ctx context.Context, units []string) message.List {
-	return diagnosis.Journal(units, w.askForCause(ctx, diagnosis.JournalScript(units)))
+	return diagnosis.Journal(units, w.askForCause(ctx, diagnosis.JournalScript(units)), w.Redact)
 }
 
 // editedScript asks which of these units have other settings in the new system than in the old one.

@@ -31,6 +31,8 @@ type Tools struct {
 	Local child.Local
 	// Vault has the secrets of the nodes.
 	Vault *vault.Vault
+	// Redactor, if not nil, knows the secrets that no output of the run shows.
+	Redactor interface{ Text(string) string }
 	// Checkout is the repository of [job.Source].
 	Checkout *checkout.Checkout
 	// Nodes are the names of all nodes in the map. Without them, nobody looks for dangers.

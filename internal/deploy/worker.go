@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile/script"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
@@ -35,6 +36,10 @@ type Worker struct {
 // New prepares the job of a node. built, if not nil, is its system on a build host.
 func New(j job.Job, s *session.Session, t *Tools, built *Elsewhere, send func(report.Record)) *Worker {
 	work := &profile.Work{Record: record.New(j), Session: s, ID: nixos.NewID(), Log: &report.Log{Node: j.Node.Name, Warnings: s.Warnings(), Send: send}}
+	work.Redact = redact.Redactor{}.Text
+	if t.Redactor != nil {
+		work.Redact = t.Redactor.Text
+	}
 	w := &Worker{Work: work, tools: t, profiles: script.Profiles{Work: work}, supply: &supply{Work: work, tools: t, built: built}, lock: &lock{Work: work}}
 	w.equip(j)
 	return w

@@ -28,6 +28,8 @@ type Work struct {
 	// ID names this deploy of the node on its host.
 	ID      string
 	Secrets Secrets
+	// Redact takes the run's secrets out of a host's words. Whoever rewrites such words must call it first.
+	Redact func(string) string
 	// Login tries a new SSH connection. It returns nil only if that worked, so an interrupt is a failure, too.
 	Login func(context.Context) *cause.Failure
 	// RebootNoticed says that a test login has found the host rebooted, which the record may not know yet.

@@ -27,7 +27,7 @@ func (s *System) explainCrashes(ctx context.Context, phase report.PhaseName) (cr
 			units := []string{unit}
 			// Without an answer, the result still has the cause.
 			_ = conn.Run(ctx, remote.Script{Doing: "reading the journal", Text: diagnosis.JournalScript(units), Output: &answer, Beside: true, Timeout: 10 * time.Second})
-			for _, failure := range diagnosis.Journal(units, answer.String()) {
+			for _, failure := range diagnosis.Journal(units, answer.String(), s.Redact) {
 				for line := range strings.SplitSeq(failure.Whole(), "\n") {
 					s.Log.Line(phase, line)
 				}

@@ -53,7 +53,7 @@ func TestJournal(t *testing.T) {
 		{"no failure", printed("1", "error"), ""},
 		{"a unit that we did not ask for", "unit b\n" + exited, ""},
 	} {
-		if got := strings.Join(Journal([]string{"a"}, "unit a\n"+tt.answer).Strings(), "\n"); got != tt.want {
+		if got := strings.Join(Journal([]string{"a"}, "unit a\n"+tt.answer, noSecrets).Strings(), "\n"); got != tt.want {
 			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)
 		}
 	}
@@ -88,7 +88,7 @@ func FuzzAnswers(f *testing.F) {
 	f.Add("/run 4096 90000 0 100 50")
 	f.Fuzz(func(t *testing.T, answer string) {
 		Room(verdict.Decision{Verdict: verdict.CopyFailed}, answer)
-		for i, line := range strings.FieldsFunc(strings.Join(Journal([]string{"a"}, "unit a\n"+answer).Strings(), "\n"), func(r rune) bool { return r == '\n' }) {
+		for i, line := range strings.FieldsFunc(strings.Join(Journal([]string{"a"}, "unit a\n"+answer, noSecrets).Strings(), "\n"), func(r rune) bool { return r == '\n' }) {
 			if i > mostLines || len(line) > len("a failed: ")+longest || strings.Contains(line, "\n") {
 				t.Errorf("line %d is %q", i, line)
 			}

@@ -81,8 +81,7 @@ var (
 		`(?:\[\d+\]:? +|(\[\w+\] )\d+#\d+: )?`)
 )
 
-// clutter is what pushes a cause out of sight, and what replaces it. The patterns are narrow, because the redactor would miss a secret
-// that we have changed.
+// clutter is what pushes a cause out of sight, and what replaces it.
 var clutter = []struct {
 	pattern *regexp.Regexp
 	short   string
@@ -104,8 +103,9 @@ func withoutClutter(line string) string {
 }
 
 // Journal reads the answer of [JournalScript]. It returns a message "UNIT failed: CAUSE" for each unit whose journal shows
-// a failure, and below it the unit's other last lines.
-func Journal(units []string, answer string) (all message.List) {
+// a failure, and below it the unit's other last lines. hide takes the secrets out of each entry first, because no redactor
+// recognizes a secret that we have shortened.
+func Journal(units []string, answer string, hide func(string) string) (all message.List) {
 	units = installersFirst(units)
 	entries, settings := map[string][]entry{}, map[string][]string{}
 	unit := ""
@@ -114,6 +114,7 @@ func Journal(units []string, answer string) (all message.List) {
 		if name, ok := strings.CutPrefix(line, "unit "); ok {
 			unit = strings.TrimSpace(name)
 		} else if json.Unmarshal([]byte(line), &e) == nil {
+			e.Message = entryText(hide(string(e.Message)))
 			entries[unit] = append(entries[unit], e)
 		} else {
 			settings[unit] = append(settings[unit], strings.TrimSpace(line))

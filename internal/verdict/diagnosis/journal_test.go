@@ -30,7 +30,7 @@ func TestAContainerSpeaksForItself(t *testing.T) {
 		`{"MESSAGE":"DB_HOST is not set\n","CONTAINER_NAME":"app"}`: "app failed: DB_HOST is not set",
 		"": "app failed: conmon: Failed to open cgroups file",
 	} {
-		if got := strings.Join(Journal([]string{"app"}, "unit app\n"+output+"\n"+cleanup).Strings(), "\n"); got != want {
+		if got := strings.Join(Journal([]string{"app"}, "unit app\n"+output+"\n"+cleanup, noSecrets).Strings(), "\n"); got != want {
 			t.Errorf("expected %q, got %q", want, got)
 		}
 	}
@@ -82,7 +82,7 @@ func TestTheCauseInRealJournals(t *testing.T) {
 		for line := range strings.SplitSeq(tt.lines, "\n") {
 			answer += printed("1", line)
 		}
-		got := Journal([]string{"a"}, answer+failed("1", "exit-code"))[0].Quote
+		got := Journal([]string{"a"}, answer+failed("1", "exit-code"), noSecrets)[0].Quote
 		if isWhole := !strings.HasSuffix(tt.want, "\n") && !strings.HasSuffix(tt.want, "HINT"); !strings.HasPrefix(string(got), tt.want) || (isWhole && string(got) != tt.want) {
 			t.Errorf("expected %q, got %q", tt.want, got)
 		}
@@ -95,7 +95,7 @@ func causeIn(output, settings string) string {
 	for line := range strings.SplitSeq(output, "\n") {
 		answer += printed("1", line)
 	}
-	cause, _, _ := strings.Cut(string(Journal([]string{"a"}, answer+failed("1", "exit-code")+settings)[0].Quote), "\n")
+	cause, _, _ := strings.Cut(string(Journal([]string{"a"}, answer+failed("1", "exit-code")+settings, noSecrets)[0].Quote), "\n")
 	return cause
 }
 
@@ -152,6 +152,27 @@ func TestWhatSystemdLacksIsNamed(t *testing.T) {
 	} {
 		if got := causeIn(output, settings); got != want {
 			t.Errorf("expected %q, got %q", want, got)
+		}
+	}
+}
+
+var noSecrets = redact.Redactor{}.Text
+
+func TestASecretIsHiddenBeforeItsLineIsShortened(t *testing.T) {
+	const store = "/nix/store/2pi4ia8fr09y4yw7w1s0nfshlwbzjdlq-"
+	for _, tt := range []struct{ name, secret, after string }{
+		{"a time", "2027-01-03 08:33:07 canary", ""},
+		{"a process id", "[4711] canary", ""},
+		{"a store path at its beginning", store + "a: canary", ""},
+		{"a store path at its end", "canary " + store + "a", ": not found"},
+		{"an error of OpenSSL", "canary (SSL: error:05800074:x509::mismatch)", ""},
+		{"the unit's name", "a: canary", ""},
+	} {
+		hide := redact.NewRedactor(redact.New(tt.secret)).Text
+		answer := "unit a\n" + printed("1", tt.secret+tt.after) + failed("1", "exit-code")
+		shown := hide(string(Journal([]string{"a"}, answer, hide)[0].Quote)) // all output passes the redactor, too
+		if want := redact.Mark + tt.after; shown != want {
+			t.Errorf("%s: expected %q, got %q", tt.name, want, shown)
 		}
 	}
 }
