@@ -214,7 +214,7 @@ func (e *Activated) withoutLogin(h host.Host) string {
 	if e.Confirm == 0 {
 		return prefixed("\n", verdict.PendingReturn(h))
 	}
-	return fmt.Sprintf("\nthe host is set to roll back to its old system %v after the activation, unless you run the same command again to confirm the new one", e.Confirm)
+	return fmt.Sprintf("\nthe host is set to roll back to its old system %v after the activation\nto keep the new system, run the same command again before then", e.Confirm)
 }
 
 // judgeLogin overrules the decision about the switch if no fresh login has confirmed it.

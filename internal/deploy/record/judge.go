@@ -52,6 +52,7 @@ func Judge(r *Record, call advice.Call) report.Result {
 	c.Edited = r.Outcome().editedUnits()
 	c.FailedDowngrades = r.Outcome().lastingDowngrades()
 	c.PendingKernel = happened[Activated](r) && !happened[Down](r) && verdict.HasKernelParts(now.NeedsReboot)
+	c.CheckFailed = r.Outcome().checkFailed()
 	c.OnDeployer = p.OnDeployer()
 	c.NoTimer = happened[Activated](r) && p.Settings.ConfirmTime() == 0
 	result.Rollback, c.Rollback = p.Rollback != nil, p.Rollback != nil

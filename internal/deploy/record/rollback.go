@@ -6,6 +6,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -176,6 +177,13 @@ func (r Outcome) adviseRollback(c *advice.Case) {
 	if f := r.ownFailure(); f != nil {
 		c.FailedStep = f.Step
 	}
+}
+
+// checkFailed reports whether a step that only checks has failed by itself after the activation.
+func (r Outcome) checkFailed() bool {
+	e, _ := last[Stepped](r.Record)
+	step, _ := r.job.Step(e.Name)
+	return e.Failure != nil && e.Part == steps.After && !step.Acts() && !e.Failure.Interrupted && !e.Yielded
 }
 
 // nextTarget is where a rollback would go after a deploy or rollback that has tried this system or package.

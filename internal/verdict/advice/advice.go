@@ -46,6 +46,8 @@ type Case struct {
 	BackTo *string
 	// FailedStep has failed after the activation, and a rollback runs it again.
 	FailedStep string
+	// CheckFailed says that a health check has failed after the activation.
+	CheckFailed bool
 	// Rollback says that the run is one, and Chosen is the generation that it went to.
 	Rollback bool
 	Chosen   int
@@ -489,6 +491,9 @@ func For(c Case) Advice {
 	a = a.aboutSecrets(c)
 	if c.Log != "" && c.Verdict != verdict.Degraded && c.Cause.Kind != cause.UnitsSentBack { // there the units' journals say more
 		a.Reason = message.Of(a.Reason, "\n", message.Message{Kind: message.HostLog, Text: "log on the host: " + c.Log, File: c.Log})
+	}
+	if c.CheckFailed && len(c.Units) == 0 && !c.Rollback {
+		a.add(c, serviceOutput)
 	}
 	a.add(c, r.commands...)
 	if c.PendingKernel && isAboutUnits && len(c.FailedDowngrades) == 0 {
