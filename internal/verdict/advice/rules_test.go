@@ -217,11 +217,8 @@ func TestRulesOfResultsForEveryCombination(t *testing.T) {
 	for kind := range byCause {
 		kinds = append(kinds, kind)
 	}
-	check := func(c Case) {
-		a := For(c)
-		plain := c
-		plain.PendingKernel, plain.FailedDowngrades = false, nil
-		usual := For(plain)
+	// usual is the advice for the same case without a pending kernel or a failed downgrade.
+	check := func(c Case, a, usual Advice) {
 		rule := func(name string, applies, isKept bool) {
 			if applies && !isKept {
 				t.Fatalf("%s\n%+v\n%+v", name, c, a)
@@ -240,12 +237,16 @@ func TestRulesOfResultsForEveryCombination(t *testing.T) {
 	}
 	for _, row := range verdict.Table() {
 		for _, kind := range kinds {
-			if row.Verdict.Good() || (kind != 0 && row.Verdict != verdict.Degraded) {
+			if row.Verdict.Good() {
 				continue
 			}
+			var usual Advice
 			for flags := range 1 << 5 {
 				has := func(bit int) bool { return flags>>bit&1 == 1 }
-				c := Case{Node: "web", Call: anyCall, Rollback: has(0), PendingKernel: has(1), OnDeployer: has(2)}
+				if kind != 0 && row.Verdict != verdict.Degraded && (has(2) || has(3)) {
+					continue // these two facts only change commands, which go by the cause and not by the verdict
+				}
+				c := Case{Node: "web", Call: anyCall, PendingKernel: has(0), OnDeployer: has(2), Rollback: has(4)}
 				c.Decision = verdict.Decision{Verdict: row.Verdict, Units: app, Cause: cause.Cause{Kind: kind}}
 				c.State = verdict.State{Runs: verdict.Wanted, Boots: verdict.Other}
 				c.Offer(verdict.Rollback{Destination: verdict.Destination{System: "/old", Generation: 4}, Unconfirmed: has(3)})
@@ -253,10 +254,14 @@ func TestRulesOfResultsForEveryCombination(t *testing.T) {
 				if rollbackIsKnown == has(3) {
 					t.Fatalf("the offered generation is %d", c.Back)
 				}
-				if has(4) {
+				if has(1) {
 					c.FailedDowngrades = downgrades
 				}
-				check(c)
+				a := For(c)
+				if !has(0) && !has(1) {
+					usual = a
+				}
+				check(c, a, usual)
 			}
 		}
 	}
