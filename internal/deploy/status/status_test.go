@@ -158,15 +158,19 @@ var (
 	failedCheck  = beside(drift.Item{Step: "healthy", State: drift.Differs, Saw: "HTTP 502"})
 )
 
+const deploy, rollback = "deploy-ssh apply web", "deploy-ssh rollback web --to 2"
+
+// situation is a host, and what its status should say.
+type situation struct {
+	name string
+	host change
+	want report.Condition
+	// parts must be in the status's text, which begins with ^ and ends with $, unless they begin with "!".
+	parts []string
+}
+
 func TestJudge(t *testing.T) {
-	const deploy, rollback = "deploy-ssh apply web", "deploy-ssh rollback web --to 2"
-	for _, tt := range []struct {
-		name string
-		host change
-		want report.Condition
-		// parts must be in the status's text, which begins with ^ and ends with $, unless they begin with "!".
-		parts []string
-	}{
+	judgeAll(t, []situation{
 		{"up to date", all(), report.Fine, []string{"^$"}},
 		{"without an evaluation", all(runsOld, noEval), report.Fine, []string{"^$"}},
 		{"an old system", runsOld, report.Outdated, []string{"^outdated: runs old", "boots another", "!next"}},
@@ -282,7 +286,12 @@ func TestJudge(t *testing.T) {
 				Changes: []host.Change{{Step: host.ChangeSetsDefault, Generation: 1, System: "/home", Purpose: host.ForRollback, Before: host.Snapshot{Running: newHome, Profile: newHome, Generation: 2}}},
 			}}
 		}), report.Outdated, []string{"next: Your flake still has the version of home"}},
-	} {
+	})
+}
+
+func judgeAll(t *testing.T, situations []situation) {
+	t.Helper()
+	for _, tt := range situations {
 		r := readingsOf(tt.host)
 		s := Judge(r, call)
 		got := text(s)
@@ -349,6 +358,10 @@ func TestWhichOtherReadingsAreDue(t *testing.T) {
 		{"an outdated profile", "profiles", home(host.Profile{Package: "/home"})},
 		{"an unreadable profile", "", home(host.Profile{Unread: "no user"})},
 		{"a default that has not booted", "boot", func(_ *Readings, h *host.Host) { h.Booted = oldSystem }},
+		{"a profile that was not evaluated", "", all(home(host.Profile{Package: "/home"}), func(r *Readings, _ *host.Host) { r.Node.Profiles[0].Package = storepath.Path{} })},
+		{"an unreadable default", "", func(_ *Readings, h *host.Host) { h.BootEntry = "" }},
+		{"the default's specialisation has booted", "", all(specialised, func(_ *Readings, h *host.Host) { h.Booted = h.Running })},
+		{"a rollback whose downgrades are known", "", all(runsOld, tried, unproven, timerFired, remembers(host.Failure{Downgrades: map[string][]string{oldSystem: {"app 3 → 2"}}}))},
 		{"an unknown booted system", "", func(_ *Readings, h *host.Host) { h.Booted = "" }},
 		{"a deploy under way", "", all(failedDeploy, held, func(_ *Readings, h *host.Host) { h.Booted = oldest })},
 		{"a test", "reboot", all(bootsOld, tried)},
