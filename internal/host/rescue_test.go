@@ -21,3 +21,17 @@ func TestRescueNote(t *testing.T) {
 		}
 	}
 }
+
+func TestWhatARescueHasSeen(t *testing.T) {
+	after := func(event string) Rescue { return answering("rescue event " + event).Rescue }
+	gateway, emergency := after("the host was cut off: its gateway did not answer"), after("the host was cut off: it went into emergency mode")
+	stopped := after("it stopped vpn.service, which was down before the switch")
+	rows[bool]{
+		"a silent gateway":           {gateway.LostGateway(), true},
+		"is no emergency":            {gateway.WasIsolated(), false},
+		"emergency mode":             {emergency.WasIsolated(), true},
+		"is not the gateway's fault": {emergency.LostGateway(), false},
+		"a service that it stopped":  {stopped.HasStopped("vpn.service"), true},
+		"one that it has left alone": {stopped.HasStopped("app.service"), false},
+	}.check(t)
+}
