@@ -254,7 +254,7 @@ func (w *stepsWorld) requirements(t *testing.T) {
 		for _, r := range w.records(t, "plan "+args, code) {
 			if r.Planned != nil {
 				for _, s := range r.Planned.Steps {
-					words = append(words, fmt.Sprintf("%s %s: %s", r.Planned.Node, s.Name, s))
+					words = append(words, fmt.Sprintf("%s %s: %s", r.Planned.Node, s.Name, s.Outlook().Whole()))
 				}
 			}
 		}
