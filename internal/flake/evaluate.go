@@ -61,6 +61,11 @@ type Session struct {
 	Builder *Builder
 
 	request Request
+	// opening is the request before the map was read, and early the evaluation that began then; nil if none did, or a run has taken it.
+	opening Request
+	early   *headStart
+	// hasAsked is set once Nix has been asked for a system.
+	hasAsked bool
 	// answers is nil if it isn't known what they depend on.
 	answers *evaluation.Answers
 	// macs are the nodes that come from the flake's darwinConfigurations, if others don't.
@@ -106,6 +111,7 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 	defer cancel()
 	s.resolve(ctx)
 	s.openCache(ctx)
+	s.startEarly(ctx)
 	doc, err := s.findMap(ctx, r.Ref)
 	r = s.request // with the attribute that was taken
 	if err != nil {
@@ -174,8 +180,9 @@ func (s *Session) uncached(err error) {
 	}
 }
 
-// Close closes the cache.
+// Close ends an evaluation that has begun early, and closes the cache.
 func (s *Session) Close() {
+	s.dropEarly()
 	if s.answers != nil {
 		_ = s.answers.Close()
 		s.answers = nil
@@ -263,11 +270,7 @@ func (s *Session) readAnswer(ctx context.Context) (document, error) {
 func (s *Session) eval(ctx context.Context, c child.Command, args ...string) (child.Result, error) {
 	r := s.request
 	c.Name, c.Subject, c.Stderr = "nix", "nix eval", r.stderr()
-	if r.hive {
-		args = append(args, "--file")
-	}
-	// Nix's own cache doesn't help here, and makes processes wait for one another.
-	c.Args = slices.Concat([]string{"eval", "--no-eval-cache"}, evaluation.Features, r.flags(), args, []string{s.ForNix(r.Ref)}, r.Args)
+	c.Args = s.evalArgs(args...)
 	result, err := s.Runner.Run(ctx, c)
 	var failed *child.Error
 	if errors.As(err, &failed) {
@@ -281,6 +284,16 @@ func (s *Session) eval(ctx context.Context, c child.Command, args ...string) (ch
 		failed.Stderr = s.withHidden(ctx, failed.Stderr)
 	}
 	return result, err
+}
+
+// evalArgs completes the arguments of a nix eval on the map.
+func (s *Session) evalArgs(args ...string) []string {
+	r := s.request
+	if r.hive {
+		args = append(args, "--file")
+	}
+	// Nix's own cache doesn't help here, and makes processes wait for one another.
+	return slices.Concat([]string{"eval", "--no-eval-cache"}, evaluation.Features, r.flags(), args, []string{s.ForNix(r.Ref)}, r.Args)
 }
 
 func (r Request) flags() []string {

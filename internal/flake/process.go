@@ -22,7 +22,34 @@ type process struct {
 	session *Session
 	share   share
 	memory  int64
-	env     []string
+	nix     *nixRun
+}
+
+// nixRun is the nix eval of a [process]. It may begin before that, as a [headStart].
+type nixRun struct {
+	traces    *traces
+	largeHeap bool
+	pid       atomic.Int64
+	stop      context.CancelCauseFunc
+	running   conc.WaitGroup
+	// ended is closed once result and err are set.
+	ended  chan struct{}
+	result child.Result
+	err    error
+}
+
+// startNix starts the evaluation of some systems. The caller must stop it and wait for it.
+func (s *Session) startNix(ctx context.Context, names, env []string) *nixRun {
+	n := &nixRun{traces: newTraces(s.Runner), largeHeap: env != nil, ended: make(chan struct{})}
+	ctx, n.stop = context.WithCancelCause(ctx)
+	asking := Session{Evaluator: s.Evaluator, request: s.request}
+	asking.Runner = n.traces
+	n.running.Go(func() {
+		defer close(n.ended)
+		n.result, n.err = asking.eval(ctx, child.Command{Env: env, Started: func(id int) { n.pid.Store(int64(id)) }},
+			"--json", "--apply", asking.request.systemsExpression(n.traces.mark, names))
+	})
+	return n
 }
 
 // end is how a process ended.
@@ -58,23 +85,11 @@ var (
 	errStuck = errors.New("a system takes too long")
 )
 
-// run runs the process, and sends each answer and then the end.
+// run follows the process, and sends each answer and then the end.
 func (p process) run(ctx context.Context, events chan<- event) {
-	ctx, stop := context.WithCancelCause(ctx)
+	n, stop := p.nix, p.nix.stop
 	defer stop(nil)
-	var pid atomic.Int64
-	var result child.Result
-	var err error
-	ended := make(chan struct{})
-	traces := newTraces(p.session.Runner)
-	asking := Session{Evaluator: p.session.Evaluator, request: p.session.request}
-	asking.Runner = traces
-	var running conc.WaitGroup
-	running.Go(func() {
-		defer close(ended)
-		result, err = asking.eval(ctx, child.Command{Env: p.env, Started: func(id int) { pid.Store(int64(id)) }},
-			"--json", "--apply", p.session.request.systemsExpression(traces.mark, p.share.names))
-	})
+	defer context.AfterFunc(ctx, func() { stop(context.Cause(ctx)) })() // a head start has another context
 	e := end{share: p.share, left: p.share.names, good: map[string]json.RawMessage{}}
 	heap, began := heap{limit: p.memory}, time.Now()
 	since, said := began, false // of the system that Nix is at
@@ -82,11 +97,11 @@ func (p process) run(ctx context.Context, events chan<- event) {
 	defer ticker.Stop()
 	for again := true; again; {
 		select {
-		case <-ended:
+		case <-n.ended:
 			again = false
 		case <-ticker.C:
 		}
-		found := traces.between(len(p.share.names)-len(e.left), len(p.share.names))
+		found := n.traces.between(len(p.share.names)-len(e.left), len(p.share.names))
 		for _, answer := range found {
 			name := e.left[0]
 			e.left = e.left[1:]
@@ -108,13 +123,13 @@ func (p process) run(ctx context.Context, events chan<- event) {
 			}
 		case len(e.good) == 0 && time.Since(began) > slow:
 			stop(errThrew)
-		case heap.full(residentMemory(ctx, p.session.Runner, int(pid.Load()))):
+		case heap.full(residentMemory(ctx, p.session.Runner, int(n.pid.Load()))):
 			stop(errFull)
 		}
 	}
-	running.Wait()
-	e.stderr = result.Stderr
-	e.judge(err, p.session.limit())
+	n.running.Wait()
+	e.stderr = n.result.Stderr
+	e.judge(n.err, p.session.limit())
 	events <- event{end: &e}
 }
 

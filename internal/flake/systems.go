@@ -77,6 +77,7 @@ type systems struct {
 // error is a [*MapError] when the map is not usable after all; it wraps the context's error if that
 // ended first.
 func (s *Session) Systems(ctx context.Context, each func(nodemap.Node)) error {
+	defer s.dropEarly()
 	all := &systems{Session: s, each: each, places: map[string]int{}, open: map[int]int{}, refused: map[int]bool{}, problems: map[int][]settings.Problem{}}
 	if err := all.evaluate(ctx); err != nil {
 		return err
@@ -167,9 +168,13 @@ func (s *systems) run(ctx context.Context) error {
 			}
 			s.evaluations++
 			shares = append(shares, share.names)
-			env := s.heapFor(limits)
-			share.largeHeap = env != nil
-			p := process{session: s.Session, share: share, memory: limits.memory, env: env}
+			nix := s.takeEarly(share.names)
+			if nix == nil {
+				nix = s.startNix(ctx, share.names, s.heapFor(limits))
+			}
+			s.rememberFirst(share.names)
+			share.largeHeap = nix.largeHeap
+			p := process{session: s.Session, share: share, memory: limits.memory, nix: nix}
 			processes.Go(func() { p.run(ctx, events) })
 		}
 		if s.queue.running == 0 {

@@ -1,0 +1,36 @@
+package evaluation
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/evalcache"
+)
+
+// Hint returns what an earlier run has noted about a topic; nil if nothing. Unlike an answer, a hint survives edits of
+// the flake, so it may be wrong, and one that can't be read or saved is no error.
+func (a *Answers) Hint(topic string) []byte {
+	hint, _ := a.get(a.hintKey(topic))
+	return hint
+}
+
+// SetHint replaces the [Answers.Hint] about a topic.
+func (a *Answers) SetHint(topic string, hint []byte) {
+	if a.cache != nil && !bytes.Equal(a.Hint(topic), hint) {
+		_ = a.cache.Put(a.hintKey(topic), hint)
+	}
+}
+
+// hintKey includes the flake's folders, because most references are relative.
+func (a *Answers) hintKey(topic string) evalcache.Key {
+	return evalcache.KeyOf([]byte("hint"), []byte(strings.Join(a.source.trees, "\x00")), []byte(topic))
+}
+
+// HasSystem reports whether [Answers.SavedSystems] has a system in some attribute of the flake.
+func (a *Answers) HasSystem(attribute, expression, name string) bool {
+	defer a.About(a.attribute)
+	a.About(attribute)
+	parts, _ := a.SavedSystems(expression)
+	return slices.ContainsFunc(parts, func(p Part) bool { return p.Systems[name] != nil })
+}
