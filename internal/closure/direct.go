@@ -57,8 +57,10 @@ func small(paths []narinfo.NarInfo) bool {
 	return len(paths) <= directPaths && narBytes(paths) <= directBytes
 }
 
-// tiny reports whether so little is missing that neither a patch nor a login to a build host pays, however badly it compresses.
-func tiny(paths []narinfo.NarInfo) bool { return small(paths) && narBytes(paths) <= uncheckedBytes }
+// tinyBytes is so little that neither a patch nor a login to a build host pays, however badly it compresses.
+const tinyBytes = 2 << 20
+
+func tiny(paths []narinfo.NarInfo) bool { return small(paths) && narBytes(paths) <= tinyBytes }
 
 // direct is the way in one command, which saves the round trips of a cache.
 func (t *transfer) direct(ctx context.Context) error {

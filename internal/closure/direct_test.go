@@ -25,6 +25,23 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
+// A build host sends anything larger to the host itself, so that a slow deployer isn't in the way.
+func TestTiny(t *testing.T) {
+	for _, tt := range []struct {
+		name  string
+		paths []narinfo.NarInfo
+		want  bool
+	}{
+		{"the largest", []narinfo.NarInfo{{NarSize: tinyBytes}}, true},
+		{"a byte more, although that fits into one command", []narinfo.NarInfo{{NarSize: tinyBytes}, {NarSize: 1}}, false},
+		{"too many for one command", make([]narinfo.NarInfo, directPaths+1), false},
+	} {
+		if got := tiny(tt.paths); got != tt.want {
+			t.Errorf("%s: %t, want %t", tt.name, got, tt.want)
+		}
+	}
+}
+
 func TestGoesDirect(t *testing.T) {
 	few := []narinfo.NarInfo{{StorePath: nartest.Small, NarSize: 100}}
 	many := slices.Repeat(few, directPaths+1)
