@@ -128,9 +128,14 @@ func (f *planFlags) plan(ctx context.Context, p Process) error {
 	return f.run(ctx, p, func(run *pipeline.Pipeline, out *output) error {
 		f.chooseForm(p, out)
 		if f.build {
-			run.BuildBeforePlan(ctx)
+			if err := run.BuildBeforePlan(ctx); err != nil {
+				return err
+			}
 		}
-		all := run.Plan(ctx, f.dryActivate, file != nil)
+		all, err := run.Plan(ctx, f.dryActivate, file != nil)
+		if err != nil {
+			return err
+		}
 		summary := f.summarize(ctx, out, all)
 		out.emit(report.Record{Summary: summary})
 		code := summary.ExitCode

@@ -32,7 +32,7 @@ type PlanOptions struct {
 // Foresee takes the phases that write nothing, and describes the plan for the others. Call the returned function when all
 // hosts have answered; its argument, if not nil, ends the node because of another one.
 func (w Planner) Foresee(ctx context.Context, o PlanOptions) func(*verdict.Decision) report.Planned {
-	node, contacted := w.job.Node, w.Record.End() == nil
+	node, contacted := w.job.Node, w.mayEnter()
 	blank := func() report.Planned {
 		return report.Planned{
 			Revision: w.revision(), Node: node.Name, Host: node.Host, User: node.SSH.User, Wanted: node.Toplevel.String(), BuildHost: w.job.BuildHost,

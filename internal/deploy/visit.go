@@ -27,7 +27,7 @@ func (w *Worker) Planner() Planner { return Planner{w} }
 func (w Visit) visit(ctx context.Context, ask func()) (time.Time, float64) {
 	began := time.Now()
 	defer w.Session.Close()
-	if w.Record.End() == nil {
+	if w.mayEnter() {
 		w.Ahead(ctx)
 		w.contain(func() {
 			w.admit(false) // which node has a machine is known when all hosts have answered
@@ -36,6 +36,9 @@ func (w Visit) visit(ctx context.Context, ask func()) (time.Time, float64) {
 	}
 	return time.Now(), time.Since(began).Seconds()
 }
+
+// mayEnter reports whether the node has not ended, or has ended only in an approach, which [Worker.Ahead] may repeat.
+func (w *Worker) mayEnter() bool { return w.Record.End() == nil || w.entry.approached }
 
 // claimLate is [Worker.Claim] when all visits have ended, for a node that has not ended. It adds to the notes.
 func (w Visit) claimLate(notes *[]string) bool {

@@ -162,6 +162,7 @@ func (w *Worker) rollBack(ctx context.Context) {
 // Skip ends a node that never begins. Its result says nothing of a host that was probed ahead of its turn.
 func (w *Worker) Skip(why record.Event) {
 	w.Forget(w.job)
+	w.entry.approached = false
 	w.Record.Add(why)
 }
 

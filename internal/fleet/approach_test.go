@@ -9,8 +9,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // A host is probed while its system builds, and is judged by the built system and by what it is when the build ends.
@@ -96,6 +98,68 @@ func TestAFailedBuildClaimsNoMachine(t *testing.T) {
 			if want := "a build-failed, b switched"; got.verdicts() != want {
 				t.Errorf("after a login of %v: %s, want %s", connects, got.verdicts(), want)
 			}
+		})
+	}
+}
+
+// A plan logs in during the build too, and still describes the built system and the host as it is afterwards.
+func TestPlanProbesDuringTheBuild(t *testing.T) {
+	for _, tt := range []struct {
+		name           string
+		build          time.Duration
+		before, during func(*hosttest.Node)
+		platform       string
+		unbuilt        error
+		want           verdict.Verdict
+		probes         int
+		running        string
+	}{
+		{name: "a short build", build: 5 * time.Second, probes: 1, running: "/old"},
+		{name: "a colleague deploys during a long one", build: 30 * time.Second, probes: 2, running: "/theirs",
+			during: func(m *hosttest.Node) { m.Running = "/theirs" }},
+		{name: "the host comes up during a long one", build: 30 * time.Second, probes: 1, running: "/old",
+			before: func(m *hosttest.Node) { m.Refuses = off }, during: func(m *hosttest.Node) { m.Refuses = nil }},
+		{name: "the host stays down", build: 5 * time.Second, want: verdict.Unreachable, before: func(m *hosttest.Node) { m.Refuses = off }},
+		{name: "the system is for another processor", build: 5 * time.Second, platform: "aarch64-linux", want: verdict.Refused, probes: 1, running: "/old"},
+		{name: "it doesn't build", build: 5 * time.Second, unbuilt: errUnbuilt, want: verdict.BuildFailed, probes: 1},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				toplevel := hosttest.WriteSystem(t, "new")
+				s, f, nodes := siteOf(t, toplevel, "a")
+				m, err := s.Nodes["a"], os.Rename(toplevel, toplevel+".tmp")
+				if tt.before != nil {
+					tt.before(m)
+				}
+				if tt.platform != "" {
+					err = errors.Join(err, os.WriteFile(filepath.Join(toplevel+".tmp", "system"), []byte(tt.platform), 0o644))
+				}
+				f.Copier.Runner = hosttest.EmptyStore{}
+				var got report.Planned
+				s.watch(f, nodes, func() {
+					planning := f.StartPlan(t.Context(), nodes, deploy.PlanOptions{})
+					planning.Approach()
+					time.Sleep(tt.build)
+					if synctest.Wait(); !s.HasCall("a connect") {
+						t.Errorf("during the build: %q", s.Calls)
+					}
+					if tt.during != nil {
+						m.Update(func() { tt.during(m) })
+					}
+					if err = errors.Join(err, os.Rename(toplevel+".tmp", toplevel)); err != nil {
+						t.Error(err)
+					}
+					got = planning.Finish(t.Context(), map[string]error{"a": tt.unbuilt})[0]
+				})
+				running := ""
+				if got.Now != nil {
+					running = got.Now.Running
+				}
+				probes := strings.Count(strings.Join(s.Calls, ","), "a probe")
+				if got.Verdict != tt.want || probes != tt.probes || running != tt.running || got.Built != (tt.unbuilt == nil) {
+					t.Errorf("%q from %q after %d probes, built: %t; want %q from %q after %d", got.Verdict, running, probes, got.Built, tt.want, tt.running, tt.probes)
+				}
+			})
 		})
 	}
 }

@@ -48,13 +48,49 @@ func visit[T any](nodes []*task, atOnce int, ask func(*task) func() T) []T {
 
 // Plan reports what [Fleet.Run] would do with each node. buildErrors has the nodes that did not build.
 func (f *Fleet) Plan(ctx context.Context, nodes []nodemap.Node, buildErrors map[string]error, options deploy.PlanOptions) []report.Planned {
-	tasks := f.tasks(ctx, nodes, cmp.Or(options.Goal, job.GoalSwitch))
-	all := f.foresee(ctx, tasks, buildErrors, options)
-	for i := range all {
-		if options.Goal == job.GoalTest {
-			tasks[i].Planner().Aim(&all[i])
+	return f.StartPlan(ctx, nodes, options).Finish(ctx, buildErrors)
+}
+
+// Planning is a [Fleet.Plan] whose systems may still be building. It ends with Finish or Abandon.
+type Planning struct {
+	fleet       *Fleet
+	tasks       []*task
+	options     deploy.PlanOptions
+	approaching conc.WaitGroup
+}
+
+// StartPlan prepares [Fleet.Plan], and contacts no host.
+func (f *Fleet) StartPlan(ctx context.Context, nodes []nodemap.Node, options deploy.PlanOptions) *Planning {
+	return &Planning{fleet: f, tasks: f.tasks(ctx, nodes, cmp.Or(options.Goal, job.GoalSwitch)), options: options}
+}
+
+// Approach has the first nodes connect and probe while their systems build on this machine.
+func (p *Planning) Approach() {
+	for _, t := range p.tasks[:min(len(p.tasks), visitsAtOnce)] {
+		if p.fleet.foregone(t.job, nil, nil) == nil && t.job.BuildHost == "" && !t.job.Node.BuildsOnHost(t.job.Deploy) {
+			p.approaching.Go(t.approach)
 		}
-		f.emit(report.Record{Planned: &all[i]})
+	}
+}
+
+// Abandon ends a plan whose builds were stopped.
+func (p *Planning) Abandon() {
+	for _, t := range p.tasks {
+		t.abandon()
+		t.Session.Close()
+	}
+	p.approaching.Wait()
+}
+
+// Finish is the rest of [Fleet.Plan], for when the builds have ended.
+func (p *Planning) Finish(ctx context.Context, buildErrors map[string]error) []report.Planned {
+	defer p.approaching.Wait()
+	all := p.fleet.foresee(ctx, p.tasks, buildErrors, p.options)
+	for i := range all {
+		if p.options.Goal == job.GoalTest {
+			p.tasks[i].Planner().Aim(&all[i])
+		}
+		p.fleet.emit(report.Record{Planned: &all[i]})
 	}
 	return all
 }
@@ -65,10 +101,14 @@ func (f *Fleet) foresee(ctx context.Context, tasks []*task, buildErrors map[stri
 	return visit(tasks, visitsAtOnce, func(t *task) func() report.Planned {
 		defer finished(t)
 		if ctx.Err() != nil {
+			t.abandon()
 			t.Skip(record.HeldBack("the run was interrupted"))
 		} else if end := f.foregone(t.job, buildErrors[t.job.Node.Name], nil); end != nil {
+			t.abandon()
+			t.Session.Withdraw()
 			t.Skip(record.Foregone{Decision: end})
 		}
+		t.early.skipTo(ownTurn) // waits for an approach that is under way
 		conclude := t.Planner().Foresee(ctx, options)
 		return func() report.Planned {
 			switch end := t.Record.End(); {

@@ -94,8 +94,7 @@ func Run(ctx context.Context, asked Request, finish func(*Pipeline) error) error
 	defer p.Close()
 	fromFile, rollsBack := r.Source.Plan != nil, r.Verb == Rollback
 	newSystems := r.Verb.Has(compiles) && !r.settingsOnly()
-	// Only these overlap: apply evaluates, builds and copies at the same time.
-	streams := newSystems && r.Verb.Has(RollsOut)
+	streams := newSystems && r.Verb.Has(connectsEarly)
 	for _, stage := range []struct {
 		needed bool
 		run    func(context.Context) error

@@ -18,8 +18,12 @@ func (p *Pipeline) prepareAsking(context.Context) error {
 }
 
 // BuildBeforePlan lets the hosts that build their own systems do so, for [Pipeline.Plan].
-func (p *Pipeline) BuildBeforePlan(ctx context.Context) {
+func (p *Pipeline) BuildBeforePlan(ctx context.Context) error {
+	if err := p.awaitBuilds(ctx); err != nil {
+		return err
+	}
 	p.fleet.BuildForPlan(ctx, p.Nodes, p.fleet.Unbuilt(ctx, p.Nodes, p.builds.failed), p.hostBuild())
+	return nil
 }
 
 // ErrBuildFirst is the answer to a preview that has the hosts build their systems, and then asks again.

@@ -104,7 +104,7 @@ func (p *Pipeline) Deploy(ctx context.Context, begin func()) ([]report.Result, e
 }
 
 // Plan says what an apply would do with each node. forFile makes the answer fit for [Pipeline.ToFile].
-func (p *Pipeline) Plan(ctx context.Context, dryActivate, forFile bool) []report.Planned {
+func (p *Pipeline) Plan(ctx context.Context, dryActivate, forFile bool) ([]report.Planned, error) {
 	options := deploy.PlanOptions{Goal: p.Job.Goal, DryActivate: dryActivate, NotBuilt: p.Build.Skip}
 	if forFile {
 		options.Fits, p.sealedFiles = planfile.Fits, map[string]map[string]string{}
@@ -114,7 +114,15 @@ func (p *Pipeline) Plan(ctx context.Context, dryActivate, forFile bool) []report
 			}
 		}
 	}
-	return p.fleet.Plan(ctx, p.Nodes, p.builds.failed, options)
+	planning := p.fleet.StartPlan(ctx, p.Nodes, options)
+	if p.builds.wait != nil {
+		planning.Approach()
+	}
+	if err := p.awaitBuilds(ctx); err != nil {
+		planning.Abandon()
+		return nil, err
+	}
+	return planning.Finish(ctx, p.builds.failed), nil
 }
 
 // Status asks each host what it runs and boots.

@@ -37,6 +37,7 @@ type Trait int
 const (
 	evaluates      Trait = 1 << iota // needs the nodes' systems, and not only their settings
 	compiles                         // builds those systems
+	connectsEarly                    // logs in to the first hosts while they build
 	buildsNothing                    // not even on a build host
 	readsProfiles                    // needs the settings of profiles, even without systems
 	listsAll                         // needs every node of the flake
@@ -74,8 +75,8 @@ type needs struct {
 
 // verbs says what each verb needs.
 var verbs = map[Verb]needs{
-	Apply:          {ssh.KeyRequired, required, required, likeADeploy | evaluates | compiles | needsNewest | readsBranch | ChangesHosts | RollsOut},
-	Plan:           {ssh.KeyRequired, required, required, likeADeploy | evaluates | compiles | needsNewest | readsBranch | OnlyReads},
+	Apply:          {ssh.KeyRequired, required, required, likeADeploy | evaluates | compiles | connectsEarly | needsNewest | readsBranch | ChangesHosts | RollsOut},
+	Plan:           {ssh.KeyRequired, required, required, likeADeploy | evaluates | compiles | connectsEarly | needsNewest | readsBranch | OnlyReads},
 	Rollback:       {ssh.KeyRequired, required, required, likeADeploy | readsProfiles | ChangesHosts | RollsOut | HelpsInOutage},
 	Secrets:        {ssh.KeyRequired, required, required, likeADeploy | needsNewest | readsBranch | ChangesHosts | RollsOut},
 	GC:             {ssh.KeyRequired, unused, required, checksOwners | readsSource | readsProfiles | needsNewest | ChangesHosts | HelpsInOutage},
