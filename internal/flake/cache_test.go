@@ -373,8 +373,8 @@ func TestCacheThatCantBeTrusted(t *testing.T) {
 	k.expect("the first run", true, "one", nil)
 	dir := filepath.Join(k.keep.Base, "deploy-ssh", "evaluations")
 	entries, err := filepath.Glob(filepath.Join(dir, "*"))
-	if err != nil || len(entries) != 2 {
-		t.Fatalf("the map and its systems are %q, %v", entries, err)
+	if err != nil || len(entries) != 3 {
+		t.Fatalf("the map, its systems and the guess for a head start are %q, %v", entries, err)
 	}
 	for _, entry := range entries {
 		if err := os.WriteFile(entry, []byte("another answer"), 0o600); err != nil {
@@ -382,10 +382,11 @@ func TestCacheThatCantBeTrusted(t *testing.T) {
 		}
 	}
 	m, evaluated := k.evaluate(nil)
-	for _, entry := range entries {
-		if want := "a saved evaluation is not used: " + entry + " is damaged"; !evaluated || len(m.Evaluation.Warnings) != 2 || !slices.Contains(m.Evaluation.Warnings, want) {
-			t.Errorf("damaged: evaluated %v, %+v, want %s", evaluated, m.Evaluation, want)
-		}
+	reported := slices.DeleteFunc(entries, func(entry string) bool {
+		return !slices.Contains(m.Evaluation.Warnings, "a saved evaluation is not used: "+entry+" is damaged")
+	})
+	if !evaluated || len(m.Evaluation.Warnings) != 2 || len(reported) != 2 {
+		t.Errorf("damaged: evaluated %v, %+v, want a warning about the map and one about its systems", evaluated, m.Evaluation)
 	}
 	k.expect("mended", false, "one", nil)
 	if err := os.Chmod(dir, 0o770); err != nil {

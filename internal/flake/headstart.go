@@ -58,11 +58,11 @@ func (s *Session) selection() string {
 // startEarly evaluates the system that the last run with this selection asked for first, unless the cache has it.
 func (s *Session) startEarly(ctx context.Context) {
 	s.opening = s.request
-	var g guess
-	if s.selection() == "" || json.Unmarshal(s.answers.Hint(s.selection()), &g) != nil {
+	var g *guess
+	if s.selection() == "" || json.Unmarshal(s.answers.Hint(s.selection()), &g) != nil || g == nil {
 		return
 	}
-	early, names := s.asking(g), []string{g.Name}
+	early, names := s.asking(*g), []string{g.Name}
 	if s.answers.HasSystem(g.Attribute, early.request.systemsExpression("", nil), g.Name) {
 		return
 	}

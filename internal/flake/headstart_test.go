@@ -86,6 +86,7 @@ func TestHeadStart(t *testing.T) {
 		{name: "several systems in one process", outputs: onlyConfigs + ` }`, first: selectAll, second: selectAll, runs: 1, system: "two"},
 		{name: "an untrusted flake", outputs: onlyConfigs + ` }`, second: func(r *Request) { r.Untrusted = true }, runs: 1, system: "two"},
 		{name: "only settings", outputs: onlyConfigs + ` }`, second: func(r *Request) { r.SettingsOnly = true }},
+		{name: "no cache", outputs: onlyConfigs + ` }`, second: func(r *Request) { r.Impure = true }, runs: 1, system: "two"},
 		{name: "other flags", outputs: onlyConfigs + ` }`, second: func(r *Request) { r.ShowTrace = true }, early: true, runs: 1, system: "two"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -2,6 +2,7 @@ package evaluation
 
 import (
 	"bytes"
+	"encoding/json"
 	"slices"
 	"strings"
 
@@ -9,16 +10,18 @@ import (
 )
 
 // Hint returns what an earlier run has noted about a topic; nil if nothing. Unlike an answer, a hint survives edits of
-// the flake, so it may be wrong, and one that can't be read or saved is no error.
-func (a *Answers) Hint(topic string) []byte {
-	hint, _ := a.get(a.hintKey(topic))
-	return hint
+// the flake, so it may be wrong, and one that can't be read is no error.
+func (a *Answers) Hint(topic string) json.RawMessage {
+	var hint Answer
+	body, _ := a.get(a.hintKey(topic))
+	_ = json.Unmarshal(body, &hint)
+	return hint.Stdout
 }
 
-// SetHint replaces the [Answers.Hint] about a topic.
-func (a *Answers) SetHint(topic string, hint []byte) {
-	if a.cache != nil && !bytes.Equal(a.Hint(topic), hint) {
-		_ = a.cache.Put(a.hintKey(topic), hint)
+// SetHint takes a new [Answers.Hint] about a topic, for [Answers.Save]. Nil withdraws the old one.
+func (a *Answers) SetHint(topic string, hint json.RawMessage) {
+	if !bytes.Equal(a.Hint(topic), hint) {
+		a.fresh[a.hintKey(topic)] = Answer{Stdout: hint}
 	}
 }
 
