@@ -25,7 +25,8 @@ func run(ctx context.Context) (err error) {
 	b := bench{proof: activated, sent: func() int64 { return 0 }}
 	flag.StringVar(&b.module, "module", "", "a NixOS module that the systems import and git tracks; it is overwritten, and restored at the end")
 	flag.StringVar(&b.program, "program", "deploy-ssh", "the program to measure")
-	flag.StringVar(&b.other, "other", "", "another build of the program, to compare with on one host instead of the other tools")
+	flag.StringVar(&b.other, "other", "", "another build of the program, to compare with on one host")
+	methods := flag.String("methods", "no-reexec,rebuild,bare", "the other methods to compare with on one host")
 	flag.IntVar(&b.rounds, "rounds", 5, "how often each command runs; the median counts")
 	hive := flag.String("hive", "", "a flake with a colmena hive: deploy a changed service to its nodes, eight at once, beside colmena")
 	fleet := flag.String("build", "", "a flake with the outputs nodes and colmenaHive: only evaluate and build all systems, here and on a build host")
@@ -35,6 +36,7 @@ func run(ctx context.Context) (err error) {
 		nothing: flag.String("nothing", "0s", "round trips to add without a change"),
 	}
 	flag.Parse()
+	b.methods = strings.FieldsFunc(*methods, func(r rune) bool { return r == ',' })
 	flake, name, _ := strings.Cut(flag.Arg(0), "#")
 	fits := name != "" && flag.NArg() == 2
 	switch {

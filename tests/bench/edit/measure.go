@@ -32,8 +32,9 @@ const moduleText = `{
 type bench struct {
 	module, program string
 	rounds          int
-	// other is another build of the program, which then takes the place of the other tools; it may be empty.
-	other string
+	// other is another build of the program, or empty, and methods are the other tools to compare with on one host.
+	other   string
+	methods []string
 	// proof returns a script that succeeds on a machine that has an edit.
 	proof func(mark string) string
 	// sent returns the number of bytes that have gone to the build host.

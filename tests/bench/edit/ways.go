@@ -41,15 +41,24 @@ func installed(ways ...way) []way {
 func (b *bench) oneHost(ctx context.Context, flake, name, host string, cases []benchCase) error {
 	check := []string{"ssh", "--", host}
 	rebuild := []string{"nixos-rebuild", "switch", "--flake", flake + "#" + name, "--target-host", host}
-	ways := installed(
-		way{"deploy-ssh", []string{b.program, "apply", flake, "--on", name, "--target-host", host}, check},
-		way{"the bare commands", []string{"sh", "-c", bareScript, "bare.sh", flake, name, host}, check},
-		way{"nixos-rebuild", rebuild, check},
-		way{"nixos-rebuild --no-reexec", append(slices.Clip(rebuild), "--no-reexec"), check},
-	)
+	apply := []string{"apply", flake, "--on", name, "--target-host", host}
+	ways := []way{{"deploy-ssh", append([]string{b.program}, apply...), check}}
 	if b.other != "" {
-		ways = []way{ways[0], {"the other program", append([]string{b.other}, ways[0].command[1:]...), check}}
+		ways = append(ways, way{"the other program", append([]string{b.other}, apply...), check})
 	}
+	known := map[string]way{
+		"bare":      {"the bare commands", []string{"sh", "-c", bareScript, "bare.sh", flake, name, host}, check},
+		"rebuild":   {"nixos-rebuild", rebuild, check},
+		"no-reexec": {"nixos-rebuild --no-reexec", append(slices.Clip(rebuild), "--no-reexec"), check},
+	}
+	for _, method := range b.methods {
+		w, isKnown := known[method]
+		if !isKnown {
+			return fmt.Errorf("the method %q: want bare, rebuild or no-reexec", method)
+		}
+		ways = append(ways, w)
+	}
+	ways = installed(ways...)
 	address, keyName, err := resolve(ctx, host)
 	if err != nil {
 		return err
