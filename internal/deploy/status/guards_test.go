@@ -137,6 +137,8 @@ func TestFindingsAboutSystems(t *testing.T) {
 		{"such a default is named once", all(passedOver, noEval), report.Broken, []string{"instead of its default", "!drifted"}},
 		{"a default that was rolled back from", all(failedRollback, fails()), report.Broken, []string{"a reboot starts generation 3, which"}},
 		{"a variable overrides the default", overridden, report.Drifted, []string{"a reboot starts", "note: the variable saved_entry overrides"}},
+		{"it keeps the host on the running system", all(overridden, noEval, onHost(func(h *host.Host) { h.Running, h.Booted = oldSystem, oldSystem })), report.Drifted,
+			[]string{"the system profile has another system", "!a reboot starts", "note: the variable saved_entry overrides"}},
 
 		{"the next boot was not checked", inRun(func(r *Readings) { r.Boot.Failure = "timed out" }), report.Fine, []string{"^note: could not check the next boot for dangers: timed out$"}},
 		{"a danger that doesn't stop the boot", all(bootDanger(danger.Data), fails(app)), report.Broken, []string{"fine: danger: no disk [missing-device]", "!Replace"}},
