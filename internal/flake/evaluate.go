@@ -61,9 +61,10 @@ type Session struct {
 	Builder *Builder
 
 	request Request
-	// opening is the request before the map was read, and early the evaluation that began then; nil if none did, or a run has taken it.
-	opening Request
-	early   *headStart
+	// firstRequest is the request before the map was read.
+	firstRequest Request
+	// early is the evaluation that began then; nil if none did, or once it has been taken.
+	early *headStart
 	// hasAsked is set once Nix has been asked for a system.
 	hasAsked bool
 	// answers is nil if it isn't known what they depend on.

@@ -55,6 +55,8 @@ type Request struct {
 	OnlyMaps bool
 	// NeedsNewest waits minutes for the server of a remote flake, and not seconds, before it takes the cached commit.
 	NeedsNewest bool
+	// RemoteEval says that the operator wants other machines to evaluate the systems, so none is evaluated here on a guess.
+	RemoteEval bool
 	// NoSSH says that the run uses none of the addresses of the nodes.
 	NoSSH bool
 	// Operator logs in where another tool's map takes the operator's own name.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -85,6 +86,7 @@ func TestHeadStart(t *testing.T) {
 		{name: "another selection", outputs: onlyConfigs + ` }`, first: func(r *Request) { r.Include = []nodemap.Selector{nodemap.SelectorOf("db", "")} }, runs: 1, system: "two"},
 		{name: "several systems in one process", outputs: onlyConfigs + ` }`, first: selectAll, second: selectAll, runs: 1, system: "two"},
 		{name: "an untrusted flake", outputs: onlyConfigs + ` }`, second: func(r *Request) { r.Untrusted = true }, runs: 1, system: "two"},
+		{name: "--remote-eval", outputs: onlyConfigs + ` }`, second: func(r *Request) { r.RemoteEval = true }, runs: 1, system: "two"},
 		{name: "only settings", outputs: onlyConfigs + ` }`, second: func(r *Request) { r.SettingsOnly = true }},
 		{name: "no cache", outputs: onlyConfigs + ` }`, second: func(r *Request) { r.Impure = true }, runs: 1, system: "two"},
 		{name: "other flags", outputs: onlyConfigs + ` }`, second: func(r *Request) { r.ShowTrace = true }, early: true, runs: 1, system: "two"},
@@ -149,6 +151,23 @@ func TestHeadStartEnds(t *testing.T) {
 		runs := new(systemRuns)
 		if end(runs.open(k, k.ref, nil)); runs.started != 1 || runs.ended != 1 {
 			t.Errorf("%s: %d evaluations began and %d ended, want 1", name, runs.started, runs.ended)
+		}
+	}
+}
+
+// A guess that nobody has used, as when the map now has another machine evaluate the node, costs only one run.
+func TestUnusedGuessIsForgotten(t *testing.T) {
+	t.Parallel()
+	k := newKeeping(t, `{ nodes.web.toplevel = `+tracedWeb+`; }`)
+	for i, want := range []bool{false, true, false} {
+		k.write("name", strconv.Itoa(i))
+		s := new(systemRuns).open(k, k.ref, nil)
+		if early := s.early != nil; early != want {
+			t.Errorf("run %d has a head start: %t, want %t", i, early, want)
+		}
+		s.Map.Nodes[0].Selected = i == 0
+		if err := s.Systems(t.Context(), nil); err != nil {
+			t.Fatal(err)
 		}
 	}
 }

@@ -74,6 +74,7 @@ func (s *Session) Remote(ctx context.Context, names []string, scratch string) (*
 	case s.answers == nil:
 		return nil, fmt.Errorf("it isn't known what the flake consists of: %s", s.Map.Evaluation.Uncached)
 	}
+	s.dropEarly()
 	r := &Remote{session: s, request: s.request, names: names, scratch: scratch, kept: map[string]keptNode{}, shown: map[string][]string{}}
 	ctx, cancel := s.limited(ctx)
 	defer cancel()

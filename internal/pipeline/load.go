@@ -129,7 +129,7 @@ func (p *Pipeline) flakeRequest() flake.Request {
 		SettingsOnly: p.settingsOnly(), Operator: operator(p.env), OnlyMaps: p.Source.OnlyMaps,
 		AllSettings: usesBuildHosts || p.Source.Plan.hasBuildHosts(),
 		Profiles:    p.Verb.Has(readsProfiles), Listing: p.Verb.Has(listsAll), Mentioned: p.env.Names(), NoSSH: p.Select.ThisMachine,
-		NeedsNewest: p.Source.NeedsNewest || p.Verb.Has(needsNewest),
+		NeedsNewest: p.Source.NeedsNewest || p.Verb.Has(needsNewest), RemoteEval: p.Overrides.EvaluatesRemotely(),
 	}
 	if p.Source.Untrusted {
 		ConfineNix(&r)

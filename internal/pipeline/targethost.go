@@ -83,6 +83,7 @@ func (p *Pipeline) readMapForTarget(ctx context.Context, whole nodemap.Map, syst
 	if p.Target, err = p.findTarget(ctx, whole); err != nil {
 		return m, err
 	}
+	p.Flake.Close() // it may have begun to evaluate another node
 	if m, err = p.readMap(ctx, systems); err != nil {
 		return m, err
 	}

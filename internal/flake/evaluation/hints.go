@@ -1,7 +1,6 @@
 package evaluation
 
 import (
-	"bytes"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -20,9 +19,7 @@ func (a *Answers) Hint(topic string) json.RawMessage {
 
 // SetHint takes a new [Answers.Hint] about a topic, for [Answers.Save]. Nil withdraws the old one.
 func (a *Answers) SetHint(topic string, hint json.RawMessage) {
-	if !bytes.Equal(a.Hint(topic), hint) {
-		a.fresh[a.hintKey(topic)] = Answer{Stdout: hint}
-	}
+	a.fresh[a.hintKey(topic)] = Answer{Stdout: hint}
 }
 
 // hintKey includes the flake's folders, because most references are relative.
