@@ -39,7 +39,7 @@ type BuildOrder struct {
 	Hosts []string
 }
 
-// BuildOn has build hosts build side by side, before [Fleet.Run] or [Fleet.Plan], in which the nodes get their
+// BuildOn has build hosts build side by side, before [Fleet.Run] or [Fleet.StartPlan], in which the nodes get their
 // closures from there or end as build-failed. It returns the nodes with the systems that were evaluated there. Gc roots
 // protect the systems until release is called, which returns what could not be cleaned up.
 func (f *Fleet) BuildOn(ctx context.Context, hosts []BuildHost, orders []BuildOrder, how closure.Build) (nodes []nodemap.Node, release func() error) {

@@ -278,7 +278,7 @@ func (f *flight) fleet(verb string, more ...report.Handler) (*Fleet, func(*repor
 
 func (f *flight) plan(ctx context.Context) {
 	fleet, end := f.fleet("plan")
-	all := fleet.Plan(ctx, f.nodes, nil, deploy.PlanOptions{})
+	all := fleet.StartPlan(ctx, f.nodes, deploy.PlanOptions{}).Finish(ctx, nil)
 	end(report.Summarize(all, false, 0))
 	file := planfile.Plan{SealedBy: f.seals.Name()}
 	for i, n := range f.nodes {

@@ -12,7 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// Preview is [Fleet.Plan] for the fleet's own goal, and binds its run to that plan, as a plan file would. A node that the plan
+// Preview makes a plan for the fleet's own goal, and binds its run to that plan, as a plan file would. A node that the plan
 // shows as failing then fails without a second try, because nobody has agreed to its deploy. Preview emits no plan.
 func (f *Fleet) Preview(ctx context.Context, nodes []nodemap.Node, buildErrors map[string]error) []report.Planned {
 	tasks := f.tasks(ctx, nodes, f.Goal)

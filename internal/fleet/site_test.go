@@ -81,7 +81,7 @@ func (s *site) apply(ctx context.Context, f *Fleet, nodes []nodemap.Node, buildE
 
 func (s *site) plan(ctx context.Context, f *Fleet, nodes []nodemap.Node, buildErrors map[string]error, options deploy.PlanOptions) (all []report.Planned) {
 	s.t.Helper()
-	s.watch(f, nodes, func() { all = f.Plan(ctx, nodes, buildErrors, options) })
+	s.watch(f, nodes, func() { all = f.StartPlan(ctx, nodes, options).Finish(ctx, buildErrors) })
 	return all
 }
 

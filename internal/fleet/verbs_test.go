@@ -45,7 +45,7 @@ var verbs = map[string]func(context.Context, *Fleet, []nodemap.Node) []ending{
 		return all
 	},
 	"plan": func(ctx context.Context, f *Fleet, nodes []nodemap.Node) (all []ending) {
-		for _, p := range f.Plan(ctx, nodes, nil, deploy.PlanOptions{}) {
+		for _, p := range f.StartPlan(ctx, nodes, deploy.PlanOptions{}).Finish(ctx, nil) {
 			if p.Verdict != "" && (len(p.Actions) > 0 || p.Now != nil && p.Verdict == verdict.WrongHost) {
 				all = append(all, ending{"", "a plan in spite of its verdict"})
 				continue

@@ -46,12 +46,7 @@ func visit[T any](nodes []*task, atOnce int, ask func(*task) func() T) []T {
 	return all
 }
 
-// Plan reports what [Fleet.Run] would do with each node. buildErrors has the nodes that did not build.
-func (f *Fleet) Plan(ctx context.Context, nodes []nodemap.Node, buildErrors map[string]error, options deploy.PlanOptions) []report.Planned {
-	return f.StartPlan(ctx, nodes, options).Finish(ctx, buildErrors)
-}
-
-// Planning is a [Fleet.Plan] whose systems may still be building. It ends with Finish or Abandon.
+// Planning finds out what [Fleet.Run] would do with each node. It may begin while systems build, and ends with Finish or Abandon.
 type Planning struct {
 	fleet       *Fleet
 	tasks       []*task
@@ -59,12 +54,13 @@ type Planning struct {
 	approaching conc.WaitGroup
 }
 
-// StartPlan prepares [Fleet.Plan], and contacts no host.
+// StartPlan contacts no host.
 func (f *Fleet) StartPlan(ctx context.Context, nodes []nodemap.Node, options deploy.PlanOptions) *Planning {
 	return &Planning{fleet: f, tasks: f.tasks(ctx, nodes, cmp.Or(options.Goal, job.GoalSwitch)), options: options}
 }
 
-// Approach has the first nodes connect and probe while their systems build on this machine.
+// Approach has the first nodes connect and probe while their systems build on this machine. Unlike a deploy, a plan
+// visits all nodes that share an address, and decides between them afterwards.
 func (p *Planning) Approach() {
 	for _, t := range p.tasks[:min(len(p.tasks), visitsAtOnce)] {
 		if p.fleet.foregone(t.job, nil, nil) == nil && t.job.BuildHost == "" && !t.job.Node.BuildsOnHost(t.job.Deploy) {
@@ -82,7 +78,7 @@ func (p *Planning) Abandon() {
 	p.approaching.Wait()
 }
 
-// Finish is the rest of [Fleet.Plan], for when the builds have ended.
+// Finish reports the plan of each node, once the builds have ended. buildErrors has the nodes that did not build.
 func (p *Planning) Finish(ctx context.Context, buildErrors map[string]error) []report.Planned {
 	defer p.approaching.Wait()
 	all := p.fleet.foresee(ctx, p.tasks, buildErrors, p.options)
@@ -105,7 +101,7 @@ func (f *Fleet) foresee(ctx context.Context, tasks []*task, buildErrors map[stri
 			t.Skip(record.HeldBack("the run was interrupted"))
 		} else if end := f.foregone(t.job, buildErrors[t.job.Node.Name], nil); end != nil {
 			t.abandon()
-			t.Session.Withdraw()
+			t.Session.Withdraw() // its approach must not keep another node from the machine
 			t.Skip(record.Foregone{Decision: end})
 		}
 		t.early.skipTo(ownTurn) // waits for an approach that is under way

@@ -107,12 +107,7 @@ func (p *Pipeline) Deploy(ctx context.Context, begin func()) ([]report.Result, e
 func (p *Pipeline) Plan(ctx context.Context, dryActivate, forFile bool) ([]report.Planned, error) {
 	options := deploy.PlanOptions{Goal: p.Job.Goal, DryActivate: dryActivate, NotBuilt: p.Build.Skip}
 	if forFile {
-		options.Fits, p.sealedFiles = planfile.Fits, map[string]map[string]string{}
-		for _, n := range p.Nodes {
-			if found := looseFiles(ctx, p.Deployer, n); len(found) > 0 { // now, so that a later edit makes the plan stale
-				p.sealedFiles[n.Name] = found
-			}
-		}
+		options.Fits = planfile.Fits
 	}
 	planning := p.fleet.StartPlan(ctx, p.Nodes, options)
 	if p.builds.wait != nil {
@@ -121,6 +116,14 @@ func (p *Pipeline) Plan(ctx context.Context, dryActivate, forFile bool) ([]repor
 	if err := p.awaitBuilds(ctx); err != nil {
 		planning.Abandon()
 		return nil, err
+	}
+	if forFile { // after the builds, which can add links, and before the hosts are compared, so that a later edit makes the plan stale
+		p.sealedFiles = map[string]map[string]string{}
+		for _, n := range p.Nodes {
+			if found := looseFiles(ctx, p.Deployer, n); len(found) > 0 {
+				p.sealedFiles[n.Name] = found
+			}
+		}
 	}
 	return planning.Finish(ctx, p.builds.failed), nil
 }
