@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -240,7 +241,7 @@ func (b Builder) resolve(ctx context.Context, links []string) ([]string, error) 
 	}
 	var paths []string
 	for _, link := range links {
-		path, err := filepath.EvalSymlinks(link)
+		path, err := os.Readlink(link) // only one step, because the output may itself be a link
 		if err != nil {
 			return nil, err
 		}

@@ -42,6 +42,7 @@ let
   web2 = node "web2" 2202 first;
   closed = node "closed" 1 next // { host = "web1"; };
   broken = node "broken" 2201 (derivation { name = "broken"; system = "x86_64-linux"; builder = "/bin/sh"; args = [ "-c" "exit 3" ]; }) // { host = "web1"; };
+  slowLink = derivation { name = "link"; system = "x86_64-linux"; builder = "/bin/sh"; args = [ "-c" "PATH=/usr/bin; sleep 2; ln -s ${./files}/motd $out" ]; };
   thrown = node "thrown" 2201 (throw "no such system");
 in {
   inherit first;
@@ -49,6 +50,7 @@ in {
   all = [ web1 web2 closed ];
   elsewhere = [ (web1 // { toplevel = other; }) web2 ];
   linked = [ (web2 // { before = [ { name = "motd"; always = true; put = { path = "/root/motd"; file = "${./files}/motd"; }; } ]; }) ];
+  built = [ (web2 // { before = [ { name = "motd"; always = true; put = { path = "/root/motd"; file = "${slowLink}"; }; } ]; }) ];
   loose = [ (web2 // { before = [ { name = "motd"; always = true; put = { path = "/root/motd"; file = "../motd"; }; } ]; }) ];
   one = map (n: n // { toplevel = configured "one"; }) [ web1 web2 ];
   two = map (n: n // { toplevel = configured "two"; after = puts; }) [ web1 web2 ];
@@ -223,9 +225,9 @@ func (w *planner) diffs(t *testing.T) {
 
 func (w *planner) changedFile(t *testing.T) {
 	write := func(text string) { w.sh(t, w.r.Deployer, "echo "+text+" >"+rigworld.Flake+"/../motd") }
-	// The second file is a link in the store.
+	// The second file is a link in the store, and the third is one that the plan has to build first.
 	w.sh(t, w.r.Deployer, "cd "+rigworld.Flake+"; mkdir files; ln -s $(realpath -m ../motd) files; [ ! -d .git ] || git add files")
-	for _, nodes := range []string{"loose", "linked"} {
+	for _, nodes := range []string{"loose", "linked", "built"} {
 		write("reviewed")
 		w.call(t, "plan .#"+nodes+" --out /root/loose.plan", 0)
 		write("other")
