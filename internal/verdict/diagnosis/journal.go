@@ -16,6 +16,8 @@ const (
 	mostUnits = 3
 	// mostLines is how many of a unit's last lines follow its cause.
 	mostLines = 3
+	// causeReach is how many lines a cause may come before a closing remark.
+	causeReach = 5
 	// longest bounds a line, in bytes. We drop a longer one, because the redactor may miss a secret that was cut.
 	longest = 500
 )
@@ -73,7 +75,7 @@ var (
 	// warning matches the label with which a line calls itself a warning.
 	warning = regexp.MustCompile(`\bWARN(ING)?\b|(?i:warn(ing)?[:\]]|level"?[=:]"?warn)`)
 	// closingRemark matches what systemd, mount, nginx, Redis and PostgreSQL say after they have named the cause.
-	closingRemark = regexp.MustCompile(`^Failed at step [A-Z_]+ spawning |dmesg\(1\) may have more|configuration file \S+ (test failed|contains errors)$|, aborting\.$|` +
+	closingRemark = regexp.MustCompile(`^Failed at step [A-Z_]+ spawning |dmesg\(1\) may have more|configuration file \S+ (test failed|contains errors)$|, aborting\.$|AOF loading aborted$|` +
 		`still could not bind\(\)$|could not create any .* sockets$|due to startup process failure$`)
 	// ownPrefix matches the time and the process id with which many programs begin a line. Its group is nginx's level.
 	ownPrefix = regexp.MustCompile(`^(?:\d+:[A-Z] \d\d \w{3} \d{4} [\d:.]{8,} [#*.-] )?` +
@@ -243,7 +245,7 @@ func lastComplaint(lines []string) string {
 	}
 	lines = withoutWarnings(lines)
 	for i, line := range slices.Backward(lines) {
-		followsCause := closingRemark.MatchString(line) && slices.ContainsFunc(lines[max(0, i-2):i], complaint.MatchString)
+		followsCause := closingRemark.MatchString(line) && slices.ContainsFunc(lines[max(0, i-causeReach):i], complaint.MatchString)
 		if complaint.MatchString(line) && !followsCause {
 			return line
 		}

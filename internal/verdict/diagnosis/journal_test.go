@@ -73,6 +73,11 @@ func TestTheCauseInRealJournals(t *testing.T) {
 2027-01-03 08:33:07.123 UTC [9] FATAL:  could not create any TCP/IP sockets`, `LOG:  could not bind IPv4 address "127.0.0.1": Address already in use` + "\n  | HINT"},
 		{"[9] FATAL:  could not write to file \"a\": No space left on device\n[8] LOG:  startup process (PID 9) exited with exit code 1\n[8] LOG:  aborting startup due to startup process failure",
 			"FATAL:  could not write to file \"a\": No space left on device\n"},
+		{`[9] PANIC:  could not locate a valid checkpoint record
+[8] LOG:  startup process (PID 9) was terminated by signal 6: Aborted
+[8] LOG:  terminating any other active server processes
+[8] LOG:  shutting down due to startup process failure`, "PANIC:  could not locate a valid checkpoint record\n"},
+		{"Can't handle RDB format version 13\nError reading the RDB base file a.rdb, AOF loading aborted", "Can't handle RDB format version 13\n"},
 		{"12:M 03 Jan 2027 08:33:07.123 # Fatal error loading the DB", "Fatal error loading the DB"},
 		{`time="2027-01-03T08:33:07Z" level=fatal msg="no token"`, `level=fatal msg="no token"`},
 		{"[2027-01-03 08:33:07 +0000] [12] [ERROR] no module", "[ERROR] no module"},
