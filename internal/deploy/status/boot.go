@@ -88,6 +88,7 @@ func (r Readings) findDowngrades(s *report.Status, call advice.Call) {
 		s.Find(report.Fine, "a reboot would downgrade "+upgrade.List(byReboot))
 	}
 	if r.EntryIsSafe {
-		s.Commands = append(s.Commands, advice.MakeBootEntry(r.reach(call), r.Plan.Settings.RebootWhen())...)
+		a := advice.Advice{Next: s.Next, Commands: s.Commands}.WithBootEntry(r.reach(call), r.Plan.Settings.RebootWhen())
+		s.Next, s.Commands = a.Next, a.Commands
 	}
 }

@@ -23,7 +23,10 @@ func (r Readings) reach(call advice.Call) advice.Case {
 func (r Readings) advise(s *report.Status, call advice.Call) {
 	c := r.reach(call)
 	if s.Condition != report.Broken {
-		s.Next = r.rejected().Warning()
+		rejected := r.rejected()
+		if s.Next = rejected.Warning(); rejected.System && r.Plan.Assessment.Boots == s.Wanted {
+			s.Next += " " + advice.BootsRejected
+		}
 		s.Commands = advice.ForRestarting(c, r.Plan.Assessment.Crashing)
 		return
 	}

@@ -247,7 +247,8 @@ func TestJudge(t *testing.T) {
 		{"the kernel of another system", all(runsOld, fails(app), pending("kernel")), report.Broken, []string{"!--reboot"}},
 
 		{"a rollback would downgrade", all(failedDeploy, fails(app), func(r *Readings, _ *host.Host) { r.Downgrades.ByRollback = downgrade }), report.Broken, []string{"note: a rollback would downgrade app 3 → 2", advice.MindTheData, rollback}},
-		{"a reboot would", all(failedDeploy, fails(app), func(r *Readings, _ *host.Host) { r.Downgrades.ByReboot, r.EntryIsSafe = downgrade, true }), report.Broken, []string{"a reboot would downgrade app 3 → 2", "--goal boot"}},
+		{"a reboot would", all(failedDeploy, fails(app), func(r *Readings, _ *host.Host) { r.Downgrades.ByReboot, r.EntryIsSafe = downgrade, true }), report.Broken, []string{"a reboot would downgrade app 3 → 2", rollback, "If you don't roll back, deploy with --goal boot,", "!" + deploy}},
+		{"and no rollback is offered", func(r *Readings, _ *host.Host) { r.Downgrades.ByReboot, r.EntryIsSafe = downgrade, true }, report.Fine, []string{"apply web --goal boot"}},
 		{"the timer has", func(r *Readings, _ *host.Host) { r.Downgrades.Made = downgrade }, report.Fine, []string{"the rollback of the last deploy has downgraded app 3 → 2"}},
 		{"an older version fails", all(failedRollback, remembers(host.Failure{System: oldSystem, Verdict: "degraded", Units: []string{app}, FailedDowngrades: []string{"app 3 → 2"}})),
 			report.Broken, []string{"(app 3 → 2)", "backup", "!deploy-ssh rollback", "!" + deploy, "!revert"}},
@@ -255,7 +256,9 @@ func TestJudge(t *testing.T) {
 		{"an older version fails after an automatic rollback", all(runsOld, tried, unproven, fails(app), remembers(host.Failure{System: newSystem, Verdict: string(verdict.WentBack), Downgrades: map[string][]string{oldSystem: {"app 3 → 2"}}})),
 			report.Broken, []string{"after a downgrade (app 3 → 2)", "!deploy-ssh rollback"}},
 		{"an older version works", all(runsOld, tried, remembers(host.Failure{System: newSystem, Verdict: string(verdict.WentBack), Downgrades: map[string][]string{oldSystem: {"app 3 → 2"}}})),
-			report.Outdated, []string{"has downgraded app 3 → 2", "next: " + advice.FixTheFlake, "!backup"}},
+			report.Outdated, []string{"has downgraded app 3 → 2", "next: " + advice.FixTheFlake, "!backup", "!" + advice.BootsRejected}},
+		{"the failed system is staged again", all(staged, tried, remembers(host.Failure{System: newSystem, Verdict: string(verdict.WentBack)})),
+			report.AwaitsReboot, []string{advice.FixTheFlake + " " + advice.BootsRejected}},
 		{"a rollback has locked us out", all(failedDeploy, fails(app), remembers(host.Failure{System: oldSystem, Verdict: string(verdict.RolledBack)})), report.Broken, []string{"No login confirmed generation 2", "!deploy-ssh rollback"}},
 
 		{"a lock-out", all(runsOld, tried, remembers(host.Failure{System: newSystem, Verdict: string(verdict.RolledBack)})), report.Outdated, []string{"next: No login confirmed", "!revert"}},

@@ -41,6 +41,9 @@ type Rejected struct {
 // FixTheFlake is for a host that differs from the flake for a good reason.
 const FixTheFlake = stillInFlake + " Fix or revert that change before you deploy."
 
+// BootsRejected follows [FixTheFlake] if that system has become the default again.
+const BootsRejected = "A reboot would start that system too, unless you roll back first."
+
 const stillInFlake = "Your flake still has the system that the host has rolled back from."
 
 // Warning is empty if nothing was rejected.
@@ -66,7 +69,7 @@ func (r Rejected) any() bool {
 }
 
 // MindTheData follows advice that offers a rollback which downgrades a service.
-const MindTheData = "A rollback starts an older version on newer data, so have a backup ready."
+const MindTheData = "The newer version may have changed its data, so have a backup ready before you roll back."
 
 // ForBroken returns the next steps for a broken host. c says how to reach it.
 func ForBroken(c Case, b Broken) Advice {
