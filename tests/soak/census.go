@@ -54,6 +54,8 @@ var bounded = map[string]int{
 	"/root/.local/state/deploy-ssh/run-*.*-*.jsonl.part": mostReports,
 	"/root/.local/state/deploy-ssh/run-*.*-*.logs":       mostReports,
 	"/root/.local/state/deploy-ssh/run-*.*-*.logs/*.log": mostReports * groupSize,
+	// A run that is interrupted during its evaluation leaves this one.
+	"/root/.local/state/deploy-ssh/map-error.json": 1,
 	// One for each of the last three systems, and for the one that the host has booted.
 	"/nix/var/deploy-ssh-origins/*-nixos-system-round-*-*.*.test-round-*": 4,
 }
