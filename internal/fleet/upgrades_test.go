@@ -133,7 +133,7 @@ func (h *appHost) command(title string, verb func(*Fleet, []nodemap.Node)) (said
 		case r.Result != nil:
 			said += fmt.Sprintln(r.Result.Verdict, r.Result.Reason.Whole(), r.Result.Notes.Whole(), r.Result.Commands)
 		case r.Status != nil:
-			said += fmt.Sprintln(r.Status.Findings, r.Status.Notes, r.Status.Commands)
+			said += fmt.Sprintln(r.Status.Findings, r.Status.Notes, r.Status.Next, r.Status.Commands)
 		}
 	}
 	verb(f, []nodemap.Node{node})
