@@ -42,7 +42,8 @@ let
   web2 = node "web2" 2202 first;
   closed = node "closed" 1 next // { host = "web1"; };
   broken = node "broken" 2201 (derivation { name = "broken"; system = "x86_64-linux"; builder = "/bin/sh"; args = [ "-c" "exit 3" ]; }) // { host = "web1"; };
-  slowLink = derivation { name = "link"; system = "x86_64-linux"; builder = "/bin/sh"; args = [ "-c" "PATH=/usr/bin; sleep 2; ln -s ${./files}/motd $out" ]; };
+  # The shell must outlive ln, because Nix kills a builder that has closed its output.
+  slowLink = derivation { name = "link"; system = "x86_64-linux"; builder = "/bin/sh"; args = [ "-c" "PATH=/usr/bin; sleep 2; ln -s ${./files}/motd $out; exit" ]; };
   thrown = node "thrown" 2201 (throw "no such system");
 in {
   inherit first;
