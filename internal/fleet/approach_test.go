@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,9 +10,33 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
+
+// runningBuild has a system in the folder output, until finish moves it to the node's toplevel.
+type runningBuild struct{ output, toplevel string }
+
+func (b runningBuild) finish(t *testing.T) {
+	if err := os.Rename(b.output, b.toplevel); err != nil {
+		t.Error(err)
+	}
+}
+
+// siteDuringABuild has the node a, whose system isn't built yet. prepare, if not nil, changes its host.
+func siteDuringABuild(t *testing.T, prepare func(*hosttest.Node)) (*site, *Fleet, []nodemap.Node, runningBuild) {
+	toplevel := hosttest.WriteSystem(t, "new")
+	s, f, nodes := siteOf(t, toplevel, "a")
+	build := runningBuild{toplevel + ".tmp", toplevel}
+	if err := os.Rename(toplevel, build.output); err != nil {
+		t.Fatal(err)
+	}
+	if prepare != nil {
+		prepare(s.Nodes["a"])
+	}
+	return s, f, nodes, build
+}
 
 // A host is probed while its system builds, and is judged by the built system and by what it is when the build ends.
 func TestProbeDuringTheBuild(t *testing.T) {
@@ -43,12 +66,8 @@ func TestProbeDuringTheBuild(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				toplevel := hosttest.WriteSystem(t, "new")
-				s, f, nodes := siteOf(t, toplevel, "a")
-				m, err := s.Nodes["a"], os.Rename(toplevel, toplevel+".tmp")
-				if tt.before != nil {
-					tt.before(m)
-				}
+				s, f, nodes, build := siteDuringABuild(t, tt.before)
+				m := s.Nodes["a"]
 				var got fleetRun
 				records := s.watch(f, nodes, func() {
 					run := f.Start(t.Context(), nodes)
@@ -58,11 +77,11 @@ func TestProbeDuringTheBuild(t *testing.T) {
 						t.Errorf("during the build: %q", s.Calls)
 					}
 					if tt.during != nil {
-						err = errors.Join(err, tt.during(m, toplevel+".tmp"))
+						if err := tt.during(m, build.output); err != nil {
+							t.Error(err)
+						}
 					}
-					if err = errors.Join(err, os.Rename(toplevel+".tmp", toplevel)); err != nil {
-						t.Error(err)
-					}
+					build.finish(t)
 					got.results = run.Deploy(t.Context(), map[string]error{"a": tt.unbuilt})
 				})
 				if probes := strings.Count(strings.Join(s.Calls, ","), "a probe"); got.verdicts() != tt.want || probes != tt.probes {
@@ -125,14 +144,12 @@ func TestPlanProbesDuringTheBuild(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				toplevel := hosttest.WriteSystem(t, "new")
-				s, f, nodes := siteOf(t, toplevel, "a")
-				m, err := s.Nodes["a"], os.Rename(toplevel, toplevel+".tmp")
-				if tt.before != nil {
-					tt.before(m)
-				}
+				s, f, nodes, build := siteDuringABuild(t, tt.before)
+				m := s.Nodes["a"]
 				if tt.platform != "" {
-					err = errors.Join(err, os.WriteFile(filepath.Join(toplevel+".tmp", "system"), []byte(tt.platform), 0o644))
+					if err := os.WriteFile(filepath.Join(build.output, "system"), []byte(tt.platform), 0o644); err != nil {
+						t.Fatal(err)
+					}
 				}
 				f.Copier.Runner = hosttest.EmptyStore{}
 				var got report.Planned
@@ -146,9 +163,7 @@ func TestPlanProbesDuringTheBuild(t *testing.T) {
 					if tt.during != nil {
 						m.Update(func() { tt.during(m) })
 					}
-					if err = errors.Join(err, os.Rename(toplevel+".tmp", toplevel)); err != nil {
-						t.Error(err)
-					}
+					build.finish(t)
 					got = planning.Finish(t.Context(), map[string]error{"a": tt.unbuilt})[0]
 				})
 				running := ""
