@@ -191,7 +191,7 @@ func findSystem(s *report.Status, a verdict.Assessment, differences []verdict.Di
 		s.Find(report.AwaitsReboot, "the new system starts at the next boot")
 	case runsOther:
 		s.Find(report.Outdated, "runs "+cmp.Or(s.Provenance(), "another system"))
-	case bootsOther && !has(verdict.RunsNone) && a.Boots == s.Running:
+	case bootsOther && !has(verdict.RunsNone) && a.Boots == s.Running && s.Profile != s.BaseOf(s.Running):
 		s.Find(report.Drifted, "the system profile has another system")
 	case bootsOther && !has(verdict.RunsNone) && !namesDefault:
 		s.Find(report.Drifted, "a reboot starts "+s.NameOf(a.Boots))

@@ -139,6 +139,8 @@ func TestFindingsAboutSystems(t *testing.T) {
 		{"a variable overrides the default", overridden, report.Drifted, []string{"a reboot starts", "note: the variable saved_entry overrides"}},
 		{"it keeps the host on the running system", all(overridden, noEval, onHost(func(h *host.Host) { h.Running, h.Booted = oldSystem, oldSystem })), report.Drifted,
 			[]string{"the system profile has another system", "!a reboot starts", "note: the variable saved_entry overrides"}},
+		{"it starts the profile's specialisation", all(overridden, specialised, asksFor("gpu"), onHost(func(h *host.Host) { h.BootEntry = h.Running })), report.Drifted,
+			[]string{"!the system profile has another system", "note: the variable saved_entry overrides"}},
 
 		{"the next boot was not checked", inRun(func(r *Readings) { r.Boot.Failure = "timed out" }), report.Fine, []string{"^note: could not check the next boot for dangers: timed out$"}},
 		{"a danger that doesn't stop the boot", all(bootDanger(danger.Data), fails(app)), report.Broken, []string{"fine: danger: no disk [missing-device]", "!Replace"}},
