@@ -11,6 +11,7 @@ import (
 
 	"github.com/sourcegraph/conc"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/storefiles"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
@@ -142,12 +143,16 @@ func (w *Worker) readServices(ctx context.Context, toplevels []string, moves []j
 
 // readSystems adds those that the worker doesn't know yet, each from the nearest store.
 func (w *Worker) readSystems(ctx context.Context, onHost storefiles.There, toplevels []string, how reading) error {
+	unread := slices.DeleteFunc(slices.Clone(toplevels), func(toplevel string) bool { return w.services.systems[toplevel] != nil })
+	local, err := w.validHere(ctx, unread)
+	if err != nil {
+		return err
+	}
 	here := upgrade.Place{Store: storefiles.Here{Dir: onHost.Dir, NoDigests: true, Nix: w.tools.Copier.Runner}}
 	builder, target := upgrade.Place{}, upgrade.Place{Store: onHost}
-	for _, toplevel := range toplevels {
+	for _, toplevel := range unread {
 		switch b := w.supply.buildHost(); {
-		case w.services.systems[toplevel] != nil:
-		case inStore(toplevel):
+		case slices.Contains(local, toplevel):
 			here.Toplevels = append(here.Toplevels, toplevel)
 		case !how.asksHost:
 			return errors.New("only the host has " + toplevel)
@@ -164,6 +169,17 @@ func (w *Worker) readSystems(ctx context.Context, onHost storefiles.There, tople
 	maps.Copy(systems, w.services.systems)
 	w.services.systems = systems
 	return nil
+}
+
+// validHere returns the systems whose closures the deployer's Nix can list. A folder in the store isn't enough: a virtual machine
+// in a NixOS test sees the whole store of the machine that runs it, but its Nix knows only a part of that.
+func (w *Worker) validHere(ctx context.Context, toplevels []string) ([]string, error) {
+	present := slices.DeleteFunc(slices.Clone(toplevels), func(toplevel string) bool { return !inStore(toplevel) })
+	invalid, err := closure.Invalid(ctx, w.tools.Copier.Runner, present)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(present, func(toplevel string) bool { return slices.Contains(invalid, toplevel) }), nil
 }
 
 // beside runs scripts on a connection that other work may be using.

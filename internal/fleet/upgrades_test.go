@@ -70,6 +70,9 @@ func (s appStore) Run(ctx context.Context, c child.Command) (child.Result, error
 	if c.Name == "nix-store" && slices.Contains(c.Args, "--graph") {
 		return child.Result{Stdout: []byte(s.graph + "}\n")}, nil
 	}
+	if c.Name == "nix-store" && slices.Contains(c.Args, "--print-invalid") {
+		return child.Result{}, nil
+	}
 	return hosttest.EmptyStore{}.Run(ctx, c)
 }
 

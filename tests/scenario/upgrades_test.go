@@ -61,8 +61,12 @@ func TestTyposRollBackAndUpgradesStay(t *testing.T) {
 	web(0, "systemctl is-active shop && grep -x 1 shop/schema")
 
 	t.Log("an upgrade stays, also with an old system that only the host has")
-	run(0, "nix-store --delete /nix/store/*-nixos-system-web-*")
+	running := strings.TrimSpace(web(0, "readlink /run/current-system"))
+	run(0, "cp -a "+running+" /root/running && nix-store --delete /nix/store/*-nixos-system-web-*")
+	// As in a NixOS test with a shared store, the deployer sees the system's files, but its Nix hasn't registered them.
+	run(0, "mv /root/running "+running)
 	run(0, "deploy-ssh plan .#routine", "upgrades +shop 1.0 → 1.1", "rollback +none")
+	run(0, "rm -r "+running)
 	run(0, "deploy-ssh plan .#upgrade --out /root/plan", "! web: shop 1.0 → 2.0 .*back up", "rollback +none", "backup: will run")
 	run(4, "deploy-ssh apply --plan /root/plan --json", kept, "deploy-ssh rollback", "a rollback would downgrade shop 2.0 → 1.0", "backup steps that ran")
 	web(0, "test /run/current-system -ef /nix/var/nix/profiles/system")
