@@ -10,20 +10,25 @@ import (
 )
 
 // The application starts only if it has the same password as its store, and never with the password "bad". The proxy requires it.
-// With agenix, a job writes the password where agenix would.
+// With agenix, a job fills a new folder and moves a link to it, as agenix does. Version 4 of the application doesn't wait for that job.
 const sharedPasswordFlake = `{
   outputs = { self }:
     let
       inherit (import ./toplevels { }) mkToplevel;
-      wanted = text: { wantedBy = [ "multi-user.target" ]; text = "[Unit]\nAfter=decrypt.service\n${text}\n"; };
+      wanted = text: { wantedBy = [ "multi-user.target" ]; text = "[Unit]\n${text}\n"; };
+      # The switch starts each unit on its own, so After= alone has no effect if the job isn't queued yet.
+      waits = "Wants=decrypt.service\nAfter=decrypt.service";
+      startsEarly = builtins.readFile ./version == "4\n";
+      folder = "/run/agenix.d/${builtins.hashFile "sha1" ./password}";
       sleeps = "ExecStart=/bin/sleep 9999";
       node = file: more: {
         deploy = { restartStale = true; autoRollback = true; settleTime = "0"; };
         toplevel = mkToplevel {
           name = "web";
           units = more // {
-            "store.service" = wanted "[Service]\nExecStartPre=/bin/sleep 0.3\nExecStartPre=/bin/cp ${file} /run/store\n${sleeps}";
+            "store.service" = wanted "${waits}\n[Service]\nExecStartPre=/bin/sleep 0.3\nExecStartPre=/bin/cp ${file} /run/store\n${sleeps}";
             "app.service" = wanted ''
+              ${if startsEarly then "" else waits}
               After=store.service
               [Service]
               Environment=VERSION=${builtins.readFile ./version}
@@ -38,10 +43,13 @@ const sharedPasswordFlake = `{
     in {
       first = mkToplevel { name = "first"; };
       agenix.web = node "/run/agenix/password" {
-        "decrypt.service" = {
-          wantedBy = [ "multi-user.target" ];
-          text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/usr/bin/install -D ${./password} /run/agenix/password\n";
-        };
+        "decrypt.service" = wanted ''
+          [Service]
+          Type=oneshot
+          RemainAfterExit=yes
+          ${if startsEarly then "ExecStartPre=/bin/sleep 1" else ""}
+          ExecStart=/usr/bin/install -D ${./password} ${folder}/password
+          ExecStart=/bin/ln -sfn ${folder} /run/agenix'';
       };
       own.web = node "/run/deploy-ssh-secrets/password" { } // {
         secrets.password = { file = "/root/password"; restartUnits = [ "app.service" "backup.service" "store.service" ]; };
@@ -85,6 +93,11 @@ func rotateSharedPassword(t *testing.T, nodeMap string) {
 	t.Log("if that fails too, both get the old password back")
 	run(1, apply("bad", 3), "web +rolled back")
 	web(0, inUse, allRun, "third")
+	if nodeMap == "agenix" {
+		t.Log("and so they do if the application starts well, because the bad password hasn't arrived yet")
+		run(1, apply("bad", 4), "web +rolled back")
+		web(0, inUse, allRun, "third")
+	}
 	run(0, apply("third", 2), "web +(unchanged|up to date)")
 	web(0, "systemctl -P MainPID show backup | cmp - /run/backup")
 }
