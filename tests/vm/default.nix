@@ -2,8 +2,8 @@
 # systems that they may get and the node maps, and which scenarios the program
 # `scenario` plays with them on the deployer (see ../scenario). The rig plays the same.
 #
-# Each runs in containers, which need no KVM, and in virtual machines, which have a kernel
-# and a boot loader.
+# Each runs in virtual machines, which have a kernel and a boot loader. Some also run in
+# containers, which need no KVM.
 {
   pkgs,
   # The programs for a pkgs, as package.nix makes them.
