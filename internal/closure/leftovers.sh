@@ -21,16 +21,18 @@ leftovers() {
 }
 
 # made_since_boot PATHS: a container has booted when its first process began. A time in the future shows a clock that is not
-# set yet, and proves nothing.
+# set yet, and proves nothing. A container can restart within a second, so the time of the boot isn't rounded. The times of
+# files are rounded down, which at worst has a path from the boot's first second verified.
 made_since_boot() {
     local paths="$1" uptime init now
     read -r uptime _ </proc/uptime
     { read -r init </proc/1/stat; } 2>/dev/null || return 0
     # shellcheck disable=SC2086 # the fields behind the name; the 20th is the start, in hundredths of a second
     set -- ${init##*) }
-    now=$(date +%s) # compared with the times of files
+    now=$(date +%s.%N) # compared with the times of files
     printf '%s\n' "$paths" | xargs stat -c '%W %Z %n' 2>/dev/null |
-        awk -v boot=$((now - ${uptime%.*} + ${20} / 100)) -v now="$now" '
+        LC_ALL=C awk -v now="$now" -v uptime="$uptime" -v began="${20}" '
+            BEGIN { now += 0; boot = now - uptime + began / 100 } # not every date knows %N
             { made = $1 + 0 ? $1 : $2 }
             made > boot && made <= now { print $3 }'
 }

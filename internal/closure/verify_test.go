@@ -58,6 +58,34 @@ func TestVerifyScript(t *testing.T) {
 	}
 }
 
+// A container restarts in less than a second, so the fractions of all three times matter.
+func TestPathsAroundAQuickReboot(t *testing.T) {
+	const before, after = "/nix/store/before", "/nix/store/after"
+	for _, tt := range []struct {
+		name        string
+		now, uptime string
+		initTicks   string // when the first process began; in each row, that is between 4101 and 4102 o'clock
+	}{
+		{name: "whole seconds", now: "5001.000000000", uptime: "1000.00", initTicks: "10000"},
+		{name: "late in a second", now: "5001.990000000", uptime: "1000.00", initTicks: "10000"},
+		{name: "the fractions add up to a second", now: "5000.700000000", uptime: "1000.00", initTicks: "10060"},
+		{name: "the uptime's fraction is the largest", now: "5002.100000000", uptime: "1000.90", initTicks: "10000"},
+		{name: "a date without nanoseconds", now: "5001.%N", uptime: "1000.00", initTicks: "10000"},
+	} {
+		scripttest.Each(t, tt.name, func(t *testing.T, h *scripttest.Host) {
+			h.Write("/proc/uptime", tt.uptime+" 0\n")
+			h.Write("/proc/1/stat", "1 (init) "+strings.Repeat("0 ", 19)+tt.initTicks+" 0\n")
+			seconds, _, _ := strings.Cut(tt.now, ".")
+			h.Answer("date", "+%s", scripttest.Print(seconds), "+%s.%N", scripttest.Print(tt.now))
+			h.StandIn("stat", scripttest.Print("4101 4101 "+before, "4102 4102 "+after, "10000 10000 /nix/store/future"))
+			script := scripts.Program("leftovers.sh", nil).Call("made_since_boot", before+"\n"+after)
+			if got := h.Output(script.String()); got != after+"\n" {
+				t.Errorf("made since the boot: %q, want only %s", got, after)
+			}
+		})
+	}
+}
+
 func TestInputsOfBuildsAreReadOnce(t *testing.T) {
 	scripttest.Each(t, "two deploys", func(t *testing.T, h *scripttest.Host) {
 		h.Mkdir("/nix/var/nix/gcroots")
