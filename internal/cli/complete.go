@@ -32,6 +32,9 @@ const nothing = cobra.ShellCompDirectiveNoFileComp
 // flags by the names of their values, so that a new flag needs nothing here. Completion
 // contacts no host, and an error gives no candidates.
 func addCompletions(root *cobra.Command, p Process) {
+	if len(p.Args) == 0 || !strings.HasPrefix(p.Args[0], cobra.ShellCompRequestCmd) {
+		return // cobra keeps each flag's completion in a global map, and with it the whole tree of commands
+	}
 	for _, cmd := range append([]*cobra.Command{root}, root.Commands()...) {
 		c := completer{p: p}
 		if cmd.ValidArgsFunction == nil && strings.Contains(cmd.Use, "[FLAKE") {

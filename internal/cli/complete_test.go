@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -130,6 +131,16 @@ case $COMP_WORDBREAKS in *@*) echo "@ parts words";; esac
 		out, err := bash.CombinedOutput()
 		if got := strings.TrimSpace(string(out)); err != nil || got != tt.want {
 			t.Errorf("%s: got %q, %v, want %q", tt.word, got, err, tt.want)
+		}
+	}
+}
+
+// A tree of commands that cobra knows a completion for is never collected, and the tests make thousands of trees.
+func TestOnlyACompletionRegistersCompletions(t *testing.T) {
+	for line, want := range map[string]bool{"": false, "apply --goal test": false, "__complete --goal t": true, "__completeNoDesc --goal t": true} {
+		root := newRoot(Process{Args: strings.Fields(line), Stdout: io.Discard, Stderr: io.Discard})
+		if _, got := root.GetFlagCompletionFunc("goal"); got != want {
+			t.Errorf("%q: registered is %v, want %v", line, got, want)
 		}
 	}
 }
