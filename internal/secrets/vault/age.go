@@ -2,6 +2,7 @@ package vault
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -36,7 +37,7 @@ func (k keyring) decrypt(file string, text []byte) ([]byte, error) {
 	case bytes.HasPrefix(text, []byte(ageIntro+"\r")):
 		return nil, errors.New("it is damaged: it has got the line ends of Windows; write `*.age binary` into .gitattributes, and check it out again")
 	case !isAge(text):
-		return nil, fmt.Errorf("it is not an age file%s", whatElse(file, text))
+		return nil, cmp.Or(checkCheckedOut(text), fmt.Errorf("it is not an age file%s", whatElse(file, text)))
 	}
 	plain, err := age.Decrypt(unarmored(text), append([]age.Identity{&header{}}, k.usable...)...) // without any it fails in another way
 	if none := (*age.NoIdentityMatchError)(nil); errors.As(err, &none) {

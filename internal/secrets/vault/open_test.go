@@ -192,6 +192,13 @@ func TestOpen(t *testing.T) {
 
 		{"a file", map[string]string{"plain": text}, nodemap.Source{File: "plain"}, "", ""},
 		{"an encrypted file as plain text", ageFile(encrypted(t, text, false, mine.Recipient())), nodemap.Source{File: "x.age"}, "", "write age instead of file"},
+		{"a locked git-crypt file", map[string]string{"plain": locked}, nodemap.Source{File: "plain"}, "", "git-crypt unlock"},
+		{"a locked key file of colmena", map[string]string{"plain": locked}, nodemap.Source{File: "plain", AsItIs: true}, "", "git-crypt unlock"},
+		{"a command that prints a locked file", map[string]string{"plain": locked}, sh("cat plain"), "", "git-crypt unlock"},
+		{"a locked age file", ageFile(locked), x, "", "git-crypt unlock"},
+		{"a pointer of Git LFS", map[string]string{"plain": pointer}, nodemap.Source{File: "plain"}, "", "git lfs pull"},
+		{"a pointer for an age file", ageFile(pointer), x, "", "git lfs pull"},
+		{"a pointer inside an age file", with(ageFile(encrypted(t, pointer, false, mine.Recipient())), keysFile, keys), x, "", "git lfs pull"},
 		{"too long", map[string]string{"plain": strings.Repeat("x", int(input.Secret.Bytes)+1)}, nodemap.Source{File: "plain"}, "", "it has 1048577 bytes, but the limit for a secret is 1 MiB"},
 		{"not resolved", nil, nodemap.Source{Secret: "other"}, "", "doesn't say where"},
 	} {

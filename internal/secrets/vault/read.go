@@ -2,6 +2,7 @@ package vault
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -60,7 +61,7 @@ func (r reader) read(ctx context.Context, source nodemap.Source) (redact.Secret,
 	case len(bytes.TrimSpace(text)) == 0:
 		return redact.Secret{}, errEmpty
 	}
-	if err := input.Secret.Check(int64(len(text))); err != nil {
+	if err := cmp.Or(input.Secret.Check(int64(len(text))), checkCheckedOut(text)); err != nil {
 		return redact.Secret{}, err
 	}
 	return redact.New(string(text)), nil
