@@ -60,15 +60,7 @@ func TestUntrackedModulesAreNamed(t *testing.T) {
 	t.Parallel()
 	tooltest.Need(t, "git")
 	f := newFleetOnPaper(t, `{ nodes.web = node "web"; }`)
-	sh := func(script string) {
-		cmd := exec.CommandContext(t.Context(), "sh", "-ec", script)
-		cmd.Dir = f.dir
-		cmd.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL="+os.DevNull)
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
-	}
-	sh(`git init -qb main; git add .; git -c user.name=a -c user.email=a@example.org commit -qm a
+	f.shell(t, `git init -qb main; git add .; git -c user.name=a -c user.email=a@example.org commit -qm a
 		mkdir modules other; echo private.nix >.gitignore; touch modules/backup.nix private.nix notes.txt`)
 	below := f
 	below.dir = filepath.Join(f.dir, "other")
@@ -82,6 +74,35 @@ func TestUntrackedModulesAreNamed(t *testing.T) {
 	}
 	silent("build path:" + f.dir)
 	silent("build git+file://" + f.dir + "?ref=main")
-	sh("git add modules")
+	f.shell(t, "git add modules")
 	silent("build")
+}
+
+func TestUntrackedFilesBesideTrackedOnes(t *testing.T) {
+	t.Parallel()
+	tooltest.Need(t, "git")
+	f := newFleetOnPaper(t, `{
+	  nodes.web = node "web";
+	  nodes.db = node "db" // {
+	    secrets.a.file = "keys/token.txt";
+	    secrets.b.command = [ "sh" "-c" "decrypt 'keys/vault.txt' | cut -c1-9" ];
+	    ssh.key = "./keys/../keys/login";
+	  };
+	}`)
+	f.shell(t, `mkdir keys; touch keys/ann.pub keys/ann.txt keys/ann; echo ignored.pub >.gitignore
+		git init -q; git add .; git -c user.name=a -c user.email=a@example.org commit -qm a
+		cd keys; touch bob.pub ignored.pub token.txt vault.txt login login.pub ci`)
+	f.expect(t, "DEPLOY_SSH_KEY=keys/ci build web", 0, "git add them: keys/bob.pub ")
+	f.expect(t, "check web", 0, "git add them: keys/bob.pub, keys/ci ")
+}
+
+// shell runs a script in the flake's folder.
+func (f fleetOnPaper) shell(t *testing.T, script string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), "sh", "-ec", script)
+	cmd.Dir = f.dir
+	cmd.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL="+os.DevNull)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
 }

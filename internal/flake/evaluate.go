@@ -138,7 +138,6 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 		s.Close()
 		return nil, &MapError{Ref: r.Ref, Cause: err}
 	}
-	s.warnOfUntracked(ctx)
 	return s, nil
 }
 

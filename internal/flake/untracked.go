@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -17,9 +18,9 @@ const (
 	mostUntracked = 3
 )
 
-// warnOfUntracked names the Nix files in the flake's folder that git neither tracks nor ignores. A flake that imports a
-// whole folder leaves them out without an error.
-func (s *Session) warnOfUntracked(ctx context.Context) {
+// WarnOfUntracked names the files in the flake's folder that look like a part of it, but that git neither tracks nor ignores.
+// A flake that takes a whole folder leaves them out without an error. isPrivate gets an absolute path.
+func (s *Session) WarnOfUntracked(ctx context.Context, isPrivate func(file string) bool) {
 	if s.Revision.Repository == "" || s.request.SettingsOnly {
 		return
 	}
@@ -30,11 +31,14 @@ func (s *Session) warnOfUntracked(ctx context.Context) {
 	if !f.git || namesCommit {
 		return
 	}
-	listed, _ := f.ask(ctx, f.flakeRoot(), "ls-files", "-z", "--others", "--exclude-standard")
-	files := slices.DeleteFunc(strings.Split(listed, "\x00"), func(file string) bool {
-		isEditorLock := strings.HasPrefix(filepath.Base(file), ".#")
-		return filepath.Ext(file) != ".nix" || isEditorLock
-	})
+	root := f.flakeRoot()
+	untracked, _ := f.ask(ctx, root, "ls-files", "-z", "--others", "--exclude-standard")
+	if untracked == "" {
+		return
+	}
+	tracked, _ := f.ask(ctx, root, "ls-files", "-z")
+	files := likelySources(strings.Split(untracked, "\x00"), strings.Split(tracked, "\x00"))
+	files = slices.DeleteFunc(files, func(file string) bool { return isPrivate(filepath.Join(root, file)) })
 	if more := len(files) - mostUntracked; more > 0 {
 		files = append(files[:mostUntracked], fmt.Sprintf("and %d more", more))
 	}
@@ -42,6 +46,22 @@ func (s *Session) warnOfUntracked(ctx context.Context) {
 		s.warn("Nix ignores untracked files until you git add them: %s", strings.Join(files, ", "))
 	}
 }
+
+// likelySources returns the untracked Nix files, and those below the root that have a tracked one of their type beside them.
+func likelySources(untracked, tracked []string) []string {
+	kindOf := func(file string) [2]string { return [2]string{filepath.Dir(file), filepath.Ext(file)} }
+	trackedKinds := map[[2]string]bool{}
+	for _, file := range tracked {
+		trackedKinds[kindOf(file)] = filepath.Dir(file) != "."
+	}
+	return slices.DeleteFunc(untracked, func(file string) bool {
+		isSource := filepath.Ext(file) == ".nix" || trackedKinds[kindOf(file)]
+		return !isSource || editorFile.MatchString(filepath.Base(file))
+	})
+}
+
+// editorFile matches the names of editors' locks and backups, and of the metadata that macOS keeps beside a file.
+var editorFile = regexp.MustCompile(`^\.[#_]|[#~]$`)
 
 // flakeRoot is the folder of flake.nix, which may be above the one that the reference names.
 func (f folder) flakeRoot() string {

@@ -37,9 +37,8 @@ func (p *Pipeline) readOtherNodes(ctx context.Context) error {
 	return nil
 }
 
-// screenForSecrets returns a function that refuses a source with a plain-text secret, key or password of any node,
-// selected or not.
-func (p *Pipeline) screenForSecrets() func(evaluation.Source) error {
+// plainFiles are the files that may have a plain-text secret, key or password of any node, selected or not.
+func (p *Pipeline) plainFiles() []vault.PlainFile {
 	// The environment may have replaced a key or a password that the map names, but the file is still there.
 	written := p.Flake.Map
 	defaults := nodemap.Node{Name: "defaults", SSH: written.Defaults, Elevate: written.Elevate}
@@ -48,6 +47,12 @@ func (p *Pipeline) screenForSecrets() func(evaluation.Source) error {
 	if p.passwords.File != "" {
 		files = append(files, vault.PlainFile{Use: "--password-file", Path: p.passwords.File})
 	}
+	return files
+}
+
+// screenForSecrets returns a function that refuses a source with one of the [Pipeline.plainFiles].
+func (p *Pipeline) screenForSecrets() func(evaluation.Source) error {
+	files := p.plainFiles()
 	return func(source evaluation.Source) error {
 		found, err := vault.FindPlain(p.Local(), files, source.Path)
 		if err != nil || len(found) == 0 {

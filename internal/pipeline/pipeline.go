@@ -102,6 +102,7 @@ func Run(ctx context.Context, asked Request, finish func(*Pipeline) error) error
 		// load
 		{!fromFile, p.load},
 		{fromFile, p.loadPlanned},
+		{true, p.warnOfUntracked},
 		{!r.settingsOnly(), p.chooseEvaluators},
 		{r.Build.ForPlanFile, p.buildBeforeApply},
 		{r.Ask.First != nil, p.prepareAsking},
@@ -145,7 +146,7 @@ func Load(ctx context.Context, r Request) (*Pipeline, error) {
 		p.Close()
 		return nil, err
 	}
-	return p, nil
+	return p, p.warnOfUntracked(ctx)
 }
 
 // Close ends what the stages have begun, the last first.

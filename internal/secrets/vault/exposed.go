@@ -30,7 +30,7 @@ func PlainFilesOf(nodes []nodemap.Node) []PlainFile {
 	for _, n := range nodes {
 		add := func(place string, source nodemap.Source) {
 			paths := []string{source.File}
-			words := strings.FieldsFunc(strings.Join(source.Command, " "), func(r rune) bool { return strings.ContainsRune(" \t\n'\"<|;", r) })
+			words := CommandWords(source)
 			if i := slices.IndexFunc(words, printsFiles); i >= 0 {
 				paths = slices.Concat(source.Command[1:], words[i+1:])
 			}
@@ -55,6 +55,20 @@ func PlainFilesOf(nodes []nodemap.Node) []PlainFile {
 		}
 	}
 	return files
+}
+
+// CommandWords splits a source's command, and any script in it, into the words that may name files.
+func CommandWords(source nodemap.Source) []string {
+	return strings.FieldsFunc(strings.Join(source.Command, " "), func(r rune) bool { return strings.ContainsRune(" \t\n'\"<|;", r) })
+}
+
+// IsAmong reports whether one of the paths, as a map writes them, leads to the file.
+func IsAmong(local child.Local, file string, paths []string) bool {
+	info, err := os.Stat(file)
+	return err == nil && slices.ContainsFunc(paths, func(path string) bool {
+		other, err := os.Stat(reader{local: local}.path(path))
+		return err == nil && os.SameFile(info, other)
+	})
 }
 
 // printsFiles reports whether a word of a command or a script is a program that prints files as they are.
