@@ -19,6 +19,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 )
 
 // This file has the flags that several verbs share; a flag of one verb is in the verb's file.
@@ -117,6 +119,10 @@ type mapFlags struct {
 	asker  *asker
 	// planPrepares says that a plan writes to hosts or to a file, and describesUses that the verb's answer lists what the map can do here.
 	planPrepares, describesUses bool
+
+	// attempt marks a deploy until it has succeeded, and results are those of its nodes.
+	attempt history.AttemptFile
+	results []report.Result
 
 	// set has all flags of the verb.
 	set *pflag.FlagSet

@@ -20,17 +20,19 @@ type History struct {
 	// runs are the newest first.
 	runs     iter.Seq[history.Run]
 	lockouts func() map[string]report.Result
+	attempt  history.AttemptFile
 }
 
 // Recall returns the history of the map with this [MapSum]; given is the value of --report.
 func Recall(d Deployer, given, mapSum string) History {
+	dir, _ := ReportDir(d, given) // without one, no deploy has written the file
 	return History{runsOf(d, given, mapSum), sync.OnceValue(func() map[string]report.Result {
 		runs := slices.Collect(runsOf(d, given, mapSum))
 		if given != "" {
 			runs = slices.AppendSeq(runs, runsOf(d, "", mapSum)) // a lockout counts also if this run reports elsewhere
 		}
 		return history.Lockouts(runs)
-	})}
+	}), history.AttemptOf(dir, mapSum)}
 }
 
 // Lockout returns the earlier result that may be why the node's host lets nobody in; without a verdict if there is none.

@@ -27,6 +27,17 @@ func (h History) LastDeploy() history.Run {
 	return run
 }
 
+// unreportedAttempt returns the last deploy if that has not succeeded, and no report shows it.
+func (h History) unreportedAttempt() (lastchange.Attempt, bool) {
+	attempt, found := h.attempt.Read()
+	for run := range h.runs {
+		if run.IsDeploy() {
+			return attempt, found && attempt.Time.After(run.Time)
+		}
+	}
+	return attempt, found
+}
+
 // ChangedBy returns what a run and its retries did to each host that they have or may have changed, by node.
 func (h History) ChangedBy(run history.Run) map[string]job.PastDeploy {
 	all := map[string]job.PastDeploy{}
@@ -170,6 +181,9 @@ func (p *Pipeline) prepareRollback(context.Context) error {
 		last := p.Past.History.LastDeploy()
 		p.Rollback.LastDeploy = last.AsDeploys(p.Past.History.ChangedBy(last))
 		p.Rollback.Evidence.Attempt = history.LastAttempt(p.Past.History.runs)
+		if attempt, found := p.Past.History.unreportedAttempt(); found && len(p.Rollback.Evidence.Retried) == 0 {
+			p.Rollback.Evidence.Attempt = &attempt
+		}
 	}
 	return nil
 }
