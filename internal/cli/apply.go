@@ -111,12 +111,13 @@ back by itself (--confirm-timeout).`,
 }
 
 // apply runs the verb apply, and the verbs that are short for it.
-func (f *applyFlags) apply(cmd *cobra.Command, p Process, args []string) error {
+func (f *applyFlags) apply(cmd *cobra.Command, p Process, args []string) (err error) {
 	f.verb = pipeline.Apply
 	a := f.takeArguments(cmd, args)
 	if err := cmp.Or(f.takeGoal(p, a), f.check()); err != nil {
 		return err
 	}
+	defer func() { f.endAttempt(p, err) }()
 	if f.given("plan") && !f.dryRun {
 		if err := f.takePlan(cmd.Context(), p); err != nil {
 			return err

@@ -70,6 +70,7 @@ func (f *mapFlags) deploy(ctx context.Context, p Process) error {
 		if err != nil {
 			return err
 		}
+		f.results = results
 		if f.source.Plan != nil {
 			defer sayStale(p, results)
 		}
@@ -113,20 +114,19 @@ func (f *mapFlags) begin(p Process) (*output, error) {
 // identifyMap sets up everything that depends on which map the run uses: its earlier reports, the map's checksum in
 // this run's report, and the commands that results suggest.
 func (f *mapFlags) identifyMap(p Process, out *output) {
-	there := p.deployer()
 	if f.verb.Has(pipeline.OffersCommands) {
 		out.call = callOf(p, f.set, string(f.verb), f.ref, f.source.NixArgs)
 	}
 	out.call.Retries = out.call.Retries && out.kept != nil && out.kept.Writable()
 	if plan := f.source.Plan; plan != nil {
-		there.Dir = plan.Source.Dir
 		out.call.Reaches = out.call.Reaches && !plan.Source.Combined && plan.Source.Impure == f.source.Impure
 		// The reference of a plan from another folder may mean another flake here.
-		if here, _ := filepath.Abs(p.path(".")); there.Dir != p.Dir && there.Dir != here {
+		if here, _ := filepath.Abs(p.path(".")); plan.Source.Dir != p.Dir && plan.Source.Dir != here {
 			out.call = advice.Call{}
 		}
 	}
-	sum := pipeline.MapSum(there, f.ref, f.source.NixArgs, f.source.Combined)
+	sum := f.mapSum(p)
+	f.markAttempt(p, out.began)
 	out.history = pipeline.Recall(p.deployer(), f.reportDir, sum)
 	out.head.Map = sum
 	out.call = f.withoutMap(out.call)
