@@ -2,38 +2,34 @@ package cli
 
 import (
 	"io"
+	"os"
 	"slices"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/lastchange"
 )
 
-// This file keeps "apply || rollback" from undoing an earlier deploy.
-
-// markAttempt records that a deploy of the map was under way at this time. Like the report, it can't fail the deploy.
+// markAttempt makes or renews the [pipeline.AttemptMark] of a deploy. Like a report, it can't fail the run.
 func (f *mapFlags) markAttempt(p Process, at time.Time) {
-	dir, err := pipeline.ReportDir(p.deployer(), f.reportDir)
-	if err == nil && f.verb == pipeline.Apply && f.job.Goal.ChangesHosts() {
-		f.attempt = history.AttemptOf(dir, f.mapSum(p))
-		_ = f.attempt.Write(lastchange.Attempt{ID: history.NameAt(at), Time: at})
+	if f.verb == pipeline.Apply && f.job.Goal.ChangesHosts() {
+		f.attemptMark = pipeline.AttemptMark(p.deployer(), f.reportDir, f.mapSum(p))
+		_ = os.MkdirAll(f.attemptMark, 0o700)
+		_ = os.Chtimes(f.attemptMark, at, at)
 	}
 }
 
-// endAttempt forgets a deploy that has succeeded. Any other one is dated to its end, unless its results show a rollback what
-// it did, because a colleague may have deployed while it ran.
+// endAttempt keeps the mark of a failed deploy whose report doesn't show the failure.
 func (f *applyFlags) endAttempt(p Process, err error) {
-	showsOutcome := func(r report.Result) bool { return r.Verdict != verdict.Unchanged && r.Verdict != verdict.Skipped }
+	reachedNode := slices.ContainsFunc(f.results, func(r report.Result) bool { return r.Verdict != verdict.Unchanged && r.Verdict != verdict.Skipped })
 	switch {
 	case f.fingerprint == printFingerprint:
-	case err == nil:
-		_ = f.attempt.Remove()
-	case !slices.ContainsFunc(f.results, showsOutcome):
+	case err == nil || reachedNode && !f.noReport:
+		_ = os.Remove(f.attemptMark)
+	case !reachedNode: // a colleague may have deployed since the mark was made
 		p.Stderr = io.Discard
-		_ = f.chooseMap(p) // the run may have stopped before that
+		_ = f.chooseMap(p) // the run may have stopped before it did
 		f.markAttempt(p, time.Now())
 	}
 }

@@ -20,7 +20,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 )
 
 // This file has the flags that several verbs share; a flag of one verb is in the verb's file.
@@ -120,10 +119,9 @@ type mapFlags struct {
 	// planPrepares says that a plan writes to hosts or to a file, and describesUses that the verb's answer lists what the map can do here.
 	planPrepares, describesUses bool
 
-	// attempt marks a deploy until it has succeeded, and results are those of its nodes.
-	attempt history.AttemptFile
-	results []report.Result
-
+	// attemptMark and results are those of a deploy, for [applyFlags.endAttempt].
+	attemptMark string
+	results     []report.Result
 	// set has all flags of the verb.
 	set *pflag.FlagSet
 	// withoutVerb says that the command line has no verb, as in `deploy-ssh .#nodes`.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -33,9 +32,6 @@ func (s *Session) WarnOfUntracked(ctx context.Context, isPrivate func(file strin
 	}
 	root := f.flakeRoot()
 	untracked, _ := f.ask(ctx, root, "ls-files", "-z", "--others", "--exclude-standard")
-	if untracked == "" {
-		return
-	}
 	tracked, _ := f.ask(ctx, root, "ls-files", "-z")
 	files := likelySources(strings.Split(untracked, "\x00"), strings.Split(tracked, "\x00"))
 	files = slices.DeleteFunc(files, func(file string) bool { return isPrivate(filepath.Join(root, file)) })
@@ -56,12 +52,10 @@ func likelySources(untracked, tracked []string) []string {
 	}
 	return slices.DeleteFunc(untracked, func(file string) bool {
 		isSource := filepath.Ext(file) == ".nix" || trackedKinds[kindOf(file)]
-		return !isSource || editorFile.MatchString(filepath.Base(file))
+		isEditors := strings.HasPrefix(filepath.Base(file), ".#") || strings.HasSuffix(file, "~")
+		return !isSource || isEditors
 	})
 }
-
-// editorFile matches the names of editors' locks and backups, and of the metadata that macOS keeps beside a file.
-var editorFile = regexp.MustCompile(`^\.[#_]|[#~]$`)
 
 // flakeRoot is the folder of flake.nix, which may be above the one that the reference names.
 func (f folder) flakeRoot() string {

@@ -18,8 +18,6 @@ func TestLikelySources(t *testing.T) {
 		"keys/clone/":       false,
 		".#flake.nix":       false,
 		"keys/.#ann.pub":    false,
-		"keys/._ann.pub":    false,
-		"keys/#ann#":        false,
 		"keys/ann~":         false,
 		"":                  false,
 	} {

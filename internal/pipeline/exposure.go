@@ -50,6 +50,19 @@ func (p *Pipeline) plainFiles() []vault.PlainFile {
 	return files
 }
 
+// warnOfUntracked names the files that Nix leaves out of the flake, but none that a secret or a login reads.
+func (p *Pipeline) warnOfUntracked(ctx context.Context) error {
+	if p.Flake == nil {
+		return nil
+	}
+	private := []string{p.SSHConfig}
+	for _, file := range p.plainFiles() {
+		private = append(private, file.Path, file.Path+".pub", file.Path+"-cert.pub") // ssh reads these beside a key
+	}
+	p.Flake.WarnOfUntracked(ctx, func(file string) bool { return vault.Reads(p.Local(), p.Map.Nodes, private, file) })
+	return nil
+}
+
 // screenForSecrets returns a function that refuses a source with one of the [Pipeline.plainFiles].
 func (p *Pipeline) screenForSecrets() func(evaluation.Source) error {
 	files := p.plainFiles()

@@ -18,21 +18,29 @@ import (
 // that it can't read. The zero value has none.
 type History struct {
 	// runs are the newest first.
-	runs     iter.Seq[history.Run]
-	lockouts func() map[string]report.Result
-	attempt  history.AttemptFile
+	runs        iter.Seq[history.Run]
+	lockouts    func() map[string]report.Result
+	attemptMark string
 }
 
 // Recall returns the history of the map with this [MapSum]; given is the value of --report.
 func Recall(d Deployer, given, mapSum string) History {
-	dir, _ := ReportDir(d, given) // without one, no deploy has written the file
 	return History{runsOf(d, given, mapSum), sync.OnceValue(func() map[string]report.Result {
 		runs := slices.Collect(runsOf(d, given, mapSum))
 		if given != "" {
 			runs = slices.AppendSeq(runs, runsOf(d, "", mapSum)) // a lockout counts also if this run reports elsewhere
 		}
 		return history.Lockouts(runs)
-	}), history.AttemptOf(dir, mapSum)}
+	}), AttemptMark(d, given, mapSum)}
+}
+
+// AttemptMark is an empty folder that exists while no report shows how a map's last deploy has failed, so that "apply || rollback"
+// doesn't undo the deploy before. Its time is the deploy's.
+func AttemptMark(d Deployer, given, mapSum string) string {
+	if dir, err := ReportDir(d, given); err == nil {
+		return filepath.Join(dir, "attempt-"+mapSum)
+	}
+	return ""
 }
 
 // Lockout returns the earlier result that may be why the node's host lets nobody in; without a verdict if there is none.

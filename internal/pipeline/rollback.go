@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -25,17 +26,6 @@ func (h History) LastDeploy() history.Run {
 	run := h.findDeploy(func(history.Run) bool { return true })
 	run.Name = run.ID()
 	return run
-}
-
-// unreportedAttempt returns the last deploy if that has not succeeded, and no report shows it.
-func (h History) unreportedAttempt() (lastchange.Attempt, bool) {
-	attempt, found := h.attempt.Read()
-	for run := range h.runs {
-		if run.IsDeploy() {
-			return attempt, found && attempt.Time.After(run.Time)
-		}
-	}
-	return attempt, found
 }
 
 // ChangedBy returns what a run and its retries did to each host that they have or may have changed, by node.
@@ -181,8 +171,8 @@ func (p *Pipeline) prepareRollback(context.Context) error {
 		last := p.Past.History.LastDeploy()
 		p.Rollback.LastDeploy = last.AsDeploys(p.Past.History.ChangedBy(last))
 		p.Rollback.Evidence.Attempt = history.LastAttempt(p.Past.History.runs)
-		if attempt, found := p.Past.History.unreportedAttempt(); found && len(p.Rollback.Evidence.Retried) == 0 {
-			p.Rollback.Evidence.Attempt = &attempt
+		if mark, err := os.Lstat(p.Past.History.attemptMark); err == nil && len(p.Rollback.Evidence.Retried) == 0 {
+			p.Rollback.Evidence.Attempt = &lastchange.Attempt{ID: mark.Name(), Time: mark.ModTime()}
 		}
 	}
 	return nil

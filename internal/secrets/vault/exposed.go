@@ -30,7 +30,7 @@ func PlainFilesOf(nodes []nodemap.Node) []PlainFile {
 	for _, n := range nodes {
 		add := func(place string, source nodemap.Source) {
 			paths := []string{source.File}
-			words := CommandWords(source)
+			words := commandWords(source)
 			if i := slices.IndexFunc(words, printsFiles); i >= 0 {
 				paths = slices.Concat(source.Command[1:], words[i+1:])
 			}
@@ -57,13 +57,16 @@ func PlainFilesOf(nodes []nodemap.Node) []PlainFile {
 	return files
 }
 
-// CommandWords splits a source's command, and any script in it, into the words that may name files.
-func CommandWords(source nodemap.Source) []string {
+// commandWords splits a source's command, and any script in it, into the words that may name files.
+func commandWords(source nodemap.Source) []string {
 	return strings.FieldsFunc(strings.Join(source.Command, " "), func(r rune) bool { return strings.ContainsRune(" \t\n'\"<|;", r) })
 }
 
-// IsAmong reports whether one of the paths, as a map writes them, leads to the file.
-func IsAmong(local child.Local, file string, paths []string) bool {
+// Reads reports whether one of the paths leads to the file, or an age file or a command of the nodes' secrets does.
+func Reads(local child.Local, nodes []nodemap.Node, paths []string, file string) bool {
+	for _, p := range problems(nodes) {
+		paths = slices.Concat(paths, commandWords(p.Source), []string{p.Source.Age})
+	}
 	info, err := os.Stat(file)
 	return err == nil && slices.ContainsFunc(paths, func(path string) bool {
 		other, err := os.Stat(reader{local: local}.path(path))

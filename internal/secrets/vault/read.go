@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -65,6 +66,20 @@ func (r reader) read(ctx context.Context, source nodemap.Source) (redact.Secret,
 		return redact.Secret{}, err
 	}
 	return redact.New(string(text)), nil
+}
+
+// lfsPointer matches a pointer of Git LFS, also after a command has taken only its first line or removed its line breaks.
+var lfsPointer = regexp.MustCompile(`^version https://git-lfs\.github\.com/spec/v1\s*($|ext-\d|oid sha256:)`)
+
+// checkCheckedOut refuses what git leaves in a working tree when the filter that would restore a file's content hasn't run.
+func checkCheckedOut(text []byte) error {
+	switch {
+	case bytes.HasPrefix(text, []byte("\x00GITCRYPT\x00")): // its key files, which are real secrets, begin with GITCRYPTKEY
+		return errors.New("it is still encrypted with git-crypt; run git-crypt unlock in its repository")
+	case lfsPointer.Match(text):
+		return errors.New("it is only a Git LFS pointer; run git lfs pull in its repository")
+	}
+	return nil
 }
 
 func (r reader) readAge(ctx context.Context, file string) ([]byte, error) {
