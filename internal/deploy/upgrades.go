@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/sourcegraph/conc"
@@ -17,6 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
@@ -63,6 +65,20 @@ func (w *Worker) announceUpgrades(ctx context.Context) (finish func()) {
 				w.Log.Say(report.Progress{Phase: w.Next().Name, Text: line, Warning: true})
 			}
 		}
+	}
+}
+
+// findUnstarted asks the host which upgraded services have not run, if a rollback is due. Without an answer, all may have.
+func (w *Worker) findUnstarted(ctx context.Context) {
+	id, services := w.Record.Outcome().UpgradedServices()
+	if len(services) == 0 || !w.Session.Alive() {
+		return
+	}
+	var answer strings.Builder
+	script := remote.Script{Doing: "asking which upgraded services have run", Text: probe.Unstarted(id, services), Output: &answer, Timeout: historyLimit}
+	if w.Session.Run(ctx, script) == nil {
+		lines := strings.Split(answer.String(), "\n")
+		w.Record.Add(record.Unstarted(slices.DeleteFunc(services, func(service string) bool { return !slices.Contains(lines, service) })))
 	}
 }
 

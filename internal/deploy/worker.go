@@ -131,6 +131,7 @@ func (w *Worker) run(ctx context.Context, phase job.Phase, act func(context.Cont
 
 // rollBack rolls the host back if the phase has ended in a failure that calls for that. An interrupt doesn't stop it.
 func (w *Worker) rollBack(ctx context.Context) {
+	w.findUnstarted(context.WithoutCancel(ctx))
 	if why := w.Record.Outcome().Withheld(); why != "" {
 		w.Record.Add(why)
 	}

@@ -91,6 +91,7 @@ var table = []fact{
 	{"transient", unitIs(func(u *Unit) *bool { return &u.Transient }), nil},
 	{"earlier-job", unitIs(func(u *Unit) *bool { return &u.EarlierJob }), nil},
 	{"started", unitIs(func(u *Unit) *bool { return &u.Started }), nil},
+	{"restarted", unitIs(func(u *Unit) *bool { return &u.Restarted }), nil},
 	{"network-wait", ofUnit(func(u *unitLines, system string) { u.facts.SameNetworkIn = append(u.facts.SameNetworkIn, system) }), nil},
 	{"up-again", ofUnit(func(u *unitLines, run string) { u.facts.Retry = Retry{Invocation: run, Up: true} }), nil},
 	{"restart-due", ofUnit(func(u *unitLines, run string) { u.facts.Retry = Retry{Invocation: run} }), nil},

@@ -45,6 +45,8 @@ type Unit struct {
 	Recovered bool
 	// Started says that its last start since the activation began has succeeded. It is read only for units that have failed.
 	Started bool
+	// Restarted says that it was active before this deploy's switch, and is again after another start.
+	Restarted bool
 	// Worker says that a service has ended without a failure, and that systemd starts it again.
 	Worker bool
 	// Transient says that a program has made a failed unit at run time, or that a socket has started it for one connection.

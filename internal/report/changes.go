@@ -5,8 +5,8 @@ import "github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 // OthersNotRestarted begins the note that counts those of [Changes.NotRestarted] that are not stale.
 const OthersNotRestarted = "changed units that need no restart, such as systemd's own: "
 
-// Changes lists what a successful deploy did on a host. The units are those that the switch named in its log, and
-// those that were restarted for a changed secret.
+// Changes lists what a successful deploy did on a host. The units are those that the switch named in its log, those
+// that restarted with them, and those that were restarted for a changed secret.
 type Changes struct {
 	Restarted []string `json:"restarted,omitempty"`
 	Reloaded  []string `json:"reloaded,omitempty"`

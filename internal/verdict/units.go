@@ -156,14 +156,14 @@ func (d Damage) Units() []string {
 	return slices.Concat(d.Stopped, d.Unstarted, d.Unreloaded, d.Ended, d.Deaf)
 }
 
-// Reasons says it in words.
+// Reasons says it in words that stay true after a rollback.
 func (d Damage) Reasons() []string {
 	var all []string
 	for _, part := range []struct {
 		text  string
 		names []string
 	}{
-		{"was running, but is down now: ", d.Stopped},
+		{"was running, but went down: ", d.Stopped},
 		{"did not start: ", d.Unstarted},
 		{Unbooted, d.Waiting},
 		{"could not be reloaded: ", d.Unreloaded},
@@ -175,7 +175,7 @@ func (d Damage) Reasons() []string {
 		}
 	}
 	if slices.Contains(d.Unreloaded, "firewall.service") { // NixOS's iptables script then removes all its rules; see firewall-iptables.nix
-		all = append(all, "the host may have no firewall now")
+		all = append(all, "that may have left the host without a firewall")
 	}
 	return all
 }

@@ -86,10 +86,10 @@ func TestActivationComparesUnits(t *testing.T) {
 		note   string
 	}{
 		{name: "an old failure alone", s: four(old), want: Switched, note: "still failing, as before this deploy: flaky.service"},
-		{name: "a unit that needs it is down", s: four(old), damage: Damage{Stopped: []string{"app.service"}}, want: Degraded, reason: "was running, but is down now: app.service"},
+		{name: "a unit that needs it is down", s: four(old), damage: Damage{Stopped: []string{"app.service"}}, want: Degraded, reason: "was running, but went down: app.service"},
 		{name: "a unit never started", s: four(old), damage: Damage{Unstarted: []string{"app.service"}}, want: Degraded, reason: "did not start: app.service"},
 		{name: "a reload fails", s: four(Messages{FailedUnits: []string{"flaky.service"}, RefusedJobs: []string{"Failed to reload app.service"}}), damage: Damage{Unreloaded: []string{"app.service"}}, want: Degraded, reason: "could not be reloaded: app.service"},
-		{name: "that of the firewall", s: ended("0"), damage: Damage{Unreloaded: []string{"firewall.service"}}, want: Degraded, reason: "may have no firewall"},
+		{name: "that of the firewall", s: ended("0"), damage: Damage{Unreloaded: []string{"firewall.service"}}, want: Degraded, reason: "may have left the host without a firewall"},
 		{name: "down, and exit code 0", s: ended("0"), damage: Damage{Stopped: []string{"app.service"}}, want: Degraded, reason: "app.service"},
 		{name: "a socket is deaf", s: ended("0"), damage: Damage{Deaf: []string{"a.socket"}}, want: Degraded, reason: "does not listen on its new addresses until it and its service are restarted: a.socket"},
 		{name: "a daemon ended", s: ended("0"), damage: Damage{Ended: []string{"a.service"}}, want: Degraded, reason: "exited after its restart: a.service"},

@@ -33,7 +33,7 @@ func TestFaultsOfUnits(t *testing.T) {
 	hears := func(ctx context.Context, port string) error {
 		return on(web1, "test -n \"$(ss -Hltn sport = :"+port+")\"")(ctx)
 	}
-	damage := says("was running, but is down now: app.service", "could not be reloaded: keeps.service")
+	damage := says("was running, but went down: app.service", "could not be reloaded: keeps.service")
 	const (
 		breaks = "touch /run/break; systemctl kill -s KILL flaky; await 'systemctl is-failed flaky'"
 		// systemd 257 refuses a daemon-reload when less than 16 MiB of /run are free, but 262 doesn't.

@@ -1,6 +1,6 @@
 # Lists folders and reads files of the store $store for a comparison of two systems. $calls says which. It writes nothing, and
 # works with the tools of GNU and of macOS. The number of processes doesn't grow with that of the files.
-# uses: host/probe/stale.sh host/probe/store.sh
+# uses: host/probe/journal.sh host/probe/stale.sh host/probe/store.sh
 # input: store calls
 # input: most_texts most_digested - limits in bytes; see package files
 
@@ -99,12 +99,23 @@ user_units() {
     done
 }
 
+# inactive_units: prints each as "inactive UNIT CONDITION-RESULT". It leaves out systemd's own, those that an ExecCondition has
+# skipped, and those that another unit replaces, as a display manager does with a getty.
+inactive_units() {
+    # shellcheck disable=SC2046 # a list of names
+    set -- $(SYSTEMD_COLORS=0 systemctl list-units --state=inactive --full --plain --no-legend --no-pager |
+        awk '$2 == "loaded" && $1 !~ /^systemd-|[.](target|device|slice)$/ { print $1 }')
+    [ $# = 0 ] || systemctl --property=Id,ConditionResult,ConflictedBy,Result show -- "$@" | awk "$read_properties"'
+        is["Result"] == "success" && is["ConflictedBy"] == "" { print "inactive", is["Id"], is["ConditionResult"] }'
+}
+
 # units USERS: prints the state of each unit that is not inactive, what services have read, and what an interrupted switch has left
 # to do. If USERS is true, it also asks the service managers of users.
 units() {
     local states action
     states=$(SYSTEMD_COLORS=0 systemctl list-units --full --plain --no-legend --no-pager) || return
     printf '%s\n' "$states" | sed 's/^/unit /'
+    inactive_units
     [ "$1" != true ] || printf '%s\n' "$states" | sed -n 's/^user@\([0-9]*\)\.service  *loaded  *active .*/\1/p' | user_units
     (read_inputs list) || echo inputs-unread
     for action in start restart reload; do

@@ -111,12 +111,14 @@ func (f There) Units(ctx context.Context, ofUsers bool) (units.Host, error) {
 	if !strings.HasSuffix(answer, "\nend\n") {
 		return units.Host{}, errors.New("systemctl did not list the units")
 	}
-	h := units.Host{States: map[string]string{}, Users: map[string]map[string]string{}}
+	h := units.Host{States: map[string]string{}, Inactive: map[string]bool{}, Users: map[string]map[string]string{}}
 	pending := map[string]*[]string{"start": &h.Start, "restart": &h.Restart, "reload": &h.Reload}
 	for line := range strings.Lines(answer) {
 		switch fields := strings.Fields(line); {
 		case len(fields) >= 4 && fields[0] == "unit" && fields[3] != "inactive":
 			h.States[fields[1]] = fields[3]
+		case len(fields) == 3 && fields[0] == "inactive":
+			h.Inactive[fields[1]] = fields[2] == "yes"
 		case len(fields) == 4 && fields[0] == "user" && fields[3] != "inactive":
 			if h.Users[fields[1]] == nil {
 				h.Users[fields[1]] = map[string]string{}

@@ -139,3 +139,8 @@ func (d definition) essential(section string) bool {
 	_, reloads := d.values[execReload]
 	return section != "Unit" && (section != "Service" || !reloads)
 }
+
+// isJob reports whether a service is inactive again when its start has succeeded.
+func (d definition) isJob() bool {
+	return slices.Contains(d.words("Service", "Type"), "oneshot") && !d.flag("Service", "RemainAfterExit", false)
+}

@@ -42,7 +42,9 @@ type File struct {
 type Host struct {
 	// States has the ActiveState of each unit that is not inactive.
 	States map[string]string
-	// Users has the same for each user whose service manager runs, without the units that the user's own files override.
+	// Inactive has the units that are known to be inactive, each with whether its conditions passed at its last start.
+	Inactive map[string]bool
+	// Users has the states for each user whose service manager runs, without the units that the user's own files override.
 	Users map[string]map[string]string
 	// UnreadUsers are those whose service manager did not answer.
 	UnreadUsers []string
@@ -72,7 +74,7 @@ type Prediction struct {
 	Systemd bool `json:"systemd,omitempty"`
 	// OnDemand are those of Stop that their socket starts again on the next connection.
 	OnDemand []string `json:"onDemand,omitempty"`
-	// Wanted don't run now and are started by a target: new units, changed ones and failed ones.
+	// Wanted don't run now and are pulled in by what the switch starts: new, changed, failed and stopped units.
 	Wanted []string `json:"wanted,omitempty"`
 	// Dependents are stopped or restarted by systemd, because they require one of Stop or Restart, or are part of it.
 	Dependents []string `json:"dependents,omitempty"`
@@ -257,18 +259,21 @@ func (p *predictor) stopAndStart(unit, file string, is definition) {
 	}
 }
 
-// wanted returns the units that starting the targets brings up. It leaves out those that every switch starts, such as an
-// unchanged one-shot service.
+// wanted returns the units that starting the targets and services brings up. It leaves out the unchanged jobs that every switch
+// runs again, and units whose conditions may fail.
 func (p *predictor) wanted(oldFstab, newFstab string) set {
-	old, all := p.before.pulledIn(p.targets), newMounts(oldFstab, newFstab)
-	for unit := range p.after.pulledIn(p.targets) {
+	started := setOf(append(p.start.without(), p.restart.without()...))
+	old, all := p.before.pulledIn(started), newMounts(oldFstab, newFstab)
+	for unit := range p.after.pulledIn(started) {
 		state := p.host.States[unit]
 		if (state != "" && state != "failed") || path.Ext(unit) == ".target" || !p.after.defines(p.after.fileOf(unit)) {
 			continue
 		}
 		was, _ := p.before.load(unit, p.before.fileOf(unit))
 		is, _ := p.after.load(unit, p.after.fileOf(unit))
-		if !old[unit] || state == "failed" || (needs(was, is) == restart && !is.conditional()) {
+		hasPassed, isInactive := p.host.Inactive[unit]
+		isStopped := isInactive && !is.isJob() && (hasPassed || !is.conditional())
+		if !old[unit] || state == "failed" || isStopped || (needs(was, is) == restart && !is.conditional()) {
 			all[unit] = true
 		}
 	}

@@ -117,7 +117,7 @@ func (m *Node) understand(script remotetest.Script, f *factLines, status *int, o
 	vars := Vars(script.Inputs)
 	toplevel := vars["toplevel"]
 	switch script.Programs[0] {
-	case ActivateScripts + "nologin.sh", "deploy/edited.sh":
+	case ActivateScripts + "nologin.sh", "deploy/edited.sh", "deploy/trouble.sh", ProbeScripts + "unstarted.sh":
 		return "", func() {}
 	case "deploy/revive.sh":
 		return "revive", m.revive

@@ -105,6 +105,8 @@ type Comparison struct {
 	Moves []Move
 	// Upgrades are those of all moves, and Brought those between the running system and the new one.
 	Upgrades, Brought []upgrade.Upgrade
+	// Each has every service of the Upgrades, which name a program only once. It is empty if one may have run before this deploy.
+	Each []upgrade.Candidate
 	// Leaving has each service that leaves the version which the host runs, except to return to its last good one.
 	Leaving []Leaving
 	// Services are the names of those in the running system and in the new one; nil if these were not read.
@@ -150,7 +152,19 @@ func (p *Plan) Compare(s Services) Comparison {
 	}
 	c.Brought = upgrade.Confirm(direct, s.HasFiles)
 	c.Upgrades = upgrade.Confirm(slices.Concat(direct, s.candidates(c.Moves)), s.HasFiles)
+	if slices.Equal(c.Moves, MovesTo(p.ToRun(), p.Host.Running)) {
+		c.Each = slices.DeleteFunc(direct, func(change upgrade.Candidate) bool { return !change.IsUpgrade(s.HasFiles) })
+	}
 	return c
+}
+
+// UpgradesWithout returns the upgrades that remain if some services have not run.
+func (c Comparison) UpgradesWithout(services []string) []upgrade.Upgrade {
+	if len(services) == 0 {
+		return c.Upgrades
+	}
+	hasNotRun := func(change upgrade.Candidate) bool { return slices.Contains(services, change.Service) }
+	return upgrade.Confirm(slices.DeleteFunc(slices.Clone(c.Each), hasNotRun), nil)
 }
 
 // UpgradeWarnings are what the operator should hear before the activation.

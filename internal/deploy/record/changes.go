@@ -19,6 +19,11 @@ func (r Outcome) changes() *report.Changes {
 		switch e := entry.event.(type) {
 		case Activated:
 			log := e.Run.Switch.Changes
+			// The log has only what the switch has asked for. systemd passes a stop on to other units, and skips a start if a condition fails.
+			c.Restarted = append(c.Restarted, e.Run.Host.Units.Names(func(u host.Unit) bool { return u.Restarted })...)
+			skipped := e.Run.Host.Units.Names(func(u host.Unit) bool { return u.Skipped && u.Active == "inactive" })
+			log.Stopped = slices.Concat(log.Stopped, log.Restarted)
+			log.Started = slices.DeleteFunc(slices.Concat(log.Started, log.Restarted), func(unit string) bool { return slices.Contains(skipped, unit) })
 			for _, unit := range log.Stopped {
 				// NixOS restarts most units by stopping them before the activation and starting them after it.
 				if slices.Contains(log.Started, unit) {
@@ -27,7 +32,6 @@ func (r Outcome) changes() *report.Changes {
 					c.Stopped = append(c.Stopped, unit)
 				}
 			}
-			c.Restarted = append(c.Restarted, log.Restarted...)
 			c.Reloaded = append(c.Reloaded, log.Reloaded...)
 			c.Started = append(c.Started, log.Started...)
 			c.NotRestarted = append(c.NotRestarted, log.NotRestarted...)

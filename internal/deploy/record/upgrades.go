@@ -2,6 +2,7 @@ package record
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
@@ -13,13 +14,35 @@ type Compared job.Comparison
 func (e Compared) update(k *job.Known)  { k.Comparison = job.Comparison(e) }
 func (Compared) assess(*Record) finding { return finding{} }
 
+// Unstarted are the upgraded services that have run no command since the activation began, by the host's word just before a rollback.
+type Unstarted []string
+
+func (Unstarted) assess(*Record) finding { return finding{} }
+
+// UpgradedServices returns those to ask the host about if a rollback is due, and the id of the activation. The services of a
+// container are left out, because the host's systemd doesn't know them.
+func (r Outcome) UpgradedServices() (id string, services []string) {
+	e, activated := last[Activated](r.Record)
+	if !activated || r.Last().BootID != e.From.BootID || r.wayBack(false).Stays() {
+		return "", nil
+	}
+	for _, change := range r.plan.Comparison.Each {
+		if !strings.Contains(change.Service, "/") {
+			services = append(services, change.Service)
+		}
+	}
+	return e.ID, services
+}
+
 // MayHaveMigrated says why "unless-upgraded", of the node or of a step, acts like false in this deploy; empty if it doesn't.
 func (r *Record) MayHaveMigrated() string {
+	unstarted, _ := last[Unstarted](r)
+	upgrades := r.plan.Comparison.UpgradesWithout(unstarted)
 	switch c := r.plan.Comparison; {
 	case !r.plan.KnowsUpgrades():
 		return "the systems were not checked for upgrades"
-	case len(c.Upgrades) > 0 && !r.downgradeHasFailed():
-		return "an upgrade may have migrated data: " + upgrade.List(c.Upgrades)
+	case len(upgrades) > 0 && !r.downgradeHasFailed():
+		return "an upgrade may have migrated data: " + upgrade.List(upgrades)
 	case c.Failure != "" && len(c.Moves) > 0:
 		return "the check for upgrades failed: " + c.Failure
 	case len(r.Profiles().returnable()) > 0:

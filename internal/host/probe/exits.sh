@@ -1,5 +1,5 @@
 # Tells a worker, which ends by design and is started again, from a daemon that no longer stays up. systemd calls neither a failure.
-# uses: journal.sh notes.sh
+# uses: journal.sh notes.sh quiet.sh
 
 # clean_exits SERVICE...: prints "UNIT KIND" for those whose last run ended by itself without a failure. Pass only services that
 # systemd has restarted or is about to. KIND is
@@ -19,6 +19,11 @@ clean_exits() {
     # shellcheck disable=SC2086 # a list of arguments
     entries=$(timeout 10 journalctl -q --since="@$since" $event_query _PID=1 "$@") || return 0 # a part would lack the latest crashes
     printf '%s\n' "$entries" | SINCE=$since UNPROVEN=$baseline_note ACCEPTED=$accepted_note awk "$read_events$judge_exits"
+    for unit; do
+        case $(printf '%s\n' "$entries" | UNIT=${unit#*=} awk "$read_events"'unit == ENVIRON["UNIT"] { last = event } END { print last }') in
+        '' | failure) quiet_exit "${unit#*=}" ;; # it may have restarted since without an entry
+        esac
+    done
 } 2>/dev/null
 
 # judge_exits is an awk program for clean_exits. For each unit it compares two times, in seconds:

@@ -55,6 +55,7 @@ func TestWorkersAndDaemons(t *testing.T) {
 	} {
 		scripttest.Each(t, tt.name, func(t *testing.T, h *scripttest.Host) {
 			h.StandIn("date", "echo 2000")
+			h.SetUnits(units{"a.service": ""})
 			h.StandIn("journalctl", scripttest.Print(journalOf(tt.story)))
 			if tt.noted != "" {
 				h.Write("/run/deploy-ssh/failed-before", "a.service SubState=running InvocationID="+tt.noted+"\n")

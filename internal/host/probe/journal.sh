@@ -1,6 +1,7 @@
 # Reads what systemd has logged about units.
 # global: restart_message stop_message failure_message job_failure_message - matches for journalctl
 # global: event_query read_events - the arguments for journalctl that export the events of units, and the awk rules that read them
+# global: read_properties - the awk rules that read the properties of units
 
 # systemd's messages about a unit, as fields of the journal; see sd-messages.h.
 restart_message=MESSAGE_ID=5eb03494b6584870a536b337290809b3
@@ -41,3 +42,9 @@ BEGIN {
     for (i = 1; i <= NF; i++) field[substr($i, 1, index($i, "=") - 1)] = substr($i, index($i, "=") + 1)
     unit = field["UNIT"]; run = field["INVOCATION_ID"]; event = events[substr(field["MESSAGE_ID"], 1, 4)]
 }'
+
+# read_properties begins an awk program that reads systemctl show. For each unit it fills the array is.
+# shellcheck disable=SC2016,SC2034 # awk's variables; not every program reads it
+read_properties='
+BEGIN { RS = ""; FS = "\n" }
+{ split("", is); for (i = 1; i <= NF; i++) is[substr($i, 1, index($i, "=") - 1)] = substr($i, index($i, "=") + 1) }'

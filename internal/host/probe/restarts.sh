@@ -65,7 +65,7 @@ restarts() {
     local unit
     set --
     for unit in $(
-        logged_units 5 "$restart_message"
+        logged_units 5 "$restart_message" "$failure_message"
         exec find /run/systemd/units -name 'invocation:*.service' ! -name '*:user*@*' ! -name '*:deploy-ssh-*' -mmin -0.2 -printf '%f\n' 2>/dev/null
     ); do
         unit=${unit#invocation:}

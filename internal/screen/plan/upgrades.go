@@ -33,10 +33,12 @@ func (p *page) noRollback(n report.Planned) {
 	switch {
 	case n.OnlyDowngrades:
 		p.line("rollback", "only if a downgraded service fails")
+	case n.KeepsUpgrade && len(n.RunsAlready) > 0:
+		p.line("rollback", "none if a unit fails, because an earlier deploy may have migrated data")
 	case n.KeepsUpgrade && slices.ContainsFunc(n.Upgrades, func(u upgrade.Upgrade) bool { return u.Downgrade }):
-		p.line("rollback", "none if a unit fails, because a service with data changes its version")
+		p.line("rollback", "none once a service with data has started in another version")
 	case n.KeepsUpgrade && len(n.Upgrades) > 0:
-		p.line("rollback", "none if a unit fails, because an upgrade may migrate data")
+		p.line("rollback", "none once an upgraded service has started: it may migrate data")
 	case n.KeepsUpgrade:
 		p.line("rollback", "only if the deploy finds no upgrade of a service with data")
 	case len(n.Upgrades) > 0:

@@ -4,6 +4,7 @@
 #   NAME.log  NAME.result              the output, and how the run ended
 #   NAME.wake                          a FIFO that is opened when the result is there, or to wake the run
 #   NAME.early                         NAME.sh of a run whose unit waits until it may begin
+#   NAME.before                        the time of its first switch by unit_clock, and then the units at that time
 #   NAME.began                         a link to the id of the run's process, once it may have changed the host
 #   NAME.good                          the activation went well, and the run is about to end
 #   NAME.refused                       why the run did not start

@@ -146,6 +146,7 @@ report_host() {
         [ "$name" != test ] || unit_changes
         [ "$name" != test ] || [ -z "$states" ] || failed_units 2>/dev/null >"$dir/left-failed" # for rerun.sh
         [ "$name" != test ] || say_repaired
+        [ "$name" != test ] || say_restarted "$dir/test.before"
         say_sshd "$name"
         [ "$name" != test ] || say_closed_ports "$dir/ports"
         case $name in test | back) say_stale ;; esac

@@ -1,6 +1,6 @@
 # Activates a system, for a deploy and for a rollback, and repairs what switch-to-configuration leaves undone.
 #
-# uses: lists.sh switch.sh
+# uses: early.sh lists.sh switch.sh
 # uses: host/probe/jobs.sh host/probe/stale.sh host/probe/steady.sh host/probe/systems.sh host/probe/units.sh host/probe/notes.sh
 # input: dir name toplevel - the deploy's folder, the run, and the system
 # global: link_before - what current_link printed before the last switch
@@ -9,16 +9,18 @@ progressed=no
 
 # activate_system: returns the status of the switch. Call note_sockets first, which may still run in the background.
 activate_system() {
-    local began
+    local began loaded
     wait
     unit_clock
     began=$at
+    [ $progressed = yes ] || printf '%s\n' "$began" "$states" 2>/dev/null >"$dir/$name.before"
     note_inputs "$began" 9>&-
     link_before=$(current_link)
     run_switch exec_switch test
     unit_clock
     amend_inputs "$at" 9>&-
-    if reload_was_refused "$began"; then plan_unloaded_units; fi
+    loaded=$(exec timeout 10 systemctl -P UnitsLoadTimestampMonotonic show 2>/dev/null)
+    if reload_was_refused "$began" "$loaded"; then plan_unloaded_units; else restart_early_starters "$began" "$loaded" 9>&-; fi
     restart_moved_sockets "$(cat "$dir/sockets")" "$began" 9>&-
     return "$switch_status"
 }
@@ -38,12 +40,10 @@ note_progress() {
     [ $progressed = yes ] || rm -f "$dir/$name.began"
 }
 
-# reload_was_refused TIME: whether systemd has not loaded the new system's units in an activation that began when unit_clock gave
-# TIME. An old systemd doesn't tell.
+# reload_was_refused TIME LOADED: whether systemd has not loaded the new system's units in an activation that began when unit_clock gave
+# TIME. An old systemd doesn't tell when it has LOADED them.
 reload_was_refused() {
-    local loaded
-    loaded=$(exec timeout 10 systemctl -P UnitsLoadTimestampMonotonic show 2>/dev/null)
-    [ -n "$loaded" ] && [ "${loaded%???}" -lt "$1" ] || return 1
+    [ -n "$2" ] && [ "${2%???}" -lt "$1" ] || return 1
     ! link_is_unchanged && leads_to /run/current-system "$toplevel"
 }
 
