@@ -22,8 +22,12 @@ type applyFlags struct {
 	fingerprint string
 }
 
-// errNeedsVerb ends a command line without a verb at another tool's map. Somebody who tries us must not deploy by accident.
-var errNeedsVerb = usageError{errors.New("the command is missing; to deploy from another tool's configuration, write deploy-ssh apply with these arguments")}
+// needsVerb ends a command line without a verb at another tool's map. Somebody who tries us must not deploy by accident.
+type needsVerb struct{ tool string }
+
+func (needsVerb) Error() string {
+	return "the command is missing; to deploy from another tool's configuration, write deploy-ssh apply with these arguments"
+}
 
 func (f *applyFlags) add(flags *pflag.FlagSet) {
 	f.mapFlags.add(flags, "print JSON lines instead of text")
@@ -130,7 +134,7 @@ func (f *applyFlags) apply(cmd *cobra.Command, p Process, args []string) (err er
 		// Scripts that name their nodes have always worked without a verb if the flake has an output `nodes`.
 		isOwnMap := m.Additions != "" && nodemap.WithAttribute(f.ref) == m.Additions && (f.nodes.All || len(f.on) > 0)
 		if f.withoutVerb && m.Tool != "" && !isOwnMap {
-			return errNeedsVerb
+			return usageError{needsVerb{m.Tool}}
 		}
 		return cmp.Or(f.checkGoalWord(p, m, a), f.checkFolder(p, m))
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/cli/pasted"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
@@ -54,24 +55,21 @@ func callAsGiven(p Process, flags *pflag.FlagSet, verb, ref string, nixArgs []st
 				c.Repeats = false
 			case name == "goal" && flags.Changed("dry-run"): // apply --goal build has no such flag
 				c.Verb = "build"
+			case name == "ask-password" && flags.Changed("ask-sudo-password") && value == "true":
+				add(name, "--ask-sudo-password")
 			case name == "password-fd" || name == "password-file" && once:
 				add("ask-password", "--ask-password")
 			case (name == "on" || name == "exclude") && slices.Contains(strings.Split(value, ","), "-"):
 				c.Retries = false
 			default:
-				add(name, flagWords(f, value)...)
+				add(name, pasted.FlagWords(f, value)...)
 			}
 		}
 	})
 	c.Retries = c.Retries && !flags.Changed("no-report")
 	c.Reaches = c.Reaches && !flags.Changed("combined")  // its node is not in the map
 	c.Reaches = c.Reaches && !flags.Changed("untrusted") // the other verbs would trust the map
-	// These can lead a node to another host or login, and may have been set for this one call.
-	for _, name := range []string{settings.KeyNodes, settings.KeyOverlay, settings.KeyConfig, settings.KeyUser, settings.KeyKey, pipeline.ColmenaConfig, "NIX_SSHOPTS"} {
-		if p.getenv(name) != "" && (name != "NIX_SSHOPTS" || flags.Changed("target-host")) {
-			c.Variables = append(c.Variables, name)
-		}
-	}
+	c.Assignments, c.Variables = pasted.Variables(p.getenv, flags.Changed("target-host"))
 	return c
 }
 
@@ -84,17 +82,6 @@ func plainNixArgs(args []string) bool {
 		}
 	}
 	return true
-}
-
-// flagWords are the arguments that give a flag this value.
-func flagWords(f *pflag.Flag, value string) []string {
-	switch f.NoOptDefVal {
-	case "":
-		return []string{"--" + f.Name, value}
-	case value:
-		return []string{"--" + f.Name}
-	}
-	return []string{"--" + f.Name + "=" + value}
 }
 
 // givenValues are the values that the command line gave a flag.

@@ -99,3 +99,37 @@ func TestSuggestedCommands(t *testing.T) {
 		}
 	}
 }
+
+// A command in a result must treat the host as the call has.
+func TestSuggestionsKeepHowAHostIsTreated(t *testing.T) {
+	callWith := func(line string, env ...string) advice.Call {
+		cmd, err := parse(strings.Fields(line))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return callOf(Process{Env: env}, cmd.Flags(), cmd.Name(), ".", nil)
+	}
+	after := func(call advice.Call, v verdict.Verdict, kind cause.Kind) string {
+		a := advice.For(advice.Case{Node: "db", Call: call, Decision: verdict.Decision{Verdict: v, Cause: cause.Cause{Kind: kind}}})
+		return a.Commands[len(a.Commands)-1].Line
+	}
+	optional := callWith("apply --no-report")
+	optional.Optional = []string{"db"}
+	for _, tt := range []struct{ got, want string }{
+		{after(callWith("apply db --target-host h", "NIX_SSHOPTS=-p 2222", "DEPLOY_SSH_USER=@ssh-config"), verdict.Unreachable, 0),
+			"DEPLOY_SSH_USER=@ssh-config NIX_SSHOPTS='-p 2222' deploy-ssh apply --target-host h --retry-failed"},
+		{after(callWith("apply --target-host h", "NIX_SSHOPTS=-J jump"), verdict.Unreachable, 0), "deploy-ssh apply --target-host h --retry-failed"},
+		{after(callWith("apply --ask-sudo-password --fast"), verdict.ElevationRefused, cause.PasswordWanted), "deploy-ssh apply --ask-sudo-password --retry-failed"},
+		{after(optional, verdict.Skipped, 0), "deploy-ssh apply db --no-report --skip-offline"},
+		{after(optional, verdict.Unknown, 0), "deploy-ssh apply db --no-report"},
+		{after(callWith("apply --no-report"), verdict.Unreachable, 0), "deploy-ssh apply db --no-report"},
+		{optional.DeployOnly([]string{"web", "db"}, "canary")[0].Line, "deploy-ssh apply --no-report --exclude canary"},
+		{callWith("plan --out p -F cfg --target-host h --skip-offline", "NIX_SSHOPTS=-p2").ApplyPlan("p"),
+			"NIX_SSHOPTS=-p2 deploy-ssh apply --skip-offline --ssh-config cfg --target-host h --plan p"},
+		{callWith("apply --on db --target-host db --sudo").Locally(), "run:\n  deploy-ssh apply --on db --sudo --local"},
+	} {
+		if tt.got != tt.want {
+			t.Errorf("\n got %s\nwant %s", tt.got, tt.want)
+		}
+	}
+}

@@ -174,7 +174,7 @@ flake that you don't trust, add --untrusted.`,
 			}
 			flags.withoutVerb = !cmd.Flags().Changed("plan")
 			err := apply.RunE(cmd, args)
-			if errors.Is(err, errNeedsVerb) && len(args) == 1 && onlyNixFlags(cmd.Flags()) {
+			if errors.As(err, new(needsVerb)) && len(args) == 1 && onlyNixFlags(cmd.Flags()) {
 				return overview(cmd.Context(), p, args[0], flags.nix)
 			}
 			return err

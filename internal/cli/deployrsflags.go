@@ -12,7 +12,10 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 )
 
-// addDeployRSFlags adds the flags of deploy-rs that set one of ours to a particular value. Like aliases they are hidden,
+// alwaysOn are the flags of nixos-rebuild and deploy-rs that ask for what we always do.
+var alwaysOn = []string{"fast", "no-reexec", "skip-checks"}
+
+// addDeployRSFlags adds [alwaysOn], and the flags of deploy-rs that set one of ours to a particular value. Like aliases they are hidden,
 // and the rest of the program sees only our flag.
 func addDeployRSFlags(root *cobra.Command) {
 	for _, cmd := range append([]*cobra.Command{root}, root.Commands()...) {
@@ -20,6 +23,11 @@ func addDeployRSFlags(root *cobra.Command) {
 		if own := flags.Lookup("goal"); own != nil && cmd.Name() != "plan" {
 			for _, goal := range []job.Goal{job.GoalTest, job.GoalBoot} {
 				addTranslated(flags, string(goal), "true", func(text string) error { return setGoal(own, goal, text) })
+			}
+		}
+		if flags.Lookup("goal") != nil {
+			for _, name := range alwaysOn {
+				addTranslated(flags, name, "true", func(string) error { return nil })
 			}
 		}
 		if !many(flags) {

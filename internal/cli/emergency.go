@@ -127,12 +127,13 @@ func (f *mapFlags) commandLine(p Process) string {
 		words = append(words, f.ref)
 	}
 	fromStdin := slices.Contains(strings.Split(strings.Join(slices.Concat(f.on, f.exclude), ","), ","), "-")
+	command := func() string { return strings.Join(append(call.Assignments, shell.Line(words...)), " ") }
 	keep := ""
 	if len(call.Variables) > 0 {
 		keep = "\nKeep " + strings.Join(call.Variables, ", ") + " set for this command."
 	}
 	if !call.Repeats || fromStdin {
-		return shell.Line(words...) + " …" + keep
+		return command() + " …" + keep
 	}
 	words = append(words, f.operands...)
 	for _, flag := range call.Flags {
@@ -141,5 +142,5 @@ func (f *mapFlags) commandLine(p Process) string {
 	if len(f.afterDash) > 0 {
 		words = slices.Concat(words, []string{"--"}, f.afterDash)
 	}
-	return shell.Line(words...) + keep
+	return command() + keep
 }

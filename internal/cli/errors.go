@@ -42,6 +42,9 @@ func hints(cmd *cobra.Command, err error) []string {
 	case errors.As(err, &refusal):
 		return refusalHints(refusal)
 	case errors.As(err, &usage), errors.As(err, new(pipeline.UsageError)):
+		if errors.As(err, new(nextStep)) || strings.Contains(err.Error(), "\n  ") { // it has a remedy, which must come last
+			return nil
+		}
 		return []string{helpOf(cmd, err) + " explains the command"}
 	case errors.Is(err, flake.ErrNoNodes):
 		return []string{"if the node map is in another output, name it, as in .#fleet"}

@@ -66,7 +66,7 @@ func flagError(cmd *cobra.Command, err error) error {
 		return usageError{fmt.Errorf("%w; %s", err, answer)}
 	}
 	if unknown.GetSpecifiedShortnames() != "" {
-		if rows := peers.Short(name); len(rows) == 1 && isCommand(rows[0]) {
+		if rows := peers.Short(name); len(rows) == 1 && rows[0].IsCommand() {
 			return usageError{foreignWord{fmt.Errorf("%w, which is --%s in %s", err, rows[0].Theirs, rows[0].Names()), rows[0]}}
 		}
 		if cmd.Name() == "logs" {
@@ -108,5 +108,9 @@ func withPlanFileHint(p Process, cmd *cobra.Command, err error) error {
 	if _, readErr := pipeline.ReadPlan(p.deployer(), word, time.Now()); readErr != nil {
 		return err
 	}
-	return nextStep{err, fmt.Sprintf("%q is a saved plan; to deploy it, use:\n  deploy-ssh apply --plan %s", word, shell.Line(word))}
+	line := "deploy-ssh apply --plan " + shell.Line(word)
+	if cmd.Flags().NFlag() > 0 || cmd.Flags().NArg() > 1 { // without them, such as --goal push, the command would do more
+		line += " …"
+	}
+	return nextStep{err, fmt.Sprintf("%q is a saved plan; to deploy it, use:\n  %s", word, line)}
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/cli/pasted"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
@@ -40,10 +42,10 @@ func misplaced(cmd *cobra.Command, a arguments, line []string) error {
 		switch word := f.words[0]; {
 		case f.Value.Type() == "bool" && len(nodes) > 0 && (word == "true" || word == "false") && !has(cmd, inspectsMap):
 			return fmt.Errorf("the value of --%s needs an equals sign: write --%[1]s=%s", f.Name, word)
-		case f.Name == "reboot" && f.value == f.NoOptDefVal && new(nodemap.Reboot).Set(word) == nil,
-			f.Name == "auto-rollback" && f.value == f.NoOptDefVal && word == nodemap.UnlessUpgraded,
-			f.Name == "trial-boot" && f.value == f.NoOptDefVal && new(nodemap.TrialMode).Set(word) == nil:
+		case f.value == f.NoOptDefVal && pasted.IsModeOf(f.Name, word):
 			return fmt.Errorf("the value of --%s needs an equals sign: write --%[1]s=%s", f.Name, word)
+		case f.Name == "sudo" && len(nodes) > 0 && !cmd.HasParent():
+			return errors.New("unlike in deploy-rs, --sudo takes no command; for doas or run0, write --elevate PROGRAM")
 		case f.Name == "keep-result" && f.value == f.NoOptDefVal && (len(nodes) > 0 || word == a.ref && nodemap.IsFlake(word) && word != "."):
 			return fmt.Errorf("if %q is the value of --keep-result, write --keep-result=%[1]s; if it is a node or a flake, put it before the flag", word)
 		case len(nodes) == 0 || has(cmd, inspectsMap) || has(cmd, takesOperands) || !cmd.HasParent():
@@ -60,6 +62,19 @@ type flagWithWords struct {
 	*pflag.Flag
 	value string
 	words []string
+}
+
+// mayLoseValue reports whether the word after the flag may be meant for it. A command with the flag elsewhere would hide that.
+func (f flagWithWords) mayLoseValue() bool {
+	switch word := f.words[0]; f.Name {
+	case "exclude", "replace":
+		return !isRef(word)
+	case "run":
+		return f.value == f.NoOptDefVal
+	case "keep-result":
+		return f.value == f.NoOptDefVal && word != "." && word != "apply" && !isGoal(word) && !strings.Contains(word, "#")
+	}
+	return false
 }
 
 // flagsWithWords returns the flags that arguments follow. It parses the line again, because pflag forgets the positions.

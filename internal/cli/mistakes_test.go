@@ -68,7 +68,8 @@ func TestCommandLineMistakes(t *testing.T) {
 		{".#nodes -x", "unknown shorthand flag: 'x'"},
 	} {
 		code, stdout, stderr := run(t, strings.Fields(tt.args)...)
-		if code != verdict.ExitUsage || stdout != "" || !strings.Contains(stderr, tt.want) || !strings.Contains(stderr, " --help") {
+		hasRemedy := strings.Contains(stderr, " --help") || strings.Contains(stderr, "\n  ")
+		if code != verdict.ExitUsage || stdout != "" || !strings.Contains(stderr, tt.want) || !hasRemedy {
 			t.Errorf("deploy-ssh %s: exit code %d, want %d and %s:\n%s", tt.args, code, verdict.ExitUsage, tt.want, stderr)
 		}
 	}

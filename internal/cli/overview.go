@@ -14,6 +14,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/peers"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -105,6 +106,10 @@ func (f *mapFlags) list(ctx context.Context, p Process) error {
 		return err
 	}
 	defer m.Close()
+	// This is how deploy-rs deploys every node, so a job that only lists them must not succeed.
+	if tool := m.Flake.Map.Tool; f.withoutVerb && tool == string(peers.DeployRS) && !p.interactive() {
+		return usageError{needsVerb{tool}}
+	}
 	unlisted := m.Flake.Unlisted(ctx)
 	if err := m.Flake.Systems(ctx, nil); err != nil { // none, and saves the map for the next command
 		return err

@@ -28,7 +28,7 @@ var flakesOfOthers = map[peers.Tool]string{
 }
 
 // offered matches a whole command on a line of its own.
-var offered = regexp.MustCompile(`(?m)^  (?:(nix flake update.*) && )?(?:(DEPLOY_SSH_\w+=.*) )?deploy-ssh (.*)$`)
+var offered = regexp.MustCompile(`(?m)^  (?:(nix flake update.*) && )?(?:([A-Z_]+=.*) )?deploy-ssh (.*)$`)
 
 // paste runs a command as a shell would, and returns all that it prints.
 func (f fleetOnPaper) paste(t *testing.T, variable, line string) (code int, output string) {
@@ -61,7 +61,7 @@ var hintCases = []hintCase{
 		`(?s)autoRollback +false.*confirmTimeout +2m0s.*substitute +true.*other.invalid port 2200`, "switch web", ""},
 	{peers.DeployRS, `.#db --magic-rollback false --fast-connection true --activation-timeout 600`,
 		`(?s)confirmTimeout +0s.*substitute +false.*switchTimeout +10m0s`, "switch db", ""},
-	{peers.DeployRS, `--targets .#web --dry-activate --debug-logs --log-dir logs --result-path links`, "", "dry-activate web", "--verbose --report logs --on web --goal dry-activate --keep-result=links"},
+	{peers.DeployRS, `--targets .#web --dry-activate --debug-logs --log-dir logs --result-path links`, "", "dry-activate web", "--verbose --report logs --goal dry-activate --keep-result=links"},
 	{peers.DeployRS, `.#web --interactive-sudo true`, "", "", "--ask-password"},
 	{peers.DeployRS, `.#web --interactive-sudo false --boot`, "", "boot web", ""},
 	{peers.DeployRS, `.#web`, "", "switch web", ""},
@@ -72,7 +72,7 @@ var hintCases = []hintCase{
 	{peers.Colmena, `apply-local --sudo --node web`, "", "", "--local --sudo --on web"},
 	{peers.NixosRebuild, `switch --flake .#web --target-host ann@h.invalid --use-remote-sudo --fast --no-reexec --no-build-nix --no-ssh-tty --upgrade --upgrade-all`,
 		`(?s)elevate +sudo.*h.invalid port 22 as ann`, "switch web", ""},
-	{peers.NixosRebuild, `test --flake .# --target-host db --log-format raw --diff --no-build-output --quiet --no-net`, `db port 22 as root`, "test db", "--no-progress --offline"},
+	{peers.NixosRebuild, `test --flake .# --target-host db --log-format raw --diff --no-build-output --quiet --no-net`, `db port 22 as \w+\n`, "test db", "--no-progress --offline"},
 	{peers.NixosRebuild, `boot -F .#web --target-host h.invalid --install-grub -c work`, `specialisation +work`, "boot web", "--install-bootloader"},
 	{peers.NixosRebuild, `switch --flake .#web --target-host h.invalid --dry-run`, "", "web", "plan "},
 	{peers.NixosRebuild, `switch --flake .#web --target-host h.invalid --rollback`, "", "switch web", "rollback "},
@@ -181,6 +181,53 @@ func TestTargetHostWithoutANode(t *testing.T) {
 		t.Errorf("the host needn't call itself db: %+v", m.Nodes)
 	}
 	f.says(t, "switch --flake .", 2, `\n  deploy-ssh switch --flake \. --local\n`)
+}
+
+// The logins of offered commands, as ssh would make them.
+func TestOffersKeepTheLogin(t *testing.T) {
+	tooltest.Slow(t)
+	t.Parallel()
+	f := newFleetOnPaper(t, flakesOfOthers[peers.NixosRebuild]+` // {
+		own = { web = node "web" // { ssh.user = "bob"; }; db = node "db" // { ssh.user = "bob"; elevate = "doas"; }; top = node "top"; }; }`)
+	config := filepath.Join(t.TempDir(), "config")
+	if err := os.WriteFile(config, []byte("User ann\nProxyCommand false\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	f.env = append(f.env, "XDG_CACHE_HOME="+t.TempDir(), "DEPLOY_SSH_CONFIG="+config)
+	_, said := f.paste(t, "NIX_SSHOPTS='-p 2222'", "switch --flake .#web --target-host h.invalid --build-host h.invalid --no-build-nix")
+	command := offered.FindStringSubmatch(said)
+	if command == nil {
+		t.Fatalf("no offer:\n%s", said)
+	}
+	if _, explained := f.paste(t, command[2], strings.Replace(command[3], "switch", "explain", 1)); !strings.Contains(explained, "h.invalid port 2222 as ann") {
+		t.Errorf("%s:\n%s", command[0], explained)
+	}
+	// Without a terminal, the question for the password shows who would use sudo.
+	for node, asks := range map[string]bool{"web": true, "db": true, "top": false} {
+		if _, said := f.paste(t, "", "exec .#own "+node+" --root --ask-sudo-password -- true"); strings.Contains(said, "asking for the password of bob") != asks {
+			t.Errorf("--ask-sudo-password for %s:\n%s", node, said)
+		}
+	}
+	if _, said := f.paste(t, "", "exec .#own web --root --ask-password -- true"); strings.Contains(said, "asking for the password") {
+		t.Errorf("--ask-password implies sudo:\n%s", said)
+	}
+}
+
+func TestRetryKeepsAHostOptional(t *testing.T) {
+	tooltest.Slow(t)
+	t.Parallel()
+	f := newFleetOnPaper(t, `{ nodes.laptop = node "laptop" // { optional = true; }; }`)
+	f.env = append(f.env, "XDG_CACHE_HOME="+t.TempDir(), "XDG_STATE_HOME="+t.TempDir(), "DEPLOY_SSH_CONFIG=/dev/null",
+		`DEPLOY_SSH_OVERLAY={"nodes":{"laptop":{"options":["ProxyCommand=sleep 9"]}}}`)
+	for _, tt := range []struct{ line, want string }{
+		{"apply", "skipped"},
+		{"apply --retry-failed", "skipped"},
+		{"apply laptop --retry-failed", "unreachable"},
+	} {
+		if _, said := f.paste(t, "", tt.line+" --connect-timeout 1s --json"); !strings.Contains(said, `"verdict":"`+tt.want+`"`) {
+			t.Errorf("%s: want %s:\n%s", tt.line, tt.want, said)
+		}
+	}
 }
 
 func TestSavedPlanKeepsItsGoal(t *testing.T) {

@@ -35,7 +35,7 @@ func TestFlagsOfOthers(t *testing.T) {
 		{"apply push --ask", "with --goal push"},
 		{"secrets --yes", "never asks"},
 		{"apply --tag eu", "--on @eu"},
-		{"-s .#web", "dropped --skip-checks: "},
+		{"-s .#web", "write:\n  deploy-ssh apply '.#web'\n"},
 		{"push .#nodes", "--goal push"},
 	} {
 		code, stdout, stderr := run(t, strings.Fields(tt.args)...)

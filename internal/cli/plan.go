@@ -17,7 +17,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen/plan"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -146,22 +145,11 @@ func (f *planFlags) plan(ctx context.Context, p Process) error {
 			say(p.Stderr, "writing the plan to %s: %v", f.out, err)
 			return exitCode(verdict.ExitFailed)
 		}
-		next, words := "to apply it", []string{f.out}
+		next := "to apply it"
 		if len(summary.Failed) > 0 {
 			next = "it has nodes that would fail, so fix them and plan again. To apply it as it is"
 		}
-		if f.targetHost != "" {
-			words = append(words, "--target-host", f.targetHost)
-		}
-		if f.nodes.ThisMachine {
-			words = append(words, "--local")
-		}
-		if f.sudo {
-			words = append(words, "--sudo")
-		} else if f.login.Elevate != nil {
-			words = append(words, "--elevate", f.set.Lookup("elevate").Value.String())
-		}
-		say(p.Stderr, "wrote the plan to %s; %s, run: deploy-ssh apply --plan %s", f.out, next, shell.Line(words...))
+		say(p.Stderr, "wrote the plan to %s; %s, run: %s", f.out, next, out.call.ApplyPlan(f.out))
 		return out.exit(code)
 	})
 }

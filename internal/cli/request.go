@@ -91,6 +91,7 @@ func (f *mapFlags) loginPart() pipeline.Login {
 		l.Passwords.Ask = askPassword
 	}
 	l.ElevateFlag = "--elevate"
+	l.SudoByDefault = f.passwords.ask && f.given("ask-sudo-password")
 	if f.sudo {
 		l.Elevate, l.ElevateFlag = nodemap.Elevation{{Program: nodemap.Sudo}}, "--sudo"
 	}

@@ -15,76 +15,68 @@ import (
 
 // suggestedLine returns the arguments of the command that an error suggests on a line of its own.
 func suggestedLine(stderr string) string {
-	_, line, _ := strings.Cut(stderr, "\n  deploy-ssh ")
-	line, _, _ = strings.Cut(line, "\n")
-	return strings.ReplaceAll(line, "'", "")
+	command := offered.FindStringSubmatch(stderr)
+	if command == nil {
+		return ""
+	}
+	return strings.ReplaceAll(command[3], "'", "")
 }
 
-func TestTranslation(t *testing.T) {
+// Package pasted has the table of offers. This is about how errors show them.
+func TestTheOfferIsTheLastLine(t *testing.T) {
 	for line, want := range map[string]string{
-		"test web1 db -p 2":                 "apply --goal test web1 db --parallel 2",
-		"test --flake .#web":                "apply --goal test --flake .#web",
-		"test --flake .":                    "apply --goal test --flake . --local",
-		"upload-keys --on @eu":              "secrets --on @eu",
-		"machines update web":               "apply .#clan web",
-		"machines list":                     "list .#clan",
-		"switch --rollback":                 "rollback --local",
-		"boot web --rollback":               "rollback --goal boot web",
-		"dry-build web":                     "build --dry-run web",
-		"apply build web --dry-run":         "build --dry-run web",
-		"apply switch web --dry-run":        "plan web",
-		"apply -f ops/hive.nix --on web":    "apply ops/hive.nix --on web",
-		"apply -f ops/flake.nix":            "apply ./ops",
-		"switch -A web":                     "switch web --local -- --file default.nix",
-		"plan -I nixpkgs=/src -- --refresh": "plan -- -I nixpkgs=/src --refresh",
-		"exec --file a.nix -- uptime":       "exec --nix-arg=--file --nix-arg=a.nix -- uptime",
-		"logs --file a.nix -f":              "logs --follow -- --file a.nix",
-
-		"switch --flake .#web --fast --target-host ann@h --ask-sudo-password -s -k": "switch --flake .#web --target-host ann@h --ask-password --substitute-on-destination --sudo -- --keep-going",
-		"--fast boot --flake -c work":                                                  "boot --flake /etc/nixos --specialisation work --local",
-		"dry-activate --flake .#":                                                      "apply --goal dry-activate --flake . --local",
-		"os switch . -H web --target-host ann@h -s work -d never":                      "switch . --target-host ann@h --specialisation work --on web --sudo",
-		"os boot -H web -n -a":                                                         "plan --on web --local --goal boot",
-		"apply test web --dry-run":                                                     "plan web --goal test",
-		"-sk .#web.system --auto-rollback false -- --impure":                           "apply .#web.system --keep-result --auto-rollback=false -- --impure",
-		"--targets .#a .#b --confirm-timeout 60 --magic-rollback true":                 "apply . --confirm-timeout 60s --on a,b",
-		".#a --confirm-timeout 60 --magic-rollback false":                              "apply .#a --confirm-timeout 0",
-		".#a --dry-activate --boot --magic-rollback true":                              "apply .#a --goal dry-activate",
-		".#a -k --remote-build --hostname h":                                           "apply .#a --build-on-target --target-host h",
-		".#a --groups eu us -s":                                                        "apply . --on a&@eu,a&@us",
-		"--skip-checks --groups eu us":                                                 "apply --groups eu,us",
-		"--color never apply --on @eu --nix-option substituters https://cache.invalid": "apply --on @eu --option substituters=https://cache.invalid",
-
-		"machines delete web":                     "",
-		"status web --rollback":                   "",
-		"switch web --rollback --dry-run":         "",
-		"--attr web":                              "",
-		"switch --flake . --attr web":             "",
-		"test web --option access-tokens secret":  "",
-		"switch web --rollback --password secret": "",
+		"test web1 db -p 2":                "deploy-ssh apply --goal test web1 db --parallel 2",
+		"switch web --no-build-nix":        "deploy-ssh switch web",
+		"switch --flake":                   "deploy-ssh switch --flake . --local",
+		"switch web --confirm-timeout 60":  "deploy-ssh switch web --confirm-timeout 60s",
+		"boot web --ask-password --no-net": "deploy-ssh boot web --ask-password --offline",
+		"--skip-checks":                    "deploy-ssh apply --max-failures 0",
+		"--targets .#b .#a":                "deploy-ssh apply '.#b' && deploy-ssh apply '.#a'",
+		"--untrusted":                      "deploy-ssh check --untrusted",
 	} {
 		code, _, errs := call(t, nil, strings.Fields(line)...)
-		if got := suggestedLine(errs); code != 2 || got != want || strings.Contains(errs, " …") != (want == "") {
-			t.Errorf("%s: exit code %d, suggests %q, want %q\n%s", line, code, got, want, errs)
+		if code != 2 || !strings.HasSuffix(errs, "\n  "+want+"\n") || strings.Contains(errs, "--help") {
+			t.Errorf("%s: exit code %d, want %s at the end:\n%s", line, code, want, errs)
+		}
+	}
+}
+
+func TestFlagsForWhatWeAlwaysDo(t *testing.T) {
+	for _, line := range []string{"switch web --fast", "boot web --no-reexec", "apply --skip-checks", "build --fast", "plan --no-reexec"} {
+		args := strings.Fields(line)
+		if err := Parse(args); err != nil {
+			t.Errorf("%s: %v", line, err)
+		}
+		if _, help, _ := call(t, nil, args[0], "--help", "all"); strings.Contains(help, args[len(args)-1]) {
+			t.Errorf("%s: help shows the flag", line)
+		}
+	}
+	for _, line := range []string{"switch web --no-build-nix", "apply -s", "status --fast"} {
+		if Parse(strings.Fields(line)) == nil {
+			t.Errorf("%s is accepted", line)
 		}
 	}
 }
 
 func TestNoSuggestionDoesMoreThanTheOriginal(t *testing.T) {
 	for line, want := range map[string]string{
-		"--targets .#a ../other#b":                  "one run deploys one flake",
-		".#a -s --profile-user ann":                 "--profile-user",
-		"switch web --fast --profile-name test":     "--profile-name",
-		"apply --tagged eu --fast":                  "--on @TAG",
-		"apply --fast --exclude db web":             "--fast",
-		"switch --fast --ask-password hunter2":      "takes no value",
-		"switch --fast --ask-password=hunter2":      "--fast",
-		"apply -auto-approve":                       "two dashes",
-		"web --skip-checks":                         "--skip-checks",
-		"switch web --fast --frobnicate":            "--fast",
-		"apply web --dry-run --retry-failed":        "--dry-run",
-		"switch -I nixos-config=c.nix --upgrade":    "unknown",
-		"switch --fast --flake https://a:b@h/x#web": "--fast",
+		"--targets .#a .#b --groups eu":               "for each target",
+		".#a -s --profile-user ann":                   "--profile-user",
+		".#a --sudo doas":                             "--elevate",
+		".#a --ssh-opts=-Lx":                          "no option for ssh's -L",
+		"switch web --no-net --profile-name test":     "--profile-name",
+		"apply --tagged eu --no-net":                  "--on @TAG",
+		"apply --no-net --exclude db web":             "--no-net",
+		"switch --no-net --ask-password hunter2":      "takes no value",
+		"switch --no-net --ask-password=hunter2":      "--no-net",
+		"apply -auto-approve":                         "two dashes",
+		"web --skip-checks":                           "not a command",
+		"switch web --no-net --frobnicate":            "--no-net",
+		"apply web --dry-run --retry-failed":          "--dry-run",
+		"switch -I nixos-config=c.nix --upgrade":      "unknown",
+		"switch --no-net --flake https://a:b@h/x#web": "--no-net",
+		"machines delete web":                         " …",
+		"test web --option access-tokens hunter2":     " …",
 	} {
 		code, _, errs := call(t, nil, strings.Fields(line)...)
 		if code != 2 || suggestedLine(errs) != "" || strings.Contains(errs, "hunter2") || !strings.Contains(errs, want) {
@@ -121,7 +113,7 @@ func TestSuggestionsForOtherToolsWork(t *testing.T) {
 		"apply keys --on web", "switch web --rollback", "switch web --dry-run",
 	}
 	for _, row := range peers.Table() {
-		isForFlakes := row.Kind == peers.Verb && !row.Shared && isCommand(row) && !regexp.MustCompile(`clan|--local|explain`).MatchString(row.Ours)
+		isForFlakes := row.Kind == peers.Verb && !row.Shared && row.IsCommand() && !regexp.MustCompile(`clan|--local|explain`).MatchString(row.Ours)
 		if isForFlakes {
 			lines = append(lines, row.Theirs+" web")
 		}

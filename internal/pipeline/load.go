@@ -55,6 +55,8 @@ type Loaded struct {
 	// notes are about the selection, and retried are the runs that decided it.
 	notes   []string
 	retried []history.Run
+	// unnamed are the nodes that only --retry-failed has selected by name.
+	unnamed []string
 	fetch   refusedFetch
 }
 
@@ -95,6 +97,9 @@ func (p *Pipeline) load(ctx context.Context) (err error) {
 	taken := p.Map.Taken()
 	for i, n := range p.Nodes {
 		p.Nodes[i].Taken, p.Nodes[i].MaySkip = taken.From(n), p.maySkip(n)
+		if p.Nodes[i].MaySkip {
+			p.Call.Optional = append(p.Call.Optional, n.Name)
+		}
 		if err := buildHere(ctx, &p.Nodes[i].Deploy); err != nil {
 			return err
 		}
@@ -255,6 +260,7 @@ func (p *Pipeline) completeSettings(m nodemap.Map) (_ nodemap.Map, err error) {
 		return m, fmt.Errorf("NIX_SSHOPTS: deploy-ssh doesn't support %s; put the setting in an ssh_config file and pass that with --ssh-config", cmp.Or(flags.Unknown, "-F"))
 	default:
 		layer("NIX_SSHOPTS", settings.Entry{SSH: nodemap.SSH{User: flags.User, Options: flags.Options}})
+		p.env.TargetOptions = flags.Options
 		layer("--target-host", settings.Entry{SSH: nodemap.SSH{Host: *p.Select.TargetHost}})
 	}
 	if cmp.Or(m.Tool, p.bypassed.tool) == "colmena" && p.SSHConfig == "" {
@@ -264,7 +270,13 @@ func (p *Pipeline) completeSettings(m nodemap.Map) (_ nodemap.Map, err error) {
 	}
 	p.env.Config = p.SSHConfig
 	p.env.NoSecrets = p.Job.NoSecrets || p.outsideMap // the secrets of an untrusted map are still listed among its uses
-	return settings.Complete(m, p.env)
+	m, err = settings.Complete(m, p.env)
+	for i, n := range m.Nodes {
+		if p.Login.SudoByDefault && n.Origins["elevate"] == "" && n.SSH.User != nodemap.Root {
+			m.Nodes[i].Elevate, n.Origins["elevate"] = nodemap.Elevation{{Program: nodemap.Sudo}}, "--ask-sudo-password"
+		}
+	}
+	return m, err
 }
 
 // inheritRollout completes the options of the rollout with the map's values.

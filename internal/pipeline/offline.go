@@ -18,7 +18,7 @@ func (p *Pipeline) maySkip(n nodemap.Node) bool {
 		return false
 	case p.Select.SkipOffline != nil:
 		return *p.Select.SkipOffline
-	case !n.Optional || n.Combined || n.Named:
+	case !n.Optional || n.Combined || n.Named && !slices.Contains(p.unnamed, n.Name):
 		return false
 	}
 	return !slices.Contains(history.Lasts(p.retried), history.Last{Node: n.Name, Verdict: verdict.Unreachable}) && p.Past.History.Lockout(n.Name).Verdict == ""

@@ -96,6 +96,8 @@ type Login struct {
 	// Elevate replaces the elevation of the selected nodes. ElevateFlag is the flag that has set it.
 	Elevate     nodemap.Elevation
 	ElevateFlag string
+	// SudoByDefault gives sudo to the nodes that have no elevation, and need one.
+	SudoByDefault bool
 	// Passwords gives those that have no source in the map. A run WithoutRoot reads none.
 	Passwords   vault.Operator
 	WithoutRoot bool

@@ -103,6 +103,9 @@ func (p *Pipeline) selectFailed(ctx context.Context, r *flake.Request, systems [
 		if slices.Contains(failed, n.Name) {
 			selectors = append(selectors, n.Selectors()...)
 		}
+		if !n.Named {
+			p.unnamed = append(p.unnamed, n.Name)
+		}
 	}
 	r.Include, r.Exclude, p.notes, p.retried = selectors, nil, notes, runs
 	return nil

@@ -263,7 +263,7 @@ func (p *Pipeline) noteOwnName() {
 		return
 	}
 	if n := p.Nodes[0]; !n.Local && n.Host == n.Name && local.This().HasNameOf(n) {
-		p.notes = append(p.notes, n.Name+" is this machine's name, but deploy-ssh logs in over SSH; to use sudo instead, add --local")
+		p.notes = append(p.notes, n.Name+" is this machine's name, but deploy-ssh logs in over SSH; to use sudo instead, "+p.Call.Locally())
 	}
 }
 

@@ -18,7 +18,7 @@ var layers = []struct {
 	{"values and decisions", true, "host nodemap verdict steps compare fleet/rollout flake/building"},
 	{"programs and hosts", false, "util/child util/nixtest flake remote ssh hostkeys closure secrets compare/storefiles host/probe " +
 		"steps/command steps/question steps/action profile/nixos/activate profile/nixos/trial"},
-	{"records", true, "report verdict/advice deploy/job deploy/record deploy/status pipeline/planfile"},
+	{"records", true, "report verdict/advice deploy/job deploy/record deploy/status pipeline/planfile cli/pasted"},
 	{"sessions and profiles", false, "host/session profile"},
 	{"one node", false, "deploy"},
 	{"the fleet", false, "fleet"},

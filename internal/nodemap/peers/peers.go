@@ -96,6 +96,9 @@ func (r Row) Names() string {
 	return strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1]
 }
 
+// IsCommand reports whether Ours is a whole command of deploy-ssh.
+func (r Row) IsCommand() bool { return strings.HasPrefix(r.Ours, "deploy-ssh ") }
+
 // Remedy ends an error about this row: it says what to write, or why there is no equivalent.
 func (r Row) Remedy() string {
 	switch {

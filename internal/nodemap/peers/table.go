@@ -81,7 +81,7 @@ var table = []Row{
 
 	{Kind: Flag, Tools: rebuild, Theirs: "use-remote-sudo", Ours: "--sudo", Shared: true},
 	{Kind: Flag, Tools: rebuild, Theirs: "elevate", Ours: "--elevate", Shared: true},
-	{Kind: Flag, Tools: rebuild, Theirs: "ask-sudo-password", Ours: "--ask-password", Note: askedOnce, Shared: true},
+	{Kind: Flag, Tools: rebuild, Theirs: "ask-sudo-password", Ours: "--sudo --ask-password", Note: askedOnce, Shared: true},
 	{Kind: Flag, Tools: rebuild, Theirs: "ask-elevate-password", Ours: "--ask-password", Note: askedOnce, Shared: true},
 	{Kind: Flag, Tools: rebuild, Theirs: "use-substitutes", Ours: "--substitute-on-destination", Note: "it is the default"},
 	{Kind: Flag, Tools: rebuild, Theirs: "flake", Ours: "--flake FLAKE#NODE", Note: "or give the flake and the nodes as arguments", Shared: true},
@@ -120,7 +120,7 @@ var table = []Row{
 	{Kind: Flag, Tools: colmenaWire, Theirs: "no-keys", Ours: "--no-secrets", Shared: true},
 	{Kind: Flag, Tools: colmena, Theirs: "no-build-on-target", How: Replace, Ours: "--build-on-target=false"},
 
-	{Kind: Flag, Tools: deployRS, Theirs: "targets", How: ByRule, Ours: "--on NAME,GLOB,@TAG", Note: "one run deploys one flake"},
+	{Kind: Flag, Tools: deployRS, Theirs: "targets", How: ByRule, Note: "to keep their order, run deploy-ssh apply for each target, and join the commands with &&"},
 	{Kind: Flag, Tools: []Tool{DeployRS, Nh}, Theirs: "hostname", HasValue: true, How: ByRule, Note: "name the node as an argument; to reach it at another address, add --target-host HOST"},
 	{Kind: Flag, Tools: deployRS, Theirs: "ssh-user", HasValue: true, How: ByRule, Ours: "--target-host USER@HOST", Note: "for several nodes, give each a user in DEPLOY_SSH_OVERLAY"},
 	{Kind: Flag, Tools: deployRS, Theirs: "profile-user", HasValue: true, Note: "it belongs in the profile's entry, as its user"},

@@ -36,6 +36,11 @@ func BuildHost(m nodemap.Map, env Environment, name string) (nodemap.Node, error
 	}
 	var n nodemap.Node
 	options, theirs := m.TheirBuildHost(name)
+	for _, target := range m.Nodes {
+		if target.Host == host && strings.HasPrefix(target.Origins["host"], "--target-host") && !theirs {
+			options = env.TargetOptions // at another port, the address may be another machine
+		}
+	}
 	if i := slices.IndexFunc(m.Nodes, func(n nodemap.Node) bool { return n.Name == host }); i >= 0 && !theirs {
 		if n = m.Nodes[i]; n.Refusal(false) != "" {
 			return n, fmt.Errorf("the build host %s: %s", host, n.Refusal(false))

@@ -123,6 +123,8 @@ type Environment struct {
 	Untrusted bool
 	// NoSecrets says that the run leaves secrets alone. A flag sets it.
 	NoSecrets bool
+	// TargetOptions are the ssh options of NIX_SSHOPTS, for the address of --target-host.
+	TargetOptions []string
 	// Maps are the node maps of the environment, each over the one before.
 	Maps []Map
 }

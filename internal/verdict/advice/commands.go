@@ -9,6 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // Call is how the program was called, as far as commands may repeat it. With the zero value no command calls the program.
@@ -21,8 +22,10 @@ type Call struct {
 	// Reaches says that other verbs find the same hosts with these arguments, and Repeats that the verb does the same
 	// again. Retries says that --retry-failed then selects the failed nodes.
 	Reaches, Repeats, Retries bool
-	// Variables name the settings that came from the environment.
-	Variables []string
+	// Assignments repeat settings that came from the environment, and Variables name those that may be secret.
+	Assignments, Variables []string
+	// Optional are the nodes that the run skips if their hosts are offline. A command that names one would require it.
+	Optional []string
 	// Bare, if not nil, reports whether a node's name can be an argument. Other nodes are selected with --on.
 	Bare func(node string) bool
 	// Caller is the command of a front-end that has made this call; people repeat that one.
@@ -87,7 +90,26 @@ func (c Call) line(verb, node string, more ...string) string {
 	} else if len(c.NixArgs) > 0 {
 		more = slices.Concat(more, []string{"--"}, c.NixArgs)
 	}
-	return cmp.Or(c.Program, "deploy-ssh") + " " + shell.Line(append(words, more...)...)
+	command := []string{cmp.Or(c.Program, "deploy-ssh"), shell.Line(append(words, more...)...)}
+	return strings.Join(slices.Concat(c.Assignments, command), " ")
+}
+
+// Locally ends a sentence with how to repeat the call on this machine, without ssh.
+func (c Call) Locally() string {
+	if !c.Repeats {
+		return "add --local"
+	}
+	return "run:\n  " + c.without("target-host", "all", "retry-failed").line(c.Verb, "", "--local")
+}
+
+// ApplyPlan is the command that deploys a saved plan, and treats its hosts as this call has.
+func (c Call) ApplyPlan(file string) string {
+	c.Ref = ""
+	line := c.only(slices.Concat(loginFlags, []string{"skip-offline"})...).line("apply", "", "--plan", file)
+	if c.Verb == "" { // some arguments may be secret
+		line += " …"
+	}
+	return line
 }
 
 // command makes a command for a case. Its line is empty if it would not do what it says.
@@ -117,6 +139,10 @@ func (c Case) repeat(purpose string, more ...string) report.Command {
 		which = nil // there is one node
 	case !call.Retries, call.selectsOnly(c.Node):
 		call, node, which = call.without("on", "exclude", "all"), cmp.Or(c.Selector, c.Node), nil
+		mayBeCutOff := c.Verdict == verdict.NoLogin || c.Verdict == verdict.Unknown
+		if slices.Contains(call.Optional, c.Node) && !mayBeCutOff {
+			call, which = call.without("skip-offline"), []string{"--skip-offline"}
+		}
 	}
 	return report.Command{Purpose: purpose, Line: call.line(call.Verb, node, append(which, more...)...)}
 }
@@ -126,6 +152,9 @@ func again(c Case) report.Command { return c.repeat(cmp.Or(c.retryPurpose, "agai
 func later(c Case) report.Command { return c.repeat("later") }
 
 func againAsking(c Case) report.Command {
+	if len(c.Call.only("ask-password").Flags) > 0 { // it may be --ask-sudo-password, which means more
+		return c.repeat("again")
+	}
 	c.Call = c.Call.without(passwordFlags...)
 	return c.repeat("again", "--ask-password")
 }

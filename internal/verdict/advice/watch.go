@@ -2,6 +2,7 @@ package advice
 
 import (
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -40,10 +41,12 @@ func (c Call) GoOnWithout(nodes []string) []report.Command {
 const mostNamed = 5
 
 // DeployOnly is the command that deploys the nodes behind a broken canary by name, so that the operator can pick the urgent ones.
-// It only excludes the canary if they are too many, or if the call has a selection, which names might widen.
+// It only excludes the canary if they are too many, if the call has a selection, which names might widen, or if a name would require an optional host.
 func (c Call) DeployOnly(nodes []string, canary string) []report.Command {
 	commands := c.GoOnWithout([]string{canary})
-	if len(commands) > 0 && len(nodes) <= mostNamed && len(c.only("on", "exclude", "retry-failed").Flags) == 0 {
+	hasSelection := len(c.only("on", "exclude", "retry-failed").Flags) > 0
+	hasOptional := slices.ContainsFunc(nodes, func(node string) bool { return slices.Contains(c.Optional, node) })
+	if len(commands) > 0 && len(nodes) <= mostNamed && !hasSelection && !hasOptional {
 		commands[0].Line = c.without("all").line(c.Verb, "", "--on", strings.Join(nodes, ","))
 	}
 	return commands

@@ -1,7 +1,7 @@
-package cli
+package pasted
 
 import (
-	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"regexp"
@@ -11,29 +11,35 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/peers"
 )
 
-// This file reads the flags of a command line that was written for another tool; see translate.go.
+// This file reads the flags of a line.
 
-// rebuildVerbs are the verbs of nixos-rebuild that we translate. The first four mean this machine, unless a flag names a host.
-var rebuildVerbs = []string{"switch", "boot", "test", "dry-activate", "build", "dry-build", "dry-run"}
+// rebuildVerbs are the verbs of nixos-rebuild that we translate. Its buildVerbs change no host.
+var (
+	buildVerbs   = []string{"build", "dry-build", "dry-run"}
+	rebuildVerbs = slices.Concat([]string{"switch", "boot", "test", "dry-activate"}, buildVerbs)
+)
 
-// parseForeign reads a command line with our flags and those of other tools. The tools disagree about short flags, so the
+// parse reads a command line with our flags and those of other tools. The tools disagree about short flags, so the
 // verb decides whose command it is. colmena has almost none, and counts as deploy-rs.
-func parseForeign(p Process) (*translation, error) {
-	if t, err := parseAs(peers.Nh, p); t.typedVerb() == "os" {
+func parse(line Line, ours Grammar) (*translation, error) {
+	args := ours.Join(joinValues(line.Args))
+	if t, _ := parseAs(peers.Nh, args, line, ours); t.typedVerb() == "os" {
+		os := slices.Index(args, "os")
+		t, err := parseAs(peers.Nh, slices.Delete(args, os, os+1), line, ours)
+		t.isForeign = true
 		return t, err
 	}
-	if t, err := parseAs(peers.NixosRebuild, p); slices.Contains(rebuildVerbs, t.typedVerb()) {
+	if t, err := parseAs(peers.NixosRebuild, args, line, ours); slices.Contains(rebuildVerbs, t.typedVerb()) {
 		return t, err
 	}
-	return parseAs(peers.DeployRS, p)
+	return parseAs(peers.DeployRS, args, line, ours)
 }
 
-// joinValues is [joinOptions] for other tools. It also attaches the values in --auto-rollback false, and gives a bare
-// --flake the meaning that it has in nixos-rebuild.
+// joinValues attaches the values in --auto-rollback false and --reboot never, and an empty one to a bare --flake.
 func joinValues(args []string) []string {
 	args = slices.Clone(args)
 	for i := 0; i < len(args) && args[i] != "--"; i++ {
@@ -42,20 +48,30 @@ func joinValues(args []string) []string {
 		case args[i] == "--nix-option" && i+2 < len(args):
 			args = slices.Replace(args, i, i+3, args[i]+"="+next+"="+args[i+2])
 		case args[i] == "--option" || args[i] == "--override-input":
-		case args[i] == "--flake" && strings.HasPrefix(next, "-"):
+		case (args[i] == "--flake" || args[i] == "-F") && strings.HasPrefix(next, "-"):
 			args[i] = "--flake="
-		case strings.HasPrefix(args[i], "--") && !strings.Contains(args[i], "=") && (next == "true" || next == "false"):
+		case strings.HasPrefix(args[i], "--") && !strings.Contains(args[i], "=") && (next == "true" || next == "false" || IsModeOf(args[i][2:], next)):
 			args = slices.Replace(args, i, i+2, args[i]+"="+next)
 		}
 	}
-	return joinOptions(args)
+	return args
 }
 
-func parseAs(tool peers.Tool, p Process) (*translation, error) {
-	args := joinValues(p.Args)
-	t := &translation{tool: tool, theirs: map[string][]string{}}
+// IsModeOf reports whether a word is a value of one of our flags that take their value only after an equals sign.
+func IsModeOf(flag, word string) bool {
+	switch flag {
+	case "reboot":
+		return new(nodemap.Reboot).Set(word) == nil
+	case "trial-boot":
+		return new(nodemap.TrialMode).Set(word) == nil
+	}
+	return (flag == "auto-rollback" || flag == "go-back") && word == nodemap.UnlessUpgraded
+}
+
+func parseAs(tool peers.Tool, args []string, line Line, ours Grammar) (*translation, error) {
+	t := &translation{Line: line, Grammar: ours, tool: tool, theirs: map[string][]string{}}
 	// cobra only finds the verb if it knows which of the flags before it have a value.
-	root, finder := Root(), Root()
+	root, finder := t.Root(), t.Root()
 	t.ours = root.Flags()
 	all, _ := t.allFlags(args)
 	finder.Flags().AddFlagSet(all)
@@ -73,6 +89,9 @@ func parseAs(tool peers.Tool, p Process) (*translation, error) {
 		if name, isLetter := longNames[f.Name]; isLetter {
 			f, t.isForeign = all.Lookup(name), true
 		}
+		if strings.HasPrefix(value, "--") && f.Name != "nix-arg" { // as after a variable that is not set
+			return errors.New("a flag lacks its value")
+		}
 		t.take(f, value)
 		return nil
 	})
@@ -85,31 +104,26 @@ func parseAs(tool peers.Tool, p Process) (*translation, error) {
 	}
 	withAll := &cobra.Command{Use: found.Name()}
 	withAll.Flags().AddFlagSet(all)
-	return t, cmp.Or(strayPassword(withAll, p), checkUnambiguous(withAll, args))
+	if t.IsAmbiguous(withAll, args) || lacksDash(all, args) {
+		return t, errors.New("a translation would decide what the user has left open")
+	}
+	return t, nil
 }
 
 // oneDash matches a word that may be a long flag with one dash, as OpenTofu has them, or a row of letters.
 var oneDash = regexp.MustCompile(`^-([a-z][a-z-]+)(=|$)`)
 
-// checkUnambiguous refuses a line whose translation would decide what the user has left open.
-func checkUnambiguous(cmd *cobra.Command, args []string) error {
-	for _, arg := range args {
-		if word := oneDash.FindStringSubmatch(arg); word != nil && (len(word[1]) > 3 || cmd.Flags().Lookup(word[1]) != nil) {
-			return fmt.Errorf("%s needs two dashes", arg)
-		}
-	}
-	for _, f := range flagsWithWords(cmd, args) {
-		if (f.Name == "exclude" || f.Name == "replace") && !isRef(f.words[0]) {
-			return fmt.Errorf("%q after --%s is ambiguous", f.words[0], f.Name)
-		}
-	}
-	return nil
+func lacksDash(flags *pflag.FlagSet, args []string) bool {
+	return slices.ContainsFunc(args, func(arg string) bool {
+		word := oneDash.FindStringSubmatch(arg)
+		return word != nil && (len(word[1]) > 3 || flags.Lookup(word[1]) != nil)
+	})
 }
 
 // allFlags returns our flags with those of other tools and of Nix. Each of their letters is a flag of its own, whose long
 // name is in longNames.
 func (t *translation) allFlags(args []string) (all *pflag.FlagSet, longNames map[string]string) {
-	all = unsorted()
+	all = pflag.NewFlagSet("", pflag.ContinueOnError)
 	all.SetOutput(io.Discard)
 	all.AddFlagSet(t.ours)
 	add := func(name, letter string, hasValue bool) {
@@ -127,12 +141,17 @@ func (t *translation) allFlags(args []string) (all *pflag.FlagSet, longNames map
 		}
 	}
 	for _, arg := range slices.Concat(args, []string{"--keep-going", "--keep-failed"}) {
-		if flag, _, _ := strings.Cut(arg, "="); strings.HasPrefix(flag, "--") && flake.IsNixFlag(flag) && flake.NixFlagValues(flag) < 2 {
-			add(flag[2:], "", flake.NixFlagValues(flag) == 1)
+		flag, _, _ := strings.Cut(arg, "=")
+		if values := t.NixValues(flag); strings.HasPrefix(flag, "--") && (values == 0 || values == 1) {
+			add(flag[2:], "", values == 1)
 		}
 	}
 	longNames = map[string]string{}
-	for letter, name := range peers.Letters(t.tool) {
+	letters := peers.Letters(t.tool)
+	if t.ours.Lookup("to") != nil { // as in nh os rollback
+		letters["t"] = "to"
+	}
+	for letter, name := range letters {
 		if long := all.Lookup(name); long != nil && all.ShorthandLookup(letter) == nil {
 			longNames[letter] = name
 			add(letter, letter, long.NoOptDefVal == "")
@@ -163,7 +182,7 @@ func (t *translation) take(f *pflag.Flag, value string) {
 	}
 	switch {
 	case !isTheirs:
-		t.nix = append(t.nix, flagWords(f, value)...)
+		t.nix = append(t.nix, FlagWords(f, value)...)
 	case row.How == peers.ByRule:
 		t.theirs[f.Name] = append(t.theirs[f.Name], value)
 	case row.How == peers.Drop:
@@ -182,26 +201,45 @@ func (t *translation) take(f *pflag.Flag, value string) {
 
 // takeOurs keeps a flag that we have too. Other tools give some of them other values.
 func (t *translation) takeOurs(f *pflag.Flag, value string) {
-	name := ownFlag(f).Name
+	name := t.Own(f).Name
 	row, _ := peers.Lookup(peers.Flag, f.Name)
 	t.isDeployRS = t.isDeployRS || slices.Equal(row.Tools, []peers.Tool{peers.DeployRS})
-	switch isFlake := strings.Contains(value, "#") || value == "."; {
+	t.isForeign = t.isForeign || f.Hidden && slices.Equal(row.Tools, []peers.Tool{peers.NixosRebuild})
+	switch {
+	case row.How == peers.Drop: // it asks for what we always do
+	case f.Name == "ask-sudo-password": // it means more than our name for it
+		t.add(FlagWords(f, value)...)
 	case (f.Name == "confirm-timeout" || f.Name == "activation-timeout") && wholeNumber.MatchString(value):
 		t.isForeign = true
 		t.add("--"+name, value+"s")
-	case name == "ssh-config" && isFlake && t.tool == peers.NixosRebuild: // its -F
+	case name == "ssh-config" && t.tool == peers.NixosRebuild && t.isFlake(value): // its -F
 		t.fixesRef = true
 		t.add("--flake", value)
-	case name == "flake" && value == "":
+	case name == "flake" && value == "": // as in nixos-rebuild
 		t.isForeign = true
-		t.add("--flake", "/etc/nixos")
-	case isGoal(name) && value == "true" && t.ours.Lookup("goal") != nil: // deploy-rs's --boot
+		t.add("--flake", nodemap.DefaultFlake)
+	case (name == "boot" || name == "test") && value == "true" && t.ours.Lookup("goal") != nil: // as in deploy-rs
 		t.add("--goal", name)
 	default:
 		t.isForeign = t.isForeign || name == "auto-rollback"
-		t.add(flagWords(&pflag.Flag{Name: name, NoOptDefVal: f.NoOptDefVal}, value)...)
+		t.add(FlagWords(&pflag.Flag{Name: name, NoOptDefVal: f.NoOptDefVal}, value)...)
 	}
-	t.needsSudo = t.needsSudo || f.Name == "ask-sudo-password"
+}
+
+func (t *translation) isFlake(word string) bool {
+	_, err := t.ReadFile(word + "/flake.nix")
+	return err == nil || word == "." || strings.Contains(word, "#")
+}
+
+// FlagWords are the arguments that give a flag this value.
+func FlagWords(f *pflag.Flag, value string) []string {
+	switch f.NoOptDefVal {
+	case "":
+		return []string{"--" + f.Name, value}
+	case value:
+		return []string{"--" + f.Name}
+	}
+	return []string{"--" + f.Name + "=" + value}
 }
 
 // flagName is the name of the flag in some words, such as reboot for --reboot=needed.
@@ -242,7 +280,7 @@ func (t *translation) their(names ...string) (value string) {
 }
 
 func (t *translation) drop(flag, why string) {
-	t.dropped = append(t.dropped, fmt.Sprintf("dropped %s: %s", flag, why))
+	t.notes = append(t.notes, fmt.Sprintf("dropped %s: %s", flag, why))
 }
 
 // reconcile settles the flags whose meaning depends on others.
@@ -270,10 +308,5 @@ func (t *translation) reconcile() {
 	if t.hasAny("keep-result") && t.hasAny("build-on-target", "build-host") && t.valueOf("build-on-target") != "--build-on-target=false" {
 		t.remove("keep-result")
 		t.drop("--keep-result", "the systems are built on other machines")
-	}
-	user, _, hasUser := strings.Cut(t.valueOf("target-host"), "@")
-	elevatesByItself := t.tool == peers.Nh && hasUser && user != "root"
-	if (t.needsSudo || elevatesByItself) && !t.hasAny("sudo", "elevate") {
-		t.add("--sudo")
 	}
 }
