@@ -81,7 +81,7 @@ func TestUsage(t *testing.T) {
 		{args: []string{".#nodes", "--combined", "--retry-failed"}, code: 2, err: []string{"--combined can't be used with --retry-failed"}},
 		{args: []string{"check", ".#nodes", "web", "--combined"}, code: 2, err: []string{"--combined can't be used with a selection"}},
 		{args: []string{".#nodes", "--report", "x", "--no-report"}, code: 2, err: []string{"--report and --no-report"}},
-		{args: []string{".#nodes", "--retry-failed"}, env: []string{"XDG_STATE_HOME=/nowhere"}, code: 2, err: []string{"/nowhere/deploy-ssh has no report of an earlier apply of this map"}},
+		{args: []string{".#nodes", "--retry-failed"}, env: []string{"XDG_STATE_HOME=" + t.TempDir()}, code: 2, err: []string{"/deploy-ssh has no report of an earlier apply of this map"}},
 		{args: []string{".#nodes", "--retry-failed"}, code: 2, err: []string{"a directory with --report DIR"}},
 		{args: []string{"plan", "git+https://me:t0ps@git.example/fleet#nodes", "--out", "p"}, code: 2, err: []string{"--out p: the flake reference contains a password or token"}},
 		{args: []string{"plan", "--help", "all"}, out: []string{"--out FILE", "--dry-activate", "--no-build", "apply --plan fleet.plan", "130"}},

@@ -109,7 +109,7 @@ func withPlanFileHint(p Process, cmd *cobra.Command, err error) error {
 		return err
 	}
 	line := "deploy-ssh apply --plan " + shell.Line(word)
-	if cmd.Flags().NFlag() > 0 || cmd.Flags().NArg() > 1 { // without them, such as --goal push, the command would do more
+	if len(p.Args) > 2 { // without the others, such as --goal push, the command would do more
 		line += " …"
 	}
 	return nextStep{err, fmt.Sprintf("%q is a saved plan; to deploy it, use:\n  %s", word, line)}

@@ -34,6 +34,7 @@ func TestPlanFileAsAnArgument(t *testing.T) {
 	for _, file := range []string{"fleet.plan", "./fleet.plan"} {
 		f.says(t, "apply "+file, 2, "\n  deploy-ssh apply --plan "+file+"\n")
 	}
+	f.says(t, "apply fleet.plan --goal push", 2, "--plan fleet.plan …\n")
 	if _, _, errs, _ := f.run(t, nil, "apply flake.nix"); strings.Contains(errs, "saved plan") {
 		t.Error(errs)
 	}

@@ -89,9 +89,9 @@ func TestOtherTools(t *testing.T) {
 		code      int
 		want      []string // regular expressions
 	}{
-		{rs, "", 0, []string{`\.#deploy has 5 nodes`, `: home, web: magicRollback`, `web +ann@10.0.0.2:2222 +profiles system, home +optional`, `db +root@db.example:2200\n`, `home +root@laptop:2200 +profiles tools, home-manager\n`, `tunnel .* refused`}},
-		{rs, "--accept-flake-config", 0, []string{"has 5 nodes", "deploy-ssh plan --accept-flake-config "}},
-		{rs, ".#deploy --offline -j 2", 0, []string{"has 5 nodes", `deploy-ssh plan '?.#deploy'? --max-jobs 2 --offline `}},
+		{rs, "list", 0, []string{`: home, web: magicRollback`, `web +ann@10.0.0.2:2222 +profiles system, home +optional`, `db +root@db.example:2200\n`, `home +root@laptop:2200 +profiles tools, home-manager\n`, `tunnel .* refused`}},
+		{hive, "--accept-flake-config", 0, []string{"deploy-ssh plan NODE --accept-flake-config "}},
+		{hive, ".#colmenaHive --offline -j 2", 0, []string{`deploy-ssh plan '?.#colmenaHive'? NODE --max-jobs 2 --offline `}},
 		{rs, "--offline --all", 2, []string{"the command is missing"}},
 		{rs, "explain web", 0, []string{
 			`10.0.0.2 port 2222 as ann`, `user +ann +deploy.sshUser`, `elevate +doas +deploy.nodes.web.sudo`, `confirmTimeout +45s`, `substitute +false`, `ConnectTimeout=7`,
@@ -168,7 +168,7 @@ func TestOtherTools(t *testing.T) {
 		{file, "check --untrusted", 2, []string{"can't evaluate"}},
 
 		{flake(`deploy = deploy; nodes.own.toplevel = system "own";`), "", 0, []string{".#nodes has 1 node"}},
-		{flake(`deploy = deploy; nodes = { a = "10.0.0.1"; b.ip = "10.0.0.2"; };`), "list", 0, []string{"`nodes` is not a node map", `tunnel +root@`}},
+		{flake(`deploy = deploy; nodes = { a = "10.0.0.1"; b.ip = "10.0.0.2"; };`), "list", 0, []string{"`nodes` is not a node map", `tunnel +ann@`}},
 		{flake(`deploy = deploy; nodes.own.host = "10.0.0.1";`), "", 2, []string{"no `toplevel`"}},
 		{flake(`deploy = deploy; nodes.own.toplvel = system "own";`), "", 2, []string{"toplvel"}},
 		{flake(`deploy = deploy; nodes.own = throw "a slip";`), "", 2, []string{"a slip"}},

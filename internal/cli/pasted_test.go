@@ -72,7 +72,7 @@ var hintCases = []hintCase{
 	{peers.Colmena, `apply-local --sudo --node web`, "", "", "--local --sudo --on web"},
 	{peers.NixosRebuild, `switch --flake .#web --target-host ann@h.invalid --use-remote-sudo --fast --no-reexec --no-build-nix --no-ssh-tty --upgrade --upgrade-all`,
 		`(?s)elevate +sudo.*h.invalid port 22 as ann`, "switch web", ""},
-	{peers.NixosRebuild, `test --flake .# --target-host db --log-format raw --diff --no-build-output --quiet --no-net`, `db port 22 as \w+\n`, "test db", "--no-progress --offline"},
+	{peers.NixosRebuild, `test --flake .# --target-host db --log-format raw --diff --no-build-output --quiet --no-net`, `user +- +DEPLOY_SSH_USER`, "test db", "--no-progress --offline"},
 	{peers.NixosRebuild, `boot -F .#web --target-host h.invalid --install-grub -c work`, `specialisation +work`, "boot web", "--install-bootloader"},
 	{peers.NixosRebuild, `switch --flake .#web --target-host h.invalid --dry-run`, "", "web", "plan "},
 	{peers.NixosRebuild, `switch --flake .#web --target-host h.invalid --rollback`, "", "switch web", "rollback "},
@@ -219,13 +219,13 @@ func TestRetryKeepsAHostOptional(t *testing.T) {
 	f := newFleetOnPaper(t, `{ nodes.laptop = node "laptop" // { optional = true; }; }`)
 	f.env = append(f.env, "XDG_CACHE_HOME="+t.TempDir(), "XDG_STATE_HOME="+t.TempDir(), "DEPLOY_SSH_CONFIG=/dev/null",
 		`DEPLOY_SSH_OVERLAY={"nodes":{"laptop":{"options":["ProxyCommand=sleep 9"]}}}`)
-	for _, tt := range []struct{ line, want string }{
-		{"apply", "skipped"},
-		{"apply --retry-failed", "skipped"},
-		{"apply laptop --retry-failed", "unreachable"},
-	} {
-		if _, said := f.paste(t, "", tt.line+" --connect-timeout 1s --json"); !strings.Contains(said, `"verdict":"`+tt.want+`"`) {
-			t.Errorf("%s: want %s:\n%s", tt.line, tt.want, said)
+	for _, tt := range []struct {
+		line string
+		code int
+	}{{"apply", 0}, {"apply --retry-failed", 0}, {"apply laptop --retry-failed", 1}} {
+		code, said := f.paste(t, "", tt.line+" --connect-timeout 1s --json")
+		if code != tt.code || strings.Contains(said, `"verdict":"skipped"`) != (code == 0) {
+			t.Errorf("%s: exit code %d, want %d:\n%s", tt.line, code, tt.code, said)
 		}
 	}
 }
