@@ -21,23 +21,31 @@ const upgradesFlake = `{
         echo $schema >schema
         [ "$SETTING" = good ]
       '';
-      node = version: setting: [ {
+      # A nightly job on the shop's data. With a delay of 0, its ExecStartPre runs at once and stops it.
+      job = delay: {
+        "export.timer" = { wantedBy = [ "multi-user.target" ]; text = "[Timer]\nOnActiveSec=${delay}\nAccuracySec=1ms\n"; };
+        "export.service".text = "[Service]\nType=oneshot\nLogLevelMax=alert\nReadWritePaths=/var/lib/shop\nExecStartPre=/bin/false\nExecStart=/bin/sh ${builtins.toFile "export-1.0" "ls"}\n";
+      };
+      node = nodeWith { };
+      nodeWith = more: version: setting: [ {
         name = "web";
         deploy = { autoRollback = "unless-upgraded"; settleTime = "0s"; };
         before = [ { name = "backup"; onUpgrade = [ "shop" ]; run = "cat /var/lib/shop/schema >>/var/lib/backups"; } ];
         toplevel = mkToplevel {
           name = "web";
           etc.${if setting == "no-disk" then "fstab" else null} = "/dev/disk/by-label/backup /srv/backup ext4 defaults 0 2\n";
-          units."shop.service" = {
+          units = more // { "shop.service" = {
             wantedBy = [ "multi-user.target" ];
             text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nStateDirectory=shop\nEnvironment=SETTING=${setting}\nExecStart=/bin/sh ${shop version}\n";
-          };
+          }; };
         };
       } ];
     in {
       first = mkToplevel { name = "first"; };
       good = node "1.0" "good";
       typo = node "1.0" "typo";
+      nightly = nodeWith (job "12h") "1.0" "typo";
+      atOnce = nodeWith (job "0") "1.0" "typo";
       routine = node "1.1" "good";
       upgrade = node "2.0" "typo";
       attempt = node "2.0" "wrong";
@@ -59,6 +67,14 @@ func TestTyposRollBackAndUpgradesStay(t *testing.T) {
 	run(0, "deploy-ssh apply .#good")
 	run(1, "deploy-ssh apply .#typo", "web +rolled back")
 	web(0, "systemctl is-active shop && grep -x 1 shop/schema")
+
+	t.Log("a program that has not run has migrated nothing")
+	run(0, "deploy-ssh plan .#nightly", "upgrades +export 1.0", "rollback +none once an upgraded service has started")
+	run(1, "deploy-ssh apply .#nightly", "web +rolled back")
+	if tooltest.IsWeekly(t) {
+		run(4, "deploy-ssh apply .#atOnce --json", "an upgrade may have migrated data: export 1.0")
+		run(0, "deploy-ssh apply .#good")
+	}
 
 	t.Log("an upgrade stays, also with an old system that only the host has")
 	running := strings.TrimSpace(web(0, "readlink /run/current-system"))

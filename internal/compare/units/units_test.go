@@ -108,3 +108,31 @@ func TestAnInterruptedSwitchIsFinished(t *testing.T) {
 		t.Error(diff)
 	}
 }
+
+func TestStoppedUnitsStartAgain(t *testing.T) {
+	const (
+		wanted      = " | multi-user.target.wants/a.service"
+		conditional = "a.service: [Unit]; ConditionPathExists=/x" + wanted
+	)
+	for _, tt := range []struct {
+		name, files, unit string
+		hasPassed, want   bool
+	}{
+		{"a service", "a.service" + wanted, "a.service", true, true},
+		{"one that has never started", "a.service" + wanted, "a.service", false, true},
+		{"a timer", "a.timer | multi-user.target.wants/a.timer", "a.timer", true, true},
+		{"one that a wanted service requires", "b.service | a.service: [Unit]; Requires=b.service" + wanted, "b.service", true, true},
+		{"a job that stays active", "a.service: [Service]; Type=oneshot; RemainAfterExit=true" + wanted, "a.service", true, true},
+		{"its condition has passed", conditional, "a.service", true, true},
+		{"its condition has failed", conditional, "a.service", false, false},
+		{"a job that every switch runs", "a.service: [Service]; Type=oneshot" + wanted, "a.service", true, false},
+		{"nothing wants it", "a.service", "a.service", true, false},
+		{"it is masked", "a.service: masked" + wanted, "a.service", true, false},
+	} {
+		s := system(strings.Split(tt.files, " | ")...)
+		h := Host{States: map[string]string{"multi-user.target": "active"}, Inactive: map[string]bool{tt.unit: tt.hasPassed}}
+		if got := Predict(s, s, h).Wanted; (strings.Join(got, " ") == tt.unit) != tt.want {
+			t.Errorf("%s: the switch would start %q", tt.name, got)
+		}
+	}
+}

@@ -73,3 +73,17 @@ func TestEachChangeIsListedOnce(t *testing.T) {
 		t.Errorf("a secret that could not be removed is listed: %q", got)
 	}
 }
+
+func TestChangesFollowTheHost(t *testing.T) {
+	old, now := on("/old", "/old"), on(wanted, wanted)
+	now.Units = host.Units{
+		{Name: "db.service", Restarted: true}, {Name: "on-demand.service", Restarted: true},
+		{Name: "skipped.service", Active: "inactive", Skipped: true},
+	}
+	e := activation(old, now)
+	e.Run.Switch.Changes = verdict.Changes{Stopped: []string{"on-demand.service", "skipped.service"}, Started: []string{"skipped.service"}}
+	want := &report.Changes{Restarted: []string{"db.service", "on-demand.service"}, Stopped: []string{"skipped.service"}}
+	if diff := cmp.Diff(want, Judge(after(nodemap.Node{}, probed(old), e, Over{}), advice.Call{}).Changes); diff != "" {
+		t.Errorf("-want +got:\n%s", diff)
+	}
+}

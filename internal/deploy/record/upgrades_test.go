@@ -59,6 +59,40 @@ func TestRollbackUnlessUpgraded(t *testing.T) {
 	}.run(t, autoRollback, limited(true))
 }
 
+func TestProgramsThatHaveNotRun(t *testing.T) {
+	shop := upgrade.Upgrade{Program: "shop", Before: "1", After: "2"}
+	// Several services get the new shop, and the list of upgrades names only the first.
+	upgrades := func(services ...string) move {
+		return all(probe, func(w *world) {
+			e := record.Compared{Moves: w.r.Plan().UpgradeMoves()}
+			for _, service := range services {
+				c := upgrade.Candidate{Upgrade: shop, KeepsData: true}
+				c.Service = service
+				e.Each = append(e.Each, c)
+			}
+			e.Upgrades = upgrade.Confirm(e.Each, nil)
+			w.add(e)
+		})
+	}
+	asks := question("asks about", func(w *world) string {
+		_, services := w.r.Outcome().UpgradedServices()
+		return strings.Join(services, " ")
+	})
+	unstarted := func(services ...string) move { return then(record.Unstarted(services)) }
+	downgrade := shop.Reversed()
+	downgrade.Service = "job"
+	rolledBack := all(rollBack(appWorks), over, then(record.Downgrades{Made: []upgrade.Upgrade{downgrade}}))
+	unlessUpgraded := func(w *world) { w.node.Deploy.UnlessUpgraded = new(true) }
+	situations{
+		"none has run":           {upgrades("job", "web"), activate(appFails), asks("job web"), unstarted("job", "web"), rollsBack(oldSystem), rolledBack, omits("downgrades")},
+		"one has run":            {upgrades("job", "web"), activate(appFails), unstarted("job"), rollsBack("nothing"), rolledBack, says("this downgrades")},
+		"all have run":           {upgrades("job"), activate(appFails), unstarted(), rollsBack("nothing")},
+		"no answer":              {upgrades("job"), activate(appFails), rollsBack("nothing")},
+		"a healthy deploy":       {upgrades("job"), activate(), asks("")},
+		"a container's services": {upgrades("job", "container@db/job"), activate(appFails), asks("job"), unstarted("job"), rollsBack("nothing")},
+	}.run(t, autoRollback, unlessUpgraded)
+}
+
 func TestBootEntryOfAFailedUpgrade(t *testing.T) {
 	safe := afterwards("the entry is safe", func(r *record.Record) bool { return r.Outcome().EntryObstacle() == "" })
 	broken := afterwards("broken units", func(r *record.Record) string { return strings.Join(r.Outcome().BrokenUnits(), " ") })

@@ -28,3 +28,20 @@ func TestUnitsThatStartedAfterAll(t *testing.T) {
 		}},
 	})
 }
+
+func TestUnitsThatHaveRestarted(t *testing.T) {
+	const active = " ActiveState=active SubState=running InvocationID="
+	now := func(line string) string { return "states='" + line + "'; say_restarted /run/before" }
+	before := "900\ndb.service" + active + "1\nuser@0.service" + active + "1\njob.service ActiveState=activating InvocationID=1\n"
+	check(t, "started.sh", example{files: tree{"/run/before": before}}, []example{
+		{name: "another start", call: now("db.service" + active + "2"), want: "restarted db.service"},
+		{name: "the same start", call: now("db.service" + active + "1")},
+		{name: "it is down", call: now("db.service ActiveState=inactive InvocationID=2")},
+		{name: "systemd has restarted it", call: now("db.service" + active + "2 NRestarts=1")},
+		{name: "a timer has started it", call: now("db.service" + active + "2 TriggeredBy=db.timer")},
+		{name: "a user has logged in again", call: now("user@0.service" + active + "2")},
+		{name: "it was not active", call: now("job.service" + active + "2")},
+		{name: "a new unit", call: now("new.service" + active + "2")},
+		{name: "no switch has begun", files: tree{"/run/before": absent}, call: now("db.service" + active + "2")},
+	})
+}

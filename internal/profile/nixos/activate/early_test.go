@@ -1,0 +1,43 @@
+package activate
+
+import (
+	"fmt"
+	"testing"
+)
+
+// The switch begins at second 1000, and reloads systemd at second 1005.
+func TestServicesThatStartBeforeTheReload(t *testing.T) {
+	const stops = "echo stopping the following units: app.service, app.socket"
+	// systemd answers for a service that has started at this second, and that a restart or a stop changes.
+	systemd := func(state string, second int, more ...string) lines {
+		show := fmt.Sprintf(`s=%d; [ ! -e /run/again ] || s=1009; printf 'Id=app.service\nActiveState=%s\nInactiveExitTimestampMonotonic=%%s000000\n' $s`, second, state)
+		return append(more, "-P UnitsLoad*", "echo 1005000000", "*=Id,ActiveState,InactiveExit* show -- app.service", show,
+			"restart *", ": >/run/again", "stop *", ": >/run/again")
+	}
+	reactivated := func(second string) lines { return lines{"* sysinit-reactivation.target", "echo " + second + "000000"} }
+	app := files{newSystem + unitFiles + "app.service": "new"}
+	const starts = `mkdir -p /run/systemd/units; touch -d tomorrow /run/systemd/units/invocation:app.service`
+	changesTo := func(text string) files {
+		return files{oldSystem + unitFiles + "app.service": "old", newSystem + unitFiles + "app.service": text, unitFiles + "app.service": text}
+	}
+	once, again := lines{"new test"}, lines{"new test", "restart app.service"}
+	runCases(t, runOf(Test), []scriptCase{
+		{name: "a timer's job has started it", before: app, onSwitch: stops, systemctl: systemd("active", 1002), actions: again,
+			says: lines{"app.service was started from its old unit"}, omits: lines{"Failed"}},
+		{name: "it is still starting", before: app, onSwitch: stops, systemctl: systemd("activating", 1002), actions: again},
+		{name: "its stop was cancelled", before: app, onSwitch: stops, systemctl: systemd("active", 7), actions: again},
+		{name: "the new system lacks it", onSwitch: stops, systemctl: systemd("active", 1002), actions: lines{"new test", "stop app.service"}},
+		{name: "systemd refuses the restart", before: app, onSwitch: stops, systemctl: systemd("active", 1002, "restart *", "exit 4"), actions: again,
+			status: 4, says: lines{"Failed to restart app.service"}},
+		{name: "the switch has started it", before: app, onSwitch: stops, systemctl: systemd("active", 1006), actions: once},
+		{name: "it waits for its socket", before: app, onSwitch: stops, systemctl: systemd("inactive", 7), actions: once},
+		{name: "the switch has left it running", before: app, systemctl: systemd("active", 7), actions: once},
+		{name: "a service has reloaded systemd again", before: app, onSwitch: stops, systemctl: systemd("active", 1002, reactivated("1001")...), actions: once},
+		{name: "the target is from an earlier switch", before: app, onSwitch: stops, systemctl: systemd("active", 1002, reactivated("900")...), actions: again},
+		{name: "it was down before", before: changesTo("new"), onSwitch: starts, systemctl: systemd("active", 1002), actions: again},
+		{name: "and has not changed", before: changesTo("old"), onSwitch: starts, systemctl: systemd("active", 1002), actions: once},
+		{name: "or must not restart", before: changesTo("X-RestartIfChanged=false"), onSwitch: starts, systemctl: systemd("active", 1002), actions: once},
+		{name: "or is a job", before: changesTo("Type=oneshot"), onSwitch: starts, systemctl: systemd("activating", 1002), actions: once},
+		{name: "an old systemd doesn't tell", before: app, onSwitch: stops, systemctl: systemd("active", 1002, "-P UnitsLoad*", ":"), actions: once},
+	})
+}
