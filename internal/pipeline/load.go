@@ -90,8 +90,9 @@ func (p *Pipeline) load(ctx context.Context) (err error) {
 			return UsageError{fmt.Errorf("--replace %q: the map has no such node; you don't need this flag for a node that was removed from the map", name)}
 		}
 	}
-	p.Nodes, p.leftOut = p.Map.Chosen()
 	p.honourOtherTool()
+	p.withholdUnreachable()
+	p.Nodes, p.leftOut = p.Map.Chosen()
 	p.Overrides = p.Overrides.Explicit() // the flag wins over the map's buildOnTarget, also once it names no host
 	buildHere := p.dropThisMachine()
 	taken := p.Map.Taken()

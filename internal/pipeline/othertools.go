@@ -41,18 +41,35 @@ func (p *Pipeline) honourOtherTool() {
 		p.buildOptions = slices.Concat([][2]string{{"builders", p.Map.Builders}}, p.buildOptions) // the operator's own come later, and so win
 	}
 	if p.Overrides.BuildHost != nil || p.Overrides.OnTarget() { // the flag replaces a build host that we can't use
-		for i, n := range p.Nodes {
-			p.Nodes[i].Unhonoured = slices.DeleteFunc(slices.Clone(n.Unhonoured), func(u nodemap.Unhonoured) bool { return u.Unless == nodemap.OwnBuildHost })
+		for i, n := range p.Map.Nodes {
+			p.Map.Nodes[i].Unhonoured = slices.DeleteFunc(slices.Clone(n.Unhonoured), func(u nodemap.Unhonoured) bool { return u.Unless == nodemap.OwnBuildHost })
 		}
 	}
-	for i, n := range p.Nodes {
-		if n.Theirs == nil || !n.Theirs.LocalOnly || !n.Local {
+	for i, n := range p.Map.Nodes {
+		if !n.Selected || n.Theirs == nil || !n.Theirs.LocalOnly || !n.Local {
 			continue
 		}
 		if why := local.This().Differs(n); why != "" {
-			p.Nodes[i].Unhonoured = append(p.Nodes[i].Unhonoured, nodemap.Unhonoured{
+			p.Map.Nodes[i].Unhonoured = append(slices.Clip(n.Unhonoured), nodemap.Unhonoured{
 				Reason: "deployment.targetHost is null, and this machine is not the node: " + why + "; run deploy-ssh there, or use --target-host",
 			})
+		}
+	}
+}
+
+// withholdUnreachable leaves out the manual nodes that nobody has named and that ssh can't reach, such as a hive's laptop
+// without an address. A deploy skips them too, so they are no failure of a verb that only looks at hosts.
+func (p *Pipeline) withholdUnreachable() {
+	isSkipped := func(n nodemap.Node) bool { return n.Selected && n.Manual && !n.Named && n.Refusal(false) != "" }
+	isLeft := func(n nodemap.Node) bool { return n.Selected && !isSkipped(n) }
+	isAboutSettings := slices.Contains([]Verb{Check, Explain, List, ""}, p.Verb)
+	if isAboutSettings || p.Flake == nil || !slices.ContainsFunc(p.Map.Nodes, isLeft) {
+		return
+	}
+	for i, n := range p.Map.Nodes {
+		if isSkipped(n) {
+			p.Map.Nodes[i].Selected, p.Map.Nodes[i].Withheld = false, true
+			p.Flake.Map.Nodes[slices.Index(names(p.Flake.Map.Nodes), n.Name)].Selected = false
 		}
 	}
 }
