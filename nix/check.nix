@@ -65,6 +65,9 @@ in
     else
       definition.pattern;
 
+  # Whether a flake has a map for colmena, deploy-rs or clan.
+  hasOtherMap = flake: flake ? colmenaHive || flake ? colmena || flake ? deploy.nodes || flake ? clanInternals;
+
   # Whether a rule of the schema accepts a text.
   admits =
     rule: text:

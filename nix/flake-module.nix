@@ -3,8 +3,8 @@
 #   imports = [ deploy-ssh.flakeModules.default ];
 #   deploy-ssh.nodes.web = { host = "web.example.org"; tags = [ "eu" ]; };
 #
-# Only the nodes that are named here are deployed. Each takes the flake's NixOS
-# configuration of its name.
+# Once nodes are named here, only those are deployed. Each extends another tool's node
+# of its name, or else takes the flake's NixOS configuration of that name.
 {
   config,
   lib,
@@ -16,16 +16,25 @@ let
   deploy-ssh = import ./lib.nix;
   ours = deploy-ssh.types { inherit lib; };
   cfg = config.deploy-ssh;
-  map = {
-    inherit (cfg)
-      nodes
-      defaults
-      order
-      combined
-      recipients
-      rollout
-      ;
-  };
+  settings = { inherit (cfg) defaults recipients rollout; };
+  map =
+    settings
+    // lib.filterAttrs (_: value: value != null) { inherit (cfg) order combined; }
+    // lib.optionalAttrs (cfg.nodes != { }) { inherit (cfg) nodes; };
+
+  # This decides which outputs the flake has, so it must not look into secrets, facts or steps, which may refer to `self`.
+  isSet = value: !builtins.elem value [ null [ ] { } ];
+  anySet = set: builtins.any isSet (builtins.attrValues set);
+  hasSettings =
+    anySet cfg.rollout
+    || cfg.recipients != [ ]
+    || anySet (removeAttrs cfg.defaults [ "deploy" "ssh" ])
+    || anySet cfg.defaults.deploy or { }
+    || anySet cfg.defaults.ssh or { };
+
+  # Such a node gets no default system here, because a system of its own would make it stand alone.
+  mayExtend = node: cfg.attribute == "nodes" && (import ./check.nix).hasOtherMap self && !builtins.any isSet [ node.host node.ssh.host node.ssh.user ];
+  withoutDefaultSystem = node: if mayExtend node && node.toplevel or null == null then removeAttrs node [ "toplevel" ] else node;
 in
 {
   options.deploy-ssh = {
@@ -35,7 +44,7 @@ in
           { config, name, ... }:
           {
             config.toplevel = lib.mkDefault (
-              if config.profiles ? system then
+              if config.profiles ? system || config.profiles == { } && mayExtend config then
                 null
               else
                 self.nixosConfigurations.${name} or (
@@ -51,7 +60,7 @@ in
         )
       );
       default = { };
-      apply = ours.withoutMissingSystems;
+      apply = nodes: builtins.mapAttrs (_: withoutDefaultSystem) (ours.withoutMissingSystems nodes);
       description = "The nodes by name.";
     };
     defaults = mkOption {
@@ -86,7 +95,7 @@ in
     };
   };
 
-  config = lib.mkIf (cfg.nodes != { }) {
+  config = lib.mkIf (cfg.nodes != { } || hasSettings) {
     flake.${cfg.attribute} = map;
     perSystem =
       { system, ... }:

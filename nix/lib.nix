@@ -113,10 +113,10 @@ in
       written = (check.contract map).map;
       # A map with only defaults applies to all configurations. Without the flake, one placeholder node is checked instead.
       # The same goes for one that only adds settings to the map of another tool.
-      hasOtherMap = given ? colmenaHive || given ? colmena || given ? deploy.nodes;
+      hasOtherMap = check.hasOtherMap given;
       implied = if isFlake && !hasOtherMap then mapAttrs (_: _: { }) (given.nixosConfigurations or { }) else { NAME = { }; };
       contract = if written ? onlyDefaults then (check.contract (map // { nodes = implied; })).map else written;
-      hasDefault = p: p ? configuration && (!isFlake || written ? onlyDefaults || given ? nixosConfigurations.${p.configuration});
+      hasDefault = p: p ? configuration && (!isFlake || written ? onlyDefaults || hasOtherMap || given ? nixosConfigurations.${p.configuration});
       explained = p: if p ? configuration then p // { text = "there is no nixosConfigurations.${p.configuration}, and ${p.text}"; } else p;
       problems = builtins.map explained (filter (p: !hasDefault p) ((import ./validate.nix).contract contract));
       lines = builtins.map (p: "\n  ${if p.path == "" then "" else "${p.path}: "}${p.text}") problems;
