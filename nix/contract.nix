@@ -30,6 +30,7 @@ input:
 let
   inherit (builtins)
     all
+    any
     attrNames
     attrValues
     concatMap
@@ -261,6 +262,7 @@ let
   given = if hasNodes then value.nodes else value;
   hasOrder = hasNodes && (value.order or null) != null;
   ordered = isList given || hasOrder;
+  onlySettings = shortSettings != [ ] && given == { };
 
   mapProblems =
     if isDerivation value || isConfiguration value || !(isList value || isAttrs value) then
@@ -560,7 +562,7 @@ let
   answer =
     (if isMap && hasNodes then mapAttrs (_: _: null) (removeAttrs value (attrNames definitions.contract.properties)) else { })
     // (if isMap && !hasNodes && all (entry: isConfiguration entry.node) sound then { onlyConfigurations = true; } else { })
-    // (if (elem "defaults" shortSettings || elem "rollout" shortSettings) && given == { } then { onlyDefaults = true; } else { })
+    // (if onlySettings then { onlyDefaults = true; } else { })
     // {
       version = 1;
       inherit ordered;
@@ -584,9 +586,31 @@ let
         ++ concatMap settingsProblems sound
         ++ unique (modules.shared.problems ++ concatMap (entry: entry.modules.problems) sound);
     };
+
+  # Typed options have every field, so only a value counts.
+  isSet = v: if isNode v then any isSet (attrValues v) else !elem v [ null "" [ ] ];
+  mentions = names: v: !isConfiguration v && any (name: isSet (v.${name} or null)) names;
+  hasAny = names: v: any (name: !elem (v.${name} or null) [ null [ ] { } ]) names;
+  standsAlone = entry: hasToplevel entry || entry.profiles.names != [ ] || mentions [ "host" ] entry.node || mentions [ "host" "user" ] (entry.node.ssh or { });
 in
 {
   inherit answer systems;
+
+  # What decides whether the map extends another tool's; see flake/additions.go.
+  outline = {
+    isMap = onlySettings || isMap && !(answer ? onlyConfigurations);
+    mayExtend = (onlySettings || isMap) && !isList given && !hasCombined && !mentions [ "ssh" "elevate" ] (value.defaults or { });
+    hasSecrets = any (hasAny [ "secrets" "modules" ]) ([ (value.defaults or { }) ] ++ map (entry: entry.node) sound);
+    entries = map (entry: entry.name) sound;
+    extending = map (entry: entry.name) (filter (entry: !standsAlone entry) sound);
+  };
+  # The map with an empty node for each name that it lacks.
+  withNodes =
+    more:
+    (if hasNodes then value else { })
+    // { nodes = mapAttrs (_: _: { }) (setOf more) // given; }
+    // (if hasOrder && isList order then { order = order ++ filter (name: !elem name order) more; } else { });
+
   # For modules.
   inherit
     fields

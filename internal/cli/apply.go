@@ -133,7 +133,7 @@ func (f *applyFlags) apply(cmd *cobra.Command, p Process, args []string) (err er
 	f.accept = func(m nodemap.Map) error {
 		// Scripts that name their nodes have always worked without a verb if the flake has an output `nodes`.
 		isOwnMap := m.Additions != "" && nodemap.WithAttribute(f.ref) == m.Additions && (f.nodes.All || len(f.on) > 0)
-		if f.withoutVerb && m.Tool != "" && !isOwnMap {
+		if f.withoutVerb && m.Tool != "" && !m.ListsOwnNodes() && !isOwnMap {
 			return usageError{needsVerb{m.Tool}}
 		}
 		return cmp.Or(f.checkGoalWord(p, m, a), f.checkFolder(p, m))

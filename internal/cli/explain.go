@@ -173,7 +173,7 @@ func explanations(m *pipeline.Pipeline) []explanation {
 		e.Deploy = explainDeploy(n, m.Overrides)
 		e.Rollout = explainRollout(rolloutWithFlags(m), m.Map).changedFrom(explainRollout(m.Map.Rollout, m.Map))
 		e.Uses, e.LeftOut = m.Uses[n.Name], n.LeftOut
-		e.Turn, e.Profiles = explainTurn(n, m.Map.Ref), explainProfiles(n)
+		e.Turn, e.Profiles = explainTurn(n, m.Map), explainProfiles(n)
 		if e.Here {
 			e.Deploy["confirm"] = setting[any]{"0s", "a local deploy has no rollback timer"}
 		}

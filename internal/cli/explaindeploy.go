@@ -127,8 +127,14 @@ func explainRollout(r nodemap.Rollout, m nodemap.Map) namedSettings {
 }
 
 // explainTurn shows dependsOn as the names of all nodes that come first.
-func explainTurn(n nodemap.Node, source string) namedSettings {
-	return onlySet(source+" nodes."+n.Name, map[string]any{"optional": n.Optional, "manual": n.Manual, "dependsOn": n.Awaits})
+func explainTurn(n nodemap.Node, m nodemap.Map) namedSettings {
+	all := onlySet(m.RefOf(n)+" nodes."+n.Name, map[string]any{"optional": n.Optional, "manual": n.Manual, "dependsOn": n.Awaits})
+	if e := n.Extension; e != nil {
+		for name := range onlySet("", map[string]any{"optional": e.Optional, "manual": e.Manual, "dependsOn": e.DependsOn}) {
+			all[name] = setting[any]{all[name].Value, m.Additions + " nodes." + n.Name}
+		}
+	}
+	return all
 }
 
 // onlySet leaves out the values that the map doesn't set.

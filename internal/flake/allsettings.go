@@ -15,7 +15,8 @@ import (
 func (s *Session) ReadOtherNodes(ctx context.Context) ([]string, error) {
 	var skipped []string
 	for _, n := range s.Map.Nodes {
-		if s.Map.Tool != "" && n.Theirs == nil && !slices.Contains(s.defaulted, n.Name) {
+		isOurs := slices.Contains(s.defaulted, n.Name) || slices.Contains(s.apart, n.Name)
+		if s.Map.Tool != "" && n.Theirs == nil && !isOurs {
 			skipped = append(skipped, n.Name)
 		}
 	}

@@ -40,24 +40,28 @@ func (c *configurationNames) explain(f finding) problem {
 
 // decode reads Nix's answer about the map, and looks up the flake's configurations if a node needs one.
 func (s *Session) decode(ctx context.Context, answer []byte) (document, error) {
-	if err := s.checkOnlyDefaults(ctx, answer); err != nil {
-		return document{}, err
-	}
-	isTheirs := gjson.GetBytes(answer, "theirs.tool").Exists()
-	if isTheirs {
+	if gjson.GetBytes(answer, "theirs.tool").Exists() {
 		if err := s.readAdditions(ctx, answer); err != nil {
 			return document{}, err
 		}
+		return decode(s.request, answer)
+	}
+	if err := s.checkPartial(ctx, answer); err != nil {
+		return document{}, err
 	}
 	r := s.request
-	needed := gjson.GetBytes(answer, `problems.#(configuration!="")`).Exists()
-	if needed && !isTheirs && r.configurations == nil {
+	if needsConfigurations(answer) && r.configurations == nil {
 		var err error
 		if r.configurations, err = s.configurations(ctx); err != nil {
 			return document{}, err
 		}
 	}
 	return decode(r, answer)
+}
+
+// needsConfigurations reports whether a node in Nix's answer has no system of its own.
+func needsConfigurations(answer []byte) bool {
+	return gjson.GetBytes(answer, `problems.#(configuration!="")`).Exists()
 }
 
 // configurations asks for the names of the flake's NixOS configurations. The error is a [*MapError].
@@ -71,25 +75,41 @@ func (s *Session) configurations(ctx context.Context) (*configurationNames, erro
 
 // namesIn returns the attribute names of one of the flake's outputs; none if there is no such output.
 func (s *Session) namesIn(ctx context.Context, output string) (names []string, err error) {
-	question := "which names are in " + output + "?"
-	if text := s.recalled(question); text != nil && json.Unmarshal(text, &names) == nil {
-		return names, nil
+	err = s.query(ctx, output, "builtins.attrNames", &names)
+	return names, err
+}
+
+// nodesOf returns the names in one of the flake's outputs if that is another tool's map; see [Session.readOutput] for the dot.
+func (s *Session) nodesOf(ctx context.Context, output string) (names []string, err error) {
+	err = s.query(ctx, output, readingOf(output)+".names", &names)
+	if err == nil && names == nil {
+		err = s.query(ctx, "."+output, readingOf(output)+".names", &names)
+	}
+	return names, err
+}
+
+// query silently applies a function to one of the flake's outputs, and decodes the result into answer. It leaves answer alone
+// if there is no such output. The error is a [*MapError].
+func (s *Session) query(ctx context.Context, output, function string, answer any) error {
+	question := output + ": " + function
+	if text := s.recalled(question); text != nil && json.Unmarshal(text, answer) == nil {
+		return nil
 	}
 	flake, _, _ := strings.Cut(s.request.Ref, "#")
 	asking := Session{Evaluator: s.Evaluator, request: s.request}
 	asking.request.Ref, asking.request.Stderr = flake+"#"+output, nil
-	answer, err := asking.eval(ctx, child.Command{}, "--json", "--apply", "builtins.attrNames")
+	result, err := asking.eval(ctx, child.Command{}, "--json", "--apply", function)
 	switch {
 	case err == nil:
-		err = json.Unmarshal(answer.Stdout, &names)
-	case lacks(err, output):
+		err = json.Unmarshal(result.Stdout, answer)
+	case lacks(err, output), strings.HasPrefix(output, ".") && lacks(err, ""):
 		err = nil
 	}
 	if err != nil {
-		return nil, &MapError{Ref: asking.request.Ref, Cause: err}
+		return &MapError{Ref: asking.request.Ref, Cause: err}
 	}
-	s.remember(question, names)
-	return names, nil
+	s.remember(question, answer)
+	return nil
 }
 
 // HostNamesIn returns networking.hostName of some configurations in one of the flake's outputs; "" where there is none.

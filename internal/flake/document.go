@@ -33,6 +33,11 @@ type document struct {
 	Combined *struct{}
 	Problems []finding
 	Theirs   othertools.Found
+
+	// answer is the document as Nix gave it.
+	answer []byte
+	// withOwnSystem are the nodes beside another tool's that have their systems in the output `nodes`.
+	withOwnSystem []string
 }
 
 // problem is what nix/contract.nix says is wrong, and where.
@@ -76,6 +81,7 @@ func decode(r Request, answer []byte) (document, error) {
 		}
 		doc = readable(answer)
 	}
+	doc.answer = answer
 	for _, p := range doc.Problems {
 		if !r.configurations.has(p.Configuration) {
 			problems = append(problems, r.configurations.explain(p).of(ref))

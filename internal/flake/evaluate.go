@@ -69,12 +69,16 @@ type Session struct {
 	hasAsked bool
 	// answers is nil if it isn't known what they depend on.
 	answers *evaluation.Answers
-	// macs are the nodes that come from the flake's darwinConfigurations, if others don't.
-	macs []string
+	// apart are the nodes whose systems are in the flake's output apartIn, and not in the map's: Macs beside NixOS
+	// configurations, or nodes of ours beside another tool's.
+	apart   []string
+	apartIn string
 	// defaulted are the nodes whose systems are the flake's NixOS configurations of the same name.
 	defaulted []string
-	// adds is the answer of [Session.hasAdditions]; nil until it is known.
-	adds *bool
+	// outline and others are the answers of [Session.ownOutline] and [Session.otherOutputs]; nil until they are known.
+	outline    *outline
+	outlineErr error
+	others     *[]string
 	// evaluations counts the runs of nix eval.
 	evaluations int
 	// short is set once the memory has run out.
@@ -126,6 +130,12 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 	s.Map.Ref, s.Map.Ordered, s.Map.Defaults, s.Map.Elevate = r.Ref, doc.Ordered, doc.Defaults.SSH, doc.Defaults.Elevate
 	s.Map.Steps, s.Map.Nodes, s.Map.Combined = doc.Defaults.Steps, doc.Nodes, r.Combined
 	s.defaulted = doc.withoutSystem()
+	if doc.Theirs.Tool != "" {
+		s.Map.ToolRef, s.apart, s.apartIn = r.Ref, doc.withOwnSystem, nodemap.Attribute
+	}
+	if r.ownMapLists {
+		s.Map.Ref = s.Map.Additions
+	}
 	s.Map.Recipients, s.Map.Deploy, s.Map.Rollout = doc.Recipients, doc.Defaults.Deploy, doc.Rollout
 	s.noteOutside()
 	s.useMachinesFile(doc.Theirs.Shared.MachinesFile)
@@ -209,13 +219,18 @@ func (s *Session) save(ctx context.Context) {
 
 // readMap returns the map without its systems.
 func (s *Session) readMap(ctx context.Context) (document, error) {
-	if s.recalled(onlyDefaults) == nil {
-		doc, err := s.readAnswer(ctx)
-		if !errors.Is(err, errOnlyDefaults) {
-			return doc, err
-		}
+	if s.recalled(isPartial) != nil {
+		return s.readPartial(ctx)
 	}
-	return s.readOnlyDefaults(ctx)
+	doc, err := s.readAnswer(ctx)
+	switch {
+	case errors.Is(err, errPartial):
+		return s.readPartial(ctx)
+	case err == nil && s.request.additions.namesOtherNodes() && s.request.namePatterns() != nil:
+		s.request.AllSettings = true
+		return s.readAnswer(ctx)
+	}
+	return doc, err
 }
 
 // readAnswer returns the map that the request's expression yields, from the cache or from Nix.

@@ -21,8 +21,11 @@ contract = (%s) { inherit definitions; inherit (clan null) refusalOf; uses = %s;
 // reading is the beginning of a text for --apply.
 func (r Request) reading() string {
 	_, attribute, _ := strings.Cut(r.Ref, "#")
-	return fmt.Sprintf("value: ((%s) %t %s)", front(), r.hive || strings.TrimPrefix(attribute, ".") == rawHive, r.mapValue())
+	return fmt.Sprintf("value: let read = %s; in (read %t %s)", front(), r.hive || strings.TrimPrefix(attribute, ".") == rawHive, r.mapValue())
 }
+
+// readingOf is [Request.reading] for one of a flake's outputs.
+func readingOf(output string) string { return Request{Ref: "#" + output}.reading() }
 
 // mapExpression is the text for --apply that returns the map without its systems.
 func (r Request) mapExpression() string {

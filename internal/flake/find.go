@@ -20,12 +20,15 @@ var ErrNoNodes = fmt.Errorf("the flake has neither `%s` nor `%s`, and no map of 
 
 // otherMaps are the outputs from which other tools read their hosts, in the order in which we take them. Each has the
 // attribute that shows that it is one.
-var otherMaps = []otherMap{{"colmenaHive", "colmenaHive"}, {rawHive, rawHive}, {"deploy", "deploy.nodes"}}
+var otherMaps = []otherMap{{evaluatedHive, evaluatedHive}, {rawHive, rawHive}, {"deploy", "deploy.nodes"}}
 
 type otherMap struct{ output, sign string }
 
-// rawHive is colmena's output for a hive that it has not evaluated.
-const rawHive = "colmena"
+// colmena's outputs for a hive that it has evaluated, and for one that it hasn't.
+const (
+	evaluatedHive = "colmenaHive"
+	rawHive       = "colmena"
+)
 
 // findMap reads the map that a reference leads to. If that names only a flake, and the flake has no map of ours, the
 // session continues with another tool's, or else with the flake's configurations. A map that fails to evaluate is an
@@ -67,6 +70,7 @@ func (s *Session) findMap(ctx context.Context, ref string) (document, error) {
 			s.remember(absent, true)
 		}
 	}
+	s.outline = new(outline) // the flake has no map of ours
 	others, err := s.otherOutputs(ctx, flake)
 	switch {
 	case err != nil:
@@ -75,7 +79,6 @@ func (s *Session) findMap(ctx context.Context, ref string) (document, error) {
 		if unrelated != nil || bare != nil {
 			s.remark("the flake's `%s` is not a node map", nodemap.Attribute)
 		}
-		s.adds = new(false)
 		return s.readOtherMap(ctx, flake, others)
 	case bare != nil:
 		return *bare, nil
@@ -124,6 +127,9 @@ func (s *Session) readOutput(ctx context.Context, flake, attribute string) (docu
 // otherOutputs returns those of [otherMaps] that the flake has. One that fails to evaluate counts.
 func (s *Session) otherOutputs(ctx context.Context, flake string) (found []string, err error) {
 	const question = "which maps of other tools are there?"
+	if s.others != nil {
+		return *s.others, nil
+	}
 	if text := s.recalled(question); text != nil && json.Unmarshal(text, &found) == nil {
 		return found, nil
 	}
@@ -145,6 +151,7 @@ func (s *Session) otherOutputs(ctx context.Context, flake string) (found []strin
 			found = append(found, other.output)
 		}
 	}
+	s.others = &found
 	s.remember(question, found)
 	return found, nil
 }
@@ -162,8 +169,8 @@ func (s *Session) isPackage(ctx context.Context, flake, attribute string) (bool,
 func (s *Session) Misplaced(ctx context.Context) (notes []string) {
 	ctx, cancel := s.limited(ctx)
 	defer cancel()
-	flake, attribute, isFlake := strings.Cut(s.request.Ref, "#")
-	if !isFlake || attribute != nodemap.Attribute {
+	flake, _, isFlake := strings.Cut(s.request.Ref, "#")
+	if !isFlake {
 		return nil
 	}
 	for _, field := range []string{"defaults", "rollout"} {

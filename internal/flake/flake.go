@@ -77,10 +77,12 @@ type Request struct {
 	hive bool
 	// configurations are the flake's, once a node without a system has made the session ask for them.
 	configurations *configurationNames
-	// impliedNodes are the nodes of a map that has only defaults.
+	// impliedNodes are the nodes that a partial map gets from elsewhere in the flake.
 	impliedNodes []string
 	// additions are the settings that the output `nodes` adds to another tool's map; nil if there are none.
-	additions *document
+	additions *additions
+	// ownMapLists says that the entries of that output are the hosts, and not all nodes of the other map.
+	ownMapLists bool
 	// byConfiguration says that Ref names the flake's nixosConfigurations, to supply the systems of such nodes.
 	byConfiguration bool
 }

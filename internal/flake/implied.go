@@ -41,7 +41,8 @@ func (s *Session) readImplied(ctx context.Context, flake string) (document, erro
 	}
 	for _, n := range macs.Nodes {
 		if n.Manual = true; !has(n.Name) {
-			hosts.Nodes, s.macs = append(hosts.Nodes, n), append(s.macs, n.Name)
+			hosts.Nodes = append(hosts.Nodes, n)
+			s.apart, s.apartIn = append(s.apart, n.Name), nodemap.Macs
 		}
 	}
 	r.ForChange = !r.Listing

@@ -9,9 +9,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
-// ownOutput is the way to recipients without a node map. An output `nodes` would take the place of another tool's map.
-const ownOutput = "give the flake an output such as keys.recipients = [ … ], and name it: deploy-ssh secrets edit FILE .#keys"
-
 // Recipients returns the map's recipients without evaluating anything else of it: it may name secrets that don't exist
 // yet. The error is a [*MapError].
 func (e Evaluator) Recipients(ctx context.Context, r Request) (keys, warnings []string, err error) {
@@ -27,7 +24,7 @@ func (s *Session) recipients(ctx context.Context) ([]string, error) {
 	r := s.request
 	result, err := s.eval(ctx, child.Command{}, "--json", "--apply", "map: map.recipients or [ ]")
 	if lacks(err, nodemap.Attribute) {
-		return nil, &MapError{Ref: r.Ref, Cause: errors.New("the flake has no node map to take recipients from; " + ownOutput)}
+		return nil, &MapError{Ref: r.Ref, Cause: errors.New("the flake has no node map to take recipients from; add this output: nodes.recipients = [ \"ssh-ed25519 AAAA… alice\" ];")}
 	}
 	if err != nil {
 		return nil, &MapError{Ref: r.Ref, Cause: err}
@@ -37,7 +34,7 @@ func (s *Session) recipients(ctx context.Context) ([]string, error) {
 		return nil, &MapError{Ref: r.Ref, Cause: errors.New("`recipients` is not a list of public keys")}
 	}
 	if len(keys) == 0 {
-		return nil, &MapError{Ref: r.Ref, Cause: errors.New("the map has no `recipients`; write the public keys of those who may read its secrets beside the nodes: recipients = [ \"ssh-ed25519 AAAA… alice\" ];\nWith another tool's map, " + ownOutput)}
+		return nil, &MapError{Ref: r.Ref, Cause: errors.New("the map has no `recipients`; write the public keys of those who may read its secrets beside the nodes: recipients = [ \"ssh-ed25519 AAAA… alice\" ];")}
 	}
 	return keys, nil
 }

@@ -236,8 +236,8 @@ func (v *visit) answer(ctx context.Context, own *systems, name string, messages 
 	node := &own.Map.Nodes[0]
 	flake, _, _ := strings.Cut(v.request.Ref, "#")
 	own.request = v.request
-	if slices.Contains(v.session.macs, node.Name) {
-		own.request.Ref = flake + "#" + nodemap.Macs
+	if slices.Contains(v.session.apart, node.Name) {
+		own.request.Ref = flake + "#" + v.session.apartIn
 	}
 	byConfiguration := slices.Contains(v.session.defaulted, name)
 	for {

@@ -87,14 +87,14 @@ func (s *Session) Systems(ctx context.Context, each func(nodemap.Node)) error {
 }
 
 func (s *systems) evaluate(ctx context.Context) error {
-	var wanted, macs []string
+	var wanted, apart []string
 	for i, n := range s.Map.Nodes {
 		for _, name := range s.request.questions(n) {
 			s.places[name] = i
 			s.open[i]++
 			switch {
-			case slices.Contains(s.macs, n.Name):
-				macs = append(macs, name)
+			case slices.Contains(s.apart, n.Name):
+				apart = append(apart, name)
 			case slices.Contains(s.defaulted, name):
 				s.withoutSystem = append(s.withoutSystem, finding{Configuration: name})
 			default:
@@ -106,15 +106,15 @@ func (s *systems) evaluate(ctx context.Context) error {
 	if err := s.ask(ctx, wanted); err != nil {
 		return err
 	}
-	if err := s.askConfigurations(ctx); err != nil {
-		return err
-	}
-	if flake, attribute, _ := strings.Cut(s.request.Ref, "#"); macs != nil {
-		s.about(flake, nodemap.Macs)
+	if flake, attribute, _ := strings.Cut(s.request.Ref, "#"); apart != nil {
+		s.about(flake, s.apartIn)
 		defer s.about(flake, attribute)
-		if err := s.ask(ctx, macs); err != nil {
+		if err := s.ask(ctx, apart); err != nil {
 			return err
 		}
+	}
+	if err := s.askConfigurations(ctx); err != nil {
+		return err
 	}
 	if len(s.problems) > 0 {
 		bad := &MapError{Ref: s.request.Ref}
@@ -239,7 +239,7 @@ func (s *systems) answer(name string, text json.RawMessage) error {
 		node.Unhonoured = append(node.Unhonoured, nodemap.Unhonoured{Reason: answer.Refused, OnlyDeploy: profileOf(name) == "" || !s.request.SettingsOnly})
 	}
 	switch {
-	case answer.Problem != nil && answer.Problem.Configuration != "" && s.Map.Tool == "" && !s.request.byConfiguration:
+	case answer.Problem != nil && answer.Problem.Configuration != "" && node.Theirs == nil && !s.request.byConfiguration:
 		s.withoutSystem = append(s.withoutSystem, *answer.Problem)
 		return nil
 	case answer.Problem != nil:

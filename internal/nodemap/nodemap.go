@@ -24,9 +24,9 @@ type Map struct {
 	// Unvetted says that the map was found by its name alone and is nothing but a set of configurations. Flakes keep
 	// such sets for other purposes, so it may include guests and installers.
 	Unvetted bool
-	// Tool is the other tool whose map this is; empty for one of ours.
-	Tool string
-	// Additions is the reference of the output that adds our defaults and rollout to such a map; empty if none does.
+	// Tool is the other tool whose map this is, and ToolRef the reference of that map; both are empty for one of ours.
+	Tool, ToolRef string
+	// Additions is the reference of the output that adds our settings to such a map; empty if none does. If it lists the hosts, it is also Ref.
 	Additions string
 	// TheirSelection says that Rollout.Selection comes from the other tool's map.
 	TheirSelection bool
@@ -60,10 +60,24 @@ type Map struct {
 // DefaultsRef is the reference of the output that has the map's defaults and rollout.
 func (m Map) DefaultsRef() string { return cmp.Or(m.Additions, m.Ref) }
 
+// RefOf is the reference of the output that has a node's own settings.
+func (m Map) RefOf(n Node) string {
+	if n.Theirs != nil {
+		return m.ToolRef
+	}
+	return m.DefaultsRef()
+}
+
+// ListsOwnNodes reports whether a map of ours names the hosts, and not another tool's map or the flake's configurations.
+func (m Map) ListsOwnNodes() bool {
+	_, attribute, _ := strings.Cut(m.Ref, "#")
+	return !m.Implied && m.Ref != m.ToolRef && attribute != Configurations && attribute != Macs
+}
+
 // SelectionRef is the reference of the output that has decided Rollout.Selection.
 func (m Map) SelectionRef() string {
 	if m.TheirSelection {
-		return m.Ref
+		return m.ToolRef
 	}
 	return m.DefaultsRef()
 }
@@ -129,11 +143,13 @@ type Node struct {
 
 	// Theirs is what another tool's map says about the node; nil in one of ours.
 	Theirs *Theirs `json:"-"`
+	// Extension is the entry of the output `nodes` that extends that tool's node; nil if there is none.
+	Extension *Node `json:"-"`
 	// Unhonoured are the settings of that tool that refuse the node; see [Node.Refusal].
 	Unhonoured []Unhonoured `json:"-"`
-	// Outside says that it is a configuration which that map lacks. It only counts as a node if its name selects it.
+	// Outside says that the flake knows its name, but the map doesn't list it. It only counts as a node if its name selects it.
 	Outside bool `json:"-"`
-	// SharesSecrets says that another map of the flake may have placed secrets on the host, so those that the node lacks stay.
+	// SharesSecrets says that another map in the repository may have placed secrets on the host, so those that the node lacks stay.
 	SharesSecrets bool `json:"-"`
 
 	// Selected is false when the node was left out. It has no system then.

@@ -102,6 +102,9 @@ func ownSettings(m nodemap.Map, name string) string {
 	if t := n.Theirs; t != nil { // without the user, who may be whoever runs the command
 		all = append(all, t.SSH.Host, t.SSH.Port, t.SSH.Options, t.Deploy)
 	}
+	if e := n.Extension; e != nil {
+		all = append(all, e.FallbackHosts, e.SSH, e.Deploy)
+	}
 	text, _ := json.Marshal(all) // all settings came as JSON
 	return withoutHashes(string(text))
 }

@@ -48,7 +48,7 @@ func (p *Pipeline) openFlake(ctx context.Context, r flake.Request) (*Flake, erro
 		case m.Map.Implied && besideFlake:
 			m.Map.Remarks = append(m.Map.Remarks, "ignoring the addresses and users in hive.nix; to use them, pass "+hive+" as the flake")
 			return m, nil
-		case !m.Map.Implied && (m.Map.Tool == "" || besideFlake):
+		case m.Map.ListsOwnNodes(), !m.Map.Implied && besideFlake:
 			return m, nil
 		default:
 			m.Close()

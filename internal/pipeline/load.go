@@ -190,6 +190,9 @@ func (p *Pipeline) readMap(ctx context.Context, systems []givenSystem) (m nodema
 	if err := p.useNixArgs(ctx); err != nil {
 		return m, err
 	}
+	if !p.outsideMap { // such a run has said what it ignores, and leaves secrets alone
+		p.Flake.SurveyOtherMaps(ctx, p.Verb == Check || p.Verb == Explain)
+	}
 	m, p.buildOptions = p.Flake.Map, slices.Concat(p.Flake.Config, p.nixOptions)
 	m.Nodes = slices.Clone(m.Nodes)
 	if mapAsks {

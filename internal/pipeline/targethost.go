@@ -59,7 +59,7 @@ func (p *Pipeline) findTarget(ctx context.Context, m nodemap.Map) (Target, error
 	hostName := n.Expect.HostName
 	if hostName == "" {
 		output := nodemap.Configurations
-		if _, attribute, _ := strings.Cut(m.Ref, "#"); m.Tool == "colmena" && !n.Outside {
+		if _, attribute, _ := strings.Cut(m.ToolRef, "#"); m.Tool == "colmena" && n.Theirs != nil {
 			output = attribute + ".nodes"
 		}
 		hostNames, _ := p.Flake.HostNamesIn(ctx, output, []string{n.Name}) // a node needn't have a configuration of its name

@@ -32,12 +32,15 @@ let
         }
       ];
     }).config;
-  parts =
-    settings:
+  parts = partsBeside { };
+  partsBeside =
+    outputs: settings:
     (lib.evalModules {
-      specialArgs.self.nixosConfigurations = {
-        web = configuration;
-        db = throw "a system that nobody asked for was evaluated";
+      specialArgs.self = outputs // {
+        nixosConfigurations = {
+          web = configuration;
+          db = throw "a system that nobody asked for was evaluated";
+        };
       };
       modules = [
         ../../nix/flake-module.nix
@@ -307,6 +310,25 @@ let
         ];
         system = "x86_64-linux";
       };
+    };
+    "flake-parts: settings without nodes" = {
+      got = map (settings: (contract (parts settings).flake.nodes).outline.mayExtend) [
+        { rollout.ask = true; }
+        { defaults.deploy.refuseDangers = true; }
+        { defaults.secrets.token.command = [ (throw "this may refer to self") ]; }
+        { defaults.ssh.user = "deploy"; }
+      ];
+      want = [ true true true false ];
+    };
+    "flake-parts: no settings make no output" = {
+      got = (parts { }).flake or { } ? nodes;
+      want = false;
+    };
+    "flake-parts: entries beside a hive" = {
+      got = (contract (partsBeside { colmenaHive = { }; } {
+        nodes = { mail.tags = [ "eu" ]; web.host = "web.example.org"; db.toplevel = configuration; };
+      }).flake.nodes).outline;
+      want = { isMap = true; mayExtend = true; hasSecrets = false; entries = [ "db" "mail" "web" ]; extending = [ "mail" ]; };
     };
     "flake-parts: its check" = {
       got = ((parts { nodes.web = { }; }).perSystem { system = "x86_64-linux"; }).checks.deploy-ssh-nodes.name;

@@ -366,6 +366,14 @@ func (a *Answers) Save(ctx context.Context) error {
 	return nil
 }
 
+// HasFile reports whether a file is known to be beside flake.nix.
+func (a *Answers) HasFile(name string) bool {
+	return slices.ContainsFunc(a.source.flakes, func(flake string) bool {
+		_, err := os.Stat(filepath.Join(filepath.Dir(flake), name))
+		return err == nil
+	})
+}
+
 // flakeTexts returns the flake.nix that Nix reads, from each place where it may do so.
 func (a *Answers) flakeTexts(ctx context.Context) (all []string, err error) {
 	for _, path := range a.source.flakes {

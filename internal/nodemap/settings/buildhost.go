@@ -46,7 +46,7 @@ func BuildHost(m nodemap.Map, env Environment, name string) (nodemap.Node, error
 			return n, fmt.Errorf("the build host %s: %s", host, n.Refusal(false))
 		}
 	} else {
-		n, _ = complete(m.Ref, nodemap.Node{Name: host, SSH: nodemap.SSH{Host: host, Options: options}}, env, sharedLayers(m, env)) // all is checked
+		n, _ = complete(m, nodemap.Node{Name: host, SSH: nodemap.SSH{Host: host, Options: options}}, env, sharedLayers(m, env)) // all is checked
 		// That node's machine would be refused for its key, so only a stranger could get the login.
 		for _, other := range m.Nodes {
 			there := slices.ContainsFunc(append([]string{other.Host}, other.FallbackHosts...), func(address string) bool { return strings.EqualFold(address, host) })

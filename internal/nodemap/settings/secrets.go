@@ -35,7 +35,9 @@ func (c *stepChecks) resolve(n *nodemap.Node) {
 		all := map[string]nodemap.Secret{}
 		maps.Copy(all, n.Secrets)
 		for name, key := range n.Theirs.Secrets {
-			all[name], n.Origins["secrets."+name] = key, "deployment.keys"
+			if _, isReplaced := cmp.Or(n.Extension, &nodemap.Node{}).Secrets[name]; !isReplaced {
+				all[name], n.Origins["secrets."+name] = key, "deployment.keys"
+			}
 		}
 		n.Secrets = all
 	}

@@ -91,8 +91,9 @@ func Complete(m nodemap.Map, env Environment) (nodemap.Map, error) {
 	nodes := make([]nodemap.Node, len(m.Nodes))
 	for i, node := range m.Nodes {
 		var found []Problem
-		nodes[i], found = complete(m.Ref, node, env, shared)
+		nodes[i], found = complete(m, node, env, shared)
 		problems = append(problems, found...)
+		steps.source = m.RefOf(node)
 		steps.combine(m.Steps, &nodes[i])
 		steps.resolve(&nodes[i])
 		steps.node(nodes[i])
@@ -127,17 +128,23 @@ type layer struct {
 	port string
 	// adds puts its options in front of those below, not in their place: a lost port may lead to another machine.
 	adds bool
+	// extends marks the entry that extends another tool's node.
+	extends bool
 	// origins, if not nil, name the origin of each setting.
 	origins map[string]string
 }
 
 // complete combines all layers of one node. The shared ones are already checked.
-func complete(source string, node nodemap.Node, env Environment, shared []layer) (nodemap.Node, []Problem) {
-	place := schema.Location([]string{"nodes", node.Name})
+func complete(m nodemap.Map, node nodemap.Node, env Environment, shared []layer) (nodemap.Node, []Problem) {
+	source, place := m.RefOf(node), schema.Location([]string{"nodes", node.Name})
 	own := []layer{{source: source, path: place + ".ssh", above: place, Entry: Entry{SSH: node.SSH, Elevate: node.Elevate}, deploy: node.Deploy}}
 	if node.Theirs != nil {
 		own[0].source, own[0].path, own[0].above, own[0].adds = "", node.Theirs.Place+".ssh", node.Theirs.Place, true
 		shared = append(slices.Clip(shared), theirLayer(node))
+	}
+	if e := node.Extension; e != nil {
+		own = append(own, layer{source: m.Additions, path: place + ".ssh", above: place, Entry: Entry{SSH: e.SSH, Elevate: e.Elevate}, deploy: e.Deploy, adds: true, extends: true})
+		node.FallbackHosts = slices.Concat(e.FallbackHosts, node.FallbackHosts)
 	}
 	for _, m := range env.Maps {
 		own = append(own, layer{source: m.Source, path: place, above: place, Entry: m.Nodes[node.Name], deploy: m.Nodes[node.Name].Deploy, adds: m.Adds})
@@ -168,7 +175,11 @@ func complete(source string, node nodemap.Node, env Environment, shared []layer)
 		if l.Port != 0 {
 			l.port, l.Port = strconv.Itoa(l.Port), 0
 		}
+		theirOptions := node.Origins["ssh.options"]
 		l.over(&node)
+		if l.extends && theirOptions != "" && (l.port != "" || len(l.Options) > 0) {
+			node.Origins["ssh.options"] = l.origin(l.path) + "+" + theirOptions
+		}
 		if l.port != "" || slices.ContainsFunc(l.Options, isPort) {
 			ported = l
 		}

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -26,18 +27,23 @@ func placedIn(place string, steps []nodemap.Step) []placed {
 //
 // Around the activation, steps are like brackets: what comes first before it comes last after it. So these groups are
 // in this order in `before`, and in the reverse order in `after`: the shared modules, the shared steps, the node's
-// modules, and the node's steps. Steps within a group keep their order.
+// modules, the node's steps, and those of the entry that extends it. Steps within a group keep their order.
 func (c *stepChecks) combine(shared nodemap.Steps, node *nodemap.Node) {
 	defaults, own := c.defaults+" defaults", c.source+" "+schema.Location([]string{"nodes", node.Name})
-	node.Facts = named(node, "facts", shared.Facts, node.Facts, defaults, own)
-	node.Secrets = named(node, "secrets", shared.Secrets, node.Secrets, defaults, own)
+	entry, inEntry := cmp.Or(node.Extension, &nodemap.Node{}), c.defaults+" "+schema.Location([]string{"nodes", node.Name})
+	places := []string{defaults, own, inEntry}
+	node.Facts = named(node, "facts", places, shared.Facts, node.Facts, entry.Facts)
+	node.Secrets = named(node, "secrets", places, shared.Secrets, node.Secrets, entry.Secrets)
 
 	var before, after [4][]placed
 	node.Modules = slices.Clone(node.Modules)
 	for i, m := range node.Modules {
 		place, group := c.source+" "+m.Place, 2
 		if m.Shared {
-			place, group = c.defaults+" "+m.Place, 0
+			group = 0
+		}
+		if m.Shared || slices.ContainsFunc(entry.Modules, func(other nodemap.Module) bool { return other.Place == m.Place }) {
+			place = c.defaults + " " + m.Place
 		}
 		node.Origins["modules."+m.Name] = place
 		before[group] = append(before[group], c.ofModule(m, place+".before", m.Before)...)
@@ -45,11 +51,14 @@ func (c *stepChecks) combine(shared nodemap.Steps, node *nodemap.Node) {
 		c.addParts(m, place, node)
 		node.Modules[i] = nodemap.Module{Name: m.Name, Version: m.Version, Config: m.Config}
 	}
-	before[1], before[3] = replace(placedIn(defaults+".before", shared.Before), placedIn(own+".before", node.Before))
-	after[1], after[3] = replace(placedIn(defaults+".after", shared.After), placedIn(own+".after", node.After))
+	outer, inner := replace(placedIn(own+".before", node.Before), placedIn(inEntry+".before", entry.Before))
+	before[1], before[3] = replace(placedIn(defaults+".before", shared.Before), slices.Concat(outer, inner))
+	outer, inner = replace(placedIn(own+".after", node.After), placedIn(inEntry+".after", entry.After))
+	after[1], after[3] = replace(placedIn(defaults+".after", shared.After), slices.Concat(inner, outer))
 	node.Before = steps(node, "before", slices.Concat(before[0], before[1], before[2], before[3]))
 	node.After = steps(node, "after", slices.Concat(after[3], after[2], after[1], after[0]))
-	common, rest := replace(placedIn(defaults+".duringReboot", shared.DuringReboot), placedIn(own+".duringReboot", node.DuringReboot))
+	outer, inner = replace(placedIn(own+".duringReboot", node.DuringReboot), placedIn(inEntry+".duringReboot", entry.DuringReboot))
+	common, rest := replace(placedIn(defaults+".duringReboot", shared.DuringReboot), slices.Concat(outer, inner))
 	node.DuringReboot = steps(node, "duringReboot", slices.Concat(common, rest))
 	for i := range node.DuringReboot {
 		node.DuringReboot[i].On = "deployer"
@@ -60,19 +69,17 @@ func (c *stepChecks) combine(shared nodemap.Steps, node *nodemap.Node) {
 	node.Needs = unique(node.HostNeeds(), node.DeployerNeeds())
 }
 
-// named returns the entries of a part that all nodes have, and over them the node's own ones. It notes their origins.
-func named[T any](node *nodemap.Node, part string, shared, own map[string]T, above, place string) map[string]T {
-	for name := range shared {
-		node.Origins[part+"."+name] = above + "." + part
+// named combines the layers of a part of a node, of which later ones win. It notes the place of each entry's layer as its origin.
+func named[T any](node *nodemap.Node, part string, places []string, shared, own, extension map[string]T) map[string]T {
+	all := maps.Clone(own) // nil and empty have different fingerprints
+	for i, layer := range []map[string]T{shared, own, extension} {
+		for name, value := range layer {
+			if all == nil {
+				all = map[string]T{}
+			}
+			all[name], node.Origins[part+"."+name] = value, places[i]+"."+part
+		}
 	}
-	for name := range own {
-		node.Origins[part+"."+name] = place + "." + part
-	}
-	if len(shared) == 0 {
-		return own
-	}
-	all := maps.Clone(shared)
-	maps.Copy(all, own)
 	return all
 }
 

@@ -30,7 +30,7 @@ func unhonoured(node nodemap.Node, own []layer, env Environment) []nodemap.Unhon
 		case nodemap.OwnElevate:
 			return slices.ContainsFunc(own, func(l layer) bool { return len(l.Elevate) > 0 })
 		case nodemap.OwnOptions:
-			return len(own[0].Options) > 0
+			return len(own[0].Options) > 0 || node.Extension != nil && len(node.Extension.SSH.Options) > 0
 		case nodemap.OwnBuildHost:
 			return slices.ContainsFunc(own, func(l layer) bool { return l.deploy.BuildHost != nil || l.deploy.BuildOnTarget != nil })
 		case nodemap.NoSecrets:

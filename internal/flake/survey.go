@@ -1,0 +1,116 @@
+package flake
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+)
+
+// This file looks at the other maps in a repository, so that none of their nodes, settings or secrets is lost in silence.
+
+// SurveyOtherMaps says what the session's map leaves out of them, and decides which nodes share their hosts' secrets with
+// them. With details, it adds the remarks that are meant for check and explain.
+func (s *Session) SurveyOtherMaps(ctx context.Context, details bool) {
+	if s.request.inFile() {
+		return
+	}
+	ctx, cancel := s.limited(ctx)
+	defer cancel()
+	// A rival is an unused map that may declare secrets. Its names prove nothing, because it can call the same host anything.
+	var rivals []string
+	asking, hasOtherHive := s.neighbours(ctx)
+	if asking != nil {
+		rivals = slices.Concat(s.surveyOwnMap(ctx, asking, details), s.surveyToolMaps(ctx, asking, details))
+	}
+	if hasOtherHive {
+		rivals = append(rivals, nodemap.Hive)
+	}
+	if hasOtherHive && details && s.Map.ListsOwnNodes() {
+		s.remark("%s ignores the addresses, logins and keys in %s", s.Map.Ref, nodemap.Hive)
+	}
+	hasSecrets := len(s.Map.Steps.Secrets) > 0
+	for i, n := range s.Map.Nodes {
+		isBesideToolsMap := s.Map.Tool != "" && n.Theirs == nil
+		s.Map.Nodes[i].SharesSecrets = len(rivals) > 0 || isBesideToolsMap
+		hasSecrets = hasSecrets || len(n.Secrets) > 0
+	}
+	if details && hasSecrets && len(rivals) > 0 {
+		s.remark("a secret that you remove from this map stays on its host, because %s may declare it", rivals[0])
+	}
+}
+
+// surveyOwnMap says so if the output `nodes` doesn't apply, and returns it if it is a rival.
+func (s *Session) surveyOwnMap(ctx context.Context, asking *Session, details bool) (rivals []string) {
+	flake, _, _ := strings.Cut(asking.request.Ref, "#")
+	ref := flake + "#" + nodemap.Attribute
+	if s.Map.DefaultsRef() == ref {
+		return nil
+	}
+	isExpected := details || !s.Map.ListsOwnNodes() // people don't expect it to apply to another map of ours
+	own, err := asking.ownOutline(ctx)
+	switch {
+	case isExpected && err != nil:
+		s.warn("ignoring %s, which doesn't evaluate", ref)
+	case isExpected && own.IsMap:
+		s.warn("the settings in %s don't apply to %s", ref, s.Map.Ref)
+	}
+	if err != nil || own.HasSecrets {
+		return []string{ref}
+	}
+	return nil
+}
+
+// surveyToolMaps compares the nodes with those of the flake's maps for other tools, and returns the rivals among these.
+func (s *Session) surveyToolMaps(ctx context.Context, asking *Session, details bool) (rivals []string) {
+	flake, _, _ := strings.Cut(asking.request.Ref, "#")
+	outputs, err := asking.otherOutputs(ctx, flake)
+	if err != nil {
+		return []string{flake}
+	}
+	isBare := s.Map.Ref == flake+"#"+nodemap.Attribute && s.request.Include == nil
+	if isBare && s.Map.ListsOwnNodes() && len(outputs) > 0 {
+		listed := func(n nodemap.Node) bool { return !n.Outside }
+		if _, others := s.split(ctx, outputs[0], listed); len(others) > 0 {
+			s.remark("%s leaves out %s of %s#%s; to include a node, add nodes.%s = { };",
+				s.Map.Ref, strings.Join(others, ", "), flake, outputs[0], nixAttribute(others[0]))
+		}
+	}
+	if clan, err := asking.namesIn(ctx, clanInternals); err != nil || len(clan) > 0 {
+		outputs = append(slices.Clip(outputs), clanOutput)
+	}
+	_, used, _ := strings.Cut(s.Map.ToolRef, "#")
+	for _, output := range outputs {
+		if !sameMap(output, strings.TrimPrefix(used, ".")) {
+			rivals = append(rivals, flake+"#"+output)
+		}
+		isRepeated := output == rawHive && outputs[0] == evaluatedHive
+		if !details || isRepeated || !s.Map.ListsOwnNodes() {
+			continue
+		}
+		if alone, _ := s.split(ctx, output, func(n nodemap.Node) bool { return n.Selected && n.Theirs == nil }); len(alone) > 0 {
+			s.remark("%s ignores the address, login, secrets and other settings of %s in %s#%s", s.Map.Ref, strings.Join(alone, ", "), flake, output)
+		}
+	}
+	return rivals
+}
+
+// sameMap reports whether two outputs are the same map, as a raw hive and an evaluated one are.
+func sameMap(a, b string) bool {
+	hives := []string{evaluatedHive, rawHive}
+	return a == b || slices.Contains(hives, a) && slices.Contains(hives, b)
+}
+
+// split divides the names in another tool's map by whether the session has a matching node of that name.
+func (s *Session) split(ctx context.Context, output string, matches func(nodemap.Node) bool) (matching, others []string) {
+	names, _ := s.nodesOf(ctx, output) // a map that stands alone doesn't need the other one to evaluate
+	for _, name := range names {
+		if slices.ContainsFunc(s.Map.Nodes, func(n nodemap.Node) bool { return n.Name == name && matches(n) }) {
+			matching = append(matching, name)
+		} else {
+			others = append(others, name)
+		}
+	}
+	return matching, others
+}
