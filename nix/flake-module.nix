@@ -16,11 +16,10 @@ let
   deploy-ssh = import ./lib.nix;
   ours = deploy-ssh.types { inherit lib; };
   cfg = config.deploy-ssh;
-  settings = { inherit (cfg) defaults recipients rollout; };
   map =
-    settings
-    // lib.filterAttrs (_: value: value != null) { inherit (cfg) order combined; }
-    // lib.optionalAttrs (cfg.nodes != { }) { inherit (cfg) nodes; };
+    { inherit (cfg) defaults order recipients rollout; }
+    // (if cfg.nodes == { } then { } else { inherit (cfg) nodes; })
+    // (if cfg.combined == null then { } else { inherit (cfg) combined; });
 
   # This decides which outputs the flake has, so it must not look into secrets, facts or steps, which may refer to `self`.
   isSet = value: !builtins.elem value [ null [ ] { } ];
