@@ -13,11 +13,18 @@ import (
 
 const (
 	// While a switch back works, the host's clock stands still. Otherwise it would seem stuck on a slow machine.
+	// It also stands while one that was killed dies.
 	patientClock = `sleep() {
-    if [ "$1" != 0.2 ]; then command sleep "$1"; elif [ -e "/run/hangs-$!" ]; then command sleep 1; else "$REAL/sleep" 0.05; fi
+    if [ "$1" != 0.2 ]; then command sleep "$1"; elif [ -e "/run/hangs-$!" ] && [ $rollback_stuck = no ]; then command sleep 1; else "$REAL/sleep" 0.05; fi
 }
 `
 	hangs = `: >"/run/hangs-$(readlink ` + ourDir + `back.began)"; exec "$REAL/sleep" 60`
+	// diesSlowly lets a killed process live until the timer has seen it once more, as on a busy machine.
+	diesSlowly = `kill() {
+    if [ "$1" = -KILL ]; then doomed=$2; return; fi
+    command kill "$@" || return
+    [ "${doomed:-}" != "$2" ] || command kill -KILL "$2" || :
+}`
 )
 
 // afterActivation prepares a host that has activated the new system, and returns its rollback timer, which waits for 4 seconds.
@@ -109,6 +116,8 @@ func TestRollbackTimer(t *testing.T) {
 			takes: 5, actions: slices.Concat(switchesBack, activatesDirectly), contains: files{rescueNote: "emergency it left"}},
 		{name: "it is stuck too", onSwitch: "[ $n != 1 ] || { ln -s no " + ourDir + "refused; " + hangs + "; }",
 			takes: 10, actions: slices.Concat(switchesBack, activatesDirectly), says: lines{"stuck too"}, omits: lines{"exit code"}},
+		{name: "and takes a while to die", prelude: diesSlowly, onSwitch: "[ $n != 1 ] || { ln -s no " + ourDir + "refused; " + hangs + "; }",
+			takes: 10, actions: slices.Concat(switchesBack, activatesDirectly), says: lines{"stuck too"}},
 		{name: "emergency mode comes just when the second try is given up", systemctl: lines{"-q is-active emergency.target", "[ -e /run/emergency ]"},
 			onSwitch: "case $n in 1) exit 1 ;; 2) : >/run/emergency; " + hangs + " ;; esac", takes: 10,
 			actions: slices.Concat(switchesBack, activatesDirectly, activatesDirectly), says: lines{"exit code 1", "stuck too", "left emergency mode"}, omits: lines{"reboot"}},
