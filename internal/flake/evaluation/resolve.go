@@ -106,9 +106,13 @@ func (l Lookup) cached(ctx context.Context, flake string) (refs, error) {
 	return found, err
 }
 
-// fetchFailed matches the warnings with which Nix falls back to its cache (git.cc and tarball.cc in libfetchers). Nix 2.20
-// to 2.30 ignore the exit status of git fetch, so there only git's own message shows a failure.
-var fetchFailed = regexp.MustCompile(`(?m)continuing with the most recent version|using cached version|^(fatal|error): `)
+var (
+	// fellBack matches the warnings with which Nix falls back to its cache (git.cc and tarball.cc in libfetchers).
+	fellBack = regexp.MustCompile(`continuing with the most recent version|using cached version`)
+	// gitComplained only raises a doubt. Nix 2.20 to 2.30 ignore the exit status of git fetch, but git and its helpers
+	// also print such lines in a fetch that works.
+	gitComplained = regexp.MustCompile(`(?m)^(fatal|error): `)
+)
 
 // refresh asks the flake's server. fresh is false if Nix has answered from its cache after all.
 func (l Lookup) refresh(ctx context.Context, isCached bool) (found refs, fresh bool, err error) {
@@ -121,7 +125,24 @@ func (l Lookup) refresh(ctx context.Context, isCached bool) (found refs, fresh b
 	}
 	c := child.Command{Args: []string{"--refresh"}, Env: []string{"LC_ALL=C"}, Stderr: l.Stderr()}
 	found, stderr, err := l.ask(ctx, l.Flake, c, outlook)
-	return found, err == nil && !fetchFailed.Match(stderr), err
+	if err != nil || fellBack.Match(stderr) {
+		return found, false, err
+	}
+	isInDoubt := found.Locked.text("type") == "git" && gitComplained.Match(stderr)
+	return found, !isInDoubt || l.isNewest(ctx, found.Locked), nil
+}
+
+// isNewest asks a git server whether its branch or tag is at the locked commit.
+func (l Lookup) isNewest(ctx context.Context, locked attributes) bool {
+	ctx, cancel := context.WithTimeout(ctx, l.Wait)
+	defer cancel()
+	url, _, _ := strings.Cut(locked.text("url"), "?")
+	ref := locked.text("ref")
+	if ref != "HEAD" && !strings.HasPrefix(ref, "refs/") {
+		ref = "refs/heads/" + ref
+	}
+	result, err := l.Runner.Run(ctx, child.Command{Name: "git", Args: []string{"ls-remote", "--", url, ref, ref + "^{}"}, Dir: "/"})
+	return err == nil && strings.Contains(string(result.Stdout), locked.text("rev")+"\t"+ref)
 }
 
 // confirmed returns Nix's locked reference if that leads to the same source. It may not, because a URL lacks some attributes.

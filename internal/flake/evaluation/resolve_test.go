@@ -26,12 +26,20 @@ type fetcher struct {
 	failing []int
 	warning string
 	takes   time.Duration
-	calls   []string
+	// remote is what git ls-remote prints.
+	remote string
+	calls  []string
 }
 
 func (f *fetcher) Run(ctx context.Context, c child.Command) (result child.Result, err error) {
 	locked := f.locked
 	switch {
+	case c.Name == "git":
+		f.calls = append(f.calls, strings.Join(c.Args[2:4], " "))
+		if slices.Contains(f.failing, len(f.calls)) {
+			return result, errors.New("git failed")
+		}
+		return child.Result{Stdout: []byte(f.remote)}, nil
 	case slices.Contains(c.Args, "--refresh"):
 		f.calls = append(f.calls, "refresh")
 		result.Stderr = []byte(f.warning)
@@ -61,6 +69,10 @@ func TestResolve(t *testing.T) {
 	const (
 		refreshed = "cached refresh locked"
 		fellBack  = "cached refresh cached locked"
+		doubted   = "cached refresh u refs/heads/main locked"
+		branch    = `"type":"git","url":"u?dir=sub","ref":"main","rev":"1"`
+		tag       = `"type":"git","url":"u","ref":"refs/tags/v1","rev":"1"`
+		fatal     = "fatal: unable to get credential storage lock"
 		waiting   = "waiting for Nix to fetch fleet"
 		outlook   = waiting + "; will use the cached commit after 2m0s, or at once with --offline"
 	)
@@ -84,7 +96,14 @@ func TestResolve(t *testing.T) {
 		"--refresh":           {args: []string{"--refresh"}, nix: fetcher{resolved: `"rev":"1"`}, calls: "cached locked", want: pinned},
 		"the fetch fails":     {nix: fetcher{failing: []int{2}}, calls: fellBack, want: stale},
 		"Nix falls back":      {nix: fetcher{warning: "warning: timeout; using cached version"}, calls: refreshed, want: stale},
-		"only git complains":  {nix: fetcher{warning: "ssh: no route\nfatal: Could not read from remote repository."}, calls: refreshed, want: stale},
+		"only git complains":  {nix: fetcher{locked: branch, warning: "ssh: no route\nfatal: Could not read", failing: []int{3}}, calls: doubted, want: stale},
+		"but it has fetched":  {nix: fetcher{locked: branch, warning: fatal, remote: "1\trefs/heads/main\n"}, calls: doubted, want: fresh},
+		"the server is ahead": {nix: fetcher{locked: branch, warning: fatal, remote: "2\trefs/heads/main\n"}, calls: doubted, want: stale},
+		"the branch is gone":  {nix: fetcher{locked: branch, warning: "fatal: couldn't find remote ref"}, calls: doubted, want: stale},
+		"an annotated tag": {nix: fetcher{locked: tag, warning: fatal, remote: "2\trefs/tags/v1\n1\trefs/tags/v1^{}\n"},
+			calls: "cached refresh u refs/tags/v1 locked", want: fresh},
+		"it's about an input": {nix: fetcher{locked: `"type":"github"`, warning: fatal}, calls: refreshed, want: fresh},
+		"git says nothing":    {nix: fetcher{locked: branch}, calls: refreshed, want: fresh},
 		"a harmless warning":  {nix: fetcher{warning: "warning: redirecting to https://example.org/"}, calls: refreshed, want: fresh},
 		"a broken new commit": {nix: fetcher{failing: []int{2, 3}}, calls: "cached refresh cached"},
 		"a slow server":       {nix: fetcher{takes: time.Minute}, calls: refreshed, says: outlook, want: fresh},
