@@ -2,12 +2,14 @@ package pipeline
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 // Completion reads a copy of the index in the user's Nix cache, so that nothing it writes reaches the user's own.
@@ -56,5 +58,38 @@ func TestCompletionGetsACopyOfTheFetcherCache(t *testing.T) {
 				t.Errorf("the copy had %q, and the user's cache now has %q", copied, own)
 			}
 		})
+	}
+}
+
+// Completion finds the inputs in Nix's git repositories, and adds nothing to those.
+func TestCompletionBorrowsTheCachedRepositories(t *testing.T) {
+	tooltest.Need(t, "git")
+	for _, repository := range []string{"tarball-cache", "tarball-cache-v2", "gitv3/0abc"} {
+		users, private := t.TempDir(), filepath.Join(t.TempDir(), "nix")
+		sh := func(cache, script string) string {
+			t.Helper()
+			c := exec.CommandContext(t.Context(), "sh", "-ec", script)
+			c.Dir = cache
+			c.Env = []string{"PATH=" + os.Getenv("PATH"), "GIT_DIR=" + filepath.Join(cache, repository)}
+			out, err := c.CombinedOutput()
+			if err != nil {
+				t.Fatalf("%s: %s: %v\n%s", repository, script, err, out)
+			}
+			return string(out)
+		}
+		sh(users, `mkdir -p "$GIT_DIR" eval-cache-v5; git init -q --bare
+			git tag packed $(echo packed | git hash-object -w --stdin); git gc -q
+			git tag loose $(echo loose | git hash-object -w --stdin)`)
+		const contents = "find . -type f -exec cksum {} + | sort"
+		before := sh(users, contents)
+		if err := copyFetcherCache(users, private); err != nil {
+			t.Fatal(err)
+		}
+		got := sh(private, `[ ! -e eval-cache-v5 ]; git cat-file -p loose
+			git tag new $(echo new | git hash-object -w --stdin); git pack-refs --all; git repack -q
+			rm "$GIT_DIR/objects/info/alternates"; git cat-file -p packed`)
+		if got != "loose\npacked\n" || sh(users, contents) != before {
+			t.Errorf("%s: read %q; the user's cache was\n%sand is\n%s", repository, got, before, sh(users, contents))
+		}
 	}
 }
