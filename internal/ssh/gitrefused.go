@@ -12,6 +12,12 @@ import (
 // IsRefusal reports whether a line is ssh's message about a refused login.
 func IsRefusal(line string) bool { return denied.MatchString(line) }
 
+// IsFailure reports whether a line is one of ssh's messages about a failed connection.
+func IsFailure(line string) bool {
+	_, known := meaning(strings.TrimSpace(line))
+	return known
+}
+
 // sshURL finds the way to a repository in Nix's errors.
 var sshURL = regexp.MustCompile(`ssh://(?:[\w.+-]+@)?\w[\w.-]*(?::\d+)?`)
 

@@ -82,7 +82,7 @@ func (w *identities) sshdKnows(t *testing.T, h *rig.Host, keyword string) bool {
 	return strings.Contains(w.sh(t, h, "/usr/sbin/sshd -G"), strings.ToLower(keyword)+" ")
 }
 
-// The key for a flake's input has a passphrase, and no agent holds it.
+// The key for a flake's input has a passphrase, and no agent holds it. Then its server is unknown.
 func lockedKeyOfAnInput(t *testing.T, w *identities) {
 	d, port := w.rig.Deployer, w.ownSSHD(t, w.gw, "AuthorizedKeysFile none\n")
 	w.sh(t, d, "ssh-keygen -q -t ed25519 -N secret -f /root/locked")
@@ -98,5 +98,9 @@ func lockedKeyOfAnInput(t *testing.T, w *identities) {
 		if o := w.program(t, "", "apply "+dir+"#nodes"); o.Code == 0 || !strings.Contains(o.Stdout+o.Stderr, "ssh-add /root/locked") {
 			t.Errorf("%s: exit code %d, and no word of the locked key:\n%s%s", name, o.Code, o.Stdout, o.Stderr)
 		}
+	}
+	w.sh(t, d, `sed -i 's,StrictHostKeyChecking .*,UserKnownHostsFile /dev/null,' /root/.ssh/config`)
+	if o := w.program(t, "", "apply "+rigworld.Flake+"-input#nodes"); o.Code == 0 || !strings.Contains(o.Stderr, "add it to known_hosts") {
+		t.Errorf("exit code %d, and no word of the unknown server:\n%s%s", o.Code, o.Stdout, o.Stderr)
 	}
 }

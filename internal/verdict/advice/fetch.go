@@ -1,9 +1,21 @@
 package advice
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
+
+// FailedFetch repeats what git and its ssh have printed while Nix fetched a repository.
+func FailedFetch(lines []string) string {
+	if slices.Contains(lines, "Host key verification failed.") {
+		return "git could not fetch, because ssh doesn't trust the server's host key\n" +
+			"deploy-ssh doesn't ask about it; check the key, and add it to known_hosts"
+	}
+	return "before this error, git printed:\n  " + strings.Join(lines, "\n  ")
+}
 
 // RefusedFetch says why git's ssh got no login while Nix fetched a repository, and what helps.
 func RefusedFetch(login string, why cause.Cause) string {
