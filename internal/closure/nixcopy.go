@@ -34,8 +34,8 @@ func (t *transfer) nixCopy(ctx context.Context) error {
 		defer every(ctx, stallLimit, func(ctx context.Context) { t.reportLock(ctx) })()
 		return t.runNixCopy(ctx, t.h, t.job, t.host.untrusted == "")
 	}, nil)
-	if err != nil && t.overload != nil {
-		return errors.Join(t.overload, err)
+	if err != nil && t.fetchError != nil {
+		return errors.Join(t.fetchError, err)
 	}
 	return err
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -66,17 +65,13 @@ func (t *transfer) serve(ctx context.Context) error {
 		}
 		return err
 	}, func(err error) bool { return !remote.IsLost(err) })
-	if err != nil && !remote.IsLost(err) && ctx.Err() == nil && overwhelmed.MatchString(err.Error()) {
-		t.overload = err
-		return whyNot{why: "the host's Nix probably ran out of resources (" + overwhelmed.FindString(err.Error()) + ")"}
+	// At a limit that the host has not told us, Nix dies with all kinds of words. `nix copy` adds one path at a time, and needs less.
+	if errors.As(err, new(*refusal)) && !remote.IsLost(err) && ctx.Err() == nil {
+		t.fetchError = err
+		return whyNot{why: "the host's Nix failed to fetch the closure"}
 	}
 	return err
 }
-
-// overwhelmed matches what Nix says at a limit that the host has not told us. `nix copy` adds one path at a time, and needs less.
-// If a worker fails while Nix still hands out work, Nix reports the pool's shutdown instead of the cause (ThreadPool::enqueue).
-var overwhelmed = regexp.MustCompile(`Resource temporarily unavailable|Cannot allocate memory|out of memory|std::bad_alloc|Too many open files|killed by signal 9|` +
-	`the thread pool is shutting down`)
 
 // realise sends the patches, and has the host fetch what it lacks then. output receives what its Nix prints meanwhile.
 func (t *transfer) realise(ctx context.Context, patches *patcher, output *nixOutput) error {
@@ -100,7 +95,7 @@ func (t *transfer) realise(ctx context.Context, patches *patcher, output *nixOut
 		script := t.fetchScript(config)
 		script.Cue = cue
 		err := run(script)
-		if refused, ok := errors.AsType[*refusal](err); ok {
+		if refused, ok := errors.AsType[*refusal](err); ok && aboutSignatures(refused.said) {
 			return signatureHint(refused.said)
 		}
 		return err

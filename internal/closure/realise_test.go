@@ -10,7 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 )
 
-func TestOnlyAnOverwhelmedNixFallsBackToNixCopy(t *testing.T) {
+func TestAFailedFetchFallsBackToNixCopy(t *testing.T) {
 	var compression binarycache.Compression
 	cache, err := binarycache.New(nil, compression, nil)
 	if err != nil {
@@ -21,7 +21,9 @@ func TestOnlyAnOverwhelmedNixFallsBackToNixCopy(t *testing.T) {
 	for says, wantFallback := range map[string]bool{
 		"error: Resource temporarily unavailable":                                  true,
 		"error: cannot enqueue a work item while the thread pool is shutting down": true,
-		"error: writing to file: No space left on device":                          false,
+		"nix-store: Assertion `thread.joinable()' failed.":                         true,
+		"": true,
+		"error: cannot add path '/nix/store/x' because it lacks a signature": false,
 	} {
 		fail := func(context.Context, remote.Script) error { return &remote.ExitError{Status: 1, Words: says} }
 		c := &transfer{
@@ -32,7 +34,7 @@ func TestOnlyAnOverwhelmedNixFallsBackToNixCopy(t *testing.T) {
 		if fallsBack := errors.As(err, new(whyNot)); fallsBack != wantFallback {
 			t.Errorf("%s: falls back: %v, want %v", says, fallsBack, wantFallback)
 		}
-		if kept := errors.Join(err, c.overload); kept == nil || !strings.Contains(kept.Error(), says) {
+		if kept := errors.Join(err, c.fetchError); kept == nil || !strings.Contains(kept.Error(), says) {
 			t.Errorf("%s: Nix's error is lost: %v", says, kept)
 		}
 	}

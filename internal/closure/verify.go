@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,6 +15,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -42,6 +44,19 @@ func (t *transfer) needsVerifying() bool {
 // refers to one which it can't parse.
 func (t *transfer) mayHaveDamagedDerivations(failure error) bool {
 	return t.job.Derivations && t.tunnel != nil && strings.Contains(failure.Error(), "error parsing derivation")
+}
+
+// modified is how nix-store --verify-path names a damaged path.
+var modified = regexp.MustCompile(`path '(/[^']+)' was modified`)
+
+// damageHere names a path that the host lacks and that is damaged in the deployer's store; nil if Nix finds none.
+func (t *transfer) damageHere(ctx context.Context) error {
+	args := append([]string{"--verify-path"}, strings.Fields(pathLines(t.lacked))...)
+	result, _ := t.Runner.Run(ctx, child.Command{Name: "nix-store", Args: append(args, t.options()...)})
+	if found := modified.FindSubmatch(result.Stderr); found != nil {
+		return fmt.Errorf("a path is damaged on this machine; repair it with:\n  sudo nix-store --repair-path %s", found[1])
+	}
+	return nil
 }
 
 // repairAndResume verifies what the host had before a copy that has failed, and goes on if it could repair something.

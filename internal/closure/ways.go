@@ -29,6 +29,9 @@ func (e Engine) Copy(ctx context.Context, h Host, job Job) (Sent, error) {
 	if err != nil && t.mayHaveDamagedDerivations(err) {
 		err = t.repairAndResume(ctx, err)
 	}
+	if err != nil && t.sent.By != "" && job.From == nil && !remote.IsLost(err) {
+		err = errors.Join(t.damageHere(ctx), err)
+	}
 	if err == nil && t.needsVerifying() {
 		_, err = t.verify(ctx, job.lines())
 	}
@@ -71,7 +74,7 @@ type transfer struct {
 	arrivals   arrivals
 	leftovers  bool     // the host has paths from before its boot; see [Engine.Verify]
 	stalled    []string // the host's caches that the copy has left
-	overload   error    // how the host's Nix ran out of resources, if it did
+	fetchError error    // how the host's Nix failed to fetch, if it did
 	cachesUsed bool     // the host has fetched all that its own caches have
 
 	directFailed bool // sending the paths in one command has failed, and is not tried again

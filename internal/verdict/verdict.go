@@ -164,7 +164,7 @@ var table = []Row{
 		"Fix the error, then run again. To deploy without any steps, add --no-steps."},
 	{CopyFailed, Failed, No, other,
 		"The system was not copied completely; {unactivated}.",
-		"Fix the error; after a timeout, check the network and the host's locks (lslocks). Then run again; paths that have arrived are not sent twice."},
+		"Fix the error, then run again; paths that have arrived are not sent twice."},
 	{BeforeFailed, Failed, No, other,
 		"A step before the activation failed; {unactivated}.",
 		"Fix the error, then run again; the steps start over."},

@@ -108,7 +108,7 @@ func fewThreads(t *testing.T, w *identities) {
 	meanwhile(t, w, w.web1, "echo 'root - data 256000' >/etc/security/limits.d/small.conf", "rm /etc/security/limits.d/small.conf")
 	o := w.deploy(t, "pushed", "", "--goal push")
 	o.want(t, "web1", verdict.Staged)
-	if !o.told("ran out of resources") {
+	if !o.told("copying with nix copy") {
 		t.Errorf("want the fallback to nix copy:\n%s", o.Stdout)
 	}
 }

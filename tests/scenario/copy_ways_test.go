@@ -159,6 +159,7 @@ sed -i '1s/sh/bash/' /usr/bin/nix-store; chmod +x /usr/bin/nix-store`)
 	}
 	t.Run("says well and did nothing", func(t *testing.T) {
 		stub(t, "exit 0")
+		meanwhile(t, w, w.web1, "mv /usr/bin/nix-daemon /usr/bin/nix-daemon.kept", "mv /usr/bin/nix-daemon.kept /usr/bin/nix-daemon") // no fallback
 		push(t, 6, "").want(t, "web1", verdict.CopyFailed, "still lacks", "gives no reason")
 	})
 	runWeekly(t, "lacks a signature", func(t *testing.T) {
@@ -217,9 +218,9 @@ sed -i '1s/sh/bash/' /usr/bin/nix-store; chmod +x /usr/bin/nix-store`)
 			path := w.build(t, fmt.Sprint("new.", n))
 			w.sh(t, w.rig.Deployer, `f=$(find $(nix-store -qR `+path+`) -type f -size +400k | head -n 1) && chmod u+w "$f" && `+damage)
 			o := push(t, n, "")
-			o.want(t, "web1", verdict.CopyFailed, "error:")
-			if c := o.copied(); c == nil || c.Tries < 3 || c.Tries > 5 {
-				t.Errorf("counted %+v, want 3 tries after the last one that brought a path", c)
+			o.want(t, "web1", verdict.CopyFailed, "error:", "damaged on this machine", "nix-store --repair-path /nix/store/")
+			if retries := strings.Count(o.Stdout, `"trying again: `); retries < 2 || retries > 4 {
+				t.Errorf("%d retries, want 3 tries after the last one that brought a path", retries)
 			}
 			if strings.Contains(o.Stdout+o.Stderr, "127.0.0.1:") {
 				t.Errorf("the cache's address is in the output:\n%s%s", o.Stdout, o.Stderr)

@@ -16,7 +16,7 @@ var remedies = map[verdict.Verdict]string{
 	verdict.Unusable:         "Run `deploy-ssh plan NODE` to see what is missing. The host must run NixOS, and the user must [become root](../becoming-root.md).",
 	verdict.Refused:          "Read the reason in the report. Common ones are a [danger](../protections.md#dangers), a [colleague's deploy](../fleets.md#colleagues) and a change that needs `--reboot`.",
 	verdict.Unmet:            "Run `deploy-ssh plan NODE` to see which [step](../steps.md) it is, and fix that. `--no-steps` deploys without any steps.",
-	verdict.CopyFailed:       "Check the network and the host's disk. `deploy-ssh gc NODE` frees space, and with `--keep-generations 3` also in `/boot`. Then run again, which resumes the copy.",
+	verdict.CopyFailed:       "Fix the error in the result. If the host's disk is full, `deploy-ssh gc NODE` frees space, and with `--keep-generations 3` also in `/boot`. Then run again, which resumes the copy.",
 	verdict.BeforeFailed:     "Fix the step that the report names, then run again; the steps start over.",
 	verdict.Unscheduled:      "Look for errors of systemd or D-Bus with `deploy-ssh logs NODE`, fix them, then run again.",
 	verdict.Locked:           "`deploy-ssh status NODE` shows who is deploying. Wait, then run again. If that deploy hangs, use `deploy-ssh rollback NODE --force-unlock`.",
