@@ -91,6 +91,8 @@ type ahead struct {
 	begun, copied signal
 	// refused and unmet are how the early probe and the requirements would end the node.
 	refused, unmet *verdict.Decision
+	// firstFailure is how the approach or the trial during the builds has failed.
+	firstFailure *verdict.Decision
 	// changed is how many hosts the run had changed when the probe began. A host that was still
 	// changing doesn't count: the probe may have come too early.
 	changed int64
@@ -298,7 +300,17 @@ func (r *Run) Approach() {
 	}
 }
 
-func (t *task) approach() { t.early.do(approach, func() { t.Approach(t.lifetime) }) }
+// WatchRefusals is [Fleet.WatchRefusals] after [Run.Approach], so it also knows of refused logins.
+func (r *Run) WatchRefusals(stopBuilds func()) (end func()) {
+	return r.fleet.watchRefusals(&r.closing, r.counted, slices.DeleteFunc(r.first(), (*task).second), stopBuilds)
+}
+
+func (t *task) approach() {
+	t.early.do(approach, func() {
+		t.Approach(t.lifetime)
+		t.firstFailure = t.Record.End()
+	})
+}
 
 // Supply says that a node's system is built while others still build. If the node is among the first ones, its host
 // gets the closure now. Call it before [Run.Deploy].

@@ -124,6 +124,6 @@ func (r *Run) reportFailed(group []*task, passed, next job.Phase) {
 		for _, same := range report.GroupByVerdict(results) {
 			lines = append(lines, fmt.Sprintf("%s: %s", same.Verdict, strings.Join(same.Nodes, ", ")))
 		}
-		r.reportLines(phase.Name, lines)
+		r.fleet.reportLines(phase.Name, lines)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -46,7 +47,11 @@ func (r *Run) reportRefused(probed []*task) {
 				answers <- answer{t.position, reasonOf(t.refused, verdict.ElevationRefused)}
 			} else if !over.Load() {
 				refusal := ""
-				t.early.do(elevationTrial, func() { refusal = t.tryElevation() })
+				t.early.do(elevationTrial, func() {
+					if _, err := t.Inspect(); err == nil {
+						refusal = reasonOf(t.tryElevation(), verdict.ElevationRefused)
+					}
+				})
 				answers <- answer{t.position, refusal}
 			}
 		})
@@ -63,19 +68,13 @@ func (r *Run) reportRefused(probed []*task) {
 	}
 }
 
-// tryElevation says why the node's user doesn't become root; empty if nothing shows that.
-func (t *task) tryElevation() string {
-	if _, err := t.Inspect(); err != nil {
-		return ""
-	}
+// tryElevation logs in and becomes root. It returns how a failure would end the node, or nil.
+func (t *task) tryElevation() *verdict.Decision {
 	failure := t.askApart(t.lifetime, func(s *session.Session) *cause.Failure {
 		_, err := s.Meet(t.lifetime, session.Identifying(true))
 		return s.Explain(t.lifetime, err)
 	})
-	if failure == nil || failure.Class != cause.NotRoot || failure.Interrupted {
-		return ""
-	}
-	return failure.Text.Whole()
+	return record.New(t.job).Would(record.Failed{Failure: failure})
 }
 
 // reportUnmet names the nodes whose requirements don't hold, before any of them is deployed.
@@ -121,11 +120,11 @@ func (r *Run) reportTogether(phase report.PhaseName, reasons []string) {
 			lines = append(lines, strings.Join(names, ", ")+": "+reason)
 		}
 	}
-	r.reportLines(phase, lines)
+	r.fleet.reportLines(phase, lines)
 }
 
-func (r *Run) reportLines(phase report.PhaseName, lines []string) {
+func (f *Fleet) reportLines(phase report.PhaseName, lines []string) {
 	if len(lines) > 0 {
-		r.fleet.emit(report.Record{Phase: &report.Phase{Time: time.Now(), Name: phase, Detail: strings.Join(lines, "\n")}})
+		f.emit(report.Record{Phase: &report.Phase{Time: time.Now(), Name: phase, Detail: strings.Join(lines, "\n")}})
 	}
 }

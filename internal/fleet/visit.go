@@ -51,6 +51,7 @@ type Planning struct {
 	fleet       *Fleet
 	tasks       []*task
 	options     deploy.PlanOptions
+	approached  []*task
 	approaching conc.WaitGroup
 }
 
@@ -64,9 +65,15 @@ func (f *Fleet) StartPlan(ctx context.Context, nodes []nodemap.Node, options dep
 func (p *Planning) Approach() {
 	for _, t := range p.tasks[:min(len(p.tasks), visitsAtOnce)] {
 		if p.fleet.foregone(t.job, nil, nil) == nil && t.job.BuildHost == "" && !t.job.Node.BuildsOnHost(t.job.Deploy) {
+			p.approached = append(p.approached, t)
 			p.approaching.Go(t.approach)
 		}
 	}
+}
+
+// WatchRefusals is [Run.WatchRefusals] for a plan.
+func (p *Planning) WatchRefusals(stopBuilds func()) (end func()) {
+	return p.fleet.watchRefusals(&p.approaching, p.tasks, p.approached, stopBuilds)
 }
 
 // Abandon ends a plan whose builds were stopped.

@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -25,6 +26,7 @@ import (
 type builds struct {
 	// running ends with them.
 	running context.Context
+	stop    context.CancelCauseFunc
 	// wait is nil once [Pipeline.awaitBuilds] has called it.
 	wait func() error
 	// failed has the errors of the systems that don't build, by node.
@@ -132,6 +134,12 @@ func (p *Pipeline) startBuilds(ctx context.Context, find func(context.Context, f
 	}
 	// Whoever fails first stops the other.
 	ctx, stop := context.WithCancelCause(ctx)
+	showLine := progress.Line
+	progress.Line = func(text string) {
+		if !errors.Is(context.Cause(ctx), errNoHostLeft) { // Nix would say that the user has interrupted it
+			showLine(text)
+		}
+	}
 	running, ended := context.WithCancel(ctx)
 	var began time.Time
 	found := make(chan nodemap.Node, len(p.Nodes)) // has room for all, so that nobody waits for a build
@@ -163,12 +171,15 @@ func (p *Pipeline) startBuilds(ctx context.Context, find func(context.Context, f
 		stop(err)
 		return context.Cause(ctx)
 	}
+	p.builds.stop = stop
 	p.builds.running, p.builds.wait = running, func() error {
 		working.Wait()
-		if err := context.Cause(ctx); err != nil {
+		phase := &report.Phase{Time: time.Now(), Name: report.Build, OK: true}
+		if err := context.Cause(ctx); errors.Is(err, errNoHostLeft) {
+			phase.OK, phase.Detail = false, err.Error()
+		} else if err != nil {
 			return err
 		}
-		phase := &report.Phase{Time: time.Now(), Name: report.Build, OK: true}
 		if !began.IsZero() {
 			phase.Seconds = time.Since(began).Seconds()
 		}
@@ -177,6 +188,15 @@ func (p *Pipeline) startBuilds(ctx context.Context, find func(context.Context, f
 		return nil
 	}
 	return nil
+}
+
+var errNoHostLeft = errors.New("stopped, because no host lets us in")
+
+// stopBuilds ends the builds on this machine, unless the user wants links to their results.
+func (p *Pipeline) stopBuilds() {
+	if p.builds.wait != nil && p.Build.KeepResult == "" {
+		p.builds.stop(errNoHostLeft)
+	}
 }
 
 // awaitBuilds waits for the end of the builds, and makes the links of [Build.KeepResult].

@@ -80,7 +80,9 @@ func (p *Pipeline) Deploy(ctx context.Context, begin func()) ([]report.Result, e
 	run := p.fleet.Start(ctx, p.Nodes)
 	if p.builds.wait != nil {
 		run.Approach()
+		endWatch := run.WatchRefusals(p.stopBuilds)
 		watchBuilds(p.builds.running, p.Deployer, p.builtHere(), run.Supply)
+		endWatch()
 	}
 	if err := p.awaitBuilds(ctx); err != nil {
 		run.Abandon()
@@ -112,6 +114,9 @@ func (p *Pipeline) Plan(ctx context.Context, dryActivate, forFile bool) ([]repor
 	planning := p.fleet.StartPlan(ctx, p.Nodes, options)
 	if p.builds.wait != nil {
 		planning.Approach()
+		endWatch := planning.WatchRefusals(p.stopBuilds)
+		<-p.builds.running.Done()
+		endWatch()
 	}
 	if err := p.awaitBuilds(ctx); err != nil {
 		planning.Abandon()

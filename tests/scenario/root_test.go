@@ -53,6 +53,10 @@ const rootFlake = `{
       one = [ (node "web1" { name = "one"; }) ];
       stranger = [ (node "web1" { name = "one"; } // { expect.hostName = "db"; }) ];
       both = [ (node "web1" { name = "both"; }) (node "web2" { name = "both"; }) ];
+      endless = map (name: node name {
+        name = "endless";
+        etc.endless.source = derivation { name = "endless"; system = (toplevels.mkToplevel { name = "first"; }).system; builder = "/bin/sleep"; args = [ "infinity" ]; };
+      }) [ "web1" "web2" ];
       changes = [ (node "web1" { name = "changes"; } // { after = [ { name = "new password"; run = "echo alice:another | chpasswd"; } ]; }) ];
     };
 }`
@@ -256,6 +260,16 @@ func (w rootWorld) disabledPassword(t *testing.T) {
 }
 
 func (w rootWorld) refusals(t *testing.T) {
+	// A build that would never end is stopped, however the hosts are reached.
+	for _, call := range []string{"apply .#endless --canary 1", "apply .#endless --strategy lockstep", "plan .#endless"} {
+		o := w.as(t, "alice", `"sudo"`, call+byWrongFile)
+		has(t, o.Stdout+o.Stderr, "no host lets us in", "elevation-refused", "Sorry, try again.")
+		for _, h := range w.rig.Targets {
+			want(t, call+": wrong passwords on "+h.Name, w.failures(t, h), "1")
+		}
+	}
+
+	w.as(t, "alice", `"sudo"`, ".#both --goal build"+byWrongFile) // so that a slow build isn't stopped
 	// Both hosts are named before the first one's turn, though the second is in a later wave. An old probe is repeated,
 	// but not its password.
 	o := w.as(t, "alice", `"sudo"`, ".#both --json --batch 1 --probe-age 1ms"+byWrongFile).read(t)
