@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // compareFiles adds how the running system differs from the one to run, and what that means for the units.
@@ -74,7 +75,8 @@ func (w Planner) compareSystems(ctx context.Context, p *report.Planned, before, 
 		state.RestartsStale = w.Record.Plan().RestartsStale()
 		p.Predicted = new(comparison.Predict(state))
 	} else if !w.lost(ctx, err) {
-		p.Predicted = &units.Prediction{Unknown: []string{"could not find out which units run: " + err.Error()}}
+		p.Predicted = &units.Prediction{Unknown: []string{"could not find out which units run"}}
+		p.Warnings = append(p.Warnings, message.Of("listing the units: ", err))
 	}
 	return nil
 }

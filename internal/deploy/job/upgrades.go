@@ -175,7 +175,7 @@ func (p *Plan) UpgradeWarnings() message.Notes {
 		return Downgrades{Made: downgrades}.Lines().Add(p.BackupWarnings()...)
 	}
 	if c.Failure != "" {
-		return message.Each("could not check what this downgrades: " + c.Failure)
+		return message.Notes{message.Of(message.Quoting("could not check what this downgrades", c.Failure))}
 	}
 	downgrades, upgrades := p.RollbackChanges()
 	warnings := Downgrades{Made: downgrades}.Lines()
@@ -208,7 +208,7 @@ func (p *Plan) DescribeUpgrades(out *report.Planned) {
 		return
 	}
 	if p.Comparison.Failure != "" {
-		out.Warnings = out.Warnings.Add("could not check for upgrades: " + p.Comparison.Failure)
+		out.Warnings = append(out.Warnings, message.Of(message.Quoting("could not check for upgrades", p.Comparison.Failure)))
 	}
 	out.Upgrades = p.Comparison.Upgrades
 	out.RunsAlready = slices.DeleteFunc(slices.Clone(out.Upgrades), func(u upgrade.Upgrade) bool {

@@ -271,6 +271,13 @@ func TestWhichServicesLeaveTheirVersion(t *testing.T) {
 		if got := fmt.Sprintf("leaving %v, brought %v", found.Leaving, found.Brought); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
+		if len(found.Each) != len(found.Upgrades) {
+			t.Errorf("%s: the host would be asked about %v", name, found.Each)
+		}
+		p.Host.Profile = good
+		if found := p.Compare(services); len(found.Each) > 0 {
+			t.Errorf("%s: %v may have run under the system on test", name, found.Each)
+		}
 		p.Work = steps.Nothing
 		if found := p.Compare(services); len(found.Leaving)+len(found.Brought) > 0 {
 			t.Errorf("%s: a plan without work has %+v", name, found)

@@ -74,6 +74,9 @@ func (r Outcome) tellAboutData(result *report.Result, c advice.Case) {
 	var lines message.Notes
 	if why, ok := last[RollbackWithheld](r.Record); ok {
 		lines = lines.Add("not rolled back, because " + string(why))
+		if failure := p.Comparison.Failure; failure != "" {
+			lines[0] = message.Of(message.Quoting(lines[0].Whole(), failure))
+		}
 	}
 	checked, wasChecked := last[EntryChecked](r.Record)
 	switch {
