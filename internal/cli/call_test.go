@@ -125,7 +125,7 @@ func TestSuggestionsKeepHowAHostIsTreated(t *testing.T) {
 		{after(callWith("apply --no-report"), verdict.Unreachable, 0), "deploy-ssh apply db --no-report"},
 		{optional.DeployOnly([]string{"web", "db"}, "canary")[0].Line, "deploy-ssh apply --no-report --exclude canary"},
 		{callWith("plan --out p -F cfg --target-host h --skip-offline", "NIX_SSHOPTS=-p2").ApplyPlan("p"),
-			"NIX_SSHOPTS=-p2 deploy-ssh apply --skip-offline --ssh-config cfg --target-host h --plan p"},
+			"NIX_SSHOPTS=-p2 deploy-ssh apply --plan p --skip-offline --ssh-config cfg --target-host h"},
 		{callWith("apply --on db --target-host db --sudo").Locally(), "run:\n  deploy-ssh apply --on db --sudo --local"},
 	} {
 		if tt.got != tt.want {

@@ -33,6 +33,21 @@ func TestBuildHost(t *testing.T) {
 	}
 }
 
+func TestBuildHostAtTheTargetHasItsPort(t *testing.T) {
+	env := Environment{TargetOptions: []string{"Port=2222"}, Maps: []Map{
+		{Source: "--target-host", Nodes: map[string]Entry{"web": {SSH: nodemap.SSH{Host: "ann@10.0.0.1"}}}},
+	}}
+	m, err := Complete(nodemap.Map{Nodes: []nodemap.Node{{Name: "web"}, {Name: "db", Host: "10.0.0.2"}}}, env)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]string{"bob@10.0.0.1": "Port=2222", "10.0.0.2": "", "other": ""} {
+		if n, err := BuildHost(m, env, name); err != nil || strings.Join(n.SSH.Options, " ") != want {
+			t.Errorf("%s: got %q, %v, want %q", name, n.SSH.Options, err, want)
+		}
+	}
+}
+
 func TestWhoBuilds(t *testing.T) {
 	type layer = nodemap.Deploy
 	big, target := layer{BuildHost: new("big")}, layer{BuildOnTarget: new(true)}

@@ -104,8 +104,9 @@ func (c Call) Locally() string {
 
 // ApplyPlan is the command that deploys a saved plan, and treats its hosts as this call has.
 func (c Call) ApplyPlan(file string) string {
-	c.Ref = ""
-	line := c.only(slices.Concat(loginFlags, []string{"skip-offline"})...).line("apply", "", "--plan", file)
+	c = c.only(slices.Concat(loginFlags, []string{"skip-offline"})...)
+	c.Ref, c.Flags = "", slices.Insert(c.Flags, 0, Flag{Name: "plan", Words: []string{"--plan", file}})
+	line := c.line("apply", "")
 	if c.Verb == "" { // some arguments may be secret
 		line += " …"
 	}
