@@ -107,8 +107,9 @@ func (f *mapFlags) list(ctx context.Context, p Process) error {
 	}
 	defer m.Close()
 	// This is how deploy-rs deploys every node, so a job that only lists them must not succeed.
-	if tool := m.Flake.Map.Tool; f.withoutVerb && tool == string(peers.DeployRS) && !p.interactive() {
-		return usageError{needsVerb{tool}}
+	isOfDeployRS := m.Flake.Map.Tool == string(peers.DeployRS) && !m.Flake.Map.ListsOwnNodes()
+	if f.withoutVerb && isOfDeployRS && !p.interactive() {
+		return usageError{needsVerb{m.Flake.Map.Tool}}
 	}
 	unlisted := m.Flake.Unlisted(ctx)
 	if err := m.Flake.Systems(ctx, nil); err != nil { // none, and saves the map for the next command
