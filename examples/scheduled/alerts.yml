@@ -20,6 +20,12 @@ groups:
         annotations:
           summary: "{{ $labels.node }} is not monitored, because its configuration has an error"
 
+      - alert: HostSecretsNotChecked
+        expr: max without (state) (deploy_ssh_node_state{state="unchecked"})
+        for: 1h
+        annotations:
+          summary: "The secrets of {{ $labels.node }} are not monitored, because one can't be read"
+
       # With last_over_time, a few missed readings don't restart the wait.
       - alert: HostBehind
         expr: last_over_time(deploy_ssh_node_outdated[6h]) == 1

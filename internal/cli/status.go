@@ -21,14 +21,15 @@ func newStatus(p Process) *cobra.Command {
 		Long: `Asks each host what it runs and boots, and prints one line per host, the worst last:
 
   up to date    nothing to do
+  unchecked     it shows no problem, but one of its secrets can't be read here
   needs reboot  the new system or its kernel takes effect after a reboot
   drifted       its boot default, a secret or a managed file differs
   outdated      it runs a different system than the flake describes
-  restarting    systemd has just restarted a service, as in a crash loop
+  restarting    a service has crashed, and has not yet stayed up again
   deploying     a deploy is in progress
   broken        a unit or a requirement fails, or a deploy didn't finish
 
-Broken hosts get details and the commands to run next; -v shows details for all hosts.
+Below a broken host are the last lines of what has failed, and the commands to run next. -v adds details.
 Everything is read from the hosts, so an unreachable host has no status.
 
 status runs the map's checks, here and on the hosts, unless you pass --untrusted.

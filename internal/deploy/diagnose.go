@@ -12,7 +12,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -33,7 +32,7 @@ func (w *Worker) diagnose(ctx context.Context) {
 	case w.IsLastWayIn() && w.system != nil:
 		w.Record.Add(record.LockOutSeen(ask(activate.NoLoginScript(w.ID))))
 	case len(units) > 0:
-		w.Record.Add(record.Diagnosed{Journal: w.readJournal(ctx, units)})
+		w.Record.Add(record.Diagnosed{Journal: diagnosis.Journal(units, ask(diagnosis.JournalScript(units)), w.Redact)})
 	case room:
 		p, end := w.Record.Plan(), *w.Record.End()
 		kind := diagnosis.Room(end, ask(diagnosis.RoomScript))
@@ -52,11 +51,6 @@ func (w *Worker) askForCause(ctx context.Context, script string) string {
 	var answer bytes.Buffer
 	_ = w.Session.Run(ctx, remote.Script{Doing: "asking the host for the cause", Text: script, Output: &answer, Timeout: diagnosisLimit})
 	return answer.String()
-}
-
-// readJournal asks why the first few of these units have failed.
-func (w *Worker) readJournal(ctx context.Context, units []string) message.List {
-	return diagnosis.Journal(units, w.askForCause(ctx, diagnosis.JournalScript(units)), w.Redact)
 }
 
 // editedScript asks which of these units have other settings in the new system than in the old one.

@@ -18,6 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
 )
 
 // Status asks the host what it runs and boots. Call the returned function when all hosts have answered.
@@ -56,12 +57,16 @@ func (w Visit) Status(ctx context.Context) func() report.Status {
 func (w Visit) examine(ctx context.Context, r *status.Readings, node nodemap.Node) {
 	r.Plan = w.Record.Plan()
 	r.SecretsUnread = w.tools.Vault.Lacks(node.Sources())
-	if !r.SecretsUnread { // the output of a check, or a file's diff, could show a secret that we can't hide
-		r.Beside = w.steps.beside(ctx, node.PuttingAs(r.Plan.Host.Account))
-	}
 	r.KnowsAllSecrets = w.knowsAllSecrets(r.Plan.Host)
+	if r.SecretsUnread {
+		node = w.withoutUnreadSecrets(node)
+	}
+	r.Beside = w.steps.beside(ctx, node.PuttingAs(r.Plan.Host.Account))
+	if inputs := r.TroubleInputs(); inputs != nil && w.Session.Alive() {
+		*r = r.WithTrouble(w.askForCause(ctx, hostScripts.Program("trouble.sh", inputs).String()), w.Redact)
+	}
 	if units := r.UnitsToExplain(); len(units) > 0 && w.Session.Alive() {
-		r.Journal = w.readJournal(ctx, units)
+		r.Journal = diagnosis.Failures(units, w.askForCause(ctx, diagnosis.JournalScript(units)), w.Redact)
 	}
 	if len(r.OutdatedProfiles()) > 0 && w.Session.Alive() {
 		histories, _ := w.Session.Read(ctx, session.Reading(w.profiles.Reading(true)+probe.WithoutSystem)) // only a warning depends on them
@@ -72,6 +77,15 @@ func (w Visit) examine(ctx context.Context, r *status.Readings, node nodemap.Nod
 	}
 	r.Downgrades = w.downgradesOf(ctx, r.Returns(), true)
 	r.EntryIsSafe = r.WantsBootEntry() && w.entryIsSafe(ctx, r.Plan)
+}
+
+// withoutUnreadSecrets leaves out what can't be compared without the secrets.
+func (w Visit) withoutUnreadSecrets(node nodemap.Node) nodemap.Node {
+	needsSecret := func(step nodemap.Step) bool { return step.Put != nil && w.tools.Vault.Lacks(step.Put.Text.Secrets()) }
+	node.Before = slices.DeleteFunc(slices.Clone(node.Before), needsSecret)
+	node.After = slices.DeleteFunc(slices.Clone(node.After), needsSecret)
+	node.Secrets = nil
+	return node
 }
 
 // knowsAllSecrets reports whether this run has read the secrets that the host's services may have logged. It hasn't with

@@ -60,7 +60,7 @@ func TestAfterAFailure(t *testing.T) {
 		"a check that passes by now gets its retry": {stays, func(h *appHost) {
 			h.deploy(1, "edited", false, false)
 			h.m.Checks["health"] = true
-			h.expect(h.status(), `broken the step "health" failed`, "deploy-ssh apply")
+			h.expect(h.status(), `broken the check "health" passes again`, "[{deploy deploy-ssh apply")
 		}},
 		"a test is only drift": {stays, func(h *appHost) {
 			h.m.Checks["health"] = true
@@ -71,7 +71,7 @@ func TestAfterAFailure(t *testing.T) {
 			h.m.Checks["health"], h.m.LoaderFails = true, true
 			h.attempt(1, "edited", func(*Fleet, *nodemap.Node) {})
 			h.wanted = store.system(2, "good")
-			h.expect(h.status(), "broken the last boot loader update failed", "boot.log", "deploy-ssh apply")
+			h.expect(h.status(), "broken the last boot loader update failed", "boot.log", "deploy-ssh plan", "!deploy-ssh apply")
 			h.reboot()
 			h.expect(h.status(), "broken the last boot loader update failed")
 		}},
@@ -107,7 +107,7 @@ func TestAfterAFailure(t *testing.T) {
 			h.m.Update(func() { h.m.FailUnit("backup.service") })
 			h.expect(h.status(), "!deploy-ssh apply")
 			h.wanted = store.system(1, "edited")
-			h.expect(h.status(), "deploy-ssh apply")
+			h.expect(h.status(), "deploy-ssh plan", "!deploy-ssh apply", "!rolled back")
 		}},
 		"a typo after an upgrade downgrades nothing": {keepsUpgrades, func(h *appHost) {
 			h.deploy(2, "good", true, false)

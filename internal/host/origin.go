@@ -34,6 +34,9 @@ type Stamp struct {
 	// Branch is the remote's branch that had the revision then, [MainBranch] or [NoBranch]. It is empty for a commit that was
 	// not pushed, and in the records of earlier releases.
 	Branch string `json:"-"`
+	// Checks has digests of the health checks that the host was deployed with; nil if the record doesn't say. A deploy that keeps
+	// the record adds its new ones in a further line.
+	Checks []uint32 `json:"-"`
 	// Left are the systems that a rollback took the host away from.
 	Left []string `json:"left,omitempty"`
 	// Matches are commits that have since found their own system or secrets in place. A deploy that contains one undoes nothing.
@@ -141,15 +144,16 @@ func (s State) Story(o Origin) string {
 	return "a switch is under way to a system " + o.String()
 }
 
-// storedStamp has a field that hosts keep, but that is no part of our JSON output.
+// storedStamp has the fields that hosts keep, but that are no part of our JSON output.
 type storedStamp struct {
 	Stamp
-	Branch string `json:"branch,omitempty"`
+	Branch string   `json:"branch,omitempty"`
+	Checks []uint32 `json:"checks,omitzero"`
 }
 
 // Line is the stamp as a host keeps it.
 func (s Stamp) Line() string {
-	text, _ := json.Marshal(storedStamp{s, s.Branch}) // fails only for a year beyond 9999; the host then keeps nothing
+	text, _ := json.Marshal(storedStamp{s, s.Branch, s.Checks}) // fails only for a year beyond 9999; the host then keeps nothing
 	return string(text)
 }
 
@@ -221,6 +225,7 @@ func parseStamp(record string) *Stamp {
 	s.Deployer = s.Deployer.plain()
 	s.Node = PlainName(s.Node)
 	s.Branch = PlainName(stored.Branch)
+	s.Checks = stored.Checks
 	s.Left = slices.DeleteFunc(s.Left, func(system string) bool { return !plain.MatchString(system) })
 	if !s.Revision.Valid() {
 		s.Revision = nil
@@ -229,6 +234,10 @@ func parseStamp(record string) *Stamp {
 		var match Revision
 		if json.Unmarshal([]byte(line), &match) == nil && match.Valid() {
 			s.Matches = append(s.Matches, match)
+		}
+		var added storedStamp
+		if json.Unmarshal([]byte(line), &added) == nil {
+			s.Checks = append(s.Checks, added.Checks...)
 		}
 	}
 	s.Matches = s.Matches[max(0, len(s.Matches)-mostMatches):]

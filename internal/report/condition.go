@@ -10,13 +10,15 @@ type Condition string
 const (
 	// Fine is a host without anything to do.
 	Fine Condition = "fine"
+	// Unchecked is one that shows no problem, but that could not be compared with all of its node.
+	Unchecked Condition = "unchecked"
 	// AwaitsReboot is one that needs only a reboot.
 	AwaitsReboot Condition = "needs-reboot"
 	// Outdated is one that runs another system than the wanted one.
 	Outdated Condition = "outdated"
 	// Drifted is one whose boot entry, files or secrets are not as wanted.
 	Drifted Condition = "drifted"
-	// Restarting is one with a service that has crashed in the last minutes, and runs again for now.
+	// Restarting is one with a service that has crashed in the last minutes, and has not yet shown that it stays up.
 	Restarting Condition = "restarting"
 	// Deploying is one that somebody changes right now.
 	Deploying Condition = "deploying"
@@ -25,7 +27,7 @@ const (
 )
 
 // conditions has the worst last.
-var conditions = []Condition{Fine, AwaitsReboot, Drifted, Outdated, Restarting, Deploying, Broken}
+var conditions = []Condition{Fine, Unchecked, AwaitsReboot, Drifted, Outdated, Restarting, Deploying, Broken}
 
 // Rank is higher for a worse condition.
 func (c Condition) Rank() int { return slices.Index(conditions, c) }
@@ -36,7 +38,7 @@ type Finding struct {
 	Condition Condition `json:"condition"`
 	// Text says it in a few words.
 	Text string `json:"text"`
-	// Quote is the cause in another program's words: a line of a unit's journal, or what a check has seen. It may contain anything.
+	// Quote is the cause in another program's words: the last lines of a journal or a log, or what a check has seen. It may contain anything.
 	Quote string `json:"quote,omitempty"`
 }
 

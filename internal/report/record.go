@@ -335,12 +335,12 @@ type Status struct {
 	Wanted string `json:"wanted,omitempty"`
 	// WantedSpecialisation is the specialisation of it that should run; empty for the base system.
 	WantedSpecialisation string `json:"wantedSpecialisation,omitempty"`
-	// Condition is the worst one among the findings: "fine", "needs-reboot", "drifted", "outdated", "restarting", "deploying" or "broken". It is
+	// Condition is the worst one among the findings: "fine", "unchecked", "needs-reboot", "drifted", "outdated", "restarting", "deploying" or "broken". It is
 	// empty if the host did not answer. The exit code follows Drift, not this.
 	Condition Condition `json:"condition,omitempty"`
 	// Findings are what people should know about the host, the worst first.
 	Findings []Finding `json:"findings,omitempty"`
-	// Next and Commands say what to do about a host that is broken, has left the system in the flake, or did not answer.
+	// Next and Commands say what to do about a host that is broken, differs from the flake, or did not answer.
 	Next     string    `json:"next,omitempty"`
 	Commands []Command `json:"commands,omitempty"`
 	// WantedProfiles are the packages of the profiles beside it, if they were evaluated.
@@ -349,7 +349,7 @@ type Status struct {
 	Drift []string `json:"drift"`
 	// LeftOut names what --untrusted has left out. The record then speaks only of the system.
 	LeftOut []string `json:"leftOut,omitempty"`
-	// SecretsUnread says that the node's secrets and steps were not compared, because the deployer could not read a secret.
+	// SecretsUnread says that the node's secrets, and the files that contain them, were not compared, because the deployer could not read a secret.
 	SecretsUnread bool `json:"secretsUnread,omitempty"`
 	// Beside compares what belongs beside the system: the checks and files of steps, and secrets.
 	Beside []drift.Part `json:"beside,omitempty"`

@@ -8,15 +8,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
 )
 
-// fewDiffLines is how many lines of a diff are shown without --verbose, beside its two titles.
-const fewDiffLines = 20
-
 // besideLines say what of each module is in sync, and how the rest differs.
-func besideLines(st report.Status, verbose bool) []string {
-	differing := drift.Differing(st.Beside)
-	if len(differing) == 0 && !verbose {
-		return nil
-	}
+func besideLines(st report.Status) []string {
 	var synced, lines []string
 	if len(st.Beside) > 0 && len(systemDrift(st)) == 0 && st.Wanted != "" {
 		synced = append(synced, "the system")
@@ -29,7 +22,7 @@ func besideLines(st report.Status, verbose bool) []string {
 		}
 		lines = append(lines, fmt.Sprintf("%s: %d of %d in sync", partTitle(part), len(part.Items)-len(differ), len(part.Items)))
 		for _, item := range differ {
-			lines = append(lines, itemLines(part, item, verbose)...)
+			lines = append(lines, itemLines(part, item)...)
 		}
 	}
 	if len(synced) > 0 {
@@ -60,7 +53,7 @@ func partTitle(part drift.Part) string {
 }
 
 // itemLines show an item below the title of its part.
-func itemLines(part drift.Part, item drift.Item, verbose bool) []string {
+func itemLines(part drift.Part, item drift.Item) []string {
 	name := strings.TrimPrefix(item.Step, part.Module+": ")
 	if item.Secret != "" {
 		name = "the secret " + item.Secret
@@ -77,11 +70,7 @@ func itemLines(part drift.Part, item drift.Item, verbose bool) []string {
 	if item.Diff == "" {
 		return lines
 	}
-	diff := strings.Split(strings.TrimSuffix(item.Diff, "\n"), "\n")
-	if most := fewDiffLines + 2; len(diff) > most+1 && !verbose {
-		diff = append(diff[:most:most], fmt.Sprintf("… and %d more lines (--verbose)", len(diff)-most))
-	}
-	for _, line := range diff {
+	for line := range strings.SplitSeq(strings.TrimSuffix(item.Diff, "\n"), "\n") {
 		lines = append(lines, "    "+line)
 	}
 	return lines

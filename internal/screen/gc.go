@@ -35,7 +35,7 @@ func collectedText(all []report.Collected, s report.Summary, on Layout) string {
 	}
 	var parts []string
 	if len(rows) > 1 {
-		parts = append(parts, wrappedTable(rows, on.Width)+on.notes("", answered))
+		parts = append(parts, wrappedTable(rows, nil, on.Width)+on.notes("", answered))
 	}
 	if spare != "" {
 		parts = append(parts, spare+"To delete old generations, add --keep-generations N or --keep-days N.\n")

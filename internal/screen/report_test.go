@@ -31,26 +31,3 @@ func TestVerboseStatus(t *testing.T) {
 		t.Errorf("lines (-want +got):\n%s", diff)
 	}
 }
-
-// For a host that is as wanted, status shows the last run only if it failed.
-func TestNotableRuns(t *testing.T) {
-	runs := []string{"1 test: ended with 4", "2 test: ended with 0"}
-	ended := func(status string) *host.Run { return &host.Run{State: "ended", ExitStatus: status} }
-	for _, tt := range []struct {
-		name string
-		st   report.Status
-		all  bool
-		want []string
-	}{
-		{"no runs", report.Status{}, false, nil},
-		{"as wanted", report.Status{Runs: runs, LastRun: ended("0")}, false, nil},
-		{"as wanted, all", report.Status{Runs: runs, LastRun: ended("0")}, true, runs},
-		{"as wanted, not well", report.Status{Runs: runs[:1], LastRun: ended("4")}, false, runs[:1]},
-		{"as wanted, going on", report.Status{Runs: runs, LastRun: &host.Run{State: "running"}}, false, runs[1:]},
-		{"drift", report.Status{Runs: runs, LastRun: ended("0"), Drift: []string{"runs another system"}}, false, runs[1:]},
-	} {
-		if diff := cmp.Diff(tt.want, notableRuns(tt.st, tt.all)); diff != "" {
-			t.Errorf("%s: -want +got\n%s", tt.name, diff)
-		}
-	}
-}

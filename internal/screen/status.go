@@ -9,20 +9,33 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// statusTable shows a line for each host, the worst last, and below them the details of those that are broken.
+// statusTable shows a row for each host, the worst last. Hosts with the same trouble share the commands below their rows.
 func statusTable(all []report.Status, s report.Summary, verbose bool, on Layout) string {
 	all = slices.Clone(all)
 	slices.SortStableFunc(all, func(a, b report.Status) int { return cmp.Compare(severity(a), severity(b)) })
 	rows := [][]string{{"NODE", "STATE", "GEN", "DETAILS"}}
+	below := map[int]string{}
+	for _, group := range report.GroupBy(all, func(st report.Status) string { return troubleOf(st, verbose) }) {
+		for i, st := range group {
+			gist, lines := gistOf(st), strings.Join(statusLines(st, verbose), "\n")
+			if first, _, isLong := strings.Cut(gist, "\n"); isLong && i > 0 && gist == gistOf(group[i-1]) {
+				gist = first + ", as above"
+			}
+			rows = append(rows, []string{st.Node, on.state(st), cmp.Or(Number(runningGeneration(st)), "-"), gist})
+			if lines != "" {
+				below[len(rows)-1] = Flow("  ", lines, "  ", on.Width)
+			}
+		}
+		if group[0].Verdict == "" {
+			below[len(rows)-1] += on.statusAdvice(group)
+		}
+	}
 	var answered, failed []report.Result
-	var details string
 	for _, st := range all {
-		rows = append(rows, []string{st.Node, on.state(st), cmp.Or(Number(runningGeneration(st)), "-"), gistOf(st)})
 		if st.Verdict != "" {
 			failed = append(failed, report.Result{Node: st.Node, Verdict: st.Verdict, Reason: message.Of(st.Reason), Notes: message.Each(st.Notes...), Next: st.Next, Commands: st.Commands})
 			continue
@@ -33,16 +46,11 @@ func statusTable(all []report.Status, s report.Summary, verbose bool, on Layout)
 		}
 		answered = append(answered, report.Result{Node: st.Node, Notes: message.Each(notes...)})
 	}
-	for _, group := range report.GroupBy(all, func(st report.Status) string { return troubleOf(st, verbose) }) {
-		if group[0].Verdict == "" {
-			details += on.statusDetails(group, verbose)
-		}
-	}
 	notes := on.notes("", answered)
 	if notes != "" {
 		notes = "\n" + notes
 	}
-	return wrappedTable(rows, on.Width) + notes + details + "\n" + on.Failures(failed) + Flow("", statusEnding(all, s), "", on.Width)
+	return wrappedTable(rows, below, on.Width) + notes + "\n" + on.Failures(failed) + Flow("", statusEnding(all, s), "", on.Width)
 }
 
 // runningGeneration is 0 if the running system has no generation, as after a failed deploy.
@@ -66,66 +74,32 @@ func troubleOf(st report.Status, verbose bool) string {
 	}
 	var worst []string
 	for _, f := range st.Findings {
-		if f.Condition == st.Condition {
+		if f.Condition == st.Condition && st.Condition == report.Broken {
 			worst = append(worst, f.Text)
 		}
 	}
 	return fmt.Sprint(st.Condition, worst, st.Next, len(st.Commands) > 0)
 }
 
-// statusDetails is what follows the table about hosts with the same trouble, ending with the commands that help. It is empty if the
-// table says it all.
-func (s Layout) statusDetails(group []report.Status, verbose bool) (text string) {
-	var blocks []Shared
+// statusAdvice has the next step and the commands for hosts with the same trouble.
+func (s Layout) statusAdvice(group []report.Status) (text string) {
 	var advised []report.Result
 	for _, st := range group {
-		lines := statusLines(st, verbose)
-		if s.Width > 0 && !verbose && st.Condition == report.Broken {
-			lines = briefStatusLines(st)
-		}
-		if block := strings.Join(lines, "\n"); block != "" {
-			blocks = Share(blocks, st.Node, block, block)
-		}
 		advised = append(advised, report.Result{Node: st.Node, Commands: st.Commands})
 	}
-	for _, block := range blocks {
-		under := "  "
-		if len(block.Nodes) < len(group) {
-			text += Flow(under, strings.Join(block.Nodes, ", ")+":", under, s.Width)
-			under += "  "
-		}
-		text += Flow(under, block.text, under, s.Width)
-	}
 	commands := jointCommands(advised)
-	if label := s.labeller(commands); group[0].Next != "" {
-		text += Flow(label("next"), group[0].Next, label(""), s.prose())
+	if label, next := s.labeller(commands), group[0].Next; next != "" {
+		if len(group) > 1 {
+			next = strings.Join(report.NodesOf(advised), ", ") + ": " + next
+		}
+		text = Flow(label("next"), next, label(""), s.prose())
 	}
-	text += s.commands(commands, nil)
-	if text == "" {
-		return ""
-	}
-	return "\n" + Flow("", strings.Join(report.NodesOf(advised), ", ")+":", "", s.Width) + text
+	return text + s.commands(commands, nil)
 }
 
-// briefStatusLines are those details of a broken host that its row in the table lacks.
-func briefStatusLines(st report.Status) (lines []string) {
-	if origin := st.Provenance(); len(st.Origins) > 0 {
-		lines = append(lines, "runs "+origin)
-	}
-	if should := st.ShouldRun(); should != "" {
-		lines = append(lines, should)
-	}
-	isInRow := func(item drift.Item) bool { return item.ClosedBy == "" }
-	if slices.ContainsFunc(drift.Differing(st.Beside), func(item drift.Item) bool { return !isInRow(item) }) {
-		lines = append(lines, besideLines(st, false)...)
-	}
-	rest := st.Host
-	rest.FailedUnits, rest.Restarting, rest.OpenSteps, rest.RebootPending = nil, nil, nil, nil
-	return append(lines, rest.Remarks()...)
-}
-
-// wrappedTable is a table whose last column continues on further lines, so that nothing is cut off.
-func wrappedTable(rows [][]string, width int) string {
+// wrappedTable is a table whose last column continues on further lines, so that nothing is cut off. Quoted lines there get the
+// whole width. below has the text that follows a row, by its index.
+func wrappedTable(rows [][]string, below map[int]string, width int) string {
 	last := len(rows[0]) - 1
 	widths := make([]int, last)
 	for _, row := range rows {
@@ -134,7 +108,7 @@ func wrappedTable(rows [][]string, width int) string {
 		}
 	}
 	var b strings.Builder
-	for _, row := range rows {
+	for n, row := range rows {
 		head := ""
 		for i, width := range widths {
 			head += Padded(row[i], width+2)
@@ -143,7 +117,15 @@ func wrappedTable(rows [][]string, width int) string {
 		if len(under) > width*2/3 { // long names leave no room for a column
 			under = "    "
 		}
-		b.WriteString(Flow(head, row[last], under, width))
+		for line := range strings.SplitSeq(row[last], "\n") {
+			if strings.HasPrefix(line, message.QuoteMark) && head == under {
+				b.WriteString(Flow("", line, "", width))
+				continue
+			}
+			b.WriteString(Flow(head, line, under, width))
+			head = under
+		}
+		b.WriteString(below[n])
 	}
 	return b.String()
 }
@@ -166,7 +148,7 @@ func stateWord(st report.Status) string {
 		return string(st.Verdict)
 	case st.Condition.Rank() > report.Fine.Rank():
 		return strings.ReplaceAll(string(st.Condition), "-", " ")
-	case !wasCompared(st), st.SecretsUnread:
+	case !wasCompared(st):
 		return "seen"
 	case len(st.LeftOut) > 0:
 		return SameSystem
@@ -195,7 +177,7 @@ func gistOf(st report.Status) string {
 			f.Text = string(report.Outdated) // what it runs is the lesser news
 		}
 		if f.Quote != "" {
-			gist = strings.TrimPrefix(gist+"\n", "\n") + report.Printable(f.Text+": "+strings.Join(strings.Fields(f.Quote), " "))
+			gist = strings.TrimPrefix(gist+"\n", "\n") + report.Printable(f.Text) + quoted(f.Quote)
 			separator = "\n"
 			continue
 		}
@@ -203,6 +185,15 @@ func gistOf(st report.Status) string {
 		separator = "; "
 	}
 	return cmp.Or(gist, report.Printable(st.Provenance()))
+}
+
+// quoted follows a finding: on its line if the quote has only one.
+func quoted(quote string) string {
+	lines := strings.Split(report.PrintableLines(strings.TrimSpace(quote)), "\n")
+	if len(lines) == 1 {
+		return ": " + strings.Join(strings.Fields(lines[0]), " ")
+	}
+	return message.Lines(lines...).Whole()
 }
 
 // statusEnding counts the hosts by state. all has the worst last.
@@ -213,7 +204,7 @@ func statusEnding(all []report.Status, s report.Summary) string {
 		if wasCompared(st) {
 			what = Matching(st.LeftOut)
 		}
-		if partly := st.SecretsUnread && wasCompared(st); severity(st) <= 0 && !partly {
+		if severity(st) <= 0 {
 			good++
 		} else {
 			others = Share(others, st.Node, report.Printable(countedAs(st)), "")
@@ -243,15 +234,20 @@ func countedAs(st report.Status) string {
 	return stateWord(st)
 }
 
-// statusLines returns the details of a host that is broken or, if verbose is set, all that is known about any host.
+// statusLines returns what a broken host's row lacks or, if verbose is set, all that is known about any host.
 // What matters most comes last, near to the prompt.
 func statusLines(st report.Status, verbose bool) []string {
-	if !verbose && st.Condition != report.Broken {
+	if st.Verdict != "" || (!verbose && st.Condition != report.Broken) {
 		return nil
+	}
+	if !verbose {
+		rest := st.Host
+		rest.FailedUnits, rest.Restarting, rest.OpenSteps, rest.RebootPending, rest.Specialisation = nil, nil, nil, nil, ""
+		return rest.Remarks()
 	}
 	var lines []string
 	say := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
-	if verbose && (st.Running != "" || len(st.Profiles) == 0) {
+	if st.Running != "" || len(st.Profiles) == 0 {
 		lines = generationLines(st)
 		say("running: %s", cmp.Or(st.Running, "no NixOS system"))
 		for _, other := range []struct{ what, system string }{
@@ -267,41 +263,28 @@ func statusLines(st report.Status, verbose bool) []string {
 	}
 	lines = append(lines, profileLines(st)...)
 	for _, o := range st.Origins {
-		if verbose || o.System == st.Running {
-			say("%s", st.Story(o))
-		}
+		say("%s", st.Story(o))
 	}
-	for _, r := range notableRuns(st, verbose) {
+	for _, r := range earlierRuns(st) {
 		say("run %s", r)
 	}
 	if should := st.ShouldRun(); should != "" {
 		say("%s", should)
 	}
-	lines = append(lines, besideLines(st, verbose)...)
+	lines = append(lines, besideLines(st)...)
 	for _, drift := range systemDrift(st) {
 		say("drift: %s", drift)
 	}
 	return append(lines, st.Remarks()...)
 }
 
-// notableRuns returns the records of earlier deploys to show: the last one, unless it succeeded
-// and the host is as wanted, or all of them.
-func notableRuns(st report.Status, all bool) []string {
-	if len(st.Runs) == 0 {
-		return nil
-	}
+// earlierRuns returns the records of earlier deploys.
+func earlierRuns(st report.Status) []string {
 	runs, last := slices.Clone(st.Runs), cmp.Or(st.LastRun, &host.Run{})
-	well := last.State == "ended" && last.ExitStatus == "0"
-	if code, _ := strconv.Atoi(last.ExitStatus); code > 0 && last.Name == host.Activating {
+	if code, _ := strconv.Atoi(last.ExitStatus); code > 0 && last.Name == host.Activating && len(runs) > 0 {
 		runs[len(runs)-1] = fmt.Sprintf("%s: the activation failed (exit code %d)", last.ID, code)
 	}
-	switch {
-	case all:
-		return runs
-	case well && len(systemDrift(st)) == 0:
-		return nil
-	}
-	return runs[len(runs)-1:]
+	return runs
 }
 
 // generationLines lists the generations, the newest first.

@@ -21,6 +21,7 @@ func TestStatusHasOneRowForEachHost(t *testing.T) {
 		return st
 	}
 	db := of("db", report.Finding{Condition: report.Outdated, Text: "runs 25.11"}, report.Finding{Condition: report.Broken, Text: "failed: postgresql.service"})
+	db.Add(report.Finding{Condition: report.Broken, Text: "db.service failed", Quote: "starting\nFATAL: could not write lock file \"postmaster.pid\": No space left on device"})
 	db.FailedUnits = []string{"postgresql.service"}
 	db.Commands = []report.Command{{Purpose: "look", Line: "deploy-ssh exec db --root -- journalctl -u postgresql -n 50"}}
 	old := of("old", report.Finding{Condition: report.Outdated, Text: "runs " + strings.Repeat("long ", 12) + "end"})
@@ -31,13 +32,14 @@ web   up to date    4    26.05
 new   needs reboot  4    new kernel
 old   outdated      4    runs long long long long long long long long long long
                          long long end
-db    broken        4    failed: postgresql.service; outdated
+db    broken        4    db.service failed
+  | starting
+  | FATAL: could not write lock file "postmaster.pid": No space left on device
+                         failed: postgresql.service; outdated
+  inspect  deploy-ssh exec db --root -- journalctl -u postgresql -n 50
 gone  unreachable   -
 
 old: note: saved its host key
-
-db:
-  inspect  deploy-ssh exec db --root -- journalctl -u postgresql -n 50
 
 gone  unreachable  timed out
 
@@ -46,6 +48,25 @@ gone  unreachable  timed out
 `
 	if diff := cmp.Diff(want, statusTable(all, report.Summary{}, false, Layout{Width: 80})); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
+	}
+}
+
+func TestHostsWithTheSameTroubleShareTheirLines(t *testing.T) {
+	var all []report.Status
+	for _, node := range []string{"a", "b"} {
+		st := report.Status{Node: node, Next: "Wait.", Commands: []report.Command{{Purpose: "compare", Line: "deploy-ssh plan " + node}}}
+		st.Add(report.Finding{Condition: report.Broken, Text: "db.service failed", Quote: "one\ntwo"})
+		all = append(all, st)
+	}
+	const want = `a     broken  -    db.service failed
+  | one
+  | two
+b     broken  -    db.service failed, as above
+  next     a, b: Wait.
+  compare  deploy-ssh plan a b
+`
+	if got := statusTable(all, report.Summary{}, false, Layout{Width: 80}); !strings.Contains(got, want) {
+		t.Error(got)
 	}
 }
 

@@ -25,6 +25,7 @@ var byTheClock = map[string]string{
 	"host/probe/exits.sh":               "since=$(($(date +%s)", // journalctl selects by the time of day
 	"profile/nixos/activate/nologin.sh": "since=$(($(date +%s)", // for journalctl too
 	"host/probe/asktimer.sh":            "ended - $(date +%s)",  // only an estimate in status depends on it
+	"deploy/trouble.sh":                 "now=$(date +%s)",      // compared with the times in the journal
 	"host/probe/restarts.sh":            "-mmin -0.2",
 	"host/probe/stale.sh":               "-printf",     // only its file time says when a link has moved; nothing waits by it
 	"host/probe/users.sh":               `-mmin "-$1"`, // only a note depends on it

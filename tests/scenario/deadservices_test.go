@@ -48,7 +48,8 @@ func TestDeadServicesAreNamed(t *testing.T) {
 
 	t.Log("somebody stops a wanted service")
 	web(0, "systemctl stop db")
-	for _, verb := range []string{"status", "plan", "apply"} {
+	run(0, "deploy-ssh status .#base | tee /root/status; ! grep systemctl /root/status", "enabled, but stopped: db.service\n")
+	for _, verb := range []string{"plan", "apply"} {
 		run(0, "deploy-ssh "+verb+" .#base", "enabled, but stopped: db.service\n", "-- systemctl start db.service\n")
 	}
 	if !tooltest.IsWeekly(t) {

@@ -204,7 +204,7 @@ func (w *stepsWorld) unhealthy(t *testing.T) {
 	want(t, "results", got, "w1 after-failed")
 	has(t, strings.Join(by["w1"].Notes.Whole(), "\n"), `"out of the pool"`, "on the deployer: export DEPLOY_NODE=w1; /root/pool enable")
 	want(t, "out of the pool", w.drained(t), "w1")
-	status := w.call(t, "status .#third --on w1", verdict.ExitDrift)
+	status := w.call(t, "status .#third --on w1 -v", verdict.ExitDrift)
 	has(t, status.Stdout, "out of the pool", "healthy: check fails: ", "it coughs", "boots another system")
 	w.sh(t, w1, "rm /root/sick")
 	w.told(t)

@@ -70,11 +70,12 @@ Type=oneshot
 RemainAfterExit=yes
 ExecStart=/bin/sh -c "test -e /root/room || { echo [55] FATAL: no room; sleep 0.2; exit 1; }"
 END
-systemctl daemon-reload; ! systemctl start db && touch /root/room`)
+for unit in site paused; do printf '[Unit]\nRequires=db.service\nAfter=db.service\n[Service]\nExecStart=/bin/sleep infinity\n' >/run/systemd/system/$unit.service; done
+systemctl daemon-reload; systemctl add-wants --runtime multi-user.target site paused; ! systemctl start site && touch /root/room`)
 	status = run(0, colleague+"deploy-ssh status .#good", "web +broken .*db.service failed: FATAL: no room")
 	lacks(run(0, colleague+"deploy-ssh status .#good --prometheus", "db.service"), "no room")
 	run(0, colleague+regexp.MustCompile("deploy-ssh exec .*").FindString(status))
-	web(0, "systemctl is-active db")
+	web(0, "systemctl is-active db && systemctl is-active site && ! systemctl is-active paused && rm /run/systemd/system/multi-user.target.wants/* && systemctl daemon-reload")
 
 	t.Log("a return that deploy-ssh has not made is named until the next good deploy")
 	run(1, "deploy-ssh apply .#unhealthy")
@@ -85,6 +86,58 @@ systemctl daemon-reload; ! systemctl start db && touch /root/room`)
 
 	t.Log("a failed boot loader makes the host broken, whatever the flake has by now")
 	run(1, "deploy-ssh apply .#noLoader", "unfinalized")
-	status = run(5, colleague+"deploy-ssh status .#good", "web +broken .*boot loader", "deploy-ssh apply", "boot.log")
+	status = run(5, colleague+"deploy-ssh status .#good", `web +broken .*boot loader(?s:.*)install bootloader`, "deploy-ssh plan", "boot.log")
+	lacks(status, "deploy-ssh apply")
 	run(0, colleague+regexp.MustCompile("deploy-ssh exec .*").FindString(status), "bootloader")
+}
+
+const statesFlake = `{
+  outputs = { self }:
+    let
+      inherit (import ./toplevels { }) mkToplevel;
+      node = label: command: checks: [ {
+        name = "web";
+        deploy.settleTime = "0s";
+        after = map (name: { inherit name; check.run = "echo private$((6*7)); test -e /root/${name}"; }) checks;
+        secrets.token.file = "/root/token";
+        toplevel = mkToplevel {
+          name = "web";
+          inherit label;
+          units."shop.service" = { wantedBy = [ "multi-user.target" ]; text = "[Service]\nRestart=always\nRestartSec=1\nExecStart=/bin/sh -c '${command}'\n"; };
+        };
+      } ];
+    in {
+      first = mkToplevel { name = "first"; };
+      old = node "1" "exec sleep infinity" [ ];
+      checked = node "1" "exec sleep infinity" [ "site" ];
+      ahead = node "2" "exec sleep infinity" [ "site" "api" ];
+      crashes = node "3" "sleep 5; echo bad option; test -e /root/fixed && exec sleep infinity; exit 1" [ ];
+    };
+}
+`
+
+func TestTheTrueStatesOfAHost(t *testing.T) {
+	tooltest.Weekly(t)
+	t.Parallel()
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, statesFlake)
+	run, web := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web"), "/")
+	web(0, "touch /root/site")
+	run(0, "umask 077; echo first-made-up-value >/root/token; deploy-ssh apply .#old; deploy-ssh apply .#checked")
+
+	t.Log("only a check that the host was deployed with makes it broken")
+	run(5, "deploy-ssh status .#ahead --detailed-exitcode", "web +outdated", "deploy-ssh plan")
+	web(0, "rm /root/site")
+	run(7, "deploy-ssh status .#ahead --detailed-exitcode", "check fails: site", "private42")
+
+	t.Log("without a secret, the checks run but aren't quoted")
+	run(1, "mv /root/token /root/away; deploy-ssh status .#checked >/root/status; code=$?; grep private42 /root/status || { cat /root/status; exit $code; }", "check fails: site")
+	web(0, "touch /root/site")
+	run(0, "deploy-ssh status .#checked --prometheus && mv /root/away /root/token", `state="unchecked"`)
+
+	t.Log("a crash loop since the deploy gets the rollback, until the service recovers")
+	run(0, "deploy-ssh apply .#crashes")
+	web(0, "until [ $(systemctl -P NRestarts show shop) -ge 3 ]; do sleep 1; done")
+	run(7, "deploy-ssh status .#crashes --detailed-exitcode", "web +broken", "bad option", "deploy-ssh rollback .* --to 2")
+	web(0, "touch /root/fixed")
+	run(0, "until deploy-ssh status .#crashes --detailed-exitcode; do sleep 5; done", "recovered from a crash: shop.service")
 }

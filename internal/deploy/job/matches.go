@@ -78,6 +78,9 @@ func (p *Plan) RecordUpdates(now time.Time) (all []RecordUpdate) {
 		if verdict.MatchesRollback(p.replacement(theirs)) {
 			match("rolled-back", theirs, theirs.RolledBack)
 		}
+		if line := p.addedChecks(theirs.Deployed); line != "" {
+			all = append(all, RecordUpdate{Kind: "deployed", System: theirs.System, Time: theirs.Deployed.Time, Line: line})
+		}
 	}
 	theirs := p.secretsOrigin()
 	if !hasSecretsRecord || theirs.Deployed == nil {

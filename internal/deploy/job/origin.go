@@ -53,6 +53,7 @@ func (p *Plan) Stamp(now time.Time) string {
 	if p.Rollback == nil {
 		s.Revision = p.Source.Revisions[p.Node.Name]
 		s.Branch = p.Source.Branch
+		s.Checks = p.checkDigests()
 	} else if s.Left = []string{p.Host.Running}; p.Host.Profile != p.Host.Running {
 		s.Left = append(s.Left, p.Host.Profile)
 	}

@@ -71,10 +71,9 @@ func (r Readings) downgradesByReboot() []upgrade.Upgrade {
 // WantsBootEntry reports whether the running system should become the default, so that a reboot doesn't downgrade its
 // services. Its files must still show that this is safe.
 func (r Readings) WantsBootEntry() bool {
-	h, a, settings := r.Plan.Host, r.Plan.Assessment, r.Plan.Settings
+	a, settings := r.Plan.Assessment, r.Plan.Settings
 	needsTrial := settings.TrialMode() != nodemap.TrialNever && settings.RebootWhen() != nodemap.RebootNever
-	runsTarget := r.Node.Toplevel.String() == h.BaseOf(h.Running)
-	return len(r.Downgrades.ByReboot) > 0 && !a.RebootHelps && runsTarget && !needsTrial && a.EntryObstacle == ""
+	return len(r.Downgrades.ByReboot) > 0 && !a.RebootHelps && r.hasFlake() && !needsTrial && a.EntryObstacle == ""
 }
 
 func (r Readings) findDowngrades(s *report.Status, call advice.Call) {

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
@@ -19,7 +18,7 @@ func TestNoBootEntryInThePlaceOfATrial(t *testing.T) {
 		{nodemap.TrialRequired, nodemap.RebootNever, true},
 		{nodemap.TrialRequired, nodemap.RebootAlways, false},
 	} {
-		r := Readings{Plan: &job.Plan{}}
+		r := readingsOf(all(bootsOld, tried, runs(ended("test", "0", newSystem))))
 		r.Plan.Settings = nodemap.Deploy{TrialBoot: &tt.trial, Reboot: &tt.reboot}
 		r.Downgrades.ByReboot = []upgrade.Upgrade{{Downgrade: true}}
 		if got := r.WantsBootEntry(); got != tt.want {

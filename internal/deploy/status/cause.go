@@ -2,11 +2,13 @@ package status
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -15,7 +17,7 @@ import (
 // UnitsToExplain are those whose journals should be read, the likeliest cause first.
 func (r Readings) UnitsToExplain() []string {
 	h, a := r.Plan.Host, r.Plan.Assessment
-	if !r.KnowsAllSecrets || holder(r.Plan) != nil || verdict.UnderWay(h) {
+	if !r.mayQuote() || r.isDeploying() {
 		return nil
 	}
 	units := slices.Concat(a.Failed, a.Damage.Unreloaded, a.Crashing)
@@ -36,43 +38,88 @@ func (r Readings) UnitsToExplain() []string {
 	}))
 }
 
-// findFailedUnits adds a finding for each unit whose journal shows a cause, and one for the others of each kind.
+func (r Readings) isDeploying() bool { return holder(r.Plan) != nil || verdict.UnderWay(r.Plan.Host) }
+
+// mayQuote reports whether we could hide each secret that the host's programs may have printed.
+func (r Readings) mayQuote() bool { return r.KnowsAllSecrets && !r.hasOtherSecrets() }
+
+// hasOtherSecrets reports whether the host has, or has had, a secret value that we don't have.
+func (r Readings) hasOtherSecrets() bool {
+	isOtherSecretFile := func(item drift.Item) bool {
+		step, _ := r.Plan.Step(item.Step)
+		return item.OtherContent() && step.Put != nil && len(step.Put.Text.Secrets()) > 0
+	}
+	differ := slices.Concat(r.secretsIn(host.SecretChanged, host.SecretExtra), r.lostSecrets())
+	return len(differ) > 0 || slices.ContainsFunc(drift.Differing(r.Beside), isOtherSecretFile)
+}
+
+// lostSecrets are the missing secrets, apart from those that only a newer system would bring.
+func (r Readings) lostSecrets() []string {
+	missing := r.secretsIn(host.SecretMissing)
+	if r.runsOtherSystem() {
+		return among(missing, r.Plan.Host.SecretFacts.Declared)
+	}
+	return missing
+}
+
+// quotableBeside is the comparison of the steps, without their output if that could show a secret.
+func (r Readings) quotableBeside() []drift.Part {
+	if !r.SecretsUnread && !r.hasOtherSecrets() {
+		return r.Beside
+	}
+	parts := slices.Clone(r.Beside)
+	for i, part := range parts {
+		parts[i].Items = nil
+		for _, item := range part.Items {
+			parts[i].Items = append(parts[i].Items, item.WithoutOutput())
+		}
+	}
+	return parts
+}
+
+// findFailedUnits adds a finding for each unit whose journal shows a failure, and one for the others of each kind.
 func (r Readings) findFailedUnits(s *report.Status) {
 	a := r.Plan.Assessment
-	var explained []string
+	units := slices.Concat(a.Failed, a.Crashing)
+	if len(units) > 0 {
+		findNamed(s, faultIn(s), "lacks secrets: ", r.lostSecrets())
+	}
+	if len(units) > 0 && r.hasOtherSecrets() {
+		s.Notes = append(s.Notes, "the journal is not quoted, because the host's secrets differ from yours")
+	}
 	for _, log := range r.Journal {
-		if log.Kind != message.UnitLog { // a remedy
-			s.Notes = append(s.Notes, log.Text)
-			continue
+		condition, state := r.stateOf(s, log.Unit)
+		if log.Text == log.Unit+" failed" {
+			log.Text = log.Unit + " " + state
 		}
-		unit := log.Units[0]
-		f := report.Finding{Condition: report.Broken, Text: log.Text}
-		f.Quote, _, _ = strings.Cut(string(log.Quote), "\n")
-		switch {
-		case !slices.Contains(a.Crashing, unit):
-		case slices.Contains(a.Blamed, unit):
-			f.Text = unit + " keeps failing"
-		default:
-			f.Condition, f.Text = report.Restarting, "just restarted by systemd: "+unit
+		s.Add(report.Finding{Condition: condition, Text: log.Text, Quote: strings.Join(log.Lines, "\n")})
+		if log.Remedy != "" {
+			s.Notes = append(s.Notes, log.Remedy)
 		}
-		s.Add(f)
-		explained = append(explained, unit)
+		units = without(units, []string{log.Unit})
 	}
-	var failed, looping, restarted []string
-	for _, unit := range slices.Concat(a.Failed, a.Crashing) {
-		switch {
-		case slices.Contains(explained, unit):
-		case slices.Contains(a.Failed, unit):
-			failed = append(failed, unit)
-		case slices.Contains(a.Blamed, unit):
-			looping = append(looping, unit)
-		default:
-			restarted = append(restarted, unit)
-		}
+	for _, same := range report.GroupBy(units, func(unit string) string { return fmt.Sprint(r.stateOf(s, unit)) }) {
+		condition, state := r.stateOf(s, same[0])
+		findNamed(s, condition, state+": ", same)
 	}
-	findNamed(s, faultIn(s), "failed: ", failed)
-	findNamed(s, faultIn(s), "keeps failing: ", looping)
-	findNamed(s, report.Restarting, "just restarted by systemd: ", restarted)
+	findNamed(s, faultIn(s), "down as a result: ", without(r.Trouble.Followers, a.Damage.Units()))
+	findNamed(s, report.Fine, "recovered from a crash: ", r.Trouble.Recovered)
+}
+
+// stateOf says what a unit in trouble makes of its host, and how it is.
+func (r Readings) stateOf(s *report.Status, unit string) (report.Condition, string) {
+	a := r.Plan.Assessment
+	switch isCrashing, isBlamed := slices.Contains(a.Crashing, unit), slices.Contains(a.Blamed, unit); {
+	case isCrashing && isBlamed:
+		return faultIn(s), "keeps failing since the last deploy"
+	case isBlamed:
+		return faultIn(s), "failed after the last deploy"
+	case !isCrashing:
+		return faultIn(s), "failed"
+	case slices.Contains(r.Trouble.Looping, unit):
+		return report.Restarting, "keeps failing"
+	}
+	return report.Restarting, "just restarted after a crash"
 }
 
 // findNamed adds a finding about some names, if there are any.

@@ -59,16 +59,16 @@ func (r Readings) describe(s *report.Status) {
 	r.findFailedUnits(s)
 	findUnits(s, p.Assessment)
 	findOpenSteps(s, p)
-	findFailure(s, p.Assessment)
-	findBoot(s, p.Assessment)
+	r.findFailure(s)
+	r.findBoot(s)
 	findSystem(s, p.Assessment, differences)
 	findProfiles(s, p)
-	if h.LacksSecrets() && h.Running == runs { // another system may not have had any
+	if h.LacksSecrets() && h.Running == runs && len(s.BrokenUnits) == 0 { // another system may not have had any
 		s.Notes = append(s.Notes, "the host has none of its secrets, as after a reboot; deploy-ssh secrets places them without a deploy")
 	}
 	if why := job.Lacking(p.Undeclared(h.Needs.Missing)); why != "" && !p.NoSecrets {
 		s.Drift = append(s.Drift, why)
-		findFault(s, "lacks secrets that its services need")
+		findFault(s, why)
 	}
 }
 
@@ -89,6 +89,11 @@ func faultIn(s *report.Status) report.Condition {
 }
 
 func findFault(s *report.Status, text string) { s.Find(faultIn(s), text) }
+
+// findLogged adds a fault of the last switch, with the end of its log.
+func (r Readings) findLogged(s *report.Status, text string) {
+	s.Add(report.Finding{Condition: faultIn(s), Text: text, Quote: strings.Join(r.Trouble.Log.Lines, "\n")})
+}
 
 // findDeploy adds the deploy that is under way. It must come before all other findings.
 func findDeploy(s *report.Status, p *job.Plan) {
@@ -141,16 +146,20 @@ func findOpenSteps(s *report.Status, p *job.Plan) {
 }
 
 // findFailure adds how the last deploy has ended, unless the units or the boot entry tell that.
-func findFailure(s *report.Status, a verdict.Assessment) {
+func (r Readings) findFailure(s *report.Status) {
+	a := r.Plan.Assessment
 	isUnproven := verdict.Unproven(s.Host)
 	lacksEntry := a.Boots != s.BaseOf(s.Running)
+	isOpen := a.Failure != nil && (isUnproven || lacksEntry) && !a.EntryFailed
 	namesUnits := a.StillFails && (a.Failure == nil || len(a.Failure.Units) > 0)
 	switch {
 	case s.Condition == report.Deploying, namesUnits:
 	case a.RolledBack && isUnproven:
 		s.Find(report.Drifted, "rolled back; the next deploy finishes its steps")
-	case a.Failure != nil && (isUnproven || lacksEntry) && !a.EntryFailed:
-		findFault(s, verdict.DescribeFailure(a.Failure))
+	case isOpen && r.repaired() != "":
+		findFault(s, r.repaired()+", but the last deploy is unfinished")
+	case isOpen:
+		r.findLogged(s, verdict.DescribeFailure(a.Failure))
 	case isUnproven && a.LeftBehind != nil: // so it had a verdict
 		findFault(s, "the last deploy has not succeeded")
 	case isUnproven:
@@ -162,12 +171,13 @@ func findFailure(s *report.Status, a verdict.Assessment) {
 }
 
 // findBoot adds a failed boot entry, or a default that the host has left for a good reason and to which a reboot would return.
-func findBoot(s *report.Status, a verdict.Assessment) {
+func (r Readings) findBoot(s *report.Status) {
+	a := r.Plan.Assessment
 	switch fate := a.RejectedDefault; {
 	case a.EntryFailed && s.Failure != nil && cause.Stored(s.Failure.Cause) == cause.LoaderLacksRoom:
 		findFault(s, "the last boot loader update failed, because /boot is full")
 	case a.EntryFailed:
-		findFault(s, "the last boot loader update failed")
+		r.findLogged(s, "the last boot loader update failed")
 	case fate == verdict.FateNotBooted:
 		findFault(s, fmt.Sprintf("booted an older system instead of its default, generation %d", s.Generation))
 	case fate != "":
@@ -225,10 +235,12 @@ func foundLocked(run *host.Run) bool {
 }
 
 // findBeside adds the steps and secrets that differ. What no apply mends is a fault.
-func findBeside(s *report.Status) {
+func (r Readings) findBeside(s *report.Status) {
 	var differ []string
 	for _, item := range drift.Differing(s.Beside) {
 		switch {
+		case r.isUndeployed(item):
+			s.Find(report.Outdated, "check not deployed yet: "+item.Step)
 		case item.State == drift.Unread && item.Step != "":
 			s.Add(report.Finding{Condition: faultIn(s), Text: "can't check: " + item.Step, Quote: item.Saw})
 		case item.ClosedBy == "":

@@ -11,7 +11,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -44,7 +43,7 @@ var (
 )
 
 func TestWhatTheAdviceGoesBy(t *testing.T) {
-	const unfinished = "next: The last deploy has not succeeded"
+	const unfinished = deploy + "$"
 	stepFailed := all(bootsOld, tried, unproven, remembers(host.Failure{System: newSystem, NewSystem: true, Verdict: "after-failed", Step: "warm"}))
 	stopped := host.Unit{Name: app, Stopped: true, Active: "inactive"}
 	judgeAll(t, []situation{
@@ -53,7 +52,7 @@ func TestWhatTheAdviceGoesBy(t *testing.T) {
 		{"a failed step is in the map", all(stepFailed, inRun(func(r *Readings) { r.Node.After = []nodemap.Step{{Name: "warm"}} })), report.Broken, []string{`The rollback runs the step "warm" again`}},
 		{"it has been removed", stepFailed, report.Broken, []string{rollback, "!--no-steps"}},
 
-		{"no deploy is unfinished", all(fails(app), editedFile), report.Broken, []string{"next: Fix the cause", "!last deploy", "!secrets", "!Replace"}},
+		{"no deploy is unfinished", all(fails(app), editedFile), report.Broken, []string{"!next", "!" + deploy, "!secrets", "!Replace"}},
 		{"an activation is", all(bootsOld, tried, unproven), report.Broken, []string{unfinished}},
 		{"a deploy has a failure", all(fails(app), editedFile, remembers(host.Failure{System: newSystem, Verdict: "after-failed"})), report.Broken, []string{unfinished}},
 		{"a switch has left units", onHost(func(h *host.Host) { h.Lists = []string{"start-list"} }), report.Broken, []string{unfinished}},
@@ -63,7 +62,7 @@ func TestWhatTheAdviceGoesBy(t *testing.T) {
 		{"no evaluation shows no fix", all(failedDeploy, fails(app), noEval), report.Broken, []string{rollback, "!" + deploy}},
 		{"the host misses a secret that we can't read", all(fails(app), onHost(func(h *host.Host) { h.SecretFacts.Missing = []string{"/key"} })), report.Broken, []string{"deploy-ssh secrets web"}},
 		{"a changed secret is not missing", all(fails(app), secret(host.SecretChanged)), report.Broken, []string{"!deploy-ssh secrets"}},
-		{"the flake has replaced a default that may not boot", all(bootDanger(danger.Boot), changedFlake), report.Broken, []string{"Replace the default", deploy}},
+		{"the flake has replaced a default that may not boot", all(bootDanger(danger.Boot), changedFlake), report.Broken, []string{"Replace the default", plan, "!" + deploy}},
 		{"the flake still has it", all(bootDanger(danger.Boot), staged), report.Broken, []string{"Replace the default", "!" + deploy}},
 		{"a rollback that downgrades nothing", all(failedDeploy, fails(app)), report.Broken, []string{rollback, "!backup", "!downgrade"}},
 
@@ -151,11 +150,9 @@ func TestFindingsAboutSystems(t *testing.T) {
 
 func TestFindingsAboutUnitsSecretsAndProfiles(t *testing.T) {
 	const noSecrets = "has none of its secrets"
-	remedy := inRun(func(r *Readings) { r.Journal = append(r.Journal, message.Quoting("add the host's key", "")) })
 	onlyProfiles := inRun(func(r *Readings) { r.Node.NoSystem = true })
 	undeclared := onHost(func(h *host.Host) { h.Needs.Missing = []string{"key"} })
 	judgeAll(t, []situation{
-		{"a cause after a remedy", all(fails(app), remedy, logged(app)), report.Broken, []string{"app.service failed > no database"}},
 		{"an old system may need no secrets", all(runsOld, secret(host.SecretMissing)), report.Outdated, []string{"!" + noSecrets}},
 		{"undeclared secrets with --no-secrets", all(undeclared, inRun(func(r *Readings) { r.Plan.NoSecrets = true })), report.Fine, []string{"^$"}},
 		{"a secret that a rollback has removed", all(keptSecrets, secret(host.SecretMissing)), report.Drifted, []string{"corrected key"}},

@@ -2,6 +2,7 @@ package status
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -27,7 +28,7 @@ func (r Readings) advise(s *report.Status, call advice.Call) {
 		if s.Next = rejected.Warning(); rejected.System && r.Plan.Assessment.Boots == s.Wanted {
 			s.Next += " " + advice.BootsRejected
 		}
-		s.Commands = advice.ForRestarting(c, r.Plan.Assessment.Crashing)
+		s.Commands = advice.ForOthers(c, r.Plan.Assessment.Crashing, s.Behind())
 		return
 	}
 	c.Log = s.FailedLog()
@@ -44,37 +45,54 @@ func (r Readings) advise(s *report.Status, call advice.Call) {
 // broken collects the facts that the advice goes by.
 func (r Readings) broken(s *report.Status) advice.Broken {
 	h, a := r.Plan.Host, r.Plan.Assessment
-	hasSecret := func(state host.SecretState) bool {
-		return slices.ContainsFunc(h.Secrets, func(secret host.Secret) bool { return secret.State == state })
-	}
-	runsWanted := s.Wanted == h.BaseOf(h.Running)
+	isOutdated := slices.ContainsFunc(s.Findings, func(f report.Finding) bool { return f.Condition == report.Outdated })
 	systemIsOpen := verdict.Unproven(h) || a.Failure != nil || len(h.Lists) > 0
 	return advice.Broken{
 		Assessment:         a,
 		Rejected:           r.rejected(),
-		HasFix:             (s.Wanted != "" && !runsWanted) || hasSecret(host.SecretChanged),
+		HasFlake:           r.hasFlake() && !isOutdated,
+		Differs:            r.differs() || isOutdated || slices.ContainsFunc(drift.Differing(r.Beside), drift.Item.OtherContent),
+		Repaired:           r.repaired() != "",
+		Followers:          r.Trouble.Followers,
 		Unfinished:         systemIsOpen || h.SecretsOpen || len(h.OpenSteps) > 0 || slices.ContainsFunc(h.Profiles, host.Profile.Unproven),
-		DeployHelps:        applyHelps(s),
-		CheckFails:         slices.ContainsFunc(drift.Differing(s.Beside), func(item drift.Item) bool { return item.ClosedBy == "" }),
-		LacksSecrets:       len(h.SecretFacts.Missing) > 0 || hasSecret(host.SecretMissing),
+		CheckFails:         r.checkFails(),
+		LacksSecrets:       len(h.SecretFacts.Missing)+len(r.secretsIn(host.SecretMissing)) > 0,
 		MayNotBoot:         r.mayNotBoot(),
 		WantsDefault:       s.Wanted == h.Profile,
-		PendingKernel:      runsWanted && verdict.HasKernelParts(h.RebootPending),
+		PendingKernel:      verdict.HasKernelParts(h.RebootPending),
 		RollbackDowngrades: len(r.Downgrades.ByRollback) > 0,
 	}
 }
 
-// findStopped adds the wanted services that somebody has stopped, and the command that starts them.
-func (r Readings) findStopped(s *report.Status, call advice.Call) {
-	a := r.Plan.Assessment
-	stopped := verdict.StoppedByHand(s.Host, func(unit string) bool { return r.Node.Ignores(unit) || slices.Contains(a.Damage.Units(), unit) })
-	if len(stopped) == 0 {
-		return
+func (r Readings) checkFails() bool {
+	return slices.ContainsFunc(drift.Differing(r.Beside), func(item drift.Item) bool { return item.ClosedBy == "" && !r.isUndeployed(item) })
+}
+
+// repaired says what has failed in the last deploy and works by now; empty unless all of the host's services run.
+func (r Readings) repaired() string {
+	h, a := r.Plan.Host, r.Plan.Assessment
+	if a.Failure == nil || a.StillFails || len(a.Failed)+len(a.Crashing) > 0 || h.UnitsUnread != "" || r.checkFails() {
+		return ""
 	}
-	s.Find(report.Fine, verdict.WantedButStopped+strings.Join(stopped, ", "))
-	if !a.StillFails { // otherwise they may need what has failed, and its repair starts them anyway
-		s.Commands = append(s.Commands, advice.Start(r.reach(call), stopped)...)
+	down := slices.Concat(h.FailedUnits, h.Units.Names(func(u host.Unit) bool { return u.Active == "inactive" }))
+	passes := func(item drift.Item) bool {
+		return item.Step != "" && item.Step == a.Failure.Step && item.State == drift.Same
 	}
+	switch units := a.Failure.Units; {
+	case slices.ContainsFunc(r.Beside, func(part drift.Part) bool { return slices.ContainsFunc(part.Items, passes) }):
+		return "the check " + strconv.Quote(a.Failure.Step) + " passes again"
+	case len(units) == 1 && !slices.Contains(down, units[0]):
+		return units[0] + " runs again"
+	case len(units) > 1 && len(among(units, down)) == 0:
+		return strings.Join(units, ", ") + " run again"
+	}
+	return ""
+}
+
+// findStopped adds the wanted services that somebody has stopped. No command starts them, because they may have had a reason.
+func (r Readings) findStopped(s *report.Status) {
+	named := slices.Concat(r.Plan.Assessment.Damage.Units(), r.Trouble.Followers)
+	findNamed(s, report.Fine, verdict.WantedButStopped, without(verdict.StoppedByHand(s.Host, r.Node.Ignores), named))
 }
 
 // findStale adds the stale services, and the command that restarts them.
@@ -94,15 +112,4 @@ func (r Readings) findInContainers(s *report.Status, call advice.Call) {
 		s.Find(report.Fine, u.Inside.Trouble())
 		s.Commands = append(s.Commands, advice.ContainerLogs(r.reach(call), *u.Inside)...)
 	}
-}
-
-// applyHelps reports whether the host differs from the flake in something that a deploy would repair.
-func applyHelps(s *report.Status) bool {
-	repairable := len(s.Drift)
-	for _, item := range drift.Differing(s.Beside) {
-		if item.State == drift.Unread || item.ClosedBy != drift.Apply {
-			repairable--
-		}
-	}
-	return repairable > 0
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
 )
 
 // Readings are all that a visit has found out about one host.
@@ -34,12 +34,14 @@ type Readings struct {
 
 	// Plan has the probe of the host, and its assessment.
 	Plan *job.Plan
-	// SecretsUnread says that a secret of the node can't be read here. Nothing that could show one is then read from the host.
+	// SecretsUnread says that a secret of the node can't be read here. Beside then lacks what needs it.
 	SecretsUnread bool
 	// KnowsAllSecrets says that the run can hide each of the node's secrets in a line of the host's journal.
 	KnowsAllSecrets bool
+	// Trouble is set by [Readings.WithTrouble].
+	Trouble Trouble
 	// Journal answers [Readings.UnitsToExplain], and ProfileHistories [Readings.OutdatedProfiles].
-	Journal          message.List
+	Journal          []diagnosis.Failure
 	ProfileHistories host.State
 	// Beside compares the node's checks, files and secrets with the host.
 	Beside []drift.Part
@@ -62,7 +64,7 @@ func Judge(r Readings, call advice.Call) report.Status {
 	if s.Condition != report.Deploying {
 		r.advise(&s, call)
 		r.findDowngrades(&s, call)
-		r.findStopped(&s, call)
+		r.findStopped(&s)
 		r.findStale(&s, call)
 	}
 	r.findInContainers(&s, call)
@@ -83,16 +85,16 @@ func (r Readings) compared() report.Status {
 	r.describe(&s)
 	s.SecretsUnread = r.SecretsUnread
 	if s.SecretsUnread {
-		s.Notes = append(s.Notes, "secrets and steps were not compared, because a secret can't be read")
+		s.Find(report.Unchecked, "its secrets were not compared, because one can't be read here")
 		if missing := s.SecretFacts.Missing; len(missing) > 0 {
 			s.Notes = append(s.Notes, "the host lacks "+report.Some(missing)+"; run deploy-ssh secrets on a machine that can read the values")
 		}
 	}
-	s.Beside = r.Beside
+	s.Beside = r.quotableBeside()
 	for _, item := range drift.Differing(s.Beside) {
 		s.Drift = append(s.Drift, item.Sentence())
 	}
-	findBeside(&s)
+	r.findBeside(&s)
 	r.findBootDangers(&s)
 	return s
 }

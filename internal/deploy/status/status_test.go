@@ -13,11 +13,13 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
 )
 
 const (
@@ -113,7 +115,7 @@ func pending(parts ...string) change {
 
 func logged(unit string) change {
 	return func(r *Readings, _ *host.Host) {
-		r.Journal = append(r.Journal, message.Message{Kind: message.UnitLog, Text: unit + " failed", Quote: "no database\n  | bye", Units: []string{unit}})
+		r.Journal = append(r.Journal, diagnosis.Failure{Unit: unit, Text: unit + " failed", Excerpt: diagnosis.Excerpt{Lines: []string{"no database", "bye"}}})
 	}
 }
 
@@ -155,10 +157,11 @@ var (
 	timerFired   = runs(host.Run{ID: "d", Name: "test", State: "ended", ExitStatus: "0", System: newSystem}, host.Run{ID: "d", Name: "back", State: "ended", ExitStatus: "0", System: oldSystem})
 	keptSecrets  = line(host.Change{Step: host.ChangeKeeps, Purpose: host.ForFailure, Deploy: "2"})
 	downgrade    = []upgrade.Upgrade{{Service: "app", Program: "app", Before: "3", After: "2", Downgrade: true}}
+	editedMotd   = drift.Item{Step: "motd", File: "/etc/motd", State: drift.Differs, Changes: []match.Difference{{From: steps.OtherContent}}, ClosedBy: drift.Apply}
 	failedCheck  = beside(drift.Item{Step: "healthy", State: drift.Differs, Saw: "HTTP 502"})
 )
 
-const deploy, rollback = "deploy-ssh apply web", "deploy-ssh rollback web --to 2"
+const deploy, plan, rollback = "deploy-ssh apply web", "deploy-ssh plan web", "deploy-ssh rollback web --to 2"
 
 // situation is a host, and what its status should say.
 type situation struct {
@@ -173,7 +176,7 @@ func TestJudge(t *testing.T) {
 	judgeAll(t, []situation{
 		{"up to date", all(), report.Fine, []string{"^$"}},
 		{"without an evaluation", all(runsOld, noEval), report.Fine, []string{"^$"}},
-		{"an old system", runsOld, report.Outdated, []string{"^outdated: runs old", "boots another", "!next"}},
+		{"an old system", runsOld, report.Outdated, []string{"^outdated: runs old", "boots another", "!next", plan + "$"}},
 		{"a new kernel", pending("kernel"), report.AwaitsReboot, []string{"^needs-reboot: new kernel$"}},
 		{"after apply boot", func(_ *Readings, h *host.Host) { h.Running, h.Booted, h.LinkOrder.Staged = oldSystem, oldSystem, true }, report.AwaitsReboot, []string{"starts at the next boot"}},
 		{"after apply test", all(bootsOld, tried, pending("kernel")), report.Drifted, []string{"^drifted: a reboot starts generation 2", "!kernel"}},
@@ -182,55 +185,53 @@ func TestJudge(t *testing.T) {
 			h.Specialisations = []host.Specialisation{{Base: newSystem, Name: "gpu", System: "/gpu"}}
 		}, report.Fine, []string{`^fine: runs the specialisation "gpu"$`}},
 		{"an edited file", beside(drift.Item{Step: "motd", File: "/etc/motd", State: drift.Differs, ClosedBy: drift.Apply}), report.Drifted, []string{"out of date: /etc/motd", "drift: "}},
-		{"unread secrets", func(r *Readings, h *host.Host) { r.SecretsUnread, h.SecretFacts.Missing = true, []string{"/key"} }, report.Fine, []string{"were not compared", "the host lacks /key"}},
-		{"only unread secrets", func(r *Readings, _ *host.Host) { r.SecretsUnread = true }, report.Fine, []string{"were not compared", "!lacks"}},
-		{"undeclared secrets", func(_ *Readings, h *host.Host) { h.Needs.Missing = []string{"key"} }, report.Broken, []string{"lacks secrets that its services need"}},
+		{"unread secrets", func(r *Readings, h *host.Host) { r.SecretsUnread, h.SecretFacts.Missing = true, []string{"/key"} }, report.Unchecked, []string{"were not compared", "the host lacks /key"}},
+		{"only unread secrets", func(r *Readings, _ *host.Host) { r.SecretsUnread = true }, report.Unchecked, []string{"were not compared", "!lacks"}},
+		{"undeclared secrets", func(_ *Readings, h *host.Host) { h.Needs.Missing = []string{"key"} }, report.Broken, []string{"key"}},
 
-		{"a failed unit", fails(app), report.Broken, []string{"^broken: failed: app.service\n", "logs web -u app", "reset-failed app.service", "!" + deploy, "!rollback"}},
-		{"its cause", all(fails("a.service", app), logged(app)), report.Broken, []string{"^broken: app.service failed > no database\nbroken: failed: a.service\n", "!bye"}},
+		{"a failed unit", fails(app), report.Broken, []string{"^broken: failed: app.service\n", "logs web -u app", "reset-failed app; systemctl start app'$", "!" + deploy, "!rollback"}},
+		{"its cause", all(fails("a.service", app), logged(app)), report.Broken, []string{"^broken: app.service failed > no database\nbye\nbroken: failed: a.service\n"}},
 		{"its remedy", all(fails(app), logged(app), func(r *Readings, _ *host.Host) {
-			r.Journal = append(r.Journal, message.Quoting("add the host's key", ""))
+			r.Journal[0].Remedy = "add the host's key"
 		}),
 			report.Broken, []string{"note: add the host's key"}},
-		{"a failed unit on an old system", all(runsOld, fails(app)), report.Broken, []string{"^broken: failed", deploy}},
+		{"a failed unit on an old system", all(runsOld, fails(app)), report.Broken, []string{"^broken: failed", plan, "!" + deploy}},
 		{"an ignored unit", all(fails(app), ignored), report.Fine, []string{"^fine: failed, but ignored: app.service$"}},
 		{"a transient unit", all(fails(app), units(host.Unit{Name: app, Transient: true})), report.Fine, []string{"^fine: failed, but transient: app.service$"}},
-		{"a transient unit beside a failed one", all(fails(app, "probe.service"), units(host.Unit{Name: "probe.service", Transient: true})), report.Broken, []string{"start app.service && ", "!-u probe"}},
-		{"a stopped unit", units(host.Unit{Name: app, Stopped: true, Active: "inactive"}), report.Fine, []string{"enabled, but stopped: app.service", "systemctl start app.service"}},
+		{"a transient unit beside a failed one", all(fails(app, "probe.service"), units(host.Unit{Name: "probe.service", Transient: true})), report.Broken, []string{"start app'", "!-u probe"}},
+		{"a stopped unit", units(host.Unit{Name: app, Stopped: true, Active: "inactive"}), report.Fine, []string{"enabled, but stopped: app.service", "!systemctl"}},
 		{"one that may need a failed unit", all(failedDeploy, fails(app), units(host.Unit{Name: "job.service", Stopped: true, Active: "inactive"})), report.Broken, []string{"stopped: job.service", "!systemctl"}},
 		{"unread units", func(_ *Readings, h *host.Host) { h.UnitsUnread = "no bus" }, report.Broken, []string{"can't list its units", "!next", "logs web -b"}},
 		{"a unit in a container", units(host.Unit{Name: "container@db.service", Inside: &host.Container{Name: "db", Failed: []string{app}}}), report.Fine, []string{"journalctl -M db"}},
 
-		{"a crash", crashes(app), report.Restarting, []string{"^restarting: just restarted by systemd: app.service\ndeploy-ssh logs web -u app$"}},
-		{"its cause, too", all(crashes(app), logged(app)), report.Restarting, []string{"^restarting: just restarted by systemd: app.service > no database\ndeploy-ssh"}},
+		{"a crash", crashes(app), report.Restarting, []string{"^restarting: just restarted after a crash: app.service\ndeploy-ssh logs web -u app$"}},
+		{"its cause, too", all(crashes(app), logged(app)), report.Restarting, []string{"^restarting: app.service just restarted after a crash > no database\nbye\ndeploy-ssh"}},
 		{"an ignored crash", all(crashes(app), ignored), report.Fine, []string{"^$"}},
-		{"a crash loop since the deploy", all(failedDeploy, crashes(app), logged(app)), report.Broken, []string{"^broken: app.service keeps failing > no database", "-u app", rollback, "!" + deploy, "!last deploy failed"}},
-		{"one without a journal", all(failedDeploy, crashes(app)), report.Broken, []string{"^broken: keeps failing: app.service", "!" + deploy}},
+		{"a crash loop since the deploy", all(failedDeploy, crashes(app), logged(app)), report.Broken, []string{"^broken: app.service keeps failing since the last deploy > no database", "-u app", rollback, "!" + deploy, "!last deploy failed"}},
+		{"one without a journal", all(failedDeploy, crashes(app)), report.Broken, []string{"^broken: keeps failing since the last deploy: app.service", "!" + deploy}},
 		{"one whose deployer has died", all(bootsOld, tried, unproven, crashes(app)), report.Broken, []string{"keeps failing", "!" + deploy}},
 		{"one that is older than the deploy", all(bootsOld, tried, unproven, crashes(app), func(_ *Readings, h *host.Host) { h.Unproven.FailedBefore = []string{app} }),
 			report.Broken, []string{"^broken: the last deploy did not finish", "just restarted", deploy}},
-		{"a failed deploy that works by now", failedDeploy, report.Broken, []string{"app.service failed in the last deploy", "Fix what stopped it", rollback, deploy}},
+		{"a failed deploy that works by now", failedDeploy, report.Broken, []string{"^broken: app.service runs again, but", "!next", deploy + "\n" + rollback}},
 		{"one that still fails after a reboot", all(tried, remembers(host.Failure{System: newSystem, NewSystem: true, Verdict: "degraded", Units: []string{app}}), fails(app)),
 			report.Broken, []string{rollback, "!" + deploy, "!systemctl"}},
 		{"one that failed in its watch", all(tried, fails(app), line(host.Change{Step: host.ChangeKeeps, Purpose: host.ForWatch, Deploy: "d", Watch: &host.WatchRecord{State: host.WatchFailed, Units: []string{app}}})),
-			report.Broken, []string{"Deploy a fix", "!systemctl"}},
-		{"a fix in the flake", all(failedDeploy, fails(app), func(r *Readings, _ *host.Host) { r.Node.Toplevel = storepath.MustParse(newHome) }), report.Broken, []string{deploy}},
+			report.Broken, []string{"deploy-ssh generations", "!" + deploy}},
+		{"another system in the flake", all(failedDeploy, fails(app), func(r *Readings, _ *host.Host) { r.Node.Toplevel = storepath.MustParse(newHome) }), report.Broken, []string{rollback, plan, "!" + deploy}},
 		{"a secret that fails", all(fails(app), secret(host.SecretUnproven), func(_ *Readings, h *host.Host) { h.SecretsOpen, h.SecretUnits = true, []string{app} }), report.Broken, []string{"!" + deploy}},
-		{"a corrected secret", all(failedDeploy, fails(app), secret(host.SecretChanged)), report.Broken, []string{deploy}},
-		{"a missing secret", all(fails(app), secret(host.SecretMissing)), report.Broken, []string{"deploy-ssh secrets web", "has none of its secrets"}},
+		{"a corrected secret", all(failedDeploy, fails(app), secret(host.SecretChanged)), report.Broken, []string{plan, "!" + deploy}},
+		{"a missing secret", all(fails(app), secret(host.SecretMissing)), report.Broken, []string{"^broken: lacks secrets: key", "deploy-ssh secrets web", "!" + deploy}},
 
 		{"a failed check", failedCheck, report.Broken, []string{"^broken: check fails: healthy > HTTP 502\n", "!" + deploy}},
 		{"one that failed the deploy", all(bootsOld, tried, unproven, open, failedCheck), report.Broken, []string{"^broken: check fails: healthy", rollback, "!" + deploy}},
 		{"one without an answer", all(bootsOld, tried, unproven, beside(drift.Item{Step: "healthy", State: drift.Unread, Saw: "timed out"})), report.Broken, []string{"^broken: can't check: healthy > timed out", "!" + deploy}},
-		{"a file that only a change of the system restores", all(fails(app), beside(drift.Item{Step: "motd", State: drift.Differs, ClosedBy: drift.Change})), report.Broken, []string{"!" + deploy}},
-		{"one that any deploy restores", all(fails(app), beside(drift.Item{Step: "motd", State: drift.Differs, ClosedBy: drift.Apply})), report.Broken, []string{deploy}},
-		{"unless it could not be read", all(fails(app), beside(drift.Item{Step: "motd", State: drift.Unread, ClosedBy: drift.Apply})), report.Broken, []string{"!" + deploy}},
+		{"an edited file beside a failed unit", all(fails(app), beside(editedMotd)), report.Broken, []string{plan, "!" + deploy}},
 		{"open steps", open, report.Broken, []string{"unfinished steps: drain", deploy}},
 		{"open steps of a live deploy", all(open, held, fails(app)), report.Deploying, []string{"^deploying: the deploy r is under way", "drift: a deploy is under way", "!deploy-ssh", "!unfinished"}},
 		{"open steps of a killed deploy", all(open, held, func(r *Readings, _ *host.Host) { r.Plan.Orphaned = true }), report.Broken, []string{"unfinished steps: drain"}},
 		{"a waiting timer", all(runs(host.Run{ID: "d", Name: "back", State: "waiting"}), func(_ *Readings, h *host.Host) { h.TimerLeft = 20 }), report.Deploying, []string{"will roll back in about 20s,"}},
 		{"a confirmed timer", runs(host.Run{ID: "d", Name: "back", State: "confirmed"}), report.Fine, []string{"^$"}},
-		{"a locked host", all(runsOld, tried, runs(host.Run{ID: "d", Name: "test", State: "ended", ExitStatus: "75", System: newSystem})), report.Outdated, []string{"found the host locked", "!deploy-ssh"}},
+		{"a locked host", all(runsOld, tried, runs(host.Run{ID: "d", Name: "test", State: "ended", ExitStatus: "75", System: newSystem})), report.Outdated, []string{"found the host locked", "!" + deploy}},
 		{"a refusal", all(runsOld, tried, runs(host.Run{ID: "d", Name: "test", State: "ended", ExitStatus: "1", System: newSystem})), report.Outdated, []string{"!locked", "!next"}},
 
 		{"a failed boot loader", func(_ *Readings, h *host.Host) { h.UnmadeEntry = newSystem }, report.Broken, []string{"^broken: the last boot loader update failed\n", "drift: the last boot loader", deploy}},
@@ -279,7 +280,7 @@ func TestJudge(t *testing.T) {
 
 		{"a profile", home(host.Profile{Package: newHome}), report.Fine, []string{"^$"}},
 		{"an outdated profile", home(host.Profile{Package: "/home", Generation: 1}), report.Outdated, []string{"home is outdated", "!next"}},
-		{"a failed profile", home(host.Profile{Package: newHome, Run: &host.ProfileRun{State: "ended", Status: "1", Package: newHome}}), report.Broken, []string{"may be partly activated", "Fix what stopped it"}},
+		{"a failed profile", home(host.Profile{Package: newHome, Run: &host.ProfileRun{State: "ended", Status: "1", Package: newHome}}), report.Broken, []string{"may be partly activated", deploy}},
 		{"a busy profile", home(host.Profile{Package: newHome, Run: &host.ProfileRun{State: "running"}}), report.Deploying, []string{"home is being activated"}},
 		{"a restored profile", home(host.Profile{Package: "/home", Run: &host.ProfileRun{State: "ended", Status: "1", Back: "0", Package: newHome}}), report.Outdated, []string{"next: Your flake still has the version of home"}},
 		{"another package was restored", home(host.Profile{Package: "/home", Run: &host.ProfileRun{State: "ended", Status: "1", Back: "0", Package: "/other"}}), report.Outdated, []string{"!next"}},
@@ -296,18 +297,22 @@ func judgeAll(t *testing.T, situations []situation) {
 	t.Helper()
 	for _, tt := range situations {
 		r := readingsOf(tt.host)
-		s := Judge(r, call)
-		got := text(s)
-		if s.Condition != tt.want {
-			t.Errorf("%s: expected %s, got %s\n%s", tt.name, tt.want, s.Condition, got)
-		}
-		for _, part := range tt.parts {
-			if part, isForbidden := strings.CutPrefix(part, "!"); strings.Contains(got, part) == isForbidden {
-				t.Errorf("%s: wrong about %q\n%s", tt.name, part, got)
-			}
-		}
+		tt.check(t, Judge(r, call))
 		if !reflect.DeepEqual(r, readingsOf(tt.host)) {
 			t.Errorf("%s: the judge has edited the readings", tt.name)
+		}
+	}
+}
+
+func (tt situation) check(t *testing.T, s report.Status) {
+	t.Helper()
+	got := text(s)
+	if s.Condition != tt.want {
+		t.Errorf("%s: expected %s, got %s\n%s", tt.name, tt.want, s.Condition, got)
+	}
+	for _, part := range tt.parts {
+		if part, isForbidden := strings.CutPrefix(part, "!"); strings.Contains(got, part) == isForbidden {
+			t.Errorf("%s: wrong about %q\n%s", tt.name, part, got)
 		}
 	}
 }
@@ -337,6 +342,14 @@ func TestWhichJournalsAreRead(t *testing.T) {
 		{"none of a healthy host", all(), nil},
 		{"none of ignored units", all(fails(app), ignored), nil},
 		{"none if a secret could show", all(fails(app), func(r *Readings, _ *host.Host) { r.KnowsAllSecrets = false }), nil},
+		{"none if the host has another value", all(fails(app), secret(host.SecretChanged)), nil},
+		{"or one that we lack", all(fails(app), secret(host.SecretExtra)), nil},
+		{"or has lost one", all(fails(app), secret(host.SecretMissing)), nil},
+		{"also on an old system", all(runsOld, fails(app), secret(host.SecretMissing), onHost(func(h *host.Host) { h.SecretFacts.Declared = []string{"key"} })), nil},
+		{"a secret that it has never had can't show", all(runsOld, fails(app), secret(host.SecretMissing)), []string{app}},
+		{"nor one with another owner", all(fails(app), secret(host.SecretLate)), []string{app}},
+		{"none if a file with a secret differs", all(fails(app), beside(editedMotd), puts(nodemap.Text{{Secret: &nodemap.Source{}}})), nil},
+		{"any other file may", all(fails(app), beside(editedMotd), puts(nodemap.Text{{Text: "hello"}})), []string{app}},
 		{"none during a deploy", all(fails(app), held), nil},
 		{"none during another tool's switch", all(fails(app), func(_ *Readings, h *host.Host) { h.LockHolder = "nixos-rebuild" }), nil},
 		{"failed and crashing units", all(fails("db.service"), crashes(app)), []string{app, "db.service"}},

@@ -191,7 +191,7 @@ func (i Item) String() string {
 	case Same:
 		return "in sync"
 	case Unread:
-		return "no answer: " + i.Saw
+		return strings.TrimSuffix("no answer: "+i.Saw, ": ")
 	case Extra:
 		return subject + "is left over"
 	case Missing:
@@ -221,6 +221,17 @@ func (i Item) String() string {
 		return "check fails"
 	}
 	return "check fails: " + what
+}
+
+// WithoutOutput leaves out what a step's check has printed, and the content of its file.
+func (i Item) WithoutOutput() Item {
+	if i.Step != "" {
+		i.Saw, i.Diff = "", ""
+	}
+	if i.File == "" {
+		i.Changes = nil
+	}
+	return i
 }
 
 // OtherContent reports whether it is a file with another content than the wanted one.

@@ -147,9 +147,9 @@ func TestWhatStatusSaysWhereCommandsAreLimited(t *testing.T) {
 		facts fact
 		parts []string
 	}{
-		{"a reboot needs a map", after("status --target-host h", noMap), together(oldFailure, pendingKernel), []string{"kernel", "!apply"}},
-		{"and a call that reaches the host", after("status", unreachable), together(oldFailure, pendingKernel), []string{"kernel", "commands: ."}},
-		{"so does a deploy", after("status --target-host h", noMap), together(unfinished, deployHelps), []string{"!apply"}},
+		{"a reboot needs a map", after("status --target-host h", noMap), together(oldFailure, pendingKernel, hasFlake), []string{"kernel", "!apply"}},
+		{"and a call that reaches the host", after("status", unreachable), together(oldFailure, pendingKernel, hasFlake), []string{"kernel", "commands: ."}},
+		{"so does a deploy", after("status --target-host h", noMap), together(unfinished, hasFlake), []string{"!apply"}},
 		{"a default without an earlier system", after("status"), together(mayNotBoot, func(h *brokenHost) { h.History = &verdict.History{} }), []string{"!go back"}},
 		{"a failed downgrade keeps the other warnings", after("status"), together(newFailure, failedDowngrade, badSystem, badSecret), []string{stillInFlake, "corrected key", "!revert"}},
 	} {

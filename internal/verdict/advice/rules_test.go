@@ -46,9 +46,10 @@ var (
 	checkFails      fact = func(h *brokenHost) { h.CheckFails = true }
 	entryFailed     fact = func(h *brokenHost) { h.EntryFailed = true }
 	noLoader        fact = func(h *brokenHost) { h.EntryFailed, h.cause = true, cause.LoaderNotInstalled }
-	hasFix          fact = func(h *brokenHost) { h.HasFix = true }
+	differs         fact = func(h *brokenHost) { h.Differs = true }
 	unfinished      fact = func(h *brokenHost) { h.Unfinished = true }
-	deployHelps     fact = func(h *brokenHost) { h.DeployHelps = true }
+	hasFlake        fact = func(h *brokenHost) { h.HasFlake = true }
+	repaired        fact = func(h *brokenHost) { h.Unfinished, h.Repaired = true, true }
 	lacksSecrets    fact = func(h *brokenHost) { h.LacksSecrets = true }
 	mayNotBoot      fact = func(h *brokenHost) { h.MayNotBoot = true }
 	wantsDefault    fact = func(h *brokenHost) { h.WantsDefault = true }
@@ -68,7 +69,7 @@ var (
 // dimensions has the facts that exclude each other in one row. A host may also have none of a row.
 var dimensions = [][]fact{
 	{oldFailure, newFailure, crashLoop, scriptFailed},
-	{checkFails}, {hasFix}, {unfinished}, {deployHelps}, {lacksSecrets}, {pendingKernel},
+	{checkFails}, {differs, hasFlake}, {unfinished, repaired}, {lacksSecrets}, {pendingKernel},
 	{entryFailed, noLoader},
 	{mayNotBoot, together(mayNotBoot, wantsDefault), rejectedDefault},
 	{downgraded, failedDowngrade},
@@ -133,33 +134,32 @@ func TestRulesOfStatusForEveryCombination(t *testing.T) {
 		rule("there is always a command", true, len(a.Commands) > 0)
 		rule("the log of broken units comes first", hasUnits, a.position("logs web -u app") == 0)
 		rule("only a failed check without broken units needs the output of all services", true, (a.position("_TRANSPORT=stdout") == 0) == (h.CheckFails && !hasUnits))
-		rule("only an unfinished deploy is called one", a.says("last deploy"), h.Unfinished)
 		rule("only failed units are started", a.offers("systemctl start"), len(h.Failed) > 0)
 		rule("only missing secrets are uploaded", a.offers(" secrets "), h.LacksSecrets)
 		rule("a rollback needs a target", rollsBack, h.Rollback.System != "")
 		rule("a rollback needs a reason", rollsBack, fails || hasUnits || h.Unfinished || h.MayNotBoot || h.LacksSecrets || h.RejectedDefault != "" || h.Rollback.Rule == verdict.Finishes)
-		rule("a rollback in words has its command", a.says("or roll back") || a.says("Roll back") || a.says("inish the rollback"), rollsBack)
 
-		rule("no deploy of what fails", fails && !h.HasFix, !deploysPlainly)
+		rule("no deploy of what fails", fails, !deploysPlainly)
+		rule("only what the host already has is deployed", deploys, h.HasFlake)
+		rule("a deploy has something to finish", deploysPlainly, h.Unfinished || h.EntryFailed)
 		rule("no deploy of what was rolled back", isRejected, !deploys)
 		rule("no deploy of what may not boot", h.MayNotBoot && h.WantsDefault, !deploys)
 		rule("an upload of secrets that were rolled back has a warning", len(h.Rejected.Secrets) > 0 && a.offers(" secrets "), a.says("corrected key"))
 		rule("no rollback that locked us out", h.Rollback.Unconfirmed && !refusesData, !rollsBack && a.says("generation 4") && a.offers(" generations "))
-		rule("a retry follows its remedy", deploysPlainly && !h.HasFix && (h.Unfinished || h.EntryFailed || hasUnits), a.says("Fix ") || a.says("Upload") || a.says("If the host's boot loader"))
-		rule("a fix is offered", h.HasFix && !isRejected && !refusesData && !(h.MayNotBoot && h.WantsDefault), deploys)
+		rule("a difference gets a plan", h.Differs, a.offers(" plan "))
 
 		rule("nothing leads away from the data", refusesData, !rollsBack && !deploys && !a.says(FixTheFlake))
 		rule("the newer version is named", refusesData && !h.MayNotBoot && !h.LacksSecrets, a.says("app 3.0") && a.says("backup"))
 		rule("a rollback that downgrades has a warning", true, a.says(MindTheData) == (rollsBack && h.RollbackDowngrades))
 
-		rule("a start resets the start limit", a.offers("systemctl start"), a.offers("systemctl reset-failed app.service; systemctl start app.service"))
+		rule("a start resets the start limit", a.offers("systemctl start"), a.offers("systemctl reset-failed app; systemctl start app"))
 
 		rule("a warning whenever the flake has what was rolled back", true, a.says("rolled back") == isRejected)
 		rule("the timer blames no system", h.Rejected.Unconfirmed, a.says("No login confirmed the system") && !a.says("revert"))
 
 		rule("a reboot needs a pending kernel and broken units", reboots, h.PendingKernel && hasUnits && a.says("kernel"))
 		rule("a reboot is only one possibility", reboots, a.position("--reboot") == len(a.Commands)-1)
-		rule("a pending kernel is named", h.PendingKernel && hasUnits && !isRejected && !refusesData && !h.EntryFailed && !h.MayNotBoot, reboots)
+		rule("a pending kernel is named", h.PendingKernel && h.HasFlake && hasUnits && !isRejected && !refusesData && !h.EntryFailed && !h.MayNotBoot, reboots)
 	})
 }
 
@@ -175,34 +175,34 @@ func TestRemedies(t *testing.T) {
 	}{
 		{together(), "", "look"},
 		{together(older), "", "look"},
-		{together(older, deployHelps), "A deploy restores", "look, deploy"},
+		{together(older, differs), "", "look, compare"},
 		{together(mayNotBoot, keepsRunning), "Replace the default", "go back"},
-		{together(mayNotBoot, hasFix), "Replace the default", "deploy"},
-		{together(keepsRunning, checkFails), "Repair what the check tests", "look"},
-		{together(lacksSecrets), "Upload the missing secrets.", "upload secrets"},
-		{together(lacksSecrets, deployHelps), "Upload the missing secrets, or deploy.", "upload secrets, deploy"},
-		{together(lacksSecrets, deployHelps, newFailure, older), "Upload the missing secrets.", "look, upload secrets, go back"},
-		{together(newFailure, failedDowngrade, hasFix), "Units have failed after a downgrade (app 3.0 → 2.0)", "look"},
-		{together(failedDowngrade, unfinished, deployHelps), "The last deploy has not succeeded", "deploy"},
-		{together(entryFailed, finishes), "Fix what stopped the boot loader, then finish", "go back"},
-		{together(entryFailed, older), "Fix what stopped the boot loader, then deploy", "deploy"},
-		{together(noLoader), "If the host's boot loader is new", "install"},
-		{together(entryFailed, oldFailure, pendingKernel), "Fix what stopped the boot loader", "look, deploy"},
-		{together(crashLoop, older, unfinished, deployHelps), "Roll back, or deploy a fix.", "look, go back"},
-		{together(checkFails, older), "Roll back, or deploy a fix.", "look, go back"},
-		{together(newFailure, older, wouldDowngrade), "Deploy a fix, or roll back.", "look, go back"},
-		{together(newFailure, older, pendingKernel), "Roll back, or deploy a fix.", "look, go back, reboot"},
-		{together(newFailure), "Deploy a fix.", "look, history"},
-		{together(finishes), "Finish the rollback.", "go back"},
-		{together(unfinished, deployHelps, older, oldFailure), "The last deploy has not succeeded. Fix", "look, go back, deploy"},
-		{together(unfinished, deployHelps, checkFails, hasFix), "Repair what the check tests", "look, deploy"},
-		{together(unfinished, older), "The last deploy has not succeeded. Deploy a fix", "go back"},
-		{together(oldFailure), "Fix the cause, then start the failed units again.", "look, start"},
-		{together(oldFailure, downgraded), "Fix the cause, then start the failed units again. If they refuse the data", "look, start"},
-		{together(oldFailure, deployHelps), "Fix the cause, then start the failed units again, or deploy.", "look, start, deploy"},
-		{together(oldFailure, deployHelps, older), "Fix the cause, then start the failed units again, or roll back.", "look, start, go back"},
-		{together(rejectedDefault, older), "Roll back, so that a reboot", "go back"},
-		{together(unfinished, deployHelps, badSystem), FixTheFlake, "look"},
+		{together(mayNotBoot, differs), "Replace the default", "look, compare"},
+		{together(keepsRunning, checkFails), "", "look"},
+		{together(lacksSecrets), "", "upload secrets"},
+		{together(lacksSecrets, newFailure, older), "", "look, upload secrets, start, go back"},
+		{together(newFailure, failedDowngrade, differs), "Units have failed after a downgrade (app 3.0 → 2.0)", "look, compare"},
+		{together(failedDowngrade, unfinished, hasFlake), "", "deploy"},
+		{together(entryFailed, finishes, hasFlake), "", "go back"},
+		{together(entryFailed, older, hasFlake), "", "deploy"},
+		{together(entryFailed, older), "", "look, compare"},
+		{together(noLoader, hasFlake), "If the host's boot loader is new", "install"},
+		{together(entryFailed, oldFailure, pendingKernel, hasFlake), "", "look, deploy"},
+		{together(crashLoop, older, unfinished, hasFlake), "", "look, go back"},
+		{together(checkFails, older), "", "look, go back"},
+		{together(newFailure, older, wouldDowngrade), MindTheData, "look, go back"},
+		{together(newFailure, older, pendingKernel, hasFlake), "The host has not booted", "look, go back, reboot"},
+		{together(newFailure), "", "look, start, history"},
+		{together(finishes), "", "go back"},
+		{together(repaired, hasFlake, older), "", "deploy, go back"},
+		{together(repaired, differs, older), "", "go back, compare"},
+		{together(unfinished, hasFlake, older, oldFailure), "", "look, start, go back, deploy"},
+		{together(unfinished, checkFails, differs), "", "look, compare"},
+		{together(oldFailure, hasFlake), "", "look, start"},
+		{together(oldFailure, downgraded), newerData, "look, start"},
+		{together(oldFailure, differs), "", "look, start, compare"},
+		{together(rejectedDefault, older), "", "go back"},
+		{together(unfinished, hasFlake, badSystem), FixTheFlake, "look"},
 	} {
 		var h brokenHost
 		tt.facts(&h)
@@ -272,11 +272,11 @@ func TestTheLogCoversEveryFailedUnit(t *testing.T) {
 	for i := range 5 {
 		units = append(units, fmt.Sprintf("app%d.service", i))
 	}
-	got := ForRestarting(Case{Node: "web", Call: anyCall}, slices.Concat(units, []string{"$(evil).service"}))
+	got := ForOthers(Case{Node: "web", Call: anyCall}, slices.Concat(units, []string{"$(evil).service"}), false)
 	if want := "deploy-ssh logs web -u app0 -u app1 -u app2 -u app3 -u app4"; len(got) != 1 || got[0].Line != want {
 		t.Errorf("expected %s, got %v", want, got)
 	}
-	if got := resetAndStart(Case{Node: "web", Call: anyCall}, []string{"a; reboot"}); got.Line != "" {
+	if got := resetAndStart(Case{Node: "web", Call: anyCall}, []string{"a; reboot"}, app); got.Line != "" {
 		t.Errorf("a host has written the command %s", got.Line)
 	}
 }

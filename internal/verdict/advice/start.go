@@ -2,6 +2,7 @@ package advice
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
@@ -13,15 +14,22 @@ func Start(c Case, services []string) []report.Command { return systemctl(c, "st
 // Restart returns the command that restarts stale services, if there is one.
 func Restart(c Case, services []string) []report.Command { return systemctl(c, "restart", services) }
 
-// resetAndStart starts failed units. systemd refuses to start one that has reached its start limit, until its failure is reset.
-// The command then checks their results, not their states: a finished job is inactive, and a service that awaits its restart is not failed.
-func resetAndStart(c Case, units []string) report.Command {
-	names := shell.Line(plainUnits(units)...)
-	if names == "" {
+// resetAndStart starts failed units, and those that have stopped with them. systemd refuses to start one that has reached its
+// start limit, until its failure is reset.
+func resetAndStart(c Case, failed, followers []string) report.Command {
+	names := func(units []string) string {
+		units = plainUnits(units)
+		for i, unit := range units {
+			if short := strings.TrimSuffix(unit, ".service"); !strings.Contains(short, ".") {
+				units[i] = short
+			}
+		}
+		return shell.Line(units...)
+	}
+	if names(failed) == "" {
 		return report.Command{}
 	}
-	stillWorks := "sleep 5 && ! systemctl show -p Result " + names + " | grep = | grep -v success"
-	return onHost("start", "sh", "-c", "systemctl reset-failed "+names+"; systemctl start "+names+" && "+stillWorks)(c)
+	return onHost("start", "sh", "-c", "systemctl reset-failed "+names(failed)+"; systemctl start "+names(slices.Concat(failed, followers)))(c)
 }
 
 // plainUnits leaves out the names that must not go into a command.

@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,10 +16,13 @@ import (
 type Broken struct {
 	verdict.Assessment
 	Rejected Rejected
-	// HasFix says that the flake has another system or other secrets than the host.
-	HasFix bool
-	// Unfinished says that the last deploy has not succeeded, and DeployHelps that another one has something to repair.
-	Unfinished, DeployHelps bool
+	// HasFlake says that the host already has the flake's system, profiles and secrets, and Differs that the flake has others.
+	// Without a comparison, neither is set.
+	HasFlake, Differs bool
+	// Unfinished says that the last deploy has not succeeded, and Repaired that what failed in it works by now.
+	Unfinished, Repaired bool
+	// Followers are the services that are down because they need a failed unit.
+	Followers []string
 	// CheckFails says that a health check fails or gives no answer, and LacksSecrets that some of the node's secrets are missing.
 	CheckFails, LacksSecrets bool
 	// MayNotBoot says that the default system has a danger for the boot, and WantsDefault that the flake has that system.
@@ -91,8 +95,8 @@ func ForBroken(c Case, b Broken) Advice {
 		a.add(c, serviceOutput)
 	}
 	a.add(c, r.commands...)
-	if b.HasFix {
-		a.add(c, again)
+	if len(b.Failed) > 0 && len(b.Downgraded) > 0 && !b.failsAfterDowngrade() {
+		a.Next = sentences(a.Next, newerData)
 	}
 	if b.RollbackDowngrades && slices.Contains(a.Commands, goBack(c)) {
 		a.Next = sentences(a.Next, MindTheData)
@@ -105,9 +109,12 @@ func ForBroken(c Case, b Broken) Advice {
 		c.Call.Repeats = c.Call.Reaches && !c.Call.NoMap
 		a.suggestKernel(c)
 	}
-	a.Next = sentences(a.Next, b.warning())
+	a.Next = strings.TrimSpace(sentences(a.Next, b.warning()))
 	if len(a.Commands) == 0 {
 		a.add(c, warnings)
+	}
+	if b.Differs || (!b.HasFlake && (b.Unfinished || b.EntryFailed)) {
+		a.add(c, compare)
 	}
 	return a
 }
@@ -130,14 +137,13 @@ func (b Broken) failsAfterDowngrade() bool { return b.fails() && len(b.FailedDow
 
 func (b Broken) wantsBadSystem() bool { return b.Rejected.any() || (b.MayNotBoot && b.WantsDefault) }
 
-// mayDeploy reports whether nothing shows that a deploy would repeat a failure. After a failed downgrade, any other system
-// may be a still older one.
-func (b Broken) mayDeploy() bool {
-	return !b.wantsBadSystem() && !b.failsAfterDowngrade() && (b.HasFix || !b.fails())
-}
+// mayDeploy reports whether a deploy would only finish what the host already has, and nothing shows that it would fail again.
+// That the flake differs is no evidence of a fix.
+func (b Broken) mayDeploy() bool { return b.HasFlake && !b.wantsBadSystem() && !b.fails() }
 
 func (b Broken) mayNeedKernel() bool {
-	return b.PendingKernel && len(b.BrokenUnits()) > 0 && !b.wantsBadSystem() && !b.failsAfterDowngrade() && !b.EntryFailed
+	mayReboot := b.HasFlake && !b.wantsBadSystem() && !b.failsAfterDowngrade() && !b.EntryFailed
+	return b.PendingKernel && len(b.BrokenUnits()) > 0 && mayReboot
 }
 
 // warning is about what the flake still has. After a failed downgrade, a revert would lead away from the data.
@@ -148,58 +154,37 @@ func (b Broken) warning() string {
 	return b.Rejected.Warning()
 }
 
-// remedy is the table of next steps. The first row that fits the host counts, and each needs evidence.
+// remedy is the table of next steps. The first row that fits the host counts. A row has words only for what its commands don't say.
 func (b Broken) remedy(c Case) row {
-	const ifItHasPassed = " If the cause was on the host and is gone, deploy again."
-	orRollBack := "."
-	if c.Left {
-		orRollBack = ", or roll back."
-	}
-	startFailed := func(c Case) report.Command { return resetAndStart(c, b.Failed) }
+	start := func(c Case) report.Command { return resetAndStart(c, b.Failed, b.Followers) }
 	canFinish := c.Left && b.Rollback.Rule == verdict.Finishes
-	canRetry := b.DeployHelps && b.mayDeploy()
 	switch {
 	case b.MayNotBoot:
 		return row{next: "Replace the default system before the next reboot.", commands: []command{goBack}}
-	case b.LacksSecrets && canRetry:
-		return row{next: "Upload the missing secrets, or deploy.", commands: []command{placeSecrets, goBack, again}}
 	case b.LacksSecrets:
-		return row{next: "Upload the missing secrets.", commands: []command{placeSecrets, goBack}}
+		return row{commands: []command{placeSecrets, start, goBack}}
 	case b.failsAfterDowngrade():
-		return row{next: afterFailedDowngrade(b.FailedDowngrades), commands: []command{journal}}
-	case b.EntryFailed && canFinish:
-		return row{next: "Fix what stopped the boot loader, then finish the rollback.", commands: []command{log, goBack}}
-	case b.EntryFailed && c.Cause.Kind != 0:
+		return row{next: afterFailedDowngrade(b.FailedDowngrades)}
+	case b.EntryFailed && !canFinish && c.Cause.Kind != 0:
 		return byCause[c.Cause.Kind]
-	case b.EntryFailed:
-		return row{next: "Fix what stopped the boot loader, then deploy to make the boot entry.", commands: []command{log, again}}
-	case b.fails() && c.Left && b.RollbackDowngrades:
-		return row{next: "Deploy a fix, or roll back." + ifItHasPassed, commands: []command{journal, goBack}}
-	case b.fails() && c.Left:
-		return row{next: "Roll back, or deploy a fix." + ifItHasPassed, commands: []command{journal, goBack}}
+	case b.EntryFailed && !canFinish:
+		return row{commands: []command{log, again}}
+	case canFinish, b.fails() && c.Left:
+		return row{commands: []command{journal, goBack}}
 	case b.StillFails:
-		return row{next: "Deploy a fix." + ifItHasPassed, commands: []command{journal, generations}}
-	case canFinish:
-		return row{next: "Finish the rollback.", commands: []command{goBack}}
-	case b.Unfinished && canRetry && !b.CheckFails:
-		return row{next: "The last deploy has not succeeded. Fix what stopped it, then deploy again" + orRollBack, commands: []command{journal, goBack, again}}
-	case len(b.Failed) > 0 && len(b.Downgraded) > 0:
-		return row{next: "Fix the cause, then start the failed units again. If they refuse the data of the newer version, deploy a fix for that one, or restore a backup.", commands: []command{startFailed}}
-	case len(b.Failed) > 0 && canRetry && !c.Left:
-		return row{next: "Fix the cause, then start the failed units again, or deploy.", commands: []command{startFailed, again}}
-	case len(b.Failed) > 0:
-		return row{next: "Fix the cause, then start the failed units again" + orRollBack, commands: []command{startFailed, goBack}}
-	case b.CheckFails:
-		return row{next: "Repair what the check tests, or deploy a fix."}
-	case b.RejectedDefault != "" && c.Left:
-		return row{next: "Roll back, so that a reboot doesn't start that system again.", commands: []command{goBack}}
-	case b.Unfinished && c.Left:
-		return row{next: "The last deploy has not succeeded. Deploy a fix, or roll back.", commands: []command{journal, goBack}}
-	case canRetry:
-		return row{next: "A deploy restores what differs from your flake.", commands: []command{warnings, again}}
+		return row{commands: []command{journal, start, generations}}
+	case b.Repaired:
+		return row{commands: []command{again, goBack}}
+	case b.Unfinished:
+		return row{commands: []command{journal, start, goBack, again}}
+	case len(b.Failed) > 0, b.RejectedDefault != "":
+		return row{commands: []command{start, goBack}}
 	}
-	return row{commands: []command{log}}
+	return row{}
 }
+
+// newerData is for units that fail on a host that has returned to an older version of a service.
+const newerData = "If the failed units refuse the data of the newer version, deploy a fix for that one, or restore a backup."
 
 var warnings = logs("-b", "-p", "warning")
 
@@ -207,11 +192,19 @@ var warnings = logs("-b", "-p", "warning")
 // whole journal they are lost among the lines about our own logins.
 var serviceOutput = onHost("look", "journalctl", "-n", "100", "_TRANSPORT=stdout")
 
-// ForRestarting returns the command that shows why services have crashed, if there is one.
-func ForRestarting(c Case, services []string) []report.Command {
+func compare(c Case) report.Command {
+	c.Node = cmp.Or(c.Selector, c.Node)
+	return c.other("compare", "plan", statusFlags)
+}
+
+// ForOthers returns the commands for a host that isn't broken: the log of crashing services, and the plan if the flake differs.
+func ForOthers(c Case, crashing []string, differs bool) []report.Command {
 	var a Advice
-	c.Units = services
+	c.Units = crashing
 	a.add(c, journal)
+	if differs {
+		a.add(c, compare)
+	}
 	return a.Commands
 }
 

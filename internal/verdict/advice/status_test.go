@@ -25,19 +25,19 @@ func TestForBroken(t *testing.T) {
 		broken Broken
 		want   []string
 	}{
-		{web, Broken{Assessment: assessment{Failed: app}}, []string{"deploy-ssh logs web -u app", "deploy-ssh exec web -- sh -c 'systemctl reset-failed app.service; systemctl start app.service" +
-			" && sleep 5 && ! systemctl show -p Result app.service | grep = | grep -v success'"}},
+		{web, Broken{Assessment: assessment{Failed: app}, Followers: []string{"a.b.service"}},
+			[]string{"deploy-ssh logs web -u app", "deploy-ssh exec web -- sh -c 'systemctl reset-failed app; systemctl start app a.b.service'"}},
 		{web, Broken{CheckFails: true}, []string{"deploy-ssh exec web -- journalctl -n 100 _TRANSPORT=stdout"}},
-		{web, Broken{Assessment: assessment{Rollback: back}, Unfinished: true, DeployHelps: true}, []string{"deploy-ssh rollback web --to 4", "deploy-ssh apply web"}},
-		{web, Broken{Assessment: assessment{Rollback: byReboot}, Unfinished: true}, []string{"deploy-ssh rollback web --to 4 --reboot"}},
-		{web, Broken{Assessment: failedDeploy, Unfinished: true, DeployHelps: true}, []string{"deploy-ssh logs web -u app", "deploy-ssh rollback web --to 4"}},
-		{web, Broken{Assessment: failedDeploy, HasFix: true}, []string{"deploy-ssh logs web -u app", "deploy-ssh rollback web --to 4", "deploy-ssh apply web"}},
-		{noLoader, Broken{Assessment: assessment{EntryFailed: true}}, []string{"deploy-ssh apply web --install-bootloader"}},
-		{Case{Node: "test", Call: call}, Broken{Unfinished: true, DeployHelps: true}, []string{"deploy-ssh apply --on test"}},
-		{Case{Node: "web", Selector: "web.system", Call: call}, Broken{Unfinished: true, DeployHelps: true}, []string{"deploy-ssh apply web.system"}},
+		{web, Broken{Assessment: assessment{Rollback: back}, Unfinished: true, HasFlake: true}, []string{"deploy-ssh rollback web --to 4", "deploy-ssh apply web"}},
+		{web, Broken{Assessment: assessment{Rollback: byReboot}, Unfinished: true}, []string{"deploy-ssh rollback web --to 4 --reboot", "deploy-ssh plan web"}},
+		{web, Broken{Assessment: failedDeploy, Unfinished: true, HasFlake: true}, []string{"deploy-ssh logs web -u app", "deploy-ssh rollback web --to 4"}},
+		{web, Broken{Assessment: failedDeploy, Differs: true}, []string{"deploy-ssh logs web -u app", "deploy-ssh rollback web --to 4", "deploy-ssh plan web"}},
+		{noLoader, Broken{Assessment: assessment{EntryFailed: true}, HasFlake: true}, []string{"deploy-ssh apply web --install-bootloader"}},
+		{Case{Node: "test", Call: call}, Broken{Unfinished: true, HasFlake: true}, []string{"deploy-ssh apply --on test"}},
+		{Case{Node: "web", Selector: "web.system", Call: call}, Broken{Unfinished: true, HasFlake: true}, []string{"deploy-ssh apply web.system"}},
 		{Case{Node: "web", Call: local}, Broken{Assessment: failedDeploy}, []string{"deploy-ssh logs --local --on web -u app", "deploy-ssh rollback web --local --to 4"}},
 		{Case{Node: "web", Call: withFlags}, Broken{}, []string{"deploy-ssh logs ./fleet web --ask-password -b -p warning"}},
-		{Case{Node: "web"}, Broken{Assessment: failedDeploy, Unfinished: true, DeployHelps: true}, nil},
+		{Case{Node: "web"}, Broken{Assessment: failedDeploy, Unfinished: true, HasFlake: true}, nil},
 	} {
 		var got []string
 		for _, c := range ForBroken(tt.c, tt.broken).Commands {

@@ -43,7 +43,7 @@ func TestJournal(t *testing.T) {
 		{"a line that was stored before its start", printed("", "bye") + started("1") + exited, "a failed: bye"},
 		{"a late line of an older start", printed("", "old error") + started("1") + printed("1", "bye") + exited, "a failed: bye"},
 		{"colours", started("1") + `{"MESSAGE":[27,91,51,49,109,110,111]}` + "\n" + exited, "a failed: no"},
-		{"a long line", printed("1", strings.Repeat("x", longest+1)) + exited, "a failed: Main process exited"},
+		{"a long line", printed("1", strings.Repeat("ä", 5000)+"z") + exited, "a failed: " + strings.Repeat("ä", keptStart) + "…" + strings.Repeat("ä", keptEnd-1) + "z"},
 		{"restarted after a failure", printed("1", "bye") + exited + restarted, "a failed: bye"},
 		{"restarted without one", printed("1", "usage") + restarted, "a failed: it no longer stays up, although its exit status is good\n  | usage"},
 		{"a reload", printed("1", "an old error") + reload("") + printed("1", "Error: no such matcher") + reload("failed"), "a failed to reload: Error: no such matcher"},
@@ -89,7 +89,7 @@ func FuzzAnswers(f *testing.F) {
 	f.Fuzz(func(t *testing.T, answer string) {
 		Room(verdict.Decision{Verdict: verdict.CopyFailed}, answer)
 		for i, line := range strings.FieldsFunc(strings.Join(Journal([]string{"a"}, "unit a\n"+answer, noSecrets).Strings(), "\n"), func(r rune) bool { return r == '\n' }) {
-			if i > mostLines || len(line) > len("a failed: ")+longest || strings.Contains(line, "\n") {
+			if i > mostLines+1 || len([]rune(line)) > len("a failed to reload: …")+keptStart+keptEnd || strings.Contains(line, "\n") {
 				t.Errorf("line %d is %q", i, line)
 			}
 		}

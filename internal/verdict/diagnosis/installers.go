@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -21,7 +20,7 @@ func installersFirst(units []string) []string {
 }
 
 // undecrypted returns the cause and the remedy, if a unit's output shows that sops-nix or agenix can't decrypt.
-func undecrypted(unit string, output []string) message.List {
+func undecrypted(unit string, output []string) verdict.Undecrypted {
 	u := verdict.SopsUndecrypted(output)
 	isAgeError := func(line string) bool {
 		return strings.HasPrefix(line, "age: error: ") || strings.HasPrefix(line, "Error: ")
@@ -29,9 +28,5 @@ func undecrypted(unit string, output []string) message.List {
 	if i := slices.IndexFunc(output, isAgeError); i >= 0 && strings.HasPrefix(unit, agenixUnit) {
 		u = verdict.Undecrypted{Cause: "agenix can't decrypt a secret", Remedy: verdict.AgenixRemedy, Lines: output[i : i+1]}
 	}
-	if u.Cause == "" {
-		return nil
-	}
-	quote := message.Quote(strings.Join(u.Lines, "\n"+message.QuoteMark))
-	return message.List{{Kind: message.UnitLog, Text: u.Cause, Quote: quote, Units: []string{unit}}, message.Quoting(u.Remedy, "")}
+	return u
 }

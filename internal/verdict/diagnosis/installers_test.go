@@ -17,12 +17,12 @@ func TestAnInstallerThatCannotDecrypt(t *testing.T) {
 	} {
 		got := undecrypted(tt.unit, []string{"starting", tt.line})
 		if tt.cause == "" {
-			if got != nil {
+			if got.Cause != "" {
 				t.Errorf("%s, %q: expected nothing, got %q", tt.unit, tt.line, got)
 			}
 			continue
 		}
-		if len(got) != 2 || got[0].Text != tt.cause || !strings.HasSuffix(tt.line, string(got[0].Quote)) || !strings.Contains(got[1].Text, tt.remedy) {
+		if got.Cause != tt.cause || !strings.HasSuffix(tt.line, got.Lines[0]) || !strings.Contains(got.Remedy, tt.remedy) {
 			t.Errorf("%s, %q: got %q", tt.unit, tt.line, got)
 		}
 	}

@@ -12,15 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
-const (
-	mostUnits = 3
-	// mostLines is how many of a unit's last lines follow its cause.
-	mostLines = 3
-	// causeReach is how many lines a cause may come before a closing remark.
-	causeReach = 5
-	// longest bounds a line, in bytes. We drop a longer one, because the redactor may miss a secret that was cut.
-	longest = 500
-)
+const mostUnits = 3
 
 // JournalScript asks for the journals of the first few of these failed units.
 func JournalScript(units []string) string {
@@ -68,46 +60,29 @@ func (m *entryText) UnmarshalJSON(data []byte) error {
 	return err
 }
 
-var (
-	complaint = regexp.MustCompile(`(?i)error|fatal|panic|emerg|exception|fail|refused|denied|invalid|cannot|can't|could not|unable|no such|not found|unrecognized|unknown (?:directive|option|setting)`)
-	// ignoredProblem matches a line about a problem that didn't stop the program, in systemd's wording.
-	ignoredProblem = regexp.MustCompile(`, ignoring(\.?$|: )`)
-	// warning matches the label with which a line calls itself a warning.
-	warning = regexp.MustCompile(`\bWARN(ING)?\b|(?i:warn(ing)?[:\]]|level"?[=:]"?warn)`)
-	// closingRemark matches what systemd, mount, nginx, Redis and PostgreSQL say after they have named the cause.
-	closingRemark = regexp.MustCompile(`^Failed at step [A-Z_]+ spawning |dmesg\(1\) may have more|configuration file \S+ (test failed|contains errors)$|, aborting\.$|AOF loading aborted$|` +
-		`still could not bind\(\)$|could not create any .* sockets$|due to startup process failure$`)
-	// ownPrefix matches the time and the process id with which many programs begin a line. Its group is nginx's level.
-	ownPrefix = regexp.MustCompile(`^(?:\d+:[A-Z] \d\d \w{3} \d{4} [\d:.]{8,} [#*.-] )?` +
-		`(?:(?:time=|t=|\[)?"?\d{4}[-/]\d\d[-/]\d\d[ T]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z| ?[-+]\d\d:?\d\d| UTC)?["\]]?:?\s+)?` +
-		`(?:\[\d+\]:? +|(\[\w+\] )\d+#\d+: )?`)
-)
-
-// clutter is what pushes a cause out of sight, and what replaces it.
-var clutter = []struct {
-	pattern *regexp.Regexp
-	short   string
-}{
-	{ownPrefix, "$1"},
-	// The folder of a script or program that begins the line with its own name.
-	{regexp.MustCompile(`^/nix/store/\w{32}-(?:\S+/)?([^/\s]+: )`), "$1"},
-	// The hash of a store path that comes before its error.
-	{regexp.MustCompile(`/nix/store/\w{32}(-\S+(?::| failed) )`), "…$1"},
-	// OpenSSL's stack of errors, whose first reason is the cause.
-	{regexp.MustCompile(`(?:: \w+\(\) failed)? \(SSL: error:[0-9A-F]{8}:[^:]*:[^:]*:([^:]+?)(?:(?::| error:).*)?\)$`), ": $1"},
+// Failure is what the journal shows about the failed run of a unit.
+type Failure struct {
+	// Text says in our words that Unit has failed, and Remedy what helps, if that is known.
+	Unit, Text, Remedy string
+	Excerpt
 }
 
-func withoutClutter(line string) string {
-	for _, c := range clutter {
-		line = c.pattern.ReplaceAllString(line, c.short)
-	}
-	return line
-}
-
-// Journal reads the answer of [JournalScript]. It returns a message "UNIT failed: CAUSE" for each unit whose journal shows
-// a failure, and below it the unit's other last lines. hide takes the secrets out of each entry first, because no redactor
-// recognizes a secret that we have shortened.
+// Journal makes a message "UNIT failed: HEADLINE" of each of the [Failures], with the other lines below it.
 func Journal(units []string, answer string, hide func(string) string) (all message.List) {
+	for _, f := range Failures(units, answer, hide) {
+		others := slices.DeleteFunc(f.Lines, func(line string) bool { return line == f.Headline })
+		quote := message.Quote(f.Headline) + message.Lines(others...).Quote
+		all = append(all, message.Message{Kind: message.UnitLog, Text: f.Text, Quote: quote, Units: []string{f.Unit}})
+		if f.Remedy != "" {
+			all = append(all, message.Quoting(f.Remedy, ""))
+		}
+	}
+	return all
+}
+
+// Failures reads the answer of [JournalScript]. hide takes the secrets out of each entry first, because no redactor recognizes a
+// secret that we have shortened.
+func Failures(units []string, answer string, hide func(string) string) (all []Failure) {
 	units = installersFirst(units)
 	entries, settings := map[string][]entry{}, map[string][]string{}
 	unit := ""
@@ -123,7 +98,9 @@ func Journal(units []string, answer string, hide func(string) string) (all messa
 		}
 	}
 	for _, unit := range units[:min(len(units), mostUnits)] {
-		all = append(all, explain(unit, withSettings(withoutRuntime(lastFailure(entries[unit])), settings[unit]))...)
+		if f := explain(unit, withSettings(withoutRuntime(lastFailure(entries[unit])), settings[unit])); f.Headline != "" {
+			all = append(all, f)
+		}
 	}
 	return all
 }
@@ -184,85 +161,43 @@ func withoutRuntime(entries []entry) []entry {
 	return slices.DeleteFunc(entries, func(e entry) bool { return e.Container == "" && !e.bySystemd() })
 }
 
-func explain(unit string, entries []entry) message.List {
+// ignoredProblem matches a line about a problem that didn't stop the unit, in systemd's wording.
+var ignoredProblem = regexp.MustCompile(`, ignoring(\.?$|: )`)
+
+func explain(unit string, entries []entry) Failure {
 	var own []string
-	var why, result string
+	var why, result, pid string
 	beforeExit := 0
 	for _, e := range entries {
-		for text := range strings.Lines(strings.ToValidUTF8(string(e.Message), "�")) {
-			switch text = strings.TrimSpace(strings.TrimPrefix(text, unit+": ")); {
-			case text == "" || len(text) > longest || ignoredProblem.MatchString(text):
-			case !e.bySystemd():
-				own = append(own, withoutClutter(text))
-			case e.Priority <= "5": // a notice or worse
-				if why == "" {
-					beforeExit = len(own)
-				}
-				why, result = cmp.Or(why, text), cmp.Or(result, e.Result)
+		switch text := strings.TrimPrefix(string(e.Message), unit+": "); {
+		case ignoredProblem.MatchString(text) && (e.bySystemd() || string(e.Message) != text):
+		case !e.bySystemd():
+			own = append(own, strings.Split(text, "\n")...)
+			if why == "" || e.PID == pid {
+				beforeExit, pid = len(own), e.PID
 			}
+		case e.Priority <= "5": // a notice or worse
+			why, result = cmp.Or(why, text), cmp.Or(result, e.Result)
 		}
 	}
-	if known := undecrypted(unit, own); known != nil {
-		return known
+	// What other processes print after the exit is mostly from ExecStopPost. But the journal can be late with a quick program's lines.
+	if slices.ContainsFunc(own[:beforeExit], isComplaint) {
+		own = own[:beforeExit]
 	}
-	verb := " failed"
+	f := Failure{Unit: unit, Text: unit + " failed", Excerpt: LastLines(own)}
+	if u := undecrypted(unit, own); u.Cause != "" {
+		return Failure{unit, u.Cause, u.Remedy, LastLines(u.Lines)}
+	}
 	if slices.ContainsFunc(entries, entry.isFailedReload) && result == "" {
-		verb = " failed to reload"
+		f.Text += " to reload"
 		result = "exit-code"
-	}
-	// A program that was killed or took too long has not said why.
-	if result == "exit-code" && len(own) > 0 {
-		// What comes after the exit is mostly from ExecStopPost. But the journal can be late with a program's last lines.
-		if why = lastComplaint(own[:cmp.Or(beforeExit, len(own))]); !complaint.MatchString(why) {
-			why = lastComplaint(own)
-		}
 	}
 	if why == "" && slices.ContainsFunc(entries, func(e entry) bool { return e.Restarts != "" }) {
 		why = "it no longer stays up, although its exit status is good"
 	}
-	if why == "" {
-		return nil
+	if result != "exit-code" || f.Headline == "" { // only systemd knows that a program was killed or took too long
+		f.Headline = LastLines([]string{why}).Headline
+		f.Lines = append(f.Lines, f.Headline)
 	}
-	lines := []string{why}
-	for _, text := range own[max(0, len(own)-mostLines):] {
-		// nginx writes an error twice, once after its name.
-		isRepeated := func(shown string) bool {
-			shown = strings.TrimPrefix(shown, message.QuoteMark)
-			return shown == text || strings.HasSuffix(shown, ": "+text) || strings.HasSuffix(text, ": "+shown)
-		}
-		if !slices.ContainsFunc(lines, isRepeated) {
-			lines = append(lines, message.QuoteMark+text)
-		}
-	}
-	return message.List{{Kind: message.UnitLog, Text: unit + verb, Quote: message.Quote(strings.Join(lines, "\n")), Units: []string{unit}}}
-}
-
-// lastComplaint returns the last line that reads like an error, or else the last line.
-func lastComplaint(lines []string) string {
-	// agenix's unit goes on after this error, and complains about the missing file.
-	if i := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "age: error: ") }); i >= 0 {
-		return lines[i]
-	}
-	lines = withoutWarnings(lines)
-	for i, line := range slices.Backward(lines) {
-		followsCause := closingRemark.MatchString(line) && slices.ContainsFunc(lines[max(0, i-causeReach):i], complaint.MatchString)
-		if complaint.MatchString(line) && !followsCause {
-			return line
-		}
-	}
-	return lines[len(lines)-1]
-}
-
-// withoutWarnings leaves out the warnings after which the program went on. It keeps one after which the program only gave up,
-// as Redis does if its port is in use.
-func withoutWarnings(lines []string) (kept []string) {
-	for i, line := range lines {
-		label := warning.FindStringIndex(line)
-		isWarning := label != nil && !complaint.MatchString(line[:label[0]])
-		wentOn := i+1 < len(lines) && !strings.HasSuffix(lines[i+1], ", aborting.")
-		if !isWarning || !wentOn {
-			kept = append(kept, line)
-		}
-	}
-	return kept
+	return f
 }

@@ -3,6 +3,7 @@ package diagnosis
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -36,60 +37,59 @@ func TestAContainerSpeaksForItself(t *testing.T) {
 	}
 }
 
-func TestLinesThatAreNoCause(t *testing.T) {
-	own := func(text string) entry { return entry{Message: entryText(text)} }
-	systemd := func(text string) entry { return entry{Message: entryText(text), PID: "1", Priority: "4"} }
+func TestWhoseLinesAreShown(t *testing.T) {
+	by := func(pid, text string) entry { return entry{Message: entryText(text), PID: pid, Priority: "4"} }
 	exit := entry{Message: "exited", PID: "1", Priority: "4", Result: "exit-code"}
+	timeout := entry{Message: "timed out", PID: "1", Priority: "4", Result: "timeout"}
 	for want, entries := range map[string][]entry{
-		"no database":                {own("no database"), own("Failed to set a limit, ignoring: Permission denied"), exit},
-		"exited":                     {own("Failed to parse a line, ignoring"), exit},
-		"timed out":                  {systemd("Unknown key 'A' in section [Service], ignoring."), systemd("timed out")},
-		"fatal, ignoring all others": {own("fatal, ignoring all others"), exit},
-		"fsconfig() failed":          {own("fsconfig() failed"), own("dmesg(1) may have more information after failed mount system call."), exit},
-		"[emerg] no certificate":     {own("[emerg] no certificate"), own("nginx: configuration file /a test failed"), exit},
-		"No such user, aborting.":    {own("starting"), own("No such user, aborting."), exit},
-		"age: error: no identity":    {own("age: error: no identity"), own("chown: cannot access it"), exit},
+		"no database":                {by("7", "no database"), by("7", "app: Failed to set a limit, ignoring: Permission denied"), exit},
+		"bad key, ignoring":          {by("7", "bad key, ignoring"), exit},
+		"exited":                     {by("1", "Unknown key 'A' in section [Service], ignoring."), exit},
+		"waiting for db | timed out": {by("7", "waiting for db"), timeout},
+		"error: full | late":         {by("7", "error: full"), exit, by("7", "late"), by("8", "a"), by("8", "b"), by("8", "c")},
+		"prepared | quick":           {by("7", "prepared"), exit, by("8", "quick")},
 	} {
-		if got := explain("app", entries); strings.Split(got[0].Whole(), "\n")[0] != "app failed: "+want {
-			t.Errorf("expected the cause %q, got %q", want, got)
+		if got := strings.Join(explain("app", entries).Lines, " | "); got != want {
+			t.Errorf("expected %q, got %q", want, got)
 		}
 	}
 }
 
-func TestTheCauseInRealJournals(t *testing.T) {
-	for _, tt := range []struct{ lines, want string }{
-		{`nginx: [emerg] bind() to 0.0.0.0:80 failed (98: Address already in use)
-2027/01/03 08:33:06 [emerg] 2831#2831: bind() to 0.0.0.0:80 failed (98: Address already in use)
-2027/01/03 08:33:07 [emerg] 2831#2831: bind() to 0.0.0.0:80 failed (98: Address already in use)
-2027/01/03 08:33:07 [emerg] 2831#2831: still could not bind()`,
-			"[emerg] bind() to 0.0.0.0:80 failed (98: Address already in use)\n  | [emerg] still could not bind()"},
-		{"2027/01/03 08:33:06 [emerg] 7#7: unknown directive \"a\"\nnginx: [emerg] unknown directive \"a\"", `nginx: [emerg] unknown directive "a"`},
-		{`[5511] LOG:  unrecognized configuration parameter "a" in file "/p.conf" line 3
-[5511] FATAL:  configuration file "/p.conf" contains errors`,
-			"LOG:  unrecognized configuration parameter \"a\" in file \"/p.conf\" line 3\n  | FATAL:  configuration file \"/p.conf\" contains errors"},
-		{`2027-01-03 08:33:07.123 UTC [9] LOG:  could not bind IPv4 address "127.0.0.1": Address already in use
-2027-01-03 08:33:07.123 UTC [9] HINT:  Is another postmaster already running on port 5432?
-2027-01-03 08:33:07.123 UTC [9] WARNING:  could not create listen socket for "localhost"
-2027-01-03 08:33:07.123 UTC [9] FATAL:  could not create any TCP/IP sockets`, `LOG:  could not bind IPv4 address "127.0.0.1": Address already in use` + "\n  | HINT"},
-		{"[9] FATAL:  could not write to file \"a\": No space left on device\n[8] LOG:  startup process (PID 9) exited with exit code 1\n[8] LOG:  aborting startup due to startup process failure",
-			"FATAL:  could not write to file \"a\": No space left on device\n"},
-		{`[9] PANIC:  could not locate a valid checkpoint record
-[8] LOG:  startup process (PID 9) was terminated by signal 6: Aborted
-[8] LOG:  terminating any other active server processes
-[8] LOG:  shutting down due to startup process failure`, "PANIC:  could not locate a valid checkpoint record\n"},
-		{"Can't handle RDB format version 13\nError reading the RDB base file a.rdb, AOF loading aborted", "Can't handle RDB format version 13\n"},
-		{"12:M 03 Jan 2027 08:33:07.123 # Fatal error loading the DB", "Fatal error loading the DB"},
-		{`time="2027-01-03T08:33:07Z" level=fatal msg="no token"`, `level=fatal msg="no token"`},
-		{"[2027-01-03 08:33:07 +0000] [12] [ERROR] no module", "[ERROR] no module"},
-		{"backup of 2027-01-03 08:33:07 failed [12] times", "backup of 2027-01-03 08:33:07 failed [12] times"},
+func TestLastLines(t *testing.T) {
+	const store = "/nix/store/2pi4ia8fr09y4yw7w1s0nfshlwbzjdlq-"
+	// In want, a star marks the headline.
+	for _, tt := range []struct{ name, output, want string }{
+		{"nothing", "\n \n", ""},
+		{"no error", "a\nb\nc\nd", "b | c | *d"},
+		{"a closing remark", "mount: special device /dev/a does not exist.\n   dmesg(1) may have more information after failed mount system call.",
+			"*mount: special device /dev/a does not exist. | dmesg(1) may have more information after failed mount system call."},
+		{"a pattern hides no line", "error: a\nb\nc\nd\ne", "*error: a | c | d | e"},
+		{"an old error", "error: a\nb\nc\nd\ne\nf\ng", "e | f | *g"},
+		{"a warning", "WARNING a save may fail\nBad file format", "WARNING a save may fail | *Bad file format"},
+		{"an indented cause", "Error: no config\n\nCaused by:\n    at least one server is needed", "*Error: no config | Caused by: | at least one server is needed"},
+		{"nginx", "nginx: [emerg] bind() failed\n2027/01/03 08:33:06 [emerg] 2831#2831: bind() failed\n2027/01/03 08:33:07 [emerg] 2831#2831: bind() failed\nstill could not bind()",
+			"*[emerg] bind() failed | still could not bind()"},
+		{"PostgreSQL", "2027-01-03 08:33:07.123 UTC [9] LOG:  could not bind\n[9] HINT:  a\n[9] WARNING:  b\n[9] FATAL:  c\n[9] LOG:  d", "*LOG:  could not bind | WARNING:  b | FATAL:  c | LOG:  d"},
+		{"Redis", "12:M 03 Jan 2027 08:33:07.123 # Fatal error loading the DB", "*Fatal error loading the DB"},
+		{"logfmt", `time="2027-01-03T08:33:07Z" level=fatal msg="no token"`, `*level=fatal msg="no token"`},
+		{"a time within a line", "backup of 2027-01-03 08:33:07 failed [12] times", "*backup of 2027-01-03 08:33:07 failed [12] times"},
+		{"a script", store + "unit-script-a-start/bin/a-start: line 3: jq: command not found", "*a-start: line 3: jq: command not found"},
+		{"Node", "      throw er; // Unhandled 'error' event\n      ^\n\nError: listen EADDRINUSE\n    at listenInCluster (node:net:1965:12)\nEmitted 'error' event on Server instance at:\n" +
+			"    at process.processTicksAndRejections (node:internal/process/task_queues:82:21) {\n  port: 8080\n}\n\nNode.js v22.1.0", "*Error: listen EADDRINUSE"},
+		{"Java", "java.lang.RuntimeException: a\n\tat a.B.c(B.java:1)\nCaused by: java.io.IOException: b\n\tat a.B.d(Native Method) ~[a.jar:1]\n\t... 12 more",
+			"*java.lang.RuntimeException: a | Caused by: java.io.IOException: b"},
+		{"Python", "Traceback (most recent call last):\n  File \"/a.py\", line 1, in <module>\n    main()\n    ^^^^^^\nKeyError('a')\nKeyError: 'port'", "*KeyError('a') | KeyError: 'port'"},
+		{"Rust", "thread 'main' panicked at src/main.rs:2:5:\nno port\nstack backtrace:\n   0: rust_begin_unwind\n             at /a.rs:1:2\nnote: Some details are omitted, run with `RUST_BACKTRACE=full`",
+			"*thread 'main' panicked at src/main.rs:2:5: | no port"},
+		{"Go", "panic: no port\n\ngoroutine 1 [running]:\nmain.(*T).run(0x1, {0x2})\n\t/main.go:8 +0x1d\ncreated by main.main in goroutine 1\n\t/main.go:3", "*panic: no port"},
+		{"Ruby", "a.rb:1:in 'run': no port (RuntimeError)\n\tfrom a.rb:3:in '<main>'", "*a.rb:1:in 'run': no port (RuntimeError)"},
 	} {
-		answer := "unit a\n"
-		for line := range strings.SplitSeq(tt.lines, "\n") {
-			answer += printed("1", line)
+		got := LastLines(strings.Split(tt.output, "\n"))
+		if i := slices.Index(got.Lines, got.Headline); i >= 0 {
+			got.Lines[i] = "*" + got.Headline
 		}
-		got := Journal([]string{"a"}, answer+failed("1", "exit-code"), noSecrets)[0].Quote
-		if isWhole := !strings.HasSuffix(tt.want, "\n") && !strings.HasSuffix(tt.want, "HINT"); !strings.HasPrefix(string(got), tt.want) || (isWhole && string(got) != tt.want) {
-			t.Errorf("expected %q, got %q", tt.want, got)
+		if shown := strings.Join(got.Lines, " | "); shown != tt.want {
+			t.Errorf("%s: expected %q, got %q", tt.name, tt.want, shown)
 		}
 	}
 }
@@ -102,44 +102,6 @@ func causeIn(output, settings string) string {
 	}
 	cause, _, _ := strings.Cut(string(Journal([]string{"a"}, answer+failed("1", "exit-code")+settings, noSecrets)[0].Quote), "\n")
 	return cause
-}
-
-func TestAWarningIsRarelyTheCause(t *testing.T) {
-	const portInUse = "Warning: Could not create server TCP listening socket *:6379: bind: Address already in use"
-	for output, want := range map[string]string{
-		"WARNING Memory overcommit must be enabled! A save may fail\nServer initialized\nBad file format": "Bad file format",
-		"nginx: [warn] could not build optimal types_hash\nbye":                                           "bye",
-		"level=warning msg=\"cannot read a\"\nbye":                                                        "bye",
-		`{"level":"warn","msg":"cannot read a"}` + "\nbye":                                                "bye",
-		"error: no database\nwarning: cannot clean up\nbye":                                               "error: no database",
-		"WARN cannot read a\nnginx: configuration file /a test failed":                                    "nginx: configuration file /a test failed",
-		"starting\nWARNING: no database":                                                                  "WARNING: no database",
-		"invalid log level WARN\nbye":                                                                     "invalid log level WARN",
-		"warnings.conf not found\nbye":                                                                    "warnings.conf not found",
-		portInUse + "\nFailed listening on port 6379 (tcp), aborting.":                                    portInUse,
-	} {
-		if got := causeIn(output, ""); got != want {
-			t.Errorf("expected %q, got %q", want, got)
-		}
-	}
-}
-
-func TestClutterIsLeftOut(t *testing.T) {
-	const store = "/nix/store/2pi4ia8fr09y4yw7w1s0nfshlwbzjdlq-"
-	for line, want := range map[string]string{
-		store + "unit-script-a-start/bin/a-start: line 3: jq: command not found": "a-start: line 3: jq: command not found",
-		store + "start.sh: line 3: no":                                           "start.sh: line 3: no",
-		"Failed to execute " + store + "a-1.0/bin/a: Permission denied":          "Failed to execute …-a-1.0/bin/a: Permission denied",
-		`open() "` + store + `a/b" failed (2: No such file)`:                     `open() "…-a/b" failed (2: No such file)`,
-		"unknown directive in " + store + "nginx.conf:12":                        "unknown directive in " + store + "nginx.conf:12",
-		"command=" + store + "a/bin/a a-secret":                                  "command=" + store + "a/bin/a a-secret",
-		`cannot load certificate key "/k": BIO_new_file() failed (SSL: error:8000000D:system library::Permission denied:calling fopen(/k, r) error:10080002:BIO routines::system lib)`: `cannot load certificate key "/k": Permission denied`,
-		`SSL_CTX_use_PrivateKey("/k") failed (SSL: error:05800074:x509 certificate routines::key values mismatch)`:                                                                     `SSL_CTX_use_PrivateKey("/k") failed: key values mismatch`,
-	} {
-		if got := causeIn(line, ""); got != want {
-			t.Errorf("expected %q, got %q", want, got)
-		}
-	}
 }
 
 func TestWhatSystemdLacksIsNamed(t *testing.T) {
@@ -170,7 +132,7 @@ func TestASecretIsHiddenBeforeItsLineIsShortened(t *testing.T) {
 		{"a process id", "[4711] canary", ""},
 		{"a store path at its beginning", store + "a: canary", ""},
 		{"a store path at its end", "canary " + store + "a", ": not found"},
-		{"an error of OpenSSL", "canary (SSL: error:05800074:x509::mismatch)", ""},
+		{"a long line", "canary" + strings.Repeat("0123456789", 100) + "canary", ""},
 		{"the unit's name", "a: canary", ""},
 	} {
 		hide := redact.NewRedactor(redact.New(tt.secret)).Text

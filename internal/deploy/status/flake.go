@@ -1,0 +1,55 @@
+package status
+
+import (
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
+)
+
+// This file says how far the flake is ahead of the host.
+
+func (r Readings) runsOtherSystem() bool {
+	return !r.Node.Toplevel.IsZero() && r.Node.Toplevel.String() != r.Plan.Host.BaseOf(r.Plan.Host.Running)
+}
+
+func (r Readings) secretsIn(states ...host.SecretState) (names []string) {
+	for _, secret := range r.Plan.Host.Secrets {
+		if slices.Contains(states, secret.State) {
+			names = append(names, secret.Name)
+		}
+	}
+	return names
+}
+
+// differs reports whether the flake has another system, profile or secret than the host.
+func (r Readings) differs() bool {
+	return r.runsOtherSystem() || len(r.OutdatedProfiles())+len(r.secretsIn(host.SecretChanged, host.SecretExtra, host.SecretLate)) > 0
+}
+
+// hasFlake reports whether a comparison has shown that the host has the flake's system, profiles and secrets.
+func (r Readings) hasFlake() bool {
+	isCompared := (r.Node.NoSystem || !r.Node.Toplevel.IsZero()) && !r.SecretsUnread && len(r.Node.LeftOut) == 0
+	for _, want := range r.Plan.Profiles() {
+		isCompared = isCompared && !want.Package.IsZero() && r.Plan.Host.ProfileNamed(want.Name).Unread == ""
+	}
+	return isCompared && !r.differs() && len(r.secretsIn(host.SecretMissing))+len(r.Plan.Host.SecretFacts.Missing) == 0
+}
+
+// isUndeployed reports whether an item is a check that has come with changes which the host doesn't have yet. That takes a deploy
+// record which names its checks.
+func (r Readings) isUndeployed(item drift.Item) bool {
+	step, _ := r.Plan.Step(item.Step)
+	record := runningOrigin(r.Plan.Host).Deployed
+	if step.Check == nil || record == nil || record.Checks == nil || !r.differs() {
+		return false
+	}
+	deployed := record.Checks
+	for _, profile := range r.Plan.Host.Profiles {
+		if profile.Deployed != nil {
+			deployed = slices.Concat(deployed, profile.Deployed.Checks)
+		}
+	}
+	return !slices.ContainsFunc(job.CheckDigests(step), func(digest uint32) bool { return slices.Contains(deployed, digest) })
+}
