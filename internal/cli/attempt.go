@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"io"
 	"os"
 	"slices"
@@ -25,7 +26,7 @@ func (f *applyFlags) endAttempt(p Process, err error) {
 	reachedNode := slices.ContainsFunc(f.results, func(r report.Result) bool { return r.Verdict != verdict.Unchanged && r.Verdict != verdict.Skipped })
 	switch {
 	case f.fingerprint == printFingerprint:
-	case err == nil || reachedNode && !f.noReport:
+	case err == nil || errors.As(err, new(needsVerb)) || reachedNode && !f.noReport:
 		_ = os.Remove(f.attemptMark)
 	case !reachedNode: // a colleague may have deployed since the mark was made
 		p.Stderr = io.Discard

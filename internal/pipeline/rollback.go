@@ -171,7 +171,8 @@ func (p *Pipeline) prepareRollback(context.Context) error {
 		last := p.Past.History.LastDeploy()
 		p.Rollback.LastDeploy = last.AsDeploys(p.Past.History.ChangedBy(last))
 		p.Rollback.Evidence.Attempt = history.LastAttempt(p.Past.History.runs)
-		if mark, err := os.Lstat(p.Past.History.attemptMark); err == nil && len(p.Rollback.Evidence.Retried) == 0 {
+		mark, err := os.Lstat(p.Past.History.attemptMark)
+		if err == nil && mark.ModTime().After(last.Time) && len(p.Rollback.Evidence.Retried) == 0 {
 			p.Rollback.Evidence.Attempt = &lastchange.Attempt{ID: mark.Name(), Time: mark.ModTime()}
 		}
 	}

@@ -47,6 +47,13 @@ func TestUndoARollout(t *testing.T) {
 	}
 	run(0, apply("v1")+"; "+apply("v2"))
 
+	t.Log("a locked secret stops the deploy at its start, and the rollback after it leaves the good one")
+	run(1, `printf '\0GITCRYPT\0x' >/root/token; deploy-ssh apply || deploy-ssh rollback`, "w1 +refused", "w2 +refused", `changed\s+no\s+host`)
+	run(1, "deploy-ssh rollback --retry-failed", "w1 +refused")
+	run(2, "deploy-ssh secrets 2>&1", "git-crypt unlock")
+	w2(0, "cat /run/deploy-ssh-secrets/token", "^v2$")
+	have("v2", "v2", "v2")
+
 	t.Log("the summary of a failed rollout has the command that undoes it")
 	run(0, apply("bad")+" 2>&1 | tee /root/out", `To undo this deploy on every host that it changed \(w1, w2\)`)
 	run(0, "deploy-ssh rollback --run --goal dry-activate", `the target is generation 3 \(\S+-w2-v2\)`)

@@ -56,6 +56,8 @@ var bounded = map[string]int{
 	"/root/.local/state/deploy-ssh/run-*.*-*.logs/*.log": mostReports * groupSize,
 	// A run that is interrupted during its evaluation leaves this one.
 	"/root/.local/state/deploy-ssh/map-error.json": 1,
+	// So does a deploy that ends without a report of its failure, one for each map.
+	"/root/.local/state/deploy-ssh/attempt-*": mostReports,
 	// One for each of the last three systems, and for the one that the host has booted.
 	"/nix/var/deploy-ssh-origins/*-nixos-system-round-*-*.*.test-round-*": 4,
 }
