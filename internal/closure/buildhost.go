@@ -23,6 +23,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -265,7 +266,7 @@ func (b *BuildHost) closure(ctx context.Context) (_ []narinfo.NarInfo, err error
 // failure keeps only the words of an error, so that nobody takes it for one of a node's own host. They
 // can quote an answer of any length.
 func (b *BuildHost) failure(err error) error {
-	return fmt.Errorf("build host %s: %.4000s", b.Name, err.Error())
+	return message.Of(err).Edit(func(text string) string { return fmt.Sprintf("build host %s: %.4000s", b.Name, text) }).Err()
 }
 
 // SurveyFrom is [Engine.Survey] for a system on a build host.

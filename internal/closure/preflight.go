@@ -15,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -201,7 +202,7 @@ func parsePreflight(output []byte) (preflight, error) {
 		case "preflight":
 			complete = true
 		default:
-			return preflight{}, fmt.Errorf("reading what the host lacks: unexpected line %q", lines.Text())
+			return preflight{}, message.Unexpected(fmt.Errorf("reading what the host lacks: unexpected line %q", lines.Text()))
 		}
 	}
 	if err := lines.Err(); err != nil {

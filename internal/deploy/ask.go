@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // agenda is what to find out about steps.
@@ -84,7 +85,7 @@ func obstacles(programs []nodemap.Check, answers []steps.Answer) []string {
 		name := programs[i].Args["name"]
 		switch {
 		case answer.Err != nil:
-			reasons = append(reasons, answer.Err.Error())
+			reasons = append(reasons, message.Of(answer.Err).Public())
 		case !answer.Holds && !slices.Contains(missing, name):
 			missing = append(missing, name)
 		}

@@ -70,7 +70,8 @@ func (w *Worker) whyNeeded(ctx context.Context, toplevel string, broken []string
 	place := storedSystem{toplevel, storefiles.There{Host: w.Session, Dir: path.Dir(toplevel)}, true}.nearest()
 	_, system, err := danger.Read(ctx, place, place, w.loginMethod().User)
 	if err != nil {
-		return "the system's units could not be read: " + err.Error()
+		w.Note("reading the new system's units", err)
+		return "the system's units could not be read"
 	}
 	if needed := system.Needed(broken); len(needed) > 0 {
 		return "the boot, the network or the login may need " + report.Some(needed)

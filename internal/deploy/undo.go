@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -80,11 +81,12 @@ func (s *stepper) askGuards(ctx context.Context) {
 func (s *stepper) unhealthy(ctx context.Context, back *steps.Back) string {
 	if len(back.Units) > 0 && s.Session.Alive() {
 		now, err := s.readSteady(ctx, cmp.Or(back.Last.Running, back.Before.Running))
-		switch {
-		case err != nil:
-			return "the host's units could not be checked: " + err.Error()
-		case now.UnitsUnread != "":
-			return "the host's units could not be checked: " + now.UnitsUnread
+		if err == nil && now.UnitsUnread != "" {
+			err = message.Quoting("systemd could not list them", now.UnitsUnread)
+		}
+		if err != nil {
+			s.Note("checking the host's units", err)
+			return "the host's units could not be checked"
 		}
 		back.Last = now
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -234,9 +235,9 @@ func (t *team) result(j *pool.Job) (*teammate, outcome) {
 		switch {
 		case other.Failure == nil:
 		case o.Err != nil:
-			o.Err = fmt.Errorf("%w\nbuild host %s has failed: %s", o.Err, other.Name, other.Failure.Error())
+			o.Err = fmt.Errorf("%w\nbuild host %s has failed: %w", o.Err, other.Name, message.Of(other.Failure).Err())
 		default:
-			o.Node.EvalError += fmt.Sprintf("\nbuild host %s has failed: %s", other.Name, other.Failure)
+			o.Node.EvalError += fmt.Sprintf("\nbuild host %s has failed: %s", other.Name, message.Of(other.Failure).Public())
 		}
 	}
 	return m, o
@@ -244,15 +245,16 @@ func (t *team) result(j *pool.Job) (*teammate, outcome) {
 
 // noMachineLeft is the error of a job that no machine has finished.
 func noMachineLeft(j *pool.Job) error {
-	var names, reasons []string
+	var names []string
+	var reasons []message.Text
 	var err error
 	for _, m := range j.Machines {
 		if m.Failure != nil {
-			names, reasons, err = append(names, m.Name), append(reasons, m.Name+": "+m.Failure.Error()), m.Failure
+			names, reasons, err = append(names, m.Name), append(reasons, message.Of(m.Name+": ", m.Failure)), m.Failure
 		}
 	}
 	if len(j.Machines) > 1 {
-		err = errors.New(strings.Join(reasons, "\n"))
+		err = message.Join("\n", reasons...).Err()
 	}
 	return cause.Cause{Kind: cause.BuildHostFails, Subject: strings.Join(names, ", ")}.Mark(err)
 }

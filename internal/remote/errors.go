@@ -33,6 +33,8 @@ type Error struct {
 	Doing string
 	// Words are ssh's message, or the unexpected output.
 	Words string
+	// Printed is the end of Words, if a program on the host may have printed that.
+	Printed string
 	// Refusal is the beginning of Words if the host refuses root: what happened, with the words of sudo or its like.
 	Refusal message.Text
 	// Cause is set when something else than ssh ended it, such as a deadline.
@@ -59,7 +61,12 @@ func (e *Error) Error() string {
 }
 
 // Quoted is for [message.QuotingError].
-func (e *Error) Quoted() message.Text { return e.Refusal }
+func (e *Error) Quoted() message.Text {
+	if e.Printed == "" {
+		return e.Refusal
+	}
+	return message.EndingIn(e.Error(), e.Printed)
+}
 
 func (e *Error) Unwrap() error { return e.Cause }
 
@@ -87,9 +94,12 @@ type ExitError struct {
 	Words string
 }
 
-func (e *ExitError) Error() string {
+func (e *ExitError) Error() string { return e.Quoted().Whole() }
+
+// Quoted is for [message.QuotingError].
+func (e *ExitError) Quoted() message.Text {
 	if e.Words != "" {
-		return fmt.Sprintf("%s: %s", e.Doing, e.Words)
+		return message.Of(message.Quoting(e.Doing, e.Words))
 	}
-	return fmt.Sprintf("%s: exit status %d", e.Doing, e.Status)
+	return message.Of(fmt.Sprintf("%s: exit status %d", e.Doing, e.Status))
 }

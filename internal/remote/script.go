@@ -201,7 +201,7 @@ func (r *Runner) judge(ctx context.Context, doing string, answer *frame, words s
 	case !answer.begun && strings.Contains(answer.before(), answer.marker()+" begin\r"):
 		return &Error{Kind: Noise, Doing: doing, Words: "something on the host changes its output: lines arrive with different line endings"}
 	case answer.failed != nil:
-		return &Error{Kind: Noise, Doing: doing, Words: fmt.Sprintf("the login shell keeps printing to standard output: %q", noise)}
+		return noisy(doing, "the login shell keeps printing to standard output: ", fmt.Sprintf("%q", noise))
 	case answer.ended && answer.status != 0:
 		return &ExitError{Doing: doing, Status: answer.status, Words: strings.TrimSpace(said)}
 	case answer.ended:
@@ -210,21 +210,25 @@ func (r *Runner) judge(ctx context.Context, doing string, answer *frame, words s
 	case refusal(err) != nil:
 		return refusal(err)
 	case context.Cause(ctx) != nil:
-		return &Error{Kind: Lost, Doing: doing, Words: said, Cause: context.Cause(ctx)}
+		return &Error{Kind: Lost, Doing: doing, Words: said, Printed: said, Cause: context.Cause(ctx)}
 	case err != nil:
-		return &Error{Kind: Lost, Doing: doing, Words: said, Cause: err}
+		return &Error{Kind: Lost, Doing: doing, Words: said, Printed: said, Cause: err}
 	}
 	if !answer.begun && r.Alive() && (status == 126 || status == 127) {
 		// With these a shell reports that it can't run a command.
-		return &Error{Kind: Noise, Doing: doing, Words: fmt.Sprintf("the login shell can't run /bin/sh (exit status %d): %s", status, cmp.Or(said, "it printed no message"))}
+		return noisy(doing, fmt.Sprintf("the login shell can't run /bin/sh (exit status %d): ", status), cmp.Or(said, "it printed no message"))
 	}
 	if !answer.begun && nixProtocol.MatchString(said+answer.before()) {
 		return &Error{Kind: Noise, Doing: doing, Words: onlyNixProtocol}
 	}
 	if noise != "" && r.Alive() && status != NoStatus {
-		return &Error{Kind: Noise, Doing: doing, Words: strings.TrimSpace(fmt.Sprintf("the login runs no command; it prints %q\n%s", noise, said))}
+		return noisy(doing, "the login runs no command; it prints ", strings.TrimSpace(fmt.Sprintf("%q\n%s", noise, said)))
 	}
-	return &Error{Kind: Lost, Doing: doing, Words: cmp.Or(said, "the connection ended before the answer was complete")}
+	return &Error{Kind: Lost, Doing: doing, Words: cmp.Or(said, "the connection ended before the answer was complete"), Printed: said}
+}
+
+func noisy(doing, words, printed string) *Error {
+	return &Error{Kind: Noise, Doing: doing, Words: words + printed, Printed: printed}
 }
 
 // nixProtocol matches what `nix-daemon --stdio` and `nix-store --serve` say when they get a script instead of a request.

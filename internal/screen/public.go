@@ -3,6 +3,7 @@ package screen
 import (
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
@@ -46,6 +47,10 @@ func PlanForPublic(n report.Planned) report.Planned {
 	n.Reason = public(n.Reason)
 	n.Warnings = publicNotes(n.Warnings)
 	n.NoUnits = public(n.NoUnits)
+	n.Profiles = slices.Clone(n.Profiles)
+	for i, p := range n.Profiles {
+		n.Profiles[i].Why, _, _ = strings.Cut(p.Why, ": ") // the rest is the host's
+	}
 	n.Steps = slices.Clone(n.Steps)
 	for i, step := range n.Steps {
 		if step.State == steps.Fails || step.State == steps.Unanswered {

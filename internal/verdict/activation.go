@@ -120,7 +120,7 @@ func (a Activated) units(newly []string) Decision {
 	s, after := a.Switch, a.After
 	damage := a.Damage.without(a.Blame.Spares(a.After))
 	if after.UnitsUnread != "" {
-		return Unknown.Because("the host runs the new system, but its units could not be listed: " + after.UnitsUnread)
+		return Unknown.Because(message.Quoting("the host runs the new system, but its units could not be listed", after.UnitsUnread))
 	}
 	ignored := a.Blame.excused(ignoredUnit, after)
 	old := minus(intersect(after.FailedUnits, a.Baseline.Failed), ignored)

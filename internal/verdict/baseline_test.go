@@ -39,7 +39,7 @@ func TestBaselineOf(t *testing.T) {
 }
 
 func TestTroubleOnTheOldSystem(t *testing.T) {
-	const failed, unread = "these units have newly failed: app.service", "its failed units could not be listed: timed out"
+	const failed, unread = "these units have newly failed: app.service", "its failed units could not be listed"
 	for _, c := range []struct {
 		before, now  []string
 		unread, want string

@@ -79,7 +79,7 @@ func unitTrouble(failed []string, unread string) (wrong []string) {
 		wrong = append(wrong, named("these units have newly failed: ", failed))
 	}
 	if unread != "" {
-		wrong = append(wrong, "its failed units could not be listed: "+unread)
+		wrong = append(wrong, "its failed units could not be listed")
 	}
 	return wrong
 }

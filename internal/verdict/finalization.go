@@ -57,7 +57,7 @@ func finalization(wanted string, before host.Host, profileError string, s Switch
 	boots, proven := after.Boots(wanted)
 	switch {
 	case profileError != "":
-		return Unfinalized.Because("setting the system profile: " + profileError)
+		return Unfinalized.Because(message.Quoting("setting the system profile", profileError))
 	case s.NotScheduled != "":
 		return Unfinalized.Because(s.NotScheduled)
 	case !seen && s.Unit == "":

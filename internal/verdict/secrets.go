@@ -99,7 +99,7 @@ func Renewal(r Renewed) Decision {
 	case after.Running != r.Wanted:
 		return Superseded.Because("while units restarted with " + what + ", somebody switched the host to " + show(after.Running))
 	case after.UnitsUnread != "":
-		return Unknown.Because("units have restarted with " + what + ", but they could not be listed: " + after.UnitsUnread)
+		return Unknown.Because(message.Quoting("units have restarted with "+what+", but they could not be listed", after.UnitsUnread))
 	}
 	var reasons, notes, down, ignored []string
 	var restarted, broken []string

@@ -106,7 +106,7 @@ func TestWhyATrialBootFailed(t *testing.T) {
 	check(t, onOld, func(h host.Host) string { return strings.Join(Blame{}.Trouble(Since(onOld()), h), "; ") }, []situation[host.Host]{
 		{"the old system works", nil, ""},
 		{"a service fails on it", func(h *host.Host) { h.FailedUnits = app }, "app.service"},
-		{"systemd hangs on it", func(h *host.Host) { h.UnitsUnread = "timed out" }, "timed out"},
+		{"systemd hangs on it", func(h *host.Host) { h.UnitsUnread = "timed out" }, "could not be listed"},
 	})
 }
 

@@ -31,7 +31,7 @@ func DuringSteps(before Baseline, after host.Host, late []string, blame Blame) *
 	}
 	switch d.Reason = message.Of(strings.Join(reasons, "; ")); {
 	case after.UnitsUnread != "":
-		return &Decision{Verdict: Unknown, Reason: message.Of(strings.Join(append(reasons, "the units could not be listed after the steps: "+after.UnitsUnread), "; "))}
+		return &Decision{Verdict: Unknown, Reason: message.Join("; ", d.Reason, message.Of(message.Quoting("the units could not be listed after the steps", after.UnitsUnread)))}
 	case len(reasons) > 0:
 		return &d
 	}

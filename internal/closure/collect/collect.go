@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -74,7 +75,7 @@ func parse(answer, last string) (Sizes, error) {
 			value, err = parseFreed(text)
 		}
 		if err != nil {
-			return Sizes{}, fmt.Errorf("unexpected answer %q", strings.TrimSpace(line))
+			return Sizes{}, message.Unexpected(fmt.Errorf("unexpected answer %q", strings.TrimSpace(line)))
 		}
 		values[name] = value
 	}

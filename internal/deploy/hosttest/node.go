@@ -74,7 +74,7 @@ func passTime(ctx context.Context, wait time.Duration) error {
 
 var errGone = &remote.Error{Kind: remote.Lost, Doing: "talking to the host", Words: "gone"}
 
-var errDenied = &remote.ExitError{Doing: "talking to the host", Status: 1, Words: "Input/output error"}
+var errDenied = &remote.ExitError{Doing: "talking to the host", Status: 1, Words: "Input/output error " + Private}
 
 // Update does something on the machine as it is by now.
 func (m *Node) Update(do func()) {

@@ -64,7 +64,7 @@ const DataStays = "; data is not rolled back"
 // Lines name the downgrades that were found.
 func (d Downgrades) Lines() (all message.Notes) {
 	if d.Failure != "" {
-		all = all.Add("could not check for downgrades of services with data: " + d.Failure)
+		all = append(all, message.Of(message.Quoting("could not check for downgrades of services with data", d.Failure)))
 	}
 	add := func(what string, downgrades []upgrade.Upgrade, end string) {
 		if len(downgrades) > 0 {

@@ -169,7 +169,7 @@ func TestTheLastChangeOfANodeWithAProfile(t *testing.T) {
 		"it changed the system":       {broughtBy(last), profileBy(older), survey, withoutSystem(false), goesTo(3), targets(0), omits("only the system")},
 		"it changed both":             {broughtBy(last), profileBy(last), survey, withoutSystem(false), goesOn, goesTo(3), targets(1)},
 		"it has added the profile":    {broughtBy(last), profileBy(last), isNew, survey, goesOn, targets(0), firstLines("they stay: the profile tools on web")},
-		"the profile can't be read":   {broughtBy(last), unreadable, survey, goesOn, goesTo(3), says("could not be read: no such user")},
+		"the profile can't be read":   {broughtBy(last), unreadable, survey, goesOn, goesTo(3), says("could not be read")},
 		"nor on a host that stays":    {broughtBy(older), unreadable, dbHas(last), survey, because(cause.Spared), says("could not be read")},
 		"another host has the change": {broughtBy(older), profileBy(older), dbHas(last), survey, withoutSystem(false), because(cause.Spared)},
 	}.run(t, tools, func(w *world) {

@@ -231,7 +231,7 @@ func TestWhenProfilesAreActivated(t *testing.T) {
 		"two are deployed":                  {func(w *world) { w.node.Profiles = append(w.node.Profiles, nodemap.Profile{Name: "home"}) }, does("copy switch review finalize tools home"), goal(job.GoalSecrets), omits("only the")},
 		"--no-steps skips the check":        {health, noSteps, does("copy switch finalize tools"), says("generation 4")},
 		"only a secret is new":              {upToDate, current, newPassword, does("secrets restart review")},
-		"a rollback can't read it":          {noSystem, rollback, func(w *world) { w.Host.Profiles[0].Unread = "no such user" }, refused("no such user")},
+		"a rollback can't read it":          {noSystem, rollback, func(w *world) { w.Host.Profiles[0].Unread = "no such user" }, refused("can't be read: (see the log)")},
 		"a rollback to a newer generation":  {noSystem, func(w *world) { w.Host.Profiles[0].Generation, w.Host.Profiles[0].Package = 1, system(11) }, rollbackTo(2), purpose(""), namesTarget("generation 2 of the profile tools")},
 		"a failure rolls it back":           {returnPurpose(host.ForRollback)},
 		"it was rolled back before":         {toolsRolledBack, says("brings back a generation of the profile tools")},

@@ -7,6 +7,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -122,10 +123,10 @@ func (p *Plan) admitProfiles() *verdict.Decision {
 		has := p.Host.ProfileNamed(t.Name)
 		switch why := verdict.ProfileObstacle(t.Profile, p.Host); {
 		case why != "":
-			return refuses("the profile "+t.Name+" "+why, cause.UnfitProfile)
+			return refuses(message.EndingIn("the profile "+t.Name+" "+why, has.Unread), cause.UnfitProfile)
 		case p.Rollback == nil:
 		case has.Unread != "":
-			return refuses("the profile "+t.Name+" "+t.Difference, cause.UnfitProfile)
+			return refuses(message.EndingIn("the profile "+t.Name+" "+t.Difference, has.Unread), cause.UnfitProfile)
 		case t.Chosen == 0:
 			return p.profileRollback(has).refusal(p.Generation())
 		}

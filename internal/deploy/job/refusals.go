@@ -61,7 +61,7 @@ func (p *Plan) unusableHost() *verdict.Decision {
 		h.UID = 0 // a trusted user may push
 	}
 	if why := verdict.Obstacle(h); why != "" {
-		return ends(verdict.Unusable, why)
+		return ends(verdict.Unusable, message.EndingIn(why, h.UnitsUnread))
 	}
 	return nil
 }
@@ -154,6 +154,6 @@ func ends(v verdict.Verdict, reason ...any) *verdict.Decision {
 	return new(v.Because(reason...))
 }
 
-func refuses(reason string, kind cause.Kind) *verdict.Decision {
+func refuses[T string | message.Text](reason T, kind cause.Kind) *verdict.Decision {
 	return &verdict.Decision{Verdict: verdict.Refused, Reason: message.Of(reason), Cause: cause.Cause{Kind: kind}}
 }

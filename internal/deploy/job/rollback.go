@@ -266,7 +266,7 @@ func (p *Plan) rollbackNotes() (notes []string) {
 func (p *Plan) unreadProfileNotes() (notes []string) {
 	for _, has := range p.Host.Profiles {
 		if has.Unread != "" {
-			notes = append(notes, "warning: the profile "+has.Name+" stays as it is, because it could not be read: "+has.Unread)
+			notes = append(notes, "warning: the profile "+has.Name+" stays as it is, because it could not be read; deploy-ssh status says why")
 		}
 	}
 	return notes

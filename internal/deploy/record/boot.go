@@ -43,7 +43,7 @@ func (e Finalized) assess(r *Record) finding {
 	switch why := "failed after the activation: " + strings.Join(late, ", "); {
 	case p.FinishesSteps() && p.Reboot == "" && r.Steps().reviewDue(): // as next in a rollback; it counts these units
 	case judged && e.Host.UnitsUnread != "":
-		f.end, f.marks = &verdict.Decision{Verdict: verdict.Unknown, Reason: message.Of("the units could not be listed: " + e.Host.UnitsUnread + made)}, f.marks|failedLate
+		f.end, f.marks = &verdict.Decision{Verdict: verdict.Unknown, Reason: message.Of(message.Quoting("the units could not be listed", e.Host.UnitsUnread), made)}, f.marks|failedLate
 	case len(late) > 0 && judged && !p.AcceptDegraded:
 		f.end, f.marks = &verdict.Decision{Verdict: verdict.Degraded, Reason: message.Of(why + made), Units: late}, f.marks|failedLate
 	case len(late) > 0:

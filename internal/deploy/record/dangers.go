@@ -37,11 +37,10 @@ func (e Inspection) assess(r *Record) finding {
 			f.note(d.Text + " [" + d.Name + "]")
 		}
 	}
-	if !r.refusesDangers() {
-		f.note(prefixed(uncheckedText, e.Failure))
-		return f
+	if e.Failure != "" {
+		f.quote(message.Quoting(uncheckedText, e.Failure))
 	}
-	if len(unacceptedNames(e.judged(r))) == 0 {
+	if !r.refusesDangers() || len(unacceptedNames(e.judged(r))) == 0 {
 		return f
 	}
 	refusal := refuseFor(e.judged(r), cause.RefusedDanger)
@@ -92,7 +91,7 @@ func (r *Record) UnconfirmedDangers() []danger.Danger {
 	})
 }
 
-const uncheckedText = "could not check the new system for dangers: "
+const uncheckedText = "could not check the new system for dangers"
 
 // refusesDangers is false in a rollback, which is how people get out of trouble.
 func (r *Record) refusesDangers() bool {
@@ -103,7 +102,7 @@ func (r *Record) refusesDangers() bool {
 func (e Inspection) judged(r *Record) []danger.Danger {
 	all := slices.Clone(e.Dangers)
 	if e.Failure != "" && r.refusesDangers() {
-		all = append(all, danger.Danger{Name: danger.Unchecked, Kind: danger.Unknown, Text: uncheckedText + e.Failure})
+		all = append(all, danger.Danger{Name: danger.Unchecked, Kind: danger.Unknown, Text: uncheckedText})
 	}
 	planned := r.plan.Planned[r.plan.Node.Name].Dangers
 	for i, d := range all {

@@ -22,7 +22,7 @@ func (a *Aftermath) NeedsAllUnits(now host.Host) bool {
 // assessDown judges the services that ran before a reboot, or that an earlier watch has seen fail.
 func (a *Aftermath) assessDown(now Reading) Health {
 	if why := now.AllUnits.UnitsUnread; why != "" {
-		return Health{Trouble: message.Of("its units could not be listed: " + why), Pending: true}
+		return Health{Trouble: message.Of(message.Quoting("its units could not be listed", why)), Pending: true}
 	}
 	ignored := a.record.System().blame().Spares(now.Host)
 	var names []string

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -32,7 +33,7 @@ func (s OwnService) judge(r *Record) (f finding) {
 	case s.Stops:
 		f.note(s.Warning())
 	case s.Failure != "":
-		f.note("could not check whether " + s.reason() + ": " + s.Failure)
+		f.quote(message.Quoting("could not check whether "+s.reason(), s.Failure))
 	}
 	return f
 }

@@ -47,7 +47,7 @@ func (e ProfileRun) decide(t job.Target) verdict.Decision {
 	case e.Waited > 0:
 		return because(verdict.Locked, cause.ProfileBusy, fmt.Sprintf("waited %v for another activation of %s%s", e.Waited, name, supervisor(e.Before.Run)))
 	case e.Before.Unread != "":
-		return because(verdict.Refused, cause.UnfitProfile, name+" can't be activated: "+e.Before.Unread)
+		return because(verdict.Refused, cause.UnfitProfile, message.Quoting(name+" can't be activated", e.Before.Unread))
 	case verdict.ProfileDifference(t.Kind, t.Wanted, e.Before) != "":
 		return because(verdict.Unknown, cause.ProfileUnknown, name+" is out of date, but its activation did not start")
 	}

@@ -153,7 +153,7 @@ func (a *Aftermath) assess(now Reading, rules WatchRules) Health {
 	case moved:
 		return a.assessOthersChange(now, rules, "somebody has switched the host to another system")
 	case h.UnitsUnread != "":
-		return a.unread(now.At, message.Of("its units could not be listed: "+h.UnitsUnread), rules)
+		return a.unread(now.At, message.Of(message.Quoting("its units could not be listed", h.UnitsUnread)), rules)
 	}
 	if revived, _ := last[Revived](a.record); revived.Failure != nil {
 		return a.fail(FailedLate{Host: &h}, verdict.Unknown, cause.LateSilence, revived.Failure.Text, now.At)

@@ -133,7 +133,7 @@ func (s *Session) readOver(ctx context.Context, r *remote.Runner, script remote.
 	case isNewer:
 		return host.Host{}, newer
 	case err != nil:
-		return host.Host{}, &remote.Error{Kind: remote.Noise, Doing: script.Doing, Words: err.Error()}
+		return host.Host{}, &remote.Error{Kind: remote.Noise, Doing: script.Doing, Words: err.Error(), Printed: err.Error()}
 	}
 	h.IsDeployer = thisMachine().RunsOn(h.MachineID, h.BootID, h.Container != "")
 	return h, s.recognise(r, h)

@@ -3,7 +3,6 @@ package script
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -87,7 +87,7 @@ func (s Profiles) follow(ctx context.Context, t job.Target, e *record.ProfileRun
 			e.Started, e.Before.Unread = false, now.Unread
 			return
 		case err == nil && (now.Unread != "" || now.Run == nil):
-			err = errors.New("the host has no record of it: " + cmp.Or(now.Unread, "it is gone"))
+			err = message.Quoting("the host has no record of it", cmp.Or(now.Unread, "it is gone"))
 		case err == nil && now.Run.ID != id:
 			e.Started = false
 			return

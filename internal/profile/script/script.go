@@ -20,6 +20,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/profile"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -113,7 +114,7 @@ func (s Profiles) Accept(ctx context.Context) {
 	for _, open := range s.Record.Profiles().Open() {
 		now, err := s.ask(ctx, s.Record.Plan().Target(open.Name).Profile, "accept", shell.Vars{"link": open.Link, "number": open.Run.Number})
 		if err == nil && now.Unread != "" {
-			err = errors.New(now.Unread)
+			err = message.Unexpected(errors.New(now.Unread))
 		}
 		s.Note("the next deploy activates the profile "+open.Name+" again, because the host could not record that this activation succeeded", err)
 	}
@@ -136,7 +137,7 @@ func (s Profiles) AddToHistory(ctx context.Context, p nodemap.Profile, c host.Ch
 	link := s.Record.Plan().Host.ProfileNamed(p.Name).Link
 	now, err := s.ask(ctx, p, "keep", shell.Vars{"link": link, "change": c.JSON()})
 	if err == nil && now.Unread != "" {
-		err = errors.New(now.Unread)
+		err = message.Unexpected(errors.New(now.Unread))
 	}
 	return err
 }

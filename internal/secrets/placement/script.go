@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -57,5 +58,5 @@ func parseSettled(answer []byte) (verdict.Renewed, error) {
 	}
 	var err error
 	all.After, err = host.Parse(rest.Bytes())
-	return all, err
+	return all, message.Unexpected(err)
 }

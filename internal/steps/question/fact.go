@@ -16,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // Value is the value of a fact.
@@ -69,15 +70,16 @@ type fact struct {
 func (f fact) value(s said) (json.RawMessage, error) {
 	err := s.err
 	if err == nil && s.status != 0 {
-		err = fmt.Errorf("exit status %d: %s", s.status, orSilent(s.words))
+		err = message.Quoting(fmt.Sprintf("exit status %d", s.status), orSilent(s.words))
 	}
 	var value json.RawMessage
 	if err == nil && len(bytes.TrimSpace(s.output)) == 0 && lastLines(s.words) != "" {
 		// The last command of a pipe may succeed although the first one didn't run.
-		err = fmt.Errorf("it printed no answer, only: %s", lastLines(s.words))
+		err = message.Quoting("it printed no answer", lastLines(s.words))
 	}
 	if err == nil {
 		value, err = f.read(s.output)
+		err = message.Unexpected(err)
 	}
 	if err != nil && f.secret {
 		return nil, fmt.Errorf("no answer (exit status %d); its output is hidden, because the fact is secret", s.status)

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 func own(script string, more ...func(*nodemap.Fact)) nodemap.Fact {
@@ -58,7 +60,7 @@ func TestOwnFacts(t *testing.T) {
 		{"wrong", own("echo 5", schema(`{"type":"object"}`)), nil, ``, `wrong: its answer doesn't match its schema: 5 (expected the type object)`},
 		{"failed", own("echo oh >&2; exit 3"), nil, ``, `failed: exit status 3: oh`},
 		{"pipe", own("zpool-x list | cat"), nil, ``, `pipe: it can't run: `},
-		{"complaint", own("ls /nowhere | cat"), nil, ``, `complaint: it printed no answer, only: ls: `},
+		{"complaint", own("ls /nowhere | cat"), nil, ``, `complaint: it printed no answer: ls: `},
 		{"secret", own("echo hunter2", confidential), nil, `"hunter2"`, ""},
 		{"broken", own("echo hunter2; echo hunter2 >&2; exit 1", confidential), nil, ``, "broken: no answer (exit status 1); its output is hidden, because the fact is secret"},
 		{"unlike", own("echo hunter2", confidential, schema(`{}`)), nil, ``, "unlike: no answer (exit status 0); its output is hidden, because the fact is secret"},
@@ -85,6 +87,34 @@ func TestOwnFacts(t *testing.T) {
 	}
 	if err := values[len(tests)].Err; err == nil || !strings.HasPrefix(err.Error(), `memry: there is no fact "memry"; did you mean "memory"?`) {
 		t.Errorf("an unknown fact: %v", err)
+	}
+}
+
+func TestWhatACheckPrintsIsAQuote(t *testing.T) {
+	a, _ := asker(t, "sh")
+	a.Node.Facts = map[string]nodemap.Fact{
+		"fails":    own("echo hunter2 >&2; exit 1"),
+		"complain": own("echo hunter2 >&2"),
+		"text":     own("echo hunter2", schema(`{"type":"object"}`)),
+		"unlike":   own(`echo '"hunter2"'`, schema(`{"type":"object"}`)),
+		"lacking":  own("echo hunter2 >&2; exit 127"),
+		"killed":   own("echo hunter2 >&2; kill -9 $$"),
+		"late":     own("echo hunter2 >&2; sleep 60", func(f *nodemap.Fact) { f.Timeout = nodemap.Duration(2 * time.Second) }),
+	}
+	var checks []nodemap.Check
+	for name := range a.Node.Facts {
+		checks = append(checks, nodemap.Check{Fact: name, Is: json.RawMessage(`1`)})
+	}
+	answers, err := a.Ask(t.Context(), checks)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, answer := range answers {
+		text := message.Of(answer.Err)
+		public := text.Public()
+		if !strings.Contains(text.Whole(), "hunter2") || strings.Contains(public, "hunter2") || !strings.Contains(public, checks[i].Fact) {
+			t.Errorf("%s: got %q, and in public %q", checks[i].Fact, text.Whole(), public)
+		}
 	}
 }
 

@@ -24,6 +24,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -152,7 +153,7 @@ func (a *Asker) askHost(ctx context.Context, probes []probe) ([]said, error) {
 	}
 	answers, err := parse(out.Bytes(), probes)
 	if err != nil {
-		return nil, &remote.Error{Kind: remote.Noise, Doing: "reading facts and checks", Words: err.Error()}
+		return nil, &remote.Error{Kind: remote.Noise, Doing: "reading facts and checks", Words: err.Error(), Printed: err.Error()}
 	}
 	return answers, nil
 }
@@ -189,7 +190,7 @@ func parse(text []byte, probes []probe) ([]said, error) {
 		case status == "late":
 			s.err = tooLate(p.limit, s.words)
 		case err != nil:
-			s.err = fmt.Errorf("it didn't begin: %s", orSilent(s.words))
+			s.err = message.Quoting("it didn't begin", orSilent(s.words))
 		default:
 			s.err = died(s.status, s.words)
 		}
@@ -202,10 +203,7 @@ func parse(text []byte, probes []probe) ([]said, error) {
 }
 
 func tooLate(limit time.Duration, words string) error {
-	if words = lastLines(words); words != "" {
-		return fmt.Errorf("it took longer than %v: %s", limit, words)
-	}
-	return fmt.Errorf("it took longer than %v", limit)
+	return message.Quoting(fmt.Sprintf("it took longer than %v", limit), lastLines(words))
 }
 
 // notFound is how shells say that a program is missing. The status may be that of another command, as in
@@ -216,9 +214,9 @@ var notFound = regexp.MustCompile(`(?m)^\S*sh: ((line )?\d+: .+:|.+: command) no
 func died(status int, words string) error {
 	switch {
 	case status == 126 || status == 127 || notFound.MatchString(words):
-		return fmt.Errorf("it can't run: %s", orSilent(words))
+		return message.Quoting("it can't run", orSilent(words))
 	case status > 128 && status <= 192:
-		return fmt.Errorf("signal %d ended it: %s", status-128, orSilent(words))
+		return message.Quoting(fmt.Sprintf("signal %d ended it", status-128), orSilent(words))
 	}
 	return nil
 }

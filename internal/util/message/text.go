@@ -51,24 +51,50 @@ type QuotingError interface {
 	Quoted() Text
 }
 
-// ofError finds the wrapped text in the error's message. If a wrapper has changed it, the whole message is private.
-func ofError(err error) Text {
-	inner, ok := errors.AsType[QuotingError](err)
-	if !ok {
-		return Of(err.Error())
+// ofError finds the wrapped texts in the error's message. If a wrapper has changed one, the whole message is private.
+func ofError(err error) (t Text) {
+	rest := err.Error()
+	for _, quoted := range quotesIn(err) {
+		before, after, found := strings.Cut(rest, quoted.Whole())
+		if !found {
+			return Of(Quote(err.Error()))
+		}
+		t, rest = Of(t, before, quoted), after
 	}
-	if inner.Quoted() == nil { // it may wrap another one
-		inner, ok = errors.AsType[QuotingError](errors.Unwrap(inner))
-	}
-	if !ok {
-		return Of(err.Error())
-	}
-	before, after, found := strings.Cut(err.Error(), inner.Quoted().Whole())
-	if !found {
-		return Of(Quote(err.Error()))
-	}
-	return Of(before, inner.Quoted(), after)
+	return Of(t, rest)
 }
+
+// quotesIn returns the text of each outermost [QuotingError] in an error's tree, in order.
+func quotesIn(err error) (all []Text) {
+	if quoting, ok := err.(QuotingError); ok && quoting.Quoted() != nil {
+		return []Text{quoting.Quoted()}
+	}
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		for _, part := range joined.Unwrap() {
+			all = append(all, quotesIn(part)...)
+		}
+	} else if err != nil {
+		all = quotesIn(errors.Unwrap(err))
+	}
+	return all
+}
+
+// EndingIn is a text of ours that may end with this quote.
+func EndingIn(text, quote string) Text {
+	ours := strings.TrimSuffix(text, quote)
+	return Of(ours, Quote(text[len(ours):]))
+}
+
+// Unexpected keeps an error private that may quote the answer which it is about; nil stays nil.
+func Unexpected(err error) error {
+	if err == nil {
+		return nil
+	}
+	return Message{Kind: Excerpt, Text: "unexpected answer " + seeLog, Quote: Quote(err.Error())}
+}
+
+// Err is the text as an error that wraps no other.
+func (t Text) Err() error { return Message{Kind: Excerpt, Text: t.Public(), Quote: Quote(t.Whole())} }
 
 // Join puts a separator between those texts that are not empty.
 func Join(separator string, texts ...Text) (joined Text) {

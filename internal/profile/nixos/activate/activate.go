@@ -325,7 +325,7 @@ func Confirm(ctx context.Context, login FreshLogin, r Run) (Answer, error) {
 			case unheard:
 				err = fmt.Errorf("%s: it succeeds, but its shell passes no standard input to commands", script.Doing)
 			default:
-				err = fmt.Errorf("%s: something else writes into its answer: %.80q", script.Doing, answer)
+				err = message.Quoting(script.Doing+": something else writes into its answer", fmt.Sprintf("%.80q", answer))
 			}
 		}
 		if way := (*remote.Error)(nil); errors.As(err, &way) && way.Final {

@@ -104,7 +104,7 @@ func (a *answer) Write(p []byte) (int, error) {
 		line := strings.ReplaceAll(string(append(a.line, p[:i]...)), "\r", " ")
 		a.line, p = nil, p[i+1:]
 		if err := a.take(line); err != nil {
-			return 0, err
+			return 0, message.Unexpected(err)
 		}
 	}
 	return n, nil
@@ -251,7 +251,7 @@ func (a *answer) passJobs() {
 func (a *answer) finish() error {
 	h, err := host.Parse(a.seen.Bytes())
 	if err != nil {
-		return err
+		return message.Unexpected(err)
 	}
 	a.host, a.parsed = h, true
 	return nil
