@@ -2,6 +2,7 @@ package scenario_test
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
@@ -130,7 +131,9 @@ func TestTheTrueStatesOfAHost(t *testing.T) {
 	run(7, "deploy-ssh status .#ahead --detailed-exitcode", "check fails: site", "private42")
 
 	t.Log("without a secret, the checks run but aren't quoted")
-	run(1, "mv /root/token /root/away; deploy-ssh status .#checked >/root/status; code=$?; grep private42 /root/status || { cat /root/status; exit $code; }", "check fails: site")
+	if out := run(1, "mv /root/token /root/away; deploy-ssh status .#checked -v", "check fails: site"); strings.Contains(out, "private42") {
+		t.Errorf("the check is quoted:\n%s", out)
+	}
 	web(0, "touch /root/site")
 	run(0, "deploy-ssh status .#checked --prometheus && mv /root/away /root/token", `state="unchecked"`)
 
