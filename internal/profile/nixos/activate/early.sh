@@ -3,8 +3,16 @@
 # The same can happen to a changed service that was down.
 #
 # uses: switch.sh
-# uses: host/probe/jobs.sh host/probe/journal.sh host/probe/started.sh host/probe/stopped.sh host/probe/units.sh
-# input: dir name toplevel - the deploy's folder, the run, and the system
+# uses: host/probe/jobs.sh host/probe/journal.sh host/probe/started.sh host/probe/stopped.sh host/probe/systems.sh host/probe/units.sh
+# input: toplevel - the system
+# global: system_before links_before - set by note_services
+
+# note_services: notes before a switch which system runs, and the links that systemd keeps for running services.
+note_services() {
+    set -- /run/systemd/units/invocation:*.service
+    resolve /run/current-system
+    system_before=$resolved links_before="$* "
+}
 
 # started_before TIME SERVICE...: prints those that run, and whose start began before this time in microseconds.
 started_before() {
@@ -14,21 +22,22 @@ started_before() {
         is["ActiveState"] ~ /^(activ|re)/ && is["InactiveExitTimestampMonotonic"] + 0 < ENVIRON["TIME"] + 0 { print is["Id"] }'
 }
 
-# would_restart OLD SERVICE: whether the switch from this system would have restarted the service if it had been running.
+# would_restart SERVICE: whether the switch would have restarted the service if it had been running.
 would_restart() {
     local new
-    new=$(definition "$toplevel" "$2")
+    new=$(definition "$toplevel" "$1")
     case $new in '' | *X-RestartIfChanged=false* | *X-ReloadIfChanged=true* | *X-OnlyManualStart=true* | *RefuseManualSt*=true*) return 1 ;; esac
-    may_stay_active "$2" && [ "$new" != "$(definition "$1" "$2")" ]
+    may_stay_active "$1" && [ "$new" != "$(definition "$system_before" "$1")" ]
 }
 
-# restart_early_starters BEGAN LOADED OLD: takes the start of the switch in milliseconds, systemd's last reload in microseconds, and
-# the system that ran before.
+# restart_early_starters BEGAN LOADED: takes the start of the switch in milliseconds, and systemd's last reload in microseconds.
 # shellcheck disable=SC2046,SC2086 # lists of names
 restart_early_starters() {
-    local loaded="$2" stopped started early reactivated unit kept='' removed=''
+    local loaded="$2" stopped started='' early reactivated unit kept='' removed=''
     stopped=$(switch_output | stopped_by_switch)
-    started=$(find /run/systemd/units -name 'invocation:*.service' ! -name '*:deploy-ssh-*' -newer "$dir/$name.before" 2>/dev/null | sed 's/^[^:]*://')
+    for unit in /run/systemd/units/invocation:*.service; do
+        case $links_before in *"$unit "*) ;; *) started="$started ${unit#*:}" ;; esac
+    done
     [ -n "$stopped$started" ] && [ -n "$loaded" ] || return 0
     early=$(started_before "$loaded" $stopped $started | sort -u)
     [ -n "$early" ] || return 0
@@ -36,7 +45,7 @@ restart_early_starters() {
     reactivated=$(timeout 10 systemctl -P InactiveExitTimestampMonotonic show sysinit-reactivation.target)
     if [ "${reactivated:-0}" -gt "${1}000" ] && [ "$reactivated" -lt "$loaded" ]; then loaded=$reactivated; fi
     for unit in $(started_before "$loaded" $early); do
-        printf '%s\n' "$stopped" | grep -qxF -- "$unit" || would_restart "$3" "$unit" || continue
+        printf '%s\n' "$stopped" | grep -qxF -- "$unit" || would_restart "$unit" || continue
         printf 'deploy-ssh: %s was started from its old unit during the switch\n' "$unit"
         if [ -n "$(definition "$toplevel" "$unit")" ]; then kept="$kept $unit"; else removed="$removed $unit"; fi
     done

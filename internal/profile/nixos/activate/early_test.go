@@ -16,7 +16,7 @@ func TestServicesThatStartBeforeTheReload(t *testing.T) {
 	}
 	reactivated := func(second string) lines { return lines{"* sysinit-reactivation.target", "echo " + second + "000000"} }
 	app := files{newSystem + unitFiles + "app.service": "new"}
-	const starts = `mkdir -p /run/systemd/units; touch -d tomorrow /run/systemd/units/invocation:app.service`
+	const starts = `mkdir -p /run/systemd/units; : >/run/systemd/units/invocation:app.service`
 	changesTo := func(text string) files {
 		return files{oldSystem + unitFiles + "app.service": "old", newSystem + unitFiles + "app.service": text, unitFiles + "app.service": text}
 	}

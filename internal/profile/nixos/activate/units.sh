@@ -9,20 +9,19 @@ progressed=no
 
 # activate_system: returns the status of the switch. Call note_sockets first, which may still run in the background.
 activate_system() {
-    local began loaded old
+    local began loaded
     wait
     unit_clock
     began=$at
     [ $progressed = yes ] || printf '%s\n' "$began" "$states" 2>/dev/null >"$dir/$name.before"
     note_inputs "$began" 9>&-
     link_before=$(current_link)
-    resolve /run/current-system
-    old=$resolved
+    note_services
     run_switch exec_switch test
     unit_clock
     amend_inputs "$at" 9>&-
     loaded=$(exec timeout 10 systemctl -P UnitsLoadTimestampMonotonic show 2>/dev/null)
-    if reload_was_refused "$began" "$loaded"; then plan_unloaded_units; else restart_early_starters "$began" "$loaded" "$old" 9>&-; fi
+    if reload_was_refused "$began" "$loaded"; then plan_unloaded_units; else restart_early_starters "$began" "$loaded" 9>&-; fi
     restart_moved_sockets "$(cat "$dir/sockets")" "$began" 9>&-
     return "$switch_status"
 }
