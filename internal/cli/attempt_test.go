@@ -16,7 +16,7 @@ func TestADeployWithoutAReportLeavesAMark(t *testing.T) {
 		isMarked bool
 	}{
 		{[]string{"apply"}, true},
-		{[]string{"boot web"}, true},
+		{[]string{"switch web"}, true},
 		{[]string{"apply wbe"}, true},
 		{[]string{"apply .#broken"}, true},
 		{[]string{"apply --plan missing.plan"}, true},
