@@ -28,7 +28,7 @@ var (
 	traceRest  = regexp.MustCompile(`^(\s|}$|\S+\.\S+\([^'"]*\)$|panic\(|created by |#\d+ )`)
 	// ownPrefix matches the time and the process id with which many programs begin a line. Its group is nginx's level.
 	ownPrefix = regexp.MustCompile(`^(?:\d+:[A-Z] \d\d \w{3} \d{4} [\d:.]{8,} [#*.-] )?` +
-		`(?:(?:time=|t=|\[)?"?\d{4}[-/]\d\d[-/]\d\d[ T]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z| ?[-+]\d\d:?\d\d| UTC)?["\]]?:?\s+)?` +
+		`(?:(?:time=|t=|\[)?"?\d{4}[-/]\d\d[-/]\d\d[ T]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z| ?[-+]\d\d:?\d\d| UTC| GMT)?["\]]?:?\s+)?` +
 		`(?:\[\d+\]:? +|(\[\w+\] )\d+#\d+: )?`)
 	// ownFolder matches the folder of a script or program that begins the line with its own name.
 	ownFolder = regexp.MustCompile(`^/nix/store/\w{32}-(?:\S+/)?([^/\s]+: )`)

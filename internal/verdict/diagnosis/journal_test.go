@@ -69,7 +69,7 @@ func TestLastLines(t *testing.T) {
 		{"an indented cause", "Error: no config\n\nCaused by:\n    at least one server is needed", "*Error: no config | Caused by: | at least one server is needed"},
 		{"nginx", "nginx: [emerg] bind() failed\n2027/01/03 08:33:06 [emerg] 2831#2831: bind() failed\n2027/01/03 08:33:07 [emerg] 2831#2831: bind() failed\nstill could not bind()",
 			"*[emerg] bind() failed | still could not bind()"},
-		{"PostgreSQL", "2027-01-03 08:33:07.123 UTC [9] LOG:  could not bind\n[9] HINT:  a\n[9] WARNING:  b\n[9] FATAL:  c\n[9] LOG:  d", "*LOG:  could not bind | WARNING:  b | FATAL:  c | LOG:  d"},
+		{"PostgreSQL", "2027-01-03 08:33:07.123 GMT [9] LOG:  could not bind\n[9] HINT:  a\n[9] WARNING:  b\n[9] FATAL:  c\n[9] LOG:  d", "*LOG:  could not bind | WARNING:  b | FATAL:  c | LOG:  d"},
 		{"Redis", "12:M 03 Jan 2027 08:33:07.123 # Fatal error loading the DB", "*Fatal error loading the DB"},
 		{"logfmt", `time="2027-01-03T08:33:07Z" level=fatal msg="no token"`, `*level=fatal msg="no token"`},
 		{"a time within a line", "backup of 2027-01-03 08:33:07 failed [12] times", "*backup of 2027-01-03 08:33:07 failed [12] times"},
