@@ -87,7 +87,7 @@ func TestUsage(t *testing.T) {
 		{args: []string{"plan", "--help", "all"}, out: []string{"--out FILE", "--dry-activate", "--no-build", "apply --plan fleet.plan", "130"}},
 		{args: []string{"plan"}, code: 2, err: []string{".#nodes"}},
 		{args: []string{"plan", ".#nodes", "--no-build", "--out", "x"}, code: 2, err: []string{"--out with --no-build"}},
-		{args: []string{"plan", ".#nodes", "--out", "/nowhere/x"}, code: 2, err: []string{"--out /nowhere/x", "no such file"}},
+		{args: []string{"plan", ".#nodes", "--out", "nowhere/x"}, code: 2, err: []string{"--out nowhere/x", "no such file"}},
 		{args: []string{"plan", ".#nodes", "--out", "/dev/null"}, code: 2, err: []string{"not a regular file"}},
 		{args: []string{"plan", ".#nodes", "--build-timeout", "0s"}, code: 2, err: []string{"--build-timeout 0s"}},
 		{args: []string{"apply", "--plan", "/nowhere/x"}, code: 2, err: []string{"reading the plan /nowhere/x", "no such file"}},

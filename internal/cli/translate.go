@@ -47,6 +47,8 @@ func withTranslation(ctx context.Context, p Process, cmd *cobra.Command, err err
 	ok := offer.Command != ""
 	foreign, isForeignWord := errors.AsType[foreignWord](err)
 	unknown, isUnknown := errors.AsType[*pflag.NotExistError](err)
+	ref := argumentsOf(cmd, cmd.Flags().Args()).ref
+	_, node := flake.NodeInRef(ref)
 	switch {
 	case keysIsGoal:
 		return nextStep{withNotes(err, offer), "to upload only the secrets, as colmena's apply keys does, run:\n  " + or(offer.Command, "deploy-ssh secrets …")}
@@ -54,8 +56,8 @@ func withTranslation(ctx context.Context, p Process, cmd *cobra.Command, err err
 		return nextStep{withNotes(err, offer), "nixos-rebuild would update this machine; for that, run:\n  " + offer.Command}
 	case ok && lacksVerb:
 		return withOffer(errors.New("the command is missing"), offer)
-	case ok && !cmd.HasParent() && missingOutput(cmd, err) != "":
-		return withOffer(fmt.Errorf("the flake has no output %q, and a node needs a command", missingOutput(cmd, err)), offer)
+	case ok && !cmd.HasParent() && node != "" && flake.LacksOutput(err, ref): // as in deploy-rs
+		return withOffer(fmt.Errorf("the flake has no output %q, and a node needs a command", node), offer)
 	case ok && errors.Is(err, errAskValue): // what follows --ask-password is another tool's flag
 		return withOffer(errors.New("the command has flags of another tool"), offer)
 	case ok && isForeignWord:
@@ -94,15 +96,6 @@ func withNotes(err error, offer pasted.Offer) error {
 	return err
 }
 
-// missingOutput is the word after # if the command has failed because that is no output, and it may be a node, as in deploy-rs.
-func missingOutput(cmd *cobra.Command, err error) string {
-	ref := argumentsOf(cmd, cmd.Flags().Args()).ref
-	if _, node := flake.NodeInRef(ref); flake.LacksOutput(err, ref) {
-		return node
-	}
-	return ""
-}
-
 // mostOffered is how many commands an error offers to choose from.
 const mostOffered = 4
 
@@ -135,15 +128,9 @@ func translate(ctx context.Context, p Process, line pasted.Line) pasted.Offer {
 func Grammar(p Process) pasted.Grammar {
 	return pasted.Grammar{
 		Root: Root, Check: Parse, Join: joinOptions, Own: ownFlag, Selection: flagsIn("Selection"),
-		IsRef: isRef, NodeInRef: flake.NodeInRef, NoFlake: noFlake,
+		IsRef: isRef, NoFlake: noFlake, NixValues: flake.NixFlagValues,
 		IsAmbiguous: func(cmd *cobra.Command, args []string) bool {
 			return strayPassword(cmd, p) != nil || slices.ContainsFunc(flagsWithWords(cmd, args), flagWithWords.mayLoseValue)
-		},
-		NixValues: func(flag string) int {
-			if !flake.IsNixFlag(flag) {
-				return -1
-			}
-			return flake.NixFlagValues(flag)
 		},
 	}
 }

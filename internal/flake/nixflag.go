@@ -5,8 +5,11 @@ import (
 	"strings"
 )
 
-// NixFlagValues is the number of values that follow a flag of which [IsNixFlag] is true.
+// NixFlagValues is the number of values that follow a flag; -1 unless [IsNixFlag] is true.
 func NixFlagValues(flag string) int {
+	if !IsNixFlag(flag) {
+		return -1
+	}
 	if count, evaluates := evaluationFlags[flag]; evaluates {
 		return count
 	}

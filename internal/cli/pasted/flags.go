@@ -212,7 +212,7 @@ func (t *translation) takeOurs(f *pflag.Flag, value string) {
 	case (f.Name == "confirm-timeout" || f.Name == "activation-timeout") && wholeNumber.MatchString(value):
 		t.isForeign = true
 		t.add("--"+name, value+"s")
-	case name == "ssh-config" && t.tool == peers.NixosRebuild && t.isFlake(value): // its -F
+	case name == "ssh-config" && t.tool == peers.NixosRebuild && (strings.Contains(value, "#") || value == "." || t.exists(value+"/flake.nix")): // its -F
 		t.fixesRef = true
 		t.add("--flake", value)
 	case name == "flake" && value == "": // as in nixos-rebuild
@@ -224,11 +224,6 @@ func (t *translation) takeOurs(f *pflag.Flag, value string) {
 		t.isForeign = t.isForeign || name == "auto-rollback"
 		t.add(FlagWords(&pflag.Flag{Name: name, NoOptDefVal: f.NoOptDefVal}, value)...)
 	}
-}
-
-func (t *translation) isFlake(word string) bool {
-	_, err := t.ReadFile(word + "/flake.nix")
-	return err == nil || word == "." || strings.Contains(word, "#")
 }
 
 // FlagWords are the arguments that give a flag this value.

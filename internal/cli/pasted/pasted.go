@@ -44,7 +44,6 @@ type Grammar struct {
 	// Selection has the names of the flags that select nodes.
 	Selection []string
 	IsRef     func(word string) bool
-	NodeInRef func(ref string) (flake, node string)
 	// NoFlake reports whether arguments for Nix name a file. NixValues is the number of a Nix flag's values; -1 for other flags.
 	NoFlake   func(nix []string) bool
 	NixValues func(flag string) int
@@ -89,14 +88,12 @@ type translation struct {
 // Translate returns the offer for a line.
 func Translate(line Line, ours Grammar) Offer {
 	t, err := parse(line, ours)
-	if err != nil || len(t.refused) > 0 {
+	narrowsNodes := t.hasAny("groups") && t.hasNodeInRef() // our selections add up instead
+	if err != nil || len(t.refused) > 0 || narrowsNodes {
 		return Offer{Refused: t.refused}
 	}
 	if t.their("targets") == "" || len(t.words) < 2 {
 		return t.offer()
-	}
-	if t.hasAny("groups") { // a target outside of them would stop the rest
-		return Offer{}
 	}
 	// deploy-rs takes its targets in turn and stops at a failure, but one run of ours follows the order of the map.
 	var last Offer

@@ -39,18 +39,10 @@ func (t *translation) chooseNodes() {
 	if program := t.their("elevation-strategy", "elevation-program"); program != "" && program != "auto" {
 		t.add("--elevate", strings.Replace(filepath.Base(program), "passwordless", nodemap.Sudo, 1))
 	}
-	if groups := t.valueOf("groups"); groups != "" && len(t.words) == 1 {
-		t.narrow(groups)
-	}
 }
 
-// narrow selects the node of FLAKE#NODE only if it is in one of deploy-rs's groups.
-func (t *translation) narrow(groups string) {
-	if flake, node := t.NodeInRef(t.words[0]); node != "" {
-		t.words[0] = flake
-		t.remove("groups")
-		t.add("--on", node+"&@"+strings.ReplaceAll(groups, ",", ","+node+"&@"))
-	}
+func (t *translation) hasNodeInRef() bool {
+	return slices.ContainsFunc(t.words, func(word string) bool { return strings.Contains(word, "#") })
 }
 
 // chooseUpdates puts nix flake update in front of the command where nh or nixos-rebuild would run it. It reports whether
@@ -101,14 +93,8 @@ func (t *translation) chooseSource() bool {
 		nix = append(nix, "-I", path)
 	}
 	nix = append(nix, t.nix...)
-	if t.verb[0] != "exec" && t.verb[0] != "ssh" {
-		t.afterDash = append(nix, t.afterDash...)
-		return true
-	}
-	for _, arg := range nix {
-		t.add("--nix-arg=" + arg)
-	}
-	return true
+	t.afterDash = append(nix, t.afterDash...)
+	return nix == nil || t.verb[0] != "exec" && t.verb[0] != "ssh" // for these, a command follows --
 }
 
 // hiveWords are attributes that most hives have.
@@ -145,8 +131,13 @@ func (t *translation) nixFile() string {
 		return ""
 	}
 	inFolder := filepath.Join(file, "system.nix")
-	if _, err := t.ReadFile(inFolder); err == nil {
+	if t.exists(inFolder) {
 		return inFolder
 	}
 	return cmp.Or(file, "default.nix")
+}
+
+func (t *translation) exists(file string) bool {
+	_, err := t.ReadFile(file)
+	return err == nil
 }

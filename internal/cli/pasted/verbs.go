@@ -113,7 +113,7 @@ func (t *translation) keepRebuildDefaults(verb string) {
 	hasNode := slices.ContainsFunc(t.words, func(word string) bool { return !nodemap.IsFlake(word) })
 	hasTheirForm := t.tool == peers.NixosRebuild && !hasNode && !t.hasAny("on", "groups", "all", "exclude", "retry-failed", "plan")
 	t.isRebuild = t.tool == peers.Nh || hasTheirForm && (t.isForeign || t.fixesRef) && !t.isDeployRS
-	_, node := t.NodeInRef(t.valueOf("flake"))
+	_, node, _ := strings.Cut(t.valueOf("flake"), "#")
 	// colmena's build, like ours, means all nodes.
 	buildsThisMachine := t.isRebuild && (t.tool == peers.Nh || t.hasAny("flake")) && !hasNode && node == "" && !t.hasAny("on")
 	switch {
@@ -128,9 +128,8 @@ func (t *translation) keepRebuildDefaults(verb string) {
 
 // keepStop ends a deploy of a whole flake at its first failure, as deploy-rs does.
 func (t *translation) keepStop() {
-	hasNode := slices.ContainsFunc(t.words, func(word string) bool { return strings.Contains(word, "#") })
 	isTheirs := t.isDeployRS || t.MapOf == peers.DeployRS
-	if isTheirs && !hasNode && !t.hasAny("on", "target-host", "max-failures") {
+	if isTheirs && !t.hasNodeInRef() && !t.hasAny("on", "target-host", "max-failures") {
 		t.add("--max-failures", "0")
 	}
 }
