@@ -46,7 +46,7 @@ let
         ../../nix/flake-module.nix
         {
           # As flake-parts has them: outputs are not looked into.
-          options.flake = mkOption { type = types.lazyAttrsOf types.raw; };
+          options.flake = mkOption { type = types.lazyAttrsOf types.raw; default = { }; };
           options.perSystem = mkOption { type = types.raw; };
           config.deploy-ssh = settings;
         }
@@ -321,7 +321,7 @@ let
       want = [ true true true false ];
     };
     "flake-parts: no settings make no output" = {
-      got = (parts { }).flake or { } ? nodes;
+      got = (parts { }).flake ? nodes;
       want = false;
     };
     "flake-parts: entries beside a hive" = {
