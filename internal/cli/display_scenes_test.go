@@ -146,7 +146,7 @@ func (p *player) hostSays(node, text string) {
 }
 
 func (p *player) copying(node string, seconds int) {
-	p.meter(node, report.Copy, fmt.Sprintf("%d.0 MB of 600.0 MB, 10.0 MB/s, %ds left, %d of 60 paths, sent as %d.0 MB", 10*seconds, 60-seconds, seconds, 4*seconds))
+	p.meter(node, report.Copy, fmt.Sprintf("%d.0 MB of 600.0 MB, 10.0 MB/s, %d of 60 paths, sent as %d.0 MB", 10*seconds, seconds, 4*seconds))
 }
 
 func (p *player) result(node string, v verdict.Verdict, reason string) {

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 const twoConfigurations = `nixosConfigurations = let of = name: { options = { }; config.system.build.toplevel = system name { }; }; in
@@ -120,4 +122,18 @@ func sshWithoutConnections(t *testing.T, file string) string {
 		t.Fatal(err)
 	}
 	return "PATH=" + dir + ":" + os.Getenv("PATH")
+}
+
+func TestOnlyCheckAndExplainSayThatNamesAreAddresses(t *testing.T) {
+	tooltest.Slow(t)
+	t.Parallel()
+	for _, settings := range []string{"", "nodes.rollout.canary = 1;"} {
+		f := newFleetOnPaper(t, `{ `+twoConfigurations+settings+` }`)
+		for _, line := range []string{"check", "explain web", "build web -v", "build web --json"} {
+			f.says(t, line, 0, `using names as addresses: .*nixosConfigurations`)
+		}
+		for _, line := range []string{"build web", "explain web --target-host far.invalid"} {
+			f.lacks(t, line, "as addresses")
+		}
+	}
 }

@@ -96,9 +96,6 @@ func progressText(c counts, rate float64, awaited string) string {
 		text += fmt.Sprintf("nothing has arrived for %v from %s", c.idle.Truncate(quiet), awaited)
 	case c.idle >= quiet:
 		text += fmt.Sprintf("nothing has arrived for %v", c.idle.Truncate(quiet))
-	case rate >= 1 && c.bytes < c.allBytes:
-		left := time.Duration(float64(c.allBytes-c.bytes)/rate+0.5) * time.Second
-		text += fmt.Sprintf("%s/s, %v left", bytesize.Text(int64(rate)), left)
 	default:
 		text += bytesize.Text(int64(rate)) + "/s"
 	}

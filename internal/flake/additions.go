@@ -158,13 +158,3 @@ func withModules(n, added nodemap.Node) nodemap.Node {
 	n.Modules = append(n.Modules, own...)
 	return n
 }
-
-// noteOutside names the selected configurations that another tool's map lacks.
-func (s *Session) noteOutside() {
-	for _, n := range s.Map.Nodes {
-		isDeliberate := n.Host != "" || n.SSH.Host != "" || s.request.ownMapLists && !n.Outside
-		if n.Selected && s.Map.Additions != "" && slices.Contains(s.defaulted, n.Name) && !isDeliberate && !s.request.NoSSH {
-			s.remark("%s is not in %s, so its name is its default address", n.Name, s.Map.ToolRef)
-		}
-	}
-}

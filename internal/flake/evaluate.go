@@ -137,7 +137,6 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 		s.Map.Ref = s.Map.Additions
 	}
 	s.Map.Recipients, s.Map.Deploy, s.Map.Rollout = doc.Recipients, doc.Defaults.Deploy, doc.Rollout
-	s.noteOutside()
 	s.useMachinesFile(doc.Theirs.Shared.MachinesFile)
 	s.compareWithClan(ctx)
 	err = doc.Theirs.Translate(&s.Map, r.Operator)

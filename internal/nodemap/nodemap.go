@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
@@ -270,18 +271,24 @@ func (m Map) Chosen() (nodes []Node, others []string) {
 
 // Notes are remarks for the operator about the order of the nodes.
 func (m Map) Notes() []string {
-	nodes, _ := m.Chosen()
-	switch {
-	case len(nodes) == 0:
-		return nil
-	case m.Combined:
+	if nodes, _ := m.Chosen(); m.Combined && len(nodes) > 0 {
 		return []string{m.combination(nodes[0].Name)}
-	case m.OnlyDefaults:
-		return []string{m.Ref + " lists no nodes; applying its settings to " + Configurations + ", with each name as its address"}
-	case m.Implied:
-		return []string{"the flake has no node map; using " + m.Ref + ", with each name as its address"}
 	}
 	return nil
+}
+
+// NamesAsAddresses says why a selected node's name is its default address; empty if a map lists all of them.
+func (m Map) NamesAsAddresses() string {
+	outside := slices.IndexFunc(m.Nodes, func(n Node) bool { return n.Selected && n.Outside && n.Theirs == nil })
+	switch {
+	case m.OnlyDefaults:
+		return m.Ref + " lists no nodes, so its settings apply to " + Configurations
+	case m.Implied:
+		return "the flake has no node map, so the nodes are " + m.Ref
+	case outside >= 0:
+		return m.Nodes[outside].Name + " is not in " + m.ToolRef
+	}
+	return ""
 }
 
 // combination says which host gets the combined system, and why that one.

@@ -19,6 +19,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // Loaded is what [Pipeline.load] has found out.
@@ -109,6 +110,13 @@ func (p *Pipeline) load(ctx context.Context) (err error) {
 	if !p.Select.ThisMachine {
 		p.notes = slices.Concat(p.notes, p.Map.Notes(), nodemap.WithheldNote(p.Map.Nodes))
 	}
+	switch why := p.Map.NamesAsAddresses(); {
+	case why == "", p.Select.ThisMachine, p.Select.TargetHost != nil:
+	case p.explains():
+		p.Say("%s", message.NameIsAddress+why)
+	default: // only for JSON and --verbose
+		p.notes = append(p.notes, message.NameIsAddress+why)
+	}
 	if err := p.checkTrust(); err != nil {
 		return err
 	}
@@ -191,7 +199,7 @@ func (p *Pipeline) readMap(ctx context.Context, systems []givenSystem) (m nodema
 		return m, err
 	}
 	if !p.outsideMap { // such a run has said what it ignores, and leaves secrets alone
-		p.Flake.SurveyOtherMaps(ctx, p.Verb == Check || p.Verb == Explain)
+		p.Flake.SurveyOtherMaps(ctx, p.explains())
 	}
 	m, p.buildOptions = p.Flake.Map, slices.Concat(p.Flake.Config, p.nixOptions)
 	m.Nodes = slices.Clone(m.Nodes)

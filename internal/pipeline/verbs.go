@@ -116,5 +116,8 @@ func (r Request) credentials() needs {
 	return needs
 }
 
+// explains reports whether the run describes the map, and so also says where its nodes and settings come from.
+func (r Request) explains() bool { return r.Verb == Check || r.Verb == Explain }
+
 // settingsOnly reports whether the run evaluates no system.
 func (r Request) settingsOnly() bool { return !r.Verb.Has(evaluates) || r.Source.NoSystems }

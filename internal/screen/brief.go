@@ -49,7 +49,7 @@ func (b Brief) String() string {
 	if b.Undo != "" {
 		text.WriteString("undo: " + report.Printable(b.Undo) + "\n")
 		if downgrades := report.DowngradesOf(b.Results); len(downgrades) > 0 {
-			text.WriteString(ansi.Truncate(report.Printable("that would downgrade "+upgrade.List(downgrades)), briefWidth, "…") + "\n")
+			text.WriteString(ansi.Truncate(report.Printable("that would "+upgrade.Downgrading("", downgrades)), briefWidth, "…") + "\n")
 		}
 	}
 	return text.String()

@@ -35,7 +35,7 @@ func (s Layout) changeLines(r report.Result) (lines []string) {
 		words string
 		names []string
 	}{
-		{"restarted", with(c.Restarted, units.Restart)}, {"reloaded", with(c.Reloaded, units.Reload)},
+		{"restarted", with(c.Restarted, units.Restart)}, {"reloaded", NotableReloads(with(c.Reloaded, units.Reload), s.verbose)},
 		{"started", with(c.Started, units.Start)}, {"stopped", with(c.Stopped, units.Stop)},
 		{"changed, but not restarted", UserUnits(c.UserUnits, units.Keep)}, // a note names the system's own
 		{"updated secrets", c.Secrets}, {"removed secrets", c.RemovedSecrets}, {"ran steps", ran},
@@ -77,6 +77,13 @@ func UserUnits(all []units.UserUnit, action units.Action) (names []string) {
 		}
 	}
 	return names
+}
+
+// NotableReloads leaves out D-Bus unless the screen is verbose. Most edits reload it, and nobody notices that.
+func NotableReloads(names []string, verbose bool) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return !verbose && (strings.HasPrefix(name, "dbus.service") || strings.HasPrefix(name, "dbus-broker.service"))
+	})
 }
 
 // sharedChanges shows each change once, after the nodes that have it.
@@ -153,7 +160,7 @@ func (s Layout) undoOffer(u *report.UndoOffer) string {
 	}
 	text = Flow("", text, "", s.Width) + "  " + report.Printable(u.Line) + "\n"
 	if len(u.Downgrades) > 0 {
-		text += Flow("", report.Printable("That would downgrade "+upgrade.List(u.Downgrades)+"; data is not rolled back."), "", s.Width)
+		text += Flow("", report.Printable("That would "+upgrade.Downgrading("", u.Downgrades)+"; data is not rolled back."), "", s.Width)
 	}
 	return text
 }

@@ -18,6 +18,7 @@ var routineNotes = []string{
 	message.SecondAttempt,
 	message.SentInFull,
 	message.OneCommandFailed,
+	message.NameIsAddress,
 }
 
 // notable returns the notes that a person should read when all is well.

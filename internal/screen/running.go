@@ -95,6 +95,8 @@ func (t *Text) progress(p report.Progress) error {
 		return t.buildFailure(p)
 	case isPlanMeter(p): // only for the live view
 		return nil
+	case !t.Verbose && p.FromHost && strings.HasPrefix(p.Text, "Not checking switch inhibitors (action = "):
+		return nil // they only apply to an activation
 	case p.Warning:
 		return t.say(p.Node, "%s", p.Text)
 	case p.Begins:

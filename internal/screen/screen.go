@@ -42,13 +42,13 @@ type Layout struct {
 	brevity brevity
 	// names is the width of the column of nodes.
 	names int
-	// longForm, home, goal and rollback are those of [Text].
+	// These are those of [Text].
 	longForm, home, goal string
-	rollback             bool
+	rollback, verbose    bool
 }
 
 func (t *Text) layout() Layout {
-	return Layout{Width: t.Width, Colours: t.OutColours, longForm: t.LongForm, home: t.Home, goal: t.goal, rollback: t.rollback}
+	return Layout{Width: t.Width, Colours: t.OutColours, longForm: t.LongForm, home: t.Home, goal: t.goal, rollback: t.rollback, verbose: t.Verbose}
 }
 
 // resultsText is the summary of a deploy. A terminal gets the fullest short form that fits a small
@@ -105,6 +105,9 @@ func (s Layout) summary(results []report.Result, done string, sum report.Summary
 	parts = append(parts, s.undoOffer(sum.Undo))
 	sum.FailedBy = report.GroupByVerdict(results)
 	end, between := endingWith(len(results), len(good), done, sum, list), "\n"
+	if s.goal == report.GoalDryActivate && len(bad) == 0 {
+		end += "; nothing has changed"
+	}
 	if s.brevity >= terse {
 		end, between = end+"\nfull details: "+s.longForm, ""
 	}

@@ -95,7 +95,7 @@ func (t *Text) Handle(r report.Record) error {
 	case r.Reach != nil:
 		return t.reach(*r.Reach)
 	case r.Plan != nil:
-		for _, note := range r.Plan.Notes {
+		for _, note := range t.notable(r.Plan.Notes) {
 			if err := t.say("", "%s", note); err != nil {
 				return err
 			}

@@ -4,6 +4,7 @@ package upgrade
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -59,6 +60,26 @@ func List(all []Upgrade) string {
 		texts = append(texts, u.String())
 	}
 	return strings.Join(texts, ", ")
+}
+
+// Downgrading is the verb "downgrade", with an ending such as "s", and the changes to which it applies. Those that only a hash
+// tells apart have no lower version, so they get other words. Hosts remember changes as strings.
+func Downgrading[Change Upgrade | string](ending string, all []Change) string {
+	var lower, builds, parts []string
+	for _, change := range all {
+		if text := fmt.Sprint(change); strings.Contains(text, "#") {
+			builds = append(builds, text)
+		} else {
+			lower = append(lower, text)
+		}
+	}
+	if len(lower) > 0 {
+		parts = append(parts, "downgrade"+ending+" "+strings.Join(lower, ", "))
+	}
+	if len(builds) > 0 {
+		parts = append(parts, "restore"+ending+" an earlier build of "+strings.Join(builds, ", "))
+	}
+	return strings.Join(parts, " and ")
 }
 
 // Candidate is a service whose program changes. It is an upgrade if the service is sure to keep data, or if one of its folders has files.

@@ -2,7 +2,6 @@ package job
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -37,7 +36,7 @@ func Downgraded(a verdict.Assessment) []string {
 	if len(a.Downgraded) == 0 {
 		return nil
 	}
-	return []string{"returning to this system has downgraded " + strings.Join(a.Downgraded, ", ") + DataStays}
+	return []string{"returning to this system has " + upgrade.Downgrading("d", a.Downgraded) + DataStays}
 }
 
 // Moves lists them all.
@@ -66,17 +65,17 @@ func (d Downgrades) Lines() (all message.Notes) {
 	if d.Failure != "" {
 		all = append(all, message.Of(message.Quoting("could not check for downgrades of services with data", d.Failure)))
 	}
-	add := func(what string, downgrades []upgrade.Upgrade, end string) {
+	add := func(what, verbEnding string, downgrades []upgrade.Upgrade, end string) {
 		if len(downgrades) > 0 {
-			all = append(all, message.Of(message.Message{Kind: message.Downgrade, Text: what + " " + upgrade.List(downgrades) + end}))
+			all = append(all, message.Of(message.Message{Kind: message.Downgrade, Text: what + " " + upgrade.Downgrading(verbEnding, downgrades) + end}))
 		}
 	}
-	add("this downgrades", d.Made, DataStays)
+	add("this", "s", d.Made, DataStays)
 	if slices.Equal(d.ByReboot, d.ByRollback) {
-		add("a reboot or a rollback would downgrade", d.ByReboot, DataStays)
+		add("a reboot or a rollback would", "", d.ByReboot, DataStays)
 	} else {
-		add("a reboot would downgrade", d.ByReboot, "")
-		add("a rollback would downgrade", d.ByRollback, DataStays)
+		add("a reboot would", "", d.ByReboot, "")
+		add("a rollback would", "", d.ByRollback, DataStays)
 	}
 	return all
 }

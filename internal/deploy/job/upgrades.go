@@ -223,7 +223,7 @@ func (p *Plan) DescribeUpgrades(out *report.Planned) {
 	}
 	alert := func(who string) {
 		if len(undone) > 0 && p.MakesRun() {
-			out.Alerts = append(out.Alerts, fmt.Sprintf("%s has autoRollback = true, so a failure would downgrade %s; %q prevents that", who, upgrade.List(undone), nodemap.UnlessUpgraded))
+			out.Alerts = append(out.Alerts, fmt.Sprintf("%s has autoRollback = true, so a failure would %s; %q prevents that", who, upgrade.Downgrading("", undone), nodemap.UnlessUpgraded))
 		}
 	}
 	if p.GoesBack() && !p.Settings.KeepsUpgrades() {

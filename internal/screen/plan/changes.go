@@ -268,7 +268,7 @@ func (p *page) units(n report.Planned, verbose bool) {
 			return slices.Contains(e.restart, unit) || slices.Contains(u.StayDown, unit)
 		}))
 		p.list(fact, "restart", "after the switch, for the socket's new addresses", e.moved)
-		p.list(fact, "reload", "", e.reload)
+		p.list(fact, "reload", "", screen.NotableReloads(e.reload, verbose))
 		p.list(fact, "start", "", e.start)
 		p.list(fact, "stop", "", e.stop)
 		p.list(fact, "stop", "because of a unit that it requires", u.StayDown)
@@ -283,6 +283,6 @@ func (p *page) units(n report.Planned, verbose bool) {
 		p.line("units", "can't be predicted: %s", text)
 	}
 	if len(lines) == 0 && len(u.Unknown) == 0 && len(unitsOfSecrets(n)) == 0 {
-		p.line("units", "none would stop, start, restart or reload")
+		p.line("units", "none would stop, start or restart")
 	}
 }

@@ -41,7 +41,7 @@ func TestOneHostStartsWithItsChange(t *testing.T) {
     @@ line 1
     -workers = 4
     +workers = 8
-  units       none would stop, start, restart or reload
+  units       none would stop, start or restart
 
 Plan: 1 host to update.
 `

@@ -138,7 +138,7 @@ func unitSums(n report.Planned) string {
 		}
 	}
 	text := sums(
-		sum{len(e.restart) + len(e.onDemand) + len(e.moved) + len(u.Dependents) - len(u.StayDown), "to restart"}, sum{len(e.reload), "to reload"},
+		sum{len(e.restart) + len(e.onDemand) + len(e.moved) + len(u.Dependents) - len(u.StayDown), "to restart"}, sum{len(screen.NotableReloads(e.reload, false)), "to reload"},
 		sum{len(e.start), "to start"}, sum{len(e.stop) + len(u.StayDown), "to stop"},
 	)
 	switch {

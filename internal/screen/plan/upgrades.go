@@ -18,7 +18,7 @@ func upgradeAlerts(n report.Planned) (all []string) {
 	for _, u := range n.Upgrades {
 		switch {
 		case u.Downgrade:
-			all = append(all, "would downgrade "+u.String()+", and the older program may not read its data")
+			all = append(all, "would "+upgrade.Downgrading("", []upgrade.Upgrade{u})+", and the older program may not read its data")
 		case u.Major && slices.Contains(n.RunsAlready, u):
 			all = append(all, u.String()+" is another major version, which an earlier deploy has already started")
 		case u.Major:
@@ -32,7 +32,7 @@ func upgradeAlerts(n report.Planned) (all []string) {
 func (p *page) noRollback(n report.Planned) {
 	switch {
 	case n.OnlyDowngrades:
-		p.line("rollback", "only if a downgraded service fails")
+		p.line("rollback", "only if a service fails with its earlier program")
 	case n.KeepsUpgrade && len(n.RunsAlready) > 0:
 		p.line("rollback", "none if a unit fails, because an earlier deploy may have migrated data")
 	case n.KeepsUpgrade && slices.ContainsFunc(n.Upgrades, func(u upgrade.Upgrade) bool { return u.Downgrade }):

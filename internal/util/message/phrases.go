@@ -9,6 +9,7 @@ const (
 	SecondAttempt       = "connected on the second attempt"
 	SentInFull          = "paths were sent in full instead of as patches"
 	OneCommandFailed    = "sending everything in one command failed"
+	NameIsAddress       = "using names as addresses: "
 	TestLogin           = "trying a test login"
 	HostStopsCommand    = "; the host stops the command"
 )

@@ -98,7 +98,7 @@ const fixTheBoot = "Fix the new system, then run again. If it only boots slowly,
 
 var byCause = map[cause.Kind]row{
 	cause.UnknownName: {"the name SUBJECT does not resolve",
-		"Check the spelling of the node's host, and your DNS or VPN.",
+		"Check the spelling of the node's host, which defaults to its name, and your DNS or VPN.",
 		[]command{explain, again}},
 	cause.PortClosed: {"SUBJECT refuses the connection",
 		"Check that sshd runs on the host and that the port is right.",
