@@ -1,7 +1,7 @@
 # The hosts to deploy. Each one gets the NixOS configuration of the same name.
 # deploy-ssh's docs/reference/node-map.md lists all fields.
 {
-  # Ask before changing a host; --yes skips the question.
+  # Ask before a deploy or a rollback; --yes skips the question.
   rollout.ask = true;
 
   # With several hosts, deploy one first, and then eight at a time. They go by name,

@@ -24,7 +24,7 @@
         ];
       };
 
-      # Ask before changing a host; --yes skips the question.
+      # Ask before a deploy or a rollback; --yes skips the question.
       deploy-ssh.rollout.ask = true;
 
       # With several hosts, deploy one first, and then eight at a time.

@@ -94,7 +94,7 @@ func TestPicturesOfAHealthyFleet(t *testing.T) {
 	r, _ := rigworld.Start(t, rig.Config{Targets: targets}, healthyFleetFlake)
 	deployer := rigworld.Script(t, r.Deployer, rigworld.Flake)
 	deployer(0, "deploy-ssh exec -- true")
-	checkPicture(t, deployer, "fleet", "deploy-ssh apply -p 10", 0)
+	checkPicture(t, deployer, "fleet", "deploy-ssh apply --all -p 10", 0)
 }
 
 // checkPicture runs a command in a terminal, and compares the final screen with the picture of that name.

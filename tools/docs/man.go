@@ -213,6 +213,8 @@ func overview(root *cobra.Command) string {
 	m.macro("PP")
 	m.line("With a flake and no verb, deploy-ssh runs `apply`, whose page lists the flags. With neither, it lists the nodes.")
 	m.line("Arguments after `--` are for Nix. Results go to standard output, everything else to standard error.")
+	m.section("EXAMPLES")
+	m.verbatim(examples(root, "$ "))
 	m.section("VERBS")
 	for _, cmd := range verbs(root) {
 		m.item(bold(page(cmd))+"(1)", sentence(cmd.Short))
@@ -241,8 +243,6 @@ func overview(root *cobra.Command) string {
 	m.item(italic("~/.local/state/deploy-ssh/known_hosts"), "The same for nodes that name no key; in $XDG_STATE_HOME if that is set.")
 	m.item(italic("$TMPDIR/deploy-ssh-UID/known_hosts"), "The same if neither place is writable.")
 	m.item(italic("/run/deploy-ssh"), "On a host: the scripts, logs and results of its switches, until the next boot.")
-	m.section("EXAMPLES")
-	m.verbatim(examples(root, "$ "))
 	var pages []string
 	for _, cmd := range verbs(root) {
 		pages = append(pages, page(cmd))
