@@ -80,11 +80,11 @@ func (r Readings) findDowngrades(s *report.Status, call advice.Call) {
 	found := r.Downgrades
 	s.Notes = append(s.Notes, job.Downgraded(r.Plan.Assessment)...)
 	if len(found.Made) > 0 {
-		s.Notes = append(s.Notes, "the rollback of the last deploy has downgraded "+upgrade.List(found.Made)+job.DataStays)
+		s.Notes = append(s.Notes, "the rollback of the last deploy has "+upgrade.Downgrading("d", found.Made)+job.DataStays)
 	}
 	s.Notes = append(s.Notes, job.Downgrades{ByRollback: found.ByRollback, Failure: found.Failure}.Lines().Whole()...)
 	if byReboot := r.downgradesByReboot(); len(byReboot) > 0 {
-		s.Find(report.Fine, "a reboot would downgrade "+upgrade.List(byReboot))
+		s.Find(report.Fine, "a reboot would "+upgrade.Downgrading("", byReboot))
 	}
 	if r.EntryIsSafe {
 		a := advice.Advice{Next: s.Next, Commands: s.Commands}.WithBootEntry(r.reach(call), r.Plan.Settings.RebootWhen())

@@ -255,7 +255,7 @@ func TestJudge(t *testing.T) {
 			report.Broken, []string{"(app 3 → 2)", "backup", "!deploy-ssh rollback", "!" + deploy, "!revert"}},
 		{"an older setting fails", all(failedRollback, remembers(host.Failure{System: oldSystem, Verdict: "degraded", Units: []string{app}})), report.Broken, []string{"rollback web --to 1"}},
 		{"an older version fails after an automatic rollback", all(runsOld, tried, unproven, fails(app), remembers(host.Failure{System: newSystem, Verdict: string(verdict.WentBack), Downgrades: map[string][]string{oldSystem: {"app 3 → 2"}}})),
-			report.Broken, []string{"after a downgrade (app 3 → 2)", "!deploy-ssh rollback"}},
+			report.Broken, []string{"since the host downgraded app 3 → 2.", "!deploy-ssh rollback"}},
 		{"an older version works", all(runsOld, tried, remembers(host.Failure{System: newSystem, Verdict: string(verdict.WentBack), Downgrades: map[string][]string{oldSystem: {"app 3 → 2"}}})),
 			report.Outdated, []string{"has downgraded app 3 → 2", "next: " + advice.FixTheFlake, "!backup", "!" + advice.BootsRejected}},
 		{"the failed system is staged again", all(staged, tried, remembers(host.Failure{System: newSystem, Verdict: string(verdict.WentBack)})),

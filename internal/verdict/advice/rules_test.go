@@ -181,7 +181,7 @@ func TestRemedies(t *testing.T) {
 		{together(keepsRunning, checkFails), "", "look"},
 		{together(lacksSecrets), "", "upload secrets"},
 		{together(lacksSecrets, newFailure, older), "", "look, upload secrets, start, go back"},
-		{together(newFailure, failedDowngrade, differs), "Units have failed after a downgrade (app 3.0 → 2.0)", "look, compare"},
+		{together(newFailure, failedDowngrade, differs), "Units have failed since the host downgraded app 3.0 → 2.0.", "look, compare"},
 		{together(failedDowngrade, unfinished, hasFlake), "", "deploy"},
 		{together(entryFailed, finishes, hasFlake), "", "go back"},
 		{together(entryFailed, older, hasFlake), "", "deploy"},

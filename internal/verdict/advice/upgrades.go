@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
@@ -38,6 +39,6 @@ func (a Advice) WithBootEntry(c Case, reboots nodemap.Reboot) Advice {
 
 // afterFailedDowngrade is the next step once an older version has failed on data that a newer one had opened.
 func afterFailedDowngrade(downgrades []string) string {
-	return "Units have failed after a downgrade (" + strings.Join(downgrades, ", ") + "). The newer version has opened their data, " +
+	return "Units have failed since the host " + upgrade.Downgrading("d", downgrades) + ". The newer version has opened their data, " +
 		"so an older system is unlikely to help. Deploy a fix for the newer version, or restore a backup."
 }
