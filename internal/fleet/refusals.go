@@ -64,7 +64,7 @@ func (f *Fleet) watchRefusals(trials *conc.WaitGroup, nodes, approached []*task,
 
 // allRefuse shows the failures among so many answers as they come. If all are refusals, those become the nodes' results.
 func (f *Fleet) allRefuse(count int, answers <-chan *task, ended signal) bool {
-	refused := map[string]*verdict.Decision{}
+	refused := make(map[string]*verdict.Decision)
 	for range count {
 		var t *task
 		select {
