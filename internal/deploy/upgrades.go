@@ -22,6 +22,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
 // This file compares the services of the new system with those of the host, before the activation.
@@ -75,10 +76,10 @@ func (w *Worker) findUnstarted(ctx context.Context) {
 		return
 	}
 	var answer strings.Builder
-	script := remote.Script{Doing: "asking which upgraded services have run", Text: probe.Unstarted(id, services), Output: &answer, Timeout: historyLimit}
+	program := probe.Scripts.Program("unstarted.sh", shell.Vars{"id": id, "names": strings.Join(services, " ")})
+	script := remote.Script{Doing: "asking which upgraded services have run", Text: program.String(), Output: &answer, Timeout: historyLimit}
 	if w.Session.Run(ctx, script) == nil {
-		lines := strings.Split(answer.String(), "\n")
-		w.Record.Add(record.Unstarted(slices.DeleteFunc(services, func(service string) bool { return !slices.Contains(lines, service) })))
+		w.Record.Add(record.Unstarted(strings.Fields(answer.String())))
 	}
 }
 

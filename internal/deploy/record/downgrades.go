@@ -94,11 +94,8 @@ func (r Outcome) tellAboutData(result *report.Result, c advice.Case) {
 		result.Upgrades = p.Comparison.Brought
 		found.Made = slices.DeleteFunc(slices.Clone(result.Upgrades), func(u upgrade.Upgrade) bool { return !u.Downgrade })
 	}
-	if unstarted, _ := last[Unstarted](r.Record); len(unstarted) > 0 {
-		started := p.Comparison.UpgradesWithout(unstarted)
-		found.Made = slices.DeleteFunc(slices.Clone(found.Made), func(made upgrade.Upgrade) bool {
-			return slices.Contains(unstarted, made.Service) && !slices.ContainsFunc(started, func(u upgrade.Upgrade) bool { return u.Program == made.Program })
-		})
+	if unstarted, _ := last[Unstarted](r.Record); len(unstarted) > 0 && len(p.Comparison.UpgradesWithout(unstarted)) == 0 {
+		found.Made = nil
 	}
 	if p.Rollback != nil && r.mayHaveStartedSystem() {
 		found.Made, _ = p.RollbackChanges()

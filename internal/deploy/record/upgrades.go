@@ -2,7 +2,6 @@ package record
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
@@ -19,17 +18,14 @@ type Unstarted []string
 
 func (Unstarted) assess(*Record) finding { return finding{} }
 
-// UpgradedServices returns those to ask the host about if a rollback is due, and the id of the activation. The services of a
-// container are left out, because the host's systemd doesn't know them.
+// UpgradedServices returns those to ask the host about if a rollback is due, and the id of the activation.
 func (r Outcome) UpgradedServices() (id string, services []string) {
 	e, activated := last[Activated](r.Record)
 	if !activated || r.Last().BootID != e.From.BootID || r.wayBack(false).Stays() {
 		return "", nil
 	}
 	for _, change := range r.plan.Comparison.Each {
-		if !strings.Contains(change.Service, "/") {
-			services = append(services, change.Service)
-		}
+		services = append(services, change.Service)
 	}
 	return e.ID, services
 }

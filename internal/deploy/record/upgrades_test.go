@@ -84,12 +84,11 @@ func TestProgramsThatHaveNotRun(t *testing.T) {
 	rolledBack := all(rollBack(appWorks), over, then(record.Downgrades{Made: []upgrade.Upgrade{downgrade}}))
 	unlessUpgraded := func(w *world) { w.node.Deploy.UnlessUpgraded = new(true) }
 	situations{
-		"none has run":           {upgrades("job", "web"), activate(appFails), asks("job web"), unstarted("job", "web"), rollsBack(oldSystem), rolledBack, omits("downgrades")},
-		"one has run":            {upgrades("job", "web"), activate(appFails), unstarted("job"), rollsBack("nothing"), rolledBack, says("this downgrades")},
-		"all have run":           {upgrades("job"), activate(appFails), unstarted(), rollsBack("nothing")},
-		"no answer":              {upgrades("job"), activate(appFails), rollsBack("nothing")},
-		"a healthy deploy":       {upgrades("job"), activate(), asks("")},
-		"a container's services": {upgrades("job", "container@db/job"), activate(appFails), asks("job"), unstarted("job"), rollsBack("nothing")},
+		"none has run":     {upgrades("job", "web"), activate(appFails), asks("job web"), unstarted("job", "web"), rollsBack(oldSystem), rolledBack, omits("downgrades")},
+		"one has run":      {upgrades("job", "web"), activate(appFails), unstarted("job"), rollsBack("nothing"), rolledBack, says("this downgrades")},
+		"all have run":     {upgrades("job"), activate(appFails), unstarted(), rollsBack("nothing")},
+		"no answer":        {upgrades("job"), activate(appFails), rollsBack("nothing")},
+		"a healthy deploy": {upgrades("job"), activate(), asks("")},
 	}.run(t, autoRollback, unlessUpgraded)
 }
 

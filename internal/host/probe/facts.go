@@ -5,7 +5,6 @@ package probe
 import (
 	"embed"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
@@ -101,11 +100,6 @@ func ObserveSteady(toplevel string, settle, since time.Duration) string {
 // Watch is a script that reads what a host runs and which units have failed, some time after its deploy.
 // Services in a crash loop count as failed.
 func Watch() string { return script("watch.sh", nil, identify) }
-
-// Unstarted is a script that prints those of some services that have run no command since the activation of a deploy began.
-func Unstarted(id string, services []string) string {
-	return script("unstarted.sh", shell.Vars{"dir": "/run/deploy-ssh/" + id, "names": strings.Join(services, " ")})
-}
 
 // LoaderOf is a script that prints "loader KIND BUILD" for a system; see [host.ParseBootLoader]. The lines of its boot layout follow.
 func LoaderOf(toplevel string) string {

@@ -5,9 +5,10 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
-// The activation began at second 900.
+// The activation began at second 900. A name with a slash stands for a service in a container.
 func TestServicesThatHaveNotRun(t *testing.T) {
 	const (
 		note    = "/run/deploy-ssh/d1/test.before"
@@ -36,7 +37,7 @@ func TestServicesThatHaveNotRun(t *testing.T) {
 			h.Put(tree{note: "900000\n", log: ""})
 			h.Put(tt.files)
 			h.SetUnits(units{"a.service": tt.service, "a.timer": tt.timer})
-			if got := strings.TrimSpace(h.Run(Unstarted("d1", []string{"a", "missing"})).Stdout); got != tt.want {
+			if got := strings.TrimSpace(h.Run(script("unstarted.sh", shell.Vars{"id": "d1", "names": "a missing ./a"})).Stdout); got != tt.want {
 				t.Errorf("expected %q, got %q", tt.want, got)
 			}
 		})
