@@ -72,10 +72,12 @@ func withTranslation(ctx context.Context, p Process, cmd *cobra.Command, err err
 			all = append(all, foreignWord{fmt.Errorf("unknown flag: --%s, as in %s", row.Theirs, row.Names()), row})
 		}
 		return usageError{errors.Join(all...)}
+	case isForeignWord && foreign.row.Kind == peers.Verb && len(offer.Notes) > 0: // whoever followed the general remedy would miss them
+		return withNotes(foreign.cause, offer)
 	case isForeignWord && foreign.row.IsCommand():
 		foreign.row.Ours += " …"
 		return usageError{withNotes(foreign, offer)}
-	case !ok && (isUnknown || isForeignWord):
+	case !ok && isUnknown:
 		return withNotes(err, offer)
 	}
 	return err

@@ -215,6 +215,9 @@ func (t *translation) takeOurs(f *pflag.Flag, value string) {
 	case name == "ssh-config" && t.tool == peers.NixosRebuild && (strings.Contains(value, "#") || value == "." || t.exists(value+"/flake.nix")): // its -F
 		t.fixesRef = true
 		t.add("--flake", value)
+	case name == "build-host" && strings.HasPrefix(value, "ssh://"): // as in nh
+		t.isForeign = true
+		t.add("--build-host", strings.TrimPrefix(value, "ssh://"))
 	case name == "flake" && value == "": // as in nixos-rebuild
 		t.isForeign = true
 		t.add("--flake", nodemap.DefaultFlake)

@@ -1,6 +1,7 @@
 package pasted
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -51,13 +52,17 @@ type login struct {
 // chooseLogin puts the variables in front of the command. If it can't keep the login, it returns the reason.
 func (t *translation) chooseLogin() (why string) {
 	target, builder := t.valueOf("target-host"), t.valueOf("build-host")
-	switch {
-	case t.tool == peers.Nh && t.Getenv("NH_SSHOPTS") != "" && target+builder != "":
-		return "NH_SSHOPTS has no effect here; put its flags in " + sshOpts
-	case t.isRebuild && t.Getenv(sshOpts) != "" && builder != "" && settings.HostOf(builder) != settings.HostOf(target):
+	getenv := t.Getenv
+	if opts := t.Getenv("NH_SSHOPTS"); t.tool == peers.Nh && opts != "" && target+builder != "" {
+		if !onlyLogsIn(opts) {
+			return "NH_SSHOPTS has no effect here; put its flags in " + sshOpts + " instead, and run this again"
+		}
+		getenv = func(name string) string { return cmp.Or(map[string]string{sshOpts: opts}[name], t.Getenv(name)) }
+	}
+	if t.isRebuild && getenv(sshOpts) != "" && builder != "" && settings.HostOf(builder) != settings.HostOf(target) {
 		return sshOpts + " doesn't apply to another build host; put its settings in your ssh configuration"
 	}
-	assignments, keep := Variables(t.Getenv, target != "")
+	assignments, keep := Variables(getenv, target != "")
 	t.before = append(t.before, assignments...)
 	if keep != nil {
 		t.notes = append(t.notes, "keep "+strings.Join(keep, ", ")+" set for this command")
@@ -70,7 +75,7 @@ func (t *translation) chooseLogin() (why string) {
 
 // useUserOfSSH lets the ssh configuration choose the user for a host that has none, as nixos-rebuild and nh do.
 func (t *translation) useUserOfSSH(target, builder string) (why string) {
-	elevatesByItself := t.tool == peers.Nh && target != "" && !strings.HasPrefix(target, nodemap.Root+"@")
+	elevatesByItself := t.tool == peers.Nh && target != "" && !strings.HasPrefix(strings.TrimPrefix(target, "ssh://"), nodemap.Root+"@")
 	if elevatesByItself && !t.hasAny("sudo", "elevate") {
 		t.add("--sudo")
 	}

@@ -107,7 +107,7 @@ func Translate(line Line, ours Grammar) Offer {
 		commands = append(commands, last.Command)
 	}
 	last.Command = strings.Join(commands, " && ")
-	last.Notes = append(last.Notes, "the targets keep their order and a failure stops the rest, but it doesn't roll back the earlier ones")
+	last.Notes = append(last.Notes, "the targets keep their order, and a failure stops the rest. Unlike in deploy-rs, each is built only after the one before is deployed, and earlier ones aren't rolled back")
 	return last
 }
 

@@ -85,6 +85,8 @@ func TestOffers(t *testing.T) {
 		{"os switch . -H web --target-host h", asInConfig + "% switch . --target-host h --on web --sudo"},
 		{"os switch . -H web --target-host root@h", "% switch . --target-host root@h --on web"},
 		{"os switch . -H web --target-host ann@h -s work -d never", "% switch . --target-host ann@h --specialisation work --on web --sudo"},
+		{"os boot .#a --target-host ssh://root@h --build-host ssh://ann@h", "% boot .#a --target-host ssh://root@h --build-host ann@h"},
+		{"os boot .#a --target-host root@h --build-host ssh://ann@h:2222", ""},
 		{"switch web --target-host h --keep-going", "% switch web --target-host h -- --keep-going"},
 
 		// deploy-rs
@@ -160,7 +162,9 @@ func TestVariablesOfOffers(t *testing.T) {
 		{"NIX_SSHOPTS", "-p 2222", "test web", "deploy-ssh apply --goal test web", ""},
 		{"NIX_SSHOPTS", "-p 2222", rebuild + " --build-host bob@h", "NIX_SSHOPTS=-p 2222 " + ours + " --build-host bob@h", ""},
 		{"NIX_SSHOPTS", "-p 2222", rebuild + " --build-host bob@big", "", "another build host"},
-		{"NH_SSHOPTS", "-p 2222", "os switch .#a --target-host h", "", "NH_SSHOPTS"},
+		{"NH_SSHOPTS", "-p 2222", "os boot .#a --target-host root@h", "NIX_SSHOPTS=-p 2222 deploy-ssh boot .#a --target-host root@h", ""},
+		{"NH_SSHOPTS", "-J jump", "os boot .#a --target-host root@h", "", "NH_SSHOPTS"},
+		{"NH_SSHOPTS", "-p 2222", rebuild, ours, ""},
 		{"NH_FLAKE", "/src", "os switch", "deploy-ssh switch /src --local", ""},
 		{"DEPLOY_SSH_USER", "bob", "test --flake .#a --target-host h", "deploy-ssh apply --goal test --flake .#a --target-host h", "keep DEPLOY_SSH_USER set"},
 		{"DEPLOY_SSH_OVERLAY", "{}", ".#a --ssh-user ann", "", "already set"},

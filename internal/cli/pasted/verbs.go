@@ -131,5 +131,6 @@ func (t *translation) keepStop() {
 	isTheirs := t.isDeployRS || t.MapOf == peers.DeployRS
 	if isTheirs && !t.hasNodeInRef() && !t.hasAny("on", "target-host", "max-failures") {
 		t.add("--max-failures", "0")
+		t.notes = append(t.notes, "a failure stops the run, but unlike in deploy-rs, the hosts before it aren't rolled back")
 	}
 }

@@ -194,6 +194,7 @@ var table = []Row{
 	{Kind: Verb, Tools: []Tool{Colmena, Morph}, Theirs: "upload-keys", Ours: "deploy-ssh secrets"},
 
 	{Kind: Variable, Tools: []Tool{NixosRebuild, Colmena, DeployRS, Morph}, Theirs: "NIX_SSHOPTS", Ours: "ssh.options", Note: "or name an ssh_config file in DEPLOY_SSH_CONFIG"},
+	{Kind: Variable, Tools: nh, Theirs: "NH_SSHOPTS", Ours: "NIX_SSHOPTS"},
 	{Kind: Variable, Tools: rebuild, Theirs: "NIX_SUDOOPTS", Ours: `elevate = "sudo"`},
 	{Kind: Variable, Tools: []Tool{Colmena, Morph}, Theirs: "SSH_CONFIG_FILE", Ours: "DEPLOY_SSH_CONFIG"},
 	{Kind: Variable, Tools: morph, Theirs: "SSH_IDENTITY_FILE", Ours: "DEPLOY_SSH_KEY"},
