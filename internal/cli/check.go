@@ -75,7 +75,7 @@ func undeployable(nodes []nodemap.Node, noSteps bool) error {
 		if why == "" && !n.Toplevel.IsZero() {
 			why = closure.PlainlyNoSystem(n.Toplevel)
 		}
-		if why != "" && (!n.Manual || n.Theirs == nil || len(nodes) == 1) {
+		if why != "" && (!n.Manual || n.Theirs == nil || n.Named && len(nodes) == 1) {
 			problems = append(problems, fmt.Errorf("node %s: %s", n.Name, why))
 		}
 	}

@@ -44,7 +44,12 @@ func TestEntryExtendsAnotherToolsNode(t *testing.T) {
 					t.Errorf("%q: took %q with exit code %d, want only web\n%s", selection, got, code, errs)
 				}
 			}
-			f.says(t, "build "+ref, 0, `\.#nodes leaves out db of \.#`+output+`; to include a node, add nodes.db = \{ \};`)
+			for _, selection := range []string{"", "@new"} {
+				f.says(t, "build "+ref+" "+selection, 0, `\.#nodes leaves out db of \.#`+output+`; to include a node, add nodes.db = \{ \};`)
+			}
+			f.says(t, "build "+ref+" d*", 2, "only the nodes that the output `nodes` lists")
+			f.says(t, "explain "+ref+" --target-host db.invalid", 2, `--on db`)
+			f.says(t, "explain "+ref+" --target-host new.invalid", 0, `new.invalid port 22`)
 			f.lacks(t, "build "+ref+" web", "leaves out", "ignor")
 			f.says(t, ".#nodes --goal build", 0, `1 node built`)
 		})
@@ -111,6 +116,13 @@ func TestWhatStandsAloneBesideAHive(t *testing.T) {
 	}
 }
 
+func TestEntriesWithNothingButNames(t *testing.T) {
+	tooltest.Slow(t)
+	t.Parallel()
+	fleetWithOtherMap(t, "colmenaHive", `nodes.web = { };`).says(t, "list", 0, `ann@web.invalid`, `leaves out db`)
+	fleetWithOtherMap(t, "colmenaHive", `nodes = { web = { }; spare = { }; };`).says(t, "list", 0, `not a node map`, `ann@db.invalid`)
+}
+
 func TestSettingsThatDoNotApplyAreNamed(t *testing.T) {
 	tooltest.Slow(t)
 	t.Parallel()
@@ -120,7 +132,8 @@ func TestSettingsThatDoNotApplyAreNamed(t *testing.T) {
 	}
 	f.says(t, "check .#staging", 0, `the settings in \.#nodes don't apply to \.#staging`)
 	f.lacks(t, "build .#staging", "don't apply")
-	f.says(t, "list", 0, `leaves out db`)
+	f.says(t, "list", 0, `leaves out db`, `ignores the address`)
+	fleetWithOtherMap(t, "colmenaHive", `nodes = { defaults.ssh.user = "ops"; web = { }; };`).says(t, "list", 0, `leaves out db .* with its host and login`)
 	fleetWithOtherMap(t, "colmenaHive", `nodes.web.address = "somebody's data";`).lacks(t, "check .#colmenaHive", "don't apply")
 }
 

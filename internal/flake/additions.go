@@ -19,6 +19,8 @@ import (
 // outline is what nix/contract.nix says about the output `nodes` as a whole. It is zero if the flake has no such map.
 type outline struct {
 	IsMap, HasSecrets bool
+	// MayBeData says that it has nothing but names.
+	MayBeData bool
 	// MayExtend is false for a list of nodes, and for a map with a combined system or with defaults that say how to log in.
 	MayExtend bool
 	// Entries are the names of the nodes, and Extending those without a host, user or system of their own.

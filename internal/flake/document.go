@@ -121,6 +121,9 @@ func (doc document) chosen(r Request, problems []settings.Problem) (document, er
 	}
 	if len(problems) == 0 && !slices.ContainsFunc(doc.Nodes, func(n nodemap.Node) bool { return n.Selected }) {
 		why := append([]string{"no node is left after the selection"}, nodemap.WithheldNote(doc.Nodes)...)
+		if r.ownMapLists {
+			why = append(why, "a tag or glob selects only the nodes that the output `nodes` lists")
+		}
 		problems = append(problems, settings.Problem{Source: ref, Text: strings.Join(why, "; ")})
 	}
 	if len(problems) > 0 {

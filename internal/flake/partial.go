@@ -58,7 +58,8 @@ func (s *Session) extendedMaps(ctx context.Context) ([]string, error) {
 		return others, nil
 	}
 	names, err := s.nodesOf(ctx, others[0])
-	if !slices.ContainsFunc(names, func(name string) bool { return slices.Contains(own.Extending, name) }) {
+	unknown := slices.DeleteFunc(slices.Clone(own.Extending), func(name string) bool { return slices.Contains(names, name) })
+	if len(unknown) == len(own.Extending) || own.MayBeData && len(unknown) > 0 {
 		return nil, err
 	}
 	s.request.ownMapLists = true
@@ -80,7 +81,7 @@ func (s *Session) readPartial(ctx context.Context) (document, error) {
 	}
 	s.Map.Implied, s.Map.OnlyDefaults = true, true
 	if others, _ := s.otherOutputs(ctx, flake); len(others) > 0 {
-		s.remark("%s ignores the addresses and users in %s#%s; to use them, name that map", s.request.Ref, flake, others[0])
+		s.remark("%s ignores the addresses and users in %s#%s; only an output `nodes` without ssh and elevate in its defaults keeps them", s.request.Ref, flake, others[0])
 	}
 	return s.readAnswer(ctx)
 }

@@ -11,7 +11,7 @@ import (
 // This file looks at the other maps in a repository, so that none of their nodes, settings or secrets is lost in silence.
 
 // SurveyOtherMaps says what the session's map leaves out of them, and decides which nodes share their hosts' secrets with
-// them. With details, it adds the remarks that are meant for check and explain.
+// them. With details, it adds the remarks that are meant for the verbs that describe a map.
 func (s *Session) SurveyOtherMaps(ctx context.Context, details bool) {
 	if s.request.inFile() {
 		return
@@ -69,13 +69,9 @@ func (s *Session) surveyToolMaps(ctx context.Context, asking *Session, details b
 	if err != nil {
 		return []string{flake}
 	}
-	isBare := s.Map.Ref == flake+"#"+nodemap.Attribute && s.request.Include == nil
-	if isBare && s.Map.ListsOwnNodes() && len(outputs) > 0 {
-		listed := func(n nodemap.Node) bool { return !n.Outside }
-		if _, others := s.split(ctx, outputs[0], listed); len(others) > 0 {
-			s.remark("%s leaves out %s of %s#%s; to include a node, add nodes.%s = { };",
-				s.Map.Ref, strings.Join(others, ", "), flake, outputs[0], nixAttribute(others[0]))
-		}
+	namesEachNode := s.request.Include != nil && !slices.ContainsFunc(s.request.Include, func(one nodemap.Selector) bool { return !one.IsName() })
+	if s.Map.Ref == flake+"#"+nodemap.Attribute && s.Map.ListsOwnNodes() && !namesEachNode && len(outputs) > 0 {
+		s.noteLeftOut(ctx, flake, outputs[0])
 	}
 	if clan, err := asking.namesIn(ctx, clanInternals); err != nil || len(clan) > 0 {
 		outputs = append(slices.Clip(outputs), clanOutput)
@@ -94,6 +90,19 @@ func (s *Session) surveyToolMaps(ctx context.Context, asking *Session, details b
 		}
 	}
 	return rivals
+}
+
+// noteLeftOut names the nodes of another tool's map that the output `nodes` doesn't list.
+func (s *Session) noteLeftOut(ctx context.Context, flake, output string) {
+	_, unlisted := s.split(ctx, output, func(n nodemap.Node) bool { return !n.Outside })
+	if len(unlisted) == 0 {
+		return
+	}
+	remedy := "add it to the map with its host and login"
+	if own, _ := s.ownOutline(ctx); own.MayExtend {
+		remedy = "add nodes." + nixAttribute(unlisted[0]) + " = { };"
+	}
+	s.remark("%s leaves out %s of %s#%s; to include a node, %s", s.Map.Ref, strings.Join(unlisted, ", "), flake, output, remedy)
 }
 
 // sameMap reports whether two outputs are the same map, as a raw hive and an evaluated one are.

@@ -199,7 +199,7 @@ func (p *Pipeline) readMap(ctx context.Context, systems []givenSystem) (m nodema
 		return m, err
 	}
 	if !p.outsideMap { // such a run has said what it ignores, and leaves secrets alone
-		p.Flake.SurveyOtherMaps(ctx, p.explains())
+		p.Flake.SurveyOtherMaps(ctx, p.explains() || p.Verb == List)
 	}
 	m, p.buildOptions = p.Flake.Map, slices.Concat(p.Flake.Config, p.nixOptions)
 	m.Nodes = slices.Clone(m.Nodes)

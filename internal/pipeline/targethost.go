@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -29,9 +30,12 @@ type Target struct{ Node, HostName string }
 // needsTarget reports whether --target-host has to choose among the nodes of the map.
 func (p *Pipeline) needsTarget(m nodemap.Map, r flake.Request) bool {
 	selected, _ := m.Chosen()
-	hasAddress := p.Select.TargetHost != nil && settings.HostOf(*p.Select.TargetHost) != ""
+	address := settings.HostOf(*cmp.Or(p.Select.TargetHost, new("")))
 	hasSelection := r.Include != nil || r.Exclude != nil || r.Combined || p.Select.All || p.Source.Plan != nil
-	return hasAddress && !hasSelection && (len(selected) != 1 || p.checkChosen(m, r) != nil)
+	meansUnlistedNode := slices.ContainsFunc(m.Nodes, func(n nodemap.Node) bool {
+		return n.Outside && n.Theirs != nil && (n.Name == address || n.Theirs.SSH.Host == address)
+	})
+	return address != "" && !hasSelection && (len(selected) != 1 || meansUnlistedNode || p.checkChosen(m, r) != nil)
 }
 
 // findTarget returns the only node that has the name or address of --target-host. The error is usually a [SelectionError].

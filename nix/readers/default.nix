@@ -128,7 +128,7 @@ in
   inherit share;
   inherit (own) withNodes;
   names = reader.names or null;
-  outline = if reader == null && (!unrelated || all (entry: entry == { }) (members value)) then own.outline else { };
+  outline = if reader == null && (!unrelated || all (entry: entry == { }) (members value)) then own.outline // { mayBeData = unrelated; } else { };
   only = names: reading names [ ];
 
   # The contract. Of another tool's nodes it reads those whose names match one of the patterns; null matches all.
