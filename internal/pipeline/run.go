@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sourcegraph/conc"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/delta"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
@@ -80,9 +82,12 @@ func (p *Pipeline) Deploy(ctx context.Context, begin func()) ([]report.Result, e
 	run := p.fleet.Start(ctx, p.Nodes)
 	if p.builds.wait != nil {
 		run.Approach()
-		endWatch := run.WatchRefusals(p.stopBuilds)
-		watchBuilds(p.builds.running, p.Deployer, p.builtHere(), run.Supply)
-		endWatch()
+		var supplying conc.WaitGroup
+		supplying.Go(func() { watchBuilds(p.builds.running, p.Deployer, p.builtHere(), run.Supply) })
+		if run.AllRefuse(p.builds.running) {
+			p.stopBuilds()
+		}
+		supplying.Wait()
 	}
 	if err := p.awaitBuilds(ctx); err != nil {
 		run.Abandon()
@@ -114,9 +119,9 @@ func (p *Pipeline) Plan(ctx context.Context, dryActivate, forFile bool) ([]repor
 	planning := p.fleet.StartPlan(ctx, p.Nodes, options)
 	if p.builds.wait != nil {
 		planning.Approach()
-		endWatch := planning.WatchRefusals(p.stopBuilds)
-		<-p.builds.running.Done()
-		endWatch()
+		if planning.AllRefuse(p.builds.running) {
+			p.stopBuilds()
+		}
 	}
 	if err := p.awaitBuilds(ctx); err != nil {
 		planning.Abandon()
