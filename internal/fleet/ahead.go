@@ -300,9 +300,9 @@ func (r *Run) Approach() {
 	}
 }
 
-// AllRefuse is [Fleet.AllRefuse] after [Run.Approach], so it also knows of refused logins.
-func (r *Run) AllRefuse(building context.Context) bool {
-	return r.fleet.allRefuse(building, &r.closing, r.counted, slices.DeleteFunc(r.first(), (*task).second))
+// WatchRefusals is [Fleet.WatchRefusals] after [Run.Approach], so it also knows of refused logins.
+func (r *Run) WatchRefusals(stopBuilds func()) (end func()) {
+	return r.fleet.watchRefusals(&r.closing, r.counted, slices.DeleteFunc(r.first(), (*task).second), stopBuilds)
 }
 
 func (t *task) approach() {

@@ -45,7 +45,7 @@ type Fleet struct {
 
 	elsewhere map[string]*deploy.Elsewhere // the systems of build hosts, by node; see [Fleet.BuildOn]
 	unusable  map[string]*cause.Failure    // why hosts could not evaluate their own systems, by node
-	foretold  map[string]*verdict.Decision // how nodes fail, by name; see [Fleet.Preview] and [Fleet.AllRefuse]
+	foretold  map[string]*verdict.Decision // how nodes fail, by name; see [Fleet.Preview] and [Fleet.WatchRefusals]
 	emitting  sync.Mutex                   // held while Emit works
 	changed   atomic.Int64                 // how many hosts the run has written to and is done with
 }
@@ -123,7 +123,7 @@ func (f *Fleet) foregone(j job.Job, unbuilt error, contacted map[string]string) 
 	if f.Rollout.Chosen() == rollout.Parallel { // one at a time, the first of the list has the machine
 		p.AddressOf = contacted[address]
 	}
-	end := cmp.Or(j.Foregone(p), f.foretold[name])
+	end := cmp.Or(f.foretold[name], j.Foregone(p))
 	if end == nil && contacted != nil {
 		contacted[address] = name
 	}

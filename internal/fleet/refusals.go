@@ -20,38 +20,55 @@ const shortBuild = 3 * time.Second
 // refusals are the verdicts that waiting doesn't change. An unreachable host may be up when the builds end.
 var refusals = []verdict.Verdict{verdict.HostKeyRefused, verdict.Unpinned, verdict.LoginRefused, verdict.ElevationRefused}
 
-// AllRefuse names the nodes whose users don't become root, while building lasts. It reports whether all hosts have
-// refused. Each node then ends with its refusal, so that it needs no system.
-func (f *Fleet) AllRefuse(ctx, building context.Context, nodes []nodemap.Node) bool {
+// WatchRefusals names the nodes whose users don't become root, until the builds have ended and end is called. If all
+// hosts refuse, it calls stopBuilds, and each node ends with its refusal.
+func (f *Fleet) WatchRefusals(ctx context.Context, nodes []nodemap.Node, stopBuilds func()) (end func()) {
 	var trials conc.WaitGroup
-	defer trials.Wait()
-	return f.allRefuse(building, &trials, f.tasks(ctx, nodes, f.Goal), nil)
+	endWatch := f.watchRefusals(&trials, f.tasks(ctx, nodes, f.Goal), nil, stopBuilds)
+	return func() {
+		endWatch()
+		trials.Wait()
+	}
 }
 
-// allRefuse takes what the approached nodes have found, and tries the elevation of the others. Those tries belong to
-// trials and may outlast the builds, because cutting one short would use up its password.
-func (f *Fleet) allRefuse(building context.Context, trials *conc.WaitGroup, nodes, approached []*task) bool {
-	select {
-	case <-building.Done():
-		return false
-	case <-time.After(shortBuild):
-	}
+// watchRefusals takes what the approached nodes have found, and tries the elevation of the others. Those tries belong to
+// trials and may outlast end, because cutting one short would use up its password.
+func (f *Fleet) watchRefusals(trials *conc.WaitGroup, nodes, approached []*task, stopBuilds func()) (end func()) {
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(t *task) bool { return f.foregone(t.job, nil, nil) != nil })
-	answers := make(chan *task, len(nodes))
+	ended, answers := newSignal(), make(chan *task, len(nodes))
 	ask := func(t *task) {
 		if slices.Contains(approached, t) {
 			t.approach()
-		} else if t.Session.Elevation() != "" && !t.second() && building.Err() == nil {
+		} else if t.Session.Elevation() != "" && !t.second() && !ended.isSet() {
 			t.early.do(elevationTrial, func() { t.firstFailure = t.tryElevation() })
 		}
 		answers <- t
 	}
-	trials.Go(func() { sideBySide(nodes, probesAhead, ask) })
+	var watching conc.WaitGroup
+	watching.Go(func() {
+		select {
+		case <-ended.done:
+			return
+		case <-time.After(shortBuild):
+		}
+		trials.Go(func() { sideBySide(nodes, probesAhead, ask) })
+		if f.allRefuse(len(nodes), answers, ended) {
+			stopBuilds()
+		}
+	})
+	return func() {
+		ended.set()
+		watching.Wait()
+	}
+}
+
+// allRefuse shows the failures among so many answers as they come. If all are refusals, those become the nodes' results.
+func (f *Fleet) allRefuse(count int, answers <-chan *task, ended signal) bool {
 	refused := make(map[string]*verdict.Decision)
-	for range nodes {
+	for range count {
 		var t *task
 		select {
-		case <-building.Done():
+		case <-ended.done:
 			return false
 		case t = <-answers:
 		}
@@ -60,7 +77,7 @@ func (f *Fleet) allRefuse(building context.Context, trials *conc.WaitGroup, node
 		if isRefusal {
 			refused[name] = failure
 		}
-		if len(refused) == len(nodes) {
+		if len(refused) == count {
 			maps.Copy(refused, f.foretold)
 			f.foretold = refused
 			return true

@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -60,7 +59,7 @@ func TestRefusalsDuringTheBuild(t *testing.T) {
 				s.watch(f, nodes, func() {
 					run := f.Start(t.Context(), nodes)
 					run.Approach()
-					stopped := build(t, tt.build, run.AllRefuse)
+					stopped := build(tt.build, run.WatchRefusals)
 					if stopped != tt.stops || !slices.Equal(named, strings.Fields(tt.named)) {
 						t.Errorf("stopped: %t after naming %q; want %t after %q", stopped, named, tt.stops, tt.named)
 					}
@@ -74,15 +73,15 @@ func TestRefusalsDuringTheBuild(t *testing.T) {
 	}
 }
 
-// build takes so long, unless all hosts refuse. It reports whether it was stopped.
-func build(t *testing.T, takes time.Duration, allRefuse func(context.Context) bool) bool {
-	building, cancel := context.WithTimeout(t.Context(), takes)
-	defer cancel()
-	if allRefuse(building) {
-		return true
+// build takes so long, and reports whether the watch has stopped it.
+func build(takes time.Duration, watch func(stopBuilds func()) (end func())) bool {
+	stopped := newSignal()
+	defer watch(stopped.set)()
+	select {
+	case <-stopped.done:
+	case <-time.After(takes):
 	}
-	<-building.Done()
-	return false
+	return stopped.isSet()
 }
 
 // A refusal that has stopped the build gets its usual verdict and advice, although the system doesn't exist.
@@ -97,8 +96,8 @@ func TestAStoppedBuildLeavesTheUsualAdvice(t *testing.T) {
 		for _, isPlan := range []bool{false, true} {
 			synctest.Test(t, func(t *testing.T) {
 				s, f, nodes, system := siteDuringABuild(t, func(m *hosttest.Node) { m.Refuses = refusing(remote.LoginRefused) })
-				await := func(allRefuse func(context.Context) bool) {
-					if stopped := build(t, takes, allRefuse); stopped != (takes == time.Hour) {
+				await := func(watch func(func()) func()) {
+					if stopped := build(takes, watch); stopped != (takes == time.Hour) {
 						t.Errorf("a build of %v was stopped: %t", takes, stopped)
 					} else if !stopped {
 						system.finish(t)
@@ -108,14 +107,14 @@ func TestAStoppedBuildLeavesTheUsualAdvice(t *testing.T) {
 					if isPlan {
 						planning := f.StartPlan(t.Context(), nodes, deploy.PlanOptions{})
 						planning.Approach()
-						await(planning.AllRefuse)
+						await(planning.WatchRefusals)
 						p := planning.Finish(t.Context(), nil)[0]
 						all = append(all, advice{p.Verdict, p.Reason.Whole(), p.Meaning, p.Next, p.Commands})
 						return
 					}
 					run := f.Start(t.Context(), nodes)
 					run.Approach()
-					await(run.AllRefuse)
+					await(run.WatchRefusals)
 					r := run.Deploy(t.Context(), nil)[0]
 					all = append(all, advice{r.Verdict, r.Reason.Whole(), r.Meaning, r.Next, r.Commands})
 				})

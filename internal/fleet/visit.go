@@ -71,9 +71,9 @@ func (p *Planning) Approach() {
 	}
 }
 
-// AllRefuse is [Run.AllRefuse] for a plan.
-func (p *Planning) AllRefuse(building context.Context) bool {
-	return p.fleet.allRefuse(building, &p.approaching, p.tasks, p.approached)
+// WatchRefusals is [Run.WatchRefusals] for a plan.
+func (p *Planning) WatchRefusals(stopBuilds func()) (end func()) {
+	return p.fleet.watchRefusals(&p.approaching, p.tasks, p.approached, stopBuilds)
 }
 
 // Abandon ends a plan whose builds were stopped.

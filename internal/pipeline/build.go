@@ -194,7 +194,7 @@ var errNoHostLeft = errors.New("stopped, because no host lets us in")
 
 // stopBuilds ends the builds on this machine, unless the user wants links to their results.
 func (p *Pipeline) stopBuilds() {
-	if p.Build.KeepResult == "" {
+	if p.builds.wait != nil && p.Build.KeepResult == "" {
 		p.builds.stop(errNoHostLeft)
 	}
 }

@@ -86,7 +86,17 @@ func (p *Pipeline) buildOnBuildHosts(ctx context.Context) error {
 	if err != nil || len(hosts) == 0 {
 		return err
 	}
-	nodes, release := p.fleet.BuildOn(ctx, hosts, orders, p.hostBuild())
+	there, stop := context.WithCancelCause(ctx)
+	p.onClose(func() { stop(nil) })
+	endWatch := func() {}
+	if p.remote.Remote == nil { // otherwise some nodes have no system yet
+		endWatch = p.fleet.WatchRefusals(ctx, p.Nodes, func() {
+			stop(errNoHostLeft)
+			p.stopBuilds()
+		})
+	}
+	nodes, release := p.fleet.BuildOn(there, hosts, orders, p.hostBuild())
+	endWatch()
 	p.onClose(func() {
 		if err := release(); err != nil {
 			p.Say("%s", err)

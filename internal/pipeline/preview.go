@@ -32,8 +32,10 @@ var ErrBuildFirst = errors.New("the hosts are to build first")
 // Preview says what [Pipeline.Deploy] would do, and calls agree with that. After a yes, Deploy does exactly that or leaves a host
 // alone, as with a plan file. The systems, secrets and passwords stay those that the run has read.
 func (p *Pipeline) Preview(ctx context.Context, agree func([]report.Planned) error) error {
-	if p.builds.wait != nil && p.fleet.AllRefuse(ctx, p.builds.running, p.Nodes) {
-		p.stopBuilds()
+	if p.builds.wait != nil {
+		endWatch := p.fleet.WatchRefusals(ctx, p.Nodes, p.stopBuilds)
+		<-p.builds.running.Done()
+		endWatch()
 	}
 	if err := p.awaitBuilds(ctx); err != nil {
 		return err

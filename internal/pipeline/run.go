@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sourcegraph/conc"
-
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/delta"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
@@ -82,12 +80,9 @@ func (p *Pipeline) Deploy(ctx context.Context, begin func()) ([]report.Result, e
 	run := p.fleet.Start(ctx, p.Nodes)
 	if p.builds.wait != nil {
 		run.Approach()
-		var supplying conc.WaitGroup
-		supplying.Go(func() { watchBuilds(p.builds.running, p.Deployer, p.builtHere(), run.Supply) })
-		if run.AllRefuse(p.builds.running) {
-			p.stopBuilds()
-		}
-		supplying.Wait()
+		endWatch := run.WatchRefusals(p.stopBuilds)
+		watchBuilds(p.builds.running, p.Deployer, p.builtHere(), run.Supply)
+		endWatch()
 	}
 	if err := p.awaitBuilds(ctx); err != nil {
 		run.Abandon()
@@ -119,9 +114,9 @@ func (p *Pipeline) Plan(ctx context.Context, dryActivate, forFile bool) ([]repor
 	planning := p.fleet.StartPlan(ctx, p.Nodes, options)
 	if p.builds.wait != nil {
 		planning.Approach()
-		if planning.AllRefuse(p.builds.running) {
-			p.stopBuilds()
-		}
+		endWatch := planning.WatchRefusals(p.stopBuilds)
+		<-p.builds.running.Done()
+		endWatch()
 	}
 	if err := p.awaitBuilds(ctx); err != nil {
 		planning.Abandon()
