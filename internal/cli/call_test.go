@@ -121,12 +121,13 @@ func TestSuggestionsKeepHowAHostIsTreated(t *testing.T) {
 		{after(callWith("apply --target-host h", "NIX_SSHOPTS=-J jump"), verdict.Unreachable, 0), "deploy-ssh apply --target-host h --retry-failed"},
 		{after(callWith("apply --ask-sudo-password --fast"), verdict.ElevationRefused, cause.PasswordWanted), "deploy-ssh apply --ask-sudo-password --retry-failed"},
 		{after(optional, verdict.Skipped, 0), "deploy-ssh apply db --no-report --skip-offline"},
+		{after(optional, verdict.Superseded, 0), "deploy-ssh status db --skip-offline"},
 		{after(optional, verdict.Unknown, 0), "deploy-ssh apply db --no-report"},
 		{after(callWith("apply --no-report"), verdict.Unreachable, 0), "deploy-ssh apply db --no-report"},
 		{optional.DeployOnly([]string{"web", "db"}, "canary")[0].Line, "deploy-ssh apply --no-report --exclude canary"},
 		{callWith("plan --out p -F cfg --target-host h --skip-offline", "NIX_SSHOPTS=-p2").ApplyPlan("p"),
 			"NIX_SSHOPTS=-p2 deploy-ssh apply --plan p --skip-offline --ssh-config cfg --target-host h"},
-		{callWith("apply --on db --target-host db --sudo").Locally(), "run:\n  deploy-ssh apply --on db --sudo --local"},
+		{callWith("apply --on db --sudo").Locally(), "run:\n  deploy-ssh apply --on db --sudo --local"},
 	} {
 		if tt.got != tt.want {
 			t.Errorf("\n got %s\nwant %s", tt.got, tt.want)

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"mvdan.cc/sh/v3/shell"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/peers"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
@@ -223,6 +225,30 @@ func TestOnlyAPersonGetsTheOverviewOfDeployRS(t *testing.T) {
 		if code, out, errs, contacted := f.run(t, someTerminal(t), line); code != want || contacted || strings.Contains(out, "web.invalid") != (want == 0) {
 			t.Errorf("%s: exit code %d, want %d:\n%s%s", line, code, want, out, errs)
 		}
+	}
+}
+
+func TestLocalIsOfferedOnlyForThisMachine(t *testing.T) {
+	tooltest.Slow(t)
+	t.Parallel()
+	name := local.This().Name()
+	f := newFleetOnPaper(t, fmt.Sprintf(`let own = { profiles.app.package = system "own" { }; }; in
+		{ nodes.%[1]q = own; away.%[1]q = own // { host = "away.invalid"; }; }`, name))
+	f.env = append(f.env, "XDG_CACHE_HOME="+t.TempDir())
+	for line, want := range map[string]int{"switch": 1, "switch --target-host other.invalid": 0, "switch --target-host " + name: 0, "switch .#away": 0} {
+		if _, said := f.paste(t, "", line+" --on "+name); !strings.Contains(said, "unreachable") || strings.Count(said, "--local") != want {
+			t.Errorf("%s: want %d offers of --local:\n%s", line, want, said)
+		}
+	}
+}
+
+func TestSavedPlanKeepsItsHostBesideSecretArguments(t *testing.T) {
+	tooltest.Slow(t)
+	t.Parallel()
+	f := newFleetOnPaper(t, `{ nodes.web = node "web"; }`)
+	_, said := f.paste(t, "", "plan web --target-host h.invalid --sudo --out p -- --option warn-dirty false")
+	if want := "deploy-ssh apply --plan p --sudo --target-host h.invalid -- …"; !strings.Contains(said, want) {
+		t.Errorf("want %s in:\n%s", want, said)
 	}
 }
 

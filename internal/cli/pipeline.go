@@ -79,7 +79,9 @@ func (f *mapFlags) deploy(ctx context.Context, p Process) error {
 		if node := run.Target.Node; node != "" && results[0].Verdict == verdict.WrongHost {
 			say(p.Stderr, "hint: if the host is the node %s all the same, %s", node, withEachNode(ctx, p, []string{node}))
 		}
-		hintAtLocal(p, run.Nodes, results, out.call)
+		if run.IsAboutOwnName() && (results[0].Verdict == verdict.Unreachable || results[0].Verdict == verdict.LoginRefused) {
+			say(p.Stderr, "hint: to update this machine without SSH, %s", out.call.Locally())
+		}
 		chosen := f.given("parallel") || run.Map.Rollout.Policy().Parallel > 0 || run.Rollout != rollout.Policy{Parallel: run.Rollout.Parallel, Canary: run.Rollout.Canary}
 		if hint := parallelHint(run.Nodes, results); hint != "" && f.verb == pipeline.Apply && f.job.Goal.ChangesHosts() && !chosen && !f.json {
 			say(p.Stderr, "%s", hint)

@@ -149,7 +149,12 @@ func (f *planFlags) plan(ctx context.Context, p Process) error {
 		if len(summary.Failed) > 0 {
 			next = "it has nodes that would fail, so fix them and plan again. To apply it as it is"
 		}
-		say(p.Stderr, "wrote the plan to %s; %s, run: %s", f.out, next, out.call.ApplyPlan(f.out))
+		call := callAsGiven(p, f.set, "plan", "", out.call.NixArgs)
+		line := call.ApplyPlan(f.out)
+		if len(call.NixArgs) < len(f.source.NixArgs) { // they may be secret
+			line += " -- …"
+		}
+		say(p.Stderr, "wrote the plan to %s; %s, run: %s", f.out, next, line)
 		return out.exit(code)
 	})
 }

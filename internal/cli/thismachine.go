@@ -10,9 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
-	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
 // checkLocal refuses the flags that contradict --local.
@@ -59,16 +57,6 @@ func (f *mapFlags) confirmMachine(ctx context.Context, p Process, node, doubt st
 		return exitCode(verdict.ExitFailed)
 	}
 	return nil
-}
-
-// hintAtLocal offers --local after a run that couldn't log in to the machine that it runs on.
-func hintAtLocal(p Process, nodes []nodemap.Node, results []report.Result, call advice.Call) {
-	if len(nodes) != 1 || len(results) != 1 || nodes[0].Local || !local.This().HasNameOf(nodes[0]) {
-		return
-	}
-	if v := results[0].Verdict; v == verdict.Unreachable || v == verdict.LoginRefused {
-		say(p.Stderr, "hint: %s is this machine's name; to do without SSH, %s", nodes[0].Name, call.Locally())
-	}
 }
 
 // useSystemFlake lets --local outside any flake use the one that nixos-rebuild or darwin-rebuild would. As in those

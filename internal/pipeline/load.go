@@ -122,8 +122,8 @@ func (p *Pipeline) load(ctx context.Context) (err error) {
 	}
 	if p.Select.ThisMachine {
 		p.askIfNeeded(ctx)
-	} else {
-		p.noteOwnName()
+	} else if p.IsAboutOwnName() {
+		p.notes = append(p.notes, p.Nodes[0].Name+" is this machine's name, but deploy-ssh logs in over SSH")
 	}
 	if err := buildHere(ctx, &p.Overrides); err != nil {
 		return err

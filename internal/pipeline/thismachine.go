@@ -257,14 +257,14 @@ func (p *Pipeline) rivalOf(ctx context.Context, this local.Machine, chosen strin
 	return "", nil
 }
 
-// noteOwnName points to --local if a verb of nixos-rebuild is about to log in to the machine that it runs on.
-func (p *Pipeline) noteOwnName() {
-	if p.Select.NeedsNodes == "" || !p.Select.ForChange || len(p.Nodes) != 1 {
-		return
+// IsAboutOwnName reports whether a verb of nixos-rebuild logs in to the machine that it runs on. A host at any other
+// address may be another machine with the same name, such as a replacement.
+func (p *Pipeline) IsAboutOwnName() bool {
+	if p.Select.NeedsNodes == "" || !p.Select.ForChange || p.Select.TargetHost != nil || len(p.Nodes) != 1 {
+		return false
 	}
-	if n := p.Nodes[0]; !n.Local && n.Host == n.Name && local.This().HasNameOf(n) {
-		p.notes = append(p.notes, n.Name+" is this machine's name, but deploy-ssh logs in over SSH; to use sudo instead, "+p.Call.Locally())
-	}
+	n := p.Nodes[0]
+	return !n.Local && n.Host == n.Name && local.This().HasNameOf(n)
 }
 
 func includesSystem(n nodemap.Node) bool {

@@ -68,7 +68,10 @@ func jointCommands(results []report.Result) [][]report.Command {
 	all := make([][]report.Command, len(purposes))
 	for i, purpose := range purposes {
 		for _, s := range lines[purpose] {
-			all[i] = append(all[i], report.Command{Purpose: purpose, Line: selecting(s.text, s.Nodes[0], s.Nodes)})
+			// A line that already names several nodes is that of each of them.
+			if c := (report.Command{Purpose: purpose, Line: selecting(s.text, s.Nodes[0], s.Nodes)}); !slices.Contains(all[i], c) {
+				all[i] = append(all[i], c)
+			}
 		}
 	}
 	return all

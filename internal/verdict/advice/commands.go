@@ -99,18 +99,14 @@ func (c Call) Locally() string {
 	if !c.Repeats {
 		return "add --local"
 	}
-	return "run:\n  " + c.without("target-host", "all", "retry-failed").line(c.Verb, "", "--local")
+	return "run:\n  " + c.without("all", "retry-failed").line(c.Verb, "", "--local")
 }
 
 // ApplyPlan is the command that deploys a saved plan, and treats its hosts as this call has.
 func (c Call) ApplyPlan(file string) string {
 	c = c.only(slices.Concat(loginFlags, []string{"skip-offline"})...)
 	c.Ref, c.Flags = "", slices.Insert(c.Flags, 0, Flag{Name: "plan", Words: []string{"--plan", file}})
-	line := c.line("apply", "")
-	if c.Verb == "" { // some arguments may be secret
-		line += " …"
-	}
-	return line
+	return c.line("apply", "")
 }
 
 // command makes a command for a case. Its line is empty if it would not do what it says.
@@ -121,7 +117,21 @@ func (c Case) other(purpose, verb string, flags []string, more ...string) report
 	if !c.Call.Reaches || (c.Call.NoMap && !slices.Contains(WithoutMap, verb)) {
 		return report.Command{}
 	}
-	return report.Command{Purpose: purpose, Line: c.Call.only(flags...).line(verb, c.Node, more...)}
+	call := c.Call.only(flags...)
+	if slices.Contains([]string{"apply", "plan", "rollback", "secrets", "status"}, verb) { // the others are useless without the host
+		call = c.keepOptional(call)
+	}
+	return report.Command{Purpose: purpose, Line: call.line(verb, c.Node, more...)}
+}
+
+// keepOptional lets a call that names the node skip its host, as the run would have. One that may be cut off must answer.
+func (c Case) keepOptional(call Call) Call {
+	mayBeCutOff := c.Verdict == verdict.NoLogin || c.Verdict == verdict.Unknown
+	if slices.Contains(call.Optional, c.Node) && !mayBeCutOff {
+		call = call.without("skip-offline")
+		call.Flags = append(call.Flags, Flag{Name: "skip-offline", Words: []string{"--skip-offline"}})
+	}
+	return call
 }
 
 // repeat calls the same verb again.
@@ -140,10 +150,7 @@ func (c Case) repeat(purpose string, more ...string) report.Command {
 		which = nil // there is one node
 	case !call.Retries, call.selectsOnly(c.Node):
 		call, node, which = call.without("on", "exclude", "all"), cmp.Or(c.Selector, c.Node), nil
-		mayBeCutOff := c.Verdict == verdict.NoLogin || c.Verdict == verdict.Unknown
-		if slices.Contains(call.Optional, c.Node) && !mayBeCutOff {
-			call, which = call.without("skip-offline"), []string{"--skip-offline"}
-		}
+		call = c.keepOptional(call)
 	}
 	return report.Command{Purpose: purpose, Line: call.line(call.Verb, node, append(which, more...)...)}
 }
