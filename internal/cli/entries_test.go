@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -200,23 +201,30 @@ func (f fleetOnPaper) sharesSecrets(t *testing.T, ref, node string) bool {
 func TestHiveFileBesideOurMap(t *testing.T) {
 	tooltest.Slow(t)
 	t.Parallel()
-	for nodes, shares := range map[string]bool{`nodes.rollout.ask = true;`: false, `nodes.defaults.secrets.ours.command = [ "echo" ];`: true} {
-		f := fleetWithOtherMap(t, "colmenaHive", nodes)
-		flake := filepath.Join(f.dir, "flake.nix")
-		text, err := os.ReadFile(flake)
-		if err == nil { // the hive moves from the flake to its own file
-			err = os.WriteFile(filepath.Join(f.dir, "hive.nix"), []byte("let self = ("+string(text)+").outputs { inherit self; }; in self.colmenaHive"), 0o600)
-		}
-		if err == nil {
-			err = os.WriteFile(flake, []byte("{ outputs = _: { "+nodes+" }; }"), 0o600)
-		}
-		if err != nil {
+	f := fleetWithOtherMap(t, "colmenaHive", "")
+	flake := filepath.Join(f.dir, "flake.nix")
+	write := func(file, text string) {
+		t.Helper()
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		f.says(t, "list ./hive.nix", 0, `ann@web.invalid`, `the settings in \S+#nodes don't apply to ./hive.nix`)
-		if got := f.sharesSecrets(t, "./hive.nix", "web"); got != shares {
-			t.Errorf("beside %s the hive shares its secrets: %v", nodes, got)
-		}
+	}
+	text, err := os.ReadFile(flake)
+	if err = errors.Join(err, os.Remove(flake)); err != nil {
+		t.Fatal(err)
+	}
+	write(filepath.Join(f.dir, "hive.nix"), "let self = ("+string(text)+").outputs { inherit self; }; in self.colmenaHive")
+	if f.sharesSecrets(t, "./hive.nix", "web") {
+		t.Error("the only map shares its secrets")
+	}
+	write(flake, `{ outputs = _: { nodes = abort "the flake was evaluated"; }; }`)
+	f.says(t, "list ./hive.nix", 0, `ann@web.invalid`, "`nodes` doesn't apply to ./hive.nix")
+	if !f.sharesSecrets(t, "./hive.nix", "web") {
+		t.Error("the hive may remove the flake's secrets")
+	}
+	write(flake, `{ outputs = _: { colmenaHive = import ./hive.nix; }; }`)
+	if f.sharesSecrets(t, ".", "web") {
+		t.Error("a hive is its own rival")
 	}
 }
 

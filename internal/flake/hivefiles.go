@@ -4,36 +4,34 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
-// This file finds the hive.nix in a flake's repository, and the flake in that of a hive.
+// This file finds the maps beside a session's that are files: a hive.nix beside a flake, or a flake beside a hive.nix.
 
-// neighbours returns a session for questions about the repository's flake, which is nil if there is none. It also reports
-// whether the repository has a hive.nix other than the session's own.
-func (s *Session) neighbours(ctx context.Context) (flake *Session, hasOtherHive bool) {
-	if !s.request.hive {
-		repository, isLocal := s.folder(ctx)
-		if !isLocal {
-			return s, s.answers != nil && s.answers.HasFile(nodemap.Hive)
-		}
-		return s, repository.hasHive(ctx, "")
+var mentionsOurSettings = regexp.MustCompile(`\b(nodes|deploy-ssh)\b`)
+
+// surveyFiles reports whether the repository has a hive.nix and a flake.nix that the session doesn't use. It evaluates
+// no flake, because Nix would copy the folder to its store, where everybody could read a hive's key files.
+func (s *Session) surveyFiles(ctx context.Context) (hasHive, hasFlake bool) {
+	at, ownHive := Session{Evaluator: s.Evaluator, request: s.request}, ""
+	if s.request.hive {
+		at.request.Ref, ownHive = filepath.Split(s.request.Ref)
 	}
-	flake = &Session{Evaluator: Evaluator{Runner: s.Runner}, request: Request{Ref: filepath.Dir(s.request.Ref)}}
-	repository, _ := flake.folder(ctx)
-	hasOtherHive = repository.hasHive(ctx, filepath.Base(s.request.Ref))
-	root := repository.flakeRoot()
-	if _, err := os.Stat(filepath.Join(root, "flake.nix")); err != nil {
-		return nil, hasOtherHive
+	repository, isLocal := at.folder(ctx)
+	if !isLocal {
+		return s.answers != nil && s.answers.HasFile(nodemap.Hive), false
 	}
-	if !repository.git {
-		root = "path:" + root // Nix must not look for a repository above it
+	flake, err := os.ReadFile(filepath.Join(repository.flakeRoot(), "flake.nix"))
+	if s.request.hive && mentionsOurSettings.Match(flake) {
+		s.warn("the flake's output `nodes` doesn't apply to %s", s.Map.Ref)
 	}
-	flake.request = Request{Ref: nodemap.WithAttribute(root), Options: s.request.Options, Args: []string{"--no-write-lock-file"}}
-	return flake, hasOtherHive
+	importsHive := !s.request.hive && s.Map.Tool == "colmena" && strings.Contains(string(flake), "./"+nodemap.Hive)
+	return !importsHive && repository.hasHive(ctx, ownHive), s.request.hive && err == nil
 }
 
 // hasHive reports whether the folder has a hive.nix, or its repository tracks one. The folder's file own doesn't count.

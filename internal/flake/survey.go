@@ -19,77 +19,60 @@ func (s *Session) SurveyOtherMaps(ctx context.Context, details bool) {
 	ctx, cancel := s.limited(ctx)
 	defer cancel()
 	// A rival is an unused map that may declare secrets. Its names prove nothing, because it can call the same host anything.
-	var rivals []string
-	asking, hasOtherHive := s.neighbours(ctx)
-	if asking != nil {
-		rivals = slices.Concat(s.surveyOwnMap(ctx, asking, details), s.surveyToolMaps(ctx, asking, details))
-	}
-	if hasOtherHive {
-		rivals = append(rivals, nodemap.Hive)
-	}
-	if hasOtherHive && details && s.Map.ListsOwnNodes() {
+	hasHive, hasRival := s.surveyFiles(ctx)
+	if hasHive && details && s.Map.ListsOwnNodes() {
 		s.remark("%s ignores the addresses, logins and keys in %s", s.Map.Ref, nodemap.Hive)
 	}
-	hasSecrets := len(s.Map.Steps.Secrets) > 0
+	if flake, _, _ := strings.Cut(s.request.Ref, "#"); !s.request.hive {
+		ownIsRival := s.surveyOwnMap(ctx, flake, details)
+		hasRival = s.surveyToolMaps(ctx, flake, details) || ownIsRival
+	}
 	for i, n := range s.Map.Nodes {
 		isBesideToolsMap := s.Map.Tool != "" && n.Theirs == nil
-		s.Map.Nodes[i].SharesSecrets = len(rivals) > 0 || isBesideToolsMap
-		hasSecrets = hasSecrets || len(n.Secrets) > 0
-	}
-	if details && hasSecrets && len(rivals) > 0 {
-		s.remark("a secret that you remove from this map stays on its host, because %s may declare it", rivals[0])
+		s.Map.Nodes[i].SharesSecrets = hasHive || hasRival || isBesideToolsMap
 	}
 }
 
-// surveyOwnMap says so if the output `nodes` doesn't apply, and returns it if it is a rival.
-func (s *Session) surveyOwnMap(ctx context.Context, asking *Session, details bool) (rivals []string) {
-	flake, _, _ := strings.Cut(asking.request.Ref, "#")
+// surveyOwnMap says so if the output `nodes` doesn't apply, and reports whether it is a rival.
+func (s *Session) surveyOwnMap(ctx context.Context, flake string, details bool) bool {
 	ref := flake + "#" + nodemap.Attribute
 	if s.Map.DefaultsRef() == ref {
-		return nil
+		return false
 	}
 	isExpected := details || !s.Map.ListsOwnNodes() // people don't expect it to apply to another map of ours
-	own, err := asking.ownOutline(ctx)
+	own, err := s.ownOutline(ctx)
 	switch {
 	case isExpected && err != nil:
 		s.warn("ignoring %s, which doesn't evaluate", ref)
 	case isExpected && own.IsMap:
 		s.warn("the settings in %s don't apply to %s", ref, s.Map.Ref)
 	}
-	if err != nil || own.HasSecrets {
-		return []string{ref}
-	}
-	return nil
+	return err != nil || own.HasSecrets
 }
 
-// surveyToolMaps compares the nodes with those of the flake's maps for other tools, and returns the rivals among these.
-func (s *Session) surveyToolMaps(ctx context.Context, asking *Session, details bool) (rivals []string) {
-	flake, _, _ := strings.Cut(asking.request.Ref, "#")
-	outputs, err := asking.otherOutputs(ctx, flake)
+// surveyToolMaps compares the nodes with those of the flake's maps for other tools, and reports whether one of these is a rival.
+func (s *Session) surveyToolMaps(ctx context.Context, flake string, details bool) bool {
+	outputs, err := s.otherOutputs(ctx, flake)
 	if err != nil {
-		return []string{flake}
+		return true
 	}
 	namesEachNode := s.request.Include != nil && !slices.ContainsFunc(s.request.Include, func(one nodemap.Selector) bool { return !one.IsName() })
 	if s.Map.Ref == flake+"#"+nodemap.Attribute && s.Map.ListsOwnNodes() && !namesEachNode && len(outputs) > 0 {
 		s.noteLeftOut(ctx, flake, outputs[0])
 	}
-	if clan, err := asking.namesIn(ctx, clanInternals); err != nil || len(clan) > 0 {
+	if clan, err := s.namesIn(ctx, clanInternals); err != nil || len(clan) > 0 {
 		outputs = append(slices.Clip(outputs), clanOutput)
 	}
-	_, used, _ := strings.Cut(s.Map.ToolRef, "#")
-	for _, output := range outputs {
-		if !sameMap(output, strings.TrimPrefix(used, ".")) {
-			rivals = append(rivals, flake+"#"+output)
-		}
-		isRepeated := output == rawHive && outputs[0] == evaluatedHive
-		if !details || isRepeated || !s.Map.ListsOwnNodes() {
-			continue
+	for _, output := range slices.CompactFunc(slices.Clone(outputs), sameMap) {
+		if !details || !s.Map.ListsOwnNodes() {
+			break
 		}
 		if alone, _ := s.split(ctx, output, func(n nodemap.Node) bool { return n.Selected && n.Theirs == nil }); len(alone) > 0 {
 			s.remark("%s ignores the address, login, secrets and other settings of %s in %s#%s", s.Map.Ref, strings.Join(alone, ", "), flake, output)
 		}
 	}
-	return rivals
+	_, used, _ := strings.Cut(s.Map.ToolRef, "#")
+	return slices.ContainsFunc(outputs, func(output string) bool { return !sameMap(output, strings.TrimPrefix(used, ".")) })
 }
 
 // noteLeftOut names the nodes of another tool's map that the output `nodes` doesn't list.

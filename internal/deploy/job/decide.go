@@ -167,6 +167,7 @@ func (p *Plan) admit() *verdict.Decision {
 			p.note(verdict.PendingReturn(h))
 		}
 	}
+	p.note(p.sharedSecretsNote())
 	switch end := p.firstRefusal(planRefusals); {
 	case end != nil:
 		return end

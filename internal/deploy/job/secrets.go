@@ -59,6 +59,19 @@ func (p *Plan) changedSecrets() []report.PlannedSecret {
 	return all
 }
 
+// sharedSecretsNote names the secrets that the deploy would remove if they couldn't be another map's; empty if there are none.
+func (p *Plan) sharedSecretsNote() string {
+	facts := p.Host.SecretFacts
+	kept := slices.DeleteFunc(slices.Clone(facts.Declared), func(name string) bool {
+		_, isOurs := p.Node.Secrets[name]
+		return isOurs || !slices.Contains(facts.Present, name)
+	})
+	if !p.Node.SharesSecrets || p.LeavesSecrets() || p.Rollback != nil || len(kept) == 0 {
+		return ""
+	}
+	return "these secrets stay, because another map in the repository may declare them: " + strings.Join(kept, ", ")
+}
+
 // LeavesSecrets reports whether the host's secrets are not compared with the node's.
 func (o *Options) LeavesSecrets() bool { return o.NoSecrets || o.SecretsUnknown }
 
