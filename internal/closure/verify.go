@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/nix-community/go-nix/pkg/narinfo"
@@ -51,6 +52,8 @@ var modified = regexp.MustCompile(`path '(/[^']+)' was modified`)
 
 // damageHere names a path that the host lacks and that is damaged in the deployer's store; nil if Nix finds none.
 func (t *transfer) damageHere(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 20*time.Second) // the copy's own error waits for this
+	defer cancel()
 	args := append([]string{"--verify-path"}, strings.Fields(pathLines(t.lacked))...)
 	result, _ := t.Runner.Run(ctx, child.Command{Name: "nix-store", Args: append(args, t.options()...)})
 	if found := modified.FindSubmatch(result.Stderr); found != nil {
