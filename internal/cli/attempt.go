@@ -18,6 +18,7 @@ func (f *mapFlags) markAttempt(p Process, at time.Time) {
 		f.attemptMark = pipeline.AttemptMark(p.deployer(), f.reportDir, f.mapSum(p))
 		_ = os.MkdirAll(f.attemptMark, 0o700)
 		_ = os.Chtimes(f.attemptMark, at, at)
+		f.ownAttempt, _ = os.Stat(f.attemptMark)
 	}
 }
 
@@ -27,7 +28,10 @@ func (f *applyFlags) endAttempt(p Process, err error) {
 	switch {
 	case f.fingerprint == printFingerprint:
 	case err == nil || errors.As(err, new(needsVerb)) || reachedNode && !f.noReport:
-		_ = os.Remove(f.attemptMark)
+		// A deploy beside this one may have renewed the mark.
+		if mark, err := os.Stat(f.attemptMark); err == nil && f.ownAttempt != nil && mark.ModTime().Equal(f.ownAttempt.ModTime()) {
+			_ = os.Remove(f.attemptMark)
+		}
 	case !reachedNode: // a colleague may have deployed since the mark was made
 		p.Stderr = io.Discard
 		_ = f.chooseMap(p) // the run may have stopped before it did

@@ -10,6 +10,7 @@ func TestADeployWithoutAReportLeavesAMark(t *testing.T) {
 	f := newFleetOnPaper(t, `{
 	  nodes.web = node "web" // { secrets.token.command = [ "false" ]; };
 	  broken.web = throw "typo";
+	  beside.web = node "web" // { secrets.token.command = [ "sh" "-c" "touch $XDG_STATE_HOME/deploy-ssh/attempt-*; echo sesame-street" ]; };
 	}`)
 	for _, tt := range []struct {
 		lines    []string
@@ -23,6 +24,7 @@ func TestADeployWithoutAReportLeavesAMark(t *testing.T) {
 		{[]string{"apply --no-secrets --no-report"}, true},
 		{[]string{"apply", "build"}, true},
 		{[]string{"apply", "apply --no-secrets"}, false}, // the report shows that web is unreachable
+		{[]string{"apply .#beside"}, true},               // as if another deploy had failed meanwhile
 		{[]string{"apply --goal nonsense"}, false},
 		{[]string{"build wbe"}, false},
 		{[]string{"plan"}, false},

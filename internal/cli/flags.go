@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strconv"
 	"strings"
@@ -119,8 +120,9 @@ type mapFlags struct {
 	// planPrepares says that a plan writes to hosts or to a file, and describesUses that the verb's answer lists what the map can do here.
 	planPrepares, describesUses bool
 
-	// attemptMark and results are those of a deploy, for [applyFlags.endAttempt].
+	// attemptMark, its state after this run has made it, and results are those of a deploy, for [applyFlags.endAttempt].
 	attemptMark string
+	ownAttempt  fs.FileInfo
 	results     []report.Result
 	// set has all flags of the verb.
 	set *pflag.FlagSet
