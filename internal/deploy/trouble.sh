@@ -32,7 +32,7 @@ say_followers() {
     done
 }
 
-# say_crashes UNIT: compares its runs with the time between its last two restarts. The newest come first, in case the time runs out.
+# say_crashes UNIT: compares its runs with the last one that has crashed. The newest come first, in case the time runs out.
 say_crashes() {
     local now changed=''
     now=$(date +%s)
@@ -43,13 +43,13 @@ say_crashes() {
             { at = field["__REALTIME_TIMESTAMP"] / 1000000 }
             NR > 4 && !restarts { exit }
             event == "restart" && ++restarts == 1 { latest = at }
-            event == "restart" && restarts == 2 && latest - at < 600 { cycle = latest - at }
+            (event == "start" && restarts == 1 || event == "restart" && restarts == 2) && latest - at < 600 { cycle = latest - at }
             at < ENVIRON["DEPLOYED"] + 0 { crashed_before += event == "restart"; next }
             { longest = oldest - at > longest ? oldest - at : longest; oldest = at }
             END {
                 steady = 2 * cycle + 10
                 if (restarts && ENVIRON["NOW"] - latest > steady) print "recovered", unit
-                else if (cycle) print "looping", unit
+                else if (cycle && restarts > 1) print "looping", unit
                 began_with_deploy = ENVIRON["CHANGED"] != "" && !crashed_before && oldest - ENVIRON["DEPLOYED"] < 600
                 if (began_with_deploy && restarts >= 3 && longest <= steady) print "never-steady", unit
             }'

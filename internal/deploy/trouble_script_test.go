@@ -36,6 +36,8 @@ func TestCrashLoops(t *testing.T) {
 		{"a slow loop", []int{1002, 1202, 1402, 1602}, 1790, false, "looping never-steady"},
 		{"it stays up now", []int{1002, 1009, 1016}, 1050, false, "recovered"},
 		{"one crash just now", []int{1002, 2000}, 2005, false, ""},
+		{"it has not outlived its first run", []int{1002, 1062}, 1100, false, ""},
+		{"now it has", []int{1002, 1062}, 1200, false, "recovered"},
 		{"one crash now, and one long ago", []int{1002, 2000, 9000}, 9020, false, "recovered"},
 		{"no restart", []int{1002}, 2000, false, ""},
 	} {

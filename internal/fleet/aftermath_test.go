@@ -60,7 +60,7 @@ func TestAfterAFailure(t *testing.T) {
 		"a check that passes by now gets its retry": {stays, func(h *appHost) {
 			h.deploy(1, "edited", false, false)
 			h.m.Checks["health"] = true
-			h.expect(h.status(), `broken the check "health" passes again`, "[{deploy deploy-ssh apply")
+			h.expect(h.status(), "working again: health", "[{deploy deploy-ssh apply")
 		}},
 		"a test is only drift": {stays, func(h *appHost) {
 			h.m.Checks["health"] = true

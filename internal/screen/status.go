@@ -169,29 +169,32 @@ func (s Layout) state(st report.Status) string {
 	}
 }
 
-// gistOf says why a host is as it is or, without a finding, what it runs. A finding with a quote has a line of its own.
+// gistOf says why a host is as it is or, without a finding, what it runs. The first finding shares its line with those that have no
+// quote, and the quotes follow.
 func gistOf(st report.Status) string {
-	var gist, separator string
-	for _, f := range st.Findings {
+	var texts []string
+	var below string
+	for i, f := range st.Findings {
 		if f.Condition == report.Outdated && st.Condition != report.Outdated {
 			f.Text = string(report.Outdated) // what it runs is the lesser news
 		}
-		if f.Quote != "" {
-			gist = strings.TrimPrefix(gist+"\n", "\n") + report.Printable(f.Text) + quoted(f.Quote)
-			separator = "\n"
-			continue
+		switch text, quote := report.Printable(f.Text), quoted(f.Quote); {
+		case i > 0 && quote != "":
+			below += "\n" + text + quote
+		case strings.HasPrefix(quote, "\n"):
+			texts, below = append(texts, text), quote
+		default:
+			texts = append(texts, text+quote)
 		}
-		gist += separator + report.Printable(f.Text)
-		separator = "; "
 	}
-	return cmp.Or(gist, report.Printable(st.Provenance()))
+	return cmp.Or(strings.Join(slices.Compact(texts), "; ")+below, report.Printable(st.Provenance()))
 }
 
-// quoted follows a finding: on its line if the quote has only one.
+// quoted follows a finding: on its line if the quote is one short line, and otherwise below it.
 func quoted(quote string) string {
-	lines := strings.Split(report.PrintableLines(strings.TrimSpace(quote)), "\n")
-	if len(lines) == 1 {
-		return ": " + strings.Join(strings.Fields(lines[0]), " ")
+	lines := strings.Split(report.PrintableLines(storeHash.ReplaceAllString(strings.TrimSpace(quote), "…-")), "\n")
+	if len(lines) == 1 && len(lines[0]) < 40 {
+		return strings.TrimSuffix(": "+lines[0], ": ")
 	}
 	return message.Lines(lines...).Whole()
 }

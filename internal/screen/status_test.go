@@ -21,7 +21,7 @@ func TestStatusHasOneRowForEachHost(t *testing.T) {
 		return st
 	}
 	db := of("db", report.Finding{Condition: report.Outdated, Text: "runs 25.11"}, report.Finding{Condition: report.Broken, Text: "failed: postgresql.service"})
-	db.Add(report.Finding{Condition: report.Broken, Text: "db.service failed", Quote: "starting\nFATAL: could not write lock file \"postmaster.pid\": No space left on device"})
+	db.Add(report.Finding{Condition: report.Broken, Text: "db.service failed", Quote: "/nix/store/2pi4ia8fr09y4yw7w1s0nfshlwbzjdlq-db starting\nFATAL: could not write lock file \"postmaster.pid\": No space left on device"})
 	db.FailedUnits = []string{"postgresql.service"}
 	db.Commands = []report.Command{{Purpose: "look", Line: "deploy-ssh exec db --root -- journalctl -u postgresql -n 50"}}
 	old := of("old", report.Finding{Condition: report.Outdated, Text: "runs " + strings.Repeat("long ", 12) + "end"})
@@ -32,10 +32,9 @@ web   up to date    4    26.05
 new   needs reboot  4    new kernel
 old   outdated      4    runs long long long long long long long long long long
                          long long end
-db    broken        4    db.service failed
-  | starting
+db    broken        4    db.service failed; failed: postgresql.service; outdated
+  | …-db starting
   | FATAL: could not write lock file "postmaster.pid": No space left on device
-                         failed: postgresql.service; outdated
   inspect  deploy-ssh exec db --root -- journalctl -u postgresql -n 50
 gone  unreachable   -
 

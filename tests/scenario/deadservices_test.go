@@ -48,7 +48,7 @@ func TestDeadServicesAreNamed(t *testing.T) {
 
 	t.Log("somebody stops a wanted service")
 	web(0, "systemctl stop db")
-	run(0, "deploy-ssh status .#base | tee /root/status; ! grep systemctl /root/status", "enabled, but stopped: db.service\n")
+	run(0, "deploy-ssh status .#base | tee /root/status; ! grep systemctl /root/status", "stopped, maybe on purpose: db.service\n")
 	for _, verb := range []string{"plan", "apply"} {
 		run(0, "deploy-ssh "+verb+" .#base", "enabled, but stopped: db.service\n", "-- systemctl start db.service\n")
 	}

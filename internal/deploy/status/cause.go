@@ -3,6 +3,7 @@ package status
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -50,14 +51,17 @@ func (r Readings) hasOtherSecrets() bool {
 		return item.OtherContent() && step.Put != nil && len(step.Put.Text.Secrets()) > 0
 	}
 	differ := slices.Concat(r.secretsIn(host.SecretChanged, host.SecretExtra), r.lostSecrets())
+	if r.Node.SharesSecrets { // the probe doesn't call those of another map extra
+		differ = append(differ, without(r.Plan.Host.SecretFacts.Present, slices.Collect(maps.Keys(r.Node.Secrets)))...)
+	}
 	return len(differ) > 0 || slices.ContainsFunc(drift.Differing(r.Beside), isOtherSecretFile)
 }
 
 // lostSecrets are the missing secrets, apart from those that only a newer system would bring.
 func (r Readings) lostSecrets() []string {
 	missing := r.secretsIn(host.SecretMissing)
-	if r.runsOtherSystem() {
-		return among(missing, r.Plan.Host.SecretFacts.Declared)
+	if h := r.Plan.Host; r.runsOtherSystem() {
+		return among(missing, slices.Concat(h.SecretFacts.Declared, h.Needs.Missing))
 	}
 	return missing
 }
@@ -84,7 +88,7 @@ func (r Readings) findFailedUnits(s *report.Status) {
 	if len(units) > 0 {
 		findNamed(s, faultIn(s), "lacks secrets: ", r.lostSecrets())
 	}
-	if len(units) > 0 && r.hasOtherSecrets() {
+	if len(units) > 0 && r.hasOtherSecrets() && len(r.lostSecrets()) == 0 {
 		s.Notes = append(s.Notes, "the journal is not quoted, because the host's secrets differ from yours")
 	}
 	for _, log := range r.Journal {
@@ -102,7 +106,9 @@ func (r Readings) findFailedUnits(s *report.Status) {
 		condition, state := r.stateOf(s, same[0])
 		findNamed(s, condition, state+": ", same)
 	}
-	findNamed(s, faultIn(s), "down as a result: ", without(r.Trouble.Followers, a.Damage.Units()))
+	if down := without(r.Trouble.Followers, a.Damage.Units()); len(down) > 0 {
+		findFault(s, report.Counted(len(down), "unit")+" down as a result") // the command names them
+	}
 	findNamed(s, report.Fine, "recovered from a crash: ", r.Trouble.Recovered)
 }
 
@@ -112,8 +118,6 @@ func (r Readings) stateOf(s *report.Status, unit string) (report.Condition, stri
 	switch isCrashing, isBlamed := slices.Contains(a.Crashing, unit), slices.Contains(a.Blamed, unit); {
 	case isCrashing && isBlamed:
 		return faultIn(s), "keeps failing since the last deploy"
-	case isBlamed:
-		return faultIn(s), "failed after the last deploy"
 	case !isCrashing:
 		return faultIn(s), "failed"
 	case slices.Contains(r.Trouble.Looping, unit):

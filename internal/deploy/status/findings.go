@@ -151,13 +151,14 @@ func (r Readings) findFailure(s *report.Status) {
 	isUnproven := verdict.Unproven(s.Host)
 	lacksEntry := a.Boots != s.BaseOf(s.Running)
 	isOpen := a.Failure != nil && (isUnproven || lacksEntry) && !a.EntryFailed
+	namesCheck := a.Failure != nil && slices.ContainsFunc(drift.Differing(r.Beside), func(item drift.Item) bool { return item.ClosedBy == "" && item.Step == a.Failure.Step })
 	namesUnits := a.StillFails && (a.Failure == nil || len(a.Failure.Units) > 0)
 	switch {
-	case s.Condition == report.Deploying, namesUnits:
+	case s.Condition == report.Deploying, namesUnits, namesCheck:
 	case a.RolledBack && isUnproven:
 		s.Find(report.Drifted, "rolled back; the next deploy finishes its steps")
-	case isOpen && r.repaired() != "":
-		findFault(s, r.repaired()+", but the last deploy is unfinished")
+	case isOpen && len(r.repaired()) > 0:
+		findNamed(s, report.Broken, "unfinished deploy, but working again: ", r.repaired())
 	case isOpen:
 		r.findLogged(s, verdict.DescribeFailure(a.Failure))
 	case isUnproven && a.LeftBehind != nil: // so it had a verdict
@@ -245,6 +246,7 @@ func (r Readings) findBeside(s *report.Status) {
 			s.Add(report.Finding{Condition: faultIn(s), Text: "can't check: " + item.Step, Quote: item.Saw})
 		case item.ClosedBy == "":
 			s.Add(report.Finding{Condition: faultIn(s), Text: "check fails: " + item.Step, Quote: whatCheckSaw(item)})
+		case len(s.BrokenUnits) > 0 && slices.Contains(r.lostSecrets(), item.Secret): // named as the cause
 		case item.Secret != "":
 			differ = append(differ, "secret "+item.Secret)
 		default:

@@ -23,9 +23,10 @@ func (r Readings) secretsIn(states ...host.SecretState) (names []string) {
 	return names
 }
 
-// differs reports whether the flake has another system, profile or secret than the host.
+// differs reports whether the flake has another system, profile, secret or managed file than the host.
 func (r Readings) differs() bool {
-	return r.runsOtherSystem() || len(r.OutdatedProfiles())+len(r.secretsIn(host.SecretChanged, host.SecretExtra, host.SecretLate)) > 0
+	hasOtherFile := slices.ContainsFunc(drift.Differing(r.Beside), func(item drift.Item) bool { return item.File != "" }) // it may be a repair
+	return r.runsOtherSystem() || hasOtherFile || len(r.OutdatedProfiles())+len(r.secretsIn(host.SecretChanged, host.SecretExtra, host.SecretLate)) > 0
 }
 
 // hasFlake reports whether a comparison has shown that the host has the flake's system, profiles and secrets.

@@ -2,8 +2,6 @@ package status
 
 import (
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -34,7 +32,7 @@ func (r Readings) advise(s *report.Status, call advice.Call) {
 	c.Log = s.FailedLog()
 	if f := s.Failure; f != nil {
 		c.Cause.Kind = cause.Stored(f.Cause)
-		if _, isInMap := r.Plan.Step(f.Step); isInMap {
+		if step, isInMap := r.Plan.Step(f.Step); isInMap && step.Acts() {
 			c.FailedStep = f.Step
 		}
 	}
@@ -51,12 +49,12 @@ func (r Readings) broken(s *report.Status) advice.Broken {
 		Assessment:         a,
 		Rejected:           r.rejected(),
 		HasFlake:           r.hasFlake() && !isOutdated,
-		Differs:            r.differs() || isOutdated || slices.ContainsFunc(drift.Differing(r.Beside), drift.Item.OtherContent),
-		Repaired:           r.repaired() != "",
+		Differs:            r.differs() || isOutdated,
+		Repaired:           len(r.repaired()) > 0,
 		Followers:          r.Trouble.Followers,
 		Unfinished:         systemIsOpen || h.SecretsOpen || len(h.OpenSteps) > 0 || slices.ContainsFunc(h.Profiles, host.Profile.Unproven),
 		CheckFails:         r.checkFails(),
-		LacksSecrets:       len(h.SecretFacts.Missing)+len(r.secretsIn(host.SecretMissing)) > 0,
+		LacksSecrets:       len(h.SecretFacts.Missing)+len(r.lostSecrets()) > 0,
 		MayNotBoot:         r.mayNotBoot(),
 		WantsDefault:       s.Wanted == h.Profile,
 		PendingKernel:      verdict.HasKernelParts(h.RebootPending),
@@ -68,31 +66,29 @@ func (r Readings) checkFails() bool {
 	return slices.ContainsFunc(drift.Differing(r.Beside), func(item drift.Item) bool { return item.ClosedBy == "" && !r.isUndeployed(item) })
 }
 
-// repaired says what has failed in the last deploy and works by now; empty unless all of the host's services run.
-func (r Readings) repaired() string {
+// repaired names what has failed in the last deploy and works by now; empty unless all of the host's services run.
+func (r Readings) repaired() []string {
 	h, a := r.Plan.Host, r.Plan.Assessment
 	if a.Failure == nil || a.StillFails || len(a.Failed)+len(a.Crashing) > 0 || h.UnitsUnread != "" || r.checkFails() {
-		return ""
+		return nil
 	}
 	down := slices.Concat(h.FailedUnits, h.Units.Names(func(u host.Unit) bool { return u.Active == "inactive" }))
 	passes := func(item drift.Item) bool {
 		return item.Step != "" && item.Step == a.Failure.Step && item.State == drift.Same
 	}
-	switch units := a.Failure.Units; {
-	case slices.ContainsFunc(r.Beside, func(part drift.Part) bool { return slices.ContainsFunc(part.Items, passes) }):
-		return "the check " + strconv.Quote(a.Failure.Step) + " passes again"
-	case len(units) == 1 && !slices.Contains(down, units[0]):
-		return units[0] + " runs again"
-	case len(units) > 1 && len(among(units, down)) == 0:
-		return strings.Join(units, ", ") + " run again"
+	if slices.ContainsFunc(r.Beside, func(part drift.Part) bool { return slices.ContainsFunc(part.Items, passes) }) {
+		return []string{a.Failure.Step}
 	}
-	return ""
+	if len(among(a.Failure.Units, down)) > 0 {
+		return nil
+	}
+	return a.Failure.Units
 }
 
 // findStopped adds the wanted services that somebody has stopped. No command starts them, because they may have had a reason.
 func (r Readings) findStopped(s *report.Status) {
 	named := slices.Concat(r.Plan.Assessment.Damage.Units(), r.Trouble.Followers)
-	findNamed(s, report.Fine, verdict.WantedButStopped, without(verdict.StoppedByHand(s.Host, r.Node.Ignores), named))
+	findNamed(s, report.Fine, "stopped, maybe on purpose: ", without(verdict.StoppedByHand(s.Host, r.Node.Ignores), named))
 }
 
 // findStale adds the stale services, and the command that restarts them.

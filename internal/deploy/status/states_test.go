@@ -34,6 +34,7 @@ func TestADeployOnlyOfWhatTheHostHas(t *testing.T) {
 			{"another specialisation", all(trouble, offersGPU, asksFor("gpu")), report.Broken, noDeploy},
 			{"another profile", all(trouble, home(host.Profile{Package: "/home"})), report.Broken, noDeploy},
 			{"an unreadable profile", all(trouble, home(host.Profile{Unread: "no user"})), report.Broken, noDeploy},
+			{"a file that was repaired by hand", all(trouble, beside(editedMotd)), report.Broken, noDeploy},
 			{"another secret", all(trouble, secret(host.SecretChanged)), report.Broken, noDeploy},
 			{"a secret that the flake lacks", all(trouble, secret(host.SecretExtra)), report.Broken, noDeploy},
 			{"a missing secret", all(trouble, secret(host.SecretMissing)), report.Broken, noDeploy},
@@ -47,12 +48,14 @@ func TestADeployOnlyOfWhatTheHostHas(t *testing.T) {
 func TestWhatCountsAsRepaired(t *testing.T) {
 	stepFailed := all(bootsOld, tried, unproven, remembers(host.Failure{System: newSystem, NewSystem: true, Verdict: "after-failed", Step: "healthy"}))
 	judgeAll(t, []situation{
-		{"a check passes", all(stepFailed, beside(drift.Item{Step: "healthy", State: drift.Same})), report.Broken, []string{`"healthy" passes again`, deploy + "\n" + rollback}},
-		{"a step without a check", stepFailed, report.Broken, []string{"!again, but", rollback + "\n" + deploy}},
-		{"somebody has stopped the service", all(failedDeploy, units(host.Unit{Name: app, Active: "inactive"})), report.Broken, []string{"!runs again"}},
-		{"it is ignored by now", all(failedDeploy, fails(app), ignored), report.Broken, []string{"!runs again"}},
-		{"it is between two crashes", all(failedDeploy, crashes(app)), report.Broken, []string{"!runs again", "!" + deploy}},
-		{"a check still fails", all(failedDeploy, failedCheck), report.Broken, []string{"!runs again", "!" + deploy}},
+		{"a check passes", all(stepFailed, beside(drift.Item{Step: "healthy", State: drift.Same})), report.Broken, []string{"working again: healthy", deploy + "\n" + rollback}},
+		{"a step without a check", stepFailed, report.Broken, []string{"!working again", rollback + "\n" + deploy}},
+		{"somebody has stopped the service", all(failedDeploy, units(host.Unit{Name: app, Active: "inactive"})), report.Broken, []string{"!working again"}},
+		{"it is ignored by now", all(failedDeploy, fails(app), ignored), report.Broken, []string{"!working again"}},
+		{"it is between two crashes", all(failedDeploy, crashes(app)), report.Broken, []string{"!working again", "!" + deploy}},
+		{"the flake is ahead", all(failedDeploy, changedFlake), report.Broken, []string{plan + "\n" + rollback}},
+		{"the check is named once", all(stepFailed, failedCheck), report.Broken, []string{"check fails: healthy", "!the step \"healthy\" failed"}},
+		{"a check still fails", all(failedDeploy, failedCheck), report.Broken, []string{"!working again", "!" + deploy}},
 	})
 }
 
@@ -96,10 +99,10 @@ func TestWithTrouble(t *testing.T) {
 		"looping app.service\n": {{"for another reason", crashes(app), report.Restarting, []string{"keeps failing: app.service", "!rollback"}}},
 		"recovered app.service\nnever-steady app.service\n": {
 			{"recovered", crashes(app), report.Fine, []string{"^fine: recovered from a crash: app.service$"}},
-			{"after a failed deploy", all(failedDeploy, crashes(app)), report.Broken, []string{"runs again", deploy + "\n" + rollback}},
+			{"after a failed deploy", all(failedDeploy, crashes(app)), report.Broken, []string{"working again", deploy + "\n" + rollback}},
 			{"down for good", fails(app), report.Broken, []string{"!recovered"}},
 		},
-		"follows shop.service\n":               {{"followers", all(fails(app), stopped), report.Broken, []string{"down as a result: shop.service", "stopped: cron.service\n", "start app shop'$"}}},
+		"follows shop.service\n":               {{"followers", all(fails(app), stopped), report.Broken, []string{"1 unit down as a result", "purpose: cron.service\n", "start app shop'$"}}},
 		"log installing\nlog error: private\n": {{"a log", loaderFailed, report.Broken, []string{"update failed > installing\nerror: hidden\n"}}},
 	} {
 		for _, tt := range situations {

@@ -162,19 +162,21 @@ func (b Broken) remedy(c Case) row {
 	case b.MayNotBoot:
 		return row{next: "Replace the default system before the next reboot.", commands: []command{goBack}}
 	case b.LacksSecrets:
-		return row{commands: []command{placeSecrets, start, goBack}}
+		return row{commands: []command{placeSecrets, goBack}}
 	case b.failsAfterDowngrade():
 		return row{next: afterFailedDowngrade(b.FailedDowngrades)}
 	case b.EntryFailed && !canFinish && c.Cause.Kind != 0:
 		return byCause[c.Cause.Kind]
 	case b.EntryFailed && !canFinish:
 		return row{commands: []command{log, again}}
-	case canFinish, b.fails() && c.Left:
+	case canFinish, b.fails() && c.Left: // without broken units, journal is the log of the switch
 		return row{commands: []command{journal, goBack}}
 	case b.StillFails:
 		return row{commands: []command{journal, start, generations}}
-	case b.Repaired:
+	case b.Repaired && b.HasFlake:
 		return row{commands: []command{again, goBack}}
+	case b.Repaired:
+		return row{commands: []command{compare, goBack}}
 	case b.Unfinished:
 		return row{commands: []command{journal, start, goBack, again}}
 	case len(b.Failed) > 0, b.RejectedDefault != "":
