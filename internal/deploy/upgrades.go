@@ -69,18 +69,18 @@ func (w *Worker) announceUpgrades(ctx context.Context) (finish func()) {
 	}
 }
 
-// findUnstarted asks the host which upgraded services have not run, if a rollback is due. Without an answer, all may have.
-func (w *Worker) findUnstarted(ctx context.Context) {
-	id, services := w.Record.Outcome().UpgradedServices()
-	if len(services) == 0 || !w.Session.Alive() {
+// findUnstarted asks the host which of some services have not run since an activation began. Without an answer, all may have.
+func (w *Worker) findUnstarted(ctx context.Context, id string, services []string) {
+	if len(services) == 0 {
 		return
 	}
 	var answer strings.Builder
 	program := probe.Scripts.Program("unstarted.sh", shell.Vars{"id": id, "names": strings.Join(services, " ")})
 	script := remote.Script{Doing: "asking which upgraded services have run", Text: program.String(), Output: &answer, Timeout: historyLimit}
-	if w.Session.Run(ctx, script) == nil {
-		w.Record.Add(record.Unstarted(strings.Fields(answer.String())))
+	if !w.Session.Alive() || w.Session.Run(context.WithoutCancel(ctx), script) != nil {
+		answer.Reset()
 	}
+	w.Record.Add(record.Unstarted(strings.Fields(answer.String())))
 }
 
 // planUpgrades adds the upgrades to a plan, and what they mean for a failure.

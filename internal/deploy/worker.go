@@ -131,7 +131,11 @@ func (w *Worker) run(ctx context.Context, phase job.Phase, act func(context.Cont
 
 // rollBack rolls the host back if the phase has ended in a failure that calls for that. An interrupt doesn't stop it.
 func (w *Worker) rollBack(ctx context.Context) {
-	w.findUnstarted(context.WithoutCancel(ctx))
+	activation, upgraded := w.Record.Outcome().UpgradedServices()
+	if len(upgraded) > 0 {
+		w.diagnose(ctx) // first, so that little time passes between the next answer and the rollback
+	}
+	w.findUnstarted(ctx, activation, upgraded)
 	if why := w.Record.Outcome().Withheld(); why != "" {
 		w.Record.Add(why)
 	}
@@ -139,7 +143,9 @@ func (w *Worker) rollBack(ctx context.Context) {
 	if way.Stays() {
 		return
 	}
-	w.diagnose(ctx) // afterwards the units have not failed any more
+	if len(upgraded) == 0 {
+		w.diagnose(ctx) // afterwards the units have not failed any more
+	}
 	patient, why := context.WithoutCancel(ctx), w.Record.End().Reason
 	for _, old := range way.Profiles {
 		w.Log.Doing(w.Record.Phase().Name, "rolling back the profile "+old.Name+": "+why.Whole())
@@ -157,6 +163,7 @@ func (w *Worker) rollBack(ctx context.Context) {
 		w.Log.Doing(w.Record.Phase().Name, "rolling back to the old system: "+why.Whole())
 		w.secrets.goBack(patient, way.System)
 		w.system.RollBack(patient, why)
+		w.findUnstarted(ctx, activation, upgraded) // a timer may have elapsed meanwhile
 	}
 }
 

@@ -69,7 +69,7 @@ func TestTyposRollBackAndUpgradesStay(t *testing.T) {
 	web(0, "systemctl is-active shop && grep -x 1 shop/schema")
 
 	t.Log("a program that has not run has migrated nothing")
-	run(0, "deploy-ssh plan .#nightly", "upgrades +export 1.0", "rollback +none once an upgraded service has started")
+	run(0, "deploy-ssh plan .#nightly", "upgrades +export 1.0", "rollback +none if a unit fails")
 	run(1, "deploy-ssh apply .#nightly", "web +rolled back")
 	if tooltest.IsWeekly(t) {
 		run(4, "deploy-ssh apply .#atOnce --json", "an upgrade may have migrated data: export 1.0")

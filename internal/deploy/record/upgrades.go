@@ -5,6 +5,8 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 )
 
 // Compared has the upgrades of a deploy.
@@ -13,7 +15,7 @@ type Compared job.Comparison
 func (e Compared) update(k *job.Known)  { k.Comparison = job.Comparison(e) }
 func (Compared) assess(*Record) finding { return finding{} }
 
-// Unstarted are the upgraded services that have run no command since the activation began, by the host's word just before a rollback.
+// Unstarted are the upgraded services that have run no command since the activation began, by the host's word just before or after a rollback.
 type Unstarted []string
 
 func (Unstarted) assess(*Record) finding { return finding{} }
@@ -21,7 +23,8 @@ func (Unstarted) assess(*Record) finding { return finding{} }
 // UpgradedServices returns those to ask the host about if a rollback is due, and the id of the activation.
 func (r Outcome) UpgradedServices() (id string, services []string) {
 	e, activated := last[Activated](r.Record)
-	if !activated || r.Last().BootID != e.From.BootID || r.wayBack(false).Stays() {
+	stepMayHaveMigrated := r.Steps().actedSo(func(_ steps.Taken, step nodemap.Step) bool { return !step.Run.IsZero() && !step.IsBackup() })
+	if !activated || stepMayHaveMigrated || r.Last().BootID != e.From.BootID || r.wayBack(false).Stays() {
 		return "", nil
 	}
 	for _, change := range r.plan.Comparison.Each {

@@ -81,14 +81,23 @@ func TestProgramsThatHaveNotRun(t *testing.T) {
 	unstarted := func(services ...string) move { return then(record.Unstarted(services)) }
 	downgrade := shop.Reversed()
 	downgrade.Service = "job"
-	rolledBack := all(rollBack(appWorks), over, then(record.Downgrades{Made: []upgrade.Upgrade{downgrade}}))
+	downgraded := then(record.Downgrades{Made: []upgrade.Upgrade{downgrade}})
+	rolledBack := all(rollBack(appWorks), over, downgraded)
+	backup, migrating := drain, migrate
+	backup.OnUpgrade = []string{"*"}
+	migrating.GoBack = true
 	unlessUpgraded := func(w *world) { w.node.Deploy.UnlessUpgraded = new(true) }
 	situations{
-		"none has run":     {upgrades("job", "web"), activate(appFails), asks("job web"), unstarted("job", "web"), rollsBack(oldSystem), rolledBack, omits("downgrades")},
-		"one has run":      {upgrades("job", "web"), activate(appFails), unstarted("job"), rollsBack("nothing"), rolledBack, says("this downgrades")},
-		"all have run":     {upgrades("job"), activate(appFails), unstarted(), rollsBack("nothing")},
-		"no answer":        {upgrades("job"), activate(appFails), rollsBack("nothing")},
-		"a healthy deploy": {upgrades("job"), activate(), asks("")},
+		"none has run":                  {upgrades("job", "web"), activate(appFails), asks("job web"), unstarted("job", "web"), rollsBack(oldSystem), rolledBack, omits("downgrades")},
+		"one has run":                   {upgrades("job", "web"), activate(appFails), unstarted("job"), rollsBack("nothing"), rolledBack, says("this downgrades")},
+		"all have run":                  {upgrades("job"), activate(appFails), unstarted(), rollsBack("nothing")},
+		"it starts during the rollback": {upgrades("job"), activate(appFails), unstarted("job"), rollBack(appWorks), unstarted(), over, downgraded, says("this downgrades")},
+		"a step has run":                {with(drain), upgrades("job"), pass(drain), activate(appFails), asks("")},
+		"a step has failed":             {with(migrating), upgrades("job"), activate(), fail(migrating, denied), asks("")},
+		"only a backup has run":         {with(backup), upgrades("job"), pass(backup), activate(appFails), asks("job")},
+		"only a check has failed":       {with(health), upgrades("job"), activate(), fail(health, denied), asks("job")},
+		"no answer":                     {upgrades("job"), activate(appFails), rollsBack("nothing")},
+		"a healthy deploy":              {upgrades("job"), activate(), asks("")},
 	}.run(t, autoRollback, unlessUpgraded)
 }
 

@@ -35,10 +35,8 @@ func (p *page) noRollback(n report.Planned) {
 		p.line("rollback", "only if a service fails with its earlier program")
 	case n.KeepsUpgrade && len(n.RunsAlready) > 0:
 		p.line("rollback", "none if a unit fails, because an earlier deploy may have migrated data")
-	case n.KeepsUpgrade && slices.ContainsFunc(n.Upgrades, func(u upgrade.Upgrade) bool { return u.Downgrade }):
-		p.line("rollback", "none once a service with data has started in another version")
 	case n.KeepsUpgrade && len(n.Upgrades) > 0:
-		p.line("rollback", "none once an upgraded service has started: it may migrate data")
+		p.line("rollback", "none if a unit fails, because a new version may migrate data (unless only timers start it, and it hasn't run yet)")
 	case n.KeepsUpgrade:
 		p.line("rollback", "only if the deploy finds no upgrade of a service with data")
 	case len(n.Upgrades) > 0:

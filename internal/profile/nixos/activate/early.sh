@@ -27,7 +27,7 @@ would_restart() {
     local new
     new=$(definition "$toplevel" "$1")
     case $new in '' | *X-RestartIfChanged=false* | *X-ReloadIfChanged=true* | *X-OnlyManualStart=true* | *RefuseManualSt*=true*) return 1 ;; esac
-    may_stay_active "$1" && [ "$new" != "$(definition "$system_before" "$1")" ]
+    [ "$new" != "$(definition "$system_before" "$1")" ]
 }
 
 # restart_early_starters BEGAN LOADED: takes the start of the switch in milliseconds, and systemd's last reload in microseconds.
@@ -46,8 +46,13 @@ restart_early_starters() {
     if [ "${reactivated:-0}" -gt "${1}000" ] && [ "$reactivated" -lt "$loaded" ]; then loaded=$reactivated; fi
     for unit in $(started_before "$loaded" $early); do
         printf '%s\n' "$stopped" | grep -qxF -- "$unit" || would_restart "$unit" || continue
+        if [ -z "$(definition "$toplevel" "$unit")" ]; then
+            removed="$removed $unit"
+        else
+            may_stay_active "$unit" || continue # a job may take hours, and its next run has the new unit
+            kept="$kept $unit"
+        fi
         printf 'deploy-ssh: %s was started from its old unit during the switch\n' "$unit"
-        if [ -n "$(definition "$toplevel" "$unit")" ]; then kept="$kept $unit"; else removed="$removed $unit"; fi
     done
     [ -z "$removed" ] || timeout 600 systemctl stop -- $removed </dev/null
     [ -z "$kept" ] || timeout 600 systemctl restart -- $kept </dev/null

@@ -15,11 +15,11 @@ func TestServicesThatStartBeforeTheReload(t *testing.T) {
 			"restart *", ": >/run/again", "stop *", ": >/run/again")
 	}
 	reactivated := func(second string) lines { return lines{"* sysinit-reactivation.target", "echo " + second + "000000"} }
-	app := files{newSystem + unitFiles + "app.service": "new"}
 	const starts = `mkdir -p /run/systemd/units; : >/run/systemd/units/invocation:app.service`
 	changesTo := func(text string) files {
 		return files{oldSystem + unitFiles + "app.service": "old", newSystem + unitFiles + "app.service": text, unitFiles + "app.service": text}
 	}
+	app := changesTo("new")
 	once, again := lines{"new test"}, lines{"new test", "restart app.service"}
 	runCases(t, runOf(Test), []scriptCase{
 		{name: "a timer's job has started it", before: app, onSwitch: stops, systemctl: systemd("active", 1002), actions: again,
@@ -37,7 +37,7 @@ func TestServicesThatStartBeforeTheReload(t *testing.T) {
 		{name: "it was down before", before: changesTo("new"), onSwitch: starts, systemctl: systemd("active", 1002), actions: again},
 		{name: "and has not changed", before: changesTo("old"), onSwitch: starts, systemctl: systemd("active", 1002), actions: once},
 		{name: "or must not restart", before: changesTo("X-RestartIfChanged=false"), onSwitch: starts, systemctl: systemd("active", 1002), actions: once},
-		{name: "or is a job", before: changesTo("Type=oneshot"), onSwitch: starts, systemctl: systemd("activating", 1002), actions: once},
+		{name: "a job is left alone", before: changesTo("Type=oneshot"), onSwitch: stops, systemctl: systemd("activating", 1002), actions: once},
 		{name: "an old systemd doesn't tell", before: app, onSwitch: stops, systemctl: systemd("active", 1002, "-P UnitsLoad*", ":"), actions: once},
 	})
 }
