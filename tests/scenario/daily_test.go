@@ -113,7 +113,7 @@ func (w daily) withoutFlakes(t *testing.T) {
 	deployer, web := w.hosts(t)
 	const system = `{ web = { options = { }; config.system.build.toplevel = (import ./toplevels { }).mkToplevel { name = "web"; faults.unit = "fails"; }; }; }`
 	hint := deployer(2, "echo "+shell.Line(system)+" >system.nix; deploy-ssh switch --attr web --file system.nix --target-host ssh://web:2222")
-	failed := deployer(4, regexp.MustCompile(`  deploy-ssh .*`).FindString(hint), "inspect", "roll back")
+	failed := deployer(4, regexp.MustCompile(`(?m)^  .*deploy-ssh .*`).FindString(hint), "inspect", "roll back")
 	for _, found := range suggestion.FindAllStringSubmatch(failed, 2) {
 		deployer(0, found[2])
 	}

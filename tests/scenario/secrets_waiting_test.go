@@ -29,7 +29,7 @@ const awaitedSecretFlake = `{
     in rec {
       spoils = [ { name = "w1"; toplevel = mkToplevel { name = "spoils"; units = units // spoiler; }; secrets.password.file = "/root/password"; } ];
       first = mkToplevel { name = "first"; };
-      nodes = [ { name = "w1"; toplevel = shop; secrets.password.file = "/root/password"; } ];
+      declared = [ { name = "w1"; toplevel = shop; secrets.password.file = "/root/password"; } ];
       forgetful = [ { name = "w1"; toplevel = shop; } ];
       template = [ { name = "w1"; toplevel = shop; secrets.password = { file = "/root/password"; restart = [ "worker@.service" ]; }; } ];
       plain = [ { name = "w1"; toplevel = first; } ];
@@ -52,13 +52,13 @@ func TestServiceThatWaitsForItsSecret(t *testing.T) {
 		call(how+" .#forgetful", 1, `"verdict":"refused"`, "secrets that the node map doesn't declare: password")
 	}
 	w.sh(t, r.Deployer, "echo swordfish >/root/password")
-	call("apply .#nodes --settle 0s --no-secrets", 0, lacks)
+	call("apply .#declared --settle 0s --no-secrets", 0, lacks)
 	call("status .#forgetful", 5, lacks)
 	call("secrets .#forgetful", 4, lacks)
 
 	// A client comes while the services wait, and systemd gives up on the socket.
 	w.sh(t, w1, "bash -c 'echo >/dev/tcp/127.0.0.1/8000'; await 'systemctl is-failed api.socket'; ! systemctl is-active shop worker@a")
-	call("apply .#nodes --settle 0s", 0)
+	call("apply .#declared --settle 0s", 0)
 	want(t, "units", w.sh(t, w1, "systemctl is-active shop worker@a api.socket | xargs"), "active active active")
 
 	call("secrets .#forgetful", 1, "doesn't declare: password")
@@ -70,7 +70,7 @@ func TestServiceThatWaitsForItsSecret(t *testing.T) {
 	call("rollback .#plain --reboot", 1, "doesn't declare: password")
 	call("rollback .#plain --settle 0s --no-secrets", 0, lacks)
 	w.sh(t, w1, "systemctl start api; systemctl stop api.socket")
-	call("secrets .#nodes --settle 0s", 0)
+	call("secrets .#declared --settle 0s", 0)
 	want(t, "units", w.sh(t, w1, "systemctl is-active shop api.socket | xargs"), "active active")
 
 	// An activation removes a secret that was in place.
