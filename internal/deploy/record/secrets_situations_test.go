@@ -112,6 +112,7 @@ func TestRollbackWithALostSecret(t *testing.T) {
 		w.now.SecretFacts.Missing = []string{w.node.SecretFile("password")}
 	}
 	refill := all(probe, in(job.Secrets, record.Placed{Names: []string{"password"}}))
+	stays := all(upToDate, appWorks, func(w *world) { w.now.Generation, w.options.Rollback.To = 4, 4 })
 	beforeTheSteps := func(w *world) {
 		if units := w.r.Secrets().Starved(job.AfterRollback); len(units) > 0 {
 			w.add(units)
@@ -125,6 +126,8 @@ func TestRollbackWithALostSecret(t *testing.T) {
 		"its current value is bad": {refill, activate(), restart, is(verdict.Degraded), because(cause.RefilledSecrets), says("deploy-ssh secrets")},
 		"it can't be read or written": {probe, in(job.Secrets, record.Unread{"password"}), activate(), starves, finalize(), beforeTheSteps,
 			is(verdict.Degraded), says("lacks password"), means("stays drained")},
+		"a host that stays gets it":            {stays, refill, restart, is(verdict.Updated)},
+		"a host that stays can't get it":       {stays, probe, in(job.Secrets, record.Unread{"password"}), restart, is(verdict.Unchanged)},
 		"--no-secrets leaves its service down": {noSecrets, deploy, beforeTheSteps, is(verdict.Degraded), says("lacks password"), means("stays drained")},
 		"that is accepted":                     {noSecrets, acceptDegraded, deploy, beforeTheSteps, is(verdict.Switched)},
 		"that service is ignored":              {noSecrets, ignoringApp, deploy, beforeTheSteps, is(verdict.Switched)},
