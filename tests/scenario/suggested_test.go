@@ -38,7 +38,7 @@ const suggestedFlake = `{
     };
 }`
 
-var suggestion = regexp.MustCompile(`(?m)^ +(retry|roll back|inspect|accept) +(deploy-ssh .*?)\r?$`)
+var suggestion = regexp.MustCompile(`(?m)^ +(retry|roll back|inspect|accept) +((?:[A-Z_]+=\S+ )*deploy-ssh .*?)\r?$`)
 
 // Each command that a failure suggests is pasted into a terminal, and must do what its label says.
 func TestSuggestionsWork(t *testing.T) {

@@ -29,10 +29,11 @@ logged() {
 # logged_units MINUTES MESSAGE...: prints the units about which systemd has logged one of these in the last minutes.
 logged_units() { logged "$@" -o cat --output-fields=UNIT; }
 
+# shellcheck disable=SC2034 # not every program reads it
 event_query="-o export --output-fields=UNIT,MESSAGE_ID,INVOCATION_ID $restart_message $start_message $failure_message $success_message"
 
 # read_events begins an awk program. For each entry it sets field, unit, run, and event to start, restart, failure or success.
-# shellcheck disable=SC2016 # awk's variables
+# shellcheck disable=SC2016,SC2034 # awk's variables; not every program reads it
 read_events='
 BEGIN {
     RS = ""; FS = "\n"
