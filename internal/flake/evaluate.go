@@ -117,7 +117,8 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 	s.resolve(ctx)
 	s.openCache(ctx)
 	s.startEarly(ctx)
-	doc, err := s.findMap(ctx, r.Ref)
+	named := r.Ref
+	doc, err := s.findMap(ctx, named)
 	r = s.request // with the attribute that was taken
 	if err != nil {
 		s.Close()
@@ -139,6 +140,10 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 	s.Map.Recipients, s.Map.Deploy, s.Map.Rollout = doc.Recipients, doc.Defaults.Deploy, doc.Rollout
 	s.useMachinesFile(doc.Theirs.Shared.MachinesFile)
 	s.compareWithClan(ctx)
+	name := s.mapName(ctx, named)
+	for i := range s.Map.Nodes {
+		s.Map.Nodes[i].MapName = name
+	}
 	err = doc.Theirs.Translate(&s.Map, r.Operator)
 	if err == nil {
 		err = s.readConfig(ctx)

@@ -150,6 +150,9 @@ type Node struct {
 	Unhonoured []Unhonoured `json:"-"`
 	// Outside says that the flake knows its name, but the map doesn't list it. It only counts as a node if its name selects it.
 	Outside bool `json:"-"`
+	// MapName is the name under which a host records the secrets of the node's map. It is the same in every checkout, and
+	// empty without a map in Nix.
+	MapName string `json:"-"`
 	// SharesSecrets says that another map in the repository may have placed secrets on the host, so those that the node lacks stay.
 	SharesSecrets bool `json:"-"`
 
