@@ -21,21 +21,9 @@ import (
 // This file deals with words that can mean a node or something else: a goal, as in `apply test`, or an output of the
 // flake, as in `apply .#web`.
 
-// ambiguity is a word with two meanings.
-type ambiguity struct {
-	// what names both meanings, reading is the one that scripts keep, and spellings show how to write each.
-	what, reading, spellings string
-	// stopsScripts says that a wrong guess would do too much harm to continue with a warning.
-	stopsScripts bool
-}
-
-// resolve stops a person at a terminal, who can retype the command. A script keeps its meaning and gets a warning.
-func (a ambiguity) resolve(p Process) error {
-	if p.interactive() || a.stopsScripts {
-		return usageError{fmt.Errorf("%s, so no host was contacted%s", a.what, a.spellings)}
-	}
-	say(p.Stderr, "warning: %s; using %s%s", a.what, a.reading, a.spellings)
-	return nil
+// ambiguous is the error for a word with two meanings. what names both, and spellings show how to write each.
+func ambiguous(what, spellings string) error {
+	return usageError{fmt.Errorf("%s, so no host was contacted%s", what, spellings)}
 }
 
 func isGoal(word string) bool { return slices.Contains(job.Goals(), job.Goal(word)) }
@@ -70,42 +58,38 @@ func isFlakeDir(p Process, dir string) bool {
 	return err == nil
 }
 
-// checkGoalWord handles `apply test` when test is also a node or a tag. A script keeps the goal and gets a warning, but
-// only if its flags choose the hosts or the goal contacts none. Otherwise `apply "$node"` would reach the whole fleet.
-func (f *applyFlags) checkGoalWord(p Process, m nodemap.Map, a arguments) error {
+// checkGoalWord refuses `apply test` when test is also a node or a tag. As a goal, the word in `apply "$node"` would
+// reach the whole fleet.
+func checkGoalWord(m nodemap.Map, goal string) error {
 	var kind, selector string
 	for _, n := range m.Nodes {
-		if n.Name == a.goal {
-			kind, selector = "node", a.goal
+		if n.Name == goal {
+			kind, selector = "node", goal
 			break
 		}
-		if slices.Contains(n.Tags, a.goal) {
-			kind, selector = "tag", "@"+a.goal
+		if slices.Contains(n.Tags, goal) {
+			kind, selector = "tag", "@"+goal
 		}
 	}
 	if kind == "" {
 		return nil
 	}
-	spellings := fmt.Sprintf("\n  for the goal, write --goal %s\n  for the %s, write --on %s", a.goal, kind, selector)
-	chosen := len(a.words) == 0 && (f.nodes.ThisMachine || slices.ContainsFunc([]string{"on", "all", "retry-failed", "plan"}, f.given))
-	return ambiguity{
-		what: fmt.Sprintf("%q is a goal and a %s", a.goal, kind), reading: "it as the goal", spellings: spellings,
-		stopsScripts: !chosen && f.job.Goal != job.GoalBuild,
-	}.resolve(p)
+	spellings := fmt.Sprintf("\n  for the goal, write --goal %s\n  for the %s, write --on %s", goal, kind, selector)
+	return ambiguous(fmt.Sprintf("%q is a goal and a %s", goal, kind), spellings)
 }
 
-// mapAndNode handles `apply .#web` when web is an output with a node map, and also a node of the flake's default map.
-func (f *mapFlags) mapAndNode(p Process, node string) error {
+// mapAndNode refuses `apply .#web` when web is an output with a node map, and also a node of the flake's default map.
+func (f *mapFlags) mapAndNode(node string) error {
 	flake, _, _ := strings.Cut(f.ref, "#")
 	forNode := shell.Line(flake, "--on", node)
 	if flake == nodemap.DefaultFlake {
 		forNode = shell.Line("--on", node)
 	}
 	spellings := fmt.Sprintf("\n  for all nodes of that map, write %s --all\n  for the node, write %s", shell.Line(f.ref), forNode)
-	return ambiguity{what: fmt.Sprintf("%q is a node map and a node", node), reading: "it as the map", spellings: spellings}.resolve(p)
+	return ambiguous(fmt.Sprintf("%q is a node map and a node", node), spellings)
 }
 
-// checkFolder handles `apply web/`, which a shell completes from a folder that is named after a node. If the folder has
+// checkFolder refuses `apply web/`, which a shell completes from a folder that is named after a node. If the folder has
 // no flake of its own, Nix uses the flake above it, and the run would reach all of its nodes.
 func (f *mapFlags) checkFolder(p Process, m nodemap.Map) error {
 	dir := filepath.Clean(f.ref)
@@ -117,7 +101,7 @@ func (f *mapFlags) checkFolder(p Process, m nodemap.Map) error {
 		return nil
 	}
 	spellings := fmt.Sprintf("\n  for the node, write --on %s\n  for all nodes of the flake, add --all", shell.Line(node))
-	return ambiguity{what: fmt.Sprintf("%q is a folder of the flake and not a node", f.ref), reading: "all nodes", spellings: spellings}.resolve(p)
+	return ambiguous(fmt.Sprintf("%q is a folder of the flake and not a node", f.ref), spellings)
 }
 
 // interactive reports whether a person has typed the command. Some CI services give their jobs a terminal.

@@ -136,7 +136,7 @@ func (f *applyFlags) apply(cmd *cobra.Command, p Process, args []string) (err er
 		if f.withoutVerb && m.Tool != "" && !m.ListsOwnNodes() && !isOwnMap {
 			return usageError{needsVerb{m.Tool}}
 		}
-		return cmp.Or(f.checkGoalWord(p, m, a), f.checkFolder(p, m))
+		return cmp.Or(checkGoalWord(m, a.goal), f.checkFolder(p, m))
 	}
 	if f.dryRun {
 		return f.buildDryRun(cmd.Context(), p)

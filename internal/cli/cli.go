@@ -66,9 +66,6 @@ func Run(ctx context.Context, p Process) int {
 	cmd, _, _ := root.Find(line) // executing it reports the same error
 	err := cmp.Or(strayPassword(cmd, p), flagOrFile(cmd, p))
 	if err == nil {
-		line, err = verbOrAttribute(ctx, p, cmd, line)
-	}
-	if err == nil {
 		root.SetArgs(line)
 		cmd, err = root.ExecuteContextC(ctx)
 	}

@@ -38,45 +38,23 @@ func TestVerbsAreDeclaredOnce(t *testing.T) {
 	}
 }
 
-// Only words that were verbs in the first two releases may ignore a file's attribute of their name.
-func TestNewVerbsYieldToAttributes(t *testing.T) {
-	old := strings.Fields("apply check completion exec explain facts hostkeys plan report rollback schema secrets status version")
-	for _, cmd := range Root().Commands() {
-		if has(cmd, neverAttribute) != slices.Contains(old, cmd.Name()) {
-			t.Errorf("%s: neverAttribute is %v", cmd.Name(), has(cmd, neverAttribute))
-		}
-	}
-}
-
-func TestVerbOrAttribute(t *testing.T) {
+func TestVerbIsNeverAnAttribute(t *testing.T) {
 	t.Parallel()
 	f := newFleetOnPaper(t, `{ }`)
 	const file = `let
 	  of = name: { ${name} = { host = "${name}.invalid"; toplevel = "${builtins.storeDir}/00000000000000000000000000000000-system"; }; };
-	in { nodes = of "usual"; list = of "listed"; ssh = of "shelled"; diff = of "compared"; plan = of "planned"; boot = throw "broken"; }`
+	in { nodes = of "usual"; list = of "listed"; diff = of "compared"; plan = of "planned"; boot = throw "broken"; }`
 	if err := os.WriteFile(filepath.Join(f.dir, "fleet.nix"), []byte(file), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, tt := range []struct {
-		line, taken, said string
-		terminal          bool
-	}{
-		{line: "list --goal push --json", taken: "push listed", said: "warning"},
-		{line: "--on shelled --settle 0s ssh --json", taken: "switch shelled", said: "warning"},
-		{line: "diff --json", taken: "switch compared", said: "warning"},
-		{line: "list --json", terminal: true, said: "is a command and a node map"},
-		{line: "boot --json", said: "doesn't evaluate as a node map"},
-		{line: "generations --json", taken: "usual"},
-		{line: "generations --json", terminal: true, taken: "usual"},
-		{line: "plan --json", taken: "usual"},
+	if code, out, errs, contacted := f.run(t, nil, "list -- -f fleet.nix"); code != 0 || contacted || !strings.Contains(out, "usual") {
+		t.Errorf("list: exit code %d, contacted a host: %v\n%s%s", code, contacted, out, errs)
+	}
+	for line, want := range map[string]string{
+		"diff --no-build": "usual", "plan": "usual", "boot --all": "boot usual", "apply list": "switch listed",
 	} {
-		var stdin *os.File
-		if tt.terminal {
-			stdin = someTerminal(t)
-		}
-		code, out, errs, contacted := f.run(t, stdin, "CI= "+tt.line+" -- -f fleet.nix")
-		if takenBy(out) != tt.taken || !strings.Contains(errs, tt.said) || (tt.taken == "" && (code != 2 || contacted)) {
-			t.Errorf("%s: exit code %d, took %q; want %q and %q\n%s%s", tt.line, code, takenBy(out), tt.taken, tt.said, out, errs)
+		if code, out, errs, _ := f.run(t, nil, line+" --json -- -f fleet.nix"); takenBy(out) != want {
+			t.Errorf("%s: exit code %d, took %q; want %q\n%s%s", line, code, takenBy(out), want, out, errs)
 		}
 	}
 }

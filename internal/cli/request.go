@@ -44,7 +44,7 @@ func (f *mapFlags) runRequest(ctx context.Context, p Process, out *output) (pipe
 	r.Select.ForChange = f.forChange()
 	r.Select.Retry = ifGiven(f.retry, out.head)
 	r.Select.Undo, r.Select.UndoesLast = out.undoes, f.undoesLast()
-	r.Ask.MapAndNode = func(node string) error { return f.mapAndNode(p, node) }
+	r.Ask.MapAndNode = f.mapAndNode
 	r.Ask.Accept = f.accept
 	if f.accept == nil {
 		r.Ask.Accept = func(m nodemap.Map) error { return f.checkFolder(p, m) }

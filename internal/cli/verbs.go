@@ -29,9 +29,6 @@ const (
 	allowsUntrusted
 	// takesOperands says that its nodes may be followed by other arguments, such as facts; see operands.go.
 	takesOperands
-	// neverAttribute says that the word always means the verb, also with a file for Nix; see attribute.go. A new verb
-	// must not have this trait.
-	neverAttribute
 )
 
 const (
@@ -49,22 +46,22 @@ func verbs() []verb {
 		"\n  to stop a running one and roll back:  deploy-ssh rollback NODE --force-unlock" +
 		"\n  to see who holds the lock:  deploy-ssh status NODE"
 	return []verb{
-		{"apply", newApply, deployGroup, contactsHosts | neverAttribute, map[string]string{
+		{"apply", newApply, deployGroup, contactsHosts, map[string]string{
 			"reboot": "this deploys the flake's current system, and reboots into it:" +
 				"\n  deploy-ssh apply NODE --reboot --force",
 		}},
 		{"switch", newSwitch, deployGroup, contactsHosts, nil},
 		{"boot", newBoot, deployGroup, contactsHosts, nil},
 		{"build", newBuild, deployGroup, 0, nil},
-		{"plan", newPlan, deployGroup, contactsHosts | allowsUntrusted | neverAttribute, nil},
-		{"rollback", newRollback, deployGroup, contactsHosts | neverAttribute, map[string]string{
+		{"plan", newPlan, deployGroup, contactsHosts | allowsUntrusted, nil},
+		{"rollback", newRollback, deployGroup, contactsHosts, map[string]string{
 			"undo": "try deploy-ssh rollback NODE", "revert": "try deploy-ssh rollback NODE",
 			"unlock": unlocks, "force-unlock": unlocks,
 		}},
-		{"secrets", newSecrets, deployGroup, neverAttribute, map[string]string{"keys": "try deploy-ssh secrets"}},
+		{"secrets", newSecrets, deployGroup, 0, map[string]string{"keys": "try deploy-ssh secrets"}},
 		{"gc", newGC, deployGroup, contactsHosts, map[string]string{"clean": "try deploy-ssh gc NODE", "prune": "try deploy-ssh gc NODE"}},
 
-		{"status", newStatus, hostsGroup, contactsHosts | allowsUntrusted | neverAttribute, map[string]string{
+		{"status", newStatus, hostsGroup, contactsHosts | allowsUntrusted, map[string]string{
 			"info": describes, "describe": describes, "health": "try deploy-ssh status NODE",
 		}},
 		{"generations", newGenerations, hostsGroup, contactsHosts | allowsUntrusted, map[string]string{"gens": "try deploy-ssh generations"}},
@@ -72,26 +69,26 @@ func verbs() []verb {
 		{"logs", newLogs, hostsGroup, contactsHosts | takesOperands, map[string]string{
 			"log": "try deploy-ssh logs NODE, or for past runs deploy-ssh history", "journal": "try deploy-ssh logs NODE",
 		}},
-		{"facts", newFacts, hostsGroup, contactsHosts | allowsUntrusted | takesOperands | neverAttribute, nil},
+		{"facts", newFacts, hostsGroup, contactsHosts | allowsUntrusted | takesOperands, nil},
 		{"ssh", newSSH, hostsGroup, 0, map[string]string{"shell": "try deploy-ssh ssh NODE"}},
-		{"exec", newExec, hostsGroup, contactsHosts | neverAttribute, map[string]string{
+		{"exec", newExec, hostsGroup, contactsHosts, map[string]string{
 			"restart": systemctl + "restart UNIT", "reload": systemctl + "reload UNIT",
 			"start": systemctl + "start UNIT", "stop": systemctl + "stop UNIT",
 		}},
 		{"history", newHistory, hostsGroup, allowsUntrusted, nil},
-		{"report", newReport, hostsGroup, allowsUntrusted | neverAttribute, nil},
+		{"report", newReport, hostsGroup, allowsUntrusted, nil},
 
 		{"list", newList, mapGroup, inspectsMap | allowsUntrusted, map[string]string{
 			"nodes": listsNodes, "hosts": listsNodes, "ls": listsNodes,
 			"init": "try nix flake init -t SOURCE, where SOURCE is a checkout or the git URL of deploy-ssh",
 		}},
-		{"check", newCheck, mapGroup, inspectsMap | allowsUntrusted | neverAttribute, nil},
-		{"explain", newExplain, mapGroup, inspectsMap | allowsUntrusted | neverAttribute, nil},
-		{"hostkeys", newHostKeys, mapGroup, inspectsMap | allowsUntrusted | neverAttribute, nil},
+		{"check", newCheck, mapGroup, inspectsMap | allowsUntrusted, nil},
+		{"explain", newExplain, mapGroup, inspectsMap | allowsUntrusted, nil},
+		{"hostkeys", newHostKeys, mapGroup, inspectsMap | allowsUntrusted, nil},
 
-		{"schema", newSchema, "", allowsUntrusted | neverAttribute, nil},
-		{"version", newVersion, "", allowsUntrusted | neverAttribute, nil},
-		{"completion", func(p Process) *cobra.Command { return newCompletion(p.direct()) }, "", allowsUntrusted | neverAttribute, nil},
+		{"schema", newSchema, "", allowsUntrusted, nil},
+		{"version", newVersion, "", allowsUntrusted, nil},
+		{"completion", func(p Process) *cobra.Command { return newCompletion(p.direct()) }, "", allowsUntrusted, nil},
 	}
 }
 
@@ -116,7 +113,7 @@ func has(cmd *cobra.Command, t trait) bool {
 	all := verbs()
 	i := slices.IndexFunc(all, func(v verb) bool { return v.name == name })
 	if i < 0 { // cobra's own commands, for help and completion
-		return (allowsUntrusted|neverAttribute)&t != 0
+		return allowsUntrusted&t != 0
 	}
 	return all[i].traits&t != 0
 }
