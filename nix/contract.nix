@@ -18,7 +18,7 @@
 #   schema can refuse them by name.
 {
   # The `$defs` of schema.json, which say what fields there are. This reads only `properties`,
-  # `additionalProperties`, `items`, `anyOf`, `$ref`, `readOnly`, `x-alias`, `x-store` and `x-private`.
+  # `additionalProperties`, `items`, `anyOf`, `$ref`, `readOnly`, `x-store` and `x-private`.
   definitions,
   # The functions in uses.nix and profiles.nix.
   uses,
@@ -163,7 +163,7 @@ let
     else if whole."x-store" or false && (isDerivation v || typeOf v == "path") then
       "${if isDerivation v && !(v.outputSpecified or false) then v.bin or v else v}"
     else if isAttrs v && !isDerivation v && whole ? properties then
-      mapAttrs (name: _: if hasAttr name whole.properties then fieldOf whole.properties.${name} v name else null) (
+      mapAttrs (name: _: if hasAttr name whole.properties then fields whole.properties.${name} v.${name} else null) (
         removeAttrs v ([ "__toString" ] ++ filter (name: hasAttr name whole.properties && v.${name} == null) (attrNames v))
       )
     else if isAttrs v && !isDerivation v && isAttrs (whole.additionalProperties or null) then
@@ -176,18 +176,6 @@ let
       )
     else
       plain v;
-
-  # One field of a set. If the set also uses the field's older name, the two values must agree.
-  fieldOf =
-    schema: set: name:
-    let
-      alias = schema."x-alias";
-      isSet = v: v != null && v != [ ];
-    in
-    if schema ? "x-alias" && isSet (set.${alias} or null) && isSet set.${name} && set.${alias} != set.${name} then
-      { "$nix" = "two different values (`${alias}` is an older name of this field; remove it)"; }
-    else
-      fields schema set.${name};
 
   # What a text refers to.
   needsOf =

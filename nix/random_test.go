@@ -19,10 +19,10 @@ import (
 // A node as a map may have it, and pieces that people put into wrong places.
 const (
 	goodNode = `{"host":"h","tags":["t"],"expect":{"hostName":"x"},"ignoreUnits":["a-*"],"facts":{"f":{"run":"x","args":["A"]}},
-		"secrets":{"a":{"age":"/a","mode":"0400","owner":"x","restart":["a.service"]},"b":{"secret":"a"},"c":{"command":["x","y"]}},
+		"secrets":{"a":{"age":"/a","mode":"0400","owner":"x","restartUnits":["a.service"]},"b":{"secret":"a"},"c":{"command":["x","y"]}},
 		"before":[{"name":"a","run":["x","y"],"stdin":["p",{"secret":"a"}],"when":{"port":80}},
 			{"name":"b","put":{"path":"/a","text":{"file":"/x"},"mode":"0600"}},
-			{"name":"c","check":{"fact":"f","is":{"a":[1,null]},"args":{"A":"x"}}}]}`
+			{"name":"c","check":{"fact":"f","equals":{"a":[1,null]},"args":{"A":"x"}}}]}`
 	pieces = `[null,5,-1,1.5,"","x","a b","/x",[],{},["x"],[5],[null],true,{"age":"/x"},{"secret":"b"},{"file":"/a","age":"/b"},{"run":"x"},{"name":"q"},[{"secret":"b"}]]`
 )
 

@@ -242,7 +242,7 @@ let
             path = below path name;
             text =
               let
-                names = filter (name: !(known.${name}.readOnly or false || known.${name}.deprecated or false)) (attrNames known);
+                names = filter (name: !(known.${name}.readOnly or false)) (attrNames known);
               in
               "unknown field${nearest.hint name names} (known: ${concatStringsSep ", " names})";
           }

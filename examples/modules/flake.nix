@@ -32,7 +32,7 @@
           };
           secrets.db-password = {
             age = ./secrets/db-password.age;
-            restart = [ "postgresql.service" ];
+            restartUnits = [ "postgresql.service" ];
           };
           modules = [
             (poolMember {

@@ -5,28 +5,16 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// flagAliases are other names that flags accept: those of earlier releases, and those that other tools use for the same
-// thing. Help shows only the flag's own name.
+// flagAliases are the names that other tools use for our flags. Help shows only the flag's own name.
 var flagAliases = map[string][]string{
-	"auto-rollback":    {"go-back"},
-	"confirm-timeout":  {"confirm"},
-	"settle-time":      {"settle"},
-	"keep-generations": {"keep"},
-	"force-unlock":     {"take-over"},
-
 	"ask":                       {"interactive"},
 	"ask-password":              {"ask-sudo-password", "ask-elevate-password"},
-	"batch":                     {"batch-size"},
 	"build-on-target":           {"remote-build"},
 	"no-secrets":                {"no-keys"},
 	"no-substitute":             {"no-substitutes"},
-	"report":                    {"report-dir"},
-	"skip-offline":              {"skip-unreachable"},
 	"substitute-on-destination": {"use-substitutes"},
 	"sudo":                      {"use-remote-sudo"},
 	"switch-timeout":            {"activation-timeout"},
-	"to":                        {"generation"},
-	"yes":                       {"auto-approve"},
 }
 
 // alias is the value of a hidden flag that sets another flag, so that the rest of the program sees only that one.

@@ -72,7 +72,7 @@ func TestSuggestedCommands(t *testing.T) {
 			"rollback .#eu db --to 2 --reboot", "apply .#eu --reboot --retry-failed"}},
 		{"apply .#eu", advice.Case{Decision: after, Left: true}, []string{
 			"generations .#eu db", "apply .#eu --retry-failed"}},
-		{"apply .#eu --confirm 1m", because(cause.NeedsReboot), []string{"apply .#eu db --reboot"}},
+		{"apply .#eu --confirm-timeout 1m", because(cause.NeedsReboot), []string{"apply .#eu db --reboot"}},
 		{"apply .#eu --password-file empty", because(cause.PasswordWanted), []string{"apply .#eu --retry-failed --ask-password"}},
 	} {
 		if diff := cmp.Diff(tt.want, suggested(t, tt.call, tt.of)); diff != "" {

@@ -70,7 +70,7 @@ func TestComplete(t *testing.T) {
 		{".#nodes --goal d", []string{"dry-activate", ":36"}},
 		{".#nodes --delta a", []string{"auto", "always", ":36"}},
 		{".#nodes --compress ''", []string{"zstd", "none", ":36"}},
-		{".#nodes --settle ''", []string{":4"}},
+		{".#nodes --settle-time ''", []string{":4"}},
 		{".#nodes --ssh-config ''", []string{":0"}},
 		{"completion ''", []string{"bash", "zsh", "fish", ":4"}},
 		{"version ''", []string{":4"}},

@@ -15,7 +15,7 @@ func TestGuessesLeadSomewhere(t *testing.T) {
 		"gc web --keep-since 7d":         "deploy-ssh gc NODE --keep-days DAYS",
 		"plan -out=fleet.plan":           "write --out,",
 		"plan -detailed-exitcode":        "write --detailed-exitcode,",
-		"apply -auto-approve":            "write --auto-approve,",
+		"apply -skip-offline":            "write --skip-offline,",
 		"apply web --hostname h.invalid": "deploy-ssh apply web --target-host h.invalid\n",
 		"apply web --ssh-user ann":       "--target-host USER@HOST",
 		"restart web nginx":              "deploy-ssh exec NODE --root -- systemctl restart UNIT",

@@ -31,7 +31,7 @@ func TestCommandLineMistakes(t *testing.T) {
 		{"build --keep-result roots", "--keep-result=roots"},
 		{"apply web --reboot needed", "--reboot=needed"},
 		{"apply --auto-rollback false", "--auto-rollback=false"},
-		{"apply --go-back false", "--go-back=false"},
+		{"apply --auto-rollback false", "--auto-rollback=false"},
 		{"apply web,", "selects nothing"},
 		{"apply !db", "--exclude"},
 		{"apply web --plan x", "the plan names its map and its nodes"},

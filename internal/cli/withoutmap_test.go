@@ -49,7 +49,7 @@ func TestMapWithOnlyDefaults(t *testing.T) {
 
 func TestDeploySettingsInTheEnvironment(t *testing.T) {
 	f := newFleetOnPaper(t, `{ nodes = { defaults.deploy.settleTime = "1s"; web = node "web" // { deploy.confirmTimeout = "7m"; }; db = node "db"; }; }`)
-	const nodes = `DEPLOY_SSH_NODES={"defaults":{"deploy":{"settleTime":"9s","confirmTimeout":null,"confirm":"5m"}},"nodes":{"db":{"local":true,"deploy":{"autoRollback":true}}}} `
+	const nodes = `DEPLOY_SSH_NODES={"defaults":{"deploy":{"settleTime":"9s","confirmTimeout":"5m"}},"nodes":{"db":{"local":true,"deploy":{"autoRollback":true}}}} `
 	f.says(t, nodes+"explain web", 0, `settleTime +9s +DEPLOY_SSH_NODES defaults.deploy`, `confirmTimeout +7m0s`, `autoRollback +false`)
 	f.says(t, nodes+"explain db", 0, `confirmTimeout +5m0s +DEPLOY_SSH_NODES`, `autoRollback +true +DEPLOY_SSH_NODES nodes.db.deploy`)
 	f.says(t, nodes+"list", 0, `db .*local`)

@@ -23,7 +23,7 @@ func TestSecrets(t *testing.T) {
 	  defaults.secrets = { db = { command = [ "pass" "db" ]; owner = "postgres"; }; all.file = "/home/me/all"; };
 	  nodes.web = {
 	    toplevel = abort "no system";
-	    secrets = { db = { age = ./flake.nix; mode = "0440"; restart = [ "db.service" ]; command = null; }; copy.secret = "db"; };
+	    secrets = { db = { age = ./flake.nix; mode = "0440"; restartUnits = [ "db.service" ]; command = null; }; copy.secret = "db"; };
 	    before = [
 	      { name = "password"; run = "cat"; stdin = [ "a=" { secret = "copy"; } "\n" ]; }
 	      { name = "file"; put = { path = "/etc/x"; text = { file = "/home/me/x"; }; }; }

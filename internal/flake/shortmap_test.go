@@ -77,30 +77,34 @@ func TestWhichEntriesAreNodes(t *testing.T) {
 	}
 }
 
-func TestFieldsWithTwoNames(t *testing.T) {
+func TestFieldsWithStoredNames(t *testing.T) {
 	store := nixtest.New(t)
 	read := func(fields string) (nodemap.Map, error) {
 		return evaluate(t, store, `{ nodes.web = { toplevel = system "web" { }; `+fields+` }; }`, "nodes", nil)
 	}
-	const older = `deploy = { goBack = true; confirm = "5m"; keep = 3; settle = "1s"; };
-		after = [ { name = "a"; why = "<b>"; as = "ann"; run = "true"; goBack = true; check = { fact = "f"; as = "bob"; is = { user = "<x>"; }; }; } ];
-		duringReboot = [ { name = "b"; why = "c"; run = "true"; } ];
-		facts.f = { run = "true"; as = "eve"; };
-		secrets.user = { command = [ "true" ]; restart = [ "a.service" ]; };`
-	usual := strings.NewReplacer("goBack =", "autoRollback =", "confirm =", "confirmTimeout =", "keep =", "keepGenerations =", "settle =", "settleTime =",
-		"why =", "description =", " as =", " user =", " is =", " equals =", "restart =", "restartUnits =").Replace(older)
-	want, err := read(older)
+	const written = `deploy = { autoRollback = true; confirmTimeout = "5m"; keepGenerations = 3; settleTime = "1s"; };
+		after = [ { name = "a"; description = "<b>"; user = "ann"; run = "true"; autoRollback = true; check = { fact = "f"; user = "bob"; equals = { user = "<x>"; }; }; } ];
+		duringReboot = [ { name = "b"; description = "c"; run = "true"; } ];
+		facts.f = { run = "true"; user = "eve"; };
+		secrets.user = { command = [ "true" ]; restartUnits = [ "a.service" ]; };`
+	got, err := read(written)
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := read(usual)
-	if err != nil {
-		t.Fatal(err)
+	n := got.Nodes[0]
+	step := n.After[0]
+	want := []any{5 * time.Minute, "<b>", "ann", "bob", `{"user":"<x>"}`, "c", "eve", []string{"a.service"}}
+	found := []any{n.Deploy.ConfirmTime(), step.Why, step.As, step.Check.As, string(step.Check.Is), n.DuringReboot[0].Why, n.Facts["f"].As, n.Secrets["user"].Restart}
+	if diff := cmp.Diff(want, found); diff != "" {
+		t.Errorf("-want +got\n%s", diff)
 	}
-	if diff := cmp.Diff(nodemap.Fields(want.Nodes[0]), nodemap.Fields(got.Nodes[0])); diff != "" || got.Nodes[0].Deploy.ConfirmTime() != 5*time.Minute {
-		t.Errorf("-older +usual\n%s", diff)
-	}
-	if _, err := read(`deploy = { goBack = true; autoRollback = false; };`); err == nil || !strings.Contains(err.Error(), "`goBack` is an older name") {
-		t.Errorf("two different values: %v", err)
+	for stored, fields := range map[string]string{
+		"goBack":  `deploy.goBack = true;`,
+		"as":      `after = [ { name = "a"; run = "true"; as = "ann"; } ];`,
+		"restart": `secrets.a = { command = [ "true" ]; restart = [ "a.service" ]; };`,
+	} {
+		if _, err := read(fields); err == nil || !strings.Contains(err.Error(), stored) {
+			t.Errorf("a map may use the stored name %s: %v", stored, err)
+		}
 	}
 }

@@ -29,8 +29,8 @@ func TestSteps(t *testing.T) {
 	      { name = "motd"; put = { path = "/etc/motd"; file = ./flake.nix; mode = "0600"; }; }
 	    ];
 	    after = [
-	      { name = "admin"; check = { fact = "user"; args.name = "deploy"; matches.properties.groups.contains.const = "wheel"; is = null; }; }
-	      { name = "enabled"; programs = [ (system "curl" { }) ]; run = "true"; check.port = 80; always = true; goBack = true; within = "1m"; }
+	      { name = "admin"; check = { fact = "user"; args.name = "deploy"; matches.properties.groups.contains.const = "wheel"; equals = null; }; }
+	      { name = "enabled"; programs = [ (system "curl" { }) ]; run = "true"; check.port = 80; always = true; autoRollback = true; within = "1m"; }
 	    ];
 	    facts.pool = { run = "zpool list"; schema.type = "string"; };
 	  };

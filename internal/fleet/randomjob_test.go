@@ -132,7 +132,7 @@ func (j *randomJob) chooseFlags(count int) {
 		mode := oneOf[nodemap.Reboot](j, "always", "always", "needed")
 		flag(3, "--reboot="+string(mode), func(f *Fleet) { f.Deploy.Reboot = &mode })
 		flag(5, "activates first", func(f *Fleet) { f.ActivateFirst = f.Goal == job.GoalSwitch })
-		flag(6, "--keep 2", func(f *Fleet) { f.Deploy.Keep = new(2) })
+		flag(6, "--keep-generations 2", func(f *Fleet) { f.Deploy.Keep = new(2) })
 		flag(14, "--install-bootloader", func(f *Fleet) { f.InstallBootloader = true })
 	}
 	if j.trials = strings.Contains(j.words[0], "--reboot") && j.trialDice.IntN(3) > 0; j.trials {
@@ -140,7 +140,7 @@ func (j *randomJob) chooseFlags(count int) {
 		j.say("--trial-boot=" + string(mode))
 		j.flags = append(j.flags, func(f *Fleet) { f.Deploy.TrialBoot = &mode })
 	}
-	flag(3, "--confirm 0", func(f *Fleet) { f.Deploy.Confirm = new(nodemap.Duration) })
+	flag(3, "--confirm-timeout 0", func(f *Fleet) { f.Deploy.Confirm = new(nodemap.Duration) })
 	flag(4, "--switch-timeout 5m", func(f *Fleet) { f.Deploy.SwitchTimeout = new(nodemap.Duration(5 * time.Minute)) })
 	flag(12, "--force", func(f *Fleet) { f.Force = true })
 	flag(10, "--accept-degraded", func(f *Fleet) { f.AcceptDegraded = true })
@@ -160,7 +160,7 @@ func (j *randomJob) chooseFlags(count int) {
 			f.Source.Revisions[node.Name] = ours
 		}
 	})
-	flag(4, "--go-back", func(f *Fleet) { f.Deploy.GoBack = new(true) })
+	flag(4, "--auto-rollback", func(f *Fleet) { f.Deploy.GoBack = new(true) })
 	if count == 1 {
 		return
 	}
@@ -480,7 +480,7 @@ func (j *randomJob) faultFor(node nodemap.Node) *hosttest.Fault {
 	if strings.Contains(j.words[0], "--reboot") {
 		moments = append(moments, "probe", "reboot", "reboot", "booted", "booted", "rebooted", "phase reboot", "phase reboot")
 	}
-	if strings.Contains(j.words[0], "--keep") {
+	if strings.Contains(j.words[0], "--keep-generations") {
 		moments = append(moments, "finalize", "finalize", "probe", "phase finalize")
 	}
 	if node.Deploy.BuildOnTarget != nil {
@@ -522,7 +522,7 @@ func (j *randomJob) faultFor(node nodemap.Node) *hosttest.Fault {
 		f.Late = true
 	case at == "probe" || at == "ask":
 		f.Skips = j.random.IntN(3)
-	case at == "finalize" && strings.Contains(j.words[0], "--keep"), at == "test" && len(node.After) > 0:
+	case at == "finalize" && strings.Contains(j.words[0], "--keep-generations"), at == "test" && len(node.After) > 0:
 		f.Skips = oneOf(j, 0, 0, 1)
 	}
 	return f

@@ -47,7 +47,7 @@ func (s *site) fleet(emit func(report.Record)) *Fleet {
 	return f
 }
 
-// fleetWith is a fleet after a change, for tests that have the way back of --confirm.
+// fleetWith is a fleet after a change, for tests that have the way back of --confirm-timeout.
 func (s *site) fleetWith(change func(*Fleet)) *Fleet {
 	f := s.fleet(func(report.Record) {})
 	f.Deploy = nodemap.Deploy{}
@@ -194,7 +194,7 @@ func onTarget() nodemap.Deploy {
 	return nodemap.Deploy{BuildOnTarget: &yes}
 }
 
-// noWayBack is what --confirm 0 sets.
+// noWayBack is what --confirm-timeout 0 sets.
 var noWayBack = nodemap.Deploy{Confirm: new(nodemap.Duration)}
 
 // inOrder goes through the cases of a test in one order, so that their transcripts keep their numbers.

@@ -16,7 +16,7 @@ import (
 func TestFieldsAreTheSchema(t *testing.T) {
 	type definition struct {
 		Ref        string                `json:"$ref"`
-		Alias      string                `json:"x-alias"`
+		Alias      string                `json:"x-stored"`
 		Properties map[string]definition `json:"properties"`
 	}
 	var document struct {
@@ -28,7 +28,7 @@ func TestFieldsAreTheSchema(t *testing.T) {
 	var want []string
 	var walk func(path string, d definition)
 	walk = func(path string, d definition) {
-		if d.Alias != "" { // the struct has the older name
+		if d.Alias != "" { // the struct has the stored name
 			return
 		}
 		if d.Ref != "" {

@@ -166,7 +166,7 @@ in
         # clan uploads the key when it installs a machine, so only the host can tell whether it is missing.
         before = map (file: {
           name = "clan's machine key";
-          why = "only clan can upload the key that decrypts this machine's secrets: run `clan vars upload ${name}`";
+          description = "only clan can upload the key that decrypts this machine's secrets: run `clan vars upload ${name}`";
           check.run = [ "test" "-s" file ];
         }) vars.keyFiles;
       };

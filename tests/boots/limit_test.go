@@ -14,8 +14,8 @@ func (t *trial) powerCycle() {
 // deployAndRollBack leaves the guest on a generation that is not its newest.
 func (t *trial) deployAndRollBack() {
 	t.Helper()
-	t.apply(t.next(), verdict.Switched, "--settle", "0.5s")
-	if o := t.deploy("rollback", t.next(), "--on", "guest", "--settle", "0.5s"); o.code != 0 {
+	t.apply(t.next(), verdict.Switched, "--settle-time", "0.5s")
+	if o := t.deploy("rollback", t.next(), "--on", "guest", "--settle-time", "0.5s"); o.code != 0 {
 		t.Fatalf("the rollback ended as %s: %s", o.Verdict, o.Reason.Whole())
 	}
 }
@@ -28,7 +28,7 @@ func (t *trial) loweredLimit() {
 }
 
 func (t *trial) rollbackBeyondLimit() {
-	t.apply("limited", verdict.Switched, "--settle", "0.5s")
+	t.apply("limited", verdict.Switched, "--settle-time", "0.5s")
 	t.deployAndRollBack()
 	t.powerCycle()
 	t.expect("limited", "limited")

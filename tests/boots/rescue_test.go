@@ -20,7 +20,7 @@ var rescueCases = []trialCase{
 
 func (t *trial) cutOff(system string, want verdict.Verdict, remedy string) {
 	t.Helper()
-	o := t.apply(system, want, "--confirm-timeout", "20s", "--settle", "0.5s")
+	o := t.apply(system, want, "--confirm-timeout", "20s", "--settle-time", "0.5s")
 	if !strings.Contains(o.Reason.Whole(), "data.mount") || !strings.Contains(o.Reason.Whole(), remedy) {
 		t.Errorf("expected data.mount and %q in the reason, got %s", remedy, o.Reason.Whole())
 	}

@@ -24,7 +24,7 @@ const (
 var trialFlags, failingFlags = flagsWith(rebootTimeout), flagsWith(failingTimeout)
 
 func flagsWith(timeout time.Duration) []string {
-	return []string{"--reboot", "--trial-boot", "--reboot-timeout", timeout.String(), "--settle", "0.5s"}
+	return []string{"--reboot", "--trial-boot", "--reboot-timeout", timeout.String(), "--settle-time", "0.5s"}
 }
 
 // A trialCase begins and ends with a guest that runs a good system, which is also its default.
@@ -311,11 +311,11 @@ func (t *trial) killedDeployer() {
 
 // switchFirst reboots in a run of its own, when a switch has made the new system the default already.
 func (t *trial) switchFirst() {
-	t.apply("no-disk", verdict.Switched, "--settle", "0.5s")
+	t.apply("no-disk", verdict.Switched, "--settle-time", "0.5s")
 	t.apply("no-disk", verdict.RolledBack, failingFlags...)
 	t.expect(t.old, "no-disk", t.old)
 
-	t.apply(t.next(), verdict.Switched, "--settle", "0.5s")
+	t.apply(t.next(), verdict.Switched, "--settle-time", "0.5s")
 	t.apply(t.next(), verdict.Switched, trialFlags...)
 	t.expect(t.next(), t.next())
 }

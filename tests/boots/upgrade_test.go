@@ -10,7 +10,7 @@ import (
 // keptUpgrade boots a new version of a service with data on trial, beside a unit that fails.
 func (t *trial) keptUpgrade() {
 	const keep = "--auto-rollback=unless-upgraded"
-	t.apply("old-shop", verdict.Switched, "--settle", "0.5s")
+	t.apply("old-shop", verdict.Switched, "--settle-time", "0.5s")
 
 	o := t.apply("new-shop", verdict.Degraded, append(slices.Clone(trialFlags), keep)...)
 	t.expectBoots("new-shop")
@@ -22,7 +22,7 @@ func (t *trial) keptUpgrade() {
 	}
 
 	// This deploy needs no trial, so it makes the entry.
-	t.apply("new-shop", verdict.Degraded, "--settle", "0.5s", keep)
+	t.apply("new-shop", verdict.Degraded, "--settle-time", "0.5s", keep)
 	t.sh("sync")
 	t.guest.powerOff()
 	t.guest.powerOn(t.power)

@@ -17,14 +17,14 @@ const aftermathFlake = `{
       service = text: { wantedBy = [ "multi-user.target" ]; text = "[Service]\nType=oneshot\nRemainAfterExit=yes\n${text}\n"; };
       signal = name: "systemctl kill --kill-whom=main -s ${name} ssh";
       node = name: system: more: {
-        name = "web"; host = "web"; deploy.settle = "0s";
+        name = "web"; host = "web"; deploy.settleTime = "0s";
         toplevel = mkToplevel ({ inherit name; etc.hostname = "web\n"; } // system);
       } // more;
       tool = text: builtins.toFile "tool" text;
       guarded = node "guarded" {
         units."guard.service" = service "ExecStart=/bin/sh -c 'if grep deadly /run/deploy-ssh-secrets/key; then ${signal "STOP"}; else ${signal "CONT"}; fi'";
       };
-      secrets.key = { file = "/root/key"; restart = [ "guard.service" ]; };
+      secrets.key = { file = "/root/key"; restartUnits = [ "guard.service" ]; };
     in {
       first = mkToplevel { name = "first"; };
       good = [ (node "good" { } { }) ];
@@ -35,7 +35,7 @@ const aftermathFlake = `{
       locks = [ (node "locks" { units."lock.service" = service "ExecStart=${signal "STOP"}\nExecStop=${signal "CONT"}"; } { }) ];
       tool1 = [ (node "tool1" { } { after = [ { name = "tool"; run = "sh ${tool "true 1"}"; } ]; }) ];
       tool2 = [ (node "tool2" { } { after = [ { name = "tool"; run = "sh ${tool "true 2"}"; } ]; }) ];
-      tool3 = [ (node "tool3" { } { after = [ { name = "tool"; check.run = "sh ${tool "false 3"}"; goBack = true; } ]; }) ];
+      tool3 = [ (node "tool3" { } { after = [ { name = "tool"; check.run = "sh ${tool "false 3"}"; autoRollback = true; } ]; }) ];
       secret = [ (guarded { inherit secrets; }) ];
       nested = [ (guarded { inherit secrets; after = [
         { name = "again"; on = "deployer"; always = true; run = "deploy-ssh secrets .#secret --force"; }
@@ -72,20 +72,20 @@ func TestAftermath(t *testing.T) {
 	playWeekly("a rollback after a failed unit", func(run, web shell) {
 		run(0, "deploy-ssh apply .#good")
 		record := web(0, deployedAt)
-		run(1, "sleep 1; deploy-ssh apply .#broken --go-back --json", ended("returned"))
+		run(1, "sleep 1; deploy-ssh apply .#broken --auto-rollback --json", ended("returned"))
 		web(0, "[ \"$("+deployedAt+")\" = \"$(cat <<'END'\n"+record+"END\n)\" ]")
 		web(0, dead("system-broken"))
 	})
 	playWeekly("a lock-out", func(run, web shell) {
 		run(0, "deploy-ssh apply .#good")
-		run(1, "deploy-ssh apply .#locks --confirm 3s --json", ended("rolled-back"), "within 3s of the activation")
+		run(1, "deploy-ssh apply .#locks --confirm-timeout 3s --json", ended("rolled-back"), "within 3s of the activation")
 		run(0, "deploy-ssh status .#good")
 		web(0, dead("system-locks"))
 	})
 	play("a lock-out without a deployer", func(run, web shell) {
 		run(0, "deploy-ssh apply .#good")
 		web(0, "rm -rf /run/deploy-ssh/*-*")
-		run(0, "deploy-ssh apply .#locks --confirm 5s >/root/out 2>&1 </dev/null & echo $! >/root/pid")
+		run(0, "deploy-ssh apply .#locks --confirm-timeout 5s >/root/out 2>&1 </dev/null & echo $! >/root/pid")
 		web(0, "await 'ls /run/deploy-ssh/*/test.result'")
 		run(0, "kill -KILL $(cat /root/pid)")
 		web(0, "await 'ls /run/deploy-ssh/*/back.result'; "+dead("system-locks"))

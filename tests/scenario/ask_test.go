@@ -26,7 +26,7 @@ func asksFirst(t *testing.T, w scenario.World, web1 *rig.Host) {
 	// What the script types prints is the input of the terminal.
 	ask := func(args, types string, want int) string {
 		t.Helper()
-		call := "exec env --default-signal=INT " + w.Program + " " + args + " --ask --settle 0s"
+		call := "exec env --default-signal=INT " + w.Program + " " + args + " --ask --settle-time 0s"
 		return sh("rm -f /root/screen; { "+types+"; } | TERM=dumb script -qefc "+shell.Line(call)+" /root/screen", want)
 	}
 	onHost := func(script string) string {
@@ -80,9 +80,9 @@ func asksFirst(t *testing.T, w scenario.World, web1 *rig.Host) {
 	has(t, sh(w.Program+" report", 0), "switched")
 
 	meanwhile := func(args string) string { return asked + w.Program + " " + args + " >&2; echo y" }
-	has(t, ask("apply .#slow", meanwhile("rollback .#good --settle 0s"), verdict.ExitFailed), "stale")
+	has(t, ask("apply .#slow", meanwhile("rollback .#good --settle-time 0s"), verdict.ExitFailed), "stale")
 	has(t, ask("rollback .#good", asked+"echo y", 0), "2 → 1", "Roll back web1? [y/N]", "rolled back")
 	// The host runs and boots what it did, but the way back leads elsewhere.
-	sh(w.Program+" rollback .#good --to 3 --settle 0s", 0)
+	sh(w.Program+" rollback .#good --to 3 --settle-time 0s", 0)
 	has(t, ask("rollback .#good", meanwhile("exec .#good -- rm /nix/var/nix/profiles/system-1-link"), verdict.ExitFailed), "3 → 1", "stale", "it would roll back to")
 }

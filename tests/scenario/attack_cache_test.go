@@ -38,8 +38,8 @@ const debrisFlake = `{
         facts.givenHere = { on = "deployer"; run = "$pkg/bin/tool"; args = [ "pkg" ]; };
         before = [
           { name = "required"; check.run = "${tool}/bin/tool"; }
-          { name = "argument"; check = { fact = "given"; args.pkg = "${tool}"; is = "real"; }; }
-          { name = "argument here"; check = { fact = "givenHere"; args.pkg = "${local}"; is = "real"; }; }
+          { name = "argument"; check = { fact = "given"; args.pkg = "${tool}"; equals = "real"; }; }
+          { name = "argument here"; check = { fact = "givenHere"; args.pkg = "${local}"; equals = "real"; }; }
           { name = "system here"; check = { on = "deployer"; run = "[ ! -e $DEPLOY_SYSTEM/bin/tool ] || $DEPLOY_SYSTEM/bin/tool"; }; }
         ];
         after = [ { name = "works"; check = { run = "tool"; programs = [ tool ]; }; } ];

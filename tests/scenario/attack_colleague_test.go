@@ -44,8 +44,8 @@ const colleagueFlake = `{
       watched = one { before = [ { name = "look"; always = true; check = { on = "deployer";
         run = "setpriv --reuid 4321 --regid 4321 --clear-groups find /tmp/deploy-ssh.* >/tmp/seen 2>&1 || :"; }; } ]; };
       hidden = one { facts.f = { on = "deployer"; args = [ "BASH_ENV" ]; run = "true"; }; facts.g.run = "by-check"; before = [
-        { name = "moved"; check = { on = "deployer"; fact = "g"; is = ""; }; }
-        { name = "one"; check = { fact = "f"; args.BASH_ENV = "$(by-variable)"; is = ""; }; }
+        { name = "moved"; check = { on = "deployer"; fact = "g"; equals = ""; }; }
+        { name = "one"; check = { fact = "f"; args.BASH_ENV = "$(by-variable)"; equals = ""; }; }
         { name = "two"; on = "deployer"; run = [ "sh" ]; stdin = "by-input"; } ]; };
       fetches = (builtins.fetchGit { url = "ssh://root@web1/x"; rev = "1111111111111111111111111111111111111111"; }).outPath;
       throws = throw "a${escape}${csi}";

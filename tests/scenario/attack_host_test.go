@@ -21,7 +21,7 @@ const takenFlake = `{
   outputs = { self }:
     let
       inherit (import ./toplevels { }) mkToplevel;
-      node = name: toplevel: { inherit name toplevel; deploy.settle = "0s"; };
+      node = name: toplevel: { inherit name toplevel; deploy.settleTime = "0s"; };
     in rec {
       first = mkToplevel { name = "first"; };
       private = mkToplevel { name = "private"; payload.incompressible = 600000; };

@@ -27,7 +27,7 @@ const netFlake = `{
       short = [ { name = "web1"; host = "short"; toplevel = first; } ];
       roaming = [ { name = "web1"; host = "web2"; fallbackHosts = [ "nowhere.invalid" ]; optional = true; toplevel = first; } ];
       big = [ (web1 (mkToplevel { name = "big"; payload.incompressible = 400000; })) ];
-      confirm = slow "confirm";
+      confirmTimeout = slow "confirm";
       reconnect = slow "reconnect";
       clone = [ (web1 (mkToplevel { name = "clone"; payload.incompressible = 400001; }) // { secrets.s.command = [ "echo" "hunter2" ]; }) ];
     };
@@ -322,7 +322,7 @@ exec nc -N `+w.web1.Addr+` 22 < <(tee -a /root/seen | {
 // Even a machine with the node's own key confirms nothing.
 func (w netWorld) confirmingLogin(t *testing.T) {
 	defer w.duringSwitch(t, leadInside(w.web2))()
-	o := w.deploy(t, "confirm", pinned("web1", w.web1.HostKey+"\n"+w.web2.HostKey, "ProxyJump=gw"), "--on web1 --confirm 2s")
+	o := w.deploy(t, "confirm", pinned("web1", w.web1.HostKey+"\n"+w.web2.HostKey, "ProxyJump=gw"), "--on web1 --confirm-timeout 2s")
 	o.want(t, "web1", verdict.NoLogin, "after the rollback", "reached another machine")
 }
 
@@ -330,7 +330,7 @@ func (w netWorld) confirmingLogin(t *testing.T) {
 func (w netWorld) reconnect(t *testing.T) {
 	defer w.noLogin(t, w.web2)()
 	wait := w.duringSwitch(t, leadInside(w.web2)+`; kill $(ss -Htnp dst `+w.web1.Addr+` | grep -oP 'pid=\K\d+') || :`)
-	w.deploy(t, "reconnect", "", "--on web1 --confirm 0 --reconnect-timeout 3s").want(t, "web1", verdict.Unknown)
+	w.deploy(t, "reconnect", "", "--on web1 --confirm-timeout 0 --reconnect-timeout 3s").want(t, "web1", verdict.Unknown)
 	wait()
 	w.sh(t, w.gw, leadInside(w.web1))
 	w.deploy(t, "reconnect", "", "--goal push").want(t, "web1", verdict.Staged) // which finishes nothing

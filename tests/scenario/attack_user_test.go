@@ -37,7 +37,7 @@ const ordinaryUserFlake = `{
           { name = "put"; put = { path = "/home/mallory/conf"; text = [ secret ]; mode = "0640"; }; }
           { name = "input"; stdin = [ secret ]; run = "runuser -u mallory sh /etc/spy </dev/null"; }
         ];
-        after = [ { name = "spy"; as = "mallory"; run = "sh /etc/spy"; } ];
+        after = [ { name = "spy"; user = "mallory"; run = "sh /etc/spy"; } ];
       }) ];
       get = [ (one // { toplevel = toplevels.mkToplevel { name = "get"; };
         before = [ { name = "log"; get = { path = "/home/mallory/logs/roots"; to = "/root/got"; }; } ];
@@ -175,7 +175,7 @@ mkdir -p /home/nixer/.cache/deploy-ssh && chmod 755 /home/nixer && chown -R nixe
 nix-store --init && systemd-run -q --unit=nix-daemon nix-daemon`)
 		w.sh(t, w.web1, "mv /usr/bin/ssh /usr/bin/ssh.real")
 		w.write(t, w.web1, "/usr/bin/ssh", keyThief, 0o755)
-		w.sh(t, r.Deployer, "cd "+rigworld.Flake+"; { "+rigworld.RaceEnv+" deploy-ssh .#far --json --settle 0s >/root/out; touch /root/ended; } >/dev/null 2>&1 &")
+		w.sh(t, r.Deployer, "cd "+rigworld.Flake+"; { "+rigworld.RaceEnv+" deploy-ssh .#far --json --settle-time 0s >/root/out; touch /root/ended; } >/dev/null 2>&1 &")
 		w.sh(t, w.web1, "await '[ -e /root/offered ]'")
 		want(t, "what she can change, read or lock of the offer", w.sh(t, big, mallory(
 			`find /home/nixer/.cache /home/nixer/.ssh -writable -o -path '*/deploy-ssh/*' -readable 2>/dev/null || :`)), "")

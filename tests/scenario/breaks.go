@@ -56,7 +56,7 @@ func (w World) step(ctx context.Context, t Target, s step) error {
 			during <- err
 		}()
 	}
-	got, err := w.Result(ctx, s.attribute, s.env, t.Node, "--settle 0.5s", s.flags)
+	got, err := w.Result(ctx, s.attribute, s.env, t.Node, "--settle-time 0.5s", s.flags)
 	if broke := <-during; broke != nil {
 		return fmt.Errorf("during the switch: %w", broke)
 	}

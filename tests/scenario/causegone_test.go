@@ -16,7 +16,7 @@ const causeGoneFlake = `{
       first = toplevels.mkToplevel { name = "first"; };
       nodes = [ {
         name = "web1";
-        deploy.settle = "0s";
+        deploy.settleTime = "0s";
         toplevel = toplevels.mkToplevel {
           name = builtins.readFile ./version;
           units."app.service" = { wantedBy = [ "multi-user.target" ]; text = ''

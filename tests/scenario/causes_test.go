@@ -14,7 +14,7 @@ const editedSystemFlake = `{
   outputs = { self }:
     let toplevels = import ./toplevels { }; in {
       first = toplevels.mkToplevel { name = "first"; };
-      nodes.web = { toplevel = toplevels.mkToplevel ({ name = "web"; } // import ./system.nix); deploy.settle = "0s"; };
+      nodes.web = { toplevel = toplevels.mkToplevel ({ name = "web"; } // import ./system.nix); deploy.settleTime = "0s"; };
     };
 }
 `

@@ -23,14 +23,14 @@ func TestConfirm(t *testing.T) {
 	runWeekly(t, "settings in the map", func(t *testing.T) { settingsInTheMap(t, w) })
 	runWeekly(t, "only for a lost login", func(t *testing.T) {
 		play(t, w, r.Host("web1"), []row{
-			{fault: "services settle for longer than the host waits", attribute: "other", flags: "--confirm 12s --settle 16s", want: verdict.Switched},
+			{fault: "services settle for longer than the host waits", attribute: "other", flags: "--confirm-timeout 12s --settle-time 16s", want: verdict.Switched},
 		})
 	})
 	t.Run("at a second try", func(t *testing.T) {
 		web1 := r.Host("web1")
 		play(t, w, web1, []row{
 			{fault: "the unit that locks us out fails", attribute: "locksLater", want: verdict.Degraded, code: 4},
-			{fault: "and then starts", attribute: "locksLater", flags: "--confirm 3s", before: on(web1, "touch /run/lock-out"), want: verdict.RolledBack, code: 1},
+			{fault: "and then starts", attribute: "locksLater", flags: "--confirm-timeout 3s", before: on(web1, "touch /run/lock-out"), want: verdict.RolledBack, code: 1},
 		})
 	})
 }
@@ -46,15 +46,15 @@ func confirmBehindAFirewall(t *testing.T, w scenario.World, r *rig.Rig) {
 	sh := func(script string) func(context.Context) error { return on(web1, script) }
 	const up = "units were started: .*firewall"
 	play(t, w, web1, []row{
-		{fault: "logins hang until the host is back", attribute: "dropsNew", flags: "--confirm 3s", before: sh("touch /run/firewall-stays"), at: up,
+		{fault: "logins hang until the host is back", attribute: "dropsNew", flags: "--confirm-timeout 3s", before: sh("touch /run/firewall-stays"), at: up,
 			during: sh(`await 'ls /run/deploy-ssh/*-*/back.result'
 rm /run/firewall-stays; for f in -4 -6; do for p in 76 77; do while ip $f rule del pref $p 2>/dev/null; do :; done; done; done`),
 			want: verdict.RolledBack, code: 1, reason: "within 3s of the activation", stays: true},
-		{fault: "logins hang and the look comes late", attribute: "dropsNew", flags: "--confirm 2s --settle 6s", want: verdict.RolledBack, code: 1, reason: "within 2s of the activation", stays: true},
+		{fault: "logins hang and the look comes late", attribute: "dropsNew", flags: "--confirm-timeout 2s --settle-time 6s", want: verdict.RolledBack, code: 1, reason: "within 2s of the activation", stays: true},
 		{fault: "the open connection freezes, too", attribute: "dropsAll", flags: "--keepalive-timeout 6s --connect-timeout 10s --reconnect-timeout 30s",
 			want: verdict.RolledBack, code: 1, reason: "within 5s of the activation", note: "reconnected", stays: true},
 		{fault: "fragile", attribute: "fragile", want: verdict.Switched, note: "rolled back by itself"},
-		{fault: "the old system comes back with a failed unit", attribute: "dropsNew", flags: "--confirm 10s", at: up, during: sh("touch /run/broken"),
+		{fault: "the old system comes back with a failed unit", attribute: "dropsNew", flags: "--confirm-timeout 10s", at: up, during: sh("touch /run/broken"),
 			want: verdict.RolledBack, code: 1, reason: "newly failed: fragile.service", stays: true},
 	})
 }
@@ -65,7 +65,7 @@ func confirmWithoutDeployer(t *testing.T, w scenario.World, r *rig.Rig) {
 	web1 := r.Host("web1")
 	ctx := t.Context()
 	before := running(t, ctx, web1)
-	pid, err := start(ctx, r, "slower --confirm 3s")
+	pid, err := start(ctx, r, "slower --confirm-timeout 3s")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -110,7 +110,7 @@ func confirmedByALaterDeploy(t *testing.T, w scenario.World, r *rig.Rig) {
 		if _, err := web1.Sh(ctx, `systemctl is-active 'deploy-ssh-*-back.service' && grep -x "confirm='120'" /run/deploy-ssh/*-*/back.sh`); err != nil {
 			t.Fatalf("the host does not wait two minutes for a login: %v", err)
 		}
-		got, err := w.Result(ctx, later, "", "web1", "--settle 0s")
+		got, err := w.Result(ctx, later, "", "web1", "--settle-time 0s")
 		if err != nil || got.Verdict != verdict.Switched {
 			t.Fatalf("%s is %s (%s), %v", later, got.Verdict, got.Reason.Whole(), err)
 		}
@@ -135,8 +135,8 @@ func settingsInTheMap(t *testing.T, w scenario.World) {
 		{"deploy-ssh explain .#layered", 0, []string{`confirmTimeout +7m0s +.#layered defaults.deploy`, `confirmTimeout +0s +.#layered nodes.own.deploy`,
 			`buildOnTarget +false +.#layered nodes.own.deploy`, `settleTime +3s +built-in`, `maxFailures +0 +.#layered rollout`}, "rollout.batch"},
 		{"deploy-ssh plan .#layered --on web1 --json", 0, []string{`"built":false`}, `"verdict"`},
-		{"deploy-ssh .#layered --on web1 --settle 0 --json", 0, []string{"built on the host", "rolls back in 7m0s"}, "rolls back in 2m0s"},
-		{"deploy-ssh plan .#layered --on own --replace web1 --out /root/plan && deploy-ssh apply --plan /root/plan --settle 0 --json", 0, []string{`"switched"`}, "rolls back"},
+		{"deploy-ssh .#layered --on web1 --settle-time 0 --json", 0, []string{"built on the host", "rolls back in 7m0s"}, "rolls back in 2m0s"},
+		{"deploy-ssh plan .#layered --on own --replace web1 --out /root/plan && deploy-ssh apply --plan /root/plan --settle-time 0 --json", 0, []string{`"switched"`}, "rolls back"},
 		{"DEPLOY_SSH_USER=nobody deploy-ssh rollback .#layered --json", 1, []string{`"login-refused"`}, `"not-started"`},
 	} {
 		out, err := w.Deployer.Run(t.Context(), "cd "+w.Flake+" && "+tt.call)

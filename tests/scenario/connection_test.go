@@ -35,7 +35,7 @@ func cutDuringSwitch(t *testing.T, w scenario.World, r *rig.Rig) {
 		code int
 	}{
 		{name: "comes back", attribute: "slow", away: 4 * time.Second, want: verdict.Switched},
-		{name: "stays away", attribute: "activate-slow", flags: "--reconnect-timeout 2s --confirm 0", want: verdict.Unknown, code: 3},
+		{name: "stays away", attribute: "activate-slow", flags: "--reconnect-timeout 2s --confirm-timeout 0", want: verdict.Unknown, code: 3},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			ctx := t.Context()
@@ -65,7 +65,7 @@ func cutDuringSwitch(t *testing.T, w scenario.World, r *rig.Rig) {
 				}
 				cut <- err
 			}()
-			got, err := w.Result(ctx, tt.attribute, env, "web1", "--settle 0s", tt.flags)
+			got, err := w.Result(ctx, tt.attribute, env, "web1", "--settle-time 0s", tt.flags)
 			close(over)
 			if cutErr := <-cut; cutErr != nil {
 				t.Fatal(cutErr)
@@ -111,7 +111,7 @@ func copyIsCompressed(t *testing.T, w scenario.World, r *rig.Rig) {
 	}
 	defer relay.Close()
 	env := fmt.Sprintf(`DEPLOY_SSH_NODES='{"nodes":{"web1":{"host":"%s","options":["Port=%d"]}}}'`, relay.Addr, relay.Port)
-	got, err := w.Result(ctx, "big", env, "web1", "--settle 0s --delta never") // without the bytes that measure the link
+	got, err := w.Result(ctx, "big", env, "web1", "--settle-time 0s --delta never") // without the bytes that measure the link
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,7 +22,7 @@ const deployRSFlake = `{
         sshUser = "root";
         sshOpts = [ "-p" "2201" ];
         activationTimeout = 300;
-        deploy-ssh.deploy.settle = "0s";
+        deploy-ssh.deploy.settleTime = "0s";
         profiles.system.path = env { name = "activatable-system"; paths = [ system { text = "$PROFILE/bin/switch-to-configuration switch"; } ]; };
       };
     };

@@ -122,7 +122,7 @@ func TestUnusualSystems(t *testing.T) {
 	w.sh(t, d, "mkdir /root/unusual && cp -r "+rigworld.Flake+"/toplevels /root/unusual && echo hello >/root/unusual/word")
 	w.write(t, d, "/root/unusual/flake.nix", unusualFlake, 0o644)
 	const flake = "/root/unusual#nodes --json --option extra-experimental-features ca-derivations "
-	o := w.program(t, "", flake+"--settle 0s --overwrite --eval-processes 1 --eval-timeout 10s").read(t)
+	o := w.program(t, "", flake+"--settle-time 0s --overwrite --eval-processes 1 --eval-timeout 10s").read(t)
 	o.want(t, "endless", verdict.EvalFailed, "took longer than 10s")
 	o.want(t, "web1", verdict.Switched)
 	system := o.results["web1"].Toplevel

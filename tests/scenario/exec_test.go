@@ -39,7 +39,7 @@ const execFlake = `{
           huge = { run = "head -c 100000000 /dev/zero"; };
           piped = { run = "zpool list | grep -c tank || :"; };
           here = { run = [ "only-on-web1" ]; };
-          who = { run = "echo \"$(id -un) asks $DEPLOY_NODE about $what\""; as = "oper"; args = [ "what" ]; };
+          who = { run = "echo \"$(id -un) asks $DEPLOY_NODE about $what\""; user = "oper"; args = [ "what" ]; };
           token = { run = "echo hunter2"; secret = true; };
         };
       };

@@ -24,7 +24,7 @@ func TestFaultsOfTheSystem(t *testing.T) {
 	})
 	faultsOfTheHost(t, w, r)
 	play(t, w, web1, []row{
-		{fault: "unit's start job cancelled", attribute: "unit-cancelled", flags: "--settle 2s", want: verdict.Degraded, code: 4, reason: "did not start: fault.service"},
+		{fault: "unit's start job cancelled", attribute: "unit-cancelled", flags: "--settle-time 2s", want: verdict.Degraded, code: 4, reason: "did not start: fault.service"},
 		{fault: "activate missing", attribute: "activate-missing", want: verdict.ActivationFailed, code: 1, reason: "exit code 0"},
 		// Exit codes as the host passes them on. TestActivation has the whole table.
 		{fault: "exit 1, moved", attribute: "says-failed-moved", want: verdict.Partial, code: 1, reason: "exit code 1"},
@@ -62,7 +62,7 @@ func TestFaultsThatHide(t *testing.T) {
 			}},
 		{fault: "a failure, accepted", attribute: "old", flags: "--accept-degraded", want: verdict.Switched, note: "accepted: failed units: old.service"},
 		{fault: "looked at again", attribute: "old", want: verdict.Unchanged, note: "old.service", stays: true},
-		{fault: "a failure two seconds after the start, behind an old one", attribute: "oldDies", flags: "--settle " + nodemap.DefaultSettle.String(), want: verdict.Degraded, code: 4, reason: "late.service"},
+		{fault: "a failure two seconds after the start, behind an old one", attribute: "oldDies", flags: "--settle-time " + nodemap.DefaultSettle.String(), want: verdict.Degraded, code: 4, reason: "late.service"},
 		{fault: "a failed activation behind an old failure", attribute: "oldActivate", want: verdict.ActivationFailed, code: 1, reason: "activation snippet 'fault' failed",
 			check: func(ctx context.Context, got scenario.Result) error {
 				return paste(ctx, w, got, "look", 0, "Failed to run activate script")
@@ -71,9 +71,9 @@ func TestFaultsThatHide(t *testing.T) {
 		{fault: "boot entry first", attribute: "broken2", flags: "--goal boot", want: verdict.Staged},
 		{fault: "then an activation that fails", attribute: "broken2", want: verdict.Degraded, code: 4, reason: "fault.service", note: "a reboot starts the new system"},
 		{fault: "and is no better when looked at again", attribute: "broken2", want: verdict.Degraded, code: 4, reason: "fault.service"},
-		{fault: "failed units can't be listed", attribute: "blind", flags: "--settle 4s", after: sh("chmod +x /usr/bin/systemctl"), want: verdict.Unknown, code: 3, reason: "could not be listed"},
-		{fault: "deployer killed while units settle", attribute: "dies6", flags: "--settle 8s", before: func(ctx context.Context) error {
-			pid, err := start(ctx, r, "dies6 --settle 10s")
+		{fault: "failed units can't be listed", attribute: "blind", flags: "--settle-time 4s", after: sh("chmod +x /usr/bin/systemctl"), want: verdict.Unknown, code: 3, reason: "could not be listed"},
+		{fault: "deployer killed while units settle", attribute: "dies6", flags: "--settle-time 8s", before: func(ctx context.Context) error {
+			pid, err := start(ctx, r, "dies6 --settle-time 10s")
 			if err == nil {
 				_, err = web1.Sh(ctx, "await 'grep -x 25.11.test-dies6 /run/current-system/nixos-version && ls /run/deploy-ssh/*-*/test.result'")
 			}

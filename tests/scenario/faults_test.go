@@ -35,7 +35,7 @@ const faultsFlake = `{
         ExecStop=/bin/sh -c '[ -e /run/firewall-stays ] || for f in -4 -6; do for p in 76 77; do while ip $f rule del pref $p 2>/dev/null; do :; done; done; done'
       ''; }; };
       # A service that each of these systems changes and that says nothing about itself: a deploy watches it
-      # for as long as --settle says.
+      # for as long as --settle-time says.
       watched = name: { "watched.service" = service "[Service]\nSyslogIdentifier=${name}\nExecStart=/bin/sleep infinity\n"; };
       # Services of the last Perl form of the switch, each changed with its number. While there is a
       # /run/break, flaky does not start, which app requires, and keeps does not reload.
@@ -77,9 +77,9 @@ const faultsFlake = `{
       # Two nodes for one host: web1 inherits, and own overrides.
       layered = {
         rollout.maxFailures = 0;
-        defaults.deploy = { confirm = "7m"; buildOnTarget = true; };
+        defaults.deploy = { confirmTimeout = "7m"; buildOnTarget = true; };
         nodes = node (toplevels.mkToplevel { name = "layered"; })
-          ++ map (n: n // { name = "own"; deploy = { confirm = "0"; buildOnTarget = false; }; }) (node (toplevels.mkToplevel { name = "own"; }));
+          ++ map (n: n // { name = "own"; deploy = { confirmTimeout = "0"; buildOnTarget = false; }; }) (node (toplevels.mkToplevel { name = "own"; }));
       };
       elevated.sudo = { defaults.elevate = "sudo"; nodes = node (toplevels.mkToplevel { name = "sudo"; }); };
       # A unit that dies some seconds after its start.
@@ -126,7 +126,7 @@ const faultsFlake = `{
       dropsNew = node (toplevels.mkToplevel { name = "drops-new"; units = drops true // watched "drops-new"; });
       locksLater = node (toplevels.mkToplevel { name = "locks-later"; units."keys.service" = service
         "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/rm /run/lock-out\nExecStart=/bin/mv /root/.ssh /root/away\nExecStop=/bin/mv /root/away /root/.ssh\n"; });
-      dropsAll = { defaults.deploy.confirm = "5s"; nodes = node (toplevels.mkToplevel { name = "drops-all"; units = drops false; }); };
+      dropsAll = { defaults.deploy.confirmTimeout = "5s"; nodes = node (toplevels.mkToplevel { name = "drops-all"; units = drops false; }); };
       # Its unit starts as long as /run/broken is missing.
       fragile = node (toplevels.mkToplevel { name = "fragile"; units."fragile.service" = { wantedBy = [ "multi-user.target" ]; text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh -c '! test -e /run/broken'\n"; }; });
       big = node (toplevels.mkToplevel { name = "big"; payload.compressible = 20971520; });
@@ -233,7 +233,7 @@ func play(t *testing.T, w scenario.World, web1 *rig.Host, rows []row) {
 				}()
 			}
 			began := time.Now()
-			got, err := w.Result(ctx, tt.attribute, tt.env, "web1", "--settle 0.5s", tt.flags)
+			got, err := w.Result(ctx, tt.attribute, tt.env, "web1", "--settle-time 0.5s", tt.flags)
 			took := time.Since(began)
 			if err := <-during; err != nil {
 				t.Errorf("during the switch: %v", err)

@@ -74,7 +74,7 @@ func TestFaultsOfUnits(t *testing.T) {
 		}},
 
 		// A unit can be active and yet not do its work.
-		{fault: "a daemon ends by itself, and a socket gets another port", attribute: "ends", flags: "--settle 2s", want: verdict.Degraded, code: 4, reason: "exited after its restart: daemon.service", check: func(ctx context.Context, got scenario.Result) error {
+		{fault: "a daemon ends by itself, and a socket gets another port", attribute: "ends", flags: "--settle-time 2s", want: verdict.Degraded, code: 4, reason: "exited after its restart: daemon.service", check: func(ctx context.Context, got scenario.Result) error {
 			if strings.Contains(got.Reason.Whole(), "talks") {
 				return fmt.Errorf("a good socket is a reason: %s", got.Reason.Whole())
 			}
@@ -82,9 +82,9 @@ func TestFaultsOfUnits(t *testing.T) {
 		}},
 		{fault: "a unit fails, ignored, odd environment", attribute: "ignored", before: sh("printf '%s\\n' " + odd + " >/etc/environment; systemctl set-environment " + odd),
 			want: verdict.Switched, note: "fault.service"},
-		{fault: "units die late, odd environment", attribute: "late", flags: "--settle 5s", after: sh(">/etc/environment; systemctl unset-environment POSIXLY_CORRECT SYSTEMD_COLORS SYSTEMD_URLIFY"),
+		{fault: "units die late, odd environment", attribute: "late", flags: "--settle-time 5s", after: sh(">/etc/environment; systemctl unset-environment POSIXLY_CORRECT SYSTEMD_COLORS SYSTEMD_URLIFY"),
 			want: verdict.Degraded, code: 4, reason: "failed units: exec.service, flaps.service, idle.service, loops.service, simple.service, timed.service"},
-		{fault: "a unit still dies again and again", weekly: true, attribute: "late", flags: "--settle 3s", want: verdict.Degraded, code: 4, reason: "loops.service"},
+		{fault: "a unit still dies again and again", weekly: true, attribute: "late", flags: "--settle-time 3s", want: verdict.Degraded, code: 4, reason: "loops.service"},
 		{fault: "units die while the boot entry is made", attribute: "lateLoader", at: "^Not checking\\|^updating", during: on(web1, "systemctl kill -s KILL watched returns; await 'systemctl is-failed watched && systemctl is-active returns'"),
 			want: verdict.Degraded, code: 4, reason: "failed after the activation: returns.service, watched.service; the boot entry was made before that"},
 		{fault: "it is no old failure", attribute: "lateLoader", want: verdict.Switched, check: runs(web1, "watched.service", "sleep infinity")},

@@ -45,7 +45,7 @@ func TestAdviceForTheFirstLogin(t *testing.T) {
 		{"switch --flake .#web --target-host web", `nodes\.defaults`, "-plain"},
 		{"apply .#hive", `deployment\.targetUser`, "-bee"},
 	} {
-		out := run(1, "deploy-ssh "+tt.args+" --settle 0s 2>&1", "login-refused", tt.setting)
+		out := run(1, "deploy-ssh "+tt.args+" --settle-time 0s 2>&1", "login-refused", tt.setting)
 		t.Log(out)
 		retry := retryCommand.FindStringSubmatch(out)
 		if retry == nil || strings.Contains(out, "ssh-copy-id") {

@@ -42,19 +42,19 @@ func (w rolloutWorld) fiveOutcomes(t *testing.T) {
 			last = at
 		}
 	}
-	records, errs, code := w.call(t, "deploy-ssh .#five --settle 0.5s")
+	records, errs, code := w.call(t, "deploy-ssh .#five --settle-time 0.5s")
 	got, _ := outcomes(records)
 	if want := "good switched, failing degraded, c1 unreachable, changed host-key-refused, already unchanged"; strings.Join(got, ", ") != want || code != verdict.ExitFailed {
 		t.Errorf("exit code %d, results %q, want %q\n%s", code, got, want, errs)
 	}
 	inOrder(call(0, "deploy-ssh report"), "good", "failing", "c1", "changed", "already")
 	// The others can be had again for little.
-	const rest = "deploy-ssh .#five --exclude failing --settle 0s"
+	const rest = "deploy-ssh .#five --exclude failing --settle-time 0s"
 	inOrder(call(verdict.ExitFailed, "TERM=dumb "+rest), "good", "c1", "changed", "already")
 	call(verdict.ExitFailed, rest+" >&-")
 	call(verdict.ExitFailed, rest+" --json >/dev/full")
 	call(verdict.ExitFailed, "set -o pipefail; "+rest+" --json | head -1")
-	if out := call(verdict.ExitGood, "deploy-ssh .#five --on 'good,al*' --exclude already --settle 0s"); !strings.Contains(out, "good  ") || strings.Contains(out, "already") || !strings.Contains(out, "1 node succeeded") {
+	if out := call(verdict.ExitGood, "deploy-ssh .#five --on 'good,al*' --exclude already --settle-time 0s"); !strings.Contains(out, "good  ") || strings.Contains(out, "already") || !strings.Contains(out, "1 node succeeded") {
 		t.Errorf("--on and --exclude:\n%s", out)
 	}
 	// The error names the node that was meant.

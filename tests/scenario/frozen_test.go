@@ -20,7 +20,7 @@ func frozenHost(t *testing.T, w scenario.World, r *rig.Rig) {
 		{fault: "what follows the switch is frozen", attribute: "slow", at: going, flags: "--switch-timeout 60s --command-timeout 15s",
 			during: sh(`pkill -STOP -f '^/bin/sh -c unset size' && await 'pgrep -x sh -r T'`),
 			after:  sh("pkill -CONT -x sh"), want: verdict.Switched, note: "reconnected"},
-		{fault: "sshd is frozen", attribute: "slower", at: going, flags: "--switch-timeout 60s --keepalive-timeout 10s --connect-timeout 10s --reconnect-timeout 5s --confirm 0",
+		{fault: "sshd is frozen", attribute: "slower", at: going, flags: "--switch-timeout 60s --keepalive-timeout 10s --connect-timeout 10s --reconnect-timeout 5s --confirm-timeout 0",
 			during: sh("pkill -STOP sshd"), after: sh("pkill -CONT sshd"), want: verdict.Unknown, code: 3, reason: "no new connection within 5s"},
 		{fault: "asked again", attribute: "slower", want: verdict.Switched},
 	})

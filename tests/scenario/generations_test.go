@@ -29,15 +29,15 @@ ls /nix/var/nix/profiles | tr -cd 0-9; echo; grep -o 'Configuration [0-9]*' /boo
 		state string
 	}{
 		{more, "apply --build-on-target --specialisation rescu", 1, `did you mean "rescue"`, "first first 1234"},
-		{"", "plan --specialisation rescue --keep 3 --out /tmp/plan", 0, "would remove generations 1-2", "first first 1234"},
-		{"", "apply --plan /tmp/plan --settle 0", 0, "removed generations 1-2", "rescue grub-specs 345 345"},
+		{"", "plan --specialisation rescue --keep-generations 3 --out /tmp/plan", 0, "would remove generations 1-2", "first first 1234"},
+		{"", "apply --plan /tmp/plan --settle-time 0", 0, "removed generations 1-2", "rescue grub-specs 345 345"},
 		{"", "apply", 0, "unchanged", "rescue grub-specs 345 345"},
 		{"", "status", 0, `runs the specialisation "rescue"`, ""},
 		{"", "status --no-specialisation", 5, "should run the base", ""},
 		{"cd /nix/var/nix/profiles; for n in 1 2; do cp -P system-3-link system-$n-link; done; mkdir " + obstacle,
-			"apply --keep 3", 0, "could not remove generations 1-2", "rescue grub-specs 212345 12345"},
+			"apply --keep-generations 3", 0, "could not remove generations 1-2", "rescue grub-specs 212345 12345"},
 		{"rmdir " + obstacle, "apply --install-bootloader", 0, "installing the loader itself", "rescue grub-specs 12345 12345"},
-		{"", "rollback --goal test --settle 0", 0, "gets its base system", "first grub-specs 12345 12345"},
+		{"", "rollback --goal test --settle-time 0", 0, "gets its base system", "first grub-specs 12345 12345"},
 	} {
 		if _, err := r.Host("web1").Sh(t.Context(), tt.before); err != nil {
 			t.Fatal(err)

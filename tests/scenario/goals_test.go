@@ -95,7 +95,7 @@ echo 'asked ALL=(ALL) ALL' >/etc/sudoers.d/asked; chmod 440 /etc/sudoers.d/*`); 
 			}
 			return nil
 		}},
-		{fault: "a user's systemd crashes after the activation", attribute: "good", flags: "--settle 6s", before: loginAlone, at: "^restarting sysinit-reactivation", during: on(web1, "sleep 2; "+crash),
+		{fault: "a user's systemd crashes after the activation", attribute: "good", flags: "--settle-time 6s", before: loginAlone, at: "^restarting sysinit-reactivation", during: on(web1, "sleep 2; "+crash),
 			want: verdict.Switched, note: "user@"},
 		{fault: "a user's systemd has crashed, and he is logged in", attribute: "other", want: verdict.Switched, note: "systemd instance is not running: plain"},
 	})
@@ -163,26 +163,26 @@ func TestRollbackAndStatus(t *testing.T) {
 	}
 	call("rollback .#good", 1) // there is nothing before the first generation
 	is("first first system-1-link")
-	call(".#good --settle 0s", 0)
+	call(".#good --settle-time 0s", 0)
 	is("good good system-2-link")
 	has(call("status .#good", 0), "web1  up to date  2", "1 node up to date")
 	has(call("status .#other", 5), "web1  outdated  2", "0 of 1 node up to date, 1 outdated")
 	has(call("status .#other -v", 5), "drift: runs another system", "drift: boots another system")
-	has(call("rollback .#good --settle 0s", 0), "web1: rolling back", "2 → 1", "rolled back")
+	has(call("rollback .#good --settle-time 0s", 0), "web1: rolling back", "2 → 1", "rolled back")
 	is("first first system-1-link")
 	if listed := call("generations .#good", 0); !regexp.MustCompile(`\n1 +20\d\d-.* - +runs and boots\n2 +20\d\d-.* root +rolled back from\n`).MatchString(listed) {
 		t.Errorf("after a rollback:\n%s", listed)
 	}
 	has(call("generations .#good --json", 0), `"profiles":[{"name":"system","generations":[{"number":1,`, `"deployed":{"user":"root"`)
-	has(call("rollback .#good --to 2 --settle 0s", 0), "1 → 2")
+	has(call("rollback .#good --to 2 --settle-time 0s", 0), "1 → 2")
 	is("good good system-2-link")
-	has(call("rollback .#good --to 9 --settle 0s", 1), "no generation 9")
+	has(call("rollback .#good --to 9 --settle-time 0s", 1), "no generation 9")
 	// After an unfinished switch, back means the system that the profile leads to.
-	call(".#unit-fails --settle 0s", 4)
+	call(".#unit-fails --settle-time 0s", 4)
 	is("unit-fails good system-2-link")
 	has(call("status .#unit-fails --no-eval -v", 5), "web1  broken", "boots another system", "failed units: fault.service", "the activation failed (exit code 4)")
 	has(call("generations .#good", 0), "root  boots (rollback target)\n", "runs a system that has no generation")
-	call("rollback .#good --settle 0s", 0)
+	call("rollback .#good --settle-time 0s", 0)
 	is("good good system-2-link")
 	call("rollback .#good --goal push", 2)
 	// The output doesn't promise what a goal does not do.

@@ -100,7 +100,7 @@ func TestOneDeployAtATime(t *testing.T) {
 	o.deployer(0, "touch /root/gate-b-enable")
 	o.begin("b", ".#b", "grep -qs enable /root/steps")
 	o.deployer(1, "deploy-ssh rollback .#b --lock-attempts 1", "locked", "--force-unlock")
-	o.deployer(0, "deploy-ssh rollback .#b --take-over --no-steps --lock-attempts 1; rm /root/gate-b-enable")
+	o.deployer(0, "deploy-ssh rollback .#b --force-unlock --no-steps --lock-attempts 1; rm /root/gate-b-enable")
 	o.ends("b", "superseded", "has taken over the host's lock")
 	o.took("b drain,b enable")
 	o.web(0, "readlink -f /run/current-system /nix/var/nix/profiles/system", "-a\n.*-a\n")
@@ -154,7 +154,7 @@ func TestHoldLastsAndEnds(t *testing.T) {
 
 	t.Log("it lasts through the activation of a deployer that hangs, and then ends")
 	o.web(0, "touch /run/gate-a")
-	o.begin("a", ".#a --confirm 0", "true")
+	o.begin("a", ".#a --confirm-timeout 0", "true")
 	o.web(0, eventually("[ -e /run/began ]"))
 	o.signal("a", "STOP")
 	o.web(0, "pkill -KILL -x sshd-session; "+eventually("! pgrep -f [u]nset.size.script")) // and with them the script that follows the run
@@ -171,7 +171,7 @@ func TestHoldLastsAndEnds(t *testing.T) {
 
 	t.Log("the host goes back whoever holds it")
 	o.web(0, "rm /run/began; touch /run/gate-plain")
-	o.begin("plain", ".#plain --confirm 2s", "true")
+	o.begin("plain", ".#plain --confirm-timeout 2s", "true")
 	o.web(0, eventually("[ -e /run/began ]"))
 	o.signal("plain", "KILL")
 	o.web(0, takenElsewhere+"readlink -f /run/current-system; rm /run/gate-plain; "+eventually("readlink -f /run/current-system | grep -q test-b$"), "-plain\n")

@@ -282,7 +282,7 @@ func reconnectToAnotherKey(t *testing.T, w *identities) {
 		}
 		cut <- err
 	}()
-	o := w.deploy(t, "slow", pinned("web1", w.key1, "HostName=127.0.0.1", fmt.Sprintf("Port=%d", relay.Port)), "--reconnect-timeout 15s --confirm 0")
+	o := w.deploy(t, "slow", pinned("web1", w.key1, "HostName=127.0.0.1", fmt.Sprintf("Port=%d", relay.Port)), "--reconnect-timeout 15s --confirm-timeout 0")
 	if err := <-cut; err != nil {
 		t.Fatal(err)
 	}

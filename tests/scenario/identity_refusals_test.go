@@ -28,7 +28,7 @@ const penalised = "activating ipv"
 // A new system drops the deployer's key. We keep trying for longer than sshd bears a try every two seconds.
 func droppedKey(t *testing.T, w *identities) {
 	since, settings := w.now(t, w.web1), options("web1", "Port=2201")
-	w.deploy(t, "drops-key", settings, "--confirm 20s").want(t, "web1", verdict.RolledBack, "Permission denied")
+	w.deploy(t, "drops-key", settings, "--confirm-timeout 20s").want(t, "web1", verdict.RolledBack, "Permission denied")
 	w.deploy(t, fresh(0), settings).want(t, "web1", verdict.Switched)
 	if w.logged(t, w.web1, since, penalised) > 0 {
 		t.Error("sshd has blocked the deployer")

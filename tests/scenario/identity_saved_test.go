@@ -239,7 +239,7 @@ func changedKeys(t *testing.T, w *identities) {
 			}
 			w.write(t, d, "/root/settings.json", settings, 0o644)
 			deploy := func(env string) outcome {
-				return w.program(t, env+` DEPLOY_SSH_NODES="$(cat /root/settings.json)"`, ".#web1 --json --settle 0s").read(t)
+				return w.program(t, env+` DEPLOY_SSH_NODES="$(cat /root/settings.json)"`, ".#web1 --json --settle-time 0s").read(t)
 			}
 			deploy(tt.first).want(t, "web1", verdict.Unchanged)
 

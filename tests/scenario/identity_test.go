@@ -142,7 +142,7 @@ func (w *identities) deploy(t *testing.T, attribute, settings string, flags ...s
 		w.write(t, w.rig.Deployer, "/root/settings.json", settings, 0o644)
 		env = `DEPLOY_SSH_NODES="$(cat /root/settings.json)"`
 	}
-	return w.program(t, env, "'.#'"+attribute+" --json --settle 0s "+strings.Join(flags, " ")).read(t)
+	return w.program(t, env, "'.#'"+attribute+" --json --settle-time 0s "+strings.Join(flags, " ")).read(t)
 }
 
 // read reads the records of a call with --json.

@@ -36,7 +36,7 @@ func otherWays(t *testing.T, w *identities) {
 	// The terminal hangs up during the switch.
 	o = outcome{}
 	o.Stdout = w.sh(t, w.web1, `cd /root/own/map; rm -rf /run/deploy-ssh/*-*
-		../deploy-ssh apply --json --settle 0s --require-pins >../out & pid=$!
+		../deploy-ssh apply --json --settle-time 0s --require-pins >../out & pid=$!
 		await 'grep -q "closes the terminal" ../out' >/dev/null; kill -HUP $pid; wait $pid
 		cat ../out; rm -r /root/own; ! ls /run/deploy-ssh/*/back.sh >&2`)
 	o.read(t).want(t, "web1", verdict.Switched)

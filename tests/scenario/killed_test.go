@@ -40,7 +40,7 @@ func start(ctx context.Context, r *rig.Rig, attribute string) (string, error) {
 // startWith is start with a program in front, such as nohup.
 func startWith(ctx context.Context, r *rig.Rig, wrapper, attribute string) (string, error) {
 	out, err := r.Deployer.Sh(ctx, "cd "+rigworld.Flake+" && rm -f /root/run.*; setsid sh -c 'echo $$ >/root/run.pid; exec env --default-signal=INT,HUP,TERM "+wrapper+" deploy-ssh .#"+attribute+
-		" --settle 0s' >/root/run.log 2>&1 </dev/null & await '[ -s /root/run.pid ]' && cat /root/run.pid")
+		" --settle-time 0s' >/root/run.log 2>&1 </dev/null & await '[ -s /root/run.pid ]' && cat /root/run.pid")
 	return strings.TrimSpace(out), err
 }
 
@@ -50,7 +50,7 @@ func nothingLeft(ctx context.Context, w scenario.World, attribute string) error 
 	if err != nil {
 		return err
 	}
-	next, err := w.Result(ctx, attribute, "", "web1", "--settle 0s")
+	next, err := w.Result(ctx, attribute, "", "web1", "--settle-time 0s")
 	if err == nil && (status.Code != 0 || next.Verdict != verdict.Unchanged) {
 		err = fmt.Errorf("the next deploy is %s, and status before it exits with %d:\n%s%s", next.Verdict, status.Code, status.Stdout, status.Stderr)
 	}
@@ -72,7 +72,7 @@ func TestDeployerKilled(t *testing.T) {
 	// The moments are spread over a deploy, in any order.
 	n := kills(t)
 	timed := time.Now()
-	if got, err := w.Result(ctx, "good", "", "web1", "--settle 0s"); err != nil || !got.Verdict.Good() {
+	if got, err := w.Result(ctx, "good", "", "web1", "--settle-time 0s"); err != nil || !got.Verdict.Good() {
 		t.Fatalf("without a kill: %v, %+v", err, got)
 	}
 	usual, seen := time.Since(timed), map[string]int{}
@@ -92,7 +92,7 @@ func TestDeployerKilled(t *testing.T) {
 		if out, err := web1.Sh(ctx, `boots=$(`+scenario.BootEntry+`) && [ -x "$boots/init" ] && [ -e "$boots/nixos-version" ]`); err != nil {
 			t.Fatalf("killed after %v: no entry that boots: %s%v", moment, out, err)
 		}
-		got, err := w.Result(ctx, attribute, "", "web1", "--settle 0s")
+		got, err := w.Result(ctx, attribute, "", "web1", "--settle-time 0s")
 		if err != nil {
 			t.Fatalf("killed after %v: %v", moment, err)
 		}

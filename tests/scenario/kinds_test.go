@@ -72,7 +72,7 @@ func TestKindsOfHost(t *testing.T) {
 	tooltest.Weekly(t)
 	t.Parallel()
 	w, env := kindsWorld(t)
-	run := func(args string) outcome { return w.program(t, env, args+" --json --settle 0s -p 0").read(t) }
+	run := func(args string) outcome { return w.program(t, env, args+" --json --settle-time 0s -p 0").read(t) }
 	on := func(kind rig.Kind, script string) string { return w.sh(t, w.rig.Host(string(kind)), script) }
 	everywhere := func(args string, want verdict.Verdict, runs string) {
 		t.Helper()
@@ -118,6 +118,6 @@ nix-env -p system --rollback; rm system-2-link /nix/var/deploy-ssh-history`)
 	answers := onScreen("Open a root shell?") + `; printf 'y\r'; ` + onScreen("# ") + `; printf 'echo I am $(id -un); exit\r'; ` +
 		`await 'sed "1,/Trying a new login/d" /root/screen | grep -q "Open a root shell"' >&2; printf 'n\r'`
 	screen := w.sh(t, w.rig.Deployer, "cd "+rigworld.Flake+"; export "+env+"; "+
-		inTerminal("apply .#locks restricted --settle 0 --confirm-timeout 0 --reconnect-timeout 5s", answers)+"; true")
+		inTerminal("apply .#locks restricted --settle-time 0 --confirm-timeout 0 --reconnect-timeout 5s", answers)+"; true")
 	has(t, screen, "I am root", "[y/N] n")
 }

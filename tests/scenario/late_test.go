@@ -38,11 +38,11 @@ func TestFaultsAtTheEnd(t *testing.T) {
 		w.sh(t, w1, "p="+program+"; mkdir -p /real; cp /usr/bin/$p /real; cat >/fault <<'END'\n#!/bin/sh\n"+fault+
 			"\nexec /real/${0##*/} \"$@\"\nEND\nchmod +x /fault; mv /fault /usr/bin/$p")
 		defer w.sh(t, w1, "mv /real/* /usr/bin")
-		has(t, w.call(t, "apply --settle 0s --json "+args, code, "").Stdout, words...)
+		has(t, w.call(t, "apply --settle-time 0s --json "+args, code, "").Stdout, words...)
 	}
 	again := func(args, verdict string) {
 		t.Helper()
-		has(t, w.call(t, "apply --settle 0s --json "+args, 0, "").Stdout, `"verdict":"`+verdict)
+		has(t, w.call(t, "apply --settle-time 0s --json "+args, 0, "").Stdout, `"verdict":"`+verdict)
 	}
 
 	deploy(".#unlisted", "systemctl", `case "$(readlink -f /nix/var/nix/profiles/system) $*" in *-unlisted*list-units*) exit 1 ;; esac`,
@@ -55,6 +55,6 @@ func TestFaultsAtTheEnd(t *testing.T) {
 	deploy(".#secret", "rm", reboots, 4, "the host has lost its secrets", `"rebooted":true`)
 	again(".#secret", "updated")
 
-	deploy(".#tidied --keep 1", "sync", `! ls /nix/var/nix/profiles/deploy-ssh-removed-* || systemctl kill -s KILL db`,
+	deploy(".#tidied --keep-generations 1", "sync", `! ls /nix/var/nix/profiles/deploy-ssh-removed-* || systemctl kill -s KILL db`,
 		0, "failed after the boot entry was made: db.service")
 }

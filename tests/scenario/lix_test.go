@@ -19,5 +19,5 @@ func TestLixWithoutItsDaemon(t *testing.T) {
 		w.write(t, w.web1, "/usr/bin/"+name, "#!/bin/bash\nNIX_REMOTE=${NIX_REMOTE:-daemon} exec -a "+name+" /usr/bin/nix \"$@\"\n", 0o755)
 	}
 	w.deploy(t, "other", "").want(t, "web1", verdict.Switched)
-	w.program(t, "", "rollback .#good --settle 0s --json").read(t).want(t, "web1", verdict.Switched)
+	w.program(t, "", "rollback .#good --settle-time 0s --json").read(t).want(t, "web1", verdict.Switched)
 }

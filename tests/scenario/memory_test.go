@@ -24,7 +24,7 @@ const memoryFlake = `{
           { name = "drain"; run = "touch /root/drained"; undo = "rm /root/drained"; }
           { name = "conf"; put = { path = "/root/conf"; text = if goBack then "returns" else "stays"; }; }
         ];
-        after = [ { name = "health"; check.run = "test ! -e /root/sick"; inherit goBack; } { name = "enable"; run = "rm -f /root/drained"; } ];
+        after = [ { name = "health"; check.run = "test ! -e /root/sick"; autoRollback = goBack; } { name = "enable"; run = "rm -f /root/drained"; } ];
       };
     in {
       first = mkToplevel { name = "first"; };
@@ -45,7 +45,7 @@ func TestHostRemembersAFailure(t *testing.T) {
 	w, w1 := &stepsWorld{planner{r: r}}, r.Host("w1")
 	deploy := func(line string, code int, words ...string) {
 		t.Helper()
-		has(t, w.call(t, line+" --settle 0s --json", code, "").Stdout, words...)
+		has(t, w.call(t, line+" --settle-time 0s --json", code, "").Stdout, words...)
 	}
 	const returned, doubted = `"verdict":"returned"`, "is not known to work"
 	w.sh(t, w1, "touch /root/sick")

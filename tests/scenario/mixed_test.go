@@ -27,7 +27,7 @@ const mixedFlake = `{
     in {
       first = (node "first").toplevel;
       nodes = {
-        defaults.deploy.settle = "0";
+        defaults.deploy.settleTime = "0";
         rollout = { parallel = 0; maxFailures = 0; };
         nodes = [
           (node "laptop" // { optional = true; ssh.options = [ "ConnectTimeout=5" ]; })

@@ -76,6 +76,6 @@ func TestNoiseOfHealthyHosts(t *testing.T) {
 	run(4, "deploy-ssh apply .#broken --json", "daemon.service failed: it no longer stays up", "loop.service failed: Main process exited",
 		"failed units: daemon.service, loop.service, restic.service, srv-data.mount, unchanged.service; did not start: down.service")
 	w1(0, "systemctl stop loop daemon")
-	run(0, "echo second-token >/root/token; deploy-ssh secrets .#broken --settle 0")
+	run(0, "echo second-token >/root/token; deploy-ssh secrets .#broken --settle-time 0")
 	run(0, "deploy-ssh report --json", `"verdict":"degraded"`, "newer run of secrets")
 }

@@ -58,7 +58,7 @@ func TestOtherBuilders(t *testing.T) {
 	web1, db := rigworld.Script(t, r.Host("web1"), "/"), rigworld.Script(t, r.Host("db"), "/")
 
 	// The derivation of the second host outlasts a garbage collection during the turn of the first.
-	sh(0, "deploy-ssh apply .#collected --settle 0s -p 1 --canary 1", "web1 +switched", "db +switched")
+	sh(0, "deploy-ssh apply .#collected --settle-time 0s -p 1 --canary 1", "web1 +switched", "db +switched")
 	sh(0, "nix-store --gc; ! ls /nix/store/*waits*.drv")
 
 	// Another node's secret stays here.
@@ -76,13 +76,13 @@ func TestOtherBuilders(t *testing.T) {
 	sh(0, "nix build --no-link .#cached.a .#cached.b .#cached.c; nix copy --to file:///root/cache .#cached.a .#cached.b .#cached.c")
 	sh(0, "for host in web1 db; do tar -C /root -c cache | ssh -o StrictHostKeyChecking=accept-new $host tar -C /srv -x; done; nix-store --gc")
 	sh(1, "deploy-ssh apply .#a --build-on-target", "build-failed")
-	sh(0, "deploy-ssh apply .#a --build-on-target --accept-flake-config --settle 0s", "switched")
-	sh(0, "deploy-ssh apply .#b --build-on-target --remote-eval --accept-flake-config --settle 0s", "switched")
-	sh(0, "deploy-ssh apply .#c --build-host db --accept-flake-config --settle 0s", "switched")
+	sh(0, "deploy-ssh apply .#a --build-on-target --accept-flake-config --settle-time 0s", "switched")
+	sh(0, "deploy-ssh apply .#b --build-on-target --remote-eval --accept-flake-config --settle-time 0s", "switched")
+	sh(0, "deploy-ssh apply .#c --build-host db --accept-flake-config --settle-time 0s", "switched")
 
 	// clan's build host is one of its machines, under another address.
 	sh(0, "printf %s $(getent ahostsv4 db | cut -d ' ' -f 1 | head -n 1) >address")
-	sh(0, "deploy-ssh apply .#clan web1 --remote-eval --settle 0s", "has evaluated 1 of 1", "switched")
+	sh(0, "deploy-ssh apply .#clan web1 --remote-eval --settle-time 0s", "has evaluated 1 of 1", "switched")
 
 	for _, forced := range []string{"nix-daemon --stdio", "nix-store --serve --write"} {
 		db(0, `printf 'Match User root\n  ForceCommand `+forced+`\n' >/etc/ssh/sshd_config.d/zz-forced.conf; systemctl restart ssh.service`)

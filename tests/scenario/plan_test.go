@@ -184,7 +184,7 @@ func TestPlan(t *testing.T) {
 
 // The old texts come from the hosts, and get only to where somebody has asked for them.
 func (w *planner) diffs(t *testing.T) {
-	old := w.results(t, "apply .#one --goal test --settle 0s --overwrite -p 2", verdict.ExitGood)["web1"].Toplevel
+	old := w.results(t, "apply .#one --goal test --settle-time 0s --overwrite -p 2", verdict.ExitGood)["web1"].Toplevel
 	w.sh(t, w.r.Deployer, "nix-store --delete --ignore-liveness "+old+" $(ls -d /nix/store/*-etc-configured) && ! test -e "+old)
 	for _, h := range w.r.Targets {
 		w.sh(t, h, "mkdir -p /srv; echo note one >/srv/note; chmod 644 /srv/note")
@@ -410,7 +410,7 @@ func (w *planner) changedMap(t *testing.T) {
 func (w *planner) stale(t *testing.T, plan string, reasons ...string) {
 	t.Helper()
 	before := w.state(t, w.web1)
-	results := w.results(t, "apply --plan "+plan+" --settle 0s", verdict.ExitFailed)
+	results := w.results(t, "apply --plan "+plan+" --settle-time 0s", verdict.ExitFailed)
 	if got := results["web1"]; got.Verdict != verdict.Stale || got.To != nil {
 		t.Errorf("web1 is %s (%s)", got.Verdict, got.Reason.Whole())
 	} else {
@@ -426,7 +426,7 @@ func (w *planner) stale(t *testing.T, plan string, reasons ...string) {
 
 func (w *planner) switched(t *testing.T) {
 	w.plans(t, ".#nodes --out p.plan", verdict.ExitGood)
-	w.call(t, ".#elsewhere --on web1 --settle 0s", verdict.ExitGood)
+	w.call(t, ".#elsewhere --on web1 --settle-time 0s", verdict.ExitGood)
 	w.stale(t, "p.plan", "it runs", "test-other", "(in the plan: "+w.first, "boots")
 	text := w.call(t, "--plan p.plan", verdict.ExitFailed)
 	has(t, text.Stderr, "the plan is out of date for 1 of 2 nodes, so nothing was written to their hosts; make a new plan for: web1")
@@ -477,7 +477,7 @@ func (w *planner) dry(t *testing.T) {
 func (w *planner) applied(t *testing.T) {
 	wanted := w.plans(t, ".#nodes --out p.plan", verdict.ExitGood)["web1"]
 	w.sh(t, w.r.Deployer, "cd "+rigworld.Flake+" && sed -i 's/next.n/later\\\\n/' map.nix && grep -q later map.nix")
-	got := w.results(t, "apply --plan p.plan --settle 0s", verdict.ExitGood)
+	got := w.results(t, "apply --plan p.plan --settle-time 0s", verdict.ExitGood)
 	if got["web1"].Verdict != verdict.Switched || got["web2"].Verdict != verdict.Unchanged {
 		t.Errorf("web1 is %s (%s), web2 %s", got["web1"].Verdict, got["web1"].Reason.Whole(), got["web2"].Verdict)
 	}
@@ -487,7 +487,7 @@ func (w *planner) applied(t *testing.T) {
 	if to := got["web1"].To; to == nil || to.Generation != wanted.NextGeneration {
 		t.Errorf("web1 came to %+v, planned was generation %d", to, wanted.NextGeneration)
 	}
-	again := w.results(t, "apply --plan p.plan --settle 0s", verdict.ExitGood)
+	again := w.results(t, "apply --plan p.plan --settle-time 0s", verdict.ExitGood)
 	if again["web1"].Verdict != verdict.Unchanged {
 		t.Errorf("applied again, web1 is %s (%s)", again["web1"].Verdict, again["web1"].Reason.Whole())
 	}

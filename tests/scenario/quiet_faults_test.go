@@ -48,11 +48,11 @@ func TestFaultsThatFailNoUnit(t *testing.T) {
 	web := rigworld.Script(t, r.Host("web1"), "/")
 
 	t.Log("one of two host keys becomes unusable")
-	run(1, "deploy-ssh apply --settle 0 --json .#openKey", `"verdict":"activation-failed"`, "ssh_host_ed25519_key' are too open")
+	run(1, "deploy-ssh apply --settle-time 0 --json .#openKey", `"verdict":"activation-failed"`, "ssh_host_ed25519_key' are too open")
 	web(0, "systemctl restart ssh")
 
 	t.Log("systemd refuses a new socket")
-	run(0, "deploy-ssh apply --settle 0 --json .#socket", "already running: systemd-named.socket")
+	run(0, "deploy-ssh apply --settle-time 0 --json .#socket", "already running: systemd-named.socket")
 
 	t.Log("a service dies in a container")
 	if err := r.Host("web1").Install(t.Context(), "systemd-container"); err != nil {
@@ -63,7 +63,7 @@ func TestFaultsThatFailNoUnit(t *testing.T) {
 		named = "failed in container box: shop.service"
 		logs  = "journalctl -M box -n 50 -u shop.service"
 	)
-	run(0, "deploy-ssh apply --settle 5s .#container", named, logs)
+	run(0, "deploy-ssh apply --settle-time 5s .#container", named, logs)
 	run(0, "deploy-ssh status .#container >/root/status && cat /root/status", "1 node up to date", named)
 	run(0, `eval "$(grep -o 'deploy-ssh exec .*' /root/status)"`, "out of stock")
 }

@@ -20,7 +20,7 @@ func Reboot(ctx context.Context, w World) error {
 	if err != nil {
 		return err
 	}
-	got, err := w.Result(ctx, "good", "", t.Node, "--reboot", "--settle 0.5s")
+	got, err := w.Result(ctx, "good", "", t.Node, "--reboot", "--settle-time 0.5s")
 	if err != nil {
 		return err
 	}

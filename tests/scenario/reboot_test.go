@@ -61,7 +61,7 @@ func TestRebootWithALockedDisk(t *testing.T) {
 	plan := w.plans(t, ".#nodes", 0)["w1"]
 	want(t, "the plan", fmt.Sprint(plan.Actions, " ", plan.Reboot), "[boot-entry reboot] new kernel, initrd, kernel-modules")
 	w.sh(t, r.Deployer, "rm ~/.local/state/deploy-ssh/known_hosts")
-	out := w.call(t, ".#nodes --settle 0s --reboot-timeout 2m 2>&1 | tee /root/output", 0, "set -o pipefail;").Stdout
+	out := w.call(t, ".#nodes --settle-time 0s --reboot-timeout 2m 2>&1 | tee /root/output", 0, "set -o pipefail;").Stdout
 	has(t, out, "unlock: done", "switched")
 	want(t, "booted", w.sh(t, w1, "readlink -f /run/booted-system"), plan.Wanted)
 	want(t, "logins to the other sshd", w.sh(t, w1, "cat /root/logins"), "login")
@@ -111,7 +111,7 @@ func TestBadBoots(t *testing.T) {
 	w := &stepsWorld{planner{r: r}}
 	deploy := func(line string, code int, words ...string) {
 		t.Helper()
-		out := w.call(t, line+" --settle 0s --json", code, "").Stdout
+		out := w.call(t, line+" --settle-time 0s --json", code, "").Stdout
 		has(t, out, words...)
 	}
 	const ssh = "ssh -o ConnectTimeout=2 -o UserKnownHostsFile=~/.local/state/deploy-ssh/known_hosts w1 "
@@ -132,7 +132,7 @@ func TestBadBoots(t *testing.T) {
 	deploy(".#old --reboot", 0, "still down, as before this deploy: old.service")
 	deploy(".#down --reboot", 4, `did not start: app.service"`, "still down, as before this deploy: old.service")
 	deploy(".#down --reboot", 4, `did not start: app.service`)
-	if out := w.call(t, ".#repaired --reboot --settle 0s", 0, "").Stdout; strings.Contains(out, "journal") {
+	if out := w.call(t, ".#repaired --reboot --settle-time 0s", 0, "").Stdout; strings.Contains(out, "journal") {
 		t.Errorf("a healthy boot has a note: %s", out)
 	}
 

@@ -46,7 +46,7 @@ git init -q; git add .; git -c user.name=a -c user.email=a@b commit -qm one; ech
 
 	sh(5, "deploy-ssh status web1", "outdated")
 	sh(0, "deploy-ssh plan web1 --out /root/plan", "web1")
-	sh(0, "deploy-ssh apply --plan /root/plan --settle 0s", "switched")
+	sh(0, "deploy-ssh apply --plan /root/plan --settle-time 0s", "switched")
 	web1(0, "ls /nix/store/*-web1-2-*.drv")
 	sh(0, "! ls /nix/store/*-web1-2-*.drv")
 	sh(0, "deploy-ssh status web1 --json", `"cache":"hit"`)
@@ -59,13 +59,13 @@ git init -q; git add .; git -c user.name=a -c user.email=a@b commit -qm one; ech
 	sh(1, "deploy-ssh status db --build-host $(getent hosts web1 | cut -d ' ' -f 1)", "flake was not sent", "name web1 as the build host")
 	web1(1, `grep -x '"3"' /nix/store/*-source/version.nix`)
 
-	sh(1, "deploy-ssh apply .#broken --settle 0s", `web1 +switched`, `db +eval-failed`, `gone +unreachable`, "attribute 'missing' missing", ` broken\.nix:1`)
+	sh(1, "deploy-ssh apply .#broken --settle-time 0s", `web1 +switched`, `db +eval-failed`, `gone +unreachable`, "attribute 'missing' missing", ` broken\.nix:1`)
 	sh(1, "deploy-ssh plan .#broken gone --out /root/plan")
 	sh(1, "deploy-ssh apply --plan /root/plan", "stale")
 
 	// A build host evaluates for others, which don't get the flake.
 	sh(0, `echo '"4"' >version.nix`)
-	sh(0, "deploy-ssh apply db --build-host web1 --settle 0s", "web1 has evaluated 1 of 1 system", "switched")
+	sh(0, "deploy-ssh apply db --build-host web1 --settle-time 0s", "web1 has evaluated 1 of 1 system", "switched")
 	db(1, `grep -x '"4"' /nix/store/*-source/version.nix`)
 	sh(0, "deploy-ssh status db --build-host web1", "up to date")
 	sh(0, "deploy-ssh status db --remote-eval=false", "up to date")
@@ -78,7 +78,7 @@ git init -q; git add .; git -c user.name=a -c user.email=a@b commit -qm one; ech
 		t.Fatal(err)
 	}
 	sh(1, "deploy-ssh apply .#foreign --remote-eval=false", "eval-failed", "import from derivation")
-	sh(0, "deploy-ssh apply .#foreign --settle 0s", "arm64", "switched")
+	sh(0, "deploy-ssh apply .#foreign --settle-time 0s", "arm64", "switched")
 
 	const ended = "timeout 60 sh -c 'while pgrep -x nix || pgrep -x sleep -a | grep 600; do sleep 0.2; done'"
 	sh(1, "deploy-ssh apply .#late --build-timeout 1s", "web1 +build-failed", "took longer")

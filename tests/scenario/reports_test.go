@@ -57,7 +57,7 @@ func TestReports(t *testing.T) {
 	// deploy is the nodes and their verdicts of a deploy, in order.
 	deploy := func(code int, command string) (nodes string, stderr string) {
 		t.Helper()
-		out, stderr := call(code, command+" --settle 0s --json")
+		out, stderr := call(code, command+" --settle-time 0s --json")
 		var got []string
 		for line := range strings.Lines(out) {
 			var record report.Record
@@ -110,7 +110,7 @@ func TestReports(t *testing.T) {
 	contains(errs, "nothing to retry")
 
 	// A deployer that is killed leaves a report of what it knew.
-	call(0, `deploy-ssh .#slow --settle 0s >/root/out 2>&1 & pid=$!
+	call(0, `deploy-ssh .#slow --settle-time 0s >/root/out 2>&1 & pid=$!
 		await 'grep "takes its time: 1" /root/out'
 		deploy-ssh .#slow --retry-failed 2>/root/going; echo $? >>/root/going; kill -KILL $pid; wait $pid; true`)
 	going, _ := call(0, "cat /root/going")

@@ -44,7 +44,7 @@ const rescueFlake = `{
         name = "web1";
         toplevel = system name more;
         ssh.options = [ "Port=2201" ];
-        secrets.password = { file = "/root/password"; restart = [ "shop.service" ]; };
+        secrets.password = { file = "/root/password"; restartUnits = [ "shop.service" ]; };
       } ];
       stopSSH = "ExecStart=/usr/bin/systemctl stop ssh.service";
       migration = work: { units."migrate.service" = oneshot "${stopSSH}\nExecStart=/bin/sh -c '${work}'\nExecStart=/usr/bin/systemctl start ssh.service"; };
@@ -83,12 +83,12 @@ func newRescueWorld(t *testing.T) rescueWorld {
 	t.Helper()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 2201)}}, rescueFlake)
 	w := rescueWorld{r, rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web1"), "/")}
-	w.run(0, "umask 077; echo correct-horse >/root/password; deploy-ssh apply .#good --settle 0")
+	w.run(0, "umask 077; echo correct-horse >/root/password; deploy-ssh apply .#good --settle-time 0")
 	return w
 }
 
 func impatientApply(attribute string) string {
-	return "deploy-ssh apply .#" + attribute + " --settle 0 --confirm-timeout 5s --keepalive-timeout 8s --connect-timeout 5s --json"
+	return "deploy-ssh apply .#" + attribute + " --settle-time 0 --confirm-timeout 5s --keepalive-timeout 8s --connect-timeout 5s --json"
 }
 
 func (w rescueWorld) await(t *testing.T, h *rig.Host, condition string) {
@@ -197,7 +197,7 @@ func TestRescueLeavesWorkAlone(t *testing.T) {
 	w.web(0, "test -e /run/drained")
 
 	t.Log("an outage outside the host leads to a rollback, but to no reboot")
-	w.run(0, "deploy-ssh apply .#good --settle 0")
+	w.run(0, "deploy-ssh apply .#good --settle-time 0")
 	boot := w.web(0, "rm -rf /run/deploy-ssh/*-*; cat /proc/sys/kernel/random/boot_id")
 	w.interrupt(t, impatientApply("slow"), "systemctl list-jobs | grep slow.service")
 	if err := web1.Unplug(t.Context()); err != nil {
@@ -248,10 +248,10 @@ func TestRollbackPastAHungRescue(t *testing.T) {
 	tooltest.Weekly(t)
 	t.Parallel()
 	w := newRescueWorld(t)
-	w.run(0, "deploy-ssh apply .#goodOnce --settle 0")
+	w.run(0, "deploy-ssh apply .#goodOnce --settle-time 0")
 	w.web(0, "touch /run/hang")
 	w.interrupt(t, impatientApply("noSSH"), "[ ! -e /run/hang ] && systemctl is-active ssh.service")
-	w.run(0, "timeout 200 deploy-ssh rollback .#good --force-unlock --settle 0", `start\s+of\s+once.service`)
+	w.run(0, "timeout 200 deploy-ssh rollback .#good --force-unlock --settle-time 0", `start\s+of\s+once.service`)
 	w.isBack()
 	w.web(0, "systemctl is-active once.service; readlink /run/current-system; "+noWayBack, "system-goodOnce")
 }

@@ -14,7 +14,7 @@ const rollbackFlake = `{
   outputs = { self }:
     let
       inherit (import ./toplevels { }) mkToplevel;
-      node = name: system: more: [ ({ name = "web"; host = "web"; deploy.settle = "0s"; toplevel = mkToplevel ({ inherit name; } // system); } // more) ];
+      node = name: system: more: [ ({ name = "web"; host = "web"; deploy.settleTime = "0s"; toplevel = mkToplevel ({ inherit name; } // system); } // more) ];
       plain = name: { inherit name; value = node name { } { }; };
       app = version: derivation { name = "app-${version}"; system = "x86_64-linux"; builder = "/bin/sh"; args = [ "-c" "echo ${version} >$out" ]; };
       withApp = version: { name = "app-${version}"; value = [ { name = "web"; host = "web"; profiles.app.package = app version; } ]; };
@@ -101,7 +101,7 @@ func TestRollbackHistories(t *testing.T) {
 	runsAndBoots("v1")
 
 	t.Log("keepGenerations keeps the target, and a refusal lists what is left")
-	run(0, "deploy-ssh apply .#v2 --keep 1; "+rollback)
+	run(0, "deploy-ssh apply .#v2 --keep-generations 1; "+rollback)
 	runsAndBoots("v1")
 	web(0, `cd /nix/var/nix/profiles; for link in system-*-link; do case $(readlink "$link") in *-v1 | *-v2) ;; *) rm "$link" ;; esac; done`)
 	run(1, rollback, `no\s+earlier\s+generation`, `was\s+rolled\s+back\s+from`, `choose +deploy-ssh rollback .*--to \d+`)

@@ -110,7 +110,7 @@ func (w rolloutWorld) theRest(t *testing.T) {
 	if _, err := w.Host("gate").Sh(ctx, "/usr/sbin/sshd -p 2222 -o PidFile=/run/silent.pid && await '[ -s /run/silent.pid ]' && kill -STOP $(cat /run/silent.pid)"); err != nil {
 		t.Fatal(err)
 	}
-	records, errs, code := w.call(t, "deploy-ssh .#all -p 6 --settle 0s --connect-timeout 15s")
+	records, errs, code := w.call(t, "deploy-ssh .#all -p 6 --settle-time 0s --connect-timeout 15s")
 	want := strings.Split("j1 switched,j2 switched,j3 unchanged,j4 unchanged,j5 unchanged,c1 unreachable,silent unreachable,"+
 		"h1 switched,fails activation-failed,c2 unreachable,h2 unchanged,h3 unchanged,c3 unreachable,c4 unreachable", ",")
 	got, by := outcomes(records)
@@ -144,7 +144,7 @@ func (w rolloutWorld) canary(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	records, errs, code := w.call(t, "deploy-ssh .#canary --canary 1 -p 3 --settle 0s")
+	records, errs, code := w.call(t, "deploy-ssh .#canary --canary 1 -p 3 --settle-time 0s")
 	got, by := outcomes(records)
 	if want := []string{"fails activation-failed", "h1 not-started", "h2 not-started"}; !slices.Equal(got, want) || code != verdict.ExitFailed {
 		t.Errorf("exit code %d, results %q, want %q\n%s", code, got, want, errs)
@@ -159,7 +159,7 @@ func (w rolloutWorld) canary(t *testing.T) {
 
 // In lockstep no node begins a phase before all nodes have ended the previous one.
 func (w rolloutWorld) lockstep(t *testing.T) {
-	records, errs, code := w.call(t, "deploy-ssh .#three --strategy lockstep -p 2 --settle 0s")
+	records, errs, code := w.call(t, "deploy-ssh .#three --strategy lockstep -p 2 --settle-time 0s")
 	got, _ := outcomes(records)
 	if code != verdict.ExitGood || len(got) != 3 {
 		t.Fatalf("exit code %d, results %q\n%s", code, got, errs)
@@ -197,7 +197,7 @@ func (w rolloutWorld) lookedAtAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	records, errs, code := w.call(t, "deploy-ssh .#waiting --probe-age 1s --settle 0s")
+	records, errs, code := w.call(t, "deploy-ssh .#waiting --probe-age 1s --settle-time 0s")
 	if err := <-killed; err != nil {
 		t.Fatal(err)
 	}
@@ -233,7 +233,7 @@ func (w rolloutWorld) lookedAtAgain(t *testing.T) {
 
 // A pause is named, and an interrupt ends it.
 func (w rolloutWorld) interruptedPause(t *testing.T) {
-	out, err := w.Deployer.Run(t.Context(), rig.Cmd{Args: []string{"/bin/bash", "-c", `env --default-signal=INT deploy-ssh .#three --pause 1h --settle 0s >/root/paused 2>&1 &
+	out, err := w.Deployer.Run(t.Context(), rig.Cmd{Args: []string{"/bin/bash", "-c", `env --default-signal=INT deploy-ssh .#three --pause 1h --settle-time 0s >/root/paused 2>&1 &
 await 'grep "1h0m0s before h2" /root/paused'
 kill -INT $!; wait $!; code=$?; cat /root/paused; exit $code`}, Dir: rigworld.Flake})
 	if err != nil {

@@ -35,7 +35,7 @@ const rootFlake = `{
       whole = name: [ (node "web1" { inherit name; payload.incompressible = 500000 + builtins.stringLength name; } // {
         secrets.token.command = [ "echo" "token-of-${name}" ];
         before = [ { name = "file"; put = { path = "/root/put"; text = name; }; } ];
-        after = [ { name = "as another"; as = "ops"; run = "id -un >/tmp/as"; } ];
+        after = [ { name = "as another"; user = "ops"; run = "id -un >/tmp/as"; } ];
       }) ];
       locks = name: more: [ (node "web1" {
         inherit name;
@@ -127,7 +127,7 @@ func TestBecomingRoot(t *testing.T) {
 		w.as(t, "alice", `"sudo"`, ".#both "+flag+canary).refused(t, "password")
 	}
 	w.sh(t, w.web1, `await '! pgrep -x "script|stty|cat|su|sudo|doas|run0"'`)
-	w.as(t, "ops", `"sudo"`, ".#one --json --settle 0s --goal boot --reboot"+byFile).read(t).want(t, "web1", verdict.Switched)
+	w.as(t, "ops", `"sudo"`, ".#one --json --settle-time 0s --goal boot --reboot"+byFile).read(t).want(t, "web1", verdict.Switched)
 }
 
 func (w rootWorld) programs(t *testing.T) {
@@ -237,23 +237,23 @@ func (w rootWorld) verbs(t *testing.T) {
 		}
 		if shown := "narrow@web1 by " + program; program == "sudo" {
 			has(t, call("plan MAP --out /root/plan"), shown)
-			has(t, call("apply --plan /root/plan --settle 0s --confirm 2m"), shown, "switched")
+			has(t, call("apply --plan /root/plan --settle-time 0s --confirm-timeout 2m"), shown, "switched")
 		} else {
-			has(t, call("MAP --build-on-target --settle 0s"), shown, "switched")
+			has(t, call("MAP --build-on-target --settle-time 0s"), shown, "switched")
 		}
 		want(t, "steps and secrets", w.sh(t, w.web1, "cat /tmp/as /run/deploy-ssh-secrets/token /root/put; rm /tmp/as /run/deploy-ssh-secrets/token"),
 			"ops\ntoken-of-by-"+program+"\nby-"+program)
 		has(t, call("secrets MAP"), "updated")
 		call("status MAP")
 		call("facts MAP os")
-		has(t, call("rollback MAP --settle 0s --no-steps"), "rolled back")
+		has(t, call("rollback MAP --settle-time 0s --no-steps"), "rolled back")
 	}
 }
 
 // The timer's rollback restores the password, whether or not our session as root has lasted.
 func (w rootWorld) disabledPassword(t *testing.T) {
 	for _, system := range []string{".#locks", ".#locksAndCuts"} {
-		o := w.as(t, "alice", `"sudo"`, system+" --confirm-timeout 10s --json --settle 0s"+byFile).read(t)
+		o := w.as(t, "alice", `"sudo"`, system+" --confirm-timeout 10s --json --settle-time 0s"+byFile).read(t)
 		o.want(t, "web1", verdict.RolledBack, "sudo rejected the password of alice")
 	}
 	w.failures(t, w.web1)
@@ -296,9 +296,9 @@ func (w rootWorld) refusals(t *testing.T) {
 	// Only root can read the id, and the plan's probe is repeated.
 	w.as(t, "alice", `"sudo"`, "plan .#both --out /root/both.plan"+byFile)
 	w.sh(t, w.rig.Host("web2"), "chmod 600 /etc/machine-id")
-	w.as(t, "alice", `"sudo"`, "apply --plan /root/both.plan --json --settle 0s --probe-age 1ms"+byFile).read(t).want(t, "web2", verdict.Switched)
+	w.as(t, "alice", `"sudo"`, "apply --plan /root/both.plan --json --settle-time 0s --probe-age 1ms"+byFile).read(t).want(t, "web2", verdict.Switched)
 
-	w.as(t, "alice", `"sudo"`, ".#changes --confirm 0 --json --settle 0s"+byFile).read(t).want(t, "web1", verdict.NoLogin, "worked earlier in this run")
+	w.as(t, "alice", `"sudo"`, ".#changes --confirm-timeout 0 --json --settle-time 0s"+byFile).read(t).want(t, "web1", verdict.NoLogin, "worked earlier in this run")
 	want(t, "tries of the old password", w.failures(t, w.web1), "1")
 }
 

@@ -14,7 +14,7 @@ const runsFlake = `{
     let
       inherit (import ./toplevels { }) mkToplevel;
       node = name: let label = builtins.readFile (./. + "/${name}"); in {
-        deploy.settle = "0s";
+        deploy.settleTime = "0s";
         toplevel = mkToplevel {
           inherit name label;
           units."app.service" = {

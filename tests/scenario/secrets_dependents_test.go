@@ -18,7 +18,7 @@ const dependentsFlake = `{
         text = "[Unit]\nStartLimitIntervalSec=0\nRequires=${needs}\nAfter=${needs}\n[Service]\nExecStartPre=/bin/grep -qv ${name} /run/deploy-ssh-secrets/pw\nExecStart=/bin/sleep infinity\n${more}";
       };
       node = name: [ {
-        name = "w1"; host = "w1"; secrets.pw = { file = "/root/pw"; restart = [ "db.service" ]; };
+        name = "w1"; host = "w1"; secrets.pw = { file = "/root/pw"; restartUnits = [ "db.service" ]; };
         toplevel = mkToplevel {
           inherit name;
           units = {
@@ -53,7 +53,7 @@ func TestServicesThatNeedARestartedOne(t *testing.T) {
 	deploy := func(secret string, code int, states string) {
 		t.Helper()
 		w.sh(t, r.Deployer, "umask 077; echo password-"+secret+" >/root/pw")
-		w.call(t, ".#nodes --settle 0s", code, "")
+		w.call(t, ".#nodes --settle-time 0s", code, "")
 		want(t, "units with "+secret, w.sh(t, w1, "systemctl is-active db api shop manual | xargs"), states)
 		if code == 0 {
 			want(t, "other dependents with "+secret, w.sh(t, w1, `systemctl is-active schema app.target part slow after 'back@a\x2db' | xargs`), "active active active active active active")
@@ -67,7 +67,7 @@ func TestServicesThatNeedARestartedOne(t *testing.T) {
 	deploy("shop", 4, "active active failed inactive")
 	// The host needs its boot entry again.
 	w.sh(t, w1, "nix-env -p /nix/var/nix/profiles/system --rollback")
-	has(t, w.call(t, ".#nodes --settle 0s --no-secrets --json", 4, "").Stdout, "still fails with the secrets of an earlier deploy: shop.service")
+	has(t, w.call(t, ".#nodes --settle-time 0s --no-secrets --json", 4, "").Stdout, "still fails with the secrets of an earlier deploy: shop.service")
 	deploy("good", 0, well)
 	want(t, "starts of a finished job, and of what needs only that", w.sh(t, w1, runs), apart)
 	if !tooltest.IsWeekly(t) {
@@ -104,9 +104,9 @@ func TestServicesThatNeedARestartedOne(t *testing.T) {
 	w.sh(t, w1, "await 'systemctl is-failed db'")
 	// A dependent rejects the first secret after the reboot, and a way back removes the host's notes of that.
 	deploy("shop", 4, "active active failed inactive")
-	w.call(t, ".#early --settle 0s", 1, "")
+	w.call(t, ".#early --settle-time 0s", 1, "")
 	deploy("shop", 4, "active active failed inactive")
-	w.call(t, ".#early --settle 0s", 1, "")
+	w.call(t, ".#early --settle-time 0s", 1, "")
 	deploy("good", 0, well)
 }
 
@@ -129,7 +129,7 @@ const kindsFlake = `{
         "nightly.service".text = "[Service]\nType=oneshot\nExecStart=/bin/touch /run/nightly";
       };
       node = name: {
-        name = "w1"; host = "w1"; secrets.pw = { file = "/root/pw"; restart = builtins.attrNames units; };
+        name = "w1"; host = "w1"; secrets.pw = { file = "/root/pw"; restartUnits = builtins.attrNames units; };
         after = [ { name = "health"; check.run = "! grep -s sick /run/rendered"; always = true; } { name = "rival"; run = "[ ! -e /run/rival ] || sh /run/rival ${pw}"; always = true; } ];
         toplevel = mkToplevel { inherit name; units = units // {
           "user.service" = daemon "[Unit]\nDefaultDependencies=no\nRequires=render.service\nAfter=render.service\n[Service]\nExecStartPre=/bin/cp /run/rendered /run/user-has\nExecStartPre=/bin/sh -c '! rm /run/slow || exec sleep 80'";
@@ -140,7 +140,7 @@ const kindsFlake = `{
           "nightly.timer" = wanted "[Timer]\nOnActiveSec=1d";
         }; };
       };
-      after = [ { name = "health"; check.run = "false"; goBack = true; } ];
+      after = [ { name = "health"; check.run = "false"; autoRollback = true; } ];
     in {
       first = mkToplevel { name = "first"; };
       nodes = [ (node "second") ];
@@ -161,7 +161,7 @@ func TestKindsOfUnitsWithASecret(t *testing.T) {
 	deploy := func(secret string, code int, states string, words ...string) {
 		t.Helper()
 		w.sh(t, r.Deployer, "umask 077; echo password-"+secret+" >/root/pw")
-		has(t, w.call(t, ".#nodes --settle 500ms --json", code, "").Stdout, words...)
+		has(t, w.call(t, ".#nodes --settle-time 500ms --json", code, "").Stdout, words...)
 		w.sh(t, w1, "systemctl is-active blocked")
 		want(t, "units with "+secret, w.sh(t, w1, "systemctl is-active picky asserts quits user stopped | xargs"), states)
 		want(t, "what the jobs have read", w.sh(t, w1, "cat /run/rendered /run/copied /run/nightly 2>/dev/null | xargs"), "password-"+secret+" password-"+secret)
@@ -202,24 +202,24 @@ func TestKindsOfUnitsWithASecret(t *testing.T) {
 	const dependent = "systemctl -P InvocationID show user"
 	run = w.sh(t, w1, dependent)
 	w.sh(t, r.Deployer, "echo password-new >/root/pw")
-	w.call(t, ".#third --settle 500ms", 0, "")
+	w.call(t, ".#third --settle-time 500ms", 0, "")
 	if w.sh(t, w1, dependent) == run {
 		t.Error("user.service runs on with what the job had made of the old secret")
 	}
 
-	has(t, w.call(t, ".#rejected --settle 500ms --json", 1, "").Stdout, `"verdict":"returned"`)
+	has(t, w.call(t, ".#rejected --settle-time 500ms --json", 1, "").Stdout, `"verdict":"returned"`)
 	want(t, "a secret that only the rejected system has dropped", w.sh(t, w1, "cat /run/deploy-ssh-secrets/pw"), "password-new")
 
 	w.sh(t, r.Deployer, "echo password-bad >/root/pw")
-	has(t, w.call(t, ".#bad --settle 500ms --json", 1, "").Stdout, `"verdict":"returned"`)
+	has(t, w.call(t, ".#bad --settle-time 500ms --json", 1, "").Stdout, `"verdict":"returned"`)
 	want(t, "what a dependent has after the way back", w.sh(t, w1, "cat /run/user-has"), "password-new")
-	has(t, w.call(t, ".#slow --settle 500ms --json", 1, "").Stdout, `"verdict":"returned"`)
+	has(t, w.call(t, ".#slow --settle-time 500ms --json", 1, "").Stdout, `"verdict":"returned"`)
 	want(t, "what a dependent has that was still starting", w.sh(t, w1, "cat /run/user-has"), "password-new")
 
 	// One change fails after the restart, and the next one before it.
 	w.sh(t, r.Deployer, "echo password-picky >/root/pw")
-	w.call(t, ".#third --settle 500ms", 4, "")
+	w.call(t, ".#third --settle-time 500ms", 4, "")
 	w.sh(t, r.Deployer, "echo password-other >/root/pw")
-	has(t, w.call(t, ".#early --settle 500ms --json", 1, "").Stdout, "the host has its old secrets again; this may also undo the changes of an earlier deploy")
+	has(t, w.call(t, ".#early --settle-time 500ms --json", 1, "").Stdout, "the host has its old secrets again; this may also undo the changes of an earlier deploy")
 	want(t, "the secret and a dependent after two changes", w.sh(t, w1, "cat /run/deploy-ssh-secrets/pw /run/user-has | xargs"), "password-new password-new")
 }

@@ -18,7 +18,7 @@ const keysFlake = `{
       wanted = text: { wantedBy = [ "multi-user.target" ]; inherit text; };
       hive = version: ours: {
         __schema = "v0.5";
-        nodes.w1.options.passthru.definitions = [ { deploy-ssh = ours // { deploy.settle = "0s"; }; } ];
+        nodes.w1.options.passthru.definitions = [ { deploy-ssh = ours // { deploy.settleTime = "0s"; }; } ];
         nodes.w1.config.system.build.toplevel = mkToplevel {
           name = "keys-${version}";
           units."look.service" = wanted ''
@@ -60,7 +60,7 @@ const keysFlake = `{
       plain = [ { name = "w1"; toplevel = first; } ];
       hive1 = hive "1" { };
       hive2 = hive "2" { };
-      unhealthy = hive "2" { after = [ { name = "answers"; check.run = "false"; goBack = true; } ]; };
+      unhealthy = hive "2" { after = [ { name = "answers"; check.run = "false"; autoRollback = true; } ]; };
     };
 }
 `
@@ -121,7 +121,7 @@ func TestKeysOfColmena(t *testing.T) {
 	sees("grep -o disk-text-. /run/found; "+texts, "disk-text-3 token-text-1 disk-text-3 post-text-3")
 
 	// A key that the map loses stays, as with colmena.
-	run(0, "apply .#plain --settle 0s")
+	run(0, "apply .#plain --settle-time 0s")
 	sees("ls -A /var/lib/keys; cat /var/lib/keys/.foreign", ".foreign disk.pem post mine")
 	call(1, "grep -rl -e token-text -e disk-text /root/keys.plan /root/.cache /root/.local")
 }

@@ -26,12 +26,12 @@ func TestRunWithoutAMapKeepsSecrets(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, secretsWithoutMapFlake)
 	run, web := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web"), "/")
-	const byPath = `cd / && DEPLOY_SSH_NODES='{"nodes":{"web":{"host":"web"}}}' deploy-ssh apply --settle 0s --store-path web=$OLDPWD/result-web`
+	const byPath = `cd / && DEPLOY_SSH_NODES='{"nodes":{"web":{"host":"web"}}}' deploy-ssh apply --settle-time 0s --store-path web=$OLDPWD/result-web`
 
 	run(0, "umask 077 && echo swordfish >/root/db && deploy-ssh build --keep-result")
 	run(1, byPath, "refused", "lacks")
-	run(0, "deploy-ssh secrets --settle 0s")
+	run(0, "deploy-ssh secrets --settle-time 0s")
 	run(0, byPath)
-	run(0, "deploy-ssh apply .#nixosConfigurations --on web --settle 0s")
+	run(0, "deploy-ssh apply .#nixosConfigurations --on web --settle-time 0s")
 	web(0, "cat /run/deploy-ssh-secrets/db", "swordfish")
 }

@@ -23,7 +23,7 @@ const rotationFlake = `{
         };
         in mkToplevel { inherit name; label = builtins.readFile ./version; units = { "app.service" = service; "shop.service" = service; "token-key.service" = service; }; };
       node = name: {
-        deploy.settle = "0s";
+        deploy.settleTime = "0s";
         toplevel = system name "/run/deploy-ssh-secrets/${secret}";
         secrets.${secret} = { command = [ "cat" "/root/token" ]; restartUnits = [ "app.service" ]; };
         before = [ { name = "drain"; run = "touch /run/drained"; } ];
@@ -34,7 +34,7 @@ const rotationFlake = `{
       nodes = { rollout = { canary = 1; maxFailures = 0; }; w1 = node "w1"; w2 = node "w2"; };
       hive = {
         __schema = "v0.5";
-        nodes.w2.options.passthru.definitions = [ { deploy-ssh.deploy.settle = "0s"; } ];
+        nodes.w2.options.passthru.definitions = [ { deploy-ssh.deploy.settleTime = "0s"; } ];
         nodes.w2.config.system.build.toplevel = system "w2" "/run/keys/token";
         nodes.w2.config.deployment = {
           targetHost = "w2"; targetUser = "root"; tags = [ ]; replaceUnknownProfiles = false;

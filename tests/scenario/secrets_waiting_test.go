@@ -31,7 +31,7 @@ const awaitedSecretFlake = `{
       first = mkToplevel { name = "first"; };
       declared = [ { name = "w1"; toplevel = shop; secrets.password.file = "/root/password"; } ];
       forgetful = [ { name = "w1"; toplevel = shop; } ];
-      template = [ { name = "w1"; toplevel = shop; secrets.password = { file = "/root/password"; restart = [ "worker@.service" ]; }; } ];
+      template = [ { name = "w1"; toplevel = shop; secrets.password = { file = "/root/password"; restartUnits = [ "worker@.service" ]; }; } ];
       plain = [ { name = "w1"; toplevel = first; } ];
     };
 }
@@ -52,27 +52,27 @@ func TestServiceThatWaitsForItsSecret(t *testing.T) {
 		call(how+" .#forgetful", 1, `"verdict":"refused"`, "secrets that the node map doesn't declare: password")
 	}
 	w.sh(t, r.Deployer, "echo swordfish >/root/password")
-	call("apply .#declared --settle 0s --no-secrets", 0, lacks)
+	call("apply .#declared --settle-time 0s --no-secrets", 0, lacks)
 	call("status .#forgetful", 5, lacks)
 	call("secrets .#forgetful", 4, lacks)
 
 	// A client comes while the services wait, and systemd gives up on the socket.
 	w.sh(t, w1, "bash -c 'echo >/dev/tcp/127.0.0.1/8000'; await 'systemctl is-failed api.socket'; ! systemctl is-active shop worker@a")
-	call("apply .#declared --settle 0s", 0)
+	call("apply .#declared --settle-time 0s", 0)
 	want(t, "units", w.sh(t, w1, "systemctl is-active shop worker@a api.socket | xargs"), "active active active")
 
 	call("secrets .#forgetful", 1, "doesn't declare: password")
 	w.sh(t, w1, "test -e /run/deploy-ssh-secrets/password")
 
 	// A rollback leads to a system whose secret is gone.
-	call("apply .#plain --settle 0s", 0)
+	call("apply .#plain --settle-time 0s", 0)
 	call("rollback .#plain", 1, `"verdict":"refused"`, "doesn't declare: password (for api.service, shop.service", "--no-secrets")
 	call("rollback .#plain --reboot", 1, "doesn't declare: password")
-	call("rollback .#plain --settle 0s --no-secrets", 0, lacks)
+	call("rollback .#plain --settle-time 0s --no-secrets", 0, lacks)
 	w.sh(t, w1, "systemctl start api; systemctl stop api.socket")
-	call("secrets .#declared --settle 0s", 0)
+	call("secrets .#declared --settle-time 0s", 0)
 	want(t, "units", w.sh(t, w1, "systemctl is-active shop api.socket | xargs"), "active active")
 
 	// An activation removes a secret that was in place.
-	call("apply .#spoils --settle 0s", 4, "these secrets were changed or removed during the deploy: password")
+	call("apply .#spoils --settle-time 0s", 4, "these secrets were changed or removed during the deploy: password")
 }

@@ -24,7 +24,7 @@ const servicesFlake = `{
       }; };
       node = name: changes: more: [ ({ name = "w1"; toplevel = system name changes; } // more) ];
       after = [ { name = "step"; always = true; run = "sh /root/step"; } ];
-      secret = unit: { secrets.password = { file = "/root/password"; restart = [ unit ]; }; };
+      secret = unit: { secrets.password = { file = "/root/password"; restartUnits = [ unit ]; }; };
     in {
       first = mkToplevel { name = "first"; };
       base = node "base" { } { };
@@ -52,7 +52,7 @@ func startServices(t *testing.T) servicesWorld {
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, servicesFlake)
 	w := servicesWorld{&stepsWorld{planner{r: r}}, r.Host("w1")}
 	w.scripts(t, "app", "exec sleep infinity", "job", ":", "hook", ":", "step", ":")
-	w.apply(t, ".#base --settle 0s", 0)
+	w.apply(t, ".#base --settle-time 0s", 0)
 	return w
 }
 
@@ -82,7 +82,7 @@ func TestServicesThatStumble(t *testing.T) {
 	for _, args := range []string{".#app", ".#base --reboot", ".#steps", ".#appSecret"} {
 		t.Run(args, func(t *testing.T) {
 			w.sh(t, w.w1, "touch /root/stumble")
-			w.apply(t, args+" --settle 1s", 0, recovered)
+			w.apply(t, args+" --settle-time 1s", 0, recovered)
 		})
 	}
 }
@@ -92,10 +92,10 @@ func TestSlowCrashLoop(t *testing.T) {
 	tooltest.Slow(t)
 	w := startServices(t)
 	w.scripts(t, "app", "sleep 14; exit 1", "hook", "sleep 19")
-	w.apply(t, ".#app --settle 1s", 4, "failed units: app.service")
+	w.apply(t, ".#app --settle-time 1s", 4, "failed units: app.service")
 	// The next switch sets the count of restarts to zero.
 	w.sh(t, w.w1, "await '! systemctl is-active app'; await 'systemctl is-active app'")
-	w.apply(t, ".#app --settle 1s", 4, "app.service")
+	w.apply(t, ".#app --settle-time 1s", 4, "app.service")
 }
 
 // The timer elapses once after each restart. That of busyJob starts its job again as soon as it has ended.
@@ -127,12 +127,12 @@ func TestJobsOfTimers(t *testing.T) {
 				tooltest.Weekly(t)
 			}
 			w.scripts(t, append([]string{"job", fails}, tt.scripts...)...)
-			w.apply(t, tt.args+" --settle 0s", tt.code, tt.words)
+			w.apply(t, tt.args+" --settle-time 0s", tt.code, tt.words)
 		})
 		w.scripts(t, "hook", ":", "step", ":")
 		w.sh(t, w.w1, "rm -f /run/broken /run/slow; systemctl reset-failed; systemctl restart job.timer")
 		if tt.code != 0 {
-			w.apply(t, ".#base --settle 0s", 0)
+			w.apply(t, ".#base --settle-time 0s", 0)
 		}
 	}
 }
@@ -145,23 +145,23 @@ func TestUsersAndTheirShells(t *testing.T) {
 			printf '[Service]\nExecStart=/bin/sh -c "sleep 2; exit 1"\n' >/home/alice/.config/systemd/user/sync.service
 			systemd-run -q --wait loginctl enable-linger alice; await "systemctl is-active user@$(id -u alice)"`)
 		w.scripts(t, "hook", "runuser -u alice -- env XDG_RUNTIME_DIR=/run/user/$(id -u alice) systemctl --user restart sync")
-		w.apply(t, ".#other --settle 4s", 0, "failed units that belong to users: sync.service (alice)")
+		w.apply(t, ".#other --settle-time 4s", 0, "failed units that belong to users: sync.service (alice)")
 	})
 	t.Run("the new system lacks the login shell", func(t *testing.T) {
 		w.sh(t, w.w1, "ln -s /bin/bash /bin/gone; sed -i '/^root:/s,[^:]*$,/bin/gone,' /etc/passwd")
 		w.scripts(t, "hook", "sed -i '/^root:/s,[^:]*$,/bin/bash,' /etc/passwd; rm /bin/gone", "step", "echo >>/run/stepped")
-		w.apply(t, ".#steps --settle 0s", 0, "switched")
+		w.apply(t, ".#steps --settle-time 0s", 0, "switched")
 		w.sh(t, w.w1, "test $(wc -l </run/stepped) = 1")
 	})
 	runWeekly(t, "or that of a user with sudo", func(t *testing.T) {
 		w.sh(t, w.w1, `ln -s /bin/bash /bin/gone; useradd -m -p '*' -s /bin/gone ops; cp -r /root/.ssh ~ops; chown -R ops ~ops
 			echo 'ops ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ops`)
 		w.scripts(t, "hook", "sed -i s,/bin/gone,/bin/bash, /etc/passwd; rm /bin/gone")
-		w.apply(t, ".#sudo --settle 0s", 0, "switched")
+		w.apply(t, ".#sudo --settle-time 0s", 0, "switched")
 	})
 	runWeekly(t, "an activation that doesn't end", func(t *testing.T) {
 		w.scripts(t, "hook", "sleep 7")
-		o := w.call(t, "apply .#other --settle 0s --confirm 3s", 0, "")
+		o := w.call(t, "apply .#other --settle-time 0s --confirm-timeout 3s", 0, "")
 		has(t, o.Stdout+o.Stderr, "has no time limit", "--force-unlock")
 	})
 }

@@ -65,10 +65,10 @@ func TestShells(t *testing.T) {
 	}
 
 	t.Run("a login begins to print", func(t *testing.T) {
-		w.deploy(t, "one", "", "--confirm 30s").want(t, "web1", verdict.Switched)
+		w.deploy(t, "one", "", "--confirm-timeout 30s").want(t, "web1", verdict.Switched)
 		w.sh(t, r.Deployer, "ssh -o UserKnownHostsFile="+stateKeys+" web1 true | grep hello")
 		w.deploy(t, "two", "").want(t, "web1", verdict.Switched)
-		w.program(t, "", "rollback .#two --json --settle 0s").read(t).want(t, "web1", verdict.Switched)
+		w.program(t, "", "rollback .#two --json --settle-time 0s").read(t).want(t, "web1", verdict.Switched)
 		runs(t, "one")
 		for _, call := range []string{"status .#one", "plan .#two", "facts .#one", "exec .#one -- true"} {
 			if o := w.program(t, "", call); o.Code != 0 || strings.Contains(o.Stdout+o.Stderr, "hello") {
@@ -79,7 +79,7 @@ func TestShells(t *testing.T) {
 
 	t.Run("a login that can run no script confirms nothing", func(t *testing.T) {
 		for _, name := range []string{"returns", "deaf"} {
-			w.deploy(t, name, "", "--confirm 5s").want(t, "web1", verdict.RolledBack)
+			w.deploy(t, name, "", "--confirm-timeout 5s").want(t, "web1", verdict.RolledBack)
 			runs(t, "one")
 		}
 	})

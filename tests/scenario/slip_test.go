@@ -13,7 +13,7 @@ const slipFlake = `{
     let
       toplevels = import ./toplevels { };
       system = name: toplevels.mkToplevel { inherit name; label = builtins.readFile ./release; etc.hostname = name + "\n"; };
-      node = name: host: { inherit name host; toplevel = system name; deploy.settle = "0s"; };
+      node = name: host: { inherit name host; toplevel = system name; deploy.settleTime = "0s"; };
     in {
       first = toplevels.mkToplevel { name = "first"; };
       nodes = [ (node "db" "one") (node "web" "two") ];

@@ -48,13 +48,13 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 	deploy := func(t *testing.T, args, first, second string, code int, words ...string) {
 		t.Helper()
 		w.sh(t, w1, "echo '"+first+"' >/root/first; echo '"+second+"' >/root/second")
-		has(t, w.call(t, "apply --settle 0s --json "+args, code, "").Stdout, words...)
+		has(t, w.call(t, "apply --settle-time 0s --json "+args, code, "").Stdout, words...)
 	}
 	// waiting begins a deploy that stays in its second step.
 	waiting := func(t *testing.T, first string) {
 		t.Helper()
 		w.sh(t, w1, "echo '"+first+"' >/root/first")
-		w.sh(t, r.Deployer, "(deploy-ssh /root/fleet#waits --settle 0s --json & echo $! >/root/pid; wait $! || echo code $?) </dev/null >/root/out 2>&1 & await 'test -e /root/waits'")
+		w.sh(t, r.Deployer, "(deploy-ssh /root/fleet#waits --settle-time 0s --json & echo $! >/root/pid; wait $! || echo code $?) </dev/null >/root/out 2>&1 & await 'test -e /root/waits'")
 	}
 	define := func(t *testing.T, name, text string) {
 		t.Helper()
@@ -79,7 +79,7 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 		w.sh(t, w1, "test ! -e /nix/var/deploy-ssh")
 	})
 	play("a moment after its restart", func(t *testing.T) {
-		deploy(t, ".#before --settle 6s", ":", "touch /run/late; systemctl restart late", 4, "failed during the steps: late.service")
+		deploy(t, ".#before --settle-time 6s", ":", "touch /run/late; systemctl restart late", 4, "failed during the steps: late.service")
 	})
 	play("a crash loop that never stops the unit", func(t *testing.T) {
 		// It runs for long, and then lives a few seconds after each restart. systemd keeps the link of its first start.
@@ -122,12 +122,12 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 		deploy(t, ".#third", ":", ":", 0)
 		w.sh(t, w1, "echo 'systemctl kill -s KILL flaky; sleep 1' >/root/first")
 		// The steps follow the boot entry, so a service that recovers is judged as after the steps of any deploy.
-		has(t, w.call(t, "rollback --settle 1s --json", 0, "").Stdout, "restarted by systemd, and stable since then: flaky.service")
+		has(t, w.call(t, "rollback --settle-time 1s --json", 0, "").Stdout, "restarted by systemd, and stable since then: flaky.service")
 	})
 	play("in a rollback", func(t *testing.T) {
 		tooltest.Weekly(t)
 		w.sh(t, w1, "echo '"+breaks+"' >/root/first; : >/root/second")
-		has(t, w.call(t, "rollback --to 2 --settle 0s --json", 4, "").Stdout, named+"; the host boots this system")
+		has(t, w.call(t, "rollback --to 2 --settle-time 0s --json", 4, "").Stdout, named+"; the host boots this system")
 	})
 	play("in a specialisation", func(t *testing.T) {
 		tooltest.Weekly(t)

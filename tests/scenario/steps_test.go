@@ -24,13 +24,13 @@ const stepsFlake = `{
       toplevels = import ./toplevels { };
       system = name: toplevels.mkToplevel { inherit name; };
       drain = {
-        name = "out of the pool"; why = "nobody sees an error"; on = "deployer";
+        name = "out of the pool"; description = "nobody sees an error"; on = "deployer";
         run = [ "/root/pool" "drain" ]; undo = [ "/root/pool" "enable" ];
       };
       enable = { name = "in the pool"; on = "deployer"; run = [ "/root/pool" "enable" ]; };
       healthy = { name = "healthy"; check.run = "test ! -e /root/sick || { echo 'it coughs'; exit 1; }"; within = "1s"; };
       web = toplevel: steps: map (name: { inherit name toplevel; host = name; } // steps) [ "w1" "w2" "w3" ];
-      rolling = toplevel: web toplevel { before = [ drain ]; after = [ (healthy // { goBack = true; }) enable ]; };
+      rolling = toplevel: web toplevel { before = [ drain ]; after = [ (healthy // { autoRollback = true; }) enable ]; };
       page = (import ./nix/lib.nix).mkModule {
         name = "page"; version = "1"; config.text = { type = "string"; };
         make = { config, node }: {
@@ -53,25 +53,25 @@ const stepsFlake = `{
         ''; };
         units."user.service" = { wantedBy = [ "multi-user.target" ]; text = "[Service]\nType=oneshot\nExecStart=/bin/sh -c 'id later || useradd later'\n"; };
       };
-      password = { password = { file = "/root/password"; owner = "nobody"; mode = "0440"; restart = [ "db.service" ]; }; };
+      password = { password = { file = "/root/password"; owner = "nobody"; mode = "0440"; restartUnits = [ "db.service" ]; }; };
       db = toplevel: more: [ ({ name = "w1"; host = "w1"; inherit toplevel; secrets = password // { late = { command = [ "echo" "late" ]; owner = "later"; }; }; } // more) ];
     in {
       first = system "first";
       db = db (database "db") { };
-      dbSick = db (database "db-sick") { after = [ (healthy // { check.run = "false"; goBack = true; }) ]; };
+      dbSick = db (database "db-sick") { after = [ (healthy // { check.run = "false"; autoRollback = true; }) ]; };
       second = rolling (system "second");
       third = web (system "third") { before = [ drain ]; after = [ healthy enable ]; };
       beside = web (system "third") {
         modules = [ (page { text = "a\nb\nc\n"; }) ];
         facts.level = { run = "cat /root/level || echo none"; };
         after = [
-          { name = "level"; check = { fact = "level"; is = "3"; }; run = "echo 3 >/root/level"; }
+          { name = "level"; check = { fact = "level"; equals = "3"; }; run = "echo 3 >/root/level"; }
           { name = "no old page"; put = { path = "/root/old page"; absent = true; }; }
         ];
       };
       required = web (system "fourth") { before = [ dataset ]; };
       fixed = web (system "fourth") { before = [ (dataset // { run = "echo creating; touch /root/dataset"; }) ]; };
-      dumped = web (system "fourth") { before = [ drain { name = "dump"; as = "nobody"; run = "dumpall | cat"; } ]; };
+      dumped = web (system "fourth") { before = [ drain { name = "dump"; user = "nobody"; run = "dumpall | cat"; } ]; };
       one = map (node: node // { secrets = password; }) (rolling (database "sixth"));
       slow = map (node: node // { secrets = password; }) (rolling (database "slow"));
       unready = db (database "slow") { secrets = password; before = [ drain { name = "fails"; run = "false"; } ]; };
@@ -114,7 +114,7 @@ func (w *stepsWorld) drained(t *testing.T) string {
 // apply deploys and returns the results as "NODE VERDICT, ...".
 func (w *stepsWorld) apply(t *testing.T, args string, code int) (string, map[string]report.Result) {
 	t.Helper()
-	words, by := outcomes(w.records(t, args+" --settle 0s", code))
+	words, by := outcomes(w.records(t, args+" --settle-time 0s", code))
 	return strings.Join(words, ", "), by
 }
 

@@ -85,7 +85,7 @@ func (w *givenWorld) environment(t *testing.T, more map[string]any) string {
 // apply deploys one system to nodes, without a flake.
 func (w *givenWorld) apply(t *testing.T, toplevel, nodes string, flags ...string) outcome {
 	t.Helper()
-	args := []string{"apply --json --settle 0s"}
+	args := []string{"apply --json --settle-time 0s"}
 	for _, name := range strings.Fields(nodes) {
 		args = append(args, "--store-path "+name+"="+toplevel)
 	}
@@ -141,12 +141,12 @@ echo 'ann ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ann && chmod 440 /etc/sudoers
 	})
 	t.Run("beside a flake", func(t *testing.T) {
 		w.sh(t, w.rig.Deployer, "ln -sfn "+w.new[1]+" /root/fleet/result")
-		o := w.program(t, w.environment(t, nil), "'.#nodes' --json --settle 0s --on n1 --store-path n1=result")
+		o := w.program(t, w.environment(t, nil), "'.#nodes' --json --settle-time 0s --on n1 --store-path n1=result")
 		if o.Code != verdict.ExitUsage || !strings.Contains(o.Stderr, "DEPLOY_SSH_NODES nodes.n3: the flake has no such node") {
 			t.Errorf("a node that the flake doesn't know: exit code %d\n%s", o.Code, o.Stderr)
 		}
 		env := fmt.Sprintf(`DEPLOY_SSH_NODES='{"nodes":{"n1":{"host":"%s","options":["Port=%d"]}}}'`, w.ways[0].Addr, w.ways[0].Port)
-		o = w.program(t, env, "'.#nodes' --json --settle 0s --store-path n1=result").read(t)
+		o = w.program(t, env, "'.#nodes' --json --settle-time 0s --store-path n1=result").read(t)
 		o.want(t, "n1", verdict.Switched)
 		o.want(t, "n2", verdict.EvalFailed, "n2")
 		if got := o.results["n1"].To; got == nil || got.Running != w.new[1] {

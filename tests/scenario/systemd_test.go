@@ -70,16 +70,16 @@ func TestFaultsOfSystemd(t *testing.T) {
 		// On some machines the signal also hits ExecStopPost, and on others it doesn't. An empty script records nothing on either.
 		{fault: "all of the switch killed", attribute: "slow", at: going, during: sh("truncate -s 0 /run/deploy-ssh/*/test.end; systemctl kill -s KILL 'deploy-ssh-*-test.service'"), want: verdict.ActivationFailed, code: 1, reason: "ended without a result"},
 		{fault: "switch stopped by somebody", weekly: true, attribute: "slow", at: going, during: sh("systemctl stop 'deploy-ssh-*-test.service'"), want: verdict.ActivationFailed, code: 1, reason: "signal TERM"},
-		{fault: "after the killed ones, confirmed, with a stale reload-list", attribute: "good", flags: "--confirm 5m", before: sh("mkdir -p /run/nixos; echo gone.service >/run/nixos/reload-list"),
+		{fault: "after the killed ones, confirmed, with a stale reload-list", attribute: "good", flags: "--confirm-timeout 5m", before: sh("mkdir -p /run/nixos; echo gone.service >/run/nixos/reload-list"),
 			want: verdict.Switched, check: func(ctx context.Context, _ scenario.Result) error {
 				return on(web1, `await "! systemctl is-active 'deploy-ssh-*-back.service'"`)(ctx)
 			}},
-		{fault: "lock taken after the activation", attribute: "other", flags: budget + " --settle 3s", at: "^activating the configuration", during: sh("sleep 1.5;" + fmt.Sprintf(hold, 602)), after: sh("kill $(pgrep -f '^sleep 602')"),
+		{fault: "lock taken after the activation", attribute: "other", flags: budget + " --settle-time 3s", at: "^activating the configuration", during: sh("sleep 1.5;" + fmt.Sprintf(hold, 602)), after: sh("kill $(pgrep -f '^sleep 602')"),
 			want: verdict.Unfinalized, code: 1, reason: "sleep 602"},
 		{fault: "runs new, boots old", attribute: "other", want: verdict.Switched},
 		{fault: "host crashed during the switch", attribute: "slow", at: going, flags: "--connect-timeout 10s",
 			during: func(ctx context.Context) error { return errors.Join(web1.Kill(ctx), web1.Boot(ctx)) }, want: verdict.Rebooted, code: 1},
-		{fault: "sshd gone during the switch", attribute: "slow", flags: "--confirm 0", at: going, during: sh("systemctl mask --runtime --now ssh.service"),
+		{fault: "sshd gone during the switch", attribute: "slow", flags: "--confirm-timeout 0", at: going, during: sh("systemctl mask --runtime --now ssh.service"),
 			want: verdict.NoLogin, code: 1, reason: "Connection refused", check: func(ctx context.Context, _ scenario.Result) error {
 				return on(r.Deployer, "cd "+w.Flake+" && for verb in status plan; do deploy-ssh $verb .#slow 2>&1 | grep no-login: || exit; done")(ctx)
 			}},

@@ -15,7 +15,7 @@ const teamsFlake = `{
       first = toplevels.mkToplevel { name = "first"; };
       nodes = [ {
         name = "web1";
-        deploy.settle = "0s";
+        deploy.settleTime = "0s";
         toplevel = toplevels.mkToplevel {
           name = builtins.readFile ./ann + builtins.readFile ./bob;
           units."app.service" = { wantedBy = [ "multi-user.target" ];

@@ -18,7 +18,7 @@ func TestBusyBrokenAndLockedOutHost(t *testing.T) {
 			before: on(web1, fmt.Sprintf(hold, 600)), after: on(web1, "kill $(pgrep -f '^sleep 600')"),
 			want: verdict.Locked, code: 1, reason: "(tried 3 times)", stays: true},
 		{fault: "the lock is released", attribute: "good", before: on(web1, fmt.Sprintf(hold, 4)), want: verdict.Switched},
-		{fault: "a firewall locks us out", attribute: "dropsNew", flags: "--confirm 2s --settle 6s",
+		{fault: "a firewall locks us out", attribute: "dropsNew", flags: "--confirm-timeout 2s --settle-time 6s",
 			want: verdict.RolledBack, code: 1, reason: "within 2s of the activation", stays: true},
 		{fault: "the bus is dead", attribute: "other", before: on(web1, "systemctl stop dbus.socket dbus.service"),
 			after: on(web1, "systemctl start dbus.socket dbus.service"),

@@ -29,7 +29,7 @@ func TestTraps(t *testing.T) {
 func (w *wayOut) secretsWithRollback(t *testing.T) {
 	good := w.begin(t, "", `
 		before = [ { name = "drain"; run = "echo ran >>/root/steps"; } ];
-		after = [ { name = "logs in"; check.run = "! grep wrong /root/started"; goBack = true; } { name = "enable"; run = "echo ran >>/root/steps"; } ];`)
+		after = [ { name = "logs in"; check.run = "! grep wrong /root/started"; autoRollback = true; } { name = "enable"; run = "echo ran >>/root/steps"; } ];`)
 	w.sh(t, w.web, "rm /root/steps")
 	w.password(t, "wrong")
 	has(t, w.ends(t, "secrets .#map", verdict.WentBack).Reason.Whole(), "logs in")

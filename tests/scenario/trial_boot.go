@@ -25,7 +25,7 @@ const bootedSystems = `journalctl -q -o cat _TRANSPORT=kernel | sed -n 's/^Kerne
 func TrialBoot(ctx context.Context, w World) error {
 	t := w.Targets[0]
 	// Without KVM, a host needs more than a minute from the start of systemd to a login. It gets half of this limit.
-	const flags = "--reboot --trial-boot=required --reboot-timeout 4m --settle 0.5s"
+	const flags = "--reboot --trial-boot=required --reboot-timeout 4m --settle-time 0.5s"
 	w.limit = 10 * time.Minute
 	boots, err := say(ctx, t, bootedSystems)
 	if err != nil {

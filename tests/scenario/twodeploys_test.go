@@ -21,7 +21,7 @@ func TestFaultsOfTwoDeploys(t *testing.T) {
 	web1 := r.Host("web1")
 	// second starts another deploy in the background.
 	second := func(call string) func(context.Context) error {
-		return on(r.Deployer, "rm -f /root/second.log; cd "+rigworld.Flake+" && (setsid deploy-ssh .#"+call+" --settle 0s >/root/second.log 2>&1 </dev/null; echo exit $? >>/root/second.log) >/dev/null 2>&1 & exit 0")
+		return on(r.Deployer, "rm -f /root/second.log; cd "+rigworld.Flake+" && (setsid deploy-ssh .#"+call+" --settle-time 0s >/root/second.log 2>&1 </dev/null; echo exit $? >>/root/second.log) >/dev/null 2>&1 & exit 0")
 	}
 	behind := func(attribute string) func(context.Context) error {
 		return func(ctx context.Context) error {
@@ -45,7 +45,7 @@ func TestFaultsOfTwoDeploys(t *testing.T) {
 	}
 	const settling = "^restarting sysinit-reactivation"
 	play(t, w, web1, []row{
-		{fault: "somebody switches by hand while units settle", attribute: "good", flags: "--settle 6s", at: settling,
+		{fault: "somebody switches by hand while units settle", attribute: "good", flags: "--settle-time 6s", at: settling,
 			during: on(web1, "await 'ls /run/deploy-ssh/*-*/test.result'; first=$(readlink -f /nix/var/nix/profiles/system-1-link); nix-env -p /nix/var/nix/profiles/system --set $first && $first/bin/switch-to-configuration switch"),
 			want:   verdict.Superseded, code: 1, reason: "test-first"},
 		{fault: "another boot entry while one is made", attribute: "loader-slow", flags: "--goal boot", at: "^Not checking\\|^updating", during: second("good --goal boot"), after: good,

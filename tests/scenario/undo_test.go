@@ -16,7 +16,7 @@ const undoFlake = `{
       inherit (import ./toplevels { }) mkToplevel;
       version = builtins.readFile ./version;
       node = name: failsIn: {
-        deploy.settle = "0s";
+        deploy.settleTime = "0s";
         toplevel = mkToplevel ({ inherit name; label = version; } // (if version == failsIn then { faults.unit = "fails"; } else { }));
       };
       app = derivation { name = "app-${version}"; system = "x86_64-linux"; builder = "/bin/sh"; args = [ "-c" "echo ${version} >$out" ]; };

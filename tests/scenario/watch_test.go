@@ -64,7 +64,7 @@ func TestWatchOfARollout(t *testing.T) {
 		return out
 	}
 	apply := func(nodes, flags string) string {
-		return fmt.Sprintf("apply .#%s --settle 0s --canary 1 %s", nodes, flags)
+		return fmt.Sprintf("apply .#%s --settle-time 0s --canary 1 %s", nodes, flags)
 	}
 	const stopped, rollback = "failed: w1; not started: w2", `rollback \S+ w1 --to \d+`
 
@@ -75,10 +75,10 @@ func TestWatchOfARollout(t *testing.T) {
 	run("history", 0, "degraded")
 	out := run(apply("dies", "--retry-failed"), 1, `retrying w1 \(degraded\)`, "still failing since an earlier deploy", rollback, stopped)
 	run(apply("dies", "--report /root/empty"), 1, "still failing since an earlier deploy", rollback, stopped)
-	run(strings.ReplaceAll(regexp.MustCompile(rollback).FindString(out), "'", "")+" --settle 0s", 0)
+	run(strings.ReplaceAll(regexp.MustCompile(rollback).FindString(out), "'", "")+" --settle-time 0s", 0)
 
 	run(apply("stumbles", "--pause 12s"), 0, "failing since the deploy: app.service", "healthy again", "2 nodes succeeded")
 	run(apply("loops", "--on w1"), 4, "w1 +degraded", "app.service", "first seen")
-	run("rollback .#loops --run --settle 0s", 0, "w1 +rolled back")
+	run("rollback .#loops --run --settle-time 0s", 0, "w1 +rolled back")
 	run(apply("lost", "--pause 3m --reconnect-timeout 5s"), 1, "could not be read for 5s", "unknown: w1; not started: w2")
 }

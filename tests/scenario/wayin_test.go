@@ -54,7 +54,7 @@ func newLeftoversWorld(t *testing.T, packages ...string) rescueWorld {
 		}
 	}
 	w := rescueWorld{r, rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web1"), "/")}
-	w.run(0, "deploy-ssh apply .#good --settle 0")
+	w.run(0, "deploy-ssh apply .#good --settle-time 0")
 	return w
 }
 
@@ -85,7 +85,7 @@ func TestSSHDThatCannotStartAgain(t *testing.T) {
 	tooltest.Slow(t)
 	t.Parallel()
 	w := newLeftoversWorld(t)
-	const apply = "deploy-ssh apply --settle 0 --json .#"
+	const apply = "deploy-ssh apply --settle-time 0 --json .#"
 	w.run(1, apply+"openKey --accept-degraded", `"verdict":"activation-failed"`, "are too open", "restored the owner and mode of /etc/ssh/ssh_host_")
 	w.web(0, "systemctl restart ssh")
 	w.run(1, apply+"openKey", `"verdict":"activation-failed"`, "are too open")
@@ -109,12 +109,12 @@ func TestLastWayIn(t *testing.T) {
 	const asAnn = `export DEPLOY_SSH_NODES='{"defaults":{"user":"ann","elevate":"sudo"}}'; `
 	answers := onScreen("waiting for the host to roll back") + "; " + onScreen("Open a root shell?") + `; printf 'y\r'; ` + onScreen("# ") +
 		`; printf 'cd /home/ann/.ssh; mv away authorized_keys; echo I am $(id -un); exit\r'`
-	w.run(1, asAnn+inTerminal("apply .#keys --settle 0 --confirm-timeout 5s", answers),
+	w.run(1, asAnn+inTerminal("apply .#keys --settle-time 0 --confirm-timeout 5s", answers),
 		"no-login", `(?s)work again.*authorized_keys is gone`, "A reboot starts the previous system", "I am root", "Logins to web1 work again")
 
 	t.Log("a rollback needs no nix.conf")
-	w.run(0, "deploy-ssh apply .#next --settle 0")
+	w.run(0, "deploy-ssh apply .#next --settle-time 0")
 	w.web(0, "echo 'include later.conf' >>/etc/nix/nix.conf; ! nix-store --version")
-	w.run(0, "deploy-ssh rollback .#good web1 --settle 0")
+	w.run(0, "deploy-ssh rollback .#good web1 --settle-time 0")
 	w.web(0, "readlink -f /nix/var/nix/profiles/system", "system-good")
 }

@@ -28,9 +28,9 @@ const wayOutFlake = `{
       nodes.web = {
         host = "web";
         toplevel = toplevels.mkToplevel ({ name = "web"; } // given.system // { units = db // given.system.units or { }; });
-        secrets.password = { file = "/root/password"; restart = [ "db.service" ]; };
+        secrets.password = { file = "/root/password"; restartUnits = [ "db.service" ]; };
       } // given.node;
-      defaults.deploy.settle = "0s";
+      defaults.deploy.settleTime = "0s";
       map = { inherit (self) nodes defaults; };
     };
 }`
@@ -105,7 +105,7 @@ func TestWaysOut(t *testing.T) {
 }
 
 func (w *wayOut) setting(t *testing.T) {
-	const on = "deploy.goBack = true;"
+	const on = "deploy.autoRollback = true;"
 	good := w.begin(t, "", "")
 	w.password(t, "newer")
 	w.wants(t, "units = waitOnline;", on)
@@ -118,7 +118,7 @@ func (w *wayOut) setting(t *testing.T) {
 	w.ends(t, "apply .#map", verdict.Unchanged)
 
 	w.wants(t, `faults.loader = "fails";`, "")
-	w.ends(t, "apply .#map --go-back --overwrite", verdict.Unfinalized) // it has passed the point from which it goes back
+	w.ends(t, "apply .#map --auto-rollback --overwrite", verdict.Unfinalized) // it has passed the point from which it goes back
 }
 
 func (w *wayOut) secretByRollback(t *testing.T) {
@@ -143,12 +143,12 @@ func (w *wayOut) secretByRollback(t *testing.T) {
 }
 
 func (w *wayOut) secretByGoBack(t *testing.T) {
-	good := w.begin(t, "", `after = [ { name = "logs in"; check.run = "! grep wrong /root/started"; goBack = true; } ];`)
+	good := w.begin(t, "", `after = [ { name = "logs in"; check.run = "! grep wrong /root/started"; autoRollback = true; } ];`)
 	w.password(t, "wrong")
 	has(t, w.ends(t, "apply .#map", verdict.WentBack).Meaning, "the old ones were restored")
 	want(t, "after a wrong password", w.is(t), good)
 
-	w.wants(t, "", "deploy.goBack = true;")
+	w.wants(t, "", "deploy.autoRollback = true;")
 	w.password(t, "deadly")
 	has(t, w.call(t, "plan .#map", 0).Stdout, "to the old secrets")
 	has(t, w.call(t, "secrets .#map", verdict.ExitFailed).Stdout, "rolled back (old secrets restored)")
@@ -161,7 +161,7 @@ func (w *wayOut) secretByGoBack(t *testing.T) {
 func (w *wayOut) checkThatHeld(t *testing.T) {
 	good := w.begin(t, "", "")
 	w.sh(t, w.web, "touch /root/answers")
-	w.wants(t, `etc.motd = "deaf";`, `after = [ { name = "answers"; check.run = "ls /root/answers"; goBack = true; } { name = "enable"; run = "rm /root/answers"; } ];`)
+	w.wants(t, `etc.motd = "deaf";`, `after = [ { name = "answers"; check.run = "ls /root/answers"; autoRollback = true; } { name = "enable"; run = "rm /root/answers"; } ];`)
 	has(t, w.ends(t, "apply .#map", verdict.WentBack).Reason.Whole(), `"answers"`, "checked again before the boot entry")
 	want(t, "the host", w.is(t), good)
 }
@@ -179,8 +179,8 @@ func (w *wayOut) idleRequirement(t *testing.T) {
 
 func (w *wayOut) alwaysFails(t *testing.T) {
 	w.begin(t, "", "")
-	w.wants(t, "units = waitOnline;", "deploy.goBack = true;")
-	has(t, w.call(t, "apply .#map --go-back=false", verdict.ExitDegraded).Stdout, "ignoreUnits", "--accept-degraded")
+	w.wants(t, "units = waitOnline;", "deploy.autoRollback = true;")
+	has(t, w.call(t, "apply .#map --auto-rollback=false", verdict.ExitDegraded).Stdout, "ignoreUnits", "--accept-degraded")
 	w.wants(t, "units = waitOnline;", "")
 	has(t, w.follow(t, w.ends(t, "apply .#map", verdict.Degraded).Commands, "accept"), `"switched"`)
 }

@@ -52,7 +52,7 @@ var faults = []fault{
 	{name: "connection reset", strike: func(_ context.Context, t *target) error { t.relay.Cut(false); return nil }},
 	{name: "connection frozen", strike: func(_ context.Context, t *target) error { t.relay.Freeze(); return nil }},
 	{name: "network down briefly", strike: outage(3 * time.Second)},
-	{name: "network down past --confirm", strike: outage(confirm + 8*time.Second), blinds: true},
+	{name: "network down past --confirm-timeout", strike: outage(confirm + 8*time.Second), blinds: true},
 	// A login that has stalled is in sshd-auth, which has no time limit once its sshd-session is gone.
 	// A killed session can't remove the socket of its forwarded agent, which the census would take for our leak.
 	{name: "sshd's sessions killed", strike: script(`set -- /tmp/ssh-*; pkill -KILL -x 'sshd-session|sshd-auth' && rm -rf "$@"`)},

@@ -109,14 +109,14 @@
           { name = "dump"; run = "[ ! -e /var/soak/step ]; echo $DEPLOY_SYSTEM >>/var/lib/dumps"; }
         ];
         defaults.after = [
-          { name = "answers"; check.run = "[ ! -e /var/soak/check ]"; goBack = true; }
+          { name = "answers"; check.run = "[ ! -e /var/soak/check ]"; autoRollback = true; }
           { name = "back in the pool"; on = "deployer"; run = "${pool "in"}; ${peak}"; }
         ];
         nodes = let toplevel = system n; in genList (i: rec {
           inherit toplevel;
           name = "h${toString i}";
           host = name;
-          secrets.password = { file = "/root/soak/password-${name}"; restart = [ "shop.service" ]; };
+          secrets.password = { file = "/root/soak/password-${name}"; restartUnits = [ "shop.service" ]; };
         }) hosts;
       };
       # Its activation notes its package in $HOME/active when it has run to its end. `flawed NAME` tests whether

@@ -68,7 +68,7 @@ func (g *group) calm(ctx context.Context) error {
 		}); err != nil {
 			return err
 		}
-		if err := g.apply(ctx, g.nextRound(beside), "--keep 1"); err != nil {
+		if err := g.apply(ctx, g.nextRound(beside), "--keep-generations 1"); err != nil {
 			return err
 		}
 	}
@@ -97,7 +97,7 @@ func (g *group) storm(ctx context.Context) error {
 		}
 		options := ""
 		if g.round%5 == 0 && deploys[0].way != rollback {
-			options = "--keep 1"
+			options = "--keep-generations 1"
 		}
 		if err := g.apply(ctx, deploys, options); err != nil {
 			return err

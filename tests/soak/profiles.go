@@ -32,7 +32,7 @@ printf '[Unit]\nRequiresMountsFor=/nix\n[Service]\nExecStart=%s\n' "$(command -v
 mkdir -p /usr/lib/systemd/system/multi-user.target.wants
 ln -s ../soak-nix.service /usr/lib/systemd/system/multi-user.target.wants/
 systemctl daemon-reload; systemctl start soak-nix`
-	// dropOldProfiles is needed because --keep removes only generations of the system.
+	// dropOldProfiles is needed because --keep-generations removes only generations of the system.
 	dropOldProfiles = "for link in " + homeLink + " " + appLink + "; do nix-env -p $link --delete-generations old; done"
 	// killProfileRuns kills the supervisors of activations, with all that they have started.
 	killProfileRuns = `for pid in $(grep -lszx supervise /proc/[0-9]*/cmdline | cut -d / -f 3); do pkill -KILL -s "$pid"; done`

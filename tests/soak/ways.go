@@ -44,7 +44,7 @@ const stopRule = "--max-failures 0"
 // command is the verb and its flags in a round. Every other reboot follows an activation; without one there is no way back.
 func (w way) command(round int) string {
 	const reboots = "apply --reboot --reboot-timeout 2m"
-	wayBack := " --confirm " + confirm.String()
+	wayBack := " --confirm-timeout " + confirm.String()
 	switch {
 	case w == reboot && round%2 == 0:
 		return reboots

@@ -202,7 +202,7 @@ func TestOpenTofu(t *testing.T) {
 	}
 
 	// One system changes. A flag that would select no node, after a run without failures, doesn't keep it from its host.
-	w.sh(`printf 'module "node" {\n  flags = ["--settle", "2s", "--retry-failed"]\n}\n' >` + infrastructure + "/flags_override.tf")
+	w.sh(`printf 'module "node" {\n  flags = ["--settle-time", "2s", "--retry-failed"]\n}\n' >` + infrastructure + "/flags_override.tf")
 	var written struct{ Toplevels map[string]string }
 	if err := json.Unmarshal([]byte(w.sh("cat "+infrastructure+"/toplevels.auto.tfvars.json")), &written); err != nil {
 		t.Fatal(err)

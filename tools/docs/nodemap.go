@@ -212,8 +212,7 @@ func fieldTable(defs map[string]shape, fields object) string {
 	var rows [][]string
 	for _, name := range fields.keys {
 		field := readShape(fields.values[name])
-		// Older names have a page of their own.
-		if field.ReadOnly || strings.HasPrefix(strings.ToLower(field.Description), "an older name of") {
+		if field.ReadOnly {
 			continue
 		}
 		rows = append(rows, []string{code(name), kindOf(defs, name, field), plain(sentence(meaningOf(defs, field)))})

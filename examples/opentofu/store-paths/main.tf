@@ -23,7 +23,7 @@ module "node" {
   host     = each.value.host
   host_key = each.value.host_key
   options  = each.value.options
-  flags    = ["--settle", "2s"]
+  flags    = ["--settle-time", "2s"]
 }
 
 output "toplevels" {

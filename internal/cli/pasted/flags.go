@@ -65,7 +65,7 @@ func IsModeOf(flag, word string) bool {
 	case "trial-boot":
 		return new(nodemap.TrialMode).Set(word) == nil
 	}
-	return (flag == "auto-rollback" || flag == "go-back") && word == nodemap.UnlessUpgraded
+	return flag == "auto-rollback" && word == nodemap.UnlessUpgraded
 }
 
 func parseAs(tool peers.Tool, args []string, line Line, ours Grammar) (*translation, error) {

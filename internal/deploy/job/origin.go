@@ -44,7 +44,7 @@ func (p *Plan) protects(theirs host.Origin, reason string) *verdict.Decision {
 	return end
 }
 
-// Stamp is what the host remembers of this deploy; empty if it brings no system, as with --keep alone.
+// Stamp is what the host remembers of this deploy; empty if it brings no system, as with --keep-generations alone.
 func (p *Plan) Stamp(now time.Time) string {
 	if p.Source == nil || p.AsWanted != "" {
 		return ""

@@ -24,7 +24,7 @@ func TestAdviceAboutAChangedHostKey(t *testing.T) {
 		}
 		got := after(nodemap.Node{}, probed(old), e).End()
 		if got.Verdict != want || !strings.Contains(got.Reason.Whole(), "host key") || strings.Contains(got.Reason.Whole(), advice) != (confirm == 0) {
-			t.Errorf("with --confirm %v: %s: %s", confirm, got.Verdict, got.Reason.Whole())
+			t.Errorf("with --confirm-timeout %v: %s: %s", confirm, got.Verdict, got.Reason.Whole())
 		}
 	}
 }

@@ -158,8 +158,8 @@ func properties(rule, url string) []string {
 	fields, _ := object["properties"].(map[string]any)
 	var names []string
 	for name, field := range fields {
-		// Only the program writes read-only fields, and older names aren't advertised.
-		if f, ok := field.(map[string]any); ok && (f["readOnly"] == true || f["deprecated"] == true) {
+		// Only the program writes read-only fields.
+		if f, ok := field.(map[string]any); ok && f["readOnly"] == true {
 			continue
 		}
 		names = append(names, name)

@@ -306,9 +306,6 @@ func addFields(to map[string]any, name string) {
 				kept[mark] = true
 			}
 		}
-		if alias, ok := entry[aliasKeyword]; ok {
-			kept[aliasKeyword] = alias
-		}
 		if ref, ok := entry["$ref"].(string); ok {
 			addFields(to, ruleOf(ref))
 			if _, has := to[ruleOf(ref)]; has {

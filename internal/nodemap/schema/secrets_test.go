@@ -23,7 +23,7 @@ func TestSecrets(t *testing.T) {
 		`"db":{"file":{"$nix":"a Nix path"}}`: `secrets.db.file: got a Nix path, but expected a string: a path on the deployer, outside the Nix store`,
 		`"db":{"file":{"$nix":"a file in the Nix store, where all users can read it"}}`: `secrets.db.file: got a file in the Nix store, where all users can read it, but expected`,
 		`"db":{"$nix":"a Nix path"}`:              "secrets.db: got a Nix path, but expected a secret, such as",
-		`"db":{"age":"/a","restart":"a.service"}`: `secrets.db.restart: got the string "a.service", but expected a list, as in [ "a.service" ]`,
+		`"db":{"age":"/a","restartUnits":"a.service"}`: `secrets.db.restartUnits: got the string "a.service", but expected a list, as in [ "a.service" ]`,
 		`"db":{"keyFile":null}`:                   `secrets.db.keyFile: unknown field "keyFile", as in colmena; write file; a path on this machine as a string`,
 		`"db":{"age":"/a","user":null}`:           `secrets.db.user: unknown field "user", as in colmena and wire; write owner (known`,
 		`"db":{"text":null,"mode":"0400"}`:        `secrets.db.text: unknown field "text", as in colmena; write age; `,

@@ -29,15 +29,12 @@ var synonyms = map[string]string{
 	"system": "toplevel", "configuration": "toplevel", "config": "toplevel",
 }
 
-// deployField returns the place of the deploy setting that has or had this name; empty if there is none.
+// deployField returns the place of the deploy setting that has this name; empty if there is none.
 func deployField(name string) string {
 	deploy, _ := definitions()["deploy"].(map[string]any)
 	fields, _ := deploy["properties"].(map[string]any)
-	for current, schema := range fields {
-		field, _ := schema.(map[string]any)
-		older, hasAlias := field[aliasKeyword].(string)
-		matches := strings.EqualFold(name, current) || (hasAlias && strings.EqualFold(name, older))
-		if matches && field["deprecated"] != true {
+	for current := range fields {
+		if strings.EqualFold(name, current) {
 			return "deploy." + current
 		}
 	}

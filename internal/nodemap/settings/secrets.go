@@ -23,10 +23,10 @@ func (c *stepChecks) resolve(n *nodemap.Node) {
 		secret.Source = c.declaredSource(declared, at, name)
 		for i, unit := range secret.Restart {
 			if unit == "" {
-				c.add(at+".restart"+schema.Index(i), "the unit has no name")
+				c.add(at+".restartUnits"+schema.Index(i), "the unit has no name")
 			}
 			if strings.Contains(unit, "@.") {
-				c.add(at+".restart"+schema.Index(i), "%s is a template; name its instances, such as %s", unit, strings.Replace(unit, "@.", "@NAME.", 1))
+				c.add(at+".restartUnits"+schema.Index(i), "%s is a template; name its instances, such as %s", unit, strings.Replace(unit, "@.", "@NAME.", 1))
 			}
 		}
 		n.Secrets[name] = secret

@@ -107,8 +107,8 @@ func (c *stepChecks) step(n nodemap.Node, at string, s nodemap.Step) {
 		{"onUpgrade", s.IsBackup() && s.Always, "a step can't run both always and only before an upgrade; remove `always` or this"},
 		{"stdin", s.Stdin != nil && s.Run.IsZero(), "only `run` reads standard input"},
 		{"within", s.Within != 0 && s.Check == nil && s.Put == nil, "there is no check to wait for"},
-		{"as", s.As != "" && s.Run.IsZero() && s.Undo.IsZero(), "this applies only to `run` and `undo`; a check has its own `user`"},
-		{"as", s.As != "" && s.OnDeployer(), "on the deployer, commands run as the user who started deploy-ssh"},
+		{"user", s.As != "" && s.Run.IsZero() && s.Undo.IsZero(), "this applies only to `run` and `undo`; a check has its own `user`"},
+		{"user", s.As != "" && s.OnDeployer(), "on the deployer, commands run as the user who started deploy-ssh"},
 		{"on", s.OnDeployer() && len(actions) == 0, "this applies only to `run` and `undo`; a check has its own `on`"},
 		{"programs", len(s.Programs) > 0 && s.Run.IsZero() && s.Undo.IsZero(), "this applies only to `run` and `undo`; a check has its own `programs`"},
 		{"on", s.OnDeployer() && s.Put != nil, "`put` is for files on the host"},
@@ -158,7 +158,7 @@ func (c *stepChecks) check(n nodemap.Node, at string, check *nodemap.Check) {
 		c.add(at, "the check tests nothing; expected run, unit, port, url or fact")
 	}
 	if check.As != "" && check.OnDeployer() {
-		c.add(at+".as", "on the deployer, commands run as the user who started deploy-ssh")
+		c.add(at+".user", "on the deployer, commands run as the user who started deploy-ssh")
 	}
 	c.command(at+".run", check.Run)
 	switch {
@@ -185,7 +185,7 @@ func (c *stepChecks) fact(at, name string, f nodemap.Fact) {
 		c.add(at+".run", "there is no command")
 	}
 	if f.As != "" && f.OnDeployer() {
-		c.add(at+".as", "on the deployer, commands run as the user who started deploy-ssh")
+		c.add(at+".user", "on the deployer, commands run as the user who started deploy-ssh")
 	}
 	c.command(at+".run", f.Run)
 	if f.Schema != nil {

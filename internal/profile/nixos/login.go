@@ -12,7 +12,7 @@ import (
 )
 
 // freshLogin proves that people can still log in to a host after its activation. It takes ten round trips, so
-// the host is read meanwhile. It begins when the services are steady; with --confirm 0 already before.
+// the host is read meanwhile. It begins when the services are steady; with --confirm-timeout 0 already before.
 type freshLogin struct {
 	ctx context.Context
 	end context.CancelFunc

@@ -34,7 +34,7 @@ func run(ctx context.Context) error {
 	flag.IntVar(&b.mib, "mib", 0, "how much a deploy changes, in MiB unpacked")
 	flag.StringVar(&b.other, "other", "", "other binaries of the program, separated by commas, to compare their deploys")
 	flag.IntVar(&b.rounds, "rounds", 1, "how often each binary deploys")
-	flag.StringVar(&b.options, "options", "--settle 0s", "options of each deploy")
+	flag.StringVar(&b.options, "options", "--settle-time 0s", "options of each deploy")
 	flag.BoolVar(&b.loop, "loop", false, "measure also a loop of runs over one node each")
 	flag.DurationVar(&b.sleep, "sleep", 0, "first compare 10 hosts with all, which evaluate their own systems by sleeping for this long")
 	flag.StringVar(&b.only, "only", "", "measure only the runs whose names contain this, such as deploy")

@@ -53,7 +53,7 @@ func run(ctx context.Context) error {
 		defer relay.Close()
 		prelude := fmt.Sprintf(`cd %s; export DEPLOY_SSH_NODES='{"nodes":{"web":{"host":%q,"options":["Port=%d"]}}}'; `, rigworld.Flake, relay.Addr, relay.Port)
 		return measure(*rounds, func(command string) error {
-			_, err := r.Deployer.Sh(ctx, prelude+command+" --settle 0s")
+			_, err := r.Deployer.Sh(ctx, prelude+command+" --settle-time 0s")
 			return err
 		})
 	})

@@ -17,7 +17,7 @@
           { name = "config"; put = { path = "${in'}/config"; text = "size = ${size}\n"; mode = "0640"; }; }
           { name = "empty"; put = { path = "${in'}/empty"; text = ""; }; }
           { name = "drain"; stdin = "input\n"; run = "{ id -un; cat; } >${in'}/drained"; undo = "rm ${in'}/drained"; }
-          { name = "hers"; as = "alice"; check = { as = "alice"; run = "test -O ~/${name}.mark"; }; run = "touch ~/${name}.mark"; }
+          { name = "hers"; user = "alice"; check = { user = "alice"; run = "test -O ~/${name}.mark"; }; run = "touch ~/${name}.mark"; }
           { name = "slow"; when.run = "test -e ${in'}/hangs"; run = "sleep 600 & echo $! >${in'}/sleeper; wait"; timeout = "1s"; }
           { name = "gate"; run = "test ! -e ${in'}/fails"; }
         ];

@@ -9,7 +9,7 @@
         name = "web";
         host = "web";
         ssh.options = [ "Port=22" ];
-        deploy.settle = "0s";
+        deploy.settleTime = "0s";
         toplevel = toplevels.mkToplevel {
           inherit name;
           units."app.service" = {

@@ -15,7 +15,7 @@
       activate = base: text: package "activatable-${base.name}" ''
         install ${builtins.toFile "script" "#!/bin/sh\n${text}\n"} $out/deploy-rs-activate
       '' // { paths = [ base { inherit text; } ]; };
-      ours.deploy-ssh.deploy.settle = "0s";
+      ours.deploy-ssh.deploy.settleTime = "0s";
     in
     {
       first = mkToplevel { name = "first"; };

@@ -64,7 +64,7 @@
       app = { package = package "app" { start = "#!/bin/sh -e\n${act "app-${version "app"}"}"; }; activate = ''"$PROFILE/start"; ./start''; };
       steps = if version "steps" == "" then { } else {
         before = [ { name = "drain"; run = "touch ~/drained"; undo = "rm ~/drained"; } ];
-        after = [ { name = "healthy"; check.run = "test ! -e ~/sick"; goBack = version "steps" == "back"; } { name = "return"; run = "rm -f ~/drained"; } ];
+        after = [ { name = "healthy"; check.run = "test ! -e ~/sick"; autoRollback = version "steps" == "back"; } { name = "return"; run = "rm -f ~/drained"; } ];
       };
     in
     {
@@ -73,7 +73,7 @@
         debian = steps // { ssh.user = "alice"; profiles = { home = home (version "home"); inherit app; }; profilesOrder = [ "home" "app" ]; };
         mac = { ssh = { user = "alice"; options = [ "Port=2222" ]; }; elevate = "sudo"; toplevel = darwin (version "darwin"); };
         web = steps // {
-          deploy.settle = "0s";
+          deploy.settleTime = "0s";
           toplevel = toplevels.mkToplevel { name = version "system"; };
           profiles = { inherit app; home = { package = home (version "home"); user = "alice"; }; };
           profilesOrder = [ "app" "system" "home" ];

@@ -27,5 +27,5 @@ module "n1" {
   flake = var.flake
   name  = "n1"
   host  = terraform_data.machine.output.host
-  flags = ["--settle", "0", "--build-host", ""]
+  flags = ["--settle-time", "0", "--build-host", ""]
 }

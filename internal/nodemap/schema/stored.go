@@ -7,17 +7,17 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 
-// aliasKeyword gives the older name of a field in nix/schema.json. Maps may use either name.
-const aliasKeyword = "x-alias"
+// storedKeyword gives the name under which a field of nix/schema.json is stored, if that differs from the one in maps.
+const storedKeyword = "x-stored"
 
-// WithStoredNames returns a document in which each field that has two names uses the older one. The structs of
-// package nodemap read only that one, because saved plans and JSON output contain it. Integers lose a fraction of zero.
+// WithStoredNames returns a document in which each field has its stored name. The structs of package nodemap read only
+// that one, because saved plans and OpenTofu's fingerprints contain it. Integers lose a fraction of zero.
 func WithStoredNames(document string, data []byte) ([]byte, error) {
 	value, err := jsonschema.UnmarshalJSON(bytes.NewReader(data))
 	if err != nil {
 		return nil, err
 	}
-	if !renameAliases(value, definitions()[document]) {
+	if !renameFields(value, definitions()[document]) {
 		return data, nil
 	}
 	var renamed bytes.Buffer
@@ -27,42 +27,42 @@ func WithStoredNames(document string, data []byte) ([]byte, error) {
 	return renamed.Bytes(), err
 }
 
-// renameAliases renames fields in place and reports whether it found any. It follows the schema, so users' own data,
+// renameFields renames fields in place and reports whether it found any. It follows the schema, so users' own data,
 // such as a module's configuration, keeps its names.
-func renameAliases(value, schema any) (found bool) {
+func renameFields(value, schema any) (found bool) {
 	entry, ok := schema.(map[string]any)
 	if !ok {
 		return false
 	}
 	if ref, ok := entry["$ref"].(string); ok {
-		found = renameAliases(value, definitions()[ruleOf(ref)])
+		found = renameFields(value, definitions()[ruleOf(ref)])
 	}
 	switch v := value.(type) {
 	case []any:
 		for _, item := range v {
-			found = renameAliases(item, entry["items"]) || found
+			found = renameFields(item, entry["items"]) || found
 		}
 	case map[string]any:
 		fields, _ := entry["properties"].(map[string]any)
 		for name, member := range v {
 			field, known := fields[name].(map[string]any)
 			if !known {
-				found = renameAliases(member, entry["additionalProperties"]) || found
+				found = renameFields(member, entry["additionalProperties"]) || found
 				continue
 			}
-			found = renameAliases(member, field) || found
+			found = renameFields(member, field) || found
 			if whole, ok := asInteger(member, field); ok {
 				member = whole
 				v[name] = whole
 				found = true
 			}
-			older, hasAlias := field[aliasKeyword].(string)
-			if !hasAlias {
+			stored, differs := field[storedKeyword].(string)
+			if !differs {
 				continue
 			}
 			// The module system gives a value that nobody has set as null, or as [ ].
 			if list, isList := member.([]any); member != nil && (!isList || len(list) > 0) {
-				v[older] = member
+				v[stored] = member
 			}
 			delete(v, name)
 			found = true
