@@ -37,6 +37,14 @@
         ];
       };
 
+      # These fields are stored under other names.
+      nodes.renamed = {
+        toplevel = system;
+        deploy = { confirmTimeout = "5m"; settleTime = "1s"; keepGenerations = 3; };
+        facts.level = { run = "cat /level"; user = "ann"; };
+        after = [ { name = "raise"; description = "to 3"; user = "ann"; run = "echo 3 >/level"; check = { fact = "level"; user = "bob"; equals = "3"; }; } ];
+      };
+
       colmenaHive = {
         __schema = "v0.5";
         metaConfig = { };

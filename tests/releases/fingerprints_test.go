@@ -16,7 +16,7 @@ import (
 )
 
 // fingerprinted are the nodes of fingerprints.nix, as OUTPUT.NODE.
-var fingerprinted = []string{"nixosConfigurations.plain", "nodes.full", "colmenaHive.bee"}
+var fingerprinted = []string{"nixosConfigurations.plain", "nodes.full", "nodes.renamed", "colmenaHive.bee"}
 
 // fingerprints has the parts of each node's fingerprint.
 type fingerprints map[string]map[string]string

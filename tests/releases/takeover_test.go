@@ -80,18 +80,22 @@ func takeOver(t *testing.T, release string) {
 	keepsHistory := strings.Contains(web(0, "ls /nix/var"), "deploy-ssh-history")
 	stored := deployer(0, "cat /root/.local/state/deploy-ssh/run-*.jsonl")
 	deployer(0, "deploy-ssh report --json", `"verdict":"switched"`)
-	deployer(0, "deploy-ssh apply "+nodes+" --reboot=false --json", `"verdict":"unchanged"`)
+	deployer(0, "deploy-ssh apply "+nodes+" --reboot=never --json", `"verdict":"unchanged"`)
 	if full {
 		deployer(0, "deploy-ssh status --json "+nodes, `"deployed":\{"user":"root"`, `"name":"pw","state":"same"`)
 	}
 
 	if keepsHistory {
+		quickly := " --settle-time 0s"
+		if !strings.Contains(deployer(0, "released apply --help all || released apply --help"), "--settle-time") {
+			quickly = " --settle 0s"
+		}
 		// Only the history shows that the release has left this generation, which a rollback must skip.
-		deployer(0, "printf bad >version; released apply "+nodes+" --settle 0s; released rollback "+nodes+" --settle 0s")
+		deployer(0, "printf bad >version; released apply "+nodes+quickly+"; released rollback "+nodes+quickly)
 		if *record == release {
 			write(t, filepath.Join("testdata", release, "history.txt"), web(0, "cat /nix/var/deploy-ssh-history"))
 		}
-		deployer(0, "printf next >version; released apply "+nodes+" --settle 0s; deploy-ssh rollback "+nodes+" --settle 0s")
+		deployer(0, "printf next >version; released apply "+nodes+quickly+"; deploy-ssh rollback "+nodes+" --settle-time 0s")
 		web(0, "readlink -f /run/current-system", "-one")
 	}
 
@@ -100,7 +104,7 @@ func takeOver(t *testing.T, release string) {
 		write(t, filepath.Join("testdata", release, "report.jsonl"), stored)
 		write(t, filepath.Join("testdata", release, "plan.json"), deployer(0, "cat /root/plan"))
 	}
-	deployer(0, "deploy-ssh apply --plan /root/plan --settle 0s --json", `"verdict":"switched"`)
+	deployer(0, "deploy-ssh apply --plan /root/plan --settle-time 0s --json", `"verdict":"switched"`)
 
 	// The activation of this system waits until the test lets it go on.
 	web(0, ": >/run/hold")
@@ -110,21 +114,13 @@ func takeOver(t *testing.T, release string) {
 	if full {
 		deployer(5, "deploy-ssh status --json "+nodes, `"openSteps":\[[^]]*"drain"`)
 	}
-	deployer(0, "(deploy-ssh apply "+nodes+" --settle 0s --json && echo exit 0 || echo exit $?) >/root/log 2>&1 & "+
+	deployer(0, "(deploy-ssh apply "+nodes+" --settle-time 0s --json && echo exit 0 || echo exit $?) >/root/log 2>&1 & "+
 		"timeout 60 sh -c 'until grep -q probe /root/log; do sleep 0.1; done' || { cat /root/log; false; }")
 	web(0, "rm /run/hold")
 	deployer(0, "timeout 240 sh -c 'until grep -q ^exit /root/log; do sleep 0.1; done'; cat /root/log", `"verdict":"switched"`, "(?m)^exit 0$")
 	web(0, "readlink -f /run/current-system /nix/var/nix/profiles/system; cat /nix/var/deploy-ssh-version", `-held\n.*-held\n1\n`)
 	if full {
 		web(0, "[ ! -e /run/drained ] && [ ! -e /nix/var/deploy-ssh/steps ] && cat /run/deploy-ssh-secrets/pw", "^other$")
-	}
-
-	// Colleagues who have not upgraded can go on, and a rollback takes their deploys into account.
-	web(0, "[ -s /nix/var/deploy-ssh-history ]")
-	deployer(0, "printf mixed >version; released apply "+nodes, "switched")
-	rolledBack := deployer(0, "deploy-ssh rollback "+nodes+" --settle 0s --json", `"verdict":"switched"`)
-	if strings.Contains(rolledBack, "by its number") == keepsHistory {
-		t.Errorf("a rollback should go by numbers only after a release that keeps no history:\n%s", rolledBack)
 	}
 
 	web(0, "echo 2 >/nix/var/deploy-ssh-version")

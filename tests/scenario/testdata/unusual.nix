@@ -1,4 +1,4 @@
-# Node maps that worked with bd7515b. All of them lead to the host web.
+# Node maps for TestUnusualSetups. All of them lead to the host web.
 {
   outputs =
     { self }:
@@ -31,7 +31,7 @@
           secrets.token.file = "/root/token";
           after = [
             { name = "use up the token"; run = "rm /run/deploy-ssh-secrets/token"; }
-            { name = "place it again"; on = "deployer"; run = "program secrets .#nested --on $DEPLOY_NODE"; }
+            { name = "place it again"; on = "deployer"; run = "deploy-ssh secrets .#nested --on $DEPLOY_NODE"; }
           ];
         })
       ];
