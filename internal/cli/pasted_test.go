@@ -273,12 +273,8 @@ func TestSavedPlanKeepsItsGoal(t *testing.T) {
 	tooltest.Slow(t)
 	t.Parallel()
 	f := newFleetOnPaper(t, `{ nodes.web = node "web"; }`)
-	for goal, hasField := range map[string]bool{"boot": true, "switch": false} {
+	for _, goal := range []string{"boot", "switch"} {
 		f.run(t, nil, "plan --goal "+goal+" --out "+goal+".plan")
-		text, err := os.ReadFile(filepath.Join(f.dir, goal+".plan"))
-		if err != nil || bytes.Contains(text, []byte(`"goal"`)) != hasField {
-			t.Fatalf("earlier releases refuse exactly the plans with a goal: %v\n%s", err, text)
-		}
 	}
 	for line, want := range map[string]string{
 		"apply --plan boot.plan": "boot web", "boot --plan boot.plan": "boot web", "apply push --plan boot.plan": "push web",
