@@ -1,6 +1,7 @@
 package nodemap
 
 import (
+	gocmp "cmp"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -16,7 +17,7 @@ import (
 func TestFieldsAreTheSchema(t *testing.T) {
 	type definition struct {
 		Ref        string                `json:"$ref"`
-		Alias      string                `json:"x-stored"`
+		Stored     string                `json:"x-stored"`
 		Properties map[string]definition `json:"properties"`
 	}
 	var document struct {
@@ -28,9 +29,6 @@ func TestFieldsAreTheSchema(t *testing.T) {
 	var want []string
 	var walk func(path string, d definition)
 	walk = func(path string, d definition) {
-		if d.Alias != "" { // the struct has the stored name
-			return
-		}
 		if d.Ref != "" {
 			d = document.Defs[strings.TrimPrefix(d.Ref, "#/$defs/")]
 		}
@@ -38,7 +36,7 @@ func TestFieldsAreTheSchema(t *testing.T) {
 			want = append(want, path)
 		}
 		for name, property := range d.Properties {
-			walk(strings.TrimPrefix(path+"."+name, "."), property)
+			walk(strings.TrimPrefix(path+"."+gocmp.Or(property.Stored, name), "."), property)
 		}
 	}
 	walk("", document.Defs["node"])

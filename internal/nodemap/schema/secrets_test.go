@@ -22,12 +22,12 @@ func TestSecrets(t *testing.T) {
 		`"a/b":{"age":"/a"}`:                  `secrets."a/b": "a/b": expected a name of letters, digits`,
 		`"db":{"file":{"$nix":"a Nix path"}}`: `secrets.db.file: got a Nix path, but expected a string: a path on the deployer, outside the Nix store`,
 		`"db":{"file":{"$nix":"a file in the Nix store, where all users can read it"}}`: `secrets.db.file: got a file in the Nix store, where all users can read it, but expected`,
-		`"db":{"$nix":"a Nix path"}`:              "secrets.db: got a Nix path, but expected a secret, such as",
+		`"db":{"$nix":"a Nix path"}`:                   "secrets.db: got a Nix path, but expected a secret, such as",
 		`"db":{"age":"/a","restartUnits":"a.service"}`: `secrets.db.restartUnits: got the string "a.service", but expected a list, as in [ "a.service" ]`,
-		`"db":{"keyFile":null}`:                   `secrets.db.keyFile: unknown field "keyFile", as in colmena; write file; a path on this machine as a string`,
-		`"db":{"age":"/a","user":null}`:           `secrets.db.user: unknown field "user", as in colmena and wire; write owner (known`,
-		`"db":{"text":null,"mode":"0400"}`:        `secrets.db.text: unknown field "text", as in colmena; write age; `,
-		`"db":{"age":"/a","uploadAt":null}`:       `secrets.db.uploadAt: unknown field "uploadAt", as in colmena, morph and wire; leave it out: secrets are there`,
+		`"db":{"keyFile":null}`:                        `secrets.db.keyFile: unknown field "keyFile", as in colmena; write file; a path on this machine as a string`,
+		`"db":{"age":"/a","user":null}`:                `secrets.db.user: unknown field "user", as in colmena and wire; write owner (known`,
+		`"db":{"text":null,"mode":"0400"}`:             `secrets.db.text: unknown field "text", as in colmena; write age; `,
+		`"db":{"age":"/a","uploadAt":null}`:            `secrets.db.uploadAt: unknown field "uploadAt", as in colmena, morph and wire; leave it out: secrets are there`,
 	} {
 		problems, err := Check(Contract, fmt.Appendf(nil, `{%s,"defaults":{},"nodes":[{"name":"web","secrets":{%s}}]}`, head, secrets))
 		if err != nil {

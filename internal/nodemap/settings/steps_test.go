@@ -39,7 +39,7 @@ func TestStepsOfAllNodes(t *testing.T) {
 		var all []string
 		for name := range strings.FieldsSeq(names) {
 			name, why, _ := strings.Cut(name, "/")
-			all = append(all, `{"name":"`+name+`","description":"`+why+`","run":"true"}`)
+			all = append(all, `{"name":"`+name+`","why":"`+why+`","run":"true"}`)
 		}
 		return "[" + strings.Join(all, ",") + "]"
 	}
@@ -78,7 +78,7 @@ func TestStepsOfAllNodes(t *testing.T) {
 func TestNeedsOfANode(t *testing.T) {
 	path := func(name string) string { return "/nix/store/" + strings.Repeat(name[:1], 32) + "-" + name }
 	const defaults = `{"before":[{"name":"a","run":"A/bin/a"},{"name":"b","run":["B"]}],"facts":{"f":{"run":"C"}},"needs":[{"path":"A"},{"path":"B"},{"path":"C"},{"path":"D"}]}`
-	const own = `{"before":[{"name":"a","run":"true"}],"after":[{"name":"d","programs":["D"],"on":"deployer","run":"d"},{"name":"p","put":{"path":"/p","file":"F"}},{"name":"u","check":{"fact":"f","equals":"x"},"undo":"B","run":"true"}],"needs":[{"path":"B"},{"path":"D"},{"path":"F"}]}`
+	const own = `{"before":[{"name":"a","run":"true"}],"after":[{"name":"d","programs":["D"],"on":"deployer","run":"d"},{"name":"p","put":{"path":"/p","file":"F"}},{"name":"u","check":{"fact":"f","is":"x"},"undo":"B","run":"true"}],"needs":[{"path":"B"},{"path":"D"},{"path":"F"}]}`
 	filled := strings.NewReplacer("A", path("a"), `"B"`, `"`+path("b")+`"`, `"C"`, `"`+path("c")+`"`, `"D"`, `"`+path("d")+`"`, `"F"`, `"`+path("f")+`"`)
 	n, err := completeSteps(t, filled.Replace(defaults), filled.Replace(own))
 	if err != nil {
@@ -107,8 +107,8 @@ func TestWrongSteps(t *testing.T) {
 		{"a default's name in the other part", `{"before":[{"name":"a","run":"true"}]}`, `{"after":[{"name":"a","run":"true"}]}`, `nodes.web.after[0].name: "a" is taken by defaults.before[0]; step names must be unique within a node`},
 		{"undo without an action", "", `{"before":[{"name":"a","check":{"port":80},"undo":"true"}]}`, `nodes.web.before[0].undo: there is no action to undo`},
 		{"undo of put", "", `{"before":[{"name":"a","put":{"path":"/a","text":""},"undo":"true"}]}`, "nodes.web.before[0].undo: `put` restores the old file by itself; remove this"},
-		{"goBack before", "", `{"before":[{"name":"a","run":"true","autoRollback":true}]}`, "nodes.web.before[0].autoRollback: there is nothing to roll back before the activation; this is only for steps in `after`"},
-		{"as on the deployer", "", `{"before":[{"name":"a","run":"true","on":"deployer","user":"joe"}]}`, "nodes.web.before[0].user: on the deployer, commands run as the user who started deploy-ssh"},
+		{"goBack before", "", `{"before":[{"name":"a","run":"true","goBack":true}]}`, "nodes.web.before[0].autoRollback: there is nothing to roll back before the activation; this is only for steps in `after`"},
+		{"as on the deployer", "", `{"before":[{"name":"a","run":"true","on":"deployer","as":"joe"}]}`, "nodes.web.before[0].user: on the deployer, commands run as the user who started deploy-ssh"},
 		{"a check on the deployer", "", `{"before":[{"name":"a","check":{"run":"test -e b"},"on":"deployer"}]}`, "nodes.web.before[0].on: this applies only to `run` and `undo`; a check has its own `on`"},
 		{"programs of a check", "", `{"before":[{"name":"a","check":{"run":"b"},"programs":["/nix/store/00000000000000000000000000000000-b"]}]}`, "nodes.web.before[0].programs: this applies only to `run` and `undo`; a check has its own `programs`"},
 		{"put on the deployer", "", `{"before":[{"name":"a","put":{"path":"/a","absent":true},"on":"deployer"}]}`, "nodes.web.before[0].on: `put` is for files on the host"},
@@ -117,13 +117,13 @@ func TestWrongSteps(t *testing.T) {
 		{"no question", "", `{"before":[{"name":"a","when":{"name":"x"},"run":"true"}]}`, "nodes.web.before[0].when: the check tests nothing; expected run, unit, port, url or fact"},
 		{"once for all nodes", `{"before":[{"name":"a"}]}`, ``, `defaults.before[0]: it does nothing; expected an action (run, put or get) or a check`},
 
-		{"a fact that nobody has", "", `{"after":[{"name":"a","check":{"fact":"usr","args":{"name":"x"},"equals":1}}]}`, `nodes.web.after[0].check.fact: there is no fact "usr"; did you mean "user"? (known: disk,`},
-		{"one of the map's own", "", `{"after":[{"name":"a","check":{"fact":"pol","equals":1}}],"facts":{"pool":{"run":"true"}}}`, `nodes.web.after[0].check.fact: there is no fact "pol"; did you mean "pool"? (known: pool, disk,`},
-		{"an argument is missing", "", `{"after":[{"name":"a","check":{"fact":"user","equals":1}}]}`, `nodes.web.after[0].check.fact: the fact user needs the argument name: login name`},
-		{"an unknown argument", "", `{"after":[{"name":"a","check":{"fact":"user","args":{"name":"a","nme":"b"},"equals":1}}]}`, `nodes.web.after[0].check.fact: the fact user has no argument nme; did you mean "name"?`},
-		{"arguments of an own fact", "", `{"after":[{"name":"a","check":{"fact":"pool","args":{"NAM":"x"},"equals":1}}],"facts":{"pool":{"run":"true","args":["NAME"]}}}`, `nodes.web.after[0].check.fact: the fact pool has no argument NAM; did you mean "NAME"?`},
+		{"a fact that nobody has", "", `{"after":[{"name":"a","check":{"fact":"usr","args":{"name":"x"},"is":1}}]}`, `nodes.web.after[0].check.fact: there is no fact "usr"; did you mean "user"? (known: disk,`},
+		{"one of the map's own", "", `{"after":[{"name":"a","check":{"fact":"pol","is":1}}],"facts":{"pool":{"run":"true"}}}`, `nodes.web.after[0].check.fact: there is no fact "pol"; did you mean "pool"? (known: pool, disk,`},
+		{"an argument is missing", "", `{"after":[{"name":"a","check":{"fact":"user","is":1}}]}`, `nodes.web.after[0].check.fact: the fact user needs the argument name: login name`},
+		{"an unknown argument", "", `{"after":[{"name":"a","check":{"fact":"user","args":{"name":"a","nme":"b"},"is":1}}]}`, `nodes.web.after[0].check.fact: the fact user has no argument nme; did you mean "name"?`},
+		{"arguments of an own fact", "", `{"after":[{"name":"a","check":{"fact":"pool","args":{"NAM":"x"},"is":1}}],"facts":{"pool":{"run":"true","args":["NAME"]}}}`, `nodes.web.after[0].check.fact: the fact pool has no argument NAM; did you mean "NAME"?`},
 		{"a fact without a comparison", "", `{"after":[{"name":"a","check":{"fact":"os"}}]}`, "nodes.web.after[0].check: expected either `equals`, the value that the fact must have, or `matches`, a JSON Schema"},
-		{"a comparison without a fact", "", `{"after":[{"name":"a","check":{"port":80,"equals":true}}]}`, "nodes.web.after[0].check: `args`, `equals` and `matches` need a `fact`"},
+		{"a comparison without a fact", "", `{"after":[{"name":"a","check":{"port":80,"is":true}}]}`, "nodes.web.after[0].check: `args`, `equals` and `matches` need a `fact`"},
 		{"a wrong schema", "", `{"after":[{"name":"a","check":{"fact":"os","matches":{"propertys":{}}}}]}`, `nodes.web.after[0].check.matches: propertys is not a keyword of JSON Schema; did you mean "properties"?`},
 		{"a field in the place of a keyword", "", `{"after":[{"name":"a","check":{"fact":"user","args":{"name":"x"},"matches":{"groups":{"contains":{"const":"wheel"}}}}}]}`, "nodes.web.after[0].check.matches: groups is not a keyword of JSON Schema; the fact's fields go under `properties`"},
 		{"a wrong schema of a fact", "", `{"facts":{"a":{"run":"true","schema":{"type":5}}}}`, `nodes.web.facts.a.schema: not a JSON Schema`},
@@ -279,7 +279,7 @@ func TestSecretsByName(t *testing.T) {
 		{"a wrong name behind a name", `{"secrets":{"a":{"secret":"nowhere"},"b":{"secret":"a"}},"before":[{"name":"a","run":"x","stdin":{"secret":"b"}}]}`,
 			"nodes.web.secrets.a.secret: `secrets` has no entry with this name (known: a, b)"},
 		{"an empty source", `{"secrets":{"a":{"age":""}}}`, "nodes.web.secrets.a: the source is empty; expected one of `age`"},
-		{"no unit", `{"secrets":{"a":{"file":"/a","restartUnits":[""]}}}`, "nodes.web.secrets.a.restartUnits[0]: the unit has no name"},
+		{"no unit", `{"secrets":{"a":{"file":"/a","restart":[""]}}}`, "nodes.web.secrets.a.restartUnits[0]: the unit has no name"},
 	} {
 		own := stepsOf(t, tt.own)
 		_, err := Complete(nodemap.Map{Ref: ".#nodes", Nodes: []nodemap.Node{{Name: "web", Before: own.Before, Secrets: own.Secrets}}}, Environment{})
