@@ -52,7 +52,7 @@ let
     };
     # The hash of what `go mod vendor` makes. TestVendorHash in tests/vm compares it
     # and, when go.mod or an import has changed, prints the new one.
-    vendorHash = "sha256-HXog1yKhTtaJ95qTGH7BNXpAQ5apjbj5Ct2QJO0LmMs=";
+    vendorHash = "sha256-WH1srrp6JSdjTQnvSwtguS3zfwnGofe0glhwE0j6uz8=";
     env.CGO_ENABLED = 0;
     meta = {
       description = "Updates NixOS hosts over SSH";

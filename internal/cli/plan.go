@@ -18,6 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/screen/plan"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/google/renameio/v2"
 )
 
 type planFlags struct {
@@ -123,7 +124,9 @@ func (f *planFlags) plan(ctx context.Context, p Process) error {
 	if err != nil {
 		return err
 	}
-	defer file.discard()
+	if file != nil {
+		defer func() { _ = file.Cleanup() }()
+	}
 	return f.run(ctx, p, func(run *pipeline.Pipeline, out *output) error {
 		f.chooseForm(p, out)
 		if f.build {
@@ -181,7 +184,7 @@ func (f *planFlags) chooseForm(p Process, out *output) {
 }
 
 // createFile makes sure, before deploy-ssh contacts a host, that it can write the plan.
-func (f *planFlags) createFile(p Process) (*newFile, error) {
+func (f *planFlags) createFile(p Process) (*renameio.PendingFile, error) {
 	if f.out == "" {
 		return nil, nil
 	}
@@ -195,7 +198,7 @@ func (f *planFlags) createFile(p Process) (*newFile, error) {
 	return file, nil
 }
 
-func writePlan(file *newFile, run *pipeline.Pipeline, all []report.Planned, began time.Time) error {
+func writePlan(file *renameio.PendingFile, run *pipeline.Pipeline, all []report.Planned, began time.Time) error {
 	plan, err := run.ToFile(all)
 	if err != nil {
 		return err
@@ -205,7 +208,10 @@ func writePlan(file *newFile, run *pipeline.Pipeline, all []report.Planned, bega
 	if err != nil {
 		return err
 	}
-	return file.write(text)
+	if _, err := file.Write(text); err != nil {
+		return err
+	}
+	return file.CloseAtomicallyReplace()
 }
 
 // summarize makes the summary of a plan or a diff, with the exit code of --detailed-exitcode.

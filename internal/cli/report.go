@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -206,14 +205,13 @@ func writePage(p Process, run history.Run, name string) error {
 	if name == "-" {
 		return page.Write(p.Stdout)
 	}
-	var text bytes.Buffer
-	if err := page.Write(&text); err != nil {
-		return err
-	}
 	file, err := createFile(p.path(name))
 	if err == nil {
-		defer file.discard()
-		err = file.write(text.Bytes())
+		defer func() { _ = file.Cleanup() }()
+		err = page.Write(file)
+	}
+	if err == nil {
+		err = file.CloseAtomicallyReplace()
 	}
 	if err != nil {
 		return fmt.Errorf("--html %s: %w", name, err)

@@ -16,6 +16,8 @@ import (
 // ssh passes over each line of a known_hosts file that it can't read, without a word, and then takes the host for a new
 // one (hostkeys_foreach_file in hostfile.c). This file finds such lines.
 
+const saveAs = "save the file as UTF-8 without a byte order mark, with plain spaces and the line ends of Unix"
+
 // read returns the text of a regular file; it is empty for any other, and for one that can't be read.
 func read(file string) string {
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
@@ -38,8 +40,8 @@ func (e Entry) Hidden() error {
 			return nil
 		}
 	}
-	if flaw := input.Flaw(raw); flaw != "" {
-		return fmt.Errorf("ssh doesn't see the host key in line %d of %s: the file has %s\nsave it as UTF-8 without a byte order mark, with the line ends of Unix", e.Line, e.File, flaw)
+	if raw != input.Lines(raw) {
+		return fmt.Errorf("ssh doesn't see the host key in line %d of %s\n%s", e.Line, e.File, saveAs)
 	}
 	return nil // the file has changed
 }
@@ -57,8 +59,12 @@ const anyKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAA
 // Damaged returns an error if a line of the file was meant to hold a key for the name, but nobody can read it: the
 // key is cut or wrapped, the names have blanks between them, or two lines have become one.
 func Damaged(ctx context.Context, runner child.Runner, file, name string) error {
+	text := read(file)
+	if strings.Contains(text, "\x00") { // as after PowerShell's >>
+		return fmt.Errorf("ssh can't read all of %s, which may have a key for %s\n%s", file, name, saveAs)
+	}
 	var meant strings.Builder
-	for line := range strings.Lines(input.Lines(read(file))) {
+	for line := range strings.Lines(input.Lines(text)) {
 		if hosts := lostHosts(line); hosts != "" {
 			meant.WriteString(hosts + " " + anyKey)
 		}

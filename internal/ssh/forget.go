@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -32,8 +31,6 @@ func (c *Client) forget(ctx context.Context, entries []hostkeys.Entry, name stri
 	return ways
 }
 
-var loneCR = regexp.MustCompile(`\r\x00*[^\x00\r\n]`)
-
 func (c *Client) forgetIn(ctx context.Context, file string, entries []hostkeys.Entry, name string) string {
 	// ssh-keygen and sed put a new file in the old one's place, so a link must not be it.
 	if target, err := filepath.EvalSymlinks(file); err == nil {
@@ -50,9 +47,6 @@ func (c *Client) forgetIn(ctx context.Context, file string, entries []hostkeys.E
 		return as + "ssh-keygen -f " + shell.Quote(file) + " -R " + shell.Quote(name)
 	}
 	// The file has a line that ssh-keygen can't read.
-	if text, _ := os.ReadFile(file); loneCR.Match(text) {
-		return fmt.Sprintf("%s has lines that end with CR alone: remove those for %s in an editor", file, name) // sed would count others
-	}
 	var commands []string
 	for _, e := range entries {
 		commands = append(commands, fmt.Sprintf("%dd", e.Line))

@@ -222,9 +222,6 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 		id.userNote = note
 		id.Notes = append(id.Notes, note)
 	}
-	if s.Key == "" {
-		id.Notes = append(id.Notes, c.misreadKeys(ctx, id.Effective)...)
-	}
 	if id.Effective.Get("serveraliveinterval") == "0" {
 		id.Notes = append(id.Notes, fmt.Sprintf("the keepalive is off (ServerAliveInterval 0, %s): a broken connection would never be detected", setterOf(s, "ServerAliveInterval")))
 	}
@@ -366,7 +363,7 @@ func (cfg configurer) refusedOptions(ctx context.Context, err error) []Problem {
 	if strings.Contains(words, jumpLoop) {
 		return []Problem{{Field: "options", Index: -1, Text: loopText(words, cfg.Settings.Host)}}
 	}
-	return []Problem{{Text: "ssh refuses the configuration: " + strings.ReplaceAll(words, cfg.file("config"), "the generated file") + aboutMarks(words)}}
+	return []Problem{{Text: "ssh refuses the configuration: " + strings.ReplaceAll(words, cfg.file("config"), "the generated file")}}
 }
 
 // refusedOption asks ssh about one item alone.

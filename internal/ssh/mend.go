@@ -34,8 +34,8 @@ func (c *Client) mend(path string) (string, error) {
 		return path, nil // checkKey says why
 	}
 	raw, _ := os.ReadFile(path)
-	clean, flaw := input.Key(string(raw))
-	if flaw == "" || !strings.Contains(clean, "-----BEGIN") && !strings.Contains(clean, " AAAA") {
+	clean := input.Lines(string(raw))
+	if clean == string(raw) {
 		return path, nil
 	}
 	name := fmt.Sprintf("key-%.8x", sha256.Sum256([]byte(path)))
@@ -69,40 +69,13 @@ func tooOpen(info fs.FileInfo) bool {
 
 // noKey says why ssh finds no key in a text, where its own words are "error in libcrypto" or "invalid format".
 func noKey(text, words string) error {
-	clean, flaw := input.Key(text)
 	switch {
-	case strings.TrimSpace(clean) == "":
+	case strings.TrimSpace(text) == "":
 		return errors.New("it is empty; if it comes from a CI variable, this job may not have access to it")
-	case strings.HasPrefix(clean, "PuTTY-User-Key-File"):
+	case strings.HasPrefix(text, "PuTTY-User-Key-File"):
 		return errors.New("it is a PuTTY key; convert it with puttygen -O private-openssh")
-	case !strings.Contains(clean, "-----BEGIN"):
-		return errors.New("it has no line -----BEGIN … PRIVATE KEY-----")
-	case !strings.Contains(clean, "-----END"):
-		return errors.New("it is cut off before the line -----END … PRIVATE KEY-----")
-	case flaw != "":
-		return fmt.Errorf("it has %s; %w", flaw, errMend)
 	}
-	return errors.New(words)
-}
-
-var errMend = errors.New("fix the file, or set it as ssh.key or DEPLOY_SSH_KEY, which accept such files")
-
-// misreadKeys are notes about the key files that ssh finds by itself, and passes over for their form. Another key may do.
-func (c *Client) misreadKeys(ctx context.Context, e Effective) (notes []string) {
-	for _, file := range e["identityfile"] {
-		path := c.absolute(file)
-		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
-			continue
-		}
-		raw, _ := os.ReadFile(path)
-		if _, flaw := input.Key(string(raw)); flaw == "" {
-			continue
-		}
-		if err := c.checkKeyOnce(ctx, path, c.agentSocket(e)); errors.Is(err, errMend) {
-			notes = append(notes, err.Error())
-		}
-	}
-	return notes
+	return fmt.Errorf("%s\n%s", words, input.KeyForm)
 }
 
 // readConfig reads the operator's client configuration. ssh would take a byte order mark for a part of the first keyword.
@@ -112,16 +85,6 @@ func readConfig(path string) (string, error) {
 		return "", fmt.Errorf("reading the client configuration: %w", err)
 	}
 	return string(input.Decode(text)), nil
-}
-
-// aboutMarks explains the bytes of a byte order mark in ssh's words about a file that it reads itself; empty if there are none.
-func aboutMarks(words string) string {
-	for _, mark := range []string{`\357\273\277`, `\377\376`, `\376\377`} {
-		if strings.Contains(words, mark) {
-			return "\n" + mark + " is a byte order mark; save the file as UTF-8 without one"
-		}
-	}
-	return ""
 }
 
 // misread refuses a host that ssh would take for a new one, although one of its files has a line for it.

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input/inputtest"
 )
 
@@ -43,7 +44,7 @@ func TestKeyFromAVariable(t *testing.T) {
 	forms := inputtest.Files(clean)
 	for form, text := range map[string]string{
 		"no final newline": forms["no final newline"], "CRLF": forms["CRLF"], "UTF-16": forms["UTF-16LE"],
-		"in one line": strings.ReplaceAll(clean, "\n", " "), "base64": base64.StdEncoding.EncodeToString(text),
+		"byte order mark": forms["byte order mark"], "Notepad": forms["Notepad"],
 	} {
 		t.Run(form, func(t *testing.T) {
 			t.Parallel()
@@ -56,24 +57,28 @@ func TestKeyFromAVariable(t *testing.T) {
 			}
 		})
 	}
-	open, cut, unended := write(t, forms["CRLF"]), write(t, clean[:100]), write(t, forms["no final newline"])
+	open := write(t, forms["CRLF"])
 	if err := os.Chmod(open, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	for want, s := range map[string]Settings{
-		"too open":    {Key: open},
-		"it is empty": {Key: write(t, "\n")},
-		cut + " has no private key that ssh can read: it is cut off": {Key: cut},
-		"it has no newline at its end":                               {Options: []string{"IdentityFile=" + quoted(unended)}},
+	for name, tt := range map[string]struct {
+		settings Settings
+		want     string
+	}{
+		"open":         {Settings{Key: open}, "too open"},
+		"empty":        {Settings{Key: write(t, "\n")}, "it is empty"},
+		"cut off":      {Settings{Key: write(t, clean[:100])}, input.KeyForm},
+		"in one line":  {Settings{Key: write(t, strings.ReplaceAll(clean, "\n", " "))}, input.KeyForm},
+		"escaped":      {Settings{Key: write(t, strings.ReplaceAll(clean, "\n", `\n`))}, input.KeyForm},
+		"quoted":       {Settings{Key: write(t, `"`+clean+`"`)}, input.KeyForm},
+		"base64":       {Settings{Key: write(t, base64.StdEncoding.EncodeToString(text))}, input.KeyForm},
+		"in an option": {Settings{Options: []string{"IdentityFile=" + quoted(write(t, forms["Notepad"]))}}, input.KeyForm},
 	} {
-		s.Host = "web1"
-		if _, err := client(t).Prepare(t.Context(), "web1", s); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want %q", err, want)
+		tt.settings.Host = "web1"
+		_, err := client(t).Prepare(t.Context(), "web1", tt.settings)
+		if err == nil || !strings.Contains(err.Error(), tt.want) || !strings.Contains(err.Error(), tt.settings.Key) {
+			t.Errorf("%s: got %v, want %q and the user's file", name, err, tt.want)
 		}
-	}
-	id := prepared(t, Settings{Host: "web1", ClientConfig: write(t, "IdentityFile "+quoted(unended))})
-	if notes := strings.Join(id.Notes, "\n"); !strings.Contains(notes, unended+" has no private key that ssh can read: it has no newline at its end") {
-		t.Errorf("a key of ssh's own configuration: the notes are %q", notes)
 	}
 }
 
@@ -84,10 +89,6 @@ func TestClientConfigurationWithAMark(t *testing.T) {
 		if got := prepared(t, Settings{Host: "web1", ClientConfig: write(t, forms[form])}).Effective.Get("port"); got != "2222" {
 			t.Errorf("%s: the port is %s", form, got)
 		}
-	}
-	_, err := client(t).Prepare(t.Context(), "web1", Settings{Host: "web1", ClientConfig: write(t, "Include "+quoted(write(t, forms["Notepad"])))})
-	if err == nil || !strings.Contains(err.Error(), "is a byte order mark") {
-		t.Errorf("in an included file: %v", err)
 	}
 }
 
@@ -106,11 +107,9 @@ func savedAs(t *testing.T, text string) (file string, env []string) {
 func TestKnownHostsAsPeopleSaveThem(t *testing.T) {
 	t.Parallel()
 	for form, save := range map[string]func(line string) string{
-		"Notepad": func(line string) string { return inputtest.Files(line)["Notepad"] },
-		"UTF-16":  func(line string) string { return inputtest.Files(line)["UTF-16LE"] },
-		"added by PowerShell": func(line string) string {
-			return "other " + otherKey + "\n" + inputtest.UTF16(binary.LittleEndian, line)
-		},
+		"Notepad":              func(line string) string { return inputtest.Files(line)["Notepad"] },
+		"UTF-16":               func(line string) string { return inputtest.Files(line)["UTF-16LE"] },
+		"two files with marks": func(line string) string { return "\ufeffother " + otherKey + "\n\ufeff" + line },
 	} {
 		t.Run(form, func(t *testing.T) {
 			t.Parallel()
@@ -148,6 +147,25 @@ func TestDamagedLineIsNoFirstUse(t *testing.T) {
 		c.Local.Env = append(os.Environ(), env...)
 		_, err := c.Prepare(t.Context(), "web1", Settings{Host: "web1"})
 		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "line 1 of "+file+" is for web1") {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
+// PowerShell's >> adds UTF-16 to any file. The host's key may be in that part, so the host is not new.
+func TestMixedEncodingsAreNoFirstUse(t *testing.T) {
+	t.Parallel()
+	added := inputtest.UTF16(binary.LittleEndian, "web1 "+otherKey+"\r\n")
+	for text, refused := range map[string]bool{
+		"other " + otherKey + "\n" + added: true,
+		"web1 " + otherKey + "\n" + added:  false,
+		"other " + otherKey + "\n":         false,
+	} {
+		file, env := savedAs(t, text)
+		c := client(t)
+		c.Local.Env = append(os.Environ(), env...)
+		_, err := c.Prepare(t.Context(), "web1", Settings{Host: "web1"})
+		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "ssh can't read all of "+file) {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

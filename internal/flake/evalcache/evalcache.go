@@ -7,7 +7,6 @@ package evalcache
 
 import (
 	"bytes"
-	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -20,6 +19,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/google/renameio/v2"
 )
 
 // Limits of the cache. An answer for a thousand nodes has about half a mebibyte.
@@ -37,8 +38,8 @@ var folders = []string{"deploy-ssh", "evaluations"}
 // format is the first line of each entry. It changes when an entry means something else.
 const format = "deploy-ssh evaluation 1\n"
 
-// unfinished is the prefix of entries that are being written.
-const unfinished = "new-"
+// unfinished is the prefix that renameio gives to entries that are being written.
+const unfinished = "."
 
 // Key names an answer.
 type Key [sha256.Size]byte
@@ -181,18 +182,15 @@ func (c *Cache) Put(key Key, body []byte) error {
 	if len(content) > MaxEntry {
 		return fmt.Errorf("the answer has %d MiB; at most %d are kept", len(content)>>20, MaxEntry>>20)
 	}
-	name := unfinished + rand.Text()
-	file, err := c.root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	file, err := renameio.NewPendingFile(key.String(), renameio.WithRoot(c.root)) // WriteFile would keep a mode that Get refuses
 	if err != nil {
 		return err
 	}
-	_, err = file.Write(content)
-	err = errors.Join(err, file.Close())
-	if err == nil {
-		err = c.root.Rename(name, key.String())
+	defer func() { _ = file.Cleanup() }()
+	if _, err := file.Write(content); err != nil {
+		return err
 	}
-	if err != nil {
-		_ = c.root.Remove(name)
+	if err := file.CloseAtomicallyReplace(); err != nil {
 		return err
 	}
 	return c.prune(time.Now())

@@ -2,10 +2,11 @@ package history
 
 import (
 	"encoding/json"
-	"errors"
 	"io"
 	"os"
 	"path/filepath"
+
+	"github.com/google/renameio/v2"
 )
 
 // mapErrorFile has the last [MapError]. It is not a report, because retries and rollbacks must not take it for a deploy.
@@ -22,16 +23,11 @@ func (w *Writer) KeepMapError(reason string) error {
 	if err := os.MkdirAll(w.dir, 0o700); err != nil {
 		return err
 	}
-	file, err := os.CreateTemp(w.dir, mapErrorFile)
+	text, err := json.Marshal(MapError{w.head, reason})
 	if err != nil {
 		return err
 	}
-	defer os.Remove(file.Name())
-	err = json.NewEncoder(file).Encode(MapError{w.head, reason})
-	if err = errors.Join(err, file.Close()); err != nil {
-		return err
-	}
-	return os.Rename(file.Name(), filepath.Join(w.dir, mapErrorFile))
+	return renameio.WriteFile(filepath.Join(w.dir, mapErrorFile), text, 0o600, renameio.WithTempDir(w.dir))
 }
 
 // LastMapError returns the directory's map error, if it is newer than all of its runs, which are the newest first.

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/json"
 	"errors"
@@ -152,10 +153,7 @@ func read(path string, records bool) (Run, error) {
 
 // parse reads the text of a report: its head and, if records is set, its records.
 func (r *Run) parse(text io.Reader, records bool) error {
-	lines, err := input.NewReader(text)
-	if err != nil {
-		return err
-	}
+	lines := bufio.NewReader(input.NewReader(text))
 	for first := true; ; {
 		line, err := lines.ReadBytes('\n')
 		switch {

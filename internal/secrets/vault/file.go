@@ -20,6 +20,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tempdir"
+	"github.com/google/renameio/v2"
 )
 
 // File is an age file whose text somebody changes.
@@ -288,31 +289,15 @@ func (f *File) replace(text []byte) error {
 	if err := f.stillInPlace(); err != nil { // again, after that wait
 		return err
 	}
-	mode := fs.FileMode(0o644) // everybody may read it: it is encrypted
 	now, err := readRegular(f.Path)
 	switch {
 	case err == nil && f.New, err == nil && !bytes.Equal(now, f.before), errors.Is(err, fs.ErrNotExist) && !f.New:
 		return errors.New("somebody else has changed it meanwhile")
 	case err != nil && !f.New:
 		return err
-	case err == nil:
-		info, err := os.Stat(f.Path)
-		if err != nil {
-			return err
-		}
-		mode = info.Mode().Perm()
 	}
-	part, err := os.CreateTemp(dir.Name(), "."+filepath.Base(f.Path)+".*")
-	if err != nil {
-		return err
-	}
-	_, err = part.Write(text)
-	err = errors.Join(err, part.Chmod(mode), part.Sync(), part.Close())
-	if err == nil {
-		err = os.Rename(part.Name(), f.Path)
-	}
-	if err != nil {
-		_ = os.Remove(part.Name())
+	// Everybody may read a new file, because it is encrypted. An existing one keeps its mode.
+	if err := renameio.WriteFile(f.Path, text, 0o644, renameio.IgnoreUmask(), renameio.WithTempDir(dir.Name())); err != nil {
 		return err
 	}
 	f.New, f.before = false, text

@@ -138,8 +138,8 @@ func (k *keyring) add(file string, text []byte) error {
 	if isAge(text) {
 		return fmt.Errorf("%s is encrypted with a passphrase, and a run never asks for one; name a file with the decrypted key in %s", file, settings.KeyAge)
 	}
-	clean, _ := input.Key(string(text))
-	text, k.files = []byte(clean), append(k.files, file)
+	text = []byte(input.Lines(string(text)))
+	k.files = append(k.files, file)
 	if bytes.Contains(text, []byte("-----BEGIN")) {
 		return k.addSSH(file, text)
 	}
@@ -174,7 +174,7 @@ func (k *keyring) addAge(place, word string) error {
 	}
 	keys, err := age.ParseIdentities(strings.NewReader(word))
 	if err != nil {
-		return fmt.Errorf("%s is no private key of age", place)
+		return fmt.Errorf("%s is no private key of age; expected AGE-SECRET-KEY-… or an ssh key, without quotes or base64 around it", place)
 	}
 	k.usable = append(k.usable, keys...)
 	switch key := keys[0].(type) {
@@ -197,7 +197,7 @@ func (k *keyring) addSSH(file string, text []byte) error {
 		}
 		return nil
 	case !errors.As(err, &locked):
-		return fmt.Errorf("%s has no ssh key that age can use, which are ed25519 and rsa", file)
+		return fmt.Errorf("%s has no ssh key that age can use, which are ed25519 and rsa; %s", file, input.KeyForm)
 	}
 	public := locked.PublicKey
 	if public == nil { // an older format, which has it encrypted

@@ -4,14 +4,17 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io/fs"
 	"os"
 	"path"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/google/renameio/v2"
 )
 
 // MostGot is how large a file may be that a step gets. A host must not fill the deployer's disk.
@@ -30,23 +33,26 @@ func (a *Actor) get(ctx context.Context, step nodemap.Step) error {
 		return fmt.Errorf("%s: %w", doing, err)
 	}
 	defer func() { _ = folder.Close() }()
-	part := "." + name + ".part"
-	_ = folder.Remove(part) // of a run that was killed
-	file, err := folder.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	// A run that was killed leaves its temporary file, whose name ends in renameio's random number.
+	left, _ := fs.Glob(folder.FS(), ".*"+strings.Repeat("[0-9]", 15))
+	for _, part := range left {
+		_ = folder.Remove(part)
+	}
+	file, err := renameio.NewPendingFile(name, renameio.WithRoot(folder))
 	if err != nil {
 		return fmt.Errorf("%s: %w", doing, err)
 	}
-	defer func() { _ = folder.Remove(part) }()
+	defer func() { _ = file.Cleanup() }()
 	most := cmp.Or(a.most, MostGot)
 	vars := shell.Vars{"most": most, "folder": path.Dir(path.Clean(step.Get.Path)), "name": name, "limit": command.Seconds(limit)}
 	err = a.Host.Run(ctx, remote.Script{
 		Doing: doing, Text: scripts.Program("get.sh", vars).String(),
 		Output: file, Most: most, Timeout: a.bound(limit),
 	})
-	if closed := file.Close(); err != nil || closed != nil {
-		return cmp.Or(err, closed)
+	if err != nil {
+		return err
 	}
-	return folder.Rename(part, name)
+	return file.CloseAtomicallyReplace()
 }
 
 // openFolder opens the folder of a node, and makes it if it isn't there. Nothing leads out of it.

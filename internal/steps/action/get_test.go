@@ -24,8 +24,8 @@ func TestGet(t *testing.T) {
 		{name: "a file", path: "log"},
 		{name: "an odd name", path: "it's\n$(id)", before: `cp log "it's
 $(printf '$(id)')"`},
-		{name: "one that is there", path: "log", before: "mkdir -p to/web1; echo old >to/web1/log; echo torn >to/web1/.log.part"},
-		{name: "a link on the deployer", path: "log", before: "mkdir -p to/web1; echo kept >kept; ln -s ../../kept to/web1/log; ln -s ../../kept to/web1/.log.part"},
+		{name: "one that is there", path: "log", before: "mkdir -p to/web1; echo old >to/web1/log; echo torn >to/web1/.log5577006791947779410"},
+		{name: "a link on the deployer", path: "log", before: "mkdir -p to/web1; echo kept >kept; ln -s ../../kept to/web1/log; ln -s ../../kept to/web1/.log5577006791947779410"},
 		{name: "a folder", path: "to", before: "mkdir to", err: "it is a directory"},
 		{name: "a fifo", path: "fifo", before: "mkfifo fifo", err: "it is a fifo"},
 		{name: "too large", path: "large", before: "truncate -s 1073741825 large", err: "it has 1073741825 bytes, but the limit"},

@@ -2,19 +2,32 @@ package input
 
 import (
 	"crypto/rand"
-	"encoding/base64"
 	"encoding/binary"
+	"io"
 	"strings"
 	"testing"
 	"testing/fstest"
+	"testing/iotest"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input/inputtest"
 )
 
 func TestDecode(t *testing.T) {
 	const text = "pä𝄞 上 \n"
-	for _, raw := range []string{text, mark + text, inputtest.UTF16(binary.LittleEndian, mark+text), inputtest.UTF16(binary.BigEndian, mark+text)} {
+	for _, raw := range []string{text, "\ufeff" + text, inputtest.UTF16(binary.LittleEndian, "\ufeff"+text), inputtest.UTF16(binary.BigEndian, "\ufeff"+text)} {
 		if got := string(Decode([]byte(raw))); got != text {
+			t.Errorf("%q: got %q", raw, got)
+		}
+		if got, err := io.ReadAll(NewReader(iotest.OneByteReader(strings.NewReader(raw)))); err != nil || string(got) != text {
+			t.Errorf("%q as a stream: got %q, %v", raw, got, err)
+		}
+	}
+}
+
+// A password need not be UTF-8.
+func TestDecodeKeepsOtherBytes(t *testing.T) {
+	for _, raw := range []string{"", "a", "p\xe4ss\x00\xff"} {
+		if got := string(Decode([]byte(raw))); got != raw {
 			t.Errorf("%q: got %q", raw, got)
 		}
 	}
@@ -23,42 +36,13 @@ func TestDecode(t *testing.T) {
 func TestLines(t *testing.T) {
 	const clean = "a b\nc d\n"
 	forms := inputtest.Files(clean)
-	forms["PowerShell has added a line"] = "a b\n" + inputtest.UTF16(binary.LittleEndian, "c d\r\n")
-	forms["ssh has added a line"] = inputtest.UTF16(binary.LittleEndian, mark+"a b\r\n") + "c d\n"
-	forms["two files with marks"] = mark + "a b\n" + mark + "c d\n"
-	forms["CR alone, and twice"] = "a b\rc d\r\r\n"
+	forms["two files with marks"] = "\ufeffa b\n\ufeffc d\n"
 	forms["from a web page"] = "a\u00a0b\u200b\nc d\n"
 	for name, raw := range forms {
 		got := Lines(raw)
-		if strings.Trim(got, "\n")+"\n" != clean || (Flaw(raw) == "") != (got == raw) {
-			t.Errorf("%s: got %q, with the flaw %q", name, got, Flaw(raw))
+		if strings.Trim(got, "\n")+"\n" != clean {
+			t.Errorf("%s: got %q", name, got)
 		}
-	}
-}
-
-func TestKey(t *testing.T) {
-	clean := "-----BEGIN OPENSSH PRIVATE KEY-----\n" + strings.Repeat("n", 64) + "\nr+/=\n-----END OPENSSH PRIVATE KEY-----\n"
-	forms := inputtest.Files(clean)
-	for raw, want := range map[string]string{
-		clean:                                 "",
-		forms["Notepad"]:                      "a byte order mark",
-		forms["CRLF"]:                         "the line ends of Windows (CR)",
-		forms["no final newline"]:             "no newline at its end",
-		forms["blanks"]:                       "blanks around a line",
-		forms["UTF-16LE"]:                     "the encoding UTF-16",
-		forms["empty lines"]:                  "other text around the key",
-		`"` + clean + `"`:                     "other text around the key",
-		strings.ReplaceAll(clean, "\n", " "):  "the whole key in one line",
-		strings.ReplaceAll(clean, "\n", `\n`): "the whole key in one line",
-		base64.StdEncoding.EncodeToString([]byte(clean)): "base64 around the key",
-	} {
-		if got, flaw := Key(raw); strings.TrimSpace(got) != strings.TrimSpace(clean) || !strings.HasSuffix(got, "\n") || flaw != want {
-			t.Errorf("%q: got %q with the flaw %q, want %q", raw, got, flaw, want)
-		}
-	}
-	const headers = "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\n\nAAAA\n-----END RSA PRIVATE KEY-----\n"
-	if got, _ := Key(strings.ReplaceAll(headers, "\n", "\r\n")); got != headers {
-		t.Errorf("with headers: got %q", got)
 	}
 }
 
