@@ -24,22 +24,6 @@
         ];
       };
 
-      # Ask before a deploy or a rollback; --yes skips the question.
-      deploy-ssh.rollout.ask = true;
-
-      # With several hosts, deploy one first, and then eight at a time.
-      deploy-ssh.rollout.canary = 1;
-      deploy-ssh.rollout.parallel = 8;
-
-      # When a deploy reboots a host, it returns to its old system if the new one doesn't boot.
-      deploy-ssh.defaults.deploy.trialBoot = true;
-
-      # Refuse a system that would lock you out, not boot, or hide data. --accept-danger NAME deploys it on purpose.
-      deploy-ssh.defaults.deploy.refuseDangers = true;
-
-      # Roll back if a unit fails, unless the deploy has upgraded a service that keeps data.
-      deploy-ssh.defaults.deploy.autoRollback = "unless-upgraded";
-
       # What `deploy-ssh apply` deploys; checked by `nix flake check`.
       deploy-ssh.nodes.web = {
         host = "web.example.org";

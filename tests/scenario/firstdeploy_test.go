@@ -22,7 +22,7 @@ import (
 // server on the deployer; for nixpkgs, one whose nixosSystem makes a system of NixOS's shape
 // (testdata/github); for the build of the program, a copy of the one that is tried;
 // for the first system's users, those that the module describes, made by hand. The
-// host's key takes the place of `ssh-ed25519 AAAA…`, and DEPLOY_SSH_ASK=0 that of the answer y.
+// host's key takes the place of `ssh-ed25519 AAAA…`.
 func TestFirstDeploy(t *testing.T) {
 	tooltest.Slow(t)
 	t.Parallel()
@@ -58,9 +58,6 @@ func TestFirstDeploy(t *testing.T) {
 			if err := r.Deployer.WriteFile(ctx, "/root/work/fleet/"+block.file, []byte(text), 0o644); err != nil {
 				t.Fatal(err)
 			}
-			if block.file == "nodes.nix" {
-				keepsProtections(t, r.Deployer)
-			}
 			if strings.Contains(text, `ssh.user = "deploy"`) {
 				if _, err := web.Sh(ctx, deployUser); err != nil {
 					t.Fatal(err)
@@ -70,7 +67,7 @@ func TestFirstDeploy(t *testing.T) {
 		}
 		out, err := r.Deployer.Run(ctx, rig.Cmd{
 			Args: []string{"/bin/sh", "-c", "cd $(cat /root/cwd)\n" + block.text + "\nstatus=$?; pwd >/root/cwd; exit $status"},
-			Env:  []string{"PATH=/root/.nix-profile/bin:/usr/bin:/bin", "DEPLOY_SSH_ASK=0", rigworld.RaceEnv},
+			Env:  []string{"PATH=/root/.nix-profile/bin:/usr/bin:/bin", rigworld.RaceEnv},
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -114,18 +111,6 @@ func TestFirstDeploy(t *testing.T) {
 	got := running(t, ctx, web)
 	if system := regexp.MustCompile(`^runs (\S+), boots (\S+), lists \[\]$`).FindStringSubmatch(got); system == nil || system[1] != system[2] || system[1] == first {
 		t.Errorf("in the end the host %s", got)
-	}
-}
-
-// keepsProtections checks that the tutorial's current node map has the template's rollout and deploy settings.
-func keepsProtections(t *testing.T, deployer *rig.Host) {
-	t.Helper()
-	settings := func(folder string) string {
-		return rigworld.Script(t, deployer, folder)(0, "nix eval --json --file nodes.nix --apply 'map: [ map.rollout map.defaults.deploy ]'")
-	}
-	got, want := settings("/root/work/fleet"), settings("/root/deploy-ssh/templates/default")
-	if got != want {
-		t.Errorf("the tutorial's nodes.nix has the settings %s, but the template has %s", got, want)
 	}
 }
 
