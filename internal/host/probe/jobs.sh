@@ -1,24 +1,12 @@
 # Finds out whether failed units may have nothing to do with a deploy. verdict.Blame has the rule.
 # uses: say.sh systems.sh notes.sh online.sh
+# global: asked_socket socket_accepts - the last answer of serves_connection
 
 # explain_failures UNIT...: prints the facts that can excuse these units.
 explain_failures() {
-    local unit socket='' accepts='' others=''
+    local unit others=''
     for unit; do
-        # systemd numbers the instances of a socket with Accept=yes. A port scan can leave hundreds.
-        case $unit in
-        *@[0-9]*.service)
-            if [ "$socket" != "${unit%%@*}.socket" ]; then
-                socket=${unit%%@*}.socket
-                accepts=$(timeout 10 systemctl -P Accept show -- "$socket")
-            fi
-            if [ "$accepts" = yes ]; then
-                say transient "$unit"
-                continue
-            fi
-            ;;
-        esac
-        if is_transient "$unit"; then
+        if serves_connection "$unit" || is_transient "$unit"; then
             say transient "$unit"
         elif is_earlier_job "$unit"; then
             say earlier-job "$unit"
@@ -31,6 +19,17 @@ explain_failures() {
     # shellcheck disable=SC2086 # a list of names
     [ -z "$others" ] || timer_jobs $others
 } 2>/dev/null
+
+# serves_connection UNIT: whether a socket with Accept=yes has started it for one connection, which a restart would cut. systemd
+# numbers such instances. A port scan can leave hundreds, so this remembers its last answer.
+serves_connection() {
+    case $1 in *@[0-9]*.service) ;; *) return 1 ;; esac
+    if [ "${asked_socket:-}" != "${1%%@*}.socket" ]; then
+        asked_socket=${1%%@*}.socket
+        socket_accepts=$(timeout 10 systemctl -P Accept show -- "$asked_socket")
+    fi
+    [ "$socket_accepts" = yes ]
+}
 
 # is_transient UNIT: whether a program has made the unit at run time. Only such a unit can vanish after it has failed.
 is_transient() {

@@ -46,6 +46,7 @@ restart_early_starters() {
     if [ "${reactivated:-0}" -gt "${1}000" ] && [ "$reactivated" -lt "$loaded" ]; then loaded=$reactivated; fi
     for unit in $(started_before "$loaded" $early); do
         printf '%s\n' "$stopped" | grep -qxF -- "$unit" || would_restart "$unit" || continue
+        ! serves_connection "$unit" || continue
         if [ -z "$(definition "$toplevel" "$unit")" ]; then
             removed="$removed $unit"
         else

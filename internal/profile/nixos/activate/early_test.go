@@ -20,6 +20,13 @@ func TestServicesThatStartBeforeTheReload(t *testing.T) {
 		return files{oldSystem + unitFiles + "app.service": "old", newSystem + unitFiles + "app.service": text, unitFiles + "app.service": text}
 	}
 	app := changesTo("new")
+	// instance answers for app@1-peer.service, which starts during the switch.
+	const connects = `mkdir -p /run/systemd/units; : >/run/systemd/units/invocation:app@1-peer.service`
+	instance := func(accept string) lines {
+		show := `s=1002; [ ! -e /run/again ] || s=1009; printf 'Id=app@1-peer.service\nActiveState=active\nInactiveExitTimestampMonotonic=%s000000\n' $s`
+		return systemd("active", 1002, "*InactiveExit* show -- app@1-peer.service", show, "-P Accept show -- app.socket", "echo "+accept)
+	}
+	template := files{oldSystem + unitFiles + "app@.service": "old", newSystem + unitFiles + "app@.service": "new", unitFiles + "app@.service": "new"}
 	once, again := lines{"new test"}, lines{"new test", "restart app.service"}
 	runCases(t, runOf(Test), []scriptCase{
 		{name: "a timer's job has started it", before: app, onSwitch: stops, systemctl: systemd("active", 1002), actions: again,
@@ -38,6 +45,10 @@ func TestServicesThatStartBeforeTheReload(t *testing.T) {
 		{name: "and has not changed", before: changesTo("old"), onSwitch: starts, systemctl: systemd("active", 1002), actions: once},
 		{name: "or must not restart", before: changesTo("X-RestartIfChanged=false"), onSwitch: starts, systemctl: systemd("active", 1002), actions: once},
 		{name: "a job is left alone", before: changesTo("Type=oneshot"), onSwitch: stops, systemctl: systemd("activating", 1002), actions: once},
+		{name: "a connection is left alone", before: template, onSwitch: connects, systemctl: instance("yes"), actions: once},
+		{name: "also if the new system lacks its service", before: files{oldSystem + unitFiles + "app@.service": "old"},
+			onSwitch: "echo stopping the following units: app@1-peer.service", systemctl: instance("yes"), actions: once},
+		{name: "another numbered instance is not", before: template, onSwitch: connects, systemctl: instance("no"), actions: lines{"new test", "restart app@1-peer.service"}},
 		{name: "an old systemd doesn't tell", before: app, onSwitch: stops, systemctl: systemd("active", 1002, "-P UnitsLoad*", ":"), actions: once},
 	})
 }

@@ -59,7 +59,7 @@ plan_unloaded_units() {
     unit_states all | sed -n 's/^\([^ ]*\) .* ActiveState=active.* InvocationID=\([^ ]*\).*/\1 \2/p' | while read -r unit run; do
         # For sockets see restart_moved_sockets.
         case $unit in *.target | *.mount | *.automount | *.swap | *.socket) continue ;; esac
-        grep -q " InvocationID=$run" "$baseline_note" && continue
+        if grep -q " InvocationID=$run" "$baseline_note" || serves_connection "$unit"; then continue; fi
         new=$(definition "$toplevel" "$unit")
         case $new in '' | *X-RestartIfChanged=false* | *RefuseManualStop=true*) continue ;; esac
         [ "$new" = "$(definition "$old" "$unit")" ] || printf '%s\n' "$unit"
@@ -77,7 +77,7 @@ socket_addresses() { printf '%s\n' "$1" | sed -n 's/  */ /g;s/\( [^ ]*\.socket\)
 # restart_moved_sockets BEFORE TIME: restarts sockets whose addresses have changed since active_sockets printed
 # BEFORE, when unit_clock gave TIME. When systemd loads its units it closes the old addresses, but it opens the new
 # ones only when the socket starts. It calls the socket active all the while, so a switch leaves it alone. A socket
-# can't start while its service runs, so that restarts too. If the service forbids that, this makes a note.
+# can't start while its service runs, so that restarts too, unless it serves one connection. If the service forbids that, this makes a note.
 restart_moved_sockets() {
     local before after
     after=$(active_sockets)
@@ -93,7 +93,7 @@ restart_moved_sockets() {
         [ "${since%???}" -lt "$2" ] || continue
         services=$(timeout 10 systemctl -P Triggers show "$socket_unit")
         # shellcheck disable=SC2086 # one word for each service
-        if ! timeout 10 systemctl -q is-active $services; then
+        if serves_connection "${services%% *}" || ! timeout 10 systemctl -q is-active $services; then
             printf 'deploy-ssh: restarting %s, because its addresses have changed\n' "$socket_unit"
             timeout 60 systemctl restart "$socket_unit" </dev/null
         elif ! restart_with_service "$socket_unit" "$services"; then
@@ -107,7 +107,6 @@ restart_moved_sockets() {
 # leaves alone a service that a switch would not restart either. Units that require the service keep running.
 restart_with_service() {
     local socket_status
-    case $2 in *' '*) return 1 ;; esac # one service for each connection
     case $(definition "$toplevel" "$2") in
     '' | *X-RestartIfChanged=false* | *X-ReloadIfChanged=true* | *X-OnlyManualStart=true* | *RefuseManualSt*=true*) return 1 ;;
     esac

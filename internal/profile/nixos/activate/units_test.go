@@ -27,6 +27,8 @@ func TestMovedSockets(t *testing.T) {
 			"[::]:22 Stream ssh.socket ssh@2-a:22-b:7.service", "3000000", "ssh@2-a:22-b:7.service", ""},
 		{"moved, without a service that runs", "[::]:22 Stream ssh.socket -", "[::]:23 Stream ssh.socket -", "3000000", "", "restart ssh.socket"},
 		{"moved, and its service runs and must not restart", "[::]:22 Stream ssh.socket ssh.service", "[::]:23 Stream ssh.socket ssh.service", "3000000", "ssh.service", "deaf ssh.socket run1"},
+		{"moved, with one connection", "[::]:22 Stream ssh.socket -", "[::]:23 Stream ssh.socket -", "3000000", "ssh@0-a.service", "restart ssh.socket"},
+		{"moved, with two", "[::]:22 Stream ssh.socket -", "[::]:23 Stream ssh.socket -", "3000000", "ssh@0-a.service ssh@1-b.service", "restart ssh.socket"},
 		{"one more address", "[::]:22 Stream ssh.socket -", "[::]:22 Stream ssh.socket -\n[::]:23 Stream ssh.socket -", "3000000", "", "restart ssh.socket"},
 		{"moved and started anew", "[::]:22 Stream ssh.socket -", "[::]:23 Stream ssh.socket -", "6000000", "", ""},
 		{"new", "", "[::]:23 Stream ssh.socket -", "3000000", "", ""},
@@ -40,6 +42,7 @@ case "$*" in
 '-P ActiveEnterTimestampMonotonic show ssh.socket') echo "$entered" ;;
 '-P Triggers show ssh.socket') echo "$triggers" ;;
 '-P InvocationID show ssh.socket') echo run1 ;;
+'-P Accept show -- ssh.socket') echo yes ;;
 '-q is-active '*) true ;;
 '-q is-active') false ;;
 'restart ssh.socket') echo "$*" >>"$dir/did" ;;
