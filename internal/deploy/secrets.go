@@ -240,6 +240,17 @@ func (s *secrets) placeAgain(ctx context.Context) error {
 	return s.tidy(ctx, true)
 }
 
+// updateClaims records on the host which secrets the map declares, also in a deploy that has changed nothing.
+func (s *secrets) updateClaims(ctx context.Context) {
+	succeeded := s.Record.End().Verdict.Good()
+	isOutdated := s.files != nil && len(s.Record.Plan().Host.SecretFacts.OutdatedClaims) > 0
+	if !isOutdated || !succeeded && !s.Record.System().HasStarted() {
+		return
+	}
+	err := s.Session.Retry(ctx, func() error { return s.files.Claim(ctx, s.Session.Remote, succeeded) })
+	s.Note("the host could not record which secrets this map declares; the next deploy tries again", err)
+}
+
 // cleanUp brings the old secrets back if the host is on its old system, and has the host forget them if all went well.
 // Otherwise the host keeps them for the next deploy.
 func (s *secrets) cleanUp(ctx context.Context) {
@@ -251,6 +262,7 @@ func (s *secrets) cleanUp(ctx context.Context) {
 	if s.files != nil && s.Record.End().Verdict.Good() && !p.Nested {
 		s.files.Watched = p.Host.SecretFacts.Watched // a run that was killed during its watch has left them
 	}
+	s.updateClaims(ctx)
 	switch s.Record.Secrets().Cleanup() {
 	case record.Compare:
 		compare()

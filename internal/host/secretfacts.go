@@ -10,6 +10,10 @@ import (
 type SecretFacts struct {
 	// Present are the names of the secrets in our folder.
 	Present []string
+	// Staying are those that the node lacks, and that another map has declared as well as ours, or no known map at all.
+	Staying []string
+	// OutdatedClaims are those for which the host must learn that our map has begun or ceased to declare them.
+	OutdatedClaims []string
 	// Missing are the paths of the node's secrets that the host lacks. A rollback asks for them and for Uses, and
 	// a status asks for them if it can't read their values.
 	Missing []string
@@ -25,7 +29,7 @@ type SecretFacts struct {
 	// Watched is the deploy for whose watch the host keeps old values; empty if there is none.
 	Watched string
 	// Origin is the last deploy that added or removed a secret, or replaced one from the flake; nil if there is none.
-	// Declared are the secrets that its map had.
+	// Declared are the secrets that its map had, and those of other maps that the host had then.
 	Origin   *Stamp
 	Declared []string
 	// Ciphertexts are part of that record, by secret, the oldest first.

@@ -24,7 +24,7 @@ func (w *stepsWorld) database(t *testing.T) string {
 func (w *stepsWorld) secrets(t *testing.T) {
 	w1 := w.r.Host("w1")
 	files := func() string {
-		return strings.ReplaceAll(w.sh(t, w1, "cd /run/deploy-ssh-secrets 2>/dev/null && stat -c '%n %U %a' $(ls -A) || :"), "\n", ", ")
+		return strings.ReplaceAll(w.sh(t, w1, "cd /run/deploy-ssh-secrets 2>/dev/null && stat -c '%n %U %a' $(ls -A -I .maps) || :"), "\n", ", ")
 	}
 	deploys := func(args, verdicts string, code int) string {
 		t.Helper()
@@ -90,7 +90,7 @@ func (w *stepsWorld) firstSecret(t *testing.T) {
 	fails("newest", "systemctl reset-failed; ! systemctl restart db")
 	w.apply(t, "secrets .#one --on w1", 0)
 	want(t, "a database that had failed without the secret", w.database(t), "active nobody 440 newest")
-	want(t, "files", w.sh(t, w1, "ls -A /run/deploy-ssh-secrets"), "password")
+	want(t, "files", w.sh(t, w1, "ls -A -I .maps /run/deploy-ssh-secrets"), "password")
 }
 
 // The database fails on the way back with its old secret. The host stays out of the pool, also after the next failure.

@@ -80,7 +80,7 @@ func (p *Plan) nextCiphertexts() (all []host.Ciphertext) {
 		bySecret[c.Secret] = append(bySecret[c.Secret], c)
 	}
 	for _, name := range p.Undeclared(slices.Collect(maps.Keys(bySecret))) {
-		if !isBehind { // a removed secret counts as replaced, until the main branch lacks it too
+		if !isBehind && !p.isOthersSecret(name) { // a removed secret counts as replaced, until the main branch lacks it too
 			removed := p.withInPlace(bySecret[name], host.Ciphertext{}, true)
 			bySecret[name] = slices.DeleteFunc(removed, func(c host.Ciphertext) bool { return !c.Merged.IsZero() })
 		}

@@ -153,7 +153,10 @@ func (p *Plan) RotationChange(id string, names []string) host.Change {
 
 func (p *Plan) secretsRecord(now time.Time) string {
 	stamp := host.Stamp{Deployer: p.Source.Deployer, Time: now.UTC().Truncate(time.Second), Revision: p.Source.Revisions[p.Node.Name], Branch: p.Source.Branch}
-	return host.SecretsOriginLine(stamp, slices.Sorted(maps.Keys(p.Node.Secrets))) + "\n" + host.CiphertextsLine(p.nextCiphertexts())
+	declared := slices.DeleteFunc(slices.Clone(p.Host.SecretFacts.Declared), func(name string) bool { return !p.isOthersSecret(name) })
+	declared = slices.AppendSeq(declared, maps.Keys(p.Node.Secrets))
+	slices.Sort(declared)
+	return host.SecretsOriginLine(stamp, declared) + "\n" + host.CiphertextsLine(p.nextCiphertexts())
 }
 
 // undrainedNote warns that a change of secrets alone restarts units without the steps that precede an activation.

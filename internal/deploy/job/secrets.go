@@ -61,15 +61,16 @@ func (p *Plan) changedSecrets() []report.PlannedSecret {
 
 // sharedSecretsNote names the secrets that the deploy would remove if they couldn't be another map's; empty if there are none.
 func (p *Plan) sharedSecretsNote() string {
-	facts := p.Host.SecretFacts
-	kept := slices.DeleteFunc(slices.Clone(facts.Declared), func(name string) bool {
-		_, isOurs := p.Node.Secrets[name]
-		return isOurs || !slices.Contains(facts.Present, name)
-	})
-	if !p.Node.SharesSecrets || p.LeavesSecrets() || p.Rollback != nil || len(kept) == 0 {
+	if len(p.Host.SecretFacts.Staying) == 0 {
 		return ""
 	}
-	return "these secrets stay, because another map in the repository may declare them: " + strings.Join(kept, ", ")
+	return "not removing these secrets, because another map may need them: " + report.Some(p.Host.SecretFacts.Staying)
+}
+
+// isOthersSecret reports whether the host has a secret that the node neither declares nor removes.
+func (p *Plan) isOthersSecret(name string) bool {
+	isCompared := slices.ContainsFunc(p.Host.Secrets, func(s host.Secret) bool { return s.Name == name })
+	return !isCompared && slices.Contains(p.Host.SecretFacts.Present, name)
 }
 
 // LeavesSecrets reports whether the host's secrets are not compared with the node's.

@@ -5,28 +5,29 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
 func TestASecretThatStaysForAnotherMapIsNamed(t *testing.T) {
-	for _, tt := range []struct {
-		name   string
-		change func(*Plan)
-		want   bool
-	}{
-		{"dropped from the map", func(*Plan) {}, true},
-		{"the only map removes it", func(p *Plan) { p.Node.SharesSecrets = false }, false},
-		{"still in the map", func(p *Plan) { p.Node.Secrets = map[string]nodemap.Secret{"token": {}} }, false},
-		{"gone with a reboot", func(p *Plan) { p.Host.SecretFacts.Present = nil }, false},
-		{"not of the last deploy", func(p *Plan) { p.Host.SecretFacts.Declared = nil }, false},
-		{"without secrets", func(p *Plan) { p.NoSecrets = true }, false},
-	} {
-		var p Plan
-		p.Node.SharesSecrets = true
-		p.Host.SecretFacts = host.SecretFacts{Present: []string{"token"}, Declared: []string{"token"}}
-		tt.change(&p)
-		if note := p.sharedSecretsNote(); strings.HasSuffix(note, ": token") != tt.want {
-			t.Errorf("%s: %q", tt.name, note)
-		}
+	var p Plan
+	p.Host.SecretFacts.Present = []string{"theirs", "token"}
+	if note := p.sharedSecretsNote(); note != "" {
+		t.Errorf("expected no note about secrets that were never ours, got %q", note)
+	}
+	p.Host.SecretFacts.Staying = []string{"token"}
+	if note := p.sharedSecretsNote(); !strings.HasSuffix(note, ": token") {
+		t.Errorf("expected a note about token, got %q", note)
+	}
+}
+
+func TestTheRecordKeepsTheSecretsOfOtherMaps(t *testing.T) {
+	theirs := host.Ciphertext{Secret: "theirs", Digest: "abc"}
+	p := planWithCiphertexts(host.SecretExtra, theirs)
+	removed := p.Host.Secrets[0].Name
+	p.Node.Secrets = nil
+	p.Host.SecretFacts.Present = []string{removed, "theirs"}
+	p.Host.SecretFacts.Declared = []string{"gone", removed, "theirs"}
+	record := p.secretsRecord(p.At)
+	if !strings.HasPrefix(record, "[theirs] ") || !strings.HasSuffix(record, host.CiphertextsLine([]host.Ciphertext{theirs})) {
+		t.Errorf("expected only their secret, with its value still in place, got %s", record)
 	}
 }

@@ -4,7 +4,7 @@
 # optional: salt - goes in front of each text whose digest is made
 # optional: secrets - a line "NAME OWNER GROUP MODE DIGEST LENGTH FILE UNIT..." for each
 # optional: secrets_folder - where those are that have no path of their own
-# optional: shares_secrets - set if the secrets that are not wanted belong to another map, and so are not extra
+# optional: secrets_map - the digest of the name of their map
 # global: kept - set by kept_as
 
 # salted_digest LENGTH FILE: prints the digest of the salt and the file. The owner of a secret can make it endless, or hold a
@@ -49,7 +49,24 @@ secret_state() {
     fi
 }
 
-# secret_states: prints each secret as "secret STATE NAME", those that are not wanted as extra. An earlier deploy that
+# is_ours NAME: whether our map has declared a secret. For is_only_ours, no other map has.
+is_ours() { [ -e "$secrets_folder/.maps/$1,${secrets_map:-}" ]; }
+is_only_ours() { is_ours "$1" && set -- "$secrets_folder/.maps/$1",* && [ $# = 1 ]; }
+
+# say_unwanted NAME: says what becomes of a secret that our map doesn't declare, unless it belongs to other maps alone.
+say_unwanted() {
+    set -- "$1" "$secrets_folder/.maps/$1",*
+    if is_only_ours "$1"; then
+        say secret "extra $1"
+    elif is_ours "$1"; then
+        say staying-secret "$1"
+        say outdated-claim "$1"
+    elif [ ! -e "$2" ]; then
+        say staying-secret "$1"
+    fi
+}
+
+# secret_states: prints each secret as "secret STATE NAME", those that their last map has dropped as extra. An earlier deploy that
 # has not ended well leaves old secrets behind, or units that have not restarted with new ones. secrets-unproven is
 # about what a way back would leave: the old file of each secret or, without one, the present one.
 secret_states() {
@@ -63,9 +80,12 @@ secret_states() {
 ${secrets:-}
 END
     for file in "$secrets_folder"/*; do
-        [ -z "${shares_secrets:-}" ] || break
-        case $known in *" ${file##*/} "*) continue ;; esac
-        if [ -e "$file" ] || [ -L "$file" ]; then say secret "extra ${file##*/}"; fi
+        [ -f "$file" ] || continue
+        name=${file##*/}
+        case $known in
+        *" $name "*) is_ours "$name" || say outdated-claim "$name" ;;
+        *) say_unwanted "$name" ;;
+        esac
     done
     if [ -e "$secrets_folder/.old" ] || [ -e "$secrets_folder/.new" ]; then say secrets-open yes; fi
     [ -e "$secrets_folder/.unproven" ] || [ -e "$secrets_folder/.old/placed" ] || return 0

@@ -221,7 +221,7 @@ func TestWhatTidyRemoves(t *testing.T) {
 		{name: "the old secrets are back", change: "echo old >ab; : >.old/again", back: true, after: rolledBack},
 	} {
 		onHosts(t, tt.name, func(t *testing.T, h *scriptHost) {
-			before := tree{"a": "extra", ".old/text/ab": "old", ".new/x": "", ".own": ""}
+			before := tree{"a": "extra", ".maps/a,": "", ".old/text/ab": "old", ".new/x": "", ".own": ""}
 			h.put(before)
 			h.put(tree{"ab": "new"})
 			h.Output("cd " + Folder + "; stat -c %i ab >.old/placed; " + tt.change)
@@ -246,7 +246,7 @@ func TestWhatTidyRemoves(t *testing.T) {
 	}
 	onHosts(t, "the last secret, and then nothing without the folder", func(t *testing.T, h *scriptHost) {
 		h.Answer("umount", Folder, ":")
-		h.put(tree{"a": "extra", "/var/key": "text"})
+		h.put(tree{"a": "extra", ".maps/a,": "", "/var/key": "text"})
 		for range 2 {
 			h.must(setOf(h.secret("/var/key", "text")).Tidy(t.Context(), h, false))
 			h.expect(tree{Folder: absent, "/var/key": "text"})

@@ -2,6 +2,7 @@
 #   .new           files that are not whole yet
 #   .late          "NAME OWNER GROUP MODE" for those whose owner or group the host doesn't have yet; see nix/secrets.nix
 #   .own           what gives those their owners
+#   .maps          an empty file "NAME,MAP" for each map that has declared a secret; it counts only while the secret exists
 #   .unproven      the secrets that a failed deploy has left, as `identify` prints them; each stays until its file is replaced
 #   .old/placed    the files that we have placed, in the same way
 #   .old/text      what the secrets were before; below .outside, by their paths, those that are not in this folder
@@ -17,6 +18,7 @@
 # Only root can change anything in it.
 # uses: host/probe/secrets.sh
 # input: secrets_folder
+# optional: secrets_map - see host/probe/secrets.sh
 
 # enter: goes to the folder, and makes it if $1 is make. It is in memory that is never swapped, where a host may
 # have that. A mount in a session with mounts of its own would be seen by nobody else.
@@ -34,6 +36,9 @@ enter() {
     fi
     cd "$secrets_folder" || return
 }
+
+# claim NAME: notes that our map declares a secret.
+claim() { { [ -d ./.maps ] || mkdir -m 700 ./.maps; } && : >"./.maps/$1,${secrets_map:-}"; }
 
 # note_running: notes which starts of units precede a change of the secrets.
 note_running() { find /run/systemd/units -name 'invocation:*' -printf '%l\n' >./.old/running 2>/dev/null; }

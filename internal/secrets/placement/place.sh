@@ -153,7 +153,8 @@ note_units() {
 replace_secrets() {
     local name secret
     for name in $inside; do
-        mv -fT "./.new/$name" "./$name" || return
+        [ -e "./$name" ] || rm -f "./.maps/$name",* || return
+        claim "$name" && mv -fT "./.new/$name" "./$name" || return
     done
     for secret in $outside; do
         put_outside "$secrets_folder/.new/${secret%%/*}" "/${secret#*/}" note_placed "/${secret#*/}" || return

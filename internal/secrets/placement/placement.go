@@ -45,6 +45,8 @@ type Set struct {
 	// salt is another one in each set, so that nobody can compare the digests of two runs.
 	salt  string
 	files []file
+	// mapID stands for the name of the node's map in the host's file names.
+	mapID string
 	// root stands in front of the folder's path, for tests.
 	root string
 
@@ -58,8 +60,6 @@ type Terms struct {
 	// Spared are secrets of the set that stay as the host has them, and Refills says that the set has only those that a rollback misses.
 	Spared  []string
 	Refills bool
-	// Shared says that the host may have secrets of another map; see [nodemap.Node.SharesSecrets].
-	Shared bool
 	// Origin, if not empty, is the deploy record that the host keeps after a success.
 	Origin string
 	// Watch, if not empty, is the id of a deploy that will be watched. The host keeps the old values until [Set.EndWatch], for the
@@ -68,7 +68,7 @@ type Terms struct {
 }
 
 // KeepsExtra reports whether the secrets that are not in the set stay on the host.
-func (t Terms) KeepsExtra() bool { return t.Refills || t.Shared || len(t.Spared) > 0 }
+func (t Terms) KeepsExtra() bool { return t.Refills || len(t.Spared) > 0 }
 
 // file is a secret as a host should have it.
 type file struct {
@@ -81,7 +81,8 @@ type file struct {
 
 // New returns the secrets of a node. The vault has their texts.
 func New(node nodemap.Node, secrets *vault.Vault) (*Set, error) {
-	set := &Set{salt: rand.Text(), Terms: Terms{Shared: node.SharesSecrets}}
+	digest := sha256.Sum256([]byte(node.MapName))
+	set := &Set{salt: rand.Text(), mapID: hex.EncodeToString(digest[:8])}
 	var wrong []error
 	for _, name := range slices.Sorted(maps.Keys(node.Secrets)) {
 		f, err := newFile(name, node.Secrets[name], secrets)
@@ -111,11 +112,7 @@ func (s *Set) Ask() string {
 	if s == nil {
 		return ""
 	}
-	vars := s.vars()
-	if s.Terms.Shared {
-		vars["shares_secrets"] = true
-	}
-	return shell.Assign(vars)
+	return shell.Assign(s.vars())
 }
 
 // AskMissing goes in front of the probe of a rollback or a status, which then says which of the node's secrets the host lacks. It needs no value.
@@ -133,7 +130,7 @@ func (s *Set) vars() shell.Vars {
 	for _, f := range s.files {
 		fmt.Fprintln(&lines, f.name, f.owner, f.group, f.mode, s.digest(f.text), len(f.text), s.root+cmp.Or(f.path, Folder+"/"+f.name), strings.Join(f.units, " "))
 	}
-	return shell.Vars{"salt": s.salt, "secrets": lines.String(), "secrets_folder": s.root + Folder}
+	return shell.Vars{"salt": s.salt, "secrets": lines.String(), "secrets_folder": s.root + Folder, "secrets_map": s.mapID}
 }
 
 func (s *Set) digest(text string) string {
@@ -234,7 +231,7 @@ func (s *Set) RestoreScript(h Host, next string) string {
 	return s.script("restore.sh", shell.Vars{"secrets_folder": s.root + Folder, "next": next, "by_timer": true}, h)
 }
 
-// Tidy removes the old secrets and, unless the host is back on its old system, those that are not declared any more.
+// Tidy removes the old secrets and, unless the host is back on its old system, those that no map declares any more.
 func (s *Set) Tidy(ctx context.Context, h Host, back bool) error {
 	vars := s.vars()
 	vars["back"] = back
@@ -250,6 +247,19 @@ func (s *Set) Tidy(ctx context.Context, h Host, back bool) error {
 		s.Watched = ""
 	}
 	return err
+}
+
+// Claim has the host note that our map declares these secrets, whoever has placed them. After a deploy that has succeeded, the
+// map also gives up those that it has dropped and that another map still declares.
+func (s *Set) Claim(ctx context.Context, h Host, succeeded bool) error {
+	var declared []string
+	for _, f := range s.files {
+		if f.path == "" {
+			declared = append(declared, f.name)
+		}
+	}
+	vars := shell.Vars{"secrets_folder": s.root + Folder, "secrets_map": s.mapID, "declared": strings.Join(declared, " "), "succeeded": succeeded}
+	return s.run(ctx, h, remote.Script{Doing: "recording which secrets the map declares", Text: s.script("claims.sh", vars, h)})
 }
 
 // EndWatch removes the old values that the host has kept for a watch. If that has failed, they stay for a rollback instead.

@@ -1,5 +1,5 @@
-# Removes what place.sh has kept, and the secrets that are not wanted any more. It removes no secret outside our folder. It ends with
-# status 76, and removes nothing, if the host has other secrets than ours.
+# Removes what place.sh has kept, and the secrets that their last map has dropped. It removes no secret outside our folder. It ends
+# with status 76, and removes nothing, if the host has other secrets than ours.
 # uses: folder.sh owners.sh outside.sh host/probe/secrets.sh steps/command/turn.sh
 # input: root secrets_folder secrets - see host/probe/secrets.sh
 # input: back - 1 if the host is on its old system, which perhaps uses what the new one doesn't
@@ -19,9 +19,7 @@ tidy() {
         doubt_placed || return # Another deploy may have placed the same texts since our rollback, and loses its notes now.
     else
         umask 077
-        if [ "$keeps_extra" = 0 ]; then
-            retire_unwanted && rm -f ./.unproven || return
-        fi
+        [ "$keeps_extra" = 1 ] || retire_unwanted || return
         note_origin
         keep_for_watch || return
     fi
@@ -60,11 +58,12 @@ $secrets
 END
 }
 
-# retire_unwanted: moves the secrets that are not wanted any more among the old ones.
+# retire_unwanted: moves the secrets that no map wants any more among the old ones.
 retire_unwanted() {
     local name
     for name in *; do
         case "$wanted " in *" $name "*) continue ;; esac
+        is_only_ours "$name" || continue
         if [ -n "$watch" ] && [ -f "./$name" ]; then
             mkdir -p ./.old/text && mv -fT "./$name" "./.old/text/$name" || return
         else
@@ -91,7 +90,7 @@ keep_for_watch() {
 
 # remove_empty_folder: the folder stays while somebody is in it.
 remove_empty_folder() {
-    [ -z "$(ls -A)" ] && cd / || return 0
+    [ -z "$(ls -A -I .maps)" ] && rm -rf ./.maps && cd / || return 0
     umount "$secrets_folder" 2>/dev/null
     rmdir "$secrets_folder" 2>/dev/null || :
 }

@@ -14,7 +14,7 @@ func TestOldValuesDuringAWatch(t *testing.T) {
 		"it fails":  {true, tree{"a": "old", "removed": "gone", ".watched-id": absent}},
 	} {
 		onHosts(t, name, func(t *testing.T, h *scriptHost) {
-			h.put(tree{"a": "old", "removed": "gone", ".watched-killed/text/a": "older"})
+			h.put(tree{"a": "old", "removed": "gone", ".maps/removed,": "", ".watched-killed/text/a": "older"})
 			s := setOf(h.secret("a", "new"))
 			s.Terms = Terms{Watch: "id", OldSystem: "/nix/store/old"}
 			h.must(h.place(s.files...))
