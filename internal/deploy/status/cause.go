@@ -50,10 +50,8 @@ func (r Readings) hasOtherSecrets() bool {
 		step, _ := r.Plan.Step(item.Step)
 		return item.OtherContent() && step.Put != nil && len(step.Put.Text.Secrets()) > 0
 	}
-	differ := slices.Concat(r.secretsIn(host.SecretChanged, host.SecretExtra), r.lostSecrets())
-	if r.Node.SharesSecrets { // the probe doesn't call those of another map extra
-		differ = append(differ, without(r.Plan.Host.SecretFacts.Present, slices.Collect(maps.Keys(r.Node.Secrets)))...)
-	}
+	undeclared := without(r.Plan.Host.SecretFacts.Present, slices.Collect(maps.Keys(r.Node.Secrets))) // those of another map aren't extra
+	differ := slices.Concat(r.secretsIn(host.SecretChanged, host.SecretExtra), r.lostSecrets(), undeclared)
 	return len(differ) > 0 || slices.ContainsFunc(drift.Differing(r.Beside), isOtherSecretFile)
 }
 

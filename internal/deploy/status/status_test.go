@@ -347,7 +347,7 @@ func TestWhichJournalsAreRead(t *testing.T) {
 		{"or has lost one", all(fails(app), secret(host.SecretMissing)), nil},
 		{"also on an old system", all(runsOld, fails(app), secret(host.SecretMissing), onHost(func(h *host.Host) { h.SecretFacts.Declared = []string{"key"} })), nil},
 		{"a secret that it has never had can't show", all(runsOld, fails(app), secret(host.SecretMissing)), []string{app}},
-		{"none if another map has placed one", all(fails(app), func(r *Readings, h *host.Host) { r.Node.SharesSecrets, h.SecretFacts.Present = true, []string{"b"} }), nil},
+		{"none if another map has placed one", all(fails(app), onHost(func(h *host.Host) { h.SecretFacts.Present = []string{"b"} })), nil},
 		{"another owner hides no value", all(fails(app), secret(host.SecretLate)), []string{app}},
 		{"none if a file with a secret differs", all(fails(app), beside(editedMotd), puts(nodemap.Text{{Secret: &nodemap.Source{}}})), nil},
 		{"any other file may", all(fails(app), beside(editedMotd), puts(nodemap.Text{{Text: "hello"}})), []string{app}},
