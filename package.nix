@@ -3,6 +3,9 @@
   lib,
   stdenv,
   installShellFiles,
+  makeBinaryWrapper,
+  gitMinimal,
+  openssh,
   go,
   buildGoModule,
   buildGo126Module ? buildGoModule,
@@ -11,11 +14,9 @@
   # For the check.
   dash,
   getent,
-  gitMinimal,
   groff,
   mksh,
   nix,
-  openssh,
   perl,
   procps,
   shellcheck-minimal,
@@ -62,6 +63,11 @@ let
   # go.mod asks for Go 1.26. nixpkgs turns the builders of old versions into aliases that throw,
   # so use that builder only while the default one is too old.
   builder = if lib.versionAtLeast go.version "1.26" then buildGoModule else buildGo126Module;
+  # For a machine that lacks them. NixOS has no git by default.
+  fallbacks = [
+    gitMinimal
+    openssh
+  ];
   build = args: builder (common // args);
 in
 {
@@ -74,7 +80,10 @@ in
       "-X github.com/deploy-ssh/deploy-ssh/internal/cli.Version=${common.version}"
       "-X github.com/deploy-ssh/deploy-ssh/internal/cli.Commit=${sourceCommit}"
     ];
-    nativeBuildInputs = [ installShellFiles ];
+    nativeBuildInputs = [
+      installShellFiles
+      makeBinaryWrapper
+    ];
     # The man pages are those of the sources, which a test compares with the program.
     postInstall = ''
       installManPage docs/man/*.1
@@ -84,6 +93,10 @@ in
         --bash <($out/bin/deploy-ssh completion bash) \
         --zsh <($out/bin/deploy-ssh completion zsh) \
         --fish <($out/bin/deploy-ssh completion fish)
+    '';
+    # The user's own programs come first, because their ssh_config may need their ssh.
+    postFixup = ''
+      wrapProgram $out/bin/deploy-ssh --suffix PATH : ${lib.makeBinPath fallbacks}
     '';
     # The check `go` has the tests.
     doCheck = false;

@@ -68,9 +68,9 @@ func TestCommandAfterABrokenFlake(t *testing.T) {
 	}
 
 	commit(`node: { web = node "web" }`)
-	suggests("rollback web --to 3", "at nodes.nix:1:", second, " --on web --to 3")
-	suggests("gc web", "at nodes.nix:1:", second, " --keep-generations 0 --on web")
-	suggests("exec .#web -- uptime", "at nodes.nix:1:", second, " --on web -- uptime")
+	suggests("rollback web --to 3", "nodes.nix:1:", second, " --on web --to 3")
+	suggests("gc web", "nodes.nix:1:", second, " --keep-generations 0 --on web")
+	suggests("exec .#web -- uptime", "nodes.nix:1:", second, " --on web -- uptime")
 	if _, _, stderr, _ := f.run(t, nil, "apply web"); strings.Contains(stderr, "rev=") {
 		t.Errorf("apply suggests deploying an earlier commit:\n%s", stderr)
 	}

@@ -151,8 +151,6 @@ func journalOptions(flags *pflag.FlagSet, units []string) (options []string, fro
 			case name == "since", name == "until":
 				options = append(options, "--"+name+"="+journalTime(value, time.Local))
 			case name == "pager-end":
-			case name == "output" && strings.HasPrefix(value, "json"):
-				options = append(options, "--output="+value, "--all") // otherwise a field above 4096 bytes is null
 			case flag.Value.Type() != "bool":
 				options = append(options, "--"+name+"="+value)
 			case value == "true":

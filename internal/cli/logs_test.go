@@ -15,7 +15,7 @@ func TestJournalOptions(t *testing.T) {
 		"-b2":                                 "--boot=2 --lines=all",
 		"-kb -1":                              "--boot=-1 --dmesg --lines=all",
 		"-xb":                                 "--boot=0 --catalog --lines=all",
-		"-o json-pretty":                      "--output=json-pretty --all --lines=50",
+		"-o json-pretty":                      "--output=json-pretty --lines=50",
 		"-o cat":                              "--output=cat --lines=50",
 		"proxy@10.0.0.1:80.service":           "--unit=proxy@10.0.0.1:80.service --lines=50",
 		"app github:acme/fleet":               "--unit=app --lines=50",

@@ -63,7 +63,7 @@ func (w Visit) runCommand(ctx context.Context, c Command, printed *journalOutput
 	}
 	stdout, stderr := w.output(report.Stdout), w.output(report.Stderr)
 	if c.journal {
-		printed.watch(stdout, stderr)
+		printed.watch(c.Args, stdout, stderr)
 	}
 	status, err := w.Session.Remote.Exec(ctx, remote.Command{Doing: "running the command", Args: c.Args, Root: c.Root, Stdout: stdout, Stderr: stderr})
 	stdout.Flush()

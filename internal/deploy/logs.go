@@ -1,11 +1,14 @@
 package deploy
 
 import (
+	"bytes"
 	_ "embed"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -19,7 +22,8 @@ func Journal(options []string, sinceDeploy bool) Command {
 	if sinceDeploy {
 		program = []string{"sh", "-c", shell.WithoutComments(sinceDeployScript), "journalctl"}
 	}
-	return Command{Args: slices.Concat(program, []string{"--no-pager", "--no-hostname"}, options), Root: true, OrLogin: true, journal: true}
+	// Without --all, a line with terminal codes is "[61B blob data]", and in JSON a field above 4096 bytes is null.
+	return Command{Args: slices.Concat(program, []string{"--no-pager", "--no-hostname", "--all"}, options), Root: true, OrLogin: true, journal: true}
 }
 
 // longestEntry keeps an entry on one line, without which its JSON would be invalid.
@@ -35,12 +39,16 @@ var journalRemark = regexp.MustCompile(`^(-- .* --$|Hint: |      )`)
 // journalOutput tells an empty result from a failure. journalctl exits with 1 for both.
 type journalOutput struct{ hasEntries, hasErrors bool }
 
-// watch takes note of what passes through journalctl's two streams.
-func (j *journalOutput) watch(stdout, stderr *report.Pieces) {
+// watch takes note of what passes through journalctl's two streams, and removes the terminal codes from its entries.
+func (j *journalOutput) watch(args []string, stdout, stderr *report.Pieces) {
+	isText := !slices.Contains(args, "--output=export")
 	showEntry, showError := stdout.Piece, stderr.Piece
 	stdout.Longest = longestEntry
 	stdout.Piece = func(line []byte, open bool) {
 		j.hasEntries = j.hasEntries || !journalRemark.Match(line)
+		if isText && bytes.ContainsAny(line, "\x1b\r") {
+			line = []byte(strings.ReplaceAll(strings.TrimRight(redact.Plain(string(line)), "\r"), "\r", " "))
+		}
 		showEntry(line, open)
 	}
 	stderr.Piece = func(line []byte, open bool) {

@@ -96,6 +96,9 @@ func (p *Pipeline) findEarlierMaps(ctx context.Context) error {
 // atRevision returns a reference to the run's map at a revision such as origin/main, and the revision's commit.
 func (r Request) atRevision(ctx context.Context, revision string) (ref, commit string, err error) {
 	flake, attribute, _ := strings.Cut(r.Source.Ref, "#")
+	if _, err := r.Local().Find("git"); err != nil {
+		return "", "", UsageError{fmt.Errorf("%q is not a generation's number, and comparing revisions needs git; install git, or add it to the PATH", revision)}
+	}
 	git, at := localGit(ctx, r.Deployer, flake)
 	if git == nil {
 		return "", "", UsageError{fmt.Errorf("%q is not a generation's number, and revisions can be compared only for a flake in a git repository on this machine", revision)}

@@ -41,7 +41,10 @@ func client(t *testing.T) *Client {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = dir.Close() })
-	return &Client{Local: child.Local{Env: append(os.Environ(), "XDG_STATE_HOME="+t.TempDir())}, Dir: dir}
+	c := &Client{Local: child.Local{Env: append(os.Environ(), "XDG_STATE_HOME="+t.TempDir())}, Dir: dir}
+	// In the place of the machine's ssh_config. Every ssh warns about this option, as one without Kerberos does about Debian's.
+	c.system.once.Do(func() { c.system.path = write(t, "RSAAuthentication no\n") })
+	return c
 }
 
 // prepared writes the configuration of a node as a run would.

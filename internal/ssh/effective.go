@@ -2,6 +2,7 @@ package ssh
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -91,6 +92,9 @@ func (c *Client) askWithLog(ctx context.Context, args ...string) (Effective, str
 	// A name that DNS doesn't know must fail its own connection, not the question.
 	args = append([]string{"-G", "-T", "-o", "CanonicalizeFallbackLocal=yes"}, args...)
 	result, err := c.Local.Run(ctx, child.Command{Name: "ssh", Args: args, Subject: "ssh -G"})
+	if failed, ok := errors.AsType[*child.Error](err); ok {
+		failed.Stderr = configWarning.ReplaceAllString(failed.Stderr, "")
+	}
 	if err != nil {
 		return nil, "", err
 	}

@@ -82,7 +82,7 @@ func isPrivateKey(path string) bool {
 
 // keyWarning matches what ssh says about a key file that it can't use (authfile.c and sshconnect2.c). It tries a public key's
 // file as a private one if no agent has that key.
-var keyWarning = regexp.MustCompile(`^(?:Load key "(.*)": (?:bad permissions|invalid format|error in libcrypto)|` +
+var keyWarning = regexp.MustCompile(`^(?:Load key "(.*)": (?:bad permissions|invalid format|error in libcrypto(?:: [\w ]{1,60})?)|` +
 	`Permissions 0\d+ for '(.*)' are too open\.|no such identity: (.*): No such file or directory)$`)
 
 // claimKeyWarnings keeps ssh's warnings about the files of this configuration from being quoted as the host's.

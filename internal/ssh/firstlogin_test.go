@@ -132,3 +132,11 @@ func TestOwnKeyWarningsAreNoQuotation(t *testing.T) {
 		}
 	}
 }
+
+func TestKeyWarningOfNewerSSH(t *testing.T) {
+	m := readMessages("Load key \"/keys/a\": error in libcrypto: unsupported\r\n")
+	m.claimKeyWarnings(&Client{}, Effective{"identityfile": {"/keys/a"}})
+	if text := m.String(); text != `Load key "/keys/a": error in libcrypto: unsupported` {
+		t.Errorf("shown as %s", text)
+	}
+}

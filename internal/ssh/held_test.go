@@ -133,3 +133,18 @@ func TestPostQuantumWarningIsNotTheHosts(t *testing.T) {
 		t.Errorf("taken for a banner: %s", b.text)
 	}
 }
+
+func TestConfigurationWarningIsNotTheHosts(t *testing.T) {
+	const refusal = "root@web1: Permission denied (publickey)."
+	for line, isQuoted := range map[string]bool{
+		`/etc/ssh/ssh_config line 53: Unsupported option "gssapiauthentication"`: false,
+		`/home/a b/.ssh/config line 2: Deprecated option "useroaming"`:           false,
+		`command-line line 0: Unsupported option "gssapiauthentication"`:         false,
+		`/etc/motd line 1: call the help desk`:                                   true,
+		`Unsupported option "x"`:                                                 true,
+	} {
+		if got := readMessages(line + "\r\n" + refusal).String(); (got != refusal) != isQuoted {
+			t.Errorf("%s: shown as\n%s", line, got)
+		}
+	}
+}

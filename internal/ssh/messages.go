@@ -122,8 +122,12 @@ func (m messages) silence() bool {
 // noise reports whether a line has nothing to do with a failure.
 func noise(line string) bool {
 	return strings.TrimSpace(line) == "" || strings.HasPrefix(line, "Warning: Permanently added") || strings.HasPrefix(line, "@@@") ||
-		slices.Contains(notPostQuantum, strings.TrimSpace(line)) || slices.Contains(unprotectedKey, strings.TrimSpace(line))
+		slices.Contains(notPostQuantum, strings.TrimSpace(line)) || slices.Contains(unprotectedKey, strings.TrimSpace(line)) ||
+		configWarning.MatchString(line)
 }
+
+// configWarning matches ssh's own warnings about a line of its configuration that it skips, such as one about Kerberos (readconf.c).
+var configWarning = regexp.MustCompile(`(?m)^(?:/.*|command-line) line \d+: (?:Unsupported option|Deprecated) .*\n?`)
 
 // unprotectedKey are the lines of ssh's warning about a key file that don't name the file (sshkey_perm_ok in authfile.c).
 var unprotectedKey = []string{

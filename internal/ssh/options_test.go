@@ -28,14 +28,15 @@ func gather(t *testing.T, args ...string) (out, words string) {
 	return string(stdout), ""
 }
 
-// An item written into the file as it is means exactly what `ssh -o ITEM` means.
+// An item written into the file as it is means exactly what `ssh -o ITEM` means. The exception is a user with a character
+// that a shell would act on, which only -o refuses; TestPrepareNamesTheItem has that case.
 func TestOptionMeansWhatItMeansToSSH(t *testing.T) {
 	t.Parallel()
 	without := prepared(t, Settings{Host: "web1", User: "root", Options: []string{"Port=2222", "SendEnv=FIRST", "DynamicForward=1081", "IdentityFile=" + quoted(privateKey(t, ""))}})
 	for _, item := range []string{
 		"ConnectTimeout=3", "connecttimeout=3", "ConnectTimeout=1m", "ConnectTimeout= 3", "ConnectTimeout =3", "ConnectTimeout=3 ",
 		`ConnectTimeout="3"`, "Port=22", "Compression=no", "HostName=10.0.0.1", "HostName=%h.example.org", `HostName="a"`,
-		"User=a.b@c", `User="a b"`, "User=a#b", `User=DOM\user`,
+		"User=a.b@c", `User="a b"`, "User=a#b",
 		"IdentityFile=/second", `IdentityFile="/a b/id"`, "IdentityFile=~/x", "IdentityFile=%d/x", "IdentityFile=/a#b", `IdentityFile="/a\\b"`,
 		"CertificateFile=/c", "SendEnv=A B", "SendEnv=LC_* # not a comment?", "SendEnv=-FIRST", `SetEnv=A=1 B="2 3"`, "SetEnv=A=#1",
 		"ProxyCommand=nc -x 127.0.0.1:1080 %h %p", `ProxyCommand=nc "a b" 'c d' %h # e`, "ProxyCommand=none", "ProxyJump=gw", "ProxyJump=a@gw:2222,[::1]:33",

@@ -90,6 +90,7 @@ let
       lib = import ../vm/stand-in/lib.nix;
       stdenv = throw "the check doesn't use stdenv";
       installShellFiles = throw "the check doesn't use installShellFiles";
+      makeBinaryWrapper = throw "the check doesn't use makeBinaryWrapper";
       mdbook = throw "the check doesn't use mdbook";
     };
 

@@ -104,6 +104,8 @@ func (w daily) logs(t *testing.T) {
 	web(0, "systemd-run -q --wait --unit "+unit+` sh -c 'seq -s x 5000; sleep 1'; journalctl --sync`)
 	deployer(0, logs+unit+" -o json", `"MESSAGE":"1x2x.*x5000"`)
 	deployer(0, logs+"-b-0 -xeu "+unit+` --since "$(cd /root/ci; TZ=Asia/Tokyo deploy-ssh history | sed -n 's/^Date: *//p' | head -n 1)"`, "1x2x")
+	web(0, `printf 'loading\r\033[KERROR: no port\n' | systemd-cat; sleep 1; journalctl --sync`)
+	deployer(0, logs+"-g 'no port'", "loading ERROR: no port\n")
 	deployer(1, logs+"-g no-such-text", "web: no entries\n$")
 	deployer(1, logs+"'no-such-unit*'", "web: no entries\n$")
 	deployer(1, logs+"-g '('", "failed: web")

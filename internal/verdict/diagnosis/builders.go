@@ -10,12 +10,12 @@ import (
 )
 
 var (
-	// Nix's build hook (build-remote.cc) prints these two lines when it can't reach a builder and has no other one. The
-	// error that follows doesn't mention the builder.
-	builderDown    = regexp.MustCompile(`(?m)^cannot build on '([\w+.:/@%\[\]-]{1,200})['?]`)
-	requiredSystem = regexp.MustCompile(`^required \(system, features\): \(([\w-]+),`)
-	// buildersIgnored is the daemon's warning to a user who isn't in trusted-users (ClientSettings in daemon.cc).
-	buildersIgnored = regexp.MustCompile(`warning: ignoring the (?:client|user)-specified setting 'builders'.*`)
+	// Nix's build hook (build-remote.cc) names a builder that it can't reach, and then the derivation for which it has no
+	// other one. It tries no builder twice. The error that follows doesn't mention the builder.
+	builderDown = regexp.MustCompile(`(?m)^cannot build on '([\w+.:/@%\[\]-]{1,200})['?]`)
+	declined    = regexp.MustCompile(`(?m)^derivation: (\S+)\nrequired \(system, features\): \(([\w-]+), \[?([^\])\n]*)`)
+	// buildersIgnored is the daemon's warning to a user who isn't in trusted-users (ClientSettings in daemon.cc). Lix capitalises it.
+	buildersIgnored = regexp.MustCompile(`warning: [Ii]gnoring the (?:client|user)-specified setting 'builders'.*`)
 	// noMachine is Nix's error when local builds are turned off or lack a feature, and no remote builder took the job.
 	noMachine = regexp.MustCompile(`(?i)unable to start any build|Reason: (local builds are disabled|missing system features)`)
 	// requiredFeatures finds the features that a derivation needs and those that this machine has.
@@ -24,27 +24,41 @@ var (
 
 // WithDownBuilders puts the lines of Nix's log about unreachable or ignored builders in front of an error that they explain.
 func WithDownBuilders(failure, log string) string {
-	needed := noBuilder.FindStringSubmatch(builderLine.ReplaceAllString(failure, ""))
-	if needed == nil && !noMachine.MatchString(failure) {
+	own := builderLine.ReplaceAllString(failure, "")
+	if !noBuilder.MatchString(own) && !noMachine.MatchString(own) {
 		return failure
 	}
-	var pending, relevant []string
+	var relevant []string
 	if ignored := buildersIgnored.FindString(log); ignored != "" && !strings.Contains(failure, ignored) {
 		relevant = append(relevant, ignored)
 	}
-	for line := range strings.SplitSeq(log, "\n") {
-		if builderDown.MatchString(line) && !strings.Contains(failure, line) {
-			pending = append(pending, line)
+	before := declined.Split(log, -1)
+	for i, other := range declined.FindAllStringSubmatch(log, -1) {
+		if !needsSameBuilder(own, log, other[2], strings.Split(other[3], ", ")) {
+			continue
 		}
-		if required := requiredSystem.FindStringSubmatch(line); required != nil {
-			if needed == nil || required[1] == needed[1] {
-				relevant = append(relevant, pending...)
+		for line := range strings.SplitSeq(before[i], "\n") {
+			if builderDown.MatchString(line) && !strings.Contains(failure, line) {
+				relevant = append(relevant, line)
 			}
-			pending = nil
 		}
 	}
 	slices.Sort(relevant)
 	return strings.Join(append(slices.Compact(relevant), failure), "\n")
+}
+
+// needsSameBuilder reports whether a builder with this platform and these features has what a failed build lacked.
+func needsSameBuilder(failure, log, platform string, features []string) bool {
+	if foreign := ForeignPlatform(failure); foreign != "" {
+		return foreign == platform
+	}
+	if slices.ContainsFunc(missingFeatures(failure), func(feature string) bool { return !slices.Contains(features, feature) }) {
+		return false
+	}
+	// An older Nix without local jobs ends the whole run at the first derivation that is declined, and doesn't name it.
+	return !strings.Contains(failure, ".drv") || slices.ContainsFunc(declined.FindAllStringSubmatch(log, -1), func(m []string) bool {
+		return strings.Contains(failure, m[1]) && m[2] == platform
+	})
 }
 
 // Builders returns the cause of a failed evaluation or build if Nix had no machine to build on, or a binary cache was
@@ -62,7 +76,7 @@ func Builders(v verdict.Verdict, reason string) cause.Cause {
 	}
 	// Our own errors put what was being done in front of Nix's first line.
 	down := builderDown.FindStringSubmatch(strings.Replace(own, ": cannot build on '", "\ncannot build on '", 1))
-	platform, features := ForeignPlatform(own), missingFeatures(own)
+	platform, features := ForeignPlatform(own), strings.Join(missingFeatures(own), ", ")
 	switch {
 	case buildersIgnored.MatchString(own):
 		return cause.Cause{Kind: cause.BuildersIgnored}
@@ -79,14 +93,13 @@ func Builders(v verdict.Verdict, reason string) cause.Cause {
 }
 
 // missingFeatures lists the system features that Nix needed and didn't have.
-func missingFeatures(reason string) string {
+func missingFeatures(reason string) []string {
 	m := requiredFeatures.FindStringSubmatch(reason)
 	if m == nil {
-		return ""
+		return nil
 	}
 	available := strings.Split(m[2], ", ")
-	missing := slices.DeleteFunc(strings.Split(m[1], ", "), func(feature string) bool { return slices.Contains(available, feature) })
-	return strings.Join(missing, ", ")
+	return slices.DeleteFunc(strings.Split(m[1], ", "), func(feature string) bool { return slices.Contains(available, feature) })
 }
 
 // DiskFull reports whether Nix or a builder ran out of disk space.

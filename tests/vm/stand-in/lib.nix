@@ -28,6 +28,7 @@ import ./modules.nix
   naturalSort = builtins.sort (a: b: a < b);
   getAttrFromPath = path: set: builtins.foldl' (found: name: found.${name}) set path;
   getExe = package: "${package}/bin/${package.meta.mainProgram}";
+  makeBinPath = packages: builtins.concatStringsSep ":" (map (package: "${package}/bin") packages);
   optionalString = condition: text: if condition then text else "";
   licenses.mit.spdxId = "MIT";
   platforms = {

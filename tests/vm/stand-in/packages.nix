@@ -168,6 +168,7 @@ let
     "gopls"
     "groff"
     "installShellFiles"
+    "makeBinaryWrapper"
     "mdbook"
     "mksh"
     "nix"
