@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds the flake's check `go` in Nix's real sandbox, without nixpkgs: the sources, the list of programs and the commands
-# come from package.nix, and the programs themselves from Debian. It needs root, and installs the packages that are missing.
+# come from package.nix. The programs come from Debian forky, whose Nix and OpenSSH are nearest to those of nixpkgs, and are
+# downloaded into a temporary folder. It needs root, and installs mmdebstrap and Nix if they are missing.
 #
 # usage: build.sh [FLAGS FOR GO TEST]
 set -euo pipefail
@@ -27,13 +28,19 @@ mkdir -p "$cache"
 # Beside Go's cache, because hard links don't cross file systems.
 work=$(mktemp -d "$cache-sandbox.XXXXXX")
 trap 'rm -rf "$work"' EXIT
-# Nix gets a store of its own, and none of this machine's settings.
+# Nix gets a store of its own, and none of this machine's settings. A newer Nix would upgrade the machine's store for good.
 export NIX_REMOTE="local?root=$work/nix" NIX_CONF_DIR=$work NIX_USER_CONF_FILES='' NIX_CONFIG='build-users-group ='
 
-install_missing nix-bin busybox
-packages=$(nix-instantiate --eval --strict --json --attr debian tests/sandbox | tr '",][' ' ')
-# shellcheck disable=SC2086 # a list of names
-install_missing $packages
+install_missing nix-bin mmdebstrap
+packages=$(nix-instantiate --eval --strict --json --attr debian tests/sandbox | tr -d '"][')
+# The machine's own mirror. The archives of updates (NAME-updates, NAME-security) don't hold a whole release.
+# shellcheck disable=SC2016 # apt expands these
+mirror=$(apt-get indextargets --format '$(REPO_URI) $(CODENAME)' 'Created-By: Packages' |
+    awk '$1 ~ /^(https?|file):/ && $2 !~ /-/ && !found++ { print $1 }')
+debian=$work/forky
+# In a mount namespace, so that none of mmdebstrap's mounts is left when the folder is removed.
+unshare --mount mmdebstrap --mode=root --variant=essential --include="busybox,$packages" --dpkgopt=force-unsafe-io \
+    --aptopt='Acquire::Check-Valid-Until "false"' forky "$debian" ${mirror:+"$mirror"}
 
 go mod vendor -o "$work/vendor"
 # The build reuses what is already compiled. It can add entries to this copy of the cache, but not change any.
@@ -51,13 +58,20 @@ NIX_CONFIG="build-users-group = sandbox
 substituters =
 sandbox = true
 sandbox-fallback = false
-sandbox-paths = /bin/sh=$(command -v busybox) /lib=/usr/lib /lib64=/usr/lib64? /usr/lib /usr/libexec/nix/build-remote=/usr/bin/nix \
-/usr/share /etc/groff /debian/bin=/usr/bin /debian/dpkg=/var/lib/dpkg/info \
-/debian/go=$(go env GOROOT) /debian/go-cache=$work/go-cache /debian/vendor=$work/vendor"
+sandbox-paths = /bin/sh=/usr/bin/busybox /lib=/usr/lib /lib64=/usr/lib64? /usr/lib /usr/libexec/nix/build-remote=/usr/bin/nix \
+/usr/share /etc/groff=$debian/etc/groff /debian/bin=/usr/bin /debian/dpkg=$debian/var/lib/dpkg/info \
+/debian/go=$work/go /debian/go-cache=$work/go-cache /debian/vendor=$work/vendor"
 
-# The build user exists only in this mount namespace. Nix kills all processes of that user, so it gets a PID namespace too.
+# The build user and forky's /usr exist only in this mount namespace. Go gets another path first, as it may be below /usr.
+# Nix kills all processes of the build user, so it gets a PID namespace too.
+mkdir "$work/go"
 # shellcheck disable=SC2016 # the inner shell expands these
 unshare --mount --pid --fork --kill-child --mount-proc sh -ec '
     mount --bind "$0/passwd" /etc/passwd
     mount --bind "$0/group" /etc/group
-    nix-build --no-out-link --argstr flags "$1" tests/sandbox' "$work" "$*"
+    mount --bind "$1" "$0/go"
+    mount --bind "$2/usr" /usr
+    PATH=/usr/bin
+    nix-build --version
+    ssh -V
+    nix-build --no-out-link --argstr flags "$3" tests/sandbox' "$work" "$(go env GOROOT)" "$debian" "$*"
