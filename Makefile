@@ -67,7 +67,7 @@ with-hosts:
 without-hosts: vet
 	$(TESTS) ./...
 
-test-all: ## everything in .ci/run, the weekly tests, and the quick tests in Nix's sandbox
+test-all: ## everything in .ci/run, the weekly tests, and test-sandbox
 	.ci/run
 
 test-slow: deps ## the tests of all tiers, without the other stages of test-all; RACE=1 adds the race detector
@@ -104,13 +104,8 @@ race-packages:
 vet-tofu:
 	$(GO) vet tests/tofu/*_test.go
 
-test-sandbox: ## runs the unit tests as the flake's check go does: in Nix's sandbox, without root, /usr/bin or a network
+test-sandbox: ## runs the unit tests as the flake's check go does: in Nix's sandbox, with the newest Nix and OpenSSH of Debian
 	tests/sandbox/build.sh $(TESTFLAGS)
-
-# For test-all, which runs all of these tests outside the sandbox. `make flake-check` runs all of them inside.
-.PHONY: quick-sandbox
-quick-sandbox:
-	tests/sandbox/build.sh -short
 
 # One process that evaluates all checks keeps their memory while the virtual machines run.
 NIX_SYSTEM = $$(nix eval --impure --raw --expr builtins.currentSystem)
