@@ -8,7 +8,7 @@ func TestValuesOfAutoRollback(t *testing.T) {
 		typo.web = node "web" // { deploy.autoRollback = "unless-updated"; };
 	}`)
 	f.says(t, "explain web", 0, `autoRollback +unless-upgraded +\S+ defaults.deploy`)
-	f.says(t, "explain web --json", 0, `"goBack":\s*\{\s*"value":\s*true`, `"unlessUpgraded"`)
+	f.says(t, "explain web --json", 0, `"autoRollback":\s*\{\s*"value":\s*"unless-upgraded"`)
 	f.says(t, "explain db", 0, `autoRollback +true`)
 	f.says(t, "explain --auto-rollback web", 0, `autoRollback +true +the command line`)
 	f.says(t, "explain db --auto-rollback=unless-upgraded", 0, `autoRollback +unless-upgraded +the command line`)

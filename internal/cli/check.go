@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"text/tabwriter"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen/explain"
 )
 
 func newCheck(p Process) *cobra.Command {
@@ -83,14 +85,14 @@ func undeployable(nodes []nodemap.Node, noSteps bool) error {
 }
 
 // showChecked lists the nodes, whose connections are in order, and ends with the problems, if there are any.
-func showChecked(p Process, uses []pipeline.SharedUse, all []explanation, problems error) error {
+func showChecked(p Process, uses []pipeline.SharedUse, all []explain.Node, problems error) error {
 	table := tabwriter.NewWriter(p.Stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "NODE\tLOGIN\tPORT\tVIA\tHOST KEY")
 	notes := 0
 	for _, e := range all {
-		printLine(table, "%s\t%s@%s\t%s\t%s\t%s", e.Node, e.User, e.Address, or(e.Port, "-"), or(strings.Join(e.Jumps, ", "), "-"), e.HostKey)
+		printLine(table, "%s\t%s@%s\t%s\t%s\t%s", e.Name, e.User, e.Address, or(e.Port, "-"), or(strings.Join(e.Jumps, ", "), "-"), e.HostKey)
 		for _, note := range e.Notes {
-			say(p.Stderr, "%s: note: %s", e.Node, note)
+			say(p.Stderr, "%s: note: %s", e.Name, note)
 			notes++
 		}
 	}
@@ -110,4 +112,28 @@ func showChecked(p Process, uses []pipeline.SharedUse, all []explanation, proble
 	}
 	_, err := fmt.Fprintf(p.Stdout, "\n%s; no host was contacted\n", end)
 	return err
+}
+
+// uncheckedSteps lists the steps of the nodes, which only their hosts can answer.
+func uncheckedSteps(w io.Writer, all []explain.Node) error {
+	nodes := map[string][]string{}
+	var order []string
+	for _, e := range all {
+		for _, s := range e.Steps {
+			key := fmt.Sprintf("%s\t%s", report.Printable(s.Name), s.Part)
+			if nodes[key] == nil {
+				order = append(order, key)
+			}
+			nodes[key] = append(nodes[key], e.Name)
+		}
+	}
+	if len(order) == 0 {
+		return nil
+	}
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "\nSTEP (NOT RUN)\tPART\tNODES")
+	for _, key := range order {
+		fmt.Fprintf(table, "%s\t%s\n", key, report.Some(nodes[key]))
+	}
+	return table.Flush()
 }

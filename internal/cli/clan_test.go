@@ -130,7 +130,7 @@ func TestClan(t *testing.T) {
 		{current, "explain .#clan db --build-host other --auto-rollback --canary 1 --no-steps", 0, []string{
 			`buildHost +other +the command line`, `autoRollback +true +the command line`, `canary +1 +the command line`, `settleTime +3s +built-in`, `!test -s`,
 		}},
-		{current, "explain .#clan here", 0, []string{`buildOnTarget +false`, `buildHost +none`}},
+		{current, "explain .#clan here", 0, []string{`buildOnTarget +false`, `buildHost +- `}},
 		{current, "explain .#clan unset", 0, []string{`buildOnTarget +true`}},
 		{current, "check .#nixosConfigurations db", 0, []string{`clan would use root@fd00::2 port 23 for db`}},
 		{old, "check db", 0, []string{`db +root@db +22`, `clan would use root@fd00::2 port 23 for db`, `add the output .clan = `}},

@@ -31,7 +31,7 @@ func TestProfilesOfAMap(t *testing.T) {
 		want string // a regular expression
 	}{
 		{"", 0, `web +root@web +profiles app, system\n`},
-		{"explain web", 0, `profile app\n +is +custom\n +as +ann\n +run +./start\n  profile system\n +is +nixos`},
+		{"explain web", 0, `profile app\n +kind +custom\n +user +ann\n +activate +./start\n  profile system\n +kind +nixos`},
 		{"explain web.ap", 2, "the profiles of web are app, system"},
 		{"check web pi --untrusted", 0, "2 nodes checked, no problems"},
 		{"check", 2, `node vault: .* the secret own needs a NixOS system`},

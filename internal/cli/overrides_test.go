@@ -98,11 +98,3 @@ func TestDeltaOverDeploy(t *testing.T) {
 		t.Error("a map may say yes")
 	}
 }
-
-func TestExplainDelta(t *testing.T) {
-	for want, d := range map[nodemap.Delta]*nodemap.Delta{nodemap.DeltaAuto: nil, nodemap.DeltaNever: new(nodemap.DeltaNever)} {
-		if got := explainDeploy(nodemap.Node{Deploy: nodemap.Deploy{Delta: d}}, nodemap.Deploy{})["delta"].Value; got != want {
-			t.Errorf("explain says %v, want %s", got, want)
-		}
-	}
-}

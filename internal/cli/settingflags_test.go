@@ -9,8 +9,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
-func TestEverySettingHasAFlagAndARow(t *testing.T) {
-	explained := map[string]bool{}
+func TestEverySettingHasAFlag(t *testing.T) {
+	isSet := map[string]bool{}
 	for _, name := range settingNames(func(settingFlag) bool { return true }) {
 		var f *applyFlags
 		accepts := func(value string) bool {
@@ -21,13 +21,13 @@ func TestEverySettingHasAFlagAndARow(t *testing.T) {
 		if !slices.ContainsFunc([]string{nodemap.UnlessUpgraded, "true", "7", "7s", "never", "firewall"}, accepts) {
 			t.Errorf("check and explain don't take --%s", name)
 		}
-		for field, row := range explainDeploy(nodemap.Node{}, f.job.Deploy) {
-			explained[field] = explained[field] || row.Origin == commandLine
+		for field, value := range reflect.ValueOf(f.job.Deploy).Fields() {
+			isSet[nodemap.FieldName(field)] = isSet[nodemap.FieldName(field)] || !value.IsNil()
 		}
 	}
 	for field := range reflect.TypeFor[nodemap.Deploy]().Fields() {
 		isOnlyInTheMap := field.Name == "RestartStale"
-		if !explained[nodemap.FieldName(field)] && !isOnlyInTheMap {
+		if !isSet[nodemap.FieldName(field)] && !isOnlyInTheMap {
 			t.Errorf("no flag sets %s; add a row to settingFlags", field.Name)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen/explain"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
@@ -125,19 +126,12 @@ func describeUses(uses []pipeline.SharedUse) (text string) {
 		text = "\nOn this machine, in a run without --untrusted:\n"
 	}
 	for _, use := range uses {
-		text += useLines(use.Use, " ("+report.Some(use.Nodes)+")")
+		text += explain.UseLines(use.Use, " ("+report.Some(use.Nodes)+")")
 	}
 	if slices.ContainsFunc(uses, func(use pipeline.SharedUse) bool { return strings.HasSuffix(use.What, " …") }) {
 		text += "  … hides arguments, which may be secret; read them in the map\n"
 	}
 	return text
-}
-
-// useLines quotes the map's text behind a bar, so that none of its lines can pass for ours.
-func useLines(use trust.Use, where string) string {
-	const bar = "\n    | "
-	return report.Printable(fmt.Sprintf("  %s%s %s", use.Place, where, use.Kind)) +
-		bar + strings.ReplaceAll(report.PrintableLines(strings.TrimSpace(use.What)), "\n", bar) + "\n"
 }
 
 // refusalHints say how to go on without the settings that --untrusted refuses.

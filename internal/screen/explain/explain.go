@@ -1,0 +1,272 @@
+// Package explain has what the verbs explain and check say about a node, and its text. It lists the fields of nodemap's
+// structs by reflection, so that it can't leave out a setting.
+package explain
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"reflect"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+)
+
+// Node is all that is known about a node without connecting to its host.
+type Node struct {
+	Name string `json:"node"`
+	// Settings are those of the node itself and of ssh, and Turn says when a run takes the node.
+	Settings Settings `json:"settings"`
+	Turn     Settings `json:"turn"`
+	Deploy   Settings `json:"deploy"`
+	Rollout  Settings `json:"rollout"`
+	// ClientConfig is the operator's ssh configuration.
+	ClientConfig Setting `json:"clientConfig"`
+	// Profiles and Steps are in the order of a deploy.
+	Profiles []Item `json:"profiles,omitempty"`
+	Steps    []Item `json:"steps"`
+	Facts    []Item `json:"facts"`
+	Secrets  []Item `json:"secrets"`
+	Modules  []Item `json:"modules"`
+	// Uses are what the map can do on the deployer for this node, and LeftOut what --untrusted has left out.
+	Uses    []trust.Use `json:"uses,omitempty"`
+	LeftOut []string    `json:"leftOut,omitempty"`
+	// Refusals say which settings of another tool keep the node from a deploy.
+	Refusals []string `json:"refusals,omitempty"`
+	Connection
+}
+
+// Connection is what ssh will do with a node's settings.
+type Connection struct {
+	Address string `json:"address"`
+	Port    string `json:"port"`
+	User    string `json:"user"`
+	// Here says that the host is this machine, so that ssh connects nowhere.
+	Here bool `json:"here,omitempty"`
+	// Fallbacks say where ssh connects to next.
+	Fallbacks []string `json:"fallbacks,omitempty"`
+	// Jumps are the jump hosts, nearest first; ProxyCommand is the command that replaces them, if there is one.
+	Jumps        []string `json:"jumps"`
+	ProxyCommand string   `json:"proxyCommand,omitempty"`
+	// HostKey says which host key ssh accepts, Weakened which settings weaken a pin.
+	// KnownHosts are the files that ssh reads, SavedKeys is the one for new keys.
+	HostKey    string   `json:"hostKey"`
+	Weakened   []string `json:"weakened"`
+	KnownHosts []string `json:"knownHosts"`
+	SavedKeys  string   `json:"savedKeys,omitempty"`
+	Notes      []string `json:"notes"`
+	// Config is the generated ssh_config.
+	Config string `json:"config"`
+}
+
+// Setting is a value and the layer that it comes from.
+type Setting struct {
+	Value  any    `json:"value"`
+	Origin string `json:"origin"`
+}
+
+// Settings are settings by their documented names.
+type Settings map[string]Setting
+
+// Item is a profile, step, fact, secret or module, with the fields that it sets.
+type Item struct {
+	Name string
+	// Part is set for a step.
+	Part   steps.Part
+	Fields []Field
+	Origin string
+}
+
+// MarshalJSON writes one flat object.
+func (i Item) MarshalJSON() ([]byte, error) {
+	all := map[string]any{"name": i.Name, "origin": i.Origin}
+	if i.Part != "" {
+		all["part"] = i.Part
+	}
+	for _, f := range i.Fields {
+		all[f.Name] = f.Value
+	}
+	return json.Marshal(all)
+}
+
+func itemOf(name string, settings any, origin string) Item {
+	fields := slices.DeleteFunc(fieldsOf("", settings), func(f Field) bool { return f.Value == nil || f.Name == "name" })
+	return Item{Name: name, Fields: fields, Origin: origin}
+}
+
+// CommandLine is the origin of a flag's value.
+const CommandLine = "the command line"
+
+// Flags are what the command line says about a deploy.
+type Flags struct {
+	Deploy nodemap.Deploy
+	Pace   rollout.Policy
+	// Given names the flags that the operator has written.
+	Given []string
+}
+
+// Of explains a node whose settings are complete.
+func Of(n nodemap.Node, m nodemap.Map, flags Flags, c Connection) Node {
+	e := Node{
+		Name: n.Name, Connection: c, LeftOut: n.LeftOut, Deploy: deploySettings(n, flags.Deploy), Rollout: rolloutSettings(m, flags),
+		Steps: []Item{}, Facts: []Item{}, Secrets: []Item{}, Modules: []Item{},
+	}
+	e.addOwnSettings(n, m)
+	if c.Here {
+		e.Deploy["confirmTimeout"] = Setting{"0s", "a local deploy has no rollback timer"}
+	}
+	for _, p := range n.Profiles {
+		p.User = cmp.Or(p.User, c.User)
+		e.Profiles = append(e.Profiles, itemOf(p.Name, p, ""))
+	}
+	if len(n.Profiles) > 0 && !n.NoSystem {
+		system := itemOf(nodemap.SystemProfile, nodemap.Profile{Kind: "nixos", User: nodemap.Root}, "")
+		e.Profiles = slices.Insert(e.Profiles, slices.Index(n.SelectedParts(), nodemap.SystemProfile), system)
+	}
+	for _, part := range []steps.Part{steps.Before, steps.DuringReboot, steps.After} {
+		for i, step := range part.Of(n) {
+			step.When, step.Check = withoutAnswer(step.When, n.Facts), withoutAnswer(step.Check, n.Facts)
+			item := itemOf(step.Name, step, n.Origin(string(part)+schema.Index(i)))
+			item.Part = part
+			e.Steps = append(e.Steps, item)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(n.Facts)) {
+		e.Facts = append(e.Facts, itemOf(name, n.Facts[name], n.Origin("facts."+name)))
+	}
+	for _, name := range slices.Sorted(maps.Keys(n.Secrets)) {
+		s := n.Secrets[name]
+		s.Owner, s.Group, s.Mode = cmp.Or(s.Owner, nodemap.Root), cmp.Or(s.Group, nodemap.Root), cmp.Or(s.Mode, "0400")
+		e.Secrets = append(e.Secrets, itemOf(name, s, n.Origin("secrets."+name)))
+	}
+	for _, module := range n.Modules {
+		e.Modules = append(e.Modules, itemOf(module.Name, module, n.Origin("modules."+module.Name)))
+	}
+	for _, u := range n.Unhonoured {
+		e.Refusals = append(e.Refusals, u.Reason)
+	}
+	return e
+}
+
+// withoutAnswer hides what a check expects of a fact that is secret.
+func withoutAnswer(check *nodemap.Check, facts map[string]nodemap.Fact) *nodemap.Check {
+	if check == nil || !facts[check.Fact].Secret {
+		return check
+	}
+	hidden := *check
+	hidden.Is, hidden.Matches = nil, nil
+	return &hidden
+}
+
+// addOwnSettings fills in Settings and Turn.
+func (e *Node) addOwnSettings(n nodemap.Node, m nodemap.Map) {
+	elevate := append(nodemap.Elevation{}, n.Elevate...)
+	for i, stage := range elevate {
+		if command := stage.Password.Command; len(command) > 0 { // it may be `echo PASSWORD`
+			elevate[i].Password.Command = []string{nodemap.Source{Command: command}.Program()}
+		}
+	}
+	e.Settings = Settings{
+		"host": {n.Host, n.Origin("host")}, "elevate": {elevate, n.Origin("elevate")},
+		"user": {n.SSH.User, n.Origin("ssh.user")}, "key": {n.SSH.Key, n.Origin("ssh.key")},
+		"hostKey": {append([]string{}, n.SSH.HostKeys()...), n.Origin("ssh.hostKey")},
+		"options": {append([]string{}, n.SSH.Options...), n.Origin("ssh.options")},
+	}
+	e.Turn = Settings{}
+	entry := unlayered(*cmp.Or(n.Extension, &nodemap.Node{}))
+	for name, value := range unlayered(n) {
+		origin, inEntry := m.RefOf(n)+" nodes."+n.Name, m.Additions+" nodes."+n.Name
+		switch {
+		case value == nil || n.Origins[name] != "":
+			origin = n.Origin(name)
+		case reflect.DeepEqual(value, entry[name]):
+			origin = inEntry
+		case entry[name] != nil: // the lists add up
+			origin = inEntry + "+" + origin
+		}
+		switch name {
+		case "dependsOn": // with the nodes that it depends on through others
+			e.Turn[name] = Setting{shownValue(reflect.ValueOf(n.Awaits)), origin}
+		case "optional", "manual":
+			e.Turn[name] = Setting{value == true, origin}
+		default:
+			e.Settings[name] = Setting{value, origin}
+		}
+	}
+}
+
+// unlayered returns the settings that have no defaults, and so no record of their origin.
+func unlayered(n nodemap.Node) map[string]any {
+	all := map[string]any{}
+	for _, f := range nodemap.Fields(n) {
+		switch f.Name {
+		case "tags", "fallbackHosts", "local", "expect.machineId", "expect.hostName", "ignoreUnits", "profilesOrder", "optional", "manual", "dependsOn":
+			all[f.Name] = shownValue(reflect.ValueOf(f.Value))
+		}
+	}
+	return all
+}
+
+// builtIn has the values that a deploy uses where no layer sets one.
+func builtIn() nodemap.Deploy {
+	var d nodemap.Deploy
+	return nodemap.Deploy{
+		Overwrite: new(d.Overwrites()), GoBack: new(d.GoesBack()), Reboot: new(d.RebootWhen()), TrialBoot: new(d.TrialMode()),
+		Confirm: new(nodemap.Duration(d.ConfirmTime())), Settle: new(nodemap.Duration(d.SettleTime())),
+		BuildOnTarget: new(d.OnTarget()), BuildHost: new(d.Builder()), RemoteEval: new(d.EvaluatesRemotely()),
+		Substitute: new(d.Substitutes()), Delta: new(d.DeltaWhen()), RestartStale: new(d.RestartsStale()), RefuseDangers: new(d.RefusesDangers()),
+	}
+}
+
+// deploySettings returns a node's deploy settings under the flags.
+func deploySettings(n nodemap.Node, flags nodemap.Deploy) Settings {
+	d := flags.Over(n.Deploy).Over(builtIn())
+	if d.OnTarget() {
+		if flags.OnTarget() && *d.BuildHost != "" {
+			flags.BuildHost = new("")
+		}
+		d.BuildHost = new("")
+	}
+	origins := map[string]string{}
+	for stored, documented := range documentedNames {
+		origins[documented] = n.Origins["deploy."+stored]
+	}
+	all, given := Settings{}, fieldsOf("", flags)
+	for i, f := range fieldsOf("", d) {
+		origin := cmp.Or(origins[f.Name], n.Origin("deploy."+f.Name))
+		if given[i].Value != nil {
+			origin = CommandLine
+		}
+		all[f.Name] = Setting{f.Value, origin}
+	}
+	return all
+}
+
+// rolloutSettings returns the map's rollout under the flags.
+func rolloutSettings(m nodemap.Map, flags Flags) Settings {
+	all := Settings{}
+	for _, f := range fieldsOf("", m.Rollout) {
+		origin := m.DefaultsRef() + " rollout"
+		if f.Value == nil {
+			origin = nodemap.OriginBuiltIn
+		} else if f.Name == "selection" {
+			origin = m.SelectionRef() + " rollout"
+		}
+		all[f.Name] = Setting{f.Value, origin}
+	}
+	p := flags.Pace
+	for flag, f := range map[string]Field{
+		"parallel": {"parallel", rollout.Width(p.Parallel)}, "max-failures": {"maxFailures", p.MaxFailures.String()},
+		"canary": {"canary", p.Canary}, "batch": {"batch", p.Batch}, "strategy": {"strategy", p.Strategy},
+		"pause": {"pause", p.Pause.String()}, "watch": {"watch", p.Watch.String()},
+	} {
+		if slices.Contains(flags.Given, flag) {
+			all[f.Name] = Setting{f.Value, CommandLine}
+		}
+	}
+	return all
+}

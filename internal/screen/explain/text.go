@@ -1,0 +1,160 @@
+package explain
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+)
+
+// Text is the screen of the verb explain for one node.
+func (e Node) Text() string {
+	var b strings.Builder
+	printLine(&b, "%s", e.Name)
+	e.printSettings(&b)
+	elevate, _ := e.Settings["elevate"].Value.(nodemap.Elevation)
+	for i, stage := range elevate {
+		if source := stage.Password.String(); source != "" {
+			printLine(&b, "  %s gets the password of %s from %s", stage.Program, elevate.Account(i, e.User), source)
+		}
+	}
+	printItems(&b, "profile", e.Profiles)
+	printItems(&b, "step", e.Steps)
+	printItems(&b, "fact", e.Facts)
+	printItems(&b, "secret", e.Secrets)
+	printItems(&b, "module", e.Modules)
+	for _, use := range e.Uses {
+		b.WriteString(UseLines(use, ", on this machine,"))
+	}
+	if e.Here {
+		printLine(&b, "  the host is this machine: commands run as %s, without ssh", e.User)
+		return b.String()
+	}
+	printLine(&b, "  ssh connects to %s", e.Destination())
+	for _, next := range e.Fallbacks {
+		printLine(&b, "  or, as a fallback with the same host key, to %s", next)
+	}
+	printLine(&b, "  host key: %s", e.HostKey)
+	if len(e.KnownHosts) > 0 {
+		printLine(&b, "  known hosts: %s", strings.Join(e.KnownHosts, ", "))
+	}
+	if e.SavedKeys != "" {
+		printLine(&b, "  saves new host keys, including those of jump hosts, in %s", e.SavedKeys)
+	}
+	for _, why := range e.Refusals {
+		printLine(&b, "  refused: %s", why)
+	}
+	for _, note := range e.Notes {
+		printLine(&b, "  note: %s", note)
+	}
+	b.WriteString("\n")
+	for line := range strings.SplitSeq(strings.TrimRight(e.Config, "\n"), "\n") {
+		printLine(&b, "  %s", line)
+	}
+	return b.String()
+}
+
+func (e Node) printSettings(w io.Writer) {
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	row := func(name string, value any, origin string) {
+		printLine(table, "  %s\t%s\t%s", name, text(value), origin)
+	}
+	login := []string{"host", "user", "key", "hostKey", "options", "elevate"}
+	for _, name := range login {
+		s := e.Settings[name]
+		if name != "host" && name != "elevate" {
+			name = "ssh." + name
+		}
+		list, isList := s.Value.([]string)
+		for i, item := range list {
+			if name == "ssh.hostKey" {
+				row(name, hostkeys.Fingerprint(item), s.Origin)
+			} else {
+				row(fmt.Sprintf("%s[%d]", name, i), item, s.Origin)
+			}
+		}
+		if !isList {
+			row(name, s.Value, s.Origin)
+		} else if len(list) == 0 {
+			row(name, nil, s.Origin)
+		}
+	}
+	rows := func(prefix string, all Settings) {
+		for _, name := range slices.Sorted(maps.Keys(all)) {
+			if s := all[name]; !slices.Contains(login, name) {
+				row(prefix+name, s.Value, s.Origin+rescueNote(s))
+			}
+		}
+	}
+	rows("", e.Settings)
+	rows("", e.Turn)
+	rows("deploy.", e.Deploy)
+	rows("rollout.", e.Rollout)
+	if e.ClientConfig.Value != "" {
+		row("client configuration", e.ClientConfig.Value, e.ClientConfig.Origin)
+	}
+	_ = table.Flush() // w is in memory
+}
+
+// rescueNote tells a written reboot = "never" from the built-in value, which lets a host that is cut off reboot.
+func rescueNote(s Setting) string {
+	switch {
+	case s.Value != nodemap.RebootNever:
+		return ""
+	case s.Origin == nodemap.OriginBuiltIn:
+		return "; allows a rescue's reboot"
+	}
+	return "; also forbids a rescue's reboot"
+}
+
+// printItems shows each item with its fields. The later lines of a value are behind a bar, so that none can pass for ours.
+func printItems(w io.Writer, kind string, items []Item) {
+	for _, item := range items {
+		switch item.Part {
+		case "":
+			printLine(w, "  %s %s", kind, item.Name)
+		case steps.DuringReboot:
+			printLine(w, "  %s during a reboot: %s", kind, item.Name)
+		default:
+			printLine(w, "  %s %s the activation: %s", kind, item.Part, item.Name)
+		}
+		for _, f := range slices.Concat(item.Fields, []Field{{"from", item.Origin}}) {
+			if f.Value != "" {
+				value := report.PrintableLines(strings.TrimSpace(text(f.Value)))
+				fmt.Fprintf(w, "    %-13s %s\n", report.Printable(f.Name), strings.ReplaceAll(value, "\n", "\n                | "))
+			}
+		}
+	}
+}
+
+// Destination says where ssh connects to.
+func (c Connection) Destination() string {
+	text := fmt.Sprintf("%s port %s as %s", c.Address, c.Port, c.User)
+	switch {
+	case len(c.Jumps) > 0:
+		return text + " via " + strings.Join(c.Jumps, ", then ")
+	case c.ProxyCommand != "" && c.ProxyCommand != "none":
+		return text + " through the command " + c.ProxyCommand
+	}
+	return text
+}
+
+// UseLines quotes the map's text behind a bar, so that none of its lines can pass for ours.
+func UseLines(use trust.Use, where string) string {
+	const bar = "\n    | "
+	return report.Printable(fmt.Sprintf("  %s%s %s", use.Place, where, use.Kind)) +
+		bar + strings.ReplaceAll(report.PrintableLines(strings.TrimSpace(use.What)), "\n", bar) + "\n"
+}
+
+// printLine writes one line, whatever the arguments contain.
+func printLine(w io.Writer, format string, args ...any) {
+	fmt.Fprintln(w, report.Printable(fmt.Sprintf(format, args...)))
+}
