@@ -140,11 +140,6 @@ func findRun(dir string, heads []history.Run, name string) (history.Run, error) 
 		"  until its next deploy or reboot, the host has the log in /run/deploy-ssh/%[1]s", name))
 }
 
-// Answers has a value of each type that a verb prints as one JSON document, by that verb. Other verbs print records.
-func Answers() map[string]any {
-	return map[string]any{"explain": []explanation{}, "hostkeys": shownKeys{}, "list": []listedNode{}, "report --list": []listed{}}
-}
-
 // outcome describes how a run ended in a few words.
 func outcome(run history.Run) string {
 	good := 0
