@@ -124,7 +124,7 @@ func TestOtherTools(t *testing.T) {
 		{rs, "explain home.home-manager", 0, []string{`kind +home-manager\n +user +ann\n  \S`, `laptop port 2200 as ann`, `elevate +- `}},
 		{rs, "explain home --exclude home.home-manager", 0, []string{`kind +custom\n +user +ann\n +link +/opt/tools\n +activate `, `as root`}},
 		{rs, "check web.system --exclude home.tools", 0, []string{"1 node checked"}},
-		{flake("deploy.nodes = { inherit mac; empty = mac // { profiles = { }; }; };"), "check --json", 0, []string{`"kind": "darwin",\s+"user": "root",\s+"link": "",\s+"activate": ""`}},
+		{flake("deploy.nodes = { inherit mac; empty = mac // { profiles = { }; }; };"), "check --json", 0, []string{`\{\s+"kind": "darwin",\s+"name": "system",\s+"origin": "",\s+"user": "root"\s+\}`}},
 		{flake(`deploy.nodes.a = mac // { profiles.web.path = nixos "a"; };`), "check", 2, []string{"a NixOS system outside the system profile"}},
 		{rs, "exec --on tunnel -- true", 1, []string{"no option for -L"}},
 		{rs, ".#deploy", 2, []string{`\n  deploy-ssh apply '.#deploy'\n$`}},
