@@ -12,17 +12,14 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
-	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 )
 
-// dangerPatience is how long a question about a danger waits for a first key. A script that has a terminal must not hang.
+// dangerPatience is how long a question waits for a first key. A script that has a terminal must not hang.
 const dangerPatience = time.Minute
 
-// dangerPrompt asks before a deploy does harm that no rollback timer can undo, and before it closes the last connection to a host.
+// dangerPrompt asks before a rollback that may undo the wrong change, and before a run closes the last connection to a host.
 type dangerPrompt struct {
 	process  Process
 	out      *output
@@ -40,28 +37,12 @@ func (f *mapFlags) allowQuestions(p Process, out *output, run *pipeline.Pipeline
 		return
 	}
 	prompt := &dangerPrompt{process: p, out: out, keyboard: keyboard}
-	run.ConfirmDangersWith(prompt.confirm)
 	run.ConfirmRollback = prompt.confirmRollback
 	run.OfferShellWith(prompt.offerShell)
 }
 
 // timedQuestion is a question, and what happens if nobody answers.
 type timedQuestion struct{ text, otherwise string }
-
-var dangerQuestion = timedQuestion{text: "Deploy anyway?", otherwise: "Continuing"}
-
-// confirm reports whether the deploy of a node goes on.
-func (d *dangerPrompt) confirm(ctx context.Context, node string, dangers []danger.Danger) bool {
-	answer := noAnswer
-	d.inTurn(ctx, func() {
-		terminal := d.process.direct().Stderr
-		shown := d.out.redactor.Record(report.Record{Result: &report.Result{Dangers: dangers}}).Result.Dangers
-		layout := screen.Layout{Width: widthOf(terminal), Colours: d.process.colours(terminal)}
-		fmt.Fprint(terminal, "\n", screen.Dangers{}.With(node, shown).Text(layout))
-		answer = d.ask(ctx, dangerQuestion)
-	})
-	return answer == answerYes || answer == noAnswer
-}
 
 // inTurn gives the terminal to a dialogue, unless nobody is there. It takes its turn among the run's records, so there is one at a
 // time, and other nodes go on working while their output waits.

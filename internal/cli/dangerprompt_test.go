@@ -15,7 +15,7 @@ func TestCountDown(t *testing.T) {
 		"\x03": answerInterrupt, "\x04.....n\r": noAnswer, "": noAnswer,
 	} {
 		input := strings.NewReader(keys)
-		got := countDown(io.Discard, dangerQuestion, time.Second, func() (byte, error) {
+		got := countDown(io.Discard, shellQuestion, time.Second, func() (byte, error) {
 			key, err := input.ReadByte()
 			if key == '.' {
 				return 0, errNoKey

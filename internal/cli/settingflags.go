@@ -89,7 +89,7 @@ func settingFlags(d *nodemap.Deploy) []settingFlag {
 			forSwitching: "let home-manager rename files that are in its way to FILE.`EXTENSION` (as in home-manager switch -b)",
 		}},
 		{name: "refuse-dangers", value: boolField(&d.RefuseDangers), group: activationFlags, usage: usages{
-			forApply | forPlan: "fail instead of warning if the new system would lock you out, not boot, or hide data; nothing is activated on that host",
+			forApply | forPlan: "also refuse a system that could not be checked for dangers; with =false, only warn about the dangers that are found",
 		}},
 		{name: "accept-danger", value: dangersField(&d.AcceptDangers), group: activationFlags, usage: usages{
 			forApply | forPlan: "go ahead despite the danger called `NAME`, such as firewall; may be repeated",

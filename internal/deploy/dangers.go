@@ -35,31 +35,38 @@ func (w *Worker) warnOfDangers(ctx context.Context) {
 	finish := w.announceUpgrades(ctx)
 	found, due := w.findDangers(ctx, true)
 	finish()
-	if !due {
+	if !due || !w.judgeDangers(found) {
 		return
 	}
+	for _, alert := range w.Record.Alerts() {
+		w.Log.Say(report.Progress{Phase: next.Name, Text: "! " + alert, Warning: true})
+	}
+	if found.OwnService.Stops { // the run may not live to show its notes
+		w.Log.Say(report.Progress{Phase: next.Name, Text: found.OwnService.Warning(), Warning: true})
+	}
+}
+
+// recheckDangers searches again after the steps in `before`, if they may have removed a danger.
+func (w *Worker) recheckDangers(ctx context.Context) {
+	if next := w.Next(); next.Rank <= job.Before.Rank || next == job.Done || len(w.Record.PendingDangers()) == 0 {
+		return
+	}
+	found := w.inspect(ctx, w.Record.Plan().Moves(), true, dangerLimit)
+	w.checkNameAddresses(ctx, &found)
+	if ctx.Err() == nil { // the next phase reports an interrupt
+		w.judgeDangers(w.Record.AroundSteps(found))
+	}
+}
+
+// judgeDangers reports whether the deploy goes on after a search, and warns of the dangers if it does.
+func (w *Worker) judgeDangers(found record.Inspection) bool {
 	goesOn := w.Record.Add(found)
 	for _, d := range w.Record.Dangers() {
 		if goesOn && !d.Accepted {
-			w.Log.Say(report.Progress{Phase: next.Name, Text: "DANGER: " + d.Text, Warning: true})
+			w.Log.Say(report.Progress{Phase: w.Next().Name, Text: "DANGER: " + d.Text, Warning: true})
 		}
 	}
-	for _, alert := range found.Alerts {
-		if goesOn {
-			w.Log.Say(report.Progress{Phase: next.Name, Text: "! " + alert, Warning: true})
-		}
-	}
-	if goesOn && found.OwnService.Stops { // the run may not live to show its notes
-		w.Log.Say(report.Progress{Phase: next.Name, Text: found.OwnService.Warning(), Warning: true})
-	}
-	unseen := w.Record.UnconfirmedDangers()
-	if !goesOn || len(unseen) == 0 || w.tools.ConfirmDangers == nil {
-		return
-	}
-	if !w.tools.ConfirmDangers(ctx, w.job.Node.Name, unseen) && ctx.Err() == nil { // the next phase reports an interrupt
-		w.Record.Add(record.Declined(unseen))
-	}
-	w.entry.overtaken = true // a colleague may have deployed while the question was open
+	return goesOn
 }
 
 // findDangers reports false if there is nothing to look for. copied says that the host has the new system.
@@ -75,7 +82,7 @@ func (w *Worker) findDangers(ctx context.Context, copied bool) (found record.Ins
 	found = w.inspect(ctx, found.Moves, copied, limit)
 	w.checkNameAddresses(ctx, &found)
 	found.OwnService = w.inspectOwnService(ctx, limit)
-	return found, ctx.Err() == nil // the next phase reports an interrupt
+	return w.Record.AroundSteps(found), ctx.Err() == nil // the next phase reports an interrupt
 }
 
 // lookupLimit bounds the lookup of a host's name.
@@ -131,9 +138,6 @@ func addDangers(all, more []danger.Danger, move job.Move) []danger.Danger {
 	return all
 }
 
-// preparedBySteps are the dangers that a step before the activation can remove.
-var preparedBySteps = []string{"missing-device", "no-file-system", "postgresql", "hidden-files", "state-directory", "host-key"}
-
 func (w *Worker) dangersOf(ctx context.Context, move job.Move, copied bool) (found record.Inspection, err error) {
 	plan := w.Record.Plan()
 	onHost := storefiles.There{Host: w.Session, Dir: path.Dir(move.To)}
@@ -142,6 +146,7 @@ func (w *Worker) dangersOf(ctx context.Context, move job.Move, copied bool) (fou
 		to.remote.Host, to.isThere = b.Reader(), true
 	}
 	c := danger.Change{Node: plan.Node.Name, Nodes: w.tools.Nodes, Rollback: plan.Rollback != nil, Login: w.loginMethod()}
+	c.MayBeOutdated = plan.MayBeOutdated(move.From)
 	c.Old, c.New, err = danger.Read(ctx, from.nearest(), to.nearest(), c.Login.User)
 	if err != nil || !c.Differs() {
 		return found, err
@@ -168,11 +173,6 @@ func (w *Worker) dangersOf(ctx context.Context, move job.Move, copied bool) (fou
 		}
 	}
 	dangers, doubts := c.Find()
-	for i, d := range dangers {
-		if len(plan.Before) > 0 && slices.Contains(preparedBySteps, d.Name) {
-			dangers[i].Advice += " If one of the node's steps prepares this, pass `--accept-danger " + d.Name + "`."
-		}
-	}
 	return record.Inspection{Dangers: dangers, Doubts: doubts, Dropped: c.DroppedAddresses(dangers), Alerts: c.PortAlerts()}, nil
 }
 
@@ -180,6 +180,7 @@ func (w *Worker) loginMethod() danger.Login {
 	plan := w.Record.Plan()
 	login := danger.Login{Elevation: w.Session.Elevation(), HasFallback: len(plan.Node.FallbackHosts) > 0, Local: plan.Here}
 	login.User, _ = w.Session.Login()
+	login.HasOneKey = plan.Node.SSH.Key != ""
 	login.HasPassword = w.Session.Remote != nil && w.Session.Remote.HasPassword()
 	if id := w.Session.Identity; id != nil {
 		login.ForwardsAgent = id.Effective.ForwardsAgent()

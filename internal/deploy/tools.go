@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/checkout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -37,8 +36,6 @@ type Tools struct {
 	Checkout *checkout.Checkout
 	// Nodes are the names of all nodes in the map. Without them, nobody looks for dangers.
 	Nodes []string
-	// ConfirmDangers, if not nil, asks a person whether the deploy of a node goes on. Several workers may call it at once.
-	ConfirmDangers func(ctx context.Context, node string, dangers []danger.Danger) bool
 	// OfferShell, if not nil, lets a person use the last connection to a host. Several workers may call it at once.
 	OfferShell func(context.Context, LockOut)
 	// Call is how the program was called, for the commands that results suggest.

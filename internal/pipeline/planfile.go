@@ -50,7 +50,7 @@ func (p *Pipeline) ToFile(all []report.Planned) (planfile.Plan, error) {
 		Source: planfile.Source{Ref: p.Source.Ref, Dir: dir, Whole: isWhole, NixArgs: len(p.Source.NixArgs) > 0, Impure: p.Source.Impure, Combined: p.Source.Combined},
 		Generations: nodemap.Deploy{
 			Specialisation: p.Overrides.Specialisation, Keep: p.Overrides.Keep, KeepDays: p.Overrides.KeepDays,
-			GoBack: p.Overrides.GoBack, UnlessUpgraded: p.Overrides.UnlessUpgraded, TrialBoot: p.Overrides.TrialBoot,
+			GoBack: p.Overrides.GoBack, UnlessUpgraded: p.Overrides.UnlessUpgraded, TrialBoot: p.Overrides.TrialBoot, RefuseDangers: p.Overrides.RefuseDangers,
 		},
 	}
 	if p.Overrides.Reboot != nil {
@@ -93,8 +93,8 @@ func (r Request) forPlan() (_ Request, err error) {
 	r.Dir = plan.Source.Dir // relative paths of keys, secrets and steps start where the plan was made
 	r.Source.Ref, r.Source.Impure, r.Source.Combined = plan.Source.Ref, plan.Source.Impure, plan.Source.Combined
 	r.Source.NoSystems = true
-	// Like --reboot, --trial-boot wins over the plan.
-	r.Job.Deploy = nodemap.Deploy{TrialBoot: r.Job.Deploy.TrialBoot}.Over(plan.Generations.Over(r.Job.Deploy))
+	// Like --reboot, --trial-boot and --refuse-dangers win over the plan.
+	r.Job.Deploy = nodemap.Deploy{TrialBoot: r.Job.Deploy.TrialBoot, RefuseDangers: r.Job.Deploy.RefuseDangers}.Over(plan.Generations.Over(r.Job.Deploy))
 	r.Job.NoSecrets = r.Job.NoSecrets || plan.NoSecrets
 	var selected []nodemap.Selector
 	whole := plan.Source.Whole

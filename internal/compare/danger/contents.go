@@ -5,12 +5,13 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 // This file has the rules about what a system is: its database, its age and its name.
 
-// postgresMarker is a file that every initialised data directory has.
-const postgresMarker = "/PG_VERSION"
+// Every initialised data directory has postgresMarker. A server writes postgresControl when it starts or stops, and at each checkpoint.
+const postgresMarker, postgresControl = "/PG_VERSION", "/global/pg_control"
 
 func (s System) postgresData() string {
 	for _, value := range values(s.Files[unitsFolder+"postgresql.service"], "Environment") {
@@ -28,11 +29,17 @@ func emptiesPostgreSQL(c *Change) []finding {
 	}
 	if marker := c.preview(is + postgresMarker); marker == "" {
 		return doubt("whether PostgreSQL finds its data in " + is + ", which isn't mounted yet")
-	} else if c.Host.Paths[marker] != "" {
+	} else if c.Host.Paths[marker] == "" {
+		return found(fmt.Sprintf("PostgreSQL would start with an empty database in %s; its data is in %s", is, was),
+			"Keep the old services.postgresql.package and system.stateVersion, or migrate the data first, as the NixOS manual describes.")
+	}
+	used, left := c.Host.Modified[was+postgresControl], c.Host.Modified[c.preview(is+postgresControl)]
+	isCopy := left.Equal(used.Truncate(time.Second)) // tar keeps only whole seconds
+	if left.IsZero() || isCopy || !used.After(left) {
 		return nil
 	}
-	return found(fmt.Sprintf("PostgreSQL would start with an empty database in %s; its data is in %s", is, was),
-		"Keep the old services.postgresql.package and system.stateVersion, or migrate the data first, as the NixOS manual describes.")
+	return found(fmt.Sprintf("PostgreSQL would start with an outdated database in %s; it has run in %s since that was last used", is, was),
+		"Keep the present services.postgresql.package and dataDir, or move "+is+" aside and migrate the data again.")
 }
 
 // label matches the release in a version of NixOS, and the date of a flake or the number of a channel: 26.05.20260610.abc1234,
@@ -50,8 +57,11 @@ func downgrades(c *Change) []finding {
 	if is[1] > was[1] || (is[1] == was[1] && (!comparable || is[3] >= was[3])) {
 		return nil
 	}
-	return found(fmt.Sprintf("nixpkgs would be downgraded from %s to %s, and older programs may not read what newer ones have written", strings.Trim(was[0], "-."), strings.Trim(is[0], "-.")),
-		"Unless you are reverting an update on purpose, your flake.lock is out of date: run `git pull` or `nix flake update`.")
+	return []finding{{
+		text:   fmt.Sprintf("nixpkgs would be downgraded from %s to %s, and older programs may not read what newer ones have written", strings.Trim(was[0], "-."), strings.Trim(is[0], "-.")),
+		advice: "Unless you are reverting an update on purpose, your flake.lock is out of date: run `git pull` or `nix flake update`.",
+		unsure: !c.MayBeOutdated,
+	}}
 }
 
 func takesAnotherName(c *Change) []finding {

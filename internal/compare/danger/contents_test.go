@@ -1,6 +1,21 @@
 package danger
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
+
+// hasRun moves PostgreSQL to a folder that has a database, and says when a server last wrote to each. A negative time is unknown.
+func hasRun(inOld, inNew time.Duration) []edit {
+	return []edit{replace(postgres, "postgresql/16", "moved"), func(c *Change) {
+		c.Host.Modified = map[string]time.Time{}
+		for folder, at := range map[string]time.Duration{"/var/lib/postgresql/16": inOld, "/var/lib/moved": inNew} {
+			if at >= 0 {
+				c.Host.Modified[folder+"/global/pg_control"] = time.Unix(1e9, 0).Add(at)
+			}
+		}
+	}}
+}
 
 var contentsCases = []ruleCase{
 	{"new major version", "postgresql", []edit{replace(postgres, "/16", "/17")}},
@@ -23,6 +38,14 @@ var contentsCases = []ruleCase{
 	}},
 	{"PostgreSQL moved to a new disk", "postgresql?", []edit{replace(postgres, "/var/lib", "/x"), add(fstab, "/dev/sdc /x ext4 defaults")}},
 	{"PostgreSQL has no data yet", "", []edit{replace(postgres, "/16", "/17"), func(c *Change) { clear(c.Host.Paths) }}},
+	{"a leftover database", "postgresql: outdated database in /var/lib/moved; it has run in /var/lib/postgresql/16", hasRun(time.Hour, 0)},
+	{"left within the second in which the old one started", "postgresql", hasRun(900*time.Millisecond, 100*time.Millisecond)},
+	{"pg_upgrade has run", "", hasRun(0, time.Minute)},
+	{"pg_upgrade --link has renamed the old control file", "", hasRun(-1, 0)},
+	{"copied with cp -a", "", hasRun(time.Millisecond, time.Millisecond)},
+	{"copied with tar", "", hasRun(time.Millisecond, 0)},
+	{"the new folder has no control file", "", hasRun(0, -1)},
+	{"a revert", "older-nixpkgs?: would be downgraded", []edit{replace(version, "0610", "0609"), func(c *Change) { c.MayBeOutdated = false }}},
 	{"a day older", "older-nixpkgs: from 26.05.20260610 to 26.05.20260609", []edit{replace(version, "0610", "0609")}},
 	{"another commit of the same day", "", []edit{replace(version, "abc", "aaa")}},
 	{"older, with a tag", "older-nixpkgs", []edit{replace(version, "26.05", "hardened-25.11")}},

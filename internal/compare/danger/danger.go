@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"time"
 )
 
 // Danger is a change that would harm a host.
@@ -23,6 +24,8 @@ type Danger struct {
 	Advice string `json:"advice,omitempty"`
 	// Accepted is set if the operator has accepted dangers of this name.
 	Accepted bool `json:"accepted,omitempty"`
+	// Spares is set for a lock-out that the operator may be prepared for, as with a second key.
+	Spares bool `json:"-"`
 }
 
 // Kind is the harm that a [Danger] would do.
@@ -36,14 +39,36 @@ const (
 	Unknown     Kind = "unknown"
 )
 
-// Unchecked names the danger of a system that could not be checked. It only exists where dangers are refused.
+// Unchecked names the danger of a system that could not be checked. It only exists with `refuseDangers = true`.
 const Unchecked = "unchecked"
 
 // AutoUpgrade names the one boot danger that does no harm at the next boot itself.
 const AutoUpgrade = "auto-upgrade"
 
+// OlderNixpkgs names the danger of an outdated checkout.
+const OlderNixpkgs = "older-nixpkgs"
+
 // StopsBoot reports whether the host may not come back from a reboot.
 func (d Danger) StopsBoot() bool { return d.Kind == Boot && d.Name != AutoUpgrade }
+
+// CutsOff reports whether our login stops working as soon as the new system runs.
+func (d Danger) CutsOff() bool { return d.Kind == LockOut || d.Name == "missing-interface" }
+
+// failsToMount reports whether a mount fails. An activation starts new mounts too, and the host then enters emergency mode.
+func (d Danger) failsToMount() bool {
+	return slices.Contains([]string{"missing-device", "no-file-system", "file-system-type"}, d.Name)
+}
+
+// FailsDeploy reports whether accepting the danger is of no use to a deploy that activates the system, or reboots into it.
+func (d Danger) FailsDeploy(activates, reboots bool) bool {
+	return (d.CutsOff() && !d.Spares) || (activates && d.failsToMount()) || (reboots && d.StopsBoot())
+}
+
+// StepCanRemove reports whether the danger depends on the host's files or devices, which a step can prepare.
+func (d Danger) StepCanRemove() bool {
+	isAboutData := d.Kind == Data && d.Name != OlderNixpkgs
+	return isAboutData || d.failsToMount() || slices.Contains([]string{"host-key", "login-key", "missing-interface", "initrd"}, d.Name)
+}
 
 // Change is all that the rules look at.
 type Change struct {
@@ -55,6 +80,8 @@ type Change struct {
 	Nodes []string
 	// Rollback says that the new system is meant to be an older one.
 	Rollback bool
+	// MayBeOutdated says that nothing shows an older nixpkgs to be meant, as the revert of an update would be.
+	MayBeOutdated bool
 }
 
 // Login is how we get onto the host.
@@ -63,6 +90,8 @@ type Login struct {
 	// Elevation is the program that makes the user root; empty without one.
 	Elevation   string
 	HasPassword bool
+	// HasOneKey is set if ssh offers only the node's key.
+	HasOneKey bool
 	// ForwardsAgent is set if that program could ask our SSH agent instead.
 	ForwardsAgent bool
 	// ByName is set if we connect to a name, which may have several addresses. HasFallback is set if the node itself lists several.
@@ -112,6 +141,8 @@ type Host struct {
 	// Paths identifies those of [Questions.Paths] that exist. Two names of one file system have the same value, and one that
 	// did not answer has "unknown".
 	Paths map[string]string
+	// Modified has the times of those that are files.
+	Modified map[string]time.Time
 	// Cards describes the network interfaces, by name.
 	Cards map[string]Card
 	// Types has the kind of file system on each device of [Questions.Paths], or [NoFileSystem].
@@ -157,6 +188,7 @@ type finding struct {
 	unsure bool
 	// atBoot makes a boot danger of a lock-out that only begins then, when no rollback timer runs.
 	atBoot bool
+	spares bool
 }
 
 var rules = []struct {
@@ -190,7 +222,7 @@ var rules = []struct {
 	{"hidden-files", Data, coversFiles},
 	{"state-directory", Data, combine(movesState, wipesState)},
 	{"postgresql", Data, emptiesPostgreSQL},
-	{"older-nixpkgs", Data, downgrades},
+	{OlderNixpkgs, Data, downgrades},
 	{"host-name", WrongSystem, takesAnotherName},
 }
 
@@ -242,7 +274,7 @@ func (c *Change) Questions() Questions {
 		q.Paths = append(q.Paths, m.path())
 	}
 	if was, is := c.Old.postgresData(), c.New.postgresData(); was != "" && is != "" && was != is {
-		q.Paths = append(q.Paths, was+postgresMarker, c.preview(is+postgresMarker))
+		q.Paths = append(q.Paths, was+postgresMarker, c.preview(is+postgresMarker), was+postgresControl, c.preview(is+postgresControl))
 	}
 	for _, list := range []*[]string{&q.Paths, &q.KeyFiles, &q.HostKeys, &q.Folders, &q.Early} {
 		slices.Sort(*list)
@@ -255,7 +287,7 @@ func (c *Change) Questions() Questions {
 func (c *Change) Find() (dangers, doubts []Danger) {
 	for _, rule := range rules {
 		for _, f := range rule.find(c) {
-			d := Danger{Name: rule.name, Kind: rule.kind, Text: f.text, Advice: f.advice}
+			d := Danger{Name: rule.name, Kind: rule.kind, Text: f.text, Advice: f.advice, Spares: f.spares}
 			if f.atBoot {
 				d.Kind = Boot
 			}

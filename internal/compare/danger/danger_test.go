@@ -42,7 +42,7 @@ func usual() *Change {
 	}}
 	s.Units, s.Links = usualUnits()
 	return &Change{
-		Old: s, New: clone(s), Node: "web", Nodes: []string{"web", "db"}, Login: Login{User: "ann", Elevation: "sudo"},
+		Old: s, New: clone(s), MayBeOutdated: true, Node: "web", Nodes: []string{"web", "db"}, Login: Login{User: "ann", Elevation: "sudo"},
 		Host: Host{
 			Server: "sshd", Local: netip.MustParseAddrPort("192.0.2.10:22"), Peer: netip.MustParseAddrPort("198.51.100.7:50000"), Via: []string{"eth0"},
 			Key: fingerprint(myKey), KeyFiles: map[string][]string{"%h/.ssh/authorized_keys": nil, "/etc/ssh/authorized_keys.d/%u": nil},
@@ -145,6 +145,7 @@ func changed(edits ...edit) *Change {
 	}
 	q := c.Questions()
 	keepAsked(c.Host.Paths, q.Paths)
+	keepAsked(c.Host.Modified, q.Paths)
 	keepAsked(c.Host.Types, q.Paths)
 	keepAsked(c.Host.HasFiles, q.Folders)
 	keepAsked(c.Host.HostKeys, q.HostKeys)

@@ -31,7 +31,7 @@ func closesPort(c *Change) []finding {
 		return doubt(fmt.Sprintf("whether the firewall still accepts port %d: that depends on `%s`", port, cmp.Or(wordAt(is.unread, 0), "another chain")))
 	}
 	return found(fmt.Sprintf("the firewall would no longer accept port %d, which you are connected to", port),
-		fmt.Sprintf("To connect through another interface or port, first point the node there and check it with `deploy-ssh status %s`. Then close the port.", c.Node))
+		fmt.Sprintf("Keep %d in networking.firewall.allowedTCPPorts. To close it, first set the node's `host` or `ssh.port` to another way in, and check that with `deploy-ssh status %s`.", port, c.Node))
 }
 
 func (h Host) overSSHD() bool { return h.Server == "sshd" && h.Local.IsValid() && len(h.Via) > 0 }

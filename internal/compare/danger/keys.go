@@ -161,5 +161,6 @@ func removesKey(c *Change) []finding {
 	case c.Host.Key == "":
 		return found(fmt.Sprintf("all keys that are now authorized for %s would be removed", c.Login.User), advice)
 	}
-	return found(fmt.Sprintf("the key that you logged in with would no longer be authorized for %s (%s)", c.Login.User, c.Host.Key), advice)
+	text := fmt.Sprintf("the key that you logged in with would no longer be authorized for %s (%s)", c.Login.User, c.Host.Key)
+	return []finding{{text: text, advice: advice, spares: len(is) > 0 && !c.Login.HasOneKey}}
 }

@@ -115,3 +115,19 @@ var keyCases = []ruleCase{
 }
 
 func TestKeyRules(t *testing.T) { check(t, keyCases) }
+
+func TestAnotherKeyMayStillGetIn(t *testing.T) {
+	replaced := replace(keysFolder+"ann", myKey, otherKey)
+	for name, tt := range map[string]struct {
+		edits []edit
+		fails bool
+	}{
+		"the key is replaced":        {[]edit{replaced}, false},
+		"no key is left":             {[]edit{replace(keysFolder+"ann", myKey, "")}, true},
+		"the node names the old one": {[]edit{replaced, func(c *Change) { c.Login.HasOneKey = true }}, true},
+	} {
+		if dangers, _ := changed(tt.edits...).Find(); len(dangers) != 1 || dangers[0].FailsDeploy(true, false) != tt.fails {
+			t.Errorf("%s: %+v", name, dangers)
+		}
+	}
+}

@@ -194,7 +194,11 @@ func movesSSHD(c *Change) []finding {
 		return found(fmt.Sprintf("sshd would listen only on %s, but you are connected to %s", places, c.Host.Local),
 			fmt.Sprintf("To move sshd safely, listen on both first, point the node at the new address, check it with `deploy-ssh status %s`, and then remove the old one.", c.Node))
 	}
-	return found(fmt.Sprintf("sshd would move to port %s, but you are connected to port %d", places, port),
+	text := fmt.Sprintf("sshd would move to port %s, but you are connected to port %d", places, port)
+	if i := slices.IndexFunc(listeners, func(port string) bool { return slices.Contains(c.listeners(c.Old), port) }); i >= 0 {
+		return found(text, fmt.Sprintf("sshd already listens on port %s, so set the node's `ssh.port = %[1]s`.", listeners[i]))
+	}
+	return found(text,
 		fmt.Sprintf("To change the port safely, first deploy `services.openssh.ports = [ %d %s ]`. Then set the node's `ssh.port = %s`, remove %d, and run `deploy-ssh apply %s` again.",
 			port, strings.Join(listeners, " "), listeners[0], port, c.Node))
 }

@@ -59,6 +59,7 @@ var sshdCases = []ruleCase{
 	{"a first sshd on another port", "", []edit{both(noSSHD), sshdSocket("2222")}},
 	{"the socket moved", "ssh-port: move to port 2222, but you are connected to port 22", []edit{sshdSocket("2222")}},
 	{"the socket moved by a drop-in", "ssh-port: ports = [ 22 2222 ]", []edit{sshdSocket("22"), sshdSocket(""), sshdSocket("2222")}},
+	{"one of two ports goes", "ssh-port: already listens on port 2222, so set the node's `ssh.port = 2222`", []edit{both(add(sshdConfig, "Port 2222")), replace(sshdConfig, "Port 22\n", "")}},
 	{"a socket for both families", "", []edit{sshdSocket("[::]:22")}},
 	{"a socket only for IPv4", "ssh-port?", []edit{overIPv6, sshdSocket("0.0.0.0:22")}},
 	{"only IPv4, and we use IPv6", "ssh-port?", []edit{overIPv6, add(sshdConfig, "AddressFamily inet")}},

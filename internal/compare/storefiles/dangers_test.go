@@ -68,6 +68,9 @@ func TestFactsScript(t *testing.T) {
 	if diff := cmp.Diff(map[string]string{keys: keys}, h.Paths); diff != "" || !slices.Contains(h.Mounted, "/proc") {
 		t.Errorf("mounted: %q; -want +got\n%s", h.Mounted, diff)
 	}
+	if info, err := os.Stat(keys); err != nil || len(h.Modified) != 1 || !h.Modified[keys].Equal(info.ModTime()) {
+		t.Errorf("modified: %v, %v", h.Modified, err)
+	}
 	if diff := cmp.Diff(map[string]bool{dir: true, dir + "/empty": false, dir + "/missing": false}, h.HasFiles); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
 	}

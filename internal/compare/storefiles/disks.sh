@@ -61,6 +61,7 @@ lines "$paths" | while IFS= read -r path; do
     1) ! is_missing "$path" || continue; uuid=unknown ;;
     *) uuid=unknown ;;
     esac
+    [ -n "$uuid" ] || [ ! -f "$path" ] || TZ=UTC0 timeout -s KILL 3 stat -L -c %y -- "$path" 2>/dev/null | each_of modified "$path"
     if [ -z "$uuid" ] && [ -b "$path" ]; then
         uuid=$(timeout 10 lsblk -ndo UUID "$path" 2>/dev/null)
         type_of "$path" | each_of type "$path"

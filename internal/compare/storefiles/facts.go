@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -70,7 +71,7 @@ func parseFacts(answer string) (danger.Host, error) {
 	}
 	h := danger.Host{
 		KeyFiles: map[string][]string{}, Paths: map[string]string{}, Datasets: map[string]string{}, Types: map[string]string{},
-		HostKeys: map[string]string{}, HasFiles: map[string]bool{}, Cards: map[string]danger.Card{},
+		HostKeys: map[string]string{}, HasFiles: map[string]bool{}, Cards: map[string]danger.Card{}, Modified: map[string]time.Time{},
 		Subvolumes: map[string][]string{}, Drivers: map[string][]string{}, Containers: map[string][]string{},
 	}
 	tables := map[string]map[string]string{"path": h.Paths, "dataset": h.Datasets, "type": h.Types, "host-key": h.HostKeys}
@@ -120,6 +121,8 @@ func parseFacts(answer string) (danger.Host, error) {
 			fallthrough
 		case "mac", "card-module", "predictable":
 			h.Cards[card] = withFact(h.Cards[card], name, value)
+		case "modified":
+			h.Modified[first], _ = time.Parse("2006-01-02 15:04:05 -0700", second)
 		case "has-files":
 			h.HasFiles[first] = second == "yes"
 		case "path", "dataset", "type", "host-key":

@@ -108,5 +108,5 @@ func TestTheNewSystemIsNotBlamedWhileTheOldOneRuns(t *testing.T) {
 	situations{
 		"the old one runs": {activate(loginFails(denied), timerEnds("ended", oldSystem), stillFails), is(verdict.NoLogin), omits("AllowUsers")},
 		"the new one runs": {activate(loginFails(denied)), is(verdict.NoLogin), says("AllowUsers")},
-	}.run(t, probe, then(found))
+	}.run(t, onlyWarns, probe, then(found))
 }

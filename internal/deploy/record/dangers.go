@@ -16,6 +16,8 @@ import (
 type Inspection struct {
 	Moves   []job.Move
 	Dangers []danger.Danger
+	// Pending are the dangers that a step before the activation may remove. They are judged after the steps.
+	Pending []danger.Danger
 	// Doubts say where a rule had to give up. They are notes, and refuse nothing.
 	Doubts []danger.Danger
 	// Dropped are the addresses that go away. Alerts describe those of the host's name, and the ports that the firewall
@@ -33,82 +35,88 @@ func (e Inspection) assess(r *Record) finding {
 		return f
 	}
 	for _, d := range e.Doubts {
-		if !r.plan.Settings.Accepts(d.Name) {
-			f.note(d.Text + " [" + d.Name + "]")
+		if note := d.Text + " [" + d.Name + "]"; !r.acceptsDanger(d.Name) && !slices.Contains(r.Notes().Whole(), note) {
+			f.note(note)
 		}
 	}
 	if e.Failure != "" {
 		f.quote(message.Quoting(uncheckedText, e.Failure))
 	}
-	if !r.refusesDangers() || len(unacceptedNames(e.judged(r))) == 0 {
-		return f
+	refused := slices.DeleteFunc(e.judged(r), func(d danger.Danger) bool { return d.Accepted })
+	// A rollback is how people get out of trouble.
+	if len(refused) > 0 && r.plan.Settings.RefusesDangers() && r.plan.Rollback == nil {
+		f.end = r.refuseFor(refused)
 	}
-	refusal := refuseFor(e.judged(r), cause.RefusedDanger)
-	refusal.notes = f.notes
-	return refusal
+	return f
 }
 
-func unacceptedNames(dangers []danger.Danger) (names []string) {
-	for _, d := range dangers {
-		if !d.Accepted && !slices.Contains(names, d.Name) {
-			names = append(names, d.Name)
-		}
-	}
-	return names
-}
-
-// Declined has the dangers because of which the operator has said no.
-type Declined []danger.Danger
-
-func (e Declined) assess(*Record) finding { return refuseFor(e, cause.DeclinedDanger) }
-
-// refuseFor ends a deploy, with those of the dangers that nobody has accepted as its reason.
-func refuseFor(dangers []danger.Danger, why cause.Kind) finding {
-	end := &verdict.Decision{Verdict: verdict.Refused, Cause: cause.Cause{Kind: why, Subject: strings.Join(unacceptedNames(dangers), ",")}}
+// refuseFor ends a deploy because of dangers. Its cause offers to accept them only if the deploy can succeed then.
+func (r *Record) refuseFor(dangers []danger.Danger) *verdict.Decision {
 	var lines message.Notes
+	var names, fatal []string
 	for _, d := range dangers {
-		if d.Accepted {
-			continue
-		}
 		lines = append(lines, message.Of(message.Message{Kind: message.RefusedDanger, Text: d.Text}, " ["+d.Name+"]"))
 		if !slices.Contains(lines.Whole(), d.Advice) {
 			lines = lines.Add(d.Advice)
 		}
+		names = append(names, d.Name)
+		if d.FailsDeploy(r.plan.Activates, r.plan.Reboot != "") {
+			fatal = append(fatal, d.Name)
+		}
 	}
-	end.Reason = message.Join("\n", lines...)
-	return finding{end: end}
-}
-
-// UnconfirmedDangers are those that no rollback timer can undo, and that the operator has neither accepted nor seen in a plan.
-func (r *Record) UnconfirmedDangers() []danger.Danger {
-	if r.plan.Rollback != nil {
-		return nil
+	kind := cause.RefusedDanger
+	if fatal != nil {
+		kind, names = cause.FatalDanger, fatal
 	}
-	planned := r.plan.Planned[r.plan.Node.Name].Dangers
-	return slices.DeleteFunc(r.Dangers(), func(d danger.Danger) bool {
-		seen := slices.ContainsFunc(planned, func(p danger.Danger) bool { return p.Text == d.Text })
-		return d.Accepted || seen || (d.Kind != danger.Boot && d.Kind != danger.Data)
-	})
+	why := cause.Cause{Kind: kind, Subject: strings.Join(slices.Compact(names), ",")}
+	return &verdict.Decision{Verdict: verdict.Refused, Cause: why, Reason: message.Join("\n", lines...)}
 }
 
 const uncheckedText = "could not check the new system for dangers"
 
-// refusesDangers is false in a rollback, which is how people get out of trouble.
-func (r *Record) refusesDangers() bool {
-	return r.plan.Settings.RefusesDangers() && r.plan.Rollback == nil
+// acceptsDanger reports whether the operator has accepted a name: with a flag, in the map, or for the saved plan.
+func (r *Record) acceptsDanger(name string) bool {
+	planned := r.plan.Planned[r.plan.Node.Name].Dangers
+	inPlan := slices.ContainsFunc(planned, func(d danger.Danger) bool { return d.Accepted && d.Name == name })
+	return r.plan.Settings.Accepts(name) || r.plan.Node.Deploy.Accepts(name) || inPlan
 }
 
-// judged marks the dangers that the operator has accepted, in this run or for its saved plan.
+// judged marks the dangers that the operator has accepted.
 func (e Inspection) judged(r *Record) []danger.Danger {
 	all := slices.Clone(e.Dangers)
-	if e.Failure != "" && r.refusesDangers() {
+	if e.Failure != "" && r.plan.Settings.RefusesUnchecked() && r.plan.Rollback == nil {
 		all = append(all, danger.Danger{Name: danger.Unchecked, Kind: danger.Unknown, Text: uncheckedText})
 	}
-	planned := r.plan.Planned[r.plan.Node.Name].Dangers
 	for i, d := range all {
-		all[i].Accepted = r.plan.Settings.Accepts(d.Name) || slices.ContainsFunc(planned, func(p danger.Danger) bool { return p.Accepted && p.Name == d.Name })
+		all[i].Accepted = r.acceptsDanger(d.Name)
 	}
 	return all
+}
+
+// AroundSteps returns a search as it counts now. While a step is still to act before the activation, the dangers that it may
+// remove are pending. After the steps, only a search that has finished can clear them.
+func (r *Record) AroundSteps(e Inspection) Inspection {
+	if e.Failure != "" && len(e.Dangers) == 0 {
+		e.Dangers = r.PendingDangers()
+	}
+	if r.Next().Rank > job.Before.Rank || !r.plan.ActsBeforeActivation() {
+		return e
+	}
+	e.Dangers = slices.DeleteFunc(slices.Clone(e.Dangers), func(d danger.Danger) bool {
+		waits := d.StepCanRemove() && !r.acceptsDanger(d.Name)
+		if waits {
+			e.Pending = append(e.Pending, d)
+			e.Alerts = append(e.Alerts, "unless a step in `before` prevents it, "+d.Text+" ["+d.Name+"]")
+		}
+		return waits
+	})
+	return e
+}
+
+// PendingDangers are those that must be searched for again after the steps.
+func (r *Record) PendingDangers() []danger.Danger {
+	e, _ := last[Inspection](r)
+	return e.Pending
 }
 
 // Inspected reports whether the last search for dangers was about these moves.
@@ -138,7 +146,7 @@ func (r Outcome) likelyCauses() (lines []string) {
 		return nil
 	}
 	for _, d := range r.Dangers() {
-		if d.Kind == danger.LockOut || d.Name == "missing-interface" || (d.StopsBoot() && rebooted) {
+		if d.CutsOff() || (d.StopsBoot() && rebooted) {
 			lines = append(lines, "likely cause, seen before the deploy: "+d.Text)
 		}
 	}

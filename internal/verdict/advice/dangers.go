@@ -8,10 +8,10 @@ import (
 // This file has the advice for a system that was refused because of a danger. A plain retry would be refused again.
 
 func init() {
-	byCause[cause.RefusedDanger] = row{"", "Fix the danger, or override refuseDangers with --accept-danger SUBJECT.", []command{acceptDanger}}
-	byCause[cause.DeclinedDanger] = row{"", "Fix the danger, or deploy it anyway with --accept-danger SUBJECT.", []command{acceptDanger}}
+	byCause[cause.RefusedDanger] = row{"", "Fix the danger. If you mean this change, add --accept-danger SUBJECT.", []command{acceptDanger}}
+	byCause[cause.FatalDanger] = row{"", "Change the setting that causes the danger. If you accepted SUBJECT, the deploy would fail and might cut the host off.", nil}
 	meanings[cause.RefusedDanger] = "The new system has a danger, so {unactivated}."
-	meanings[cause.DeclinedDanger] = "You chose not to deploy a system that has a danger."
+	meanings[cause.FatalDanger] = meanings[cause.RefusedDanger]
 }
 
 func acceptDanger(c Case) report.Command {

@@ -156,7 +156,7 @@ const (
 	TargetLockedOut
 	TargetRescued
 	RefusedDanger      // the names of the dangers, as --accept-danger takes them
-	DeclinedDanger     // the same, after a question
+	FatalDanger        // the names of those dangers with which the deploy would fail
 	SwitchLeftRunning  // the operator has interrupted the deploy
 	BackupBlocksRepair // the names of all steps
 	BuildRootRefused   // USER@NAME of the build host, with the user that the operator's ssh configuration has for it
