@@ -47,6 +47,7 @@ func (w *Worker) Deploy(ctx context.Context, gates Gates) report.Result {
 		take(job.OldTrial, w.system.ClearOldTrial)
 		take(job.Secrets, w.secrets.place)
 		take(job.Before, w.steps.take)
+		w.recheckDangers(ctx)
 		take(job.FirstProfiles, w.profiles.Activate)
 		take(job.Switch, w.system.Switch) // with the test login and the check of the units
 		take(job.Restart, w.restartUnits)

@@ -122,7 +122,7 @@ func TestBootEntryOfAFailedUpgrade(t *testing.T) {
 		"a failed script":          {probe, activate(exits("2"), appFails), safe(false)},
 		"no login":                 {noTimer, probe, activate(appFails, loginFails(denied)), safe(false)},
 		"a test":                   {goal(job.GoalTest), probe, activate(appFails), safe(false)},
-		"a system that won't boot": {probe, wontBoot, activate(appFails), safe(false)},
+		"a system that won't boot": {onlyWarns, probe, wontBoot, activate(appFails), safe(false)},
 		"nobody could check that":  {probe, then(record.Inspection{Failure: "no answer"}), activate(appFails), safe(false)},
 
 		"a unit that fails beside a check": {with(health), probe, activate(), appFails, look, fail(health, denied), broken(app)},
