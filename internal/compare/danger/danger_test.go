@@ -288,7 +288,7 @@ func TestQuestionsAboutDisks(t *testing.T) {
 		{"a dataset added", add(fstab, "tank/a /a zfs\n/dev/sdc /x ext4"), "/dev/sdc", "", true},
 		{"a dataset removed", formerly(fstab, "tank/a /a zfs"), "", "", true},
 		{"a new initrd", opens("root UUID=3"), "/dev/disk/by-uuid/3", "/", false},
-		{"PostgreSQL moved", replace(postgres, "/var/lib/postgresql/16", "/pg"), "/pg/PG_VERSION /var/lib/postgresql/16/PG_VERSION", "", false},
+		{"PostgreSQL moved", replace(postgres, "/var/lib/postgresql/16", "/pg"), "/pg/PG_VERSION /pg/global/pg_control /var/lib/postgresql/16/PG_VERSION /var/lib/postgresql/16/global/pg_control", "", false},
 		{"PostgreSQL removed", remove(postgres), "", "", false},
 		{"PostgreSQL added", func(c *Change) { delete(c.Old.Files, postgres) }, "", "", false},
 	} {
