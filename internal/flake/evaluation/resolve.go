@@ -31,7 +31,7 @@ var KeepCached = [2]string{"tarball-ttl", "4294967295"}
 
 // AboutKeepCached reports whether a line is the daemon's warning that it ignores [KeepCached]. Only the client needs that setting.
 func AboutKeepCached(line string) bool {
-	return strings.Contains(line, "ignoring the client-specified setting 'tarball-ttl'")
+	return strings.Contains(strings.ToLower(line), "ignoring the client-specified setting 'tarball-ttl'") // Lix capitalises it
 }
 
 // Lookup asks Nix which commit a flake reference stands for.
