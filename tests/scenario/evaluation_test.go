@@ -91,7 +91,7 @@ func (o outcome) cache() string {
 	return "not in the records"
 }
 
-const unusualFlake = `{
+const unusualSystemsFlake = `{
   outputs = { self }:
     let
       toplevel = (import ./toplevels { }).mkToplevel { name = "addressed"; };
@@ -120,7 +120,7 @@ func TestUnusualSystems(t *testing.T) {
 	w := copyWorld(t, rig.DefaultSuite())
 	d := w.rig.Deployer
 	w.sh(t, d, "mkdir /root/unusual && cp -r "+rigworld.Flake+"/toplevels /root/unusual && echo hello >/root/unusual/word")
-	w.write(t, d, "/root/unusual/flake.nix", unusualFlake, 0o644)
+	w.write(t, d, "/root/unusual/flake.nix", unusualSystemsFlake, 0o644)
 	const flake = "/root/unusual#nodes --json --option extra-experimental-features ca-derivations "
 	o := w.program(t, "", flake+"--settle-time 0s --overwrite --eval-processes 1 --eval-timeout 10s").read(t)
 	o.want(t, "endless", verdict.EvalFailed, "took longer than 10s")
