@@ -76,7 +76,6 @@ func (w Visit) examine(ctx context.Context, r *status.Readings, node nodemap.Nod
 		r.Boot = w.inspect(ctx, []job.Move{move}, true, statusDangerLimit)
 	}
 	r.Downgrades = w.downgradesOf(ctx, r.Returns(), true)
-	r.EntryIsSafe = r.WantsBootEntry() && w.entryIsSafe(ctx, r.Plan)
 }
 
 // withoutUnreadSecrets leaves out what can't be compared without the secrets.
@@ -95,16 +94,6 @@ func (w Visit) knowsAllSecrets(h host.Host) bool {
 	node.DuringReboot = nil
 	hasOtherMap := len(node.Secrets) == 0 && len(h.SecretFacts.Present) > 0
 	return len(node.LeftOut) == 0 && !hasOtherMap && !w.tools.Vault.Lacks(node.Sources())
-}
-
-// entryIsSafe reports whether the files of the running system allow it to become the boot default.
-func (w Visit) entryIsSafe(ctx context.Context, p *job.Plan) bool {
-	h := p.Host
-	if w.whyNeeded(ctx, h.Running, p.Assessment.BrokenUnits()) != "" {
-		return false
-	}
-	move := job.Move{From: h.NextBoot(), To: h.BaseOf(h.Running), OnlyBoots: true}
-	return !w.Record.MayNotBoot(w.inspect(ctx, []job.Move{move}, true, statusDangerLimit))
 }
 
 // beside compares what belongs beside the host's system with what is there. It reads the content only of files that differ.

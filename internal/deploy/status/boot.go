@@ -6,9 +6,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
 // This file has what the next boot and a rollback would do to a host.
@@ -42,7 +40,7 @@ func (r Readings) mayNotBoot() bool {
 }
 
 // Returns are the moves to an earlier system that should be searched for downgrades: those of a reboot, of the rollback for
-// a broken host, and of the last rollback.
+// a broken host, and of the last rollback or reboot.
 func (r Readings) Returns() job.Returns {
 	h, a := r.Plan.Host, r.Plan.Assessment
 	condition := r.compared().Condition
@@ -53,8 +51,12 @@ func (r Readings) Returns() job.Returns {
 	if condition != report.Broken {
 		returns.ByRollback = nil
 	}
-	if len(a.Downgraded) == 0 && h.Unproven != nil && h.Running == h.Unproven.Before { // the deployer was gone when the timer rolled back
+	switch {
+	case len(a.Downgraded) > 0: // the host remembers them
+	case h.Unproven != nil && h.Running == h.Unproven.Before: // the deployer was gone when the timer rolled back
 		returns.Made = job.MovesTo(h.Running, h.Unproven.Systems...)
+	default:
+		returns.Made = job.MovesTo(h.BaseOf(h.Running), job.TestedBeforeBoot(h)...)
 	}
 	return returns
 }
@@ -68,26 +70,14 @@ func (r Readings) downgradesByReboot() []upgrade.Upgrade {
 	return slices.DeleteFunc(slices.Clone(r.Downgrades.ByReboot), func(u upgrade.Upgrade) bool { return !u.Downgrade })
 }
 
-// WantsBootEntry reports whether the running system should become the default, so that a reboot doesn't downgrade its
-// services. Its files must still show that this is safe.
-func (r Readings) WantsBootEntry() bool {
-	a, settings := r.Plan.Assessment, r.Plan.Settings
-	needsTrial := settings.TrialMode() != nodemap.TrialNever && settings.RebootWhen() != nodemap.RebootNever
-	return len(r.Downgrades.ByReboot) > 0 && !a.RebootHelps && r.hasFlake() && !needsTrial && a.EntryObstacle == ""
-}
-
-func (r Readings) findDowngrades(s *report.Status, call advice.Call) {
+func (r Readings) findDowngrades(s *report.Status) {
 	found := r.Downgrades
 	s.Notes = append(s.Notes, job.Downgraded(r.Plan.Assessment)...)
 	if len(found.Made) > 0 {
-		s.Notes = append(s.Notes, "the rollback of the last deploy has "+upgrade.Downgrading("d", found.Made)+job.DataStays)
+		s.Notes = append(s.Notes, "returning to this system has "+upgrade.Downgrading("d", found.Made)+job.DataStays)
 	}
 	s.Notes = append(s.Notes, job.Downgrades{ByRollback: found.ByRollback, Failure: found.Failure}.Lines().Whole()...)
 	if byReboot := r.downgradesByReboot(); len(byReboot) > 0 {
 		s.Find(report.Fine, "a reboot would "+upgrade.Downgrading("", byReboot))
-	}
-	if r.EntryIsSafe {
-		a := advice.Advice{Next: s.Next, Commands: s.Commands}.WithBootEntry(r.reach(call), r.Plan.Settings.RebootWhen())
-		s.Next, s.Commands = a.Next, a.Commands
 	}
 }

@@ -49,8 +49,6 @@ type Readings struct {
 	Boot record.Inspection
 	// Downgrades answers [Readings.Returns].
 	Downgrades job.Downgrades
-	// EntryIsSafe answers [Readings.WantsBootEntry]: the running system's files show no reason against making it the default.
-	EntryIsSafe bool
 }
 
 // Judge makes the status of a host. call is for the commands that it suggests.
@@ -63,7 +61,7 @@ func Judge(r Readings, call advice.Call) report.Status {
 	s := r.compared()
 	if s.Condition != report.Deploying {
 		r.advise(&s, call)
-		r.findDowngrades(&s, call)
+		r.findDowngrades(&s)
 		r.findStopped(&s)
 		r.findStale(&s, call)
 	}

@@ -248,9 +248,8 @@ func TestJudge(t *testing.T) {
 		{"the kernel of another system", all(runsOld, fails(app), pending("kernel")), report.Broken, []string{"!--reboot"}},
 
 		{"a rollback would downgrade", all(failedDeploy, fails(app), func(r *Readings, _ *host.Host) { r.Downgrades.ByRollback = downgrade }), report.Broken, []string{"note: a rollback would downgrade app 3 → 2", advice.MindTheData, rollback}},
-		{"a reboot would", all(failedDeploy, fails(app), func(r *Readings, _ *host.Host) { r.Downgrades.ByReboot, r.EntryIsSafe = downgrade, true }), report.Broken, []string{"a reboot would downgrade app 3 → 2", rollback, "If you don't roll back, deploy with --goal boot,", "!" + deploy}},
-		{"and no rollback is offered", func(r *Readings, _ *host.Host) { r.Downgrades.ByReboot, r.EntryIsSafe = downgrade, true }, report.Fine, []string{"apply web --goal boot"}},
-		{"the timer has", func(r *Readings, _ *host.Host) { r.Downgrades.Made = downgrade }, report.Fine, []string{"the rollback of the last deploy has downgraded app 3 → 2"}},
+		{"a reboot would", all(failedDeploy, fails(app), func(r *Readings, _ *host.Host) { r.Downgrades.ByReboot = downgrade }), report.Broken, []string{"a reboot would downgrade app 3 → 2", rollback, "!" + deploy}},
+		{"the timer has", func(r *Readings, _ *host.Host) { r.Downgrades.Made = downgrade }, report.Fine, []string{"returning to this system has downgraded app 3 → 2"}},
 		{"an older version fails", all(failedRollback, remembers(host.Failure{System: oldSystem, Verdict: "degraded", Units: []string{app}, FailedDowngrades: []string{"app 3 → 2"}})),
 			report.Broken, []string{"downgraded app 3 → 2", "backup", "!deploy-ssh rollback", "!" + deploy, "!revert"}},
 		{"an older setting fails", all(failedRollback, remembers(host.Failure{System: oldSystem, Verdict: "degraded", Units: []string{app}})), report.Broken, []string{"rollback web --to 1"}},
@@ -366,7 +365,6 @@ func TestWhichJournalsAreRead(t *testing.T) {
 }
 
 func TestWhichOtherReadingsAreDue(t *testing.T) {
-	rebootDowngrades := func(r *Readings, _ *host.Host) { r.Downgrades.ByReboot = downgrade }
 	for _, tt := range []struct {
 		name, want string
 		host       change
@@ -384,16 +382,16 @@ func TestWhichOtherReadingsAreDue(t *testing.T) {
 		{"a test", "reboot", all(bootsOld, tried)},
 		{"a failed deploy", "reboot rollback", failedDeploy},
 		{"a rollback by the timer", "made", all(runsOld, tried, unproven, timerFired)},
-		{"a failed upgrade", "reboot rollback entry", all(failedDeploy, rebootDowngrades)},
-		{"one that the flake no longer has", "reboot rollback", all(failedDeploy, rebootDowngrades, noEval)},
-		{"one whose activation has failed", "reboot rollback", all(failedDeploy, rebootDowngrades, remembers(host.Failure{System: newSystem, Verdict: "activation-failed"}))},
+		{"a reboot after a test", "made", func(_ *Readings, h *host.Host) {
+			h.Changes = []host.Change{{Step: host.ChangeActivates, Generation: h.Generation, System: "/tested", Before: host.Snapshot{BootID: "earlier"}}}
+		}},
 	} {
 		r := readingsOf(tt.host)
 		_, boot := r.UntriedBoot()
 		returns := r.Returns()
 		var got []string
-		names := strings.Fields("profiles boot made reboot rollback entry")
-		for i, isDue := range []bool{len(r.OutdatedProfiles()) > 0, boot, len(returns.Made) > 0, len(returns.ByReboot) > 0, len(returns.ByRollback) > 0, r.WantsBootEntry()} {
+		names := strings.Fields("profiles boot made reboot rollback")
+		for i, isDue := range []bool{len(r.OutdatedProfiles()) > 0, boot, len(returns.Made) > 0, len(returns.ByReboot) > 0, len(returns.ByRollback) > 0} {
 			if isDue {
 				got = append(got, names[i])
 			}
