@@ -40,7 +40,7 @@ func (r Readings) mayNotBoot() bool {
 }
 
 // Returns are the moves to an earlier system that should be searched for downgrades: those of a reboot, of the rollback for
-// a broken host, and of the last rollback or reboot.
+// a broken host, and of the last rollback.
 func (r Readings) Returns() job.Returns {
 	h, a := r.Plan.Host, r.Plan.Assessment
 	condition := r.compared().Condition
@@ -51,12 +51,8 @@ func (r Readings) Returns() job.Returns {
 	if condition != report.Broken {
 		returns.ByRollback = nil
 	}
-	switch {
-	case len(a.Downgraded) > 0: // the host remembers them
-	case h.Unproven != nil && h.Running == h.Unproven.Before: // the deployer was gone when the timer rolled back
+	if len(a.Downgraded) == 0 && h.Unproven != nil && h.Running == h.Unproven.Before { // the deployer was gone when the timer rolled back
 		returns.Made = job.MovesTo(h.Running, h.Unproven.Systems...)
-	default:
-		returns.Made = job.MovesTo(h.BaseOf(h.Running), job.TestedBeforeBoot(h)...)
 	}
 	return returns
 }
@@ -74,7 +70,7 @@ func (r Readings) findDowngrades(s *report.Status) {
 	found := r.Downgrades
 	s.Notes = append(s.Notes, job.Downgraded(r.Plan.Assessment)...)
 	if len(found.Made) > 0 {
-		s.Notes = append(s.Notes, "returning to this system has "+upgrade.Downgrading("d", found.Made)+job.DataStays)
+		s.Notes = append(s.Notes, "the rollback of the last deploy has "+upgrade.Downgrading("d", found.Made)+job.DataStays)
 	}
 	s.Notes = append(s.Notes, job.Downgrades{ByRollback: found.ByRollback, Failure: found.Failure}.Lines().Whole()...)
 	if byReboot := r.downgradesByReboot(); len(byReboot) > 0 {

@@ -249,7 +249,7 @@ func TestJudge(t *testing.T) {
 
 		{"a rollback would downgrade", all(failedDeploy, fails(app), func(r *Readings, _ *host.Host) { r.Downgrades.ByRollback = downgrade }), report.Broken, []string{"note: a rollback would downgrade app 3 → 2", advice.MindTheData, rollback}},
 		{"a reboot would", all(failedDeploy, fails(app), func(r *Readings, _ *host.Host) { r.Downgrades.ByReboot = downgrade }), report.Broken, []string{"a reboot would downgrade app 3 → 2", rollback, "!" + deploy}},
-		{"the timer has", func(r *Readings, _ *host.Host) { r.Downgrades.Made = downgrade }, report.Fine, []string{"returning to this system has downgraded app 3 → 2"}},
+		{"the timer has", func(r *Readings, _ *host.Host) { r.Downgrades.Made = downgrade }, report.Fine, []string{"the rollback of the last deploy has downgraded app 3 → 2"}},
 		{"an older version fails", all(failedRollback, remembers(host.Failure{System: oldSystem, Verdict: "degraded", Units: []string{app}, FailedDowngrades: []string{"app 3 → 2"}})),
 			report.Broken, []string{"downgraded app 3 → 2", "backup", "!deploy-ssh rollback", "!" + deploy, "!revert"}},
 		{"an older setting fails", all(failedRollback, remembers(host.Failure{System: oldSystem, Verdict: "degraded", Units: []string{app}})), report.Broken, []string{"rollback web --to 1"}},
@@ -382,9 +382,6 @@ func TestWhichOtherReadingsAreDue(t *testing.T) {
 		{"a test", "reboot", all(bootsOld, tried)},
 		{"a failed deploy", "reboot rollback", failedDeploy},
 		{"a rollback by the timer", "made", all(runsOld, tried, unproven, timerFired)},
-		{"a reboot after a test", "made", func(_ *Readings, h *host.Host) {
-			h.Changes = []host.Change{{Step: host.ChangeActivates, Generation: h.Generation, System: "/tested", Before: host.Snapshot{BootID: "earlier"}}}
-		}},
 	} {
 		r := readingsOf(tt.host)
 		_, boot := r.UntriedBoot()
