@@ -12,25 +12,32 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// markAttempt makes or renews the [pipeline.AttemptMark] of a deploy. Like a report, it can't fail the run.
+// markAttempt makes or renews the [pipeline.AttemptMarks] of a deploy. Like a report, it can't fail the run.
 func (f *mapFlags) markAttempt(p Process, at time.Time) {
-	if f.verb == pipeline.Apply && f.job.Goal.ChangesHosts() {
-		f.attemptMark = pipeline.AttemptMark(p.deployer(), f.reportDir, f.mapSum(p))
-		_ = os.MkdirAll(f.attemptMark, 0o700)
-		_ = os.Chtimes(f.attemptMark, at, at)
-		f.ownAttempt, _ = os.Stat(f.attemptMark)
+	if f.verb != pipeline.Apply || !f.job.Goal.ChangesHosts() {
+		return
+	}
+	f.ownMarks = map[string]time.Time{}
+	for _, path := range pipeline.AttemptMarks(p.deployer(), f.reportDir, f.mapSum(p)) {
+		_ = os.MkdirAll(path, 0o700)
+		_ = os.Chtimes(path, at, at)
+		if mark, err := os.Stat(path); err == nil {
+			f.ownMarks[path] = mark.ModTime()
+		}
 	}
 }
 
-// endAttempt keeps the mark of a failed deploy whose report doesn't show the failure.
+// endAttempt removes the marks unless the deploy has failed.
 func (f *applyFlags) endAttempt(p Process, err error) {
 	reachedNode := slices.ContainsFunc(f.results, func(r report.Result) bool { return r.Verdict != verdict.Unchanged && r.Verdict != verdict.Skipped })
 	switch {
 	case f.fingerprint == printFingerprint:
-	case err == nil || errors.As(err, new(needsVerb)) || reachedNode && !f.noReport:
-		// A deploy beside this one may have renewed the mark.
-		if mark, err := os.Stat(f.attemptMark); err == nil && f.ownAttempt != nil && mark.ModTime().Equal(f.ownAttempt.ModTime()) {
-			_ = os.Remove(f.attemptMark)
+	case err == nil || errors.As(err, new(needsVerb)):
+		for path, made := range f.ownMarks {
+			// A deploy beside this one may have renewed the mark.
+			if mark, err := os.Stat(path); err == nil && mark.ModTime().Equal(made) {
+				_ = os.Remove(path)
+			}
 		}
 	case !reachedNode: // a colleague may have deployed since the mark was made
 		p.Stderr = io.Discard

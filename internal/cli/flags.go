@@ -3,7 +3,6 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"strconv"
 	"strings"
@@ -120,10 +119,9 @@ type mapFlags struct {
 	// planPrepares says that a plan writes to hosts or to a file, and describesUses that the verb's answer lists what the map can do here.
 	planPrepares, describesUses bool
 
-	// attemptMark, its state after this run has made it, and results are those of a deploy, for [applyFlags.endAttempt].
-	attemptMark string
-	ownAttempt  fs.FileInfo
-	results     []report.Result
+	// ownMarks, with the times that this run has given them, and results are those of a deploy, for [applyFlags.endAttempt].
+	ownMarks map[string]time.Time
+	results  []report.Result
 	// set has all flags of the verb.
 	set *pflag.FlagSet
 	// withoutVerb says that the command line has no verb, as in `deploy-ssh .#nodes`.

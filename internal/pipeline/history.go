@@ -18,9 +18,9 @@ import (
 // that it can't read. The zero value has none.
 type History struct {
 	// runs are the newest first.
-	runs        iter.Seq[history.Run]
-	lockouts    func() map[string]report.Result
-	attemptMark string
+	runs         iter.Seq[history.Run]
+	lockouts     func() map[string]report.Result
+	attemptMarks []string
 }
 
 // Recall returns the history of the map with this [MapSum]; given is the value of --report.
@@ -31,16 +31,18 @@ func Recall(d Deployer, given, mapSum string) History {
 			runs = slices.AppendSeq(runs, runsOf(d, "", mapSum)) // a lockout counts also if this run reports elsewhere
 		}
 		return history.Lockouts(runs)
-	}), AttemptMark(d, given, mapSum)}
+	}), AttemptMarks(d, given, mapSum)}
 }
 
-// AttemptMark is an empty folder that exists while no report shows how a map's last deploy has failed, so that "apply || rollback"
-// doesn't undo the deploy before. Its time is the deploy's.
-func AttemptMark(d Deployer, given, mapSum string) string {
-	if dir, err := ReportDir(d, given); err == nil {
-		return filepath.Join(dir, "attempt-"+mapSum)
+// AttemptMarks are empty folders that exist until a deploy of the map succeeds, so that "apply || rollback" doesn't undo the
+// deploy before. Their time is the deploy's. One is always in the usual folder, because only one of the two may have --report.
+func AttemptMarks(d Deployer, given, mapSum string) (marks []string) {
+	for _, place := range slices.Compact([]string{"", given}) {
+		if dir, err := ReportDir(d, place); err == nil {
+			marks = append(marks, filepath.Join(dir, "attempt-"+mapSum))
+		}
 	}
-	return ""
+	return marks
 }
 
 // Lockout returns the earlier result that may be why the node's host lets nobody in; without a verdict if there is none.

@@ -171,12 +171,26 @@ func (p *Pipeline) prepareRollback(context.Context) error {
 		last := p.Past.History.LastDeploy()
 		p.Rollback.LastDeploy = last.AsDeploys(p.Past.History.ChangedBy(last))
 		p.Rollback.Evidence.Attempt = history.LastAttempt(p.Past.History.runs)
-		mark, err := os.Lstat(p.Past.History.attemptMark)
-		if err == nil && mark.ModTime().After(last.Time) && len(p.Rollback.Evidence.Retried) == 0 {
-			p.Rollback.Evidence.Attempt = &lastchange.Attempt{ID: mark.Name(), Time: mark.ModTime()}
+		if marked := p.Past.History.unreportedAttempt(); marked != nil && len(p.Rollback.Evidence.Retried) == 0 {
+			p.Rollback.Evidence.Attempt = marked
 		}
 	}
 	return nil
+}
+
+// unreportedAttempt returns the failed deploy of the newest mark, unless the reports show that deploy or a later one.
+func (h History) unreportedAttempt() (attempt *lastchange.Attempt) {
+	known := h.LastDeploy().Time
+	if reported := history.LastAttempt(h.runs); reported != nil && reported.Time.After(known) {
+		known = reported.Time
+	}
+	for _, path := range h.attemptMarks {
+		if mark, err := os.Lstat(path); err == nil && mark.ModTime().After(known) {
+			known = mark.ModTime()
+			attempt = &lastchange.Attempt{ID: mark.Name(), Time: known}
+		}
+	}
+	return attempt
 }
 
 // askBystanders looks for a newer run on their hosts. It needs no password, and a host that it can't read fails nothing.
