@@ -31,14 +31,14 @@ func (w *Worker) downgradesOf(ctx context.Context, returns job.Returns, asksHost
 }
 
 // findDowngrades adds to the record of an ended deploy what its returns downgrade. A healthy deploy doesn't wait for its host to
-// tell, and neither does one that has lost it.
+// tell unless it is a test, and neither does one that has lost it.
 func (w *Worker) findDowngrades(ctx context.Context) {
 	v := w.Record.End().Verdict
-	w.Record.Add(record.Downgrades(w.downgradesOf(ctx, w.Record.Outcome().Returns(), !v.Good() && v != verdict.Unknown)))
+	asksHost := v != verdict.Unknown && (!v.Good() || w.job.Goal == job.GoalTest)
+	w.Record.Add(record.Downgrades(w.downgradesOf(ctx, w.Record.Outcome().Returns(), asksHost)))
 }
 
-// keepUpgrade finds out whether a failed deploy can get its boot entry, if a reboot would downgrade a service. It makes that
-// entry if "unless-upgraded" has kept the upgrade.
+// keepUpgrade makes the boot entry of a failed deploy if that is safe, and if a reboot would otherwise downgrade a service.
 func (w *Worker) keepUpgrade(ctx context.Context) {
 	outcome := w.Record.Outcome()
 	if ctx.Err() != nil || outcome.EntryObstacle() != "" {
@@ -48,16 +48,16 @@ func (w *Worker) keepUpgrade(ctx context.Context) {
 		return
 	}
 	obstacle := w.whyNeeded(ctx, w.Record.Plan().ToRun(), outcome.BrokenUnits())
-	makesEntry := obstacle == "" && outcome.KeepsUpgrade()
-	if makesEntry { // a step or a late crash may have locked us out since the last test login
+	if obstacle == "" { // a step or a late crash may have locked us out since the last test login
 		if failure := w.Login(ctx); failure != nil {
-			obstacle, makesEntry = "the test login failed: "+failure.Text.Public(), false
+			obstacle = "the test login failed: " + failure.Text.Public()
 		}
 	}
-	w.Record.Add(record.EntryChecked{Obstacle: obstacle})
-	if makesEntry {
-		w.system.KeepUpgrade(context.WithoutCancel(ctx))
+	if obstacle != "" {
+		w.Record.Add(record.EntryWithheld(obstacle))
+		return
 	}
+	w.system.KeepUpgrade(context.WithoutCancel(ctx))
 }
 
 // whyNeeded says why a system with these broken units must not be the boot default; empty if it can do without them.

@@ -41,6 +41,13 @@ func (h *appHost) attempt(version int, edit string, change func(*Fleet, *nodemap
 	return r
 }
 
+// test deploys a healthy system with --goal test.
+func (h *appHost) test(version int, edit string) {
+	h.m.Checks["health"] = true
+	r := h.attempt(version, edit, func(f *Fleet, _ *nodemap.Node) { f.Goal = job.GoalTest })
+	h.warned = fmt.Sprint(r.Notes.Whole())
+}
+
 func TestAfterAFailure(t *testing.T) {
 	t.Parallel()
 	store := newAppStore(t)
@@ -76,14 +83,35 @@ func TestAfterAFailure(t *testing.T) {
 			h.expect(h.status(), "broken the last boot loader update failed")
 		}},
 		"a reboot's downgrade is named until a good deploy": {stays, func(h *appHost) {
-			h.deploy(2, "typo", true, false)
+			h.deploy(2, "snippet", true, false)
 			h.reboot()
 			h.deploy(1, "lockout", true, false)
 			h.expect(h.status(), "has downgraded app 2.0 → 1.0")
 			h.expect(string(h.deploy(1, "good", true, false).Verdict), "unchanged")
 			h.expect(h.status(), "!downgrade")
 		}},
-		"so is one by the boot menu, after a kept upgrade": {keepsUpgrades, func(h *appHost) {
+		"so is one after a test, however often that ran": {stays, func(h *appHost) {
+			h.test(2, "good")
+			h.test(2, "good")
+			h.test(2, "edited")
+			h.expect(h.status(), "a reboot would downgrade", "!has downgraded", "!broken")
+			h.reboot()
+			h.expect(h.status(), "has downgraded app 2.0 → 1.0", "!broken")
+			h.expect(string(h.deploy(1, "good", true, false).Verdict), "unchanged")
+			h.expect(h.status(), "!downgrade")
+		}},
+		"a test without an upgrade downgrades nothing": {stays, func(h *appHost) {
+			h.test(1, "edited")
+			h.reboot()
+			h.expect(h.status(), "!downgrade")
+		}},
+		"nor does one that was finished": {stays, func(h *appHost) {
+			h.test(2, "good")
+			h.deploy(2, "good", true, false)
+			h.reboot()
+			h.expect(h.status(), "!downgrade")
+		}},
+		"a downgrade by the boot menu is named, after a kept upgrade": {keepsUpgrades, func(h *appHost) {
 			h.deploy(2, "typo", true, false)
 			h.m.BootEntry = store.system(1, "good")
 			h.m.Update(h.m.Reboot)

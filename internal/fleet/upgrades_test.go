@@ -183,13 +183,13 @@ func (h *appHost) deploy(version int, edit string, healthy, onTrial bool) report
 	})
 	h.warned = said
 	downgraded, backedUp := h.expectNamed(said), slices.Contains(h.NodeCalls["a"], "do backup")
-	keeps := h.mode.KeepsUpgrades() && version > ran && flaw != hosttest.FlawLocksOut && flaw != hosttest.FlawPanics
+	keeps := (h.mode.KeepsUpgrades() || !h.mode.GoesBack()) && version > ran && flaw != hosttest.FlawLocksOut && flaw != hosttest.FlawPanics
 	switch {
 	case flaw == "" && healthy && !result.Verdict.Good():
 		h.fail("a healthy deploy has failed")
 	case keeps && downgraded:
-		h.fail("unless-upgraded has rolled back an upgrade")
-	case keeps && !onTrial && flaw != hosttest.FlawSnippet && h.m.BootEntry != h.wanted:
+		h.fail("an upgrade was rolled back")
+	case keeps && !onTrial && flaw != hosttest.FlawSnippet && edit != "secret" && h.m.BootEntry != h.wanted:
 		h.fail("a reboot would undo the upgrade that was kept")
 	case (flaw == hosttest.FlawSnippet || (onTrial && version != ran)) && !result.Verdict.Good() && result.From.BootEntry != h.wanted && h.m.BootEntry == h.wanted:
 		h.fail("the system has a boot entry that isn't safe")
@@ -267,13 +267,16 @@ func TestNoSilentDowngrade(t *testing.T) {
 func TestKeptUpgradeCountsAsFailed(t *testing.T) {
 	t.Parallel()
 	store := newAppStore(t)
-	for name, reboots := range map[string]bool{"at once": false, "after a reboot": true} {
+	for name, c := range map[string]struct {
+		autoRollback string
+		reboots      bool
+	}{"at once": {nodemap.UnlessUpgraded, false}, "after a reboot": {nodemap.UnlessUpgraded, true}, "by default": {"false", true}} {
 		start := func(t *testing.T) *appHost {
-			h := newAppHost(t, store, nodemap.UnlessUpgraded)
+			h := newAppHost(t, store, c.autoRollback)
 			if r := h.deploy(2, "typo", true, false); r.Verdict != verdict.Degraded || !strings.Contains(r.Reason.Whole(), "a rollback would downgrade app 2.0 → 1.0") {
 				h.fail("expected a degraded host, and a word about the rollback")
 			}
-			if reboots {
+			if c.reboots {
 				h.reboot()
 			}
 			return h
@@ -306,29 +309,35 @@ func TestKeptUpgradeCountsAsFailed(t *testing.T) {
 	}
 }
 
-func TestBootEntryIsOfferedOnlyWhereItIsSafe(t *testing.T) {
+func TestAFailedDeployGetsItsBootEntryOnlyForASafeUpgrade(t *testing.T) {
 	t.Parallel()
 	store := newAppStore(t)
 	for name, c := range map[string]struct {
+		version         int
 		edit, alsoFails string
-		isSafe          bool
+		getsEntry       bool
 	}{
-		"a service has failed":             {edit: "typo", isSafe: true},
-		"the network has failed too":       {edit: "typo", alsoFails: "dhcpcd.service"},
-		"the activation script has failed": {edit: "snippet"},
-		"a failed unit hides that":         {edit: "secret"},
+		"a service has failed":             {version: 2, edit: "typo", getsEntry: true},
+		"a check has failed":               {version: 2, edit: "edited", getsEntry: true},
+		"there is no upgrade":              {version: 1, edit: "typo"},
+		"the network has failed too":       {version: 2, edit: "typo", alsoFails: "dhcpcd.service"},
+		"the activation script has failed": {version: 2, edit: "snippet"},
+		"a failed unit hides that":         {version: 2, edit: "secret"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := newAppHost(t, store, "false")
-				h.deploy(2, c.edit, true, false)
 				if c.alsoFails != "" {
+					h.deploy(2, "snippet", true, false)
 					h.m.Update(func() { h.m.FailUnit(c.alsoFails) })
-					h.deploy(2, c.edit, true, false)
+				}
+				h.deploy(c.version, c.edit, c.edit != "edited", false)
+				if (h.m.BootEntry == h.wanted) != c.getsEntry {
+					h.fail("the host boots %s", short(h.m.BootEntry))
 				}
 				for _, said := range []string{h.warned, h.status()} {
-					if !strings.Contains(said, "would downgrade app 2.0 → 1.0") || strings.Contains(said, "--goal boot") != c.isSafe {
-						h.fail("expected a word about the downgrade, and an offer of the entry only if it is safe:\n%s", said)
+					if aboutReboot.MatchString(said) != (c.version == 2 && !c.getsEntry) {
+						h.fail("expected a warning only if a reboot would downgrade:\n%s", said)
 					}
 				}
 			})

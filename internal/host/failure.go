@@ -10,7 +10,7 @@ type Failure struct {
 	// System is the base system that was deployed. NewSystem says that the host had another good one, and that this was no rollback.
 	System    string `json:"-"`
 	NewSystem bool   `json:"newSystem,omitempty"`
-	// Verdict is empty if another tool has set the profile since, so that only the downgrades still count.
+	// Verdict is empty if only the downgrades count: after a good --goal test, or if another tool has set the profile since.
 	Verdict string `json:"verdict"`
 	// Cause names a known cause of a failed boot entry.
 	Cause string `json:"cause,omitempty"`

@@ -42,13 +42,13 @@ type Assessment struct {
 
 	// Rollback repairs what a deploy has left. It has no system if the host needs none, or has no good system.
 	Rollback Rollback
-	// Downgraded are the services that now run an older version on data which a failed deploy has opened.
+	// Downgraded are the services that now run an older version on data which a failed deploy or a test has opened.
 	Downgraded []string
 	// FailedDowngrades are those after which units have failed. No rollback to another system helps then.
 	FailedDowngrades []string
 	// RebootHelps says that a reboot starts the running system or one that was staged, and doesn't undo anything.
 	RebootHelps bool
-	// EntryObstacle is why the running system must not become the boot default. If it is empty, the system's files decide.
+	// EntryObstacle is why a running system whose deploy has failed must not become the boot default. If it is empty, the system's files decide.
 	EntryObstacle string
 }
 
@@ -201,7 +201,7 @@ func (a *Assessment) assessBoot(h host.Host, fate Fate) {
 	isStaged := a.Boots == h.Profile && (h.LinkOrder.Staged || fate == FateNeverRan) && a.RejectedDefault == ""
 	a.RebootHelps = !a.EntryFailed && (a.Boots == base || isStaged)
 	switch {
-	case len(h.Lists) > 0 || !a.activationHasWorked(h):
+	case len(h.Lists) > 0 || !a.activationHasWorked():
 		a.EntryObstacle = "the activation itself has not succeeded"
 	case h.UnitsUnread != "":
 		a.EntryObstacle = "the host's units could not be listed"
@@ -217,17 +217,12 @@ func rejectedDefault(h host.Host, fate Fate) Fate {
 }
 
 // activationHasWorked reports whether nothing but units or a step has failed in the deploy of the running system.
-func (a *Assessment) activationHasWorked(h host.Host) bool {
-	if f := a.Failure; f != nil {
-		return (Verdict(f.Verdict) == Degraded && len(f.Units) > 0) || (Verdict(f.Verdict) == AfterFailed && f.Step != "")
+func (a *Assessment) activationHasWorked() bool {
+	f := a.Failure
+	if f == nil {
+		return false
 	}
-	for _, run := range slices.Backward(h.Runs) {
-		if run.Name == host.Activating {
-			ranToItsEnd := run.ExitStatus == "0" || run.ExitStatus == "4"
-			return run.System == h.Running && ranToItsEnd && !slices.Contains(h.FaultyActivations, run.ID)
-		}
-	}
-	return false
+	return (Verdict(f.Verdict) == Degraded && len(f.Units) > 0) || (Verdict(f.Verdict) == AfterFailed && f.Step != "")
 }
 
 // BrokenUnits names the units that have failed, that keep crashing since the last deploy, or that are damaged.

@@ -307,26 +307,17 @@ func TestAssessBoot(t *testing.T) {
 func TestAssessWhetherTheRunningSystemMayBecomeTheDefault(t *testing.T) {
 	const failed, unread = "the activation itself has not succeeded", "the host's units could not be listed"
 	h := afterDeploy().tested()
-	activation := func(system, status string) host.Run {
-		return host.Run{ID: "t", Name: host.Activating, State: "ended", ExitStatus: status, System: system}
-	}
-	good, units := h.ran(activation("fix", "0")), []string{"app"}
+	units := []string{"app"}
+	degraded := h.failed(Degraded, host.Failure{Units: units})
 	assessedRows{
-		"a good activation":            {good, ""},
-		"one with failed units":        {h.ran(activation("fix", "4")), ""},
-		"a snippet has failed, too":    {h.ran(activation("fix", "4")).with(func(h *host.Host) { h.FaultyActivations = []string{"t"} }), failed},
-		"a failed one":                 {h.ran(activation("fix", "2")), failed},
-		"that of another system":       {h.ran(activation("new", "0")), failed},
-		"a good one before a bad one":  {h.ran(activation("fix", "0"), activation("fix", "2")), failed},
-		"another run has followed":     {h.ran(activation("fix", "0"), host.Run{Name: "boot", ExitStatus: "1"}), ""},
-		"no activation":                {h, failed},
-		"a switch has left its lists":  {good.with(func(h *host.Host) { h.Lists = []string{"start-list"} }), failed},
-		"systemd gave no answer":       {good.with(func(h *host.Host) { h.UnitsUnread = "no bus" }), unread},
-		"only units have failed":       {h.failed(Degraded, host.Failure{Units: units}), ""},
-		"degraded without a unit":      {good.failed(Degraded, host.Failure{}), failed},
+		"only units have failed":       {degraded, ""},
+		"no failure is known":          {h, failed},
+		"a switch has left its lists":  {degraded.with(func(h *host.Host) { h.Lists = []string{"start-list"} }), failed},
+		"systemd gave no answer":       {degraded.with(func(h *host.Host) { h.UnitsUnread = "no bus" }), unread},
+		"degraded without a unit":      {h.failed(Degraded, host.Failure{}), failed},
 		"only a step has failed":       {h.failed(AfterFailed, host.Failure{Step: "warm"}), ""},
-		"something else came after it": {good.failed(AfterFailed, host.Failure{}), failed},
-		"the script has failed":        {good.failed(ActivationFailed, host.Failure{Units: units, Step: "warm"}), failed},
+		"something else came after it": {h.failed(AfterFailed, host.Failure{}), failed},
+		"the script has failed":        {h.failed(ActivationFailed, host.Failure{Units: units, Step: "warm"}), failed},
 	}.check(t, func(a Assessment) string { return a.EntryObstacle })
 }
 

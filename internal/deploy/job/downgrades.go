@@ -31,7 +31,7 @@ func ReturnsOf(h host.Host, a verdict.Assessment) Returns {
 	return returns
 }
 
-// Downgraded has a line about the services that a return from a failed deploy has downgraded, if there are any.
+// Downgraded has a line about the services that a return from a failed deploy or a test has downgraded, if there are any.
 func Downgraded(a verdict.Assessment) []string {
 	if len(a.Downgraded) == 0 {
 		return nil

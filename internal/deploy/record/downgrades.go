@@ -78,17 +78,14 @@ func (r Outcome) tellAboutData(result *report.Result, c advice.Case) {
 			lines[0] = message.Of(message.Quoting(lines[0].Whole(), failure))
 		}
 	}
-	checked, wasChecked := last[EntryChecked](r.Record)
+	obstacle, _ := last[EntryWithheld](r.Record)
 	switch {
 	case hasEntry:
 		lines = lines.Add("the new system has its boot entry, so that a reboot keeps the upgrade")
 	case triedEntry:
 		lines = append(lines, kept.failure(r.Record).After("could not make the boot entry for the upgrade: "))
-	case len(found.ByReboot) == 0:
-	case wasChecked && checked.Obstacle == "":
-		result.Commands = append(result.Commands, advice.MakeBootEntry(c, p.RebootMode)...)
-	case happened[RollbackWithheld](r.Record):
-		lines = lines.Add("the boot entry stays old, because " + cmp.Or(checked.Obstacle, r.EntryObstacle(), "it could not be checked"))
+	case len(found.ByReboot) > 0 && p.Goal.Boots():
+		lines = lines.Add("the boot entry stays old, because " + cmp.Or(string(obstacle), r.EntryObstacle(), "it could not be checked"))
 	}
 	if p.Rollback == nil && p.KnowsUpgrades() && r.seenAfter() && r.Last().BaseOf(r.Last().Running) == p.ToBoot() {
 		result.Upgrades = p.Comparison.Brought

@@ -91,6 +91,8 @@ func (r Outcome) OutcomeLine(id string) *host.Change {
 	p, f := r.plan, r.openFailure()
 	if r.ownFailure() != nil {
 		f.Downgrades = r.downgradesBySystem()
+	} else if downgrades := r.downgradesBySystem(); r.leavesTest() && len(downgrades) > 0 {
+		f = &host.Failure{System: p.ToBoot(), Downgrades: downgrades}
 	}
 	remembered := p.Host.Failure
 	if happened[Activated](r.Record) || happened[Finalized](r.Record) || happened[UpgradeKept](r.Record) || happened[Down](r.Record) {
@@ -104,6 +106,11 @@ func (r Outcome) OutcomeLine(id string) *host.Change {
 		return &host.Change{Deploy: id, System: p.ToBoot(), Purpose: host.ForOutcome}
 	}
 	return &host.Change{Deploy: id, System: f.System, Purpose: host.ForOutcome, Failed: f}
+}
+
+// leavesTest reports whether a good deploy leaves the host on a system that the next reboot ends.
+func (r Outcome) leavesTest() bool {
+	return r.End().Verdict.Good() && r.plan.Goal == job.GoalTest && r.Last().NextBoot() != r.plan.ToBoot()
 }
 
 // downgradesBySystem adds this deploy's downgrades to those of the failed deploys right before it.

@@ -47,13 +47,10 @@ func (r Outcome) BrokenUnits() []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.End().Units, newlyFailed))))
 }
 
-// EntryChecked follows the checks on a host whose reboot would downgrade a service. Without an obstacle, its boot entry is safe.
-type EntryChecked struct{ Obstacle string }
+// EntryWithheld is what the checks on the host have found against the boot entry of a failed upgrade.
+type EntryWithheld string
 
-func (EntryChecked) assess(*Record) finding { return finding{} }
-
-// KeepsUpgrade reports whether "unless-upgraded" has kept the host from rolling back.
-func (r Outcome) KeepsUpgrade() bool { return happened[RollbackWithheld](r.Record) }
+func (EntryWithheld) assess(*Record) finding { return finding{} }
 
 // FailedWatch is what the host remembers about an upgrade that was kept. As after a late failure, rollbacks then skip the system,
 // and deploying it again fails until it works, even after a reboot.

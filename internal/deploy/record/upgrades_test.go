@@ -110,7 +110,7 @@ func TestBootEntryOfAFailedUpgrade(t *testing.T) {
 	}
 	keep := func(meanwhile ...move) move {
 		return func(w *world) {
-			w.do(over, then(record.EntryChecked{}, record.UpgradeKept{Run: w.supervise(boots(newSystem), meanwhile)}))
+			w.do(over, then(record.UpgradeKept{Run: w.supervise(boots(newSystem), meanwhile)}))
 		}
 	}
 	newKernel := func(w *world) { w.now.NeedsReboot = []string{"kernel"} }
@@ -129,11 +129,12 @@ func TestBootEntryOfAFailedUpgrade(t *testing.T) {
 		"one that had failed before":       {with(health), appFails, probe, activate(), fail(health, denied), broken("")},
 		"one that may fail":                {with(health), ignoringApp, probe, activate(appFails), fail(health, denied), broken("")},
 
-		"the command is offered":  {probe, activate(appFails), found(record.EntryChecked{}), says("a reboot would downgrade shop 2 → 1"), says("--goal boot")},
-		"but not if it's unsafe":  {probe, activate(appFails), found(record.EntryChecked{Obstacle: "sshd"}), says("a reboot would downgrade"), omits("--goal boot")},
-		"no reboot is advised":    {with(health), probe, activate(newKernel), fail(health, denied), found(), omits("reboot advised")},
-		"nor if the loader fails": {probe, activate(newKernel), finalize(loaderSays("no disk")), omits("reboot advised")},
-		"but after a success":     {probe, activate(newKernel), finalize(), says("reboot advised")},
+		"the host has an obstacle": {probe, activate(appFails), found(record.EntryWithheld("sshd is down")), says("a reboot would downgrade shop 2 → 1"), says("stays old, because sshd is down")},
+		"the record has one":       {probe, activate(exits("2"), appFails), found(), says("stays old, because the activation itself")},
+		"a test needs no excuse":   {goal(job.GoalTest), probe, activate(appFails), found(), says("a reboot would downgrade"), omits("stays old")},
+		"no reboot is advised":     {with(health), probe, activate(newKernel), fail(health, denied), found(), omits("reboot advised")},
+		"nor if the loader fails":  {probe, activate(newKernel), finalize(loaderSays("no disk")), omits("reboot advised")},
+		"but after a success":      {probe, activate(newKernel), finalize(), says("reboot advised")},
 
 		"the entry is made": {probe, activate(appFails), keep(), is(verdict.Degraded), says("has its boot entry"), means("A reboot starts the new system")},
 		"the loader fails":  {probe, activate(appFails), keep(boots(oldSystem), exits("1")), is(verdict.Degraded), says("could not make the boot entry")},

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -219,8 +218,6 @@ func TestCommandsBesideTheAdvice(t *testing.T) {
 		{"a container's failed units have logs", lines(ContainerLogs(after("status"), container("db", "a"))...), "exec web -- journalctl -M db -n 50 -u a"},
 		{"a healthy container needs none", lines(ContainerLogs(after("status"), container("db"))...), none},
 		{"a strange name gets none", lines(ContainerLogs(after("status"), container("-x", "a"))...), none},
-		{"a boot entry is made", lines(MakeBootEntry(after("status"), nodemap.RebootNever)...), "apply web --goal boot"},
-		{"without the map's reboot", lines(MakeBootEntry(after("status"), nodemap.RebootAlways)...), "apply web --goal boot --reboot=never"},
 		{"a program is run", called("apply --sudo --all").Exec("web"), "exec web --sudo --"},
 	} {
 		if got := strings.TrimPrefix(tt.got, "deploy-ssh "); got != tt.want {
@@ -231,7 +228,7 @@ func TestCommandsBesideTheAdvice(t *testing.T) {
 
 func TestAHostThatCommandsCannotReachGetsNoEmptyOnes(t *testing.T) {
 	c := after("status", unreachable)
-	got := slices.Concat(Start(c, app), ContainerLogs(c, host.Container{Name: "db", Failed: app}), MakeBootEntry(c, nodemap.RebootNever))
+	got := slices.Concat(Start(c, app), ContainerLogs(c, host.Container{Name: "db", Failed: app}))
 	if len(got) > 0 {
 		t.Errorf("got %q", got)
 	}
