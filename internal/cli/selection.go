@@ -81,7 +81,7 @@ func namesFromStdin(ctx context.Context, stdin io.Reader) ([]string, error) {
 		return nil, nil
 	}
 	if file, ok := stdin.(*os.File); ok {
-		if isTerminal(file) {
+		if isTTY(file) {
 			return nil, errors.New("standard input is a terminal; pipe the names in, or redirect them from a file")
 		}
 		ctx, cancel := context.WithTimeoutCause(ctx, stdinLimit, fmt.Errorf("standard input did not end within %v", stdinLimit))
@@ -93,16 +93,6 @@ func namesFromStdin(ctx context.Context, stdin io.Reader) ([]string, error) {
 		return nil, fmt.Errorf("reading names from standard input: %w", err)
 	}
 	return strings.FieldsFunc(input.Lines(string(text)), func(r rune) bool { return r == ',' || unicode.IsSpace(r) }), nil
-}
-
-// isTerminal reports whether a person would have to type what the file contains.
-func isTerminal(file *os.File) bool {
-	info, err := file.Stat()
-	if err != nil || info.Mode()&os.ModeCharDevice == 0 {
-		return false
-	}
-	null, err := os.Stat(os.DevNull)
-	return err != nil || !os.SameFile(info, null)
 }
 
 // pollReader reads a file until ctx ends, even if nobody ever writes to it.

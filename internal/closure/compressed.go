@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/klauspost/compress/zstd"
 	"github.com/nix-community/go-nix/pkg/narinfo"
 )
@@ -32,7 +33,7 @@ func (p preflight) storeNeeds(missing []narinfo.NarInfo) int64 {
 // compressedSize is the size of the files of some paths as one zstd stream, which usually beats a file system's small
 // blocks. read is how many of their bytes it covers.
 func compressedSize(paths []narinfo.NarInfo) (compressed, read int64) {
-	var size byteCounter
+	var size bytesize.Counter
 	encoder, err := zstd.NewWriter(&size, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1))
 	if err != nil {
 		return 0, 0
@@ -50,7 +51,7 @@ func compressedSize(paths []narinfo.NarInfo) (compressed, read int64) {
 		})
 	}
 	_ = encoder.Close() // the counter never fails
-	return int64(size), mostMeasured - left
+	return size.Load(), mostMeasured - left
 }
 
 // copyAtMost writes the beginning of a file, and returns how many bytes it could read.
@@ -63,11 +64,4 @@ func copyAtMost(w io.Writer, name string, most int64) int64 {
 	// The encoder's ReadFrom would begin a new block for each file.
 	n, _ := io.CopyN(struct{ io.Writer }{w}, file, most)
 	return n
-}
-
-type byteCounter int64
-
-func (c *byteCounter) Write(p []byte) (int, error) {
-	*c += byteCounter(len(p))
-	return len(p), nil
 }

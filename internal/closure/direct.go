@@ -18,6 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
@@ -191,11 +192,11 @@ func addToStore(w io.Writer, root string, paths []narinfo.NarInfo) error {
 		if err := encodeTo(w, func(b *bytes.Buffer) { announce(b, p) }); err != nil {
 			return err
 		}
-		archive := sizedWriter{to: w}
-		if err := nar.Write(&archive, root+p.StorePath, p.NarSize); err != nil {
+		var archive bytesize.Counter
+		if err := nar.Write(io.MultiWriter(w, &archive), root+p.StorePath, p.NarSize); err != nil {
 			return err
 		}
-		if n := archive.size; n != p.NarSize {
+		if n := archive.Load(); n != narSize(p) {
 			// The receiver would read everything after it wrongly.
 			return fmt.Errorf("packing %s: its archive has %d bytes, not %d", p.StorePath, n, p.NarSize)
 		}
@@ -209,17 +210,6 @@ func encodeTo(w io.Writer, encode func(*bytes.Buffer)) error {
 	encode(&b)
 	_, err := b.WriteTo(w)
 	return err
-}
-
-// sizedWriter counts the bytes that it passes on.
-type sizedWriter struct {
-	to   io.Writer
-	size uint64
-}
-
-func (w *sizedWriter) Write(p []byte) (int, error) {
-	w.size += uint64(len(p))
-	return w.to.Write(p)
 }
 
 // announce writes what comes before the archive of a path.

@@ -59,7 +59,7 @@ type patcher struct {
 	cancel  context.CancelFunc
 
 	// These are for the meter. doing is nil when no patch is left.
-	wire  atomic.Int64
+	wire  bytesize.Counter
 	doing atomic.Pointer[string]
 }
 
@@ -253,7 +253,7 @@ func (p *patcher) deliver(run func(remote.Script) error, job Job, config string,
 		}
 		return true
 	}
-	err = run(remote.Script{Doing: "applying patches on the host", Text: text, Input: countedReader{input, &p.wire}})
+	err = run(remote.Script{Doing: "applying patches on the host", Text: text, Input: io.TeeReader(input, &p.wire)})
 	output.watch = nil
 	if isInterrupted(err) {
 		return err
@@ -351,15 +351,4 @@ func patchCommand(job Job, config string, batch []*packing) (text string, input 
 		"size": int64(len(packed)) + size, "plan_size": len(packed), "piece": piece, "window_log": delta.WindowLog,
 	})
 	return text, io.MultiReader(bytes.NewReader(packed), io.MultiReader(frames...)), nil
-}
-
-type countedReader struct {
-	io.Reader
-	total *atomic.Int64
-}
-
-func (r countedReader) Read(b []byte) (int, error) {
-	n, err := r.Reader.Read(b)
-	r.total.Add(int64(n))
-	return n, err
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/nix-community/go-nix/pkg/narinfo"
 )
 
@@ -20,10 +21,7 @@ func narBytes(paths []narinfo.NarInfo) (size int64) {
 
 // only returns those of the paths that are named.
 func only(paths []narinfo.NarInfo, names []string) []narinfo.NarInfo {
-	named := map[string]bool{}
-	for _, name := range names {
-		named[name] = true
-	}
+	named := lists.Set(names)
 	return slices.DeleteFunc(slices.Clone(paths), func(p narinfo.NarInfo) bool { return !named[p.StorePath] })
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
@@ -211,10 +212,7 @@ func compare(paths []narinfo.NarInfo, lacks preflight, said surveyed) Survey {
 	}
 	s.After, s.Sizes = sizesOf(paths)
 	set := func(list []string) map[string]bool {
-		in := map[string]bool{}
-		for _, path := range list {
-			in[path] = true
-		}
+		in := lists.Set(list)
 		return in
 	}
 	came, missing, cached := set(said.came), set(lacks.missing), set(said.inCache)

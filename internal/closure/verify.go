@@ -17,6 +17,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -64,10 +65,7 @@ func (t *transfer) damageHere(ctx context.Context) error {
 
 // repairAndResume verifies what the host had before a copy that has failed, and goes on if it could repair something.
 func (t *transfer) repairAndResume(ctx context.Context, failure error) error {
-	lacked := map[string]bool{}
-	for _, path := range t.host.missing {
-		lacked[path] = true
-	}
+	lacked := lists.Set(t.host.missing)
 	present := slices.DeleteFunc(slices.Clone(t.paths), func(p narinfo.NarInfo) bool { return lacked[p.StorePath] })
 	repaired, err := t.verify(ctx, pathLines(present))
 	if !repaired {
@@ -82,7 +80,7 @@ func (t *transfer) verify(ctx context.Context, roots string) (repaired bool, err
 	if err != nil || len(damaged) == 0 {
 		return false, err
 	}
-	found := describePaths(damaged)
+	found := lists.Some(damaged, 3, 3)
 	t.job.Progress("repairing damaged files in the host's store: " + found)
 	var failures error
 	for _, repair := range []func(context.Context, []string) error{t.sendAgain, t.repairOnHost} {
@@ -114,16 +112,7 @@ func (t *transfer) verify(ctx context.Context, roots string) (repaired bool, err
 		}
 	}
 	return false, errors.Join(fmt.Errorf("the host's store has damaged files that could not be repaired: %s "+
-		"(a repair needs root; run nix-store --verify --check-contents --repair there, and deploy again)", describePaths(damaged)), failures)
-}
-
-// describePaths names the first few of some paths.
-func describePaths(paths []string) string {
-	const most = 3
-	if len(paths) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(paths[:most], ", "), len(paths)-most)
-	}
-	return strings.Join(paths, ", ")
+		"(a repair needs root; run nix-store --verify --check-contents --repair there, and deploy again)", lists.Some(damaged, 3, 3)), failures)
 }
 
 // findDamaged runs verify.sh.

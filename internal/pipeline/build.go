@@ -20,6 +20,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/wait"
 )
 
 // builds are under way, or have ended.
@@ -238,10 +239,8 @@ const builtInterval = time.Second
 // watchBuilds calls built with each node once the store has its system and what its steps need. It returns when ctx ends.
 func watchBuilds(ctx context.Context, d Deployer, nodes []nodemap.Node, built func(name string)) {
 	for nodes = slices.Clone(nodes); len(nodes) > 0; {
-		select {
-		case <-ctx.Done():
+		if !wait.For(ctx, builtInterval) {
 			return
-		case <-time.After(builtInterval):
 		}
 		nodes = slices.DeleteFunc(nodes, func(n nodemap.Node) bool {
 			there := inStore(ctx, d, n)

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/wait"
 )
 
 // Session is one command line that the login shell of a host runs, with its streams.
@@ -142,10 +144,8 @@ func Reconnect(ctx context.Context, c interface{ Reopen(context.Context) error }
 		if !again(err) {
 			return failed
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.For(ctx, time.Second) {
 			return failed
-		case <-time.After(time.Second):
 		}
 	}
 }

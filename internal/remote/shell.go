@@ -11,6 +11,7 @@ import (
 	"github.com/sourcegraph/conc"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/wait"
 )
 
 // shellSession is root's shell on the host. It runs one script after the other. To begin a
@@ -221,12 +222,7 @@ func (r *Runner) refused(ctx context.Context, err error, began time.Time) (again
 	case time.Since(began) > roomLimit:
 		return false
 	}
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(50 * time.Millisecond):
-		return true
-	}
+	return wait.For(ctx, 50*time.Millisecond)
 }
 
 // runInShell runs a script in a shell that is open, or else in a new one.

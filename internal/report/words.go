@@ -7,6 +7,8 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Counted is a number with its noun: "1 node", "2 nodes".
@@ -18,13 +20,7 @@ func Counted(n int, noun string) string {
 }
 
 // Some lists names for a person, however many there are.
-func Some(names []string) string {
-	const most = 20
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
-}
+func Some(names []string) string { return lists.Some(names, 20, 20) }
 
 // When is a time for a person. Its zone is an offset, because abbreviations such as IST are ambiguous.
 func When(t time.Time) string { return t.Local().Format("2006-01-02 15:04:05 -0700") }

@@ -1,12 +1,12 @@
 package screen
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Shared is a text that several nodes have.
@@ -45,12 +45,7 @@ func gist(node, text string) string {
 const mostNodes = 12
 
 // SomeNodes names nodes, however many there are.
-func SomeNodes(nodes []string) string {
-	if len(nodes) > mostNodes {
-		return fmt.Sprintf("%s and %d more", strings.Join(nodes[:mostNodes/2], ", "), len(nodes)-mostNodes/2)
-	}
-	return strings.Join(nodes, ", ")
-}
+func SomeNodes(nodes []string) string { return lists.Some(nodes, mostNodes, mostNodes/2) }
 
 // jointCommands returns the commands of several nodes, each once, by purpose. Calls of deploy-ssh
 // that differ only in their node become one call for all these nodes.

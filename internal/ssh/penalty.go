@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/wait"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -48,10 +49,8 @@ func (p *penalty) pause(now time.Time) time.Duration {
 
 func (p *penalty) wait(ctx context.Context) error {
 	for d := p.pause(time.Now()); d > 0; d = p.pause(time.Now()) {
-		select {
-		case <-ctx.Done():
+		if !wait.For(ctx, d) {
 			return context.Cause(ctx)
-		case <-time.After(d):
 		}
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/wait"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -85,10 +86,8 @@ func (c *Connection) openPatiently(ctx context.Context) error {
 			id.Settings.Waiting(text)
 			said = text
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.For(ctx, min(pause, time.Until(deadline))) {
 			return err
-		case <-time.After(min(pause, time.Until(deadline))):
 		}
 		if failed.Awake || failed.Kind == remote.LoginRefused {
 			pause = min(2*pause, longestPause)

@@ -13,6 +13,7 @@ import (
 	"github.com/nix-community/go-nix/pkg/narinfo"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 )
 
 // encoder is the memory of one worker.
@@ -85,19 +86,13 @@ func (e *encoder) pack(fresh *stream, r Range) (whole int64, err error) {
 		}
 	}
 	e.packed.Reset()
-	e.plain.Reset(counter{&whole})
+	var plain bytesize.Counter
+	e.plain.Reset(&plain)
 	if err := e.best.ResetWithOptions(&e.packed, base); err != nil {
 		return 0, err
 	}
 	err = errors.Join(fresh.copy(io.MultiWriter(e.best, e.plain), r), e.best.Close(), e.plain.Close())
-	return whole, err
-}
-
-type counter struct{ bytes *int64 }
-
-func (c counter) Write(p []byte) (int, error) {
-	*c.bytes += int64(len(p))
-	return len(p), nil
+	return plain.Load(), err
 }
 
 // stream is archives, one after the other. It is read forwards only.

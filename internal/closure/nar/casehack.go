@@ -6,6 +6,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 )
 
 // caseHack and a number end the name of a file that differs from another one only in case, in a store with use-case-hack.
@@ -17,16 +19,9 @@ const caseHack = "~nix~case~hack~"
 
 // hasCaseHack reports whether the tree's archive would miss its recorded size with the names as they are on the disk.
 func hasCaseHack(path string, size uint64) bool {
-	var literal counter
+	var literal bytesize.Counter
 	a := &archiver{w: bufio.NewWriterSize(&literal, copyBuffer), hacked: func() bool { return false }}
-	return a.archive(path) == nil && uint64(literal) != size
-}
-
-type counter uint64
-
-func (c *counter) Write(p []byte) (int, error) {
-	*c += counter(len(p))
-	return len(p), nil
+	return a.archive(path) == nil && uint64(literal.Load()) != size // #nosec G115 -- a count
 }
 
 // entry is a name in a folder of the archive, and the one that its file has.

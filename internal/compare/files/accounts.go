@@ -9,6 +9,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // accounts is users-groups.json (nixos/modules/config/users-groups.nix), or the file of userborn, which has the same shape.
@@ -60,7 +62,7 @@ func compareAccounts(kind ItemKind, before, after []account) (items []Item) {
 		return all
 	}
 	old, new := byName(before), byName(after)
-	for _, name := range union(slices.Collect(maps.Keys(old)), slices.Collect(maps.Keys(new))) {
+	for _, name := range lists.Union(slices.Collect(maps.Keys(old)), slices.Collect(maps.Keys(new))) {
 		was, is := old[name], new[name]
 		item := Item{Kind: kind, Name: name, State: Changed}
 		switch {
@@ -83,7 +85,7 @@ func compareAccounts(kind ItemKind, before, after []account) (items []Item) {
 }
 
 func fieldChanges(was, is account) (details []string) {
-	for _, field := range union(slices.Collect(maps.Keys(was)), slices.Collect(maps.Keys(is))) {
+	for _, field := range lists.Union(slices.Collect(maps.Keys(was)), slices.Collect(maps.Keys(is))) {
 		from, to := was.text(field), is.text(field)
 		switch {
 		case from == to || field == "members":
@@ -99,10 +101,10 @@ func fieldChanges(was, is account) (details []string) {
 }
 
 func memberChanges(was, is account) (details []string) {
-	if names := except(is.members(), was.members()); len(names) > 0 {
+	if names := lists.Without(is.members(), was.members()); len(names) > 0 {
 		details = append(details, "gains "+strings.Join(names, ", "))
 	}
-	if names := except(was.members(), is.members()); len(names) > 0 {
+	if names := lists.Without(was.members(), is.members()); len(names) > 0 {
 		details = append(details, "loses "+strings.Join(names, ", "))
 	}
 	return details

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Cache keeps the answers of stores by path, so that what several systems share is asked for only once.
@@ -49,7 +51,7 @@ func (c Cache) List(ctx context.Context, store Store, paths []string) error {
 }
 
 func notIn[T any](answers map[string]T, paths []string) []string {
-	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(paths))), func(p string) bool {
+	return slices.DeleteFunc(lists.Union(paths), func(p string) bool {
 		_, known := answers[p]
 		return known
 	})

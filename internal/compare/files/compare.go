@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Comparison is the result of [Compare].
@@ -238,7 +239,7 @@ func (c *comparison) pairByName() {
 			alike[key] = alike[key][1:]
 		}
 	}
-	for _, both := range append(pairs, c.match(except(gone, paired), except(came, paired))...) {
+	for _, both := range append(pairs, c.match(lists.Without(gone, paired), lists.Without(came, paired))...) {
 		c.add(nil, &pair{kind: Referred, old: both[0], new: both[1], name: c.nameOf(cmp.Or(both[1], both[0])), scope: c.scopes[0], unreached: true})
 	}
 }
@@ -271,7 +272,7 @@ func (c *comparison) match(old, new []string) (pairs [][2]string) {
 	for _, name := range order {
 		was, is := groups[name][0], groups[name][1]
 		if len(was) != len(is) {
-			was, is = except(was, is), except(is, was)
+			was, is = lists.Without(was, is), lists.Without(is, was)
 		}
 		for i := range max(len(was), len(is)) {
 			var both [2]string
@@ -287,20 +288,4 @@ func (c *comparison) match(old, new []string) (pairs [][2]string) {
 		}
 	}
 	return pairs
-}
-
-// except returns the strings of a list that another one lacks.
-func except(list, other []string) []string {
-	has := map[string]bool{}
-	for _, s := range other {
-		has[s] = true
-	}
-	return slices.DeleteFunc(slices.Clone(list), func(s string) bool { return has[s] })
-}
-
-// union returns the sorted strings of two lists, each once.
-func union(a, b []string) []string {
-	all := slices.Concat(a, b)
-	slices.Sort(all)
-	return slices.Compact(all)
 }

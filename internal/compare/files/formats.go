@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file knows the formats of files whose plain diff would be useless.
@@ -81,7 +83,7 @@ func sopsValues(text string) map[string]string {
 func changedKeys(before, after string) string {
 	was, is := sopsValues(before), sopsValues(after)
 	var words []string
-	for _, key := range union(slices.Collect(maps.Keys(was)), slices.Collect(maps.Keys(is))) {
+	for _, key := range lists.Union(slices.Collect(maps.Keys(was)), slices.Collect(maps.Keys(is))) {
 		switch {
 		case was[key] == "":
 			words = append(words, key+" added")
@@ -129,7 +131,7 @@ var (
 // parameterChanges compares two kernel command lines.
 func parameterChanges(before, after string) (items []Item) {
 	was, is := parameter.FindAllString(before, -1), parameter.FindAllString(after, -1)
-	added, removed := except(is, was), except(was, is)
+	added, removed := lists.Without(is, was), lists.Without(was, is)
 	add := func(state State, parameters []string) {
 		for _, p := range parameters {
 			if !harmlessParameter.MatchString(p) {
@@ -141,7 +143,7 @@ func parameterChanges(before, after string) (items []Item) {
 	}
 	add(Added, added)
 	add(Removed, removed)
-	if !slices.Equal(except(was, removed), except(is, added)) { // the last console= is the main one
+	if !slices.Equal(lists.Without(was, removed), lists.Without(is, added)) { // the last console= is the main one
 		items = append(items, Item{Kind: KernelParameter, Name: "their order", State: Changed})
 	}
 	return items

@@ -5,6 +5,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file finds the systems inside a system. Each is compared on its own, because its /etc, its users and its units are not the host's.
@@ -159,7 +161,7 @@ func (c *comparison) foundSystems(p *pair, old, new []string) {
 		}
 		c.found(p.scope, kind, name, was, is)
 	}
-	old, new = except(union(old, nil), new), except(union(new, nil), old)
+	old, new = lists.Without(lists.Union(old, nil), new), lists.Without(lists.Union(new, nil), old)
 	if len(old) == 1 && len(new) == 1 { // its host name may change
 		note(old[0], new[0])
 		return

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file compares sets of installed packages: environment.systemPackages, a user's packages, and home.packages. Each is a
@@ -56,15 +57,15 @@ func (c *comparison) compareEnvironments(p *pair) {
 		})
 	}
 	for i, state := range []State{Removed, Added} {
-		for _, name := range union(except(except(providers[i], providers[1-i]), withPrograms[i]), nil) {
+		for _, name := range lists.Union(lists.Without(lists.Without(providers[i], providers[1-i]), withPrograms[i]), nil) {
 			c.items = append(c.items, scopedItem{p.item(Installed, name, state), p.scope})
 		}
 	}
 	sizesKnown := c.size(p.was.path) > 0 && c.size(p.is.path) > 0
-	if sizesKnown && linkBytes[0] != linkBytes[1] && slices.Equal(union(versions[0], nil), union(versions[1], nil)) && len(c.updated) == 0 {
+	if sizesKnown && linkBytes[0] != linkBytes[1] && slices.Equal(lists.Union(versions[0], nil), lists.Union(versions[1], nil)) && len(c.updated) == 0 {
 		c.newChange(p).addNote("links to other files of the installed packages")
 	}
-	for _, name := range union(names[0], names[1]) {
+	for _, name := range lists.Union(names[0], names[1]) {
 		entry := c.entryOf(p, name)
 		entry.folder = p
 		c.addLater(p, entry)

@@ -8,6 +8,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // side is one of the two systems.
@@ -17,10 +19,7 @@ type side struct {
 }
 
 func newSide(s System) *side {
-	in := &side{System: s, closure: map[string]bool{}}
-	for _, p := range s.Closure {
-		in.closure[p] = true
-	}
+	in := &side{System: s, closure: lists.Set(s.Closure)}
 	return in
 }
 

@@ -6,6 +6,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // mostInFolder is how many changed files of one folder are named, and mostChanges how many in all. The rest are counted.
@@ -220,7 +222,7 @@ func (c *comparison) users() map[*pair][]string {
 		}
 	}
 	for p, names := range all {
-		all[p] = union(names, nil)
+		all[p] = lists.Union(names, nil)
 	}
 	return all
 }

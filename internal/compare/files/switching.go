@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // switching has what decides about the units when a host switches from one system to the other.
@@ -129,7 +130,7 @@ func (c *comparison) activationRequests() (unknown []string, ready bool) {
 	var named []string
 	for _, root := range c.came {
 		if strings.HasPrefix(c.nameOf(root), "manifest") {
-			named = union(named, unitsOfSecrets(c.contents[root].Text))
+			named = lists.Union(named, unitsOfSecrets(c.contents[root].Text))
 		}
 	}
 	if len(named) > 0 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // pair is the old and the new version of a file or a folder. One of them may be missing.
@@ -280,13 +281,13 @@ func (c *comparison) compareFolders(p *pair) bool {
 		c.compareEnvironments(p)
 		return true
 	case p.role == specialisationsRole:
-		c.foundSpecialisations(p, union(names[0], names[1]))
+		c.foundSpecialisations(p, lists.Union(names[0], names[1]))
 		return true
 	}
 	if p.folder == nil && p.role == plainRole {
 		c.decideGrouping(p)
 	}
-	for _, name := range union(names[0], names[1]) {
+	for _, name := range lists.Union(names[0], names[1]) {
 		entry := c.entryOf(p, name)
 		if c.isAttribute(entry.old) || c.isAttribute(entry.new) || (p.role == topRole && name == "specialisation") {
 			continue
@@ -458,7 +459,7 @@ func (c *comparison) onlyReferencesDiffer(p *pair, before, after string) {
 		p.rehashed = true
 		return
 	}
-	c.newChange(p).addNote("now refers to another " + strings.Join(union(names, nil), ", "))
+	c.newChange(p).addNote("now refers to another " + strings.Join(lists.Union(names, nil), ", "))
 }
 
 // isSource reports whether a file is a Nix file or part of a flake's source. Those contain the texts of private files.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/wait"
 )
 
 const (
@@ -63,10 +64,8 @@ func awaitJobs(ctx context.Context, deadline time.Time, list func(context.Contex
 		if left <= 0 || !mayAnswer {
 			return "warning: gave up waiting for " + pending + ", which may still switch the host to another system"
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.For(ctx, min(firstBootPause, left)) {
 			return ""
-		case <-time.After(min(firstBootPause, left)):
 		}
 	}
 }

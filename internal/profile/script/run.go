@@ -16,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/wait"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -72,7 +73,7 @@ func (s Profiles) bring(ctx context.Context, t job.Target, vars shell.Vars) (e r
 			e.Waited = max(budget, time.Second)
 			return e
 		}
-		pause(ctx, max(p.Limits.LockInterval, 100*time.Millisecond))
+		wait.For(ctx, max(p.Limits.LockInterval, 100*time.Millisecond))
 	}
 }
 
@@ -92,7 +93,7 @@ func (s Profiles) follow(ctx context.Context, t job.Target, e *record.ProfileRun
 			e.Started = false
 			return
 		}
-		if remote.IsLost(err) && time.Since(heard) < s.Record.Plan().Limits.Reconnect && pause(ctx, time.Second) {
+		if remote.IsLost(err) && time.Since(heard) < s.Record.Plan().Limits.Reconnect && wait.For(ctx, time.Second) {
 			s.Log.Meter(report.ProfilePhase, "lost the connection; reconnecting while the activation continues")
 			continue
 		}

@@ -22,6 +22,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/wait"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -150,18 +151,8 @@ func (s Profiles) TestLogin(ctx context.Context) *cause.Failure {
 	script := session.Identifying(s.Session.Remote.Elevates())
 	script.Attended = !script.AsLogin
 	began, err := time.Now(), s.Session.Remote.RunAfterLogin(ctx, script)
-	for try := 1; try < loginTries && remote.IsLost(err) && time.Since(began) < session.ReconnectLimit && pause(ctx, time.Second); try++ {
+	for try := 1; try < loginTries && remote.IsLost(err) && time.Since(began) < session.ReconnectLimit && wait.For(ctx, time.Second); try++ {
 		err = s.Session.Remote.RunAfterLogin(ctx, script)
 	}
 	return s.Fail(ctx, err)
-}
-
-// pause reports whether the time has passed before ctx ended.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

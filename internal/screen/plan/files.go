@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // file adds a file. Hosts have the same change if they gain and lose the same lines. In whole diffs the lines around these
@@ -58,13 +59,7 @@ func nameAndExtent(name string, c files.Change) string {
 	return name
 }
 
-func someUsers(users []string) string {
-	const most = 3
-	if len(users) > most {
-		return fmt.Sprintf("%s and %d more", users[0], len(users)-1)
-	}
-	return strings.Join(users, ", ")
-}
+func someUsers(users []string) string { return lists.Some(users, 3, 1) }
 
 // bracketed joins the remarks that are not empty, to follow a name.
 func bracketed(remarks ...string) string {

@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/wait"
 )
 
 // Host runs scripts on a host, as root; see [remote.Runner].
@@ -86,10 +87,8 @@ func (a *Asker) Await(ctx context.Context, check nodemap.Check, within time.Dura
 				progress(answer.Saw)
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.For(ctx, min(pause, left)) {
 			return answer, ctx.Err()
-		case <-time.After(min(pause, left)):
 		}
 	}
 }

@@ -1,0 +1,36 @@
+// Package lists works with lists of names. It is pure.
+package lists
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Set is for looking names up in a list whose length a host chooses.
+func Set(names []string) map[string]bool {
+	in := make(map[string]bool, len(names))
+	for _, name := range names {
+		in[name] = true
+	}
+	return in
+}
+
+// Without returns a new list of the names that are not among the others; nil if there are none.
+func Without(names, others []string) []string {
+	in := Set(others)
+	return append([]string(nil), slices.DeleteFunc(slices.Clone(names), func(name string) bool { return in[name] })...)
+}
+
+// Union returns the sorted names of all lists, each once.
+func Union(all ...[]string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(all...))))
+}
+
+// Some joins names for a person. If there are more than most, it shows only the first few.
+func Some(names []string, most, few int) string {
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:few], ", "), len(names)-few)
+	}
+	return strings.Join(names, ", ")
+}
