@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -27,7 +28,7 @@ func addDeployRSFlags(root *cobra.Command) {
 		}
 		if flags.Lookup("goal") != nil {
 			for _, name := range alwaysOn {
-				addTranslated(flags, name, "true", func(string) error { return nil })
+				addTranslated(flags, name, "true", takesNoValue)
 			}
 		}
 		if !many(flags) {
@@ -66,14 +67,18 @@ func addTranslated(flags *pflag.FlagSet, name, withoutValue string, set func(str
 	flags.AddFlag(&pflag.Flag{Name: name, Value: value, NoOptDefVal: withoutValue, Hidden: true})
 }
 
-func setGoal(flag *pflag.Flag, goal job.Goal, text string) error {
-	switch {
-	case text != "true":
+func takesNoValue(text string) error {
+	if text != "true" {
 		return errors.New("this flag takes no value")
-	case flag.Changed && flag.Value.String() != string(goal):
+	}
+	return nil
+}
+
+func setGoal(flag *pflag.Flag, goal job.Goal, text string) error {
+	if flag.Changed && flag.Value.String() != string(goal) {
 		return fmt.Errorf("the goal is already %s", flag.Value)
 	}
-	return alias{flag}.Set(string(goal))
+	return cmp.Or(takesNoValue(text), alias{flag}.Set(string(goal)))
 }
 
 // groupsAlone refuses --groups beside another selection. In deploy-rs it narrows that selection, but our selections add up,

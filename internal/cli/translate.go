@@ -41,7 +41,9 @@ func withTranslation(ctx context.Context, p Process, cmd *cobra.Command, err err
 		return fmt.Errorf("%w; %s", err, withEachNode(ctx, p, selection.Candidates))
 	}
 	// Only the map can tell that keys isn't a node.
-	keysIsGoal := cmd.Name() == "apply" && errors.As(err, new(*flake.MapError)) && strings.Contains(err.Error(), `"keys" selects no node`)
+	bad, isBadMap := errors.AsType[*flake.MapError](err)
+	keysIsGoal := cmd.Name() == "apply" && slices.Contains(cmd.Flags().Args(), "keys") && isBadMap && bad.OnlySelection &&
+		!slices.ContainsFunc(bad.Nodes, func(n nodemap.Node) bool { return n.Name == "keys" })
 	missing, lacksVerb := errors.AsType[needsVerb](err)
 	offer := translate(ctx, p, pasted.Line{KeysIsGoal: keysIsGoal, MapOf: peers.Tool(missing.tool)})
 	ok := offer.Command != ""

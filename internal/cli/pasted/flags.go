@@ -40,6 +40,7 @@ func parse(line Line, ours Grammar) (*translation, error) {
 }
 
 // joinValues attaches the values in --auto-rollback false and --reboot never, and an empty one to a bare --flake.
+// The value of --targets becomes an argument, like those after it.
 func joinValues(args []string) []string {
 	args = slices.Clone(args)
 	for i := 0; i < len(args) && args[i] != "--"; i++ {
@@ -47,6 +48,8 @@ func joinValues(args []string) []string {
 		switch {
 		case args[i] == "--nix-option" && i+2 < len(args):
 			args = slices.Replace(args, i, i+3, args[i]+"="+next+"="+args[i+2])
+		case strings.HasPrefix(args[i], "--targets="):
+			args = slices.Replace(args, i, i+1, strings.SplitN(args[i], "=", 2)...)
 		case args[i] == "--option" || args[i] == "--override-input":
 		case (args[i] == "--flake" || args[i] == "-F") && strings.HasPrefix(next, "-"):
 			args[i] = "--flake="
@@ -69,7 +72,7 @@ func IsModeOf(flag, word string) bool {
 }
 
 func parseAs(tool peers.Tool, args []string, line Line, ours Grammar) (*translation, error) {
-	t := &translation{Line: line, Grammar: ours, tool: tool, theirs: map[string][]string{}}
+	t := &translation{Line: line, Grammar: ours, tool: tool}
 	// cobra only finds the verb if it knows which of the flags before it have a value.
 	root, finder := t.Root(), t.Root()
 	t.ours = root.Flags()
@@ -183,12 +186,12 @@ func (t *translation) take(f *pflag.Flag, value string) {
 	switch {
 	case !isTheirs:
 		t.nix = append(t.nix, FlagWords(f, value)...)
+	case row.How == peers.ByHand || !fits(row, value):
+		t.refused = append(t.refused, row)
 	case row.How == peers.ByRule:
-		t.theirs[f.Name] = append(t.theirs[f.Name], value)
+		t.theirs = append(t.theirs, theirFlag{name: f.Name, value: value})
 	case row.How == peers.Drop:
 		t.drop("--"+f.Name, row.Note)
-	case row.How == peers.ByHand:
-		t.refused = append(t.refused, row)
 	case replacement != "":
 		words := strings.Fields(replacement)
 		if place := placeholder.FindStringIndex(replacement); place != nil {
@@ -199,6 +202,15 @@ func (t *translation) take(f *pflag.Flag, value string) {
 	}
 }
 
+// fits reports whether another tool's flag can have this value. An empty one may come from a variable that is not set, and only
+// deploy-rs has flags that take true or false.
+func fits(row peers.Row, value string) bool {
+	if row.HasValue {
+		return value != ""
+	}
+	return value == "true" || value == "false" && slices.Contains(row.Tools, peers.DeployRS) && row.Theirs != "targets"
+}
+
 // takeOurs keeps a flag that we have too. Other tools give some of them other values.
 func (t *translation) takeOurs(f *pflag.Flag, value string) {
 	name := t.Own(f).Name
@@ -206,7 +218,7 @@ func (t *translation) takeOurs(f *pflag.Flag, value string) {
 	t.isDeployRS = t.isDeployRS || slices.Equal(row.Tools, []peers.Tool{peers.DeployRS})
 	t.isForeign = t.isForeign || f.Hidden && slices.Equal(row.Tools, []peers.Tool{peers.NixosRebuild})
 	switch {
-	case row.How == peers.Drop: // it asks for what we always do
+	case row.How == peers.Drop && value == "true": // it asks for what we always do
 	case f.Name == "ask-sudo-password": // it means more than our name for it
 		t.add(FlagWords(f, value)...)
 	case (f.Name == "confirm-timeout" || f.Name == "activation-timeout") && wholeNumber.MatchString(value):
@@ -267,14 +279,25 @@ func (t *translation) remove(name string) {
 	t.flags = slices.DeleteFunc(t.flags, func(words []string) bool { return flagName(words) == name })
 }
 
-// their is the last value of another tool's flag; empty without that flag.
+// their uses up another tool's flag with one value, under any of these names, and returns the value; empty without that
+// flag. A second, different value stays unused.
 func (t *translation) their(names ...string) (value string) {
-	for _, name := range names {
-		if values := t.theirs[name]; len(values) > 0 {
-			value = values[len(values)-1]
+	for i, f := range t.theirs {
+		if slices.Contains(names, f.name) && (value == "" || value == f.value) {
+			value, t.theirs[i].isUsed = f.value, true
 		}
 	}
 	return value
+}
+
+// allTheir uses up a flag that may be repeated, and returns its values.
+func (t *translation) allTheir(name string) (values []string) {
+	for i, f := range t.theirs {
+		if f.name == name {
+			values, t.theirs[i].isUsed = append(values, f.value), true
+		}
+	}
+	return values
 }
 
 func (t *translation) drop(flag, why string) {

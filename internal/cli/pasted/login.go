@@ -104,8 +104,11 @@ func (t *translation) overrideLogin() (why string) {
 	if ssh.Config != "" {
 		t.add("--ssh-config", ssh.Config)
 	}
-	if ssh.Unknown != "" {
+	switch {
+	case ssh.Unknown != "":
 		return "there is no option for ssh's " + ssh.Unknown
+	case ssh.User != "":
+		return "name the user with --ssh-user, and not in --ssh-opts"
 	}
 	if user == "" && len(ssh.Options) == 0 {
 		return ""

@@ -73,8 +73,8 @@ type translation struct {
 	isRebuild bool
 	// fixesRef says that the line names its flake in a way that only fails once Nix or ssh gets it.
 	fixesRef bool
-	// theirs has the values of the flags that are translated by a rule, and refused are those that can't be translated.
-	theirs  map[string][]string
+	// theirs are the flags that a rule translates, and refused are those that can't be translated.
+	theirs  []theirFlag
 	refused []peers.Row
 
 	// before is the shell's text in front of the command. verb may include flags, as in apply --goal test.
@@ -83,6 +83,12 @@ type translation struct {
 	flags                 [][]string
 	words, nix, afterDash []string
 	notes                 []string
+}
+
+// theirFlag is a flag of another tool with its value. isUsed says that a rule has read it.
+type theirFlag struct {
+	name, value string
+	isUsed      bool
 }
 
 // Translate returns the offer for a line.
@@ -114,8 +120,12 @@ func Translate(line Line, ours Grammar) Offer {
 // mayBeSecret matches the arguments whose values may be secret.
 var mayBeSecret = regexp.MustCompile(`access-tokens|impure-env|^--(arg|argstr|expr|via-cache-push)(=|$)`)
 
-// offer translates the line for one run. It has no command if that would be invalid, or would repeat a value that may be secret.
+// offer translates the line for one run. It has no command if that would be invalid, would lose a value of the line, or
+// would repeat one that may be secret.
 func (t *translation) offer() Offer {
+	if t.their("targets") != "" && !slices.ContainsFunc(t.words, t.IsRef) {
+		return Offer{}
+	}
 	t.chooseNodes()
 	t.reconcile()
 	if !t.chooseVerb() || !t.chooseSource() || !t.chooseUpdates() {
@@ -134,7 +144,8 @@ func (t *translation) offer() Offer {
 	}
 	command := strings.Join(append(t.before, "deploy-ssh", shell.Line(args...)), " ")
 	isSecret := slices.ContainsFunc(args, mayBeSecret.MatchString) || redact.Redactor{}.Text(command) != command
-	if isSecret || t.Check(args) != nil {
+	losesValue := slices.ContainsFunc(t.theirs, func(f theirFlag) bool { return !f.isUsed })
+	if isSecret || losesValue || t.Check(args) != nil {
 		return Offer{}
 	}
 	isNeeded := t.fixesRef || t.isForeign && t.Check(t.Args) != nil

@@ -48,7 +48,7 @@ func (t *translation) hasNodeInRef() bool {
 // chooseUpdates puts nix flake update in front of the command where nh or nixos-rebuild would run it. It reports whether
 // the line needs no channels updated.
 func (t *translation) chooseUpdates() bool {
-	if inputs := t.theirs["update-input"]; t.their("update") != "" || inputs != nil {
+	if inputs := t.allTheir("update-input"); t.their("update") != "" || inputs != nil {
 		update := slices.Concat([]string{"nix", "flake", "update"}, inputs)
 		ref := slices.Concat(slices.DeleteFunc(append(slices.Clone(t.words), t.valueOf("flake")), func(word string) bool { return !t.IsRef(word) }), []string{"."})[0]
 		if ref, _, _ = strings.Cut(ref, "#"); ref != nodemap.DefaultFlake {
@@ -89,7 +89,7 @@ func (t *translation) chooseSource() bool {
 	default:
 		nix = []string{"--file", file}
 	}
-	for _, path := range t.theirs["include"] {
+	for _, path := range t.allTheir("include") {
 		nix = append(nix, "-I", path)
 	}
 	nix = append(nix, t.nix...)
@@ -125,7 +125,7 @@ func flakeFolder(file string) string {
 func (t *translation) nixFile() string {
 	file := t.their("file", "path", "config")
 	if file == "" && t.their("attr") == "" {
-		if slices.ContainsFunc(t.theirs["include"], func(path string) bool { return strings.HasPrefix(path, "nixos-config=") }) {
+		if slices.ContainsFunc(t.allTheir("include"), func(path string) bool { return strings.HasPrefix(path, "nixos-config=") }) {
 			return "<nixpkgs/nixos>"
 		}
 		return ""
