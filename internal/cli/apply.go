@@ -131,9 +131,7 @@ func (f *applyFlags) apply(cmd *cobra.Command, p Process, args []string) (err er
 		f.nodes.NeedsNodes = ""
 	}
 	f.accept = func(m nodemap.Map) error {
-		// Scripts that name their nodes have always worked without a verb if the flake has an output `nodes`.
-		isOwnMap := m.Additions != "" && nodemap.WithAttribute(f.ref) == m.Additions && (f.nodes.All || len(f.on) > 0)
-		if f.withoutVerb && m.Tool != "" && !m.ListsOwnNodes() && !isOwnMap {
+		if f.withoutVerb && m.Tool != "" && !m.ListsOwnNodes() {
 			return usageError{needsVerb{m.Tool}}
 		}
 		return cmp.Or(checkGoalWord(m, a.goal), f.checkFolder(p, m))

@@ -47,12 +47,12 @@ func TestWithoutReference(t *testing.T) {
 		code        int // 1 if the run begins: no host answers, and no system is one of NixOS
 		want        string
 	}{
-		{mapped, "", 0, ".#nodes has 1 node:\n\n  web   root@10.0.0.2  @eu\n"},
+		{mapped, "", 2, ".#nodes has 1 node:\n\n  web   root@10.0.0.2  @eu\n"},
 		{mapped, "apply .#nodes", 1, "10.0.0.2"},
 		{mapped, "apply --retry-failed", 1, "retrying web"},
 		{mapped, "apply --goal build --json", 0, `"cache":"hit"`},
 		{mapped, "exec -- true", 1, "10.0.0.2"},
-		{unmapped, "", 0, ".#nixosConfigurations has 2 nodes"},
+		{unmapped, "", 2, ".#nixosConfigurations has 2 nodes"},
 		{unmapped, "apply", 2, "--all means: iso, web"},
 		{unmapped, ". --exclude iso", 2, choose},
 		{unmapped, "rollback", 2, choose},
@@ -73,7 +73,7 @@ func TestWithoutReference(t *testing.T) {
 		{with(`nodes = { }.nodes;`), "apply --all", 2, "attribute 'nodes' missing"},
 		{with(`deploy.nodes.web.hostname = "10.0.0.9";`), "exec --on web -- true", 2, "hostname"},
 		{with(`colmenaHive = throw "broken";`), "", 2, "evaluating .#colmenaHive: "},
-		{with(`packages = { x86_64-linux.colmena = system "colmena" { }; aarch64-linux.colmena = system "colmena" { }; };`), "", 0, "has 2 nodes"},
+		{with(`packages = { x86_64-linux.colmena = system "colmena" { }; aarch64-linux.colmena = system "colmena" { }; };`), "", 2, "has 2 nodes"},
 		{mapped, ".#web", 2, "deploy-ssh apply '.#web'"},
 		{with(`nodes = null;`), "apply --all", 2, "null"},
 		{store.Flake(t, "{ }"), "apply", 2, "neither `nodes` nor `nixosConfigurations`"},

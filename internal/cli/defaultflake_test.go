@@ -19,7 +19,7 @@ func TestFlakeFromTheEnvironment(t *testing.T) {
 	here.says(t, "DEPLOY_SSH_FLAKE=fleet list", 2, "DEPLOY_SSH_FLAKE .*expected a path")
 	here.says(t, "DEPLOY_SSH_FLAKE=.#web apply", 2, "only for --local", `export DEPLOY_SSH_FLAKE=\.\n`)
 	here.says(t, "DEPLOY_SSH_FLAKE="+other+" --all", 2, "the command is missing")
-	here.says(t, "DEPLOY_SSH_FLAKE="+other+" --refresh", 0, "No host was contacted")
+	here.says(t, "DEPLOY_SSH_FLAKE="+other+" --refresh", 2, "No host was contacted")
 	if code, out, _ := call(t, []string{"DEPLOY_SSH_FLAKE=" + other}); code != 2 || strings.Contains(out, "no flake") {
 		t.Errorf("outside a flake, and without Nix: exit code %d\n%s", code, out)
 	}

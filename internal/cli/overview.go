@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,6 +45,8 @@ func withoutVerb(cmd *cobra.Command, args []string) error {
 	return usageError{errors.New("the command is missing; to deploy, run deploy-ssh apply with these flags")}
 }
 
+var errNoCommand = errors.New("the command is missing, so nothing was deployed")
+
 // morphFile is where morph has its hosts.
 const morphFile = "network.nix"
 
@@ -74,8 +77,8 @@ globs or tags to see what they select. It evaluates no system and contacts no ho
 	return cmd
 }
 
-// overview is what the program shows without a verb: the nodes or, outside a flake, how to begin.
-// ref is empty if the command line has none.
+// overview is what the program shows without a verb: the nodes or, outside a flake, how to begin. It never succeeds,
+// because a job that was meant to deploy must not look as if it had. ref is empty if the command line has none.
 func overview(ctx context.Context, p Process, ref string, nix nixFlags) error {
 	named := ref != ""
 	if !named && p.getenv(settings.KeyFlake) == "" && !pipeline.HasFlake(p.deployer()) && pipeline.NearestHive(p.deployer()) == "" {
@@ -83,7 +86,7 @@ func overview(ctx context.Context, p Process, ref string, nix nixFlags) error {
 			return flake.ErrMorph
 		}
 		_, err := io.WriteString(p.Stdout, firstSteps)
-		return err
+		return cmp.Or(err, errNoCommand)
 	}
 	f := &mapFlags{verb: pipeline.List, withoutVerb: true}
 	f.add(unsorted(), "") // for the limits
@@ -106,11 +109,6 @@ func (f *mapFlags) list(ctx context.Context, p Process) error {
 		return err
 	}
 	defer m.Close()
-	// This is how deploy-rs deploys every node, so a job that only lists them must not succeed.
-	isOfDeployRS := m.Flake.Map.Tool == string(peers.DeployRS) && !m.Flake.Map.ListsOwnNodes()
-	if f.withoutVerb && isOfDeployRS && !p.interactive() {
-		return usageError{needsVerb{m.Flake.Map.Tool}}
-	}
 	unlisted := m.Flake.Unlisted(ctx)
 	if err := m.Flake.Systems(ctx, nil); err != nil { // none, and saves the map for the next command
 		return err
@@ -134,7 +132,11 @@ func (f *mapFlags) list(ctx context.Context, p Process) error {
 	case !f.withoutVerb:
 		return listNodes(p.Stdout, "", m.Nodes)
 	}
-	return showOverview(p.Stdout, f.ref, f.nix.typed(), m.Flake.Map, m.Nodes)
+	missing := errNoCommand
+	if tool := m.Flake.Map.Tool; tool == string(peers.DeployRS) && !m.Flake.Map.ListsOwnNodes() { // this is how deploy-rs deploys, so offer our command
+		missing = usageError{needsVerb{tool}}
+	}
+	return cmp.Or(showOverview(p.Stdout, f.ref, f.nix.typed(), m.Flake.Map, m.Nodes), missing)
 }
 
 // listNodes writes one line for each node.

@@ -12,7 +12,8 @@ import (
 )
 
 const commandsIntro = notice + "# Commands\n\n" +
-	"With a flake and no command, deploy-ssh runs `apply`. Arguments after `--` are for Nix. Each command lists only its own flags;\n" +
+	"With a flake and no command, deploy-ssh runs `apply` if the flake has a node map. For another tool's configuration, it lists the nodes and exits with 2.\n" +
+	"Arguments after `--` are for Nix. Each command lists only its own flags;\n" +
 	"the [shared flags](#flags) and the [variables](#environment) follow at the end. `deploy-ssh COMMAND --help` says more, and has examples.\n"
 
 const sharedFlagsIntro = "\n## Flags\n\n" +
