@@ -68,7 +68,7 @@ func TestVerbsWithAdditions(t *testing.T) {
 		f.says(t, verb, 2, `\.#nodes has rollout.selection`, `--all means: db, web\n`)
 		f.says(t, verb+" web", 2, `--yes`)
 	}
-	f.says(t, ". --on web", 2, `--yes`)
+	f.says(t, ". --on web", 2, `the command is missing`)
 	f.says(t, ".#colmenaHive --on web", 2, `the command is missing`)
 
 	withoutConfigurations := newFleetOnPaper(t, `let own = { }; in { `+otherMaps["deploy"]+` nodes.rollout.ask = true; }`)

@@ -132,9 +132,9 @@ func (f *mapFlags) pacePart() pipeline.Pace {
 }
 
 func (f *mapFlags) prompts(p Process) pipeline.Prompts {
-	ask := pipeline.Prompts{Interactive: p.interactive()}
+	var ask pipeline.Prompts
 	ask.ConfirmMachine = func(ctx context.Context, node, doubt string) error { return f.confirmMachine(ctx, p, node, doubt) }
-	if ask.Interactive {
+	if p.interactive() {
 		ask.Password = askPassword
 	}
 	return ask

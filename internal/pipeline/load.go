@@ -112,7 +112,7 @@ func (p *Pipeline) load(ctx context.Context) (err error) {
 	}
 	switch why := p.Map.NamesAsAddresses(); {
 	case why == "", p.Select.ThisMachine, p.Select.TargetHost != nil:
-	case p.explains():
+	case p.Verb.Has(explains):
 		p.Say("%s", message.NameIsAddress+why)
 	default: // only for JSON and --verbose
 		p.notes = append(p.notes, message.NameIsAddress+why)
@@ -199,12 +199,12 @@ func (p *Pipeline) readMap(ctx context.Context, systems []givenSystem) (m nodema
 		return m, err
 	}
 	if !p.outsideMap { // such a run has said what it ignores, and leaves secrets alone
-		p.Flake.SurveyOtherMaps(ctx, p.explains() || p.Verb == List)
+		p.Flake.SurveyOtherMaps(ctx, p.Verb.Has(explains|listsAll))
 	}
 	m, p.buildOptions = p.Flake.Map, slices.Concat(p.Flake.Config, p.nixOptions)
 	m.Nodes = slices.Clone(m.Nodes)
 	if mapAsks {
-		m.Rollout.Ask = p.askWithoutNode()
+		m.Rollout.Ask = true
 	}
 	if p.Ask.Accept != nil {
 		err = p.Ask.Accept(m)

@@ -62,8 +62,7 @@ func (p *Pipeline) honourOtherTool() {
 func (p *Pipeline) withholdUnreachable() {
 	isSkipped := func(n nodemap.Node) bool { return n.Selected && n.Manual && !n.Named && n.Refusal(false) != "" }
 	isLeft := func(n nodemap.Node) bool { return n.Selected && !isSkipped(n) }
-	isAboutSettings := slices.Contains([]Verb{Check, Explain, List, ""}, p.Verb)
-	if isAboutSettings || p.Flake == nil || !slices.ContainsFunc(p.Map.Nodes, isLeft) {
+	if p.Verb.Has(aboutSettings) || p.Flake == nil || !slices.ContainsFunc(p.Map.Nodes, isLeft) {
 		return
 	}
 	for i, n := range p.Map.Nodes {

@@ -145,8 +145,6 @@ type Past struct {
 
 // Prompts let the command line decide, or ask the user. Any function may be nil.
 type Prompts struct {
-	// Interactive says that a person has typed the command.
-	Interactive bool
 	// Accept may refuse a flake's map.
 	Accept func(nodemap.Map) error
 	// First is called when the map wants a run to be confirmed. It fails if nobody can be asked.

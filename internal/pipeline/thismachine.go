@@ -107,15 +107,6 @@ func candidates(m nodemap.Map, machine local.Machine) []nodemap.Node {
 	return slices.DeleteFunc(slices.Clone(m.Nodes), func(n nodemap.Node) bool { return m.Implied && n.NoNixOS != machine.Mac })
 }
 
-// askWithoutNode applies the rollout.ask of a map that has no node for this machine, and reports whether the run asks.
-// Earlier releases didn't, so a script continues.
-func (p *Pipeline) askWithoutNode() bool {
-	if p.Ask.First != nil && !p.Ask.Interactive {
-		p.Say("warning: the map's rollout.ask requires a confirmation, but this is a script and the map has no node for this machine, so the run continues; add --yes")
-	}
-	return p.Ask.Interactive
-}
-
 // readAllNodes reads the settings of all nodes of the request's map; see [flake.Request] for namesOnly. The caller must
 // close the session, if there is one.
 func (p *Pipeline) readAllNodes(ctx context.Context, r *flake.Request, systems []givenSystem, namesOnly bool) (m nodemap.Map, session *Flake, err error) {
@@ -180,7 +171,7 @@ func (p *Pipeline) useThisMachine(ctx context.Context) error {
 	if n.OnlyByName && n.Host != "" && n.Host != n.Name {
 		p.notes = append(p.notes, fmt.Sprintf("the node %s has this machine's name, so --local uses it here instead of on %s", n.Name, n.Host))
 	}
-	n.Local = true
+	n.Local, n.Origins["local"] = true, "--local"
 	// Another tool's settings for ssh don't matter without it.
 	n.Unhonoured = slices.DeleteFunc(slices.Clone(n.Unhonoured), func(u nodemap.Unhonoured) bool {
 		return slices.Contains([]nodemap.WayOut{nodemap.OwnHost, nodemap.OwnUser, nodemap.OwnOptions, nodemap.SameConfig}, u.Unless)

@@ -41,6 +41,8 @@ const (
 	buildsNothing                    // not even on a build host
 	readsProfiles                    // needs the settings of profiles, even without systems
 	listsAll                         // needs every node of the flake
+	aboutSettings                    // describes the map, with the nodes that ssh can't reach
+	explains                         // also says where its nodes and settings come from
 	needsNewest                      // waits for a remote flake's server; the other verbs are needed in an outage
 	checksOwners                     // refuses a machine that belongs to another node
 	readsSource                      // needs to know who deploys which commit
@@ -87,15 +89,15 @@ var verbs = map[Verb]needs{
 	Exec:           {ssh.KeyRequired, unused, required, ChangesHosts | HelpsInOutage},
 	Logs:           {ssh.KeyRequired, unused, required, HelpsInOutage},
 	Shell:          {ssh.KeyRequired, unused, unused, HelpsInOutage},
-	Check:          {ssh.KeyOptional, unused, unused, evaluates | needsNewest | OnlyReads},
-	Explain:        {ssh.KeyUnused, unused, unused, readsProfiles | OnlyReads},
-	List:           {ssh.KeyUnused, unused, unused, listsAll | OnlyReads},
+	Check:          {ssh.KeyOptional, unused, unused, aboutSettings | explains | evaluates | needsNewest | OnlyReads},
+	Explain:        {ssh.KeyUnused, unused, unused, aboutSettings | explains | readsProfiles | OnlyReads},
+	List:           {ssh.KeyUnused, unused, unused, aboutSettings | listsAll | OnlyReads},
 	HostKeys:       {ssh.KeyUnused, unused, unused, OnlyReads},
 	evaluateSystem: {ssh.KeyUnused, unused, unused, evaluates | OnlyReads},
-	"":             {ssh.KeyUnused, unused, unused, OnlyReads},
+	"":             {ssh.KeyUnused, unused, unused, aboutSettings | OnlyReads},
 }
 
-// Has reports whether the verb has a trait.
+// Has reports whether the verb has one of these traits.
 func (v Verb) Has(t Trait) bool { return verbs[v].traits&t != 0 }
 
 // credentials returns the verb's needs, without those that the goal or the flags make unnecessary.
@@ -115,9 +117,6 @@ func (r Request) credentials() needs {
 	}
 	return needs
 }
-
-// explains reports whether the run describes the map, and so also says where its nodes and settings come from.
-func (r Request) explains() bool { return r.Verb == Check || r.Verb == Explain }
 
 // settingsOnly reports whether the run evaluates no system.
 func (r Request) settingsOnly() bool { return !r.Verb.Has(evaluates) || r.Source.NoSystems }

@@ -73,7 +73,7 @@ func TestThisMachine(t *testing.T) {
 	ann(0, doas+"deploy-ssh apply --plan ../plan --local", "switched")
 	runs("own")
 
-	// Its rollout.ask is, but a script that worked without a question goes on.
+	// Its rollout.ask is, in a terminal and in a script.
 	withMap(`nodes = { rollout.ask = true; web = { }; };`)
 	onTerminal := func(code int, command, answer string, patterns ...string) {
 		t.Helper()
@@ -82,7 +82,8 @@ func TestThisMachine(t *testing.T) {
 	}
 	onTerminal(1, "rollback --local", "n", `Roll back deployer\?`, "cancelled")
 	runs("own")
-	ann(0, doas+"deploy-ssh switch --local", "warning: the map's rollout.ask", "unchanged")
+	ann(2, doas+"deploy-ssh switch --local", "add --yes")
+	ann(0, doas+"deploy-ssh switch --local --yes", "unchanged")
 
 	// The map's node for this machine wins over the configuration with its name.
 	withMap(`nodes.mine = { toplevel = system "mine" "deployer"; expect.hostName = "deployer"; manual = true; };`)

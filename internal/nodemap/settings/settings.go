@@ -207,7 +207,9 @@ func complete(m nodemap.Map, node nodemap.Node, env Environment, shared []layer)
 	if slices.ContainsFunc(env.Maps, func(m Map) bool { return strings.HasPrefix(node.Origins["host"], m.Source) }) {
 		node.FallbackHosts = nil
 	}
-	node.Local = isLocal(node, env)
+	if local := isLocal(node, env); local != node.Local {
+		node.Local, node.Origins["local"] = local, "the environment"
+	}
 	return node, problems
 }
 
