@@ -35,7 +35,7 @@ func TestUsage(t *testing.T) {
 		{args: []string{"--version"}, out: []string{"deploy-ssh " + Version}},
 		{args: []string{"--help", "all"}, out: []string{"FLAKE#NODES", settings.KeyNodes, "130", "--goal"}},
 		{args: []string{"apply", "--help", "all"}, out: []string{"--lock-attempts", "--confirm-timeout", "-p, --parallel", "--max-failures N|P%"}},
-		{args: nil, code: 2, err: []string{"the command is missing"}, out: []string{"no flake in this folder", "nix flake init"}},
+		{args: nil, code: 2, err: []string{"no flake in this folder", "nix flake init"}},
 		{args: []string{".#nodes", ".#others"}, code: 2, err: []string{"after --"}},
 		{args: []string{".#nodes", "--goal", "fly"}, code: 2, err: []string{"fly", "dry-activate"}},
 		{args: []string{".#nodes", "--reboot=needed", "--goal", "boot"}, code: 2, err: []string{"--reboot=needed can't be used with --goal boot"}},

@@ -90,8 +90,8 @@ func TestOtherTools(t *testing.T) {
 		want      []string // regular expressions
 	}{
 		{rs, "list", 0, []string{`: home, web: magicRollback`, `web +ann@10.0.0.2:2222 +profiles system, home +optional`, `db +root@db.example:2200\n`, `home +root@laptop:2200 +profiles tools, home-manager\n`, `tunnel .* refused`}},
-		{hive, "--accept-flake-config", 0, []string{"deploy-ssh plan NODE --accept-flake-config "}},
-		{hive, ".#colmenaHive --offline -j 2", 0, []string{`deploy-ssh plan '?.#colmenaHive'? NODE --max-jobs 2 --offline `}},
+		{hive, "--accept-flake-config", 2, []string{"deploy-ssh plan NODE --accept-flake-config "}},
+		{hive, ".#colmenaHive --offline -j 2", 2, []string{`deploy-ssh plan '?.#colmenaHive'? NODE --max-jobs 2 --offline `}},
 		{rs, "--offline --all", 2, []string{"the command is missing"}},
 		{rs, "explain web", 0, []string{
 			`10.0.0.2 port 2222 as ann`, `user +ann +deploy.sshUser`, `elevate +doas +deploy.nodes.web.sudo`, `confirmTimeout +45s`, `substitute +false`, `ConnectTimeout=7`,

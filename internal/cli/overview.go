@@ -20,6 +20,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // bare reports whether the command line is the program's name alone.
@@ -44,8 +45,6 @@ func withoutVerb(cmd *cobra.Command, args []string) error {
 	}
 	return usageError{errors.New("the command is missing; to deploy, run deploy-ssh apply with these flags")}
 }
-
-var errNoCommand = errors.New("the command is missing, so nothing was deployed")
 
 // morphFile is where morph has its hosts.
 const morphFile = "network.nix"
@@ -85,8 +84,8 @@ func overview(ctx context.Context, p Process, ref string, nix nixFlags) error {
 		if pipeline.HasFile(p.deployer(), morphFile) {
 			return flake.ErrMorph
 		}
-		_, err := io.WriteString(p.Stdout, firstSteps)
-		return cmp.Or(err, errNoCommand)
+		fmt.Fprint(p.Stderr, firstSteps)
+		return exitCode(verdict.ExitUsage)
 	}
 	f := &mapFlags{verb: pipeline.List, withoutVerb: true}
 	f.add(unsorted(), "") // for the limits
@@ -132,7 +131,7 @@ func (f *mapFlags) list(ctx context.Context, p Process) error {
 	case !f.withoutVerb:
 		return listNodes(p.Stdout, "", m.Nodes)
 	}
-	missing := errNoCommand
+	missing := errors.New("the command is missing, so nothing was deployed")
 	if tool := m.Flake.Map.Tool; tool == string(peers.DeployRS) && !m.Flake.Map.ListsOwnNodes() { // this is how deploy-rs deploys, so offer our command
 		missing = usageError{needsVerb{tool}}
 	}

@@ -69,7 +69,7 @@ func TestNoSuggestionDoesMoreThanTheOriginal(t *testing.T) {
 		"apply --no-net --exclude db web":             "--no-net",
 		"switch --no-net --ask-password hunter2":      "takes no value",
 		"switch --no-net --ask-password=hunter2":      "--no-net",
-		"apply -auto-approve":                         "two dashes",
+		"apply -no-secrets":                           "two dashes",
 		"web --skip-checks":                           "not a command",
 		"switch web --no-net --frobnicate":            "--no-net",
 		"apply web --dry-run --retry-failed":          "--dry-run",
@@ -130,7 +130,7 @@ func TestSuggestionsForOtherToolsWork(t *testing.T) {
 			t.Errorf("%s suggests %s, which took %q:\n%s%s", line, pasted, taken, out, errs)
 		}
 	}
-	f.says(t, "build -- --file system.nix", 2, "can be the command or the map's attribute")
+	f.says(t, "build -- --file system.nix", 0, "2 nodes built")
 	f.says(t, "plan wbe -- --file system.nix", 2, "the first argument is the attribute")
 }
 
