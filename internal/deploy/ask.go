@@ -12,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
@@ -35,6 +36,11 @@ func (s *stepper) inquire(ctx context.Context, seen map[string]steps.Seen, wante
 	}
 	var first, second []query
 	for _, step := range wanted.guards {
+		if err := command.CheckMode(s.tools.Local, step.Put); err != nil {
+			of := seen[step.Name]
+			of.Obstacles = []string{err.Error()}
+			seen[step.Name] = of
+		}
 		if step.When != nil && seen[step.Name].Guard == nil {
 			first = append(first, query{step.Name, []nodemap.Check{*step.When}, func(of *steps.Seen, answers []steps.Answer) { of.Guard = known(answers) }})
 		}

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -57,9 +58,10 @@ func (r *Run) deployInLockstep(ctx context.Context, group, tasks []*task) {
 		}
 		sideBySide(takers, atOnce, func(b *barriers) {
 			b.early.skipTo(ownTurn)
-			b.stop = stop
+			b.stop = cmp.Or(stop, r.stopsReboot(b.task, phase))
 			r.beginHandover(b.task, phase)
 			b.advance()
+			r.noteLoss(b.task)
 		})
 		for _, b := range takers {
 			b.Publish()

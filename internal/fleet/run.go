@@ -42,6 +42,7 @@ type Run struct {
 	shown  int // how many results have been emitted
 	ended  []rollout.Ended
 	broken string // the stop rule that keeps more nodes from starting; empty if none does
+	lost   string // the first node that has not come back from a reboot
 	// endedLast is the last node that has ended after going to its host.
 	endedLast *task
 }
@@ -197,11 +198,12 @@ type openGates struct {
 
 func (g openGates) Before(phase job.Phase) string {
 	g.run.beginHandover(g.task, phase)
-	return ""
+	return g.run.stopsReboot(g.task, phase)
 }
 
 func (g openGates) After(phase job.Phase) {
 	g.Publish()
+	g.run.noteLoss(g.task)
 	if phase == job.Copy && g.Record.End() == nil { // after a failure a stop rule may keep later nodes from their copies
 		g.copied.set()
 	}
@@ -222,6 +224,7 @@ func (r *Run) skip(ctx context.Context, t *task, why record.Event) {
 // finish ends a node. Results come out in list order. Only the end of the run waits until the connection is closed.
 func (r *Run) finish(ctx context.Context, t *task, result report.Result) {
 	defer t.copied.set() // when the stop rules know the result
+	r.noteLoss(t)
 	t.watcher = t.Watcher(r.fleet.FailedLate)
 	if t.watcher != nil {
 		result.Watched = t.watcher.IsMarked()

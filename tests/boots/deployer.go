@@ -33,8 +33,8 @@ func (g *guest) writeFlake() error {
 		return err
 	}
 	var maps strings.Builder
-	for name, toplevel := range g.systems {
-		fmt.Fprintf(&maps, "  %s = [ { name = \"guest\"; host = \"127.0.0.1\"; toplevel = %q; ssh = { port = %d; key = %q; hostKey = %q; }; } ];\n",
+	for name, toplevel := range g.systems { // many of them fail to boot on purpose
+		fmt.Fprintf(&maps, "  %s = [ { name = \"guest\"; host = \"127.0.0.1\"; toplevel = %q; deploy.refuseDangers = false; ssh = { port = %d; key = %q; hostKey = %q; }; } ];\n",
 			name, toplevel, g.port, g.path("key"), strings.TrimSpace(string(hostKey)))
 	}
 	return os.WriteFile(g.path("home/flake/flake.nix"), []byte("{ outputs = _: {\n"+maps.String()+"}; }\n"), 0o644)

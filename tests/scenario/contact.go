@@ -17,7 +17,7 @@ import (
 func LockOut(ctx context.Context, w World) error {
 	return w.play(ctx, w.Targets[0], []step{
 		{what: "before the lock-out", attribute: "good", want: verdict.Switched},
-		{what: "a firewall that drops SSH", attribute: "closed", flags: "--confirm-timeout 20s", want: verdict.RolledBack, code: 1, stays: true},
+		{what: "a firewall that drops SSH", attribute: "closed", flags: "--confirm-timeout 20s --accept-danger firewall", want: verdict.RolledBack, code: 1, stays: true},
 		// This needs a new login, so the old firewall rules must be back too.
 		{what: "after the rollback", attribute: "other", want: verdict.Switched},
 	})

@@ -1,6 +1,7 @@
 package scenario_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
@@ -26,12 +27,12 @@ const dangersFlake = `{
     let
       toplevels = import ./toplevels { };
       system = label: ports: toplevels.mkToplevel { name = "web"; inherit label; units."firewall.service" = (` + standInFirewall + `) ports; };
-      only = toplevel: { web = { inherit toplevel; deploy.refuseDangers = true; }; };
+      only = toplevel: { web = { inherit toplevel; deploy.settleTime = "0s"; }; };
     in {
       first = system "26.05.20260610.a" [ 22 80 ];
       harmless = only (system "26.05.20260701.b" [ 22 ]);
       closed = only (system "26.05.20260701.b" [ 80 ]);
-      older = only (system "26.05.20260501.c" [ 22 ]);
+      nodes = only (system (builtins.readFile ./release) [ 22 ]);
     };
 }`
 
@@ -44,16 +45,29 @@ func TestDangers(t *testing.T) {
 	const refused = `web  refused \(host not changed\)  the firewall would no longer accept port 22`
 
 	deployer(0, "deploy-ssh plan .#harmless --json | { ! grep -F dangers; }")
-	deployer(verdict.ExitFailed, "deploy-ssh plan .#closed", closes, `--accept-danger\s+firewall`, "firewall-start")
-	deployer(0, "deploy-ssh plan .#closed --refuse-dangers=false --json", `"dangers":\[\{"name":"firewall","kind":"lock-out"`)
+	if out := deployer(verdict.ExitFailed, "deploy-ssh plan .#closed", closes, "allowedTCPPorts", "firewall-start"); strings.Contains(out, "--accept-danger") {
+		t.Errorf("the plan offers to lock us out:\n%s", out)
+	}
 	deployer(verdict.ExitFailed, "deploy-ssh apply .#closed --build-on-target", refused)
 	deployer(verdict.ExitFailed, "deploy-ssh boot .#closed web --accept-danger older-nixpkgs", refused)
-	deployer(0, "deploy-ssh apply .#closed --refuse-dangers=false --settle-time 0 2>&1", `(?s)web: DANGER: the firewall.*activating.*`+closes)
 
-	// What a saved plan has accepted stays accepted.
-	deployer(0, "deploy-ssh plan .#older --accept-danger older-nixpkgs --out /tmp/older.plan", "accepted danger  web: nixpkgs would be downgraded")
-	deployer(0, "deploy-ssh apply --plan /tmp/older.plan --settle-time 0", "switched")
-	deployer(0, "deploy-ssh rollback .#older --settle-time 0", "rolled back", closes)
+	t.Log("a fresh image may be newer than the flake, but a checkout must not be older than the host")
+	deployer(0, "git init -q; git config user.name Ann; git config user.email ann@example.org")
+	commit := func(release string) string {
+		return "printf " + release + " >release; git add .; git commit -qm " + release + "; git tag " + release + "; "
+	}
+	deployer(0, commit("26.05.20260501.c")+"deploy-ssh apply", "switched", "nixpkgs would be downgraded")
+	deployer(0, commit("26.05.20260701.b")+"deploy-ssh apply", "switched")
+	deployer(verdict.ExitFailed, "git checkout -q HEAD~; deploy-ssh apply", "refused", "--accept-danger older-nixpkgs")
+	deployer(0, "deploy-ssh plan --accept-danger older-nixpkgs --out /tmp/older.plan", "accepted danger  web: nixpkgs would be downgraded")
+	deployer(0, "git checkout -q -; git revert --no-edit HEAD; deploy-ssh plan", "nixpkgs would be downgraded")
+
+	t.Log("a saved plan remembers what it has accepted, and that it only warns")
+	deployer(0, "deploy-ssh apply --plan /tmp/older.plan", "switched")
+	deployer(0, "deploy-ssh plan .#closed --refuse-dangers=false --out /tmp/closed.plan --json", `"dangers":\[\{"name":"firewall","kind":"lock-out"`)
+	deployer(0, "deploy-ssh apply --plan /tmp/closed.plan 2>&1", `(?s)web: DANGER: the firewall.*`+closes)
+	deployer(0, "deploy-ssh apply .#harmless", "switched")
+	deployer(0, "deploy-ssh rollback .#harmless", "rolled back", closes)
 }
 
 const lastingDangersFlake = `{
@@ -75,6 +89,8 @@ const lastingDangersFlake = `{
       first = system "app" "";
       old.web.toplevel = system "app" "";
       hides.web.toplevel = system "moved" "";
+      drains.web = { toplevel = system "moved" ""; before = [ { name = "drain"; run = "touch /run/drained"; undo = "rm /run/drained"; } ]; };
+      copies.web = { toplevel = system "moved" ""; before = [ { name = "copy"; run = "cp /srv/db/file /persist; cp -a /var/lib/app /var/lib/moved"; } ]; };
       waits.web.toplevel = system "app" "LABEL=gone /srv/new ext4 defaults 0 2";
     };
 }`
@@ -85,22 +101,19 @@ func TestDangersThatNoTimerUndoes(t *testing.T) {
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, lastingDangersFlake)
 	deployer, web := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web"), "/")
 	web(0, "mkdir -p /persist /srv/db && touch /srv/db/file /run/state/file")
-	answering := func(keys string) string {
-		return inTerminal("apply .#hides --settle-time 0", onScreen("Deploy anyway?")+"; printf '"+keys+"'")
-	}
 
-	for _, flags := range []string{"--yes", "--json", "--accept-danger missing-device", "| cat"} {
-		deployer(0, inTerminal("boot .#waits web "+flags, ":")+" && ! grep 'Deploy anyway' /root/screen", "LABEL=gone")
-		if flags == "--yes" {
-			deployer(verdict.ExitDrift, "deploy-ssh status .#waits", "broken", "don't reboot: the boot would wait for LABEL=gone")
-		}
-		deployer(0, "deploy-ssh boot .#old web")
-	}
+	deployer(verdict.ExitFailed, "deploy-ssh boot .#waits web", "LABEL=gone", "--accept-danger missing-device")
+	deployer(0, "deploy-ssh boot .#waits web --accept-danger missing-device")
+	deployer(verdict.ExitDrift, "deploy-ssh status .#waits", "broken", "don't reboot: the boot would wait for LABEL=gone")
+	deployer(0, "deploy-ssh boot .#old web")
 	deployer(0, "deploy-ssh status .#old", "up to date")
 
-	deployer(verdict.ExitFailed, answering(`n\r`), "Continuing in 60 s", "refused", "hidden-files,state-directory")
-	deployer(verdict.ExitInterrupted, answering(`\003`), "interrupted")
-	web(0, "test -e /srv/db/file && test -e /run/state/file")
-	deployer(0, answering(`y\r`), "switched")
-	web(0, "test ! -e /srv/db/file && test ! -e /run/state/file")
+	deployer(verdict.ExitFailed, inTerminal("apply .#hides", ":"), "refused", "hidden-files,state-directory")
+
+	t.Log("a step may prepare the change, so the dangers are judged after it")
+	deployer(0, "deploy-ssh plan .#drains", "! .*unless a step in `before` prevents it")
+	deployer(verdict.ExitFailed, "deploy-ssh apply .#drains --json", `"verdict":"refused"`, `"state":"undone"`, "hidden-files,state-directory")
+	web(0, "test ! -e /run/drained && test -e /srv/db/file && test -e /run/state/file")
+	deployer(0, "deploy-ssh apply .#copies --settle-time 0", "switched")
+	web(0, "mountpoint /srv/db && test -e /srv/db/file && test -e /run/state/file && test $(readlink /run/state) = /var/lib/moved")
 }

@@ -88,7 +88,7 @@ var mishaps = []mishap{
 		undo: "loginctl terminate-user alice || :; await '! loginctl show-user alice'"},
 
 	{chapter: "Before the switch", title: "The system is for another processor", system: `faults.system = "riscv64-linux";`, want: verdict.Refused},
-	{title: "A danger is refused", inManual: true, node: "deploy.refuseDangers = true;", want: verdict.Refused,
+	{title: "A danger is refused", inManual: true, want: verdict.Refused,
 		system: `etc.fstab = "/dev/disk/by-label/backup /srv/backup ext4 defaults 0 2\n";`},
 	{title: "The host has changed since the plan was saved", system: edited, flags: "--plan fleet.plan", want: verdict.Stale,
 		here:  "deploy-ssh plan --out fleet.plan",

@@ -69,7 +69,7 @@ func TestPictures(t *testing.T) {
 	// The notes about a first contact don't belong to an everyday deploy.
 	deployer(0, "deploy-ssh exec -- true")
 
-	checkPicture(t, deployer, "plan", "deploy-ssh plan", 0)
+	checkPicture(t, deployer, "plan", "deploy-ssh plan", verdict.ExitFailed)
 	checkPicture(t, deployer, "failed-deploy", "deploy-ssh apply web1", verdict.ExitDegraded)
 }
 

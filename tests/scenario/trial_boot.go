@@ -50,7 +50,7 @@ func TrialBoot(ctx context.Context, w World) error {
 		return fmt.Errorf("after a good trial boot: %w", err)
 	}
 
-	offline, err := w.Result(ctx, "offline", "", t.Node, flags)
+	offline, err := w.Result(ctx, "offline", "", t.Node, flags+" --refuse-dangers=false")
 	if err != nil {
 		return err
 	}

@@ -96,7 +96,10 @@ func (d *deploy) stopped() bool {
 	return strings.Contains(d.said(), stopRule) || strings.Contains(d.said(), canaryRule)
 }
 
-func (d *deploy) halted() bool { return d.way.hasStopRule() && d.otherFailed && d.stopped() }
+func (d *deploy) halted() bool {
+	followsLoss := d.way == reboot && strings.Contains(d.said(), "reboots have stopped")
+	return d.otherFailed && (followsLoss || d.way.hasStopRule() && d.stopped())
+}
 
 // rebooted reports whether the host is in another boot, and cut whether something else than the program can have caused that.
 func (d *deploy) rebooted() bool { return d.after.Boot != d.before.Boot }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -55,7 +56,7 @@ func (c *stepChecks) path(n nodemap.Node, setting string) string {
 // node checks the steps and facts of a node that has those of all nodes already.
 func (c *stepChecks) node(n nodemap.Node) {
 	path := func(setting string) string { return c.path(n, setting) }
-	taken := map[string]string{}
+	taken, targets := map[string]string{}, map[string]string{}
 	for _, part := range []struct {
 		name  string
 		steps []nodemap.Step
@@ -66,6 +67,13 @@ func (c *stepChecks) node(n nodemap.Node) {
 				c.add(at+".name", "%q is taken by %s; step names must be unique within a node", step.Name, other)
 			}
 			taken[step.Name] = cmp.Or(taken[step.Name], at)
+			if step.Get != nil {
+				target := filepath.Join(step.Get.To, "NODE", filepath.Base(step.Get.Path))
+				if other := targets[target]; other != "" {
+					c.add(at+".get", "this would overwrite %s, which %s gets; give one of them another `to`", target, other)
+				}
+				targets[target] = at
+			}
 			if step.GoBack && part.name == "before" {
 				c.add(at+".autoRollback", "there is nothing to roll back before the activation; this is only for steps in `after`")
 			}

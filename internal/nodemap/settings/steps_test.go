@@ -105,6 +105,8 @@ func TestWrongSteps(t *testing.T) {
 		{"nothing", "", `{"before":[{"name":"a"}]}`, `nodes.web.before[0]: it does nothing; expected an action (run, put or get) or a check`},
 		{"the same name twice", "", `{"before":[{"name":"a","run":"true"}],"after":[{"name":"a","run":"true"}]}`, `nodes.web.after[0].name: "a" is taken by nodes.web.before[0]; step names must be unique within a node`},
 		{"a default's name in the other part", `{"before":[{"name":"a","run":"true"}]}`, `{"after":[{"name":"a","run":"true"}]}`, `nodes.web.after[0].name: "a" is taken by defaults.before[0]; step names must be unique within a node`},
+		{"two gets with one target", `{"before":[{"name":"a","get":{"path":"/a/log","to":"./out/"}}]}`, `{"after":[{"name":"b","get":{"path":"/b/log","to":"out"}}]}`,
+			"nodes.web.after[0].get: this would overwrite out/NODE/log, which defaults.before[0] gets; give one of them another `to`"},
 		{"undo without an action", "", `{"before":[{"name":"a","check":{"port":80},"undo":"true"}]}`, `nodes.web.before[0].undo: there is no action to undo`},
 		{"undo of put", "", `{"before":[{"name":"a","put":{"path":"/a","text":""},"undo":"true"}]}`, "nodes.web.before[0].undo: `put` restores the old file by itself; remove this"},
 		{"goBack before", "", `{"before":[{"name":"a","run":"true","goBack":true}]}`, "nodes.web.before[0].autoRollback: there is nothing to roll back before the activation; this is only for steps in `after`"},

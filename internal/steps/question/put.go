@@ -21,6 +21,9 @@ import (
 // ImpliedBy is the check of a file that a step puts on the host: whether it is there as wanted. A link in its
 // place is not. Nobody can guess a secret in the text by the check or its answer, because each check has a salt of its own.
 func ImpliedBy(ctx context.Context, local child.Local, put nodemap.Put, secrets *vault.Vault) (nodemap.Check, error) {
+	if err := command.CheckMode(local, &put); err != nil {
+		return nodemap.Check{}, err
+	}
 	put = put.Complete()
 	wanted := map[string]any{"target": false}
 	is := func(field string, value any) { wanted[field] = map[string]any{"const": value} }

@@ -34,8 +34,8 @@ var demoSteps = []struct {
 }{
 	{story: "Update three web servers, one after the other.", command: "deploy-ssh apply"},
 	{story: "Add a firewall, and forget the port of SSH.", command: "sed -i '/web.page/a units = import ./firewall.nix;' flake.nix"},
-	{command: "deploy-ssh plan web1"},
-	{story: "Deploy it anyway. Nobody can log in, so the host rolls back by itself.", command: "deploy-ssh apply web1 --confirm-timeout 15s", code: 1},
+	{command: "deploy-ssh plan web1", code: 1},
+	{story: "deploy-ssh refuses that. If you insist, nobody can log in, so the host rolls back by itself.", command: "deploy-ssh apply web1 --accept-danger firewall --confirm-timeout 15s", code: 1},
 	{story: "Take the mistake out again.", command: "sed -i /firewall.nix/d flake.nix"},
 	{command: "deploy-ssh status"},
 }
