@@ -99,7 +99,7 @@ func TestTyposRollBackAndUpgradesStay(t *testing.T) {
 	}
 
 	t.Log("an upgrade that won't boot gets no boot entry, and status offers none")
-	run(4, "deploy-ssh apply .#unbootable --json", "the boot entry stays old, because the new system may not boot")
+	run(4, "deploy-ssh apply .#unbootable --refuse-dangers=false --json", "the boot entry stays old, because the new system may not boot")
 	if out := run(5, "deploy-ssh status .#unbootable --json", "a reboot would downgrade shop 3.0 → 2.0"); strings.Contains(out, "--goal boot") {
 		t.Errorf("status offers the boot entry:\n%s", out)
 	}
