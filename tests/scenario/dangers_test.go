@@ -73,13 +73,15 @@ func TestDangers(t *testing.T) {
 const lastingDangersFlake = `{
   outputs = _:
     let
-      system = state: fstab: (import ./toplevels { }).mkToplevel {
+      system = withPostgres "16";
+      withPostgres = major: state: fstab: (import ./toplevels { }).mkToplevel {
         name = "web";
         etc.fstab = fstab + "\n";
         units.${if state == "moved" then "srv-db.mount" else null} = {
           wantedBy = [ "multi-user.target" ];
           text = "[Mount]\nWhat=/persist\nWhere=/srv/db\nType=none\nOptions=bind\n";
         };
+        units."postgresql.service".text = "[Service]\nEnvironment=PGDATA=/srv/pg/${major}\nExecStart=/bin/true\n";
         units."app.service" = {
           wantedBy = [ "multi-user.target" ];
           text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nStateDirectory=${state}\nExecStart=/bin/ln -sfn $STATE_DIRECTORY /run/state\n";
@@ -91,6 +93,7 @@ const lastingDangersFlake = `{
       hides.web.toplevel = system "moved" "";
       drains.web = { toplevel = system "moved" ""; before = [ { name = "drain"; run = "touch /run/drained"; undo = "rm /run/drained"; } ]; };
       copies.web = { toplevel = system "moved" ""; before = [ { name = "copy"; run = "cp /srv/db/file /persist; cp -a /var/lib/app /var/lib/moved"; } ]; };
+      bumps.web.toplevel = withPostgres "17" "app" "";
       waits.web.toplevel = system "app" "LABEL=gone /srv/new ext4 defaults 0 2";
     };
 }`
@@ -110,10 +113,43 @@ func TestDangersThatNoTimerUndoes(t *testing.T) {
 
 	deployer(verdict.ExitFailed, inTerminal("apply .#hides", ":"), "refused", "hidden-files,state-directory")
 
+	t.Log("the old PostgreSQL has run since an earlier bump left its folder")
+	web(0, "mkdir -p /srv/pg/16/global /srv/pg/17/global; cd /srv/pg; touch 16/PG_VERSION 17/PG_VERSION 16/global/pg_control; touch -d yesterday 17/global/pg_control")
+	deployer(verdict.ExitFailed, "deploy-ssh plan .#bumps", "outdated database in /srv/pg/17")
+	web(0, "touch /srv/pg/17/global/pg_control")
+	deployer(0, "deploy-ssh plan .#bumps")
+
 	t.Log("a step may prepare the change, so the dangers are judged after it")
 	deployer(0, "deploy-ssh plan .#drains", "! .*unless a step in `before` prevents it")
 	deployer(verdict.ExitFailed, "deploy-ssh apply .#drains --json", `"verdict":"refused"`, `"state":"undone"`, "hidden-files,state-directory")
 	web(0, "test ! -e /run/drained && test -e /srv/db/file && test -e /run/state/file")
 	deployer(0, "deploy-ssh apply .#copies --settle-time 0", "switched")
 	web(0, "mountpoint /srv/db && test -e /srv/db/file && test -e /run/state/file && test $(readlink /run/state) = /var/lib/moved")
+}
+
+// No rule knows that this unit keeps sshd from starting at boot.
+const lostInRebootFlake = `{
+  outputs = _:
+    let
+      inherit (import ./toplevels { }) mkToplevel;
+      toplevel = mkToplevel {
+        name = "hangs";
+        units."hang.service" = { wantedBy = [ "multi-user.target" ]; text = "[Unit]\nBefore=ssh.service\n[Service]\nType=oneshot\nExecStart=/bin/sleep infinity\n"; };
+      };
+    in {
+      first = mkToplevel { name = "first"; };
+      nodes = { web1 = { inherit toplevel; }; web2 = { inherit toplevel; }; };
+    };
+}`
+
+func TestLostHostStopsReboots(t *testing.T) {
+	tooltest.Slow(t)
+	t.Parallel()
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22), rigworld.Target("web2", 22)}}, lostInRebootFlake)
+	deployer, web2 := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web2"), "/")
+	const apply, spared = "! deploy-ssh apply --reboot --reboot-timeout 10s --connect-timeout 3s", "reboots have stopped because web1 did not come back"
+
+	deployer(0, apply, `web1 +unknown`, spared)
+	deployer(0, apply+" --retry-failed", `web1 +unreachable`, spared)
+	web2(0, "readlink -f /run/booted-system /run/current-system /nix/var/nix/profiles/system | { ! grep hangs; }")
 }
