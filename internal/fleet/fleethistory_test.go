@@ -358,6 +358,7 @@ func TestRandomHistoriesOfFleets(t *testing.T) {
 				w := &fleetWeek{site: newSite(t), random: rand.New(rand.NewPCG(seed+tooltest.Seed(t), 1)), unused: systems[1:]}
 				for _, name := range []string{"a", "b", "c"} {
 					m := w.Add(name)
+					m.StartsNewest = name == "b"
 					w.AddOn("their-"+name, m.Machine)
 					m.Generations, m.Generation, m.SwitchTime, m.Flaws = map[int]string{}, 1, 2*time.Second, map[string]hosttest.Flaw{}
 					m.Running, m.SystemProfile, m.BootEntry, m.Booted = systems[0], systems[0], systems[0], systems[0]

@@ -389,6 +389,7 @@ func TestRandomHistories(t *testing.T) {
 				w := &week{site: newSite(t), random: rand.New(rand.NewPCG(seed+tooltest.Seed(t), 71)), unused: systems[1:]}
 				w.operator = &operator{served: []string{systems[0]}, rejected: map[string]bool{}}
 				w.m = w.Add("n")
+				w.m.StartsNewest = seed%3 == 1
 				w.m.Generations, w.m.Generation, w.m.RebootTime = map[int]string{}, 1, 20*time.Second
 				w.m.Running, w.m.SystemProfile, w.m.BootEntry, w.m.Booted = systems[0], systems[0], systems[0], systems[0]
 				w.m.Update(func() { w.m.TouchLink(&w.m.BootedLink) })

@@ -95,7 +95,7 @@ func finalization(wanted string, before host.Host, profileError string, s Switch
 			Reason: message.Of(fmt.Sprintf("the variable %s overrides the default entry of %s\nso the host boots %s", after.BootVariable, after.Loader, show(after.BootEntry)) + whereToFind(after.BootVariable))}
 	case !boots:
 		return Unfinalized.Because("the boot loader still starts another system", quoted(s.LastLines),
-			"\nswitch-to-configuration ended with exit code 0, but the default entry of "+after.Loader+" boots "+show(after.BootEntry)+spent(after.SpentEntry)+newestOnly(after.Loader))
+			"\nswitch-to-configuration ended with exit code 0, but the default entry of "+after.Loader+" boots "+show(after.BootEntry)+spent(after.SpentEntry))
 	case !proven:
 		notes = append(notes, "the system profile is set, but deploy-ssh can't tell this boot loader's default entry and could not verify it")
 	}
@@ -135,15 +135,6 @@ func spent(entry string) string {
 		return ""
 	}
 	return "; it skips " + entry + ", because every boot of it failed. Deploy a system that boots, or remove the boot counter from that file's name"
-}
-
-// newestOnly explains limine after a rollback: its installer takes the last generation for the
-// default, whichever the profile has (limine-install.py). Running it again doesn't help.
-func newestOnly(loader string) string {
-	if loader != "limine" {
-		return ""
-	}
-	return "; NixOS makes limine start the newest generation. After a rollback, remove the newer ones (nix-env -p /nix/var/nix/profiles/system --delete-generations NUMBER) and apply the system that runs"
 }
 
 // since says what another deploy changed after the end of this one, whose result stands.

@@ -9,17 +9,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
-func TestFinalizationExplainsLimine(t *testing.T) {
-	for loader, explained := range map[string]bool{"limine": true, "grub": false} {
-		after := aHost(wanted)
-		after.Loader, after.Profile, after.BootEntry = loader, wanted, oldSystem
-		d := Finalization(wanted, aHost(wanted), "", ended("0"), after, true)
-		if d.Verdict != Unfinalized || strings.Contains(d.Reason.Whole(), "--delete-generations") != explained {
-			t.Errorf("%s: %s: %s", loader, d.Verdict, d.Reason.Whole())
-		}
-	}
-}
-
 // installation is a run of the boot loader's installer, and the host after it.
 type installation struct {
 	Switch

@@ -152,12 +152,27 @@ func (r *replay) good(now host.Snapshot) (all []Destination) {
 		}
 	}
 	// A rollback with --to may have jumped over these.
+	place := placeOf(r.generations, cmp.Or(r.top().generation, now.Generation))
 	for _, g := range slices.Backward(r.generations) {
-		if g.Number < cmp.Or(r.top().generation, now.Generation) && r.fates[g.System] == "" {
+		if g.Number < place && r.fates[g.System] == "" {
 			add(Destination{g.System, g.Number, ByNumber})
 		}
 	}
 	return all
+}
+
+// placeOf returns the first generation with the same system as this one. A rollback may have copied it to make it the newest.
+func placeOf(generations []host.Generation, number int) int {
+	i := slices.IndexFunc(generations, func(g host.Generation) bool { return g.Number == number })
+	if i < 0 {
+		return number
+	}
+	return generations[slices.IndexFunc(generations, func(g host.Generation) bool { return g.System == generations[i].System })].Number
+}
+
+// IsLater reports whether the system of a generation came after that of the present one.
+func (h History) IsLater(generation, present int) bool {
+	return placeOf(h.generations, generation) > placeOf(h.generations, present)
 }
 
 // Before is the best destination other than this system. If the system is good itself, it is one that came before.
@@ -185,7 +200,7 @@ func (h History) To(generation int) Destination {
 
 // GoesForward reports whether a destination undoes a rollback instead of making one, so that the system it leaves stays good.
 func (h History) GoesForward(d Destination, present int) bool {
-	return d.Generation > present && !slices.ContainsFunc(h.Good, func(good Destination) bool { return good.System == d.System })
+	return h.IsLater(d.Generation, present) && !slices.ContainsFunc(h.Good, func(good Destination) bool { return good.System == d.System })
 }
 
 // SystemSnapshot is what a reading of a host shows about the history of its NixOS system.

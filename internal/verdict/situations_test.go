@@ -80,8 +80,8 @@ func TestWhatARebootWouldStart(t *testing.T) {
 		{"only activated", func(h *host.Host) { h.Running = "new" }, "runs the new system, but it failed. A reboot starts the previous"},
 		{"only the profile is set", func(h *host.Host) { h.Profile = "new" }, "starts the previous"},
 		{"which is enough in a container", func(h *host.Host) { h.Profile, h.Container = "new", "lxc" }, "starts the new"},
-		{"and with an unknown loader", func(h *host.Host) { h.Profile, h.Loader = "new", "" }, "starts the new"},
-		{"unless that has failed", func(h *host.Host) { h.Profile, h.Loader, h.UnmadeEntry = "new", "", "new" }, "can't tell"},
+		{"but not with an unknown loader", func(h *host.Host) { h.Profile, h.Loader = "new", "" }, "can't tell"},
+		{"nor if that has failed", func(h *host.Host) { h.Profile, h.Loader, h.UnmadeEntry = "new", "", "new" }, "can't tell"},
 		{"a trial's last resort", func(h *host.Host) { h.BootEntry = "older" }, "had booted before"},
 		{"a colleague's system", func(h *host.Host) { h.BootEntry = "theirs" }, "neither"},
 	})

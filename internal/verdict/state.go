@@ -60,7 +60,11 @@ func StateOf(probe, last host.Host, toRun, toBoot string) State {
 	if probe.NoSystem {
 		return State{Runs: None, Boots: None}
 	}
-	return State{Runs: which(last.Running, probe.Running, toRun), Boots: which(last.NextBoot(), probe.NextBoot(), toBoot)}
+	s := State{Runs: which(last.Running, probe.Running, toRun), Boots: which(last.NextBoot(), probe.NextBoot(), toBoot)}
+	if _, proven := last.Boots(toBoot); !proven && last.Loader == "" {
+		s.Boots = Unread
+	}
+	return s
 }
 
 var phrases = map[Which]struct{ runs, boots, rescue string }{

@@ -108,7 +108,11 @@ func (h History) hasMovedOn(run Reported, own, later []host.Change) bool {
 		return true
 	}
 	// The same store path can come back, in another generation or by another deploy.
-	if now.Profile == run.System && run.To.Generation > 0 && now.Generation != run.To.Generation {
+	isOtherGeneration := run.To.Generation > 0 && now.Generation != run.To.Generation
+	isRollbacksCopy := slices.ContainsFunc(later, func(c host.Change) bool {
+		return c.Purpose == host.ForRollback && c.Step == host.ChangeSetsDefault && c.Generation == now.Generation
+	})
+	if now.Profile == run.System && isOtherGeneration && !isRollbacksCopy {
 		return true
 	}
 	return slices.ContainsFunc(later, func(c host.Change) bool {

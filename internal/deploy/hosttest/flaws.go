@@ -4,6 +4,8 @@ package hosttest
 type Quirks struct {
 	// LoaderFails with an exit code; LoaderLies says that it ends well and makes no entry.
 	LoaderFails, LoaderLies, ProfileFails bool
+	// StartsNewest says that the loader is like lanzaboote, so that an earlier system needs a new generation.
+	StartsNewest bool
 	// LoginFails keeps out only the fresh logins.
 	LoginFails                                         bool
 	BuildFails, Unscheduled, RebootFails, UnitsUnknown bool

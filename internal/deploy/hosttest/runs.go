@@ -227,7 +227,11 @@ func (m *Machine) makeEntry(r *supervisedRun) {
 	if r.did(didRunLoader); m.SystemProfile != r.toplevel {
 		r.did(didSetProfile)
 	}
-	m.SetProfile(r.toplevel, r.vars.number("generation"))
+	generation := r.vars.number("generation")
+	if m.StartsNewest {
+		generation = 0
+	}
+	m.SetProfile(r.toplevel, generation)
 	if m.stamp(r); m.FlawOf(m.Running) == FlawLateUnit {
 		m.FailUnit("late.service")
 	}

@@ -106,10 +106,27 @@ func (p *Plan) bootNote() string {
 	switch entry := p.BootEntry(); {
 	case entry.Problem() != "" && !p.NoCheck:
 		return "the boot entry can't be made until there is room: " + entry.Problem()
+	case p.ChangesLoader():
+		return LoaderChanges
 	case entry.NewGeneration:
 		return fmt.Sprintf("the system becomes generation %d, because its old generation is beyond the boot loader's configurationLimit", entry.After.Current)
 	}
 	return ""
+}
+
+// LoaderChanges warns that nobody can read what the host boots, because NixOS leaves the old loader and its menu in place.
+const LoaderChanges = "the boot loader changes, but the firmware may keep starting the old one, and with it an old system; check the boot order before you reboot"
+
+// ChangesLoader reports whether the new boot entry is known to be for another loader than that of the default or the booted system.
+func (p *Plan) ChangesLoader() bool {
+	installers := p.bootLayout().Installers
+	wanted, isRead := installers[p.ToBoot()]
+	hasAnother := func(system string) bool {
+		old, isRead := installers[system]
+		return isRead && !wanted.SameLoader(old)
+	}
+	makesEntry := p.Takes(Finalize) && p.Host.Container == ""
+	return makesEntry && isRead && (hasAnother(p.Host.Profile) || hasAnother(p.Host.Booted))
 }
 
 // UnknownBootRoom is the warning of the verb plan that a separate boot partition could not be checked; empty if it could.

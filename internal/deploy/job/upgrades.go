@@ -188,7 +188,7 @@ func (p *Plan) UpgradeWarnings() message.Notes {
 // RollbackChanges sorts the services that get another version in a rollback. Where the versions have no order, the order of the
 // generations decides.
 func (p *Plan) RollbackChanges() (downgrades, upgrades []upgrade.Upgrade) {
-	goesForward := p.Destination.Generation > p.Host.Generation
+	goesForward := verdict.SystemHistory(p.Host).IsLater(p.Destination.Generation, p.Host.Generation)
 	for _, u := range p.Comparison.Brought {
 		switch {
 		case u.Before == "":

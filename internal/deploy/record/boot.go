@@ -25,6 +25,20 @@ func (run *Run) finalization(r *Record) verdict.Decision {
 	return d
 }
 
+// describeEntry says what the host boots after a good run, but only if that has been read.
+func (run *Run) describeEntry(p *job.Plan, f *finding) {
+	before, after := p.Host.Loader, run.Host.Loader
+	// The plan can't know the loader of a system that the host builds.
+	isSurprise := before != "" && after != "" && before != after && !p.ChangesLoader()
+	if isSurprise {
+		f.note(job.LoaderChanges)
+	}
+	f.detail = fmt.Sprintf("boots generation %d", run.Host.Generation)
+	if _, proven := run.Host.Boots(p.ToBoot()); !proven || isSurprise || p.ChangesLoader() {
+		f.detail = fmt.Sprintf("made a boot entry for generation %d", run.Host.Generation)
+	}
+}
+
 func (e Finalized) assess(r *Record) finding {
 	p, f, d := r.plan, e.finding(), e.finalization(r)
 	f.note(d.Notes...)
@@ -34,7 +48,8 @@ func (e Finalized) assess(r *Record) finding {
 		return f
 	}
 	f.note(e.replacedDefault(p))
-	if f.detail = fmt.Sprintf("boots generation %d", e.Host.Generation); p.InstallBootloader {
+	e.describeEntry(p, &f)
+	if p.InstallBootloader {
 		f.detail, f.marks = "installed the boot loader; "+f.detail, maintained
 	}
 	late := r.System().failedBetween(r.Last(), e.Host)

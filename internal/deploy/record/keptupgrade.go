@@ -1,7 +1,6 @@
 package record
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
@@ -79,7 +78,7 @@ func (e UpgradeKept) failure(r *Record) message.Text {
 func (e UpgradeKept) assess(r *Record) finding {
 	f := e.finding()
 	if f.detail = e.failure(r).Whole(); f.detail == "" {
-		f.detail = fmt.Sprintf("boots generation %d", e.Host.Generation)
+		e.describeEntry(r.plan, &f)
 	}
 	return f
 }

@@ -53,7 +53,7 @@ type File struct {
 	Size int64
 }
 
-// Installer has the settings with which a system installs its boot loader. Kind is empty if it is none of nixpkgs' own.
+// Installer has the settings with which a system installs its boot loader. Kind is empty if we don't know it.
 type Installer struct {
 	Kind Kind
 	// Folders get the kernels and entries. There is one for each mirror.
@@ -70,6 +70,17 @@ type Installer struct {
 // SamePlace reports whether two installers put the same kind of loader in the same folders.
 func (i Installer) SamePlace(other Installer) bool {
 	return i.Kind == other.Kind && i.ESP == other.ESP && slices.Equal(i.Folders, other.Folders)
+}
+
+// SameLoader reports whether the firmware that starts one installer's loader also starts the other's. lanzaboote replaces the
+// files of systemd-boot, and a further mirror changes nothing about the present one.
+func (i Installer) SameLoader(other Installer) bool {
+	isSystemdBoot := func(k Kind) bool { return k == SystemdBoot || k == "lanzaboote" }
+	if isSystemdBoot(i.Kind) && isSystemdBoot(other.Kind) {
+		return true
+	}
+	isShared := func(folder string) bool { return slices.Contains(other.Folders, folder) }
+	return i.Kind == other.Kind && (i.Kind == "" || slices.ContainsFunc(i.Folders, isShared))
 }
 
 // mainProfile is the name of /nix/var/nix/profiles/system among the profiles.

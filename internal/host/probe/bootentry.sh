@@ -47,7 +47,7 @@ proves() { read_loader "$1" "$root$2" "$root${3:-}" && leads_to_profile && loade
 read_loader() {
     local file
     case $1 in
-    systemd_boot) file=$2/loader/loader.conf ;;
+    systemd_boot | lanzaboote) file=$2/loader/loader.conf ;;
     grub) file=$2/grub/grub.cfg ;;
     extlinux) file=$2/extlinux/extlinux.conf ;;
     limine) file=$2/limine/limine.conf ;;
@@ -96,10 +96,10 @@ efi_variable() {
 # entries, too, and so can systems that the loader finds by itself, such as Windows. We can't read what
 # these start, so this prints nothing when the choice could be one of them. An entry
 # that starts an EFI program leads to the system whose command line is built into it, as Xen's has it
-# (xen-boot-builder.sh).
+# (xen-boot-builder.sh). With a third argument, so do the images of NixOS's generations.
 systemd_boot() {
-    local esp xbootldr once preferred default saved
-    esp=${1%/loader/loader.conf} xbootldr=$2
+    local esp xbootldr once preferred default saved stubs
+    esp=${1%/loader/loader.conf} xbootldr=$2 stubs=${3:-}
     set -- "$1" "$esp"/loader/entries/*.conf "$esp"/EFI/Linux/*.efi
     if [ "$esp" != "$xbootldr" ]; then
         # It may not be mounted, or not be ours to read.
@@ -110,7 +110,7 @@ systemd_boot() {
     efi_variable LoaderEntryPreferred && preferred=$efi_value
     efi_variable LoaderEntryDefault && default=$efi_value
     efi_variable LoaderEntryLastBooted && saved=$efi_value
-    ONCE=$once PREFERRED=$preferred DEFAULT=$default SAVED=$saved LC_ALL=C awk "$system_of"'
+    STUBS=$stubs ONCE=$once PREFERRED=$preferred DEFAULT=$default SAVED=$saved LC_ALL=C awk "$system_of"'
     # newer(a, b): above 0 when version a is newer, by the rules of strverscmp_improved().
     function newer(a, b,   i, mark, x, y) {
         for (;;) {
@@ -163,7 +163,7 @@ systemd_boot() {
         for (i = 1; i <= entries; i++) {
             if (!fits(id[i], tolower(pattern))) continue
             if (assess && spent[i]) passed = passed == "" ? path[i] : passed
-            else if (image[i]) unknown = 1
+            else if (image[i] && program[i] == "") unknown = 1
             else if (!chosen || above(i, chosen)) chosen = i
         }
         return chosen || unknown
@@ -180,6 +180,10 @@ systemd_boot() {
             spent[n] = name ~ /\+0+(-[0-9]+)?\.(conf|efi)$/
             if (match(name, /\+[0-9]+(-[0-9]+)?\.(conf|efi)$/)) name = substr(name, 1, RSTART - 1) (image[n] ? ".efi" : ".conf")
             id[n] = name; key[n] = machine[n] = version[n] = options[n] = program[n] = kernel = initrds = ""
+            if (image[n] && ENVIRON["STUBS"] && match(name, /^nixos-generation-[0-9]+/)) {
+                program[n] = path[n]; key[n] = "lanza"
+                version[n] = substr(name, 1, RLENGTH) (name ~ /-specialisation-/ ? substr(name, RLENGTH + 1) : ", 0")
+            }
             if (image[n]) continue
             while ((getline line < ARGV[i]) > 0) {
                 sub(/[ \t\r]+$/, "", line); split(line, word)
@@ -213,6 +217,10 @@ systemd_boot() {
         if (passed != "") print "boot-spent " passed
     }' "$@"
 }
+
+# lanzaboote LOADER.CONF ESP: it installs systemd-boot, and a signed image for each generation. Their names give the same order as the
+# versions inside them: the newest first, and a base before its specialisations (rust/tool/shared/src/os_release.rs).
+lanzaboote() { systemd_boot "$1" "$2" stubs; }
 
 # grub GRUB.CFG: the default is a number or a title, with ">" between submenus and their entries. When
 # nothing fits, it is the first entry. Where the file says so, grubenv decides, which grub-reboot and

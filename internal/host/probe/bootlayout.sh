@@ -1,5 +1,5 @@
 # Reads the boot partitions and all that decides what an installer does to them; see package bootmenu. It follows observe.
-# uses: say.sh links.sh observe.sh bootentry.sh bootsystems.sh
+# uses: say.sh systems.sh links.sh observe.sh bootentry.sh bootsystems.sh
 
 # boot_entries: prints NixOS's entries in the current folder, each as "entry LOADER GENERATION BYTES SYSTEM".
 boot_entries() {
@@ -59,14 +59,21 @@ boot_partitions() {
     done
 }
 
+# boot_installers TOPLEVEL...: prints the settings of each system's installer once.
+boot_installers() {
+    local system seen=' '
+    for system; do
+        case $seen in *" $system "*) continue ;; esac
+        seen="$seen$system "
+        [ ! -d "$system" ] || boot_installer "$system"
+    done
+}
+
 describe_boot() {
     local profiles=/nix/var/nix/profiles default installers link
     default=${rest_of_host#*"${newline}boot-entry "} default=${default%%"$newline"*}
-    installers=$(
-        [ ! -d "$1" ] || boot_installer "$1"
-        [ ! -d "$in_profile" ] || [ "$in_profile" = "$1" ] || boot_installer "$in_profile"
-        [ ! -d "$default" ] || [ "$default" = "$1" ] || [ "$default" = "$in_profile" ] || boot_installer "$default"
-    )
+    resolve /run/booted-system
+    installers=$(boot_installers "$1" "$in_profile" "$default" "$resolved")
     [ -z "$installers" ] || printf '%s\n' "$installers"
     set -- "$profiles"/system-*-link "$profiles"/system-profiles/*-link /run/booted-system /run/current-system ${1:+"$1"}
     boot_systems /nix/store yes "$@" || return

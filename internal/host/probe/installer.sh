@@ -11,14 +11,15 @@ in_store='function in_store(path) {
 }'
 
 # installed_loaders TOPLEVEL: prints where a system installs its boot loader, as a line READER|FOLDER|ENTRIES for
-# each copy; ENTRIES is systemd-boot's XBOOTLDR partition. It prints nothing for an installer that is none of
-# nixpkgs' own, such as that of boot.loader.external. With a second argument, it prints the installer's settings instead:
+# each copy; ENTRIES is systemd-boot's XBOOTLDR partition. It prints nothing for an installer that we don't
+# know, such as most of boot.loader.external. With a second argument, it prints the installer's settings instead:
 # "place" with each of those lines, "limit" with its configurationLimit, "package PATH" for each GRUB that it installs, and for
 # systemd-boot "variables no" if it must not touch EFI variables, and "rewrites-initrds yes" if it copies initrds to add secrets.
 #
 # No file of a toplevel states this. So we follow switch-to-configuration to its installer, and that to the files
 # into which the loader's module has put the folders; see nixos/modules/system/boot/loader. The Perl form of
-# switch-to-configuration has the installer in the line after EOFBOOTLOADER. Nothing here runs any of them.
+# switch-to-configuration has the installer in the line after EOFBOOTLOADER. lanzaboote's hook passes its partition
+# to lzbt right before the generations (nix/modules/lanzaboote.nix). Nothing here runs any of them.
 installed_loaders() {
     read_installer "$@"
     [ -z "$installer_facts" ] || printf '%s\n' "$installer_facts"
@@ -48,6 +49,9 @@ follow_installer='
         }
         for (i = 1; i <= words; i++) {
             sub(/^.*\(/, "", word[i])
+            if (word[i] ~ /(^|\/)lzbt$/) signs = 1
+            if (signs && word[i] == "/nix/var/nix/profiles/system-*-link") place("lanzaboote", argument, argument)
+            if (word[i] != "\\") argument = word[i]
             if (word[i] ~ /^\/nix\/store\/.*[-\/](install-grub\.sh|grub-config\.xml|install-systemd-boot\.sh|systemd-boot|limine-install\.(sh|py|json))$/) follow(word[i])
         }
     }

@@ -73,7 +73,7 @@ func TestBootLayout(t *testing.T) {
 	const layout = "in_profile=/nix/store/new rest_of_host=$(boot_entry); boot_layout /nix/store/new | cut -d ' ' -f 2- | "
 	check(t, "bootlayout.sh", example{files: bootable, prepare: withBootPartition}, []example{
 		{name: "everything", files: tree{"/boot/deploy-ssh-trial/k": "55555"}, call: layout + "grep -v ' limit '",
-			want: "installer /nix/store/new read; installer /nix/store/new place grub|/boot|; " +
+			want: "installer /nix/store/new read; installer /nix/store/new place grub|/boot|; installer /nix/store/old read; " +
 				"system /nix/store/new 3 /nix/store/new/kernel 4 /nix/store/new/initrd; generation system-10-link /nix/store/new; " +
 				"system /nix/store/old 1 /nix/store/old/kernel 2 /nix/store/old/initrd; generation system-9-link /nix/store/old; " +
 				"generation system-2-link -; current system-10-link; partition /boot 512 100 own; file 3 kernels/k; staged 5; entry grub 10 0 /nix/store/new; complete"},

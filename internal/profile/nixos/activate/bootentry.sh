@@ -56,14 +56,17 @@ while :; do
         keep_profile "$stays_at" || exit 76
         remove_leftovers
         hide_generations || exit 1
+        hide_uninstalled
     fi
     record_deploy boot
 
     if run_switch exec_installer; then
+        show_generations "$uninstalled"
         rm -f /run/deploy-ssh/unmade-entry "$profiles"/deploy-ssh-removed-*
         exit 0
     fi
 
     [ -z "$surplus" ] || restore_generations
+    show_generations "$uninstalled"
     prepare_retry || exit "$switch_status"
 done

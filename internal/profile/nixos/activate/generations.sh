@@ -8,6 +8,8 @@
 # input: surplus - the generations to delete
 # input: delete_first - kernels that the installer would delete too late to make room
 # input: can_restore - 1 if running the installer with all generations is not known to do harm
+# global: uninstalled - the generations that are hidden only while the installer runs
+uninstalled=
 
 # remove_leftovers: deletes the temporary files of an installer that has failed. Half a kernel fills the partition, and
 # systemd-boot's installer fails for as long as its loader.tmp exists. The lock keeps us from those of a running installer.
@@ -17,12 +19,32 @@ remove_leftovers() {
     [ -n "$installer_facts" ] || return 0
     while IFS='|' read -r _ folder _; do
         for file in "$folder/loader/loader.tmp" "$folder/grub/grub.cfg.tmp" "$folder"/kernels/*.tmp \
-            "$folder"/extlinux/extlinux.conf.tmp* "$folder"/nixos/*.tmp.[0-9]*; do
+            "$folder"/extlinux/extlinux.conf.tmp* "$folder"/nixos/*.tmp.[0-9]* "$folder"/EFI/nixos/*.tmp; do
             [ -e "$file" ] && mkdir -p /run/nixos && flock -n /run/nixos/switch-to-configuration.lock rm -rf "$file"
         done
     done <<END
 $installer_facts
 END
+}
+
+# hide_uninstalled: lanzaboote writes every missing entry before it deletes anything, so on a full partition it would never make room.
+# This shows it only the generations that have their entry. remove_leftovers has read the installer.
+hide_uninstalled() {
+    local link number esp="${installer_facts##*|}"
+    case $installer_facts in lanzaboote*) ;; *) return 0 ;; esac
+    for link in "$profiles"/system-*-link; do
+        number=${link##*system-} number=${number%-link}
+        set -- "$esp/EFI/Linux/nixos-generation-$number"-*.efi
+        [ -e "$1" ] || { mv -T "$link" "$profiles/deploy-ssh-removed-$number" && uninstalled="$uninstalled $number"; }
+    done
+}
+
+# show_generations NUMBERS: gives hidden generations their names again.
+show_generations() {
+    local number
+    for number in $1; do
+        [ ! -L "$profiles/deploy-ssh-removed-$number" ] || mv -T "$profiles/deploy-ssh-removed-$number" "$profiles/system-$number-link"
+    done
 }
 
 # hide_generations: takes the surplus generations out of the installer's sight, but never the current one.
@@ -44,10 +66,7 @@ hide_generations() {
 # restore_generations: brings them back after a failure, and their entries, which the loader may have removed. It runs the
 # installer again only if $can_restore says that this is not known to do harm.
 restore_generations() {
-    local number
-    for number in $surplus; do
-        [ ! -L "$profiles/deploy-ssh-removed-$number" ] || mv -T "$profiles/deploy-ssh-removed-$number" "$profiles/system-$number-link"
-    done
+    show_generations "$surplus"
     remove_leftovers
     [ "$can_restore" = 1 ] && "$toplevel/bin/switch-to-configuration" boot 9>&- && rm -f /run/deploy-ssh/unmade-entry
 }

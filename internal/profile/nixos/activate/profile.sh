@@ -1,6 +1,6 @@
 # Sets the system profile. That happens under the lock, so that each of two deploys sets the profile and makes its boot entry in one go.
 #
-# uses: host/probe/say.sh host/probe/store.sh host/probe/systems.sh
+# uses: host/probe/installer.sh host/probe/say.sh host/probe/store.sh host/probe/systems.sh
 # input: dir toplevel - the deploy's folder, and the system
 # input: running - what ran when the deployer decided on this run
 # input: generation - the generation that leads to $toplevel, or 0
@@ -26,6 +26,15 @@ report_superseded() {
 # note_unmade_entry: until the boot loader's installer has ended well, the profile doesn't prove what a reboot starts.
 note_unmade_entry() { printf '%s\n' "$toplevel" >/run/deploy-ssh/unmade-entry; }
 
+# may_start_newest: whether the boot loader may start the newest generation, whichever the profile has. lanzaboote, limine and rEFInd do.
+may_start_newest() {
+    read_installer "$toplevel"
+    case $installer_facts in
+    systemd_boot* | grub* | extlinux* | init_script*) return 1 ;;
+    '') [ ! -e /run/systemd/container ] ;;
+    esac
+}
+
 # set_profile: makes the system profile lead to $toplevel, unless somebody else has changed the host.
 set_profile() {
     local target words
@@ -38,8 +47,8 @@ set_profile() {
     note_unmade_entry
     [ $profile_set = yes ] || replaced=$target
     profile_set=yes
-    if [ "$new_generation" = 1 ]; then
-        set -- --set "$toplevel"
+    if [ "$new_generation" = 1 ] || may_start_newest; then
+        set -- --set "$toplevel" # which adds no generation if the newest has this system
     elif [ "$target" = "$toplevel" ]; then
         return 0
     elif [ "$generation" -gt 0 ] && [ "$(system_of "$profiles/system-$generation-link")" = "$toplevel" ]; then

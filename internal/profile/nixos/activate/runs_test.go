@@ -114,7 +114,7 @@ func TestActivation(t *testing.T) {
 }
 
 func TestBootEntry(t *testing.T) {
-	const hidden = "/nix/var/nix/profiles/deploy-ssh-removed-2"
+	const hidden, extlinux = "/nix/var/nix/profiles/deploy-ssh-removed-2", "a-extlinux-conf-builder.sh"
 	usual := lines{"nix-env --set new", "new boot"}
 	superseded := files{ourDir + "boot.why": "superseded yes\n"}
 	second := files{profile + "-2-link": "-> " + newSystem}
@@ -127,15 +127,29 @@ func TestBootEntry(t *testing.T) {
 	}
 	otherInstaller := func(r *Run) { r.InstallerOf = thirdSystem }
 	installer := files{thirdSystem + "/bin/switch-to-configuration": "export INSTALL_BOOTLOADER='/nix/store/install -v'\n"}
+	installs := func(command string) string { return "export INSTALL_BOOTLOADER='/nix/store/" + command + "'" }
+	lanzaboote := files{"/nix/store/hook": "/nix/store/tool/bin/lzbt install /boot /nix/var/nix/profiles/system-*-link\n"}
+	toSecond := func(r *Run) { r.Generation = 2 }
+	// The default is generation 3. The current one has failed to get its entry.
+	fullESP := with(lanzaboote, with(second, files{
+		profile + "-3-link": "-> " + oldSystem, "/boot/EFI/nixos/initrd..tmp": "",
+		"/boot/EFI/Linux/nixos-generation-2-a.efi": "", "/boot/EFI/Linux/nixos-generation-3-a.efi": "", "/boot/EFI/Linux/nixos-generation-10-a.efi": "",
+	}))
+	makesRoom := func(r *Run) { r.Toplevel, r.Present, r.Surplus = oldSystem, 1, []int{2} }
+	seesOnlyThird := installs("hook") + "\n[ \"$(echo " + profile + "-*-link)\" = " + profile + "-3-link ] || exit 9\n"
 	runCases(t, runOf(Boot), []scriptCase{
 		{name: "a new generation", run: recorded, actions: usual, after: files{unmadeEntry: absent, historyFile: "boot 9 {}\n", origins + "new": "ann\n"},
 			contains: files{ourDir + "boot.found": "trial replaced " + oldSystem + "\n"}},
 		{name: "options", run: func(r *Run) { r.InstallBootloader, r.NoCheck = true, true }, onSwitch: `echo "[$NIXOS_NO_CHECK,$NIXOS_INSTALL_BOOTLOADER]"`,
 			says: lines{"[1,1]"}, actions: usual, contains: files{ourDir + "boot.found": "run d1 boot running"}},
-		{name: "an earlier generation", run: func(r *Run) { r.Generation = 2 }, before: second, actions: lines{"nix-env --switch-generation 2", "new boot"}},
-		{name: "that has another system by now", run: func(r *Run) { r.Generation = 1 }, actions: usual},
-		{name: "a new one all the same", run: func(r *Run) { r.Generation, r.NewGeneration = 2, true }, before: second, actions: usual},
-		{name: "a retry sets the profile once", onSwitch: meetsLockOnce, takes: 2, actions: append(usual, "new boot"), contains: files{ourDir + "boot.found": "replaced " + oldSystem}},
+		{name: "an earlier generation", run: toSecond, onSwitch: installs(extlinux), before: second, actions: lines{"nix-env --switch-generation 2", "new boot"}},
+		{name: "that has another system by now", run: func(r *Run) { r.Generation = 1 }, onSwitch: installs(extlinux), actions: usual},
+		{name: "a new one all the same", run: func(r *Run) { r.Generation, r.NewGeneration = 2, true }, onSwitch: installs(extlinux), before: second, actions: usual},
+		{name: "lanzaboote needs the newest", run: toSecond, onSwitch: installs("hook"), before: with(second, lanzaboote), actions: usual},
+		{name: "even if the profile has the system", onSwitch: installs("hook"), before: with(with(second, lanzaboote), files{profile: "-> system-2-link"}), actions: usual},
+		{name: "an unknown loader may", run: toSecond, before: second, actions: usual},
+		{name: "a container has none", run: toSecond, before: with(second, files{"/run/systemd/container": "lxc"}), actions: lines{"nix-env --switch-generation 2", "new boot"}},
+		{name: "a retry sets the profile once", onSwitch: installs(extlinux) + "\n" + meetsLockOnce, takes: 2, actions: append(usual, "new boot"), contains: files{ourDir + "boot.found": "replaced " + oldSystem}},
 		{name: "somebody has switched", before: files{currentSystem: "-> " + thirdSystem}, status: 76, after: with(superseded, files{unmadeEntry: absent})},
 		{name: "somebody sets the profile between tries", onSwitch: meetsLockOnce, at: map[int]string{1: "ln -sfn system-1-link " + profile},
 			status: 76, takes: 2, actions: usual, after: superseded},
@@ -157,6 +171,10 @@ func TestBootEntry(t *testing.T) {
 
 		{name: "generations are deleted", run: prunes, before: with(second, files{"/boot/kernel": ""}), onSwitch: "[ -L " + hidden + " ] || exit 1", actions: lines{"old boot"},
 			after: files{profile + "-1-link": "-> " + oldSystem, profile + "-2-link": absent, hidden: absent, "/boot/kernel": absent}},
+		{name: "lanzaboote has nothing to write first", run: makesRoom, before: fullESP, onSwitch: seesOnlyThird, actions: lines{"old boot"},
+			after: files{profile + "-1-link": "-> " + oldSystem, profile + "-2-link": absent, "/boot/EFI/nixos/initrd..tmp": absent}},
+		{name: "and fails all the same", run: makesRoom, before: fullESP, onSwitch: seesOnlyThird + "exit 1", status: 1, actions: lines{"old boot"},
+			after: with(second, files{profile + "-1-link": "-> " + oldSystem})},
 		{name: "they return after a failure", run: prunes, before: second, onSwitch: "exit 1", status: 1, actions: lines{"old boot"},
 			after: with(second, files{unmadeEntry: oldSystem + "\n"})},
 		{name: "with their entries", run: func(r *Run) { prunes(r); r.CanRestore = true }, before: second, onSwitch: "[ $n = 2 ] || exit 1",
