@@ -119,7 +119,6 @@ var table = []fact{
 	{"secret-sharer", many(parseSharer), nil},
 	{"stale-unread", many(func(h *Host, _ string) error { h.StaleUnread = true; return nil }), nil},
 	{"closed-port", many(parseClosedPort), nil},
-	{"old-roots", many(parseOldRoots), Host.OldRootsNote},
 	{"deaf", unitIs(func(u *Unit) *bool { return &u.Deaf }), nil},
 
 	{"list", list(func(h *Host) *[]string { return &h.Lists }), nil},

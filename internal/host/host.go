@@ -221,8 +221,6 @@ type Host struct {
 	Compared bool `json:"-"`
 	// AcrossBoot says that this earlier state is from before a reboot.
 	AcrossBoot bool `json:"-"`
-	// OldRoots are folders of garbage collector roots that an earlier release has made as root, and that this login can't remove.
-	OldRoots []string `json:"-"`
 	// FailedOfUsers are the failed units of lingering users, each as "UNIT (USER)". Only probes that wait for services read them.
 	FailedOfUsers []string `json:"-"`
 	SSHD          SSHD     `json:"-"`

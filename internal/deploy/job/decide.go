@@ -181,7 +181,7 @@ func (p *Plan) admit() *verdict.Decision {
 	}
 	p.note(p.rollbackNotes()...)
 	p.note(p.lostSecretsNote(), p.undrainedNote())
-	p.note(verdict.Renaming(h, p.System.HostName), p.variantNote(), h.OldRootsNote(), p.unprotectedNote(), p.bootNote(), p.keepDaysNote())
+	p.note(verdict.Renaming(h, p.System.HostName), p.variantNote(), p.unprotectedNote(), p.bootNote(), p.keepDaysNote())
 	if len(h.FailedUnits) > 0 && (p.AsWanted != "" || !p.Needs(verdict.ActActivate)) { // an activation names them itself
 		what := "failed units: "
 		if p.SecretsDue || p.AsWanted == "" || p.WatchToRevive() != nil { // secrets, steps and a new start may repair them

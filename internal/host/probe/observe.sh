@@ -1,7 +1,7 @@
 # Reads what this host is, runs and boots. It writes nothing, makes no connection, and leaves out what it can't read. Each process
 # costs a millisecond, and whole fleets are probed at once, so the shell reads files itself where it can.
 # uses: root.sh say.sh systems.sh hold.sh links.sh failures.sh switches.sh specialisations.sh origin.sh deploys.sh steps.sh
-# uses: secrets.sh oldsecrets.sh bootentry.sh nix.sh notes.sh store.sh
+# uses: secrets.sh oldsecrets.sh bootentry.sh isnixos.sh nix.sh notes.sh store.sh
 # global: rest_of_host - what observe_rest has printed; set by observe
 
 # observe TOPLEVEL: prints all facts of this host on its way to a system, each as "NAME VALUE".
@@ -64,7 +64,7 @@ say_machine() {
     first_line /proc/sys/kernel/random/boot_id boot-id
     first_line /etc/machine-id machine-id
     first_line /run/systemd/container container
-    { [ -e /etc/NIXOS ] || grep -Eqs '^ID="?nixos"?$' /etc/os-release; } && say nixos yes
+    is_nixos && say nixos yes
     [ -d /run/systemd/system ] && say systemd yes
 }
 
