@@ -58,9 +58,6 @@ func TestRemarksOfAHost(t *testing.T) {
 		"open-step torn":                       "unfinished steps: torn (?, begun by ?)",
 		"trial-left yes":                       "a trial boot is under way or was cut off; the next deploy cleans up after it",
 		"reboot-pending kernel":                "reboot advised for the new kernel",
-		"old-roots a;b":                        "",
-		"old-roots a\nold-roots b": "garbage collector roots of an earlier deploy-ssh keep old profiles in the store; to remove them, " +
-			"run as root on the host: rm -r /nix/var/nix/gcroots/deploy-ssh-steps/a /nix/var/nix/gcroots/deploy-ssh-steps/b",
 
 		"hold r 9 0 {}":                         "",
 		"hold r":                                "",

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -23,7 +22,6 @@ func TestTraps(t *testing.T) {
 	runWeekly(t, "secrets and a plain health check", w.secretsWithPlainCheck)
 	runWeekly(t, "a socket gets another port", w.movedSocket)
 	t.Run("a key without a terminal", w.keyWithoutTerminal)
-	t.Run("roots of an earlier release", w.oldRoots)
 }
 
 func (w *wayOut) secretsWithRollback(t *testing.T) {
@@ -86,19 +84,5 @@ func (w *wayOut) keyWithoutTerminal(t *testing.T) {
 	defer w.sh(t, w.web, "cp /root/keys /root/.ssh/authorized_keys")
 	if screen := deployer(0, session("^sh.*# "), "42", "no terminal", "restrict = false"); strings.Contains(screen, "PTY") {
 		t.Errorf("without one:\n%s", screen)
-	}
-}
-
-func (w *wayOut) oldRoots(t *testing.T) {
-	const roots = "/nix/var/nix/gcroots/deploy-ssh-steps/00000000000000000000000000000000-home"
-	w.sh(t, w.web, `useradd -m ann; install -d -o ann -m 700 /home/ann/.ssh; install -o ann -m 600 /root/.ssh/authorized_keys /home/ann/.ssh/
-		systemd-run --quiet --unit nix-daemon nix-daemon; await '[ -S /nix/var/nix/daemon-socket/socket ]'; mkdir -p `+roots)
-	flake := `{ outputs = _: { nodes.web = { ssh.user = "ann"; profiles.app = derivation { name = "app"; system = "` + nixtest.Platform() + `"; builder = "/bin/dash"; args = [ "-c" "/bin/mkdir $out" ]; }; deploy.buildOnTarget = true; }; }; }`
-	deployer := rigworld.Script(t, w.r.Deployer, rigworld.Flake)
-	deployer(0, "mkdir /root/homes; echo "+shell.Line(flake)+" >/root/homes/flake.nix")
-	deployer(0, "deploy-ssh apply /root/homes", "rm -r "+roots)
-	w.sh(t, w.web, "rm -r "+roots)
-	if out := deployer(0, "deploy-ssh apply /root/homes", "unchanged"); strings.Contains(out, "rm -r") {
-		t.Errorf("without those roots:\n%s", out)
 	}
 }

@@ -1,28 +1,19 @@
 # Reads a host whose NixOS system is not ours to deploy, or that has none. It needs no root, no /proc and no GNU tools.
-# uses: say.sh hold.sh origin.sh ownsteps.sh
+# uses: say.sh hold.sh isnixos.sh origin.sh ownsteps.sh
 
 [ ! -r /nix/var/deploy-ssh-version ] || say state-version "$(head -n 1 /nix/var/deploy-ssh-version)"
 say no-system yes
 say valid yes
 say account "$(id -un):$(id -gn 2>/dev/null)"
 say machine "$(uname -m)"
-[ ! -e /etc/NIXOS ] || say nixos yes
+! is_nixos || say nixos yes
 for tool in nix-store nix-env; do
     ! found=$(command -v $tool) || say "tool-$tool" "$found"
 done
 # A system shows which node's machine this is, and a deploy of it may be under way.
-if [ -e /etc/NIXOS ] && [ -e /run/current-system ]; then
+if is_nixos && [ -e /run/current-system ]; then
     say_hold
     origin_of "$(readlink -f /run/current-system)"
     [ ! -r /run/current-system/etc/hostname ] || say system-hostname "$(head -n 1 /run/current-system/etc/hostname)"
-fi
-# Releases before 0.4.0 became root for every profile, and only a later deploy as root removes the roots that they made.
-if [ ! -w /nix/var/nix/gcroots ]; then
-    for old_roots in /nix/var/nix/gcroots/deploy-ssh-steps/*; do
-        case ${old_roots##*/} in
-        run-* | kept-*) ;;
-        *) [ ! -d "$old_roots" ] || say old-roots "${old_roots##*/}" ;;
-        esac
-    done
 fi
 open_steps

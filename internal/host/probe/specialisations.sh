@@ -45,12 +45,24 @@ specialisations() {
     done
 }
 
+# etc_is FOLDER: whether /etc was made from this one. With system.etc.overlay there is no /etc/static, and each link leads
+# straight into the store.
+etc_is() {
+    local name
+    if [ -e /etc/static ]; then leads_to /etc/static "$1"; return; fi
+    [ -d "$1" ] && find "$1/" -type l -lname '/nix/store/*' -printf '%P\n' | (
+        while IFS= read -r name; do
+            [ ! -L "/etc/$name" ] || [ ! -e "$1/$name" ] || leads_to "/etc/$name" "$1/$name" || exit 1
+        done
+    )
+}
+
 # provides_etc BASE: whether /etc leads into that system or one of its specialisations. An activation that stops half-way can leave
 # it there while /run/current-system is still the old system, and then only our root keeps sshd's and PAM's files.
 provides_etc() {
     local special
     for special in "$1" "$1"/specialisation/*; do
-        leads_to /etc/static "$special/etc" && return 0
+        etc_is "$special/etc" && return 0
     done
     return 1
 }

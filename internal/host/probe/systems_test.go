@@ -37,6 +37,18 @@ func TestHistory(t *testing.T) {
 func TestSpecialisations(t *testing.T) {
 	const link = "-> /nix/store/gui"
 	const provides = "for s in old new; do provides_etc /nix/store/$s && echo $s; done"
+	// The systems differ only in one file, and a link out of the store is the host's own.
+	overlay := func(mounted string) tree {
+		files := tree{"/nix/store/units": folder, "/etc/units": "-> /nix/store/units", "/etc/pam.d/sshd": "-> /nix/store/pam-" + mounted, "/etc/localtime": "-> /run"}
+		for _, system := range []string{"old", "new", "gui"} {
+			etc := "/nix/store/" + system + "/etc/"
+			files["/nix/store/pam-"+system] = ""
+			files[etc+"pam.d/sshd"] = "-> /nix/store/pam-" + system
+			files[etc+"units"] = "-> /nix/store/units"
+			files[etc+"localtime"] = "-> /nix"
+		}
+		return files
+	}
 	check(t, "specialisations.sh", example{files: merged(generations, tree{"/nix/store/gui/etc": folder}), call: "specialisations /nix/store/next"}, []example{
 		{name: "of the profile and the wanted system", files: tree{"/nix/store/new/specialisation/a": link, "/nix/store/next/specialisation/.b": link, "/nix/store/old/specialisation/c": link},
 			want: "specialisation /nix/store/new /nix/store/gui a; specialisation /nix/store/next /nix/store/gui .b"},
@@ -51,6 +63,8 @@ func TestSpecialisations(t *testing.T) {
 		{name: "a base ran before it", files: tree{"/nix/store/old/specialisation/c": link, baseline: "/nix/store/old /nix/store/new\n"}},
 		{name: "links out of the store", files: tree{"/nix/store/new/specialisation/a": "-> /run", "/nix/store/next/specialisation": "-> /run"}},
 		{name: "etc of a system", files: tree{"/nix/store/new/etc": folder, "/etc/static": "-> /nix/store/new/etc"}, call: provides, want: "new"},
+		{name: "an overlay", files: overlay("new"), call: provides, want: "new"},
+		{name: "the overlay of a specialisation", files: merged(overlay("gui"), tree{"/nix/store/old/specialisation/c": link}), call: provides, want: "old"},
 		{name: "etc of a specialisation", files: tree{"/nix/store/old/specialisation/c": link, "/etc/static": link + "/etc"}, call: provides, want: "old"},
 	})
 }
