@@ -24,6 +24,7 @@
             units."postgresql.service" = {
               text = ''
                 [Service]
+                Environment=PGDATA=/var/lib/postgresql/17
                 ExecStartPre=test -e /var/lib/postgresql/17/PG_VERSION
                 ExecStart=sleep infinity
               '';

@@ -12,12 +12,22 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
 
+// Without the example's step, the next version would be refused for its empty database.
+const oldPostgresFlake = `{
+  outputs = _: {
+    first = (import ./toplevels { }).mkToplevel {
+      name = "first";
+      units."postgresql.service".text = "[Service]\nEnvironment=PGDATA=/var/lib/postgresql/16\nExecStart=sleep infinity\n";
+    };
+  };
+}`
+
 // The example of modules and secrets, with the commands of its documents word for word: a server leaves the pool,
 // its database gets a new major version, and it returns.
 func TestModules(t *testing.T) {
 	tooltest.Slow(t)
 	t.Parallel()
-	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22)}}, `{ outputs = _: { first = (import ./toplevels { }).mkToplevel { name = "first"; }; }; }`)
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22)}}, oldPostgresFlake)
 	w := planner{r: r}
 	if err := r.Deployer.CopyTree(t.Context(), os.DirFS("../../examples/modules"), "/root/guide"); err != nil {
 		t.Fatal(err)
@@ -34,7 +44,7 @@ func TestModules(t *testing.T) {
 	web1 := r.Host("web1")
 	w.sh(t, web1, `useradd postgres && install -d -o postgres /var/lib/postgresql /var/lib/postgresql/16 && echo 16 >/var/lib/postgresql/16/PG_VERSION && echo orders >/var/lib/postgresql/16/shop
 		printf '1\n/var/lib/postgresql/16\n0\n5432\n' >/var/lib/postgresql/16/postmaster.pid
-		printf '[Service]\nExecStart=sleep infinity\n' >/usr/lib/systemd/system/postgresql.service && systemctl daemon-reload && systemctl start postgresql`)
+		systemctl daemon-reload && systemctl start postgresql`)
 	in := "cd /root/guide && export EDITOR=/root/editor DEPLOY_SSH_AGE_KEY_FILE=/root/.ssh/id_alice && "
 	w.sh(t, r.Deployer, in+"deploy-ssh secrets edit secrets/pool-token.age && git add secrets")
 	here, there := w.watch(t, r.Deployer, "correct horse"), w.watch(t, web1, "correct horse")
