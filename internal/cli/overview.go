@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 
@@ -97,8 +98,12 @@ func overview(ctx context.Context, p Process, ref string, nix nixFlags) error {
 type listedNode struct {
 	Node string `json:"node"`
 	// Destination is [USER@]HOST[:PORT], as far as the map names them.
-	Destination string   `json:"destination"`
-	Tags        []string `json:"tags"`
+	Destination string `json:"destination"`
+	Host        string `json:"host"`
+	// User and Port are null where the ssh configuration decides.
+	User *string  `json:"user"`
+	Port *int     `json:"port"`
+	Tags []string `json:"tags"`
 }
 
 // list shows the selected nodes and the commands that come next. It evaluates no system and contacts no host.
@@ -125,7 +130,14 @@ func (f *mapFlags) list(ctx context.Context, p Process) error {
 	case f.json:
 		all := []listedNode{}
 		for _, n := range m.Nodes {
-			all = append(all, listedNode{n.Name, destination(n), append([]string{}, n.Tags...)})
+			listed := listedNode{Node: n.Name, Destination: destination(n), Host: n.Host, Tags: append([]string{}, n.Tags...)}
+			if n.SSH.User != "" {
+				listed.User = &n.SSH.User
+			}
+			if port, err := strconv.Atoi(portOf(n)); err == nil {
+				listed.Port = &port
+			}
+			all = append(all, listed)
 		}
 		return printJSON(p.Stdout, all)
 	case !f.withoutVerb:
@@ -185,13 +197,20 @@ No host was contacted. Next:
 // destination is [USER@]HOST[:PORT], as far as the map names them.
 func destination(n nodemap.Node) string {
 	host := n.Host
-	for _, option := range n.SSH.Options {
-		if port, found := strings.CutPrefix(strings.ToLower(option), "port="); found {
-			host = net.JoinHostPort(host, port)
-			break
-		}
+	if port := portOf(n); port != "" {
+		host = net.JoinHostPort(host, port)
 	}
 	return strings.TrimPrefix(n.SSH.User+"@"+host, "@")
+}
+
+// portOf is the port that the map names; empty for none.
+func portOf(n nodemap.Node) string {
+	for _, option := range n.SSH.Options {
+		if port, found := strings.CutPrefix(strings.ToLower(option), "port="); found {
+			return port
+		}
+	}
+	return ""
 }
 
 // traits say when and how a run takes the node.

@@ -51,8 +51,6 @@ for one that only waits for a reboot. The first of 1, 7, 5 and 8 that applies co
 			}
 			ctx := cmd.Context()
 			f.takeArguments(cmd, args)
-			// A program would take an answer about the cached commit for one about the newest.
-			f.source.NeedsNewest = !f.source.NoSystems && (f.json || prometheus || detailed)
 			if prometheus {
 				return f.printMetrics(ctx, p)
 			}

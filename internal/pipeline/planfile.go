@@ -44,10 +44,9 @@ func (p *Pipeline) ToFile(all []report.Planned) (planfile.Plan, error) {
 	if err != nil {
 		return planfile.Plan{}, err
 	}
-	isWhole := len(p.leftOut) == 0 && !slices.ContainsFunc(p.Nodes, func(n nodemap.Node) bool { return n.Outside })
 	plan := planfile.Plan{
 		ClientConfig: config, NoSecrets: p.SkipsSecrets(),
-		Source: planfile.Source{Ref: p.Source.Ref, Dir: dir, Whole: isWhole, NixArgs: len(p.Source.NixArgs) > 0, Impure: p.Source.Impure, Combined: p.Source.Combined},
+		Source: planfile.Source{Ref: p.Source.Ref, Dir: dir, Whole: len(p.leftOut) == 0, NixArgs: len(p.Source.NixArgs) > 0, Impure: p.Source.Impure, Combined: p.Source.Combined},
 		Generations: nodemap.Deploy{
 			Specialisation: p.Overrides.Specialisation, Keep: p.Overrides.Keep, KeepDays: p.Overrides.KeepDays,
 			GoBack: p.Overrides.GoBack, UnlessUpgraded: p.Overrides.UnlessUpgraded, TrialBoot: p.Overrides.TrialBoot, RefuseDangers: p.Overrides.RefuseDangers,
