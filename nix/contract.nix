@@ -223,7 +223,8 @@ let
         }) problems
       )
     );
-  nodePath = name: "nodes." + (if match "[a-zA-Z0-9_$-]+" name != null then name else toJSON name);
+  quoted = name: if match "[a-zA-Z0-9_$-]+" name != null then name else toJSON name;
+  nodePath = name: "nodes.${quoted name}";
 
   # A set for looking up which texts are in a list.
   setOf =
@@ -250,7 +251,8 @@ let
   given = if hasNodes then value.nodes else value;
   hasOrder = hasNodes && (value.order or null) != null;
   ordered = isList given || hasOrder;
-  onlySettings = shortSettings != [ ] && given == { };
+  # Such a map takes its nodes from elsewhere in the flake.
+  onlySettings = given == { } && (shortSettings != [ ] || !hasNodes);
 
   mapProblems =
     if isDerivation value || isConfiguration value || !(isList value || isAttrs value) then
@@ -265,7 +267,7 @@ let
       )
     else
       [ ];
-  isMap = all (p: p.path != "" && p.path != "nodes") mapProblems;
+  isMap = onlySettings || all (p: p.path != "" && p.path != "nodes") mapProblems;
 
   # -- the nodes as { name, path, place, node, problems } -----------------------
 
@@ -351,8 +353,9 @@ let
     entry:
     entry
     // {
+      written = if isConfiguration entry.node then { } else fields definitions.node (removeAttrs entry.node ([ "toplevel" "modules" "profiles" "profilesOrder" ] ++ nodeResults));
       modules = modules.of entry;
-      profiles = profiles.of entry.path entry.node (hasToplevel entry);
+      profiles = profiles.of entry (hasToplevel entry);
     }
   ) (filter (entry: entry.problems == [ ]) entries);
 
@@ -518,18 +521,28 @@ let
 
   # -- a node as the contract has it ---------------------------------------------
 
+  # Such a secret only adds to another tool's secret of its name. It gets that name as its source.
+  lacksSource = v: isAttrs v && v != { } && all (name: definitions.secret.properties ? ${name} && !(definitions.source.properties ? ${name})) (attrNames v);
+  sourceProblems =
+    entry:
+    let
+      secrets = if isAttrs (entry.written.secrets or null) then entry.written.secrets else { };
+      text = name: "got `${builtins.concatStringsSep "`, `" (attrNames secrets.${name})}`, but expected ${definitions.oneSource.description}";
+    in
+    map (name: problem "${entry.path}.secrets.${quoted name}" (text name) // { unlessTheirs = entry.name; }) (
+      filter (name: lacksSource secrets.${name}) (attrNames secrets)
+    );
+
   settings =
     entry:
     let
       modules = entry.modules.used;
+      inherit (entry) written;
+      withSource = name: secret: if lacksSource secret then secret // { secret = name; } else secret;
     in
     withNeeds (
-      (
-        if isConfiguration entry.node then
-          { }
-        else
-          fields definitions.node (removeAttrs entry.node ([ "toplevel" "modules" "profiles" "profilesOrder" ] ++ nodeResults))
-      )
+      written
+      // (if isAttrs (written.secrets or null) then { secrets = mapAttrs withSource written.secrets; } else { })
       // (if modules == [ ] then { } else { inherit modules; })
       // (if entry.profiles.names == [ ] then { } else { profilesOrder = entry.profiles.order; noNixOS = !hasToplevel entry; })
     );
@@ -537,6 +550,9 @@ let
     entry:
     (if hasToplevel entry || hasCombined || entry.profiles.names != [ ] || entry.profiles.problems != [ ] then [ ] else [ (noToplevel entry) ])
     ++ entry.profiles.problems
+    ++ sourceProblems entry
+    # A failed ssh-keyscan leaves an empty file, and the node would trust whoever answers first.
+    ++ (if entry.written.ssh.hostKey or null == "" then [ (problem "${entry.path}.ssh.hostKey" "it is empty; add the host's public keys, or remove the field to trust the first key that the host shows") ] else [ ])
     ++ (
       if isConfiguration entry.node then
         [ ]
@@ -549,11 +565,11 @@ let
   # Unknown fields, by name.
   answer =
     (if isMap && hasNodes then mapAttrs (_: _: null) (removeAttrs value (attrNames definitions.contract.properties)) else { })
-    // (if isMap && !hasNodes && all (entry: isConfiguration entry.node) sound then { onlyConfigurations = true; } else { })
+    // (if isMap && !onlySettings && !hasNodes && all (entry: isConfiguration entry.node) sound then { onlyConfigurations = true; } else { })
     // (if onlySettings then { onlyDefaults = true; } else { })
     // {
       version = 1;
-      inherit ordered;
+      inherit ordered outline;
       defaults =
         if isMap && hasNodes && isAttrs (value.defaults or null) then
           withNeeds (fields definitions.contract.properties.defaults (removeAttrs value.defaults [ "modules" ]))
@@ -575,23 +591,22 @@ let
         ++ unique (modules.shared.problems ++ concatMap (entry: entry.modules.problems) sound);
     };
 
-  # Typed options have every field, so only a value counts.
-  isSet = v: if isNode v then any isSet (attrValues v) else !elem v [ null "" [ ] ];
-  mentions = names: v: !isConfiguration v && any (name: isSet (v.${name} or null)) names;
-  hasAny = names: v: any (name: !elem (v.${name} or null) [ null [ ] { } ]) names;
-  standsAlone = entry: hasToplevel entry || entry.profiles.names != [ ] || mentions [ "host" ] entry.node || mentions [ "host" "user" ] (entry.node.ssh or { });
+  # What decides how the map combines with another tool's; see internal/nodemap/layer.
+  outline = {
+    standsAlone = !isMap || isList given || hasCombined;
+    isEmpty = input == { };
+    needsNames = hasOrder || modules.shared.modules != [ ];
+    entries = listToAttrs (
+      map (entry: {
+        inherit (entry) name;
+        value = { hasSystem = hasToplevel entry || elem "system" entry.profiles.names; profilesOrder = entry.profiles.given; };
+      }) sound
+    );
+  };
 in
 {
   inherit answer systems;
 
-  # What decides whether the map extends another tool's; see flake/additions.go.
-  outline = {
-    isMap = onlySettings || isMap && !(answer ? onlyConfigurations);
-    mayExtend = (onlySettings || isMap) && !isList given && !hasCombined && !mentions [ "ssh" "elevate" ] (value.defaults or { });
-    hasSecrets = any (hasAny [ "secrets" "modules" ]) ([ (value.defaults or { }) ] ++ map (entry: entry.node) sound);
-    entries = map (entry: entry.name) sound;
-    extending = map (entry: entry.name) (filter (entry: !standsAlone entry) sound);
-  };
   # The map with an empty node for each name that it lacks.
   withNodes =
     more:

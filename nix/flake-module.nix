@@ -3,8 +3,8 @@
 #   imports = [ deploy-ssh.flakeModules.default ];
 #   deploy-ssh.nodes.web = { host = "web.example.org"; tags = [ "eu" ]; };
 #
-# Once nodes are named here, only those are deployed. Each extends another tool's node
-# of its name, or else takes the flake's NixOS configuration of that name.
+# Each entry changes the fields that it sets in another tool's node of its name,
+# or else takes the flake's NixOS configuration of that name.
 {
   config,
   lib,
@@ -31,9 +31,12 @@ let
     || anySet cfg.defaults.deploy or { }
     || anySet cfg.defaults.ssh or { };
 
-  # Such a node gets no default system here, because a system of its own would make it stand alone.
-  mayExtend = node: cfg.attribute == "nodes" && (import ./check.nix).hasOtherMap self && !builtins.any isSet [ node.host node.ssh.host node.ssh.user ];
-  withoutDefaultSystem = node: if mayExtend node && node.toplevel or null == null then removeAttrs node [ "toplevel" ] else node;
+  # An entry for another tool's node must not have a system. Without profiles, any other entry needs none either.
+  mayExtend =
+    name: node:
+    cfg.attribute == "nodes"
+    && (if node.profiles == { } then (import ./check.nix).hasOtherMap self else self ? colmenaHive.nodes.${name} || self ? colmena.${name} || self ? deploy.nodes.${name});
+  withoutDefaultSystem = name: node: if mayExtend name node && node.toplevel or null == null then removeAttrs node [ "toplevel" ] else node;
 in
 {
   options.deploy-ssh = {
@@ -43,7 +46,7 @@ in
           { config, name, ... }:
           {
             config.toplevel = lib.mkDefault (
-              if config.profiles ? system || config.profiles == { } && mayExtend config then
+              if config.profiles ? system || mayExtend name config then
                 null
               else
                 self.nixosConfigurations.${name} or (
@@ -59,7 +62,7 @@ in
         )
       );
       default = { };
-      apply = nodes: builtins.mapAttrs (_: withoutDefaultSystem) (ours.withoutMissingSystems nodes);
+      apply = nodes: builtins.mapAttrs withoutDefaultSystem (ours.withoutMissingSystems nodes);
       description = "The nodes by name.";
     };
     defaults = mkOption {

@@ -116,7 +116,7 @@ in
       hasOtherMap = check.hasOtherMap given;
       implied = if isFlake && !hasOtherMap then mapAttrs (_: _: { }) (given.nixosConfigurations or { }) else { NAME = { }; };
       contract = if written ? onlyDefaults then (check.contract (map // { nodes = implied; })).map else written;
-      hasDefault = p: p ? configuration && (!isFlake || written ? onlyDefaults || hasOtherMap || given ? nixosConfigurations.${p.configuration});
+      hasDefault = p: p ? unlessTheirs && (!isFlake || hasOtherMap) || p ? configuration && (!isFlake || written ? onlyDefaults || hasOtherMap || given ? nixosConfigurations.${p.configuration});
       explained = p: if p ? configuration then p // { text = "there is no nixosConfigurations.${p.configuration}, and ${p.text}"; } else p;
       problems = builtins.map explained (filter (p: !hasDefault p) ((import ./validate.nix).contract contract));
       lines = builtins.map (p: "\n  ${if p.path == "" then "" else "${p.path}: "}${p.text}") problems;

@@ -115,8 +115,9 @@ in
 
   # The names of a node's profiles, its order with `system` in it, and what is wrong with them.
   of =
-    path: node: hasToplevel:
+    entry: hasToplevel:
     let
+      inherit (entry) path node;
       set = if node.profiles or null == null then { } else node.profiles;
       isSet = isAttrs set && !isDerivation set && !isHome set && !isConfiguration set;
       names = if isSet then attrNames set else [ ];
@@ -128,7 +129,7 @@ in
       when = condition: field: text: if condition then [ (problem "${path}.${field}" text) ] else [ ];
     in
     {
-      inherit names;
+      inherit names given;
       order = filter isName (filter (name: name == "system") rest ++ filter (name: elem name parts) given ++ filter (name: name != "system") rest);
       problems =
         when (!isSet) "profiles" "got ${kind set}, but expected profiles by name, as in profiles.home = self.homeConfigurations.NAME"
@@ -138,7 +139,7 @@ in
           when (!isName name) "profiles.${toJSON name}" "expected a name of letters, digits, `_`, `-` and dots, such as `home`"
         ) names
         ++ when (!isOrder) "profilesOrder" "got ${if isList written then "a list with items that aren't strings" else kind written}, but expected a list of names of profiles"
-        ++ concatMap (name: when (!elem name parts) "profilesOrder" "there is no profile ${toJSON name}") given
+        ++ map (name: problem "${path}.profilesOrder" "there is no profile ${toJSON name}" // { unlessTheirs = entry.name; }) (filter (name: !elem name parts) given)
         ++ when (!all (name: length (filter (other: other == name) given) == 1) given) "profilesOrder" "a profile is named twice";
     };
 }

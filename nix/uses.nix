@@ -126,7 +126,7 @@ let
       sshOf = v: if isAttrs (v.ssh or null) then v.ssh else { };
       first = texts: head (filter (text: text != null && text != "") texts);
       toplevel = if isConfiguration entry.node then entry.node else node.toplevel or null;
-      needsToplevel = throw "${entry.path}: a module uses this node's system, so the map must name it: toplevel = self.nixosConfigurations.${entry.name};";
+      needsToplevel = throw "${entry.path}: a module uses this node's system, so the map must name it: toplevel = self.nixosConfigurations.${entry.name}; for another tool's node, put the module in its attribute deploy-ssh";
       destination = destinationOf (first [ ((sshOf node).host or null) (node.host or null) entry.name ]);
     in
     {

@@ -1,13 +1,9 @@
 package cli
 
 import (
-	"errors"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
@@ -136,96 +132,6 @@ func TestSettingsThatDoNotApplyAreNamed(t *testing.T) {
 	f.says(t, "list", 0, `leaves out db`, `ignores the address`)
 	fleetWithOtherMap(t, "colmenaHive", `nodes = { defaults.ssh.user = "ops"; web = { }; };`).says(t, "list", 0, `leaves out db .* with its host and login`)
 	fleetWithOtherMap(t, "colmenaHive", `nodes.web.address = "somebody's data";`).lacks(t, "check .#colmenaHive", "don't apply")
-}
-
-func TestWhoLeavesOtherSecretsAlone(t *testing.T) {
-	tooltest.Slow(t)
-	const (
-		secret   = `secrets.ours.command = [ "echo" "b" ];`
-		plainMap = `{ meta.nixpkgs = { }; }`
-	)
-	hive, deployRS := otherMaps["colmenaHive"], otherMaps["deploy"]
-	for _, tt := range []struct {
-		name, outputs, ref, node string
-		hasHiveFile, want        bool
-	}{
-		{name: "the only map", outputs: `nodes.web = node "web";`},
-		{name: "a hive alone", outputs: hive},
-		{name: "a hive with our settings", outputs: hive + `nodes.defaults.` + secret},
-		{name: "an entry that extends the hive", outputs: hive + `nodes.web.` + secret},
-		{name: "the named hive with that entry", outputs: hive + `nodes.web.` + secret, ref: ".#colmenaHive"},
-		{name: "the named hive beside a map without secrets", outputs: hive + `nodes.web = node "web";`, ref: ".#colmenaHive"},
-		{name: "the named hive beside a map with secrets", outputs: hive + `nodes.web = node "web" // { ` + secret + ` };`, ref: ".#colmenaHive", want: true},
-		{name: "the named hive beside a broken map", outputs: hive + `nodes = throw "no";`, ref: ".#colmenaHive", want: true},
-		{name: "an entry that stands alone", outputs: hive + `nodes.web = node "web";`, want: true},
-		{name: "one that stands beside an extension", outputs: hive + `nodes = { web = node "web"; db = { }; };`, want: true},
-		{name: "a configuration that the hive lacks", outputs: hive + `nodes.rollout.parallel = 2;`, node: "spare", want: true},
-		{name: "another name beside a hive", outputs: hive + `staging.web = node "web";`, ref: ".#staging", want: true},
-		{name: "another name beside our map", outputs: `staging.web = node "web"; nodes.web.` + secret, ref: ".#staging", want: true},
-		{name: "two tools", outputs: hive + deployRS, want: true},
-		{name: "beside clan", outputs: otherMaps["clan"] + `nodes.web = node "web";`, want: true},
-		{name: "settings beside a hive.nix", outputs: `nodes.rollout.parallel = 2;`, hasHiveFile: true, want: true},
-		{name: "a map beside a hive.nix", outputs: `nodes.web = node "web";`, hasHiveFile: true, want: true},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-			f := fleetWithOtherMap(t, "", tt.outputs)
-			if tt.hasHiveFile {
-				if err := os.WriteFile(filepath.Join(f.dir, "hive.nix"), []byte(plainMap), 0o600); err != nil {
-					t.Fatal(err)
-				}
-			}
-			if got := f.sharesSecrets(t, or(tt.ref, "."), or(tt.node, "web")); got != tt.want {
-				t.Errorf("shares its secrets: %v, want %v", got, tt.want)
-			}
-		})
-	}
-}
-
-func (f fleetOnPaper) sharesSecrets(t *testing.T, ref, node string) bool {
-	t.Helper()
-	run, err := pipeline.Load(t.Context(), pipeline.Request{Deployer: pipeline.Deployer{Env: f.env, Dir: f.dir}, Source: pipeline.Source{Ref: ref}, Out: pipeline.Silent()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer run.Close()
-	for _, n := range run.Map.Nodes {
-		if n.Name == node {
-			return n.SharesSecrets
-		}
-	}
-	t.Fatalf("%s has no node %s", ref, node)
-	return false
-}
-
-func TestHiveFileBesideOurMap(t *testing.T) {
-	tooltest.Slow(t)
-	t.Parallel()
-	f := fleetWithOtherMap(t, "colmenaHive", "")
-	flake := filepath.Join(f.dir, "flake.nix")
-	write := func(file, text string) {
-		t.Helper()
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	text, err := os.ReadFile(flake)
-	if err = errors.Join(err, os.Remove(flake)); err != nil {
-		t.Fatal(err)
-	}
-	write(filepath.Join(f.dir, "hive.nix"), "let self = ("+string(text)+").outputs { inherit self; }; in self.colmenaHive")
-	if f.sharesSecrets(t, "./hive.nix", "web") {
-		t.Error("the only map shares its secrets")
-	}
-	write(flake, `{ outputs = _: { nodes = abort "the flake was evaluated"; }; }`)
-	f.says(t, "list ./hive.nix", 0, `ann@web.invalid`, "`nodes` doesn't apply to ./hive.nix")
-	if !f.sharesSecrets(t, "./hive.nix", "web") {
-		t.Error("the hive may remove the flake's secrets")
-	}
-	write(flake, `{ outputs = _: { colmenaHive = import ./hive.nix; }; }`)
-	if f.sharesSecrets(t, ".", "web") {
-		t.Error("a hive is its own rival")
-	}
 }
 
 func TestLookingAtHostsSkipsALaptopWithoutAnAddress(t *testing.T) {

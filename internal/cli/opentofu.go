@@ -33,41 +33,18 @@ func (f *applyFlags) applyFingerprinted(ctx context.Context, p Process) error {
 	}
 	f.describesUses = true // OpenTofu hides a plan's notes, so the deploy must still give this one
 	m, err := f.load(ctx, p)
-	if err == nil {
-		defer m.Close()
+	if place, output, _ := strings.Cut(f.ref, "#"); output != "" && flake.LacksOutput(err, f.ref) {
+		return fmt.Errorf("the flake has no output %q\n  the module's `name` selects the node, so write\n  flake = %q", output, cmp.Or(place, "."))
 	}
-	if err := f.checkModuleFlake(err); err != nil {
+	if err != nil {
 		return err
 	}
+	defer m.Close()
 	answer, err := m.EvaluateFingerprint(ctx)
 	if err != nil {
 		return err
 	}
 	return printJSON(p.Stdout, answer)
-}
-
-// checkModuleFlake returns the error of a plan whose map has loaded with this error, which may be nil. OpenTofu hides
-// warnings, so a plan from a cached commit has to fail.
-func (f *applyFlags) checkModuleFlake(err error) error {
-	place, output, hasOutput := strings.Cut(f.ref, "#")
-	for _, found := range f.source.Resolved {
-		if !found.Unreachable {
-			continue
-		}
-		text := "the flake's newest commit could not be fetched, and the cached one may be outdated\n" +
-			`  to plan the cached one anyway, add "--offline" to the module's flags`
-		if hasOutput {
-			output = "#" + output
-		}
-		if found.Locked != "" && !isPrivate(found.Locked) {
-			text += fmt.Sprintf(", or pin it:\n  flake = %q", found.Locked+output)
-		}
-		return errors.New(text)
-	}
-	if hasOutput && flake.LacksOutput(err, f.ref) {
-		return fmt.Errorf("the flake has no output %q\n  the module's `name` selects the node, so write\n  flake = %q", output, cmp.Or(place, "."))
-	}
-	return err
 }
 
 // hintAtModule says how to follow the advice of a failed deploy under OpenTofu.

@@ -15,8 +15,7 @@ import (
 func (s *Session) ReadOtherNodes(ctx context.Context) ([]string, error) {
 	var skipped []string
 	for _, n := range s.Map.Nodes {
-		isOurs := slices.Contains(s.defaulted, n.Name) || slices.Contains(s.apart, n.Name)
-		if s.Map.Tool != "" && n.Theirs == nil && !isOurs {
+		if n.Unread {
 			skipped = append(skipped, n.Name)
 		}
 	}
@@ -26,7 +25,10 @@ func (s *Session) ReadOtherNodes(ctx context.Context) ([]string, error) {
 	ctx, cancel := s.limited(ctx)
 	defer cancel()
 	s.request.AllSettings = true
-	doc, err := s.readAnswer(ctx)
+	doc, err := s.readAnswer(ctx, s.request)
+	if err == nil {
+		doc, err = s.complete(ctx, doc)
+	}
 	if err != nil {
 		return nil, s.nameBrokenNode(ctx, skipped, err)
 	}

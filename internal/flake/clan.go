@@ -10,16 +10,13 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/layer"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/othertools"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/nix"
 )
 
-// The outputs of a flake that uses clan. Each has clanInternals, but older ones have no clan.
-const (
-	clanOutput    = "clan"
-	clanInternals = "clanInternals"
-)
+// clanInternals is an output of every flake that uses clan. Older ones have no output `clan`.
+const clanInternals = "clanInternals"
 
 const addClanOutput = "add the output `clan = clan.config;` to the flake, next to clanInternals"
 
@@ -32,13 +29,15 @@ type clanAddresses = map[string][]othertools.ClanAddress
 
 // compareWithClan points to clan's map if the nodes are a flake's configurations, whose names are their addresses, and says
 // where clan would connect instead. Such a flake doesn't default to clan's map, because that would change which hosts a working command reaches.
-func (s *Session) compareWithClan(ctx context.Context) {
+func (s *Session) compareWithClan(ctx context.Context, doc document) {
 	flake, attribute, _ := strings.Cut(s.request.Ref, "#")
-	byName := attribute == nodemap.Configurations || attribute == nodemap.Macs || s.request.impliedNodes != nil
+	lacksSystem := func(n nodemap.Node) bool { return !doc.Outline.Entries[n.Name].HasSystem }
+	couldBeLayer := attribute == nodemap.Attribute && doc.shape() == layer.Entries && slices.ContainsFunc(doc.Nodes, lacksSystem)
+	byName := attribute == nodemap.Configurations || attribute == nodemap.Macs || s.Map.OnlyDefaults || couldBeLayer
 	if !byName || s.request.NamesOnly || s.request.NoSSH {
 		return
 	}
-	if found, err := s.namesIn(ctx, clanInternals); err != nil || len(found) == 0 {
+	if found, err := s.NamesIn(ctx, clanInternals); err != nil || len(found) == 0 {
 		return
 	}
 	var names []string
@@ -47,11 +46,11 @@ func (s *Session) compareWithClan(ctx context.Context) {
 			names = append(names, n.Name)
 		}
 	}
-	remedy := fmt.Sprintf("pass %s#%s", flake, clanOutput)
-	addresses, err := s.clanAddresses(ctx, flake+"#"+clanOutput, "value", names)
+	remedy := fmt.Sprintf("pass %s#%s", flake, layer.Clan)
+	addresses, err := s.clanAddresses(ctx, layer.Clan, "value", names)
 	if err != nil {
 		remedy = addClanOutput + ", and " + remedy
-		addresses, err = s.clanAddresses(ctx, flake+"#"+clanInternals, clanOfInternals, names)
+		addresses, err = s.clanAddresses(ctx, clanInternals, clanOfInternals, names)
 	}
 	if err != nil {
 		s.remark("this flake uses clan, which may connect to other addresses than the nodes' names; reading them failed: %s", firstLine(err))
@@ -76,31 +75,29 @@ func (s *Session) compareWithClan(ctx context.Context) {
 // explainOldClan replaces the error about a missing output `clan` if the flake uses clan, but is older than that output.
 // It keeps the error if the word can mean a machine.
 func (s *Session) explainOldClan(ctx context.Context, err error) error {
-	if internals, _ := s.namesIn(ctx, clanInternals); len(internals) == 0 {
+	if internals, _ := s.NamesIn(ctx, clanInternals); len(internals) == 0 {
 		return err
 	}
-	if machines, _ := s.namesIn(ctx, nodemap.Configurations); slices.Contains(machines, clanOutput) {
+	if machines, _ := s.NamesIn(ctx, nodemap.Configurations); slices.Contains(machines, layer.Clan) {
 		return err
 	}
 	return &MapError{Ref: s.request.Ref, Cause: errors.New("the flake uses clan, but doesn't export its inventory\n  " + addClanOutput)}
 }
 
-// clanAddresses asks for the addresses of some machines. The expression makes clan's output of the reference's `value`.
-func (s *Session) clanAddresses(ctx context.Context, ref, expression string, names []string) (clanAddresses, error) {
+// clanAddresses asks for the addresses of some machines. The expression makes clan's output of the output's `value`.
+func (s *Session) clanAddresses(ctx context.Context, output, expression string, names []string) (clanAddresses, error) {
 	ask := func(names []string) string {
 		return fmt.Sprintf(`value: let clan = (%s) (%s); in builtins.listToAttrs (map (name: { inherit name; value = clan.addressesOf name; })
   (builtins.filter (name: builtins.elem name clan.names) %s))`, nix.Clan, expression, nixList(names))
 	}
 	all := clanAddresses{}
-	if text := s.recalled(ask(names)); text != nil && json.Unmarshal(text, &all) == nil {
+	if s.recall(ask(names), &all) {
 		return all, nil
 	}
-	asking := Session{Evaluator: s.Evaluator, request: s.request}
-	asking.request.Ref, asking.request.Stderr = ref, nil
 	shares, err := inShares(ctx, s.Processes, names, func(ctx context.Context, names []string) (share clanAddresses, err error) {
-		answer, err := asking.eval(ctx, child.Command{}, "--json", "--apply", ask(names))
+		answer, err := s.apply(ctx, output, ask(names))
 		if err == nil {
-			err = json.Unmarshal(answer.Stdout, &share)
+			err = json.Unmarshal(answer, &share)
 		}
 		return share, err
 	})

@@ -7,10 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidwall/gjson"
-
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
 )
 
@@ -38,30 +36,21 @@ func (c *configurationNames) explain(f finding) problem {
 	return problem{f.Path, fmt.Sprintf("the node has no `toplevel`, and the flake has no %s.%s%s", nodemap.Configurations, f.Configuration, hint)}
 }
 
-// decode reads Nix's answer about the map, and looks up the flake's configurations if a node needs one.
-func (s *Session) decode(ctx context.Context, answer []byte) (document, error) {
-	if gjson.GetBytes(answer, "theirs.tool").Exists() {
-		if err := s.readAdditions(ctx, answer); err != nil {
-			return document{}, err
-		}
-		return decode(s.request, answer)
-	}
-	if err := s.checkPartial(ctx, answer); err != nil {
-		return document{}, err
-	}
-	r := s.request
-	if needsConfigurations(answer) && r.configurations == nil {
-		var err error
-		if r.configurations, err = s.configurations(ctx); err != nil {
-			return document{}, err
+// problemsOf returns what is wrong with a map. It looks up the flake's configurations if a node of ours needs one.
+func (s *Session) problemsOf(ctx context.Context, doc document) (problems []settings.Problem, err error) {
+	var known *configurationNames
+	if doc.Theirs.Tool == "" && len(doc.withoutSystem()) > 0 {
+		if known, err = s.configurations(ctx); err != nil {
+			return nil, err
 		}
 	}
-	return decode(r, answer)
-}
-
-// needsConfigurations reports whether a node in Nix's answer has no system of its own.
-func needsConfigurations(answer []byte) bool {
-	return gjson.GetBytes(answer, `problems.#(configuration!="")`).Exists()
+	problems = slices.Clone(doc.invalid)
+	for _, p := range doc.Problems {
+		if !known.has(p.Configuration) {
+			problems = append(problems, known.explain(p).of(doc.ref))
+		}
+	}
+	return problems, nil
 }
 
 // configurations asks for the names of the flake's NixOS configurations. The error is a [*MapError].
@@ -69,47 +58,8 @@ func (s *Session) configurations(ctx context.Context) (*configurationNames, erro
 	if !strings.Contains(s.request.Ref, "#") {
 		return nil, nil
 	}
-	names, err := s.namesIn(ctx, nodemap.Configurations)
+	names, err := s.NamesIn(ctx, nodemap.Configurations)
 	return &configurationNames{names}, err
-}
-
-// namesIn returns the attribute names of one of the flake's outputs; none if there is no such output.
-func (s *Session) namesIn(ctx context.Context, output string) (names []string, err error) {
-	err = s.query(ctx, output, "builtins.attrNames", &names)
-	return names, err
-}
-
-// nodesOf returns the names in one of the flake's outputs if that is another tool's map; see [Session.readOutput] for the dot.
-func (s *Session) nodesOf(ctx context.Context, output string) (names []string, err error) {
-	err = s.query(ctx, output, readingOf(output)+".names", &names)
-	if err == nil && names == nil {
-		err = s.query(ctx, "."+output, readingOf(output)+".names", &names)
-	}
-	return names, err
-}
-
-// query silently applies a function to one of the flake's outputs, and decodes the result into answer. It leaves answer alone
-// if there is no such output. The error is a [*MapError].
-func (s *Session) query(ctx context.Context, output, function string, answer any) error {
-	question := output + ": " + function
-	if text := s.recalled(question); text != nil && json.Unmarshal(text, answer) == nil {
-		return nil
-	}
-	flake, _, _ := strings.Cut(s.request.Ref, "#")
-	asking := Session{Evaluator: s.Evaluator, request: s.request}
-	asking.request.Ref, asking.request.Stderr = flake+"#"+output, nil
-	result, err := asking.eval(ctx, child.Command{}, "--json", "--apply", function)
-	switch {
-	case err == nil:
-		err = json.Unmarshal(result.Stdout, answer)
-	case lacks(err, output), strings.HasPrefix(output, ".") && lacks(err, ""):
-		err = nil
-	}
-	if err != nil {
-		return &MapError{Ref: asking.request.Ref, Cause: err}
-	}
-	s.remember(question, answer)
-	return nil
 }
 
 // HostNamesIn returns networking.hostName of some configurations in one of the flake's outputs; "" where there is none.
@@ -119,21 +69,20 @@ func (s *Session) HostNamesIn(ctx context.Context, output string, names []string
 	}
 	ctx, cancel := s.limited(ctx)
 	defer cancel()
-	flake, _, _ := strings.Cut(s.request.Ref, "#")
-	asking := Session{Evaluator: s.Evaluator, request: s.request}
-	asking.request.Ref, asking.request.Stderr = flake+"#"+output, nil
-	const question = `all: builtins.listToAttrs (map (name: { inherit name; value = all.${name}.config.networking.hostName or null; }) %s)`
-	answer, err := asking.eval(ctx, child.Command{}, "--json", "--apply", fmt.Sprintf(question, nixList(names)))
+	const function = `all: builtins.listToAttrs (map (name: { inherit name; value = all.${name}.config.networking.hostName or null; }) %s)`
+	answer, err := s.apply(ctx, output, fmt.Sprintf(function, nixList(names)))
 	if err == nil {
-		err = json.Unmarshal(answer.Stdout, &hostNames)
+		err = json.Unmarshal(answer, &hostNames)
 	}
 	return hostNames, err
 }
 
-// withoutSystem names the nodes of a usable map that take their systems from the flake's configurations.
+// withoutSystem names the nodes that take their systems from the flake's configurations.
 func (doc document) withoutSystem() (names []string) {
 	for _, f := range doc.Problems {
-		names = append(names, f.Configuration)
+		if f.Configuration != "" {
+			names = append(names, f.Configuration)
+		}
 	}
 	return names
 }

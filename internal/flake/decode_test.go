@@ -18,7 +18,7 @@ func answerOf(n int) []byte {
 func BenchmarkDecode(b *testing.B) {
 	answer := answerOf(1000)
 	for b.Loop() {
-		if _, err := decode(Request{Ref: ".#nodes"}, answer); err != nil {
+		if _, err := decode(".#nodes", answer); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -20,7 +20,10 @@ type document struct {
 	Ordered bool
 	// OnlyConfigurations says that the map is nothing but a set of configurations.
 	OnlyConfigurations bool
-	Defaults           struct {
+	// OnlyDefaults says that it has no nodes, so that it takes them from another output.
+	OnlyDefaults bool
+	Outline      outline
+	Defaults     struct {
 		SSH     nodemap.SSH
 		Elevate nodemap.Elevation
 		Deploy  nodemap.Deploy
@@ -34,10 +37,17 @@ type document struct {
 	Problems []finding
 	Theirs   othertools.Found
 
-	// answer is the document as Nix gave it.
-	answer []byte
-	// withOwnSystem are the nodes beside another tool's that have their systems in the output `nodes`.
-	withOwnSystem []string
+	// answer is the document as Nix gave it, ref is where it was read, and invalid is what the schema has found.
+	answer  []byte
+	ref     string
+	invalid []settings.Problem
+	// defaulted and apart are as in [Session], and grows as in [layer.Fleet]; see [Session.complete].
+	defaulted, apart []string
+	grows            bool
+}
+
+func (doc document) has(node string) bool {
+	return slices.ContainsFunc(doc.Nodes, func(n nodemap.Node) bool { return n.Name == node })
 }
 
 // problem is what nix/contract.nix says is wrong, and where.
@@ -48,16 +58,16 @@ type finding struct {
 	problem
 	// Configuration names a node that has no system. The NixOS configuration of that name is its default.
 	Configuration string
+	// UnlessTheirs names a node whose entry lacks something that another tool's node of that name may have.
+	UnlessTheirs string
 }
 
 func (p problem) of(ref string) settings.Problem {
 	return settings.Problem{Source: ref, Path: p.Path, Text: p.Text}
 }
 
-// decode checks and reads the answer of Nix, and selects the nodes of the request. One error has
-// everything that is wrong with the map and the selection.
-func decode(r Request, answer []byte) (document, error) {
-	ref := r.Ref
+// decode checks and reads the answer of Nix. The mistakes of the map are in the document, and not in the error.
+func decode(ref string, answer []byte) (document, error) {
 	found, err := schema.Check(schema.Contract, answer)
 	if err != nil {
 		return document{}, &MapError{Ref: ref, Cause: fmt.Errorf("the answer of nix eval: %w", err)}
@@ -81,17 +91,11 @@ func decode(r Request, answer []byte) (document, error) {
 		}
 		doc = readable(answer)
 	}
-	doc.answer = answer
-	for _, p := range doc.Problems {
-		if !r.configurations.has(p.Configuration) {
-			problems = append(problems, r.configurations.explain(p).of(ref))
-		}
+	doc.answer, doc.ref, doc.invalid = answer, ref, problems
+	for i, n := range doc.Nodes {
+		doc.Nodes[i].Unread = doc.Theirs.Tool != "" && doc.Theirs.Nodes[n.Name] == nil
 	}
-	if r.additions != nil {
-		doc = doc.withAdditions(r)
-	}
-	doc.Theirs.AddProfileTags(doc.Nodes)
-	return doc.chosen(r, problems)
+	return doc, nil
 }
 
 // chosen is the document with the nodes of the request selected. The error also has the problems that were found before.
@@ -121,9 +125,6 @@ func (doc document) chosen(r Request, problems []settings.Problem) (document, er
 	}
 	if len(problems) == 0 && !slices.ContainsFunc(doc.Nodes, func(n nodemap.Node) bool { return n.Selected }) {
 		why := append([]string{"no node is left after the selection"}, nodemap.WithheldNote(doc.Nodes)...)
-		if r.ownMapLists {
-			why = append(why, "a tag or glob selects only the nodes that the output `nodes` lists")
-		}
 		problems = append(problems, settings.Problem{Source: ref, Text: strings.Join(why, "; ")})
 	}
 	if len(problems) > 0 {
@@ -137,8 +138,10 @@ func (doc document) chosen(r Request, problems []settings.Problem) (document, er
 func readable(answer []byte) document {
 	var doc document
 	doc.Theirs.Unrelated, doc.Theirs.Tool = gjson.GetBytes(answer, "theirs.unrelated").String(), gjson.GetBytes(answer, "theirs.tool").String()
+	doc.OnlyDefaults = gjson.GetBytes(answer, "onlyDefaults").Bool()
+	_ = json.Unmarshal([]byte(gjson.GetBytes(answer, "outline").Raw), &doc.Outline) // a wrong part is a problem of its own
 	gjson.GetBytes(answer, "problems").ForEach(func(_, p gjson.Result) bool {
-		doc.Problems = append(doc.Problems, finding{problem{p.Get("path").String(), p.Get("text").String()}, p.Get("configuration").String()})
+		doc.Problems = append(doc.Problems, finding{problem{p.Get("path").String(), p.Get("text").String()}, p.Get("configuration").String(), p.Get("unlessTheirs").String()})
 		return true
 	})
 	gjson.GetBytes(answer, "nodes").ForEach(func(_, node gjson.Result) bool {

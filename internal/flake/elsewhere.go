@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/layer"
 )
 
 // This file explains errors by what the flake has outside the map.
@@ -36,7 +37,7 @@ func (s *Session) explainSelection(ctx context.Context, err error) {
 		if output == attribute || len(bad.unmatched) == 0 {
 			continue
 		}
-		names, _ := s.namesIn(ctx, output) // without them there is no hint
+		names, _ := s.NamesIn(ctx, output) // without them there is no hint
 		for selector, i := range bad.unmatched {
 			if !slices.Contains(names, selector) {
 				continue
@@ -46,7 +47,8 @@ func (s *Session) explainSelection(ctx context.Context, err error) {
 				remedy = "add it to a node: " + homeExample(selector)
 			}
 			bad.Problems[i].Text = fmt.Sprintf("%q selects no node: it is in %s, but not in this map\n  %s", selector, output, remedy)
-			bad.OutsideToolsMap = output == nodemap.Configurations && slices.ContainsFunc(otherMaps, func(m otherMap) bool { return m.output == strings.TrimPrefix(attribute, ".") })
+			bad.OutsideToolsMap = output == nodemap.Configurations && layer.IsTheirs(strings.TrimPrefix(attribute, ".")) && (bad.Tool != "clan" || s.layer != nil)
+			bad.HasLayer = s.layer != nil
 			delete(bad.unmatched, selector)
 		}
 	}
@@ -81,7 +83,7 @@ func (s *Session) explainNoMap(ctx context.Context, err error) {
 		return
 	}
 	if errors.Is(err, ErrNoNodes) {
-		if names, _ := s.namesIn(ctx, homes); len(names) > 0 {
+		if names, _ := s.NamesIn(ctx, homes); len(names) > 0 {
 			bad.Cause = fmt.Errorf("%w\nIt has %s, which don't say where to deploy them. Add this output:\n  %s", ErrNoNodes, homes, homeExample(names[0]))
 			return
 		}

@@ -3,6 +3,7 @@ package flake
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -69,16 +70,19 @@ type Session struct {
 	hasAsked bool
 	// answers is nil if it isn't known what they depend on.
 	answers *evaluation.Answers
-	// apart are the nodes whose systems are in the flake's output apartIn, and not in the map's: Macs beside NixOS
-	// configurations, or nodes of ours beside another tool's.
+	// apart are the nodes and NODE/PROFILEs that are in the flake's output apartIn, and not in the map's: Macs beside NixOS
+	// configurations, or those that `nodes` adds to another tool's.
 	apart   []string
 	apartIn string
 	// defaulted are the nodes whose systems are the flake's NixOS configurations of the same name.
 	defaulted []string
-	// outline and others are the answers of [Session.ownOutline] and [Session.otherOutputs]; nil until they are known.
-	outline    *outline
-	outlineErr error
-	others     *[]string
+	// layer is the output `nodes` if it applies to another tool's map, and namesTheirs says that the command has named that map.
+	layer       *document
+	namesTheirs bool
+	// name is [nodemap.Node.MapName].
+	name string
+	// known has what [Session.remember] was given.
+	known map[string]json.RawMessage
 	// evaluations counts the runs of nix eval.
 	evaluations int
 	// short is set once the memory has run out.
@@ -107,18 +111,19 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 	if r.Ref == "" || strings.HasPrefix(r.Ref, "-") {
 		return nil, &MapError{Ref: r.Ref, Cause: fmt.Errorf("%q is not a flake reference; expected one such as .#nodes", r.Ref)}
 	}
-	s := &Session{Evaluator: e, request: r}
+	s := &Session{Evaluator: e, request: r, known: map[string]json.RawMessage{}}
 	s.request.hive = e.Hive || nodemap.IsHive(r.Ref)
 	if !s.request.hive {
 		s.request.Ref = nodemap.WithAttribute(r.Ref)
 	}
 	ctx, cancel := s.limited(ctx)
 	defer cancel()
-	s.resolve(ctx)
+	if err := s.resolve(ctx, r.Ref); err != nil {
+		return nil, err
+	}
 	s.openCache(ctx)
 	s.startEarly(ctx)
-	named := r.Ref
-	doc, err := s.findMap(ctx, named)
+	doc, err := s.findMap(ctx, r.Ref)
 	r = s.request // with the attribute that was taken
 	if err != nil {
 		s.Close()
@@ -130,19 +135,24 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 	}
 	s.Map.Ref, s.Map.Ordered, s.Map.Defaults, s.Map.Elevate = r.Ref, doc.Ordered, doc.Defaults.SSH, doc.Defaults.Elevate
 	s.Map.Steps, s.Map.Nodes, s.Map.Combined = doc.Defaults.Steps, doc.Nodes, r.Combined
-	s.defaulted = doc.withoutSystem()
-	if doc.Theirs.Tool != "" {
-		s.Map.ToolRef, s.apart, s.apartIn = r.Ref, doc.withOwnSystem, nodemap.Attribute
-	}
-	if r.ownMapLists {
-		s.Map.Ref = s.Map.Additions
-	}
 	s.Map.Recipients, s.Map.Deploy, s.Map.Rollout = doc.Recipients, doc.Defaults.Deploy, doc.Rollout
+	s.defaulted = doc.defaulted
+	if doc.Theirs.Tool != "" {
+		s.Map.ToolRef = r.Ref
+	}
+	if s.layer != nil {
+		s.Map.Additions, s.apart, s.apartIn = s.layer.ref, doc.apart, nodemap.Attribute
+		if len(s.layer.Outline.Entries) > 0 && !s.namesTheirs {
+			s.Map.Ref = s.layer.ref
+		}
+	}
+	if doc.grows && s.Map.Rollout.Selection == "" {
+		s.Map.Rollout.Selection, s.Map.Grows = "explicit", true
+	}
 	s.useMachinesFile(doc.Theirs.Shared.MachinesFile)
-	s.compareWithClan(ctx)
-	name := s.mapName(ctx, named)
+	s.compareWithClan(ctx, doc)
 	for i := range s.Map.Nodes {
-		s.Map.Nodes[i].MapName = name
+		s.Map.Nodes[i].MapName = s.name
 	}
 	err = doc.Theirs.Translate(&s.Map, r.Operator)
 	if err == nil {
@@ -221,67 +231,58 @@ func (s *Session) save(ctx context.Context) {
 	}
 }
 
-// readMap returns the map without its systems.
-func (s *Session) readMap(ctx context.Context) (document, error) {
-	if s.recalled(isPartial) != nil {
-		return s.readPartial(ctx)
-	}
-	doc, err := s.readAnswer(ctx)
-	switch {
-	case errors.Is(err, errPartial):
-		return s.readPartial(ctx)
-	case err == nil && s.request.additions.namesOtherNodes() && s.request.namePatterns() != nil:
-		s.request.AllSettings = true
-		return s.readAnswer(ctx)
-	}
-	return doc, err
-}
-
-// readAnswer returns the map that the request's expression yields, from the cache or from Nix.
-func (s *Session) readAnswer(ctx context.Context) (document, error) {
-	r := s.request
+// readAnswer returns the map that a request's expression yields, from the cache or from Nix. No node is selected yet.
+func (s *Session) readAnswer(ctx context.Context, r Request) (document, error) {
+	_, attribute, _ := strings.Cut(r.Ref, "#")
+	answers := s.answers.Of(attribute)
 	// An answer with the settings of all nodes serves every selection.
 	question, whole := r.mapExpression(), Request{Ref: r.Ref, impliedNodes: r.impliedNodes}.mapExpression()
-	if s.answers != nil {
-		answer, err := s.answers.Saved(whole)
+	if answers != nil {
+		answer, err := answers.Saved(whole)
 		if err == nil && answer == nil && question != whole {
-			answer, err = s.answers.Saved(question)
+			answer, err = answers.Saved(question)
 		}
 		if err == nil && answer != nil {
 			var doc document
-			if doc, err = s.decode(ctx, answer.Stdout); err == nil && s.has(ctx, doc, answer.Stdout) && locateNeeds(doc.needs()) == nil {
+			if doc, err = decode(r.Ref, answer.Stdout); err == nil && s.has(ctx, doc, answer.Stdout) && locateNeeds(doc.needs()) == nil {
 				_, _ = io.WriteString(r.stderr(), answer.Stderr)
 				return doc, nil
-			}
-			if bad := (*MapError)(nil); errors.As(err, &bad) && bad.Cause == nil {
-				return document{}, err // the selection is wrong
 			}
 		}
 		if err != nil {
 			s.warn("a saved evaluation is not used: %v", err)
 		}
 	}
+	absent, missing := "is "+attribute+" absent?", &child.Error{}
+	if s.recall(absent, &missing.Stderr) {
+		return document{}, &MapError{Ref: r.Ref, Cause: missing}
+	}
 	s.evaluations++
-	result, err := s.eval(ctx, child.Command{}, "--json", "--apply", question)
+	reader := Session{Evaluator: s.Evaluator, request: r}
+	result, err := reader.eval(ctx, child.Command{}, "--json", "--apply", question)
+	if lacks(err, attribute) && errors.As(err, &missing) {
+		s.remember(absent, missing.Stderr)
+	}
 	if err == nil && !r.NamesOnly {
 		result, err = s.withUnread(ctx, result)
 	}
 	if err != nil {
 		return document{}, &MapError{Ref: r.Ref, Cause: err}
 	}
-	doc, err := s.decode(ctx, result.Stdout)
-	if err == nil {
-		if err = locateNeeds(doc.needs()); err != nil {
-			err = &MapError{Ref: r.Ref, Cause: fmt.Errorf("what steps refer to: %w", err)}
-		}
+	doc, err := decode(r.Ref, result.Stdout)
+	if err != nil {
+		return document{}, err
 	}
-	if err == nil && s.answers != nil && len(unread(result.Stdout)) == 0 {
+	if err := locateNeeds(doc.needs()); err != nil {
+		return document{}, &MapError{Ref: r.Ref, Cause: fmt.Errorf("what steps refer to: %w", err)}
+	}
+	if answers != nil && len(unread(result.Stdout)) == 0 {
 		if doc.Theirs.Tool == "" {
 			question = whole
 		}
-		s.answers.Add(question, result)
+		answers.Add(question, result)
 	}
-	return doc, err
+	return doc, nil
 }
 
 // eval runs nix eval once on the map. The command says what else is special about this run. It may be

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/layer"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
 	"github.com/deploy-ssh/deploy-ssh/nix"
 )
@@ -21,11 +22,19 @@ contract = (%s) { inherit definitions; inherit (clan null) refusalOf; uses = %s;
 // reading is the beginning of a text for --apply.
 func (r Request) reading() string {
 	_, attribute, _ := strings.Cut(r.Ref, "#")
-	return fmt.Sprintf("value: let read = %s; in (read %t %s)", front(), r.hive || strings.TrimPrefix(attribute, ".") == rawHive, r.mapValue())
+	return fmt.Sprintf("value: let read = %s; in (read %t %s)", front(), r.hive || strings.TrimPrefix(attribute, ".") == layer.RawHive, r.mapValue())
 }
 
-// readingOf is [Request.reading] for one of a flake's outputs.
-func readingOf(output string) string { return Request{Ref: "#" + output}.reading() }
+// mapValue is the expression for the map, given the attribute's value as `value`.
+func (r Request) mapValue() string {
+	switch {
+	case r.inFile():
+		return r.fileMapValue()
+	case r.impliedNodes != nil:
+		return fmt.Sprintf("((read false value).withNodes %s)", nixList(r.impliedNodes))
+	}
+	return "value"
+}
 
 // mapExpression is the text for --apply that returns the map without its systems.
 func (r Request) mapExpression() string {

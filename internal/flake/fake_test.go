@@ -317,10 +317,10 @@ func FuzzDecode(f *testing.F) {
 	f.Add([]byte(`{` + head + `,"nodes":[{"name":"web"}]}`))
 	f.Add([]byte(`{` + head + `,"nodes":[{"name":"web"},{"name":5}]}`))
 	f.Fuzz(func(t *testing.T, answer []byte) {
-		doc, err := decode(Request{Ref: "f"}, answer)
+		doc, err := decode("f", answer)
 		if err == nil {
 			for _, n := range doc.Nodes {
-				if n.Name == "" {
+				if n.Name == "" && len(doc.invalid) == 0 {
 					t.Errorf("%q has a node without a name", answer)
 				}
 			}

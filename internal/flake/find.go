@@ -2,179 +2,86 @@ package flake
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/sourcegraph/conc/iter"
-
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/layer"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
 // ErrNoNodes says that a flake has nothing to deploy.
 var ErrNoNodes = fmt.Errorf("the flake has neither `%s` nor `%s`, and no map of colmena or deploy-rs", nodemap.Attribute, nodemap.Configurations)
 
-// otherMaps are the outputs from which other tools read their hosts, in the order in which we take them. Each has the
-// attribute that shows that it is one.
-var otherMaps = []otherMap{{evaluatedHive, evaluatedHive}, {rawHive, rawHive}, {"deploy", "deploy.nodes"}}
-
-type otherMap struct{ output, sign string }
-
-// colmena's outputs for a hive that it has evaluated, and for one that it hasn't.
-const (
-	evaluatedHive = "colmenaHive"
-	rawHive       = "colmena"
-)
-
-// findMap reads the map that a reference leads to. If that names only a flake, and the flake has no map of ours, the
-// session continues with another tool's, or else with the flake's configurations. A map that fails to evaluate is an
-// error: its names may lead to other hosts than the same names do without it.
-func (s *Session) findMap(ctx context.Context, ref string) (document, error) {
+// findMap reads the map that a reference leads to, and selects the nodes of the request.
+func (s *Session) findMap(ctx context.Context, ref string) (doc document, err error) {
 	flake, attribute, _ := strings.Cut(ref, "#")
 	switch {
 	case s.request.hive:
-		return s.readMap(ctx)
-	case attribute == "deploy.nodes":
-		doc, err := s.readMap(ctx)
-		if err != nil { // for deploy-rs, the settings beside `nodes` count, too
-			if whole, err := s.readOutput(ctx, flake, "deploy"); whole.Theirs.Tool != "" {
-				return whole, err
-			}
-		}
-		return doc, err
-	case attribute == nodemap.Configurations:
-		if others, _ := s.otherOutputs(ctx, flake); len(others) > 0 {
+		dir, file := filepath.Split(ref)
+		prefix, _ := folder{run: s.Runner}.ask(ctx, filepath.Clean(dir), "rev-parse", "--show-prefix")
+		s.name = strings.TrimSuffix(prefix, "\n") + file
+		doc, err = s.readAnswer(ctx, s.request)
+	case s.request.inFile():
+		s.name = ref
+		doc, err = s.readFile(ctx)
+	case attribute == "" && nodemap.IsFlake(ref), attribute == nodemap.Attribute, layer.IsTheirs(attribute):
+		return s.readFleet(ctx, flake, attribute)
+	default:
+		s.name = attribute
+		doc, err = s.readOutput(ctx, flake, attribute)
+	}
+	if err != nil {
+		return document{}, err
+	}
+	if attribute == nodemap.Configurations {
+		if others, _ := s.otherOutputs(ctx); len(others) > 0 {
 			s.remark("%s ignores the addresses and users in %s#%s; to use them, leave out #%s", ref, flake, others[0], attribute)
 		}
-		return s.readMap(ctx)
-	case !nodemap.IsFlake(ref):
-		return s.readOutput(ctx, flake, attribute)
 	}
-
-	var unrelated error
-	var bare *document // a map of nothing but names, which could also be somebody's data
-	if s.recalled(absent) == nil {
-		doc, err := s.readMap(ctx)
-		if doc.Theirs.Unrelated != "" && err == nil {
-			bare = &doc
-		} else if doc.Theirs.Unrelated != "" {
-			unrelated = err
-		} else if !lacks(err, nodemap.Attribute) {
-			s.warnOfConfigurations(doc)
-			return doc, err
-		} else {
-			s.remember(absent, true)
-		}
-	}
-	s.outline = new(outline) // the flake has no map of ours
-	others, err := s.otherOutputs(ctx, flake)
-	switch {
-	case err != nil:
-		return document{}, err
-	case len(others) > 0:
-		if unrelated != nil || bare != nil {
-			s.remark("the flake's `%s` is not a node map", nodemap.Attribute)
-		}
-		return s.readOtherMap(ctx, flake, others)
-	case bare != nil:
-		return *bare, nil
-	case unrelated != nil:
-		return document{}, unrelated
-	}
-	return s.readImplied(ctx, flake)
-}
-
-// readOtherMap reads the first of the flake's maps for other tools, and says so if there is a choice. A raw hive beside an
-// evaluated one is the same map.
-func (s *Session) readOtherMap(ctx context.Context, flake string, others []string) (document, error) {
-	if last := others[len(others)-1]; last != others[0] && last != rawHive {
-		s.remark("using %s#%s; the flake also has %[1]s#%[3]s", flake, others[0], last)
-	}
-	return s.readOutput(ctx, flake, others[0])
+	return s.complete(ctx, doc)
 }
 
 func (s *Session) remark(format string, args ...any) {
 	s.Map.Remarks = append(s.Map.Remarks, fmt.Sprintf(format, args...))
 }
 
-// readOutput reads the map in an attribute of a flake. Nix prefers a package of that name, and flakes often have the
-// packages `deploy`, `colmena` and `clan`. Since Nix 2.19 a dot in front means the output itself.
+// readOutput turns the session to an attribute of a flake, and reads the map there. Nix prefers a package of that name,
+// and flakes often have the packages `deploy`, `colmena` and `clan`. Since Nix 2.19 a dot in front means the output itself.
 func (s *Session) readOutput(ctx context.Context, flake, attribute string) (document, error) {
-	if attribute == "" { // the reference is an attribute of a file or an expression
-		return s.readFile(ctx)
-	}
 	read := func(attribute string) (document, error) {
 		s.about(flake, attribute)
-		return s.readMap(ctx)
+		return s.readAnswer(ctx, s.request)
+	}
+	if attribute == layer.DeployRSNodes { // for deploy-rs, the settings beside `nodes` count, too
+		if whole, err := s.readOutput(ctx, flake, layer.DeployRS); err != nil || whole.Theirs.Tool != "" {
+			return whole, err
+		}
 	}
 	doc, err := read(attribute)
-	if doc.Theirs.Unrelated == "package" && (attribute == "deploy" || attribute == rawHive || attribute == clanOutput) {
+	if doc.Theirs.Unrelated == "package" && layer.IsTheirs(attribute) {
 		if exact, other := read("." + attribute); !lacks(other, "") {
 			return exact, other
 		}
-		s.request.Ref = flake + "#" + attribute
+		s.about(flake, attribute)
 	}
-	if attribute == clanOutput && (lacks(err, clanOutput) || doc.Theirs.Unrelated == "package") {
+	if attribute == layer.Clan && (lacks(err, layer.Clan) || doc.Theirs.Unrelated == "package") {
 		err = s.explainOldClan(ctx, err)
 	}
 	return doc, err
 }
 
-// otherOutputs returns those of [otherMaps] that the flake has. One that fails to evaluate counts.
-func (s *Session) otherOutputs(ctx context.Context, flake string) (found []string, err error) {
-	const question = "which maps of other tools are there?"
-	if s.others != nil {
-		return *s.others, nil
-	}
-	if text := s.recalled(question); text != nil && json.Unmarshal(text, &found) == nil {
-		return found, nil
-	}
-	has, err := iter.Mapper[otherMap, bool]{MaxGoroutines: len(otherMaps)}.MapErr(otherMaps, func(other *otherMap) (bool, error) {
-		isPackage, err := s.isPackage(ctx, flake, other.sign)
-		if isPackage {
-			isPackage, err = s.isPackage(ctx, flake, "."+other.sign)
-		}
-		if stopped(err) {
-			return false, &MapError{Ref: flake + "#" + other.sign, Cause: err}
-		}
-		return !isPackage && !lacks(err, ""), nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	for i, other := range otherMaps {
-		if has[i] {
-			found = append(found, other.output)
-		}
-	}
-	s.others = &found
-	s.remember(question, found)
-	return found, nil
-}
-
-// isPackage asks Nix silently whether an attribute of the flake leads to a package.
-func (s *Session) isPackage(ctx context.Context, flake, attribute string) (bool, error) {
-	asking := Session{Evaluator: s.Evaluator, request: s.request}
-	asking.request.Ref, asking.request.Stderr = flake+"#"+attribute, nil
-	answer, err := asking.eval(ctx, child.Command{}, "--apply", "found: found ? drvPath")
-	return strings.TrimSpace(string(answer.Stdout)) == "true", err
-}
-
-// Misplaced describes fields of a map that the flake has as outputs, where nothing reads them. Each question costs a
-// run of Nix, so a deploy doesn't ask.
+// Misplaced describes fields of a map that the flake has as outputs, where nothing reads them.
 func (s *Session) Misplaced(ctx context.Context) (notes []string) {
 	ctx, cancel := s.limited(ctx)
 	defer cancel()
-	flake, _, isFlake := strings.Cut(s.request.Ref, "#")
-	if !isFlake {
-		return nil
-	}
 	for _, field := range []string{"defaults", "rollout"} {
-		if isPackage, err := s.isPackage(ctx, flake, field); !isPackage && err == nil {
+		var has bool
+		if strings.Contains(s.request.Ref, "#") && s.query(ctx, question{field, isNotPackage}, &has) == nil && has {
 			notes = append(notes, fmt.Sprintf("deploy-ssh doesn't read the flake's output `%s`; move it into the map: nodes.%[1]s = …", field))
 		}
 	}
@@ -182,15 +89,13 @@ func (s *Session) Misplaced(ctx context.Context) (notes []string) {
 }
 
 // Unlisted names the NixOS configurations for which the flake's own map has no node; empty if there are none. Without a map
-// each of them is a node, so people who add a first node lose the others. A deploy doesn't ask, because that costs a run of Nix.
+// each of them is a node, so people who add a first node lose the others.
 func (s *Session) Unlisted(ctx context.Context) string {
 	_, attribute, _ := strings.Cut(s.request.Ref, "#")
 	if attribute != nodemap.Attribute || s.request.Include != nil {
 		return ""
 	}
-	ctx, cancel := s.limited(ctx)
-	defer cancel()
-	names, _ := s.namesIn(ctx, nodemap.Configurations) // the map may not need them, so they needn't evaluate
+	names, _ := s.NamesIn(ctx, nodemap.Configurations) // the map may not need them, so they needn't evaluate
 	names = slices.DeleteFunc(names, func(name string) bool {
 		return slices.ContainsFunc(s.Map.Nodes, func(n nodemap.Node) bool { return n.Name == name })
 	})
@@ -198,25 +103,6 @@ func (s *Session) Unlisted(ctx context.Context) string {
 		return ""
 	}
 	return nodemap.Configurations + " without a node of the same name: " + strings.Join(names, ", ")
-}
-
-// absent is the question under which the cache remembers that a flake lacks an attribute.
-const absent = "is the attribute absent?"
-
-// recalled is the saved answer to a question about the flake; nil without one.
-func (s *Session) recalled(question string) []byte {
-	if s.answers != nil {
-		if answer, err := s.answers.Saved(question); err == nil && answer != nil {
-			return answer.Stdout
-		}
-	}
-	return nil
-}
-
-func (s *Session) remember(question string, answer any) {
-	if text, err := json.Marshal(answer); err == nil && s.answers != nil {
-		s.answers.Add(question, child.Result{Stdout: text})
-	}
 }
 
 // notProvided is how Nix's error begins when a flake has no output of a name.

@@ -51,10 +51,11 @@ type Request struct {
 	AllSettings bool
 	// NamesOnly leaves out the settings of any node where they are slow and not in the cache. Such a map is only good for its names.
 	NamesOnly bool
-	// OnlyMaps refuses the attribute of a file if it is a single NixOS configuration.
-	OnlyMaps bool
-	// NeedsNewest waits minutes for the server of a remote flake, and not seconds, before it takes the cached commit.
-	NeedsNewest bool
+	// Extra are configurations that get an empty entry in the output `nodes`, if that applies to another tool's map.
+	Extra []string
+	// WaitsForNewest waits minutes for the server of a remote flake, and not seconds. NeedsNewest then fails instead of
+	// taking the cached commit.
+	WaitsForNewest, NeedsNewest bool
 	// RemoteEval says that the operator wants other machines to evaluate the systems, so none is evaluated here on a guess.
 	RemoteEval bool
 	// NoSSH says that the run uses none of the addresses of the nodes.
@@ -75,14 +76,8 @@ type Request struct {
 
 	// hive says that Ref is the path of a hive.
 	hive bool
-	// configurations are the flake's, once a node without a system has made the session ask for them.
-	configurations *configurationNames
-	// impliedNodes are the nodes that a partial map gets from elsewhere in the flake.
+	// impliedNodes are the nodes that a map of ours gets from elsewhere in the flake.
 	impliedNodes []string
-	// additions are the settings that the output `nodes` adds to another tool's map; nil if there are none.
-	additions *additions
-	// ownMapLists says that the entries of that output are the hosts, and not all nodes of the other map.
-	ownMapLists bool
 	// byConfiguration says that Ref names the flake's nixosConfigurations, to supply the systems of such nodes.
 	byConfiguration bool
 }
@@ -106,7 +101,8 @@ type MapError struct {
 	OnlySelection bool
 
 	// OutsideToolsMap says that a selected name is one of the flake's NixOS configurations, but no node in the map of another tool.
-	OutsideToolsMap bool
+	// HasLayer says that the output `nodes` applies to that map.
+	OutsideToolsMap, HasLayer bool
 	// Tool is the other tool whose map this is, and Nodes are the nodes that could be read.
 	Tool  string
 	Nodes []nodemap.Node

@@ -26,7 +26,6 @@ type guess struct {
 	Attribute       string
 	Name            string
 	ByConfiguration bool
-	ImpliedNodes    []string
 }
 
 // headStart is the evaluation of a guess.
@@ -47,7 +46,7 @@ func (s *Session) systemsArgs(names []string) []string {
 func (s *Session) sessionFor(g guess) *Session {
 	r := s.firstRequest
 	flake, _, _ := strings.Cut(r.Ref, "#")
-	r.Ref, r.byConfiguration, r.impliedNodes = flake+"#"+g.Attribute, g.ByConfiguration, g.ImpliedNodes
+	r.Ref, r.byConfiguration = flake+"#"+g.Attribute, g.ByConfiguration
 	return &Session{Evaluator: s.Evaluator, request: r}
 }
 
@@ -114,7 +113,7 @@ func (s *Session) rememberFirst(names []string) {
 	}
 	s.hasAsked = true
 	_, attribute, _ := strings.Cut(s.request.Ref, "#")
-	g := guess{attribute, names[0], s.request.byConfiguration, s.request.impliedNodes}
+	g := guess{attribute, names[0], s.request.byConfiguration}
 	if len(names) == 1 && slices.Equal(s.sessionFor(g).systemsArgs(names), s.systemsArgs(names)) {
 		hint, _ := json.Marshal(g)
 		s.answers.SetHint(s.guessKey(), hint)

@@ -19,16 +19,16 @@ func (s *Session) readImplied(ctx context.Context, flake string) (document, erro
 		if lacks(err, nodemap.Macs) {
 			err = &MapError{Ref: flake + "#" + nodemap.Attribute, Cause: ErrNoNodes}
 		}
-		return doc, err
+		if err != nil {
+			return doc, err
+		}
+		return s.complete(ctx, doc)
 	} else if err != nil {
 		return hosts, err
 	}
 	r := s.request
-	has := func(name string) bool {
-		return slices.ContainsFunc(hosts.Nodes, func(n nodemap.Node) bool { return n.Name == name })
-	}
 	alone, wrong := hosts.chosen(r, nil)
-	if wrong == nil && !r.Listing && !slices.ContainsFunc(r.Mentioned, func(name string) bool { return !has(name) }) {
+	if wrong == nil && !r.Listing && !slices.ContainsFunc(r.Mentioned, func(name string) bool { return !hosts.has(name) }) {
 		return alone, nil
 	}
 	macs, err := s.readUnselected(ctx, flake, nodemap.Macs)
@@ -40,7 +40,7 @@ func (s *Session) readImplied(ctx context.Context, flake string) (document, erro
 		return alone, errors.Join(wrong, err)
 	}
 	for _, n := range macs.Nodes {
-		if n.Manual = true; !has(n.Name) {
+		if n.Manual = true; !hosts.has(n.Name) {
 			hosts.Nodes = append(hosts.Nodes, n)
 			s.apart, s.apartIn = append(s.apart, n.Name), nodemap.Macs
 		}
@@ -49,12 +49,16 @@ func (s *Session) readImplied(ctx context.Context, flake string) (document, erro
 	return hosts.chosen(r, nil)
 }
 
-// readUnselected is [Session.readOutput] without the request's selection.
+// readUnselected reads and checks an output without the request's selection.
 func (s *Session) readUnselected(ctx context.Context, flake, attribute string) (document, error) {
 	r := s.request
 	s.request.Include, s.request.Exclude, s.request.Combined = nil, nil, false
 	defer func() { s.request.Include, s.request.Exclude, s.request.Combined = r.Include, r.Exclude, r.Combined }()
-	return s.readOutput(ctx, flake, attribute)
+	doc, err := s.readOutput(ctx, flake, attribute)
+	if err != nil {
+		return doc, err
+	}
+	return s.complete(ctx, doc)
 }
 
 // about turns the session to another attribute of the flake.

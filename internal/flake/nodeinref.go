@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/layer"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
@@ -17,8 +18,7 @@ import (
 func NodeInRef(ref string) (flake, node string) {
 	flake, attribute, _ := strings.Cut(ref, "#")
 	node = strings.ReplaceAll(attribute, `"`, "")
-	usual := slices.Contains([]string{nodemap.Attribute, nodemap.Configurations, nodemap.Macs}, node) ||
-		slices.ContainsFunc(otherMaps, func(m otherMap) bool { return node == m.output || node == m.sign })
+	usual := slices.Contains([]string{nodemap.Attribute, nodemap.Configurations, nodemap.Macs}, node) || layer.IsTheirs(node) && node != layer.Clan
 	selectors, err := nodemap.ParseSelectors(node)
 	if usual || err != nil || len(selectors) != 1 || !selectors[0].IsName() || node == "-" {
 		return "", ""
@@ -60,7 +60,7 @@ func (s *Session) AlsoNode(ctx context.Context) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(s.limit(), glanceLimit))
 	defer cancel()
-	other := Session{Evaluator: s.Evaluator, answers: s.answers, request: Request{
+	other := Session{Evaluator: s.Evaluator, answers: s.answers, known: s.known, request: Request{
 		SettingsOnly: true, NamesOnly: true, Args: r.Args, Options: r.Options, Impure: r.Impure, Operator: r.Operator,
 	}}
 	other.about(flake, nodemap.Attribute)

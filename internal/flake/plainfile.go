@@ -21,12 +21,12 @@ func (r Request) inFile() bool { return !strings.Contains(r.Ref, "#") && !r.hive
 
 // readFile reads the attribute of a file. One that lacks the default attribute may be a configuration.
 func (s *Session) readFile(ctx context.Context) (document, error) {
-	doc, err := s.readMap(ctx)
+	doc, err := s.readAnswer(ctx, s.request)
 	if s.request.Ref != nodemap.Attribute || !LacksAttribute(err, nodemap.Attribute) {
 		return doc, err
 	}
 	s.request.Ref = wholeFile
-	whole, wholeErr := s.readMap(ctx)
+	whole, wholeErr := s.readAnswer(ctx, s.request)
 	if LacksAttribute(wholeErr, wholeFile) {
 		s.request.Ref = nodemap.Attribute
 		return doc, err

@@ -15,7 +15,10 @@ func (e Evaluator) Recipients(ctx context.Context, r Request) (keys, warnings []
 	s := &Session{Evaluator: e, request: r}
 	ctx, cancel := s.limited(ctx)
 	defer cancel()
-	s.resolve(ctx) // Nix's cache may still list a recipient who has been removed
+	// Nix's cache may still list a recipient who has been removed.
+	if err := s.resolve(ctx, r.Ref); err != nil {
+		return nil, nil, err
+	}
 	keys, err = s.recipients(ctx)
 	return keys, s.Map.Evaluation.Warnings, err
 }

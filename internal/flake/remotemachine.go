@@ -236,7 +236,7 @@ func (v *visit) answer(ctx context.Context, own *systems, name string, messages 
 	node := &own.Map.Nodes[0]
 	flake, _, _ := strings.Cut(v.request.Ref, "#")
 	own.request = v.request
-	if slices.Contains(v.session.apart, node.Name) {
+	if v.session.isApart(name) {
 		own.request.Ref = flake + "#" + v.session.apartIn
 	}
 	byConfiguration := slices.Contains(v.session.defaulted, name)

@@ -93,7 +93,7 @@ func (s *systems) evaluate(ctx context.Context) error {
 			s.places[name] = i
 			s.open[i]++
 			switch {
-			case slices.Contains(s.apart, n.Name):
+			case s.isApart(name):
 				apart = append(apart, name)
 			case slices.Contains(s.defaulted, name):
 				s.withoutSystem = append(s.withoutSystem, finding{Configuration: name})
@@ -128,6 +128,12 @@ func (s *systems) evaluate(ctx context.Context) error {
 		return &MapError{Ref: s.request.Ref, Cause: err}
 	}
 	return nil
+}
+
+// isApart reports whether a system or profile is in the output [Session.apartIn].
+func (s *Session) isApart(question string) bool {
+	node, _, _ := strings.Cut(question, "/")
+	return slices.Contains(s.apart, node) || slices.Contains(s.apart, node+"/"+profileOf(question))
 }
 
 // ask gets the answers about some systems, from the cache or from Nix.

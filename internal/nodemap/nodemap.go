@@ -9,7 +9,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
@@ -27,10 +26,13 @@ type Map struct {
 	Unvetted bool
 	// Tool is the other tool whose map this is, and ToolRef the reference of that map; both are empty for one of ours.
 	Tool, ToolRef string
-	// Additions is the reference of the output that adds our settings to such a map; empty if none does. If it lists the hosts, it is also Ref.
+	// Additions is the reference of the output that adds our settings to such a map; empty if none does. If it has entries, it is also
+	// Ref, unless the command has named the other map.
 	Additions string
 	// TheirSelection says that Rollout.Selection comes from the other tool's map.
 	TheirSelection bool
+	// Grows says that Rollout.Selection is explicit by default, because that output and the other map name different hosts.
+	Grows bool
 	// Builders is the value of Nix's setting `builders` that such a map asks for; empty for none.
 	Builders string
 	// Remarks say how the map was found, and what of another tool's map works differently here.
@@ -148,13 +150,11 @@ type Node struct {
 	Extension *Node `json:"-"`
 	// Unhonoured are the settings of that tool that refuse the node; see [Node.Refusal].
 	Unhonoured []Unhonoured `json:"-"`
-	// Outside says that the flake knows its name, but the map doesn't list it. It only counts as a node if its name selects it.
-	Outside bool `json:"-"`
+	// Unread says that only the name of that tool's node is known, because it isn't selected and its settings are slow to evaluate.
+	Unread bool `json:"-"`
 	// MapName is the name under which a host records the secrets of the node's map. It is the same in every checkout, and
 	// empty without a map in Nix.
 	MapName string `json:"-"`
-	// SharesSecrets says that another map in the repository may have placed secrets on the host, so those that the node lacks stay.
-	SharesSecrets bool `json:"-"`
 
 	// Selected is false when the node was left out. It has no system then.
 	Selected bool `json:"selected,omitzero"`
@@ -265,7 +265,7 @@ func (m Map) Chosen() (nodes []Node, others []string) {
 	for _, n := range m.Nodes {
 		if n.Selected {
 			nodes = append(nodes, n)
-		} else if !n.Outside {
+		} else {
 			others = append(others, n.Name)
 		}
 	}
@@ -282,14 +282,11 @@ func (m Map) Notes() []string {
 
 // NamesAsAddresses says why a selected node's name is its default address; empty if a map lists all of them.
 func (m Map) NamesAsAddresses() string {
-	outside := slices.IndexFunc(m.Nodes, func(n Node) bool { return n.Selected && n.Outside && n.Theirs == nil })
 	switch {
 	case m.OnlyDefaults:
 		return m.Ref + " lists no nodes, so its settings apply to " + Configurations
 	case m.Implied:
 		return "the flake has no node map, so the nodes are " + m.Ref
-	case outside >= 0:
-		return m.Nodes[outside].Name + " is not in " + m.ToolRef
 	}
 	return ""
 }

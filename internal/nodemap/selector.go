@@ -66,9 +66,8 @@ func Select(nodes []Node, include, exclude []Selector) (unmatched []string) {
 	excluded, more := parts(nodes, exclude, false)
 	for i := range nodes {
 		nodes[i].Named = included[i].named
-		lacksName := nodes[i].Outside && !nodes[i].Named
 		nodes[i].take(slices.DeleteFunc(slices.Clone(nodes[i].Parts()), func(name string) bool {
-			return lacksName || include != nil && !included[i].has(name) || excluded[i].has(name)
+			return include != nil && !included[i].has(name) || excluded[i].has(name)
 		}))
 	}
 	return append(unmatched, more...)

@@ -103,7 +103,7 @@ func ownSettings(m nodemap.Map, name string) string {
 		all = append(all, t.SSH.Host, t.SSH.Port, t.SSH.Options, t.Deploy)
 	}
 	if e := n.Extension; e != nil {
-		all = append(all, e.FallbackHosts, e.SSH, e.Deploy)
+		all = append(all, e.Host, e.FallbackHosts, e.SSH, e.Deploy)
 	}
 	text, _ := json.Marshal(all) // all settings came as JSON
 	return withoutHashes(string(text))

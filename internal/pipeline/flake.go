@@ -77,13 +77,17 @@ func (p *Pipeline) openForTarget(ctx context.Context, r flake.Request) (*Flake, 
 	if !isMapError || !bad.OutsideToolsMap || !namesOneHost {
 		return m, err
 	}
+	p.outsideMap = true
+	if bad.HasLayer {
+		r.Extra = []string{r.Include[0].Text}
+		return p.openFlake(ctx, r)
+	}
 	r.Ref += "#" + nodemap.Configurations
 	if m, err = p.openExactly(ctx, r); err != nil {
 		return nil, err
 	}
 	m.Map.Remarks = []string{fmt.Sprintf("%s has no such node; using %s without the map's settings and secrets", bad.Ref, r.Ref)}
 	p.bypassed = bypassedMap{tool: bad.Tool, nodes: names(bad.Nodes)}
-	p.outsideMap = true
 	return m, nil
 }
 

@@ -140,10 +140,11 @@ func (p *Pipeline) flakeRequest() flake.Request {
 	r := flake.Request{
 		Ref: p.Source.Ref, Args: slices.Concat(p.Source.EvalArgs, p.Source.NixArgs), Options: p.nixOptions, Impure: p.Source.Impure, ShowTrace: p.Source.ShowTrace,
 		Include: p.Select.Include, Exclude: p.Select.Exclude, Combined: p.Source.Combined, ForChange: p.Select.ForChange || p.Verb == Plan,
-		SettingsOnly: p.settingsOnly(), Operator: operator(p.env), OnlyMaps: p.Source.OnlyMaps,
+		SettingsOnly: p.settingsOnly(), Operator: operator(p.env),
 		AllSettings: usesBuildHosts || p.Source.Plan.hasBuildHosts(),
 		Profiles:    p.Verb.Has(readsProfiles), Listing: p.Verb.Has(listsAll), Mentioned: p.env.Names(), NoSSH: p.Select.ThisMachine,
-		NeedsNewest: p.Source.NeedsNewest || p.Verb.Has(needsNewest), RemoteEval: p.Overrides.EvaluatesRemotely(),
+		NeedsNewest: p.needsNewest(), WaitsForNewest: p.needsNewest() || p.Verb.Has(prefersNewest),
+		RemoteEval: p.Overrides.EvaluatesRemotely(),
 	}
 	if p.Source.Untrusted {
 		ConfineNix(&r)
@@ -198,9 +199,6 @@ func (p *Pipeline) readMap(ctx context.Context, systems []givenSystem) (m nodema
 	if err := p.useNixArgs(ctx); err != nil {
 		return m, err
 	}
-	if !p.outsideMap { // such a run has said what it ignores, and leaves secrets alone
-		p.Flake.SurveyOtherMaps(ctx, p.Verb.Has(explains|listsAll))
-	}
 	m, p.buildOptions = p.Flake.Map, slices.Concat(p.Flake.Config, p.nixOptions)
 	m.Nodes = slices.Clone(m.Nodes)
 	if mapAsks {
@@ -234,6 +232,8 @@ func (p *Pipeline) checkChosen(m nodemap.Map, r flake.Request) error {
 		why = m.Ref + " lists no nodes, and " + nodemap.Configurations + " may include installers and test machines"
 	case m.Implied:
 		why = "the flake has no node map, and " + m.Ref + " may include installers and test machines"
+	case m.Grows:
+		why = m.Additions + " and " + m.ToolRef + " name different hosts"
 	case m.Rollout.Explicit():
 		why = m.SelectionRef() + ` has rollout.selection = "explicit"`
 	case p.Select.NeedsNodes != "":

@@ -2,18 +2,22 @@ package pipeline
 
 import "testing"
 
-func TestWhichVerbsWaitForTheFlakesServer(t *testing.T) {
-	for verb, want := range map[Verb]bool{
-		Apply: true, Secrets: true, GC: true, Diff: true, Plan: true, Check: true,
-		Rollback: false, Exec: false, Status: false, Facts: false, "": false,
+func TestWhichVerbsNeedTheFlakesServer(t *testing.T) {
+	type need struct{ waits, fails bool }
+	fails := need{true, true}
+	for _, tt := range []struct {
+		verb      Verb
+		noSystems bool
+		want      need
+	}{
+		{Apply, false, fails}, {Secrets, false, fails}, {Diff, false, fails}, {Plan, false, fails}, {Check, false, fails}, {Status, false, fails},
+		{Apply, true, fails}, // a saved plan
+		{GC, false, need{waits: true}},
+		{Status, true, need{}}, {Rollback, false, need{}}, {Exec, false, need{}}, {Logs, false, need{}}, {Facts, false, need{}}, {"", false, need{}},
 	} {
-		p := &Pipeline{Request: Request{Verb: verb}}
-		if got := p.flakeRequest().NeedsNewest; got != want {
-			t.Errorf("%q: got %t", verb, got)
+		r := (&Pipeline{Request: Request{Verb: tt.verb, Source: Source{NoSystems: tt.noSystems}}}).flakeRequest()
+		if got := (need{r.WaitsForNewest, r.NeedsNewest}); got != tt.want {
+			t.Errorf("%q, without systems %t: got %+v, want %+v", tt.verb, tt.noSystems, got, tt.want)
 		}
-	}
-	saved := &Pipeline{Request: Request{Verb: Plan, Build: Build{ForPlanFile: true}}}
-	if !saved.flakeRequest().NeedsNewest {
-		t.Error("a saved plan decides what is deployed, so it must wait too")
 	}
 }

@@ -55,12 +55,8 @@ type Source struct {
 	NixOptions        [][2]string
 	// Resolved is shared by all attempts of a command, so that they use the same commit of a remote flake.
 	Resolved flake.Resolutions
-	// NeedsNewest makes any verb wait for the server of a remote flake as long as a deploy does.
-	NeedsNewest bool
 	// NoSystems skips the systems of a verb that would evaluate them.
-	NoSystems bool
-	// OnlyMaps refuses the attribute of a file if it is a single NixOS configuration.
-	OnlyMaps                                            bool
+	NoSystems                                           bool
 	Combined, Untrusted, Impure, ShowTrace, NoEvalCache bool
 	Timeout                                             time.Duration
 	Processes                                           int // 0 for as many as fit

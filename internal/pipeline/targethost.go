@@ -32,10 +32,7 @@ func (p *Pipeline) needsTarget(m nodemap.Map, r flake.Request) bool {
 	selected, _ := m.Chosen()
 	address := settings.HostOf(*cmp.Or(p.Select.TargetHost, new("")))
 	hasSelection := r.Include != nil || r.Exclude != nil || r.Combined || p.Select.All || p.Source.Plan != nil
-	meansUnlistedNode := slices.ContainsFunc(m.Nodes, func(n nodemap.Node) bool {
-		return n.Outside && n.Theirs != nil && (n.Name == address || n.Theirs.SSH.Host == address)
-	})
-	return address != "" && !hasSelection && (len(selected) != 1 || meansUnlistedNode || p.checkChosen(m, r) != nil)
+	return address != "" && !hasSelection && (len(selected) != 1 || p.checkChosen(m, r) != nil)
 }
 
 // findTarget returns the only node that has the name or address of --target-host. The error is usually a [SelectionError].

@@ -163,7 +163,7 @@ func (p *Pipeline) useThisMachine(ctx context.Context) error {
 		n.Expect = this.Proof()
 	}
 	_, attribute, _ := strings.Cut(p.Map.Ref, "#")
-	isConfiguration := p.Map.Implied || n.Outside && n.Theirs == nil || attribute == nodemap.Configurations || attribute == nodemap.Macs
+	isConfiguration := p.Map.Implied || attribute == nodemap.Configurations || attribute == nodemap.Macs
 	if isConfiguration {
 		p.Map.Remarks = nil // they are about addresses
 	}

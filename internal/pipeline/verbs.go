@@ -43,7 +43,8 @@ const (
 	listsAll                         // needs every node of the flake
 	aboutSettings                    // describes the map, with the nodes that ssh can't reach
 	explains                         // also says where its nodes and settings come from
-	needsNewest                      // waits for a remote flake's server; the other verbs are needed in an outage
+	needsNewest                      // fails without a remote flake's newest commit; the other verbs are needed in an outage
+	prefersNewest                    // waits as long for it, but then takes the cached one
 	checksOwners                     // refuses a machine that belongs to another node
 	readsSource                      // needs to know who deploys which commit
 	readsBranch                      // and from which branch
@@ -81,8 +82,8 @@ var verbs = map[Verb]needs{
 	Plan:           {ssh.KeyRequired, required, required, likeADeploy | evaluates | compiles | connectsEarly | needsNewest | readsBranch | OnlyReads},
 	Rollback:       {ssh.KeyRequired, required, required, likeADeploy | readsProfiles | ChangesHosts | RollsOut | HelpsInOutage},
 	Secrets:        {ssh.KeyRequired, required, required, likeADeploy | needsNewest | readsBranch | ChangesHosts | RollsOut},
-	GC:             {ssh.KeyRequired, unused, required, checksOwners | readsSource | readsProfiles | needsNewest | ChangesHosts | HelpsInOutage},
-	Status:         {ssh.KeyRequired, optional, required, evaluates | buildsNothing | readsProfiles | OnlyReads | OffersCommands | HelpsInOutage},
+	GC:             {ssh.KeyRequired, unused, required, checksOwners | readsSource | readsProfiles | prefersNewest | ChangesHosts | HelpsInOutage},
+	Status:         {ssh.KeyRequired, optional, required, evaluates | buildsNothing | readsProfiles | needsNewest | OnlyReads | OffersCommands | HelpsInOutage},
 	Diff:           {ssh.KeyRequired, optional, required, evaluates | compiles | needsNewest | OnlyReads},
 	Generations:    {ssh.KeyRequired, unused, required, readsProfiles | OnlyReads | HelpsInOutage},
 	Facts:          {ssh.KeyRequired, unused, required, OnlyReads | HelpsInOutage},
@@ -116,6 +117,11 @@ func (r Request) credentials() needs {
 		needs.secrets = unused
 	}
 	return needs
+}
+
+// needsNewest reports whether the run fails if a remote flake can't be fetched. status --no-eval compares nothing with the flake.
+func (r Request) needsNewest() bool {
+	return r.Verb.Has(needsNewest) && !(r.Verb.Has(HelpsInOutage) && r.Source.NoSystems)
 }
 
 // settingsOnly reports whether the run evaluates no system.

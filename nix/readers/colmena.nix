@@ -92,7 +92,15 @@ let
       node = known.nodes.${name};
       priority = if (tryEval node).success then node.options.deployment.${setting}.highestPrio or 1500 else 1500;
     in
-    (deploymentOf name).${setting} or default == default && priority >= 1500;
+    (deploymentOf name).${setting} or (if setting == "targetUser" then null else default) == default && priority >= 1500;
+
+  # colmena's defaults that yield to ours, by our names.
+  defaults = {
+    buildOnTarget = { setting = "buildOnTarget"; value = false; };
+    elevate = { setting = "privilegeEscalationCommand"; value = [ "sudo" "-H" "--" ]; };
+    overwrite = { setting = "replaceUnknownProfiles"; value = true; };
+    "ssh.user" = { setting = "targetUser"; value = "root"; };
+  };
 
   plain = {
     targetHost = "string";
@@ -170,7 +178,7 @@ in
       settings = intersectAttrs plain deployment // {
         inherit name keys missing;
         unknown = unknownIn given (attrNames settingTypes);
-        unset = (if hasDefault name "buildOnTarget" false then [ "buildOnTarget" ] else [ ]) ++ (if hasDefault name "replaceUnknownProfiles" true then [ "overwrite" ] else [ ]);
+        unset = filter (ours: hasDefault name defaults.${ours}.setting defaults.${ours}.value) (attrNames defaults);
         otherTags = filter (tag: !isName tag) deployment.tags;
       };
     };

@@ -67,7 +67,7 @@ let
     isDerivation value
     ||
       !isSystem value
-      && members value != [ ]
+      && any (entry: entry != { }) (members value)
       && !has definitions.contract value
       && !any (entry: isSystem entry || has definitions.node entry || any isSystem (members entry)) (members value);
 
@@ -127,8 +127,6 @@ in
 {
   inherit share;
   inherit (own) withNodes;
-  names = reader.names or null;
-  outline = if reader == null && (!unrelated || all (entry: entry == { }) (members value)) then own.outline // { mayBeData = unrelated; } else { };
   only = names: reading names [ ];
 
   # The contract. Of another tool's nodes it reads those whose names match one of the patterns; null matches all.

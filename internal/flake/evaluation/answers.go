@@ -17,6 +17,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sourcegraph/conc"
 	"github.com/tidwall/gjson"
@@ -77,10 +78,15 @@ type Answers struct {
 	// before is the state of the source's files when the run began, and checked the last one of which it
 	// is known that they have the same content.
 	before, checked [sha256.Size]byte
+	// wasAtRest says that the source can't have changed between the metadata and that first state.
+	wasAtRest bool
 	// fresh and freshSystems are the answers of this run.
 	fresh        map[evalcache.Key]Answer
 	freshSystems map[evalcache.Key][]Part
 }
+
+// coarsestClock is how far the time of a write may lag behind, on file systems that round it.
+const coarsestClock = 2 * time.Second
 
 // Answer is what Nix printed: all of standard output, and standard error without progress.
 type Answer struct {
@@ -105,6 +111,7 @@ func (c Cache) Open(ctx context.Context, run child.Runner, q Question) (*Answers
 		Name: "nix", Subject: "nix flake metadata",
 		Args: slices.Concat([]string{"flake", "metadata", "--json"}, Features, q.Flags, []string{flake}, q.Args),
 	}
+	began := time.Now()
 	var metadata []byte
 	var err error
 	var asked conc.WaitGroup
@@ -121,9 +128,11 @@ func (c Cache) Open(ctx context.Context, run child.Runner, q Question) (*Answers
 		return nil, err
 	}
 	a.source.addCommitted()
-	if a.before, err = stateOf(ctx, a.source.trees); err != nil {
+	var lastWrite time.Time
+	if a.before, lastWrite, err = stateOf(ctx, a.source.trees); err != nil {
 		return nil, err
 	}
+	a.wasAtRest = began.Sub(lastWrite) > coarsestClock && !a.source.canMove
 	a.checked = a.before
 	if a.content, a.written, err = a.files(ctx); err != nil {
 		return nil, err
@@ -196,6 +205,16 @@ func (c Cache) settle(ctx context.Context, a *Answers, q Question) error {
 
 // About turns to another attribute of the same flake. The answers so far are still saved.
 func (a *Answers) About(attribute string) { a.attribute = attribute }
+
+// Of is the same cache for another attribute, to look up and add answers; nil if a is.
+func (a *Answers) Of(attribute string) *Answers {
+	if a == nil {
+		return nil
+	}
+	other := *a
+	other.attribute = attribute
+	return &other
+}
 
 // Off is why no answer is reused or saved; nil if they are.
 func (a *Answers) Off() error { return a.off }
@@ -277,7 +296,7 @@ var ErrChanged = errors.New("the flake changed while it was evaluated")
 // Unchanged returns an error unless Nix has read the same source since this run began. An edit that was
 // undone, such as git stash in a hook, counts: Nix may have read it. It is fast while no file changes.
 func (a *Answers) Unchanged(ctx context.Context) error {
-	state, unread := stateOf(ctx, a.source.trees)
+	state, _, unread := stateOf(ctx, a.source.trees)
 	if unread == nil && state == a.checked && !a.source.canMove {
 		return nil
 	}
@@ -313,7 +332,7 @@ func (a *Answers) files(ctx context.Context) (content, written [sha256.Size]byte
 	if err != nil {
 		return content, written, err
 	}
-	others, err := stateOf(ctx, slices.DeleteFunc(slices.Clone(a.source.trees), func(tree string) bool {
+	others, _, err := stateOf(ctx, slices.DeleteFunc(slices.Clone(a.source.trees), func(tree string) bool {
 		return slices.Contains(a.source.repositories, tree)
 	}))
 	return content, sha256.Sum256(append(tracked[:], others[:]...)), err
@@ -339,10 +358,12 @@ func (a *Answers) Save(ctx context.Context) error {
 	if err := checkFlake(strings.Join(texts, "")); err != nil {
 		return ChoiceError{err}
 	}
-	if _, err := a.sameContent(ctx); err != nil {
-		return err
+	if !a.wasAtRest {
+		if _, err := a.sameContent(ctx); err != nil {
+			return err
+		}
 	}
-	now, err := stateOf(ctx, a.source.trees)
+	now, _, err := stateOf(ctx, a.source.trees)
 	if err != nil {
 		return err
 	}
@@ -364,14 +385,6 @@ func (a *Answers) Save(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// HasFile reports whether a file is known to be beside flake.nix.
-func (a *Answers) HasFile(name string) bool {
-	return slices.ContainsFunc(a.source.flakes, func(flake string) bool {
-		_, err := os.Stat(filepath.Join(filepath.Dir(flake), name))
-		return err == nil
-	})
 }
 
 // flakeTexts returns the flake.nix that Nix reads, from each place where it may do so.

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -25,8 +26,8 @@ var errTooMany = fmt.Errorf("its folders have more than %d files", maxFiles)
 
 // stateOf is a fingerprint of the trees in the file system. When it is the same before and
 // after, nobody wrote to them in between: no program can set the time of a file's last change
-// of status.
-func stateOf(ctx context.Context, trees []string) ([sha256.Size]byte, error) {
+// of status. lastWrite is the latest of these times.
+func stateOf(ctx context.Context, trees []string) (state [sha256.Size]byte, lastWrite time.Time, err error) {
 	h := sha256.New()
 	count := 0
 	var look func(root string) error
@@ -56,6 +57,9 @@ func stateOf(ctx context.Context, trees []string) ([sha256.Size]byte, error) {
 				return &fs.PathError{Op: "lstat", Path: path, Err: err}
 			}
 			fmt.Fprintf(h, "%q %d %d %o %d %v %v\n", path, status.Dev, status.Ino, status.Mode, status.Size, status.Mtim, status.Ctim)
+			if changed := time.Unix(status.Ctim.Unix()); changed.After(lastWrite) {
+				lastWrite = changed
+			}
 			if entry.Name() == ".git" && entry.Type().IsRegular() {
 				repository, err := worktree(path)
 				if err != nil {
@@ -73,10 +77,10 @@ func stateOf(ctx context.Context, trees []string) ([sha256.Size]byte, error) {
 			err = look(target)
 		}
 		if err != nil {
-			return [sha256.Size]byte{}, err
+			return state, lastWrite, err
 		}
 	}
-	return [sha256.Size]byte(h.Sum(nil)), nil
+	return [sha256.Size]byte(h.Sum(nil)), lastWrite, nil
 }
 
 // worktree is the folder in which Git keeps the HEAD of a tree whose .git is a file, as in a

@@ -54,7 +54,7 @@ func TestStateOf(t *testing.T) {
 	trees := []string{link}
 	look := func() [32]byte {
 		t.Helper()
-		seen, err := stateOf(t.Context(), trees)
+		seen, _, err := stateOf(t.Context(), trees)
 		tr.must(err)
 		return seen
 	}
@@ -98,7 +98,7 @@ func TestStateOf(t *testing.T) {
 			t.Errorf("%s: seen %v, want %v", test.what, got, test.seen)
 		}
 	}
-	if _, err := stateOf(t.Context(), []string{"/no/such"}); err == nil {
+	if _, _, err := stateOf(t.Context(), []string{"/no/such"}); err == nil {
 		t.Error("a tree that is not there was looked at")
 	}
 }

@@ -42,6 +42,8 @@ type Lookup struct {
 	Flags, Args []string
 	// Wait is how long the server may take, if the flake is cached.
 	Wait time.Duration
+	// NeedsNewest says that the caller fails after that time.
+	NeedsNewest bool
 	// Untrusted says that the flake may be hostile.
 	Untrusted bool
 	// Stderr returns a new writer for messages to the operator.
@@ -122,6 +124,9 @@ func (l Lookup) refresh(ctx context.Context, isCached bool) (found refs, fresh b
 		ctx, cancel = context.WithTimeout(ctx, l.Wait)
 		defer cancel()
 		outlook = fmt.Sprintf("; will use the cached commit after %v, or at once with --offline", l.Wait)
+		if l.NeedsNewest {
+			outlook = fmt.Sprintf("; will give up after %v, and --offline would use the cached commit", l.Wait)
+		}
 	}
 	c := child.Command{Args: []string{"--refresh"}, Env: []string{"LC_ALL=C"}, Stderr: l.Stderr()}
 	found, stderr, err := l.ask(ctx, l.Flake, c, outlook)

@@ -142,6 +142,10 @@ func (n *clan) target(t *translation) (first endpoint) {
 			first = e
 			t.host(e.host, a.Origin)
 			t.user(e.user, a.Origin)
+			t.unset = append(t.unset, "elevate")
+			if address, _, _ := strings.Cut(a.URI, "?"); e.user == nodemap.Root && !strings.Contains(address, "@") {
+				t.unset = append(t.unset, "ssh.user")
+			}
 			t.flags(e.flags, a.Origin) // ssh takes the user of USER@HOST before that of an option
 			if e.user != nodemap.Root {
 				t.elevate([]string{nodemap.Sudo}, "clan's default for users other than root")
@@ -167,7 +171,7 @@ func (n *clan) target(t *translation) (first endpoint) {
 func (n *clan) buildHost(t *translation, target endpoint) {
 	if len(n.BuildHosts) == 0 {
 		set(t, &t.Deploy.BuildOnTarget, "buildOnTarget", true, "clan's default without a buildHost")
-		t.unset = []string{"buildOnTarget"}
+		t.unset = append(t.unset, "buildOnTarget")
 		return
 	}
 	origin := n.BuildHosts[0].Origin

@@ -65,7 +65,9 @@ func (n *colmena) translate(t *translation) {
 	}
 
 	set(t, &t.Deploy.BuildOnTarget, "buildOnTarget", n.BuildOnTarget, "deployment.buildOnTarget")
-	set(t, &t.Deploy.Overwrite, "overwrite", n.ReplaceUnknownProfiles, "deployment.replaceUnknownProfiles")
+	if !slices.Contains(n.Unset, "overwrite") { // colmena's default would turn off the check for colleagues
+		set(t, &t.Deploy.Overwrite, "overwrite", n.ReplaceUnknownProfiles, "deployment.replaceUnknownProfiles")
+	}
 	t.unset = n.Unset
 	if !n.ReplaceUnknownProfiles {
 		t.note("replaceUnknownProfiles = false only protects hosts that deploy-ssh has deployed before, and compares their git revisions")

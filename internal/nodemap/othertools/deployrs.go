@@ -186,6 +186,11 @@ func (n *deployRS) settings(t *translation) {
 	}
 	set(t, &t.Deploy.Confirm, "confirm", seconds(confirm), origin)
 	auto, origin := value(n, "autoRollback", func(l layer) *bool { return l.AutoRollback }, true)
+	if !slices.ContainsFunc(n.Layers, func(l layer) bool { return l.AutoRollback != nil }) {
+		// Only the user may choose a rollback onto migrated data.
+		t.Deploy.UnlessUpgraded, origin = new(true), "the default for a flake of deploy-rs"
+		t.unset = append(t.unset, "goBack")
+	}
 	set(t, &t.Deploy.GoBack, "goBack", auto, origin)
 	// Not its default of 240 s, which would cut a long migration.
 	if limit, origin := value(n, "activationTimeout", func(l layer) *int { return l.ActivationTimeout }, 0); limit > 0 {
@@ -196,7 +201,7 @@ func (n *deployRS) settings(t *translation) {
 		"substitute":    func(l layer) bool { return l.FastConnection != nil },
 		"buildOnTarget": func(l layer) bool { return l.RemoteBuild != nil },
 		"confirm":       func(l layer) bool { return l.ConfirmTimeout != nil || confirm == 0 },
-		"goBack":        func(l layer) bool { return l.AutoRollback != nil },
+		"elevate":       func(l layer) bool { return l.Sudo != nil },
 	} {
 		if !slices.ContainsFunc(n.Layers, isSet) {
 			t.unset = append(t.unset, name)

@@ -6,6 +6,7 @@
 package othertools
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -39,10 +40,13 @@ type Login struct{ User, Origin string }
 func (f Found) Translate(m *nodemap.Map, operator Login) error {
 	m.Tool = f.Tool
 	if all := f.Shared.AllowApplyAll; all != nil && !*all {
-		m.Rollout.Selection, m.TheirSelection = "explicit", true
+		m.Rollout.Selection, m.TheirSelection, m.Grows = "explicit", true, false
 	}
 	if f.Shared.MachinesFile != "" {
 		m.Builders = "@" + f.Shared.MachinesFile
+	}
+	if m.Defaults.User != "" {
+		operator = Login{m.Defaults.User, m.DefaultsRef() + " defaults.ssh"}
 	}
 	var ignored []string
 	noted := map[note][]string{}
@@ -65,9 +69,10 @@ func (f Found) Translate(m *nodemap.Map, operator Login) error {
 		}
 		t := translation{Theirs: nodemap.Theirs{Origins: map[string]string{}}}
 		tool.translate(&t)
-		t.yieldTo(m.Deploy)
+		t.yieldTo(*m)
 		m.Nodes[i].Theirs = &t.Theirs
-		if n.Host == "" && n.SSH.Host == "" && len(n.FallbackHosts) == 0 {
+		entry := cmp.Or(n.Extension, &nodemap.Node{})
+		if n.Host+n.SSH.Host+entry.Host+entry.SSH.Host == "" && len(n.FallbackHosts) == 0 { // another address may be another machine
 			m.Nodes[i].FallbackHosts = t.fallbackHosts
 		}
 		if n.Selected {
@@ -115,19 +120,30 @@ type translation struct {
 	notes         []note
 	// ignored are the settings of a hive that we don't know.
 	ignored []string
-	// unset names the settings in Deploy that only have the tool's default, because the flake doesn't set them.
+	// unset names the settings that only have the tool's default, because the flake doesn't set them.
 	unset []string
 }
 
 // yieldTo removes the tool's defaults for the settings that the flake's own defaults have.
-func (t *translation) yieldTo(defaults nodemap.Deploy) {
-	theirs, ours := reflect.ValueOf(&t.Deploy).Elem(), reflect.ValueOf(defaults.Explicit())
+func (t *translation) yieldTo(m nodemap.Map) {
+	if slices.Contains(t.unset, "ssh.user") && m.Defaults.User != "" {
+		t.SSH.User = ""
+		delete(t.Origins, "ssh.user")
+	}
+	if slices.Contains(t.unset, "elevate") && m.Elevate != nil {
+		t.Elevate = nil
+		delete(t.Origins, "elevate")
+	}
+	theirs, ours := reflect.ValueOf(&t.Deploy).Elem(), reflect.ValueOf(m.Deploy.Explicit())
 	for i := range ours.NumField() {
 		name := nodemap.FieldName(ours.Type().Field(i))
 		if slices.Contains(t.unset, name) && !ours.Field(i).IsNil() {
 			theirs.Field(i).SetZero()
 			delete(t.Origins, "deploy."+name)
 		}
+	}
+	if t.Deploy.GoBack == nil {
+		t.Deploy.UnlessUpgraded = nil
 	}
 }
 

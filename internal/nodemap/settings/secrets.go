@@ -119,7 +119,7 @@ func (c *stepChecks) unknownSecret(secrets map[string]nodemap.Secret, at, name s
 }
 
 func (c *stepChecks) notEmpty(at string, s nodemap.Source) {
-	if s.Age == "" && s.File == "" && (len(s.Command) == 0 || s.Command[0] == "") {
+	if s.Age == "" && s.File == "" && s.Option == (nodemap.KeyText{}) && (len(s.Command) == 0 || s.Command[0] == "") {
 		c.add(at, "the source is empty; expected %s", schema.Description("oneSource"))
 	}
 }

@@ -95,8 +95,10 @@ func Complete(m nodemap.Map, env Environment) (nodemap.Map, error) {
 		problems = append(problems, found...)
 		steps.source = m.RefOf(node)
 		steps.combine(m.Steps, &nodes[i])
-		steps.resolve(&nodes[i])
-		steps.node(nodes[i])
+		if !node.Unread { // its steps and secrets may refer to the other tool's keys
+			steps.resolve(&nodes[i])
+			steps.node(nodes[i])
+		}
 	}
 	nodes, unordered := ordered(m.Ref, nodes)
 	m.Nodes, problems = nodes, slices.Concat(problems, steps.problems, unordered)
@@ -128,8 +130,8 @@ type layer struct {
 	port string
 	// adds puts its options in front of those below, not in their place: a lost port may lead to another machine.
 	adds bool
-	// extends marks the entry that extends another tool's node.
-	extends bool
+	// joins also adds their origin to its own.
+	joins bool
 	// origins, if not nil, name the origin of each setting.
 	origins map[string]string
 }
@@ -143,7 +145,7 @@ func complete(m nodemap.Map, node nodemap.Node, env Environment, shared []layer)
 		shared = append(slices.Clip(shared), theirLayer(node))
 	}
 	if e := node.Extension; e != nil {
-		own = append(own, layer{source: m.Additions, path: place + ".ssh", above: place, Entry: Entry{SSH: e.SSH, Elevate: e.Elevate}, deploy: e.Deploy, adds: true, extends: true})
+		own = append(own, entryLayer(m.Additions, place, *e))
 		node.FallbackHosts = slices.Concat(e.FallbackHosts, node.FallbackHosts)
 	}
 	for _, m := range env.Maps {
@@ -175,10 +177,10 @@ func complete(m nodemap.Map, node nodemap.Node, env Environment, shared []layer)
 		if l.Port != 0 {
 			l.port, l.Port = strconv.Itoa(l.Port), 0
 		}
-		theirOptions := node.Origins["ssh.options"]
+		below := node.Origins["ssh.options"]
 		l.over(&node)
-		if l.extends && theirOptions != "" && (l.port != "" || len(l.Options) > 0) {
-			node.Origins["ssh.options"] = l.origin(l.path) + "+" + theirOptions
+		if l.joins && below != "" && (l.port != "" || len(l.Options) > 0) {
+			node.Origins["ssh.options"] = cmp.Or(l.origins["ssh.options"], l.origin(l.path)) + "+" + below
 		}
 		if l.port != "" || slices.ContainsFunc(l.Options, isPort) {
 			ported = l

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	layering "github.com/deploy-ssh/deploy-ssh/internal/nodemap/layer"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
 )
 
@@ -33,7 +34,7 @@ func (c *stepChecks) combine(shared nodemap.Steps, node *nodemap.Node) {
 	entry, inEntry := cmp.Or(node.Extension, &nodemap.Node{}), c.defaults+" "+schema.Location([]string{"nodes", node.Name})
 	places := []string{defaults, own, inEntry}
 	node.Facts = named(node, "facts", places, shared.Facts, node.Facts, entry.Facts)
-	node.Secrets = named(node, "secrets", places, shared.Secrets, node.Secrets, entry.Secrets)
+	node.Secrets = named(node, "secrets", places, shared.Secrets, node.Secrets, layering.Secrets(*node))
 
 	var before, after [4][]placed
 	node.Modules = slices.Clone(node.Modules)

@@ -11,9 +11,18 @@ import (
 // theirLayer is the layer of what another tool's map says about a node. Each of its values has an origin of its own.
 func theirLayer(node nodemap.Node) layer {
 	t := node.Theirs
-	l := layer{Entry: Entry{SSH: t.SSH, Elevate: t.Elevate}, deploy: t.Deploy, origins: t.Origins}
+	l := layer{Entry: Entry{SSH: t.SSH, Elevate: t.Elevate}, deploy: t.Deploy, origins: t.Origins, adds: true, joins: true}
 	if node.Host != "" {
 		l.Host = ""
+	}
+	return l
+}
+
+// entryLayer is the layer of the entry that extends another tool's node, at its place in the source.
+func entryLayer(source, place string, e nodemap.Node) layer {
+	l := layer{source: source, path: place + ".ssh", above: place, Entry: Entry{SSH: e.SSH, Elevate: e.Elevate}, deploy: e.Deploy, adds: true, joins: true}
+	if l.Host == "" && e.Host != "" {
+		l.Host, l.origins = e.Host, map[string]string{"ssh.host": l.origin(place + ".host")}
 	}
 	return l
 }

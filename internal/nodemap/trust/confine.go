@@ -61,7 +61,7 @@ func confine(n nodemap.Node, key string) nodemap.Node {
 		Tags: n.Tags, Optional: n.Optional, Manual: n.Manual, DependsOn: n.DependsOn, Deploy: n.Deploy, IgnoreUnits: n.IgnoreUnits,
 		Selected: n.Selected, Withheld: n.Withheld, MaySkip: n.MaySkip, Taken: n.Taken, Awaits: n.Awaits, Origins: map[string]string{},
 		Toplevel: n.Toplevel, DrvPath: n.DrvPath, System: n.System, EvalError: n.EvalError, Combined: n.Combined, Unhonoured: n.Unhonoured,
-		HasTheirConfirm: n.HasTheirConfirm, Outside: n.Outside,
+		HasTheirConfirm: n.HasTheirConfirm, Unread: n.Unread,
 		// Like the system, a profile runs only in a verb that refuses an untrusted map.
 		Profiles: n.Profiles, ProfilesOrder: n.ProfilesOrder, NoNixOS: n.NoNixOS, NoSystem: n.NoSystem, Named: n.Named, OnlyByName: n.OnlyByName,
 	}
