@@ -527,7 +527,7 @@ let
     entry:
     let
       secrets = if isAttrs (entry.written.secrets or null) then entry.written.secrets else { };
-      text = name: "got `${builtins.concatStringsSep "`, `" (attrNames secrets.${name})}`, but expected ${definitions.oneSource.description}";
+      text = name: "got `${builtins.concatStringsSep "`, `" (attrNames secrets.${name})}`, but expected one of `age`, `command`, `file` and `secret`, which says where the secret comes from";
     in
     map (name: problem "${entry.path}.secrets.${quoted name}" (text name) // { unlessTheirs = entry.name; }) (
       filter (name: lacksSource secrets.${name}) (attrNames secrets)

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"encoding/json"
 	"strings"
 	"testing"
 
@@ -43,16 +42,18 @@ func TestSettingsAddToAnotherToolsMap(t *testing.T) {
 					`confirmTimeout +5m0s +\.#nodes defaults`, `buildOnTarget +\w+ +\.#nodes defaults`, `secret theirs`, `from +\.#nodes defaults.secrets`)
 			}
 			f.says(t, "explain "+ref+" db", 0, `buildOnTarget +false +(deploy|inventory)`, `settleTime +9s`)
-			f.says(t, "explain "+ref+" spare", 0, `spare port 22 as root`, `settleTime +9s`, `spare is not in \.#`+output)
+			f.says(t, "explain "+ref+" spare", 2, `it is in nixosConfigurations, but not in this map`)
+			if ref == "" {
+				f.says(t, "explain spare --target-host new.invalid", 0, `new.invalid port 22 as root`, `settleTime +9s`)
+			}
 			for selection, want := range map[string]string{
-				"": "db,web", "--all": "db,web", "--on *": "db,web", "--exclude spare": "db,web", "--on spare,w*": "web,spare",
+				"": "db,web", "--all": "db,web", "--on *": "db,web",
 			} {
 				code, out, errs, _ := f.run(t, nil, "build --json "+ref+" "+selection)
 				if got := takenBy(out); got != "build "+want {
 					t.Errorf("%q: took %q with exit code %d, want %s\n%s", selection, got, code, want, errs)
 				}
 			}
-			f.says(t, "list "+ref+" --on sp*", 2, `no node is left`)
 		})
 	}
 }
@@ -63,7 +64,7 @@ func TestVerbsWithAdditions(t *testing.T) {
 	f := fleetWithOtherMap(t, "colmenaHive", `nodes.rollout = { ask = true; selection = "explicit"; };`)
 	f.says(t, "check", 0, `ann@web.invalid`, `2 nodes checked`)
 	f.says(t, "explain --untrusted web", 0, `web.invalid port 22 as ann`)
-	f.says(t, "__complete apply s", 0, `spare`)
+	f.says(t, "__complete apply w", 0, `web`)
 	for _, verb := range []string{"apply", "rollback", "apply .#colmenaHive"} {
 		f.says(t, verb, 2, `\.#nodes has rollout.selection`, `--all means: db, web\n`)
 		f.says(t, verb+" web", 2, `--yes`)
@@ -74,18 +75,16 @@ func TestVerbsWithAdditions(t *testing.T) {
 	withoutConfigurations := newFleetOnPaper(t, `let own = { }; in { `+otherMaps["deploy"]+` nodes.rollout.ask = true; }`)
 	withoutConfigurations.says(t, "list", 0, `ann@web.invalid`)
 	fleetWithOtherMap(t, "deploy", `nodes.rollout.aks = true;`).says(t, "list .#deploy", 2, `\.#nodes rollout.*did you mean "ask"`)
-	fleetWithOtherMap(t, "deploy", `nodes = throw "no";`).says(t, "list .#deploy", 0, `ignoring \.#nodes`)
 }
 
-func TestDefaultsWithALoginKeepTheConfigurations(t *testing.T) {
+func TestDefaultsWithALogin(t *testing.T) {
 	tooltest.Slow(t)
 	t.Parallel()
-	f := fleetWithOtherMap(t, "colmenaHive", `nodes = { defaults.ssh.user = "ops"; rollout.parallel = 3; };`)
-	f.says(t, "list", 0, `ignores the addresses and users in \.#colmenaHive`, `ops@spare`, `ops@web`)
-	code, out, errs, _ := f.run(t, nil, "explain .#colmenaHive web --json")
-	if code != 0 || !json.Valid([]byte(out)) || strings.Contains(out, "#nodes") {
-		t.Errorf("the named hive has settings of the other output; exit code %d\n%s%s", code, out, errs)
-	}
+	f := newFleetOnPaper(t, `{ nodes.defaults.ssh.user = "ops"; colmenaHive.__schema = "v0.5"; colmenaHive.nodes = builtins.mapAttrs (name: highestPrio: {
+		options.deployment.targetUser = { inherit highestPrio; };
+		config = { system.build.toplevel = system name { }; deployment = { targetHost = "${name}.invalid"; targetUser = "root"; }; };
+	}) { written = 100; unwritten = 1500; }; }`)
+	f.says(t, "list", 0, `root@written.invalid`, `ops@unwritten.invalid`)
 }
 
 func TestWhatAMigrantReadsFirst(t *testing.T) {

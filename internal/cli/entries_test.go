@@ -32,23 +32,20 @@ func TestEntryExtendsAnotherToolsNode(t *testing.T) {
 			f.says(t, "explain "+ref+" db", 0, `db.invalid port 22 as ann`, `keepDays +3`)
 			f.says(t, "list .#"+output, 0, `ann@db.invalid`, `ann@web.invalid`)
 			if output == "clan" {
-				f.says(t, "check", 0, `root@web`, `ignores the address, login, secrets and other settings of web in \.#clan`)
+				f.says(t, "check", 0, `root@web`, `pass \.#clan`)
 				return
 			}
-			for _, selection := range []string{"", "--all", "--on *"} {
+			for _, selection := range []string{"--all", "--on *"} {
 				code, out, errs, _ := f.run(t, nil, "build --json "+ref+" "+selection)
-				if got := takenBy(out); got != "build web" {
-					t.Errorf("%q: took %q with exit code %d, want only web\n%s", selection, got, code, errs)
+				if got := takenBy(out); got != "build db,web" {
+					t.Errorf("%q: took %q with exit code %d, want both\n%s", selection, got, code, errs)
 				}
 			}
-			for _, selection := range []string{"", "@new"} {
-				f.says(t, "build "+ref+" "+selection, 0, `\.#nodes leaves out db of \.#`+output+`; to include a node, add nodes.db = \{ \};`)
+			for _, bare := range []string{"apply", "apply .#nodes", "apply .#" + output, ".#nodes", "rollback"} {
+				f.says(t, bare, 2, `name different hosts`, `--all means: db, web\n`)
 			}
-			f.says(t, "build "+ref+" d*", 2, "only the nodes that the output `nodes` lists")
-			f.says(t, "explain "+ref+" --target-host db.invalid", 2, `--on db`)
-			f.says(t, "explain "+ref+" --target-host new.invalid", 0, `new.invalid port 22`)
-			f.lacks(t, "build "+ref+" web", "leaves out", "ignor")
-			f.says(t, ".#nodes --goal build", 0, `1 node built`)
+			f.says(t, "list --json web", 0, `"host": ?"web.invalid"`, `"user": ?"ann"`, `"port": ?null`)
+			f.says(t, ".#nodes --goal build --on web", 0, `1 node built`)
 		})
 	}
 }
@@ -57,7 +54,8 @@ func TestEntryExtendsAnotherToolsNode(t *testing.T) {
 const layeredHive = `colmenaHive = let of = name: deployment: ours: { options.passthru.definitions = [ { deploy-ssh = ours; } ];
 	config = { system.build.toplevel = system name { }; deployment = { targetHost = "${name}.invalid"; targetUser = "ann"; } // deployment; }; };
 	in { __schema = "v0.5"; nodes = { big = of "big" { tags = [ "strong" ]; } { };
-		web = of "web" { targetPort = 2200; sshOptions = [ "-J" "gate.invalid" ]; tags = [ "old" ]; }
+		web = of "web" { targetPort = 2200; sshOptions = [ "-J" "gate.invalid" ]; tags = [ "old" ];
+			keys.token = { keyCommand = [ "cat" "/token" ]; path = "/run/keys/token"; user = "root"; group = "root"; permissions = "0600"; uploadAt = "pre-activation"; }; }
 			{ manual = true; expect.hostName = "www"; deploy.settleTime = "7s"; after = [ { name = "first"; check.port = 1; } { name = "second"; check.port = 2; } ]; }; }; };`
 
 func TestEntryCombinesWithTheOtherToolsSettings(t *testing.T) {
@@ -69,8 +67,15 @@ func TestEntryCombinesWithTheOtherToolsSettings(t *testing.T) {
 		{"options keep the port and the jump host", `ssh.options = [ "AddressFamily=inet" ];`, "explain web",
 			[]string{`port 2200 as ann`, `gate.invalid`, `AddressFamily=inet`, `nodes.web.ssh\+deployment.sshOptions`}},
 		{"a port wins", `ssh.port = 22;`, "explain web", []string{`port 22 as ann`, `gate.invalid`}},
+		{"a host keeps the login", `host = "own.invalid";`, "explain web", []string{`own.invalid port 2200 as ann`, `gate.invalid`, `nodes.web.host`}},
+		{"list has the port", `ssh.user = "ops";`, "list --json web", []string{`"user": ?"ops"`, `"port": ?2200`}},
+		{"a profile comes beside the system", `profiles.app = system "app" { }; profilesOrder = [ "app" "system" ];`, "build web --json", []string{`-app"`, `-web"`}},
+		{"a key needs no source", `secrets.token.restartUnits = [ "app.service" ];`, "explain web", []string{`/run/keys/token`, `app.service`, `cat /token`}},
+		{"nor if its node isn't read", `secrets.token.restartUnits = [ "app.service" ];`, "explain big", []string{`big.invalid`}},
+		{"any other secret does", `secrets.other.owner = "app";`, "check web", []string{`nodes.web.secrets.other: the source is empty`}},
+		{"a pin can't be empty", `ssh.hostKey = "";`, "check big", []string{`\.#nodes nodes.web.ssh.hostKey: it is empty`}},
 		{"a setting wins over passthru", `deploy.settleTime = "9s";`, "explain web", []string{`settleTime +9s +\.#nodes nodes.web.deploy`}},
-		{"false wins over true", `manual = false;`, "build", []string{`1 node built`}},
+		{"false wins over true", `manual = false;`, "build --all", []string{`2 nodes built`}},
 		{"tags add up", `tags = [ "new" ];`, "list", []string{`@old  @new`}},
 		{"a step replaces its namesake", `after = [ { name = "second"; check.port = 22; } { name = "third"; check.port = 3; } ];`, "explain web",
 			[]string{`(?s)third.*first.*second.*\.#nodes nodes.web.after\[0\]`}},
@@ -88,50 +93,43 @@ func TestEntryCombinesWithTheOtherToolsSettings(t *testing.T) {
 	}
 }
 
-func TestWhatStandsAloneBesideAHive(t *testing.T) {
+func TestWhatStandsBesideAHive(t *testing.T) {
 	tooltest.Slow(t)
-	const ignored = `ignores the address, login, secrets and other settings of web in \.#colmenaHive`
-	for _, tt := range []struct{ name, outputs, ref, login string }{
-		{"a host", `nodes.web.host = "own.invalid";`, "", "root@own.invalid"},
-		{"a user", `nodes.web.ssh.user = "ops";`, "", "ops@web "},
-		{"a system", `nodes.web.toplevel = system "own" { };`, "", "root@web "},
-		{"a list", `nodes = [ { name = "web"; } ];`, "", "root@web "},
-		{"another name", `staging.web.optional = true;`, ".#staging", "root@web "},
-		{"defaults with a login", `nodes = { defaults.elevate = "sudo"; web.optional = true; };`, "", "root@web "},
-		{"a host beside an entry that extends", `nodes = { web.host = "own.invalid"; db = { }; };`, "", `(?s)ann@db.invalid.*root@own.invalid`},
-		{"a system beside an entry that extends", `nodes = { web.toplevel = system "own" { }; db = { }; };`, "", `(?s)ann@db.invalid.*root@web `},
+	const copied = `nodes = { inherit (self.nixosConfigurations) web spare; };`
+	for _, tt := range []struct {
+		name, outputs, line string
+		code                int
+		want                string
+	}{
+		{"a list", `nodes = [ { name = "web"; } ];`, "list", 0, `^web +root@web\n$`},
+		{"the hive beside a list", `nodes = [ { name = "web"; host = "own"; } ];`, "list .#colmenaHive", 0, `ann@web.invalid`},
+		{"another name", `staging.web.optional = true;`, "list .#staging", 0, `^web +root@web `},
+		{"an empty map under another name", `staging = { };`, "list .#staging", 2, `there are no nodes`},
+		{"an empty map", `nodes = { };`, "build", 0, `2 nodes built`},
+		{"an order", `nodes.order = [ "web" "db" ];`, "list", 0, `(?s)ann@web.*ann@db`},
+		{"a further configuration", `nodes.spare = { };`, "list .#colmenaHive", 0, `(?s)ann@db.*root@spare.*ann@web`},
+		{"a further system", `nodes.new.toplevel = system "own" { };`, "build --all", 0, `-own\b`},
+		{"every host", `nodes = { web = { }; db = { }; };`, "apply --goal build", 0, `2 nodes built`},
+		{"a selection of its own", `nodes = { web = { }; rollout.selection = "all"; };`, "explain web", 0, `selection +all`},
+		{"a system for its node", `nodes.web.toplevel = system "own" { };`, "list .#colmenaHive", 2, `nodes.web: it has a system of its own`},
+		{"a copy of the configurations", copied, "list", 2, "rename the output `nodes`"},
+		{"the hive beside that copy", copied, "list .#colmenaHive", 0, `ann@web.invalid`},
+		{"somebody's data", `nodes.web.address = "data";`, "list", 0, `not a node map`},
+		{"a broken map", `nodes = throw "no";`, "list .#colmenaHive", 2, `evaluating \.#nodes`},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			f := fleetWithOtherMap(t, "colmenaHive", tt.outputs)
-			f.says(t, "check "+tt.ref, 0, tt.login, ignored)
-			f.says(t, "check .#colmenaHive web", 0, `ann@web.invalid`)
-			if strings.Contains(tt.outputs, `"own" { }`) {
-				f.says(t, "build web", 0, `-own\b`)
-			}
+			fleetWithOtherMap(t, "colmenaHive", tt.outputs).says(t, tt.line, tt.code, "(?m)"+tt.want)
 		})
 	}
 }
 
-func TestEntriesWithNothingButNames(t *testing.T) {
+func TestAnOutputDeployThatIsNotDeployRSs(t *testing.T) {
 	tooltest.Slow(t)
 	t.Parallel()
-	fleetWithOtherMap(t, "colmenaHive", `nodes.web = { };`).says(t, "list", 0, `ann@web.invalid`, `leaves out db`)
-	fleetWithOtherMap(t, "colmenaHive", `nodes = { web = { }; spare = { }; };`).says(t, "list", 0, `not a node map`, `ann@db.invalid`)
-}
-
-func TestSettingsThatDoNotApplyAreNamed(t *testing.T) {
-	tooltest.Slow(t)
-	t.Parallel()
-	f := fleetWithOtherMap(t, "colmenaHive", `nodes = { rollout.ask = true; web.host = "own.invalid"; }; staging.spare = { };`)
-	for _, ref := range []string{".#colmenaHive", ".#nixosConfigurations"} {
-		f.says(t, "build "+ref+" web", 0, `the settings in \.#nodes don't apply to `+ref)
-	}
-	f.says(t, "check .#staging", 0, `the settings in \.#nodes don't apply to \.#staging`)
-	f.lacks(t, "build .#staging", "don't apply")
-	f.says(t, "list", 0, `leaves out db`, `ignores the address`)
-	fleetWithOtherMap(t, "colmenaHive", `nodes = { defaults.ssh.user = "ops"; web = { }; };`).says(t, "list", 0, `leaves out db .* with its host and login`)
-	fleetWithOtherMap(t, "colmenaHive", `nodes.web.address = "somebody's data";`).lacks(t, "check .#colmenaHive", "don't apply")
+	f := fleetWithOtherMap(t, "", `deploy.nodes.db = node "db"; nodes.web.host = "own.invalid";`)
+	f.says(t, "list", 0, `root@own.invalid`)
+	f.lacks(t, "list .#deploy", "own.invalid")
 }
 
 func TestLookingAtHostsSkipsALaptopWithoutAnAddress(t *testing.T) {

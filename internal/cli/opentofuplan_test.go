@@ -32,7 +32,7 @@ func TestNoPlanFromACachedCommit(t *testing.T) {
 
 	server.Close()
 	code, _, errs, _ := f.run(t, nil, "apply --fingerprint=print --on=web "+branch)
-	pin := regexp.MustCompile(`flake = "(.*rev=.*#nodes)"`).FindStringSubmatch(errs)
+	pin := regexp.MustCompile(`'(.*rev=.*#nodes)'`).FindStringSubmatch(errs)
 	if code == 0 || pin == nil {
 		t.Fatalf("expected a failure that offers a pin, got exit code %d\n%s", code, errs)
 	}
@@ -42,6 +42,9 @@ func TestNoPlanFromACachedCommit(t *testing.T) {
 		}
 	}
 	f.says(t, "list "+branch, 0, "web")
+	for _, verb := range []string{"apply", "status"} {
+		f.says(t, verb+" "+branch, 2, "could not fetch the flake", "--offline")
+	}
 }
 
 func TestTheNodeInTheModulesFlake(t *testing.T) {
