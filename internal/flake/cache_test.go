@@ -336,7 +336,7 @@ func TestKeptEvaluationWithoutItsDerivations(t *testing.T) {
 func TestFailuresAreNotKept(t *testing.T) {
 	t.Parallel()
 	k := newKeeping(t, `{ nodes = { a.toplevel = throw "no a"; b.toplevel = system "b" {}; c.toplevel = throw "no c"; }; }`)
-	for i, want := range []int{4, 2, 2} {
+	for i, want := range []int{5, 2, 2} {
 		before := k.run.evaluations
 		m, _ := k.evaluate(nil)
 		if got := k.run.evaluations - before; got != want {
@@ -347,7 +347,7 @@ func TestFailuresAreNotKept(t *testing.T) {
 		}
 	}
 	k = newKeeping(t, `{ nodes = { a.toplevel = abort "no a"; b.toplevel = system "b" {}; }; }`)
-	for i, want := range []int{3, 1} {
+	for i, want := range []int{4, 1} {
 		before := k.run.evaluations
 		m, _ := k.evaluate(nil)
 		if got := k.run.evaluations - before; got != want || brief(m) != "a:failed b by name" {
@@ -373,8 +373,8 @@ func TestCacheThatCantBeTrusted(t *testing.T) {
 	k.expect("the first run", true, "one", nil)
 	dir := filepath.Join(k.keep.Base, "deploy-ssh", "evaluations")
 	entries, err := filepath.Glob(filepath.Join(dir, "*"))
-	if err != nil || len(entries) != 3 {
-		t.Fatalf("the map, its systems and the guess for a head start are %q, %v", entries, err)
+	if err != nil || len(entries) != 4 {
+		t.Fatalf("the map, the other outputs, its systems and the guess for a head start are %q, %v", entries, err)
 	}
 	for _, entry := range entries {
 		if err := os.WriteFile(entry, []byte("another answer"), 0o600); err != nil {

@@ -71,7 +71,7 @@ func said(stderr string) error {
 func TestEvaluateCommandLines(t *testing.T) {
 	run := &scripted{t: t, steps: []step{{stdout: `{` + head + `,"nodes":[{"name":"web"}]}`}, {systems: []string{answerFor("web")}}}}
 	_, err := Evaluator{Runner: run}.Evaluate(context.Background(), Request{
-		Ref: ".#nodes", Impure: true, ShowTrace: true,
+		Ref: ".#fleet", Impure: true, ShowTrace: true,
 		Options: [][2]string{{"cores", "1"}}, Args: []string{"--override-input", "a", "b"},
 	})
 	if err != nil {
@@ -79,13 +79,13 @@ func TestEvaluateCommandLines(t *testing.T) {
 	}
 	mark, _ := asked(run.calls[1])
 	for i, own := range [][]string{
-		{"--json", "--apply", Request{Ref: ".#nodes"}.mapExpression()},
-		{"--json", "--apply", Request{Ref: ".#nodes"}.systemsExpression(mark, []string{"web"})},
+		{"--json", "--apply", Request{Ref: ".#fleet"}.mapExpression()},
+		{"--json", "--apply", Request{Ref: ".#fleet"}.systemsExpression(mark, []string{"web"})},
 	} {
 		want := slices.Concat([]string{
 			"eval", "--no-eval-cache", "--extra-experimental-features", "nix-command flakes",
 			"--impure", "--show-trace", "--option", "cores", "1",
-		}, own, []string{".#nodes", "--override-input", "a", "b"})
+		}, own, []string{".#fleet", "--override-input", "a", "b"})
 		if diff := cmp.Diff(want, run.calls[i].Args); diff != "" {
 			t.Errorf("-want +got\n%s", diff)
 		}
@@ -102,7 +102,7 @@ func TestAnswersBeforeAnError(t *testing.T) {
 		{systems: []string{answerFor("d"), "null"}},
 		{err: said("error: e throws")},
 	}}
-	m, err := Evaluator{Runner: run, Processes: 1}.Evaluate(context.Background(), Request{Ref: ".#nodes"})
+	m, err := Evaluator{Runner: run, Processes: 1}.Evaluate(context.Background(), Request{Ref: ".#fleet"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -167,7 +167,7 @@ func TestEvaluateWithLittleMemory(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			machine := &small{fits: 1, huge: test.huge}
 			machine.first.Add(4)
-			m, err := Evaluator{Runner: machine, Processes: 4}.Evaluate(t.Context(), Request{Ref: ".#nodes"})
+			m, err := Evaluator{Runner: machine, Processes: 4}.Evaluate(t.Context(), Request{Ref: ".#fleet"})
 			if err != nil || brief(m) != test.want {
 				t.Fatalf("got %s, %v; want %s", brief(m), err, test.want)
 			}
@@ -191,23 +191,23 @@ func TestEvaluateErrors(t *testing.T) {
 	}{
 		{"no reference", "", nil, "not a flake reference"},
 		{"a flag as reference", "--impure", nil, "not a flake reference"},
-		{"no JSON", ".#nodes", []step{{stdout: "warning: x"}}, "evaluating .#nodes: the answer of nix eval: line 1, column 1: not JSON"},
-		{"cut off", ".#nodes", []step{{stdout: `{"version":1,`}}, "not JSON"},
-		{"map error", ".#nodes", []step{{err: said("error: b")}}, "evaluating .#nodes: nix eval: error: b"},
+		{"no JSON", ".#fleet", []step{{stdout: "warning: x"}}, "evaluating .#fleet: the answer of nix eval: line 1, column 1: not JSON"},
+		{"cut off", ".#fleet", []step{{stdout: `{"version":1,`}}, "not JSON"},
+		{"map error", ".#fleet", []step{{err: said("error: b")}}, "evaluating .#fleet: nix eval: error: b"},
 		{
-			"wrong shapes and problems together", ".#nodes",
+			"wrong shapes and problems together", ".#fleet",
 			[]step{{stdout: `{"version":1,"ordered":true,"defaults":{"ssh":1},"nodes":[{"name":"web","ssh":{"x":null}}],
 				"problems":[{"path":"nodes.db","text":"got a list"}]}`}},
-			"the node map .#nodes can't be used:\n" +
+			"the node map .#fleet can't be used:\n" +
 				"  defaults.ssh: got the number 1, but expected a set of fields\n" +
 				"  nodes.web.ssh.x: unknown field \"x\" (known: host, hostKey, key, options, port, user)\n" +
 				"  nodes.db: got a list\n" +
 				"  \"wbe\" selects no node; did you mean \"web\"?",
 		},
 		{
-			"no answer about a system", ".#nodes",
+			"no answer about a system", ".#fleet",
 			[]step{{stdout: `{` + head + `,"nodes":[{"name":"wbe"}]}`}, {}},
-			"evaluating .#nodes: nix eval gave no answer about the system of wbe",
+			"evaluating .#fleet: nix eval gave no answer about the system of wbe",
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -236,8 +236,8 @@ func (waiting) Run(ctx context.Context, c child.Command) (child.Result, error) {
 }
 
 func TestLimitsNameTheStep(t *testing.T) {
-	_, err := Evaluator{Runner: waiting{}, Limit: time.Nanosecond}.Evaluate(context.Background(), Request{Ref: ".#nodes"})
-	if want := "evaluating .#nodes: nix eval: evaluation took longer than 1ns"; err == nil || err.Error() != want {
+	_, err := Evaluator{Runner: waiting{}, Limit: time.Nanosecond}.Evaluate(context.Background(), Request{Ref: ".#fleet"})
+	if want := "evaluating .#fleet: nix eval: evaluation took longer than 1ns"; err == nil || err.Error() != want {
 		t.Errorf("got  %v\nwant %s", err, want)
 	}
 	_, err = Builder{Runner: waiting{}, Limit: time.Nanosecond}.Build(context.Background(), []nodemap.Node{{Name: "a", Toplevel: storepath.MustParse("/nix/store/00000000000000000000000000000000-a")}})
@@ -249,7 +249,7 @@ func TestLimitsNameTheStep(t *testing.T) {
 func TestACancelledRunIsNoNodesFault(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	if _, err := (Evaluator{Runner: waiting{}}).Evaluate(ctx, Request{Ref: ".#nodes"}); !errors.Is(err, context.Canceled) {
+	if _, err := (Evaluator{Runner: waiting{}}).Evaluate(ctx, Request{Ref: ".#fleet"}); !errors.Is(err, context.Canceled) {
 		t.Errorf("Evaluate: got %v", err)
 	}
 	if _, err := (Builder{Runner: waiting{}}).Build(ctx, []nodemap.Node{{Name: "a", Toplevel: storepath.MustParse("/nix/store/00000000000000000000000000000000-a")}}); !errors.Is(err, context.Canceled) {

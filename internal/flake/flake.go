@@ -53,8 +53,8 @@ type Request struct {
 	NamesOnly bool
 	// Extra are configurations that get an empty entry in the output `nodes`, if that applies to another tool's map.
 	Extra []string
-	// WaitsForNewest waits minutes for the server of a remote flake, and not seconds. NeedsNewest then fails instead of
-	// taking the cached commit.
+	// WaitsForNewest waits minutes for the server of a remote flake, and not seconds. NeedsNewest does too, and then
+	// fails instead of taking the cached commit.
 	WaitsForNewest, NeedsNewest bool
 	// RemoteEval says that the operator wants other machines to evaluate the systems, so none is evaluated here on a guess.
 	RemoteEval bool

@@ -189,7 +189,7 @@ func TestEvaluateCarriesTheSettings(t *testing.T) {
 	want.Ordered = true
 	want.Defaults.User, want.Defaults.Key, want.Defaults.Options = "deploy", "~/.ssh/id", []string{"Port=22"}
 	want.Elevate = nodemap.Elevation{{Program: "sudo"}}
-	web := nodemap.Node{Name: "web", Host: "10.0.0.1", Tags: []string{"eu", "www"}, Selected: true, System: nixtest.Platform()}
+	web := nodemap.Node{Name: "web", Host: "10.0.0.1", Tags: []string{"eu", "www"}, Selected: true, MapName: "nodes", System: nixtest.Platform()}
 	web.Elevate, web.IgnoreUnits = nodemap.Elevation{{Program: "doas"}}, []string{"a.service", "b-*"}
 	web.Expect = nodemap.Expect{MachineID: "0123456789abcdef0123456789abcdef", HostName: "web"}
 	web.SSH.Host, web.SSH.User, web.SSH.Key, web.SSH.HostKey = "h", "u", "/k", hostKey

@@ -40,7 +40,7 @@ func (s *Session) resolve(ctx context.Context, ref string) error {
 			Runner: s.Runner, Flake: flake, Flags: r.flags(), Args: r.Args, Untrusted: r.Untrusted,
 			Wait: evaluation.ShortWait, Stderr: r.stderr, NeedsNewest: r.NeedsNewest,
 		}
-		if r.WaitsForNewest || slices.Contains(r.Args, "--refresh") {
+		if r.NeedsNewest || r.WaitsForNewest || slices.Contains(r.Args, "--refresh") {
 			lookup.Wait = evaluation.DeployWait
 		}
 		found = lookup.Resolve(ctx)

@@ -91,6 +91,13 @@ func TestRemoteFlakeDuringAnOutage(t *testing.T) {
 
 			f.server.Close()
 			deploy.Options = [][2]string{{"download-attempts", "1"}}
+			_, err := f.command().Evaluate(t.Context(), deploy)
+			if err == nil || !strings.Contains(err.Error(), "--offline") {
+				t.Fatalf("expected a failure that offers the cached commit, got %v", err)
+			}
+			offered := strings.Trim(err.Error()[strings.LastIndex(err.Error(), " "):], " '")
+			f.expectCommit(f.command(), Request{Ref: offered, NeedsNewest: true}, "two", false)
+			deploy.Args = []string{"--offline"}
 			f.expectCommit(f.command(), deploy, "two", true)
 		})
 	}
@@ -136,20 +143,22 @@ func TestRunKeepsItsCommit(t *testing.T) {
 func TestRecipientsComeFromTheNewestCommit(t *testing.T) {
 	t.Parallel()
 	f := newForge(t)
-	expect := func(want string, wantWarnings int) {
+	expect := func(want string) {
 		t.Helper()
 		keys, warnings, err := f.command().Recipients(t.Context(), Request{Ref: f.branch(), NeedsNewest: true})
-		if got := strings.Join(keys, " "); err != nil || got != want || len(warnings) != wantWarnings {
-			t.Errorf("expected the recipient %s and %d warnings, got %q, %q and %v", want, wantWarnings, got, warnings, err)
+		if got := strings.Join(keys, " "); err != nil || got != want || len(warnings) > 0 {
+			t.Errorf("expected the recipient %s without warnings, got %q, %q and %v", want, got, warnings, err)
 		}
 	}
 	f.write("flake.nix", `{ outputs = _: { nodes.recipients = [ (import ./name.nix) ]; }; }`)
 	f.push("ann")
-	expect("ann", 0)
+	expect("ann")
 	f.push("bob")
-	expect("bob", 0)
+	expect("bob")
 	f.server.Close()
-	expect("bob", 1)
+	if keys, _, err := f.command().Recipients(t.Context(), Request{Ref: f.branch(), NeedsNewest: true}); err == nil {
+		t.Errorf("got the cached recipients %q", keys)
+	}
 }
 
 func TestBareRepositoryIsFetchedAgain(t *testing.T) {

@@ -48,7 +48,7 @@ func TestSettingsOfAHiveInShares(t *testing.T) {
 		namesOnly         bool
 		read, evaluations int
 	}{
-		{"n10", false, 1, 1},
+		{"n10", false, 1, 2}, // with the question about other outputs
 		{"n10,n11", false, 2, 3},
 		{"n12", false, 20, 4}, // it needs another node
 		{"n12,n13", false, 20, 6},

@@ -37,7 +37,7 @@ func TestSystemsThatNeverEnd(t *testing.T) {
 		"a:path b:failed c:path d:path e:path":       {"b"},
 		"a:failed b:path c:failed d:failed e:failed": {"a", "c", "d", "e"},
 	} {
-		m, err := Evaluator{Runner: never, Processes: 1, Limit: 200 * time.Millisecond}.Evaluate(t.Context(), Request{Ref: ".#nodes"})
+		m, err := Evaluator{Runner: never, Processes: 1, Limit: 200 * time.Millisecond}.Evaluate(t.Context(), Request{Ref: ".#fleet"})
 		if err != nil || brief(m) != want {
 			t.Fatalf("got %s, %v; want %s", brief(m), err, want)
 		}
@@ -48,7 +48,7 @@ func TestSystemsThatNeverEnd(t *testing.T) {
 		}
 	}
 	// A cause that all share doesn't cost the limit for each.
-	_, err := Evaluator{Runner: hanging{"a", "b", "c", "d", "e"}, Processes: 1, Limit: 200 * time.Millisecond}.Evaluate(t.Context(), Request{Ref: ".#nodes"})
+	_, err := Evaluator{Runner: hanging{"a", "b", "c", "d", "e"}, Processes: 1, Limit: 200 * time.Millisecond}.Evaluate(t.Context(), Request{Ref: ".#fleet"})
 	if !errors.As(err, new(*MapError)) || !strings.Contains(err.Error(), "those of a, b, c took longer than 200ms each") {
 		t.Errorf("all hang: %v", err)
 	}

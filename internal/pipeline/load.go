@@ -143,7 +143,7 @@ func (p *Pipeline) flakeRequest() flake.Request {
 		SettingsOnly: p.settingsOnly(), Operator: operator(p.env),
 		AllSettings: usesBuildHosts || p.Source.Plan.hasBuildHosts(),
 		Profiles:    p.Verb.Has(readsProfiles), Listing: p.Verb.Has(listsAll), Mentioned: p.env.Names(), NoSSH: p.Select.ThisMachine,
-		NeedsNewest: p.needsNewest(), WaitsForNewest: p.needsNewest() || p.Verb.Has(prefersNewest),
+		NeedsNewest: p.needsNewest(), WaitsForNewest: p.Verb.Has(prefersNewest),
 		RemoteEval: p.Overrides.EvaluatesRemotely(),
 	}
 	if p.Source.Untrusted {

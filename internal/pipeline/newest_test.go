@@ -16,7 +16,7 @@ func TestWhichVerbsNeedTheFlakesServer(t *testing.T) {
 		{Status, true, need{}}, {Rollback, false, need{}}, {Exec, false, need{}}, {Logs, false, need{}}, {Facts, false, need{}}, {"", false, need{}},
 	} {
 		r := (&Pipeline{Request: Request{Verb: tt.verb, Source: Source{NoSystems: tt.noSystems}}}).flakeRequest()
-		if got := (need{r.WaitsForNewest, r.NeedsNewest}); got != tt.want {
+		if got := (need{r.WaitsForNewest || r.NeedsNewest, r.NeedsNewest}); got != tt.want {
 			t.Errorf("%q, without systems %t: got %+v, want %+v", tt.verb, tt.noSystems, got, tt.want)
 		}
 	}

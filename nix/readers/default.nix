@@ -67,8 +67,8 @@ let
     isDerivation value
     ||
       !isSystem value
-      && any (entry: entry != { }) (members value)
       && !has definitions.contract value
+      && any (entry: entry != { }) (members value)
       && !any (entry: isSystem entry || has definitions.node entry || any isSystem (members entry)) (members value);
 
   # Sets merge, lists join, and otherwise the last value wins.

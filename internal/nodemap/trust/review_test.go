@@ -17,9 +17,9 @@ import (
 
 // judged has every field of the schema: those that an untrusted map may set, and those that [Confine] drops or refuses.
 var judged = map[string]struct{ kept, taken string }{
-	"contract":          {"version theirs ordered onlyConfigurations onlyDefaults defaults nodes rollout combined problems order", "recipients"},
+	"contract":          {"version theirs ordered onlyConfigurations onlyDefaults outline defaults nodes rollout combined problems order", "recipients"},
 	"contract.defaults": {"ssh elevate deploy", "before after duringReboot facts secrets modules needs"},
-	"contract.problems": {"path text configuration", ""},
+	"contract.problems": {"path text configuration unlessTheirs", ""},
 	"node": {
 		"name host fallbackHosts local tags optional manual dependsOn ssh elevate deploy expect ignoreUnits selected toplevel drvPath system profiles profilesOrder noNixOS noSystem",
 		"before after duringReboot facts secrets modules needs",
