@@ -95,13 +95,13 @@ func TestEntryCombinesWithTheOtherToolsSettings(t *testing.T) {
 
 func TestWhatStandsBesideAHive(t *testing.T) {
 	tooltest.Slow(t)
-	const copied = `nodes = { inherit (self.nixosConfigurations) web spare; };`
+	const copied = `nodes.web = { options = { }; config.system.build.toplevel = system "web" { }; };`
 	for _, tt := range []struct {
 		name, outputs, line string
 		code                int
 		want                string
 	}{
-		{"a list", `nodes = [ { name = "web"; } ];`, "list", 0, `^web +root@web\n$`},
+		{"a list", `nodes = [ { name = "web"; } ];`, "list", 0, `\Aweb +root@web$`},
 		{"the hive beside a list", `nodes = [ { name = "web"; host = "own"; } ];`, "list .#colmenaHive", 0, `ann@web.invalid`},
 		{"another name", `staging.web.optional = true;`, "list .#staging", 0, `^web +root@web `},
 		{"an empty map under another name", `staging = { };`, "list .#staging", 2, `there are no nodes`},

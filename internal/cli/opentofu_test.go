@@ -35,7 +35,7 @@ var plannedFiles = map[string]string{
 			];
 		};
 		nixosConfigurations.web.config.system.build.toplevel = system "one";
-		colmenaHive = hive // { nodes.web = node "web" { keys = keys { a.keyFile = ./plain; b.text = builtins.readFile ./plain; }; } [ ]; };
+		otherHive = hive // { nodes.web = node "web" { keys = keys { a.keyFile = ./plain; b.text = builtins.readFile ./plain; }; } [ ]; };
 	}; }`,
 	"hive.nix": `(import ./shapes.nix).raw // { web.deployment.keys.a = { keyFile = ./plain; user = "ann"; }; }`,
 	"a.age":    ageHeader + "cipher-a", "b.age": ageHeader + "cipher-b", "put.age": ageHeader + "cipher-put",
@@ -92,7 +92,7 @@ func TestWhatChangesAFingerprint(t *testing.T) {
 		{"a secret's file name", "", "/keys/first", "/keys/second", "secrets whole"},
 		{"the address", "", "web.invalid", "www.invalid", "whole"},
 		{"a plain configuration", "#nixosConfigurations", `"one"`, `"two"`, "toplevel whole"},
-		{"the values of colmena's keys", "#colmenaHive", "sesame", "barley", ""},
+		{"the values of colmena's keys", "#otherHive", "sesame", "barley", ""},
 		{"the same in a hive.nix", "/hive.nix", "sesame", "barley", ""},
 		{"a key's owner", "/hive.nix", `"ann"`, `"bob"`, "secrets whole"},
 	} {

@@ -167,6 +167,7 @@ func filesAndAudience(cmd *cobra.Command, p Process, args []string) ([]string, a
 		return nil, audience{}, err
 	}
 	defer func() { _ = dir.Close() }()
+	request.NeedsNewest = true
 	keys, warnings, err := evaluator.Recipients(cmd.Context(), request)
 	for _, warning := range warnings {
 		say(p.Stderr, "note: %s", warning)

@@ -138,7 +138,7 @@ func TestValuesAndOtherMaps(t *testing.T) {
 	run(0, plan+"; "+commit+"; "+plan)
 
 	t.Log("plain configurations, and a hive whose node has no address")
-	for _, output := range []string{"nixosConfigurations", "colmenaHive"} {
+	for _, output := range []string{"nixosConfigurations", "otherHive"} {
 		run(0, "export TF_VAR_flake=..#"+output+"; printf "+output+" >../versions/n1; "+apply+"; "+plan)
 		w.want("the host runs", w.runs(), "n1-"+output)
 	}

@@ -325,10 +325,10 @@ let
       want = false;
     };
     "flake-parts: entries beside a hive" = {
-      got = (contract (partsBeside { colmenaHive = { }; } {
+      got = builtins.mapAttrs (_: entry: entry.hasSystem) (contract (partsBeside { colmenaHive = { }; } {
         nodes = { mail.tags = [ "eu" ]; web.host = "web.example.org"; db.toplevel = configuration; };
-      }).flake.nodes).outline;
-      want = { isMap = true; mayExtend = true; hasSecrets = false; entries = [ "db" "mail" "web" ]; extending = [ "mail" ]; };
+      }).flake.nodes).answer.outline.entries;
+      want = { db = true; mail = false; web = false; };
     };
     "flake-parts: its check" = {
       got = ((parts { nodes.web = { }; }).perSystem { system = "x86_64-linux"; }).checks.deploy-ssh-nodes.name;

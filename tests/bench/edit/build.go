@@ -13,7 +13,7 @@ import (
 )
 
 // buildFleet prints what it costs this machine to evaluate and build all systems of a flake after an edit. The flake has the
-// same systems in its outputs nodes and colmenaHive. No host is deployed to.
+// same systems in its outputs fleet and colmenaHive. No host is deployed to.
 func (b *bench) buildFleet(ctx context.Context, flake, buildHost string) (err error) {
 	address, keyName, err := resolve(ctx, buildHost)
 	if err != nil {
@@ -41,9 +41,9 @@ func (b *bench) buildFleet(ctx context.Context, flake, buildHost string) (err er
 		return append([]string{b.program, "build", flake + "#" + output, "--all"}, flags...)
 	}
 	ways := installed(
-		way{"--remote-eval", build("nodes", "--ssh-config", config, "--build-host", buildHost, "--remote-eval"), there},
-		way{"--build-host", build("nodes", "--ssh-config", config, "--build-host", buildHost), there},
-		way{"deploy-ssh, node map", build("nodes"), here},
+		way{"--remote-eval", build("fleet", "--ssh-config", config, "--build-host", buildHost, "--remote-eval"), there},
+		way{"--build-host", build("fleet", "--ssh-config", config, "--build-host", buildHost), there},
+		way{"deploy-ssh, node map", build("fleet"), here},
 		way{"deploy-ssh, hive", build("colmenaHive"), here},
 		way{"colmena", []string{"colmena", "build", "--config", flake + "/flake.nix"}, here},
 	)

@@ -29,7 +29,7 @@ func run(ctx context.Context) (err error) {
 	methods := flag.String("methods", "no-reexec,rebuild,bare", "the other methods to compare with on one host")
 	flag.IntVar(&b.rounds, "rounds", 5, "how often each command runs; the median counts")
 	hive := flag.String("hive", "", "a flake with a colmena hive: deploy a changed service to its nodes, eight at once, beside colmena")
-	fleet := flag.String("build", "", "a flake with the outputs nodes and colmenaHive: only evaluate and build all systems, here and on a build host")
+	fleet := flag.String("build", "", "a flake with the outputs fleet and colmenaHive: only evaluate and build all systems, here and on a build host")
 	trips := map[change]*string{
 		file:    flag.String("file", "0s,50ms,100ms", "round trips to add for a changed file"),
 		service: flag.String("service", "0s,50ms", "round trips to add for a changed service"),

@@ -27,7 +27,7 @@
 
       nixosConfigurations.n1.config.system.build.toplevel = system "n1";
 
-      colmenaHive = with import ./shapes.nix; hive // {
+      otherHive = with import ./shapes.nix; hive // {
         nodes.n1 =
           let base = (import ./shapes.nix).node "n1" { targetHost = null; keys = keys { token.keyFile = "/root/token"; }; } [ ];
           in base // { config = base.config // self.nixosConfigurations.n1.config; };
