@@ -167,7 +167,7 @@ func TestOtherTools(t *testing.T) {
 		{file, "check hive.nix web", 0, []string{"1 node checked"}},
 		{file, "check --untrusted", 2, []string{"can't evaluate"}},
 
-		{flake(`deploy = deploy; nodes.own.toplevel = system "own";`), "", 2, []string{".#nodes has 1 node"}},
+		{flake(`deploy = deploy; nodes.own.toplevel = system "own";`), "", 2, []string{".#nodes has 6 nodes"}},
 		{flake(`deploy = deploy; nodes = { a = "10.0.0.1"; b.ip = "10.0.0.2"; };`), "list", 0, []string{"`nodes` is not a node map", `tunnel +ann@`}},
 		{flake(`deploy = deploy; nodes.own.host = "10.0.0.1";`), "", 2, []string{"no `toplevel`"}},
 		{flake(`deploy = deploy; nodes.own.toplvel = system "own";`), "", 2, []string{"toplvel"}},
