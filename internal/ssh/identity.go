@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // Identity is who a node is and how to connect to it: the configuration of every connection
@@ -128,7 +129,7 @@ func (id *Identity) Trust() string {
 	}
 	switch check := id.Effective.Get("stricthostkeychecking"); {
 	case id.Pinned && len(id.Weakened) == 0:
-		return "as pinned"
+		return message.KeyAsPinned
 	case id.Pinned:
 		return "pinned, but the pin is weakened by " + strings.Join(id.Weakened, ", ")
 	case id.Effective.checksNoKey():
@@ -140,14 +141,14 @@ func (id *Identity) Trust() string {
 	case len(id.KnownHosts) == 0 || id.KnownHosts[0] == id.client.passing():
 		return "trusted on first use, saved nowhere"
 	}
-	return "trusted on first use, saved in " + file
+	return "trusted on first use" + message.KeySavedIn + file
 }
 
 func asKnown(e *hostkeys.Entry) string {
 	if e.Marker == "cert-authority" {
 		return "as certified by the authority in " + e.File
 	}
-	return "as saved in " + e.File
+	return message.KeyAsSavedIn + e.File
 }
 
 // Prepare writes the node's configuration and asks ssh how it reads it. name is the node's name,

@@ -180,9 +180,8 @@ type Ended struct {
 	Place int
 	// Canary is set if its turn came before the rollout had all its canaries.
 	Canary bool
-	// Failed is set if the node is not as wanted; Verdict names its result.
-	Failed  bool
-	Verdict string
+	// Failed is set if the node is not as wanted.
+	Failed bool
 }
 
 // Stop names the rule by which no further node may start; empty if the run may go on. A failed
@@ -195,7 +194,7 @@ func (p Policy) Stop(total int, ended []Ended) string {
 			continue
 		}
 		if e.Canary && p.Canary > 0 {
-			return fmt.Sprintf("--canary %d: the canary %s is %s", p.Canary, e.Node, e.Verdict)
+			return fmt.Sprintf("--canary %d: the canary %s has failed", p.Canary, e.Node)
 		}
 		failed = append(failed, e.Node)
 	}
