@@ -30,3 +30,42 @@ func (t *Text) notable(notes []string) []string {
 		return slices.ContainsFunc(routineNotes, func(start string) bool { return strings.HasPrefix(note, start) })
 	})
 }
+
+// news is what a log says at the end of a good phase. It is empty if the node's next lines say the same.
+func news(p report.Phase) string {
+	switch p.Name {
+	case report.Connect:
+		isKnown := strings.HasSuffix(p.Detail, message.KeyAsPinned) || strings.Contains(p.Detail, message.KeyAsSavedIn)
+		switch {
+		case isKnown && p.Address != "":
+			return "connected to " + p.Address
+		case isKnown:
+			return ""
+		}
+		withoutPath, _, _ := strings.Cut(p.Detail, message.KeySavedIn)
+		return withoutPath
+	case report.Switch, report.Finalize:
+		if p.Detail == message.Activated || strings.HasPrefix(p.Detail, message.BootsGeneration) {
+			return ""
+		}
+	}
+	return p.Detail
+}
+
+// sayProbed prints what a node's probe has found once its deploy goes on. If the node ends there, its verdict says the same.
+func (t *Text) sayProbed(next report.Record) error {
+	var node string
+	switch {
+	case next.Phase != nil:
+		node = next.Phase.Node
+	case next.Progress != nil && next.Progress.Verdict == "":
+		node = next.Progress.Node
+	}
+	s := t.shownOf(node)
+	if s.probed == "" {
+		return nil
+	}
+	found := s.probed
+	s.probed = ""
+	return t.say(node, "%s", found)
+}

@@ -83,6 +83,9 @@ func (t *Text) Handle(r report.Record) error {
 		t.CI.fold(r.Run.Time, "preparing "+r.Run.Source)
 		t.goal = r.Run.Goal
 	}
+	if err := t.sayProbed(r); err != nil {
+		return err
+	}
 	switch {
 	case r.Run != nil && !t.Verbose:
 		return nil
@@ -142,6 +145,9 @@ func (t *Text) Handle(r report.Record) error {
 }
 
 func (t *Text) phase(p report.Phase) error {
+	if p.OK && !t.Verbose {
+		p.Detail = news(p)
+	}
 	switch {
 	case !p.OK:
 		if p.Node != "" {
@@ -150,6 +156,8 @@ func (t *Text) phase(p report.Phase) error {
 		return t.say("", "%s: %s", p.Name, p.Detail)
 	case t.brief() && t.active[p.Node] && p.Step == "":
 		return nil // the summary has the notes
+	case p.Name == report.Probe && t.active[p.Node] && len(p.Notes) == 0 && !t.Verbose:
+		t.shownOf(p.Node).probed = p.Detail
 	case p.Detail != "":
 		if err := t.say(p.Node, "%s", p.Detail); err != nil {
 			return err

@@ -84,7 +84,7 @@ func savedPlaces(t *testing.T, w *identities) {
 			for _, dir := range tt.readOnly {
 				w.readOnlyDir(t, dir)
 			}
-			o := w.program(t, `DEPLOY_SSH_KEY=`+tt.key+` DEPLOY_SSH_NODES="$(cat /root/settings.json)"`, ".#web1")
+			o := w.program(t, `DEPLOY_SSH_KEY=`+tt.key+` DEPLOY_SSH_NODES="$(cat /root/settings.json)"`, ".#web1 -v")
 			if want := "saved in " + tt.want; !strings.Contains(o.Stderr, want) || o.Code != 0 {
 				t.Errorf("exit code %d, want 0 and %q:\n%s", o.Code, want, o.Stderr)
 			}
@@ -274,7 +274,7 @@ func readOnly(t *testing.T, w *identities) {
 	defer w.sh(t, d, "umount -l /root/full")
 	w.write(t, d, "/root/settings.json", options("web1", "Port=2201"), 0o644)
 	deploy := func(env string) outcome {
-		return w.program(t, env+` DEPLOY_SSH_NODES="$(cat /root/settings.json)"`, ".#web1")
+		return w.program(t, env+` DEPLOY_SSH_NODES="$(cat /root/settings.json)"`, ".#web1 -v")
 	}
 	for _, tt := range []struct {
 		name, env string

@@ -149,7 +149,7 @@ func (w rolloutWorld) canary(t *testing.T) {
 	if want := []string{"fails activation-failed", "h1 not-started", "h2 not-started"}; !slices.Equal(got, want) || code != verdict.ExitFailed {
 		t.Errorf("exit code %d, results %q, want %q\n%s", code, got, want, errs)
 	}
-	if reason := by["h2"].Reason; reason.Whole() != "--canary 1: the canary fails is activation-failed" {
+	if reason := by["h2"].Reason; reason.Whole() != "--canary 1: the canary fails has failed" {
 		t.Errorf("h2: %q", reason.Whole())
 	}
 	if n, err := w.Host("h2").Sh(ctx, "journalctl --sync; journalctl -u ssh --since @"+strings.TrimSpace(since)+" -o cat | grep -c 'Accepted publickey'; true"); err != nil || strings.TrimSpace(n) != "0" {

@@ -278,7 +278,7 @@ func (e Activated) assess(r *Record) finding {
 	}
 	f.note(verdict.WorkAgain(e.From, e.Run.Host))
 	f.note(d.Notes...)
-	if f.marks, f.detail = activated, "activated"; p.Variant.Name != "" {
+	if f.marks, f.detail = activated, message.Activated; p.Variant.Name != "" {
 		f.detail = fmt.Sprintf("activated the specialisation %q; a reboot starts the base system", p.Variant.Name)
 	}
 	return f

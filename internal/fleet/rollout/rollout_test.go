@@ -73,9 +73,9 @@ func TestStop(t *testing.T) {
 		}
 		return l
 	}
-	good := func(place int, node string) Ended { return Ended{Node: node, Place: place, Verdict: "switched"} }
+	good := func(place int, node string) Ended { return Ended{Node: node, Place: place} }
 	bad := func(place int, node string) Ended {
-		return Ended{Node: node, Place: place, Failed: true, Verdict: "degraded"}
+		return Ended{Node: node, Place: place, Failed: true}
 	}
 	for _, tt := range []struct {
 		name   string
@@ -95,8 +95,8 @@ func TestStop(t *testing.T) {
 		{"none in percent", Policy{MaxFailures: limit("0%")}, 3, []Ended{bad(0, "a")}, "--max-failures 0%: 1 of 3 nodes have failed (a)"},
 		{"all may", Policy{MaxFailures: limit("100%")}, 2, []Ended{bad(0, "a"), bad(1, "b")}, ""},
 		{"many are not all named", Policy{MaxFailures: limit("0")}, 8, []Ended{bad(0, "a"), bad(1, "b"), bad(2, "c"), bad(3, "d"), bad(4, "e"), bad(5, "f")}, "--max-failures 0: 6 of 8 nodes have failed (a, b, c, d, e, …)"},
-		{"a canary", Policy{Canary: 2}, 9, []Ended{good(0, "a"), bad(1, "b")}, "--canary 2: the canary b is degraded"},
-		{"a canary, whatever may fail", Policy{Canary: 1, MaxFailures: limit("5")}, 9, []Ended{bad(0, "a")}, "--canary 1: the canary a is degraded"},
+		{"a canary", Policy{Canary: 2}, 9, []Ended{good(0, "a"), bad(1, "b")}, "--canary 2: the canary b has failed"},
+		{"a canary, whatever may fail", Policy{Canary: 1, MaxFailures: limit("5")}, 9, []Ended{bad(0, "a")}, "--canary 1: the canary a has failed"},
 		{"no canary", Policy{Canary: 1}, 9, []Ended{good(0, "a"), bad(1, "b")}, ""},
 	} {
 		for i, e := range tt.ended {

@@ -157,6 +157,8 @@ func (v *planView) sort() {
 		case n.Verdict == verdict.Unchanged:
 			v.good++
 			p.remarks(n)
+		case n.Verdict == verdict.Skipped && v.Prompt && slices.ContainsFunc(v.all, wouldChange): // the deploy's summary has the advice
+			v.failed = append(v.failed, report.Result{Node: n.Node, Verdict: n.Verdict, Reason: n.Reason, Notes: n.Warnings})
 		case n.Now == nil && len(n.Steps) == 0:
 			v.failed = append(v.failed, report.Result{Node: n.Node, Verdict: n.Verdict, Meaning: n.Meaning, Reason: n.Reason, Notes: n.Warnings, Next: n.Next, Commands: n.Commands})
 		default:
@@ -595,3 +597,5 @@ func (v *planView) ending() string {
 	}
 	return end
 }
+
+func wouldChange(n report.Planned) bool { return n.Verdict == "" || n.Verdict == verdict.Updated }

@@ -11,5 +11,10 @@ const (
 	OneCommandFailed    = "sending everything in one command failed"
 	NameIsAddress       = "using names as addresses: "
 	TestLogin           = "trying a test login"
+	KeyAsPinned         = "as pinned"
+	KeyAsSavedIn        = "as saved in "
+	KeySavedIn          = ", saved in "
+	Activated           = "activated"
+	BootsGeneration     = "boots generation "
 	HostStopsCommand    = "; the host stops the command"
 )
