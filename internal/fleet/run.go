@@ -274,6 +274,6 @@ func (r *Run) finish(ctx context.Context, t *task, result report.Result) {
 
 // countFailure applies the stop rules to one more failed node. The caller holds [Run.mu].
 func (r *Run) countFailure(t *task, v verdict.Verdict) {
-	r.ended = append(r.ended, rollout.Ended{Node: t.job.Node.Name, Place: t.place, Canary: r.stopsAsCanary(t, v), Failed: true})
+	r.ended = append(r.ended, rollout.Ended{Node: t.job.Node.Name, Place: t.place, Canary: r.stopsAsCanary(t, v), Verdict: string(v), Failed: true})
 	r.broken = r.stopRule()
 }

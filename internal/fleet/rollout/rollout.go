@@ -180,8 +180,9 @@ type Ended struct {
 	Place int
 	// Canary is set if its turn came before the rollout had all its canaries.
 	Canary bool
-	// Failed is set if the node is not as wanted.
-	Failed bool
+	// Failed is set if the node is not as wanted; Verdict names its result.
+	Failed  bool
+	Verdict string
 }
 
 // Stop names the rule by which no further node may start; empty if the run may go on. A failed
