@@ -73,9 +73,9 @@ func TestStop(t *testing.T) {
 		}
 		return l
 	}
-	good := func(place int, node string) Ended { return Ended{Node: node, Place: place} }
+	good := func(place int, node string) Ended { return Ended{Node: node, Place: place, Verdict: "switched"} }
 	bad := func(place int, node string) Ended {
-		return Ended{Node: node, Place: place, Failed: true}
+		return Ended{Node: node, Place: place, Failed: true, Verdict: "degraded"}
 	}
 	for _, tt := range []struct {
 		name   string
