@@ -47,21 +47,6 @@ type Deploy struct {
 	BackupExtension *string `json:"backupExtension,omitzero"`
 }
 
-// BuiltInDeploy has the values of the main settings for a node that sets none.
-func BuiltInDeploy() Deploy {
-	return Deploy{
-		Overwrite:     new(false),
-		GoBack:        new(false),
-		Confirm:       new(Duration(DefaultConfirm)),
-		Reboot:        new(RebootNever),
-		Settle:        new(Duration(DefaultSettle)),
-		BuildOnTarget: new(false),
-		BuildHost:     new(""),
-		Substitute:    new(true),
-		Delta:         new(DeltaAuto),
-	}
-}
-
 // Over returns d with the values of below where it has none.
 func (d Deploy) Over(below Deploy) Deploy {
 	d = d.Explicit()
