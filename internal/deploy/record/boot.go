@@ -33,7 +33,7 @@ func (run *Run) describeEntry(p *job.Plan, f *finding) {
 	if isSurprise {
 		f.note(job.LoaderChanges)
 	}
-	f.detail = fmt.Sprintf("boots generation %d", run.Host.Generation)
+	f.detail = fmt.Sprint(message.BootsGeneration, run.Host.Generation)
 	if _, proven := run.Host.Boots(p.ToBoot()); !proven || isSurprise || p.ChangesLoader() {
 		f.detail = fmt.Sprintf("made a boot entry for generation %d", run.Host.Generation)
 	}
