@@ -134,6 +134,7 @@ func TestOpen(t *testing.T) {
 	with := func(files map[string]string, name, text string) map[string]string { files[name] = text; return files }
 	forMine := func() map[string]string { return ageFile(encrypted(t, text, false, mine.Recipient())) }
 	x := nodemap.Source{Age: "x.age"}
+	plain, plainFile := func(text string) map[string]string { return map[string]string{"plain": text} }, nodemap.Source{File: "plain"}
 	sh := func(script string) nodemap.Source { return nodemap.Source{Command: []string{"sh", "-c", script}} }
 
 	for _, tt := range []struct {
@@ -192,6 +193,10 @@ func TestOpen(t *testing.T) {
 
 		{"a file", map[string]string{"plain": text}, nodemap.Source{File: "plain"}, "", ""},
 		{"an encrypted file as plain text", ageFile(encrypted(t, text, false, mine.Recipient())), nodemap.Source{File: "x.age"}, "", "write age instead of file"},
+		{"YAML of sops", plain("a: " + bySops + "\nsops:\n    mac: " + bySops), plainFile, "", `"sops" "--decrypt"`},
+		{"JSON of sops", plain(`{"data": "` + bySops + `", "sops": {"mac": "` + bySops + `"}}`), plainFile, "", "encrypted with sops"},
+		{"dotenv of sops", plain("A=" + bySops + "\nsops_mac=" + bySops), plainFile, "", "encrypted with sops"},
+		{"INI of sops", plain("[sops]\nmac      = " + bySops), plainFile, "", "encrypted with sops"},
 		{"a locked git-crypt file", map[string]string{"plain": locked}, nodemap.Source{File: "plain"}, "", "git-crypt unlock"},
 		{"a locked key file of colmena", map[string]string{"plain": locked}, nodemap.Source{File: "plain", AsItIs: true}, "", "git-crypt unlock"},
 		{"a command that prints a locked file", map[string]string{"plain": locked}, sh("cat plain"), "", "git-crypt unlock"},
@@ -231,6 +236,27 @@ func TestOpen(t *testing.T) {
 				t.Error("a vault shows its secrets")
 			}
 		})
+	}
+}
+
+const bySops = "ENC[AES256_GCM,data:Iy/g,iv:eMie,tag:6hEH,type:str]"
+
+func TestWhatIsNotRefusedAsAFileOfSops(t *testing.T) {
+	const whole = "A=" + bySops + "\nsops_mac=" + bySops
+	for name, tt := range map[string]struct {
+		text   string
+		source nodemap.Source
+	}{
+		"a command sends one":     {whole, nodemap.Source{Command: []string{"cat", "plain"}}},
+		"colmena sends one":       {whole, nodemap.Source{File: "plain", AsItIs: true}},
+		"an archive has one":      {"app.env\x00\x00" + whole, nodemap.Source{File: "plain"}},
+		"a value looks encrypted": {"hmac: " + bySops + "\nmac: 02:00:00:00:00:01", nodemap.Source{File: "plain"}},
+	} {
+		p := newPlace(t)
+		p.write("plain", tt.text)
+		if got, err := (reader{local: p.local}).read(t.Context(), tt.source); err != nil || got.Reveal() != tt.text {
+			t.Errorf("%s: got %q, %v", name, got.Reveal(), err)
+		}
 	}
 }
 

@@ -102,11 +102,18 @@ func (r reader) readPlain(ctx context.Context, file string) ([]byte, error) {
 		return nil, fmt.Errorf("it leads to %s, and everybody on this machine can read the Nix store; encrypt the secret with deploy-ssh secrets edit, and write age = FILE", real)
 	}
 	text, err := r.readFile(ctx, file, input.Secret)
-	if err == nil && isAge(text) {
+	switch {
+	case err != nil:
+	case isAge(text):
 		return nil, errors.New("it is encrypted; write age instead of file")
+	case sopsMAC.Match(text) && !bytes.ContainsRune(text, 0): // an archive may have such a file in it
+		return nil, fmt.Errorf(`it is still encrypted with sops; write command = [ "sops" "--decrypt" %q ] instead of file`, r.path(file))
 	}
 	return text, err
 }
+
+// sopsMAC matches the checksum that sops adds to each file, in YAML, JSON, dotenv and INI.
+var sopsMAC = regexp.MustCompile(`(?:\b|sops_)mac"?\s*[:=]\s*["']?ENC\[AES256_GCM,`)
 
 func (r reader) path(file string) string {
 	if rest, ok := strings.CutPrefix(file, "~/"); ok {
