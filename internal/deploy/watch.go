@@ -12,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
@@ -90,7 +91,7 @@ func (w *Watcher) Check(ctx context.Context, rules record.WatchRules) (record.He
 func (w *Watcher) read(ctx context.Context, rules record.WatchRules) (now record.Reading, err error) {
 	script := probe.WithoutSystem
 	if w.worker.system != nil {
-		script = probe.Watch()
+		script = placement.AskMissing(w.worker.job.Node) + probe.Watch()
 	}
 	now.Host, err = w.worker.Session.Resume(ctx, session.Reading(script))
 	if err == nil && w.aftermath.NeedsHistory(now.Host, rules) {

@@ -73,6 +73,16 @@ func (p *Plan) isOthersSecret(name string) bool {
 	return !isCompared && slices.Contains(p.Host.SecretFacts.Present, name)
 }
 
+// SecretsLostSince names the node's secrets that the host had when the deploy left it, and lacks now.
+func (p *Plan) SecretsLostSince(left, now host.Host) (names []string) {
+	for _, file := range now.SecretFacts.Missing {
+		if name := p.secretAt(file); p.PlacesSecrets() || slices.Contains(left.SecretFacts.Present, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // LeavesSecrets reports whether the host's secrets are not compared with the node's.
 func (o *Options) LeavesSecrets() bool { return o.NoSecrets || o.SecretsUnknown }
 

@@ -155,6 +155,13 @@ func (a *Aftermath) assess(now Reading, rules WatchRules) Health {
 	case h.UnitsUnread != "":
 		return a.unread(now.At, message.Of(message.Quoting("its units could not be listed", h.UnitsUnread)), rules)
 	}
+	if lost := a.record.plan.SecretsLostSince(left, h); len(lost) > 0 { // first, because that may be why units fail
+		what := "the host has lost its secrets: "
+		if a.hasRebooted(h) {
+			what = "the host has rebooted and lost its secrets: "
+		}
+		return a.fail(FailedLate{Host: &h}, verdict.Degraded, cause.LostSecrets, message.Of(what+report.Some(lost)), now.At)
+	}
 	if revived, _ := last[Revived](a.record); revived.Failure != nil {
 		return a.fail(FailedLate{Host: &h}, verdict.Unknown, cause.LateSilence, revived.Failure.Text, now.At)
 	}

@@ -69,12 +69,21 @@ func TestHostsUnderWatch(t *testing.T) {
 	}
 	lastBoots := question("the result's default", func(w *world) string { return w.result().To.Profile })
 	offersRollback := question("offers a rollback", func(w *world) bool { return w.r.Outcome().MayAdviseRollback() })
+	lacksPassword := func(w *world) { w.now.SecretFacts.Missing = []string{w.node.SecretFile("password")} }
+	rotated := all(upToDate, newPassword, place(nil), restart, watch)
+	withoutSecrets := all(newPassword, noSecrets, func(w *world) { w.now.Secrets = nil })
 	lateCheck := watchAfter(&report.LateFailure{Checks: []string{"health"}})
 	situations{
 		"it stays healthy":            {deploy, watch, at(60, "healthy")},
 		"its deploy has failed":       {probe, activate(appFails), watch, watched(false)},
 		"it was unchanged":            {upToDate, probe, watch, watched(false)},
 		"only a secret was new":       {upToDate, newPassword, place(nil), restart, watch, appFails, at(1, "pending")},
+		"a reboot clears its secret":  {rotated, restartsInto(newSystem), lacksPassword, dies(app), at(1, "degraded"), says("rebooted and lost its secrets: password"), omits("rollback")},
+		"its key is on a disk":        {rotated, restartsInto(newSystem), at(1, "healthy")},
+		"somebody deletes the secret": {rotated, lacksPassword, at(1, "degraded"), omits("rebooted")},
+		"a colleague has dropped it":  {rotated, lockedBy("theirs"), lacksPassword, at(1, "not ours")},
+		"it never had that secret":    {withoutSecrets, deploy, watch, lacksPassword, at(1, "healthy")},
+		"it had it from another run":  {withoutSecrets, func(w *world) { w.now.SecretFacts.Present = []string{"password"} }, deploy, watch, lacksPassword, at(1, "degraded")},
 		"a service dies":              {deploy, watch, dies(app), at(5, "pending"), at(14, "pending"), at(15, "degraded"), says("; first seen 5s after"), journals(app), advises(true)},
 		"it recovers":                 {deploy, watch, dies(app), at(5, "pending"), appWorks, at(10, "healthy"), dies(app), at(15, "pending")},
 		"it never settles":            {deploy, watch, dies(app), at(1, "pending"), dies("b.service"), at(660, "pending"), dies(app), at(661, "unknown")},

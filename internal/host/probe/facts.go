@@ -99,7 +99,7 @@ func ObserveSteady(toplevel string, settle, since time.Duration) string {
 
 // Watch is a script that reads what a host runs and which units have failed, some time after its deploy.
 // Services in a crash loop count as failed.
-func Watch() string { return script("watch.sh", nil, identify) }
+func Watch() string { return script("watch.sh", nil, WithMissingSecrets(), identify) }
 
 // LoaderOf is a script that prints "loader KIND BUILD" for a system; see [host.ParseBootLoader]. The lines of its boot layout follow.
 func LoaderOf(toplevel string) string {
