@@ -72,7 +72,7 @@ func (w Planner) compareSystems(ctx context.Context, p *report.Planned, before, 
 		return err
 	})
 	if err == nil {
-		state.RestartsStale = w.Record.Plan().RestartsStale()
+		state.ToRestart = w.Record.Plan().StaleToRestart
 		p.Predicted = new(comparison.Predict(state))
 	} else if !w.lost(ctx, err) {
 		p.Predicted = &units.Prediction{Unknown: []string{"could not find out which units run"}}

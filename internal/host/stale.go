@@ -21,6 +21,8 @@ type Input struct {
 	// Obstacle is the reason for that. Blocker is the unit that has it: the service itself, or one that would restart with it.
 	Obstacle Obstacle `json:"-"`
 	Blocker  string   `json:"-"`
+	// Dependents are the running units that would restart with the service.
+	Dependents []string `json:"-"`
 	// Rank is higher than that of the services that start after this one.
 	Rank int `json:"-"`
 	// Reloadable is set if the service reads the file itself, and so can do that again in a reload.
@@ -46,6 +48,8 @@ const (
 	FinishedJob    Obstacle = "finished"
 	TimerJob       Obstacle = "timer"
 	WaitsForSharer Obstacle = "sharer"
+	WaitsForJob    Obstacle = "job"
+	OnlyFile       Obstacle = "file"
 	ForbidsRestart Obstacle = "forbidden"
 	Unanswered     Obstacle = "unanswered"
 )
@@ -55,6 +59,8 @@ var obstacleTexts = map[Obstacle]string{
 	FinishedJob:    "is a finished job that may not be safe to run again",
 	TimerJob:       "is a timer's running job",
 	WaitsForSharer: "shares its secret with a service that a timer's running job requires",
+	WaitsForJob:    "shares its secret with a finished job, which must run again first",
+	OnlyFile:       "has only an old file, and deploy.restartStale is not set",
 	ForbidsRestart: "forbids restarts",
 	Unanswered:     "could not be looked up in systemd",
 }
@@ -79,6 +85,7 @@ func ParseInput(line string) (Input, error) {
 	}
 	in := Input{Unit: word[0], Kind: InputKind(word[1]), Path: word[2], Invocation: word[4], Rank: rank}
 	affected := word[6:]
+	in.Dependents = append(in.Dependents, affected[1:]...)
 	if i := slices.IndexFunc(affected, LoginMayNeed); i >= 0 {
 		in.Obstacle, in.Blocker = NeededForLogin, affected[i]
 	} else if word[3] != "-" {
@@ -105,6 +112,16 @@ func IsRoutineUnit(unit string) bool { return routineUnit.MatchString(unit) }
 
 // IsNotable reports whether a person would restart the service after a change of this input.
 func (in Input) IsNotable() bool { return in.Kind == SecretInput || !IsRoutineUnit(in.Unit) }
+
+// isJob reports whether the service itself is a job with this obstacle, and not just required by one.
+func (in Input) isJob(obstacle Obstacle) bool {
+	return in.Obstacle == obstacle && in.Blocker == in.Unit
+}
+
+// IsOldSecretInUse reports whether a daemon keeps an old secret. A job's next run reads the new one.
+func (in Input) IsOldSecretInUse() bool {
+	return in.Kind == SecretInput && !in.isJob(FinishedJob) && !in.isJob(TimerJob)
+}
 
 // Stale are the inputs of running services that have changed, sorted.
 type Stale []Input
@@ -137,6 +154,32 @@ func (s Stale) keepTogether(path string) {
 			s[i].Obstacle, s[i].Blocker = WaitsForSharer, in.Unit
 		}
 	}
+}
+
+// ByDefault adds the obstacles that apply while restartStale is not set. Only a secret restarts a service then, and none that
+// a finished job has used: an application would get a password that its database doesn't have.
+func (s Stale) ByDefault() Stale {
+	waits := map[string]bool{}
+	for _, job := range s {
+		for _, in := range s {
+			if job.Kind == SecretInput && job.isJob(FinishedJob) && in.Path == job.Path {
+				waits[in.Unit] = true
+			}
+		}
+	}
+	all := slices.Clone(s)
+	for i, in := range s {
+		affected := append([]string{in.Unit}, in.Dependents...)
+		waiting := slices.IndexFunc(affected, func(unit string) bool { return waits[unit] })
+		switch {
+		case in.Manual:
+		case in.Kind != SecretInput:
+			all[i].Manual, all[i].Obstacle, all[i].Blocker = true, OnlyFile, in.Unit
+		case waiting >= 0:
+			all[i].Manual, all[i].Obstacle, all[i].Blocker = true, WaitsForJob, affected[waiting]
+		}
+	}
+	return all
 }
 
 func parseSharer(h *Host, value string) error {

@@ -13,9 +13,10 @@ func TestParseInput(t *testing.T) {
 	input := func(kind InputKind, path string, reloadable bool) Input {
 		return Input{Unit: "a", Kind: kind, Path: path, Reloadable: reloadable, Invocation: "id", Rank: 3}
 	}
-	manual := func(obstacle Obstacle, blocker string) Input {
+	manual := func(obstacle Obstacle, blocker string, dependents ...string) Input {
 		in := input(SecretInput, "/s", false)
 		in.Manual, in.Obstacle, in.Blocker = true, obstacle, blocker
+		in.Dependents = dependents
 		return in
 	}
 	rows[Input]{
@@ -24,8 +25,8 @@ func TestParseInput(t *testing.T) {
 		"a file":                    {of("a file /f - id 3 a"), input(FileInput, "/f", true)},
 		"a file that systemd reads": {of("a environment /f - id 3 a"), input(FileInput, "/f", false)},
 		"a unit":                    {of("a unit /u - id 3 a"), input(UnitInput, "", false)},
-		"the last unit blocks":      {of("a secret /s timer id 3 a backup"), manual(TimerJob, "backup")},
-		"a login needs a unit":      {of("a secret /s timer id 3 sshd.service backup"), manual(NeededForLogin, "sshd.service")},
+		"the last unit blocks":      {of("a secret /s timer id 3 a backup"), manual(TimerJob, "backup", "backup")},
+		"a login needs a unit":      {of("a secret /s timer id 3 a sshd.service backup"), manual(NeededForLogin, "sshd.service", "sshd.service", "backup")},
 	}.check(t)
 	rows[string]{
 		"its own obstacle": {manual(ForbidsRestart, "a").WhyManual(), "it forbids restarts"},
@@ -42,6 +43,8 @@ func TestStaleServices(t *testing.T) {
 	}
 	const app, db = "app secret /s - id 1 app", "db secret /s - id 2 db"
 	const heldDB, job = "db secret /s timer id 2 db backup", "backup secret /s timer id 0 backup"
+	const setup = "setup secret /s finished id 2 setup"
+	byDefault := func(inputs ...string) []string { return stale(inputs...).Stale.ByDefault().Restartable().Units() }
 	mixed := stale(app, "own unit - - id 1 own", "vpn file /f forbidden id 1 vpn", job).Stale
 	rows[[]string]{
 		"in the order of their start, once": {stale(app, db, db, "app file /f - id 1 app").Stale.Units(), []string{"db", "app"}},
@@ -57,6 +60,16 @@ func TestStaleServices(t *testing.T) {
 		"but not the users of another secret":       {stale("web secret /t - id 1 web", heldDB, "api secret /t - id 1 api").Stale.Restartable().Units(), []string{"api", "web"}},
 		"nor those of a file":                       {stale("web file /s - id 1 web", heldDB).Stale.Restartable().Units(), []string{"web"}},
 		"another obstacle holds back nobody":        {stale(app, "db secret /s forbidden id 2 db other").Stale.Restartable().Units(), []string{"app"}},
+
+		"by default, a secret restarts its users":   {byDefault(app, db), []string{"db", "app"}},
+		"but a file doesn't":                        {byDefault("web file /f - id 1 web"), nil},
+		"nor a secret that a finished job has used": {byDefault(app, db, setup), nil},
+		"not even for a second secret":              {byDefault(app, setup, "app secret /t - id 1 app", "api secret /t - id 1 api"), []string{"api"}},
+		"or with a service that they require":       {byDefault(app, setup, "cache secret /t - id 2 cache app"), nil},
+		"the job has used another secret":           {byDefault(app, "setup secret /t finished id 2 setup"), []string{"app"}},
+		"a job only requires one of the users":      {byDefault(app, "db secret /s finished id 2 db setup"), []string{"app"}},
+		"a timer's job reads it again by itself":    {byDefault(app, job), []string{"app"}},
+		"restartStale ignores the finished job":     {stale(app, setup).Stale.Restartable().Units(), []string{"app"}},
 
 		"notes": {
 			stale(db, app, app, "own unit - - id 1 own", "vpn file /f - id 1 vpn").StaleNotes(),

@@ -72,8 +72,8 @@ func (d Deploy) Overwrites() bool { return d.Overwrite != nil && *d.Overwrite }
 // GoesBack reports whether the host returns to its old system and secrets if the activation or units fail.
 func (d Deploy) GoesBack() bool { return d.GoBack != nil && *d.GoBack }
 
-// RestartsStale reports whether a deploy restarts the services that still use an old secret or file.
-func (d Deploy) RestartsStale() bool { return d.RestartStale != nil && *d.RestartStale }
+// RestartsStale reports whether a deploy restarts any services that still use an old secret or file.
+func (d Deploy) RestartsStale() bool { return d.RestartStale == nil || *d.RestartStale }
 
 // SettleTime is how long a started service must run if it doesn't say itself that it is ready. The
 // switch watches units for a quarter of a second only.

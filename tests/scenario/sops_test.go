@@ -78,7 +78,7 @@ func TestSecretsThatAUnitInstalls(t *testing.T) {
 
 	t.Log("a later reload counts")
 	web(0, "systemctl reload proxy")
-	run(0, "deploy-ssh status .#two --json", `"stale":\[\{"unit":"app.service",[^}]*\}\]`)
+	run(5, "deploy-ssh status .#two --json", `"stale":\[\{"unit":"app.service",[^}]*\}\]`)
 
 	t.Log("restartStale finishes a rotation")
 	run(0, "deploy-ssh apply .#three")

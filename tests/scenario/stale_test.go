@@ -41,8 +41,8 @@ const staleFlake = `{
       first = mkToplevel { name = "first"; };
       leaked = node "leaked" "8471" false;
       rotated = node "fresh" "8472" false;
-      restarting = node "fresh" "8472" true;
-      bad = node "bad" "8472" true;
+      restarting = node "fresh" "8472" null;
+      bad = node "bad" "8472" null;
     };
 }
 `
@@ -60,9 +60,9 @@ func TestStaleServicesAndClosedPorts(t *testing.T) {
 	run(0, "deploy-ssh apply .#rotated", "old secret /run/agenix/token: billing.service, shop.service", "old secret /run/secrets/token: mail.service",
 		"systemctl restart billing.service mail.service shop.service", "site.service .* port 8471")
 	web(0, "systemctl restart shop && "+token, "leaked TOKEN=leaked")
-	run(0, "deploy-ssh status .#rotated --json", `"stale":\[\{"unit":"billing.service","kind":"secret","path":"/run/agenix/token"\},\{"unit":"mail.service",[^}]*\}\]`)
+	run(5, "deploy-ssh status .#rotated --json", `"condition":"drifted"`, `"stale":\[\{"unit":"billing.service","kind":"secret","path":"/run/agenix/token"\},\{"unit":"mail.service",[^}]*\}\]`)
 
-	t.Log("restartStale restarts them, also on a host that is up to date")
+	t.Log("by default a deploy restarts them, also on a host that is up to date")
 	run(0, "deploy-ssh apply .#restarting", "restarted: billing.service, mail.service")
 	web(0, token, "fresh TOKEN=fresh")
 

@@ -27,7 +27,7 @@ type Stale struct {
 	File string `json:"file"`
 	// Secret is set for a secret of agenix or sops-nix. Its value may stay the same, if it was only encrypted again.
 	Secret bool `json:"secret,omitempty"`
-	// Restarts is set if deploy-ssh restarts the service after the switch, because of restartStale.
+	// Restarts is set if deploy-ssh restarts the service after the switch; see restartStale.
 	Restarts bool `json:"restarts,omitempty"`
 	// UnlessReloaded is set if a reload would do, which another unit may ask for, as with nginx's enableReload.
 	UnlessReloaded bool `json:"unlessReloaded,omitempty"`
@@ -77,6 +77,7 @@ func (p *predictor) movedSockets(out Prediction) (all []Socket) {
 
 // stale returns the services that keep the old values of changed files.
 func (p *predictor) stale(out Prediction, after System) (all []Stale) {
+	var inputs host.Stale
 	for _, in := range p.host.Inputs {
 		movesWithSocket := slices.ContainsFunc(out.Moved, func(s Socket) bool { return s.Service == in.Unit && !s.Blocked })
 		restarts := p.stop[in.Unit] || p.restart[in.Unit] || slices.Contains(out.Dependents, in.Unit) || movesWithSocket
@@ -88,9 +89,17 @@ func (p *predictor) stale(out Prediction, after System) (all []Stale) {
 		for file, restarted := range after.Changed {
 			isRenewed := slices.Contains(restarted, in.Unit) || in.Reloadable && slices.Contains(after.Reloaded[file], in.Unit)
 			if matches, _ := path.Match(in.Path, file); matches && !isRenewed {
-				all = append(all, Stale{in.Unit, file, isSecret, p.host.RestartsStale && !in.Manual, reloadWouldDo && p.canReload(in.Unit)})
+				inputs = append(inputs, in)
+				all = append(all, Stale{Unit: in.Unit, File: file, Secret: isSecret, UnlessReloaded: reloadWouldDo && p.canReload(in.Unit)})
 			}
 		}
+	}
+	if len(inputs) == 0 {
+		return nil
+	}
+	restarted := p.host.ToRestart(inputs)
+	for i, in := range inputs {
+		all[i].Restarts = slices.ContainsFunc(restarted, func(r host.Input) bool { return r.Unit == in.Unit && r.Path == in.Path })
 	}
 	slices.SortFunc(all, func(a, b Stale) int { return cmp.Or(cmp.Compare(a.Unit, b.Unit), cmp.Compare(a.File, b.File)) })
 	return slices.Compact(all)

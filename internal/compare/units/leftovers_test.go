@@ -27,7 +27,7 @@ func TestSocketsAndFilesThatASwitchLeaves(t *testing.T) {
 		}
 		return System{Files: all, Changed: map[string][]string{"/etc/app.env": nil, "/etc/app.conf": nil}}
 	}
-	h := Host{States: map[string]string{}, RestartsStale: true, Inputs: []host.Input{
+	h := Host{States: map[string]string{}, ToRestart: host.Stale.Restartable, Inputs: []host.Input{
 		{Unit: "stale.service", Path: "/etc/*.env", Manual: true}, {Unit: "stale.service", Path: "/etc/other.env"},
 		{Unit: "restarts.service", Path: "/etc/app.env"}, {Unit: "user@0.service", Path: "/etc/app.env"},
 		{Unit: "reloads.service", Path: "/etc/app.env"}, {Unit: "reloads.service", Path: "/etc/app.conf", Reloadable: true},

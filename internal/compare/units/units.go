@@ -55,8 +55,8 @@ type Host struct {
 	// Inputs are the secrets and files that running services have read. InputsUnread says that there may be more.
 	Inputs       []host.Input
 	InputsUnread bool
-	// RestartsStale says that the deploy restarts stale services.
-	RestartsStale bool
+	// ToRestart chooses the stale services that the deploy restarts. It may be nil if there are no Inputs.
+	ToRestart func(host.Stale) host.Stale
 }
 
 // Prediction says what an activation would do to the host's units. Stop, Start, Restart, Reload, Kept and Systemd are

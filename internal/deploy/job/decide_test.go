@@ -183,10 +183,11 @@ func TestPhases(t *testing.T) {
 		options    Options
 		runs, want string
 	}{
-		{"switch", Options{}, "/old", "connect probe copy switch review finalize"},
+		{"switch", Options{}, "/old", "connect probe copy switch restart review finalize"},
+		{"no restarts", Options{Deploy: nodemap.Deploy{RestartStale: new(false)}}, "/old", "connect probe copy switch review finalize"},
 		{"push", Options{Goal: GoalPush}, "/old", "connect probe copy"},
 		{"dry run", Options{Goal: GoalDryActivate}, "/old", "connect probe copy dry-activate"},
-		{"test", Options{Goal: GoalTest, NoSteps: true}, "/old", "connect probe copy switch"},
+		{"test", Options{Goal: GoalTest, NoSteps: true}, "/old", "connect probe copy switch restart"},
 		{"boot", Options{Goal: GoalBoot}, "/old", "connect probe copy finalize"},
 		{"reboot", Options{Deploy: always}, "/old", "connect probe copy finalize reboot review"},
 		{"only the loader", Options{InstallBootloader: true, NoSteps: true}, newSystem, "connect probe finalize"},

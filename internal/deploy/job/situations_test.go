@@ -43,6 +43,7 @@ func (table situations) run(t *testing.T, first ...move) {
 	for name, moves := range table {
 		t.Run(name, func(t *testing.T) {
 			w := &world{t: t, node: nodemap.Node{Name: "web", Toplevel: storepath.MustParse(system(5))}}
+			w.node.Deploy.RestartStale = new(false) // or each switch would be followed by the phase restart
 			w.Limits, w.At = job.DefaultLimits(), today
 			w.Host = host.Host{NixOS: true, Systemd: true, Valid: true, Loader: host.GRUB, Tools: map[string]string{"nix-store": "x", "nix-env": "x", "systemd-run": "x"}}
 			for n := 1; n <= 4; n++ {

@@ -12,12 +12,28 @@ func (p *Plan) RestartsStale() bool {
 	return p.Settings.RestartsStale() && p.Goal.Activates() && p.Reboot == "" && !p.Node.NoSystem
 }
 
+// WithObstacles marks the stale services that the node's settings leave running.
+func (p *Plan) WithObstacles(stale host.Stale) host.Stale {
+	if p.Settings.RestartStale == nil {
+		return stale.ByDefault()
+	}
+	return stale
+}
+
+// StaleToRestart are those of the stale services that the deploy restarts.
+func (p *Plan) StaleToRestart(stale host.Stale) host.Stale {
+	if !p.RestartsStale() {
+		return nil
+	}
+	return p.WithObstacles(stale).Restartable()
+}
+
 // SharersOfChangedSecrets are the units that have one in common with a service that restarts after the switch, on a host that
 // was read after it. Only those that may be started again count.
 func (p *Plan) SharersOfChangedSecrets(now host.Host) (units []string) {
-	stale := now.Stale.Restartable()
+	stale := p.StaleToRestart(now.Stale)
 	for _, sharer := range now.SecretFacts.Sharers.Restartable() {
-		if p.RestartsStale() && slices.ContainsFunc(stale, func(in host.Input) bool { return in.Path == sharer.Path }) {
+		if slices.ContainsFunc(stale, func(in host.Input) bool { return in.Path == sharer.Path }) {
 			units = append(units, sharer.Unit)
 		}
 	}
@@ -41,4 +57,4 @@ func (p *Plan) changes(secret string) bool {
 }
 
 // StaleDue reports whether the probe has already found services to restart.
-func (p *Plan) StaleDue() bool { return p.RestartsStale() && len(p.Host.Stale.Restartable()) > 0 }
+func (p *Plan) StaleDue() bool { return len(p.StaleToRestart(p.Host.Stale)) > 0 }

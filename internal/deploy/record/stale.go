@@ -23,7 +23,7 @@ type StaleRead struct {
 
 // Services that restartStale had to skip, because systemd didn't answer, must not pass for a finished rotation.
 func (e StaleRead) assess(r *Record) finding {
-	nothingLeft := e.Failure == nil && !e.Host.StaleUnread && len(e.Host.Stale.Restartable()) == 0
+	nothingLeft := e.Failure == nil && !e.Host.StaleUnread && len(r.plan.StaleToRestart(e.Host.Stale)) == 0
 	if nothingLeft || !r.System().mayHaveMissedStale() || !r.End().Verdict.Good() {
 		return finding{}
 	}
@@ -89,12 +89,7 @@ func (r System) Stale() host.Stale { return r.staleReading().Stale }
 func (r System) StaleNotes() []string { return r.staleReading().StaleNotes() }
 
 // StaleToRestart are those that the deploy should restart.
-func (r System) StaleToRestart() host.Stale {
-	if !r.plan.RestartsStale() {
-		return nil
-	}
-	return r.Stale().Restartable()
-}
+func (r System) StaleToRestart() host.Stale { return r.plan.StaleToRestart(r.Stale()) }
 
 // MayHaveCuredStale reports whether services were stale, and the deploy has since done something that can restart them.
 // That is also assumed if the reading was incomplete.
@@ -120,7 +115,7 @@ func (r System) skipsRestart(phase job.Phase) bool {
 // whyNotRestarted has one note for each reason that has left services with an old secret or file.
 func (r System) whyNotRestarted() (notes []string) {
 	byReason := map[string]host.Stale{}
-	for _, in := range r.Stale() {
+	for _, in := range r.plan.WithObstacles(r.Stale()) {
 		var why string
 		switch {
 		case in.Kind == host.UnitInput:

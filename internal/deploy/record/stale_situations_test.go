@@ -37,14 +37,27 @@ func TestStaleServicesAndClosedPorts(t *testing.T) {
 		"the deploy is rolled back":  {autoRollback, probe, activate(closes(false), appFails), rollBack(appWorks), omits("no longer listens")},
 		"a service starts slowly":    {probe, in(job.Copy), activate(restarts, closes(true)), finalize(), says("may still be starting")},
 		"it has not even restarted":  {probe, in(job.Copy), activate(closes(true)), finalize(), says("no longer listens")},
+	}.run(t, restartsStale(false))
 
-		"restartStale restarts it":      {restartStale, probe, in(job.Copy), activate(oldToken), next(job.Restart), restart, shows("restarted stale services: " + app), finalize(), cured, is(verdict.Switched), noNotes},
-		"nothing is stale":              {restartStale, probe, in(job.Copy), activate(), next(job.Finalize)},
-		"only a VPN is":                 {restartStale, probe, in(job.Copy), activate(vpn), next(job.Finalize)},
-		"a reboot follows":              {restartStale, withReboot, oldToken, upToDate, probe, question("restarts", func(w *world) bool { return w.r.Plan().Takes(job.Restart) })(false)},
-		"an earlier deploy has left it": {restartStale, upToDate, oldToken, probe, next(job.Restart), restart, cured, is(verdict.Updated)},
-		"it fails":                      {restartStale, probe, in(job.Copy), activate(oldToken), appFails, restart, rollsBack("nothing"), is(verdict.Degraded), says("changed secrets or files"), rejects(true)},
-		"it fails with autoRollback":    {restartStale, autoRollback, probe, in(job.Copy), activate(oldToken), appFails, restart, rollsBack(oldSystem)},
-		"a rollback restarts it too":    {restartStale, asRollback, probe, in(job.Copy), activate(oldToken), next(job.Restart)},
+	oldFile := stale(host.Input{Unit: app, Kind: host.FileInput, Path: "/etc/app.env"})
+	setup := stale(host.Input{Unit: "setup.service", Kind: host.SecretInput, Path: "/run/agenix/token", Manual: true, Obstacle: host.FinishedJob, Blocker: "setup.service"})
+	situations{
+		"a secret restarts it by default":   {probe, in(job.Copy), activate(oldToken), next(job.Restart), restart, finalize(), cured, is(verdict.Switched), noNotes},
+		"also on a host that is up to date": {upToDate, oldToken, probe, next(job.Restart)},
+		"a file doesn't":                    {probe, in(job.Copy), activate(oldFile), next(job.Finalize), finalize(), is(verdict.Switched), says("restartStale is not set: " + app)},
+		"nor does it change such a host":    {upToDate, oldFile, probe, is(verdict.Unchanged)},
+		"a finished job holds it back":      {probe, in(job.Copy), activate(oldToken, setup), next(job.Finalize), finalize(), is(verdict.Switched), says("must run again first: " + app), says("systemctl restart app.service setup.service")},
+		"until that has run again":          {upToDate, oldToken, setup, probe, is(verdict.Unchanged), func(w *world) { w.now.Stale = w.now.Stale[:1] }, question("restarts", func(w *world) int { return len(w.r.Plan().StaleToRestart(w.now.Stale)) })(1)},
+
+		"restartStale goes by files too": {restartStale, probe, in(job.Copy), activate(oldFile), next(job.Restart)},
+		"and waits for no job":           {restartStale, probe, in(job.Copy), activate(oldToken, setup), next(job.Restart)},
+		"restartStale restarts it":       {restartStale, probe, in(job.Copy), activate(oldToken), next(job.Restart), restart, shows("restarted stale services: " + app), finalize(), cured, is(verdict.Switched), noNotes},
+		"nothing is stale":               {restartStale, probe, in(job.Copy), activate(), next(job.Finalize)},
+		"only a VPN is":                  {restartStale, probe, in(job.Copy), activate(vpn), next(job.Finalize)},
+		"a reboot follows":               {restartStale, withReboot, oldToken, upToDate, probe, question("restarts", func(w *world) bool { return w.r.Plan().Takes(job.Restart) })(false)},
+		"an earlier deploy has left it":  {restartStale, upToDate, oldToken, probe, next(job.Restart), restart, cured, is(verdict.Updated)},
+		"it fails":                       {restartStale, probe, in(job.Copy), activate(oldToken), appFails, restart, rollsBack("nothing"), is(verdict.Degraded), says("changed secrets or files"), rejects(true)},
+		"it fails with autoRollback":     {restartStale, autoRollback, probe, in(job.Copy), activate(oldToken), appFails, restart, rollsBack(oldSystem)},
+		"a rollback restarts it too":     {restartStale, asRollback, probe, in(job.Copy), activate(oldToken), next(job.Restart)},
 	}.run(t)
 }

@@ -36,7 +36,7 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 	}
 	// The run of our boot entry has our own id, so it can't accept another deploy's activation.
 	e := record.Activated{From: from, ID: r.ID, Followed: r.Attach, Confirm: r.Confirm, Old: r.Old, Accepts: s.Record.System().EntryFollows() && !r.Attach}
-	r.Entry = e.Accepts && !p.Takes(job.Restart)
+	r.Entry = e.Accepts && !p.SecretsDue && !p.StaleDue()
 
 	// A deployer that is killed can't say these later, and a log keeps the first text of a meter.
 	if r.Confirm > 0 {
@@ -66,10 +66,12 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 		return
 	}
 	s.confirm(ctx, r, login, timer, &e)
-	switch goesOn := s.Record.Add(e); {
-	case goesOn:
+	goesOn := s.Record.Add(e)
+	if goesOn {
 		s.Accept(ctx)
-	case r.Entry && s.Session.Alive():
+	}
+	entryIsInDoubt := !goesOn || s.Record.Next() == job.Restart
+	if r.Entry && entryIsInDoubt && s.Session.Alive() {
 		_ = activate.Dismiss(ctx, s.Session.Remote, r)
 	}
 }
