@@ -91,9 +91,15 @@ func (r Readings) findStopped(s *report.Status) {
 	findNamed(s, report.Fine, "stopped, maybe on purpose: ", without(verdict.StoppedByHand(s.Host, r.Node.Ignores), named))
 }
 
-// findStale adds the stale services, and the command that restarts them.
+// findStale adds the stale services, and the command that restarts them. Only a daemon with an old secret is drift.
 func (r Readings) findStale(s *report.Status, call advice.Call) {
-	for _, note := range s.StaleNotes() {
+	daemons := host.Host{Stale: slices.DeleteFunc(slices.Clone(s.Stale), func(in host.Input) bool { return !in.IsOldSecretInUse() })}
+	others := host.Host{Stale: slices.DeleteFunc(slices.Clone(s.Stale), host.Input.IsOldSecretInUse), StaleUnread: s.StaleUnread}
+	s.Drift = append(daemons.StaleNotes(), s.Drift...)
+	for _, note := range daemons.StaleNotes() {
+		s.Find(report.Drifted, note)
+	}
+	for _, note := range others.StaleNotes() {
 		s.Find(report.Fine, note)
 	}
 	s.Commands = append(s.Commands, advice.Restart(r.reach(call), s.Stale.ToRestartByHand())...)

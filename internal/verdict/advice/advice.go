@@ -341,7 +341,7 @@ var byCause = map[cause.Kind]row{
 	cause.LostWork: {"", "Run again to restore what the host has lost.", []command{again}},
 	cause.LostSecrets: {"",
 		"Find out what changed them: a step, the activation, a reboot, their owner or another deploy. Then run again.",
-		[]command{again}},
+		[]command{placeSecrets, again}},
 	cause.UnseenSecrets: {"", "Run again when the host answers.", []command{status, again}},
 	cause.UndeclaredSecrets: {"",
 		"Add them to the node's secrets, or correct deploy-ssh.secrets in the system, then run again.",
