@@ -35,6 +35,8 @@ type piece struct {
 	word             bool // it counts only as a whole word
 }
 
+func (p piece) text() string { return p.of.text[p.from:p.to] }
+
 // pieces are all pieces of a text, as it is and as encode makes them.
 func pieces(text string, encode func(string) []piece) []piece {
 	all := encode(text)
@@ -44,7 +46,17 @@ func pieces(text string, encode func(string) []piece) []piece {
 	if !strings.Contains(text, "\n") {
 		return all
 	}
-	// Whoever reads output line by line sees the lines of a key one by one.
+	cutLines(text, func(line string, parts []piece) {
+		all = append(all, parts...)
+		if len(line) < 2*pieceLength { // a longer one has pieces of the whole secret's code
+			all = append(all, encode(line)...)
+		}
+	})
+	return all
+}
+
+// cutLines makes the pieces of each line, because whoever reads output line by line sees the lines of a key one by one.
+func cutLines(text string, take func(line string, parts []piece)) {
 	at, whole := 0, newForm(text, false)
 	for line := range strings.Lines(text) {
 		from := at + len(line) - len(strings.TrimLeft(line, " \t\r\n"))
@@ -55,12 +67,8 @@ func pieces(text string, encode func(string) []piece) []piece {
 		}
 		parts := cut(whole, from, from+len(line))
 		parts[0].word = len(line) < 2*longEnough
-		all = append(all, parts...)
-		if len(line) < 2*pieceLength { // a longer one has pieces of the whole secret's code
-			all = append(all, encode(line)...)
-		}
+		take(line, parts)
 	}
-	return all
 }
 
 // cut makes pieces of a part of a form.
@@ -134,7 +142,7 @@ func codes(text string) (all []*form) {
 }
 
 // find returns where a form stands in a text whose anchor is at a place, or at least this piece of it.
-func (p *piece) find(text string, at int) (span, bool) {
+func (p piece) find(text string, at int) (span, bool) {
 	for _, escaped := range p.of.escapes {
 		if found, ok := p.findAs(reading{p.of, text, escaped}, at); ok {
 			return found, true
@@ -143,7 +151,7 @@ func (p *piece) find(text string, at int) (span, bool) {
 	return span{}, false
 }
 
-func (p *piece) findAs(r reading, at int) (span, bool) {
+func (p piece) findAs(r reading, at int) (span, bool) {
 	from, start := r.back(at, p.anchor, p.from)
 	to, end := r.forth(at, p.anchor, p.to)
 	if cut := cutAt(r.text, to); cut >= 0 && start == p.from && end < p.to && p.anchored == anchorLength {

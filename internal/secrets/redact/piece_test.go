@@ -15,9 +15,7 @@ func TestUsualSecretsAreFoundByTheirAnchors(t *testing.T) {
 		"a binary key":                        strings.Repeat("\xff\x01\x02", 30),
 	} {
 		for _, p := range cut(newForm(secret, false), 0, len(secret)) {
-			var r Redactor
-			r.add(p)
-			if len(r.others) > 0 {
+			if p.anchored < anchorLength {
 				t.Errorf("%s: %q has no anchor", name, secret[p.from:p.to])
 			}
 		}

@@ -18,12 +18,11 @@ import (
 // part of a long secret, such as one line. To find the pieces, it compares four letters or digits at each place of
 // a text, since nothing escapes these: the time does not depend on the number of secrets.
 type Redactor struct {
-	pieces []piece
-	// byAnchor are pieces by the number of their anchor. seen has a bit for each hash of these numbers.
-	byAnchor map[uint32][]int32
-	seen     []uint64
+	// pieces are sorted by the number of their anchor. seen has a bit for each hash of these numbers.
+	pieces []entry
+	seen   []uint64
 	// others are the pieces that have no anchor.
-	others []int32
+	others []entry
 	// begins and ends are the texts of pieces by their first and their last letters.
 	begins, ends map[string][]form
 }
@@ -39,53 +38,34 @@ const mostAlike = 8
 // NewRedactor makes a redactor that knows these secrets. Secrets without text don't count.
 func NewRedactor(secrets ...Secret) Redactor {
 	r := Redactor{begins: map[string][]form{}, ends: map[string][]form{}}
-	type content struct {
-		text       string
-		code, word bool
-	}
-	known := map[content]int{}
-	addAll := func(all []piece, withEnds bool) {
-		r.pieces = slices.Grow(r.pieces, len(all))
-		for _, p := range all {
-			same := content{p.of.text[p.from:p.to], p.of.code, p.word}
-			if known[same]++; known[same] <= mostAlike {
-				r.add(p)
-			}
-			if known[same] == 1 && withEnds {
-				r.addEnds(same.text, same.code)
-			}
-		}
-	}
+	var texts []string
 	for _, s := range secrets {
-		texts := []string{s.Reveal()}
-		if isLargeBinary(s.Reveal()) {
-			addAll(binaryPieces(s.Reveal()), false)
-			texts = passwordsIn(s.Reveal())
+		texts = append(texts, s.Reveal())
+	}
+	type content struct {
+		text string
+		code bool
+	}
+	hasEnds := map[content]bool{}
+	for _, secret := range besides("", texts...) {
+		small := []string{secret}
+		if len(secret) >= largeText || isLargeBinary(secret) {
+			small = r.addLarge(secret)
 		}
-		for _, text := range texts {
-			addAll(allPieces(text), true)
+		for _, text := range small {
+			for _, p := range allPieces(text) {
+				r.add(p)
+				if same := (content{p.text(), p.of.code}); !hasEnds[same] {
+					hasEnds[same] = true
+					r.addEnds(same.text, same.code)
+				}
+			}
 		}
+	}
+	if len(r.pieces) > 0 {
+		r.index()
 	}
 	return r
-}
-
-const seenBits = 20
-
-func (r *Redactor) add(p piece) {
-	// #nosec G115 -- memory ends before 2³¹ pieces
-	i := int32(len(r.pieces))
-	r.pieces = append(r.pieces, p)
-	if p.anchored < anchorLength {
-		r.others = append(r.others, i)
-		return
-	}
-	if r.byAnchor == nil {
-		r.byAnchor, r.seen = map[uint32][]int32{}, make([]uint64, 1<<seenBits/64)
-	}
-	number := anchorAt(p.of.text, p.anchor)
-	r.byAnchor[number] = append(r.byAnchor[number], i)
-	hash := hashed(number)
-	r.seen[hash/64] |= 1 << (hash % 64)
 }
 
 // addEnds has the redactor find a piece that was cut off, also where we have quoted it.
@@ -132,31 +112,31 @@ type span struct{ from, to int }
 func (r Redactor) find(text string) []span {
 	var found []span
 	// What is found already is not looked at again: a text may repeat a piece thousands of times.
-	hidden := map[*piece]int{}
-	add := func(i int32, at int) {
-		p := &r.pieces[i]
-		if at < hidden[p] {
+	hidden := map[entry]int{}
+	add := func(e entry, at int) {
+		if at < hidden[e] {
 			return
 		}
-		if at, ok := p.find(text, at); ok {
+		if at, ok := e.piece().find(text, at); ok {
 			found = append(found, at)
-			hidden[p] = at.to
+			hidden[e] = at.to
 		}
 	}
-	if r.byAnchor != nil {
+	if r.seen != nil {
 		for at := 0; at+anchorLength <= len(text); at++ {
 			number := anchorAt(text, at)
 			if hash := hashed(number); r.seen[hash/64]&(1<<(hash%64)) == 0 {
 				continue
 			}
-			for _, i := range r.byAnchor[number] {
-				add(i, at)
+			i, _ := slices.BinarySearchFunc(r.pieces, number, func(e entry, number uint32) int { return cmp.Compare(e.number(), number) })
+			for ; i < len(r.pieces) && r.pieces[i].number() == number; i++ {
+				add(r.pieces[i], at)
 			}
 		}
 	}
 	mayBeForeign := len(r.others) > 0 && strings.ContainsFunc(text, func(c rune) bool { return c >= utf8.RuneSelf || strings.ContainsRune(`\%&`, c) })
-	for _, i := range r.others {
-		p := &r.pieces[i]
+	for _, e := range r.others {
+		p := e.piece()
 		if !mayBeForeign && p.from < p.to && p.of.text[p.from] >= utf8.RuneSelf {
 			continue // a word in another script would be tried at each place
 		}
@@ -167,7 +147,7 @@ func (r Redactor) find(text string) []span {
 				break
 			}
 			at += next
-			add(i, at)
+			add(e, at)
 		}
 	}
 	return append(found, r.halves(text)...)
@@ -240,7 +220,7 @@ var colour = regexp.MustCompile("\x1b\\[[0-9;]*[mK]")
 
 // Text returns a text without its secrets. One that has a secret loses its colours, too.
 func (r Redactor) Text(text string) string {
-	if len(r.pieces) > 0 && strings.Contains(text, "\x1b[") {
+	if r.seen != nil && strings.Contains(text, "\x1b[") {
 		if plain := colour.ReplaceAllString(text, ""); len(r.find(plain)) > 0 {
 			text = plain
 		}

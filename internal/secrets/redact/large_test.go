@@ -3,11 +3,16 @@ package redact
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
 	"math/rand/v2"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
+	"unicode"
 )
 
 func randomBytes(size int) string {
@@ -70,6 +75,69 @@ func TestALargeBinaryIsHidden(t *testing.T) {
 	}
 	if len(r.others) > 0 {
 		t.Errorf("%d pieces need a search of their own in each line of output", len(r.others))
+	}
+}
+
+// bundle returns certificates in PEM. Their last lines have every length.
+func bundle(size int) (text string) {
+	data := randomBytes(size)
+	for i := 0; len(text) < size-2000; i++ {
+		code := base64.StdEncoding.EncodeToString([]byte(data[len(text):][:963+i%46]))
+		text += "-----BEGIN CERTIFICATE-----\n" + wrapped(code, 64) + "-----END CERTIFICATE-----\n"
+	}
+	return text
+}
+
+func TestNoLineOfALargeTextIsShown(t *testing.T) {
+	pem := bundle(3 * largeText)
+	asJSON, _ := json.Marshal(map[string]string{"chain": pem})
+	for name, secret := range map[string]string{
+		"PEM": pem, "from Windows": strings.ReplaceAll(pem, "\n", "\r\n"), "in YAML": "chain: |\n  " + strings.ReplaceAll(pem, "\n", "\n  "),
+		"in JSON": string(asJSON), "in a variable": "CHAIN=" + strconv.Quote(pem),
+	} {
+		r := NewRedactor(New(secret))
+		for line := range strings.Lines(pem) {
+			if got := r.Text(line); got != Mark+"\n" {
+				t.Fatalf("%s: %q is left of %q", name, got, line)
+			}
+		}
+		for _, printed := range []string{secret, strconv.Quote(secret), OneLine(secret)} {
+			if left := strings.ReplaceAll(r.Text(printed), Mark, ""); strings.ContainsFunc(left, unicode.IsUpper) {
+				t.Errorf("%s: %.100q is left", name, left)
+			}
+		}
+	}
+}
+
+func TestALargeTextIsHiddenInBase64(t *testing.T) {
+	secret := wrapped(hex.EncodeToString([]byte(randomBytes(largeText))), 64)
+	r, code := NewRedactor(New(secret)), base64.StdEncoding.EncodeToString([]byte(secret))
+	for line := range strings.Lines(wrapped(code, 76) + wrapped(code, 64) + code[len(code)-12:]) {
+		if got := r.Text(line); len(strings.Trim(got, Mark+"=\n")) > 1 {
+			t.Fatalf("%q is left of %q", got, line)
+		}
+	}
+}
+
+func TestTheValuesOfALargeTextAreHidden(t *testing.T) {
+	var secret strings.Builder
+	values := strings.Fields(wrapped(hex.EncodeToString([]byte(randomBytes(largeText))), 16))
+	for i, value := range values {
+		fmt.Fprintf(&secret, "PASSWORD_%d=%s\n", i, value)
+	}
+	r := NewRedactor(New(secret.String() + "ann\tZq81Xw92\n"))
+	for _, value := range append(values, "ann        Zq81Xw92") {
+		if got := r.Text("bad: " + value); got != "bad: "+Mark {
+			t.Fatalf("got %q", got)
+		}
+	}
+}
+
+func TestALargeTextHasFewPieces(t *testing.T) {
+	secret := New(bundle(8 * largeText))
+	r := NewRedactor(secret, secret)
+	if most := len(secret.Reveal()) / 3; len(r.pieces)+len(r.begins) > most {
+		t.Errorf("expected at most %d pieces and halves, got %d and %d", most, len(r.pieces), len(r.begins))
 	}
 }
 
