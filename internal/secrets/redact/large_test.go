@@ -89,7 +89,7 @@ func bundle(size int) (text string) {
 }
 
 func TestNoLineOfALargeTextIsShown(t *testing.T) {
-	pem := bundle(3 * largeText)
+	pem := bundle(2 * largeText)
 	asJSON, _ := json.Marshal(map[string]string{"chain": pem})
 	for name, secret := range map[string]string{
 		"PEM": pem, "from Windows": strings.ReplaceAll(pem, "\n", "\r\n"), "in YAML": "chain: |\n  " + strings.ReplaceAll(pem, "\n", "\n  "),

@@ -111,15 +111,16 @@ type span struct{ from, to int }
 // find returns where secrets stand in a text.
 func (r Redactor) find(text string) []span {
 	var found []span
-	// What is found already is not looked at again: a text may repeat a piece thousands of times.
-	hidden := map[entry]int{}
+	// What is found already is not looked at again: a text may repeat a piece thousands of times, and each piece of a large
+	// secret would find all of it. Near the end of a match, another part of the same form may begin.
+	hidden, hiddenForm := map[entry]int{}, map[*form]int{}
 	add := func(e entry, at int) {
-		if at < hidden[e] {
+		if at < hidden[e] || at+2*longLine < hiddenForm[e.of] {
 			return
 		}
 		if at, ok := e.piece().find(text, at); ok {
 			found = append(found, at)
-			hidden[e] = at.to
+			hidden[e], hiddenForm[e.of] = at.to, at.to
 		}
 	}
 	if r.seen != nil {
