@@ -55,7 +55,8 @@ func TestAColleagueRepairsAHostFromItsStatus(t *testing.T) {
 	run(0, "deploy-ssh apply .#good")
 	const rollback = "deploy-ssh rollback .*web --to 2"
 	run(1, "deploy-ssh apply .#unhealthy", rollback, "private42")
-	lacks(run(0, "deploy-ssh report --brief; deploy-ssh report --markdown", "web: a reboot or a rollback would downgrade shop"), "private42")
+	lacks(run(0, "deploy-ssh report --brief; deploy-ssh report --markdown", "web: a rollback would downgrade shop"), "private42")
+	web(0, "test /run/current-system -ef /nix/var/nix/profiles/system") // so that a reboot keeps the upgrade
 	status := run(5, colleague+"deploy-ssh status .#unhealthy", "web +broken", rollback, "a rollback would downgrade shop 2.0 → 1.0")
 	lacks(status, "unfinished|deploy-ssh (apply [^-]*\n|status)")
 	run(0, colleague+regexp.MustCompile(rollback).FindString(status))
@@ -80,7 +81,7 @@ systemctl daemon-reload; systemctl add-wants --runtime multi-user.target site pa
 
 	t.Log("a return that deploy-ssh has not made is named until the next good deploy")
 	run(1, "deploy-ssh apply .#unhealthy")
-	web(0, "/nix/var/nix/profiles/system/bin/switch-to-configuration test")
+	web(0, "cd /nix/var/nix/profiles && nix-env -p ./system --rollback && system/bin/switch-to-configuration switch")
 	run(0, colleague+"deploy-ssh status .#good", "has downgraded shop 2.0 → 1.0")
 	run(0, "deploy-ssh apply .#good", "unchanged")
 	lacks(run(0, colleague+"deploy-ssh status .#good"), "downgrade")

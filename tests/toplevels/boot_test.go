@@ -295,7 +295,7 @@ func (w *world) refusals(t *testing.T) {
 		"refusals.no-name":       "toplevels.mkToplevel: argument 'name' is null, but a name for the system is wanted. It must match ",
 		"refusals.bad-name":      `toplevels.mkToplevel: argument 'name' is string "a b", but a name for the system is wanted. It must match `,
 		"refusals.bad-type":      "toplevels.mkToplevel: argument 'label' is int 7, but a value of type string is wanted. Change 'label' where mkToplevel is called.",
-		"refusals.bad-choice":    `toplevels.mkToplevel: argument 'loader' is string "lilo", but one of systemd-boot, systemd-boot-counting, grub, extlinux, init-script, external is wanted.`,
+		"refusals.bad-choice":    `toplevels.mkToplevel: argument 'loader' is string "lilo", but one of systemd-boot, systemd-boot-counting, grub, extlinux, init-script, lanzaboote, external is wanted.`,
 		"refusals.bad-unit":      `toplevels.mkToplevel: argument 'units' is string "nginx", but the name of a unit file is wanted. It must match `,
 		"refusals.bad-fault":     `toplevels.mkToplevel: argument 'faults.unit' is string "explodes", but one of cancelled, cuts-off, dies-later, fails, hangs is wanted.`,
 		"faults.throws":          "the toplevel of throws throws, as asked for",

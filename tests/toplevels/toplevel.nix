@@ -74,7 +74,7 @@ let
   kernelParams = concatStringsSep " " (argument "kernelParams" [ "list" ] [ "loglevel=4" ]);
   interface = argument "interface" [ "string" ] "systemd 2";
   inhibitors = mapAttrs (key: safe "inhibitors.${key}") (argument "inhibitors" [ "set" ] { });
-  loader = check.oneOf "mkToplevel" "loader" [ "systemd-boot" "systemd-boot-counting" "grub" "extlinux" "init-script" "external" ] (argument "loader" [ "string" ] "systemd-boot");
+  loader = check.oneOf "mkToplevel" "loader" [ "systemd-boot" "systemd-boot-counting" "grub" "extlinux" "init-script" "lanzaboote" "external" ] (argument "loader" [ "string" ] "systemd-boot");
   limit = toString (argument "configurationLimit" [ "int" ] ({ grub = 100; extlinux = 20; }.${loader} or 0));
   esp = if argument "xbootldr" [ "bool" ] false then "/efi" else "/boot";
   initrdMiB = argument "initrdMiB" [ "int" ] 0;
@@ -153,6 +153,7 @@ let
     grub = "<attr name=\"bootPath\">\n<string value=\"/boot\" />\n<attr name=\"configurationLimit\">\n<int value=\"${limit}\" />";
     extlinux = "/extlinux-conf-builder.sh -g ${limit} -d '/boot'";
     init-script = "/init-script-builder.sh";
+    lanzaboote = "lzbt install /boot /nix/var/nix/profiles/system-*-link";
   };
 
   installBootLoader =

@@ -48,6 +48,9 @@ func (e Finalized) assess(r *Record) finding {
 		return f
 	}
 	f.note(e.replacedDefault(p))
+	if target := p.Destination.Generation; target > 0 && target != e.Host.Generation && !p.BootEntry().NewGeneration {
+		f.note(fmt.Sprintf("generation %d has the system of generation %d, because the boot loader may start only the newest", e.Host.Generation, target))
+	}
 	e.describeEntry(p, &f)
 	if p.InstallBootloader {
 		f.detail, f.marks = "installed the boot loader; "+f.detail, maintained

@@ -43,6 +43,7 @@ systemd_boot() {
 case $(ls -t "$conf" grub/grub.cfg extlinux/extlinux.conf external "$(grep -l init-script-builder /sbin/init)" 2>/dev/null | head -n 1) in
 */loader.conf)
   systemd_boot
+  if compgen -G 'EFI/Linux/nixos-*.efi' >/dev/null; then found=$(printf '%s\n' EFI/Linux/nixos-*.efi | sort -V | tail -n 1); fi # lanzaboote
   [ -z "$found" ] || init_in "$found"
   # systemd-boot counts down, and systemd-bless-boot takes the counter away.
   [ "${1:-}" != boot ] || [[ $found != *+* ]] || mv "$found" "${found%+*}.conf"

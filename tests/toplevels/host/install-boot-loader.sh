@@ -276,12 +276,29 @@ init_script() {
   mv /sbin/init.tmp /sbin/init
 }
 
+# lanzaboote ignores the default, and deletes only when it has written everything (rust/tool/systemd/src/install.rs).
+lanzaboote() {
+  local n link stub stubs=()
+  mkdir -p "$boot/EFI/nixos" "$boot/EFI/Linux" "$boot/loader"
+  for n in $(generations); do
+    link=$profile-$n-link
+    copy "$link/kernel" "$boot/EFI/nixos"
+    copy "$link/initrd" "$boot/EFI/nixos"
+    stub=nixos-generation-$n-$(readlink "$link" | cut -c 12-43).efi
+    [ -s "$boot/EFI/Linux/$stub" ] || printf 'MZ\0 init=%s/init \0' "$(readlink "$link")" >"$boot/EFI/Linux/$stub"
+    stubs+=("$stub")
+  done
+  grep -qs 'nixos-\*' "$boot/loader/loader.conf" || echo 'default nixos-*' >"$boot/loader/loader.conf"
+  keep "$boot/EFI/nixos" "${copied[@]}"
+  keep "$boot/EFI/Linux" "${stubs[@]}"
+}
+
 # A loader that only its maker can read, as boot.loader.external allows.
 external() { echo "$default" | base64 -w 0 >"$boot/external"; }
 
 case ${LOADER:=systemd-boot} in
 systemd-boot | systemd-boot-counting) systemd_boot ;;
-grub | extlinux | external) "$LOADER" ;;
+grub | extlinux | lanzaboote | external) "$LOADER" ;;
 init-script) init_script ;;
 *)
   echo "install-boot-loader: unknown boot loader $LOADER" >&2
