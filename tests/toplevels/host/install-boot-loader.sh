@@ -27,7 +27,7 @@ esac
 
 generations() { # numbers within the limit, oldest first; a dangling link counts for the limit
   local link n limit=${LOADER_LIMIT:-+1}
-  [[ $limit != 0 || $LOADER != systemd-boot* ]] || limit=+1
+  [[ $limit != 0 || ($LOADER != systemd-boot* && $LOADER != lanzaboote) ]] || limit=+1
   for n in $(for link in "$profile"-*-link; do
     link=${link#"$profile"-}
     echo "${link%-link}"
