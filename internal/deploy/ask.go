@@ -12,7 +12,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
@@ -36,7 +35,7 @@ func (s *stepper) inquire(ctx context.Context, seen map[string]steps.Seen, wante
 	}
 	var first, second []query
 	for _, step := range wanted.guards {
-		if err := command.CheckMode(s.tools.Local, step.Put); err != nil {
+		if err := question.CheckMode(ctx, s.tools.Local, step.Put); err != nil {
 			of := seen[step.Name]
 			of.Obstacles = []string{err.Error()}
 			seen[step.Name] = of

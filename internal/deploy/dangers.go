@@ -35,8 +35,13 @@ func (w *Worker) warnOfDangers(ctx context.Context) {
 	finish := w.announceUpgrades(ctx)
 	found, due := w.findDangers(ctx, true)
 	finish()
-	if !due || !w.judgeDangers(found) {
+	if !due || !w.Record.Add(found) {
 		return
+	}
+	for _, d := range w.Record.Dangers() {
+		if !d.Accepted {
+			w.Log.Say(report.Progress{Phase: next.Name, Text: "DANGER: " + d.Text, Warning: true})
+		}
 	}
 	for _, alert := range w.Record.Alerts() {
 		w.Log.Say(report.Progress{Phase: next.Name, Text: "! " + alert, Warning: true})
@@ -48,25 +53,9 @@ func (w *Worker) warnOfDangers(ctx context.Context) {
 
 // recheckDangers searches again after the steps in `before`, if they may have removed a danger.
 func (w *Worker) recheckDangers(ctx context.Context) {
-	if next := w.Next(); next.Rank <= job.Before.Rank || next == job.Done || len(w.Record.PendingDangers()) == 0 {
-		return
+	if len(w.Record.PendingDangers()) > 0 {
+		w.warnOfDangers(ctx)
 	}
-	found := w.inspect(ctx, w.Record.Plan().Moves(), true, dangerLimit)
-	w.checkNameAddresses(ctx, &found)
-	if ctx.Err() == nil { // the next phase reports an interrupt
-		w.judgeDangers(w.Record.AroundSteps(found))
-	}
-}
-
-// judgeDangers reports whether the deploy goes on after a search, and warns of the dangers if it does.
-func (w *Worker) judgeDangers(found record.Inspection) bool {
-	goesOn := w.Record.Add(found)
-	for _, d := range w.Record.Dangers() {
-		if goesOn && !d.Accepted {
-			w.Log.Say(report.Progress{Phase: w.Next().Name, Text: "DANGER: " + d.Text, Warning: true})
-		}
-	}
-	return goesOn
 }
 
 // findDangers reports false if there is nothing to look for. copied says that the host has the new system.

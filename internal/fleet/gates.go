@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// This file has the gates before a node's turn.
+// This file has the gates before a node's turn, and before its reboot.
 
 // link gives each node the earlier nodes of the run that it waits for. A goal that changes no host has no order.
 func link(nodes []*task) {
@@ -75,6 +77,26 @@ func (r *Run) heldBack(ctx context.Context, t *task) string {
 		if v := other.result.Verdict; !v.Good() && v != verdict.Skipped {
 			return dependsOn(other, v)
 		}
+	}
+	return ""
+}
+
+// noteLoss follows each phase of a node. A retry knows from the reports that this system has lost a host which still doesn't answer.
+func (r *Run) noteLoss(t *task) {
+	isLost, end := t.Record.Outcome().LostInReboot(), t.Record.End()
+	if end != nil && end.Verdict == verdict.Unreachable && t.job.RebootMode != nodemap.RebootNever && r.fleet.Lockout != nil {
+		earlier := r.fleet.Lockout(t.job.Node.Name)
+		isLost = earlier.Verdict != "" && earlier.Toplevel == t.job.Node.Toplevel.String()
+	}
+	if isLost && !r.fleet.Rollout.MaxFailures.Given && t.job.Rollback == nil {
+		r.lost.CompareAndSwap(nil, t)
+	}
+}
+
+// stopsReboot says why a node that is still to reboot doesn't begin a phase; empty if it does.
+func (r *Run) stopsReboot(t *task, phase job.Phase) string {
+	if lost := r.lost.Load(); lost != nil && t.Record.Plan().Reboot != "" && !job.Reboot.Precedes(phase) {
+		return "reboots have stopped because " + lost.job.Node.Name + " did not come back"
 	}
 	return ""
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sourcegraph/conc"
@@ -37,12 +38,12 @@ type Run struct {
 	current rollout.Wave
 	ending  bool
 	tested  canaryCount
+	lost    atomic.Pointer[task] // the first node that has not come back from a reboot
 
 	mu     sync.Mutex
 	shown  int // how many results have been emitted
 	ended  []rollout.Ended
 	broken string // the stop rule that keeps more nodes from starting; empty if none does
-	lost   string // the first node that has not come back from a reboot
 	// endedLast is the last node that has ended after going to its host.
 	endedLast *task
 }

@@ -75,6 +75,22 @@ func UndoesOwnCommit(r Replacement) bool {
 	return r.Ancestry < Contains && r.Revision.Committed.Before(theirs.Revision.Committed)
 }
 
+// ComesLater reports whether our revision descends from that of their deploy, or is a newer one of the main branch.
+func (r Replacement) ComesLater() bool {
+	theirs, isMain := r.Theirs.Deployed, r.Branch == host.MainBranch
+	switch {
+	case theirs == nil:
+		return isMain && r.Revision.Committed.After(*r.Theirs.Foreign)
+	case theirs.Revision == nil:
+		return isMain && r.Revision.Committed.After(theirs.Time)
+	case r.Ancestry >= Merged || r.Revision.Commit == theirs.Revision.Commit:
+		return true
+	}
+	continuesBranch := r.Ancestry == Untold && r.Branch != "" && r.Branch == theirs.Branch // as in a shallow clone
+	isNewer := r.Ancestry != Behind && r.Revision.Committed.After(theirs.Revision.Committed)
+	return isNewer && (isMain || continuesBranch || r.containsMatch(theirs))
+}
+
 const noRevision = "this deploy has no revision to compare"
 
 func (r Replacement) undoesDeploy() (refuse bool, why string) {

@@ -54,20 +54,18 @@ func (d Danger) StopsBoot() bool { return d.Kind == Boot && d.Name != AutoUpgrad
 // CutsOff reports whether our login stops working as soon as the new system runs.
 func (d Danger) CutsOff() bool { return d.Kind == LockOut || d.Name == "missing-interface" }
 
-// failsToMount reports whether a mount fails. An activation starts new mounts too, and the host then enters emergency mode.
-func (d Danger) failsToMount() bool {
-	return slices.Contains([]string{"missing-device", "no-file-system", "file-system-type"}, d.Name)
-}
+// failedMounts also fail an activation, which starts new mounts. The host then enters emergency mode.
+var failedMounts = []string{"missing-device", "no-file-system", "file-system-type"}
 
 // FailsDeploy reports whether accepting the danger is of no use to a deploy that activates the system, or reboots into it.
 func (d Danger) FailsDeploy(activates, reboots bool) bool {
-	return (d.CutsOff() && !d.Spares) || (activates && d.failsToMount()) || (reboots && d.StopsBoot())
+	return (d.CutsOff() && !d.Spares) || (activates && slices.Contains(failedMounts, d.Name)) || (reboots && d.StopsBoot())
 }
 
 // StepCanRemove reports whether the danger depends on the host's files or devices, which a step can prepare.
 func (d Danger) StepCanRemove() bool {
-	isAboutData := d.Kind == Data && d.Name != OlderNixpkgs
-	return isAboutData || d.failsToMount() || slices.Contains([]string{"host-key", "login-key", "missing-interface", "initrd"}, d.Name)
+	others := slices.Concat(failedMounts, []string{"host-key", "login-key", "missing-interface", "initrd"})
+	return (d.Kind == Data && d.Name != OlderNixpkgs) || slices.Contains(others, d.Name)
 }
 
 // Change is all that the rules look at.

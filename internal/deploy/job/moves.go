@@ -1,14 +1,5 @@
 package job
 
-import (
-	"slices"
-
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
-	"github.com/deploy-ssh/deploy-ssh/internal/host"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
-)
-
 // Move is a change from one system to another that may have dangers.
 type Move struct {
 	From, To string
@@ -37,30 +28,4 @@ func (p *Plan) Moves() (all []Move) {
 		all = append(all, Move{From: h.Profile, To: p.ToBoot(), OnlyBoots: true})
 	}
 	return all
-}
-
-// ActsBeforeActivation reports whether a step in `before` may change something.
-func (p *Plan) ActsBeforeActivation() bool {
-	return slices.ContainsFunc(p.Foreseen(), func(foreseen steps.Planned) bool {
-		step, _ := p.Step(foreseen.Name)
-		mayRun := foreseen.State == steps.Runs || foreseen.State == steps.Later
-		return foreseen.Part == steps.Before && mayRun && step.Acts() && step.Get == nil
-	})
-}
-
-// MayBeOutdated reports whether an older nixpkgs than that of one of the host's systems can be the sign of an outdated checkout.
-func (p *Plan) MayBeOutdated(system string) bool {
-	planned := p.Planned[p.Node.Name]
-	isOlder := func(d danger.Danger) bool { return d.Name == danger.OlderNixpkgs }
-	passedPlan := planned.Built && !slices.ContainsFunc(planned.Dangers, isOlder) // perhaps thanks to a checkout that isn't here
-	if passedPlan || p.Source == nil || p.Source.Revisions[p.Node.Name] == nil {
-		return false
-	}
-	i := slices.IndexFunc(p.Host.Origins, func(o host.Origin) bool {
-		return p.Host.BaseOf(o.System) == p.Host.BaseOf(system) && (o.Deployed != nil || o.Foreign != nil)
-	})
-	if i < 0 {
-		return p.Host.Generation > 1 // a fresh image has only its first generation
-	}
-	return !verdict.Succeeds(p.replacement(p.Host.Origins[i]))
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -128,4 +129,19 @@ func (p *Plan) noteReplacedProfiles() {
 func (p *Plan) mayOverwrite() bool {
 	planned, applied := p.Planned[p.Node.Name]
 	return p.Settings.Overwrites() || applied && (planned.Verdict == "" || planned.Verdict == verdict.Updated)
+}
+
+// MayBeOutdated reports whether an older nixpkgs than that of one of the host's systems can be the sign of an outdated checkout.
+func (p *Plan) MayBeOutdated(system string) bool {
+	planned := p.Planned[p.Node.Name] // it may have seen a checkout that isn't here
+	passedPlan := planned.Built && !slices.ContainsFunc(planned.Dangers, func(d danger.Danger) bool { return d.Name == danger.OlderNixpkgs })
+	if passedPlan || p.Source == nil || p.Source.Revisions[p.Node.Name] == nil {
+		return false
+	}
+	for _, theirs := range p.Host.Origins {
+		if p.Host.BaseOf(theirs.System) == p.Host.BaseOf(system) && (theirs.Deployed != nil || theirs.Foreign != nil) {
+			return !p.replacement(theirs).ComesLater()
+		}
+	}
+	return p.Host.Generation > 1 // a fresh image has only its first generation
 }

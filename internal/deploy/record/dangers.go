@@ -7,6 +7,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -99,7 +100,7 @@ func (r *Record) AroundSteps(e Inspection) Inspection {
 	if e.Failure != "" && len(e.Dangers) == 0 {
 		e.Dangers = r.PendingDangers()
 	}
-	if r.Next().Rank > job.Before.Rank || !r.plan.ActsBeforeActivation() {
+	if !r.awaitsSteps() {
 		return e
 	}
 	e.Dangers = slices.DeleteFunc(slices.Clone(e.Dangers), func(d danger.Danger) bool {
@@ -113,16 +114,24 @@ func (r *Record) AroundSteps(e Inspection) Inspection {
 	return e
 }
 
+// awaitsSteps reports whether a step in `before` is still to come that may change something.
+func (r *Record) awaitsSteps() bool {
+	return r.Next().Rank <= job.Before.Rank && slices.ContainsFunc(r.plan.Foreseen(), func(p steps.Planned) bool {
+		step, _ := r.job.Step(p.Name)
+		return p.Part == steps.Before && (p.State == steps.Runs || p.State == steps.Later) && step.Acts() && step.Get == nil
+	})
+}
+
 // PendingDangers are those that must be searched for again after the steps.
 func (r *Record) PendingDangers() []danger.Danger {
 	e, _ := last[Inspection](r)
 	return e.Pending
 }
 
-// Inspected reports whether the last search for dangers was about these moves.
+// Inspected reports whether the last search for dangers was about these moves, and still counts.
 func (r *Record) Inspected(moves []job.Move) bool {
 	e, _ := last[Inspection](r)
-	return slices.Equal(e.Moves, moves)
+	return slices.Equal(e.Moves, moves) && (len(e.Pending) == 0 || r.awaitsSteps())
 }
 
 // Dangers are those that the last search has found.
@@ -151,4 +160,10 @@ func (r Outcome) likelyCauses() (lines []string) {
 		}
 	}
 	return lines
+}
+
+// LostInReboot reports whether we have rebooted the host, and can't reach it any more.
+func (r Outcome) LostInReboot() bool {
+	end := r.End()
+	return end != nil && happened[Down](r.Record) && (end.Verdict == verdict.Unknown || end.Verdict == verdict.NoLogin)
 }

@@ -21,7 +21,7 @@ import (
 // ImpliedBy is the check of a file that a step puts on the host: whether it is there as wanted. A link in its
 // place is not. Nobody can guess a secret in the text by the check or its answer, because each check has a salt of its own.
 func ImpliedBy(ctx context.Context, local child.Local, put nodemap.Put, secrets *vault.Vault) (nodemap.Check, error) {
-	if err := command.CheckMode(local, &put); err != nil {
+	if err := CheckMode(ctx, local, &put); err != nil {
 		return nodemap.Check{}, err
 	}
 	put = put.Complete()
@@ -60,6 +60,22 @@ func ImpliedBy(ctx context.Context, local child.Local, put nodemap.Put, secrets 
 	var err error
 	check.Matches, err = json.Marshal(map[string]any{"properties": wanted})
 	return check, err
+}
+
+// CheckMode refuses a put whose default mode would make a private file of the deployer public.
+func CheckMode(ctx context.Context, local child.Local, put *nodemap.Put) error {
+	if put == nil || put.File == "" || put.Mode != "" {
+		return nil
+	}
+	file, err := command.Open(ctx, local, put.File)
+	if err != nil {
+		return nil // an earlier step may make the file, and the step's own check reports this
+	}
+	defer func() { _ = file.Close() }()
+	if info, err := file.Stat(); err != nil || info.Mode().Perm()&0o004 != 0 {
+		return err
+	}
+	return fmt.Errorf(`others can't read %s, so its put needs a mode: "0600" keeps it private, and "0644" makes it public`, put.File)
 }
 
 // Digest is that of a salt and the content of a file to put.
