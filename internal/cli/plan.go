@@ -51,7 +51,7 @@ as such. It copies nothing to a host and changes nothing there. With --build, ho
 build their own systems do so first; otherwise those may not exist to be compared.
 
 It ends with the dangers that it finds: changes that would lock you out, stop the next
-boot, or hide data. With --refuse-dangers, a danger makes the plan fail.
+boot, or hide data. A danger that you have not accepted makes the plan fail.
 
 A change that several hosts share is shown once, and a terminal gets a short form; -v
 shows everything. Diffs appear on a terminal, and elsewhere only with --diff. Secrets

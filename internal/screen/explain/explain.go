@@ -218,7 +218,7 @@ func builtIn() nodemap.Deploy {
 		Overwrite: new(d.Overwrites()), GoBack: new(d.GoesBack()), Reboot: new(d.RebootWhen()), TrialBoot: new(d.TrialMode()),
 		Confirm: new(nodemap.Duration(d.ConfirmTime())), Settle: new(nodemap.Duration(d.SettleTime())),
 		BuildOnTarget: new(d.OnTarget()), BuildHost: new(d.Builder()), RemoteEval: new(d.EvaluatesRemotely()),
-		Substitute: new(d.Substitutes()), Delta: new(d.DeltaWhen()), RestartStale: new(d.RestartsStale()), RefuseDangers: new(d.RefusesDangers()),
+		Substitute: new(d.Substitutes()), Delta: new(d.DeltaWhen()), RestartStale: new(d.RestartsStale()),
 	}
 }
 
