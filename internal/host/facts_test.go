@@ -73,23 +73,18 @@ func TestRemarksOfAHost(t *testing.T) {
 }
 
 func TestSmallFacts(t *testing.T) {
-	trouble := func(inside string) string {
-		return answering("inside container@db.service " + inside).Units[0].Inside.Trouble()
-	}
 	rows[string]{
-		"an open step":             {answering("open-step r before /a drain").OpenSteps[0].Line(), "r before /a drain"},
-		"a torn one":               {answering("open-step dra").OpenSteps[0].Line(), "dra"},
-		"a healthy container":      {trouble("read"), ""},
-		"a container with trouble": {trouble("read b a"), "failed in container db: a, b"},
-		"a silent container":       {trouble("unread"), "could not list the failed units in container db"},
-		"half an answer":           {trouble("unread a"), "failed in container db: a"},
-		"a watched deploy":         {answering("watched-secrets a-1", "watched-secrets ../b").SecretFacts.Watched, "a-1"},
-		"a known obstacle":         {TrialObstacle("xen").String(), "the system boots under Xen"},
-		"no obstacle":              {NoObstacle.String(), ""},
-		"an unknown obstacle":      {TrialObstacle("odd").String(), "the host did not say whether it supports one"},
-		"the rescue of a deploy":   {answering("rescue run a /old").RescueOf("a").System, "/old"},
-		"that of another deploy":   {answering("rescue run a /old").RescueOf("b").System, ""},
-		"a rescue's evidence":      {fmt.Sprint(answering("rescue event x", "rescue event the host was cut off: no route").Rescue.KnowsCause()), "true"},
+		"an open step":           {answering("open-step r before /a drain").OpenSteps[0].Line(), "r before /a drain"},
+		"a torn one":             {answering("open-step dra").OpenSteps[0].Line(), "dra"},
+		"a silent container":     {answering("inside container@db.service unread").Units.UnreadContainers()[0], "container@db.service"},
+		"an unchanged one":       {answering("inside container@db.service /old").Units.ByName()[ContainerUnit("db/a.service")].SameContainerIn[0], "/old"},
+		"a watched deploy":       {answering("watched-secrets a-1", "watched-secrets ../b").SecretFacts.Watched, "a-1"},
+		"a known obstacle":       {TrialObstacle("xen").String(), "the system boots under Xen"},
+		"no obstacle":            {NoObstacle.String(), ""},
+		"an unknown obstacle":    {TrialObstacle("odd").String(), "the host did not say whether it supports one"},
+		"the rescue of a deploy": {answering("rescue run a /old").RescueOf("a").System, "/old"},
+		"that of another deploy": {answering("rescue run a /old").RescueOf("b").System, ""},
+		"a rescue's evidence":    {fmt.Sprint(answering("rescue event x", "rescue event the host was cut off: no route").Rescue.KnowsCause()), "true"},
 	}.check(t)
 	rows[Trial]{
 		"a boot":            {answering("trial booted 1 /a").Trial, Trial{Booted: "/a", BootedAt: time.Unix(1, 0)}},
