@@ -122,9 +122,10 @@ func (f *mapFlags) agree(ctx context.Context, p Process, tty *os.File, out *outp
 		}
 		summary.ExitCode, summary.Failed = verdict.ExitFailed, notAsWanted(plan, changing)
 	}
-	// A host that has rolled back by itself must note this rollback, or no later one would go further. The plan binds the run.
-	restored := slices.ContainsFunc(plan, func(n report.Planned) bool { return n.KeepsRestored })
-	if restored && len(changing) == 0 && ctx.Err() == nil {
+	// A host that has rolled back by itself must note this rollback, or no later one would go further. And only the run
+	// gives a health check its time. The plan binds the run.
+	needsRun := slices.ContainsFunc(plan, func(n report.Planned) bool { return n.KeepsRestored || n.MayBeUnwell })
+	if needsRun && len(changing) == 0 && ctx.Err() == nil {
 		resume()
 		return nil
 	}

@@ -21,21 +21,21 @@ func newStatus(p Process) *cobra.Command {
 		Long: `Asks each host what it runs and boots, and prints one line per host, the worst last:
 
   up to date    nothing to do
-  unchecked     it shows no problem, but one of its secrets can't be read here
+  unchecked     it shows no problem, but its secrets or steps were not compared
   needs reboot  the new system or its kernel takes effect after a reboot
   drifted       its boot default, a secret or a managed file differs
   outdated      it runs a different system than the flake describes
   restarting    a service has crashed, and has not yet stayed up again
   deploying     a deploy is in progress
-  broken        a unit or a requirement fails, or a deploy didn't finish
+  broken        a unit, a check or the activation fails, or a deploy didn't finish
 
 Below a broken host are the last lines of what has failed, and the commands to run next. -v adds details.
 Everything is read from the hosts, so an unreachable host has no status.
 
 status runs the map's checks, here and on the hosts, unless you pass --untrusted.
 
-The exit code is 5 if a host differs from the flake, 1 if one doesn't answer or its secrets
-can't be read here, and 0 otherwise. --detailed-exitcode adds 7 for a broken or restarting host, and 8
+The exit code is 1 if a host doesn't answer or its secrets can't be read here, 7 if one is broken,
+5 if one differs from the flake, and 0 otherwise. --detailed-exitcode adds 7 for a restarting host, and 8
 for one that only waits for a reboot. The first of 1, 7, 5 and 8 that applies counts.`,
 		Example: `  deploy-ssh status
   deploy-ssh status web -v
@@ -65,7 +65,7 @@ for one that only waits for a reboot. The first of 1, 7, 5 and 8 that applies co
 		},
 	}
 	f.add(cmd.Flags(), "print each status as a JSON line")
-	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "also exit with 7 if a host is broken, and with 8 if one waits for a reboot")
+	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "also exit with 7 if a service is restarting, and with 8 if a host waits for a reboot")
 	cmd.Flags().BoolVar(&prometheus, "prometheus", false, "print metrics for node_exporter's textfile collector, and exit with 0 however the hosts are")
 	f.addStorePath()
 	verboseVar(cmd.Flags(), &f.verbose, "show each host's systems, generations and earlier deploys, and the diffs of files")

@@ -119,9 +119,7 @@ func (w *Worker) cleanUp(ctx context.Context) {
 	}
 	w.steps.cleanUp(patient)
 	if w.Record.End().Verdict.Good() && ctx.Err() == nil {
-		for _, note := range w.steps.unheld(ctx) {
-			w.Record.Add(record.Quoted(note))
-		}
+		w.checkHealth(ctx)
 		w.updateRecords(ctx)
 	}
 	w.Record.Add(record.Needs{})

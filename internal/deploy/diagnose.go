@@ -32,7 +32,8 @@ func (w *Worker) diagnose(ctx context.Context) {
 	case w.IsLastWayIn() && w.system != nil:
 		w.Record.Add(record.LockOutSeen(ask(activate.NoLoginScript(w.ID))))
 	case len(units) > 0:
-		w.Record.Add(record.Diagnosed{Journal: diagnosis.Journal(units, ask(diagnosis.JournalScript(units)), w.Redact)})
+		answer := ask(diagnosis.JournalScript(units, w.ID, time.Since(w.Record.Plan().At)))
+		w.Record.Add(record.Diagnosed{Journal: diagnosis.Journal(units, answer, w.Redact)})
 	case room:
 		p, end := w.Record.Plan(), *w.Record.End()
 		kind := diagnosis.Room(end, ask(diagnosis.RoomScript))

@@ -119,7 +119,8 @@ func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 	switch v, _ := w.Visit().outcome(); {
 	case v == verdict.Unchanged || v == verdict.Updated:
 		p.Now.Label, p.NextGeneration = p.WantedLabel, plan.Host.Generation
-		p.Warnings = append(p.Warnings, w.steps.unheld(ctx)...)
+		notes, suspects := w.steps.unheld(ctx, false)
+		p.Warnings, p.MayBeUnwell = append(p.Warnings, notes...), len(suspects) > 0
 		p.Warnings = p.Warnings.Add(w.Record.System().StoppedNotes()...)
 		p.Warnings = p.Warnings.Add(w.Record.System().StaleNotes()...)
 	case !plan.SystemDue && (len(plan.Targets) > 0 || w.system == nil):

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -49,22 +50,20 @@ func (s *stepper) recheck(ctx context.Context) {
 
 func (s *stepper) holdsAgain(ctx context.Context, step nodemap.Step) error {
 	switch answer, err := s.await(ctx, s.Record.Phase().Name, step); {
-	case err != nil:
-		return err
-	case answer.Err != nil:
-		return answer.Err
+	case err != nil || answer.Err != nil:
+		return cmp.Or(err, answer.Err)
 	case !answer.Holds:
 		return notHolding("check did not pass", step, answer)
 	}
 	return nil
 }
 
-// unheld has a note for each requirement that doesn't hold on a host whose system is as wanted. No deploy takes these, but
-// status reports them. A node without any costs no exchange.
-func (s *stepper) unheld(ctx context.Context) (notes message.Notes) {
+// unheld has a note for each requirement that doesn't hold on a host whose system is as wanted, and which no phase takes. It also
+// returns the health checks that have not passed. If those are awaited, they get no note. A node without any costs no exchange.
+func (s *stepper) unheld(ctx context.Context, awaited bool) (notes message.Notes, suspects []nodemap.Step) {
 	p := s.Record.Plan()
 	if !p.HasSteps() || p.Work != steps.Nothing {
-		return nil
+		return nil, nil
 	}
 	idle := slices.DeleteFunc(drift.Lasting(p.Node), func(step nodemap.Step) bool {
 		return step.Acts() || slices.ContainsFunc(slices.Concat(p.Before, p.After), func(due nodemap.Step) bool { return due.Name == step.Name })
@@ -72,17 +71,51 @@ func (s *stepper) unheld(ctx context.Context) (notes message.Notes) {
 	seen := maps.Clone(s.seen)
 	maps.DeleteFunc(seen, func(name string, _ steps.Seen) bool { return !s.counts(name) })
 	if err := s.inquire(ctx, seen, agenda{guards: idle, checks: idle, copied: p.Goal == job.GoalSecrets}); err != nil {
-		return message.Notes{message.Of("could not read the requirements of the steps: ", err)}
+		notes = message.Notes{message.Of("could not read the requirements of the steps: ", err)}
 	}
 	for _, step := range idle {
-		switch answer := seen[step.Name].Check; {
-		case answer == nil || answer.Holds:
+		guard, answer := seen[step.Name].Guard, seen[step.Name].Check
+		applies := step.When == nil || (guard != nil && guard.Holds)
+		isSuspect := applies && (answer == nil || !answer.Holds) && p.MustKeepPassing(step)
+		if isSuspect {
+			suspects = append(suspects, step)
+		}
+		switch {
+		case answer == nil || answer.Holds || (isSuspect && awaited):
 		case answer.Err != nil:
-			notes = append(notes, message.Of(message.Quoting(fmt.Sprintf("the requirement %q gave no answer", step.Name), answer.Err.Error())))
+			notes = append(notes, s.quotable(message.Quoting(fmt.Sprintf("the requirement %q gave no answer", step.Name), answer.Err.Error())))
 		default:
 			step.Within = 0 // nobody has waited
-			notes = append(notes, message.Of(notHolding(fmt.Sprintf("the requirement %q is not met", step.Name), step, *answer)))
+			notes = append(notes, s.quotable(notHolding(fmt.Sprintf("the requirement %q is not met", step.Name), step, *answer)))
 		}
 	}
-	return notes
+	return notes, suspects
+}
+
+// quotable drops a check's output if the run has not read the secrets that it may contain.
+func (s *stepper) quotable(parts ...any) message.Text {
+	if p := s.Record.Plan(); p.NoSecrets && len(p.Node.Sources()) > 0 {
+		return message.Of(message.Of(parts...).Public())
+	}
+	return message.Of(parts...)
+}
+
+// checkHealth fails a node that is up to date by the first health check that doesn't pass in its time.
+func (w *Worker) checkHealth(ctx context.Context) {
+	notes, suspects := w.steps.unheld(ctx, true)
+	for _, note := range notes {
+		w.Record.Add(record.Quoted(note))
+	}
+	if p := w.Record.Plan(); len(suspects) > 0 && len(p.StepNeeds()) > 0 { // a new check may bring its program
+		w.supply.copy(ctx)
+		if p.BuildsOnHost {
+			w.supply.build(ctx)
+		}
+	}
+	for _, step := range suspects {
+		if err := w.steps.holdsAgain(ctx, step); err != nil {
+			w.Record.Add(record.Unwell(w.steps.quotable(fmt.Sprintf("the step %q: ", step.Name), err)))
+			return
+		}
+	}
 }

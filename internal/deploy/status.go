@@ -66,7 +66,7 @@ func (w Visit) examine(ctx context.Context, r *status.Readings, node nodemap.Nod
 		*r = r.WithTrouble(w.askForCause(ctx, hostScripts.Program("trouble.sh", inputs).String()), w.Redact)
 	}
 	if units := r.UnitsToExplain(); len(units) > 0 && w.Session.Alive() {
-		r.Journal = diagnosis.Failures(units, w.askForCause(ctx, diagnosis.JournalScript(units)), w.Redact)
+		r.Journal = diagnosis.Failures(units, w.askForCause(ctx, diagnosis.JournalScript(units, "", 0)), w.Redact)
 	}
 	if len(r.OutdatedProfiles()) > 0 && w.Session.Alive() {
 		histories, _ := w.Session.Read(ctx, session.Reading(w.profiles.Reading(true)+probe.WithoutSystem)) // only a warning depends on them

@@ -109,7 +109,7 @@ func (r *Run) stopsAsCanary(t *task, v verdict.Verdict) bool {
 
 // bypassCanary offers a deploy of the nodes behind a failed canary, unless this run's change may be what has broken it.
 func (r *Run) bypassCanary(t *task, v verdict.Verdict) []report.Command {
-	if v.Good() || !r.stopsAsCanary(t, v) || t.place+1 == len(r.counted) {
+	if v.Good() || t.isUnwell || !r.stopsAsCanary(t, v) || t.place+1 == len(r.counted) {
 		return nil
 	}
 	isUnhealthy := v == verdict.Degraded || v == verdict.AfterFailed

@@ -60,6 +60,8 @@ type task struct {
 	isCanary, isSought bool
 	// isRepair says that it only gets missing secrets, so that it tests nothing and no stop rule holds it back.
 	isRepair bool
+	// isUnwell says that its failure holds back no other node; see [record.Outcome.IsOnlyUnwell]. It is set before result.
+	isUnwell bool
 	// foregone, if not nil, is how it ends without being contacted.
 	foregone *verdict.Decision
 	// awaits are the nodes that must end first.

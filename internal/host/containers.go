@@ -1,33 +1,31 @@
 package host
 
-import (
-	"slices"
-	"strings"
-)
+import "strings"
 
-// Container is what a reading has found inside a running NixOS container.
-type Container struct {
-	Name string
-	// Failed are its failed units, with those that wait for a restart after a failure.
-	Failed []string
-	// Unread is set if its systemd gave no complete answer.
-	Unread bool
+// SplitUnit takes apart the name CONTAINER/UNIT, which a unit inside a NixOS container has. The container of any other is empty.
+func SplitUnit(name string) (container, unit string) {
+	if container, unit, isInside := strings.Cut(name, "/"); isInside {
+		return container, unit
+	}
+	return "", name
 }
 
-// parseInside reads "read|unread FAILED...".
+// ContainerUnit names the service of the container that a unit is in. No service has the name that it gives to other units.
+func ContainerUnit(name string) string {
+	container, _ := SplitUnit(name)
+	return "container@" + container + ".service"
+}
+
+// UnreadContainers names the units of the containers that have not listed their failed units.
+func (us Units) UnreadContainers() []string {
+	return us.Names(func(u Unit) bool { return u.UnreadInside })
+}
+
+// parseInside reads "unread", or a system that has the same container.
 func parseInside(u *unitLines, value string) {
-	state, failed, _ := strings.Cut(value, " ")
-	u.facts.Inside = &Container{
-		Name:   strings.TrimSuffix(strings.TrimPrefix(u.facts.Name, "container@"), ".service"),
-		Failed: slices.Sorted(strings.FieldsSeq(failed)),
-		Unread: state != "read",
+	if value == "unread" {
+		u.facts.UnreadInside = true
+	} else {
+		u.facts.SameContainerIn = append(u.facts.SameContainerIn, value)
 	}
-}
-
-// Trouble describes what is wrong in the container; empty if nothing is.
-func (c Container) Trouble() string {
-	if c.Unread && len(c.Failed) == 0 {
-		return "could not list the failed units in container " + c.Name
-	}
-	return named("failed in container "+c.Name+": ", c.Failed)
 }

@@ -224,7 +224,7 @@ type Host struct {
 	// FailedOfUsers are the failed units of lingering users, each as "UNIT (USER)". Only probes that wait for services read them.
 	FailedOfUsers []string `json:"-"`
 	SSHD          SSHD     `json:"-"`
-	// BootLog is read only by the probe after a reboot.
+	// BootLog is read only after our own reboot, and while nothing has been activated since the boot.
 	BootLog BootLog `json:"-"`
 	// HostKeys are the public keys in /etc/ssh, if the probe has asked for them.
 	HostKeys []string `json:"-"`

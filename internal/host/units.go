@@ -61,8 +61,10 @@ type Unit struct {
 	SameNetworkIn []string
 	// Retry is set for a failing service that may yet recover. Only the watch after a deploy reads it.
 	Retry Retry
-	// Inside is set for the unit of a NixOS container, if the reading has looked into it.
-	Inside *Container
+	// SameContainerIn is set for a NixOS container with failed units. It has the systems that define it as the running system does.
+	SameContainerIn []string
+	// UnreadInside says that a NixOS container has not listed its failed units.
+	UnreadInside bool
 }
 
 // Retry describes a service that has crashed, and that systemd has not given up.

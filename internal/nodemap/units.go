@@ -1,13 +1,15 @@
 package nodemap
 
 import (
+	"path"
 	"slices"
 	"strings"
 )
 
-// Ignores reports whether the failure of a unit doesn't count for this node.
+// Ignores reports whether the failure of a unit doesn't count for this node. A unit inside a container is called CONTAINER/UNIT,
+// and its own name stands for it in every container.
 func (n Node) Ignores(unit string) bool {
-	return slices.ContainsFunc(n.IgnoreUnits, func(glob string) bool { return matchUnit(glob, unit) })
+	return slices.ContainsFunc(n.IgnoreUnits, func(glob string) bool { return matchUnit(glob, unit) || matchUnit(glob, path.Base(unit)) })
 }
 
 // matchUnit tells whether a glob matches a unit's whole name. In a glob `*`

@@ -26,8 +26,8 @@ type DetailedStatus struct{ Status }
 func (s DetailedStatus) outcome() (string, int) {
 	node, code := s.Status.outcome()
 	switch {
-	case code == verdict.ExitFailed:
-	case s.Condition == Broken, s.Condition == Restarting: // a crash loop may be read between two crashes
+	case code == verdict.ExitFailed, code == verdict.ExitBroken:
+	case s.Condition == Restarting: // a crash loop may be read between two crashes
 		code = verdict.ExitBroken
 	case s.Behind():
 		code = verdict.ExitDrift

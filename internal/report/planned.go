@@ -19,6 +19,8 @@ import (
 type Planned struct {
 	// KeepsRestored says that a rollback has found the last deploy undone already.
 	KeepsRestored bool `json:"-"`
+	// MayBeUnwell says that a health check has not passed on a host that is up to date.
+	MayBeUnwell bool `json:"-"`
 	// AwaitsBuild says that the host builds for itself, and that the plan lacks what it has not built yet.
 	AwaitsBuild bool `json:"-"`
 

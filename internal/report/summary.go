@@ -60,6 +60,8 @@ func (s Status) outcome() (string, int) {
 	switch {
 	case s.Verdict != "", s.SecretsUnread:
 		return s.Node, verdict.ExitFailed
+	case s.Condition == Broken:
+		return s.Node, verdict.ExitBroken
 	case len(s.Drift) > 0:
 		return s.Node, verdict.ExitDrift
 	}

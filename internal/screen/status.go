@@ -40,11 +40,7 @@ func statusTable(all []report.Status, s report.Summary, verbose bool, on Layout)
 			failed = append(failed, report.Result{Node: st.Node, Verdict: st.Verdict, Reason: message.Of(st.Reason), Notes: message.Each(st.Notes...), Next: st.Next, Commands: st.Commands})
 			continue
 		}
-		notes := st.Notes
-		if len(st.LeftOut) > 0 {
-			notes = append(slices.Clip(notes), "left out: "+strings.Join(st.LeftOut, ", "))
-		}
-		answered = append(answered, report.Result{Node: st.Node, Notes: message.Each(notes...)})
+		answered = append(answered, report.Result{Node: st.Node, Notes: message.Each(st.Notes...)})
 	}
 	notes := on.notes("", answered)
 	if notes != "" {
@@ -141,7 +137,7 @@ func severity(st report.Status) int {
 	return 2 * (report.Broken.Rank() + 1)
 }
 
-// stateWord says how a host is. One that was not compared with the map, or only in part, is not called as wanted.
+// stateWord says how a host is. One that was not compared with the map is not called as wanted.
 func stateWord(st report.Status) string {
 	switch {
 	case st.Verdict != "":
@@ -150,8 +146,6 @@ func stateWord(st report.Status) string {
 		return strings.ReplaceAll(string(st.Condition), "-", " ")
 	case !wasCompared(st):
 		return "seen"
-	case len(st.LeftOut) > 0:
-		return SameSystem
 	}
 	return "up to date"
 }

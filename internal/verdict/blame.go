@@ -25,6 +25,7 @@ const (
 	earlierJob
 	unchangedJob
 	networkWait
+	unchangedContainer
 	excuseCount
 )
 
@@ -43,6 +44,8 @@ func (b Blame) excuses(now host.Host) func(unit string) excuse {
 			return unchangedJob
 		case slices.Contains(u.SameNetworkIn, b.LastGood):
 			return networkWait
+		case slices.Contains(units[host.ContainerUnit(name)].SameContainerIn, b.LastGood):
+			return unchangedContainer
 		}
 		return noExcuse
 	}
@@ -90,7 +93,7 @@ func (b Blame) excused(why excuse, now host.Host) []string {
 	return filter(now.FailedUnits, func(unit string) bool { return excuseOf(unit) == why })
 }
 
-var userUnits = regexp.MustCompile(`^(user(-runtime-dir)?@.*\.service|session-.*\.scope|user-.*\.slice|run-user-.*\.mount|systemd-coredump@.*\.service)$`)
+var userUnits = regexp.MustCompile(`(^|/)(user(-runtime-dir)?@.*\.service|session-.*\.scope|user-.*\.slice|run-user-.*\.mount|systemd-coredump@.*\.service)$`)
 
 // belongsToUser reports whether a unit is a user's own: his service manager, his session, what belongs
 // to them, or the dump of a program that crashed. Any user of a host can make these fail,

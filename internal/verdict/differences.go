@@ -29,6 +29,7 @@ const (
 	RunsAnother
 	SwitchUnfinished
 	ActivationUnproven
+	BootActivationFailed
 	SwitchUnderWay
 	StepsOpen
 	SecretsDiffer
@@ -37,6 +38,7 @@ const (
 	LoaderFailed
 	EntryUnreadable
 	Incomplete
+	Forced
 )
 
 // kinds has of each kind what a deploy does about it, and whether it is drift: a host that has
@@ -46,18 +48,20 @@ var kinds = map[Kind]struct {
 	drift  bool
 	text   string
 }{
-	RunsNone:           {ActActivate, true, "runs no NixOS system"},
-	RunsAnother:        {ActActivate, true, "runs another system"},
-	SwitchUnfinished:   {ActActivate, true, "a switch was not finished"},
-	ActivationUnproven: {ActActivate, true, "the last deploy has not succeeded"},
-	SwitchUnderWay:     {ActActivate, true, "a switch is under way"},
-	StepsOpen:          {ActSteps, true, "an earlier deploy left steps unfinished"},
-	SecretsDiffer:      {ActSecrets, true, "its secrets are out of date"},
-	SecretsOpen:        {ActSecrets, true, "a deploy failed after placing secrets, so units may still use the old ones"},
-	BootsAnother:       {ActBootEntry, true, "boots another system"},
-	LoaderFailed:       {ActBootEntry, true, "the last boot loader update failed"},
-	EntryUnreadable:    {ActBootEntry, false, "the boot entry can't be read"},
-	Incomplete:         {ActCopy, false, "the host's store does not have the whole system"},
+	RunsNone:             {ActActivate, true, "runs no NixOS system"},
+	RunsAnother:          {ActActivate, true, "runs another system"},
+	SwitchUnfinished:     {ActActivate, true, "a switch was not finished"},
+	ActivationUnproven:   {ActActivate, true, "the last deploy has not succeeded"},
+	BootActivationFailed: {ActActivate, true, "the activation failed at boot"},
+	SwitchUnderWay:       {ActActivate, true, "a switch is under way"},
+	StepsOpen:            {ActSteps, true, "an earlier deploy left steps unfinished"},
+	SecretsDiffer:        {ActSecrets, true, "its secrets are out of date"},
+	SecretsOpen:          {ActSecrets, true, "a deploy failed after placing secrets, so units may still use the old ones"},
+	BootsAnother:         {ActBootEntry, true, "boots another system"},
+	LoaderFailed:         {ActBootEntry, true, "the last boot loader update failed"},
+	EntryUnreadable:      {ActBootEntry, false, "the boot entry can't be read"},
+	Incomplete:           {ActCopy, false, "the host's store does not have the whole system"},
+	Forced:               {ActActivate, false, "--force was given"},
 }
 
 // Difference is one way in which a host differs from what is wanted.
@@ -98,6 +102,7 @@ func Differences(toRun, wanted string, h host.Host) []Difference {
 		}
 		add(true, ActivationUnproven, detail)
 	}
+	add(len(h.BootLog.Snippets) > 0, BootActivationFailed, strings.Join(h.BootLog.Snippets, ", "))
 	add(UnderWay(h), SwitchUnderWay, "")
 	var open []string
 	for _, step := range h.OpenSteps {

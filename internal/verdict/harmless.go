@@ -12,8 +12,8 @@ type Harmless struct {
 	// Touched are the units that the deploy has started, restarted or reloaded. Nobody needs to hear of other workers.
 	Touched []string
 
-	recovered, workers, ofUsers []string
-	excused                     [excuseCount][]string
+	recovered, workers, ofUsers, unread []string
+	excused                             [excuseCount][]string
 }
 
 // Add takes the next reading of a host.
@@ -21,6 +21,8 @@ func (h *Harmless) Add(now host.Host, blame Blame) {
 	h.recovered = minus(slices.Concat(h.recovered, now.Units.Names(hasRecovered)), now.FailedUnits)
 	h.workers = minus(slices.Concat(h.workers, now.Units.Names(isWorker)), now.FailedUnits)
 	h.ofUsers = append(h.ofUsers, now.FailedOfUsers...)
+	h.unread = now.Units.UnreadContainers()
+	h.excused[unchangedContainer] = blame.excused(unchangedContainer, now)
 	excuseOf, failed := blame.excuses(now), setOf(now.FailedUnits)
 	for _, u := range now.Units {
 		if why := excuseOf(u.Name); failed[u.Name] || why == unchangedJob { // a timer's job may run again by now
@@ -45,6 +47,8 @@ func (h *Harmless) Notes(old, blamed []string) (notes []string) {
 	note("failed in a run that began before this deploy: ", minus(h.excused[earlierJob], old))
 	note("failed when its timer started it, but this deploy has not changed it: ", minus(h.excused[unchangedJob], old))
 	note("failed to see the network come online, but the host has kept its addresses and routes: ", minus(h.excused[networkWait], old))
+	note("failed in a container that this deploy has not changed: ", minus(h.excused[unchangedContainer], old))
+	note("could not list the failed units inside ", h.unread)
 	note("failed units that belong to users: ", h.ofUsers)
 	return notes
 }

@@ -262,7 +262,7 @@ const (
 	ExitDegraded    = 4
 	ExitDrift       = 5 // only from status: a host is not as wanted
 	ExitChanges     = 6 // only from plan --detailed-exitcode: there is something to deploy
-	ExitBroken      = 7 // only from status --detailed-exitcode
+	ExitBroken      = 7 // only from status
 	ExitReboot      = 8 // only from status --detailed-exitcode
 	ExitInterrupted = 130
 )

@@ -43,6 +43,7 @@ func (m *Machine) Observation(toplevel string, asks bool) string {
 	f.say("profile", m.SystemProfile)
 	f.say("generation", fmt.Sprint(m.Generation))
 	f.say("link-times", fmt.Sprint(m.CurrentLink, m.BootedLink, m.ProfileLink))
+	f.sayIf(m.CurrentLink <= m.BootedLink && (m.FlawOf(m.Running) == FlawSnippet || m.BootSnippetFails), "boot-snippet", "users")
 	f.say("boot-entry", m.BootEntry)
 	f.say("unmade-entry", m.UnmadeEntry)
 	f.sayIf(m.Trial.Staged != "", "trial-left", "yes")

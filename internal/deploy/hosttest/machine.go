@@ -35,7 +35,9 @@ type Machine struct {
 	// Changes are the lines of its history, and the three links have the times at which they were made.
 	Changes                              []string
 	CurrentLink, BootedLink, ProfileLink int
-	Valid                                map[string]bool
+	// BootSnippetFails says that a snippet fails in every boot, and in no switch.
+	BootSnippetFails bool
+	Valid            map[string]bool
 	// Systems describes those that have more than a name, and Flaws those that don't work here.
 	Systems map[string]System
 	Flaws   map[string]Flaw

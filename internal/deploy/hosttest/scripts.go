@@ -205,7 +205,6 @@ func (m *Node) understand(script remotetest.Script, f *factLines, status *int, o
 				*status = 1
 				return
 			}
-			f.sayIf(m.FlawOf(m.Running) == FlawSnippet, "boot-snippet", "users")
 			m.sayDown(f)
 			observe(toplevel)
 		}

@@ -73,10 +73,16 @@ func (p *Plan) targets() []Target {
 			t.Restored = r.to.Rule == verdict.Restored
 		}
 		t.Difference = verdict.ProfileDifference(t.Kind, t.Wanted, has)
+		if t.Difference == "" && p.forcesActivation() {
+			t.Difference = "is activated again for --force"
+		}
 		all = append(all, t)
 	}
 	return all
 }
+
+// forcesActivation reports whether the deploy activates even what is up to date.
+func (j *Job) forcesActivation() bool { return j.Force && j.Goal.Activates() && j.BringsSystem() }
 
 // Target returns the one of that name.
 func (p *Plan) Target(name string) Target {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -134,4 +135,21 @@ func (p *Plan) ReplacedFailures() (all []WatchedPart) {
 		}
 	}
 	return all
+}
+
+// MustKeepPassing reports whether a check fails the node even if the host is up to date. Those are the checks that the watch
+// repeats, so none that a later step may be meant to change.
+func (j *Job) MustKeepPassing(check nodemap.Step) bool {
+	acting := func(part steps.Part, all []nodemap.Step) (acted []steps.Acted) {
+		for _, step := range all {
+			if step.Acts() && step.Get == nil {
+				acted = append(acted, steps.Acted{Step: step, Part: part})
+			}
+		}
+		return acted
+	}
+	after := j.Node.After
+	at := slices.IndexFunc(after, func(step nodemap.Step) bool { return step.Name == check.Name })
+	earlier := slices.Concat(acting(steps.Before, j.Node.Before), acting(steps.After, after[:at+1]))
+	return at >= 0 && j.CanBeWatched() && !check.Unwatched() && !steps.MayBeTemporary(check, earlier, acting(steps.After, after[at+1:]))
 }

@@ -39,6 +39,9 @@ func Judge(r *Record, call advice.Call) report.Result {
 	result.Notes = append(result.Notes, r.System().rebootNotes()...).Add(r.Outcome().trialNote()...)
 	diagnosed, _ := last[Diagnosed](r)
 	d.Cause = r.Outcome().Cause()
+	if unwell, ok := last[Unwell](r); ok && d.Verdict.Good() {
+		d = verdict.Decision{Verdict: verdict.AfterFailed, Reason: message.Text(unwell), Cause: cause.Cause{Kind: cause.Unwell}}
+	}
 	if d.Verdict == verdict.Locked {
 		d.Reason = message.Of(d.Reason, prefixed("\n", now.SwitchJobsNote()))
 	}
@@ -52,7 +55,8 @@ func Judge(r *Record, call advice.Call) report.Result {
 	c.Edited = r.Outcome().editedUnits()
 	c.FailedDowngrades = r.Outcome().lastingDowngrades()
 	c.PendingKernel = happened[Activated](r) && !happened[Down](r) && verdict.HasKernelParts(now.NeedsReboot)
-	c.CheckFailed = r.Outcome().checkFailed()
+	c.CheckFailed = r.Outcome().checkFailed() || d.Cause.Kind == cause.Unwell
+	c.OnlyReloads = len(d.Units) > 0 && slices.Equal(d.Units, verdict.DamageOf(now).Unreloaded)
 	c.OnDeployer = p.OnDeployer()
 	c.NoTimer = happened[Activated](r) && p.Settings.ConfirmTime() == 0
 	result.Rollback, c.Rollback = p.Rollback != nil, p.Rollback != nil

@@ -269,3 +269,17 @@ func (e Reviewed) assess(r *Record) finding {
 	f.end, f.marks = harm, harmed
 	return f
 }
+
+// Unwell says why a health check fails on a host that was up to date. It fails the result, but is no end: the deploy has not
+// caused it, so nothing is rolled back, and the host remembers no failure.
+type Unwell message.Text
+
+func (Unwell) assess(*Record) finding { return finding{} }
+
+// IsOnlyUnwell reports whether the node has failed only by a health check of a host that was up to date. That holds back no other
+// node, which may bring the fix.
+func (r Outcome) IsOnlyUnwell() bool {
+	isIdle := r.plan.Work == steps.Nothing && r.plan.BringsSystem() && !r.touched()
+	hasFailedAsStep := isIdle && r.End().Verdict == verdict.AfterFailed && r.checkFailed()
+	return hasFailedAsStep || (r.End().Verdict.Good() && happened[Unwell](r.Record))
+}

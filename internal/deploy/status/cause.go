@@ -66,7 +66,7 @@ func (r Readings) lostSecrets() []string {
 
 // quotableBeside is the comparison of the steps, without their output if that could show a secret.
 func (r Readings) quotableBeside() []drift.Part {
-	if !r.SecretsUnread && !r.hasOtherSecrets() {
+	if r.mayQuote() {
 		return r.Beside
 	}
 	parts := slices.Clone(r.Beside)

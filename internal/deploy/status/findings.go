@@ -127,6 +127,7 @@ func findUnits(s *report.Status, a verdict.Assessment) {
 	if s.UnitsUnread != "" {
 		findFault(s, "can't list its units")
 	}
+	findNamed(s, report.Unchecked, "can't list the units inside ", s.Units.UnreadContainers())
 	findNamed(s, report.Fine, "failed, but ignored: ", a.Ignored)
 	findNamed(s, report.Fine, "failed, but the host has its addresses and routes: ", a.Excused)
 	if len(a.Transient) > 0 { // a port scan can leave hundreds
@@ -217,7 +218,9 @@ func findSystem(s *report.Status, a verdict.Assessment, differences []verdict.Di
 		s.Notes = append(s.Notes, "the host rolled back to its old system, because no login confirmed the last deploy")
 	}
 	for _, d := range differences {
-		if !slices.Contains([]verdict.Kind{verdict.RunsAnother, verdict.BootsAnother, verdict.SwitchUnderWay, verdict.StepsOpen, verdict.SecretsDiffer,
+		if d.Kind == verdict.BootActivationFailed {
+			findFault(s, d.String())
+		} else if !slices.Contains([]verdict.Kind{verdict.RunsAnother, verdict.BootsAnother, verdict.SwitchUnderWay, verdict.StepsOpen, verdict.SecretsDiffer,
 			verdict.ActivationUnproven, verdict.LoaderFailed}, d.Kind) {
 			findFault(s, verdict.Difference{Kind: d.Kind}.String())
 		}

@@ -67,9 +67,9 @@ func TestWhatTheAdviceGoesBy(t *testing.T) {
 		{"a rollback that downgrades nothing", all(failedDeploy, fails(app)), report.Broken, []string{rollback, "!backup", "!downgrade"}},
 
 		{"an ignored unit may be stopped", all(units(stopped), ignored), report.Fine, []string{"^$"}},
-		{"a container among other units", units(host.Unit{Name: app}, host.Unit{Name: "container@db.service", Inside: &host.Container{Name: "db", Failed: []string{app}}}),
-			report.Fine, []string{"^fine: failed in container db: app.service\n"}},
-		{"a healthy container", units(host.Unit{Name: "container@db.service", Inside: &host.Container{Name: "db"}}), report.Fine, []string{"^$"}},
+		{"a silent container", units(host.Unit{Name: app}, host.Unit{Name: "container@db.service", UnreadInside: true}),
+			report.Unchecked, []string{"^unchecked: can't list the units inside container@db.service$"}},
+		{"an ignored unit in a container", all(fails("db/"+app), ignored), report.Fine, []string{"ignored: db/app.service"}},
 	})
 }
 

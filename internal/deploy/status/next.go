@@ -44,13 +44,14 @@ func (r Readings) advise(s *report.Status, call advice.Call) {
 func (r Readings) broken(s *report.Status) advice.Broken {
 	h, a := r.Plan.Host, r.Plan.Assessment
 	isOutdated := slices.ContainsFunc(s.Findings, func(f report.Finding) bool { return f.Condition == report.Outdated })
-	systemIsOpen := verdict.Unproven(h) || a.Failure != nil || len(h.Lists) > 0
+	systemIsOpen := verdict.Unproven(h) || a.Failure != nil || len(h.Lists) > 0 || len(h.BootLog.Snippets) > 0
 	return advice.Broken{
 		Assessment:         a,
 		Rejected:           r.rejected(),
 		HasFlake:           r.hasFlake() && !isOutdated,
 		Differs:            r.differs() || isOutdated,
 		Repaired:           len(r.repaired()) > 0,
+		FailedAtBoot:       len(h.BootLog.Snippets) > 0,
 		Followers:          r.Trouble.Followers,
 		Unfinished:         systemIsOpen || h.SecretsOpen || len(h.OpenSteps) > 0 || slices.ContainsFunc(h.Profiles, host.Profile.Unproven),
 		CheckFails:         r.checkFails(),
@@ -103,15 +104,4 @@ func (r Readings) findStale(s *report.Status, call advice.Call) {
 		s.Find(report.Fine, note)
 	}
 	s.Commands = append(s.Commands, advice.Restart(r.reach(call), s.Stale.ToRestartByHand())...)
-}
-
-// findInContainers adds the failed units inside NixOS containers, and the commands for their logs. They don't change the host's condition.
-func (r Readings) findInContainers(s *report.Status, call advice.Call) {
-	for _, u := range s.Units {
-		if u.Inside == nil || u.Inside.Trouble() == "" {
-			continue
-		}
-		s.Find(report.Fine, u.Inside.Trouble())
-		s.Commands = append(s.Commands, advice.ContainerLogs(r.reach(call), *u.Inside)...)
-	}
 }

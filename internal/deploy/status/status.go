@@ -6,6 +6,7 @@ package status
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
@@ -65,7 +66,6 @@ func Judge(r Readings, call advice.Call) report.Status {
 		r.findStopped(&s)
 		r.findStale(&s, call)
 	}
-	r.findInContainers(&s, call)
 	return s
 }
 
@@ -87,6 +87,11 @@ func (r Readings) compared() report.Status {
 		if missing := s.SecretFacts.Missing; len(missing) > 0 {
 			s.Notes = append(s.Notes, "the host lacks "+report.Some(missing)+"; run deploy-ssh secrets on a machine that can read the values")
 		}
+	}
+	if len(s.LeftOut) > 0 {
+		s.Find(report.Unchecked, "left out: "+strings.Join(s.LeftOut, ", "))
+	} else if r.Plan.NoSecrets && !r.KnowsAllSecrets {
+		s.Find(report.Unchecked, "its secrets were not compared")
 	}
 	s.Beside = r.quotableBeside()
 	for _, item := range drift.Differing(s.Beside) {

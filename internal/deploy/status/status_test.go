@@ -202,7 +202,7 @@ func TestJudge(t *testing.T) {
 		{"a stopped unit", units(host.Unit{Name: app, Stopped: true, Active: "inactive"}), report.Fine, []string{"stopped, maybe on purpose: app.service", "!systemctl"}},
 		{"one that may need a failed unit", all(failedDeploy, fails(app), units(host.Unit{Name: "job.service", Stopped: true, Active: "inactive"})), report.Broken, []string{"purpose: job.service", "!systemctl"}},
 		{"unread units", func(_ *Readings, h *host.Host) { h.UnitsUnread = "no bus" }, report.Broken, []string{"can't list its units", "!next", "logs web -b"}},
-		{"a unit in a container", units(host.Unit{Name: "container@db.service", Inside: &host.Container{Name: "db", Failed: []string{app}}}), report.Fine, []string{"journalctl -M db"}},
+		{"a unit in a container", fails("db/" + app), report.Broken, []string{"journalctl -M db -n 50 -u app.service", "systemctl -M db reset-failed app; systemctl -M db start app"}},
 
 		{"a crash", crashes(app), report.Restarting, []string{"^restarting: just restarted after a crash: app.service\ndeploy-ssh logs web -u app$"}},
 		{"its cause, too", all(crashes(app), logged(app)), report.Restarting, []string{"^restarting: app.service just restarted after a crash > no database\nbye\ndeploy-ssh"}},

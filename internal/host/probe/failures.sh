@@ -1,13 +1,14 @@
 # Lists the failed units.
-# uses: say.sh jobs.sh timerjobs.sh
+# uses: say.sh jobs.sh timerjobs.sh containers.sh
 # optional: states - set by look in steady.sh
 # global: failed_list - set by list_failed
 
 # list_failed: sets $failed_list to the failed units, one a line, with those that wait for their next restart after a failure, and the
-# jobs that a timer has started again after one. When systemd doesn't list them, it fails and puts the reason there, so that this doesn't
+# jobs that a timer has started again after one, and those inside containers. When systemd doesn't list them, it fails and puts the reason there, so that this doesn't
 # pass for "none". It doesn't ask systemd again when look has just done so.
 list_failed() {
     local listed
+    ask_containers
     if [ -n "${states:-}" ]; then
         failed_list=$(printf '%s\n' "$states" | sed -nE -e '/ ActiveState=failed/s/ .*/ - failed/p' \
             -e '/ SubState=auto-restart/{/ Result=/s/ .*/ - failed/p;}' -e '/^[^ ]*[.]timer .*SubState=running/s/ .*/ - active/p' | choose_failed)
@@ -35,6 +36,7 @@ choose_failed() {
         esac
     done
     failed_timer_jobs "$@"
+    [ -z "$failed_inside" ] || printf '%s\n' "$failed_inside"
 }
 
 # failed_units: prints what list_failed finds, and fails like it.
@@ -50,6 +52,7 @@ failures() {
     local unit
     if list_failed; then
         say units-read yes
+        explain_containers
         [ -n "$failed_list" ] || return 0
         printf '%s\n' "$failed_list" | while read -r unit; do say failed "$unit"; done
         # shellcheck disable=SC2086 # a list of names

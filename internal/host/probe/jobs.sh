@@ -6,6 +6,7 @@
 explain_failures() {
     local unit others=''
     for unit; do
+        case $unit in */*) continue ;; esac # see containers.sh
         if serves_connection "$unit" || is_transient "$unit"; then
             say transient "$unit"
         elif is_earlier_job "$unit"; then
@@ -97,6 +98,12 @@ BEGIN { RS = ""; FS = "\n"; n = split("us 0.000001 ms 0.001 s 1 min 60 h 3600 d 
 }
 END { exit other || !found }'
 
+# has_changed_secret UNIT: whether a changed secret names the unit or, while any secret changes, its files name one.
+has_changed_secret() {
+    [ -d /run/deploy-ssh-secrets/.old ] || return 1
+    cut -d ' ' -f 1 /run/deploy-ssh-secrets/.old/units | grep -qxF -- "$1" || definition /run/current-system "$1" | grep -qF /run/deploy-ssh-secrets/
+}
+
 # timer_jobs UNIT...: finds the services among these that only timers start, and whose secrets have not changed. It prints
 # "timer-job UNIT SYSTEM" for each recent system that defines one, its timers and the services that it needs as the running system does.
 timer_jobs() (
@@ -115,8 +122,7 @@ timer_jobs() (
 $(timeout 10 systemctl --property=TriggeredBy,InactiveExitTimestampMonotonic,Wants,Requires,Requisite,BindsTo,WantedBy,RequiredBy,BoundBy,UpheldBy show -- "$job")
 END
         [ -n "$timers" ] || continue
-        ! cut -d ' ' -f 1 /run/deploy-ssh-secrets/.old/units | grep -qxF -- "$job" || continue
-        [ ! -d /run/deploy-ssh-secrets/.old ] || ! definition /run/current-system "$job" | grep -qF /run/deploy-ssh-secrets/ || continue
+        ! has_changed_secret "$job" || continue
         # shellcheck disable=SC2086 # a list of names
         triggers=$(timeout 10 systemctl --property=Id,SubState,LastTriggerUSecMonotonic show -- $timers)
         if ! printf '%s\n' "$triggers" | START=$start awk "$started_by_timer"; then

@@ -2,6 +2,7 @@
 # costs a millisecond, and whole fleets are probed at once, so the shell reads files itself where it can.
 # uses: root.sh say.sh systems.sh hold.sh links.sh failures.sh switches.sh specialisations.sh origin.sh deploys.sh steps.sh
 # uses: secrets.sh oldsecrets.sh bootentry.sh isnixos.sh nix.sh notes.sh store.sh
+# optional: has_just_booted - set to read the boot's log even if something has been activated since
 # global: rest_of_host - what observe_rest has printed; set by observe
 
 # observe TOPLEVEL: prints all facts of this host on its way to a system, each as "NAME VALUE".
@@ -80,11 +81,27 @@ say_nixos_installer() {
     done
 }
 
-# say_generation: prints the profile's generation, and when the links to the host's systems were made.
+# say_generation: prints the profile's generation, and when the links to the host's systems were made. It adds the boot's
+# log if nothing has been activated since; see host.LinkOrder.
 say_generation() {
     local link times
     link=$(exec readlink /nix/var/nix/profiles/system 2>/dev/null) && link=${link##*system-} && say generation "${link%-link}"
-    times=$(exec stat --printf '%.9Y ' /run/current-system /run/booted-system /nix/var/nix/profiles/system 2>/dev/null) && say link-times "$times"
+    times=$(exec stat --printf '%.9Y ' /run/current-system /run/booted-system /nix/var/nix/profiles/system 2>/dev/null) || return 0
+    say link-times "$times"
+    # shellcheck disable=SC2086 # three times
+    set -- $times
+    if [ -n "${has_just_booted:-}" ] || [ "${1%.*}${1#*.}" -le "${2%.*}${2#*.}" ]; then say_boot_log; fi
+}
+
+# say_boot_log: a boot goes on after a failed activation, and only its log shows that. This reads just the start of the journal,
+# and only what users can't write. A NixOS container logs its own activation there too.
+say_boot_log() {
+    resolve /run/booted-system
+    timeout 30 journalctl -b -q -o cat _UID=0 + _TRANSPORT=kernel 2>/dev/null | BOOTED=$resolved awk -F "'" '
+        /^booting system configuration / { if (began) exit; if (index($0, ENVIRON["BOOTED"])) began = NR }
+        began && /^Activation script snippet .*. failed [(][0-9]+[)]$/ && !seen[$2]++ && n++ < 20 { print "boot-snippet", $2 }
+        NR > (began ? began + 1000 : 10000) { exit }
+        END { if (!began) print "boot-unlogged yes" }' || say boot-unlogged yes
 }
 
 say_tools() {

@@ -60,7 +60,7 @@ func TestReadings(t *testing.T) {
 		{name: "a reboot that nobody saw", call: ObserveChanges(running), want: "baseline x /nix/store/new; units-compared yes",
 			files: tree{rebootNote: "x " + running + "\na ActiveState=active\n", "/run/booted-system": "-> " + running}},
 		{name: "steady", call: ObserveSteady(running, 5*time.Second, 0), prepare: diesSoon, want: "failed a.service; unit a.service *; !alive *"},
-		{name: "a boot", call: ObserveBooted(running, 5*time.Second), prepare: bootLog("booting system configuration x", "Activation script snippet 'etc' failed (1)"),
+		{name: "a boot", call: ObserveBooted(running, 5*time.Second), prepare: bootLog("booting system configuration "+old, "Activation script snippet 'etc' failed (1)"),
 			want: "failed a.service; unit a.service *; boot-snippet etc; !boot-unlogged *"},
 		{name: "a boot without a log", call: ObserveBooted(running, 0), prepare: bootLog(), want: "boot-unlogged yes"},
 		{name: "failures", call: Failures, units: merged(crashLoop, units{"b.service": failed}), want: identity + "failed a.service; failed b.service; !darwin *"},

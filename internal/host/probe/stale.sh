@@ -201,6 +201,7 @@ function fact(unit, key) {
 
 # is_at_work: a finished job may have passed a secret on. It holds no file, unless it has something to stop, as that of a tunnel has.
 function is_at_work(unit, kind) {
+    if (unit ~ /@[0-9]+[-.]/ && fact(unit, "TriggeredBy") ~ /[.]socket/) return 0 # A restart would cut its connection.
     if (fact(unit, "ActiveState") != "active") return 0
     return fact(unit, "SubState") != "exited" || kind == "secret" || unit in has_stop_command && kind != "unit"
 }

@@ -68,6 +68,12 @@ function proof(unit,    restarts, run, count, life, i, most) {
     return most
 }
 
+# second_proof: the same for a service that secondstart.sh starts again.
+function second_proof(unit,    life) {
+    life = when(unit, "ExecMainExitTimestampMonotonic") - when(unit, "ExecMainStartTimestampMonotonic")
+    return life > 5000 && life <= 30000 ? life + 5000 : 10000
+}
+
 # up_since: a run is counted from the moment at which the service was ready, if it has earlier ones to outlive.
 function up_since(unit) {
     if (starting(unit)) return now
@@ -118,6 +124,7 @@ END {
             due = since + restart_delay(unit) - now
             if (due <= 60000 || restart_delay(unit) <= 60000) print (due > 0 ? due : 0) + 1000, unit, (exit_kind ~ /^exited/ ? "exited" : "due")
             else if (exit_kind ~ /^(exiting|exited-early)$/ && ENVIRON["BEGAN"] == "") print due, unit, "crashed" # Nobody waits that long.
+            else if (has_failed && ENVIRON["BEGAN"] == "" && is(unit, "TriggeredBy") !~ /[.]timer/) print second_proof(unit), unit, "waits"
             continue
         }
         if (shaken[unit] > since) since = shaken[unit]

@@ -1,6 +1,7 @@
 # Reads the states of units, and compares them with those before an activation.
-# uses: say.sh journal.sh stopped.sh steady.sh jobs.sh users.sh notes.sh containers.sh
+# uses: say.sh journal.sh stopped.sh steady.sh jobs.sh users.sh notes.sh
 # optional: scope recent - which units to describe; see unit_states
+# optional: still_starting - set by secondstart.sh
 # optional: log - the file with the switch's output
 
 # unit_states WHICH: prints the units that systemd has loaded, one a line: a name and KEY=VALUE pairs, without empty
@@ -169,7 +170,7 @@ units() {
         say states-error "$(printf '%s' "$unread" | head -n 1)"
         return 1
     fi
-    troubled=$(failing)
+    troubled="$(failing) ${still_starting:-}"
     for unit in $troubled; do say failed "$unit"; done
     say_recovered
     [ -z "$exits" ] || printf '%s\n' "$exits" | sed -nE 's/(.*) (worker|exited|exited-early)$/worker \1/p'
@@ -178,7 +179,6 @@ units() {
     # shellcheck disable=SC2086 # a list of names
     explain_failures $troubled
     user_failures
-    say_containers described
     printf '%s\n' "$states" | awk "$idle_units" - noted=1 "${1:-/dev/null}"
 }
 

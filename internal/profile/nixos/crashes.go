@@ -20,13 +20,14 @@ const mostExplained = 5
 // The caller must call stop.
 func (s *System) explainCrashes(ctx context.Context, phase report.PhaseName) (crashed func(unit string), stop func()) {
 	queue, conn := make(chan string, mostExplained), s.Session.Remote
+	probed := s.Record.Plan().At
 	var worker conc.WaitGroup
 	worker.Go(func() {
 		for unit := range queue {
 			var answer bytes.Buffer
 			units := []string{unit}
 			// Without an answer, the result still has the cause.
-			_ = conn.Run(ctx, remote.Script{Doing: "reading the journal", Text: diagnosis.JournalScript(units), Output: &answer, Beside: true, Timeout: 10 * time.Second})
+			_ = conn.Run(ctx, remote.Script{Doing: "reading the journal", Text: diagnosis.JournalScript(units, s.ID, time.Since(probed)), Output: &answer, Beside: true, Timeout: 10 * time.Second})
 			for _, failure := range diagnosis.Journal(units, answer.String(), s.Redact) {
 				for line := range strings.SplitSeq(failure.Whole(), "\n") {
 					s.Log.Line(phase, line)

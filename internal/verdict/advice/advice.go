@@ -34,6 +34,8 @@ type Case struct {
 	NoTimer bool
 	// Edited are those of the failed units whose settings the deploy has changed.
 	Edited []string
+	// OnlyReloads says that all the failed units run, but could not be reloaded.
+	OnlyReloads bool
 	// FailedDowngrades are those after which units have failed, in this run or in the failed ones right before it.
 	FailedDowngrades []string
 	// PendingKernel says that the run has switched to a system whose kernel or kernel modules the host has not booted.
@@ -330,6 +332,7 @@ var byCause = map[cause.Kind]row{
 	cause.SwitchCheck:        {"", "Fix what the check reports; it can't prompt during a deploy. To skip the pre-switch checks, add --no-check.", []command{log, again}},
 	cause.OtherPlatform:      {"", "Check that the node points to the right host, or correct nixpkgs.hostPlatform in its system.", []command{explain, again}},
 	cause.StepFailed:         {"", "Fix the error and run again, which repeats the steps after the reboot.", []command{goBack, again}},
+	cause.Unwell:             {"", "Repair the host, or deploy a fix. If the check can pass only once, give its step `watch = false`.", []command{status, again}},
 	cause.Halted:             {"", "Fix the nodes that failed, then run again to finish this one.", []command{goBack, again}},
 	cause.NoUnit:             {"", "Fix the error and run again, or roll back with deploy-ssh rollback.", []command{log, goBack, again}},
 	cause.SecretsAmiss: {"",
@@ -396,6 +399,7 @@ var meanings = map[cause.Kind]string{
 	cause.SwitchLock:          "Another switch held the host's lock until the last try; {unactivated}.",
 	cause.OtherDeploy:         "Another deploy is in progress on the host; {unactivated}.",
 	cause.StepFailed:          "{runs}, but a step after the reboot failed. {boots}",
+	cause.Unwell:              "The host has its system, but a health check fails. That holds back no other node.",
 	cause.Halted:              "{runs}, but the rollout stopped before its deploy was finished. {boots}",
 	cause.NoUnit:              "{runs}, but something is wrong with it. {boots}",
 	cause.SwitchReported:      "{runs}, but a part of the switch has failed. {boots}",
@@ -467,6 +471,12 @@ func For(c Case) Advice {
 		c.Cause.Subject = report.Some(c.Edited)
 	}
 	isAboutUnits := c.Cause.Kind == cause.FailedUnits || c.Cause.Kind == cause.UnitsSentBack
+	if isAboutUnits && c.OnlyReloads && c.Rollback {
+		r = row{next: stuckReload, commands: []command{journal, rebootHost}}
+	} else if isAboutUnits && c.OnlyReloads { // wrong settings are likelier, until a rollback fails too
+		r.next += " If the new settings are right, the running service may be stuck, and a reboot helps."
+		r.commands = append(slices.Clip(r.commands), rebootInstead)
+	}
 	if len(c.FailedDowngrades) > 0 {
 		c.Left = false
 		if isAboutUnits {

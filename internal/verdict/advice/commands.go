@@ -347,6 +347,9 @@ func journal(c Case) report.Command {
 			units = append(units, "-u", unit)
 		}
 	}
+	if container, inside := firstPlace(c.Units); units == nil && len(inside) > 0 {
+		return containerJournal(c, container, inside)
+	}
 	if units == nil {
 		return log(c)
 	}

@@ -5,16 +5,21 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
-// ContainerLogs returns the command that shows the logs of a container's failed units, if there is one.
-func ContainerLogs(c Case, container host.Container) []report.Command {
-	units := plainUnits(container.Failed)
-	args := []string{"journalctl", "-M", container.Name, "-n", "50"}
+// firstPlace returns the plain names of the units that are in the same container as the first one, or on the host if that one is.
+func firstPlace(names []string) (container string, units []string) {
+	for i, name := range names {
+		if in, unit := host.SplitUnit(name); (i == 0 || in == container) && (in == "" || unitName.MatchString(in)) {
+			container, units = in, append(units, unit)
+		}
+	}
+	return container, plainUnits(units)
+}
+
+// containerJournal shows the logs of units inside a container.
+func containerJournal(c Case, container string, units []string) report.Command {
+	args := []string{"journalctl", "-M", container, "-n", "50"}
 	for _, unit := range units[:min(len(units), mostUnits)] {
 		args = append(args, "-u", unit)
 	}
-	command := onHost("look", args...)(c)
-	if len(units) == 0 || !unitName.MatchString(container.Name) || command.Line == "" {
-		return nil
-	}
-	return []report.Command{command}
+	return onHost("look", args...)(c)
 }

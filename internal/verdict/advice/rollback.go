@@ -160,3 +160,14 @@ func (c Call) UndoRun(name string, rebooted bool) string {
 
 // WithoutMap are the verbs that can work on a --target-host without a flake.
 var WithoutMap = []string{"rollback", "status", "generations", "logs"}
+
+// stuckReload offers no restart, because the usual case is dbus-broker, whose restart breaks its clients.
+const stuckReload = "The reload fails with the older system too, so the running service is probably stuck. Reboot the host."
+
+// rebootHost is a plain reboot if that starts the wanted system, because --reboot leaves a host alone that has booted it once.
+func rebootHost(c Case) report.Command {
+	if c.OnDeployer || c.State.Boots != verdict.Wanted {
+		return rebootInstead(c)
+	}
+	return onHost("reboot", "systemctl", "reboot")(c)
+}

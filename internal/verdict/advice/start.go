@@ -26,10 +26,15 @@ func resetAndStart(c Case, failed, followers []string) report.Command {
 		}
 		return shell.Line(units...)
 	}
-	if names(failed) == "" {
+	container, failed := firstPlace(failed)
+	systemctl := "systemctl "
+	if container != "" {
+		systemctl, followers = "systemctl -M "+shell.Line(container)+" ", nil
+	}
+	if len(failed) == 0 {
 		return report.Command{}
 	}
-	return onHost("start", "sh", "-c", "systemctl reset-failed "+names(failed)+"; systemctl start "+names(slices.Concat(failed, followers)))(c)
+	return onHost("start", "sh", "-c", systemctl+"reset-failed "+names(failed)+"; "+systemctl+"start "+names(slices.Concat(failed, followers)))(c)
 }
 
 // plainUnits leaves out the names that must not go into a command.

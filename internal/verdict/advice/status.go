@@ -21,6 +21,8 @@ type Broken struct {
 	HasFlake, Differs bool
 	// Unfinished says that the last deploy has not succeeded, and Repaired that what failed in it works by now.
 	Unfinished, Repaired bool
+	// FailedAtBoot says that the activation at boot has failed, and none has followed.
+	FailedAtBoot bool
 	// Followers are the services that are down because they need a failed unit.
 	Followers []string
 	// CheckFails says that a health check fails or gives no answer, and LacksSecrets that some of the node's secrets are missing.
@@ -81,7 +83,7 @@ func ForBroken(c Case, b Broken) Advice {
 	c.Call = c.Call.only(statusFlags...)
 	c.Call.Verb, c.Call.Caller, c.Call.Retries = "apply", "", false
 	c.Call.Repeats = c.Call.Reaches && !c.Call.NoMap && b.mayDeploy() // no row can offer a deploy without this
-	c.retryPurpose = "deploy"
+	c.retryPurpose, c.State.Boots = "deploy", verdict.Wanted          // for rebootHost; see reloadIsStuck
 	target := b.target()
 	if target.System != "" && !target.Unconfirmed {
 		c.Offer(target)
@@ -135,11 +137,27 @@ func (b Broken) fails() bool { return b.StillFails || b.CheckFails }
 
 func (b Broken) failsAfterDowngrade() bool { return b.fails() && len(b.FailedDowngrades) > 0 }
 
+// reloadIsStuck reports whether only reloads have failed, in a rollback to the system that a reboot starts.
+func (b Broken) reloadIsStuck() bool {
+	if b.History == nil || len(b.Damage.Unreloaded) == 0 || len(b.BrokenUnits()) > len(b.Damage.Unreloaded) {
+		return false
+	}
+	last, _, isRollback := b.History.LastRollback()
+	return isRollback && last.System == b.Runs && b.Boots == b.Runs
+}
+
 func (b Broken) wantsBadSystem() bool { return b.Rejected.any() || (b.MayNotBoot && b.WantsDefault) }
 
 // mayDeploy reports whether a deploy would only finish what the host already has, and nothing shows that it would fail again.
 // That the flake differs is no evidence of a fix.
-func (b Broken) mayDeploy() bool { return b.HasFlake && !b.wantsBadSystem() && !b.fails() }
+func (b Broken) mayDeploy() bool {
+	return b.HasFlake && !b.wantsBadSystem() && (!b.fails() || b.onlyBootFailed())
+}
+
+// onlyBootFailed reports whether the system had worked until its activation failed at boot, which explains whatever else fails.
+func (b Broken) onlyBootFailed() bool {
+	return b.FailedAtBoot && !b.StillFails && b.Rollback.System == ""
+}
 
 func (b Broken) mayNeedKernel() bool {
 	mayReboot := b.HasFlake && !b.wantsBadSystem() && !b.failsAfterDowngrade() && !b.EntryFailed
@@ -163,12 +181,18 @@ func (b Broken) remedy(c Case) row {
 		return row{next: "Replace the default system before the next reboot.", commands: []command{goBack}}
 	case b.LacksSecrets:
 		return row{commands: []command{placeSecrets, goBack}}
+	case b.onlyBootFailed():
+		return row{next: "A deploy activates the system again. Fix the cause too, or the next boot will fail in the same way.", commands: []command{bootLog, again}}
 	case b.failsAfterDowngrade():
 		return row{next: afterFailedDowngrade(b.FailedDowngrades)}
 	case b.EntryFailed && !canFinish && c.Cause.Kind != 0:
 		return byCause[c.Cause.Kind]
 	case b.EntryFailed && !canFinish:
 		return row{commands: []command{log, again}}
+	case b.reloadIsStuck():
+		return row{next: stuckReload, commands: []command{journal, rebootHost}}
+	case b.fails() && c.Left && !b.Unfinished && !canFinish: // the deploy had succeeded, so the cause may be on the host
+		return row{commands: []command{journal, start, goBack}}
 	case canFinish, b.fails() && c.Left: // without broken units, journal is the log of the switch
 		return row{commands: []command{journal, goBack}}
 	case b.StillFails:
@@ -187,6 +211,9 @@ func (b Broken) remedy(c Case) row {
 
 // newerData is for units that fail on a host that has returned to an older version of a service.
 const newerData = "If the failed units refuse the data of the newer version, deploy a fix for that one, or restore a backup."
+
+// bootLog shows each failed snippet with the lines before it.
+var bootLog = onHost("look", "sh", "-c", `journalctl -b | grep -B9 "snippet .* failed"`)
 
 var warnings = logs("-b", "-p", "warning")
 

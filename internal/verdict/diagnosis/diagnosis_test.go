@@ -97,6 +97,6 @@ func FuzzAnswers(f *testing.F) {
 }
 
 func TestScripts(t *testing.T) {
-	tooltest.CheckScript(t, "journal", JournalScript([]string{"a.service"}))
+	tooltest.CheckScript(t, "journal", JournalScript([]string{"a.service"}, "d1", 0))
 	tooltest.CheckScript(t, "room", RoomScript)
 }

@@ -3,9 +3,11 @@ package diagnosis
 import (
 	"cmp"
 	"encoding/json"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
@@ -14,10 +16,12 @@ import (
 
 const mostUnits = 3
 
-// JournalScript asks for the journals of the first few of these failed units.
-func JournalScript(units []string) string {
+// JournalScript asks for the journals of the first few of these failed units. A deploy passes its id and the age of its probe, so that
+// nothing from before it is quoted. Without an id, the whole boot counts.
+func JournalScript(units []string, id string, age time.Duration) string {
 	units = installersFirst(units)
-	return scripts.Program("journal.sh", shell.Vars{"units": strings.Join(units[:min(len(units), mostUnits)], "\n")}).String()
+	names := strings.Join(units[:min(len(units), mostUnits)], "\n")
+	return scripts.Program("journal.sh", shell.Vars{"units": names, "id": id, "age": int(age.Seconds()) + 1}).String()
 }
 
 // entry is an entry of the journal; see systemd.journal-fields(7).
@@ -169,7 +173,7 @@ func explain(unit string, entries []entry) Failure {
 	var why, result, pid string
 	beforeExit := 0
 	for _, e := range entries {
-		switch text := strings.TrimPrefix(string(e.Message), unit+": "); {
+		switch text := strings.TrimPrefix(string(e.Message), path.Base(unit)+": "); {
 		case ignoredProblem.MatchString(text) && (e.bySystemd() || string(e.Message) != text):
 		case !e.bySystemd():
 			own = append(own, strings.Split(text, "\n")...)

@@ -223,6 +223,8 @@ func describeWait(line string) string {
 		switch why {
 		case "due":
 			return fmt.Sprintf("%s has exited; waiting %ds for its restart", unit, seconds)
+		case "waits":
+			return unit + " has failed; starting it again without waiting for its restart"
 		case "restarted", "exited":
 			return fmt.Sprintf("waiting to see if %s stays up after its restart", unit)
 		}

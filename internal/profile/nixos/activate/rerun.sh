@@ -1,7 +1,7 @@
 # Runs the services again that have failed since an activation that has not ended well. A switch clears their failure, but starts only
 # what targets want. So the next deploy would succeed without a second try of, say, the order of a certificate.
 #
-# uses: host/probe/failures.sh host/probe/jobs.sh host/probe/notes.sh host/probe/steady.sh
+# uses: host/probe/containers.sh host/probe/failures.sh host/probe/jobs.sh host/probe/notes.sh host/probe/steady.sh
 # input: toplevel - the system
 # input: rollback - 1 in a rollback, which doesn't answer for the system that it leaves
 # global: unsettled unsettled_at - those services, and when note_unsettled found them, by unit_clock
@@ -18,6 +18,7 @@ note_unsettled() {
     for unit in $failed_list; do
         case $unit in user@* | user-runtime-dir@*) continue ;; *.service) ;; *) continue ;; esac
         ! grep -qxF -- "$unit" "$baseline_note" || continue
+        case $unit in */*) ! is_same_container "${unit%/*}" "$last_good" || continue ;; esac
         explain_failures "$unit" | grep -qxF -e "transient $unit" -e "earlier-job $unit" -e "timer-job $unit $last_good" || unsettled="$unsettled $unit"
     done
 }
@@ -46,10 +47,19 @@ await_running_job() {
     [ $? != 1 ] || timeout 90 systemctl --wait start -- "$1" </dev/null
 }
 
+# rerun_inside CONTAINER SERVICE: a switch that finds no change in a container starts nothing there.
+rerun_inside() {
+    timeout 10 systemctl --machine="$1" -q is-failed -- "$2" || return 0
+    printf 'deploy-ssh: starting %s/%s, because it failed in an earlier deploy\n' "$1" "$2"
+    timeout 10 systemctl --machine="$1" reset-failed -- "$2"
+    timeout 90 systemctl --machine="$1" start -- "$2" </dev/null
+}
+
 # rerun_unsettled: the reading after the activation judges the result. A job that takes longer than this waits goes on by itself.
 rerun_unsettled() {
     local unit
     for unit in $unsettled; do
+        case $unit in */*) rerun_inside "${unit%/*}" "${unit#*/}"; continue ;; esac
         await_running_job "$unit"
         needs_another_run "$unit" || continue
         printf 'deploy-ssh: starting %s, because it failed in an earlier deploy\n' "$unit"

@@ -3,7 +3,7 @@
 # uses: cleanup.sh log.sh sshd.sh
 # uses: host/probe/clock.sh host/probe/lock.sh host/probe/observe.sh host/probe/say.sh host/probe/steady.sh
 # uses: host/probe/systems.sh host/probe/units.sh host/probe/failures.sh host/probe/started.sh
-# uses: host/probe/ports.sh host/probe/stale.sh
+# uses: host/probe/ports.sh host/probe/stale.sh host/probe/secondstart.sh
 # input: dir name action - the deploy's folder, the run, and what that asks of switch-to-configuration
 # input: toplevel to_boot - the system and, if that is a specialisation, its base
 # input: log failing_before - the run's output, and the units that were failing before it
@@ -73,7 +73,7 @@ work_ahead() {
 wait_for_services() {
     say settling yes
     extend_deadlines $((settle / 1000))
-    await_steady "$settle" announce_wait
+    await_recovery "$settle" announce_wait
     ${hold_id:+renew_hold}
     login_due 0
 }
