@@ -100,8 +100,8 @@ in
         # Only healthy hosts that are up to date, so that this job never spreads a commit that the canary has stopped.
         script = ''
           cd deployed
-          # Exit codes 1 and 5 are about single hosts.
-          deploy-ssh status --json >../status.jsonl || [[ $? == [15] ]]
+          # Exit codes 1, 5 and 7 are about single hosts.
+          deploy-ssh status --json >../status.jsonl || [[ $? == [157] ]]
           nodes=$(jq -rs --argjson byHand "$BY_HAND" \
             '[.[].status | select(.condition == "needs-reboot").node] - $byHand | join(",")' ../status.jsonl)
           [ -n "$nodes" ] || exit 0

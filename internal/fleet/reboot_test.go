@@ -80,7 +80,7 @@ func TestWhenAHostReboots(t *testing.T) {
 		{"has booted it, and steps are left", "always", "", "", func(f *Fleet, m *hosttest.Node) { booted(f, m); m.OpenSteps = []string{"drain"} },
 			"switched", "n do enable, n finalize, n close"},
 		{"forced", "always", "", "", forced, "switched", boots},
-		{"forced without the flag", "", "always", "", forced, "unchanged", ""},
+		{"forced without the flag", "", "always", "", forced, "switched", "n test, n do enable, n finalize, n close"},
 		{"not needed", "needed", "", "", nil, "switched", switches},
 		{"not needed any more", "needed", "", "", runs, "unchanged", ""},
 		{"a kernel", "needed", "", oldKernel, nil, "switched", both},

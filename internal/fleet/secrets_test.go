@@ -82,7 +82,7 @@ func TestSecrets(t *testing.T) {
 		{"a reboot during the copy", "db:same", "", "", func(_ *Fleet, m *hosttest.Node) { m.RebootsInCopy = true }, "switched",
 			"n copy, n identify, n place db, n test, n settle, n finalize, n tidy", "", false},
 		{"none are wanted", "db:changed", "", "", func(f *Fleet, _ *hosttest.Node) { f.NoSecrets = true }, "switched", "n copy, n test, n finalize", "db:changed", false},
-		{"all anew", "db:same", "", "", func(f *Fleet, m *hosttest.Node) { asWanted(f, m); f.Force = true }, "updated", "n place db, n settle, n tidy", "", false},
+		{"all anew", "db:same", "", "", func(f *Fleet, m *hosttest.Node) { asWanted(f, m); f.Force = true }, "switched", "n place db, n test, n settle, n finalize, n tidy", "", false},
 		{"without a deploy", "db", "drain!/", "warm!", func(f *Fleet, m *hosttest.Node) { f.Goal, m.Running = job.GoalSecrets, hosttest.EarlierSystem }, "updated", "n place db, n settle, n tidy", "", false},
 		{"without a deploy, as they are", "db:same", "", "", func(f *Fleet, m *hosttest.Node) { f.Goal, m.Running = job.GoalSecrets, hosttest.EarlierSystem }, "unchanged", "", "", false},
 	} {

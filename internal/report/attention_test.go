@@ -25,8 +25,8 @@ func TestDetailedExitCodes(t *testing.T) {
 		"after boot":          {[]Status{with(AwaitsReboot, "runs another")}, 5, 8},
 		"during a deploy":     {[]Status{with(Deploying, "a switch")}, 5, 5},
 		"outdated and kernel": {[]Status{both, reboot}, 5, 5},
-		"a failed unit":       {[]Status{broken}, 0, 7},
-		"broken and outdated": {[]Status{outdated, broken, reboot}, 5, 7},
+		"a failed unit":       {[]Status{broken}, 7, 7},
+		"broken and outdated": {[]Status{outdated, broken, reboot}, 7, 7},
 		"unreachable":         {[]Status{broken, {Verdict: verdict.Unreachable}}, 1, 1},
 	} {
 		var all []DetailedStatus

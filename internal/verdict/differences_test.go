@@ -74,7 +74,7 @@ func TestEachDifferenceNeedsOneAction(t *testing.T) {
 	remedies := map[Action][]Kind{
 		ActCopy:      {Incomplete},
 		ActSecrets:   {SecretsDiffer, SecretsOpen},
-		ActActivate:  {RunsNone, RunsAnother, SwitchUnfinished, ActivationUnproven, SwitchUnderWay},
+		ActActivate:  {RunsNone, RunsAnother, SwitchUnfinished, ActivationUnproven, BootActivationFailed, SwitchUnderWay, Forced},
 		ActSteps:     {StepsOpen},
 		ActBootEntry: {BootsAnother, LoaderFailed, EntryUnreadable},
 	}

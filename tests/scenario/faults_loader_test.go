@@ -64,7 +64,7 @@ func TestBootLoaders(t *testing.T) {
 		// Where the files can't be read, the host remembers how the loader's run ended.
 		// What the loaders before it have left says nothing.
 		{fault: "unknown loader", attribute: "external", flags: boot, want: verdict.Staged, note: "could not verify it"},
-		{fault: "unknown loader fails", attribute: "externalFails", want: verdict.Unfinalized, code: 1, reason: "Failed to install bootloader", check: call("status .#externalFails", 5, "the last boot loader update failed")},
+		{fault: "unknown loader fails", attribute: "externalFails", want: verdict.Unfinalized, code: 1, reason: "Failed to install bootloader", check: call("status .#externalFails", 7, "the last boot loader update failed")},
 		{fault: "unknown loader is well again", attribute: "external", want: verdict.Switched, note: "could not verify it", check: call("status .#external", 0, "up to date")},
 	})
 }

@@ -180,7 +180,7 @@ func TestRollbackAndStatus(t *testing.T) {
 	// After an unfinished switch, back means the system that the profile leads to.
 	call(".#unit-fails --settle-time 0s", 4)
 	is("unit-fails good system-2-link")
-	has(call("status .#unit-fails --no-eval -v", 5), "web1  broken", "boots another system", "failed units: fault.service", "the activation failed (exit code 4)")
+	has(call("status .#unit-fails --no-eval -v", 7), "web1  broken", "boots another system", "failed units: fault.service", "the activation failed (exit code 4)")
 	has(call("generations .#good", 0), "root  boots (rollback target)\n", "runs a system that has no generation")
 	call("rollback .#good --settle-time 0s", 0)
 	is("good good system-2-link")

@@ -57,7 +57,7 @@ func TestHomeManagerLinksAndSpecialisations(t *testing.T) {
 	t.Log("records that a power cut has emptied prove nothing")
 	for _, file := range []string{"result", "run"} {
 		host(0, "truncate -s 0 "+profiles+".deploy-ssh/home-manager/*."+file)
-		run(5, "deploy-ssh status", "debian +broken")
+		run(7, "deploy-ssh status", "debian +broken")
 		run(0, "deploy-ssh apply; deploy-ssh status")
 	}
 

@@ -49,7 +49,7 @@ func TestProfilesWithoutRoot(t *testing.T) {
 	run(1, "printf old-two >home; printf two >app; "+apply, `debian +activation-failed`, "is in the way", `same\s+generation`, `debian.app +not-started`)
 	run(1, "printf two >home; "+apply, `debian +activation-failed`, `rollback\s+to\s+generation\s+1\s+failed`)
 	host(0, state+"; ls "+profiles+"; rm greeting", "^mine\n\nhome-manager-1-link\napp-1-link\napp\napp-1-link\nhome-manager\nhome-manager-1-link\n$")
-	run(5, "deploy-ssh status --on debian", "debian +broken")
+	run(7, "deploy-ssh status --on debian", "debian +broken")
 	run(0, "deploy-ssh apply --on debian.home --json", `"name":"home","kind":"home-manager","verdict":"switched","proved":"link and running generation"`)
 	host(0, state, "^two\nhome-manager-2-link\napp-1-link\n$")
 
@@ -81,7 +81,7 @@ func TestProfilesWithoutRoot(t *testing.T) {
 	run(0, "printf slow >app; "+inBackground("--on debian.app"))
 	host(0, "await '[ -e waiting ]'; kill -KILL $(cut -d ' ' -f 2 $(ls -t "+profiles+".deploy-ssh/app/*.run | head -n 1)) $(cat waiting); rm waiting")
 	run(1, afterBackground, `debian +activation-failed`, `was\s+cut\s+off`)
-	run(5, "deploy-ssh status --on debian", "debian +broken")
+	run(7, "deploy-ssh status --on debian", "debian +broken")
 
 	t.Log("a rollback takes one profile")
 	run(1, "deploy-ssh rollback --on debian", `debian +refused`, `several\s+profiles`, `debian.home`)

@@ -17,11 +17,25 @@ const quietFaultsFlake = `{
         inherit name;
         units = more.units or { } // { "systemd-named.service" = wanted "[Service]\nExecStart=/bin/sleep infinity\n"; };
       });
+      served = edit: {
+        "server.service" = wanted "[Service]\nEnvironment=EDIT=${edit}\nRuntimeDirectory=server\nExecStartPre=/bin/sleep 1\nExecStart=/bin/sleep infinity\n";
+        "client.service" = wanted ''
+          [Unit]
+          After=server.service
+          [Service]
+          Restart=always
+          RestartSec=300
+          ExecStart=/bin/sh -c 'touch /run/server/client; while test -e /run/server/client; do sleep 0.1; done; exit 1'
+        '';
+      };
       node = name: more: [ { name = "web1"; toplevel = system name more; } ];
     in
     { first = system "first" { }; } // builtins.mapAttrs node {
       openKey.tmpfiles = [ "z /etc/ssh/ssh_host_ed25519_key 0640 root users" ];
       socket.units."systemd-named.socket" = wanted "[Socket]\nListenStream=/run/named.socket\n";
+      serverOne.units = served "one";
+      serverTwo.units = served "two";
+      bootOnly.ACT = ''[ "$NIXOS_ACTION" != boot ] || false'';
       container.units."container@box.service" = wanted ''
         [Service]
         Type=notify
@@ -37,7 +51,7 @@ const quietFaultsFlake = `{
 const makeContainer = `mkdir -p /srv/box/usr /srv/box/etc/systemd/system; cp -P /bin /sbin /lib* /srv/box; cd /srv/box/etc
 	cp /etc/passwd /etc/group /etc/os-release .; systemd-id128 new >machine-id
 	ln -s /dev/null systemd/system/stage-2.service
-	printf '[Unit]\nWants=dbus.service\n[Service]\nExecStart=/bin/sh -c "sleep 1; echo out of stock; exit 1"\n' >systemd/system/shop.service`
+	printf '[Unit]\nWants=dbus.service\n[Service]\nExecStart=/bin/sh -c "sleep 1; test -e /etc/stock && exec sleep infinity; echo out of stock; exit 1"\n' >systemd/system/shop.service`
 
 // After each of these, the switch exits with 0 and the host has no failed unit.
 func TestFaultsThatFailNoUnit(t *testing.T) {
@@ -59,11 +73,29 @@ func TestFaultsThatFailNoUnit(t *testing.T) {
 		t.Fatal(err)
 	}
 	web(0, makeContainer)
-	const (
-		named = "failed in container box: shop.service"
-		logs  = "journalctl -M box -n 50 -u shop.service"
-	)
-	run(0, "deploy-ssh apply --settle-time 5s .#container", named, logs)
-	run(0, "deploy-ssh status .#container >/root/status && cat /root/status", "1 node up to date", named)
-	run(0, `eval "$(grep -o 'deploy-ssh exec .*' /root/status)"`, "out of stock")
+	const logs = "journalctl -M box -n 50 -u shop.service"
+	run(4, "deploy-ssh apply --settle-time 5s .#container", "failed units: box/shop.service", "out of stock", logs)
+	run(7, "deploy-ssh status .#container >/root/status; code=$?; cat /root/status; exit $code", "broken", "box/shop.service")
+	run(0, `eval "$(grep -m 1 -o 'deploy-ssh exec .*' /root/status)"`, "out of stock")
+	web(0, "touch /srv/box/etc/stock")
+	run(0, "deploy-ssh apply --settle-time 2s .#container; deploy-ssh status .#container", "starting box/shop.service", "1 node up to date")
+
+	t.Log("a client loses its server, and would wait five minutes for its restart")
+	run(0, "deploy-ssh apply --settle-time 0 .#serverOne")
+	run(0, "deploy-ssh apply --settle-time 2s --auto-rollback .#serverTwo", "client.service has failed; starting it again")
+	web(0, "systemctl is-active client")
+
+	t.Log("a snippet fails only at boot")
+	run(0, "deploy-ssh apply --settle-time 0 .#bootOnly")
+	if err := r.Host("web1").Reboot(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	run(7, "deploy-ssh status .#bootOnly", `the activation failed at boot \(etc\)`, "deploy-ssh apply")
+	run(0, "deploy-ssh apply --settle-time 0 .#bootOnly", "switched")
+	run(0, "deploy-ssh status .#bootOnly; deploy-ssh apply .#bootOnly", "up to date", "unchanged")
+
+	t.Log("--force activates too, and a rollback still undoes the last change")
+	run(0, "deploy-ssh apply --force --settle-time 0 .#bootOnly", "--force was given", "switched")
+	run(0, "deploy-ssh rollback --settle-time 0 .#bootOnly")
+	web(0, "grep -q two /etc/systemd/system/server.service")
 }

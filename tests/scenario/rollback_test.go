@@ -68,7 +68,7 @@ func TestRollbackHistories(t *testing.T) {
 		t.Fatal(err)
 	}
 	web(0, "systemctl is-system-running --wait || :; cp /root/loader.conf /boot/loader/loader.conf; readlink /run/booted-system", "-good\n")
-	run(5, "deploy-ssh status .#good --no-eval", `web +broken`, `booted\s+an\s+older\s+system`, `rollback .*--to 2`)
+	run(7, "deploy-ssh status .#good --no-eval", `web +broken`, `booted\s+an\s+older\s+system`, `rollback .*--to 2`)
 	run(0, rollback, `keeps\s+the\s+running\s+system`)
 	runsAndBoots("good")
 

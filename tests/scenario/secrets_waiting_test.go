@@ -53,7 +53,7 @@ func TestServiceThatWaitsForItsSecret(t *testing.T) {
 	}
 	w.sh(t, r.Deployer, "echo swordfish >/root/password")
 	call("apply .#declared --settle-time 0s --no-secrets", 0, lacks)
-	call("status .#forgetful", 5, lacks)
+	call("status .#forgetful", 7, lacks)
 	call("secrets .#forgetful", 4, lacks)
 
 	// A client comes while the services wait, and systemd gives up on the socket.

@@ -204,7 +204,7 @@ func (w *stepsWorld) unhealthy(t *testing.T) {
 	want(t, "results", got, "w1 after-failed")
 	has(t, strings.Join(by["w1"].Notes.Whole(), "\n"), `"out of the pool"`, "on the deployer: export DEPLOY_NODE=w1; /root/pool enable")
 	want(t, "out of the pool", w.drained(t), "w1")
-	status := w.call(t, "status .#third --on w1 -v", verdict.ExitDrift)
+	status := w.call(t, "status .#third --on w1 -v", verdict.ExitBroken)
 	has(t, status.Stdout, "out of the pool", "healthy: check fails: ", "it coughs", "boots another system")
 	w.sh(t, w1, "rm /root/sick")
 	w.told(t)
@@ -307,7 +307,8 @@ func (w *stepsWorld) killed(t *testing.T) {
 			t.Errorf("interrupted before the switch, and %s is out of the pool\n%s", drained, log)
 		}
 		if drained != "" {
-			w.call(t, "status .#"+attribute, verdict.ExitDrift)
+			// The host counts as deploying until a killed deploy's lock has expired, and as broken then.
+			w.sh(t, w.r.Deployer, "cd /root/fleet; deploy-ssh status .#"+attribute+" && exit 1; case $? in 5 | 7) ;; *) exit 1 ;; esac")
 		}
 		w.apply(t, ".#"+attribute, 0)
 		want(t, "out of the pool after the next deploy", w.drained(t), "")

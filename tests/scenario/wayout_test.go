@@ -169,12 +169,14 @@ func (w *wayOut) checkThatHeld(t *testing.T) {
 func (w *wayOut) idleRequirement(t *testing.T) {
 	w.begin(t, "", "")
 	w.wants(t, "", `after = [ { name = "answers"; check.run = "echo 502; false"; } { name = "fine"; check.run = "true"; } ];`)
-	const note = `the requirement "answers" is not met`
-	if notes := strings.Join(w.ends(t, "apply .#map", verdict.Unchanged).Notes.Whole(), "\n"); !strings.Contains(notes, note) || strings.Contains(notes, "fine") {
-		t.Errorf("notes: %s", notes)
+	if r := w.ends(t, "apply .#map", verdict.AfterFailed); r.HostChanged != verdict.No || strings.Contains(r.Reason.Whole(), "fine") {
+		t.Errorf("host changed: %s; reason: %s", r.HostChanged, r.Reason.Whole())
 	}
-	has(t, w.call(t, "apply .#map", 0).Stdout, note, "502")
-	has(t, w.call(t, "plan .#map", 0).Stdout, note)
+	has(t, w.call(t, "apply .#map", verdict.ExitFailed).Stdout, `the step "answers"`, "502")
+	has(t, w.call(t, "plan .#map", 0).Stdout, `the requirement "answers" is not met`)
+
+	w.wants(t, "", `after = [ { name = "answers"; within = "20s"; check.run = "mkdir /run/asked-1 || mkdir /run/asked-2 || exit 0; false"; } ];`)
+	w.ends(t, "apply .#map", verdict.Unchanged)
 }
 
 func (w *wayOut) alwaysFails(t *testing.T) {

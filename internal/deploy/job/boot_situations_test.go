@@ -34,7 +34,7 @@ func TestWhenAHostReboots(t *testing.T) {
 		"the system was booted":               {always, upToDate, booted(5), is(verdict.Unchanged), goal(job.GoalBoot), is(verdict.Unchanged)},
 		"it was booted and then left":         {always, booted(5), does("copy finalize reboot review")},
 		"--force with the flag":               {always, upToDate, booted(5), force, why("--force was given")},
-		"--force with the map's setting":      {byMap, upToDate, booted(5), force, is(verdict.Unchanged)},
+		"--force with the map's setting":      {byMap, upToDate, booted(5), force, goesOn, why("")},
 		"the goal boot ignores the map":       {byMap, goal(job.GoalBoot), why("")},
 		"but not the flag":                    {always, goal(job.GoalBoot), does("copy finalize reboot review")},
 		"this machine ignores the map":        {byMap, local, why("")},

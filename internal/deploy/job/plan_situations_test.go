@@ -123,7 +123,7 @@ func TestWhenSecretsArePlaced(t *testing.T) {
 		"with a new system":                      {does("copy secrets switch restart review finalize"), actions("[secrets activate boot-entry]"), restores("")},
 		"on an unchanged host":                   {upToDate, does("secrets restart review"), says("changed: password"), restores("")},
 		"--no-secrets":                           {upToDate, noSecrets, is(verdict.Unchanged)},
-		"--force":                                {upToDate, passwordIs(host.SecretSame), is(verdict.Unchanged), force, goesOn, actions("[secrets]")},
+		"--force":                                {upToDate, passwordIs(host.SecretSame), is(verdict.Unchanged), force, goesOn, actions("[activate boot-entry]"), does("copy secrets switch restart review finalize")},
 		"a reboot would lose them":               {reboot(nodemap.RebootAlways), does("copy finalize reboot review")},
 		"the goal boot":                          {goal(job.GoalBoot), does("copy finalize")},
 		"the goal boot, with a key on the disk":  {goal(job.GoalBoot), onDisk, does("copy secrets restart finalize")},

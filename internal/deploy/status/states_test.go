@@ -23,7 +23,7 @@ func recorded(checks []uint32) change {
 	})
 }
 
-var unreadSecrets = inRun(func(r *Readings) { r.SecretsUnread = true })
+var unreadSecrets = inRun(func(r *Readings) { r.SecretsUnread, r.KnowsAllSecrets = true, false })
 
 func TestADeployOnlyOfWhatTheHostHas(t *testing.T) {
 	noDeploy := []string{plan, "!" + deploy}

@@ -21,11 +21,12 @@ func TestBootLog(t *testing.T) {
 		}
 	}
 	const before, after = "100.400000000", "100.600000000"
-	check(t, "observe.sh", example{files: tree{"/nix/store/new": folder, "/run/booted-system": "-> /nix/store/new"}, call: "say_generation | grep ^boot"}, []example{
+	check(t, "observe.sh", example{files: tree{"/nix/store/new": folder, "/run/booted-system": "-> /nix/store/new"}, call: "current=/nix/store/new; say_generation | grep ^boot"}, []example{
 		{name: "a good boot", prepare: host(before, boots)},
 		{name: "a failed snippet", prepare: host(before, boots, fails, fails), want: "boot-snippet setupSecrets"},
 		{name: "in the same tick", prepare: host("100.500000000", boots, fails), want: "boot-snippet setupSecrets"},
 		{name: "an activation has followed", prepare: host(after, boots, fails)},
+		{name: "with the clock set back", prepare: host(before, boots, fails), call: "current=/nix/store/other; say_generation | grep ^boot"},
 		{name: "that of a container has failed", prepare: host(before, boots, other, fails)},
 		{name: "and the host's own log is gone", prepare: host(before, other, fails), want: "boot-unlogged yes"},
 		{name: "a line long after the boot", prepare: host(before, slices.Concat([]string{boots}, slices.Repeat([]string{"x"}, 1100), []string{fails})...)},

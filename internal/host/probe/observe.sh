@@ -97,6 +97,7 @@ say_generation() {
 # and only what users can't write. A NixOS container logs its own activation there too.
 say_boot_log() {
     resolve /run/booted-system
+    [ -n "${has_just_booted:-}" ] || [ "$resolved" = "$current" ] || return 0 # the times mislead if the clock was set back
     timeout 30 journalctl -b -q -o cat _UID=0 + _TRANSPORT=kernel 2>/dev/null | BOOTED=$resolved awk -F "'" '
         /^booting system configuration / { if (began) exit; if (index($0, ENVIRON["BOOTED"])) began = NR }
         began && /^Activation script snippet .*. failed [(][0-9]+[)]$/ && !seen[$2]++ && n++ < 20 { print "boot-snippet", $2 }

@@ -57,7 +57,7 @@ func TestReadings(t *testing.T) {
 		{name: "a loader", call: LoaderOf(running), files: bootable, want: "loader grub *; boot-layout installer *; boot-layout system *; boot-layout complete"},
 		{name: "generations", call: ObserveGenerations(), files: leftovers, want: "past-stamp ann; past-foreign yes"},
 		{name: "units", call: ObserveUnits(running), units: units{"a.service": inactive}, want: "unit a.service *; observed yes"},
-		{name: "a reboot that nobody saw", call: ObserveChanges(running), want: "baseline x /nix/store/new; units-compared yes",
+		{name: "a reboot that nobody saw", call: ObserveChanges(running), want: "baseline x /nix/store/new; units-compared yes", prepare: bootLog(),
 			files: tree{rebootNote: "x " + running + "\na ActiveState=active\n", "/run/booted-system": "-> " + running}},
 		{name: "steady", call: ObserveSteady(running, 5*time.Second, 0), prepare: diesSoon, want: "failed a.service; unit a.service *; !alive *"},
 		{name: "a boot", call: ObserveBooted(running, 5*time.Second), prepare: bootLog("booting system configuration "+old, "Activation script snippet 'etc' failed (1)"),

@@ -13,7 +13,7 @@ func TestSecondStarts(t *testing.T) {
 		return func(h *machine) { h.SetUnitsOnStart(units{"a.service": state}) }
 	}
 	functions := script("secondstart.sh", nil, Scripts.Program("failures.sh", nil))
-	check(t, "steady.sh", example{units: units{"a.service": waits}, call: functions + call}, []example{
+	check(t, "steady.sh", example{units: units{"a.service": waits}, prepare: withJournal(""), call: functions + call}, []example{
 		{name: "a client that has lost its server", prepare: becomes(healthy), want: "a.service; 10"},
 		{name: "it fails again", prepare: becomes(waits), want: "a.service; a.service; 10"},
 		{name: "it must outlive a short run", units: units{"a.service": waits + "ExecMainStartTimestampMonotonic=1000000 ExecMainExitTimestampMonotonic=21000000"},
