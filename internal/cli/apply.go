@@ -46,7 +46,7 @@ func (f *applyFlags) add(flags *pflag.FlagSet) {
 	f.copy.add(flags)
 	limitVar(flags, &f.copy.Timeout, "copy-timeout", closure.DefaultTimeout, positive, "time limit for copying one closure")
 	flags.BoolVar(&f.building.Relay, "build-host-relay", false, "copy closures from the build host through this machine, so that hosts never log in to the build host")
-	flags.BoolVar(&f.job.Force, "force", false, "run steps and upload secrets even if they are up to date; with --reboot, also reboot hosts that have already booted their system")
+	flags.BoolVar(&f.job.Force, "force", false, "activate, run steps and upload secrets even if they are up to date; with --reboot, also reboot hosts that have already booted their system")
 	flags.StringVar(&f.planFile, "plan", "", "deploy exactly what plan --out saved in `FILE`, skipping hosts that have changed since")
 }
 

@@ -74,7 +74,7 @@ func (r *Run) heldBack(ctx context.Context, t *task) string {
 		if other.late != nil {
 			return dependsOn(other, other.late.Verdict)
 		}
-		if v := other.result.Verdict; !v.Good() && v != verdict.Skipped {
+		if v := other.result.Verdict; !v.Good() && v != verdict.Skipped && !other.isUnwell {
 			return dependsOn(other, v)
 		}
 	}

@@ -225,6 +225,7 @@ func (r *Run) skip(ctx context.Context, t *task, why record.Event) {
 // finish ends a node. Results come out in list order. Only the end of the run waits until the connection is closed.
 func (r *Run) finish(ctx context.Context, t *task, result report.Result) {
 	defer t.copied.set() // when the stop rules know the result
+	t.isUnwell = t.Record.Outcome().IsOnlyUnwell()
 	r.noteLoss(t)
 	t.watcher = t.Watcher(r.fleet.FailedLate)
 	if t.watcher != nil {
@@ -255,7 +256,7 @@ func (r *Run) finish(ctx context.Context, t *task, result report.Result) {
 	if t.foregone == nil && result.Class != verdict.Neither {
 		r.endedLast = t
 	}
-	if !result.Verdict.Good() && result.Class != verdict.Neither {
+	if !result.Verdict.Good() && result.Class != verdict.Neither && !t.isUnwell {
 		r.countFailure(t, result.Verdict)
 	}
 	select {

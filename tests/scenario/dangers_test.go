@@ -107,7 +107,7 @@ func TestDangersThatNoTimerUndoes(t *testing.T) {
 
 	deployer(verdict.ExitFailed, "deploy-ssh boot .#waits web", "LABEL=gone", "--accept-danger missing-device")
 	deployer(0, "deploy-ssh boot .#waits web --accept-danger missing-device")
-	deployer(verdict.ExitDrift, "deploy-ssh status .#waits", "broken", "don't reboot: the boot would wait for LABEL=gone")
+	deployer(verdict.ExitBroken, "deploy-ssh status .#waits", "broken", "don't reboot: the boot would wait for LABEL=gone")
 	deployer(0, "deploy-ssh boot .#old web")
 	deployer(0, "deploy-ssh status .#old", "up to date")
 

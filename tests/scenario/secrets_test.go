@@ -81,7 +81,7 @@ func (w *stepsWorld) firstSecret(t *testing.T) {
 	w.apply(t, ".#one --on w1", 0)
 
 	fails("new", ":")
-	has(t, w.call(t, "status .#one --on w1 -v", verdict.ExitDrift).Stdout, "unverified, left by a failed deploy")
+	has(t, w.call(t, "status .#one --on w1 -v", verdict.ExitBroken).Stdout, "unverified, left by a failed deploy")
 	has(t, w.call(t, "plan .#one --on w1", 0).Stdout, "db.service")
 	w.apply(t, ".#one --on w1", 0)
 	want(t, "a database that ran without the secret", w.database(t), "active nobody 440 new")

@@ -57,7 +57,7 @@ func TestAColleagueRepairsAHostFromItsStatus(t *testing.T) {
 	run(1, "deploy-ssh apply .#unhealthy", rollback, "private42")
 	lacks(run(0, "deploy-ssh report --brief; deploy-ssh report --markdown", "web: a rollback would downgrade shop"), "private42")
 	web(0, "test /run/current-system -ef /nix/var/nix/profiles/system") // so that a reboot keeps the upgrade
-	status := run(5, colleague+"deploy-ssh status .#unhealthy", "web +broken", rollback, "a rollback would downgrade shop 2.0 → 1.0")
+	status := run(7, colleague+"deploy-ssh status .#unhealthy", "web +broken", rollback, "a rollback would downgrade shop 2.0 → 1.0")
 	lacks(status, "unfinished|deploy-ssh (apply [^-]*\n|status)")
 	run(0, colleague+regexp.MustCompile(rollback).FindString(status))
 	lacks(run(0, colleague+"deploy-ssh status .#good", "web +up to date"), "deploy-ssh rollback|downgrade")
@@ -74,7 +74,7 @@ ExecStart=/bin/sh -c "test -e /root/room || { echo [55] FATAL: no room; sleep 0.
 END
 for unit in site paused; do printf '[Unit]\nRequires=db.service\nAfter=db.service\n[Service]\nExecStart=/bin/sleep infinity\n' >/run/systemd/system/$unit.service; done
 systemctl daemon-reload; systemctl add-wants --runtime multi-user.target site paused; ! systemctl start site && touch /root/room`)
-	status = run(0, colleague+"deploy-ssh status .#good", "web +broken .*db.service failed: FATAL: no room")
+	status = run(7, colleague+"deploy-ssh status .#good", "web +broken .*db.service failed: FATAL: no room")
 	lacks(run(0, colleague+"deploy-ssh status .#good --prometheus", "db.service"), "no room")
 	run(0, colleague+regexp.MustCompile("deploy-ssh exec .*").FindString(status))
 	web(0, "systemctl is-active db && systemctl is-active site && ! systemctl is-active paused && rm /run/systemd/system/multi-user.target.wants/* && systemctl daemon-reload")
@@ -88,7 +88,7 @@ systemctl daemon-reload; systemctl add-wants --runtime multi-user.target site pa
 
 	t.Log("a failed boot loader makes the host broken, whatever the flake has by now")
 	run(1, "deploy-ssh apply .#noLoader", "unfinalized")
-	status = run(5, colleague+"deploy-ssh status .#good", `web +broken .*boot loader(?s:.*)install bootloader`, "deploy-ssh plan", "boot.log")
+	status = run(7, colleague+"deploy-ssh status .#good", `web +broken .*boot loader(?s:.*)install bootloader`, "deploy-ssh plan", "boot.log")
 	lacks(status, "deploy-ssh apply")
 	run(0, colleague+regexp.MustCompile("deploy-ssh exec .*").FindString(status), "bootloader")
 }

@@ -65,7 +65,7 @@ func (w *wayOut) movedSocket(t *testing.T) {
 	w.begin(t, units(8002, noRestart), "")
 	w.wants(t, units(8003, noRestart), "")
 	failed := w.ends(t, "apply .#map", verdict.Degraded)
-	has(t, w.call(t, "status .#map", verdict.ExitDrift).Stdout, "broken", "are restarted: api.socket", "sh api.socket")
+	has(t, w.call(t, "status .#map", verdict.ExitBroken).Stdout, "broken", "are restarted: api.socket", "sh api.socket")
 	w.follow(t, failed.Commands, "restart")
 	has(t, w.follow(t, failed.Commands, "again"), `"switched"`)
 	listens(8003)

@@ -100,7 +100,7 @@ func TestTyposRollBackAndUpgradesStay(t *testing.T) {
 
 	t.Log("an upgrade that won't boot gets no boot entry")
 	run(4, "deploy-ssh apply .#unbootable --refuse-dangers=false --json", "the boot entry stays old, because the new system may not boot")
-	run(5, "deploy-ssh status .#unbootable --json", "a reboot would downgrade shop 3.0 → 2.0")
+	run(7, "deploy-ssh status .#unbootable --json", "a reboot would downgrade shop 3.0 → 2.0")
 
 	t.Log("a rollback by hand says what it downgrades, and the old version refuses the data")
 	run(4, "deploy-ssh rollback .#fixed --to 2", "this downgrades shop 3.0 → 1.0")

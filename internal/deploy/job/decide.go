@@ -93,6 +93,9 @@ func Decide(j Job, k Known) *Plan {
 	}
 	p.Variant = p.chooseVariant()
 	p.Differences = verdict.Differences(p.ToRun(), p.ToBoot(), p.Host)
+	if p.forcesActivation() && !p.Node.NoSystem && !p.Needs(verdict.ActActivate) {
+		p.Differences = append(p.Differences, verdict.Difference{Kind: verdict.Forced})
+	}
 	p.Reboot = p.rebootReason()
 	p.Trial = p.trial()
 	p.Activates = p.activates()

@@ -148,7 +148,6 @@ func (r System) nameLeftovers(result *report.Result, c advice.Case) {
 		offered = offered.With(host.FinishedJob)
 	}
 	result.Commands = append(result.Commands, advice.Restart(c, offered.ToRestartByHand())...)
-	r.nameContainers(result, c)
 	activation, switched := last[Activated](r.Record)
 	if jobs := activation.Run.Host.Stale.With(host.FinishedJob); len(jobs) > 0 && result.Verdict == verdict.WentBack {
 		result.Notes = result.Notes.Add("kept the old secret until the rollback, because finished jobs don't run again: " +
@@ -164,7 +163,7 @@ func (r System) nameLeftovers(result *report.Result, c advice.Case) {
 	result.ClosedPorts = activation.Run.Host.ClosedPorts
 	for _, closed := range result.ClosedPorts {
 		note := fmt.Sprintf("%s no longer listens on port %d", closed.Unit, closed.Port)
-		hasFailedInside := len(r.containers()[closed.Unit].Failed) > 0
+		hasFailedInside := slices.ContainsFunc(r.Last().FailedUnits, func(unit string) bool { return host.ContainerUnit(unit) == closed.Unit })
 		if closed.Silent && !hasFailedInside && slices.Contains(changes.Restarted, closed.Unit) {
 			note = fmt.Sprintf("%s doesn't listen on port %d yet; it may still be starting", closed.Unit, closed.Port)
 		}

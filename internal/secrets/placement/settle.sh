@@ -6,7 +6,7 @@
 #   starved UNIT                  if it is wanted, and down with one in $unsupplied
 #   broken UNIT                   if it is in $seen_failed, and had not failed before the first restart
 # uses: folder.sh owners.sh outside.sh uses.sh dependents.sh due.sh order.sh steps/command/turn.sh
-# uses: host/probe/say.sh host/probe/clock.sh host/probe/secrets.sh host/probe/observe.sh host/probe/units.sh host/probe/steady.sh
+# uses: host/probe/say.sh host/probe/clock.sh host/probe/secrets.sh host/probe/observe.sh host/probe/units.sh host/probe/steady.sh host/probe/secondstart.sh
 # input: secrets_folder secrets - see host/probe/secrets.sh
 # input: toplevel - the wanted system
 # input: settle - how many milliseconds a service must run that says nothing about itself
@@ -200,7 +200,7 @@ await_services() {
     [ "$compares" = 1 ] || [ "$settle" -gt 10000 ] || scope=recent
     # A service says that it is ready, and often uses its password only then.
     [ -z "$due" ] || rest "$settle" >/dev/null
-    await_steady "$settle" >/dev/null
+    await_recovery "$settle" >/dev/null
 }
 
 # say_outcomes: prints what has become of each due unit.

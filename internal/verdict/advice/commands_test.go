@@ -2,11 +2,9 @@ package advice
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -190,7 +188,11 @@ func TestCommands(t *testing.T) {
 func TestCommandsBesideTheAdvice(t *testing.T) {
 	const none = ""
 	one, two := []string{"a"}, []string{"a", "b"}
-	container := func(name string, failed ...string) host.Container { return host.Container{Name: name, Failed: failed} }
+	logsOf := func(failed ...string) string {
+		c := after("status")
+		c.Units = failed
+		return journal(c).Line
+	}
 	for _, tt := range []struct{ name, got, want string }{
 		{"a plan builds on one node", called("plan --no-build").PlanWithBuild(one), "plan a --build"},
 		{"on several", called("plan").PlanWithBuild(two), "plan --on a,b --build"},
@@ -215,9 +217,8 @@ func TestCommandsBesideTheAdvice(t *testing.T) {
 		{"services are started", lines(Start(after("status"), []string{"a", "b; c"})...), "exec web -- systemctl start a"},
 		{"or restarted", lines(Restart(after("status"), two)...), "exec web -- systemctl restart a b"},
 		{"if there are any", lines(Start(after("status"), nil)...), none},
-		{"a container's failed units have logs", lines(ContainerLogs(after("status"), container("db", "a"))...), "exec web -- journalctl -M db -n 50 -u a"},
-		{"a healthy container needs none", lines(ContainerLogs(after("status"), container("db"))...), none},
-		{"a strange name gets none", lines(ContainerLogs(after("status"), container("-x", "a"))...), none},
+		{"a container's failed units have logs", logsOf("db/a", "other/b"), "exec web -- journalctl -M db -n 50 -u a"},
+		{"a strange name gets none", logsOf("-x/a"), none},
 		{"a program is run", called("apply --sudo --all").Exec("web"), "exec web --sudo --"},
 	} {
 		if got := strings.TrimPrefix(tt.got, "deploy-ssh "); got != tt.want {
@@ -228,7 +229,7 @@ func TestCommandsBesideTheAdvice(t *testing.T) {
 
 func TestAHostThatCommandsCannotReachGetsNoEmptyOnes(t *testing.T) {
 	c := after("status", unreachable)
-	got := slices.Concat(Start(c, app), ContainerLogs(c, host.Container{Name: "db", Failed: app}))
+	got := Start(c, app)
 	if len(got) > 0 {
 		t.Errorf("got %q", got)
 	}

@@ -84,6 +84,7 @@ const (
 	LoginEnded
 	SessionHangs
 	StepFailed // after a reboot
+	Unwell     // a health check fails on a host that is up to date
 	Halted
 	SecretsAmiss
 	FailedUnits
