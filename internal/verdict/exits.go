@@ -17,7 +17,7 @@ func Exits() []Exit {
 		{ExitDegraded, "a node is degraded because units have failed, and no node has a worse result"},
 		{ExitDrift, "only from status: a host is out of date"},
 		{ExitChanges, "only from plan --detailed-exitcode: no node would fail, and there are changes to deploy"},
-		{ExitBroken, "only from status --detailed-exitcode: all hosts have answered, and one is broken or has a service that has just crashed"},
+		{ExitBroken, "only from status: all hosts have answered, and one is broken; with --detailed-exitcode, also if a service has just crashed"},
 		{ExitReboot, "only from status --detailed-exitcode: a host waits for a reboot, and none is broken or out of date"},
 		{ExitInterrupted, "interrupted"},
 	}

@@ -152,7 +152,7 @@ await 'journalctl -q UNIT=forged.service | grep -q .'; stirred`)
 		}
 		got = w.sh(t, w.web1, `printf 'MESSAGE=forged\nMESSAGE_ID=fc2e22bc6ee647b6b90729ab34a250b1\nCOREDUMP_UNIT=ssh.service\n' | runuser -u daemon -- logger --journald
 await 'journalctl -q COREDUMP_UNIT=ssh.service | grep -q .'
-`+diagnosis.JournalScript([]string{"ssh.service"}))
+`+diagnosis.JournalScript([]string{"ssh.service"}, "", 0))
 		if has(t, got, "Reloaded", "Server listening"); strings.Contains(got, "forged") {
 			t.Errorf("her line passes for one of the unit:\n%s", got)
 		}

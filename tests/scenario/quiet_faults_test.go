@@ -35,7 +35,7 @@ const quietFaultsFlake = `{
       socket.units."systemd-named.socket" = wanted "[Socket]\nListenStream=/run/named.socket\n";
       serverOne.units = served "one";
       serverTwo.units = served "two";
-      bootOnly.ACT = ''[ "$NIXOS_ACTION" != boot ] || false'';
+      bootOnly.faults.activate = "fails-at-boot";
       container.units."container@box.service" = wanted ''
         [Service]
         Type=notify
@@ -90,7 +90,7 @@ func TestFaultsThatFailNoUnit(t *testing.T) {
 	if err := r.Host("web1").Reboot(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	run(7, "deploy-ssh status .#bootOnly", `the activation failed at boot \(etc\)`, "deploy-ssh apply")
+	run(7, "deploy-ssh status .#bootOnly", `the activation failed at boot \(fault\)`, "deploy-ssh apply")
 	run(0, "deploy-ssh apply --settle-time 0 .#bootOnly", "switched")
 	run(0, "deploy-ssh status .#bootOnly; deploy-ssh apply .#bootOnly", "up to date", "unchanged")
 

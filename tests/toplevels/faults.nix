@@ -71,7 +71,7 @@ let
     "activate" "activateSeconds" "build" "killSessions" "loader" "loaderSeconds" "log" "mount"
     "preSwitchCheck" "switch" "system" "unit"
   ] faults;
-  activate = oneOf "activate" [ "fails" "missing" "agenix" ] (given.activate or null);
+  activate = oneOf "activate" [ "fails" "fails-at-boot" "missing" "agenix" ] (given.activate or null);
   unit = oneOf "unit" (builtins.attrNames unitFaults) (given.unit or null);
   mount = oneOf "mount" [ "fails" "fails-until-reboot" ] (given.mount or null);
   log = oneOf "log" (builtins.attrNames logs) (given.log or null);
@@ -90,6 +90,7 @@ in
     + (if log == null then "" else logs.${log});
   after = concatStringsSep "\n" [
     (if activate == "fails" then "false; snippet fault" else "")
+    (if activate == "fails-at-boot" then ''[ "$NIXOS_ACTION" != boot ]; snippet fault'' else "")
     (
       if activate == "agenix" then
         ''

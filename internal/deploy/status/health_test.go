@@ -7,6 +7,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 func TestHostsThatAreNotWell(t *testing.T) {
@@ -14,6 +15,15 @@ func TestHostsThatAreNotWell(t *testing.T) {
 	checkFails := beside(drift.Item{Step: "api", State: drift.Differs, Saw: "wrong key hunter2"})
 	noSecrets := func(knowsAll bool) change {
 		return func(r *Readings, _ *host.Host) { r.Plan.NoSecrets, r.KnowsAllSecrets = true, knowsAll }
+	}
+	reloadFails := func(_ *Readings, h *host.Host) {
+		h.Units, h.Compared = host.Units{{Name: app, Active: "active", ReloadFailed: true}}, true
+	}
+	rollbackFails := func(r *Readings, h *host.Host) {
+		all(bootsOld, tried, unproven, reloadFails)(r, h)
+		before := verdict.SystemSnapshot(*h)
+		h.Running, h.Unproven.Systems = oldSystem, []string{newSystem, oldSystem}
+		h.Changes = append(h.Changes, host.Change{Step: host.ChangeActivates, Purpose: host.ForRollback, Generation: 2, Deploy: "e", System: oldSystem, Before: before})
 	}
 	untrusted := func(r *Readings, _ *host.Host) { r.Node.LeftOut = []string{"steps"} }
 	for _, tt := range []struct {
@@ -28,6 +38,8 @@ func TestHostsThatAreNotWell(t *testing.T) {
 		{"but not of another system", all(failsAtBoot, runsOld), report.Broken, 7, "deploy-ssh plan web", "deploy-ssh apply"},
 		{"a boot without a log", func(_ *Readings, h *host.Host) { h.BootLog.Missing = true }, report.Fine, 0, "^$", "boot"},
 		{"a failed unit", fails(app), report.Broken, 7, app, "drift"},
+		{"a failed reload", all(bootsOld, tried, unproven, reloadFails), report.Broken, 7, "rollback web --to 2", "systemctl reboot"},
+		{"that fails in the rollback too", rollbackFails, report.Broken, 7, "systemctl reboot", "deploy-ssh rollback"},
 		{"one crash", crashes(app), report.Restarting, 0, app, "drift"},
 		{"--no-secrets", noSecrets(false), report.Unchecked, 0, "secrets were not compared", "drift"},
 		{"on a node without any", noSecrets(true), report.Fine, 0, "^$", "secrets"},

@@ -4,7 +4,7 @@ import "testing"
 
 func TestSecondStarts(t *testing.T) {
 	const (
-		waits   = pausing + "Result=exit-code RestartUSec=5min "
+		waits   = justStarted + pausing + "Result=exit-code RestartUSec=5min "
 		healthy = "SubState=running InvocationID=second"
 		// The output has the services that got a second start, those that fail in the end, and the seconds of the wait.
 		call = `announce() { echo "$2"; }; rested=0; await_recovery 0 announce | grep -v alive; look all; failed_units; uptime; echo $((at / 1000 - 1000))`

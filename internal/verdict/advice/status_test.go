@@ -31,11 +31,11 @@ func TestForBroken(t *testing.T) {
 		{web, Broken{Assessment: assessment{Rollback: back}, Unfinished: true, HasFlake: true}, []string{"deploy-ssh rollback web --to 4", "deploy-ssh apply web"}},
 		{web, Broken{Assessment: assessment{Rollback: byReboot}, Unfinished: true}, []string{"deploy-ssh rollback web --to 4 --reboot", "deploy-ssh plan web"}},
 		{web, Broken{Assessment: failedDeploy, Unfinished: true, HasFlake: true}, []string{"deploy-ssh logs web -u app", "deploy-ssh rollback web --to 4"}},
-		{web, Broken{Assessment: failedDeploy, Differs: true}, []string{"deploy-ssh logs web -u app", "deploy-ssh rollback web --to 4", "deploy-ssh plan web"}},
+		{web, Broken{Assessment: failedDeploy, Differs: true}, []string{"deploy-ssh logs web -u app", "deploy-ssh exec web -- sh -c 'systemctl reset-failed app; systemctl start app'", "deploy-ssh rollback web --to 4", "deploy-ssh plan web"}},
 		{noLoader, Broken{Assessment: assessment{EntryFailed: true}, HasFlake: true}, []string{"deploy-ssh apply web --install-bootloader"}},
 		{Case{Node: "test", Call: call}, Broken{Unfinished: true, HasFlake: true}, []string{"deploy-ssh apply --on test"}},
 		{Case{Node: "web", Selector: "web.system", Call: call}, Broken{Unfinished: true, HasFlake: true}, []string{"deploy-ssh apply web.system"}},
-		{Case{Node: "web", Call: local}, Broken{Assessment: failedDeploy}, []string{"deploy-ssh logs --local --on web -u app", "deploy-ssh rollback web --local --to 4"}},
+		{Case{Node: "web", Call: local}, Broken{Assessment: failedDeploy, Unfinished: true, HasFlake: true}, []string{"deploy-ssh logs --local --on web -u app", "deploy-ssh rollback web --local --to 4"}},
 		{Case{Node: "web", Call: withFlags}, Broken{}, []string{"deploy-ssh logs ./fleet web --ask-password -b -p warning"}},
 		{Case{Node: "web"}, Broken{Assessment: failedDeploy, Unfinished: true, HasFlake: true}, nil},
 	} {

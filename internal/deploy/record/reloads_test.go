@@ -1,0 +1,19 @@
+package record_test
+
+import (
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+func TestAdviceAfterAFailedReload(t *testing.T) {
+	reloadFails := func(w *world) {
+		w.now.Units, w.now.Compared = host.Units{{Name: "dbus.service", Load: "loaded", Active: "active", ReloadFailed: true}}, true
+	}
+	situations{
+		"only a reload":  {probe, in(job.Copy), activate(reloadFails), is(verdict.Degraded), says("a reboot helps"), says("--reboot")},
+		"and a unit too": {probe, in(job.Copy), activate(reloadFails, appFails), is(verdict.Degraded), omits("a reboot helps")},
+	}.run(t)
+}
