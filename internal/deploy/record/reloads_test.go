@@ -13,7 +13,7 @@ func TestAdviceAfterAFailedReload(t *testing.T) {
 		w.now.Units, w.now.Compared = host.Units{{Name: "dbus.service", Load: "loaded", Active: "active", ReloadFailed: true}}, true
 	}
 	situations{
-		"only a reload":  {probe, in(job.Copy), activate(reloadFails), is(verdict.Degraded), says("a reboot helps"), says("--reboot")},
-		"and a unit too": {probe, in(job.Copy), activate(reloadFails, appFails), is(verdict.Degraded), omits("a reboot helps")},
+		"only a reload":  {probe, in(job.Copy), activate(reloadFails), is(verdict.Degraded), says("--reboot")},
+		"and a unit too": {probe, in(job.Copy), activate(reloadFails, appFails), is(verdict.Degraded), omits("--reboot")},
 	}.run(t)
 }
