@@ -90,7 +90,7 @@ func TestCommandAfterABrokenFlake(t *testing.T) {
 	write("nodes.nix", `node: { web = node "web" // { hots = "a"; }; }`)
 	suggests("ssh web", "hots", first, " --on web")
 	write("flake.nix", "{ outputs = ")
-	suggests("status --no-eval", "at flake.nix:1:", first, " --no-eval")
+	suggests("status --no-eval", "flake.nix:1:", first, " --no-eval")
 
 	if err := os.RemoveAll(filepath.Join(f.dir, ".git")); err != nil {
 		t.Fatal(err)

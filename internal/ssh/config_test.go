@@ -43,7 +43,7 @@ func client(t *testing.T) *Client {
 	t.Cleanup(func() { _ = dir.Close() })
 	c := &Client{Local: child.Local{Env: append(os.Environ(), "XDG_STATE_HOME="+t.TempDir())}, Dir: dir}
 	// In the place of the machine's ssh_config. Every ssh warns about this option, as one without Kerberos does about Debian's.
-	c.system.once.Do(func() { c.system.path = write(t, "RSAAuthentication no\n") })
+	c.system.once.Do(func() { c.system.path, c.system.err = dir.Write("system", "RSAAuthentication no\n") })
 	return c
 }
 

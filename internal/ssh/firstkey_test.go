@@ -59,7 +59,7 @@ func TestCopyOfAKeyForItsPort(t *testing.T) {
 				t.Fatal(err)
 			}
 			c, system := clientWith(t, "XDG_STATE_HOME="+state), write(t, h.proxy())
-			c.system.once.Do(func() { c.system.path = quoted(system) })
+			c.system.path = quoted(system)
 			id, err := c.Prepare(t.Context(), "web1", s)
 			if err != nil {
 				t.Fatal(err)

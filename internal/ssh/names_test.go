@@ -188,7 +188,7 @@ func TestAuthorityKeepsToItsNames(t *testing.T) {
 		h.certify(t, "web")
 		c := clientWith(t, "XDG_STATE_HOME="+t.TempDir())
 		system := write(t, "CanonicalizeHostname always\nCanonicalDomains "+domain+"\nPort "+tt.port+"\nUserKnownHostsFile "+quoted(known)+"\n"+h.proxy())
-		c.system.once.Do(func() { c.system.path = quoted(system) })
+		c.system.path = quoted(system)
 		id, err := c.Prepare(t.Context(), "web1", Settings{Host: "web", User: "root"})
 		if err != nil {
 			t.Fatal(err)

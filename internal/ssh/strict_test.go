@@ -128,7 +128,7 @@ func TestOptionsBesideTheUsersSettings(t *testing.T) {
 				t.Fatal(err)
 			}
 			c, system := clientWith(t, "XDG_STATE_HOME="+state), write(t, h.proxy()+fill(tt.users))
-			c.system.once.Do(func() { c.system.path = quoted(system) })
+			c.system.path = quoted(system)
 			s := Settings{Host: "web", User: "root", Fallbacks: strings.Fields(tt.fallback), Untrusted: tt.untrusted}
 			for _, option := range tt.options {
 				s.Options = append(s.Options, fill(option))

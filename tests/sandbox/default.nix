@@ -69,7 +69,10 @@ let
       groff = [ "groff-base" ];
       mksh = [ "mksh" ];
       nix = [ "nix-bin" ];
-      openssh = [ "openssh-client" ];
+      openssh = [
+        "openssh-client"
+        "openssh-common"
+      ];
       procps = [ "procps" ];
       shellcheck-minimal = [ "shellcheck" ];
       tmux = [ "tmux" ];

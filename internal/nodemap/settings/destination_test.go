@@ -25,7 +25,7 @@ func meaning(args ...string) (string, error) {
 func TestHostMeansWhatItMeansToSSH(t *testing.T) {
 	tooltest.Need(t, "ssh")
 	for _, host := range []string{
-		"deploy@web", "ann@corp.example@web", `CORP\ann@web`, "a@fe80::1%lo", "a@lxc:web", "a@vsock%22",
+		"deploy@web", "ann@corp.example@web", "a@fe80::1%lo", "a@lxc:web", "a@vsock%22",
 		"ssh://a@web", "ssh://a@web.:2222/", "ssh://ann%40corp.example@10.0.0.2:23", "ssh://ann+lee@web",
 	} {
 		m, err := Complete(nodemap.Map{Nodes: []nodemap.Node{{Name: "n", Host: host}}}, Environment{})
@@ -41,6 +41,14 @@ func TestHostMeansWhatItMeansToSSH(t *testing.T) {
 		if want, err := meaning(host); err != nil || got != want {
 			t.Errorf("%s: got %q, ssh takes %q, %v", host, got, want, err)
 		}
+	}
+}
+
+// Newer versions of ssh take such a user only from a file, so they can't say what the destination means.
+func TestUserOfAWindowsDomain(t *testing.T) {
+	m, err := Complete(nodemap.Map{Nodes: []nodemap.Node{{Name: "n", Host: `CORP\ann@web`}}}, Environment{})
+	if err != nil || !accepted(t, "host", `CORP\ann@web`) || m.Nodes[0].SSH.User != `CORP\ann` || m.Nodes[0].Host != "web" {
+		t.Errorf("got %+v, %v", m.Nodes, err)
 	}
 }
 
