@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"maps"
 	"reflect"
+	"regexp"
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
@@ -141,9 +142,11 @@ func Of(n nodemap.Node, m nodemap.Map, flags Flags, c Connection) Node {
 	for _, name := range slices.Sorted(maps.Keys(n.Secrets)) {
 		s := n.Secrets[name]
 		s.Owner, s.Group, s.Mode = cmp.Or(s.Owner, nodemap.Root), cmp.Or(s.Group, nodemap.Root), cmp.Or(s.Mode, "0400")
+		s.Command = withoutArguments(s.Command)
 		e.Secrets = append(e.Secrets, itemOf(name, s, n.Origin("secrets."+name)))
 	}
 	for _, module := range n.Modules {
+		module.Config = commandInJSON.ReplaceAll(module.Config, []byte(`$1"…"]`))
 		e.Modules = append(e.Modules, itemOf(module.Name, module, n.Origin("modules."+module.Name)))
 	}
 	for _, u := range n.Unhonoured {
@@ -151,6 +154,17 @@ func Of(n nodemap.Node, m nodemap.Map, flags Flags, c Connection) Node {
 	}
 	return e
 }
+
+// withoutArguments shortens a command that prints a secret, because it may be `echo SECRET`.
+func withoutArguments(command []string) []string {
+	if len(command) == 0 {
+		return nil
+	}
+	return []string{nodemap.Source{Command: command}.Program()}
+}
+
+// commandInJSON matches such a command in the configuration of a module.
+var commandInJSON = regexp.MustCompile(`("command":\s*\[)(\s*"(\\.|[^"\\])*"\s*,?)+\]`)
 
 // withoutAnswer hides what a check expects of a fact that is secret.
 func withoutAnswer(check *nodemap.Check, facts map[string]nodemap.Fact) *nodemap.Check {
@@ -166,9 +180,7 @@ func withoutAnswer(check *nodemap.Check, facts map[string]nodemap.Fact) *nodemap
 func (e *Node) addOwnSettings(n nodemap.Node, m nodemap.Map) {
 	elevate := append(nodemap.Elevation{}, n.Elevate...)
 	for i, stage := range elevate {
-		if command := stage.Password.Command; len(command) > 0 { // it may be `echo PASSWORD`
-			elevate[i].Password.Command = []string{nodemap.Source{Command: command}.Program()}
-		}
+		elevate[i].Password.Command = withoutArguments(stage.Password.Command)
 	}
 	e.Settings = Settings{
 		"host": {n.Host, n.Origin("host")}, "elevate": {elevate, n.Origin("elevate")},

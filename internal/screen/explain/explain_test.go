@@ -136,7 +136,8 @@ func TestNoStoredNameAndNothingPrivateIsShown(t *testing.T) {
 		"deploy":{"autoRollback":"unless-upgraded","confirmTimeout":"1m","settleTime":"1s","keepGenerations":3},
 		"elevate":{"program":"sudo","password":{"command":["echo","private"]}},
 		"facts":{"token":{"run":"cat /token","secret":true}},
-		"secrets":{"a":{"file":"/a","restartUnits":["a.service"]}},
+		"secrets":{"a":{"command":["echo","private"],"restartUnits":["a.service"]}},
+		"modules":[{"name":"m","config":{"keys":[{"command": ["echo", "\"]", "private"]}],"port":1}}],
 		"after":[{"name":"a","description":"b","user":"c","autoRollback":"unless-upgraded","run":"d",
 			"stdin":["private",{"command":["echo","private"]}],
 			"when":{"fact":"token","matches":{"const":"private"}},"check":{"fact":"token","equals":"private"}}]}]}`)
@@ -208,7 +209,7 @@ func TestItems(t *testing.T) {
     run           zpool list
     from          .#nodes nodes.web.facts
   secret db
-    command       [pass tls]
+    command       [pass …]
     secret        tls
     owner         postgres
     group         root
@@ -216,7 +217,7 @@ func TestItems(t *testing.T) {
     restartUnits  [postgresql.service]
     from          .#nodes nodes.web.modules.postgres.secrets
   secret tls
-    command       [pass tls]
+    command       [pass …]
     owner         root
     group         root
     mode          0400
