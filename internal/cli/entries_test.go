@@ -70,7 +70,7 @@ func TestEntryCombinesWithTheOtherToolsSettings(t *testing.T) {
 		{"a host keeps the login", `host = "own.invalid";`, "explain web", []string{`own.invalid port 2200 as ann`, `gate.invalid`, `nodes.web.host`}},
 		{"list has the port", `ssh.user = "ops";`, "list --json web", []string{`"user": ?"ops"`, `"port": ?2200`}},
 		{"a profile comes beside the system", `profiles.app = system "app" { }; profilesOrder = [ "app" "system" ];`, "build web --json", []string{`-app"`, `-web"`}},
-		{"a key needs no source", `secrets.token.restartUnits = [ "app.service" ];`, "explain web", []string{`/run/keys/token`, `app.service`, `cat /token`}},
+		{"a key needs no source", `secrets.token.restartUnits = [ "app.service" ];`, "explain web", []string{`/run/keys/token`, `app.service`, `cat …`}},
 		{"nor if its node isn't read", `secrets.token.restartUnits = [ "app.service" ];`, "explain big", []string{`big.invalid`}},
 		{"any other secret does", `secrets.other.owner = "app";`, "check web", []string{`nodes.web.secrets.other: the source is empty`}},
 		{"a pin can't be empty", `ssh.hostKey = "";`, "check big", []string{`\.#nodes nodes.web.ssh.hostKey: it is empty`}},
