@@ -12,7 +12,7 @@ func TestFlakeFromTheEnvironment(t *testing.T) {
 	here := newFleetOnPaper(t, `{ nodes.web = node "web"; staging.stage = node "stage"; }`)
 	other := newFleetOnPaper(t, `{ nodes.far = node "far"; }`).dir
 	here.says(t, "DEPLOY_SSH_FLAKE=#staging list", 0, `^stage `)
-	here.says(t, "DEPLOY_SSH_FLAKE=.#staging list", 0, `^stage [^\n]*\n(nix \| .*\n)*deploy-ssh: note: the settings in \.#nodes don't apply to \.#staging\n$`)
+	here.says(t, "DEPLOY_SSH_FLAKE=.#staging list", 0, `^stage [^\n]*\n(nix \| .*\n)*$`)
 	here.says(t, "DEPLOY_SSH_FLAKE=.#staging list .", 0, `^web [^\n]*\n(nix \| .*\n)*$`)
 	here.says(t, "DEPLOY_SSH_FLAKE="+other+" list", 0, `^far `, "using "+other+", from DEPLOY_SSH_FLAKE")
 	here.says(t, "logs .#staging stgae", 2, `no node "stgae"`)

@@ -26,7 +26,7 @@ func TestHintOfHelp(t *testing.T) {
 		{".#nodes --confrim 1m", "hint: deploy-ssh apply --help"},
 		{".#nodes -x", "hint: deploy-ssh apply --help"},
 		{".#nodes --goal swich", "hint: deploy-ssh apply --help"},
-		{".#nodes --confirm-timeout 2", "write a number with its unit, such as 30s or 5m\ndeploy-ssh: hint: deploy-ssh apply --help"},
+		{".#nodes --settle-time 2", "write a number with its unit, such as 30s or 5m\ndeploy-ssh: hint: deploy-ssh apply --help"},
 		{".#nodes -p", "hint: deploy-ssh apply --help"},
 		{".#nodes --reboot --goal test", "hint: deploy-ssh apply --help"},
 		{"rollback .#nodes --to web1", "write a whole number\ndeploy-ssh: hint: deploy-ssh rollback --help"},

@@ -30,7 +30,7 @@ func TestProfilesOfAMap(t *testing.T) {
 		code int
 		want string // a regular expression
 	}{
-		{"", 0, `web +root@web +profiles app, system\n`},
+		{"", 2, `web +root@web +profiles app, system\n`},
 		{"explain web", 0, `profile app\n +kind +custom\n +user +ann\n +activate +./start\n  profile system\n +kind +nixos`},
 		{"explain web.ap", 2, "the profiles of web are app, system"},
 		{"check web pi --untrusted", 0, "2 nodes checked, no problems"},

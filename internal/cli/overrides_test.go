@@ -27,12 +27,13 @@ func overMap[T any](t *testing.T, args, written string) (*applyFlags, T) {
 	return f, part
 }
 
+// The nodes have the names that plans store.
 func TestFlagsOverDeploy(t *testing.T) {
-	const all = `{"confirmTimeout":"5m","settleTime":"9s","buildOnTarget":true}`
+	const all = `{"confirm":"5m","settle":"9s","buildOnTarget":true}`
 	for _, tt := range []struct{ args, node, want string }{
 		{"", `{}`, "2m0s 3s false"},
 		{"", all, "5m0s 9s true"},
-		{"", `{"confirmTimeout":"0","settleTime":"0"}`, "0s 0s false"},
+		{"", `{"confirm":"0","settle":"0"}`, "0s 0s false"},
 		{"--confirm-timeout 0 --settle-time 0 --build-on-target=false", all, "0s 0s false"},
 		{"--confirm-timeout 2m --settle-time 3s", all, "2m0s 3s true"},
 		{"--build-on-target", `{"buildOnTarget":false}`, "2m0s 3s true"},

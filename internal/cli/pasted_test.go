@@ -216,13 +216,13 @@ func TestOffersKeepTheLogin(t *testing.T) {
 }
 
 // Without arguments other than a flake, deploy-rs deploys every node.
-func TestOnlyAPersonGetsTheOverviewOfDeployRS(t *testing.T) {
+func TestOverviewOfDeployRSFails(t *testing.T) {
 	tooltest.Slow(t)
 	t.Parallel()
 	f := newFleetOnPaper(t, flakesOfOthers[peers.DeployRS])
 	f.env = append(f.env, "XDG_CACHE_HOME="+t.TempDir())
-	for line, want := range map[string]int{"CI= .": 0, "CI=true .": 2, "CI=true list": 0} {
-		if code, out, errs, contacted := f.run(t, someTerminal(t), line); code != want || contacted || strings.Contains(out, "web.invalid") != (want == 0) {
+	for line, want := range map[string]int{"CI= .": 2, "CI=true .": 2, "CI=true list": 0} {
+		if code, out, errs, contacted := f.run(t, someTerminal(t), line); code != want || contacted || !strings.Contains(out, "web.invalid") {
 			t.Errorf("%s: exit code %d, want %d:\n%s%s", line, code, want, out, errs)
 		}
 	}

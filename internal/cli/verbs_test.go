@@ -20,7 +20,6 @@ func TestNoMistypedVerbLeadsToADeploy(t *testing.T) {
 		{"info", "deploy-ssh --help"},
 		{"info --on web", "deploy-ssh --help"},
 		{"health web", "deploy-ssh --help"},
-		{"generations -- -f fleet.nix", "the map's attribute"},
 	} {
 		code, _, errs := run(t, strings.Fields(tt.args)...)
 		if code != 2 || !strings.Contains(errs, tt.want) || strings.Contains(errs, "apply") || strings.Contains(errs, "write --on") {

@@ -255,6 +255,9 @@ func deploySettings(n nodemap.Node, flags nodemap.Deploy) Settings {
 		}
 		all[f.Name] = Setting{f.Value, origin}
 	}
+	if d.RefuseDangers == nil {
+		all["refuseDangers"] = Setting{d.RefusesDangers(), nodemap.OriginBuiltIn + "; only warns if the search fails"}
+	}
 	return all
 }
 
