@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/layer"
 )
 
 // This file explains errors by what the flake has outside the map.
@@ -47,8 +46,7 @@ func (s *Session) explainSelection(ctx context.Context, err error) {
 				remedy = "add it to a node: " + homeExample(selector)
 			}
 			bad.Problems[i].Text = fmt.Sprintf("%q selects no node: it is in %s, but not in this map\n  %s", selector, output, remedy)
-			bad.OutsideToolsMap = output == nodemap.Configurations && layer.IsTheirs(strings.TrimPrefix(attribute, ".")) && (bad.Tool != "clan" || s.layer != nil)
-			bad.HasLayer = s.layer != nil
+			bad.OutsideToolsMap = output == nodemap.Configurations && bad.Tool != ""
 			delete(bad.unmatched, selector)
 		}
 	}

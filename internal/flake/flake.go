@@ -51,7 +51,7 @@ type Request struct {
 	AllSettings bool
 	// NamesOnly leaves out the settings of any node where they are slow and not in the cache. Such a map is only good for its names.
 	NamesOnly bool
-	// Extra are configurations that get an empty entry in the output `nodes`, if that applies to another tool's map.
+	// Extra are configurations that join another tool's map, as an empty entry in the output `nodes` would.
 	Extra []string
 	// WaitsForNewest waits minutes for the server of a remote flake, and not seconds. NeedsNewest does too, and then
 	// fails instead of taking the cached commit.
@@ -101,8 +101,7 @@ type MapError struct {
 	OnlySelection bool
 
 	// OutsideToolsMap says that a selected name is one of the flake's NixOS configurations, but no node in the map of another tool.
-	// HasLayer says that the output `nodes` applies to that map.
-	OutsideToolsMap, HasLayer bool
+	OutsideToolsMap bool
 	// Tool is the other tool whose map this is, and Nodes are the nodes that could be read.
 	Tool  string
 	Nodes []nodemap.Node

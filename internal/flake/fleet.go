@@ -12,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/layer"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file reads a flake's fleet: its output `nodes`, another tool's map, or the one over the other. Package layer has the rule.
@@ -85,6 +86,9 @@ func (s *Session) readChosen(ctx context.Context, flake, named string, ours docu
 		return s.readChosen(ctx, flake, named, ours, others[1:])
 	case isOursOrEmpty && ours.shape() != layer.Absent:
 		s.name = choice.Theirs
+	case !choice.Ours && s.request.Extra != nil:
+		ours = document{ref: flake + "#" + nodemap.Attribute}
+		fallthrough
 	case theirs.Theirs.Tool != "" && choice.Ours && !(isCopy && layer.IsTheirs(named)):
 		if s.layer, err = s.readLayer(ctx, ours, theirs); err != nil {
 			return document{}, err
@@ -186,6 +190,6 @@ func (doc document) under(ours document, namesTheirs bool) (document, error) {
 	}
 	doc.Defaults, doc.Rollout, doc.Recipients, doc.Ordered = ours.Defaults, ours.Rollout, ours.Recipients, ours.Ordered
 	doc.Nodes, doc.defaulted, doc.grows = fleet.Nodes, ours.withoutSystem(), fleet.Grows
-	doc.apart = slices.DeleteFunc(fleet.Own, func(name string) bool { return slices.Contains(doc.defaulted, name) })
+	doc.apart = lists.Without(fleet.Own, doc.defaulted)
 	return doc, nil
 }

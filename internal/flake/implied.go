@@ -15,15 +15,14 @@ func (s *Session) readImplied(ctx context.Context, flake string) (document, erro
 	s.Map.Implied = true
 	hosts, err := s.readUnselected(ctx, flake, nodemap.Configurations)
 	if lacks(err, nodemap.Configurations) {
-		doc, err := s.readOutput(ctx, flake, nodemap.Macs)
-		if lacks(err, nodemap.Macs) {
-			err = &MapError{Ref: flake + "#" + nodemap.Attribute, Cause: ErrNoNodes}
+		if hosts, err = s.readUnselected(ctx, flake, nodemap.Macs); err == nil {
+			return hosts.chosen(s.request, nil)
 		}
-		if err != nil {
-			return doc, err
-		}
-		return s.complete(ctx, doc)
-	} else if err != nil {
+	}
+	if lacks(err, nodemap.Macs) {
+		err = &MapError{Ref: flake + "#" + nodemap.Attribute, Cause: ErrNoNodes}
+	}
+	if err != nil {
 		return hosts, err
 	}
 	r := s.request

@@ -61,15 +61,8 @@ func (p *Pipeline) openFlake(ctx context.Context, r flake.Request) (*Flake, erro
 	return p.openExactly(ctx, r)
 }
 
-// bypassedMap is what still counts of a map that lacks the selected configuration: its tool's ssh_config leads to the right
-// network, and the machines of its nodes must not get that configuration by mistake.
-type bypassedMap struct {
-	tool  string
-	nodes []string
-}
-
 // openForTarget is [Pipeline.openFlake], but with --target-host it also finds a configuration that the flake's map for another
-// tool leaves out, as nixos-rebuild does. A map of ours always counts, because its defaults may have pins and jump hosts.
+// tool leaves out, as nixos-rebuild does. It joins that map for the run, so the defaults and the other nodes still count.
 func (p *Pipeline) openForTarget(ctx context.Context, r flake.Request) (*Flake, error) {
 	m, err := p.openFlake(ctx, r)
 	bad, isMapError := errors.AsType[*flake.MapError](err)
@@ -77,18 +70,9 @@ func (p *Pipeline) openForTarget(ctx context.Context, r flake.Request) (*Flake, 
 	if !isMapError || !bad.OutsideToolsMap || !namesOneHost {
 		return m, err
 	}
-	p.outsideMap = true
-	if bad.HasLayer {
-		r.Extra = []string{r.Include[0].Text}
-		return p.openFlake(ctx, r)
-	}
-	r.Ref += "#" + nodemap.Configurations
-	if m, err = p.openExactly(ctx, r); err != nil {
-		return nil, err
-	}
-	m.Map.Remarks = []string{fmt.Sprintf("%s has no such node; using %s without the map's settings and secrets", bad.Ref, r.Ref)}
-	p.bypassed = bypassedMap{tool: bad.Tool, nodes: names(bad.Nodes)}
-	return m, nil
+	p.outsideMap, r.Extra = true, []string{r.Include[0].Text}
+	p.notes = append(p.notes, fmt.Sprintf("%s has no such node; using %s.%s, and leaving its host's secrets alone", bad.Ref, nodemap.Configurations, r.Extra[0]))
+	return p.openFlake(ctx, r)
 }
 
 // openExactly is [Pipeline.openFlake] without a look for hive.nix.

@@ -117,14 +117,13 @@ func (p *Pipeline) identifyAll(ctx context.Context, nodes []nodemap.Node) (map[s
 
 // loginTool names the tool whose settings choose the nodes' login user; empty for our own node map.
 func (p *Pipeline) loginTool() string {
-	switch tool := cmp.Or(p.Map.Tool, p.bypassed.tool); {
+	switch {
 	case p.UnderOpenTofu():
 		return "OpenTofu"
-	case tool == "" && p.Map.Implied:
+	case p.Map.Tool == "" && p.Map.Implied:
 		return nodemap.Configurations
-	default:
-		return tool
 	}
+	return p.Map.Tool
 }
 
 // keyRemedy returns lines to append to an error about the key file that a map names; empty for any other error.

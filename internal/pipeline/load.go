@@ -48,8 +48,6 @@ type Loaded struct {
 	passwords vault.Operator
 	// Target is the node that --target-host has selected without its name; zero in all other runs.
 	Target Target
-	// bypassed is set by [Pipeline.openForTarget].
-	bypassed bypassedMap
 	// outsideMap says that the run uses a configuration for which the flake's map has no node. A node with another name
 	// may have put secrets on that host, which the configuration alone would remove.
 	outsideMap bool
@@ -87,7 +85,7 @@ func (p *Pipeline) load(ctx context.Context) (err error) {
 		}
 	}
 	for _, name := range p.Select.Replace {
-		if !slices.Contains(names(p.Map.Nodes), name) && !slices.Contains(p.bypassed.nodes, name) {
+		if !slices.Contains(names(p.Map.Nodes), name) {
 			return UsageError{fmt.Errorf("--replace %q: the map has no such node; you don't need this flag for a node that was removed from the map", name)}
 		}
 	}
@@ -275,7 +273,7 @@ func (p *Pipeline) completeSettings(m nodemap.Map) (_ nodemap.Map, err error) {
 		p.env.TargetOptions = flags.Options
 		layer("--target-host", settings.Entry{SSH: nodemap.SSH{Host: *p.Select.TargetHost}})
 	}
-	if cmp.Or(m.Tool, p.bypassed.tool) == "colmena" && p.SSHConfig == "" {
+	if m.Tool == "colmena" && p.SSHConfig == "" {
 		if p.SSHConfig, err = readableConfig(p.Deployer, p.Getenv(ColmenaConfig)); err != nil {
 			return m, err
 		}

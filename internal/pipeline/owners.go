@@ -3,7 +3,6 @@ package pipeline
 import (
 	"cmp"
 	"context"
-	"slices"
 	"sync"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
@@ -80,7 +79,7 @@ func (p *Pipeline) owners() *session.Owners {
 		system, _ := closure.Inspect(toplevel.String()) // one that isn't built has no name
 		return system.HostName
 	}
-	for _, name := range slices.Concat(p.leftOut, p.bypassed.nodes) {
+	for _, name := range p.leftOut {
 		o.Systems[name] = storepath.Path{}
 	}
 	for _, n := range p.Nodes {

@@ -29,8 +29,6 @@ func (a *Answers) hintKey(topic string) evalcache.Key {
 
 // HasSystem reports whether [Answers.SavedSystems] has a system in some attribute of the flake.
 func (a *Answers) HasSystem(attribute, expression, name string) bool {
-	defer a.About(a.attribute)
-	a.About(attribute)
-	parts, _ := a.SavedSystems(expression)
+	parts, _ := a.Of(attribute).SavedSystems(expression)
 	return slices.ContainsFunc(parts, func(p Part) bool { return p.Systems[name] != nil })
 }

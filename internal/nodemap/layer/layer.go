@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Entry is what the output `nodes` says about one node, besides its [nodemap.Node].
@@ -135,5 +136,5 @@ func Secrets(n nodemap.Node) map[string]nodemap.Secret {
 
 // joined is the first list, and then what only the second has.
 func joined(first, second []string) []string {
-	return slices.Concat(first, slices.DeleteFunc(slices.Clone(second), func(item string) bool { return slices.Contains(first, item) }))
+	return slices.Concat(first, lists.Without(second, first))
 }
