@@ -19,6 +19,8 @@ type Theirs struct {
 	ProfileTags map[string][]string
 	// BuildHostOptions are the ssh options of the build host in Deploy.
 	BuildHostOptions []string
+	// OverwritesByDefault says that Deploy.Overwrite is only colmena's default, which must not turn off the check for colleagues.
+	OverwritesByDefault bool
 	// LocalOnly says that the node has no address: only its own host can deploy it.
 	LocalOnly bool
 	// Origins name each value in the other tool's words, by our name for it, as [Node.Origins] do.

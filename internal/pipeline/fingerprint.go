@@ -100,10 +100,14 @@ func ownSettings(m nodemap.Map, name string) string {
 	n := m.Nodes[slices.IndexFunc(m.Nodes, func(n nodemap.Node) bool { return n.Name == name })]
 	all := []any{m.Defaults, m.Deploy, n.Host, n.FallbackHosts, n.Local, n.SSH, n.Deploy, n.Expect, n.IgnoreUnits}
 	if t := n.Theirs; t != nil { // without the user, who may be whoever runs the command
-		all = append(all, t.SSH.Host, t.SSH.Port, t.SSH.Options, t.Deploy)
+		written := t.Deploy
+		written.UnlessUpgraded = nil // our default, and nothing that the flake says
+		all = append(all, t.SSH.Host, t.SSH.Port, t.SSH.Options, written)
 	}
 	if e := n.Extension; e != nil {
-		all = append(all, e.Host, e.FallbackHosts, e.SSH, e.Deploy)
+		login := e.SSH
+		login.Host = cmp.Or(login.Host, e.Host)
+		all = append(all, e.FallbackHosts, login, e.Deploy)
 	}
 	text, _ := json.Marshal(all) // all settings came as JSON
 	return withoutHashes(string(text))

@@ -312,13 +312,13 @@ let
       };
     };
     "flake-parts: settings without nodes" = {
-      got = map (settings: (contract (parts settings).flake.nodes).outline.mayExtend) [
+      got = map (settings: (contract (parts settings).flake.nodes).answer.onlyDefaults) [
         { rollout.ask = true; }
         { defaults.deploy.refuseDangers = true; }
         { defaults.secrets.token.command = [ (throw "this may refer to self") ]; }
         { defaults.ssh.user = "deploy"; }
       ];
-      want = [ true true true false ];
+      want = [ true true true true ];
     };
     "flake-parts: no settings make no output" = {
       got = (parts { }).flake ? nodes;

@@ -65,8 +65,10 @@ func (n *colmena) translate(t *translation) {
 	}
 
 	set(t, &t.Deploy.BuildOnTarget, "buildOnTarget", n.BuildOnTarget, "deployment.buildOnTarget")
-	if !slices.Contains(n.Unset, "overwrite") { // colmena's default would turn off the check for colleagues
-		set(t, &t.Deploy.Overwrite, "overwrite", n.ReplaceUnknownProfiles, "deployment.replaceUnknownProfiles")
+	set(t, &t.Deploy.Overwrite, "overwrite", n.ReplaceUnknownProfiles, "deployment.replaceUnknownProfiles")
+	if slices.Contains(n.Unset, "overwrite") {
+		t.OverwritesByDefault = true
+		delete(t.Origins, "deploy.overwrite")
 	}
 	t.unset = n.Unset
 	if !n.ReplaceUnknownProfiles {

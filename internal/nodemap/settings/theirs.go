@@ -12,6 +12,9 @@ import (
 func theirLayer(node nodemap.Node) layer {
 	t := node.Theirs
 	l := layer{Entry: Entry{SSH: t.SSH, Elevate: t.Elevate}, deploy: t.Deploy, origins: t.Origins, adds: true, joins: true}
+	if t.OverwritesByDefault {
+		l.deploy.Overwrite = nil
+	}
 	if node.Host != "" {
 		l.Host = ""
 	}
