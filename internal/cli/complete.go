@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -135,7 +136,7 @@ func (c completer) words(nodes bool) cobra.CompletionFunc {
 
 // namesOf are a node's name and, once the word has come that far, those of its profiles.
 func namesOf(n nodemap.Node, given, word string) []string {
-	names := []string{given + n.Name + "\t" + or(n.Host, n.Name)}
+	names := []string{given + n.Name + "\t" + cmp.Or(n.Host, n.Name)}
 	if strings.HasPrefix(word, given+n.Name+".") {
 		for _, profile := range n.ProfilesOrder {
 			names = append(names, given+n.Name+"."+profile+"\tonly this profile")
@@ -178,7 +179,7 @@ func (c completer) assignments(cmd *cobra.Command, args []string, word string) (
 	}
 	var names []string
 	for _, n := range c.nodes(cmd, args, word) {
-		names = append(names, n.Name+"=\t"+or(n.Host, n.Name))
+		names = append(names, n.Name+"=\t"+cmp.Or(n.Host, n.Name))
 	}
 	return beginning(names, word), nothing | cobra.ShellCompDirectiveNoSpace | cobra.ShellCompDirectiveKeepOrder
 }

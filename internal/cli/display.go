@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"os"
@@ -34,7 +35,7 @@ func (p Process) withDisplay(ctx context.Context) Process {
 	}
 	p.Stdout, p.Stderr = screen.Guard(p.getenv, p.Stdout), screen.Guard(p.getenv, p.Stderr)
 	// Some CI services give a job a terminal, and keep every frame.
-	if file, ok := p.Stderr.(*os.File); ok && d.ci == nil && p.getenv("CI") == "" && or(p.getenv("TERM"), "dumb") != "dumb" {
+	if file, ok := p.Stderr.(*os.File); ok && d.ci == nil && p.getenv("CI") == "" && cmp.Or(p.getenv("TERM"), "dumb") != "dumb" {
 		if d.screen = live.New(file); d.screen != nil {
 			p.Stderr = d.screen
 		}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/csv"
 	"errors"
 	"fmt"
@@ -57,7 +58,7 @@ func hints(cmd *cobra.Command, err error) []string {
 			return nil
 		}
 		words := []string{flake, "--on", name}
-		if or(flake, nodemap.DefaultFlake) == nodemap.DefaultFlake {
+		if cmp.Or(flake, nodemap.DefaultFlake) == nodemap.DefaultFlake {
 			words = words[1:]
 		}
 		line := verbPath(cmd) + " " + shell.Line(words...)

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -154,7 +155,7 @@ func widthOfHelp(w io.Writer) int {
 // environment variables and the exit codes.
 func help(cmd *cobra.Command, _ []string) {
 	width := widthOfHelp(cmd.OutOrStdout())
-	text := paragraphs(or(cmd.Long, cmd.Short), width) + "\n" + cmd.UsageString()
+	text := paragraphs(cmp.Or(cmd.Long, cmd.Short), width) + "\n" + cmd.UsageString()
 	if ContactsHosts(cmd) && wantsAll(cmd) {
 		text += helpTail(width)
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 
@@ -110,7 +111,7 @@ func TestFlagAliases(t *testing.T) {
 					break
 				}
 				found, f.Changed = true, false
-				err := cmd.Flags().Set(other, or(f.NoOptDefVal, or(f.DefValue, "0")))
+				err := cmd.Flags().Set(other, cmp.Or(f.NoOptDefVal, cmp.Or(f.DefValue, "0")))
 				if err != nil || !f.Changed || givenValues(cmd.Flags().Lookup(other)) != nil {
 					t.Errorf("%s --%s doesn't stand for --%s: %v", cmd.Name(), other, name, err)
 				}

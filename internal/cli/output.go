@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"sync"
@@ -71,7 +72,7 @@ func newOutput(p Process, asJSON, noProgress, verbose bool) *output {
 
 // start opens the record stream. goal is empty for verbs without one.
 func (o *output) start(ref, goal string) {
-	o.emit(report.Record{Run: &report.Run{Protocol: report.Protocol, Version: Version, Time: o.began, Source: or(ref, settings.KeyNodes), Goal: goal}})
+	o.emit(report.Record{Run: &report.Run{Protocol: report.Protocol, Version: Version, Time: o.began, Source: cmp.Or(ref, settings.KeyNodes), Goal: goal}})
 }
 
 func (o *output) emit(r report.Record) {

@@ -90,7 +90,7 @@ func overview(ctx context.Context, p Process, ref string, nix nixFlags) error {
 	}
 	f := &mapFlags{verb: pipeline.List, withoutVerb: true}
 	f.add(unsorted(), "") // for the limits
-	f.nix, f.ref, f.namesFlake = nix, or(ref, nodemap.DefaultFlake), named
+	f.nix, f.ref, f.namesFlake = nix, cmp.Or(ref, nodemap.DefaultFlake), named
 	return f.list(ctx, p)
 }
 

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -120,11 +121,11 @@ func attach(ctx context.Context, p Process, s *session.Session, command string) 
 	if terminal && !s.Here() && refusesTerminal(ctx, p, s) {
 		say(p.Stderr, "warning: the host gives this key no terminal, so editors and pagers won't work, and Ctrl-C ends the session\n"+
 			"  to allow one, set deploy-ssh.target.restrict = false in its NixOS configuration, or add the option pty to the key")
-		terminal, command = false, or(command, "sh -i") // without -i a shell would show no prompt
+		terminal, command = false, cmp.Or(command, "sh -i") // without -i a shell would show no prompt
 	}
 	name, args := "ssh", s.AttachArgs(command, terminal)
 	if s.Here() {
-		name, args = or(p.getenv("SHELL"), "sh"), nil
+		name, args = cmp.Or(p.getenv("SHELL"), "sh"), nil
 		if command != "" {
 			args = []string{"-c", command}
 		}

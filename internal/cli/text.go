@@ -37,13 +37,6 @@ func printJSON(w io.Writer, v any) error {
 	return encoder.Encode(v)
 }
 
-func or(s, fallback string) string {
-	if s == "" {
-		return fallback
-	}
-	return s
-}
-
 // minWidth is the narrowest terminal that text is laid out for.
 const minWidth = 40
 

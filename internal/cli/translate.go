@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,7 +54,7 @@ func withTranslation(ctx context.Context, p Process, cmd *cobra.Command, err err
 	_, node := flake.NodeInRef(ref)
 	switch {
 	case keysIsGoal:
-		return nextStep{withNotes(err, offer), "to upload only the secrets, as colmena's apply keys does, run:\n  " + or(offer.Command, "deploy-ssh secrets …")}
+		return nextStep{withNotes(err, offer), "to upload only the secrets, as colmena's apply keys does, run:\n  " + cmp.Or(offer.Command, "deploy-ssh secrets …")}
 	case needsNodes && offer.IsLocal:
 		return nextStep{withNotes(err, offer), "nixos-rebuild would update this machine; for that, run:\n  " + offer.Command}
 	case ok && lacksVerb:
@@ -115,7 +116,7 @@ func withEachNode(ctx context.Context, p Process, nodes []string) string {
 		if i == 0 && len(offer.Notes) > 0 {
 			text = strings.Join(offer.Notes, "; ") + "; " + text
 		}
-		text += "\n  " + or(offer.Command, "deploy-ssh … --on "+node)
+		text += "\n  " + cmp.Or(offer.Command, "deploy-ssh … --on "+node)
 	}
 	return text
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/wait"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -42,10 +43,7 @@ func (w *Worker) reviveUnits(ctx context.Context) {
 	err = w.Session.Run(ctx, reviveScript(units, cmp.Or(w.job.Settings.SwitchLimit(), startLimit)))
 	if err == nil {
 		// These units have outlasted the settle time before, and the run may have no pause.
-		select {
-		case <-time.After(verdict.Grace):
-		case <-ctx.Done():
-		}
+		wait.For(ctx, verdict.Grace)
 		_, err = w.steps.readSteady(ctx, w.Record.Plan().ToBoot())
 	}
 	w.Record.Add(record.Revived{Units: units, Failure: w.Fail(ctx, err)})

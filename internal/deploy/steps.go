@@ -16,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/wait"
 )
 
 // take deals with the step of the present phase, and looks at the host where that may have changed it.
@@ -223,10 +224,7 @@ func (s *stepper) repeat(ctx context.Context, actor Actor, step nodemap.Step) st
 		if ctx.Err() == nil {
 			taken.Saw = err.Error()
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(retryPause):
-		}
+		wait.For(ctx, retryPause)
 	}
 	return taken
 }

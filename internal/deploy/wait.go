@@ -8,6 +8,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/wait"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -25,11 +26,9 @@ func (w *Worker) awaitOtherDeploy(ctx context.Context) {
 			awaited = what
 			w.Log.Line(report.Wait, "waiting for "+what)
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.For(ctx, pause) {
 			w.Record.Add(record.Failed{Failure: w.Fail(ctx, ctx.Err())})
 			return
-		case <-time.After(pause):
 		}
 		pause = max(w.job.Limits.LockInterval, 100*time.Millisecond)
 		h, failure := w.readHost(ctx)

@@ -19,6 +19,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/nixlog"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
 )
 
@@ -295,10 +296,7 @@ func (b Builder) wordsAbout(ctx context.Context, n nodemap.Need, said []string) 
 
 // about joins those of Nix's errors that name one of the paths.
 func about(paths, said []string) string {
-	set := map[string]bool{}
-	for _, path := range paths {
-		set[path] = true
-	}
+	set := lists.Set(paths)
 	return strings.Join(slices.DeleteFunc(slices.Clone(said), func(p string) bool { return !names(p, set) }), "\n")
 }
 

@@ -206,10 +206,3 @@ func (r *Run) amend(t *task, change report.Record) {
 		r.fleet.emit(change)
 	}
 }
-
-func sleep(ctx context.Context, duration time.Duration) {
-	select {
-	case <-time.After(duration):
-	case <-ctx.Done():
-	}
-}

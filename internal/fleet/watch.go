@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/wait"
 )
 
 // This file decides when the hosts that the run has activated are read again, and poll.go reads them.
@@ -126,7 +127,7 @@ func (r *Run) watchFor(ctx context.Context, phase report.PhaseName, hosts []*tas
 	r.fleet.emit(report.Record{Progress: &report.Progress{Time: began, Phase: phase, Text: text}})
 	r.poll(ctx, hosts, duration)
 	if phase == report.Pause && r.stopReason(ctx) == "" { // it lasts even if no host is left to watch
-		sleep(ctx, duration-time.Since(began))
+		wait.For(ctx, duration-time.Since(began))
 	}
 	ended := &report.Phase{Time: time.Now(), Name: phase, OK: true, Seconds: time.Since(began).Seconds()}
 	if ctx.Err() != nil {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -123,7 +124,7 @@ func (a Activated) units(newly []string) Decision {
 		return Unknown.Because(message.Quoting("the host runs the new system, but its units could not be listed", after.UnitsUnread))
 	}
 	ignored := a.Blame.excused(ignoredUnit, after)
-	old := minus(intersect(after.FailedUnits, a.Baseline.Failed), ignored)
+	old := lists.Without(intersect(after.FailedUnits, a.Baseline.Failed), ignored)
 	var notes []string
 	if len(old) > 0 {
 		notes = append(notes, StillFailing+strings.Join(old, ", "))
@@ -193,7 +194,7 @@ func (a Activated) retried() []string {
 	for _, line := range a.Switch.Messages.RefusedJobs {
 		failed = append(failed, unitNotStarted(line))
 	}
-	return minus(intersect(startedWell(a.After), failed), a.After.Units.Names(hasRecovered))
+	return lists.Without(intersect(startedWell(a.After), failed), a.After.Units.Names(hasRecovered))
 }
 
 var failedStart = regexp.MustCompile(`^Failed to (?:re)?start ([^ :]+)`)
@@ -209,10 +210,10 @@ func unitNotStarted(refusal string) string {
 // said has the failures that the switch reported and that the host no longer shows.
 func (a Activated) said(seen []string) (reasons []string) {
 	words := a.Switch.Messages
-	noNews := setOf(slices.Concat(a.Baseline.Failed, a.Damage.Before, a.After.Units.Names(hasRecovered), a.After.Units.Names(isWorker), seen))
+	noNews := lists.Set(slices.Concat(a.Baseline.Failed, a.Damage.Before, a.After.Units.Names(hasRecovered), a.After.Units.Names(isWorker), seen))
 	spared := a.Blame.Spares(a.After)
 	known := func(unit string) bool { return spared(unit) || noNews[unit] }
-	retried := setOf(a.retried())
+	retried := lists.Set(a.retried())
 	if named := filter(words.FailedUnits, func(u string) bool { return !known(u) && !retried[u] }); len(named) > 0 {
 		reasons = append(reasons, "failed during the switch: "+strings.Join(named, ", "))
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Assessment is the one story about a host, which plans, results, status and rollbacks all tell. It follows from a single reading,
@@ -149,9 +150,9 @@ func RollbackTo(h host.Host, to Destination) Rollback {
 
 func (a *Assessment) assessUnits(h host.Host, ignores func(unit string) bool) {
 	a.Ignored = filter(h.FailedUnits, ignores)
-	a.Transient = minus(intersect(h.FailedUnits, h.Units.Names(func(u host.Unit) bool { return u.Transient })), a.Ignored)
+	a.Transient = lists.Without(intersect(h.FailedUnits, h.Units.Names(func(u host.Unit) bool { return u.Transient })), a.Ignored)
 	a.Excused = Blame{LastGood: a.LastGood, Ignore: ignores}.excused(networkWait, h)
-	a.Failed = minus(h.FailedUnits, slices.Concat(a.Ignored, a.Transient, a.Excused))
+	a.Failed = lists.Without(h.FailedUnits, slices.Concat(a.Ignored, a.Transient, a.Excused))
 	a.Crashing = filter(h.Restarting, func(unit string) bool { return !ignores(unit) })
 	if Unproven(h) {
 		a.Damage = DamageOf(h).without(ignores)
@@ -165,7 +166,7 @@ func (a *Assessment) assessUnits(h host.Host, ignores func(unit string) bool) {
 // deploy and its watch have seen.
 func (a *Assessment) suspects(h host.Host) (units []string) {
 	if Unproven(h) {
-		units = slices.Concat(failedSinceActivation(h), minus(h.Restarting, h.Unproven.FailedBefore))
+		units = slices.Concat(failedSinceActivation(h), lists.Without(h.Restarting, h.Unproven.FailedBefore))
 	}
 	if h.SecretsOpen {
 		units = append(units, h.SecretUnits...)

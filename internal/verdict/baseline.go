@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Baseline has the trouble that is older than a deploy, or than one of its phases. [Blame] compares a host with it.
@@ -37,7 +38,7 @@ func BaselineOf(h host.Host, notes Notes) Baseline {
 		b.Failed = h.FailedBeforeSteps
 	}
 	if notes.Secrets {
-		b.Failed = minus(b.Failed, intersect(h.SecretUnits, h.FailedUnits))
+		b.Failed = lists.Without(b.Failed, intersect(h.SecretUnits, h.FailedUnits))
 	}
 	return b.WithoutLateFailures(notes.Watches...)
 }
@@ -47,7 +48,7 @@ func (b Baseline) WithoutLateFailures(watches ...host.WatchRecord) Baseline {
 	for _, watch := range watches {
 		switch watch.State {
 		case host.WatchFailed:
-			b.Failed = minus(b.Failed, watch.Units)
+			b.Failed = lists.Without(b.Failed, watch.Units)
 		case host.WatchUnfinished:
 			b.Failed = intersect(b.Failed, watch.Excused)
 		}
@@ -69,7 +70,7 @@ func UnprovenActivation(h host.Host) *host.Activation {
 // BeforeReboot is the baseline of a boot. If an activation has not ended well, changes is a reading that compares the host
 // with the time before that.
 func BeforeReboot(h, changes host.Host, notes Notes) Baseline {
-	old := setOf(slices.Concat(missing(h.Units, notDevice), waiting(h.Units)))
+	old := lists.Set(slices.Concat(missing(h.Units, notDevice), waiting(h.Units)))
 	if notes.Activation != nil {
 		d := DamageOf(changes)
 		for _, name := range slices.Concat(d.Stopped, d.Unstarted, d.Waiting) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Blame decides whether a deploy answers for the trouble of a unit, in every phase and in the watch. README.md has the reasons.
@@ -69,7 +70,7 @@ func failedSinceActivation(h host.Host) []string {
 
 // among names those of these units whose failure counts.
 func (b Blame) among(failed []string, old Baseline, now host.Host) []string {
-	return minus(slices.DeleteFunc(slices.Clone(failed), b.Spares(now)), old.Failed)
+	return lists.Without(slices.DeleteFunc(slices.Clone(failed), b.Spares(now)), old.Failed)
 }
 
 // Trouble says what doesn't work on a host that has returned to its old system.

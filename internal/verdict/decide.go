@@ -3,6 +3,7 @@ package verdict
 import (
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -65,22 +66,8 @@ func show(path string) string {
 	return path
 }
 
-// setOf is for lists whose length a host chooses.
-func setOf(names []string) map[string]bool {
-	in := make(map[string]bool, len(names))
-	for _, name := range names {
-		in[name] = true
-	}
-	return in
-}
-
-func minus(a, b []string) []string {
-	in := setOf(b)
-	return filter(a, func(s string) bool { return !in[s] })
-}
-
 func intersect(a, b []string) []string {
-	in := setOf(b)
+	in := lists.Set(b)
 	return filter(a, func(s string) bool { return in[s] })
 }
 

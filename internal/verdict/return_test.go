@@ -24,7 +24,7 @@ func TestReturn(t *testing.T) {
 		{name: "back", s: ended("0"), after: aHost(oldSystem), want: RolledBack},
 		{name: "back, and an old failure failed again", s: ended("4"), after: aHost(oldSystem, failed("old.service")), want: RolledBack},
 		{name: "back with a failed unit", s: ended("4"), after: aHost(oldSystem, failed("old.service", "new.service")), want: RolledBack, reason: "newly failed: new.service"},
-		{name: "back with work left", s: ended("1"), after: aHost(oldSystem, lists("start-list")), want: RolledBack, reason: "start-list"},
+		{name: "back with work left", s: ended("1"), after: aHost(oldSystem, leftLists("start-list")), want: RolledBack, reason: "start-list"},
 		{name: "back, and killed then", s: killed("KILL"), after: aHost(oldSystem), want: RolledBack, reason: "signal KILL"},
 		{name: "back, units still start", s: busy, after: aHost(oldSystem), want: RolledBack, reason: "is still running"},
 		{name: "back without a result", s: Switch{Gone: true}, after: aHost(oldSystem), want: RolledBack, reason: "left no result"},

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file has the rules for the units of a watch that has failed or not finished. Both need a reading that describes all units.
@@ -12,7 +13,7 @@ import (
 func Revivable(watch host.WatchRecord, now host.Host, blame Blame) []string {
 	candidates := StillDown(watch, now)
 	if watch.State == host.WatchUnfinished {
-		candidates = minus(now.FailedUnits, watch.Excused)
+		candidates = lists.Without(now.FailedUnits, watch.Excused)
 	}
 	units, spared := now.Units.ByName(), blame.Spares(now)
 	return filter(candidates, func(name string) bool {

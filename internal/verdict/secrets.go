@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -88,7 +89,7 @@ func (r Restarted) Works(after host.Host) bool {
 // Renewal judges whether the host works with its secrets. Its verdict is [Switched] if it does.
 func Renewal(r Renewed) Decision {
 	before, after, spared := r.Baseline, r.After, r.Blame.Spares(r.After)
-	before.Failed = minus(before.Failed, r.Broken)
+	before.Failed = lists.Without(before.Failed, r.Broken)
 	what := "new secrets"
 	if r.OnlyStale {
 		what = "changed secrets or files"
@@ -120,7 +121,7 @@ func Renewal(r Renewed) Decision {
 		}
 	}
 	add("does not run with its "+what+": ", down)
-	others := minus(r.Blame.Failures(before, after), restarted)
+	others := lists.Without(r.Blame.Failures(before, after), restarted)
 	add("failed when units restarted with "+what+": ", others)
 	if why := SecretsAmiss(after); why != "" {
 		reasons = append(reasons, why)

@@ -5,13 +5,14 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // Repaired is a note about the units that had failed ahead of the steps, and don't after them.
 func Repaired(failed []string, after host.Host, late []string) []string {
-	if units := minus(minus(failed, late), StillFailed(failed, after)); len(units) > 0 {
+	if units := lists.Without(lists.Without(failed, late), StillFailed(failed, after)); len(units) > 0 {
 		return []string{named("no longer failing after the steps: ", units)}
 	}
 	return nil

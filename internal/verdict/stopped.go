@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file finds the services that are down without a failure, and that change no verdict.
@@ -30,5 +31,5 @@ func LeftDown(after host.Host, s Switch) []string {
 		hasRunAgain := u.Run != "" && (u.Before == nil || u.Run != u.Before.Run)
 		return u.Interrupted && !hasRunAgain && !u.Queued
 	})
-	return minus(down, slices.Concat(s.Changes.Stopped, after.FailedUnits, DamageOf(after).Stopped))
+	return lists.Without(down, slices.Concat(s.Changes.Stopped, after.FailedUnits, DamageOf(after).Stopped))
 }

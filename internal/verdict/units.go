@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // running reports whether the unit runs or is about to.
@@ -73,8 +74,8 @@ type Damage struct {
 // Compare finds what happened to units between two probes of a host.
 func Compare(before, after host.Units) Damage {
 	var d Damage
-	earlier, stale := before.ByName(), setOf(unreloaded(before))
-	old, started := setOf(missing(before, notDevice)), setOf(missing(after, isTarget))
+	earlier, stale := before.ByName(), lists.Set(unreloaded(before))
+	old, started := lists.Set(missing(before, notDevice)), lists.Set(missing(after, isTarget))
 	for _, name := range missing(after, notDevice) {
 		was, known := earlier[name]
 		switch {
@@ -111,7 +112,7 @@ func Compare(before, after host.Units) Damage {
 func CompareBoot(before, after host.Units) Damage {
 	d, earlier := Compare(before, after), before.ByName()
 	d.Waiting = filter(waiting(after), func(name string) bool { return earlier[name].Active != "inactive" })
-	d.Booting = minus(d.Booting, d.Waiting)
+	d.Booting = lists.Without(d.Booting, d.Waiting)
 	return d
 }
 

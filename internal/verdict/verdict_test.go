@@ -37,9 +37,9 @@ func aHost(running string, change ...func(*host.Host)) host.Host {
 	return h
 }
 
-func failed(units ...string) func(*host.Host) { return func(h *host.Host) { h.FailedUnits = units } }
-func lists(names ...string) func(*host.Host)  { return func(h *host.Host) { h.Lists = names } }
-func rebooted(h *host.Host)                   { h.BootID = "boot-2" }
+func failed(units ...string) func(*host.Host)    { return func(h *host.Host) { h.FailedUnits = units } }
+func leftLists(names ...string) func(*host.Host) { return func(h *host.Host) { h.Lists = names } }
+func rebooted(h *host.Host)                      { h.BootID = "boot-2" }
 
 // ended is a run that ended by itself.
 func ended(status string, words ...Messages) Switch {
@@ -66,10 +66,10 @@ func TestActivation(t *testing.T) {
 		reason string
 	}{
 		{name: "done", before: aHost(oldSystem), s: ended("0"), after: aHost(wanted), want: Switched},
-		{name: "done again", before: aHost(wanted, lists("start-list")), s: ended("0"), after: aHost(wanted), want: Switched},
+		{name: "done again", before: aHost(wanted, leftLists("start-list")), s: ended("0"), after: aHost(wanted), want: Switched},
 		{name: "0 without activate", before: aHost(oldSystem), s: ended("0"), after: aHost(oldSystem), want: ActivationFailed, reason: "exit code 0, and the host runs " + oldSystem},
 		{name: "0 but no system at all", before: aHost(oldSystem), s: ended("0"), after: aHost(""), want: ActivationFailed, reason: "no system"},
-		{name: "0 and work left", before: aHost(oldSystem), s: ended("0"), after: aHost(wanted, lists("start-list")), want: Partial, reason: "start-list"},
+		{name: "0 and work left", before: aHost(oldSystem), s: ended("0"), after: aHost(wanted, leftLists("start-list")), want: Partial, reason: "start-list"},
 		{name: "0 and a unit dies later", before: aHost(oldSystem), s: ended("0"), after: aHost(wanted, failed("late.service")), want: Degraded, reason: "late.service"},
 		{name: "0 with a unit that had failed before", before: aHost(oldSystem, failed("old.service")), s: ended("0"), after: aHost(wanted, failed("old.service")), want: Switched},
 
@@ -88,18 +88,18 @@ func TestActivation(t *testing.T) {
 		{name: "limit while waiting for the lock", before: aHost(oldSystem), s: Switch{Unit: "u", Ended: true, ServiceResult: "timeout", ExitCode: "killed", ExitStatus: "TERM", LockHeld: true, Holder: "pid 7 (x)"}, after: aHost(oldSystem), want: Locked, reason: "pid 7"},
 		{name: "2 hidden behind a 4 that old failures explain", before: aHost(oldSystem, failed("old.service")), s: ended("4", Messages{ActivateFailed: true, FailedUnits: []string{"old.service"}, LastError: "Failed to run activate script"}), after: aHost(wanted, failed("old.service")), want: ActivationFailed, reason: "Failed to run activate script"},
 		{name: "not started, another system runs", before: aHost(oldSystem), s: Switch{Superseded: true}, after: aHost("/nix/store/third"), want: Superseded, reason: "/nix/store/third"},
-		{name: "lock held after a first try had activated", before: aHost(oldSystem), s: Switch{Unit: "u", Ended: true, ServiceResult: "success", ExitCode: "exited", ExitStatus: "75", LockHeld: true, Tries: 2}, after: aHost(wanted, lists("start-list")), want: Partial, reason: "lock"},
+		{name: "lock held after a first try had activated", before: aHost(oldSystem), s: Switch{Unit: "u", Ended: true, ServiceResult: "success", ExitCode: "exited", ExitStatus: "75", LockHeld: true, Tries: 2}, after: aHost(wanted, leftLists("start-list")), want: Partial, reason: "lock"},
 		{name: "2", before: aHost(oldSystem), s: ended("2", Messages{LastError: "Failed to run activate script"}), after: aHost(wanted), want: ActivationFailed, reason: "Failed to run activate script"},
 		{name: "2 not moved", before: aHost(oldSystem), s: ended("2"), after: aHost(oldSystem), want: ActivationFailed},
 		{name: "1 pre-switch check", before: aHost(oldSystem), s: ended("1", Messages{Check: "disk"}), after: aHost(oldSystem), want: Refused, reason: "disk"},
 		{name: "1 inhibitor", before: aHost(oldSystem), s: ended("1", Messages{Inhibited: true, LastError: "dbus-implementation : dbus -> broker"}), after: aHost(oldSystem), want: Refused, reason: "dbus -> broker"},
 		{name: "1 bus dead", before: aHost(oldSystem), s: ended("1", Messages{LastError: "Error: Failed to open dbus connection"}), after: aHost(oldSystem), want: ActivationFailed, reason: "dbus"},
-		{name: "1 bus lost half-way", before: aHost(oldSystem), s: ended("1"), after: aHost(wanted, lists("start-list")), want: Partial, reason: "start-list"},
+		{name: "1 bus lost half-way", before: aHost(oldSystem), s: ended("1"), after: aHost(wanted, leftLists("start-list")), want: Partial, reason: "start-list"},
 		{name: "100", before: aHost(oldSystem), s: ended("100"), after: aHost(oldSystem), want: Refused, reason: "reboot"},
 		{name: "100 moved all the same", before: aHost(oldSystem), s: ended("100"), after: aHost(wanted), want: Partial},
 		{name: "11 is the lock", before: aHost(oldSystem), s: Switch{Unit: "u", Ended: true, ServiceResult: "success", ExitCode: "exited", ExitStatus: "75", LockHeld: true, Holder: "pid 7 (sleep)", Tries: 60}, after: aHost(oldSystem), want: Locked, reason: "pid 7 (sleep) (tried 60 times)"},
-		{name: "11 is logind", before: aHost(oldSystem), s: ended("11", Messages{LastError: "Unable to list users with logind: x"}), after: aHost(wanted, lists("start-list")), want: Partial, reason: "logind"},
-		{name: "101 half-way", before: aHost(oldSystem), s: ended("101"), after: aHost(wanted, lists("start-list")), want: Partial},
+		{name: "11 is logind", before: aHost(oldSystem), s: ended("11", Messages{LastError: "Unable to list users with logind: x"}), after: aHost(wanted, leftLists("start-list")), want: Partial, reason: "logind"},
+		{name: "101 half-way", before: aHost(oldSystem), s: ended("101"), after: aHost(wanted, leftLists("start-list")), want: Partial},
 		{name: "101 before", before: aHost(oldSystem), s: ended("101"), after: aHost(oldSystem), want: ActivationFailed},
 		{name: "switched back by somebody", before: aHost(oldSystem), s: Switch{Unit: "u", Ended: true, ServiceResult: "success", ExitCode: "exited", ExitStatus: "0", Reached: wanted}, after: aHost(oldSystem), want: Superseded, reason: "since then somebody has switched the host to"},
 		{name: "126", before: aHost(oldSystem), s: ended("126"), after: aHost(oldSystem), want: ActivationFailed, reason: "126"},
@@ -107,7 +107,7 @@ func TestActivation(t *testing.T) {
 		{name: "137 moved", before: aHost(oldSystem), s: ended("137"), after: aHost(wanted), want: Partial},
 		{name: "255 is no connection error", before: aHost(oldSystem), s: ended("255"), after: aHost(oldSystem), want: ActivationFailed, reason: "exit code 255"},
 		{name: "killed before", before: aHost(oldSystem), s: killed("KILL"), after: aHost(oldSystem), want: ActivationFailed, reason: "signal KILL"},
-		{name: "killed half-way", before: aHost(oldSystem), s: killed("KILL"), after: aHost(wanted, lists("start-list")), want: Partial, reason: "signal KILL"},
+		{name: "killed half-way", before: aHost(oldSystem), s: killed("KILL"), after: aHost(wanted, leftLists("start-list")), want: Partial, reason: "signal KILL"},
 		{name: "stopped looks like success to systemd", before: aHost(oldSystem), s: killed("TERM"), after: aHost(wanted), want: Partial, reason: "signal TERM"},
 
 		{name: "not scheduled", before: aHost(oldSystem), s: Switch{NotScheduled: "Failed to start transient service unit"}, after: aHost(oldSystem), want: Unscheduled, reason: "transient"},
@@ -146,7 +146,7 @@ func TestActivationNeverFalselyGood(t *testing.T) {
 				for _, units := range [][]string{nil, {"a.service"}} {
 					for _, boot := range []string{"boot-1", "boot-2"} {
 						for _, seen := range []bool{true, false} {
-							after := aHost(running, lists(left...), failed(units...))
+							after := aHost(running, leftLists(left...), failed(units...))
 							after.BootID = boot
 							got := Activation(Activated{Wanted: wanted, Before: oldSystem, Baseline: Since(aHost(oldSystem)), Switch: s, After: after, Seen: seen})
 							want := seen && s.Ended && s.ExitStatus == "0" && running == wanted && left == nil && units == nil && boot == "boot-1"

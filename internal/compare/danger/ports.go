@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file finds the ports of other services that the firewall closes. People also close one on purpose, so that is an alert and
@@ -53,7 +55,7 @@ func (c *Change) PortAlerts() (alerts []string) {
 		if byUnit[l.Unit] == nil {
 			byUnit[l.Unit] = closedPorts{}
 		}
-		how := closing{l.UDP, firstFew(open)}
+		how := closing{l.UDP, lists.Some(open, 4, 3)}
 		byUnit[l.Unit][how] = append(byUnit[l.Unit][how], l.Address.Port())
 	}
 	for _, unit := range slices.Sorted(maps.Keys(byUnit)) {
@@ -71,7 +73,7 @@ func (c closedPorts) String() string {
 		}
 		text := "port " + numbers[0]
 		if len(numbers) > 1 {
-			text = "ports " + firstFew(numbers)
+			text = "ports " + lists.Some(numbers, 4, 3)
 		}
 		if how.udp {
 			text = "UDP " + text
@@ -84,14 +86,6 @@ func (c closedPorts) String() string {
 	slices.Sort(parts)
 	slices.Reverse(parts) // TCP comes first
 	return strings.Join(parts, " and ")
-}
-
-func firstFew(items []string) string {
-	const most = 4
-	if len(items) <= most {
-		return strings.Join(items, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(items[:most-1], ", "), len(items)-most+1)
 }
 
 // unitText returns the text of a unit or of its template; empty if the system has neither.

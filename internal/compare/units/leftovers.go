@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file finds the changes that a switch doesn't bring into effect.
@@ -51,7 +52,7 @@ func (d definition) forbidsRestart() bool {
 
 // movedSockets follows restart_moved_sockets in profile/nixos/activate/units.sh.
 func (p *predictor) movedSockets(out Prediction) (all []Socket) {
-	for _, unit := range setOf(out.Ignored).without(setOf(out.Dependents)) {
+	for _, unit := range lists.Without(lists.Union(out.Ignored), out.Dependents) {
 		was, _ := p.before.load(unit, p.before.fileOf(unit))
 		is, _ := p.after.load(unit, p.after.fileOf(unit))
 		if maps.Equal(was.addresses(), is.addresses()) {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // System has the files of a system that decide what happens to units.
@@ -96,14 +97,6 @@ type Prediction struct {
 
 type set map[string]bool
 
-func setOf(names []string) set {
-	s := set{}
-	for _, name := range names {
-		s[name] = true
-	}
-	return s
-}
-
 // without returns the sorted names that are in none of the other sets.
 func (s set) without(others ...set) []string {
 	var names []string
@@ -130,7 +123,7 @@ type predictor struct {
 func Predict(before, after System, h Host) Prediction {
 	p := &predictor{
 		before: newFolder(before.Files), after: newFolder(after.Files), host: h,
-		start: setOf(h.Start), restart: setOf(h.Restart), reload: setOf(h.Reload),
+		start: lists.Set(h.Start), restart: lists.Set(h.Restart), reload: lists.Set(h.Reload),
 		stop: set{}, kept: set{}, onDemand: set{}, ignored: set{}, unread: set{}, targets: set{},
 	}
 	for _, unit := range slices.Sorted(maps.Keys(h.States)) {
@@ -262,7 +255,7 @@ func (p *predictor) stopAndStart(unit, file string, is definition) {
 // wanted returns the units that starting the targets and services brings up. It leaves out the unchanged jobs that every switch
 // runs again, and units whose conditions may fail.
 func (p *predictor) wanted(oldFstab, newFstab string) set {
-	started := setOf(append(p.start.without(), p.restart.without()...))
+	started := lists.Set(append(p.start.without(), p.restart.without()...))
 	old, all := p.before.pulledIn(started), newMounts(oldFstab, newFstab)
 	for unit := range p.after.pulledIn(started) {
 		state := p.host.States[unit]

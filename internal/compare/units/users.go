@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Action is what a switch does to a unit. To stop it and start it again is a restart.
@@ -73,7 +75,7 @@ func predictUsers(before, after System, h Host) (_ []UserUnit, unknown []string)
 		unknown = append(unknown, p.Unknown...)
 		a := Actions{
 			Stop: slices.Concat(p.Stop, p.StayDown), Start: slices.Concat(p.Start, p.OnDemand, p.Wanted), Reload: p.Reload,
-			Restart: append(setOf(p.Dependents).without(setOf(p.StayDown)), p.Restart...), Keep: slices.Concat(p.Kept, p.Ignored),
+			Restart: append(lists.Without(lists.Union(p.Dependents), p.StayDown), p.Restart...), Keep: slices.Concat(p.Kept, p.Ignored),
 		}
 		if after.LeavesUserUnits {
 			a = Actions{Keep: slices.Concat(a.Stop, a.Restart, a.Reload, a.Keep)}
@@ -83,5 +85,5 @@ func predictUsers(before, after System, h Host) (_ []UserUnit, unknown []string)
 	if len(h.UnreadUsers) > 0 {
 		unknown = append(unknown, "user units change, and those that run could not be listed for "+strings.Join(h.UnreadUsers, ", "))
 	}
-	return ByUnit(users), setOf(unknown).without()
+	return ByUnit(users), lists.Union(unknown)
 }

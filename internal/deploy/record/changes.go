@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // changes lists the units and secrets that a successful deploy has changed; nil if there are none.
@@ -61,7 +62,7 @@ func (r Outcome) changes() *report.Changes {
 	c.Started = notableUnits(c.Started, c.Restarted)
 	c.Stopped = notableUnits(c.Stopped, slices.Concat(c.Restarted, c.Started))
 	c.NotRestarted = notableUnits(c.NotRestarted, c.Restarted)
-	c.Secrets, c.RemovedSecrets = sortedOnce(c.Secrets), sortedOnce(c.RemovedSecrets)
+	c.Secrets, c.RemovedSecrets = lists.Union(c.Secrets), lists.Union(c.RemovedSecrets)
 	if reflect.ValueOf(c).IsZero() {
 		return nil
 	}
@@ -73,12 +74,10 @@ var containerMount = regexp.MustCompile(`-[0-9a-f]{64}\b.*\.mount$`)
 
 // notableUnits sorts units, without the named ones and without those that any switch, login or container may start.
 func notableUnits(units, named []string) []string {
-	return sortedOnce(slices.DeleteFunc(units, func(unit string) bool {
+	return lists.Union(slices.DeleteFunc(units, func(unit string) bool {
 		return slices.Contains(named, unit) ||
 			slices.Contains([]string{".target", ".slice", ".scope", ".device"}, path.Ext(unit)) ||
 			unit == "systemd-tmpfiles-resetup.service" || containerMount.MatchString(unit) ||
 			strings.HasPrefix(unit, "deploy-ssh-") && strings.Count(unit, "-") == 4 // our own runs
 	}))
 }
-
-func sortedOnce(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }

@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -61,7 +62,7 @@ func (r Outcome) failedDowngrades() []string {
 	for _, u := range own {
 		all = append(all, u.String())
 	}
-	return sortedOnce(all)
+	return lists.Union(all)
 }
 
 // lastingDowngrades are the failed downgrades that status will find after this run. They include those of an automatic rollback.
@@ -123,7 +124,7 @@ func (r Outcome) downgradesBySystem() (all map[string][]string) {
 			if all == nil {
 				all = map[string][]string{}
 			}
-			all[system] = sortedOnce(append(slices.Clip(all[system]), u.String()))
+			all[system] = lists.Union(append(slices.Clip(all[system]), u.String()))
 		}
 	}
 	found, _ := last[Downgrades](r.Record)

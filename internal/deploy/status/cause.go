@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -50,7 +51,7 @@ func (r Readings) hasOtherSecrets() bool {
 		step, _ := r.Plan.Step(item.Step)
 		return item.OtherContent() && step.Put != nil && len(step.Put.Text.Secrets()) > 0
 	}
-	undeclared := without(r.Plan.Host.SecretFacts.Present, slices.Collect(maps.Keys(r.Node.Secrets))) // those of another map aren't extra
+	undeclared := lists.Without(r.Plan.Host.SecretFacts.Present, slices.Collect(maps.Keys(r.Node.Secrets))) // those of another map aren't extra
 	differ := slices.Concat(r.secretsIn(host.SecretChanged, host.SecretExtra), r.lostSecrets(), undeclared)
 	return len(differ) > 0 || slices.ContainsFunc(drift.Differing(r.Beside), isOtherSecretFile)
 }
@@ -98,13 +99,13 @@ func (r Readings) findFailedUnits(s *report.Status) {
 		if log.Remedy != "" {
 			s.Notes = append(s.Notes, log.Remedy)
 		}
-		units = without(units, []string{log.Unit})
+		units = lists.Without(units, []string{log.Unit})
 	}
 	for _, same := range report.GroupBy(units, func(unit string) string { return fmt.Sprint(r.stateOf(s, unit)) }) {
 		condition, state := r.stateOf(s, same[0])
 		findNamed(s, condition, state+": ", same)
 	}
-	if down := without(r.Trouble.Followers, a.Damage.Units()); len(down) > 0 {
+	if down := lists.Without(r.Trouble.Followers, a.Damage.Units()); len(down) > 0 {
 		findFault(s, report.Counted(len(down), "unit")+" down as a result") // the command names them
 	}
 	findNamed(s, report.Fine, "recovered from a crash: ", r.Trouble.Recovered)

@@ -6,6 +6,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -89,7 +90,7 @@ func (r Readings) repaired() []string {
 // findStopped adds the wanted services that somebody has stopped. No command starts them, because they may have had a reason.
 func (r Readings) findStopped(s *report.Status) {
 	named := slices.Concat(r.Plan.Assessment.Damage.Units(), r.Trouble.Followers)
-	findNamed(s, report.Fine, "stopped, maybe on purpose: ", without(verdict.StoppedByHand(s.Host, r.Node.Ignores), named))
+	findNamed(s, report.Fine, "stopped, maybe on purpose: ", lists.Without(verdict.StoppedByHand(s.Host, r.Node.Ignores), named))
 }
 
 // findStale adds the stale services, and the command that restarts them. Only a daemon with an old secret is drift.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
@@ -61,7 +62,7 @@ func (r Readings) WithTrouble(answer string, hide func(string) string) Readings 
 		Recovered: among(p.Assessment.Crashing, said["recovered"]), Looping: said["looping"], Followers: said["follows"],
 		Log: diagnosis.LastLines(strings.Split(hide(strings.Join(said["log"], "\n")), "\n")),
 	}
-	h.Restarting = without(h.Restarting, r.Trouble.Recovered)
+	h.Restarting = lists.Without(h.Restarting, r.Trouble.Recovered)
 	a := verdict.Assess(h, r.Node.Ignores)
 	if loops := among(slices.Concat(a.Failed, a.Crashing), said["never-steady"]); len(loops) > 0 && a.History != nil {
 		a.Blamed = append(a.Blamed, loops...)
@@ -75,8 +76,6 @@ func (r Readings) WithTrouble(answer string, hide func(string) string) Readings 
 	return r
 }
 
-func among(names, others []string) []string { return without(names, without(names, others)) }
-
-func without(names, others []string) []string {
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
+func among(names, others []string) []string {
+	return lists.Without(names, lists.Without(names, others))
 }

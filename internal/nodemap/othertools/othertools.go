@@ -16,6 +16,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -106,12 +107,7 @@ func (f Found) AddProfileTags(nodes []nodemap.Node) {
 	}
 }
 
-func some(names []string) string {
-	if len(names) > 4 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:3], ", "), len(names)-3)
-	}
-	return strings.Join(names, ", ")
-}
+func some(names []string) string { return lists.Some(names, 4, 3) }
 
 // translation collects what one node's settings mean.
 type translation struct {

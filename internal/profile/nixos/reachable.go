@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/wait"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -30,10 +31,7 @@ func (s *System) answerCutOffs(ctx context.Context, r activate.Run) (cutOff func
 					s.Log.Line(report.Switch, "the host is cut off, and will try to recover: "+evidence)
 				}
 			}
-			select {
-			case <-ctx.Done():
-			case <-time.After(max(r.Confirm/8, time.Second)):
-			}
+			wait.For(ctx, max(r.Confirm/8, time.Second))
 		}
 	})
 	cutOff = func(evidence string) {

@@ -20,6 +20,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/wait"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -131,11 +132,9 @@ func (s *System) awaitBoot(ctx context.Context, r reboot) (now host.Host, down r
 	defer func() { down.Steps = meanwhile.stop() }()
 	pause, returnsByItself := time.Second, r.timer > 0
 	for {
-		select {
-		case <-waiting.Done():
+		if !wait.For(waiting, pause) {
 			down.Failure = s.Fail(ctx, fmt.Errorf("rebooting the host: not back within %v", r.limit))
 			return now, down, nil
-		case <-time.After(pause):
 		}
 		pause = time.Second
 		err := s.Session.Remote.Reopen(waiting)

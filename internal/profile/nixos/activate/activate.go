@@ -20,6 +20,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/wait"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -227,7 +228,7 @@ func follow(ctx context.Context, conn Conn, r Run, unit string, sink Sink, text 
 			return answer.outcome(reconnects), fmt.Errorf("no answer over a new connection within %v: %w", r.Window, err)
 		}
 		if reconnects > 0 {
-			pause(ctx)
+			wait.For(ctx, time.Second) // or a host that ends every session at once is flooded with logins
 		}
 		if sink.Lost != nil {
 			sink.Lost()
@@ -246,15 +247,6 @@ func follow(ctx context.Context, conn Conn, r Run, unit string, sink Sink, text 
 		err = answer.finish()
 	}
 	return answer.outcome(reconnects), err
-}
-
-// pause waits a second, so that a host which ends every session at once is not flooded with
-// logins.
-func pause(ctx context.Context) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(time.Second):
-	}
 }
 
 // FreshLogin runs scripts over a login of their own, which shares nothing with the open
@@ -306,8 +298,7 @@ func Confirm(ctx context.Context, login FreshLogin, r Run) (Answer, error) {
 	var failed error
 	for try := 0; try < 2 || r.goesBack(); try++ {
 		if try > 0 {
-			pause(ctx)
-			pause(ctx)
+			wait.For(ctx, 2*time.Second)
 		}
 		if ctx.Err() != nil {
 			if failed == nil {

@@ -2,6 +2,7 @@ package activate
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -174,7 +175,7 @@ func (a *answer) take(line string) error {
 	case "superseded":
 		a.sw.Superseded = true
 	case "not-scheduled":
-		a.sw.NotScheduled = or(strings.TrimSpace(value), "systemd-run failed without a message")
+		a.sw.NotScheduled = cmp.Or(strings.TrimSpace(value), "systemd-run failed without a message")
 	case "collected":
 		a.sw.Collected = true
 		a.sw.NotScheduled = "the system was collected as garbage since the probe; run again"
@@ -267,11 +268,4 @@ func (a *answer) outcome(reconnects int) Outcome {
 		a.sw.Ended, a.sw.Gone = false, true
 	}
 	return Outcome{Switch: a.sw, ProfileError: a.profileError, Host: a.host, Seen: a.parsed, Reconnects: reconnects}
-}
-
-func or(s, fallback string) string {
-	if s == "" {
-		return fallback
-	}
-	return s
 }
