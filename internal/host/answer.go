@@ -150,7 +150,6 @@ var table = []fact{
 	{"old-secrets-time", number(func(h *Host) *int { return &h.SecretFacts.OldSince }), nil},
 	{"old-secret", list(func(h *Host) *[]string { return &h.SecretFacts.Old }), nil},
 	{"has-secret", list(func(h *Host) *[]string { return &h.SecretFacts.Present }), nil},
-	{"staying-secret", list(func(h *Host) *[]string { return &h.SecretFacts.Staying }), nil},
 	{"outdated-claim", list(func(h *Host) *[]string { return &h.SecretFacts.OutdatedClaims }), nil},
 	{"missing-secret", list(func(h *Host) *[]string { return &h.SecretFacts.Missing }), nil},
 	{"unfinished-refill", yes(func(h *Host) *bool { return &h.SecretFacts.UnfinishedRefill }), nil},

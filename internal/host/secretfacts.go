@@ -10,8 +10,6 @@ import (
 type SecretFacts struct {
 	// Present are the names of the secrets in our folder.
 	Present []string
-	// Staying are those that the node lacks, and that another map has declared as well as ours, or no known map at all.
-	Staying []string
 	// OutdatedClaims are those for which the host must learn that our map has begun or ceased to declare them.
 	OutdatedClaims []string
 	// Missing are the paths of the node's secrets that the host lacks. A rollback asks for them and for Uses, and

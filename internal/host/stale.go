@@ -21,8 +21,8 @@ type Input struct {
 	// Obstacle is the reason for that. Blocker is the unit that has it: the service itself, or one that would restart with it.
 	Obstacle Obstacle `json:"-"`
 	Blocker  string   `json:"-"`
-	// Dependents are the running units that would restart with the service.
-	Dependents []string `json:"-"`
+	// Affected are the service and the running units that would restart with it.
+	Affected []string `json:"-"`
 	// Rank is higher than that of the services that start after this one.
 	Rank int `json:"-"`
 	// Reloadable is set if the service reads the file itself, and so can do that again in a reload.
@@ -48,8 +48,6 @@ const (
 	FinishedJob    Obstacle = "finished"
 	TimerJob       Obstacle = "timer"
 	WaitsForSharer Obstacle = "sharer"
-	WaitsForJob    Obstacle = "job"
-	OnlyFile       Obstacle = "file"
 	ForbidsRestart Obstacle = "forbidden"
 	Unanswered     Obstacle = "unanswered"
 )
@@ -59,8 +57,6 @@ var obstacleTexts = map[Obstacle]string{
 	FinishedJob:    "is a finished job that may not be safe to run again",
 	TimerJob:       "is a timer's running job",
 	WaitsForSharer: "shares its secret with a service that a timer's running job requires",
-	WaitsForJob:    "shares its secret with a finished job, which must run again first",
-	OnlyFile:       "has only an old file, and deploy.restartStale is not set",
 	ForbidsRestart: "forbids restarts",
 	Unanswered:     "could not be looked up in systemd",
 }
@@ -83,9 +79,8 @@ func ParseInput(line string) (Input, error) {
 	if err != nil {
 		return Input{}, err
 	}
-	in := Input{Unit: word[0], Kind: InputKind(word[1]), Path: word[2], Invocation: word[4], Rank: rank}
 	affected := word[6:]
-	in.Dependents = append(in.Dependents, affected[1:]...)
+	in := Input{Unit: word[0], Kind: InputKind(word[1]), Path: word[2], Invocation: word[4], Rank: rank, Affected: affected}
 	if i := slices.IndexFunc(affected, LoginMayNeed); i >= 0 {
 		in.Obstacle, in.Blocker = NeededForLogin, affected[i]
 	} else if word[3] != "-" {
@@ -156,30 +151,16 @@ func (s Stale) keepTogether(path string) {
 	}
 }
 
-// ByDefault adds the obstacles that apply while restartStale is not set. Only a secret restarts a service then, and none that
-// a finished job has used: an application would get a password that its database doesn't have.
+// ByDefault are those that a deploy restarts while restartStale is not set. Only a secret counts then, and no user of one that a
+// finished job has used: an application would get a password that its database doesn't have.
 func (s Stale) ByDefault() Stale {
-	waits := map[string]bool{}
-	for _, job := range s {
-		for _, in := range s {
-			if job.Kind == SecretInput && job.isJob(FinishedJob) && in.Path == job.Path {
-				waits[in.Unit] = true
-			}
-		}
+	jobHasUsed := func(path string) bool {
+		return slices.ContainsFunc(s, func(in Input) bool { return in.Path == path && in.Kind == SecretInput && in.isJob(FinishedJob) })
 	}
-	all := slices.Clone(s)
-	for i, in := range s {
-		affected := append([]string{in.Unit}, in.Dependents...)
-		waiting := slices.IndexFunc(affected, func(unit string) bool { return waits[unit] })
-		switch {
-		case in.Manual:
-		case in.Kind != SecretInput:
-			all[i].Manual, all[i].Obstacle, all[i].Blocker = true, OnlyFile, in.Unit
-		case waiting >= 0:
-			all[i].Manual, all[i].Obstacle, all[i].Blocker = true, WaitsForJob, affected[waiting]
-		}
+	waits := func(unit string) bool {
+		return slices.ContainsFunc(s, func(in Input) bool { return in.Unit == unit && jobHasUsed(in.Path) })
 	}
-	return all
+	return slices.DeleteFunc(s.Restartable(), func(in Input) bool { return in.Kind != SecretInput || slices.ContainsFunc(in.Affected, waits) })
 }
 
 func parseSharer(h *Host, value string) error {

@@ -11,12 +11,12 @@ func TestParseInput(t *testing.T) {
 		return in
 	}
 	input := func(kind InputKind, path string, reloadable bool) Input {
-		return Input{Unit: "a", Kind: kind, Path: path, Reloadable: reloadable, Invocation: "id", Rank: 3}
+		return Input{Unit: "a", Kind: kind, Path: path, Reloadable: reloadable, Invocation: "id", Rank: 3, Affected: []string{"a"}}
 	}
 	manual := func(obstacle Obstacle, blocker string, dependents ...string) Input {
 		in := input(SecretInput, "/s", false)
 		in.Manual, in.Obstacle, in.Blocker = true, obstacle, blocker
-		in.Dependents = dependents
+		in.Affected = append(in.Affected, dependents...)
 		return in
 	}
 	rows[Input]{
@@ -44,7 +44,7 @@ func TestStaleServices(t *testing.T) {
 	const app, db = "app secret /s - id 1 app", "db secret /s - id 2 db"
 	const heldDB, job = "db secret /s timer id 2 db backup", "backup secret /s timer id 0 backup"
 	const setup = "setup secret /s finished id 2 setup"
-	byDefault := func(inputs ...string) []string { return stale(inputs...).Stale.ByDefault().Restartable().Units() }
+	byDefault := func(inputs ...string) []string { return stale(inputs...).Stale.ByDefault().Units() }
 	mixed := stale(app, "own unit - - id 1 own", "vpn file /f forbidden id 1 vpn", job).Stale
 	rows[[]string]{
 		"in the order of their start, once": {stale(app, db, db, "app file /f - id 1 app").Stale.Units(), []string{"db", "app"}},

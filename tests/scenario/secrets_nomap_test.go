@@ -39,7 +39,7 @@ func TestRunWithoutAMapKeepsSecrets(t *testing.T) {
 	t.Log("a secret stays until the last of its maps drops it")
 	run(0, "umask 077 && echo marlin >/root/extra && deploy-ssh secrets .#staging --settle-time 0s && deploy-ssh secrets")
 	run(0, `sed -i 's|secrets.db.file|secrets.extra.file = "/root/extra"; &|' flake.nix && deploy-ssh secrets`, "unchanged")
-	run(0, `sed -i 's|nodes.web.secrets // {[^}]*}|{ inherit (nodes.web.secrets) db; }|' flake.nix && deploy-ssh secrets .#staging`, "another map may need them: extra")
+	run(0, `sed -i 's|nodes.web.secrets // {[^}]*}|{ inherit (nodes.web.secrets) db; }|' flake.nix && deploy-ssh secrets .#staging`, "another map has declared them too: extra")
 	web(0, "cat /run/deploy-ssh-secrets/extra", "marlin")
 	run(0, `sed -i 's|secrets.extra.file = "/root/extra"; ||' flake.nix && deploy-ssh secrets --settle-time 0s`, "removed secrets: extra")
 	web(0, "test ! -e /run/deploy-ssh-secrets/extra")

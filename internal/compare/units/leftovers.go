@@ -95,12 +95,8 @@ func (p *predictor) stale(out Prediction, after System) (all []Stale) {
 			}
 		}
 	}
-	if len(inputs) == 0 {
-		return nil
-	}
-	restarted := p.host.ToRestart(inputs)
 	for i, in := range inputs {
-		all[i].Restarts = slices.ContainsFunc(restarted, func(r host.Input) bool { return r.Unit == in.Unit && r.Path == in.Path })
+		all[i].Restarts = slices.ContainsFunc(p.host.ToRestart(inputs), func(r host.Input) bool { return r.Unit == in.Unit && r.Path == in.Path })
 	}
 	slices.SortFunc(all, func(a, b Stale) int { return cmp.Or(cmp.Compare(a.Unit, b.Unit), cmp.Compare(a.File, b.File)) })
 	return slices.Compact(all)

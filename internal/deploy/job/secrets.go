@@ -59,12 +59,13 @@ func (p *Plan) changedSecrets() []report.PlannedSecret {
 	return all
 }
 
-// sharedSecretsNote names the secrets that the deploy would remove if they couldn't be another map's; empty if there are none.
+// sharedSecretsNote names the secrets that our map has dropped, and another has not; empty if there are none.
 func (p *Plan) sharedSecretsNote() string {
-	if len(p.Host.SecretFacts.Staying) == 0 {
+	kept := p.Undeclared(p.Host.SecretFacts.OutdatedClaims)
+	if len(kept) == 0 {
 		return ""
 	}
-	return "not removing these secrets, because another map may need them: " + report.Some(p.Host.SecretFacts.Staying)
+	return "these secrets stay, because another map has declared them too: " + strings.Join(kept, ", ")
 }
 
 // isOthersSecret reports whether the host has a secret that the node neither declares nor removes.

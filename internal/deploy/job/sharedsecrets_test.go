@@ -5,15 +5,17 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
 func TestASecretThatStaysForAnotherMapIsNamed(t *testing.T) {
 	var p Plan
-	p.Host.SecretFacts.Present = []string{"theirs", "token"}
+	p.Node.Secrets = map[string]nodemap.Secret{"new": {}}
+	p.Host.SecretFacts.OutdatedClaims = []string{"new"}
 	if note := p.sharedSecretsNote(); note != "" {
-		t.Errorf("expected no note about secrets that were never ours, got %q", note)
+		t.Errorf("expected no note about a secret that we declare, got %q", note)
 	}
-	p.Host.SecretFacts.Staying = []string{"token"}
+	p.Host.SecretFacts.OutdatedClaims = []string{"new", "token"}
 	if note := p.sharedSecretsNote(); !strings.HasSuffix(note, ": token") {
 		t.Errorf("expected a note about token, got %q", note)
 	}

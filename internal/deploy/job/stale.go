@@ -12,20 +12,15 @@ func (p *Plan) RestartsStale() bool {
 	return p.Settings.RestartsStale() && p.Goal.Activates() && p.Reboot == "" && !p.Node.NoSystem
 }
 
-// WithObstacles marks the stale services that the node's settings leave running.
-func (p *Plan) WithObstacles(stale host.Stale) host.Stale {
-	if p.Settings.RestartStale == nil {
-		return stale.ByDefault()
-	}
-	return stale
-}
-
 // StaleToRestart are those of the stale services that the deploy restarts.
 func (p *Plan) StaleToRestart(stale host.Stale) host.Stale {
-	if !p.RestartsStale() {
+	switch {
+	case !p.RestartsStale():
 		return nil
+	case p.Settings.RestartStale == nil:
+		return stale.ByDefault()
 	}
-	return p.WithObstacles(stale).Restartable()
+	return stale.Restartable()
 }
 
 // SharersOfChangedSecrets are the units that have one in common with a service that restarts after the switch, on a host that

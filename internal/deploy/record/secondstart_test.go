@@ -74,7 +74,7 @@ func TestWhyAStaleServiceIsNotRestarted(t *testing.T) {
 	reread := func(stale host.Stale) move { return all(over, then(record.StaleRead{Host: host.Host{Stale: stale}})) }
 	const command = "systemctl restart db.service"
 	situations{
-		"the setting is off":         {restartsStale(false), leaves(""), says("because deploy.restartStale is off: db.service"), says(command)},
+		"the setting is off":         {restartsStale(false), leaves(""), says("because deploy.restartStale is not true: db.service"), says(command)},
 		"a timer's job":              {leaves(host.TimerJob), is(verdict.Switched), says("because it is a timer's running job"), omits(command)},
 		"a finished job":             {leaves(host.FinishedJob), is(verdict.Switched), says("because it is a finished job"), says(command)},
 		"and the deploy fails":       {probe, activate(staleDatabase(host.FinishedJob), appFails), is(verdict.Degraded), says(command)},

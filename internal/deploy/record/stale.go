@@ -114,16 +114,18 @@ func (r System) skipsRestart(phase job.Phase) bool {
 
 // whyNotRestarted has one note for each reason that has left services with an old secret or file.
 func (r System) whyNotRestarted() (notes []string) {
-	byReason := map[string]host.Stale{}
-	for _, in := range r.plan.WithObstacles(r.Stale()) {
+	byReason, isDefault := map[string]host.Stale{}, r.plan.Settings.RestartStale == nil
+	for _, in := range r.Stale() {
 		var why string
 		switch {
 		case in.Kind == host.UnitInput:
 			continue
 		case in.Obstacle != "":
 			why = in.WhyManual()
-		case !r.plan.Settings.RestartsStale():
-			why = "deploy.restartStale is off"
+		case !r.plan.Settings.RestartsStale(), isDefault && in.Kind == host.FileInput:
+			why = "deploy.restartStale is not true"
+		case isDefault && !slices.Contains(r.Stale().ByDefault().Units(), in.Unit):
+			why = "a finished job that has used the secret must run again first"
 		case !r.End().Verdict.Good():
 			why = "the deploy has failed"
 		default:

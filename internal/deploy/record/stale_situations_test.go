@@ -11,7 +11,10 @@ import (
 )
 
 func TestStaleServicesAndClosedPorts(t *testing.T) {
-	stale := func(in host.Input) move { return func(w *world) { w.now.Stale = append(w.now.Stale, in) } }
+	stale := func(in host.Input) move {
+		in.Affected = []string{in.Unit}
+		return func(w *world) { w.now.Stale = append(w.now.Stale, in) }
+	}
 	oldToken := stale(host.Input{Unit: app, Kind: host.SecretInput, Path: "/run/agenix/token"})
 	vpn := stale(host.Input{Unit: "tailscaled.service", Kind: host.SecretInput, Path: "/run/agenix/token", Manual: true})
 	restartStale := func(w *world) { w.node.Deploy.RestartStale = new(true) }
@@ -44,7 +47,7 @@ func TestStaleServicesAndClosedPorts(t *testing.T) {
 	situations{
 		"a secret restarts it by default":   {probe, in(job.Copy), activate(oldToken), next(job.Restart), restart, finalize(), cured, is(verdict.Switched), noNotes},
 		"also on a host that is up to date": {upToDate, oldToken, probe, next(job.Restart)},
-		"a file doesn't":                    {probe, in(job.Copy), activate(oldFile), next(job.Finalize), finalize(), is(verdict.Switched), says("restartStale is not set: " + app)},
+		"a file doesn't":                    {probe, in(job.Copy), activate(oldFile), next(job.Finalize), finalize(), is(verdict.Switched), says("restartStale is not true: " + app)},
 		"nor does it change such a host":    {upToDate, oldFile, probe, is(verdict.Unchanged)},
 		"a finished job holds it back":      {probe, in(job.Copy), activate(oldToken, setup), next(job.Finalize), finalize(), is(verdict.Switched), says("must run again first: " + app), says("systemctl restart app.service setup.service")},
 		"until that has run again":          {upToDate, oldToken, setup, probe, is(verdict.Unchanged), func(w *world) { w.now.Stale = w.now.Stale[:1] }, question("restarts", func(w *world) int { return len(w.r.Plan().StaleToRestart(w.now.Stale)) })(1)},

@@ -156,11 +156,7 @@ func (a *Aftermath) assess(now Reading, rules WatchRules) Health {
 		return a.unread(now.At, message.Of(message.Quoting("its units could not be listed", h.UnitsUnread)), rules)
 	}
 	if lost := a.record.plan.SecretsLostSince(left, h); len(lost) > 0 { // first, because that may be why units fail
-		what := "the host has lost its secrets: "
-		if a.hasRebooted(h) {
-			what = "the host has rebooted and lost its secrets: "
-		}
-		return a.fail(FailedLate{Host: &h}, verdict.Degraded, cause.LostSecrets, message.Of(what+report.Some(lost)), now.At)
+		return a.fail(FailedLate{Host: &h}, verdict.Degraded, cause.LostSecrets, message.Of("the host has lost its secrets: "+report.Some(lost)), now.At)
 	}
 	if revived, _ := last[Revived](a.record); revived.Failure != nil {
 		return a.fail(FailedLate{Host: &h}, verdict.Unknown, cause.LateSilence, revived.Failure.Text, now.At)
@@ -264,7 +260,7 @@ func (a *Aftermath) fail(e FailedLate, v verdict.Verdict, kind cause.Kind, reaso
 	e.after = since.Sub(a.ended)
 	when := fmt.Sprintf("first seen %v after the deploy", e.after.Round(time.Second))
 	switch {
-	case len(e.units)+len(e.checks) == 0:
+	case len(e.units)+len(e.checks) == 0 && kind != cause.LostSecrets:
 	case a.hasRebooted(*e.Host):
 		when = "the host has rebooted since the deploy; " + when
 	case a.Earlier != nil && a.Earlier.State == host.WatchFailed:

@@ -78,7 +78,7 @@ func TestHostsUnderWatch(t *testing.T) {
 		"its deploy has failed":       {probe, activate(appFails), watch, watched(false)},
 		"it was unchanged":            {upToDate, probe, watch, watched(false)},
 		"only a secret was new":       {upToDate, newPassword, place(nil), restart, watch, appFails, at(1, "pending")},
-		"a reboot clears its secret":  {rotated, restartsInto(newSystem), lacksPassword, dies(app), at(1, "degraded"), says("rebooted and lost its secrets: password"), omits("rollback")},
+		"a reboot clears its secret":  {rotated, restartsInto(newSystem), lacksPassword, dies(app), at(1, "degraded"), says("lost its secrets: password\nthe host has rebooted"), omits("rollback")},
 		"its key is on a disk":        {rotated, restartsInto(newSystem), at(1, "healthy")},
 		"somebody deletes the secret": {rotated, lacksPassword, at(1, "degraded"), omits("rebooted")},
 		"a colleague has dropped it":  {rotated, lockedBy("theirs"), lacksPassword, at(1, "not ours")},

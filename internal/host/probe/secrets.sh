@@ -53,19 +53,6 @@ secret_state() {
 is_ours() { [ -e "$secrets_folder/.maps/$1,${secrets_map:-}" ]; }
 is_only_ours() { is_ours "$1" && set -- "$secrets_folder/.maps/$1",* && [ $# = 1 ]; }
 
-# say_unwanted NAME: says what becomes of a secret that our map doesn't declare, unless it belongs to other maps alone.
-say_unwanted() {
-    set -- "$1" "$secrets_folder/.maps/$1",*
-    if is_only_ours "$1"; then
-        say secret "extra $1"
-    elif is_ours "$1"; then
-        say staying-secret "$1"
-        say outdated-claim "$1"
-    elif [ ! -e "$2" ]; then
-        say staying-secret "$1"
-    fi
-}
-
 # secret_states: prints each secret as "secret STATE NAME", those that their last map has dropped as extra. An earlier deploy that
 # has not ended well leaves old secrets behind, or units that have not restarted with new ones. secrets-unproven is
 # about what a way back would leave: the old file of each secret or, without one, the present one.
@@ -84,7 +71,7 @@ END
         name=${file##*/}
         case $known in
         *" $name "*) is_ours "$name" || say outdated-claim "$name" ;;
-        *) say_unwanted "$name" ;;
+        *) if is_only_ours "$name"; then say secret "extra $name"; elif is_ours "$name"; then say outdated-claim "$name"; fi ;;
         esac
     done
     if [ -e "$secrets_folder/.old" ] || [ -e "$secrets_folder/.new" ]; then say secrets-open yes; fi

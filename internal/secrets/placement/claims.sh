@@ -1,14 +1,13 @@
 # Updates which secrets our map has declared, without changing any of them.
 # uses: folder.sh host/probe/secrets.sh steps/command/turn.sh
-# input: secrets_folder secrets_map - see host/probe/secrets.sh
-# input: declared - the names of the map's secrets in our folder
+# input: secrets_folder secrets secrets_map - see host/probe/secrets.sh
 # input: succeeded - 1 after a good deploy; until then the old system may need the others
 
 [ -e "$secrets_folder" ] || exit 0
 enter there && one_at_a_time || exit
 for name in *; do
-    case " $declared " in
-    *" $name "*) claim "$name" || exit ;;
+    case $secrets in
+    *" $secrets_folder/$name "*) claim "$name" || exit ;;
     *) [ "$succeeded" = 0 ] || is_only_ours "$name" || rm -f "./.maps/$name,$secrets_map" || exit ;;
     esac
 done

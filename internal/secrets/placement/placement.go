@@ -252,13 +252,8 @@ func (s *Set) Tidy(ctx context.Context, h Host, back bool) error {
 // Claim has the host note that our map declares these secrets, whoever has placed them. After a deploy that has succeeded, the
 // map also gives up those that it has dropped and that another map still declares.
 func (s *Set) Claim(ctx context.Context, h Host, succeeded bool) error {
-	var declared []string
-	for _, f := range s.files {
-		if f.path == "" {
-			declared = append(declared, f.name)
-		}
-	}
-	vars := shell.Vars{"secrets_folder": s.root + Folder, "secrets_map": s.mapID, "declared": strings.Join(declared, " "), "succeeded": succeeded}
+	vars := s.vars()
+	vars["succeeded"] = succeeded
 	return s.run(ctx, h, remote.Script{Doing: "recording which secrets the map declares", Text: s.script("claims.sh", vars, h)})
 }
 

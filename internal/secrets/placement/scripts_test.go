@@ -23,7 +23,7 @@ func TestScripts(t *testing.T) {
 		"restore":  s.RestoreScript(h, "/nix/store/x"),
 		"own":      s.ownProgram().String(),
 		"tidy":     s.script("tidy.sh", with(shell.Vars{"back": false, "spared": "", "keeps_extra": false, "origin": "", "watch": "", "old_system": ""}), h),
-		"claims":   s.script("claims.sh", with(shell.Vars{"declared": "db", "succeeded": true}), h),
+		"claims":   s.script("claims.sh", with(shell.Vars{"succeeded": true}), h),
 		"endwatch": scripts.Program("endwatch.sh", shell.Vars{"secrets_folder": Folder, "watch": "id", "failed": false}).String(),
 	} {
 		tooltest.CheckScript(t, name, text)

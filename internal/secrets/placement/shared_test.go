@@ -46,17 +46,17 @@ func (h *scriptHost) deploy(s *Set, succeeds bool) {
 
 func TestASecretGoesWithItsLastMap(t *testing.T) {
 	// A deploy is "MAP:SECRET,...", and fails if ! follows. The host begins with the secret "old" of an earlier release.
-	for name, tt := range map[string]struct{ deploys, left, staying string }{
-		"its only map drops it":            {"nodes:a,ab nodes:ab", "ab old", "[old]"},
-		"another map has placed it":        {"staging:a nodes:b nodes:", "a old", "[old]"},
-		"a map with a similar name":        {"prod/hive.nix:a prod:b prod: hive.nix:", "a old", "[old]"},
-		"one of two maps drops it":         {"staging:a nodes:a staging:", "a old", "[old]"},
-		"both drop it":                     {"staging:a nodes:a staging: nodes:", "old", "[old]"},
-		"the first declares it again":      {"staging:a nodes:a staging: staging:a nodes:", "a old", "[old]"},
-		"it was removed, and comes again":  {"staging:a staging: nodes:a nodes:", "old", "[old]"},
-		"a failed deploy has placed it":    {"nodes:a! nodes:", "old", "[old]"},
-		"a failed deploy gives up nothing": {"staging:a nodes:a nodes:! staging:", "a old", "[old]"},
-		"nor has it ever dropped it":       {"staging:a nodes:a nodes:!", "a old", "[a old]"},
+	for name, tt := range map[string]struct{ deploys, left, outdated string }{
+		"its only map drops it":            {"nodes:a,ab nodes:ab", "ab old", "[]"},
+		"another map has placed it":        {"staging:a nodes:b nodes:", "a old", "[]"},
+		"a map with a similar name":        {"prod/hive.nix:a prod:b prod: hive.nix:", "a old", "[]"},
+		"one of two maps drops it":         {"staging:a nodes:a staging:", "a old", "[]"},
+		"both drop it":                     {"staging:a nodes:a staging: nodes:", "old", "[]"},
+		"the first declares it again":      {"staging:a nodes:a staging: staging:a nodes:", "a old", "[]"},
+		"it was removed, and comes again":  {"staging:a staging: nodes:a nodes:", "old", "[]"},
+		"a failed deploy has placed it":    {"nodes:a! nodes:", "old", "[]"},
+		"a failed deploy gives up nothing": {"staging:a nodes:a nodes:! staging:", "a old", "[]"},
+		"nor has it ever dropped it":       {"staging:a nodes:a nodes:!", "a old", "[a]"},
 		"the first map takes an old one":   {"nodes:old staging:", "old", "[]"},
 		"and removes it":                   {"nodes:old,a nodes:a", "a", "[]"},
 	} {
@@ -72,12 +72,8 @@ func TestASecretGoesWithItsLastMap(t *testing.T) {
 			if left := strings.Join(strings.Fields(h.Output("ls "+Folder)), " "); left != tt.left {
 				t.Errorf("expected the secrets %q, got %q", tt.left, left)
 			}
-			facts := h.compare(last).SecretFacts
-			if got := fmt.Sprint(facts.Staying); got != tt.staying {
-				t.Errorf("expected a note about %s, got %s", tt.staying, got)
-			}
-			if len(facts.OutdatedClaims) > 0 && !strings.HasSuffix(tt.deploys, "!") {
-				t.Errorf("the next deploy would record %v again", facts.OutdatedClaims)
+			if got := fmt.Sprint(h.compare(last).SecretFacts.OutdatedClaims); got != tt.outdated {
+				t.Errorf("expected the next deploy to record %s, got %s", tt.outdated, got)
 			}
 		})
 	}

@@ -53,7 +53,11 @@ func (r *Redactor) addLarge(text string) (small []string) {
 		}
 	}
 	for _, shown := range printed {
-		cutLines(shown, func(_ string, parts []piece) { r.add(parts...) })
+		cutLines(shown, func(_ string, parts []piece) {
+			for _, p := range parts {
+				r.add(p)
+			}
+		})
 	}
 	return small
 }

@@ -73,8 +73,8 @@ func TestALargeBinaryIsHidden(t *testing.T) {
 			t.Errorf("line by line from %s: %d of %d bytes are left", name, left, len(tt.printed))
 		}
 	}
-	if len(r.others) > 0 {
-		t.Errorf("%d pieces need a search of their own in each line of output", len(r.others))
+	if r.latest[0] > 0 {
+		t.Error("some pieces need a search of their own in each line of output")
 	}
 }
 
@@ -135,7 +135,7 @@ func TestTheValuesOfALargeTextAreHidden(t *testing.T) {
 
 func TestALargeTextHasFewPieces(t *testing.T) {
 	secret := New(bundle(8 * largeText))
-	r := NewRedactor(secret, secret)
+	r := NewRedactor(secret)
 	if most := len(secret.Reveal()) / 3; len(r.pieces)+len(r.begins) > most {
 		t.Errorf("expected at most %d pieces and halves, got %d and %d", most, len(r.pieces), len(r.begins))
 	}

@@ -35,6 +35,18 @@ type piece struct {
 	word             bool // it counts only as a whole word
 }
 
+// entry is a piece in half the space, because a large secret has half a million.
+type entry struct {
+	of                       *form
+	from, earlier            int32
+	length, anchor, anchored uint8
+	word                     bool
+}
+
+func (e entry) piece() piece {
+	return piece{e.of, int(e.from), int(e.from) + int(e.length), int(e.from) + int(e.anchor), int(e.anchored), e.word}
+}
+
 func (p piece) text() string { return p.of.text[p.from:p.to] }
 
 // pieces are all pieces of a text, as it is and as encode makes them.

@@ -18,11 +18,9 @@ import (
 // part of a long secret, such as one line. To find the pieces, it compares four letters or digits at each place of
 // a text, since nothing escapes these: the time does not depend on the number of secrets.
 type Redactor struct {
-	// pieces are sorted by the number of their anchor. seen has a bit for each hash of these numbers.
+	// latest has the last piece for each hash of an anchor, counted from 1, and at 0 the last without an anchor. Each leads to the one before it.
 	pieces []entry
-	seen   []uint64
-	// others are the pieces that have no anchor.
-	others []entry
+	latest []int32
 	// begins and ends are the texts of pieces by their first and their last letters.
 	begins, ends map[string][]form
 }
@@ -37,35 +35,43 @@ const mostAlike = 8
 
 // NewRedactor makes a redactor that knows these secrets. Secrets without text don't count.
 func NewRedactor(secrets ...Secret) Redactor {
-	r := Redactor{begins: map[string][]form{}, ends: map[string][]form{}}
-	var texts []string
+	r := Redactor{latest: make([]int32, 1<<hashBits), begins: map[string][]form{}, ends: map[string][]form{}}
 	for _, s := range secrets {
-		texts = append(texts, s.Reveal())
-	}
-	type content struct {
-		text string
-		code bool
-	}
-	hasEnds := map[content]bool{}
-	for _, secret := range besides("", texts...) {
-		small := []string{secret}
-		if len(secret) >= largeText || isLargeBinary(secret) {
-			small = r.addLarge(secret)
+		texts := []string{s.Reveal()}
+		if len(s.Reveal()) >= largeText || isLargeBinary(s.Reveal()) {
+			texts = r.addLarge(s.Reveal())
 		}
-		for _, text := range small {
+		for _, text := range texts {
 			for _, p := range allPieces(text) {
-				r.add(p)
-				if same := (content{p.text(), p.of.code}); !hasEnds[same] {
-					hasEnds[same] = true
-					r.addEnds(same.text, same.code)
+				if r.add(p) == 0 {
+					r.addEnds(p.text(), p.of.code)
 				}
 			}
 		}
 	}
-	if len(r.pieces) > 0 {
-		r.index()
-	}
 	return r
+}
+
+const hashBits = 18
+
+// add adds a piece unless enough are like it, and returns how many are. It looks only at the latest, because many can share an anchor.
+func (r *Redactor) add(p piece) (alike int) {
+	latest := &r.latest[0]
+	if p.anchored == anchorLength {
+		latest = &r.latest[hashAt(p.of.text, p.anchor)]
+	}
+	for i, left := *latest, 8*mostAlike; i > 0 && left > 0; i, left = r.pieces[i-1].earlier, left-1 {
+		if e := r.pieces[i-1]; e.piece().text() == p.text() && e.word == p.word && e.of.code == p.of.code {
+			alike++
+		}
+	}
+	if alike < mostAlike {
+		// #nosec G115 -- a piece is at most longLine bytes long, and memory ends before 2³¹ pieces
+		e := entry{p.of, int32(p.from), *latest, uint8(p.to - p.from), uint8(p.anchor - p.from), uint8(p.anchored), p.word}
+		r.pieces = append(r.pieces, e)
+		*latest = int32(len(r.pieces)) // #nosec G115
+	}
+	return alike
 }
 
 // addEnds has the redactor find a piece that was cut off, also where we have quoted it.
@@ -85,12 +91,11 @@ func (r *Redactor) addEnds(whole string, code bool) {
 	}
 }
 
-// anchorAt returns the four bytes at a place as a number.
-func anchorAt(text string, i int) uint32 {
-	return uint32(text[i]) | uint32(text[i+1])<<8 | uint32(text[i+2])<<16 | uint32(text[i+3])<<24
+// hashAt returns the hash of the four bytes at a place. It is never 0.
+func hashAt(text string, i int) uint32 {
+	number := uint32(text[i]) | uint32(text[i+1])<<8 | uint32(text[i+2])<<16 | uint32(text[i+3])<<24
+	return max(1, number*2654435769>>(32-hashBits))
 }
-
-func hashed(number uint32) uint32 { return number * 2654435769 >> (32 - seenBits) }
 
 // assignment matches the values in a text that are secret by their names, and the passwords in URLs: programs read such
 // files, and then print a value alone.
@@ -109,35 +114,32 @@ func assigned(text string) []string {
 type span struct{ from, to int }
 
 // find returns where secrets stand in a text.
-func (r Redactor) find(text string) []span {
-	var found []span
+func (r Redactor) find(text string) (found []span) {
+	if len(r.pieces) == 0 {
+		return nil
+	}
 	// What is found already is not looked at again: a text may repeat a piece thousands of times, and each piece of a large
 	// secret would find all of it. Near the end of a match, another part of the same form may begin.
-	hidden, hiddenForm := map[entry]int{}, map[*form]int{}
-	add := func(e entry, at int) {
-		if at < hidden[e] || at+2*longLine < hiddenForm[e.of] {
+	hidden, hiddenForm := map[piece]int{}, map[*form]int{}
+	add := func(p piece, at int) {
+		if at < hidden[p] || at+2*longLine < hiddenForm[p.of] {
 			return
 		}
-		if at, ok := e.piece().find(text, at); ok {
+		if at, ok := p.find(text, at); ok {
 			found = append(found, at)
-			hidden[e], hiddenForm[e.of] = at.to, at.to
+			hidden[p], hiddenForm[p.of] = at.to, at.to
 		}
 	}
-	if r.seen != nil {
-		for at := 0; at+anchorLength <= len(text); at++ {
-			number := anchorAt(text, at)
-			if hash := hashed(number); r.seen[hash/64]&(1<<(hash%64)) == 0 {
-				continue
-			}
-			i, _ := slices.BinarySearchFunc(r.pieces, number, func(e entry, number uint32) int { return cmp.Compare(e.number(), number) })
-			for ; i < len(r.pieces) && r.pieces[i].number() == number; i++ {
-				add(r.pieces[i], at)
+	for at := 0; at+anchorLength <= len(text); at++ {
+		for i := r.latest[hashAt(text, at)]; i > 0; i = r.pieces[i-1].earlier {
+			if p := r.pieces[i-1].piece(); strings.HasPrefix(text[at:], p.of.text[p.anchor:p.anchor+anchorLength]) {
+				add(p, at)
 			}
 		}
 	}
-	mayBeForeign := len(r.others) > 0 && strings.ContainsFunc(text, func(c rune) bool { return c >= utf8.RuneSelf || strings.ContainsRune(`\%&`, c) })
-	for _, e := range r.others {
-		p := e.piece()
+	mayBeForeign := r.latest[0] > 0 && strings.ContainsFunc(text, func(c rune) bool { return c >= utf8.RuneSelf || strings.ContainsRune(`\%&`, c) })
+	for i := r.latest[0]; i > 0; i = r.pieces[i-1].earlier {
+		p := r.pieces[i-1].piece()
 		if !mayBeForeign && p.from < p.to && p.of.text[p.from] >= utf8.RuneSelf {
 			continue // a word in another script would be tried at each place
 		}
@@ -148,7 +150,7 @@ func (r Redactor) find(text string) []span {
 				break
 			}
 			at += next
-			add(e, at)
+			add(p, at)
 		}
 	}
 	return append(found, r.halves(text)...)
@@ -170,9 +172,6 @@ func Shortened(text string, most int) string {
 // halves returns where secrets stand that were cut off: each half is too short to be found as a piece. base64 cuts
 // its output into lines.
 func (r Redactor) halves(text string) (found []span) {
-	if len(r.begins) == 0 {
-		return nil
-	}
 	for at := 0; ; {
 		next := strings.Index(text[at:], Cut)
 		if next < 0 {
@@ -221,7 +220,7 @@ var colour = regexp.MustCompile("\x1b\\[[0-9;]*[mK]")
 
 // Text returns a text without its secrets. One that has a secret loses its colours, too.
 func (r Redactor) Text(text string) string {
-	if r.seen != nil && strings.Contains(text, "\x1b[") {
+	if len(r.pieces) > 0 && strings.Contains(text, "\x1b[") {
 		if plain := colour.ReplaceAllString(text, ""); len(r.find(plain)) > 0 {
 			text = plain
 		}
