@@ -1,6 +1,7 @@
 package redact
 
 import (
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -26,6 +27,7 @@ func isLargeBinary(text string) bool {
 // addLarge adds the pieces of a large secret: those of its base64, and those of its lines and values as they are printed.
 // It returns as many of the values as can be treated like secrets of their own.
 func (r *Redactor) addLarge(text string) (small []string) {
+	r.pieces = slices.Grow(r.pieces, len(text)/2+len(text)/8) // growing step by step would need the space twice
 	forms := codes(text)
 	var printed, values []string
 	if isLargeBinary(text) {
