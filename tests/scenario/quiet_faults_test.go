@@ -25,7 +25,7 @@ const quietFaultsFlake = `{
           [Service]
           Restart=always
           RestartSec=300
-          ExecStart=/bin/sh -c 'touch /run/server/client; while test -e /run/server/client; do sleep 0.1; done; exit 1'
+          ExecStart=/bin/sh -c 'touch /run/server/client; while test -e /run/server/client || ! test -e /run/server; do sleep 0.1; done; exit 1'
         '';
       };
       node = name: more: [ { name = "web1"; toplevel = system name more; } ];
@@ -53,7 +53,7 @@ const makeContainer = `mkdir -p /srv/box/usr /srv/box/etc/systemd/system; cp -P 
 	ln -s /dev/null systemd/system/stage-2.service
 	printf '[Unit]\nWants=dbus.service\n[Service]\nExecStart=/bin/sh -c "sleep 1; test -e /etc/stock && exec sleep infinity; echo out of stock; exit 1"\n' >systemd/system/shop.service`
 
-// After each of these, the switch exits with 0 and the host has no failed unit.
+// After each of these, systemctl --failed on the host lists nothing.
 func TestFaultsThatFailNoUnit(t *testing.T) {
 	tooltest.Slow(t)
 	t.Parallel()
@@ -75,7 +75,7 @@ func TestFaultsThatFailNoUnit(t *testing.T) {
 	web(0, makeContainer)
 	const logs = "journalctl -M box -n 50 -u shop.service"
 	run(4, "deploy-ssh apply --settle-time 5s .#container", "failed units: box/shop.service", "out of stock", logs)
-	run(7, "deploy-ssh status .#container >/root/status; code=$?; cat /root/status; exit $code", "broken", "box/shop.service")
+	run(7, "deploy-ssh status .#container >/root/status || code=$?; cat /root/status; exit $code", "broken", "box/shop.service")
 	run(0, `eval "$(grep -m 1 -o 'deploy-ssh exec .*' /root/status)"`, "out of stock")
 	web(0, "touch /srv/box/etc/stock")
 	run(0, "deploy-ssh apply --settle-time 2s .#container; deploy-ssh status .#container", "starting box/shop.service", "1 node up to date")
