@@ -27,7 +27,7 @@ func newStatus(p Process) *cobra.Command {
   outdated      it runs a different system than the flake describes
   restarting    a service has crashed, and has not yet stayed up again
   deploying     a deploy is in progress
-  broken        a unit, a check or the activation fails, or a deploy didn't finish
+  broken        a unit, a check, an activation or a deploy has failed
 
 Below a broken host are the last lines of what has failed, and the commands to run next. -v adds details.
 Everything is read from the hosts, so an unreachable host has no status.

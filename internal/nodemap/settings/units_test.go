@@ -8,7 +8,7 @@ func TestCheckUnit(t *testing.T) {
 	for glob, ok := range map[string]bool{
 		"nginx.service": true, "backup-*": true, "*": true, "user@?.service": true, "-.mount": true,
 		`dev-disk-by\x2dlabel-a.swap`: true, "a.b.timer": true, "*.mount": true,
-		"": false, "nginx": false, "nginx.servce": false, "a b.service": false, "a/b.service": false,
+		"": false, "nginx": false, "nginx.servce": false, "a b.service": false, "box/b.service": true, "a/b/c.service": false, "/b.service": false,
 		"[ab].service": false, "a].service": false, "ü.service": false, "a\n.service": false, "a;b*": false, ".service*'": false,
 	} {
 		if err := CheckUnit(glob); (err == nil) != ok {
