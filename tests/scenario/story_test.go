@@ -82,7 +82,7 @@ systemctl daemon-reload; systemctl add-wants --runtime multi-user.target site pa
 	t.Log("a return that deploy-ssh has not made is named until the next good deploy")
 	run(1, "deploy-ssh apply .#unhealthy")
 	web(0, "cd /nix/var/nix/profiles && nix-env -p ./system --rollback && system/bin/switch-to-configuration switch")
-	run(5, colleague+"deploy-ssh status .#good", "has downgraded shop 2.0 → 1.0")
+	run(7, colleague+"deploy-ssh status .#good", "has downgraded shop 2.0 → 1.0")
 	run(0, "deploy-ssh apply .#good")
 	lacks(run(0, colleague+"deploy-ssh status .#good"), "downgrade")
 
