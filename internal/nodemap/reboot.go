@@ -1,9 +1,6 @@
 package nodemap
 
-import (
-	"errors"
-	"strconv"
-)
+import "errors"
 
 // Reboot says when a deploy reboots a host.
 type Reboot string
@@ -18,12 +15,7 @@ const (
 )
 
 // Set implements pflag.Value.
-func (r *Reboot) Set(text string) error {
-	if yes, err := strconv.ParseBool(text); err == nil { // scripts write --reboot=false
-		text = string(map[bool]Reboot{true: RebootAlways, false: RebootNever}[yes])
-	}
-	return r.UnmarshalText([]byte(text))
-}
+func (r *Reboot) Set(text string) error { return r.UnmarshalText([]byte(text)) }
 
 // UnmarshalText refuses other words than the three.
 func (r *Reboot) UnmarshalText(text []byte) error {
