@@ -31,18 +31,10 @@ func addDeployRSFlags(root *cobra.Command) {
 				addTranslated(flags, name, "true", takesNoValue)
 			}
 		}
-		if !many(flags) {
-			continue
-		}
-		addTranslated(flags, "groups", "", func(text string) error {
-			return flags.Set("on", "@"+strings.ReplaceAll(text, ",", ",@"))
-		})
-		own := cmd.Args
-		cmd.Args = func(cmd *cobra.Command, args []string) error {
-			if err := groupsAlone(cmd, argumentsOf(cmd, args)); err != nil {
-				return usageError{err}
-			}
-			return own(cmd, args)
+		if many(flags) {
+			addTranslated(flags, "groups", "", func(text string) error {
+				return flags.Set("on", "@"+strings.ReplaceAll(text, ",", ",@"))
+			})
 		}
 	}
 }

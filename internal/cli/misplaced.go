@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -23,7 +24,7 @@ func checkWords(root *cobra.Command, line []string) {
 		own := cmd.Args
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
 			a := argumentsOf(cmd, args)
-			if err := misplaced(cmd, a, line); err != nil {
+			if err := cmp.Or(misplaced(cmd, a, line), groupsAlone(cmd, a)); err != nil {
 				return usageError{err}
 			}
 			return own(cmd, args)

@@ -29,13 +29,13 @@ func TestWhatALogSaysAboutANode(t *testing.T) {
 		verbose bool
 		want    string
 	}{
-		{"a healthy deploy", healthy, false, "runs old, generation 2\n2 paths\nweb | setting up /etc...\nswitched\n"},
+		{"a healthy deploy", healthy, false, "2 paths\nweb | setting up /etc...\nswitched\n"},
 		{"with --verbose", healthy, true,
 			"connected, host key as saved in /keys\nruns old, generation 2\n2 paths\nweb | setting up /etc...\nactivated\nboots generation 3\nswitched\n"},
-		{"a copy that hangs", []report.Record{known, probed, copies}, false, "runs old, generation 2\n"},
 		{"an unchanged host", []report.Record{ended(report.Connect, "connected, host key as pinned"), ended(report.Probe, "already runs"), result(verdict.Unchanged)},
 			false, "unchanged\n"},
-		{"a note of the probe", []report.Record{ended(report.Probe, "already runs", "failed units: a")}, false, "already runs\nnote: failed units: a\n"},
+		{"a note of the probe", []report.Record{ended(report.Probe, "already runs", "failed units: a")}, false, "note: failed units: a\n"},
+		{"a probe of the whole run", []report.Record{{Phase: &report.Phase{Name: report.Probe, OK: true, Detail: "undoing"}}}, false, "deploy-ssh: undoing\n"},
 		{"a note of the activation", []report.Record{ended(report.Switch, "activated", "slow")}, false, "note: slow\n"},
 		{"a first key", []report.Record{ended(report.Connect, "connected, host key trusted on first use, saved in /keys")},
 			false, "connected, host key trusted on first use\n"},

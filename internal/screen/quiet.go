@@ -31,7 +31,7 @@ func (t *Text) notable(notes []string) []string {
 	})
 }
 
-// news is what a log says at the end of a good phase. It is empty if the node's next lines say the same.
+// news is what a log says at the end of a good phase. It is empty if the node's next lines or its verdict say the same.
 func news(p report.Phase) string {
 	switch p.Name {
 	case report.Connect:
@@ -44,28 +44,14 @@ func news(p report.Phase) string {
 		}
 		withoutPath, _, _ := strings.Cut(p.Detail, message.KeySavedIn)
 		return withoutPath
+	case report.Probe:
+		if p.Node != "" {
+			return ""
+		}
 	case report.Switch, report.Finalize:
 		if p.Detail == message.Activated || strings.HasPrefix(p.Detail, message.BootsGeneration) {
 			return ""
 		}
 	}
 	return p.Detail
-}
-
-// sayProbed prints what a node's probe has found once its deploy goes on. If the node ends there, its verdict says the same.
-func (t *Text) sayProbed(next report.Record) error {
-	var node string
-	switch {
-	case next.Phase != nil:
-		node = next.Phase.Node
-	case next.Progress != nil && next.Progress.Verdict == "":
-		node = next.Progress.Node
-	}
-	s := t.shownOf(node)
-	if s.probed == "" {
-		return nil
-	}
-	found := s.probed
-	s.probed = ""
-	return t.say(node, "%s", found)
 }

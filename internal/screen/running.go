@@ -25,8 +25,6 @@ type shown struct {
 	metered time.Time
 	// held is the end of the host's output that only the live view has shown.
 	held []string
-	// probed is what the probe has found, until [Text.sayProbed] prints it.
-	probed string
 	// notes are those that were printed when their phase ended.
 	notes []string
 	// longBuilds are the builds that have had their line in a log.

@@ -83,9 +83,6 @@ func (t *Text) Handle(r report.Record) error {
 		t.CI.fold(r.Run.Time, "preparing "+r.Run.Source)
 		t.goal = r.Run.Goal
 	}
-	if err := t.sayProbed(r); err != nil {
-		return err
-	}
 	switch {
 	case r.Run != nil && !t.Verbose:
 		return nil
@@ -156,8 +153,6 @@ func (t *Text) phase(p report.Phase) error {
 		return t.say("", "%s: %s", p.Name, p.Detail)
 	case t.brief() && t.active[p.Node] && p.Step == "":
 		return nil // the summary has the notes
-	case p.Name == report.Probe && t.active[p.Node] && len(p.Notes) == 0 && !t.Verbose:
-		t.shownOf(p.Node).probed = p.Detail
 	case p.Detail != "":
 		if err := t.say(p.Node, "%s", p.Detail); err != nil {
 			return err

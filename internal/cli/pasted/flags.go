@@ -1,6 +1,7 @@
 package pasted
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -72,7 +73,7 @@ func IsModeOf(flag, word string) bool {
 }
 
 func parseAs(tool peers.Tool, args []string, line Line, ours Grammar) (*translation, error) {
-	t := &translation{Line: line, Grammar: ours, tool: tool}
+	t := &translation{Line: line, Grammar: ours, tool: tool, theirs: map[string][]string{}, unused: map[string][]string{}}
 	// cobra only finds the verb if it knows which of the flags before it have a value.
 	root, finder := t.Root(), t.Root()
 	t.ours = root.Flags()
@@ -189,7 +190,8 @@ func (t *translation) take(f *pflag.Flag, value string) {
 	case row.How == peers.ByHand || !fits(row, value):
 		t.refused = append(t.refused, row)
 	case row.How == peers.ByRule:
-		t.theirs = append(t.theirs, theirFlag{name: f.Name, value: value})
+		t.theirs[f.Name] = append(t.theirs[f.Name], value)
+		t.unused[f.Name] = t.theirs[f.Name]
 	case row.How == peers.Drop:
 		t.drop("--"+f.Name, row.Note)
 	case replacement != "":
@@ -279,23 +281,20 @@ func (t *translation) remove(name string) {
 	t.flags = slices.DeleteFunc(t.flags, func(words []string) bool { return flagName(words) == name })
 }
 
-// their uses up another tool's flag with one value, under any of these names, and returns the value; empty without that
-// flag. A second, different value stays unused.
-func (t *translation) their(names ...string) (value string) {
-	for i, f := range t.theirs {
-		if slices.Contains(names, f.name) && (value == "" || value == f.value) {
-			value, t.theirs[i].isUsed = f.value, true
-		}
+// their is the value of another tool's flag, under any of these names; empty without that flag. Two different values stay unused.
+func (t *translation) their(names ...string) string {
+	values := slices.Compact(t.allTheir(names...))
+	if len(values) > 1 {
+		t.unused[names[0]] = values
 	}
-	return value
+	return cmp.Or(values...)
 }
 
-// allTheir uses up a flag that may be repeated, and returns its values.
-func (t *translation) allTheir(name string) (values []string) {
-	for i, f := range t.theirs {
-		if f.name == name {
-			values, t.theirs[i].isUsed = append(values, f.value), true
-		}
+// allTheir returns the values of a flag that may be repeated, and counts them as used.
+func (t *translation) allTheir(names ...string) (values []string) {
+	for _, name := range names {
+		values = append(values, t.theirs[name]...)
+		delete(t.unused, name)
 	}
 	return values
 }

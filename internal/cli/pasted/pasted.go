@@ -73,8 +73,9 @@ type translation struct {
 	isRebuild bool
 	// fixesRef says that the line names its flake in a way that only fails once Nix or ssh gets it.
 	fixesRef bool
-	// theirs are the flags that a rule translates, and refused are those that can't be translated.
-	theirs  []theirFlag
+	// theirs has the values of the flags that a rule translates, and unused those that none has read yet.
+	theirs, unused map[string][]string
+	// refused are the flags that can't be translated.
 	refused []peers.Row
 
 	// before is the shell's text in front of the command. verb may include flags, as in apply --goal test.
@@ -83,12 +84,6 @@ type translation struct {
 	flags                 [][]string
 	words, nix, afterDash []string
 	notes                 []string
-}
-
-// theirFlag is a flag of another tool with its value. isUsed says that a rule has read it.
-type theirFlag struct {
-	name, value string
-	isUsed      bool
 }
 
 // Translate returns the offer for a line.
@@ -144,8 +139,7 @@ func (t *translation) offer() Offer {
 	}
 	command := strings.Join(append(t.before, "deploy-ssh", shell.Line(args...)), " ")
 	isSecret := slices.ContainsFunc(args, mayBeSecret.MatchString) || redact.Redactor{}.Text(command) != command
-	losesValue := slices.ContainsFunc(t.theirs, func(f theirFlag) bool { return !f.isUsed })
-	if isSecret || losesValue || t.Check(args) != nil {
+	if isSecret || len(t.unused) > 0 || t.Check(args) != nil {
 		return Offer{}
 	}
 	isNeeded := t.fixesRef || t.isForeign && t.Check(t.Args) != nil

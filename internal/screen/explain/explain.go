@@ -20,9 +20,8 @@ import (
 // Node is all that is known about a node without connecting to its host.
 type Node struct {
 	Name string `json:"node"`
-	// Settings are those of the node itself and of ssh, and Turn says when a run takes the node.
+	// Settings are those of the node itself and of ssh.
 	Settings Settings `json:"settings"`
-	Turn     Settings `json:"turn"`
 	Deploy   Settings `json:"deploy"`
 	Rollout  Settings `json:"rollout"`
 	// ClientConfig is the operator's ssh configuration.
@@ -99,8 +98,8 @@ func itemOf(name string, settings any, origin string) Item {
 	return Item{Name: name, Fields: fields, Origin: origin}
 }
 
-// CommandLine is the origin of a flag's value.
-const CommandLine = "the command line"
+// commandLine is the origin of a flag's value.
+const commandLine = "the command line"
 
 // Flags are what the command line says about a deploy.
 type Flags struct {
@@ -113,10 +112,10 @@ type Flags struct {
 // Of explains a node whose settings are complete.
 func Of(n nodemap.Node, m nodemap.Map, flags Flags, c Connection) Node {
 	e := Node{
-		Name: n.Name, Connection: c, LeftOut: n.LeftOut, Deploy: deploySettings(n, flags.Deploy), Rollout: rolloutSettings(m, flags),
+		Name: n.Name, Connection: c, LeftOut: n.LeftOut,
+		Settings: ownSettings(n, m), Deploy: deploySettings(n, flags.Deploy), Rollout: rolloutSettings(m, flags),
 		Steps: []Item{}, Facts: []Item{}, Secrets: []Item{}, Modules: []Item{},
 	}
-	e.addOwnSettings(n, m)
 	if c.Here {
 		e.Deploy["confirmTimeout"] = Setting{"0s", "a local deploy has no rollback timer"}
 	}
@@ -176,50 +175,41 @@ func withoutAnswer(check *nodemap.Check, facts map[string]nodemap.Fact) *nodemap
 	return &hidden
 }
 
-// addOwnSettings fills in Settings and Turn.
-func (e *Node) addOwnSettings(n nodemap.Node, m nodemap.Map) {
+// unlayered are the settings that have no defaults, and so no record of their origin.
+var unlayered = []string{
+	"tags", "fallbackHosts", "local", "expect.machineId", "expect.hostName", "ignoreUnits", "profilesOrder", "optional", "manual", "dependsOn",
+}
+
+// ownSettings returns those of the node itself and of ssh.
+func ownSettings(n nodemap.Node, m nodemap.Map) Settings {
 	elevate := append(nodemap.Elevation{}, n.Elevate...)
 	for i, stage := range elevate {
 		elevate[i].Password.Command = withoutArguments(stage.Password.Command)
 	}
-	e.Settings = Settings{
+	all := Settings{
 		"host": {n.Host, n.Origin("host")}, "elevate": {elevate, n.Origin("elevate")},
 		"user": {n.SSH.User, n.Origin("ssh.user")}, "key": {n.SSH.Key, n.Origin("ssh.key")},
 		"hostKey": {append([]string{}, n.SSH.HostKeys()...), n.Origin("ssh.hostKey")},
 		"options": {append([]string{}, n.SSH.Options...), n.Origin("ssh.options")},
 	}
-	e.Turn = Settings{}
-	entry := unlayered(*cmp.Or(n.Extension, &nodemap.Node{}))
-	for name, value := range unlayered(n) {
+	entry := nodemap.Fields(*cmp.Or(n.Extension, &nodemap.Node{}))
+	for i, f := range nodemap.Fields(n) {
+		if !slices.Contains(unlayered, f.Name) {
+			continue
+		}
+		value, ofEntry := shownValue(reflect.ValueOf(f.Value)), shownValue(reflect.ValueOf(entry[i].Value))
 		origin, inEntry := m.RefOf(n)+" nodes."+n.Name, m.Additions+" nodes."+n.Name
 		switch {
-		case value == nil || n.Origins[name] != "":
-			origin = n.Origin(name)
-		case reflect.DeepEqual(value, entry[name]):
+		case value == nil || n.Origins[f.Name] != "":
+			origin = n.Origin(f.Name)
+		case reflect.DeepEqual(value, ofEntry):
 			origin = inEntry
-		case entry[name] != nil: // the lists add up
+		case ofEntry != nil: // the lists add up
 			origin = inEntry + "+" + origin
 		}
-		switch name {
-		case "dependsOn": // with the nodes that it depends on through others
-			e.Turn[name] = Setting{shownValue(reflect.ValueOf(n.Awaits)), origin}
-		case "optional", "manual":
-			e.Turn[name] = Setting{value == true, origin}
-		default:
-			e.Settings[name] = Setting{value, origin}
-		}
+		all[f.Name] = Setting{value, origin}
 	}
-}
-
-// unlayered returns the settings that have no defaults, and so no record of their origin.
-func unlayered(n nodemap.Node) map[string]any {
-	all := map[string]any{}
-	for _, f := range nodemap.Fields(n) {
-		switch f.Name {
-		case "tags", "fallbackHosts", "local", "expect.machineId", "expect.hostName", "ignoreUnits", "profilesOrder", "optional", "manual", "dependsOn":
-			all[f.Name] = shownValue(reflect.ValueOf(f.Value))
-		}
-	}
+	all["dependsOn"] = Setting{shownValue(reflect.ValueOf(n.Awaits)), all["dependsOn"].Origin} // also through other nodes
 	return all
 }
 
@@ -243,15 +233,11 @@ func deploySettings(n nodemap.Node, flags nodemap.Deploy) Settings {
 		}
 		d.BuildHost = new("")
 	}
-	origins := map[string]string{}
-	for stored, documented := range documentedNames {
-		origins[documented] = n.Origins["deploy."+stored]
-	}
 	all, given := Settings{}, fieldsOf("", flags)
 	for i, f := range fieldsOf("", d) {
-		origin := cmp.Or(origins[f.Name], n.Origin("deploy."+f.Name))
+		origin := n.Origin("deploy." + f.stored)
 		if given[i].Value != nil {
-			origin = CommandLine
+			origin = commandLine
 		}
 		all[f.Name] = Setting{f.Value, origin}
 	}
@@ -274,13 +260,12 @@ func rolloutSettings(m nodemap.Map, flags Flags) Settings {
 		all[f.Name] = Setting{f.Value, origin}
 	}
 	p := flags.Pace
-	for flag, f := range map[string]Field{
-		"parallel": {"parallel", rollout.Width(p.Parallel)}, "max-failures": {"maxFailures", p.MaxFailures.String()},
-		"canary": {"canary", p.Canary}, "batch": {"batch", p.Batch}, "strategy": {"strategy", p.Strategy},
-		"pause": {"pause", p.Pause.String()}, "watch": {"watch", p.Watch.String()},
+	for name, value := range map[string]any{
+		"parallel": rollout.Width(p.Parallel), "maxFailures": p.MaxFailures.String(), "canary": p.Canary, "batch": p.Batch,
+		"strategy": p.Strategy, "pause": p.Pause.String(), "watch": p.Watch.String(),
 	} {
-		if slices.Contains(flags.Given, flag) {
-			all[f.Name] = Setting{f.Value, CommandLine}
+		if slices.Contains(flags.Given, name) || name == "maxFailures" && slices.Contains(flags.Given, "max-failures") {
+			all[name] = Setting{value, commandLine}
 		}
 	}
 	return all

@@ -169,7 +169,7 @@ func TestOrigins(t *testing.T) {
 	}
 	for _, want := range []string{
 		"tags [old new] .#nodes nodes.web+.#hive nodes.web", "optional true .#nodes nodes.web", "ignoreUnits [a.service] .#hive nodes.web",
-		"manual false built-in", "expect.hostName - built-in",
+		"manual - built-in", "ssh.options - built-in", "expect.hostName - built-in",
 		"deploy.keepGenerations 3 one layer", "deploy.keepDays 5 the command line", "deploy.substitute false a third", "deploy.delta auto built-in",
 		"deploy.refuseDangers true built-in; only warns if the search fails",
 		"rollout.canary 0 the command line", "rollout.batch 2 .#nodes rollout", "rollout.parallel - built-in",

@@ -15,8 +15,8 @@ import (
 
 // Field is a value under its documented name, such as check.port. The value is nil if the map doesn't set it.
 type Field struct {
-	Name  string
-	Value any
+	Name, stored string
+	Value        any
 }
 
 // documentedNames are the names of the fields that saved plans store under another one.
@@ -31,10 +31,10 @@ var derived = []string{"-", "package", "drvPath", "output", "system", "needs", "
 // fieldsOf lists the fields of one of nodemap's structs, and of the structs in it, so a new field needs no code here.
 func fieldsOf(prefix string, settings any) (all []Field) {
 	for field, value := range reflect.ValueOf(settings).Fields() {
-		name := nodemap.FieldName(field)
-		name = prefix + cmp.Or(documentedNames[name], name)
+		stored := nodemap.FieldName(field)
+		name := prefix + cmp.Or(documentedNames[stored], stored)
 		switch shown := shownValue(value); {
-		case slices.Contains(derived, nodemap.FieldName(field)):
+		case slices.Contains(derived, stored):
 		case name == "unlessUpgraded":
 			if shown == true {
 				all[slices.IndexFunc(all, func(f Field) bool { return f.Name == "autoRollback" })].Value = nodemap.UnlessUpgraded
@@ -44,7 +44,7 @@ func fieldsOf(prefix string, settings any) (all []Field) {
 		case reflect.ValueOf(shown).Kind() == reflect.Struct:
 			all = append(all, fieldsOf(name+".", shown)...)
 		default:
-			all = append(all, Field{name, shown})
+			all = append(all, Field{name, stored, shown})
 		}
 	}
 	return all
@@ -85,12 +85,13 @@ func describeText(text nodemap.Text) string {
 
 // text is a value on the screen.
 func text(value any) string {
-	switch v := value.(type) {
-	case nil:
-		return "-"
+	switch value.(type) {
 	case json.RawMessage, map[string]string:
-		line, _ := json.Marshal(v) // it was read from JSON
+		line, _ := json.Marshal(value) // it was read from JSON
 		return string(line)
 	}
-	return cmp.Or(fmt.Sprint(value), "-")
+	if shown := fmt.Sprint(value); value != nil && shown != "" && shown != "[]" {
+		return shown
+	}
+	return "-"
 }

@@ -67,37 +67,27 @@ func (e Node) printSettings(w io.Writer) {
 	row := func(name string, value any, origin string) {
 		printLine(table, "  %s\t%s\t%s", name, text(value), origin)
 	}
-	login := []string{"host", "user", "key", "hostKey", "options", "elevate"}
-	for _, name := range login {
-		s := e.Settings[name]
-		if name != "host" && name != "elevate" {
-			name = "ssh." + name
+	for _, name := range []string{"host", "ssh.user", "ssh.key", "ssh.hostKey", "ssh.options", "elevate"} {
+		s := e.Settings[strings.TrimPrefix(name, "ssh.")]
+		list, _ := s.Value.([]string)
+		if len(list) == 0 {
+			row(name, s.Value, s.Origin)
 		}
-		list, isList := s.Value.([]string)
 		for i, item := range list {
 			if name == "ssh.hostKey" {
-				row(name, hostkeys.Fingerprint(item), s.Origin)
-			} else {
-				row(fmt.Sprintf("%s[%d]", name, i), item, s.Origin)
+				item = hostkeys.Fingerprint(item)
 			}
-		}
-		if !isList {
-			row(name, s.Value, s.Origin)
-		} else if len(list) == 0 {
-			row(name, nil, s.Origin)
+			row(fmt.Sprintf("%s[%d]", name, i), item, s.Origin)
 		}
 	}
-	rows := func(prefix string, all Settings) {
-		for _, name := range slices.Sorted(maps.Keys(all)) {
-			if s := all[name]; !slices.Contains(login, name) {
-				row(prefix+name, s.Value, s.Origin+rescueNote(s))
-			}
+	rows := func(prefix string, all Settings, names []string) {
+		for _, name := range names {
+			row(prefix+name, all[name].Value, all[name].Origin+rescueNote(all[name]))
 		}
 	}
-	rows("", e.Settings)
-	rows("", e.Turn)
-	rows("deploy.", e.Deploy)
-	rows("rollout.", e.Rollout)
+	rows("", e.Settings, unlayered)
+	rows("deploy.", e.Deploy, slices.Sorted(maps.Keys(e.Deploy)))
+	rows("rollout.", e.Rollout, slices.Sorted(maps.Keys(e.Rollout)))
 	if e.ClientConfig.Value != "" {
 		row("client configuration", e.ClientConfig.Value, e.ClientConfig.Origin)
 	}
@@ -126,7 +116,7 @@ func printItems(w io.Writer, kind string, items []Item) {
 		default:
 			printLine(w, "  %s %s the activation: %s", kind, item.Part, item.Name)
 		}
-		for _, f := range slices.Concat(item.Fields, []Field{{"from", item.Origin}}) {
+		for _, f := range slices.Concat(item.Fields, []Field{{Name: "from", Value: item.Origin}}) {
 			if f.Value != "" {
 				value := report.PrintableLines(strings.TrimSpace(text(f.Value)))
 				fmt.Fprintf(w, "    %-13s %s\n", report.Printable(f.Name), strings.ReplaceAll(value, "\n", "\n                | "))
