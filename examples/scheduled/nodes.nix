@@ -6,7 +6,6 @@
 
   defaults.ssh.user = "root";
   defaults.deploy = {
-    refuseDangers = true;
     autoRollback = "unless-upgraded";
     trialBoot = "required";
     switchTimeout = "30m";
