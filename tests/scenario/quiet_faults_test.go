@@ -95,7 +95,7 @@ func TestFaultsThatFailNoUnit(t *testing.T) {
 	run(0, "deploy-ssh status .#bootOnly; deploy-ssh apply .#bootOnly", "up to date", "unchanged")
 
 	t.Log("--force activates too, and a rollback still undoes the last change")
-	run(0, "deploy-ssh apply --force --settle-time 0 .#bootOnly", "--force was given", "switched")
+	run(0, "deploy-ssh apply --force -v --settle-time 0 .#bootOnly", "--force was given", "switched")
 	run(0, "deploy-ssh rollback --settle-time 0 .#bootOnly")
 	web(0, "grep -q two /etc/systemd/system/server.service")
 }
