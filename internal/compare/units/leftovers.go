@@ -96,7 +96,7 @@ func (p *predictor) stale(out Prediction, after System) (all []Stale) {
 		}
 	}
 	for i, in := range inputs {
-		all[i].Restarts = slices.ContainsFunc(p.host.ToRestart(inputs), func(r host.Input) bool { return r.Unit == in.Unit && r.Path == in.Path })
+		all[i].Restarts = p.host.ToRestart != nil && slices.ContainsFunc(p.host.ToRestart(inputs), func(r host.Input) bool { return r.Unit == in.Unit && r.Path == in.Path })
 	}
 	slices.SortFunc(all, func(a, b Stale) int { return cmp.Or(cmp.Compare(a.Unit, b.Unit), cmp.Compare(a.File, b.File)) })
 	return slices.Compact(all)

@@ -56,7 +56,7 @@ type Host struct {
 	// Inputs are the secrets and files that running services have read. InputsUnread says that there may be more.
 	Inputs       []host.Input
 	InputsUnread bool
-	// ToRestart chooses the stale services that the deploy restarts. It may be nil if there are no Inputs.
+	// ToRestart chooses the stale services that the deploy restarts; nil restarts none.
 	ToRestart func(host.Stale) host.Stale
 }
 

@@ -76,11 +76,15 @@ func TestSecretStates(t *testing.T) {
 	}
 	usual := wanted("$(id -u) $(id -g) 644", dir+"ab")
 	outside := wanted("$(id -u) $(id -g) 644", "/var/ab")
-	check(t, "secrets.sh", example{files: tree{dir + "ab": "text"}, call: usual + "secret_states"}, []example{
+	check(t, "secrets.sh", example{files: tree{dir + "ab": "text", dir + ".maps/ab,": ""}, call: usual + "secret_states"}, []example{
 		{name: "not asked", call: "secret_states"},
 		{name: "up to date", want: "secret same ab"},
 		{name: "missing", files: tree{dir + "ab": absent}, want: "secret missing ab"},
-		{name: "a link", files: tree{dir + "ab": "-> a", dir + "a": "text"}, want: "secret missing ab; secret extra a"},
+		{name: "a link", files: tree{dir + "ab": "-> a", dir + "a": "text", dir + ".maps/a,": ""}, want: "secret missing ab; secret extra a"},
+		{name: "our map is new", files: tree{dir + ".maps/ab,": absent}, want: "secret same ab; outdated-claim ab"},
+		{name: "another map has one", files: tree{dir + "a": "text", dir + ".maps/a,other": ""}, want: "secret same ab"},
+		{name: "that we have dropped", files: tree{dir + "a": "text", dir + ".maps/a,other": "", dir + ".maps/a,": ""}, want: "secret same ab; outdated-claim a"},
+		{name: "one of an earlier release", files: tree{dir + "a": "text"}, want: "secret same ab"},
 		{name: "another text", files: tree{dir + "ab": "next"}, want: "secret changed ab"},
 		{name: "a longer text", files: tree{dir + "ab": "text\n"}, want: "secret changed ab"},
 		{name: "another owner", call: wanted("root $(id -g) 644", dir+"ab") + "secret_states", want: "secret late ab"},
