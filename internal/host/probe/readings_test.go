@@ -41,7 +41,7 @@ func TestReadings(t *testing.T) {
 			files: merged(leftovers, tree{
 				baseline: "x y\nb\nc ActiveState=active\n", "/nix/var/deploy-ssh-rescue": "event x\n", "/nix/var/deploy-ssh-trial": "", "/run/deploy-ssh/unmade-entry": "z\n",
 				"/run/deploy-ssh/x/boot.sh": "", "/run/nixos/start-list": "a\n", "/run/systemd/container": "lxc", "/nix/var/deploy-ssh-history": `test {"system":"/nix/store/new"}`,
-				"/run/deploy-ssh-secrets/a": "", "/run/deploy-ssh-secrets/.old/text/a": "", "/run/deploy-ssh-secrets/.old/system": "s\n",
+				"/run/deploy-ssh-secrets/a": "", "/run/deploy-ssh-secrets/.maps/a,": "", "/run/deploy-ssh-secrets/.old/text/a": "", "/run/deploy-ssh-secrets/.old/system": "s\n",
 				running + "/etc/deploy-ssh-secrets": "a b\n", running + "/switch-inhibitors": "{\n}", running + "/specialisation/s": "-> " + old,
 			}),
 			want: leftoverFacts + "baseline x y; baseline-failed b; !baseline-failed c; rescue event x; trial-left yes; unmade-entry z; run x boot cut *; list start-list; container lxc; " +
