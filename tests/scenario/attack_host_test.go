@@ -121,7 +121,7 @@ func TestHostTakenOver(t *testing.T) {
 		lie(t)
 		w.sh(t, r.Deployer, "printf swordfish >/root/password-taken; printf hunter2024 >/root/password-good")
 		w.program(t, "", "apply .#secrets --json").read(t).want(t, "taken", verdict.Updated)
-		w.sh(t, taken, "cd /run/deploy-ssh-secrets; touch hunter2024 hunte…")
+		w.sh(t, taken, `cd /run/deploy-ssh-secrets; map=$(ls .maps | sed -n 's/^password,//p'); for guess in hunter2024 hunte…; do touch $guess .maps/$guess,$map; done`)
 		w.program(t, "", "plan .#secrets --out /root/guessed")
 		w.program(t, "", "apply --plan /root/guessed --json").read(t).want(t, "taken", verdict.Updated)
 

@@ -20,7 +20,7 @@ func (w *stepsWorld) database(t *testing.T) string {
 }
 
 // A password in its life: it is there before the database starts, changes, is a wrong one, comes back with the old system,
-// is lost by a reboot, and goes.
+// is lost by a reboot, and outlasts a deploy of another map.
 func (w *stepsWorld) secrets(t *testing.T) {
 	w1 := w.r.Host("w1")
 	files := func() string {
@@ -59,7 +59,8 @@ func (w *stepsWorld) secrets(t *testing.T) {
 	deploys("secrets .#db", "w1 updated", 0)
 	want(t, "the database after a reboot", w.database(t), "active nobody 440 four")
 	deploys(".#third --on w1", "w1 switched", 0)
-	want(t, "files that nobody declares", files(), "")
+	want(t, "the files of another map", files(), "late later 400, password nobody 440")
+	w.sh(t, w1, "umount -l /run/deploy-ssh-secrets; rm -r /run/deploy-ssh-secrets")
 }
 
 // A deploy brings a secret that the host lacks, and fails. The secret stays, and the next deploy must restart its units.
