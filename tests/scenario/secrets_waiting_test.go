@@ -66,6 +66,7 @@ func TestServiceThatWaitsForItsSecret(t *testing.T) {
 
 	// A rollback leads to a system whose secret is gone.
 	call("apply .#plain --settle-time 0s", 0)
+	w.sh(t, w1, "rm /run/deploy-ssh-secrets/password") // it belongs to another map
 	call("rollback .#plain", 1, `"verdict":"refused"`, "doesn't declare: password (for api.service, shop.service", "--no-secrets")
 	call("rollback .#plain --reboot", 1, "doesn't declare: password")
 	call("rollback .#plain --settle-time 0s --no-secrets", 0, lacks)
