@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"errors"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -131,7 +132,8 @@ func (f *applyFlags) apply(cmd *cobra.Command, p Process, args []string) (err er
 		f.nodes.NeedsNodes = ""
 	}
 	f.accept = func(m nodemap.Map) error {
-		if f.withoutVerb && m.Tool != "" && !m.ListsOwnNodes() {
+		isOnlyTheirs := func(n nodemap.Node) bool { return n.Selected && n.Theirs != nil && n.Extension == nil }
+		if f.withoutVerb && m.Tool != "" && (!m.ListsOwnNodes() || slices.ContainsFunc(m.Nodes, isOnlyTheirs)) {
 			return usageError{needsVerb{m.Tool}}
 		}
 		return cmp.Or(checkGoalWord(m, a.goal), f.checkFolder(p, m))
