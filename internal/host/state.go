@@ -29,6 +29,7 @@ var KeptOnHosts = []Kept{
 	{"/nix/var/nix/gcroots/deploy-ssh.trial", "during a trial boot: garbage collector roots for its fallbacks"},
 	{"/nix/var/deploy-ssh-patches.*", "temporary files for patches"},
 	{"/nix/var/nix/gcroots/deploy-ssh-*", "garbage collector roots. They keep a system that is being deployed, a running system that has no generation, and the last good deploy's programs and profiles"},
+	{"/nix/var/nix/profiles/deploy-ssh-hidden-*", "links of generations without a boot entry, while lanzaboote makes room"},
 	{"/nix/var/nix/profiles/deploy-ssh-removed-*", "links of removed generations, until their boot entries are removed"},
 	{"*/.deploy-ssh/*", "beside the link of each other profile: its last three activations, its history, and a deploy record for each generation"},
 	{"/run/deploy-ssh", "a folder for each run with its scripts, log and result; the lock; notes about an activation or boot entry that has not succeeded; what running services have read, with digests of their secrets that only root can read"},

@@ -48,6 +48,7 @@ trap keep_observation EXIT
 
 while :; do
     await_turn
+    show_uninstalled
 
     if [ "$stays_at" = 0 ]; then
         set_profile || exit 76
@@ -61,12 +62,12 @@ while :; do
     record_deploy boot
 
     if run_switch exec_installer; then
-        show_generations "$uninstalled"
+        show_uninstalled
         rm -f /run/deploy-ssh/unmade-entry "$profiles"/deploy-ssh-removed-*
         exit 0
     fi
 
     [ -z "$surplus" ] || restore_generations
-    show_generations "$uninstalled"
+    show_uninstalled
     prepare_retry || exit "$switch_status"
 done

@@ -8,8 +8,6 @@
 # input: surplus - the generations to delete
 # input: delete_first - kernels that the installer would delete too late to make room
 # input: can_restore - 1 if running the installer with all generations is not known to do harm
-# global: uninstalled - the generations that are hidden only while the installer runs
-uninstalled=
 
 # remove_leftovers: deletes the temporary files of an installer that has failed. Half a kernel fills the partition, and
 # systemd-boot's installer fails for as long as its loader.tmp exists. The lock keeps us from those of a running installer.
@@ -35,15 +33,15 @@ hide_uninstalled() {
     for link in "$profiles"/system-*-link; do
         number=${link##*system-} number=${number%-link}
         set -- "$esp/EFI/Linux/nixos-generation-$number"-*.efi
-        [ -e "$1" ] || { mv -T "$link" "$profiles/deploy-ssh-removed-$number" && uninstalled="$uninstalled $number"; }
+        [ -e "$1" ] || mv -T "$link" "$profiles/deploy-ssh-hidden-$number"
     done
 }
 
-# show_generations NUMBERS: gives hidden generations their names again.
-show_generations() {
-    local number
-    for number in $1; do
-        [ ! -L "$profiles/deploy-ssh-removed-$number" ] || mv -T "$profiles/deploy-ssh-removed-$number" "$profiles/system-$number-link"
+# show_uninstalled: undoes hide_uninstalled, also that of a run which was killed.
+show_uninstalled() {
+    local link
+    for link in "$profiles"/deploy-ssh-hidden-*; do
+        [ ! -L "$link" ] || mv -nT "$link" "$profiles/system-${link##*-}-link"
     done
 }
 
@@ -66,7 +64,10 @@ hide_generations() {
 # restore_generations: brings them back after a failure, and their entries, which the loader may have removed. It runs the
 # installer again only if $can_restore says that this is not known to do harm.
 restore_generations() {
-    show_generations "$surplus"
+    local number
+    for number in $surplus; do
+        [ ! -L "$profiles/deploy-ssh-removed-$number" ] || mv -T "$profiles/deploy-ssh-removed-$number" "$profiles/system-$number-link"
+    done
     remove_leftovers
     [ "$can_restore" = 1 ] && "$toplevel/bin/switch-to-configuration" boot 9>&- && rm -f /run/deploy-ssh/unmade-entry
 }

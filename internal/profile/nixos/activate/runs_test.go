@@ -175,6 +175,8 @@ func TestBootEntry(t *testing.T) {
 			after: files{profile + "-1-link": "-> " + oldSystem, profile + "-2-link": absent, "/boot/EFI/nixos/initrd..tmp": absent}},
 		{name: "and fails all the same", run: makesRoom, before: fullESP, onSwitch: seesOnlyThird + "exit 1", status: 1, actions: lines{"old boot"},
 			after: with(second, files{profile + "-1-link": "-> " + oldSystem})},
+		{name: "a killed run has hidden one", before: files{"/nix/var/nix/profiles/deploy-ssh-hidden-7": "-> " + thirdSystem}, actions: usual,
+			after: files{profile + "-7-link": "-> " + thirdSystem, "/nix/var/nix/profiles/deploy-ssh-hidden-7": absent}},
 		{name: "they return after a failure", run: prunes, before: second, onSwitch: "exit 1", status: 1, actions: lines{"old boot"},
 			after: with(second, files{unmadeEntry: oldSystem + "\n"})},
 		{name: "with their entries", run: func(r *Run) { prunes(r); r.CanRestore = true }, before: second, onSwitch: "[ $n = 2 ] || exit 1",
