@@ -49,13 +49,15 @@ func (s *stepper) recheck(ctx context.Context) {
 }
 
 func (s *stepper) holdsAgain(ctx context.Context, step nodemap.Step) error {
-	switch answer, err := s.await(ctx, s.Record.Phase().Name, step); {
-	case err != nil || answer.Err != nil:
-		return cmp.Or(err, answer.Err)
-	case !answer.Holds:
-		return notHolding("check did not pass", step, answer)
+	answer, err := s.await(ctx, s.Record.Phase().Name, step)
+	return cmp.Or(err, whyNotPassed(step, answer))
+}
+
+func whyNotPassed(step nodemap.Step, answer steps.Answer) error {
+	if answer.Err != nil || answer.Holds {
+		return answer.Err
 	}
-	return nil
+	return notHolding("check did not pass", step, answer)
 }
 
 // unheld has a note for each requirement that doesn't hold on a host whose system is as wanted, and which no phase takes. It also
@@ -113,8 +115,13 @@ func (w *Worker) checkHealth(ctx context.Context) {
 		}
 	}
 	for _, step := range suspects {
-		if err := w.steps.holdsAgain(ctx, step); err != nil {
-			w.Record.Add(record.Unwell(w.steps.quotable(fmt.Sprintf("the step %q: ", step.Name), err)))
+		answer, err := w.steps.await(ctx, w.Record.Phase().Name, step)
+		if err != nil { // the host has said nothing about its health
+			w.Record.Add(record.Failed{Failure: w.Fail(ctx, err)})
+			return
+		}
+		if why := whyNotPassed(step, answer); why != nil {
+			w.Record.Add(record.Unwell(w.steps.quotable(fmt.Sprintf("the step %q: ", step.Name), why)))
 			return
 		}
 	}

@@ -105,3 +105,20 @@ func TestWhatActivatesAnUpToDateHost(t *testing.T) {
 		})
 	}
 }
+
+// A host that stops answering has not said that it is unwell, so the stop rules count it.
+func TestAHostLostInItsHealthCheckIsNotUnwell(t *testing.T) {
+	toplevel := hosttest.WriteSystem(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t)
+		m, a := s.upToDate("a", toplevel)
+		s.Add("b")
+		a.After = hosttest.ParseSteps("up?")
+		m.Checks["up"] = false
+		m.Fault = &hosttest.Fault{Kind: hosttest.FaultGone, At: "ask up", Skips: 1}
+		nodes := []nodemap.Node{a, {Name: "b", Toplevel: a.Toplevel, DependsOn: []string{"a"}, Awaits: []string{"a"}}}
+		if got, want := s.runNodes(t.Context(), nodes, nil).verdicts(), "a unreachable, b not-started"; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	})
+}
