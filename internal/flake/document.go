@@ -41,9 +41,9 @@ type document struct {
 	answer  []byte
 	ref     string
 	invalid []settings.Problem
-	// defaulted and apart are as in [Session], and grows as in [layer.Fleet]; see [Session.complete].
-	defaulted, apart []string
-	grows            bool
+	// defaulted, apart and inBoth are as in [Session], and grows as in [layer.Fleet]; see [Session.complete].
+	defaulted, apart, inBoth []string
+	grows                    bool
 }
 
 func (doc document) has(node string) bool {

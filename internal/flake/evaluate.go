@@ -74,6 +74,8 @@ type Session struct {
 	// configurations, or those that `nodes` adds to another tool's.
 	apart   []string
 	apartIn string
+	// inBoth is [layer.Fleet.InBoth].
+	inBoth []string
 	// defaulted are the nodes whose systems are the flake's NixOS configurations of the same name.
 	defaulted []string
 	// layer is the output `nodes` if it applies to another tool's map, and namesTheirs says that the command has named that map.
@@ -136,7 +138,7 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 	s.Map.Ref, s.Map.Ordered, s.Map.Defaults, s.Map.Elevate = r.Ref, doc.Ordered, doc.Defaults.SSH, doc.Defaults.Elevate
 	s.Map.Steps, s.Map.Nodes, s.Map.Combined = doc.Defaults.Steps, doc.Nodes, r.Combined
 	s.Map.Recipients, s.Map.Deploy, s.Map.Rollout = doc.Recipients, doc.Defaults.Deploy, doc.Rollout
-	s.defaulted = doc.defaulted
+	s.defaulted, s.inBoth = doc.defaulted, doc.inBoth
 	if doc.Theirs.Tool != "" {
 		s.Map.ToolRef = r.Ref
 	}

@@ -22,12 +22,14 @@ func (s *Session) findMap(ctx context.Context, ref string) (doc document, err er
 	flake, attribute, _ := strings.Cut(ref, "#")
 	switch {
 	case s.request.hive:
-		dir, file := filepath.Split(ref)
-		prefix, _ := folder{run: s.Runner}.ask(ctx, filepath.Clean(dir), "rev-parse", "--show-prefix")
-		s.name = strings.TrimSuffix(prefix, "\n") + file
+		s.name = s.pathInRepository(ctx, ref)
 		doc, err = s.readAnswer(ctx, s.request)
 	case s.request.inFile():
 		s.name = ref
+		args := s.request.Args
+		if i := slices.IndexFunc(args, func(arg string) bool { return arg == "-f" || arg == "--file" }); i >= 0 && i+1 < len(args) {
+			s.name = s.pathInRepository(ctx, args[i+1]) + "#" + ref
+		}
 		doc, err = s.readFile(ctx)
 	case attribute == "" && nodemap.IsFlake(ref), attribute == nodemap.Attribute, layer.IsTheirs(attribute):
 		return s.readFleet(ctx, flake, attribute)
@@ -44,6 +46,16 @@ func (s *Session) findMap(ctx context.Context, ref string) (doc document, err er
 		}
 	}
 	return s.complete(ctx, doc)
+}
+
+// pathInRepository names a file in the same way in every checkout. Without git it is the path as given, so that two files never share a name.
+func (s *Session) pathInRepository(ctx context.Context, path string) string {
+	dir, file := filepath.Split(path)
+	prefix, ok := folder{run: s.Runner}.ask(ctx, filepath.Clean(dir), "rev-parse", "--show-prefix")
+	if !ok {
+		return filepath.Clean(path)
+	}
+	return strings.TrimSuffix(prefix, "\n") + file
 }
 
 func (s *Session) remark(format string, args ...any) {

@@ -190,6 +190,6 @@ func (doc document) under(ours document, namesTheirs bool) (document, error) {
 	}
 	doc.Defaults, doc.Rollout, doc.Recipients, doc.Ordered = ours.Defaults, ours.Rollout, ours.Recipients, ours.Ordered
 	doc.Nodes, doc.defaulted, doc.grows = fleet.Nodes, ours.withoutSystem(), fleet.Grows
-	doc.apart = lists.Without(fleet.Own, doc.defaulted)
+	doc.apart, doc.inBoth = lists.Without(fleet.Own, doc.defaulted), fleet.InBoth
 	return doc, nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/layer"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 )
@@ -72,6 +73,6 @@ func (s *systems) addProfile(node *nodemap.Node, name string, answer system) ([]
 	node.Profiles = slices.Clone(node.Profiles) // copies of the map share them
 	i := slices.IndexFunc(node.Profiles, func(known nodemap.Profile) bool { return known.Name == name })
 	p.Name, p.First = name, node.Profiles[i].First
-	node.Profiles[i] = p
+	node.Profiles[i] = layer.Profile(node.Profiles[i], p)
 	return nil, nil
 }

@@ -233,12 +233,22 @@ func (v *visit) evaluate(ctx context.Context, n nodemap.Node) (nodemap.Node, err
 
 // answer evaluates one system of a node, and adds it to the only node of own.
 func (v *visit) answer(ctx context.Context, own *systems, name string, messages *strings.Builder) error {
-	node := &own.Map.Nodes[0]
-	flake, _, _ := strings.Cut(v.request.Ref, "#")
 	own.request = v.request
-	if v.session.isApart(name) {
+	if v.session.isInBoth(name) {
+		if err := v.answerIn(ctx, own, name, messages); err != nil {
+			return err
+		}
+	}
+	if flake, _, _ := strings.Cut(v.request.Ref, "#"); v.session.isApart(name) {
 		own.request.Ref = flake + "#" + v.session.apartIn
 	}
+	return v.answerIn(ctx, own, name, messages)
+}
+
+// answerIn does so in the output that the request of own names.
+func (v *visit) answerIn(ctx context.Context, own *systems, name string, messages *strings.Builder) error {
+	node := &own.Map.Nodes[0]
+	flake, _, _ := strings.Cut(v.request.Ref, "#")
 	byConfiguration := slices.Contains(v.session.defaulted, name)
 	for {
 		if byConfiguration {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"runtime"
 	"slices"
 	"strings"
@@ -93,6 +94,9 @@ func (s *systems) evaluate(ctx context.Context) error {
 			s.places[name] = i
 			s.open[i]++
 			switch {
+			case s.isInBoth(name):
+				s.open[i]++
+				wanted, apart = append(wanted, name), append(apart, name)
 			case s.isApart(name):
 				apart = append(apart, name)
 			case slices.Contains(s.defaulted, name):
@@ -103,8 +107,12 @@ func (s *systems) evaluate(ctx context.Context) error {
 		}
 	}
 	s.total = len(s.places)
+	places := maps.Clone(s.places)
 	if err := s.ask(ctx, wanted); err != nil {
 		return err
+	}
+	for _, name := range apart {
+		s.places[name] = places[name] // a profile in both maps is open again
 	}
 	if flake, attribute, _ := strings.Cut(s.request.Ref, "#"); apart != nil {
 		s.about(flake, s.apartIn)
@@ -134,6 +142,12 @@ func (s *systems) evaluate(ctx context.Context) error {
 func (s *Session) isApart(question string) bool {
 	node, _, _ := strings.Cut(question, "/")
 	return slices.Contains(s.apart, node) || slices.Contains(s.apart, node+"/"+profileOf(question))
+}
+
+// isInBoth reports whether such a profile is in the map too.
+func (s *Session) isInBoth(question string) bool {
+	node, _, _ := strings.Cut(question, "/")
+	return slices.Contains(s.inBoth, node+"/"+profileOf(question))
 }
 
 // ask gets the answers about some systems, from the cache or from Nix.

@@ -30,6 +30,8 @@ type Fleet struct {
 	Nodes []nodemap.Node
 	// Own names the nodes, and the profiles as NODE/PROFILE, that are evaluated in the output `nodes`.
 	Own []string
+	// InBoth are those profiles that the other map has too. Each is evaluated there first, for [Profile].
+	InBoth []string
 	// Grows says that the fleet has more hosts than the map that a command without a selection means, so it must ask for one.
 	Grows    bool
 	Problems []Problem
@@ -72,11 +74,14 @@ func extended(n, own nodemap.Node, entry Entry) nodemap.Node {
 	return n
 }
 
-// withProfiles adds an entry's profiles behind the node's. One with the name of theirs takes its place.
+// withProfiles adds an entry's profiles behind the node's. One with the name of theirs keeps its place.
 func (f *Fleet) withProfiles(n, own nodemap.Node, entry Entry) nodemap.Node {
 	parts := joined(n.Parts(), own.ProfilesOrder)
 	for _, name := range own.ProfilesOrder {
 		f.Own = append(f.Own, n.Name+"/"+name)
+		if slices.Contains(n.ProfilesOrder, name) {
+			f.InBoth = append(f.InBoth, n.Name+"/"+name)
+		}
 	}
 	for _, name := range entry.ProfilesOrder {
 		if !n.Unread && !slices.Contains(parts, name) {
@@ -92,6 +97,16 @@ func (f *Fleet) withProfiles(n, own nodemap.Node, entry Entry) nodemap.Node {
 		n.ProfilesOrder = parts
 	}
 	return n
+}
+
+// Profile returns an entry's profile over the other tool's of the same name. A package of a known kind brings its own activation.
+func Profile(theirs, own nodemap.Profile) nodemap.Profile {
+	own.User = cmp.Or(own.User, theirs.User)
+	own.Link = cmp.Or(own.Link, theirs.Link)
+	if own.Activate == "" && cmp.Or(own.Kind, nodemap.ProfileCustom) == nodemap.ProfileCustom {
+		own.Activate, own.Needs = theirs.Activate, theirs.Needs
+	}
+	return own
 }
 
 // withModules gives another tool's node the modules of its namesake in the output `nodes`. Of two modules with one name,
