@@ -59,7 +59,8 @@ var failedMounts = []string{"missing-device", "no-file-system", "file-system-typ
 
 // FailsDeploy reports whether accepting the danger is of no use to a deploy that activates the system, or reboots into it.
 func (d Danger) FailsDeploy(activates, reboots bool) bool {
-	return (d.CutsOff() && !d.Spares) || (activates && slices.Contains(failedMounts, d.Name)) || (reboots && d.StopsBoot())
+	locksOut := (activates || reboots) && d.CutsOff() && !d.Spares
+	return locksOut || (activates && slices.Contains(failedMounts, d.Name)) || (reboots && d.StopsBoot())
 }
 
 // StepCanRemove reports whether the danger depends on the host's files or devices, which a step can prepare.

@@ -227,6 +227,14 @@ func (m stateMove) places() (all []string) {
 	return all
 }
 
+// realPlace is where the files of a state folder are, which people must copy.
+func (s System) realPlace(folder string) string {
+	if s.linksToPrivate(folder) {
+		return strings.Replace(folder, stateRoot+"/", stateRoot+"/private/", 1)
+	}
+	return folder
+}
+
 // mentions reports whether a text has a path, and not only a longer name that begins like it.
 func mentions(text, file string) bool {
 	return slices.ContainsFunc(strings.Split(text+"\n", file)[1:], func(rest string) bool { return strings.IndexAny(rest, "/\"'; \n") == 0 })
@@ -251,7 +259,7 @@ func movesState(c *Change) (all []finding) {
 			all = append(all, doubt(fmt.Sprintf("whether %s finds its files when it moves from %s to %s", m.unit, from, to))...)
 			continue
 		}
-		all = append(all, found(fmt.Sprintf("%s would start with an empty %s; its files are in %s", m.unit, to, from), copyFirst)...)
+		all = append(all, found(fmt.Sprintf("%s would start with an empty %s; its files are in %s", m.unit, c.New.realPlace(to), c.Old.realPlace(from)), copyFirst)...)
 	}
 	return all
 }

@@ -95,6 +95,9 @@ var dataCases = []ruleCase{
 	{"state moved by an argument", "state-directory", []edit{service("ExecStart=db --datadir=/var/lib/a", "ExecStart=db --datadir=/var/lib/b"), onlyOldState}},
 	{"state copied for a dynamic user", "", []edit{service("StateDirectory=a", "StateDirectory=b"), onlyOldState, folders("/var/lib/private/b", "")}},
 	{"state bound to the new place", "", []edit{service("StateDirectory=a", "StateDirectory=b"), onlyOldState, add(fstab, "/var/lib/a /var/lib/b none bind")}},
+	{"state of a dynamic user moved", "state-directory: empty /var/lib/private/b; its files are in /var/lib/private/a", []edit{
+		service("StateDirectory=a\nDynamicUser=yes", "StateDirectory=b\nDynamicUser=yes"), onlyOldState,
+	}},
 	{"service renamed", "state-directory", []edit{replacedService("/bin/db /run/b/conf", "b")}},
 	{"service renamed, same state", "", []edit{replacedService("/bin/db /run/a/conf", "a")}},
 	{"service renamed, state copied", "", []edit{replacedService("/bin/db /run/b/conf", "b"), folders("/var/lib/b", "")}},

@@ -126,7 +126,7 @@ func TestAnotherKeyMayStillGetIn(t *testing.T) {
 		"no key is left":             {[]edit{replace(keysFolder+"ann", myKey, "")}, true},
 		"the node names the old one": {[]edit{replaced, func(c *Change) { c.Login.HasOneKey = true }}, true},
 	} {
-		if dangers, _ := changed(tt.edits...).Find(); len(dangers) != 1 || dangers[0].FailsDeploy(true, false) != tt.fails {
+		if dangers, _ := changed(tt.edits...).Find(); len(dangers) != 1 || dangers[0].FailsDeploy(true, false) != tt.fails || dangers[0].FailsDeploy(false, false) {
 			t.Errorf("%s: %+v", name, dangers)
 		}
 	}

@@ -33,7 +33,7 @@ func (c *Change) wipedState() []string {
 		if was || is {
 			return was != is // a service is retired, or a new one starts afresh
 		}
-		return isTemporary(folder) || c.New.prunesState(folder)
+		return isTemporary(folder) || c.prunesState(folder)
 	})
 }
 
@@ -44,11 +44,12 @@ func isTemporary(file string) bool {
 	return isDisposable(file) || hasSuchAName || slices.ContainsFunc([]string{"/var/lock", "/var/lib/cni", "/nix/var/nix/temproots"}, isAround)
 }
 
-// prunesState reports whether an R rule removes only a part of a service's state, as modules do with what is obsolete.
-func (s System) prunesState(file string) bool {
-	for _, unit := range s.Units {
-		if slices.ContainsFunc(stateFolders(unit), func(state string) bool { return isWithin(file, state) }) {
-			return slices.Contains(s.tmpfilesPaths("R"), file)
+// prunesState reports whether an R rule removes only a part of the state of a service that changes too, as modules do with what
+// an update has made obsolete.
+func (c *Change) prunesState(file string) bool {
+	for name, unit := range c.New.Units {
+		if unit != c.Old.Units[name] && slices.ContainsFunc(stateFolders(unit), func(state string) bool { return isWithin(file, state) }) {
+			return slices.Contains(c.New.tmpfilesPaths("R"), file)
 		}
 	}
 	return false

@@ -161,7 +161,7 @@ func (c *comparison) foundSystems(p *pair, old, new []string) {
 		}
 		c.found(p.scope, kind, name, was, is)
 	}
-	old, new = lists.Without(lists.Union(old, nil), new), lists.Without(lists.Union(new, nil), old)
+	old, new = lists.Without(lists.Union(old, nil), new), lists.Without(lists.Union(new), old)
 	if len(old) == 1 && len(new) == 1 { // its host name may change
 		note(old[0], new[0])
 		return

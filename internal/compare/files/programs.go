@@ -57,12 +57,12 @@ func (c *comparison) compareEnvironments(p *pair) {
 		})
 	}
 	for i, state := range []State{Removed, Added} {
-		for _, name := range lists.Union(lists.Without(lists.Without(providers[i], providers[1-i]), withPrograms[i]), nil) {
+		for _, name := range lists.Union(lists.Without(lists.Without(providers[i], providers[1-i]), withPrograms[i])) {
 			c.items = append(c.items, scopedItem{p.item(Installed, name, state), p.scope})
 		}
 	}
 	sizesKnown := c.size(p.was.path) > 0 && c.size(p.is.path) > 0
-	if sizesKnown && linkBytes[0] != linkBytes[1] && slices.Equal(lists.Union(versions[0], nil), lists.Union(versions[1], nil)) && len(c.updated) == 0 {
+	if sizesKnown && linkBytes[0] != linkBytes[1] && slices.Equal(lists.Union(versions[0], nil), lists.Union(versions[1])) && len(c.updated) == 0 {
 		c.newChange(p).addNote("links to other files of the installed packages")
 	}
 	for _, name := range lists.Union(names[0], names[1]) {

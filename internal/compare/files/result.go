@@ -222,7 +222,7 @@ func (c *comparison) users() map[*pair][]string {
 		}
 	}
 	for p, names := range all {
-		all[p] = lists.Union(names, nil)
+		all[p] = lists.Union(names)
 	}
 	return all
 }

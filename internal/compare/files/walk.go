@@ -459,7 +459,7 @@ func (c *comparison) onlyReferencesDiffer(p *pair, before, after string) {
 		p.rehashed = true
 		return
 	}
-	c.newChange(p).addNote("now refers to another " + strings.Join(lists.Union(names, nil), ", "))
+	c.newChange(p).addNote("now refers to another " + strings.Join(lists.Union(names), ", "))
 }
 
 // isSource reports whether a file is a Nix file or part of a flake's source. Those contain the texts of private files.
