@@ -12,11 +12,10 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 )
 
-// CallerVariable has the command by which people start a front-end that calls us, such as "tofu apply". It lacks our prefix,
-// because an earlier release would refuse it as misspelt.
+// CallerVariable has the command by which people start a front-end that calls us, such as "tofu apply".
 const CallerVariable = "DEPLOY_CALLER"
 
-// callerWaitVariable is a front-end's --wait-for-host. Earlier releases ignore it, where they would refuse the flag.
+// callerWaitVariable is a front-end's --wait-for-host. The OpenTofu modules set it.
 const callerWaitVariable = "DEPLOY_CALLER_WAIT"
 
 // callerInput, followed by the front-end's command, is the origin of the settings that it passes.

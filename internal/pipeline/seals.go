@@ -81,7 +81,7 @@ func makeKey(path string) error {
 		return err
 	}
 	defer func() { _ = os.Remove(file.Name()) }()
-	// The key is text, so that it survives an editor. It has no newline, because earlier releases check the file's size.
+	// The key is text, so that it survives an editor.
 	_, err = file.WriteString((rand.Text() + rand.Text())[:planfile.KeySize])
 	if err := cmp.Or(err, file.Sync(), file.Close()); err != nil {
 		return err

@@ -44,7 +44,8 @@ const (
 	aboutSettings                    // describes the map, with the nodes that ssh can't reach
 	explains                         // also says where its nodes and settings come from
 	needsNewest                      // fails without a remote flake's newest commit; the other verbs are needed in an outage
-	prefersNewest                    // waits as long for it, but then takes the cached one
+	canSkipFlake                     // unless it evaluates no system, and only reads the host
+	prefersNewest                    // waits as long for the newest commit, but then takes the cached one
 	checksOwners                     // refuses a machine that belongs to another node
 	readsSource                      // needs to know who deploys which commit
 	readsBranch                      // and from which branch
@@ -83,8 +84,8 @@ var verbs = map[Verb]needs{
 	Rollback:       {ssh.KeyRequired, required, required, likeADeploy | readsProfiles | ChangesHosts | RollsOut | HelpsInOutage},
 	Secrets:        {ssh.KeyRequired, required, required, likeADeploy | needsNewest | readsBranch | ChangesHosts | RollsOut},
 	GC:             {ssh.KeyRequired, unused, required, checksOwners | readsSource | readsProfiles | prefersNewest | ChangesHosts | HelpsInOutage},
-	Status:         {ssh.KeyRequired, optional, required, evaluates | buildsNothing | readsProfiles | needsNewest | OnlyReads | OffersCommands | HelpsInOutage},
-	Diff:           {ssh.KeyRequired, optional, required, evaluates | compiles | needsNewest | OnlyReads},
+	Status:         {ssh.KeyRequired, optional, required, evaluates | buildsNothing | readsProfiles | needsNewest | canSkipFlake | OnlyReads | OffersCommands | HelpsInOutage},
+	Diff:           {ssh.KeyRequired, optional, required, evaluates | compiles | needsNewest | canSkipFlake | OnlyReads},
 	Generations:    {ssh.KeyRequired, unused, required, readsProfiles | OnlyReads | HelpsInOutage},
 	Facts:          {ssh.KeyRequired, unused, required, OnlyReads | HelpsInOutage},
 	Exec:           {ssh.KeyRequired, unused, required, ChangesHosts | HelpsInOutage},
@@ -119,9 +120,10 @@ func (r Request) credentials() needs {
 	return needs
 }
 
-// needsNewest reports whether the run fails if a remote flake can't be fetched. status --no-eval compares nothing with the flake.
+// needsNewest reports whether the run fails if a remote flake can't be fetched. status --no-eval and a diff of two
+// generations compare nothing with the flake.
 func (r Request) needsNewest() bool {
-	return r.Verb.Has(needsNewest) && !(r.Verb.Has(HelpsInOutage) && r.Source.NoSystems)
+	return r.Verb.Has(needsNewest) && !(r.Verb.Has(canSkipFlake) && r.Source.NoSystems)
 }
 
 // settingsOnly reports whether the run evaluates no system.
