@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"strings"
+	"regexp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -34,9 +34,12 @@ func (a *Actor) get(ctx context.Context, step nodemap.Step) error {
 	}
 	defer func() { _ = folder.Close() }()
 	// A run that was killed leaves its temporary file, whose name ends in renameio's random number.
-	left, _ := fs.Glob(folder.FS(), ".*"+strings.Repeat("[0-9]", 15))
-	for _, part := range left {
-		_ = folder.Remove(part)
+	isLeft := regexp.MustCompile(`^\.` + regexp.QuoteMeta(name) + `\d{15,}$`).MatchString
+	hidden, _ := fs.Glob(folder.FS(), ".*")
+	for _, part := range hidden {
+		if isLeft(part) {
+			_ = folder.Remove(part)
+		}
 	}
 	file, err := renameio.NewPendingFile(name, renameio.WithRoot(folder))
 	if err != nil {
