@@ -131,10 +131,10 @@ func (f *mapFlags) list(ctx context.Context, p Process) error {
 		all := []listedNode{}
 		for _, n := range m.Nodes {
 			listed := listedNode{Node: n.Name, Destination: destination(n), Host: n.Host, Tags: append([]string{}, n.Tags...)}
-			if n.SSH.User != "" {
-				listed.User = &n.SSH.User
+			if user := userOf(n); user != "" {
+				listed.User = &user
 			}
-			if port, err := strconv.Atoi(portOf(n)); err == nil {
+			if port, err := strconv.Atoi(optionOf(n, "port")); err == nil {
 				listed.Port = &port
 			}
 			all = append(all, listed)
@@ -197,17 +197,19 @@ No host was contacted. Next:
 // destination is [USER@]HOST[:PORT], as far as the map names them.
 func destination(n nodemap.Node) string {
 	host := n.Host
-	if port := portOf(n); port != "" {
+	if port := optionOf(n, "port"); port != "" {
 		host = net.JoinHostPort(host, port)
 	}
-	return strings.TrimPrefix(n.SSH.User+"@"+host, "@")
+	return strings.TrimPrefix(userOf(n)+"@"+host, "@")
 }
 
-// portOf is the port that the map names; empty for none.
-func portOf(n nodemap.Node) string {
+func userOf(n nodemap.Node) string { return cmp.Or(optionOf(n, "user"), n.SSH.User) }
+
+// optionOf is the value that the map gives an option of ssh; empty for none.
+func optionOf(n nodemap.Node, keyword string) string {
 	for _, option := range n.SSH.Options {
-		if port, found := strings.CutPrefix(strings.ToLower(option), "port="); found {
-			return port
+		if key, value, _ := strings.Cut(option, "="); strings.EqualFold(key, keyword) {
+			return value
 		}
 	}
 	return ""

@@ -211,11 +211,7 @@ func compare(paths []narinfo.NarInfo, lacks preflight, said surveyed) Survey {
 		StoreFree: lacks.storeFree, CachesAsked: said.cachesAsked,
 	}
 	s.After, s.Sizes = sizesOf(paths)
-	set := func(list []string) map[string]bool {
-		in := lists.Set(list)
-		return in
-	}
-	came, missing, cached := set(said.came), set(lacks.missing), set(said.inCache)
+	came, missing, cached := lists.Set(said.came), lists.Set(lacks.missing), lists.Set(said.inCache)
 	for _, path := range s.After {
 		if said.runningRead && !came[path] {
 			s.Before = append(s.Before, path)

@@ -220,7 +220,7 @@ func builtIn() nodemap.Deploy {
 		Overwrite: new(d.Overwrites()), GoBack: new(d.GoesBack()), Reboot: new(d.RebootWhen()), TrialBoot: new(d.TrialMode()),
 		Confirm: new(nodemap.Duration(d.ConfirmTime())), Settle: new(nodemap.Duration(d.SettleTime())),
 		BuildOnTarget: new(d.OnTarget()), BuildHost: new(d.Builder()), RemoteEval: new(d.EvaluatesRemotely()),
-		Substitute: new(d.Substitutes()), Delta: new(d.DeltaWhen()), RestartStale: new(d.RestartsStale()),
+		Substitute: new(d.Substitutes()), Delta: new(d.DeltaWhen()),
 	}
 }
 
@@ -240,6 +240,9 @@ func deploySettings(n nodemap.Node, flags nodemap.Deploy) Settings {
 			origin = commandLine
 		}
 		all[f.Name] = Setting{f.Value, origin}
+	}
+	if d.RestartStale == nil {
+		all["restartStale"] = Setting{nil, nodemap.OriginBuiltIn + "; restarts only for a secret"}
 	}
 	if d.RefuseDangers == nil {
 		all["refuseDangers"] = Setting{d.RefusesDangers(), nodemap.OriginBuiltIn + "; only warns if the search fails"}
