@@ -55,7 +55,7 @@ func (w *stepsWorld) secrets(t *testing.T) {
 	if err := w1.Reboot(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	has(t, w.call(t, "status .#db -v", verdict.ExitDrift).Stdout, "password: is missing")
+	has(t, w.call(t, "status .#db -v", verdict.ExitBroken).Stdout, "password: is missing")
 	deploys("secrets .#db", "w1 updated", 0)
 	want(t, "the database after a reboot", w.database(t), "active nobody 440 four")
 	deploys(".#third --on w1", "w1 switched", 0)
@@ -82,7 +82,7 @@ func (w *stepsWorld) firstSecret(t *testing.T) {
 	w.apply(t, ".#one --on w1", 0)
 
 	fails("new", ":")
-	has(t, w.call(t, "status .#one --on w1 -v", verdict.ExitBroken).Stdout, "unverified, left by a failed deploy")
+	has(t, w.call(t, "status .#one --on w1 -v", verdict.ExitDrift).Stdout, "unverified, left by a failed deploy")
 	has(t, w.call(t, "plan .#one --on w1", 0).Stdout, "db.service")
 	w.apply(t, ".#one --on w1", 0)
 	want(t, "a database that ran without the secret", w.database(t), "active nobody 440 new")
