@@ -48,12 +48,15 @@ func (s *Session) findMap(ctx context.Context, ref string) (doc document, err er
 	return s.complete(ctx, doc)
 }
 
-// pathInRepository names a file in the same way in every checkout. Without git it is the path as given, so that two files never share a name.
+// pathInRepository names a file in the same way in every checkout. Without git it is the whole path, so that two files never share a name.
 func (s *Session) pathInRepository(ctx context.Context, path string) string {
+	if !filepath.IsAbs(path) {
+		path, _ = filepath.Abs(filepath.Join(s.Runner.Dir, path))
+	}
 	dir, file := filepath.Split(path)
 	prefix, ok := folder{run: s.Runner}.ask(ctx, filepath.Clean(dir), "rev-parse", "--show-prefix")
 	if !ok {
-		return filepath.Clean(path)
+		return path
 	}
 	return strings.TrimSuffix(prefix, "\n") + file
 }

@@ -23,7 +23,9 @@ func TestMapsInFilesHaveTheirOwnNames(t *testing.T) {
 		if err := os.WriteFile(file, []byte(`{ nodes.web.toplevel = throw "read"; }`), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		m, err := Evaluator{Runner: store.Runner}.Evaluate(t.Context(), Request{Ref: "nodes", Args: []string{"-f", file}, SettingsOnly: true})
+		inFolder := store.Runner
+		inFolder.Dir = filepath.Dir(file)
+		m, err := Evaluator{Runner: inFolder}.Evaluate(t.Context(), Request{Ref: "nodes", Args: []string{"-f", "map.nix"}, SettingsOnly: true})
 		if err != nil {
 			t.Fatal(err)
 		}
