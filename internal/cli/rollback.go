@@ -59,7 +59,7 @@ restores no data and doesn't change your flake, so revert the bad commit afterwa
 }
 
 // confirmRollback ends the run unless the operator wants to undo a change that may not be the last one.
-func (d *dangerPrompt) confirmRollback(ctx context.Context) error {
+func (d *timedPrompt) confirmRollback(ctx context.Context) error {
 	answer := noAnswer
 	d.inTurn(ctx, func() { answer = d.ask(ctx, timedQuestion{text: "Roll back anyway?", otherwise: "Continuing"}) })
 	if answer == answerYes || answer == noAnswer || ctx.Err() != nil { // an interrupted run starts no node

@@ -10,7 +10,7 @@ import (
 
 // rootShell runs a root shell on the session's host. Without a terminal there, sudo and its like can't ask the operator for a
 // password, so the shell then becomes root as the deploy's scripts do.
-func (d *dangerPrompt) rootShell(ctx context.Context, s *session.Session) error {
+func (d *timedPrompt) rootShell(ctx context.Context, s *session.Session) error {
 	p := d.process.direct()
 	hasTerminal := func() bool { return isTTY(p.Stdin) && isTTY(p.Stdout) && !refusesTerminal(ctx, p, s) }
 	if !s.Remote.HasPassword() || hasTerminal() {

@@ -13,7 +13,7 @@ import (
 var shellQuestion = timedQuestion{otherwise: "Closing", text: "Open a root shell?"}
 
 // offerShell offers the last open connection to a host, and again after each shell that has not repaired the login.
-func (d *dangerPrompt) offerShell(ctx context.Context, host deploy.LockOut) {
+func (d *timedPrompt) offerShell(ctx context.Context, host deploy.LockOut) {
 	d.inTurn(ctx, func() {
 		terminal, node := d.process.direct().Stderr, host.Result.Node
 		why := message.Of(host.Result.Reason, "\n"+host.Result.Meaning)

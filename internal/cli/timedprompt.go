@@ -16,11 +16,11 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 )
 
-// dangerPatience is how long a question waits for a first key. A script that has a terminal must not hang.
-const dangerPatience = time.Minute
+// promptPatience is how long a question waits for a first key. A script that has a terminal must not hang.
+const promptPatience = time.Minute
 
-// dangerPrompt asks before a rollback that may undo the wrong change, and before a run closes the last connection to a host.
-type dangerPrompt struct {
+// timedPrompt asks before a rollback that may undo the wrong change, and before a run closes the last connection to a host.
+type timedPrompt struct {
 	process  Process
 	out      *output
 	keyboard *os.File
@@ -36,7 +36,7 @@ func (f *mapFlags) allowQuestions(p Process, out *output, run *pipeline.Pipeline
 	if declines || !watches {
 		return
 	}
-	prompt := &dangerPrompt{process: p, out: out, keyboard: keyboard}
+	prompt := &timedPrompt{process: p, out: out, keyboard: keyboard}
 	run.ConfirmRollback = prompt.confirmRollback
 	run.OfferShellWith(prompt.offerShell)
 }
@@ -46,7 +46,7 @@ type timedQuestion struct{ text, otherwise string }
 
 // inTurn gives the terminal to a dialogue, unless nobody is there. It takes its turn among the run's records, so there is one at a
 // time, and other nodes go on working while their output waits.
-func (d *dangerPrompt) inTurn(ctx context.Context, dialogue func()) {
+func (d *timedPrompt) inTurn(ctx context.Context, dialogue func()) {
 	done := make(chan struct{})
 	d.out.mu.Lock()
 	d.out.backlog.add(0, func() {
@@ -63,14 +63,14 @@ func (d *dangerPrompt) inTurn(ctx context.Context, dialogue func()) {
 	<-done
 }
 
-func (d *dangerPrompt) ask(ctx context.Context, q timedQuestion) promptAnswer {
+func (d *timedPrompt) ask(ctx context.Context, q timedQuestion) promptAnswer {
 	fd, terminal := int(d.keyboard.Fd()), d.process.direct().Stderr
 	discardInput(d.keyboard)
 	before, err := term.MakeRaw(fd)
 	if err != nil {
 		return noAnswer
 	}
-	answer := countDown(terminal, q, dangerPatience, func() (byte, error) { return nextKey(ctx, fd) })
+	answer := countDown(terminal, q, promptPatience, func() (byte, error) { return nextKey(ctx, fd) })
 	_ = term.Restore(fd, before)
 	fmt.Fprintln(terminal)
 	switch answer {
