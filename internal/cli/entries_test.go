@@ -41,9 +41,10 @@ func TestEntryExtendsAnotherToolsNode(t *testing.T) {
 					t.Errorf("%q: took %q with exit code %d, want both\n%s", selection, got, code, errs)
 				}
 			}
-			for _, bare := range []string{"apply", "apply .#nodes", "apply .#" + output, ".#nodes", "rollback"} {
+			for _, bare := range []string{"apply", "apply .#nodes", "apply .#" + output, "rollback"} {
 				f.says(t, bare, 2, `name different hosts`, `--all means: db, web\n`)
 			}
+			f.says(t, ".#nodes", 2, `has 2 nodes`, `No host was contacted`)
 			f.says(t, "list --json web", 0, `"host": ?"web.invalid"`, `"user": ?"ann"`, `"port": ?null`)
 			f.says(t, ".#nodes --goal build --on web", 0, `1 node built`)
 		})

@@ -20,6 +20,8 @@ import (
 // Evaluator evaluates node maps.
 type Evaluator struct {
 	Runner child.Runner
+	// Dir is the working directory of Runner.
+	Dir string
 	// Exact, if not empty, is what Nix gets in place of the flake that a reference names.
 	Exact string
 	// Resolved has the flakes that the command has looked up so far. With nil, Nix gets each reference as it is.

@@ -51,7 +51,7 @@ func (s *Session) findMap(ctx context.Context, ref string) (doc document, err er
 // pathInRepository names a file in the same way in every checkout. Without git it is the whole path, so that two files never share a name.
 func (s *Session) pathInRepository(ctx context.Context, path string) string {
 	if !filepath.IsAbs(path) {
-		path, _ = filepath.Abs(filepath.Join(s.Runner.Dir, path))
+		path, _ = filepath.Abs(filepath.Join(s.Dir, path))
 	}
 	dir, file := filepath.Split(path)
 	prefix, ok := folder{run: s.Runner}.ask(ctx, filepath.Clean(dir), "rev-parse", "--show-prefix")

@@ -25,7 +25,7 @@ func TestMapsInFilesHaveTheirOwnNames(t *testing.T) {
 		}
 		inFolder := store.Runner
 		inFolder.Dir = filepath.Dir(file)
-		m, err := Evaluator{Runner: inFolder}.Evaluate(t.Context(), Request{Ref: "nodes", Args: []string{"-f", "map.nix"}, SettingsOnly: true})
+		m, err := Evaluator{Runner: inFolder, Dir: inFolder.Dir}.Evaluate(t.Context(), Request{Ref: "nodes", Args: []string{"-f", "map.nix"}, SettingsOnly: true})
 		if err != nil {
 			t.Fatal(err)
 		}

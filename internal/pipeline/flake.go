@@ -166,7 +166,7 @@ func (r Request) Evaluator(ctx context.Context, ref string) (flake.Evaluator, *s
 	}
 	runner.Env = slices.Concat(runner.Env, env)
 	return flake.Evaluator{
-		Runner: runner, Exact: exact, Limit: r.Source.Timeout, Cache: r.evalCache(), Processes: r.Source.Processes, OwnHeap: r.Getenv(flake.HeapVariable) != "",
+		Runner: runner, Dir: runner.Dir, Exact: exact, Limit: r.Source.Timeout, Cache: r.evalCache(), Processes: r.Source.Processes, OwnHeap: r.Getenv(flake.HeapVariable) != "",
 		MapBuilders: !r.Source.Untrusted, Hive: isHive(r.Deployer, ref), Resolved: r.Source.Resolved,
 	}, dir, nil
 }

@@ -286,6 +286,13 @@ func unproven(t *testing.T, paths map[string]string) {
 	h.sees(t, h.wants(map[string]string{"a": "A", "b": "b"}), "unproven a, same b")
 
 	end(h.wants(nil), false)
+	if paths != nil { // another map may declare a file outside the folder, so the doubt lasts as long as that file
+		h.sees(t, h.wants(map[string]string{"a": "A", "b": "b"}), "unproven a, same b")
+		if err := os.Remove(h.root + paths["a"]); err != nil {
+			t.Fatal(err)
+		}
+		end(h.wants(nil), false)
+	}
 	if _, err := os.Stat(h.folder()); !os.IsNotExist(err) {
 		t.Errorf("the folder outlasts its secrets: %v", err)
 	}
