@@ -1,6 +1,7 @@
 package nix_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -91,7 +92,8 @@ func TestRandomMaps(t *testing.T) {
 			Problems []any
 		}
 		if len(problems) == 0 {
-			err = json.Unmarshal(j.Contract, &read)
+			stored, renameErr := schema.WithStoredNames(schema.Contract, j.Contract)
+			err = cmp.Or(renameErr, json.Unmarshal(stored, &read))
 		}
 		admitted := len(problems)+len(read.Problems) == 0
 		if err != nil || admitted != (len(j.Problems) == 0) {

@@ -105,7 +105,7 @@ func TestDocuments(t *testing.T) {
 }
 
 // The manual calls its first flake complete, so it must evaluate with nothing but a configuration.nix beside it.
-// The README's settings must then work in the place of its node map.
+// It must also work without its node map, as the README says.
 func firstFlake(t *testing.T, deployer *rig.Host) {
 	const firstNixBlock = "```nix\n(.*?)```"
 	write := func(name, text string) {
@@ -120,11 +120,11 @@ func firstFlake(t *testing.T, deployer *rig.Host) {
 	run(0, "deploy-ssh check && deploy-ssh list", `web +root@web\.example\.org`)
 
 	withoutMap, _, _ := strings.Cut(flake, "nodes = {")
-	write("flake.nix", withoutMap+excerpt(t, "../README.md", firstNixBlock)+"}; }")
-	run(0, "deploy-ssh check && deploy-ssh explain web", "unless-upgraded")
+	write("flake.nix", withoutMap+"}; }")
+	run(0, "deploy-ssh check && deploy-ssh list", `web +root@web\s`)
 }
 
-// A newcomer starts from the template, edits two lines and deploys. The template asks first, hence --yes.
+// A newcomer starts from the template, edits two lines and deploys.
 func newcomer(t *testing.T, deployer, host *rig.Host) {
 	sh := func(h *rig.Host, script string) string {
 		t.Helper()
@@ -140,7 +140,7 @@ func newcomer(t *testing.T, deployer, host *rig.Host) {
 nix flake init -t /root/deploy-ssh &&
 sed -i s,/path/to,/root, flake.nix &&
 sed -i s/web.example.org/`+host.Addr+`/ nodes.nix &&
-deploy-ssh apply --yes`)
+deploy-ssh apply`)
 	has(t, screen, "switched")
 	wanted := sh(deployer, "nix eval --raw /root/newcomer#nixosConfigurations.web.config.system.build.toplevel")
 	if after := sh(host, systems); after == before || strings.Count(after, wanted) != 2 {
