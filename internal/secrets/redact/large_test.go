@@ -113,7 +113,7 @@ func TestALargeTextIsHiddenInBase64(t *testing.T) {
 	secret := wrapped(hex.EncodeToString([]byte(randomBytes(largeText))), 64)
 	r, code := NewRedactor(New(secret)), base64.StdEncoding.EncodeToString([]byte(secret))
 	for line := range strings.Lines(wrapped(code, 76) + wrapped(code, 64) + code[len(code)-12:]) {
-		if got := r.Text(line); len(strings.Trim(got, Mark+"=\n")) > 1 {
+		if got := r.Text(line); len(strings.Trim(got, Mark[:1]+"=\n")) > 1 {
 			t.Fatalf("%q is left of %q", got, line)
 		}
 	}
