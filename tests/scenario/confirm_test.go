@@ -133,7 +133,7 @@ func settingsInTheMap(t *testing.T, w scenario.World) {
 		lacks string
 	}{
 		{"deploy-ssh explain .#layered", 0, []string{`confirmTimeout +7m0s +.#layered defaults.deploy`, `confirmTimeout +0s +.#layered nodes.own.deploy`,
-			`buildOnTarget +false +.#layered nodes.own.deploy`, `settleTime +3s +built-in`, `maxFailures +0 +.#layered rollout`}, "rollout.batch"},
+			`buildOnTarget +false +.#layered nodes.own.deploy`, `settleTime +3s +built-in`, `maxFailures +0 +.#layered rollout`, `rollout.batch +- +built-in`}, "goBack"},
 		{"deploy-ssh plan .#layered --on web1 --json", 0, []string{`"built":false`}, `"verdict"`},
 		{"deploy-ssh .#layered --on web1 --settle-time 0 --json", 0, []string{"built on the host", "rolls back in 7m0s"}, "rolls back in 2m0s"},
 		{"deploy-ssh plan .#layered --on own --replace web1 --out /root/plan && deploy-ssh apply --plan /root/plan --settle-time 0 --json", 0, []string{`"switched"`}, "rolls back"},
