@@ -27,7 +27,7 @@ const netFlake = `{
       short = [ { name = "web1"; host = "short"; toplevel = first; } ];
       roaming = [ { name = "web1"; host = "web2"; fallbackHosts = [ "nowhere.invalid" ]; optional = true; toplevel = first; } ];
       big = [ (web1 (mkToplevel { name = "big"; payload.incompressible = 400000; })) ];
-      confirmTimeout = slow "confirm";
+      confirm = slow "confirm";
       reconnect = slow "reconnect";
       clone = [ (web1 (mkToplevel { name = "clone"; payload.incompressible = 400001; }) // { secrets.s.command = [ "echo" "hunter2" ]; }) ];
     };
