@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"io"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -60,6 +61,8 @@ var bounded = map[string]int{
 	"/root/.local/state/deploy-ssh/attempt-*": mostReports,
 	// One for each of the last three systems, and for the one that the host has booted.
 	"/nix/var/deploy-ssh-origins/*-nixos-system-round-*-*.*.test-round-*": 4,
+	// One empty file for each map that has declared the secret, and every round is a map of its own.
+	"/run/deploy-ssh-secrets/.maps/password,*": math.MaxInt,
 }
 
 // mostReports has room for the runs that ran when the last one removed old reports.
