@@ -244,7 +244,7 @@ func (c *Change) Differs() bool {
 	if !maps.Equal(before, after) || downgrades(c) != nil {
 		return true
 	}
-	if c.NeedsNewInitrd() || len(c.wipedState()) > 0 {
+	if c.NeedsNewInitrd() || len(c.wipedState()) > 0 || len(c.newLinks()) > 0 {
 		return true
 	}
 	if maps.Equal(c.Old.Units, c.New.Units) && maps.Equal(c.Old.Links, c.New.Links) {

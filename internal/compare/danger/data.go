@@ -267,6 +267,9 @@ func movesState(c *Change) (all []finding) {
 // dataFolders are the places in which these rules look for files.
 func (c *Change) dataFolders() []string {
 	all := c.wipedState()
+	for folder, target := range c.newLinks() {
+		all = append(all, folder, c.preview(target))
+	}
 	for _, m := range c.changedMounts() {
 		if m.covers() {
 			all = append(all, m.new.point, c.preview(m.new.point))

@@ -2,6 +2,7 @@ package danger
 
 import (
 	"context"
+	"maps"
 	"path"
 	"slices"
 	"strconv"
@@ -65,7 +66,30 @@ func (s System) linksToPrivate(folder string) bool {
 	return false
 }
 
+// newLinks returns the paths and targets of the new rules that delete whatever is in the way of their link. A target in the store
+// or in /run brings its own files.
+func (c *Change) newLinks() map[string]string {
+	targets, known, removed := map[string]string{}, c.Old.tmpfilesPaths("L"), c.New.tmpfilesPaths("R")
+	for _, f := range table(unquoted.Replace(c.New.tmpfiles)) {
+		link := path.Clean(f[1])
+		replaces := f[0][0] == 'L' && (strings.Contains(f[0], "+") || slices.Contains(removed, link))
+		if !replaces || len(f) < 7 || slices.Contains(known, link) || isTemporary(link) {
+			continue
+		}
+		if target := f[6]; path.IsAbs(target) && !isWithin(target, "/nix") && !isTemporary(target) {
+			targets[link+"/."] = path.Clean(target) // only a folder has that entry
+		}
+	}
+	return targets
+}
+
 func wipesState(c *Change) (all []finding) {
+	links := c.newLinks()
+	for _, folder := range slices.Sorted(maps.Keys(links)) {
+		if c.Host.hasFiles(folder) == yes && c.willHaveFiles(links[folder]) == no {
+			all = append(all, found("a new tmpfiles rule would replace the files in "+path.Clean(folder)+" by a link to the empty "+links[folder], copyFirst)...)
+		}
+	}
 	for _, folder := range c.wipedState() {
 		if c.Host.hasFiles(folder) != yes {
 			continue

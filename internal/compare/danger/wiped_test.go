@@ -41,6 +41,17 @@ var wipedCases = []ruleCase{
 		folders("/var/cache/a /run/a /var/tmp/a /etc/group.lock /var/lib/cni/networks", ""),
 	}},
 
+	{"a link replaces a folder", "state-directory: in /srv/a by a link to the empty /mnt/a", []edit{tmpfiles("L+ /srv/a - - - - /mnt/a"), folders("/srv/a/.", "/mnt/a")}},
+	{"a folder is removed for a link", "state-directory", []edit{tmpfiles("R /srv/a\n'L' '/srv/a' '-' '-' '-' '-' /mnt/a/"), folders("/srv/a /srv/a/.", "/mnt/a")}},
+	{"a link to the copied files", "", []edit{tmpfiles("L+ /srv/a - - - - /mnt/a"), folders("/srv/a/. /mnt/a", "")}},
+	{"a link replaces a file", "", []edit{tmpfiles("L+ /srv/a - - - - /mnt/a"), folders("/srv/a", "/srv/a/. /mnt/a")}},
+	{"a link that replaces nothing", "", []edit{tmpfiles("L /srv/a - - - - /mnt/a"), folders("/srv/a/.", "/mnt/a")}},
+	{"a link gets another target", "", []edit{both(tmpfiles("L+ /srv/a - - - - /mnt/b")), tmpfiles("L+ /srv/a - - - - /mnt/a"), folders("/srv/a/.", "/mnt/a")}},
+	{"a link replaces a cache", "", []edit{tmpfiles("L+ /var/cache/a - - - - /mnt/a"), folders("/var/cache/a/.", "/mnt/a")}},
+	{"links to what the deploy brings", "", []edit{
+		tmpfiles("L+ /srv/a - - - - /nix/store/a\nL+ /srv/b - - - - /run/b\nL+ /srv/c"), folders("/srv/a/. /srv/b/. /srv/c/.", "/nix/store/a /run/b"),
+	}},
+
 	{"host key on tmpfs", "host-key", []edit{onTmpfs, keyToEtc}},
 	{"host key on another disk", "", []edit{keyToEtc}},
 	{"host key on tmpfs and a disk", "", []edit{onTmpfs, keyToEtc, add(sshdConfig, "HostKey /data/key")}},
