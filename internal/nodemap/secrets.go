@@ -23,7 +23,7 @@ type Source struct {
 	Command []string `json:"command,omitzero"`
 	// File has the secret in plain text. It is never in the Nix store, unless AsItIs is set.
 	File string `json:"file,omitzero"`
-	// AsItIs takes a file as colmena does: also from the Nix store, and also an encrypted one.
+	// AsItIs takes a file as colmena does: also from the Nix store, and also one that age has encrypted.
 	AsItIs bool `json:"asItIs,omitzero"`
 	// Option has the text as its value. An evaluation of its own reads that, and nobody keeps its answer.
 	Option KeyText `json:"option,omitzero"`

@@ -47,10 +47,8 @@ func (r reader) read(ctx context.Context, source nodemap.Source) (redact.Secret,
 		text, err = r.readAge(ctx, source.Age)
 	case source.Option != nodemap.KeyText{}:
 		text, err = []byte(r.options[source.Option].Reveal()), r.unread
-	case source.AsItIs:
-		text, err = r.readFile(ctx, source.File, input.Secret)
 	case source.File != "":
-		text, err = r.readPlain(ctx, source.File)
+		text, err = r.readPlain(ctx, source.File, source.AsItIs)
 	case len(source.Command) > 0:
 		text, err = r.run(ctx, source.Command)
 	default:
@@ -97,17 +95,21 @@ func (r reader) readAge(ctx context.Context, file string) ([]byte, error) {
 	return keys.decrypt(file, text)
 }
 
-func (r reader) readPlain(ctx context.Context, file string) ([]byte, error) {
-	if real, err := filepath.EvalSymlinks(r.path(file)); err == nil && strings.HasPrefix(real, "/nix/store/") {
+func (r reader) readPlain(ctx context.Context, file string, ofHive bool) ([]byte, error) {
+	if real, err := filepath.EvalSymlinks(r.path(file)); err == nil && !ofHive && strings.HasPrefix(real, "/nix/store/") {
 		return nil, fmt.Errorf("it leads to %s, and everybody on this machine can read the Nix store; encrypt the secret with deploy-ssh secrets edit, and write age = FILE", real)
 	}
 	text, err := r.readFile(ctx, file, input.Secret)
 	switch {
 	case err != nil:
-	case isAge(text):
+	case isAge(text) && !ofHive:
 		return nil, errors.New("it is encrypted; write age instead of file")
 	case sopsMAC.Match(text) && !bytes.ContainsRune(text, 0): // an archive may have such a file in it
-		return nil, fmt.Errorf(`it is still encrypted with sops; write command = [ "sops" "--decrypt" %q ] instead of file`, r.path(file))
+		command, field := "command", "file"
+		if ofHive {
+			command, field = "keyCommand", "keyFile"
+		}
+		return nil, fmt.Errorf(`it is still encrypted with sops; write %s = [ "sops" "--decrypt" %q ] instead of %s`, command, r.path(file), field)
 	}
 	return text, err
 }
