@@ -90,7 +90,7 @@ func showChecked(p Process, uses []pipeline.SharedUse, all []explain.Node, probl
 	fmt.Fprintln(table, "NODE\tLOGIN\tPORT\tVIA\tHOST KEY")
 	notes := 0
 	for _, e := range all {
-		printLine(table, "%s\t%s@%s\t%s\t%s\t%s", e.Name, e.User, e.Address, cmp.Or(e.Port, "-"), cmp.Or(strings.Join(e.Jumps, ", "), "-"), e.HostKey)
+		report.PrintLine(table, "%s\t%s@%s\t%s\t%s\t%s", e.Name, e.User, e.Address, cmp.Or(e.Port, "-"), cmp.Or(strings.Join(e.Jumps, ", "), "-"), e.HostKey)
 		for _, note := range e.Notes {
 			say(p.Stderr, "%s: note: %s", e.Name, note)
 			notes++

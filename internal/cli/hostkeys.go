@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 )
 
@@ -104,9 +105,9 @@ func showHostKeys(ctx context.Context, p Process, asJSON bool, m *pipeline.Pipel
 func pinEntry(n nodemap.Node, id *ssh.Identity, keys []string) string {
 	var b strings.Builder
 	if id.Here != nil {
-		printLine(&b, "# %s is this machine. Its keys in /etc/ssh:", n.Name)
+		report.PrintLine(&b, "# %s is this machine. Its keys in /etc/ssh:", n.Name)
 	} else {
-		printLine(&b, "# %s, known to ssh as %s. Compare with the keys in /etc/ssh on the host:", n.Name, id.Effective.KnownAs())
+		report.PrintLine(&b, "# %s, known to ssh as %s. Compare with the keys in /etc/ssh on the host:", n.Name, id.Effective.KnownAs())
 	}
 	isPinned := func(key string) bool { return slices.Contains(id.Settings.HostKeys, key) }
 	for _, key := range keys {
@@ -116,14 +117,14 @@ func pinEntry(n nodemap.Node, id *ssh.Identity, keys []string) string {
 		} else if id.Pinned {
 			pinned = "  (not pinned)"
 		}
-		printLine(&b, "#   %s%s", hostkeys.Fingerprint(key), pinned)
+		report.PrintLine(&b, "#   %s%s", hostkeys.Fingerprint(key), pinned)
 	}
 	if id.Pinned && !slices.ContainsFunc(keys, isPinned) {
-		printLine(&b, "# WARNING: none of these keys is pinned for the node. This may be another machine.")
+		report.PrintLine(&b, "# WARNING: none of these keys is pinned for the node. This may be another machine.")
 	}
 	b.WriteString("ssh.hostKey = ''\n")
 	for _, key := range keys {
-		printLine(&b, "  %s", key)
+		report.PrintLine(&b, "  %s", key)
 	}
 	b.WriteString("'';\n")
 	return b.String()

@@ -137,7 +137,7 @@ func (l listed) entry(colours screen.Colours, width int) string {
 	if l.Goal != string(job.GoalSwitch) && l.Goal != l.Verb {
 		command += " --goal " + l.Goal
 	}
-	printLine(&b, "    %s: %s", command, l.Outcome)
+	report.PrintLine(&b, "    %s: %s", command, l.Outcome)
 
 	var verdicts []verdict.Verdict
 	nodes := map[verdict.Verdict][]string{}

@@ -24,11 +24,6 @@ func say(w io.Writer, format string, args ...any) {
 	_, _ = io.WriteString(w, laterLine.ReplaceAllString(wrapped, "\n"+indent+"$1"))
 }
 
-// printLine writes one line, whatever the arguments contain.
-func printLine(w io.Writer, format string, args ...any) {
-	fmt.Fprintln(w, report.Printable(fmt.Sprintf(format, args...)))
-}
-
 var atMargin, laterLine = regexp.MustCompile(`\n ?[^ \n]`), regexp.MustCompile(`\n(.)`)
 
 func printJSON(w io.Writer, v any) error {

@@ -23,6 +23,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
@@ -215,9 +216,7 @@ func (e Engine) Supply(ctx context.Context, b *BuildHost, h Host, needs []nodema
 		return Sent{}, nil
 	}
 	e.Via, e.NoSubstitute = nil, false // these are about the way to the nodes
-	job.inputs = Job{Needs: needs, Derivations: true}.roots()
-	slices.Sort(job.inputs)
-	job.inputs = slices.Compact(job.inputs)
+	job.inputs = lists.Union(Job{Needs: needs, Derivations: true}.roots())
 	b.copies = append(b.copies, path.Base(job.inputs[0]))
 	return e.Copy(ctx, h, job)
 }

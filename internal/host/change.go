@@ -50,7 +50,7 @@ const (
 	// ChangeSetsDefault has set the profile.
 	ChangeSetsDefault ChangeStep = "boot"
 	// ChangeKeeps has left System in place. With ForFailure, a failed deploy has restored its secrets or its specialisation.
-	// With ForRollback, a rollback has found it restored already. Earlier releases skip these lines.
+	// With ForRollback, a rollback has found it restored already.
 	ChangeKeeps ChangeStep = "kept"
 )
 
@@ -64,12 +64,12 @@ const (
 	ForFallback ChangePurpose = "fallback"
 	// ForFailure says only that the deploy of System has failed.
 	ForFailure ChangePurpose = "failure"
-	// ForWatch says only how the watch after the deploy of System has ended. Earlier releases skip these lines.
+	// ForWatch says only how the watch after the deploy of System has ended.
 	ForWatch ChangePurpose = "watch"
 	// ForSecrets says only that a run has changed secrets successfully. A later line without any takes that back, because the
-	// run has failed late. Earlier releases skip these lines.
+	// run has failed late.
 	ForSecrets ChangePurpose = "secrets"
-	// ForOutcome says only how a deploy or rollback has ended. Earlier releases skip these lines.
+	// ForOutcome says only how a deploy or rollback has ended.
 	ForOutcome ChangePurpose = "outcome"
 )
 

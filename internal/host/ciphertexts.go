@@ -20,7 +20,7 @@ type Ciphertext struct {
 // IsReplaced reports whether the host has got another value since.
 func (c Ciphertext) IsReplaced() bool { return c.ReplacedBy != Deployer{} }
 
-// CiphertextsLine is a further line of the secrets' deploy record. The last such line counts, and earlier releases skip them.
+// CiphertextsLine is a further line of the secrets' deploy record. The last such line counts.
 func CiphertextsLine(all []Ciphertext) string {
 	text, _ := json.Marshal(append([]Ciphertext{}, all...)) // fails only for a year beyond 9999
 	return string(text)

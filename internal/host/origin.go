@@ -40,7 +40,7 @@ type Stamp struct {
 	// Left are the systems that a rollback took the host away from.
 	Left []string `json:"left,omitempty"`
 	// Matches are commits that have since found their own system or secrets in place. A deploy that contains one undoes nothing.
-	// The host keeps them as further lines of the record, which earlier releases don't read.
+	// The host keeps them as further lines of the record.
 	Matches []Revision `json:"-"`
 }
 

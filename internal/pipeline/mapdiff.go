@@ -17,6 +17,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // compareSettings adds which secrets, steps and addresses differ between two revisions of a node. It names them, and shows no content.
@@ -77,8 +78,7 @@ func stepOrder(n nodemap.Node, other map[string]nodemap.Step) (names []string) {
 // eachDifference calls found for each name whose value differs, in the order of the names.
 func eachDifference[T any](before, after map[string]T, found func(name string, state files.State)) {
 	both := slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))
-	slices.Sort(both)
-	for _, name := range slices.Compact(both) {
+	for _, name := range lists.Union(both) {
 		was, existed := before[name]
 		is, exists := after[name]
 		switch {

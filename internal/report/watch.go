@@ -53,7 +53,7 @@ func Amend(results []Result, r Record) {
 		}
 		if late := r.LateFailure; late != nil && late.Node == result.Node {
 			result.Verdict = verdict.Unknown // a later release may have written a verdict that this one lacks
-			if slices.ContainsFunc(verdict.Table(), func(row verdict.Row) bool { return row.Verdict == late.Verdict }) {
+			if late.Verdict.Exists() {
 				result.Verdict = late.Verdict
 			}
 			result.Class = result.Verdict.Row().Class

@@ -2,6 +2,7 @@ package report
 
 import (
 	"fmt"
+	"io"
 	"regexp"
 	"strings"
 	"time"
@@ -56,6 +57,11 @@ func ShortRevision(revision string) string { return longCommit.ReplaceAllString(
 // Printable makes line ends, other control characters and invalid bytes visible, except tabs. Use
 // it for every text of a host, a program or a file.
 func Printable(s string) string { return strings.ReplaceAll(PrintableLines(s), "\n", `\n`) }
+
+// PrintLine writes one line, whatever the arguments contain.
+func PrintLine(w io.Writer, format string, args ...any) {
+	fmt.Fprintln(w, Printable(fmt.Sprintf(format, args...)))
+}
 
 // PrintableLines is [Printable] but for line ends. The caller must keep the later lines from passing for ours.
 func PrintableLines(s string) string {

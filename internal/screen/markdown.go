@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // LongestComment leaves some of the 65,536 characters that GitHub takes in a comment.
@@ -100,9 +101,8 @@ func CacheWarning(s report.Summary) string {
 
 // RevisionLine names the commits that a run is about.
 func RevisionLine(revisions []string) string {
-	slices.Sort(revisions)
 	var words []string
-	for _, revision := range slices.Compact(revisions) {
+	for _, revision := range lists.Union(revisions) {
 		if commit, dirty := strings.CutSuffix(revision, "-dirty"); dirty {
 			words = append(words, MarkdownCode(report.Printable(report.ShortRevision(commit)))+" with uncommitted changes")
 		} else if revision != "" {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -34,8 +35,7 @@ func Metrics(all []report.Status, read time.Time) string {
 	var b strings.Builder
 	for _, g := range gauges {
 		if lines := m[g.Name]; len(lines) > 0 {
-			slices.Sort(lines)
-			fmt.Fprintf(&b, "# HELP %s %s\n# TYPE %[1]s gauge\n%[3]s", g.Name, g.Help, strings.Join(slices.Compact(lines), ""))
+			fmt.Fprintf(&b, "# HELP %s %s\n# TYPE %[1]s gauge\n%[3]s", g.Name, g.Help, strings.Join(lists.Union(lines), ""))
 		}
 	}
 	return b.String()

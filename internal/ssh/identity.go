@@ -189,11 +189,7 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 	if user := id.Effective.Get("user"); user != s.User && s.User != "" && !hasOption(s, "User") {
 		problems = append(problems, Problem{Field: "user", Text: fmt.Sprintf("%q: ssh would log in as %q", s.User, user)})
 	}
-	hopProblems, err := id.config().hops(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("preparing the connection of %s: %w", name, err)
-	}
-	problems = append(problems, hopProblems...)
+	problems = append(problems, id.config().hops(ctx)...)
 	if len(problems) > 0 {
 		return nil, &SettingsError{problems}
 	}
@@ -406,29 +402,29 @@ func loopText(what, host string) string {
 const maxHops = 16
 
 // hops finds the jump hosts: those of the node, and those that the first of them has itself.
-func (cfg configurer) hops(ctx context.Context) ([]Problem, error) {
+func (cfg configurer) hops(ctx context.Context) []Problem {
 	e, host := cfg.Effective, cfg.Settings.Host
 	for len(cfg.Hops) < maxHops {
 		hops, err := parseJump(e.jump(host))
 		if err != nil {
-			return []Problem{{Field: "options", Index: -1, Text: err.Error()}}, nil
+			return []Problem{{Field: "options", Index: -1, Text: err.Error()}}
 		}
 		if len(hops) == 0 {
-			return nil, nil
+			return nil
 		}
 		for _, h := range hops {
 			if strings.EqualFold(h.Host, cfg.Settings.Host) {
-				return []Problem{{Field: "options", Index: -1, Text: loopText("ProxyJump "+h.String(), cfg.Settings.Host)}}, nil
+				return []Problem{{Field: "options", Index: -1, Text: loopText("ProxyJump "+h.String(), cfg.Settings.Host)}}
 			}
 		}
 		cfg.Hops, host = append(hops, cfg.Hops...), hops[0].Host
 		// Only the first one's own configuration can still add a jump: for the others
 		// ssh gives the rest of the chain on the command line.
 		if e, err = cfg.askHop(ctx, hops[0]); err != nil {
-			return []Problem{{Text: fmt.Sprintf("jump host %s: %s", hops[0], err)}}, nil
+			return []Problem{{Text: fmt.Sprintf("jump host %s: %s", hops[0], err)}}
 		}
 	}
-	return []Problem{{Field: "options", Index: -1, Text: fmt.Sprintf("more than %d jump hosts; they may form a loop", maxHops)}}, nil
+	return []Problem{{Field: "options", Index: -1, Text: fmt.Sprintf("more than %d jump hosts; they may form a loop", maxHops)}}
 }
 
 func (cfg configurer) askHop(ctx context.Context, h Hop, more ...string) (Effective, error) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -63,8 +64,7 @@ func (b Back) down() []string {
 			down = append(down, name)
 		}
 	}
-	slices.Sort(down)
-	return slices.Compact(down)
+	return lists.Union(down)
 }
 
 // Undo undoes the steps in the given order, but those on the deployer only while unhealthy is empty. A step that it holds back

@@ -39,7 +39,7 @@ func isWorker(u host.Unit) bool     { return u.Worker }
 func (h *Harmless) Notes(old, blamed []string) (notes []string) {
 	note := func(text string, units []string) {
 		if units = lists.Without(units, blamed); len(units) > 0 {
-			notes = append(notes, named(text, slices.Compact(slices.Sorted(slices.Values(units)))))
+			notes = append(notes, named(text, lists.Union(units)))
 		}
 	}
 	note("restarted by systemd, and stable since then: ", lists.Without(h.recovered, h.workers))

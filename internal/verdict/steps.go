@@ -1,7 +1,6 @@
 package verdict
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -21,7 +20,7 @@ func Repaired(failed []string, after host.Host, late []string) []string {
 // DuringSteps judges a host that runs the wanted system after its last step. It returns nil if the host is no worse.
 // An earlier reading has seen the units of late fail, which may run again by now.
 func DuringSteps(before Baseline, after host.Host, late []string, blame Blame) *Decision {
-	failed := slices.Compact(slices.Sorted(slices.Values(slices.Concat(after.FailedUnits, late))))
+	failed := lists.Union(after.FailedUnits, late)
 	d := Decision{Verdict: Degraded, Units: blame.among(failed, before, after)}
 	var reasons []string
 	if after.BootID != before.BootID {

@@ -245,6 +245,11 @@ func (v Verdict) On(s State) Row {
 	panic("verdict: " + string(v) + " is not in the table")
 }
 
+// Exists reports whether this release knows v.
+func (v Verdict) Exists() bool {
+	return slices.ContainsFunc(table, func(r Row) bool { return r.Verdict == v })
+}
+
 // Good reports whether the node is as asked.
 func (v Verdict) Good() bool { return v.Row().Class == Good }
 

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
 // A start is what is done to a machine and the system that it starts then; want is
@@ -125,7 +126,8 @@ func says(t *testing.T, m *machine) string {
 	if err := m.showVariables(); err != nil {
 		t.Fatal(err)
 	}
-	out, err := exec.Command("sh", "-c", probe.BootEntry(m.root, m.profile)).CombinedOutput()
+	script := probe.Scripts.Program("bootentry.sh", shell.Vars{"root": m.root, "in_profile": m.profile}).Call("boot_entry")
+	out, err := exec.Command("sh", "-c", script.String()).CombinedOutput()
 	if err != nil {
 		t.Fatalf("reading the boot entry: %v\n%s", err, out)
 	}

@@ -151,7 +151,7 @@ func (a *Answers) lock(ctx context.Context, stderr io.Writer) ([]byte, error) {
 	c.Stderr = stderr
 	result, err := a.run.Run(ctx, c)
 	if err == nil && wroteLock.Match(result.Stderr) {
-		return a.ask(ctx, a.metadata, nil)
+		return a.ask(ctx, a.metadata)
 	}
 	return result.Stdout, err
 }
@@ -189,7 +189,7 @@ func (c Cache) settle(ctx context.Context, a *Answers, q Question) error {
 	var version, settings []byte
 	var errs [2]error
 	var asked conc.WaitGroup
-	asked.Go(func() { version, errs[0] = a.ask(ctx, child.Command{Name: "nix", Args: []string{"--version"}}, nil) })
+	asked.Go(func() { version, errs[0] = a.ask(ctx, child.Command{Name: "nix", Args: []string{"--version"}}) })
 	asked.Go(func() { settings, errs[1] = a.settings(ctx) })
 	asked.Wait()
 	if err := errors.Join(errs[:]...); err != nil {
@@ -227,8 +227,7 @@ func (a *Answers) Close() error {
 	return a.cache.Close()
 }
 
-func (a *Answers) ask(ctx context.Context, c child.Command, stderr io.Writer) ([]byte, error) {
-	c.Stderr = stderr
+func (a *Answers) ask(ctx context.Context, c child.Command) ([]byte, error) {
 	result, err := a.run.Run(ctx, c)
 	return result.Stdout, err
 }
@@ -236,9 +235,9 @@ func (a *Answers) ask(ctx context.Context, c child.Command, stderr io.Writer) ([
 // settings are those that Nix uses, from its files, its environment and its arguments.
 func (a *Answers) settings(ctx context.Context) ([]byte, error) {
 	// All versions so far know the old name of the command.
-	out, err := a.ask(ctx, child.Command{Name: "nix", Subject: "nix show-config", Args: slices.Concat([]string{"show-config", "--json"}, Features, a.options)}, nil)
+	out, err := a.ask(ctx, child.Command{Name: "nix", Subject: "nix show-config", Args: slices.Concat([]string{"show-config", "--json"}, Features, a.options)})
 	if err != nil && ctx.Err() == nil {
-		out, err = a.ask(ctx, child.Command{Name: "nix", Subject: "nix config show", Args: slices.Concat([]string{"config", "show", "--json"}, Features, a.options)}, nil)
+		out, err = a.ask(ctx, child.Command{Name: "nix", Subject: "nix config show", Args: slices.Concat([]string{"config", "show", "--json"}, Features, a.options)})
 	}
 	return out, err
 }
@@ -286,7 +285,7 @@ func (a *Answers) Missing(ctx context.Context, derivations []string) ([]string, 
 	}
 	out, err := a.ask(ctx, child.Command{
 		Name: "nix-store", Subject: "nix-store --check-validity", Args: slices.Concat([]string{"--check-validity", "--print-invalid"}, a.options, derivations),
-	}, nil)
+	})
 	return strings.Fields(string(out)), err
 }
 
@@ -315,7 +314,7 @@ func (a *Answers) Unchanged(ctx context.Context) error {
 
 // sameContent returns an error unless the source has the content with which this run began.
 func (a *Answers) sameContent(ctx context.Context) (written [sha256.Size]byte, err error) {
-	metadata, err := a.ask(ctx, a.metadata, nil)
+	metadata, err := a.ask(ctx, a.metadata)
 	if err != nil {
 		return written, err
 	}
@@ -400,7 +399,7 @@ func (a *Answers) flakeTexts(ctx context.Context) (all []string, err error) {
 	text, err := a.ask(ctx, child.Command{
 		Name: "nix", Subject: "reading flake.nix", Env: []string{a.lockedVariable()},
 		Args: slices.Concat([]string{"eval", "--raw", "--impure"}, Features, a.options, []string{"--expr", "builtins.readFile (" + lockedFlake + ")"}),
-	}, nil)
+	})
 	return []string{string(text)}, err
 }
 

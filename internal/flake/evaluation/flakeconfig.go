@@ -46,7 +46,7 @@ func (a *Answers) FlakeConfig(ctx context.Context, args, env []string) (settings
 	answer, err := a.ask(ctx, child.Command{
 		Name: "nix", Subject: "reading the flake's nixConfig", Env: []string{a.lockedVariable(), "FLAKE_FILES=" + string(files)},
 		Args: slices.Concat([]string{"eval", "--json"}, Features, a.options, []string{"--impure", "--no-restrict-eval", "--expr", readConfig}),
-	}, nil)
+	})
 	if err == nil {
 		err = json.Unmarshal(answer, &settings)
 	}

@@ -242,7 +242,7 @@ func (s *Snapshot) eval(ctx context.Context, env []string, given any, expression
 		Name: "nix", Subject: "nix eval", Env: append(slices.Clip(env), "GIVEN="+string(text)),
 		Args: slices.Concat([]string{"eval", "--json", "--impure"}, Features, s.options,
 			[]string{"--expr", `let given = builtins.fromJSON (builtins.getEnv "GIVEN"); in ` + expression}),
-	}, nil)
+	})
 	if err != nil {
 		return err
 	}

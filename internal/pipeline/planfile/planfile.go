@@ -50,7 +50,7 @@ type Plan struct {
 	Generations nodemap.Deploy `json:"generations,omitzero"`
 	// SealedBy names the key of the seals; see [Sealer].
 	SealedBy string `json:"sealedBy,omitzero"`
-	// Goal is the value of --goal. It is empty for an ordinary switch, which any goal may apply and earlier releases can read.
+	// Goal is the value of --goal. It is empty for an ordinary switch, which any goal may apply.
 	Goal string `json:"goal,omitzero"`
 	// Reboot is the value of --reboot; empty where the map decides.
 	Reboot nodemap.Reboot `json:"reboot,omitzero"`

@@ -201,11 +201,11 @@ func (r *Run) add(record report.Record) {
 	case record.Result != nil:
 		// A later version may have verdicts that this one must not take for good ones.
 		for i, p := range record.Result.Profiles {
-			if !exists(p.Verdict) {
+			if !p.Verdict.Exists() {
 				record.Result.Profiles[i].Verdict = verdict.Unknown
 			}
 		}
-		if !exists(record.Result.Verdict) {
+		if !record.Result.Verdict.Exists() {
 			record.Result.Reason = message.Of(string(record.Result.Verdict)+", which this version does not know: ", record.Result.Reason)
 			record.Result.Verdict = verdict.Unknown
 		}
@@ -216,10 +216,6 @@ func (r *Run) add(record report.Record) {
 		r.Summary = record.Summary
 	}
 	r.Records = append(r.Records, record)
-}
-
-func exists(v verdict.Verdict) bool {
-	return slices.ContainsFunc(verdict.Table(), func(row verdict.Row) bool { return row.Verdict == v })
 }
 
 // EveryResult has a result for each node in list order, also if the run was cut off.

@@ -18,12 +18,12 @@ import (
 // Text is the screen of the verb explain for one node.
 func (e Node) Text() string {
 	var b strings.Builder
-	printLine(&b, "%s", e.Name)
+	report.PrintLine(&b, "%s", e.Name)
 	e.printSettings(&b)
 	elevate, _ := e.Settings["elevate"].Value.(nodemap.Elevation)
 	for i, stage := range elevate {
 		if source := stage.Password.String(); source != "" {
-			printLine(&b, "  %s gets the password of %s from %s", stage.Program, elevate.Account(i, e.User), source)
+			report.PrintLine(&b, "  %s gets the password of %s from %s", stage.Program, elevate.Account(i, e.User), source)
 		}
 	}
 	printItems(&b, "profile", e.Profiles)
@@ -35,29 +35,29 @@ func (e Node) Text() string {
 		b.WriteString(UseLines(use, ", on this machine,"))
 	}
 	if e.Here {
-		printLine(&b, "  the host is this machine: commands run as %s, without ssh", e.User)
+		report.PrintLine(&b, "  the host is this machine: commands run as %s, without ssh", e.User)
 		return b.String()
 	}
-	printLine(&b, "  ssh connects to %s", e.Destination())
+	report.PrintLine(&b, "  ssh connects to %s", e.Destination())
 	for _, next := range e.Fallbacks {
-		printLine(&b, "  or, as a fallback with the same host key, to %s", next)
+		report.PrintLine(&b, "  or, as a fallback with the same host key, to %s", next)
 	}
-	printLine(&b, "  host key: %s", e.HostKey)
+	report.PrintLine(&b, "  host key: %s", e.HostKey)
 	if len(e.KnownHosts) > 0 {
-		printLine(&b, "  known hosts: %s", strings.Join(e.KnownHosts, ", "))
+		report.PrintLine(&b, "  known hosts: %s", strings.Join(e.KnownHosts, ", "))
 	}
 	if e.SavedKeys != "" {
-		printLine(&b, "  saves new host keys, including those of jump hosts, in %s", e.SavedKeys)
+		report.PrintLine(&b, "  saves new host keys, including those of jump hosts, in %s", e.SavedKeys)
 	}
 	for _, why := range e.Refusals {
-		printLine(&b, "  refused: %s", why)
+		report.PrintLine(&b, "  refused: %s", why)
 	}
 	for _, note := range e.Notes {
-		printLine(&b, "  note: %s", note)
+		report.PrintLine(&b, "  note: %s", note)
 	}
 	b.WriteString("\n")
 	for line := range strings.SplitSeq(strings.TrimRight(e.Config, "\n"), "\n") {
-		printLine(&b, "  %s", line)
+		report.PrintLine(&b, "  %s", line)
 	}
 	return b.String()
 }
@@ -65,7 +65,7 @@ func (e Node) Text() string {
 func (e Node) printSettings(w io.Writer) {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	row := func(name string, value any, origin string) {
-		printLine(table, "  %s\t%s\t%s", name, text(value), origin)
+		report.PrintLine(table, "  %s\t%s\t%s", name, text(value), origin)
 	}
 	for _, name := range []string{"host", "ssh.user", "ssh.key", "ssh.hostKey", "ssh.options", "elevate"} {
 		s := e.Settings[strings.TrimPrefix(name, "ssh.")]
@@ -110,11 +110,11 @@ func printItems(w io.Writer, kind string, items []Item) {
 	for _, item := range items {
 		switch item.Part {
 		case "":
-			printLine(w, "  %s %s", kind, item.Name)
+			report.PrintLine(w, "  %s %s", kind, item.Name)
 		case steps.DuringReboot:
-			printLine(w, "  %s during a reboot: %s", kind, item.Name)
+			report.PrintLine(w, "  %s during a reboot: %s", kind, item.Name)
 		default:
-			printLine(w, "  %s %s the activation: %s", kind, item.Part, item.Name)
+			report.PrintLine(w, "  %s %s the activation: %s", kind, item.Part, item.Name)
 		}
 		for _, f := range slices.Concat(item.Fields, []Field{{Name: "from", Value: item.Origin}}) {
 			if f.Value != "" {
@@ -142,9 +142,4 @@ func UseLines(use trust.Use, where string) string {
 	const bar = "\n    | "
 	return report.Printable(fmt.Sprintf("  %s%s %s", use.Place, where, use.Kind)) +
 		bar + strings.ReplaceAll(report.PrintableLines(strings.TrimSpace(use.What)), "\n", bar) + "\n"
-}
-
-// printLine writes one line, whatever the arguments contain.
-func printLine(w io.Writer, format string, args ...any) {
-	fmt.Fprintln(w, report.Printable(fmt.Sprintf(format, args...)))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // contents shows what changes in a system or a profile. The labels of a profile begin with an indent. What matters most comes
@@ -174,9 +175,8 @@ func (p *page) folder(indent string, changes []files.Change) {
 		users = append(users, c.UsedBy...)
 		all.WriteString(fileWords(c) + c.Unified)
 	}
-	slices.Sort(users)
 	name := changes[0].Folder
-	text := fmt.Sprintf("%s%s: %s, and %d more", name, bracketed(inScope(changes[0].Scope), someUsers(slices.Compact(users))), strings.Join(words, ", "), count-len(words))
+	text := fmt.Sprintf("%s%s: %s, and %d more", name, bracketed(inScope(changes[0].Scope), someUsers(lists.Union(users))), strings.Join(words, ", "), count-len(words))
 	p.file(indent+"folder", text, &files.Change{Name: name, Folder: name, Kind: changes[0].Kind, Rest: all.String()})
 }
 
@@ -214,8 +214,7 @@ func effectsOf(p units.Prediction) (e unitEffects) {
 			e.start = append(e.start, unit)
 		}
 	}
-	slices.Sort(e.restart)
-	e.restart = files.NotableFirst(slices.Compact(e.restart))
+	e.restart = files.NotableFirst(lists.Union(e.restart))
 	e.reload = files.NotableFirst(e.reload)
 	e.kept = slices.Concat(p.Kept, p.Ignored)
 	for _, socket := range p.Moved {

@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -340,8 +341,7 @@ func unitsOfSecrets(n report.Planned) (units []string) {
 	for _, s := range n.Secrets {
 		units = append(units, s.Restart...)
 	}
-	slices.Sort(units)
-	return slices.Compact(units)
+	return lists.Union(units)
 }
 
 // state shows the present problems of the host.

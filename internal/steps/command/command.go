@@ -18,6 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/standin"
 )
@@ -55,8 +56,7 @@ func StorePaths(p nodemap.Place, texts []string) []string {
 	for _, text := range slices.Concat(p.Programs, texts) {
 		paths = append(paths, storePath.FindAllString(text, -1)...)
 	}
-	slices.Sort(paths)
-	return slices.Compact(paths)
+	return lists.Union(paths)
 }
 
 // storePath finds paths in texts, as Nix writes them.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -31,9 +32,8 @@ func WithoutArgs(node nodemap.Node) []Wanted {
 	for _, f := range Facts {
 		names = append(names, f.Name)
 	}
-	slices.Sort(names)
 	var all []Wanted
-	for _, name := range slices.Compact(names) {
+	for _, name := range lists.Union(names) {
 		if Check(node.Facts, name, nil) == nil {
 			all = append(all, Wanted{Name: name})
 		}

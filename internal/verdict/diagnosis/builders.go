@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -43,8 +44,7 @@ func WithDownBuilders(failure, log string) string {
 			}
 		}
 	}
-	slices.Sort(relevant)
-	return strings.Join(append(slices.Compact(relevant), failure), "\n")
+	return strings.Join(append(lists.Union(relevant), failure), "\n")
 }
 
 // needsSameBuilder reports whether a builder with this platform and these features has what a failed build lacked.
