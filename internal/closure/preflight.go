@@ -147,6 +147,10 @@ func parsePreflight(output []byte) (preflight, error) {
 	p := preflight{storeFree: -1}
 	complete := false
 	limits := map[string]int64{}
+	flags := map[string]*bool{
+		"no-serve": &p.noServe, "no-scratch": &p.noScratch, "no-nix": &p.noNix, "not-linux": &p.notLinux, "leftovers": &p.leftovers, "zstd": &p.zstd,
+		"store-compresses": &p.compresses, "shared-store": &p.sharedStore, "caches-asked": &p.cachesAsked, "preflight": &complete,
+	}
 	lines := bufio.NewScanner(bytes.NewReader(output))
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {
@@ -169,40 +173,23 @@ func parsePreflight(output []byte) (preflight, error) {
 			if number, err := strconv.ParseInt(text, 10, 48); err == nil { // anything else is as good as no limit
 				limits[limit] = max(number, 0)
 			}
-		case "no-serve":
-			p.noServe = true
-		case "leftovers":
-			p.leftovers = true
 		case "read-only":
 			p.readOnly = value
 		case "untrusted":
 			p.untrusted = value
 		case "trusted-key":
 			p.trustedKeys = append(p.trustedKeys, value)
-		case "store-compresses":
-			p.compresses = true
-		case "zstd":
-			p.zstd = true
-		case "no-scratch":
-			p.noScratch = true
-		case "shared-store":
-			p.sharedStore = true
-		case "not-linux":
-			p.notLinux = true
-		case "no-nix":
-			p.noNix = true
 		case "cache":
 			p.caches = append(p.caches, value)
 		case "dead-cache":
 			address, why, _ := strings.Cut(redact.Redactor{}.Text(value), " ")
 			p.dead = append(p.dead, strings.TrimSuffix(address+": "+why, ": "))
-		case "caches-asked":
-			p.cachesAsked = true
 		case "caches-slow":
-		case "preflight":
-			complete = true
 		default:
-			return preflight{}, message.Unexpected(fmt.Errorf("reading what the host lacks: unexpected line %q", lines.Text()))
+			if flags[name] == nil {
+				return preflight{}, message.Unexpected(fmt.Errorf("reading what the host lacks: unexpected line %q", lines.Text()))
+			}
+			*flags[name] = true
 		}
 	}
 	if err := lines.Err(); err != nil {

@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -13,7 +14,8 @@ func Moved(then, now host.Host) string {
 	var moved []string
 	compare := func(what, was, is string) {
 		if was != is {
-			moved = append(moved, fmt.Sprintf("%s %s (in the plan: %s)", what, orNone(is), orNone(was)))
+			const none = "nothing that can be read"
+			moved = append(moved, fmt.Sprintf("%s %s (in the plan: %s)", what, cmp.Or(is, none), cmp.Or(was, none)))
 		}
 	}
 	compare("its machine id is", then.MachineID, now.MachineID)
@@ -34,11 +36,4 @@ func Moved(then, now host.Host) string {
 		moved = append(moved, "it was rebooted")
 	}
 	return strings.Join(moved, "; ")
-}
-
-func orNone(s string) string {
-	if s == "" {
-		return "nothing that can be read"
-	}
-	return s
 }

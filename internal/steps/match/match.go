@@ -367,21 +367,19 @@ func cut(text string) string { return redact.Shortened(text, most) }
 
 // The keywords of JSON Schema 2020-12 by what they hold; those of types by the type that they are about.
 var (
-	schemas = words("additionalProperties contains contentSchema else if items not propertyNames then unevaluatedItems unevaluatedProperties")
-	lists   = words("allOf anyOf oneOf prefixItems")
-	byName  = words("$defs dependentSchemas patternProperties properties")
-	others  = words("$anchor $comment $dynamicAnchor $dynamicRef $id $ref $schema const contentEncoding contentMediaType default deprecated dependentRequired " +
+	schemas = strings.Fields("additionalProperties contains contentSchema else if items not propertyNames then unevaluatedItems unevaluatedProperties")
+	lists   = strings.Fields("allOf anyOf oneOf prefixItems")
+	byName  = strings.Fields("$defs dependentSchemas patternProperties properties")
+	others  = strings.Fields("$anchor $comment $dynamicAnchor $dynamicRef $id $ref $schema const contentEncoding contentMediaType default deprecated dependentRequired " +
 		"description enum examples exclusiveMaximum exclusiveMinimum format maxContains maxItems maxLength maxProperties maximum " +
 		"minContains minItems minLength minProperties minimum multipleOf pattern readOnly required title type uniqueItems writeOnly")
 	about = map[string][]string{
-		"array":  words("contains items maxItems minItems prefixItems unevaluatedItems uniqueItems"),
-		"number": words("exclusiveMaximum exclusiveMinimum maximum minimum multipleOf"),
-		"object": words("additionalProperties dependentRequired dependentSchemas maxProperties minProperties patternProperties properties propertyNames required unevaluatedProperties"),
-		"string": words("contentEncoding contentMediaType contentSchema format maxLength minLength pattern"),
+		"array":  strings.Fields("contains items maxItems minItems prefixItems unevaluatedItems uniqueItems"),
+		"number": strings.Fields("exclusiveMaximum exclusiveMinimum maximum minimum multipleOf"),
+		"object": strings.Fields("additionalProperties dependentRequired dependentSchemas maxProperties minProperties patternProperties properties propertyNames required unevaluatedProperties"),
+		"string": strings.Fields("contentEncoding contentMediaType contentSchema format maxLength minLength pattern"),
 	}
 )
-
-func words(text string) []string { return strings.Fields(text) }
 
 // tighten makes a schema strict; see [Like]. place is where it stands, for errors.
 func tighten(schema any, place string) (any, error) {
