@@ -169,7 +169,7 @@ func together(answers []steps.Answer) steps.Answer {
 }
 
 func (s *stepper) asker() Asker {
-	from := &question.Asker{Node: s.reached(), Host: s.Session.Remote, Local: s.tools.Local, OldSystem: s.Record.Plan().Host.Running}
+	from := &question.Asker{Node: s.reached(), Host: s.Session.Remote, Local: s.tools.Local, OldSystem: s.Record.Plan().Host.Running, Withholds: s.Log.Withholds}
 	if s.tools.Ask != nil {
 		return s.tools.Ask(*from)
 	}
@@ -179,6 +179,7 @@ func (s *stepper) asker() Asker {
 // actor adds to what a deploy knows of itself.
 func (s *stepper) actor(from action.Actor) Actor {
 	from.Node, from.Host, from.Local, from.OldSystem, from.Vault = s.reached(), s.Session.Remote, s.tools.Local, s.Record.Plan().Host.Running, s.tools.Vault
+	from.Withholds = s.Log.Withholds
 	if s.tools.Act != nil {
 		return s.tools.Act(from)
 	}

@@ -85,21 +85,13 @@ func (s *stepper) unheld(ctx context.Context, awaited bool) (notes message.Notes
 		switch {
 		case answer == nil || answer.Holds || (isSuspect && awaited):
 		case answer.Err != nil:
-			notes = append(notes, s.quotable(message.Quoting(fmt.Sprintf("the requirement %q gave no answer", step.Name), answer.Err.Error())))
+			notes = append(notes, message.Of(message.Quoting(fmt.Sprintf("the requirement %q gave no answer", step.Name), answer.Err.Error())))
 		default:
 			step.Within = 0 // nobody has waited
-			notes = append(notes, s.quotable(notHolding(fmt.Sprintf("the requirement %q is not met", step.Name), step, *answer)))
+			notes = append(notes, message.Of(notHolding(fmt.Sprintf("the requirement %q is not met", step.Name), step, *answer)))
 		}
 	}
 	return notes, suspects
-}
-
-// quotable drops a check's output if the run has not read the secrets that it may contain.
-func (s *stepper) quotable(parts ...any) message.Text {
-	if p := s.Record.Plan(); p.NoSecrets && len(p.Node.Sources()) > 0 {
-		return message.Of(message.Of(parts...).Public())
-	}
-	return message.Of(parts...)
 }
 
 // checkHealth fails a node that is up to date by the first health check that doesn't pass in its time.
@@ -121,7 +113,7 @@ func (w *Worker) checkHealth(ctx context.Context) {
 			return
 		}
 		if why := whyNotPassed(step, answer); why != nil {
-			w.Record.Add(record.Unwell(w.steps.quotable(fmt.Sprintf("the step %q: ", step.Name), why)))
+			w.Record.Add(record.Unwell(message.Of(fmt.Sprintf("the step %q: ", step.Name), why)))
 			return
 		}
 	}

@@ -167,7 +167,9 @@ func (s *stepper) act(step nodemap.Step, do func(Actor, io.Writer) error) error 
 	s.printed = child.Tail{Limit: keptOutput}
 	phase := s.Record.Phase().Name
 	output := &report.Lines{Line: func(text string) {
-		_, _ = s.printed.Write([]byte(text + "\n"))
+		if !s.Log.Withholds {
+			_, _ = s.printed.Write([]byte(text + "\n"))
+		}
 		s.Log.Say(report.Progress{Phase: phase, Text: text, FromHost: !step.OnDeployer(), FromStep: step.OnDeployer()})
 	}}
 	defer output.Flush()

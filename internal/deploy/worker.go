@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
@@ -37,7 +38,9 @@ type Worker struct {
 func New(j job.Job, s *session.Session, t *Tools, built *Elsewhere, send func(report.Record)) *Worker {
 	work := &profile.Work{Record: record.New(j), Session: s, ID: nixos.NewID(), Log: &report.Log{Node: j.Node.Name, Warnings: s.Warnings(), Send: send}}
 	work.Redact = redact.Redactor{}.Text
-	if t.Redactor != nil {
+	if j.NoSecrets && t.Vault.Lacks(j.Node.HostSources()) { // what we can't hide isn't quoted
+		work.Log.Withholds, work.Redact = true, func(string) string { return message.Withheld }
+	} else if t.Redactor != nil {
 		work.Redact = t.Redactor.Text
 	}
 	w := &Worker{Work: work, tools: t, profiles: script.Profiles{Work: work}, supply: &supply{Work: work, tools: t, built: built}, lock: &lock{Work: work}}

@@ -14,6 +14,8 @@ type Log struct {
 	// Warnings are notes for each phase and result.
 	Warnings []string
 	Send     func(Record)
+	// Withholds leaves out what the host and the steps print.
+	Withholds bool
 
 	printed atomic.Int64
 }
@@ -68,7 +70,7 @@ const progressLimit = 64 << 20
 func (l *Log) Say(p Progress) {
 	const record = 200 // what a line takes beside its text
 	now := l.printed.Add(int64(len(p.Text)) + record)
-	if before := now - int64(len(p.Text)) - record; before > progressLimit {
+	if before := now - int64(len(p.Text)) - record; before > progressLimit || l.Withholds && (p.FromHost || p.FromStep) {
 		return
 	}
 	if now > progressLimit {

@@ -94,6 +94,7 @@ const lastingDangersFlake = `{
       drains.web = { toplevel = system "moved" ""; before = [ { name = "drain"; run = "touch /run/drained"; undo = "rm /run/drained"; } ]; };
       copies.web = { toplevel = system "moved" ""; before = [ { name = "copy"; run = "cp /srv/db/file /persist; cp -a /var/lib/app /var/lib/moved"; } ]; };
       bumps.web.toplevel = withPostgres "17" "app" "";
+      links.web.toplevel = (import ./toplevels { }).mkToplevel { name = "web"; tmpfiles = [ "L+ /srv/photos - - - - /persist/photos" ]; };
       waits.web.toplevel = system "app" "LABEL=gone /srv/new ext4 defaults 0 2";
     };
 }`
@@ -125,6 +126,14 @@ func TestDangersThatNoTimerUndoes(t *testing.T) {
 	web(0, "test ! -e /run/drained && test -e /srv/db/file && test -e /run/state/file")
 	deployer(0, "deploy-ssh apply .#copies --settle-time 0", "switched")
 	web(0, "mountpoint /srv/db && test -e /srv/db/file && test -e /run/state/file && test $(readlink /run/state) = /var/lib/moved")
+
+	t.Log("a link may replace a folder once its files are at the target")
+	web(0, "mkdir /srv/photos && touch /srv/photos/cat")
+	const link = "deploy-ssh apply .#links --settle-time 0 --accept-danger unmount"
+	deployer(verdict.ExitFailed, link, "refused", "by a link to the empty /persist/photos")
+	web(0, "cp -a /srv/photos /persist")
+	deployer(0, link, "switched")
+	web(0, "test -L /srv/photos && test -e /srv/photos/cat")
 }
 
 // No rule knows that this unit keeps sshd from starting at boot.

@@ -44,6 +44,8 @@ type Actor struct {
 	Force bool
 	// Vault has the secrets of the steps.
 	Vault *vault.Vault
+	// Withholds keeps the output of a command out of its error.
+	Withholds bool
 
 	// For tests: what stands before the paths of the host's notes, and takes the place of MostGot.
 	root string

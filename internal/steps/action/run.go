@@ -56,7 +56,7 @@ func (a *Actor) runOnHost(ctx context.Context, step nodemap.Step, c nodemap.Comm
 	case exit.Status > 128:
 		how = fmt.Sprintf("signal: %v", syscall.Signal(exit.Status-128))
 	}
-	return failed(doing, how, tail)
+	return a.failed(doing, how, tail)
 }
 
 // runHere runs a command on the deployer.
@@ -79,11 +79,11 @@ func (a *Actor) runHere(ctx context.Context, step nodemap.Step, c nodemap.Comman
 	case err == nil:
 		return nil
 	case ctx.Err() == nil && limited.Err() != nil:
-		return failed(doing, tooLong(limit), tail)
+		return a.failed(doing, tooLong(limit), tail)
 	case errors.As(err, &exit) && exit.Cause == nil:
-		return failed(doing, fmt.Sprintf("exit status %d", exit.ExitCode), tail)
+		return a.failed(doing, fmt.Sprintf("exit status %d", exit.ExitCode), tail)
 	case errors.As(err, &exit):
-		return failed(doing, exit.Cause.Error(), tail)
+		return a.failed(doing, exit.Cause.Error(), tail)
 	}
 	return err
 }
@@ -93,6 +93,9 @@ func tooLong(limit time.Duration) string {
 }
 
 // failed is the error of a command that ended without success.
-func failed(doing, how string, tail *child.Tail) error {
+func (a *Actor) failed(doing, how string, tail *child.Tail) error {
+	if a.Withholds {
+		return message.Quoting(doing+": "+how, message.Withheld)
+	}
 	return message.Quoting(doing+": "+how, cmp.Or(tail.Text(), "it printed nothing"))
 }

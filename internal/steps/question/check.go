@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
 // defaultLimit bounds a check or a fact that sets no limit.
@@ -140,6 +141,9 @@ func (a *Asker) factCheck(ctx context.Context, c nodemap.Check) (probe, judge, e
 			return steps.Answer{Saw: "not as expected; the fact is secret"}
 		case absent(value) && slices.ContainsFunc(differs, func(d match.Difference) bool { return d.From == "" }):
 			return steps.Answer{Saw: facts.Wanted{Name: c.Fact, Args: c.Args}.String() + " doesn't exist", Missing: true}
+		}
+		if _, ofMap := a.Node.Facts[c.Fact]; ofMap && a.Withholds {
+			return steps.Answer{Saw: "not as expected " + message.Withheld}
 		}
 		for i, d := range differs {
 			if d.At == "sha256" { // digests don't help to understand how two contents differ

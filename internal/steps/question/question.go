@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/wait"
 )
 
@@ -30,6 +31,8 @@ type Asker struct {
 	Local child.Local
 	// OldSystem is what the host ran when it was probed.
 	OldSystem string
+	// Withholds keeps the words of commands out of the answers.
+	Withholds bool
 }
 
 // ErrNotCopied is in the error of an answer that needs a store path which the host doesn't have. The copy
@@ -58,6 +61,9 @@ func (a *Asker) Ask(ctx context.Context, checks []nodemap.Check) ([]steps.Answer
 		return nil, err
 	}
 	for n, i := range asked {
+		if a.Withholds {
+			all[n].words = message.Withheld
+		}
 		answers[i] = judges[i](all[n])
 		if err := answers[i].Err; err != nil {
 			answers[i] = steps.Answer{Err: fmt.Errorf("%s: %w", steps.DescribeCheck(checks[i]), err)}
