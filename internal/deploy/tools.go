@@ -28,8 +28,8 @@ type Tools struct {
 	BuildThere *closure.Build
 	// Local is the deployer with the operator's environment, for steps that run there.
 	Local child.Local
-	// Vault has the secrets of the nodes.
-	Vault *vault.Vault
+	// Vault has the secrets of the nodes, and AtHand those that a rollback has read only to hide them.
+	Vault, AtHand *vault.Vault
 	// Redactor, if not nil, knows the secrets that no output of the run shows.
 	Redactor interface{ Text(string) string }
 	// Checkout is the repository of [job.Source].

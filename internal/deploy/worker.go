@@ -2,11 +2,13 @@ package deploy
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile/script"
@@ -38,7 +40,10 @@ type Worker struct {
 func New(j job.Job, s *session.Session, t *Tools, built *Elsewhere, send func(report.Record)) *Worker {
 	work := &profile.Work{Record: record.New(j), Session: s, ID: nixos.NewID(), Log: &report.Log{Node: j.Node.Name, Warnings: s.Warnings(), Send: send}}
 	work.Redact = redact.Redactor{}.Text
-	if j.NoSecrets && t.Vault.Lacks(j.Node.HostSources()) { // what we can't hide isn't quoted
+	isUnread := func(source nodemap.Source) bool {
+		return t.Vault.Lacks([]nodemap.Source{source}) && t.AtHand.Lacks([]nodemap.Source{source})
+	}
+	if (j.NoSecrets || j.Rollback != nil) && slices.ContainsFunc(j.Node.HostSources(), isUnread) { // what we can't hide isn't quoted
 		work.Log.Withholds, work.Redact = true, func(string) string { return message.Withheld }
 	} else if t.Redactor != nil {
 		work.Redact = t.Redactor.Text

@@ -42,7 +42,7 @@ type Pipeline struct {
 	identifyLater bool
 	source        *job.Source
 	checkout      *checkout.Checkout
-	vault         *vault.Vault
+	vault, atHand *vault.Vault
 	// planned has the records of the plan file, and outdated says why it no longer holds, by node.
 	planned  map[string]report.Planned
 	outdated map[string]string

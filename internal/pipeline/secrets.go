@@ -50,7 +50,8 @@ func (p *Pipeline) readSecrets(ctx context.Context) (err error) {
 	}
 	p.Redactor.addVault(p.vault, nodes)
 	if p.Verb == Rollback && !p.SkipsSecrets() {
-		p.Redactor.addVault(vault.AtHand(ctx, p.Local(), p.Nodes), p.Nodes)
+		p.atHand = vault.AtHand(ctx, p.Local(), p.Nodes)
+		p.Redactor.addVault(p.atHand, p.Nodes)
 		p.vault = p.vault.WithRest(func() *vault.Vault { return p.readForRefill(ctx) })
 	}
 	return nil

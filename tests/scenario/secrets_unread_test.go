@@ -19,6 +19,7 @@ const talkativeFlake = `{
     in {
       first = mkToplevel { name = "first"; };
       good.web = good;
+      byCommand.web = good // { secrets.token.command = [ "cat" "/root/token" ]; };
       check.web = good // { after = [ { name = "answers"; check.run = fails; within = "1s"; } ]; };
       fact.web = good // {
         facts.key.run = ''echo "\"$(cat /run/deploy-ssh-secrets/token)\""'';
@@ -40,7 +41,7 @@ func TestUnreadSecretsAreNotQuoted(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, talkativeFlake)
 	deployer := rigworld.Script(t, r.Deployer, rigworld.Flake)
-	const secret, withheld = "quince-walrus-obelisk", `not\s+shown\s+with\s+--no-secrets`
+	const secret, withheld = "quince-walrus-obelisk", "withheld;"
 	deployer(0, "umask 077; echo "+secret+" >/root/token; deploy-ssh apply .#good")
 
 	deployer(0, "! deploy-ssh apply .#check 2>&1", "refused key", "xxxxx")
@@ -50,6 +51,14 @@ func TestUnreadSecretsAreNotQuoted(t *testing.T) {
 			if out := deployer(0, "deploy-ssh "+command+" --no-secrets "+form+" 2>&1 || :", withheld); strings.Contains(out, secret) {
 				t.Errorf("%s %s shows the secret:\n%s", command, form, out)
 			}
+		}
+	}
+
+	t.Log("a rollback runs no secret's command, so it can hide only a file's text")
+	for nodes, mark := range map[string]string{"good": "xxxxx", "byCommand": withheld} {
+		deployer(0, "deploy-ssh apply .#unit --accept-degraded; deploy-ssh apply .#good")
+		if out := deployer(0, "deploy-ssh rollback .#"+nodes+" 2>&1 || :", mark); strings.Contains(out, secret) {
+			t.Errorf("the rollback of %s shows the secret:\n%s", nodes, out)
 		}
 	}
 	deployer(0, "grep -rq web ~/.local/state/deploy-ssh && ! grep -r "+secret+" ~/.local/state/deploy-ssh")

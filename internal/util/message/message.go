@@ -71,7 +71,7 @@ func Lines[Q ~string](lines ...Q) Message {
 const seeLog = "(see the log)"
 
 // Withheld stands for a quote that may have a secret which the run doesn't know.
-const Withheld = "(not shown with --no-secrets)"
+const Withheld = "(withheld; this run has not read the secrets)"
 
 func (m Message) isExcerpt() bool { return m.Kind == Excerpt || m.Kind == Unsplit }
 
