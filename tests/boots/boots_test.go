@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
 // A start is what is done to a machine and the system that it starts then; want is
@@ -126,8 +125,7 @@ func says(t *testing.T, m *machine) string {
 	if err := m.showVariables(); err != nil {
 		t.Fatal(err)
 	}
-	script := probe.Scripts.Program("bootentry.sh", shell.Vars{"root": m.root, "in_profile": m.profile}).Call("boot_entry")
-	out, err := exec.Command("sh", "-c", script.String()).CombinedOutput()
+	out, err := exec.Command("sh", "-c", probe.BootEntry(m.root, m.profile)).CombinedOutput()
 	if err != nil {
 		t.Fatalf("reading the boot entry: %v\n%s", err, out)
 	}

@@ -105,3 +105,10 @@ func Watch() string { return script("watch.sh", nil, WithMissingSecrets(), ident
 func LoaderOf(toplevel string) string {
 	return script("askloader.sh", shell.Vars{"toplevel": toplevel})
 }
+
+// BootEntry is a script that reads the default boot entry from the loaders' files in any tree
+// whose profile has the given system; an empty root is the host itself. It prints "loader NAME" and
+// "boot-entry TOPLEVEL", as an observation has them, and nothing where it can't judge.
+func BootEntry(root, profile string) string {
+	return Scripts.Program("bootentry.sh", shell.Vars{"root": root, "in_profile": profile}).Call("boot_entry").String()
+}

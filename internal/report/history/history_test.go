@@ -340,7 +340,7 @@ func FuzzParse(f *testing.F) {
 			return
 		}
 		for _, r := range run.Results {
-			if !exists(r.Verdict) {
+			if !r.Verdict.Exists() {
 				t.Errorf("the verdict %q", r.Verdict)
 			}
 		}

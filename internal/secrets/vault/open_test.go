@@ -198,7 +198,7 @@ func TestOpen(t *testing.T) {
 		{"dotenv of sops", plain("A=" + bySops + "\nsops_mac=" + bySops), plainFile, "", "encrypted with sops"},
 		{"INI of sops", plain("[sops]\nmac      = " + bySops), plainFile, "", "encrypted with sops"},
 		{"a locked git-crypt file", map[string]string{"plain": locked}, nodemap.Source{File: "plain"}, "", "git-crypt unlock"},
-		{"a key file of colmena that sops has encrypted", map[string]string{"plain": "sops_mac=" + bySops}, nodemap.Source{File: "plain", AsItIs: true}, "", "write keyCommand = "},
+		{"a key file of colmena that sops has encrypted", map[string]string{"plain": "sops_mac=" + bySops}, nodemap.Source{File: "plain", AsItIs: true}, "", "keyCommand"},
 		{"a locked key file of colmena", map[string]string{"plain": locked}, nodemap.Source{File: "plain", AsItIs: true}, "", "git-crypt unlock"},
 		{"a command that prints a locked file", map[string]string{"plain": locked}, sh("cat plain"), "", "git-crypt unlock"},
 		{"a locked age file", ageFile(locked), x, "", "git-crypt unlock"},

@@ -105,11 +105,7 @@ func (r reader) readPlain(ctx context.Context, file string, ofHive bool) ([]byte
 	case isAge(text) && !ofHive:
 		return nil, errors.New("it is encrypted; write age instead of file")
 	case sopsMAC.Match(text) && !bytes.ContainsRune(text, 0): // an archive may have such a file in it
-		command, field := "command", "file"
-		if ofHive {
-			command, field = "keyCommand", "keyFile"
-		}
-		return nil, fmt.Errorf(`it is still encrypted with sops; write %s = [ "sops" "--decrypt" %q ] instead of %s`, command, r.path(file), field)
+		return nil, fmt.Errorf(`it is still encrypted with sops; write command = [ "sops" "--decrypt" %q ] instead of file, or keyCommand in a hive`, r.path(file))
 	}
 	return text, err
 }

@@ -1,6 +1,7 @@
 package question
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
@@ -22,9 +23,4 @@ func lastLines(text string) string {
 	return strings.Join(lines[max(0, len(lines)-most):], "; ")
 }
 
-func orSilent(words string) string {
-	if words = lastLines(words); words != "" {
-		return words
-	}
-	return "it printed no message"
-}
+func orSilent(words string) string { return cmp.Or(lastLines(words), "it printed no message") }
