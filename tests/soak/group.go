@@ -335,7 +335,7 @@ func (g *group) look(ctx context.Context, deploys []*deploy) error {
 		last, _, _ = strings.Cut(last, "\n")
 		t.seen.InPool, t.seen.Pooled = !strings.HasPrefix(last, "out"), last
 		read := t.read
-		if d.definite() || g.round%2 == 0 || d.way == reboot {
+		if d.definite() || g.round%2 == 0 || d.way == reboot || d.fault.outlastsRollback {
 			read = t.rest
 		}
 		if d.way == reboot && !d.definite() {
