@@ -8,6 +8,6 @@ printf '%s\n' '[Mount]' What=none Where=/run/data Type=tmpfs Options=no-such-opt
 printf '%s\n' '[Unit]' DefaultDependencies=no Requires=run-data.mount OnFailure=emergency.target OnFailureJobMode=replace-irreversibly >local-fs.target
 systemctl daemon-reload
 systemd-run -q -p DefaultDependencies=no --working-directory="$PWD" sh -c "sleep 180; rm run-data.mount local-fs.target
-    systemctl daemon-reload; systemctl reset-failed; systemctl start default.target $listening"
+    rmdir /run/data; systemctl daemon-reload; systemctl reset-failed; systemctl start default.target $listening"
 systemctl stop local-fs.target
 systemctl --no-block --job-mode=replace-irreversibly start emergency.target
