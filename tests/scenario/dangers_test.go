@@ -26,7 +26,12 @@ const dangersFlake = `{
   outputs = _:
     let
       toplevels = import ./toplevels { };
-      system = label: ports: toplevels.mkToplevel { name = "web"; inherit label; units."firewall.service" = (` + standInFirewall + `) ports; };
+      system = version: ports: toplevels.mkToplevel {
+        name = "web";
+        label = "ours";
+        etc.os-release = "BUILD_ID=\"${version}\"\nID=nixos\n";
+        units."firewall.service" = (` + standInFirewall + `) ports;
+      };
       only = toplevel: { web = { inherit toplevel; deploy.settleTime = "0s"; }; };
     in {
       first = system "26.05.20260610.a" [ 22 80 ];

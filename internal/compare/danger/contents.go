@@ -42,13 +42,12 @@ func emptiesPostgreSQL(c *Change) []finding {
 		"Keep the present services.postgresql.package and dataDir, or move "+is+" aside and migrate the data again.")
 }
 
-// label matches the release in a version of NixOS, and the date of a flake or the number of a channel: 26.05.20260610.abc1234,
-// 26.05.1234.abc1234 or 26.11pre912345.abc1234. Tags may come before it.
-var label = regexp.MustCompile(`(?:^|-)(\d\d\.(?:05|11))(?:(\.|pre)(\d{1,10})\.)?`)
+// buildID matches the release in a version of NixOS, and the date of a flake or the number of a channel: 26.05.20260610.abc1234,
+// 26.05.1234.abc1234 or 26.11pre912345.abc1234. The file nixos-version won't do, because system.nixos.label replaces it.
+var buildID = regexp.MustCompile(`(?m)^BUILD_ID="?(\d\d\.(?:05|11))(?:(\.|pre)(\d{1,10})\.)?`)
 
 func downgrades(c *Change) []finding {
-	before, after := strings.TrimSpace(c.Old.Files[version]), strings.TrimSpace(c.New.Files[version])
-	was, is := label.FindStringSubmatch(before), label.FindStringSubmatch(after)
+	was, is := buildID.FindStringSubmatch(c.Old.Files[version]), buildID.FindStringSubmatch(c.New.Files[version])
 	if c.Rollback || was == nil || is == nil {
 		return nil
 	}
@@ -58,7 +57,7 @@ func downgrades(c *Change) []finding {
 		return nil
 	}
 	return []finding{{
-		text:   fmt.Sprintf("nixpkgs would be downgraded from %s to %s, and older programs may not read what newer ones have written", strings.Trim(was[0], "-."), strings.Trim(is[0], "-.")),
+		text:   fmt.Sprintf("nixpkgs would be downgraded from %s to %s, and older programs may not read what newer ones have written", strings.Join(was[1:], ""), strings.Join(is[1:], "")),
 		advice: "Unless you are reverting an update on purpose, your flake.lock is out of date: run `git pull` or `nix flake update`.",
 		unsure: !c.MayBeOutdated,
 	}}

@@ -55,7 +55,7 @@ const (
 	modprobeConf  = "etc/modprobe.d/nixos.conf"
 	sysctlConf    = "etc/sysctl.d/60-nixos.conf"
 	kernelParams  = "kernel-params"
-	version       = "nixos-version"
+	version       = "etc/os-release"
 	activate      = "activate"
 	prepareRoot   = "prepare-root"
 	bootspec      = "boot.json"
