@@ -59,7 +59,8 @@ type Node struct {
 	witness
 }
 
-// passTime waits, unless ctx ends first.
+// passTime waits, unless ctx ends first. It makes no timer that is already due: in a synctest bubble, Go 1.26's race detector
+// can crash if several goroutines run such timers at once.
 func passTime(ctx context.Context, wait time.Duration) error {
 	if wait == 0 {
 		return nil

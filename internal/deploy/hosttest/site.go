@@ -57,10 +57,8 @@ func (s *Site) Connect(ctx context.Context, n nodemap.Node) (remote.Connection, 
 		return nil, err
 	}
 	s.saw(n.Name, "connect")
-	select {
-	case <-time.After(m.ConnectTime):
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := passTime(ctx, m.ConnectTime); err != nil {
+		return nil, err
 	}
 	if m.Refuses != nil {
 		if err := m.Refuses(); err != nil {
@@ -89,10 +87,8 @@ func (s *Site) Copy(ctx context.Context, node string, h closure.Host, job closur
 		return closure.Sent{}, err
 	}
 	s.saw(node, "copy")
-	select {
-	case <-time.After(m.CopyTime):
-	case <-ctx.Done():
-		return closure.Sent{By: "cache", Missing: 2, FromHere: 1}, ctx.Err()
+	if err := passTime(ctx, m.CopyTime); err != nil {
+		return closure.Sent{By: "cache", Missing: 2, FromHere: 1}, err
 	}
 	m.meets("copy", false)
 	var fails, lost bool
