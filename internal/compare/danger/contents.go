@@ -42,12 +42,22 @@ func emptiesPostgreSQL(c *Change) []finding {
 		"Keep the present services.postgresql.package and dataDir, or move "+is+" aside and migrate the data again.")
 }
 
-// buildID matches the release in a version of NixOS, and the date of a flake or the number of a channel: 26.05.20260610.abc1234,
-// 26.05.1234.abc1234 or 26.11pre912345.abc1234. The file nixos-version won't do, because system.nixos.label replaces it.
-var buildID = regexp.MustCompile(`(?m)^BUILD_ID="?(\d\d\.(?:05|11))(?:(\.|pre)(\d{1,10})\.)?`)
+// label matches the release in a version of NixOS, and the date of a flake or the number of a channel: 26.05.20260610.abc1234,
+// 26.05.1234.abc1234 or 26.11pre912345.abc1234. Tags may come before it.
+var label = regexp.MustCompile(`(?:^|-)(\d\d\.(?:05|11))(?:(\.|pre)(\d{1,10})\.)?`)
+
+// nixpkgsVersion prefers the BUILD_ID of os-release, which system.nixos.label doesn't change. A system may replace either.
+func (s System) nixpkgsVersion() []string {
+	_, buildID, _ := strings.Cut("\n"+s.Files[osRelease], "\nBUILD_ID=")
+	buildID, _, _ = strings.Cut(buildID, "\n")
+	if match := label.FindStringSubmatch(strings.Trim(buildID, `"`)); match != nil {
+		return match
+	}
+	return label.FindStringSubmatch(strings.TrimSpace(s.Files[version]))
+}
 
 func downgrades(c *Change) []finding {
-	was, is := buildID.FindStringSubmatch(c.Old.Files[version]), buildID.FindStringSubmatch(c.New.Files[version])
+	was, is := c.Old.nixpkgsVersion(), c.New.nixpkgsVersion()
 	if c.Rollback || was == nil || is == nil {
 		return nil
 	}
@@ -57,7 +67,7 @@ func downgrades(c *Change) []finding {
 		return nil
 	}
 	return []finding{{
-		text:   fmt.Sprintf("nixpkgs would be downgraded from %s to %s, and older programs may not read what newer ones have written", strings.Join(was[1:], ""), strings.Join(is[1:], "")),
+		text:   fmt.Sprintf("nixpkgs would be downgraded from %s to %s, and older programs may not read what newer ones have written", strings.Trim(was[0], "-."), strings.Trim(is[0], "-.")),
 		advice: "Unless you are reverting an update on purpose, your flake.lock is out of date: run `git pull` or `nix flake update`.",
 		unsure: !c.MayBeOutdated,
 	}}

@@ -235,9 +235,9 @@ func Names() (names []string) {
 
 // Differs reports whether anything changes that a rule looks at. Otherwise the host need not be asked.
 func (c *Change) Differs() bool {
-	// Every update brings a new version, and only an older one matters.
+	// Many systems get a new label with each commit, and only an older one matters.
 	before, after := maps.Clone(c.Old.Files), maps.Clone(c.New.Files)
-	for _, file := range []string{version, sysctlConf} { // the latter only excuses other changes
+	for _, file := range []string{version, osRelease, sysctlConf} { // the last only excuses other changes
 		delete(before, file)
 		delete(after, file)
 	}

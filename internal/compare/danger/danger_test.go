@@ -37,7 +37,7 @@ func usual() *Change {
 		addresses: `if out=$(ip addr replace "192.0.2.10/24" dev "eth0" 2>&1); then`,
 		fstab:     "/dev/disk/by-label/nixos / ext4 defaults 0 1\n" + dataLine + "tmpfs /scratch tmpfs defaults 0 0\n",
 		postgres:  `Environment="PGDATA=/var/lib/postgresql/16"`,
-		version:   "ANSI_COLOR=\"0;38\"\nBUILD_ID=\"26.05.20260610.abc1234\"\nID=nixos\n",
+		version:   "26.05.20260610.abc1234",
 		hostname:  "web\n",
 	}}
 	s.Units, s.Links = usualUnits()

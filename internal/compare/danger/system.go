@@ -55,7 +55,8 @@ const (
 	modprobeConf  = "etc/modprobe.d/nixos.conf"
 	sysctlConf    = "etc/sysctl.d/60-nixos.conf"
 	kernelParams  = "kernel-params"
-	version       = "etc/os-release"
+	version       = "nixos-version"
+	osRelease     = "etc/os-release"
 	activate      = "activate"
 	prepareRoot   = "prepare-root"
 	bootspec      = "boot.json"
@@ -70,7 +71,7 @@ const (
 	sudoProgram = "sw/bin/sudo"
 )
 
-var plainFiles = []string{sshdConfig, sudoers, doasConf, fstab, crypttab, hostname, udevRules, modprobeConf, sysctlConf, kernelParams, version, activate, prepareRoot, bootspec, etcFlake, etcModule}
+var plainFiles = []string{sshdConfig, sudoers, doasConf, fstab, crypttab, hostname, udevRules, modprobeConf, sysctlConf, kernelParams, version, osRelease, activate, prepareRoot, bootspec, etcFlake, etcModule}
 
 // wantedUnits are patterns for the units that go into [System.Files].
 var wantedUnits = slices.Concat([]string{
