@@ -92,7 +92,7 @@ func settingFlags(d *nodemap.Deploy) []settingFlag {
 			forApply | forPlan: "also refuse a system that could not be checked for dangers; with =false, only warn about the dangers that are found",
 		}},
 		{name: "accept-danger", value: dangersField(&d.AcceptDangers), group: activationFlags, usage: usages{
-			forApply | forPlan: "go ahead despite the danger called `NAME`, such as firewall; may be repeated",
+			forSwitching | forPlan: "go ahead despite the danger `NAME:SUBJECT`, as a refusal shows it; NAME alone accepts every subject; may be repeated",
 		}},
 		{name: "overwrite", value: boolField(&d.Overwrite), group: activationFlags, usage: usages{
 			forSecrets: "replace or remove secrets even if this undoes someone else's change",

@@ -123,14 +123,18 @@ func (b backupExtension) Set(text string) error {
 type dangerNames []string
 
 func (names *dangerNames) Set(text string) error {
-	for name := range strings.SplitSeq(text, ",") {
+	for acceptance := range strings.SplitSeq(text, ",") {
+		name, subject, hasSubject := strings.Cut(acceptance, ":")
 		if !slices.Contains(danger.Names(), name) {
 			return fmt.Errorf("there is no danger called %q; the names are %s", name, strings.Join(danger.Names(), ", "))
 		}
-		*names = append(*names, name)
+		if hasSubject && subject == "" {
+			return errors.New("the subject after the colon is missing")
+		}
+		*names = append(*names, acceptance)
 	}
 	return nil
 }
 
 func (names *dangerNames) String() string { return strings.Join(*names, ",") }
-func (*dangerNames) Type() string         { return "NAME" }
+func (*dangerNames) Type() string         { return "NAME:SUBJECT" }

@@ -8,7 +8,7 @@ func (d Deploy) RefusesDangers() bool { return d.RefuseDangers == nil || *d.Refu
 // RefusesUnchecked reports whether a search for dangers that has failed does so too.
 func (d Deploy) RefusesUnchecked() bool { return d.RefuseDangers != nil && *d.RefuseDangers }
 
-// Accepts reports whether the operator has accepted the dangers of a name.
-func (d Deploy) Accepts(danger string) bool {
-	return d.AcceptDangers != nil && slices.Contains(*d.AcceptDangers, danger)
+// Accepts reports whether the operator has accepted a danger, with its subject or by its name alone.
+func (d Deploy) Accepts(name, subject string) bool {
+	return d.AcceptDangers != nil && (slices.Contains(*d.AcceptDangers, name) || slices.Contains(*d.AcceptDangers, name+":"+subject))
 }

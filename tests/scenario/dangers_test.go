@@ -111,13 +111,13 @@ func TestDangersThatNoTimerUndoes(t *testing.T) {
 	deployer, web := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web"), "/")
 	web(0, "mkdir -p /persist /srv/db && touch /srv/db/file /run/state/file")
 
-	deployer(verdict.ExitFailed, "deploy-ssh boot .#waits web", "LABEL=gone", "--accept-danger missing-device")
-	deployer(0, "deploy-ssh boot .#waits web --accept-danger missing-device")
+	deployer(verdict.ExitFailed, "deploy-ssh boot .#waits web", "LABEL=gone", `--accept-danger\s+missing-device:/srv/new`)
+	deployer(0, "deploy-ssh boot .#waits web --accept-danger missing-device:/srv/new")
 	deployer(verdict.ExitBroken, "deploy-ssh status .#waits", "broken", "don't reboot: the boot would wait for LABEL=gone")
 	deployer(0, "deploy-ssh boot .#old web")
 	deployer(0, "deploy-ssh status .#old", "up to date")
 
-	deployer(verdict.ExitFailed, inTerminal("apply .#hides", ":"), "refused", "hidden-files,state-directory")
+	deployer(verdict.ExitFailed, inTerminal("apply .#hides", ":"), "refused", "hidden-files:/srv/db,state-directory:/var/lib/app")
 
 	t.Log("the old PostgreSQL has run since an earlier bump left its folder")
 	web(0, "mkdir -p /srv/pg/16/global /srv/pg/17/global; cd /srv/pg; touch 16/PG_VERSION 17/PG_VERSION 16/global/pg_control; touch -d yesterday 17/global/pg_control")
@@ -127,7 +127,7 @@ func TestDangersThatNoTimerUndoes(t *testing.T) {
 
 	t.Log("a step may prepare the change, so the dangers are judged after it")
 	deployer(0, "deploy-ssh plan .#drains", "! .*unless a step in `before` prevents it")
-	deployer(verdict.ExitFailed, "deploy-ssh apply .#drains --json", `"verdict":"refused"`, `"state":"undone"`, "hidden-files,state-directory")
+	deployer(verdict.ExitFailed, "deploy-ssh apply .#drains --json", `"verdict":"refused"`, `"state":"undone"`, "hidden-files:/srv/db,state-directory:/var/lib/app")
 	web(0, "test ! -e /run/drained && test -e /srv/db/file && test -e /run/state/file")
 	deployer(0, "deploy-ssh apply .#copies --settle-time 0", "switched")
 	web(0, "mountpoint /srv/db && test -e /srv/db/file && test -e /run/state/file && test $(readlink /run/state) = /var/lib/moved")

@@ -25,7 +25,7 @@ func addsCycle(c *Change) []finding {
 			continue
 		}
 		if cycle := after.cycle(name); cycle != nil && before.cycle(name) == nil {
-			return found("the boot would skip a unit to break an ordering cycle: "+strings.Join(cycle, " after "),
+			return foundAbout(name, "the boot would skip a unit to break an ordering cycle: "+strings.Join(cycle, " after "),
 				"Remove one of these orderings. A service that runs before local file systems needs `unitConfig.DefaultDependencies = false`, and a mount that waits for the network needs the option _netdev.")
 		}
 	}
@@ -77,7 +77,7 @@ func leavesUnstarted(c *Change) (all []finding) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(reasons)) {
 		if matchesAny(needed, name) {
-			all = append(all, finding{text: fmt.Sprintf("your connection needs %s, but the next boot would not start it: %s", name, reasons[name])})
+			all = append(all, finding{subject: name, text: fmt.Sprintf("your connection needs %s, but the next boot would not start it: %s", name, reasons[name])})
 		}
 	}
 	return all
@@ -138,6 +138,6 @@ func mountsKeyLate(c *Change) []finding {
 	if key == "" || was != "" || c.Host.Container {
 		return nil
 	}
-	return found(fmt.Sprintf("the next boot would need %s to decrypt secrets before %s is mounted", key, point),
+	return foundAbout(key, fmt.Sprintf("the next boot would need %s to decrypt secrets before %s is mounted", key, point),
 		"Use the key's path on a file system that has `neededForBoot = true`.")
 }

@@ -30,7 +30,7 @@ func emptiesPostgreSQL(c *Change) []finding {
 	if marker := c.preview(is + postgresMarker); marker == "" {
 		return doubt("whether PostgreSQL finds its data in " + is + ", which isn't mounted yet")
 	} else if c.Host.Paths[marker] == "" {
-		return found(fmt.Sprintf("PostgreSQL would start with an empty database in %s; its data is in %s", is, was),
+		return foundAbout(was, fmt.Sprintf("PostgreSQL would start with an empty database in %s; its data is in %s", is, was),
 			"Keep the old services.postgresql.package and system.stateVersion, or migrate the data first, as the NixOS manual describes.")
 	}
 	used, left := c.Host.Modified[was+postgresControl], c.Host.Modified[c.preview(is+postgresControl)]
@@ -38,7 +38,7 @@ func emptiesPostgreSQL(c *Change) []finding {
 	if left.IsZero() || isCopy || !used.After(left) {
 		return nil
 	}
-	return found(fmt.Sprintf("PostgreSQL would start with an outdated database in %s; it has run in %s since that was last used", is, was),
+	return foundAbout(was, fmt.Sprintf("PostgreSQL would start with an outdated database in %s; it has run in %s since that was last used", is, was),
 		"Keep the present services.postgresql.package and dataDir, or move "+is+" aside and migrate the data again.")
 }
 
@@ -67,9 +67,10 @@ func downgrades(c *Change) []finding {
 		return nil
 	}
 	return []finding{{
-		text:   fmt.Sprintf("nixpkgs would be downgraded from %s to %s, and older programs may not read what newer ones have written", strings.Trim(was[0], "-."), strings.Trim(is[0], "-.")),
-		advice: "Unless you are reverting an update on purpose, your flake.lock is out of date: run `git pull` or `nix flake update`.",
-		unsure: !c.MayBeOutdated,
+		subject: strings.Trim(was[0], "-."),
+		text:    fmt.Sprintf("nixpkgs would be downgraded from %s to %s, and older programs may not read what newer ones have written", strings.Trim(was[0], "-."), strings.Trim(is[0], "-.")),
+		advice:  "Unless you are reverting an update on purpose, your flake.lock is out of date: run `git pull` or `nix flake update`.",
+		unsure:  !c.MayBeOutdated,
 	}}
 }
 

@@ -6,8 +6,11 @@
 package danger
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"net/netip"
+	"regexp"
 	"slices"
 	"time"
 )
@@ -16,16 +19,26 @@ import (
 type Danger struct {
 	// Name is that of the rule that found it, such as "firewall". Names are stable.
 	Name string `json:"name"`
+	// Subject is what the change gives up, such as the old folder. An acceptance can name it, as in NAME:SUBJECT.
+	Subject string `json:"subject,omitempty"`
 	// Kind is "lock-out", "boot", "data", "wrong-system", or "unknown" if the check itself has failed.
 	Kind Kind `json:"kind"`
 	// Text is one sentence with the evidence.
 	Text string `json:"text"`
 	// Advice says how to make such a change safely; empty if there is nothing to add.
 	Advice string `json:"advice,omitempty"`
-	// Accepted is set if the operator has accepted dangers of this name.
+	// Accepted is set if the operator has accepted it.
 	Accepted bool `json:"accepted,omitempty"`
 	// Spares is set for a lock-out that the operator may be prepared for, as with a second key.
 	Spares bool `json:"-"`
+}
+
+// Acceptance is the value for --accept-danger or acceptDangers that accepts this danger and no other.
+func (d Danger) Acceptance() string {
+	if d.Subject == "" { // in the plans of earlier releases
+		return d.Name
+	}
+	return d.Name + ":" + d.Subject
 }
 
 // Kind is the harm that a [Danger] would do.
@@ -183,6 +196,8 @@ type Questions struct {
 // finding is the text of a danger, and its advice.
 type finding struct {
 	text, advice string
+	// subject is what is given up. It must be the same on every deployer, and in every commit that makes this change.
+	subject string
 	// unsure is set if the rule had to give up on something that has changed.
 	unsure bool
 	// atBoot makes a boot danger of a lock-out that only begins then, when no rollback timer runs.
@@ -287,6 +302,7 @@ func (c *Change) Find() (dangers, doubts []Danger) {
 	for _, rule := range rules {
 		for _, f := range rule.find(c) {
 			d := Danger{Name: rule.name, Kind: rule.kind, Text: f.text, Advice: f.advice, Spares: f.spares}
+			d.Subject = escapeSubject(cmp.Or(f.subject, c.loginSubject(rule.name), c.Node))
 			if f.atBoot {
 				d.Kind = Boot
 			}
@@ -298,6 +314,26 @@ func (c *Change) Find() (dangers, doubts []Danger) {
 		}
 	}
 	return dangers, doubts
+}
+
+// separators would end a subject in a list on the command line, or need escaping in a string of Nix.
+var separators = regexp.MustCompile(`[\pC\pZ,"$%\\]`)
+
+func escapeSubject(subject string) string {
+	return separators.ReplaceAllStringFunc(subject, func(s string) string { return fmt.Sprintf("%%%X", s) })
+}
+
+// loginSubject is the part of our login that the rules of a name are about.
+func (c *Change) loginSubject(name string) string {
+	switch name {
+	case "firewall", "sshd", "ssh-port":
+		return fmt.Sprint(c.Host.Local.Port())
+	case "ssh-settings", "login-user", "login-key", "root-access":
+		return c.Login.User
+	case "address", "route", "vpn":
+		return c.Host.Local.Addr().String()
+	}
+	return ""
 }
 
 // anyInterface is in [Host.Via] for a connection that we haven't seen.
@@ -340,6 +376,10 @@ func combine(parts ...func(*Change) []finding) func(*Change) []finding {
 }
 
 func found(text, advice string) []finding { return []finding{{text: text, advice: advice}} }
+
+func foundAbout(subject, text, advice string) []finding {
+	return []finding{{subject: subject, text: text, advice: advice}}
+}
 
 func foundAtBoot(text, advice string) []finding {
 	return []finding{{text: text, advice: advice, atBoot: true}}

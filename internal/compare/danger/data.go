@@ -39,7 +39,7 @@ func coversFiles(c *Change) (all []finding) {
 		}
 		switch min(c.Host.hasFiles(point), c.willHaveFiles(point).not()) {
 		case yes:
-			all = append(all, found(fmt.Sprintf("the files in %s would be hidden by a mount of %s, which has none", point, m.new.source()), copyFirst)...)
+			all = append(all, foundAbout(point, fmt.Sprintf("the files in %s would be hidden by a mount of %s, which has none", point, m.new.source()), copyFirst)...)
 		case maybe:
 			all = append(all, doubt(fmt.Sprintf("whether %s has the files that it would hide in %s", m.new.source(), point))...)
 		}
@@ -82,9 +82,9 @@ func unmounts(c *Change) (all []finding) {
 			continue
 		}
 		if c.New.keepsStateIn(point) || !looksIntended {
-			all = append(all, finding{text: fmt.Sprintf("%s (%s) is in use, and would no longer be mounted", point, m.old.device)})
+			all = append(all, finding{subject: point, text: fmt.Sprintf("%s (%s) is in use, and would no longer be mounted", point, m.old.device)})
 		} else if unit, file := c.New.leftBehind(point); moves && unit != "" {
-			all = append(all, finding{text: fmt.Sprintf("%s would move away from %s, but %s still uses %s", m.old.device, point, unit, file)})
+			all = append(all, finding{subject: point, text: fmt.Sprintf("%s would move away from %s, but %s still uses %s", m.old.device, point, unit, file)})
 		}
 	}
 	return all
@@ -133,7 +133,7 @@ func mountsAnotherDevice(c *Change) (all []finding) {
 		}
 		switch hides {
 		case yes:
-			all = append(all, finding{text: fmt.Sprintf("%s would be mounted from %s, but its files are on %s", point, m.new.source(), m.old.source())})
+			all = append(all, finding{subject: point, text: fmt.Sprintf("%s would be mounted from %s, but its files are on %s", point, m.new.source(), m.old.source())})
 		case maybe:
 			all = append(all, doubt(fmt.Sprintf("whether %s has the files of %s", m.new.source(), point))...)
 		}
@@ -259,7 +259,7 @@ func movesState(c *Change) (all []finding) {
 			all = append(all, doubt(fmt.Sprintf("whether %s finds its files when it moves from %s to %s", m.unit, from, to))...)
 			continue
 		}
-		all = append(all, found(fmt.Sprintf("%s would start with an empty %s; its files are in %s", m.unit, c.New.realPlace(to), c.Old.realPlace(from)), copyFirst)...)
+		all = append(all, foundAbout(from, fmt.Sprintf("%s would start with an empty %s; its files are in %s", m.unit, c.New.realPlace(to), c.Old.realPlace(from)), copyFirst)...)
 	}
 	return all
 }

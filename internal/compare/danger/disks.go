@@ -154,7 +154,7 @@ func needsMissingDevice(c *Change) (all []finding) {
 	}
 	add := func(m mount, purpose string) {
 		if m.isRequired() && c.lacks(m) {
-			all = append(all, finding{text: fmt.Sprintf("the boot would wait for %s (%s), which this host doesn't have", m.source(), purpose),
+			all = append(all, finding{subject: m.point, text: fmt.Sprintf("the boot would wait for %s (%s), which this host doesn't have", m.source(), purpose),
 				advice: "Check that hardware-configuration.nix is this host's. A disk that isn't always there needs the option nofail."})
 		} else {
 			all = append(all, c.mayBeEnclosed(m, purpose)...)
@@ -196,7 +196,7 @@ func changesType(c *Change) (all []finding) {
 		isKnown := !slices.Contains([]string{"", "auto", NoFileSystem}, actual.kind)
 		isNamed := m.new.kind != "auto" && m.new.kind != "swap" && !strings.ContainsAny(m.new.kind, ",.-")
 		if isKnown && isNamed && family(actual) != family(m.new) && m.new.isRequired() {
-			all = append(all, finding{text: fmt.Sprintf("%s would be mounted as %s, but %s is %s", m.new.point, m.new.kind, m.new.device, actual.kind)})
+			all = append(all, finding{subject: m.new.point, text: fmt.Sprintf("%s would be mounted as %s, but %s is %s", m.new.point, m.new.kind, m.new.device, actual.kind)})
 		}
 	}
 	return all
@@ -229,7 +229,7 @@ func addsForeignOption(c *Change) (all []finding) {
 	before, after := c.Old.mounts(), c.New.mounts()
 	for _, point := range slices.Sorted(maps.Keys(after)) {
 		if option := after[point].foreignOption(); option != "" && before[point].foreignOption() == "" && !c.Host.Container {
-			all = append(all, finding{text: fmt.Sprintf("the boot would fail to mount %s, because %s has no option %s", point, after[point].kind, option)})
+			all = append(all, finding{subject: point, text: fmt.Sprintf("the boot would fail to mount %s, because %s has no option %s", point, after[point].kind, option)})
 		}
 	}
 	return all
@@ -249,7 +249,7 @@ func needsBlankDevice(c *Change) (all []finding) {
 			all = append(all, doubt(fmt.Sprintf("whether %s formats %s, which has no file system", unit, m.device))...)
 			continue
 		}
-		all = append(all, found(fmt.Sprintf("the boot would fail to mount %s, because %s has no file system", m.point, m.device),
+		all = append(all, foundAbout(m.point, fmt.Sprintf("the boot would fail to mount %s, because %s has no file system", m.point, m.device),
 			"Format the device first, or set the file system's `autoFormat`. disko formats disks only when it installs a host.")...)
 	}
 	return all

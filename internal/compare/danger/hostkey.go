@@ -62,7 +62,7 @@ func dropsHostKey(c *Change) []finding {
 	case maybe:
 		return doubt("whether the host key that you trust would be in " + strings.Join(after, " or "))
 	}
-	return found(fmt.Sprintf("sshd would no longer use the host key that you trust, which is now in %s", before[ours]),
+	return foundAbout(before[ours], fmt.Sprintf("sshd would no longer use the host key that you trust, which is now in %s", before[ours]),
 		"To move the key, copy it to its new place first. To replace it, deploy both keys, set the node's `ssh.hostKey` to the new one, and then remove the old one.")
 }
 

@@ -159,7 +159,7 @@ func (c *Change) lostDrivers(needed []string, purpose string) []finding {
 	case c.New.Initrd.Loadable == nil && c.New.kernel != c.Old.kernel:
 		return doubt("whether the new kernel has built in what its initrd has lost: " + names)
 	}
-	return found(fmt.Sprintf("the initrd would no longer have %s, which this host needs to %s", names, purpose),
+	return foundAbout(strings.Join(lost, "+"), fmt.Sprintf("the initrd would no longer have %s, which this host needs to %s", names, purpose),
 		"Check boot.initrd.availableKernelModules, and that hardware-configuration.nix is this host's.")
 }
 
@@ -171,7 +171,7 @@ func (c *Change) unopenedDevices() (all []finding) {
 		opened, names = append(opened, c.Host.identity(m)), append(names, m.point)
 		isNew := !m.isRequiredIn(before)
 		if isNew && m.isRequired() && c.lacks(m) {
-			all = append(all, finding{text: fmt.Sprintf("the initrd would wait for the encrypted device %s (%s), which this host doesn't have", m.point, m.device), advice: advice})
+			all = append(all, finding{subject: m.point, text: fmt.Sprintf("the initrd would wait for the encrypted device %s (%s), which this host doesn't have", m.point, m.device), advice: advice})
 		} else if isNew {
 			all = append(all, c.mayBeEnclosed(m, "the encrypted device "+m.point)...)
 		}
@@ -183,12 +183,12 @@ func (c *Change) unopenedDevices() (all []finding) {
 	for _, point := range c.earlyPoints() {
 		for _, m := range before {
 			if mounts[point].device == "/dev/mapper/"+m.point && !slices.Contains(names, m.point) {
-				return found(fmt.Sprintf("the initrd would no longer open %s, which holds %s", mounts[point].device, point), advice)
+				return foundAbout(point, fmt.Sprintf("the initrd would no longer open %s, which holds %s", mounts[point].device, point), advice)
 			}
 		}
 		for _, uuid := range c.Host.Containers[point] {
 			if !slices.Contains(opened, uuid) && !slices.Contains(opened, "") {
-				return found(fmt.Sprintf("the initrd would no longer open the encrypted device %s, which holds %s", uuid, point), advice)
+				return foundAbout(point, fmt.Sprintf("the initrd would no longer open the encrypted device %s, which holds %s", uuid, point), advice)
 			}
 		}
 	}

@@ -319,7 +319,7 @@ func renamesInterface(c *Change) (all []finding) {
 		switch lost := c.lostByRenaming(current, next, master); {
 		case lost == "":
 		case certain:
-			all = append(all, found(fmt.Sprintf("the next boot would rename %s, which you are connected through, to %s, and %s doesn't apply to that name", current, next, lost),
+			all = append(all, foundAbout(current, fmt.Sprintf("the next boot would rename %s, which you are connected through, to %s, and %s doesn't apply to that name", current, next, lost),
 				"Use the new name everywhere and deploy with `boot`, or match the interface by its MAC address.")...)
 		default:
 			all = append(all, doubt(fmt.Sprintf("whether %s keeps its name at the next boot, on which %s depends", current, lost))...)

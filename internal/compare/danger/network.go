@@ -206,12 +206,12 @@ func (c *Change) mayCreate(name string) bool {
 func needsMissingInterface(c *Change) []finding {
 	for _, name := range c.Host.Via {
 		if c.Host.isEmptyBridge(c.New, name) && !c.Host.isEmptyBridge(c.Old, name) && c.Old.hasPredictableNames() == c.New.hasPredictableNames() {
-			return found(fmt.Sprintf("%s, which you are connected through, would have none of this host's interfaces as a port", name), "")
+			return foundAbout(name, fmt.Sprintf("%s, which you are connected through, would have none of this host's interfaces as a port", name), "")
 		}
 	}
 	names := c.missingInterfaces(c.New)
 	if len(c.Host.uplinks()) == 0 || len(names) == 0 || len(c.missingInterfaces(c.Old)) > 0 || slices.ContainsFunc(names, c.mayCreate) {
 		return nil
 	}
-	return found(fmt.Sprintf("the network would be configured for %s, but this host has only %s", strings.Join(names, ", "), strings.Join(c.Host.uplinks(), ", ")), "")
+	return foundAbout(strings.Join(names, "+"), fmt.Sprintf("the network would be configured for %s, but this host has only %s", strings.Join(names, ", "), strings.Join(c.Host.uplinks(), ", ")), "")
 }

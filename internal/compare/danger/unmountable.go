@@ -40,7 +40,7 @@ func addsUnmountable(c *Change) (all []finding) {
 		preparer := c.New.preparing(m.new)
 		mayBePrepared := preparer != "" && !strings.HasPrefix(preparer, "zfs-import-") // NixOS orders that before every dataset
 		if obstacle != "" && isNew && m.new.isRequired() && !mayBePrepared {
-			all = append(all, finding{text: fmt.Sprintf("the boot would fail to mount %s, because %s", m.new.point, obstacle)})
+			all = append(all, finding{subject: m.new.point, text: fmt.Sprintf("the boot would fail to mount %s, because %s", m.new.point, obstacle)})
 		}
 	}
 	return all
@@ -58,6 +58,6 @@ func losesRootParameter(c *Change) []finding {
 	if !usesSystemd && c.New.mounts()["/"].device != "/dev/root" {
 		return nil
 	}
-	return found(fmt.Sprintf("the kernel's parameters would lose root=%s, which tells the initrd where the root file system is", was),
+	return foundAbout("root", fmt.Sprintf("the kernel's parameters would lose root=%s, which tells the initrd where the root file system is", was),
 		"`lib.mkForce` on boot.kernelParams also drops the parameters that NixOS adds. Remove it, or add this one to your list.")
 }

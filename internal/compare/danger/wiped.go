@@ -87,7 +87,7 @@ func wipesState(c *Change) (all []finding) {
 	links := c.newLinks()
 	for _, folder := range slices.Sorted(maps.Keys(links)) {
 		if c.Host.hasFiles(folder) == yes && c.willHaveFiles(links[folder]) == no {
-			all = append(all, found("a new tmpfiles rule would replace the files in "+path.Clean(folder)+" by a link to the empty "+links[folder], copyFirst)...)
+			all = append(all, foundAbout(path.Clean(folder), "a new tmpfiles rule would replace the files in "+path.Clean(folder)+" by a link to the empty "+links[folder], copyFirst)...)
 		}
 	}
 	for _, folder := range c.wipedState() {
@@ -98,7 +98,7 @@ func wipesState(c *Change) (all []finding) {
 		if c.New.keepsStateIn(folder) {
 			text += ", where a service keeps its state"
 		}
-		all = append(all, found(text, "Rules of type D and R delete files, and a rollback doesn't bring them back. Type d only creates the folder.")...)
+		all = append(all, foundAbout(folder, text, "Rules of type D and R delete files, and a rollback doesn't bring them back. Type d only creates the folder.")...)
 	}
 	return all
 }

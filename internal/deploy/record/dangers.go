@@ -36,7 +36,7 @@ func (e Inspection) assess(r *Record) finding {
 		return f
 	}
 	for _, d := range e.Doubts {
-		if note := d.Text + " [" + d.Name + "]"; !r.acceptsDanger(d.Name) && !slices.Contains(r.Notes().Whole(), note) {
+		if note := d.Text + " [" + d.Name + "]"; !r.acceptsDanger(d) && !slices.Contains(r.Notes().Whole(), note) {
 			f.note(note)
 		}
 	}
@@ -60,36 +60,40 @@ func (r *Record) refuseFor(dangers []danger.Danger) *verdict.Decision {
 		if !slices.Contains(lines.Whole(), d.Advice) {
 			lines = lines.Add(d.Advice)
 		}
-		names = append(names, d.Name)
+		if !slices.Contains(names, d.Acceptance()) {
+			names = append(names, d.Acceptance())
+		}
 		if d.FailsDeploy(r.plan.Activates, r.plan.Reboot != "") {
 			fatal = append(fatal, d.Name)
 		}
 	}
 	kind := cause.RefusedDanger
 	if fatal != nil {
-		kind, names = cause.FatalDanger, fatal
+		kind, names = cause.FatalDanger, slices.Compact(fatal)
 	}
-	why := cause.Cause{Kind: kind, Subject: strings.Join(slices.Compact(names), ",")}
+	why := cause.Cause{Kind: kind, Subject: strings.Join(names, ",")}
 	return &verdict.Decision{Verdict: verdict.Refused, Cause: why, Reason: message.Join("\n", lines...)}
 }
 
 const uncheckedText = "could not check the new system for dangers"
 
-// acceptsDanger reports whether the operator has accepted a name: with a flag, in the map, or for the saved plan.
-func (r *Record) acceptsDanger(name string) bool {
+// acceptsDanger reports whether the operator has accepted a danger: with a flag, in the map, or for the saved plan.
+func (r *Record) acceptsDanger(d danger.Danger) bool {
 	planned := r.plan.Planned[r.plan.Node.Name].Dangers
-	inPlan := slices.ContainsFunc(planned, func(d danger.Danger) bool { return d.Accepted && d.Name == name })
-	return r.plan.Settings.Accepts(name) || r.plan.Node.Deploy.Accepts(name) || inPlan
+	inPlan := slices.ContainsFunc(planned, func(p danger.Danger) bool {
+		return p.Accepted && (p.Acceptance() == d.Acceptance() || p.Acceptance() == d.Name)
+	})
+	return r.plan.Settings.Accepts(d.Name, d.Subject) || r.plan.Node.Deploy.Accepts(d.Name, d.Subject) || inPlan
 }
 
 // judged marks the dangers that the operator has accepted.
 func (e Inspection) judged(r *Record) []danger.Danger {
 	all := slices.Clone(e.Dangers)
 	if e.Failure != "" && r.plan.Settings.RefusesUnchecked() && r.plan.Rollback == nil {
-		all = append(all, danger.Danger{Name: danger.Unchecked, Kind: danger.Unknown, Text: uncheckedText})
+		all = append(all, danger.Danger{Name: danger.Unchecked, Subject: r.plan.Node.Name, Kind: danger.Unknown, Text: uncheckedText})
 	}
 	for i, d := range all {
-		all[i].Accepted = r.acceptsDanger(d.Name)
+		all[i].Accepted = r.acceptsDanger(d)
 	}
 	return all
 }
@@ -104,7 +108,7 @@ func (r *Record) AroundSteps(e Inspection) Inspection {
 		return e
 	}
 	e.Dangers = slices.DeleteFunc(slices.Clone(e.Dangers), func(d danger.Danger) bool {
-		waits := d.StepCanRemove() && !r.acceptsDanger(d.Name)
+		waits := d.StepCanRemove() && !r.acceptsDanger(d)
 		if waits {
 			e.Pending = append(e.Pending, d)
 			e.Alerts = append(e.Alerts, "unless a step in `before` prevents it, "+d.Text+" ["+d.Name+"]")

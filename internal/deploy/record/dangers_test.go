@@ -34,7 +34,7 @@ func TestDangersRefuse(t *testing.T) {
 		{"a failed search", nodemap.Deploy{RefuseDangers: new(true)}, Inspection{Failure: "no find"}, "--accept-danger unchecked"},
 	} {
 		end := after(nodemap.Node{Deploy: tt.settings}, probed(on("/old", "/old")), tt.found).End()
-		if (end == nil) != (tt.want == "") || (end != nil && (end.Verdict != verdict.Refused || !strings.HasSuffix(advice.For(advice.Case{Decision: *end}).Next, tt.want+"."))) {
+		if (end == nil) != (tt.want == "") || (end != nil && (end.Verdict != verdict.Refused || !strings.Contains(advice.For(advice.Case{Decision: *end}).Next, tt.want+", or"))) {
 			t.Errorf("%s: %+v", tt.name, end)
 		}
 	}

@@ -25,7 +25,7 @@ func (r Readings) findBootDangers(s *report.Status) {
 	}
 	for _, d := range r.Boot.Dangers {
 		switch text := d.Text + " [" + d.Name + "]"; {
-		case r.Plan.Settings.Accepts(d.Name):
+		case r.Plan.Settings.Accepts(d.Name, d.Subject):
 			s.Find(report.Fine, "accepted danger: "+text)
 		case d.StopsBoot():
 			s.Find(report.Broken, "don't reboot: "+text)
@@ -36,7 +36,7 @@ func (r Readings) findBootDangers(s *report.Status) {
 }
 
 func (r Readings) mayNotBoot() bool {
-	return slices.ContainsFunc(r.Boot.Dangers, func(d danger.Danger) bool { return d.StopsBoot() && !r.Plan.Settings.Accepts(d.Name) })
+	return slices.ContainsFunc(r.Boot.Dangers, func(d danger.Danger) bool { return d.StopsBoot() && !r.Plan.Settings.Accepts(d.Name, d.Subject) })
 }
 
 // Returns are the moves to an earlier system that should be searched for downgrades: those of a reboot, of the rollback for

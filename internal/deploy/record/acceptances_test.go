@@ -1,0 +1,36 @@
+package record_test
+
+import (
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+func lostFolder(folder string) danger.Danger {
+	return danger.Danger{Name: "state-directory", Subject: folder, Kind: danger.Data, Text: "the files in " + folder + " go"}
+}
+
+func TestAnAcceptanceCoversItsSubject(t *testing.T) {
+	shop, notes := lostFolder("/var/lib/shop"), lostFolder("/var/lib/notes")
+	planned := func(d danger.Danger) move {
+		d.Accepted = true
+		return func(w *world) {
+			w.options.Planned = map[string]report.Planned{"web": {Now: &report.PlannedHost{State: w.now.State, Identity: w.now.Identity}, Dangers: []danger.Danger{d}}}
+		}
+	}
+	situations{
+		"both are offered": {finds(shop, notes, shop), says("--accept-danger state-directory:/var/lib/shop,state-directory:/var/lib/notes}"),
+			means(`deploy.acceptDangers = [ "state-directory:/var/lib/shop" "state-directory:/var/lib/notes" ];`)},
+		"its subject":               {accepting(shop.Acceptance()), finds(shop), next(job.Copy)},
+		"another subject":           {accepting(shop.Acceptance()), finds(shop, notes), is(verdict.Refused), says("--accept-danger state-directory:/var/lib/notes}")},
+		"a folder below it":         {accepting(shop.Acceptance()), finds(lostFolder("/var/lib/shop/db")), is(verdict.Refused)},
+		"another name":              {accepting("unmount:/var/lib/shop"), finds(shop), is(verdict.Refused)},
+		"a bare name":               {accepting("state-directory"), finds(shop, notes), next(job.Copy)},
+		"a plan with this subject":  {planned(shop), finds(shop), next(job.Copy)},
+		"a plan with another one":   {planned(shop), finds(notes), is(verdict.Refused)},
+		"an earlier release's plan": {planned(lostFolder("")), finds(notes), next(job.Copy)},
+	}.run(t)
+}
