@@ -13,6 +13,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen/explain"
 )
 
 // diffFlags are those of plan, and the two states to compare.
@@ -125,7 +126,7 @@ func (f *diffFlags) compareRevisions(ctx context.Context, p Process, from string
 	err = f.orAsNode(func() error {
 		r, err := f.runRequest(ctx, p, out)
 		if err == nil {
-			all, err = pipeline.DiffRevisions(ctx, r, from, f.to)
+			all, err = pipeline.DiffRevisions(ctx, r, from, f.to, explain.Values)
 		}
 		return err
 	})

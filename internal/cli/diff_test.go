@@ -1,11 +1,14 @@
 package cli
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/tidwall/gjson"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
@@ -93,4 +96,60 @@ func TestDiffOfRevisionsWithUnreadSecrets(t *testing.T) {
 	if _, out, errs, _ := f.run(t, nil, "diff --from HEAD --diff"); strings.Contains(out+errs, "hunter") || !strings.Contains(out, "--no-secrets") {
 		t.Errorf("without the secret:\n%s%s", out, errs)
 	}
+}
+
+// Each node changes one setting, and no system changes.
+func TestDiffOfRevisionsShowsSettings(t *testing.T) {
+	t.Parallel()
+	tooltest.Need(t, "git")
+	f := newFleetOnPaper(t, `{ nodes = import ./nodes.nix node; }`)
+	rows := []struct{ before, after, want string }{
+		{``, `deploy.refuseDangers = false;`, "deploy.refuseDangers changes from true (the default) to false"},
+		{``, `deploy.acceptDangers = [ "state-directory" ];`, "deploy.acceptDangers gains state-directory"},
+		{``, `deploy.confirmTimeout = "0";`, "deploy.confirmTimeout changes from 2m0s to 0s"},
+		{``, `deploy.reboot = "never";`, "deploy.reboot changes from never (the default) to never"},
+		{`deploy.autoRollback = true;`, `deploy.autoRollback = "unless-upgraded";`, "deploy.autoRollback changes from true to unless-upgraded"},
+		{`deploy.keepGenerations = 9;`, ``, "deploy.keepGenerations changes from 9 to unset"},
+		{`host = "a.invalid";`, `host = "b.invalid";`, "host changes from a.invalid to b.invalid"},
+		{``, `manual = true;`, "manual changes from unset to true"},
+		{`ignoreUnits = [ "a.service" "b.service" ];`, `ignoreUnits = [ "a.service" "c.service" ];`, "ignoreUnits gains c.service and loses b.service"},
+		{`ssh.options = [ "Port=1" "Tag=hunter" ];`, `ssh.options = [ "Tag=hunter" "Port=1" ];`, "ssh.options has another order"},
+		{`facts.f.run = "echo hunter1";`, `facts.f.run = "echo hunter2";`, `the fact "f" was changed`},
+		{
+			`ssh.user = "ann"; elevate = { program = "sudo"; password.command = [ "echo" "hunter1" ]; };`,
+			`ssh.user = "ann"; elevate = { program = "sudo"; password.command = [ "echo" "hunter2" ]; };`, "the setting elevate changes",
+		},
+		{``, `deploy.confirmTimeout = "2m"; ignoreUnits = [ ]; facts = { };`, ""},
+		{`ssh.options = [ "UserKnownHostsFile=${toString ./flake.nix}" ];`, `ssh.options = [ "UserKnownHostsFile=${toString ./flake.nix}" ];`, ""},
+	}
+	before, after := `plain: let node = name: plain name // { inherit name; }; in [ (node "gone")`, `plain: let node = name: plain name // { inherit name; }; in [`
+	for i, row := range rows {
+		before += fmt.Sprintf(` (node "n%d" // { %s })`, i, row.before)
+		after += fmt.Sprintf(` (node "n%d" // { %s })`, i, row.after)
+	}
+	git := exec.Command("sh", "-ec", `echo "$1" >nodes.nix; git init -q; git add .; git -c user.name=Ann -c user.email=ann@example.org commit -qm one; echo "$2" >nodes.nix`,
+		"sh", before+` (node "x") (node "y") ]`, after+` (node "y") (node "x") ]`)
+	git.Dir = f.dir
+	if out, err := git.CombinedOutput(); err != nil {
+		t.Fatal(err, string(out))
+	}
+	_, out, errs, _ := f.run(t, nil, "diff --from HEAD --json")
+	if strings.Contains(out+errs, "hunter") {
+		t.Errorf("a private value is shown:\n%s%s", out, errs)
+	}
+	got := map[string]gjson.Result{}
+	for line := range strings.Lines(out) {
+		got[gjson.Get(line, "planned.node").Str] = gjson.Get(line, "planned")
+	}
+	check := func(node, want string) {
+		warnings, isUnchanged := got[node].Get("warnings").Array(), got[node].Get("verdict").Str == "unchanged"
+		if isUnchanged != (want == "") || want != "" && (len(warnings) != 1 || !strings.HasPrefix(warnings[0].Str, want)) {
+			t.Errorf("%s: expected %q, got %s\n%s", node, want, got[node].Raw, errs)
+		}
+	}
+	for i, row := range rows {
+		check(fmt.Sprint("n", i), row.want)
+	}
+	check("x", "the setting order changes")
+	f.says(t, "diff n0 n1 --from HEAD --markdown", 0, "2 of 2 nodes changed", "refuseDangers", "acceptDangers")
 }

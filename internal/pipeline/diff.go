@@ -37,7 +37,7 @@ func (p *Pipeline) DiffGenerations(ctx context.Context, from, to int) []report.P
 
 // DiffRevisions compares the nodes of two git revisions of the flake; an empty to is the working tree. It builds both on this
 // machine, contacts no host, and runs none of the map's commands. It emits no plan.
-func DiffRevisions(ctx context.Context, o Request, from, to string) ([]report.Planned, error) {
+func DiffRevisions(ctx context.Context, o Request, from, to string, shown ShownSettings) ([]report.Planned, error) {
 	o.Out.DescribeUses = func([]SharedUse) string { return "" } // none of them happens
 	old := o
 	var earlier, later string
@@ -51,7 +51,7 @@ func DiffRevisions(ctx context.Context, o Request, from, to string) ([]report.Pl
 			return nil, err
 		}
 	}
-	all, err := compareRevisions(ctx, old, o, from)
+	all, err := compareRevisions(ctx, old, o, from, shown)
 	obstacle := obstacleOf(ctx, o.Deployer, repository, earlier, cmp.Or(later, earlier)) // only now, because an old Nix fetches missing files
 	if obstacle == "" {
 		return all, err
@@ -71,7 +71,7 @@ func DiffRevisions(ctx context.Context, o Request, from, to string) ([]report.Pl
 }
 
 // compareRevisions builds and compares the maps of two requests. from names the revision of the old one.
-func compareRevisions(ctx context.Context, old, o Request, from string) ([]report.Planned, error) {
+func compareRevisions(ctx context.Context, old, o Request, from string, shown ShownSettings) ([]report.Planned, error) {
 	after, err := buildHere(ctx, o)
 	if err != nil {
 		return nil, err
@@ -84,7 +84,7 @@ func compareRevisions(ctx context.Context, old, o Request, from string) ([]repor
 	defer before.Close()
 	var all []report.Planned
 	for _, n := range after.Nodes {
-		all = append(all, compareNode(ctx, before, after, n, from))
+		all = append(all, compareNode(ctx, before, after, n, from, shown))
 	}
 	for _, n := range removed {
 		p := blankPlan(n)
@@ -164,7 +164,7 @@ func blankPlan(n nodemap.Node) report.Planned {
 }
 
 // compareNode describes what a deploy of the node would change on a host that has the earlier revision, which is called from.
-func compareNode(ctx context.Context, before, after *Pipeline, n nodemap.Node, from string) report.Planned {
+func compareNode(ctx context.Context, before, after *Pipeline, n nodemap.Node, from string, shown ShownSettings) report.Planned {
 	p := blankPlan(n)
 	p.Revision = after.revisionName(n.Name)
 	if p.Verdict, p.Reason = after.unbuilt(n); p.Verdict != "" {
@@ -188,6 +188,7 @@ func compareNode(ctx context.Context, before, after *Pipeline, n nodemap.Node, f
 		return p
 	}
 	compareSettings(&p, old, n)
+	p.Warnings = p.Warnings.Add(shown.changes(old, n, before.Map, after.Map)...)
 	if before.lacksSecrets(old) || after.lacksSecrets(n) {
 		withholdContents(&p)
 	}
@@ -244,7 +245,7 @@ func (p *Pipeline) comparePayload(ctx context.Context, planned *report.Planned, 
 	for _, profile := range n.Profiles {
 		one := report.PlannedProfile{Name: profile.Name, Kind: string(profile.Kind), User: profile.User, Wanted: profile.Package.String(), Why: "is new"}
 		if i := slices.IndexFunc(old.Profiles, func(o nodemap.Profile) bool { return o.Name == profile.Name }); i >= 0 {
-			if was := old.Profiles[i]; was.Package == profile.Package && was.Activate == profile.Activate && was.User == profile.User && was.Kind == profile.Kind {
+			if was := old.Profiles[i]; was.Package == profile.Package && was.Activate == profile.Activate && was.User == profile.User && was.Kind == profile.Kind && was.Link == profile.Link {
 				continue
 			}
 			found := report.Planned{Now: &report.PlannedHost{}}

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -20,7 +21,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
-// compareSettings adds which secrets, steps and addresses differ between two revisions of a node. It names them, and shows no content.
+// compareSettings adds which secrets, steps, facts and profiles differ between two revisions of a node. It names them, and shows no content.
 func compareSettings(p *report.Planned, old, n nodemap.Node) {
 	states := map[files.State]host.SecretState{files.Added: host.SecretMissing, files.Changed: host.SecretChanged, files.Removed: host.SecretExtra}
 	eachDifference(old.Secrets, n.Secrets, func(name string, state files.State) {
@@ -41,17 +42,53 @@ func compareSettings(p *report.Planned, old, n nodemap.Node) {
 	if !slices.Equal(stepOrder(old, newSteps), stepOrder(n, oldSteps)) {
 		p.Warnings = p.Warnings.Add("the steps run in another order, or at another point of the deploy")
 	}
+	eachDifference(old.Facts, n.Facts, func(name string, state files.State) {
+		p.Warnings = p.Warnings.Add(fmt.Sprintf("the fact %q was %s", name, state))
+	})
 	for _, part := range old.Parts() {
 		if !slices.Contains(n.Parts(), part) {
 			p.Warnings = p.Warnings.Add(fmt.Sprintf("the profile %q was removed from the map; the host keeps it", part))
 		}
 	}
-	if old.Host != n.Host {
-		p.Warnings = p.Warnings.Add(fmt.Sprintf("the address changes from %s to %s", old.Host, n.Host))
+}
+
+// ShownSettings returns those of a node's settings that a screen may show, by name. Each is a string or a list of strings.
+type ShownSettings func(nodemap.Node, nodemap.Map) map[string]any
+
+// changes has a line for each setting of a node that differs between two maps, apart from what [compareSettings] names.
+func (shown ShownSettings) changes(old, n nodemap.Node, oldMap, m nodemap.Map) (lines []string) {
+	before, after := shown(old, oldMap), shown(n, m)
+	eachDifference(before, after, func(name string, _ files.State) {
+		lines = append(lines, name+" "+describeChange(before[name], after[name]))
+	})
+	onlyNamed := func(n nodemap.Node, own, other nodemap.Map) map[string]any {
+		onlyHere := lists.Without(names(own.Nodes), names(other.Nodes))
+		place := slices.Index(lists.Without(names(own.Nodes), onlyHere), n.Name)
+		return map[string]any{"elevate": n.Elevate, "modules": slices.Concat(n.Modules), "order": place}
 	}
-	if fingerprint([]any{old.SSH, old.Elevate}) != fingerprint([]any{n.SSH, n.Elevate}) {
-		p.Warnings = p.Warnings.Add("the settings for logging in change")
+	eachDifference(onlyNamed(old, oldMap, m), onlyNamed(n, m, oldMap), func(name string, _ files.State) {
+		if before[name] == after[name] { // otherwise it has its line
+			lines = append(lines, "the setting "+name+" changes")
+		}
+	})
+	return lines
+}
+
+// describeChange leaves out the items that two lists share, which may come from the environment.
+func describeChange(was, is any) string {
+	before, wasList := was.([]string)
+	after, isList := is.([]string)
+	if !wasList && !isList {
+		return fmt.Sprintf("changes from %s to %s", cmp.Or(was, "unset"), cmp.Or(is, "unset"))
 	}
+	var parts []string
+	if added := lists.Without(after, before); added != nil {
+		parts = append(parts, "gains "+strings.Join(added, ", "))
+	}
+	if removed := lists.Without(before, after); removed != nil {
+		parts = append(parts, "loses "+strings.Join(removed, ", "))
+	}
+	return cmp.Or(strings.Join(parts, " and "), "has another order")
 }
 
 func stepsByName(n nodemap.Node) map[string]nodemap.Step {
