@@ -3,6 +3,7 @@ package deploy
 import (
 	"context"
 	"path"
+	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/storefiles"
@@ -23,7 +24,12 @@ func (w *Worker) downgradesOf(ctx context.Context, returns job.Returns, asksHost
 	services, err := w.readServices(ctx, job.SystemsOf(returns.Moves()), returns.Moves(), reading{limit: historyLimit, asksHost: asksHost, copied: true})
 	switch {
 	case err == nil:
-		return returns.Downgrades(services)
+		found := returns.Downgrades(services)
+		if asksHost {
+			dangers := w.inspect(ctx, returns.ByRollback, true, rollbackDangerLimit).Dangers
+			found.Losses = slices.DeleteFunc(dangers, func(d danger.Danger) bool { return !d.StopsRollback })
+		}
+		return found
 	case asksHost || len(returns.Made) > 0:
 		return job.Downgrades{Failure: err.Error()}
 	}

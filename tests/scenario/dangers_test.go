@@ -132,6 +132,11 @@ func TestDangersThatNoTimerUndoes(t *testing.T) {
 	deployer(0, "deploy-ssh apply .#copies --settle-time 0", "switched")
 	web(0, "mountpoint /srv/db && test -e /srv/db/file && test -e /run/state/file && test $(readlink /run/state) = /var/lib/moved")
 
+	t.Log("a rollback doesn't return to an empty folder unasked")
+	web(0, "mv /var/lib/app /var/lib/app.old")
+	deployer(verdict.ExitFailed, "deploy-ssh rollback .#drains web", "refused", "rollback .*web --to .* --accept-danger state-directory:/var/lib/moved")
+	web(0, "test ! -e /run/drained && test $(readlink /run/state) = /var/lib/moved")
+
 	t.Log("a link may replace a folder once its files are at the target")
 	web(0, "mkdir /srv/photos && touch /srv/photos/cat")
 	const link = "deploy-ssh apply .#links --settle-time 0 --accept-danger unmount"

@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -31,6 +32,8 @@ type Danger struct {
 	Accepted bool `json:"accepted,omitempty"`
 	// Spares is set for a lock-out that the operator may be prepared for, as with a second key.
 	Spares bool `json:"-"`
+	// StopsRollback is set if a service would lose data. No other danger refuses a rollback, which is for emergencies.
+	StopsRollback bool `json:"-"`
 }
 
 // Acceptance is the value for --accept-danger or acceptDangers that accepts this danger and no other.
@@ -39,6 +42,17 @@ func (d Danger) Acceptance() string {
 		return d.Name
 	}
 	return d.Name + ":" + d.Subject
+}
+
+// Acceptances is the value for --accept-danger that accepts some dangers.
+func Acceptances(dangers []Danger) string {
+	var all []string
+	for _, d := range dangers {
+		if !slices.Contains(all, d.Acceptance()) {
+			all = append(all, d.Acceptance())
+		}
+	}
+	return strings.Join(all, ",")
 }
 
 // Kind is the harm that a [Danger] would do.
@@ -303,6 +317,7 @@ func (c *Change) Find() (dangers, doubts []Danger) {
 		for _, f := range rule.find(c) {
 			d := Danger{Name: rule.name, Kind: rule.kind, Text: f.text, Advice: f.advice, Spares: f.spares}
 			d.Subject = escapeSubject(cmp.Or(f.subject, c.loginSubject(rule.name), c.Node))
+			d.StopsRollback = c.losesData(rule.name, f.subject)
 			if f.atBoot {
 				d.Kind = Boot
 			}
@@ -314,6 +329,12 @@ func (c *Change) Find() (dangers, doubts []Danger) {
 		}
 	}
 	return dangers, doubts
+}
+
+// losesData reports whether a danger is about the data of a service. A rollback often removes a mount that came with a new service.
+func (c *Change) losesData(name, subject string) bool {
+	isMount := name == "unmount" || name == "other-device" || name == "hidden-files"
+	return name == "postgresql" || name == "state-directory" || (isMount && c.New.keepsStateIn(subject))
 }
 
 // separators would end a subject in a list on the command line, or need escaping in a string of Nix.

@@ -3,6 +3,7 @@ package job
 import (
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
@@ -45,6 +46,8 @@ func (r Returns) Moves() []Move { return slices.Concat(r.Made, r.ByReboot, r.ByR
 // Downgrades are the services with data that [Returns] start with an older program, or may.
 type Downgrades struct {
 	Made, ByReboot, ByRollback []upgrade.Upgrade
+	// Losses are the dangers that would refuse the rollback.
+	Losses []danger.Danger
 	// Failure is why the systems could not be compared; empty if they were.
 	Failure string
 }

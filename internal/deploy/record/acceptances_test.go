@@ -5,12 +5,14 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 func lostFolder(folder string) danger.Danger {
-	return danger.Danger{Name: "state-directory", Subject: folder, Kind: danger.Data, Text: "the files in " + folder + " go"}
+	return danger.Danger{Name: "state-directory", Subject: folder, Kind: danger.Data, StopsRollback: true, Text: "the files in " + folder + " go"}
 }
 
 func TestAnAcceptanceCoversItsSubject(t *testing.T) {
@@ -33,4 +35,21 @@ func TestAnAcceptanceCoversItsSubject(t *testing.T) {
 		"a plan with another one":   {planned(shop), finds(notes), is(verdict.Refused)},
 		"an earlier release's plan": {planned(lostFolder("")), finds(notes), next(job.Copy)},
 	}.run(t)
+}
+
+func TestOnlyALossOfDataRefusesARollback(t *testing.T) {
+	shop := lostFolder("/var/lib/shop")
+	strict := func(w *world) { w.node.Deploy.RefuseDangers = new(true) }
+	refused := all(is(verdict.Refused), because(cause.RefusedRollback), means("add --accept-danger state-directory:/var/lib/shop."))
+	situations{
+		"a loss":                 {finds(shop), refused},
+		"a loss among others":    {finds(closedPort, shop, missingDisk), refused},
+		"a step doesn't help":    {with(drain), finds(shop), refused},
+		"only a boot entry":      {goal(job.GoalBoot), finds(shop), refused},
+		"it is accepted":         {accepting(shop.Acceptance()), finds(shop, closedPort), goesOn},
+		"dangers only warn":      {onlyWarns, finds(shop), goesOn},
+		"other dangers":          {strict, finds(closedPort, missingDisk, danger.Danger{Name: "unmount", Kind: danger.Data}), goesOn},
+		"the search fails":       {strict, probe, searches(record.Inspection{Failure: "no answer within 10s"}), goesOn},
+		"the search has a doubt": {strict, probe, searches(record.Inspection{Doubts: []danger.Danger{shop}}), goesOn},
+	}.run(t, asRollback)
 }

@@ -43,9 +43,8 @@ func (e Inspection) assess(r *Record) finding {
 	if e.Failure != "" {
 		f.quote(message.Quoting(uncheckedText, e.Failure))
 	}
-	refused := slices.DeleteFunc(e.judged(r), func(d danger.Danger) bool { return d.Accepted })
-	// A rollback is how people get out of trouble.
-	if len(refused) > 0 && r.plan.Settings.RefusesDangers() && r.plan.Rollback == nil {
+	refused := slices.DeleteFunc(e.judged(r), func(d danger.Danger) bool { return d.Accepted || (r.plan.Rollback != nil && !d.StopsRollback) })
+	if len(refused) > 0 && r.plan.Settings.RefusesDangers() {
 		f.end = r.refuseFor(refused)
 	}
 	return f
@@ -54,24 +53,22 @@ func (e Inspection) assess(r *Record) finding {
 // refuseFor ends a deploy because of dangers. Its cause offers to accept them only if the deploy can succeed then.
 func (r *Record) refuseFor(dangers []danger.Danger) *verdict.Decision {
 	var lines message.Notes
-	var names, fatal []string
+	var fatal []string
 	for _, d := range dangers {
 		lines = append(lines, message.Of(message.Message{Kind: message.RefusedDanger, Text: d.Text}, " ["+d.Name+"]"))
 		if !slices.Contains(lines.Whole(), d.Advice) {
 			lines = lines.Add(d.Advice)
 		}
-		if !slices.Contains(names, d.Acceptance()) {
-			names = append(names, d.Acceptance())
-		}
 		if d.FailsDeploy(r.plan.Activates, r.plan.Reboot != "") {
 			fatal = append(fatal, d.Name)
 		}
 	}
-	kind := cause.RefusedDanger
+	why := cause.Cause{Kind: cause.RefusedDanger, Subject: danger.Acceptances(dangers)}
 	if fatal != nil {
-		kind, names = cause.FatalDanger, slices.Compact(fatal)
+		why = cause.Cause{Kind: cause.FatalDanger, Subject: strings.Join(slices.Compact(fatal), ",")}
+	} else if r.plan.Rollback != nil {
+		why.Kind = cause.RefusedRollback
 	}
-	why := cause.Cause{Kind: kind, Subject: strings.Join(names, ",")}
 	return &verdict.Decision{Verdict: verdict.Refused, Cause: why, Reason: message.Join("\n", lines...)}
 }
 
@@ -99,12 +96,13 @@ func (e Inspection) judged(r *Record) []danger.Danger {
 }
 
 // AroundSteps returns a search as it counts now. While a step is still to act before the activation, the dangers that it may
-// remove are pending. After the steps, only a search that has finished can clear them.
+// remove are pending. After the steps, only a search that has finished can clear them. A rollback waits for no step,
+// because the steps were written for the way forward.
 func (r *Record) AroundSteps(e Inspection) Inspection {
 	if e.Failure != "" && len(e.Dangers) == 0 {
 		e.Dangers = r.PendingDangers()
 	}
-	if !r.awaitsSteps() {
+	if r.plan.Rollback != nil || !r.awaitsSteps() {
 		return e
 	}
 	e.Dangers = slices.DeleteFunc(slices.Clone(e.Dangers), func(d danger.Danger) bool {

@@ -46,7 +46,6 @@ func TestDangersInADeploy(t *testing.T) {
 		"two databases move":              {finds(movedData, movedData), is(verdict.Refused), because(cause.RefusedDanger), says(movedData.Text), omits("{again"), omits("postgresql,")},
 		"only a boot entry":               {goal(job.GoalBoot), finds(movedData), is(verdict.Refused)},
 		"only an activation":              {goal(job.GoalTest), finds(missingDisk), is(verdict.Refused)},
-		"a rollback is never refused":     {strict, asRollback, finds(missingDisk), next(job.Copy)},
 		"the plan has accepted it":        {planned(missingDisk, true), finds(missingDisk), next(job.Copy)},
 		"an earlier release's plan warns": {planned(movedData, false), finds(movedData), is(verdict.Refused), says("--accept-danger postgresql")},
 		"the plan has accepted another":   {planned(closedPort, true), finds(missingDisk), is(verdict.Refused)},

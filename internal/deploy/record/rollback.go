@@ -173,6 +173,8 @@ func (r Outcome) adviseRollback(c *advice.Case) {
 		c.Back = r.nextTarget(verdict.ProfileHistory(read.Host.ProfileNamed(c.Profile)), p.Target(c.Profile).Wanted).Generation
 	case undoSystem:
 		c.Offer(r.rollbackTarget())
+		found, _ := last[Downgrades](r.Record)
+		c.Losses = found.Losses
 	}
 	if f := r.ownFailure(); f != nil {
 		c.FailedStep = f.Step

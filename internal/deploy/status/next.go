@@ -31,6 +31,7 @@ func (r Readings) advise(s *report.Status, call advice.Call) {
 		return
 	}
 	c.Log = s.FailedLog()
+	c.Losses = r.Downgrades.Losses
 	if f := s.Failure; f != nil {
 		c.Cause.Kind = cause.Stored(f.Cause)
 		if step, isInMap := r.Plan.Step(f.Step); isInMap && step.Acts() {

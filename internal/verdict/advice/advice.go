@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -38,6 +39,8 @@ type Case struct {
 	OnlyReloads bool
 	// FailedDowngrades are those after which units have failed, in this run or in the failed ones right before it.
 	FailedDowngrades []string
+	// Losses are the dangers that would refuse a rollback to Back.
+	Losses []danger.Danger
 	// PendingKernel says that the run has switched to a system whose kernel or kernel modules the host has not booted.
 	PendingKernel bool
 	// OnDeployer says that the host is the machine that we run on, which we never reboot.
@@ -512,6 +515,7 @@ func For(c Case) Advice {
 	if c.PendingKernel && isAboutUnits && len(c.FailedDowngrades) == 0 {
 		a.suggestKernel(c)
 	}
+	a.warnOfLosses(c)
 	if len(a.Commands) > 0 && len(c.Call.Variables) > 0 {
 		a.Next += " Keep " + strings.Join(c.Call.Variables, ", ") + " set for these commands."
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -271,6 +272,9 @@ func goBack(c Case) report.Command {
 		more = append(more, "--no-specialisation")
 	case unitName.MatchString(*c.BackTo): // the host must not write our advice
 		more = append(more, "--specialisation="+*c.BackTo)
+	}
+	if len(c.Losses) > 0 {
+		more = append(more, "--accept-danger", danger.Acceptances(c.Losses))
 	}
 	if c.Rebooted {
 		more = append(more, "--reboot")

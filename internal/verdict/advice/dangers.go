@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -12,6 +13,8 @@ import (
 func init() {
 	byCause[cause.RefusedDanger] = row{"", "Fix the danger. If you mean this change, add --accept-danger SUBJECT, or put this in the node: MAPLINE", []command{acceptDanger}}
 	byCause[cause.FatalDanger] = row{"", "Change the setting that causes the danger. If you accepted SUBJECT, the deploy would fail and might cut the host off.", nil}
+	byCause[cause.RefusedRollback] = row{"", "Deploy a fix instead, or see \"Go back after an upgrade\" in docs/data.md. To roll back anyway, add --accept-danger SUBJECT.", []command{generations, acceptLoss}}
+	meanings[cause.RefusedRollback] = "The rollback would harm data, so {unactivated}."
 	meanings[cause.RefusedDanger] = "The new system has a danger, so {unactivated}."
 	meanings[cause.FatalDanger] = meanings[cause.RefusedDanger]
 }
@@ -24,4 +27,27 @@ func MapLine(acceptances string) string {
 func acceptDanger(c Case) report.Command {
 	c.Call.Retries = false // the other failed nodes may have other dangers of the same name
 	return c.repeat("override", "--accept-danger", c.Cause.Subject)
+}
+
+// acceptLoss keeps --retry-failed, because naming the node could change what a rollback undoes.
+func acceptLoss(c Case) report.Command {
+	return c.repeat("override", "--accept-danger", c.Cause.Subject)
+}
+
+// warnOfLosses lets an offered rollback through that would be refused, and says what that costs. It is never the first command,
+// which a tired person pastes.
+func (a *Advice) warnOfLosses(c Case) {
+	i := slices.IndexFunc(a.Commands, func(made report.Command) bool { return made.Purpose == "go back" })
+	if i < 0 || len(c.Losses) == 0 {
+		return
+	}
+	rollback := a.Commands[i]
+	if a.Commands = slices.Delete(a.Commands, i, i+1); len(a.Commands) == 0 {
+		a.add(c, generations)
+	}
+	a.Commands = append(a.Commands, rollback)
+	for _, d := range c.Losses {
+		a.Next = sentences(a.Next, "In a rollback, "+d.Text+".")
+	}
+	a.Next += " Have a backup ready before you accept that."
 }

@@ -100,7 +100,7 @@ func ForBroken(c Case, b Broken) Advice {
 	if len(b.Failed) > 0 && len(b.Downgraded) > 0 && !b.failsAfterDowngrade() {
 		a.Next = sentences(a.Next, newerData)
 	}
-	if b.RollbackDowngrades && slices.Contains(a.Commands, goBack(c)) {
+	if b.RollbackDowngrades && len(c.Losses) == 0 && slices.Contains(a.Commands, goBack(c)) {
 		a.Next = sentences(a.Next, MindTheData)
 	}
 	if target.Unconfirmed {
@@ -118,6 +118,7 @@ func ForBroken(c Case, b Broken) Advice {
 	if b.Differs || (!b.HasFlake && (b.Unfinished || b.EntryFailed)) {
 		a.add(c, compare)
 	}
+	a.warnOfLosses(c)
 	return a
 }
 

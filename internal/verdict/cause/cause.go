@@ -156,7 +156,8 @@ const (
 	TargetSwitchFailed
 	TargetLockedOut
 	TargetRescued
-	RefusedDanger      // the names of the dangers, as --accept-danger takes them
+	RefusedDanger      // the dangers, as --accept-danger takes them
+	RefusedRollback    // the same
 	FatalDanger        // the names of those dangers with which the deploy would fail
 	SwitchLeftRunning  // the operator has interrupted the deploy
 	BackupBlocksRepair // the names of all steps
