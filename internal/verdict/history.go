@@ -211,7 +211,11 @@ func SystemSnapshot(h host.Host) host.Snapshot {
 	}
 	// After a clock was set back, the link of a later activation can look older than that of the boot.
 	s.SinceBoot = s.SinceBoot && h.Running == h.Booted
-	boots, _ := h.Boots(h.Profile)
+	boots, proven := h.Boots(h.Profile)
+	if !proven && s.Running != s.Profile && h.LastHold.Until != "0" {
+		// Where the loader can't be read, a lock that a rollback has never released shows that it was cut off.
+		boots = boots && !slices.ContainsFunc(h.Changes, func(c host.Change) bool { return c.Purpose == host.ForRollback && c.Deploy == h.LastHold.Run })
+	}
 	s.EntryPending, s.BootsRunning = !boots, h.BootEntry == s.Running && h.BootEntry != h.Profile && h.UnmadeEntry == ""
 	if Unproven(h) && len(h.Unproven.Systems) > 0 {
 		s.Unproven = h.BaseOf(h.Unproven.Systems[len(h.Unproven.Systems)-1])

@@ -21,10 +21,11 @@ type replay struct {
 	fates    map[string]Fate
 	// known is the highest generation number that is accounted for.
 	known int
-	// profile and generation are where the profile was last known to lead. isFallback says that a trial boot has set it.
-	profile    string
-	generation int
-	isFallback bool
+	// profile and generation are where the profile was last known to lead. isFallback says that a trial boot has set it, and
+	// isRestored that a rollback has.
+	profile                string
+	generation             int
+	isFallback, isRestored bool
 	// trying is our activation or trial boot of a system that has not become the default, and staged our change of the
 	// default to a system that has not been seen to run. Each may be nil.
 	trying, staged *host.Change
@@ -109,6 +110,7 @@ func (r *replay) apply(c host.Change) {
 	}
 	r.setProfile(c.System, c.Generation)
 	r.isFallback = c.Purpose == host.ForFallback
+	r.isRestored = c.Purpose == host.ForRollback
 }
 
 // markLeft marks the systems that a rollback leaves. A default that has worked before is not among them if it was only a
@@ -146,12 +148,15 @@ func (r *replay) reconcile(s host.Snapshot) {
 	// Or it has booted the system that a rollback had left, although that rollback had made its boot entry.
 	runsLeft := runsAnother && r.fates[s.Running] == FateRolledBack && !s.EntryPending
 	unchangedSinceBoot := s.SinceBoot && !s.Staged
-	if (runsOlder || runsLeft) && unchangedSinceBoot && !r.isFallback {
+	// With some loaders a rollback's target has the newest generation, so a reset before its boot entry looks like a pick in the menu.
+	rollbackWasCutOff := r.isRestored && !movedByOther && s.EntryPending && runsOlder && unchangedSinceBoot
+	if (runsOlder || runsLeft) && unchangedSinceBoot && !r.isFallback && !rollbackWasCutOff {
 		r.fates[s.Profile] = FateNotBooted
 	}
 
 	switch {
 	case r.unfinished: // followTrying has dealt with it
+	case rollbackWasCutOff: // its target stays on top
 	case s.Running == s.Profile:
 		r.serve(s.Profile, s.Generation, movedByOther)
 		r.unfinished = s.EntryPending && r.returnedTo == s.Profile
