@@ -1,5 +1,5 @@
-# Brings the data of PostgreSQL to the next major version, before the activation starts that version. The old data
-# stays, so the host can go back.
+# Brings the data of PostgreSQL to the next major version, before the activation starts that version. It deletes no
+# cluster: the old one stays, so the host can roll back, and a new one that is in the way is moved aside.
 { mkModule, ... }:
 mkModule {
   name = "postgres-upgrade";
@@ -25,6 +25,9 @@ mkModule {
     let
       data = version: "/var/lib/postgresql/${toString version}";
       new = data config.to;
+      server = "/proc/$(systemctl show --value --property=MainPID postgresql.service)";
+      # The new cluster may have taken writes before a rollback, which somebody has to merge by hand.
+      moveAside = "[ ! -e ${new} ] || mv -vT ${new} ${new}.rolled-back-$(date -u +%Y%m%dT%H%M%S)";
     in
     {
       before = [
@@ -34,10 +37,11 @@ mkModule {
             name = "has data of version ${toString config.from}";
             run = "test -e ${data config.from}/PG_VERSION";
           };
-          check.run = "test -e ${new}/PG_VERSION";
+          # While the server runs on the old cluster, a new one can only be an outdated copy.
+          check.run = "test -e ${new}/PG_VERSION && ! test ${server}/cwd -ef ${data config.from}";
           timeout = "2h";
           run = ''
-            old=$(readlink "/proc/$(systemctl show --value --property=MainPID postgresql.service)/exe")
+            old=$(readlink "${server}/exe")
             cd /var/lib/postgresql # for the logs of pg_upgrade
             # The new cluster needs the old one's encoding and locale, and not those of this step.
             port=$(sed -n 4p ${data config.from}/postmaster.pid)
@@ -45,7 +49,8 @@ mkModule {
               select format('--encoding=%s --lc-collate=%s --lc-ctype=%s', pg_encoding_to_char(encoding), datcollate, datctype)
               from pg_database where datname = 'template0'")
             systemctl stop postgresql.service
-            rm -rf ${new}.part
+            ${moveAside}
+            rm -rf ${new}.part # an unfinished copy, which no server has opened
             runuser -u postgres -- mkdir -m 0700 ${new}.part # root would follow a link of that user
             runuser -u postgres -- ${config.package}/bin/initdb --pgdata=${new}.part $locale
             runuser -u postgres -- ${config.package}/bin/pg_upgrade --old-bindir="''${old%/*}" --new-bindir=${config.package}/bin \
@@ -53,7 +58,7 @@ mkModule {
             mv -T ${new}.part ${new}
           '';
           undo = ''
-            rm -rf ${new}.part ${new}
+            ${moveAside}
             systemctl start postgresql.service
           '';
         }

@@ -165,6 +165,7 @@ func TestUndoingSteps(t *testing.T) {
 	banner := steps.Acted{Part: steps.Before, Step: nodemap.Step{Name: "banner", Put: &nodemap.Put{Path: "/etc/motd"}}}
 	unhealthy := afterwards("too unhealthy for its pool", func(r *record.Record) bool { return r.Steps().Back().Unhealthy() != "" })
 	rolledBack := all(activate(appFails), rollBack(appWorks))
+	halfSwitched := activate(exits("1"), runs(oldSystem), func(w *world) { w.now.Lists = []string{"start-list"} })
 	situations{
 		"Ctrl-C after the drain": {drained, interrupted, hostChanged(verdict.Maybe), omits("not changed"), unfinished(true),
 			undo(nil), is(verdict.NotStarted), hostChanged(verdict.No), says(`undone: "drain"`), omits("not undone"), omits("unfinished"), unfinished(false)},
@@ -172,14 +173,15 @@ func TestUndoingSteps(t *testing.T) {
 		"a dump fails, and has no undo":                 {with(dump), drained, fail(dump, denied), is(verdict.BeforeFailed), because(0), undoes("drain"), undo(nil), hostChanged(verdict.Maybe)},
 		"a notification changes no host":                {with(notify), probe, fail(notify, ctrlC), is(verdict.NotStarted), hostChanged(verdict.No)},
 		"a step blocks a rollback":                      {asRollback, probe, fail(drain, denied), because(cause.StepBlocksRollback)},
-		"a broken host stays drained":                   {with(migrate), drained, activate(appFails), left, says(`unfinished steps: "drain"; the next deploy`), omits("stopped before")},
-		"so does a silent one":                          {drained, activate(unseen(cutOff)), left},
-		"so does a half-switched one":                   {drained, activate(exits("1"), runs(oldSystem), func(w *world) { w.now.Lists = []string{"start-list"} }), left, says("services may be down")},
+		"a broken host stays drained":                   {with(migrate), drained, activate(appFails), left, says(`unfinished steps: "drain"; the next deploy`), omits("stopped before"), omits("pool add")},
+		"so does a silent one":                          {drained, activate(unseen(cutOff)), left, omits("pool add")},
+		"so does a half-switched one":                   {drained, halfSwitched, left, says("services may be down"), says("pool add")},
 		"a rolled-back host returns to its pool":        {drained, activate(appFails), rollBack(appWorks), undo(nil), is(verdict.WentBack)},
 		"another deploy has the steps now":              {drained, then(record.Stepped{Taken: steps.Taken{Name: "dump", Part: steps.Before}, Failure: denied, Yielded: true}), is(verdict.Locked), left},
 		"the running system was never found healthy":    {leftBy(oldSystem, "drain"), probe, noted("earlier"), pass(drain), noted("ours"), interrupted, undoes(""), repeats(true)},
 		"the drain was for a system that never ran":     {leftBy(otherSystem, "drain"), drained, interrupted, undoes("drain")},
-		"a failed copy undoes no earlier steps":         {leftBy(otherSystem, "drain"), probe, then(record.Copied{Failure: cutOff}), left},
+		"a failed copy undoes no earlier steps":         {leftBy(otherSystem, "drain"), probe, then(record.Copied{Failure: cutOff}), left, says("pool add")},
+		"no undo is offered on the system of its step":  {leftBy(oldSystem, "drain"), probe, then(record.Copied{Failure: cutOff}), left, says("unfinished"), omits("pool add")},
 		"a service has failed since the earlier deploy": {leftBy(oldSystem, "drain"), appFails, drained, activate(), review, is(verdict.Degraded), says("since then counts")},
 		"later steps might repair the host":             {with(migrate), leftBy(oldSystem, "drain"), drained, activate(appFails), left, says("stopped before its after steps")},
 		"the next deploy finishes them":                 {leftBy(oldSystem, "drain"), drained, activate(), finished, noNotes, unfinished(false)},
@@ -191,7 +193,7 @@ func TestUndoingSteps(t *testing.T) {
 			then(record.SecretsRestored{Restart: &verdict.Renewed{Restarted: []verdict.Restarted{{Name: app, After: "inactive"}}}}), stopped(app)},
 		"the host can't forget the undone step":          {drained, interrupted, over, then(record.StepsReverted{Failure: cutOff}), says("still lists"), omits("undone:")},
 		"the steps are those of the deploy that runs us": {nested, leftBy(oldSystem, "drain"), probe, left, omits("by hand")},
-		"an undo runs as another user":                   {func(w *world) { w.node.Before[0].Place = nodemap.Place{As: "app"} }, with(migrate), drained, activate(appFails), left, says("on the host as app: ")},
+		"an undo runs as another user":                   {func(w *world) { w.node.Before[0].Place = nodemap.Place{As: "app"} }, with(migrate), drained, halfSwitched, left, says("on the host as app: ")},
 		"the last step is undone first":                  {with(banner), drained, pass(banner), interrupted, undoes("bannerdrain"), then(record.Undone{Step: banner.Step, Failure: denied}, record.StepsReverted{}), says("/etc/motd")},
 		"only the host says that a guarded one ran":      {guarded, leftBy(otherSystem, "drain"), probe, interrupted, undoes(""), left, says("if you know that")},
 		"a rollback undoes the first try's drain":        {runs(newSystem), leftBy(newSystem, "drain"), probe, rolledBack, unfinished(true), undo(nil), shows("drain: undone"), unfinished(false)},
@@ -201,7 +203,7 @@ func TestUndoingSteps(t *testing.T) {
 		"a nested deploy undoes its own steps":           {nested, drained, interrupted, cleanup(record.Revert)},
 		"it doesn't finish those of its parent":          {nested, upToDate, with(health), leftBy(newSystem, "drain"), probe, pass(health), review, left},
 		"a retry does":                                   {upToDate, with(health), leftBy(newSystem, "drain"), probe, pass(health), finished},
-		"it names its own unfinished ones":               {nested, with(migrate), drained, activate(appFails), left, says("by hand"), omits("if you know")},
+		"it names its own unfinished ones":               {nested, with(migrate), drained, halfSwitched, left, says("by hand"), omits("if you know")},
 		"a crash after the review":                       {drained, activate(), review, finalize(restartsInto(oldSystem)), cleanup(record.Revert)},
 		"nothing was begun":                              {probe, interrupted, left, unfinished(false), noNotes},
 		"a service with a secret stays down":             {newPassword, drained, activate(appFails), rollBack(), unhealthy(true)},
@@ -220,7 +222,7 @@ func TestUndoingSteps(t *testing.T) {
 		"an undo has several lines and an input": {func(w *world) {
 			w.node.Before[0].Undo.Script, w.node.Before[0].Stdin = "a\nb", nodemap.Text{{Text: "x"}}
 		},
-			with(dump), drained, pass(dump), activate(unseen(cutOff)), left, says("sh -e -c"), says("stdin")},
+			with(dump), drained, pass(dump), halfSwitched, left, says("sh -e -c"), says("stdin")},
 		"no later step could repair the host":        {leftBy(oldSystem, "drain"), drained, activate(appFails), left, omits("stopped before")},
 		"a retry skips the step that undrains":       {upToDate, with(health, migrate), leftBy(newSystem, "drain"), probe, pass(health), omit(migrate, steps.Skipped), finished, says(`skipped "migrate"`)},
 		"a failure without a reading undoes nothing": {drained, in(job.Finalize, record.Interrupted{}), left},

@@ -236,6 +236,7 @@ func (r Steps) leftOpen(open []string) string {
 	var commands []string
 	for _, name := range slices.Backward(open) {
 		switch step, _ := r.job.Step(name); {
+		case r.mayRunSystemOf(name): // the undo would take away what that system needs, such as its migrated data
 		case r.plan.Excluded(name):
 			commands = append(commands, fmt.Sprintf("if you know that %q ran (the host says so, but the step's when condition may exclude this node), then %s", name, r.byHand(step)))
 		case !step.Undo.IsZero():
@@ -247,6 +248,13 @@ func (r Steps) leftOpen(open []string) string {
 		who = "a deploy without --no-steps"
 	}
 	return "unfinished steps: " + quoted(open) + "; " + who + " finishes them" + prefixed(", or, once the host is healthy, you can undo them by hand:\n", strings.Join(commands, "\n"))
+}
+
+// mayRunSystemOf reports whether the host may be running the system that an open step was for.
+func (r Steps) mayRunSystemOf(name string) bool {
+	system, now := r.AsNoted(name, "").System, r.Last()
+	isUnseen := r.End().Verdict == verdict.Unknown && system == r.plan.ToBoot() && r.Outcome().mayHaveStartedSystem()
+	return system != "" && (system == now.BaseOf(now.Running) || isUnseen)
 }
 
 // byHand is the undo of a step for people: where it runs and, to the end of the line, the whole command, with the
