@@ -269,8 +269,9 @@ func (s *secrets) cleanUp(ctx context.Context) {
 	case record.Forget:
 		terms := &s.files.Terms
 		terms.Origin = p.SecretsStamp(time.Now())
+		terms.OldSystem = p.Host.Running
 		if s.Record.Secrets().KeptForWatch() {
-			terms.Watch, terms.OldSystem = s.ID, p.Host.Running
+			terms.Watch = s.ID
 		}
 		if p.RestoresSecrets() {
 			s.Note("the next rollback restarts the units with the old secrets again", s.tidy(ctx, true))

@@ -12,6 +12,7 @@
 #   .old/restarted "UNIT STATE RUN" for each that we have restarted since, with those that systemd stops with them
 #   .old/failed    the units that had failed before the first of these restarts, and at each try since
 #   .old/again     as .old/units, after the old secrets came back
+#   .old/map-ID    exists for each map that has made such a change
 #   .old/mixed     exists if a change has followed one that had not ended well, or a cut-off try of its own
 #   .old/refill    exists if a rollback has made the last change; the next one finishes it
 #   .watched-ID    what was .old, from the success of that deploy until the end of its watch

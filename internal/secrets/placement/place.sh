@@ -1,6 +1,6 @@
 # Writes secrets, and keeps the old ones. All files are whole before the first one is replaced.
 # uses: folder.sh owners.sh outside.sh uses.sh host/probe/secrets.sh steps/command/turn.sh
-# input: root secrets_folder secrets - see host/probe/secrets.sh
+# input: root secrets_folder secrets secrets_map - see host/probe/secrets.sh
 # input: due - the names of the secrets to write; descriptor 3 has their texts, one after the other
 # input: size total limit - the length of all these texts, their salted digest, and the seconds in which they must arrive
 # input: since - empty before an activation; after it, the system that ran before, to which the old secrets belong
@@ -99,8 +99,9 @@ begin_change() {
         rm -rf ./.old/text || return
     fi
     if [ ! -d ./.old/text ]; then
-        mkdir -p ./.old/text && printf '%s\n' "$running" >./.old/system
+        mkdir -p ./.old/text && printf '%s\n' "$running" >./.old/system || return
     fi
+    : >"./.old/map-$secrets_map"
 }
 
 keep_old_secrets() {

@@ -62,8 +62,8 @@ type Terms struct {
 	Refills bool
 	// Origin, if not empty, is the deploy record that the host keeps after a success.
 	Origin string
-	// Watch, if not empty, is the id of a deploy that will be watched. The host keeps the old values until [Set.EndWatch], for the
-	// system OldSystem.
+	// Watch, if not empty, is the id of a deploy that will be watched. The host keeps the old values until [Set.EndWatch].
+	// OldSystem is the one that ran before the deploy.
 	Watch, OldSystem string
 }
 

@@ -1,7 +1,7 @@
 # Removes what place.sh has kept, and the secrets that their last map has dropped. It removes no secret outside our folder. It ends
 # with status 76, and removes nothing, if the host has other secrets than ours.
 # uses: folder.sh owners.sh outside.sh host/probe/secrets.sh steps/command/turn.sh
-# input: root secrets_folder secrets - see host/probe/secrets.sh
+# input: root secrets_folder secrets secrets_map - see host/probe/secrets.sh
 # input: back - 1 if the host is on its old system, which perhaps uses what the new one doesn't
 # input: spared keeps_extra origin watch old_system - see Terms in placement.go; it prints "kept" if old values stay for the watch
 # global: wanted - the names of the wanted secrets in our folder; set by check_secrets
@@ -21,6 +21,10 @@ tidy() {
         umask 077
         [ "$keeps_extra" = 1 ] || retire_unwanted || return
         note_origin
+        if keep_for_other_map; then
+            rm -rf ./.new ./.own && prune_unproven
+            return
+        fi
         keep_for_watch || return
     fi
     find . -maxdepth 1 -name '.watched-*' ! -name ".watched-$watch" -exec rm -rf {} + || return
@@ -78,6 +82,25 @@ note_origin() {
     [ -n "$origin" ] || return 0
     { printf '%s\n' "$origin" >"$file.new" && mv -f "$file.new" "$file"; } 2>/dev/null || rm -f "$file.new"
 }
+
+# keep_for_other_map: takes our part out of .old if another map has a failed change there, and succeeds if old values remain. If
+# they were for the system that this deploy has found, they are now for the one that it leaves.
+keep_for_other_map() {
+    local file
+    rm -f "./.old/map-$secrets_map"
+    set -- ./.old/map-*
+    [ -e "$1" ] && [ ! -e ./.old/again ] || return 1
+    for file in ./.old/text/*; do ! is_ours "${file##*/}" || rm -f "$file"; done
+    printf '%s' "$secrets" | while read -r _ _ _ _ _ _ file _; do
+        kept_as "$file"
+        rm -f "$kept"
+        grep -vxF -e "$(identify "$file")" ./.old/placed >./.old/placed.new
+        mv ./.old/placed.new ./.old/placed
+    done
+    [ -n "$(find ./.old/text -type f)" ] || return 1
+    [ "$(cat ./.old/system)" != "$old_system" ] || readlink -f "$root/run/current-system" >./.old/system
+    rm -f ./.old/refill
+} 2>/dev/null
 
 keep_for_watch() {
     [ -n "$watch" ] || return 0
