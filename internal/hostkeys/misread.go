@@ -51,6 +51,8 @@ var (
 	keyType = regexp.MustCompile(`^(ssh-ed25519|ssh-rsa|ecdsa-sha2-nistp(256|384|521))$`)
 	// gluedKey is a key with the next line right behind it.
 	gluedKey = regexp.MustCompile(`^(AAAAC3.{62}|AAAA[A-Za-z0-9+/]+=+)`)
+	// loneCR is a carriage return in the middle of what ssh takes for a line.
+	loneCR = regexp.MustCompile(`\r[ \t]*\S`)
 )
 
 // anyKey makes a line whole, for ssh-keygen to match its names.
@@ -62,6 +64,9 @@ func Damaged(ctx context.Context, runner child.Runner, file, name string) error 
 	text := read(file)
 	if strings.Contains(text, "\x00") { // as after PowerShell's >>
 		return fmt.Errorf("ssh can't read all of %s, which may have a key for %s\n%s", file, name, saveAs)
+	}
+	if loneCR.MatchString(text) {
+		return fmt.Errorf("lines of %s end in CR alone, so ssh reads them as one and may miss a key for %s\n%s", file, name, saveAs)
 	}
 	var meant strings.Builder
 	for line := range strings.Lines(input.Lines(text)) {

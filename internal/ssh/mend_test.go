@@ -171,6 +171,26 @@ func TestMixedEncodingsAreNoFirstUse(t *testing.T) {
 	}
 }
 
+func TestLinesThatEndInCRAreNoFirstUse(t *testing.T) {
+	t.Parallel()
+	for text, refused := range map[string]bool{
+		"# our hosts\rweb1 " + otherKey + "\r":                  true,
+		"other " + otherKey + " note\r web1 " + otherKey + "\n": true,
+		"# our hosts\r\nother " + otherKey + "\r\n":             false,
+		"other " + otherKey + "\r\r\n":                          false,
+		"other " + otherKey + "\r":                              false,
+		"web1 " + otherKey + "\n# a\r# b\r":                     false,
+	} {
+		file, env := savedAs(t, text)
+		c := client(t)
+		c.Local.Env = append(os.Environ(), env...)
+		_, err := c.Prepare(t.Context(), "web1", Settings{Host: "web1"})
+		if (err != nil) != refused || refused && !strings.Contains(err.Error(), file+" end in CR alone") {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
 func TestFirstKeyGetsALineOfItsOwn(t *testing.T) {
 	t.Parallel()
 	h := newReinstalled(t)
