@@ -1,7 +1,7 @@
 // Package history keeps reports, the records of earlier runs, in a directory. It reads them
 // back, for "deploy-ssh report", and finds the nodes that "--retry-failed" deploys again.
 //
-// A report is a file of JSON lines: a [Head], then the run's records without progress. The record
+// A report is a file of JSON lines: a [Head], then the run's records without progress, except for the start of a reboot. The record
 // of a phase has the end of what the host or the step printed. It is written during the run, under a
 // name that ends in ".part", and gets its final name once it contains the run's summary.
 // So a deployer that is killed leaves what it knew.

@@ -1,13 +1,16 @@
 package history
 
 import (
+	"cmp"
 	"maps"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// Lockouts returns, by node, each result "no-login" or "unknown" after which no run has settled the host.
+// Lockouts returns, by node, each result "no-login" or "unknown" after which no run has settled the host. For a run
+// that was killed, the result has a system only if the host has not answered since its reboot.
 func Lockouts(runs []Run) map[string]report.Result {
 	last := map[string]report.Result{}
 	for _, run := range runs {
@@ -23,7 +26,35 @@ func Lockouts(runs []Run) map[string]report.Result {
 		}
 	}
 	maps.DeleteFunc(last, func(_ string, r report.Result) bool { return !locksOut(r) })
+	for node, r := range last {
+		r.Toplevel = cmp.Or(r.Toplevel, awaitedSystem(runs, node))
+		last[node] = r
+	}
 	return last
+}
+
+func beginsReboot(r report.Record) bool {
+	return r.Progress != nil && r.Progress.Begins && r.Progress.Phase == report.Reboot
+}
+
+// awaitedSystem returns the system into which a run has rebooted the node's host; empty if the host has answered since.
+func awaitedSystem(runs []Run, node string) (system string) {
+	var newest time.Time
+	for _, run := range runs {
+		wanted := ""
+		for _, r := range run.Records {
+			hasAnswered := r.Phase != nil && r.Phase.OK && (r.Phase.Name == report.Probe || r.Phase.Name == report.Reboot)
+			switch {
+			case r.Announce != nil && r.Announce.Node == node:
+				wanted = r.Announce.Toplevel
+			case beginsReboot(r) && r.Progress.Node == node && r.Progress.Time.After(newest):
+				system, newest = wanted, r.Progress.Time
+			case hasAnswered && r.Phase.Node == node && r.Phase.Time.After(newest):
+				system, newest = "", r.Phase.Time
+			}
+		}
+	}
+	return system
 }
 
 func locksOut(r report.Result) bool {

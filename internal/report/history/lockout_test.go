@@ -68,3 +68,46 @@ func TestRunsThatLockNobodyOut(t *testing.T) {
 		t.Errorf("a run that is still going or a killed push counts: %+v", got)
 	}
 }
+
+func TestRebootOfAKilledRun(t *testing.T) {
+	const system = "/nix/store/new"
+	at := func(second int64) time.Time { return time.Unix(second, 0) }
+	turn := report.Record{Announce: &report.Announce{Time: at(1), Node: "web", Toplevel: system}}
+	begins := func(node string, phase report.PhaseName) report.Record {
+		return report.Record{Progress: &report.Progress{Time: at(2), Node: node, Phase: phase, Begins: true}}
+	}
+	ends := func(second int64, node string, phase report.PhaseName, ok bool) report.Record {
+		return report.Record{Phase: &report.Phase{Time: at(second), Node: node, Name: phase, OK: ok}}
+	}
+	type records = []report.Record
+	waits := records{turn, ends(1, "web", report.Probe, true), begins("web", report.Reboot)}
+	for name, tt := range map[string]struct {
+		runs []records
+		want string
+	}{
+		"killed in the wait":           {[]records{waits}, system},
+		"killed in the copy":           {[]records{{turn, begins("web", report.Copy)}}, ""},
+		"killed in another's reboot":   {[]records{{turn, begins("db", report.Reboot)}}, ""},
+		"killed after the host's boot": {[]records{append(slices.Clip(waits), ends(3, "web", report.Reboot, true))}, ""},
+		"killed after the time limit":  {[]records{append(slices.Clip(waits), ends(3, "web", report.Reboot, false))}, system},
+		"a retry is killed too":        {[]records{waits, {turn, ends(4, "web", report.Connect, false)}}, system},
+		"another host answers":         {[]records{waits, {turn, ends(4, "db", report.Probe, true)}}, system},
+		"the host answers again":       {[]records{waits, {turn, ends(4, "web", report.Probe, true)}}, ""},
+	} {
+		dir := t.TempDir()
+		for i, run := range tt.runs {
+			w := NewWriter(dir, Head{Verb: "apply", Goal: report.GoalSwitch, Time: at(int64(i))})
+			for _, r := range run {
+				if err := w.Handle(r); err != nil {
+					t.Fatal(err)
+				}
+			}
+			w.Close()
+		}
+		heads, _ := Heads(dir)
+		runs, err := Load(dir, heads...)
+		if got := Lockouts(runs)["web"]; err != nil || got.Verdict != verdict.Unknown || got.Toplevel != tt.want {
+			t.Errorf("%s: expected the system %q, got %q (%s, %v)", name, tt.want, got.Toplevel, got.Verdict, err)
+		}
+	}
+}

@@ -67,7 +67,9 @@ func (w *Writer) Handle(r report.Record) error {
 		w.logs.add(*r.Progress)
 		w.hosts.add(*r.Progress)
 		w.hosts.keepBuildLog(*r.Progress)
-		return nil
+		if !beginsReboot(r) {
+			return nil
+		}
 	case r.Output != nil:
 		return nil
 	case r.Phase != nil:
