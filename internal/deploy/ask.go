@@ -35,7 +35,11 @@ func (s *stepper) inquire(ctx context.Context, seen map[string]steps.Seen, wante
 	}
 	var first, second []query
 	for _, step := range wanted.guards {
-		if err := question.CheckMode(ctx, s.tools.Local, step.Put); err != nil {
+		err := question.CheckMode(ctx, s.tools.Local, step.Put)
+		if step.Get != nil && s.tools.CheckGet != nil {
+			err = s.tools.CheckGet(ctx, s.Record.Plan().Node.Name, *step.Get)
+		}
+		if err != nil {
 			of := seen[step.Name]
 			of.Obstacles = []string{err.Error()}
 			seen[step.Name] = of

@@ -36,6 +36,8 @@ type Tools struct {
 	Checkout *checkout.Checkout
 	// Nodes are the names of all nodes in the map. Without them, nobody looks for dangers.
 	Nodes []string
+	// CheckGet, if not nil, says why a step of a node must not fetch a file.
+	CheckGet func(ctx context.Context, node string, get nodemap.Get) error
 	// OfferShell, if not nil, lets a person use the last connection to a host. Several workers may call it at once.
 	OfferShell func(context.Context, LockOut)
 	// Call is how the program was called, for the commands that results suggest.

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -59,4 +60,20 @@ func TestPutOfAPrivateFileNeedsAMode(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRefusedGetChangesNothing(t *testing.T) {
+	toplevel := storepath.MustParse(hosttest.WriteSystem(t, "new"))
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t)
+		s.Add("n").Checks = map[string]bool{"fetched": false}
+		node := nodemap.Node{Name: "n", Toplevel: toplevel, After: hosttest.ParseSteps("fetched?")}
+		node.After[0].Get = &nodemap.Get{Path: "/srv/key", To: "keys"}
+		got := s.runNodes(t.Context(), []nodemap.Node{node}, func(f *Fleet) {
+			f.Tools.CheckGet = func(_ context.Context, node string, get nodemap.Get) error {
+				return fmt.Errorf("%s/%s would be public", get.To, node)
+			}
+		})
+		s.ended(t, got.results[0], "unmet: fetched: can't run: keys/n would be public", "")
+	})
 }

@@ -27,6 +27,12 @@ func (d Deployer) UnderOpenTofu() bool { return d.Getenv(CallerVariable) == "tof
 // CopiesWorkDir returns the folder of a flake that contains the working directory, if Nix would copy all of it to the store
 // instead of the files that git tracks, or if git tracks OpenTofu's state. Otherwise it returns "".
 func CopiesWorkDir(ctx context.Context, d Deployer, ref string) string {
+	return copiesFiles(ctx, d, ref, ".", "*.tfstate", "*.tfstate.backup")
+}
+
+// copiesFiles returns the folder of a flake that contains another folder, if Nix would copy all of it to the store, or if git
+// tracks files in it that match the patterns. Otherwise it returns "".
+func copiesFiles(ctx context.Context, d Deployer, ref, folder string, patterns ...string) string {
 	place, _, _ := strings.Cut(ref, "#")
 	place, _, _ = strings.Cut(place, "?")
 	place, ignoresGit := strings.CutPrefix(place, "path:")
@@ -36,10 +42,10 @@ func CopiesWorkDir(ctx context.Context, d Deployer, ref string) string {
 	here, _ := filepath.Abs(d.Path("."))
 	work := Deployer{Dir: real(here)}
 	dir := flakeRoot(real(work.Path(place)))
-	if !HasFile(Deployer{Dir: dir}, "flake.nix") || !strings.HasPrefix(work.Dir+"/", dir+"/") {
+	if !HasFile(Deployer{Dir: dir}, "flake.nix") || !strings.HasPrefix(work.Path(folder)+"/", dir+"/") {
 		return ""
 	}
-	if git, _ := localGit(ctx, d, dir); git != nil && !ignoresGit && !git.Tracks(ctx, "*.tfstate", "*.tfstate.backup") {
+	if git, _ := localGit(ctx, d, dir); git != nil && !ignoresGit && !git.Tracks(ctx, patterns...) {
 		return ""
 	}
 	return dir

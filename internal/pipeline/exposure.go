@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
@@ -80,6 +81,26 @@ func (p *Pipeline) screenForSecrets() func(evaluation.Source) error {
 		}
 		return errors.New(text + "\nMove them out of the flake, encrypt them with deploy-ssh secrets edit, or pass --remote-eval=false.")
 	}
+}
+
+// checkGet refuses a get whose file the next command would copy to the store with the flake.
+func (p *Pipeline) checkGet(ctx context.Context, node string, get nodemap.Get) error {
+	folder, _ := filepath.Abs(p.Path(filepath.Join(get.To, node)))
+	folder = realOnceMade(folder)
+	file := filepath.Join(folder, filepath.Base(get.Path))
+	if p.Source.Ref == "" || copiesFiles(ctx, p.Deployer, p.Source.Ref, folder, ":(literal)"+file) == "" {
+		return nil
+	}
+	return fmt.Errorf("the next command would copy %s to the Nix store with the flake, where everybody can read it; "+
+		"set `to` to a folder outside the flake, or keep the flake in git and have git ignore that folder", file)
+}
+
+// realOnceMade resolves the links in an absolute path whose last folders may not exist yet.
+func realOnceMade(path string) string {
+	if path == filepath.Dir(path) {
+		return path
+	}
+	return real(filepath.Join(realOnceMade(filepath.Dir(path)), filepath.Base(path)))
 }
 
 // refuseKeyTexts refuses a hive with a key whose text is an option. A pure evaluation can only take that text from the

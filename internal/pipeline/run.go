@@ -30,6 +30,7 @@ func (p *Pipeline) newFleet() *fleet.Fleet {
 		Identities: p.Identities, Offline: p.offline, Outdated: p.outdated, Rollout: p.Rollout, Emit: p.Emit,
 		FailedLate: p.Past.History.lateFailures(), Lockout: p.Past.History.Lockout,
 	}
+	f.Tools.CheckGet = p.checkGet
 	for _, n := range slices.Concat(p.Nodes, p.Map.Nodes) {
 		f.Tools.Nodes = append(f.Tools.Nodes, n.Name)
 	}

@@ -205,7 +205,7 @@ func foresee(part Part, step nodemap.Step, seen Seen, first string) Planned {
 			return is(Skipped, DescribeCheck(*step.When))
 		}
 	}
-	if !Checked(step) || (step.Put != nil && len(seen.Obstacles) > 0) { // such a file has no check that could hold
+	if !Checked(step) || ((step.Put != nil || step.Get != nil) && len(seen.Obstacles) > 0) { // such a file is refused whatever a check says
 		return runs("")
 	}
 	check := seen.Check
