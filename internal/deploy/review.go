@@ -63,7 +63,23 @@ func (s *stepper) review(ctx context.Context) {
 	}
 }
 
-// login reports whether people can still log in, if a step may have locked them out.
+// login reports whether people can still log in, if a step may have locked them out. If they can't, the open connection may be
+// the last one, so it undoes the steps on the host at once. That also applies after Ctrl-C, which people press when a login hangs.
 func (s *stepper) login(ctx context.Context) bool {
-	return !s.Record.Steps().MayLockOut() || s.Record.Add(record.LoggedIn{After: "the steps", Failure: s.Login(ctx)})
+	if !s.Record.Steps().MayLockOut() {
+		return true
+	}
+	patient, failure := context.WithoutCancel(ctx), s.Login(ctx)
+	if due := s.Record.Steps().LockOutUndos(); failure != nil && len(due) > 0 && s.Session.Alive() {
+		printed := s.printed // of a step that has failed
+		for _, step := range due {
+			s.Log.Line(s.Record.Phase().Name, "no test login succeeded; undoing "+step.Name)
+			s.revert(patient, step)
+		}
+		s.printed = printed
+		if s.Login(patient) == nil {
+			return s.Record.Add(record.LoginRegained{Failure: failure})
+		}
+	}
+	return s.Record.Add(record.LoggedIn{After: record.AfterSteps, Failure: failure})
 }

@@ -44,7 +44,11 @@ func (s *stepper) take(ctx context.Context) {
 			s.login(ctx)
 		}
 	case !e.Failure.Interrupted && (after || e.Failure.Lost):
-		s.lookAfter(ctx, e)
+		runsSystem := s.lookAfter(ctx, e)
+		// The steps so far may have locked us out. A rollback undoes them, but one by a reboot would come too late for that.
+		if way := s.Record.Outcome().WayBack(); runsSystem && after && !e.Yielded && (way.Stays() || way.Reboot) {
+			s.login(ctx)
+		}
 	}
 }
 

@@ -43,8 +43,9 @@ func (s *stepper) cleanUp(ctx context.Context) {
 		for _, name := range s.Record.Steps().Unfinished() {
 			stay = append(stay, s.Record.Steps().AsNoted(name, s.ID))
 		}
-		if len(stay) < len(s.Record.Steps().Open()) && s.Session.Alive() {
-			s.Note("the host could not record that its backups are done", s.deployActor().Close(ctx, stay...))
+		// An undo has had the host forget its step, but the next deploy must take that again.
+		if (len(stay) < len(s.Record.Steps().Open()) || len(s.Record.Steps().Undone()) > 0) && s.Session.Alive() {
+			s.Note("the host could not record which steps are unfinished", s.deployActor().Close(ctx, stay...))
 		}
 		s.Record.Add(record.StepsLeft{})
 	}
@@ -55,14 +56,19 @@ func (s *stepper) undo(ctx context.Context, step nodemap.Step) bool {
 	began := time.Now()
 	s.Log.Begins(report.Undo, step.Name)
 	s.Record.Add(record.Began{Phase: job.Phase{Name: report.Undo, Step: step.Name}})
-	err := s.act(step, func(a Actor, output io.Writer) error {
-		return s.Session.Retry(ctx, func() error { return a.Undo(ctx, step, output) })
-	})
-	s.Record.Add(record.Undone{Step: step, Failure: s.Fail(ctx, err)})
+	isUndone := s.revert(ctx, step)
 	ended := s.Ended(began)
 	ended.Output = s.takePrinted()
 	s.EndPhase(ended)
 	s.Flush()
+	return isUndone
+}
+
+func (s *stepper) revert(ctx context.Context, step nodemap.Step) bool {
+	err := s.act(step, func(a Actor, output io.Writer) error {
+		return s.Session.Retry(ctx, func() error { return a.Undo(ctx, step, output) })
+	})
+	s.Record.Add(record.Undone{Step: step, Failure: s.Fail(ctx, err)})
 	return err == nil
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// This file has the gates before a node's turn, and before its reboot.
+// This file has the gates before a node's turn, and those that keep it from a reboot or from being drained.
 
 // link gives each node the earlier nodes of the run that it waits for. A goal that changes no host has no order.
 func link(nodes []*task) {
@@ -84,7 +84,8 @@ func (r *Run) heldBack(ctx context.Context, t *task) string {
 // noteLoss follows each phase of a node. A retry knows from the reports that this system has lost a host which still doesn't answer.
 func (r *Run) noteLoss(t *task) {
 	isLost, end := t.Record.Outcome().LostInReboot(), t.Record.End()
-	if end != nil && end.Verdict == verdict.Unreachable && t.job.RebootMode != nodemap.RebootNever && r.fleet.Lockout != nil {
+	isShutOut := end != nil && slices.Contains([]verdict.Verdict{verdict.Unreachable, verdict.LoginRefused, verdict.HostKeyRefused}, end.Verdict)
+	if isShutOut && t.job.RebootMode != nodemap.RebootNever && r.fleet.Lockout != nil {
 		earlier := r.fleet.Lockout(t.job.Node.Name)
 		isLost = earlier.Verdict != "" && earlier.Toplevel == t.job.Node.Toplevel.String()
 	}
@@ -93,10 +94,27 @@ func (r *Run) noteLoss(t *task) {
 	}
 }
 
-// stopsReboot says why a node that is still to reboot doesn't begin a phase; empty if it does.
-func (r *Run) stopsReboot(t *task, phase job.Phase) string {
+// noteDrained follows the end of a node.
+func (r *Run) noteDrained(t *task) {
+	if !r.fleet.Rollout.MaxFailures.Given && t.job.Rollback == nil {
+		for _, step := range t.Record.Steps().Draining() {
+			r.drained.LoadOrStore(step, t.job.Node.Name)
+		}
+	}
+}
+
+// stopsNode says why a node that is still to reboot, or to be drained, doesn't begin a phase; empty if it does.
+func (r *Run) stopsNode(t *task, phase job.Phase) string {
 	if lost := r.lost.Load(); lost != nil && t.Record.Plan().Reboot != "" && !job.Reboot.Precedes(phase) {
 		return "reboots have stopped because " + lost.job.Node.Name + " did not come back"
+	}
+	if !job.Checks.Precedes(phase) || t.Record.Written() == job.System {
+		return "" // it is not known yet which steps would run, or too late to leave the host alone
+	}
+	for _, step := range t.Record.Steps().StillToDrain() {
+		if node, ok := r.drained.Load(step); ok {
+			return fmt.Sprintf("%s is still drained: its step %q is unfinished (--max-failures lets more nodes be drained)", node, step)
+		}
 	}
 	return ""
 }

@@ -58,7 +58,7 @@ func (r *Run) deployInLockstep(ctx context.Context, group, tasks []*task) {
 		}
 		sideBySide(takers, atOnce, func(b *barriers) {
 			b.early.skipTo(ownTurn)
-			b.stop = cmp.Or(stop, r.stopsReboot(b.task, phase))
+			b.stop = cmp.Or(stop, r.stopsNode(b.task, phase))
 			r.beginHandover(b.task, phase)
 			b.advance()
 			r.noteLoss(b.task)

@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -31,12 +32,15 @@ func TestALostHostStopsFurtherReboots(t *testing.T) {
 		changes []change
 		want    string
 	}{
-		"lost":                           {[]change{lost}, "a unknown" + stopped},
-		"lost in lockstep":               {[]change{lost, func(f *Fleet, _ *hosttest.Node) { f.Rollout.Strategy = rollout.Lockstep }}, "a unknown, b not-rebooted, c switched"},
-		"maxFailures decides":            {[]change{lost, func(f *Fleet, _ *hosttest.Node) { f.Rollout.MaxFailures = limit("1") }}, "a unknown" + goesOn},
-		"back with a failed unit":        {[]change{flawed(hosttest.FlawUnit)}, "a degraded" + goesOn},
-		"down before the run":            {[]change{down}, "a unreachable" + goesOn},
-		"still down in a retry":          {[]change{down, lostEarlier(toplevel)}, "a unreachable" + stopped},
+		"lost":                    {[]change{lost}, "a unknown" + stopped},
+		"lost in lockstep":        {[]change{lost, func(f *Fleet, _ *hosttest.Node) { f.Rollout.Strategy = rollout.Lockstep }}, "a unknown, b not-rebooted, c switched"},
+		"maxFailures decides":     {[]change{lost, func(f *Fleet, _ *hosttest.Node) { f.Rollout.MaxFailures = limit("1") }}, "a unknown" + goesOn},
+		"back with a failed unit": {[]change{flawed(hosttest.FlawUnit)}, "a degraded" + goesOn},
+		"down before the run":     {[]change{down}, "a unreachable" + goesOn},
+		"still down in a retry":   {[]change{down, lostEarlier(toplevel)}, "a unreachable" + stopped},
+		"in its initrd in a retry": {[]change{lostEarlier(toplevel), func(_ *Fleet, a *hosttest.Node) {
+			a.Refuses = func() error { return &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting"} }
+		}}, "a host-key-refused" + stopped},
 		"still down, and there is a fix": {[]change{down, lostEarlier("/another")}, "a unreachable" + goesOn},
 		"back in a retry":                {[]change{lostEarlier(toplevel)}, "a switched" + goesOn},
 		"lost in a rollback": {[]change{func(f *Fleet, a *hosttest.Node) {

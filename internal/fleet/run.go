@@ -39,6 +39,7 @@ type Run struct {
 	ending  bool
 	tested  canaryCount
 	lost    atomic.Pointer[task] // the first node that has not come back from a reboot
+	drained sync.Map             // by the name of a step, the first node that it has left drained
 
 	mu     sync.Mutex
 	shown  int // how many results have been emitted
@@ -199,7 +200,7 @@ type openGates struct {
 
 func (g openGates) Before(phase job.Phase) string {
 	g.run.beginHandover(g.task, phase)
-	return g.run.stopsReboot(g.task, phase)
+	return g.run.stopsNode(g.task, phase)
 }
 
 func (g openGates) After(phase job.Phase) {
@@ -227,6 +228,7 @@ func (r *Run) finish(ctx context.Context, t *task, result report.Result) {
 	defer t.copied.set() // when the stop rules know the result
 	t.isUnwell = t.Record.Outcome().IsOnlyUnwell()
 	r.noteLoss(t)
+	r.noteDrained(t)
 	t.watcher = t.Watcher(r.fleet.FailedLate)
 	if t.watcher != nil {
 		result.Watched = t.watcher.IsMarked()

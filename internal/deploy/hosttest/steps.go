@@ -189,6 +189,9 @@ func (h Steps) Undo(ctx context.Context, step nodemap.Step, output io.Writer) (e
 		if h.Checks["stuck"] {
 			return message.Quoting("exit status 2", Private)
 		}
+		if step.Run.Words[0] == "lock out" {
+			h.LockedOut = false
+		}
 		h.Checks[step.Name], h.undone = false, append(h.undone, step.Name)
 		if h.stays = slices.DeleteFunc(h.stays, func(name string) bool { return name == step.Name }); !h.Disconnected {
 			h.forget(step.Name)

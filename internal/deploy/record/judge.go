@@ -145,6 +145,7 @@ func (r Outcome) causeOf(d verdict.Decision) cause.Cause {
 	killed := (v == verdict.EvalFailed || v == verdict.BuildFailed || v == verdict.CopyFailed) && diagnosis.Killed(d.Reason.Whole())
 	builders := diagnosis.Builders(v, d.Reason.Whole())
 	obstacle := r.obstacle(d)
+	login, _ := r.failure().(LoggedIn)
 	switch {
 	case d.Cause.Kind == cause.UnusedKernels && p.Host.BootEntry != p.Host.Profile: // one of them may be what the host boots
 		return cause.Cause{Kind: cause.BootFull}
@@ -163,6 +164,8 @@ func (r Outcome) causeOf(d verdict.Decision) cause.Cause {
 		return cause.Cause{Kind: cause.BackupBlocksRepair, Subject: quoted(p.StepNames())}
 	case v == verdict.NoLogin && p.Here:
 		return cause.Cause{Kind: cause.LocalElevation}
+	case v == verdict.NoLogin && login.After == AfterSteps:
+		return cause.Cause{Kind: cause.StepsLockOut}
 	case killed && r.Answered():
 		return cause.Cause{Kind: cause.HostMemory}
 	case killed && p.BuildHost != "":

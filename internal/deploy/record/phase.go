@@ -76,7 +76,7 @@ func (r *Record) Report() *report.Phase {
 		case Copied:
 			out.Copied = e.Sent
 		case Undone:
-			out.OK = e.Failure == nil
+			out.OK = out.OK && e.Failure == nil
 		case UpgradeKept:
 			out.OK = e.failure(r) == nil
 		case Ended:

@@ -173,7 +173,7 @@ func (r Steps) yielded() bool {
 func (r Steps) Untaken() string {
 	taken := r.Taken()
 	for _, step := range slices.Concat(r.plan.Before, r.plan.After) {
-		if t := find(taken, step.Name); t == nil || t.State == steps.Failed {
+		if t := find(taken, step.Name); t == nil || t.State == steps.Failed || t.State == steps.Undone {
 			return step.Name
 		}
 	}

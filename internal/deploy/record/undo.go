@@ -88,7 +88,7 @@ func (r Steps) Undo() (due []nodemap.Step, stay []host.OpenStep) {
 		}
 	}
 	for _, step := range slices.Backward(slices.Concat(p.Node.Before, p.Node.After)) {
-		if slices.Contains(open, step.Name) && (!step.Undo.IsZero() || step.Put != nil) {
+		if slices.Contains(open, step.Name) && !slices.Contains(r.Undone(), step.Name) && (!step.Undo.IsZero() || step.Put != nil) {
 			due = append(due, step)
 		}
 	}
@@ -142,11 +142,22 @@ type Undone struct {
 	Failure *cause.Failure
 }
 
-func (e Undone) assess(*Record) finding {
+func (e Undone) assess(r *Record) finding {
 	if e.Failure != nil {
-		return finding{detail: fmt.Sprintf("%s: not undone: %v", e.Step.Name, e.Failure)}
+		alarm := message.Of(fmt.Sprintf("NOT UNDONE: the step %q: ", e.Step.Name), e.Failure, "; undo it by hand "+r.Steps().byHand(e.Step))
+		return finding{detail: fmt.Sprintf("%s: not undone: %v", e.Step.Name, e.Failure), alarm: alarm}
 	}
 	return finding{detail: e.Step.Name + ": undone"}
+}
+
+// Undone names the steps whose undo has succeeded, in that order.
+func (r Steps) Undone() (names []string) {
+	for _, entry := range r.entries {
+		if u, ok := entry.event.(Undone); ok && u.Failure == nil {
+			names = append(names, u.Step.Name)
+		}
+	}
+	return names
 }
 
 // StepsReverted follows the undos of [Revert].
@@ -160,19 +171,11 @@ type StepsReverted struct {
 }
 
 func (e StepsReverted) assess(r *Record) (f finding) {
-	var undone, stay []string
-	var failures []message.Text
-	for _, entry := range r.entries {
-		if u, ok := entry.event.(Undone); ok && u.Failure == nil {
-			undone = append(undone, u.Step.Name)
-		} else if ok {
-			failures = append(failures, message.Of(fmt.Sprintf("NOT UNDONE: the step %q: ", u.Step.Name), u.Failure, "; undo it by hand "+r.Steps().byHand(u.Step)))
-		}
-	}
+	var stay []string
 	for _, step := range e.Stay {
 		stay = append(stay, step.Name)
 	}
-	if len(undone) > 0 {
+	if undone := r.Steps().Undone(); len(undone) > 0 {
 		f.note("undone: " + quoted(undone))
 	}
 	if e.Held > 0 {
@@ -180,8 +183,8 @@ func (e StepsReverted) assess(r *Record) (f finding) {
 	}
 	f.note(r.Steps().leftOpen(stay), r.Steps().goneNote(stay))
 	switch end := *r.End(); {
-	case len(failures) > 0:
-		if f.alarm = message.Join("\n", failures...); end.Verdict.Row().Class != verdict.Failed {
+	case slices.ContainsFunc(r.Steps().Taken(), func(t steps.Taken) bool { return t.State == steps.Left }):
+		if end.Verdict.Row().Class != verdict.Failed {
 			end.Verdict, f.end = verdict.BeforeFailed, &end
 		}
 	case e.Failure != nil:
@@ -239,7 +242,7 @@ func (r Steps) leftOpen(open []string) string {
 		case r.mayRunSystemOf(name): // the undo would take away what that system needs, such as its migrated data
 		case r.plan.Excluded(name):
 			commands = append(commands, fmt.Sprintf("if you know that %q ran (the host says so, but the step's when condition may exclude this node), then %s", name, r.byHand(step)))
-		case !step.Undo.IsZero():
+		case !step.Undo.IsZero() && !slices.Contains(r.Undone(), name):
 			commands = append(commands, r.byHand(step))
 		}
 	}

@@ -92,6 +92,8 @@ const (
 	StepSentBack
 	ActivationSentBack
 	LockOutSentBack // no test login succeeded after a profile or new secrets
+	StepsLockOut    // nor after the steps, and no undo has helped
+	StepsUndone     // the same, but logins work since their undo
 	LoginUnchecked  // the test login was interrupted, and nothing was rolled back
 	SwitchLock      // of switch-to-configuration
 	OtherDeploy     // is in progress on the host
