@@ -7,6 +7,10 @@
 # update_record FILE: does nothing if another deploy has replaced the record since our probe.
 update_record() {
     local record
+    if [ ! -e "$1" ] && [ "$kind,$action" = rolled-back,replace ]; then
+        (umask 022 && printf '%s\n' "$update" >"$1")
+        return
+    fi
     [ -f "$1" ] && IFS= read -r record <"$1" || return 0
     case $record in *"\"time\":\"$recorded\""*) ;; *) return 0 ;; esac
     if [ "$action" = add ]; then

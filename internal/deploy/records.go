@@ -50,6 +50,9 @@ func (w *Worker) trace(ctx context.Context, records []host.Origin, refused bool)
 func (w *Worker) updateRecords(ctx context.Context) {
 	for _, update := range w.Record.Plan().RecordUpdates(time.Now()) {
 		script := remote.Script{Doing: "updating the deploy record", Text: updateScript(update)}
+		if update.Profile != "" {
+			script.Text = w.profiles.MatchScript(update)
+		}
 		err := w.Session.Retry(ctx, func() error { return w.Session.Run(ctx, script) })
 		w.Note("the host could not record this revision, so a later one may be refused", err)
 	}

@@ -72,3 +72,12 @@ func TestReviveScript(t *testing.T) {
 		})
 	}
 }
+
+func TestAMatchStartsTheRecordOfAnotherToolsRollback(t *testing.T) {
+	const file = "/nix/var/deploy-ssh-origins/a"
+	scripttest.Each(t, "no record", func(t *testing.T, h *scripttest.Host) {
+		h.Put(scripttest.Files{file: ""})
+		h.Output(updateScript(job.RecordUpdate{Kind: "rolled-back", System: "/nix/store/a", Line: "record\nmatch", Replaces: true}))
+		h.Expect(scripttest.Files{file: "", file + ":back": "record\nmatch\n"})
+	})
+}

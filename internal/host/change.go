@@ -191,5 +191,6 @@ func parseLinkTimes(h *Host, value string) error {
 	}
 	activated, booted, set := times[0], times[1], times[2]
 	h.LinkOrder = LinkOrder{SinceBoot: activated <= booted, Staged: set > activated}
+	h.ActivatedAt, h.ProfileSetAt = int64(activated), int64(set)
 	return nil
 }

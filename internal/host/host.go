@@ -183,6 +183,8 @@ type Host struct {
 	// Changes are the lines of the host's history, the oldest first. They are read with Generations.
 	Changes   []Change  `json:"-"`
 	LinkOrder LinkOrder `json:"-"`
+	// ActivatedAt and ProfileSetAt are the Unix times of the links to the running system and to the profile's generation.
+	ActivatedAt, ProfileSetAt int64 `json:"-"`
 	// Failure is that of the last deploy or rollback; nil if the history shows none.
 	Failure *Failure `json:"-"`
 	// OtherProfiles has the generations in system-profiles, each with its profile's name as its label. They are read with Generations.

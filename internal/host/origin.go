@@ -12,8 +12,9 @@ import (
 
 // Origin is what a host remembers about one of its systems.
 type Origin struct {
-	// System is the toplevel.
-	System string `json:"system"`
+	// System is the toplevel, or the package of the other profile that Profile names.
+	System  string `json:"system"`
+	Profile string `json:"-"`
 	// Deployed is the deploy that brought it; nil if deploy-ssh did not.
 	Deployed *Stamp `json:"deployed,omitempty"`
 	// RolledBack is the rollback that returned the host to it; nil without one.
@@ -85,6 +86,9 @@ func (r Revision) String() string {
 }
 
 func (d Deployer) String() string {
+	if d == (Deployer{}) {
+		return "another tool"
+	}
 	if d.Author == "" {
 		return d.User + "@" + d.Machine
 	}
@@ -136,6 +140,8 @@ func minute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 MST") 
 // Story says in a sentence where one of the host's systems came from.
 func (s State) Story(o Origin) string {
 	switch {
+	case o.Profile != "":
+		return "the profile " + o.Profile + " was " + o.String()
 	case o.System == s.Running || s.NoSystem:
 		return "the running system was " + o.String()
 	case o.System == s.Profile:

@@ -22,8 +22,9 @@ type Profile struct {
 	// earlier generation if home-manager has pointed the link at the specialisation itself.
 	Specialisation string `json:"specialisation,omitempty"`
 	Base           string `json:"-"`
-	// Deployed is the deploy that brought Package; nil if deploy-ssh did not.
-	Deployed *Stamp `json:"deployed,omitempty"`
+	// Deployed is the deploy that brought Package; nil if deploy-ssh did not. RolledBack is the rollback that returned to it, or nil.
+	Deployed   *Stamp `json:"deployed,omitempty"`
+	RolledBack *Stamp `json:"-"`
 	// Unread says why the profile could not be read, such as that its user is missing; empty if it was.
 	Unread string `json:"error,omitempty"`
 	// OtherScript says that Package is the wanted one, but that another script than the map's has activated it.
@@ -143,6 +144,8 @@ func (p *Profile) parse(name, value string) (ok bool) {
 		p.Base, p.Specialisation = part[0], PlainName(strings.TrimPrefix(value, part[0]+" "))
 	case name == "stamp":
 		p.Deployed = parseStamp(value)
+	case name == "rollback":
+		p.RolledBack = parseStamp(value)
 	case name == "past" && numbered && plain.MatchString(part[2]):
 		var list Host
 		if parseGeneration(&list, strings.Join(part[:3], " ")+" ") == nil {

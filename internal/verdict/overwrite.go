@@ -60,6 +60,8 @@ func Undoes(r Replacement) (refuse bool, why string) {
 		return false, noRevision
 	case slices.Contains(back.Left, r.Wanted):
 		return true, "this deploy brings back the system that was rolled back"
+	case back.Deployer == host.Deployer{} && r.Revision.Dirty: // it may have been this person, who is now trying a fix
+		return false, dirtyIsNewer
 	case !r.Revision.Committed.After(back.Time):
 		return true, r.yours("is older than the rollback")
 	}
@@ -91,7 +93,10 @@ func (r Replacement) ComesLater() bool {
 	return isNewer && (isMain || continuesBranch || r.containsMatch(theirs))
 }
 
-const noRevision = "this deploy has no revision to compare"
+const (
+	noRevision   = "this deploy has no revision to compare"
+	dirtyIsNewer = "your uncommitted changes count as newer"
+)
 
 func (r Replacement) undoesDeploy() (refuse bool, why string) {
 	theirs, foreign := r.Theirs.Deployed, r.Theirs.Foreign
@@ -103,7 +108,7 @@ func (r Replacement) undoesDeploy() (refuse bool, why string) {
 	case theirs == nil && r.Revision.Committed.After(*foreign):
 		return false, r.yours("is newer")
 	case theirs == nil && r.Revision.Dirty: // committing the same files would make them newer
-		return false, "your uncommitted changes count as newer"
+		return false, dirtyIsNewer
 	case theirs == nil:
 		return true, r.yours("is older")
 	case theirs.Revision == nil:

@@ -153,7 +153,13 @@ func (m *Machine) sayHistory(f *factLines) {
 
 // mayBeUnwell reports whether lastchange.sh prints the whole history.
 func (m *Machine) mayBeUnwell() bool {
-	return m.Running != m.SystemProfile || m.Unproven != nil || m.UnseenReboot != nil || strings.Contains(strings.Join(m.Changes, ""), `"fail`)
+	isMoved := false
+	for _, line := range m.Changes {
+		if strings.HasPrefix(line, "boot ") {
+			isMoved = !strings.Contains(line, `"system":"`+m.Running+`"`)
+		}
+	}
+	return isMoved || m.Running != m.SystemProfile || m.Unproven != nil || m.UnseenReboot != nil || strings.Contains(strings.Join(m.Changes, ""), `"fail`)
 }
 
 // withoutSystem is what nosystem.sh prints.

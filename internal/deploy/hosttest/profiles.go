@@ -135,10 +135,12 @@ func (m *Machine) BeginProfileRun(by *Node, p *Profile, vars Vars) {
 		switch {
 		case status == "0":
 			p.changes = append(p.changes, fmt.Sprint("boot ", p.generation, " ", vars["change"]))
-			p.stamps[r.Package] = cmp.Or(vars["stamp"], p.stamps[r.Package])
+			record := r.Package + " rolled-back"
 			if vars.number("chosen") == 0 {
-				p.Scripts[r.Package] = vars["activation"]
+				record, p.Scripts[r.Package] = r.Package, vars["activation"]
+				maps.DeleteFunc(p.stamps, func(key, _ string) bool { return strings.HasSuffix(key, " rolled-back") })
 			}
+			p.stamps[record] = cmp.Or(vars["stamp"], p.stamps[record])
 			end(status, "-")
 		case failed == before:
 			end(status, "-")
@@ -257,6 +259,9 @@ func (m *Node) answerProfile(f *factLines, c profileCall) {
 		p.changes = append(p.changes, fmt.Sprint("kept ", p.generation, " ", c.vars["change"]))
 		own.say("read", "yes")
 		return
+	case "match":
+		p.stamps[strings.TrimSuffix(p.linked()+" "+c.vars["record"], " deployed")] += "\t" + c.vars["stamp"]
+		return
 	case "accept":
 		p.run(number).Open = ""
 		own.say("read", "yes")
@@ -285,6 +290,7 @@ func (p *Profile) describe(f *factLines, c profileCall) {
 		f.say("starts", p.linked())
 	}
 	f.say("stamp", p.stamps[p.linked()])
+	f.say("rollback", p.stamps[p.linked()+" rolled-back"])
 	script, known := p.Scripts[p.linked()]
 	f.sayIf(known && p.linked() == c.vars["wanted"] && script != c.vars["activation"], "other-script", "yes")
 	for _, number := range slices.Sorted(maps.Keys(p.generations)) {
@@ -312,7 +318,7 @@ func (m *Node) actOnProfile(ctx context.Context, c profileCall, output io.Writer
 	var f factLines
 	seen := -1
 	err := m.exchange(ctx, "profile "+c.verb+" "+c.name, func() error {
-		if !strings.Contains(c.vars["change"], `"purpose":"watch"`) { // the watch takes no lock
+		if !strings.Contains(c.vars["change"], `"purpose":"watch"`) && c.verb != "match" { // these take no lock
 			if err := m.takeHold(); err != nil {
 				return err
 			}
@@ -325,7 +331,7 @@ func (m *Node) actOnProfile(ctx context.Context, c profileCall, output io.Writer
 	if err != nil {
 		return err
 	}
-	if c.verb != "accept" && c.verb != "keep" {
+	if c.verb != "accept" && c.verb != "keep" && c.verb != "match" {
 		m.deliveredProfiles(ctx, seen, []profileCall{c})
 	}
 	_, err = io.WriteString(output, f.String())

@@ -281,6 +281,8 @@ func (m *Node) revive() {
 // updateRecord is match.sh. A team's hosts keep the record of their secrets in ExtraFacts.
 func (m *Node) updateRecord(vars Vars) {
 	switch {
+	case vars["kind"] != "secrets" && vars["action"] == "replace":
+		m.DeployRecords[vars["toplevel"]+" "+vars["kind"]] = strings.ReplaceAll(vars["update"], "\n", "\t")
 	case vars["kind"] != "secrets":
 		m.DeployRecords[vars["toplevel"]+" "+vars["kind"]] += "\t" + vars["update"]
 	case !strings.Contains(m.ExtraFacts, `"time":"`+vars["recorded"]):

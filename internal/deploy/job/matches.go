@@ -1,7 +1,6 @@
 package job
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -14,8 +13,9 @@ import (
 // RecordUpdate is a line for one of a host's deploy records.
 type RecordUpdate struct {
 	// Kind is "deployed" or "rolled-back" for the records of System, or else [SecretsLineage]. Time is that of the record.
-	Kind, System string
-	Time         time.Time
+	// With a Profile, System is its package.
+	Kind, System, Profile string
+	Time                  time.Time
 	// Line is a match or a list of ciphertexts to add or, with Replaces, a whole new record.
 	Line     string
 	Replaces bool
@@ -23,7 +23,7 @@ type RecordUpdate struct {
 
 // ComparedRecords are those whose [Lineage] the plan needs.
 func (p *Plan) ComparedRecords() []host.Origin {
-	all := slices.Concat(p.Replaces(), p.keptRecords(), slices.Collect(maps.Values(p.replacedProfiles())))
+	all := slices.Concat(p.Replaces(), p.keptRecords(), p.profileRecords(false), p.profileRecords(true))
 	if secrets := p.secretsOrigin(); secrets.Deployed != nil {
 		all = append(all, secrets)
 	}
@@ -37,7 +37,7 @@ func (p *Plan) keptRecords() []host.Origin {
 		return nil
 	}
 	h := p.Host
-	own := slices.DeleteFunc(slices.Clone(h.Origins), func(o host.Origin) bool { return h.BaseOf(o.System) != p.ToBoot() })
+	own := slices.DeleteFunc(p.origins(), func(o host.Origin) bool { return h.BaseOf(o.System) != p.ToBoot() })
 	isRestored := slices.ContainsFunc(own, func(o host.Origin) bool { return o.System == h.Running && o.RolledBack != nil })
 	if p.SystemDue && !isRestored {
 		return nil
@@ -66,19 +66,23 @@ func (p *Plan) findsOwnSecrets() bool {
 // RecordUpdates are what the host is to remember if the deploy succeeds. There are none while its records are current.
 func (p *Plan) RecordUpdates(now time.Time) (all []RecordUpdate) {
 	match := func(kind string, theirs host.Origin, s *host.Stamp) {
-		all = append(all, RecordUpdate{Kind: kind, System: theirs.System, Time: s.Time, Line: p.Source.Revisions[p.Node.Name].Line()})
+		u := RecordUpdate{Kind: kind, System: theirs.System, Profile: theirs.Profile, Time: s.Time, Line: p.Source.Revisions[p.Node.Name].Line()}
+		if s.Deployer == (host.Deployer{}) && len(s.Matches) == 0 { // another tool's rollback has no record yet
+			u.Line, u.Replaces = s.Line()+"\n"+u.Line, true
+		}
+		all = append(all, u)
 	}
 	// Until the secrets have a record of their own, that of the system protects them too.
 	hasSecretsRecord := p.Host.SecretFacts.Origin != nil
 	risksSecrets := !hasSecretsRecord && len(p.Node.Secrets) > 0 && !p.findsOwnSecrets()
-	for _, theirs := range p.keptRecords() {
-		if verdict.MatchesDeploy(p.replacement(theirs)) && !risksSecrets {
+	for _, theirs := range slices.Concat(p.keptRecords(), p.profileRecords(true)) {
+		if verdict.MatchesDeploy(p.replacement(theirs)) && (!risksSecrets || theirs.Profile != "") {
 			match("deployed", theirs, theirs.Deployed)
 		}
 		if verdict.MatchesRollback(p.replacement(theirs)) {
 			match("rolled-back", theirs, theirs.RolledBack)
 		}
-		if line := p.addedChecks(theirs.Deployed); line != "" {
+		if line := p.addedChecks(theirs.Deployed); line != "" && theirs.Profile == "" {
 			all = append(all, RecordUpdate{Kind: "deployed", System: theirs.System, Time: theirs.Deployed.Time, Line: line})
 		}
 	}

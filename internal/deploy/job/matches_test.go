@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -96,13 +97,57 @@ func TestKeepingTheSecretsRecordCurrent(t *testing.T) {
 }
 
 func TestReplacingAColleaguesProfile(t *testing.T) {
-	const named = "replacing the profile tools, which was deployed by ann"
-	hers := func(w *world) { w.Host.Profiles[0].Deployed = annsStamp() }
+	const named = "the profile tools was deployed by ann"
+	hers := func(w *world) { w.Host.Origins, w.Host.Profiles[0].Deployed = nil, annsStamp() }
+	pulled := ancestryOf(system(12), verdict.Contains)
+	stays := all(func(w *world) { w.Host.Profiles[0].Package = system(13) }, ancestryOf(system(13), verdict.Lacks))
+	restored := func(left int) move {
+		return func(w *world) {
+			w.Host.Profiles[0].RolledBack = annsStamp()
+			w.Host.Profiles[0].RolledBack.Left = []string{system(left)}
+		}
+	}
+	older := func(w *world) { w.Source.Revisions["web"].Committed = today.Add(-2 * time.Hour) }
+	leaves := question("the record names the package", func(p *job.Plan) bool { return strings.Contains(p.Stamp(today), system(12)) })
 	situations{
-		"we lack her commit":    {goesOn, says(named), comparesRecords(2)},
-		"we have it":            {ancestryOf(system(12), verdict.Contains), omits(named)},
-		"the deploy was ours":   {func(w *world) { w.Source.Deployer.User = "ann" }, omits("replacing")},
-		"the profile stays":     {func(w *world) { w.Host.Profiles[0].Package = system(13) }, omits(named)},
-		"a rollback is no news": {noSystem, rollback, omits(named)},
+		"we lack her commit":          {because(cause.OthersWork), says(named), comparesRecords(1)},
+		"the node has no system":      {noSystem, because(cause.OthersWork)},
+		"we have it":                  {pulled, goesOn, omits(named)},
+		"--overwrite":                 {func(w *world) { w.Deploy.Overwrite = new(true) }, goesOn, says("overwriting: " + named)},
+		"the deploy was ours":         {func(w *world) { w.Source.Deployer.User = "ann" }, goesOn, omits(named)},
+		"we have no revision":         {func(w *world) { w.Source.Revisions = nil }, goesOn},
+		"this goal leaves profiles":   {goal(job.GoalPush), omits(named)},
+		"the profile stays":           {stays, omits(named), updatesRecords("deployed")},
+		"a rollback is meant to":      {noSystem, rollback, goesOn, omits(named), leaves(true)},
+		"she has rolled ours back":    {pulled, restored(13), because(cause.OthersRollback)},
+		"a commit from before that":   {pulled, restored(14), older, because(cause.OthersRollback)},
+		"a fix":                       {pulled, restored(14), goesOn},
+		"a revert ends that rollback": {stays, restored(14), updatesRecords("deployed rolled-back")},
 	}.run(t, annDeployedOurSystem, tools, hers, ancestryOf(system(12), verdict.Lacks))
+}
+
+func TestARollbackByAnotherTool(t *testing.T) {
+	// We have deployed system 5, and somebody has returned to system 4 an hour ago.
+	byHand := func(w *world) {
+		w.Host.Origins, w.Host.ProfileSetAt = nil, annsStamp().Time.Unix()
+		w.Host.Changes = []host.Change{{Step: host.ChangeSetsDefault, System: system(5), Generation: 9}}
+	}
+	ofAnother := func(w *world) { w.Host.Changes[0].System = system(6) }
+	older := func(w *world) { w.Source.Revisions["web"].Committed = today.Add(-2 * time.Hour) }
+	dirty := func(w *world) { w.Source.Revisions["web"].Dirty = true }
+	reverted := func(w *world) {
+		back := annsStamp()
+		back.Deployer, back.Left, back.Matches = host.Deployer{}, []string{system(5)}, []host.Revision{{Commit: "r", Committed: back.Time}}
+		w.Host.Origins = []host.Origin{{System: system(4), RolledBack: back}}
+	}
+	situations{
+		"the same commit":            {older, because(cause.OthersRollback), says("restored in a rollback by another tool")},
+		"the same system":            {because(cause.OthersRollback)},
+		"an older commit":            {ofAnother, older, because(cause.OthersRollback)},
+		"a newer commit":             {ofAnother, goesOn},
+		"an uncommitted fix":         {ofAnother, older, dirty, goesOn},
+		"--overwrite":                {func(w *world) { w.Deploy.Overwrite = new(true) }, goesOn},
+		"a revert starts its record": {ofAnother, func(w *world) { w.node.Toplevel = storepath.MustParse(system(4)) }, updatesRecords("new rolled-back")},
+		"and the change may return":  {reverted, goesOn},
+	}.run(t, annDeployedOurSystem, runs(4), boots(4), byHand)
 }

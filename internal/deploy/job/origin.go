@@ -1,7 +1,6 @@
 package job
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -26,10 +25,13 @@ type Lineage struct {
 
 // replacement compares this deploy with the records of a system, or of the secrets.
 func (p *Plan) replacement(theirs host.Origin) verdict.Replacement {
-	lineage := p.Lineage[theirs.System]
+	lineage, wanted := p.Lineage[theirs.System], p.ToBoot()
+	if theirs.Profile != "" {
+		wanted = p.Target(theirs.Profile).Wanted
+	}
 	return verdict.Replacement{
 		Theirs: theirs, InStore: lineage.InStore, Ancestry: lineage.Ancestry, Matches: lineage.Matches, ReachedMain: lineage.ReachedMain,
-		We: p.Source.Deployer, Wanted: p.ToBoot(), Revision: p.Source.Revisions[p.Node.Name], Branch: p.Source.Branch,
+		We: p.Source.Deployer, Wanted: wanted, Revision: p.Source.Revisions[p.Node.Name], Branch: p.Source.Branch,
 	}
 }
 
@@ -58,6 +60,11 @@ func (p *Plan) Stamp(now time.Time) string {
 	} else if s.Left = []string{p.Host.Running}; p.Host.Profile != p.Host.Running {
 		s.Left = append(s.Left, p.Host.Profile)
 	}
+	for _, t := range p.Targets {
+		if t.Chosen > 0 {
+			s.Left = append(s.Left, verdict.ProfileSnapshot(p.Host.ProfileNamed(t.Name)).Running)
+		}
+	}
 	if p.Rollback != nil && p.Rollback.NoMap {
 		s.Node = ""
 	}
@@ -70,15 +77,29 @@ func (p *Plan) Replaces() []host.Origin {
 		return nil
 	}
 	h := p.Host
-	return slices.DeleteFunc(slices.Clone(h.Origins), func(theirs host.Origin) bool {
+	return slices.DeleteFunc(p.origins(), func(theirs host.Origin) bool {
 		stays := !p.Goal.Boots() && theirs.System == h.Profile && theirs.System != h.Running
 		return stays || h.BaseOf(theirs.System) == p.ToBoot() // a specialisation of the same work
 	})
 }
 
+// origins are the records of the host's systems, with that of a rollback by another tool.
+func (p *Plan) origins() []host.Origin {
+	all := slices.Clone(p.Host.Origins)
+	system, back := verdict.ForeignRollback(p.Host)
+	switch i := slices.IndexFunc(all, func(o host.Origin) bool { return o.System == system }); {
+	case back == nil:
+	case i < 0:
+		all = append(all, host.Origin{System: system, RolledBack: back})
+	case all[i].RolledBack == nil:
+		all[i].RolledBack = back
+	}
+	return all
+}
+
 // overwrites ends a deploy that would undo somebody else's work.
 func (p *Plan) overwrites() *verdict.Decision {
-	for _, theirs := range p.Replaces() {
+	for _, theirs := range slices.Concat(p.Replaces(), p.profileRecords(false)) {
 		refuse, why := verdict.Undoes(p.replacement(theirs))
 		switch story := p.Host.Story(theirs) + "; " + why; {
 		case refuse && !p.mayOverwrite():
@@ -91,7 +112,6 @@ func (p *Plan) overwrites() *verdict.Decision {
 			p.noteReplaced(story + "this deploy replaces it with the older revision " + p.Source.Revisions[p.Node.Name].String())
 		}
 	}
-	p.noteReplacedProfiles()
 	return nil
 }
 
@@ -100,29 +120,17 @@ func (p *Plan) noteReplaced(text string) {
 	p.Notes = append(p.Notes, message.Of(message.Message{Kind: message.ReplacedWork, Text: text}))
 }
 
-// replacedProfiles are the records of the profiles that this deploy replaces, by name. Only those with a revision can be compared.
-func (p *Plan) replacedProfiles() map[string]host.Origin {
+// profileRecords are those of the profiles that this deploy keeps, or of those that it replaces.
+func (p *Plan) profileRecords(kept bool) (all []host.Origin) {
 	if p.Source == nil || p.Rollback != nil || !p.ActivatesProfiles() || p.Source.Revisions[p.Node.Name] == nil {
 		return nil
 	}
-	all := map[string]host.Origin{}
 	for _, t := range p.Targets {
-		has := p.Host.ProfileNamed(t.Name)
-		if has.Package != t.Wanted && has.Deployed != nil && has.Deployed.Revision != nil {
-			all[t.Name] = host.Origin{System: has.Package, Deployed: has.Deployed}
+		if has := p.Host.ProfileNamed(t.Name); has.Has(t.Wanted) == kept && (has.Deployed != nil || has.RolledBack != nil) {
+			all = append(all, host.Origin{Profile: t.Name, System: has.Package, Deployed: has.Deployed, RolledBack: has.RolledBack})
 		}
 	}
 	return all
-}
-
-// noteReplacedProfiles says whose work on a profile this deploy may undo. Unlike work on a system, that refuses nothing.
-func (p *Plan) noteReplacedProfiles() {
-	replaced := p.replacedProfiles()
-	for _, name := range slices.Sorted(maps.Keys(replaced)) {
-		if _, why := verdict.Undoes(p.replacement(replaced[name])); why != "" {
-			p.noteReplaced("replacing the profile " + name + ", which was " + replaced[name].String() + "; " + why)
-		}
-	}
 }
 
 // mayOverwrite is also true for an applied plan. That has decided for the host as it was, and one that has changed since is stale.

@@ -7,7 +7,7 @@
 # If a later line says how the watch of that system ended, it prints that, too.
 # The host may still run another system, so it also prints the last watch if that has failed, and the last line of each system whose
 # watch has failed or not finished; see verdict.OpenWatch.
-# It prints nothing and fails if the last deploy or the running system has failed.
+# It prints nothing and fails if the last deploy or the running system has failed, or if another tool has moved the profile.
 last_changes() {
     [ ! -r /nix/var/deploy-ssh-history ] || awk -v wanted="\":\"$toplevel\"" -v running="\"system\":\"${current:-}\"" '
         { lines[NR] = $0; name = match($0, /"system":"[^"]*"/) ? substr($0, RSTART, RLENGTH) : "" }
@@ -16,8 +16,9 @@ last_changes() {
         $1 == "kept" && /"purpose":"watch"/ && NR != watch { other = NR; other_name = name }
         $1 != "kept" || /"watch":/ { latest[name] = NR }
         $1 != "kept" || /"purpose":"(outcome|rollback)"/ { has_failed = /"failed":/ }
+        $1 == "boot" { is_moved = name != "" && name != running }
         END {
-            if (has_failed || lines[latest[running]] ~ /"state":"failed"|"purpose":"failure"/) exit 1
+            if (has_failed || is_moved || lines[latest[running]] ~ /"state":"failed"|"purpose":"failure"/) exit 1
             chosen[last]; chosen[watch]
             if (lines[other] ~ /"state":"failed"/) { chosen[other]; chosen[latest[other_name]] }
             for (name in latest) if (lines[latest[name]] ~ /"state":"(failed|unfinished)"/) chosen[latest[name]]

@@ -112,7 +112,7 @@ func TestLastChange(t *testing.T) {
 		watched    = `kept {"system":"/nix/store/a","watch":"failed"}`
 		another    = `kept {"system":"/nix/store/b","purpose":"watch","watch":{"state":"failed"}}`
 		back       = `test {"system":"/nix/store/b"}`
-		unfinished = `boot {"system":"/nix/store/b","watch":{"state":"unfinished"}}`
+		unfinished = `test {"system":"/nix/store/b","watch":{"state":"unfinished"}}`
 	)
 	history := func(lines ...string) tree {
 		return tree{"/nix/var/deploy-ssh-history": strings.Join(lines, "\n") + "\n"}

@@ -21,6 +21,7 @@ func TestDeployReadsTheWholeHistoryOnlyAfterTrouble(t *testing.T) {
 		{name: "an unfinished activation", files: tree{baseline: "/a /b\n"}, want: "history yes"},
 		{name: "a late failure", files: history(deployed, `kept {"system":"/a","watch":{"state":"failed"}}`), want: "history yes"},
 		{name: "a failed deploy", files: history(deployed, failed), want: "history yes"},
+		{name: "another tool has moved the profile", files: history(`boot {"system":"/b"}`), want: "history yes"},
 		{name: "then a good one", files: history(failed, deployed)},
 		{name: "or an unchanged one", files: history(failed, `kept {"system":"/a","purpose":"outcome"}`)},
 	})

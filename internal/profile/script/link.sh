@@ -5,7 +5,7 @@
 # global: link state - set by locate
 # global: generation holds - set by present
 # global: special base - set by find_specialisation
-# global: stamp_file script_file - set by notes_of
+# global: stamp_file back_file script_file - set by notes_of
 own=${XDG_STATE_HOME:-$HOME/.local/state} shared=/nix/var/nix/profiles
 # The link to the generation that was activated last.
 case $kind in
@@ -78,8 +78,8 @@ variant_of() {
     printf '%s\n' "$1"
 }
 
-# notes_of PACKAGE: sets stamp_file and script_file. A file with the whole name of a store path would be a gc root.
+# notes_of PACKAGE: sets stamp_file, back_file and script_file. A file with the whole name of a store path would be a gc root.
 notes_of() {
     set -- "${1##*/}"
-    stamp_file=$state/stamp.${1%%-*} script_file=$state/script.${1%%-*}
+    stamp_file=$state/stamp.${1%%-*} back_file=$state/stamp.back.${1%%-*} script_file=$state/script.${1%%-*}
 }

@@ -2,7 +2,8 @@
 # All profiles of a node share that text, so its inputs are optional: ask_profile puts those of each call in front of it.
 #
 # uses: bring.sh link.sh read.sh run.sh
-# optional: kind number change - see run.sh
+# optional: kind number change stamp - see run.sh
+# optional: wanted record - the package and the kind of record to which the verb match adds $stamp; see job.RecordUpdate
 # global: script - this program, which starts itself for the verbs supervise and bring
 script=$1
 shift
@@ -18,6 +19,11 @@ begin) locate && begin && follow ;;
 follow) locate && follow ;;
 accept) locate && rm -f "$state/$number.open" && say read yes ;;
 keep) locate && present && printf '%s\n' "kept $generation $change" >>"$state/history" && say read yes ;;
+match)
+    locate && notes_of "$wanted"
+    [ "$record" = deployed ] || stamp_file=$back_file
+    [ ! -s "$stamp_file" ] || { set -- "$(cat "$stamp_file")" && printf '%s\t%s\n' "$1" "$stamp" >"$stamp_file"; }
+    ;;
 supervise) locate && supervise ;;
 bring) special=$4 && locate && bring "$2" "$3" ;;
 esac

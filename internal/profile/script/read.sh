@@ -83,6 +83,7 @@ describe() {
     done
     notes_of "$base"
     [ ! -r "$stamp_file" ] || say stamp "$(cat "$stamp_file")"
+    [ ! -r "$back_file" ] || say rollback "$(cat "$back_file")"
     [ "$base" != "$wanted" ] || [ ! -e "$script_file" ] || [ "$(cat "$script_file")" = "$activation." ] || say other-script yes
     [ "$history" = 0 ] || for number in $(numbers "$link-" -link); do
         past=$(readlink "$link-$number-link") || continue

@@ -1,6 +1,6 @@
 # Starts, supervises and follows an activation. Runs are numbered. N.run says who began one, and N.result how it ended. With N.open,
 # nobody has seen its steps succeed, and that has the last generation that was good. stamp.HASH and script.HASH are who brought a
-# package, and with which activation.
+# package, and with which activation; stamp.back.HASH is who rolled back to it.
 #
 # uses: link.sh read.sh
 # uses: steps/command/become.sh steps/command/locale.sh
@@ -46,6 +46,7 @@ supervise() {
     if [ "$ended" = 0 ]; then
         printf '%s\n' "boot $generation $change" >>"$state/history"
         notes_of "$package"
+        if [ "$chosen" != 0 ]; then stamp_file=$back_file; elif [ "$package" != "$old" ]; then rm -f "$state"/stamp.back.*; fi
         [ -z "$stamp" ] || printf '%s\n' "$stamp" >"$stamp_file"
         [ "$chosen" != 0 ] || printf '%s.' "$activation" >"$script_file"
     elif [ "$generation" != "$before" ]; then

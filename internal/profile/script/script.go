@@ -70,10 +70,7 @@ func (s Profiles) ask(ctx context.Context, p nodemap.Profile, verb string, vars 
 func (s Profiles) Activate(ctx context.Context) {
 	p, phase := s.Record.Plan(), s.Record.Phase()
 	e := record.ProfileTaken{Target: p.Target(phase.Profile)}
-	vars := shell.Vars{"stamp": "", "open": p.HasSteps() && len(p.Node.After) > 0}
-	if p.Rollback == nil {
-		vars["stamp"] = p.Stamp(time.Now())
-	}
+	vars := shell.Vars{"stamp": p.Stamp(time.Now()), "open": p.HasSteps() && len(p.Node.After) > 0}
 	e.ProfileRun = s.bring(ctx, e.Target, vars)
 	succeeded := s.Record.Add(e)
 	if e.After == nil {
@@ -141,6 +138,13 @@ func (s Profiles) AddToHistory(ctx context.Context, p nodemap.Profile, c host.Ch
 		err = message.Unexpected(errors.New(now.Unread))
 	}
 	return err
+}
+
+// MatchScript adds a match to one of a profile's deploy records.
+func (s Profiles) MatchScript(u job.RecordUpdate) string {
+	p := s.Record.Plan()
+	vars := shell.Vars{"link": p.Host.ProfileNamed(u.Profile).Link, "record": u.Kind, "stamp": u.Line}
+	return askFunction() + s.call(p.Target(u.Profile).Profile, "match", vars)
 }
 
 // loginTries is how often a fresh login is tried whose connection fails: an activation can restart sshd.

@@ -22,7 +22,7 @@ func inputs(changes shell.Vars) shell.Vars {
 	vars := shell.Vars{
 		"name": "app", "kind": "custom", "link": link, "activation": `"$PROFILE/activate"`, "login": "ann", "history": false,
 		"wanted": "/nix/store/b-new", "package": "/nix/store/b-new", "chosen": 0, "id": "d1", "number": 5, "seen": 0, "seconds": 60,
-		"stamp": "ann", "change": "{}", "open": false, "since": "", "backup": "", "going_back": goingBack,
+		"stamp": "ann", "record": "", "change": "{}", "open": false, "since": "", "backup": "", "going_back": goingBack,
 	}
 	maps.Copy(vars, changes)
 	return vars
@@ -68,6 +68,12 @@ func TestVerbs(t *testing.T) {
 		{name: "the rest of a log", verb: "follow", vars: shell.Vars{"seen": 1}, says: "run 5 ended d1 pkg\nprocess 5000000\nresult 2 0 -\nlog two\nlink",
 			before: files{state + "5.run": "d1 5000000 x pkg\n", state + "5.result": "2 0 -\n", state + "5.log": "one\ntwo\nthr"}},
 		{name: "the steps have succeeded", verb: "accept", before: files{state + "5.open": ""}, after: files{state + "5.open": absent}},
+		{name: "a rollback has a record of its own", verb: "supervise", vars: shell.Vars{"package": "/nix/store/a-old", "chosen": 1}, calls: "a-old",
+			before: files{state + "stamp.a": "bob\n"}, after: files{state + "stamp.a": "bob\n", state + "stamp.back.a": "ann\n"}},
+		{name: "which a probe reads", verb: "read", before: files{state + "stamp.back.a": "ann\n"}, says: "rollback ann\n"},
+		{name: "and the next deploy ends", verb: "supervise", calls: "b-new", before: files{state + "stamp.back.a": ""}, after: files{state + "stamp.back.a": absent}},
+		{name: "a match", verb: "match", vars: shell.Vars{"record": "rolled-back"}, before: files{state + "stamp.b": "bob\n", state + "stamp.back.b": "eve\n"},
+			after: files{state + "stamp.b": "bob\n", state + "stamp.back.b": "eve\tann\n"}},
 		{name: "a kept generation", verb: "keep", after: files{state + "history": "kept 1 {}\n"}},
 	} {
 		scripttest.Each(t, c.name, func(t *testing.T, h *scripttest.Host) {
