@@ -54,9 +54,11 @@ func Judge(r *Record, call advice.Call) report.Result {
 	}
 	c.Edited = r.Outcome().editedUnits()
 	c.FailedDowngrades = r.Outcome().lastingDowngrades()
-	c.PendingKernel = happened[Activated](r) && !happened[Down](r) && verdict.HasKernelParts(now.NeedsReboot)
+	// A service whose reload has failed still runs with its old settings, as a firewall does. A reboot would end that.
+	unreloaded := verdict.DamageOf(now).Unreloaded
+	c.PendingKernel = happened[Activated](r) && !happened[Down](r) && verdict.HasKernelParts(now.NeedsReboot) && len(unreloaded) == 0
 	c.CheckFailed = r.Outcome().checkFailed() || d.Cause.Kind == cause.Unwell
-	c.OnlyReloads = len(d.Units) > 0 && slices.Equal(d.Units, verdict.DamageOf(now).Unreloaded)
+	c.OnlyReloads = len(d.Units) > 0 && slices.Equal(d.Units, unreloaded)
 	c.OnDeployer = p.OnDeployer()
 	c.NoTimer = happened[Activated](r) && p.Settings.ConfirmTime() == 0
 	result.Rollback, c.Rollback = p.Rollback != nil, p.Rollback != nil

@@ -39,6 +39,7 @@ func TestHostsThatAreNotWell(t *testing.T) {
 		{"a boot without a log", func(_ *Readings, h *host.Host) { h.BootLog.Missing = true }, report.Fine, 0, "^$", "boot"},
 		{"a failed unit", fails(app), report.Broken, 7, app, "drift"},
 		{"a failed reload", all(bootsOld, tried, unproven, reloadFails), report.Broken, 7, "rollback web --to 2", "systemctl reboot"},
+		{"with a new kernel", all(bootsOld, tried, unproven, reloadFails, func(_ *Readings, h *host.Host) { h.RebootPending = []string{"kernel"} }), report.Broken, 7, app, "--reboot"},
 		{"that fails in the rollback too", rollbackFails, report.Broken, 7, "systemctl reboot", "deploy-ssh rollback"},
 		{"one crash", crashes(app), report.Restarting, 0, app, "drift"},
 		{"--no-secrets", noSecrets(false), report.Unchecked, 0, "secrets were not compared", "drift"},

@@ -476,9 +476,6 @@ func For(c Case) Advice {
 	isAboutUnits := c.Cause.Kind == cause.FailedUnits || c.Cause.Kind == cause.UnitsSentBack
 	if isAboutUnits && c.OnlyReloads && c.Rollback {
 		r = row{next: stuckReload, commands: []command{journal, rebootHost}}
-	} else if isAboutUnits && c.OnlyReloads { // wrong settings are likelier, until a rollback fails too
-		r.next += " If the new settings are right, the running service may be stuck, and a reboot helps."
-		r.commands = append(slices.Clip(r.commands), rebootInstead)
 	}
 	if len(c.FailedDowngrades) > 0 {
 		c.Left = false

@@ -161,7 +161,7 @@ func (b Broken) onlyBootFailed() bool {
 }
 
 func (b Broken) mayNeedKernel() bool {
-	mayReboot := b.HasFlake && !b.wantsBadSystem() && !b.failsAfterDowngrade() && !b.EntryFailed
+	mayReboot := b.HasFlake && !b.wantsBadSystem() && !b.failsAfterDowngrade() && !b.EntryFailed && len(b.Damage.Unreloaded) == 0
 	return b.PendingKernel && len(b.BrokenUnits()) > 0 && mayReboot
 }
 
