@@ -149,9 +149,7 @@ func (w *Worker) dangersOf(ctx context.Context, move job.Move, copied bool) (fou
 	if c.Host, err = onHost.Facts(ctx, c.Login.User, questions); err != nil {
 		return found, err
 	}
-	if plan.Here { // an sshd above us has let the operator in, perhaps as another user
-		c.Host.Server, c.Host.Via = "", nil
-	}
+	c.IsStranger = c.Renames() && !w.knowsHost(ctx)
 	c.Host.Container, c.Host.Date = plan.Host.Container != "", time.Now().UTC().Format(time.DateOnly)
 	if id := w.Session.Identity; id != nil && len(questions.HostKeys) > 0 {
 		c.Login.HostKeys = id.TrustedHostKeys(ctx)
@@ -177,7 +175,7 @@ func (w *Worker) loginMethod() danger.Login {
 			return strings.Fields(strings.ReplaceAll(id.Effective.Get(keyword), ",", " "))
 		}
 		_, err := netip.ParseAddr(id.Effective.Get("hostname"))
-		login.ByName, login.Ciphers, login.KeyExchanges = err != nil, list("ciphers"), list("kexalgorithms")
+		login.ByName, login.Ciphers, login.KeyExchanges = err != nil && !plan.Here, list("ciphers"), list("kexalgorithms")
 	}
 	return login
 }

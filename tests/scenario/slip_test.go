@@ -21,6 +21,7 @@ const slipFlake = `{
       pinned = [ (node "db" "two" // { ssh.hostKey = builtins.readFile ./two.pub; }) (node "web" "two") ];
       shared = [ (node "web" "two") (node "web" "two" // { name = "web-vpn"; }) ];
       renamed = [ (node "db" "one") (node "www" "two") ];
+      newName = [ (node "www" "two" // { name = "web"; }) ];
     };
 }
 `
@@ -40,7 +41,10 @@ func TestSlipInAnAddress(t *testing.T) {
 	two(0, "! ls -d /nix/store/*-nixos-system-db-*")
 
 	run(0, "printf 3 >release; deploy-ssh plan .#shared --on web-vpn")
-	run(0, "deploy-ssh plan .#renamed --on www", "host name changes from web to www")
+	run(1, "deploy-ssh apply .#renamed --on www", "refused", `never\s+deployed\s+as\s+www`, "host-name:web")
+	run(0, "deploy-ssh plan .#newName", "host name changes from web to www")
+	two(0, "cd /nix/var/deploy-ssh-origins; rm $(basename $(readlink -f /run/current-system))") // as after a switch by another tool
+	run(0, "deploy-ssh plan .#newName", "host name changes from web to www")
 	run(0, "ssh-keyscan -t ed25519 two | sed -n 's/^two //p' >two.pub; deploy-ssh plan .#pinned --on db")
 
 	// Another tool leaves no stamps.

@@ -88,7 +88,7 @@ func (c *Change) inGroup(s System) func(string) match {
 
 func removesUser(c *Change) []finding {
 	before, after := c.Old.accounts(), c.New.accounts()
-	if c.Host.Server == "" || len(before.Users) == 0 || len(after.Users) == 0 {
+	if c.Host.Server == "" || c.Login.Local || len(before.Users) == 0 || len(after.Users) == 0 {
 		return nil
 	}
 	was, wasDeclared := before.user(c.Login.User)

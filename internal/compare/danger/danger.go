@@ -104,6 +104,8 @@ type Change struct {
 	// Node is the name of the node, and Nodes are all names in the map.
 	Node  string
 	Nodes []string
+	// IsStranger says that nothing shows the host to be the node's machine.
+	IsStranger bool
 	// Rollback says that the new system is meant to be an older one.
 	Rollback bool
 	// MayBeOutdated says that nothing shows an older nixpkgs to be meant, as the revert of an update would be.
@@ -122,7 +124,7 @@ type Login struct {
 	ForwardsAgent bool
 	// ByName is set if we connect to a name, which may have several addresses. HasFallback is set if the node itself lists several.
 	ByName, HasFallback bool
-	// Local is set if the host is the deployer itself.
+	// Local is set if the host is the deployer itself. Its connection is then the operator's SSH session, whose user and key sudo hides.
 	Local bool
 	// HostKeys are those that we trust, each as "type base64"; nil if we would accept others too.
 	HostKeys []string
@@ -251,7 +253,7 @@ var rules = []struct {
 	{"state-directory", Data, combine(movesState, wipesState)},
 	{"postgresql", Data, emptiesPostgreSQL},
 	{OlderNixpkgs, Data, downgrades},
-	{"host-name", WrongSystem, takesAnotherName},
+	{"host-name", WrongSystem, combine(takesAnotherName, replacesStranger)},
 }
 
 // Names returns all names that a [Danger] can have.
@@ -314,7 +316,13 @@ func (c *Change) Questions() Questions {
 // Find applies all rules. doubts says where a rule had to give up on something that has changed.
 func (c *Change) Find() (dangers, doubts []Danger) {
 	for _, rule := range rules {
+		if c.Login.Local && slices.Contains([]string{"ssh-settings", "login-user", "login-key"}, rule.name) {
+			continue
+		}
 		for _, f := range rule.find(c) {
+			if c.Login.Local && rule.kind == LockOut && rule.name != "root-access" { // no test login notices it
+				f.spares, f.advice = true, "A local deploy has no rollback timer, so first make sure that you have another way in."
+			}
 			d := Danger{Name: rule.name, Kind: rule.kind, Text: f.text, Advice: f.advice, Spares: f.spares}
 			d.Subject = escapeSubject(cmp.Or(f.subject, c.loginSubject(rule.name), c.Node))
 			d.StopsRollback = c.losesData(rule.name, f.subject)

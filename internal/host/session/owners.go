@@ -70,6 +70,15 @@ func othersMachine(claim *verdict.Claim) *cause.Failure {
 // because it is this machine.
 func (s *Session) Proven() bool { return !s.Unproven() || s.Here() || s.Node.Expect.HostName != "" }
 
+// Replaces reports whether the operator has given this host, which was another node's, to the session's node.
+func (s *Session) Replaces(h host.Host) bool {
+	if s.rules.Owners == nil {
+		return false
+	}
+	claim := verdict.ClaimOn(h, s.Node.Name, s.rules.Owners.Systems)
+	return claim != nil && slices.Contains(s.rules.Owners.Replaced, claim.Node)
+}
+
 // notANode is no node's name, and unlike "" it doesn't match a system without a deploy record.
 const notANode = "@"
 
