@@ -69,6 +69,8 @@ const stepsFlake = `{
           { name = "no old page"; put = { path = "/root/old page"; absent = true; }; }
         ];
       };
+      locksOut = web (system "third") { after = [ { name = "team keys"; put = { path = "/root/.ssh/authorized_keys"; mode = "0600"; text = "# nobody\n"; }; } ]; };
+      fetches = web (system "third") { after = [ { name = "log"; always = true; get = { path = "/etc/machine-id"; to = "/root/fleet/logs"; }; } ]; };
       required = web (system "fourth") { before = [ dataset ]; };
       fixed = web (system "fourth") { before = [ (dataset // { run = "echo creating; touch /root/dataset"; }) ]; };
       dumped = web (system "fourth") { before = [ drain { name = "dump"; user = "nobody"; run = "dumpall | cat"; } ]; };
@@ -129,6 +131,7 @@ func TestSteps(t *testing.T) {
 	runWeekly(t, "guide", w.guide)
 	t.Run("rolling update", w.rolling)
 	t.Run("unhealthy", w.unhealthy)
+	t.Run("careless steps", w.careless)
 	t.Run("drift", w.drift)
 	t.Run("requirements", w.requirements)
 	t.Run("secrets", w.secrets)
@@ -200,8 +203,8 @@ func (w *stepsWorld) rolling(t *testing.T) {
 func (w *stepsWorld) unhealthy(t *testing.T) {
 	w1 := w.r.Host("w1")
 	w.sh(t, w1, "touch /root/sick")
-	got, by := w.apply(t, ".#third --on w1", verdict.ExitFailed)
-	want(t, "results", got, "w1 after-failed")
+	got, by := w.apply(t, ".#third --on w1,w2", verdict.ExitFailed)
+	want(t, "results", got, "w1 after-failed, w2 not-started")
 	has(t, strings.Join(by["w1"].Notes.Whole(), "\n"), `"out of the pool"`, "on the deployer: export DEPLOY_NODE=w1; /root/pool enable")
 	want(t, "out of the pool", w.drained(t), "w1")
 	status := w.call(t, "status .#third --on w1 -v", verdict.ExitBroken)
@@ -212,6 +215,16 @@ func (w *stepsWorld) unhealthy(t *testing.T) {
 	want(t, "results when it is well", got, "w1 switched")
 	want(t, "the load balancer was told", w.told(t), "enable w1")
 	w.call(t, "status .#third --on w1", 0)
+}
+
+// Steps must neither lock us out nor publish a file of the host.
+func (w *stepsWorld) careless(t *testing.T) {
+	got, by := w.apply(t, ".#locksOut --on w1", verdict.ExitFailed)
+	want(t, "results", got, "w1 after-failed")
+	has(t, by["w1"].Reason.Whole(), "the test login failed", "logins work again")
+	got, by = w.apply(t, ".#fetches --on w1", verdict.ExitFailed)
+	want(t, "results of a get into the flake", got, "w1 unmet")
+	has(t, by["w1"].Reason.Whole(), "/root/fleet/logs/w1/machine-id to the Nix store")
 }
 
 // What somebody changes by hand beside the system is named by a status, module by module, and brought back by an apply.

@@ -98,7 +98,8 @@ func (d *deploy) stopped() bool {
 
 func (d *deploy) halted() bool {
 	followsLoss := d.way == reboot && strings.Contains(d.said(), "reboots have stopped")
-	return d.otherFailed && (followsLoss || d.way.hasStopRule() && d.stopped())
+	followsDrained := strings.Contains(d.said(), "is still drained")
+	return d.otherFailed && (followsLoss || followsDrained || d.way.hasStopRule() && d.stopped())
 }
 
 // rebooted reports whether the host is in another boot, and cut whether something else than the program can have caused that.
