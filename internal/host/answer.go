@@ -171,6 +171,7 @@ var table = []fact{
 		}
 		return nil
 	}), nil},
+	{"boot-unmounted", text(func(h *Host) *string { return &h.UnmountedBoot }), nil},
 	{"boot-once", yes(func(h *Host) *bool { return &h.BootsOnce }), nil},
 	{"boot-variable", text(func(h *Host) *string { return &h.BootVariable }), nil},
 	{"boot-spent", text(func(h *Host) *string { return &h.SpentEntry }), nil},

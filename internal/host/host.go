@@ -141,6 +141,8 @@ type Host struct {
 	// Loader names the boot loader whose default entry was read, such as "systemd-boot";
 	// empty when none was recognised.
 	Loader string `json:"-"`
+	// UnmountedBoot is the mount point of the boot partition if that is not mounted. No entry is read then.
+	UnmountedBoot string `json:"-"`
 	// BootsOnce says that BootEntry was chosen for the next boot only, as with bootctl set-oneshot or grub-reboot.
 	BootsOnce bool `json:"-"`
 	// BootVariable names the variable of the firmware or of GRUB that has chosen BootEntry; empty if the loader's configuration has.
@@ -226,7 +228,7 @@ type Host struct {
 	// FailedOfUsers are the failed units of lingering users, each as "UNIT (USER)". Only probes that wait for services read them.
 	FailedOfUsers []string `json:"-"`
 	SSHD          SSHD     `json:"-"`
-	// BootLog is read only after our own reboot, and while nothing has been activated since the boot.
+	// BootLog is read only after our own reboot, and until an activation since the boot has succeeded.
 	BootLog BootLog `json:"-"`
 	// HostKeys are the public keys in /etc/ssh, if the probe has asked for them.
 	HostKeys []string `json:"-"`
@@ -336,7 +338,7 @@ func (h Host) NextBoot() string {
 	switch {
 	case h.Container == "" && h.Loader != "":
 		return h.BootEntry
-	case h.UnmadeEntry != "":
+	case h.UnmadeEntry != "", h.UnmountedBoot != "":
 		return ""
 	}
 	return h.Profile
@@ -355,7 +357,7 @@ func (h Host) Boots(toplevel string) (boots, proven bool) {
 		return false, true
 	case h.Loader != "" && h.Container == "" && h.BootEntry != toplevel:
 		return false, true
-	case h.UnmadeEntry == toplevel:
+	case h.UnmadeEntry == toplevel, h.UnmountedBoot != "":
 		return false, false
 	case h.Container != "":
 		return true, true

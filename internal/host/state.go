@@ -33,6 +33,7 @@ var KeptOnHosts = []Kept{
 	{"/nix/var/nix/profiles/deploy-ssh-removed-*", "links of removed generations, until their boot entries are removed"},
 	{"*/.deploy-ssh/*", "beside the link of each other profile: its last three activations, its history, and a deploy record for each generation"},
 	{"/run/deploy-ssh", "a folder for each run with its scripts, log and result; the lock; notes about an activation or boot entry that has not succeeded; what running services have read, with digests of their secrets that only root can read"},
+	{"/run/deploy-ssh-boot-failure", "the activation snippets that failed at boot"},
 	{"/run/deploy-ssh-secrets", "the secrets, which maps have declared them, and the old ones until a deploy and its watch succeed"},
 	{"/run/deploy-ssh-trial", "says that deploy-ssh has logged in after a trial boot, so that its timer never starts again"},
 	{"/run/deploy-ssh-trial.logins", "how many of the logins in a trial boot were deploy-ssh's own"},

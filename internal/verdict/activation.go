@@ -237,9 +237,9 @@ func Reboot(a Activated) Decision {
 	case booted == a.Wanted && running != "":
 		return Superseded.Because("the host booted the new system, but something has since switched it to " + show(running))
 	case booted != "" && booted != running:
-		return Rebooted.Because("the host rebooted into " + show(booted) + ", and now runs " + show(running))
+		return bootedAnother("the host rebooted into " + show(booted) + ", and now runs " + show(running))
 	default:
-		return Rebooted.Because("the host rebooted into " + show(running))
+		return bootedAnother("the host rebooted into " + show(running))
 	}
 	d := a.units(a.Blame.Failures(a.Baseline, a.After))
 	log := a.After.BootLog
@@ -254,6 +254,10 @@ func Reboot(a Activated) Decision {
 		d.Reason = message.Of("after the reboot into the new system: ", d.Reason)
 	}
 	return d
+}
+
+func bootedAnother(reason string) Decision {
+	return Decision{Verdict: Rebooted, Reason: message.Of(reason), Cause: cause.Cause{Kind: cause.BootedAnother}}
 }
 
 // StartingPoint is the system that a host ran before this deploy and before the failed activations that led up to it, whether

@@ -35,6 +35,7 @@ const (
 	SecretsDiffer
 	SecretsOpen
 	BootsAnother
+	BootUnmounted
 	LoaderFailed
 	EntryUnreadable
 	Incomplete
@@ -58,6 +59,7 @@ var kinds = map[Kind]struct {
 	SecretsDiffer:        {ActSecrets, true, "its secrets are out of date"},
 	SecretsOpen:          {ActSecrets, true, "a deploy failed after placing secrets, so units may still use the old ones"},
 	BootsAnother:         {ActBootEntry, true, "boots another system"},
+	BootUnmounted:        {ActBootEntry, true, "its boot partition is not mounted"},
 	LoaderFailed:         {ActBootEntry, true, "the last boot loader update failed"},
 	EntryUnreadable:      {ActBootEntry, false, "the boot entry can't be read"},
 	Incomplete:           {ActCopy, false, "the host's store does not have the whole system"},
@@ -114,8 +116,9 @@ func Differences(toRun, wanted string, h host.Host) []Difference {
 	add(h.SecretsOpen, SecretsOpen, "")
 	boots, proven := h.Boots(wanted)
 	add(!boots && proven, BootsAnother, "")
+	add(h.UnmountedBoot != "", BootUnmounted, h.UnmountedBoot)
 	// A loader that is being installed right now has not failed.
-	add(!boots && !proven && h.ActiveRun("boot", h.UnmadeEntry) == nil, LoaderFailed, "")
+	add(!boots && !proven && h.UnmountedBoot == "" && h.ActiveRun("boot", h.UnmadeEntry) == nil, LoaderFailed, "")
 	add(boots && !proven, EntryUnreadable, "")
 	add(!h.Valid, Incomplete, "")
 	return all

@@ -76,7 +76,7 @@ func TestEachDifferenceNeedsOneAction(t *testing.T) {
 		ActSecrets:   {SecretsDiffer, SecretsOpen},
 		ActActivate:  {RunsNone, RunsAnother, SwitchUnfinished, ActivationUnproven, BootActivationFailed, SwitchUnderWay, Forced},
 		ActSteps:     {StepsOpen},
-		ActBootEntry: {BootsAnother, LoaderFailed, EntryUnreadable},
+		ActBootEntry: {BootsAnother, BootUnmounted, LoaderFailed, EntryUnreadable},
 	}
 	for action, remedied := range remedies {
 		for kind := range kinds {

@@ -1,7 +1,7 @@
 # Finds out which boot loader starts this host, and which system it starts. Scripts in nixpkgs write the loaders' files; see
 # nixos/modules/system/boot/loader. The system in the profile says which loader it installs and where. Only those files can show
 # that another system starts. Not the newest files, because any loader that the host once had has left some.
-# uses: root.sh say.sh installer.sh
+# uses: root.sh say.sh installer.sh bootmount.sh
 # input: in_profile - the system in the profile
 # global: system_of - an awk function
 # global: loader_places - set by find_loaders
@@ -14,6 +14,7 @@ boot_entry() {
     local proof='' doubt='' reader folder entries
     find_loaders
     [ -n "$loader_places" ] || return 0
+    if lacks_boot_partition "$in_profile"; then say boot-unmounted "$unmounted" && return; fi
     # With mirrors the firmware may start any, so one that leads elsewhere decides.
     while IFS='|' read -r reader folder entries; do
         read_loader "$reader" "$root$folder" "$root$entries"

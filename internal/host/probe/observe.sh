@@ -1,5 +1,5 @@
-# Reads what this host is, runs and boots. It writes nothing, makes no connection, and leaves out what it can't read. Each process
-# costs a millisecond, and whole fleets are probed at once, so the shell reads files itself where it can.
+# Reads what this host is, runs and boots. It makes no connection, writes only in say_boot_log, and leaves out what it can't read.
+# Each process costs a millisecond, and whole fleets are probed at once, so the shell reads files itself where it can.
 # uses: root.sh say.sh systems.sh hold.sh links.sh failures.sh switches.sh specialisations.sh origin.sh deploys.sh steps.sh
 # uses: secrets.sh oldsecrets.sh bootentry.sh isnixos.sh nix.sh notes.sh store.sh
 # optional: has_just_booted - set to read the boot's log even if something has been activated since
@@ -81,28 +81,43 @@ say_nixos_installer() {
     done
 }
 
-# say_generation: prints the profile's generation, and when the links to the host's systems were made. It adds the boot's
-# log if nothing has been activated since; see host.LinkOrder.
+# say_generation: prints the profile's generation, and when the links to the host's systems were made; see host.LinkOrder. It adds
+# the boot's log unless a later activation has succeeded, or is ours.
 say_generation() {
     local link times
     link=$(exec readlink /nix/var/nix/profiles/system 2>/dev/null) && link=${link##*system-} && say generation "${link%-link}"
     times=$(exec stat --printf '%.9Y ' /run/current-system /run/booted-system /nix/var/nix/profiles/system 2>/dev/null) || return 0
-    say link-times "$times"
     # shellcheck disable=SC2086 # three times
     set -- $times
-    if [ -n "${has_just_booted:-}" ] || [ "${1%.*}${1#*.}" -le "${2%.*}${2#*.}" ]; then say_boot_log; fi
+    # nixos-init makes /run/current-system right after /run/booted-system (src/init.rs), and no switch comes within half a second.
+    if leads_to /run/current-system /run/booted-system && [ $((${1%.*}${1#*.} - ${2%.*}${2#*.})) -lt 500000000 ]; then
+        say link-times "$2 $2 $3"
+        say_boot_log
+    else
+        say link-times "$times"
+        if [ -n "${has_just_booted:-}" ] || only_failed_switches; then say_boot_log; fi
+    fi
 }
 
-# say_boot_log: a boot goes on after a failed activation, and only its log shows that. This reads just the start of the journal,
-# and only what users can't write. A NixOS container logs its own activation there too.
+# only_failed_switches: whether only other tools have switched since the boot, and always in vain. switch-to-configuration logs that.
+only_failed_switches() {
+    [ ! -e /run/deploy-ssh/activated ] || return 1
+    case $(exec timeout 10 journalctl -b -q -o cat -t nixos _UID=0 2>/dev/null) in *'finished switching'*) false ;; *' failed (status '*) ;; *) false ;; esac
+}
+
+# say_boot_log: a boot goes on after a failed activation, and only its log shows that. This reads just the start of the journal, and only
+# what users can't write. A NixOS container logs its own activation there too. Without /dev/kmsg, stage-2-init.sh logs to a file.
 say_boot_log() {
+    local kept=/run/deploy-ssh-boot-failure found
     resolve /run/booted-system
-    [ -n "${has_just_booted:-}" ] || [ "$resolved" = "$current" ] || return 0 # the times mislead if the clock was set back
-    timeout 30 journalctl -b -q -o cat _UID=0 + _TRANSPORT=kernel 2>/dev/null | BOOTED=$resolved awk -F "'" '
+    set -- timeout 30 journalctl -b -q -o cat _UID=0 + _TRANSPORT=kernel
+    [ ! -r /run/log/stage-2-init.log ] || set -- sed "1i booting system configuration $resolved" /run/log/stage-2-init.log
+    found=$("$@" 2>/dev/null | BOOTED=$resolved awk -F "'" '
         /^booting system configuration / { if (began) exit; if (index($0, ENVIRON["BOOTED"])) began = NR }
         began && /^Activation script snippet .*. failed [(][0-9]+[)]$/ && !seen[$2]++ && n++ < 20 { print "boot-snippet", $2 }
         NR > (began ? began + 1000 : 10000) { exit }
-        END { if (!began) print "boot-unlogged yes" }' || say boot-unlogged yes
+        END { exit !began }') || { cat $kept 2>/dev/null || say boot-unlogged yes; }
+    [ -z "$found" ] || printf '%s\n' "$found" | tee $kept 2>/dev/null # for the time after the journal is vacuumed
 }
 
 say_tools() {

@@ -80,6 +80,7 @@ func TestReadings(t *testing.T) {
 			h.Mkdir("/nix/var/nix/db")
 			h.Answer("nix-store", "--check-validity "+old, `[ "$NIX_REMOTE" = local ]`, "--check-validity /nix/store/older", "exit 1", "--check-validity /run/current-system", ":")
 			h.Answer("uname", "-nm", "echo web x86_64", "-sn", "echo Linux web", "-m", "echo x86_64")
+			h.Write("/run/deploy-ssh/activated", "id\n")
 			e.applyTo(h)
 			out := h.Output(e.call)
 			for want := range strings.SplitSeq(e.want, "; ") {

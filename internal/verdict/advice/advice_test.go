@@ -75,7 +75,7 @@ func TestWhatAResultSays(t *testing.T) {
 		{"nor after a rollback", after("apply", ended(verdict.WentBack, 0), appFails, edited), []string{"This deploy changed app.service.", "!accept"}},
 		{"an edit explains no other cause", after("apply", ended(verdict.Degraded, cause.HarmfulSteps), appFails, edited), []string{"the step that broke them", "!changed app"}},
 		{"a failed downgrade", after("rollback", degraded, appFails, leftFor(4), refusesData, newKernel), []string{"app 3.0 → 2.0", "backup", "!go back", "!kernel"}},
-		{"one with another cause", after("apply", ended(verdict.Unfinalized, cause.NoBootPartition), refusesData), []string{"Mount the host's EFI", "!backup"}},
+		{"one with another cause", after("apply", ended(verdict.Unfinalized, cause.NoBootPartition), refusesData), []string{"Mount the host's boot", "!backup"}},
 		{"a pending kernel", after("apply", degraded, appFails, newKernel), []string{"deploy with --reboot", "accept, reboot."}},
 		{"one on this machine", after("apply", degraded, appFails, newKernel, onDeployer), []string{"--goal boot, and reboot", "!--reboot"}},
 		{"no pending kernel", after("apply", degraded, appFails), []string{"!kernel"}},

@@ -11,9 +11,13 @@ import (
 // This file has the advice for a boot entry that could not be made.
 
 func init() {
+	meanings[cause.BootedAnother] = "deploy-ssh rebooted the host, but it came back with another system."
 	maps.Copy(byCause, map[cause.Kind]row{
+		cause.BootedAnother: {"",
+			"Find out why the new system didn't boot: the firmware may start another boot loader or disk, or the loader may have fallen back after a failed boot.",
+			[]command{status, again}},
 		cause.NoBootPartition: {"",
-			"Mount the host's EFI system partition, or correct boot.loader in the system. Then run again.",
+			"Mount the host's boot partition, or correct boot.loader in the system. Then run again.",
 			[]command{onHost("look", "lsblk", "--fs"), again}},
 		cause.LoaderNotInstalled: {"",
 			"If the host's boot loader is new or damaged, run again with --install-bootloader.",

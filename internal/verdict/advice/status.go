@@ -214,7 +214,7 @@ func (b Broken) remedy(c Case) row {
 const newerData = "If the failed units refuse the data of the newer version, deploy a fix for that one, or restore a backup."
 
 // bootLog shows each failed snippet with the lines before it.
-var bootLog = onHost("look", "sh", "-c", `journalctl -b | grep -B9 "snippet .* failed"`)
+var bootLog = onHost("look", "sh", "-c", `journalctl -b | grep -hsB9 "snippet .* failed" - /run/log/stage*`)
 
 var warnings = logs("-b", "-p", "warning")
 

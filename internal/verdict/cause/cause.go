@@ -147,6 +147,8 @@ const (
 	FilesInTheWay  // of home-manager; the subject is the profile
 	BackupInTheWay // of an earlier backup of such a file
 	UnknownMachine // nothing shows that a host is its node's, so it gets no flake
+	BootedAnother  // after our own reboot
+	StoppedGuests  // containers or guests have not come back after a restart of their engine
 	NoBootPartition
 	LoaderNotInstalled
 	NoEFIVariable // the firmware has refused the loader's entry

@@ -1,7 +1,7 @@
 # The run "boot": makes a system the boot default, or deletes generations and their boot entries.
 #
 # uses: generations.sh installer.sh profile.sh stamp.sh switch.sh turn.sh
-# uses: host/probe/clock.sh host/probe/nix.sh host/probe/observe.sh host/probe/restarts.sh host/probe/say.sh
+# uses: host/probe/bootmount.sh host/probe/clock.sh host/probe/nix.sh host/probe/observe.sh host/probe/restarts.sh host/probe/say.sh
 # input: dir toplevel - the deploy's folder, and the system
 # input: stays_at - for a run that deletes generations, the current one; 0 for a run that sets the profile
 # input: surplus - the generations to delete
@@ -48,6 +48,7 @@ trap keep_observation EXIT
 
 while :; do
     await_turn
+    if lacks_boot_partition "$toplevel"; then printf '%s\n' "$unmounted is not a mounted partition" 'Failed to install bootloader' && exit 1; fi
     show_uninstalled
 
     if [ "$stays_at" = 0 ]; then
