@@ -25,8 +25,7 @@ let
   # run it may do everything.
   command = "/bin/sh";
 
-  # The keys open connections for deploy-ssh alone: no terminal, no agent, no X11. The
-  # forward is the one that the host fetches its closure through.
+  # The keys get no terminal, agent or X11. Forwarding stays allowed, because the host may be another node's jump host.
   restricted = key: ''restrict,port-forwarding,permitlisten="localhost:*",permitlisten="127.0.0.1:*" ${key}'';
 
   usesSudo = !root && cfg.elevate == "sudo";

@@ -28,14 +28,13 @@ type arrivals struct {
 	paths   map[string]*arrival // by their names in the store
 	moved   time.Time           // when something last happened
 	sampled time.Time           // when the host last listed what it is writing
-	storing time.Time           // when that list last had a large path whose archive was complete
 }
 
 // arrival is the state of one path.
 type arrival struct {
 	stage   stage
 	since   time.Time
-	source  string // empty for the deployer, which a copy can't leave
+	source  string // empty once it is stored, and for the deployer, which a copy can't leave
 	size    int64
 	written int64
 }
@@ -58,31 +57,42 @@ const (
 	stored
 )
 
-// lacks takes the host's answer to what it lacks, which overrules all earlier reports.
+// lacks takes the host's answer to what it lacks. What is on its way from a cache keeps its state.
 func (a *arrivals) lacks(missing []narinfo.NarInfo) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.paths == nil {
-		a.paths = map[string]*arrival{}
-	}
-	for _, p := range a.paths {
-		p.stage = stored
+	now := map[string]*arrival{}
+	for name, p := range a.paths {
+		now[name] = &arrival{stage: stored, size: p.size}
 	}
 	for _, info := range missing {
-		a.paths[path.Base(info.StorePath)] = &arrival{size: narSize(info)}
+		name := path.Base(info.StorePath)
+		now[name] = &arrival{size: narSize(info)}
+		if p := a.paths[name]; p != nil && p.source != "" {
+			now[name] = p
+		}
 	}
+	a.paths = now
 }
 
-// restart forgets the unfinished paths of the last command.
-func (a *arrivals) restart(now time.Time) {
+// restart forgets how far some paths were, unless they are stored.
+func (a *arrivals) restart(paths []narinfo.NarInfo) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.moved = now
-	for _, p := range a.paths {
-		if p.stage != stored {
+	a.moved = time.Now()
+	for _, info := range paths {
+		if p := a.paths[path.Base(info.StorePath)]; p != nil && p.stage != stored {
 			*p = arrival{size: p.size}
 		}
 	}
+}
+
+// isStored reports whether the host has said that it has stored a path.
+func (a *arrivals) isStored(storePath string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	p := a.paths[path.Base(storePath)]
+	return p != nil && p.stage == stored
 }
 
 // advance notes that a path has reached a stage.
@@ -101,11 +111,7 @@ func (a *arrivals) advance(storePath string, to stage, source string, now time.T
 func (a *arrivals) wrote(file string, bytes int64, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	switch p := a.paths[path.Base(file)]; {
-	case p == nil:
-	case p.stage == stored && p.size >= slowToStore: // a stream reports a path as soon as Nix has read it
-		a.storing = now
-	case p.stage == fetching && bytes != p.written:
+	if p := a.paths[path.Base(file)]; p != nil && p.stage == fetching && bytes != p.written {
 		p.written = bytes
 		a.moved = now
 	}
@@ -141,35 +147,26 @@ func (a *arrivals) count(now time.Time) counts {
 	return c
 }
 
-// awaited returns the source that the host waits for, unless that is the deployer, and whether it has stalled. Only the
+// awaited returns the source that the host waits for, or [anyCache], and whether it has stalled. Only the
 // host's samples prove a stall: without them, our own connection may be what stands still.
 func (a *arrivals) awaited() (source string, stalled bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	limit := stallLimit
-	if a.sampled.Sub(a.storing) < stallLimit {
-		limit = busyLimit
-	}
-	fromDeployer := false
 	var last *arrival // a download before a question, and else the latest
 	for _, p := range a.paths {
 		if p.mayBeSilent() {
 			limit = busyLimit
 		}
 		switch {
-		case p.stage == lacked || p.stage == stored:
 		case p.source == "":
-			fromDeployer = fromDeployer || p.stage == fetching
 		case last == nil || p.stage > last.stage || p.stage == last.stage && p.since.After(last.since):
 			last = p
 		}
 	}
 	idle := a.sampled.Sub(a.moved)
-	switch {
-	case last != nil && (last.stage == fetching || !fromDeployer):
+	if last != nil {
 		return last.source, idle >= limit
-	case idle >= busyLimit && (last != nil || !fromDeployer):
-		return anyCache, true
 	}
-	return "", false
+	return anyCache, idle >= busyLimit
 }

@@ -36,12 +36,9 @@ type scriptedHost struct {
 func (h scriptedHost) Run(ctx context.Context, s remote.Script) error { return h.run(ctx, s) }
 func (scriptedHost) AwaitLink(context.Context) error                  { return nil }
 func (scriptedHost) Reopen(context.Context) error                     { return nil }
-func (scriptedHost) User() string                                     { return "root" }
-
 func TestOnlyAStalledCacheIsLeft(t *testing.T) {
 	const (
 		fromCache = "copying path '/nix/store/a' from 'https://one'...\n"
-		fromHere  = "copying path '/nix/store/b' from 'http://127.0.0.1:1/x'...\n"
 		question  = "querying info about '/nix/store/a' on 'https://two'...\n"
 	)
 	both := []string{"https://u:p@one/?priority=1", "https://two"}
@@ -58,10 +55,7 @@ func TestOnlyAStalledCacheIsLeft(t *testing.T) {
 		{name: "another process has the lock", said: fromCache, lock: "nix", lasts: time.Hour, kept: both},
 		{name: "the host syncs a large path", said: fromCache, written: 99e6, lasts: 4 * time.Minute, kept: both},
 		{name: "a proxy buffers a large path", said: fromCache, lasts: 4 * time.Minute, kept: both},
-		{name: "the host still stores the last path", said: "substitution of path '/nix/store/a' succeeded\ncopying path '/nix/store/b' from 'https://one'\nwriting 1 /nix/store/b\n", lasts: 4 * time.Minute, kept: both},
-		{name: "the deployer is slow", said: fromHere, lasts: time.Hour, kept: both},
-		{name: "a cached path waits for the deployer's", said: question + fromHere, lasts: 4 * time.Minute, kept: both},
-		{name: "a download stalls", said: fromCache + fromHere, written: 1e6, lasts: time.Minute, kept: both[1:]},
+		{name: "a download stalls", said: fromCache, written: 1e6, lasts: time.Minute, kept: both[1:]},
 		{name: "it stalls at the end", said: fromCache, written: 99e6, lasts: time.Hour, kept: both[1:]},
 		{name: "a question gets no answer", said: question, lasts: time.Minute, kept: both[:1]},
 		{name: "Nix never begins", lasts: time.Hour},
@@ -71,7 +65,7 @@ func TestOnlyAStalledCacheIsLeft(t *testing.T) {
 				c := &transfer{host: preflight{caches: slices.Clone(both)}, job: Job{Progress: func(string) {}}}
 				c.arrivals.lacks(pathsOf(100e6, "a", "b"))
 				c.h = scriptedHost{run: func(ctx context.Context, s remote.Script) error {
-					if !s.Attended || len(c.stalled) > 0 {
+					if !s.Attended {
 						fmt.Fprint(s.Output, tt.lock)
 						return nil
 					}
@@ -84,9 +78,10 @@ func TestOnlyAStalledCacheIsLeft(t *testing.T) {
 					}
 					return ctx.Err()
 				}}
-				output := c.newOutput()
-				output.own = "http://127.0.0.1:1/"
-				err := c.leavingStalled(func() error { return c.runNix(t.Context(), c.h, remote.Script{}, output) })
+				err := c.fetch(t.Context(), nil, nil, "", c.newOutput())
+				if c.leaveStalled(err) {
+					err = nil
+				}
 				if err != nil || !slices.Equal(c.host.caches, tt.kept) {
 					t.Errorf("kept %q, want %q; error %v", c.host.caches, tt.kept, err)
 				}
@@ -99,7 +94,7 @@ func TestRetriesLastWhilePathsArrive(t *testing.T) {
 	// Each try loses its connection, and + brings a path before that. The try after the last one succeeds.
 	for tries, succeeds := range map[string]bool{"--": true, "---": false, "++++++": true, "--+--+--": true, "++---": false} {
 		left := pathsOf(1, strings.Fields("a b c d e f g")...)
-		c := &transfer{lacked: left, job: Job{Progress: func(string) {}}}
+		c := &transfer{paths: left, lacked: left, job: Job{Progress: func(string) {}}}
 		c.h = scriptedHost{run: func(_ context.Context, s remote.Script) error {
 			_, err := fmt.Fprint(s.Output, pathLines(left))
 			return err
@@ -122,7 +117,7 @@ func TestRetriesLastWhilePathsArrive(t *testing.T) {
 func TestRetryAnnouncesOnlyTriesThatFollow(t *testing.T) {
 	var told []string
 	left := pathsOf(1, "a")
-	c := &transfer{lacked: left, job: Job{Progress: func(line string) { told = append(told, line) }}}
+	c := &transfer{paths: left, lacked: left, job: Job{Progress: func(line string) { told = append(told, line) }}}
 	c.h = scriptedHost{run: func(_ context.Context, s remote.Script) error {
 		_, err := fmt.Fprint(s.Output, pathLines(left))
 		return err

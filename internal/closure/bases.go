@@ -16,8 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
-// pairs gives missing paths their bases: the paths of the host's running system that the wanted closure lacks. Each comes
-// after those that it refers to. Signed paths come first, so that hosts with the same packages get the same bundles.
+// pairs gives missing paths their bases: the paths of the host's running system that the wanted closure lacks.
 func pairs(ctx context.Context, h Surveyor, paths, missing []narinfo.NarInfo) ([]delta.Pair, error) {
 	var answer bytes.Buffer
 	err := h.Run(ctx, remote.Script{Doing: "asking the host for its old paths", Text: program("bases.sh", nil), Output: &answer, Most: mostPaths(paths)})
@@ -33,13 +32,7 @@ func pairs(ctx context.Context, h Surveyor, paths, missing []narinfo.NarInfo) ([
 		wanted[p.StorePath] = true
 	}
 	old = slices.DeleteFunc(old, func(p narinfo.NarInfo) bool { return wanted[p.StorePath] })
-	missing = slices.SortedFunc(slices.Values(missing), func(a, b narinfo.NarInfo) int {
-		if signed := min(len(b.Signatures), 1) - min(len(a.Signatures), 1); signed != 0 {
-			return signed
-		}
-		return strings.Compare(a.StorePath, b.StorePath)
-	})
-	return delta.Pairs(referencesFirst(missing), old), nil
+	return delta.Pairs(sendingOrder(missing), old), nil
 }
 
 // parseBases reads the answer of bases.sh.

@@ -57,7 +57,6 @@ type BuildHost struct {
 
 	id, folder string
 	zstd       bool
-	serves     bool // it has nix-store --serve
 	sessions   chan struct{}
 	copies     []string // the names of the gc roots that Supply has made
 
@@ -74,7 +73,6 @@ func (b *BuildHost) Begin(ctx context.Context) error {
 		return err
 	}
 	b.folder, b.zstd = said["folder"], said["zstd"] != ""
-	b.serves = said["serves"] != ""
 	b.Processors, _ = strconv.Atoi(said["processors"])
 	if kib, err := strconv.ParseInt(said["memory"], 10, 40); err == nil {
 		b.Memory = kib << 10

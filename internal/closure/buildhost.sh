@@ -1,5 +1,5 @@
 # The functions for a build host.
-# uses: buildhostrun.sh serves.sh
+# uses: buildhostrun.sh
 # input: name - the run
 keys=$HOME/.ssh/authorized_keys
 
@@ -11,14 +11,13 @@ fail() {
 # begin: makes the folder, removes those that killed runs have left, and describes this machine.
 begin() {
     local tool type
-    for tool in nix nix-store base64 gzip; do
+    for tool in nix nix-store nix-daemon gzip; do
         command -v $tool >/dev/null || fail "the user $(id -un) has no $tool in PATH"
     done
     (umask 077 && mkdir -p "$folder") || exit
     find "$base" -mindepth 1 -maxdepth 1 -type d -name 'build-*' -mtime +1 -exec rm -rf {} + # an expiry
     printf 'folder %s\n' "$folder"
     printf 'zstd %s\n' "$(command -v zstd)"
-    ! nix_serves || echo 'serves yes'
     printf 'processors %s\n' "$(nproc 2>/dev/null)"
     sed -n 's/^MemAvailable: *\([0-9]*\) kB$/memory \1/p' /proc/meminfo 2>/dev/null
     for type in ed25519 ecdsa rsa; do
@@ -36,14 +35,14 @@ end() {
     rmdir "$base" 2>/dev/null || true
 }
 
-# send REQUESTS DUMP PACK: gives the requests, which are in base64, to the command DUMP, and prints its archives through PACK.
+# send SCRIPT PACK: prints the archives that the script prints, through the command PACK.
 send() {
     local said
-    { said=$({ printf '%s\n' "$1" | base64 -d | $2 | $3; } 2>&1 >&4); } 4>&1 || fail "$said"
+    { said=$({ eval "$1" | $2; } 2>&1 >&4); } 4>&1 || fail "$said"
     case $said in *error:*) fail "$said" ;; esac
 }
 
-# offer ID KEY REQUESTS DUMP PACK: lets the owner of a key log in for ten minutes. The first login gets a line
+# offer ID KEY SCRIPT PACK: lets the owner of a key log in for ten minutes. The first login gets a line
 # for receive.sh and what send prints, and no login gets anything else. See AUTHORIZED_KEYS FILE FORMAT in sshd(8).
 offer() {
     local until expiry
@@ -52,11 +51,11 @@ offer() {
     # The login shell can be any shell, so the command must work without quotes.
     case $folder in *[!A-Za-z0-9/._@+-]*) fail "the folder $folder has unusual characters" ;; esac
     until=$(($(date +%s) + 600)) && expiry=$(date -d "@$until" +%Y%m%d%H%M%S) || exit # an expiry
-    printf '%s\n' "$3" | base64 -d >"$folder/$1.requests" || exit
-    printf '%s\n' "$PATH" "$4" "$5" >"$folder/$1.settings" || exit
+    printf '%s\n' "$3" >"$folder/$1.dump" || exit
+    printf '%s\n' "$PATH" "$4" >"$folder/$1.settings" || exit
     cat >"$folder/$1" <<'END' || exit
-{ read -r PATH && read -r dump && read -r pack; } <"$0.settings" && export PATH && rm "$0.settings" &&
-    printf '\ndeploy-ssh archives\n' && $dump <"$0.requests" | $pack
+{ read -r PATH && read -r pack; } <"$0.settings" && export PATH && rm "$0.settings" &&
+    printf '\ndeploy-ssh archives\n' && /bin/sh "$0.dump" | $pack
 END
     mkdir -p "${keys%/*}" && lock || exit
     [ -z "$(tail -c 1 "$keys" 2>/dev/null)" ] || echo >>"$keys" || exit

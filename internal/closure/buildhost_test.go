@@ -24,7 +24,6 @@ import (
 func TestBuildHostScripts(t *testing.T) {
 	b := &BuildHost{id: "RUN"}
 	tooltest.CheckScript(t, "build host", b.text("begin"))
-	tooltest.CheckScript(t, "receive", (&transfer{job: Job{From: b}}).receiveText(stream{}))
 }
 
 // An offer works once, and the user's own keys outlive it.
@@ -49,14 +48,14 @@ func TestOffer(t *testing.T) {
 	const stay = "restrict,x K deploy-ssh-offer:99999999999:OTHER:C\nssh-ed25519 OWN no newline"
 	keysAfter("mkdir .ssh; printf 'restrict,x K deploy-ssh-offer:1:KILLED:D\n" + stay + "' >.ssh/authorized_keys")
 	keysAfter(b.text("begin"))
-	keysAfter(b.text("offer", "A", "FIRST", requests(nil), "nix-store --serve", "cat"))
-	keys := keysAfter(b.text("offer", "B", "SECOND", requests(nil), "nix-store --serve", "cat"))
+	keysAfter(b.text("offer", "A", "FIRST", "printf archives", "cat"))
+	keys := keysAfter(b.text("offer", "B", "SECOND", "printf archives", "cat"))
 	forced := regexp.MustCompile(`\nrestrict,expiry-time="\d{14}",command="(.*)" FIRST `).FindStringSubmatch(keys)
 	if forced == nil {
 		t.Fatalf("no restricted key in\n%s", keys)
 	}
-	if out, err := sh(forced[1]); err != nil || len(strings.TrimPrefix(out, "\ndeploy-ssh archives\n")) != 16 {
-		t.Errorf("the first login got %q, %v; want the store's greeting", out, err)
+	if out, err := sh(forced[1]); err != nil || out != "\ndeploy-ssh archives\narchives" {
+		t.Errorf("the first login got %q, %v; want what the script prints", out, err)
 	}
 	if _, err := sh(forced[1]); err == nil {
 		t.Error("the offer works twice")
@@ -68,7 +67,7 @@ func TestOffer(t *testing.T) {
 		t.Errorf("after the run:\n%s", keys)
 	}
 	keysAfter("mv .ssh/authorized_keys managed; ln -s ../managed .ssh/authorized_keys;" + b.text("begin"))
-	if out, err := sh(b.text("offer", "A", "FIRST", "", "nix-store --serve", "cat")); err == nil || !strings.Contains(out, "is a link") {
+	if out, err := sh(b.text("offer", "A", "FIRST", ":", "cat")); err == nil || !strings.Contains(out, "is a link") {
 		t.Errorf("with a link: %q, %v", out, err)
 	}
 }

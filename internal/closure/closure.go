@@ -28,10 +28,8 @@ const queriesAtOnce = 4
 
 // Engine brings closures to hosts.
 //
-// The host itself fetches what it lacks: from its own substituters and, for paths that these don't
-// have, from a binary cache that the deployer serves over the open connection. A few small paths
-// that no substituter has travel in one command instead. Where neither works, `nix copy` does it.
-// Over a slow link, patches against the host's old paths go first.
+// The host fetches what its own substituters have, and gets the rest as a compressed stream into its nix-daemon. Over a
+// slow link, that has patches against the host's old paths. If the stream fails, `nix copy` does it.
 type Engine struct {
 	// Runner runs Nix on the deployer.
 	Runner child.Runner
@@ -54,14 +52,13 @@ type Engine struct {
 	// Against is the path on the host with whose closure a survey compares; empty means the running system.
 	Against string
 
-	shared *binarycache.Compressors // for all copies; may be nil
-	asking chan struct{}            // has an element for each running [Engine.query]; may be nil
-	root   string                   // stands before all store paths; empty outside of tests
+	asking chan struct{} // has an element for each running [Engine.query]; may be nil
+	root   string        // stands before all store paths; empty outside of tests
 }
 
-// New makes an engine. Its copies may run side by side, and share compressors then.
+// New makes an engine. Its copies may run side by side.
 func New(c binarycache.Compression) Engine {
-	return Engine{Compress: c, shared: binarycache.NewCompressors(c), asking: make(chan struct{}, queriesAtOnce)}
+	return Engine{Compress: c, asking: make(chan struct{}, queriesAtOnce)}
 }
 
 // Host is an open connection to a host, see [ssh.Connection], with what runs scripts over it, see
@@ -74,9 +71,7 @@ type Host interface {
 	MakeRoom() bool
 	Over(remote.Connection) *remote.Runner
 	Attach(ctx context.Context, command string, peer io.ReadWriteCloser) (words string)
-	Forward(ctx context.Context, socket string) (port int, end func(), err error)
 	Dir() string
-	User() string
 	Compressed(context.Context) (*ssh.Connection, error)
 }
 
@@ -137,15 +132,14 @@ func (j Job) refusal(said string) error {
 
 // The ways, for [Sent.By].
 const (
-	byDirect, byVia, byCache, byNix    = "direct", "via cache", "cache", "nix copy"
+	byDirect, byVia, byNix             = "direct", "via cache", "nix copy"
 	byHostCaches, byBuildHost, byRelay = "host's caches", "build host", "relay"
 )
 
 // Sent is the result of a copy.
 type Sent struct {
-	// By is how the paths travelled: "cache", "direct" (in one command), "via cache" (the
-	// operator's) or "nix copy"; empty when none was missing. With a build host it is the last way that
-	// was taken: "host's caches", "build host" or "relay".
+	// By is the last way that was taken: "host's caches", "direct" (from the deployer), "via cache" (the operator's),
+	// "nix copy", "build host" or "relay"; empty when no path was missing.
 	By string
 	// Why is the reason for nix copy or a relay; else empty.
 	Why string

@@ -7,6 +7,13 @@ import (
 	"strings"
 )
 
+// refusal is the error of a host that did not get everything, in its own words.
+type refusal struct{ said string }
+
+func (r *refusal) Error() string { return r.said }
+
+func isRefusal(err error) bool { return errors.As(err, new(*refusal)) }
+
 // waysOut is advice for a store that accepts only signed paths.
 const waysOut = `
 The host's store accepts unsigned paths only from trusted users. Do one of these:

@@ -28,19 +28,19 @@ with_roots() {
     done
 }
 
-# killed STATUS: reports a Nix that was killed, because it can't do so itself.
-killed() { [ "$1" != 137 ] || echo 'error: nix-store was killed by signal 9'; }
+# ended PROGRAM STATUS: reports a Nix that was killed or could not start, because it can't do so itself.
+ended() {
+    case $2 in
+    137) echo "error: $1 was killed by signal 9" ;;
+    12[6-9] | 1[3-9]?) echo "error: $1 ended with status $2" ;;
+    esac
+}
 
 # arrived: ends a copy. Only the store's own answer proves that $roots are there. $toplevel is the system
-# among them, if there is one.
+# among them, if there is one. A link to it alone replaces the protection of what the copy has brought.
 arrived() {
     # shellcheck disable=SC2086 # a list of paths
     nix-store --check-validity $roots 2>/dev/null || exit 1
-    release
-}
-
-# release: ends the protection of what a copy brings. A link to $toplevel alone follows it.
-release() {
     case $roots in *.drv*) exit 0 ;; esac # They stay protected until they are built.
     [ -n "$arriving" ] || return 0
     [ -z "$toplevel" ] || ln -sfn "$toplevel" "$links/last"

@@ -84,48 +84,31 @@ type linkWatch struct {
 	host   Surveyor
 	enough float64
 
-	// The early measurement sets these, and closes both channels before it ends. Without one, they are closed from the start.
+	// The early measurement sets known, and closes judged before it ends. Without one, that is closed from the start.
 	early  sync.WaitGroup
 	cancel context.CancelFunc
-	begun  chan struct{} // it has its session
-	judged chan struct{} // known is set
-	known  float64       // 0 after a failure
+	judged chan struct{}
+	known  float64 // 0 after a failure
 }
 
 // watchLink begins at once if the host probably lacks much, so that the measurement takes no time of its own.
 func (e Engine) watchLink(ctx context.Context, h Surveyor, probablyMissing []narinfo.NarInfo) *linkWatch {
 	ctx, cancel := context.WithCancel(ctx)
-	l := &linkWatch{host: h, cancel: cancel, begun: make(chan struct{}), judged: make(chan struct{})}
+	l := &linkWatch{host: h, cancel: cancel, judged: make(chan struct{})}
 	if e.Packer != nil {
 		l.enough = e.fastEnough()
 	}
-	begin := sync.OnceFunc(func() { close(l.begun) })
 	if e.Delta != nodemap.DeltaAuto || e.Via != nil || !e.thinksOfPatches(probablyMissing) {
 		close(l.judged)
-		begin()
 		return l
 	}
 	l.early.Go(func() {
 		m := startMeasurement(ctx, h)
-		l.known, _ = m.rate(l.enough, begin) // after a failure, rate measures again
+		l.known, _ = m.rate(l.enough) // after a failure, rate measures again
 		close(l.judged)
-		begin()
 		m.wait()
 	})
 	return l
-}
-
-// measuring reports whether bursts are on their way. It waits until they have their session, which may be the
-// only one that the host allows.
-func (l *linkWatch) measuring() bool {
-	<-l.begun
-	return !isClosed(l.judged)
-}
-
-// provesFast waits for the early measurement, and reports whether it has ruled out patches.
-func (l *linkWatch) provesFast() bool {
-	<-l.judged
-	return l.fast(l.known)
 }
 
 // fast reports whether a rate rules out patches.
@@ -133,21 +116,24 @@ func (l *linkWatch) fast(rate float64) bool { return rate > 0 && rate >= l.enoug
 
 // rate is in bytes a second.
 func (l *linkWatch) rate(ctx context.Context) (rate float64, err error) {
-	if l.provesFast() {
+	<-l.judged
+	if l.fast(l.known) {
 		return l.known, nil
 	}
 	if l.early.Wait(); l.known == 0 {
 		m := startMeasurement(ctx, l.host)
 		defer m.wait()
-		l.known, err = m.rate(l.enough, func() {})
+		l.known, err = m.rate(l.enough)
 	}
 	return l.known, err
 }
 
-// stop ends the early measurement.
+// stop ends the early measurement. l may be nil.
 func (l *linkWatch) stop() {
-	l.cancel()
-	l.early.Wait()
+	if l != nil {
+		l.cancel()
+		l.early.Wait()
+	}
 }
 
 // measurement is a session in which a host times bursts. The bytes that ssh accepts say nothing, because it buffers megabytes.
@@ -173,11 +159,8 @@ func startMeasurement(ctx context.Context, h Surveyor) *measurement {
 	return m
 }
 
-// rate returns how many bytes a second reach the host, or at least enough. It calls begun when the host waits for bursts.
-func (m *measurement) rate(enough float64, begun func()) (float64, error) {
-	if _, err := m.input.Write(nil); err == nil { // returns when the script takes input, or has ended
-		begun()
-	}
+// rate returns how many bytes a second reach the host, or at least enough.
+func (m *measurement) rate(enough float64) (float64, error) {
 	if bursts := sendBursts(m.input, m.watch.laps, m.ended, enough); settled(bursts, enough) {
 		return bursts[len(bursts)-1].rate(), nil
 	}

@@ -79,13 +79,13 @@ func (h *timedHost) Run(ctx context.Context, s remote.Script) error {
 
 func TestLinkWatch(t *testing.T) {
 	for _, tt := range []struct {
-		name                   string
-		host                   timedHost
-		missing                uint64
-		measuring, fast, waits bool
+		name    string
+		host    timedHost
+		missing uint64
+		waits   bool
 	}{
-		{name: "fast", host: timedHost{bytesPerSecond: 1 << 33}, missing: worthPatching, measuring: true, fast: true},
-		{name: "slow", host: timedHost{bytesPerSecond: 1 << 17}, missing: worthPatching, measuring: true, waits: true},
+		{name: "fast", host: timedHost{bytesPerSecond: 1 << 33}, missing: worthPatching},
+		{name: "slow", host: timedHost{bytesPerSecond: 1 << 17}, missing: worthPatching, waits: true},
 		{name: "after a failure", host: timedHost{bytesPerSecond: 1 << 17, failures: 1}, missing: worthPatching, waits: true},
 		{name: "more is missing than we thought", host: timedHost{bytesPerSecond: 1 << 17}, missing: 1, waits: true},
 	} {
@@ -94,12 +94,6 @@ func TestLinkWatch(t *testing.T) {
 				e, began := Engine{Delta: nodemap.DeltaAuto, Packer: delta.NewPacker("", t.TempDir())}, time.Now()
 				link := e.watchLink(t.Context(), &tt.host, []narinfo.NarInfo{{NarSize: tt.missing}})
 				defer link.stop()
-				if measuring := link.measuring(); measuring != tt.measuring || time.Since(began) > time.Second {
-					t.Errorf("after %v, measuring is %t", time.Since(began), measuring)
-				}
-				if link.provesFast() != tt.fast {
-					t.Errorf("provesFast is not %t", tt.fast)
-				}
 				rate, err := link.rate(t.Context())
 				if ratio := rate / float64(tt.host.bytesPerSecond); err != nil || ratio < 0.99 || ratio > 1.01 {
 					t.Errorf("the rate is %v, want %v: %v", rate, tt.host.bytesPerSecond, err)

@@ -44,7 +44,7 @@ func every(ctx context.Context, interval time.Duration, do func(context.Context)
 // meter reports what the host has until stop is called. describe completes each line for the way that the copy takes.
 func (t *transfer) meter(ctx context.Context, describe func(progress string) string) (stop func()) {
 	began := time.Now()
-	t.arrivals.restart(began)
+	t.arrivals.restart(nil)
 	recent := speedometer{{began, t.arrivals.count(began).bytes}}
 	var shown string
 	return every(ctx, interval, func(context.Context) {

@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
 func TestProgressText(t *testing.T) {
@@ -45,15 +46,17 @@ error: some substitutes failed
 and no more`
 	for _, size := range []int{1, 7, len(said)} {
 		var waits []string
-		h := &nixOutput{own: "http://127.0.0.1:4711/", redactor: redact.Redactor{}, waits: func(text string) { waits = append(waits, text) }}
+		h := &nixOutput{redactor: redact.Redactor{}, waits: func(text string) { waits = append(waits, text) }}
 		h.arrivals = lacking(100, "11111111111111111111111111111111-small", "22222222222222222222222222222222-large")
-		h.begin()
+		h.Lines = child.Lines{Most: keptWords, Line: h.take}
+		h.rest.Limit = keptWords
 		for text := said; text != ""; {
 			n := min(size, len(text))
 			_, _ = h.Write([]byte(text[:n]))
 			text = text[n:]
 		}
-		if got := h.end(); got != "error: some substitutes failed\nand no more" {
+		h.Flush()
+		if got := h.rest.Text(); got != "error: some substitutes failed\nand no more" {
 			t.Errorf("kept %q", got)
 		}
 		if got := h.arrivals.count(time.Now()); got.paths != 1 || got.bytes != 130 {

@@ -25,7 +25,7 @@ func (e Engine) nix(command ...string) []string {
 	return slices.Concat([]string{"--extra-experimental-features", "nix-command"}, e.options(), command)
 }
 
-// nixCopy is the last way, because it compresses everything as one stream, also what is compressed already.
+// nixCopy is the last way, because it has no patches and shows no progress, and ssh compresses slowly.
 func (t *transfer) nixCopy(ctx context.Context) error {
 	t.sent.By = byNix
 	t.job.Progress("copying with nix copy, because " + t.sent.Why)
@@ -34,8 +34,8 @@ func (t *transfer) nixCopy(ctx context.Context) error {
 		defer every(ctx, stallLimit, func(ctx context.Context) { t.reportLock(ctx) })()
 		return t.runNixCopy(ctx, t.h, t.job, t.host.untrusted == "")
 	}, nil)
-	if err != nil && t.fetchError != nil {
-		return errors.Join(t.fetchError, err)
+	if err != nil && t.streamError != nil {
+		return errors.Join(t.streamError, err)
 	}
 	return err
 }

@@ -1,57 +1,68 @@
 package closure
 
 import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
 	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
-// nixOutput reads what the host's Nix prints while it fetches.
+// nixOutput reads what the host's Nix prints while it gets paths.
 type nixOutput struct {
-	// own is where the address of the deployer's cache begins; empty when there is none.
-	own string
 	// redactor takes secrets out of everything before this reads it.
 	redactor redact.Redactor
-	// arrivals receives what happens to each path. stored, if not nil, is called for those that are complete.
+	// arrivals receives what happens to each path.
 	arrivals *arrivals
-	stored   func(path string)
 	// waits receives what Nix waits for.
 	waits func(string)
-	// watch, if not nil, sees each line as it comes, and reports whether it is the script's own.
-	watch func(line string) bool
+	// drop, if not nil, sees each line that is not about a path, and reports whether it is useless for an error.
+	drop func(line string) bool
+	// isOwn, if not nil, reports whether the command depends on a source, so that it ends when that stalls.
+	isOwn func(source string) bool
 
 	child.Lines
 	rest child.Tail // everything else, for errors
 }
 
 func (t *transfer) newOutput() *nixOutput {
-	o := &nixOutput{arrivals: &t.arrivals, waits: t.job.Progress}
-	if t.cache != nil {
-		o.stored = t.cache.Arrived
-	}
-	return o
+	return &nixOutput{arrivals: &t.arrivals, waits: t.job.Progress}
 }
 
 // keptWords is how many bytes of Nix's output are kept for an error.
 const keptWords = 64 << 10
 
-// begin prepares it for the output of one command.
-func (o *nixOutput) begin() {
+// runNix runs a script in which the host's Nix gets paths. The host reads the script from standard input, so no command
+// line shows its secrets. Its failure is a [*refusal].
+func (t *transfer) runNix(ctx context.Context, script remote.Script, o *nixOutput) error {
 	o.Lines = child.Lines{Most: keptWords, Line: o.take}
 	o.rest = child.Tail{Limit: keptWords}
-}
-
-// end returns the output without the lines that were counted.
-func (o *nixOutput) end() string {
+	redacted := o.redactor.Writer(o)
+	script.Output, script.Most, script.Timeout = breakAtNUL{redacted}, -1, -1
+	err := t.runWatched(ctx, script, o.isOwn)
+	_ = redacted.Close() // o accepts everything
 	o.Flush()
-	return o.rest.Text()
+	if failed, ok := errors.AsType[*remote.ExitError](err); ok {
+		return t.job.refusal(o.rest.Text() + "\n" + o.redactor.Text(failed.Words))
+	}
+	return err
 }
 
-// fetchedOnly is the output that realise.sh asks for and no derivation has.
+// breakAtNUL turns the answers of Nix's daemon into lines; see [answerReader].
+type breakAtNUL struct{ to io.Writer }
+
+func (b breakAtNUL) Write(p []byte) (int, error) {
+	return b.to.Write(bytes.ReplaceAll(p, []byte{0}, []byte{'\n'}))
+}
+
+// fetchedOnly is the output that fetch.sh asks for and no derivation has.
 const fetchedOnly = "'deploy-ssh-fetches'"
 
 var (
@@ -65,14 +76,11 @@ var (
 func (o *nixOutput) track(line string) bool {
 	now := time.Now()
 	if m := querying.FindStringSubmatch(line); m != nil {
-		o.arrivals.advance(m[1], queried, o.source(m[2]), now)
+		o.arrivals.advance(m[1], queried, cacheName(m[2]), now)
 	} else if m := copying.FindStringSubmatch(line); m != nil {
-		o.arrivals.advance(m[1], fetching, o.source(m[2]), now)
+		o.arrivals.advance(m[1], fetching, cacheName(m[2]), now)
 	} else if m := succeeded.FindStringSubmatch(line); m != nil {
 		o.arrivals.advance(m[1], stored, "", now)
-		if o.stored != nil {
-			o.stored(m[1])
-		}
 	} else if m := writing.FindStringSubmatch(line); m != nil {
 		bytes, _ := strconv.ParseInt(m[1], 10, 64) // the pattern allows only what fits
 		o.arrivals.wrote(m[2], bytes, now)
@@ -84,21 +92,13 @@ func (o *nixOutput) track(line string) bool {
 	return true
 }
 
-// source names the cache at an address; it is empty for those that the deployer fills.
-func (o *nixOutput) source(address string) string {
-	if o.own != "" && strings.HasPrefix(address, o.own) || strings.HasPrefix(address, patchCache) {
-		return ""
-	}
-	return cacheName(address)
-}
-
 func (o *nixOutput) take(line string) {
 	trimmed := strings.TrimSpace(line)
 	switch {
-	case o.watch != nil && o.watch(trimmed):
 	case o.track(trimmed):
 	case strings.HasPrefix(trimmed, "waiting for "):
 		o.waits("the host's store is " + trimmed)
+	case o.drop != nil && o.drop(trimmed):
 	case strings.HasPrefix(line, "  /nix/store/"), strings.HasPrefix(line, "these "), strings.HasPrefix(line, "this "),
 		strings.HasPrefix(line, "don't know how to build these"), strings.Contains(line, fetchedOnly):
 		// These announce what Nix is about to do, and that it has fetched a derivation.

@@ -1,19 +1,17 @@
 package closure
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"encoding/base64"
-	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
+	"path"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 
-	"github.com/klauspost/compress/zstd"
 	"github.com/nix-community/go-nix/pkg/narinfo"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/delta"
@@ -21,46 +19,24 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
-
-// A command takes further bundles while it has fewer bytes of patches, which a lost connection wastes, and needs less
-// room on the host.
-const batchBytes, batchRoom = 4 << 20, 512 << 20
 
 // patchMemoryShare says which part of a host's free memory a patch may take, unless the operator has asked for patches.
 const patchMemoryShare = 4
 
-// piece is how many bytes the host confirms at once.
-const piece = 32 << 10
+// A copy reports so many different failures in their own words, with up to so many characters each. It sends no more patches
+// once the host has failed at that many.
+const mostFailures, mostReason = 3, 400
 
-// patchCache is where the address of the cache begins that patch.sh makes.
-const patchCache = "file:///nix/var/deploy-ssh-patches."
-
-// patcher sends the patches of one copy. Workers pack ahead, and each command takes what is ready.
+// patcher has the patches of one copy. Workers pack ahead, and each stream takes what is ready.
 type patcher struct {
 	Patches
-	notes   []string
-	missing int
-	// choose is nil once it has answered.
-	choose func(*Patches) ([]delta.Bundle, error)
-	link   *linkWatch
-	packer *delta.Packer
-	// room is what the host has free beside the missing paths.
-	room int64
-	// memory is how much of it the host may use to apply a patch.
-	memory int64
-	// queue has the bundles that have not arrived yet, in their order.
-	queue   []*packing
-	fates   fates
-	refused bool // a command has failed
-	workers sync.WaitGroup
-	cancel  context.CancelFunc
-
-	// These are for the meter. doing is nil when no patch is left.
-	wire  bytesize.Counter
-	doing atomic.Pointer[string]
+	unchosen   bool                // the copy may use patches, and has yet to choose them
+	of         map[string]*packing // the paths that go as patches, or have
+	notes      []string
+	rejections int
+	workers    sync.WaitGroup
+	cancel     context.CancelFunc
 }
 
 // packing is a bundle whose patch is there when done is closed.
@@ -71,109 +47,50 @@ type packing struct {
 	err   error
 }
 
-// scratch is the most that a bundle needs on the host: the old archives, a window of them, and the new ones twice.
-func scratch(b delta.Bundle) int64 {
-	fresh, old := b.Sizes()
-	return 2 * (fresh + old)
+// newPatcher returns one that the caller must finish.
+func (t *transfer) newPatcher() *patcher {
+	return &patcher{unchosen: t.mayPatch(t.host, t.lacked), of: map[string]*packing{}, cancel: func() {}}
 }
 
-// newPatcher returns one that sends nothing, unless the copy thinks of patches. The caller must stop it.
-func (t *transfer) newPatcher(ctx context.Context) *patcher {
-	p := &patcher{link: t.link, packer: t.Packer, missing: len(t.missing), room: math.MaxInt64, cancel: func() {}}
-	if t.host.storeFree >= 0 {
-		p.room = t.host.storeFree - narBytes(t.missing)
-	}
-	p.memory = t.host.capacity.Free()
-	if t.Delta != nodemap.DeltaAlways {
-		p.memory /= patchMemoryShare
-	}
-	if t.thinksOfPatches(t.missing) {
-		p.choose = func(counts *Patches) ([]delta.Bundle, error) { return t.choosePatches(ctx, counts) }
-	}
-	return p
-}
-
-// send brings the paths that go as patches. After a lost connection, another call goes on. Any other failure only
-// leaves paths to go whole. config names the caches for whatever the patched paths refer to.
-func (p *patcher) send(ctx context.Context, run func(remote.Script) error, job Job, config string, output *nixOutput) error {
-	defer p.doing.Store(nil)
-	err := p.begin(ctx)
-	for err == nil && len(p.queue) > 0 {
-		var batch []*packing
-		p.tell("making a patch")
-		if batch, err = p.ready(ctx); len(batch) > 0 {
-			err = p.deliver(run, job, config, batch, output)
-		}
-		// A cache that fails once must not cost all other patches.
-		if errors.As(err, new(*refusal)) && !p.refused {
-			p.refused, err = true, nil
-		}
-	}
-	if err == nil || isInterrupted(err) || ctx.Err() != nil {
-		return err
-	}
-	p.giveUp(err.Error())
-	return nil
-}
-
-// isInterrupted reports whether a command was cut short, so that it is worth repeating.
-func isInterrupted(err error) bool { return remote.IsLost(err) || errors.As(err, new(*stallError)) }
-
-// giveUp leaves the remaining paths to go whole.
-func (p *patcher) giveUp(why string) {
-	if p.Whole == nil || p.choose == nil && len(p.queue) == 0 { // it has not begun, or is done
-		return
-	}
-	p.stop()
-	left := p.missing - p.Paths
-	for _, n := range p.Whole {
-		left -= n
-	}
-	p.choose, p.queue = nil, nil
-	p.failed(left, why)
-}
-
-// ruledOut waits for the measurement that has begun, and reports whether the link is too fast for patches.
-func (p *patcher) ruledOut() bool {
-	p.doing.Store(new("measuring the link"))
-	defer p.doing.Store(nil)
-	return p.link.provesFast()
-}
-
-// begin chooses the bundles and starts the workers, once.
-func (p *patcher) begin(ctx context.Context) error {
-	if p.choose == nil {
+// beginPatches chooses the bundles and starts the workers, once. Only a lost connection is an error; after any other failure,
+// the paths go whole.
+func (x *exchange) beginPatches(ctx context.Context) error {
+	p := x.patches
+	if !p.unchosen {
 		return nil
 	}
+	x.doing.Store(new("choosing between patches and whole paths"))
+	defer x.doing.Store(nil)
+	defer x.Packer.Hold()() // the workers get the memory of those that were timed
 	p.Whole = map[string]int{}
-	defer p.packer.Hold()() // the workers get the memory of those that were timed
-	bundles, err := p.choose(&p.Patches)
-	if err != nil {
-		return err
+	pairs, err := x.choosePatches(ctx, &p.Patches)
+	if remote.IsLost(err) || ctx.Err() != nil {
+		return cmp.Or(err, context.Cause(ctx))
 	}
-	p.choose = nil
-	todo := make(chan *packing, len(bundles))
-	for _, b := range bundles {
-		if scratch(b) > p.room {
-			p.goWhole(len(b), noRoom)
-			continue
-		}
-		if b.Memory() > p.memory {
-			p.goWhole(len(b), noMemory)
+	if err != nil {
+		p.giveUp(x.lacked, err.Error())
+	}
+	p.unchosen = false
+	todo := make(chan *packing, len(pairs))
+	for _, b := range x.bundles(pairs) {
+		if why := x.tooLarge(b); why != "" {
+			p.goWhole(len(b), why)
 			continue
 		}
 		next := &packing{Bundle: b, done: make(chan struct{})}
-		p.queue = append(p.queue, next)
+		for _, pair := range b {
+			p.of[pair.New.StorePath] = next
+		}
 		todo <- next
 	}
 	close(todo)
 	ctx, p.cancel = context.WithCancel(ctx)
-	for range p.packer.Workers() {
-		release := p.packer.Hold()
+	for range x.Packer.Workers() {
+		release := x.Packer.Hold()
 		p.workers.Go(func() {
 			defer release()
 			for next := range todo {
-				next.patch, next.err = p.packer.Patch(ctx, next.Bundle)
+				next.patch, next.err = x.Packer.Patch(ctx, next.Bundle)
 				close(next.done)
 			}
 		})
@@ -181,45 +98,57 @@ func (p *patcher) begin(ctx context.Context) error {
 	return nil
 }
 
-// tell sets what the meter shows.
-func (p *patcher) tell(doing string) {
-	left := 0
-	for _, b := range p.queue {
-		left += len(b.Bundle)
+// bundles sorts the copy's paths by their [rounds], and bundles the pairs of each round. So no bundle waits for a path from a
+// cache that in turn waits for the bundle.
+func (x *exchange) bundles(pairs []delta.Pair) (all []delta.Bundle) {
+	fetched, pairOf := maps.Clone(x.fetches), map[string]delta.Pair{}
+	for _, pair := range pairs {
+		delete(fetched, pair.New.StorePath)
+		pairOf[pair.New.StorePath] = pair
 	}
-	p.doing.Store(new(fmt.Sprintf("%d of %d paths left, %s", left, p.missing, doing)))
+	round := rounds(x.paths, fetched)
+	roundOf := func(p narinfo.NarInfo) int { return round[path.Base(p.StorePath)] }
+	slices.SortStableFunc(x.paths, func(a, b narinfo.NarInfo) int { return roundOf(a) - roundOf(b) })
+	x.lacked = only(x.paths, strings.Fields(pathLines(x.lacked)))
+	byRound := map[int][]delta.Pair{}
+	for _, p := range x.lacked {
+		if pair, ok := pairOf[p.StorePath]; ok {
+			byRound[roundOf(p)] = append(byRound[roundOf(p)], pair)
+		}
+	}
+	for _, n := range slices.Sorted(maps.Keys(byRound)) {
+		all = append(all, delta.Bundles(byRound[n])...)
+	}
+	return all
 }
 
-// stop ends the workers.
-func (p *patcher) stop() {
-	p.cancel()
-	p.workers.Wait()
+// tooLarge says why the host can't rebuild a bundle; empty if it can.
+func (t *transfer) tooLarge(b delta.Bundle) string {
+	room, memory := int64(math.MaxInt64), t.host.capacity.Free()
+	if t.host.storeFree >= 0 {
+		room = t.host.storeFree - narBytes(t.lacked)
+	}
+	if t.Delta != nodemap.DeltaAlways {
+		memory /= patchMemoryShare
+	}
+	switch fresh, old := b.Sizes(); {
+	case fresh+2*old > room: // a window of the old archives is a file of its own
+		return noRoom
+	case b.Memory() > memory:
+		return noMemory
+	}
+	return ""
 }
 
-// ready waits for the first bundle of the queue, and returns it with those behind it that are packed. It drops those
-// that have no patch.
-func (p *patcher) ready(ctx context.Context) (batch []*packing, err error) {
-	size, room := int64(0), min(p.room, batchRoom)
-	for len(batch) < len(p.queue) && size < batchBytes {
-		next := p.queue[len(batch)]
-		if len(batch) > 0 && (!isClosed(next.done) || scratch(next.Bundle) > room || len(next.patch.Frames) == 0) {
-			break
+// unfinished returns the bundles that can't be sent yet. That includes failed ones until [patcher.dropFailed] has seen them.
+func (p *patcher) unfinished() map[*packing]bool {
+	bundles := map[*packing]bool{}
+	for _, b := range p.of {
+		if !isClosed(b.done) || len(b.patch.Frames) == 0 {
+			bundles[b] = true
 		}
-		<-next.done // the workers end with ctx
-		switch {
-		case ctx.Err() != nil:
-			return nil, context.Cause(ctx)
-		case next.err != nil:
-			p.failed(len(next.Bundle), next.err.Error())
-		case len(next.patch.Frames) == 0:
-			p.goWhole(len(next.Bundle), savesLittle)
-		default:
-			batch, size, room = append(batch, next), size+next.patch.Size, room-scratch(next.Bundle)
-			continue
-		}
-		p.queue = p.queue[1:]
 	}
-	return batch, nil
+	return bundles
 }
 
 func isClosed(c chan struct{}) bool {
@@ -231,69 +160,57 @@ func isClosed(c chan struct{}) bool {
 	}
 }
 
-// deliver sends the first bundles of the queue in one command, and takes them off the queue.
-func (p *patcher) deliver(run func(remote.Script) error, job Job, config string, batch []*packing, output *nixOutput) error {
-	text, input, err := patchCommand(job, config, batch)
-	if err != nil {
-		return err
-	}
-	p.fates.expect(batch)
-	size, got := int64(0), int64(0)
-	for _, b := range batch {
-		size += b.patch.Size
-	}
-	output.watch = func(line string) bool {
-		if line != "received" {
-			return p.fates.read(line)
+// among returns the bundles of those of the paths that go as patches.
+func (p *patcher) among(paths []narinfo.NarInfo) map[string]*packing {
+	bundles := map[string]*packing{}
+	for _, info := range paths {
+		if b := p.of[info.StorePath]; b != nil {
+			bundles[info.StorePath] = b
 		}
-		if got += piece; got < size {
-			p.tell("patches: " + bytesize.Text(got) + " of " + bytesize.Text(size))
-		} else {
-			p.tell("the host applies patches")
-		}
-		return true
 	}
-	err = run(remote.Script{Doing: "applying patches on the host", Text: text, Input: io.TeeReader(input, &p.wire)})
-	output.watch = nil
-	if isInterrupted(err) {
-		return err
-	}
-	for _, b := range batch {
-		p.count(b, err)
-	}
-	p.queue = p.queue[len(batch):]
-	return err
+	return bundles
 }
 
-// count adds the paths of a bundle, whose command has ended with err.
-func (p *patcher) count(b *packing, err error) {
-	var patched delta.Bundle
-	for _, pair := range b.Bundle {
-		switch f := p.fates.of[pair.New.StorePath]; {
-		case f.whole != "":
-			p.failed(1, f.whole)
-		case err == nil || f.arrived:
-			patched = append(patched, pair)
+// dropFailed leaves the paths to go whole for which the workers have made no patch.
+func (p *patcher) dropFailed(lacked []narinfo.NarInfo) {
+	for path, b := range p.among(lacked) {
+		switch {
+		case !isClosed(b.done) || len(b.patch.Frames) > 0:
+			continue
+		case b.err != nil:
+			p.failed(1, b.err.Error())
 		default:
-			p.failed(1, err.Error())
+			p.goWhole(1, savesLittle)
 		}
+		delete(p.of, path)
 	}
-	if len(patched) == 0 {
-		return
-	}
-	size, _ := patched.Sizes()
-	total, _ := b.Sizes()
-	p.Paths, p.NarBytes, p.Bytes = p.Paths+len(patched), p.NarBytes+size, p.Bytes+b.patch.Size
-	p.WholeBytes += int64(float64(b.patch.Whole) * (float64(size) / float64(total)))
 }
 
-// A copy reports so many different failures in their own words, with up to so many characters each.
-const mostFailures, mostReason = 3, 400
+// rejected leaves the rest of a bundle to go whole, because the host has failed at one of its paths.
+func (p *patcher) rejected(path string, lacked []narinfo.NarInfo, failure error) {
+	p.rejections++
+	bundle := p.of[path]
+	if p.rejections < mostFailures {
+		lacked = slices.DeleteFunc(slices.Clone(lacked), func(info narinfo.NarInfo) bool { return p.of[info.StorePath] != bundle })
+	}
+	p.giveUp(lacked, "the host could not apply a patch: "+failure.Error())
+}
+
+// giveUp leaves some paths to go whole.
+func (p *patcher) giveUp(lacked []narinfo.NarInfo, why string) {
+	if p.unchosen {
+		p.unchosen, p.Whole = false, map[string]int{}
+		p.failed(len(lacked), why)
+	}
+	for path := range p.among(lacked) {
+		delete(p.of, path)
+		p.failed(1, why)
+	}
+}
 
 // failed counts paths that go whole because something went wrong.
 func (p *patcher) failed(paths int, why string) {
 	switch why = fmt.Sprintf("%.*s", mostReason, strings.ReplaceAll(why, "\n", "; ")); {
-	case paths == 0:
 	case p.Whole[why] > 0:
 	case len(p.notes) < mostFailures:
 		p.notes = append(p.notes, message.SentInFull+": "+why)
@@ -303,52 +220,63 @@ func (p *patcher) failed(paths int, why string) {
 	p.goWhole(paths, why)
 }
 
-// report adds the patches to the result of a copy.
-func (p *patcher) report(sent *Sent) {
+// finish ends the workers, and adds the patches that have arrived to the result of the copy.
+func (p *patcher) finish(t *transfer) {
+	p.cancel()
+	p.workers.Wait()
 	if p.Whole == nil {
 		return
 	}
+	lacked, arrived := p.among(t.lacked), map[*packing]delta.Bundle{}
+	for path, b := range p.of {
+		if lacked[path] == nil {
+			arrived[b] = append(arrived[b], b.Bundle[b.index(path)])
+		}
+	}
+	for b, pairs := range arrived {
+		size, _ := pairs.Sizes()
+		total, _ := b.Sizes()
+		p.Paths += len(pairs)
+		p.NarBytes += size
+		p.Bytes += b.patch.Size
+		p.WholeBytes += int64(float64(b.patch.Whole) * (float64(size) / float64(total)))
+	}
+	sent := &t.sent
 	sent.Patches = &p.Patches
 	if p.Paths > 0 {
 		note := fmt.Sprintf("sent %s as patches instead of %s", bytesize.Text(p.Bytes), bytesize.Text(p.WholeBytes))
 		if sent.FromHere > p.Paths {
-			note += fmt.Sprintf(", and %s for whole paths", bytesize.Text(sent.WireBytes-p.wire.Load()))
+			note += fmt.Sprintf(", and %s for whole paths", bytesize.Text(max(0, t.wire.Load()-p.Bytes)))
 		}
 		sent.Notes = append(sent.Notes, note)
 	}
 	sent.Notes = slices.Concat(sent.Notes, p.lostBases(), p.notes)
 }
 
-// patchCommand returns patch.sh for some bundles, and its input.
-func patchCommand(job Job, config string, batch []*packing) (text string, input io.Reader, err error) {
-	var plan bytes.Buffer
-	var missing []string
-	var frames []io.Reader
-	size := int64(0)
-	for i, b := range batch {
-		var old []narinfo.NarInfo
-		var parts, paths []string
-		for _, f := range b.patch.Frames {
-			frame := f.Open()
-			parts = append(parts, fmt.Sprintf("%d:%d:%d:%d", f.Old.At, f.Old.Size, size, frame.Size()))
-			frames, size = append(frames, frame), size+frame.Size()
-		}
-		for _, pair := range b.Bundle {
-			info, hash := pair.New, storepath.Hash(pair.New.StorePath)
-			info.URL, info.Compression = "nar/"+hash+".nar", "none"
-			paths = append(paths, fmt.Sprintf("%s:%d:%s", hash, info.NarSize, base64.StdEncoding.EncodeToString([]byte(info.String()))))
-			old, missing = append(old, pair.Old), append(missing, info.StorePath)
-		}
-		fmt.Fprintln(&plan, i, requests(old), strings.Join(parts, ","), strings.Join(paths, ","), strings.ReplaceAll(pathLines(old), "\n", " "))
+func (b *packing) index(path string) int {
+	return slices.IndexFunc(b.Bundle, func(pair delta.Pair) bool { return pair.New.StorePath == path })
+}
+
+// offset is where the archive of a path begins among the bundle's new ones.
+func (b *packing) offset(path string) int64 {
+	before, _ := b.Bundle[:b.index(path)].Sizes()
+	return before
+}
+
+// writePatch has the host rebuild the bundle's new archives.
+func (b *packing) writePatch(w requestWriter) error {
+	var old []narinfo.NarInfo
+	for _, pair := range b.Bundle {
+		old = append(old, pair.Old)
 	}
-	encoder, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true), zstd.WithWindowSize(1<<20))
-	if err != nil {
-		return "", nil, err
+	requests, sizes := archiveRequests(old)
+	w.instruct("bases", requests, sizes)
+	for _, f := range b.patch.Frames {
+		frame := f.Open()
+		w.instruct("patch", f.Old.At, f.Old.Size, frame.Size())
+		if _, err := io.Copy(struct{ io.Writer }{w.out}, frame); err != nil { // zstd's ReadFrom would end the stream's block
+			return err
+		}
 	}
-	packed := encoder.EncodeAll(plan.Bytes(), nil)
-	text = program("patch.sh", shell.Vars{
-		"toplevel": job.Toplevel, "roots": job.lines(), "missing": strings.Join(missing, "\n"), "config": config,
-		"size": int64(len(packed)) + size, "plan_size": len(packed), "piece": piece, "window_log": delta.WindowLog,
-	})
-	return text, io.MultiReader(bytes.NewReader(packed), io.MultiReader(frames...)), nil
+	return nil
 }

@@ -1,12 +1,9 @@
 package closure
 
 import (
-	"fmt"
-	"maps"
+	"slices"
 	"strings"
 	"testing"
-
-	"github.com/nix-community/go-nix/pkg/narinfo"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/delta"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar/nartest"
@@ -47,39 +44,25 @@ func FuzzParseBases(f *testing.F) {
 	})
 }
 
-// What the host says decides which paths count as patched, however much else it says.
-func TestFates(t *testing.T) {
-	const a, b = "/nix/store/a", "/nix/store/b"
-	from := func(path, cache string) string { return fmt.Sprintf("copying path '%s' from '%s'...\n", path, cache) }
-	const rebuilt, tunnel, failed = patchCache + "1.x/cache", "http://127.0.0.1:1/", "the host could not apply a patch: "
-	for _, tt := range []struct {
-		name     string
-		commands []string // all but the last have lost their connection
-		ok       bool
-		patched  int
-		whole    map[string]int
-	}{
-		{"all well", []string{from(a, rebuilt) + from("/nix/store/c", tunnel) + from(b, rebuilt)}, true, 2, nil},
-		{"refused", []string{from(a, rebuilt) + from(b, rebuilt) + from(b, tunnel)}, true, 1, map[string]int{notTaken: 1}},
-		{"not rebuilt", []string{"unpatched 0 why\n" + from(a, tunnel) + strings.Repeat("warning\n", keptWords)}, true, 0, map[string]int{failed + "why": 2}},
-		{"no reason", []string{"unpatched 0 \n"}, true, 0, map[string]int{failed + "it gives no reason": 2}},
-		{"Nix fails at one", []string{from(a, rebuilt) + from(b, rebuilt) + "arrived " + a + "\n"}, false, 1, map[string]int{"no": 1}},
-		{"refused before a cut", []string{from(b, tunnel), ""}, true, 1, map[string]int{notTaken: 1}},
-		{"better after a cut", []string{"unpatched 0 why\n", from(a, rebuilt) + from(b, rebuilt)}, true, 2, nil},
-		{"nonsense", []string{"unpatched 1 x\nunpatched 99999999999999999999 x\narrived /etc\n"}, false, 0, map[string]int{"no": 2}},
-	} {
-		p := &patcher{Patches: Patches{Whole: map[string]int{}}}
-		bundle := &packing{Bundle: delta.Bundle{{New: narinfo.NarInfo{StorePath: a, NarSize: 50}}, {New: narinfo.NarInfo{StorePath: b, NarSize: 50}}}, patch: delta.Patch{Whole: 20}}
-		output := &nixOutput{arrivals: &arrivals{}, watch: p.fates.read}
-		for _, said := range tt.commands {
-			p.fates.expect([]*packing{bundle})
-			output.begin()
-			_, _ = output.Write([]byte(said))
-			output.end()
+// A failure costs one bundle, until there have been too many. Only what has arrived as a patch counts as one.
+func TestRejectedPatches(t *testing.T) {
+	for rejections, wantPatched := range []int{10, 9, 7, 1} {
+		c := &transfer{lacked: pathsOf(50, strings.Fields("a b c d e f g h i j")...)}
+		p := c.newPatcher()
+		p.Whole = map[string]int{}
+		for two := range slices.Chunk(c.lacked, 2) {
+			b := &packing{Bundle: delta.Bundle{{New: two[0]}, {New: two[1]}}, patch: delta.Patch{Whole: 20}}
+			p.of[two[0].StorePath] = b
+			p.of[two[1].StorePath] = b
 		}
-		p.count(bundle, map[bool]error{false: &refusal{"no"}}[tt.ok])
-		if n := int64(tt.patched); p.Paths != tt.patched || p.NarBytes != 50*n || p.WholeBytes != 10*n || !maps.Equal(p.Whole, tt.whole) {
-			t.Errorf("%s: counted %+v", tt.name, p.Patches)
+		for i := range rejections { // the first path has arrived
+			p.rejected(c.lacked[2*i+1].StorePath, c.lacked[1:], &refusal{"no"})
+		}
+		c.lacked = nil
+		p.finish(c)
+		whole := p.Whole["the host could not apply a patch: no"]
+		if n := int64(wantPatched); p.Paths != wantPatched || p.NarBytes != 50*n || p.WholeBytes != 10*n || whole != 10-wantPatched {
+			t.Errorf("after %d rejections: counted %+v", rejections, p.Patches)
 		}
 	}
 }

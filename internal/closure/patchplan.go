@@ -84,6 +84,11 @@ func (e Engine) thinksOfPatches(missing []narinfo.NarInfo) bool {
 	return e.Packer != nil && (e.Delta == nodemap.DeltaAlways || e.Delta == nodemap.DeltaAuto && narBytes(missing) >= worthPatching)
 }
 
+// mayPatch is thinksOfPatches for a host that has answered.
+func (e Engine) mayPatch(host preflight, missing []narinfo.NarInfo) bool {
+	return e.thinksOfPatches(missing) && host.untrusted == "" && !host.noNix && !host.notLinux
+}
+
 // fastEnough is the speed of a link, in bytes a second, from which packing takes longer than sending whole paths.
 func (e Engine) fastEnough() float64 { return bestPackRate * float64(e.Packer.Workers()) / wholeGain }
 
@@ -96,8 +101,8 @@ func fasterWhole(missing int64, link, pack float64, workers int) func(delta.Pair
 	}
 }
 
-// choosePatches returns the bundles to send. It counts in p why other paths go whole.
-func (t *transfer) choosePatches(ctx context.Context, p *Patches) ([]delta.Bundle, error) {
+// choosePatches returns the pairs to send as patches. It counts in p why other paths go whole.
+func (t *transfer) choosePatches(ctx context.Context, p *Patches) ([]delta.Pair, error) {
 	rate := 0.0
 	if t.Delta == nodemap.DeltaAuto {
 		var err error
@@ -105,16 +110,16 @@ func (t *transfer) choosePatches(ctx context.Context, p *Patches) ([]delta.Bundl
 			return nil, err
 		}
 		if p.LinkRate = int64(rate); t.link.fast(rate) {
-			p.goWhole(len(t.missing), fastLink)
+			p.goWhole(len(t.lacked), fastLink)
 			return nil, nil
 		}
 	}
-	all, err := candidates(ctx, t.h, t.host, t.paths, t.missing, p)
+	all, err := candidates(ctx, t.h, t.host, t.paths, t.lacked, p)
 	if err != nil {
 		return nil, err
 	}
 	if rate > 0 {
-		all = p.without(all, fastLink, fasterWhole(narBytes(t.missing), rate, bestPackRate, t.Packer.Workers()))
+		all = p.without(all, fastLink, fasterWhole(narBytes(t.lacked), rate, bestPackRate, t.Packer.Workers()))
 		if all, err = t.leaveToCaches(ctx, t.h, t.host.caches, all, rate, p); err != nil {
 			return nil, err
 		}
@@ -140,12 +145,12 @@ func (t *transfer) choosePatches(ctx context.Context, p *Patches) ([]delta.Bundl
 		if err != nil {
 			return nil, err
 		}
-		held = p.without(held, fastLink, fasterWhole(narBytes(t.missing), rate, pack, t.Packer.Workers()))
+		held = p.without(held, fastLink, fasterWhole(narBytes(t.lacked), rate, pack, t.Packer.Workers()))
 	}
 	if len(held) > 0 && rate > 0 {
-		t.job.Progress(fmt.Sprintf("the link carries %s/s, so %d of %d paths go as patches", bytesize.Text(p.LinkRate), len(held), len(t.missing)))
+		t.job.Progress(fmt.Sprintf("the link carries %s/s, so %d of %d paths go as patches", bytesize.Text(p.LinkRate), len(held), len(t.lacked)))
 	}
-	return delta.Bundles(held), nil
+	return held, nil
 }
 
 // mostKeys is for how many signing keys a host times a download.
@@ -193,7 +198,7 @@ func candidates(ctx context.Context, h Surveyor, host preflight, paths, missing 
 // estimatePatches says what patches would save; nil if a copy would not think of them. It fetches no base.
 func (e Engine) estimatePatches(ctx context.Context, h Surveyor, host preflight, paths []narinfo.NarInfo) (*Patches, error) {
 	missing := host.lacks(paths)
-	if !e.thinksOfPatches(missing) || tiny(missing) || host.untrusted != "" || host.noNix {
+	if !e.mayPatch(host, missing) || tiny(missing) {
 		return nil, nil
 	}
 	p := &Patches{Whole: map[string]int{}}

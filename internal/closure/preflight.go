@@ -15,9 +15,9 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -39,16 +39,13 @@ type preflight struct {
 	notLinux    bool // it has no /proc, and its head reads more than it prints
 	zstd        bool // it has zstd
 	noScratch   bool // the user can't write beside the store
-	noServe     bool // its Nix lacks nix-store --serve; only asked for a copy from a build host
-	sharedStore bool // it is a container that uses the store and the daemon of its machine
 	leftovers   bool // see leftovers.sh
 	capacity    binarycache.Capacity
 	// caches are the host's substituters that answer, dead the others with the reason.
 	caches, dead []string
-	// cachesAsked is whether the caches answered which missing paths they have: inCaches. They are
-	// asked only when few are missing.
-	cachesAsked bool
-	inCaches    []string
+	// cachesAsked is whether the caches answered which missing paths they have: inCaches. With cachesSlow, the time ran out.
+	cachesAsked, cachesSlow bool
+	inCaches                []string
 }
 
 // lacks returns those of the paths that the host lacks.
@@ -76,9 +73,12 @@ func signedBy(p narinfo.NarInfo, keys []string) bool {
 	return p.CA != ""
 }
 
-// cachesLackAll reports whether the host's own caches are known to have none of the missing paths.
-func (p preflight) cachesLackAll() bool {
-	return len(p.caches) == 0 || p.cachesAsked && len(p.inCaches) == 0
+// mayFetch reports for each missing path whether the host's own caches may have it.
+func (p preflight) mayFetch() map[string]bool {
+	if len(p.caches) > 0 && !p.cachesAsked {
+		return lists.Set(slices.DeleteFunc(slices.Clone(p.missing), isDerivation))
+	}
+	return lists.Set(p.inCaches)
 }
 
 // ask finds out what the host lacks, and which of its caches answer. A copy waits in vain for slow caches only once.
@@ -96,10 +96,8 @@ func (t *transfer) ask(ctx context.Context) error {
 
 func (t *transfer) runPreflight(ctx context.Context, cacheWait int) error {
 	var answer bytes.Buffer
-	inputs := t.questions(t.paths, t.asksForDirect(t.job))
+	inputs := t.questions(t.paths, cacheWait)
 	inputs["verifies"] = t.job.asksForLeftovers()
-	inputs["streams"] = t.job.From != nil
-	inputs["cache_wait"] = cacheWait
 	inputs["run"] = t.job.Run
 	inputs["needs"] = Job{Needs: t.job.Needs}.lines()
 	text := program("ask.sh", inputs)
@@ -108,7 +106,6 @@ func (t *transfer) runPreflight(ctx context.Context, cacheWait int) error {
 		t.host, err = parsePreflight(answer.Bytes())
 	}
 	t.leftovers = t.leftovers || t.host.leftovers
-	t.dropStalled()
 	return err
 }
 
@@ -122,23 +119,9 @@ func mostPaths(paths []narinfo.NarInfo) int64 {
 	return most
 }
 
-// questions are the variables of preflight.sh. With direct it asks the caches which missing paths they
-// have, if these are few and small.
-func (e Engine) questions(paths []narinfo.NarInfo, direct bool) shell.Vars {
-	few, names, large := 0, []string(nil), []string(nil)
-	if direct {
-		few = directPaths
-	}
-	for _, p := range paths {
-		names = append(names, p.StorePath)
-		if direct && p.NarSize > directBytes {
-			large = append(large, storepath.Hash(p.StorePath))
-		}
-	}
-	return shell.Vars{
-		"paths": strings.Join(names, "\n"), "caches": !e.NoSubstitute, "cache_wait": shortCacheWait,
-		"few": few, "large": strings.Join(large, " "), "verifies": false, "streams": false,
-	}
+// questions are the variables of preflight.sh.
+func (e Engine) questions(paths []narinfo.NarInfo, cacheWait int) shell.Vars {
+	return shell.Vars{"paths": pathLines(paths), "caches": !e.NoSubstitute, "cache_wait": cacheWait, "verifies": false}
 }
 
 // parsePreflight reads the answer of preflight.sh. An incomplete answer is an error, because it must
@@ -148,8 +131,8 @@ func parsePreflight(output []byte) (preflight, error) {
 	complete := false
 	limits := map[string]int64{}
 	flags := map[string]*bool{
-		"no-serve": &p.noServe, "no-scratch": &p.noScratch, "no-nix": &p.noNix, "not-linux": &p.notLinux, "leftovers": &p.leftovers, "zstd": &p.zstd,
-		"store-compresses": &p.compresses, "shared-store": &p.sharedStore, "caches-asked": &p.cachesAsked, "preflight": &complete,
+		"no-scratch": &p.noScratch, "no-nix": &p.noNix, "not-linux": &p.notLinux, "leftovers": &p.leftovers, "zstd": &p.zstd,
+		"store-compresses": &p.compresses, "caches-slow": &p.cachesSlow, "caches-asked": &p.cachesAsked, "preflight": &complete,
 	}
 	lines := bufio.NewScanner(bytes.NewReader(output))
 	lines.Buffer(nil, 1<<20)
@@ -184,7 +167,6 @@ func parsePreflight(output []byte) (preflight, error) {
 		case "dead-cache":
 			address, why, _ := strings.Cut(redact.Redactor{}.Text(value), " ")
 			p.dead = append(p.dead, strings.TrimSuffix(address+": "+why, ": "))
-		case "caches-slow":
 		default:
 			if flags[name] == nil {
 				return preflight{}, message.Unexpected(fmt.Errorf("reading what the host lacks: unexpected line %q", lines.Text()))

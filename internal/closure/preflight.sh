@@ -1,13 +1,10 @@
 # Defines preflight, which prints what this host lacks of a closure and how it can get it, as "NAME VALUE" lines.
 # It writes nothing but a private cache, which it removes.
-# uses: askcache.sh incaches.sh leftovers.sh memory.sh privatecache.sh serves.sh
+# uses: askcache.sh incaches.sh leftovers.sh memory.sh privatecache.sh
 # input: paths - the closure
 # input: caches - 1 to try the host's substituters
 # input: cache_wait - how many seconds each has for its answer
-# input: few large - asks the substituters for the missing paths when these are at most so many and none
-#   of the large ones (hash parts) is among them
 # input: verifies - 1 to look for leftovers from before the boot
-# input: streams - 1 to find out whether the store can read a stream of archives
 
 say() { printf '%s %s\n' "$1" "$2"; }
 run_nix() { nix --extra-experimental-features nix-command "$@"; }
@@ -24,7 +21,6 @@ preflight() (
     # Each start of Nix takes time, so these run side by side.
     { run_nix config show || run_nix show-config; } >"$scratch/settings" 2>/dev/null &
     if [ "$verifies" = 1 ] && has_leftovers "$paths"; then say leftovers yes; fi &
-    if [ "$streams" = 1 ] && ! nix_serves; then say no-serve yes; fi &
     say_means &
     missing=$(printf '%s\n' "$paths" | xargs nix-store --check-validity --print-invalid) || { wait && exit 1; }
     wait
@@ -77,7 +73,6 @@ say_means() {
     command -v nix >/dev/null || say no-nix yes
     ! command -v zstd >/dev/null || say zstd yes
     [ -w /nix/var ] || say no-scratch yes
-    if [ -w /nix/var/nix ] && [ -d /nix/var/nix/db ] && [ ! -w /nix/var/nix/db ]; then say shared-store yes; fi
 }
 
 # is_trusted: whether the store takes unsigned paths from this user.
@@ -96,7 +91,8 @@ is_trusted() {
     return 1
 }
 
-# say_caches MISSING: names the substituters that answer, because Nix would wait for a dead one at every path.
+# say_caches MISSING: names the substituters that answer, because Nix would wait for a dead one at every path, and
+# the paths that they have.
 say_caches() {
     local substituters verb=info answers live
     substituters=$(setting substituters)
@@ -108,8 +104,7 @@ say_caches() {
     )
     [ -z "$answers" ] || printf '%s\n' "$answers"
     live=$(printf '%s\n' "$answers" | sed -n 's/^cache //p' | tr '\n' ' ')
-    # shellcheck disable=SC2086 # a list of paths
-    if [ -n "$live" ] && are_few_and_small $1; then in_caches 5 "$1" "$live"; fi
+    [ -z "$live" ] || in_caches 20 "$1" "$live"
 }
 
 # try_cache URL VERB
@@ -120,14 +115,4 @@ try_cache() {
     else
         say dead-cache "$1 $(printf '%s' "$said" | grep -m 1 -o 'error:.*')"
     fi
-}
-
-# are_few_and_small PATH...
-are_few_and_small() {
-    local path
-    [ $# -le "$few" ] || return
-    for path; do
-        path=${path#/nix/store/}
-        case " $large " in *" ${path%%-*} "*) return 1 ;; esac
-    done
 }

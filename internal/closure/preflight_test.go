@@ -33,7 +33,7 @@ func TestParsePreflight(t *testing.T) {
 		{name: "limits", text: "limit free-memory 2\nlimit max-jobs 8\nlimit max-substitution-jobs 0\nlimit http-connections 3\nlimit download-buffer-size 9\npreflight complete\n",
 			want: preflight{storeFree: -1, capacity: binarycache.Capacity{FreeMemory: 2048, Jobs: 1, Connections: 3, Buffer: 9}}},
 		{name: "an old Nix, and unknown memory", text: "limit free-memory \nlimit max-jobs 8\npreflight complete\n", want: preflight{storeFree: -1, capacity: binarycache.Capacity{Jobs: 8}}},
-		{name: "slow caches", text: "cache https://a\ncaches-slow yes\npreflight complete\n", want: preflight{storeFree: -1, caches: []string{"https://a"}}},
+		{name: "slow caches", text: "cache https://a\ncaches-slow yes\npreflight complete\n", want: preflight{storeFree: -1, caches: []string{"https://a"}, cachesSlow: true}},
 		{name: "no path in a cache", text: "in-cache x\npreflight complete\n", err: "x"},
 		{name: "cut short", text: "missing " + somePath + "\n", err: "ends early"},
 		{name: "nothing", err: "ends early"},
@@ -165,7 +165,7 @@ func TestFileSystemOfTheStore(t *testing.T) {
 			if err := os.WriteFile(h.Path("/proc/self/mountinfo"), []byte(tt.mounts), 0o644); err != nil {
 				t.Fatal(err)
 			}
-			if got := h.Output(program("preflight.sh", (Engine{}).questions(nil, false)) + "\nsay_file_system; :"); got != tt.want {
+			if got := h.Output(program("preflight.sh", (Engine{}).questions(nil, shortCacheWait)) + "\nsay_file_system; :"); got != tt.want {
 				t.Errorf("expected %q, got %q", tt.want, got)
 			}
 		})

@@ -1,20 +1,18 @@
-# Adds paths to this host's store whose archives come one after the other. It prints "next" before each, and after the last.
-# The names, references and hashes come from the deployer, so the stream can't add other paths or contents.
-# uses: keep.sh localcache.sh privatecache.sh sample.sh
-# input: missing - as in direct.sh
-# input: method - serve; copy, for a Nix without --serve; or repair, to replace valid paths
-# input: heads - a line for each path: the size of its archive, its description in base64 and, except for serve, its name
-# input: greeting - what the receiving end of an ssh:// store reads first, in base64
-# input: served - 1 if the sender's own greeting precedes the archives
-# input: unpack - the command that unpacks the archives
-# input: address port user - where to fetch them; without an address the deployer relays them
-# input: inner_address inner_port - where to try next, if anywhere
-# input: host_keys key_size - the build host's keys, and the size of the login key on descriptor 3
+# Passes a stream of paths to this host's nix-daemon, and prints its answers. It fails while the host lacks any of $roots.
+# Names, references and hashes come from the deployer, so a build host can't add other paths or contents.
+# uses: archives.sh assemble.sh keep.sh leftovers.sh privatecache.sh sample.sh
+# input: missing - the paths
+# input: greeting - what the daemon reads first, as a format for printf
+# input: unpack - the command that decompresses the stream
+# optional: inline - the whole stream in base64, if it is short; otherwise it comes on descriptor 3
+# optional: patches - 1 if the stream is a plan for assemble, with the data in between
+# optional: plan - that for a stream from a build host, which has only archives
+# optional: address port user - where to fetch that stream, unless the deployer relays it
+# optional: inner_address inner_port - where to try next, if anywhere
+# optional: host_keys key_size - the build host's keys, and the size of the login key on descriptor 3
+# optional: unasked - 1 if no preflight has run
+# optional: room - how many KiB the store must have free
 # hook: attended
-set -f
-private_cache
-# shellcheck disable=SC2086 # a list of paths
-keep $missing
 
 # The key works once, so a second login never repeats what the first has printed.
 fetched() {
@@ -38,58 +36,54 @@ greeted() {
     timeout 60 sh -c 'while read -r line; do [ "$line" != "deploy-ssh archives" ] || exit 0; done; exit 1'
 }
 
-# Each piece follows a line with its size. The limit frees the store's locks when the deployer is gone.
-relayed() {
+# Each piece follows a line with its size. The limit frees the store's locks when the deployer is gone. A piece goes into a
+# file, so that the limit doesn't count the time in which the store is busy.
+pieces() {
     # shellcheck disable=SC2016 # the inner shell expands it
-    while timeout 120 sh -c 'read -r size && [ "$size" -gt 0 ] && exec head -c "$size"' <&3; do :; done
+    while timeout 60 sh -c 'read -r size && [ "$size" -gt 0 ] && exec head -c "$size"' <&3 >"$scratch/piece"; do
+        cat "$scratch/piece" || return
+    done
 }
 
-archives() {
-    if [ -n "$address" ]; then
-        fetched | { greeted && $unpack 2>/dev/null; }
+unpacked() {
+    if [ -n "$plan" ]; then
+        $unpack | assemble 5<"$scratch/plan"
+    elif [ "$patches" = 1 ]; then
+        $unpack | assemble 5<&0
     else
-        relayed | $unpack 2>/dev/null
+        $unpack
     fi
 }
 
-# each_archive COMMAND: calls the command with the words of each head. It must read that archive.
-each_archive() {
-    local size description name
-    echo next >&4
-    [ "$served" = 0 ] || [ "$(head -c 16 | wc -c)" -eq 16 ] || return
-    while read -r size description name <&5; do
-        "$1" "$size" "$description" "$name" || return
-        echo next >&4
-    done 5<"$scratch/heads"
-    cat >/dev/null
-}
-
-announce() { printf '%s\n' "$2" | base64 -d && head -c "$1"; }
-
-add_by_serve() {
-    archives | { printf '%s\n' "$greeting" | base64 -d && each_archive announce; } |
-        nix-store --serve --write >/dev/null || killed $?
-} 4>&1
-
-# add_file SIZE NARINFO NAME: puts one archive into the local cache, from which Nix takes it.
-add_file() {
-    local archive="$work/cache/nar/$3" cache="file://$work/cache"
-    head -c "$1" >"$archive" && [ "$(wc -c <"$archive")" -eq "$1" ] || return
-    printf '%s\n' "$2" | base64 -d >"$work/cache/${3%%-*}.narinfo" || return
-    if [ "$method" = repair ]; then
-        nix-store --repair-path "/nix/store/$3" --option substitute true --option substituters "$cache?trusted=true"
+requests() {
+    # shellcheck disable=SC2059 # see above
+    printf "$greeting"
+    if [ -n "$address" ]; then
+        fetched | { greeted && unpacked; }
+    elif [ -n "$inline" ]; then
+        printf '%s\n' "$inline" | base64 -d | unpacked
     else
-        nix --extra-experimental-features nix-command copy --no-recursive --no-check-sigs --from "$cache" "/nix/store/$3"
-    fi </dev/null >&2 && rm "$archive"
+        pieces | unpacked
+    fi
+    keep_open
 }
 
-add_by_files() { archives | each_archive add_file; } 4>&1
+# A daemon that only forwards to the system's needs a pipe as its output, and Lix's makes that non-blocking.
+add_paths() { requests | { nix-daemon --stdio 2>&1 || ended nix-daemon $?; } | cat; }
 
-printf '%s\n' "$heads" >"$scratch/heads" || exit
-if [ "$method" = serve ]; then
-    sampled '' add_by_serve
-else
-    local_cache
-    sampled "$work/cache/nar" add_by_files || exit
+set -f
+if [ "${room:-0}" -gt 0 ]; then
+    free=$(df -Pk /nix/store | { read -r _ && read -r _ _ _ blocks _ && echo "$blocks"; })
+    [ "$free" -ge "$room" ] || exit 1
 fi
+private_cache
+# shellcheck disable=SC2086 # a list of paths
+keep $missing
+if [ "$unasked" = 1 ] && has_leftovers "$missing"; then echo 'leftovers yes'; fi
+[ -z "$plan" ] || printf '%s' "$plan" >"$scratch/plan" || exit
+if [ "$patches" = 1 ]; then
+    make_work || exit
+    trap 'rm -rf "$scratch" "$work"' EXIT
+fi
+if [ -n "$inline" ]; then add_paths; else sampled add_paths; fi
 arrived

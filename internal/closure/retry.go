@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -19,12 +20,13 @@ const attempts = 3
 func (t *transfer) retry(ctx context.Context, try func() error, mended func(error) bool) error {
 	t.fruitless = 0
 	for t.sent.Tries = 1; ; t.sent.Tries++ {
+		before := len(t.lacked)
 		err := try()
 		if err == nil || errors.As(err, new(whyNot)) || ctx.Err() != nil {
 			return err
 		}
 		t.fruitless++
-		if t.fruitless == attempts && len(t.lacked) == 0 { // there is no progress to ask about
+		if t.fruitless == attempts && before == 0 { // there is no progress to ask about
 			return err
 		}
 		isMended := mended != nil && mended(err)
@@ -38,7 +40,10 @@ func (t *transfer) retry(ctx context.Context, try func() error, mended func(erro
 				return fmt.Errorf("%w; connecting again: %w", err, failed)
 			}
 		}
-		if t.madeProgress(ctx) {
+		if before > 0 {
+			_ = t.look(ctx) // without an answer, only what the try has seen counts
+		}
+		if len(t.lacked) < before {
 			t.fruitless = 0
 		}
 		if t.fruitless == attempts {
@@ -54,31 +59,38 @@ func (t *transfer) retry(ctx context.Context, try func() error, mended func(erro
 // reconnect waits out an outage only if the host has said what it lacks. One that was gone before the copy holds nobody up.
 func (t *transfer) reconnect(ctx context.Context) error {
 	t.dropped = true
-	reopen := t.h.Reopen
 	if len(t.lacked) > 0 {
-		reopen = t.h.AwaitLink
+		return t.h.AwaitLink(ctx)
 	}
-	if err := reopen(ctx); err != nil {
-		return err
-	}
-	if t.tunnel != nil && t.sent.By != byNix { // this way or a later one needs a new port
-		t.tunnel.forward(ctx, t.h)
-	}
-	return nil
+	return t.h.Reopen(ctx)
 }
 
-// madeProgress asks the host whether it has got any path since the last call. Without an answer, it has not.
-func (t *transfer) madeProgress(ctx context.Context) bool {
-	if len(t.lacked) == 0 {
-		return false
-	}
+// look asks the host what it still lacks.
+func (t *transfer) look(ctx context.Context) error {
 	var answer bytes.Buffer
-	text := program("lacking.sh", shell.Vars{"paths": pathLines(t.lacked)})
-	if t.h.Run(ctx, remote.Script{Doing: "asking the host what has arrived", Text: text, Output: &answer, Most: mostPaths(t.lacked)}) != nil {
-		return false
+	text := program("lacking.sh", shell.Vars{"paths": pathLines(t.paths)})
+	err := t.h.Run(ctx, remote.Script{Doing: "asking the host what has arrived", Text: text, Output: &answer, Most: mostPaths(t.paths)})
+	if err == nil {
+		t.left(strings.Fields(answer.String()))
 	}
-	before := len(t.lacked)
-	t.lacked = only(t.lacked, strings.Fields(answer.String()))
+	return err
+}
+
+// left notes which paths the host still lacks, and counts where the others came from.
+func (t *transfer) left(lacked []string) {
+	still := lists.Set(lacked)
+	for _, p := range t.lacked {
+		switch way := t.sentBy[p.StorePath]; {
+		case still[p.StorePath] || t.sent.By == byNix:
+		case way == "":
+			t.sent.FromCaches++
+		case way == byBuildHost:
+			t.sent.FromBuildHost++
+		default:
+			t.sent.FromHere++
+			t.sent.NarBytes += narSize(p)
+		}
+	}
+	t.lacked = only(t.paths, lacked)
 	t.arrivals.lacks(t.lacked)
-	return len(t.lacked) < before
 }

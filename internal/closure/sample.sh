@@ -1,30 +1,23 @@
 # Shows the deployer how paths grow while they arrive.
-# input: missing - the paths that may arrive; empty if they are too many to list
+# input: missing - the paths that may arrive
 
-# sampled FOLDER COMMAND ARG...: runs a command, and meanwhile calls sample every two seconds.
+# sampled COMMAND ARG...: runs a command, and meanwhile calls sample every two seconds.
 sampled() {
-    local folder="$1" sampler status
-    shift
-    while sleep 2 >/dev/null && kill -0 $$ && sample "$folder"; do :; done 2>/dev/null 3<&- &
+    local sampler
+    while sleep 2 >/dev/null && kill -0 $$ && sample; do :; done 2>/dev/null 3<&- &
     sampler=$!
     "$@"
-    status=$?
     kill -KILL "$sampler" 2>/dev/null
     wait "$sampler" 2>/dev/null
-    return $status
 }
 
-# sample FOLDER: prints "writing BYTES PATH" for each path that Nix has locked, and for its archive in the folder, if one is
-# named. Then it prints "sampled". It fails where it can't measure, because the deployer would take that for a stall.
+# sample: prints "writing BYTES PATH" for each path that Nix has locked, and then "sampled". It fails where it can't measure,
+# because the deployer would take that for a stall.
 sample() {
-    local folder="$1" path sizes
+    local path sizes
     set --
-    for path in ${missing:-$(find /nix/store -maxdepth 1 -name '*.lock' | sed 's/[.]lock$//')}; do
-        if [ -e "$path.lock" ]; then
-            set -- "$@" "$path"
-        elif [ -n "$folder" ] && [ -e "$folder/${path##*/}" ]; then
-            set -- "$@" "$folder/${path##*/}"
-        fi
+    for path in $missing; do
+        [ ! -e "$path.lock" ] || set -- "$@" "$path"
     done
     sizes=$(du -sb /dev/null "$@")
     [ -n "$sizes" ] || return

@@ -21,58 +21,46 @@ func (e *stallError) Error() string {
 	return e.source + " stopped sending"
 }
 
-// runWatched runs a script that brings paths, and ends it with a [*stallError] if its source stalls.
-func (t *transfer) runWatched(ctx context.Context, h Host, script remote.Script) error {
+// runWatched runs a script that brings paths, and ends it with a [*stallError] if a source stalls that is its own.
+func (t *transfer) runWatched(ctx context.Context, script remote.Script, isOwn func(source string) bool) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	t.arrivals.restart(time.Now())
 	var checked, locked time.Time
 	defer every(ctx, interval, func(ctx context.Context) {
 		if t.arrivals.count(time.Now()).idle < quiet {
 			return
 		}
 		if time.Since(checked) >= quiet {
-			if t.cache != nil {
-				t.cache.Unblock()
-			}
 			if t.reportLock(ctx) {
 				locked = time.Now()
 			}
 			checked = time.Now()
 		}
 		source, stalled := t.arrivals.awaited()
-		canLeave := source != anyCache || len(t.host.caches) > 0
-		if stalled && canLeave && time.Since(locked) >= stallLimit {
+		if stalled && isOwn != nil && isOwn(source) && time.Since(locked) >= stallLimit {
 			cancel(&stallError{source})
 		}
 	})()
-	err := h.Run(ctx, script)
+	err := t.h.Run(ctx, script)
 	if stall, ok := errors.AsType[*stallError](context.Cause(ctx)); ok && err != nil {
 		return stall
 	}
 	return err
 }
 
-// leavingStalled calls fetch again, with one of the host's caches fewer, whenever one of them has stalled.
-func (t *transfer) leavingStalled(fetch func() error) error {
-	for {
-		err := fetch()
-		stall, ok := errors.AsType[*stallError](err)
-		if !ok || len(t.host.caches) == 0 {
-			return err
-		}
-		if t.Via.isAt(stall.source) && !slices.ContainsFunc(t.host.caches, t.Via.isAt) {
-			return err // the operator's cache, and none of the host's
-		}
-		t.stalled = append(t.stalled, cachesAt(t.host.caches, stall.source)...)
-		t.dropStalled()
-		t.note(stall.Error() + ", so the host takes the remaining paths from the next source")
+// leaveStalled reports whether err is a stall of one of the host's caches. The copy then goes on without that one.
+func (t *transfer) leaveStalled(err error) bool {
+	stall, ok := errors.AsType[*stallError](err)
+	if !ok || len(t.host.caches) == 0 {
+		return false
 	}
-}
-
-// dropStalled keeps the host from using the caches that have stalled in this copy.
-func (t *transfer) dropStalled() {
-	t.host.caches = slices.DeleteFunc(t.host.caches, func(cache string) bool { return slices.Contains(t.stalled, cache) })
+	if t.Via.isAt(stall.source) && !slices.ContainsFunc(t.host.caches, t.Via.isAt) {
+		return false // the operator's cache, and none of the host's
+	}
+	stalled := cachesAt(t.host.caches, stall.source)
+	t.host.caches = slices.DeleteFunc(slices.Clone(t.host.caches), func(cache string) bool { return slices.Contains(stalled, cache) })
+	t.note(stall.Error() + ", so the host takes the remaining paths from the next source")
+	return true
 }
 
 // cachesAt returns the caches that Nix means by a source in its messages, or all if none has that address.

@@ -3,145 +3,237 @@ package closure
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"path"
-	"strings"
+	"sync"
 	"time"
 
+	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/zstd"
 	"github.com/nix-community/go-nix/pkg/narinfo"
 	"github.com/sourcegraph/conc"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/delta"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
-// relayPiece is how many bytes the deployer relays at once. The host starts three programs for each piece.
-const relayPiece = 512 << 10
+const (
+	// A stream of up to shortStream bytes travels inside its script. The open shell can run that, which saves four round trips.
+	shortStream = 192 << 10
+	// A longer one travels in pieces. The host starts three processes for each, and waits a minute for it.
+	leastPiece, mostPiece = 32 << 10, 1 << 20
+	// zstdWindow is how many bytes back the compressor can refer. Each copy needs twice as much memory.
+	zstdWindow = 2 << 20
+)
 
-// stream describes archives that reach a host one after the other; see receive.sh.
+var errNotShort = errors.New("the stream is too long for a script")
+
+// stream describes paths that reach a host's daemon one after the other; see receive.sh.
 type stream struct {
 	paths []narinfo.NarInfo
-	// pack and unpack are the commands that compress on the build host and decompress on the host.
-	pack, unpack string
-	// served says that the archives come from `nix-store --serve`, whose greeting precedes them.
-	served bool
 	// repairs says that they replace damaged paths.
 	repairs bool
-	// login has the inputs with which the host fetches them from the build host; nil if they come through the deployer.
-	login shell.Vars
+	// onlyShort has a stream fail with [errNotShort] before anything is sent, unless it fits into its script.
+	onlyShort bool
+	// source is the build host from which the host fetches it; empty if it comes from or through the deployer.
+	source string
+	unpack string
+	inputs shell.Vars // the optional ones of receive.sh
 }
 
-// streamOf returns the stream of some paths from the job's build host.
-func (t *transfer) streamOf(paths []narinfo.NarInfo) stream {
-	s := stream{paths: paths, pack: "gzip -1", unpack: "gzip -dc", served: t.job.From.serves}
+// upload sends paths from the deployer's store. patches has those of the paths that don't go whole.
+func (t *transfer) upload(ctx context.Context, s stream, patches map[string]*packing) error {
+	if len(patches) > 0 {
+		s.inputs = shell.Vars{"patches": true}
+	}
+	var compress func(io.Writer) (io.WriteCloser, error)
+	compress, s.unpack = compressor(t.Compress.Level, t.host.zstd)
+	failed, err := t.feed(ctx, s, func(_ context.Context, out io.Writer) error {
+		compressed, err := compress(out)
+		if err != nil {
+			return err
+		}
+		w := requestWriter{out: compressed, asPlan: len(patches) > 0, repair: s.repairs}
+		return cmp.Or(writePaths(w, t.root, s.paths, patches), compressed.Close())
+	})
+	if err != nil && failed != nil {
+		return &refusal{failed.Error()}
+	}
+	return err
+}
+
+// compressor chooses how the deployer compresses a stream, and the command that undoes it. Every host has gzip.
+func compressor(level int, hostHasZstd bool) (compress func(io.Writer) (io.WriteCloser, error), unpack string) {
 	switch {
-	case t.Compress.Level == 0:
-		s.pack, s.unpack = "cat", "cat"
-	case t.job.From.zstd && t.host.zstd:
-		s.pack, s.unpack = fmt.Sprintf("zstd -c -T0 -%d", t.Compress.Level), "zstd -dc"
+	case level == 0:
+		return func(w io.Writer) (io.WriteCloser, error) { return unclosed{w}, nil }, "cat"
+	case !hostHasZstd:
+		return func(w io.Writer) (io.WriteCloser, error) { return gzip.NewWriter(w), nil }, "gzip -dc"
 	}
-	return s
+	return func(w io.Writer) (io.WriteCloser, error) {
+		return zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.EncoderLevelFromZstd(level)), zstd.WithWindowSize(zstdWindow),
+			zstd.WithEncoderConcurrency(2), zstd.WithEncoderCRC(false)) // Nix checks each hash
+	}, "zstd -dc"
 }
 
-// source returns the command that prints the archives on the build host, and its input in base64.
-func (s stream) source() (command, input string) {
-	if s.served {
-		return "nix-store --serve", requests(s.paths)
-	}
-	return "xargs -n 1 nix-store --dump", base64.StdEncoding.EncodeToString([]byte(pathLines(s.paths)))
-}
+type unclosed struct{ io.Writer }
 
-// receiveText is receive.sh for a stream.
-func (t *transfer) receiveText(s stream) string {
-	method := "serve"
-	if s.repairs {
-		method = "repair"
-	} else if t.host.noServe {
-		method = "copy"
-	}
-	var heads []string
-	for _, p := range s.paths {
-		if method == "serve" {
-			heads = append(heads, fmt.Sprint(p.NarSize, " ", encoded(func(w *bytes.Buffer) { announce(w, p) })))
-			continue
-		}
-		name := path.Base(p.StorePath)
-		p.URL, p.Compression = "nar/"+name, "none"
-		heads = append(heads, fmt.Sprint(p.NarSize, " ", base64.StdEncoding.EncodeToString([]byte(p.String())), " ", name))
-	}
-	inputs := shell.Vars{
-		"toplevel": t.job.Toplevel, "roots": t.job.lines(), "missing": pathLines(s.paths), "unpack": s.unpack,
-		"method": method, "served": s.served, "greeting": requests(nil), "heads": strings.Join(heads, "\n"),
-		"address": "", "port": "", "user": "", "inner_address": "", "inner_port": "", "host_keys": "", "key_size": 0,
-	}
-	maps.Copy(inputs, s.login)
-	return program("receive.sh", inputs)
-}
+func (unclosed) Close() error { return nil }
 
-// receive runs receive.sh. The error is a [*refusal] when the host still lacks something.
-func (t *transfer) receive(ctx context.Context, s stream, input io.Reader, way string) error {
-	t.arrivals.lacks(s.paths)
-	defer t.meter(ctx, withDetail(way))()
-	source := ""
-	if s.login != nil {
-		source = t.job.From.Name
+// writePaths writes the requests that add paths from the store below root.
+func writePaths(w requestWriter, root string, paths []narinfo.NarInfo, patches map[string]*packing) error {
+	size := plainFrame
+	if w.asPlan {
+		size = plannedFrame
 	}
-	next := 0
-	output := t.newOutput()
-	output.watch = func(line string) bool {
-		if line != "next" {
-			return false
+	frames := bufio.NewWriterSize(w, size)
+	var rebuilt *packing // the bundle whose new archives the host has
+	for _, p := range paths {
+		var err error
+		if b := patches[p.StorePath]; b == nil {
+			err = w.add(p, frames, func(w io.Writer) error { return nar.Write(w, root+p.StorePath, p.NarSize) })
+		} else {
+			if b != rebuilt {
+				rebuilt = b
+				err = b.writePatch(w)
+			}
+			begin := b.offset(p.StorePath)
+			w.addFromHost(p, func(at, size int64) { w.instruct("take", begin+at, size) })
 		}
-		if 0 < next && next <= len(s.paths) {
-			t.arrivals.advance(s.paths[next-1].StorePath, stored, source, time.Now())
+		if err != nil {
+			return err
 		}
-		if next < len(s.paths) {
-			t.arrivals.advance(s.paths[next].StorePath, fetching, source, time.Now())
-		}
-		next++
-		return true
 	}
-	return t.runNix(ctx, t.h, remote.Script{Doing: "receiving the closure", Text: t.receiveText(s), Input: input}, output)
+	return nil
 }
 
 // feed passes what send writes to the host as it comes. It returns the errors of send and of the host.
-func (t *transfer) feed(ctx context.Context, s stream, way string, send func(context.Context, io.Writer) error) (failed, err error) {
+func (t *transfer) feed(ctx context.Context, s stream, send func(context.Context, io.Writer) error) (failed, err error) {
 	r, w := io.Pipe()
 	sending, stop := context.WithCancel(ctx)
+	isShort := make(chan bool, 2)
+	out := &pieces{to: w, total: &t.wire, began: time.Now(), isLong: sync.OnceFunc(func() { isShort <- false })}
 	var source conc.WaitGroup
 	source.Go(func() {
-		out := bufio.NewWriterSize(pieces{w, &t.sent.WireBytes}, relayPiece)
 		if err := send(sending, out); sending.Err() == nil && !errors.Is(err, io.ErrClosedPipe) {
 			failed = err
 		}
-		// If these fail, the host has stopped reading, and says why.
-		_ = out.Flush()
-		_, _ = io.WriteString(w, "0\n")
+		isShort <- true
+		out.finish()
 		_ = w.Close()
 	})
-	err = t.receive(ctx, s, r, way)
+	switch {
+	case <-isShort:
+		source.Wait()
+		t.wire.Add(int64(out.held.Len()))
+		s.inputs = maps.Collect(maps.All(s.inputs))
+		s.inputs["inline"] = base64.StdEncoding.EncodeToString(out.held.Bytes()) + "\n" // never empty
+		err = t.receive(ctx, s, nil)
+	case s.onlyShort:
+		err = errNotShort
+	default:
+		err = t.receive(ctx, s, r)
+	}
 	stop()
 	_ = r.Close()
 	source.Wait()
 	return failed, err
 }
 
-// pieces writes each piece behind a line with its size, and counts the bytes.
+// pieces writes each piece behind a line with its size. It holds everything back while the stream may still be short.
 type pieces struct {
-	to    io.Writer
-	total *int64
+	to     io.Writer
+	total  *bytesize.Counter
+	began  time.Time
+	isLong func()
+
+	held    bytes.Buffer
+	written int64
 }
 
-func (p pieces) Write(piece []byte) (int, error) {
+func (p *pieces) Write(data []byte) (int, error) {
+	p.held.Write(data)
+	if p.written == 0 && p.held.Len() <= shortStream {
+		return len(data), nil
+	}
+	p.isLong()
+	for {
+		// About two seconds' worth. ssh takes the first megabytes at once, so they say nothing about the link.
+		size := p.written / max(16, int64(time.Since(p.began)/(2*time.Second)))
+		size = min(max(size, leastPiece), mostPiece)
+		if int64(p.held.Len()) < size {
+			return len(data), nil
+		}
+		if err := p.put(p.held.Next(int(size))); err != nil {
+			return 0, err
+		}
+	}
+}
+
+func (p *pieces) put(piece []byte) error {
 	if _, err := fmt.Fprintln(p.to, len(piece)); err != nil {
-		return 0, err
+		return err
 	}
 	n, err := p.to.Write(piece)
-	*p.total += int64(n)
-	return n, err
+	p.written += int64(n)
+	p.total.Add(int64(n))
+	return err
+}
+
+// finish ends a long stream. If that fails, the host has stopped reading, and says why.
+func (p *pieces) finish() {
+	if p.written > 0 {
+		_ = p.put(p.held.Bytes())
+		_ = p.put(nil)
+	}
+}
+
+// receive runs receive.sh. The error is a [*refusal] if the host then lacks any part of the job's closure.
+func (t *transfer) receive(ctx context.Context, s stream, input io.Reader) error {
+	// The daemon would go on with the next path after an error.
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	if s.repairs {
+		t.arrivals.lacks(s.paths)
+		defer t.meter(ctx, withDetail("to repair them"))()
+	}
+	t.arrivals.restart(nil)
+	defer t.arrivals.restart(s.paths)
+	next := 0
+	answers := answerReader{failed: func(message string) { cancel(&refusal{message}) }, done: func() {
+		if 0 < next && next <= len(s.paths) {
+			t.arrivals.advance(s.paths[next-1].StorePath, stored, "", time.Now())
+		}
+		if next < len(s.paths) {
+			t.arrivals.advance(s.paths[next].StorePath, fetching, s.source, time.Now())
+		}
+		next++
+	}}
+	output := t.newOutput()
+	output.isOwn = func(source string) bool { return source == s.source }
+	output.drop = func(line string) bool {
+		if line == "leftovers yes" {
+			t.leftovers = true
+		}
+		return answers.read(line)
+	}
+	inputs := shell.Vars{
+		"toplevel": t.job.Toplevel, "roots": t.job.lines(), "missing": pathLines(s.paths),
+		"greeting": printfFormat(greeting()), "unpack": s.unpack, "window_log": delta.WindowLog,
+	}
+	maps.Copy(inputs, s.inputs)
+	script := remote.Script{Doing: "sending the closure", Text: program("receive.sh", inputs), Input: input, Attended: input != nil}
+	err := t.runNix(ctx, script, output)
+	if refused, ok := errors.AsType[*refusal](context.Cause(ctx)); ok {
+		return refused
+	}
+	return err
 }

@@ -77,9 +77,8 @@ func (e Engine) Survey(ctx context.Context, h Surveyor, toplevel string) (Survey
 
 func (e Engine) runSurvey(ctx context.Context, h Surveyor, paths []narinfo.NarInfo, cacheWait int) (preflight, surveyed, error) {
 	var answer bytes.Buffer
-	inputs := e.questions(paths, false)
+	inputs := e.questions(paths, cacheWait)
 	inputs["against"] = e.Against
-	inputs["cache_wait"] = cacheWait
 	text := program("survey.sh", inputs)
 	if err := h.Run(ctx, remote.Script{Doing: "asking the host what would change", Text: text, Output: &answer, Most: mostPaths(paths)}); err != nil {
 		return preflight{}, surveyed{}, err
@@ -128,14 +127,12 @@ func (e Engine) survey(ctx context.Context, h Surveyor, paths []narinfo.NarInfo)
 
 // surveyed is the answer of survey.sh.
 type surveyed struct {
-	runningRead          bool
-	gone, came           []string
-	goneSizes            storepath.Sizes
-	label                string
-	newest               int
-	newestSystem         string
-	cachesAsked, tooSlow bool
-	inCache              []string
+	runningRead  bool
+	gone, came   []string
+	goneSizes    storepath.Sizes
+	label        string
+	newest       int
+	newestSystem string
 }
 
 // parseSurvey reads the answers of preflight.sh and survey.sh. An incomplete answer is an error.
@@ -163,11 +160,11 @@ func parseSurvey(output []byte) (preflight, surveyed, error) {
 	for lines.Scan() {
 		name, value, _ := strings.Cut(lines.Text(), " ")
 		switch name {
-		case "gone", "came", "in-cache":
+		case "gone", "came":
 			if err := validPath(value); err != nil {
 				return bad("%s: %w", name, err)
 			}
-			list := map[string]*[]string{"gone": &s.gone, "came": &s.came, "in-cache": &s.inCache}[name]
+			list := map[string]*[]string{"gone": &s.gone, "came": &s.came}[name]
 			*list = append(*list, value)
 		case "gone-size":
 			sizeLines = append(sizeLines, value)
@@ -182,10 +179,6 @@ func parseSurvey(output []byte) (preflight, surveyed, error) {
 				return bad("the newest generation %q", value)
 			}
 			s.newest, s.newestSystem = n, path
-		case "caches-asked":
-			s.cachesAsked = true
-		case "caches-slow":
-			s.tooSlow = true
 		case "surveyed":
 			complete = true
 		default:
@@ -208,10 +201,10 @@ func parseSurvey(output []byte) (preflight, surveyed, error) {
 func compare(paths []narinfo.NarInfo, lacks preflight, said surveyed) Survey {
 	s := Survey{
 		Label: said.label, Newest: said.newest, NewestSystem: said.newestSystem,
-		StoreFree: lacks.storeFree, CachesAsked: said.cachesAsked,
+		StoreFree: lacks.storeFree, CachesAsked: lacks.cachesAsked,
 	}
 	s.After, s.Sizes = sizesOf(paths)
-	came, missing, cached := lists.Set(said.came), lists.Set(lacks.missing), lists.Set(said.inCache)
+	came, missing, cached := lists.Set(said.came), lists.Set(lacks.missing), lists.Set(lacks.inCaches)
 	for _, path := range s.After {
 		if said.runningRead && !came[path] {
 			s.Before = append(s.Before, path)
@@ -231,7 +224,7 @@ func compare(paths []narinfo.NarInfo, lacks preflight, said surveyed) Survey {
 	for _, cache := range lacks.dead {
 		s.Notes = append(s.Notes, "a substituter of the host does not answer: "+cache)
 	}
-	if said.tooSlow {
+	if lacks.cachesSlow {
 		s.Notes = append(s.Notes, "the host's substituters did not answer within 20 s which paths they have")
 	}
 	return s

@@ -1,7 +1,7 @@
 # Prints what a plan wants to know about this host, as "NAME VALUE" lines: first the answer of
 # preflight, then how the running closure differs from the wanted one, $paths. It writes nothing but
 # a private cache, which it removes.
-# uses: preflight.sh incaches.sh privatecache.sh host/probe/store.sh
+# uses: preflight.sh host/probe/store.sh
 # input: paths
 # input: against - the path to compare with, if not the running system
 LC_ALL=C
@@ -33,13 +33,4 @@ for link in /nix/var/nix/profiles/system-*-link; do
     [ "$n" -gt "$newest" ] && newest=$n
 done
 [ "$newest" -gt 0 ] && say newest "$newest $(readlink -f "/nix/var/nix/profiles/system-$newest-link")"
-set -f
-
-# Asks the host's own caches for the missing paths.
-missing=$(printf '%s\n' "$lacks" | sed -n 's/^missing //p')
-live=$(printf '%s\n' "$lacks" | sed -n 's/^cache //p' | tr '\n' ' ')
-if [ -n "$missing" ] && [ -n "$live" ]; then
-    private_cache
-    in_caches 20 "$missing" "$live"
-fi
 say surveyed yes

@@ -24,11 +24,9 @@ func TestParseSurvey(t *testing.T) {
 		err        string
 	}{
 		{name: "all", text: "missing " + b + "\n" + lacks + "running-read yes\ngone " + a + "\ncame " + b + "\ngone-size 12\nlabel 26.05\n" +
-			"newest 17 /s\ncaches-asked yes\nin-cache " + b + "\nsurveyed yes\n",
-			want: surveyed{runningRead: true, gone: []string{a}, came: []string{b}, goneSizes: map[string]int64{a: 12}, label: "26.05", newest: 17, newestSystem: "/s",
-				cachesAsked: true, inCache: []string{b}}},
+			"newest 17 /s\nsurveyed yes\n",
+			want: surveyed{runningRead: true, gone: []string{a}, came: []string{b}, goneSizes: map[string]int64{a: 12}, label: "26.05", newest: 17, newestSystem: "/s"}},
 		{name: "nothing to say", text: lacks + "surveyed yes\n", want: surveyed{}},
-		{name: "slow caches", text: lacks + "caches-slow yes\nsurveyed yes\n", want: surveyed{tooSlow: true}},
 		{name: "cut after the first half", text: lacks, err: "ends early"},
 		{name: "cut in the first half", text: "store-free 100\n", err: "ends early"},
 		{name: "the word in a line", text: "label preflight complete\nsurveyed yes\n", err: "ends early"},
@@ -72,18 +70,19 @@ func FuzzSurvey(f *testing.F) {
 func TestCompare(t *testing.T) {
 	kept, old, new, fetched := pathOf("a", "kept"), pathOf("b", "old"), pathOf("c", "new"), pathOf("d", "fetched")
 	closure := []narinfo.NarInfo{{StorePath: kept, NarSize: 100}, {StorePath: new, NarSize: 20}, {StorePath: fetched, NarSize: 3}}
-	lacks := preflight{storeFree: 5000, missing: []string{new, fetched}}
+	// What a cache has of no part of the closure is not counted.
+	lacks := preflight{storeFree: 5000, missing: []string{new, fetched}, cachesAsked: true, inCaches: []string{fetched, pathOf("e", "else")}}
 	want := Survey{
 		After: []string{kept, new, fetched}, Before: []string{kept, old},
 		Missing: 2, MissingBytes: 23, CachesAsked: true, InCaches: 1, InCachesBytes: 3, StoreFree: 5000,
 		Sizes: map[string]int64{kept: 100, old: 7, new: 20, fetched: 3},
 	}
-	// What a cache has of no part of the closure is not counted.
-	said := surveyed{runningRead: true, gone: []string{old}, goneSizes: map[string]int64{old: 7}, came: []string{new, fetched}, cachesAsked: true, inCache: []string{fetched, pathOf("e", "else")}}
+	said := surveyed{runningRead: true, gone: []string{old}, goneSizes: map[string]int64{old: 7}, came: []string{new, fetched}}
 	if diff := cmp.Diff(want, compare(closure, lacks, said)); diff != "" {
 		t.Errorf("survey (-want +got):\n%s", diff)
 	}
 	delete(want.Sizes, old)
+	lacks = preflight{storeFree: lacks.storeFree, missing: lacks.missing}
 	want = Survey{After: want.After, Sizes: want.Sizes, Missing: 2, MissingBytes: 23, StoreFree: 5000}
 	if diff := cmp.Diff(want, compare(closure, lacks, surveyed{})); diff != "" {
 		t.Errorf("of a host that doesn't know what it runs (-want +got):\n%s", diff)

@@ -2,20 +2,45 @@ package closure
 
 import (
 	"context"
+	"errors"
 	"os"
 	"slices"
 
 	"github.com/nix-community/go-nix/pkg/narinfo"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
-// unasked is [transfer.direct] before the host was asked what it lacks.
+// A copy with at most so many paths, of so many bytes unpacked, is small. One of tinyBytes is so small that neither a patch
+// nor a login to a build host pays, however badly it compresses.
+const smallPaths, smallBytes, tinyBytes = 64, 16 << 20, 2 << 20
+
+func small(paths []narinfo.NarInfo) bool {
+	return len(paths) <= smallPaths && narBytes(paths) <= smallBytes
+}
+
+func tiny(paths []narinfo.NarInfo) bool { return small(paths) && narBytes(paths) <= tinyBytes }
+
+// unasked sends a short stream before the host was asked what it lacks. If that fails, the next ways find out why.
 func (t *transfer) unasked(ctx context.Context) error {
 	if !t.goesUnasked(t.job, t.others) {
 		return whyNot{}
 	}
-	return t.inOneCommand(ctx, t.others)
+	s := stream{paths: sendingOrder(t.others), onlyShort: true, inputs: shell.Vars{"unasked": true}}
+	size := narBytes(s.paths)
+	// A tiny copy is tried anyway: it may fit into what the disk reserves for root, and bring the fix for a full disk.
+	if !tiny(s.paths) {
+		s.inputs["room"] = size >> 10
+	}
+	err := t.retry(ctx, func() error { return t.upload(ctx, s, nil) }, nil)
+	if err == nil {
+		t.sent = Sent{By: byDirect, Paths: t.sent.Paths, Missing: len(s.paths), FromHere: len(s.paths), MissingBytes: size, NarBytes: size, Tries: t.sent.Tries}
+	} else if ctx.Err() == nil && !errors.As(err, new(*remote.Error)) {
+		return whyNot{}
+	}
+	return err
 }
 
 // closures returns the closure of a job, and those of its paths that don't belong to the system which the
@@ -72,10 +97,10 @@ func leadTo(all []narinfo.NarInfo, roots []string) map[string]bool {
 	return reached
 }
 
-// goesUnasked reports whether we send what closures has found in one command, without asking the host first what
+// goesUnasked reports whether we send what closures has found without asking the host first what
 // it lacks: it is little, and was built here. What has a signature may be in the host's caches.
 func (e Engine) goesUnasked(job Job, others []narinfo.NarInfo) bool {
-	if len(others) == 0 || len(job.Needs) > 0 || !e.asksForDirect(job) || !small(others) {
+	if len(others) == 0 || len(job.Needs) > 0 || e.Via != nil || !small(others) || slices.ContainsFunc(job.roots(), isDerivation) {
 		return false
 	}
 	return !slices.ContainsFunc(others, func(p narinfo.NarInfo) bool { return len(p.Signatures) > 0 })

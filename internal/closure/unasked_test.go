@@ -11,6 +11,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar/nartest"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
@@ -29,7 +30,7 @@ func TestGoesUnasked(t *testing.T) {
 		{name: "built here", job: job, others: built, want: true},
 		{name: "nothing is known", job: job},
 		{name: "a cache may have one", job: job, others: signed},
-		{name: "large", job: job, others: []narinfo.NarInfo{{NarSize: directBytes + 1}}},
+		{name: "large", job: job, others: []narinfo.NarInfo{{NarSize: smallBytes + 1}}},
 		{name: "what steps need is protected first", job: Job{Toplevel: nartest.Small, Needs: []nodemap.Need{{}}}, others: built},
 		{name: "the operator's cache", engine: Engine{Via: &Via{}}, job: job, others: built},
 	} {
@@ -61,6 +62,57 @@ func TestClosures(t *testing.T) {
 		paths, others, err := e.closures(t.Context(), Job{Toplevel: nartest.Large, Runs: tt.runs})
 		if err != nil || names(paths) != "large small" || names(others) != tt.others {
 			t.Errorf("a host with %q: of %q it lacks %q, want %q; %v", tt.runs, names(paths), names(others), tt.others, err)
+		}
+	}
+}
+
+// A build host sends anything larger to the host itself, so that a slow deployer isn't in the way.
+func TestTiny(t *testing.T) {
+	for _, tt := range []struct {
+		name  string
+		paths []narinfo.NarInfo
+		want  bool
+	}{
+		{"the largest", []narinfo.NarInfo{{NarSize: tinyBytes}}, true},
+		{"a byte more, although that is small", []narinfo.NarInfo{{NarSize: tinyBytes}, {NarSize: 1}}, false},
+		{"too many", make([]narinfo.NarInfo, smallPaths+1), false},
+	} {
+		if got := tiny(tt.paths); got != tt.want {
+			t.Errorf("%s: %t, want %t", tt.name, got, tt.want)
+		}
+	}
+}
+
+// The edit of one service in a real NixOS changes about 20 paths with 3.6 MB.
+func TestAnEditedServiceIsSmall(t *testing.T) {
+	if !small(slices.Repeat([]narinfo.NarInfo{{NarSize: 180_000}}, 20)) {
+		t.Error("the host is asked first")
+	}
+}
+
+func TestUnasked(t *testing.T) {
+	lost := &remote.Error{Kind: remote.Lost, Words: "cut"}
+	root, paths := nartest.New(t)
+	for _, tt := range []struct {
+		name        string
+		others      []narinfo.NarInfo
+		answers     []error
+		done, fails bool
+	}{
+		{name: "taken", others: paths[:1], answers: []error{nil}, done: true},
+		{name: "not taken", others: paths[:1], answers: []error{&remote.ExitError{Words: "error: no"}}},
+		{name: "too long", others: paths},
+		{name: "the connection is lost once", others: paths[:1], answers: []error{lost, nil}, done: true},
+		{name: "the connection is lost for good", others: paths[:1], answers: []error{lost, lost, lost}, fails: true},
+	} {
+		h := &fetcher{answers: tt.answers}
+		c := &transfer{Engine: Engine{root: root}, h: h, others: tt.others, job: Job{Toplevel: nartest.Small, Progress: func(string) {}}}
+		sent, done, err := takeOnly(t, c, c.unasked)
+		if done != tt.done || (err != nil) != tt.fails || len(h.scripts) != len(tt.answers) {
+			t.Errorf("%s: done %t after %d scripts, error %v", tt.name, done, len(h.scripts), err)
+		}
+		if counted := sent.By == byDirect && sent.FromHere == 1 && sent.Tries == len(tt.answers); counted != tt.done {
+			t.Errorf("%s: counted %+v", tt.name, sent)
 		}
 	}
 }

@@ -5,16 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/klauspost/compress/gzip"
 	"github.com/nix-community/go-nix/pkg/narinfo"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
@@ -45,7 +42,7 @@ func (t *transfer) needsVerifying() bool {
 // mayHaveDamagedDerivations reports whether those can have failed a copy from the deployer. Nix adds no derivation that
 // refers to one which it can't parse.
 func (t *transfer) mayHaveDamagedDerivations(failure error) bool {
-	return t.job.Derivations && t.tunnel != nil && strings.Contains(failure.Error(), "error parsing derivation")
+	return t.job.Derivations && t.job.From == nil && len(t.lacked) > 0 && strings.Contains(failure.Error(), "error parsing derivation")
 }
 
 // modified is how nix-store --verify-path names a damaged path.
@@ -71,7 +68,7 @@ func (t *transfer) repairAndResume(ctx context.Context, failure error) error {
 	if !repaired {
 		return errors.Join(failure, err)
 	}
-	return t.take(ctx, t.serve, t.nixCopy)
+	return t.take(ctx, t.stream, t.nixCopy)
 }
 
 // verify checks and repairs the closures of roots, which are one a line.
@@ -150,9 +147,7 @@ func (t *transfer) sendAgain(ctx context.Context, damaged []string) error {
 		if err != nil {
 			return err
 		}
-		s := t.streamOf(only(paths, damaged))
-		s.repairs = true
-		return t.passOn(ctx, s)
+		return t.relay(ctx, stream{paths: only(paths, damaged), repairs: true})
 	}
 	paths, err := t.query(ctx, damaged...)
 	if err != nil {
@@ -165,24 +160,11 @@ func (t *transfer) sendFromHere(ctx context.Context, paths []narinfo.NarInfo) er
 	if len(paths) == 0 {
 		return nil
 	}
-	s := stream{paths: paths, unpack: "gzip -dc", repairs: true}
-	failed, err := t.feed(ctx, s, "from this machine", func(_ context.Context, w io.Writer) error { return writeArchives(w, s.paths) })
-	return errors.Join(failed, err)
-}
-
-// writeArchives writes the archives of paths in the deployer's store as one gzip stream.
-func writeArchives(w io.Writer, paths []narinfo.NarInfo) error {
-	zipped := gzip.NewWriter(w)
-	for _, p := range paths {
-		if err := nar.Write(zipped, p.StorePath, p.NarSize); err != nil {
-			return err
-		}
-	}
-	return zipped.Close()
+	return t.upload(ctx, stream{paths: sendingOrder(paths), repairs: true}, nil)
 }
 
 // repairOnHost has the host fetch damaged paths from its own caches, or build them again.
 func (t *transfer) repairOnHost(ctx context.Context, damaged []string) error {
 	text := program("repair.sh", shell.Vars{"damaged": strings.Join(damaged, "\n")})
-	return t.runNix(ctx, t.h, remote.Script{Doing: "repairing the host's store", Text: text}, t.newOutput())
+	return t.runNix(ctx, remote.Script{Doing: "repairing the host's store", Text: text, Attended: true}, t.newOutput())
 }

@@ -92,13 +92,20 @@ func (t *transfer) via(ctx context.Context) error {
 	defer t.meter(ctx, withDetail("from caches"))()
 	output := t.newOutput()
 	output.redactor = v.redactor
+	// The roots lead to all paths, but Nix asks for those that it is given side by side.
+	wanted := slices.DeleteFunc(slices.Clone(t.host.missing), isDerivation)
+	wanted = append(wanted[:min(len(wanted), mostArguments)], t.job.roots()...)
+	fetch := func() error { return t.fetch(ctx, t.lacked, wanted, v.config(t.host, t.cacheLimits(t.lacked)), output) }
 	return t.retry(ctx, func() error {
-		err := t.leavingStalled(func() error {
-			return t.runNix(ctx, t.h, t.fetchScript(v.config(t.host, t.cacheLimits(t.tunnel.took))), output)
-		})
+		err := fetch()
+		for t.leaveStalled(err) {
+			err = fetch()
+		}
 		if err == nil {
-			t.sent.By, t.sent.FromCaches = byVia, t.sent.Missing
+			t.sent.By = byVia
+			t.left(nil)
 		} else if ctx.Err() == nil && !errors.As(err, new(*remote.Error)) {
+			_ = t.look(ctx) // at worst, the next way sends what has arrived already
 			return giveUp(err)
 		}
 		return err

@@ -242,6 +242,9 @@ type fetcher struct {
 }
 
 func (f *fetcher) Run(_ context.Context, s remote.Script) error {
+	if s.Doing == "asking the host what has arrived" {
+		return errors.New("no answer")
+	}
 	f.scripts = append(f.scripts, s.Text)
 	return f.answers[len(f.scripts)-1]
 }
@@ -249,8 +252,6 @@ func (f *fetcher) Run(_ context.Context, s remote.Script) error {
 func (f *fetcher) AwaitLink(ctx context.Context) error { return f.Reopen(ctx) }
 
 func (f *fetcher) Reopen(context.Context) error { f.reopens++; return nil }
-
-func (f *fetcher) Forward(context.Context, string) (int, func(), error) { return 1, func() {}, nil }
 
 // takeOnly takes one way. Without done and without an error, the next way would follow.
 func takeOnly(t *testing.T, c *transfer, only way) (sent Sent, done bool, err error) {
@@ -281,14 +282,14 @@ func TestVia(t *testing.T) {
 		{name: "the push fails", push: &child.Error{Subject: "pushing to https://c/x", Stderr: "error: no", ExitCode: 1}, notes: "https://c/x could not be used: pushing to https://c/x: error: no; sending from this machine instead"},
 		{name: "not fetched", answers: []error{&remote.ExitError{Words: "error: hunter2 is wrong"}}, notes: "https://c/x could not be used: error: xxxxx is wrong; sending from this machine instead"},
 		{name: "the line is lost once", answers: []error{lost, nil}, done: true, reopens: 1},
-		{name: "the line is lost for good", answers: []error{lost, lost, lost}, err: "cut", reopens: 2},
+		{name: "the line is lost for good", answers: []error{lost, lost, lost}, err: "cut", reopens: 3},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			e := Engine{Runner: &pusher{err: tt.push}, Via: via(t, "https://u:hunter2@c/x")}
 			e.Via.Keys = []string{"k-1:AAAA"}
-			h := &fetcher{answers: tt.answers}
+			h, both := &fetcher{answers: tt.answers}, pathsOf(1, "a", "b")
 			host := preflight{missing: []string{nartest.Small, nartest.Large}, caches: []string{"https://own"}}
-			c := &transfer{Engine: e, h: h, host: host, tunnel: &tunnel{}, sent: Sent{Missing: 2}, job: Job{Toplevel: nartest.Large, Meter: func(string) {}, Progress: func(text string) {
+			c := &transfer{Engine: e, h: h, host: host, paths: both, lacked: both, sent: Sent{Missing: 2}, job: Job{Toplevel: nartest.Large, Meter: func(string) {}, Progress: func(text string) {
 				if strings.Contains(text, "hunter2") {
 					t.Errorf("told %q", text)
 				}

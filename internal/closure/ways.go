@@ -7,10 +7,9 @@ import (
 	"fmt"
 
 	"github.com/nix-community/go-nix/pkg/narinfo"
-	"github.com/sourcegraph/conc"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 )
 
 // Copy brings a closure to a host and proves that it is there. The error is an [*remote.Error] when the
@@ -18,14 +17,14 @@ import (
 func (e Engine) Copy(ctx context.Context, h Host, job Job) (Sent, error) {
 	ctx, cancel := e.withTimeout(ctx)
 	defer cancel()
-	t := &transfer{Engine: e, h: h, job: job}
-	defer t.close()
+	t := &transfer{Engine: e, h: h, job: job, sentBy: map[string]string{}}
 
 	bring := t.fromDeployer
 	if job.From != nil {
 		bring = t.fromBuildHost
 	}
 	err := bring(ctx)
+	t.link.stop()
 	if err != nil && t.mayHaveDamagedDerivations(err) {
 		err = t.repairAndResume(ctx, err)
 	}
@@ -35,6 +34,7 @@ func (e Engine) Copy(ctx context.Context, h Host, job Job) (Sent, error) {
 	if err == nil && t.needsVerifying() {
 		_, err = t.verify(ctx, job.lines())
 	}
+	t.sent.WireBytes = t.wire.Load()
 	return t.sent, err
 }
 
@@ -48,7 +48,7 @@ func (t *transfer) fromDeployer(ctx context.Context) (err error) {
 		return err
 	}
 	t.sent.Paths = len(t.paths)
-	return t.take(ctx, t.unasked, t.nothingMissing, t.via, t.direct, t.serve, t.nixCopy)
+	return t.take(ctx, t.unasked, t.nothingMissing, t.via, t.stream, t.nixCopy)
 }
 
 func (t *transfer) fromBuildHost(ctx context.Context) (err error) {
@@ -56,49 +56,34 @@ func (t *transfer) fromBuildHost(ctx context.Context) (err error) {
 	if t.paths, err = b.contents(ctx, t.job); err != nil {
 		return err
 	}
+	t.Packer, t.Via = nil, nil // this machine lacks the new paths
 	t.sent = Sent{Paths: len(t.paths), BuildHost: b.Name, Why: b.Relay}
-	return t.retry(ctx, func() error { return t.take(ctx, t.nothingLeft, t.hostCaches, t.login, t.relay) },
-		func(error) bool { return t.sourceLost && b.Host.Reopen(ctx) == nil })
+	return t.take(ctx, t.nothingMissing, t.stream)
 }
 
 // transfer is a copy under way.
 type transfer struct {
 	Engine
-	paths []narinfo.NarInfo
-	h     Host
-	job   Job
-	sent  Sent
+	paths  []narinfo.NarInfo // the closure
+	others []narinfo.NarInfo // see [Engine.closures]
+	h      Host
+	job    Job
+	sent   Sent
 
-	host       preflight
-	missing    []narinfo.NarInfo
-	arrivals   arrivals
-	leftovers  bool     // the host has paths from before its boot; see [Engine.Verify]
-	stalled    []string // the host's caches that the copy has left
-	fetchError error    // how the host's Nix failed to fetch, if it did
-	cachesUsed bool     // the host has fetched all that its own caches have
-
-	directFailed bool // sending the paths in one command has failed, and is not tried again
-	waitedInVain bool // more time has made none of the host's caches answer
+	host         preflight
+	link         *linkWatch
+	arrivals     arrivals
+	wire         bytesize.Counter  // what the deployer has sent
+	lacked       []narinfo.NarInfo // what the host lacked at its last answer, in the order of paths
+	sentBy       map[string]string // the way of each path that was put into a stream
+	leftovers    bool              // the host has paths from before its boot; see [Engine.Verify]
+	waitedInVain bool              // more time has made none of the host's caches answer
+	streamError  error             // why nix copy follows the stream, if that has failed
+	sourceLost   bool              // the last try lost the connection to the build host
 
 	// These are set by [transfer.retry].
-	lacked    []narinfo.NarInfo // what the host lacked before this try
-	fruitless int               // how many tries in a row have brought no path
-	dropped   bool              // a connection was lost
-
-	// These are for a copy from the deployer. nothingMissing sets the last three.
-	others []narinfo.NarInfo // see [Engine.closures]
-	cache  *binarycache.Cache
-	tunnel *tunnel
-	link   *linkWatch
-
-	sourceLost bool // the last try lost the connection to the build host
-}
-
-func (t *transfer) close() {
-	if t.tunnel != nil {
-		t.tunnel.close()
-		t.link.stop()
-	}
+	fruitless int  // how many tries in a row have brought no path
+	dropped   bool // a connection was lost
 }
 
 // A way returns nil when the host has the closure, and a [whyNot] to leave the rest to the next way. Any other error ends the copy.
@@ -133,19 +118,10 @@ func (t *transfer) note(text string) {
 	t.job.Progress(text)
 }
 
-// nothingMissing is the way of a host that has everything: it asks what the host lacks. It opens the tunnel and
-// measures the link meanwhile, which saves the later ways their round trips.
+// nothingMissing is the way of a host that has everything: it asks what the host lacks, and measures the link meanwhile.
 func (t *transfer) nothingMissing(ctx context.Context) (err error) {
-	if t.cache, err = binarycache.New(t.paths, t.Compress, t.shared); err != nil {
-		return err
-	}
 	t.link = t.watchLink(ctx, t.h, t.others)
-	var opening conc.WaitGroup
-	var opened *tunnel
-	opening.Go(func() { opened = openTunnel(ctx, t.h, t.cache) })
 	err = t.ask(ctx)
-	opening.Wait()
-	t.tunnel = opened
 	if errors.Is(err, remote.ErrRefused) { // the measurement may have the only session that the host allows
 		t.link.early.Wait()
 		err = t.ask(ctx)
@@ -165,8 +141,8 @@ func (t *transfer) nothingMissing(ctx context.Context) (err error) {
 	if err := t.makeRoom(ctx); err != nil {
 		return err
 	}
-	t.missing = t.host.lacks(t.paths)
-	if !t.thinksOfPatches(t.missing) || t.host.untrusted != "" || t.host.noNix || t.host.notLinux || t.host.sharedStore || t.tunnel.refused != nil {
+	t.lacked = t.host.lacks(t.paths)
+	if !t.mayPatch(t.host, t.lacked) {
 		t.link.stop() // nobody will wait for it, and it takes a session
 	}
 	return t.admit()
@@ -174,9 +150,8 @@ func (t *transfer) nothingMissing(ctx context.Context) (err error) {
 
 // admit counts what the host lacks, notes its dead substituters, and ends the copy if nothing is missing or the host can't take it.
 func (t *transfer) admit() error {
-	t.sent.Missing, t.sent.MissingBytes = len(t.missing), narBytes(t.missing)
-	t.lacked = t.missing
-	t.arrivals.lacks(t.missing)
+	t.sent.Missing, t.sent.MissingBytes = len(t.lacked), narBytes(t.lacked)
+	t.arrivals.lacks(t.lacked)
 	for _, cache := range t.host.dead {
 		t.sent.Notes = append(t.sent.Notes, "the host did not use a substituter that does not answer: "+cache)
 	}
@@ -184,17 +159,12 @@ func (t *transfer) admit() error {
 		return errors.New(readOnlyStore(t.host.readOnly))
 	}
 	if !t.NoCheck {
-		if err := t.host.tooSmall(t.host.storeNeeds(t.missing)); err != nil {
+		if err := t.host.tooSmall(t.host.storeNeeds(t.lacked)); err != nil {
 			return err
 		}
 	}
-	return t.unlessDone(whyNot{})
-}
-
-// unlessDone is nil if nothing is missing.
-func (t *transfer) unlessDone(not whyNot) error {
-	if len(t.missing) == 0 {
+	if len(t.lacked) == 0 {
 		return nil
 	}
-	return not
+	return whyNot{}
 }

@@ -262,11 +262,7 @@ type hereTarget struct {
 var errNoSSH = errors.New("there is no ssh connection to this machine")
 
 func (t hereTarget) Dir() string                                       { return t.dir }
-func (hereTarget) User() string                                        { return "" }
 func (hereTarget) Compressed(context.Context) (*ssh.Connection, error) { return nil, errNoSSH }
-func (hereTarget) Forward(context.Context, string) (int, func(), error) {
-	return 0, nil, errNoSSH
-}
 
 // build builds the system on the host, and reads there what the deployer otherwise reads in its own store.
 func (s *supply) build(ctx context.Context) {

@@ -30,17 +30,13 @@ type attendance struct {
 }
 
 // attend sends the input, which may be nil, once begun was called: a shell may read ahead of the text
-// that it runs, so what follows too early would be lost. For cue see [Script.Cue].
-func attend(cue func() bool, text string, input io.Reader, interval time.Duration) *attendance {
+// that it runs, so what follows too early would be lost.
+func attend(text string, input io.Reader, interval time.Duration) *attendance {
 	r, w := io.Pipe()
 	begun := make(chan struct{})
 	ctx, stop := context.WithCancel(context.Background())
 	a := &attendance{PipeReader: r, begun: sync.OnceFunc(func() { close(begun) }), stop: stop}
 	a.writing.Go(func() {
-		if cue != nil && !cue() {
-			_ = w.Close()
-			return
-		}
 		_, err := io.WriteString(w, text)
 		if input != nil && err == nil {
 			select {

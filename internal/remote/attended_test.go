@@ -3,11 +3,8 @@ package remote
 import (
 	"bufio"
 	"bytes"
-	"errors"
 	"io"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -69,13 +66,13 @@ func TestAttended(t *testing.T) {
 
 // What a script reads ends with it, also when nobody has read it.
 func TestAttend(t *testing.T) {
-	r := attend(nil, "hello\n"+strings.Repeat("x", 1<<20), nil, time.Millisecond)
+	r := attend("hello\n"+strings.Repeat("x", 1<<20), nil, time.Millisecond)
 	if line, err := bufio.NewReader(r).ReadString('\n'); err != nil || line != "hello\n" {
 		t.Errorf("read %q, %v", line, err)
 	}
 	_ = r.Close()
 
-	r = attend(nil, "", nil, time.Millisecond)
+	r = attend("", nil, time.Millisecond)
 	if line, err := bufio.NewReader(r).ReadString('\n'); err != nil || line != ".\n" {
 		t.Errorf("read %q, %v; want a sign of life", line, err)
 	}
@@ -85,7 +82,7 @@ func TestAttend(t *testing.T) {
 // A script ends also while its input has nothing to say.
 func TestAttendSilentInput(t *testing.T) {
 	input, w := io.Pipe()
-	r := attend(nil, "text\n", input, time.Hour)
+	r := attend("text\n", input, time.Hour)
 	r.begun()
 	lines := bufio.NewReader(r)
 	_, _ = lines.ReadString('\n')
@@ -96,46 +93,6 @@ func TestAttendSilentInput(t *testing.T) {
 	_ = r.Close()
 	if _, err := io.WriteString(w, "more"); err == nil {
 		t.Error("the input is still open")
-	}
-}
-
-// The session is open before the cue, and the script runs only after a good one.
-func TestCue(t *testing.T) {
-	t.Parallel()
-	for _, answer := range []bool{true, false} {
-		host, ran := &here{}, filepath.Join(t.TempDir(), "ran")
-		err := over(t, host).Run(t.Context(), Script{Doing: "testing", Text: ": >" + ran, Attended: true, Cue: func() bool {
-			for began := time.Now(); host.sessions.Load() == 0; time.Sleep(time.Millisecond) {
-				if time.Since(began) > 10*time.Second {
-					t.Error("the session waits for the cue")
-					break
-				}
-			}
-			time.Sleep(50 * time.Millisecond)
-			if _, err := os.Stat(ran); err == nil {
-				t.Error("the script ran before its cue")
-			}
-			return answer
-		}})
-		if _, missing := os.Stat(ran); (err == nil) != answer || errors.Is(err, ErrNotCued) == answer || (missing == nil) != answer {
-			t.Errorf("after the cue %t: the error is %v, and the script's file: %v", answer, err, missing)
-		}
-	}
-}
-
-// A session that may be of no use doesn't take the place of the open shell.
-func TestCueWithoutASession(t *testing.T) {
-	t.Parallel()
-	host := &here{places: 1}
-	r := over(t, host)
-	for _, s := range []Script{{}, {Attended: true, Cue: func() bool { return true }}, {}} {
-		s.Doing, s.Text = "testing", ":"
-		if err := r.Run(t.Context(), s); s.Cue == nil && err != nil || s.Cue != nil && !errors.Is(err, ErrNotCued) {
-			t.Errorf("with a cue: %t; the error is %v", s.Cue != nil, err)
-		}
-	}
-	if n := host.sessions.Load(); n != 1 {
-		t.Errorf("%d sessions, want one", n)
 	}
 }
 

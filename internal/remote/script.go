@@ -48,15 +48,9 @@ type Script struct {
 	// Argument has the text travel in the session's command. This saves the round trip that sshd takes to
 	// ask for standard input. Every user of the host can read such a text. It needs Attended or AsLogin.
 	Argument bool
-	// Cue, if not nil, is called while the session opens, and the text waits for its answer. After false, the
-	// session ends without the script. It needs Attended, and no Argument.
-	Cue func() bool
 	// Beside says that it runs beside other work on the connection, which it therefore never replaces.
 	Beside bool
 }
-
-// ErrNotCued says that a script with a cue has not run: the cue was false, or the host had no session to spare.
-var ErrNotCued = errors.New("the script was not started")
 
 // Run runs a script on the host, as root where the settings say how to elevate.
 // An [*ExitError] is the script's own failure. After an [*Error] nobody knows what the
@@ -67,9 +61,6 @@ func (r *Runner) Run(ctx context.Context, s Script) error {
 	}
 	ctx, cancel := limit(ctx, cmp.Or(s.Timeout, r.settings.Timeout))
 	defer cancel()
-	if s.Cue != nil {
-		return r.runOnCue(ctx, s)
-	}
 	if prelude := r.prelude.Load(); prelude != nil && !s.AsLogin && !s.Argument {
 		s.Text = *prelude + s.Text
 	}
@@ -80,8 +71,8 @@ func (r *Runner) Run(ctx context.Context, s Script) error {
 	return r.runCompressed(ctx, s)
 }
 
-// Prepend puts definitions in front of root's later scripts, in place of earlier ones. Scripts with a cue, a login of
-// their own or in an argument lack them.
+// Prepend puts definitions in front of root's later scripts, in place of earlier ones. Scripts with a login of
+// their own, or in an argument, lack them.
 func (r *Runner) Prepend(definitions string) { r.prelude.Store(&definitions) }
 
 // RunAfterLogin is Run over a connection of its own, with a login of its own. It shows
@@ -117,25 +108,6 @@ func limit(ctx context.Context, timeout time.Duration) (context.Context, context
 	return context.WithTimeoutCause(ctx, timeout, &LimitError{Late: true, Text: fmt.Sprintf("no answer within %v", timeout)})
 }
 
-// runOnCue runs a script that has a cue.
-func (r *Runner) runOnCue(ctx context.Context, s Script) error {
-	if !s.Attended || s.Argument {
-		return fmt.Errorf("%s: a script with a cue must be attended, and no argument", s.Doing)
-	}
-	cue, cued := s.Cue, false
-	s.Cue = func() bool {
-		if cued = cue(); cued {
-			r.trace(s.Doing, s.Text)
-		}
-		return cued
-	}
-	// A session closes its input, which waits for the cue.
-	if err := r.runAlone(ctx, s); cued && !errors.Is(err, ErrRefused) {
-		return err
-	}
-	return ErrNotCued
-}
-
 // runAlone runs a script in a session of its own.
 func (r *Runner) runAlone(ctx context.Context, s Script) error {
 	for began, renewed := time.Now(), false; ; {
@@ -150,14 +122,14 @@ func (r *Runner) runAlone(ctx context.Context, s Script) error {
 		}
 		stdin := text(script)
 		if s.Attended {
-			attendance := attend(s.Cue, script, s.Input, r.settings.Patience/6)
+			attendance := attend(script, s.Input, r.settings.Patience/6)
 			stdin, answer.onBegin = attendance, both(answer.onBegin, attendance.begun)
 		}
 		status, err := r.session(ctx, !s.AsLogin, Session{Command: command, Stdin: stdin, Stdout: answer, Stderr: words}, answer)
-		if s.Cue == nil && r.refused(ctx, err, began) {
+		if r.refused(ctx, err, began) {
 			continue
 		}
-		if s.Cue == nil && !s.Beside && !renewed && lacksShell(answer, words.Bytes(), status, err) && r.renew(ctx, connection) {
+		if !s.Beside && !renewed && lacksShell(answer, words.Bytes(), status, err) && r.renew(ctx, connection) {
 			renewed = true
 			continue
 		}

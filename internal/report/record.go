@@ -182,10 +182,9 @@ type Phase struct {
 
 // Copied counts a copy.
 type Copied struct {
-	// By is how the paths got to the host: "cache" for the deployer's own binary cache,
-	// "via cache" for the operator's, "direct" for one command with a few paths, or "nix copy".
-	// With a build host it is the last way that was needed: "host's caches", "build host" (straight
-	// from there) or "relay" (through the deployer).
+	// By is the last way in which paths got to the host: "host's caches", "direct" (from the deployer), "via cache"
+	// (the operator's), "nix copy", "build host" (straight from there) or "relay" (from there through the deployer).
+	// Older reports also have "cache", for paths from the deployer.
 	By string `json:"by"`
 	// Why is the reason for using nix copy or a relay; else empty.
 	Why string `json:"why,omitempty"`

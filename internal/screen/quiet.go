@@ -17,7 +17,6 @@ var routineNotes = []string{
 	message.ReconnectedInSwitch,
 	message.SecondAttempt,
 	message.SentInFull,
-	message.OneCommandFailed,
 	message.NameIsAddress,
 }
 

@@ -12,7 +12,7 @@ func (t trusted) closed(keepForwards bool) string {
 	if t.kerberos {
 		text += "    GSSAPIDelegateCredentials no\n"
 	}
-	// Forwards add up, and ssh can clear only all of them. The cache's comes later, over the control socket.
+	// Forwards add up, and ssh can clear only all of them.
 	if !keepForwards {
 		text += "    ClearAllForwardings yes\n"
 	}

@@ -1,7 +1,6 @@
 package ssh
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -178,11 +177,6 @@ func (c *Connection) HostKey() string {
 
 // Dir is the connection's private directory, in which a socket's path is short enough.
 func (c *Connection) Dir() string { return filepath.Dir(c.controlPath) }
-
-// User is the login user, at the address that answered last.
-func (c *Connection) User() string {
-	return cmp.Or(c.answered.Load(), c.identity).Effective.Get("user")
-}
 
 // SocketStore names the store of a daemon behind a socket on the deployer. For localhost Nix starts no ssh, but a
 // nix-daemon that passes all bytes on. With unix:// alone, Nix would send the daemon the deployer's own settings.

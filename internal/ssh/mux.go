@@ -25,18 +25,11 @@ const (
 	muxHello         uint32 = 0x00000001
 	muxNewSession    uint32 = 0x10000002
 	muxTerminate     uint32 = 0x10000005
-	muxOpenForward   uint32 = 0x10000006
-	muxCloseForward  uint32 = 0x10000007
-	muxOK            uint32 = 0x80000001
 	muxDenied        uint32 = 0x80000002
 	muxFailure       uint32 = 0x80000003
 	muxExit          uint32 = 0x80000004
 	muxSessionOpened uint32 = 0x80000006
-	muxRemotePort    uint32 = 0x80000007
 
-	muxRemoteForward uint32 = 2
-	// muxPath stands in place of a port where there is a Unix socket's path.
-	muxPath uint32 = 0xfffffffe
 	// muxMax bounds a message from the master; it sends none with more than a sentence.
 	muxMax uint32 = 256 << 10
 	// noEscape is the escape character of a session that has none.
@@ -141,32 +134,6 @@ func (m muxClient) terminate() error {
 	}
 	_, _, err := m.receive()
 	return err
-}
-
-// forward asks for a port of the host's loopback that leads to a Unix socket here: for
-// any with 0, and returns which one it is.
-func (m muxClient) forward(request uint32, port int, socket string) (int, error) {
-	// #nosec G115 -- 0, or a port that came as 32 bits
-	if err := m.send(request, requestID, muxRemoteForward, "127.0.0.1", uint32(port), socket, muxPath); err != nil {
-		return 0, err
-	}
-	kind, body, err := m.receive()
-	if err != nil {
-		return 0, err
-	}
-	switch kind {
-	case muxOK:
-		return port, nil
-	case muxRemotePort:
-		if _, rest, ok := number(body); ok {
-			if n, _, ok := number(rest); ok && n > 0 && n < 1<<16 {
-				return int(n), nil
-			}
-		}
-	case muxDenied, muxFailure:
-		return 0, refusal(body)
-	}
-	return 0, fmt.Errorf("ssh's control socket answers with %#x and no port", kind)
 }
 
 // refusal is what a negative answer says.

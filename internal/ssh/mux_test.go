@@ -44,7 +44,7 @@ func TestMuxAnswers(t *testing.T) {
 		{"nothing", "", false, "EOF"},
 		{"half a message", hello[:6], false, "unexpected EOF"},
 		{"another version", muxPacket(muxHello, 3), false, "another protocol"},
-		{"another message", muxPacket(muxOK, muxVersion), false, "another protocol"},
+		{"another message", muxPacket(muxExit, muxVersion), false, "another protocol"},
 		{"an empty message", muxPacket(), false, "a message of 0 bytes"},
 		{"no end", "\xff\xff\xff\xff", false, "a message of 4294967295 bytes"},
 		{"silence", hello, true, "enough"},

@@ -1,11 +1,8 @@
 package scenario_test
 
 import (
-	"context"
-	_ "embed"
 	"fmt"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
@@ -13,9 +10,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
-
-//go:embed testdata/raid.sh
-var raidScript string
 
 const takenFlake = `{
   outputs = { self }:
@@ -25,9 +19,7 @@ const takenFlake = `{
     in rec {
       first = mkToplevel { name = "first"; };
       private = mkToplevel { name = "private"; payload.incompressible = 600000; };
-      large = mkToplevel { name = "large"; payload.incompressible = 12000000; };
       nodes = [ (node "taken" first) (node "good" first) ];
-      new = [ (node "taken" large) (node "good" private) ];
       guarded = [ (node "taken" first // { before = [
         { name = "restore"; on = "deployer"; always = true; when = { on = "deployer"; run = "test -e /root/allowed"; }; run = ":"; undo = "touch /root/restored"; }
         { name = "fails"; always = true; run = "false"; } ]; toplevel = mkToplevel { name = "guarded"; }; }) ];
@@ -46,8 +38,7 @@ func TestHostTakenOver(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("taken", 22), rigworld.Target("good", 22)}}, takenFlake)
 	w, taken, good := &identities{rig: r, sshd: 4000}, r.Host("taken"), r.Host("good")
-	built := strings.Fields(w.sh(t, r.Deployer, "cd "+rigworld.Flake+"; nix build --no-link --print-out-paths .#private .#large; ls -d /nix/store/*-payload-large"))
-	private, payload := built[0], built[2]
+	private := strings.TrimSpace(w.sh(t, r.Deployer, "cd "+rigworld.Flake+"; nix build --no-link --print-out-paths .#private"))
 
 	// The host runs what it is told to, and a script for sed changes its answers.
 	port := w.ownSSHD(t, taken, `ForceCommand sh -c "$SSH_ORIGINAL_COMMAND" | sed -u -f /root/lies`+"\n")
@@ -61,36 +52,6 @@ func TestHostTakenOver(t *testing.T) {
 			t.Errorf("the host got from the other node's system:\n%s", got)
 		}
 	}
-
-	t.Run("the run's cache", func(t *testing.T) {
-		lie(t)
-		beforeFetch := func(h *rig.Host, script string) {
-			w.sh(t, h, "mv /usr/bin/nix-store /root/nix-store")
-			w.write(t, h, "/usr/bin/nix-store", "#!/bin/bash\n[ \"$1\" != --realise ] || { mv /root/nix-store /usr/bin; "+script+"; }\nexec -a nix-store nix \"$@\"\n", 0o755)
-		}
-		w.write(t, taken, "/root/raid", raidScript, 0o755)
-		beforeFetch(taken, "/root/raid "+private+" "+payload+" >/root/loot 2>&1")
-		beforeFetch(good, "await '[ -e /root/go ]'")
-		ctx, over := context.WithCancel(t.Context())
-		var directing sync.WaitGroup
-		directing.Go(func() {
-			for _, step := range []struct {
-				on   *rig.Host
-				does string
-			}{{taken, "[ -e /root/holding ]"}, {good, "touch /root/go"}, {good, "nix-store --check-validity " + private}, {taken, "touch /root/leave"}} {
-				_ = waitFor(ctx, step.on, step.does) // the verdicts show a failure
-			}
-		})
-		o := w.program(t, "", "apply .#new --json --goal push -p 2").read(t)
-		over()
-		directing.Wait()
-		o.want(t, "taken", verdict.Staged)
-		o.want(t, "good", verdict.Staged)
-		const want = "own: 200\noutside: 404\nupload: 404\nproxy: 404\nheader: 431\ncrowd: closed\n"
-		if got := w.sh(t, taken, "cat /root/loot"); got != want {
-			t.Errorf("the host got\n%swant\n%s", got, want)
-		}
-	})
 
 	t.Run("it runs and lacks another node's system", func(t *testing.T) {
 		lie(t, "s,^running .*,running "+private+",", "/^preflight complete/i missing "+private)

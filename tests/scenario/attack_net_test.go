@@ -349,8 +349,8 @@ func (w netWorld) reconnect(t *testing.T) {
 
 // The first connection of a run leads to web1, and all others to web2, which the pin allows, too.
 func (w netWorld) clone(t *testing.T) {
-	port := w.ownSSHD(t, w.web1, "AllowTcpForwarding no\n")
-	w.write(t, w.rig.Deployer, "/root/lead", fmt.Sprintf("#!/bin/sh\nmkdir /root/led 2>/dev/null && exec nc %s %d\nexec nc %s 22\n", w.web1.Addr, port, w.web2.Addr), 0o755)
+	breakStream(t, w.identities) // nix copy makes a second connection
+	w.write(t, w.rig.Deployer, "/root/lead", fmt.Sprintf("#!/bin/sh\nmkdir /root/led 2>/dev/null && exec nc %s 22\nexec nc %s 22\n", w.web1.Addr, w.web2.Addr), 0o755)
 	settings := pinned("web1", w.web1.HostKey+"\n"+w.web2.HostKey, "ProxyCommand=/root/lead")
 	o := w.deploy(t, "clone", settings, "--on web1 --goal push")
 	o.want(t, "web1", verdict.WrongHost, "at the first probe")

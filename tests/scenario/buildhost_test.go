@@ -95,10 +95,10 @@ nix-store --init && systemd-run -q --unit=nix-daemon nix-daemon`)
 
 	w.deploy(t, "two", "", "--on board").want(t, "board", verdict.Switched)
 
-	// The build host, and then the host too, get a Nix without --serve.
+	// The build host and the host get a Nix without --serve.
 	w.sh(t, big, withoutServe+"echo "+big.HostKey+" >/etc/ssh/ssh_host_rsa_key.pub")
-	pushed(w.deploy(t, "three", "", "--on web1 --goal push"), "build host")
 	w.sh(t, w.web1, withoutServe)
+	pushed(w.deploy(t, "three", "", "--on web1 --goal push"), "build host")
 	pushed(w.deploy(t, "four", "", "--on web1 --goal push --build-host-relay"), "relay")
 
 	w.cutPower(t, "truncate -s 0 /nix/store/*-four/noise")

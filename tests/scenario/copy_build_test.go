@@ -1,7 +1,6 @@
 package scenario_test
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -19,7 +18,7 @@ func buildOnTarget(t *testing.T, w *identities, suite string) {
 	}
 	o := there(t, "little.9", "")
 	o.want(t, "web1", verdict.Staged)
-	c := o.byCache(t)
+	c := o.streamed(t)
 	if c.Missing == 0 || c.FromHere != c.Missing {
 		t.Errorf("counted %+v, want all derivations from here", c)
 	}
@@ -58,7 +57,7 @@ func buildOnTarget(t *testing.T, w *identities, suite string) {
 		w.write(t, w.rig.Deployer, rigworld.Flake+"/pushed", w.build(t, "new.20"), 0o644)
 		o := there(t, "pushed", "")
 		o.want(t, "web1", verdict.Staged)
-		o.byCache(t)
+		o.streamed(t)
 	})
 	t.Run("an untrusted user", func(t *testing.T) {
 		// Derivations need no signature: their name follows from their content.
@@ -66,13 +65,7 @@ func buildOnTarget(t *testing.T, w *identities, suite string) {
 systemd-run -q --unit=nix-daemon nix-daemon`)
 		o := there(t, "new.21", settingsOf(map[string]any{"user": "plain"}))
 		o.want(t, "web1", verdict.Staged)
-		o.byNix(t, "does not trust the user plain")
-	})
-	t.Run("no forward", func(t *testing.T) {
-		port := w.ownSSHD(t, w.web1, "AllowTcpForwarding no\n")
-		o := there(t, "new.22", options("web1", fmt.Sprint("Port=", port)))
-		o.want(t, "web1", verdict.Staged)
-		o.byNix(t, "forward")
+		o.streamed(t)
 	})
 	t.Run("the connection is cut", func(t *testing.T) {
 		relay, err := w.rig.Relay(t.Context(), w.web1, 22, rig.LinkSpec{})

@@ -18,14 +18,14 @@ nix-store --verify-path $packages`
 	meanwhile(t, w, d, unpackAnew("echo 'use-case-hack = true' >>/etc/nix/nix.conf"), unpackAnew("sed -i /use-case-hack/d /etc/nix/nix.conf"))
 	w.sh(t, d, "for p in big-1.0 big-1.1 tiny-1.0; do ls /nix/store/*-$p/e~nix~case~hack~1/eterm~nix~case~hack~1 || exit; done")
 
-	for _, tt := range []struct{ name, attribute, delta, way string }{
-		{"in one command", "version.tiny", "never", "direct"},
-		{"whole", "version.1", "never", "cache"},
+	for _, tt := range []struct{ name, attribute, delta string }{
+		{"a short stream", "version.tiny", "never"},
+		{"whole", "version.1", "never"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			defer w.forgetPushed(t)
 			o := w.deploy(t, tt.attribute, "", "--goal push --delta", tt.delta)
-			if c := o.copied(); o.Code != 0 || c == nil || c.By != tt.way {
+			if c := o.copied(); o.Code != 0 || c == nil || c.By != "direct" {
 				t.Fatalf("exit code %d, copied %+v: %+v\n%s", o.Code, c, o.results, o.Stderr)
 			}
 			w.sh(t, w.web1, "nix-store --verify-path $(nix-store -qR "+o.results["web1"].Toplevel+") && ! ls -R /nix/store/*-1.? | grep case~hack")

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"net/netip"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -68,7 +66,7 @@ func TestCopyCut(t *testing.T) {
 			t.Fatal(err)
 		}
 		// What the host was still doing when the connection was lost ends by itself.
-		w.sh(t, w.web1, "await '! pgrep -x nix-store'")
+		w.sh(t, w.web1, "await '! pgrep -x nix-daemon'")
 		if c := o.copied(); c != nil && c.Missing != total-before {
 			t.Errorf("cut %d (seed %d): %d paths were missing, want %d", i, seed, c.Missing, total-before)
 		}
@@ -83,7 +81,7 @@ func TestCopyCut(t *testing.T) {
 	from := relay.Sent()
 	o := w.deploy(t, "pushed", relayed(relay), "--goal push")
 	o.want(t, "web1", verdict.Staged)
-	c := o.byCache(t)
+	c := o.streamed(t)
 	if c.Missing != total-before || c.FromHere != c.Missing {
 		t.Errorf("counted %+v, want the %d paths that were missing", c, total-before)
 	}
@@ -98,7 +96,6 @@ func TestCopyDisturbed(t *testing.T) {
 	for _, tt := range []identityTest{
 		{"goes on", copyGoesOn},
 		{"lost before", weekly(lostBeforeTheCopy)},
-		{"an attacker on the host", attackerOnTheHost},
 		{"waits for a lock", weekly(copyWaits)},
 		{"a host that sends without end", weekly(hostSendsWithoutEnd)},
 		{"kept results", keepResult},
@@ -126,7 +123,7 @@ func copyGoesOn(t *testing.T, w *identities) {
 	ended()
 	<-cut
 	o.want(t, "web1", verdict.Staged)
-	if c := o.byCache(t); c.Tries != 2 {
+	if c := o.streamed(t); c.Tries != 2 {
 		t.Errorf("counted %+v, want two tries", c)
 	}
 }
@@ -165,67 +162,5 @@ exec /usr/bin/nix "$@"
 	o.want(t, "web1", verdict.Staged)
 	if notes := o.phase(report.Copy).Notes; !strings.Contains(strings.Join(notes, "\n"), "lost the connection and reconnected") {
 		t.Errorf("the notes of the copy are %q", notes)
-	}
-}
-
-// An attacker on the host finds the port and gets nothing without the token; when
-// the run is over the port is gone.
-func attackerOnTheHost(t *testing.T, w *identities) {
-	w.bulk(t, bulk.Spec{Name: "attacked", Paths: 104, MiB: 20})
-	relay, err := w.rig.Relay(t.Context(), w.web1, 22, rig.LinkSpec{BytesPerSecond: 2_000_000})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer relay.Close()
-	w.sh(t, w.web1, "useradd -m -s /bin/bash mallory")
-	type found struct {
-		out string
-		err error
-	}
-	attack := make(chan found, 1)
-	go func() {
-		// As mallory, while the copy is under way: what listens on the loopback beside
-		// sshd, what it answers, and what of other users' processes she can read.
-		out, err := w.web1.Sh(t.Context(), `await 'pgrep -x nix-store'; sleep 0.3
-runuser -u mallory -- bash -c '
-ports() { while read -r n local remote state rest; do [ "$state" = 0A ] && [ "${local%:*}" = 0100007F ] && echo $((16#${local#*:})); done </proc/net/tcp; }
-for port in $(ports); do
-  echo port $port
-  for path in / /nix-cache-info /0/nix-cache-info /../../etc/passwd; do
-    exec 3<>/dev/tcp/127.0.0.1/$port && printf "GET $path HTTP/1.0\r\n\r\n" >&3 && head -n 1 <&3
-  done
-done
-for p in /proc/[0-9]*; do tr "\0" "\n" <$p/cmdline; tr "\0" "\n" <$p/environ; done 2>/dev/null | grep -E "[1]27[.]0[.]0[.]1:|deploy-ssh-[0-9a-f]{16}"
-ls /run/deploy-ssh-copy.*/ 2>&1
-true'`)
-		attack <- found{out, err}
-	}()
-	o := w.deploy(t, "pushed", relayed(relay), "--goal push")
-	got := <-attack
-	if got.err != nil {
-		t.Fatal(got.err)
-	}
-	o.want(t, "web1", verdict.Staged)
-	o.byCache(t)
-	port, ports := "", 0
-	for line := range strings.Lines(got.out) {
-		if rest, ok := strings.CutPrefix(strings.TrimSpace(line), "port "); ok {
-			port, ports = rest, ports+1
-		}
-	}
-	if ports != 1 {
-		t.Fatalf("mallory found %d ports, want the one of the forward:\n%s", ports, got.out)
-	}
-	if strings.Count(got.out, "404 Not Found") != 4 || strings.Contains(got.out, "200 OK") {
-		t.Errorf("mallory was answered:\n%s", got.out)
-	}
-	if strings.Contains(got.out, "127.0.0.1:") || regexp.MustCompile(`deploy-ssh-[0-9a-f]{16}`).MatchString(got.out) {
-		t.Errorf("mallory read a secret:\n%s", got.out)
-	}
-	if _, err := netip.ParseAddrPort("127.0.0.1:" + port); err != nil {
-		t.Fatal(err)
-	}
-	if out := w.sh(t, w.web1, "exec 2>&1; bash -c 'exec 3<>/dev/tcp/127.0.0.1/"+port+"' && echo open; true"); strings.Contains(out, "open") {
-		t.Errorf("the port is open after the run: %s", out)
 	}
 }

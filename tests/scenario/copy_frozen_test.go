@@ -22,7 +22,7 @@ func (o outcome) told(words string) bool {
 	return false
 }
 
-// A connection that freezes in silence leaves the fetch alone on the host, with the locks of
+// A connection that freezes in silence leaves the daemon alone on the host, with the locks of
 // its paths. It ends by itself, so that the copy is taken up again: by the same run, and
 // by the next one when the first has died.
 func TestCopyFrozen(t *testing.T) {
@@ -45,7 +45,7 @@ func TestCopyFrozen(t *testing.T) {
 		return frozen
 	}
 
-	// Both runs are without patches, so that they freeze in the fetch and not while they measure the link.
+	// Both runs are without patches, so that they freeze in the stream and not while they measure the link.
 	// The first run dies with its connection, and the host doesn't learn of it.
 	ctx, ended := context.WithCancel(t.Context())
 	frozen := freezeAfter(ctx, 2_000_000)
@@ -57,8 +57,8 @@ func TestCopyFrozen(t *testing.T) {
 	<-frozen
 	w.sh(t, w.rig.Deployer, "pkill -KILL -x deploy-ssh; pkill -KILL -x ssh; true")
 	<-died
-	if left := w.sh(t, w.web1, "pgrep -c -x nix-store; true"); strings.TrimSpace(left) == "0" {
-		t.Error("the first run's fetch has ended before the next run: there is nothing to see")
+	if left := w.sh(t, w.web1, "pgrep -c -x nix-daemon; true"); strings.TrimSpace(left) == "0" {
+		t.Error("the first run's daemon has ended before the next run: there is nothing to see")
 	}
 	// The second one is frozen too, and goes on over a new connection.
 	ctx, ended = context.WithCancel(t.Context())
@@ -67,13 +67,13 @@ func TestCopyFrozen(t *testing.T) {
 	ended()
 	<-frozen
 	o.want(t, "web1", verdict.Staged)
-	if c := o.byCache(t); c.Tries != 2 || c.Missing >= 61 || c.FromHere+c.FromCaches != c.Missing {
+	if c := o.streamed(t); c.Tries != 2 || c.Missing >= 61 || c.FromHere+c.FromCaches != c.Missing {
 		t.Errorf("counted %+v, want two tries, and less than all 61 paths", c)
 	}
 	if !o.told("trying again") {
 		t.Errorf("the progress doesn't say that it tries again:\n%s", o.Stdout)
 	}
-	if left := w.sh(t, w.web1, "pgrep -x nix-store; ls -d /run/deploy-ssh-copy.* 2>/dev/null; true"); left != "" {
+	if left := w.sh(t, w.web1, "pgrep -x nix-daemon; ls -d /run/deploy-ssh-copy.* 2>/dev/null; true"); left != "" {
 		t.Errorf("left on the host: %q", left)
 	}
 }
@@ -93,7 +93,7 @@ func copyWaits(t *testing.T, w *identities) {
 		t.Error(err)
 	}
 	o.want(t, "web1", verdict.Staged)
-	o.byCache(t)
+	o.streamed(t)
 	if !o.told("waits for a lock that another process there holds: flock (process ") && !o.told("waits for a lock that another process there holds: sleep (process ") {
 		t.Errorf("the progress doesn't say what is waited for:\n%s", o.Stdout)
 	}

@@ -2,6 +2,7 @@ package scenario_test
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"sync"
 	"testing"
@@ -14,14 +15,28 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
 
-// withoutServe gives a host a nix-store that refuses --serve, and also --repair-path while /root/no-repair exists.
+// withoutServe gives a host a nix-store that refuses --serve.
 const withoutServe = `mv /usr/bin/nix-store /usr/bin/nix-store.whole && cat >/usr/bin/nix-store <<'END'
 #!/bin/bash
-if [ "$1" = --serve ] || [ "$1" = --repair-path -a -e /root/no-repair ]; then echo "error: unknown flag '$1'" >&2; exit 1; fi
+if [ "$1" = --serve ]; then echo "error: unknown flag '$1'" >&2; exit 1; fi
 exec -a nix-store nix-store.whole "$@"
 END
 chmod +x /usr/bin/nix-store
 `
+
+// wrapNix has web1 run some bash before one of Nix's programs, until the test ends.
+func wrapNix(t *testing.T, w *identities, program, bash string) {
+	t.Helper()
+	w.write(t, w.web1, "/root/wrapper", "#!/bin/bash\n"+bash+"\nexec -a "+program+" /usr/bin/nix \"$@\"\n", 0o755)
+	file := "/usr/bin/" + program
+	meanwhile(t, w, w.web1, "mv "+file+" "+file+".kept; mv /root/wrapper "+file, "mv "+file+".kept "+file)
+}
+
+// breakStream has web1's daemon fail for a stream, which has a private cache, but work for nix copy.
+func breakStream(t *testing.T, w *identities) {
+	t.Helper()
+	wrapNix(t, w, "nix-daemon", `case $XDG_CACHE_HOME in */deploy-ssh-copy.*) echo 'error: out of luck' >&2; exit 1 ;; esac`)
+}
 
 // Copies to a small host, over a poor link, from a poor cache and after a power cut.
 func TestCopyHardships(t *testing.T) {
@@ -31,6 +46,7 @@ func TestCopyHardships(t *testing.T) {
 	for _, tt := range []identityTest{
 		{"a link that keeps dropping", weekly(linkKeepsDropping)},
 		{"a small host", weekly(smallHost)},
+		{"a cache and the stream at once", fetchesMeanwhile},
 		{"a cache that stalls", weekly(cacheStalls)},
 		{"too little memory for threads", weekly(fewThreads)},
 		{"a repair over a link that drops", weekly(repairOverDrops)},
@@ -82,7 +98,7 @@ func linkKeepsDropping(t *testing.T, w *identities) {
 	w.blobs(t, bulk.Blobs{Name: "dropped", Paths: 24, Unique: 500_000, Times: 1})
 	o, sent := w.pushOverDrops(t)
 	o.want(t, "web1", verdict.Staged)
-	if c := o.byCache(t); c.Tries < 5 || c.NarBytes != c.MissingBytes || sent > 20e6 {
+	if c := o.streamed(t); c.Tries < 5 || c.NarBytes != c.MissingBytes || sent > 20e6 {
 		t.Errorf("counted %+v and %d bytes on the link, want five tries that repeat little", c, sent)
 	}
 }
@@ -108,9 +124,35 @@ func fewThreads(t *testing.T, w *identities) {
 	meanwhile(t, w, w.web1, "echo 'root - data 256000' >/etc/security/limits.d/small.conf", "rm /etc/security/limits.d/small.conf")
 	o := w.deploy(t, "pushed", "", "--goal push")
 	o.want(t, "web1", verdict.Staged)
-	if !o.told("copying with nix copy") {
-		t.Errorf("want the fallback to nix copy:\n%s", o.Stdout)
+	o.streamed(t)
+}
+
+// The host's cache has one of four paths, and its download goes on only when the other three have arrived.
+func fetchesMeanwhile(t *testing.T, w *identities) {
+	prepare := func(t *testing.T, name string) {
+		toplevel := w.blobs(t, bulk.Blobs{Name: name, Paths: 4, Unique: 1_000_000, Times: 1})
+		if err := trial.Transplant(t.Context(), w.rig, toplevel); err != nil {
+			t.Fatal(err)
+		}
+		w.sh(t, w.web1, "nix-store -q --references "+toplevel+" | grep blob >/root/blobs; nix copy --to 'file:///srv/one?compression=none' $(head -n 1 /root/blobs); nix-collect-garbage")
+		w.configureNix(t, "substituters = file:///srv/one?trusted=1")
 	}
+	check := func(t *testing.T, o outcome) {
+		o.want(t, "web1", verdict.Staged)
+		if c := o.streamed(t); c.FromCaches != 1 || c.FromHere != 4 {
+			t.Errorf("counted %+v, want one path from the cache and four from here", c)
+		}
+	}
+	t.Run("side by side", func(t *testing.T) {
+		prepare(t, "beside")
+		wrapNix(t, w, "nix-store", `[ "$2" != -vv ] || await 'nix-store --check-validity $(tail -n 3 /root/blobs)' || exit`)
+		check(t, w.deploy(t, "pushed", "", "--goal push"))
+	})
+	runWeekly(t, "one session", func(t *testing.T) {
+		prepare(t, "in-turn")
+		wrapNix(t, w, "nix-store", `[ "$2" != -vv ] || sleep 5`)
+		check(t, w.deploy(t, "pushed", options("web1", fmt.Sprint("Port=", w.ownSSHD(t, w.web1, "MaxSessions 1\n"))), "--goal push"))
+	})
 }
 
 // The first cache stops in the middle of a path. The second one has that path too, but lacks the toplevel.
@@ -126,7 +168,7 @@ server { listen 127.0.0.1:8000; limit_rate_after 1m; limit_rate 1; } server { li
 	o := w.deploy(t, "pushed", "", "--goal push --copy-timeout 3m")
 	o.want(t, "web1", verdict.Staged)
 	o.noted(t, "web1", "http://127.0.0.1:8000 stopped sending")
-	if c := o.byCache(t); c.FromCaches != 1 || c.FromHere != 1 {
+	if c := o.streamed(t); c.FromCaches != 1 || c.FromHere != 1 {
 		t.Errorf("counted %+v, want one path from the second cache and one from here", c)
 	}
 	if !o.told("nothing has arrived for") || o.told("0 B of 3.0 MB, nothing") || strings.Contains(o.Stdout, "hunter2") {
@@ -172,7 +214,9 @@ truncate -s 0 `+toplevels["newkernel"]+"/kernel")
 	w.repaired(t, w.deploy(t, "new.0", "", "--goal push"))
 	w.repaired(t, w.deploy(t, "new.1", "", "--goal push --build-on-target"))
 
-	w.sh(t, w.web1, withoutServe+"touch /root/no-repair")
+	wrapNix(t, w, "nix-daemon", "[ ! -e /root/no-repair ] || exit 1")
+	wrapNix(t, w, "nix-store", `[ "$1" != --repair-path ] || exit 1`)
+	w.sh(t, w.web1, "touch /root/no-repair")
 	w.deploy(t, "newkernel", "", "--goal boot").want(t, "web1", verdict.CopyFailed, "could not be repaired", "linux-6.13.2")
 	w.sh(t, w.web1, "test -s /nix/var/nix/profiles/system/kernel && rm /root/no-repair")
 	w.repaired(t, w.deploy(t, "newkernel", "", "--goal boot"))

@@ -48,7 +48,7 @@ func (o outcome) arrived(t *testing.T, w *identities, reasons ...string) report.
 	if o.Code != 0 {
 		t.Fatalf("exit code %d: %+v\n%s", o.Code, o.results, o.Stderr)
 	}
-	c := o.byCache(t)
+	c := o.streamed(t)
 	if c.Patches == nil {
 		t.Fatalf("counted %+v, want a word about patches", c)
 	}
@@ -150,7 +150,11 @@ echo 'sudoer ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/sudoer; chmod 440 /etc/sud
 echo 'trusted-users = root trusted' >>/etc/nix/nix.conf
 systemd-run --unit=nix-daemon nix-daemon`)
 	for _, tt := range []identityTest{
-		{"they arrive", func(t *testing.T, w *identities) { w.pushPatches(t, "").patched(t, w) }},
+		{"they arrive, without a forward or --serve", func(t *testing.T, w *identities) {
+			meanwhile(t, w, w.web1, withoutServe, "mv /usr/bin/nix-store.whole /usr/bin/nix-store")
+			w.pushPatches(t, options("web1", fmt.Sprint("Port=", w.ownSSHD(t, w.web1, "DisableForwarding yes\n")))).patched(t, w)
+		}},
+		{"a cache has a path between two patches", weekly(patchesAroundACachedPath)},
 		{"plan", weekly(patchesInAPlan)},
 		{"the store of a Mac", weekly(copyWithCaseHack)},
 		{"bash, behind the daemon", func(t *testing.T, w *identities) {
@@ -168,11 +172,6 @@ systemd-run --unit=nix-daemon nix-daemon`)
 			meanwhile(t, w, w.web1, "mv /usr/bin/zstd /root", "mv /root/zstd /usr/bin")
 			w.pushPatches(t, "").wentWhole(t, w, "the host has no zstd")
 		}},
-		{"no --serve", func(t *testing.T, w *identities) {
-			tooltest.Weekly(t)
-			meanwhile(t, w, w.web1, withoutServe, "mv /usr/bin/nix-store.whole /usr/bin/nix-store")
-			w.pushPatches(t, "").patched(t, w)
-		}},
 		{"little memory", func(t *testing.T, w *identities) {
 			tooltest.Weekly(t)
 			meanwhile(t, w, w.web1, "echo 'MemAvailable: 4000 kB' >/root/meminfo; mount --bind /root/meminfo /proc/meminfo", "umount -l /proc/meminfo")
@@ -184,7 +183,7 @@ systemd-run --unit=nix-daemon nix-daemon`)
 		}},
 		{"a wrong byte", func(t *testing.T, w *identities) {
 			wrapZstd(t, w, `zstd.real "$@" | perl -0777 -pe 'substr($_, 2000000, 1) ^= "x" if length > 2000000'`)
-			if c := w.pushPatches(t, "").wentWhole(t, w, "Nix rejected"); c.Patches.Paths == 0 {
+			if c := w.pushPatches(t, "").wentWhole(t, w, "hash mismatch"); c.Patches.Paths == 0 {
 				t.Error("want the other paths as patches")
 			}
 		}},
@@ -245,12 +244,8 @@ func patchesInAPlan(t *testing.T, w *identities) {
 
 // The base goes when the deployer has chosen it, just before the host reads it.
 func baseCollected(t *testing.T, w *identities) {
-	w.write(t, w.web1, "/root/nix-store", `#!/bin/bash
-[ "$*" != --serve ] || mv /nix/store/*-big-1.0 /root/collected 2>/dev/null
-exec -a nix-store nix-store.real "$@"
-`, 0o755)
-	meanwhile(t, w, w.web1, "mkdir /root/collected; mv /usr/bin/nix-store /usr/bin/nix-store.real; cp /root/nix-store /usr/bin",
-		"mv /usr/bin/nix-store.real /usr/bin/nix-store; mv /root/collected/* /nix/store")
+	meanwhile(t, w, w.web1, "mkdir /root/collected", "mv /root/collected/* /nix/store")
+	wrapNix(t, w, "nix-daemon", "mv /nix/store/*-big-1.0 /root/collected 2>/dev/null")
 	w.pushPatches(t, "").wentWhole(t, w, "the host could not apply a patch")
 }
 
@@ -260,7 +255,7 @@ func patchesOnAFullDisk(t *testing.T, w *identities) {
 		meanwhile(t, w, w.web1, "mv /usr/bin/df /usr/bin/df.real; cp /root/df /usr/bin", "mv /usr/bin/df.real /usr/bin/df")
 		w.pushPatches(t, "").wentWhole(t, w, "no room")
 	})
-	// The sizes suffice for a part of the patch, and for the patch with the old archive.
+	// The sizes suffice for a part of the old archive, and for all of it.
 	for _, size := range []string{"200k", "4m"} {
 		t.Run(size, func(t *testing.T) {
 			w.forgetPushed(t)
@@ -269,20 +264,6 @@ func patchesOnAFullDisk(t *testing.T, w *identities) {
 			w.pushPatches(t, "").wentWhole(t, w, "No space left")
 		})
 	}
-	// Nix takes some paths of a command and fails at the others.
-	t.Run("in the store", func(t *testing.T) {
-		w.forgetPushed(t)
-		w.write(t, w.web1, "/root/nix-store", `#!/bin/bash
-case $NIX_CONFIG/$* in *deploy-ssh-patches*/--realise*-big-1.1*)
-    nix-store --realise $(printf '%s\n' "$@" | grep -e -small- -e -below-)
-    echo 'error: writing to file: No space left on device' >&2
-    exit 1
-esac
-exec -a nix-store nix-store.real "$@"
-`, 0o755)
-		meanwhile(t, w, w.web1, "mv /usr/bin/nix-store /usr/bin/nix-store.real; cp /root/nix-store /usr/bin", "mv /usr/bin/nix-store.real /usr/bin/nix-store")
-		w.pushPatches(t, "").wentWhole(t, w, "No space left")
-	})
 }
 
 // The same run goes on with patches, wherever the connection is cut.
@@ -323,7 +304,7 @@ func patchesOverASlowLink(t *testing.T, w *identities) {
 
 // A busy machine makes any link slow now and then. With one worker, patches pay only below 45 Mbit/s.
 func noPatchesOverAFastLink(t *testing.T, w *identities) {
-	// With two sessions, the fetch finds none while the link is measured.
+	// With two sessions, the stream finds none while the link is measured.
 	for _, sessions := range []string{"10", "2"} {
 		relay, err := w.rig.Relay(t.Context(), w.web1, w.ownSSHD(t, w.web1, "MaxSessions "+sessions+"\n"), rig.LinkSpec{Latency: 50 * time.Millisecond})
 		if err != nil {
@@ -372,6 +353,17 @@ server { listen 127.0.0.1:8000; } server { listen 127.0.0.1:8001; limit_rate 300
 	// This cache names no priority, so Nix would prefer it to one with 0.
 	if c := push(8001).arrived(t, w); c.Patches.NarBytes < bigBytes {
 		t.Error("want the large path as a patch")
+	}
+}
+
+// The package only1 has no base. It refers to below, and big refers to it.
+func patchesAroundACachedPath(t *testing.T, w *identities) {
+	w.pushPatches(t, "")
+	w.sh(t, w.web1, "nix copy --to 'file:///srv/between?compression=none' /nix/store/*-only1-1.1")
+	w.forgetPushed(t)
+	w.configureNix(t, "substituters = file:///srv/between?trusted=1")
+	if c := w.pushPatches(t, "").arrived(t, w); c.FromCaches != 1 || len(c.Patches.Whole) != 2 || c.Patches.NarBytes < bigBytes || c.Tries != 1 {
+		t.Error("want one path from the cache, and patches for all that has a base")
 	}
 }
 

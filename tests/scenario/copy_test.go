@@ -65,8 +65,8 @@ const copyFlake = `{
       first = toplevels.mkToplevel { name = "first"; };
       good = [ (node (toplevels.mkToplevel { name = "good"; })) ];
       other = [ (node (toplevels.mkToplevel { name = "other"; })) ];
-      # Systems that no host has seen, each with a path of half a megabyte: too much to go
-      # in one command. The little ones differ in a page.
+      # Systems that no host has seen, each with a path of half a megabyte: too much to travel
+      # inside a script. The little ones differ in a page.
       new = builtins.listToAttrs (builtins.genList (n: { name = toString n; value = [ (node (fresh n)) ]; }) 30);
       little = builtins.listToAttrs (builtins.genList (n: { name = toString n; value = [ (node (toplevels.mkToplevel { name = "little-${toString n}"; etc."page".text = "${toString n}"; })) ]; }) 10);
       sudo = { defaults.elevate = "sudo"; nodes = [ (node (fresh 40)) ]; };
@@ -140,20 +140,20 @@ func (o outcome) phase(name report.PhaseName) (last *report.Phase) {
 	return last
 }
 
-// byCache checks that the deployer's cache did the copy, and returns its counts.
-func (o outcome) byCache(t *testing.T) report.Copied {
+// streamed checks that the copy needed no fallback, and returns its counts.
+func (o outcome) streamed(t *testing.T) report.Copied {
 	t.Helper()
 	c := o.copied()
 	if c == nil {
 		t.Fatalf("no copy was counted: %+v\n%s", o.results, o.Stderr)
 	}
-	if c.By != "cache" {
-		t.Errorf("copied by %q (%s), want the cache", c.By, c.Why)
+	if c.By != "direct" && (c.By != "host's caches" || c.FromHere > 0) {
+		t.Errorf("copied by %q (%s), want the stream", c.By, c.Why)
 	}
 	return *c
 }
 
-// direct checks that all that was missing was sent in one command, and returns the counts.
+// direct checks that all that was missing came from the deployer at the first try, and returns the counts.
 func (o outcome) direct(t *testing.T) report.Copied {
 	t.Helper()
 	c := o.copied()
@@ -161,7 +161,7 @@ func (o outcome) direct(t *testing.T) report.Copied {
 		t.Fatalf("no copy was counted: %+v\n%s", o.results, o.Stderr)
 	}
 	if c.By != "direct" || c.Missing == 0 || c.FromHere != c.Missing || c.FromCaches != 0 || c.NarBytes != c.MissingBytes || c.WireBytes == 0 || c.Tries != 1 {
-		t.Errorf("counted %+v, want all from here in one command: %+v", c, o.phase(report.Copy))
+		t.Errorf("counted %+v, want all from here: %+v", c, o.phase(report.Copy))
 	}
 	return *c
 }
@@ -208,14 +208,14 @@ func copyOnSuite(t *testing.T, suite string) {
 	}
 	o = w.deploy(t, "new.0", "", "--goal push --compress none")
 	o.want(t, "web1", verdict.Staged)
-	c := o.byCache(t)
+	c := o.streamed(t)
 	if c.Missing == 0 || c.FromHere != c.Missing || c.FromCaches != 0 || c.WireBytes == 0 || c.Tries != 1 {
 		t.Errorf("counted %+v", c)
 	}
 	w.bulk(t, bulk.Spec{Name: "bulk", Paths: 100, MiB: 20})
 	o = w.deploy(t, "pushed", "", "--goal push")
 	o.want(t, "web1", verdict.Staged)
-	c = o.byCache(t)
+	c = o.streamed(t)
 	// The paths are cut from the suite's own files, which shrink to between 43 and 51 percent.
 	if c.FromHere != 101 || c.WireBytes*3 > c.NarBytes*2 {
 		t.Errorf("counted %+v, want 101 paths in at most two thirds of their bytes", c)

@@ -1,7 +1,6 @@
 package scenario_test
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -53,23 +52,23 @@ systemd-run --unit=nix-daemon nix-daemon`)
 	t.Run("jump host", func(t *testing.T) {
 		o := push(t, 0, options("web1", "ProxyJump=root@gw"))
 		o.want(t, "web1", verdict.Staged)
-		o.byCache(t)
+		o.streamed(t)
 	})
 	t.Run("sudo", func(t *testing.T) {
 		o := w.deploy(t, "sudo", settingsOf(map[string]any{"user": "sudoer"}), "--goal push")
 		o.want(t, "web1", verdict.Staged)
-		o.byCache(t)
+		o.streamed(t)
 	})
 	runWeekly(t, "trusted user", func(t *testing.T) {
 		o := push(t, 1, settingsOf(map[string]any{"user": "trusted"}))
 		o.want(t, "web1", verdict.Staged)
-		o.byCache(t)
+		o.streamed(t)
 	})
 	runWeekly(t, "root behind the daemon", func(t *testing.T) {
 		port := w.ownSSHD(t, w.web1, "SetEnv NIX_REMOTE=unix:///nix/var/nix/daemon-socket/socket\n")
 		o := push(t, 2, options("web1", fmt.Sprint("Port=", port)))
 		o.want(t, "web1", verdict.Staged)
-		o.byCache(t)
+		o.streamed(t)
 	})
 	t.Run("untrusted user", func(t *testing.T) {
 		relay, err := w.rig.Relay(t.Context(), w.web1, 22, rig.LinkSpec{})
@@ -94,76 +93,24 @@ systemd-run --unit=nix-daemon nix-daemon`)
 		w.sh(t, w.rig.Deployer, "nix store sign -r -k /root/secret "+path)
 		o := push(t, 3, settingsOf(map[string]any{"user": "plain"}))
 		o.want(t, "web1", verdict.Staged)
-		o.byNix(t, "does not trust the user plain")
+		o.streamed(t)
 	})
-	t.Run("forwarding refused", func(t *testing.T) {
-		port := w.ownSSHD(t, w.web1, "AllowTcpForwarding no\n")
-		relay, err := w.rig.Relay(t.Context(), w.web1, port, rig.LinkSpec{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer relay.Close()
+	t.Run("the stream fails", func(t *testing.T) {
+		breakStream(t, w)
+		relay := relayTo(t, w, 22, 0)
 		o := push(t, 4, relayed(relay))
 		o.want(t, "web1", verdict.Staged)
-		o.byNix(t, "forward")
+		o.byNix(t, "failed to store")
 		if relay.Connections() != 2 {
 			t.Errorf("%d connections, want the master and a compressed one", relay.Connections())
 		}
-		// Little needs no forward, over which alone the cache can be asked.
-		o = little(t, 0, relayed(relay))
-		o.want(t, "web1", verdict.Staged)
-		o.direct(t)
-		if relay.Connections() != 3 {
-			t.Errorf("%d connections, want one more", relay.Connections())
-		}
 	})
-	t.Run("GatewayPorts", func(t *testing.T) {
-		port := fmt.Sprint("Port=", w.ownSSHD(t, w.web1, "GatewayPorts yes\n"))
-		o := push(t, 25, settingsOf(map[string]any{"user": "sudoer", "elevate": "sudo", "options": []string{port}}))
-		o.want(t, "web1", verdict.Staged)
-		o.byCache(t)
-
-		// A user listens on all ports that sshd can get on IPv4, so it reports one that it has only on IPv6.
-		const ports = "/proc/sys/net/ipv4/ip_local_port_range"
-		set := func(to string) string {
-			return "unshare -m sh -ec 'mount -t proc proc /proc; echo " + to + " >" + ports + "'"
-		}
-		before := strings.TrimSpace(w.sh(t, w.web1, "cat "+ports))
-		w.sh(t, w.web1, set("40000 40019")+`
-systemd-run --unit=thief --uid=plain perl -MIO::Socket -e '@all = map IO::Socket::INET->new(LocalAddr => "127.0.0.1:".$_, Listen => 1, ReuseAddr => 1), 40000..40019; sleep 99'
-await "grep -q ':9C53 00000000:0000 0A' /proc/net/tcp"`)
-		defer w.sh(t, w.web1, "systemctl stop thief; "+set(before))
-		o = push(t, 26, options("web1", port))
-		o.want(t, "web1", verdict.Staged)
-		o.byNix(t, "sshd does not hold the forwarded port")
-	})
-	// It is about the forwards of the user's own configuration.
-	runWeekly(t, "ClearAllForwardings", func(t *testing.T) {
-		o := push(t, 5, options("web1", "ClearAllForwardings=yes"))
-		o.want(t, "web1", verdict.Staged)
-		o.byCache(t)
-	})
-	// The stubs stand in the place of the store's tool on the host.
-	stub := func(t *testing.T, realise string) {
-		w.sh(t, w.web1, `mv /usr/bin/nix-store /usr/bin/nix-store.real && cat >/usr/bin/nix-store <<'END'
-#!/bin/sh
-case " $* " in *" --realise "*) `+realise+` ;; esac
-exec -a nix-store /usr/bin/nix-store.real "$@"
-END
-sed -i '1s/sh/bash/' /usr/bin/nix-store; chmod +x /usr/bin/nix-store`)
-		t.Cleanup(func() {
-			if _, err := w.web1.Sh(context.Background(), "mv /usr/bin/nix-store.real /usr/bin/nix-store"); err != nil {
-				t.Error(err)
-			}
-		})
-	}
 	t.Run("says well and did nothing", func(t *testing.T) {
-		stub(t, "exit 0")
-		meanwhile(t, w, w.web1, "mv /usr/bin/nix-daemon /usr/bin/nix-daemon.kept", "mv /usr/bin/nix-daemon.kept /usr/bin/nix-daemon") // no fallback
+		wrapNix(t, w, "nix-daemon", "exit 0")
 		push(t, 6, "").want(t, "web1", verdict.CopyFailed, "still lacks", "gives no reason")
 	})
 	runWeekly(t, "lacks a signature", func(t *testing.T) {
-		stub(t, `echo "error: cannot add path '/nix/store/x' because it lacks a signature by a trusted key" >&2; exit 1`)
+		wrapNix(t, w, "nix-daemon", `echo "error: cannot add path '/nix/store/x' because it lacks a signature by a trusted key" >&2; exit 1`)
 		o := push(t, 7, "")
 		o.want(t, "web1", verdict.CopyFailed, "trusted-users")
 		if reason := o.results["web1"].Reason; !strings.HasPrefix(reason.Whole(), "error: cannot add path") {
@@ -171,18 +118,9 @@ sed -i '1s/sh/bash/' /usr/bin/nix-store; chmod +x /usr/bin/nix-store`)
 		}
 	})
 	t.Run("little", func(t *testing.T) {
-		// That in one command is tried once; what stays away then is fetched.
-		w.sh(t, w.web1, "mv /usr/bin/gzip /usr/bin/gzip.real")
-		o := little(t, 1, "")
-		w.sh(t, w.web1, "mv /usr/bin/gzip.real /usr/bin/gzip")
-		o.want(t, "web1", verdict.Staged)
-		o.noted(t, "web1", "sending everything in one command failed: ")
-		if c := o.byCache(t); c.FromHere != c.Missing {
-			t.Errorf("counted %+v, want all from here", c)
-		}
 		// Nothing fetches on the host, and the garbage collector takes nothing.
-		stub(t, "echo >>/root/fetched; exit 1")
-		o = little(t, 2, "")
+		wrapNix(t, w, "nix-store", `[ "$1" != --realise ] || echo >>/root/fetched`)
+		o := little(t, 2, "")
 		o.want(t, "web1", verdict.Staged)
 		o.direct(t)
 		w.sh(t, w.web1, "nix-collect-garbage >/dev/null 2>&1; nix-store --check-validity "+o.results["web1"].Toplevel+" && [ ! -e /root/fetched ]")
@@ -222,9 +160,6 @@ sed -i '1s/sh/bash/' /usr/bin/nix-store; chmod +x /usr/bin/nix-store`)
 			if retries := strings.Count(o.Stdout, `"trying again: `); retries < 2 || retries > 4 {
 				t.Errorf("%d retries, want 3 tries after the last one that brought a path", retries)
 			}
-			if strings.Contains(o.Stdout+o.Stderr, "127.0.0.1:") {
-				t.Errorf("the cache's address is in the output:\n%s%s", o.Stdout, o.Stderr)
-			}
 		})
 	}
 	t.Run("a read-only bind mount", func(t *testing.T) {
@@ -232,7 +167,7 @@ sed -i '1s/sh/bash/' /usr/bin/nix-store; chmod +x /usr/bin/nix-store`)
 		o := push(t, 20, "")
 		w.sh(t, w.web1, "umount -l /nix/store")
 		o.want(t, "web1", verdict.Staged)
-		o.byCache(t)
+		o.streamed(t)
 	})
 	t.Run("a store without room", func(t *testing.T) {
 		w.sh(t, w.web1, "mkdir /root/kept && mount --bind /nix/store /root/kept && mount -t tmpfs -o size=300k tmpfs /nix/store")
@@ -247,12 +182,8 @@ sed -i '1s/sh/bash/' /usr/bin/nix-store; chmod +x /usr/bin/nix-store`)
 		o.want(t, "web1", verdict.CopyFailed, "has run out of inodes")
 	})
 	runWeekly(t, "a Nix that is killed", func(t *testing.T) {
-		w.sh(t, w.web1, `cd /usr/bin && mv nix-store nix-store.kept &&
-			printf '%s\n' '#!/bin/bash' 'case $1 in --realise | --serve) kill -KILL $$ ;; esac' 'exec -a nix-store nix-store.kept "$@"' >nix-store && chmod +x nix-store`)
-		// The fallback to nix copy fails too, without a reason of its own.
-		meanwhile(t, w, w.web1, "mv /usr/bin/nix-daemon /usr/bin/nix-daemon.kept", "mv /usr/bin/nix-daemon.kept /usr/bin/nix-daemon")
+		wrapNix(t, w, "nix-daemon", "kill -KILL $$")
 		o := push(t, 21, "")
-		w.sh(t, w.web1, "mv /usr/bin/nix-store.kept /usr/bin/nix-store")
 		o.want(t, "web1", verdict.CopyFailed, "Nix was killed on the host")
 	})
 	t.Run("a /boot without room", func(t *testing.T) {
@@ -269,18 +200,6 @@ sed -i '1s/sh/bash/' /usr/bin/nix-store; chmod +x /usr/bin/nix-store`)
 		o := push(t, 22, "")
 		w.sh(t, w.web1, "umount -l /nix/store")
 		o.want(t, "web1", verdict.CopyFailed, "read-only file system")
-	})
-	t.Run("no secret is left", func(t *testing.T) {
-		// A daemon keeps what it fetches from where in root's cache; root itself must not.
-		w.sh(t, w.web1, "rm -rf /root/.cache/nix")
-		o := push(t, 23, "", "-v")
-		o.want(t, "web1", verdict.Staged)
-		if text := o.Stdout + o.Stderr; strings.Contains(text, "127.0.0.1:") || strings.Contains(text, "trusted-public-keys =") {
-			t.Errorf("the output has the cache's address or key:\n%s", text)
-		}
-		if keys := w.sh(t, w.web1, "ls -d /run/deploy-ssh-copy.* 2>/dev/null; grep -rl deploy-ssh /etc/nix /root/.cache/nix 2>/dev/null; true"); keys != "" {
-			t.Errorf("left on the host: %s", keys)
-		}
 	})
 }
 
@@ -319,18 +238,18 @@ server { listen 127.0.0.1:8000; } server { listen 127.0.0.1:8002; location ~ nar
 	configure("http://127.0.0.1:8000?trusted=1")
 	o := push(t, 10, relayed(relay))
 	o.want(t, "web1", verdict.Staged)
-	if c := o.byCache(t); c.FromHere != 0 || c.FromCaches != c.Missing || c.NarBytes != 0 || relay.Sent() > 200_000 {
+	if c := o.streamed(t); c.FromHere != 0 || c.FromCaches != c.Missing || c.NarBytes != 0 || relay.Sent() > 200_000 {
 		t.Errorf("%d bytes sent, counted %+v; want all from the host's cache", relay.Sent(), c)
 	}
 	o = push(t, 11, relayed(relay))
 	o.want(t, "web1", verdict.Staged)
-	if c := o.byCache(t); c.FromHere != c.Missing {
+	if c := o.streamed(t); c.FromHere != c.Missing {
 		t.Errorf("counted %+v, want all from here", c)
 	}
-	// Nor is a small closure sent in one command when the cache may have it: it does, or doesn't answer.
+	// Nor is a small closure sent unasked when the cache may have it: it does, or doesn't answer.
 	o = little(t, 6, "")
 	o.want(t, "web1", verdict.Staged)
-	if c := o.byCache(t); c.FromHere != 0 || c.FromCaches != c.Missing || c.NarBytes != 0 {
+	if c := o.streamed(t); c.FromHere != 0 || c.FromCaches != c.Missing || c.NarBytes != 0 {
 		t.Errorf("counted %+v; want all from the host's cache", c)
 	}
 	o = little(t, 7, "")
@@ -339,7 +258,7 @@ server { listen 127.0.0.1:8000; } server { listen 127.0.0.1:8002; location ~ nar
 	configure("http://127.0.0.1:8002?trusted=1")
 	o = little(t, 8, "")
 	o.want(t, "web1", verdict.Staged)
-	o.byCache(t)
+	o.streamed(t)
 
 	// One refuses and one is silent. No list of processes shows its password.
 	configure("http://127.0.0.1:8001 http://own:hunter2@10.77.0.250:8000")

@@ -30,7 +30,7 @@ func TestCopiesAndStepsElsewhere(t *testing.T) {
 	rigworld.Script(t, r.Deployer, rigworld.Flake)(0, "printf /etc/app >folder; umask 077; echo hunter2 >/root/password; echo wrong >/root/wrong")
 
 	for _, c := range []struct{ node, host, folder, prepare, account, notes, large string }{
-		{"single", "single", "/home/alice/app", "chown alice .; ln -s app ../link", "alice:alice", "/home/alice/.local/state/deploy-ssh/nix/var/deploy-ssh", "cache"},
+		{"single", "single", "/home/alice/app", "chown alice .; ln -s app ../link", "alice:alice", "/home/alice/.local/state/deploy-ssh/nix/var/deploy-ssh", "direct"},
 		{"user", "mac", "/Users/alice/app", "chown alice .; ln -s app ../link", "alice:alice", "/Users/alice/.local/state/deploy-ssh/nix/var/deploy-ssh", "nix copy"},
 		{"root", "mac", rig.MacRoot + "/etc/app", ":", "root:root", "/nix/var/deploy-ssh", "nix copy"},
 	} {

@@ -302,13 +302,13 @@ func (w rootWorld) refusals(t *testing.T) {
 	want(t, "tries of the old password", w.failures(t, w.web1), "1")
 }
 
-// nixCopyWithPassword copies to a host that allows no forward. Each version of Nix reaches the daemon through our socket.
+// nixCopyWithPassword copies to a host that can't read the stream. Each version of Nix reaches the daemon through our socket.
 func nixCopyWithPassword(t *testing.T, w *identities) {
 	w.sh(t, w.web1, `useradd -m -s /bin/bash narrow; cp -r /root/.ssh ~narrow/; chown -R narrow ~narrow/.ssh; echo narrow:`+canary+` | chpasswd
 echo 'narrow ALL=(root) /bin/sh' >/etc/sudoers.d/narrow`)
 	w.write(t, w.rig.Deployer, "/root/password", canary, 0o600)
-	port := w.ownSSHD(t, w.web1, "AllowTcpForwarding no\n")
-	o := w.deploy(t, "sudo", settingsOf(map[string]any{"user": "narrow", "options": []string{fmt.Sprint("Port=", port)}}), "--goal push --password-file /root/password")
+	breakStream(t, w)
+	o := w.deploy(t, "sudo", settingsOf(map[string]any{"user": "narrow"}), "--goal push --password-file /root/password")
 	o.want(t, "web1", verdict.Staged)
-	o.byNix(t, "forward")
+	o.byNix(t, "failed to store")
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
@@ -92,9 +91,7 @@ func TestShells(t *testing.T) {
 
 		o := w.deploy(t, "three", settings)
 		o.want(t, "web1", verdict.Switched)
-		if p := o.phase(report.Copy); p == nil || p.Copied == nil || p.Copied.By != "nix copy" {
-			t.Errorf("want nix copy, because the server forwards nothing:\n%s", o.Stdout)
-		}
+		o.streamed(t)
 
 		o = w.program(t, "DEPLOY_SSH_NODES='"+settings+"'", "exec .#three --timeout 3s -- sh -c 'echo here; sleep 1004; :'")
 		if o.Stdout != "web1 | here\n" || !strings.Contains(o.Stderr, "timed-out") {

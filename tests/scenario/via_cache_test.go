@@ -78,7 +78,7 @@ func (w *givenWorld) viaCache(t *testing.T) {
 	t.Run("a signature nobody trusts", func(t *testing.T) {
 		o := w.apply(t, w.new[3], "n1", to(open, ""), fetch, "--goal push")
 		o.want(t, "n1", verdict.Staged)
-		if c := o.copiedTo("n1"); c == nil || c.By != "cache" || c.FromHere != c.Missing {
+		if c := o.copiedTo("n1"); c == nil || c.By != "direct" || c.FromHere != c.Missing {
 			t.Errorf("counted %+v, want all from here", c)
 		}
 		o.noted(t, "n1", "could not be used")
@@ -121,7 +121,7 @@ chmod +x /usr/bin/nix-store`)
 		o = w.apply(t, w.new[5], "n1", to(guarded, "ci:hunter3@"), fetch, "--goal push")
 		o.want(t, "n1", verdict.Staged)
 		o.noted(t, "n1", "could not be used: pushing to")
-		if text := o.Stdout + o.Stderr; strings.Contains(text, "hunter3") || o.copiedTo("n1").By != "cache" {
+		if text := o.Stdout + o.Stderr; strings.Contains(text, "hunter3") || o.copiedTo("n1").By != "direct" {
 			t.Errorf("the password is in the output, or nothing was sent from here:\n%s", text)
 		}
 	})
@@ -150,7 +150,7 @@ useradd -m -s /bin/bash joe && cp -r /root/.ssh /home/joe/ && chown -R joe /home
 		for _, name := range []string{"n1", "n2"} {
 			o.want(t, name, verdict.Staged)
 			o.noted(t, name, "could not be used: pushing to")
-			if c := o.copiedTo(name); c == nil || c.By != "cache" || c.FromHere != c.Missing {
+			if c := o.copiedTo(name); c == nil || c.By != "direct" || c.FromHere != c.Missing {
 				t.Errorf("%s counted %+v, want all from here", name, c)
 			}
 		}

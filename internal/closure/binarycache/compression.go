@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Compression is how a cache compresses what it sends.
+// Compression is how the deployer compresses what it sends.
 type Compression struct {
 	// Level is zstd's, 1 to 19; 0 means no compression. The encoder has only four levels, so
 	// neighbours can mean the same.

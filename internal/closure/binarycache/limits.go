@@ -1,17 +1,14 @@
+// Package binarycache has the settings with which a host fetches from binary caches, and the choice of compression.
 package binarycache
 
-import (
-	"slices"
-	"time"
-)
+import "slices"
 
 const (
 	// These are Nix's defaults for max-substitution-jobs and http-connections. A lower value is the owner's wish.
 	nixJobs        = 16
 	nixConnections = 25
 	// maxJobs is far above Nix's default, because fetching a small path takes little but round trips.
-	maxJobs        = 64
-	maxConnections = 256
+	maxJobs = 64
 
 	// memoryShare says which part of a host's free memory a copy may take.
 	memoryShare = 5
@@ -39,26 +36,13 @@ type Capacity struct {
 type Limits struct {
 	// Jobs, Connections and Buffer are as in [Capacity]. Buffer is 0 for a Nix that lacks the setting.
 	Jobs, Connections, Buffer int64
-	// Memory is how many bytes the host may use to unpack large archives from a [Cache].
-	Memory int64
 }
 
-// ForDeployer returns the limits for fetching from a [Cache] alone. It paces the large archives itself, so even a small
-// host can ask for many paths at once.
-func (c Capacity) ForDeployer(roundTrip time.Duration) Limits {
-	l := Limits{Connections: connections(roundTrip), Buffer: c.buffer(), Memory: c.budget() / 2}
-	l.Jobs = min(max(c.budget()/2/jobCost, nixJobs), maxJobs)
-	l.Connections = min(l.Connections, l.Jobs*maxConnections/maxJobs)
-	// Nix confirms no path while it waits for a narinfo, so the jobs that we hold back must leave it a connection.
-	l.Jobs = min(l.Jobs, l.Connections-1)
-	return l
-}
-
-// ForCaches returns the limits for fetching paths of these sizes from any cache. Only the number of jobs bounds the memory
-// then, so it allows for the largest paths coming at once.
-func (c Capacity) ForCaches(sizes []int64, roundTrip time.Duration) Limits {
-	l := c.ForDeployer(roundTrip)
-	l.Jobs = min(l.Jobs, c.allowedJobs())
+// ForCaches returns the limits for fetching paths of these sizes. Only the number of jobs bounds the memory, so it allows for
+// the largest paths coming at once.
+func (c Capacity) ForCaches(sizes []int64) Limits {
+	l := Limits{Jobs: min(max(c.budget()/2/jobCost, nixJobs), c.allowedJobs()), Buffer: c.buffer()}
+	l.Connections = max(l.Jobs, nixConnections)
 	if isLowered(c.Connections, nixConnections) {
 		l.Connections = c.Connections
 	}
@@ -73,9 +57,6 @@ func (c Capacity) ForCaches(sizes []int64, roundTrip time.Duration) Limits {
 	}
 	return l
 }
-
-// Tight reports whether the limits are below Nix's defaults.
-func (l Limits) Tight() bool { return l.Jobs < nixJobs || l.Connections < nixConnections }
 
 func isLowered(setting, standard int64) bool { return 0 < setting && setting < standard }
 
@@ -120,11 +101,4 @@ func (c Capacity) buffer() int64 {
 // the one that fills meanwhile, which grows by doubling.
 func unpackCost(size, window, buffer int64) int64 {
 	return min(size, window) + min(size, 3*max(buffer, leastBuffer))
-}
-
-// connections is how many connections Nix may open for a round trip of this length. Each of
-// its hundreds of questions takes a round trip, so slow links need more questions at once.
-// Each open connection costs both ssh processes CPU time, so fast links get fewer.
-func connections(roundTrip time.Duration) int64 {
-	return min(max(roundTrip.Milliseconds()*3/2, 32), maxConnections)
 }

@@ -28,9 +28,3 @@ func Settings(substituters, keys []string, limits Limits) string {
 	}
 	return strings.Join(settings, "\n")
 }
-
-// Settings are the [Settings] for a command that has this cache among its substituters. On a slow link an archive can wait
-// long for its turn, so the caller must notice stalls itself.
-func (s *Cache) Settings(substituters []string, limits Limits) string {
-	return Settings(substituters, []string{s.PublicKey()}, limits) + "\nstalled-download-timeout = 86400"
-}

@@ -8,7 +8,6 @@ const (
 	ReconnectedInSwitch = "lost the connection during the switch and reconnected"
 	SecondAttempt       = "connected on the second attempt"
 	SentInFull          = "paths were sent in full instead of as patches"
-	OneCommandFailed    = "sending everything in one command failed"
 	NameIsAddress       = "using names as addresses: "
 	TestLogin           = "trying a test login"
 	KeyAsPinned         = "as pinned"

@@ -28,7 +28,10 @@ const flakeText = `{ outputs = { self }: {
 // next one down on a disk (ext4 passes over inodes that were just freed, one by one).
 func inMemory(ctx context.Context, r *rig.Rig) error {
 	_, err := r.Host(Host).Sh(ctx, "mkdir /nix.new && mount -t tmpfs -o size=4g tmpfs /nix.new && cp -a /nix/. /nix.new/ && mount --bind /nix.new /nix")
-	return err
+	if err != nil {
+		return err
+	}
+	return r.Host(Host).Install(ctx, "zstd") // as every NixOS has it
 }
 
 // Transplant brings a closure into the host's store around the network.
