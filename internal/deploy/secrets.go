@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -180,17 +181,34 @@ func (s *secrets) Restart(ctx context.Context) {
 	if err == nil && s.Record.Phase() == job.Restart && s.Record.Plan().SecretsDue {
 		err = s.placeLate(ctx)
 	}
-	if err == nil {
+	var guarded *record.Guarded
+	if old := s.Record.Plan().RestartRefuge(); err == nil && old != "" && s.Record.Phase() == job.Restart {
+		guarded = (&nixos.System{Work: s.Work}).Guard(ctx, old, func(timer string) (host.Host, error) {
+			how.Timer = timer
+			restart, err = s.settle(ctx, how)
+			how.Steady = false
+			return restart.After, err
+		})
+	} else if err == nil {
 		restart, err = s.settle(ctx, how)
 	}
-	if s.Record.Add(record.Restarted{Renewed: restart, Failure: s.Fail(ctx, err)}) && len(restart.Restarted) > 0 {
+	if guarded != nil {
+		s.Record.Add(*guarded)
+		if why := guarded.LockOut(); why != nil {
+			s.Record.Add(record.LoggedIn{After: record.AfterNewSecrets, Failure: why})
+			return
+		}
+	}
+	isKilledRotation := func(run host.Run) bool { return run.State == "waiting" && run.System == restart.After.Running }
+	needsLogin := guarded == nil && (len(restart.Restarted) > 0 || slices.ContainsFunc(restart.After.Runs, isKilledRotation))
+	if s.Record.Add(record.Restarted{Renewed: restart, Failure: s.Fail(ctx, err)}) && needsLogin {
 		s.Record.Add(record.LoggedIn{After: record.AfterNewSecrets, Failure: s.Login(ctx)})
 	}
 }
 
 // settle sets late owners and restarts units.
 func (s *secrets) settle(ctx context.Context, how placement.Settling) (restart verdict.Renewed, err error) {
-	how.Time = s.Record.Plan().Settings.SettleTime()
+	how.Time, how.OwnService = s.Record.Plan().Settings.SettleTime(), s.Record.Plan().Host.DeployerService
 	set := s.set
 	if set == nil { // the job leaves secrets alone, and restarts stale services
 		set = new(placement.Set)

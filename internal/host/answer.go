@@ -115,6 +115,8 @@ var table = []fact{
 	{"sshd-broken", text(func(h *Host) *string { return &h.SSHD.Broken }), nil},
 	{"sshd-restored", list(func(h *Host) *[]string { return &h.SSHD.Restored }), nil},
 	{"sshd-fault", text(func(h *Host) *string { return &h.SSHD.Fault }), nil},
+	{"carrier", list(func(h *Host) *[]string { return &h.SecretFacts.Carriers }), nil},
+	{"was-stale", list(func(h *Host) *[]string { return &h.SecretFacts.WasStale }), nil},
 	{"stale", many(parseStale), nil},
 	{"secret-sharer", many(parseSharer), nil},
 	{"stale-unread", many(func(h *Host, _ string) error { h.StaleUnread = true; return nil }), nil},

@@ -93,6 +93,8 @@ type Identity struct {
 type Host struct {
 	// IsDeployer says that this run is on the host itself, even if it has logged in over SSH. A session's readings set it.
 	IsDeployer bool `json:"-"`
+	// DeployerService is the host's service that such a run belongs to, such as a CI runner.
+	DeployerService string `json:"-"`
 
 	State
 	Identity `json:"-"`

@@ -18,6 +18,8 @@ type SecretFacts struct {
 	Uses    []SecretUse
 	// Sharers are the services that have a changed secret's new value, or have failed, while a stale one has the old value.
 	Sharers Stale
+	// Carriers are the services that may carry our connection, or "*" for any. WasStale were stale before the last switch too.
+	Carriers, WasStale []string
 	// UnfinishedRefill says that a rollback has placed missing secrets, and has not seen their units work.
 	UnfinishedRefill bool
 	// Old are the file names of the secrets that the host has kept for [Host.OldSecrets].

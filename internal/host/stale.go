@@ -29,6 +29,10 @@ type Input struct {
 	Reloadable bool `json:"-"`
 	// Invocation is systemd's id for the start of the service.
 	Invocation string `json:"-"`
+	// Carriers are the affected units that may carry our connection.
+	Carriers []string `json:"-"`
+	// WasStale is set if the system before the last switch lacks a value that one of the affected units uses.
+	WasStale bool `json:"-"`
 }
 
 // InputKind is what an [Input] is.
@@ -50,6 +54,9 @@ const (
 	WaitsForSharer Obstacle = "sharer"
 	ForbidsRestart Obstacle = "forbidden"
 	Unanswered     Obstacle = "unanswered"
+	CarriesLogin   Obstacle = "carrier"
+	RunsDeploy     Obstacle = "own"
+	LacksSecret    Obstacle = "missing"
 )
 
 var obstacleTexts = map[Obstacle]string{
@@ -59,6 +66,9 @@ var obstacleTexts = map[Obstacle]string{
 	WaitsForSharer: "shares its secret with a service that a timer's running job requires",
 	ForbidsRestart: "forbids restarts",
 	Unanswered:     "could not be looked up in systemd",
+	CarriesLogin:   "may carry our connection, and no rollback timer could bring the old value back",
+	RunsDeploy:     "runs this deploy",
+	LacksSecret:    "has lost one of its secrets",
 }
 
 // WhyManual continues "not restarted, because".
@@ -126,6 +136,12 @@ func parseStale(h *Host, value string) error {
 	if err != nil || !in.IsNotable() {
 		return err
 	}
+	for _, unit := range in.Affected {
+		if slices.Contains(h.SecretFacts.Carriers, unit) || slices.Contains(h.SecretFacts.Carriers, "*") {
+			in.Carriers = append(in.Carriers, unit)
+		}
+		in.WasStale = in.WasStale || slices.Contains(h.SecretFacts.WasStale, unit)
+	}
 	at, isKnown := slices.BinarySearchFunc(h.Stale, in, func(a, b Input) int {
 		return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Unit, b.Unit))
 	})
@@ -149,6 +165,21 @@ func (s Stale) keepTogether(path string) {
 			s[i].Obstacle, s[i].Blocker = WaitsForSharer, in.Unit
 		}
 	}
+}
+
+// Spare adds the obstacles that depend on the deploy: its own service, and whether a timer would undo the last switch.
+func (s Stale) Spare(ownService string, hasTimer bool) Stale {
+	s = slices.Clone(s)
+	for i, in := range s {
+		switch {
+		case in.Manual:
+		case slices.Contains(in.Affected, ownService):
+			s[i].Manual, s[i].Obstacle, s[i].Blocker = true, RunsDeploy, ownService
+		case len(in.Carriers) > 0 && (!hasTimer || in.WasStale):
+			s[i].Manual, s[i].Obstacle, s[i].Blocker = true, CarriesLogin, in.Carriers[0]
+		}
+	}
+	return s
 }
 
 // ByDefault are those that a deploy restarts while restartStale is not set. Only a secret counts then, and no user of one that a

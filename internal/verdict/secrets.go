@@ -70,6 +70,8 @@ type Renewed struct {
 	Stopped []string
 	// Busy are running jobs of timers, which keep their old secret until they end.
 	Busy []string
+	// Own keep their old secret too, because their restart would end the deploy.
+	Own []string
 	// Starved are wanted, but down, and need a secret that stays missing.
 	Starved []string
 	// Broken have failed during restarts, so their failure is not old.
@@ -134,6 +136,9 @@ func Renewal(r Renewed) Decision {
 	}
 	if len(r.Busy) > 0 {
 		notes = append(notes, named("not restarted, because it is a timer's running job; its next run reads the changed secret: ", r.Busy))
+	}
+	if len(r.Own) > 0 {
+		notes = append(notes, named("not restarted with the changed secret, because that would end this deploy: ", r.Own))
 	}
 	if len(ignored) > 0 {
 		notes = append(notes, "does not run with its new secrets, but ignored: "+strings.Join(ignored, ", "))

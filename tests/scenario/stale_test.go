@@ -9,6 +9,7 @@ import (
 )
 
 // A job writes the token where agenix would. Two services read it, and the shop refuses the token "bad".
+// A tunnel to sshd reads it too, and stays closed with the token "typo".
 // Another job restarts the mail service before it moves the link to its new secret, as sops-nix does.
 const staleFlake = `{
   outputs = { self }:
@@ -17,6 +18,7 @@ const staleFlake = `{
       service = text: { wantedBy = [ "multi-user.target" ]; text = "[Unit]\nAfter=decrypt.service\n[Service]\n${text}\n"; };
       node = token: port: restartStale: [ {
         name = "web";
+        ssh.port = if token == "typo" || token == "next" then 2222 else 22;
         deploy = { inherit restartStale; autoRollback = true; settleTime = "1s"; };
         toplevel = mkToplevel {
           name = "web";
@@ -33,6 +35,8 @@ const staleFlake = `{
             "mail.service" = service "EnvironmentFile=-/run/secrets/token\nExecStart=/bin/sleep 9999";
             "billing.service" = service "EnvironmentFile=/run/agenix/token\nExecStart=/bin/sleep 9999";
             "shop.service" = service "EnvironmentFile=/run/agenix/token\nExecStartPre=/usr/bin/test $TOKEN != bad\nExecStart=/bin/sleep 9999";
+            "newt.service" = service ("EnvironmentFile=/run/agenix/token\nExecStart=/bin/sh -c 'test $TOKEN != typo || exec sleep 9999; "
+              + "exec systemd-socket-activate -l 2222 /usr/lib/systemd/systemd-socket-proxyd 127.0.0.1:22'");
             "site.service" = service "ExecStart=/usr/bin/python3 -m http.server --bind 127.0.0.1 ${port}";
           };
         };
@@ -42,6 +46,8 @@ const staleFlake = `{
       leaked = node "leaked" "8471" false;
       rotated = node "fresh" "8472" false;
       restarting = node "fresh" "8472" null;
+      typo = node "typo" "8472" null;
+      next = node "next" "8472" null;
       bad = node "bad" "8472" null;
     };
 }
@@ -57,9 +63,9 @@ func TestStaleServicesAndClosedPorts(t *testing.T) {
 	t.Log("a rotation names the services that keep the old token, until they restart")
 	run(0, "deploy-ssh apply .#leaked")
 	web(0, "systemctl restart mail && timeout 60 sh -c 'until ss -Hltn | grep :8471; do sleep 0.1; done'")
-	run(0, "deploy-ssh apply .#rotated", "old secret /run/agenix/token: billing.service, shop.service", "old secret /run/secrets/token: mail.service",
-		"systemctl restart billing.service mail.service shop.service", "site.service .* port 8471")
-	web(0, "systemctl restart shop && "+token, "leaked TOKEN=leaked")
+	run(0, "deploy-ssh apply .#rotated", "old secret /run/agenix/token: billing.service, newt.service, shop.service", "old secret /run/secrets/token: mail.service",
+		"systemctl restart billing.service mail.service newt.service shop.service", "site.service .* port 8471")
+	web(0, "systemctl restart shop newt && "+token, "leaked TOKEN=leaked")
 	run(5, "deploy-ssh status .#rotated --json", `"condition":"drifted"`, `"stale":\[\{"unit":"billing.service","kind":"secret","path":"/run/agenix/token"\},\{"unit":"mail.service",[^}]*\}\]`)
 
 	t.Log("by default a deploy restarts them, also on a host that is up to date")
@@ -69,4 +75,12 @@ func TestStaleServicesAndClosedPorts(t *testing.T) {
 	t.Log("a token that a service refuses is rolled back, also in the service that took it")
 	run(1, "deploy-ssh apply .#bad", "web +rolled back", "shop.service")
 	web(0, "systemctl is-active shop && "+token, "fresh TOKEN=fresh")
+
+	t.Log("the host rolls back a token that closes our tunnel")
+	run(1, "deploy-ssh apply .#typo --confirm-timeout 8s", "web +rolled back")
+	web(0, token, "fresh TOKEN=fresh")
+
+	t.Log("without a timer, the tunnel is spared")
+	run(0, "deploy-ssh apply .#next --confirm-timeout 0", `may carry our\s+connection`, "systemctl restart newt.service")
+	web(0, token, "next TOKEN=next")
 }

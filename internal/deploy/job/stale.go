@@ -5,6 +5,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // RestartsStale reports whether the deploy restarts the services that it finds stale. A reboot makes that unnecessary.
@@ -14,6 +15,7 @@ func (p *Plan) RestartsStale() bool {
 
 // StaleToRestart are those of the stale services that the deploy restarts.
 func (p *Plan) StaleToRestart(stale host.Stale) host.Stale {
+	stale = p.Spare(stale)
 	switch {
 	case !p.RestartsStale():
 		return nil
@@ -21,6 +23,26 @@ func (p *Plan) StaleToRestart(stale host.Stale) host.Stale {
 		return stale.ByDefault()
 	}
 	return stale.Restartable()
+}
+
+// Spare marks the stale services whose restart could end the deploy or lose the host.
+func (p *Plan) Spare(stale host.Stale) host.Stale {
+	undoesSwitch := p.Host.Running != p.ToRun() && p.RestartRefuge() == p.Host.Running
+	return stale.Spare(p.Host.DeployerService, undoesSwitch)
+}
+
+// RestartRefuge is the system that has the values from before our restarts, and that their rollback timer returns to; empty if they
+// have no timer. A rollback keeps none of the values that it replaces.
+func (p *Plan) RestartRefuge() string {
+	switch {
+	case p.Here || p.Settings.ConfirmTime() == 0 || p.Rollback != nil || p.Node.NoSystem:
+		return ""
+	case p.Takes(Switch) && p.Needs(verdict.ActActivate) && p.OldSystem() != "":
+		return p.OldSystem()
+	case p.SecretsDue:
+		return p.Host.Running
+	}
+	return ""
 }
 
 // SharersOfChangedSecrets are the units that have one in common with a service that restarts after the switch, on a host that

@@ -82,8 +82,10 @@ func (r System) staleReading() host.Host {
 	return r.plan.Host
 }
 
-// Stale are the stale services, as last seen.
-func (r System) Stale() host.Stale { return r.staleReading().Stale }
+// Stale are the stale services, as last seen. The restarts after an automatic rollback have no timer.
+func (r System) Stale() host.Stale {
+	return r.plan.Spare(r.staleReading().Stale).Spare("", !happened[WentBack](r.Record))
+}
 
 // StaleNotes name them.
 func (r System) StaleNotes() []string { return r.staleReading().StaleNotes() }
@@ -149,7 +151,8 @@ func (r System) nameLeftovers(result *report.Result, c advice.Case) {
 	if !result.Verdict.Good() {
 		offered = offered.With(host.FinishedJob)
 	}
-	result.Commands = append(result.Commands, advice.Restart(c, offered.ToRestartByHand())...)
+	restart, _ := last[Restarted](r.Record)
+	result.Commands = append(result.Commands, advice.Restart(c, append(offered.ToRestartByHand(), restart.Own...))...)
 	activation, switched := last[Activated](r.Record)
 	if jobs := activation.Run.Host.Stale.With(host.FinishedJob); len(jobs) > 0 && result.Verdict == verdict.WentBack {
 		result.Notes = result.Notes.Add("kept the old secret until the rollback, because finished jobs don't run again: " +

@@ -1,6 +1,7 @@
 # Finds the stale services: those that have read a secret, a file in /etc or their own unit, which has changed since.
-# global: inputs_note - a line "UNIT INVOCATION KIND PATH TIME VALUE" for each input of a service, and "before PATH VALUE" for each secret.
-#   It has digests, so only root may read it.
+# uses: carriers.sh
+# global: inputs_note - a line "UNIT INVOCATION KIND PATH TIME VALUE" for each input of a service, "before PATH VALUE" for each secret,
+#   and "was-stale UNIT" for each service that was stale already. It has digests, so only root may read it.
 inputs_note=/run/deploy-ssh/inputs
 
 # service_inputs is an awk program with four tasks: "list" prints the inputs of the running services, "note" records their values
@@ -212,6 +213,7 @@ function own_obstacle(unit,    is_daemon) {
     is_daemon = fact(unit, "Restart") == "always" || fact(unit, "WantedBy") ~ /multi-user[.]target/
     if (fact(unit, "Before") ~ /(^| )network(-pre|-online)?[.]target/) return "login"
     if (fact(unit, "SubState") == "exited") return "finished"
+    if (unit in lacks_secret) return "missing"
     if (fact(unit, "TriggeredBy") ~ /[.]timer/ && !is_daemon) return "timer"
     return unit in keeps_running || unit in only_reloads ? "forbidden" : ""
 }
@@ -254,14 +256,18 @@ function print_inputs(label, chosen,    input, word, seen, found, affected) {
 function is_read_by_systemd(unit, path) { return kinds["systemd " unit, path] != "" }
 
 # is_outdated: whether the value in a line of the note has changed while its service kept running. It also fills changed_secrets.
-function is_outdated(line,    word) {
+# A secret that is missing has not been rotated, and its service may not start again.
+function is_outdated(line,    word, is_missing) {
     split(line, word)
     sub(/^[^ ]* [^ ]* [^ ]* [^ ]* [^ ]* /, "", line)
     if (line == value_of(word[1], word[3], word[4])) return 0
-    if (word[3] == "secret") changed_secrets[word[4]]
+    is_missing = word[3] == "secret" && digests[word[4]] == "="
+    if (word[3] == "secret" && !is_missing) changed_secrets[word[4]]
     if (word[3] == "unit" && (!(word[1] in keeps_running) || word[1] in only_reloads)) return 0
     list_running()
-    return word[1] in running && running[word[1]] == word[2]
+    if (!(word[1] in running) || running[word[1]] != word[2]) return 0
+    if (is_missing) lacks_secret[word[1]] = is_lost[word[1] " secret " word[4]] = 1
+    return !is_missing
 }
 
 # is_stale: judges such a line. Its TIME can end in "@" and the date on which the new value arrived.
@@ -346,7 +352,8 @@ function write_note(    input, word) {
     printf "" > note
     for (input in inputs) if (split(input, word)) {
         if (word[2] == "secret") print "before", word[3], digests[word[3]] > note
-        if (input in stale) print noted[input] > note
+        if (input in stale) print "was-stale", word[1] > note
+        if (input in stale || input in is_lost) print noted[input] > note
         else if (!(input in is_gone)) print word[1], running[word[1]], word[2], word[3], time, value_of(word[1], word[2], word[3]) > note
         else if (word[2] == "secret") print word[1], "gone", word[2], word[3], time, value_of(word[1], word[2], word[3]) > note
     }
@@ -367,6 +374,7 @@ BEGIN {
         if (!(input in inputs)) is_gone[input]
         inputs[input]
     } else if (word[1] == "before") before[word[2]] = word[3]
+    else was_stale = was_stale line "\n"
     close(note)
     read_digests()
     if (task == "amend") {
@@ -388,6 +396,7 @@ BEGIN {
         write_note()
         exit
     }
+    for (input in stale) if (!has_stale++) printf "%s", was_stale
     print_inputs("stale", stale)
     if (has_old_secret) find_sharers()
     print_inputs("secret-sharer", sharers)
@@ -420,6 +429,8 @@ amend_inputs() {
 
 # say_stale: prints the inputs that have changed, and the services that share such a secret.
 say_stale() {
+    local found
     [ ! -e "$inputs_note.failed" ] || echo stale-unread yes
-    [ ! -r "$inputs_note" ] || (read_inputs compare) || echo stale-unread yes
+    [ ! -r "$inputs_note" ] || found=$(read_inputs compare) || echo stale-unread yes
+    [ -z "${found:-}" ] || { say_carriers | sort -u && printf '%s\n' "$found"; }
 }

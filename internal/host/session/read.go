@@ -136,5 +136,8 @@ func (s *Session) readOver(ctx context.Context, r *remote.Runner, script remote.
 		return host.Host{}, &remote.Error{Kind: remote.Noise, Doing: script.Doing, Words: err.Error(), Printed: err.Error()}
 	}
 	h.IsDeployer = thisMachine().RunsOn(h.MachineID, h.BootID, h.Container != "")
+	if h.IsDeployer {
+		h.DeployerService = local.Service()
+	}
 	return h, s.recognise(r, h)
 }

@@ -23,13 +23,7 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 	r.ID, r.Generation = id, p.Destination.Generation
 	r.FreshBaseline, r.Settle, r.Limit = !verdict.Unproven(from), p.Settings.SettleTime(), p.SwitchLimit()
 	r.Failing, r.Inherited = from.Failing(), p.Inherited(from)
-	if r.Old = p.Refuge(from); r.Old != "" && !p.Here {
-		r.Confirm, r.Restore = p.Settings.ConfirmTime(), s.Secrets.RestoreScript(r.Old)
-		r.User, _ = s.Session.Login()
-		r.Stuck = p.StuckTime()
-		r.NoReboot = p.NoRescueReboot()
-		r.Window += r.RescueTime() // nobody may reach the host until then
-	}
+	s.setTimer(&r, p.Refuge(from))
 	if other := from.ActiveRun(host.Activating, r.Toplevel); other != nil && !p.StopsSwitch() {
 		// Somebody else's deploy of the same system: its result is as good as ours.
 		r.ID, r.Attach, r.Confirm = other.ID, true, 0
@@ -73,6 +67,18 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 	entryIsInDoubt := !goesOn || s.Record.Next() == job.Restart
 	if r.Entry && entryIsInDoubt && s.Session.Alive() {
 		_ = activate.Dismiss(ctx, s.Session.Remote, r)
+	}
+}
+
+// setTimer gives a run the rollback timer that returns to the system old, if there is one.
+func (s *System) setTimer(r *activate.Run, old string) {
+	p := s.Record.Plan()
+	if r.Old = old; r.Old != "" && !p.Here {
+		r.Confirm, r.Restore = p.Settings.ConfirmTime(), s.Secrets.RestoreScript(r.Old)
+		r.User, _ = s.Session.Login()
+		r.Stuck = p.StuckTime()
+		r.NoReboot = p.NoRescueReboot()
+		r.Window += r.RescueTime() // nobody may reach the host until then
 	}
 }
 

@@ -194,6 +194,10 @@ type Settling struct {
 	Stale host.Stale
 	// SecondStarts are units that the switch could not start ahead of these restarts.
 	SecondStarts []string
+	// OwnService runs this deploy, and is never restarted.
+	OwnService string
+	// Timer, if not empty, is the script that starts a rollback timer before the first restart.
+	Timer string
 }
 
 // Settle gives late secrets their owners, which the activation has created, and restarts units that use a changed
@@ -209,6 +213,7 @@ func (s *Set) Settle(ctx context.Context, h Host, how Settling) (verdict.Renewed
 	for _, in := range how.Stale {
 		stale = append(stale, in.Unit+","+in.Invocation)
 	}
+	vars["own_service"], vars["timer"] = how.OwnService, how.Timer
 	vars["second_starts"] = strings.Join(how.SecondStarts, " ")
 	vars["stale_runs"] = strings.Join(stale, " ")
 	var out bytes.Buffer

@@ -50,6 +50,8 @@ func parseSettled(answer []byte) (verdict.Renewed, error) {
 			all.Stopped = append(all.Stopped, word[1])
 		case len(word) == 2 && word[0] == "busy":
 			all.Busy = append(all.Busy, word[1])
+		case len(word) == 2 && word[0] == "own":
+			all.Own = append(all.Own, word[1])
 		case len(word) == 2 && word[0] == "starved":
 			all.Starved = append(all.Starved, word[1])
 		default:

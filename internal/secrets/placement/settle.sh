@@ -3,6 +3,7 @@
 #   absent UNIT                   if it should use a changed secret and can't run
 #   stopped UNIT                  if somebody, or a dependent's condition, has stopped it
 #   busy UNIT                     if it is a timer's running job, which we leave alone
+#   own UNIT                      if its restart would end the deploy
 #   starved UNIT                  if it is wanted, and down with one in $unsupplied
 #   broken UNIT                   if it is in $seen_failed, and had not failed before the first restart
 # uses: folder.sh owners.sh outside.sh uses.sh dependents.sh due.sh order.sh steps/command/turn.sh
@@ -17,6 +18,8 @@
 # input: unsupplied - the units that need a secret which stays missing
 # optional: stale_runs - stale services to restart as well, each as UNIT,RUN
 # optional: second_starts - units that the switch could not start ahead of these restarts
+# optional: own_service - the service that runs this deploy
+# optional: timer - the script of the rollback timer; see guard.sh in package activate
 # global: failed_before - the failed units that are not our doing; set by compare_failures
 # global: scope - for await_steady and units
 
@@ -35,7 +38,7 @@ settle_secrets() {
         uses="$uses ${stale_run%,*}" old="$old $stale_run"
     done
     [ -z "${second_starts:-}" ] || uses="$uses $second_starts" barred="$barred $second_starts" tried="$tried $second_starts"
-    find_due && spare_timer_jobs && compare_failures || return
+    find_due && spare_timer_jobs && spare_own_service && start_timer && compare_failures || return
     [ -z "$due" ] || restart_due || return
     say_stopped_dependents || return
     release "$secrets"
@@ -82,6 +85,25 @@ spare_timer_jobs() {
         say busy "$unit"
         due=$(without "$due" "$unit")
     done
+}
+
+# spare_own_service: takes it out of $due, with the units that it would restart with.
+spare_own_service() {
+    local unit
+    [ -z "${own_service:-}" ] || for unit in $(names_of "$due" "$runs"); do
+        printf '%s\n' "$unit -" "$(dependents "$runs" "$unit")" | grep -qxF -e "$own_service -" -e "$own_service active -" || continue
+        say own "$unit"
+        due=$(without "$due" "$unit")
+    done
+}
+
+# start_timer: the time for the test login begins when this script ends, also if a restart has cut its connection.
+# shellcheck disable=SC2046 # lists of names
+start_timer() {
+    [ -n "${timer:-}" ] || return 0
+    trap '(set -- 0 "" && eval "$timer") 2>/dev/null' EXIT
+    trap 'exit 1' HUP PIPE TERM
+    (set -- 600 "$(in_start_order "$(names_of "$due")" $(names_of "$due"))" && eval "$timer")
 }
 
 # compare_failures: prints the units that have failed since an earlier try's restarts.

@@ -10,11 +10,11 @@
 #   NAME.refused                       why the run did not start
 #   NAME.read                          the deployer has the result
 #
-# uses: host/probe/deploys.sh host/probe/say.sh
+# uses: host/probe/deploys.sh host/probe/network.sh host/probe/say.sh
 # input: dir - the deploy's folder
 # input: end_script - the program end.sh
 # optional: hold_script - the prelude that each script of a deploy gets once that has locked the host; see deploy/hold.sh
-# optional: old - the system that the rollback timer returns to
+# optional: old back_unit - the system that the rollback timer returns to, and the timer's unit
 
 # write FILE TEXT: writes a file. cat says why it can't, as on a full /run; the printf of some shells doesn't.
 write() { printf '%s' "$2" 2>/dev/null >"$dir/$1" || printf '%s' "$2" | cat >"$dir/$1"; }
@@ -26,6 +26,13 @@ write_run() { write "$1" "${hold_script:-}$2" && write "${1%.*}.end" "$end_scrip
 refuse() {
     say not-scheduled "$2" | tee "$dir/$1.refused" 2>/dev/null
     rm -f "$dir/$1.sh"
+}
+
+# start_timer: starts the rollback timer, and meanwhile notes for it how this login has reached the host, and which units run.
+start_timer() {
+    printf '%s\n' /run/systemd/units/invocation:*.service 2>/dev/null >"$dir/services"
+    describe_network switch </dev/null >"$dir/network" 2>/dev/null &
+    start_unit back.sh "${back_unit:-}" 0 && wait
 }
 
 # start_unit FILE UNIT LIMIT: starts what write_run has written, for at most LIMIT seconds (0: any time).

@@ -45,12 +45,20 @@ func startScript(r Run, again bool) string {
 		vars["early_script"] = runProgram(next)
 	}
 	if r.goesBack() {
-		vars["back_unit"] = r.backUnit()
-		vars["back_script"] = timerProgram(r)
-		vars["old"] = r.Old
-		vars["old_shell"] = remote.CleanShellOf(r.Old)
+		maps.Copy(vars, timerInputs(r))
 	}
 	return Scripts.Program("start.sh", vars).String()
+}
+
+// GuardScript starts the rollback timer of a run that only restarts units.
+func GuardScript(r Run) string {
+	vars := timerInputs(r)
+	maps.Copy(vars, shell.Vars{"dir": r.dir(), "toplevel": r.Toplevel, "end_script": Scripts.Program("end.sh", nil)})
+	return Scripts.Program("guard.sh", vars).String()
+}
+
+func timerInputs(r Run) shell.Vars {
+	return shell.Vars{"back_unit": r.backUnit(), "back_script": timerProgram(r), "old": r.Old, "old_shell": remote.CleanShellOf(r.Old)}
 }
 
 // runProgram is what the unit of a run executes.

@@ -1,7 +1,7 @@
 # Starts a run, follows it to its end, and reports the host.
 #
 # uses: accept.sh cleanup.sh launch.sh sshd.sh supervise.sh
-# uses: host/probe/clock.sh host/probe/network.sh host/probe/say.sh
+# uses: host/probe/clock.sh host/probe/say.sh
 # input: id dir name unit - the deploy, its folder, the run, and its unit
 # input: run_script limit - the run's program, and the seconds that it may take, or 0
 # input: clean_shell - the script that starts a program in our own environment
@@ -31,13 +31,6 @@ begin_early() {
 }
 
 has_timer() { [ -n "${back_unit:-}" ]; }
-
-# start_timer: starts the rollback timer, and meanwhile notes for it how this login has reached the host, and which units run.
-start_timer() {
-    printf '%s\n' /run/systemd/units/invocation:*.service 2>/dev/null >"$dir/services"
-    describe_network switch </dev/null >"$dir/network" 2>/dev/null &
-    start_unit back.sh "$back_unit" 0 && wait
-}
 
 # prepare: writes the files of the run and its timer, and protects the system. It prints "collected" if it is too late for that.
 prepare() {

@@ -101,7 +101,9 @@ if ! rollback_has_finished || in_emergency_mode; then
     if [ "$rollback_stuck" = yes ] && { [ -n "$stopped_jobs" ] || in_emergency_mode; }; then try_rollback direct; fi
 fi
 
-# 6. If rules or permissions have outlived the switch back, and no login comes, undo them.
+# 6. Give the old values to the units that we have restarted; see guard.sh. If rules or permissions have outlived the switch back,
+# and no login comes, undo them.
+[ ! -e "$dir/restarts" ] || awk '!seen[$0]++ && NF' "$dir/restarts" | while read -r unit; do timeout 60 systemctl --no-block restart -- "$unit"; done
 restore_way_in $((confirm / 4 + 4))
 
 # 7. If the host is still cut off, restart the network services that have failed.

@@ -1,0 +1,55 @@
+package record_test
+
+import (
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+func TestWhatOurRestartsSpare(t *testing.T) {
+	stale := func(carries, wasStale bool) move {
+		in := host.Input{Unit: app, Kind: host.SecretInput, Path: "/run/agenix/token", Affected: []string{app, "runner.service"}, WasStale: wasStale}
+		if carries {
+			in.Carriers = []string{app}
+		}
+		return func(w *world) { w.now.Stale = host.Stale{in} }
+	}
+	tunnel := stale(true, false)
+	runsIn := func(service string) move { return func(w *world) { w.now.DeployerService = service } }
+	timer := question("the timer returns to", func(w *world) string { return w.r.Plan().RestartRefuge() })
+	spared := all(says("because it may carry our connection"), says("systemctl restart "+app))
+	deploys := func(stale move) move { return all(probe, in(job.Copy), activate(stale)) }
+	situations{
+		"a tunnel restarts under the timer":  {deploys(tunnel), timer(oldSystem), next(job.Restart)},
+		"not without one":                    {noTimer, deploys(tunnel), timer(""), next(job.Finalize), finalize(), is(verdict.Switched), spared},
+		"nor on a host that is up to date":   {upToDate, tunnel, probe, is(verdict.Unchanged), spared},
+		"nor if the old system has the typo": {deploys(stale(true, true)), next(job.Finalize), finalize(), spared},
+		"nor in a rollback":                  {asRollback, deploys(tunnel), next(job.Finalize)},
+		"nor after an automatic one": {autoRollback, probe, activate(appFails), rollBack(appWorks, tunnel),
+			question("restarts", func(w *world) int { return len(w.r.System().StaleToRestart()) })(0)},
+		"other services need no timer":   {noTimer, deploys(stale(false, true)), next(job.Restart)},
+		"our own secrets have one":       {upToDate, newPassword, probe, timer(newSystem)},
+		"the deploy's service":           {runsIn(app), deploys(stale(false, false)), next(job.Finalize), finalize(), says("because it runs this deploy"), says("systemctl restart " + app)},
+		"one that the deploy's requires": {runsIn("runner.service"), deploys(stale(false, false)), next(job.Finalize), finalize(), says("also restart runner.service")},
+		"one beside the deploy's":        {runsIn("other.service"), deploys(stale(false, false)), next(job.Restart)},
+	}.run(t)
+}
+
+func TestOnlyALoginConfirmsRestarts(t *testing.T) {
+	for name, tt := range map[string]struct {
+		login     *record.Login
+		isLockOut bool
+	}{
+		"it works":            {&record.Login{}, false},
+		"it fails":            {&record.Login{Failure: denied}, true},
+		"it comes too late":   {&record.Login{GoesBack: true}, true},
+		"the host stays away": {nil, false},
+	} {
+		if why := (record.Guarded{Login: tt.login}).LockOut(); (why != nil) != tt.isLockOut {
+			t.Errorf("%s: the lock-out is %v", name, why)
+		}
+	}
+}
