@@ -44,10 +44,11 @@ func (w *Worker) findDowngrades(ctx context.Context) {
 	w.Record.Add(record.Downgrades(w.downgradesOf(ctx, w.Record.Outcome().Returns(), asksHost)))
 }
 
-// keepUpgrade makes the boot entry of a failed deploy if that is safe, and if a reboot would otherwise downgrade a service.
+// keepUpgrade makes the boot entry of a failed or interrupted deploy if that is safe, and if a reboot would otherwise downgrade a service.
 func (w *Worker) keepUpgrade(ctx context.Context) {
+	ctx = w.outlastInterrupt(ctx)
 	outcome := w.Record.Outcome()
-	if ctx.Err() != nil || outcome.EntryObstacle() != "" {
+	if outcome.EntryObstacle() != "" {
 		return
 	}
 	if len(w.downgradesOf(ctx, job.Returns{ByReboot: outcome.Returns().ByReboot}, true).ByReboot) == 0 {
@@ -63,7 +64,7 @@ func (w *Worker) keepUpgrade(ctx context.Context) {
 		w.Record.Add(record.EntryWithheld(obstacle))
 		return
 	}
-	w.system.KeepUpgrade(context.WithoutCancel(ctx))
+	w.system.KeepUpgrade(ctx)
 }
 
 // whyNeeded says why a system with these broken units must not be the boot default; empty if it can do without them.

@@ -35,6 +35,14 @@ func LoginMayNeed(unit string) bool {
 	})
 }
 
+// LoginUnitPatterns match at least the units for which [LoginMayNeed] is true, and their folders of drop-ins.
+func LoginUnitPatterns() (all []string) {
+	for _, pattern := range slices.Concat(networkServices, loginServices) {
+		all = append(all, strings.TrimRight(pattern, "-@.*")+`[-@.0-9]*`)
+	}
+	return all
+}
+
 func matchesUnit(pattern, unit string) bool {
 	matches, _ := pathpkg.Match(pattern, unit)
 	return matches

@@ -19,6 +19,7 @@ const upgradesFlake = `{
         schema=${builtins.substring 0 1 version}
         [ ! -e schema ] || [ "$(cat schema)" -le $schema ] || exit 1
         echo $schema >schema
+        while [ -e hold ]; do sleep 0.1; done
         [ "$SETTING" = good ]
       '';
       # A nightly job on the shop's data. With a delay of 0, its ExecStartPre runs at once and stops it.
@@ -49,8 +50,9 @@ const upgradesFlake = `{
       routine = node "1.1" "good";
       upgrade = node "2.0" "typo";
       attempt = node "2.0" "wrong";
-      unbootable = node "3.0" "no-disk";
+      unbootable = node "4.0" "no-disk";
       fixed = node "2.0" "good";
+      cancelled = node "3.0" "good";
     };
 }
 `
@@ -94,14 +96,23 @@ func TestTyposRollBackAndUpgradesStay(t *testing.T) {
 	run(1, "deploy-ssh apply .#attempt", "web +rolled back")
 	web(0, "systemctl is-active shop && grep -x 2 shop/schema")
 	web(0, `test "$(cat backups)" = 1`)
+
+	t.Log("a job that is cancelled during a major upgrade leaves it in place, with its boot entry")
+	web(0, "touch shop/hold")
+	run(0, "setsid sh -c 'echo $$ >/root/pid; exec deploy-ssh apply .#cancelled --json' </dev/null >/root/cancelled 2>&1 &")
+	web(0, "timeout 120 sh -c 'until grep -qx 3 shop/schema; do sleep 0.1; done'")
+	run(0, "kill $(cat /root/pid); timeout 60 tail --pid $(cat /root/pid) -s 0.1 -f /dev/null; cat /root/cancelled", "the host keeps the upgrade of shop 2.0 → 3.0")
+	web(0, `rm shop/hold; timeout 60 sh -c 'until ls /run/deploy-ssh/*/keep.result; do sleep 0.1; done'; cat /run/deploy-ssh/*/keep.log
+		systemctl is-active shop && test /run/current-system -ef /nix/var/nix/profiles/system`)
+	run(0, "deploy-ssh apply .#cancelled")
 	if !tooltest.IsWeekly(t) {
 		return
 	}
 
 	t.Log("an upgrade that won't boot gets no boot entry")
 	run(4, "deploy-ssh apply .#unbootable --refuse-dangers=false --json", "the boot entry stays old, because the new system may not boot")
-	run(7, "deploy-ssh status .#unbootable --json", "a reboot would downgrade shop 3.0 → 2.0")
+	run(7, "deploy-ssh status .#unbootable --json", "a reboot would downgrade shop 4.0 → 3.0")
 
 	t.Log("a rollback by hand says what it downgrades, and the old version refuses the data")
-	run(4, "deploy-ssh rollback .#fixed --to 2", "this downgrades shop 3.0 → 1.0")
+	run(4, "deploy-ssh rollback .#fixed --to 2", "this downgrades shop 4.0 → 1.0")
 }

@@ -242,6 +242,8 @@ func (m *Node) understand(script remotetest.Script, f *factLines, status *int, o
 		return "survey", func() { f.WriteString("preflight complete\nsurveyed\n") }
 	case ActivateScripts + "preview.sh":
 		return "preview", func() { f.WriteString("would restart the following units: app.service\n\nended with 0\n") }
+	case ActivateScripts + "leave.sh":
+		return "leave", func() {} // like a host that is in doubt
 	case ActivateScripts + "dismiss.sh":
 		return "dismiss", func() {} // no unit waits here
 	case "compare/storefiles/storefiles.sh": // it has no files to compare

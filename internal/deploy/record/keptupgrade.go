@@ -8,28 +8,57 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-// This file decides whether a failed upgrade may get its boot entry. Without that, the next reboot would downgrade its services.
+// This file decides whether a failed or interrupted upgrade may get its boot entry. Without that, the next reboot would downgrade its services.
 
 // EntryObstacle says why the boot entry of a failed deploy would not be safe, as far as the record shows; empty if it would be.
 // [Outcome.BrokenUnits] must be checked too.
 func (r Outcome) EntryObstacle() string {
 	p, a := r.plan, r.assessment()
 	inspection, _ := last[Inspection](r.Record)
+	onlyInterrupted := happened[Cancelled](r.Record) && r.has(activated) && r.FailedWatch() == nil && !happened[WentBack](r.Record)
 	switch {
 	case p.Trial.On:
 		return "the new system has not passed its trial boot"
-	case !p.Takes(job.Finalize) || r.took(job.Finalize) || p.Rollback != nil:
+	case !p.Takes(job.Finalize) || happened[Finalized](r.Record) || (r.took(job.Finalize) && !onlyInterrupted) || p.Rollback != nil:
 		return "this deploy makes no boot entry"
-	case r.ownFailure() == nil || a.Runs != p.ToRun():
+	case (r.ownFailure() == nil && !onlyInterrupted) || a.Runs != p.ToRun():
 		return "the activation itself has not succeeded"
-	case a.EntryObstacle != "":
+	case a.EntryObstacle != "" && !onlyInterrupted:
 		return a.EntryObstacle
 	case r.MayNotBoot(inspection):
 		return "the new system may not boot"
 	}
 	return ""
+}
+
+// Cancelled says that the operator has interrupted the run by the time that the phases are over.
+type Cancelled struct{}
+
+func (Cancelled) assess(*Record) finding { return finding{} }
+
+// MayLeaveUpgrade reports whether an interrupt has left an activation running that could do without its test login and get its boot
+// entry, as far as the record shows. A lost connection, new secrets or an accepted lock-out leave too much doubt.
+func (r Outcome) MayLeaveUpgrade() bool {
+	p := r.plan
+	e, _ := last[Activated](r.Record)
+	inspection, _ := last[Inspection](r.Record)
+	isLeftRunning := r.End().Cause.Kind == cause.SwitchLeftRunning && r.Phase() == job.Switch && e.Return == nil && !e.Run.Seen
+	makesEntry := p.Takes(job.Finalize) && p.Rollback == nil && !p.Trial.On && !r.MayNotBoot(inspection)
+	mayLockOut := e.Run.Reconnects > 0 || r.Secrets().involved() || slices.ContainsFunc(r.Dangers(), danger.Danger.CutsOff)
+	return isLeftRunning && e.Confirm > 0 && e.Old == e.From.Running && makesEntry && !mayLockOut
+}
+
+// UpgradeLeft names the major upgrades that the host was asked to keep.
+type UpgradeLeft string
+
+func (e UpgradeLeft) assess(r *Record) finding {
+	activation, _ := last[Activated](r)
+	return ends(verdict.Unknown, activation.Run.explain(*r.End()).Reason, "\nthe host keeps the upgrade of "+string(e),
+		" and makes its boot entry, unless the switch fails or touches sshd, the firewall or the network; then it rolls back",
+		"\nto finish the deploy, run the same command again").because(cause.SwitchLeftRunning)
 }
 
 // MayNotBoot reports whether a search has found a danger for the boot that nobody has accepted, or has not finished.
@@ -52,8 +81,11 @@ type EntryWithheld string
 func (EntryWithheld) assess(*Record) finding { return finding{} }
 
 // FailedWatch is what the host remembers about an upgrade that was kept. As after a late failure, rollbacks then skip the system,
-// and deploying it again fails until it works, even after a reboot.
+// and deploying it again fails until it works, even after a reboot. It is nil if the system has not failed.
 func (r Outcome) FailedWatch() *host.WatchRecord {
+	if r.ownFailure() == nil || r.End().Verdict == verdict.Unfinalized {
+		return nil
+	}
 	watch := &host.WatchRecord{State: host.WatchFailed, NewSystem: true, Units: r.End().Units}
 	if step, ok := r.failure().(Stepped); ok {
 		watch.Checks = []string{step.Name}
@@ -61,7 +93,7 @@ func (r Outcome) FailedWatch() *host.WatchRecord {
 	return watch
 }
 
-// UpgradeKept is the run that makes the boot entry of a failed upgrade. It changes no verdict.
+// UpgradeKept is the run that makes the boot entry of a failed or interrupted upgrade.
 type UpgradeKept struct{ Run }
 
 // failure is empty if the host boots the new system now.
@@ -79,6 +111,9 @@ func (e UpgradeKept) assess(r *Record) finding {
 	f := e.finding()
 	if f.detail = e.failure(r).Whole(); f.detail == "" {
 		e.describeEntry(r.plan, &f)
+		if r.End().Verdict == verdict.Unfinalized {
+			f.end = new(verdict.Unknown.Because("interrupted before the deploy had finished"))
+		}
 	}
 	return f
 }

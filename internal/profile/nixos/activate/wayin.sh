@@ -64,6 +64,16 @@ stat_with_folders() {
     exec stat -c '%u:%g %f %n' -- "$@"
 }
 
+# list_keys: prints the size and the time of each noted key file, which show whether somebody has written to it.
+list_keys() {
+    local file
+    set --
+    while read -r _ _ file; do
+        case $file in */authorized_keys | *key) set -- "$@" "$file" ;; esac
+    done <"$dir/before.files"
+    [ $# = 0 ] || stat -c '%s %Y %n' -- "$@"
+}
+
 # note_way_in USER SYSTEM: SYSTEM is the new one, which has the firewall's programs if it is the first to enable that.
 # Call it in the background, because it changes the umask and the PATH.
 note_way_in() {
@@ -71,6 +81,7 @@ note_way_in() {
     umask 077
     PATH=$PATH:$2/sw/bin
     list_login_files "$1" >"$dir/before.files"
+    list_keys >"$dir/before.keys"
     load_network
     for kind in iptables ip6tables nft routing; do list_rules $kind >"$dir/before.$kind"; done
     login_route >"$dir/before.route"

@@ -1,0 +1,66 @@
+# The run "keep": stands in for a deployer that was interrupted while it activated a major upgrade. If nothing suggests that the switch
+# could have locked anybody out, it stops the rollback timer and makes the boot entry. In any doubt it ends, and the timer acts.
+#
+# uses: filters.sh sshd.sh wayin.sh
+# uses: host/probe/clock.sh host/probe/deploys.sh host/probe/failures.sh host/probe/health.sh host/probe/notes.sh
+# uses: host/probe/steady.sh host/probe/systems.sh
+# input: dir toplevel running test_unit - the deploy's folder, its system, the one that ran before, and the activation's unit
+# input: login_user login_units - who must get in, and patterns for the units that a login may need
+# input: settle - how many milliseconds the services must stay up
+# input: entry_script - the program start.sh for the boot entry
+# optional: had_peer - our login; see load_network
+# optional: hold_id - set if the deploy has locked the host; see deploy/hold.sh
+
+doubt() {
+    printf 'deploy-ssh: leaving the upgrade to the rollback timer, because %s\n' "$1"
+    exit 0
+}
+
+# login_settings SYSTEM: prints a digest of each of its files that a login depends on. A unit names its programs by their hashes.
+# shellcheck disable=SC2086 # patterns
+login_settings() (
+    set -f
+    cd "$1/etc" || { echo "$1" && exit; }
+    set -- ssh pam.d/sshd pam.d/sudo sudoers doas.conf nsswitch.conf sysctl.d systemd/network NetworkManager
+    for unit in $login_units; do
+        set +f
+        set -- "$@" systemd/system/$unit systemd/system/*.wants/$unit
+    done
+    find -L "$@" -type f -exec sha256sum {} + 2>/dev/null | sort
+)
+
+# login_rules KIND before|after: prints the packet filter's rules that can match our login, and those of NixOS's own chains.
+login_rules() { read_filter "$1" "$2" | cut -f 1-3 && grep '^-A nixos-' "$dir/$2.$1"; }
+
+# way_in_is_unchanged: compares the host with the notes of wayin.sh, because any unit or activation snippet may have changed it.
+way_in_is_unchanged() {
+    local kind
+    for kind in iptables ip6tables nft; do
+        list_rules $kind >"$dir/after.$kind"
+        [ "$(login_rules $kind before)" = "$(login_rules $kind after)" ] || return 1
+    done
+    [ "$(list_login_files "$login_user"; list_keys; list_rules routing; login_route)" = "$(cd "$dir" && cat before.files before.keys before.routing before.route)" ]
+}
+
+load_network
+case $had_peer in '' | 127.* | ::1) doubt 'a service of this host may carry the connection' ;; esac
+[ "$(login_settings "$running")" = "$(login_settings "$toplevel")" ] || doubt 'the new system changes sshd, the firewall or the network'
+
+while [ ! -e "$dir/test.result" ] && unit_runs "$test_unit"; do sleep 1; done
+grep -qsx 'exit-status [04]' "$dir/test.result" || doubt 'the activation has failed'
+clock
+ln -sfn $((now + settle / 1000)) "$dir/login-due"
+sleep $((settle / 1000))
+
+leads_to /run/current-system "$toplevel" || doubt 'the host runs another system'
+check_sshd
+! hides_fault "$dir" 4 || doubt 'the activation has failed'
+look recent
+list_failed || doubt 'systemd lists no units'
+for unit in $failed_list $(failing); do grep -qxF -- "$unit" "$baseline_note" || doubt "$unit has failed"; done
+if [ -L "$dir/refused" ] || [ -n "$(evidence_of_failure)" ] || ! way_in_is_unchanged; then doubt 'a login may no longer work'; fi
+
+${hold_id:+hold} || exit
+ln -s confirmed "$dir/decided" 2>/dev/null || [ "$(readlink "$dir/decided")" = confirmed ] || exit 0
+(eval "$entry_script")
+${hold_id:+release_hold}
