@@ -2,17 +2,23 @@ package deploy
 
 import (
 	"context"
-	"path"
-	"regexp"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
 // CompareSystems describes the step from one system to another, as a plan does, for a host that doesn't run the first one now.
-func CompareSystems(ctx context.Context, p *report.Planned, before, after files.System) error {
+// The store has both.
+func CompareSystems(ctx context.Context, p *report.Planned, store system.Store, before, after files.System) error {
+	r := system.NewReader(system.Wanted{})
+	if err := r.Read(ctx, store, before.Toplevel, after.Toplevel); err != nil {
+		return err
+	}
+	before.Switch, after.Switch = r.Systems[before.Toplevel].ForSwitch(), r.Systems[after.Toplevel].ForSwitch()
 	p.Now.Label, p.WantedLabel, p.Built = before.Label, after.Label, true
 	p.Packages = new(packages.Diff(before.Closure, after.Closure))
 	p.Size = &report.SizeChange{Before: before.Sizes.Sum(before.Closure), After: after.Sizes.Sum(after.Closure)}
@@ -24,11 +30,8 @@ func CompareSystems(ctx context.Context, p *report.Planned, before, after files.
 	if p.NeedsReboot, err = changedBootParts(ctx, before, after); err != nil || !comparison.HasUnits() {
 		return err
 	}
-	running, err := startedAtBoot(ctx, before)
-	if err == nil {
-		p.Predicted = new(comparison.Predict(running))
-	}
-	return err
+	p.Predicted = new(comparison.Predict(startedAtBoot(before.Switch.Units)))
+	return nil
 }
 
 // changedBootParts names the parts of a system that differ and that only a reboot brings.
@@ -55,25 +58,15 @@ func changedBootParts(ctx context.Context, before, after files.System) ([]string
 	return changed, nil
 }
 
-// pulledInAtBoot matches the link by which a target of every boot starts a unit.
-var pulledInAtBoot = regexp.MustCompile(`/((?:sysinit|basic|local-fs|sockets|timers|paths|network|network-online|multi-user|graphical)\.target)\.(?:wants|requires)/[^/]+$`)
-
-// startedAtBoot stands in for a host: it runs the units that the system starts when it boots.
-func startedAtBoot(ctx context.Context, s files.System) (units.Host, error) {
+// startedAtBoot stands in for a host: it runs the units that the targets of every boot start.
+func startedAtBoot(folder units.Folder) units.Host {
 	// Every boot reaches this target, even if the system has no unit for it to start yet.
 	h := units.Host{States: map[string]string{"multi-user.target": "active"}}
-	folder, err := s.Store.Read(ctx, []string{s.Toplevel + "/etc/systemd/system"}, 0)
-	if err != nil || folder[0].Real == "" {
-		return h, err
-	}
-	listings, err := s.Store.List(ctx, []files.Folder{{Path: folder[0].Real}})
-	if err != nil {
-		return h, err
-	}
-	for _, entry := range listings[0] {
-		if found := pulledInAtBoot.FindStringSubmatch(entry.Path); found != nil {
-			h.States[found[1]], h.States[path.Base(entry.Path)] = "active", "active"
+	for name := range strings.FieldsSeq("sysinit basic local-fs sockets timers paths network network-online multi-user graphical") {
+		target := name + ".target"
+		for unit := range strings.FieldsSeq(folder[target].Wants + folder[target].Requires) {
+			h.States[target], h.States[unit] = "active", "active"
 		}
 	}
-	return h, nil
+	return h
 }

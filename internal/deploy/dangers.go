@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -129,19 +128,19 @@ func addDangers(all, more []danger.Danger, move job.Move) []danger.Danger {
 
 func (w *Worker) dangersOf(ctx context.Context, move job.Move, copied bool) (found record.Inspection, err error) {
 	plan := w.Record.Plan()
-	onHost := storefiles.There{Host: w.Session, Dir: path.Dir(move.To)}
-	from, to := storedSystem{move.From, onHost, true}, storedSystem{move.To, onHost, copied}
-	if b := w.supply.buildHost(); b != nil && !copied {
-		to.remote.Host, to.isThere = b.Reader(), true
+	systems, err := w.readSystems(ctx, thoroughly(copied), move.From, move.To)
+	if err != nil {
+		return found, err
 	}
+	onHost := w.hostStore(move.To, thoroughly(copied))
 	c := danger.Change{Node: plan.Node.Name, Nodes: w.tools.Nodes, Rollback: plan.Rollback != nil, Login: w.loginMethod()}
 	c.MayBeOutdated = plan.MayBeOutdated(move.From)
-	c.Old, c.New, err = danger.Read(ctx, from.nearest(), to.nearest(), c.Login.User)
+	c.Old, c.New, err = danger.Pair(ctx, systems[move.From], systems[move.To])
 	if err != nil || !c.Differs() {
 		return found, err
 	}
 	if c.NeedsNewInitrd() && plan.Host.Container == "" {
-		if c.New.Initrd, err = to.initrd(ctx, c.New.InitrdFile); err != nil {
+		if c.New.Initrd, err = readInitrd(ctx, c.New, onHost, copied); err != nil {
 			return found, err
 		}
 	}
@@ -155,7 +154,7 @@ func (w *Worker) dangersOf(ctx context.Context, move job.Move, copied bool) (fou
 		c.Login.HostKeys = id.TrustedHostKeys(ctx)
 	}
 	if c.NeedsOldInitrd() {
-		if c.Old.Initrd, err = from.initrd(ctx, c.Old.InitrdFile); err != nil {
+		if c.Old.Initrd, err = readInitrd(ctx, c.Old, onHost, true); err != nil {
 			return found, err
 		}
 	}
@@ -180,32 +179,19 @@ func (w *Worker) loginMethod() danger.Login {
 	return login
 }
 
-// storedSystem is read from the deployer's store if that has it, and otherwise from a remote one.
-type storedSystem struct {
-	toplevel string
-	remote   storefiles.There
-	// isThere says that the remote store has it.
-	isThere bool
-}
-
-func (s storedSystem) nearest() danger.Place {
-	if inStore(s.toplevel) {
-		return danger.Place{Store: storefiles.Here{Dir: s.remote.Dir}, Toplevel: s.toplevel}
-	}
-	return danger.Place{Store: s.remote, Toplevel: s.toplevel}
-}
-
-func (s storedSystem) initrd(ctx context.Context, file string) (initrd *danger.Initrd, err error) {
-	isHere := inStore(s.toplevel)
-	if isHere {
-		initrd, err = storefiles.Here{Dir: s.remote.Dir}.Initrd(ctx, file)
-	}
-	failedHere := initrd != nil && initrd.Failure != ""
-	if !isHere || (failedHere && s.isThere) { // a host knows more kinds of compression
-		initrd, err = s.remote.Initrd(ctx, file)
+// readInitrd unpacks that of a system where the system was read. If that fails and the host has it, the host tries.
+func readInitrd(ctx context.Context, s danger.System, onHost storefiles.There, hostHasIt bool) (initrd *danger.Initrd, err error) {
+	switch store := s.Store.(type) {
+	case storefiles.There:
+		initrd, err = store.Initrd(ctx, s.InitrdFile)
+	case storefiles.Here:
+		initrd, err = store.Initrd(ctx, s.InitrdFile)
+		if initrd != nil && initrd.Failure != "" && hostHasIt { // it knows more kinds of compression
+			initrd, err = onHost.Initrd(ctx, s.InitrdFile)
+		}
 	}
 	if err != nil {
 		return nil, err
 	}
-	return initrd, initrd.ReadLoadable(ctx, s.nearest())
+	return initrd, initrd.ReadLoadable(ctx, s.System)
 }

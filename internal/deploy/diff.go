@@ -51,11 +51,12 @@ func (w Visit) compareGenerations(ctx context.Context, p *report.Planned, from, 
 		return
 	}
 	err := w.Session.Retry(ctx, func() error {
-		both, err := storefiles.There{Host: w.Session, Dir: path.Dir(after.System)}.Systems(ctx, before.System, after.System)
+		store := storefiles.There{Host: w.Session, Dir: path.Dir(after.System)}
+		both, err := store.Systems(ctx, before.System, after.System)
 		if err != nil {
 			return err
 		}
-		return CompareSystems(ctx, p, both[0], both[1])
+		return CompareSystems(ctx, p, store, both[0], both[1])
 	})
 	w.Record.Add(record.Failed{Failure: w.Fail(ctx, err)})
 }

@@ -2,11 +2,9 @@ package deploy
 
 import (
 	"context"
-	"path"
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/storefiles"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -74,13 +72,12 @@ func (w *Worker) whyNeeded(ctx context.Context, toplevel string, broken []string
 	}
 	ctx, cancel := context.WithTimeout(ctx, historyLimit)
 	defer cancel()
-	place := storedSystem{toplevel, storefiles.There{Host: w.Session, Dir: path.Dir(toplevel)}, true}.nearest()
-	_, system, err := danger.Read(ctx, place, place, w.loginMethod().User)
+	systems, err := w.readSystems(ctx, thoroughly(true), toplevel)
 	if err != nil {
 		w.Note("reading the new system's units", err)
 		return "the system's units could not be read"
 	}
-	if needed := system.Needed(broken); len(needed) > 0 {
+	if needed := danger.Of(systems[toplevel]).Needed(broken); len(needed) > 0 {
 		return "the boot, the network or the login may need " + report.Some(needed)
 	}
 	return ""

@@ -2,13 +2,12 @@ package deploy
 
 import (
 	"context"
-	"path"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/storefiles"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -23,7 +22,10 @@ func (w Planner) compareFiles(ctx context.Context, s closure.Survey, p *report.P
 	if p.Packages == nil || plan.ToRun() == "" || plan.ToRun() == plan.Host.Running {
 		return nil
 	}
-	before, after := w.surveyed(s, plan.Host.BaseOf(plan.Host.Running), p.Wanted)
+	before, after, err := w.surveyed(ctx, s, plan.Host.BaseOf(plan.Host.Running), p.Wanted)
+	if err != nil {
+		return err
+	}
 	after.Label = p.WantedLabel
 	return w.compareSystems(ctx, p, before, after)
 }
@@ -50,6 +52,16 @@ func (w Planner) compareOnHost(ctx context.Context, p *report.Planned) error {
 func (w Planner) compareSystems(ctx context.Context, p *report.Planned, before, after files.System) error {
 	before.Base, before.Toplevel = before.Toplevel, w.Record.Plan().Host.Running
 	after.Base, after.Toplevel = after.Toplevel, w.Record.Plan().ToRun()
+	err := w.Session.Retry(ctx, func() error {
+		systems, err := w.readSystems(ctx, thoroughly(w.Record.Plan().Host.Valid), before.Toplevel, after.Toplevel)
+		if err == nil {
+			before.Switch, after.Switch = systems[before.Toplevel].ForSwitch(), systems[after.Toplevel].ForSwitch()
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
 	comparison, err := w.compare(ctx, before, after, p.Packages)
 	if err != nil {
 		return err
@@ -68,7 +80,7 @@ func (w Planner) compareSystems(ctx context.Context, p *report.Planned, before, 
 	}
 	var state units.Host
 	err = w.Session.Retry(ctx, func() (err error) {
-		state, err = w.hostStore(before.Toplevel).Units(ctx, comparison.ChangesUserUnits())
+		state, err = w.hostStore(before.Toplevel, forDiffs).Units(ctx, comparison.ChangesUserUnits())
 		return err
 	})
 	if err == nil {
@@ -89,23 +101,29 @@ func (w Planner) compare(ctx context.Context, before, after files.System, change
 	return c, err
 }
 
-func (w Planner) hostStore(storePath string) storefiles.There {
-	return storefiles.There{Host: w.Session, Dir: path.Dir(storePath)}
-}
+// forDiffs reads files in order to compare them.
+var forDiffs = reading{asksHost: true, reconnects: true, digests: true}
 
-// surveyed describes the two closures of a survey: the old one on the host, and the new one where it was built.
-func (w Planner) surveyed(s closure.Survey, old, wanted string) (before, after files.System) {
-	before = files.System{Store: w.hostStore(wanted), Toplevel: old, Label: s.Label, Closure: s.Before, Sizes: s.Sizes}
-	after = files.System{Store: storefiles.Here{Dir: path.Dir(wanted)}, Toplevel: wanted, Closure: s.After, Sizes: s.Sizes}
-	if b := w.supply.buildHost(); b != nil {
-		after.Store = storefiles.There{Host: b.Reader(), Dir: path.Dir(wanted)}
+// surveyed describes the two closures of a survey.
+func (w Planner) surveyed(ctx context.Context, s closure.Survey, old, wanted string) (before, after files.System, err error) {
+	how := forDiffs
+	how.unsent = wanted
+	before = files.System{Toplevel: old, Label: s.Label, Closure: s.Before, Sizes: s.Sizes}
+	after = files.System{Toplevel: wanted, Closure: s.After, Sizes: s.Sizes}
+	sources, err := w.sourcesOf(ctx, how, old, wanted)
+	for _, source := range sources {
+		for _, side := range []*files.System{&before, &after} {
+			if slices.Contains(source.toplevels, side.Toplevel) {
+				side.Store = source.store
+			}
+		}
 	}
-	return before, after
+	return before, after, err
 }
 
 func (w Planner) bothOnHost(ctx context.Context, old, wanted string) (before, after files.System, err error) {
 	err = w.Session.Retry(ctx, func() error {
-		both, err := w.hostStore(wanted).Systems(ctx, old, wanted)
+		both, err := w.hostStore(wanted, forDiffs).Systems(ctx, old, wanted)
 		if err == nil {
 			before, after = both[0], both[1]
 		}

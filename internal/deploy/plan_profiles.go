@@ -60,7 +60,9 @@ func (w Planner) compareProfile(ctx context.Context, p *report.PlannedProfile, w
 		if s.Before == nil {
 			return nil
 		}
-		before, after = w.surveyed(s, current, p.Wanted)
+		if before, after, err = w.surveyed(ctx, s, current, p.Wanted); err != nil {
+			return err
+		}
 	case !differs:
 		return nil
 	default:

@@ -4,18 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"path"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/sourcegraph/conc"
-
-	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/storefiles"
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
@@ -40,25 +34,21 @@ func (w *Worker) findDueBackups(ctx context.Context) {
 	}
 }
 
-// announceUpgrades compares the systems of a host that has the new one. Unless a decision depends on the answer, that happens beside
-// other work. Call the returned function to wait for it, and to warn of downgrades.
+// announceUpgrades compares the systems of a host that has the new one. Unless a decision depends on the answer, that happens in the
+// returned function, which also warns of downgrades. Call it after the search for dangers, with which it shares its time.
 func (w *Worker) announceUpgrades(ctx context.Context) (finish func()) {
 	plan := w.Record.Plan()
-	var found record.Compared
-	var comparing conc.WaitGroup
-	// A healthy deploy makes no round trip for this, so it learns of a downgrade only if this machine has both systems.
-	how := reading{limit: rollbackDangerLimit, asksHost: plan.Rollback != nil || plan.FollowsFailure(), copied: true}
-	switch {
-	case plan.KnowsUpgrades() && plan.Comparison.Failure == "":
-	case plan.DependsOnUpgrades():
+	if plan.DependsOnUpgrades() && (!plan.KnowsUpgrades() || plan.Comparison.Failure != "") {
 		w.Record.Add(w.compareServices(ctx, plan, thoroughly(true)))
-	case w.tools.Nodes != nil && !plan.KnowsUpgrades():
-		comparing.Go(func() { found = w.compareServices(ctx, plan, how) })
 	}
+	deadline := time.Now().Add(rollbackDangerLimit)
 	return func() {
-		comparing.Wait()
-		if found.Moves != nil && (how.asksHost || found.Failure == "") {
-			w.Record.Add(found)
+		// A healthy deploy makes no round trip for this, because the search for dangers has read its systems.
+		how := reading{limit: max(time.Until(deadline), 2*time.Second), asksHost: plan.Rollback != nil || plan.FollowsFailure(), copied: true}
+		if w.tools.Nodes != nil && !w.Record.Plan().KnowsUpgrades() {
+			if found := w.compareServices(ctx, plan, how); found.Moves != nil && (how.asksHost || found.Failure == "") {
+				w.Record.Add(found)
+			}
 		}
 		for _, line := range w.Record.Plan().UpgradeWarnings().Whole() {
 			if ctx.Err() == nil && !slices.Contains(w.services.said, line) {
@@ -106,22 +96,9 @@ func (w *Worker) compareServices(ctx context.Context, plan *job.Plan, how readin
 	return record.Compared(plan.Compare(services))
 }
 
-// reading says how services are read.
-type reading struct {
-	limit time.Duration
-	// asksHost allows round trips. reconnects allows a new connection too, which only one goroutine may make.
-	asksHost, reconnects bool
-	// copied says that the host has the new system.
-	copied bool
-}
-
-func thoroughly(copied bool) reading {
-	return reading{limit: dangerLimit, asksHost: true, reconnects: true, copied: copied}
-}
-
-// knownServices has the systems that a deploy has read, so that it can still compare them after losing its host.
+// knownServices is what a deploy remembers of its comparisons.
 type knownServices struct {
-	systems map[string]upgrade.System
+	reader *system.Reader
 	// said are the warnings that the operator has seen.
 	said []string
 }
@@ -130,17 +107,20 @@ type knownServices struct {
 func (w *Worker) readServices(ctx context.Context, toplevels []string, moves []job.Move, how reading) (found job.Services, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, how.limit, errors.New("no answer within "+how.limit.String()))
 	defer cancel()
-	onHost := storefiles.There{Host: beside{w.Session}, Dir: path.Dir(toplevels[0]), NoDigests: true}
-	read := func() error {
-		if err := w.readSystems(ctx, onHost, toplevels, how); err != nil {
+	read := func() (err error) {
+		if found.Systems, err = w.readSystems(ctx, how, toplevels...); err != nil {
 			return err
 		}
-		found = job.Services{Systems: w.services.systems}
+		for _, toplevel := range toplevels {
+			if err := found.Systems[toplevel].CheckUnits(); err != nil {
+				return err
+			}
+		}
 		folders := found.Folders(moves)
 		if len(folders) == 0 || !how.asksHost {
 			return nil
 		}
-		facts, err := onHost.Facts(ctx, "root", danger.Questions{Folders: folders})
+		facts, err := w.hostStore(toplevels[0], how).Facts(ctx, "root", danger.Questions{Folders: folders})
 		found.HasFiles = facts.HasFiles
 		return err
 	}
@@ -156,53 +136,4 @@ func (w *Worker) readServices(ctx context.Context, toplevels []string, moves []j
 		err = once()
 	}
 	return found, err
-}
-
-// readSystems adds those that the worker doesn't know yet, each from the nearest store.
-func (w *Worker) readSystems(ctx context.Context, onHost storefiles.There, toplevels []string, how reading) error {
-	unread := slices.DeleteFunc(slices.Clone(toplevels), func(toplevel string) bool { return w.services.systems[toplevel] != nil })
-	local, err := w.validHere(ctx, unread)
-	if err != nil {
-		return err
-	}
-	here := upgrade.Place{Store: storefiles.Here{Dir: onHost.Dir, NoDigests: true, Nix: w.tools.Copier.Runner}}
-	builder, target := upgrade.Place{}, upgrade.Place{Store: onHost}
-	for _, toplevel := range unread {
-		switch b := w.supply.buildHost(); {
-		case slices.Contains(local, toplevel):
-			here.Toplevels = append(here.Toplevels, toplevel)
-		case !how.asksHost:
-			return errors.New("only the host has " + toplevel)
-		case b != nil && !how.copied && toplevel == w.Record.Plan().ToRun():
-			builder = upgrade.Place{Store: storefiles.There{Host: b.Reader(), Dir: onHost.Dir, NoDigests: true}, Toplevels: []string{toplevel}}
-		default:
-			target.Toplevels = append(target.Toplevels, toplevel)
-		}
-	}
-	systems, err := upgrade.Read(ctx, here, builder, target)
-	if err != nil {
-		return err
-	}
-	maps.Copy(systems, w.services.systems)
-	w.services.systems = systems
-	return nil
-}
-
-// validHere returns the systems whose closures the deployer's Nix can list. A folder in the store isn't enough: a virtual machine
-// in a NixOS test sees the whole store of the machine that runs it, but its Nix knows only a part of that.
-func (w *Worker) validHere(ctx context.Context, toplevels []string) ([]string, error) {
-	present := slices.DeleteFunc(slices.Clone(toplevels), func(toplevel string) bool { return !inStore(toplevel) })
-	invalid, err := closure.Invalid(ctx, w.tools.Copier.Runner, present)
-	if err != nil {
-		return nil, err
-	}
-	return slices.DeleteFunc(present, func(toplevel string) bool { return slices.Contains(invalid, toplevel) }), nil
-}
-
-// beside runs scripts on a connection that other work may be using.
-type beside struct{ storefiles.Runner }
-
-func (b beside) Run(ctx context.Context, s remote.Script) error {
-	s.Beside = true
-	return b.Runner.Run(ctx, s)
 }

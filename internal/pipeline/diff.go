@@ -269,7 +269,7 @@ func (p *Pipeline) comparePaths(ctx context.Context, planned *report.Planned, ol
 	if err := cmp.Or(errBefore, errAfter); err != nil {
 		return err
 	}
-	return deploy.CompareSystems(ctx, planned, before, after)
+	return deploy.CompareSystems(ctx, planned, storefiles.Here{Dir: path.Dir(wanted), NoDigests: true, Nix: p.Local()}, before, after)
 }
 
 // pathsPerQuery keeps the arguments of one call of Nix below every system's limit.

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
 
 // This file has the rules about what the next boot starts.
@@ -21,7 +23,7 @@ var (
 func addsCycle(c *Change) []finding {
 	before, after := c.Old.bootGraph().ordering(), c.New.bootGraph().ordering()
 	for _, name := range slices.Sorted(maps.Keys(after)) {
-		if !matchesAny(vitalUnits, name) {
+		if !system.MatchesAny(vitalUnits, name) {
 			continue
 		}
 		if cycle := after.cycle(name); cycle != nil && before.cycle(name) == nil {
@@ -37,7 +39,7 @@ func (c *Change) unstarted() map[string]string {
 	before, after := c.Old.bootGraph(), c.New.bootGraph()
 	starts, reasons := after.started(), map[string]string{}
 	for name := range before.started() {
-		if _, stays := c.New.Units[name]; !stays || !matchesAny(accessUnits, name) {
+		if !system.MatchesAny(accessUnits, name) || c.New.Units.Text(name) == "" {
 			continue
 		}
 		if !starts[name] {
@@ -54,7 +56,7 @@ func (c *Change) unstarted() map[string]string {
 
 // missingRequirement names a service without which a unit doesn't start. Instances and systemd's own may come from a generator.
 func (g *bootGraph) missingRequirement(name string) string {
-	for _, other := range slices.Concat(g.unit(name)["Requires"], g.unit(name)["BindsTo"]) {
+	for _, other := range g.unit(name).Words("Requires", "BindsTo") {
 		mayBeGenerated := strings.ContainsAny(other, "@%") || strings.HasPrefix(other, "systemd-")
 		if strings.HasSuffix(other, ".service") && !mayBeGenerated && g.unit(g.realName(other)) == nil {
 			return other
@@ -76,7 +78,7 @@ func leavesUnstarted(c *Change) (all []finding) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(reasons)) {
-		if matchesAny(needed, name) {
+		if system.MatchesAny(needed, name) {
 			all = append(all, finding{subject: name, text: fmt.Sprintf("your connection needs %s, but the next boot would not start it: %s", name, reasons[name])})
 		}
 	}
@@ -121,13 +123,13 @@ func decryptionKeys(script, manifest string) []string {
 
 // lateKey returns a decryption key and its mount point, if all such keys are mounted only after the activation of a boot.
 func (s System) lateKey() (key, point string) {
-	mounts := s.mounts()
+	mounts := s.Mounts
 	for _, key = range strings.Fields(s.Files[secretKeys]) {
-		m := mounts.holding(key)
-		if m.isEarly() || m.isFile { // impermanence links files during the activation too
+		m := mounts.Holding(key)
+		if m.IsEarly() || m.IsFile { // impermanence links files during the activation too
 			return "", ""
 		}
-		point = m.point
+		point = m.Point
 	}
 	return key, point
 }

@@ -3,12 +3,14 @@ package danger
 import (
 	"strings"
 	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 )
 
 const noDefaults = "DefaultDependencies=no\n"
 
-func usualUnits() (units, links map[string]string) {
-	units = map[string]string{
+func usualUnits() units.Folder {
+	texts := map[string]string{
 		"multi-user.target": "Requires=basic.target\nWants=remote-fs.target network.target\nAfter=basic.target\n",
 		"basic.target":      "Requires=sysinit.target\nWants=sockets.target timers.target\nAfter=sysinit.target sockets.target\n" + noDefaults,
 		"sysinit.target":    "Wants=local-fs.target\nAfter=local-fs.target\n",
@@ -16,20 +18,48 @@ func usualUnits() (units, links map[string]string) {
 		"sockets.target": "", "network.target": "", "rescue.target": "", "network-online.target": "After=network.target\n",
 		"sshd.service": "After=network.target\n",
 	}
-	return units, map[string]string{"default.target": "multi-user.target", "multi-user.target.wants/sshd.service": "sshd.service"}
+	return folderOf(texts, map[string]string{"default.target": "multi-user.target", "multi-user.target.wants/sshd.service": "sshd.service"})
+}
+
+func folderOf(texts, links map[string]string) units.Folder {
+	all := map[string]units.File{}
+	for name, text := range texts {
+		all[name] = units.File{Text: text}
+	}
+	for name, target := range links {
+		all[name] = units.File{Alias: target}
+	}
+	return units.NewFolder(all)
+}
+
+// setUnit keeps the links of the unit.
+func (s System) setUnit(name, text string) {
+	u := s.Units[name]
+	u.Text, u.NoFile = text, false
+	s.Units[name] = u
 }
 
 func unit(name, text string, wantedBy ...string) edit {
 	return func(c *Change) {
-		c.New.Units[name] = text + "\n"
+		c.New.setUnit(name, text+"\n")
 		for _, owner := range wantedBy {
-			c.New.Links[owner+".wants/"+name] = name
+			u, exists := c.New.Units[owner]
+			u.Wants, u.NoFile = u.Wants+name+" ", u.NoFile || !exists
+			c.New.Units[owner] = u
 		}
 	}
 }
 
+func mask(name string) edit {
+	return func(c *Change) { c.New.Units[name] = units.Unit{File: units.File{Masked: true}} }
+}
+
 func unwanted(name string) edit {
-	return func(c *Change) { delete(c.New.Links, "multi-user.target.wants/"+name) }
+	return func(c *Change) {
+		u := c.New.Units["multi-user.target"]
+		u.Wants = strings.ReplaceAll(u.Wants, name+" ", "")
+		c.New.Units["multi-user.target"] = u
+	}
 }
 
 func upgrade(arguments string) edit {
@@ -59,7 +89,7 @@ var bootCases = []ruleCase{
 	{"a second key that is early", "", []edit{add(secretKeys, "/data/key /etc/key")}},
 
 	{"sshd is bound to a masked service", "not-at-boot: it requires a.service", []edit{
-		unit("sshd.service", "BindsTo=a.service"), unit("a.service", ""), func(c *Change) { c.New.Links["a.service"] = masked },
+		unit("sshd.service", "BindsTo=a.service"), unit("a.service", ""), mask("a.service"),
 	}},
 	{"sshd requires a service that exists", "", []edit{unit("sshd.service", "Requires=a.service"), unit("a.service", "")}},
 	{"sshd requires generated units", "", []edit{unit("sshd.service", "Requires=a@b.service systemd-a.service dev-a.device")}},

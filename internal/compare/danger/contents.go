@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
 
 // This file has the rules about what a system is: its database, its age and its name.
@@ -13,24 +15,29 @@ import (
 // Every initialised data directory has postgresMarker. A server writes postgresControl when it starts or stops, and at each checkpoint.
 const postgresMarker, postgresControl = "/PG_VERSION", "/global/pg_control"
 
-func (s System) postgresData() string {
-	for _, value := range values(s.Files[unitsFolder+"postgresql.service"], "Environment") {
-		if folder, ok := strings.CutPrefix(strings.Trim(value, `"`), "PGDATA="); ok {
-			return folder
-		}
-	}
-	return ""
+// clusters are the moves of PostgreSQL's data folder.
+func (c *Change) clusters() []system.Move {
+	return slices.DeleteFunc(system.Moves(c.Old.System, c.New.System), func(m system.Move) bool { return !m.IsCluster })
 }
 
-func emptiesPostgreSQL(c *Change) []finding {
-	was, is := c.Old.postgresData(), c.New.postgresData()
-	if is == "" || was == is || c.Host.Paths[was+postgresMarker] == "" {
-		return nil
+func emptiesPostgreSQL(c *Change) (all []finding) {
+	for _, m := range c.clusters() {
+		if c.Host.Paths[m.From+postgresMarker] != "" {
+			all = append(all, c.judgeCluster(m)...)
+		}
+	}
+	return all
+}
+
+func (c *Change) judgeCluster(m system.Move) []finding {
+	was, is, name := m.From, m.To, "PostgreSQL"
+	if container := m.Service.Container; container != nil {
+		name += " in " + container.Title()
 	}
 	if marker := c.preview(is + postgresMarker); marker == "" {
-		return doubt("whether PostgreSQL finds its data in " + is + ", which isn't mounted yet")
+		return doubt("whether " + name + " finds its data in " + is + ", which isn't mounted yet")
 	} else if c.Host.Paths[marker] == "" {
-		return foundAbout(was, fmt.Sprintf("PostgreSQL would start with an empty database in %s; its data is in %s", is, was),
+		return foundAbout(was, fmt.Sprintf("%s would start with an empty database in %s; its data is in %s", name, is, was),
 			"Keep the old services.postgresql.package and system.stateVersion, or migrate the data first, as the NixOS manual describes.")
 	}
 	used, left := c.Host.Modified[was+postgresControl], c.Host.Modified[c.preview(is+postgresControl)]
@@ -38,7 +45,7 @@ func emptiesPostgreSQL(c *Change) []finding {
 	if left.IsZero() || isCopy || !used.After(left) {
 		return nil
 	}
-	return foundAbout(was, fmt.Sprintf("PostgreSQL would start with an outdated database in %s; it has run in %s since that was last used", is, was),
+	return foundAbout(was, fmt.Sprintf("%s would start with an outdated database in %s; it has run in %s since that was last used", name, is, was),
 		"Keep the present services.postgresql.package and dataDir, or move "+is+" aside and migrate the data again.")
 }
 

@@ -1,5 +1,5 @@
 // Package danger finds the changes between two systems that would cut off our login to a host, stop its next boot, or hide its
-// data. It is pure: a [files.Store] reads the systems, and the caller asks the host.
+// data. It is pure: package system reads the systems, and the caller asks the host.
 //
 // A false alarm is a bug, so a rule reports a danger only if the old system passes its test and the new one clearly fails it.
 // That no rule reports anything is no proof of safety.
@@ -177,8 +177,11 @@ type Host struct {
 	Types map[string]string
 	// Subvolumes has the last part of the name of each subvolume, for those of the devices that are a mounted btrfs.
 	Subvolumes map[string][]string
-	// HasFiles says for each of [Questions.Folders] whether it has anything but folders in it.
+	// HasFiles says for each of [Questions.Folders] whether it is or has a regular file. Kinds says which of them are links, files or empty files.
 	HasFiles map[string]bool
+	Kinds    map[string][]string
+	// Copies has the answers to [Questions.Copies].
+	Copies map[Copy]CopyState
 	// Drivers has the kernel modules that each of [Questions.Early] needs, and Containers the UUIDs of the LUKS devices that it is on.
 	Drivers, Containers map[string][]string
 	// Mounted are the mount points in use.
@@ -203,6 +206,7 @@ type Questions struct {
 	HostKeys []string
 	// Folders may also be devices, which stand for the top of their file systems.
 	Folders []string
+	Copies  []Copy
 	// Early are the mount points that the initrd mounts.
 	Early []string
 	ZFS   bool
@@ -275,36 +279,34 @@ func (c *Change) Differs() bool {
 	if !maps.Equal(before, after) || downgrades(c) != nil {
 		return true
 	}
-	if c.NeedsNewInitrd() || len(c.wipedState()) > 0 || len(c.newLinks()) > 0 {
+	if c.NeedsNewInitrd() || len(c.dataFolders()) > 0 || len(c.clusters()) > 0 {
 		return true
 	}
-	if maps.Equal(c.Old.Units, c.New.Units) && maps.Equal(c.Old.Links, c.New.Links) {
-		return false
-	}
-	return stateMoves(c.Old, c.New) != nil || addsCycle(c) != nil || len(c.unstarted()) > 0
+	return !maps.Equal(c.Old.Units, c.New.Units) && (addsCycle(c) != nil || len(c.unstarted()) > 0)
 }
 
 // Questions says what to ask the host.
 func (c *Change) Questions() Questions {
 	q := Questions{KeyFiles: slices.Concat(c.oldKeyFiles(), c.newKeyFiles()), HostKeys: c.hostKeyQuestions(), Folders: c.dataFolders()}
+	q.Copies = slices.DeleteFunc(c.copies(), func(pair Copy) bool { return pair.To == "" || pair.To == pair.From })
 	q.Ports = c.Old.firewall() != c.New.firewall()
 	if c.New.Initrd.isRead() {
 		q.Early = []string{"/"}
-		for point, m := range c.New.mounts() {
-			if m.isEarly() {
+		for point, m := range c.New.Mounts {
+			if m.IsEarly() {
 				q.Early = append(q.Early, point)
 			}
 		}
 	}
 	for _, m := range c.changedMounts() {
-		q.Paths = append(q.Paths, m.old.path(), m.new.path())
-		q.ZFS = q.ZFS || m.old.kind == "zfs" || m.new.kind == "zfs"
+		q.Paths = append(q.Paths, m.old.Path(), m.new.Path())
+		q.ZFS = q.ZFS || m.old.Kind == "zfs" || m.new.Kind == "zfs"
 	}
 	for _, m := range slices.Concat(c.newCrypttab(), c.New.Initrd.encrypted()) {
-		q.Paths = append(q.Paths, m.path())
+		q.Paths = append(q.Paths, m.Path())
 	}
-	if was, is := c.Old.postgresData(), c.New.postgresData(); was != "" && is != "" && was != is {
-		q.Paths = append(q.Paths, was+postgresMarker, c.preview(is+postgresMarker), was+postgresControl, c.preview(is+postgresControl))
+	for _, m := range c.clusters() {
+		q.Paths = append(q.Paths, m.From+postgresMarker, c.preview(m.To+postgresMarker), m.From+postgresControl, c.preview(m.To+postgresControl))
 	}
 	for _, list := range []*[]string{&q.Paths, &q.KeyFiles, &q.HostKeys, &q.Folders, &q.Early} {
 		slices.Sort(*list)

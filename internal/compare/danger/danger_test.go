@@ -1,11 +1,15 @@
 package danger
 
 import (
+	"context"
 	"maps"
 	"net/netip"
+	"path"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
 
 const (
@@ -40,14 +44,15 @@ func usual() *Change {
 		version:   "26.05.20260610.abc1234",
 		hostname:  "web\n",
 	}}
-	s.Units, s.Links = usualUnits()
+	s.System = &system.System{Units: usualUnits(), Files: map[string]string{}}
 	return &Change{
 		Old: s, New: clone(s), MayBeOutdated: true, Node: "web", Nodes: []string{"web", "db"}, Login: Login{User: "ann", Elevation: "sudo"},
 		Host: Host{
 			Server: "sshd", Local: netip.MustParseAddrPort("192.0.2.10:22"), Peer: netip.MustParseAddrPort("198.51.100.7:50000"), Via: []string{"eth0"},
 			Key: fingerprint(myKey), KeyFiles: map[string][]string{"%h/.ssh/authorized_keys": nil, "/etc/ssh/authorized_keys.d/%u": nil},
 			LocalUser: true, Groups: []string{"users", "wheel"}, Interfaces: []string{"lo", "eth0", "enp0s3"}, Mounted: []string{"/", "/data", "/scratch"},
-			Cards:    map[string]Card{"eth0": {MAC: myMAC, Module: "e1000", AltNames: []string{"enp0s3"}, Predictable: []string{"enp0s3"}}},
+			Cards: map[string]Card{"eth0": {MAC: myMAC, Module: "e1000", AltNames: []string{"enp0s3"}, Predictable: []string{"enp0s3"}}},
+			Kinds: map[string][]string{}, Copies: map[Copy]CopyState{},
 			HasFiles: map[string]bool{"/backup": false, "/x": false, "/vault": false, "/srv": false}, Date: "2026-07-01",
 			Paths: map[string]string{
 				"/dev/disk/by-label/nixos": "1", "/dev/disk/by-label/data": "2", "/dev/disk/by-uuid/2": "2", "/dev/sdc": "3",
@@ -58,8 +63,35 @@ func usual() *Change {
 }
 
 func clone(s System) System {
-	s.Files, s.Units, s.Links = maps.Clone(s.Files), maps.Clone(s.Units), maps.Clone(s.Links)
+	model := *s.System
+	model.Units, model.Files = maps.Clone(model.Units), maps.Clone(model.Files)
+	s.System, s.Files = &model, maps.Clone(s.Files)
 	return s
+}
+
+// reread gives the model the services, mounts and rules of the edited texts. Edits put the files that only the model reads into its own Files.
+func (s System) reread() {
+	const toplevel = "/nix/store/system"
+	store := &memoryStore{texts: map[string]string{}}
+	for name, u := range s.Units {
+		if !u.NoFile && !u.Masked {
+			store.texts[path.Join(toplevel, unitsFolder, name)] = u.Text
+		}
+		for other := range strings.FieldsSeq(u.Requires) {
+			store.texts[path.Join(toplevel, unitsFolder, name+".requires", other)] = ""
+		}
+	}
+	for _, texts := range []map[string]string{s.Files, s.System.Files} {
+		for name, text := range texts {
+			store.texts[path.Join(toplevel, name)] += text
+		}
+	}
+	r := system.NewReader(system.Wanted{Files: []string{accountsFile}})
+	if err := r.Read(context.Background(), store, toplevel); err != nil {
+		panic(err)
+	}
+	read := r.Systems[toplevel]
+	s.Services, s.Mounts, s.Tmpfiles, s.Homes = read.Services, read.Mounts, read.Tmpfiles, read.Homes
 }
 
 type edit func(*Change)
@@ -140,6 +172,8 @@ func changed(edits ...edit) *Change {
 	for _, e := range edits {
 		e(c)
 	}
+	c.Old.reread()
+	c.New.reread()
 	if !c.NeedsNewInitrd() {
 		c.New.Initrd = nil
 	}
@@ -148,6 +182,16 @@ func changed(edits ...edit) *Change {
 	keepAsked(c.Host.Modified, q.Paths)
 	keepAsked(c.Host.Types, q.Paths)
 	keepAsked(c.Host.HasFiles, q.Folders)
+	keepAsked(c.Host.Kinds, q.Folders)
+	copies := map[Copy]CopyState{}
+	for _, pair := range q.Copies {
+		state, isGiven := c.Host.Copies[pair]
+		if !isGiven {
+			state = complete
+		}
+		copies[pair] = state
+	}
+	c.Host.Copies = copies
 	keepAsked(c.Host.HostKeys, q.HostKeys)
 	keepAsked(c.Host.KeyFiles, q.KeyFiles)
 	keepAsked(c.Host.Drivers, q.Early)
@@ -306,7 +350,9 @@ func FuzzRules(f *testing.F) {
 		for _, file := range append(slices.Sorted(maps.Keys(usual().New.Files)), nftables, doasConf, crypttab, networkFolder+"a.network") {
 			c := usual()
 			c.New.Files[file] = text
-			c.New.Units["sshd.service"] = text
+			c.New.setUnit("sshd.service", text)
+			tmpfiles(text)(c)
+			c.New.reread()
 			c.Questions()
 			for _, d := range slices.Concat(c.Find()) {
 				if d.Text == "" {

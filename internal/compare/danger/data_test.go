@@ -3,6 +3,8 @@ package danger
 import (
 	"strings"
 	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
 
 // folders tells the host which places have files, and which have none.
@@ -16,27 +18,41 @@ func folders(full, empty string) edit {
 	}
 }
 
+func kind(file string, kinds ...string) edit {
+	return func(c *Change) { c.Host.Kinds[file], c.Host.HasFiles[file] = kinds, true }
+}
+
+func copied(from, to string, state CopyState) edit {
+	return func(c *Change) {
+		folders(from+" "+to, "")(c)
+		c.Host.Copies[Copy{from, to}] = state
+	}
+}
+
 // persist adds a mount unit, as impermanence does.
 func persist(folder string) edit {
-	return add(unitsFolder+mount{point: folder}.unit(), "What=/data"+folder+"\nWhere="+folder+"\nType=none\nOptions=bind")
+	return add(unitsFolder+system.Mount{Point: folder}.Unit(), "What=/data"+folder+"\nWhere="+folder+"\nType=none\nOptions=bind")
 }
 
 func noLongerPersist(folder string) edit {
 	return func(c *Change) {
 		both(persist(folder))(c)
-		remove(unitsFolder + mount{point: folder}.unit())(c)
+		remove(unitsFolder + system.Mount{Point: folder}.Unit())(c)
 		c.Host.Mounted, c.Host.HasFiles[folder] = append(c.Host.Mounted, folder), true
 	}
 }
 
 func service(before, after string) edit {
-	return func(c *Change) { c.Old.Units["app.service"], c.New.Units["app.service"] = before+"\n", after+"\n" }
+	return func(c *Change) {
+		c.Old.setUnit("app.service", before+"\n")
+		c.New.setUnit("app.service", after+"\n")
+	}
 }
 
 // replacedService removes a service with its state in /var/lib/a, and adds another.
 func replacedService(command, state string) edit {
 	return func(c *Change) {
-		c.Old.Units["a.service"] = "ExecStart=/bin/db /run/a/conf\nStateDirectory=a\n"
+		c.Old.setUnit("a.service", "ExecStart=/bin/db /run/a/conf\nStateDirectory=a\n")
 		unit("b.service", "ExecStart="+command+"\nStateDirectory="+state)(c)
 		onlyOldState(c)
 	}
@@ -53,6 +69,10 @@ const persistUnit = unitsFolder + "persist-file.service"
 
 func persistFile(file string) edit {
 	return add(persistUnit, "Description=Bind mount or link /data"+file+" to "+file)
+}
+
+func hasHome(user string) edit {
+	return replace(accountsFile, `"users":[`, `"users":[{"name":"`+user+`","home":"/home/`+user+`"},`)
 }
 
 var dataCases = []ruleCase{
@@ -122,7 +142,7 @@ var dataCases = []ruleCase{
 
 	{"unmounted beside another change", "unmount: /data (/dev/disk/by-label/data)", []edit{noData, add(fstab, "/dev/sdc /backup ext4")}},
 	{"an empty disk unmounted", "unmount", []edit{noData, folders("", "/data")}},
-	{"a disk removed with its service", "unmount", []edit{
+	{"a disk removed with its service", "", []edit{
 		formerly(fstab, "/dev/sdc /var/lib/a ext4"), service("StateDirectory=a", ""), func(c *Change) { c.Host.Mounted = []string{"/var/lib/a"} },
 	}},
 	{"another subvolume mounted elsewhere", "unmount", []edit{noData, formerly(fstab, "/dev/sdc /data btrfs subvol=a"), add(fstab, "/dev/sdc /x btrfs subvol=b")}},
@@ -158,7 +178,7 @@ var dataCases = []ruleCase{
 	{"state moved to an unreadable folder", "state-directory?: from /var/lib/a to /var/lib/b", []edit{stateMoved, folders("/var/lib/a", "")}},
 	{"unreadable state moved", "state-directory?", []edit{stateMoved, folders("", "/var/lib/b /var/lib/private/b")}},
 	{"a script may move the state", "state-directory?", []edit{
-		stateMoved, onlyOldState, func(c *Change) { c.New.scripts = map[string]string{"app.service": "mv /var/lib/a ."} },
+		service("StateDirectory=a", "StateDirectory=b\nExecStart=/etc/start"), onlyOldState, func(c *Change) { c.New.System.Files["etc/start"] = "mv /var/lib/a ." },
 	}},
 	{"state moved into a subfolder", "state-directory: empty /srv/v2; its files are in /srv", []edit{
 		service("ExecStart=db --dbpath /srv", "ExecStart=db --dbpath /srv/v2"), folders("/srv", "/srv/v2"),
@@ -171,13 +191,35 @@ var dataCases = []ruleCase{
 		both(unit("a.service", "StateDirectory=c")), unit("a.service", "StateDirectory=b"), stateMoved, onlyOldState, folders("", "/var/lib/c"),
 	}},
 	{"PostgreSQL's state has its own rule", "", []edit{
-		both(unit("postgresql.service", "StateDirectory=a")), unit("postgresql.service", "StateDirectory=b"), onlyOldState,
+		both(unit("db.service", "StateDirectory=a\nEnvironment=PGDATA=/var/lib/a")), unit("db.service", "StateDirectory=b\nEnvironment=PGDATA=/var/lib/b"), onlyOldState,
 	}},
 	{"a second instance beside the old one", "", []edit{replacedService("/bin/db /run/b/conf", "b"), unit("a.service", "ExecStart=/bin/db")}},
-	{"a new service with two folders", "", []edit{replacedService("/bin/db /run/b/conf", "b c")}},
+	{"renamed, with a second folder", "state-directory", []edit{replacedService("/bin/db /run/b/conf", "b c")}},
 	{"renamed, and another service removed", "state-directory", []edit{
-		replacedService("/bin/db /run/b/conf", "b"), func(c *Change) { c.Old.Units["0.service"] = "ExecStart=/bin/x" },
+		replacedService("/bin/db /run/b/conf", "b"), func(c *Change) { c.Old.setUnit("0.service", "ExecStart=/bin/x") },
 	}},
+
+	{"the advice for a move", "state-directory: run `systemctl stop app.service app.socket`. Then run `mkdir -p /data/var/lib && cp -aHT /var/lib/a /data/var/lib/b`", []edit{
+		both(unit("app.socket", "ListenStream=1")), stateMoved, persist("/var/lib/b"), onlyOldState, folders("", "/data/var/lib/b"),
+	}},
+	{"copied one level too deep", "state-directory: all that is in /var/lib/b/a up one level", []edit{stateMoved, copied("/var/lib/a", "/var/lib/b", nested)}},
+	{"moved one level too deep", "state-directory", []edit{stateMoved, copied("/var/lib/a", "/var/lib/b", nested), folders("", "/var/lib/a")}},
+	{"copied too early", "state-directory: outdated copy", []edit{stateMoved, copied("/var/lib/a", "/var/lib/b", outdated)}},
+	{"a copy that is too large to judge", "state-directory?", []edit{stateMoved, copied("/var/lib/a", "/var/lib/b", "")}},
+	{"an outdated copy mounted", "hidden-files: outdated copy", []edit{persist("/srv"), copied("/srv", "/data/srv", outdated)}},
+	{"a copy mounted one level too high", "hidden-files: one level too deep", []edit{persist("/srv"), copied("/srv", "/data/srv", nested)}},
+	{"a bind mount gets an outdated source", "other-device: outdated copy", []edit{
+		noLongerPersist("/srv"), add(fstab, "/data/b /srv none bind"), copied("/srv", "/data/b", outdated),
+	}},
+	{"another file for a setting", "", []edit{service("Environment=DB=/srv/a", "Environment=DB=/srv/b"), kind("/srv/a", isFile), folders("", "/srv/b")}},
+	{"another database file", "state-directory", []edit{service("Environment=DB=/srv/a.db", "Environment=DB=/srv/b.db"), kind("/srv/a.db", isFile), folders("", "/srv/b.db")}},
+	{"a folder that may have no data", "state-directory?", []edit{service("Environment=X=/srv/a", "Environment=X=/srv/b"), folders("/srv/a", "/srv/b")}},
+	{"removed with a service that only names it", "", []edit{noLongerPersist("/srv/a"), service("ExecStart=/bin/cat /srv/a/notes", "")}},
+	{"another service still names it", "unmount", []edit{noLongerPersist("/srv/a"), service("ExecStart=/bin/cat /srv/a/notes", ""), unit("b.service", "Environment=A=/srv/a")}},
+	{"it is inside the state of a service that stays", "unmount", []edit{noLongerPersist("/var/lib/a/b"), service("StateDirectory=a a/b", "StateDirectory=a")}},
+	{"it is the source of a mount that stays", "unmount", []edit{both(persist("/srv")), noData, service("WorkingDirectory=/data/a", "")}},
+	{"removed with its user", "", []edit{both(hasHome("bob")), noLongerPersist("/home/bob"), replace(accountsFile, `"home":"/home/bob"`, `"home":""`)}},
+	{"removed without its user", "unmount", []edit{both(hasHome("bob")), noLongerPersist("/home/bob")}},
 
 	{"copied to a newly persisted parent", "", []edit{noLongerPersist("/srv/a"), add(fstab, "/data/new /srv none bind"), folders("/data/new /data/new/a", "")}},
 	{"a swap file covers nothing", "", []edit{add(fstab, "/swap none swap"), folders("/swap", "")}},
@@ -192,24 +234,6 @@ var dataCases = []ruleCase{
 }
 
 func TestDataRules(t *testing.T) { check(t, dataCases) }
-
-func TestStateFolders(t *testing.T) {
-	for text, want := range map[string]string{
-		`StateDirectory=a "b/c" d:link a`:            "/var/lib/a /var/lib/b/c /var/lib/d",
-		"StateDirectory=a\nWorkingDirectory=/srv/b":  "/var/lib/a",
-		"StateDirectory=a/%i a/cache a/.cache a/tmp": "",
-		`Environment="DATA_DIR=/srv/a/"`:             "/srv/a",
-		"ExecStart=a --storage.tsdb.path=/srv/a":     "/srv/a",
-		"WorkingDirectory=-/srv/a":                   "/srv/a",
-		"WorkingDirectory=/root":                     "",
-		"WorkingDirectory=/run/a":                    "",
-		"WorkingDirectory=" + inStore("a", "app"):    "",
-	} {
-		if got := stateFolders(text); !sameWords(got, want) {
-			t.Errorf("%q: expected %q, got %q", text, want, got)
-		}
-	}
-}
 
 func TestMovedMounts(t *testing.T) {
 	moves := replace(fstab, " /data ", " /x ")

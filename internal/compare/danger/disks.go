@@ -7,47 +7,12 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 )
 
 // This file compares the file systems of two systems with the devices that the host has.
-
-// mount is a line of fstab(5) or crypttab(5). The point of swap is its device.
-type mount struct {
-	device, point, kind string
-	options             []string
-	// isUnit is set if it comes from a unit instead, isOptional if the boot goes on without that, and isFile if it is for a single file.
-	isUnit, isOptional, isFile bool
-}
-
-// path is that of its device; empty if it has none, like tmpfs, ZFS and network file systems.
-func (m mount) path() string {
-	tag, value, _ := strings.Cut(m.device, "=")
-	switch {
-	case slices.Contains([]string{"UUID", "LABEL", "PARTUUID", "PARTLABEL"}, tag):
-		return "/dev/disk/by-" + strings.ToLower(tag) + "/" + strings.ReplaceAll(strings.Trim(value, `"`), " ", `\x20`) // as udev names the link
-	case strings.HasPrefix(m.device, "/dev/") && !m.hasOption("bind", "rbind"):
-		return m.device
-	}
-	return ""
-}
-
-func (m mount) hasOption(names ...string) bool {
-	return slices.ContainsFunc(m.options, func(option string) bool { return slices.Contains(names, option) })
-}
-
-// isRequired reports whether the boot waits for it.
-func (m mount) isRequired() bool {
-	return !m.isOptional && !m.hasOption("nofail", "noauto", "x-systemd.automount", "_netdev")
-}
-
-func (m mount) subvolume() string {
-	for _, option := range m.options {
-		if name, ok := strings.CutPrefix(option, "subvol="); ok {
-			return strings.Trim(name, "/")
-		}
-	}
-	return ""
-}
 
 // storingTypes are the file systems that store data.
 var storingTypes = []string{
@@ -55,148 +20,135 @@ var storingTypes = []string{
 }
 
 // holdsData is false for what lives in memory, and for a second view of files. A bind mount counts where programs keep their state.
-func (m mount) holdsData() bool {
+func holdsData(m system.Mount) bool {
 	switch {
-	case m.hasOption("ro", "noauto"):
+	case m.HasOption("ro", "noauto"):
 		return false
-	case m.hasOption("bind", "rbind"):
-		persists := strings.HasSuffix(m.device, m.point) // as /persist/srv does for /srv
-		return (persists || m.point == "/home" || isWithin(m.point, stateRoot)) && !isDisposable(m.point)
+	case m.HasOption("bind", "rbind"):
+		persists := strings.HasSuffix(m.Device, m.Point) // as /persist/srv does for /srv
+		return (persists || m.Point == "/home" || system.IsWithin(m.Point, system.StateRoot)) && !system.IsDisposable(m.Point)
 	}
-	return matchesAny(storingTypes, m.kind)
-}
-
-// table returns the fields of each line of a file, at least four.
-func table(text string) (rows [][]string) {
-	for line := range strings.Lines(text) {
-		if fields := strings.Fields(line); len(fields) >= 2 && !strings.HasPrefix(fields[0], "#") {
-			for i := range fields {
-				fields[i] = strings.ReplaceAll(fields[i], `\040`, " ")
-			}
-			rows = append(rows, append(fields, "", ""))
-		}
-	}
-	return rows
+	return system.MatchesAny(storingTypes, m.Kind)
 }
 
 // mountChange has the two versions of a mount. One of them may be the zero value.
-type mountChange struct{ old, new mount }
+type mountChange struct{ old, new system.Mount }
 
 func (c *Change) changedMounts() (all []mountChange) {
-	before, after := c.Old.mounts(), c.New.mounts()
+	before, after := c.Old.Mounts, c.New.Mounts
 	points := slices.Concat(slices.Collect(maps.Keys(before)), slices.Collect(maps.Keys(after)))
 	slices.Sort(points)
 	for _, point := range slices.Compact(points) {
 		was, is := before[point], after[point]
-		sameSource := was.device == is.device && was.kind == is.kind && was.subvolume() == is.subvolume()
-		if !sameSource || was.isRequired() != is.isRequired() || was.hasOption("zfsutil") != is.hasOption("zfsutil") {
+		sameSource := was.Device == is.Device && was.Kind == is.Kind && was.Subvolume() == is.Subvolume()
+		if !sameSource || was.IsRequired() != is.IsRequired() || was.HasOption("zfsutil") != is.HasOption("zfsutil") {
 			all = append(all, mountChange{was, is})
 		}
 	}
 	return all
 }
 
-func parseCrypttab(text string) (all []mount) {
-	for _, f := range table(text) {
-		all = append(all, mount{device: f[1], point: f[0], options: strings.Split(f[3], ",")})
+func parseCrypttab(text string) (all []system.Mount) {
+	for _, f := range system.Table(text) {
+		all = append(all, system.Mount{Device: f[1], Point: f[0], Options: strings.Split(f[3], ",")})
 	}
 	return all
 }
 
 // isRequiredIn reports whether a boot with these mounts waits for the same device.
-func (m mount) isRequiredIn(mounts []mount) bool {
-	return slices.ContainsFunc(mounts, func(other mount) bool { return other.device == m.device && other.isRequired() })
+func isRequiredIn(m system.Mount, mounts []system.Mount) bool {
+	return slices.ContainsFunc(mounts, func(other system.Mount) bool { return other.Device == m.Device && other.IsRequired() })
 }
 
 // newCrypttab returns the encrypted devices that only the new system waits for.
-func (c *Change) newCrypttab() []mount {
+func (c *Change) newCrypttab() []system.Mount {
 	before := parseCrypttab(c.Old.Files[crypttab])
-	return slices.DeleteFunc(parseCrypttab(c.New.Files[crypttab]), func(m mount) bool { return !m.isRequired() || m.isRequiredIn(before) })
+	return slices.DeleteFunc(parseCrypttab(c.New.Files[crypttab]), func(m system.Mount) bool { return !m.IsRequired() || isRequiredIn(m, before) })
 }
 
 // lacks reports whether the host doesn't have the device of a mount, and won't get it from the new system.
-func (c *Change) lacks(m mount) bool {
-	if m.kind == "zfs" {
-		pool, _, _ := strings.Cut(m.device, "/")
+func (c *Change) lacks(m system.Mount) bool {
+	if m.Kind == "zfs" {
+		pool, _, _ := strings.Cut(m.Device, "/")
 		_, hasPool := c.Host.Datasets[pool]
-		_, hasDataset := c.Host.Datasets[m.device]
-		return !hasDataset && (hasPool || m.point == "/") // another pool may be imported later
+		_, hasDataset := c.Host.Datasets[m.Device]
+		return !hasDataset && (hasPool || m.Point == "/") // another pool may be imported later
 	}
-	if names := c.Host.Subvolumes[m.path()]; names != nil && m.subvolume() != "" {
-		return !slices.Contains(names, path.Base(m.subvolume())) && c.New.preparing(m) == ""
+	if names := c.Host.Subvolumes[m.Path()]; names != nil && m.Subvolume() != "" {
+		return !slices.Contains(names, path.Base(m.Subvolume())) && c.New.preparing(m) == ""
 	}
-	path := m.path()
+	path := m.Path()
 	name, isMapped := strings.CutPrefix(path, "/dev/mapper/")
 	switch {
-	case path == "" || c.Host.Paths[path] != "" || matchesAny([]string{"/dev/zram*", "/dev/md*", "/dev/md/*", "/dev/root"}, path):
+	case path == "" || c.Host.Paths[path] != "" || system.MatchesAny([]string{"/dev/zram*", "/dev/md*", "/dev/md/*", "/dev/root"}, path):
 		return false
 	case isMapped: // the new system chooses the names of encrypted devices
-		inCrypttab := slices.ContainsFunc(table(c.New.Files[crypttab]), func(f []string) bool { return f[0] == name })
-		isEncryptedSwap := m.kind == "swap" && len(c.New.matching(unitsFolder, "mkswap-*")) > 0
+		inCrypttab := slices.ContainsFunc(system.Table(c.New.Files[crypttab]), func(f []string) bool { return f[0] == name })
+		isEncryptedSwap := m.Kind == "swap" && len(c.New.matching(unitsFolder, "mkswap-*")) > 0
 		mayBeOpened := c.Host.Encrypted || c.Host.Closed
 		return !mayBeOpened && !inCrypttab && !isEncryptedSwap
 	}
-	return !c.Host.Closed || m.point == "/"
+	return !c.Host.Closed || m.Point == "/"
 }
 
 // mayBeEnclosed doubts a required device that the host doesn't show, but that may be inside another one.
-func (c *Change) mayBeEnclosed(m mount, purpose string) []finding {
-	isAbsent := m.path() != "" && c.Host.Paths[m.path()] == ""
-	if !isAbsent || !m.isRequired() || !c.Host.Closed {
+func (c *Change) mayBeEnclosed(m system.Mount, purpose string) []finding {
+	isAbsent := m.Path() != "" && c.Host.Paths[m.Path()] == ""
+	if !isAbsent || !m.IsRequired() || !c.Host.Closed {
 		return nil
 	}
-	return doubt(fmt.Sprintf("whether %s (%s) is inside a LUKS, LVM or RAID device that is closed now", m.device, purpose))
+	return doubt(fmt.Sprintf("whether %s (%s) is inside a LUKS, LVM or RAID device that is closed now", m.Device, purpose))
 }
 
 func needsMissingDevice(c *Change) (all []finding) {
 	if c.Host.Container || c.Host.Paths == nil {
 		return nil
 	}
-	add := func(m mount, purpose string) {
-		if m.isRequired() && c.lacks(m) {
-			all = append(all, finding{subject: m.point, text: fmt.Sprintf("the boot would wait for %s (%s), which this host doesn't have", m.source(), purpose),
+	add := func(m system.Mount, purpose string) {
+		if m.IsRequired() && c.lacks(m) {
+			all = append(all, finding{subject: m.Point, text: fmt.Sprintf("the boot would wait for %s (%s), which this host doesn't have", m.Source(), purpose),
 				advice: "Check that hardware-configuration.nix is this host's. A disk that isn't always there needs the option nofail."})
 		} else {
 			all = append(all, c.mayBeEnclosed(m, purpose)...)
 		}
 	}
 	for _, m := range c.changedMounts() {
-		if m.new.kind == "swap" {
+		if m.new.Kind == "swap" {
 			add(m.new, "swap")
 		} else {
-			add(m.new, "for "+m.new.point)
+			add(m.new, "for "+m.new.Point)
 		}
 	}
 	for _, m := range c.newCrypttab() {
-		add(m, "the encrypted device "+m.point)
+		add(m, "the encrypted device "+m.Point)
 	}
 	return all
 }
 
 // identity is the same for two mounts of one file system; empty if that is unknown.
-func (h Host) identity(m mount) string {
-	if _, exists := h.Datasets[m.device]; exists {
-		return m.device
+func (h Host) identity(m system.Mount) string {
+	if _, exists := h.Datasets[m.Device]; exists {
+		return m.Device
 	}
-	if h.Paths[m.path()] == "unknown" {
+	if h.Paths[m.Path()] == "unknown" {
 		return ""
 	}
-	return h.Paths[m.path()]
+	return h.Paths[m.Path()]
 }
 
 func changesType(c *Change) (all []finding) {
-	family := func(m mount) string {
-		return cmp.Or(map[string]string{"ext2": "ext4", "ext3": "ext4", "ntfs3": "ntfs", "ntfs-3g": "ntfs", "msdos": "vfat"}[m.kind], m.kind)
+	family := func(m system.Mount) string {
+		return cmp.Or(map[string]string{"ext2": "ext4", "ext3": "ext4", "ntfs3": "ntfs", "ntfs-3g": "ntfs", "msdos": "vfat"}[m.Kind], m.Kind)
 	}
 	for _, m := range c.changedMounts() {
-		actual := mount{kind: c.Host.Types[m.new.path()]}
-		if c.Host.identity(m.old) != "" && c.Host.sameDevice(m.old, m.new) && slices.Contains(c.Host.Mounted, m.old.point) {
-			actual.kind = cmp.Or(actual.kind, m.old.kind)
+		actual := system.Mount{Kind: c.Host.Types[m.new.Path()]}
+		if c.Host.identity(m.old) != "" && c.Host.sameDevice(m.old, m.new) && slices.Contains(c.Host.Mounted, m.old.Point) {
+			actual.Kind = cmp.Or(actual.Kind, m.old.Kind)
 		}
-		isKnown := !slices.Contains([]string{"", "auto", NoFileSystem}, actual.kind)
-		isNamed := m.new.kind != "auto" && m.new.kind != "swap" && !strings.ContainsAny(m.new.kind, ",.-")
-		if isKnown && isNamed && family(actual) != family(m.new) && m.new.isRequired() {
-			all = append(all, finding{subject: m.new.point, text: fmt.Sprintf("%s would be mounted as %s, but %s is %s", m.new.point, m.new.kind, m.new.device, actual.kind)})
+		isKnown := !slices.Contains([]string{"", "auto", NoFileSystem}, actual.Kind)
+		isNamed := m.new.Kind != "auto" && m.new.Kind != "swap" && !strings.ContainsAny(m.new.Kind, ",.-")
+		if isKnown && isNamed && family(actual) != family(m.new) && m.new.IsRequired() {
+			all = append(all, finding{subject: m.new.Point, text: fmt.Sprintf("%s would be mounted as %s, but %s is %s", m.new.Point, m.new.Kind, m.new.Device, actual.Kind)})
 		}
 	}
 	return all
@@ -215,10 +167,10 @@ const (
 	fatOptions   = "uid gid umask fmask dmask "
 )
 
-func (m mount) foreignOption() string {
-	for _, option := range m.options {
+func foreignOption(m system.Mount) string {
+	for _, option := range m.Options {
 		name, _, _ := strings.Cut(option, "=")
-		if m.isRequired() && !m.isBind() && slices.Contains(strings.Fields(foreignOptions[m.kind]), name) {
+		if m.IsRequired() && !m.IsBind() && slices.Contains(strings.Fields(foreignOptions[m.Kind]), name) {
 			return option
 		}
 	}
@@ -226,10 +178,10 @@ func (m mount) foreignOption() string {
 }
 
 func addsForeignOption(c *Change) (all []finding) {
-	before, after := c.Old.mounts(), c.New.mounts()
+	before, after := c.Old.Mounts, c.New.Mounts
 	for _, point := range slices.Sorted(maps.Keys(after)) {
-		if option := after[point].foreignOption(); option != "" && before[point].foreignOption() == "" && !c.Host.Container {
-			all = append(all, finding{subject: point, text: fmt.Sprintf("the boot would fail to mount %s, because %s has no option %s", point, after[point].kind, option)})
+		if option := foreignOption(after[point]); option != "" && foreignOption(before[point]) == "" && !c.Host.Container {
+			all = append(all, finding{subject: point, text: fmt.Sprintf("the boot would fail to mount %s, because %s has no option %s", point, after[point].Kind, option)})
 		}
 	}
 	return all
@@ -241,28 +193,33 @@ const NoFileSystem = "none"
 func needsBlankDevice(c *Change) (all []finding) {
 	for _, change := range c.changedMounts() {
 		m := change.new
-		isBlank := c.Host.Types[m.path()] == NoFileSystem
-		if !isBlank || !m.isRequired() || m.kind == "swap" || m.hasOption("x-systemd.makefs") { // a boot goes on without swap
+		isBlank := c.Host.Types[m.Path()] == NoFileSystem
+		if !isBlank || !m.IsRequired() || m.Kind == "swap" || m.HasOption("x-systemd.makefs") { // a boot goes on without swap
 			continue
 		}
 		if unit := c.New.preparing(m); unit != "" {
-			all = append(all, doubt(fmt.Sprintf("whether %s formats %s, which has no file system", unit, m.device))...)
+			all = append(all, doubt(fmt.Sprintf("whether %s formats %s, which has no file system", unit, m.Device))...)
 			continue
 		}
-		all = append(all, foundAbout(m.point, fmt.Sprintf("the boot would fail to mount %s, because %s has no file system", m.point, m.device),
+		all = append(all, foundAbout(m.Point, fmt.Sprintf("the boot would fail to mount %s, because %s has no file system", m.Point, m.Device),
 			"Format the device first, or set the file system's `autoFormat`. disko formats disks only when it installs a host.")...)
 	}
 	return all
 }
 
 // preparing names a service that may prepare the device of a mount; empty if there is none.
-func (s System) preparing(m mount) string {
+func (s System) preparing(m system.Mount) string {
 	for _, name := range slices.Sorted(maps.Keys(s.Units)) {
-		text := s.Units[name]
-		precedes := slices.Contains(parseUnit(text)["Before"], m.unit()) || m.hasOption("x-systemd.requires="+name, "x-systemd.after="+name)
-		if path.Ext(name) == ".service" && (precedes || mentions(text, m.device)) {
+		text := s.Units.Text(name)
+		precedes := slices.Contains(units.Parse(text).Words("Before"), m.Unit()) || m.HasOption("x-systemd.requires="+name, "x-systemd.after="+name)
+		if path.Ext(name) == ".service" && (precedes || mentions(text, m.Device)) {
 			return name
 		}
 	}
 	return ""
+}
+
+// mentions reports whether a text has a path, and not only a longer name that begins like it.
+func mentions(text, file string) bool {
+	return slices.ContainsFunc(strings.Split(text+"\n", file)[1:], func(rest string) bool { return strings.IndexAny(rest, "/\"'; \n") == 0 })
 }

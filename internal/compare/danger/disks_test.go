@@ -3,6 +3,8 @@ package danger
 import (
 	"strings"
 	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 )
 
 func sdcHas(kind string) edit {
@@ -54,7 +56,9 @@ var diskCases = []ruleCase{
 	}},
 	{"a missing disk in an optional unit", "", []edit{add(unitsFolder+"x.mount", "What=/dev/sdz\nWhere=/x")}},
 	{"a missing disk in a required unit", "missing-device", []edit{
-		add(unitsFolder+"x.mount", "What=/dev/sdz\nWhere=/x"), func(c *Change) { c.New.Links["local-fs.target.requires/x.mount"] = "x.mount" },
+		add(unitsFolder+"x.mount", "What=/dev/sdz\nWhere=/x"), func(c *Change) {
+			c.New.Units["local-fs.target"] = units.Unit{File: units.File{Text: noDefaults}, Requires: "x.mount"}
+		},
 	}},
 	{"a bind mount from /dev", "", []edit{add(fstab, "/dev/shm/a /x none bind")}},
 	{"devices that the boot makes", "", []edit{add(fstab, "/dev/zram0 none swap\n/dev/md/a /x ext4")}},
@@ -113,8 +117,8 @@ func TestMountsThatHoldData(t *testing.T) {
 		"/data/a /export none bind":           false,
 		"/persist/var/log /var/log none bind": false,
 	} {
-		mounts := System{Files: map[string]string{fstab: line}}.mounts()
-		if got := mounts[strings.Fields(line)[1]].holdsData(); got != want {
+		mounts := changed(add(fstab, line)).New.Mounts
+		if got := holdsData(mounts[strings.Fields(line)[1]]); got != want {
 			t.Errorf("%s: expected %v, got %v", line, want, got)
 		}
 	}

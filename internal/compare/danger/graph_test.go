@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
@@ -43,27 +44,29 @@ func TestCyclesAgainstSystemd(t *testing.T) {
 	}
 	for range 100 {
 		s, dir := usual().New, t.TempDir()
-		s.Files = map[string]string{unitsFolder + "x.mount": bodies[".mount"]}
-		s.Units["multi-user.target"] += "Wants=sshd.service " + strings.Join(own, " ") + "\n"
+		s.Files = nil
+		s.setUnit("multi-user.target", s.Units["multi-user.target"].Text+"Wants=sshd.service "+strings.Join(own, " ")+"\n")
 		for _, name := range own {
 			key := []string{"After", "Before", "Description", "Description"}[random.IntN(4)]
-			s.Units[name] = fmt.Sprintf("%s=%s\nDefaultDependencies=%t\n", key, others[random.IntN(len(others))], random.IntN(3) > 0)
+			s.setUnit(name, fmt.Sprintf("%s=%s\nDefaultDependencies=%t\n", key, others[random.IntN(len(others))], random.IntN(3) > 0))
 		}
-		for name, text := range s.Units {
-			s.Units[name] = "[Unit]\n" + text + bodies[filepath.Ext(name)]
-			if err := os.WriteFile(filepath.Join(dir, name), []byte(s.Units[name]), 0o600); err != nil {
+		delete(s.Units, "default.target")
+		for name, u := range s.Units {
+			s.setUnit(name, "[Unit]\n"+u.Text+bodies[filepath.Ext(name)])
+			if err := os.WriteFile(filepath.Join(dir, name), []byte(s.Units[name].Text), 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}
 		verify := exec.CommandContext(t.Context(), "systemd-analyze", "verify", "--man=no", "multi-user.target")
 		verify.Env = append(os.Environ(), "SYSTEMD_UNIT_PATH="+dir, "XDG_RUNTIME_DIR="+dir)
 		said, _ := verify.CombinedOutput() // its status doesn't tell a cycle from other complaints
+		s.reread()
 		order, cyclic := s.bootGraph().ordering(), false
 		for name := range order {
 			cyclic = cyclic || order.cycle(name) != nil
 		}
 		if cyclic != strings.Contains(string(said), "ordering cycle") {
-			t.Fatalf("we find a cycle: %t, in %q\nsystemd says: %s", cyclic, s.Units, said)
+			t.Fatalf("we find a cycle: %t, in %v\nsystemd says: %s", cyclic, s.Units, said)
 		}
 		outcomes[cyclic]++
 	}
@@ -85,7 +88,7 @@ func TestBootOrder(t *testing.T) {
 		{"a.service", "basic.target", "", []edit{wanted("a.service", noDefaults+"DefaultDependencies=yes")}},
 		{"a.service", "", "rescue.target", []edit{wanted("a.service", "After=rescue.target")}},
 		{"rescue.target", "", "a.service", []edit{wanted("a.service", "Before=rescue.target")}},
-		{"a.service", "sshd.service", "", []edit{wanted("a.service", "After=ssh.service"), func(c *Change) { c.New.Links["ssh.service"] = "sshd.service" }}},
+		{"a.service", "sshd.service", "", []edit{wanted("a.service", "After=ssh.service"), func(c *Change) { c.New.Units["ssh.service"] = units.Unit{File: units.File{Alias: "sshd.service"}} }}},
 		{"a.service", "x.mount", "", []edit{disk("noauto"), wanted("a.service", "RequiresMountsFor=/x/a")}},
 		{"a.service", "data.mount", "", []edit{wanted("a.service", "WorkingDirectory=/data")}},
 		{"a.service", "", "data.mount", []edit{wanted("a.service", "WorkingDirectory=~")}},

@@ -3,6 +3,8 @@ package danger
 import (
 	"fmt"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
 
 // imageNames are the host names of installers and cloud images. Most of the latter declare none, and take the provider's.
@@ -10,7 +12,7 @@ var imageNames = []string{"nixos", "localhost", "installer", "*-installer", "nix
 
 // ownName is the host name that a system declares for one machine; empty if it has none.
 func (s System) ownName() string {
-	if name := strings.ToLower(strings.TrimSpace(s.Files[hostname])); !matchesAny(imageNames, name) {
+	if name := strings.ToLower(strings.TrimSpace(s.Files[hostname])); !system.MatchesAny(imageNames, name) {
 		return name
 	}
 	return ""

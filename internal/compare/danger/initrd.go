@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
 
 // Initrd is what the rules know about the contents of an initrd.
@@ -36,7 +37,7 @@ var (
 )
 
 // ReadLoadable asks a system which modules its kernel has.
-func (i *Initrd) ReadLoadable(ctx context.Context, at Place) error {
+func (i *Initrd) ReadLoadable(ctx context.Context, at *system.System) error {
 	if !i.isRead() || i.Release == "" {
 		return nil
 	}
@@ -71,7 +72,7 @@ func (i *Initrd) AddFile(name string) bool {
 // AddText notes some lines of a file.
 func (i *Initrd) AddText(name, text string) {
 	if strings.HasSuffix(name, "crypttab") {
-		for _, fields := range table(text) {
+		for _, fields := range system.Table(text) {
 			i.Crypttab += strings.TrimSpace(strings.Join(fields, " ")) + "\n"
 		}
 	}
@@ -84,7 +85,7 @@ func (i *Initrd) AddText(name, text string) {
 
 func (i *Initrd) isRead() bool { return i != nil && i.Failure == "" }
 
-func (i *Initrd) encrypted() []mount {
+func (i *Initrd) encrypted() []system.Mount {
 	if !i.isRead() {
 		return nil
 	}
@@ -112,10 +113,10 @@ func (c *Change) NeedsOldInitrd() bool {
 
 // earlyPoints are the mount points that the new initrd must mount from the same devices as now.
 func (c *Change) earlyPoints() (points []string) {
-	before, after := c.Old.mounts(), c.New.mounts()
-	after["/"], before["/"] = after.holding("/"), before.holding("/")
+	before, after := c.Old.Mounts, c.New.Mounts
+	after["/"], before["/"] = after.Holding("/"), before.Holding("/")
 	for _, point := range slices.Sorted(maps.Keys(after)) {
-		if m := after[point]; m.isEarly() && c.Host.sameDevice(before[point], m) {
+		if m := after[point]; m.IsEarly() && c.Host.sameDevice(before[point], m) {
 			points = append(points, point)
 		}
 	}
@@ -168,22 +169,22 @@ func (c *Change) unopenedDevices() (all []finding) {
 	before, after := c.Old.Initrd.encrypted(), c.New.Initrd.encrypted()
 	var opened, names []string
 	for _, m := range after {
-		opened, names = append(opened, c.Host.identity(m)), append(names, m.point)
-		isNew := !m.isRequiredIn(before)
-		if isNew && m.isRequired() && c.lacks(m) {
-			all = append(all, finding{subject: m.point, text: fmt.Sprintf("the initrd would wait for the encrypted device %s (%s), which this host doesn't have", m.point, m.device), advice: advice})
+		opened, names = append(opened, c.Host.identity(m)), append(names, m.Point)
+		isNew := !isRequiredIn(m, before)
+		if isNew && m.IsRequired() && c.lacks(m) {
+			all = append(all, finding{subject: m.Point, text: fmt.Sprintf("the initrd would wait for the encrypted device %s (%s), which this host doesn't have", m.Point, m.Device), advice: advice})
 		} else if isNew {
-			all = append(all, c.mayBeEnclosed(m, "the encrypted device "+m.point)...)
+			all = append(all, c.mayBeEnclosed(m, "the encrypted device "+m.Point)...)
 		}
 	}
 	if all != nil || len(before) == 0 || c.Old.Initrd.Crypttab == c.New.Initrd.Crypttab || strings.Contains(c.New.Files[kernelParams], "luks.") {
 		return all
 	}
-	mounts := c.New.mounts()
+	mounts := c.New.Mounts
 	for _, point := range c.earlyPoints() {
 		for _, m := range before {
-			if mounts[point].device == "/dev/mapper/"+m.point && !slices.Contains(names, m.point) {
-				return foundAbout(point, fmt.Sprintf("the initrd would no longer open %s, which holds %s", mounts[point].device, point), advice)
+			if mounts[point].Device == "/dev/mapper/"+m.Point && !slices.Contains(names, m.Point) {
+				return foundAbout(point, fmt.Sprintf("the initrd would no longer open %s, which holds %s", mounts[point].Device, point), advice)
 			}
 		}
 		for _, uuid := range c.Host.Containers[point] {

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"reflect"
 	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
 
 // initrd gives the host an encrypted root on a virtio disk, and edits the new initrd.
@@ -109,7 +111,7 @@ func TestInitrdContents(t *testing.T) {
 		}
 	}
 	store := &memoryStore{texts: map[string]string{"/new/kernel-modules/lib/modules/6.12/modules.order": "kernel/ahci.ko\nkernel/usb-storage.ko\n"}}
-	err := got.ReadLoadable(t.Context(), Place{store, "/new"})
+	err := got.ReadLoadable(t.Context(), &system.System{Store: store, Toplevel: "/new"})
 	want := Initrd{
 		Release: "6.12", Modules: []string{"dm_crypt", "ahci"}, Loadable: []string{"ahci", "usb_storage"},
 		Crypttab: "root UUID=1 - discard\ndata /dev/sdc\nhome /dev/sdd\n", LinkFiles: []string{"10-wan.link"}, HasSSHD: true,
@@ -118,7 +120,7 @@ func TestInitrdContents(t *testing.T) {
 		t.Errorf("expected %+v, got %+v, %v", want, got, err)
 	}
 	for i, want := range map[*Initrd]error{&got: errStore, nil: nil, {}: nil} {
-		if err := i.ReadLoadable(t.Context(), Place{Store: &memoryStore{failsAt: 1}}); !errors.Is(err, want) {
+		if err := i.ReadLoadable(t.Context(), &system.System{Store: &memoryStore{failsAt: 1}}); !errors.Is(err, want) {
 			t.Errorf("%+v with a failing store: expected %v, got %v", i, want, err)
 		}
 	}

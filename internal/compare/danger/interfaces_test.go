@@ -135,7 +135,7 @@ func TestCardMatches(t *testing.T) {
 		{"eth0", "Name=enp0s3", yes},
 		{"eth0", "Name=eth1\nType=ether", no},
 		{"eth0", "Name=!eth1", maybe},
-		{"eth0", "Name=", maybe},
+		{"eth0", "Name=", yes},
 		{anyInterface, "Name=eth0", maybe},
 		{"eth0", "OriginalName=eth0", yes},
 		{"eth0", "OriginalName=eth1", no},

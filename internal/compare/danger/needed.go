@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 )
 
@@ -17,37 +19,31 @@ var essentials = []string{
 
 // Needed returns those of some units that the boot, the network or a login may need. That is any unit that isn't an ordinary service,
 // or an application's own target, such as postgresql.target.
-func (s System) Needed(units []string) (needed []string) {
+func (s System) Needed(names []string) (needed []string) {
 	g := s.bootGraph()
-	names := slices.Concat(slices.Sorted(maps.Keys(s.Units)), slices.Sorted(maps.Keys(g.linked)), units)
+	all := slices.Concat(slices.Sorted(maps.Keys(s.Units)), slices.Sorted(maps.Keys(g.linked)), names)
 	var roots []string
 	earlier := map[string][]string{}
-	for _, name := range names {
-		if matchesAny(essentials, name) || host.LoginMayNeed(name) {
+	for _, name := range all {
+		if system.MatchesAny(essentials, name) || host.LoginMayNeed(name) {
 			roots = append(roots, name)
 		}
-		for _, later := range g.unit(name)["Before"] {
+		for _, later := range g.unit(name).Words("Before") {
 			earlier[g.realName(later)] = append(earlier[g.realName(later)], name)
 		}
 	}
-	vital := g.reach(roots, func(name string, u unitFile) []string {
-		return slices.DeleteFunc(slices.Concat(u.pulls(), u["After"], earlier[name]), func(other string) bool {
+	vital := g.reach(roots, func(name string, u units.Settings) []string {
+		return slices.DeleteFunc(slices.Concat(pulls(u), u.Words("After"), earlier[name]), func(other string) bool {
 			return g.realName(other) == g.defaultTarget() || other == "multi-user.target" // they wait for every service
 		})
 	})
-	required := g.reach([]string{g.defaultTarget()}, func(name string, u unitFile) []string {
-		next := slices.Concat(u["Requires"], u["BindsTo"])
-		for link, unit := range s.Links {
-			if strings.HasPrefix(link, name+".requires/") {
-				next = append(next, unit)
-			}
-		}
-		return next
+	required := g.reach([]string{g.defaultTarget()}, func(name string, u units.Settings) []string {
+		return append(u.Words("Requires", "BindsTo"), strings.Fields(s.Units[name].Requires)...)
 	})
 	isService := func(name string) bool { return path.Ext(name) == ".service" }
-	for _, name := range units {
-		isOwnTarget := path.Ext(name) == ".target" && name != "multi-user.target" && slices.ContainsFunc(g.unit(name).pulls(), isService)
-		isOrdinary := (isService(name) || isOwnTarget) && g.unit(name).hasDefaults()
+	for _, name := range names {
+		isOwnTarget := path.Ext(name) == ".target" && name != "multi-user.target" && slices.ContainsFunc(pulls(g.unit(name)), isService)
+		isOrdinary := (isService(name) || isOwnTarget) && hasDefaults(g.unit(name))
 		if !isOrdinary || vital[name] || required[name] {
 			needed = append(needed, name)
 		}

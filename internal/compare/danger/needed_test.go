@@ -3,6 +3,8 @@ package danger
 import (
 	"maps"
 	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
 
 func TestUnitsThatAHostNeeds(t *testing.T) {
@@ -33,12 +35,11 @@ func TestUnitsThatAHostNeeds(t *testing.T) {
 			units: map[string]string{"app.service": "Before=bridge.service\n" + plain, "bridge.service": "Before=network.target\n" + plain},
 		},
 	} {
-		s := System{
-			Units: map[string]string{"app.service": plain, "sshd.service": plain, "network.target": "", "nss-lookup.target": "", "multi-user.target": ""},
-			Links: map[string]string{"multi-user.target.wants/app.service": "app.service", "multi-user.target.wants/sshd.service": "sshd.service"},
-		}
-		maps.Copy(s.Units, c.units)
-		maps.Copy(s.Links, c.links)
+		texts := map[string]string{"app.service": plain, "sshd.service": plain, "network.target": "", "nss-lookup.target": "", "multi-user.target": ""}
+		links := map[string]string{"multi-user.target.wants/app.service": "app.service", "multi-user.target.wants/sshd.service": "sshd.service"}
+		maps.Copy(texts, c.units)
+		maps.Copy(links, c.links)
+		s := Of(&system.System{Units: folderOf(texts, links)})
 		if got := s.Needed([]string{c.unit}); (len(got) > 0) != c.needed {
 			t.Errorf("%s: got %v, want needed = %t", name, got, c.needed)
 		}

@@ -80,7 +80,7 @@ var networkCases = []ruleCase{
 	{"another address in the tunnel", "address", []edit{overWireGuard, replace(tunnel, "2.10", "2.11")}},
 	{"the address from a service", "address?: a service of your own", []edit{remove(addresses), addressByHand}},
 	{"the address removed, over Tailscale SSH", "", []edit{overTailscaleSSH, remove(addresses)}},
-	{"networkd masked", "address", []edit{both(networkd(staticNetwork)), formerly(unitsFolder+networkdUnit, ""), func(c *Change) { c.New.Links[networkdUnit] = masked }}},
+	{"networkd masked", "address", []edit{both(networkd(staticNetwork)), formerly(unitsFolder+networkdUnit, ""), mask(networkdUnit)}},
 	{"networkd without DHCP", "address", []edit{leased, remove(dhcpcd), networkd("[Network]\nDHCP=no\n")}},
 	{"dhcpcd without IPv4", "address", []edit{leased, add(dhcpcd, "noipv4")}},
 	{"dhcpcd without IPv4 on another card", "", []edit{leased, add(dhcpcd, "interface eth1\nnoipv4")}},

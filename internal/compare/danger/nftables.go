@@ -85,7 +85,7 @@ func (r *nftRuleset) load(text string) {
 		case "define":
 			r.define(words)
 		case "include": // one from the store follows in the text, and NixOS's own only delete the previous rules
-			if !storeFile.MatchString(line) && !strings.Contains(line, "deletions") {
+			if !storeHash.MatchString(line) && !strings.Contains(line, "deletions") {
 				r.skip(words)
 			}
 		case "flush", "delete", "destroy":

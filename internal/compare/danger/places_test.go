@@ -30,8 +30,7 @@ func TestPreview(t *testing.T) {
 }
 
 func TestWillHaveFiles(t *testing.T) {
-	c := usual()
-	add(fstab, "/dev/empty /a ext4\n/dev/full /b ext4\ntmpfs /c tmpfs")(c)
+	c := changed(add(fstab, "/dev/empty /a ext4\n/dev/full /b ext4\ntmpfs /c tmpfs"))
 	folders("/dev/full /scratch /c", "/dev/empty")(c)
 	for folder, want := range map[string]match{"/a": no, "/a/inner": no, "/b": yes, "/b/inner": maybe, "/c": no, "/scratch": yes} {
 		if got := c.willHaveFiles(folder); got != want {

@@ -44,11 +44,11 @@ func (c *Change) PortAlerts() (alerts []string) {
 	byUnit := map[string]closedPorts{}
 	for _, l := range c.Host.Listeners {
 		isOurs := !l.UDP && l.Address.Port() == c.Host.Local.Port() // the rule "firewall" says more about that one
-		if isOurs || l.Address.Addr().IsLoopback() || c.New.unitText(l.Unit) == "" {
+		if isOurs || l.Address.Addr().IsLoopback() || c.New.Units.Text(l.Unit) == "" {
 			continue
 		}
 		closes, open := edit.closes(l, edit.old, edit.new)
-		unitChanges := c.Old.unitText(l.Unit) != c.New.unitText(l.Unit)
+		unitChanges := c.Old.Units.Text(l.Unit) != c.New.Units.Text(l.Unit)
 		if !closes || (unitChanges && edit.opensUnusedPort(l)) { // then the service seems to move there
 			continue
 		}
@@ -86,12 +86,6 @@ func (c closedPorts) String() string {
 	slices.Sort(parts)
 	slices.Reverse(parts) // TCP comes first
 	return strings.Join(parts, " and ")
-}
-
-// unitText returns the text of a unit or of its template; empty if the system has neither.
-func (s System) unitText(unit string) string {
-	name, _, _ := strings.Cut(unit, "@")
-	return s.Units[name+"@.service"] + s.Units[unit]
 }
 
 // firewallEdit has what the questions about all listeners share.

@@ -20,7 +20,7 @@ func TestPortAlerts(t *testing.T) {
 			c.Host.Listeners = []Listener{{"web.service", netip.MustParseAddrPort(address), udp}}
 		}
 	}
-	unit := func(text string) edit { return func(c *Change) { c.New.Units["web.service"] = text } }
+	unit := func(text string) edit { return func(c *Change) { c.New.setUnit("web.service", text) } }
 	const http, other = "-p tcp --dport 80", "-p tcp --dport 8080"
 	const closes = "the firewall closes port 80, on which web.service listens"
 	for _, tt := range []struct {
@@ -33,7 +33,7 @@ func TestPortAlerts(t *testing.T) {
 		{"another port opens instead", closes, []edit{open(other)}},
 		{"the service moves there", "", []edit{open(other), unit("new")}},
 		{"it stays open", "", []edit{open(http, other)}},
-		{"the service goes away", "", []edit{open(), unit("")}},
+		{"the service goes away", "", []edit{open(), func(c *Change) { delete(c.New.Units, "web.service") }}},
 		{"it was closed before", "", []edit{open(), listens("0.0.0.0:81", false)}},
 		{"it listens on loopback", "", []edit{open(), listens("127.0.0.1:80", false)}},
 		{"it stays open for some", "", []edit{open(http + " -s 10.0.0.0/8")}},
@@ -49,7 +49,8 @@ func TestPortAlerts(t *testing.T) {
 		first := func(c *Change) {
 			c.Old = changed(open(http, "-p tcp --dport 22", "-p udp --dport 53")).New
 			c.Host.Interfaces = []string{"lo", "eth0", "wg0"}
-			c.Old.Units, c.New.Units = map[string]string{"web.service": "old"}, map[string]string{"web.service": "old"}
+			c.Old.setUnit("web.service", "old")
+			c.New.setUnit("web.service", "old")
 		}
 		before := []edit{first, listens("0.0.0.0:80", false)}
 		c := changed(append(before, tt.edits...)...)
@@ -88,8 +89,8 @@ func containerHost(rules func([]string) edit, sockets, closed int) *Change {
 	}
 	c := changed(rules(ports[closed:]))
 	c.Old = changed(rules(ports)).New
-	c.Old.Units = map[string]string{"docker.service": "old"}
-	c.New.Units = map[string]string{"docker.service": "new"}
+	c.Old.setUnit("docker.service", "old")
+	c.New.setUnit("docker.service", "new")
 	c.Host.Listeners = listeners
 	c.Host.Interfaces = []string{"lo", "eth0"}
 	for i := range 40 {

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
 
 // This file asks whether the host's answers would still reach us.
@@ -86,7 +88,7 @@ func (s System) routesTo(peer netip.Addr) []route {
 
 func losesRoute(c *Change) []finding {
 	h, peer := c.Host, c.Host.Peer.Addr()
-	if !h.overSSHD() || !peer.IsValid() || matchesAny(overlays, h.Via[0]) || removesAddress(c) != nil {
+	if !h.overSSHD() || !peer.IsValid() || system.MatchesAny(overlays, h.Via[0]) || removesAddress(c) != nil {
 		return nil
 	}
 	isOurs := func(r route) bool { return r.gateway == h.Gateway }
@@ -120,8 +122,9 @@ func describeGateway(gateway netip.Addr) string {
 
 // mayAddByHand reports whether a service of the user's own calls ip with an address.
 func (s System) mayAddByHand(address netip.Addr) bool {
-	for name, text := range s.Units {
-		if !matchesAny(addressUnits, name) && strings.Contains(text, "bin/ip ") && mentions(text, address.String()) {
+	for name := range s.Units {
+		text := s.Units.Text(name)
+		if !system.MatchesAny(addressUnits, name) && strings.Contains(text, "bin/ip ") && mentions(text, address.String()) {
 			return true
 		}
 	}

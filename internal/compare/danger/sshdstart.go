@@ -7,6 +7,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 )
 
 // This file has the rules about an sshd that would fail to start.
@@ -30,10 +33,7 @@ func restartsBrokenSSHD(c *Change) []finding {
 // line names its folder or orders a unit before sshd.
 func (c *Change) mayRepair(key string) bool {
 	instructions := func(s System) string {
-		texts := []string{s.tmpfiles, s.activation}
-		for _, text := range s.Units {
-			texts = append(texts, text)
-		}
+		texts := s.instructions("")
 		return anyStorePath.ReplaceAllString(strings.Join(texts, "\n"), "") + "\n"
 	}
 	before := instructions(c.Old)
@@ -43,7 +43,7 @@ func (c *Change) mayRepair(key string) bool {
 			return true
 		}
 	}
-	return strings.Contains(c.New.tmpfiles, key+" ") || strings.Contains(c.New.tmpfiles, key+"'")
+	return slices.ContainsFunc(c.New.Tmpfiles, func(rule system.Rule) bool { return rule.Path == key })
 }
 
 var anyStorePath = regexp.MustCompile(`/[0-9a-z]{32}-[^/\s]*`)
@@ -70,12 +70,12 @@ func (c *Change) bindsEarly(s System) bool {
 	if !slices.Contains(listeners, c.Host.Local.String()) || slices.ContainsFunc(listeners, isWildcard) {
 		return false
 	}
-	unit := parseUnit(s.Units["sshd.service"])
+	unit := units.Parse(s.Units.Text("sshd.service"))
 	if s.hasUnit("sshd.socket") {
-		unit = parseUnit(s.Units["sshd.socket"])
+		unit = units.Parse(s.Units.Text("sshd.socket"))
 	}
-	waits := slices.ContainsFunc(unit["After"], func(other string) bool { return other != "network.target" && other != "sshd-keygen.service" })
-	retries := unit.last("RestartSec")+unit.last("StartLimitIntervalSec")+unit.last("StartLimitBurst") != ""
-	needsNoAddress := isOn(unit.last("FreeBind")) || bindsAnyAddress.MatchString(s.Files[sysctlConf])
+	waits := slices.ContainsFunc(unit.Words("After"), func(other string) bool { return other != "network.target" && other != "sshd-keygen.service" })
+	retries := unit.Last("RestartSec")+unit.Last("StartLimitIntervalSec")+unit.Last("StartLimitBurst") != ""
+	needsNoAddress := isOn(unit.Last("FreeBind")) || bindsAnyAddress.MatchString(s.Files[sysctlConf])
 	return !waits && !retries && !needsNoAddress
 }

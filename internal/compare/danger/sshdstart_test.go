@@ -11,8 +11,6 @@ func openHostKey(c *Change) {
 	c.Host.SSHDFault = "Permissions 0644 for '/etc/ssh/ssh_host_ed25519_key' are too open."
 }
 
-func newTmpfiles(rules string) edit { return func(c *Change) { c.New.tmpfiles += rules + "\n" } }
-
 var (
 	onOurAddress = add(sshdConfig, "ListenAddress 192.0.2.10")
 	newSSHD      = add(unitsFolder+"sshd.service", "ExecStart=/new/sshd")
@@ -20,10 +18,10 @@ var (
 
 var sshdStartCases = []ruleCase{
 	{"a broken sshd restarts", "sshd: chmod 600 /etc/ssh/ssh_host_ed25519_key", []edit{openHostKey, newSSHD}},
-	{"with the rule that broke it", "sshd", []edit{openHostKey, both(newTmpfiles("Z /etc/ssh 0755")), newSSHD}},
+	{"with the rule that broke it", "sshd", []edit{openHostKey, both(tmpfiles("Z /etc/ssh 0755")), newSSHD}},
 	{"it keeps running", "", []edit{openHostKey, add(hostname, "")}},
-	{"a rule repairs the key", "", []edit{openHostKey, both(newTmpfiles("z /etc/ssh/ssh_host_ed25519_key 0600")), newSSHD}},
-	{"a new rule may", "", []edit{openHostKey, newTmpfiles("z /etc/ssh/*_key 0600"), newSSHD}},
+	{"a rule repairs the key", "", []edit{openHostKey, both(tmpfiles("z /etc/ssh/ssh_host_ed25519_key 0600")), newSSHD}},
+	{"a new rule may", "", []edit{openHostKey, tmpfiles("z /etc/ssh/*_key 0600"), newSSHD}},
 	{"so may a new unit", "", []edit{openHostKey, unit("fix.service", "Before=sshd.service"), newSSHD}},
 	{"it gets another key", "", []edit{openHostKey, add(sshdConfig, "HostKey /persist/key"), newSSHD}},
 	{"a fault that a new sshd may not have", "", []edit{func(c *Change) { c.Host.SSHDFault = "Bad configuration option: X" }, newSSHD}},

@@ -1,8 +1,10 @@
 package danger
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -10,9 +12,11 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 )
 
-// memoryStore has files by their paths. A text that begins with "->" is a link. Package storefiles tests [Read] with real files.
+// memoryStore has files by their paths. A text that begins with "->" is a link. Package storefiles tests [Pair] with real files.
 type memoryStore struct {
 	texts map[string]string
 	// failsAt is the number of the call that fails.
@@ -23,6 +27,14 @@ type memoryStore struct {
 const tooLarge = "(too large)"
 
 var errStore = errors.New("the connection was lost")
+
+func (s *memoryStore) References(_ context.Context, toplevels []string) (map[string][]string, error) {
+	all := map[string][]string{}
+	for _, toplevel := range toplevels {
+		all[toplevel] = nil
+	}
+	return all, nil
+}
 
 func (s *memoryStore) Read(_ context.Context, paths []string, _ int64) (all []files.Content, _ error) {
 	s.calls++
@@ -86,7 +98,15 @@ func storeWith(old, new tree) *memoryStore {
 }
 
 func (s *memoryStore) readBoth(t *testing.T) (before, after System, err error) {
-	return Read(t.Context(), Place{s, "/old"}, Place{s, "/new"}, "ann")
+	return readFrom(t, s, s)
+}
+
+func readFrom(t *testing.T, old, new system.Store) (before, after System, err error) {
+	r := system.NewReader(Wanted("ann"))
+	if err := cmp.Or(r.Read(t.Context(), new, "/new"), r.Read(t.Context(), old, "/old")); err != nil {
+		return before, after, err
+	}
+	return Pair(t.Context(), r.Systems["/old"], r.Systems["/new"])
 }
 
 func TestReadFiles(t *testing.T) {
@@ -122,7 +142,9 @@ func TestReadFiles(t *testing.T) {
 		s := storeWith(tt.old, tt.new)
 		maps.Copy(s.texts, store)
 		_, after, err := s.readBoth(t)
-		if err != nil || !maps.EqualFunc(after.Files, tt.want, func(got, want string) bool { return strings.TrimSpace(got) == want }) {
+		if err != nil || !maps.EqualFunc(after.Files, tt.want, func(got, want string) bool {
+			return strings.Join(strings.Fields(got), " ") == strings.Join(strings.Fields(want), " ")
+		}) {
 			t.Errorf("%s: expected %q, got %q, %v", tt.name, tt.want, after.Files, err)
 		}
 	}
@@ -145,24 +167,30 @@ func TestReadUnits(t *testing.T) {
 		firewall:                                 script,
 		script:                                   script, // a script that names itself must not keep us reading
 	}).readBoth(t)
-	units := tree{"a.service": "unit\nfirst\nthird\n", "firewall.service": script + "\n"}
-	links := tree{"alias.service": "a.service", "b.target.wants/a.service": "a.service", "masked.service": masked, "off.service": masked}
-	if err != nil || !maps.Equal(got.Units, units) || !maps.Equal(got.Links, links) {
-		t.Errorf("got the units %q and the links %q, %v", got.Units, got.Links, err)
+	want := units.Folder{
+		"a.service":        {File: units.File{Text: "unit"}, DropIns: "first\nthird\n"},
+		"alias.service":    {File: units.File{Alias: "a.service"}},
+		"b.target":         {NoFile: true, Wants: "a.service "},
+		"masked.service":   {File: units.File{Masked: true}, DropIns: "unused\n"},
+		"off.service":      {File: units.File{Masked: true}},
+		"firewall.service": {File: units.File{Text: script}},
+	}
+	if err != nil || !maps.Equal(got.Units, want) || len(got.Services) != 2 {
+		t.Errorf("got the units %v and the services %v, %v", got.Units, got.Services, err)
 	}
 }
 
 func TestReadCondensesWhatChangesWithEveryEdit(t *testing.T) {
 	for _, source := range []string{etcFlake, etcModule} {
 		before, got, err := storeWith(tree{activate: "old"}, tree{
-			activate: "new", source: "{}", tmpfilesDir + "a.conf": "d /a", tmpfilesDir + "README": "Read this",
+			activate: "new", source: "{}", "etc/tmpfiles.d/a.conf": "d /a", "etc/tmpfiles.d/README": "Read this",
 			bootspec: `{"org.nixos.bootspec.v1":{"kernel":"/kernel","initrd":"/initrd"}}`,
 		}).readBoth(t)
 		if err != nil || len(before.Files)+len(got.Files) > 0 {
 			t.Errorf("expected no files, got %q and %q, %v", before.Files, got.Files, err)
 		}
-		kept := []string{got.kernel, got.InitrdFile, got.tmpfiles, got.activation}
-		if !slices.Equal(kept, []string{"/kernel", "/initrd", "d /a\n", "new\n"}) || !got.shipsSource || before.shipsSource {
+		kept := []string{got.kernel, got.InitrdFile, fmt.Sprint(got.Tmpfiles), got.activation}
+		if !slices.Equal(kept, []string{"/kernel", "/initrd", "[{d /a  }]", "new\n"}) || !got.shipsSource || before.shipsSource {
 			t.Errorf("with %s: %+v", source, got)
 		}
 	}
@@ -172,7 +200,7 @@ func TestReadCondensesWhatChangesWithEveryEdit(t *testing.T) {
 func TestReadAsksTheHostOnlyForWhatDiffers(t *testing.T) {
 	system := tree{"etc/systemd/system": "->/units", "/units/firewall.service": "a"}
 	host, deployer := storeWith(system, nil), storeWith(nil, system)
-	before, _, err := Read(t.Context(), Place{host, "/old"}, Place{deployer, "/new"}, "ann")
+	before, _, err := readFrom(t, host, deployer)
 	if err != nil || !before.has(firewall) || host.calls != 1 {
 		t.Errorf("got %q after %d calls, %v", before.Files, host.calls, err)
 	}
@@ -186,7 +214,7 @@ func TestReadFailsWithItsStore(t *testing.T) {
 		fstab: "tmpfs / tmpfs", sshdConfig: "HostKey /etc/ssh/key", "etc/ssh/key": "->/persist/key", sudoProgram: "shim",
 	})
 	_, after, err := s.readBoth(t)
-	if err != nil || after.scripts["a.service"] != "#!/bin/sh" || !slices.Contains(after.sshFiles, "key") || !after.has(sudoProgram) {
+	if err != nil || !slices.Contains(after.sshFiles, "key") || !after.has(sudoProgram) {
 		t.Fatalf("without a failure: %+v, %v", after, err)
 	}
 	for call := 1; call <= s.calls; call++ {
@@ -196,7 +224,7 @@ func TestReadFailsWithItsStore(t *testing.T) {
 		}
 	}
 	s.listsNothing = true
-	if _, _, err := s.readBoth(t); err == nil || !strings.Contains(err.Error(), "/new/etc/systemd/system") {
+	if _, _, err := s.readBoth(t); err == nil || !strings.Contains(err.Error(), "could not list /new/etc/") {
 		t.Errorf("expected an error about the unlisted folder, got %v", err)
 	}
 }

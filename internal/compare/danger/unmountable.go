@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
 
 // This file has the rules about file systems that the host has, but that the next boot could not mount.
@@ -12,23 +14,23 @@ import (
 var containerTypes = []string{"crypto_LUKS", "LVM2_member", "linux_raid_member", "zfs_member", "swap"}
 
 // mountObstacle says why the host's device or dataset can't be mounted in this way; empty if nothing shows that.
-func (h Host) mountObstacle(m mount) string {
-	property, isDataset := h.Datasets[m.device]
+func (h Host) mountObstacle(m system.Mount) string {
+	property, isDataset := h.Datasets[m.Device]
 	detected := m
-	detected.kind = h.Types[m.path()]
+	detected.Kind = h.Types[m.Path()]
 	switch {
-	case m.kind == "zfs" && isDataset: // see cmd/mount_zfs.c in OpenZFS
-		if property == "legacy" && m.hasOption("zfsutil") {
-			return m.device + " has mountpoint=legacy, which rules out the option zfsutil"
+	case m.Kind == "zfs" && isDataset: // see cmd/mount_zfs.c in OpenZFS
+		if property == "legacy" && m.HasOption("zfsutil") {
+			return m.Device + " has mountpoint=legacy, which rules out the option zfsutil"
 		}
-		if property != "legacy" && !m.hasOption("zfsutil") {
-			return fmt.Sprintf("%s has mountpoint=%s, which needs the option zfsutil", m.device, property)
+		if property != "legacy" && !m.HasOption("zfsutil") {
+			return fmt.Sprintf("%s has mountpoint=%s, which needs the option zfsutil", m.Device, property)
 		}
-	case m.kind != "auto": // changesType and addsForeignOption judge these
-	case slices.Contains(containerTypes, detected.kind):
-		return fmt.Sprintf("%s is %s, and not a file system", m.device, detected.kind)
-	case detected.foreignOption() != "":
-		return fmt.Sprintf("%s is %s, which has no option %s", m.device, detected.kind, detected.foreignOption())
+	case m.Kind != "auto": // changesType and addsForeignOption judge these
+	case slices.Contains(containerTypes, detected.Kind):
+		return fmt.Sprintf("%s is %s, and not a file system", m.Device, detected.Kind)
+	case foreignOption(detected) != "":
+		return fmt.Sprintf("%s is %s, which has no option %s", m.Device, detected.Kind, foreignOption(detected))
 	}
 	return ""
 }
@@ -36,11 +38,11 @@ func (h Host) mountObstacle(m mount) string {
 func addsUnmountable(c *Change) (all []finding) {
 	for _, m := range c.changedMounts() {
 		obstacle := c.Host.mountObstacle(m.new)
-		isNew := !m.old.isRequired() || obstacle != c.Host.mountObstacle(m.old)
+		isNew := !m.old.IsRequired() || obstacle != c.Host.mountObstacle(m.old)
 		preparer := c.New.preparing(m.new)
 		mayBePrepared := preparer != "" && !strings.HasPrefix(preparer, "zfs-import-") // NixOS orders that before every dataset
-		if obstacle != "" && isNew && m.new.isRequired() && !mayBePrepared {
-			all = append(all, finding{subject: m.new.point, text: fmt.Sprintf("the boot would fail to mount %s, because %s", m.new.point, obstacle)})
+		if obstacle != "" && isNew && m.new.IsRequired() && !mayBePrepared {
+			all = append(all, finding{subject: m.new.Point, text: fmt.Sprintf("the boot would fail to mount %s, because %s", m.new.Point, obstacle)})
 		}
 	}
 	return all
@@ -55,7 +57,7 @@ func losesRootParameter(c *Change) []finding {
 		return nil
 	}
 	usesSystemd := c.New.hasSystemdInitrd || (was == "fstab" && c.New.InitrdFile == c.Old.InitrdFile)
-	if !usesSystemd && c.New.mounts()["/"].device != "/dev/root" {
+	if !usesSystemd && c.New.Mounts["/"].Device != "/dev/root" {
 		return nil
 	}
 	return foundAbout("root", fmt.Sprintf("the kernel's parameters would lose root=%s, which tells the initrd where the root file system is", was),

@@ -2,6 +2,7 @@ package danger
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -9,75 +10,77 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file has the rules about files that don't last: those that systemd-tmpfiles deletes, and those on a tmpfs.
 
-// tmpfilesPaths returns the paths of the lines of tmpfiles.d(5) that have one of some types.
+// These are in [Host.Kinds].
+const isLink, isFile, isEmpty = "link", "file", "empty"
+
+// tmpfilesPaths returns the paths of the rules that have one of some types.
 func (s System) tmpfilesPaths(types string) (all []string) {
-	for _, f := range table(unquoted.Replace(s.tmpfiles)) {
-		if strings.Contains(types, f[0][:1]) {
-			all = append(all, path.Clean(strings.TrimSuffix(f[1], "/*")))
+	for _, rule := range s.Tmpfiles {
+		if strings.Contains(types, rule.Type[:1]) {
+			all = append(all, strings.TrimSuffix(rule.Path, "/*"))
 		}
 	}
-	return slices.Compact(slices.Sorted(slices.Values(all)))
+	return all
 }
 
-// wipedState returns the folders that a new rule deletes, unless that looks intended.
-func (c *Change) wipedState() []string {
-	intended := slices.Concat(c.Old.tmpfilesPaths("DR"), c.New.tmpfilesPaths("CL")) // a copy or a link replaces the folder
-	return slices.DeleteFunc(c.New.tmpfilesPaths("DR"), func(folder string) bool {
-		if slices.Contains(intended, folder) || c.Old.linksToPrivate(folder) {
-			return true
-		}
-		was, is := c.Old.keepsStateIn(folder), c.New.keepsStateIn(folder)
-		if was || is {
-			return was != is // a service is retired, or a new one starts afresh
-		}
-		return isTemporary(folder) || c.prunesState(folder)
-	})
+// clears reports whether a rule deletes or overwrites what is there.
+func clears(rule system.Rule) bool {
+	return strings.Contains("DRrF", rule.Type[:1]) || (rule.Type[0] == 'f' && strings.Contains(rule.Type, "+"))
 }
 
-// isTemporary adds to [isDisposable] what the rules of NixOS and its packages clear at each boot.
+// wipes returns the new rules that delete or empty files, unless that looks intended.
+func (c *Change) wipes() (all []system.Rule) {
+	intended, moves := c.New.tmpfilesPaths("CL"), system.Moves(c.Old.System, c.New.System)
+	for _, rule := range c.New.Tmpfiles {
+		if strings.Contains("fFw", rule.Type[:1]) && rule.Argument != "" {
+			intended = append(intended, rule.Path)
+		}
+	}
+	for _, rule := range slices.DeleteFunc(slices.Clone(c.Old.Tmpfiles), func(rule system.Rule) bool { return !clears(rule) }) {
+		file := strings.TrimSuffix(rule.Path, "/*")
+		intended = append(intended, file)
+		for _, m := range moves { // the rule may move with the data
+			intended = append(intended, strings.Replace(file, m.From, m.To, 1))
+		}
+	}
+	for _, rule := range c.New.Tmpfiles {
+		if folder, isContent := strings.CutSuffix(rule.Path, "/*"); isContent && clears(rule) {
+			rule.Type, rule.Path = "D", folder
+		}
+		if !clears(rule) || slices.Contains(intended, rule.Path) || isTemporary(rule.Path) {
+			continue
+		}
+		wasOwned := slices.ContainsFunc(c.Old.owned(), func(folder string) bool { return system.IsWithin(rule.Path, folder) })
+		if isRetired := wasOwned && !c.New.needs(rule.Path); !isRetired {
+			all = append(all, rule)
+			intended = append(intended, rule.Path)
+		}
+	}
+	return all
+}
+
+// isTemporary adds to [system.IsDisposable] the locks and caches, and what the rules of NixOS and its packages clear at each boot.
 func isTemporary(file string) bool {
-	isAround := func(root string) bool { return isWithin(file, root) }
-	hasSuchAName := matchesAny([]string{"*.lock", "*.pid", "*[-_.]cache", "*[-_.]tmp", "temp"}, path.Base(file))
-	return isDisposable(file) || hasSuchAName || slices.ContainsFunc([]string{"/var/lock", "/var/lib/cni", "/nix/var/nix/temproots"}, isAround)
-}
-
-// prunesState reports whether an R rule removes only a part of the state of a service that changes too, as modules do with what
-// an update has made obsolete.
-func (c *Change) prunesState(file string) bool {
-	for name, unit := range c.New.Units {
-		if unit != c.Old.Units[name] && slices.ContainsFunc(stateFolders(unit), func(state string) bool { return isWithin(file, state) }) {
-			return slices.Contains(c.New.tmpfilesPaths("R"), file)
-		}
-	}
-	return false
-}
-
-// linksToPrivate reports whether a path is only systemd's link to the state of a DynamicUser.
-func (s System) linksToPrivate(folder string) bool {
-	for _, unit := range s.Units {
-		if isOn(lastValue(unit, "DynamicUser")) && slices.Contains(stateFolders(unit), folder) {
-			return true
-		}
-	}
-	return false
+	isAround := func(root string) bool { return system.IsWithin(file, root) }
+	hasSuchAName := system.MatchesAny([]string{"*[_.\\-]lock", "lock", "locks", "*.pid", "*[_.\\-]cache", "cache[_.\\-]*", "*[_.\\-]tmp", "temp"}, strings.ToLower(path.Base(file)))
+	return system.IsDisposable(file) || hasSuchAName || slices.ContainsFunc([]string{"/var/lock", "/var/lib/cni", "/nix/var/nix/temproots"}, isAround)
 }
 
 // newLinks returns the paths and targets of the new rules that delete whatever is in the way of their link. A target in the store
 // or in /run brings its own files.
 func (c *Change) newLinks() map[string]string {
 	targets, known, removed := map[string]string{}, c.Old.tmpfilesPaths("L"), c.New.tmpfilesPaths("R")
-	for _, f := range table(unquoted.Replace(c.New.tmpfiles)) {
-		link := path.Clean(f[1])
-		replaces := f[0][0] == 'L' && (strings.Contains(f[0], "+") || slices.Contains(removed, link))
-		if !replaces || len(f) < 7 || slices.Contains(known, link) || isTemporary(link) {
-			continue
-		}
-		if target := f[6]; path.IsAbs(target) && !isWithin(target, "/nix") && !isTemporary(target) {
-			targets[link+"/."] = path.Clean(target) // only a folder has that entry
+	for _, rule := range c.New.Tmpfiles {
+		replaces := rule.Type[0] == 'L' && (strings.Contains(rule.Type, "+") || slices.Contains(removed, rule.Path))
+		isLasting := path.IsAbs(rule.Argument) && !system.IsWithin(rule.Argument, "/nix") && !isTemporary(rule.Argument)
+		if replaces && isLasting && !slices.Contains(known, rule.Path) && !isTemporary(rule.Path) {
+			targets[rule.Path] = path.Clean(rule.Argument)
 		}
 	}
 	return targets
@@ -86,36 +89,53 @@ func (c *Change) newLinks() map[string]string {
 func wipesState(c *Change) (all []finding) {
 	links := c.newLinks()
 	for _, folder := range slices.Sorted(maps.Keys(links)) {
-		if c.Host.hasFiles(folder) == yes && c.willHaveFiles(links[folder]) == no {
-			all = append(all, foundAbout(path.Clean(folder), "a new tmpfiles rule would replace the files in "+path.Clean(folder)+" by a link to the empty "+links[folder], copyFirst)...)
+		target := links[folder]
+		if state := c.arrival(folder, target); state != "" && state != complete && len(c.Host.Kinds[folder]) == 0 {
+			text := fmt.Sprintf("a new tmpfiles rule would replace the files in %s by a link to %s, which %s", folder, target, state.flaw(folder))
+			all = append(all, foundAbout(folder, text, c.copyAdvice(folder, target, state, c.Old.Users(folder, system.Guessed)))...)
 		}
 	}
-	for _, folder := range c.wipedState() {
-		if c.Host.hasFiles(folder) != yes {
+	for _, rule := range c.wipes() {
+		is := lists.Set(c.Host.Kinds[rule.Path])
+		onlyUnlinks, needsFile := is[isLink] && rule.Type[0] != 'D', !strings.Contains("DR", rule.Type[:1])
+		if c.Host.hasFiles(rule.Path) != yes || onlyUnlinks || is[isEmpty] || (needsFile && !is[isFile]) {
 			continue
 		}
-		text := "a new tmpfiles rule would delete the files in " + folder
-		if c.New.keepsStateIn(folder) {
+		text := "a new tmpfiles rule would delete the files in " + rule.Path
+		advice := "Rules of type D and R delete files, and a rollback doesn't bring them back. Type d only creates the folder."
+		if is[isFile] {
+			text = "a new tmpfiles rule would delete the content of " + rule.Path
+			advice = "Rules of type r, R, f+ and F delete or empty a file, and a rollback doesn't bring it back. Type f only creates it."
+		}
+		if c.New.keepsStateIn(rule.Path) {
 			text += ", where a service keeps its state"
 		}
-		all = append(all, foundAbout(folder, text, "Rules of type D and R delete files, and a rollback doesn't bring them back. Type d only creates the folder.")...)
+		all = append(all, foundAbout(rule.Path, text, advice)...)
 	}
 	return all
 }
 
 const sshFolder = "/etc/ssh"
 
-func (s System) isOnTmpfs(file string) bool { return s.mounts().locate(file).kind == "tmpfs" }
+func (s System) isOnTmpfs(file string) bool { return s.Mounts.Locate(file).Kind == "tmpfs" }
+
+// instructions returns the texts that may act on files: the activation, the tmpfiles rules, and the units that don't match a pattern.
+func (s System) instructions(except string) []string {
+	texts := []string{s.activation}
+	for _, rule := range s.Tmpfiles {
+		texts = append(texts, rule.Type+" "+rule.Path+" "+rule.Argument)
+	}
+	for name := range s.Units {
+		if !system.MatchesAny([]string{except}, name) {
+			texts = append(texts, s.Units.Text(name))
+		}
+	}
+	return texts
+}
 
 // mayInstall reports whether anything but sshd names a file or its folder, and so may put it there at each boot.
 func (s System) mayInstall(file string) bool {
-	texts := []string{s.activation, s.tmpfiles}
-	for name, unit := range s.Units {
-		if !strings.HasPrefix(name, "sshd") {
-			texts = append(texts, unit)
-		}
-	}
-	return slices.ContainsFunc(strings.Fields(unquoted.Replace(strings.Join(texts, " "))), func(word string) bool {
+	return slices.ContainsFunc(strings.Fields(unquoted.Replace(strings.Join(s.instructions("sshd*"), " "))), func(word string) bool {
 		return strings.Contains(word, path.Base(file)) || path.Clean(word) == path.Dir(file)
 	})
 }
@@ -130,7 +150,7 @@ func (c *Change) volatileHostKeys() []string {
 }
 
 // listSSHFiles returns the names in a system's /etc/ssh. Reading them would miss the links that lead out of the store.
-func listSSHFiles(ctx context.Context, at Place) (names []string, _ error) {
+func listSSHFiles(ctx context.Context, at *system.System) (names []string, _ error) {
 	folder, err := at.Store.Read(ctx, []string{at.Toplevel + sshFolder}, files.NoText)
 	if err != nil {
 		return nil, err
@@ -144,13 +164,13 @@ func listSSHFiles(ctx context.Context, at Place) (names []string, _ error) {
 
 // hasWritableRoot reports whether / is a tmpfs that others than root can write to, as it is by default.
 func (s System) hasWritableRoot() bool {
-	root, mode := s.mounts()["/"], uint64(0o1777)
-	for _, option := range root.options {
+	root, mode := s.Mounts["/"], uint64(0o1777)
+	for _, option := range root.Options {
 		if digits, ok := strings.CutPrefix(strings.TrimPrefix(option, "X-mount."), "mode="); ok {
 			mode, _ = strconv.ParseUint(digits, 8, 32)
 		}
 	}
-	return root.kind == "tmpfs" && mode&0o022 != 0 && !slices.Contains(s.tmpfilesPaths("dezZ"), "/")
+	return root.Kind == "tmpfs" && mode&0o022 != 0 && !slices.Contains(s.tmpfilesPaths("dezZ"), "/")
 }
 
 // opensRoot follows safe_path in OpenSSH's misc.c, which checks the folders above a file up to / or to the user's home.
@@ -162,7 +182,7 @@ func opensRoot(c *Change) []finding {
 	}
 	isOurs := func(line string) bool { return c.Host.Key == "" || fingerprint(line) == c.Host.Key }
 	keys, complete := c.authorizedKeys(c.New, c.newKeyFiles())
-	inHome, _ := c.authorizedKeys(c.New, slices.DeleteFunc(c.newKeyFiles(), func(pattern string) bool { return isWithin(pattern, "/etc") }))
+	inHome, _ := c.authorizedKeys(c.New, slices.DeleteFunc(c.newKeyFiles(), func(pattern string) bool { return system.IsWithin(pattern, "/etc") }))
 	if !complete || !slices.ContainsFunc(keys, isOurs) || slices.ContainsFunc(inHome, isOurs) {
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
@@ -19,6 +20,8 @@ type System struct {
 	Closure []string
 	// Sizes has the unpacked sizes of the store paths, at least of those that the other system lacks.
 	Sizes storepath.Sizes
+	// Switch has its units. Without them, a comparison predicts nothing.
+	Switch units.System
 }
 
 func (s System) base() string { return cmp.Or(s.Base, s.Toplevel) }

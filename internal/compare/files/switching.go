@@ -24,7 +24,7 @@ func (c *Comparison) HasUnits() bool { return c.switching != nil }
 
 // ChangesUserUnits reports whether [Comparison.Predict] needs to know the units of users.
 func (c *Comparison) ChangesUserUnits() bool {
-	return c.HasUnits() && !maps.Equal(c.switching.before.UserFiles, c.switching.after.UserFiles)
+	return c.HasUnits() && !maps.Equal(c.switching.before.UserUnits, c.switching.after.UserUnits)
 }
 
 // Predict says what the switch would do to the units of a host.
@@ -44,68 +44,25 @@ func (s *switching) collect(c *comparison) {
 	s.after, newReady = c.unitsOf(c.new)
 	s.unknown, scriptsReady = c.activationRequests()
 	s.done = oldReady && newReady && scriptsReady && c.prefetched
-	s.hasUnits = oldReady && newReady && s.before.Files != nil && s.after.Files != nil
+	s.hasUnits = oldReady && newReady && len(s.before.Units) > 0 && len(s.after.Units) > 0
 }
-
-const userUnitsFolder = "/etc/systemd/user"
 
 // restartsUserUnitsSince is the first release whose switch restarts changed user units.
 const restartsUserUnitsSince = "26.05"
 
 var release = regexp.MustCompile(`\b\d\d\.(?:05|11)`)
 
-// unitsOf reads the units of a system. Files is nil if it has none.
+// unitsOf adds the versions of systemd and of the switch to the units of a system.
 func (c *comparison) unitsOf(s *side) (system units.System, ready bool) {
-	system.Files, ready = c.unitFiles(s, unitsFolder)
-	if system.Files == nil {
-		return system, ready
+	system = s.Switch
+	if len(system.Units) == 0 {
+		return system, true
 	}
-	userReady := true
-	if c.locate(c.old, c.old.Toplevel+userUnitsFolder) != c.locate(c.new, c.new.Toplevel+userUnitsFolder) {
-		system.UserFiles, userReady = c.unitFiles(s, userUnitsFolder)
-	}
-	_, fstab, fstabReady := c.text(s, s.Toplevel+"/etc/fstab")
-	config, _, configReady := c.text(s, s.Toplevel+"/etc/systemd/system.conf")
-	system.Fstab, system.Manager = fstab.Text, c.locate(s, s.Toplevel+"/systemd").path+" "+config.path
+	config, _, ready := c.text(s, s.Toplevel+"/etc/systemd/system.conf")
+	system.Manager = c.locate(s, s.Toplevel+"/systemd").path + " " + config.path
 	version := release.FindString(s.Label)
 	system.LeavesUserUnits = version != "" && version < restartsUserUnitsSince
-	return system, ready && userReady && fstabReady && configReady
-}
-
-// unitFiles reads a folder of units. It returns nil if there is none.
-func (c *comparison) unitFiles(s *side, dir string) (_ map[string]units.File, ready bool) {
-	folder, ready := c.identify(c.locate(s, s.Toplevel+dir))
-	if !ready || folder.kind != directory {
-		return nil, ready
-	}
-	if names, ready := c.names(folder.path); names == nil {
-		return nil, ready
-	}
-	all := map[string]units.File{}
-	c.below(folder.path, func(e Entry) {
-		name := strings.TrimPrefix(e.Path, folder.path+"/")
-		if isDependencyLink(name) {
-			all[name] = units.File{}
-			return
-		}
-		n, content, known := c.text(s, e.Path)
-		ready = ready && known
-		switch {
-		case n.path == "/dev/null", c.maskedBehind(n):
-			all[name] = units.File{Masked: true}
-		case n.kind == unfollowed && !strings.Contains(n.path, "/"):
-			all[name] = units.File{Alias: n.path}
-		case n.kind != missing && n.kind != directory:
-			all[name] = units.File{Text: content.Text, Unread: !content.Whole}
-		}
-	})
-	return all, ready
-}
-
-// maskedBehind recognizes a disabled unit that was not listed: a link to /dev/null in a store path unit-NAME-disabled
-// (nixos/lib/systemd-lib.nix).
-func (c *comparison) maskedBehind(n node) bool {
-	return n.kind == unfollowed && strings.HasSuffix(c.root(n.path), "-disabled")
+	return system, ready
 }
 
 // managesUnits matches a script that asks for a restart or a reload, or does one itself.

@@ -48,7 +48,7 @@ func vitalRole(unit string) Role {
 // disrupted predicts the switch as if all units of sshd and the network were running.
 func (s *switching) disrupted() (all []Disruption) {
 	h := units.Host{States: map[string]string{}}
-	for unit := range s.before.Files {
+	for unit := range s.before.Units {
 		if vitalRole(unit) != "" {
 			h.States[unit] = "active"
 		}

@@ -1,6 +1,7 @@
 package storefiles
 
 import (
+	"context"
 	"net/netip"
 	"os"
 	"os/user"
@@ -13,12 +14,55 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
+// withoutNix knows the closure of a system, but not which path refers to which.
+type withoutNix struct {
+	files.Store
+	closure []string
+}
+
+func (s withoutNix) References(context.Context, []string) (map[string][]string, error) {
+	all := map[string][]string{}
+	for _, p := range s.closure {
+		all[p] = nil
+	}
+	return all, nil
+}
+
+// models reads the new system first, as a deploy does.
+func models(t *testing.T, old, new files.System) (before, after *system.System) {
+	t.Helper()
+	r := system.NewReader(danger.Wanted("root"))
+	for _, s := range []files.System{new, old} {
+		if err := r.Read(t.Context(), withoutNix{s.Store, append(s.Closure, s.Toplevel)}, s.Toplevel); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return r.Systems[old.Toplevel], r.Systems[new.Toplevel]
+}
+
+func pair(t *testing.T, old, new files.System) (before, after danger.System, err error) {
+	was, is := models(t, old, new)
+	return danger.Pair(t.Context(), was, is)
+}
+
+// compareWithUnits lets the comparison predict a switch. It counts only the exchanges of the comparison itself.
+func compareWithUnits(t *testing.T, old, new files.System) (*files.Comparison, error) {
+	uncounted := old
+	uncounted.Store = new.Store
+	was, is := models(t, uncounted, new)
+	old.Switch, new.Switch = was.ForSwitch(), is.ForSwitch()
+	return files.Compare(t.Context(), old, new, packages.Diff(old.Closure, new.Closure).Changed)
+}
+
 func TestReadingForDangers(t *testing.T) {
 	dir := storeDir(t)
-	system := func(greeting, port string) danger.Place {
+	system := func(greeting, port string) files.System {
 		d := newDraft(t, dir)
 		d.users("root")
 		d.inEtc("greeting", greeting)
@@ -26,12 +70,14 @@ func TestReadingForDangers(t *testing.T) {
 		d.unit("firewall.service", "ExecStart=@"+d.path("firewall-start", map[string]string{"bin/firewall-start": "open " + port})+"/bin/firewall-start x\n")
 		d.unit("dhcpcd.service", "ExecStart=@dhcpcd --quiet --config "+d.file("dhcpcd.conf", "allowinterfaces ens3")+"\n")
 		d.units["sshd.service"] = "->" + d.path("unit-sshd.service-disabled", map[string]string{"sshd.service": "->/dev/null"}) + "/sshd.service"
-		return danger.Place{Store: Here{Dir: dir}, Toplevel: d.system("1").Toplevel}
+		s := d.system("1")
+		s.Store = Here{Dir: dir}
+		return s
 	}
 	for port, differs := range map[string]bool{"22": false, "80": true} {
 		old, exchanges := system("hello", "22"), 0
 		old.Store = There{Host: countingShell{&exchanges}, Dir: dir}
-		before, after, err := danger.Read(t.Context(), old, system("bye", port), "root")
+		before, after, err := pair(t, old, system("bye", port))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -117,20 +163,22 @@ mounted /my\040data
 
 func TestHostKeyOnTmpfs(t *testing.T) {
 	dir := storeDir(t)
-	system := func(key string, edit func(*draft)) danger.Place {
+	system := func(key string, edit func(*draft)) files.System {
 		d := newDraft(t, dir)
 		d.unit("sshd.service", "")
 		d.inEtc("fstab", "tmpfs / tmpfs mode=755\n/dev/sda /persist ext4 defaults\n")
 		d.inEtc("ssh/sshd_config", "HostKey "+key)
 		edit(d)
-		return danger.Place{Store: There{Host: localShell{}, Dir: dir}, Toplevel: d.system("1").Toplevel}
+		s := d.system("1")
+		s.Store = There{Host: localShell{}, Dir: dir}
+		return s
 	}
 	for name, edit := range map[string]func(*draft){
 		"lost":     func(*draft) {},
 		"linked":   func(d *draft) { d.etc["etc/ssh/key"] = "->/persist/key" },
 		"tmpfiles": func(d *draft) { d.inEtc("tmpfiles.d/key.conf", "C /etc/ssh/key - - - - /persist/key") },
 	} {
-		before, after, err := danger.Read(t.Context(), system("/persist/key", edit), system("/etc/ssh/key", edit), "root")
+		before, after, err := pair(t, system("/persist/key", edit), system("/etc/ssh/key", edit))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,6 +1,8 @@
 # Prints the facts about devices and folders that package danger needs, and then "end". It writes nothing.
-# uses: say.sh
+# uses: say.sh copies.sh
 # input: paths folders early - one a line; see danger.Questions
+# input: copies - one a line, with a tab between the two folders
+# input: search - the text of folders.sh
 # input: zfs - 1 to list the datasets
 
 # type_of DEVICE: prints what is on it, "none", or nothing if that is unknown. blkid also exits with 2 if it can't read the device.
@@ -12,16 +14,22 @@ type_of() {
     esac
 }
 
-# has_files PATH: prints "yes" if there is anything but folders, "no", or nothing if that is unknown. It mounts nothing.
+# top_of DEVICE: prints where the top of its file system is mounted.
+top_of() { findmnt -rn -S "$1" -o FSROOT,TARGET | sed -n 's,^/ \([^\\]*\)$,\1,p' | grep -m 1 .; }
+
+# search_folders: answers for the paths on its input. If one of them hangs, the next process goes on with the rest.
+search_folders() {
+    while :; do
+        LC_ALL=C timeout -s KILL 5 sh -c "$search"
+        case $? in 124 | 137) ;; *) return ;; esac
+    done 2>/dev/null
+}
+
+# has_files DEVICE: prints "yes", "no", or nothing if that is unknown. It mounts nothing.
 has_files() {
-    local found top
-    if ! exists "$1"; then
-        ! is_missing "$1" || echo no
-    elif [ ! -b "$1" ]; then
-        found=$(timeout -s KILL 5 find -H "$1" ! -type d -print -quit 2>/dev/null) && [ -z "$found" ] && echo no
-        [ -z "$found" ] || echo yes
-    elif top=$(findmnt -rn -S "$1" -o FSROOT,TARGET | sed -n 's,^/ \([^\\]*\)$,\1,p' | grep -m 1 .); then
-        has_files "$top/"
+    local top
+    if top=$(top_of "$1"); then
+        lines "$top" | search_folders | cut -f2
     else
         case $(type_of "$1") in
         none) echo no ;;
@@ -71,8 +79,14 @@ lines "$paths" | while IFS= read -r path; do
     fi
     printf '%s\n' "${uuid:-$(readlink -f "$path")}" | each_of path "$path"
 done
+[ -z "$folders" ] || lines "$folders" | search_folders
 lines "$folders" | while IFS= read -r folder; do
-    has_files "$folder" | each_of has-files "$folder"
+    case $folder in /dev/*) [ ! -b "$folder" ] || has_files "$folder" | each_of has-files "$folder" ;; esac
+done
+lines "$copies" | while IFS='	' read -r old new; do
+    place=$new
+    case $new in /dev/*) [ ! -b "$new" ] || place=$(top_of "$new") || continue ;; esac
+    copy_state "$old" "$place" | each_of copy "$old	$new"
 done
 lines "$early" | while IFS= read -r point; do
     findmnt -rnv -o FSTYPE,SOURCE -M "$point" 2>/dev/null | tail -n 1 | while read -r kind devices; do

@@ -15,7 +15,12 @@ import (
 )
 
 func factsText(user string, q danger.Questions) string {
+	var copies []string
+	for _, c := range q.Copies {
+		copies = append(copies, c.From+"\t"+c.To)
+	}
 	vars := shell.Vars{
+		"copies": strings.Join(copies, "\n"), "search": scripts.Program("folders.sh", nil),
 		"user": user, "zfs": q.ZFS, "ports": q.Ports, "paths": strings.Join(q.Paths, "\n"), "key_files": strings.Join(q.KeyFiles, "\n"),
 		"host_keys": strings.Join(q.HostKeys, "\n"), "folders": strings.Join(q.Folders, "\n"), "early": strings.Join(q.Early, "\n"),
 	}
@@ -72,10 +77,11 @@ func parseFacts(answer string) (danger.Host, error) {
 	h := danger.Host{
 		KeyFiles: map[string][]string{}, Paths: map[string]string{}, Datasets: map[string]string{}, Types: map[string]string{},
 		HostKeys: map[string]string{}, HasFiles: map[string]bool{}, Cards: map[string]danger.Card{}, Modified: map[string]time.Time{},
+		Kinds: map[string][]string{}, Copies: map[danger.Copy]danger.CopyState{},
 		Subvolumes: map[string][]string{}, Drivers: map[string][]string{}, Containers: map[string][]string{},
 	}
 	tables := map[string]map[string]string{"path": h.Paths, "dataset": h.Datasets, "type": h.Types, "host-key": h.HostKeys}
-	listTables := map[string]map[string][]string{"subvolume": h.Subvolumes, "driver": h.Drivers, "container": h.Containers}
+	listTables := map[string]map[string][]string{"subvolume": h.Subvolumes, "driver": h.Drivers, "container": h.Containers, "kind": h.Kinds}
 	lists := map[string]*[]string{"via": &h.Via, "group": &h.Groups, "mounted": &h.Mounted}
 	var keyFile, card string
 	var containers, parents []string
@@ -125,9 +131,12 @@ func parseFacts(answer string) (danger.Host, error) {
 			h.Modified[first], _ = time.Parse("2006-01-02 15:04:05 -0700", second)
 		case "has-files":
 			h.HasFiles[first] = second == "yes"
+		case "copy":
+			to, state, _ := strings.Cut(second, "\t")
+			h.Copies[danger.Copy{From: first, To: to}] = danger.CopyState(state)
 		case "path", "dataset", "type", "host-key":
 			tables[name][first] = second
-		case "subvolume", "driver", "container":
+		case "subvolume", "driver", "container", "kind":
 			listTables[name][first] = append(listTables[name][first], second)
 		case "block":
 			fields := append(strings.Split(value, " "), "", "")

@@ -16,7 +16,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 )
 
 // inner makes another system in the closure of this one, and returns its toplevel.
@@ -69,7 +68,7 @@ func compared(t *testing.T, fill func(d *draft, v string) (running string)) (*fi
 		both = append(both, s)
 	}
 	both[0].Store, both[1].Store = There{Host: localShell{}, Dir: dir}, Here{Dir: dir}
-	c, err := files.Compare(t.Context(), both[0], both[1], packages.Diff(both[0].Closure, both[1].Closure).Changed)
+	c, err := compareWithUnits(t, both[0], both[1])
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,8 +2,9 @@
 
 set -f
 say() { printf '%s %s\n' "$1" "$2"; }
+say_of() { printf '%s %s\t%s\n' "$1" "$2" "$3"; }
 each() { local line; while IFS= read -r line; do [ -z "$line" ] || say "$1" "$line"; done; }
-each_of() { local line; while IFS= read -r line; do [ -z "$line" ] || printf '%s %s\t%s\n' "$1" "$2" "$line"; done; }
+each_of() { local line; while IFS= read -r line; do [ -z "$line" ] || say_of "$1" "$2" "$line"; done; }
 lines() { [ -z "$1" ] || printf '%s\n' "$1"; }
 # exists PATH: its status is neither 0 nor 1 if a file system doesn't answer.
 exists() { timeout -s KILL 3 test -e "$1"; }

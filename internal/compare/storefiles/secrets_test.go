@@ -30,7 +30,7 @@ func TestWhichSecretsMayChange(t *testing.T) {
 		s.Store = Here{Dir: dir}
 		return s
 	}
-	comparison, err := files.Compare(t.Context(), system("one"), system("two"), nil)
+	comparison, err := compareWithUnits(t, system("one"), system("two"))
 	if err != nil {
 		t.Fatal(err)
 	}

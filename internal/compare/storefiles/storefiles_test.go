@@ -15,7 +15,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
@@ -347,7 +346,7 @@ func TestComparedFiles(t *testing.T) {
 			for _, newStore := range []files.Store{Here{Dir: dir}, There{Host: localShell{}, Dir: dir}} {
 				exchanges := 0
 				both[0].Store, both[1].Store = There{Host: countingShell{&exchanges}, Dir: dir}, newStore
-				changes, err := files.Compare(t.Context(), both[0], both[1], packages.Diff(both[0].Closure, both[1].Closure).Changed)
+				changes, err := compareWithUnits(t, both[0], both[1])
 				if err != nil || (exchanges > 2 && tt.name != "folders" && tt.name != "programs") || exchanges > 5 {
 					t.Fatalf("%v after %d exchanges", err, exchanges)
 				}

@@ -15,35 +15,21 @@ type definition struct {
 	values   map[setting][]string
 }
 
-// parse reads a unit file and then its drop-ins. An empty value resets a key, and [Install] is ignored.
-func parse(texts ...string) definition {
+// parse reads a unit file and its drop-ins as switch-to-configuration does. An empty value resets any key.
+func parse(text string) definition {
 	d := definition{sections: map[string]bool{}, values: map[setting][]string{}}
-	for _, text := range texts {
-		section := ""
-		for line := range strings.Lines(strings.ReplaceAll(text, "\\\n", " ")) {
-			line = strings.TrimSpace(line)
-			switch {
-			case line == "" || line[0] == '#' || line[0] == ';':
-			case line[0] == '[':
-				section = strings.Trim(line, "[]")
-				if section != "Install" {
-					d.sections[section] = true
-				}
-			case d.sections[section]:
-				key, value, _ := strings.Cut(line, "=")
-				d.assign(setting{section, strings.TrimSpace(key)}, strings.TrimSpace(value))
-			}
+	for s, value := range assignments(text) {
+		switch {
+		case s.section == "":
+		case s.key == "":
+			d.sections[s.section] = true
+		case value == "":
+			d.values[s] = nil
+		default:
+			d.values[s] = append(d.values[s], value)
 		}
 	}
 	return d
-}
-
-func (d definition) assign(s setting, value string) {
-	if value == "" {
-		d.values[s] = nil
-		return
-	}
-	d.values[s] = append(d.values[s], value)
 }
 
 // flag is the last value of a boolean setting.
@@ -52,7 +38,7 @@ func (d definition) flag(section, key string, byDefault bool) bool {
 	if len(values) == 0 {
 		return byDefault
 	}
-	return slices.Contains([]string{"1", "yes", "true", "on"}, values[len(values)-1])
+	return isOn(values[len(values)-1])
 }
 
 // words returns the space-separated values of some keys.

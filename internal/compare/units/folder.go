@@ -1,36 +1,89 @@
 package units
 
 import (
+	"cmp"
 	"maps"
 	"path"
 	"slices"
 	"strings"
 )
 
-// folder is the /etc/systemd/system of a system.
-type folder struct {
-	files map[string]File
-	// below has the sorted names in each subfolder, such as sshd.service.d.
-	below map[string][]string
+// Folder has the units in a folder such as /etc/systemd/system, by name.
+type Folder map[string]Unit
+
+// Unit is all that a folder has under one name.
+type Unit struct {
+	File
+	// NoFile is set if it has only drop-ins or links, as an instance of a template does.
+	NoFile  bool
+	DropIns string
+	// Wants and Requires list the links in its folders NAME.wants or NAME.upholds, and NAME.requires, with spaces between them.
+	Wants, Requires string
 }
 
-func newFolder(files map[string]File) *folder {
-	f := &folder{files: files, below: map[string][]string{}}
-	for _, name := range slices.Sorted(maps.Keys(files)) {
-		if dir, rest, ok := strings.Cut(name, "/"); ok {
-			f.below[dir] = append(f.below[dir], rest)
+// NewFolder takes files by their relative names, such as sshd.service.d/overrides.conf.
+func NewFolder(files map[string]File) Folder {
+	f := Folder{}
+	for _, relative := range slices.Sorted(maps.Keys(files)) {
+		file := files[relative]
+		subfolder, entry, isBelow := strings.Cut(relative, "/")
+		if !isBelow {
+			f[relative] = Unit{File: file}
+			continue
 		}
+		kind := path.Ext(subfolder)
+		name := strings.TrimSuffix(subfolder, kind)
+		u := cmp.Or(f[name], Unit{NoFile: !f.has(name)})
+		switch {
+		case kind == ".wants" || kind == ".upholds":
+			u.Wants += entry + " "
+		case kind == ".requires":
+			u.Requires += entry + " "
+		case kind == ".d" && path.Ext(entry) == ".conf" && !file.Masked:
+			u.DropIns += file.Text + "\n"
+			u.Unread = u.Unread || file.Unread
+		default:
+			continue
+		}
+		f[name] = u
 	}
 	return f
 }
 
-// has is also true for a masked unit, unlike defines.
-func (f *folder) has(name string) bool {
-	_, ok := f.files[name]
-	return ok
+// Text returns what systemd reads for a unit, with its template and its drop-ins. It is empty if the unit is masked or missing.
+func (f Folder) Text(name string) string {
+	u, exists := f[name]
+	text := u.Text + "\n" + u.DropIns
+	kind := path.Ext(name)
+	prefix, instance, _ := strings.Cut(strings.TrimSuffix(name, kind), "@")
+	if instance != "" && !strings.Contains(u.Text, "ExecStart=") {
+		template := f.Text(prefix + "@" + kind)
+		text, exists = template+text, exists || template != ""
+	}
+	if u.Masked || !exists || (u.NoFile && text == "\n") || f.RealName(name) != name {
+		return ""
+	}
+	if instance == "" {
+		return text
+	}
+	return strings.NewReplacer("%i", instance, "%I", strings.ReplaceAll(instance, "-", "/")).Replace(text)
 }
 
-func (f *folder) defines(name string) bool { return f.has(name) && !f.files[name].Masked }
+// RealName follows an alias. A link from an instance to its template is none.
+func (f Folder) RealName(unit string) string {
+	if alias := f[unit].Alias; alias != "" && !strings.Contains(alias, "@.") {
+		return alias
+	}
+	return unit
+}
+
+// has is also true for a masked unit, unlike defines.
+func (f Folder) has(name string) bool {
+	u, ok := f[name]
+	return ok && !u.NoFile
+}
+
+func (f Folder) defines(name string) bool { return f.has(name) && !f[name].Masked }
 
 // templateOf turns getty@tty1.service into getty@.service. Like switch-to-configuration, it does not recognize an instance
 // with a dot in its name.
@@ -43,65 +96,38 @@ func templateOf(unit string) string {
 	return unit[:at] + "@." + kind
 }
 
-func (f *folder) fileOf(unit string) string {
+func (f Folder) fileOf(unit string) string {
 	if f.has(unit) {
 		return unit
 	}
 	return templateOf(unit)
 }
 
-func (f *folder) dropIns(unit string) (all []File) {
-	for _, name := range f.below[unit+".d"] {
-		if path.Ext(name) == ".conf" {
-			all = append(all, f.files[unit+".d/"+name])
-		}
-	}
-	return all
-}
-
-func (f *folder) hasDropIn(unit string) bool {
-	return slices.ContainsFunc(f.dropIns(unit), func(file File) bool { return !file.Masked })
-}
-
-// load parses a unit, given the name of its own file or of its template. It reports whether all parts were read.
-func (f *folder) load(unit, file string) (definition, bool) {
-	parts := append([]File{f.files[f.realName(file)]}, f.dropIns(file)...)
+// load parses a unit as switch-to-configuration does, given the name of its own file or of its template. It reports whether all
+// parts were read.
+func (f Folder) load(unit, file string) (definition, bool) {
+	own := f[cmp.Or(f[file].Alias, file)]
+	text := own.Text + "\n" + f[file].DropIns
 	if file != unit {
-		parts = append(parts, f.dropIns(unit)...)
+		text += f[unit].DropIns
 	}
-	var texts []string
-	read := true
-	for _, part := range parts {
-		texts = append(texts, part.Text)
-		read = read && !part.Unread
-	}
-	return parse(texts...), read
+	return parse(text), !own.Unread && !f[file].Unread && !f[unit].Unread
 }
 
-func (f *folder) realName(unit string) string {
-	if alias := f.files[unit].Alias; alias != "" {
-		return alias
-	}
-	return unit
-}
-
-// dependencies returns the units that are named by some keys of [Unit], or by links in the folder with a suffix.
-func (f *folder) dependencies(unit, suffix string, keys ...string) []string {
+// dependencies returns the units that some keys of [Unit] name, together with those of some links.
+func (f Folder) dependencies(unit, links string, keys ...string) []string {
 	d, _ := f.load(unit, f.fileOf(unit))
-	all := append(d.words("Unit", keys...), f.below[unit+suffix]...)
+	all := append(d.words("Unit", keys...), strings.Fields(links)...)
 	for i, name := range all {
-		all[i] = f.realName(name)
+		all[i] = f.RealName(name)
 	}
 	// A name with a specifier, such as %i, is not that of a unit.
 	return slices.DeleteFunc(all, func(name string) bool { return strings.Contains(name, "%") })
 }
 
 // pulledIn returns all units that systemd starts with these.
-func (f *folder) pulledIn(started set) set {
+func (f Folder) pulledIn(started set) set {
 	return reachable(started.without(), func(unit string) []string {
-		return slices.Concat(
-			f.dependencies(unit, ".wants", "Wants", "Requires", "BindsTo", "Upholds"),
-			f.below[unit+".requires"], f.below[unit+".upholds"],
-		)
+		return f.dependencies(unit, f[unit].Wants+f[unit].Requires, "Wants", "Requires", "BindsTo", "Upholds")
 	})
 }

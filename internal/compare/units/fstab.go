@@ -7,26 +7,14 @@ import (
 	"strings"
 )
 
-// mount is a line of /etc/fstab.
-type mount struct{ device, kind, options string }
+// Mount is a line of /etc/fstab.
+type Mount struct{ Device, Kind, Options string }
 
-func (m mount) unit(mountPoint string) string {
-	if strings.Contains(m.options, "x-systemd.automount") {
+func (m Mount) unit(mountPoint string) string {
+	if strings.Contains(m.Options, "x-systemd.automount") {
 		return Escape(mountPoint) + ".automount"
 	}
 	return Escape(mountPoint) + ".mount"
-}
-
-// parseFstab returns the file systems by their mount points, without swap.
-func parseFstab(text string) map[string]mount {
-	all := map[string]mount{}
-	for line := range strings.Lines(text) {
-		fields := append(strings.Fields(line), "")
-		if len(fields) > 3 && !strings.Contains(line, "#") && fields[2] != "swap" {
-			all[fields[1]] = mount{fields[0], fields[2], fields[3]}
-		}
-	}
-	return all
 }
 
 // Escape does what systemd-escape --path does.
@@ -52,18 +40,17 @@ func Escape(mountPoint string) string {
 func neverUnmounted(unit string) bool { return unit == "-.mount" || unit == "nix.mount" }
 
 // fileSystems decides about the mounts of the old fstab, whether or not they are mounted.
-func (p *predictor) fileSystems(oldFstab, newFstab string) {
-	after := parseFstab(newFstab)
-	for mountPoint, was := range parseFstab(oldFstab) {
+func (p *predictor) fileSystems(before, after map[string]Mount) {
+	for mountPoint, was := range before {
 		is, stays := after[mountPoint]
 		unit := Escape(mountPoint) + ".mount"
-		replaced := was.device != is.device || was.kind != is.kind
+		replaced := was.Device != is.Device || was.Kind != is.Kind
 		switch {
 		case !stays:
 			p.stop[was.unit(mountPoint)] = true
 		case replaced && !neverUnmounted(unit):
 			p.restart[unit] = true
-		case was.options != is.options:
+		case was.Options != is.Options:
 			p.reload[unit] = true
 		case replaced:
 			p.kept[unit] = true
@@ -72,12 +59,12 @@ func (p *predictor) fileSystems(oldFstab, newFstab string) {
 }
 
 // newMounts returns the units of the added file systems that local-fs.target or remote-fs.target starts.
-func newMounts(oldFstab, newFstab string) set {
-	before, all := parseFstab(oldFstab), set{}
-	for mountPoint, is := range parseFstab(newFstab) {
+func newMounts(before, after map[string]Mount) set {
+	all := set{}
+	for mountPoint, is := range after {
 		_, known := before[mountPoint]
 		unit := is.unit(mountPoint)
-		if !known && (path.Ext(unit) == ".automount" || !slices.Contains(strings.Split(is.options, ","), "noauto")) {
+		if !known && (path.Ext(unit) == ".automount" || !slices.Contains(strings.Split(is.Options, ","), "noauto")) {
 			all[unit] = true
 		}
 	}

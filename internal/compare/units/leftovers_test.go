@@ -25,7 +25,7 @@ func TestSocketsAndFilesThatASwitchLeaves(t *testing.T) {
 		} {
 			all[name] = File{Text: text}
 		}
-		return System{Files: all, Changed: map[string][]string{"/etc/app.env": nil, "/etc/app.conf": nil}}
+		return System{Units: NewFolder(all), Changed: map[string][]string{"/etc/app.env": nil, "/etc/app.conf": nil}}
 	}
 	h := Host{States: map[string]string{}, ToRestart: host.Stale.Restartable, Inputs: []host.Input{
 		{Unit: "stale.service", Path: "/etc/*.env", Manual: true}, {Unit: "stale.service", Path: "/etc/other.env"},
@@ -57,10 +57,10 @@ func TestSocketsAndFilesThatASwitchLeaves(t *testing.T) {
 
 func TestUserUnits(t *testing.T) {
 	system := func(v string) System {
-		return System{UserFiles: map[string]File{
+		return System{UserUnits: NewFolder(map[string]File{
 			"agent.service": {Text: "[Service]\nNice=" + v}, "nixos-activation.service": {Text: "[Service]\nNice=" + v},
 			"default.target": {Text: "[Unit]\n"}, v + ".service": {Text: "[Service]\n"}, "default.target.wants/" + v + ".service": {},
-		}}
+		})}
 	}
 	h := Host{UnreadUsers: []string{"eve"}, Users: map[string]map[string]string{
 		"ann": {"agent.service": "active", "1.service": "active", "default.target": "active", "nixos-activation.service": "active"},

@@ -14,10 +14,8 @@ import (
 
 // System has the files of a system that decide what happens to units.
 type System struct {
-	// Files are those below /etc/systemd/system, by their relative names.
-	Files map[string]File
-	// UserFiles are those below /etc/systemd/user. They may be left out if both systems have the same.
-	UserFiles map[string]File
+	// Units are those in /etc/systemd/system, and UserUnits those in /etc/systemd/user.
+	Units, UserUnits Folder
 	// LeavesUserUnits is set for an older release, whose switch restarts no user units.
 	LeavesUserUnits bool
 	// Changed has the files in /etc and the secrets that differ from the old system's, each with the units that the activation
@@ -25,7 +23,8 @@ type System struct {
 	Changed map[string][]string
 	// Reloaded has the units that it reloads for each of these secrets.
 	Reloaded map[string][]string
-	Fstab    string
+	// Fstab has the file systems by their mount points, without swap.
+	Fstab map[string]Mount
 	// Manager identifies systemd and its system.conf.
 	Manager string
 }
@@ -111,7 +110,7 @@ func (s set) without(others ...set) []string {
 
 // predictor collects the actions of one switch.
 type predictor struct {
-	before, after *folder
+	before, after Folder
 	host          Host
 
 	stop, start, restart, reload, kept, onDemand, ignored, unread set
@@ -122,7 +121,7 @@ type predictor struct {
 // Predict applies the rules of switch-to-configuration to the units that run.
 func Predict(before, after System, h Host) Prediction {
 	p := &predictor{
-		before: newFolder(before.Files), after: newFolder(after.Files), host: h,
+		before: before.Units, after: after.Units, host: h,
 		start: lists.Set(h.Start), restart: lists.Set(h.Restart), reload: lists.Set(h.Reload),
 		stop: set{}, kept: set{}, onDemand: set{}, ignored: set{}, unread: set{}, targets: set{},
 	}
@@ -170,7 +169,7 @@ func (p *predictor) running(unit string) {
 	}
 	was, readOld := p.before.load(unit, file)
 	is, readNew := p.after.load(unit, file)
-	instanceRemoved := file != unit && p.before.hasDropIn(unit) && !p.after.hasDropIn(unit)
+	instanceRemoved := file != unit && p.before[unit].DropIns != "" && p.after[unit].DropIns == ""
 	switch {
 	case !readOld || !readNew:
 		p.unread[unit] = true
@@ -254,7 +253,7 @@ func (p *predictor) stopAndStart(unit, file string, is definition) {
 
 // wanted returns the units that starting the targets and services brings up. It leaves out the unchanged jobs that every switch
 // runs again, and units whose conditions may fail.
-func (p *predictor) wanted(oldFstab, newFstab string) set {
+func (p *predictor) wanted(oldFstab, newFstab map[string]Mount) set {
 	started := lists.Set(append(p.start.without(), p.restart.without()...))
 	old, all := p.before.pulledIn(started), newMounts(oldFstab, newFstab)
 	for unit := range p.after.pulledIn(started) {
@@ -278,7 +277,7 @@ func (p *predictor) dependents(of []string) set {
 	requiredBy := map[string][]string{}
 	for unit := range p.host.States {
 		if p.runs(unit) {
-			for _, other := range p.before.dependencies(unit, ".requires", "Requires", "Requisite", "BindsTo", "PartOf") {
+			for _, other := range p.before.dependencies(unit, p.before[unit].Requires, "Requires", "Requisite", "BindsTo", "PartOf") {
 				requiredBy[other] = append(requiredBy[other], unit)
 			}
 		}

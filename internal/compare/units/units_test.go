@@ -9,16 +9,21 @@ import (
 
 // system reads "NAME: LINE; LINE" for each file. The text "masked" masks it.
 func system(files ...string) System {
-	s := System{Files: map[string]File{"multi-user.target": {Text: "[Unit]\n"}}}
+	s, all := System{}, map[string]File{"multi-user.target": {Text: "[Unit]\n"}}
 	for _, file := range files {
 		name, text, _ := strings.Cut(file, ": ")
 		text = strings.ReplaceAll(text, "; ", "\n")
 		if name == "fstab" {
-			s.Fstab = text
+			s.Fstab = map[string]Mount{}
+			for line := range strings.Lines(text) {
+				f := strings.Fields(line)
+				s.Fstab[f[1]] = Mount{f[0], f[2], f[3]}
+			}
 		} else {
-			s.Files[name] = File{Text: text, Masked: text == "masked", Unread: text == "unread"}
+			all[name] = File{Text: text, Masked: text == "masked", Unread: text == "unread"}
 		}
 	}
+	s.Units = NewFolder(all)
 	return s
 }
 

@@ -71,7 +71,7 @@ func ByUnit(users map[string]Actions) (all []UserUnit) {
 func predictUsers(before, after System, h Host) (_ []UserUnit, unknown []string) {
 	users := map[string]Actions{}
 	for user, states := range h.Users {
-		p := Predict(System{Files: before.UserFiles}, System{Files: after.UserFiles}, Host{States: states})
+		p := Predict(System{Units: before.UserUnits}, System{Units: after.UserUnits}, Host{States: states})
 		unknown = append(unknown, p.Unknown...)
 		a := Actions{
 			Stop: slices.Concat(p.Stop, p.StayDown), Start: slices.Concat(p.Start, p.OnDemand, p.Wanted), Reload: p.Reload,

@@ -3,7 +3,6 @@
 package upgrade
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -11,11 +10,13 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
 
 // Upgrade is a change of the program that works on a service's data. It may also lead to an older version.
 type Upgrade struct {
-	// Service is the unit without ".service". In a NixOS container it looks like container@db/postgresql.
+	// Service is the unit without ".service". In a NixOS container it looks like container@db/postgresql, and for users like user/shop.
 	Service string `json:"service"`
 	// Program is the name of the package or image.
 	Program string `json:"program"`
@@ -47,7 +48,7 @@ func (u Upgrade) String() string {
 		return u.Program + " " + u.After + " (the new service " + u.Service + " may use existing data)"
 	}
 	text := u.Program + " " + u.Before + " → " + u.After
-	if !isNamesake(u.Program, u.Service) {
+	if !system.IsNamesake(u.Program, u.Service) {
 		text += " (" + u.Service + ")"
 	}
 	return text
@@ -97,27 +98,27 @@ func (c Candidate) IsUpgrade(hasFiles map[string]bool) bool {
 	})
 }
 
-// Find compares the services of two systems.
-func Find(before, after System) (all []Candidate) {
+// Find compares the services of two systems. A system that is nil has none.
+func Find(old, new *system.System) (all []Candidate) {
+	before, after := applications(old), applications(new)
 	for _, name := range slices.Sorted(maps.Keys(after)) {
 		was, is := before[name], after[name]
 		var u Upgrade
 		var changed bool
 		if was == nil {
-			u, changed = newProgram(before, is.programs)
+			u, changed = newProgram(before, is.Programs)
 		} else {
-			u, changed = changedProgram(was.programs, is.programs)
+			u, changed = changedProgram(was.Programs, is.Programs)
 		}
 		if !changed {
 			continue
 		}
 		u.Service = name
-		data := is.data()
-		c := Candidate{Upgrade: u, Folders: data.folders}
+		c := Candidate{Upgrade: u, Folders: is.Folders(system.Guessed)}
 		if u.Before == "" { // no old program can be put on its data, unless it takes over from another service
-			c.KeepsData = data.kept && removesData(before, after)
+			c.KeepsData = is.KeepsData() && removesData(before, after)
 		} else {
-			c.KeepsData = data.kept || (was != nil && was.data().kept)
+			c.KeepsData = is.KeepsData() || (was != nil && was.KeepsData())
 		}
 		if c.KeepsData {
 			c.Folders = nil
@@ -127,10 +128,27 @@ func Find(before, after System) (all []Candidate) {
 	return all
 }
 
+type services = map[string]*system.Service
+
+// applications returns the services that are not NixOS's own.
+func applications(s *system.System) services {
+	if s == nil {
+		return nil
+	}
+	all := maps.Clone(s.Services)
+	maps.DeleteFunc(all, func(_ string, service *system.Service) bool { return service.IsBase })
+	return all
+}
+
+// Services returns the names of those that [Find] looks at. The result is never nil.
+func Services(s *system.System) []string {
+	return slices.AppendSeq([]string{}, maps.Keys(applications(s)))
+}
+
 // removesData reports whether a service that keeps data goes away.
-func removesData(before, after System) bool {
+func removesData(before, after services) bool {
 	for name, s := range before {
-		if after[name] == nil && s.data().kept {
+		if after[name] == nil && s.KeepsData() {
 			return true
 		}
 	}
@@ -150,7 +168,7 @@ func Confirm(candidates []Candidate, hasFiles map[string]bool) (all []Upgrade) {
 		i := slices.IndexFunc(all, func(u Upgrade) bool { return u.Program == c.Program && u.Before == c.Before && u.After == c.After })
 		if i < 0 {
 			all = append(all, c.Upgrade)
-		} else if !isNamesake(c.Program, all[i].Service) && isNamesake(c.Program, c.Service) {
+		} else if !system.IsNamesake(c.Program, all[i].Service) && system.IsNamesake(c.Program, c.Service) {
 			all[i] = c.Upgrade // a database's own service, and not one that calls its client
 		}
 	}
@@ -159,28 +177,28 @@ func Confirm(candidates []Candidate, hasFiles map[string]bool) (all []Upgrade) {
 
 // changedProgram returns the most important program of a service that has a new version or replaces another one. A program
 // that is only added or removed comes from a setting, such as one that turns on a plugin.
-func changedProgram(was, is []program) (Upgrade, bool) {
+func changedProgram(was, is []system.Program) (Upgrade, bool) {
 	gone, added := without(was, is), without(is, was)
 	if u, found := otherVersion(slices.Concat(gone, was), added); found {
 		return u, true
 	}
-	if len(gone) == 0 || len(added) == 0 || !gone[0].is(was[0]) {
+	if len(gone) == 0 || len(added) == 0 || !gone[0].Is(was[0]) {
 		return newCode(was, is)
 	}
-	return Upgrade{Program: gone[0].name, Before: gone[0].version, After: added[0].name + " " + added[0].version, Major: added[0].role != nearby}, true
+	return Upgrade{Program: gone[0].Name, Before: gone[0].Version, After: added[0].Name + " " + added[0].Version, Major: added[0].Role != system.Nearby}, true
 }
 
 // newCode returns a package that keeps its version, as people's own programs do, although it is no mere rebuild: its path has
 // changed, while nothing that it refers to has.
-func newCode(was, is []program) (Upgrade, bool) {
+func newCode(was, is []system.Program) (Upgrade, bool) {
 	for _, p := range is {
-		isUnchanged := slices.ContainsFunc(was, func(old program) bool { return old.code == p.code })
-		if isUnchanged || p.code == "" {
+		isUnchanged := slices.ContainsFunc(was, func(old system.Program) bool { return old.Code == p.Code })
+		if isUnchanged || p.Code == "" {
 			continue
 		}
 		for _, old := range was {
-			if old.code != "" && old.is(p) && old.references == p.references {
-				return Upgrade{Program: p.name, Before: old.version + shortHash(old.code), After: p.version + shortHash(p.code)}, true
+			if old.Code != "" && old.Is(p) && old.References == p.References {
+				return Upgrade{Program: p.Name, Before: old.Version + system.ShortHash(old.Code), After: p.Version + system.ShortHash(p.Code)}, true
 			}
 		}
 	}
@@ -188,10 +206,10 @@ func newCode(was, is []program) (Upgrade, bool) {
 }
 
 // newProgram returns a program of a new service that no old one runs. The service may only have been renamed.
-func newProgram(before System, is []program) (Upgrade, bool) {
-	var was []program
+func newProgram(before services, is []system.Program) (Upgrade, bool) {
+	var was []system.Program
 	for _, name := range slices.Sorted(maps.Keys(before)) {
-		was = append(was, before[name].programs...)
+		was = append(was, before[name].Programs...)
 	}
 	added := without(is, was)
 	if len(added) == 0 {
@@ -200,23 +218,23 @@ func newProgram(before System, is []program) (Upgrade, bool) {
 	if u, found := otherVersion(was, added[:1]); found {
 		return u, true
 	}
-	return Upgrade{Program: added[0].name, After: added[0].version}, true
+	return Upgrade{Program: added[0].Name, After: added[0].Version}, true
 }
 
 // otherVersion returns the first of the added programs that has the name of an earlier one.
-func otherVersion(earlier, added []program) (Upgrade, bool) {
+func otherVersion(earlier, added []system.Program) (Upgrade, bool) {
 	for _, p := range added {
-		if i := slices.IndexFunc(earlier, func(old program) bool { return old.name == p.name }); i >= 0 {
-			old := earlier[i].version
-			major := p.role != nearby && isMajor(old, p.version)
-			return Upgrade{Program: p.name, Before: old, After: p.version, Major: major, Downgrade: compareVersions(old, p.version) > 0}, true
+		if i := slices.IndexFunc(earlier, func(old system.Program) bool { return old.Name == p.Name }); i >= 0 {
+			old := earlier[i].Version
+			major := p.Role != system.Nearby && isMajor(old, p.Version)
+			return Upgrade{Program: p.Name, Before: old, After: p.Version, Major: major, Downgrade: compareVersions(old, p.Version) > 0}, true
 		}
 	}
 	return Upgrade{}, false
 }
 
-func without(programs, others []program) []program {
-	return slices.DeleteFunc(slices.Clone(programs), func(p program) bool { return slices.ContainsFunc(others, p.is) })
+func without(programs, others []system.Program) []system.Program {
+	return slices.DeleteFunc(slices.Clone(programs), func(p system.Program) bool { return slices.ContainsFunc(others, p.Is) })
 }
 
 var majorVersion = regexp.MustCompile(`^v?(\d+)\b`)
@@ -243,9 +261,4 @@ func compareVersions(a, b string) int {
 	x, y := numbers(a), numbers(b)
 	shared := min(len(x), len(y)) // the tag 16 may be newer than 16.4
 	return slices.Compare(x[:shared], y[:shared])
-}
-
-// byImportance puts nextcloud before nextcloud-app-calendar.
-func byImportance(a, b program) int {
-	return cmp.Or(cmp.Compare(a.role, b.role), cmp.Compare(len(a.name), len(b.name)), cmp.Compare(a.name, b.name), cmp.Compare(a.version, b.version))
 }

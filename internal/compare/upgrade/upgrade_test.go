@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
@@ -99,15 +100,19 @@ func (m memory) Read(_ context.Context, paths []string, most int64) ([]files.Con
 	return all, nil
 }
 
+func (m memory) read(t *testing.T) *system.System {
+	t.Helper()
+	r := system.NewReader(system.Wanted{})
+	if err := r.Read(t.Context(), m, m.toplevel); err != nil {
+		t.Fatal(err)
+	}
+	return r.Systems[m.toplevel]
+}
+
 // upgrades compares the systems on a host where only the folders called "full" have files.
 func (s source) upgrades(t *testing.T) []Upgrade {
 	t.Helper()
-	before, after := s.build("$1"), s.build("$2")
-	systems, err := Read(t.Context(), Place{before, []string{before.toplevel}}, Place{after, []string{after.toplevel}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	found, hasFiles := Find(systems[before.toplevel], systems[after.toplevel]), map[string]bool{}
+	found, hasFiles := Find(s.build("$1").read(t), s.build("$2").read(t)), map[string]bool{}
 	for _, c := range found {
 		for _, folder := range c.Folders {
 			hasFiles[folder] = strings.HasSuffix(folder, "/full")
@@ -228,6 +233,8 @@ var cases = []struct {
 	{"a renamed and upgraded one", bumped, source{"shop{|-web}": "EnvironmentFile=/run/a\n" + newShop}},
 	{"a removed service", "", source{"{shop|}": state + sameShop}},
 
+	{"a user's service", bumped, source{"/etc/systemd/user/shop.service": "[Service]\n" + state + newShop}},
+	{"one without data", "", source{"/etc/systemd/user/shop.service": "[Service]\n" + newShop}},
 	{"a NixOS container", bumped, container("shop.service", state+newShop)},
 	{"a setting in it", "", container("shop.service", state+sameShop+"Environment=A={1|2}")},
 	{"a new service in it", "", container("shop.{target|service}", state+sameShop)},
@@ -293,12 +300,7 @@ func TestOrderOfVersions(t *testing.T) {
 }
 
 func TestAContainersFoldersAreLookedUpOnTheHost(t *testing.T) {
-	m := container("shop.service", state+sameShop).build("$2")
-	systems, err := Read(t.Context(), Place{m, []string{m.toplevel}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	got := Find(nil, systems[m.toplevel])
+	got := Find(nil, container("shop.service", state+sameShop).build("$2").read(t))
 	if len(got) != 1 || !slices.Contains(got[0].Folders, "/var/lib/nixos-containers/a/var/lib/shop") || slices.Contains(got[0].Folders, "/var/lib/shop") {
 		t.Errorf("got %#v", got)
 	}
@@ -308,11 +310,13 @@ func TestMissingAnswersAreNoGoodNews(t *testing.T) {
 	if Confirm([]Candidate{{Folders: []string{"/empty", "/hangs"}}}, map[string]bool{"/empty": false}) == nil {
 		t.Error("a folder without an answer counts as empty")
 	}
-	m := source{"shop": strings.Repeat("#", files.MostText)}.build("$1")
-	for _, toplevel := range []string{m.toplevel, "/nix/store/gone"} {
-		if _, err := Read(t.Context(), Place{m, []string{toplevel}}); err == nil {
-			t.Errorf("%s has unread units, but there is no error", toplevel)
-		}
+	m := source{"shop": strings.Repeat("#", files.MostBundle)}.build("$1")
+	if m.read(t).CheckUnits() == nil {
+		t.Error("a unit is unread, but there is no error")
+	}
+	clear(m.texts)
+	if m.read(t).CheckUnits() == nil {
+		t.Error("the units are missing, but there is no error")
 	}
 }
 
@@ -332,7 +336,8 @@ func TestSystemsAndContainersShareTheirExchanges(t *testing.T) {
 	maps.Copy(after.texts, before.texts)
 	maps.Copy(after.references, before.references)
 	store := &counting{memory: after}
-	systems, err := Read(t.Context(), Place{store, []string{before.toplevel, after.toplevel}})
+	r := system.NewReader(system.Wanted{})
+	systems, err := r.Systems, r.Read(t.Context(), store, before.toplevel, after.toplevel)
 	if got := List(Confirm(Find(systems[before.toplevel], systems[after.toplevel]), nil)); err != nil || got != bumped || store.reads != 3 {
 		t.Errorf("got %q, %v after %d reads; want one each for folders, units and commands", got, err, store.reads)
 	}

@@ -2,9 +2,9 @@ package job
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -77,7 +77,7 @@ func (p *Plan) SystemsToCompare() []string {
 
 // Services has those of some systems, by toplevel, and the host's answers about their folders.
 type Services struct {
-	Systems  map[string]upgrade.System
+	Systems  map[string]*system.System
 	HasFiles map[string]bool
 }
 
@@ -132,7 +132,7 @@ func (p *Plan) OnlyDowngrades() bool {
 // Compare finds the services that change their version, given those of the [Plan.SystemsToCompare].
 func (p *Plan) Compare(s Services) Comparison {
 	running, wanted := s.Systems[p.Host.Running], s.Systems[p.ToRun()]
-	c := Comparison{Moves: p.UpgradeMoves(), Services: slices.AppendSeq(slices.AppendSeq([]string{}, maps.Keys(running)), maps.Keys(wanted))}
+	c := Comparison{Moves: p.UpgradeMoves(), Services: append(upgrade.Services(running), upgrade.Services(wanted)...)}
 	if len(c.Moves) == 0 {
 		return c
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -259,11 +260,11 @@ func TestWhichServicesLeaveTheirVersion(t *testing.T) {
 		good, running := strings.Replace(p.ToRun(), "new", "good", 1), strings.Replace(p.ToRun(), "new", "old", 1)
 		p.Host.Running, p.Host.Profile, p.Assessment.LastGood = running, running, good
 		store := oneServiceStore{good: c.good, running: c.running, p.ToRun(): c.wanted}
-		systems, err := upgrade.Read(t.Context(), upgrade.Place{Store: store, Toplevels: p.SystemsToCompare()})
-		if err != nil {
+		r := system.NewReader(system.Wanted{})
+		if err := r.Read(t.Context(), store, p.SystemsToCompare()...); err != nil {
 			t.Fatal(err)
 		}
-		services := Services{Systems: systems, HasFiles: map[string]bool{}}
+		services := Services{Systems: r.Systems, HasFiles: map[string]bool{}}
 		for _, folder := range services.Folders(p.UpgradeMoves()) {
 			services.HasFiles[folder] = c.wanted.settings == data
 		}

@@ -1,4 +1,4 @@
-package upgrade
+package system
 
 import (
 	"cmp"
@@ -19,17 +19,11 @@ var (
 	composeImage = regexp.MustCompile(`image"?:\s*["']?([^\s"',]+)`)
 )
 
-// images returns the container images that a service runs.
-func (s *service) images() (all []program) {
-	names := s.unit.Values("Container", "Image")
+// findImages returns the container images that a service runs.
+func (s *Service) findImages() []string {
+	names := slices.Clone(s.Settings["Image"])
 	for i, line := range s.commands {
-		switch call := engineCall.FindStringSubmatch(line); {
-		case call == nil:
-		case call[1] == "load": // an image from the store can change under the same tag
-			for _, root := range slices.DeleteFunc(s.rootsIn(line), s.isTool) {
-				all = append(all, unversioned(root))
-			}
-		default:
+		if call := engineCall.FindStringSubmatch(line); call != nil && call[1] != "load" {
 			names = append(names, s.expand(imageArgument(call[2]+strings.Join(s.commands[i+1:], "")))) // a quoted value may span lines
 		}
 	}
@@ -38,17 +32,28 @@ func (s *service) images() (all []program) {
 			names = append(names, s.expand(image))
 		}
 	}
-	for _, image := range names {
+	return names
+}
+
+func (s *Service) imagePrograms() (all []Program) {
+	for _, line := range s.commands {
+		if call := engineCall.FindStringSubmatch(line); call != nil && call[1] == "load" { // such an image can change under the same tag
+			for _, root := range slices.DeleteFunc(s.rootsIn(line), s.isTool) {
+				all = append(all, unversioned(root))
+			}
+		}
+	}
+	for _, image := range s.Images {
 		name, version := path.Base(image), "latest"
 		if i := strings.IndexAny(name, ":@"); i > 0 {
 			name, version = name[:i], name[i+1:]
 		}
-		all = append(all, program{name: path.Join(path.Dir(image), name), version: version, role: own})
+		all = append(all, Program{Name: path.Join(path.Dir(image), name), Version: version, Role: Own})
 	}
 	return all
 }
 
-func (s *service) usesCompose() bool {
+func (s *Service) usesCompose() bool {
 	return slices.ContainsFunc(s.commands, func(line string) bool { return strings.Contains(line, "compose") || strings.Contains(line, "arion ") })
 }
 
@@ -76,10 +81,10 @@ var (
 )
 
 // expand fills in the variables that the service's own files set.
-func (s *service) expand(text string) string {
+func (s *Service) expand(text string) string {
 	return variable.ReplaceAllStringFunc(text, func(name string) string {
 		values := map[string]string{}
-		for _, m := range assignment.FindAllStringSubmatch(strings.Join(slices.Concat([]string{s.text}, s.configs, s.commands), "\n"), -1) {
+		for _, m := range assignment.FindAllStringSubmatch(s.allText(), -1) {
 			values[m[1]] = m[2]
 		}
 		return cmp.Or(values[strings.Trim(name, "${}")], name)

@@ -1,6 +1,7 @@
-package upgrade
+package system
 
 import (
+	"cmp"
 	"path"
 	"regexp"
 	"slices"
@@ -9,25 +10,27 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 )
 
-type program struct {
-	name, version string
-	role          role
-	// code is the store path, if the package is the service's own code. references lists what that refers to.
-	code, references string
+// Program is a package or a container image.
+type Program struct {
+	Name, Version string
+	Role          Role
+	// Code is the store path, if the package is the service's own code. References lists what that refers to.
+	Code, References string
 }
 
-func (p program) is(other program) bool { return p.name == other.name && p.version == other.version }
+// Is reports whether both have the same name and version.
+func (p Program) Is(other Program) bool { return p.Name == other.Name && p.Version == other.Version }
 
-// role says why a package counts as a service's program, the best evidence first.
-type role int
+// Role says why a package counts as a service's program, the best evidence first.
+type Role int
 
 const (
-	// own is a package that the service is named after, or its container image.
-	own role = iota
-	// called is named by one of its commands.
-	called
-	// nearby is in its PATH, its environment or its settings.
-	nearby
+	// Own is a package that the service is named after, or its container image.
+	Own Role = iota
+	// Called is named by one of its commands.
+	Called
+	// Nearby is in its PATH, its environment or its settings.
+	Nearby
 )
 
 var (
@@ -67,13 +70,13 @@ func isBundle(storePath string) bool {
 	return packages.IsPackage(storePath) && bundle.MatchString(path.Base(storePath))
 }
 
-func (s *service) isTool(storePath string) bool {
+func (s *Service) isTool(storePath string) bool {
 	name := nameOf(storePath)
 	return name != s.name && tool.MatchString(name)
 }
 
-// isNamesake pairs forgejo-lts with forgejo-dump, and homeassistant with home-assistant.
-func isNamesake(program, service string) bool {
+// IsNamesake pairs forgejo-lts with forgejo-dump, and homeassistant with home-assistant.
+func IsNamesake(program, service string) bool {
 	words := func(name string) []string {
 		return strings.FieldsFunc(strings.ToLower(path.Base(name)), func(r rune) bool { return strings.ContainsRune("-_@", r) })
 	}
@@ -97,12 +100,12 @@ func (m *machine) reach(from []string, open func(storePath string) bool) (all []
 }
 
 // findPrograms returns all that may decide the format of the service's data, the most important first.
-func (s *service) findPrograms() []program {
-	namesakes := func(from []string) []program {
+func (s *Service) findPrograms() []Program {
+	namesakes := func(from []string) []Program {
 		closure := s.reach(from, func(p string) bool { return isGenerated(p) || (packages.IsPackage(p) && !s.isTool(p)) })
-		return s.programsOf(slices.DeleteFunc(closure, func(p string) bool { return !isNamesake(nameOf(p), s.name) }), own)
+		return s.programsOf(slices.DeleteFunc(closure, func(p string) bool { return !IsNamesake(nameOf(p), s.name) }), Own)
 	}
-	all := append(s.images(), namesakes(s.roots)...)
+	all := append(s.imagePrograms(), namesakes(s.roots)...)
 	roots := s.roots
 	if len(all) == 0 && s.isPHPPool() { // only the web server knows what the pool runs
 		all = namesakes(s.rootsOfAll())
@@ -121,17 +124,17 @@ func (s *service) findPrograms() []program {
 		}
 	}
 	hasPlugins := func(p string) bool { return isBundle(p) && !interpreter.MatchString(nameOf(p)) }
-	all = append(all, s.programsOf(s.reach(named, hasPlugins), called)...)
+	all = append(all, s.programsOf(s.reach(named, hasPlugins), Called)...)
 
 	words := word.FindAllString(absolutePath.ReplaceAllString(strings.Join(s.commands, " "), ""), -1)
-	for _, p := range s.programsOf(s.reach(roots, func(p string) bool { return isGenerated(p) || isBundle(p) }), nearby) {
-		if !hasOwn || slices.Contains(words, p.name) {
+	for _, p := range s.programsOf(s.reach(roots, func(p string) bool { return isGenerated(p) || isBundle(p) }), Nearby) {
+		if !hasOwn || slices.Contains(words, p.Name) {
 			all = append(all, p)
 		}
 	}
 	for i, p := range all {
-		if p.role != own && (hasOwn || p.role != called) {
-			all[i].code = ""
+		if p.Role != Own && (hasOwn || p.Role != Called) {
+			all[i].Code = ""
 		}
 	}
 	slices.SortFunc(all, byImportance)
@@ -139,14 +142,14 @@ func (s *service) findPrograms() []program {
 }
 
 // programsOf returns the packages among store paths, other than tools and interpreters.
-func (s *service) programsOf(paths []string, r role) (all []program) {
+func (s *Service) programsOf(paths []string, r Role) (all []Program) {
 	for _, p := range paths {
 		if name := nameOf(p); packages.IsPackage(p) && !s.isTool(p) && !interpreter.MatchString(name) {
 			_, version := packages.Split(p)
-			found := program{name: bundle.ReplaceAllString(name, ""), version: bundle.ReplaceAllString(version, ""), role: r}
+			found := Program{Name: bundle.ReplaceAllString(name, ""), Version: bundle.ReplaceAllString(version, ""), Role: r}
 			if s.isCode(p) {
 				others := slices.DeleteFunc(slices.Sorted(slices.Values(s.references[p])), func(other string) bool { return other == p })
-				found.code, found.references = p, strings.Join(others, " ")
+				found.Code, found.References = p, strings.Join(others, " ")
 			}
 			all = append(all, found)
 		}
@@ -155,24 +158,25 @@ func (s *service) programsOf(paths []string, r role) (all []program) {
 }
 
 // isCode tells a program from what NixOS generates from settings under a name with a number in it.
-func (s *service) isCode(storePath string) bool {
+func (s *Service) isCode(storePath string) bool {
 	_, version := packages.Split(storePath)
 	isSettingsFile := isText(s.named[storePath]) && !s.scripts[storePath]
 	return release.MatchString(version) && !settingsName.MatchString(path.Base(storePath)) && !isBundle(storePath) && !isSettingsFile
 }
 
-func shortHash(storePath string) string {
+// ShortHash stands for the version of a store path that has none.
+func ShortHash(storePath string) string {
 	hash, _, _ := strings.Cut(path.Base(storePath), "-")
 	return "#" + hash[:min(len(hash), 7)]
 }
 
 // unversioned describes a program whose every rebuild may be a new version.
-func unversioned(storePath string) program {
+func unversioned(storePath string) Program {
 	_, name, _ := strings.Cut(path.Base(storePath), "-")
-	return program{name: name, version: shortHash(storePath), role: called}
+	return Program{Name: name, Version: ShortHash(storePath), Role: Called}
 }
 
-func (s *service) isPHPPool() bool {
+func (s *Service) isPHPPool() bool {
 	return slices.ContainsFunc(s.commands, func(line string) bool { return strings.Contains(line, "bin/php-fpm") })
 }
 
@@ -185,8 +189,11 @@ func (m *machine) rootsIn(text string) (all []string) {
 }
 
 func (m *machine) rootsOfAll() []string {
-	all := m.rootsIn(m.tmpfiles)
-	for _, s := range m.services {
+	all := []string{}
+	for _, rule := range m.Tmpfiles {
+		all = append(all, m.rootsIn(rule.Argument)...)
+	}
+	for _, s := range m.own {
 		all = append(all, s.roots...)
 	}
 	return all
@@ -196,9 +203,14 @@ func (m *machine) rootsOfAll() []string {
 var documentRoot = regexp.MustCompile(`(?:[rR]oot|[aA]lias|SCRIPT_FILENAME) .*`)
 
 func (m *machine) documentRoots() (all []string) {
-	for _, s := range m.services {
+	for _, s := range m.own {
 		directives := documentRoot.FindAllString(strings.Join(s.configs, "\n"), -1)
 		all = append(all, m.rootsIn(strings.Join(directives, "\n"))...)
 	}
 	return all
+}
+
+// byImportance puts nextcloud before nextcloud-app-calendar.
+func byImportance(a, b Program) int {
+	return cmp.Or(cmp.Compare(a.Role, b.Role), cmp.Compare(len(a.Name), len(b.Name)), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Version, b.Version))
 }

@@ -1,0 +1,153 @@
+package danger
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+)
+
+// This file judges whether the files of a folder have arrived in another. People often copy them first, so only the host can tell.
+
+// Copy is a folder, and the place that should have its files.
+type Copy struct{ From, To string }
+
+// CopyState is what a [Copy] looks like. The zero value is for one that the host could not look at.
+type CopyState string
+
+const (
+	complete CopyState = "complete"
+	empty    CopyState = "empty"
+	// nested is for a copy that lies one level too deep, and outdated for one in which all is older than a file of the original.
+	nested   CopyState = "nested"
+	outdated CopyState = "outdated"
+)
+
+// arrival says whether the new system will have the files of a folder at a path.
+func (c *Change) arrival(from, to string) CopyState {
+	had, has := c.Host.hasFiles(from), c.willHaveFiles(to)
+	switch state := c.Host.Copies[Copy{from, c.preview(to)}]; {
+	case has == yes && state != "":
+		return state
+	case had == no || c.preview(to) == from:
+		return complete
+	case had == yes && has == no:
+		return empty
+	}
+	return ""
+}
+
+// flaw describes a copy that is not complete.
+func (s CopyState) flaw(from string) string {
+	return map[CopyState]string{
+		empty: "has none", outdated: "has an outdated copy", nested: "has them one level too deep, in its subfolder " + path.Base(from),
+	}[s]
+}
+
+// copyAdvice says how to bring files to the place that the new system will show at a path.
+func (c *Change) copyAdvice(from, to string, state CopyState, users []*system.Service) string {
+	stop := "stop what uses the files"
+	if names := c.unitsToStop(users); len(names) > 0 {
+		stop = "run `" + shell.Line(append([]string{"systemctl", "stop"}, names...)...) + "`"
+	}
+	place := c.preview(to)
+	bring := fmt.Sprintf("run `%s && %s`", shell.Line("mkdir", "-p", path.Dir(place)), shell.Line("cp", "-aHT", from, place))
+	switch {
+	case place == "" || strings.HasPrefix(place, "/dev/"):
+		bring = "copy them to the file system that will hold " + to
+	case state == nested && !system.IsWithin(from, place):
+		bring = "move all that is in " + path.Join(place, path.Base(from)) + " up one level"
+	case system.IsWithin(place, from) || system.IsWithin(from, place):
+		bring = "move them to " + place
+	case state == outdated:
+		bring = "move aside what is in " + place + ", and " + bring
+	}
+	return "On the host, first " + stop + ". Then " + bring + ", and try again."
+}
+
+// unitsToStop returns those of the host that run or start some services. It returns none if systemctl can't stop them all.
+func (c *Change) unitsToStop(services []*system.Service) (names []string) {
+	for _, s := range services {
+		for s.Container != nil {
+			s = s.Container
+		}
+		if s.IsUsers {
+			return nil
+		}
+		names = append(names, strings.Replace(s.Unit, "@.", "@*.", 1))
+		if socket := strings.TrimSuffix(s.Unit, "service") + "socket"; c.Old.Units.Text(socket) != "" {
+			names = append(names, socket)
+		}
+	}
+	return lists.Union(names)
+}
+
+// moves leaves out the data folder of PostgreSQL, which has a rule of its own.
+func (c *Change) moves() []system.Move {
+	return slices.DeleteFunc(system.Moves(c.Old.System, c.New.System), func(m system.Move) bool { return m.IsCluster })
+}
+
+func movesState(c *Change) (all []finding) {
+	for _, m := range c.moves() {
+		from, to := m.From, m.To
+		if slices.Contains(c.Host.Kinds[from], isFile) && !m.IsDatabase() { // such as a key
+			continue
+		}
+		if c.willHaveFiles(to) != yes && c.willHaveFiles(system.Private(to)) == yes {
+			to = system.Private(to)
+		}
+		state := c.arrival(from, to)
+		if state == complete {
+			continue
+		}
+		if state == "" || !m.Certain {
+			all = append(all, doubt(fmt.Sprintf("whether %s finds its files when it moves from %s to %s", m.Service.Title(), from, to))...)
+			continue
+		}
+		if slices.ContainsFunc(m.Users, func(s *system.Service) bool { return s.IsPrivate(m.From) }) {
+			from = system.Private(from)
+			if state == empty && m.Service.IsPrivate(to) {
+				to = system.Private(to)
+			}
+		}
+		text := fmt.Sprintf("%s would start with an empty %s; its files are in %s", m.Service.Title(), to, from)
+		if state != empty {
+			text = fmt.Sprintf("%s would look for the files of %s in %s, which %s", m.Service.Title(), from, to, state.flaw(from))
+		}
+		all = append(all, foundAbout(m.From, text, c.copyAdvice(from, to, state, m.Users))...)
+	}
+	return all
+}
+
+// copies are the folders whose files the new system may show elsewhere, each with the place where the host has that now.
+func (c *Change) copies() (all []Copy) {
+	for folder, target := range c.newLinks() {
+		all = append(all, Copy{folder, c.preview(target)})
+	}
+	for _, m := range c.changedMounts() {
+		if m.covers() {
+			all = append(all, Copy{m.new.Point, c.preview(m.new.Point)})
+		} else if holdsData(m.old) {
+			all = append(all, Copy{m.old.Point, c.preview(m.old.Point)})
+		}
+	}
+	for _, m := range c.moves() {
+		all = append(all, Copy{m.From, c.preview(m.To)}, Copy{m.From, c.preview(system.Private(m.To))})
+	}
+	return slices.Compact(all)
+}
+
+// dataFolders are the places in which the rules about data look for files.
+func (c *Change) dataFolders() (all []string) {
+	for _, rule := range c.wipes() {
+		all = append(all, rule.Path)
+	}
+	for _, pair := range c.copies() {
+		all = append(all, pair.From, pair.To)
+	}
+	return all
+}

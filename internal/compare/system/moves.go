@@ -1,0 +1,184 @@
+package system
+
+import (
+	"cmp"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Move says that a service will look for its files in another place. Only the host knows whether they are there.
+type Move struct {
+	// Service is that of the new system. Users are the services of the old one that use the files.
+	Service *Service
+	Users   []*Service
+	// From and To are paths on the host.
+	From, To string
+	// Certain is set if From has data, unless the host shows that it is a file and [Move.IsDatabase] is false.
+	Certain bool
+	// IsCluster is set for the data folder of PostgreSQL.
+	IsCluster bool
+}
+
+// IsDatabase reports whether a single file with that name has data.
+func (m Move) IsDatabase() bool { return databaseFile.MatchString(m.From) }
+
+// Moves compares the services of two systems. A folder comes only once, and what moves with it doesn't come at all.
+func Moves(before, after *System) (all []Move) {
+	var found []Move
+	for _, name := range slices.Sorted(maps.Keys(after.Services)) {
+		is := after.Services[name]
+		if was := before.Services[name]; was != nil {
+			found = append(found, movesOf(was, is)...)
+		} else {
+			found = append(found, movesByRenaming(before, after, is)...)
+		}
+	}
+	rank := func(m Move) int { return slices.Index([]bool{m.IsCluster, m.Certain, true}, true) }
+	slices.SortStableFunc(found, func(a, b Move) int {
+		return cmp.Or(rank(a)-rank(b), len(a.From)-len(b.From), len(a.Service.Name)-len(b.Service.Name))
+	})
+	for _, m := range found {
+		isKnown := slices.ContainsFunc(all, func(known Move) bool {
+			return m.From == known.From || (IsWithin(m.From, known.From) && IsWithin(m.To, known.To)) || (known.IsCluster && IsWithin(known.From, m.From))
+		})
+		if !isKnown {
+			m.Users = before.Users(m.From, Guessed)
+			all = append(all, m)
+		}
+	}
+	return all
+}
+
+// Users returns the services with a path of some certainty in a folder.
+func (s *System) Users(folder string, least Certainty) (all []*Service) {
+	for _, name := range slices.Sorted(maps.Keys(s.Services)) {
+		if slices.ContainsFunc(s.Services[name].Data, func(p Path) bool { return p.Certainty >= least && IsWithin(p.Path, folder) }) {
+			all = append(all, s.Services[name])
+		}
+	}
+	return all
+}
+
+// leftBy returns the paths that another version of the service doesn't have in the same place.
+func (s *Service) leftBy(other *Service) []Path {
+	return slices.DeleteFunc(slices.Clone(s.Data), func(p Path) bool {
+		return p.Place == "" || p.Expendable || slices.ContainsFunc(other.Data, func(o Path) bool { return o.Place == p.Place && o.Path == p.Path })
+	})
+}
+
+func (s *Service) names(file string, least Certainty) bool {
+	return slices.ContainsFunc(s.Data, func(p Path) bool { return p.Path == file && p.Place != "" && p.Certainty >= least })
+}
+
+func movesOf(was, is *Service) (all []Move) {
+	add := func(from Path, to string, certain bool) {
+		if from.Path != to && to != "" && from.Path != "" && (certain || !is.isBackup()) {
+			isCluster := strings.HasSuffix(from.Place, "pgdata") && len(is.Images) == 0
+			all = append(all, Move{Service: is, From: from.Path, To: to, Certain: certain && !is.mayCopy(from.Path, to), IsCluster: isCluster})
+		}
+	}
+	gone, came := was.leftBy(is), is.leftBy(was)
+	for _, from := range gone {
+		isAbandoned := !is.names(from.Path, Certain)
+		inPlace := slices.DeleteFunc(slices.Clone(came), func(to Path) bool { return to.Place != from.Place })
+		isNew := func(to Path) bool { return to.Certainty == Certain && !was.names(to.Path, Named) }
+		switch i := slices.IndexFunc(came, isNew); {
+		case len(inPlace) > 0:
+			add(from, mostAlike(from.Path, inPlace), from.Certainty == Certain && (from.isDeclared || isAbandoned))
+		case from.Certainty == Certain && from.isDeclared && !is.names(from.Path, Named) && i >= 0:
+			add(from, came[i].Path, true)
+		case is.lacksSetting(from):
+			add(from, is.defaultFolder(from.Path), true)
+		}
+	}
+	for _, to := range came {
+		if was.lacksSetting(to) {
+			add(Path{Path: was.defaultFolder(to.Path)}, to.Path, true)
+		}
+	}
+	return all
+}
+
+// dataSetting matches the keys that say where all data of a program is.
+var dataSetting = regexp.MustCompile(`(?:^|_|:)(?:data|state|storage|db)_?(?:dir|directory|root|folder|path)$`)
+
+// lacksSetting reports whether another version of the service has a setting for its data, where this one uses the program's default.
+func (s *Service) lacksSetting(p Path) bool {
+	isSet := slices.ContainsFunc(s.Data, func(own Path) bool { return own.Place == p.Place || (own.Path == p.Path && own.Place != "") })
+	return p.Certainty == Certain && dataSetting.MatchString(p.Place) && !strings.HasSuffix(p.Place, statePlace) && !isSet
+}
+
+// defaultFolder returns the state folder, or else /var/lib/NAME. It is empty if a path is inside that.
+func (s *Service) defaultFolder(other string) string {
+	i := slices.IndexFunc(s.Data, func(p Path) bool { return p.Place == statePlace || p.Certainty == Guessed })
+	if i < 0 || IsWithin(other, s.Data[i].Path) {
+		return ""
+	}
+	return s.Data[i].Path
+}
+
+// mostAlike returns the path that ends with the most of the same names as another. The shortest wins a tie.
+func mostAlike(file string, paths []Path) string {
+	likeness := func(other string) (n int) {
+		for a := file; a != "/" && path.Base(a) == path.Base(other); a, other = path.Dir(a), path.Dir(other) {
+			n++
+		}
+		return n
+	}
+	return slices.MaxFunc(paths, func(a, b Path) int { return cmp.Or(likeness(a.Path)-likeness(b.Path), len(b.Path)-len(a.Path)) }).Path
+}
+
+var copying = regexp.MustCompile(`\b(?:mv|cp|rsync|ln)\s`)
+
+// mayCopy reports whether a command of the service may bring the files to the new place itself.
+func (s *Service) mayCopy(from, to string) bool {
+	return slices.ContainsFunc(s.commands, func(line string) bool {
+		return copying.MatchString(line) && slices.ContainsFunc(pathsIn(line), func(p Path) bool {
+			return IsWithin(p.Path, from) && (!IsWithin(p.Path, to) || IsWithin(from, to))
+		})
+	})
+}
+
+// movesByRenaming compares a new service with a removed one that ran the same program.
+func movesByRenaming(before, after *System, is *Service) []Move {
+	for _, name := range slices.Sorted(maps.Keys(before.Services)) {
+		was := before.Services[name]
+		if after.Services[name] != nil || !was.runsProgramOf(is) {
+			continue
+		}
+		moves := slices.DeleteFunc(movesOf(was, is), func(m Move) bool {
+			staysInside := slices.ContainsFunc(is.Folders(Certain), func(folder string) bool { return IsWithin(m.From, folder) })
+			isTakenOver := slices.ContainsFunc(after.Users(m.From, Certain), func(s *Service) bool { return s.names(m.From, Certain) })
+			return !m.Certain || staysInside || isTakenOver
+		})
+		if len(moves) > 0 {
+			return moves
+		}
+	}
+	return nil
+}
+
+func (s *Service) runsProgramOf(other *Service) bool {
+	runs := func(s *Service, p Program) bool {
+		return slices.ContainsFunc(s.Programs, func(own Program) bool { return own.Name == p.Name })
+	}
+	hasPackages := len(s.Programs) > 0 && len(other.Programs) > 0
+	if hasPackages && min(s.Programs[0].Role, other.Programs[0].Role) != Nearby {
+		return runs(s, other.Programs[0]) && runs(other, s.Programs[0])
+	}
+	return len(s.commands) > 0 && s.anonymousCommands() == other.anonymousCommands()
+}
+
+// anonymousCommands returns the commands without what a new name changes: store paths, data folders and the name itself.
+func (s *Service) anonymousCommands() string {
+	text := storeHash.ReplaceAllString(strings.Join(s.commands, "\n"), "/")
+	for _, name := range append(s.Folders(Certain), s.name) {
+		text = regexp.MustCompile(`\b`+regexp.QuoteMeta(path.Base(name))+`\b`).ReplaceAllString(text, "")
+	}
+	return text
+}
+
+var storeHash = regexp.MustCompile(`/[0-9a-z]{32}-`)
