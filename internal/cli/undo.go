@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -125,6 +126,7 @@ func (f *mapFlags) offerUndo(out *output, results []report.Result) *report.UndoO
 		return nil
 	}
 	var undo report.UndoOffer
+	var losses []danger.Danger
 	failed, rebooted := false, false
 	for _, r := range results {
 		failed = failed || (!r.Verdict.Good() && r.Verdict != verdict.Skipped)
@@ -133,10 +135,11 @@ func (f *mapFlags) offerUndo(out *output, results []report.Result) *report.UndoO
 		canBeUndone := r.Verdict != verdict.Updated && r.Verdict != verdict.NoLogin // a rollback needs a login
 		if r.HostChanged != verdict.No && !returned && canBeUndone {
 			undo.Nodes = append(undo.Nodes, r.Node)
+			losses = append(losses, r.Losses...)
 		}
 	}
 	undo.Downgrades = report.DowngradesOf(results)
-	undo.Line = out.call.UndoRun(history.NameAt(out.began), rebooted)
+	undo.Line = out.call.UndoRun(history.NameAt(out.began), rebooted, losses...)
 	if !failed || len(undo.Nodes) == 0 || undo.Line == "" {
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
@@ -19,6 +20,7 @@ func CompareSystems(ctx context.Context, p *report.Planned, store system.Store, 
 		return err
 	}
 	before.Switch, after.Switch = r.Systems[before.Toplevel].ForSwitch(), r.Systems[after.Toplevel].ForSwitch()
+	p.Dangers = danger.Foresee(r.Systems[before.Toplevel], r.Systems[after.Toplevel])
 	p.Now.Label, p.WantedLabel, p.Built = before.Label, after.Label, true
 	p.Packages = new(packages.Diff(before.Closure, after.Closure))
 	p.Size = &report.SizeChange{Before: before.Sizes.Sum(before.Closure), After: after.Sizes.Sum(after.Closure)}

@@ -33,8 +33,11 @@ func (w *Worker) warnOfDangers(ctx context.Context) {
 	}
 	finish := w.announceUpgrades(ctx)
 	found, due := w.findDangers(ctx, true)
+	if due && !w.Record.Add(found) {
+		return
+	}
 	finish()
-	if !due || !w.Record.Add(found) {
+	if !due {
 		return
 	}
 	for _, d := range w.Record.Dangers() {
@@ -158,6 +161,7 @@ func (w *Worker) dangersOf(ctx context.Context, move job.Move, copied bool) (fou
 			return found, err
 		}
 	}
+	c.Unstarted = w.neverStarted(ctx, c.Old.System, c.New.System)
 	dangers, doubts := c.Find()
 	return record.Inspection{Dangers: dangers, Doubts: doubts, Dropped: c.DroppedAddresses(dangers), Alerts: c.PortAlerts()}, nil
 }

@@ -58,5 +58,6 @@ func (w Visit) compareGenerations(ctx context.Context, p *report.Planned, from, 
 		}
 		return CompareSystems(ctx, p, store, both[0], both[1])
 	})
+	p.Dangers = nil // their advice is for a deploy that is still to come
 	w.Record.Add(record.Failed{Failure: w.Fail(ctx, err)})
 }

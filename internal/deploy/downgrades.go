@@ -5,9 +5,15 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -24,8 +30,7 @@ func (w *Worker) downgradesOf(ctx context.Context, returns job.Returns, asksHost
 	case err == nil:
 		found := returns.Downgrades(services)
 		if asksHost {
-			dangers := w.inspect(ctx, returns.ByRollback, true, rollbackDangerLimit).Dangers
-			found.Losses = slices.DeleteFunc(dangers, func(d danger.Danger) bool { return !d.StopsRollback })
+			found.Losses = w.lossesOf(ctx, returns.ByRollback)
 		}
 		return found
 	case asksHost || len(returns.Made) > 0:
@@ -34,12 +39,46 @@ func (w *Worker) downgradesOf(ctx context.Context, returns job.Returns, asksHost
 	return job.Downgrades{}
 }
 
+// lossesOf returns the dangers that would refuse a rollback.
+func (w *Worker) lossesOf(ctx context.Context, rollback []job.Move) []danger.Danger {
+	return slices.DeleteFunc(w.inspect(ctx, rollback, true, rollbackDangerLimit).Dangers, func(d danger.Danger) bool { return !d.StopsRollback })
+}
+
+// neverStarted returns the downgraded services whose newer version came with the host's last activation, and has not run since.
+func (w *Worker) neverStarted(ctx context.Context, running, next *system.System) []string {
+	services := danger.Downgraded(running, next)
+	if len(services) == 0 {
+		return nil
+	}
+	h, err := w.Session.Read(ctx, session.Reading(probe.ObserveAll("")))
+	var last host.Change
+	for _, line := range h.Changes {
+		if line.Step == host.ChangeActivates {
+			last = line
+		}
+	}
+	if err != nil || last.System != h.BaseOf(running.Toplevel) || last.Before.Running == "" {
+		return nil
+	}
+	systems, err := w.readSystems(ctx, thoroughly(true), last.Before.Running)
+	if err != nil {
+		return nil
+	}
+	return lists.Without(w.unstartedSince(ctx, last.Deploy, services), danger.Downgraded(systems[last.Before.Running], next))
+}
+
 // findDowngrades adds to the record of an ended deploy what its returns downgrade. A healthy deploy doesn't wait for its host to
 // tell unless it is a test, and neither does one that has lost it.
 func (w *Worker) findDowngrades(ctx context.Context) {
 	v := w.Record.End().Verdict
 	asksHost := v != verdict.Unknown && (!v.Good() || w.job.Goal == job.GoalTest)
-	w.Record.Add(record.Downgrades(w.downgradesOf(ctx, w.Record.Outcome().Returns(), asksHost)))
+	found := w.downgradesOf(ctx, w.Record.Outcome().Returns(), asksHost)
+	plan := w.Record.Plan()
+	isMajor := slices.ContainsFunc(plan.Comparison.Brought, func(u upgrade.Upgrade) bool { return u.Major && !u.Downgrade })
+	if v.Good() && isMajor && plan.Rollback == nil && len(w.tools.Nodes) > 1 { // if another node fails, we offer to undo this deploy too
+		found.Losses = w.lossesOf(ctx, job.MovesTo(plan.Host.Running, w.Record.Last().Running))
+	}
+	w.Record.Add(record.Downgrades(found))
 }
 
 // keepUpgrade makes the boot entry of a failed or interrupted deploy if that is safe, and if a reboot would otherwise downgrade a service.

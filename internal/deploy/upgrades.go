@@ -59,18 +59,21 @@ func (w *Worker) announceUpgrades(ctx context.Context) (finish func()) {
 	}
 }
 
-// findUnstarted asks the host which of some services have not run since an activation began. Without an answer, all may have.
 func (w *Worker) findUnstarted(ctx context.Context, id string, services []string) {
-	if len(services) == 0 {
-		return
+	if len(services) > 0 {
+		w.Record.Add(w.unstartedSince(ctx, id, services))
 	}
+}
+
+// unstartedSince asks the host which of some services have not run since an activation began. Without an answer, all may have.
+func (w *Worker) unstartedSince(ctx context.Context, id string, services []string) record.Unstarted {
 	var answer strings.Builder
 	program := probe.Scripts.Program("unstarted.sh", shell.Vars{"id": id, "names": strings.Join(services, " ")})
 	script := remote.Script{Doing: "asking which upgraded services have run", Text: program.String(), Output: &answer, Timeout: historyLimit}
 	if !w.Session.Alive() || w.Session.Run(context.WithoutCancel(ctx), script) != nil {
-		answer.Reset()
+		return nil
 	}
-	w.Record.Add(record.Unstarted(strings.Fields(answer.String())))
+	return strings.Fields(answer.String())
 }
 
 // planUpgrades adds the upgrades to a plan, and what they mean for a failure.

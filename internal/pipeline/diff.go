@@ -187,6 +187,9 @@ func compareNode(ctx context.Context, before, after *Pipeline, n nodemap.Node, f
 		p.Verdict, p.Reason = verdict.Unknown, message.Of("could not compare the two revisions: "+err.Error())
 		return p
 	}
+	for i, d := range p.Dangers {
+		p.Dangers[i].Accepted = n.Deploy.Accepts(d.Name, d.Subject)
+	}
 	compareSettings(&p, old, n)
 	p.Warnings = p.Warnings.Add(shown.changes(old, n, before.Map, after.Map)...)
 	if before.lacksSecrets(old) || after.lacksSecrets(n) {

@@ -303,6 +303,8 @@ type Result struct {
 	ClosedPorts []host.ClosedPort `json:"closedPorts,omitempty"`
 	// Dangers are those that deploy-ssh saw in the new system before it activated anything.
 	Dangers []danger.Danger `json:"dangers,omitempty"`
+	// Losses are the dangers that would refuse a rollback of this deploy, as far as it has looked for them.
+	Losses []danger.Danger `json:"-"`
 	// Upgrades are those that the host runs now because of this deploy, if it has compared the systems.
 	Upgrades []upgrade.Upgrade `json:"upgrades,omitempty"`
 	// Watched says that the host remembers the watch after this result as unfinished, until the run has ended it.

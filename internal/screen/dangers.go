@@ -41,8 +41,8 @@ func (all Dangers) Text(on Layout) string {
 		for line := range strings.Lines(Flow(label, report.Printable(NodeSpans(d.nodes)+": "+d.Text+" ["+d.Name+"]"), under, on.Width)) {
 			b.WriteString(paint(strings.TrimSuffix(line, "\n")) + "\n")
 		}
-		if d.Advice != "" && !d.Accepted && !advised[d.Name] && on.brevity < terse {
-			advised[d.Name] = true
+		if d.Advice != "" && !d.Accepted && !advised[d.Advice] && on.brevity < terse {
+			advised[d.Advice] = true
 			b.WriteString(Flow(under, report.Printable(d.Advice), under, on.prose()))
 		}
 	}

@@ -53,7 +53,7 @@ func TestAColleagueRepairsAHostFromItsStatus(t *testing.T) {
 
 	t.Log("after a failed check, status offers the result's rollback, and no second one")
 	run(0, "deploy-ssh apply .#good")
-	const rollback = "deploy-ssh rollback .*web --to 2"
+	const rollback = "deploy-ssh rollback .*web --to 2 --accept-danger downgrade:shop-2.0"
 	run(1, "deploy-ssh apply .#unhealthy", rollback, "private42")
 	lacks(run(0, "deploy-ssh report --brief; deploy-ssh report --markdown", "web: a rollback would downgrade shop"), "private42")
 	web(0, "test /run/current-system -ef /nix/var/nix/profiles/system") // so that a reboot keeps the upgrade

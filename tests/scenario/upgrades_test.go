@@ -23,9 +23,9 @@ const upgradesFlake = `{
         [ "$SETTING" = good ]
       '';
       # A nightly job on the shop's data. With a delay of 0, its ExecStartPre runs at once and stops it.
-      job = delay: {
+      job = version: delay: {
         "export.timer" = { wantedBy = [ "multi-user.target" ]; text = "[Timer]\nOnActiveSec=${delay}\nAccuracySec=1ms\n"; };
-        "export.service".text = "[Service]\nType=oneshot\nLogLevelMax=alert\nReadWritePaths=/var/lib/shop\nExecStartPre=/bin/false\nExecStart=/bin/sh ${builtins.toFile "export-1.0" "ls"}\n";
+        "export.service".text = "[Service]\nType=oneshot\nLogLevelMax=alert\nReadWritePaths=/var/lib/shop\nExecStartPre=/bin/false\nExecStart=/bin/sh ${builtins.toFile "export-${version}" "ls"}\n";
       };
       node = nodeWith { };
       nodeWith = more: version: setting: [ {
@@ -45,8 +45,10 @@ const upgradesFlake = `{
       first = mkToplevel { name = "first"; };
       good = node "1.0" "good";
       typo = node "1.0" "typo";
-      nightly = nodeWith (job "12h") "1.0" "typo";
-      atOnce = nodeWith (job "0") "1.0" "typo";
+      nightly = nodeWith (job "1.0" "12h") "1.0" "typo";
+      oldJob = nodeWith (job "1.0" "12h") "2.0" "good";
+      newJob = nodeWith (job "2.0" "12h") "2.0" "good";
+      atOnce = nodeWith (job "1.0" "0") "1.0" "typo";
       routine = node "1.1" "good";
       upgrade = node "2.0" "typo";
       attempt = node "2.0" "wrong";
@@ -88,7 +90,7 @@ func TestTyposRollBackAndUpgradesStay(t *testing.T) {
 	run(0, "deploy-ssh plan .#upgrade --out /root/plan", "! web: shop 1.0 → 2.0 .*back up", "rollback +none", "backup: will run")
 	run(4, "deploy-ssh apply --plan /root/plan --json", kept, "deploy-ssh rollback", "a rollback would downgrade shop 2.0 → 1.0", "backup steps that ran")
 	web(0, "test /run/current-system -ef /nix/var/nix/profiles/system")
-	run(0, "deploy-ssh plan .#good", "! web: would downgrade shop 2.0 → 1.0")
+	run(1, "deploy-ssh boot .#good web", "refused", "--accept-danger downgrade:shop-2.0")
 	run(4, "deploy-ssh apply .#attempt --json", kept)
 
 	t.Log("once the upgrade works, typos roll back again")
@@ -105,14 +107,25 @@ func TestTyposRollBackAndUpgradesStay(t *testing.T) {
 	web(0, `rm shop/hold; timeout 60 sh -c 'until ls /run/deploy-ssh/*/keep.result; do sleep 0.1; done'; cat /run/deploy-ssh/*/keep.log
 		systemctl is-active shop && test /run/current-system -ef /nix/var/nix/profiles/system`)
 	run(0, "deploy-ssh apply .#cancelled")
+
+	t.Log("a pull request shows a downgrade and a move before any host refuses them")
+	run(0, `cp -r . /root/pull && cd /root/pull && git init -q && git add . && git -c user.name=Ann -c user.email=ann@example.org commit -qm base &&
+		sed -i 's/fixed = node "2.0"/fixed = node "1.0"/; s/StateDirectory=shop/StateDirectory=store/' flake.nix && deploy-ssh diff .#fixed --from HEAD --markdown`,
+		`(?s)copy the data first.*acceptDangers = \[ "state-directory:/var/lib/shop" \]`, `"downgrade:shop-2.0"`)
 	if !tooltest.IsWeekly(t) {
 		return
 	}
+
+	t.Log("a newer version that has never started refuses no rollback")
+	run(0, "deploy-ssh apply .#oldJob && deploy-ssh apply .#newJob && deploy-ssh rollback .#fixed web && deploy-ssh apply .#newJob")
+	web(0, "! systemctl start export && systemctl reset-failed")
+	run(1, "deploy-ssh rollback .#fixed web", "--accept-danger downgrade:export-2.0")
+	run(0, "deploy-ssh apply .#fixed")
 
 	t.Log("an upgrade that won't boot gets no boot entry")
 	run(4, "deploy-ssh apply .#unbootable --refuse-dangers=false --json", "the boot entry stays old, because the new system may not boot")
 	run(7, "deploy-ssh status .#unbootable --json", "a reboot would downgrade shop 4.0 → 3.0")
 
 	t.Log("a rollback by hand says what it downgrades, and the old version refuses the data")
-	run(4, "deploy-ssh rollback .#fixed --to 2", "this downgrades shop 4.0 → 1.0")
+	run(4, "deploy-ssh rollback .#fixed --to 2 --accept-danger downgrade:shop-3.0", "this downgrades shop 4.0 → 1.0")
 }

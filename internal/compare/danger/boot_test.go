@@ -62,7 +62,7 @@ func unwanted(name string) edit {
 	}
 }
 
-func upgrade(arguments string) edit {
+func autoUpgrade(arguments string) edit {
 	return func(c *Change) {
 		unit("nixos-upgrade.timer", "", "timers.target")(c)
 		unit("nixos-upgrade.service", "")(c)
@@ -80,10 +80,10 @@ var bootCases = []ruleCase{
 	{"nothing wants our DHCP client", "not-at-boot", []edit{leased, both(unit("dhcpcd.service", "", "multi-user.target")), unwanted("dhcpcd.service")}},
 	{"nothing wants an unused DHCP client", "", []edit{both(unit("dhcpcd.service", "", "multi-user.target")), unwanted("dhcpcd.service")}},
 
-	{"upgrades from /etc/nixos", "auto-upgrade", []edit{upgrade("--upgrade")}},
-	{"upgrades from a flake", "", []edit{upgrade("--refresh --flake /srv/fleet")}},
-	{"upgrades from what we deploy", "", []edit{upgrade(""), func(c *Change) { c.New.shipsSource = true }}},
-	{"upgrades on the deployer", "", []edit{upgrade(""), func(c *Change) { c.Login.Local = true }}},
+	{"upgrades from /etc/nixos", "auto-upgrade", []edit{autoUpgrade("--upgrade")}},
+	{"upgrades from a flake", "", []edit{autoUpgrade("--refresh --flake /srv/fleet")}},
+	{"upgrades from what we deploy", "", []edit{autoUpgrade(""), func(c *Change) { c.New.shipsSource = true }}},
+	{"upgrades on the deployer", "", []edit{autoUpgrade(""), func(c *Change) { c.Login.Local = true }}},
 	{"a key on a late mount", "late-key", []edit{add(secretKeys, "/data/key")}},
 	{"a key on an early mount", "", []edit{add(secretKeys, "/data/key"), replace(fstab, "defaults 0 2", "x-initrd.mount")}},
 	{"a second key that is early", "", []edit{add(secretKeys, "/data/key /etc/key")}},
@@ -115,10 +115,10 @@ var bootCases = []ruleCase{
 	}},
 	{"a cycle before, too", "", []edit{both(unit("a.service", "Before=local-fs.target", "multi-user.target"))}},
 
-	{"upgrades before, too", "", []edit{both(upgrade(""))}},
-	{"upgrades only by hand", "", []edit{upgrade(""), func(c *Change) { delete(c.New.Units, "nixos-upgrade.timer") }}},
-	{"upgrades from another NIX_PATH", "", []edit{upgrade(""), replace(unitsFolder+"nixos-upgrade.service", "/etc/nixos", "/srv")}},
-	{"upgrades by another program", "", []edit{upgrade(""), replace(unitsFolder+"nixos-upgrade.service", "nixos-rebuild", "mine")}},
+	{"upgrades before, too", "", []edit{both(autoUpgrade(""))}},
+	{"upgrades only by hand", "", []edit{autoUpgrade(""), func(c *Change) { delete(c.New.Units, "nixos-upgrade.timer") }}},
+	{"upgrades from another NIX_PATH", "", []edit{autoUpgrade(""), replace(unitsFolder+"nixos-upgrade.service", "/etc/nixos", "/srv")}},
+	{"upgrades by another program", "", []edit{autoUpgrade(""), replace(unitsFolder+"nixos-upgrade.service", "nixos-rebuild", "mine")}},
 	{"a key's mount is no longer early", "late-key: need /data/key to decrypt secrets before /data is", []edit{
 		add(secretKeys, "/data/key"), both(replace(fstab, "defaults 0 2", "x-initrd.mount")), replace(fstab, "x-initrd.mount", "defaults"),
 	}},

@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
 
 // Danger is a change that would harm a host.
@@ -55,6 +57,11 @@ func Acceptances(dangers []Danger) string {
 	return strings.Join(all, ",")
 }
 
+// MapLine is the setting with which a node accepts what a value of --accept-danger does.
+func MapLine(acceptances string) string {
+	return `deploy.acceptDangers = [ "` + strings.ReplaceAll(acceptances, ",", `" "`) + `" ];`
+}
+
 // Kind is the harm that a [Danger] would do.
 type Kind string
 
@@ -93,7 +100,7 @@ func (d Danger) FailsDeploy(activates, reboots bool) bool {
 // StepCanRemove reports whether the danger depends on the host's files or devices, which a step can prepare.
 func (d Danger) StepCanRemove() bool {
 	others := slices.Concat(failedMounts, []string{"host-key", "login-key", "missing-interface", "initrd"})
-	return (d.Kind == Data && d.Name != OlderNixpkgs) || slices.Contains(others, d.Name)
+	return (d.Kind == Data && d.Name != OlderNixpkgs && d.Name != "downgrade") || slices.Contains(others, d.Name)
 }
 
 // Change is all that the rules look at.
@@ -110,6 +117,8 @@ type Change struct {
 	Rollback bool
 	// MayBeOutdated says that nothing shows an older nixpkgs to be meant, as the revert of an update would be.
 	MayBeOutdated bool
+	// Unstarted are the services that have never run the version which the old system has.
+	Unstarted []string
 }
 
 // Login is how we get onto the host.
@@ -256,6 +265,7 @@ var rules = []struct {
 	{"hidden-files", Data, coversFiles},
 	{"state-directory", Data, combine(movesState, wipesState)},
 	{"postgresql", Data, emptiesPostgreSQL},
+	{"downgrade", Data, opensNewerData},
 	{OlderNixpkgs, Data, downgrades},
 	{"host-name", WrongSystem, combine(takesAnotherName, replacesStranger)},
 }
@@ -279,7 +289,7 @@ func (c *Change) Differs() bool {
 	if !maps.Equal(before, after) || downgrades(c) != nil {
 		return true
 	}
-	if c.NeedsNewInitrd() || len(c.dataFolders()) > 0 || len(c.clusters()) > 0 {
+	if c.NeedsNewInitrd() || len(c.dataFolders()) > 0 || len(c.clusters()) > 0 || len(majorDowngrades(c.Old.System, c.New.System)) > 0 {
 		return true
 	}
 	return !maps.Equal(c.Old.Units, c.New.Units) && (addsCycle(c) != nil || len(c.unstarted()) > 0)
@@ -307,6 +317,11 @@ func (c *Change) Questions() Questions {
 	}
 	for _, m := range c.clusters() {
 		q.Paths = append(q.Paths, m.From+postgresMarker, c.preview(m.To+postgresMarker), m.From+postgresControl, c.preview(m.To+postgresControl))
+	}
+	for _, d := range majorDowngrades(c.Old.System, c.New.System) {
+		for _, p := range d.paths {
+			q.Folders = append(q.Folders, c.preview(p.Path))
+		}
 	}
 	for _, list := range []*[]string{&q.Paths, &q.KeyFiles, &q.HostKeys, &q.Folders, &q.Early} {
 		slices.Sort(*list)
@@ -343,8 +358,15 @@ func (c *Change) Find() (dangers, doubts []Danger) {
 
 // losesData reports whether a danger is about the data of a service. A rollback often removes a mount that came with a new service.
 func (c *Change) losesData(name, subject string) bool {
-	isMount := name == "unmount" || name == "other-device" || name == "hidden-files"
-	return name == "postgresql" || name == "state-directory" || (isMount && c.New.keepsStateIn(subject))
+	if name != "unmount" && name != "other-device" && name != "hidden-files" {
+		return name == "downgrade" || name == "postgresql" || name == "state-directory"
+	}
+	for _, s := range c.New.Services {
+		if slices.ContainsFunc(s.Folders(system.Certain), func(folder string) bool { return system.IsWithin(subject, folder) }) {
+			return true
+		}
+	}
+	return c.New.keepsStateIn(subject)
 }
 
 // separators would end a subject in a list on the command line, or need escaping in a string of Nix.

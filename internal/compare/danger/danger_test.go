@@ -229,7 +229,7 @@ func check(t *testing.T, cases []ruleCase) {
 }
 
 var allCases = slices.Concat(accountCases, bootCases, contentsCases, dataCases, diskCases, firewallCases, graphCases, hostKeyCases,
-	initrdCases, interfaceCases, keyCases, networkCases, nftablesCases, routeCases, sshdCases, sshdStartCases, vpnCases, wipedCases)
+	initrdCases, interfaceCases, keyCases, networkCases, nftablesCases, routeCases, sshdCases, sshdStartCases, downgradeCases, vpnCases, wipedCases)
 
 // However broken a system looks, deploying it again is no danger.
 func TestNoChangeIsNoDanger(t *testing.T) {
@@ -252,7 +252,7 @@ func TestEveryRuleHasItsKind(t *testing.T) {
 	for kind, names := range map[Kind]string{
 		LockOut:     "firewall sshd ssh-port ssh-settings login-user login-key host-key root-access address route vpn",
 		Boot:        "missing-interface interface-name missing-device no-file-system file-system-type initrd ordering-cycle not-at-boot late-key auto-upgrade",
-		Data:        "unmount other-device hidden-files state-directory postgresql older-nixpkgs",
+		Data:        "unmount other-device hidden-files state-directory postgresql downgrade older-nixpkgs",
 		WrongSystem: "host-name",
 	} {
 		for _, name := range strings.Fields(names) {

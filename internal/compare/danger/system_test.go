@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -28,10 +29,17 @@ const tooLarge = "(too large)"
 
 var errStore = errors.New("the connection was lost")
 
+var storeRoot = regexp.MustCompile(`/nix/store/\w{32}-[\w.-]+`)
+
 func (s *memoryStore) References(_ context.Context, toplevels []string) (map[string][]string, error) {
 	all := map[string][]string{}
 	for _, toplevel := range toplevels {
 		all[toplevel] = nil
+		for _, text := range s.texts {
+			for _, root := range storeRoot.FindAllString(text, -1) {
+				all[toplevel], all[root] = append(all[toplevel], root), nil
+			}
+		}
 	}
 	return all, nil
 }

@@ -85,9 +85,14 @@ func (s *Service) KeepsData() bool {
 		return hasFolder
 	}
 	text := s.allText()
-	waitsForDatabase := slices.ContainsFunc(s.Settings.Words("After", "Requires", "Wants", "BindsTo"), databaseUnit.MatchString)
 	hidesSettings := strings.Contains(text, "EnvironmentFile=") || strings.Contains(text, "--env-file") || s.isPHPPool() || s.usesCompose()
-	return waitsForDatabase || databaseSetting.MatchString(text) || hidesSettings
+	return s.UsesDatabase() || hidesSettings
+}
+
+// UsesDatabase reports whether it waits for a database or names one, and doesn't just read it.
+func (s *Service) UsesDatabase() bool {
+	waits := slices.ContainsFunc(s.Settings.Words("After", "Requires", "Wants", "BindsTo"), databaseUnit.MatchString)
+	return !s.isExporter() && (waits || databaseSetting.MatchString(s.allText()))
 }
 
 // isExporter reports whether the service only reads the folders and databases that it names.

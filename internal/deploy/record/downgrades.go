@@ -67,6 +67,7 @@ func (r Outcome) tellAboutData(result *report.Result, c advice.Case) {
 	if len(c.FailedDowngrades) > 0 { // no rollback is offered
 		found.ByRollback = nil
 	}
+	result.Losses = found.Losses
 	kept, triedEntry := last[UpgradeKept](r.Record)
 	hasEntry := triedEntry && kept.failure(r.Record) == nil
 	result.Notes = result.Notes.Add(p.BackupWarnings()...)

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -273,9 +272,7 @@ func goBack(c Case) report.Command {
 	case unitName.MatchString(*c.BackTo): // the host must not write our advice
 		more = append(more, "--specialisation="+*c.BackTo)
 	}
-	if len(c.Losses) > 0 {
-		more = append(more, "--accept-danger", danger.Acceptances(c.Losses))
-	}
+	more = append(more, accepting(c.Losses)...)
 	if c.Rebooted {
 		more = append(more, "--reboot")
 	} else if given := c.Call.only("reboot").Flags; len(given) > 0 && given[0].Words[0] != "--reboot" {

@@ -2,8 +2,8 @@ package advice
 
 import (
 	"slices"
-	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -19,11 +19,6 @@ func init() {
 	meanings[cause.FatalDanger] = meanings[cause.RefusedDanger]
 }
 
-// MapLine is the setting with which a node accepts what a value of --accept-danger does.
-func MapLine(acceptances string) string {
-	return `deploy.acceptDangers = [ "` + strings.ReplaceAll(acceptances, ",", `" "`) + `" ];`
-}
-
 func acceptDanger(c Case) report.Command {
 	c.Call.Retries = false // the other failed nodes may have other dangers of the same name
 	return c.repeat("override", "--accept-danger", c.Cause.Subject)
@@ -34,8 +29,14 @@ func acceptLoss(c Case) report.Command {
 	return c.repeat("override", "--accept-danger", c.Cause.Subject)
 }
 
-// warnOfLosses lets an offered rollback through that would be refused, and says what that costs. It is never the first command,
-// which a tired person pastes.
+func accepting(losses []danger.Danger) []string {
+	if len(losses) == 0 {
+		return nil
+	}
+	return []string{"--accept-danger", danger.Acceptances(losses)}
+}
+
+// warnOfLosses says what an offered rollback accepts, and puts it last, because a tired person pastes the first command.
 func (a *Advice) warnOfLosses(c Case) {
 	i := slices.IndexFunc(a.Commands, func(made report.Command) bool { return made.Purpose == "go back" })
 	if i < 0 || len(c.Losses) == 0 {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -145,11 +146,11 @@ func (a Advice) ifRollbackStays(c Case) Advice {
 
 // UndoRun is the command that undoes the run with this name; empty if it would not reach the same hosts. rebooted says that
 // hosts have booted their new systems.
-func (c Call) UndoRun(name string, rebooted bool) string {
+func (c Call) UndoRun(name string, rebooted bool, losses ...danger.Danger) string {
 	if !c.Reaches {
 		return ""
 	}
-	more := []string{"--run=" + name}
+	more := append([]string{"--run=" + name}, accepting(losses)...)
 	if rebooted {
 		more = append(more, "--reboot=needed")
 	} else if given := c.only("reboot").Flags; len(given) > 0 && given[0].Words[0] != "--reboot" {
