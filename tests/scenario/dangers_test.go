@@ -140,7 +140,7 @@ func TestDangersThatNoTimerUndoes(t *testing.T) {
 	t.Log("a link may replace a folder once its files are at the target")
 	web(0, "mkdir /srv/photos && touch /srv/photos/cat")
 	const link = "deploy-ssh apply .#links --settle-time 0 --accept-danger unmount"
-	deployer(verdict.ExitFailed, link, "refused", "by a link to the empty /persist/photos")
+	deployer(verdict.ExitFailed, link, "refused", "by a link to /persist/photos")
 	web(0, "cp -a /srv/photos /persist")
 	deployer(0, link, "switched")
 	web(0, "test -L /srv/photos && test -e /srv/photos/cat")

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
 
 // This file follows the login user: its account, its groups, and its way to become root.
@@ -84,7 +83,7 @@ func (c *Change) inGroup(s System) func(string) match {
 		if !isDeclared && c.Host.Groups == nil {
 			return maybe
 		}
-		return anyOf(groups, func(group string) match { return matchIf(system.MatchesAny([]string{pattern}, group)) })
+		return anyOf(groups, func(group string) match { return matchIf(matchesAny([]string{pattern}, group)) })
 	}
 }
 
@@ -164,7 +163,7 @@ func shellPermission(commands string) (result permission, coversShell bool) {
 		program, _, _ := strings.Cut(strings.TrimSpace(command[strings.LastIndex(command, ":")+1:]), " ")
 		if program == "!ALL" {
 			result, coversShell = denied, true
-		} else if program == "ALL" || system.MatchesAny([]string{path.Base(program)}, "sh") {
+		} else if program == "ALL" || matchesAny([]string{path.Base(program)}, "sh") {
 			result, coversShell = tag, true
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
 
 // This file has the rules about what the next boot starts.
@@ -23,7 +22,7 @@ var (
 func addsCycle(c *Change) []finding {
 	before, after := c.Old.bootGraph().ordering(), c.New.bootGraph().ordering()
 	for _, name := range slices.Sorted(maps.Keys(after)) {
-		if !system.MatchesAny(vitalUnits, name) {
+		if !matchesAny(vitalUnits, name) {
 			continue
 		}
 		if cycle := after.cycle(name); cycle != nil && before.cycle(name) == nil {
@@ -39,7 +38,7 @@ func (c *Change) unstarted() map[string]string {
 	before, after := c.Old.bootGraph(), c.New.bootGraph()
 	starts, reasons := after.started(), map[string]string{}
 	for name := range before.started() {
-		if !system.MatchesAny(accessUnits, name) || c.New.Units.Text(name) == "" {
+		if !matchesAny(accessUnits, name) || c.New.Units.Text(name) == "" {
 			continue
 		}
 		if !starts[name] {
@@ -78,7 +77,7 @@ func leavesUnstarted(c *Change) (all []finding) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(reasons)) {
-		if system.MatchesAny(needed, name) {
+		if matchesAny(needed, name) {
 			all = append(all, finding{subject: name, text: fmt.Sprintf("your connection needs %s, but the next boot would not start it: %s", name, reasons[name])})
 		}
 	}

@@ -29,8 +29,7 @@ func coversFiles(c *Change) (all []finding) {
 		case "":
 			all = append(all, doubt(fmt.Sprintf("whether %s has the files that it would hide in %s", m.new.Source(), point))...)
 		default:
-			text := fmt.Sprintf("the files in %s would be hidden by a mount of %s, which %s", point, m.new.Source(), state.flaw(point))
-			all = append(all, foundAbout(point, text, c.copyAdvice(point, point, state, c.Old.Users(point, system.Guessed)))...)
+			all = append(all, c.loses("the files in "+point+" would be hidden by a mount of "+m.new.Source()+flaws[state], Copy{point, point}, state)...)
 		}
 	}
 	return all
@@ -73,13 +72,13 @@ func unmounts(c *Change) (all []finding) {
 
 // retires reports whether a mount goes with the last service or user that needs it.
 func (c *Change) retires(m system.Mount) bool {
-	isSource := slices.ContainsFunc(slices.Collect(maps.Values(c.New.Mounts)), func(other system.Mount) bool { return system.IsWithin(other.Device, m.Point) })
+	isSource := slices.ContainsFunc(slices.Collect(maps.Values(c.New.Mounts)), func(other system.Mount) bool { return isWithin(other.Device, m.Point) })
 	return c.Old.needs(m.Point) && !c.New.needs(m.Point) && !isSource && !m.IsEarly() && m.Point != "/home"
 }
 
 // needs reports whether a service names a path in a folder, or whether the data of a service or a home overlaps with that.
 func (s System) needs(folder string) bool {
-	overlaps := func(other string) bool { return system.IsWithin(other, folder) || system.IsWithin(folder, other) }
+	overlaps := func(other string) bool { return isWithin(other, folder) || isWithin(folder, other) }
 	return len(s.Users(folder, system.Named)) > 0 || slices.ContainsFunc(s.owned(), overlaps)
 }
 
@@ -102,8 +101,8 @@ func (s System) leftBehind(point string) (unit, file string) {
 	provided := slices.AppendSeq(s.tmpfilesPaths("L"), maps.Keys(s.Mounts))
 	for _, service := range s.Users(point, system.Named) {
 		for _, p := range service.Data {
-			provides := func(place string) bool { return system.IsWithin(p.Path, place) && system.IsWithin(place, point) }
-			if p.Place != "" && system.IsWithin(p.Path, point) && !slices.ContainsFunc(provided, provides) {
+			provides := func(place string) bool { return isWithin(p.Path, place) && isWithin(place, point) }
+			if p.Place != "" && isWithin(p.Path, point) && !slices.ContainsFunc(provided, provides) {
 				return service.Title(), p.Path
 			}
 		}
@@ -114,7 +113,7 @@ func (s System) leftBehind(point string) (unit, file string) {
 // readsKeysFrom reports whether the new sshd takes its host keys straight from the source of a bind mount in /etc/ssh.
 func (c *Change) readsKeysFrom(m system.Mount) bool {
 	source := strings.TrimSuffix(m.Device, ".pub")
-	return system.IsWithin(m.Point, "/etc/ssh") && slices.ContainsFunc(c.hostKeyFiles(c.New), func(file string) bool { return system.IsWithin(file, source) })
+	return isWithin(m.Point, "/etc/ssh") && slices.ContainsFunc(c.hostKeyFiles(c.New), func(file string) bool { return isWithin(file, source) })
 }
 
 func mountsAnotherDevice(c *Change) (all []finding) {
@@ -130,15 +129,12 @@ func mountsAnotherDevice(c *Change) (all []finding) {
 		if m.old.IsBind() || m.new.IsBind() {
 			hides = c.willHaveFiles(point).not()
 		}
-		if state := c.arrival(point, point); state == outdated || state == nested {
-			text := fmt.Sprintf("the files in %s would be replaced by a mount of %s, which %s", point, m.new.Source(), state.flaw(point))
-			all = append(all, foundAbout(point, text, c.copyAdvice(point, point, state, c.Old.Users(point, system.Guessed)))...)
-			continue
-		}
-		switch hides {
-		case yes:
+		switch state := c.arrival(point, point); {
+		case state == outdated || state == nested:
+			all = append(all, c.loses("the files in "+point+" would be replaced by a mount of "+m.new.Source()+flaws[state], Copy{point, point}, state)...)
+		case hides == yes:
 			all = append(all, finding{subject: point, text: fmt.Sprintf("%s would be mounted from %s, but its files are on %s", point, m.new.Source(), m.old.Source())})
-		case maybe:
+		case hides == maybe:
 			all = append(all, doubt(fmt.Sprintf("whether %s has the files of %s", m.new.Source(), point))...)
 		}
 	}

@@ -115,7 +115,8 @@ var dataCases = []ruleCase{
 	{"state moved by an argument", "state-directory", []edit{service("ExecStart=db --datadir=/var/lib/a", "ExecStart=db --datadir=/var/lib/b"), onlyOldState}},
 	{"state copied for a dynamic user", "", []edit{service("StateDirectory=a", "StateDirectory=b"), onlyOldState, folders("/var/lib/private/b", "")}},
 	{"state bound to the new place", "", []edit{service("StateDirectory=a", "StateDirectory=b"), onlyOldState, add(fstab, "/var/lib/a /var/lib/b none bind")}},
-	{"state of a dynamic user moved", "state-directory: empty /var/lib/private/b; its files are in /var/lib/private/a", []edit{
+	{"state of a dynamic user moved", "state-directory: cp -a /var/lib/a/. /var/lib/private/b", []edit{
+		kind("/var/lib/a", isLink),
 		service("StateDirectory=a\nDynamicUser=yes", "StateDirectory=b\nDynamicUser=yes"), onlyOldState,
 	}},
 	{"service renamed", "state-directory", []edit{replacedService("/bin/db /run/b/conf", "b")}},
@@ -199,7 +200,7 @@ var dataCases = []ruleCase{
 		replacedService("/bin/db /run/b/conf", "b"), func(c *Change) { c.Old.setUnit("0.service", "ExecStart=/bin/x") },
 	}},
 
-	{"the advice for a move", "state-directory: run `systemctl stop app.service app.socket`. Then run `mkdir -p /data/var/lib && cp -aHT /var/lib/a /data/var/lib/b`", []edit{
+	{"the advice for a move", "state-directory: run `systemctl stop app.service app.socket`. Then run `mkdir -p /data/var/lib/b && cp -a /var/lib/a/. /data/var/lib/b`", []edit{
 		both(unit("app.socket", "ListenStream=1")), stateMoved, persist("/var/lib/b"), onlyOldState, folders("", "/data/var/lib/b"),
 	}},
 	{"copied one level too deep", "state-directory: all that is in /var/lib/b/a up one level", []edit{stateMoved, copied("/var/lib/a", "/var/lib/b", nested)}},

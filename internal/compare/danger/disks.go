@@ -26,9 +26,9 @@ func holdsData(m system.Mount) bool {
 		return false
 	case m.HasOption("bind", "rbind"):
 		persists := strings.HasSuffix(m.Device, m.Point) // as /persist/srv does for /srv
-		return (persists || m.Point == "/home" || system.IsWithin(m.Point, system.StateRoot)) && !system.IsDisposable(m.Point)
+		return (persists || m.Point == "/home" || isWithin(m.Point, system.StateRoot)) && !system.IsDisposable(m.Point)
 	}
-	return system.MatchesAny(storingTypes, m.Kind)
+	return matchesAny(storingTypes, m.Kind)
 }
 
 // mountChange has the two versions of a mount. One of them may be the zero value.
@@ -80,7 +80,7 @@ func (c *Change) lacks(m system.Mount) bool {
 	path := m.Path()
 	name, isMapped := strings.CutPrefix(path, "/dev/mapper/")
 	switch {
-	case path == "" || c.Host.Paths[path] != "" || system.MatchesAny([]string{"/dev/zram*", "/dev/md*", "/dev/md/*", "/dev/root"}, path):
+	case path == "" || c.Host.Paths[path] != "" || matchesAny([]string{"/dev/zram*", "/dev/md*", "/dev/md/*", "/dev/root"}, path):
 		return false
 	case isMapped: // the new system chooses the names of encrypted devices
 		inCrypttab := slices.ContainsFunc(system.Table(c.New.Files[crypttab]), func(f []string) bool { return f[0] == name })

@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
 
 // This file asks whether a firewall may accept a new connection like ours. Whatever it doesn't understand may accept it.
@@ -290,9 +289,9 @@ func (h Host) hasPort(text string) match { return portIn([]string{text})(&h) }
 // usesInterface matches a name, which may end with the wildcard of iptables or nftables.
 func (h Host) usesInterface(name string) match {
 	pattern := []string{strings.Replace(name, "+", "*", 1)}
-	other := func(via string) bool { return !system.MatchesAny(pattern, via) }
+	other := func(via string) bool { return !matchesAny(pattern, via) }
 	switch {
-	case len(h.Via) == 0, h.UDP && system.MatchesAny(overlays, name):
+	case len(h.Via) == 0, h.UDP && matchesAny(overlays, name):
 		return no
 	case h.Via[0] == anyInterface && name != "lo":
 		return maybe

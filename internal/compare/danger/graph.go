@@ -9,6 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file works out which units a boot starts, and in which order. It follows the sections "Automatic Dependencies" in
@@ -170,18 +171,17 @@ func (g *bootGraph) defaultTarget() string {
 }
 
 // reach returns the units that some others lead to.
-func (g *bootGraph) reach(queue []string, next func(string, units.Settings) []string) map[string]bool {
-	const mostUnits = 100_000 // templates can want ever new instances
-	seen := map[string]bool{}
-	for ; len(queue) > 0 && len(seen) < mostUnits; queue = queue[1:] {
+func (g *bootGraph) reach(from []string, next func(string, units.Settings) []string) map[string]bool {
+	existing := func(names []string) (all []string) {
 		const longestName = 255
-		name := g.realName(queue[0])
-		if u := g.unit(name); u != nil && !seen[name] && len(name) <= longestName {
-			seen[name] = true
-			queue = append(queue, next(name, u)...)
+		for _, name := range names {
+			if name = g.realName(name); len(name) <= longestName && g.unit(name) != nil {
+				all = append(all, name)
+			}
 		}
+		return all
 	}
-	return seen
+	return lists.Set(lists.Reach(existing(from), func(name string) []string { return existing(next(name, g.unit(name))) }))
 }
 
 // started returns the units that start without anybody's help: with the boot, or later for a device, a socket or a timer.

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
 
 // This file asks whether sshd would still show a host key that we trust.
@@ -46,7 +45,7 @@ func dropsHostKey(c *Change) []finding {
 	shows := func(file string) match {
 		place := c.preview(file)
 		key, known := c.Host.HostKeys[place]
-		mayBeInstalled := system.IsWithin(file, "/run") || storeHash.MatchString(file) // by the activation, as a secret
+		mayBeInstalled := isWithin(file, "/run") || storeHash.MatchString(file) // by the activation, as a secret
 		if !known || (key == "" && mayBeInstalled) {
 			return maybe
 		}
@@ -84,5 +83,5 @@ func (s sshdSettings) allowsAny(keyword string, ours []string) bool {
 		return true
 	}
 	list, removes := strings.CutPrefix(list, "-")
-	return slices.ContainsFunc(ours, func(name string) bool { return system.MatchesAny(strings.Split(list, ","), name) != removes })
+	return slices.ContainsFunc(ours, func(name string) bool { return matchesAny(strings.Split(list, ","), name) != removes })
 }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 )
 
@@ -33,7 +32,7 @@ func (card Card) matches(name, text string) match {
 	conditions := units.Parse(strings.Join(sections(text, "Match"), "\n"))
 	for key := range conditions {
 		words := conditions.Words(key)
-		isListed := func(value string) match { return matchIf(system.MatchesAny(words, value)) }
+		isListed := func(value string) match { return matchIf(matchesAny(words, value)) }
 		condition := maybe
 		switch {
 		case len(words) == 0 || strings.HasPrefix(words[0], "!") || name == anyInterface:
@@ -185,7 +184,7 @@ func (c *Change) strandsAddress() []finding {
 	case isPort == yes && h.assigns(c.New, ours) && len(c.New.assigning(address)) == 1:
 		return found(fmt.Sprintf("%s would become a port of %s, so its address %s, which you are connected to, would stop working", ours, master, address),
 			"Move the address to "+master+".")
-	case isPort != no || h.assigns(c.New, ours) || !h.assigns(c.Old, ours) || system.MatchesAny(overlays, ours):
+	case isPort != no || h.assigns(c.New, ours) || !h.assigns(c.Old, ours) || matchesAny(overlays, ours):
 	case h.isEmptyBridge(c.New, next):
 		return found(fmt.Sprintf("the address %s, which you are connected to, would move to %s, which has none of this host's interfaces as a port", address, next), "")
 	case next != ours && c.Old.netdev(ours) == "":
@@ -265,7 +264,7 @@ func (c *Change) nextName(current string) (string, bool) {
 	is, pinnedBy, applies := card.chosenName(c.New, current)
 	predictable, initrd := c.New.hasPredictableNames(), c.New.Initrd
 	switch {
-	case !exists || c.Host.Container || c.Old.netdev(current) != "" || system.MatchesAny(overlays, current):
+	case !exists || c.Host.Container || c.Old.netdev(current) != "" || matchesAny(overlays, current):
 		return current, true
 	case is == was && (is != "" || predictable == c.Old.hasPredictableNames()):
 		return current, is != "" || c.Old.kernelParam("net.naming_scheme") == c.New.kernelParam("net.naming_scheme")
@@ -288,7 +287,7 @@ func (c *Change) nextName(current string) (string, bool) {
 // mayMeanOtherEthernet reports whether the new system uses a name such as eth1. We can't tell how the kernel numbers the cards.
 func (c *Change) mayMeanOtherEthernet() bool {
 	return slices.ContainsFunc(c.New.links(), func(l link) bool {
-		return slices.ContainsFunc(l.names, func(name string) bool { return system.MatchesAny([]string{"eth[1-9]*"}, name) })
+		return slices.ContainsFunc(l.names, func(name string) bool { return matchesAny([]string{"eth[1-9]*"}, name) })
 	})
 }
 

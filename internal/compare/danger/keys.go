@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
 
 // This file asks whether sshd would still accept our key.
@@ -57,7 +56,7 @@ func (c *Change) authorizedKeys(s System, patterns []string) (all []string, comp
 		if path.Clean(pattern) == "/"+keysFolder+"%u" && (s.has(managed) || c.Old.has(managed)) {
 			lines, known = strings.Split(s.Files[managed], "\n"), !s.has(managed) || s.Files[managed] != ""
 		}
-		isSystemFile := system.IsWithin(pattern, "/etc") || system.IsWithin(pattern, "/run") || storeHash.MatchString(pattern)
+		isSystemFile := isWithin(pattern, "/etc") || isWithin(pattern, "/run") || storeHash.MatchString(pattern)
 		mayBeInstalled := isSystemFile && !slices.Contains(c.oldKeyFiles(), pattern)
 		complete = complete && known && !mayBeInstalled
 		all = append(all, lines...)

@@ -41,37 +41,36 @@ func (c *Change) arrival(from, to string) CopyState {
 	return ""
 }
 
-// flaw describes a copy that is not complete.
-func (s CopyState) flaw(from string) string {
-	return map[CopyState]string{
-		empty: "has none", outdated: "has an outdated copy", nested: "has them one level too deep, in its subfolder " + path.Base(from),
-	}[s]
-}
+// flaws end a sentence about a place that should have some files.
+var flaws = map[CopyState]string{empty: ", which has none", outdated: ", which has an outdated copy", nested: ", which has them one level too deep"}
 
-// copyAdvice says how to bring files to the place that the new system will show at a path.
-func (c *Change) copyAdvice(from, to string, state CopyState, users []*system.Service) string {
+// loses is the danger of a copy that is not complete.
+func (c *Change) loses(text string, pair Copy, state CopyState) []finding {
+	from, place := pair.From, c.preview(pair.To)
 	stop := "stop what uses the files"
-	if names := c.unitsToStop(users); len(names) > 0 {
-		stop = "run `" + shell.Line(append([]string{"systemctl", "stop"}, names...)...) + "`"
+	if names := c.unitsToStop(from); len(names) > 0 {
+		stop = "run `systemctl stop " + shell.Line(names...) + "`"
 	}
-	place := c.preview(to)
-	bring := fmt.Sprintf("run `%s && %s`", shell.Line("mkdir", "-p", path.Dir(place)), shell.Line("cp", "-aHT", from, place))
+	bring := fmt.Sprintf("run `mkdir -p %s && cp -a %s`", shell.Line(place), shell.Line(from+"/.", place))
+	if slices.Contains(c.Host.Kinds[from], isFile) {
+		bring = "copy it to " + place
+	}
 	switch {
 	case place == "" || strings.HasPrefix(place, "/dev/"):
-		bring = "copy them to the file system that will hold " + to
-	case state == nested && !system.IsWithin(from, place):
+		bring = "copy them to the file system that will hold " + pair.To
+	case state == nested && !isWithin(from, place):
 		bring = "move all that is in " + path.Join(place, path.Base(from)) + " up one level"
-	case system.IsWithin(place, from) || system.IsWithin(from, place):
+	case isWithin(place, from) || isWithin(from, place):
 		bring = "move them to " + place
 	case state == outdated:
 		bring = "move aside what is in " + place + ", and " + bring
 	}
-	return "On the host, first " + stop + ". Then " + bring + ", and try again."
+	return foundAbout(from, text, "On the host, first "+stop+". Then "+bring+", and try again.")
 }
 
-// unitsToStop returns those of the host that run or start some services. It returns none if systemctl can't stop them all.
-func (c *Change) unitsToStop(services []*system.Service) (names []string) {
-	for _, s := range services {
+// unitsToStop returns those of the host that write to a folder or start what does. It returns none if systemctl can't stop them all.
+func (c *Change) unitsToStop(folder string) (names []string) {
+	for _, s := range c.Old.Users(folder, system.Guessed) {
 		for s.Container != nil {
 			s = s.Container
 		}
@@ -101,24 +100,18 @@ func movesState(c *Change) (all []finding) {
 			to = system.Private(to)
 		}
 		state := c.arrival(from, to)
-		if state == complete {
-			continue
-		}
-		if state == "" || !m.Certain {
-			all = append(all, doubt(fmt.Sprintf("whether %s finds its files when it moves from %s to %s", m.Service.Title(), from, to))...)
-			continue
-		}
-		if slices.ContainsFunc(m.Users, func(s *system.Service) bool { return s.IsPrivate(m.From) }) {
-			from = system.Private(from)
-			if state == empty && m.Service.IsPrivate(to) {
+		switch name := m.Service.Title(); {
+		case state == complete:
+		case state == "" || !m.Certain:
+			all = append(all, doubt(fmt.Sprintf("whether %s finds its files when it moves from %s to %s", name, from, to))...)
+		case state == empty:
+			if slices.Contains(c.Host.Kinds[from], isLink) && m.Service.IsPrivate(to) { // it was private before, too
 				to = system.Private(to)
 			}
+			all = append(all, c.loses(name+" would start with an empty "+to+"; its files are in "+from, Copy{from, to}, state)...)
+		default:
+			all = append(all, c.loses(name+" would look for the files of "+from+" in "+to+flaws[state], Copy{from, to}, state)...)
 		}
-		text := fmt.Sprintf("%s would start with an empty %s; its files are in %s", m.Service.Title(), to, from)
-		if state != empty {
-			text = fmt.Sprintf("%s would look for the files of %s in %s, which %s", m.Service.Title(), from, to, state.flaw(from))
-		}
-		all = append(all, foundAbout(m.From, text, c.copyAdvice(from, to, state, m.Users))...)
 	}
 	return all
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 )
@@ -25,7 +24,7 @@ func (s System) Needed(names []string) (needed []string) {
 	var roots []string
 	earlier := map[string][]string{}
 	for _, name := range all {
-		if system.MatchesAny(essentials, name) || host.LoginMayNeed(name) {
+		if matchesAny(essentials, name) || host.LoginMayNeed(name) {
 			roots = append(roots, name)
 		}
 		for _, later := range g.unit(name).Words("Before") {

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
 
 // This file compares how two systems configure the network with the interfaces and the address that the host has.
@@ -39,7 +38,7 @@ type link struct {
 }
 
 func (l link) appliesTo(name string) bool {
-	return (l.names == nil || system.MatchesAny(l.names, name)) && !system.MatchesAny(l.denied, name)
+	return (l.names == nil || matchesAny(l.names, name)) && !matchesAny(l.denied, name)
 }
 
 // someTunnel is the name that we use for the interface of a WireGuard unit or of the user's own commands.
@@ -141,7 +140,7 @@ func removesAddress(c *Change) []finding {
 	switch {
 	case len(instead) > 0:
 		return found(fmt.Sprintf("the address %s, which you are connected to, would become %s", ours, strings.Join(instead, " and ")), advice)
-	case len(after.leasing(c.New)) > 0 && !system.MatchesAny(overlays, c.Host.Via[0]): // a DHCP server may hand out the same address
+	case len(after.leasing(c.New)) > 0 && !matchesAny(overlays, c.Host.Via[0]): // a DHCP server may hand out the same address
 		return dependsOn("DHCP")
 	}
 	return found(fmt.Sprintf("the address %s on %s, which you are connected to, would be removed", ours, c.Host.Via[0]), advice)
@@ -164,13 +163,13 @@ func (c *Change) endsLease() []finding {
 
 // uplinks are the host's interfaces that may lead to a network by themselves.
 func (h Host) uplinks() []string {
-	return slices.DeleteFunc(slices.Clone(h.Interfaces), func(name string) bool { return system.MatchesAny(overlays, name) })
+	return slices.DeleteFunc(slices.Clone(h.Interfaces), func(name string) bool { return matchesAny(overlays, name) })
 }
 
 // isMissing reports whether a link is only for network cards that the host doesn't have.
 func (h Host) isMissing(l link) bool {
-	onlyHardware := !slices.ContainsFunc(l.names, func(name string) bool { return !system.MatchesAny(hardware, name) || strings.Contains(name, ".") })
-	return l.names != nil && onlyHardware && !slices.ContainsFunc(h.Interfaces, func(name string) bool { return system.MatchesAny(l.names, name) })
+	onlyHardware := !slices.ContainsFunc(l.names, func(name string) bool { return !matchesAny(hardware, name) || strings.Contains(name, ".") })
+	return l.names != nil && onlyHardware && !slices.ContainsFunc(h.Interfaces, func(name string) bool { return matchesAny(l.names, name) })
 }
 
 // missingInterfaces returns the network cards that a system needs, if the host has none of them. It needs those that get our
@@ -184,7 +183,7 @@ func (c *Change) missingInterfaces(s System) (names []string) {
 		switch {
 		case c.Host.isMissing(l):
 			names = append(names, l.names...)
-		case l.names == nil || slices.ContainsFunc(l.names, func(name string) bool { return !system.MatchesAny(overlays, name) }):
+		case l.names == nil || slices.ContainsFunc(l.names, func(name string) bool { return !matchesAny(overlays, name) }):
 			return nil
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
 
 // This file asks whether the host's answers would still reach us.
@@ -88,7 +87,7 @@ func (s System) routesTo(peer netip.Addr) []route {
 
 func losesRoute(c *Change) []finding {
 	h, peer := c.Host, c.Host.Peer.Addr()
-	if !h.overSSHD() || !peer.IsValid() || system.MatchesAny(overlays, h.Via[0]) || removesAddress(c) != nil {
+	if !h.overSSHD() || !peer.IsValid() || matchesAny(overlays, h.Via[0]) || removesAddress(c) != nil {
 		return nil
 	}
 	isOurs := func(r route) bool { return r.gateway == h.Gateway }
@@ -124,7 +123,7 @@ func describeGateway(gateway netip.Addr) string {
 func (s System) mayAddByHand(address netip.Addr) bool {
 	for name := range s.Units {
 		text := s.Units.Text(name)
-		if !system.MatchesAny(addressUnits, name) && strings.Contains(text, "bin/ip ") && mentions(text, address.String()) {
+		if !matchesAny(addressUnits, name) && strings.Contains(text, "bin/ip ") && mentions(text, address.String()) {
 			return true
 		}
 	}

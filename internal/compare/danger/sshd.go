@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
 
 // This file reads sshd's settings as sshd_config(5) describes them.
@@ -87,7 +86,7 @@ func (c *Change) matchesBlock(s System, criteria []string) match {
 		var test func(string) match
 		switch strings.ToLower(criteria[0]) {
 		case "user":
-			test = func(pattern string) match { return matchIf(system.MatchesAny([]string{pattern}, c.Login.User)) }
+			test = func(pattern string) match { return matchIf(matchesAny([]string{pattern}, c.Login.User)) }
 		case "group":
 			test = c.inGroup(s)
 		case "address":
@@ -123,7 +122,7 @@ func inPatternList(list string, test func(string) match) match {
 func addressLike(end netip.AddrPort) func(string) match {
 	return func(pattern string) match {
 		if end.IsValid() && strings.ContainsAny(pattern, "*?") && strings.Trim(pattern, "0123456789abcdef.:*?") == "" {
-			return matchIf(system.MatchesAny([]string{pattern}, end.Addr().String()))
+			return matchIf(matchesAny([]string{pattern}, end.Addr().String()))
 		}
 		return inNetwork(end.Addr(), pattern)
 	}
@@ -210,7 +209,7 @@ func (c *Change) refusal(s System) string {
 	settings := c.sshdSettings(s)
 	isUser := func(pattern string) match {
 		user, from, hasHost := strings.Cut(pattern, "@")
-		result := matchIf(system.MatchesAny([]string{user}, c.Login.User))
+		result := matchIf(matchesAny([]string{user}, c.Login.User))
 		if hasHost {
 			result = min(result, inPatternList(from, addressLike(c.Host.Peer)))
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -77,7 +76,7 @@ func Wanted(user string) system.Wanted {
 	return system.Wanted{Files: slices.Concat(plainFiles, []string{keysFolder + user, networkFolder}), Units: wantedUnits}
 }
 
-var storeHash = regexp.MustCompile(`/[0-9a-z]{32}-`)
+var storeHash, isWithin, matchesAny = system.StoreHash, system.IsWithin, system.MatchesAny
 
 func (s System) has(file string) bool {
 	_, ok := s.Files[file]

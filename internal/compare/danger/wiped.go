@@ -2,7 +2,6 @@ package danger
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -56,7 +55,7 @@ func (c *Change) wipes() (all []system.Rule) {
 		if !clears(rule) || slices.Contains(intended, rule.Path) || isTemporary(rule.Path) {
 			continue
 		}
-		wasOwned := slices.ContainsFunc(c.Old.owned(), func(folder string) bool { return system.IsWithin(rule.Path, folder) })
+		wasOwned := slices.ContainsFunc(c.Old.owned(), func(folder string) bool { return isWithin(rule.Path, folder) })
 		if isRetired := wasOwned && !c.New.needs(rule.Path); !isRetired {
 			all = append(all, rule)
 			intended = append(intended, rule.Path)
@@ -67,8 +66,8 @@ func (c *Change) wipes() (all []system.Rule) {
 
 // isTemporary adds to [system.IsDisposable] the locks and caches, and what the rules of NixOS and its packages clear at each boot.
 func isTemporary(file string) bool {
-	isAround := func(root string) bool { return system.IsWithin(file, root) }
-	hasSuchAName := system.MatchesAny([]string{"*[_.\\-]lock", "lock", "locks", "*.pid", "*[_.\\-]cache", "cache[_.\\-]*", "*[_.\\-]tmp", "temp"}, strings.ToLower(path.Base(file)))
+	isAround := func(root string) bool { return isWithin(file, root) }
+	hasSuchAName := matchesAny([]string{"*[_.\\-]lock", "lock", "locks", "*.pid", "*[_.\\-]cache", "cache[_.\\-]*", "*[_.\\-]tmp", "temp"}, strings.ToLower(path.Base(file)))
 	return system.IsDisposable(file) || hasSuchAName || slices.ContainsFunc([]string{"/var/lock", "/var/lib/cni", "/nix/var/nix/temproots"}, isAround)
 }
 
@@ -78,7 +77,7 @@ func (c *Change) newLinks() map[string]string {
 	targets, known, removed := map[string]string{}, c.Old.tmpfilesPaths("L"), c.New.tmpfilesPaths("R")
 	for _, rule := range c.New.Tmpfiles {
 		replaces := rule.Type[0] == 'L' && (strings.Contains(rule.Type, "+") || slices.Contains(removed, rule.Path))
-		isLasting := path.IsAbs(rule.Argument) && !system.IsWithin(rule.Argument, "/nix") && !isTemporary(rule.Argument)
+		isLasting := path.IsAbs(rule.Argument) && !isWithin(rule.Argument, "/nix") && !isTemporary(rule.Argument)
 		if replaces && isLasting && !slices.Contains(known, rule.Path) && !isTemporary(rule.Path) {
 			targets[rule.Path] = path.Clean(rule.Argument)
 		}
@@ -91,8 +90,7 @@ func wipesState(c *Change) (all []finding) {
 	for _, folder := range slices.Sorted(maps.Keys(links)) {
 		target := links[folder]
 		if state := c.arrival(folder, target); state != "" && state != complete && len(c.Host.Kinds[folder]) == 0 {
-			text := fmt.Sprintf("a new tmpfiles rule would replace the files in %s by a link to %s, which %s", folder, target, state.flaw(folder))
-			all = append(all, foundAbout(folder, text, c.copyAdvice(folder, target, state, c.Old.Users(folder, system.Guessed)))...)
+			all = append(all, c.loses("a new tmpfiles rule would replace the files in "+folder+" by a link to "+target+flaws[state], Copy{folder, target}, state)...)
 		}
 	}
 	for _, rule := range c.wipes() {
@@ -126,7 +124,7 @@ func (s System) instructions(except string) []string {
 		texts = append(texts, rule.Type+" "+rule.Path+" "+rule.Argument)
 	}
 	for name := range s.Units {
-		if !system.MatchesAny([]string{except}, name) {
+		if !matchesAny([]string{except}, name) {
 			texts = append(texts, s.Units.Text(name))
 		}
 	}
@@ -182,7 +180,7 @@ func opensRoot(c *Change) []finding {
 	}
 	isOurs := func(line string) bool { return c.Host.Key == "" || fingerprint(line) == c.Host.Key }
 	keys, complete := c.authorizedKeys(c.New, c.newKeyFiles())
-	inHome, _ := c.authorizedKeys(c.New, slices.DeleteFunc(c.newKeyFiles(), func(pattern string) bool { return system.IsWithin(pattern, "/etc") }))
+	inHome, _ := c.authorizedKeys(c.New, slices.DeleteFunc(c.newKeyFiles(), func(pattern string) bool { return isWithin(pattern, "/etc") }))
 	if !complete || !slices.ContainsFunc(keys, isOurs) || slices.ContainsFunc(inHome, isOurs) {
 		return nil
 	}

@@ -17,8 +17,6 @@ type Path struct {
 	Certainty
 	// Expendable is set if something says that it has logs, caches, keys or the like. It is then never [Certain].
 	Expendable bool
-	// isDeclared is set if the place itself says that this is data.
-	isDeclared bool
 }
 
 // Certainty says how sure we are that a path has the data of its service.
@@ -161,9 +159,11 @@ func (s *Service) pathsFor(home, stateRoot string) (all []Path) {
 		}
 	}
 	if s.isNspawn() {
-		all = append(all, Path{Path: s.guestRoot()})
+		all = append(all, Path{Path: s.guestRoot(), Certainty: Guessed})
 	}
-	all = append(all, s.volumes()...)
+	for _, v := range s.volumes() {
+		all = append(all, Path{Path: specifiers.Replace(v.Path), Place: v.Place})
+	}
 	if !s.isConfined() && !s.isExporter() && !s.IsUsers {
 		all = append(all, Path{Path: path.Join(StateRoot, s.name), Certainty: Guessed})
 		for _, p := range s.Programs {
@@ -172,7 +172,7 @@ func (s *Service) pathsFor(home, stateRoot string) (all []Path) {
 			}
 		}
 	}
-	return s.rate(all, specifiers)
+	return s.rate(all)
 }
 
 // isConfined reports whether systemd lets the service write only where its unit says so.

@@ -11,9 +11,8 @@ import (
 
 // Move says that a service will look for its files in another place. Only the host knows whether they are there.
 type Move struct {
-	// Service is that of the new system. Users are the services of the old one that use the files.
+	// Service is that of the new system.
 	Service *Service
-	Users   []*Service
 	// From and To are paths on the host.
 	From, To string
 	// Certain is set if From has data, unless the host shows that it is a file and [Move.IsDatabase] is false.
@@ -45,7 +44,6 @@ func Moves(before, after *System) (all []Move) {
 			return m.From == known.From || (IsWithin(m.From, known.From) && IsWithin(m.To, known.To)) || (known.IsCluster && IsWithin(known.From, m.From))
 		})
 		if !isKnown {
-			m.Users = before.Users(m.From, Guessed)
 			all = append(all, m)
 		}
 	}
@@ -73,6 +71,7 @@ func (s *Service) names(file string, least Certainty) bool {
 	return slices.ContainsFunc(s.Data, func(p Path) bool { return p.Path == file && p.Place != "" && p.Certainty >= least })
 }
 
+// movesOf compares two versions of a service.
 func movesOf(was, is *Service) (all []Move) {
 	add := func(from Path, to string, certain bool) {
 		if from.Path != to && to != "" && from.Path != "" && (certain || !is.isBackup()) {
@@ -82,21 +81,26 @@ func movesOf(was, is *Service) (all []Move) {
 	}
 	gone, came := was.leftBy(is), is.leftBy(was)
 	for _, from := range gone {
-		isAbandoned := !is.names(from.Path, Certain)
-		inPlace := slices.DeleteFunc(slices.Clone(came), func(to Path) bool { return to.Place != from.Place })
-		isNew := func(to Path) bool { return to.Certainty == Certain && !was.names(to.Path, Named) }
-		switch i := slices.IndexFunc(came, isNew); {
-		case len(inPlace) > 0:
-			add(from, mostAlike(from.Path, inPlace), from.Certainty == Certain && (from.isDeclared || isAbandoned))
-		case from.Certainty == Certain && from.isDeclared && !is.names(from.Path, Named) && i >= 0:
-			add(from, came[i].Path, true)
-		case is.lacksSetting(from):
-			add(from, is.defaultFolder(from.Path), true)
+		if to := mostAlike(from, came); to != "" {
+			// An update may narrow a command or a permission to a part of a folder that the service keeps.
+			isElsewhere := !is.names(from.Path, Certain) || (!IsWithin(to, from.Path) && !was.names(to, Named))
+			add(from, to, from.Certainty == Certain && (from.isDeclared() || isElsewhere))
+		} else {
+			add(from, is.defaultFor(from), true)
 		}
 	}
 	for _, to := range came {
-		if was.lacksSetting(to) {
-			add(Path{Path: was.defaultFolder(to.Path)}, to.Path, true)
+		// A module may name its default folder in another way than any other, as with StateDirectory and ReadWritePaths.
+		i := slices.IndexFunc(gone, func(from Path) bool {
+			return from.Certainty == Certain && from.isDeclared() && !is.names(from.Path, Named)
+		})
+		isExplained := was.names(to.Path, Named) || slices.ContainsFunc(all, func(m Move) bool { return m.Certain && IsWithin(to.Path, m.To) })
+		switch {
+		case isExplained || to.Certainty != Certain:
+		case i >= 0:
+			add(gone[i], to.Path, true)
+		default:
+			add(Path{Path: was.defaultFor(to)}, to.Path, true)
 		}
 	}
 	return all
@@ -105,30 +109,31 @@ func movesOf(was, is *Service) (all []Move) {
 // dataSetting matches the keys that say where all data of a program is.
 var dataSetting = regexp.MustCompile(`(?:^|_|:)(?:data|state|storage|db)_?(?:dir|directory|root|folder|path)$`)
 
-// lacksSetting reports whether another version of the service has a setting for its data, where this one uses the program's default.
-func (s *Service) lacksSetting(p Path) bool {
-	isSet := slices.ContainsFunc(s.Data, func(own Path) bool { return own.Place == p.Place || (own.Path == p.Path && own.Place != "") })
-	return p.Certainty == Certain && dataSetting.MatchString(p.Place) && !strings.HasSuffix(p.Place, statePlace) && !isSet
-}
-
-// defaultFolder returns the state folder, or else /var/lib/NAME. It is empty if a path is inside that.
-func (s *Service) defaultFolder(other string) string {
-	i := slices.IndexFunc(s.Data, func(p Path) bool { return p.Place == statePlace || p.Certainty == Guessed })
-	if i < 0 || IsWithin(other, s.Data[i].Path) {
+// defaultFor returns the folder that the service uses instead of a setting for data which another version of it has. That is its
+// state folder, or else /var/lib/NAME. It is empty if the path is no such setting, or makes no difference.
+func (s *Service) defaultFor(p Path) string {
+	isSetting := p.Certainty == Certain && dataSetting.MatchString(p.Place) && !strings.HasSuffix(p.Place, statePlace) && !databaseFile.MatchString(p.Path)
+	isSet := s.names(p.Path, Named) || slices.ContainsFunc(s.Data, func(own Path) bool { return own.Place == p.Place })
+	i := slices.IndexFunc(s.Data, func(own Path) bool { return own.Place == statePlace || own.Certainty == Guessed })
+	if !isSetting || isSet || i < 0 || IsWithin(p.Path, s.Data[i].Path) {
 		return ""
 	}
 	return s.Data[i].Path
 }
 
-// mostAlike returns the path that ends with the most of the same names as another. The shortest wins a tie.
-func mostAlike(file string, paths []Path) string {
-	likeness := func(other string) (n int) {
-		for a := file; a != "/" && path.Base(a) == path.Base(other); a, other = path.Dir(a), path.Dir(other) {
-			n++
+// mostAlike returns the path in the same place that ends with the most of the same names. The shortest wins a tie.
+func mostAlike(p Path, others []Path) (best string) {
+	most := -1
+	for _, other := range others {
+		alike := 0
+		for a, b := p.Path, other.Path; a != "/" && path.Base(a) == path.Base(b); a, b = path.Dir(a), path.Dir(b) {
+			alike++
 		}
-		return n
+		if other.Place == p.Place && (alike > most || (alike == most && len(other.Path) < len(best))) {
+			best, most = other.Path, alike
+		}
 	}
-	return slices.MaxFunc(paths, func(a, b Path) int { return cmp.Or(likeness(a.Path)-likeness(b.Path), len(b.Path)-len(a.Path)) }).Path
+	return best
 }
 
 var copying = regexp.MustCompile(`\b(?:mv|cp|rsync|ln)\s`)
@@ -136,9 +141,8 @@ var copying = regexp.MustCompile(`\b(?:mv|cp|rsync|ln)\s`)
 // mayCopy reports whether a command of the service may bring the files to the new place itself.
 func (s *Service) mayCopy(from, to string) bool {
 	return slices.ContainsFunc(s.commands, func(line string) bool {
-		return copying.MatchString(line) && slices.ContainsFunc(pathsIn(line), func(p Path) bool {
-			return IsWithin(p.Path, from) && (!IsWithin(p.Path, to) || IsWithin(from, to))
-		})
+		isOld := func(p Path) bool { return IsWithin(p.Path, from) && (!IsWithin(p.Path, to) || IsWithin(from, to)) }
+		return copying.MatchString(line) && slices.ContainsFunc(pathsIn(line), isOld)
 	})
 }
 
@@ -174,11 +178,9 @@ func (s *Service) runsProgramOf(other *Service) bool {
 
 // anonymousCommands returns the commands without what a new name changes: store paths, data folders and the name itself.
 func (s *Service) anonymousCommands() string {
-	text := storeHash.ReplaceAllString(strings.Join(s.commands, "\n"), "/")
+	text := StoreHash.ReplaceAllString(strings.Join(s.commands, "\n"), "/")
 	for _, name := range append(s.Folders(Certain), s.name) {
 		text = regexp.MustCompile(`\b`+regexp.QuoteMeta(path.Base(name))+`\b`).ReplaceAllString(text, "")
 	}
 	return text
 }
-
-var storeHash = regexp.MustCompile(`/[0-9a-z]{32}-`)

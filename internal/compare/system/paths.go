@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"path"
 	"regexp"
 	"slices"
@@ -10,54 +11,48 @@ import (
 // This file finds the paths in any kind of text, and tells by the words around them which have data.
 
 // These places are not keys. The target of a volume follows volumePlace.
-const statePlace, ownedPlace, volumePlace = "state_directory", "tmpfiles", "volume "
+const statePlace, ownedPlace, volumePlace = "state_directory", "owned", "volume "
 
 var (
-	// token matches a word or a path, and heading a word that opens a section of INI, TOML, YAML or JSON.
+	// token matches a word or a path, and heading what follows a word that opens a section of INI, TOML, YAML or JSON.
 	token   = regexp.MustCompile(`(?:[\pL\pN_.@+%~/-]|\$\{?\w+\}?)+`)
 	heading = regexp.MustCompile(`^["']?\s*(?:\]+\s*$|:\s*$|[:=]?\s*\{)`)
 	// restOfQuote matches the rest of a quoted path with spaces.
 	restOfQuote = regexp.MustCompile(`^((?: \w[\w./-]*)+)["']`)
 	// vagueKey matches the keys that say nothing without their section.
-	vagueKey  = regexp.MustCompile(`^(?:root_?)?(?:path|dir|directory|folder|location|file|filename|name|url)s?$`)
-	camelCase = regexp.MustCompile(`([a-z])([A-Z])`)
+	vagueKey  = regexp.MustCompile(`(?i)^(?:root_?)?(?:path|dir|directory|folder|location|file|filename|name|url)s?$`)
+	wordBreak = regexp.MustCompile(`([a-z])([A-Z])|[-.]`)
 )
 
-// pathsIn returns the absolute paths in a text. The place of each is the word before it.
+// pathsIn returns the absolute paths in a text, other than store paths. The place of each is the word before it, in snake case.
 func pathsIn(text string) (all []Path) {
 	var section, key string
 	for line := range strings.Lines(text) {
-		if strings.HasPrefix(strings.TrimSpace(line), "#") {
+		if strings.HasPrefix(strings.TrimSpace(line), "#") || !strings.ContainsAny(line, "/:[{") {
 			continue
 		}
 		for _, at := range token.FindAllStringIndex(line, -1) {
-			word, rest := strings.TrimLeft(line[at[0]:at[1]], "-+@"), line[at[1]:]
-			isURL := strings.HasPrefix(word, "//") && !strings.HasPrefix(word, "///")
+			word, rest := line[at[0]:at[1]], line[at[1]:]
+			file := strings.TrimLeft(word, "-+@")
+			isURL := strings.HasPrefix(rest, "://") || (strings.HasPrefix(word, "//") && !strings.HasPrefix(word, "///"))
 			switch {
-			case word == "" || isURL:
-			case word[0] == '/':
-				if m := restOfQuote.FindStringSubmatch(rest); m != nil {
-					word += m[1]
+			case file == "" || isURL || StoreHash.MatchString(word):
+			case path.IsAbs(file):
+				place := wordBreak.ReplaceAllString(strings.TrimLeft(key, "-"), "${1}_$2")
+				all = append(all, Path{Path: file + strings.Join(captures(restOfQuote, rest), ""), Place: cmp.Or(strings.ToLower(place), "argument")})
+				if strings.HasPrefix(key, "--") { // an option has only one value
+					key = ""
 				}
-				place := snakeCase(key)
-				if vagueKey.MatchString(place) {
-					place = snakeCase(section) + "_" + place
-				}
-				all = append(all, Path{Path: word, Place: place})
-			case strings.HasPrefix(rest, "://"): // a scheme is no key
+			case heading.MatchString(rest):
+				section, key = word, word
+			case vagueKey.MatchString(word):
+				key = section + "_" + word
 			default:
 				key = word
-				if heading.MatchString(rest) {
-					section = word
-				}
 			}
 		}
 	}
 	return all
-}
-
-func snakeCase(key string) string {
-	return strings.ToLower(strings.NewReplacer("-", "_", ".", "_").Replace(camelCase.ReplaceAllString(key, "${1}_$2")))
 }
 
 // words matches a text that has one of some words, also as the first part of one such as datadir.
@@ -66,78 +61,67 @@ func words(list string) *regexp.Regexp {
 }
 
 var (
-	dataWord = words(`(?:pg|app)?data|metadata|state|db|database|storage|store|spool|repository|repositories`)
-	homeWord = words(`home|work|working`)
+	dataWord = words(`(?:pg|app|meta)?data|state|db|database|storage|store|spool|repository|repositories|upload|home|work|working`)
 	// expendableWord matches what can be made again or lives elsewhere too, and what a service only reads.
 	expendableWord = words(`log|logging|cache|tmp|temp|backup|dump|download|incomplete|www|web|static|document|index|` +
 		`key|cert|certificate|password|secret|token|credential|pid|socket|plugin|environment|read_only|inaccessible`)
-	writablePlace = regexp.MustCompile(`^(?:read_write_(?:paths|directories)|bind_paths|` + ownedPlace + `)$`)
-	// usualPlace matches the folders in which people keep data.
+	// usualPlace matches the folders in which people keep data, and ownFolder those that a service has to itself.
 	usualPlace = regexp.MustCompile(`^/(?:var/(?:lib|db|spool|mail|www)|srv|data|home|mnt|opt|persist)/`)
 	ownFolder  = regexp.MustCompile(`^/var/(?:lib|lib/private|db|spool)/[^/]+$`)
-	// afresh matches the folders of certificates, which are ordered again, and those named after a hash of their settings.
-	afresh = regexp.MustCompile(`^/var/lib/acme(?:/|$)|/[0-9a-f]{16,}(?:/|$)`)
-	// shared matches the folders that belong to no single service.
-	shared       = regexp.MustCompile(`^/(?:var(?:/(?:lib|lib/private|db|spool))?|home|etc(?:/.*)?)?$`)
+	// neverData matches the folders that belong to no single service, those of certificates, which are ordered again, and those
+	// that are named after a hash of their settings, so that they start afresh.
+	neverData    = regexp.MustCompile(`^/(?:var(?:/(?:lib|lib/private|db|spool))?|home|(?:etc|var/lib/acme)(?:/.*)?)?$|/[0-9a-f]{16,}(?:/|$)`)
 	databaseFile = regexp.MustCompile(`\.(?:db|sqlite3?)$`)
 )
 
+// isDeclared reports whether the place itself says that a path has data.
+func (p Path) isDeclared() bool {
+	return !p.Expendable && (strings.HasPrefix(p.Place, volumePlace) || (dataWord.MatchString(p.Place) && !isPersonal(p.Path)))
+}
+
+// isWritable reports whether systemd or a container's engine lets the service write there.
+func (p Path) isWritable() bool {
+	return MatchesAny([]string{statePlace, "read_write_*", "bind_paths"}, p.Place) || strings.HasPrefix(p.Place, volumePlace)
+}
+
 // rate cleans paths, and decides how certain those with a place are.
-func (s *Service) rate(found []Path, specifiers *strings.Replacer) (all []Path) {
-	var writable, declared, expendable []string
+func (s *Service) rate(found []Path) (all []Path) {
 	for _, p := range found {
-		p.Path = specifiers.Replace(p.Path)
-		if i := strings.IndexAny(p.Path, "%$"); i >= 0 { // the folder above stands for all instances of a template
-			p.Expendable = p.Path[i] == '$' || s.IsBase
+		if i := strings.IndexAny(p.Path, "%$"); i >= 0 { // the folder above stands for all that may be meant
 			p.Path = path.Dir(p.Path[:i])
 		}
 		p.Path = path.Clean(p.Path)
-		if !path.IsAbs(p.Path) || s.root(p.Path) != "" {
-			continue
-		}
-		isVolume := strings.HasPrefix(p.Place, volumePlace)
-		key := strings.TrimSuffix(p.Place, "_environment")
-		p.Expendable = p.Expendable || expendableWord.MatchString(key) || IsDisposable(p.Path) || afresh.MatchString(p.Path) || shared.MatchString(p.Path)
-		p.isDeclared = !p.Expendable && (isVolume || dataWord.MatchString(key) || (homeWord.MatchString(key) && !isPersonal(p.Path)))
-		if p.Expendable {
-			expendable = append(expendable, p.Path)
-		} else if p.isDeclared {
-			declared = append(declared, p.Path)
-		}
-		if isVolume || p.Place == statePlace || (writablePlace.MatchString(p.Place) && p.Place != ownedPlace) {
-			writable = append(writable, p.Path)
-		}
-		if !slices.Contains(all, p) {
+		p.Expendable = expendableWord.MatchString(p.Place) || IsDisposable(p.Path) || neverData.MatchString(p.Path)
+		if path.IsAbs(p.Path) && !slices.Contains(all, p) {
 			all = append(all, p)
 		}
 	}
-	for i := range all {
-		p := &all[i]
-		p.Expendable = p.Expendable || (slices.Contains(expendable, p.Path) && !slices.Contains(declared, p.Path))
-		isWritable := slices.ContainsFunc(writable, func(folder string) bool { return IsWithin(p.Path, folder) })
-		isOthers := p.Place != statePlace && (s.isExporter() || s.IsBase || (s.isConfined() && !isWritable))
-		switch {
-		case p.Place == "":
-		case isOthers || IsDisposable(p.Path) || afresh.MatchString(p.Path) || shared.MatchString(p.Path):
-		case s.isCertain(*p):
-			p.Certainty = Certain
-		case isWritable || p.isDeclared || writablePlace.MatchString(p.Place) || usualPlace.MatchString(p.Path):
-			p.Certainty = Likely
+	for i, p := range all {
+		same := slices.DeleteFunc(slices.Clone(all), func(other Path) bool { return other.Path != p.Path })
+		if slices.ContainsFunc(same, func(other Path) bool { return other.Expendable }) && !slices.ContainsFunc(same, Path.isDeclared) {
+			all[i].Expendable = true
+		}
+		if p.Place != "" && !IsDisposable(p.Path) && !neverData.MatchString(p.Path) {
+			all[i].Certainty = s.certainty(all[i], slices.ContainsFunc(all, func(other Path) bool { return other.isWritable() && IsWithin(p.Path, other.Path) }))
 		}
 	}
 	return all
 }
 
-func (s *Service) isCertain(p Path) bool {
+func (s *Service) certainty(p Path, isWritable bool) Certainty {
+	isOwn := p.Place == statePlace || strings.HasPrefix(p.Place, volumePlace)
+	onlyReads := s.isExporter() || s.IsBase || s.isNspawn() || (s.isConfined() && !isWritable && !p.isDeclared())
+	namesOthers := len(s.Images) > 0 || s.isBackup() // the paths inside a container, or those of other services
+	looksLikeData := p.isDeclared() || ownFolder.MatchString(p.Path) || databaseFile.MatchString(p.Path) || (dataWord.MatchString(path.Base(p.Path)) && p.Place != ownedPlace)
 	switch {
-	case p.Expendable:
-		return false
-	case p.Place == statePlace || strings.HasPrefix(p.Place, volumePlace):
-		return true
-	case len(s.Images) > 0 || s.isBackup(): // these name the paths inside a container, or those of other services
-		return false
+	case onlyReads && !isOwn:
+		return Named
+	case !p.Expendable && looksLikeData && (isOwn || !namesOthers):
+		return Certain
+	case isWritable || p.isDeclared() || p.Place == ownedPlace || usualPlace.MatchString(p.Path):
+		return Likely
 	}
-	return p.isDeclared || ownFolder.MatchString(p.Path) || databaseFile.MatchString(p.Path)
+	return Named
 }
 
 func (s *Service) isBackup() bool { return strings.Contains(s.name, "backup") }

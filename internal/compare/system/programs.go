@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Program is a package or a container image.
@@ -85,18 +86,13 @@ func IsNamesake(program, service string) bool {
 }
 
 // reach returns some store paths, and all that they refer to by way of paths that open accepts.
-func (m *machine) reach(from []string, open func(storePath string) bool) (all []string) {
-	seen := map[string]bool{"": true}
-	for queue := slices.Clone(from); len(queue) > 0; queue = queue[1:] {
-		if p := queue[0]; !seen[p] {
-			seen[p] = true
-			all = append(all, p)
-			if open(p) {
-				queue = append(queue, m.references[p]...)
-			}
+func (m *machine) reach(from []string, open func(storePath string) bool) []string {
+	return lists.Reach(lists.Without(from, []string{""}), func(p string) []string {
+		if !open(p) {
+			return nil
 		}
-	}
-	return all
+		return m.references[p]
+	})
 }
 
 // findPrograms returns all that may decide the format of the service's data, the most important first.

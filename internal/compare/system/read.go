@@ -262,6 +262,8 @@ func (b batch) readScripts(ctx context.Context) error {
 }
 
 var (
+	// StoreHash matches the hash of a store path.
+	StoreHash = regexp.MustCompile(`/[0-9a-z]{32}-`)
 	// storeFile matches a file in the store. Its first group is the name of the store path.
 	storeFile = regexp.MustCompile(`/[\w./-]*?/[0-9a-z]{32}-([\w+.=@-]+)(?:/[\w./@-]+)?`)
 	// helper matches the names of the scripts and settings that belong to the units of the network and the login.

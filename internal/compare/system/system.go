@@ -96,7 +96,7 @@ func parseHomes(text string) map[string]string {
 	homes := map[string]string{"root": "/root"}
 	_ = json.NewDecoder(strings.NewReader(text)).Decode(&accounts)
 	for _, u := range accounts.Users {
-		if path.IsAbs(u.Home) && u.Home != "/var/empty" {
+		if path.IsAbs(u.Home) && u.Home != "/var/empty" && u.Home != "/" {
 			homes[u.Name] = path.Clean(u.Home)
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Folder has the units in a folder such as /etc/systemd/system, by name.
@@ -127,7 +129,7 @@ func (f Folder) dependencies(unit, links string, keys ...string) []string {
 
 // pulledIn returns all units that systemd starts with these.
 func (f Folder) pulledIn(started set) set {
-	return reachable(started.without(), func(unit string) []string {
+	return lists.Set(lists.Reach(started.without(), func(unit string) []string {
 		return f.dependencies(unit, f[unit].Wants+f[unit].Requires, "Wants", "Requires", "BindsTo", "Upholds")
-	})
+	}))
 }

@@ -282,7 +282,7 @@ func (p *predictor) dependents(of []string) set {
 			}
 		}
 	}
-	all := reachable(of, func(unit string) []string { return requiredBy[unit] })
+	all := lists.Set(lists.Reach(of, func(unit string) []string { return requiredBy[unit] }))
 	maps.DeleteFunc(all, func(unit string, _ bool) bool { return path.Ext(unit) == ".target" })
 	return all
 }
@@ -296,18 +296,4 @@ func (p *predictor) stayDown(dependents []string) (down []string) {
 		}
 	}
 	return down
-}
-
-// reachable returns some units, and all that next leads to from them.
-func reachable(from []string, next func(string) []string) set {
-	seen := set{}
-	for len(from) > 0 {
-		unit := from[0]
-		from = from[1:]
-		if !seen[unit] {
-			seen[unit] = true
-			from = append(from, next(unit)...)
-		}
-	}
-	return seen
 }

@@ -3,6 +3,7 @@
 package upgrade
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -99,10 +100,10 @@ func (c Candidate) IsUpgrade(hasFiles map[string]bool) bool {
 }
 
 // Find compares the services of two systems. A system that is nil has none.
-func Find(old, new *system.System) (all []Candidate) {
-	before, after := applications(old), applications(new)
-	for _, name := range slices.Sorted(maps.Keys(after)) {
-		was, is := before[name], after[name]
+func Find(before, after *system.System) (all []Candidate) {
+	before, after = cmp.Or(before, &system.System{}), cmp.Or(after, &system.System{})
+	for _, name := range slices.Sorted(maps.Keys(after.Services)) {
+		was, is := before.Services[name], after.Services[name]
 		var u Upgrade
 		var changed bool
 		if was == nil {
@@ -128,27 +129,10 @@ func Find(old, new *system.System) (all []Candidate) {
 	return all
 }
 
-type services = map[string]*system.Service
-
-// applications returns the services that are not NixOS's own.
-func applications(s *system.System) services {
-	if s == nil {
-		return nil
-	}
-	all := maps.Clone(s.Services)
-	maps.DeleteFunc(all, func(_ string, service *system.Service) bool { return service.IsBase })
-	return all
-}
-
-// Services returns the names of those that [Find] looks at. The result is never nil.
-func Services(s *system.System) []string {
-	return slices.AppendSeq([]string{}, maps.Keys(applications(s)))
-}
-
 // removesData reports whether a service that keeps data goes away.
-func removesData(before, after services) bool {
-	for name, s := range before {
-		if after[name] == nil && s.KeepsData() {
+func removesData(before, after *system.System) bool {
+	for name, s := range before.Services {
+		if after.Services[name] == nil && !s.IsBase && s.KeepsData() {
 			return true
 		}
 	}
@@ -206,10 +190,10 @@ func newCode(was, is []system.Program) (Upgrade, bool) {
 }
 
 // newProgram returns a program of a new service that no old one runs. The service may only have been renamed.
-func newProgram(before services, is []system.Program) (Upgrade, bool) {
+func newProgram(before *system.System, is []system.Program) (Upgrade, bool) {
 	var was []system.Program
-	for _, name := range slices.Sorted(maps.Keys(before)) {
-		was = append(was, before[name].Programs...)
+	for _, name := range slices.Sorted(maps.Keys(before.Services)) {
+		was = append(was, before.Services[name].Programs...)
 	}
 	added := without(is, was)
 	if len(added) == 0 {

@@ -2,6 +2,7 @@ package job
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
@@ -132,7 +133,12 @@ func (p *Plan) OnlyDowngrades() bool {
 // Compare finds the services that change their version, given those of the [Plan.SystemsToCompare].
 func (p *Plan) Compare(s Services) Comparison {
 	running, wanted := s.Systems[p.Host.Running], s.Systems[p.ToRun()]
-	c := Comparison{Moves: p.UpgradeMoves(), Services: append(upgrade.Services(running), upgrade.Services(wanted)...)}
+	c := Comparison{Moves: p.UpgradeMoves(), Services: []string{}}
+	for _, known := range []*system.System{running, wanted} {
+		if known != nil {
+			c.Services = slices.AppendSeq(c.Services, maps.Keys(known.Services))
+		}
+	}
 	if len(c.Moves) == 0 {
 		return c
 	}

@@ -34,3 +34,17 @@ func Some(names []string, most, few int) string {
 	}
 	return strings.Join(names, ", ")
 }
+
+// Reach returns some names and all that next leads to from them, the nearest first. It stops at 100,000, because a template of
+// systemd can want ever new instances.
+func Reach(from []string, next func(string) []string) (all []string) {
+	seen := map[string]bool{}
+	for queue := slices.Clone(from); len(queue) > 0 && len(all) < 100_000; queue = queue[1:] {
+		if name := queue[0]; !seen[name] {
+			seen[name] = true
+			all = append(all, name)
+			queue = append(queue, next(name)...)
+		}
+	}
+	return all
+}
