@@ -139,6 +139,10 @@ func (w *Worker) dangersOf(ctx context.Context, move job.Move, copied bool) (fou
 	c := danger.Change{Node: plan.Node.Name, Nodes: w.tools.Nodes, Rollback: plan.Rollback != nil, Login: w.loginMethod()}
 	c.MayBeOutdated = plan.MayBeOutdated(move.From)
 	c.Old, c.New, err = danger.Pair(ctx, systems[move.From], systems[move.To])
+	if err == nil && move.Erases {
+		c.Host, err = onHost.Facts(ctx, c.Login.User, c.RebootQuestions())
+		return record.Inspection{Dangers: c.ErasedByReboot()}, err
+	}
 	if err != nil || !c.Differs() {
 		return found, err
 	}

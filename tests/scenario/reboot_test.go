@@ -17,7 +17,7 @@ const rebootFlake = `{
       nodes = [ {
         name = "w1"; host = "w1"; toplevel = toplevels.mkToplevel {
           name = "second"; kernel = "6.13.2";
-          units."app.service" = { wantedBy = [ "multi-user.target" ]; text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/test ! -e /root/broken\n"; };
+          units."app.service" = { wantedBy = [ "multi-user.target" ]; text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nStateDirectory=app\nExecStart=/bin/test ! -e /root/broken\n"; };
         };
         deploy.reboot = "needed";
         duringReboot = [ {
@@ -54,6 +54,12 @@ func TestRebootWithALockedDisk(t *testing.T) {
 	w, w1 := &stepsWorld{planner{r: r}}, r.Host("w1")
 	got, _ := w.apply(t, ".#nodes --reboot=never", 0) // it needs no passphrase
 	want(t, "without a reboot", got, "w1 switched")
+
+	w.sh(t, w1, "mount -t tmpfs tmpfs /var/lib/app; echo precious >/var/lib/app/db")
+	got, by := w.apply(t, ".#nodes", 1)
+	want(t, "with data on a tmpfs", got, "w1 refused")
+	has(t, by["w1"].Reason.Whole(), "the reboot would erase the data of app.service")
+	w.sh(t, w1, "umount /var/lib/app")
 
 	// The run with the reboot meets the host for the first time, when ssh is most willing to take a key.
 	key := w.sh(t, w1, lockDisk)

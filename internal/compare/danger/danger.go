@@ -193,6 +193,8 @@ type Host struct {
 	Copies map[Copy]CopyState
 	// Drivers has the kernel modules that each of [Questions.Early] needs, and Containers the UUIDs of the LUKS devices that it is on.
 	Drivers, Containers map[string][]string
+	// Volatile are those of [Questions.Volatile] and [Questions.KeyFiles] that have files on a tmpfs.
+	Volatile []string
 	// Mounted are the mount points in use.
 	Mounted []string
 	// Datasets has the mountpoint property of each ZFS dataset.
@@ -216,6 +218,8 @@ type Questions struct {
 	// Folders may also be devices, which stand for the top of their file systems.
 	Folders []string
 	Copies  []Copy
+	// Volatile are folders that may be on a tmpfs.
+	Volatile []string
 	// Early are the mount points that the initrd mounts.
 	Early []string
 	ZFS   bool

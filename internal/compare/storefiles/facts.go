@@ -23,6 +23,7 @@ func factsText(user string, q danger.Questions) string {
 		"copies": strings.Join(copies, "\n"), "search": scripts.Program("folders.sh", nil),
 		"user": user, "zfs": q.ZFS, "ports": q.Ports, "paths": strings.Join(q.Paths, "\n"), "key_files": strings.Join(q.KeyFiles, "\n"),
 		"host_keys": strings.Join(q.HostKeys, "\n"), "folders": strings.Join(q.Folders, "\n"), "early": strings.Join(q.Early, "\n"),
+		"volatile": strings.Join(q.Volatile, "\n"),
 	}
 	return scripts.Program("facts.sh", vars).Then(scripts.Program("disks.sh", vars)).String()
 }
@@ -82,7 +83,7 @@ func parseFacts(answer string) (danger.Host, error) {
 	}
 	tables := map[string]map[string]string{"path": h.Paths, "dataset": h.Datasets, "type": h.Types, "host-key": h.HostKeys}
 	listTables := map[string]map[string][]string{"subvolume": h.Subvolumes, "driver": h.Drivers, "container": h.Containers, "kind": h.Kinds}
-	lists := map[string]*[]string{"via": &h.Via, "group": &h.Groups, "mounted": &h.Mounted}
+	lists := map[string]*[]string{"via": &h.Via, "group": &h.Groups, "mounted": &h.Mounted, "volatile": &h.Volatile}
 	var keyFile, card string
 	var containers, parents []string
 	for line := range strings.Lines(answer) {

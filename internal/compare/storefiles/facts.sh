@@ -4,6 +4,13 @@
 # input: user - the login user
 # input: key_files host_keys - the patterns of sshd's AuthorizedKeysFile, and the paths of host keys, one a line
 # input: ports - 1 to list the sockets that listen
+# input: volatile - paths that may be on a tmpfs, one a line
+
+# is_volatile PATH: succeeds if it is on a tmpfs, and is or has a file there that isn't empty.
+is_volatile() {
+    [ "$(timeout -s KILL 3 stat -f -c %T -- "$1" 2>/dev/null)" = tmpfs ] &&
+        timeout -s KILL 5 find -H "$1" -xdev -type f -size +0 2>/dev/null | grep -q .
+}
 
 # The processes above this one show who has let us in.
 pid=$$ sshds='' steps=0
@@ -55,11 +62,15 @@ END
         1) ;;
         *) continue ;;
         esac
+        [ -z "$keys" ] || ! is_volatile "$file" || say volatile "$pattern"
         say key-file "$pattern"
         printf '%s\n' "$keys" | grep -v '^ *#' | grep -oE '(ssh|ecdsa|sk)-[^ ]+ AAAA[A-Za-z0-9+/=]+' | each key
     done
 fi
 
+lines "$volatile" | while IFS= read -r file; do
+    ! is_volatile "$file" || say volatile "$file"
+done
 lines "$host_keys" | while IFS= read -r file; do
     if is_missing "$file"; then
         say host-key "$file"

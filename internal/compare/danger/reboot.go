@@ -1,0 +1,84 @@
+package danger
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
+)
+
+// This file has the rules about what our own reboot would erase. For them, the old system is the booted one. People choose a
+// tmpfs in order to forget things, so they leave out whatever an earlier reboot has erased too.
+
+// keyInstallers are the units of cloud images that fetch authorized keys at each boot.
+var keyInstallers = []string{
+	"cloud-init*", "apply-ec2-data*", "digitalocean-ssh-keys*", "fetch-ssh-keys*", "google-guest-agent*", "waagent*", "afterburn*", "install-vagrant-ssh-key*",
+}
+
+// unbootedData returns the folders of the services that the booted system lacks, with their titles. It leaves out a folder of
+// which the new system persists all or a part. Whether the files get there is for the rules about mounts to say.
+func (c *Change) unbootedData() map[string]string {
+	all := map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(c.New.Services)) {
+		s := c.New.Services[name]
+		for _, folder := range s.Folders(system.Certain) {
+			isNew := !s.IsBase && c.Old.Services[name] == nil && len(c.Old.Users(folder, system.Certain)) == 0
+			persists := func(point string) bool { return system.IsWithin(point, folder) && !c.New.isOnTmpfs(point) }
+			if isNew && (c.New.isOnTmpfs(folder) || c.keepsPlace(folder)) && !slices.ContainsFunc(slices.Collect(maps.Keys(c.New.Mounts)), persists) {
+				all[folder] = s.Title()
+			}
+		}
+	}
+	return all
+}
+
+// RebootQuestions says what to ask the host for [Change.ErasedByReboot].
+func (c *Change) RebootQuestions() Questions {
+	return Questions{KeyFiles: c.newKeyFiles(), Volatile: slices.Sorted(maps.Keys(c.unbootedData()))}
+}
+
+// ErasedByReboot returns the dangers of a reboot into the new system.
+func (c *Change) ErasedByReboot() (all []Danger) {
+	data := c.unbootedData()
+	for _, folder := range slices.Sorted(maps.Keys(data)) {
+		if slices.Contains(c.Host.Volatile, folder) {
+			all = append(all, Danger{
+				Name: "state-directory", Subject: escapeSubject(folder), Kind: Data, StopsRollback: true,
+				Text:   fmt.Sprintf("the reboot would erase the data of %s, because %s is on a tmpfs", data[folder], folder),
+				Advice: "To keep the data, stop the service, copy the folder to a disk, and persist it in the new system.",
+			})
+		}
+	}
+	if c.erasesKey() {
+		all = append(all, Danger{
+			Name: "login-key", Subject: escapeSubject(c.Login.User), Kind: LockOut, Spares: true, // a program that we don't know may install it
+			Text:   fmt.Sprintf("the reboot would erase your key for %s, which is only in a file on a tmpfs", c.Login.User),
+			Advice: fmt.Sprintf("Add the key to users.users.%s.openssh.authorizedKeys.keys.", c.Login.User),
+		})
+	}
+	return all
+}
+
+func (c *Change) erasesKey() bool {
+	lasting := slices.DeleteFunc(c.newKeyFiles(), func(pattern string) bool {
+		isDeclared := system.IsWithin(pattern, "/etc") || system.IsWithin(pattern, "/run")
+		return !isDeclared && slices.Contains(c.Host.Volatile, pattern)
+	})
+	isOurs := func(line string) bool { return c.Host.Key == "" || fingerprint(line) == c.Host.Key }
+	before, _ := c.authorizedKeys(c.New, c.newKeyFiles())
+	after, isComplete := c.authorizedKeys(c.New, lasting)
+	isErased := c.Host.overSSHD() && isComplete && slices.ContainsFunc(before, isOurs) && !slices.ContainsFunc(after, isOurs)
+	return isErased && !c.New.mayInstallKeys()
+}
+
+func (s System) mayInstallKeys() bool {
+	namesKeys := func(p system.Path) bool { return system.MatchesAny([]string{"authorized_keys*", ".ssh"}, path.Base(p.Path)) }
+	for _, service := range s.Services {
+		if system.MatchesAny(keyInstallers, service.Name) || (!service.IsBase && slices.ContainsFunc(service.Data, namesKeys)) {
+			return true
+		}
+	}
+	return s.mayInstall("~/.ssh/authorized_keys")
+}
