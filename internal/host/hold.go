@@ -63,9 +63,6 @@ func parseHold(h *Host, value string) error {
 	if json.Unmarshal([]byte(part[3]), &who) != nil || who.Line() == "" {
 		who = holder{}
 	}
-	h.Hold = &Hold{
-		Run: PlainName(part[0]), Deployer: Deployer{User: PlainName(who.User), Machine: PlainName(who.Machine), Author: PlainName(who.Author)},
-		Since: who.Since, Process: who.Process,
-	}
+	h.Hold = &Hold{Run: PlainName(part[0]), Deployer: who.Deployer.plain(), Since: who.Since, Process: who.Process}
 	return nil
 }

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"encoding/json"
 	"regexp"
 	"slices"
@@ -59,6 +60,8 @@ type Deployer struct {
 	Machine string `json:"machine"`
 	// Author is git's user.name there; empty without one.
 	Author string `json:"author,omitempty"`
+	// Actor is the person who started a CI job. It is only for display, so comparisons must leave it out.
+	Actor string `json:"actor,omitempty"`
 	// Disposable says that the machine is a CI runner that lasts for one job. Those of other jobs often have the same name.
 	Disposable bool `json:"-"`
 }
@@ -89,11 +92,14 @@ func (d Deployer) String() string {
 	if d == (Deployer{}) {
 		return "another tool"
 	}
-	if d.Author == "" {
-		return d.User + "@" + d.Machine
+	if name := cmp.Or(d.Actor, d.Author); name != "" {
+		return name + " (" + d.User + "@" + d.Machine + ")"
 	}
-	return d.Author + " (" + d.User + "@" + d.Machine + ")"
+	return d.User + "@" + d.Machine
 }
+
+// Person is the name by which colleagues know whoever deploys.
+func (d Deployer) Person() string { return cmp.Or(d.Actor, d.Author, d.User) }
 
 // Node is the node as which the host last got this system; empty if nobody has noted that.
 func (o Origin) Node() string {
@@ -181,7 +187,7 @@ func PlainName(name string) string {
 }
 
 func (d Deployer) plain() Deployer {
-	return Deployer{User: PlainName(d.User), Machine: PlainName(d.Machine), Author: PlainName(d.Author)}
+	return Deployer{User: PlainName(d.User), Machine: PlainName(d.Machine), Author: PlainName(d.Author), Actor: PlainName(d.Actor)}
 }
 
 // mostOrigins and mostMatches bound how often a host can make us ask git.

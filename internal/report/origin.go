@@ -21,18 +21,15 @@ func (s Status) Provenance() string {
 		on := func(t time.Time) string { return " on " + t.UTC().Format(time.DateOnly) }
 		switch {
 		case o.RolledBack != nil:
-			who = "rollback by " + Person(o.RolledBack.Deployer) + on(o.RolledBack.Time)
+			who = "rollback by " + o.RolledBack.Person() + on(o.RolledBack.Time)
 		case o.Deployed != nil:
-			who = "by " + Person(o.Deployed.Deployer) + on(o.Deployed.Time)
+			who = "by " + o.Deployed.Person() + on(o.Deployed.Time)
 		case o.Foreign != nil:
 			who = "by another tool" + on(*o.Foreign)
 		}
 	}
 	return strings.TrimSuffix(cmp.Or(what, SystemName(s.Running))+", "+who, ", ")
 }
-
-// Person is the shortest name of a deployer.
-func Person(d host.Deployer) string { return cmp.Or(d.Author, d.User) }
 
 // ShouldRun names the specialisation that the host should run, or its base; empty if it does.
 func (s Status) ShouldRun() string {

@@ -63,7 +63,7 @@ func generationTable(all []report.Generation, width int) string {
 	for _, g := range all {
 		by, marks := "", []string{}
 		if g.Deployed != nil {
-			by = report.Person(g.Deployed.Deployer)
+			by = g.Deployed.Person()
 		} else if g.Foreign {
 			by = otherTool
 		}

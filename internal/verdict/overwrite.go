@@ -170,7 +170,7 @@ func (r Replacement) isSamePerson(theirs *host.Stamp) bool {
 
 // replacesWork is continued by the reason why that is allowed.
 func replacesWork(theirs *host.Stamp) string {
-	return "this deploy replaces the work of " + cmp.Or(theirs.Author, theirs.User) + " unless it was merged, because "
+	return "this deploy replaces the work of " + theirs.Person() + " unless it was merged, because "
 }
 
 // containsMatch reports whether our revision has one of the commits that were added to a record.

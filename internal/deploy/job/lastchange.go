@@ -278,7 +278,7 @@ func describeChange(d lastchange.Deploy) string {
 		text = fmt.Sprintf("commit %.8s, deployed", host.PlainName(d.Commit))
 	}
 	if d.By.User != "" {
-		text += " by " + host.PlainName(cmp.Or(d.By.Author, d.By.User))
+		text += " by " + host.PlainName(d.By.Person())
 	}
 	return text + " at " + report.When(d.Time)
 }

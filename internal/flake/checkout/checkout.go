@@ -32,16 +32,18 @@ type Checkout struct {
 
 // Deployer says who works here.
 func (c *Checkout) Deployer(ctx context.Context) host.Deployer {
-	login := cmp.Or(child.Getenv(c.Local.Env, "USER"), strconv.Itoa(os.Getuid()))
+	env := func(name string) string { return child.Getenv(c.Local.Env, name) }
+	login := cmp.Or(env("USER"), strconv.Itoa(os.Getuid()))
 	if u, err := user.Current(); err == nil {
 		login = u.Username
 	}
-	login = cmp.Or(child.Getenv(c.Local.Env, "SUDO_USER"), login)
 	machine, _ := os.Hostname()
 	author, _ := c.git(ctx, "config", "user.name")
-	disposable := child.Getenv(c.Local.Env, "RUNNER_ENVIRONMENT") == "github-hosted" ||
-		child.Getenv(c.Local.Env, "CI_DISPOSABLE_ENVIRONMENT") == "true" // GitLab
-	return host.Deployer{User: host.PlainName(login), Machine: host.PlainName(machine), Author: host.PlainName(author), Disposable: disposable}
+	return host.Deployer{
+		User: host.PlainName(cmp.Or(env("SUDO_USER"), login)), Machine: host.PlainName(machine), Author: host.PlainName(author),
+		Actor:      host.PlainName(cmp.Or(env("GITHUB_TRIGGERING_ACTOR"), env("GITHUB_ACTOR"), env("GITLAB_USER_LOGIN"), env("GITLAB_USER_NAME"))),
+		Disposable: env("RUNNER_ENVIRONMENT") == "github-hosted" || env("CI_DISPOSABLE_ENVIRONMENT") == "true", // GitLab
+	}
 }
 
 // Complete returns the revision that Nix has named; nil if there is none. Nix before 2.17 doesn't name the commit

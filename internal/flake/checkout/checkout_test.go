@@ -117,3 +117,18 @@ func TestRunnersThatShareAName(t *testing.T) {
 		}
 	}
 }
+
+func TestThePersonWhoStartedAJob(t *testing.T) {
+	plain := (&Checkout{}).Deployer(t.Context())
+	for variables, want := range map[string]string{
+		"GITHUB_ACTOR=ann": "ann", "GITHUB_ACTOR=ann GITHUB_TRIGGERING_ACTOR=bob": "bob", "GITLAB_USER_LOGIN=cy": "cy", "CI=true": plain.User,
+	} {
+		d := (&Checkout{Local: child.Local{Env: strings.Fields(variables)}}).Deployer(t.Context())
+		if d.Person() != want || !strings.HasPrefix(d.String(), want) {
+			t.Errorf("%s: expected %s, got %s", variables, want, d)
+		}
+		if d.Actor = ""; d != plain {
+			t.Errorf("%s changes what decisions go by: %+v", variables, d)
+		}
+	}
+}

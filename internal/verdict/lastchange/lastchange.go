@@ -255,6 +255,7 @@ func (d Deploy) follows(earlier Deploy) bool {
 	case d.By == host.Deployer{} || earlier.By == host.Deployer{}: // a later deploy has replaced the record that would tell more
 		return isSoon
 	}
+	d.By.Actor = earlier.By.Actor // it decides nothing
 	return isSoon && d.By == earlier.By && d.Commit == earlier.Commit
 }
 

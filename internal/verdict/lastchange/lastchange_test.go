@@ -35,6 +35,8 @@ func deploys(t *testing.T, story string) (all []Deploy) {
 				run.Commit = value
 			case "by":
 				run.By.User = value
+			case "actor":
+				run.By.Actor = value
 			case "retries":
 				run.ID = value
 			case "until":
@@ -85,6 +87,7 @@ func TestWhatMakesOneChange(t *testing.T) {
 		"with a long build":              {"0 until=30 [a1], 35 [b1]", "ab"},
 		"and the longest pause":          {"0 until=30 [a1], 40 [b1]", "ab"},
 		"by two people":                  {"0 [a1], 1 by=bob [b1]", "b"},
+		"jobs that two people start":     {"0 actor=ann [a1], 1 actor=bob [b1]", "ab"},
 		"two edits for the whole fleet":  {"0 [a2] (b1), 1 (a2) [b2]", "b"},
 		"an edit after a commit":         {"0 commit=x [a1], 1 [b2]", "b"},
 		"an edit that is then committed": {"0 [a2], 1 commit=x (a2) [b2]", "ab"},
