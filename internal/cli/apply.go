@@ -124,7 +124,7 @@ func (f *applyFlags) apply(cmd *cobra.Command, p Process, args []string) (err er
 	}
 	defer func() { f.endAttempt(p, err) }()
 	if f.given("plan") && !f.dryRun {
-		if err := f.takePlan(cmd.Context(), p); err != nil {
+		if err := f.takePlan(p); err != nil {
 			return err
 		}
 	}

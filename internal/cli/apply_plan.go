@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"strings"
 	"time"
@@ -39,7 +38,7 @@ func refOrPlan(cmd *cobra.Command, args []string) error {
 }
 
 // takePlan reads the plan file, and refuses flags that contradict it.
-func (f *applyFlags) takePlan(ctx context.Context, p Process) error {
+func (f *applyFlags) takePlan(p Process) error {
 	if err := f.passwords.check(p); err != nil {
 		return err
 	}
@@ -67,10 +66,7 @@ func (f *applyFlags) takePlan(ctx context.Context, p Process) error {
 	if f.job.Deploy.Reboot == nil && string(f.job.Goal) == cmp.Or(plan.Goal, string(job.GoalSwitch)) {
 		f.job.Deploy.Reboot = ifGiven(plan.Reboot != "", plan.Reboot)
 	}
-	if err := f.checkReboot(); err != nil {
-		return err
-	}
-	return plan.CheckSystems(ctx, p.deployer())
+	return f.checkReboot()
 }
 
 // takePlannedGoal uses the goal that a plan was made for, if it has one. A goal that changes no host may still prepare it.

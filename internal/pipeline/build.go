@@ -49,7 +49,7 @@ func (p *Pipeline) buildSystems(ctx context.Context) error {
 	})
 }
 
-// keepPlannedSystems protects the systems of a plan file, which are built, from the garbage collector.
+// keepPlannedSystems builds those systems of a plan file that the store lacks, and protects all from the garbage collector.
 func (p *Pipeline) keepPlannedSystems(ctx context.Context) error {
 	for _, n := range p.online() {
 		if len(n.Payload()) == 0 { // its host was to evaluate it

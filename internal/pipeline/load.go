@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -19,6 +20,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
@@ -143,6 +145,9 @@ func (p *Pipeline) flakeRequest() flake.Request {
 		Profiles:    p.Verb.Has(readsProfiles), Listing: p.Verb.Has(listsAll), Mentioned: p.env.Names(), NoSSH: p.Select.ThisMachine,
 		NeedsNewest: p.needsNewest(), WaitsForNewest: p.Verb.Has(prefersNewest),
 		RemoteEval: p.Overrides.EvaluatesRemotely(),
+	}
+	if p.unbuiltNodes != nil {
+		r.SettingsOnly, r.Given = false, lists.Without(slices.Collect(maps.Keys(p.planned)), p.unbuiltNodes)
 	}
 	if p.Source.Untrusted {
 		ConfineNix(&r)

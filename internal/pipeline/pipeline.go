@@ -46,6 +46,8 @@ type Pipeline struct {
 	// planned has the records of the plan file, and outdated says why it no longer holds, by node.
 	planned  map[string]report.Planned
 	outdated map[string]string
+	// unbuiltNodes is [PlanFile.missing].
+	unbuiltNodes []string
 	// offline is nil until somebody has looked.
 	offline fleet.Offline
 	remote  remoteEval
@@ -104,7 +106,7 @@ func Run(ctx context.Context, asked Request, finish func(*Pipeline) error) error
 		{fromFile, p.loadPlanned},
 		{true, p.warnOfUntracked},
 		{!r.settingsOnly(), p.chooseEvaluators},
-		{r.Build.ForPlanFile, p.buildBeforeApply},
+		{r.Build.ForPlanFile || fromFile, p.buildBeforeApply},
 		{r.Ask.First != nil, p.prepareAsking},
 		{r.Verb.Has(RollsOut), p.inheritRollout},
 		{rollsBack, p.prepareRollback},

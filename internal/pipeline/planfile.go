@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,6 +22,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/planfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -81,15 +83,14 @@ func (r Request) forPlan() (_ Request, err error) {
 	if plan == nil {
 		return r, nil
 	}
-	if _, err := os.Stat(plan.Source.Dir); err != nil {
-		return r, fmt.Errorf("applying the plan %s: finding the directory of its map: %w", plan.Name, err)
-	}
 	if config := cmp.Or(r.Login.SSH.Config, r.Getenv(settings.KeyConfig)); config != "" {
 		if r.Login.SSH.Config, err = filepath.Abs(r.Path(config)); err != nil {
 			return r, err
 		}
 	}
-	r.Dir = plan.Source.Dir // relative paths of keys, secrets and steps start where the plan was made
+	if _, err := os.Stat(plan.Source.Dir); err == nil { // another runner may have its checkout elsewhere
+		r.Dir = plan.Source.Dir // relative paths of keys, secrets and steps start where the plan was made
+	}
 	r.Source.Ref, r.Source.Impure, r.Source.Combined = plan.Source.Ref, plan.Source.Impure, plan.Source.Combined
 	r.Source.NoSystems = true
 	// Like --reboot, --trial-boot and --refuse-dangers win over the plan.
@@ -111,12 +112,15 @@ func (r Request) forPlan() (_ Request, err error) {
 }
 
 // loadPlanned reads the map of a plan file again, because a plan whose map has changed must not be applied. The nodes get
-// the plan's systems.
+// the plan's systems. One that the store lacks is evaluated again, and must have the same path.
 func (p *Pipeline) loadPlanned(ctx context.Context) (err error) {
 	plan := p.Source.Plan
 	p.planned = map[string]report.Planned{}
 	for _, n := range plan.Nodes {
 		p.planned[n.Name] = n.Planned
+	}
+	if p.unbuiltNodes, err = plan.missing(ctx, p.Deployer); err != nil {
+		return err
 	}
 	if err = p.load(ctx); err == nil {
 		err = p.evaluateAll(ctx)
@@ -129,9 +133,14 @@ func (p *Pipeline) loadPlanned(ctx context.Context) (err error) {
 	}
 	for i, n := range plan.Nodes {
 		p.Nodes[i].MaySkip = p.Select.SkipOffline != nil && *p.Select.SkipOffline // a host that the plan has seen is expected
-		if n.Planned.Verdict != verdict.Skipped {
+		if slices.Contains(p.unbuiltNodes, n.Name) {
+			if other := lists.Without(payloadPaths(n.Node), payloadPaths(p.Nodes[i])); other != nil || p.Nodes[i].EvalError != "" {
+				return fmt.Errorf("applying the plan %s: this machine's store lacks what was planned for node %s, and the flake doesn't build the same now\n"+
+					"  check out the plan's commit, or plan again\n  %s", plan.Name, n.Name, cmp.Or(p.Nodes[i].EvalError, "planned: "+strings.Join(other, ", ")))
+			}
+		} else if n.Planned.Verdict != verdict.Skipped {
 			p.Nodes[i].SetParts(n.Node)
-			p.Nodes[i].Toplevel, p.Nodes[i].Profiles = n.Toplevel, n.BuiltProfiles()
+			p.Nodes[i].Toplevel, p.Nodes[i].Profiles, p.Nodes[i].EvalError = n.Toplevel, n.BuiltProfiles(), ""
 		}
 		switch n.Planned.Verdict {
 		case verdict.EvalFailed:
@@ -214,30 +223,26 @@ func ReadPlan(d Deployer, name string, now time.Time) (*PlanFile, error) {
 	return &PlanFile{name, plan}, nil
 }
 
-// CheckSystems refuses a plan whose systems are no longer in this machine's store.
-func (f *PlanFile) CheckSystems(ctx context.Context, d Deployer) error {
-	var paths []string
+// missing names the nodes whose planned systems or profiles this machine has to build again, as a new CI runner does.
+func (f *PlanFile) missing(ctx context.Context, d Deployer) (nodes []string, _ error) {
+	owners := map[string][]string{}
 	for _, n := range f.Nodes {
 		if !n.Planned.Unbuildable() && n.Planned.Verdict != verdict.Skipped && n.Planned.BuildHost == "" {
-			for _, need := range n.Payload() {
-				paths = append(paths, need.Path.String())
+			for _, path := range payloadPaths(n.Node) {
+				owners[path] = append(owners[path], n.Name)
 			}
 		}
 	}
-	if len(paths) == 0 {
-		return nil
+	invalid, err := closure.Invalid(ctx, d.Local(), slices.Sorted(maps.Keys(owners)))
+	for _, path := range invalid {
+		nodes = append(nodes, owners[path]...)
 	}
-	invalid, err := closure.Invalid(ctx, d.Local(), paths)
-	if err != nil || len(invalid) == 0 {
-		return err
+	return nodes, err
+}
+
+func payloadPaths(n nodemap.Node) (paths []string) {
+	for _, need := range n.Payload() {
+		paths = append(paths, need.Path.String())
 	}
-	var lines []string
-	for _, n := range f.Nodes {
-		for _, need := range n.Payload() {
-			if slices.Contains(invalid, need.Path.String()) {
-				lines = append(lines, "  node "+n.Name+": "+need.Path.String())
-			}
-		}
-	}
-	return fmt.Errorf("applying the plan %s: these systems are no longer in this machine's store; plan again:\n%s", f.Name, strings.Join(lines, "\n"))
+	return paths
 }

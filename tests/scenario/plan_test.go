@@ -398,11 +398,17 @@ func (w *planner) changedMap(t *testing.T) {
 		t.Errorf("web2 is %s", got.Verdict)
 	}
 	w.sh(t, w.r.Deployer, "cp /root/map.nix "+rigworld.Flake+"/map.nix")
-	// A system that no longer exists.
+	// A system that the store lacks is built again, but only if the flake still has that very one.
 	w.plans(t, ".#elsewhere --on web1 --out gone.plan", verdict.ExitGood)
 	w.sh(t, w.r.Deployer, "cd "+rigworld.Flake+" && nix-store --delete $(grep -o '/nix/store/[^\"]*test-other' gone.plan | head -n 1) >/dev/null")
+	change("toplevel = other; }) web2", "tags = [ ]; }) web2")
 	result = w.call(t, "apply --plan gone.plan", verdict.ExitUsage)
-	has(t, result.Stderr, "no longer in this machine's store", "node web1: /nix/store/")
+	has(t, result.Stderr, "lacks what was planned for node web1", "planned: /nix/store/")
+	w.sh(t, w.r.Deployer, "cp /root/map.nix "+rigworld.Flake+"/map.nix")
+	if got := w.results(t, "apply --plan gone.plan --goal push", verdict.ExitGood)["web1"]; got.Verdict != verdict.Staged {
+		t.Errorf("web1 is %s", got.Verdict)
+	}
+	w.sh(t, w.web1, "nix-store --delete /nix/store/*test-other >/dev/null")
 	w.sh(t, w.r.Deployer, "cd "+rigworld.Flake+" && rm -f *.plan")
 }
 
