@@ -27,7 +27,7 @@ func (s *Session) ReadOtherNodes(ctx context.Context) ([]string, error) {
 	s.request.AllSettings = true
 	doc, err := s.readAnswer(ctx, s.request)
 	if err == nil {
-		doc, err = s.complete(ctx, doc)
+		doc, err = s.complete(ctx, doc, s.request)
 	}
 	if err != nil {
 		return nil, s.nameBrokenNode(ctx, skipped, err)

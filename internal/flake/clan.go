@@ -32,7 +32,7 @@ type clanAddresses = map[string][]othertools.ClanAddress
 func (s *Session) compareWithClan(ctx context.Context, doc document) {
 	flake, attribute, _ := strings.Cut(s.request.Ref, "#")
 	lacksSystem := func(n nodemap.Node) bool { return !doc.Outline.Entries[n.Name].HasSystem }
-	couldBeLayer := attribute == nodemap.Attribute && doc.shape() == layer.Entries && slices.ContainsFunc(doc.Nodes, lacksSystem)
+	couldBeLayer := attribute == nodemap.Attribute && doc.shape(nil) == layer.Entries && slices.ContainsFunc(doc.Nodes, lacksSystem)
 	byName := attribute == nodemap.Configurations || attribute == nodemap.Macs || s.Map.OnlyDefaults || couldBeLayer
 	if !byName || s.request.NamesOnly || s.request.NoSSH {
 		return

@@ -1,6 +1,7 @@
 package flake
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
 )
 
@@ -21,18 +23,16 @@ func (c *configurationNames) has(name string) bool {
 	return c != nil && name != "" && slices.Contains(c.names, name)
 }
 
+// mapFields are written beside a map's nodes, so a misspelled one looks like a node.
+var mapFields = []string{"defaults", "rollout", "recipients"}
+
 // explain adds to the problem of a node without a system that there is no default for it.
 func (c *configurationNames) explain(f finding) problem {
 	if c == nil || f.Configuration == "" {
 		return f.problem
 	}
-	hint := nearest.Hint(f.Configuration, c.names)
-	if hint == "" {
-		hint = nearest.Hint(f.Configuration, []string{"defaults", "rollout", "recipients"})
-	}
-	if hint == "" {
-		hint = "; add that configuration, or set `toplevel` to a NixOS configuration, a derivation or a store path"
-	}
+	hint := cmp.Or(nearest.Hint(f.Configuration, c.names), nearest.Hint(f.Configuration, mapFields),
+		"; add that configuration, or set `toplevel` to a NixOS configuration, a derivation or a store path")
 	return problem{f.Path, fmt.Sprintf("the node has no `toplevel`, and the flake has no %s.%s%s", nodemap.Configurations, f.Configuration, hint)}
 }
 
@@ -77,6 +77,25 @@ func (s *Session) HostNamesIn(ctx context.Context, output string, names []string
 	return hostNames, err
 }
 
+// OtherSource says where the systems of the selected nodes come from if the flake has another source for them.
+func (s *Session) OtherSource(ctx context.Context) (notes []string) {
+	flake, _, _ := strings.Cut(s.request.Ref, "#")
+	if s.choice.Map == nodemap.Attribute && s.choice.Unused != "" {
+		return append(notes, fmt.Sprintf("the systems come from %s, not from %s#%s", s.Map.Ref, flake, s.choice.Unused))
+	}
+	names, _ := s.NamesIn(ctx, nodemap.Configurations) // the map may not need them, so they needn't evaluate
+	var both []string
+	for _, n := range s.Map.Nodes {
+		if n.Selected && n.Theirs != nil && !n.NoSystem && slices.Contains(names, n.Name) && !slices.Contains(s.request.Given, n.Name) {
+			both = append(both, n.Name)
+		}
+	}
+	if both == nil {
+		return nil
+	}
+	return append(notes, fmt.Sprintf("%s: the system comes from %s; %s has one too", lists.Some(both, 5, 3), s.Map.ToolRef, nodemap.Configurations))
+}
+
 // withoutSystem names the nodes that take their systems from the flake's configurations.
 func (doc document) withoutSystem() (names []string) {
 	for _, f := range doc.Problems {
@@ -108,15 +127,7 @@ func (s *systems) askConfigurations(ctx context.Context) error {
 		s.progress(f.Configuration)
 	}
 	s.withoutSystem = nil
-	if len(names) == 0 {
-		return nil
-	}
-	flake, attribute, _ := strings.Cut(s.request.Ref, "#")
-	s.about(flake, nodemap.Configurations)
 	s.request.byConfiguration = true
-	defer func() {
-		s.about(flake, attribute)
-		s.request.byConfiguration = false
-	}()
-	return s.ask(ctx, names)
+	defer func() { s.request.byConfiguration = false }()
+	return s.askIn(ctx, nodemap.Configurations, names)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/evaluation"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/layer"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
 )
@@ -83,8 +84,8 @@ type Session struct {
 	// layer is the output `nodes` if it applies to another tool's map, and namesTheirs says that the command has named that map.
 	layer       *document
 	namesTheirs bool
-	// name is [nodemap.Node.MapName].
-	name string
+	// choice has only a name unless the reference means the flake's fleet.
+	choice layer.Choice
 	// known has what [Session.remember] was given.
 	known map[string]json.RawMessage
 	// evaluations counts the runs of nix eval.
@@ -156,7 +157,7 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 	s.useMachinesFile(doc.Theirs.Shared.MachinesFile)
 	s.compareWithClan(ctx, doc)
 	for i := range s.Map.Nodes {
-		s.Map.Nodes[i].MapName = s.name
+		s.Map.Nodes[i].MapName = s.choice.Name
 	}
 	err = doc.Theirs.Translate(&s.Map, r.Operator)
 	if err == nil {

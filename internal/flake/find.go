@@ -22,19 +22,19 @@ func (s *Session) findMap(ctx context.Context, ref string) (doc document, err er
 	flake, attribute, _ := strings.Cut(ref, "#")
 	switch {
 	case s.request.hive:
-		s.name = s.pathInRepository(ctx, ref)
+		s.choice.Name = s.pathInRepository(ctx, ref)
 		doc, err = s.readAnswer(ctx, s.request)
 	case s.request.inFile():
-		s.name = ref
+		s.choice.Name = ref
 		args := s.request.Args
 		if i := slices.IndexFunc(args, func(arg string) bool { return arg == "-f" || arg == "--file" }); i >= 0 && i+1 < len(args) {
-			s.name = s.pathInRepository(ctx, args[i+1]) + "#" + ref
+			s.choice.Name = s.pathInRepository(ctx, args[i+1]) + "#" + ref
 		}
 		doc, err = s.readFile(ctx)
 	case attribute == "" && nodemap.IsFlake(ref), attribute == nodemap.Attribute, layer.IsTheirs(attribute):
 		return s.readFleet(ctx, flake, attribute)
 	default:
-		s.name = attribute
+		s.choice.Name = attribute
 		doc, err = s.readOutput(ctx, flake, attribute)
 	}
 	if err != nil {
@@ -45,7 +45,7 @@ func (s *Session) findMap(ctx context.Context, ref string) (doc document, err er
 			s.remark("%s ignores the addresses and users in %s#%s; to use them, leave out #%s", ref, flake, others[0], attribute)
 		}
 	}
-	return s.complete(ctx, doc)
+	return s.complete(ctx, doc, s.request)
 }
 
 // pathInRepository names a file in the same way in every checkout. Without git it is the whole path, so that two files never share a name.

@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
 )
 
 // This file reads a flake's fleet: its output `nodes`, another tool's map, or the one over the other. Package layer has the rule.
@@ -26,76 +27,75 @@ type outline struct {
 	Entries    map[string]layer.Entry
 }
 
-func (doc document) shape() layer.Shape {
+// shape says what an output is, given the error from reading it.
+func (doc document) shape(err error) layer.Shape {
 	switch {
-	case doc.answer == nil:
+	case lacks(err, nodemap.Attribute):
 		return layer.Absent
+	case err != nil:
+		return layer.Broken
 	case doc.Theirs.Unrelated != "":
 		return layer.Unrelated
-	case doc.Theirs.Tool != "" || doc.Outline.StandsAlone:
+	case doc.Theirs.Tool != "":
+		return layer.ToolMap
+	case doc.Outline.StandsAlone:
 		return layer.Alone
 	}
 	return layer.Entries
 }
 
-// readFleet reads the fleet of a command that names `nodes`, another tool's output, or no output. An output that fails to
-// evaluate is an error: without it, the same names may lead to other hosts.
-func (s *Session) readFleet(ctx context.Context, flake, named string) (document, error) {
-	ours, err := s.readOutput(ctx, flake, nodemap.Attribute)
-	if err != nil && (named == nodemap.Attribute || !lacks(err, nodemap.Attribute)) {
-		return document{}, err
+// readFleet reads the fleet of a command that names `nodes`, another tool's output, or no output.
+func (s *Session) readFleet(ctx context.Context, flake, named string) (theirs document, err error) {
+	ours, oursErr := s.readOutput(ctx, flake, nodemap.Attribute)
+	shape := ours.shape(oursErr)
+	var others []string
+	if shape != layer.Broken { // each question would fail in the same way
+		if others, err = s.otherOutputs(ctx); err != nil {
+			return document{}, err
+		}
 	}
-	others, err := s.otherOutputs(ctx)
-	if err != nil {
-		return document{}, err
-	}
-	return s.readChosen(ctx, flake, named, ours, others)
-}
-
-// readChosen goes on with the output `nodes` and the flake's outputs for other tools.
-func (s *Session) readChosen(ctx context.Context, flake, named string, ours document, others []string) (document, error) {
-	choice := layer.Choose(named, ours.shape(), others)
-	s.name = choice.Name
-	if choice.Unused != "" {
-		s.remark("using %s#%s; the flake also has %[1]s#%[3]s", flake, choice.Theirs, choice.Unused)
-	}
-	switch {
-	case choice.Theirs == "" && !choice.Ours:
+	s.request.AllSettings = s.request.AllSettings || shape == layer.Entries && ours.namesOtherNodes()
+	s.choice = layer.Choose(named, shape, others, func(output string) layer.Shape {
+		theirs, err = s.readOutput(ctx, flake, output)
+		isCopy := ours.OnlyConfigurations && slices.ContainsFunc(ours.Nodes, func(n nodemap.Node) bool { return theirs.has(n.Name) })
+		if isCopy && theirs.shape(err) == layer.ToolMap {
+			return layer.Copied
+		}
+		return theirs.shape(err)
+	})
+	s.namesTheirs = layer.IsTheirs(named)
+	switch s.choice.Map {
+	case "":
 		return s.readImplied(ctx, flake)
-	case choice.Theirs == "":
+	case nodemap.Attribute:
 		s.about(flake, nodemap.Attribute)
-		doc, err := s.complete(ctx, ours)
+		if oursErr != nil {
+			return document{}, oursErr
+		}
+		doc, err := s.complete(ctx, ours, s.request)
 		if named == "" {
 			s.warnOfConfigurations(doc)
 		}
 		return doc, err
-	case named == "" && ours.shape() == layer.Unrelated:
+	}
+	if err != nil {
+		return document{}, err
+	}
+	if s.choice.Unused != "" {
+		s.remark("using %s#%s; the flake also has %[1]s#%[3]s", flake, s.choice.Map, s.choice.Unused)
+	}
+	if named == "" && shape == layer.Unrelated {
 		s.remark("the flake's `%s` is not a node map", nodemap.Attribute)
 	}
-	if choice.Ours && ours.namesOtherNodes() {
-		s.request.AllSettings = true
-	}
-	theirs, err := s.readOutput(ctx, flake, choice.Theirs)
-	// Flakes for other tools keep such a copy of their configurations for other purposes.
-	isCopy := ours.OnlyConfigurations && slices.ContainsFunc(ours.Nodes, func(n nodemap.Node) bool { return theirs.has(n.Name) })
-	isOursOrEmpty := theirs.Theirs.Tool == "" && theirs.Theirs.Unrelated == ""
-	switch {
-	case err != nil:
-		return document{}, err
-	case isOursOrEmpty && choice.Ours && !layer.IsTheirs(named):
-		return s.readChosen(ctx, flake, named, ours, others[1:])
-	case isOursOrEmpty && ours.shape() != layer.Absent:
-		s.name = choice.Theirs
-	case !choice.Ours && s.request.Extra != nil:
+	if !s.choice.Layered { // the request's extra nodes still need a layer
 		ours = document{ref: flake + "#" + nodemap.Attribute}
-		fallthrough
-	case theirs.Theirs.Tool != "" && choice.Ours && !(isCopy && layer.IsTheirs(named)):
+	}
+	if s.choice.Layered || s.request.Extra != nil {
 		if s.layer, err = s.readLayer(ctx, ours, theirs); err != nil {
 			return document{}, err
 		}
-		s.namesTheirs = layer.IsTheirs(named)
 	}
-	return s.complete(ctx, theirs)
+	return s.complete(ctx, theirs, s.request)
 }
 
 // namesOtherNodes reports whether a setting may refer to a node that isn't selected, whose settings are then needed too.
@@ -116,13 +116,24 @@ func (s *Session) readLayer(ctx context.Context, ours, theirs document) (*docume
 		return nil, err
 	}
 	ours.Outline.Entries = entries
+	unmatched := lists.Without(ours.withoutSystem(), names)
+	if unmatched != nil {
+		configurations, err := s.NamesIn(ctx, nodemap.Configurations)
+		if err != nil {
+			return nil, err
+		}
+		unmatched = lists.Without(unmatched, configurations)
+	}
 	for _, node := range gjson.GetBytes(ours.answer, "nodes").Array() {
-		if entry, found := entries[node.Get("name").Str]; found {
+		name := node.Get("name").Str
+		if entry, found := entries[name]; found {
 			entry.Written = json.RawMessage(node.Raw)
-			entries[node.Get("name").Str] = entry
+			entry.IsLeftover = slices.Contains(unmatched, name) && nearest.Word(name, mapFields) == ""
+			entries[name] = entry
 		}
 	}
-	ours.Problems = slices.DeleteFunc(ours.Problems, func(f finding) bool { return theirs.has(f.Configuration) || theirs.has(f.UnlessTheirs) })
+	needsNothing := func(name string) bool { return theirs.has(name) || entries[name].IsLeftover }
+	ours.Problems = slices.DeleteFunc(ours.Problems, func(f finding) bool { return needsNothing(f.Configuration) || needsNothing(f.UnlessTheirs) })
 	problems, err := s.problemsOf(ctx, ours)
 	if len(problems) > 0 {
 		err = &MapError{Ref: ours.ref, Problems: problems}
@@ -150,8 +161,8 @@ func (s *Session) withNodes(ctx context.Context, doc document, names []string) (
 	return doc, nil
 }
 
-// complete gives a map what it takes from other outputs, checks it, and selects the nodes of the request.
-func (s *Session) complete(ctx context.Context, doc document) (document, error) {
+// complete gives a map what it takes from other outputs, checks it, and selects the nodes of a request.
+func (s *Session) complete(ctx context.Context, doc document, r Request) (document, error) {
 	// An empty map under another name is rather a filter that has matched nothing.
 	if doc.OnlyDefaults && (!doc.Outline.IsEmpty || strings.HasSuffix(doc.ref, "#"+nodemap.Attribute)) {
 		names, err := s.NamesIn(ctx, nodemap.Configurations)
@@ -174,7 +185,7 @@ func (s *Session) complete(ctx context.Context, doc document) (document, error) 
 		}
 	}
 	doc.Theirs.AddProfileTags(doc.Nodes)
-	return doc.chosen(s.request, problems)
+	return doc.chosen(r, problems)
 }
 
 // under returns another tool's map with the output `nodes` over it.

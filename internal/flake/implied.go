@@ -50,14 +50,11 @@ func (s *Session) readImplied(ctx context.Context, flake string) (document, erro
 
 // readUnselected reads and checks an output without the request's selection.
 func (s *Session) readUnselected(ctx context.Context, flake, attribute string) (document, error) {
-	r := s.request
-	s.request.Include, s.request.Exclude, s.request.Combined = nil, nil, false
-	defer func() { s.request.Include, s.request.Exclude, s.request.Combined = r.Include, r.Exclude, r.Combined }()
 	doc, err := s.readOutput(ctx, flake, attribute)
 	if err != nil {
 		return doc, err
 	}
-	return s.complete(ctx, doc)
+	return s.complete(ctx, doc, Request{Ref: doc.ref, ForChange: s.request.ForChange})
 }
 
 // about turns the session to another attribute of the flake.

@@ -16,7 +16,7 @@ import (
 // system of its own there, so that it has its own error, time limit and saved answer.
 func (r Request) questions(n nodemap.Node) (names []string) {
 	switch {
-	case !n.Selected, r.SettingsOnly && !r.Profiles:
+	case !n.Selected, n.IsLeftover(), r.SettingsOnly && !r.Profiles:
 		return nil
 	case r.SettingsOnly, n.NoSystem, slices.Contains(r.Given, n.Name):
 	case n.Combined:

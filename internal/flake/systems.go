@@ -114,12 +114,8 @@ func (s *systems) evaluate(ctx context.Context) error {
 	for _, name := range apart {
 		s.places[name] = places[name] // a profile in both maps is open again
 	}
-	if flake, attribute, _ := strings.Cut(s.request.Ref, "#"); apart != nil {
-		s.about(flake, s.apartIn)
-		defer s.about(flake, attribute)
-		if err := s.ask(ctx, apart); err != nil {
-			return err
-		}
+	if err := s.askIn(ctx, s.apartIn, apart); err != nil {
+		return err
 	}
 	if err := s.askConfigurations(ctx); err != nil {
 		return err
@@ -158,6 +154,17 @@ func (s *systems) ask(ctx context.Context, names []string) error {
 		}
 	}
 	return nil
+}
+
+// askIn is [systems.ask] in another output of the flake.
+func (s *systems) askIn(ctx context.Context, output string, names []string) error {
+	if len(names) == 0 {
+		return nil
+	}
+	flake, attribute, _ := strings.Cut(s.request.Ref, "#")
+	s.about(flake, output)
+	defer s.about(flake, attribute)
+	return s.ask(ctx, names)
 }
 
 // event is news from a process: the answer about one system, or its end.

@@ -67,6 +67,9 @@ func (n Node) Refusal(deploys bool) string {
 	return ""
 }
 
+// IsLeftover reports whether the node is only an entry in the output `nodes`, for a host that has left the other tool's map.
+func (n Node) IsLeftover() bool { return n.Theirs == nil && n.Refusal(false) != "" }
+
 // tagsOf returns the tags that select one of the node's parts.
 func (n Node) tagsOf(part string) []string {
 	if n.Theirs == nil {

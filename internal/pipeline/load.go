@@ -107,6 +107,9 @@ func (p *Pipeline) load(ctx context.Context) (err error) {
 		}
 	}
 	p.notes = slices.Concat(p.notes, p.Map.Remarks, unusedSystems(p.Map, systems))
+	if p.Flake != nil && (p.Verb == Explain || p.Verb == Plan) {
+		p.notes = append(p.notes, p.Flake.OtherSource(ctx)...)
+	}
 	if !p.Select.ThisMachine {
 		p.notes = slices.Concat(p.notes, p.Map.Notes(), nodemap.WithheldNote(p.Map.Nodes))
 	}

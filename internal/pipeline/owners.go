@@ -85,6 +85,11 @@ func (p *Pipeline) owners() *session.Owners {
 	for _, n := range p.Nodes {
 		o.Systems[n.Name] = n.Toplevel
 	}
+	for _, n := range p.Map.Nodes {
+		if n.IsLeftover() { // its machine may be that of the renamed node
+			delete(o.Systems, n.Name)
+		}
+	}
 	var one sync.Mutex // an evaluation takes much memory
 	known := map[string]storepath.Path{}
 	o.Evaluate = func(ctx context.Context, node string) storepath.Path {

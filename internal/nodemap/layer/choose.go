@@ -26,52 +26,80 @@ var toolOf = map[string]string{EvaluatedHive: RawHive, RawHive: RawHive, DeployR
 // IsTheirs reports whether an output is where another tool has its map.
 func IsTheirs(output string) bool { return toolOf[output] != "" }
 
-// Shape says what a flake's output `nodes` is.
+// Shape says what an output is.
 type Shape int
 
 const (
 	// Absent means that the flake has no such output.
 	Absent Shape = iota
+	// Broken means that it fails to evaluate.
+	Broken
 	// Unrelated is a package or somebody's data.
 	Unrelated
-	// Alone is a map that can't be a layer: a list, one with a combined system, or another tool's.
+	// Alone is a map of ours that can't be a layer: a list, or one with a combined system.
 	Alone
 	// Entries is a set of nodes by name. It may have only settings, or nothing.
 	Entries
+	// ToolMap is another tool's map, and Copied one whose configurations are all that the output `nodes` has.
+	ToolMap
+	Copied
 )
 
-// Choice says which outputs of a flake make the fleet. With neither, its configurations do.
+// Choice says which outputs of a flake make the fleet.
 type Choice struct {
-	// Theirs is the output of another tool; empty for none.
-	Theirs string
-	// Ours says that the output `nodes` counts.
-	Ours bool
+	// Map is the output with the nodes, or with the error that ends the run. It is empty for the flake's configurations.
+	Map string
+	// Layered says that the output `nodes` lies over it.
+	Layered bool
 	// Name is [nodemap.Node.MapName].
 	Name string
-	// Unused is the output of a second tool, if the command has left the choice to us.
+	// Unused is another output with nodes, if the command has left the choice to us.
 	Unused string
 }
 
 // Choose decides for a command that names `nodes`, an output of another tool, or no output. others are the flake's outputs for
-// colmena and deploy-rs, the preferred one first. Clan's counts only if it is named.
-func Choose(named string, ours Shape, others []string) Choice {
-	c := Choice{Name: nodemap.Attribute, Ours: ours == Entries}
+// colmena and deploy-rs, the preferred one first. Clan's counts only if it is named. shapeOf evaluates one of them, which
+// takes seconds, so it is called only for those that matter.
+func Choose(named string, ours Shape, others []string, shapeOf func(output string) Shape) Choice {
+	onlyOurs := Choice{Map: nodemap.Attribute, Name: nodemap.Attribute}
 	switch {
+	case ours == Broken: // without it, the same names may lead to other hosts
+		return onlyOurs
+	case named == nodemap.Attribute && (ours == Absent || ours == Unrelated):
+		return onlyOurs
 	case IsTheirs(named):
-		c.Theirs = named
-		if len(others) == 0 || toolOf[named] != toolOf[others[0]] {
+		c := over(ours, named, shapeOf(named), true)
+		if c.Name == nodemap.Attribute && (len(others) == 0 || toolOf[named] != toolOf[others[0]]) {
 			c.Name = toolOf[named]
 		}
-	case len(others) == 0, ours == Unrelated && named != "":
-		c.Ours = ours != Absent // its mistakes are reported
-	case ours == Alone:
+		return c
+	case len(others) > 0 && (ours == Alone || ours == ToolMap):
 		// The other map keeps the fleet's name, so that adding a list removes none of its secrets.
-		c.Ours, c.Name = true, nodemap.Attribute+" (alone)"
-	default:
-		c.Theirs = others[0]
-		if i := slices.IndexFunc(others, func(output string) bool { return toolOf[output] != toolOf[c.Theirs] }); i >= 0 {
-			c.Unused = others[i]
-		}
+		return Choice{Map: nodemap.Attribute, Name: nodemap.Attribute + " (alone)", Unused: others[0]}
 	}
-	return c
+	for i, output := range others {
+		theirs := shapeOf(output)
+		if ours == Entries && theirs.isOurs() {
+			continue
+		}
+		c := over(ours, output, theirs, false)
+		if j := slices.IndexFunc(others[i:], func(other string) bool { return toolOf[other] != toolOf[output] }); j >= 0 {
+			c.Unused = others[i+j]
+		}
+		return c
+	}
+	if ours == Absent {
+		return Choice{Name: nodemap.Attribute}
+	}
+	return onlyOurs
+}
+
+func (s Shape) isOurs() bool { return s == Alone || s == Entries }
+
+// over chooses another tool's output. Flakes keep copies of its configurations for other purposes, so a command that names it ignores one.
+func over(ours Shape, output string, theirs Shape, isNamed bool) Choice {
+	if theirs.isOurs() && ours != Absent { // a second map of ours
+		return Choice{Map: output, Name: output}
+	}
+	return Choice{Map: output, Name: nodemap.Attribute, Layered: ours == Entries && (theirs == ToolMap || theirs == Copied && !isNamed)}
 }

@@ -16,6 +16,8 @@ import (
 type Entry struct {
 	// HasSystem says that it sets `toplevel` or `profiles.system`.
 	HasSystem bool
+	// IsLeftover says that it has none, and that neither the other map nor the flake's configurations have its node.
+	IsLeftover bool
 	// ProfilesOrder is the order as it is written.
 	ProfilesOrder []string
 	// Written are its fields as JSON, which alone tells `false` from a field that isn't set.
@@ -44,6 +46,9 @@ func Merge(theirs, ours []nodemap.Node, entries map[string]Entry, ref string, na
 		i := slices.IndexFunc(theirs, func(other nodemap.Node) bool { return other.Name == n.Name })
 		entry, isEntry := entries[n.Name]
 		switch {
+		case entry.IsLeftover: // its settings stay out, because they may refer to what the other map had
+			reason := fmt.Sprintf("%s has no node %s; rename or remove its entry in the output `nodes`", ref, n.Name)
+			f.Nodes = append(f.Nodes, nodemap.Node{Name: n.Name, Tags: n.Tags, Manual: n.Manual, Unhonoured: []nodemap.Unhonoured{{Reason: reason}}})
 		case i < 0:
 			f.Nodes, f.Own = append(f.Nodes, n), append(f.Own, n.Name)
 			f.Grows = f.Grows || namesTheirs
