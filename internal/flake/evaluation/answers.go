@@ -69,15 +69,14 @@ type Answers struct {
 	// knownSettings is Nix's answer about its settings; nil if nobody has asked.
 	knownSettings []byte
 	source        source
-	// content is our own hash of the files of local sources, and written changes when somebody writes
-	// to one of the files that Nix reads.
-	content, written [sha256.Size]byte
+	// content is our own hash of the files of local sources.
+	content [sha256.Size]byte
 	// parts are all that an answer depends on except the attribute and the expression.
 	parts     [][]byte
 	attribute string
 	// before is the state of the source's files when the run began, and checked the last one of which it
 	// is known that they have the same content.
-	before, checked [sha256.Size]byte
+	before, checked state
 	// wasAtRest says that the source can't have changed between the metadata and that first state.
 	wasAtRest bool
 	// fresh and freshSystems are the answers of this run.
@@ -129,12 +128,12 @@ func (c Cache) Open(ctx context.Context, run child.Runner, q Question) (*Answers
 	}
 	a.source.addCommitted()
 	var lastWrite time.Time
-	if a.before, lastWrite, err = stateOf(ctx, a.source.trees); err != nil {
+	if a.before, lastWrite, err = stateOf(ctx, a.run, a.source); err != nil {
 		return nil, err
 	}
 	a.wasAtRest = began.Sub(lastWrite) > coarsestClock && !a.source.canMove
 	a.checked = a.before
-	if a.content, a.written, err = a.files(ctx); err != nil {
+	if a.content, err = contentOf(ctx, a.run, a.source.repositories, a.source.unhashed); err != nil {
 		return nil, err
 	}
 	a.parts = append(a.parts, metadata, a.content[:], nix.Schema)
@@ -295,46 +294,31 @@ var ErrChanged = errors.New("the flake changed while it was evaluated")
 // Unchanged returns an error unless Nix has read the same source since this run began. An edit that was
 // undone, such as git stash in a hook, counts: Nix may have read it. It is fast while no file changes.
 func (a *Answers) Unchanged(ctx context.Context) error {
-	state, _, unread := stateOf(ctx, a.source.trees)
-	if unread == nil && state == a.checked && !a.source.canMove {
+	now, _, unread := stateOf(ctx, a.run, a.source)
+	if unread == nil && now == a.checked && !a.source.canMove {
 		return nil
 	}
-	written, err := a.sameContent(ctx)
-	if err != nil {
+	if err := a.sameContent(ctx); err != nil {
 		return err
 	}
-	if written != a.written {
+	if unread != nil || now.files != a.before.files { // a file has gone away meanwhile, or was written
 		return ErrChanged
 	}
-	if unread == nil { // else a file went away meanwhile
-		a.checked = state
-	}
+	a.checked = now
 	return nil
 }
 
 // sameContent returns an error unless the source has the content with which this run began.
-func (a *Answers) sameContent(ctx context.Context) (written [sha256.Size]byte, err error) {
+func (a *Answers) sameContent(ctx context.Context) error {
 	metadata, err := a.ask(ctx, a.metadata)
 	if err != nil {
-		return written, err
+		return err
 	}
-	content, written, err := a.files(ctx)
+	content, err := contentOf(ctx, a.run, a.source.repositories, a.source.unhashed)
 	if err == nil && (content != a.content || !bytes.Equal(metadata, a.source.document)) {
 		err = ErrChanged
 	}
-	return written, err
-}
-
-// files looks at the files that Nix reads: those that Git tracks, and all of other trees.
-func (a *Answers) files(ctx context.Context) (content, written [sha256.Size]byte, err error) {
-	content, tracked, err := contentOf(ctx, a.run, a.source.repositories, a.source.unhashed)
-	if err != nil {
-		return content, written, err
-	}
-	others, _, err := stateOf(ctx, slices.DeleteFunc(slices.Clone(a.source.trees), func(tree string) bool {
-		return slices.Contains(a.source.repositories, tree)
-	}))
-	return content, sha256.Sum256(append(tracked[:], others[:]...)), err
+	return err
 }
 
 // Add takes the result of an evaluation, for [Answers.Save].
@@ -358,11 +342,11 @@ func (a *Answers) Save(ctx context.Context) error {
 		return ChoiceError{err}
 	}
 	if !a.wasAtRest {
-		if _, err := a.sameContent(ctx); err != nil {
+		if err := a.sameContent(ctx); err != nil {
 			return err
 		}
 	}
-	now, _, err := stateOf(ctx, a.source.trees)
+	now, _, err := stateOf(ctx, a.run, a.source)
 	if err != nil {
 		return err
 	}

@@ -52,9 +52,9 @@ func TestStateOf(t *testing.T) {
 	link := filepath.Join(t.TempDir(), "link")
 	tr.must(os.Symlink(tr.dir, link))
 	trees := []string{link}
-	look := func() [32]byte {
+	look := func() state {
 		t.Helper()
-		seen, _, err := stateOf(t.Context(), trees)
+		seen, _, err := stateOf(t.Context(), nil, source{trees: trees})
 		tr.must(err)
 		return seen
 	}
@@ -98,8 +98,45 @@ func TestStateOf(t *testing.T) {
 			t.Errorf("%s: seen %v, want %v", test.what, got, test.seen)
 		}
 	}
-	if _, _, err := stateOf(t.Context(), []string{"/no/such"}); err == nil {
+	if _, _, err := stateOf(t.Context(), nil, source{trees: []string{"/no/such"}}); err == nil {
 		t.Error("a tree that is not there was looked at")
+	}
+}
+
+func TestStateOfARepository(t *testing.T) {
+	tooltest.NeedEvenIfShort(t, "git")
+	dir, run := t.TempDir(), child.Local{Env: os.Environ()}
+	sh := func(script string) {
+		if _, err := run.Run(t.Context(), child.Command{Name: "sh", Dir: dir, Args: []string{"-ec", script}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	look := func() state {
+		seen, _, err := stateOf(t.Context(), run, source{trees: []string{dir}, repositories: []string{dir}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return seen
+	}
+	sh("git init -q; mkdir logs old; echo '*.log' >.gitignore; touch a old/gone logs/forced.log; git add .; git add -f logs/forced.log; rm old/gone")
+	for _, test := range []struct {
+		script        string
+		files, around bool
+	}{
+		{"date >>top.log; date >>logs/new.log", false, false},
+		{"touch untracked", false, false},
+		{"cp -p a b; mv b a", true, false},
+		{"date >>logs/forced.log", true, false},
+		{"touch old/gone; rm old/gone", false, true},
+		{"git add untracked", true, true},
+		{"git symbolic-ref HEAD refs/heads/other", false, true},
+	} {
+		time.Sleep(10 * time.Millisecond) // the clock of a file system has a coarse grain
+		before := look()
+		sh(test.script)
+		if after := look(); (after.files != before.files) != test.files || (after.around != before.around) != test.around {
+			t.Errorf("%+v: files changed: %t, around them: %t", test, after.files != before.files, after.around != before.around)
+		}
 	}
 }
 
@@ -112,7 +149,7 @@ func TestContentOf(t *testing.T) {
 	tr.must(os.Symlink("a", filepath.Join(tr.dir, "link")))
 	content := func() [32]byte {
 		t.Helper()
-		h, _, err := contentOf(t.Context(), listing{files}, []string{tr.dir}, nil)
+		h, err := contentOf(t.Context(), listing{files}, []string{tr.dir}, nil)
 		tr.must(err)
 		return h
 	}
@@ -140,7 +177,7 @@ func TestContentOf(t *testing.T) {
 			t.Errorf("%s: seen %v, want %v", test.what, got, test.seen)
 		}
 	}
-	if _, _, err := contentOf(t.Context(), child.Local{Env: []string{"PATH=" + os.Getenv("PATH")}}, []string{t.TempDir()}, nil); err == nil || !strings.Contains(err.Error(), "git ls-files") {
+	if _, err := contentOf(t.Context(), child.Local{Env: []string{"PATH=" + os.Getenv("PATH")}}, []string{t.TempDir()}, nil); err == nil || !strings.Contains(err.Error(), "git ls-files") {
 		t.Errorf("what is no repository: %v", err)
 	}
 }
@@ -161,7 +198,7 @@ func TestContentOfRunsNoMonitor(t *testing.T) {
 	tr, run := tree{t, t.TempDir()}, child.Local{Env: os.Environ()}
 	_, err := run.Run(t.Context(), child.Command{Name: "sh", Dir: tr.dir, Args: []string{"-ec", "git init -q; touch a; git add a; git config core.fsmonitor 'touch ran #'"}})
 	tr.must(err)
-	_, _, err = contentOf(t.Context(), run, []string{tr.dir}, nil)
+	_, err = contentOf(t.Context(), run, []string{tr.dir}, nil)
 	tr.must(err)
 	if _, err := os.Stat(filepath.Join(tr.dir, "ran")); err == nil {
 		t.Error("git ran the repository's command")
