@@ -159,6 +159,13 @@ func (p *Pipeline) readPasswords(ctx context.Context) error {
 // buildSources builds what the sources of secrets refer to, such as "${pkgs.sops}/bin/sops". The secrets are read before
 // the systems are evaluated and built.
 func (p *Pipeline) buildSources(ctx context.Context, nodes []nodemap.Node, needsOf func(nodemap.Node) []nodemap.Need) error {
+	var paths []string
+	for _, n := range nodes {
+		for _, need := range needsOf(n) {
+			paths = append(paths, need.Path.String())
+		}
+	}
+	_ = command.Verify(ctx, p.Local(), paths...) // one run of Nix answers for all of them below
 	var lacking []nodemap.Node
 	for _, n := range nodes {
 		needs := slices.DeleteFunc(needsOf(n), func(need nodemap.Need) bool {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
@@ -143,6 +144,11 @@ func (r reader) readAll(ctx context.Context, sources []nodemap.Source, limit tim
 	if slices.ContainsFunc(sources, func(s nodemap.Source) bool { return len(s.Command) > 0 }) {
 		defer showToChildren()()
 	}
+	var named []string
+	for _, source := range sources {
+		named = append(append(named, source.Age), source.Command...)
+	}
+	_ = command.Verify(ctx, r.local, named...) // one run of Nix answers for all; each read reports its own problem
 	texts, failures = make([]redact.Secret, len(sources)), make([]error, len(sources))
 	read := func(i int) {
 		limited, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it took longer than %v", limit))
