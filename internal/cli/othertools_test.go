@@ -173,7 +173,7 @@ func TestOtherTools(t *testing.T) {
 
 		{flake(`deploy = deploy; nodes.own.toplevel = system "own";`), "", 2, []string{".#nodes has 6 nodes"}},
 		{flake(`deploy = deploy; nodes = { a = "10.0.0.1"; b.ip = "10.0.0.2"; };`), "list", 0, []string{"`nodes` is not a node map", `tunnel +ann@`}},
-		{flake(`deploy = deploy; nodes.own.host = "10.0.0.1";`), "", 2, []string{"no `toplevel`"}},
+		{flake(`deploy = deploy; nodes.own.host = "10.0.0.1";`), "check own", 2, []string{"deploy has no node own", "`toplevel`"}},
 		{flake(`deploy = deploy; nodes.own.toplvel = system "own";`), "", 2, []string{"toplvel"}},
 		{flake(`deploy = deploy; nodes.own = throw "a slip";`), "", 2, []string{"a slip"}},
 		{flake(`nodes.a = "10.0.0.1";`), "", 2, []string{"a string"}},

@@ -47,7 +47,7 @@ func Merge(theirs, ours []nodemap.Node, entries map[string]Entry, ref string, na
 		entry, isEntry := entries[n.Name]
 		switch {
 		case entry.IsLeftover: // its settings stay out, because they may refer to what the other map had
-			reason := fmt.Sprintf("%s has no node %s; rename or remove its entry in the output `nodes`", ref, n.Name)
+			reason := fmt.Sprintf("%s has no node %s; rename or remove its entry in `nodes`, or give it a `toplevel`", ref, n.Name)
 			f.Nodes = append(f.Nodes, nodemap.Node{Name: n.Name, Tags: n.Tags, Manual: n.Manual, Unhonoured: []nodemap.Unhonoured{{Reason: reason}}})
 		case i < 0:
 			f.Nodes, f.Own = append(f.Nodes, n), append(f.Own, n.Name)
