@@ -1,6 +1,7 @@
 package scenario_test
 
 import (
+	"fmt"
 	"os"
 	"regexp"
 	"strings"
@@ -57,6 +58,7 @@ func TestDailyCommands(t *testing.T) {
 		git init -q -b main; git config user.name Ann; git config user.email ann@example.org; git config uploadpack.allowFilter true
 		echo '"one"' >motd.nix; git add .; git commit -qm one; git checkout -qb topic; echo '"two"' >motd.nix; git commit -qam two`)
 	t.Run("clones", w.clones)
+	t.Run("approval", w.approval)
 	t.Run("jobs of the manual", w.jobs)
 	t.Run("unreadable secret", w.unreadableSecret)
 	t.Run("logs", w.logs)
@@ -73,6 +75,20 @@ func (w daily) clones(t *testing.T) {
 		deployer(0, regexp.MustCompile(`git -C .*`).FindString(out)+"; "+diff, "using origin/main", "1 of 1 node changed")
 	}
 	deployer(2, "cd /root/clone; deploy-ssh diff --from HEAD~5", `no commit "HEAD~5" in /root/clone\n`)
+}
+
+// Each job of the manual's recipe gets a new checkout and state folder, and a store without the system.
+func (w daily) approval(t *testing.T) {
+	deployer, web := w.hosts(t)
+	recipe := strings.ReplaceAll(excerpt(t, "automation.md", "## With an approval(.*?)\n## "), "nix run --inputs-from . deploy-ssh --", "deploy-ssh")
+	env := "export DEPLOY_SSH_NODES=" + excerpt(t, "automation.md", `DEPLOY_SSH_NODES: ('.*?')`) +
+		" DEPLOY_KEY=\"$(cat ~/.ssh/id_ed25519)\" GITHUB_ACTOR=octocat GITHUB_STEP_SUMMARY=/root/summary XDG_STATE_HOME=$(mktemp -d)\n"
+	const runner = "rm -rf /root/job?; git clone -qb main . /root/job%d; cd /root/job%[1]d\n"
+	jobs := regexp.MustCompile(`(?s)run: \|\n(.*?) +env:`).FindAllStringSubmatch(recipe, 2)
+	deployer(0, env+fmt.Sprintf(runner, 1)+"bash -ec "+shell.Line(jobs[0][1])+"; cp fleet.plan /root; cat /root/summary", "motd")
+	deployer(0, env+fmt.Sprintf(runner, 2)+"mv /root/fleet.plan .; nix-store --delete /nix/store/*-web; bash -ec "+shell.Line(jobs[1][1])+"; deploy-ssh history", "switched", `By: +octocat`)
+	web(0, "cat /run/current-system/etc/motd", "one")
+	deployer(0, "deploy-ssh generations web", "octocat")
 }
 
 func (w daily) jobs(t *testing.T) {
