@@ -72,6 +72,9 @@ func (x *exchange) describe(progress string) string {
 	if doing := x.doing.Load(); doing != nil {
 		return *doing
 	}
+	if b := x.job.From; b != nil {
+		progress += ", built on " + b.Name
+	}
 	if sent := x.wire.Load(); sent > 0 {
 		return progress + ", sent as " + bytesize.Text(sent)
 	}
@@ -110,7 +113,7 @@ func (x *exchange) try(ctx context.Context) error {
 				return err
 			}
 		}
-		x.patches.dropFailed(x.lacked)
+		x.patches.dropFailed()
 		x.beginDownload(ctx)
 		paths, packing := x.sendable()
 		// While more is to come, a few paths aren't worth a command.

@@ -88,7 +88,7 @@ func TestEveryPathGetsItsTurn(t *testing.T) {
 	for seed := range uint64(500) {
 		random := rand.New(rand.NewPCG(seed, uint64(tooltest.Seed(t))))
 		x := randomExchange(random)
-		x.patches.dropFailed(x.lacked)
+		x.patches.dropFailed()
 		sent := map[*packing]bool{}
 		for len(x.lacked) > 0 {
 			fetched := unblocked(x.lacked, func(path string) bool { return !x.isFetched(path) })
@@ -130,5 +130,17 @@ func TestWhatTheCachesMayHave(t *testing.T) {
 		if got := tt.host.mayFetch(); len(got) != tt.want || got["/c.drv"] {
 			t.Errorf("%s: got %v", name, got)
 		}
+	}
+}
+
+// Another deploy may bring a path while we make its patch.
+func TestAFailedPatchOfAPathThatIsThereHoldsNothingUp(t *testing.T) {
+	x := &exchange{transfer: &transfer{lacked: pathsOf(1, "a")}, patches: (&transfer{}).newPatcher()}
+	x.patches.Whole = map[string]int{}
+	x.patches.of["/nix/store/b"] = &packing{done: make(chan struct{})}
+	close(x.patches.of["/nix/store/b"].done)
+	x.patches.dropFailed()
+	if paths, packing := x.sendable(); len(paths) != 1 || packing {
+		t.Errorf("%d paths can go, and a patch is awaited: %t", len(paths), packing)
 	}
 }

@@ -172,8 +172,8 @@ func (p *patcher) among(paths []narinfo.NarInfo) map[string]*packing {
 }
 
 // dropFailed leaves the paths to go whole for which the workers have made no patch.
-func (p *patcher) dropFailed(lacked []narinfo.NarInfo) {
-	for path, b := range p.among(lacked) {
+func (p *patcher) dropFailed() {
+	for path, b := range p.of {
 		switch {
 		case !isClosed(b.done) || len(b.patch.Frames) > 0:
 			continue
@@ -229,7 +229,7 @@ func (p *patcher) finish(t *transfer) {
 	}
 	lacked, arrived := p.among(t.lacked), map[*packing]delta.Bundle{}
 	for path, b := range p.of {
-		if lacked[path] == nil {
+		if lacked[path] == nil && len(b.patch.Frames) > 0 {
 			arrived[b] = append(arrived[b], b.Bundle[b.index(path)])
 		}
 	}

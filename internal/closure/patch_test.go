@@ -51,7 +51,7 @@ func TestRejectedPatches(t *testing.T) {
 		p := c.newPatcher()
 		p.Whole = map[string]int{}
 		for two := range slices.Chunk(c.lacked, 2) {
-			b := &packing{Bundle: delta.Bundle{{New: two[0]}, {New: two[1]}}, patch: delta.Patch{Whole: 20}}
+			b := &packing{Bundle: delta.Bundle{{New: two[0]}, {New: two[1]}}, patch: delta.Patch{Frames: []delta.Frame{{}}, Whole: 20}}
 			p.of[two[0].StorePath] = b
 			p.of[two[1].StorePath] = b
 		}

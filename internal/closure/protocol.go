@@ -166,9 +166,11 @@ const doneMark, errorMark = "stla", "ptxc"
 
 // read takes a line, and reports whether to drop it. Only the errors of Nix and of the script remain.
 func (r *answerReader) read(line string) (drop bool) {
+	const mostLines = 10
+	isText := len(line) > 2 && line != "Error" // shorter ones are numbers, and this word is the type of an error
 	switch {
 	case r.ended:
-	case r.inError && len(line) > 2 && line != "Error": // shorter ones are numbers, and this word is the error's type
+	case r.inError && isText && len(r.message) < mostLines:
 		r.message = append(r.message, ansi.Strip(line))
 	case len(r.message) > 0:
 		r.ended = true
