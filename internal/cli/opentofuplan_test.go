@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -16,7 +17,8 @@ import (
 func TestNoPlanFromACachedCommit(t *testing.T) {
 	t.Parallel()
 	tooltest.Need(t, "git")
-	f := newFleetOnPaper(t, `{ nodes.web = node "web"; }`)
+	d := newDesk(t)
+	f := newFleetOnPaper(t, fmt.Sprintf(`{ nodes = { recipients = [ "%s" ]; nodes.web = node "web"; }; }`, d.recipients[0]))
 	served := t.TempDir()
 	publish := exec.CommandContext(t.Context(), "sh", "-ec", `git init -qb main; git add .
 		git -c user.name=test -c user.email=test@example.org commit -qm first
@@ -44,6 +46,16 @@ func TestNoPlanFromACachedCommit(t *testing.T) {
 	f.says(t, "list "+branch, 0, "web")
 	for _, verb := range []string{"apply", "status"} {
 		f.says(t, verb+" "+branch, 2, "could not fetch the flake", "--offline")
+	}
+
+	f.env = append(f.env, "EDITOR=sh -c 'echo text >$0'", "DEPLOY_SSH_AGE_KEY_FILE="+d.dir+"/keys")
+	for _, verb := range []string{"secrets edit ", "secrets rekey "} {
+		command := verb + d.dir + "/a.age " + branch
+		f.says(t, command, 2, "could not fetch the flake", "pass --offline")
+		f.says(t, command+" --offline", 0)
+	}
+	if got := d.text("a.age"); got != "text\n" {
+		t.Errorf("the file has %q", got)
 	}
 }
 

@@ -59,12 +59,12 @@ edited files on disk, so use another editor for secrets.`,
 		},
 	}
 	cmd.Flags().BoolVar(&fromStdin, "stdin", false, "read the new content from standard input instead of opening an editor")
-	return cmd
+	return withOffline(cmd)
 }
 
 func newSecretsRekey(p Process) *cobra.Command {
-	return &cobra.Command{
-		Use:   "rekey FILE... [FLAKE#NODES] [-- NIX ARGS]",
+	return withOffline(&cobra.Command{
+		Use:   "rekey FILE... [FLAKE#NODES] [flags] [-- NIX ARGS]",
 		Short: "Re-encrypt files after the map's recipients have changed",
 		Long: `Re-encrypts age files for the current recipients of the node map (.#nodes unless you name
 another). A removed recipient can still read old copies, such as those in git, so change
@@ -85,7 +85,13 @@ the secrets themselves too.`,
 			}
 			return rekey(cmd.Context(), p, files, to)
 		},
-	}
+	})
+}
+
+// withOffline adds the flag that the error about a flake which can't be fetched advises.
+func withOffline(cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().Bool("offline", false, "download nothing on this machine (as in nix)")
+	return cmd
 }
 
 // files lets the shell complete the names of files.
@@ -168,6 +174,9 @@ func filesAndAudience(cmd *cobra.Command, p Process, args []string) ([]string, a
 	}
 	defer func() { _ = dir.Close() }()
 	request.NeedsNewest = true
+	if offline, _ := cmd.Flags().GetBool("offline"); offline {
+		request.Args = append(request.Args, "--offline")
+	}
 	keys, warnings, err := evaluator.Recipients(cmd.Context(), request)
 	for _, warning := range warnings {
 		say(p.Stderr, "note: %s", warning)
