@@ -29,7 +29,8 @@ resource "terraform_data" "deploy" {
 
   provisioner "local-exec" {
     # No shell: the command is the last argument of the program.
-    interpreter = concat([var.program, "apply", "--on", var.name, "--goal", var.goal], local.flags, ["--store-path"])
+    # It waits because a cloud provider returns a machine's address before its sshd listens.
+    interpreter = concat([var.program, "apply", "--on", var.name, "--goal", var.goal, "--wait-for-host", var.wait], local.flags, ["--store-path"])
     command     = "${var.name}=${var.toplevel}"
     environment = {
       DEPLOY_SSH_OVERLAY = jsonencode({ nodes = { (var.name) = local.entry } })
@@ -37,8 +38,6 @@ resource "terraform_data" "deploy" {
       DEPLOY_CALLER = "tofu apply"
       # The other commands that it advises start this program.
       DEPLOY_CALLER_PROGRAM = var.program
-      # A cloud provider returns a machine's address before its sshd listens. A flag would fail with an older program.
-      DEPLOY_CALLER_WAIT = var.wait
     }
   }
   # There is no provisioner for destroy: a host that is no longer managed goes on with

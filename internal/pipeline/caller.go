@@ -1,22 +1,16 @@
 package pipeline
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 )
 
 // CallerVariable has the command by which people start a front-end that calls us, such as "tofu apply".
 const CallerVariable = "DEPLOY_CALLER"
-
-// callerWaitVariable is a front-end's --wait-for-host. The OpenTofu modules set it.
-const callerWaitVariable = "DEPLOY_CALLER_WAIT"
 
 // callerInput, followed by the front-end's command, is the origin of the settings that it passes.
 const callerInput = "the input of "
@@ -49,14 +43,6 @@ func copiesFiles(ctx context.Context, d Deployer, ref, folder string, patterns .
 		return ""
 	}
 	return dir
-}
-
-func callerWait(d Deployer) (time.Duration, error) {
-	wait, err := time.ParseDuration(cmp.Or(d.Getenv(callerWaitVariable), "0"))
-	if err != nil {
-		return 0, fmt.Errorf("%s: %w", callerWaitVariable, err)
-	}
-	return wait, nil
 }
 
 // parseEnvironment reads our variables. A front-end sets the overlay itself, so its users know that one as its input.

@@ -66,11 +66,6 @@ func newPipeline(r Request) (*Pipeline, error) {
 	if err != nil {
 		return nil, err
 	}
-	wait, err := callerWait(r.Deployer)
-	if err != nil {
-		return nil, err
-	}
-	r.Login.SSH.WaitForHost = cmp.Or(r.Login.SSH.WaitForHost, wait)
 	r.Source.Processes = cmp.Or(r.Source.Processes, env.EvalProcesses)
 	r.Source.Untrusted = r.Source.Untrusted || env.Untrusted
 	return &Pipeline{

@@ -19,7 +19,7 @@ locals {
   ]
 
   arguments = concat(["--flake=${var.flake}", "--on=${var.name}", "--goal=${var.goal}"], local.flags)
-  command   = concat([var.program, "apply", "--fingerprint=${local.node.whole}"], local.arguments)
+  command   = concat([var.program, "apply", "--fingerprint=${local.node.whole}", "--wait-for-host=${var.wait}"], local.arguments)
 
   # The empty values are for tofu destroy, which goes on without a node.
   node = merge({ toplevel = "", specialisation = "", profiles = "", steps = "", secrets = "", whole = "" }, data.external.node.result)
@@ -61,7 +61,6 @@ resource "terraform_data" "deploy" {
       DEPLOY_SSH_OVERLAY    = jsonencode({ nodes = { (var.name) = local.settings } })
       DEPLOY_CALLER         = "tofu apply"
       DEPLOY_CALLER_PROGRAM = var.program
-      DEPLOY_CALLER_WAIT    = var.wait
     }
   }
 }
