@@ -83,8 +83,14 @@ func (w *Worker) findDowngrades(ctx context.Context) {
 
 // keepUpgrade makes the boot entry of a failed or interrupted deploy if that is safe, and if a reboot would otherwise downgrade a service.
 func (w *Worker) keepUpgrade(ctx context.Context) {
-	ctx = w.outlastInterrupt(ctx)
+	if ctx.Err() != nil {
+		w.Record.Add(record.Cancelled{})
+	}
+	ctx = context.WithoutCancel(ctx)
 	outcome := w.Record.Outcome()
+	if outcome.MayLeaveUpgrade() {
+		w.leaveUpgrade(ctx)
+	}
 	if outcome.EntryObstacle() != "" {
 		return
 	}
@@ -102,6 +108,28 @@ func (w *Worker) keepUpgrade(ctx context.Context) {
 		return
 	}
 	w.system.KeepUpgrade(ctx)
+}
+
+// leaveUpgrade asks the host to keep an activation that we can no longer follow, if its rollback would undo a major upgrade.
+func (w *Worker) leaveUpgrade(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, rollbackDangerLimit) // people also press Ctrl-C when the connection hangs
+	defer cancel()
+	plan := w.Record.Plan()
+	undone := w.downgradesOf(ctx, job.Returns{ByRollback: job.MovesTo(plan.Host.Running, plan.ToRun())}, true).ByRollback
+	var major []upgrade.Upgrade
+	for _, u := range undone {
+		if u.Major && !u.Reversed().IsLower() {
+			major = append(major, u.Reversed())
+		}
+	}
+	if len(major) == 0 {
+		return
+	}
+	err := w.system.LeaveUpgrade(ctx)
+	w.Note("the host may not have heard that it should keep the upgrade", err)
+	if err == nil {
+		w.Record.Add(record.UpgradeLeft(upgrade.List(major)))
+	}
 }
 
 // whyNeeded says why a system with these broken units must not be the boot default; empty if it can do without them.

@@ -30,18 +30,16 @@ func IsNetworkService(unit string) bool {
 // LoginMayNeed reports whether the failure of a unit can lock people out, on a host that they reach through it. To be safe, it
 // includes related names, such as sshd.socket, tailscaled-autoconnect.service, or somebody's own wireguard.service.
 func LoginMayNeed(unit string) bool {
-	return slices.ContainsFunc(slices.Concat(networkServices, loginServices), func(pattern string) bool {
-		return matchesUnit(pattern+".service", unit) || matchesUnit(strings.TrimRight(pattern, "-@.*")+`[\-@.0-9]*`, unit)
-	})
+	return slices.ContainsFunc(LoginUnitPatterns, func(pattern string) bool { return matchesUnit(pattern, unit) })
 }
 
-// LoginUnitPatterns match at least the units for which [LoginMayNeed] is true, and their folders of drop-ins.
-func LoginUnitPatterns() (all []string) {
-	for _, pattern := range slices.Concat(networkServices, loginServices) {
-		all = append(all, strings.TrimRight(pattern, "-@.*")+`[-@.0-9]*`)
+// LoginUnitPatterns match those units, in Go and in a shell. The range ",-." is there for the hyphen, which the two escape differently.
+var LoginUnitPatterns = func() (all []string) {
+	for _, name := range slices.Concat(networkServices, loginServices) {
+		all = append(all, name+".service", strings.TrimRight(name, "-@.*")+"[,-.@0-9]*")
 	}
 	return all
-}
+}()
 
 func matchesUnit(pattern, unit string) bool {
 	matches, _ := pathpkg.Match(pattern, unit)

@@ -24,7 +24,7 @@ login_settings() (
     set -- ssh pam.d/sshd pam.d/sudo sudoers doas.conf nsswitch.conf sysctl.d systemd/network NetworkManager
     for unit in $login_units; do
         set +f
-        set -- "$@" systemd/system/$unit systemd/system/*.wants/$unit
+        set -- "$@" systemd/system/$unit systemd/system/$unit.d systemd/system/*.wants/$unit
     done
     find -L "$@" -type f -exec sha256sum {} + 2>/dev/null | sort
 )

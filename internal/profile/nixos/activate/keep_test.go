@@ -62,6 +62,7 @@ func TestKeepingACancelledUpgrade(t *testing.T) {
 		"sshd has another program":       {scriptCase: scriptCase{before: files{newUnits + "sshd.service": "other"}}, doubt: "changes sshd"},
 		"the keys change":                {scriptCase: scriptCase{before: files{newSystem + "/etc/ssh/authorized_keys.d/ann": ""}}, doubt: "changes sshd"},
 		"a VPN gets a drop-in":           {scriptCase: scriptCase{before: files{newUnits + "tailscaled.service.d/a.conf": ""}}, doubt: "changes sshd"},
+		"a tunnel is added":              {scriptCase: scriptCase{before: files{newUnits + "frpc.service": ""}}, doubt: "changes sshd"},
 		"the firewall is enabled":        {scriptCase: scriptCase{before: files{newUnits + "sysinit.target.wants/firewall.service": ""}}, doubt: "changes sshd"},
 		"we come through a local tunnel": {change: "echo had_peer=127.0.0.1 >" + ourDir + "network", doubt: "carry"},
 		"the activation was stopped":     {scriptCase: scriptCase{before: files{ourDir + "test.result": "exit-status TERM\n"}}, doubt: "activation has failed"},

@@ -35,7 +35,7 @@ func leaveScript(test, entry Run) string {
 func keepProgram(test Run, entryScript string) shell.Program {
 	vars := sessionInputs(test, string(Test), 0)
 	vars["login_user"] = test.User
-	vars["login_units"] = strings.Join(host.LoginUnitPatterns(), " ")
+	vars["login_units"] = strings.Join(host.LoginUnitPatterns, " ")
 	vars["entry_script"] = entryScript
 	return Scripts.Program("keep.sh", vars)
 }
