@@ -31,12 +31,15 @@ func (w *Worker) warnOfDangers(ctx context.Context) {
 	if !job.Recheck.Precedes(next) || next == job.Done || w.Record.Written() == job.System {
 		return
 	}
-	finish := w.announceUpgrades(ctx)
+	if plan := w.Record.Plan(); plan.DependsOnUpgrades() && (!plan.KnowsUpgrades() || plan.Comparison.Failure != "") {
+		w.Record.Add(w.compareServices(ctx, plan, thoroughly(true)))
+	}
+	deadline := time.Now().Add(rollbackDangerLimit)
 	found, due := w.findDangers(ctx, true)
 	if due && !w.Record.Add(found) {
 		return
 	}
-	finish()
+	w.announceUpgrades(ctx, time.Until(deadline))
 	if !due {
 		return
 	}

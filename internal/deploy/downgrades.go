@@ -13,7 +13,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -46,8 +45,8 @@ func (w *Worker) lossesOf(ctx context.Context, rollback []job.Move) []danger.Dan
 
 // neverStarted returns the downgraded services whose newer version came with the host's last activation, and has not run since.
 func (w *Worker) neverStarted(ctx context.Context, running, next *system.System) []string {
-	services := danger.Downgraded(running, next)
-	if len(services) == 0 {
+	downgrades := danger.MajorDowngrades(running, next)
+	if len(downgrades) == 0 {
 		return nil
 	}
 	h, err := w.Session.Read(ctx, session.Reading(probe.ObserveAll("")))
@@ -64,7 +63,14 @@ func (w *Worker) neverStarted(ctx context.Context, running, next *system.System)
 	if err != nil {
 		return nil
 	}
-	return lists.Without(w.unstartedSince(ctx, last.Deploy, services), danger.Downgraded(systems[last.Before.Running], next))
+	earlier := danger.MajorDowngrades(systems[last.Before.Running], next)
+	var services []string
+	for _, u := range downgrades {
+		if !slices.ContainsFunc(earlier, func(e upgrade.Candidate) bool { return e.Program == u.Program }) {
+			services = append(services, u.Service)
+		}
+	}
+	return w.unstartedSince(ctx, last.Deploy, services)
 }
 
 // findDowngrades adds to the record of an ended deploy what its returns downgrade. A healthy deploy doesn't wait for its host to

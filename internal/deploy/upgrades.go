@@ -34,27 +34,20 @@ func (w *Worker) findDueBackups(ctx context.Context) {
 	}
 }
 
-// announceUpgrades compares the systems of a host that has the new one. Unless a decision depends on the answer, that happens in the
-// returned function, which also warns of downgrades. Call it after the search for dangers, with which it shares its time.
-func (w *Worker) announceUpgrades(ctx context.Context) (finish func()) {
+// announceUpgrades warns of downgrades, in the time that the search for dangers has left.
+func (w *Worker) announceUpgrades(ctx context.Context, left time.Duration) {
 	plan := w.Record.Plan()
-	if plan.DependsOnUpgrades() && (!plan.KnowsUpgrades() || plan.Comparison.Failure != "") {
-		w.Record.Add(w.compareServices(ctx, plan, thoroughly(true)))
-	}
-	deadline := time.Now().Add(rollbackDangerLimit)
-	return func() {
-		// A healthy deploy makes no round trip for this, because the search for dangers has read its systems.
-		how := reading{limit: max(time.Until(deadline), 2*time.Second), asksHost: plan.Rollback != nil || plan.FollowsFailure(), copied: true}
-		if w.tools.Nodes != nil && !w.Record.Plan().KnowsUpgrades() {
-			if found := w.compareServices(ctx, plan, how); found.Moves != nil && (how.asksHost || found.Failure == "") {
-				w.Record.Add(found)
-			}
+	// A healthy deploy makes no round trip for this, because the search for dangers has read its systems.
+	how := reading{limit: max(left, 2*time.Second), asksHost: plan.Rollback != nil || plan.FollowsFailure(), copied: true}
+	if w.tools.Nodes != nil && !plan.KnowsUpgrades() {
+		if found := w.compareServices(ctx, plan, how); found.Moves != nil && (how.asksHost || found.Failure == "") {
+			w.Record.Add(found)
 		}
-		for _, line := range w.Record.Plan().UpgradeWarnings().Whole() {
-			if ctx.Err() == nil && !slices.Contains(w.services.said, line) {
-				w.services.said = append(w.services.said, line)
-				w.Log.Say(report.Progress{Phase: w.Next().Name, Text: line, Warning: true})
-			}
+	}
+	for _, line := range w.Record.Plan().UpgradeWarnings().Whole() {
+		if ctx.Err() == nil && !slices.Contains(w.services.said, line) {
+			w.services.said = append(w.services.said, line)
+			w.Log.Say(report.Progress{Phase: w.Next().Name, Text: line, Warning: true})
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Danger is a change that would harm a host.
@@ -50,16 +51,14 @@ func (d Danger) Acceptance() string {
 func Acceptances(dangers []Danger) string {
 	var all []string
 	for _, d := range dangers {
-		if !slices.Contains(all, d.Acceptance()) {
-			all = append(all, d.Acceptance())
-		}
+		all = append(all, d.Acceptance())
 	}
-	return strings.Join(all, ",")
+	return strings.Join(lists.Union(all), ",")
 }
 
 // MapLine is the setting with which a node accepts what a value of --accept-danger does.
 func MapLine(acceptances string) string {
-	return `deploy.acceptDangers = [ "` + strings.ReplaceAll(acceptances, ",", `" "`) + `" ];`
+	return fmt.Sprintf("`deploy.acceptDangers = [ \"%s\" ];`", strings.ReplaceAll(acceptances, ",", `" "`))
 }
 
 // Kind is the harm that a [Danger] would do.
@@ -293,7 +292,7 @@ func (c *Change) Differs() bool {
 	if !maps.Equal(before, after) || downgrades(c) != nil {
 		return true
 	}
-	if c.NeedsNewInitrd() || len(c.dataFolders()) > 0 || len(c.clusters()) > 0 || len(majorDowngrades(c.Old.System, c.New.System)) > 0 {
+	if c.NeedsNewInitrd() || len(c.dataFolders()) > 0 || len(c.clusters()) > 0 || len(MajorDowngrades(c.Old.System, c.New.System)) > 0 {
 		return true
 	}
 	return !maps.Equal(c.Old.Units, c.New.Units) && (addsCycle(c) != nil || len(c.unstarted()) > 0)
@@ -322,9 +321,9 @@ func (c *Change) Questions() Questions {
 	for _, m := range c.clusters() {
 		q.Paths = append(q.Paths, m.From+postgresMarker, c.preview(m.To+postgresMarker), m.From+postgresControl, c.preview(m.To+postgresControl))
 	}
-	for _, d := range majorDowngrades(c.Old.System, c.New.System) {
-		for _, p := range d.paths {
-			q.Folders = append(q.Folders, c.preview(p.Path))
+	for _, u := range MajorDowngrades(c.Old.System, c.New.System) {
+		for _, folder := range c.New.Services[u.Service].Folders(system.Guessed) {
+			q.Folders = append(q.Folders, c.preview(folder))
 		}
 	}
 	for _, list := range []*[]string{&q.Paths, &q.KeyFiles, &q.HostKeys, &q.Folders, &q.Early} {
@@ -344,12 +343,7 @@ func (c *Change) Find() (dangers, doubts []Danger) {
 			if c.Login.Local && rule.kind == LockOut && rule.name != "root-access" { // no test login notices it
 				f.spares, f.advice = true, "A local deploy has no rollback timer, so first make sure that you have another way in."
 			}
-			d := Danger{Name: rule.name, Kind: rule.kind, Text: f.text, Advice: f.advice, Spares: f.spares}
-			d.Subject = escapeSubject(cmp.Or(f.subject, c.loginSubject(rule.name), c.Node))
-			d.StopsRollback = c.losesData(rule.name, f.subject)
-			if f.atBoot {
-				d.Kind = Boot
-			}
+			d := c.danger(rule.name, rule.kind, f)
 			if f.unsure {
 				doubts = append(doubts, d)
 			} else {
@@ -358,6 +352,24 @@ func (c *Change) Find() (dangers, doubts []Danger) {
 		}
 	}
 	return dangers, doubts
+}
+
+// recipes are the headings in docs/data.md, by the names of dangers.
+var recipes = map[string]string{
+	"state-directory": "Move a service's data", "hidden-files": "Move data to a new disk", "other-device": "Move data to a new disk",
+	"unmount": "Retire a service", "postgresql": "Upgrade PostgreSQL", "downgrade": "Go back after an upgrade",
+}
+
+func (c *Change) danger(name string, kind Kind, f finding) Danger {
+	d := Danger{Name: name, Kind: kind, Text: f.text, Advice: f.advice, Spares: f.spares, StopsRollback: c.losesData(name, f.subject)}
+	d.Subject = escapeSubject(cmp.Or(f.subject, c.loginSubject(name), c.Node))
+	if f.atBoot {
+		d.Kind = Boot
+	}
+	if recipe := recipes[name]; recipe != "" && !c.Rollback {
+		d.Advice = strings.TrimSpace(fmt.Sprintf("%s See %q in docs/data.md.", d.Advice, recipe))
+	}
+	return d
 }
 
 // losesData reports whether a danger is about the data of a service. A rollback often removes a mount that came with a new service.

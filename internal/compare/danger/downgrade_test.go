@@ -41,11 +41,11 @@ var (
 func unstarted(services ...string) edit { return func(c *Change) { c.Unstarted = services } }
 
 var downgradeCases = []ruleCase{
-	{"a lower major version", "downgrade: shop 1.7 would open data that version 2.3 may have migrated", []edit{olderShop, shopHasFiles}},
+	{"a lower major version", "downgrade: shop.service would start shop 1.7 on data that version 2.3 may have migrated", []edit{olderShop, shopHasFiles}},
 	{"10 is above 9", "downgrade", []edit{revert("shop.service", "shop-10.0", "shop-9.9", shopState), shopHasFiles}},
-	{"a service with another name", "downgrade: (web)", []edit{revert("web.service", "shop-2.3", "shop-1.7", shopState), shopHasFiles}},
+	{"a service with another name", "downgrade: web.service would start shop", []edit{revert("web.service", "shop-2.3", "shop-1.7", shopState), shopHasFiles}},
 	{"its data is in a database", "downgrade", []edit{revert("shop.service", "shop-2.3", "shop-1.7", "After=mysql.service")}},
-	{"a job runs it too", "downgrade: (shop, shop-cron)", []edit{olderShop, olderCron, shopHasFiles}},
+	{"a job runs it too", "downgrade: shop.service", []edit{olderShop, olderCron, shopHasFiles}},
 	{"only the job has not run", "downgrade", []edit{olderShop, olderCron, shopHasFiles, unstarted("shop-cron")}},
 	{"the data was copied back", "downgrade", []edit{movedOlderShop, copied("/var/lib/shop2", "/var/lib/shop", complete)}},
 	{"it returns to an outdated copy", "state-directory", []edit{movedOlderShop, copied("/var/lib/shop2", "/var/lib/shop", outdated)}},

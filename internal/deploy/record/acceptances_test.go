@@ -24,8 +24,8 @@ func TestAnAcceptanceCoversItsSubject(t *testing.T) {
 		}
 	}
 	situations{
-		"both are offered": {finds(shop, notes, shop), says("--accept-danger state-directory:/var/lib/shop,state-directory:/var/lib/notes}"),
-			means(`deploy.acceptDangers = [ "state-directory:/var/lib/shop" "state-directory:/var/lib/notes" ];`)},
+		"both are offered": {finds(shop, notes, shop), says("--accept-danger state-directory:/var/lib/notes,state-directory:/var/lib/shop}"),
+			means(`deploy.acceptDangers = [ "state-directory:/var/lib/notes" "state-directory:/var/lib/shop" ];`)},
 		"its subject":               {accepting(shop.Acceptance()), finds(shop), next(job.Copy)},
 		"another subject":           {accepting(shop.Acceptance()), finds(shop, notes), is(verdict.Refused), says("--accept-danger state-directory:/var/lib/notes}")},
 		"a folder below it":         {accepting(shop.Acceptance()), finds(lostFolder("/var/lib/shop/db")), is(verdict.Refused)},

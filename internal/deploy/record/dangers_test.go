@@ -26,7 +26,7 @@ func TestDangersRefuse(t *testing.T) {
 		found    Inspection
 		want     string
 	}{
-		{"by default", nodemap.Deploy{}, data, "--accept-danger unmount,postgresql"},
+		{"by default", nodemap.Deploy{}, data, "--accept-danger postgresql,unmount"},
 		{"a failed search by default", nodemap.Deploy{}, Inspection{Failure: "no find"}, ""},
 		{"only a warning", nodemap.Deploy{RefuseDangers: new(false)}, data, ""},
 		{"one accepted", nodemap.Deploy{AcceptDangers: &[]string{"unmount"}}, data, "--accept-danger postgresql"},

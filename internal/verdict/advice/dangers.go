@@ -13,19 +13,15 @@ import (
 func init() {
 	byCause[cause.RefusedDanger] = row{"", "Fix the danger. If you mean this change, add --accept-danger SUBJECT, or put this in the node: MAPLINE", []command{acceptDanger}}
 	byCause[cause.FatalDanger] = row{"", "Change the setting that causes the danger. If you accepted SUBJECT, the deploy would fail and might cut the host off.", nil}
-	byCause[cause.RefusedRollback] = row{"", "Deploy a fix instead, or see \"Go back after an upgrade\" in docs/data.md. To roll back anyway, add --accept-danger SUBJECT.", []command{generations, acceptLoss}}
+	byCause[cause.RefusedRollback] = row{"", "Deploy a fix instead, or see \"Go back after an upgrade\" in docs/data.md. To roll back anyway, add --accept-danger SUBJECT.", []command{generations, acceptDanger}}
 	meanings[cause.RefusedRollback] = "The rollback would harm data, so {unactivated}."
 	meanings[cause.RefusedDanger] = "The new system has a danger, so {unactivated}."
 	meanings[cause.FatalDanger] = meanings[cause.RefusedDanger]
 }
 
 func acceptDanger(c Case) report.Command {
-	c.Call.Retries = false // the other failed nodes may have other dangers of the same name
-	return c.repeat("override", "--accept-danger", c.Cause.Subject)
-}
-
-// acceptLoss keeps --retry-failed, because naming the node could change what a rollback undoes.
-func acceptLoss(c Case) report.Command {
+	// Nobody has looked at the dangers of the other failed nodes. But naming the node could change what a rollback undoes.
+	c.Call.Retries = c.Call.Retries && c.Rollback
 	return c.repeat("override", "--accept-danger", c.Cause.Subject)
 }
 
