@@ -20,6 +20,7 @@ const takenFlake = `{
       first = mkToplevel { name = "first"; };
       private = mkToplevel { name = "private"; payload.incompressible = 600000; };
       nodes = [ (node "taken" first) (node "good" first) ];
+      new = [ (node "taken" (mkToplevel { name = "new"; })) (node "good" private) ];
       guarded = [ (node "taken" first // { before = [
         { name = "restore"; on = "deployer"; always = true; when = { on = "deployer"; run = "test -e /root/allowed"; }; run = ":"; undo = "touch /root/restored"; }
         { name = "fails"; always = true; run = "false"; } ]; toplevel = mkToplevel { name = "guarded"; }; }) ];
