@@ -141,7 +141,9 @@ func TestDangersThatNoTimerUndoes(t *testing.T) {
 	web(0, "mkdir /srv/photos && touch /srv/photos/cat")
 	const link = "deploy-ssh apply .#links --settle-time 0 --accept-danger unmount"
 	deployer(verdict.ExitFailed, link, "refused", "by a link to /persist/photos")
-	web(0, "cp -a /srv/photos /persist")
+	web(0, "cp -a /srv/photos /persist && touch -d yesterday /persist/photos/cat")
+	deployer(verdict.ExitFailed, "deploy-ssh plan .#links --accept-danger unmount", `an\s+outdated\s+copy`)
+	web(0, "mkdir -p /persist/photos && cp -a /srv/photos/. /persist/photos")
 	deployer(0, link, "switched")
 	web(0, "test -L /srv/photos && test -e /srv/photos/cat")
 }

@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
 )
 
 // This file follows the login user: its account, its groups, and its way to become root.

@@ -34,19 +34,21 @@ func (c *Change) judgeCluster(m system.Move) []finding {
 	if container := m.Service.Container; container != nil {
 		name += " in " + container.Title()
 	}
+	advice := "Keep the present services.postgresql.package, dataDir and system.stateVersion, or migrate the data to an empty " + is + " first, as the NixOS manual describes."
+	if c.Rollback {
+		advice = "To keep the data, see \"Go back after an upgrade\" in docs/data.md."
+	}
 	if marker := c.preview(is + postgresMarker); marker == "" {
 		return doubt("whether " + name + " finds its data in " + is + ", which isn't mounted yet")
 	} else if c.Host.Paths[marker] == "" {
-		return foundAbout(was, fmt.Sprintf("%s would start with an empty database in %s; its data is in %s", name, is, was),
-			"Keep the old services.postgresql.package and system.stateVersion, or migrate the data first, as the NixOS manual describes.")
+		return foundAbout(was, fmt.Sprintf("%s would start with an empty database in %s; its data is in %s", name, is, was), advice)
 	}
 	used, left := c.Host.Modified[was+postgresControl], c.Host.Modified[c.preview(is+postgresControl)]
 	isCopy := left.Equal(used.Truncate(time.Second)) // tar keeps only whole seconds
 	if left.IsZero() || isCopy || !used.After(left) {
 		return nil
 	}
-	return foundAbout(was, fmt.Sprintf("%s would start with an outdated database in %s; it has run in %s since that was last used", name, is, was),
-		"Keep the present services.postgresql.package and dataDir, or move "+is+" aside and migrate the data again.")
+	return foundAbout(was, fmt.Sprintf("%s would start with an outdated database in %s; it has run in %s since that was last used", name, is, was), advice)
 }
 
 // label matches the release in a version of NixOS, and the date of a flake or the number of a channel: 26.05.20260610.abc1234,

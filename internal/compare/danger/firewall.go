@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
 )
 
 // This file asks whether a firewall may accept a new connection like ours. Whatever it doesn't understand may accept it.

@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
 )
 
 // This file asks whether sshd would still accept our key.

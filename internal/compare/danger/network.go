@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
 )
 
 // This file compares how two systems configure the network with the interfaces and the address that the host has.

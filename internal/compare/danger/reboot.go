@@ -74,7 +74,9 @@ func (c *Change) erasesKey() bool {
 }
 
 func (s System) mayInstallKeys() bool {
-	namesKeys := func(p system.Path) bool { return system.MatchesAny([]string{"authorized_keys*", ".ssh"}, path.Base(p.Path)) }
+	namesKeys := func(p system.Path) bool {
+		return system.MatchesAny([]string{"authorized_keys*", ".ssh"}, path.Base(p.Path))
+	}
 	for _, service := range s.Services {
 		if system.MatchesAny(keyInstallers, service.Name) || (!service.IsBase && slices.ContainsFunc(service.Data, namesKeys)) {
 			return true

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
 )
 
 // This file reads sshd's settings as sshd_config(5) describes them.

@@ -194,14 +194,13 @@ func (s *Service) guestRoot() string {
 // onHost returns where the host has a path of this service's guest.
 func (s *Service) onHost(file string) string {
 	source, target := s.guestRoot(), "/"
-	for _, v := range s.volumes() {
-		if point := strings.TrimPrefix(v.Place, volumePlace); IsWithin(file, point) && len(point) > len(target) {
-			source, target = v.Path, point
+	if s.Container != nil {
+		source = s.Container.onHost(source)
+	}
+	for _, p := range s.Data {
+		if point, isVolume := strings.CutPrefix(p.Place, volumePlace); isVolume && IsWithin(file, point) && len(point) > len(target) {
+			source, target = p.Path, point
 		}
 	}
-	file = path.Join(source, strings.TrimPrefix(file, target))
-	if s.Container != nil {
-		return s.Container.onHost(file)
-	}
-	return file
+	return path.Join(source, strings.TrimPrefix(file, target))
 }

@@ -29,10 +29,10 @@ func Moves(before, after *System) (all []Move) {
 	var found []Move
 	for _, name := range slices.Sorted(maps.Keys(after.Services)) {
 		is := after.Services[name]
-		if was := before.Services[name]; was != nil {
-			found = append(found, movesOf(was, is)...)
-		} else {
+		if was := before.Services[name]; was == nil {
 			found = append(found, movesByRenaming(before, after, is)...)
+		} else if !slices.Equal(was.Data, is.Data) {
+			found = append(found, movesOf(was, is)...)
 		}
 	}
 	rank := func(m Move) int { return slices.Index([]bool{m.IsCluster, m.Certain, true}, true) }
@@ -173,7 +173,8 @@ func (s *Service) runsProgramOf(other *Service) bool {
 	if hasPackages && min(s.Programs[0].Role, other.Programs[0].Role) != Nearby {
 		return runs(s, other.Programs[0]) && runs(other, s.Programs[0])
 	}
-	return len(s.commands) > 0 && s.anonymousCommands() == other.anonymousCommands()
+	// All NixOS containers have the same commands. The services inside them show whether one is renamed.
+	return len(s.commands) > 0 && !s.isNspawn() && s.anonymousCommands() == other.anonymousCommands()
 }
 
 // anonymousCommands returns the commands without what a new name changes: store paths, data folders and the name itself.

@@ -95,6 +95,13 @@ var moveCases = []struct {
 	{"another script", "", script("{a|b}", "StateDirectory={a|b}\n", "exec /opt/{shop|blog}")},
 	{"a renamed container", "b: /srv/a to /srv/b", script("{a|b}", "", "podman run -v /srv/{a|b}:/x shop:{1|2}")},
 	{"another image", "", script("{a|b}", "", "podman run -v /srv/{a|b}:/x {shop|blog}:1")},
+	{"a renamed NixOS container", "container@b/shop: /var/lib/nixos-containers/a/var/lib/shop to /var/lib/nixos-containers/b/var/lib/shop", source{
+		"container@{a|b}": "ExecStart=/bin/nspawn <nixos-system-box>", "<nixos-system-box>/etc/systemd/system/shop.service": state + shop,
+	}},
+	{"another NixOS container", "", source{
+		"container@{a|b}": "ExecStart=/bin/nspawn <nixos-system-box> --bind=/srv/{a|b}:/data",
+		"<nixos-system-box>/etc/systemd/system/app.service": state + "ExecStart=<{shop|blog}-1.0>/bin/start",
+	}},
 	{"another domain", "", source{"acme-{a|b}": "StateDirectory=acme/{a|b}\n" + shop}},
 	{"a second one beside it", "", source{"a": "StateDirectory=a\n" + shop, "{|b}": "StateDirectory=b\n" + shop}},
 }

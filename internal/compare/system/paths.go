@@ -86,23 +86,25 @@ func (p Path) isWritable() bool {
 
 // rate cleans paths, and decides how certain those with a place are.
 func (s *Service) rate(found []Path) (all []Path) {
+	expendable, declared := map[string]bool{}, map[string]bool{}
 	for _, p := range found {
 		if i := strings.IndexAny(p.Path, "%$"); i >= 0 { // the folder above stands for all that may be meant
 			p.Path = path.Dir(p.Path[:i])
 		}
 		p.Path = path.Clean(p.Path)
 		p.Expendable = expendableWord.MatchString(p.Place) || IsDisposable(p.Path) || neverData.MatchString(p.Path)
+		expendable[p.Path] = expendable[p.Path] || p.Expendable
+		declared[p.Path] = declared[p.Path] || p.isDeclared()
 		if path.IsAbs(p.Path) && !slices.Contains(all, p) {
 			all = append(all, p)
 		}
 	}
-	for i, p := range all {
-		same := slices.DeleteFunc(slices.Clone(all), func(other Path) bool { return other.Path != p.Path })
-		if slices.ContainsFunc(same, func(other Path) bool { return other.Expendable }) && !slices.ContainsFunc(same, Path.isDeclared) {
-			all[i].Expendable = true
-		}
+	writable := slices.DeleteFunc(slices.Clone(all), func(p Path) bool { return !p.isWritable() })
+	for i := range all {
+		p := &all[i]
+		p.Expendable = p.Expendable || (expendable[p.Path] && !declared[p.Path])
 		if p.Place != "" && !IsDisposable(p.Path) && !neverData.MatchString(p.Path) {
-			all[i].Certainty = s.certainty(all[i], slices.ContainsFunc(all, func(other Path) bool { return other.isWritable() && IsWithin(p.Path, other.Path) }))
+			p.Certainty = s.certainty(*p, slices.ContainsFunc(writable, func(folder Path) bool { return IsWithin(p.Path, folder.Path) }))
 		}
 	}
 	return all

@@ -120,7 +120,7 @@ func (b batch) read(ctx context.Context, parts []part, others ...string) error {
 
 // readFiles reads the wanted files and all that is in the wanted folders.
 func (b batch) readFiles(ctx context.Context) error {
-	var tops, parts []part
+	var tops, entries []part
 	for _, s := range b.systems {
 		for _, name := range b.wanted.Files {
 			tops = append(tops, part{s, name, files.Entry{Path: path.Join(s.Toplevel, name)}})
@@ -139,23 +139,20 @@ func (b batch) readFiles(ctx context.Context) error {
 		return err
 	}
 	for _, p := range tops {
-		parts = append(parts, p)
 		folder := b.cache.Contents[p.Path].Real
 		for _, e := range b.cache.Listings[folder] {
 			name := p.name + strings.TrimPrefix(e.Path, folder+"/")
 			if path.IsAbs(e.Link) {
 				e.Path = e.Link
 			}
-			if !e.Folder {
-				parts = append(parts, part{p.system, name, e})
-			}
+			entries = append(entries, part{p.system, name, e})
 		}
 	}
-	if err := b.read(ctx, slices.DeleteFunc(slices.Clone(parts), func(p part) bool { return p.isMasked() || p.isDependency() })); err != nil {
+	if err := b.read(ctx, slices.DeleteFunc(slices.Clone(entries), func(p part) bool { return p.Folder || p.isMasked() || p.isDependency() })); err != nil {
 		return err
 	}
 	for _, s := range b.systems {
-		b.parse(s, slices.DeleteFunc(slices.Clone(parts), func(p part) bool { return p.system != s }))
+		b.parse(s, slices.DeleteFunc(slices.Concat(tops, entries), func(p part) bool { return p.system != s || p.Folder }))
 	}
 	return nil
 }
@@ -173,7 +170,7 @@ func (b batch) parse(s *System, parts []part) {
 	folders := map[string]map[string]units.File{UnitsFolder: {}, userUnitsFolder: {}, quadletFolder: {}}
 	for _, p := range parts {
 		c := b.cache.Contents[p.Path]
-		folder := strings.Join(slices.Clip(append(strings.Split(p.name, "/"), "", "")[:3]), "/") + "/"
+		folder := strings.Join(append(strings.Split(p.name, "/"), "", "")[:3], "/") + "/"
 		name := strings.TrimPrefix(p.name, folder)
 		isAlias := p.Link != "" && !strings.Contains(p.Link+name, "/")
 		switch {

@@ -70,8 +70,8 @@ func parseTmpfiles(text string) (all []Rule) {
 		}
 		fields = append(fields, "", "", "", "", "")
 		field := func(i int) string { return unquoted.Replace(fields[i]) }
-		if field(0) != "" {
-			all = append(all, Rule{Type: field(0), Path: path.Clean(field(1)), User: field(3), Argument: strings.TrimSuffix(field(6), "-")})
+		if file := strings.Replace(field(1), "%S", StateRoot, 1); field(0) != "" && path.IsAbs(file) {
+			all = append(all, Rule{Type: field(0), Path: path.Clean(file), User: field(3), Argument: strings.TrimPrefix(field(6), "-")})
 		}
 	}
 	return all
