@@ -2,7 +2,8 @@ package host
 
 import "strings"
 
-// SplitUnit takes apart the name CONTAINER/UNIT, which a unit inside a NixOS container has. The container of any other is empty.
+// SplitUnit takes apart the name CONTAINER/UNIT, which a unit inside a NixOS container has, or a user's ~USER/UNIT.
+// The container of any other is empty.
 func SplitUnit(name string) (container, unit string) {
 	if container, unit, isInside := strings.Cut(name, "/"); isInside {
 		return container, unit

@@ -216,6 +216,9 @@ type Host struct {
 	// be more. They are read after a switch, by a status, and by the probe of an up-to-date host.
 	Stale       Stale `json:"stale,omitempty"`
 	StaleUnread bool  `json:"staleUnread,omitempty"`
+	// LostGuests are the containers and guests that an activation has stopped by a restart of their engine, and that are not back.
+	// RemovedGuests are such containers that were not meant to stay.
+	LostGuests, RemovedGuests []string `json:"-"`
 	// ClosedPorts are read only after an activation.
 	ClosedPorts []ClosedPort `json:"-"`
 
@@ -227,7 +230,7 @@ type Host struct {
 	Compared bool `json:"-"`
 	// AcrossBoot says that this earlier state is from before a reboot.
 	AcrossBoot bool `json:"-"`
-	// FailedOfUsers are the failed units of lingering users, each as "UNIT (USER)". Only probes that wait for services read them.
+	// FailedOfUsers are the failed services of lingering users that no deploy has broken. Only probes that wait for services read them.
 	FailedOfUsers []string `json:"-"`
 	SSHD          SSHD     `json:"-"`
 	// BootLog is read only after our own reboot, and until an activation since the boot has succeeded.

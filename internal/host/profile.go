@@ -56,6 +56,8 @@ type ProfileRun struct {
 	// Open says that no deploy has seen the steps after it succeed. Since is then the generation before all such runs, if any.
 	Open  bool
 	Since Generation
+	// Broken are the user's services that have failed in an open run.
+	Broken []string
 	// Process is the id of that which supervises it.
 	Process int
 }
@@ -168,6 +170,8 @@ func (p *Profile) parse(name, value string) (ok bool) {
 		if p.Run.Open = true; numbered && plain.MatchString(part[1]) {
 			p.Run.Since = Generation{Number: int(number), System: part[1]}
 		}
+	case name == "broken" && p.Run != nil:
+		p.Run.Broken = append(p.Run.Broken, value)
 	case name == "process" && numbered && p.Run != nil:
 		p.Run.Process = int(number)
 	case name == "other-script":

@@ -7,9 +7,11 @@ import (
 )
 
 // Ignores reports whether the failure of a unit doesn't count for this node. A unit inside a container is called CONTAINER/UNIT,
-// and its own name stands for it in every container.
+// and a user's is ~USER/UNIT or USER/UNIT. Its own name stands for it everywhere.
 func (n Node) Ignores(unit string) bool {
-	return slices.ContainsFunc(n.IgnoreUnits, func(glob string) bool { return matchUnit(glob, unit) || matchUnit(glob, path.Base(unit)) })
+	return slices.ContainsFunc(n.IgnoreUnits, func(glob string) bool {
+		return matchUnit(glob, unit) || matchUnit(glob, strings.TrimPrefix(unit, "~")) || matchUnit(glob, path.Base(unit))
+	})
 }
 
 // matchUnit tells whether a glob matches a unit's whole name. In a glob `*`

@@ -81,6 +81,7 @@ func BeforeReboot(h, changes host.Host, notes Notes) Baseline {
 		}
 	}
 	b := BaselineOf(h, notes)
+	b.Failed = slices.Concat(b.Failed, h.FailedOfUsers)
 	b.Down = h.Units.Where(func(u host.Unit) bool { return old[u.Name] })
 	return b
 }

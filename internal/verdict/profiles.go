@@ -25,6 +25,8 @@ func ProfileDifference(kind nodemap.ProfileKind, wanted string, p host.Profile) 
 		return "is being activated"
 	case p.Unproven() && p.Run.State == "ended" && p.Run.Status != "0":
 		return "may be partly activated, because its last activation failed"
+	case p.Unproven() && len(p.Run.Broken) > 0:
+		return named("has services that failed in its last deploy: ", p.Run.Broken)
 	case p.Unproven():
 		return "was last activated by a deploy that failed or did not finish"
 	case p.OtherScript:

@@ -71,6 +71,10 @@ func TestProfileBesideASystem(t *testing.T) {
 		w.now.Profiles[0].Generations = []host.Generation{{Number: 1, System: oldTools}, {Number: 2, System: newTools}}
 	}
 	endsOn := question("the profile's last generation", func(w *world) int { return cmp.Or(w.result().Profiles[0].To, &host.Profile{}).Generation })
+	withBrokenService := tools(2, newTools, "0")
+	withBrokenService.Run.Open, withBrokenService.Run.Broken = true, []string{"~ann/sync.service"}
+	breaksService := take(record.ProfileRun{Started: true, Before: *old, After: withBrokenService})
+	ignoresService := func(w *world) { w.node.IgnoreUnits = []string{"sync.service"} }
 	halt := record.Halted("a rule")
 	canaryFails := func(purpose host.ChangePurpose, want bool) move {
 		return question("the canary fails", func(w *world) bool {
@@ -84,6 +88,8 @@ func TestProfileBesideASystem(t *testing.T) {
 		"both are updated":                            {deploy, switched, is(verdict.Switched), profileIs(verdict.Switched), proof("link")},
 		"only the profile is new":                     {alone, switched, awaiting(0), returnsTo(1), is(verdict.Switched), endsOn(2)},
 		"another deploy has just updated it":          {alone, take(record.ProfileRun{Before: *updated}), is(verdict.Unchanged), proof("link")},
+		"it breaks a service":                         {deploy, breaksService, is(verdict.Degraded), says("~ann/sync.service"), rejects(false)},
+		"that the node ignores":                       {ignoresService, alone, breaksService, awaiting(1), is(verdict.Switched)},
 		"its phase was left out":                      {deploy, is(verdict.Unknown), profileIs(verdict.NotStarted), proof("")},
 		"its activation never starts":                 {alone, take(record.ProfileRun{Before: *old}), is(verdict.Unknown)},
 		"its activation fails":                        {deploy, take(record.ProfileRun{Started: true, After: tools(2, newTools, "1")}), is(verdict.ActivationFailed), rejects(false)},

@@ -3,11 +3,13 @@ package record
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -79,6 +81,13 @@ func (e ProfileTaken) assess(r *Record) (f finding) {
 		f.detail = fmt.Sprintf("the profile %s has generation %d", e.Target.Name, e.After.Generation)
 		if e.After.NoManager {
 			f.note("the services of the profile " + e.Target.Name + " did not start, because its user has no session; loginctl enable-linger keeps one")
+		}
+		broken := slices.DeleteFunc(slices.Clone(e.After.Run.Broken), r.job.Node.Ignores)
+		f.note(prefixed("failed, but ignored: ", strings.Join(lists.Without(e.After.Run.Broken, broken), ", ")))
+		d = verdict.Decision{Verdict: verdict.Degraded, Reason: message.Of(verdict.FailedUnits(broken)), Units: broken}
+		d.Cause = cause.Cause{Kind: cause.ProfileServices, Subject: e.Target.Name}
+		if len(broken) > 0 && !f.accepts(r, d) {
+			f.end = &d
 		}
 	case verdict.NotStarted:
 		f = r.Profiles().stoppedAt("interrupted")

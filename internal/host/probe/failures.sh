@@ -1,11 +1,11 @@
 # Lists the failed units.
-# uses: say.sh jobs.sh timerjobs.sh containers.sh
+# uses: say.sh jobs.sh timerjobs.sh containers.sh users.sh
 # optional: states - set by look in steady.sh
 # global: failed_list - set by list_failed
 
 # list_failed: sets $failed_list to the failed units, one a line, with those that wait for their next restart after a failure, and the
-# jobs that a timer has started again after one, and those inside containers. When systemd doesn't list them, it fails and puts the reason there, so that this doesn't
-# pass for "none". It doesn't ask systemd again when look has just done so.
+# jobs that a timer has started again after one, those inside containers, and users' services that a deploy has broken.
+# When systemd doesn't list them, it fails and puts the reason there, so that this doesn't pass for "none". It doesn't ask systemd again when look has just done so.
 list_failed() {
     local listed
     ask_containers
@@ -37,6 +37,7 @@ choose_failed() {
     done
     failed_timer_jobs "$@"
     [ -z "$failed_inside" ] || printf '%s\n' "$failed_inside"
+    ask_users broken
 }
 
 # failed_units: prints what list_failed finds, and fails like it.

@@ -1,11 +1,8 @@
 package probe
 
 import (
-	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
 )
 
 const (
@@ -111,27 +108,5 @@ func TestChangesOfUnits(t *testing.T) {
 		{name: "which have ended", files: tree{invocation + "linked": "-> id"}, units: units{"a": inactive, "b": failed, "c": "", "d": "ActiveState=deactivating"},
 			call: "for unit in a b c d linked; do has_ended $unit && echo $unit; done", want: "a; b"},
 		{name: "no answer is no end", prepare: withoutSystemd, call: "has_ended a && echo ended"},
-	})
-}
-
-func TestServicesOfUsers(t *testing.T) {
-	const link = "/run/user/1001/systemd/units/invocation:a.service"
-	startedAt := func(when string) string {
-		return fmt.Sprintf("touch -d %s %s; users_starting 5000 && echo %[1]s\n", when, link)
-	}
-	check(t, "users.sh", example{
-		files: tree{"/var/lib/systemd/linger/ann": "", "/var/lib/systemd/linger/bob": "", invocation + "user@1001.service": "-> id", link: ""},
-		prepare: func(h *machine) {
-			h.Answer("getent", "passwd -- ann", "[ ! -e /run/no-ldap ] && echo ann:x:1001:100:", "passwd -- bob", "echo bob:x:1002:100:")
-			h.Answer("setpriv", "--reuid 1001 --regid 100 --clear-groups -- env -i *",
-				scripttest.Print("Id=a\nResult=success\nNRestarts=0\n", "Id=b\nResult=signal\n", "Id=c\nResult=success\nNRestarts=1"))
-		},
-	}, []example{
-		{name: "failed", call: "user_failures", want: "user-failed b (ann); user-failed c (ann)"},
-		{name: "an account that is unknown at first", want: "user-failed b (ann); user-failed c (ann)",
-			files: tree{"/run/no-ldap": ""}, call: "users_starting 5000; rm /run/no-ldap; user_failures"},
-		{name: "the first user begins to linger meanwhile", want: "user-failed b (ann); user-failed c (ann)",
-			call: "rm /var/lib/systemd/linger/*; users_starting 5000; touch /var/lib/systemd/linger/ann; user_failures"},
-		{name: "starting", call: startedAt("yesterday") + startedAt("tomorrow"), want: "tomorrow"},
 	})
 }

@@ -1,6 +1,6 @@
 # Gives a second start to the services that have failed during a change, and whose own restart is too far off to wait for. A client
 # may only have lost its server for a moment.
-# uses: containers.sh notes.sh steady.sh
+# uses: containers.sh notes.sh say.sh steady.sh users.sh
 # optional: states - set by look in steady.sh
 # global: still_starting - the services whose second start has not ended in time
 
@@ -9,6 +9,13 @@
 await_recovery() {
     local waiting='' units unit patience=10000
     await_steady "$@"
+    for _ in 1 2 3 4 5 6; do
+        [ -s "$users_note" ] || break
+        unit=$(ask_users crashing)
+        [ -n "$unit" ] || break
+        "${2:-:}" 5 "${unit%%"$newline"*}" restarted
+        rest 5000
+    done
     case $states in *' SubState=auto-restart'*) waiting=$(unsteady_services "$1" "$baseline_note" | sed -n 's/ waits$//p' | sort -n) ;; esac
     if [ -n "$waiting" ]; then
         units=$(printf '%s\n' "$waiting" | cut -d ' ' -f 2)

@@ -178,7 +178,7 @@ units() {
     [ ! -s "${log:-}" ] || troubled="$troubled $(sed -n '/^warning: the following units failed: /{s///;s/,/ /g;p;}' "$log")"
     # shellcheck disable=SC2086 # a list of names
     explain_failures $troubled
-    user_failures
+    ask_users others
     printf '%s\n' "$states" | awk "$idle_units" - noted=1 "${1:-/dev/null}"
 }
 

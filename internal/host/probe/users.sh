@@ -1,4 +1,5 @@
 # Looks at the services of lingering users. A switch restarts those that have changed, and notices only a start that fails.
+# uses: notes.sh systems.sh userservices.sh
 # global: lingering_accounts has_all_accounts - their lines of passwd, and yes if none is missing; set by read_lingering_accounts
 
 # each_lingering COMMAND...: calls the command with NAME UID GID of each such user whose own systemd runs, until a call fails.
@@ -41,15 +42,10 @@ has_started_nothing() {
         ! -name 'invocation:nixos-activation.service' -print -quit)" ]
 } 2>/dev/null
 
-# user_failures: prints their services that have failed, or that their systemd has restarted after a failure, as facts.
-user_failures() { each_lingering failures_of_user; }
-
-# failures_of_user NAME UID GID
-failures_of_user() {
-    timeout -k 1 10 setpriv --reuid "$2" --regid "$3" --clear-groups -- \
-        env -i PATH="$PATH" XDG_RUNTIME_DIR="/run/user/$2" systemctl --user --property=Id,Result,NRestarts show '*.service' 2>/dev/null |
-        head -c 100000 | NAME=$1 awk -v RS= '
-            (/NRestarts=[1-9]/ || !/Result=success/) && match($0, /Id=[-A-Za-z0-9:_.@\\]+/) && n++ < 20 {
-                print "user-failed", substr($0, RSTART + 3, RLENGTH > 259 ? 256 : RLENGTH - 3), "(" ENVIRON["NAME"] ")"
-            }'
+# ask_users WHICH: is user_services for each of them. A note counts until its activation or reboot has ended well, and without one
+# only the question for "others" costs a process.
+ask_users() {
+    local note=/dev/null
+    if [ -e "$baseline_note" ] && [ -s "$users_note" ]; then note=$users_note; elif unseen_boot; then note=$reboot_note; fi
+    if [ "$note" != /dev/null ] || [ "$1" = others ]; then each_lingering user_services "$1" "$note"; fi
 }

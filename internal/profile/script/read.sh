@@ -56,6 +56,7 @@ say_run() {
     say process "$process"
     [ $run != ended ] || say result "$(cat "$state/$1.result")"
     [ ! -e "$state/$1.open" ] || say open "$(cat "$state/$1.open")"
+    [ ! -e "$state/$1.open" ] || [ ! -s "$state/broken" ] || sed 's/^/broken /' "$state/broken"
 }
 
 # describe: prints what the link leads to and what runs. Call it after say_run, so that it shows the end of an ended run.

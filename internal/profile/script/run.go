@@ -25,8 +25,8 @@ const (
 	goingBack = "deploy-ssh: the activation failed; rolling back the profile"
 	// keptLines is how many lines of a failed activation its result has.
 	keptLines = 8
-	// grace covers the start of two activations, and the time in which a deaf one is killed.
-	grace = 20 * time.Second
+	// grace covers the start of two activations, the time in which a deaf one is killed, and the wait for crashing services.
+	grace = 50 * time.Second
 	// quiet is after how long without a line we say what we wait for.
 	quiet = 5 * time.Second
 )
@@ -63,6 +63,7 @@ func (s Profiles) bring(ctx context.Context, t job.Target, vars shell.Vars) (e r
 			}
 			maps.Copy(run, vars)
 			maps.Copy(run, shell.Vars{"id": s.ID, "package": t.Wanted, "chosen": t.Chosen, "seconds": command.Seconds(p.SwitchLimit()), "going_back": goingBack})
+			run["settle"] = command.Seconds(p.Settings.SettleTime())
 			run["backup"], run["change"] = p.Settings.Backup(), p.ProfileChange(s.ID, t, before).JSON()
 			s.Log.Line(report.ProfilePhase, "activating the profile "+t.Name)
 			if s.follow(ctx, t, &e, s.ID, "begin", run); e.Started || e.Before.Unread != "" {
@@ -117,7 +118,7 @@ func (s Profiles) follow(ctx context.Context, t job.Target, e *record.ProfileRun
 			return
 		}
 		// The host keeps the limit for the activation and for the way back, but not for a run that another deploy has begun.
-		if limit := s.Record.Plan().SwitchLimit(); limit > 0 && time.Since(began) > 2*limit+grace {
+		if limit := s.Record.Plan().SwitchLimit(); limit > 0 && time.Since(began) > 2*limit+grace+s.Record.Plan().Settings.SettleTime() {
 			e.Failure = s.Fail(ctx, fmt.Errorf("it is still running after --switch-timeout, supervised by process %d on the host", now.Run.Process))
 			return
 		}

@@ -1,8 +1,8 @@
 # Starts, supervises and follows an activation. Runs are numbered. N.run says who began one, and N.result how it ended. With N.open,
-# nobody has seen its steps succeed, and that has the last generation that was good. stamp.HASH and script.HASH are who brought a
+# nobody has seen its steps and services succeed, and that has the last good generation. stamp.HASH and script.HASH are who brought a
 # package, and with which activation; stamp.back.HASH is who rolled back to it.
 #
-# uses: link.sh read.sh
+# uses: link.sh read.sh services.sh
 # uses: steps/command/become.sh steps/command/locale.sh
 # input: script - the text of this program
 # optional: kind activation - the profile as the map has it
@@ -13,6 +13,7 @@
 # optional: open since - 1 if steps follow; what the last run's N.open has, if it is open
 # optional: going_back - the line that goes into the log before a rollback
 # optional: seen - how many lines of the log the deployer has
+# global: open - also set if services fail
 # global: status - set by attempt
 # global: ran - set by blame
 
@@ -28,7 +29,7 @@ attempt() {
 # has it. The result is "GENERATION STATUS BACK": the generation at the end, and how the activation and the way back ended.
 # shellcheck disable=SC2154 # those of begin
 supervise() {
-    local added back before ended failed newest old
+    local added back before checks_services=no ended failed newest old
     umask 077
     echo "$id $$ $(birth $$) $package" >"$state/$id.new" && ln "$state/$id.new" "$state/$number.run"
     status=$?
@@ -40,6 +41,7 @@ supervise() {
     before=$generation old=$holds newest=$(numbers "$link-" -link | tail -n 1) back=-
     if [ -n "$since" ] || [ "$open" = 1 ]; then echo "${since:-$before $old}" >"$state/$number.open" || exit; fi
     printf '%s\n' "test $generation $change" >>"$state/history"
+    ! note_services || checks_services=yes
     attempt "$package" "$chosen"
     ended=$status
     present
@@ -49,6 +51,7 @@ supervise() {
         if [ "$chosen" != 0 ]; then stamp_file=$back_file; elif [ "$package" != "$old" ]; then rm -f "$state"/stamp.back.*; fi
         [ -z "$stamp" ] || printf '%s\n' "$stamp" >"$stamp_file"
         [ "$chosen" != 0 ] || printf '%s.' "$activation" >"$script_file"
+        [ $checks_services = no ] || services_work "$old" || { open=1 && echo "${since:-$before $old}" >"$state/$number.open"; }
     elif [ "$generation" != "$before" ]; then
         failed=$generation
         printf '\n%s\n' "$going_back"

@@ -1,22 +1,34 @@
 package advice
 
 import (
+	"strings"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
+
+func init() {
+	meanings[cause.StoppedGuests] = "{runs}, but containers or guests are down. {boots}"
+	byCause[cause.StoppedGuests] = row{"",
+		"Start them, then run again. To bring them back after every restart, give them a restart policy or autostart.", []command{again}}
+}
 
 // firstPlace returns the plain names of the units that are in the same container as the first one, or on the host if that one is.
 func firstPlace(names []string) (container string, units []string) {
 	for i, name := range names {
-		if in, unit := host.SplitUnit(name); (i == 0 || in == container) && (in == "" || unitName.MatchString(in)) {
+		if in, unit := host.SplitUnit(name); (i == 0 || in == container) && (in == "" || unitName.MatchString(strings.TrimPrefix(in, "~"))) {
 			container, units = in, append(units, unit)
 		}
 	}
 	return container, plainUnits(units)
 }
 
-// containerJournal shows the logs of units inside a container.
+// containerJournal shows the logs of units inside a container, or of a user's.
 func containerJournal(c Case, container string, units []string) report.Command {
+	if strings.HasPrefix(container, "~") {
+		return onHost("look", "journalctl", "-n", "50", "_SYSTEMD_USER_UNIT="+units[0], "+", "USER_UNIT="+units[0])(c)
+	}
 	args := []string{"journalctl", "-M", container, "-n", "50"}
 	for _, unit := range units[:min(len(units), mostUnits)] {
 		args = append(args, "-u", unit)

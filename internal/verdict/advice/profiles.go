@@ -15,6 +15,7 @@ func init() {
 	maps.Copy(byCause, map[cause.Kind]row{
 		cause.UnfitProfile:     {"", "Correct the profile or its user, then run again.", []command{explain, again}},
 		cause.ProfileFailed:    {"", fixProfile, []command{again}},
+		cause.ProfileServices:  {"", "Fix these services, roll the profile back, or list them in ignoreUnits.", []command{journal, again}},
 		cause.ProfileReturned:  {"", fixProfile, []command{again}},
 		cause.ProfileLate:      {"", "Fix what hangs, then run again. If the activation is only slow, raise --switch-timeout.", []command{again, longer}},
 		cause.ProfileBusy:      {"", "Wait until the other activation has ended, then run again.", []command{status, again}},
@@ -32,6 +33,7 @@ func init() {
 		cause.NoGeneration:     "The host has no usable generation to roll back to, so nothing was changed.",
 		cause.UnfitProfile:     "{runs}, but a profile can't be activated there. {boots}",
 		cause.ProfileFailed:    "{runs}, but a profile failed and may be half activated. {boots}",
+		cause.ProfileServices:  "{runs}, but services of a profile have failed. {boots}",
 		cause.ProfileLate:      "{runs}, but a profile took too long and may be half activated. {boots}",
 		cause.ProfileReturned:  "{runs}, but a profile failed and was rolled back to its old generation. {boots}",
 		cause.ProfileBusy:      "{runs}, but another deploy is activating one of its profiles. {boots}",

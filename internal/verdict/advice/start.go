@@ -28,7 +28,9 @@ func resetAndStart(c Case, failed, followers []string) report.Command {
 	}
 	container, failed := firstPlace(failed)
 	systemctl := "systemctl "
-	if container != "" {
+	if user, isUser := strings.CutPrefix(container, "~"); isUser {
+		systemctl, followers = "systemctl --user -M "+shell.Line(user+"@")+" ", nil
+	} else if container != "" {
 		systemctl, followers = "systemctl -M "+shell.Line(container)+" ", nil
 	}
 	if len(failed) == 0 {

@@ -130,6 +130,7 @@ const (
 	// The subject of these is the profile, but for the last one.
 	UnfitProfile
 	ProfileFailed
+	ProfileServices
 	ProfileLate
 	ProfileReturned
 	ProfileBusy

@@ -41,10 +41,12 @@ type entry struct {
 	// About is the start of the unit that systemd writes about, From the one that wrote itself.
 	About string `json:"INVOCATION_ID"`
 	From  string `json:"_SYSTEMD_INVOCATION_ID"`
+	// AboutUsers takes the place of About in the entries of a user's systemd.
+	AboutUsers string `json:"USER_INVOCATION_ID"`
 }
 
-func (e entry) start() string   { return cmp.Or(e.About, e.From) }
-func (e entry) bySystemd() bool { return e.PID == "1" }
+func (e entry) start() string   { return cmp.Or(e.About, e.AboutUsers, e.From) }
+func (e entry) bySystemd() bool { return e.PID == "1" || e.AboutUsers != "" }
 
 func (e entry) isReload() bool { return e.bySystemd() && e.Job == "reload" }
 func (e entry) isFailedReload() bool {

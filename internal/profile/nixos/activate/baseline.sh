@@ -1,7 +1,7 @@
 # Notes the host's units before an activation. The first line of the note has the system that ran, and then each system whose
 # activation has begun since. The failed units follow, and then the state of all units.
 #
-# uses: lists.sh
+# uses: lists.sh host/probe/users.sh host/probe/userservices.sh
 # uses: host/probe/failures.sh host/probe/jobs.sh host/probe/online.sh host/probe/say.sh host/probe/steady.sh host/probe/systems.sh host/probe/notes.sh
 # input: id toplevel test_unit - the deploy, its system, and the unit of this run
 # input: running - what ran when the deployer decided on this run
@@ -27,14 +27,18 @@ baseline() {
         note_is_outdated=0
     fi
     if [ ! -e "$baseline_note" ] && unseen_boot; then
-        cp "$reboot_note" "$baseline_note" || return 1
+        cp "$reboot_note" "$baseline_note" && cp "$reboot_note" "$users_note" || return 1
     fi
     if [ "$note_is_outdated" != 1 ] && [ -e "$baseline_note" ]; then
         extend_baseline
     else
-        write_baseline "$old"
+        write_baseline "$old" || return 1
     fi
+    [ -s "$users_note" ] || ! changes_users "$old/etc/systemd" "$toplevel/etc/systemd" || { echo users && each_lingering user_services note /dev/null; } >"$users_note"
 }
+
+# changes_users OLD NEW: whether a switch between these folders of systemd may start or restart services of users.
+changes_users() { any_differs "$1" "$2/user" || any_differs "$1/system" "$2"/system/home-manager-* "$2/system/linger-users.service"; }
 
 # was_accepted_last SYSTEM: whether the last accepted activation was that of this system.
 was_accepted_last() {
@@ -57,6 +61,7 @@ extend_baseline() {
 # write_baseline OLD: makes a new note for a host that runs this system.
 write_baseline() {
     local old_failures
+    [ ! -s "$users_note" ] || : >"$users_note"
     note_network "$toplevel"
     look recent
     wait # for note_clock

@@ -2,8 +2,10 @@
 # what targets want. So the next deploy would succeed without a second try of, say, the order of a certificate.
 #
 # uses: host/probe/containers.sh host/probe/failures.sh host/probe/jobs.sh host/probe/notes.sh host/probe/steady.sh
+# uses: host/probe/systems.sh host/probe/users.sh
 # input: toplevel - the system
 # input: rollback - 1 in a rollback, which doesn't answer for the system that it leaves
+# global: is_retry - yes if the host ran the system already
 # global: unsettled unsettled_at - those services, and when note_unsettled found them, by unit_clock
 unsettled=
 
@@ -14,11 +16,12 @@ note_unsettled() {
     read -r last_good _ <"$baseline_note"
     [ "$last_good" != "$toplevel" ] && list_failed || return 0
     unit_clock
-    unsettled_at=$at
+    unsettled_at=$at is_retry=no
+    ! leads_to /run/current-system "$toplevel" || is_retry=yes
     for unit in $failed_list; do
         case $unit in user@* | user-runtime-dir@*) continue ;; *.service) ;; *) continue ;; esac
         ! grep -qxF -- "$unit" "$baseline_note" || continue
-        case $unit in */*) ! is_same_container "${unit%/*}" "$last_good" || continue ;; esac
+        case $unit in [!~]*/*) ! is_same_container "${unit%/*}" "$last_good" || continue ;; esac
         explain_failures "$unit" | grep -qxF -e "transient $unit" -e "earlier-job $unit" -e "timer-job $unit $last_good" || unsettled="$unsettled $unit"
     done
 }
@@ -59,6 +62,7 @@ rerun_inside() {
 rerun_unsettled() {
     local unit
     for unit in $unsettled; do
+        case $unit in '~'*) each_lingering start_again "$unit" "$is_retry"; continue ;; esac
         case $unit in */*) rerun_inside "${unit%/*}" "${unit#*/}"; continue ;; esac
         await_running_job "$unit"
         needs_another_run "$unit" || continue
