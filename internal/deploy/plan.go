@@ -199,7 +199,7 @@ func (w Planner) planDangers(ctx context.Context, p *report.Planned) {
 		earlier := len(w.Record.Notes())
 		w.Record.Add(found)
 		p.Dangers, p.Warnings = w.Record.Dangers(), append(p.Warnings, w.Record.Notes()[earlier:]...)
-		p.Alerts = w.Record.Alerts()
+		p.Alerts = append(p.Alerts, w.Record.Alerts()...)
 	}
 }
 

@@ -86,6 +86,7 @@ func (w Planner) compareSystems(ctx context.Context, p *report.Planned, before, 
 	if err == nil {
 		state.ToRestart = w.Record.Plan().StaleToRestart
 		p.Predicted = new(comparison.Predict(state))
+		w.foreseeGuests(ctx, p)
 	} else if !w.lost(ctx, err) {
 		p.Predicted = &units.Prediction{Unknown: []string{"could not find out which units run"}}
 		p.Warnings = append(p.Warnings, message.Of("listing the units: ", err))

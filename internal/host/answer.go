@@ -85,6 +85,8 @@ var table = []fact{
 	{"restarting", list(func(h *Host) *[]string { return &h.Restarting }), Host.Restarts},
 	{"recovered", unitIs(func(u *Unit) *bool { return &u.Recovered }), nil},
 	{"user-failed", list(func(h *Host) *[]string { return &h.FailedOfUsers }), nil},
+	{"lost-guest", list(func(h *Host) *[]string { return &h.LostGuests }), nil},
+	{"removed-guest", list(func(h *Host) *[]string { return &h.RemovedGuests }), nil},
 	{"inside", ofUnit(parseInside), nil},
 	{"timer-job", ofUnit(func(u *unitLines, system string) { u.facts.SameJobIn = append(u.facts.SameJobIn, system) }), nil},
 	{"worker", unitIs(func(u *Unit) *bool { return &u.Worker }), nil},

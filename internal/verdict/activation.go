@@ -156,6 +156,9 @@ func (a Activated) units(newly []string) Decision {
 			reasons = append(reasons, message.Of(s.ending(), ", and nothing on the host explains it"))
 		}
 	}
+	lostGuests, guestNotes := a.Blame.guests(after)
+	reasons = reasons.Add(lostGuests...)
+	notes = append(notes, guestNotes...)
 	if len(damage.Booting) > 0 { // it explains no exit code
 		notes = append(notes, Unbooted+strings.Join(damage.Booting, ", "))
 	}
@@ -174,6 +177,9 @@ func (a Activated) units(newly []string) Decision {
 		}
 		if code, _ := s.code(); code == 4 && len(units) == 0 {
 			d.Cause.Kind = cause.SwitchReported
+		}
+		if len(lostGuests) > 0 && len(units) == 0 {
+			d.Cause.Kind = cause.StoppedGuests
 		}
 		return d
 	}

@@ -14,6 +14,22 @@ type Blame struct {
 	LastGood string
 	// Ignore reports whether the node ignores a unit; nil ignores none.
 	Ignore func(unit string) bool
+	// IsRollback makes stopped containers and guests only a note.
+	IsRollback bool
+}
+
+// guests describes the containers and guests that a restart of their engine has stopped.
+func (b Blame) guests(now host.Host) (reasons, notes []string) {
+	spared := now.RemovedGuests
+	if b.IsRollback {
+		spared = slices.Concat(now.LostGuests, spared)
+	} else if len(now.LostGuests) > 0 {
+		reasons = []string{named("containers or guests stopped when their engine restarted, and did not come back: ", now.LostGuests)}
+	}
+	if len(spared) > 0 {
+		notes = []string{named("containers or guests that stopped or were removed when their engine restarted: ", spared)}
+	}
+	return reasons, notes
 }
 
 // excuse is why the trouble of a unit doesn't count.

@@ -104,7 +104,8 @@ func Renewal(r Renewed) Decision {
 	case after.UnitsUnread != "":
 		return Unknown.Because(message.Quoting("units have restarted with "+what+", but they could not be listed", after.UnitsUnread))
 	}
-	var reasons, notes, down, ignored []string
+	reasons, notes := r.Blame.guests(after)
+	var down, ignored []string
 	var restarted, broken []string
 	for _, u := range r.Restarted {
 		restarted = append(restarted, u.Name)
@@ -145,7 +146,9 @@ func Renewal(r Renewed) Decision {
 	}
 	if len(reasons) > 0 {
 		d := Decision{Verdict: Degraded, Reason: message.Of(strings.Join(reasons, "; ")), Notes: notes, Units: append(broken, others...)}
-		if len(d.Units) == 0 {
+		if len(d.Units) == 0 && len(after.LostGuests) > 0 {
+			d.Cause.Kind = cause.StoppedGuests
+		} else if len(d.Units) == 0 {
 			d.Cause.Kind = cause.SecretsAmiss
 		}
 		return d

@@ -16,19 +16,30 @@ const servicesFlake = `{
       inherit (import ./toplevels { }) mkToplevel;
       wanted = text: { wantedBy = [ "multi-user.target" ]; inherit text; };
       idle = text: { wantedBy = [ ]; inherit text; };
-      system = name: { app ? "", job ? "", pause ? "1h", hook ? name }: mkToplevel { inherit name; units = {
+      system = name: { app ? "", job ? "", pause ? "1h", hook ? name, units ? { } }: mkToplevel { inherit name; units = units // {
         "app.service" = wanted "[Service]\nEnvironment=V=${app}\nRestart=always\nRestartSec=4\nExecStart=/bin/sh /root/app";
         "job.timer" = wanted "[Timer]\nOnActiveSec=1\nOnUnitInactiveSec=${pause}\nAccuracySec=1ms";
         "job.service" = idle "[Unit]\nStartLimitIntervalSec=0\n[Service]\nEnvironment=V=${job}\nType=oneshot\nExecStart=/bin/sh /root/job";
         "hook.service" = wanted "[Service]\nEnvironment=V=${hook}\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh /root/hook";
       }; };
       node = name: changes: more: [ ({ name = "w1"; toplevel = system name changes; } // more) ];
+      blog = builtins.toFile "blog.service" "[Service]\nExecStart=/bin/sh /home/alice/blog";
+      homeUnits."home-manager-alice.service" = wanted ''
+        [Service]
+        Type=oneshot
+        RemainAfterExit=yes
+        ExecStart=/bin/ln -sf ${blog} /home/alice/.config/systemd/user/blog.service
+        ExecStart=/bin/systemctl --user -M alice@ restart blog'';
+      docker = version: { units."docker.service" = wanted "[Service]\nExecStart=/bin/sleep 999${version}\nExecStop=-/bin/systemctl stop docker-4f2a9c71d0e3.scope"; };
       after = [ { name = "step"; always = true; run = "sh /root/step"; } ];
       secret = unit: { secrets.password = { file = "/root/password"; restartUnits = [ unit ]; }; };
     in {
       first = mkToplevel { name = "first"; };
       base = node "base" { } { };
       other = node "other" { } { };
+      home = node "home" { units = homeUnits; } { };
+      docker = node "docker" (docker "1") { };
+      newDocker = node "newDocker" (docker "2") { };
       steps = node "base" { } { inherit after; };
       sudo = node "sudo" { } { inherit after; ssh.user = "ops"; elevate = "sudo"; };
       app = node "app" { app = "2"; } { };
@@ -145,7 +156,25 @@ func TestUsersAndTheirShells(t *testing.T) {
 			printf '[Service]\nExecStart=/bin/sh -c "sleep 2; exit 1"\n' >/home/alice/.config/systemd/user/sync.service
 			systemd-run -q --wait loginctl enable-linger alice; await "systemctl is-active user@$(id -u alice)"`)
 		w.scripts(t, "hook", "runuser -u alice -- env XDG_RUNTIME_DIR=/run/user/$(id -u alice) systemctl --user restart sync")
-		w.apply(t, ".#other --settle-time 4s", 0, "failed units that belong to users: sync.service (alice)")
+		w.apply(t, ".#other --settle-time 4s", 0, "failed units that belong to users: ~alice/sync.service")
+	})
+	t.Run("one that home-manager restarts", func(t *testing.T) {
+		w.scripts(t, "hook", ":")
+		w.sh(t, w.w1, `echo 'exit 1' >/home/alice/blog`)
+		w.apply(t, ".#home --settle-time 1s", 4, "failed units: ~alice/blog.service")
+		has(t, w.call(t, "status .#home", 7, "").Stdout, "~alice/blog.service failed", "USER_UNIT=blog.service")
+		w.apply(t, ".#home --settle-time 1s", 4, "failed units: ~alice/blog.service")
+		w.sh(t, w.w1, `echo 'exec sleep infinity' >/home/alice/blog`)
+		w.apply(t, ".#home --settle-time 1s", 0, "switched")
+		w.sh(t, w.w1, "systemctl --user -M alice@ is-active blog; systemd-run -q --wait loginctl disable-linger alice")
+	})
+	t.Run("a container that Docker's restart stops", func(t *testing.T) {
+		const start = "systemd-run -q systemd-run --scope -u docker-4f2a9c71d0e3 sleep infinity"
+		w.apply(t, ".#docker --settle-time 0s", 0)
+		w.sh(t, w.w1, start+`; await "systemctl is-active docker-4f2a9c71d0e3.scope"`)
+		has(t, w.call(t, "plan .#newDocker", 0, "").Stdout, "also stops docker-4f2a9c71d0e3")
+		w.apply(t, ".#newDocker --settle-time 0s", 4, "did not come back: docker-4f2a9c71d0e3")
+		w.apply(t, ".#newDocker --settle-time 0s", 0, "switched")
 	})
 	t.Run("the new system lacks the login shell", func(t *testing.T) {
 		w.sh(t, w.w1, "ln -s /bin/bash /bin/gone; sed -i '/^root:/s,[^:]*$,/bin/gone,' /etc/passwd")

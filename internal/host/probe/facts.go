@@ -5,6 +5,7 @@ package probe
 import (
 	"embed"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
@@ -100,6 +101,11 @@ func ObserveSteady(toplevel string, settle, since time.Duration) string {
 // Watch is a script that reads what a host runs and which units have failed, some time after its deploy.
 // Services in a crash loop count as failed.
 func Watch() string { return script("watch.sh", nil, WithMissingSecrets(), identify) }
+
+// Guests is a script that reads only who a host is, and which containers and guests stop with these services.
+func Guests(services []string, endsLiveRestore bool) string {
+	return script("askguests.sh", shell.Vars{"services": strings.Join(services, " "), "ends_live_restore": endsLiveRestore}, identify)
+}
 
 // LoaderOf is a script that prints "loader KIND BUILD" for a system; see [host.ParseBootLoader]. The lines of its boot layout follow.
 func LoaderOf(toplevel string) string {

@@ -3,7 +3,7 @@
 # uses: cleanup.sh log.sh sshd.sh
 # uses: host/probe/clock.sh host/probe/lock.sh host/probe/observe.sh host/probe/say.sh host/probe/steady.sh
 # uses: host/probe/systems.sh host/probe/units.sh host/probe/failures.sh host/probe/started.sh
-# uses: host/probe/ports.sh host/probe/stale.sh host/probe/secondstart.sh
+# uses: host/probe/ports.sh host/probe/stale.sh host/probe/secondstart.sh host/probe/guests.sh
 # input: dir name action - the deploy's folder, the run, and what that asks of switch-to-configuration
 # input: toplevel to_boot - the system and, if that is a specialisation, its base
 # input: log failing_before - the run's output, and the units that were failing before it
@@ -40,6 +40,7 @@ finish_activation() {
     lock_check=$!
     rested=0
     if [ "$settle" -gt 0 ] && has_started_units; then wait_for_services; fi
+    await_guests "$dir/$name.scopes" extend_deadlines
     if has_waited || wait $lock_check; then wait_for_others; fi
     if [ "$name" = test ] && leads_to /run/current-system "$toplevel"; then check_sshd; fi
     if may_have_succeeded && ! early_login_counts; then invite_login; fi
@@ -147,6 +148,7 @@ report_host() {
         [ "$name" != test ] || [ -z "$states" ] || failed_units 2>/dev/null >"$dir/left-failed" # for rerun.sh
         [ "$name" != test ] || say_repaired
         [ "$name" != test ] || say_restarted "$dir/test.before"
+        [ -z "${guest_facts:-}" ] || printf '%s\n' "$guest_facts"
         say_sshd "$name"
         [ "$name" != test ] || say_closed_ports "$dir/ports"
         case $name in test | back) say_stale ;; esac
