@@ -88,7 +88,7 @@ func (w daily) approval(t *testing.T) {
 	deployer(0, env+fmt.Sprintf(runner, 1)+"bash -ec "+shell.Line(jobs[0][1])+"; cp fleet.plan /root; cat /root/summary", "motd")
 	deployer(0, env+fmt.Sprintf(runner, 2)+"mv /root/fleet.plan .; nix-store --delete /nix/store/*-web; bash -ec "+shell.Line(jobs[1][1])+"; deploy-ssh history", "switched", `By: +octocat`)
 	web(0, "cat /run/current-system/etc/motd", "one")
-	deployer(0, "deploy-ssh generations web", "octocat")
+	deployer(0, env+"deploy-ssh generations web", "octocat")
 }
 
 func (w daily) jobs(t *testing.T) {

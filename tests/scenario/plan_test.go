@@ -408,7 +408,6 @@ func (w *planner) changedMap(t *testing.T) {
 	if got := w.results(t, "apply --plan gone.plan --goal push", verdict.ExitGood)["web1"]; got.Verdict != verdict.Staged {
 		t.Errorf("web1 is %s", got.Verdict)
 	}
-	w.sh(t, w.web1, "nix-store --delete /nix/store/*test-other >/dev/null")
 	w.sh(t, w.r.Deployer, "cd "+rigworld.Flake+" && rm -f *.plan")
 }
 
