@@ -14,52 +14,40 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
 )
 
-// configurationNames are the names in a flake's nixosConfigurations. A node with neither `toplevel` nor `profiles` gets
-// the configuration of its own name. The expression that reads a map can't see the flake's other outputs, so we ask
-// for them separately. Nil means that the map isn't in a flake, or that nobody has asked.
-type configurationNames struct{ names []string }
-
-func (c *configurationNames) has(name string) bool {
-	return c != nil && name != "" && slices.Contains(c.names, name)
-}
-
 // mapFields are written beside a map's nodes, so a misspelled one looks like a node.
 var mapFields = []string{"defaults", "rollout", "recipients"}
 
-// explain adds to the problem of a node without a system that there is no default for it.
-func (c *configurationNames) explain(f finding) problem {
-	if c == nil || f.Configuration == "" {
-		return f.problem
-	}
-	hint := cmp.Or(nearest.Hint(f.Configuration, c.names), nearest.Hint(f.Configuration, mapFields),
-		"; add that configuration, or set `toplevel` to a NixOS configuration, a derivation or a store path")
-	return problem{f.Path, fmt.Sprintf("the node has no `toplevel`, and the flake has no %s.%s%s", nodemap.Configurations, f.Configuration, hint)}
-}
-
-// problemsOf returns what is wrong with a map. It looks up the flake's configurations if a node of ours needs one.
-func (s *Session) problemsOf(ctx context.Context, doc document) (problems []settings.Problem, err error) {
-	var known *configurationNames
-	if doc.Theirs.Tool == "" && len(doc.withoutSystem()) > 0 {
-		if known, err = s.configurations(ctx); err != nil {
-			return nil, err
-		}
-	}
-	problems = slices.Clone(doc.invalid)
-	for _, p := range doc.Problems {
-		if !known.has(p.Configuration) {
-			problems = append(problems, known.explain(p).of(doc.ref))
-		}
-	}
-	return problems, nil
-}
-
-// configurations asks for the names of the flake's NixOS configurations. The error is a [*MapError].
-func (s *Session) configurations(ctx context.Context) (*configurationNames, error) {
-	if !strings.Contains(s.request.Ref, "#") {
-		return nil, nil
+// unresolved returns the findings without those about a node that gets the flake's configuration of its own name as its
+// system. The expression that reads a map can't see the flake's other outputs. The error is a [*MapError].
+func (s *Session) unresolved(ctx context.Context, findings []finding) (left []finding, _ error) {
+	if withoutSystem(findings) == nil || !strings.Contains(s.request.Ref, "#") {
+		return findings, nil
 	}
 	names, err := s.NamesIn(ctx, nodemap.Configurations)
-	return &configurationNames{names}, err
+	for _, f := range findings {
+		if slices.Contains(names, f.Configuration) {
+			continue
+		}
+		if f.Configuration != "" {
+			hint := cmp.Or(nearest.Hint(f.Configuration, names), nearest.Hint(f.Configuration, mapFields),
+				"; add that configuration, or set `toplevel` to a NixOS configuration, a derivation or a store path")
+			f.Text = fmt.Sprintf("the node has no `toplevel`, and the flake has no %s.%s%s", nodemap.Configurations, f.Configuration, hint)
+		}
+		left = append(left, f)
+	}
+	return left, err
+}
+
+// problemsOf returns what is wrong with a map.
+func (s *Session) problemsOf(ctx context.Context, doc document) (problems []settings.Problem, err error) {
+	if doc.Theirs.Tool == "" {
+		doc.Problems, err = s.unresolved(ctx, doc.Problems)
+	}
+	problems = slices.Clone(doc.invalid)
+	for _, f := range doc.Problems {
+		problems = append(problems, f.of(doc.ref))
+	}
+	return problems, err
 }
 
 // HostNamesIn returns networking.hostName of some configurations in one of the flake's outputs; "" where there is none.
@@ -97,8 +85,8 @@ func (s *Session) OtherSource(ctx context.Context) (notes []string) {
 }
 
 // withoutSystem names the nodes that take their systems from the flake's configurations.
-func (doc document) withoutSystem() (names []string) {
-	for _, f := range doc.Problems {
+func withoutSystem(findings []finding) (names []string) {
+	for _, f := range findings {
 		if f.Configuration != "" {
 			names = append(names, f.Configuration)
 		}
@@ -108,24 +96,15 @@ func (doc document) withoutSystem() (names []string) {
 
 // askConfigurations evaluates the default systems of the nodes that have none in the map.
 func (s *systems) askConfigurations(ctx context.Context) error {
-	if len(s.withoutSystem) == 0 {
-		return nil
-	}
-	limited, cancel := s.limited(ctx)
-	known, err := s.configurations(limited)
-	cancel()
+	left, err := s.unresolved(ctx, s.withoutSystem)
 	if err != nil {
 		return err
 	}
-	var names []string
-	for _, f := range s.withoutSystem {
-		if known.has(f.Configuration) {
-			names = append(names, f.Configuration)
-			continue
-		}
-		s.wrong(s.places[f.Configuration], known.explain(f).of(s.request.Ref))
+	for _, f := range left {
+		s.wrong(s.places[f.Configuration], f.of(s.request.Ref))
 		s.progress(f.Configuration)
 	}
+	names := lists.Without(withoutSystem(s.withoutSystem), withoutSystem(left))
 	s.withoutSystem = nil
 	s.request.byConfiguration = true
 	defer func() { s.request.byConfiguration = false }()

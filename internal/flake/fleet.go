@@ -1,6 +1,7 @@
 package flake
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -116,26 +117,22 @@ func (s *Session) readLayer(ctx context.Context, ours, theirs document) (*docume
 		return nil, err
 	}
 	ours.Outline.Entries = entries
-	unmatched := lists.Without(ours.withoutSystem(), names)
-	if unmatched != nil {
-		configurations, err := s.NamesIn(ctx, nodemap.Configurations)
-		if err != nil {
-			return nil, err
-		}
-		unmatched = lists.Without(unmatched, configurations)
+	ours.Problems = slices.DeleteFunc(ours.Problems, func(f finding) bool { return theirs.has(f.Configuration) || theirs.has(f.UnlessTheirs) })
+	left, err := s.unresolved(ctx, ours.Problems)
+	if err != nil {
+		return nil, err
 	}
 	for _, node := range gjson.GetBytes(ours.answer, "nodes").Array() {
 		name := node.Get("name").Str
 		if entry, found := entries[name]; found {
 			entry.Written = json.RawMessage(node.Raw)
-			entry.IsLeftover = slices.Contains(unmatched, name) && nearest.Word(name, mapFields) == ""
+			entry.IsLeftover = slices.Contains(withoutSystem(left), name) && nearest.Word(name, mapFields) == ""
 			entries[name] = entry
 		}
 	}
-	needsNothing := func(name string) bool { return theirs.has(name) || entries[name].IsLeftover }
-	ours.Problems = slices.DeleteFunc(ours.Problems, func(f finding) bool { return needsNothing(f.Configuration) || needsNothing(f.UnlessTheirs) })
+	ours.Problems = slices.DeleteFunc(ours.Problems, func(f finding) bool { return entries[cmp.Or(f.Configuration, f.UnlessTheirs)].IsLeftover })
 	problems, err := s.problemsOf(ctx, ours)
-	if len(problems) > 0 {
+	if err == nil && len(problems) > 0 {
 		err = &MapError{Ref: ours.ref, Problems: problems}
 	}
 	return &ours, err
@@ -178,7 +175,7 @@ func (s *Session) complete(ctx context.Context, doc document, r Request) (docume
 	if err != nil {
 		return document{}, err
 	}
-	doc.defaulted = doc.withoutSystem()
+	doc.defaulted = withoutSystem(doc.Problems)
 	if s.layer != nil {
 		if doc, err = doc.under(*s.layer, s.namesTheirs); err != nil {
 			return document{}, err
@@ -200,7 +197,7 @@ func (doc document) under(ours document, namesTheirs bool) (document, error) {
 		return document{}, &MapError{Ref: ours.ref, Problems: problems}
 	}
 	doc.Defaults, doc.Rollout, doc.Recipients, doc.Ordered = ours.Defaults, ours.Rollout, ours.Recipients, ours.Ordered
-	doc.Nodes, doc.defaulted, doc.grows = fleet.Nodes, ours.withoutSystem(), fleet.Grows
+	doc.Nodes, doc.defaulted, doc.grows = fleet.Nodes, withoutSystem(ours.Problems), fleet.Grows
 	doc.apart, doc.inBoth = lists.Without(fleet.Own, doc.defaulted), fleet.InBoth
 	return doc, nil
 }

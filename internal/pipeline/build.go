@@ -53,9 +53,6 @@ func (p *Pipeline) buildSystems(ctx context.Context) error {
 func (p *Pipeline) keepPlannedSystems(ctx context.Context) error {
 	for _, n := range p.online() {
 		if len(n.Payload()) == 0 { // its host was to evaluate it
-			if p.outdated == nil {
-				p.outdated = map[string]string{}
-			}
 			p.outdated[n.Name] = "the plan has no system for it: " + string(p.planned[n.Name].Verdict)
 		}
 	}
