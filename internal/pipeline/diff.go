@@ -234,6 +234,9 @@ func (p *Pipeline) unbuilt(n nodemap.Node) (verdict.Verdict, message.Text) {
 	if n.EvalError != "" {
 		return verdict.EvalFailed, message.Of(n.EvalError)
 	}
+	if n.IsLeftover() {
+		return verdict.Refused, message.Of(n.Refusal(false))
+	}
 	if err := p.builds.failed[n.Name]; err != nil {
 		return verdict.BuildFailed, message.Of(err)
 	}
