@@ -64,6 +64,7 @@ var moveCases = []struct {
 	{"a second state folder", "", source{"shop": state + "{|StateDirectory=b}"}},
 	{"a narrower permission", "shop: /var/lib/shop to /var/lib/shop/a?", source{"shop": state + "ReadWritePaths=/var/lib/shop{|/a}"}},
 	{"a folder without a word for data", moved + "?", settings("music /srv/{a|b}")},
+	{"an argument after a setting for data", moved + "?", source{"shop": "ExecStart=<shop-1.0>/bin/shop /srv/{a|b}\nWorkingDirectory=/srv/shop"}},
 	{"logs", "", source{"shop": "ReadWritePaths=/var/lib/{a|b}\nEnvironment=LOG_DIR=/var/lib/{a|b}"}},
 	{"a password", "", settings("db_password_file = /var/lib/{a|b}")},
 	{"a comment", "", settings("# data = /srv/{a|b}")},

@@ -28,8 +28,12 @@ var (
 func pathsIn(text string) (all []Path) {
 	var section, key string
 	for line := range strings.Lines(text) {
-		if strings.HasPrefix(strings.TrimSpace(line), "#") || !strings.ContainsAny(line, "/:[{") {
+		line = strings.TrimSpace(line)
+		if strings.HasPrefix(line, "#") || !strings.ContainsAny(line, "/:[{") {
 			continue
+		}
+		if isListItem := strings.HasPrefix(line, "- ") || line[0] == '"'; !isListItem {
+			key = ""
 		}
 		for _, at := range token.FindAllStringIndex(line, -1) {
 			word, rest := line[at[0]:at[1]], line[at[1]:]
