@@ -89,22 +89,16 @@ func (r *Run) noteLoss(t *task) {
 		earlier := r.fleet.Lockout(t.job.Node.Name)
 		isLost = earlier.Verdict != "" && earlier.Toplevel == t.job.Node.Toplevel.String()
 	}
-	if isLost && !r.fleet.Rollout.MaxFailures.Given && t.job.Rollback == nil {
+	if isLost {
 		r.lost.CompareAndSwap(nil, t)
-	}
-}
-
-// noteDrained follows the end of a node.
-func (r *Run) noteDrained(t *task) {
-	if !r.fleet.Rollout.MaxFailures.Given && t.job.Rollback == nil {
-		for _, step := range t.Record.Steps().Draining() {
-			r.drained.LoadOrStore(step, t.job.Node.Name)
-		}
 	}
 }
 
 // stopsNode says why a node that is still to reboot, or to be drained, doesn't begin a phase; empty if it does.
 func (r *Run) stopsNode(t *task, phase job.Phase) string {
+	if r.fleet.Rollout.MaxFailures.Given || t.job.Rollback != nil {
+		return ""
+	}
 	if lost := r.lost.Load(); lost != nil && t.Record.Plan().Reboot != "" && !job.Reboot.Precedes(phase) {
 		return "reboots have stopped because " + lost.job.Node.Name + " did not come back"
 	}

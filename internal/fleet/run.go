@@ -228,7 +228,9 @@ func (r *Run) finish(ctx context.Context, t *task, result report.Result) {
 	defer t.copied.set() // when the stop rules know the result
 	t.isUnwell = t.Record.Outcome().IsOnlyUnwell()
 	r.noteLoss(t)
-	r.noteDrained(t)
+	for _, step := range t.Record.Steps().Draining() {
+		r.drained.LoadOrStore(step, t.job.Node.Name)
+	}
 	t.watcher = t.Watcher(r.fleet.FailedLate)
 	if t.watcher != nil {
 		result.Watched = t.watcher.IsMarked()

@@ -10,7 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
 
-// This file has the rules about what a system is: its database, its age and its name.
+// This file has the rules about what a system is: its database and its age.
 
 // Every initialised data directory has postgresMarker. A server writes postgresControl when it starts or stops, and at each checkpoint.
 const postgresMarker, postgresControl = "/PG_VERSION", "/global/pg_control"
@@ -81,16 +81,4 @@ func downgrades(c *Change) []finding {
 		advice:  "Unless you are reverting an update on purpose, your flake.lock is out of date: run `git pull` or `nix flake update`.",
 		unsure:  !c.MayBeOutdated,
 	}}
-}
-
-func takesAnotherName(c *Change) []finding {
-	was, is := strings.TrimSpace(c.Old.Files[hostname]), strings.TrimSpace(c.New.Files[hostname])
-	// Variants of a node, such as staging-web or web.example.org beside web, may share its host name.
-	words := strings.NewReplacer(".", "-", "_", "-")
-	isOwn := strings.Contains(words.Replace("-"+c.Node+"-"), words.Replace("-"+is+"-"))
-	other := slices.IndexFunc(c.Nodes, func(node string) bool { return node == is || strings.HasPrefix(node, is+".") })
-	if is == "" || is == was || isOwn || other < 0 || c.Rollback {
-		return nil
-	}
-	return found(fmt.Sprintf("the system has the host name %s, so it may be the system of node %s", is, c.Nodes[other]), "")
 }

@@ -237,11 +237,13 @@ type finding struct {
 	spares bool
 }
 
-var rules = []struct {
+type rule struct {
 	name string
 	kind Kind
 	find func(*Change) []finding
-}{
+}
+
+var rules = []rule{
 	{"firewall", LockOut, onEveryWay(closesPort)},
 	{"sshd", LockOut, combine(disablesSSHD, restartsBrokenSSHD)},
 	{"ssh-port", LockOut, onEveryWay(combine(movesSSHD, listensTooEarly))},
@@ -270,7 +272,7 @@ var rules = []struct {
 	{"postgresql", Data, emptiesPostgreSQL},
 	{"downgrade", Data, opensNewerData},
 	{OlderNixpkgs, Data, downgrades},
-	{"host-name", WrongSystem, combine(takesAnotherName, replacesStranger)},
+	{"host-name", WrongSystem, takesAnotherName},
 }
 
 // Names returns all names that a [Danger] can have.
@@ -334,7 +336,9 @@ func (c *Change) Questions() Questions {
 }
 
 // Find applies all rules. doubts says where a rule had to give up on something that has changed.
-func (c *Change) Find() (dangers, doubts []Danger) {
+func (c *Change) Find() (dangers, doubts []Danger) { return c.apply(rules) }
+
+func (c *Change) apply(rules []rule) (dangers, doubts []Danger) {
 	for _, rule := range rules {
 		if c.Login.Local && slices.Contains([]string{"ssh-settings", "login-user", "login-key"}, rule.name) {
 			continue

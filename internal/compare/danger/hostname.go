@@ -2,6 +2,7 @@ package danger
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
@@ -24,10 +25,18 @@ func (c *Change) Renames() bool {
 	return was != "" && is != "" && was != is
 }
 
-func replacesStranger(c *Change) []finding {
-	if !c.IsStranger || !c.Renames() || c.Rollback || takesAnotherName(c) != nil {
-		return nil
+func takesAnotherName(c *Change) []finding {
+	was, is := strings.TrimSpace(c.Old.Files[hostname]), strings.TrimSpace(c.New.Files[hostname])
+	// Variants of a node, such as staging-web or web.example.org beside web, may share its host name.
+	words := strings.NewReplacer(".", "-", "_", "-")
+	isOwn := strings.Contains(words.Replace("-"+c.Node+"-"), words.Replace("-"+is+"-"))
+	other := slices.IndexFunc(c.Nodes, func(node string) bool { return node == is || strings.HasPrefix(node, is+".") })
+	switch {
+	case is == "" || is == was || c.Rollback:
+	case other >= 0 && !isOwn:
+		return found(fmt.Sprintf("the system has the host name %s, so it may be the system of node %s", is, c.Nodes[other]), "")
+	case c.IsStranger && c.Renames():
+		return foundAbout(was, fmt.Sprintf("this may be the wrong machine: it is called %q and was never deployed as %s", was, c.Node), "Check the node's address.")
 	}
-	text := fmt.Sprintf("this may be the wrong machine: it is called %q and was never deployed as %s, and the new system is for %q", c.Old.ownName(), c.Node, c.New.ownName())
-	return foundAbout(c.Old.ownName(), text, "Check the node's address.")
+	return nil
 }

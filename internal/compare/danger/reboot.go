@@ -40,28 +40,23 @@ func (c *Change) RebootQuestions() Questions {
 }
 
 // ErasedByReboot returns the dangers of a reboot into the new system.
-func (c *Change) ErasedByReboot() (all []Danger) {
+func (c *Change) ErasedByReboot() []Danger {
+	dangers, _ := c.apply([]rule{{"state-directory", Data, erasesData}, {"login-key", LockOut, erasesKey}})
+	return dangers
+}
+
+func erasesData(c *Change) (all []finding) {
 	data := c.unbootedData()
-	for _, folder := range slices.Sorted(maps.Keys(data)) {
-		if slices.Contains(c.Host.Volatile, folder) {
-			all = append(all, Danger{
-				Name: "state-directory", Subject: escapeSubject(folder), Kind: Data, StopsRollback: true,
-				Text:   fmt.Sprintf("the reboot would erase the data of %s, because %s is on a tmpfs", data[folder], folder),
-				Advice: "To keep the data, stop the service, copy the folder to a disk, and persist it in the new system.",
-			})
+	for _, folder := range c.Host.Volatile {
+		if service, ok := data[folder]; ok {
+			all = append(all, foundAbout(folder, fmt.Sprintf("the reboot would erase the data of %s, because %s is on a tmpfs", service, folder),
+				"To keep the data, stop the service, copy the folder to a disk, and persist it in the new system.")...)
 		}
-	}
-	if c.erasesKey() {
-		all = append(all, Danger{
-			Name: "login-key", Subject: escapeSubject(c.Login.User), Kind: LockOut, Spares: true, // a program that we don't know may install it
-			Text:   fmt.Sprintf("the reboot would erase your key for %s, which is only in a file on a tmpfs", c.Login.User),
-			Advice: fmt.Sprintf("Add the key to users.users.%s.openssh.authorizedKeys.keys.", c.Login.User),
-		})
 	}
 	return all
 }
 
-func (c *Change) erasesKey() bool {
+func erasesKey(c *Change) []finding {
 	lasting := slices.DeleteFunc(c.newKeyFiles(), func(pattern string) bool {
 		isDeclared := system.IsWithin(pattern, "/etc") || system.IsWithin(pattern, "/run")
 		return !isDeclared && slices.Contains(c.Host.Volatile, pattern)
@@ -70,7 +65,11 @@ func (c *Change) erasesKey() bool {
 	before, _ := c.authorizedKeys(c.New, c.newKeyFiles())
 	after, isComplete := c.authorizedKeys(c.New, lasting)
 	isErased := c.Host.overSSHD() && isComplete && slices.ContainsFunc(before, isOurs) && !slices.ContainsFunc(after, isOurs)
-	return isErased && !c.New.mayInstallKeys()
+	if !isErased || c.New.mayInstallKeys() {
+		return nil
+	}
+	text := "the reboot would erase your key, which is only in a file on a tmpfs"
+	return []finding{{text: text, advice: "Add it to users.users." + c.Login.User + ".openssh.authorizedKeys.keys.", spares: true}} // a program that we don't know may install it
 }
 
 func (s System) mayInstallKeys() bool {

@@ -283,3 +283,56 @@ func (r Outcome) IsOnlyUnwell() bool {
 	hasFailedAsStep := isIdle && r.End().Verdict == verdict.AfterFailed && r.checkFailed()
 	return hasFailedAsStep || (r.End().Verdict.Good() && happened[Unwell](r.Record))
 }
+
+// AfterSteps names the test login that follows steps on the host.
+const AfterSteps = "the steps"
+
+// LockOutUndos are the steps to undo if that login fails, the last one first. The new system may need what the steps in
+// `before` have done, so those count only if the deploy has changed nothing else.
+func (r Steps) LockOutUndos() (due []nodemap.Step) {
+	for _, t := range slices.Backward(r.Taken()) {
+		step, _ := r.job.Step(t.Name)
+		canUndo := t.Changed && !step.OnDeployer() && (step.Put != nil || !step.Undo.IsZero())
+		if canUndo && (t.Part == steps.After || r.plan.Work == steps.Nothing) && r.plan.Settings.ConfirmTime() > 0 {
+			due = append(due, step)
+		}
+	}
+	return due
+}
+
+// LoginRegained says that a test login has succeeded after those undos. Failure is that of the login before them.
+type LoginRegained struct{ Failure *cause.Failure }
+
+func (e LoginRegained) assess(r *Record) finding {
+	why := message.Of("after "+AfterSteps+": ", loginFailure(e.Failure, false), "\nlogins work again since the steps on the host were undone")
+	if end := r.End(); end != nil { // a step has failed, and may ask for a rollback
+		return finding{detail: end.Reason.Whole(), notes: message.Notes{why}}
+	}
+	return ends(verdict.AfterFailed, why).because(cause.StepsUndone)
+}
+
+// drains reports whether a step may take the host out of a pool: it runs on the deployer, and has an undo.
+func (r Steps) drains(name string) bool {
+	step, _ := r.job.Step(name)
+	return step.OnDeployer() && !step.Undo.IsZero()
+}
+
+// Draining are the steps that keep the host drained after the cleanup, whichever deploy has begun them.
+func (r Steps) Draining() []string {
+	return slices.DeleteFunc(r.Unfinished(), func(name string) bool {
+		return !r.drains(name) || happened[StepsForgotten](r.Record) || slices.Contains(r.Undone(), name)
+	})
+}
+
+// StillToDrain are the steps that may drain the host later in this deploy. There are none once it is drained, because only
+// finishing the deploy returns it to its pool.
+func (r Steps) StillToDrain() (names []string) {
+	for _, p := range r.plan.Foreseen() {
+		if t := find(r.Taken(), p.Name); t != nil && t.Changed && r.drains(p.Name) {
+			return nil
+		} else if t == nil && r.drains(p.Name) && (p.State == steps.Runs || p.State == steps.Later) {
+			names = append(names, p.Name)
+		}
+	}
+	return names
+}

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -72,11 +73,9 @@ func (s *Session) Proven() bool { return !s.Unproven() || s.Here() || s.Node.Exp
 
 // Replaces reports whether the operator has given this host, which was another node's, to the session's node.
 func (s *Session) Replaces(h host.Host) bool {
-	if s.rules.Owners == nil {
-		return false
-	}
-	claim := verdict.ClaimOn(h, s.Node.Name, s.rules.Owners.Systems)
-	return claim != nil && slices.Contains(s.rules.Owners.Replaced, claim.Node)
+	owners := cmp.Or(s.rules.Owners, &Owners{})
+	claim := verdict.ClaimOn(h, s.Node.Name, owners.Systems)
+	return claim != nil && slices.Contains(owners.Replaced, claim.Node)
 }
 
 // notANode is no node's name, and unlike "" it doesn't match a system without a deploy record.
