@@ -56,7 +56,7 @@ func TestRebootWithALockedDisk(t *testing.T) {
 	want(t, "without a reboot", got, "w1 switched")
 
 	w.sh(t, w1, "mount -t tmpfs tmpfs /var/lib/app; echo precious >/var/lib/app/db")
-	got, by := w.apply(t, ".#nodes", 1)
+	got, by := w.apply(t, ".#nodes --no-steps", 1)
 	want(t, "with data on a tmpfs", got, "w1 refused")
 	has(t, by["w1"].Reason.Whole(), "the reboot would erase the data of app.service")
 	w.sh(t, w1, "umount /var/lib/app")

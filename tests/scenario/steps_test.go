@@ -205,7 +205,7 @@ func (w *stepsWorld) unhealthy(t *testing.T) {
 	w.sh(t, w1, "touch /root/sick")
 	got, by := w.apply(t, ".#third --on w1,w2", verdict.ExitFailed)
 	want(t, "results", got, "w1 after-failed, w2 not-started")
-	has(t, strings.Join(by["w1"].Notes.Whole(), "\n"), `"out of the pool"`, "on the deployer: export DEPLOY_NODE=w1; /root/pool enable")
+	has(t, strings.Join(by["w1"].Notes.Whole(), "\n"), `unfinished steps: "out of the pool"`)
 	want(t, "out of the pool", w.drained(t), "w1")
 	status := w.call(t, "status .#third --on w1 -v", verdict.ExitBroken)
 	has(t, status.Stdout, "out of the pool", "healthy: check fails: ", "it coughs", "boots another system")

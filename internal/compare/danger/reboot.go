@@ -62,8 +62,9 @@ func erasesKey(c *Change) []finding {
 		return !isDeclared && slices.Contains(c.Host.Volatile, pattern)
 	})
 	isOurs := func(line string) bool { return c.Host.Key == "" || fingerprint(line) == c.Host.Key }
-	before, _ := c.authorizedKeys(c.New, c.newKeyFiles())
-	after, isComplete := c.authorizedKeys(c.New, lasting)
+	alone := Change{Old: c.New, New: c.New, Login: c.Login, Host: c.Host} // what the booted system has declared doesn't matter
+	before, _ := alone.authorizedKeys(c.New, c.newKeyFiles())
+	after, isComplete := alone.authorizedKeys(c.New, lasting)
 	isErased := c.Host.overSSHD() && isComplete && slices.ContainsFunc(before, isOurs) && !slices.ContainsFunc(after, isOurs)
 	if !isErased || c.New.mayInstallKeys() {
 		return nil

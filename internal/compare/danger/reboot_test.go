@@ -30,6 +30,7 @@ func TestWhatOurRebootErases(t *testing.T) {
 		{"a cache", "", []edit{tmpfsRoot, onTmpfs("/var/cache/ledger"), unit("ledger.service", "[Service]\nCacheDirectory=ledger\n")}},
 
 		{"a key that was added by hand", "login-key:ann", key()},
+		{"the booted system had other key files", "login-key:ann", key(func(c *Change) { delete(c.Old.Files, sshdConfig) })},
 		{"on a disk", "", key(onTmpfs())},
 		{"the new system declares it", "", key(add(keysFolder+"ann", myKey))},
 		{"in a file of its own in /etc", "", key(both(replace(sshdConfig, home, "/etc/keys")), onTmpfs("/etc/keys"), func(c *Change) { c.Host.KeyFiles["/etc/keys"] = []string{myKey} })},
