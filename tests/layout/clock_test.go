@@ -27,8 +27,7 @@ var byTheClock = map[string]string{
 	"host/probe/asktimer.sh":            "ended - $(date +%s)",  // only an estimate in status depends on it
 	"deploy/trouble.sh":                 "now=$(date +%s)",      // compared with the times in the journal
 	"host/probe/restarts.sh":            "-mmin -0.2",
-	"host/probe/stale.sh":               "-printf",     // only its file time says when a link has moved; nothing waits by it
-	"host/probe/users.sh":               `-mmin "-$1"`, // only the link of a start says when it was
+	"host/probe/stale.sh":               "-printf", // only its file time says when a link has moved; nothing waits by it
 	"host/probe/userservices.sh":        "-mmin -0.25",
 	"host/probe/units.sh":               `-mmin "-${recent:-0.2}"`,
 }

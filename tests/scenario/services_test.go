@@ -153,17 +153,17 @@ func TestUsersAndTheirShells(t *testing.T) {
 	w := startServices(t)
 	t.Run("a unit of a lingering user", func(t *testing.T) {
 		w.sh(t, w.w1, `useradd -m alice; mkdir -p /home/alice/.config/systemd/user
-			printf '[Service]\nExecStart=/bin/sh -c "sleep 2; exit 1"\n' >/home/alice/.config/systemd/user/sync.service
+			printf '[Service]\nExecStart=/bin/false\n' >/home/alice/.config/systemd/user/sync.service
 			systemd-run -q --wait loginctl enable-linger alice; await "systemctl is-active user@$(id -u alice)"`)
 		w.scripts(t, "hook", "runuser -u alice -- env XDG_RUNTIME_DIR=/run/user/$(id -u alice) systemctl --user restart sync")
-		w.apply(t, ".#other --settle-time 4s", 0, "failed units that belong to users: ~alice/sync.service")
+		w.apply(t, ".#other --settle-time 1s", 0, "failed units that belong to users: ~alice/sync.service")
 	})
 	t.Run("one that home-manager restarts", func(t *testing.T) {
 		w.scripts(t, "hook", ":")
-		w.sh(t, w.w1, `echo 'exit 1' >/home/alice/blog`)
-		w.apply(t, ".#home --settle-time 1s", 4, "failed units: ~alice/blog.service")
+		w.sh(t, w.w1, `echo 'sleep 2; exit 1' >/home/alice/blog`)
+		w.apply(t, ".#home --settle-time 4s", 4, "failed units: ~alice/blog.service")
 		has(t, w.call(t, "status .#home", 7, "").Stdout, "~alice/blog.service failed", "USER_UNIT=blog.service")
-		w.apply(t, ".#home --settle-time 1s", 4, "failed units: ~alice/blog.service")
+		w.apply(t, ".#home --settle-time 4s", 4, "failed units: ~alice/blog.service")
 		w.sh(t, w.w1, `echo 'exec sleep infinity' >/home/alice/blog`)
 		w.apply(t, ".#home --settle-time 1s", 0, "switched")
 		w.sh(t, w.w1, "systemctl --user -M alice@ is-active blog; systemd-run -q --wait loginctl disable-linger alice")

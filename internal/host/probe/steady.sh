@@ -215,7 +215,7 @@ await_steady() {
     unit_clock
     began=$at
     last=$((began + $1 + 110000))
-    ! users_starting "$1" || rest "$1"
+    if [ -s "$users_note" ] || unseen_boot; then [ -z "$(ask_users started)" ] || rest "$1"; fi
     while [ "$at" -lt $last ] && look "${scope:-changed}"; do
         pending=$(unsteady_services "$1" "${excused:-$baseline_note}" "$began")
         [ -n "$pending" ] || return 0

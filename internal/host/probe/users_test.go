@@ -1,7 +1,6 @@
 package probe
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -27,18 +26,12 @@ var lingering = tree{
 }
 
 func TestLingeringUsers(t *testing.T) {
-	const link = "/run/user/1001/systemd/units/invocation:a.service"
-	startedAt := func(when string) string {
-		return fmt.Sprintf("touch -d %s %s; users_starting 5000 && echo %[1]s\n", when, link)
-	}
-	check(t, "users.sh", example{files: merged(lingering, tree{link: ""}), prepare: annHas("Id=a", "Id=b Result=signal")}, []example{
+	check(t, "users.sh", example{files: lingering, prepare: annHas("Id=a ActiveState=active", "Id=nixos-activation.service ActiveState=active", "Id=b Result=signal")}, []example{
 		{name: "failed", call: "ask_users others", want: "user-failed ~ann/b"},
-		{name: "an account that is unknown at first", want: "user-failed ~ann/b",
-			files: tree{"/run/no-ldap": ""}, call: "users_starting 5000; rm /run/no-ldap; ask_users others"},
-		{name: "the first user begins to linger meanwhile", want: "user-failed ~ann/b",
-			call: "rm /var/lib/systemd/linger/*; users_starting 5000; touch /var/lib/systemd/linger/ann; ask_users others"},
-		{name: "starting", call: startedAt("yesterday") + startedAt("tomorrow"), want: "tomorrow"},
-		{name: "a note", call: "each_lingering user_services note /dev/null", want: "~ann/a new; ~ann/b"},
+		{name: "an unknown account", files: tree{"/run/no-ldap": ""}, call: "ask_users others"},
+		{name: "started", files: tree{baseline: "", "/run/deploy-ssh/users-before": "~ann/a old\n"}, call: "ask_users started", want: "~ann/a new"},
+		{name: "not started", files: tree{baseline: "", "/run/deploy-ssh/users-before": "~ann/a new\n"}, call: "ask_users started"},
+		{name: "a note", call: "each_lingering user_services note /dev/null", want: "~ann/a new; ~ann/nixos-activation.service new; ~ann/b"},
 		{name: "without a note nobody is asked", call: "ask_users broken", prepare: func(h *machine) { h.Answer("getent") }},
 	})
 }

@@ -16,6 +16,7 @@ has_just_crashed='[ -n "$(find "/run/user/$OWNER/systemd/units/invocation:$unit"
 
 # user_services WHICH NOTE NAME UID GID: compares them with a note from before an activation, and prints
 #   note      the lines for such a note: the name of each, with the id of its last start unless it fails
+#   started   those that run after a new start. Each switch starts nixos-activation, which is left out
 #   broken    those that fail after a new start, and that come from the store. Without a note there are none
 #   crashing  those of them that may yet recover
 #   others    the other failing ones, as facts
@@ -26,7 +27,8 @@ user_services() {
         is["Id"] !~ /^[-A-Za-z0-9:_.@\\]+$/ || length(is["Id"]) > 255 || failures >= 50 { next }
         { unit = "~" ENVIRON["NAME"] "/" is["Id"]; run = unit " " is["InvocationID"] }
         is["Result"] == "success" && (is["NRestarts"] + 0 == 0 || system("exec 2>/dev/null; unit=\047" is["Id"] "\047; " ENVIRON["CHECK"])) {
-            if (which == "note") print run
+            is_started = is["ActiveState"] ~ /^activ/ && !index(note, "\n" run "\n") && is["Id"] != "nixos-activation.service"
+            if (which == "note" || which == "started" && is_started) print run
             next
         }
         {
