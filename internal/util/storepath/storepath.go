@@ -67,12 +67,6 @@ func (p Path) Name() string {
 	return name
 }
 
-// Hash is the part of a store path's name that identifies it.
-func Hash(storePath string) string {
-	hash, _, _ := strings.Cut(path.Base(storePath), "-")
-	return hash
-}
-
 // MarshalText implements [encoding.TextMarshaler].
 func (p Path) MarshalText() ([]byte, error) { return []byte(p.text), nil }
 
