@@ -69,7 +69,7 @@ func TestDangers(t *testing.T) {
 
 	t.Log("a saved plan remembers what it has accepted, and that it only warns")
 	deployer(0, "deploy-ssh apply --plan /tmp/older.plan", "switched")
-	deployer(0, "deploy-ssh plan .#closed --refuse-dangers=false --out /tmp/closed.plan --json", `"dangers":\[\{"name":"firewall","kind":"lock-out"`)
+	deployer(0, "deploy-ssh plan .#closed --refuse-dangers=false --out /tmp/closed.plan --json", `"dangers":\[\{"name":"firewall","subject":"22","kind":"lock-out"`)
 	deployer(0, "deploy-ssh apply --plan /tmp/closed.plan 2>&1", `(?s)web: DANGER: the firewall.*`+closes)
 	deployer(0, "deploy-ssh apply .#harmless", "switched")
 	deployer(0, "deploy-ssh rollback .#harmless", "rolled back", closes)
