@@ -358,10 +358,10 @@ func (c *Change) apply(rules []rule) (dangers, doubts []Danger) {
 	return dangers, doubts
 }
 
-// recipes are the headings in docs/data.md, by the names of dangers.
+// recipes are the sections of docs/data.md, by the names of dangers.
 var recipes = map[string]string{
-	"state-directory": "Move a service's data", "hidden-files": "Move data to a new disk", "other-device": "Move data to a new disk",
-	"unmount": "Retire a service", "postgresql": "Upgrade PostgreSQL", "downgrade": "Go back after an upgrade",
+	"state-directory": "move-a-services-data", "hidden-files": "move-data-to-a-new-disk", "other-device": "move-data-to-a-new-disk",
+	"unmount": "retire-a-service", "postgresql": "upgrade-postgresql", "downgrade": "go-back-after-an-upgrade",
 }
 
 func (c *Change) danger(name string, kind Kind, f finding) Danger {
@@ -371,7 +371,7 @@ func (c *Change) danger(name string, kind Kind, f finding) Danger {
 		d.Kind = Boot
 	}
 	if recipe := recipes[name]; recipe != "" && !c.Rollback {
-		d.Advice = strings.TrimSpace(fmt.Sprintf("%s See %q in docs/data.md.", d.Advice, recipe))
+		d.Advice = strings.TrimSpace(d.Advice + " See docs/data.md#" + recipe + ".")
 	}
 	return d
 }

@@ -13,7 +13,7 @@ import (
 func init() {
 	byCause[cause.RefusedDanger] = row{"", "Fix the danger. If you mean this change, add --accept-danger SUBJECT, or put this in the node: MAPLINE", []command{acceptDanger}}
 	byCause[cause.FatalDanger] = row{"", "Change the setting that causes the danger. If you accepted SUBJECT, the deploy would fail and might cut the host off.", nil}
-	byCause[cause.RefusedRollback] = row{"", "Deploy a fix instead, or see \"Go back after an upgrade\" in docs/data.md. To roll back anyway, add --accept-danger SUBJECT.", []command{generations, acceptDanger}}
+	byCause[cause.RefusedRollback] = row{"", "Deploy a fix instead, or see docs/data.md#go-back-after-an-upgrade. To roll back anyway, add --accept-danger SUBJECT.", []command{generations, acceptDanger}}
 	meanings[cause.RefusedRollback] = "The rollback would harm data, so {unactivated}."
 	meanings[cause.RefusedDanger] = "The new system has a danger, so {unactivated}."
 	meanings[cause.FatalDanger] = meanings[cause.RefusedDanger]
