@@ -12,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -181,27 +182,28 @@ func (s *secrets) Restart(ctx context.Context) {
 	if err == nil && s.Record.Phase() == job.Restart && s.Record.Plan().SecretsDue {
 		err = s.placeLate(ctx)
 	}
-	var guarded *record.Guarded
-	if old := s.Record.Plan().RestartRefuge(); err == nil && old != "" && s.Record.Phase() == job.Restart {
-		guarded = (&nixos.System{Work: s.Work}).Guard(ctx, old, func(timer string) (host.Host, error) {
-			how.Timer = timer
-			restart, err = s.settle(ctx, how)
-			how.Steady = false
-			return restart.After, err
-		})
-	} else if err == nil {
+	system := nixos.System{Work: s.Work}
+	var timer activate.Run
+	if old := s.Record.Plan().RestartRefuge(); old != "" && s.Record.Phase() == job.Restart && err == nil {
+		timer = system.RestartTimer(old)
+		how.Timer = activate.GuardScript(timer)
+	}
+	if err == nil {
 		restart, err = s.settle(ctx, how)
 	}
-	if guarded != nil {
-		s.Record.Add(*guarded)
-		if why := guarded.LockOut(); why != nil {
-			s.Record.Add(record.LoggedIn{After: record.AfterNewSecrets, Failure: why})
-			return
-		}
+	// A restart may have ended our tunnel, so the host gets as much time to answer as during a switch.
+	for deadline := time.Now().Add(timer.Window); remote.IsLost(err) && ctx.Err() == nil && time.Now().Before(deadline); {
+		how.Steady = false
+		restart, err = s.settle(ctx, how)
 	}
+	goesOn := s.Record.Add(record.Restarted{Renewed: restart, Failure: s.Fail(ctx, err)})
 	isKilledRotation := func(run host.Run) bool { return run.State == "waiting" && run.System == restart.After.Running }
-	needsLogin := guarded == nil && (len(restart.Restarted) > 0 || slices.ContainsFunc(restart.After.Runs, isKilledRotation))
-	if s.Record.Add(record.Restarted{Renewed: restart, Failure: s.Fail(ctx, err)}) && needsLogin {
+	switch {
+	case how.Timer != "" && err != nil && (remote.IsLost(err) || ctx.Err() != nil):
+		s.Record.Add(record.Note("if units have restarted, the host rolls back unless you run the same command again in time"))
+	case how.Timer != "" && (err != nil || restart.After.WayBack(timer.ID) != nil):
+		s.Record.Add(record.LoggedIn{After: record.AfterNewSecrets, Failure: system.ConfirmRestarts(ctx, timer)})
+	case goesOn && (len(restart.Restarted) > 0 || slices.ContainsFunc(restart.After.Runs, isKilledRotation)):
 		s.Record.Add(record.LoggedIn{After: record.AfterNewSecrets, Failure: s.Login(ctx)})
 	}
 }

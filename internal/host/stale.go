@@ -29,8 +29,8 @@ type Input struct {
 	Reloadable bool `json:"-"`
 	// Invocation is systemd's id for the start of the service.
 	Invocation string `json:"-"`
-	// Carriers are the affected units that may carry our connection.
-	Carriers []string `json:"-"`
+	// Carrier is an affected unit that may carry our connection.
+	Carrier string `json:"-"`
 	// WasStale is set if the system before the last switch lacks a value that one of the affected units uses.
 	WasStale bool `json:"-"`
 }
@@ -138,7 +138,7 @@ func parseStale(h *Host, value string) error {
 	}
 	for _, unit := range in.Affected {
 		if slices.Contains(h.SecretFacts.Carriers, unit) || slices.Contains(h.SecretFacts.Carriers, "*") {
-			in.Carriers = append(in.Carriers, unit)
+			in.Carrier = unit
 		}
 		in.WasStale = in.WasStale || slices.Contains(h.SecretFacts.WasStale, unit)
 	}
@@ -175,8 +175,8 @@ func (s Stale) Spare(ownService string, hasTimer bool) Stale {
 		case in.Manual:
 		case slices.Contains(in.Affected, ownService):
 			s[i].Manual, s[i].Obstacle, s[i].Blocker = true, RunsDeploy, ownService
-		case len(in.Carriers) > 0 && (!hasTimer || in.WasStale):
-			s[i].Manual, s[i].Obstacle, s[i].Blocker = true, CarriesLogin, in.Carriers[0]
+		case in.Carrier != "" && (!hasTimer || in.WasStale):
+			s[i].Manual, s[i].Obstacle, s[i].Blocker = true, CarriesLogin, in.Carrier
 		}
 	}
 	return s

@@ -34,14 +34,15 @@ func TestRestartsRunUnderTheTimer(t *testing.T) {
 		want  []string
 	}{
 		"it counts from their end": {"timer $1 $2", []string{"timer 600 db app", "systemctl --no-block restart -- db app", "timer 0"}},
-		"it has rolled back":       {"timer $1; exit 1", []string{"timer 600", "timer 0"}},
+		"it has rolled back":       {"timer $1; exit 76", []string{"timer 600", "timer 0"}},
+		"it can't start":           {"timer $1; exit 1", []string{"timer 600", "timer 0"}},
 	} {
 		onHosts(t, name, func(t *testing.T, h *scriptHost) {
 			h.StandIn("timer", "")
 			h.SetUnits(units{"app": "After=db", "db": ""})
 			h.SetUnitsOnStart(units{"app": restarted, "db": restarted})
 			_, err := setOf().Settle(t.Context(), h, Settling{Toplevel: "/nix/store/old", Stale: staleUnits("app", "db"), Timer: tt.timer})
-			if diff := cmp.Diff(tt.want, h.Calls("timer", "systemctl --no-block")); diff != "" || (err == nil) != (len(tt.want) == 3) {
+			if diff := cmp.Diff(tt.want, h.Calls("timer", "systemctl --no-block")); diff != "" || (err != nil) != (name == "it can't start") {
 				t.Errorf("the error is %v; the calls (-want +got):\n%s", err, diff)
 			}
 		})

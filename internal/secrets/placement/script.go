@@ -38,22 +38,13 @@ func orphaned(h Host) time.Duration { return h.Patience() + 15*time.Second }
 func parseSettled(answer []byte) (verdict.Renewed, error) {
 	var all verdict.Renewed
 	var rest bytes.Buffer
+	lists := map[string]*[]string{"broken": &all.Broken, "absent": &all.Absent, "stopped": &all.Stopped, "busy": &all.Busy, "own": &all.Own, "starved": &all.Starved}
 	for line := range strings.Lines(string(answer)) {
 		switch word := strings.Fields(line); {
-		case len(word) == 2 && word[0] == "broken":
-			all.Broken = append(all.Broken, word[1])
+		case len(word) == 2 && lists[word[0]] != nil:
+			*lists[word[0]] = append(*lists[word[0]], word[1])
 		case len(word) == 4 && word[0] == "restarted":
 			all.Restarted = append(all.Restarted, verdict.Restarted{Name: word[1], Before: word[2], After: word[3]})
-		case len(word) == 2 && word[0] == "absent":
-			all.Absent = append(all.Absent, word[1])
-		case len(word) == 2 && word[0] == "stopped":
-			all.Stopped = append(all.Stopped, word[1])
-		case len(word) == 2 && word[0] == "busy":
-			all.Busy = append(all.Busy, word[1])
-		case len(word) == 2 && word[0] == "own":
-			all.Own = append(all.Own, word[1])
-		case len(word) == 2 && word[0] == "starved":
-			all.Starved = append(all.Starved, word[1])
 		default:
 			rest.WriteString(line)
 		}

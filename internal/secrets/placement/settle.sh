@@ -99,13 +99,14 @@ spare_own_service() {
     done
 }
 
-# start_timer: the time for the test login begins when this script ends, also if a restart has cut its connection.
+# start_timer: the time for the test login begins when this script ends, also if a restart has cut its connection. After the
+# timer's rollback, nothing is due.
 # shellcheck disable=SC2046 # lists of names
 start_timer() {
     [ -n "${timer:-}" ] || return 0
     trap '(set -- 0 "" && eval "$timer") 2>/dev/null' EXIT
     trap 'exit 1' HUP PIPE TERM
-    (set -- 600 "$(in_start_order "$(names_of "$due")" $(names_of "$due"))" && eval "$timer")
+    (set -- 600 "$(in_start_order "$(names_of "$due")" $(names_of "$due"))" && eval "$timer") || { [ $? = 76 ] && due=''; }
 }
 
 # compare_failures: prints the units that have failed since an earlier try's restarts.

@@ -21,7 +21,7 @@ func TestTheTimerOfRestarts(t *testing.T) {
 			contains: files{ourDir + "back.sh": "confirm='60'", ourDir + "network": "had_route="}},
 		{name: "it counts from their end", prelude: "set -- 0 ''", before: running, after: files{ourDir + "login-due": "-> 1000"}},
 		{name: "a second try postpones it", prelude: restarts, before: running, after: files{ourDir + "login-due": "-> 1600"}},
-		{name: "but not after its rollback", prelude: restarts, before: files{ourDir + "decided": "-> back"}, status: 1, says: lines{"has rolled back"}},
+		{name: "but not after its rollback", prelude: restarts, before: files{ourDir + "decided": "-> back"}, status: 76},
 		{name: "no restart without it", prelude: restarts + "; export REFUSE=back.sh", actions: lines{"start back.sh"}, status: 1, says: lines{"no bus"}},
 		{name: "a confirmed one is removed", prelude: restarts, before: files{theirDir + "restarts": "", theirDir + "confirmed": ""},
 			actions: lines{"start back.sh"}, after: files{theirDir: absent}},

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -13,7 +12,7 @@ func TestWhatOurRestartsSpare(t *testing.T) {
 	stale := func(carries, wasStale bool) move {
 		in := host.Input{Unit: app, Kind: host.SecretInput, Path: "/run/agenix/token", Affected: []string{app, "runner.service"}, WasStale: wasStale}
 		if carries {
-			in.Carriers = []string{app}
+			in.Carrier = app
 		}
 		return func(w *world) { w.now.Stale = host.Stale{in} }
 	}
@@ -36,20 +35,4 @@ func TestWhatOurRestartsSpare(t *testing.T) {
 		"one that the deploy's requires": {runsIn("runner.service"), deploys(stale(false, false)), next(job.Finalize), finalize(), says("also restart runner.service")},
 		"one beside the deploy's":        {runsIn("other.service"), deploys(stale(false, false)), next(job.Restart)},
 	}.run(t)
-}
-
-func TestOnlyALoginConfirmsRestarts(t *testing.T) {
-	for name, tt := range map[string]struct {
-		login     *record.Login
-		isLockOut bool
-	}{
-		"it works":            {&record.Login{}, false},
-		"it fails":            {&record.Login{Failure: denied}, true},
-		"it comes too late":   {&record.Login{GoesBack: true}, true},
-		"the host stays away": {nil, false},
-	} {
-		if why := (record.Guarded{Login: tt.login}).LockOut(); (why != nil) != tt.isLockOut {
-			t.Errorf("%s: the lock-out is %v", name, why)
-		}
-	}
 }
