@@ -104,8 +104,9 @@ The node map lists the hosts to deploy. It is your flake's output ` + "`nodes`, 
 
 A node with neither ` + "`toplevel` nor `profiles` gets the flake's `nixosConfigurations.NAME`" + `.
 A node's entry overrides ` + "`defaults`" + `, which override the built-in values.
-` + "[`DEPLOY_SSH_NODES`](commands.md#environment)" + ` overrides all of them. A field that is absent, null or empty
-overrides nothing. An unknown field is an error that names the nearest one. ` + "`deploy-ssh schema`" + ` prints
+` + "[`DEPLOY_SSH_NODES`](commands.md#environment)" + ` overrides all of them. A field that is absent or null
+overrides nothing. Most empty ones don't either, but an empty ` + "`buildHost` does, and an empty `hostKey`" + ` is an error.
+An unknown field is an error that names the nearest one. ` + "`deploy-ssh schema`" + ` prints
 the JSON Schema of the map, and ` + "`deploy-ssh explain`" + ` each value with its origin.
 `
 

@@ -25,7 +25,7 @@ var remedies = map[verdict.Verdict]string{
 	verdict.Degraded:         "`deploy-ssh status NODE` names the units. Fix them and run again, or use `deploy-ssh rollback NODE`.",
 	verdict.NoLogin:          "[Get back in](../emergency.md), through the console if need be, and fix what blocks SSH.",
 	verdict.RolledBack:       "Fix what blocks SSH in the new system, or what stops its [trial boot](../reboots.md#roll-back-a-failed-boot). Change an address, port, key or password [in two deploys](../rollbacks.md#change-an-address-port-or-key-on-purpose).",
-	verdict.AfterFailed:      "Fix the step that the report names and run again, or use `deploy-ssh rollback NODE`.",
+	verdict.AfterFailed:      "Fix the step and run again, or use `deploy-ssh rollback NODE`. A failed check of an up-to-date host has changed nothing.",
 	verdict.Unfinalized:      "Fix the boot loader's error, and run again before you reboot. If `/boot` is full, [delete old generations](../reboots.md#remove-old-generations).",
 	verdict.NotRebooted:      "Fix the cause in the report, then run again. If the host is the deployer itself, reboot it by hand.",
 }
