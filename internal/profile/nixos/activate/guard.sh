@@ -10,6 +10,6 @@ umask 077
 clock
 mkdir -p "$dir" && ln -sfn $((now + $1)) "$dir/login-due" && printf '%s\n' "$2" >>"$dir/restarts" || exit
 [ ! -L "/run/systemd/units/invocation:$back_unit" ] && [ ! -L "$dir/decided" ] || exit 0
-for earlier in /run/deploy-ssh/*/restarts; do [ ! -e "${earlier%/*}/confirmed" ] || rm -rf "${earlier%/*}"; done
+for earlier in /run/deploy-ssh/*/restarts; do [ ! -e "${earlier%/*}/back.result" ] || rm -rf "${earlier%/*}"; done
 ln -sfn $$ "$dir/test.began" && write test.toplevel "$toplevel" && write old-sh "$old_shell" &&
     write_run back.sh "$back_script" "$old" && start_timer >&2

@@ -23,7 +23,7 @@ func TestTheTimerOfRestarts(t *testing.T) {
 		{name: "a second try postpones it", prelude: restarts, before: running, after: files{ourDir + "login-due": "-> 1600"}},
 		{name: "but not after its rollback", prelude: restarts, before: files{ourDir + "decided": "-> back"}, status: 76},
 		{name: "no restart without it", prelude: restarts + "; export REFUSE=back.sh", actions: lines{"start back.sh"}, status: 1, says: lines{"no bus"}},
-		{name: "a confirmed one is removed", prelude: restarts, before: files{theirDir + "restarts": "", theirDir + "confirmed": ""},
+		{name: "one that has ended is removed", prelude: restarts, before: files{theirDir + "restarts": "", theirDir + "back.result": ""},
 			actions: lines{"start back.sh"}, after: files{theirDir: absent}},
 		{name: "one that waits is not", prelude: restarts, before: files{theirDir + "restarts": "a"}, actions: lines{"start back.sh"}, after: files{theirDir + "restarts": "a"}},
 	})
