@@ -29,7 +29,7 @@
       noisy = n: arguments: toplevels.mkToplevel (arguments // { units = arguments.units // noise n; });
       system = n: noisy n {
         name = "round-${toString n}";
-        # Too large to travel inside a command, so the host fetches it from the run's cache.
+        # Too large to travel inside a script, so its stream has a session of its own.
         payload = if n / 5 * 5 == n then { incompressible = 1000000 + n; } else { };
         units."shop.service" = {
           wantedBy = [ "multi-user.target" ];
