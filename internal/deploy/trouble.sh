@@ -1,5 +1,5 @@
 # Looks closer at a broken host, for status.Readings.WithTrouble.
-# uses: host/probe/say.sh host/probe/jobs.sh host/probe/journal.sh
+# uses: host/probe/say.sh host/probe/jobs.sh host/probe/journal.sh secrets/redact/declared.sh
 # input: failed crashing - the names of units
 # input: old new - the system before the last deploy, and the running one
 # input: deployed - the Unix time of that deploy, or 0
@@ -58,6 +58,6 @@ say_crashes() {
 set -f
 seen=''
 # A switch goes on after a failed snippet.
-[ -z "$log" ] || sed '/^Activation script snippet .* failed/,$d' "$log" | tail -n 60 | sed 's/^/log /'
+[ -z "$log" ] || sed '/^Activation script snippet .* failed/,$d' "$log" | tail -n 60 | mask_secrets | sed 's/^/log /'
 for unit in $crashing $failed; do say_crashes "$unit"; done
 for unit in $failed; do say_followers "$unit" "$unit"; done

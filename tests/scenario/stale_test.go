@@ -8,7 +8,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
 
-// A job writes the token where agenix would. Two services read it, and the shop refuses the token "bad".
+// A job writes the token where agenix would. Two services read it, and the shop refuses the token "bad-token".
 // A tunnel to sshd reads it too, and stays closed with the token "typo".
 // Another job restarts the mail service before it moves the link to its new secret, as sops-nix does.
 const staleFlake = `{
@@ -34,7 +34,7 @@ const staleFlake = `{
             };
             "mail.service" = service "EnvironmentFile=-/run/secrets/token\nExecStart=/bin/sleep 9999";
             "billing.service" = service "EnvironmentFile=/run/agenix/token\nExecStart=/bin/sleep 9999";
-            "shop.service" = service "EnvironmentFile=/run/agenix/token\nExecStartPre=/usr/bin/test $TOKEN != bad\nExecStart=/bin/sleep 9999";
+            "shop.service" = service "EnvironmentFile=/run/agenix/token\nExecStartPre=/bin/sh -c 'echo refused $TOKEN; test $TOKEN != bad-token'\nExecStart=/bin/sleep 9999";
             "newt.service" = service ("EnvironmentFile=/run/agenix/token\nExecStart=/bin/sh -c 'test $TOKEN != typo || exec sleep 9999; "
               + "exec systemd-socket-activate -l 2222 /usr/lib/systemd/systemd-socket-proxyd 127.0.0.1:22'");
             "site.service" = service "ExecStart=/usr/bin/python3 -m http.server --bind 127.0.0.1 ${port}";
@@ -48,7 +48,7 @@ const staleFlake = `{
       restarting = node "fresh" "8472" null;
       typo = node "typo" "8472" null;
       next = node "next" "8472" null;
-      bad = node "bad" "8472" null;
+      bad = node "bad-token" "8472" null;
     };
 }
 `
@@ -73,7 +73,7 @@ func TestStaleServicesAndClosedPorts(t *testing.T) {
 	web(0, token, "fresh TOKEN=fresh")
 
 	t.Log("a token that a service refuses is rolled back, also in the service that took it")
-	run(1, "deploy-ssh apply .#bad", "web +rolled back", "shop.service")
+	run(1, "deploy-ssh apply .#bad", "web +rolled back", "shop.service", "refused x{9}")
 	web(0, "systemctl is-active shop && "+token, "fresh TOKEN=fresh")
 
 	t.Log("the host rolls back a token that closes our tunnel")

@@ -1,5 +1,5 @@
 # Finds the stale services: those that have read a secret, a file in /etc or their own unit, which has changed since.
-# uses: carriers.sh
+# uses: carriers.sh secrets/redact/declared.sh
 # global: inputs_note - a line "UNIT INVOCATION KIND PATH TIME VALUE" for each input of a service, "before PATH VALUE" for each secret,
 #   and "was-stale UNIT" for each service that was stale already. It has digests, so only root may read it.
 inputs_note=/run/deploy-ssh/inputs
@@ -95,23 +95,9 @@ function read_named(owners, depth,    owner, path, i, files, found, command, lin
         line = substr(line, length(file) + 2)
         if (line ~ /^#!/) is_script[file]
         if (line !~ /^[ \t]*#/) add_paths(file, line, file in is_script && depth == 1 ? "file" : "indirect")
-        declare_secrets(file, line)
     }
     close(command)
     if (depth < 3) read_named(found, depth + 1)
-}
-
-# declare_secrets: a secret can have any path. Those of sops-nix are in its manifest, and those of agenix in its script.
-function declare_secrets(file, line,    word, i, path) {
-    if (line ~ /^ *\[ "[^"]*" != "[^"]*" \] && mkdir -p "[$][(]dirname /) {
-        split(line, word, "\"")
-        secrets[word[2]]
-    }
-    if (file ~ /-manifest[.]json$/ && line ~ /"sopsFile"/) for (i = split(line, word, /"path": *"/); i > 1; i--) {
-        path = substr(word[i], 1, index(word[i], "\"") - 1)
-        secrets[path]
-        if (match(word[i], /"reloadUnits":[^]]*/)) reload_units[path] = substr(word[i], RSTART, RLENGTH)
-    }
 }
 
 # collect: adds to inputs what an owner names. A file in /etc counts only if the unit or its own script names it.
@@ -129,17 +115,13 @@ function collect(unit, owner, depth,    path, i, kind) {
     }
 }
 
-function find_inputs(    unit, owners, line) {
+function find_inputs(    unit, owners) {
     list_running()
     for (unit in running) {
         read_unit(unit)
         owners[unit]
     }
-    while ((getline line < (current "activate")) > 0) {
-        declare_secrets("", line)
-        if (line ~ /sops-install-secrets/) add_paths("activate", line, "indirect")
-    }
-    owners["activate"]
+    find_declared()
     read_named(owners, 1)
     for (unit in running) if (settings[unit] != "") {
         collect(unit, unit, 0)
@@ -408,7 +390,7 @@ read_inputs() {
     umask 077
     export TZ=UTC
     exec timeout 100 awk -v task="$1" -v time="${2:-}" -v note="$inputs_note" \
-        -v current=/run/current-system/ -v etc=/etc/ -v run=/run/ -v store=/nix/store/ "$service_inputs" </dev/null 2>/dev/null
+        -v current=/run/current-system/ -v etc=/etc/ -v run=/run/ -v store=/nix/store/ "$find_declared$service_inputs" </dev/null 2>/dev/null
 }
 
 # note_inputs TIME: records what the services have read, before a switch that begins at this time of systemd's clock. What is

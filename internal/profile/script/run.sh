@@ -3,7 +3,7 @@
 # package, and with which activation; stamp.back.HASH is who rolled back to it.
 #
 # uses: link.sh read.sh services.sh
-# uses: steps/command/become.sh steps/command/locale.sh
+# uses: steps/command/become.sh steps/command/locale.sh secrets/redact/declared.sh
 # input: script - the text of this program
 # optional: kind activation - the profile as the map has it
 # optional: id number - the deploy, and the run
@@ -128,6 +128,6 @@ follow() {
     say_run "$number"
     lines=$(($(wc -l 2>/dev/null <"$state/$number.log" || echo 0) - seen))
     [ $lines -le 1000 ] || { lines=1000 && say more yes; }
-    [ $lines -le 0 ] || tail -n +$((seen + 1)) "$state/$number.log" | head -n $lines | sed 's/^/log /'
+    [ $lines -le 0 ] || tail -n +$((seen + 1)) "$state/$number.log" | head -n $lines | mask_secrets | sed 's/^/log /'
     describe
 }

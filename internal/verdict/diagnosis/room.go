@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -16,7 +17,7 @@ import (
 //go:embed *.sh
 var scriptFiles embed.FS
 
-var scripts = shell.NewLibrary("verdict/diagnosis", scriptFiles)
+var scripts = shell.NewLibrary("verdict/diagnosis", scriptFiles, redact.Scripts)
 
 // RoomScript asks how full the host's file systems are.
 var RoomScript = scripts.Program("room.sh", nil).String()

@@ -1,6 +1,6 @@
 # Sends the log and the result of a run to the deployer; answer.go reads them.
 #
-# uses: host/probe/clock.sh host/probe/say.sh host/probe/units.sh
+# uses: host/probe/clock.sh host/probe/say.sh host/probe/units.sh secrets/redact/declared.sh
 # input: dir name unit log - the deploy's folder, the run, its unit, and its output
 # input: offset - the byte of the log to start from
 # input: deadline - how many seconds to follow the run, or 0 for any time
@@ -22,11 +22,11 @@ follow_log() {
             "$1"
         fi
         if [ -e "$dir/$name.result" ]; then
-            send_log # it is complete now
+            send_log 0 # it is complete now
             send_result
             return 0
         fi
-        send_log
+        send_log 1
         clock
         if [ "$deadline" -gt 0 ] && [ $((now - began)) -ge "$deadline" ]; then
             say still-running yes
@@ -57,13 +57,18 @@ follow_log() {
 
 unit_is_gone() { has_ended "$unit" && [ "$(timeout 10 systemctl is-system-running)" != stopping ]; }
 
-# send_log: sends what is new in the log.
+# send_log GROWS: sends what is new in the log. GROWS is 1 while its last line may be unfinished.
 send_log() {
     local chunk="$dir/chunk.$$" size='' is_whole length
     while [ -s "$log" ]; do
         # Copied first, so that exactly as many bytes follow as are announced. A full /run may take only a part.
         is_whole=yes
-        dd if="$log" iflag=skip_bytes skip="$log_position" bs=64K count=1 status=none 2>/dev/null >"$chunk" || is_whole=no
+        if has_secrets; then
+            is_whole=no
+            read_chunk | mask_secrets "$1" >"$chunk"
+        else
+            read_chunk >"$chunk" || is_whole=no
+        fi 2>/dev/null
         [ -s "$chunk" ] || break
         length=$(stat -c %s "$chunk") || break
         say log "$length"
@@ -75,6 +80,8 @@ send_log() {
         [ "$log_position" -lt "$size" ] || break
     done
 }
+
+read_chunk() { dd if="$log" iflag=skip_bytes skip="$log_position" bs=64K count=1 status=none; }
 
 send_result() {
     local key value

@@ -1,7 +1,7 @@
 # Prints what the host knows about the failed trial boot of the deploy $id, which was one of the two boots before this one. A
 # boot that never wrote to the disk has no journal, and then another one must not be quoted in its place.
 #
-# uses: loader.sh host/probe/notes.sh
+# uses: loader.sh host/probe/notes.sh secrets/redact/declared.sh
 # input: id
 journal() { timeout 20 journalctl -b "$boot" -q -o cat "$@" 2>/dev/null; }
 cat "$trial_log" 2>/dev/null
@@ -21,4 +21,4 @@ echo journal yes
 [ -z "$(journal _PID=1 UNIT=deploy-ssh-trial.service)" ] || echo timer yes
 # Only root's messages: the kernel complains about the firmware in every boot, and users must not write our result.
 # Until journald runs, systemd logs through the kernel, where only root can write.
-journal -p err _TRANSPORT=kernel SYSLOG_IDENTIFIER=systemd + _UID=0 | grep -v deploy-ssh-trial | awk '!seen[$0]++ && n++ < 5 { print "error", substr($0, 1, 300) }'
+journal -p err _TRANSPORT=kernel SYSLOG_IDENTIFIER=systemd + _UID=0 | grep -v deploy-ssh-trial | mask_secrets | awk '!seen[$0]++ && n++ < 5 { print "error", substr($0, 1, 300) }'

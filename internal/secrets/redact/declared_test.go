@@ -1,0 +1,48 @@
+package redact
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
+)
+
+func TestAHostMasksTheSecretsOfSopsAndAgenix(t *testing.T) {
+	coloured := func(text string) string {
+		var codes []int
+		for _, code := range []byte("\x1b[1m" + text) {
+			codes = append(codes, int(code))
+		}
+		entry, _ := json.Marshal(map[string][]int{"MESSAGE": codes})
+		return string(entry)
+	}
+	x := func(n int) string { return strings.Repeat("x", n) }
+	const env = "/run/agenix.d/2/env"
+	for _, tt := range []struct{ name, file, secret, grows, log, want string }{
+		{"a value", env, "A=1\nKEY=password\n", "", "bad password, password\nA=1", "bad xxxxxxxx, xxxxxxxx\nA=1"},
+		{"a whole line", env, "KEY=password", "", "got KEY=password\n", "got " + x(12) + "\n"},
+		{"seven characters", env, "K=passwor", "", "passwor\n", "passwor\n"},
+		{"quotes and CRLF", env, "KEY = \"pass word\"\r\n", "", "<pass word>\n", "<" + x(9) + ">\n"},
+		{"several on a line", env, "user=a password=12345678 port=1\n", "", "12345678 port\n", x(8) + " port\n"},
+		{"one inside another", env, "URL=pg://a:pw@db?mode=verify-full\n", "", "to pg://a:pw@db?mode=verify-full.\n", "to " + x(29) + ".\n"},
+		{"no pattern", env, "a.*b&\\1[c]\n", "", "a.*b&\\1[c] a--b&\\1c\n", x(10) + " a--b&\\1c\n"},
+		{"escaped in JSON", env, `pass"wo\rd`, "", `{"MESSAGE":"is pass\"wo\\rd"}`, `{"MESSAGE":"is ` + x(12) + `"}`},
+		{"bytes in JSON", env, "Password", "", coloured("is Password!"), coloured("is XXxxxxxx!")},
+		{"a template of sops-nix", "/run/secrets.d/1/rendered/a", "password", "", "password\n", x(8) + "\n"},
+		{"a path of its own", "/var/key", "password", "", "password\n", x(8) + "\n"},
+		{"another file", "/var/other", "password", "", "password\n", "password\n"},
+		{"an unfinished line", env, "password", "1", "password\npass", x(8) + "\n"},
+		{"a long one", env, "password", "1", strings.Repeat("a", 1<<16), strings.Repeat("a", 1<<16)},
+	} {
+		scripttest.Each(t, tt.name, func(t *testing.T, h *scripttest.Host) {
+			h.Put(scripttest.Files{
+				tt.file: tt.secret, "/var/log": tt.log,
+				"/run/current-system/activate": `[ "/var/key" != "/run/agenix/key" ] && mkdir -p "$(dirname "/var/key")"`,
+			})
+			if got := h.Output(Scripts.Program("declared.sh", nil).String() + "\nmask_secrets " + tt.grows + " </var/log"); got != tt.want {
+				t.Errorf("expected %.80q, got %.80q", tt.want, got)
+			}
+		})
+	}
+}
