@@ -117,6 +117,8 @@ var table = []fact{
 	{"sshd-broken", text(func(h *Host) *string { return &h.SSHD.Broken }), nil},
 	{"sshd-restored", list(func(h *Host) *[]string { return &h.SSHD.Restored }), nil},
 	{"sshd-fault", text(func(h *Host) *string { return &h.SSHD.Fault }), nil},
+	{"undecrypted", list(func(h *Host) *[]string { return &h.SecretFacts.Undecrypted }), nil},
+	{"age-error", text(func(h *Host) *string { return &h.SecretFacts.AgeError }), nil},
 	{"carrier", list(func(h *Host) *[]string { return &h.SecretFacts.Carriers }), nil},
 	{"was-stale", list(func(h *Host) *[]string { return &h.SecretFacts.WasStale }), nil},
 	{"stale", many(parseStale), nil},

@@ -18,6 +18,9 @@ type SecretFacts struct {
 	Uses    []SecretUse
 	// Sharers are the services that have a changed secret's new value, or have failed, while a stale one has the old value.
 	Sharers Stale
+	// Undecrypted are the paths of the secrets of sops-nix and agenix that are missing. AgeError is the last one of agenix's unit.
+	Undecrypted []string
+	AgeError    string
 	// Carriers are the services that may carry our connection, or "*" for any. WasStale were stale before the last switch too.
 	Carriers, WasStale []string
 	// UnfinishedRefill says that a rollback has placed missing secrets, and has not seen their units work.

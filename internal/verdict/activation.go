@@ -147,6 +147,9 @@ func (a Activated) units(newly []string) Decision {
 		reasons = append(reasons, message.Of(FailedUnits(newly)))
 	}
 	reasons = reasons.Add(damage.Reasons()...)
+	if facts := after.SecretFacts; len(facts.Undecrypted) > 0 {
+		reasons = append(reasons, message.Of(message.Quoting(named("sops-nix or agenix has not decrypted ", facts.Undecrypted), facts.AgeError)))
+	}
 	if code, _ := s.code(); code == 4 {
 		reasons = reasons.Add(a.said(slices.Concat(newly, damage.Stopped, damage.Unstarted, damage.Unreloaded, sockets))...)
 		recovered := len(s.Messages.RefusedJobs) > 0 && slices.ContainsFunc(after.Units, hasRecovered)

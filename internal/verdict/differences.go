@@ -30,6 +30,7 @@ const (
 	SwitchUnfinished
 	ActivationUnproven
 	BootActivationFailed
+	SecretsUndecrypted
 	SwitchUnderWay
 	StepsOpen
 	SecretsDiffer
@@ -54,6 +55,7 @@ var kinds = map[Kind]struct {
 	SwitchUnfinished:     {ActActivate, true, "a switch was not finished"},
 	ActivationUnproven:   {ActActivate, true, "the last deploy has not succeeded"},
 	BootActivationFailed: {ActActivate, true, "the activation failed at boot"},
+	SecretsUndecrypted:   {ActActivate, true, "lacks secrets of sops-nix or agenix"},
 	SwitchUnderWay:       {ActActivate, true, "a switch is under way"},
 	StepsOpen:            {ActSteps, true, "an earlier deploy left steps unfinished"},
 	SecretsDiffer:        {ActSecrets, true, "its secrets are out of date"},
@@ -105,6 +107,7 @@ func Differences(toRun, wanted string, h host.Host) []Difference {
 		add(true, ActivationUnproven, detail)
 	}
 	add(len(h.BootLog.Snippets) > 0, BootActivationFailed, strings.Join(h.BootLog.Snippets, ", "))
+	add(len(h.SecretFacts.Undecrypted) > 0, SecretsUndecrypted, strings.Join(h.SecretFacts.Undecrypted, ", "))
 	add(UnderWay(h), SwitchUnderWay, "")
 	var open []string
 	for _, step := range h.OpenSteps {

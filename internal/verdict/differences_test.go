@@ -74,7 +74,7 @@ func TestEachDifferenceNeedsOneAction(t *testing.T) {
 	remedies := map[Action][]Kind{
 		ActCopy:      {Incomplete},
 		ActSecrets:   {SecretsDiffer, SecretsOpen},
-		ActActivate:  {RunsNone, RunsAnother, SwitchUnfinished, ActivationUnproven, BootActivationFailed, SwitchUnderWay, Forced},
+		ActActivate:  {RunsNone, RunsAnother, SwitchUnfinished, ActivationUnproven, BootActivationFailed, SecretsUndecrypted, SwitchUnderWay, Forced},
 		ActSteps:     {StepsOpen},
 		ActBootEntry: {BootsAnother, BootUnmounted, LoaderFailed, EntryUnreadable},
 	}

@@ -8,6 +8,16 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
+func TestAMissingSecretFailsTheDeploy(t *testing.T) {
+	missing := func(w *world) {
+		w.now.SecretFacts.Undecrypted, w.now.SecretFacts.AgeError = []string{"/run/agenix/a"}, "age: error: no identity"
+	}
+	situations{
+		"after a switch":        {probe, activate(missing), is(verdict.Degraded), says("not decrypted /run/agenix/a"), says("no identity")},
+		"the next deploy tries": {upToDate, missing, probe, question("activates", func(w *world) bool { return w.r.Plan().Needs(verdict.ActActivate) })(true)},
+	}.run(t)
+}
+
 func TestWhatOurRestartsSpare(t *testing.T) {
 	stale := func(carries, wasStale bool) move {
 		in := host.Input{Unit: app, Kind: host.SecretInput, Path: "/run/agenix/token", Affected: []string{app, "runner.service"}, WasStale: wasStale}

@@ -218,7 +218,7 @@ func findSystem(s *report.Status, a verdict.Assessment, differences []verdict.Di
 		s.Notes = append(s.Notes, "the host rolled back to its old system, because no login confirmed the last deploy")
 	}
 	for _, d := range differences {
-		if d.Kind == verdict.BootActivationFailed {
+		if d.Kind == verdict.BootActivationFailed || d.Kind == verdict.SecretsUndecrypted {
 			findFault(s, d.String())
 		} else if !slices.Contains([]verdict.Kind{verdict.RunsAnother, verdict.BootsAnother, verdict.SwitchUnderWay, verdict.StepsOpen, verdict.SecretsDiffer,
 			verdict.ActivationUnproven, verdict.LoaderFailed}, d.Kind) {

@@ -409,10 +409,24 @@ amend_inputs() {
     [ ! -r "$inputs_note" ] || [ -e "$inputs_note.failed" ] || (read_inputs amend "$1") || true 2>/dev/null >"$inputs_note.failed"
 }
 
-# say_stale: prints the inputs that have changed, and the services that share such a secret.
+# missing_secrets: prints those that the running system declares for sops-nix or agenix, and lacks.
+missing_secrets() {
+    local path
+    with_declared 'BEGIN { find_declared(); for (path in secrets) print path }' | while read -r path; do [ -e "$path" ] || printf '%s\n' "$path"; done
+}
+
+# say_stale: prints the missing secrets, the inputs that have changed, and the services that share such a secret. agenix's unit
+# succeeds unless its last secret fails, so only its journal has the cause.
 say_stale() {
     local found
+    found=$(missing_secrets)
+    if [ -n "$found" ]; then
+        printf '%s\n' "$found" | sort | sed 's/^/undecrypted /'
+        [ ! -L /run/systemd/units/invocation:agenix-install-secrets.service ] ||
+            timeout 10 journalctl -b -q -o cat -u agenix-install-secrets 2>/dev/null | grep -E '^(age: error|Error): ' | sed -n '$s/^/age-error /p'
+    fi
     [ ! -e "$inputs_note.failed" ] || echo stale-unread yes
-    [ ! -r "$inputs_note" ] || found=$(read_inputs compare) || echo stale-unread yes
-    [ -z "${found:-}" ] || { say_carriers | sort -u && printf '%s\n' "$found"; }
+    [ -r "$inputs_note" ] || return 0
+    found=$(read_inputs compare) || echo stale-unread yes
+    [ -z "$found" ] || { say_carriers | sort -u && printf '%s\n' "$found"; }
 }

@@ -219,6 +219,7 @@ func TestASecretWithoutALink(t *testing.T) {
 	} {
 		scripttest.Each(t, tt.name, func(t *testing.T, h *scripttest.Host) {
 			s := newSopsHost(t, h, "ExecStart=a "+tt.path)
+			s.StandIn("journalctl", "")
 			s.Put(merged(tree{tt.path: "old", "/nix/store/e-agenix-install": agenixScript},
 				serviceFiles("agenix-install-secrets.service", "ExecStart=/nix/store/e-agenix-install")))
 			s.switchWith(func() {

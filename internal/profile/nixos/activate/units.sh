@@ -9,13 +9,15 @@ progressed=no
 
 # activate_system: returns the status of the switch. Call note_sockets first, which may still run in the background.
 activate_system() {
-    local began loaded
+    local began loaded agenix=agenix-install-secrets.service
     wait
     unit_clock
     began=$at
     [ $progressed = yes ] || printf '%s\n' "$began" "$states" 2>/dev/null >"$dir/$name.before"
     [ $progressed = yes ] || note_guests "$dir/$name.scopes" "$states"
     note_inputs "$began" 9>&-
+    # A switch doesn't run agenix's unit again, although the host may have got its key meanwhile.
+    if [ -e "$toplevel/etc/systemd/system/$agenix" ] && [ -n "$(missing_secrets)" ]; then echo $agenix | add_to_list restart; fi
     link_before=$(current_link)
     note_services
     run_switch exec_switch test
