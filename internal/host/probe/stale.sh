@@ -299,17 +299,18 @@ function has_read_early(unit, path, arrival,    old, stamp) {
     return stamp < arrival || stamp == arrival && fact(unit, "After") !~ installer
 }
 
-# amend_note: such a service has the value from before the switch. This must be noted now, because the next activation moves the
-# link again, even if no value changes.
-function amend_note(    path, changed, count, arrivals, input, word) {
-    for (path in before) if (digests[path] != before[path] && digests[path] != "=") changed[path] = ++count
-    if (!count) return
+# amend_note: notes the secrets of the services that have started since the note, so that they become stale whoever rotates these.
+# One that has read too early has the value from before the switch. The next activation would hide that, by moving the link again.
+function amend_note(    path, arrivals, input, word, old) {
     split("", inputs)
     find_inputs()
-    for (path in changed) arrivals[path] = arrival_date(path)
-    for (input in inputs) if (split(input, word) && word[3] in changed && word[1] !~ installer) {
+    read_digests()
+    for (path in changed_secrets) arrivals[path] = arrival_date(path)
+    for (input in inputs) if (split(input, word) && word[2] == "secret" && word[1] !~ installer) {
         path = word[3]
-        if (has_read_early(word[1], path, arrivals[path])) print word[1], running[word[1]], "secret", path, time "@" arrivals[path], before[path] >> note
+        split(noted[input], old)
+        if (path in arrivals && has_read_early(word[1], path, arrivals[path])) print word[1], running[word[1]], "secret", path, time "@" arrivals[path], before[path] >> note
+        else if (running[word[1]] != old[2]) print word[1], running[word[1]], "secret", path, time, digests[path] >> note
     }
 }
 
@@ -359,6 +360,7 @@ BEGIN {
     else was_stale = was_stale line "\n"
     close(note)
     read_digests()
+    for (path in before) if (digests[path] != before[path] && digests[path] != "=") changed_secrets[path]
     if (task == "amend") {
         amend_note()
         exit is_unanswered
@@ -403,9 +405,10 @@ note_inputs() {
     fi
 }
 
-# amend_inputs TIME: call it after a switch that has ended at this time. Where a unit installs the secrets, sops-nix restarts
+# amend_inputs TIME: call it after a switch or a restart that has ended at this time. Where a unit installs the secrets, sops-nix restarts
 # services before it moves its link (installSecrets in its main.go), and no service waits for agenix.
 amend_inputs() {
+    has_secrets || return 0
     [ ! -r "$inputs_note" ] || [ -e "$inputs_note.failed" ] || (read_inputs amend "$1") || true 2>/dev/null >"$inputs_note.failed"
 }
 

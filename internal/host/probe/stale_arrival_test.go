@@ -234,3 +234,16 @@ func TestASecretWithoutALink(t *testing.T) {
 		})
 	}
 }
+
+func TestARotationByAnotherTool(t *testing.T) {
+	scripttest.Each(t, "", func(t *testing.T, h *scripttest.Host) {
+		s := newSopsHost(t, h, "EnvironmentFile="+sopsToken)
+		s.rotate("two", late)
+		s.install("two")
+		s.expectStale("after an activation with the same value", "")
+		s.install("three")
+		s.expectStale("after one with a new value", staleToken)
+		s.start("app.service", late)
+		s.expectStale("after a restart", "")
+	})
+}

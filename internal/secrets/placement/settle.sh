@@ -7,7 +7,7 @@
 #   starved UNIT                  if it is wanted, and down with one in $unsupplied
 #   broken UNIT                   if it is in $seen_failed, and had not failed before the first restart
 # uses: folder.sh owners.sh outside.sh uses.sh dependents.sh due.sh order.sh steps/command/turn.sh host/probe/guests.sh
-# uses: host/probe/say.sh host/probe/clock.sh host/probe/secrets.sh host/probe/observe.sh host/probe/units.sh host/probe/steady.sh host/probe/secondstart.sh
+# uses: host/probe/say.sh host/probe/clock.sh host/probe/secrets.sh host/probe/observe.sh host/probe/units.sh host/probe/steady.sh host/probe/secondstart.sh host/probe/stale.sh
 # input: secrets_folder secrets - see host/probe/secrets.sh
 # input: toplevel - the wanted system
 # input: settle - how many milliseconds a service must run that says nothing about itself
@@ -40,6 +40,7 @@ settle_secrets() {
     [ -z "${second_starts:-}" ] || uses="$uses $second_starts" barred="$barred $second_starts" tried="$tried $second_starts"
     find_due && spare_timer_jobs && spare_own_service && start_timer && compare_failures || return
     [ -z "$due" ] || { note_guests /run/deploy-ssh/restart.scopes "$due"; restart_due; } || return
+    [ -z "$due" ] || { unit_clock && amend_inputs "$at"; }
     say_stopped_dependents || return
     release "$secrets"
     exec 9>&- # ends one_at_a_time
