@@ -5,16 +5,24 @@
 # optional: secrets - a line "NAME OWNER GROUP MODE DIGEST LENGTH FILE UNIT..." for each
 # optional: secrets_folder - where those are that have no path of their own
 # optional: secrets_map - the digest of the name of their map
-# global: kept - set by kept_as
+# global: kept permissions - set by kept_as and read_permissions
 
 # salted_digest LENGTH FILE: prints the digest of the salt and the file. The owner of a secret can make it endless, or hold a
 # lease on it. So this reads one byte more at most, and doesn't wait.
 salted_digest() {
-    { printf %s "${salt:-}" && dd if="$2" iflag=nonblock,count_bytes,fullblock count="$(($1 + 1))" bs=64K status=none 2>/dev/null; } | sha256sum
+    { printf %s "${salt:-}" && exec dd if="$2" iflag=nonblock,count_bytes,fullblock count="$(($1 + 1))" bs=64K status=none 2>/dev/null; } | sha256sum
 }
 
-# has_permissions FILE OWNER GROUP MODE: the owner and the group are names or numbers.
-has_permissions() { case $(stat -c ',%U,%u,:,%G,%g,:%a' "$1") in *",$2,"*:*",$3,"*":$4") ;; *) return 1 ;; esac; }
+# read_permissions WORD...: reads those of all the words that are absolute paths, with one process.
+read_permissions() {
+    local word files=''
+    for word; do case $word in /*) files="$files $word" ;; esac; done
+    # shellcheck disable=SC2086 # the paths have no spaces
+    permissions=$(exec stat -c '|%n %U %G %a|%n %U %g %a|%n %u %G %a|%n %u %g %a|' $files 2>/dev/null)
+}
+
+# has_permissions FILE OWNER GROUP MODE: looks them up in that reading. The owner and the group are names or numbers.
+has_permissions() { case $permissions in *"|$*|"*) ;; *) return 1 ;; esac; }
 
 # is_outside FILE: whether a secret has a path of its own.
 is_outside() { [ "${1%/*}" != "${secrets_folder:-}" ]; }
@@ -32,21 +40,30 @@ is_listed() {
     identity=$(identify "$1" "$2" 2>/dev/null) && shift 2 && grep -qsxF -e "$identity" "$@"
 }
 
-# secret_state FILE OWNER GROUP MODE DIGEST LENGTH: prints how the file differs from that. It is unproven if a failed deploy has left it,
-# and late if only its owner, group or mode are not as wanted yet.
-secret_state() {
-    local owner="$2" group="$3" mode="$4" digest="$5" length="$6"
-    if [ ! -f "$1" ] || [ -L "$1" ]; then
-        echo missing
-    elif [ "$(salted_digest "$length" "$1")" != "$digest  -" ]; then
-        echo changed
-    elif [ -e "$secrets_folder/.unproven" ] && is_listed "$1" "$1" "$secrets_folder/.unproven"; then
-        echo unproven
-    elif has_permissions "$1" "$owner" "$group" "$mode"; then
-        echo same
-    else
-        echo late
-    fi
+# compare_secrets SECRETS: prints "STATE NAME OWNER GROUP FILE" for each. One is unproven if a failed deploy has left it, and late if
+# only its owner, group or mode are not as wanted yet. Each costs the two processes of its digest.
+compare_secrets() {
+    local name owner group mode digest length file found state
+    # shellcheck disable=SC2086 # its words
+    read_permissions $1
+    printf '%s\n' "$1" | while read -r name owner group mode digest length file _; do
+        printf '%s ' "$name" "$owner" "$group" "$mode" "$digest" "$file"
+        if [ -f "$file" ] && [ ! -L "$file" ]; then salted_digest "$length" "$file" || echo unread; else echo; fi
+    done | while read -r name owner group mode digest file found _; do
+        [ -n "$name" ] || continue
+        if [ -z "$found" ]; then
+            state=missing
+        elif [ "$found" != "$digest" ]; then
+            state=changed
+        elif [ -e "$secrets_folder/.unproven" ] && is_listed "$file" "$file" "$secrets_folder/.unproven"; then
+            state=unproven
+        elif has_permissions "$file" "$owner" "$group" "$mode"; then
+            state=same
+        else
+            state=late
+        fi
+        printf '%s\n' "$state $name $owner $group $file"
+    done
 }
 
 # is_ours NAME: whether our map has declared a secret. For is_only_ours, no other map has.
@@ -57,14 +74,14 @@ is_only_ours() { is_ours "$1" && set -- "$secrets_folder/.maps/$1",* && [ $# = 1
 # has not ended well leaves old secrets behind, or units that have not restarted with new ones. secrets-unproven is
 # about what a way back would leave: the old file of each secret or, without one, the present one.
 secret_states() {
-    local known=' ' outside='' name owner group mode digest length file
+    local known=' ' outside='' state name file
     [ -n "${salt:-}" ] || return 0
-    while read -r name owner group mode digest length file _; do
+    [ -z "${secrets:-}" ] || while read -r state name _ _ file; do
         [ -n "$name" ] || continue
         if is_outside "$file"; then outside="$outside $file"; else known="$known$name "; fi
-        say secret "$(secret_state "$file" "$owner" "$group" "$mode" "$digest" "$length") $name"
+        say secret "$state $name"
     done <<END
-${secrets:-}
+$(compare_secrets "$secrets")
 END
     for file in "$secrets_folder"/*; do
         [ -f "$file" ] || continue
@@ -76,12 +93,13 @@ END
     done
     if [ -e "$secrets_folder/.old" ] || [ -e "$secrets_folder/.new" ]; then say secrets-open yes; fi
     [ -e "$secrets_folder/.unproven" ] || [ -e "$secrets_folder/.old/placed" ] || return 0
-    for file in "$secrets_folder"/* $outside; do
-        kept_as "$file"
-        [ -e "$kept" ] || kept=$file
-        if is_listed "$kept" "$file" "$secrets_folder/.unproven" "$secrets_folder/.old/placed"; then
-            say secrets-unproven yes
-            break
-        fi
-    done
+    {
+        for file in "$secrets_folder"/* $outside; do
+            kept_as "$file"
+            [ -e "$kept" ] || kept=$file
+            if is_outside "$file"; then identify "$kept" "$file"; else set -- "$@" "$kept"; fi
+        done
+        stat -c %i "$@"
+    } 2>/dev/null | grep -qxF -e "$(cat "$secrets_folder/.unproven" "$secrets_folder/.old/placed" 2>/dev/null)" || return 0
+    say secrets-unproven yes
 }

@@ -149,7 +149,7 @@ idle_triggers() {
 # filled_in: prints the paths of the secrets that we have placed where the host had none, or only an unproven one.
 filled_in() {
     local file
-    for file in "$secrets_folder"/* $(placed_outside); do
+    for file in $(grep -sx '[0-9]*' "$memo/placed" | xargs -r -n 1 find "$secrets_folder" -maxdepth 1 -inum) $(placed_outside); do
         is_listed "$file" "$file" "$memo/placed" || continue
         kept_as "$file"
         if [ ! -e "$kept" ] || is_listed "$kept" "$file" "$secrets_folder/.unproven"; then printf '%s ' "$file"; fi

@@ -10,7 +10,7 @@ while [ "$left" = 1 ] && [ -e ./.late ] && [ $((tries -= 1)) -gt 0 ]; do
     while read -r name owner group mode; do
         if [ ! -f "./$name" ] || ! has_accounts "$owner" "$group"; then
             left=1
-        elif ! has_permissions "./$name" "$owner" "$group" "$mode"; then
+        elif read_permissions "$PWD/$name" && ! has_permissions "$PWD/$name" "$owner" "$group" "$mode"; then
             own "./$name" "$owner" "$group" "$mode"
         fi
     done <./.late

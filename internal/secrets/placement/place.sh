@@ -61,14 +61,14 @@ stage_secrets() {
         offset=$((offset + length))
         own "./.new/$name" "$owner" "$group" "$mode" || return
 
-        state=$(secret_state "$file" "$owner" "$group" "$mode" "$digest" "$length")
+        state=$(compare_secrets "$name $owner $group $mode $digest $length $file")
         if is_outside "$file"; then
             # A unit that watches a file outside needs a restart for any new file, but none for one that it waits for.
             outside="$outside $name$file" uses="$uses $units"
-            [ "$state" != missing ] || waits="$waits $units"
+            [ "${state%% *}" != missing ] || waits="$waits $units"
         else
             inside="$inside $name"
-            case $state in same | late) ;; *) uses="$uses $units" ;; esac
+            case ${state%% *} in same | late) ;; *) uses="$uses $units" ;; esac
         fi
     done <<END
 $secrets

@@ -59,6 +59,8 @@ settle_secrets() {
 # give_to_owners: corrects the permissions of the secrets whose owners exist by now. Their units become $barred.
 give_to_owners() {
     local late='' name owner group mode file units
+    # shellcheck disable=SC2086 # its words
+    read_permissions $secrets
     while read -r name owner group mode _ _ file units; do
         if [ -z "$name" ] || [ ! -f "$file" ] || has "$spared" "$name"; then
             continue

@@ -42,9 +42,9 @@ give_up() {
 # check_secrets: gives up if another deploy has placed or restored other secrets, because it needs what it has kept, or if an owner
 # has changed one.
 check_secrets() {
-    local name owner group mode digest length file
+    local state name owner group file
     wanted=''
-    while read -r name owner group mode digest length file _; do
+    while read -r state name owner group file; do
         [ -n "$name" ] || continue
         case " $spared " in *" $name "*) continue ;; esac
         if ! is_outside "$file"; then
@@ -52,13 +52,13 @@ check_secrets() {
             [ -e "$secrets_folder" ] || give_up 'the host has lost all its secrets'
         fi
         if is_rolled_back && [ -e ./.old/again ]; then continue; fi # The old secrets are not those of this deploy.
-        case $(secret_state "$file" "$owner" "$group" "$mode" "$digest" "$length") in
+        case $state in
         changed | missing) give_up "another deploy, or its owner, has changed the secret $name" ;;
         unproven) is_rolled_back || give_up "another deploy, or its owner, has changed the secret $name" ;;
         late) is_rolled_back || ! has_accounts "$owner" "$group" || give_up "somebody has changed the permissions of the secret $name" ;;
         esac
     done <<END
-$secrets
+$(compare_secrets "$secrets")
 END
 }
 
