@@ -225,6 +225,7 @@ func (w *stepsWorld) careless(t *testing.T) {
 	got, by = w.apply(t, ".#fetches --on w1", verdict.ExitFailed)
 	want(t, "results of a get into the flake", got, "w1 unmet")
 	has(t, by["w1"].Reason.Whole(), "/root/fleet/logs/w1/machine-id to the Nix store")
+	w.apply(t, ".#third --on w1", 0) // it finishes the step that was undone
 }
 
 // What somebody changes by hand beside the system is named by a status, module by module, and brought back by an apply.
