@@ -1,8 +1,6 @@
 package hostkeys
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -96,8 +94,7 @@ func search(ctx context.Context, runner child.Runner, file, text, name string) (
 	result, err := runner.Run(ctx, child.Command{
 		Name: "ssh-keygen", Args: []string{"-F", name, "-f", "/dev/stdin"}, Stdin: strings.NewReader(text), Subject: "looking " + name + " up in " + file,
 	})
-	var failed *child.Error
-	if errors.As(err, &failed) && failed.ExitCode == 1 && failed.Cause == nil {
+	if failed, ok := errors.AsType[*child.Error](err); ok && failed.ExitCode == 1 && failed.Cause == nil {
 		return nil, nil // not found
 	}
 	if err != nil {
@@ -128,10 +125,8 @@ func RevokedIn(file string) []Entry {
 func parseFound(file string, out []byte) []Entry {
 	var entries []Entry
 	line := 0
-	scanner := bufio.NewScanner(bytes.NewReader(out))
-	scanner.Buffer(nil, 1<<20)
-	for scanner.Scan() {
-		text := scanner.Text()
+	for text := range strings.Lines(string(out)) {
+		text = strings.TrimRight(text, "\r\n")
 		if _, found, ok := strings.Cut(text, " found: line "); ok && strings.HasPrefix(text, "# Host ") {
 			number, _, _ := strings.Cut(found, " ")
 			line, _ = strconv.Atoi(number)

@@ -58,8 +58,7 @@ func inKRL(ctx context.Context, runner child.Runner, file, key string) (bool, er
 	_, err := runner.Run(ctx, child.Command{
 		Name: "ssh-keygen", Args: []string{"-Q", "-f", file, "/dev/stdin"}, Stdin: strings.NewReader(key + "\n"), Subject: "looking a pinned key up in " + file,
 	})
-	var failed *child.Error
-	if errors.As(err, &failed) && failed.ExitCode == 1 && failed.Cause == nil {
+	if failed, ok := errors.AsType[*child.Error](err); ok && failed.ExitCode == 1 && failed.Cause == nil {
 		return true, nil
 	}
 	return false, err

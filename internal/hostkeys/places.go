@@ -70,20 +70,17 @@ const (
 // states are the files in the user's state directory. It depends on variables that a
 // shell sets and a timer doesn't, so there can be several.
 func (o Origin) states() []string {
-	var all []string
-	for _, base := range []string{o.StateHome, under(o.Home, ".local/state"), under(o.OwnHome, ".local/state")} {
-		if path := under(base, "deploy-ssh", fileName); path != "" && !slices.Contains(all, path) {
-			all = append(all, path)
-		}
-	}
-	return all
+	return filesBelow("deploy-ssh", o.StateHome, under(o.Home, ".local/state"), under(o.OwnHome, ".local/state"))
 }
 
 // temporary are the files in temporary directories.
 func (o Origin) temporary() []string {
-	var all []string
-	for _, base := range []string{o.Temp, "/tmp"} {
-		if path := under(base, "deploy-ssh-"+strconv.Itoa(o.UID), fileName); path != "" && !slices.Contains(all, path) {
+	return filesBelow("deploy-ssh-"+strconv.Itoa(o.UID), o.Temp, "/tmp")
+}
+
+func filesBelow(folder string, bases ...string) (all []string) {
+	for _, base := range bases {
+		if path := under(base, folder, fileName); path != "" && !slices.Contains(all, path) {
 			all = append(all, path)
 		}
 	}

@@ -49,7 +49,7 @@ func move(from, to string, keep bool) error {
 	there := strings.Split(input.Lines(string(had)), "\n")
 	missing := slices.DeleteFunc(strings.Split(input.Lines(string(text)), "\n"), func(line string) bool { return line == "" || slices.Contains(there, line) })
 	if len(missing) > 0 {
-		err = appendLines(to, missing)
+		err = AppendLines(to, missing)
 	}
 	if err != nil || keep {
 		return err
@@ -57,8 +57,8 @@ func move(from, to string, keep bool) error {
 	return os.Remove(from)
 }
 
-// appendLines returns when the lines are on the disk.
-func appendLines(path string, lines []string) error {
+// AppendLines returns when the lines are on the disk.
+func AppendLines(path string, lines []string) error {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
 	if err != nil {
 		return err

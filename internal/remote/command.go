@@ -45,8 +45,7 @@ func (r *Runner) Exec(ctx context.Context, cmd Command) (status int, err error) 
 			continue
 		}
 		err = r.judge(ctx, cmd.Doing, out, errs.before(), sessionStatus, err)
-		var exit *ExitError
-		if errors.As(err, &exit) {
+		if exit, ok := errors.AsType[*ExitError](err); ok {
 			return exit.Status, nil
 		}
 		return 0, err

@@ -86,8 +86,7 @@ func (w containedWriter) Write(p []byte) (n int, err error) {
 
 // refusal returns the error of a refused elevation; nil for any other one.
 func refusal(err error) *Error {
-	var failed *Error
-	if errors.As(err, &failed) && failed.Kind == ElevationRefused {
+	if failed, ok := errors.AsType[*Error](err); ok && failed.Kind == ElevationRefused {
 		return failed
 	}
 	return nil

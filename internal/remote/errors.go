@@ -81,9 +81,8 @@ func (e *LimitError) Error() string { return e.Text }
 
 // IsLost reports whether the connection is gone, so that a new one may help.
 func IsLost(err error) bool {
-	var way *Error
-	var limit *LimitError
-	return errors.As(err, &way) && (way.Kind == Lost || way.Kind == Unreachable) && !errors.As(err, &limit)
+	way, ok := errors.AsType[*Error](err)
+	return ok && (way.Kind == Lost || way.Kind == Unreachable) && !errors.As(err, new(*LimitError))
 }
 
 // ExitError is a script that ran to its end on the host and reported a status.

@@ -153,16 +153,13 @@ func (s *shellSession) close() {
 // outlet passes output on to the present script's frame, and drops it between two scripts.
 type outlet struct {
 	mu sync.Mutex
-	to io.Writer
+	to *frame
 }
 
 func (o *outlet) set(to *frame) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.to = nil
-	if to != nil {
-		o.to = to
-	}
+	o.to = to
 }
 
 func (o *outlet) Write(p []byte) (int, error) {

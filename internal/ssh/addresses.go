@@ -13,6 +13,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -33,7 +34,7 @@ func (cfg configurer) prepareFallbacks(ctx context.Context) error {
 			return err
 		}
 		other.first, cfg.Fallbacks = cfg.Identity, append(cfg.Fallbacks, other)
-		cfg.Weakened, cfg.Notes = union(cfg.Weakened, other.Weakened), union(cfg.Notes, other.Notes)
+		cfg.Weakened, cfg.Notes = lists.Distinct(cfg.Weakened, other.Weakened), lists.Distinct(cfg.Notes, other.Notes)
 	}
 	return errors.Join(cfg.revokedKeys().shareRevoked(ctx), cfg.keys().shareStrictness(ctx))
 }
@@ -55,15 +56,6 @@ func (kc keyChecker) shareStrictness(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-func union(a, b []string) []string {
-	for _, item := range b {
-		if !slices.Contains(a, item) {
-			a = append(a, item)
-		}
-	}
-	return a
 }
 
 // addresses are the node at each of its addresses, in order.
@@ -117,7 +109,7 @@ func (c *Connection) openAny(ctx context.Context, urgent bool) error {
 	if len(key) > 0 { // the node's key is saved, if only for another address
 		onTheWay = onTheWay[1:]
 	}
-	c.Notes = union(c.Notes, won.at.keys().keepFirstKeys(ctx, onTheWay))
+	c.Notes = lists.Distinct(c.Notes, won.at.keys().keepFirstKeys(ctx, onTheWay))
 	// Sessions and Nix know one socket, whichever address is behind it.
 	if err := os.Rename(won.connection.controlPath, c.controlPath); err != nil {
 		won.connection.Close()

@@ -27,7 +27,7 @@ func (w witness) whyUnreachable(m messages) cause.Cause {
 	case len(m.known) == 0 || w.sawKey():
 		return cause.Cause{}
 	}
-	first, name, proxy := m.known[0], w.Effective.Get("hostname"), w.Effective.Get("proxycommand")
+	first, name := m.known[0], w.Effective.Get("hostname")
 	unresolved, unconnected := strings.HasPrefix(first, "ssh: Could not resolve "), strings.HasPrefix(first, "ssh: connect to host ")
 	address := name + " port " + w.Effective.Get("port")
 	switch {
@@ -39,7 +39,7 @@ func (w witness) whyUnreachable(m messages) cause.Cause {
 		return cause.Cause{}
 	case len(w.Hops) > 0: // this machine connects only to the first one
 		return cause.Cause{Kind: cause.JumpDown, Subject: w.Hops[0].Host}
-	case proxy != "" && proxy != "none":
+	case w.Effective.Given("proxycommand") != "":
 		return cause.Cause{}
 	case w.lacksInterface() != "":
 		return cause.Cause{Kind: cause.NoInterface, Subject: w.lacksInterface()}
@@ -130,12 +130,8 @@ func (c *Client) lockedKey(ctx context.Context, e Effective) cause.Cause {
 	defer cancel()
 	for _, file := range e["identityfile"] {
 		path := c.absolute(c.home(file))
-		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
-			continue
-		}
-		text, _ := os.ReadFile(path) // an unreadable file is no locked key
-		var locked *ssh.PassphraseMissingError
-		if _, err := ssh.ParseRawPrivateKey(text); errors.As(err, &locked) && c.protectedKey(ctx, path, text, c.agentSocket(e)) != nil {
+		text := readRegular(path) // an unreadable file is no locked key
+		if _, err := ssh.ParseRawPrivateKey(text); errors.As(err, new(*ssh.PassphraseMissingError)) && c.protectedKey(ctx, path, text, c.agentSocket(e)) != nil {
 			return cause.Cause{Kind: cause.LockedKey, Subject: path}
 		}
 	}

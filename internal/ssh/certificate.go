@@ -3,14 +3,12 @@ package ssh
 import (
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"golang.org/x/crypto/ssh"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -37,19 +35,14 @@ func (c *Client) certificates(ctx context.Context, e Effective) (found []certifi
 	}
 	for _, file := range files {
 		path := c.absolute(c.home(file))
-		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
-			text, _ := os.ReadFile(path)
-			add(text, path)
-		}
+		add(readRegular(path), path)
 	}
 	agent := c.agentSocket(e)
 	if agent == "" || e.Get("identitiesonly") == "yes" {
 		return found
 	}
-	ctx, cancel := context.WithTimeout(ctx, keyTimeout)
-	defer cancel()
-	listed, _ := c.Local.Run(ctx, child.Command{Name: "ssh-add", Args: []string{"-L"}, Env: []string{"SSH_AUTH_SOCK=" + agent}})
-	for line := range strings.Lines(string(listed.Stdout)) {
+	listed, _ := c.agentKeys(ctx, agent)
+	for line := range strings.Lines(listed) {
 		add([]byte(line), "your ssh agent")
 	}
 	return found

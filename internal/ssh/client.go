@@ -47,11 +47,6 @@ type Client struct {
 	known  [][2]string // those; nil before ssh has answered
 }
 
-type keyCheck struct {
-	once sync.Once
-	err  error
-}
-
 const (
 	defaultConnectTimeout = 15 * time.Second
 	defaultLoginTimeout   = 150 * time.Second
@@ -60,3 +55,9 @@ const (
 	// closeTimeout bounds the polite end of a connection.
 	closeTimeout = 5 * time.Second
 )
+
+// once shares an answer about keys between all nodes of a run.
+func once[T any](c *Client, key any, find func() T) T {
+	answer, _ := c.keys.LoadOrStore(key, sync.OnceValue(find))
+	return answer.(func() T)()
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -255,14 +256,4 @@ func quoted(value string) string {
 
 // pasteable reports whether a path can stand in ssh_config and in the shell
 // commands that ssh makes of -F for each hop without quoting or expansion.
-func pasteable(path string) bool {
-	for _, r := range path {
-		switch {
-		case 'a' <= r && r <= 'z', 'A' <= r && r <= 'Z', '0' <= r && r <= '9':
-		case strings.ContainsRune("/._-", r):
-		default:
-			return false
-		}
-	}
-	return path != "" && path[0] == '/'
-}
+var pasteable = regexp.MustCompile(`^/[A-Za-z0-9/._-]*$`).MatchString

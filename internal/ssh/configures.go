@@ -24,8 +24,7 @@ func (c *Client) Configures(ctx context.Context, clientConfig, host string, opti
 	if err != nil {
 		return false, err
 	}
-	isSet := func(keyword string) bool { return own.Get(keyword) != "" && own.Get(keyword) != "none" }
-	if own.Get("hostname") != host || own.Get("port") != "22" || isSet("proxyjump") || isSet("proxycommand") {
+	if own.Get("hostname") != host || own.Get("port") != "22" || own.Given("proxyjump") != "" || own.Given("proxycommand") != "" {
 		return true, nil
 	}
 	other, err := c.ask(ctx, slices.Concat(args, []string{"--", unconfigured})...)

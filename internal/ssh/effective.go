@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,12 +40,20 @@ func (e Effective) Get(keyword string) string {
 	return ""
 }
 
+// Given is like Get, but returns "" if the value is none.
+func (e Effective) Given(keyword string) string {
+	if value := e.Get(keyword); value != "none" {
+		return value
+	}
+	return ""
+}
+
 // KnownAs is the name under which ssh looks the host up in known_hosts:
 // its alias, or its name or address, with the port unless that is 22.
 func (e Effective) KnownAs() string { return e.knownAs(e.Get("hostname")) }
 
 func (e Effective) knownAs(host string) string {
-	if alias := e.Get("hostkeyalias"); alias != "" && alias != "none" {
+	if alias := e.Given("hostkeyalias"); alias != "" {
 		return alias
 	}
 	port := e.Get("port")
@@ -60,19 +69,11 @@ func (e Effective) canonicalizes() bool {
 }
 
 // revocationList is the file of RevokedHostKeys; empty if there is none.
-func (e Effective) revocationList() string {
-	if file := e.Get("revokedhostkeys"); file != "none" {
-		return file
-	}
-	return ""
-}
+func (e Effective) revocationList() string { return e.Given("revokedhostkeys") }
 
 // jump is the value of ProxyJump for a host, with the tokens that ssh replaces only when it connects.
 func (e Effective) jump(host string) string {
-	alias := e.Get("hostkeyalias")
-	if alias == "" || alias == "none" {
-		alias = host
-	}
+	alias := cmp.Or(e.Given("hostkeyalias"), host)
 	return strings.NewReplacer("%%", "%", "%h", e.Get("hostname"), "%k", alias, "%n", host, "%p", e.Get("port"), "%r", e.Get("user")).Replace(e.Get("proxyjump"))
 }
 

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -78,16 +79,7 @@ func (kc keyChecker) saveKey(ctx context.Context, h *checked, e hostkeys.Entry) 
 	if err != nil {
 		return err
 	}
-	path := kc.client.absolute(h.savesIn)
-	if old, _ := os.ReadFile(path); len(old) > 0 && old[len(old)-1] != '\n' {
-		line = append([]byte{'\n'}, line...)
-	}
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = file.Write(line)
-	return errors.Join(err, file.Close())
+	return hostkeys.AppendLines(kc.client.absolute(h.savesIn), []string{strings.TrimSuffix(string(line), "\n")})
 }
 
 // prepareSaving makes the folder for first keys, unless an option chose other files. The note

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -61,9 +60,7 @@ func (c *Client) idleAgent(ctx context.Context, e Effective) cause.Cause {
 	if agent == "" || hasKeyFile && !isChosen {
 		return cause.Cause{}
 	}
-	ctx, cancel := context.WithTimeout(ctx, keyTimeout)
-	defer cancel()
-	_, err := c.Local.Run(ctx, child.Command{Name: "ssh-add", Args: []string{"-L"}, Env: []string{"SSH_AUTH_SOCK=" + agent}})
+	_, err := c.agentKeys(ctx, agent)
 	// ssh-add ends with 1 for an agent without keys. With a key file, or with nothing at all, there is better advice for that.
 	failed, ok := errors.AsType[*child.Error](err)
 	if !ok || failed.ExitCode == 1 && (hasKeyFile || c.nothingToShow(ctx, e)) {
@@ -73,11 +70,7 @@ func (c *Client) idleAgent(ctx context.Context, e Effective) cause.Cause {
 }
 
 func isPrivateKey(path string) bool {
-	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
-		return false
-	}
-	text, _ := os.ReadFile(path) // ssh can't use an unreadable file either
-	return strings.Contains(string(text), "PRIVATE KEY-----")
+	return strings.Contains(string(readRegular(path)), "PRIVATE KEY-----")
 }
 
 // keyWarning matches what ssh says about a key file that it can't use (authfile.c and sshconnect2.c). It tries a public key's

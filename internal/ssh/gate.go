@@ -44,7 +44,7 @@ func (d dialer) gateway() string {
 	if len(d.Hops) > 0 {
 		return net.JoinHostPort(d.Hops[0].Host, strconv.Itoa(d.Hops[0].Port))
 	}
-	if command := d.Effective.Get("proxycommand"); command != "" && command != "none" {
+	if command := d.Effective.Given("proxycommand"); command != "" {
 		return command
 	}
 	return net.JoinHostPort(d.Effective.Get("hostname"), d.Effective.Get("port"))

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // pinHop has ssh accept only pinned keys from jump host number i, if it is the machine of a pinned node. e is how ssh
@@ -27,7 +28,7 @@ func (kc keyChecker) pinHop(ctx context.Context, i int, hop *checked, e Effectiv
 			return err
 		}
 		if same {
-			hop.pin.keys, hop.pin.origin = union(hop.pin.keys, other.HostKeys), cmp.Or(hop.pin.origin, other.PinOrigin)
+			hop.pin.keys, hop.pin.origin = lists.Distinct(hop.pin.keys, other.HostKeys), cmp.Or(hop.pin.origin, other.PinOrigin)
 			nodes = append(nodes, other)
 		}
 	}
@@ -69,7 +70,7 @@ func (rk revokedKeys) adoptRevocations(ctx context.Context, node Settings, hop *
 	}
 	keys := slices.Clone(hop.pin.keys)
 	for _, e := range hop.entries {
-		keys = union(keys, []string{e.Key})
+		keys = lists.Distinct(keys, []string{e.Key})
 	}
 	listed, err := hostkeys.Listed(ctx, c.Local, list, keys)
 	rk.revoked = addEntries(rk.revoked, listed)
@@ -111,7 +112,7 @@ func (kc keyChecker) holdHopPins(ctx context.Context) error {
 // place: two sites can share a private address. Nobody has reviewed a node that is not selected, so ssh gets none of its names or options.
 func (kc keyChecker) isHop(ctx context.Context, other Settings, i int, hop *checked, e Effective) (bool, error) {
 	addresses := addressesOf(other)
-	leads := union([]string{e.Get("hostname")}, hop.names) // DNS must not choose a name without a pin
+	leads := lists.Distinct([]string{e.Get("hostname")}, hop.names) // DNS must not choose a name without a pin
 	// A node's own route decides whether DNS completes its name, and it can only match if it is the hop's.
 	var way []string
 	if hasOption(other, "ProxyJump") || hasOption(other, "ProxyCommand") {
@@ -120,7 +121,7 @@ func (kc keyChecker) isHop(ctx context.Context, other Settings, i int, hop *chec
 			way[1] = "ProxyCommand=false"
 		}
 	}
-	for _, name := range union([]string{kc.Hops[i].Host}, leads) {
+	for _, name := range lists.Distinct([]string{kc.Hops[i].Host}, leads) {
 		if !slices.ContainsFunc(addresses, func(address string) bool { return sameAddress(address, name) }) {
 			continue
 		}

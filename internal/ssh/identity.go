@@ -345,8 +345,8 @@ func (c *Client) limits() limits {
 // refusedOptions finds the items that ssh refuses, each with ssh's message. Nil means that err
 // has another reason.
 func (cfg configurer) refusedOptions(ctx context.Context, err error) []Problem {
-	var failed *child.Error
-	if !errors.As(err, &failed) || failed.Cause != nil {
+	failed, ok := errors.AsType[*child.Error](err)
+	if !ok || failed.Cause != nil {
 		return nil
 	}
 	var problems []Problem
@@ -367,8 +367,7 @@ func (cfg configurer) refusedOptions(ctx context.Context, err error) []Problem {
 func (cfg configurer) refusedOption(ctx context.Context, i int) []Problem {
 	item := cfg.Settings.Options[i]
 	_, err := cfg.client.ask(ctx, "-F", "none", "-o", item, "--", riderHost)
-	var refused *child.Error
-	if errors.As(err, &refused) && refused.Cause == nil {
+	if refused, ok := errors.AsType[*child.Error](err); ok && refused.Cause == nil {
 		return []Problem{{Field: "options", Index: i, Text: fmt.Sprintf("%q: ssh refuses it: %s", item, ownWords(refused.Stderr))}}
 	}
 	return nil
@@ -457,8 +456,5 @@ func (c *Client) absolute(path string) string {
 // checkKeyOnce is checkKey, once for each key file of a run.
 func (c *Client) checkKeyOnce(ctx context.Context, path, agent string) error {
 	type check struct{ path, agent string }
-	checked, _ := c.keys.LoadOrStore(check{path, agent}, &keyCheck{})
-	k := checked.(*keyCheck)
-	k.once.Do(func() { k.err = c.checkKey(ctx, path, agent) })
-	return k.err
+	return once(c, check{path, agent}, func() error { return c.checkKey(ctx, path, agent) })
 }

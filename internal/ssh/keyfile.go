@@ -98,18 +98,15 @@ func (c *Client) inAgent(ctx context.Context, public ssh.PublicKey, agent string
 	if agent == "" {
 		return errors.New("there is no agent")
 	}
-	result, err := c.Local.Run(ctx, child.Command{
-		Name: "ssh-add", Args: []string{"-L"}, Env: []string{"SSH_AUTH_SOCK=" + agent},
-	})
+	listed, err := c.agentKeys(ctx, agent)
 	if err != nil {
-		var failed *child.Error
-		if errors.As(err, &failed) && failed.ExitCode == 1 {
+		if failed, ok := errors.AsType[*child.Error](err); ok && failed.ExitCode == 1 {
 			return errors.New("the agent holds no keys")
 		}
 		return fmt.Errorf("the agent does not answer: %w", err)
 	}
 	wanted := strings.TrimSpace(string(ssh.MarshalAuthorizedKey(public)))
-	for line := range strings.Lines(string(result.Stdout)) {
+	for line := range strings.Lines(listed) {
 		if strings.HasPrefix(line, wanted) {
 			return nil
 		}
@@ -144,9 +141,7 @@ func (c *Client) nothingToShow(ctx context.Context, e Effective) bool {
 	if agent == "" {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(ctx, keyTimeout)
-	defer cancel()
-	_, err := c.Local.Run(ctx, child.Command{Name: "ssh-add", Args: []string{"-L"}, Env: []string{"SSH_AUTH_SOCK=" + agent}})
+	_, err := c.agentKeys(ctx, agent)
 	return err != nil
 }
 
@@ -174,9 +169,25 @@ func (c *Client) getenv(name string) string { return child.Getenv(c.Local.Env, n
 
 // unwrapped leaves out the path, which the error names already.
 func unwrapped(err error) error {
-	var path *fs.PathError
-	if errors.As(err, &path) {
+	if path, ok := errors.AsType[*fs.PathError](err); ok {
 		return path.Err
 	}
 	return err
+}
+
+// agentKeys returns the public keys in an agent, one in each line.
+func (c *Client) agentKeys(ctx context.Context, agent string) (string, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, keyTimeout, fmt.Errorf("no answer within %v", keyTimeout))
+	defer cancel()
+	listed, err := c.Local.Run(ctx, child.Command{Name: "ssh-add", Args: []string{"-L"}, Env: []string{"SSH_AUTH_SOCK=" + agent}})
+	return string(listed.Stdout), err
+}
+
+// readRegular returns nothing for a file that is unreadable, or that could block, such as a pipe.
+func readRegular(path string) []byte {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return nil
+	}
+	text, _ := os.ReadFile(path)
+	return text
 }

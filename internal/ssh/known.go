@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // checked is a host on the way whose key is checked against saved ones.
@@ -224,7 +225,7 @@ func (cfg configurer) trusted() (trusted, error) {
 				first, second = second, first
 			}
 			both := &t.hops[same]
-			both.held, both.strict, both.files = both.held && s.held, both.strict || s.strict, union(first, second)
+			both.held, both.strict, both.files = both.held && s.held, both.strict || s.strict, lists.Distinct(first, second)
 			both.known = both.strict || both.known && s.known
 		default:
 			t.hops = append(t.hops, s)
@@ -270,7 +271,7 @@ func (kc keyChecker) check(ctx context.Context, to Hop, via string, e Effective)
 	if len(h.files) > 0 {
 		h.savesIn = h.files[0]
 	}
-	h.files = union(nil, slices.Concat(h.files, h.global, c.files(e, globalFiles)))
+	h.files = lists.Distinct(h.files, h.global, c.files(e, globalFiles))
 	kc.revokedKeys().noteRevoked(h.files)
 	if err := kc.findKnown(ctx, h, e); err != nil {
 		return nil, err
@@ -283,14 +284,11 @@ func (kc keyChecker) check(ctx context.Context, to Hop, via string, e Effective)
 
 // findKnown looks for a key of the host in its files, under its name or else under one of the others.
 func (kc keyChecker) findKnown(ctx context.Context, h *checked, e Effective) (err error) {
-	var candidates []string
-	for _, other := range h.names {
-		candidates = append(candidates, e.knownAs(other))
-	}
-	names := union([]string{h.name}, candidates)
+	candidates := lists.Map(h.names, e.knownAs)
+	names := lists.Distinct([]string{h.name}, candidates)
 	files := slices.Clone(h.files)
 	if h.ours && h.config.strict != "" {
-		files = union(files, kc.ownFiles())
+		files = lists.Distinct(files, kc.ownFiles())
 	}
 	var sources []source
 	for i, file := range files {
@@ -303,7 +301,7 @@ func (kc keyChecker) findKnown(ctx context.Context, h *checked, e Effective) (er
 	if h.names != nil {
 		h.certifies = authorities(names, sources)
 	}
-	h.choice, err = choose(union(savedBefore(candidates, h.name, sources), names), sources)
+	h.choice, err = choose(lists.Distinct(savedBefore(candidates, h.name, sources), names), sources)
 	h.fixed = h.ours && h.settled()
 	if err != nil || !h.ours || h.unchecked {
 		return err
@@ -374,14 +372,14 @@ func (kc keyChecker) together(user, global []string) []string {
 		// It lasts as long as the run, so that later logins of the run must find the same key.
 		first = kc.client.passing()
 	}
-	return union([]string{first}, present(slices.Concat(kc.places.Read, user, global)))
+	return lists.Distinct([]string{first}, present(slices.Concat(kc.places.Read, user, global)))
 }
 
 // present returns the files that are there.
 func present(files []string) (there []string) {
 	for _, file := range files {
 		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() {
-			there = union(there, []string{file})
+			there = lists.Distinct(there, []string{file})
 		}
 	}
 	return there

@@ -11,8 +11,7 @@ import (
 // machine knows no interface; otherwise "". Behind a jump host or a proxy, the interfaces are another machine's.
 func (id *Identity) lacksInterface() string {
 	address, err := netip.ParseAddr(id.Effective.Get("hostname"))
-	proxy := id.Effective.Get("proxycommand")
-	direct := len(id.Hops) == 0 && (proxy == "" || proxy == "none")
+	direct := len(id.Hops) == 0 && id.Effective.Given("proxycommand") == ""
 	if err != nil || !direct || address.Unmap().Is4() || !address.IsLinkLocalUnicast() || hasInterface(address.Zone()) {
 		return ""
 	}

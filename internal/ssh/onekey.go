@@ -10,6 +10,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // savedKey is an entry of a known_hosts file for one of a node's addresses.
@@ -146,7 +147,7 @@ func (all savedKeys) forget(ctx context.Context, id *Identity, first string) str
 	var ways []string
 	for _, k := range all {
 		same := slices.DeleteFunc(slices.Clone(all), func(o savedKey) bool { return o.under != k.under || !o.Trusts() })
-		ways = union(ways, id.client.forget(ctx, same.entries(), k.under.name))
+		ways = lists.Distinct(ways, id.client.forget(ctx, same.entries(), k.under.name))
 	}
 	return "\n" + first + "\n  " + strings.Join(ways, "\n  ")
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -105,8 +106,7 @@ func (c *Connection) knownFor(ctx context.Context, s hostkeys.Shown) (entries, g
 
 // seesKeys reports whether ssh records each key before it logs in.
 func (w witness) seesKeys() bool {
-	proxy := w.Effective.Get("proxycommand")
-	return len(w.Hops) == 0 && (proxy == "" || proxy == "none") &&
+	return len(w.Hops) == 0 && w.Effective.Given("proxycommand") == "" &&
 		bypasses(w.Effective, w.Settings, hostkeys.Command(w.files.witness, true)) == nil
 }
 
@@ -172,10 +172,7 @@ func (w witness) explain(ctx context.Context, r hostkeys.Shown, host *checked, e
 	}
 	revokes := w.compare(r, entries) == keyRevoked
 	if len(pinned.keys) > 0 && !revokes && (!r.Node || len(w.Weakened) == 0) {
-		var pins []string
-		for _, key := range pinned.keys {
-			pins = append(pins, hostkeys.Fingerprint(key))
-		}
+		pins := lists.Map(pinned.keys, hostkeys.Fingerprint)
 		where := cmp.Or(pinned.origin, "the node's hostKey")
 		return fmt.Sprintf("%s shows a different key than the pinned one\n  expected: %s (%s)\n%s\nif the host was reinstalled, change the pin in %s",
 			who, strings.Join(pins, " or "), where, shown, where)
@@ -183,10 +180,7 @@ func (w witness) explain(ctx context.Context, r hostkeys.Shown, host *checked, e
 	entries = slices.DeleteFunc(addEntries(entries, host.against(r.Key)), func(e hostkeys.Entry) bool {
 		return e.Trusts() == revokes || revokes && e.Key != r.Key && e.Key != r.Authority
 	})
-	var places []string
-	for _, e := range entries {
-		places = union(places, []string{e.String()})
-	}
+	places := lists.Distinct(lists.Map(entries, hostkeys.Entry.String))
 	ignored := slices.IndexFunc(host.ignored, func(e hostkeys.Entry) bool { return e.Key == r.Key || e.Key == r.Authority })
 	disputed := slices.IndexFunc(host.disputed, func(e hostkeys.Entry) bool { return e.Key == r.Key })
 	switch {

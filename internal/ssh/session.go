@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"sync"
+	"slices"
 	"time"
 
 	"github.com/sourcegraph/conc"
@@ -30,27 +30,28 @@ func (c *Connection) Session(ctx context.Context, s remote.Session) (status int,
 	}
 	defer stop()
 	defer control.Close()
-	var ends pipes
-	defer ends.close()
-	// The end of the socket ends the session on the host, too.
-	hangUp := func() {
-		_ = control.Close()
-		ends.close()
-	}
-	defer context.AfterFunc(ctx, hangUp)()
 
 	// Our end of each pipe, and the master's.
 	var ours, theirs [3]*os.File
-	for i := range ours {
-		r, w, err := os.Pipe()
-		if err != nil {
-			return remote.NoStatus, fmt.Errorf("making a pipe: %w", err)
-		}
-		ends.add(r, w)
-		if ours[i], theirs[i] = r, w; i == 0 {
-			ours[i], theirs[i] = w, r
+	closePipes := func() {
+		for _, f := range slices.Concat(ours[:], theirs[:]) {
+			_ = f.Close() // it may be closed already, or nil
 		}
 	}
+	defer closePipes()
+	for i := range ours {
+		if ours[i], theirs[i], err = os.Pipe(); err != nil {
+			return remote.NoStatus, fmt.Errorf("making a pipe: %w", err)
+		}
+	}
+	ours[0], theirs[0] = theirs[0], ours[0]
+
+	// The end of the socket ends the session on the host, too.
+	hangUp := func() {
+		_ = control.Close()
+		closePipes()
+	}
+	defer context.AfterFunc(ctx, hangUp)()
 	if err := control.session(s.Command, theirs); err != nil {
 		return remote.NoStatus, m.gone(err)
 	}
@@ -78,7 +79,7 @@ func (c *Connection) Session(ctx context.Context, s remote.Session) (status int,
 	}
 	output.Wait()
 	_ = s.Stdin.Close()
-	ends.close()
+	closePipes()
 	work.Wait()
 	switch failure := errors.Join(failed[:]...); {
 	case ctx.Err() != nil:
@@ -107,34 +108,5 @@ func (m *master) gone(err error) error {
 		return err
 	case <-time.After(lastWords):
 		return err
-	}
-}
-
-// pipes are files that are closed together, once.
-type pipes struct {
-	mu     sync.Mutex
-	closed bool
-	files  []*os.File
-}
-
-func (p *pipes) add(files ...*os.File) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.files = append(p.files, files...)
-	if p.closed {
-		p.closeAll()
-	}
-}
-
-func (p *pipes) close() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.closed = true
-	p.closeAll()
-}
-
-func (p *pipes) closeAll() {
-	for _, f := range p.files {
-		_ = f.Close() // the second time it says so, and no more
 	}
 }

@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // keyTypes are the host-key algorithms that are asked for, one connection each:
@@ -43,15 +43,12 @@ func (id *Identity) ShowHostKeys(ctx context.Context) ([]string, error) {
 		key, err := at.dialer().showHostKey(ctx, types)
 		if err != nil {
 			last = err
-			var way *remote.Error
-			if errors.As(err, &way) && strings.Contains(way.Words, "no matching host key type found") {
+			if way, ok := errors.AsType[*remote.Error](err); ok && strings.Contains(way.Words, "no matching host key type found") {
 				continue
 			}
 			return keys, err
 		}
-		if !slices.Contains(keys, key) {
-			keys = append(keys, key)
-		}
+		keys = lists.Distinct(keys, []string{key})
 	}
 	if len(keys) == 0 {
 		return nil, last
@@ -106,8 +103,7 @@ func (d dialer) askForKey(ctx context.Context, doing, types string) (string, *re
 		return shown[len(shown)-1].Key, nil
 	}
 	m := readMessages(words.Text())
-	var failed *child.Error
-	if errors.As(err, &failed) && failed.Cause != nil {
+	if failed, ok := errors.AsType[*child.Error](err); ok && failed.Cause != nil {
 		return "", &remote.Error{Kind: remote.Unreachable, Doing: doing, Words: m.unrefused(), Cause: failed.Cause}
 	}
 	if m.kind != remote.Unreachable { // the refusal of a jump host, or its banner says so

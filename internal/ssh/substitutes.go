@@ -42,15 +42,10 @@ func (c *Client) substitutes(ctx context.Context) ([][2]string, error) {
 // knows asks ssh whether it knows a keyword. Only a plain no is one: whoever takes any other
 // failure for it leaves the keyword to the user's own files.
 func (c *Client) knows(ctx context.Context, keyword, value string) (bool, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, askTimeout, fmt.Errorf("no answer within %v", askTimeout))
-	defer cancel()
-	result, err := c.Local.Run(ctx, child.Command{
-		Name: "ssh", Args: []string{"-G", "-T", "-F", "none", "-o", keyword + "=" + value, "--", riderHost}, Subject: "ssh -G",
-	})
-	var refused *child.Error
-	if errors.As(err, &refused) && refused.Cause == nil && strings.Contains(refused.Stderr, "Bad configuration option") {
+	_, log, err := c.askWithLog(ctx, "-F", "none", "-o", keyword+"="+value, "--", riderHost)
+	if refused, ok := errors.AsType[*child.Error](err); ok && refused.Cause == nil && strings.Contains(refused.Stderr, "Bad configuration option") {
 		return false, nil
 	}
 	// Built without what the keyword is for, ssh warns of it each time.
-	return err == nil && !strings.Contains(string(result.Stderr), "Unsupported option"), err
+	return err == nil && !strings.Contains(log, "Unsupported option"), err
 }

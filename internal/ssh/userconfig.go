@@ -5,6 +5,8 @@ import (
 	"context"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // userConfig is how the user's own ssh is configured for a host, without our values.
@@ -57,8 +59,7 @@ type login struct {
 }
 
 func loginOf(host, via string, e Effective) login {
-	rules := e.Get("canonicalizepermittedcnames")
-	return login{host: host, user: e.Get("user"), port: e.Get("port"), via: via, aliases: rules != "" && rules != "none"}
+	return login{host: host, user: e.Get("user"), port: e.Get("port"), via: via, aliases: e.Given("canonicalizepermittedcnames") != ""}
 }
 
 // jump is the line that leads a login through its jump host. Tokens have only the host of that.
@@ -95,7 +96,7 @@ func (cfg configurer) readUserConfig(ctx context.Context, to login) (o userConfi
 	o.login = r.user
 	o.addFiles(c, r.all)
 	for _, e := range r.named {
-		o.namedGlobal = union(o.namedGlobal, c.files(e, globalFiles))
+		o.namedGlobal = lists.Distinct(o.namedGlobal, c.files(e, globalFiles))
 	}
 	for _, e := range r.all {
 		o.strict, o.command = cmp.Or(o.strict, strictness(e)), cmp.Or(o.command, e.Get("knownhostscommand"))
@@ -142,7 +143,7 @@ func (cfg configurer) replacedReadings(ctx context.Context, to login) []Effectiv
 		return all
 	}
 	why, _, _ := strings.Cut(err.Error(), "\n")
-	cfg.Notes = union(cfg.Notes, []string{"ssh can't read one of its own configurations, so the known_hosts files named there are ignored: " + strings.TrimSpace(why)})
+	cfg.Notes = lists.Distinct(cfg.Notes, []string{"ssh can't read one of its own configurations, so the known_hosts files named there are ignored: " + strings.TrimSpace(why)})
 	// One may be sound.
 	own, _ := cfg.readings(ctx, to, quoted(cfg.client.home("~/.ssh/config")))
 	system, _ := cfg.readings(ctx, to, cfg.client.system.path)
@@ -243,7 +244,7 @@ func (cfg configurer) askUserFiles(ctx context.Context, host, lines, clientConfi
 
 func (o *userConfig) addFiles(c *Client, all []Effective) {
 	for _, e := range all {
-		o.userFiles, o.globalFiles = union(o.userFiles, c.files(e, userFiles)), union(o.globalFiles, c.files(e, globalFiles))
+		o.userFiles, o.globalFiles = lists.Distinct(o.userFiles, c.files(e, userFiles)), lists.Distinct(o.globalFiles, c.files(e, globalFiles))
 	}
 }
 

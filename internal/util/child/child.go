@@ -119,8 +119,8 @@ func (e *Error) Unwrap() error { return e.Cause }
 // Killed reports whether somebody killed the child with SIGKILL. The kernel does so when memory runs
 // out, and [Local] when a child doesn't end after SIGTERM; then the Cause is that of the context.
 func (e *Error) Killed() bool {
-	var exit *exec.ExitError
-	if !errors.As(e.Cause, &exit) {
+	exit, ok := errors.AsType[*exec.ExitError](e.Cause)
+	if !ok {
 		return false
 	}
 	status, ok := exit.Sys().(syscall.WaitStatus)
@@ -165,10 +165,7 @@ func (l Local) Start(ctx context.Context, c Command) (*Process, error) {
 	// #nosec G204 -- starting programs is this package's job; no shell is added
 	cmd := exec.CommandContext(ctx, program, c.Args...)
 	cmd.Env = slices.Concat(l.Env, never, c.Env)
-	cmd.Dir = c.Dir
-	if cmd.Dir == "" {
-		cmd.Dir = l.Dir
-	}
+	cmd.Dir = cmp.Or(c.Dir, l.Dir)
 	cmd.Stdin = c.Stdin
 	cmd.Stdout = c.Stdout
 	cmd.Stderr = c.Stderr
@@ -292,10 +289,7 @@ func (l Local) Run(ctx context.Context, c Command) (Result, error) {
 }
 
 func (c Command) subject() string {
-	if c.Subject != "" {
-		return c.Subject
-	}
-	return c.Name
+	return cmp.Or(c.Subject, c.Name)
 }
 
 // capture keeps a child's output, and stops the child when that passes the limit. Closing the pipe would not be

@@ -27,6 +27,26 @@ func Union(all ...[]string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(all...))))
 }
 
+// Distinct returns the items of all lists in their order, each once; nil if there are none.
+func Distinct[T comparable](all ...[]T) (distinct []T) {
+	seen := map[T]bool{}
+	for _, item := range slices.Concat(all...) {
+		if !seen[item] {
+			seen[item] = true
+			distinct = append(distinct, item)
+		}
+	}
+	return distinct
+}
+
+// Map returns what convert makes of each item; nil if there are none.
+func Map[T, U any](items []T, convert func(T) U) (all []U) {
+	for _, item := range items {
+		all = append(all, convert(item))
+	}
+	return all
+}
+
 // Some joins names for a person. If there are more than most, it shows only the first few.
 func Some(names []string, most, few int) string {
 	if len(names) > most {

@@ -22,3 +22,12 @@ func TestLists(t *testing.T) {
 		}
 	}
 }
+
+func TestDistinct(t *testing.T) {
+	if got := Distinct([]string{"b", "a", "b"}, nil, []string{"c", "a"}); !slices.Equal(got, []string{"b", "a", "c"}) {
+		t.Errorf("got %q", got)
+	}
+	if got := Distinct([]string{}); got != nil {
+		t.Errorf("got %#v, want nil", got)
+	}
+}

@@ -5,6 +5,8 @@ package message
 import (
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Quote is what another program has printed: a journal, or the output of a switch, a step, a boot loader or sudo. It may
@@ -115,11 +117,8 @@ func In(texts ...Text) (found List) {
 }
 
 // Notes makes a note of each message.
-func (l List) Notes() (all Notes) {
-	for _, m := range l {
-		all = append(all, Of(m))
-	}
-	return all
+func (l List) Notes() Notes {
+	return lists.Map(l, Message.Quoted)
 }
 
 // Of returns those of some kinds.
@@ -131,9 +130,6 @@ func (l List) Of(kinds ...Kind) List {
 func (l List) Important() List { return l.Of(important...) }
 
 // Strings has the string of each message.
-func (l List) Strings() (all []string) {
-	for _, m := range l {
-		all = append(all, m.Whole())
-	}
-	return all
+func (l List) Strings() []string {
+	return lists.Map(l, Message.Whole)
 }

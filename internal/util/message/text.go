@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Text is a reason or a note. It consists of parts, so that it always knows which words are ours and which are quoted.
@@ -137,11 +139,7 @@ func (t Text) WithoutQuotes() (public Text) {
 func (t Text) String() string { return t.Public() }
 
 func (t Text) each(words func(Message) string) string {
-	var b strings.Builder
-	for _, m := range t {
-		b.WriteString(words(m))
-	}
-	return b.String()
+	return strings.Join(lists.Map(t, words), "")
 }
 
 // Edit applies a function to the whole text and to the public one, for example to shorten both.
@@ -191,9 +189,6 @@ func (n Notes) Add(sentences ...string) Notes {
 }
 
 // Whole has the whole text of each note.
-func (n Notes) Whole() (all []string) {
-	for _, t := range n {
-		all = append(all, t.Whole())
-	}
-	return all
+func (n Notes) Whole() []string {
+	return lists.Map(n, Text.Whole)
 }

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Quote makes a word that means just this text. The text has no NUL.
@@ -16,11 +18,7 @@ func Quote(text string) string {
 
 // Words makes words that mean just these texts.
 func Words(texts ...string) string {
-	quoted := make([]string, len(texts))
-	for i, text := range texts {
-		quoted[i] = Quote(text)
-	}
-	return strings.Join(quoted, " ")
+	return strings.Join(lists.Map(texts, Quote), " ")
 }
 
 // plain is a word that means itself to every shell.
