@@ -2,8 +2,9 @@ package nodemap
 
 import (
 	"encoding/json"
-	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // buildHostSeparator separates the names in [Deploy.BuildHost], as in Nix's setting `builders`. It is not a comma,
@@ -20,13 +21,7 @@ func SplitBuildHosts(value string) []string {
 
 // JoinBuildHosts returns the value of [Deploy.BuildHost] for some names, without repeating any.
 func JoinBuildHosts(names []string) string {
-	var distinct []string
-	for _, name := range names {
-		if !slices.Contains(distinct, name) {
-			distinct = append(distinct, name)
-		}
-	}
-	return strings.Join(distinct, buildHostSeparator)
+	return strings.Join(lists.Distinct(names), buildHostSeparator)
 }
 
 // UnmarshalJSON reads the settings, whose buildHost is a name or a list of names, and whose goBack may be [UnlessUpgraded].

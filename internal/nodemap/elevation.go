@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // The programs that make a user another one.
@@ -78,11 +80,7 @@ func (s Stage) String() string {
 
 // String is the elevation as a person would type it, such as "doas -u ops sudo". Every output shows this form.
 func (e Elevation) String() string {
-	stages := make([]string, len(e))
-	for i, s := range e {
-		stages[i] = s.String()
-	}
-	return strings.Join(stages, " ")
+	return strings.Join(lists.Map(e, Stage.String), " ")
 }
 
 // Caller is the user who starts a stage.

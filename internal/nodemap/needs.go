@@ -27,11 +27,7 @@ func (n Need) Target() string {
 
 // SystemNeed is the node's system as a need; zero when there is none.
 func (n Node) SystemNeed() Need {
-	need := Need{Path: n.Toplevel, DrvPath: n.DrvPath}
-	if !n.DrvPath.IsZero() {
-		need.Output = "out"
-	}
-	return need
+	return Profile{Package: n.Toplevel, DrvPath: n.DrvPath}.Need()
 }
 
 // HostNeeds are those of [Node.Needs] that have to be on the host: its commands and files refer to them.

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
@@ -301,3 +302,6 @@ func (m Map) combination(first string) string {
 	}
 	return fmt.Sprintf("combined: one system of all %d nodes goes to %s, the first by name, since %s is an attribute set without `order`", len(m.Nodes), first, m.Ref)
 }
+
+// Names returns the names of nodes in their order.
+func Names(nodes []Node) []string { return lists.Map(nodes, func(n Node) string { return n.Name }) }

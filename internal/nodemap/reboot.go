@@ -1,6 +1,9 @@
 package nodemap
 
-import "errors"
+import (
+	"cmp"
+	"errors"
+)
 
 // Reboot says when a deploy reboots a host.
 type Reboot string
@@ -34,9 +37,4 @@ func (r *Reboot) String() string { return string(*r) }
 func (*Reboot) Type() string { return "WHEN" }
 
 // RebootWhen says when to reboot the host.
-func (d Deploy) RebootWhen() Reboot {
-	if d.Reboot == nil {
-		return RebootNever
-	}
-	return *d.Reboot
-}
+func (d Deploy) RebootWhen() Reboot { return *cmp.Or(d.Reboot, new(RebootNever)) }

@@ -115,16 +115,14 @@ func (n *clan) translate(t *translation) {
 	n.buildHost(t, target)
 	t.otherTags(n.OtherTags)
 
-	refuse := func(format string, vars []string, unless nodemap.WayOut) {
-		if len(vars) > 0 {
-			reason := fmt.Sprintf(format, some(vars), n.node.Name)
-			t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{Reason: reason, Unless: unless, OnlyDeploy: true})
-		}
+	if len(n.Missing) > 0 {
+		// No flag lifts this one: clan leaves such a var out of the system, and it may be a password or a host key.
+		var never nodemap.WayOut
+		t.refuseDeploy(never, "clan has not generated these vars yet: %s; run `clan vars generate %s`", some(n.Missing), n.node.Name)
 	}
-	// No flag lifts this one: clan leaves such a var out of the system, and it may be a password or a host key.
-	var never nodemap.WayOut
-	refuse("clan has not generated these vars yet: %s; run `clan vars generate %s`", n.Missing, never)
-	refuse("only clan can upload these vars: %s; run `clan vars upload %s`, and then deploy with --no-secrets", n.Uploads, nodemap.NoSecrets)
+	if len(n.Uploads) > 0 {
+		t.refuseDeploy(nodemap.NoSecrets, "only clan can upload these vars: %s; run `clan vars upload %s`, and then deploy with --no-secrets", some(n.Uploads), n.node.Name)
+	}
 }
 
 // target translates the machine's addresses, and returns the first one. The others become its fallback hosts.
@@ -196,8 +194,7 @@ func (n *clan) buildHost(t *translation, target endpoint) {
 		err = fmt.Errorf("another machine builds on %s with a different port or options", name)
 	}
 	if err != nil {
-		reason := fmt.Sprintf("%s: %v; correct it, or set %s.deploy.buildHost", origin, err, t.Place)
-		t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{Reason: reason, Unless: nodemap.OwnBuildHost, OnlyDeploy: true})
+		t.refuseDeploy(nodemap.OwnBuildHost, "%s: %v; correct it, or set %s.deploy.buildHost", origin, err, t.Place)
 		return
 	}
 	set(t, &t.Deploy.BuildHost, "buildHost", name, origin)

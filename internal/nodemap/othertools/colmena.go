@@ -150,9 +150,7 @@ func (n *colmena) translateKeys(t *translation) {
 			err = fmt.Errorf("the key %s has the same path", other)
 		}
 		if err != nil {
-			t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{
-				Reason: fmt.Sprintf("deployment.keys.%q: %v; correct it, or add --no-secrets", name, err), Unless: nodemap.NoSecrets, OnlyDeploy: true,
-			})
+			t.refuseDeploy(nodemap.NoSecrets, "deployment.keys.%q: %v; correct it, or add --no-secrets", name, err)
 			continue
 		}
 		t.Secrets[k.Secret], paths[s.Path] = s, name

@@ -2,7 +2,6 @@ package othertools
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -114,8 +113,7 @@ func (n *deployRS) reachesRoot() bool {
 func (n *deployRS) borrowLogin(t *translation, leader *deployRS, profile string) {
 	// A profile without an owner would go to the login user, who is somebody else here. deploy-rs rejects it too.
 	if !slices.ContainsFunc(n.Layers, func(l layer) bool { return l.User != nil || l.SSHUser != nil }) {
-		t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{Unless: nodemap.OwnUser, OnlyDeploy: true,
-			Reason: n.Layers[0].Place + " has neither user nor sshUser; set one of them to the profile's owner"})
+		t.refuseDeploy(nodemap.OwnUser, "%s has neither user nor sshUser; set one of them to the profile's owner", n.Layers[0].Place)
 		return
 	}
 	owner, _ := n.user()
@@ -140,8 +138,7 @@ func (n *deployRS) route() []string {
 // agrees refuses a profile that needs another connection than the leading one.
 func (n *deployRS) agrees(t *translation, leader *deployRS, profile string) {
 	refuse := func(unless nodemap.WayOut, problem, own string) {
-		t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{Unless: unless, OnlyDeploy: true, Reason: fmt.Sprintf(
-			"%s.%s; deploy this profile alone with --on %s.%s, or set %s.%s", n.Layers[0].Place, problem, n.node.Name, profile, t.Place, own)})
+		t.refuseDeploy(unless, "%s.%s; deploy this profile alone with --on %s.%s, or set %s.%s", n.Layers[0].Place, problem, n.node.Name, profile, t.Place, own)
 	}
 	if !n.sameLogin(leader) && !leader.reachesRoot() {
 		refuse(nodemap.OwnUser, "sshUser differs from the node's other profiles, but they all share one connection, and none of their logins becomes root", "ssh.user")
@@ -229,9 +226,7 @@ func (n *deployRS) owner(t *translation, isSystem bool) {
 	owner, origin := n.user()
 	switch {
 	case isSystem && owner != nodemap.Root:
-		t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{
-			Reason: origin + ": the profile belongs to " + owner + ", but a NixOS system needs root; set user = \"root\"", Unless: nodemap.OwnElevate, OnlyDeploy: true,
-		})
+		t.refuseDeploy(nodemap.OwnElevate, `%s: the profile belongs to %s, but a NixOS system needs root; set user = "root"`, origin, owner)
 	case login != nodemap.Root && login != owner && t.Elevate == nil:
 		sudo, origin := value(n, "sudo", func(l layer) *string { return l.Sudo }, "sudo -u")
 		t.elevate(slices.Concat(strings.Fields(sudo), []string{nodemap.Root}), origin)

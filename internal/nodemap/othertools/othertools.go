@@ -50,7 +50,7 @@ func (f Found) Translate(m *nodemap.Map, operator Login) error {
 		operator = Login{m.Defaults.User, m.DefaultsRef() + " defaults.ssh"}
 	}
 	var ignored []string
-	noted := map[note][]string{}
+	noted := map[string][]string{}
 	for i, n := range m.Nodes {
 		text, read := f.Nodes[n.Name]
 		if !read {
@@ -78,20 +78,14 @@ func (f Found) Translate(m *nodemap.Map, operator Login) error {
 		}
 		if n.Selected {
 			ignored = append(ignored, t.ignored...)
-		}
-		for _, note := range t.notes {
-			if n.Selected {
+			for _, note := range t.notes {
 				noted[note] = append(noted[note], n.Name)
 			}
 		}
 	}
 	m.Remarks = append(m.Remarks, unfamiliarHive(f.Shared.UnknownSchema, ignored)...)
-	for _, note := range slices.SortedFunc(maps.Keys(noted), func(a, b note) int { return strings.Compare(a.text, b.text) }) {
-		text := note.text
-		if note.named {
-			text = some(noted[note]) + ": " + text
-		}
-		m.Remarks = append(m.Remarks, text)
+	for _, note := range slices.Sorted(maps.Keys(noted)) {
+		m.Remarks = append(m.Remarks, some(noted[note])+": "+note)
 	}
 	return nil
 }
@@ -113,7 +107,7 @@ func some(names []string) string { return lists.Some(names, 4, 3) }
 type translation struct {
 	nodemap.Theirs
 	fallbackHosts []string
-	notes         []note
+	notes         []string
 	// ignored are the settings of a hive that we don't know.
 	ignored []string
 	// unset names the settings that only have the tool's default, because the flake doesn't set them.
@@ -143,14 +137,8 @@ func (t *translation) yieldTo(m nodemap.Map) {
 	}
 }
 
-// note is said once in a run, with or without the names of the nodes that have it.
-type note struct {
-	text  string
-	named bool
-}
-
 func (t *translation) note(format string, args ...any) {
-	t.notes = append(t.notes, note{fmt.Sprintf(format, args...), true})
+	t.notes = append(t.notes, fmt.Sprintf(format, args...))
 }
 
 // otherTags notes the tags that can't be ours.
@@ -163,6 +151,11 @@ func (t *translation) otherTags(tags []string) {
 // refuse refuses the way to the host, unless the operator gives a setting of ours or a flag in its place.
 func (t *translation) refuse(unless nodemap.WayOut, format string, args ...any) {
 	t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{Reason: fmt.Sprintf(format, args...), Unless: unless})
+}
+
+// refuseDeploy is like refuse, but the commands that deploy nothing still work.
+func (t *translation) refuseDeploy(unless nodemap.WayOut, format string, args ...any) {
+	t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{Reason: fmt.Sprintf(format, args...), Unless: unless, OnlyDeploy: true})
 }
 
 func (t *translation) host(host, origin string) {

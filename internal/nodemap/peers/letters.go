@@ -1,6 +1,9 @@
 package peers
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // letters are the short flags of the tools whose commands we translate, with their long names.
 var letters = map[Tool]map[string]string{
@@ -22,9 +25,7 @@ var letters = map[Tool]map[string]string{
 func Letters(tool Tool) map[string]string {
 	all := map[string]string{}
 	for _, t := range []Tool{Nh, DeployRS, NixosRebuild, Colmena, tool} {
-		for letter, name := range letters[t] {
-			all[letter] = name
-		}
+		maps.Copy(all, letters[t])
 	}
 	return all
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/santhosh-tekuri/jsonschema/v6/kind"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // noForm says what is wrong with a value that should have one of several forms. If it has the type of a form, the
@@ -79,8 +81,7 @@ func aboutElevate(path []string, found any, wanted, text string) string {
 
 // isStored reports whether an entry of $defs takes packages and Nix paths, too.
 func isStored(rule string) bool {
-	def, _ := definitions()[rule].(map[string]any)
-	return def["x-store"] == true
+	return defined(rule, "x-store") == true
 }
 
 // described names a value by its kind, as describe does. It doesn't show what may be a secret.
@@ -114,11 +115,7 @@ func converted(rule string, value any, types []string) string {
 			return ""
 		}
 		if rule == "words" {
-			words := strings.Fields(v)
-			for i := range words {
-				words[i] = short(words[i])
-			}
-			return fmt.Sprintf(", as in [ %s ]", strings.Join(words, " "))
+			return fmt.Sprintf(", as in [ %s ]", strings.Join(lists.Map(strings.Fields(v), short), " "))
 		}
 		return fmt.Sprintf(", as in [ %s ]", short(v))
 	}

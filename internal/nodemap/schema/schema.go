@@ -52,8 +52,7 @@ func Check(document string, data []byte) ([]Problem, error) {
 	}
 	err = compiled()[document].Validate(value)
 	var problems []Problem
-	var invalid *jsonschema.ValidationError
-	if errors.As(err, &invalid) {
+	if invalid, ok := errors.AsType[*jsonschema.ValidationError](err); ok {
 		problems = collect(invalid, value, nil, nil)
 	} else if err != nil {
 		return nil, err
@@ -96,19 +95,12 @@ func marked(root any, path []string) []string {
 	out := make([]string, len(path))
 	for i, step := range path {
 		out[i] = step
-		switch v := root.(type) {
-		case []any:
-			n, err := strconv.Atoi(step)
-			if err != nil || n < 0 || n >= len(v) {
-				root = nil
-				continue
+		if list, ok := root.([]any); ok {
+			if n, err := strconv.Atoi(step); err == nil && n >= 0 && n < len(list) {
+				out[i] = Index(n)
 			}
-			out[i], root = Index(n), v[n]
-		case map[string]any:
-			root = v[step]
-		default:
-			root = nil
 		}
+		root = At(root, path[i:i+1])
 	}
 	return out
 }
@@ -136,37 +128,25 @@ func Location(path []string) string {
 	return b.String()
 }
 
-func plainKey(s string) bool {
-	for _, r := range s {
-		if !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '_' || r == '-' || r == '$') {
-			return false
-		}
-	}
-	return s != ""
-}
+var plainKey = regexp.MustCompile(`^[\w$-]+$`).MatchString
 
 // Description is what the schema says about an entry of $defs.
 func Description(rule string) string {
-	def, _ := definitions()[rule].(map[string]any)
-	text, _ := def["description"].(string)
+	text, _ := defined(rule, "description").(string)
 	return text
 }
 
 // Pattern is the regular expression of an entry of $defs; "" when it has none.
 func Pattern(rule string) string {
-	def, _ := definitions()[rule].(map[string]any)
-	text, _ := def["pattern"].(string)
+	text, _ := defined(rule, "pattern").(string)
 	return text
 }
 
 // RefusedKeywords are the keywords of ssh_config, in lower case, that no option
 // may set, each with the reason.
-func RefusedKeywords() map[string]string { return refusedKeywords() }
-
-var refusedKeywords = sync.OnceValue(func() map[string]string {
+var RefusedKeywords = sync.OnceValue(func() map[string]string {
 	reasons := map[string]string{}
-	option, _ := definitions()["option"].(map[string]any)
-	refused, _ := option["x-refused"].(map[string]any)
+	refused, _ := defined("option", "x-refused").(map[string]any)
 	for keyword, reason := range refused {
 		reasons[keyword], _ = reason.(string)
 	}
@@ -176,10 +156,7 @@ var refusedKeywords = sync.OnceValue(func() map[string]string {
 // Variable is what the schema says about an environment variable that the
 // program reads; "" when it reads none of that name.
 func Variable(name string) string {
-	variables, _ := definitions()["variables"].(map[string]any)
-	properties, _ := variables["properties"].(map[string]any)
-	variable, _ := properties[name].(map[string]any)
-	text, _ := variable["description"].(string)
+	text, _ := defined("variables", "properties", name, "description").(string)
 	return text
 }
 
@@ -229,8 +206,7 @@ func short(text string) string {
 func wellFormed(data []byte) error {
 	var any json.RawMessage
 	if err := json.Unmarshal(data, &any); err != nil {
-		var syntax *json.SyntaxError
-		if errors.As(err, &syntax) {
+		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 			return fmt.Errorf("%s: not JSON: %w", position(data, syntax.Offset), err)
 		}
 		return fmt.Errorf("not JSON: %w", err)
@@ -358,3 +334,6 @@ var compiled = sync.OnceValue(func() map[string]*jsonschema.Schema {
 	}
 	return documents
 })
+
+// defined returns a part of the schema's definitions.
+func defined(path ...string) any { return At(definitions(), path) }

@@ -31,8 +31,7 @@ var synonyms = map[string]string{
 
 // deployField returns the place of the deploy setting that has this name; empty if there is none.
 func deployField(name string) string {
-	deploy, _ := definitions()["deploy"].(map[string]any)
-	fields, _ := deploy["properties"].(map[string]any)
+	fields, _ := defined("deploy", "properties").(map[string]any)
 	for current := range fields {
 		if strings.EqualFold(name, current) {
 			return "deploy." + current

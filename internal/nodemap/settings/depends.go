@@ -7,6 +7,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // ordered sets the Awaits of the nodes, and moves each node in front of the first one that depends on it. Otherwise
@@ -33,12 +34,7 @@ func ordered(source string, nodes []nodemap.Node) (sorted []nodemap.Node, proble
 			visit(j, path)
 			awaits = append(append(awaits, nodes[j].Awaits...), nodes[j].Name)
 		}
-		seen := map[string]bool{}
-		for _, name := range awaits {
-			if !seen[name] {
-				seen[name], n.Awaits = true, append(n.Awaits, name)
-			}
-		}
+		n.Awaits = append(n.Awaits, lists.Distinct(awaits)...)
 		state[i], sorted = done, append(sorted, *n)
 	}
 	for i := range nodes {

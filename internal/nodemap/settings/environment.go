@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 
@@ -189,7 +188,7 @@ func ParseEnvironment(environ []string) (Environment, error) {
 		}
 		delete(values, k.Name)
 	}
-	for name := range values {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
 		hint := ""
 		// The common prefix would make all names similar.
 		if end := nearest.Word(strings.TrimPrefix(name, keyPrefix), ends); end != "" {
@@ -197,7 +196,6 @@ func ParseEnvironment(environ []string) (Environment, error) {
 		}
 		unknown = append(unknown, Problem{Source: name, Text: fmt.Sprintf("unknown variable%s (known: %s)", hint, strings.Join(names, ", "))})
 	}
-	sort.Slice(unknown, func(i, j int) bool { return unknown[i].Source < unknown[j].Source })
 	if err := Err(append(unknown, problems...)); err != nil {
 		return Environment{}, err
 	}

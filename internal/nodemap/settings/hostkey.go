@@ -60,13 +60,11 @@ func parseHostKey(words []string) (string, error) {
 	if err == nil {
 		return key, nil
 	}
-	if marker := words[0]; strings.HasPrefix(marker, "@") {
-		switch marker {
-		case "@cert-authority":
-			return "", errors.New("this is a certificate authority, which vouches for many hosts; a pin is one host's own key: " + knownHostsInstead)
-		case "@revoked":
-			return "", errors.New("this is a revoked key, the opposite of a pin: " + knownHostsInstead)
-		}
+	switch words[0] {
+	case "@cert-authority":
+		return "", errors.New("this is a certificate authority, which vouches for many hosts; a pin is one host's own key: " + knownHostsInstead)
+	case "@revoked":
+		return "", errors.New("this is a revoked key, the opposite of a pin: " + knownHostsInstead)
 	}
 	if err != errNoKey {
 		return "", err

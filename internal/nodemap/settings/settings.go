@@ -16,6 +16,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Entry is what one layer says of a node, or of all nodes: their SSH settings, and how
@@ -40,18 +41,10 @@ type Problem struct {
 
 // String is the problem on one line.
 func (p Problem) String() string {
-	var b strings.Builder
-	for _, part := range []string{p.Source, p.Path} {
-		if part != "" && b.Len() > 0 {
-			b.WriteByte(' ')
-		}
-		b.WriteString(part)
+	if place := strings.Join(lists.Without([]string{p.Source, p.Path}, []string{""}), " "); place != "" {
+		return place + ": " + p.Text
 	}
-	if b.Len() > 0 {
-		b.WriteString(": ")
-	}
-	b.WriteString(p.Text)
-	return b.String()
+	return p.Text
 }
 
 // Error is all that is wrong with the settings; no host was contacted.
@@ -61,11 +54,7 @@ type Error struct {
 
 // Error lists the problems, one a line.
 func (e *Error) Error() string {
-	lines := make([]string, len(e.Problems))
-	for i, p := range e.Problems {
-		lines[i] = p.String()
-	}
-	return strings.Join(lines, "\n")
+	return strings.Join(lists.Map(e.Problems, Problem.String), "\n")
 }
 
 // Err is nil when there is no problem.
@@ -234,13 +223,8 @@ func isLocal(node nodemap.Node, env Environment) bool {
 }
 
 // fallbacks are the node's further addresses, each once. Empty ones are left out, like every empty setting.
-func fallbacks(node nodemap.Node) (all []string) {
-	for _, host := range node.FallbackHosts {
-		if host = unbracket(host); host != "" && host != node.Host && !slices.Contains(all, host) {
-			all = append(all, host)
-		}
-	}
-	return all
+func fallbacks(node nodemap.Node) []string {
+	return lists.Without(lists.Distinct(lists.Map(node.FallbackHosts, unbracket)), []string{"", node.Host})
 }
 
 // over applies a layer to the settings of a node: each field that is not empty replaces the node's.
@@ -345,12 +329,8 @@ func (l layer) check() []Problem {
 
 // unknownNodes reports entries of the environment for nodes that the flake doesn't have.
 func unknownNodes(m nodemap.Map, env Environment) []Problem {
-	var names []string
-	known := map[string]bool{}
-	for _, node := range m.Nodes {
-		names = append(names, node.Name)
-		known[node.Name] = true
-	}
+	names := nodemap.Names(m.Nodes)
+	known := lists.Set(names)
 	var problems []Problem
 	hints := hinter{known: names}
 	for _, e := range env.Maps {

@@ -128,16 +128,8 @@ func (c *stepChecks) step(n nodemap.Node, at string, s nodemap.Step) {
 	}
 	c.command(at+".run", s.Run)
 	c.command(at+".undo", s.Undo)
-	if p := s.Put; p != nil {
-		contents := 0
-		for _, has := range []bool{p.Text != nil, p.File != "", p.Absent} {
-			if has {
-				contents++
-			}
-		}
-		if contents != 1 {
-			c.add(at+".put", "expected one of text, file and absent = true")
-		}
+	if p := s.Put; p != nil && count(p.Text != nil, p.File != "", p.Absent) != 1 {
+		c.add(at+".put", "expected one of text, file and absent = true")
 	}
 	c.check(n, at+".when", s.When)
 	c.check(n, at+".check", s.Check)

@@ -8,6 +8,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	layering "github.com/deploy-ssh/deploy-ssh/internal/nodemap/layer"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // placed is a step, and where the map has it.
@@ -67,7 +68,7 @@ func (c *stepChecks) combine(shared nodemap.Steps, node *nodemap.Node) {
 
 	// A step that the node replaces may need what doesn't build for it.
 	node.Needs = slices.Concat(shared.Needs, node.Needs)
-	node.Needs = unique(node.HostNeeds(), node.DeployerNeeds())
+	node.Needs = lists.Distinct(node.HostNeeds(), node.DeployerNeeds())
 }
 
 // named combines the layers of a part of a node, of which later ones win. It notes the place of each entry's layer as its origin.
@@ -105,14 +106,4 @@ func steps(node *nodemap.Node, part string, all []placed) []nodemap.Step {
 		node.Origins[part+schema.Index(i)] = step.place
 	}
 	return bare
-}
-
-func unique(lists ...[]nodemap.Need) []nodemap.Need {
-	var all []nodemap.Need
-	for _, need := range slices.Concat(lists...) {
-		if !slices.Contains(all, need) {
-			all = append(all, need)
-		}
-	}
-	return all
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Refusal says that the way to some nodes needs trust. Without a ProxyCommand, the same name may lead to another
@@ -28,9 +29,7 @@ func Confine(nodes []nodemap.Node, key string) ([]nodemap.Node, error) {
 		confined = append(confined, confine(n, key))
 		for _, text := range refused(n) {
 			r.Nodes = append(r.Nodes, n.Name)
-			if !slices.Contains(r.Settings, text) { // many nodes share the defaults
-				r.Settings = append(r.Settings, text)
-			}
+			r.Settings = lists.Distinct(r.Settings, []string{text}) // many nodes share the defaults
 		}
 	}
 	if r.Nodes = slices.Compact(r.Nodes); len(r.Nodes) > 0 {

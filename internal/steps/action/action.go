@@ -138,14 +138,13 @@ func (a *Actor) Close(ctx context.Context, keep ...host.OpenStep) error {
 
 // Disturbed reports whether a step was not begun because another deploy is at work on the host.
 func Disturbed(err error) bool {
-	var exit *remote.ExitError
-	return errors.As(err, &exit) && exit.Status == 75 && exit.Words != "" // see notes.sh
+	exit, ok := errors.AsType[*remote.ExitError](err)
+	return ok && exit.Status == 75 && exit.Words != "" // see notes.sh
 }
 
 // unseen adds to an error what is known of an action whose end nobody saw.
 func unseen(err error, known string) error {
-	var way *remote.Error
-	if !errors.As(err, &way) || way.Kind != remote.Lost {
+	if way, ok := errors.AsType[*remote.Error](err); !ok || way.Kind != remote.Lost {
 		return err
 	}
 	return fmt.Errorf("%w; %s", err, known)

@@ -8,10 +8,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -24,10 +26,7 @@ var scripts = shell.NewLibrary("steps/action", scriptFiles, command.Scripts)
 func (a *Actor) script(name string, step nodemap.Step, vars shell.Vars) string {
 	vars["known"], vars["system"], vars["failed"] = "", "", strings.Join(a.FailedBefore, "\n")
 	if line, _ := vars["line"].(string); line != "" {
-		var known []string
-		for _, step := range a.Earlier {
-			known = append(known, step.Line())
-		}
+		known := lists.Map(a.Earlier, host.OpenStep.Line)
 		vars["known"], vars["system"] = strings.Join(known, "\n"), a.runs(step)
 	}
 	vars["root"], vars["step"], vars["orphaned"] = a.root, steps.Line(step.Name), command.Seconds(a.orphaned())

@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Part groups the steps and secrets of one module, or the node's own.
@@ -102,14 +103,7 @@ func Compare(node nodemap.Node, seen map[string]steps.Seen, secrets []host.Secre
 	for _, s := range secrets {
 		found[s.Name] = s.State
 	}
-	names := slices.Collect(maps.Keys(found))
-	for name := range node.Secrets {
-		if _, ok := found[name]; !ok {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	for _, name := range names {
+	for _, name := range lists.Union(slices.Collect(maps.Keys(found)), slices.Collect(maps.Keys(node.Secrets))) {
 		add(node.Secrets[name].Module, secret(name, found[name]))
 	}
 	var all []Part

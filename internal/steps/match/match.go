@@ -16,6 +16,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6/kind"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
@@ -144,11 +145,7 @@ func (d Difference) text(both string) string {
 
 // Join shows differences on one line.
 func Join(all []Difference) string {
-	texts := make([]string, len(all))
-	for i, d := range all {
-		texts[i] = d.String()
-	}
-	return strings.Join(texts, "; ")
+	return strings.Join(lists.Map(all, Difference.String), "; ")
 }
 
 // mostDifferences is how many differences are named. A host can make each of its values one.
@@ -344,11 +341,7 @@ func Text(value any) string {
 			text = v
 		}
 	case []any:
-		texts := make([]string, len(v))
-		for i, element := range v {
-			texts[i] = Text(element)
-		}
-		if text = strings.Join(texts, ", "); len(v) == 0 {
+		if text = strings.Join(lists.Map(v, Text), ", "); len(v) == 0 {
 			text = "none"
 		}
 	case nil:
@@ -368,7 +361,7 @@ func cut(text string) string { return redact.Shortened(text, most) }
 // The keywords of JSON Schema 2020-12 by what they hold; those of types by the type that they are about.
 var (
 	schemas = strings.Fields("additionalProperties contains contentSchema else if items not propertyNames then unevaluatedItems unevaluatedProperties")
-	lists   = strings.Fields("allOf anyOf oneOf prefixItems")
+	inOrder = strings.Fields("allOf anyOf oneOf prefixItems")
 	byName  = strings.Fields("$defs dependentSchemas patternProperties properties")
 	others  = strings.Fields("$anchor $comment $dynamicAnchor $dynamicRef $id $ref $schema const contentEncoding contentMediaType default deprecated dependentRequired " +
 		"description enum examples exclusiveMaximum exclusiveMinimum format maxContains maxItems maxLength maxProperties maximum " +
@@ -394,7 +387,7 @@ func tighten(schema any, place string) (any, error) {
 		switch members, isObject := value.(map[string]any); {
 		case slices.Contains(schemas, keyword):
 			strict[keyword], err = tighten(value, here+".")
-		case slices.Contains(lists, keyword):
+		case slices.Contains(inOrder, keyword):
 			elements, _ := value.([]any)
 			tight := make([]any, len(elements))
 			for i, element := range elements {
@@ -412,7 +405,7 @@ func tighten(schema any, place string) (any, error) {
 			}
 			strict[keyword] = tight
 		case !slices.Contains(byName, keyword) && !slices.Contains(others, keyword):
-			known := slices.Concat(schemas, lists, byName, others)
+			known := slices.Concat(schemas, inOrder, byName, others)
 			hint := cmp.Or(nearest.Hint(keyword, known), "; the fact's fields go under `properties`")
 			err = fmt.Errorf("%s is not a keyword of JSON Schema%s", here, hint)
 		}
