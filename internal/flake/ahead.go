@@ -15,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 const (
@@ -91,13 +92,9 @@ func failures(nodes map[string]error) (said []string) {
 		if strings.HasPrefix(all, "cannot build on '") {
 			continue // Nix may reach the builder next time, and the error alone would hide that cause
 		}
-		for _, p := range paragraphs(all) {
-			if !slices.Contains(said, p) {
-				said = append(said, p)
-			}
-		}
+		said = append(said, paragraphs(all)...)
 	}
-	return said
+	return lists.Distinct(said)
 }
 
 // doomed returns those of Nix's errors that a build of the node's system would repeat; nil if there are none, or if Nix

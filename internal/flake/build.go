@@ -56,23 +56,15 @@ var errStopped = errors.New("not built: another build has failed, and keep-going
 // first result has an error for each node that lacks something afterwards, by name. The second one is
 // an error of the whole build: a cancelled context, a limit, or no Nix.
 func (b Builder) Build(ctx context.Context, nodes []nodemap.Node) (map[string]error, error) {
-	limit := b.Limit
-	if limit == 0 {
-		limit = BuildLimit
-	}
+	limit := cmp.Or(b.Limit, BuildLimit)
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("building took longer than %v", limit))
 	defer cancel()
 	var wanted []nodemap.Need
-	known := map[nodemap.Need]bool{}
 	for _, n := range nodes {
 		b.Tracker.Set(n.Name, building.Waiting)
-		for _, need := range needsOf(n) {
-			if !known[need] {
-				known[need], wanted = true, append(wanted, need)
-			}
-		}
+		wanted = append(wanted, needsOf(n)...)
 	}
-	missing, err := b.build(ctx, nodes, wanted)
+	missing, err := b.build(ctx, nodes, lists.Distinct(wanted))
 	if err != nil {
 		return nil, err
 	}
@@ -104,11 +96,7 @@ func (b Builder) build(ctx context.Context, nodes []nodemap.Node, wanted []nodem
 		if len(group) == 0 {
 			continue
 		}
-		var targets []string
-		for _, n := range group {
-			targets = append(targets, n.Target())
-		}
-		out, joint := b.realise(ctx, links, targets, b.watcher(nodes, group))
+		out, joint := b.realise(ctx, links, lists.Map(group, nodemap.Need.Target), b.watcher(nodes, group))
 		if stopped(joint) {
 			return nil, joint
 		}
@@ -204,10 +192,7 @@ func (b Builder) realise(ctx context.Context, name string, targets []string, wat
 }
 
 func (b Builder) withOptions(args ...string) []string {
-	for _, o := range b.Options {
-		args = append(args, "--option", o[0], o[1])
-	}
-	return args
+	return append(args, Request{Options: b.Options}.options()...)
 }
 
 // stopped reports whether an error says nothing about the systems.
@@ -319,25 +304,16 @@ func paragraphs(text string) []string {
 			inside = false
 		}
 	}
-	for i := range all {
-		all[i] = strings.TrimSpace(all[i])
-	}
-	return all
+	return lists.Map(all, strings.TrimSpace)
 }
 
 // names reports whether the first line of a paragraph has one of the paths in quotes, as Nix writes them.
 func names(paragraph string, paths map[string]bool) bool {
 	first, _, _ := strings.Cut(paragraph, "\n")
 	for i, part := range strings.Split(first, "'") {
-		if i%2 == 1 && paths[withoutOutput(part)] {
+		if path, _, _ := strings.Cut(part, "!"); i%2 == 1 && paths[path] { // of DRV!OUT
 			return true
 		}
 	}
 	return false
-}
-
-// withoutOutput takes DRV from DRV!OUT.
-func withoutOutput(target string) string {
-	path, _, _ := strings.Cut(target, "!")
-	return path
 }

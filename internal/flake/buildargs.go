@@ -43,11 +43,7 @@ var (
 
 // IsNixFlag reports whether a long flag is known to work after --. Nix has more, but it rejects most flags that people guess.
 func IsNixFlag(flag string) bool {
-	_, evaluates := evaluationFlags[flag]
-	setting := strings.TrimPrefix(flag, "--")
-	isSwitch := slices.Contains(commonSwitches, strings.TrimPrefix(setting, "no-"))
-	isList := slices.Contains(commonLists, strings.TrimPrefix(setting, "extra-"))
-	return evaluates || isSwitch || isList || slices.Contains(commonValues, setting)
+	return NixFlagValues(flag) >= 0
 }
 
 // settingsLimit bounds the question which settings Nix has.

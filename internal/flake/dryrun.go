@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // DryRun asks Nix what it would build and fetch for these results.
@@ -22,9 +23,7 @@ func (b Builder) DryRun(ctx context.Context, results []nodemap.Need) (*building.
 	defer cancel()
 	// With print-missing off, Nix would list nothing, which looks as if all were built.
 	args := append(b.withOptions("--realise", "--dry-run"), "--option", "print-missing", "true")
-	for _, result := range results {
-		args = append(args, result.Target())
-	}
+	args = append(args, lists.Map(results, nodemap.Need.Target)...)
 	var said strings.Builder
 	if _, err := b.Runner.Run(ctx, child.Command{Name: "nix-store", Args: args, Stderr: &said, Subject: "nix-store --realise --dry-run"}); err != nil {
 		return nil, err

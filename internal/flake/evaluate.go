@@ -249,7 +249,7 @@ func (s *Session) readAnswer(ctx context.Context, r Request) (document, error) {
 		}
 		if err == nil && answer != nil {
 			var doc document
-			if doc, err = decode(r.Ref, answer.Stdout); err == nil && s.has(ctx, doc, answer.Stdout) && locateNeeds(doc.needs()) == nil {
+			if doc, err = decode(r.Ref, answer.Stdout); err == nil && s.has(ctx, doc, answer.Stdout) && locateNeeds(doc.needs()...) == nil {
 				_, _ = io.WriteString(r.stderr(), answer.Stderr)
 				return doc, nil
 			}
@@ -278,7 +278,7 @@ func (s *Session) readAnswer(ctx context.Context, r Request) (document, error) {
 	if err != nil {
 		return document{}, err
 	}
-	if err := locateNeeds(doc.needs()); err != nil {
+	if err := locateNeeds(doc.needs()...); err != nil {
 		return document{}, &MapError{Ref: r.Ref, Cause: fmt.Errorf("what steps refer to: %w", err)}
 	}
 	if answers != nil && len(unread(result.Stdout)) == 0 {
@@ -297,8 +297,7 @@ func (s *Session) eval(ctx context.Context, c child.Command, args ...string) (ch
 	c.Name, c.Subject, c.Stderr = "nix", "nix eval", r.stderr()
 	c.Args = s.evalArgs(args...)
 	result, err := s.Runner.Run(ctx, c)
-	var failed *child.Error
-	if errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*child.Error](err); ok {
 		if !r.ShowTrace {
 			failed.Stderr = withoutOwnFrames(failed.Stderr)
 		}
@@ -343,8 +342,7 @@ func (r Request) options() []string {
 // firstLine is the first line of an error, for a note.
 func firstLine(err error) string {
 	text := err.Error()
-	var failed *child.Error
-	if errors.As(err, &failed) && failed.Cause == nil && failed.Stderr != "" {
+	if failed, ok := errors.AsType[*child.Error](err); ok && failed.Cause == nil && failed.Stderr != "" {
 		text = failed.Subject + ": " + fromError(failed.Stderr)
 	}
 	first, _, _ := strings.Cut(text, "\n")

@@ -107,10 +107,7 @@ func (doc document) namesOtherNodes() bool {
 
 // readLayer returns the output `nodes` with a node for each of the other map's. The error has its mistakes.
 func (s *Session) readLayer(ctx context.Context, ours, theirs document) (*document, error) {
-	names := slices.Clone(s.request.Extra)
-	for _, n := range theirs.Nodes {
-		names = append(names, n.Name)
-	}
+	names := slices.Concat(s.request.Extra, nodemap.Names(theirs.Nodes))
 	entries := ours.Outline.Entries
 	ours, err := s.withNodes(ctx, ours, names)
 	if err != nil {

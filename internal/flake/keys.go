@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/nix"
 )
 
@@ -23,11 +24,9 @@ func (s *Session) KeyTexts(ctx context.Context, keys []nodemap.KeyText) (map[nod
 	defer cancel()
 	var nodes []string
 	for _, k := range keys {
-		if !slices.Contains(nodes, k.Node) {
-			nodes = append(nodes, k.Node)
-		}
+		nodes = append(nodes, k.Node)
 	}
-	shares, err := inShares(ctx, s.Processes, nodes, func(ctx context.Context, nodes []string) (keyTexts, error) {
+	shares, err := inShares(ctx, s.Processes, lists.Distinct(nodes), func(ctx context.Context, nodes []string) (keyTexts, error) {
 		return s.keyTexts(ctx, slices.DeleteFunc(slices.Clone(keys), func(k nodemap.KeyText) bool { return !slices.Contains(nodes, k.Node) }))
 	})
 	if err != nil {

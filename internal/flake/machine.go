@@ -1,7 +1,6 @@
 package flake
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -62,14 +61,11 @@ func freeMemory(ctx context.Context, run child.Runner, system string) int64 {
 	if system == "darwin" {
 		return cmp.Or(freeOnMac(ctx, run), free)
 	}
-	if text, err := os.ReadFile("/proc/meminfo"); err == nil {
-		for line := range strings.Lines(string(text)) {
-			if fields := strings.Fields(line); len(fields) > 1 && fields[0] == "MemAvailable:" {
-				if kib, err := strconv.ParseInt(fields[1], 10, 64); err == nil {
-					free = kib << 10
-				}
-			}
-		}
+	text, _ := os.ReadFile("/proc/meminfo")
+	_, available, _ := strings.Cut(string(text), "MemAvailable:")
+	var kib int64
+	if _, err := fmt.Sscan(available, &kib); err == nil {
+		free = kib << 10
 	}
 	return min(free, freeInCgroups(os.DirFS("/")))
 }
@@ -92,14 +88,12 @@ func residentMemory(ctx context.Context, run child.Runner, pid int) int64 {
 	}
 	if text, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/statm"); err == nil {
 		if fields := strings.Fields(string(text)); len(fields) > 1 {
-			pages, _ := strconv.ParseInt(fields[1], 10, 64)
-			return pages * int64(os.Getpagesize())
+			return number(fields[1]) * int64(os.Getpagesize())
 		}
 	}
 	if runtime.GOOS == "linux" {
 		return 0 // it has just ended
 	}
 	result, _ := run.Run(ctx, child.Command{Name: "ps", Args: []string{"-o", "rss=", "-p", strconv.Itoa(pid)}})
-	kib, _ := strconv.ParseInt(string(bytes.TrimSpace(result.Stdout)), 10, 64)
-	return kib << 10
+	return number(string(result.Stdout)) << 10
 }

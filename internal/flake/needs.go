@@ -6,21 +6,17 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
 // needs returns all store paths that steps and facts of the map refer to.
-func (d document) needs() []*nodemap.Need {
-	var all []*nodemap.Need
-	for i := range d.Defaults.Needs {
-		all = append(all, &d.Defaults.Needs[i])
-	}
+func (d document) needs() [][]nodemap.Need {
+	all := [][]nodemap.Need{d.Defaults.Needs}
 	for _, n := range d.Nodes {
-		for i := range n.Needs {
-			all = append(all, &n.Needs[i])
-		}
+		all = append(all, n.Needs)
 	}
 	return all
 }
@@ -37,7 +33,7 @@ func (s *Session) has(ctx context.Context, d document, answer []byte) bool {
 		}
 	}
 	var paths []string
-	for _, need := range d.needs() {
+	for _, need := range slices.Concat(d.needs()...) {
 		paths = append(paths, cmp.Or(need.DrvPath, need.Path).String())
 	}
 	missing, err := s.answers.Missing(ctx, paths)
@@ -46,10 +42,16 @@ func (s *Session) has(ctx context.Context, d document, answer []byte) bool {
 
 // locateNeeds finds out where the outputs of derivations will be. Nix only says which derivations a text
 // refers to.
-func locateNeeds(needs []*nodemap.Need) error { return locateNeedsWith(needs, os.ReadFile) }
+func locateNeeds(all ...[]nodemap.Need) error { return locateNeedsWith(os.ReadFile, all...) }
 
 // locateNeedsWith is [locateNeeds] with a function that reads a derivation.
-func locateNeedsWith(needs []*nodemap.Need, readFile func(string) ([]byte, error)) error {
+func locateNeedsWith(readFile func(string) ([]byte, error), all ...[]nodemap.Need) error {
+	var needs []*nodemap.Need
+	for _, list := range all {
+		for i := range list {
+			needs = append(needs, &list[i])
+		}
+	}
 	known := map[storepath.Path]map[string]string{}
 	for _, need := range needs {
 		if need.DrvPath.IsZero() {

@@ -5,16 +5,16 @@ import (
 	"strings"
 )
 
-// NixFlagValues is the number of values that follow a flag; -1 unless [IsNixFlag] is true.
+// NixFlagValues is the number of values that follow a flag; -1 unless it is known to work after --.
 func NixFlagValues(flag string) int {
-	if !IsNixFlag(flag) {
-		return -1
-	}
 	if count, evaluates := evaluationFlags[flag]; evaluates {
 		return count
 	}
-	if slices.Contains(commonSwitches, strings.TrimPrefix(strings.TrimPrefix(flag, "--"), "no-")) {
+	switch setting := strings.TrimPrefix(flag, "--"); {
+	case slices.Contains(commonSwitches, strings.TrimPrefix(setting, "no-")):
 		return 0
+	case slices.Contains(commonLists, strings.TrimPrefix(setting, "extra-")), slices.Contains(commonValues, setting):
+		return 1
 	}
-	return 1
+	return -1
 }

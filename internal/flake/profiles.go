@@ -59,11 +59,7 @@ func (s *systems) addProfile(node *nodemap.Node, name string, answer system) ([]
 		what, _, _ := strings.Cut(err.Error(), ", or call bash") // that advice is for steps
 		return []settings.Problem{{Source: s.request.Ref, Path: place + ".activate", Text: what}}, nil
 	}
-	var needs []*nodemap.Need
-	for i := range p.Needs {
-		needs = append(needs, &p.Needs[i])
-	}
-	if err := locateNeeds(needs); err != nil {
+	if err := locateNeeds(p.Needs); err != nil {
 		node.EvalError = fmt.Sprintf("what %s.activate refers to: %v", place, err)
 	}
 	if name == "" {

@@ -292,18 +292,14 @@ func (v *visit) answerIn(ctx context.Context, own *systems, name string, message
 func (v *visit) locate(ctx context.Context, needs []nodemap.Need) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, linkLimit, fmt.Errorf("reading a derivation: no answer within %v", linkLimit))
 	defer cancel()
-	var all []*nodemap.Need
-	for i := range needs {
-		all = append(all, &needs[i])
-	}
 	var broken error
-	err := locateNeedsWith(all, func(path string) ([]byte, error) {
+	err := locateNeedsWith(func(path string) ([]byte, error) {
 		result, err := v.machine.Runner.Run(ctx, child.Command{Name: "cat", Args: []string{path}, Subject: "reading " + path})
 		if !errors.As(err, new(*child.Error)) {
 			broken = err
 		}
 		return result.Stdout, err
-	})
+	}, needs)
 	if err == nil || broken != nil {
 		return broken
 	}
@@ -430,10 +426,7 @@ func (v *visit) attempt(ctx context.Context, r Request, name string, messages *s
 	case !isNix:
 		return a, err
 	default:
-		a.words = strings.TrimSpace(string(said.Bytes()))
-		if a.words == "" {
-			a.words = failed.Error()
-		}
+		a.words = cmp.Or(strings.TrimSpace(string(said.Bytes())), failed.Error())
 		a.killed = failed.ExitCode == killedStatus || failed.Killed() || strings.HasSuffix(a.words, "error: out of memory")
 	}
 	return a, nil

@@ -97,6 +97,12 @@ func (p *Pipeline) buildOnBuildHosts(ctx context.Context) error {
 	}
 	nodes, release := p.fleet.BuildOn(there, hosts, orders, p.hostBuild())
 	endWatch()
+	p.adopt(nodes, release)
+	return context.Cause(ctx)
+}
+
+// adopt takes the nodes as other machines have built them, and releases their builds at the end of the run.
+func (p *Pipeline) adopt(nodes []nodemap.Node, release func() error) {
 	p.onClose(func() {
 		if err := release(); err != nil {
 			p.Say("%s", err)
@@ -105,5 +111,4 @@ func (p *Pipeline) buildOnBuildHosts(ctx context.Context) error {
 	for _, n := range nodes {
 		p.Nodes[slices.IndexFunc(p.Nodes, func(old nodemap.Node) bool { return old.Name == n.Name })] = n
 	}
-	return context.Cause(ctx)
 }

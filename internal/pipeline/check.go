@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -48,9 +49,6 @@ func (p *Pipeline) checkPins() error {
 
 // checkRemoteEval says why a deploy would not send the flake to the machines that are to evaluate it.
 func (p *Pipeline) checkRemoteEval(ctx context.Context) error {
-	if p.Flake == nil || p.settingsOnly() || p.Source.Untrusted {
-		return nil
-	}
 	chosen := p.forRemoteEval()
 	if len(chosen) == 0 {
 		return nil
@@ -65,20 +63,10 @@ func (p *Pipeline) checkRemoteEval(ctx context.Context) error {
 // unevaluated says which nodes don't evaluate, and why. Nodes with the same error, such as one in a
 // file that they share, are named together.
 func unevaluated(nodes []nodemap.Node) []string {
-	var problems, reasons []string
-	failed := map[string][]string{}
-	for _, n := range nodes {
-		if n.EvalError == "" {
-			continue
-		}
-		cause := report.Causes(verdict.EvalFailed, n.EvalError)[0]
-		if failed[cause] == nil {
-			reasons = append(reasons, n.EvalError)
-		}
-		failed[cause] = append(failed[cause], n.Name)
-	}
-	for _, reason := range reasons {
-		names := failed[report.Causes(verdict.EvalFailed, reason)[0]]
+	var problems []string
+	failed := slices.DeleteFunc(slices.Clone(nodes), func(n nodemap.Node) bool { return n.EvalError == "" })
+	for _, group := range report.GroupBy(failed, func(n nodemap.Node) string { return report.Causes(verdict.EvalFailed, n.EvalError)[0] }) {
+		names, reason := names(group), group[0].EvalError
 		who := "node " + names[0] + " does"
 		if len(names) > 1 {
 			who = "nodes " + report.Some(names) + " do"

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -73,15 +72,9 @@ func borrowObjects(from, to string) error {
 }
 
 func copyCacheFile(from, to string) error {
-	source, err := os.Open(from) // #nosec G304 -- the user's own cache
+	text, err := os.ReadFile(from) // #nosec G304 -- the user's own cache
 	if err != nil {
 		return err
 	}
-	defer func() { _ = source.Close() }()
-	target, err := os.Create(to) // #nosec G304 -- in the run's private folder
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(target, source)
-	return errors.Join(err, target.Close())
+	return os.WriteFile(to, text, 0o600)
 }

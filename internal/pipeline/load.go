@@ -321,10 +321,4 @@ func (r Request) RolloutOver(m nodemap.Rollout) (rollout.Policy, error) {
 	return policy, nil
 }
 
-func names(nodes []nodemap.Node) []string {
-	var all []string
-	for _, n := range nodes {
-		all = append(all, n.Name)
-	}
-	return all
-}
+func names(nodes []nodemap.Node) []string { return nodemap.Names(nodes) }

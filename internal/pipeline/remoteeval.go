@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
@@ -34,9 +33,6 @@ func (p *Pipeline) onlyEvaluates() bool { return p.Verb.Has(buildsNothing) || p.
 // chooseEvaluators decides which nodes other machines evaluate. It refuses the run if they might get other systems than
 // this machine would.
 func (p *Pipeline) chooseEvaluators(ctx context.Context) error {
-	if p.Flake == nil || p.settingsOnly() || p.Source.Untrusted {
-		return nil
-	}
 	builders := map[string]string{}
 	chosen := p.forRemoteEval()
 	if len(chosen) == 0 {
@@ -55,6 +51,9 @@ func (p *Pipeline) chooseEvaluators(ctx context.Context) error {
 
 // forRemoteEval returns the nodes that the machines which build them are to evaluate.
 func (p *Pipeline) forRemoteEval() (chosen []nodemap.Node) {
+	if p.Flake == nil || p.settingsOnly() || p.Source.Untrusted {
+		return nil
+	}
 	for _, n := range p.Nodes {
 		d := p.Overrides.Over(n.Deploy)
 		elsewhere := d.Builder() != "" || (d.OnTarget() && !isHere(n))
@@ -138,14 +137,6 @@ func (p *Pipeline) buildElsewhere(ctx context.Context) error {
 	if len(own) == 0 {
 		return nil
 	}
-	evaluated, release := p.fleet.BuildOnOwnHosts(ctx, own, p.hostBuild())
-	p.onClose(func() {
-		if err := release(); err != nil {
-			p.Say("%s", err)
-		}
-	})
-	for _, n := range evaluated {
-		p.Nodes[slices.IndexFunc(p.Nodes, func(o nodemap.Node) bool { return o.Name == n.Name })] = n
-	}
+	p.adopt(p.fleet.BuildOnOwnHosts(ctx, own, p.hostBuild()))
 	return cmp.Or(context.Cause(ctx), p.remote.Withheld())
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // NoUntrustedFile says why an untrusted map must be a flake.
@@ -53,10 +54,8 @@ func (p *Pipeline) checkTrust() error {
 		p.Nodes, p.buildOptions = confined, slices.Concat(trust.BuildOptions, p.buildOptions)
 		p.env.PasswordCommand = ""
 		for _, n := range p.Nodes {
-			reach.LeftOut = append(reach.LeftOut, n.LeftOut...)
+			reach.LeftOut = lists.Union(reach.LeftOut, n.LeftOut)
 		}
-		slices.Sort(reach.LeftOut)
-		reach.LeftOut = slices.Compact(reach.LeftOut)
 	}
 	if len(reach.LeftOut) > 0 || len(reach.Uses) > 0 && p.DescribeUses == nil {
 		if !p.Source.Untrusted {

@@ -205,13 +205,11 @@ func (c *Cache) prune(now time.Time) error {
 	var kept []fs.FileInfo
 	for _, entry := range entries {
 		info, err := entry.Info()
-		age := time.Duration(0)
-		if err == nil {
-			age = now.Sub(info.ModTime())
+		if err != nil {
+			continue
 		}
-		switch {
-		case err != nil:
-			// Another run removed it.
+		switch age := now.Sub(info.ModTime()); {
+		// Another run removed it.
 		case age > MaxAge, strings.HasPrefix(info.Name(), unfinished) && age > time.Hour:
 			_ = c.root.Remove(info.Name())
 		case !strings.HasPrefix(info.Name(), unfinished):

@@ -102,9 +102,7 @@ func (c Cache) Open(ctx context.Context, run child.Runner, q Question) (*Answers
 	if !ok {
 		return nil, errors.New("the reference names no attribute")
 	}
-	if flake == "" {
-		flake = "."
-	}
+	flake = cmp.Or(flake, ".")
 	a := &Answers{run: run, attribute: attribute, fresh: map[evalcache.Key]Answer{}, freshSystems: map[evalcache.Key][]Part{}}
 	a.metadata = child.Command{
 		Name: "nix", Subject: "nix flake metadata",

@@ -1,6 +1,7 @@
 package evaluation
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -39,13 +40,8 @@ func checkSettings(answer []byte) error {
 	if native, _ := settings["allow-unsafe-native-code-during-evaluation"].Value.(bool); native {
 		return errors.New("evaluation may run programs (allow-unsafe-native-code-during-evaluation)")
 	}
-	switch plugins := settings["plugin-files"].Value.(type) {
-	case nil:
-	case []any:
-		if len(plugins) > 0 {
-			return errors.New("there are Nix plugins (plugin-files)")
-		}
-	default:
+	plugins := settings["plugin-files"].Value
+	if list, isList := plugins.([]any); plugins != nil && (!isList || len(list) > 0) {
 		return errors.New("there are Nix plugins (plugin-files)")
 	}
 	return nil
@@ -98,9 +94,6 @@ func trustedSettings(env []string) string {
 	if own := child.Getenv(env, "NIX_DATA_HOME"); own != "" {
 		return filepath.Join(own, "trusted-settings.json")
 	}
-	data := child.Getenv(env, "XDG_DATA_HOME")
-	if data == "" {
-		data = filepath.Join(child.Getenv(env, "HOME"), ".local", "share")
-	}
+	data := cmp.Or(child.Getenv(env, "XDG_DATA_HOME"), filepath.Join(child.Getenv(env, "HOME"), ".local", "share"))
 	return filepath.Join(data, "nix", "trusted-settings.json")
 }

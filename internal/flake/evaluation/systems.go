@@ -2,7 +2,6 @@ package evaluation
 
 import (
 	"encoding/json"
-	"maps"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/evalcache"
 )
@@ -38,11 +37,8 @@ func (a *Answers) AddSystems(expression string, systems map[string]json.RawMessa
 // the answers of one of them are lost, and evaluated again.
 func (a *Answers) saveSystems(key evalcache.Key, fresh []Part) error {
 	var all []Part
-	if body, err := a.cache.Get(key); err == nil && body != nil {
-		// A damaged entry is replaced.
-		if json.Unmarshal(body, &all) != nil {
-			all = nil
-		}
+	if body, err := a.cache.Get(key); err != nil || json.Unmarshal(body, &all) != nil {
+		all = nil // a damaged entry is replaced
 	}
 	body, err := json.Marshal(merge(all, fresh))
 	if err != nil {
@@ -55,14 +51,11 @@ func (a *Answers) saveSystems(key evalcache.Key, fresh []Part) error {
 func merge(all, fresh []Part) []Part {
 	var merged []Part
 	for _, old := range all {
-		maps.DeleteFunc(old.Systems, func(name string, _ json.RawMessage) bool {
-			for _, part := range fresh {
-				if _, again := part.Systems[name]; again {
-					return true
-				}
+		for _, part := range fresh {
+			for name := range part.Systems {
+				delete(old.Systems, name)
 			}
-			return false
-		})
+		}
 		if len(old.Systems) > 0 {
 			merged = append(merged, old)
 		}

@@ -139,14 +139,6 @@ func canonical(text []byte) ([]byte, error) {
 	return escaped.Bytes(), nil
 }
 
-// unknownField returns the quoted name of the field that a strict decoder refused. encoding/json has no type for that error.
-func unknownField(err error) (string, bool) {
-	if err == nil {
-		return "", false
-	}
-	return strings.CutPrefix(err.Error(), "json: unknown field ")
-}
-
 // Decode reads a plan file. It refuses a plan that is too old at the time now.
 func Decode(text []byte, now time.Time) (Plan, error) {
 	var e envelope
@@ -171,7 +163,8 @@ func Decode(text []byte, now time.Time) (Plan, error) {
 	} else {
 		err = cmp.Or(one(body, &p, true), knownFlags(body))
 	}
-	if field, ok := unknownField(err); ok && e.Version == version {
+	// encoding/json has no type for this error.
+	if field, ok := strings.CutPrefix(fmt.Sprint(err), "json: unknown field "); ok && e.Version == version {
 		// The checksum is right, so the field is neither damage nor an edit.
 		return Plan{}, fmt.Errorf("it was made by a newer deploy-ssh, and has the field %s that this one doesn't know; upgrade, or plan again with this one", field)
 	}
