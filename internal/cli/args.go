@@ -105,7 +105,7 @@ func checkNodeWord(cmd *cobra.Command, a arguments, word string) error {
 		return errors.New("an argument is empty; name a node or a flake, or remove the argument")
 	case isRef(word) && a.named:
 		return fmt.Errorf("expected one flake reference, got %q and %q (arguments for Nix go after --)", a.ref, word)
-	case word == morphFile:
+	case word == flake.MorphFile:
 		return flake.ErrMorph
 	case !cmd.HasParent():
 		return notACommand(cmd, a)

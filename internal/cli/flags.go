@@ -324,8 +324,7 @@ func (f *mapFlags) checkSwitch() error {
 	if err := f.checkReboot(); err != nil {
 		return err
 	}
-	switch {
-	case f.asksForTimer() && f.job.Goal != job.GoalTest && f.job.Goal != job.GoalSwitch:
+	if f.asksForTimer() && f.job.Goal != job.GoalTest && f.job.Goal != job.GoalSwitch {
 		return usageError{fmt.Errorf("--confirm-timeout can't be used with --goal %s: only test and switch activate anything", f.job.Goal)}
 	}
 	if f.job.InstallBootloader && !f.job.Goal.Covers(job.GoalBoot) {
@@ -386,12 +385,7 @@ func (l limit) Set(text string) error {
 	return nil
 }
 
-func (l limit) String() string {
-	if l.value == nil {
-		return ""
-	}
-	return l.value.String()
-}
+func (l limit) String() string { return l.value.String() }
 
 func (limit) Type() string { return "duration" }
 
@@ -424,11 +418,6 @@ func (c count) Set(text string) error {
 	return nil
 }
 
-func (c count) String() string {
-	if c.value == nil {
-		return ""
-	}
-	return strconv.Itoa(*c.value)
-}
+func (c count) String() string { return strconv.Itoa(*c.value) }
 
 func (count) Type() string { return "int" }

@@ -38,7 +38,7 @@ space that Nix has reserved for that.`,
 			f.takeArguments(cmd, args)
 			f.accept = func(m nodemap.Map) error {
 				if len(f.on) == 0 && !f.nodes.All && !f.nodes.ThisMachine {
-					return usageError{fmt.Errorf("name the nodes that you want, or pass --all\n  --all means: %s", report.Some(nodeNames(m.Nodes)))}
+					return usageError{fmt.Errorf("name the nodes that you want, or pass --all\n  --all means: %s", report.Some(nodemap.Names(m.Nodes)))}
 				}
 				return nil
 			}

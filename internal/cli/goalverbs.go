@@ -88,12 +88,7 @@ func flagsForHosts() []string {
 		"plan", "build-on-target", "skip-offline", "copy-timeout", "probe-age", "lock-attempts", "lock-interval",
 		"switch-timeout", "reconnect-timeout", "settle-time", "boot-timeout", "reboot-timeout",
 	}
-	for _, group := range flagGroups {
-		switch group.title {
-		case "Copy", "Activation", "Generations", "Rollout", "Becoming root":
-			names = append(names, group.names...)
-		}
-	}
+	names = append(names, flagsIn(copyingFlags, activationFlags, generationFlags, rolloutFlags, "Becoming root")...)
 	// These two also leave out a part of the map.
 	return slices.DeleteFunc(names, func(name string) bool { return name == "no-steps" || name == "no-secrets" })
 }

@@ -34,8 +34,7 @@ var guessedFlags = map[string]string{
 // flagError explains an error about flags. For an unknown flag it names the nearest one, or
 // ours for one of another tool.
 func flagError(cmd *cobra.Command, err error) error {
-	var invalid *pflag.InvalidValueError
-	if errors.As(err, &invalid) {
+	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		if ownFlag(invalid.GetFlag()).Name == "ask-password" {
 			return errAskValue
 		}

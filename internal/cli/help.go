@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -191,19 +192,5 @@ func paragraphs(text string, width int) string {
 // hanging wraps a text after its term, with the later lines below the first.
 func hanging(term, text string, width int) string {
 	indent := utf8.RuneCountInString(term)
-	line, used := term, indent
-	var b strings.Builder
-	for i, word := range strings.Fields(text) {
-		n := utf8.RuneCountInString(word)
-		switch {
-		case i == 0:
-		case used+1+n > width:
-			b.WriteString(line + "\n")
-			line, used = strings.Repeat(" ", indent), indent
-		default:
-			line, used = line+" ", used+1
-		}
-		line, used = line+word, used+n
-	}
-	return b.String() + line + "\n"
+	return term + screen.Fill(strings.Fields(text), width-indent, strings.Repeat(" ", indent)) + "\n"
 }

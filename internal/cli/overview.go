@@ -47,9 +47,6 @@ func withoutVerb(cmd *cobra.Command, args []string) error {
 	return usageError{errors.New("the command is missing; to deploy, run deploy-ssh apply with these flags")}
 }
 
-// morphFile is where morph has its hosts.
-const morphFile = "network.nix"
-
 const firstSteps = `deploy-ssh updates NixOS hosts over SSH. There is no flake in this folder.
 
   nix flake init -t SOURCE   create one; SOURCE is deploy-ssh's checkout or URL
@@ -82,7 +79,7 @@ globs or tags to see what they select. It evaluates no system and contacts no ho
 func overview(ctx context.Context, p Process, ref string, nix nixFlags) error {
 	named := ref != ""
 	if !named && p.getenv(settings.KeyFlake) == "" && !pipeline.HasFlake(p.deployer()) && pipeline.NearestHive(p.deployer()) == "" {
-		if pipeline.HasFile(p.deployer(), morphFile) {
+		if pipeline.HasFile(p.deployer(), flake.MorphFile) {
 			return flake.ErrMorph
 		}
 		fmt.Fprint(p.Stderr, firstSteps)

@@ -76,15 +76,13 @@ func parallelHint(nodes []nodemap.Node, results []report.Result) string {
 		return ""
 	}
 	var took []float64
+	var serial, parallel float64
 	for _, r := range results {
 		if r.Rebooted || (!r.Verdict.Good() && r.Verdict != verdict.Skipped) {
 			return ""
 		}
 		took = append(took, r.Seconds)
-	}
-	var serial, parallel float64
-	for _, seconds := range took {
-		serial += seconds
+		serial += r.Seconds
 	}
 	if len(took) > 0 {
 		parallel = took[0]

@@ -7,7 +7,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 )
 
-func newPlaceSecrets(p Process) *cobra.Command {
+func newSecrets(p Process) *cobra.Command {
 	f := &mapFlags{verb: pipeline.Secrets, job: job.Options{Goal: job.GoalSecrets, Limits: job.DefaultLimits()}}
 	cmd := &cobra.Command{
 		Use:   "secrets [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
@@ -39,5 +39,6 @@ All secrets are read before the first host is contacted.`,
 	f.addLogin()
 	f.addReplace()
 	f.addRollout("upload to")
+	cmd.AddCommand(newSecretsEdit(p), newSecretsRekey(p))
 	return cmd
 }

@@ -139,16 +139,13 @@ func (l listed) entry(colours screen.Colours, width int) string {
 	}
 	report.PrintLine(&b, "    %s: %s", command, l.Outcome)
 
-	var verdicts []verdict.Verdict
-	nodes := map[verdict.Verdict][]string{}
-	for _, r := range l.Nodes {
-		if nodes[r.Verdict] == nil {
-			verdicts = append(verdicts, r.Verdict)
-		}
-		nodes[r.Verdict] = append(nodes[r.Verdict], r.Node)
-	}
 	isRollback := l.Verb == "rollback"
-	for _, v := range verdicts {
+	for _, same := range report.GroupBy(l.Nodes, func(r listedResult) verdict.Verdict { return r.Verdict }) {
+		var nodes []string
+		for _, r := range same {
+			nodes = append(nodes, r.Node)
+		}
+		v := same[0].Verdict
 		word := screen.VerdictWord(v, isRollback)
 		switch {
 		case v == verdict.RolledBack && !isRollback:
@@ -158,7 +155,7 @@ func (l listed) entry(colours screen.Colours, width int) string {
 		case v == verdict.Staged && !job.Goal(l.Goal).ChangesHosts():
 			word = screen.Done(l.Goal)
 		}
-		lines := hanging("      "+word+": ", report.Printable(report.Some(nodes[v])), width)
+		lines := hanging("      "+word+": ", report.Printable(report.Some(nodes)), width)
 		b.WriteString(strings.Replace(lines, word, colours.Of(v, word), 1))
 	}
 	return b.String()

@@ -24,7 +24,7 @@ func (d *timedPrompt) rootShell(ctx context.Context, s *session.Session) error {
 	return s.Remote.Interact(ctx, remote.Session{Command: "exec /bin/sh -il", Stdin: keys, Stdout: p.Stdout, Stderr: p.Stderr})
 }
 
-// keyReader reads a terminal until it is closed. A plain read would outlast the shell, and take the answer to the next question.
+// keyReader reads until ctx ends or it is closed. A plain read would outlast the shell, and take the answer to the next question.
 type keyReader struct {
 	ctx  context.Context
 	stop context.CancelFunc
@@ -32,17 +32,11 @@ type keyReader struct {
 }
 
 func (r keyReader) Read(b []byte) (int, error) {
-	for len(b) > 0 {
-		key, err := nextKey(r.ctx, r.fd)
-		if err == nil {
-			b[0] = key
-			return 1, nil
-		}
-		if !errors.Is(err, errNoKey) {
-			return 0, err
+	for {
+		if n, err := readSoon(r.ctx, r.fd, b); !errors.Is(err, errNoKey) {
+			return n, err
 		}
 	}
-	return 0, nil
 }
 
 func (r keyReader) Close() error {

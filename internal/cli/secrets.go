@@ -23,12 +23,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
-func newSecrets(p Process) *cobra.Command {
-	cmd := newPlaceSecrets(p)
-	cmd.AddCommand(newSecretsEdit(p), newSecretsRekey(p))
-	return cmd
-}
-
 func newSecretsEdit(p Process) *cobra.Command {
 	var fromStdin bool
 	cmd := &cobra.Command{
@@ -49,7 +43,7 @@ edited files on disk, so use another editor for secrets.`,
 			}
 			return err
 		},
-		ValidArgsFunction: files,
+		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			files, to, err := filesAndAudience(cmd, p, args)
 			if err != nil {
@@ -77,7 +71,7 @@ the secrets themselves too.`,
 			}
 			return err
 		},
-		ValidArgsFunction: files,
+		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			files, to, err := filesAndAudience(cmd, p, args)
 			if err != nil {
@@ -92,11 +86,6 @@ the secrets themselves too.`,
 func withOffline(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().Bool("offline", false, "download nothing on this machine (as in nix)")
 	return cmd
-}
-
-// files lets the shell complete the names of files.
-func files(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-	return nil, cobra.ShellCompDirectiveDefault
 }
 
 // filesAndMap splits the arguments into files, the map and arguments for Nix. The map has a # in it. Colleagues choose the

@@ -10,8 +10,6 @@ import (
 	"time"
 	"unicode"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
@@ -86,34 +84,11 @@ func namesFromStdin(ctx context.Context, stdin io.Reader) ([]string, error) {
 		}
 		ctx, cancel := context.WithTimeoutCause(ctx, stdinLimit, fmt.Errorf("standard input did not end within %v", stdinLimit))
 		defer cancel()
-		stdin = pollReader{ctx, file}
+		stdin = keyReader{ctx: ctx, stop: cancel, fd: int(file.Fd())}
 	}
 	text, err := input.Names.Read(stdin)
 	if err != nil {
 		return nil, fmt.Errorf("reading names from standard input: %w", err)
 	}
 	return strings.FieldsFunc(input.Lines(string(text)), func(r rune) bool { return r == ',' || unicode.IsSpace(r) }), nil
-}
-
-// pollReader reads a file until ctx ends, even if nobody ever writes to it.
-type pollReader struct {
-	ctx  context.Context
-	file *os.File
-}
-
-func (r pollReader) Read(b []byte) (int, error) {
-	for {
-		if r.ctx.Err() != nil {
-			return 0, context.Cause(r.ctx)
-		}
-		// #nosec G115 -- a descriptor is C's int
-		fds := []unix.PollFd{{Fd: int32(r.file.Fd()), Events: unix.POLLIN}}
-		n, err := unix.Poll(fds, 100)
-		if err != nil && !errors.Is(err, unix.EINTR) {
-			return 0, err
-		}
-		if n > 0 {
-			return r.file.Read(b)
-		}
-	}
 }

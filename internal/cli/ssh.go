@@ -83,7 +83,7 @@ func refAndOneNode(cmd *cobra.Command, args []string) error {
 func (f *mapFlags) shell(ctx context.Context, p Process, command string) error {
 	return f.run(ctx, p, func(run *pipeline.Pipeline, out *output) error {
 		if len(run.Nodes) != 1 {
-			return usageError{fmt.Errorf("ssh takes one node, but %d are selected: %s", len(run.Nodes), report.Some(nodeNames(run.Nodes)))}
+			return usageError{fmt.Errorf("ssh takes one node, but %d are selected: %s", len(run.Nodes), report.Some(nodemap.Names(run.Nodes)))}
 		}
 		p.display.end()
 		out.silence()
@@ -168,11 +168,4 @@ const terminalCheckLimit = 10 * time.Second
 func isTTY(stream any) bool {
 	file, ok := stream.(*os.File)
 	return ok && term.IsTerminal(int(file.Fd()))
-}
-
-func nodeNames(nodes []nodemap.Node) (names []string) {
-	for _, n := range nodes {
-		names = append(names, n.Name)
-	}
-	return names
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -70,7 +71,11 @@ func (d *timedPrompt) ask(ctx context.Context, q timedQuestion) promptAnswer {
 	if err != nil {
 		return noAnswer
 	}
-	answer := countDown(terminal, q, promptPatience, func() (byte, error) { return nextKey(ctx, fd) })
+	answer := countDown(terminal, q, promptPatience, func() (byte, error) {
+		var key [1]byte
+		_, err := readSoon(ctx, fd, key[:])
+		return key[0], err
+	})
 	_ = term.Restore(fd, before)
 	fmt.Fprintln(terminal)
 	switch answer {
@@ -96,13 +101,13 @@ const (
 	answerInterrupt
 )
 
-// keyInterval is how long [nextKey] waits before it returns errNoKey.
+// keyInterval is how long [readSoon] waits before it returns errNoKey.
 const keyInterval = 200 * time.Millisecond
 
 var errNoKey = errors.New("no key was pressed")
 
-// nextKey uses select(2), because poll(2) doesn't work with terminals on macOS.
-func nextKey(ctx context.Context, fd int) (byte, error) {
+// readSoon uses select(2), because poll(2) doesn't work with terminals on macOS.
+func readSoon(ctx context.Context, fd int, into []byte) (int, error) {
 	for ctx.Err() == nil {
 		var readable unix.FdSet
 		readable.Set(fd)
@@ -115,13 +120,12 @@ func nextKey(ctx context.Context, fd int) (byte, error) {
 		case n == 0:
 			return 0, errNoKey
 		}
-		var key [1]byte
-		if n, _ := unix.Read(fd, key[:]); n != 1 {
-			return 0, io.EOF
+		if n, err = unix.Read(fd, into); n <= 0 {
+			return 0, cmp.Or(err, io.EOF)
 		}
-		return key[0], nil
+		return n, nil
 	}
-	return 0, ctx.Err()
+	return 0, context.Cause(ctx)
 }
 
 // countDown asks on a terminal in raw mode. The first key stops the countdown, and Enter ends the answer.

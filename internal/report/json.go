@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"strings"
 	"unicode/utf16"
 )
 
@@ -35,20 +34,12 @@ func NewEncoder(w io.Writer) *json.Encoder {
 type visible struct{ w io.Writer }
 
 func (v visible) Write(p []byte) (int, error) {
-	text := string(p)
-	if strings.ContainsFunc(text, hidden) {
-		var b strings.Builder
-		for _, r := range text {
-			if !hidden(r) {
-				b.WriteRune(r)
-				continue
-			}
-			for _, unit := range utf16.Encode([]rune{r}) {
-				fmt.Fprintf(&b, `\u%04x`, unit)
-			}
+	text := escapeHidden(string(p), func(r rune) (escaped string) {
+		for _, unit := range utf16.Encode([]rune{r}) {
+			escaped += fmt.Sprintf(`\u%04x`, unit)
 		}
-		text = b.String()
-	}
+		return escaped
+	})
 	if _, err := io.WriteString(v.w, text); err != nil {
 		return 0, err
 	}

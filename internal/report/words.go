@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -65,19 +66,20 @@ func PrintLine(w io.Writer, format string, args ...any) {
 
 // PrintableLines is [Printable] but for line ends. The caller must keep the later lines from passing for ours.
 func PrintableLines(s string) string {
-	s = strings.ToValidUTF8(s, "�")
+	return escapeHidden(strings.ToValidUTF8(s, "�"), func(r rune) string { return strings.Trim(strconv.QuoteRuneToASCII(r), "'") })
+}
+
+func escapeHidden(s string, escape func(rune) string) string {
 	if !strings.ContainsFunc(s, hidden) {
 		return s
 	}
 	var b strings.Builder
 	for _, r := range s {
 		if hidden(r) {
-			// As a Go escape, without the quotes around it.
-			q := fmt.Sprintf("%+q", r)
-			b.WriteString(q[1 : len(q)-1])
-			continue
+			b.WriteString(escape(r))
+		} else {
+			b.WriteRune(r)
 		}
-		b.WriteRune(r)
 	}
 	return b.String()
 }

@@ -69,8 +69,6 @@ func (b Brief) failures() (lines []string) {
 	return lines
 }
 
-var storePrefix = regexp.MustCompile(`/nix/store/[0-9a-z]{32}-`)
-
 // briefReason is the first line of a failure's cause.
 func briefReason(r report.Result) string {
 	cause := strings.TrimSpace(report.Causes(r.Verdict, public(r.Reason).Public())[0])
@@ -78,7 +76,7 @@ func briefReason(r report.Result) string {
 		cause = BriefEvalError(r.Reason.Public())
 	}
 	first, _, _ := strings.Cut(cause, "\n")
-	return cmp.Or(strings.TrimRight(storePrefix.ReplaceAllString(first, ""), ":;"), r.Meaning)
+	return cmp.Or(strings.TrimRight(storeHash.ReplaceAllString(first, ""), ":;"), r.Meaning)
 }
 
 // afterColon matches the line break after a line that only introduces the next one, such as "Failed assertions:".
@@ -95,7 +93,7 @@ func BriefEvalError(text string) string {
 	cause, _ := report.SplitTrace(text)
 	cause = quotedCode.ReplaceAllString(builderLog.ReplaceAllString(cause, ""), "")
 	first, _, _ := strings.Cut(afterColon.ReplaceAllString(strings.TrimSpace(withoutValues(cause)), ": "), "\n")
-	return redact.Credentials(storePrefix.ReplaceAllString(first, ""))
+	return redact.Credentials(storeHash.ReplaceAllString(first, ""))
 }
 
 var (

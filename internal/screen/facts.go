@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // factTitle is the fact with its arguments, as on the command line.
@@ -75,11 +76,7 @@ func factText(all []report.Facts, title string, of map[string]report.Fact, width
 			continue
 		}
 		names, texts := factFields(fact)
-		for _, name := range names {
-			if !slices.Contains(fields, name) {
-				fields = append(fields, name)
-			}
-		}
+		fields = lists.Distinct(fields, names)
 		nodes, cells[f.Node] = append(nodes, f.Node), texts
 	}
 	var b strings.Builder

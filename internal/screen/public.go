@@ -8,6 +8,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
@@ -26,17 +27,10 @@ var (
 	sourceLine = regexp.MustCompile(`(?m)^ *\d+\| .*`)
 )
 
-func publicNotes(notes message.Notes) (all message.Notes) {
-	for _, note := range notes {
-		all = append(all, public(note))
-	}
-	return all
-}
-
 // forPublic returns a result without the words of other programs.
 func forPublic(r report.Result) report.Result {
 	r.Reason = public(r.Reason)
-	r.Notes = publicNotes(r.Notes)
+	r.Notes = lists.Map(r.Notes, public)
 	r.Messages = r.Messages.Important()
 	r.Log = ""
 	return r
@@ -45,7 +39,7 @@ func forPublic(r report.Result) report.Result {
 // PlanForPublic returns a node's plan without the words of other programs.
 func PlanForPublic(n report.Planned) report.Planned {
 	n.Reason = public(n.Reason)
-	n.Warnings = publicNotes(n.Warnings)
+	n.Warnings = lists.Map(n.Warnings, public)
 	n.NoUnits = public(n.NoUnits)
 	n.Profiles = slices.Clone(n.Profiles)
 	for i, p := range n.Profiles {

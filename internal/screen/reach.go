@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // fewUses is how many places a run names.
@@ -30,16 +31,11 @@ func (t *Text) reach(r report.Reach) error {
 	}
 	var kinds, places []string
 	for _, use := range r.Uses {
-		if use.Known && !t.Verbose {
-			continue
-		}
-		if !slices.Contains(kinds, use.Kind) {
-			kinds = append(kinds, use.Kind)
-		}
-		if !slices.Contains(places, use.Place) {
-			places = append(places, use.Place)
+		if !use.Known || t.Verbose {
+			kinds, places = append(kinds, use.Kind), append(places, use.Place)
 		}
 	}
+	kinds, places = lists.Distinct(kinds), lists.Distinct(places)
 	if len(places) == 0 {
 		return nil
 	}

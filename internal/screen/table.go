@@ -1,6 +1,7 @@
 package screen
 
 import (
+	"cmp"
 	"math"
 	"strings"
 )
@@ -12,9 +13,7 @@ const Unlimited = math.MaxInt
 // Cells that don't fit go to the next line. They stay whole, because a cut name is useless.
 func Table(rows [][]string, width int) string {
 	const gap, under = "  ", "    "
-	if width == 0 {
-		width = DefaultWidth
-	}
+	width = cmp.Or(width, DefaultWidth)
 	var widths []int
 	for _, row := range rows {
 		for i, cell := range row {

@@ -100,7 +100,6 @@ func (t *Text) Handle(r report.Record) error {
 				return err
 			}
 		}
-		return nil
 	case r.Announce != nil:
 		return t.announce(*r.Announce)
 	case r.Progress != nil:
@@ -115,26 +114,20 @@ func (t *Text) Handle(r report.Record) error {
 		status := *r.Status
 		status.Notes = t.notable(status.Notes)
 		t.statuses = append(t.statuses, status)
-		return nil
 	case r.Generations != nil:
 		t.profiles = append(t.profiles, *r.Generations)
-		return nil
 	case r.Facts != nil:
 		t.facts = append(t.facts, *r.Facts)
-		return nil
 	case r.Collected != nil:
 		t.collected = append(t.collected, *r.Collected)
-		return nil
 	case r.DryRun != nil:
 		t.dryRun = r.DryRun
-		return nil
 	case r.Output != nil:
 		return t.output(*r.Output)
 	case r.Exec != nil:
 		return t.exec(*r.Exec)
 	case r.Planned != nil:
 		t.planned = append(t.planned, *r.Planned)
-		return nil
 	case r.Summary != nil:
 		return t.summary(*r.Summary)
 	}
@@ -200,38 +193,28 @@ func (t *Text) unsaid(node string, notes []string) []string {
 
 // summary shows the table and, below, the explanations.
 func (t *Text) summary(s report.Summary) error {
-	if len(t.statuses) > 0 {
-		_, err := io.WriteString(t.Out, statusTable(t.statuses, s, t.Verbose, t.layout()))
-		return err
-	}
-	if len(t.profiles) > 0 {
-		_, err := io.WriteString(t.Out, profilesText(t.profiles, s, t.layout()))
-		return err
-	}
-	if len(t.facts) > 0 {
-		_, err := io.WriteString(t.Out, factsText(t.facts, s, t.Width))
-		return err
-	}
-	if len(t.collected) > 0 {
-		_, err := io.WriteString(t.Out, collectedText(t.collected, s, t.layout()))
-		return err
-	}
-	if t.dryRun != nil {
-		_, err := io.WriteString(t.Out, dryRunText(*t.dryRun, t.results, t.layout()))
-		return err
-	}
-	if len(t.commands) > 0 {
+	var text string
+	switch {
+	case len(t.statuses) > 0:
+		text = statusTable(t.statuses, s, t.Verbose, t.layout())
+	case len(t.profiles) > 0:
+		text = profilesText(t.profiles, s, t.layout())
+	case len(t.facts) > 0:
+		text = factsText(t.facts, s, t.Width)
+	case len(t.collected) > 0:
+		text = collectedText(t.collected, s, t.layout())
+	case t.dryRun != nil:
+		text = dryRunText(*t.dryRun, t.results, t.layout())
+	case len(t.commands) > 0:
 		return t.execEnding(s)
+	case len(t.planned) > 0:
+		text = t.Plans.Show(t.planned, s, t.layout(), t.Verbose)
+	case t.Markdown:
+		text = t.resultsMarkdown(s)
+	default:
+		text = t.resultsText(s)
 	}
-	if len(t.planned) > 0 {
-		_, err := io.WriteString(t.Out, t.Plans.Show(t.planned, s, t.layout(), t.Verbose))
-		return err
-	}
-	if t.Markdown {
-		_, err := io.WriteString(t.Out, t.resultsMarkdown(s))
-		return err
-	}
-	_, err := io.WriteString(t.Out, t.resultsText(s))
+	_, err := io.WriteString(t.Out, text)
 	return err
 }
 
@@ -242,15 +225,12 @@ func ending(total, good int, what string, s report.Summary) string {
 
 // endingWith is [ending] with another way to list nodes.
 func endingWith(total, good int, what string, s report.Summary, list func([]string) string) string {
-	nodes := "nodes"
-	if total == 1 {
-		nodes = "node"
-	}
+	nodes := report.Counted(total, "node")
 	switch {
 	case s.Interrupted:
-		return fmt.Sprintf("interrupted: %d of %d %s %s, in %s", good, total, nodes, what, duration(s.Seconds))
+		return fmt.Sprintf("interrupted: %d of %s %s, in %s", good, nodes, what, duration(s.Seconds))
 	case good == total:
-		return fmt.Sprintf("%d %s %s, in %s", total, nodes, what, duration(s.Seconds))
+		return fmt.Sprintf("%s %s, in %s", nodes, what, duration(s.Seconds))
 	}
 	var others string
 	failed := slices.Clone(s.Failed)
@@ -260,7 +240,7 @@ func endingWith(total, good int, what string, s report.Summary, list func([]stri
 			failed = slices.DeleteFunc(failed, func(node string) bool { return slices.Contains(g.Nodes, node) })
 		}
 	}
-	return fmt.Sprintf("%d of %d %s %s, in %s", good, total, nodes, what, duration(s.Seconds)) +
+	return fmt.Sprintf("%d of %s %s, in %s", good, nodes, what, duration(s.Seconds)) +
 		clause("failed:", list(failed)) + others + clause("skipped:", SomeNodes(s.Skipped))
 }
 

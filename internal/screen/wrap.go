@@ -3,6 +3,7 @@ package screen
 import (
 	"regexp"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/charmbracelet/x/ansi"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -105,4 +106,26 @@ func Height(text string, width int) (rows int) {
 
 func Padded(text string, width int) string {
 	return text + strings.Repeat(" ", max(width-Columns(text), 0))
+}
+
+// Fill joins words to lines. A word that is longer than a line stays whole, because a broken
+// path is useless.
+func Fill(words []string, width int, indent string) string {
+	var b strings.Builder
+	used := 0
+	for _, word := range words {
+		n := utf8.RuneCountInString(word)
+		switch {
+		case used == 0:
+		case used+1+n > width:
+			b.WriteString("\n" + indent)
+			used = 0
+		default:
+			b.WriteByte(' ')
+			used++
+		}
+		b.WriteString(word)
+		used += n
+	}
+	return b.String()
 }

@@ -86,15 +86,9 @@ func (p *page) list(kind entryKind, label, remark string, texts []string) {
 const fewRebuilt = 6
 
 func (p *page) packages(indent string, c *packages.Changes, verbose bool) {
-	words := func(list []packages.Change) (all []string) {
-		for _, one := range list {
-			all = append(all, packageWords(one))
-		}
-		return all
-	}
 	p.versions(indent+"changed", c.Changed)
-	p.list(item, indent+"added", "", words(c.Added))
-	p.list(item, indent+"removed", "", words(c.Removed))
+	p.list(item, indent+"added", "", lists.Map(c.Added, packageWords))
+	p.list(item, indent+"removed", "", lists.Map(c.Removed, packageWords))
 	if len(c.RebuiltNames) > 0 && (verbose || c.Rebuilt <= fewRebuilt) {
 		p.list(item, indent+"rebuilt", "same version, contents not compared", c.RebuiltNames)
 	} else {

@@ -110,7 +110,7 @@ func commaList(items []string, width int) string {
 			items[i] += ","
 		}
 	}
-	return fill(items, width-len(indent), indent)
+	return screen.Fill(items, width-len(indent), indent)
 }
 
 func (p *page) labelled(label, text string) {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -202,26 +201,4 @@ func spaceWords(s report.Space) string {
 		words = append(words, fmt.Sprintf("/boot has %s free and needs %s", bytesize.Text(s.BootFree), bytesize.Text(s.BootNeeds)))
 	}
 	return cmp.Or(strings.Join(words, "; "), "the host does not report its free space")
-}
-
-// fill joins words to lines. A word that is longer than a line stays whole, because a broken
-// path is useless.
-func fill(words []string, width int, indent string) string {
-	var b strings.Builder
-	used := 0
-	for _, word := range words {
-		n := utf8.RuneCountInString(word)
-		switch {
-		case used == 0:
-		case used+1+n > width:
-			b.WriteString("\n" + indent)
-			used = 0
-		default:
-			b.WriteByte(' ')
-			used++
-		}
-		b.WriteString(word)
-		used += n
-	}
-	return b.String()
 }
