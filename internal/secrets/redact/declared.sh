@@ -25,7 +25,8 @@ function find_declared(    installers, i) {
 }'
 
 # mask_text is an awk program. It keeps the length of the text, because the deployer follows a log by its bytes. journalctl's JSON has
-# a value with escapes, or as a list of bytes if its message has colours.
+# a value with escapes, or as a list of bytes if its message has colours. The names of units in the switch's messages stay, because
+# the deployer judges by them, and an environment file often has its service's name as a value.
 mask_text='
 function hide(value, mask,    at, found) {
     if (mask == "") { mask = value; gsub(/./, "x", mask) }
@@ -58,7 +59,12 @@ BEGIN {
     command = "exec find -L " run "agenix* " run "secrets*" command " -type f -size -1000k -exec awk 1 {} + 2>/dev/null"
     while ((command | getline line) > 0) if (!seen[line]++) for (hide_value(line); sub(/^[^=]*=/, "", line); hide_value(line))
         if (match(line, /[ ;&]/)) hide_value(substr(line, 1, RSTART - 1))
-    printf "%s", masked
+    split(text, plain, "\n")
+    count = split(masked, lines, "\n")
+    for (i = 1; i <= count; i++) {
+        kept = match(plain[i], /^(warning: the following units failed: .*|[A-Za-z ]+ the following [a-z ]*units: .*|Failed to (start|restart|reload|stop) [^ :]+[.][a-z]+)/) ? RLENGTH : 0
+        printf "%s%s%s", substr(plain[i], 1, kept), substr(lines[i], kept + 1), (i < count ? "\n" : "")
+    }
 }'
 
 # with_declared PROGRAM [OPTION...]: runs an awk program that can call find_declared.

@@ -19,6 +19,7 @@ func TestAHostMasksTheSecretsOfSopsAndAgenix(t *testing.T) {
 	}
 	x := func(n int) string { return strings.Repeat("x", n) }
 	const env = "/run/agenix.d/2/env"
+	const failed = "warning: the following units failed: a.service, paperless-web.service\n"
 	for _, tt := range []struct{ name, file, secret, grows, log, want string }{
 		{"a value", env, "A=1\nKEY=password\n", "", "bad password, password\nA=1", "bad xxxxxxxx, xxxxxxxx\nA=1"},
 		{"a whole line", env, "KEY=password", "", "got KEY=password\n", "got " + x(12) + "\n"},
@@ -32,6 +33,10 @@ func TestAHostMasksTheSecretsOfSopsAndAgenix(t *testing.T) {
 		{"a template of sops-nix", "/run/secrets.d/1/rendered/a", "password", "", "password\n", x(8) + "\n"},
 		{"a path of its own", "/var/key", "password", "", "password\n", x(8) + "\n"},
 		{"another file", "/var/other", "password", "", "password\n", "password\n"},
+		{"a failed unit", env, "DB_USER=paperless", "", failed + "no role paperless\n", failed + "no role " + x(9) + "\n"},
+		{"a restarted one", env, "DB_USER=paperless", "", "restarting the following units: paperless.service", "restarting the following units: paperless.service"},
+		{"a refused job", env, "DB_USER=paperless", "", "Failed to start paperless.service: paperless\n", "Failed to start paperless.service: " + x(9) + "\n"},
+		{"no unit", env, "KEY=password", "", "Failed to start password\n\n", "Failed to start " + x(8) + "\n\n"},
 		{"an unfinished line", env, "password", "1", "password\npass", x(8) + "\n"},
 		{"a long one", env, "password", "1", strings.Repeat("a", 1<<16), strings.Repeat("a", 1<<16)},
 	} {
