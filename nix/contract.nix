@@ -30,7 +30,6 @@ input:
 let
   inherit (builtins)
     all
-    any
     attrNames
     attrValues
     concatMap

@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
@@ -54,8 +55,7 @@ func (f *applyFlags) takeGoal(p Process, a arguments) error {
 }
 
 func isFlakeDir(p Process, dir string) bool {
-	_, err := os.Stat(p.path(filepath.Join(dir, "flake.nix")))
-	return err == nil
+	return pipeline.HasFile(p.deployer(), filepath.Join(dir, "flake.nix"))
 }
 
 // checkGoalWord refuses `apply test` when test is also a node or a tag. As a goal, the word in `apply "$node"` would

@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/layer"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/nix"
 )
 
@@ -82,11 +83,7 @@ func (r Request) systemsExpression(mark string, names []string) string {
 }
 
 func nixList(texts []string) string {
-	var b strings.Builder
-	for _, text := range texts {
-		b.WriteString(nixString(text) + " ")
-	}
-	return "[ " + b.String() + "]"
+	return strings.Join(slices.Concat([]string{"["}, lists.Map(texts, nixString), []string{"]"}), " ")
 }
 
 // nixString writes a text as a Nix string literal. Nix strings hold no NUL

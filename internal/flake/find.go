@@ -12,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/layer"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // ErrNoNodes says that a flake has nothing to deploy.
@@ -111,9 +112,7 @@ func (s *Session) Unlisted(ctx context.Context) string {
 		return ""
 	}
 	names, _ := s.NamesIn(ctx, nodemap.Configurations) // the map may not need them, so they needn't evaluate
-	names = slices.DeleteFunc(names, func(name string) bool {
-		return slices.ContainsFunc(s.Map.Nodes, func(n nodemap.Node) bool { return n.Name == name })
-	})
+	names = lists.Without(names, nodemap.Names(s.Map.Nodes))
 	if len(names) == 0 {
 		return ""
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/evaluation"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
@@ -271,13 +272,10 @@ func (r *Remote) addFile(ctx context.Context, name, text string) (storeFile, err
 // expression traces one system of the flake behind the mark. present are the indices of the sources that the machine has.
 func (p *packed) expression(r Request, mark, name string, present []int, download bool) string {
 	_, attribute, _ := strings.Cut(r.Ref, "#")
-	var attributes strings.Builder
-	for _, path := range attributePaths(attribute, p.Platform) {
-		attributes.WriteString(nixList(path))
-	}
+	attributes := strings.Join(lists.Map(attributePaths(attribute, p.Platform), nixList), "")
 	return fmt.Sprintf("let packed = %s; in (%s) (packed.flake (%s) { present = %v; download = %t; mark = %s; attributes = [ %s ]; })",
 		p.library.load, strings.Replace(r.systemsExpression(mark, []string{name}), front(), "packed.front", 1),
-		p.graph.load, present, download, nixString(mark), &attributes)
+		p.graph.load, present, download, nixString(mark), attributes)
 }
 
 // attributePaths are the places where `nix eval FLAKE#ATTRIBUTE` looks on a platform, in its order.

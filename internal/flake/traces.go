@@ -13,6 +13,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // maxLine bounds a line of Nix that we hold back until it ends.
@@ -75,11 +76,5 @@ func (t *traces) between(from, to int) []json.RawMessage {
 
 // without removes our lines from a text.
 func (t *traces) without(text string) string {
-	var b strings.Builder
-	for line := range strings.Lines(text) {
-		if !strings.Contains(line, "trace: "+t.mark) {
-			b.WriteString(line)
-		}
-	}
-	return b.String()
+	return lists.WithoutLines(text, func(line string) bool { return strings.Contains(line, "trace: "+t.mark) })
 }

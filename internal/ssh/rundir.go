@@ -180,14 +180,10 @@ func (d *RunDir) Close() error {
 // sweep removes directories of runs that are dead: those whose lock is free, and
 // those without a lock that are empty or an hour old.
 func sweep(base string) {
-	ours := func(info fs.FileInfo) bool {
-		stat, ok := info.Sys().(*syscall.Stat_t)
-		return ok && int(stat.Uid) == os.Getuid()
-	}
 	left, _ := filepath.Glob(filepath.Join(base, runDirPrefix+"*"))
 	for _, dir := range left {
 		info, err := os.Lstat(dir)
-		if err != nil || !info.IsDir() || !ours(info) {
+		if err != nil || !info.IsDir() || int(info.Sys().(*syscall.Stat_t).Uid) != os.Getuid() {
 			continue
 		}
 		lock, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_RDWR, 0)

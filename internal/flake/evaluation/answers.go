@@ -24,6 +24,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/evalcache"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/nix"
 )
 
@@ -399,13 +400,9 @@ var progressWords = []string{"building ", "copying ", "downloading ", "unpacking
 
 // WithoutProgress returns the lines that an evaluation prints each time.
 func WithoutProgress(stderr []byte) string {
-	var b strings.Builder
-	for line := range strings.Lines(string(stderr)) {
-		if !Busy(line) && !slices.ContainsFunc(progressWords, func(word string) bool { return strings.HasPrefix(line, word) }) {
-			b.WriteString(line)
-		}
-	}
-	return b.String()
+	return lists.WithoutLines(string(stderr), func(line string) bool {
+		return Busy(line) || slices.ContainsFunc(progressWords, func(word string) bool { return strings.HasPrefix(line, word) })
+	})
 }
 
 // Busy reports whether Nix says in a line that it waits for another process. Without a daemon,

@@ -52,10 +52,9 @@ func otherType(form *jsonschema.ValidationError, depth int) bool {
 // describedAt is the description of the schema that a URL leads to, or of the entry of $defs around it.
 func describedAt(url string) string {
 	rule := ruleOf(url)
-	if object, ok := at(rule, url).(map[string]any); ok {
-		if text, ok := object["description"].(string); ok {
-			return text
-		}
+	object, _ := at(rule, url).(map[string]any)
+	if text, ok := object["description"].(string); ok {
+		return text
 	}
 	return Description(rule)
 }

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 
@@ -156,16 +156,8 @@ func at(rule, url string) any {
 func properties(rule, url string) []string {
 	object, _ := at(rule, url).(map[string]any)
 	fields, _ := object["properties"].(map[string]any)
-	var names []string
-	for name, field := range fields {
-		// Only the program writes read-only fields.
-		if f, ok := field.(map[string]any); ok && f["readOnly"] == true {
-			continue
-		}
-		names = append(names, name)
-	}
-	sort.Strings(names)
-	return names
+	// Only the program writes read-only fields.
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(fields)), func(name string) bool { return At(fields, []string{name, "readOnly"}) == true })
 }
 
 // At returns what a JSON value has at a path of fields and indexes; nil if there is nothing.

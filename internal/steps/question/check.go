@@ -1,6 +1,7 @@
 package question
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -59,10 +60,7 @@ func succeeded(s said) steps.Answer {
 	if s.err != nil {
 		return steps.Answer{Err: s.err}
 	}
-	words := lastLines(s.words)
-	if words == "" {
-		words = lastLines(string(s.output))
-	}
+	words := cmp.Or(lastLines(s.words), lastLines(string(s.output)))
 	saw := fmt.Sprintf("exit status %d", s.status)
 	if words != "" {
 		saw += ": " + words

@@ -2,6 +2,7 @@ package question
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -103,11 +104,8 @@ func (a *Asker) fact(ctx context.Context, w facts.Wanted, place nodemap.Place, t
 			return fact{}, err
 		}
 	}
-	if timeout == 0 {
-		timeout = own.Timeout
-	}
 	return fact{
-		probe: newProbe(own.Run, place.Over(own.Place), timeout, w.Args), secret: own.Secret,
+		probe: newProbe(own.Run, place.Over(own.Place), cmp.Or(timeout, own.Timeout), w.Args), secret: own.Secret,
 		read: func(output []byte) (json.RawMessage, error) { return readOwn(ctx, output, schema) },
 	}, nil
 }

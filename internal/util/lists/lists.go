@@ -47,6 +47,11 @@ func Map[T, U any](items []T, convert func(T) U) (all []U) {
 	return all
 }
 
+// WithoutLines returns a text without the lines that are unwanted. Each line comes with its newline.
+func WithoutLines(text string, unwanted func(line string) bool) string {
+	return strings.Join(slices.DeleteFunc(slices.Collect(strings.Lines(text)), unwanted), "")
+}
+
 // Some joins names for a person. If there are more than most, it shows only the first few.
 func Some(names []string, most, few int) string {
 	if len(names) > most {

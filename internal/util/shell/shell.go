@@ -56,13 +56,9 @@ func Assign(vars Vars) string {
 // directives. They are a quarter of what would go to each host. The script must have no text in which such a line means something
 // else.
 func WithoutComments(script string) string {
-	var text strings.Builder
-	for line := range strings.Lines(script) {
-		if !strings.HasPrefix(strings.TrimLeft(line, " \t"), "#") || strings.Contains(line, "# shellcheck ") {
-			text.WriteString(line)
-		}
-	}
-	return text.String()
+	return lists.WithoutLines(script, func(line string) bool {
+		return strings.HasPrefix(strings.TrimLeft(line, " \t"), "#") && !strings.Contains(line, "# shellcheck ")
+	})
 }
 
 // Decode is the script that runs the word of [Argument], which it has as $1.
