@@ -41,7 +41,9 @@ func Moves(before, after *System) (all []Move) {
 	})
 	for _, m := range found {
 		isKnown := slices.ContainsFunc(all, func(known Move) bool {
-			return m.From == known.From || (IsWithin(m.From, known.From) && IsWithin(m.To, known.To)) || (known.IsCluster && IsWithin(known.From, m.From))
+			isOtherVolume := len(m.Service.Images) > 0 && strings.TrimPrefix(m.From, known.From) != strings.TrimPrefix(m.To, known.To)
+			goesAlong := IsWithin(m.From, known.From) && IsWithin(m.To, known.To) && !isOtherVolume
+			return m.From == known.From || goesAlong || (known.IsCluster && IsWithin(known.From, m.From))
 		})
 		if !isKnown {
 			all = append(all, m)

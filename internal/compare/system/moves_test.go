@@ -24,6 +24,12 @@ func script(name, unit, text string) source {
 	return source{name: unit + "ExecStart=" + file, file: "#!/bin/sh\n" + text}
 }
 
+func docker(root, volume string) source {
+	s := script("shop", "", "docker run -v "+volume+":/x shop:1")
+	s["docker"], s["<daemon.json>"] = "ExecStart=<moby-28.0>/bin/dockerd --config-file=<daemon.json>", `"data-root": "`+root+`"`
+	return s
+}
+
 func container(flags, unit string) source {
 	return source{
 		"container@box":                                      "EnvironmentFile=-/etc/nixos-containers/%i.conf",
@@ -84,6 +90,9 @@ var moveCases = []struct {
 	{"a volume", moved, script("shop", "", "podman run \\\n '-v' '/srv/{a|b}:/config' -e DATA=/config shop:1")},
 	{"a volume as a mount", moved, script("shop", "", "docker run --mount type=bind,source=/srv/{a|b},target=/x shop:1")},
 	{"a named volume", "shop: /var/lib/docker/volumes/a/_data to /var/lib/docker/volumes/b/_data", script("shop", "", "docker run -v {a|b}:/x shop:1")},
+	{"a named volume in another data-root", "shop: /d/volumes/a/_data to /d/volumes/b/_data", docker("/d", "{a|b}")},
+	{"a volume that goes with the data-root", "docker: /d to /e", docker("/{d|e}", "a")},
+	{"another volume and data-root", "docker: /d to /e, shop: /d/volumes/a/_data to /e/volumes/b/_data", docker("/{d|e}", "{a|b}")},
 	{"a volume of Compose", moved, source{"shop": "ExecStart=docker compose -f <a.yml> up", "<a.yml>": "image: shop:1\nvolumes:\n  - /srv/{a|b}:/x"}},
 	{"a volume of Quadlet", moved, source{"/etc/containers/systemd/shop.container": "Image=shop:1\nVolume=/srv/{a|b}:/x:Z"}},
 	{"a volume that it only reads", "shop: /srv/a to /srv/b?", script("shop", "", "podman run -v /srv/{a|b}:/x:ro shop:1")},

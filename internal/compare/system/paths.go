@@ -142,7 +142,8 @@ func (s *Service) volumes() (all []Path) {
 	if len(s.Images) == 0 && !s.isNspawn() {
 		return nil
 	}
-	text, engine, volumes := s.allText(), "/var/lib/docker", "/var/lib/docker/volumes/"
+	text, engine := s.allText(), s.dockerRoot()
+	volumes := engine + "/volumes/"
 	if strings.Contains(text, "podman") || len(s.Settings["Image"]) > 0 {
 		engine, volumes = "/var/lib/containers", "/var/lib/containers/storage/volumes/"
 	}
@@ -163,6 +164,18 @@ func (s *Service) volumes() (all []Path) {
 		all = append(all, Path{Path: engine})
 	}
 	return all
+}
+
+// dockerRoot is the data-root of the machine's Docker.
+func (m *machine) dockerRoot() string {
+	if i := slices.IndexFunc(m.own, func(s *Service) bool { return s.name == "docker" && !s.IsUsers }); i >= 0 {
+		for _, p := range pathsIn(m.own[i].allText()) {
+			if p.Place == "data_root" {
+				return p.Path
+			}
+		}
+	}
+	return "/var/lib/docker"
 }
 
 func captures(pattern *regexp.Regexp, text string) (all []string) {
