@@ -17,6 +17,14 @@ func hasRun(inOld, inNew time.Duration) []edit {
 	}}
 }
 
+func movedCluster(version string) edit {
+	return func(c *Change) {
+		c.Old.setUnit("postgresql.service", runs("postgresql-16.4", "Environment=PGDATA=/var/lib/postgresql/16"))
+		c.New.setUnit("postgresql.service", runs("postgresql-"+version, "Environment=PGDATA=/pg"))
+		c.Old.Files[postgres], c.New.Files[postgres] = "", ""
+	}
+}
+
 var contentsCases = []ruleCase{
 	{"new major version", "postgresql", []edit{replace(postgres, "/16", "/17")}},
 	{"migrated", "", []edit{replace(postgres, "postgresql/16", "moved")}},
@@ -36,6 +44,8 @@ var contentsCases = []ruleCase{
 	{"PostgreSQL moved to an empty folder", "postgresql: empty database in /pg; its data is in /var/lib/postgresql/16", []edit{
 		replace(postgres, `"PGDATA=/var/lib/postgresql/16"`, "LANG=C\nEnvironment=PGDATA=/pg"),
 	}},
+	{"PostgreSQL moved without an upgrade", "postgresql: `mkdir -p /pg && cp -a /var/lib/postgresql/16/. /pg`, and try again. See docs/data.md#move-", []edit{movedCluster("16.4")}},
+	{"PostgreSQL moved with an upgrade", "postgresql: migrate the data", []edit{movedCluster("17.2")}},
 	{"PostgreSQL moved to a new disk", "postgresql?", []edit{replace(postgres, "/var/lib", "/x"), add(fstab, "/dev/sdc /x ext4 defaults")}},
 	{"PostgreSQL has no data yet", "", []edit{replace(postgres, "/16", "/17"), func(c *Change) { clear(c.Host.Paths) }}},
 	{"a leftover database", "postgresql: outdated database in /var/lib/moved; it has run in /var/lib/postgresql/16", hasRun(time.Hour, 0)},

@@ -228,6 +228,8 @@ type Questions struct {
 // finding is the text of a danger, and its advice.
 type finding struct {
 	text, advice string
+	// recipe replaces the rule's entry in recipes.
+	recipe string
 	// subject is what is given up. It must be the same on every deployer, and in every commit that makes this change.
 	subject string
 	// unsure is set if the rule had to give up on something that has changed.
@@ -370,7 +372,7 @@ func (c *Change) danger(name string, kind Kind, f finding) Danger {
 	if f.atBoot {
 		d.Kind = Boot
 	}
-	if recipe := recipes[name]; recipe != "" && !c.Rollback {
+	if recipe := cmp.Or(f.recipe, recipes[name]); recipe != "" && !c.Rollback {
 		d.Advice = strings.TrimSpace(d.Advice + " See docs/data.md#" + recipe + ".")
 	}
 	return d
