@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/delta"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
@@ -27,10 +28,7 @@ func pairs(ctx context.Context, h Surveyor, paths, missing []narinfo.NarInfo) ([
 	if err != nil {
 		return nil, fmt.Errorf("reading the host's old paths: %w", err)
 	}
-	wanted := map[string]bool{}
-	for _, p := range paths {
-		wanted[p.StorePath] = true
-	}
+	wanted := lists.Set(pathNames(paths))
 	old = slices.DeleteFunc(old, func(p narinfo.NarInfo) bool { return wanted[p.StorePath] })
 	return delta.Pairs(sendingOrder(missing), old), nil
 }
@@ -57,11 +55,8 @@ func parseBases(answer string) ([]narinfo.NarInfo, error) {
 	return all, nil
 }
 
-func oldPaths(pairs []delta.Pair) (paths []string) {
-	for _, p := range pairs {
-		paths = append(paths, p.Old.StorePath)
-	}
-	return paths
+func oldPaths(pairs []delta.Pair) []string {
+	return lists.Map(pairs, func(p delta.Pair) string { return p.Old.StorePath })
 }
 
 // held returns the pairs whose base the deployer's store has, with the hash that the host has named, and the others. A patch

@@ -15,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -100,10 +101,8 @@ func (b Build) text(o Order) string {
 	if !o.System.Path.IsZero() {
 		wanted = slices.Insert(wanted, 0, o.System)
 	}
-	var targets, results []string
-	for _, need := range wanted {
-		targets, results = append(targets, need.Target()), append(results, need.Path.String())
-	}
+	targets := lists.Map(wanted, nodemap.Need.Target)
+	results := lists.Map(wanted, func(need nodemap.Need) string { return need.Path.String() })
 	var settings strings.Builder
 	for _, option := range b.Options {
 		fmt.Fprintf(&settings, "%s = %s\n", option[0], strings.Join(strings.Fields(option[1]), " "))

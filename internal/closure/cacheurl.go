@@ -9,6 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // CacheURL is the address of a binary cache as Nix takes it. It may contain secrets: a user's
@@ -96,11 +97,7 @@ func (u CacheURL) secrets() []redact.Secret {
 			texts = append(texts, value)
 		}
 	}
-	var secrets []redact.Secret
-	for _, text := range texts {
-		secrets = append(secrets, redact.New(text))
-	}
-	return secrets
+	return lists.Map(texts, redact.New)
 }
 
 // forReaders is the address without what concerns only who writes there.

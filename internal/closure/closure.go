@@ -17,6 +17,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // DefaultTimeout bounds the copy of one closure.
@@ -114,12 +115,7 @@ func (j Job) roots() []string {
 			roots = append(roots, need.Path.String())
 		}
 	}
-	seen := map[string]bool{}
-	return slices.DeleteFunc(roots, func(path string) bool {
-		repeated := seen[path]
-		seen[path] = true
-		return repeated
-	})
+	return lists.Distinct(roots)
 }
 
 // lines are the roots for a script, one a line.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
 // collections bounds the runs of the garbage collector for one copy. One may free less than Nix reports, for example on a
@@ -72,28 +72,15 @@ func (t *transfer) makeRoom(ctx context.Context) error {
 
 // presentRoots are the fewest paths that lead to all that the host has of a closure. Derivations are left out, because Nix
 // would build them to make a root.
-func presentRoots(paths, missing []narinfo.NarInfo) (roots []string) {
-	leftOut := map[string]bool{}
-	for _, p := range missing {
-		leftOut[p.StorePath] = true
-	}
-	var present []narinfo.NarInfo
-	for _, p := range paths {
-		if !leftOut[p.StorePath] && !strings.HasSuffix(p.StorePath, ".drv") {
-			present = append(present, p)
-		}
-	}
+func presentRoots(paths, missing []narinfo.NarInfo) []string {
+	leftOut := lists.Set(pathNames(missing))
+	present := lists.Filter(paths, func(p narinfo.NarInfo) bool { return !leftOut[p.StorePath] && !isDerivation(p.StorePath) })
 	for _, p := range present {
-		for _, reference := range p.References {
-			if path := storepath.Dir + "/" + reference; path != p.StorePath {
+		for _, path := range references(p) {
+			if path != p.StorePath {
 				leftOut[path] = true
 			}
 		}
 	}
-	for _, p := range present {
-		if !leftOut[p.StorePath] {
-			roots = append(roots, p.StorePath)
-		}
-	}
-	return roots
+	return lists.Filter(pathNames(present), func(path string) bool { return !leftOut[path] })
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // refusal is the error of a host that did not get everything, in its own words.
@@ -31,8 +33,6 @@ func (e *UnsignedError) Error() string {
 		"(nothing was sent: the user %s is not in the host's trusted-users)%s", e.Path, e.User, waysOut)
 }
 
-func unsigned(user, path string) error { return &UnsignedError{User: user, Path: path} }
-
 // signatureHint adds advice to an error about signatures.
 func signatureHint(said string) error {
 	if aboutSignatures(said) {
@@ -54,17 +54,8 @@ func errorLines(text string) string {
 	if kept == nil {
 		return strings.TrimSpace(text)
 	}
-	// A missing signature explains the other errors.
-	slices.SortStableFunc(kept, func(a, b string) int {
-		switch x, y := aboutSignatures(a), aboutSignatures(b); {
-		case x && !y:
-			return -1
-		case y && !x:
-			return 1
-		}
-		return 0
-	})
-	return strings.Join(kept, "\n")
+	// A missing signature explains the other errors, so it comes first.
+	return strings.Join(lists.Distinct(lists.Filter(kept, aboutSignatures), kept), "\n")
 }
 
 // aboutSignatures recognises what Nix says about a path without a trusted signature, when a store

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -161,7 +160,7 @@ func (x *exchange) beginDownload(ctx context.Context) {
 	go func() {
 		defer close(d.ended)
 		defer d.cancel()
-		d.err = x.fetch(ctx, d.paths, strings.Fields(pathLines(d.paths)), config, x.newOutput())
+		d.err = x.fetch(ctx, d.paths, pathNames(d.paths), config, x.newOutput())
 	}()
 	x.download = d
 }
@@ -197,7 +196,7 @@ func (x *exchange) sendable() (paths []narinfo.NarInfo, packing bool) {
 	for {
 		paths = unblocked(lacked, func(path string) bool { return x.isFetched(path) || held[x.patches.of[path]] })
 		// A bundle waits until all of its paths can go, or its patch would travel twice.
-		before, ready := len(held), lists.Set(strings.Fields(pathLines(paths)))
+		before, ready := len(held), lists.Set(pathNames(paths))
 		for _, p := range lacked {
 			if b := x.patches.of[p.StorePath]; b != nil && !ready[p.StorePath] {
 				held[b] = true
@@ -241,7 +240,7 @@ func (x *exchange) afterStream(ctx context.Context, paths []narinfo.NarInfo, fai
 	if err := x.look(ctx); err != nil {
 		return err
 	}
-	switch left := only(paths, strings.Fields(pathLines(x.lacked))); {
+	switch left := only(paths, pathNames(x.lacked)); {
 	case len(paths) == 0 || len(x.lacked) == 0:
 		return failure
 	case len(left) == 0:

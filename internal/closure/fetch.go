@@ -8,6 +8,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -29,9 +30,5 @@ func (t *transfer) fetch(ctx context.Context, missing []narinfo.NarInfo, wanted 
 
 // cacheLimits are the limits for a command that fetches these paths.
 func (t *transfer) cacheLimits(paths []narinfo.NarInfo) binarycache.Limits {
-	var sizes []int64
-	for _, p := range paths {
-		sizes = append(sizes, narSize(p))
-	}
-	return t.host.capacity.ForCaches(sizes)
+	return t.host.capacity.ForCaches(lists.Map(paths, narSize))
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
@@ -109,7 +110,7 @@ func (x *exchange) bundles(pairs []delta.Pair) (all []delta.Bundle) {
 	round := rounds(x.paths, fetched)
 	roundOf := func(p narinfo.NarInfo) int { return round[path.Base(p.StorePath)] }
 	slices.SortStableFunc(x.paths, func(a, b narinfo.NarInfo) int { return roundOf(a) - roundOf(b) })
-	x.lacked = only(x.paths, strings.Fields(pathLines(x.lacked)))
+	x.lacked = only(x.paths, pathNames(x.lacked))
 	byRound := map[int][]delta.Pair{}
 	for _, p := range x.lacked {
 		if pair, ok := pairOf[p.StorePath]; ok {
@@ -265,10 +266,7 @@ func (b *packing) offset(path string) int64 {
 
 // writePatch has the host rebuild the bundle's new archives.
 func (b *packing) writePatch(w requestWriter) error {
-	var old []narinfo.NarInfo
-	for _, pair := range b.Bundle {
-		old = append(old, pair.Old)
-	}
+	old := lists.Map(b.Bundle, func(pair delta.Pair) narinfo.NarInfo { return pair.Old })
 	requests, sizes := archiveRequests(old)
 	w.instruct("bases", requests, sizes)
 	for _, f := range b.patch.Frames {

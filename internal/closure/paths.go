@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/nix-community/go-nix/pkg/narinfo"
 )
 
@@ -25,11 +26,14 @@ func only(paths []narinfo.NarInfo, names []string) []narinfo.NarInfo {
 	return slices.DeleteFunc(slices.Clone(paths), func(p narinfo.NarInfo) bool { return !named[p.StorePath] })
 }
 
-// pathLines lists paths for a script, one a line.
-func pathLines(paths []narinfo.NarInfo) string {
-	var names []string
-	for _, p := range paths {
-		names = append(names, p.StorePath)
-	}
-	return strings.Join(names, "\n")
+func pathNames(paths []narinfo.NarInfo) []string {
+	return lists.Map(paths, func(p narinfo.NarInfo) string { return p.StorePath })
 }
+
+// references are the whole paths that p refers to.
+func references(p narinfo.NarInfo) []string {
+	return lists.Map(p.References, func(name string) string { return storepath.Dir + "/" + name })
+}
+
+// pathLines lists paths for a script, one a line.
+func pathLines(paths []narinfo.NarInfo) string { return strings.Join(pathNames(paths), "\n") }

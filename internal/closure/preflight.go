@@ -59,7 +59,7 @@ func (p preflight) lacksSignature(missing []narinfo.NarInfo) error {
 	if p.untrusted == "" || i < 0 {
 		return nil
 	}
-	return unsigned(p.untrusted, missing[i].StorePath)
+	return &UnsignedError{User: p.untrusted, Path: missing[i].StorePath}
 }
 
 // signedBy reports whether a path has a signature by one of the named keys, or needs none because

@@ -10,8 +10,10 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 	"github.com/nix-community/go-nix/pkg/narinfo"
+	"github.com/nix-community/go-nix/pkg/narinfo/signature"
 	"github.com/nix-community/go-nix/pkg/wire"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
@@ -60,18 +62,12 @@ func greeting() []byte { return encode(clientMagic, clientVersion, 0, 0) }
 // the hash, and the signatures too unless it trusts the user.
 func addRequest(p narinfo.NarInfo, repair bool) []byte {
 	var deriver string
-	var references, signatures []string
 	if p.Deriver != "" {
 		deriver = storepath.Dir + "/" + p.Deriver
 	}
-	for _, name := range p.References {
-		references = append(references, storepath.Dir+"/"+name)
-	}
-	for _, s := range p.Signatures {
-		signatures = append(signatures, s.String())
-	}
+	signatures := lists.Map(p.Signatures, signature.Signature.String)
 	const registeredNow, builtThere, skipSignatures = 0, false, true
-	return encode(addToStoreNar, p.StorePath, deriver, hex.EncodeToString(p.NarHash.Digest()), references,
+	return encode(addToStoreNar, p.StorePath, deriver, hex.EncodeToString(p.NarHash.Digest()), references(p),
 		registeredNow, p.NarSize, builtThere, signatures, p.CA, repair, skipSignatures)
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/nix-community/go-nix/pkg/nixhash"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
@@ -50,15 +51,6 @@ func (e Engine) query(ctx context.Context, roots ...string) ([]narinfo.NarInfo, 
 	return all, nil
 }
 
-func sizesOf(closure []narinfo.NarInfo) (paths []string, sizes storepath.Sizes) {
-	sizes = storepath.Sizes{}
-	for _, p := range closure {
-		paths = append(paths, p.StorePath)
-		sizes[p.StorePath] = int64(p.NarSize) // #nosec G115 -- parsePathInfo limits the sum
-	}
-	return paths, sizes
-}
-
 func (e Engine) pathInfo(ctx context.Context, installables []string, form ...string) ([]narinfo.NarInfo, error) {
 	args := slices.Concat(e.nix("path-info", "--json"), form, []string{"--recursive"}, installables)
 	// Parsed as it comes, because a large closure makes tens of megabytes.
@@ -85,20 +77,12 @@ func (e Engine) pathInfo(ctx context.Context, installables []string, form ...str
 
 // installables are the arguments that name paths to Nix: for one command the derivations, which it uses
 // themselves, not what they build, and for another the other paths.
-func installables(paths []string) [][]string {
-	derivations, others := []string{"--derivation"}, []string(nil)
-	for _, path := range paths {
-		if isDerivation(path) {
-			derivations = append(derivations, path)
-		} else {
-			others = append(others, path)
-		}
+func installables(paths []string) (commands [][]string) {
+	derivations := lists.Filter(paths, isDerivation)
+	if len(derivations) > 0 {
+		commands = append(commands, append([]string{"--derivation"}, derivations...))
 	}
-	var commands [][]string
-	if len(derivations) > 1 {
-		commands = append(commands, derivations)
-	}
-	if len(others) > 0 {
+	if others := lists.Without(paths, derivations); len(others) > 0 {
 		commands = append(commands, others)
 	}
 	return commands

@@ -203,14 +203,15 @@ func compare(paths []narinfo.NarInfo, lacks preflight, said surveyed) Survey {
 		Label: said.label, Newest: said.newest, NewestSystem: said.newestSystem,
 		StoreFree: lacks.storeFree, CachesAsked: lacks.cachesAsked,
 	}
-	s.After, s.Sizes = sizesOf(paths)
+	s.After, s.Sizes = pathNames(paths), storepath.Sizes{}
 	came, missing, cached := lists.Set(said.came), lists.Set(lacks.missing), lists.Set(lacks.inCaches)
-	for _, path := range s.After {
+	for _, p := range paths {
+		path, size := p.StorePath, narSize(p)
+		s.Sizes[path] = size
 		if said.runningRead && !came[path] {
 			s.Before = append(s.Before, path)
 		}
 		if missing[path] {
-			size := s.Sizes[path]
 			s.Missing, s.MissingBytes = s.Missing+1, s.MissingBytes+size
 			if cached[path] {
 				s.InCaches, s.InCachesBytes = s.InCaches+1, s.InCachesBytes+size

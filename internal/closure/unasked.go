@@ -9,6 +9,7 @@ import (
 	"github.com/nix-community/go-nix/pkg/narinfo"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
@@ -52,14 +53,8 @@ func (e Engine) closures(ctx context.Context, job Job) (paths, others []narinfo.
 		return paths, nil, err
 	}
 	wanted, there := leadTo(all, job.roots()), leadTo(all, []string{job.Runs})
-	for _, p := range all {
-		if wanted[p.StorePath] {
-			paths = append(paths, p)
-			if !there[p.StorePath] {
-				others = append(others, p)
-			}
-		}
-	}
+	paths = lists.Filter(all, func(p narinfo.NarInfo) bool { return wanted[p.StorePath] })
+	others = lists.Filter(paths, func(p narinfo.NarInfo) bool { return !there[p.StorePath] })
 	return paths, others, nil
 }
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 
@@ -52,7 +51,7 @@ var modified = regexp.MustCompile(`path '(/[^']+)' was modified`)
 func (t *transfer) damageHere(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second) // the copy's own error waits for this
 	defer cancel()
-	args := append([]string{"--verify-path"}, strings.Fields(pathLines(t.lacked))...)
+	args := append([]string{"--verify-path"}, pathNames(t.lacked)...)
 	result, _ := t.Runner.Run(ctx, child.Command{Name: "nix-store", Args: append(args, t.options()...)})
 	if found := modified.FindSubmatch(result.Stderr); found != nil {
 		return fmt.Errorf("a path is damaged on this machine; repair it with:\n  sudo nix-store --repair-path %s", found[1])
@@ -62,9 +61,8 @@ func (t *transfer) damageHere(ctx context.Context) error {
 
 // repairAndResume verifies what the host had before a copy that has failed, and goes on if it could repair something.
 func (t *transfer) repairAndResume(ctx context.Context, failure error) error {
-	lacked := lists.Set(t.host.missing)
-	present := slices.DeleteFunc(slices.Clone(t.paths), func(p narinfo.NarInfo) bool { return lacked[p.StorePath] })
-	repaired, err := t.verify(ctx, pathLines(present))
+	present := lists.Without(pathNames(t.paths), t.host.missing)
+	repaired, err := t.verify(ctx, strings.Join(present, "\n"))
 	if !repaired {
 		return errors.Join(failure, err)
 	}
