@@ -7,13 +7,15 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file has the rules about what the next boot starts.
 
 var (
 	// accessUnits are patterns for the units that a login may depend on.
-	accessUnits = slices.Concat([]string{"sshd.service", "sshd.socket", "dhcpcd.service", networkdUnit}, vpnUnits(), addressUnits, networkManagers)
+	accessUnits = slices.Concat([]string{"sshd.service", "sshd.socket", "dhcpcd.service", networkdUnit}, vpnUnits, addressUnits, networkManagers)
 	// vitalUnits must not be part of an ordering cycle, because systemd breaks one by leaving out any of its jobs.
 	vitalUnits = slices.Concat([]string{"*.mount", "local-fs*.target", "sysinit.target", "basic.target", "network*.target"}, accessUnits)
 )
@@ -71,9 +73,7 @@ func leavesUnstarted(c *Change) (all []finding) {
 	}
 	sources := c.Host.addressSources(c.New)
 	if !slices.ContainsFunc(sources, func(l link) bool { return reasons[l.unit] == "" }) {
-		for _, l := range sources {
-			needed = append(needed, l.unit)
-		}
+		needed = append(needed, lists.Map(sources, func(l link) string { return l.unit })...)
 	}
 	for _, name := range slices.Sorted(maps.Keys(reasons)) {
 		if matchesAny(needed, name) {

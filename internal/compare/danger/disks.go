@@ -10,6 +10,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file compares the file systems of two systems with the devices that the host has.
@@ -36,9 +37,7 @@ type mountChange struct{ old, new system.Mount }
 
 func (c *Change) changedMounts() (all []mountChange) {
 	before, after := c.Old.Mounts, c.New.Mounts
-	points := slices.Concat(slices.Collect(maps.Keys(before)), slices.Collect(maps.Keys(after)))
-	slices.Sort(points)
-	for _, point := range slices.Compact(points) {
+	for _, point := range lists.Union(slices.Collect(maps.Keys(before)), slices.Collect(maps.Keys(after))) {
 		was, is := before[point], after[point]
 		sameSource := was.Device == is.Device && was.Kind == is.Kind && was.Subvolume() == is.Subvolume()
 		if !sameSource || was.IsRequired() != is.IsRequired() || was.HasOption("zfsutil") != is.HasOption("zfsutil") {

@@ -172,14 +172,9 @@ func (g *bootGraph) defaultTarget() string {
 
 // reach returns the units that some others lead to.
 func (g *bootGraph) reach(from []string, next func(string, units.Settings) []string) map[string]bool {
-	existing := func(names []string) (all []string) {
+	existing := func(names []string) []string {
 		const longestName = 255
-		for _, name := range names {
-			if name = g.realName(name); len(name) <= longestName && g.unit(name) != nil {
-				all = append(all, name)
-			}
-		}
-		return all
+		return lists.Filter(lists.Map(names, g.realName), func(name string) bool { return len(name) <= longestName && g.unit(name) != nil })
 	}
 	return lists.Set(lists.Reach(existing(from), func(name string) []string { return existing(next(name, g.unit(name))) }))
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file asks whether sshd would still show a host key that we trust.
@@ -19,11 +21,7 @@ func (c *Change) hostKeyFiles(s System) []string {
 
 // hostKeyQuestions returns the files whose public keys the rule needs; nil if nothing changes about them.
 func (c *Change) hostKeyQuestions() []string {
-	was := c.hostKeyFiles(c.Old)
-	var is []string
-	for _, file := range c.hostKeyFiles(c.New) {
-		is = append(is, c.preview(file))
-	}
+	was, is := c.hostKeyFiles(c.Old), lists.Map(c.hostKeyFiles(c.New), c.preview)
 	sameAlgorithms := slices.Equal(c.sshdSettings(c.Old).first("hostkeyalgorithms"), c.sshdSettings(c.New).first("hostkeyalgorithms"))
 	if is == nil || (slices.Equal(was, is) && sameAlgorithms) {
 		return nil

@@ -11,6 +11,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Initrd is what the rules know about the contents of an initrd.
@@ -49,11 +50,8 @@ func (i *Initrd) ReadLoadable(ctx context.Context, at *system.System) error {
 }
 
 // moduleNames returns the kernel's names for the modules in a list of files.
-func moduleNames(list string) (names []string) {
-	for _, m := range moduleFile.FindAllStringSubmatch(list, -1) {
-		names = append(names, strings.ReplaceAll(m[1], "-", "_"))
-	}
-	return names
+func moduleNames(list string) []string {
+	return lists.Map(moduleFile.FindAllStringSubmatch(list, -1), func(m []string) string { return strings.ReplaceAll(m[1], "-", "_") })
 }
 
 // AddFile notes a file of the archive, and reports whether [Initrd.AddText] wants its text.
@@ -112,15 +110,12 @@ func (c *Change) NeedsOldInitrd() bool {
 }
 
 // earlyPoints are the mount points that the new initrd must mount from the same devices as now.
-func (c *Change) earlyPoints() (points []string) {
+func (c *Change) earlyPoints() []string {
 	before, after := c.Old.Mounts, c.New.Mounts
 	after["/"], before["/"] = after.Holding("/"), before.Holding("/")
-	for _, point := range slices.Sorted(maps.Keys(after)) {
-		if m := after[point]; m.IsEarly() && c.Host.sameDevice(before[point], m) {
-			points = append(points, point)
-		}
-	}
-	return points
+	return lists.Filter(slices.Sorted(maps.Keys(after)), func(point string) bool {
+		return after[point].IsEarly() && c.Host.sameDevice(before[point], after[point])
+	})
 }
 
 func breaksInitrd(c *Change) []finding {

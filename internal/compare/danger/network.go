@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file compares how two systems configure the network with the interfaces and the address that the host has.
@@ -186,8 +188,7 @@ func (c *Change) missingInterfaces(s System) (names []string) {
 			return nil
 		}
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	return lists.Union(names)
 }
 
 // mayCreate reports whether the new system may give an interface a name that none has now.

@@ -67,10 +67,7 @@ func (c *Change) PortAlerts() (alerts []string) {
 func (c closedPorts) String() string {
 	var parts []string
 	for how, ports := range c {
-		var numbers []string
-		for _, port := range slices.Compact(slices.Sorted(slices.Values(ports))) {
-			numbers = append(numbers, fmt.Sprint(port))
-		}
+		numbers := lists.Map(slices.Compact(slices.Sorted(slices.Values(ports))), func(port uint16) string { return fmt.Sprint(port) })
 		text := "port " + numbers[0]
 		if len(numbers) > 1 {
 			text = "ports " + lists.Some(numbers, 4, 3)

@@ -2,6 +2,7 @@ package danger
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -37,9 +38,7 @@ func (c *Change) sshdSettings(s System) sshdSettings {
 			into[keyword] = append(into[keyword], words[1:])
 		}
 	}
-	for keyword, lines := range matched {
-		global[keyword] = lines
-	}
+	maps.Copy(global, matched)
 	return sshdSettings{global, unsure}
 }
 

@@ -69,7 +69,7 @@ var wantedUnits = slices.Concat([]string{
 	"sshd.service", "sshd.socket", "firewall.service", "nftables.service", "mkswap-*.service",
 	"dhcpcd.service", networkdUnit, "*-netdev.service", "*.mount", "persist-*.service", "nixos-upgrade.*", "firewalld.service",
 	"sshd@.service", wrappersUnit,
-}, vpnUnits(), routingDaemons, addressUnits, networkManagers)
+}, vpnUnits, routingDaemons, addressUnits, networkManagers)
 
 // Wanted names the files that the rules need of each system, with the keys of the login user.
 func Wanted(user string) system.Wanted {

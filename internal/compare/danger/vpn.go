@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file has the rules about tunnels.
@@ -22,12 +24,7 @@ var vpns = []vpn{
 	{"Nebula", "nebula@*.service", "nebula.*"},
 }
 
-func vpnUnits() (all []string) {
-	for _, v := range vpns {
-		all = append(all, v.unit)
-	}
-	return all
-}
+var vpnUnits = lists.Map(vpns, func(v vpn) string { return v.unit })
 
 // vpn is the one that we are connected through, or the zero value.
 func (h Host) vpn() vpn {

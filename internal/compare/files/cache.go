@@ -33,10 +33,7 @@ func (c Cache) Read(ctx context.Context, store Store, paths []string, mostText i
 
 // List adds folders to Listings, in at most one exchange.
 func (c Cache) List(ctx context.Context, store Store, paths []string) error {
-	var asked []Folder
-	for _, p := range notIn(c.Listings, paths) {
-		asked = append(asked, Folder{Path: p})
-	}
+	asked := lists.Map(notIn(c.Listings, paths), func(p string) Folder { return Folder{Path: p} })
 	if len(asked) == 0 {
 		return nil
 	}

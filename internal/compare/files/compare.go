@@ -101,22 +101,13 @@ func Compare(ctx context.Context, before, after System, updated []packages.Chang
 
 // findDiffering sets gone and came.
 func (c *comparison) findDiffering() {
-	namesakes := map[string]map[*side]bool{}
-	var all []string
-	for _, root := range slices.Concat(c.old.Closure, c.new.Closure) {
-		if c.differs(root) {
-			name := c.nameOf(root)
-			if namesakes[name] == nil {
-				namesakes[name] = map[*side]bool{}
-			}
-			namesakes[name][c.holder(root)] = true
-			all = append(all, root)
-		}
-	}
+	onlyOld, onlyNew := lists.Filter(c.old.Closure, c.differs), lists.Filter(c.new.Closure, c.differs)
+	oldNames, newNames := lists.Set(lists.Map(onlyOld, c.nameOf)), lists.Set(lists.Map(onlyNew, c.nameOf))
+	all := slices.Concat(onlyOld, onlyNew)
 	slices.SortFunc(all, func(a, b string) int { return cmp.Or(cmp.Compare(c.size(a), c.size(b)), cmp.Compare(a, b)) })
 	c.ownPath = map[string]bool{}
 	for _, root := range all {
-		tiny := c.size(root) > 0 && c.size(root) <= tinyPackage && len(namesakes[c.nameOf(root)]) == 2
+		tiny := c.size(root) > 0 && c.size(root) <= tinyPackage && oldNames[c.nameOf(root)] && newNames[c.nameOf(root)]
 		if packages.IsPackage(root) && !tiny && root != c.holder(root).Toplevel && root != c.holder(root).Base {
 			continue
 		}

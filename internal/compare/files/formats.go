@@ -39,12 +39,8 @@ const sopsValue = "ENC[AES256_GCM,"
 
 // encrypted recognizes the files of age, and so of agenix, of sops and of OpenPGP.
 func encrypted(text string) bool {
-	for _, header := range []string{"age-encryption.org/v1", "-----BEGIN AGE ENCRYPTED FILE-----", "-----BEGIN PGP MESSAGE-----"} {
-		if strings.HasPrefix(text, header) {
-			return true
-		}
-	}
-	return strings.Contains(text, sopsValue)
+	headers := []string{"age-encryption.org/v1", "-----BEGIN AGE ENCRYPTED FILE-----", "-----BEGIN PGP MESSAGE-----"}
+	return slices.ContainsFunc(headers, func(header string) bool { return strings.HasPrefix(text, header) }) || strings.Contains(text, sopsValue)
 }
 
 // sopsLine matches a key and its value in YAML, indented JSON, INI or dotenv.
@@ -68,10 +64,7 @@ func sopsValues(text string) map[string]string {
 		if !strings.Contains(line, sopsValue) || strings.Contains(line, "type:comment]") || len(above) == 0 {
 			continue
 		}
-		var keys []string
-		for _, l := range above {
-			keys = append(keys, l.key)
-		}
+		keys := lists.Map(above, func(l level) string { return l.key })
 		if keys[0] != "sops" && !strings.HasPrefix(keys[0], "sops_") && keys[0] != "mac" {
 			values[strings.Join(keys, "/")] += strings.TrimRight(line[strings.Index(line, sopsValue):], `",`)
 		}

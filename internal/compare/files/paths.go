@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file finds store paths in texts.
@@ -64,15 +65,13 @@ func (r *reader) nameOf(file string) string { return file[min(len(file), len(r.d
 
 // references are the files and folders of a system that a text names, each once.
 func (r *reader) references(s *side, text string) (all []string) {
-	seen := map[string]bool{}
 	for m := range mentions(text, r.dir) {
 		root, file := text[m.start:m.end], path.Clean(text[m.start:m.endOfFile])
-		if !seen[file] && s.closure[root] && r.root(file) == root {
-			seen[file] = true
+		if s.closure[root] && r.root(file) == root {
 			all = append(all, file)
 		}
 	}
-	return all
+	return lists.Distinct(all)
 }
 
 // shortestLabel keeps a version such as "1" from being taken out of every text.

@@ -14,14 +14,11 @@ import (
 
 // documentation returns the subfolders that have most links of such a set. Listing them after each update would take longer
 // than all the rest, and they only repeat what the list of packages says.
-func (r *reader) documentation(root string) (folders []string) {
+func (r *reader) documentation(root string) []string {
 	if !slices.Contains([]string{"system-path", "user-environment", "home-manager-path"}, r.nameOf(root)) {
 		return nil
 	}
-	for _, name := range []string{"man", "doc", "info", "locale", "icons"} {
-		folders = append(folders, root+"/share/"+name)
-	}
-	return folders
+	return lists.Map([]string{"man", "doc", "info", "locale", "icons"}, func(name string) string { return root + "/share/" + name })
 }
 
 // addPrograms queues the folders that are in the PATH.

@@ -18,11 +18,6 @@ type side struct {
 	closure map[string]bool
 }
 
-func newSide(s System) *side {
-	in := &side{System: s, closure: lists.Set(s.Closure)}
-	return in
-}
-
 // reader keeps what the stores have said, and collects questions so that many travel in one exchange. A method that lacks an
 // answer notes the question and reports that it is not ready; the caller tries again after [reader.fetch].
 //
@@ -76,7 +71,7 @@ func (q *questions) take() []string {
 
 func newReader(before, after System) *reader {
 	return &reader{
-		old: newSide(before), new: newSide(after), dir: path.Dir(after.base()) + "/",
+		old: &side{before, lists.Set(before.Closure)}, new: &side{after, lists.Set(after.Closure)}, dir: path.Dir(after.base()) + "/",
 		entries: map[string]Entry{}, children: map[string][]string{}, contents: map[string]Content{}, digests: map[string]Content{},
 		bundles: map[string]Content{},
 	}

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Change is one package whose versions differ between two closures.
@@ -38,19 +40,12 @@ func Diff(before, after []string) Changes {
 	old, was := group(before)
 	new, is := group(after)
 	c := Changes{Changed: []Change{}, Added: []Change{}, Removed: []Change{}}
-	names := map[string]bool{}
-	for name := range old {
-		names[name] = true
-	}
-	for name := range new {
-		names[name] = true
-	}
 	for p := range is {
 		if !was[p] {
 			c.Configuration++
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(names)) {
+	for _, name := range lists.Union(slices.Collect(maps.Keys(old)), slices.Collect(maps.Keys(new))) {
 		was, is := old[name].sorted(), new[name].sorted()
 		change := Change{Name: name, Before: was, After: is}
 		switch {

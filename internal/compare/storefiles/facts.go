@@ -11,14 +11,12 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
 func factsText(user string, q danger.Questions) string {
-	var copies []string
-	for _, c := range q.Copies {
-		copies = append(copies, c.From+"\t"+c.To)
-	}
+	copies := lists.Map(q.Copies, func(c danger.Copy) string { return c.From + "\t" + c.To })
 	vars := shell.Vars{
 		"copies": strings.Join(copies, "\n"), "search": scripts.Program("folders.sh", nil),
 		"user": user, "zfs": q.ZFS, "ports": q.Ports, "paths": strings.Join(q.Paths, "\n"), "key_files": strings.Join(q.KeyFiles, "\n"),
@@ -83,7 +81,7 @@ func parseFacts(answer string) (danger.Host, error) {
 	}
 	tables := map[string]map[string]string{"path": h.Paths, "dataset": h.Datasets, "type": h.Types, "host-key": h.HostKeys}
 	listTables := map[string]map[string][]string{"subvolume": h.Subvolumes, "driver": h.Drivers, "container": h.Containers, "kind": h.Kinds}
-	lists := map[string]*[]string{"via": &h.Via, "group": &h.Groups, "mounted": &h.Mounted, "volatile": &h.Volatile}
+	plainLists := map[string]*[]string{"via": &h.Via, "group": &h.Groups, "mounted": &h.Mounted, "volatile": &h.Volatile}
 	var keyFile, card string
 	var containers, parents []string
 	for line := range strings.Lines(answer) {
@@ -147,7 +145,7 @@ func parseFacts(answer string) (danger.Host, error) {
 				containers = append(containers, fields[0])
 			}
 		default:
-			if list := lists[name]; list != nil {
+			if list := plainLists[name]; list != nil {
 				*list = append(*list, strings.ReplaceAll(value, `\040`, " "))
 			}
 		}

@@ -11,13 +11,13 @@ type setting struct{ section, key string }
 
 // definition is a unit file together with its drop-ins.
 type definition struct {
-	sections map[string]bool
+	sections set
 	values   map[setting][]string
 }
 
 // parse reads a unit file and its drop-ins as switch-to-configuration does. An empty value resets any key.
 func parse(text string) definition {
-	d := definition{sections: map[string]bool{}, values: map[setting][]string{}}
+	d := definition{sections: set{}, values: map[setting][]string{}}
 	for s, value := range assignments(text) {
 		switch {
 		case s.section == "":
@@ -84,7 +84,7 @@ var (
 
 // needs compares two versions of a unit.
 func needs(before, after definition) need {
-	added, removed := before.lacks(after), after.lacks(before)
+	added, removed := after.sections.without(before.sections), before.sections.without(after.sections)
 	if len(added) > 1 || slices.ContainsFunc(added, after.essential) || slices.ContainsFunc(removed, before.essential) {
 		return restart
 	}
@@ -108,16 +108,6 @@ func needs(before, after definition) need {
 		}
 	}
 	return most
-}
-
-// lacks returns the sections that only the other definition has.
-func (d definition) lacks(other definition) (sections []string) {
-	for section := range other.sections {
-		if !d.sections[section] {
-			sections = append(sections, section)
-		}
-	}
-	return sections
 }
 
 // essential reports whether adding or removing a section restarts the unit, whatever else is in it.

@@ -120,11 +120,8 @@ func (f Folder) load(unit, file string) (definition, bool) {
 func (f Folder) dependencies(unit, links string, keys ...string) []string {
 	d, _ := f.load(unit, f.fileOf(unit))
 	all := append(d.words("Unit", keys...), strings.Fields(links)...)
-	for i, name := range all {
-		all[i] = f.RealName(name)
-	}
 	// A name with a specifier, such as %i, is not that of a unit.
-	return slices.DeleteFunc(all, func(name string) bool { return strings.Contains(name, "%") })
+	return slices.DeleteFunc(lists.Map(all, f.RealName), func(name string) bool { return strings.Contains(name, "%") })
 }
 
 // pulledIn returns all units that systemd starts with these.

@@ -108,12 +108,9 @@ func (p *predictor) canReload(unit string) bool {
 }
 
 // routine returns the changed units that keep running, and that nobody would restart.
-func (p *predictor) routine(out Prediction) (all []string) {
-	for _, unit := range slices.Concat(out.Kept, out.Ignored) {
+func (p *predictor) routine(out Prediction) []string {
+	return lists.Filter(slices.Concat(out.Kept, out.Ignored), func(unit string) bool {
 		is, _ := p.after.load(unit, p.after.fileOf(unit))
-		if host.IsRoutineUnit(unit) || slices.Contains(is.words("Service", "Type"), "oneshot") {
-			all = append(all, unit)
-		}
-	}
-	return all
+		return host.IsRoutineUnit(unit) || slices.Contains(is.words("Service", "Type"), "oneshot")
+	})
 }

@@ -98,14 +98,9 @@ type set map[string]bool
 
 // without returns the sorted names that are in none of the other sets.
 func (s set) without(others ...set) []string {
-	var names []string
-	for name := range s {
-		if !slices.ContainsFunc(others, func(other set) bool { return other[name] }) {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return names
+	return lists.Filter(slices.Sorted(maps.Keys(s)), func(name string) bool {
+		return !slices.ContainsFunc(others, func(other set) bool { return other[name] })
+	})
 }
 
 // predictor collects the actions of one switch.
@@ -288,12 +283,7 @@ func (p *predictor) dependents(of []string) set {
 }
 
 // stayDown returns the dependents that are stopped, and that no started unit pulls in again.
-func (p *predictor) stayDown(dependents []string) (down []string) {
+func (p *predictor) stayDown(dependents []string) []string {
 	stopped, started := p.dependents(p.stop.without()), p.after.pulledIn(p.start)
-	for _, unit := range dependents {
-		if stopped[unit] && !started[unit] {
-			down = append(down, unit)
-		}
-	}
-	return down
+	return lists.Filter(dependents, func(unit string) bool { return stopped[unit] && !started[unit] })
 }

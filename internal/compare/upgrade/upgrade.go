@@ -13,6 +13,7 @@ import (
 	"unicode"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Upgrade is a change of the program that works on a service's data. It may also lead to an older version.
@@ -56,13 +57,7 @@ func (u Upgrade) String() string {
 }
 
 // List names upgrades in one line.
-func List(all []Upgrade) string {
-	var texts []string
-	for _, u := range all {
-		texts = append(texts, u.String())
-	}
-	return strings.Join(texts, ", ")
-}
+func List(all []Upgrade) string { return strings.Join(lists.Map(all, Upgrade.String), ", ") }
 
 // Downgrading is the verb "downgrade", with an ending such as "s", and the changes to which it applies. Those that only a hash
 // tells apart have no lower version, so they get other words. Hosts remember changes as strings.
