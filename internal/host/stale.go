@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Input is something that a running service has read at its start. If it has changed since, the service is stale.
@@ -201,12 +203,9 @@ func parseSharer(h *Host, value string) error {
 }
 
 // Units are the services, each once, in the order in which they start.
-func (s Stale) Units() (units []string) {
+func (s Stale) Units() []string {
 	byStart := func(a, b Input) int { return cmp.Or(cmp.Compare(b.Rank, a.Rank), cmp.Compare(a.Unit, b.Unit)) }
-	for _, in := range slices.SortedFunc(slices.Values(s), byStart) {
-		units = append(units, in.Unit)
-	}
-	return slices.Compact(units)
+	return slices.Compact(lists.Map(slices.SortedFunc(slices.Values(s), byStart), func(in Input) string { return in.Unit }))
 }
 
 // With returns those that have this obstacle.

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Unit is all that one reading says about a unit. [State] lists the failed ones, because that is part of the JSON.
@@ -88,21 +90,11 @@ func (us Units) ByName() map[string]Unit {
 }
 
 // Where returns the units for which keep is true.
-func (us Units) Where(keep func(Unit) bool) (kept Units) {
-	for _, u := range us {
-		if keep(u) {
-			kept = append(kept, u)
-		}
-	}
-	return kept
-}
+func (us Units) Where(keep func(Unit) bool) Units { return lists.Filter(us, keep) }
 
 // Names returns those of the units for which keep is true.
-func (us Units) Names(keep func(Unit) bool) (names []string) {
-	for _, u := range us.Where(keep) {
-		names = append(names, u.Name)
-	}
-	return names
+func (us Units) Names(keep func(Unit) bool) []string {
+	return lists.Map(us.Where(keep), func(u Unit) string { return u.Name })
 }
 
 // Before returns the units as they were before the activation.
@@ -116,11 +108,10 @@ func (us Units) Before() (earlier Units) {
 }
 
 // Lines are the units in the form that a host prints, as far as a later comparison needs them.
-func (us Units) Lines() (lines []string) {
-	for _, u := range us {
-		lines = append(lines, u.Name+" ActiveState="+u.Active+" WantedBy="+strings.Join(u.WantedBy, " "))
-	}
-	return lines
+func (us Units) Lines() []string {
+	return lists.Map(us, func(u Unit) string {
+		return u.Name + " ActiveState=" + u.Active + " WantedBy=" + strings.Join(u.WantedBy, " ")
+	})
 }
 
 // unitLines collects the lines of an answer about one unit.

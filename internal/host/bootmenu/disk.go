@@ -1,6 +1,10 @@
 package bootmenu
 
-import "maps"
+import (
+	"maps"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
+)
 
 // disk is a copy of a partition on which a run is simulated. Its free space may become negative.
 type disk struct {
@@ -47,15 +51,8 @@ func (d *disk) remove(matches func(name string) bool) {
 }
 
 // takeEntries removes a loader's entries from the list, and returns them.
-func (d *disk) takeEntries(kind Kind) (taken []Entry) {
-	var others []Entry
-	for _, e := range d.Entries {
-		if e.Kind == kind {
-			taken = append(taken, e)
-		} else {
-			others = append(others, e)
-		}
-	}
-	d.Entries = others
+func (d *disk) takeEntries(kind Kind) []Entry {
+	taken := lists.Filter(d.Entries, func(e Entry) bool { return e.Kind == kind })
+	d.Entries = lists.Filter(d.Entries, func(e Entry) bool { return e.Kind != kind })
 	return taken
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Run is one call of an installer.
@@ -136,11 +137,7 @@ func (l Layout) whyUnknown(r Run) string {
 }
 
 // onlyIn lists the files that one state of a partition has, and another lacks.
-func onlyIn(p, other Partition) (paths []string) {
-	for _, name := range slices.Sorted(maps.Keys(p.Files)) {
-		if _, both := other.Files[name]; !both {
-			paths = append(paths, p.Folder+"/"+name)
-		}
-	}
-	return paths
+func onlyIn(p, other Partition) []string {
+	names := lists.Without(slices.Sorted(maps.Keys(p.Files)), slices.Collect(maps.Keys(other.Files)))
+	return lists.Map(names, func(name string) string { return p.Folder + "/" + name })
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 const (
@@ -61,13 +62,7 @@ func (e *Error) List() string {
 }
 
 // few names the first of many.
-func few(names []string) string {
-	text := strings.Join(names[:min(len(names), mostNamed)], ", ")
-	if more := len(names) - mostNamed; more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
-	}
-	return text
-}
+func few(names []string) string { return lists.Some(names, mostNamed, mostNamed) }
 
 // Evaluate returns the values of options. Its error has none of them.
 type Evaluate func(context.Context, []nodemap.KeyText) (map[nodemap.KeyText]redact.Secret, error)

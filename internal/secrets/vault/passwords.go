@@ -12,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Login is a node whose login user becomes root.
@@ -60,15 +61,9 @@ func Passwords(ctx context.Context, local child.Local, logins []Login, operator 
 	}
 	guard()
 	// Nobody should type a password only to learn that another one can't be read.
-	var stored, typed []*wish
-	var sources []nodemap.Source
-	for _, w := range wishes {
-		if w.account != "" {
-			typed = append(typed, w)
-		} else {
-			stored, sources = append(stored, w), append(sources, w.source)
-		}
-	}
+	typed := lists.Filter(wishes, func(w *wish) bool { return w.account != "" })
+	stored := lists.Filter(wishes, func(w *wish) bool { return w.account == "" })
+	sources := lists.Map(stored, func(w *wish) nodemap.Source { return w.source })
 	texts, failures := reader{local: local, keys: NewKeys(ctx, local).ring}.readAll(ctx, sources, commandLimit)
 	var problems []string
 	for i, w := range stored {
