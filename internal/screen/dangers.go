@@ -64,16 +64,20 @@ func (all Dangers) Markdown() string {
 		if d.Advice == "" || d.Accepted {
 			continue
 		}
-		text += ">  "
-		for i, part := range strings.Split(d.Advice, "`") {
-			if i%2 == 1 {
-				text += " " + MarkdownCode(report.Printable(part))
-				continue
-			}
-			rest := strings.TrimLeft(part, ".,")
-			text += part[:len(part)-len(rest)] + strings.TrimRight(" "+MarkdownText(rest), " ")
-		}
-		text += "\n"
+		text += ">   " + MarkdownAdvice(d.Advice) + "\n"
 	}
 	return text + "\n"
+}
+
+// MarkdownAdvice is [MarkdownText] that keeps what is between backticks in one piece, so that it can be pasted.
+func MarkdownAdvice(advice string) (text string) {
+	for i, part := range strings.Split(advice, "`") {
+		if i%2 == 1 {
+			text += " " + MarkdownCode(report.Printable(part))
+			continue
+		}
+		rest := strings.TrimLeft(part, ".,")
+		text += part[:len(part)-len(rest)] + strings.TrimRight(" "+MarkdownText(rest), " ")
+	}
+	return strings.TrimSpace(text)
 }

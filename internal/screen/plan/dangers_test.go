@@ -7,6 +7,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 func TestDangersEndTheTextAndLeadTheMarkdown(t *testing.T) {
@@ -22,6 +23,17 @@ func TestDangersEndTheTextAndLeadTheMarkdown(t *testing.T) {
 	}
 	_, text, _ := strings.Cut(Form{Markdown: true}.text(all, report.Summary{}, screen.Layout{}), "\n\n")
 	if !strings.HasPrefix(text, "> [!CAUTION]\n> - **Danger** on web1, web2: port 22 `<closes>` (`firewall`)\n>   Run `deploy-ssh status`, then retry.\n") {
+		t.Error(text)
+	}
+}
+
+func TestMarkdownKeepsTheLineForTheMapInOnePiece(t *testing.T) {
+	n := switching("web1", edited("/etc/a", "a\n", "b\n"))
+	n.Now = &report.PlannedHost{}
+	n.Verdict, n.Dangers = verdict.Refused, []danger.Danger{{Name: "state-directory", Subject: "/var/lib/shop"}}
+	n.Next = "Put this in the node: " + danger.MapLine(danger.Acceptances(n.Dangers))
+	text := Form{Markdown: true}.text([]report.Planned{n}, report.Summary{}, screen.Layout{})
+	if !strings.Contains(text, "- **next** "+n.Next+"\n") {
 		t.Error(text)
 	}
 }

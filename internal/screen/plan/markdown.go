@@ -27,6 +27,8 @@ func (v *planView) markdown() string {
 			switch {
 			case r.laidOut && strings.Contains(r.text, "deploy-ssh "): // a command to paste
 				text = screen.MarkdownCode(report.Printable(r.text))
+			case label == "next":
+				text = screen.MarkdownAdvice(r.sentence())
 			case r.laidOut:
 				text = screen.MarkdownText(strings.Join(strings.Fields(r.text), " "))
 			}
