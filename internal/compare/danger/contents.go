@@ -2,6 +2,7 @@ package danger
 
 import (
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,6 +19,14 @@ const postgresMarker, postgresControl = "/PG_VERSION", "/global/pg_control"
 // clusters are the moves of PostgreSQL's data folder.
 func (c *Change) clusters() []system.Move {
 	return slices.DeleteFunc(system.Moves(c.Old.System, c.New.System), func(m system.Move) bool { return !m.IsCluster })
+}
+
+// subjectOf a return to an older cluster names both. Otherwise its acceptance would let the next upgrade start with an empty database.
+func subjectOf(m system.Move) string {
+	if m.IsCluster && path.Dir(m.To) == path.Dir(m.From) && m.To < m.From {
+		return m.From + "-to-" + path.Base(m.To)
+	}
+	return m.From
 }
 
 func emptiesPostgreSQL(c *Change) (all []finding) {
@@ -42,10 +51,10 @@ func (c *Change) judgeCluster(m system.Move) []finding {
 		old, programs := c.Old.Services[m.Service.Name], m.Service.Programs
 		if old != nil && len(programs) > 0 && slices.EqualFunc(old.Programs, programs, system.Program.Is) { // no upgrade, so a copy will do
 			all := c.loses(text, Copy{was, is}, state)
-			all[0].recipe = recipes["state-directory"]
+			all[0].subject, all[0].recipe = subjectOf(m), recipes["state-directory"]
 			return all
 		}
-		return foundAbout(was, text, advice)
+		return foundAbout(subjectOf(m), text, advice)
 	}
 	if marker := c.preview(is + postgresMarker); marker == "" {
 		return doubt("whether " + name + " finds its data in " + is + ", which isn't mounted yet")

@@ -67,7 +67,7 @@ func Foresee(before, after *system.System) (all []Danger) {
 		all = append(all, d)
 	}
 	for _, m := range system.Moves(before, after) {
-		f := finding{subject: m.From, text: fmt.Sprintf("%s would look for its data in %s instead of %s", m.Service.Title(), m.To, m.From)}
+		f := finding{subject: subjectOf(m), text: fmt.Sprintf("%s would look for its data in %s instead of %s", m.Service.Title(), m.To, m.From)}
 		f.advice = "Stop the service and copy the data first, which needs no acceptance."
 		if m.IsCluster {
 			f.advice = "Migrate or copy the data first, which needs no acceptance."

@@ -96,7 +96,8 @@ func TestForesee(t *testing.T) {
 	}{
 		"a move":                 {"[state-directory:/var/lib/a]", []edit{stateMoved, onlyOldState}},
 		"a downgrade":            {"[downgrade:shop-2.3]", []edit{olderCron, olderShop, shopHasFiles}},
-		"another cluster":        {"[postgresql:/var/lib/postgresql/16]", []edit{olderCluster}},
+		"an older cluster":       {"[postgresql:/var/lib/postgresql/16-to-15]", []edit{olderCluster}},
+		"a moved cluster":        {"[postgresql:/var/lib/postgresql/16]", []edit{movedCluster("17.2")}},
 		"a service without data": {"[]", []edit{olderCron}},
 		"a minor version":        {"[]", []edit{revert("shop.service", "shop-2.3", "shop-2.1", shopState)}},
 	} {
