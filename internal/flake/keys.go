@@ -22,10 +22,7 @@ import (
 func (s *Session) KeyTexts(ctx context.Context, keys []nodemap.KeyText) (map[nodemap.KeyText]redact.Secret, error) {
 	ctx, cancel := s.limited(ctx)
 	defer cancel()
-	var nodes []string
-	for _, k := range keys {
-		nodes = append(nodes, k.Node)
-	}
+	nodes := lists.Map(keys, func(k nodemap.KeyText) string { return k.Node })
 	shares, err := inShares(ctx, s.Processes, lists.Distinct(nodes), func(ctx context.Context, nodes []string) (keyTexts, error) {
 		return s.keyTexts(ctx, slices.DeleteFunc(slices.Clone(keys), func(k nodemap.KeyText) bool { return !slices.Contains(nodes, k.Node) }))
 	})

@@ -19,6 +19,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
@@ -94,10 +95,7 @@ func (r *Remote) Evaluate(ctx context.Context, m *Machine, nodes []nodemap.Node)
 		return nil, err
 	}
 	work := pool.New().WithMaxGoroutines(v.processes).WithContext(ctx).WithCancelOnError().WithFirstError()
-	var names []string
-	for _, i := range left {
-		names = append(names, nodes[i].Name)
-	}
+	names := lists.Map(left, func(i int) string { return nodes[i].Name })
 	finish := Countdown(names, v.processes, m.Progress)
 	for _, i := range left {
 		work.Go(func(ctx context.Context) error {

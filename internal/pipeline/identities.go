@@ -225,7 +225,7 @@ func noteSameAddress(nodes []nodemap.Node, identities map[string]*ssh.Identity) 
 			continue
 		}
 		address, port := strings.ToLower(id.Effective.Get("hostname")), id.Effective.Get("port")
-		if command := id.Effective.Get("proxycommand"); command != "" && command != "none" {
+		if id.Effective.Given("proxycommand") != "" {
 			continue
 		}
 		place := address + " " + port

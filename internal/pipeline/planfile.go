@@ -240,9 +240,6 @@ func (f *PlanFile) missing(ctx context.Context, d Deployer) (nodes []string, _ e
 	return nodes, err
 }
 
-func payloadPaths(n nodemap.Node) (paths []string) {
-	for _, need := range n.Payload() {
-		paths = append(paths, need.Path.String())
-	}
-	return paths
+func payloadPaths(n nodemap.Node) []string {
+	return lists.Map(n.Payload(), func(need nodemap.Need) string { return need.Path.String() })
 }

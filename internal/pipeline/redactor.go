@@ -68,7 +68,8 @@ func (h *Redactor) addVault(secrets *vault.Vault, nodes []nodemap.Node) {
 // redactFor is for words of a node's host that go back there. A mark in them would confirm the host's guess, so it hides only
 // what the host has anyway. With a large secret, such a redactor is costly to make, so it is only made if there is something to hide.
 func redactFor[T any](h *Redactor, node string, words T) T {
-	clean := redact.In(h.redactor(), words, h.public())
+	known, names := h.current()
+	clean := redact.In(known, words, names)
 	if h == nil || reflect.DeepEqual(clean, words) {
 		return clean
 	}
@@ -79,7 +80,8 @@ func redactFor[T any](h *Redactor, node string, words T) T {
 
 // Record returns a copy without secrets.
 func (h *Redactor) Record(r report.Record) report.Record {
-	clean := redact.In(h.redactor(), r, h.public())
+	known, names := h.current()
+	clean := redact.In(known, r, names)
 	if r.Result != nil && len(r.Result.Commands) > 0 {
 		clean.Result.Commands = redactFor(h, r.Result.Node, r.Result.Commands)
 	}
@@ -91,7 +93,8 @@ func (h *Redactor) Record(r report.Record) report.Record {
 
 // planned returns a copy without secrets for a plan file. The host sees whether an apply accepts its list of secrets.
 func (h *Redactor) planned(p report.Planned) report.Planned {
-	clean := planfile.Redact(h.redactor(), p, h.public())
+	known, names := h.current()
+	clean := planfile.Redact(known, p, names)
 	if len(p.Secrets) > 0 {
 		clean.Secrets = redactFor(h, p.Node, p.Secrets)
 	}
@@ -99,22 +102,16 @@ func (h *Redactor) planned(p report.Planned) report.Planned {
 }
 
 // Text returns a text without secrets.
-func (h *Redactor) Text(text string) string { return h.redactor().Text(text) }
-
-func (h *Redactor) redactor() redact.Redactor {
-	if h == nil {
-		return redact.Redactor{}
-	}
-	h.mu.RLock()
-	defer h.mu.RUnlock()
-	return h.known
+func (h *Redactor) Text(text string) string {
+	known, _ := h.current()
+	return known.Text(text)
 }
 
-func (h *Redactor) public() map[string]bool {
+func (h *Redactor) current() (known redact.Redactor, names map[string]bool) {
 	if h == nil {
-		return nil
+		return known, nil
 	}
 	h.mu.RLock()
 	defer h.mu.RUnlock()
-	return h.names
+	return h.known, h.names
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -84,10 +85,7 @@ func (p *Pipeline) selectFailed(ctx context.Context, r *flake.Request, systems [
 	if err != nil {
 		return err
 	}
-	var recorded []string
-	for _, last := range history.Lasts(runs) {
-		recorded = append(recorded, last.Node)
-	}
+	recorded := lists.Map(history.Lasts(runs), func(last history.Last) string { return last.Node })
 	m, err := p.peekAtMap(ctx, *r, systems, recorded)
 	if err != nil {
 		return err

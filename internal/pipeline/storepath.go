@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
@@ -29,10 +30,7 @@ func givenSystems(ctx context.Context, d Deployer, items []string) ([]givenSyste
 	if err != nil || len(all) == 0 {
 		return nil, err
 	}
-	var paths []string
-	for _, g := range all {
-		paths = append(paths, g.path.String())
-	}
+	paths := lists.Map(all, func(g givenSystem) string { return g.path.String() })
 	invalid, err := closure.Invalid(ctx, d.Local(), paths)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -22,11 +23,7 @@ func GroupByVerdict(results []Result) []Group {
 }
 
 func NodesOf(results []Result) []string {
-	var nodes []string
-	for _, r := range results {
-		nodes = append(nodes, r.Node)
-	}
-	return nodes
+	return lists.Map(results, func(r Result) string { return r.Node })
 }
 
 // GroupBy puts the items with the same key together, in the order of their first ones.

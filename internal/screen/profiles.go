@@ -9,6 +9,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -152,10 +153,7 @@ func narrow(rows [][]string, steps []shortening, width int) {
 
 // withMarksBelow lays out a [generationTable] with the marks of each generation on a line of their own.
 func withMarksBelow(rows [][]string, width int) string {
-	var unmarked [][]string
-	for _, row := range rows {
-		unmarked = append(unmarked, row[:marksColumn])
-	}
+	unmarked := lists.Map(rows, func(row []string) []string { return row[:marksColumn] })
 	narrow(unmarked, truncations, width)
 	var b strings.Builder
 	for i, line := range slices.Collect(strings.Lines(Table(unmarked, Unlimited))) {

@@ -18,10 +18,7 @@ func describeUses(kinds []string) string {
 		return "run commands"
 	}
 	words := map[string]string{"writes": "write files", "reads": "read files", "sets": "set ssh options"}
-	var all []string
-	for _, kind := range kinds {
-		all = append(all, words[kind])
-	}
+	all := lists.Map(kinds, func(kind string) string { return words[kind] })
 	return strings.Join(all, " and ")
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -47,10 +48,7 @@ func (c *Client) forgetIn(ctx context.Context, file string, entries []hostkeys.E
 		return as + "ssh-keygen -f " + shell.Quote(file) + " -R " + shell.Quote(name)
 	}
 	// The file has a line that ssh-keygen can't read.
-	var commands []string
-	for _, e := range entries {
-		commands = append(commands, fmt.Sprintf("%dd", e.Line))
-	}
+	commands := lists.Map(entries, func(e hostkeys.Entry) string { return fmt.Sprintf("%dd", e.Line) })
 	return as + "sed -i.old " + shell.Quote(strings.Join(commands, ";")) + " " + shell.Quote(file)
 }
 

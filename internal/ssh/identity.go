@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
@@ -98,10 +99,7 @@ type Problem struct {
 type SettingsError struct{ Problems []Problem }
 
 func (e *SettingsError) Error() string {
-	var lines []string
-	for _, p := range e.Problems {
-		lines = append(lines, p.Text)
-	}
+	lines := lists.Map(e.Problems, func(p Problem) string { return p.Text })
 	return strings.Join(lines, "\n")
 }
 

@@ -377,9 +377,9 @@ func (kc keyChecker) together(user, global []string) []string {
 
 // present returns the files that are there.
 func present(files []string) (there []string) {
-	for _, file := range files {
+	for _, file := range lists.Distinct(files) {
 		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() {
-			there = lists.Distinct(there, []string{file})
+			there = append(there, file)
 		}
 	}
 	return there

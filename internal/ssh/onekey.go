@@ -188,10 +188,7 @@ func (d dialer) answering(ctx context.Context) (*Identity, error) {
 	if len(d.Fallbacks) == 0 {
 		return d.Identity, nil
 	}
-	var all []*attempt
-	for _, at := range d.addresses() {
-		all = append(all, &attempt{at: at})
-	}
+	all := lists.Map(d.addresses(), func(at *Identity) *attempt { return &attempt{at: at} })
 	first, err := firstContact(ctx, all)
 	if err != nil {
 		return nil, err

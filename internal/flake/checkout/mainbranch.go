@@ -11,6 +11,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file finds the remote's main branch without contacting the remote.
@@ -58,10 +59,7 @@ func (c *Checkout) mainNames(ctx context.Context) []string {
 // mainTips returns the commits at which the main branches of all remotes were at the last fetch.
 func (c *Checkout) mainTips(ctx context.Context) []string {
 	list := []string{"for-each-ref", "--format=%(objectname)"}
-	var patterns []string
-	for _, name := range c.mainNames(ctx) {
-		patterns = append(patterns, "refs/remotes/*/"+name)
-	}
+	patterns := lists.Map(c.mainNames(ctx), func(name string) string { return "refs/remotes/*/" + name })
 	named, _ := c.git(ctx, append(list, patterns...)...)
 	tips := strings.Fields(named)
 	if bare, _ := c.git(ctx, "rev-parse", "--is-bare-repository"); bare == "true" { // it is the remote, or its mirror

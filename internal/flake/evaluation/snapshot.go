@@ -19,6 +19,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // SnapshotFunction is the Nix function that turns [Snapshot.Graph] into the flake's outputs; see snapshot.nix.
@@ -260,10 +261,7 @@ var languageSettings = []string{"abort-on-warn", "allow-import-from-derivation",
 
 // languageOptions returns the arguments for [Snapshot.Options], from `nix show-config --json` and the flake's nixConfig.
 func languageOptions(settings []byte, config [][2]string) (args []string) {
-	var features []string
-	for _, feature := range gjson.GetBytes(settings, "experimental-features.value").Array() {
-		features = append(features, feature.String())
-	}
+	features := lists.Map(gjson.GetBytes(settings, "experimental-features.value").Array(), gjson.Result.String)
 	for _, name := range languageSettings {
 		if setting := gjson.GetBytes(settings, name); setting.Get("value").Raw != setting.Get("defaultValue").Raw {
 			args = append(args, "--option", name, setting.Get("value").String())

@@ -8,6 +8,8 @@ package peers
 import (
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Tool is the name of another tool, as the tool spells it.
@@ -86,10 +88,7 @@ func (r Row) Full() string {
 
 // Names lists the tools for a sentence: "colmena, wire and morph".
 func (r Row) Names() string {
-	names := make([]string, len(r.Tools))
-	for i, t := range r.Tools {
-		names[i] = string(t)
-	}
+	names := lists.Map(r.Tools, func(t Tool) string { return string(t) })
 	if len(names) < 2 {
 		return strings.Join(names, "")
 	}

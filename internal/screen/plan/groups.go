@@ -9,6 +9,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -133,9 +134,5 @@ func sections(pages []*page) []*section {
 }
 
 func (s *section) nodes() []string {
-	var names []string
-	for _, p := range s.pages {
-		names = append(names, p.node.Node)
-	}
-	return names
+	return lists.Map(s.pages, func(p *page) string { return p.node.Node })
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // markdown is the plan for a pull request's comment: the dangers, the alerts, a table of all hosts, and the changes of each group of hosts.
@@ -40,10 +41,7 @@ func (v *planView) markdown() string {
 		blocks = append(blocks, screen.Collapsed(title.nodes, title.rest, body.String(), false))
 	})
 
-	var revisions []string
-	for _, n := range v.all {
-		revisions = append(revisions, n.Revision)
-	}
+	revisions := lists.Map(v.all, func(n report.Planned) string { return n.Revision })
 	head := "### " + screen.MarkdownText(strings.TrimSuffix(v.ending(), ".")) + "\n\n" + v.dangers().Markdown() + screen.CacheWarning(v.sum) + screen.RevisionLine(revisions)
 	if all := alerts(v.all); len(all) > 0 {
 		head += "> [!WARNING]\n"

@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -77,10 +78,7 @@ func beside(n report.Planned) string {
 
 func actionWords(actions []verdict.Action) string {
 	words := map[verdict.Action]string{verdict.ActCopy: "copy", verdict.ActSecrets: "update secrets", verdict.ActActivate: "activate", verdict.ActProfiles: "activate profiles", verdict.ActSteps: "finish the steps of an earlier deploy", verdict.ActBootEntry: "make the boot entry", verdict.ActReboot: "reboot"}
-	var all []string
-	for _, a := range actions {
-		all = append(all, words[a])
-	}
+	all := lists.Map(actions, func(a verdict.Action) string { return words[a] })
 	return strings.Join(all, ", ")
 }
 

@@ -84,10 +84,7 @@ func Lasting(node nodemap.Node) []nodemap.Step {
 // hold is left out.
 func Compare(node nodemap.Node, seen map[string]steps.Seen, secrets []host.Secret) []Part {
 	parts := map[string][]Item{}
-	modules := []string{}
-	for _, m := range node.Modules {
-		modules = append(modules, m.Name)
-	}
+	modules := lists.Map(node.Modules, func(m nodemap.Module) string { return m.Name })
 	add := func(module string, item Item) {
 		if module != "" && !slices.Contains(modules, module) {
 			modules = append(modules, module)

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/standin"
@@ -222,10 +223,7 @@ func Find(name string) (Fact, bool) {
 
 // Complete checks the arguments of a fact and adds those that have a default.
 func (f Fact) Complete(args map[string]string) (map[string]string, error) {
-	names := make([]string, len(f.Args))
-	for i, arg := range f.Args {
-		names[i] = arg.Name
-	}
+	names := lists.Map(f.Args, func(arg Arg) string { return arg.Name })
 	if err := surplus(f.Name, args, names); err != nil {
 		return nil, err
 	}
