@@ -45,8 +45,7 @@ func ParseCacheURL(text string) (CacheURL, error) {
 	u, err := url.Parse(text)
 	switch {
 	case err != nil:
-		var parse *url.Error
-		if errors.As(err, &parse) {
+		if parse, ok := errors.AsType[*url.Error](err); ok {
 			err = parse.Err
 		}
 		return CacheURL{}, fmt.Errorf("it is not a URL: %w", err)

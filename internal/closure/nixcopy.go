@@ -74,12 +74,10 @@ func (e Engine) runNixCopy(ctx context.Context, h Host, job Job, trusted bool) e
 		}
 	}
 	said := stop()
-	var failed *child.Error
-	switch {
-	case errors.As(err, &failed) && failed.Cause == nil:
+	switch failed, ok := errors.AsType[*child.Error](err); {
+	case ok && failed.Cause == nil:
 		// Nix has one message for a lost connection and for other failures of ssh.
-		var lost *remote.Error
-		if gone := run(ctx, remote.Script{Doing: "nix copy", Text: ":"}); errors.As(gone, &lost) {
+		if gone := run(ctx, remote.Script{Doing: "nix copy", Text: ":"}); errors.As(gone, new(*remote.Error)) {
 			return gone
 		}
 		return signatureHint("nix copy: " + errorLines(failed.Stderr+"\n"+said))
@@ -89,8 +87,7 @@ func (e Engine) runNixCopy(ctx context.Context, h Host, job Job, trusted bool) e
 	err = h.Run(ctx, remote.Script{
 		Doing: "checking that the closure arrived", Text: program("arrived.sh", shell.Vars{"roots": job.lines()}),
 	})
-	var invalid *remote.ExitError
-	if errors.As(err, &invalid) {
+	if invalid, ok := errors.AsType[*remote.ExitError](err); ok {
 		return fmt.Errorf("nix copy succeeded, but not everything is valid on the host: %s", invalid.Words)
 	}
 	return err

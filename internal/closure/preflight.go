@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/nix-community/go-nix/pkg/narinfo"
+	"github.com/nix-community/go-nix/pkg/narinfo/signature"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -65,12 +66,7 @@ func (p preflight) lacksSignature(missing []narinfo.NarInfo) error {
 // signedBy reports whether a path has a signature by one of the named keys, or needs none because
 // its name proves its content.
 func signedBy(p narinfo.NarInfo, keys []string) bool {
-	for _, s := range p.Signatures {
-		if slices.Contains(keys, s.Name) {
-			return true
-		}
-	}
-	return p.CA != ""
+	return p.CA != "" || slices.ContainsFunc(p.Signatures, func(s signature.Signature) bool { return slices.Contains(keys, s.Name) })
 }
 
 // mayFetch reports for each missing path whether the host's own caches may have it.

@@ -34,8 +34,7 @@ func (e Engine) query(ctx context.Context, roots ...string) ([]narinfo.NarInfo, 
 	known := map[string]bool{}
 	for _, args := range installables(roots) {
 		paths, err := e.pathInfo(ctx, args)
-		var failed *child.Error
-		if errors.As(err, &failed) && strings.Contains(failed.Stderr, "--json-format") {
+		if failed, ok := errors.AsType[*child.Error](err); ok && strings.Contains(failed.Stderr, "--json-format") {
 			// From 2.34 on Nix wants this flag; older versions don't know it.
 			paths, err = e.pathInfo(ctx, args, "--json-format", "1")
 		}

@@ -18,9 +18,6 @@ const copyBuffer = 64 << 10
 // buffers are reused, because most store paths are much smaller than one of them.
 var buffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, copyBuffer) }}
 
-// writeOnly hides a writer's ReadFrom method from bufio. That of zstd ends a block at each call, which compresses worse.
-type writeOnly struct{ io.Writer }
-
 // Write writes the tree at path as a NAR, Nix's archive format. The writer of go-nix takes
 // headers instead of a tree and rejects a file called "..a" as a step up, so this package
 // uses only its wire format.
@@ -29,7 +26,8 @@ type writeOnly struct{ io.Writer }
 func Write(w io.Writer, path string, size uint64) error {
 	hacked := sync.OnceValue(func() bool { return hasCaseHack(path, size) })
 	buffered := buffers.Get().(*bufio.Writer)
-	buffered.Reset(writeOnly{w})
+	// This hides w's ReadFrom from bufio. That of zstd ends a block at each call, which compresses worse.
+	buffered.Reset(struct{ io.Writer }{w})
 	err := (&archiver{w: buffered, hacked: hacked}).archive(path)
 	buffered.Reset(nil) // lets go of w
 	buffers.Put(buffered)
