@@ -65,10 +65,8 @@ const (
 // It walks both systems side by side from the top, through folders, links and the store paths that files mention. That gives
 // each file its partner and the name that people know it by. What the walk doesn't reach is paired by name.
 func Compare(ctx context.Context, before, after System, updated []packages.Change) (*Comparison, error) {
-	c := &comparison{reader: newReader(before, after), updated: map[string]bool{}, onlyRehashed: map[[2]node]bool{}}
-	for _, p := range updated {
-		c.updated[p.Name] = true
-	}
+	c := &comparison{reader: newReader(before, after), onlyRehashed: map[[2]node]bool{}}
+	c.updated = lists.Set(lists.Map(updated, func(p packages.Change) string { return p.Name }))
 	c.findDiffering()
 	for _, root := range slices.Concat(c.came, c.gone) {
 		c.toList.ask(root)
@@ -76,13 +74,9 @@ func Compare(ctx context.Context, before, after System, updated []packages.Chang
 	if err := c.fetch(ctx); err != nil {
 		return nil, err
 	}
-	c.enterHost()
 	switching := &switching{}
-	if err := c.walk(ctx, switching); err != nil {
-		return nil, err
-	}
-	for _, pairRest := range []func(){c.pairSystems, c.pairByName} {
-		pairRest()
+	for _, addPairs := range []func(){c.enterHost, c.pairSystems, c.pairByName} {
+		addPairs()
 		if err := c.walk(ctx, switching); err != nil {
 			return nil, err
 		}

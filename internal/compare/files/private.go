@@ -104,10 +104,6 @@ func (v privacy) mark(s *side, file string) {
 }
 
 func (v privacy) covers(p *pair) bool {
-	for _, n := range []node{p.was, p.is} {
-		if v.paths[n.path] || v.texts[v.contents[n.path].Text] {
-			return true
-		}
-	}
-	return false
+	isPrivate := func(n node) bool { return v.paths[n.path] || v.texts[v.contents[n.path].Text] }
+	return isPrivate(p.was) || isPrivate(p.is)
 }
