@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // candidate is a node that may mean a machine, with what proves it.
@@ -106,17 +108,14 @@ func (c candidate) precedes(other candidate, id string) bool {
 // provenDifferent reports whether the pins prove two machines: both name a key of one type, and
 // share none. Keys of different types can be those of one machine.
 func provenDifferent(a, b candidate) bool {
-	types := func(c candidate) (all []string) {
-		for _, key := range c.pins {
-			kind, _, _ := strings.Cut(key, " ")
-			all = append(all, kind)
-		}
-		return all
+	typeOf := func(key string) string {
+		kind, _, _ := strings.Cut(key, " ")
+		return kind
 	}
 	shared := func(a, b []string) bool {
 		return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(b, s) })
 	}
-	return shared(types(a), types(b)) && !shared(a.pins, b.pins)
+	return shared(lists.Map(a.pins, typeOf), lists.Map(b.pins, typeOf)) && !shared(a.pins, b.pins)
 }
 
 // anyPair reports whether something holds for an answer of a's host and one of b's.

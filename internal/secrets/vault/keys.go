@@ -108,25 +108,24 @@ func readKeys(local child.Local, read func(string) ([]byte, error)) (keyring, er
 	if err != nil {
 		return ring, err
 	}
+	addFile := func(file string) error {
+		text, err := read(file)
+		if err != nil {
+			return err
+		}
+		return ring.add(file, text)
+	}
 	if named := env.AgeKeyFile; named != "" {
 		if !filepath.IsAbs(named) {
 			named = filepath.Join(local.Dir, named)
 		}
-		text, err := read(named)
-		if err == nil {
-			err = ring.add(named, text)
-		}
-		if err != nil {
+		if err := addFile(named); err != nil {
 			return ring, fmt.Errorf("the keys of %s: %w", settings.KeyAge, err)
 		}
 	}
 	for _, file := range usualFiles(local.Env) {
-		text, err := read(file)
-		if err == nil {
-			err = ring.add(file, text)
-		}
 		// A key that can't be used may still not be the one that is needed.
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := addFile(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			ring.unused = append(ring.unused, err.Error())
 		}
 	}

@@ -160,8 +160,7 @@ func (r reader) readFile(ctx context.Context, file string, limit input.Limit) ([
 	}()
 	select {
 	case got := <-done:
-		var failed *os.PathError
-		if errors.As(got.err, &failed) {
+		if failed, ok := errors.AsType[*os.PathError](got.err); ok {
 			return nil, failed.Err // the problem names the file
 		}
 		return got.text, got.err
