@@ -16,12 +16,15 @@ has_live_restore() { docker_settings "$1" | grep -Eq 'live-restore(": *true|=tru
 # stopped_guests SYSTEM BEFORE NOW: prints as facts those that a restart of their engine has stopped, and that are not back. BEFORE is
 # a file of note_guests. NOW has the links of the running units, each with the id of its start.
 stopped_guests() {
-    local data marks='AutoRemove|HasBeenManuallyStopped'
+    local data died marks='AutoRemove|HasBeenManuallyStopped'
     # A daemon without live-restore stops what the old one has left running, and marks that as stopped by hand.
     ! has_live_restore "$1" || has_live_restore /run/current-system || marks=AutoRemove
     data=$(docker_settings "$1" | sed -n 's|.*data-root[":= ]*\(/[^" ]*\).*|\1|p')
     [ -d "${data:=/var/lib/docker}/containers" ] || data=
-    DATA=$data MARKS=$marks awk '
+    # The containers of compose that have started since BEFORE, and failed. Docker writes the file "hostname" at each start.
+    died=$(find "$data/containers" -maxdepth 2 -name hostname -newer "$2" -printf '%h/config.v2.json\n' 2>/dev/null |
+        xargs -r grep -l '"ExitCode":[1-9].*"Health".*"com.docker.compose.oneoff":"False"' | sed 's|.*/\(.*\)/.*|docker-\1.scope|')
+    DIED=$died DATA=$data MARKS=$marks awk '
         function read(file,    line, text) { while ((getline line < file) > 0) text = text line; close(file); return text }
         function after(text, pattern) { if (!sub(".*" pattern, "", text)) return ""; sub(/[^-A-Za-z0-9_.].*/, "", text); return text }
         # name_of returns "" if the engine does not tell, and sets is_removed if the container was not meant to stay.
@@ -49,6 +52,7 @@ stopped_guests() {
             # Those without a name are back if as many new ones are left over.
             for (scope in fresh) { spare[fresh[scope]]++; back[key_of(name_of(scope))] }
             for (scope in gone) if (name_of(scope) == "" || key_of(name_of(scope)) in back) spare[gone[scope]]--
+            if (spare["docker"] < 0) for (n = split(ENVIRON["DIED"], died); n; n--) gone[died[n]] = "docker"
             for (scope in gone) {
                 name = name_of(scope); id = substr(scope, 1, 19)
                 if (!(gone[scope] in restarted) || (name == "" ? spare[gone[scope]] >= 0 : key_of(name) in back)) continue
