@@ -194,6 +194,8 @@ type Host struct {
 	Drivers, Containers map[string][]string
 	// Volatile are those of [Questions.Volatile] and [Questions.KeyFiles] that have files on a tmpfs.
 	Volatile []string
+	// Tunnels has the service on the host that has opened our connection to sshd, if there is one.
+	Tunnels []string
 	// Mounted are the mount points in use.
 	Mounted []string
 	// Datasets has the mountpoint property of each ZFS dataset.

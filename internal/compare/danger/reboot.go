@@ -5,6 +5,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
@@ -41,7 +42,7 @@ func (c *Change) RebootQuestions() Questions {
 
 // ErasedByReboot returns the dangers of a reboot into the new system.
 func (c *Change) ErasedByReboot() []Danger {
-	dangers, _ := c.apply([]rule{{"state-directory", Data, erasesData}, {"login-key", LockOut, erasesKey}})
+	dangers, _ := c.apply([]rule{{"state-directory", Data, erasesData}, {"login-key", LockOut, erasesKey}, {"vpn", LockOut, erasesTunnelSecret}})
 	return dangers
 }
 
@@ -71,6 +72,16 @@ func erasesKey(c *Change) []finding {
 	}
 	text := "the reboot would erase your key, which is only in a file on a tmpfs"
 	return []finding{{text: text, advice: "Add it to users.users." + c.Login.User + ".openssh.authorizedKeys.keys.", spares: true}} // a program that we don't know may install it
+}
+
+// erasesTunnelSecret finds a tunnel that waits for a secret which we can only upload through it.
+func erasesTunnelSecret(c *Change) []finding {
+	for _, unit := range c.Host.Tunnels {
+		if s := c.New.Services[strings.TrimSuffix(unit, ".service")]; s != nil && s.Mentions("/run/deploy-ssh-secrets/") && !c.Login.HasFallback {
+			return found("the reboot would erase the secret of "+unit+", and you are connected through it", "Give it that secret with sops-nix or agenix.")
+		}
+	}
+	return nil
 }
 
 func (s System) mayInstallKeys() bool {

@@ -18,6 +18,11 @@ func TestWhatOurRebootErases(t *testing.T) {
 		byHand := func(c *Change) { c.Host.KeyFiles[home] = []string{myKey} }
 		return append([]edit{both(replace(keysFolder+"ann", myKey, otherKey)), byHand, onTmpfs(home)}, edits...)
 	}
+	tunnel := func(secret string, edits ...edit) []edit {
+		through := func(c *Change) { c.Host.Tunnels = []string{"door.service"} }
+		return append([]edit{through, unit("door.service", "[Service]\nEnvironmentFile="+secret+"\n")}, edits...)
+	}
+	const ours = "/run/deploy-ssh-secrets/door"
 	for _, tt := range []ruleCase{
 		{"a new service", "state-directory:" + ledger, data()},
 		{"on a tmpfs that somebody has mounted", "state-directory:" + ledger, data()[1:]},
@@ -40,6 +45,11 @@ func TestWhatOurRebootErases(t *testing.T) {
 		{"we have a certificate", "", key(func(c *Change) { c.Host.Key = CertificateLogin })},
 		{"the log doesn't say which key is ours", "", key(func(c *Change) { c.Host.Key = "" })},
 		{"Tailscale has let us in", "", key(overTailscaleSSH)},
+
+		{"our tunnel needs one of our secrets", "vpn:" + usual().Host.Local.Addr().String(), tunnel(ours)},
+		{"one of agenix", "", tunnel("/run/agenix/door")},
+		{"we come another way", "", tunnel(ours, func(c *Change) { c.Host.Tunnels = nil })},
+		{"or could", "", tunnel(ours, func(c *Change) { c.Login.HasFallback = true })},
 	} {
 		c := usual()
 		for _, e := range tt.edits {

@@ -10,6 +10,7 @@ say_connection() {
         sed -nE -e 's/\[::ffff:([0-9.]*)\]/\1/g' -e "s/^ *[0-9]+ +[0-9]+ +([^ ]+) +([^ ]+) .*pid=($1),fd=([0-9]+).*/\\4 \\1 \\2/p" | sort -n)
     [ $# -ge 3 ] || return 0
     say connection "$2 $3"
+    case $3 in 127.* | '[::1]:'*) timeout 10 ss -Htne src "$3" dst "$2" 2>/dev/null | sed -n 's,.*/\([^/]*[.]service\).*,tunnel \1,p' ;; esac
     here=$(address_of "$2")
     peer=$(address_of "$3")
     ip -o route get "$peer" from "$here" 2>/dev/null |

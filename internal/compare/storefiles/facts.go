@@ -81,7 +81,7 @@ func parseFacts(answer string) (danger.Host, error) {
 	}
 	tables := map[string]map[string]string{"path": h.Paths, "dataset": h.Datasets, "type": h.Types, "host-key": h.HostKeys}
 	listTables := map[string]map[string][]string{"subvolume": h.Subvolumes, "driver": h.Drivers, "container": h.Containers, "kind": h.Kinds}
-	plainLists := map[string]*[]string{"via": &h.Via, "group": &h.Groups, "mounted": &h.Mounted, "volatile": &h.Volatile}
+	plainLists := map[string]*[]string{"via": &h.Via, "group": &h.Groups, "mounted": &h.Mounted, "volatile": &h.Volatile, "tunnel": &h.Tunnels}
 	var keyFile, card string
 	var containers, parents []string
 	for line := range strings.Lines(answer) {

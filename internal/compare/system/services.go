@@ -52,6 +52,11 @@ func (s *Service) Title() string {
 	return title
 }
 
+// Mentions reports whether its unit, scripts or configuration files contain a text.
+func (s *Service) Mentions(text string) bool {
+	return strings.Contains(s.text+strings.Join(slices.Concat(s.commands, s.configs), "\n"), text)
+}
+
 // machine is the system of the host or of a container.
 type machine = System
 
