@@ -80,8 +80,7 @@ func (w *Worker) findDowngrades(ctx context.Context) {
 	asksHost := v != verdict.Unknown && (!v.Good() || w.job.Goal == job.GoalTest)
 	found := w.downgradesOf(ctx, w.Record.Outcome().Returns(), asksHost)
 	plan := w.Record.Plan()
-	isMajor := slices.ContainsFunc(plan.Comparison.Brought, func(u upgrade.Upgrade) bool { return u.Major && !u.Downgrade })
-	if v.Good() && isMajor && plan.Rollback == nil && len(w.tools.Nodes) > 1 { // if another node fails, we offer to undo this deploy too
+	if v.Good() && plan.BringsMajorUpgrade() && plan.Rollback == nil && len(w.tools.Nodes) > 1 { // if another node fails, we offer to undo this deploy too
 		found.Losses = w.lossesOf(ctx, job.MovesTo(plan.Host.Running, w.Record.Last().Running))
 	}
 	w.Record.Add(record.Downgrades(found))

@@ -200,7 +200,7 @@ func (s *secrets) Restart(ctx context.Context) {
 	isKilledRotation := func(run host.Run) bool { return run.State == "waiting" && run.System == restart.After.Running }
 	switch {
 	case how.Timer != "" && err != nil && (remote.IsLost(err) || ctx.Err() != nil):
-		s.Record.Add(record.Note("if units have restarted, the host rolls back unless you run the same command again in time"))
+		s.Record.Add(record.RestartsLeft{})
 	case how.Timer != "" && (err != nil || restart.After.WayBack(timer.ID) != nil):
 		s.Record.Add(record.LoggedIn{After: record.AfterNewSecrets, Failure: system.ConfirmRestarts(ctx, timer)})
 	case goesOn && (len(restart.Restarted) > 0 || slices.ContainsFunc(restart.After.Runs, isKilledRotation)):

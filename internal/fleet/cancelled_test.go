@@ -23,6 +23,8 @@ func TestAnInterruptDoesNotCostAnUpgrade(t *testing.T) {
 		after                          report.PhaseName
 		goal                           job.Goal
 		locksOut, tellsHost, getsEntry bool
+		// rotates adds a secret of our own. Without after, the interrupt then comes during its restarts.
+		rotates bool
 	}{
 		"in the switch":              {version: 2, tellsHost: true},
 		"in the switch of an edit":   {version: 1},
@@ -33,6 +35,8 @@ func TestAnInterruptDoesNotCostAnUpgrade(t *testing.T) {
 		"after that of an edit":      {version: 1, after: report.Switch},
 		"after that of a test":       {version: 2, after: report.Switch, goal: job.GoalTest},
 		"and then nobody can log in": {version: 2, after: report.Switch, locksOut: true},
+		"during our restarts":        {version: 2, rotates: true},
+		"after our restarts":         {version: 2, rotates: true, after: report.Restart, getsEntry: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -41,6 +45,9 @@ func TestAnInterruptDoesNotCostAnUpgrade(t *testing.T) {
 				h.m.Update(func() { h.m.Checks["health"] = true })
 				if c.after == "" {
 					h.m.Fault = &hosttest.Fault{Kind: hosttest.FaultInterrupt, At: "test", Late: true}
+					if c.rotates {
+						h.m.Fault.At = "settle"
+					}
 				}
 				var end verdict.Verdict
 				said := h.command("interrupted deploy", func(f *Fleet, nodes []nodemap.Node) {
@@ -54,6 +61,11 @@ func TestAnInterruptDoesNotCostAnUpgrade(t *testing.T) {
 							h.m.Update(func() { h.m.LockedOut = c.locksOut })
 							cancel()
 						}
+					}
+					if c.rotates {
+						h.m.Update(func() { h.m.SecretStates = hosttest.ParseSecrets("used:changed") })
+						owner, v := hosttest.NodeWithSecrets(h.wanted, h.m.SecretStates)
+						nodes[0].Secrets, f.Vault = owner.Secrets, v
 					}
 					if c.goal != "" {
 						f.Goal = c.goal
@@ -70,7 +82,7 @@ func TestAnInterruptDoesNotCostAnUpgrade(t *testing.T) {
 					h.fail("the host boots %s", short(h.m.BootEntry))
 				case c.getsEntry && (end == verdict.Unfinalized || strings.Contains(strings.Join(h.m.Changes, ""), `"fail`)):
 					h.fail("the upgrade counts as failed or unfinalized")
-				case c.getsEntry && !h.deploy(c.version, "edited", true, false).Verdict.Good():
+				case c.getsEntry && !c.rotates && !h.deploy(c.version, "edited", true, false).Verdict.Good():
 					h.fail("the next deploy doesn't finish it")
 				}
 			})

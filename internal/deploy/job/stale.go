@@ -37,6 +37,8 @@ func (p *Plan) RestartRefuge() string {
 	switch {
 	case p.Here || p.Settings.ConfirmTime() == 0 || p.Rollback != nil || p.Node.NoSystem:
 		return ""
+	case p.BringsMajorUpgrade() && !p.SecretsDue: // a killed run must not undo it for restarts that can spare our connection
+		return ""
 	case p.Takes(Switch) && p.Needs(verdict.ActActivate) && p.OldSystem() != "":
 		return p.OldSystem()
 	case p.SecretsDue:

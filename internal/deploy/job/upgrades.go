@@ -54,6 +54,11 @@ func (p *Plan) DependsOnUpgrades() bool {
 	return p.Rollback == nil && len(p.UpgradeMoves()) > 0 && (nodeAsks || stepAsks || p.HasBackups())
 }
 
+// BringsMajorUpgrade reports whether a service with data gets a higher major version than the running one.
+func (p *Plan) BringsMajorUpgrade() bool {
+	return slices.ContainsFunc(p.Comparison.Brought, func(u upgrade.Upgrade) bool { return u.Major && !u.Downgrade })
+}
+
 // FollowsFailure reports whether the deploy may be a return from a system that has failed.
 func (p *Plan) FollowsFailure() bool {
 	return p.Assessment.LastGood != p.Host.Running || len(p.ReplacedFailures()) > 0

@@ -26,6 +26,8 @@ func (r Outcome) EntryObstacle() string {
 		return "this deploy makes no boot entry"
 	case (r.ownFailure() == nil && !onlyInterrupted) || a.Runs != p.ToRun():
 		return "the activation itself has not succeeded"
+	case happened[RestartsLeft](r.Record):
+		return "no test login has followed the restarts"
 	case a.EntryObstacle != "" && !onlyInterrupted:
 		return a.EntryObstacle
 	case r.MayNotBoot(inspection):

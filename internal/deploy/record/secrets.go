@@ -124,6 +124,13 @@ func (e Restarted) assess(r *Record) finding {
 	return f
 }
 
+// RestartsLeft says that restarts may still be going on under their rollback timer, so that a login now would prove nothing.
+type RestartsLeft struct{}
+
+func (RestartsLeft) assess(r *Record) finding {
+	return Note("if units have restarted, the host rolls back unless you run the same command again in time").assess(r)
+}
+
 // Cleanup is what becomes of secrets or steps when the phases are over.
 type Cleanup int
 

@@ -3,7 +3,9 @@ package record_test
 import (
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -31,7 +33,16 @@ func TestWhatOurRestartsSpare(t *testing.T) {
 	timer := question("the timer returns to", func(w *world) string { return w.r.Plan().RestartRefuge() })
 	spared := all(says("because it may carry our connection"), says("systemctl restart "+app))
 	deploys := func(stale move) move { return all(probe, in(job.Copy), activate(stale)) }
+	brings := func(u upgrade.Upgrade) move {
+		return all(probe, func(w *world) {
+			w.add(record.Compared{Moves: w.r.Plan().UpgradeMoves(), Brought: []upgrade.Upgrade{u}})
+		})
+	}
+	minor, major := upgrade.Upgrade{Before: "1.0", After: "1.1"}, upgrade.Upgrade{Before: "1", After: "2", Major: true}
 	situations{
+		"no timer undoes a major upgrade":    {brings(major), in(job.Copy), activate(tunnel), timer(""), next(job.Finalize), finalize(), spared},
+		"unless our own secrets change":      {newPassword, brings(major), timer(oldSystem)},
+		"a minor one has the timer":          {brings(minor), in(job.Copy), activate(tunnel), timer(oldSystem), next(job.Restart)},
 		"a tunnel restarts under the timer":  {deploys(tunnel), timer(oldSystem), next(job.Restart)},
 		"not without one":                    {noTimer, deploys(tunnel), timer(""), next(job.Finalize), finalize(), is(verdict.Switched), spared},
 		"nor on a host that is up to date":   {upToDate, tunnel, probe, is(verdict.Unchanged), spared},
