@@ -18,6 +18,7 @@ import (
 func (r Outcome) EntryObstacle() string {
 	p, a := r.plan, r.assessment()
 	inspection, _ := last[Inspection](r.Record)
+	activation, _ := last[Activated](r.Record)
 	onlyInterrupted := happened[Cancelled](r.Record) && r.has(activated) && r.FailedWatch() == nil && !happened[WentBack](r.Record)
 	switch {
 	case p.Trial.On:
@@ -26,6 +27,8 @@ func (r Outcome) EntryObstacle() string {
 		return "this deploy makes no boot entry"
 	case (r.ownFailure() == nil && !onlyInterrupted) || a.Runs != p.ToRun():
 		return "the activation itself has not succeeded"
+	case len(activation.Run.Host.SecretFacts.Undecrypted) > 0:
+		return "the network or the login may need a missing secret"
 	case happened[RestartsLeft](r.Record):
 		return "no test login has followed the restarts"
 	case a.EntryObstacle != "" && !onlyInterrupted:

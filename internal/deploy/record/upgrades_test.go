@@ -119,6 +119,8 @@ func TestBootEntryOfAFailedUpgrade(t *testing.T) {
 		"a failed unit":            {probe, activate(appFails), safe(true)},
 		"a failed check":           {with(health), probe, activate(), fail(health, denied), safe(true)},
 		"an interrupted check":     {with(health), probe, activate(), fail(health, ctrlC), safe(false)},
+		"a missing secret":         {probe, activate(func(w *world) { w.now.SecretFacts.Undecrypted = []string{"/run/agenix/vpn"} }), safe(false)},
+		"one beside a failed unit": {probe, activate(appFails, func(w *world) { w.now.SecretFacts.Undecrypted = []string{"/run/agenix/vpn"} }), safe(false)},
 		"a failed script":          {probe, activate(exits("2"), appFails), safe(false)},
 		"no login":                 {noTimer, probe, activate(appFails, loginFails(denied)), safe(false)},
 		"a test":                   {goal(job.GoalTest), probe, activate(appFails), safe(false)},

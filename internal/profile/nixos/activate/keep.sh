@@ -3,7 +3,7 @@
 #
 # uses: filters.sh sshd.sh wayin.sh
 # uses: host/probe/clock.sh host/probe/deploys.sh host/probe/failures.sh host/probe/health.sh host/probe/notes.sh
-# uses: host/probe/steady.sh host/probe/systems.sh
+# uses: host/probe/stale.sh host/probe/steady.sh host/probe/systems.sh
 # input: dir toplevel running test_unit - the deploy's folder, its system, the one that ran before, and the activation's unit
 # input: login_user login_units - who must get in, and patterns for the units that a login may need
 # input: settle - how many milliseconds the services must stay up
@@ -55,6 +55,7 @@ sleep $((settle / 1000))
 leads_to /run/current-system "$toplevel" || doubt 'the host runs another system'
 check_sshd
 ! hides_fault "$dir" 4 || doubt 'the activation has failed'
+[ -z "$(missing_secrets)" ] || doubt 'the network or the login may need a missing secret'
 look recent
 list_failed || doubt 'systemd lists no units'
 for unit in $failed_list $(failing); do grep -qxF -- "$unit" "$baseline_note" || doubt "$unit has failed"; done

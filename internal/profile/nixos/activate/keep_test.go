@@ -68,6 +68,7 @@ func TestKeepingACancelledUpgrade(t *testing.T) {
 		"the activation was stopped":     {scriptCase: scriptCase{before: files{ourDir + "test.result": "exit-status TERM\n"}}, doubt: "activation has failed"},
 		"a snippet has failed":           {scriptCase: scriptCase{before: files{ourDir + "test.log": "Failed to run activate script\n"}, takes: 3}, doubt: "activation has failed"},
 		"the upgrade has failed":         {scriptCase: scriptCase{systemctl: failed("app.service"), takes: 3}, doubt: "app.service has failed"},
+		"a secret is missing":            {scriptCase: scriptCase{before: files{newSystem + "/activate": `[ "/run/agenix/vpn" != "/run/agenix/vpn" ] && mkdir -p x`}, takes: 3}, doubt: "missing secret"},
 		"somebody has switched since":    {scriptCase: scriptCase{takes: 3}, change: "ln -sfn " + thirdSystem + " " + currentSystem, doubt: "another system"},
 		"a unit removes our key":         {scriptCase: scriptCase{takes: 3}, change: "rm " + keys, doubt: "a login"},
 		"a unit empties that file":       {scriptCase: scriptCase{takes: 3}, change: ": >" + keys, doubt: "a login"},
