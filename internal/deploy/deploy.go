@@ -88,7 +88,7 @@ func (w *Worker) Finish(ctx context.Context) report.Result {
 	w.contain(func() { w.supply.releaseRoots(ctx) })
 	w.contain(func() { w.lock.release(ctx) })
 	w.Record.Add(abandoned)
-	w.services.reader = nil // a large fleet would otherwise keep them all until the run ends
+	w.reader = nil // a large fleet would otherwise keep them all until the run ends
 	return w.judge(w.tools.Call)
 }
 

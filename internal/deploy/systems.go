@@ -35,19 +35,18 @@ func thoroughly(copied bool) reading {
 // readSystems returns all systems that the worker knows, with these among them. It keeps them, so that it can still compare them
 // after losing its host.
 func (w *Worker) readSystems(ctx context.Context, how reading, toplevels ...string) (map[string]*system.System, error) {
-	if w.services.reader == nil {
+	if w.reader == nil {
 		user, _ := w.Session.Login()
-		w.services.reader = system.NewReader(danger.Wanted(user))
+		w.reader = system.NewReader(danger.Wanted(user))
 	}
-	r := w.services.reader
-	unread := slices.DeleteFunc(slices.Clone(toplevels), func(toplevel string) bool { return r.Systems[toplevel] != nil })
+	unread := slices.DeleteFunc(slices.Clone(toplevels), func(toplevel string) bool { return w.reader.Systems[toplevel] != nil })
 	sources, err := w.sourcesOf(ctx, how, unread...)
 	for _, s := range sources {
-		if err := r.Read(ctx, s.store, s.toplevels...); err != nil {
+		if err := w.reader.Read(ctx, s.store, s.toplevels...); err != nil {
 			return nil, err
 		}
 	}
-	return r.Systems, err
+	return w.reader.Systems, err
 }
 
 // source is a store with the systems to read there.

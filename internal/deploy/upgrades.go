@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
@@ -45,8 +44,8 @@ func (w *Worker) announceUpgrades(ctx context.Context, left time.Duration) {
 		}
 	}
 	for _, line := range w.Record.Plan().UpgradeWarnings().Whole() {
-		if ctx.Err() == nil && !slices.Contains(w.services.said, line) {
-			w.services.said = append(w.services.said, line)
+		if ctx.Err() == nil && !slices.Contains(w.warned, line) {
+			w.warned = append(w.warned, line)
 			w.Log.Say(report.Progress{Phase: w.Next().Name, Text: line, Warning: true})
 		}
 	}
@@ -90,13 +89,6 @@ func (w *Worker) compareServices(ctx context.Context, plan *job.Plan, how readin
 		return record.Compared{Moves: moves, Failure: err.Error()}
 	}
 	return record.Compared(plan.Compare(services))
-}
-
-// knownServices is what a deploy remembers of its comparisons.
-type knownServices struct {
-	reader *system.Reader
-	// said are the warnings that the operator has seen.
-	said []string
 }
 
 // readServices reads some systems, and asks the host about the folders on which it depends whether a move is an upgrade.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
@@ -33,7 +34,9 @@ type Worker struct {
 	supply   *supply
 	lock     *lock
 	entry    entry
-	services knownServices
+	reader   *system.Reader
+	// warned has the warnings about upgrades that the operator has seen.
+	warned []string
 }
 
 // New prepares the job of a node. built, if not nil, is its system on a build host.

@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
@@ -52,19 +53,9 @@ func named(text string, names []string) string {
 	return text + strings.Join(names, ", ")
 }
 
-func left(lists []string) string {
-	if len(lists) == 0 {
-		return ""
-	}
-	return "; unfinished work in /run/nixos: " + strings.Join(lists, ", ")
-}
+func left(lists []string) string { return named("; unfinished work in /run/nixos: ", lists) }
 
-func show(path string) string {
-	if path == "" {
-		return "no system"
-	}
-	return path
-}
+func show(path string) string { return cmp.Or(path, "no system") }
 
 func intersect(a, b []string) []string {
 	in := lists.Set(b)
