@@ -19,7 +19,7 @@ import (
 
 var updatePictures = flag.Bool("update-pictures", false, "rewrite docs/pictures")
 
-// The new version of billing can't reach its database, and web2's new firewall lacks the port of SSH.
+// The new version of billing can't reach its database, and web2's shop gets a new folder without its data.
 const picturesFlake = `{
   outputs = _:
     let
@@ -30,33 +30,26 @@ const picturesFlake = `{
         echo "$start" >$out/bin/start
         seq 9999999 | head -c "$megabytes"MB >$out/lib/data
       '') { inherit megabytes start; };
-      accept = port: "ip46tables -A nixos-fw -p tcp --dport ${toString port} -j nixos-fw-accept";
-      firewall = ports: builtins.toFile "firewall-start" ''
-        #!/bin/sh
-        ip46tables() { :; }
-        ip46tables -A nixos-fw -i lo -j nixos-fw-accept
-        ${builtins.concatStringsSep "\n" (map accept ports)}
-        ip46tables -A nixos-fw -j nixos-fw-log-refuse
-        ip46tables -A INPUT -j nixos-fw
-      '';
-      service = script: more: {
+      service = command: {
         wantedBy = [ "multi-user.target" ];
-        text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh ${script}\n${more}";
+        text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh ${command}\n";
       };
-      system = { billing, workers, ports ? [ 22 443 ] }: toplevels.mkToplevel {
+      system = { billing, workers, data ? "/var/lib/shop" }: toplevels.mkToplevel {
         name = "web";
         label = "26.05";
         etc."billing.conf" = "workers = ${workers}\n";
-        units."firewall.service" = service (firewall ports) "X-ReloadIfChanged=true\nExecReload=/bin/true\n";
-        units."billing.service" = service "${billing}/bin/start" "";
+        etc."shop.conf" = "data_dir = ${data}\n";
+        units."billing.service" = service "${billing}/bin/start";
+        units."shop.service" = service "${package "shop-2.3" 1 "true"}/bin/start --config /etc/shop.conf";
       };
+      old = { billing = package "billing-1.4" 12 "true"; workers = "4"; };
       new = {
         billing = package "billing-1.5" 14 "echo could not connect to server: Connection refused; journalctl --sync; exit 1";
         workers = "8";
       };
     in {
-      first = system { billing = package "billing-1.4" 12 "true"; workers = "4"; };
-      nodes = { web1.toplevel = system new; web2.toplevel = system (new // { ports = [ 443 ]; }); };
+      first = system old;
+      nodes = { web1.toplevel = system new; web2.toplevel = system (old // { data = "/srv/shop"; }); };
     };
 }`
 
@@ -68,6 +61,7 @@ func TestPictures(t *testing.T) {
 	deployer := rigworld.Script(t, r.Deployer, rigworld.Flake)
 	// The notes about a first contact don't belong to an everyday deploy.
 	deployer(0, "deploy-ssh exec -- true")
+	deployer(0, "deploy-ssh exec web2 -- sh -c 'mkdir -p /var/lib/shop && echo 1 >/var/lib/shop/orders.db'")
 
 	checkPicture(t, deployer, "plan", "deploy-ssh plan", verdict.ExitFailed)
 	checkPicture(t, deployer, "failed-deploy", "deploy-ssh apply web1", verdict.ExitDegraded)
