@@ -21,9 +21,8 @@ stopped_guests() {
     ! has_live_restore "$1" || has_live_restore /run/current-system || marks=AutoRemove
     data=$(docker_settings "$1" | sed -n 's|.*data-root[":= ]*\(/[^" ]*\).*|\1|p')
     [ -d "${data:=/var/lib/docker}/containers" ] || data=
-    # The containers of compose that have started since BEFORE, and failed. Docker writes the file "hostname" at each start.
-    died=$(find "$data/containers" -maxdepth 2 -name hostname -newer "$2" -printf '%h/config.v2.json\n' 2>/dev/null |
-        xargs -r grep -l '"ExitCode":[1-9].*"Health".*"com.docker.compose.oneoff":"False"' | sed 's|.*/\(.*\)/.*|docker-\1.scope|')
+    # The failed containers of compose. They count only if BEFORE lists the containers in this folder, and lacks them.
+    died=$(grep -ls '"ExitCode":[1-9].*"Health".*"com.docker.compose.oneoff":"False"' "$data"/containers/*/config.v2.json | sed 's|.*/\(.*\)/.*|\1|')
     DIED=$died DATA=$data MARKS=$marks awk '
         function read(file,    line, text) { while ((getline line < file) > 0) text = text line; close(file); return text }
         function after(text, pattern) { if (!sub(".*" pattern, "", text)) return ""; sub(/[^-A-Za-z0-9_.].*/, "", text); return text }
@@ -43,6 +42,7 @@ stopped_guests() {
         $1 ~ /^(docker-[0-9a-f]+[.]scope|(docker|containerd)[.]service)$/ { engine = "docker" }
         $1 ~ /^(libpod-[0-9a-f]+[.]scope|podman(-restart)?[.]service)$/ { engine = "podman" }
         $1 ~ /^(machine-(qemu|lxc).*[.]scope|(libvirtd|libvirt-guests|virtqemud)[.]service)$/ { engine = "libvirt" }
+        index($0, ENVIRON["DATA"] "/containers/") == 1 { existed = existed $0 }
         engine == "" { next }
         !is_old { runs[$1] = $2; if ($1 ~ /scope$/) fresh[$1] = engine; next }
         /[ =]active/ && !($1 in runs && index($0, runs[$1])) && read("/etc/systemd/system/" $1) != "" { restarted[engine] }
@@ -52,7 +52,8 @@ stopped_guests() {
             # Those without a name are back if as many new ones are left over.
             for (scope in fresh) { spare[fresh[scope]]++; back[key_of(name_of(scope))] }
             for (scope in gone) if (name_of(scope) == "" || key_of(name_of(scope)) in back) spare[gone[scope]]--
-            if (spare["docker"] < 0) for (n = split(ENVIRON["DIED"], died); n; n--) gone[died[n]] = "docker"
+            if (spare["docker"] < 0 && existed != "") for (n = split(ENVIRON["DIED"], died); n; n--)
+                if (!index(existed, died[n])) gone["docker-" died[n] ".scope"] = "docker"
             for (scope in gone) {
                 name = name_of(scope); id = substr(scope, 1, 19)
                 if (!(gone[scope] in restarted) || (name == "" ? spare[gone[scope]] >= 0 : key_of(name) in back)) continue
@@ -61,8 +62,8 @@ stopped_guests() {
         }' "$3" is_old=1 "$2" | sort
 }
 
-# note_guests FILE UNITS: notes the running system, the scopes, and lines with the name, state and id of units. It starts no process.
-note_guests() { resolve /run/current-system && printf '%s\n' "$resolved" /run/systemd/units/invocation:*.scope "$2" >"$1"; } 2>/dev/null
+# note_guests FILE UNITS: notes the running system, the scopes, Docker's containers, and lines with the name, state and id of units. It starts no process.
+note_guests() { resolve /run/current-system && printf '%s\n' "$resolved" /run/systemd/units/invocation:*.scope /var/lib/docker/containers/* "$2" >"$1"; } 2>/dev/null
 
 has_lost_scope() {
     local link

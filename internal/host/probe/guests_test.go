@@ -31,10 +31,10 @@ func TestStoppedGuests(t *testing.T) {
 	}
 	shop := tree{oldConfig: named("shop")}
 	exited := func(code string) tree {
-		return tree{data + "cccccccccccc03/hostname": "", data + "cccccccccccc03/config.v2.json": `{"State":{"ExitCode":` + code +
+		return tree{data + "cccccccccccc03/config.v2.json": `{"State":{"ExitCode":` + code +
 			`,"Health":null},"Labels":{"com.docker.compose.oneoff":"False"},"Name":"/shop"}`}
 	}
-	const since, removed = "touch -d 2001-01-01 /run/before; ", "removed-guest docker-aaaaaaaaaaaa"
+	const since, removed = "echo " + data + "aaaaaaaaaaaa01 >>/run/before; ", "removed-guest docker-aaaaaaaaaaaa"
 	const await = `mkdir -p /run/systemd/units; await_guests /run/before >/dev/null; echo ${rested:+waited} $guest_facts`
 	const ask = "stopped_guests /nix/store/old /run/before /run/now"
 	check(t, "guests.sh", example{files: restarted(), call: ask}, []example{
@@ -52,7 +52,8 @@ func TestStoppedGuests(t *testing.T) {
 		{name: "removed", files: tree{data + "other": folder}, want: "removed-guest docker-aaaaaaaaaaaa"},
 		{name: "made again by compose, and failed", files: exited("1"), call: since + ask, want: "lost-guest shop (docker-cccccccccccc); " + removed},
 		{name: "a job of compose has ended well", files: exited("0"), call: since + ask, want: removed},
-		{name: "or failed before the deploy", files: exited("1"), call: "touch /run/before; " + ask, want: removed},
+		{name: "or failed before the deploy", files: exited("1"), call: "echo " + data + "cccccccccccc03 >>/run/before; " + ask, want: removed},
+		{name: "or at an unknown time", files: exited("1"), call: ask, want: removed},
 		{name: "or failed while all others are back", files: merged(exited("1"), restarted(other), tree{newConfig: named("wiki")}), call: since + ask},
 		{name: "not removed yet", files: merged(shop, tree{data + "aaaaaaaaaaaa01/hostconfig.json": `{"AutoRemove":true}`}), want: "removed-guest shop (docker-aaaaaaaaaaaa)"},
 		{name: "stopped by its service", files: tree{oldConfig: `{"Name":"/shop","HasBeenManuallyStopped":true}`}, want: "removed-guest shop (docker-aaaaaaaaaaaa)"},
