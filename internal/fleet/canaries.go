@@ -117,11 +117,7 @@ func (r *Run) bypassCanary(t *task, v verdict.Verdict) []report.Command {
 	if !isUnhealthy || !brokeEarlier {
 		return r.fleet.goOnWithout(v, []string{t.job.Node.Name})
 	}
-	var behind []string
-	for _, other := range r.counted[t.place+1:] {
-		behind = append(behind, other.job.Node.Name)
-	}
-	return r.fleet.Call.DeployOnly(behind, t.job.Node.Name)
+	return r.fleet.Call.DeployOnly(nodeNames(r.counted[t.place+1:]), t.job.Node.Name)
 }
 
 // goOnWithout offers a deploy without the nodes that have stopped it, for one whose host is down.

@@ -16,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -282,4 +283,8 @@ func (r *Run) finish(ctx context.Context, t *task, result report.Result) {
 func (r *Run) countFailure(t *task, v verdict.Verdict) {
 	r.ended = append(r.ended, rollout.Ended{Node: t.job.Node.Name, Place: t.place, Canary: r.stopsAsCanary(t, v), Verdict: string(v), Failed: true})
 	r.broken = r.stopRule()
+}
+
+func nodeNames(tasks []*task) []string {
+	return lists.Map(tasks, func(t *task) string { return t.job.Node.Name })
 }

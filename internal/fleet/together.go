@@ -112,12 +112,8 @@ func reasonOf(d *verdict.Decision, v verdict.Verdict) string {
 func (r *Run) reportTogether(phase report.PhaseName, reasons []string) {
 	var lines []string
 	for _, same := range report.GroupBy(r.nodes, func(t *task) string { return reasons[t.position] }) {
-		var names []string
-		for _, t := range same {
-			names = append(names, t.job.Node.Name)
-		}
 		if reason := reasons[same[0].position]; reason != "" {
-			lines = append(lines, strings.Join(names, ", ")+": "+reason)
+			lines = append(lines, strings.Join(nodeNames(same), ", ")+": "+reason)
 		}
 	}
 	r.fleet.reportLines(phase, lines)

@@ -129,10 +129,7 @@ func (f *Fleet) foresee(ctx context.Context, tasks []*task, buildErrors map[stri
 // meterPlan reports which hosts a plan still reads and compares. Call the result when a node is done.
 func (f *Fleet) meterPlan(tasks []*task) (finished func(*task)) {
 	var mu sync.Mutex
-	var left []string
-	for _, t := range tasks {
-		left = append(left, t.job.Node.Name)
-	}
+	left := nodeNames(tasks)
 	show := func() { f.emit(report.Record{Progress: new(report.PlanProgress(left, len(tasks), time.Now()))}) }
 	show()
 	return func(t *task) {

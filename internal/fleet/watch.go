@@ -172,9 +172,5 @@ func someNames(hosts []*task) string {
 	if len(hosts) > 3 {
 		return report.Counted(len(hosts), "host")
 	}
-	var names []string
-	for _, t := range hosts {
-		names = append(names, t.job.Node.Name)
-	}
-	return strings.Join(names, ", ")
+	return strings.Join(nodeNames(hosts), ", ")
 }

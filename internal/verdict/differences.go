@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Action is a change that a deploy makes on a host.
@@ -109,10 +110,7 @@ func Differences(toRun, wanted string, h host.Host) []Difference {
 	add(len(h.BootLog.Snippets) > 0, BootActivationFailed, strings.Join(h.BootLog.Snippets, ", "))
 	add(len(h.SecretFacts.Undecrypted) > 0, SecretsUndecrypted, strings.Join(h.SecretFacts.Undecrypted, ", "))
 	add(UnderWay(h), SwitchUnderWay, "")
-	var open []string
-	for _, step := range h.OpenSteps {
-		open = append(open, step.Name)
-	}
+	open := StepNames(h.OpenSteps)
 	add(len(open) > 0, StepsOpen, strings.Join(open, ", "))
 	secrets := secretsByState(h.Secrets)
 	add(secrets != "", SecretsDiffer, secrets)
@@ -176,4 +174,9 @@ func rolledBackCleanly(h host.Host) bool {
 	// Exit code 4 means that a unit failed, which only an older failure excuses.
 	explained := back.ExitStatus == "0" || len(h.FailedUnits) > 0
 	return asBefore && sameActivation && h.UnitsUnread == "" && len(newlyFailed) == 0 && explained
+}
+
+// StepNames are those of some unfinished steps.
+func StepNames(open []host.OpenStep) []string {
+	return lists.Map(open, func(step host.OpenStep) string { return step.Name })
 }

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -69,12 +70,6 @@ func (g Goal) ChangesHosts() bool { return report.ChangesHosts(string(g)) }
 // Covers reports whether a successful run with this goal does all that one with the other goal
 // would.
 func (g Goal) Covers(other Goal) bool {
-	full := func(g Goal) Goal {
-		if g == "" {
-			return GoalSwitch
-		}
-		return g
-	}
-	g, other = full(g), full(other)
+	g, other = cmp.Or(g, GoalSwitch), cmp.Or(other, GoalSwitch)
 	return (g.Activates() || !other.Activates()) && (g.Boots() || !other.Boots())
 }

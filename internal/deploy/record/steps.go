@@ -183,10 +183,7 @@ func (r Steps) Untaken() string {
 // Open are the names of steps that are begun and not finished: those of this deploy, and those that the host has noted
 // for an earlier one.
 func (r Steps) Open() []string {
-	var open []string
-	for _, step := range r.plan.Host.OpenSteps {
-		open = append(open, step.Name)
-	}
+	open := verdict.StepNames(r.plan.Host.OpenSteps)
 	for _, t := range r.Taken() {
 		// Nothing is left of a step that only gets a file, or of one during a reboot.
 		if step, _ := r.job.Step(t.Name); t.Changed && step.Get == nil && t.Part != steps.DuringReboot && !slices.Contains(open, t.Name) {

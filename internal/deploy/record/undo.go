@@ -171,10 +171,7 @@ type StepsReverted struct {
 }
 
 func (e StepsReverted) assess(r *Record) (f finding) {
-	var stay []string
-	for _, step := range e.Stay {
-		stay = append(stay, step.Name)
-	}
+	stay := verdict.StepNames(e.Stay)
 	if undone := r.Steps().Undone(); len(undone) > 0 {
 		f.note("undone: " + quoted(undone))
 	}

@@ -137,10 +137,7 @@ func findUnits(s *report.Status, a verdict.Assessment) {
 
 // findOpenSteps adds the steps that nobody is known to be at. A switch can outlive the deployer that would finish them.
 func findOpenSteps(s *report.Status, p *job.Plan) {
-	var names []string
-	for _, step := range s.OpenSteps {
-		names = append(names, step.Name)
-	}
+	names := verdict.StepNames(s.OpenSteps)
 	if len(names) > 0 && holder(p) == nil {
 		findFault(s, "unfinished steps: "+strings.Join(names, ", "))
 	}

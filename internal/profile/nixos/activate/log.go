@@ -2,6 +2,7 @@ package activate
 
 import (
 	"bytes"
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -276,9 +277,7 @@ func (s *logScanner) take(line string) {
 		w.BeforeFailure = quotes(explaining(s.recent))
 		w.Check = strings.TrimSuffix(strings.TrimPrefix(line, "Pre-switch check '"), "' failed")
 	case strings.HasPrefix(line, "Pre-switch checks failed"):
-		if w.Check == "" {
-			w.Check = "its name was not given"
-		}
+		w.Check = cmp.Or(w.Check, "its name was not given")
 	case strings.HasPrefix(line, "There are changes to critical components of the system:"):
 		w.Inhibited, s.inhibitors = true, true
 		w.LastError = ""

@@ -1,6 +1,7 @@
 package activate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -21,12 +22,7 @@ const (
 )
 
 // silence is how long the host may send nothing.
-func (r Run) silence() time.Duration {
-	if r.Silence == 0 {
-		return defaultSilence
-	}
-	return r.Silence
-}
+func (r Run) silence() time.Duration { return cmp.Or(r.Silence, defaultSilence) }
 
 // aftermath is how long the host may take from the end of the run to the end of its report.
 func (r Run) aftermath() time.Duration {
