@@ -38,14 +38,23 @@ stopped_guests() {
         }
         # The task of a swarm comes back with another id in its name.
         function key_of(name) { return match(name, /[.][a-z0-9]+$/) && RLENGTH == 26 ? substr(name, 1, RSTART) : name }
-        { sub(/^[^ ]*invocation:/, ""); engine = "" }
+        # runs_compose looks at the text of a unit, and at the script that NixOS has made for it.
+        function runs_compose(text) {
+            if (match(text, "/nix/store/[^/]*-unit-script-[^/]*/bin/[^/=]*-start")) text = text read(substr(text, RSTART, RLENGTH))
+            return text ~ /compose/
+        }
+        { sub(/^[^ ]*invocation:/, ""); engine = ""; unit = "" }
+        !is_old { runs[$1] = $2 }
+        # unit is the text of one that has stopped or restarted, if the new system still has it.
+        is_old && /[ =]active/ && !($1 in runs && index($0, runs[$1])) { unit = read("/etc/systemd/system/" $1) }
+        runs_compose(unit) { has_composed = 1 }
         $1 ~ /^(docker-[0-9a-f]+[.]scope|(docker|containerd)[.]service)$/ { engine = "docker" }
         $1 ~ /^(libpod-[0-9a-f]+[.]scope|podman(-restart)?[.]service)$/ { engine = "podman" }
         $1 ~ /^(machine-(qemu|lxc).*[.]scope|(libvirtd|libvirt-guests|virtqemud)[.]service)$/ { engine = "libvirt" }
         index($0, ENVIRON["DATA"] "/containers/") == 1 { existed = existed $0 }
         engine == "" { next }
-        !is_old { runs[$1] = $2; if ($1 ~ /scope$/) fresh[$1] = engine; next }
-        /[ =]active/ && !($1 in runs && index($0, runs[$1])) && read("/etc/systemd/system/" $1) != "" { restarted[engine] }
+        !is_old { if ($1 ~ /scope$/) fresh[$1] = engine; next }
+        unit != "" { restarted[engine] }
         $1 ~ /scope$/ { if ($1 in runs) delete fresh[$1]; else gone[$1] = engine }
         END {
             podman = read("/var/lib/containers/storage/overlay-containers/containers.json")
@@ -53,7 +62,8 @@ stopped_guests() {
             for (scope in fresh) { spare[fresh[scope]]++; back[key_of(name_of(scope))] }
             for (scope in gone) if (name_of(scope) == "" || key_of(name_of(scope)) in back) spare[gone[scope]]--
             if (spare["docker"] < 0 && existed != "") for (n = split(ENVIRON["DIED"], died); n; n--)
-                if (!index(existed, died[n])) gone["docker-" died[n] ".scope"] = "docker"
+                if (!index(existed, died[n])) gone["docker-" died[n] ".scope"] = has_composed ? "compose" : "docker"
+            restarted["compose"]
             for (scope in gone) {
                 name = name_of(scope); id = substr(scope, 1, 19)
                 if (!(gone[scope] in restarted) || (name == "" ? spare[gone[scope]] >= 0 : key_of(name) in back)) continue

@@ -34,6 +34,13 @@ func TestStoppedGuests(t *testing.T) {
 		return tree{data + "cccccccccccc03/config.v2.json": `{"State":{"ExitCode":` + code +
 			`,"Health":null},"Labels":{"com.docker.compose.oneoff":"False"},"Name":"/shop"}`}
 	}
+	// stack leaves Docker alone. Its service has a text, and this id after the activation.
+	stack := func(text, id string) tree {
+		files := merged(exited("1"), change(old, docker, docker+" first", "stack.service "+id), tree{"/etc/systemd/system/stack.service": text})
+		files["/run/before"] += "stack.service ActiveState=active InvocationID=first\n"
+		return files
+	}
+	const up, script = "ExecStart=docker compose up -d\n", "/nix/store/a-unit-script-stack-start/bin/stack-start"
 	const since, removed = "echo " + data + "aaaaaaaaaaaa01 >>/run/before; ", "removed-guest docker-aaaaaaaaaaaa"
 	const await = `mkdir -p /run/systemd/units; await_guests /run/before >/dev/null; echo ${rested:+waited} $guest_facts`
 	const ask = "stopped_guests /nix/store/old /run/before /run/now"
@@ -51,6 +58,11 @@ func TestStoppedGuests(t *testing.T) {
 			oldConfig: named("shop.1." + strings.Repeat("a", 25)), newConfig: named("shop.1." + strings.Repeat("b", 25))})},
 		{name: "removed", files: tree{data + "other": folder}, want: "removed-guest docker-aaaaaaaaaaaa"},
 		{name: "made again by compose, and failed", files: exited("1"), call: since + ask, want: "lost-guest shop (docker-cccccccccccc); " + removed},
+		{name: "by a service that has restarted", files: stack(up, "second"), call: since + ask, want: "lost-guest shop (docker-cccccccccccc)"},
+		{name: "or by its script", files: merged(stack("ExecStart="+script+"\nType=oneshot\n", "second"), tree{script: "docker compose up -d\n"}),
+			call: since + ask, want: "lost-guest shop (docker-cccccccccccc)"},
+		{name: "not by a job of CI beside that service", files: stack(up, "first"), call: since + ask},
+		{name: "or beside the restart of another one", files: stack("ExecStart=nginx\n", "second"), call: since + ask},
 		{name: "a job of compose has ended well", files: exited("0"), call: since + ask, want: removed},
 		{name: "or failed before the deploy", files: exited("1"), call: "echo " + data + "cccccccccccc03 >>/run/before; " + ask, want: removed},
 		{name: "or at an unknown time", files: exited("1"), call: ask, want: removed},
