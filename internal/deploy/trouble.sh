@@ -58,6 +58,6 @@ say_crashes() {
 set -f
 seen=''
 # A switch goes on after a failed snippet.
-[ -z "$log" ] || sed '/^Activation script snippet .* failed/,$d' "$log" | tail -n 60 | mask_secrets | sed 's/^/log /'
+[ -z "$log" ] || sed '/^Activation script snippet .* failed/,$d' "$log" | tail -n 60 | mask_secrets 0 | sed 's/^/log /'
 for unit in $crashing $failed; do say_crashes "$unit"; done
 for unit in $failed; do say_followers "$unit" "$unit"; done

@@ -24,7 +24,7 @@ func (b Blame) guests(now host.Host) (reasons, notes []string) {
 	if b.IsRollback {
 		spared = slices.Concat(now.LostGuests, spared)
 	} else if len(now.LostGuests) > 0 {
-		reasons = []string{named("containers or guests stopped when their engine restarted, and did not come back: ", now.LostGuests)}
+		reasons = []string{named("containers or guests stopped in a restart, and did not come back: ", now.LostGuests)}
 	}
 	if len(spared) > 0 {
 		notes = []string{named("containers or guests that stopped or were removed when their engine restarted: ", spared)}

@@ -128,6 +128,6 @@ follow() {
     say_run "$number"
     lines=$(($(wc -l 2>/dev/null <"$state/$number.log" || echo 0) - seen))
     [ $lines -le 1000 ] || { lines=1000 && say more yes; }
-    [ $lines -le 0 ] || tail -n +$((seen + 1)) "$state/$number.log" | head -n $lines | mask_secrets | sed 's/^/log /'
+    [ $lines -le 0 ] || tail -n +$((seen + 1)) "$state/$number.log" | head -n $lines | mask_secrets 0 | sed 's/^/log /'
     describe
 }

@@ -20,7 +20,7 @@ services_work() {
     local unit is_retry=no
     [ "$1" != "$package" ] || is_retry=yes
     [ ! -s "$state/broken" ] || while read -r unit; do start_again "$unit" $is_retry "$USER" "$(id -u)" ''; done <"$state/broken"
-    sleep "$settle"
+    sleep "${settle:-0}"
     for _ in 1 2 3 4 5 6; do [ -z "$(own_services crashing)" ] && break; sleep 5; done
     own_services broken >"$state/broken"
     [ ! -s "$state/broken" ]

@@ -76,6 +76,6 @@ with_declared() {
 
 has_secrets() { set -- /run/agenix* /run/secrets* && { [ -e "$1" ] || [ -e "$2" ]; }; }
 
-# mask_secrets [1]: masks each line of a secret and each value after "=", from eight characters on. With 1, or for a whole chunk of a
+# mask_secrets 0|1: masks each line of a secret and each value after "=", from eight characters on. With 1, or for a whole chunk of a
 # log, it drops an unfinished last line, which may end in half a secret.
 mask_secrets() { with_declared "$mask_text" -v grows="${1:-0}"; }

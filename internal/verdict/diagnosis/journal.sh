@@ -20,7 +20,7 @@ for unit in $units; do
     # shellcheck disable=SC2086 # a list of arguments
     SYSTEMD_COLORS=0 timeout 4 journalctl "$@" --quiet --no-pager --boot --since="$since" --reverse --lines=300 --all --output=json \
         --output-fields=MESSAGE,PRIORITY,CONTAINER_NAME,UNIT_RESULT,JOB_TYPE,JOB_RESULT,N_RESTARTS,INVOCATION_ID,_SYSTEMD_INVOCATION_ID,_PID,USER_INVOCATION_ID $matches |
-        awk '{ line[NR] = $0 } END { for (n = NR; n > 0; n--) print line[n] }' | mask_secrets
+        awk '{ line[NR] = $0 } END { for (n = NR; n > 0; n--) print line[n] }' | mask_secrets 0
     # Some of systemd's errors don't name the file, folder or user that is missing.
     [ -z "${unit##\~*}" ] || timeout 2 systemctl "$@" --property=EnvironmentFiles,User,Group,WorkingDirectory show -- "$name"
 done

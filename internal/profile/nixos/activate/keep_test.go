@@ -12,7 +12,9 @@ import (
 func TestKeepScriptsAreClean(t *testing.T) {
 	r := Run{ID: "d1", Action: Test}
 	tooltest.CheckScript(t, "keep", keepProgram(r, "").String())
-	tooltest.CheckScript(t, "leave", leaveScript(r, Run{ID: "d2", Action: Boot}))
+	// Without the nested programs, because shellcheck can't follow the files that it shares with them through eval.
+	inputs := shell.Vars{"dir": r.dir(), "unit": "x", "toplevel": "x", "run_script": "x", "end_script": "x"}
+	tooltest.CheckScript(t, "leave", Scripts.Program("leave.sh", inputs).String())
 }
 
 func TestLeavingAnUpgradeStartsItsRun(t *testing.T) {

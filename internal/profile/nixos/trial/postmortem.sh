@@ -21,4 +21,4 @@ echo journal yes
 [ -z "$(journal _PID=1 UNIT=deploy-ssh-trial.service)" ] || echo timer yes
 # Only root's messages: the kernel complains about the firmware in every boot, and users must not write our result.
 # Until journald runs, systemd logs through the kernel, where only root can write.
-journal -p err _TRANSPORT=kernel SYSLOG_IDENTIFIER=systemd + _UID=0 | grep -v deploy-ssh-trial | mask_secrets | awk '!seen[$0]++ && n++ < 5 { print "error", substr($0, 1, 300) }'
+journal -p err _TRANSPORT=kernel SYSLOG_IDENTIFIER=systemd + _UID=0 | grep -v deploy-ssh-trial | mask_secrets 0 | awk '!seen[$0]++ && n++ < 5 { print "error", substr($0, 1, 300) }'
