@@ -7,13 +7,12 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 func TestGetWhoseFileNixWouldCopy(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip("needs git")
-	}
+	tooltest.Need(t, "git")
 	const inGit = "git init -q && git add flake.nix"
 	const fetched = " && mkdir -p logs/web && touch logs/web/app.log logs/README"
 	for name, tt := range map[string]struct {
