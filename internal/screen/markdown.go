@@ -17,10 +17,13 @@ const LongestComment = 60_000
 // plainWord matches a word or a number that means nothing to Markdown or GitHub, with the punctuation around it.
 var plainWord = regexp.MustCompile(`^\(?(?:\pL[\pL\d]*(?:[-']\pL+\d*)*|[-+−]?\d+(?:\.\d+)*\pL*|[-→?…])\)?[,;:.]?$`)
 
+// quoteOrWord matches a word, or a name in quotes, which may have several.
+var quoteOrWord = regexp.MustCompile(`\(?"(?:[^"\\]|\\.)*"\S*|\S+`)
+
 // MarkdownText makes a text of a host or a map safe in a line of Markdown. Any word that is not plain goes into a code span, where no
 // tag, link or mention means anything.
 func MarkdownText(text string) string {
-	words := strings.Fields(report.Printable(text))
+	words := quoteOrWord.FindAllString(strings.Join(strings.Fields(report.Printable(text)), " "), -1)
 	for i, word := range words {
 		if plainWord.MatchString(word) {
 			continue

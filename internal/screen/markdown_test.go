@@ -18,6 +18,8 @@ func TestProse(t *testing.T) {
 		"a.conf +1 −1 (a.service, b)":       "`a.conf` +1 −1 (`a.service`, b)",
 		"#12 GH-12 :smile: www.example.org": "`#12` `GH-12` `:smile`: `www.example.org`",
 		"*a* [b](c) $x$ a`b":                "`*a*` `[b](c`) `$x$` `` a`b ``",
+		`the step "db: dump" was removed`:   "the step `\"db: dump\"` was removed",
+		`("a \" @b"), "open @c`:             "(`\"a \\\" @b\"`), `\"open` `@c`",
 	} {
 		if got := MarkdownText(text); got != want {
 			t.Errorf("%q: %q, want %q", text, got, want)
