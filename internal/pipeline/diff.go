@@ -209,14 +209,7 @@ func (p *Pipeline) lacksSecrets(n nodemap.Node) bool {
 // withholdContents removes the diffs of all files, and says so if there were any.
 func withholdContents(p *report.Planned) {
 	found := false
-	all := []*files.Changes{p.Files}
-	for _, profile := range p.Profiles {
-		all = append(all, profile.Files)
-	}
-	for _, changes := range all {
-		if changes == nil {
-			continue
-		}
+	for _, changes := range p.FileChanges() {
 		for i := range changes.Changed {
 			if c := &changes.Changed[i]; c.Unified != "" {
 				c.Withhold(files.Unread)

@@ -23,8 +23,8 @@ func (s Status) found(c Condition) bool {
 // DetailedStatus is a status that has the exit code of --detailed-exitcode.
 type DetailedStatus struct{ Status }
 
-func (s DetailedStatus) outcome() (string, int) {
-	node, code := s.Status.outcome()
+func (s DetailedStatus) outcome() (string, verdict.Verdict, int) {
+	node, v, code := s.Status.outcome()
 	switch {
 	case code == verdict.ExitFailed, code == verdict.ExitBroken:
 	case s.Condition == Restarting: // a crash loop may be read between two crashes
@@ -34,5 +34,5 @@ func (s DetailedStatus) outcome() (string, int) {
 	case s.NeedsReboot():
 		code = verdict.ExitReboot
 	}
-	return node, code
+	return node, v, code
 }

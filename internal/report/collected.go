@@ -44,8 +44,6 @@ func (f *Freed) Any() bool {
 	return f != nil && (len(f.Generations) > 0 || f.StoreBytes > 0 || f.StaleEntries > 0)
 }
 
-func (c Collected) skipped() bool { return c.Verdict == verdict.Skipped }
-
-func (c Collected) outcome() (string, int) {
+func (c Collected) outcome() (string, verdict.Verdict, int) {
 	return Planned{Node: c.Node, Verdict: c.Verdict}.outcome()
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"io"
 	"time"
 	"unicode/utf8"
 
@@ -88,8 +87,6 @@ type Pieces struct {
 	Longest int
 	rest    []byte
 }
-
-var _ io.Writer = (*Pieces)(nil)
 
 // Write never fails.
 func (l *Pieces) Write(p []byte) (int, error) {

@@ -35,13 +35,12 @@ type Fact struct {
 
 // Good reports whether the host has answered every question.
 func (f Facts) Good() bool {
-	_, code := f.outcome()
-	return code == verdict.ExitGood
+	return f.Verdict == "" && !slices.ContainsFunc(f.Facts, func(fact Fact) bool { return fact.Error != "" })
 }
 
-func (f Facts) outcome() (string, int) {
-	if f.Verdict != "" || slices.ContainsFunc(f.Facts, func(fact Fact) bool { return fact.Error != "" }) {
-		return f.Node, verdict.ExitFailed
+func (f Facts) outcome() (string, verdict.Verdict, int) {
+	if !f.Good() {
+		return f.Node, f.Verdict, verdict.ExitFailed
 	}
-	return f.Node, verdict.ExitGood
+	return f.Node, f.Verdict, verdict.ExitGood
 }

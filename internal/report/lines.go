@@ -11,24 +11,18 @@ import (
 // lines, with a mark on both sides. It is not safe for concurrent use.
 type Lines struct {
 	Line   func(string)
-	pieces *Pieces
+	pieces Pieces
 	broken bool // the next piece goes on with a line
 }
 
 // Write never fails.
 func (l *Lines) Write(p []byte) (int, error) {
-	if l.pieces == nil {
-		l.pieces = &Pieces{Piece: l.piece}
-	}
+	l.pieces.Piece = l.piece
 	return l.pieces.Write(p)
 }
 
 // Flush passes on an unfinished last line.
-func (l *Lines) Flush() {
-	if l.pieces != nil {
-		l.pieces.Flush()
-	}
-}
+func (l *Lines) Flush() { l.pieces.Flush() }
 
 func (l *Lines) piece(piece []byte, open bool) {
 	text := string(bytes.TrimRight(piece, "\r"))

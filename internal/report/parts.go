@@ -3,6 +3,7 @@ package report
 import (
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
@@ -24,9 +25,7 @@ func partsOf(reason message.Text, notes message.Notes) *Parts {
 		parts.Reason = message.List(reason)
 	}
 	if slices.ContainsFunc(notes, func(note message.Text) bool { return !isPlain(note) }) {
-		for _, note := range notes {
-			parts.Notes = append(parts.Notes, message.List(note))
-		}
+		parts.Notes = lists.Map(notes, func(note message.Text) message.List { return message.List(note) })
 	}
 	return parts
 }
@@ -59,10 +58,7 @@ func (p *Parts) Restore(reason message.Text, notes message.Notes) (message.Text,
 		reason = message.Text(p.Reason)
 	}
 	if p.Notes != nil {
-		notes = nil
-		for _, note := range p.Notes {
-			notes = append(notes, message.Text(note))
-		}
+		notes = lists.Map(p.Notes, func(note message.List) message.Text { return message.Text(note) })
 	}
 	return reason, notes
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -132,6 +133,12 @@ func (p Planned) Changes() bool {
 	onlyRewrites := p.BootEntryUnreadable && slices.Equal(p.Actions, []verdict.Action{verdict.ActBootEntry}) &&
 		!RunsSteps(p) && len(p.Secrets)+len(p.Puts)+len(p.RemovedGenerations) == 0
 	return (p.Verdict == "" || p.Verdict == verdict.Updated) && !onlyRewrites
+}
+
+// FileChanges returns those of the system and of each profile, as far as they were compared.
+func (p Planned) FileChanges() []*files.Changes {
+	all := append(lists.Map(p.Profiles, func(one PlannedProfile) *files.Changes { return one.Files }), p.Files)
+	return lists.Filter(all, func(c *files.Changes) bool { return c != nil })
 }
 
 // PlannedSecret is a secret that is missing or different on the host. No field reveals anything about its contents.

@@ -56,6 +56,6 @@ type Generation struct {
 	Fate verdict.Fate `json:"fate,omitempty"`
 }
 
-func (p Profiles) skipped() bool { return p.Verdict == verdict.Skipped }
-
-func (p Profiles) outcome() (string, int) { return Status{Node: p.Node, Verdict: p.Verdict}.outcome() }
+func (p Profiles) outcome() (string, verdict.Verdict, int) {
+	return Status{Node: p.Node, Verdict: p.Verdict}.outcome()
+}

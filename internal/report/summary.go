@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -8,9 +9,8 @@ import (
 
 // Outcome is the last record of a node, by which a run is judged.
 type Outcome interface {
-	// outcome names the node and the exit code of a run in which it is alone.
-	outcome() (node string, exitCode int)
-	skipped() bool
+	// outcome has the node, its verdict if it has one, and the exit code of a run in which it is alone.
+	outcome() (node string, v verdict.Verdict, exitCode int)
 }
 
 // Summarize makes the summary of a run from the last records of its nodes, in list order.
@@ -18,8 +18,8 @@ func Summarize[T Outcome](nodes []T, interrupted bool, took time.Duration) *Summ
 	s := &Summary{Time: time.Now(), Interrupted: interrupted, Failed: []string{}, Seconds: took.Seconds()}
 	var codes []int
 	for _, n := range nodes {
-		node, code := n.outcome()
-		if n.skipped() {
+		node, v, code := n.outcome()
+		if v == verdict.Skipped {
 			s.Skipped = append(s.Skipped, node)
 			continue
 		}
@@ -36,44 +36,35 @@ func Summarize[T Outcome](nodes []T, interrupted bool, took time.Duration) *Summ
 	return s
 }
 
-func (r Result) skipped() bool { return r.Verdict == verdict.Skipped }
-
-func (p Planned) skipped() bool { return p.Verdict == verdict.Skipped }
-
-func (s Status) skipped() bool { return s.Verdict == verdict.Skipped }
-
-func (f Facts) skipped() bool { return f.Verdict == verdict.Skipped }
-
-func (e Exec) skipped() bool { return e.Verdict == verdict.Skipped }
-
-func (r Result) outcome() (string, int) { return r.Node, r.Verdict.ExitCode() }
-
-// A node that an apply would change has no verdict yet.
-func (p Planned) outcome() (string, int) {
-	if p.Verdict == "" {
-		return p.Node, verdict.ExitGood
-	}
-	return p.Node, p.Verdict.ExitCode()
+func (r Result) outcome() (string, verdict.Verdict, int) {
+	return r.Node, r.Verdict, r.Verdict.ExitCode()
 }
 
-func (s Status) outcome() (string, int) {
+// A node that an apply would change has no verdict yet, and counts as good.
+func (p Planned) outcome() (string, verdict.Verdict, int) {
+	return p.Node, p.Verdict, cmp.Or(p.Verdict, verdict.Switched).ExitCode()
+}
+
+func (s Status) outcome() (string, verdict.Verdict, int) {
+	code := verdict.ExitGood
 	switch {
 	case s.Verdict != "", s.SecretsUnread:
-		return s.Node, verdict.ExitFailed
+		code = verdict.ExitFailed
 	case s.Condition == Broken:
-		return s.Node, verdict.ExitBroken
+		code = verdict.ExitBroken
 	case len(s.Drift) > 0:
-		return s.Node, verdict.ExitDrift
+		code = verdict.ExitDrift
 	}
-	return s.Node, verdict.ExitGood
+	return s.Node, s.Verdict, code
 }
 
-func (e Exec) outcome() (string, int) {
+func (e Exec) outcome() (string, verdict.Verdict, int) {
+	code := verdict.ExitFailed
 	switch {
 	case e.Good():
-		return e.Node, verdict.ExitGood
+		code = verdict.ExitGood
 	case e.Verdict == verdict.Unknown:
-		return e.Node, verdict.ExitUnknown
+		code = verdict.ExitUnknown
 	}
-	return e.Node, verdict.ExitFailed
+	return e.Node, e.Verdict, code
 }

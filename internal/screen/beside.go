@@ -2,6 +2,7 @@ package screen
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -37,10 +38,8 @@ func systemDrift(st report.Status) []string {
 }
 
 func partTitle(part drift.Part) string {
-	steps, secrets := false, false
-	for _, item := range part.Items {
-		steps, secrets = steps || item.Step != "", secrets || item.Secret != ""
-	}
+	steps := slices.ContainsFunc(part.Items, func(item drift.Item) bool { return item.Step != "" })
+	secrets := slices.ContainsFunc(part.Items, func(item drift.Item) bool { return item.Secret != "" })
 	switch {
 	case part.Module != "":
 		return part.Module
@@ -67,11 +66,8 @@ func itemLines(part drift.Part, item drift.Item) []string {
 		text += " (apply fixes it when it changes the system)"
 	}
 	lines := []string{text}
-	if item.Diff == "" {
-		return lines
-	}
-	for line := range strings.SplitSeq(strings.TrimSuffix(item.Diff, "\n"), "\n") {
-		lines = append(lines, "    "+line)
+	for line := range strings.Lines(item.Diff) {
+		lines = append(lines, "    "+strings.TrimSuffix(line, "\n"))
 	}
 	return lines
 }

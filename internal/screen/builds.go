@@ -2,7 +2,6 @@ package screen
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -118,15 +117,14 @@ func (b *Board) nodeRows(s building.Status) (rows []string) {
 }
 
 // buildFailure shows a failed build at once, since the summary may be hours away.
-func (t *Text) buildFailure(p report.Progress) error {
+func (t *Text) buildFailure(p report.Progress) {
 	failure := p.Builds.Failure
 	if failure.IsLast {
-		return nil
+		return
 	}
-	var err error
 	speaker := report.Printable(cmp.Or(p.Node, p.Builds.Machine, "nix"))
 	for line := range strings.SplitSeq(report.Causes(verdict.BuildFailed, p.Text)[0], "\n") {
-		err = errors.Join(err, t.line("%s | %s", speaker, report.Printable(line)))
+		t.quote(speaker, line)
 	}
 	var sentences []string
 	if len(failure.Nodes) > 0 {
@@ -136,33 +134,26 @@ func (t *Text) buildFailure(p report.Progress) error {
 		t.saidBuildsGoOn = true
 		sentences = append(sentences, "Other builds go on.\nTo stop at the first error, use `--option keep-going false`.")
 	}
-	if len(sentences) == 0 {
-		return err
+	if len(sentences) > 0 {
+		t.say("", "%s", strings.Join(sentences, " "))
 	}
-	return errors.Join(err, t.say("", "%s", strings.Join(sentences, " ")))
 }
 
-// builds prints what should stay of a build's progress: the packages, and without a live view the builds that take long.
-func (t *Text) builds(p report.Progress) error {
-	switch {
-	case t.NoProgress, p.Meter && t.Board != nil:
-		return nil
-	case !p.Meter:
-		return t.say(p.Node, "%s", p.Text)
-	}
+// longBuilds tells a log, which has no live view, about the builds that take long.
+func (t *Text) longBuilds(p report.Progress) {
 	s := t.shownOf(p.Node)
 	for _, a := range p.Builds.Running {
 		key := p.Builds.Machine + " " + a.Name
 		if p.Time.Sub(a.Since) >= longBuild && !slices.Contains(s.longBuilds, key) {
 			s.longBuilds = append(s.longBuilds, key)
 			s.metered = p.Time
-			return t.say(p.Node, "%s", p.Builds.Line(a, p.Time))
+			t.say(p.Node, "%s", p.Builds.Line(a, p.Time))
+			return
 		}
 	}
 	s.metered = cmp.Or(s.metered, p.Time)
-	if p.Time.Sub(s.metered) < longSilence {
-		return nil
+	if p.Time.Sub(s.metered) >= longSilence {
+		s.metered = p.Time
+		t.say(p.Node, "%s", p.Text)
 	}
-	s.metered = p.Time
-	return t.say(p.Node, "%s", p.Text)
 }

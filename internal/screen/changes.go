@@ -1,6 +1,7 @@
 package screen
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -18,10 +20,7 @@ const fewChanges = 8
 
 // changeLines returns a line such as "restarted nginx.service" for each kind of change in a result.
 func (s Layout) changeLines(r report.Result) (lines []string) {
-	var c report.Changes
-	if r.Changes != nil {
-		c = *r.Changes
-	}
+	c := cmp.Or(r.Changes, &report.Changes{})
 	var ran []string
 	for _, step := range r.Steps {
 		if step.Changed {
@@ -41,8 +40,8 @@ func (s Layout) changeLines(r report.Result) (lines []string) {
 		{"updated secrets", c.Secrets}, {"removed secrets", c.RemovedSecrets}, {"ran steps", ran},
 	} {
 		names := strings.Join(kind.names, ", ")
-		if more := len(kind.names) - fewChanges; s.brevity > long && more > 1 {
-			names = fmt.Sprintf("%s and %d more", strings.Join(kind.names[:fewChanges], ", "), more)
+		if s.brevity > long {
+			names = lists.Some(kind.names, fewChanges+1, fewChanges)
 		}
 		if names != "" {
 			lines = append(lines, kind.words+": "+report.Printable(names))

@@ -1,8 +1,7 @@
 package screen
 
 import (
-	"fmt"
-	"io"
+	"cmp"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -12,63 +11,57 @@ import (
 
 // output shows a line of a command on the same stream. If the line goes on in the next record,
 // the rest appears on a line of its own.
-func (t *Text) output(o report.Output) error {
-	text := o.Text
-	if o.Bytes != nil {
-		text = string(o.Bytes)
-	}
+func (t *Text) output(o report.Output) {
+	text := cmp.Or(string(o.Bytes), o.Text)
 	to := t.Out
 	if o.Stream == report.Stderr {
 		to = t.Err
 	}
-	_, err := fmt.Fprintf(to, "%s | %s\n", o.Node, report.Printable(strings.TrimRight(text, "\r")))
-	return err
+	t.write(to, o.Node+" | "+report.Printable(strings.TrimRight(text, "\r"))+"\n")
 }
 
-func (t *Text) exec(e report.Exec) error {
+func (t *Text) exec(e report.Exec) {
 	t.commands = append(t.commands, e)
 	if t.Journal {
-		return t.journalEnded(e)
+		t.journalEnded(e)
+		return
 	}
 	t.CI.Unfold(e.Time)
 	if !e.Good() && e.Verdict != verdict.Skipped {
 		t.CI.Annotate(e.Node, e.Ending())
 	}
 	for _, note := range e.Notes {
-		if err := t.say(e.Node, "note: %s", note); err != nil {
-			return err
-		}
-	}
-	if e.Good() && !t.Verbose {
-		return nil
+		t.say(e.Node, "note: %s", note)
 	}
 	if t.ErrWidth > 0 {
 		e.Reason = nil // it comes at the end, where the output of other nodes can't push it away
 	}
-	return t.say(e.Node, "%s (%s)", e.Ending().Whole(), duration(e.Seconds))
+	if !e.Good() || t.Verbose {
+		t.say(e.Node, "%s (%s)", e.Ending().Whole(), duration(e.Seconds))
+	}
 }
 
 // journalEnded says at once why a host's journal has ended early, because the others may go on for hours.
-func (t *Text) journalEnded(e report.Exec) error {
+func (t *Text) journalEnded(e report.Exec) {
 	why, _, _ := strings.Cut(e.Reason.Whole(), message.HostStopsCommand)
 	switch {
 	case e.Good(), why == "interrupted", e.Verdict == verdict.NotStarted:
-		return nil
 	case e.NoEntries:
-		return t.say(e.Node, "no entries")
+		t.say(e.Node, "no entries")
 	case e.Status != nil:
-		return t.say(e.Node, "journalctl ended with exit status %d", *e.Status)
+		t.say(e.Node, "journalctl ended with exit status %d", *e.Status)
 	case e.Verdict == verdict.Unknown:
-		return t.say(e.Node, "lost, so its journal ends here: %s", why)
+		t.say(e.Node, "lost, so its journal ends here: %s", why)
+	default:
+		t.say(e.Node, "%s", e.Ending().Whole())
 	}
-	return t.say(e.Node, "%s", e.Ending().Whole())
 }
 
 // execEnding shows the last lines about commands. It goes to standard error, because standard
 // output is for what the commands print.
-func (t *Text) execEnding(s report.Summary) error {
+func (t *Text) execEnding(s report.Summary) {
 	if t.Journal && (s.Interrupted || len(s.Failed) == 0) {
-		return nil
+		return
 	}
 	good := 0
 	var all, failed []report.Result
@@ -88,6 +81,5 @@ func (t *Text) execEnding(s report.Summary) error {
 		what = "read"
 	}
 	on := Layout{Width: t.ErrWidth, Colours: t.ErrColours}
-	_, err := io.WriteString(t.Err, on.Failures(failed)+Flow("deploy-ssh: ", ending(len(t.commands), good, what, s), "  ", on.Width))
-	return err
+	t.write(t.Err, on.Failures(failed)+Flow("deploy-ssh: ", ending(len(t.commands), good, what, s), "  ", on.Width))
 }

@@ -16,11 +16,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
-// factTitle is the fact with its arguments, as on the command line.
-func factTitle(f report.Fact) string {
-	return facts.Wanted{Name: f.Name, Args: f.Args}.String()
-}
-
 // factsText shows the hosts side by side, one fact after the other.
 func factsText(all []report.Facts, s report.Summary, width int) string {
 	var b strings.Builder
@@ -32,7 +27,7 @@ func factsText(all []report.Facts, s report.Summary, width int) string {
 			good++
 		}
 		for _, fact := range f.Facts {
-			title := factTitle(fact)
+			title := facts.Wanted{Name: fact.Name, Args: fact.Args}.String()
 			if read[title] == nil {
 				titles = append(titles, title)
 				read[title] = map[string]report.Fact{}
@@ -61,18 +56,14 @@ func factsText(all []report.Facts, s report.Summary, width int) string {
 func factText(all []report.Facts, title string, of map[string]report.Fact, width int) string {
 	var fields, nodes []string
 	cells := map[string]map[string]string{} // by node and field
-	var errors []string
-	failed := map[string][]string{}
+	var unread []Shared
 	for _, f := range all {
 		fact, asked := of[f.Node]
 		switch {
 		case !asked:
 			continue
 		case fact.Error != "":
-			if failed[fact.Error] == nil {
-				errors = append(errors, fact.Error)
-			}
-			failed[fact.Error] = append(failed[fact.Error], f.Node)
+			unread = Share(unread, f.Node, fact.Error, fact.Error)
 			continue
 		}
 		names, texts := factFields(fact)
@@ -98,8 +89,8 @@ func factText(all []report.Facts, title string, of map[string]report.Fact, width
 	if len(rows[0]) > 1 {
 		b.WriteString(Table(rows, cmp.Or(width, Unlimited)-len("  "))) // factsText indents it
 	}
-	for _, text := range errors {
-		fmt.Fprintf(&b, "%s: %s\n", strings.Join(failed[text], ", "), report.Printable(strings.TrimPrefix(text, title+": ")))
+	for _, why := range unread {
+		fmt.Fprintf(&b, "%s: %s\n", strings.Join(why.Nodes, ", "), report.Printable(strings.TrimPrefix(why.text, title+": ")))
 	}
 	return b.String()
 }
@@ -116,17 +107,14 @@ func factFields(f report.Fact) (names []string, texts map[string]string) {
 	if f.Secret {
 		return []string{""}, map[string]string{"": "secret"}
 	}
-	object, ok := f.Value.(map[string]any)
 	if raw, isRaw := f.Value.(json.RawMessage); isRaw {
 		decoder := json.NewDecoder(bytes.NewReader(raw))
 		decoder.UseNumber()
-		var value any
-		if err := decoder.Decode(&value); err != nil {
-			value = string(raw)
+		if decoder.Decode(&f.Value) != nil {
+			f.Value = string(raw)
 		}
-		f.Value = value
-		object, ok = value.(map[string]any)
 	}
+	object, ok := f.Value.(map[string]any)
 	if !ok {
 		return []string{""}, map[string]string{"": cell(f.Value)}
 	}
@@ -178,10 +166,7 @@ func cell(value any) string {
 		}
 		return cmp.Or(text, "none")
 	default:
-		data, err := json.Marshal(value)
-		if err != nil {
-			return err.Error()
-		}
+		data, _ := json.Marshal(value) // it was read from JSON
 		text = string(data)
 	}
 	return redact.Shortened(report.Printable(text), most)

@@ -1,6 +1,7 @@
 package screen
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -32,12 +33,7 @@ var goals = map[string]goalWords{
 
 // wordsOf returns the words of a goal. Records of older versions have no goal, which means a
 // switch.
-func wordsOf(goal string) goalWords {
-	if words, ok := goals[goal]; ok {
-		return words
-	}
-	return goals[report.GoalSwitch]
-}
+func wordsOf(goal string) goalWords { return cmp.Or(goals[goal], goals[report.GoalSwitch]) }
 
 // Done describes successful nodes, such as "built" or "succeeded", to follow their number.
 func Done(goal string) string { return wordsOf(goal).done }

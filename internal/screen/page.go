@@ -82,12 +82,8 @@ func (p Page) lanes() (lanes []lane) {
 		byNode[phase.Node] = append(byNode[phase.Node], phase)
 	}
 	// Builds overlap the evaluation, so they can't share a lane.
-	for _, phase := range byNode[""] {
-		i := slices.IndexFunc(lanes, func(l lane) bool { return l.Name == string(phase.Name) })
-		if i < 0 {
-			i, lanes = len(lanes), append(lanes, lane{Name: string(phase.Name)})
-		}
-		lanes[i].Phases = append(lanes[i].Phases, phase)
+	for _, same := range report.GroupBy(byNode[""], func(phase report.Phase) report.PhaseName { return phase.Name }) {
+		lanes = append(lanes, lane{Name: string(same[0].Name), Phases: same})
 	}
 	for _, r := range p.Results {
 		lanes = append(lanes, lane{r.Node, &r, byNode[r.Node]})

@@ -22,28 +22,21 @@ func describeUses(kinds []string) string {
 	return strings.Join(all, " and ")
 }
 
-func (t *Text) reach(r report.Reach) error {
-	if len(r.LeftOut) > 0 {
-		return t.say("", "--untrusted leaves out: %s", strings.Join(r.LeftOut, ", "))
-	}
-	var kinds, places []string
-	for _, use := range r.Uses {
-		if !use.Known || t.Verbose {
-			kinds, places = append(kinds, use.Kind), append(places, use.Place)
-		}
-	}
-	kinds, places = lists.Distinct(kinds), lists.Distinct(places)
-	if len(places) == 0 {
-		return nil
-	}
-	onlyOptions := slices.Equal(kinds, []string{"sets"})
+func (t *Text) reach(r report.Reach) {
+	uses := lists.Filter(r.Uses, func(use report.Use) bool { return !use.Known || t.Verbose })
+	kinds := lists.Distinct(lists.Map(uses, func(use report.Use) string { return use.Kind }))
+	places := lists.Distinct(lists.Map(uses, func(use report.Use) string { return use.Place }))
 	if more := len(places) - fewUses; more > 0 {
 		places = append(places[:fewUses], fmt.Sprintf("%d more", more))
 	}
-	if onlyOptions {
-		return t.say("", "using extra ssh options: %s", strings.ReplaceAll(strings.Join(places, ", "), "ssh option ", ""))
+	switch {
+	case len(r.LeftOut) > 0:
+		t.say("", "--untrusted leaves out: %s", strings.Join(r.LeftOut, ", "))
+	case slices.Equal(kinds, []string{"sets"}):
+		t.say("", "using extra ssh options: %s", strings.ReplaceAll(strings.Join(places, ", "), "ssh option ", ""))
+	case len(places) > 0:
+		t.say("", "the map can %s on this machine: %s\ndeploy-ssh check shows the details; --untrusted forbids it", describeUses(kinds), strings.Join(places, ", "))
 	}
-	return t.say("", "the map can %s on this machine: %s\ndeploy-ssh check shows the details; --untrusted forbids it", describeUses(kinds), strings.Join(places, ", "))
 }
 
 // SameSystem takes the place of "up to date" where only the system was compared.

@@ -1,12 +1,12 @@
 package screen
 
 import (
-	"errors"
 	"fmt"
 	"regexp"
 	"strings"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -48,10 +48,10 @@ func (t *Text) brief() bool { return t.Board != nil && !t.Verbose }
 // onlyBuilds reports whether nothing worth a line happens in a node's turn, because its system was built before that.
 func (t *Text) onlyBuilds() bool { return t.goal == report.GoalBuild && !t.Verbose }
 
-func (t *Text) announce(a report.Announce) error {
+func (t *Text) announce(a report.Announce) {
 	t.rollback = a.Rollback
 	if a.Failed {
-		return nil
+		return
 	}
 	if t.active == nil {
 		t.active = map[string]bool{}
@@ -61,13 +61,13 @@ func (t *Text) announce(a report.Announce) error {
 	text := fmt.Sprintf("[%d/%d] %s: %s", a.Index, a.Total, a.Node, opening(t.goal, a))
 	switch {
 	case t.brief(), t.onlyBuilds():
-		return nil
+		return
 	case !t.several():
 		t.CI.fold(a.Time, text)
 	case alone: // groups can't overlap
 		t.CI.fold(a.Time, "several nodes at once")
 	}
-	return t.say("", "%s", text)
+	t.say("", "%s", text)
 }
 
 // isFromNix reports whether the deployer's Nix printed the text.
@@ -86,41 +86,39 @@ func isRoutine(p report.Progress) bool {
 	return p.FromHost && activating && !warning
 }
 
-func (t *Text) progress(p report.Progress) error {
+func (t *Text) progress(p report.Progress) {
 	s := t.shownOf(p.Node)
 	switch {
 	case p.Verdict != "":
-		return t.finished(p.Time, p.Node, p.Verdict, p.Text)
+		t.finished(p.Time, p.Node, p.Verdict, p.Text)
 	case p.Builds != nil && p.Builds.Failure != nil:
-		return t.buildFailure(p)
+		t.buildFailure(p)
 	case isPlanMeter(p): // only for the live view
-		return nil
-	case !t.Verbose && p.FromHost && strings.HasPrefix(p.Text, "Not checking switch inhibitors (action = "):
-		return nil // they only apply to an activation
+	case !t.Verbose && p.FromHost && strings.HasPrefix(p.Text, "Not checking switch inhibitors (action = "): // they only apply to an activation
 	case p.Warning:
-		return t.say(p.Node, "%s", p.Text)
+		t.say(p.Node, "%s", p.Text)
 	case p.Begins:
 		s.metered = time.Time{}
-		return nil
-	case p.Builds != nil:
-		return t.builds(p)
+	case t.NoProgress, p.Meter && t.Board != nil:
+	case p.Builds != nil && p.Meter:
+		t.longBuilds(p)
+	case p.Builds != nil: // it names the packages
+		t.say(p.Node, "%s", p.Text)
 	case p.Meter && p.Total > 0 && p.Done == 0: // an evaluation that has only begun is no news for a log
-		return nil
 	case !p.RollbackAt.IsZero(), p.Transient && t.brief():
-		return nil
-	case t.NoProgress, p.Meter && (t.Board != nil || p.Time.Sub(s.metered) < meterInterval):
-		return nil
+	case p.Meter && p.Time.Sub(s.metered) < meterInterval:
 	case p.Meter:
 		s.metered = p.Time
+		t.say(p.Node, "%s", p.Text)
 	case t.brief() && isRoutine(p):
 		s.held = append(s.held[max(0, len(s.held)+1-heldLines):], p.Text)
-		return nil
 	case p.FromHost || p.FromStep:
-		return t.line("%s | %s", p.Node, report.Printable(p.Text))
+		t.quote(p.Node, p.Text)
 	case isFromNix(p):
-		return t.line("nix | %s", report.Printable(p.Text))
+		t.quote("nix", p.Text)
+	default:
+		t.say(p.Node, "%s", p.Text)
 	}
-	return t.say(p.Node, "%s", p.Text)
 }
 
 var storeHash = regexp.MustCompile(`/nix/store/[0-9a-z]{32}-`)
@@ -146,10 +144,10 @@ func (t *Text) annotate(node string, v verdict.Verdict, reason message.Text) {
 }
 
 // finished shows once how a node ended. The summary has the rest of the reason.
-func (t *Text) finished(at time.Time, node string, v verdict.Verdict, reason string) error {
+func (t *Text) finished(at time.Time, node string, v verdict.Verdict, reason string) {
 	s := t.shownOf(node)
 	if s.ended {
-		return nil
+		return
 	}
 	held := s.held
 	if byNix(v) {
@@ -160,29 +158,20 @@ func (t *Text) finished(at time.Time, node string, v verdict.Verdict, reason str
 	if len(t.active) == 0 {
 		t.CI.Unfold(at)
 	}
-	if !outputExplains(v, reason) {
-		held = nil
-	}
-	var err error
-	if !v.Good() {
+	if outputExplains(v, reason) {
 		for _, line := range held {
-			err = t.line("%s | %s", node, report.Printable(line))
+			t.quote(node, line)
 		}
 	}
 	reason = headline(reason)
-	switch {
-	case v.Row().Class == verdict.Neither && t.brief():
-		return err // they would push the failure that stopped the run off the screen
+	switch word := VerdictWord(v, t.rollback); {
+	case v.Row().Class == verdict.Neither && t.brief(): // they would push the failure that stopped the run off the screen
 	case v.Good() && t.onlyBuilds():
-		return err
-	case v.Good() && t.brief() && t.Width > 0:
-		return err // the live view names the node until the summary does
-	case t.brief() && t.Board.total == 1 && t.Width > 0:
-		return err // the summary follows at once
+	case v.Good() && t.brief() && t.Width > 0: // the live view names the node until the summary does
+	case t.brief() && t.Board.total == 1 && t.Width > 0: // the summary follows at once
 	case t.Board != nil:
-		return errors.Join(err, t.line("%s", t.Board.verdictLine(node, t.Board.Colours.Of(v, VerdictWord(v, t.rollback)), reason)))
-	case reason != "":
-		reason = ": " + reason
+		t.write(t.Err, t.Board.verdictLine(node, t.Board.Colours.Of(v, word), reason)+"\n")
+	default:
+		t.write(t.Err, building.Join(": ", node, t.ErrColours.Of(v, word), reason)+"\n")
 	}
-	return t.line("%s: %s%s", node, t.ErrColours.Of(v, VerdictWord(v, t.rollback)), reason)
 }

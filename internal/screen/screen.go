@@ -178,14 +178,10 @@ func (s Layout) successes(good []report.Result) string {
 
 // foldedSuccesses names the good nodes of one verdict together.
 func (s Layout) foldedSuccesses(good []report.Result) string {
-	var verdicts []Shared
-	for _, r := range good {
-		verdicts = Share(verdicts, r.Node, string(r.Verdict), "")
-	}
 	var b strings.Builder
-	for _, v := range verdicts {
-		head := fmt.Sprintf("%d %s: ", len(v.Nodes), s.verdict(verdict.Verdict(v.Key)))
-		b.WriteString(Flow(head, SomeNodes(v.Nodes), "  ", s.Width))
+	for _, same := range report.GroupBy(good, func(r report.Result) verdict.Verdict { return r.Verdict }) {
+		head := fmt.Sprintf("%d %s: ", len(same), s.verdict(same[0].Verdict))
+		b.WriteString(Flow(head, SomeNodes(report.NodesOf(same)), "  ", s.Width))
 	}
 	if s.brevity < terse {
 		b.WriteString(s.sharedChanges(good))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -79,10 +80,7 @@ func troubleOf(st report.Status, verbose bool) string {
 
 // statusAdvice has the next step and the commands for hosts with the same trouble.
 func (s Layout) statusAdvice(group []report.Status) (text string) {
-	var advised []report.Result
-	for _, st := range group {
-		advised = append(advised, report.Result{Node: st.Node, Commands: st.Commands})
-	}
+	advised := lists.Map(group, func(st report.Status) report.Result { return report.Result{Node: st.Node, Commands: st.Commands} })
 	commands := jointCommands(advised)
 	if label, next := s.labeller(commands), group[0].Next; next != "" {
 		if len(group) > 1 {
@@ -97,12 +95,7 @@ func (s Layout) statusAdvice(group []report.Status) (text string) {
 // whole width. below has the text that follows a row, by its index.
 func wrappedTable(rows [][]string, below map[int]string, width int) string {
 	last := len(rows[0]) - 1
-	widths := make([]int, last)
-	for _, row := range rows {
-		for i := range widths {
-			widths[i] = max(widths[i], Columns(row[i]))
-		}
-	}
+	widths := columnWidths(rows)[:last]
 	var b strings.Builder
 	for n, row := range rows {
 		head := ""

@@ -14,15 +14,7 @@ const Unlimited = math.MaxInt
 func Table(rows [][]string, width int) string {
 	const gap, under = "  ", "    "
 	width = cmp.Or(width, DefaultWidth)
-	var widths []int
-	for _, row := range rows {
-		for i, cell := range row {
-			if i == len(widths) {
-				widths = append(widths, 0)
-			}
-			widths[i] = max(widths[i], Columns(cell))
-		}
-	}
+	widths := columnWidths(rows)
 	var b strings.Builder
 	for _, row := range rows {
 		line, pad := row[0], widths[0]-Columns(row[0])
@@ -37,4 +29,16 @@ func Table(rows [][]string, width int) string {
 		b.WriteString(strings.TrimRight(line, " ") + "\n")
 	}
 	return b.String()
+}
+
+func columnWidths(rows [][]string) (widths []int) {
+	for _, row := range rows {
+		for i, cell := range row {
+			if i == len(widths) {
+				widths = append(widths, 0)
+			}
+			widths[i] = max(widths[i], Columns(cell))
+		}
+	}
+	return widths
 }

@@ -1,6 +1,7 @@
 package screen
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -67,6 +69,8 @@ type Text struct {
 	dryRun    *report.DryRun
 	// saidBuildsGoOn keeps the advice after a failed build from being repeated.
 	saidBuildsGoOn bool
+	// failed is the first error of a write.
+	failed error
 }
 
 // PlanScreen lays out the plans of all nodes. Package plan implements it.
@@ -74,7 +78,7 @@ type PlanScreen interface {
 	Show(all []report.Planned, s report.Summary, on Layout, verbose bool) string
 }
 
-// Handle implements [Handler].
+// Handle implements [Handler]. Once a write has failed, it returns that error.
 func (t *Text) Handle(r report.Record) error {
 	if t.Board != nil {
 		t.Board.update(r)
@@ -85,31 +89,28 @@ func (t *Text) Handle(r report.Record) error {
 	}
 	switch {
 	case r.Run != nil && !t.Verbose:
-		return nil
 	case r.Run != nil && r.Run.Source == settings.KeyNodes:
-		return t.say("", "taking the nodes from the environment, without an evaluation")
+		t.say("", "taking the nodes from the environment, without an evaluation")
 	case r.Run != nil && r.Run.Source == nodemap.DefaultFlake: // which of its attributes has the map is not known yet
-		return t.say("", "evaluating the flake in this folder")
+		t.say("", "evaluating the flake in this folder")
 	case r.Run != nil:
-		return t.say("", "evaluating %s", r.Run.Source)
+		t.say("", "evaluating %s", r.Run.Source)
 	case r.Reach != nil:
-		return t.reach(*r.Reach)
+		t.reach(*r.Reach)
 	case r.Plan != nil:
 		for _, note := range t.notable(r.Plan.Notes) {
-			if err := t.say("", "%s", note); err != nil {
-				return err
-			}
+			t.say("", "%s", note)
 		}
 	case r.Announce != nil:
-		return t.announce(*r.Announce)
+		t.announce(*r.Announce)
 	case r.Progress != nil:
-		return t.progress(*r.Progress)
+		t.progress(*r.Progress)
 	case r.Phase != nil:
-		return t.phase(*r.Phase)
+		t.phase(*r.Phase)
 	case r.Result != nil:
-		return t.result(*r.Result)
+		t.result(*r.Result)
 	case r.LateFailure != nil, r.WatchNote != nil:
-		return t.amend(r)
+		t.amend(r)
 	case r.Status != nil:
 		status := *r.Status
 		status.Notes = t.notable(status.Notes)
@@ -123,99 +124,80 @@ func (t *Text) Handle(r report.Record) error {
 	case r.DryRun != nil:
 		t.dryRun = r.DryRun
 	case r.Output != nil:
-		return t.output(*r.Output)
+		t.output(*r.Output)
 	case r.Exec != nil:
-		return t.exec(*r.Exec)
+		t.exec(*r.Exec)
 	case r.Planned != nil:
 		t.planned = append(t.planned, *r.Planned)
+	case r.Summary != nil && len(t.commands) > 0:
+		t.execEnding(*r.Summary)
 	case r.Summary != nil:
-		return t.summary(*r.Summary)
+		t.write(t.Out, t.summary(*r.Summary))
 	}
-	return nil
+	return t.failed
 }
 
-func (t *Text) phase(p report.Phase) error {
+func (t *Text) phase(p report.Phase) {
 	if p.OK && !t.Verbose {
 		p.Detail = news(p)
 	}
 	switch {
+	case !p.OK && p.Node != "":
+		return // the node's verdict follows, with the reason
 	case !p.OK:
-		if p.Node != "" {
-			return nil // the node's verdict follows, with the reason
-		}
-		return t.say("", "%s: %s", p.Name, p.Detail)
+		t.say("", "%s: %s", p.Name, p.Detail)
+		return
 	case t.brief() && t.active[p.Node] && p.Step == "":
-		return nil // the summary has the notes
+		return // the summary has the notes
 	case p.Detail != "":
-		if err := t.say(p.Node, "%s", p.Detail); err != nil {
-			return err
-		}
+		t.say(p.Node, "%s", p.Detail)
+	case t.Verbose && p.Cache != "":
+		t.say(p.Node, "%s done in %s (cache %s)", p.Name, duration(p.Seconds), p.Cache)
 	case t.Verbose:
-		cache := ""
-		if p.Cache != "" {
-			cache = " (cache " + p.Cache + ")"
-		}
-		if err := t.say(p.Node, "%s done in %s%s", p.Name, duration(p.Seconds), cache); err != nil {
-			return err
-		}
+		t.say(p.Node, "%s done in %s", p.Name, duration(p.Seconds))
 	}
 	for _, note := range t.notable(p.Notes) {
 		shown := t.shownOf(p.Node)
 		shown.notes = append(shown.notes, note)
-		if err := t.say(p.Node, "note: %s", note); err != nil {
-			return err
-		}
+		t.say(p.Node, "note: %s", note)
 	}
-	return nil
 }
 
-func (t *Text) result(r report.Result) error {
+func (t *Text) result(r report.Result) {
 	if r.Verdict.Good() {
-		shown := t.unsaid(r.Node, t.notable(r.Notes.Whole()))
+		shown := t.notable(r.Notes.Whole())
+		if t.OneLog && !t.Markdown { // the reader of the summary has seen some above it
+			shown = lists.Without(shown, t.shownOf(r.Node).notes)
+		}
 		r.Notes = slices.DeleteFunc(slices.Clone(r.Notes), func(note message.Text) bool { return !slices.Contains(shown, note.Whole()) })
 	} else if !t.Verbose { // the other routine notes may explain a failure
 		r.Notes = slices.DeleteFunc(slices.Clone(r.Notes), func(note message.Text) bool { return strings.HasPrefix(note.Whole(), message.ProbedAgain) })
 	}
 	t.rollback = t.rollback || r.Rollback
 	t.results = append(t.results, r)
-	defer t.annotate(r.Node, r.Verdict, r.Reason)
-	return t.finished(r.Time, r.Node, r.Verdict, r.Reason.Whole())
+	t.finished(r.Time, r.Node, r.Verdict, r.Reason.Whole())
+	t.annotate(r.Node, r.Verdict, r.Reason)
 }
 
-// unsaid returns the notes that the reader of the summary hasn't seen above it.
-func (t *Text) unsaid(node string, notes []string) []string {
-	if !t.OneLog || t.Markdown {
-		return notes
-	}
-	said := t.shownOf(node).notes
-	return slices.DeleteFunc(slices.Clone(notes), func(note string) bool { return slices.Contains(said, note) })
-}
-
-// summary shows the table and, below, the explanations.
-func (t *Text) summary(s report.Summary) error {
-	var text string
+// summary has the table and, below, the explanations.
+func (t *Text) summary(s report.Summary) string {
 	switch {
 	case len(t.statuses) > 0:
-		text = statusTable(t.statuses, s, t.Verbose, t.layout())
+		return statusTable(t.statuses, s, t.Verbose, t.layout())
 	case len(t.profiles) > 0:
-		text = profilesText(t.profiles, s, t.layout())
+		return profilesText(t.profiles, s, t.layout())
 	case len(t.facts) > 0:
-		text = factsText(t.facts, s, t.Width)
+		return factsText(t.facts, s, t.Width)
 	case len(t.collected) > 0:
-		text = collectedText(t.collected, s, t.layout())
+		return collectedText(t.collected, s, t.layout())
 	case t.dryRun != nil:
-		text = dryRunText(*t.dryRun, t.results, t.layout())
-	case len(t.commands) > 0:
-		return t.execEnding(s)
+		return dryRunText(*t.dryRun, t.results, t.layout())
 	case len(t.planned) > 0:
-		text = t.Plans.Show(t.planned, s, t.layout(), t.Verbose)
+		return t.Plans.Show(t.planned, s, t.layout(), t.Verbose)
 	case t.Markdown:
-		text = t.resultsMarkdown(s)
-	default:
-		text = t.resultsText(s)
+		return t.resultsMarkdown(s)
 	}
-	_, err := io.WriteString(t.Out, text)
-	return err
+	return t.resultsText(s)
 }
 
 // ending says how many nodes are what, such as "built", and names the others.
@@ -233,11 +215,11 @@ func endingWith(total, good int, what string, s report.Summary, list func([]stri
 		return fmt.Sprintf("%s %s, in %s", nodes, what, duration(s.Seconds))
 	}
 	var others string
-	failed := slices.Clone(s.Failed)
+	failed := s.Failed
 	for _, g := range s.FailedBy {
 		if word, ok := notFailed[g.Verdict]; ok {
 			others += clause(word, list(g.Nodes))
-			failed = slices.DeleteFunc(failed, func(node string) bool { return slices.Contains(g.Nodes, node) })
+			failed = lists.Without(failed, g.Nodes)
 		}
 	}
 	return fmt.Sprintf("%d of %s %s, in %s", good, nodes, what, duration(s.Seconds)) +
@@ -271,10 +253,8 @@ func generations(r report.Result) string {
 	return show(r.From) + " → " + show(r.To)
 }
 
-func (t *Text) say(node, format string, args ...any) error {
-	if node == "" {
-		node = "deploy-ssh"
-	}
+func (t *Text) say(node, format string, args ...any) {
+	node = cmp.Or(node, "deploy-ssh")
 	text := node + ": " + report.PrintableLines(fmt.Sprintf(format, args...))
 	// Indent the later lines of a text. If several nodes are active, their lines mix, so each
 	// line begins with the node.
@@ -282,16 +262,18 @@ func (t *Text) say(node, format string, args ...any) error {
 	if t.several() {
 		under = "\n" + node + ":   "
 	}
-	_, err := io.WriteString(t.Err, Wrap(strings.ReplaceAll(strings.TrimRight(text, "\n"), "\n", under)+"\n", t.ErrWidth))
-	return err
+	t.write(t.Err, Wrap(strings.ReplaceAll(strings.TrimRight(text, "\n"), "\n", under)+"\n", t.ErrWidth))
 }
 
 // several reports whether more than one node is active.
 func (t *Text) several() bool { return len(t.active) > 1 }
 
-func (t *Text) line(format string, args ...any) error {
-	_, err := fmt.Fprintf(t.Err, format+"\n", args...)
-	return err
+// quote shows a line that another program has printed.
+func (t *Text) quote(speaker, line string) { t.write(t.Err, speaker+" | "+report.Printable(line)+"\n") }
+
+func (t *Text) write(to io.Writer, text string) {
+	_, err := io.WriteString(to, text)
+	t.failed = cmp.Or(t.failed, err)
 }
 
 func duration(seconds float64) string {

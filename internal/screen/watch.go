@@ -5,13 +5,14 @@ import (
 )
 
 // amend shows a late failure or a note of the watch at once, and keeps it for the summary.
-func (t *Text) amend(r report.Record) error {
+func (t *Text) amend(r report.Record) {
 	report.Amend(t.results, r)
 	if note := r.WatchNote; note != nil {
-		return t.say(note.Node, "note: %s", note.Text.Whole())
+		t.say(note.Node, "note: %s", note.Text.Whole())
+		return
 	}
 	late := r.LateFailure
 	t.shownOf(late.Node).ended = false
-	defer t.annotate(late.Node, late.Verdict, late.Reason)
-	return t.finished(late.Time, late.Node, late.Verdict, late.Reason.Whole())
+	t.finished(late.Time, late.Node, late.Verdict, late.Reason.Whole())
+	t.annotate(late.Node, late.Verdict, late.Reason)
 }

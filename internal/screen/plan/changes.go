@@ -126,11 +126,10 @@ func (p *page) files(indent string, changes []files.Change) (secrets []string) {
 		}
 		if n > fewInFolder && !p.wholeDiffs {
 			p.folder(indent, plain[:n])
-			plain = plain[n:]
-			continue
-		}
-		for i := range plain[:n] {
-			p.changedFile(indent, &plain[i])
+		} else {
+			for i := range plain[:n] {
+				p.changedFile(indent, &plain[i])
+			}
 		}
 		plain = plain[n:]
 	}
@@ -180,10 +179,7 @@ func expectedUnits(n report.Planned) *units.Prediction {
 	if u == nil {
 		return n.Predicted
 	}
-	var p units.Prediction
-	if n.Predicted != nil {
-		p = *n.Predicted
-	}
+	p := *cmp.Or(n.Predicted, &units.Prediction{})
 	p.Stop, p.Start, p.Restart, p.Reload, p.Kept, p.Systemd = u.Stop, u.Start, u.Restart, u.Reload, u.Kept, u.Systemd
 	return &p
 }
@@ -203,11 +199,7 @@ func effectsOf(p units.Prediction) (e unitEffects) {
 			e.stop = append(e.stop, unit)
 		}
 	}
-	for _, unit := range slices.Concat(p.Start, p.Wanted) {
-		if !slices.Contains(p.Stop, unit) && !slices.Contains(e.start, unit) {
-			e.start = append(e.start, unit)
-		}
-	}
+	e.start = lists.Without(lists.Distinct(p.Start, p.Wanted), p.Stop)
 	e.restart = files.NotableFirst(lists.Union(e.restart))
 	e.reload = files.NotableFirst(e.reload)
 	e.kept = slices.Concat(p.Kept, p.Ignored)
@@ -257,9 +249,7 @@ func (p *page) units(n report.Planned, verbose bool) {
 	lines := p.added(func() {
 		p.list(fact, "restart", "", e.restart)
 		p.list(fact, "restart", "stopped, then started by its socket", e.onDemand)
-		p.list(fact, "restart", "because of a unit that it requires", slices.DeleteFunc(slices.Clone(u.Dependents), func(unit string) bool {
-			return slices.Contains(e.restart, unit) || slices.Contains(u.StayDown, unit)
-		}))
+		p.list(fact, "restart", "because of a unit that it requires", lists.Without(u.Dependents, slices.Concat(e.restart, u.StayDown)))
 		p.list(fact, "restart", "after the switch, for the socket's new addresses", e.moved)
 		p.list(fact, "reload", "", screen.NotableReloads(e.reload, verbose))
 		p.list(fact, "start", "", e.start)

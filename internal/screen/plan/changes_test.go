@@ -53,7 +53,7 @@ func TestTheScreenAtAPrompt(t *testing.T) {
 		{[]report.Planned{long}, []string{"/etc/first", "/etc/long", "nginx.service", "Plan: 1 host"}},
 		{updatedFleet(), []string{"linux 6.12.1 → 6.12.2", "nginx.conf", "/etc/backup.conf", "postgresql.service", "would restart sshd"}},
 	} {
-		text := Form{Prompt: true}.text(tt.all, report.Summary{}, screen.Layout{Width: 80})
+		text := Form{Prompt: true}.Show(tt.all, report.Summary{}, screen.Layout{Width: 80}, false)
 		lines := strings.SplitAfter(text, "\n")
 		last := strings.Join(lines[max(len(lines)-1-screen.ScreenRows, 0):], "")
 		for _, want := range tt.want {

@@ -32,7 +32,7 @@ func oneEdit(name string, workers int) report.Planned {
 }
 
 func onTerminal(f Form, all ...report.Planned) string {
-	return f.text(all, report.Summary{}, screen.Layout{Width: 80})
+	return f.Show(all, report.Summary{}, screen.Layout{Width: 80}, false)
 }
 
 func TestOneHostStartsWithItsChange(t *testing.T) {

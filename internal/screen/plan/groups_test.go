@@ -62,7 +62,7 @@ func TestWhatLooksLikeTheSameChange(t *testing.T) {
 		"other context, --diff":   {Form{Diffs: AllDiffs}, blocks, "b, c: copy"},
 		"other ends of cut diffs": {Form{}, []report.Planned{long("a", "x"), long("b", "y"), long("c", "y")}, "b, c: copy"},
 	} {
-		if text := tt.form.text(tt.all, report.Summary{}, screen.Layout{Width: 80}); !strings.HasPrefix(text, tt.want) {
+		if text := tt.form.Show(tt.all, report.Summary{}, screen.Layout{Width: 80}, false); !strings.HasPrefix(text, tt.want) {
 			t.Errorf("%s: begins with %.40q, want %q", name, text, tt.want)
 		}
 	}

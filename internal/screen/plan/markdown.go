@@ -3,10 +3,8 @@ package plan
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
@@ -70,7 +68,7 @@ func (v *planView) overview() [][]string {
 	var same []screen.Shared
 	cells := map[string][]string{}
 	for _, n := range v.all {
-		row := []string{rowWord(n) + dangerMark(n, false), packageSums(n), changedFiles(n), unitSums(n), toSend(toCopy(n)), ""}
+		row := []string{planWord(n) + dangerMark(n, false), packageSums(n), changedFiles(n), unitSums(n), toSend(toCopy(n)), ""}
 		if n.Now != nil {
 			row[len(row)-1] = report.Some(n.Now.FailedUnits)
 		}
@@ -109,15 +107,8 @@ func packageSums(n report.Planned) string {
 }
 
 func changedFiles(n report.Planned) string {
-	all := []*files.Changes{n.Files}
-	for _, p := range n.Profiles {
-		all = append(all, p.Files)
-	}
 	changed, uncompared := len(n.Puts)+len(n.Secrets), 0
-	for _, c := range all {
-		if c == nil {
-			continue
-		}
+	for _, c := range n.FileChanges() {
 		changed += len(c.Items)
 		uncompared += len(c.Uncompared)
 		for _, file := range c.Changed {
@@ -132,11 +123,7 @@ func changedFiles(n report.Planned) string {
 func unitSums(n report.Planned) string {
 	u := cmp.Or(expectedUnits(n), &units.Prediction{})
 	e := effectsOf(*u)
-	for _, unit := range unitsOfSecrets(n) {
-		if !slices.Contains(e.restart, unit) {
-			e.restart = append(e.restart, unit)
-		}
-	}
+	e.restart = append(e.restart, lists.Without(unitsOfSecrets(n), e.restart)...)
 	text := sums(
 		sum{len(e.restart) + len(e.onDemand) + len(e.moved) + len(u.Dependents) - len(u.StayDown), "to restart"}, sum{len(screen.NotableReloads(e.reload, false)), "to reload"},
 		sum{len(e.start), "to start"}, sum{len(e.stop) + len(u.StayDown), "to stop"},

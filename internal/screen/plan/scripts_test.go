@@ -23,7 +23,7 @@ func TestGeneratedScriptsAreFoldedFirst(t *testing.T) {
 		script.Kind = files.Activation
 		unit := edited("shop.service", "", strings.Repeat("setting\n", tt.unit))
 		all := []report.Planned{switching("a", script, unit), switching("b", script, unit)}
-		text := tt.form.text(all, report.Summary{}, screen.Layout{Width: 80})
+		text := tt.form.Show(all, report.Summary{}, screen.Layout{Width: 80}, false)
 		if strings.Count(text, "+setting") != tt.unit || strings.Count(text, "+shell") != tt.shown {
 			t.Errorf("%s:\n%s", name, text)
 		}

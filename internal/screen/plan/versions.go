@@ -7,6 +7,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // weight says how much a package's new version matters. The lowest comes first.
@@ -80,11 +81,8 @@ func isNamedAfter(unit, pkg string) bool {
 
 // packageWords names each version of a package once. Those that both systems have matter only if nothing replaces the others.
 func packageWords(c packages.Change) string {
-	list := func(versions, others []string, shared bool) string {
-		chosen := slices.DeleteFunc(slices.Clone(versions), func(v string) bool { return slices.Contains(others, v) != shared })
-		return strings.Join(chosen, ", ")
-	}
-	gone, came, kept := list(c.Before, c.After, false), list(c.After, c.Before, false), list(c.After, c.Before, true)
+	list := func(versions, others []string) string { return strings.Join(lists.Without(versions, others), ", ") }
+	gone, came, kept := list(c.Before, c.After), list(c.After, c.Before), list(c.After, lists.Without(c.After, c.Before))
 	switch {
 	case gone != "" && came != "":
 		return c.Name + " " + gone + " → " + came

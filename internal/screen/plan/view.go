@@ -87,14 +87,10 @@ type planView struct {
 	short bool
 }
 
-// Show lays out the plans of all nodes. With verbose, it leaves nothing out.
+// Show lays out what would change, then a table of all nodes. With verbose, it leaves nothing out. Only single words and lines
+// to paste may be longer than the width.
 func (f Form) Show(all []report.Planned, s report.Summary, on screen.Layout, verbose bool) string {
 	f.All = f.All || verbose
-	return f.text(all, s, on)
-}
-
-// text shows what would change, then a table of all nodes. Only single words and lines to paste may be longer than the width.
-func (f Form) text(all []report.Planned, s report.Summary, on screen.Layout) string {
 	terminal := on.Width > 0 && !f.Markdown
 	if !terminal {
 		on.Width, on.Colours = screen.DefaultWidth, false
@@ -513,13 +509,6 @@ func (c *common) tallied() string {
 	return fmt.Sprintf("%d %s", c.count, c.text)
 }
 
-func rowWord(n report.Planned) string {
-	if n.Verdict == verdict.Unchanged && len(n.LeftOut) > 0 {
-		return screen.SameSystem
-	}
-	return planWord(n)
-}
-
 // table has a row for each node, or for each plan.
 func (v *planView) table() [][]string {
 	rows := [][]string{{"NODE", "PLAN", "GENERATION", "PACKAGES", "SIZE", "SEND"}}
@@ -529,7 +518,7 @@ func (v *planView) table() [][]string {
 	}
 	nodes, joins := map[string][]string{}, v.cut.table && len(v.all) > fewRows
 	for _, n := range v.all {
-		word := rowWord(n)
+		word := planWord(n)
 		if v.Rollback && word == "switch" {
 			word = "roll back"
 		}

@@ -32,7 +32,7 @@ func TestACommentHasNoLogs(t *testing.T) {
 		}
 	}
 	planned := []report.Planned{{Node: "web", Verdict: verdict.Refused, Reason: reason}, {Node: "db", Verdict: verdict.Refused, Reason: reason, Now: &report.PlannedHost{}}}
-	for _, text := range []string{deployed.String(), Form{Markdown: true}.text(planned, report.Summary{}, screen.Layout{})} {
+	for _, text := range []string{deployed.String(), Form{Markdown: true}.Show(planned, report.Summary{}, screen.Layout{}, false)} {
 		if strings.Contains(text, "hunter") || !strings.Contains(text, "b.timer") {
 			t.Error(text)
 		}
@@ -43,13 +43,13 @@ func TestACommentsTableHasTheFailingUnits(t *testing.T) {
 	n := switching("web")
 	n.Now = &report.PlannedHost{}
 	n.Now.FailedUnits = []string{"nginx.service"}
-	if text := (Form{Markdown: true}).text([]report.Planned{n}, report.Summary{}, screen.Layout{}); !strings.Contains(text, "| `nginx.service` |") {
+	if text := (Form{Markdown: true}).Show([]report.Planned{n}, report.Summary{}, screen.Layout{}, false); !strings.Contains(text, "| `nginx.service` |") {
 		t.Error(text)
 	}
 }
 
 func plannedText(all []report.Planned, s report.Summary, on screen.Layout) string {
-	return Form{}.text(all, s, on)
+	return Form{}.Show(all, s, on, false)
 }
 
 func edited(name, before, after string) files.Change {
@@ -116,13 +116,13 @@ func withFewFiles(all []report.Planned) []report.Planned {
 
 func TestAnUpdateOfTwelveHostsFitsTwoScreens(t *testing.T) {
 	terminal := screen.Layout{Width: 80}
-	text := Form{}.text(updatedFleet(), report.Summary{}, terminal)
+	text := Form{}.Show(updatedFleet(), report.Summary{}, terminal, false)
 	if rows := screen.Height(text, 80); rows > 2*screen.ScreenRows {
 		t.Errorf("%d rows", rows)
 	}
 	screentest.Golden(t, "testdata/plan-update.txt", []byte(text))
-	screentest.Golden(t, "testdata/plan-update.md", []byte(Form{Markdown: true, Diffs: AllDiffs}.text(withFewFiles(updatedFleet()[8:11]), report.Summary{}, terminal)))
-	all := Form{All: true}.text(updatedFleet(), report.Summary{}, terminal)
+	screentest.Golden(t, "testdata/plan-update.md", []byte(Form{Markdown: true, Diffs: AllDiffs}.Show(withFewFiles(updatedFleet()[8:11]), report.Summary{}, terminal, false)))
+	all := Form{All: true}.Show(updatedFleet(), report.Summary{}, terminal, false)
 	for word, want := range map[string]int{"library149 ": 1, "systemd-29.service": 1, "+gzip on": 9, "\n  size ": 12, " more": 0, "-v shows": 0} {
 		if got := strings.Count(all, word); got != want {
 			t.Errorf("-v has %q %d times, want %d", word, got, want)
@@ -152,7 +152,7 @@ func TestWhereTextsOfFilesAppear(t *testing.T) {
 		return b.String()
 	}
 	show := func(f Form, width int) string {
-		return f.text([]report.Planned{n}, report.Summary{}, screen.Layout{Width: width})
+		return f.Show([]report.Planned{n}, report.Summary{}, screen.Layout{Width: width}, false)
 	}
 	shown := []string{asJSON(true), show(Form{}, 80), show(Form{Diffs: AllDiffs}, 0), show(Form{Diffs: AllDiffs, Markdown: true}, 0)}
 	stored, _ := json.Marshal(n)
@@ -171,11 +171,11 @@ func TestAHostsTextStaysText(t *testing.T) {
 	n := switching("a", edited("/etc/"+evil, evil, strings.Repeat("x", 75)+evil))
 	n.Warnings, n.Reboot, n.NeedsReboot = message.Each(evil), evil, []string{evil}
 	all := []report.Planned{n, {Node: "b", Verdict: verdict.Unreachable, Reason: message.Of(evil)}}
-	text := Form{Markdown: true, Diffs: AllDiffs}.text(all, report.Summary{}, screen.Layout{})
+	text := Form{Markdown: true, Diffs: AllDiffs}.Show(all, report.Summary{}, screen.Layout{}, false)
 	if bare := screentest.OutsideOfCode(text); strings.ContainsAny(bare, "@`") || strings.Contains(bare, "FORGED") || strings.Contains(bare, "<img") {
 		t.Errorf("outside of code:\n%s", bare)
 	}
-	onScreen := Form{}.text(all, report.Summary{}, screen.Layout{Width: 80})
+	onScreen := Form{}.Show(all, report.Summary{}, screen.Layout{Width: 80}, false)
 	if strings.Count(text, "@octocat") < 5 || strings.ContainsAny(text+onScreen, "\x1b\r") || regexp.MustCompile("(?m)^[#`<@]").MatchString(onScreen) {
 		t.Errorf("%s\n%s", text, onScreen)
 	}
@@ -225,7 +225,7 @@ func TestLongDiffs(t *testing.T) {
 	if screen.Height(text, 80) > 4*screen.ScreenRows || !regexp.MustCompile(`\+abc.*….* new.*…\n`).MatchString(text) || !strings.Contains(text, "more lines (-v)") {
 		t.Errorf("on a terminal:\n%s", text)
 	}
-	if text := (Form{Markdown: true, Diffs: AllDiffs}).text(all, report.Summary{}, screen.Layout{}); len(text) > 65536 || !strings.Contains(text, "+a line") || !strings.Contains(text, "plan -v") {
+	if text := (Form{Markdown: true, Diffs: AllDiffs}).Show(all, report.Summary{}, screen.Layout{}, false); len(text) > 65536 || !strings.Contains(text, "+a line") || !strings.Contains(text, "plan -v") {
 		t.Errorf("a comment of %d bytes", len(text))
 	}
 }

@@ -19,6 +19,8 @@ func planWord(n report.Planned) string {
 	switch {
 	case n.Verdict == verdict.Updated:
 		return "update"
+	case n.Verdict == verdict.Unchanged && len(n.LeftOut) > 0:
+		return screen.SameSystem
 	case n.Verdict != "":
 		return string(n.Verdict)
 	case slices.Contains(n.Warnings.Whole(), report.NodeAdded):
