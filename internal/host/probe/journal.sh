@@ -1,10 +1,12 @@
 # Reads what systemd has logged about units.
-# global: restart_message stop_message failure_message job_failure_message - matches for journalctl
+# global: restart_message reload_message stop_message failure_message job_failure_message - matches for journalctl
 # global: event_query read_events - the arguments for journalctl that export the events of units, and the awk rules that read them
 # global: read_properties - the awk rules that read the properties of units
 
 # systemd's messages about a unit, as fields of the journal; see sd-messages.h.
 restart_message=MESSAGE_ID=5eb03494b6584870a536b337290809b3
+# shellcheck disable=SC2034 # not every program reads it
+reload_message=MESSAGE_ID=7b05ebc668384222baa8881179cfda54
 start_message=MESSAGE_ID=39f53479d3a045ac8e11786248231fbf
 # shellcheck disable=SC2034 # not every program reads it
 stop_message=MESSAGE_ID=9d1aaa27d60140bd96365438aad20286

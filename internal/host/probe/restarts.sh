@@ -1,16 +1,17 @@
 # Finds services that systemd restarts. One in a crash loop looks healthy for most of the time.
 # uses: say.sh exits.sh journal.sh
-# global: lives - set by read_lives
+# global: lives journal_is_quiet - set by read_lives
 
 # read_lives: sets $lives to a line "UNIT RUN MILLISECONDS..." for each service that systemd has restarted in the last five minutes: the id of its
 # last start, and how long it was up each time before, the latest last. Not NRestarts alone, because each switch sets that to zero
-# (reset-failed).
+# (reset-failed). $journal_is_quiet is yes if that time has no restart and no reload, which spares stirred its own reading.
 # shellcheck disable=SC2034 # for the caller
 read_lives() {
     local unit
-    lives=
+    lives='' journal_is_quiet=yes
     set --
-    for unit in $(logged_units 5 "$restart_message"); do
+    for unit in $(logged_units 5 "$restart_message" "$reload_message"); do
+        journal_is_quiet=no
         case " $* " in *" UNIT=$unit "*) ;; *) set -- "$@" "UNIT=$unit" ;; esac
     done
     # shellcheck disable=SC2086 # a list of arguments

@@ -32,7 +32,7 @@ named_by_switch() {
 }
 
 # stopped_by_switch: reads the log of a switch, and prints the services that it has stopped before the activation.
-stopped_by_switch() { sed -n 's/^stopping the following units: //p' | tr -s ', ' '\n' | grep '[.]service$'; }
+stopped_by_switch() { awk -F ', ' 'sub(/^stopping the following units: /, "") { for (i = 1; i <= NF; i++) if ($i ~ /[.]service$/) print $i }'; }
 
 # say_restarted FILE: prints the units that were active in the file's lines of unit_states, and that are now with another start. It
 # leaves out what no switch has restarted: systemd's own restarts, the jobs of timers, and users' managers.

@@ -197,7 +197,7 @@ rest() {
     left=$1 rested=$((${rested:-0} + $1))
     while [ "$left" -gt 0 ]; do
         nap=$((left < 10000 ? left : 10000)) left=$((left - 10000))
-        sleep "$((nap / 1000)).$(printf %03d $((nap % 1000)))"
+        sleep "$((nap / 1000)).$((nap / 100 % 10))$((nap / 10 % 10))$((nap % 10))"
         say alive yes
     done
 }
@@ -207,7 +207,7 @@ rest() {
 # the activation, or that the file $excused names. $scope can name other units to look at than the changed ones; see unit_states.
 # Before it waits for a restart, or again after half a minute, it calls the function ANNOUNCE with the seconds, the unit and the reason.
 await_steady() {
-    local began last wait_for unit why
+    local began last wait_for unit why its_wait service reason
     if ! command -v awk >/dev/null; then
         rest "$1"
         return 0
@@ -219,9 +219,12 @@ await_steady() {
     while [ "$at" -lt $last ] && look "${scope:-changed}"; do
         pending=$(unsteady_services "$1" "${excused:-$baseline_note}" "$began")
         [ -n "$pending" ] || return 0
-        awaited="${awaited:-} $(printf '%s\n' "$pending" | cut -d ' ' -f 2)"
-        read -r wait_for unit why <<END
-$(printf '%s\n' "$pending" | sort -n | tail -n 1)
+        wait_for=0
+        while read -r its_wait service reason; do
+            awaited="${awaited:-} $service"
+            [ "$its_wait" -lt "$wait_for" ] || wait_for=$its_wait unit=$service why=$reason
+        done <<END
+$pending
 END
         unit_clock
         wait_for=$((looked_at + wait_for < last ? looked_at + wait_for - at : last - at))

@@ -2,6 +2,7 @@
 # uses: say.sh journal.sh stopped.sh steady.sh jobs.sh users.sh notes.sh
 # optional: scope recent - which units to describe; see unit_states
 # optional: still_starting - set by secondstart.sh
+# optional: journal_is_quiet - set by read_lives
 # optional: log - the file with the switch's output
 
 # unit_states WHICH: prints the units that systemd has loaded, one a line: a name and KEY=VALUE pairs, without empty
@@ -23,13 +24,12 @@ unit_states() {
     # For its journal, systemd keeps a link from each running unit to the id of its start.
     # shellcheck disable=SC2086 # a list of folders
     chosen=$(
-        # systemd lists its units while we look at files.
-        { list_units 2>/dev/null && echo complete; } | {
+        {
             find -H /run/systemd/units $systems -maxdepth 2 -name 'invocation:*' -mmin "-${recent:-0.2}" -printf 'new %f %l\n' -o \
                 -name 'invocation:*' -printf 'run %f %l\n' -o -type l -printf 'file %P %l\n' -o -type f -printf 'file %P %i\n' 2>/dev/null
             stirred
             echo 'list follows'
-            exec cat
+            list_units 2>/dev/null && echo complete
         } | WHICH=$1 NOTE=$note LOG=${log:-/dev/null} awk "$choose_units"
     ) || {
         # Either there is no awk, and all units are described, or systemd says why there is no list.
@@ -70,7 +70,7 @@ stirred() {
     local unit
     for unit in ${awaited:-}; do printf '%s\n' "$unit"; done
     [ -z "${lives:-}" ] || printf '%s\n' "$lives" | cut -d ' ' -f 1
-    logged_units 1 "$restart_message" MESSAGE_ID=7b05ebc668384222baa8881179cfda54
+    [ "${journal_is_quiet:-}" = yes ] || logged_units 1 "$restart_message" "$reload_message"
 }
 
 # describe_states UNIT...: what unit_states says of these units, as systemctl prints it.

@@ -39,12 +39,12 @@ restart_early_starters() {
         case $links_before in *"$unit "*) ;; *) started="$started ${unit#*:}" ;; esac
     done
     [ -n "$stopped$started" ] && [ -n "$loaded" ] || return 0
-    early=$(started_before "$loaded" $stopped $started | sort -u)
+    early=$(started_before "$loaded" $stopped $started)
     [ -n "$early" ] || return 0
     # A service may have reloaded systemd again. The switch restarts this target between its own reload and the services.
     reactivated=$(timeout 10 systemctl -P InactiveExitTimestampMonotonic show sysinit-reactivation.target)
     if [ "${reactivated:-0}" -gt "${1}000" ] && [ "$reactivated" -lt "$loaded" ]; then loaded=$reactivated; fi
-    for unit in $(started_before "$loaded" $early); do
+    for unit in $(started_before "$loaded" $early | sort -u); do
         printf '%s\n' "$stopped" | grep -qxF -- "$unit" || would_restart "$unit" || continue
         ! serves_connection "$unit" || continue
         if [ -z "$(definition "$toplevel" "$unit")" ]; then

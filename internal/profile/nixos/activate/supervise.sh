@@ -33,15 +33,11 @@ profile_has_system() { unwrap /nix/var/nix/profiles/system && leads_to "$unwrapp
 
 # finish_activation: waits for services and for other switches, and then lets the test login begin.
 finish_activation() {
-    local lock_check
     if may_have_succeeded; then work_ahead; fi
-    # The kernel takes its time to say who holds which lock. After a wait, its answer is out of date.
-    switching >/dev/null &
-    lock_check=$!
     rested=0
     if [ "$settle" -gt 0 ] && has_started_units; then wait_for_services; fi
     await_guests "$dir/$name.scopes" extend_deadlines
-    if has_waited || wait $lock_check; then wait_for_others; fi
+    wait_for_others
     if [ "$name" = test ] && leads_to /run/current-system "$toplevel"; then check_sshd; fi
     if may_have_succeeded && ! early_login_counts; then invite_login; fi
     # The boot entry's run looks at these again.
@@ -54,10 +50,8 @@ may_have_succeeded() { [ "$run_status" = 0 ] || [ "$run_status" = 4 ]; }
 # has_started_units: with 2 a snippet has failed, but units have started all the same, and one may yet lock us out.
 has_started_units() { may_have_succeeded || [ "$run_status" = 2 ]; }
 
-has_waited() { [ "$rested" != 0 ]; }
-
 # early_login_counts: whether work_ahead has invited a login, and the host was already at rest then.
-early_login_counts() { [ "$hurry" = 1 ] && ! has_waited; }
+early_login_counts() { [ "$hurry" = 1 ] && [ "$rested" = 0 ]; }
 
 # invite_login: has the deployer begin the test login, if the host still runs the new system.
 invite_login() { ! leads_to /run/current-system "$toplevel" || say steady yes; }
