@@ -39,7 +39,7 @@ func (f *mapFlags) allowQuestions(p Process, out *output, run *pipeline.Pipeline
 	}
 	prompt := &timedPrompt{process: p, out: out, keyboard: keyboard}
 	run.ConfirmRollback = prompt.confirmRollback
-	run.OfferShellWith(prompt.offerShell)
+	run.OfferShell = prompt.offerShell
 }
 
 // timedQuestion is a question, and what happens if nobody answers.

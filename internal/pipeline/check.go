@@ -9,6 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -16,8 +17,7 @@ import (
 // problems of all nodes.
 func (p *Pipeline) Check(ctx context.Context) error {
 	_, err := p.RolloutOver(p.Map.Rollout)
-	wrong := []error{err, p.prepareLoginsNow(ctx)}
-	wrong = append(wrong, p.checkPins(), p.checkRemoteEval(ctx))
+	wrong := []error{err, p.prepareLoginsNow(ctx), p.checkPins(), p.checkRemoteEval(ctx)}
 	if err := p.evaluateAll(ctx); err != nil {
 		return err
 	}
@@ -34,14 +34,11 @@ func (p *Pipeline) Check(ctx context.Context) error {
 
 // checkPins names the nodes that --require-pins would refuse.
 func (p *Pipeline) checkPins() error {
-	var unpinned []string
-	for _, n := range p.Nodes {
-		id := p.Identities[n.Name]
-		if p.Login.RequirePins && id != nil && id.Here == nil && (!id.Pinned || len(id.Weakened) > 0) {
-			unpinned = append(unpinned, n.Name)
-		}
-	}
-	if len(unpinned) == 0 {
+	unpinned := lists.Filter(names(p.Nodes), func(node string) bool {
+		id := p.Identities[node]
+		return id != nil && id.Here == nil && (!id.Pinned || len(id.Weakened) > 0)
+	})
+	if !p.Login.RequirePins || len(unpinned) == 0 {
 		return nil
 	}
 	return fmt.Errorf("--require-pins: the host key is not pinned, or an ssh setting weakens the pin: %s", report.Some(unpinned))

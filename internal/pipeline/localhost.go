@@ -22,12 +22,10 @@ func (p *Pipeline) dropThisMachine() func(context.Context, *nodemap.Deploy) erro
 		}
 		all := nodemap.SplitBuildHosts(*d.BuildHost)
 		for _, name := range all {
-			if _, asked := known[name]; asked {
-				continue
-			}
-			known[name], err = p.buildsHere(ctx, name)
-			if err != nil {
-				return err
+			if _, asked := known[name]; !asked {
+				if known[name], err = p.buildsHere(ctx, name); err != nil {
+					return err
+				}
 			}
 		}
 		others := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return known[name] })

@@ -58,9 +58,7 @@ func mapName(d Deployer, ref string, nixArgs []string) []string {
 	if path != "" && path[0] != '.' && path[0] != '/' {
 		return []string{"flake", flake, attribute}
 	}
-	if !filepath.IsAbs(path) {
-		path = filepath.Join(dir, path)
-	}
+	path = Deployer{Dir: dir}.Path(path)
 	// Of a query, only the folder chooses another map. A branch or submodules are states of the same one.
 	values, _ := url.ParseQuery(query)
 	return []string{"flake", flakeRoot(real(filepath.Join(path, values.Get("dir")))), "", attribute}

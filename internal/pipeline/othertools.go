@@ -22,8 +22,7 @@ func operator(env settings.Environment) othertools.Login {
 // HasFlake reports whether the working directory belongs to a flake.
 func HasFlake(d Deployer) bool {
 	dir, _ := filepath.Abs(d.Path("."))
-	_, err := os.Stat(filepath.Join(flakeRoot(real(dir)), "flake.nix"))
-	return err == nil
+	return HasFile(d, filepath.Join(flakeRoot(real(dir)), "flake.nix"))
 }
 
 // HasFile reports whether the working directory has a file.

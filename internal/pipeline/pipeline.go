@@ -7,6 +7,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/checkout"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
@@ -31,6 +32,8 @@ type Pipeline struct {
 	Rollback   *job.Rollback // nil for other verbs
 	// ConfirmRollback, if not nil, is asked before a rollback undoes a change that may not be the last one.
 	ConfirmRollback func(context.Context) error
+	// OfferShell, if not nil, is offered the connection to a host that accepts no new login.
+	OfferShell func(context.Context, deploy.LockOut)
 
 	// workDir is where the command started. With a plan file, Dir becomes the folder of the plan's map.
 	workDir string

@@ -64,12 +64,14 @@ func (p *Pipeline) Preview(ctx context.Context, agree func([]report.Planned) err
 	return nil
 }
 
-// filesToPut are the [looseFiles] of the run, by node.
+// filesToPut are the [looseFiles] of the nodes that have any.
 func (p *Pipeline) filesToPut(ctx context.Context) map[string]map[string]string {
 	all := map[string]map[string]string{}
 	if !p.Job.NoSteps {
 		for _, n := range p.Nodes {
-			all[n.Name] = looseFiles(ctx, p.Deployer, n)
+			if found := looseFiles(ctx, p.Deployer, n); len(found) > 0 {
+				all[n.Name] = found
+			}
 		}
 	}
 	return all

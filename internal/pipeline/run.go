@@ -78,6 +78,7 @@ func (p *Pipeline) assemble(context.Context) error {
 // Deploy ends an apply, a rollback or a placing of secrets. The first hosts get their closures while other systems still
 // build. It calls begin when all builds have ended, before the first node's turn.
 func (p *Pipeline) Deploy(ctx context.Context, begin func()) ([]report.Result, error) {
+	p.fleet.OfferShell = p.OfferShell
 	run := p.fleet.Start(ctx, p.Nodes)
 	if p.builds.wait != nil {
 		run.Approach()
@@ -124,12 +125,7 @@ func (p *Pipeline) Plan(ctx context.Context, dryActivate, forFile bool) ([]repor
 		return nil, err
 	}
 	if forFile { // after the builds, which can add links, and before the hosts are compared, so that a later edit makes the plan stale
-		p.sealedFiles = map[string]map[string]string{}
-		for _, n := range p.Nodes {
-			if found := looseFiles(ctx, p.Deployer, n); len(found) > 0 {
-				p.sealedFiles[n.Name] = found
-			}
-		}
+		p.sealedFiles = p.filesToPut(ctx)
 	}
 	return planning.Finish(ctx, p.builds.failed), nil
 }

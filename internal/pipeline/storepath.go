@@ -76,10 +76,7 @@ func parseOneGiven(item, dir string) (givenSystem, error) {
 		return givenSystem{}, fmt.Errorf("the node %sexpected %s", schema.Shown("name", name), schema.Description("name"))
 	}
 	if !strings.HasPrefix(path, storepath.Dir+"/") {
-		if !filepath.IsAbs(path) {
-			path = filepath.Join(dir, path)
-		}
-		target, err := filepath.EvalSymlinks(path)
+		target, err := filepath.EvalSymlinks(Deployer{Dir: dir}.Path(path))
 		if err != nil {
 			return givenSystem{}, fmt.Errorf("it is neither a store path nor a link to one: %w", err)
 		}

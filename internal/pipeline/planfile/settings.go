@@ -59,23 +59,20 @@ func differences(was, is nodemap.Node) []string {
 	var all []string
 	before := nodemap.Fields(settingsOf(was))
 	for i, now := range nodemap.Fields(settingsOf(is)) {
-		name := strings.TrimPrefix(now.Name, "ssh.")
+		name, old := strings.TrimPrefix(now.Name, "ssh."), before[i].Value
+		var hideValues bool // they are too long, or read alike
 		switch value := now.Value.(type) {
 		case nodemap.Elevation:
-			if value.String() == was.Elevate.String() {
-				if !same(value, was.Elevate) && !alike(value, was.Elevate) {
-					all = append(all, name+" has changed")
-				}
-				continue
-			}
+			hideValues = value.String() == was.Elevate.String()
 		case []nodemap.Step, map[string]nodemap.Fact, map[string]nodemap.Secret, []nodemap.Module:
-			if !same(before[i].Value, now.Value) && !alike(before[i].Value, now.Value) {
-				all = append(all, name+" has changed")
-			}
-			continue
+			hideValues = true
 		}
-		if !same(before[i].Value, now.Value) {
-			all = append(all, fmt.Sprintf("%s is %s, and was %s", name, shown(now.Value), shown(before[i].Value)))
+		switch {
+		case same(old, now.Value):
+		case !hideValues:
+			all = append(all, fmt.Sprintf("%s is %s, and was %s", name, shown(now.Value), shown(old)))
+		case !alike(old, now.Value):
+			all = append(all, name+" has changed")
 		}
 	}
 	return all

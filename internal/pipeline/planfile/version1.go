@@ -12,8 +12,8 @@ import (
 type plan1 struct {
 	Plan
 	Nodes []struct {
-		Name     string `json:"name"`
-		Toplevel string `json:"toplevel"`
+		Name     string         `json:"name"`
+		Toplevel storepath.Path `json:"toplevel"`
 		Settings struct {
 			Host        string            `json:"host"`
 			User        string            `json:"user"`
@@ -38,14 +38,8 @@ func fromVersion1(body []byte) (Plan, error) {
 	for _, n := range old.Nodes {
 		s := n.Settings
 		node := nodemap.Node{
-			Name: n.Name, Host: s.Host, Elevate: s.Elevate, Expect: s.Expect, IgnoreUnits: s.IgnoreUnits, Selected: true,
+			Name: n.Name, Host: s.Host, Toplevel: n.Toplevel, Elevate: s.Elevate, Expect: s.Expect, IgnoreUnits: s.IgnoreUnits, Selected: true,
 			SSH: nodemap.SSH{User: s.User, Key: s.Key, HostKey: strings.Join(s.HostKeys, "\n"), Options: s.Options},
-		}
-		if n.Toplevel != "" {
-			var err error
-			if node.Toplevel, err = storepath.Parse(n.Toplevel); err != nil {
-				return Plan{}, err
-			}
 		}
 		p.Nodes = append(p.Nodes, Node{Node: node, Planned: n.Planned})
 	}
