@@ -1,9 +1,6 @@
 package nodemap
 
-import (
-	"cmp"
-	"errors"
-)
+import "cmp"
 
 // Delta says when a copy sends patches against the host's old paths.
 type Delta string
@@ -18,14 +15,7 @@ const (
 )
 
 // Set implements pflag.Value.
-func (d *Delta) Set(text string) error {
-	switch mode := Delta(text); mode {
-	case DeltaAuto, DeltaAlways, DeltaNever:
-		*d = mode
-		return nil
-	}
-	return errors.New("write auto, always or never")
-}
+func (d *Delta) Set(text string) error { return setChoice(d, text, DeltaAuto, DeltaAlways, DeltaNever) }
 
 // UnmarshalText refuses other words than the three.
 func (d *Delta) UnmarshalText(text []byte) error { return d.Set(string(text)) }

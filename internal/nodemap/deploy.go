@@ -111,10 +111,7 @@ func (d Deploy) Substitutes() bool { return d.Substitute == nil || *d.Substitute
 func (d Deploy) Backup() string { return *cmp.Or(d.BackupExtension, new("")) }
 
 func timeOr(d *Duration, builtIn time.Duration) time.Duration {
-	if d == nil {
-		return builtIn
-	}
-	return time.Duration(*d)
+	return time.Duration(*cmp.Or(d, new(Duration(builtIn))))
 }
 
 // KeptNewest is how many generations a host keeps; 0 means all.

@@ -2,7 +2,8 @@ package nodemap
 
 import (
 	"cmp"
-	"errors"
+	"fmt"
+	"slices"
 )
 
 // Reboot says when a deploy reboots a host.
@@ -18,17 +19,21 @@ const (
 )
 
 // Set implements pflag.Value.
-func (r *Reboot) Set(text string) error { return r.UnmarshalText([]byte(text)) }
+func (r *Reboot) Set(text string) error {
+	return setChoice(r, text, RebootAlways, RebootNeeded, RebootNever)
+}
+
+// setChoice sets a value to a text that must be one of three words.
+func setChoice[T ~string](value *T, text string, a, b, c T) error {
+	if !slices.Contains([]T{a, b, c}, T(text)) {
+		return fmt.Errorf("write %s, %s or %s", a, b, c)
+	}
+	*value = T(text)
+	return nil
+}
 
 // UnmarshalText refuses other words than the three.
-func (r *Reboot) UnmarshalText(text []byte) error {
-	switch mode := Reboot(text); mode {
-	case RebootNever, RebootNeeded, RebootAlways:
-		*r = mode
-		return nil
-	}
-	return errors.New("write always, needed or never")
-}
+func (r *Reboot) UnmarshalText(text []byte) error { return r.Set(string(text)) }
 
 // String implements pflag.Value.
 func (r *Reboot) String() string { return string(*r) }

@@ -232,26 +232,15 @@ func (t *Text) UnmarshalJSON(text []byte) error {
 		*t = Plain(plain)
 		return err
 	}
-	var parts []json.RawMessage
-	if err := json.Unmarshal(text, &parts); err != nil {
-		return err
+	return json.Unmarshal(text, (*[]Part)(t))
+}
+
+// UnmarshalJSON reads a secret or a string.
+func (p *Part) UnmarshalJSON(text []byte) error {
+	if text[0] == '{' {
+		return json.Unmarshal(text, &p.Secret)
 	}
-	*t = Text{}
-	for _, raw := range parts {
-		var part Part
-		var err error
-		if raw[0] == '{' {
-			part.Secret = &Source{}
-			err = json.Unmarshal(raw, part.Secret)
-		} else {
-			err = json.Unmarshal(raw, &part.Text)
-		}
-		if err != nil {
-			return err
-		}
-		*t = append(*t, part)
-	}
-	return nil
+	return json.Unmarshal(text, &p.Text)
 }
 
 // SecretPlaces are the places in a node that have secrets, such as `secrets.db`, with the sources.

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Selector selects the nodes that match all of its terms.
@@ -175,13 +177,8 @@ func Withhold(nodes []Node) {
 
 // WithheldNote names the nodes that [Withhold] has left out; nil if there are none.
 func WithheldNote(nodes []Node) []string {
-	var names []string
-	for _, n := range nodes {
-		if n.Withheld {
-			names = append(names, n.Name)
-		}
-	}
-	if names == nil {
+	names := Names(lists.Filter(nodes, func(n Node) bool { return n.Withheld }))
+	if len(names) == 0 {
 		return nil
 	}
 	return []string{"skipping manual nodes, which must be selected by name: " + strings.Join(names, ", ")}

@@ -181,12 +181,7 @@ func (c *Command) UnmarshalJSON(text []byte) error {
 type Duration time.Duration
 
 // Or returns the duration, or the given one if there is none.
-func (d Duration) Or(other time.Duration) time.Duration {
-	if d == 0 {
-		return other
-	}
-	return time.Duration(d)
-}
+func (d Duration) Or(other time.Duration) time.Duration { return cmp.Or(time.Duration(d), other) }
 
 func (d Duration) String() string { return time.Duration(d).String() }
 
@@ -195,11 +190,7 @@ func (d Duration) MarshalText() ([]byte, error) { return []byte(d.String()), nil
 
 // UnmarshalText reads a duration such as 30s, 5m or 1h30m. An empty text is none.
 func (d *Duration) UnmarshalText(text []byte) error {
-	if len(text) == 0 {
-		*d = 0
-		return nil
-	}
-	parsed, err := time.ParseDuration(string(text))
+	parsed, err := time.ParseDuration(cmp.Or(string(text), "0"))
 	if err != nil || parsed < 0 {
 		return fmt.Errorf("%q is not a duration such as 30s, 5m or 1h30m", text)
 	}

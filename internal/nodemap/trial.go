@@ -3,7 +3,6 @@ package nodemap
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"strconv"
 )
 
@@ -24,12 +23,7 @@ func (m *TrialMode) Set(text string) error {
 	if yes, err := strconv.ParseBool(text); err == nil {
 		text = string(map[bool]TrialMode{true: TrialAuto, false: TrialNever}[yes])
 	}
-	switch mode := TrialMode(text); mode {
-	case TrialNever, TrialAuto, TrialRequired:
-		*m = mode
-		return nil
-	}
-	return errors.New("write auto, required or never")
+	return setChoice(m, text, TrialAuto, TrialRequired, TrialNever)
 }
 
 // UnmarshalJSON accepts a boolean or the name of a mode.

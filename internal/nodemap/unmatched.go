@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
 )
 
@@ -17,18 +18,6 @@ func Unmatched(selector string, hint bool, nodes []Node) string {
 	if !hint {
 		return text
 	}
-	var known []string
-	for _, n := range nodes {
-		if !strings.HasPrefix(selector, "@") {
-			known = append(known, n.Name)
-			continue
-		}
-		for _, tag := range n.Tags {
-			if tag = "@" + tag; !slices.Contains(known, tag) {
-				known = append(known, tag)
-			}
-		}
-	}
 	name, isTag := strings.CutPrefix(selector, "@")
 	for _, n := range nodes {
 		switch {
@@ -39,6 +28,11 @@ func Unmatched(selector string, hint bool, nodes []Node) string {
 		case !isTag && slices.Contains(n.Tags, name):
 			return text + "; for the tag, write @" + name
 		}
+	}
+	known := Names(nodes)
+	if isTag {
+		tags := lists.Distinct(lists.Map(nodes, func(n Node) []string { return n.Tags })...)
+		known = lists.Map(tags, func(tag string) string { return "@" + tag })
 	}
 	if hint := nearest.Hint(selector, known); hint != "" {
 		return text + hint

@@ -3,7 +3,6 @@ package schema
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -82,14 +81,6 @@ func (c *Configuration) Check(config json.RawMessage) ([]Problem, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = c.schema.Validate(value)
-	var invalid *jsonschema.ValidationError
-	if !errors.As(err, &invalid) {
-		return nil, err
-	}
-	problems := collect(invalid, value, nil, nil)
-	for i := range problems {
-		problems[i].Path = marked(value, problems[i].Path)
-	}
-	return problems, nil
+	problems, err := violations(c.schema, value)
+	return markIndices(value, problems), err
 }

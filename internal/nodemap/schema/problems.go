@@ -138,10 +138,7 @@ func placeOf(e *jsonschema.ValidationError, above []string) []string {
 
 // ruleOf takes "option" from schema.json#/$defs/option/pattern.
 func ruleOf(url string) string {
-	_, rest, found := strings.Cut(url, "#/$defs/")
-	if !found {
-		return ""
-	}
+	_, rest, _ := strings.Cut(url, "#/$defs/")
 	rule, _, _ := strings.Cut(rest, "/")
 	return rule
 }

@@ -4,12 +4,12 @@ package schema
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 	"sync"
@@ -17,6 +17,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/tidwall/gjson"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/nix"
 )
 
@@ -50,22 +51,22 @@ func Check(document string, data []byte) ([]Problem, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = compiled()[document].Validate(value)
-	var problems []Problem
-	if invalid, ok := errors.AsType[*jsonschema.ValidationError](err); ok {
-		problems = collect(invalid, value, nil, nil)
-	} else if err != nil {
-		return nil, err
-	} else if document == Contract && bytes.Contains(data, []byte(`"$nix"`)) {
+	problems, err := violations(compiled()[document], value)
+	if len(problems) == 0 && document == Contract && bytes.Contains(data, []byte(`"$nix"`)) {
 		problems = notes(value, nil, nil)
 	}
-	for i := range problems {
-		problems[i].Path = marked(value, problems[i].Path)
+	problems = markIndices(value, problems)
+	slices.SortStableFunc(problems, func(a, b Problem) int { return slices.Compare(a.Path, b.Path) })
+	return problems, err
+}
+
+// violations says where a value breaks a schema.
+func violations(schema *jsonschema.Schema, value any) ([]Problem, error) {
+	err := schema.Validate(value)
+	if invalid, ok := errors.AsType[*jsonschema.ValidationError](err); ok {
+		return collect(invalid, value, nil, nil), nil
 	}
-	sort.SliceStable(problems, func(i, j int) bool {
-		return strings.Join(problems[i].Path, "\x00") < strings.Join(problems[j].Path, "\x00")
-	})
-	return problems, nil
+	return nil, err
 }
 
 // notes finds values that JSON can't express where the schema takes any value.
@@ -90,19 +91,18 @@ func notes(value any, path []string, problems []Problem) []Problem {
 // Index is an array index as a step of a path.
 func Index(i int) string { return "[" + strconv.Itoa(i) + "]" }
 
-// marked writes the array indices in a path as [3], to tell them from keys.
-func marked(root any, path []string) []string {
-	out := make([]string, len(path))
-	for i, step := range path {
-		out[i] = step
-		if list, ok := root.([]any); ok {
+// markIndices writes the array indices in the problems' paths as [3], to tell them from keys.
+func markIndices(root any, problems []Problem) []Problem {
+	for p, problem := range problems {
+		problems[p].Path = slices.Clone(problem.Path)
+		for i, step := range problem.Path {
+			list, _ := At(root, problem.Path[:i]).([]any)
 			if n, err := strconv.Atoi(step); err == nil && n >= 0 && n < len(list) {
-				out[i] = Index(n)
+				problems[p].Path[i] = Index(n)
 			}
 		}
-		root = At(root, path[i:i+1])
 	}
-	return out
+	return problems
 }
 
 // Location writes a path as people do: nodes.web.options[1].
@@ -204,12 +204,9 @@ func short(text string) string {
 // wellFormed refuses invalid JSON, text after it, and an object with the same key twice, whose
 // second value would silently win.
 func wellFormed(data []byte) error {
-	var any json.RawMessage
-	if err := json.Unmarshal(data, &any); err != nil {
-		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-			return fmt.Errorf("%s: not JSON: %w", position(data, syntax.Offset), err)
-		}
-		return fmt.Errorf("not JSON: %w", err)
+	err := json.Unmarshal(data, new(json.RawMessage)) // only the syntax can be wrong
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		return fmt.Errorf("%s: not JSON: %w", position(data, syntax.Offset), err)
 	}
 	return uniqueKeys(data, gjson.ParseBytes(data), nil)
 }
@@ -260,10 +257,7 @@ var definitions = sync.OnceValue(func() map[string]any {
 var Fields = sync.OnceValue(func() string {
 	fields := map[string]any{}
 	addFields(fields, Contract)
-	text, err := json.Marshal(fields)
-	if err != nil {
-		panic(fmt.Sprintf("nix/schema.json: %v", err))
-	}
+	text, _ := json.Marshal(fields) // all of it came as JSON
 	return string(text)
 })
 
@@ -294,11 +288,7 @@ func addFields(to map[string]any, name string) {
 			}
 		}
 		if forms, ok := entry["anyOf"].([]any); ok {
-			var all []any
-			for _, form := range forms {
-				all = append(all, pruned(form))
-			}
-			kept["anyOf"] = all
+			kept["anyOf"] = lists.Map(forms, pruned)
 		}
 		if properties, ok := entry["properties"].(map[string]any); ok {
 			fields := map[string]any{}
@@ -321,11 +311,8 @@ func addFields(to map[string]any, name string) {
 var compiled = sync.OnceValue(func() map[string]*jsonschema.Schema {
 	const url = "schema.json"
 	root, err := jsonschema.UnmarshalJSON(bytes.NewReader(nix.Schema))
-	if err != nil {
-		panic(fmt.Sprintf("nix/schema.json: %v", err))
-	}
 	c := jsonschema.NewCompiler()
-	if err := c.AddResource(url, root); err != nil {
+	if err := cmp.Or(err, c.AddResource(url, root)); err != nil {
 		panic(fmt.Sprintf("nix/schema.json: %v", err))
 	}
 	documents := map[string]*jsonschema.Schema{}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
 )
 
 // CheckOption says what is wrong with an item of an options list.
@@ -82,7 +81,7 @@ func CheckHost(host string) error {
 		return fmt.Errorf("%sincludes a port; write only the host%s, and set ssh.port = %s", shown, suggestion(name), port)
 	}
 	// The schema's patterns can't express a backslash.
-	if !schema.Matches("host", bare) || strings.ContainsAny(bare, `\[]@`) || hasBlank(bare) || hasControl(bare) {
+	if !schema.Matches("host", bare) || strings.ContainsAny(bare, `\[]@`) || strings.ContainsFunc(bare, input.Invisible) || hasControl(bare) {
 		return fmt.Errorf("%sexpected %s", shown, schema.Description("host"))
 	}
 	if network := withNetmask.FindStringSubmatch(bare); network != nil && isAddress(network[1]) {
@@ -199,23 +198,7 @@ func unbracket(host string) string {
 	return host
 }
 
-func hasBlank(s string) bool { return strings.ContainsFunc(s, input.Invisible) }
-
 // hasControl also finds the NUL byte, which neither Nix nor the schema's patterns can express.
 func hasControl(s string) bool {
 	return strings.ContainsFunc(s, func(r rune) bool { return r < 0x20 || r == 0x7f })
-}
-
-// hinter suggests spellings, but only as many as people read: each compares a word with all others.
-type hinter struct {
-	known []string
-	given int
-}
-
-func (h *hinter) hint(word string) string {
-	const limit = 20
-	if h.given++; h.given > limit {
-		return ""
-	}
-	return nearest.Hint(word, h.known)
 }

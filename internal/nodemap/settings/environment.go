@@ -11,6 +11,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
 )
 
@@ -140,13 +141,7 @@ type Map struct {
 
 // Names are the nodes that the environment's maps name, sorted.
 func (env Environment) Names() []string {
-	names := map[string]bool{}
-	for _, m := range env.Maps {
-		for name := range m.Nodes {
-			names[name] = true
-		}
-	}
-	return slices.Sorted(maps.Keys(names))
+	return lists.Union(lists.Map(env.Maps, func(m Map) []string { return slices.Collect(maps.Keys(m.Nodes)) })...)
 }
 
 // HasBuildHosts reports whether any of the environment's maps names a build host.
@@ -227,10 +222,7 @@ func readMap(source string) func(*Environment, string) []Problem {
 			return problem(source, err)
 		}
 		m := Map{Source: source}
-		if err := json.Unmarshal(renamed, &struct {
-			Defaults *Entry            `json:"defaults"`
-			Nodes    *map[string]Entry `json:"nodes"`
-		}{&m.Defaults, &m.Nodes}); err != nil {
+		if err := json.Unmarshal(renamed, &m); err != nil { // the schema allows only defaults and nodes
 			return problem(source, err)
 		}
 		env.Maps = append(env.Maps, m)

@@ -17,6 +17,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
 )
 
 // Entry is what one layer says of a node, or of all nodes: their SSH settings, and how
@@ -300,47 +301,41 @@ func check(source string, n nodemap.Node) []Problem {
 // check reports what is wrong in a layer that the schema can't find.
 func (l layer) check() []Problem {
 	var problems []Problem
-	add := func(field string, err error) {
+	add := func(path string, err error) {
 		if err != nil {
-			problems = append(problems, Problem{Source: l.source, Path: l.path + "." + field, Text: err.Error()})
+			problems = append(problems, Problem{Source: l.source, Path: path, Text: err.Error()})
 		}
 	}
-	add("host", CheckDestination(l.Host))
-	add("user", CheckUser(l.User))
-	add("port", checkOnePort(l.SSH))
-	add("key", CheckKey(l.Key))
+	add(l.path+".host", CheckDestination(l.Host))
+	add(l.path+".user", CheckUser(l.User))
+	add(l.path+".port", checkOnePort(l.SSH))
+	add(l.path+".key", CheckKey(l.Key))
 	_, err := ParseHostKeys(l.HostKey)
-	add("hostKey", err)
+	add(l.path+".hostKey", err)
 	for i, item := range l.Options {
-		add("options"+schema.Index(i), CheckOption(item))
+		add(l.path+".options"+schema.Index(i), CheckOption(item))
 	}
 	if name := l.deploy.BuildHost; name != nil {
 		for _, one := range nodemap.SplitBuildHosts(*name) {
-			if _, _, err := ParseBuildHost(one); err != nil {
-				problems = append(problems, Problem{Source: l.source, Path: l.above + ".deploy.buildHost", Text: err.Error()})
-			}
+			_, _, err := ParseBuildHost(one)
+			add(l.above+".deploy.buildHost", err)
 		}
 	}
-	if err := checkElevation(l.Elevate); err != nil {
-		problems = append(problems, Problem{Source: l.source, Path: l.above + ".elevate", Text: err.Error()})
-	}
+	add(l.above+".elevate", checkElevation(l.Elevate))
 	return problems
 }
 
 // unknownNodes reports entries of the environment for nodes that the flake doesn't have.
 func unknownNodes(m nodemap.Map, env Environment) []Problem {
 	names := nodemap.Names(m.Nodes)
-	known := lists.Set(names)
 	var problems []Problem
-	hints := hinter{known: names}
 	for _, e := range env.Maps {
-		for _, name := range slices.Sorted(maps.Keys(e.Nodes)) {
-			if !known[name] {
-				problems = append(problems, Problem{
-					Source: e.Source, Path: schema.Location([]string{"nodes", name}),
-					Text: "the flake has no such node" + hints.hint(name),
-				})
+		for _, name := range lists.Without(slices.Sorted(maps.Keys(e.Nodes)), names) {
+			p := Problem{Source: e.Source, Path: schema.Location([]string{"nodes", name}), Text: "the flake has no such node"}
+			if len(problems) < 20 { // only as many hints as people read: each compares a word with all others
+				p.Text += nearest.Hint(name, names)
 			}
+			problems = append(problems, p)
 		}
 	}
 	return problems
