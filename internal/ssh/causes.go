@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"golang.org/x/crypto/ssh"
-	"golang.org/x/sys/unix"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -113,11 +112,7 @@ func (c *Client) whyRefused(ctx context.Context, e Effective, m messages) cause.
 func (c *Client) openKey(e Effective) cause.Cause {
 	for _, file := range e["identityfile"] {
 		path := c.absolute(c.home(file))
-		var info unix.Stat_t
-		if unix.Stat(path, &info) != nil || info.Mode&unix.S_IFMT != unix.S_IFREG || int(info.Uid) != os.Getuid() || info.Mode&0o077 == 0 {
-			continue
-		}
-		if isPrivateKey(path) {
+		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && tooOpen(info) && isPrivateKey(path) {
 			return cause.Cause{Kind: cause.OpenKey, Subject: path}
 		}
 	}

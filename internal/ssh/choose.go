@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // source is a known_hosts file, with its entries under each name of one host.
@@ -164,9 +165,7 @@ func (c choice) settled() bool {
 
 // firstKnown is the choice if all sources count.
 func firstKnown(names []string, sources []source) (c choice) {
-	for _, s := range sources {
-		c.files = append(c.files, s.path)
-	}
+	c.files = lists.Map(sources, func(s source) string { return s.path })
 	for _, name := range names {
 		var entries []hostkeys.Entry
 		for _, s := range sources {

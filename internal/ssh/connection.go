@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -169,10 +170,7 @@ func (c *Connection) Alive() bool {
 
 // HostKey is the key that the node has shown for the present or latest master, as "type base64"; empty if that is not known.
 func (c *Connection) HostKey() string {
-	if key := c.master.Load().key.Load(); key != nil {
-		return *key
-	}
-	return ""
+	return *cmp.Or(c.master.Load().key.Load(), new(""))
 }
 
 // Dir is the connection's private directory, in which a socket's path is short enough.

@@ -17,19 +17,10 @@ import (
 // forget says how to remove a host's keys from all files: a command for each file, or a
 // sentence if no command can do it.
 func (c *Client) forget(ctx context.Context, entries []hostkeys.Entry, name string) []string {
-	var files []string
-	lines := map[string][]hostkeys.Entry{}
-	for _, e := range entries {
-		if lines[e.File] == nil {
-			files = append(files, e.File)
-		}
-		lines[e.File] = append(lines[e.File], e)
-	}
-	var ways []string
-	for _, file := range files {
-		ways = append(ways, c.forgetIn(ctx, file, lines[file], name))
-	}
-	return ways
+	files := lists.Distinct(lists.Map(entries, func(e hostkeys.Entry) string { return e.File }))
+	return lists.Map(files, func(file string) string {
+		return c.forgetIn(ctx, file, lists.Filter(entries, func(e hostkeys.Entry) bool { return e.File == file }), name)
+	})
 }
 
 func (c *Client) forgetIn(ctx context.Context, file string, entries []hostkeys.Entry, name string) string {

@@ -271,8 +271,9 @@ func (cfg configurer) write(ctx context.Context) error {
 	c, s := cfg.client, cfg.Settings
 	sub := &RunDir{Path: cfg.dir}
 	var err error
-	f := files{controlPath: cfg.file("ctl")}
+	f, key := files{controlPath: cfg.file("ctl")}, ""
 	if s.Key != "" {
+		key = c.absolute(s.Key)
 		if f.key, err = c.keyFor(s.Key); err != nil {
 			return err
 		}
@@ -298,10 +299,6 @@ func (cfg configurer) write(ctx context.Context) error {
 		if f.pin, err = sub.Write("pin", hostkeys.PinFile(s.HostKeys)); err != nil {
 			return err
 		}
-	}
-	key := ""
-	if s.Key != "" {
-		key = c.absolute(s.Key)
 	}
 	if f.witness, err = sub.Write("witness", hostkeys.Witness); err != nil {
 		return err

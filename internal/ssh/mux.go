@@ -115,11 +115,9 @@ func (m muxClient) exit(served *atomic.Bool) (status int, err error) {
 			opened = true
 			served.Store(true)
 		case muxExit:
-			// It follows the session's number.
-			if _, rest, ok := number(body); ok {
-				if n, _, ok := number(rest); ok {
-					status = int(n)
-				}
+			_, rest, _ := number(body) // the status follows the session's number
+			if n, _, ok := number(rest); ok {
+				status = int(n)
 			}
 		case muxDenied, muxFailure:
 			return remote.NoStatus, refusal(body)
@@ -138,10 +136,9 @@ func (m muxClient) terminate() error {
 
 // refusal is what a negative answer says.
 func refusal(body []byte) error {
-	if _, rest, ok := number(body); ok {
-		if n, words, ok := number(rest); ok && int(n) <= len(words) {
-			return fmt.Errorf("%w: %s", remote.ErrRefused, words[:n])
-		}
+	_, rest, _ := number(body)
+	if n, words, ok := number(rest); ok && int(n) <= len(words) {
+		return fmt.Errorf("%w: %s", remote.ErrRefused, words[:n])
 	}
 	return remote.ErrRefused
 }

@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -62,10 +63,7 @@ func (d dialer) penalties() (node, way *penalty) {
 		p, _ := d.client.penalties.LoadOrStore(name, &penalty{})
 		return p.(*penalty)
 	}
-	first := d.Identity
-	if d.first != nil {
-		first = d.first
-	}
+	first := cmp.Or(d.first, d.Identity)
 	address := net.JoinHostPort(first.Effective.Get("hostname"), first.Effective.Get("port"))
 	if first.dialer().gateway() != address {
 		address = first.dialer().gateway() + " " + first.Settings.Host + " " + address

@@ -122,10 +122,7 @@ const (
 
 // shown are the keys that hosts have shown to ssh since it last began to connect.
 func (w witness) shown() []hostkeys.Shown {
-	text, err := os.ReadFile(hostkeys.Record(w.files.witness))
-	if err != nil {
-		return nil
-	}
+	text, _ := os.ReadFile(hostkeys.Record(w.files.witness)) // it is missing if no host has shown one
 	return hostkeys.ParseRecord(string(text))
 }
 
