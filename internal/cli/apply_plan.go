@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -84,12 +85,7 @@ func (f *applyFlags) takePlannedGoal(goal string) error {
 
 // sayStale names the nodes for which the plan is out of date. One new plan helps them all.
 func sayStale(p Process, results []report.Result) {
-	var nodes []string
-	for _, r := range results {
-		if r.Verdict == verdict.Stale {
-			nodes = append(nodes, r.Node)
-		}
-	}
+	nodes := report.NodesOf(lists.Filter(results, func(r report.Result) bool { return r.Verdict == verdict.Stale }))
 	if len(nodes) > 0 {
 		say(p.Stderr, "the plan is out of date for %d of %d nodes, so nothing was written to their hosts; make a new plan for: %s", len(nodes), len(results), strings.Join(nodes, ", "))
 	}

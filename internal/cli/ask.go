@@ -167,7 +167,8 @@ func notAsWanted(plan []report.Planned, changing []string) (nodes []string) {
 func (f *mapFlags) showPlan(p Process, tty *os.File, out *output, planned []report.Planned, summary *report.Summary) {
 	p.Stdout, p.display = tty, display{}
 	outputs := []*output{newOutput(p, false, true, false)}
-	outputs[0].handler.(*screen.Text).Plans = plan.Form{All: f.verbose, Prompt: true, Rows: heightOf(tty), Rollback: f.verb == pipeline.Rollback}
+	_, rows, _ := term.GetSize(int(tty.Fd())) // 0 if it is unknown
+	outputs[0].handler.(*screen.Text).Plans = plan.Form{All: f.verbose, Prompt: true, Rows: rows, Rollback: f.verb == pipeline.Rollback}
 	if f.json {
 		outputs = append(outputs, &output{handler: out.handler, redactor: out.redactor})
 	}
@@ -179,15 +180,6 @@ func (f *mapFlags) showPlan(p Process, tty *os.File, out *output, planned []repo
 	}
 	fmt.Fprintln(tty)
 	outputs[0].emit(report.Record{Summary: summary})
-}
-
-// heightOf returns the number of a terminal's rows, or 0 if it is unknown.
-func heightOf(tty *os.File) int {
-	_, rows, err := term.GetSize(int(tty.Fd()))
-	if err != nil {
-		return 0
-	}
-	return rows
 }
 
 func question(verb pipeline.Verb, nodes []string) string {

@@ -166,7 +166,7 @@ flake that you don't trust, add --untrusted.`,
   deploy-ssh rollback web      roll web back to its last good system`,
 		Args: withoutVerb,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if lists(cmd, args) {
+			if asksForOverview(cmd, args) {
 				return overview(cmd.Context(), p, "", flags.nix)
 			}
 			flags.withoutVerb = !cmd.Flags().Changed("plan")

@@ -59,6 +59,7 @@ func TestUsage(t *testing.T) {
 		{args: []string{".#nodes", "-p", "4", "--batch", "2"}, code: 2, err: []string{"--batch 2 with --parallel 4"}},
 		{args: []string{".#nodes", "--goal", "build", "--canary", "1"}, code: 2, err: []string{"--canary can't be used with --goal build"}},
 		{args: []string{".#nodes", "--via-cache-key", "k:A"}, code: 2, err: []string{"--via-cache-key needs --via-cache"}},
+		{args: []string{".#nodes", "--via-cache-push", "attic", "--via-cache-key", "k:A", "--via-cache-fetch", "https://c"}, code: 2, err: []string{"--via-cache-fetch needs --via-cache"}},
 		{args: []string{".#nodes", "--via-cache", "https://c", "--via-cache-key", "k:A"}, code: 2, err: []string{`--via-cache-key "k:A"`, "NAME:BASE64"}},
 		{args: []string{".#nodes", "--via-cache", "ssh://c"}, code: 2, err: []string{"a binary cache"}},
 		{args: []string{".#nodes", "--via-cache", "https://ci:hunter2@c"}, code: 2, err: []string{"each host would get the password", "--via-cache-fetch"}},

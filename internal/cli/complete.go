@@ -20,6 +20,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // completionLimit is how long completion waits for Nix. Tests wait longer, because their
@@ -67,10 +68,8 @@ func (c completer) flag(f *pflag.Flag) cobra.CompletionFunc {
 		return fixed("auto\ton hosts that support it", "required\trefuse the other hosts", "never\teven if the map asks for it")
 	case f.Name == "build-host", f.Name == "build-hosts":
 		return func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
-			var all []string
-			for _, n := range c.nodes(cmd, args, "") { // its @ follows a user, and begins no tag
-				all = append(all, word[:strings.Index(word, "@")+1]+n.Name)
-			}
+			user := word[:strings.Index(word, "@")+1] // its @ follows a user, and begins no tag
+			all := lists.Map(c.nodes(cmd, args, ""), func(n nodemap.Node) string { return user + n.Name })
 			return beginning(all, word), nothing
 		}
 	case f.Name == "delta":
@@ -99,11 +98,7 @@ func goalWords() []string {
 		job.GoalBuild: "only builds", job.GoalPush: "builds and copies", job.GoalDryActivate: "shows what a switch would do",
 		job.GoalTest: "activates, keeps the boot default", job.GoalBoot: "sets the boot default, no activation", job.GoalSwitch: "activates and sets the boot default",
 	}
-	var words []string
-	for _, goal := range job.Goals() {
-		words = append(words, string(goal)+"\t"+meanings[goal])
-	}
-	return words
+	return lists.Map(job.Goals(), func(goal job.Goal) string { return string(goal) + "\t" + meanings[goal] })
 }
 
 func fixed(words ...string) cobra.CompletionFunc {
@@ -152,10 +147,7 @@ func beginning(candidates []string, word string) []string {
 
 // selectors completes the last name or tag of a list such as web,@eu&@data.
 func (c completer) selectors(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
-	given := ""
-	if i := strings.LastIndexAny(word, ",&"); i >= 0 {
-		given = word[:i+1]
-	}
+	given := word[:strings.LastIndexAny(word, ",&")+1]
 	var candidates []string
 	tagged := map[string][]string{}
 	for _, n := range c.nodes(cmd, args, word) {
@@ -177,10 +169,7 @@ func (c completer) assignments(cmd *cobra.Command, args []string, word string) (
 	if strings.Contains(word, "=") {
 		return nil, cobra.ShellCompDirectiveDefault
 	}
-	var names []string
-	for _, n := range c.nodes(cmd, args, word) {
-		names = append(names, n.Name+"=\t"+cmp.Or(n.Host, n.Name))
-	}
+	names := lists.Map(c.nodes(cmd, args, word), func(n nodemap.Node) string { return n.Name + "=\t" + cmp.Or(n.Host, n.Name) })
 	return beginning(names, word), nothing | cobra.ShellCompDirectiveNoSpace | cobra.ShellCompDirectiveKeepOrder
 }
 

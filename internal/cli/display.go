@@ -68,11 +68,8 @@ func (d display) begin(text *screen.Text) {
 // sameFile reports whether two streams lead to one file or pipe, as after 2>&1.
 func sameFile(a, b io.Writer) bool {
 	stat := func(w io.Writer) os.FileInfo {
-		file, ok := w.(*os.File)
-		if !ok {
-			return nil
-		}
-		info, _ := file.Stat() // os.SameFile is false for nil
+		file, _ := w.(*os.File)
+		info, _ := file.Stat() // nil for anything but an open file, and os.SameFile is false for nil
 		return info
 	}
 	return os.SameFile(stat(a), stat(b))

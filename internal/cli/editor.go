@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,10 +56,8 @@ var keepsHistory = regexp.MustCompile(`(^|[/ ])(code|code-insiders|code-oss|codi
 
 // editorOf returns the command that starts the operator's editor.
 func editorOf(p Process) (string, error) {
-	for _, name := range []string{"VISUAL", "EDITOR"} {
-		if editor := strings.TrimSpace(p.getenv(name)); editor != "" {
-			return editor, nil
-		}
+	if editor := cmp.Or(strings.TrimSpace(p.getenv("VISUAL")), strings.TrimSpace(p.getenv("EDITOR"))); editor != "" {
+		return editor, nil
 	}
 	for _, editor := range []string{"nano", "vim", "vi"} {
 		if _, err := p.local().Find(editor); err == nil {

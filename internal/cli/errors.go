@@ -34,15 +34,13 @@ func (e usageError) Unwrap() error { return e.cause }
 
 // hints returns what to try after an error of a command.
 func hints(cmd *cobra.Command, err error) []string {
-	var usage usageError
 	var unusable *flake.MapError
-	var unread *vault.Error
 	var program *child.Error
 	var refusal *trust.Refusal
 	switch {
 	case errors.As(err, &refusal):
 		return refusalHints(refusal)
-	case errors.As(err, &usage), errors.As(err, new(pipeline.UsageError)):
+	case errors.As(err, new(usageError)), errors.As(err, new(pipeline.UsageError)):
 		if errors.As(err, new(nextStep)) || strings.Contains(err.Error(), "\n  ") { // it has a remedy, which must come last
 			return nil
 		}
@@ -69,7 +67,7 @@ func hints(cmd *cobra.Command, err error) []string {
 	case errors.As(err, &unusable) && flake.LacksAttribute(err, unusable.Ref):
 		return []string{"with --file, the first argument is the attribute that has a NixOS configuration or a node map. " +
 			"It defaults to " + nodemap.Attribute + ", and the names of nodes come after it"}
-	case errors.As(err, &unread) && cmd.Flags().Lookup("no-secrets") != nil:
+	case errors.As(err, new(*vault.Error)) && cmd.Flags().Lookup("no-secrets") != nil:
 		if given, _ := cmd.Flags().GetBool("no-secrets"); given {
 			return []string{"--no-secrets doesn't cover the secrets of steps and passwords; apply and rollback leave steps out with --no-steps"}
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen/explain"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 func newExplain(p Process) *cobra.Command {
@@ -34,11 +35,7 @@ host key it will accept, and the generated ssh_config. It contacts no host.
 				if f.json {
 					return printJSON(p.Stdout, all)
 				}
-				var screens []string
-				for _, e := range all {
-					screens = append(screens, e.Text())
-				}
-				_, err := io.WriteString(p.Stdout, strings.Join(screens, "\n"))
+				_, err := io.WriteString(p.Stdout, strings.Join(lists.Map(all, explain.Node.Text), "\n"))
 				return err
 			})
 		},
@@ -69,18 +66,13 @@ func explanations(m *pipeline.Pipeline) []explain.Node {
 func connectionOf(id *ssh.Identity) explain.Connection {
 	c := explain.Connection{
 		Address: id.Effective.Get("hostname"), Port: id.Effective.Get("port"), User: id.Effective.Get("user"), Here: id.Here != nil,
-		Jumps: []string{}, ProxyCommand: id.Effective.Get("proxycommand"),
-		HostKey: id.Trust(), Weakened: orEmpty(id.Weakened), KnownHosts: orEmpty(id.KnownHosts), SavedKeys: id.Saved,
+		Jumps: orEmpty(lists.Map(id.Hops, ssh.Hop.String)), ProxyCommand: id.Effective.Get("proxycommand"),
+		Fallbacks: lists.Map(id.Fallbacks, func(at *ssh.Identity) string { return connectionOf(at).Destination() }),
+		HostKey:   id.Trust(), Weakened: orEmpty(id.Weakened), KnownHosts: orEmpty(id.KnownHosts), SavedKeys: id.Saved,
 		Notes: orEmpty(id.Notes), Config: id.Config,
 	}
 	if id.Settings.Check == ssh.Strict {
 		c.SavedKeys = ""
-	}
-	for _, h := range id.Hops {
-		c.Jumps = append(c.Jumps, h.String())
-	}
-	for _, at := range id.Fallbacks {
-		c.Fallbacks = append(c.Fallbacks, connectionOf(at).Destination())
 	}
 	if id.NotHere != "" {
 		c.Notes = append(c.Notes, id.NotHere)

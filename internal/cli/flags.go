@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -244,8 +245,9 @@ func (f *viaFlags) add(flags *pflag.FlagSet) {
 // check reads the flags. Its errors don't repeat a URL, which may contain a password.
 func (f *viaFlags) check() error {
 	if f.to == "" {
-		for flag, given := range map[string]bool{"via-cache-fetch": f.from != "", "via-cache-key": len(f.keys) > 0, "via-cache-push": f.push != ""} {
-			if given {
+		given := map[string]bool{"via-cache-fetch": f.from != "", "via-cache-key": len(f.keys) > 0, "via-cache-push": f.push != ""}
+		for _, flag := range slices.Sorted(maps.Keys(given)) {
+			if given[flag] {
 				return usageError{fmt.Errorf("--%s needs --via-cache", flag)}
 			}
 		}

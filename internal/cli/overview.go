@@ -27,8 +27,8 @@ import (
 // bare reports whether the command line is the program's name alone.
 func bare(cmd *cobra.Command, args []string) bool { return len(args) == 0 && cmd.Flags().NFlag() == 0 }
 
-// lists reports whether the command line asks for the overview: Nix's flags say how to read a flake, not what to do with it.
-func lists(cmd *cobra.Command, args []string) bool {
+// asksForOverview reports whether the command line names nothing to do: Nix's flags say how to read a flake, not what to do with it.
+func asksForOverview(cmd *cobra.Command, args []string) bool {
 	return len(args) == 0 && onlyNixFlags(cmd.Flags())
 }
 
@@ -38,7 +38,7 @@ func withoutVerb(cmd *cobra.Command, args []string) error {
 	if err := refOrPlan(cmd, args); err != nil {
 		return err
 	}
-	if a := argumentsOf(cmd, args); lists(cmd, args) || a.named || a.ref == "" || cmd.Flags().Changed("plan") {
+	if a := argumentsOf(cmd, args); asksForOverview(cmd, args) || a.named || a.ref == "" || cmd.Flags().Changed("plan") {
 		return nil
 	}
 	if on, _ := cmd.Flags().GetBool("untrusted"); on {

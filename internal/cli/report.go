@@ -15,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen/plan"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 func newReport(p Process) *cobra.Command {
@@ -142,13 +143,8 @@ func findRun(dir string, heads []history.Run, name string) (history.Run, error) 
 
 // outcome describes how a run ended in a few words.
 func outcome(run history.Run) string {
-	good := 0
-	for _, r := range run.Results {
-		if r.Verdict.Good() {
-			good++
-		}
-	}
-	text := fmt.Sprintf("%d of %d %s", good, len(run.Nodes), screen.Done(run.Goal))
+	good := lists.Filter(run.Results, func(r report.Result) bool { return r.Verdict.Good() })
+	text := fmt.Sprintf("%d of %d %s", len(good), len(run.Nodes), screen.Done(run.Goal))
 	switch {
 	case run.Running:
 		return text + " so far"

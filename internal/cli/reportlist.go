@@ -15,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -101,10 +102,7 @@ func listRuns(w io.Writer, colours screen.Colours, runs []history.Run, asJSON bo
 	if asJSON {
 		return printJSON(w, all)
 	}
-	var entries []string
-	for _, l := range all {
-		entries = append(entries, l.entry(colours, widthOfHelp(w)))
-	}
+	entries := lists.Map(all, func(l listed) string { return l.entry(colours, widthOfHelp(w)) })
 	_, err := io.WriteString(w, strings.Join(entries, "\n"))
 	return err
 }
@@ -141,10 +139,7 @@ func (l listed) entry(colours screen.Colours, width int) string {
 
 	isRollback := l.Verb == "rollback"
 	for _, same := range report.GroupBy(l.Nodes, func(r listedResult) verdict.Verdict { return r.Verdict }) {
-		var nodes []string
-		for _, r := range same {
-			nodes = append(nodes, r.Node)
-		}
+		nodes := lists.Map(same, func(r listedResult) string { return r.Node })
 		v := same[0].Verdict
 		word := screen.VerdictWord(v, isRollback)
 		switch {

@@ -6,12 +6,11 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/spf13/pflag"
-
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file is the one place that turns flags into a [pipeline.Request].
@@ -122,13 +121,7 @@ func (f *mapFlags) jobPart() job.Options {
 }
 
 func (f *mapFlags) pacePart() pipeline.Pace {
-	pace := pipeline.Pace{Policy: f.pace}
-	f.set.VisitAll(func(flag *pflag.Flag) {
-		if flag.Changed {
-			pace.Given = append(pace.Given, flag.Name)
-		}
-	})
-	return pace
+	return pipeline.Pace{Policy: f.pace, Given: lists.Filter(flagsIn(rolloutFlags), f.given)}
 }
 
 func (f *mapFlags) prompts(p Process) pipeline.Prompts {

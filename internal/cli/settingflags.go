@@ -5,6 +5,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // settingFlag declares a flag that overrides a field of a node's deploy settings.
@@ -147,11 +148,6 @@ func (s settingFlag) addTo(flags *pflag.FlagSet, usage string) {
 
 // settingNames returns the names of the [settingFlags] that match.
 func settingNames(matches func(settingFlag) bool) []string {
-	var names []string
-	for _, s := range settingFlags(new(nodemap.Deploy)) {
-		if matches(s) {
-			names = append(names, s.name)
-		}
-	}
-	return names
+	matching := lists.Filter(settingFlags(new(nodemap.Deploy)), matches)
+	return lists.Map(matching, func(s settingFlag) string { return s.name })
 }

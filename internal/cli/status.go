@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -78,12 +79,10 @@ for one that only waits for a reboot. The first of 1, 7, 5 and 8 that applies co
 
 // statusOutcomes returns what decides the exit code.
 func statusOutcomes(all []report.Status, detailed bool) []report.Outcome {
-	outcomes := make([]report.Outcome, len(all))
-	for i, st := range all {
-		outcomes[i] = st
+	return lists.Map(all, func(st report.Status) report.Outcome {
 		if detailed {
-			outcomes[i] = report.DetailedStatus{Status: st}
+			return report.DetailedStatus{Status: st}
 		}
-	}
-	return outcomes
+		return st
+	})
 }
