@@ -29,14 +29,10 @@ func (a alias) Set(text string) error {
 	return a.flag.Value.Set(text)
 }
 
-// addAliases adds the [flagAliases] to the program and its verbs.
-func addAliases(root *cobra.Command) {
-	for _, cmd := range append([]*cobra.Command{root}, root.Commands()...) {
-		for name, others := range flagAliases {
-			f := cmd.Flags().Lookup(name)
-			if f == nil {
-				continue
-			}
+// addAliases adds the [flagAliases] of a command's flags.
+func addAliases(cmd *cobra.Command) {
+	for name, others := range flagAliases {
+		if f := cmd.Flags().Lookup(name); f != nil {
 			for _, other := range others {
 				cmd.Flags().AddFlag(&pflag.Flag{Name: other, Value: alias{f}, Usage: f.Usage, DefValue: f.DefValue, NoOptDefVal: f.NoOptDefVal, Hidden: true})
 			}

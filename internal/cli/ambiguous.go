@@ -61,18 +61,12 @@ func isFlakeDir(p Process, dir string) bool {
 // checkGoalWord refuses `apply test` when test is also a node or a tag. As a goal, the word in `apply "$node"` would
 // reach the whole fleet.
 func checkGoalWord(m nodemap.Map, goal string) error {
-	var kind, selector string
-	for _, n := range m.Nodes {
-		if n.Name == goal {
-			kind, selector = "node", goal
-			break
+	kind, selector := "node", goal
+	if !slices.Contains(nodemap.Names(m.Nodes), goal) {
+		if !slices.ContainsFunc(m.Nodes, func(n nodemap.Node) bool { return slices.Contains(n.Tags, goal) }) {
+			return nil
 		}
-		if slices.Contains(n.Tags, goal) {
-			kind, selector = "tag", "@"+goal
-		}
-	}
-	if kind == "" {
-		return nil
+		kind, selector = "tag", "@"+goal
 	}
 	spellings := fmt.Sprintf("\n  for the goal, write --goal %s\n  for the %s, write --on %s", goal, kind, selector)
 	return ambiguous(fmt.Sprintf("%q is a goal and a %s", goal, kind), spellings)

@@ -136,6 +136,7 @@ func notACommand(cmd *cobra.Command, a arguments) error {
 		return unknownVerb(word, row)
 	}
 	comesBeforeNodes := len(a.words) > 1 && !a.named
+	text := fmt.Sprintf("%q is not a command; deploy-ssh --help lists them", word)
 	switch verb := nearest.Word(word, verbsOf(cmd)); {
 	case verb == word && a.named:
 		return fmt.Errorf("the command comes first: deploy-ssh %s %s …", verb, shell.Line(a.ref))
@@ -144,13 +145,12 @@ func notACommand(cmd *cobra.Command, a arguments) error {
 	case verb != "":
 		return fmt.Errorf("%q is not a command; did you mean %q?", word, verb)
 	case comesBeforeNodes || cmd.Flags().Changed("on") || cmd.Flags().Changed("exclude"):
-		return fmt.Errorf("%q is not a command; deploy-ssh --help lists them", word)
+		return errors.New(text)
 	}
 	words := a.words
 	if a.named {
 		words = slices.Concat([]string{a.ref}, words)
 	}
-	text := fmt.Sprintf("%q is not a command; deploy-ssh --help lists them", word)
 	text += "\n  if it is a node, put a command first:  deploy-ssh plan " + shell.Line(words...)
 	if len(words) == 1 && !strings.ContainsAny(word, "@,*") {
 		text += "\n  if it is a flake, write it as a path:  deploy-ssh plan ./" + word

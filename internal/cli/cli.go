@@ -187,10 +187,13 @@ flake that you don't trust, add --untrusted.`,
 	root.SetUsageTemplate(usageTemplate(root.UsageTemplate(), widthOfHelp(p.Stdout)))
 	root.SetFlagErrorFunc(flagError)
 	addVerbs(root, p)
-	addAliases(root)
-	addDeployRSFlags(root)
-	checkWords(root, joinOptions(p.Args))
-	addCompletions(root, p)
+	line := joinOptions(p.Args)
+	for _, cmd := range append([]*cobra.Command{root}, root.Commands()...) {
+		addAliases(cmd)
+		addDeployRSFlags(cmd)
+		checkWords(cmd, line)
+		addCompletions(cmd, p)
+	}
 	return root
 }
 

@@ -30,27 +30,25 @@ var completionLimit = 10 * time.Second
 // nothing tells the shell not to complete file names.
 const nothing = cobra.ShellCompDirectiveNoFileComp
 
-// addCompletions adds completion to the arguments and flags of every verb. It recognises
+// addCompletions adds completion to the arguments and flags of a command. It recognises
 // flags by the names of their values, so that a new flag needs nothing here. Completion
 // contacts no host, and an error gives no candidates.
-func addCompletions(root *cobra.Command, p Process) {
+func addCompletions(cmd *cobra.Command, p Process) {
 	if len(p.Args) == 0 || !strings.HasPrefix(p.Args[0], cobra.ShellCompRequestCmd) {
 		return // cobra keeps each flag's completion in a global map, and with it the whole tree of commands
 	}
-	for _, cmd := range append([]*cobra.Command{root}, root.Commands()...) {
-		c := completer{p: p}
-		if cmd.ValidArgsFunction == nil && strings.Contains(cmd.Use, "[FLAKE") {
-			cmd.ValidArgsFunction = c.words(strings.Contains(cmd.Use, "NODE"))
-		} else if cmd.ValidArgsFunction == nil && cmd.ValidArgs == nil {
-			cmd.ValidArgsFunction = cobra.NoFileCompletions
-		}
-		cmd.Flags().VisitAll(func(f *pflag.Flag) {
-			if complete := c.flag(f); complete != nil {
-				// The root has the flags of apply, but needs its own registration.
-				_ = cmd.RegisterFlagCompletionFunc(f.Name, complete)
-			}
-		})
+	c := completer{p: p}
+	if cmd.ValidArgsFunction == nil && strings.Contains(cmd.Use, "[FLAKE") {
+		cmd.ValidArgsFunction = c.words(strings.Contains(cmd.Use, "NODE"))
+	} else if cmd.ValidArgsFunction == nil && cmd.ValidArgs == nil {
+		cmd.ValidArgsFunction = cobra.NoFileCompletions
 	}
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if complete := c.flag(f); complete != nil {
+			// The root has the flags of apply, but needs its own registration.
+			_ = cmd.RegisterFlagCompletionFunc(f.Name, complete)
+		}
+	})
 }
 
 // completer finds candidates.

@@ -18,24 +18,22 @@ var alwaysOn = []string{"fast", "no-reexec", "skip-checks"}
 
 // addDeployRSFlags adds [alwaysOn], and the flags of deploy-rs that set one of ours to a particular value. Like aliases they are hidden,
 // and the rest of the program sees only our flag.
-func addDeployRSFlags(root *cobra.Command) {
-	for _, cmd := range append([]*cobra.Command{root}, root.Commands()...) {
-		flags := cmd.Flags()
-		if own := flags.Lookup("goal"); own != nil && cmd.Name() != "plan" {
-			for _, goal := range []job.Goal{job.GoalTest, job.GoalBoot} {
-				addTranslated(flags, string(goal), "true", func(text string) error { return setGoal(own, goal, text) })
-			}
+func addDeployRSFlags(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	if own := flags.Lookup("goal"); own != nil && cmd.Name() != "plan" {
+		for _, goal := range []job.Goal{job.GoalTest, job.GoalBoot} {
+			addTranslated(flags, string(goal), "true", func(text string) error { return setGoal(own, goal, text) })
 		}
-		if flags.Lookup("goal") != nil {
-			for _, name := range alwaysOn {
-				addTranslated(flags, name, "true", takesNoValue)
-			}
+	}
+	if flags.Lookup("goal") != nil {
+		for _, name := range alwaysOn {
+			addTranslated(flags, name, "true", takesNoValue)
 		}
-		if many(flags) {
-			addTranslated(flags, "groups", "", func(text string) error {
-				return flags.Set("on", "@"+strings.ReplaceAll(text, ",", ",@"))
-			})
-		}
+	}
+	if many(flags) {
+		addTranslated(flags, "groups", "", func(text string) error {
+			return flags.Set("on", "@"+strings.ReplaceAll(text, ",", ",@"))
+		})
 	}
 }
 

@@ -152,7 +152,5 @@ func (f *diffFlags) show(ctx context.Context, p Process, out *output, all []repo
 	for i := range all {
 		out.emit(report.Record{Planned: &all[i]})
 	}
-	summary := f.summarize(ctx, out, all)
-	out.emit(report.Record{Summary: summary})
-	return out.exit(summary.ExitCode)
+	return out.exit(f.summarize(ctx, out, all).ExitCode)
 }

@@ -100,10 +100,7 @@ type invalidValue struct{ *pflag.InvalidValueError }
 func (e invalidValue) Unwrap() error { return e.InvalidValueError }
 
 func (e invalidValue) Error() string {
-	value := e.GetValue()
-	if value == "" {
-		value = `""`
-	}
+	value := cmp.Or(e.GetValue(), `""`)
 	name, why := e.GetFlag().Name, e.InvalidValueError.Unwrap()
 	switch {
 	case errors.As(why, new(*csv.ParseError)):

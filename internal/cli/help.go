@@ -13,6 +13,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -36,17 +37,16 @@ func FlagGroups(flags *pflag.FlagSet) []FlagGroup {
 		return []FlagGroup{{"Flags", flags}}
 	}
 	var groups []FlagGroup
-	grouped := map[string]bool{}
+	grouped := unsorted()
 	for _, g := range flagGroups {
-		set := pick(flags, g.names)
-		set.VisitAll(func(f *pflag.Flag) { grouped[f.Name] = true })
-		if set.HasFlags() {
+		if set := pick(flags, g.names); set.HasFlags() {
+			grouped.AddFlagSet(set)
 			groups = append(groups, FlagGroup{g.title, set})
 		}
 	}
 	rest := unsorted()
 	flags.VisitAll(func(f *pflag.Flag) {
-		if !grouped[f.Name] && !f.Hidden {
+		if grouped.Lookup(f.Name) == nil && !f.Hidden {
 			rest.AddFlag(f)
 		}
 	})
@@ -64,13 +64,8 @@ func brief(cmd *cobra.Command) bool { return cmd.HasParent() && many(cmd.Flags()
 
 // commonFlagsOf are the [commonFlags], with those that are rare elsewhere but that the command's examples use.
 func commonFlagsOf(cmd *cobra.Command) []string {
-	names := slices.Clone(commonFlags)
-	for _, name := range []string{"keep-generations", "keep-days"} {
-		if strings.Contains(cmd.Example, "--"+name) {
-			names = append(names, name)
-		}
-	}
-	return names
+	inExample := func(name string) bool { return strings.Contains(cmd.Example, "--"+name) }
+	return slices.Concat(commonFlags, lists.Filter([]string{"keep-generations", "keep-days"}, inExample))
 }
 
 // pick returns those of the named flags that exist, in the order of the names.

@@ -5,6 +5,8 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // needsRAMDisk says that [memoryDirs] are on a disk.
@@ -12,13 +14,9 @@ const needsRAMDisk = false
 
 // memoryDirs are folders whose files are in memory.
 func memoryDirs(getenv func(string) string) []string {
-	var found []string
-	for _, dir := range []string{getenv("XDG_RUNTIME_DIR"), fmt.Sprintf("/run/user/%d", os.Getuid()), "/dev/shm"} {
+	return lists.Filter([]string{getenv("XDG_RUNTIME_DIR"), fmt.Sprintf("/run/user/%d", os.Getuid()), "/dev/shm"}, func(dir string) bool {
 		var fs unix.Statfs_t
 		// #nosec G115 -- magic numbers have 32 bits, in a field whose type depends on the CPU
-		if dir != "" && unix.Statfs(dir, &fs) == nil && (uint32(fs.Type) == unix.TMPFS_MAGIC || uint32(fs.Type) == unix.RAMFS_MAGIC) {
-			found = append(found, dir)
-		}
-	}
-	return found
+		return dir != "" && unix.Statfs(dir, &fs) == nil && (uint32(fs.Type) == unix.TMPFS_MAGIC || uint32(fs.Type) == unix.RAMFS_MAGIC)
+	})
 }

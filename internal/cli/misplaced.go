@@ -16,19 +16,17 @@ import (
 )
 
 // checkWords adds the checks that all verbs with a node map share to their own checks of arguments.
-func checkWords(root *cobra.Command, line []string) {
-	for _, cmd := range append([]*cobra.Command{root}, root.Commands()...) {
-		if !many(cmd.Flags()) {
-			continue
+func checkWords(cmd *cobra.Command, line []string) {
+	if !many(cmd.Flags()) {
+		return
+	}
+	own := cmd.Args
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		a := argumentsOf(cmd, args)
+		if err := cmp.Or(misplaced(cmd, a, line), groupsAlone(cmd, a)); err != nil {
+			return usageError{err}
 		}
-		own := cmd.Args
-		cmd.Args = func(cmd *cobra.Command, args []string) error {
-			a := argumentsOf(cmd, args)
-			if err := cmp.Or(misplaced(cmd, a, line), groupsAlone(cmd, a)); err != nil {
-				return usageError{err}
-			}
-			return own(cmd, args)
-		}
+		return own(cmd, args)
 	}
 }
 
@@ -41,9 +39,8 @@ func misplaced(cmd *cobra.Command, a arguments, line []string) error {
 	for _, f := range flagsWithWords(cmd, line) {
 		nodes := slices.DeleteFunc(slices.Clone(f.words), func(word string) bool { return !slices.Contains(a.words, word) })
 		switch word := f.words[0]; {
-		case f.Value.Type() == "bool" && len(nodes) > 0 && (word == "true" || word == "false") && !has(cmd, inspectsMap):
-			return fmt.Errorf("the value of --%s needs an equals sign: write --%[1]s=%s", f.Name, word)
-		case f.value == f.NoOptDefVal && pasted.IsModeOf(f.Name, word):
+		case f.Value.Type() == "bool" && len(nodes) > 0 && (word == "true" || word == "false") && !has(cmd, inspectsMap),
+			f.value == f.NoOptDefVal && pasted.IsModeOf(f.Name, word):
 			return fmt.Errorf("the value of --%s needs an equals sign: write --%[1]s=%s", f.Name, word)
 		case f.Name == "sudo" && len(nodes) > 0 && !cmd.HasParent():
 			return errors.New("unlike in deploy-rs, --sudo takes no command; for doas or run0, write --elevate PROGRAM")

@@ -184,23 +184,21 @@ func (o *output) keepFailures(plan []report.Planned, interrupted bool) {
 	defer o.mu.Unlock()
 	kept := o.kept
 	o.kept = nil
-	var nodes []string
 	var results []report.Result
 	for _, n := range plan {
 		if n.Verdict == "" || n.Verdict.Good() {
 			continue
 		}
-		nodes = append(nodes, n.Node)
 		results = append(results, report.Result{
 			Time: time.Now(), Node: n.Node, Verdict: n.Verdict, Class: n.Verdict.Row().Class, HostChanged: verdict.No,
 			Reason: n.Reason, Meaning: n.Meaning, Next: n.Next, Commands: n.Commands, Toplevel: n.Wanted, Messages: message.In(append(message.Notes{n.Reason}, n.Warnings...)...), Dangers: n.Dangers,
 		})
 	}
-	if kept == nil || len(nodes) == 0 {
+	if kept == nil || len(results) == 0 {
 		return
 	}
 	defer kept.Close()
-	records := []report.Record{{Plan: &report.Plan{Nodes: nodes}}}
+	records := []report.Record{{Plan: &report.Plan{Nodes: report.NodesOf(results)}}}
 	for i := range results {
 		records = append(records, o.redactor.Record(report.Record{Result: &results[i]}))
 	}

@@ -24,9 +24,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// bare reports whether the command line is the program's name alone.
-func bare(cmd *cobra.Command, args []string) bool { return len(args) == 0 && cmd.Flags().NFlag() == 0 }
-
 // asksForOverview reports whether the command line names nothing to do: Nix's flags say how to read a flake, not what to do with it.
 func asksForOverview(cmd *cobra.Command, args []string) bool {
 	return len(args) == 0 && onlyNixFlags(cmd.Flags())

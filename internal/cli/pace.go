@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -28,7 +29,7 @@ func describeRollout(p rollout.Policy, plan []report.Planned, changing []string)
 		canaries = changing
 	}
 	canaries = canaries[:min(p.Canary, len(canaries))]
-	rest := slices.DeleteFunc(slices.Clone(changing), func(node string) bool { return slices.Contains(canaries, node) })
+	rest := lists.Without(changing, canaries)
 	pace := "one at a time, starting with " + append(rest, "")[0]
 	switch {
 	case len(rest) == 1:
@@ -72,11 +73,11 @@ const (
 // parallelHint says how much shorter a successful serial deploy could have been; empty if not much. Nodes that wait for
 // others, reboot or have steps may be meant to go one at a time.
 func parallelHint(nodes []nodemap.Node, results []report.Result) string {
-	if slices.ContainsFunc(nodes, func(n nodemap.Node) bool { return len(n.DependsOn)+len(n.Before) > 0 }) {
+	if len(results) == 0 || slices.ContainsFunc(nodes, func(n nodemap.Node) bool { return len(n.DependsOn)+len(n.Before) > 0 }) {
 		return ""
 	}
 	var took []float64
-	var serial, parallel float64
+	var serial float64
 	for _, r := range results {
 		if r.Rebooted || (!r.Verdict.Good() && r.Verdict != verdict.Skipped) {
 			return ""
@@ -84,11 +85,9 @@ func parallelHint(nodes []nodemap.Node, results []report.Result) string {
 		took = append(took, r.Seconds)
 		serial += r.Seconds
 	}
-	if len(took) > 0 {
-		parallel = took[0]
-		for wave := range slices.Chunk(took[1:], suggestedWidth) {
-			parallel += slices.Max(wave)
-		}
+	parallel := took[0]
+	for wave := range slices.Chunk(took[1:], suggestedWidth) {
+		parallel += slices.Max(wave)
 	}
 	if serial < 2*parallel || serial-parallel < worthAHint.Seconds() {
 		return ""

@@ -139,7 +139,6 @@ func (f *planFlags) plan(ctx context.Context, p Process) error {
 			return err
 		}
 		summary := f.summarize(ctx, out, all)
-		out.emit(report.Record{Summary: summary})
 		code := summary.ExitCode
 		if file == nil || ctx.Err() != nil {
 			return out.exit(code)
@@ -214,11 +213,12 @@ func writePlan(file *renameio.PendingFile, run *pipeline.Pipeline, all []report.
 	return file.CloseAtomicallyReplace()
 }
 
-// summarize makes the summary of a plan or a diff, with the exit code of --detailed-exitcode.
+// summarize emits and returns the summary of a plan or a diff, with the exit code of --detailed-exitcode.
 func (f *planFlags) summarize(ctx context.Context, out *output, all []report.Planned) *report.Summary {
 	summary := report.Summarize(all, ctx.Err() != nil, time.Since(out.began))
 	if f.detailedExitCode && summary.ExitCode == verdict.ExitGood && slices.ContainsFunc(all, report.Planned.Changes) {
 		summary.ExitCode = verdict.ExitChanges
 	}
+	out.emit(report.Record{Summary: summary})
 	return summary
 }

@@ -43,21 +43,15 @@ edited files on disk, so use another editor for secrets.`,
 			}
 			return err
 		},
-		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			files, to, err := filesAndAudience(cmd, p, args)
-			if err != nil {
-				return err
-			}
-			return editSecret(cmd.Context(), p, files[0], to, fromStdin)
-		},
 	}
 	cmd.Flags().BoolVar(&fromStdin, "stdin", false, "read the new content from standard input instead of opening an editor")
-	return withOffline(cmd)
+	return onAgeFiles(p, cmd, func(ctx context.Context, files []string, to audience) error {
+		return editSecret(ctx, p, files[0], to, fromStdin)
+	})
 }
 
 func newSecretsRekey(p Process) *cobra.Command {
-	return withOffline(&cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "rekey FILE... [FLAKE#NODES] [flags] [-- NIX ARGS]",
 		Short: "Re-encrypt files after the map's recipients have changed",
 		Long: `Re-encrypts age files for the current recipients of the node map (.#nodes unless you name
@@ -71,19 +65,21 @@ the secrets themselves too.`,
 			}
 			return err
 		},
-		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			files, to, err := filesAndAudience(cmd, p, args)
-			if err != nil {
-				return err
-			}
-			return rekey(cmd.Context(), p, files, to)
-		},
-	})
+	}
+	return onAgeFiles(p, cmd, func(ctx context.Context, files []string, to audience) error { return rekey(ctx, p, files, to) })
 }
 
-// withOffline adds the flag that the error about a flake which can't be fetched advises.
-func withOffline(cmd *cobra.Command) *cobra.Command {
+// onAgeFiles completes a command that encrypts the files among its arguments.
+func onAgeFiles(p Process, cmd *cobra.Command, encrypt func(context.Context, []string, audience) error) *cobra.Command {
+	cmd.ValidArgsFunction = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		files, to, err := filesAndAudience(cmd, p, args)
+		if err != nil {
+			return err
+		}
+		return encrypt(cmd.Context(), files, to)
+	}
+	// The error about a flake that can't be fetched advises this flag.
 	cmd.Flags().Bool("offline", false, "download nothing on this machine (as in nix)")
 	return cmd
 }

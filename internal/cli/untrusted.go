@@ -82,7 +82,8 @@ func keepDistrust(p Process, cmd *cobra.Command, text string) string {
 // checkTrust refuses a command line that needs a trusted map, if the operator doesn't trust it.
 func checkTrust(p Process, cmd *cobra.Command, args []string) error {
 	by := distrust(p, cmd.Flags())
-	if by == "" || !cmd.HasParent() && bare(cmd, args) {
+	isNameAlone := !cmd.HasParent() && len(args) == 0 && cmd.Flags().NFlag() == 0
+	if by == "" || isNameAlone {
 		return nil
 	}
 	if verb := strings.Fields(verbPath(cmd))[1]; !has(cmd, allowsUntrusted) {
