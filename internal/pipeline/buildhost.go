@@ -16,7 +16,7 @@ import (
 // buildHostOf is a node's setting of build hosts, see [nodemap.SplitBuildHosts]; empty for none.
 func (p *Pipeline) buildHostOf(n nodemap.Node) string {
 	if p.evaluatesElsewhere(n) {
-		return p.remoteBuilder(n)
+		return p.remote.builders[n.Name]
 	}
 	if p.Source.Plan == nil {
 		return n.BuildHost(p.Overrides)

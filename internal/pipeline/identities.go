@@ -220,14 +220,11 @@ func noteSameAddress(nodes []nodemap.Node, identities map[string]*ssh.Identity) 
 	first := map[string]string{}
 	for _, n := range nodes {
 		id := identities[n.Name]
-		// Nodes in different networks can share a private address, and have a fallback each.
-		if id == nil || id.Here != nil || len(id.Fallbacks) > 0 {
+		// Nodes in different networks can share a private address, and have a fallback or a proxy command each.
+		if id == nil || id.Here != nil || len(id.Fallbacks) > 0 || id.Effective.Given("proxycommand") != "" {
 			continue
 		}
 		address, port := strings.ToLower(id.Effective.Get("hostname")), id.Effective.Get("port")
-		if id.Effective.Given("proxycommand") != "" {
-			continue
-		}
 		place := address + " " + port
 		for _, hop := range id.Hops {
 			place += " " + hop.String()

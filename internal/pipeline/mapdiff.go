@@ -45,10 +45,8 @@ func compareSettings(p *report.Planned, old, n nodemap.Node) {
 	eachDifference(old.Facts, n.Facts, func(name string, state files.State) {
 		p.Warnings = p.Warnings.Add(fmt.Sprintf("the fact %q was %s", name, state))
 	})
-	for _, part := range old.Parts() {
-		if !slices.Contains(n.Parts(), part) {
-			p.Warnings = p.Warnings.Add(fmt.Sprintf("the profile %q was removed from the map; the host keeps it", part))
-		}
+	for _, part := range lists.Without(old.Parts(), n.Parts()) {
+		p.Warnings = p.Warnings.Add(fmt.Sprintf("the profile %q was removed from the map; the host keeps it", part))
 	}
 }
 

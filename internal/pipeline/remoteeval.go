@@ -24,9 +24,6 @@ func (p *Pipeline) evaluatesElsewhere(n nodemap.Node) bool {
 	return elsewhere
 }
 
-// remoteBuilder names the build hosts of such a node; empty if its own host builds it.
-func (p *Pipeline) remoteBuilder(n nodemap.Node) string { return p.remote.builders[n.Name] }
-
 // onlyEvaluates reports whether the run builds no system.
 func (p *Pipeline) onlyEvaluates() bool { return p.Verb.Has(buildsNothing) || p.Build.Skip }
 
@@ -127,7 +124,7 @@ func (p *Pipeline) buildElsewhere(ctx context.Context) error {
 	for _, n := range p.online() {
 		switch {
 		case !p.evaluatesElsewhere(n):
-		case p.remoteBuilder(n) == "":
+		case p.buildHostOf(n) == "":
 			// What a host says about its system never gets into Owners, where it could have another node refused.
 			own = append(own, n)
 		case p.fleet.Owners != nil:

@@ -149,18 +149,14 @@ func lastFailed(lasts []history.Last, nodes []nodemap.Node) (failed, notes []str
 			unknown = append(unknown, n.Name)
 		}
 	}
-	for _, group := range []struct {
-		text  string
-		nodes []string
-	}{
-		{"retrying ", again},
-		{"not retrying nodes that are no longer in the map: ", gone},
-		{"not retrying nodes that have no recorded run with this goal: ", unknown},
-	} {
-		if len(group.nodes) > 0 {
-			notes = append(notes, group.text+report.Some(group.nodes))
+	note := func(text string, nodes []string) {
+		if len(nodes) > 0 {
+			notes = append(notes, text+report.Some(nodes))
 		}
 	}
+	note("retrying ", again)
+	note("not retrying nodes that are no longer in the map: ", gone)
+	note("not retrying nodes that have no recorded run with this goal: ", unknown)
 	return failed, notes
 }
 

@@ -31,9 +31,7 @@ func (p *Pipeline) newFleet() *fleet.Fleet {
 		FailedLate: p.Past.History.lateFailures(), Lockout: p.Past.History.Lockout,
 	}
 	f.Tools.CheckGet = p.checkGet
-	for _, n := range slices.Concat(p.Nodes, p.Map.Nodes) {
-		f.Tools.Nodes = append(f.Tools.Nodes, n.Name)
-	}
+	f.Tools.Nodes = names(slices.Concat(p.Nodes, p.Map.Nodes))
 	if p.Verb.Has(RollsOut) {
 		// A command that follows a switch runs for longer, but reports something now and then.
 		f.Limits.Silence = p.Login.SSH.CommandTimeout + 10*time.Second

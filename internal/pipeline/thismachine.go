@@ -15,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/elevate"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -224,10 +225,8 @@ func (p *Pipeline) rivalOf(ctx context.Context, this local.Machine, chosen strin
 		return "", err
 	}
 	nodes = candidates(m, this)
-	for _, name := range configurations {
-		if !slices.Contains(names(nodes), name) {
-			nodes = append(nodes, nodemap.Node{Name: name})
-		}
+	for _, name := range lists.Without(configurations, names(nodes)) {
+		nodes = append(nodes, nodemap.Node{Name: name})
 	}
 	if rival := this.Rival(nodes, chosen); rival != "" || local.IsCommonName(this.HostName) {
 		return rival, nil
