@@ -49,11 +49,9 @@ let
     isString
     length
     listToAttrs
-    map
     mapAttrs
     match
     pathExists
-    removeAttrs
     replaceStrings
     seq
     storeDir
@@ -212,28 +210,12 @@ let
 
   # Problems are { path, text }, the path as `nodes.web.toplevel`.
   problem = path: text: { inherit path text; };
-  unique =
-    problems:
-    attrValues (
-      listToAttrs (
-        map (p: {
-          name = toJSON p;
-          value = p;
-        }) problems
-      )
-    );
+  unique = problems: map head (attrValues (groupBy toJSON problems));
   quoted = name: if match "[a-zA-Z0-9_$-]+" name != null then name else toJSON name;
   nodePath = name: "nodes.${quoted name}";
 
   # A set for looking up which texts are in a list.
-  setOf =
-    texts:
-    listToAttrs (
-      map (name: {
-        inherit name;
-        value = null;
-      }) texts
-    );
+  setOf = groupBy (text: text);
 
   wanted = "expected a node map: an attribute set of nodes by name, such as { web.host = \"web.example.org\"; }, or a list of nodes";
 

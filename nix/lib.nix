@@ -11,27 +11,15 @@ let
     isList
     isString
     length
-    map
     mapAttrs
     toJSON
-    typeOf
     ;
 
   refuse = argument: found: wanted: remedy:
     throw "deploy-ssh.lib.mkNodes: ${argument}: got ${found}, but expected ${wanted}. ${remedy}";
 
-  kind = v: {
-    bool = "a boolean";
-    float = "a number";
-    int = "a number";
-    lambda = "a function";
-    list = "a list";
-    null = "null";
-    path = "a Nix path";
-    set = if (v.type or null) == "derivation" then "a package" else "an attribute set";
-    string = "a string";
-  }.${typeOf v} or "a ${typeOf v}";
   check = import ./check.nix;
+  inherit (check.contract null) kind;
   nodePath = name: "nodes." + (if builtins.match "[a-zA-Z0-9_$-]+" name != null then name else toJSON name);
 
   names = list: if list == [ ] then "none" else concatStringsSep ", " list;
@@ -254,21 +242,10 @@ in
         else
           refuse "combined" (toJSON v) "a system, or the name of a configuration (there are: ${names (attrNames configurations)})" "Correct the name";
     in
-    {
+    builtins.intersectAttrs { order = null; rollout = null; recipients = null; } given
+    // {
       inherit nodes;
-      defaults =
-        let
-          v = given.defaults or { };
-        in
-        if isAttrs v && (v.type or null) != "derivation" then withChecked "defaults" v else v;
+      defaults = withChecked "defaults" (given.defaults or { });
     }
-    // (if given ? order then { inherit (given) order; } else { })
-    // (if given ? rollout then { inherit (given) rollout; } else { })
-    // (if given ? recipients then { inherit (given) recipients; } else { })
-    // (
-      if given ? combined then
-        { combined = if combinedName == null then given.combined else configurations.${combinedName}; }
-      else
-        { }
-    );
+    // (if given ? combined then { combined = if combinedName == null then given.combined else configurations.${combinedName}; } else { });
 }

@@ -17,10 +17,8 @@ let
     isFunction
     isList
     isString
-    map
     mapAttrs
     match
-    removeAttrs
     unsafeGetAttrPos
     ;
   check = import ./check.nix;

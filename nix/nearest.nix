@@ -7,7 +7,6 @@ let
     genList
     head
     length
-    map
     stringLength
     substring
     ;

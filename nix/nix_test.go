@@ -152,14 +152,14 @@ func TestMkNodesErrors(t *testing.T) {
 		`{ nodes = 5; }`:                     "mkNodes: nodes: got a number, but expected an attribute set by node name, or a list of nodes",
 		`{ nodes = [ { toplevel = 1; } ]; }`: "mkNodes: nodes[0]: got a node without `name`, but expected a node with a name. Write { name",
 		`{ nodes = [ 5 ]; }`:                 "mkNodes: nodes[0]: got a number, but expected a node with a name",
-		`{ nodes.web = system "x"; }`:        "mkNodes: nodes.web: got a package, but expected the settings of a node",
+		`{ nodes.web = system "x"; }`:        "mkNodes: nodes.web: got a package (x), but expected the settings of a node",
 		`{ nodes.rollout.parallel = 2; rollout.batch = 1; }`:                                   "`rollout` is given twice",
 		`{ nodes.web = { }; }`:                                                                 "mkNodes: nodes.web: got no `toplevel` and no configuration of this name (there are: none)",
 		`{ nodes.web = { toplevel = 1; ssh.options = [ "Port=1" "-p 22" ]; }; }`:               "mkNodes: nodes.web.ssh.options[1]: got \"-p 22\", but expected a bare Key=Value option of ssh_config, such as Port=2222: ",
 		`{ nodes = [ { name = "w.1"; toplevel = 1; ssh.options = [ "logLevel=QUIET" ]; } ]; }`: "mkNodes: nodes.\"w.1\".ssh.options[0]: got \"logLevel=QUIET\", but expected an option that deploy-ssh doesn't set itself. Remove it: deploy-ssh reads ssh's log",
 		`{ nodes.web.toplevel = 1; defaults.ssh.options = [ 5 ]; }`:                            "mkNodes: defaults.ssh.options[0]: got a number, but expected a bare Key=Value",
 		`{ nodes.web = { toplevel = 1; ssh.options = [ "A BEGIN PRIVATE KEY hunter2" ]; }; }`:  "mkNodes: nodes.web.ssh.options[0]: got a private key, but expected a bare",
-		`{ nixosConfigurations = system "x"; }`:                                                "mkNodes: nixosConfigurations: got a package, but expected an attribute set of NixOS configurations",
+		`{ nixosConfigurations = system "x"; }`:                                                "mkNodes: nixosConfigurations: got a package (x), but expected an attribute set of NixOS configurations",
 	} {
 		_, err := eval(t, store, `map (lib.mkNodes `+argument+`)`)
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "got \"A BEGIN") {

@@ -28,7 +28,6 @@ let
     isString
     length
     match
-    removeAttrs
     toJSON
     unsafeDiscardStringContext
     ;

@@ -21,10 +21,8 @@ let
     isList
     isString
     length
-    map
     mapAttrs
     match
-    removeAttrs
     replaceStrings
     typeOf
     ;

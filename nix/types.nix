@@ -20,7 +20,6 @@ let
     isList
     isString
     mapAttrs
-    removeAttrs
     replaceStrings
     tail
     ;
@@ -38,34 +37,28 @@ let
   check = import ./check.nix;
   inherit (check) definitions sentence;
 
+  newType =
+    name: description: merge: check:
+    mkOptionType {
+      name = "deploy-ssh-${name}";
+      descriptionClass = "composite";
+      inherit description merge check;
+    };
+
   # A text under a rule of the schema.
   text =
     rule:
     let
-      definition = check.definitions.${rule};
-    in
-    mkOptionType {
-      name = "deploy-ssh-${rule}";
-      description =
-        definition.description
-        + (
-          if rule == "option" then
-            ", and none of the keywords ${concatStringsSep ", " (attrNames definition."x-refused")}, which deploy-ssh sets itself"
-          else
-            ""
-        );
-      descriptionClass = "composite";
-      check =
+      definition = definitions.${rule};
+      refused = ", and none of the keywords ${concatStringsSep ", " (attrNames definition."x-refused")}, which deploy-ssh sets itself";
+      admits =
         value:
         if definition."x-store" or false && !(isString value) then
           builtins.typeOf value == "path" || value ? outPath
         else
           isString value && check.admits rule value;
-      merge = lib.mergeEqualOption;
-    }
-    // {
-      pattern = check.pattern rule;
-    };
+    in
+    newType rule (definition.description + (if rule == "option" then refused else "")) lib.mergeEqualOption admits // { pattern = check.pattern rule; };
 
   # The text types, by the names of their rules.
   texts = mapAttrs (rule: _: text rule) (
@@ -73,23 +66,11 @@ let
   );
   inherit (texts) name;
 
-  # Only the program looks at a system, and only at those of selected nodes.
-  toplevel = mkOptionType {
-    name = "deploy-ssh-toplevel";
-    description = "a system: a derivation, a NixOS configuration or a store path";
-    descriptionClass = "composite";
-    check = _: true;
-    merge = lib.mergeOneOption;
-  };
-
-  # The same goes for profiles.
-  package = mkOptionType {
-    name = "deploy-ssh-package";
-    description = "a home-manager or nix-darwin configuration, a package or a store path";
-    descriptionClass = "composite";
-    check = value: isString value || value ? outPath || value ? config;
-    merge = lib.mergeOneOption;
-  };
+  # Only the program looks at a system, and only at those of selected nodes. The same goes for profiles.
+  toplevel = newType "toplevel" "a system: a derivation, a NixOS configuration or a store path" lib.mergeOneOption (_: true);
+  package = newType "package" "a home-manager or nix-darwin configuration, a package or a store path" lib.mergeOneOption (
+    value: isString value || value ? outPath || value ? config
+  );
   profile = submodule {
     options = optionsOf (definitions.profile // { properties = removeAttrs definitions.profile.properties [ "package" ]; }) // {
       package = mkOption {
@@ -109,15 +90,7 @@ let
     if isList nodes then map trimmed nodes else mapAttrs (_: trimmed) nodes;
 
   # What no pattern can say.
-  other =
-    rule: check:
-    mkOptionType {
-      name = "deploy-ssh-${rule}";
-      inherit (definitions.${rule}) description;
-      descriptionClass = "composite";
-      inherit check;
-      merge = lib.mergeEqualOption;
-    };
+  other = rule: newType rule definitions.${rule}.description lib.mergeEqualOption;
   inRange = rule: n: isInt n && n >= definitions.${rule}.minimum && n <= definitions.${rule}.maximum;
   others = {
     value = other "value" (_: true);

@@ -22,10 +22,7 @@ let
     isAttrs
     isList
     length
-    map
-    removeAttrs
     tail
-    toString
     ;
 
   # The modules in a list at a place of the map, each with its configuration, and what is wrong there.
@@ -55,10 +52,7 @@ let
       again = concatMap (same: tail same) (attrValues (groupBy (item: toString item.module.name) modules));
     in
     if v == null then
-      {
-        modules = [ ];
-        problems = [ ];
-      }
+      modulesIn path [ ]
     else if !isList v then
       {
         modules = [ ];

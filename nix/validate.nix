@@ -22,7 +22,6 @@ let
     isList
     isString
     length
-    map
     match
     replaceStrings
     stringLength

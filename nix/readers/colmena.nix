@@ -1,7 +1,7 @@
 # Reads a hive that colmena's makeHive or hive.nix has evaluated; see default.nix.
 hive:
 let
-  inherit (builtins) any attrNames concatMap concatStringsSep elem filter foldl' hasContext intersectAttrs length listToAttrs mapAttrs match tryEval typeOf;
+  inherit (builtins) any attrNames concatMap elem filter foldl' hasContext intersectAttrs length listToAttrs mapAttrs match tryEval typeOf;
 
   # Every hive is read by its shape. The schema only decides whether to warn, and what a missing setting means.
   schema = hive.__schema or null;
