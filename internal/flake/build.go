@@ -254,10 +254,13 @@ func (b Builder) blame(ctx context.Context, links string, wanted []nodemap.Need,
 			failed[n] = missing
 			continue
 		}
-		own, err := b.wordsAbout(ctx, n, said)
-		if err != nil {
+		needed, err := b.Runner.Run(ctx, child.Command{
+			Name: "nix-store", Args: []string{"--query", "--requisites", n.DrvPath.String()}, Subject: "nix-store --query --requisites",
+		})
+		if stopped(err) {
 			return nil, err
 		}
+		own := about(append(strings.Fields(string(needed.Stdout)), n.Path.String()), said)
 		if own == "" {
 			cut = append(cut, n)
 			continue
@@ -265,18 +268,6 @@ func (b Builder) blame(ctx context.Context, links string, wanted []nodemap.Need,
 		failed[n] = &child.Error{Subject: "building " + n.Target(), ExitCode: 1, Stderr: diagnosis.WithDownBuilders(own, words(joint))}
 	}
 	return cut, nil
-}
-
-// wordsAbout is what Nix said about the derivations that a path needs; empty when it said nothing.
-// The error says nothing about the path.
-func (b Builder) wordsAbout(ctx context.Context, n nodemap.Need, said []string) (string, error) {
-	result, err := b.Runner.Run(ctx, child.Command{
-		Name: "nix-store", Args: []string{"--query", "--requisites", n.DrvPath.String()}, Subject: "nix-store --query --requisites",
-	})
-	if stopped(err) {
-		return "", err
-	}
-	return about(append(strings.Fields(string(result.Stdout)), n.Path.String()), said), nil
 }
 
 // about joins those of Nix's errors that name one of the paths.

@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/othertools"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // document is the contract; its shape is in nix/schema.json.
@@ -140,21 +141,11 @@ func readable(answer []byte) document {
 	doc.Theirs.Unrelated, doc.Theirs.Tool = gjson.GetBytes(answer, "theirs.unrelated").String(), gjson.GetBytes(answer, "theirs.tool").String()
 	doc.OnlyDefaults = gjson.GetBytes(answer, "onlyDefaults").Bool()
 	_ = json.Unmarshal([]byte(gjson.GetBytes(answer, "outline").Raw), &doc.Outline) // a wrong part is a problem of its own
-	gjson.GetBytes(answer, "problems").ForEach(func(_, p gjson.Result) bool {
-		doc.Problems = append(doc.Problems, finding{problem{p.Get("path").String(), p.Get("text").String()}, p.Get("configuration").String(), p.Get("unlessTheirs").String()})
-		return true
-	})
-	gjson.GetBytes(answer, "nodes").ForEach(func(_, node gjson.Result) bool {
-		n := nodemap.Node{Name: node.Get("name").String()}
-		for _, tag := range node.Get("tags").Array() {
-			n.Tags = append(n.Tags, tag.String())
-		}
-		for _, profile := range node.Get("profilesOrder").Array() {
-			n.ProfilesOrder = append(n.ProfilesOrder, profile.String())
-		}
-		doc.Nodes = append(doc.Nodes, n)
-		return true
-	})
+	_ = json.Unmarshal([]byte(gjson.GetBytes(answer, "problems").Raw), &doc.Problems)
+	for _, node := range gjson.GetBytes(answer, "nodes").Array() {
+		texts := func(field string) []string { return lists.Map(node.Get(field).Array(), gjson.Result.String) }
+		doc.Nodes = append(doc.Nodes, nodemap.Node{Name: node.Get("name").String(), Tags: texts("tags"), ProfilesOrder: texts("profilesOrder")})
+	}
 	return doc
 }
 

@@ -19,25 +19,18 @@ func (e Evaluator) Recipients(ctx context.Context, r Request) (keys, warnings []
 	if err := s.resolve(ctx, r.Ref); err != nil {
 		return nil, nil, err
 	}
-	keys, err = s.recipients(ctx)
-	return keys, s.Map.Evaluation.Warnings, err
-}
-
-func (s *Session) recipients(ctx context.Context) ([]string, error) {
-	r := s.request
 	result, err := s.eval(ctx, child.Command{}, "--json", "--apply", "map: map.recipients or [ ]")
 	if lacks(err, nodemap.Attribute) {
-		return nil, &MapError{Ref: r.Ref, Cause: errors.New("the flake has no node map to take recipients from; add this output: nodes.recipients = [ \"ssh-ed25519 AAAA… alice\" ];")}
+		return nil, nil, &MapError{Ref: r.Ref, Cause: errors.New("the flake has no node map to take recipients from; add this output: nodes.recipients = [ \"ssh-ed25519 AAAA… alice\" ];")}
 	}
 	if err != nil {
-		return nil, &MapError{Ref: r.Ref, Cause: err}
+		return nil, nil, &MapError{Ref: r.Ref, Cause: err}
 	}
-	var keys []string
 	if err := json.Unmarshal(result.Stdout, &keys); err != nil {
-		return nil, &MapError{Ref: r.Ref, Cause: errors.New("`recipients` is not a list of public keys")}
+		return nil, nil, &MapError{Ref: r.Ref, Cause: errors.New("`recipients` is not a list of public keys")}
 	}
 	if len(keys) == 0 {
-		return nil, &MapError{Ref: r.Ref, Cause: errors.New("the map has no `recipients`; write the public keys of those who may read its secrets beside the nodes: recipients = [ \"ssh-ed25519 AAAA… alice\" ];")}
+		return nil, nil, &MapError{Ref: r.Ref, Cause: errors.New("the map has no `recipients`; write the public keys of those who may read its secrets beside the nodes: recipients = [ \"ssh-ed25519 AAAA… alice\" ];")}
 	}
-	return keys, nil
+	return keys, s.Map.Evaluation.Warnings, nil
 }

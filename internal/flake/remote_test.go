@@ -316,7 +316,7 @@ func TestRemoteFailuresStayWithTheirNode(t *testing.T) {
 	k.write("bad.nix", "{ }.missing")
 	m := newOtherMachine(k, "big")
 	m.instead = func(c child.Command) (bool, error) {
-		return strings.Contains(c.Args[len(c.Args)-1], `"huge"`), &child.Error{ExitCode: killedStatus}
+		return strings.Contains(c.Args[len(c.Args)-1], `"huge"`), &child.Error{ExitCode: 137}
 	}
 	nodes, err := k.evaluateOn(m, Request{Ref: k.ref})
 	if err != nil {

@@ -49,8 +49,6 @@ const (
 	mostRemoteProcesses = 8
 	// mostMessages bounds what we show and keep of the messages about a node, in bytes.
 	mostMessages = 64 << 10
-	// killedStatus is how a shell reports SIGKILL.
-	killedStatus = 137
 )
 
 // nodeError is the failure of one node, and not of its machine.
@@ -425,7 +423,7 @@ func (v *visit) attempt(ctx context.Context, r Request, name string, messages *s
 		return a, err
 	default:
 		a.words = cmp.Or(strings.TrimSpace(string(said.Bytes())), failed.Error())
-		a.killed = failed.ExitCode == killedStatus || failed.Killed() || strings.HasSuffix(a.words, "error: out of memory")
+		a.killed = outOfMemory(failed) || allocationFailed.MatchString(a.words)
 	}
 	return a, nil
 }

@@ -352,17 +352,19 @@ func (a *Answers) Save(ctx context.Context) error {
 	if now != a.before {
 		return ErrChanged
 	}
+	entries := map[evalcache.Key]any{}
 	for key, answer := range a.fresh {
-		body, err := json.Marshal(answer)
+		entries[key] = answer
+	}
+	for key, parts := range a.freshSystems {
+		entries[key] = a.withSaved(key, parts)
+	}
+	for key, entry := range entries {
+		body, err := json.Marshal(entry)
 		if err == nil {
 			err = a.cache.Put(key, body)
 		}
 		if err != nil {
-			return fmt.Errorf("saving the evaluation: %w", err)
-		}
-	}
-	for key, parts := range a.freshSystems {
-		if err := a.saveSystems(key, parts); err != nil {
 			return fmt.Errorf("saving the evaluation: %w", err)
 		}
 	}

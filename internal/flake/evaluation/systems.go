@@ -33,23 +33,13 @@ func (a *Answers) AddSystems(expression string, systems map[string]json.RawMessa
 	}
 }
 
-// saveSystems adds the answers of this run to the saved ones. If another run saves at the same time,
+// withSaved adds the answers of this run to the saved ones, which they replace. If another run saves at the same time,
 // the answers of one of them are lost, and evaluated again.
-func (a *Answers) saveSystems(key evalcache.Key, fresh []Part) error {
+func (a *Answers) withSaved(key evalcache.Key, fresh []Part) (merged []Part) {
 	var all []Part
 	if body, err := a.cache.Get(key); err != nil || json.Unmarshal(body, &all) != nil {
-		all = nil // a damaged entry is replaced
+		return fresh // a damaged entry is replaced
 	}
-	body, err := json.Marshal(merge(all, fresh))
-	if err != nil {
-		return err
-	}
-	return a.cache.Put(key, body)
-}
-
-// merge adds newer parts, which replace the answers of older ones.
-func merge(all, fresh []Part) []Part {
-	var merged []Part
 	for _, old := range all {
 		for _, part := range fresh {
 			for name := range part.Systems {
