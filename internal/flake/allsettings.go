@@ -65,7 +65,7 @@ func (s *Session) nameBrokenNode(ctx context.Context, nodes []string, cause erro
 		_, err := s.eval(ctx, child.Command{}, "--json", "--apply", s.request.reading()+".only "+nixList(names))
 		return err
 	}
-	_, named := inShares(ctx, s.Processes, nodes, func(ctx context.Context, names []string) (none struct{}, _ error) {
+	_, named := inShares(ctx, s.limits(ctx), nodes, func(ctx context.Context, names []string) (none struct{}, _ error) {
 		if len(names) > 1 && read(ctx, names...) == nil {
 			return none, nil
 		}

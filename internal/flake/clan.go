@@ -94,7 +94,7 @@ func (s *Session) clanAddresses(ctx context.Context, output, expression string, 
 	if s.recall(ask(names), &all) {
 		return all, nil
 	}
-	shares, err := inShares(ctx, s.Processes, names, func(ctx context.Context, names []string) (share clanAddresses, err error) {
+	shares, err := inShares(ctx, s.limits(ctx), names, func(ctx context.Context, names []string) (share clanAddresses, err error) {
 		answer, err := s.apply(ctx, output, ask(names))
 		if err == nil {
 			err = json.Unmarshal(answer, &share)

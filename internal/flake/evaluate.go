@@ -136,7 +136,7 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 		s.explainSelection(ctx, err)
 		s.explainNoMap(ctx, err)
 		s.explainOwner(ctx, err)
-		return nil, s.explain(ctx, r, err)
+		return nil, s.explain(ctx, err)
 	}
 	s.Map.Ref, s.Map.Ordered, s.Map.Defaults, s.Map.Elevate = r.Ref, doc.Ordered, doc.Defaults.SSH, doc.Defaults.Elevate
 	s.Map.Steps, s.Map.Nodes, s.Map.Combined = doc.Defaults.Steps, doc.Nodes, r.Combined
@@ -166,6 +166,9 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 	if err != nil {
 		s.Close()
 		return nil, &MapError{Ref: r.Ref, Cause: err}
+	}
+	if s.early != nil {
+		s.early.expiry.Reset(headStartLimit)
 	}
 	return s, nil
 }
@@ -351,16 +354,16 @@ func firstLine(err error) string {
 
 // explain adds to "no node map here" which attribute Nix took: for .#nodes it
 // looks at packages.SYSTEM.nodes and legacyPackages.SYSTEM.nodes first.
-func (e Evaluator) explain(ctx context.Context, r Request, err error) error {
+func (s *Session) explain(ctx context.Context, err error) error {
 	var bad *MapError
 	if !errors.As(err, &bad) || len(bad.Problems) == 0 || bad.Problems[0].Path != "" {
 		return err
 	}
-	flake, attribute, found := strings.Cut(r.Ref, "#")
-	if !found || attribute == "" || strings.HasPrefix(attribute, "packages.") {
+	_, attribute, _ := strings.Cut(s.request.Ref, "#")
+	if attribute == "" || strings.HasPrefix(attribute, "packages.") {
 		return err
 	}
-	result, failed := e.Runner.Run(ctx, child.Command{
+	result, failed := s.Runner.Run(ctx, child.Command{
 		Name: "nix", Subject: "nix eval",
 		Args: append(append([]string{"eval", "--raw", "--impure"}, evaluation.Features...), "--expr", "builtins.currentSystem"),
 	})
@@ -369,9 +372,7 @@ func (e Evaluator) explain(ctx context.Context, r Request, err error) error {
 	}
 	for _, prefix := range []string{"packages.", "legacyPackages."} {
 		taken := prefix + strings.TrimSpace(string(result.Stdout)) + "." + attribute
-		args := append(append([]string{"eval", "--json"}, evaluation.Features...), r.flags()...)
-		args = append(append(args, "--apply", "_: true", e.ForNix(flake+"#"+taken)), r.Args...)
-		if _, failed := e.Runner.Run(ctx, child.Command{Name: "nix", Args: args, Subject: "nix eval"}); failed == nil {
+		if _, failed := s.apply(ctx, taken, "_: true"); failed == nil {
 			bad.Problems[0].Text = fmt.Sprintf("Nix resolved this to %s: %s", taken, bad.Problems[0].Text)
 			return bad
 		}

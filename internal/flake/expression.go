@@ -79,7 +79,11 @@ func (r Request) systemsExpression(mark string, names []string) string {
 		return fmt.Sprintf("value: let names = %s; nodes = map (name: { inherit name; toplevel = value.${name}; }) names; in ((%s) false nodes).announce %s names",
 			nixList(names), front(), nixString(mark))
 	}
-	return r.reading() + ".announce " + nixString(mark) + " " + nixList(names)
+	function := ".announce "
+	if r.withSettings {
+		function = ".announceAndShare "
+	}
+	return r.reading() + function + nixString(mark) + " " + nixList(names)
 }
 
 func nixList(texts []string) string {

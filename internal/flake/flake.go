@@ -80,6 +80,8 @@ type Request struct {
 	impliedNodes []string
 	// byConfiguration says that Ref names the flake's nixosConfigurations, to supply the systems of such nodes.
 	byConfiguration bool
+	// withSettings asks for the settings of a hive's nodes after their systems.
+	withSettings bool
 }
 
 func (r Request) stderr() io.Writer {

@@ -23,7 +23,7 @@ type systemRuns struct {
 }
 
 func (r *systemRuns) Run(ctx context.Context, c child.Command) (child.Result, error) {
-	if slices.ContainsFunc(c.Args, func(arg string) bool { return strings.Contains(arg, `).announce "`) }) {
+	if slices.ContainsFunc(c.Args, func(arg string) bool { return strings.Contains(arg, `).announce`) }) {
 		r.count(&r.started)
 		defer r.count(&r.ended)
 	}
@@ -111,7 +111,7 @@ func TestHeadStart(t *testing.T) {
 			if early := s.early != nil; early != tt.early {
 				t.Fatalf("head start: %t, want %t", early, tt.early)
 			} else if early {
-				<-s.early.ended
+				s.early.await(t.Context())
 			}
 			if err := s.Systems(t.Context(), nil); err != nil {
 				t.Fatal(err)
@@ -128,6 +128,69 @@ func TestHeadStart(t *testing.T) {
 }
 
 func selectAll(r *Request) { r.Include = nil }
+
+// After an edit, the process that evaluates a node of a hive also reads its settings.
+func TestHeadStartOfAHive(t *testing.T) {
+	t.Parallel()
+	const hive = `{ nodes = { __schema = "v0.5"; nodes = builtins.mapAttrs (name: _: let
+		edit = builtins.readFile ./edit; is = what: edit == what && name == "b";
+	in builtins.trace "read ${name}" {
+		config.system.build.toplevel = builtins.trace "evaluated ${name}" (if is "throws" then throw "a slip" else system "${name}-${edit}" { });
+		config.deployment = { targetHost = "${name}-${edit}"; tags = if is "leaves" || name == "other" then [ ] else [ "web" ]; };
+	}) { a = 0; b = 0; c = 0; other = 0; }; }; }`
+	for _, tt := range []struct {
+		edit      string
+		processes int
+		nodes     string
+		// shares are the nodes for whose settings alone Nix runs, and shown those whose systems it is seen to evaluate.
+		shares, shown string
+	}{
+		{"changes", 1, "a-changes b-changes c-changes", "other", "a b c"},
+		{"throws", 1, "a-throws failed c-throws", "b c other", "a b c"},
+		{"leaves", 1, "a-leaves c-leaves", "other", "a c"},
+		{"throws", 4, "a-throws failed c-throws", "other b", "a b c"},
+	} {
+		t.Run(tt.edit+strconv.Itoa(tt.processes), func(t *testing.T) {
+			t.Parallel()
+			k := newKeeping(t, hive)
+			var shares, nodes, shown []string
+			k.run.before = func(args []string) {
+				if _, names, found := strings.Cut(args[slices.Index(args, "--apply")+1], ").share ["); found {
+					shares = append(shares, strings.Fields(strings.NewReplacer(`"`, "", "]", "").Replace(names))...)
+				}
+			}
+			var said *systemRuns
+			evaluate := func(edit string, processes int) nodemap.Map {
+				k.write("edit", edit)
+				shares, said = nil, new(systemRuns)
+				r := Request{Ref: k.ref, Stderr: func() io.Writer { return said }}
+				selecting(t, "@web", "")(&r)
+				m, err := Evaluator{Runner: k.run, Cache: k.keep, Processes: processes}.Evaluate(t.Context(), r)
+				if err != nil {
+					t.Fatal(err)
+				}
+				return m
+			}
+			evaluate("first", 3) // each system gets a process, as a large one would
+			evaluate("second", 1)
+			for _, n := range evaluate(tt.edit, tt.processes).Nodes {
+				if want := n.Name + "-" + tt.edit; n.Theirs.SSH.Host != want {
+					t.Errorf("%s has the address %q, want %q", n.Name, n.Theirs.SSH.Host, want)
+				}
+				if _, name, _ := strings.Cut(strings.TrimPrefix(n.Toplevel.String(), k.store.Dir), "-"); name != "" {
+					nodes = append(nodes, name)
+				} else if strings.Contains(n.EvalError, "a slip") {
+					nodes = append(nodes, "failed")
+				}
+				shown = append(shown, slices.Repeat([]string{n.Name}, strings.Count(said.printed.String(), "trace: evaluated "+n.Name))...)
+			}
+			got := [3]string{strings.Join(nodes, " "), strings.Join(shares, " "), strings.Join(shown, " ")}
+			if want := [3]string{tt.nodes, tt.shares, tt.shown}; got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		})
+	}
+}
 
 // A head start that would never end is stopped with the run, whether or not that has taken it.
 func TestHeadStartEnds(t *testing.T) {
@@ -182,7 +245,7 @@ func TestEditAfterAHeadStart(t *testing.T) {
 	}
 	k.write("name", "two")
 	s := new(systemRuns).open(k, k.ref, nil)
-	<-s.early.ended
+	s.early.await(t.Context())
 	k.write("name", "three")
 	if err := s.Systems(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "the flake changed while it was evaluated") {
 		t.Errorf("got %v", err)

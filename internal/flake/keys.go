@@ -23,7 +23,7 @@ func (s *Session) KeyTexts(ctx context.Context, keys []nodemap.KeyText) (map[nod
 	ctx, cancel := s.limited(ctx)
 	defer cancel()
 	nodes := lists.Map(keys, func(k nodemap.KeyText) string { return k.Node })
-	shares, err := inShares(ctx, s.Processes, lists.Distinct(nodes), func(ctx context.Context, nodes []string) (keyTexts, error) {
+	shares, err := inShares(ctx, s.limits(ctx), lists.Distinct(nodes), func(ctx context.Context, nodes []string) (keyTexts, error) {
 		return s.keyTexts(ctx, slices.DeleteFunc(slices.Clone(keys), func(k nodemap.KeyText) bool { return !slices.Contains(nodes, k.Node) }))
 	})
 	if err != nil {

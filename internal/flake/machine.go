@@ -45,6 +45,10 @@ type limits struct {
 	memory int64
 }
 
+func (e Evaluator) limits(ctx context.Context) limits {
+	return machineLimits(freeMemory(ctx, child.Local{}, runtime.GOOS), e.Processes)
+}
+
 // machineLimits returns the limits for some free memory and a number of processes; 0 means as many as
 // there are processors and memory for.
 func machineLimits(free int64, processes int) limits {

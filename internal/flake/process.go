@@ -16,16 +16,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
-// process is one run of nix eval that evaluates some systems, one after the other. Nix prints each
+// nixRun is one run of nix eval that evaluates some systems, one after the other. Nix prints each
 // answer as soon as it has it, so none is lost if the process doesn't finish.
-type process struct {
-	session *Session
-	share   share
-	memory  int64
-	nix     *nixRun
-}
-
-// nixRun is the nix eval of a [process]. It may begin before that, as a [headStart].
 type nixRun struct {
 	traces    *traces
 	largeHeap bool
@@ -85,13 +77,13 @@ var (
 	errStuck = errors.New("a system takes too long")
 )
 
-// run follows the process, and sends each answer and then the end.
-func (p process) run(ctx context.Context, events chan<- event) {
-	n, stop := p.nix, p.nix.stop
+// follow sends each answer of a process and then its end. It stops one that would need more than this memory.
+func (s *Session) follow(ctx context.Context, n *nixRun, share share, memory int64, events chan<- event) {
+	stop := n.stop
 	defer stop(nil)
 	defer context.AfterFunc(ctx, func() { stop(context.Cause(ctx)) })() // a head start has another context
-	e := end{share: p.share, left: p.share.names, good: map[string]json.RawMessage{}}
-	heap, began := heap{limit: p.memory}, time.Now()
+	e := end{share: share, left: share.names, good: map[string]json.RawMessage{}}
+	heap, began := heap{limit: memory}, time.Now()
 	since, said := began, false // of the system that Nix is at
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
@@ -101,7 +93,7 @@ func (p process) run(ctx context.Context, events chan<- event) {
 			again = false
 		case <-ticker.C:
 		}
-		found := n.traces.between(len(p.share.names)-len(e.left), len(p.share.names))
+		found := n.traces.between(len(share.names)-len(e.left), len(share.names))
 		for _, answer := range found {
 			name := e.left[0]
 			e.left = e.left[1:]
@@ -113,23 +105,23 @@ func (p process) run(ctx context.Context, events chan<- event) {
 		}
 		switch {
 		case !again:
-		case time.Since(since) > p.session.limit():
+		case time.Since(since) > s.limit():
 			stop(errStuck)
 		case len(e.left) == 0:
 		case len(found) == 0:
 			if !said && time.Since(since) > long {
 				said = true
-				fmt.Fprintf(p.session.request.stderr(), "still evaluating %s\n", cmp.Or(e.left[0], "the combined system"))
+				fmt.Fprintf(s.request.stderr(), "still evaluating %s\n", cmp.Or(e.left[0], "the combined system"))
 			}
 		case len(e.good) == 0 && time.Since(began) > slow:
 			stop(errThrew)
-		case heap.full(residentMemory(ctx, p.session.Runner, int(n.pid.Load()))):
+		case heap.full(residentMemory(ctx, s.Runner, int(n.pid.Load()))):
 			stop(errFull)
 		}
 	}
 	n.running.Wait()
 	e.stderr = n.result.Stderr
-	e.judge(n.err, p.session.limit())
+	e.judge(n.err, s.limit())
 	events <- event{end: &e}
 }
 

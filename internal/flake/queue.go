@@ -1,12 +1,14 @@
 package flake
 
+import "slices"
+
 // queue divides systems among processes, and learns from how each of them ended.
 type queue struct {
 	// waiting are the systems that are left, in list order. alone are those that threw: each needs a
 	// process of its own, which says why.
 	waiting, alone []string
-	// most is how many processes may run at once, and running how many do.
-	most, running int
+	// most is how many processes may run at once, and running how many do. early of those are from a head start.
+	most, running, early int
 	// size is how many systems a process may get; 0 means any number. It falls to one when a process
 	// fails, and doubles with each one that succeeds.
 	size int
@@ -19,6 +21,8 @@ type share struct {
 	alone bool
 	// largeHeap says that the process takes more memory than it needs, to be faster.
 	largeHeap bool
+	// early says that it is from a head start.
+	early bool
 }
 
 // ending is how a process ended.
@@ -47,7 +51,7 @@ func (q *queue) next() share {
 	case q.running >= q.most:
 		return share{}
 	case len(q.waiting) > 0:
-		idle := q.most - q.running
+		idle := min(q.most, q.most-q.running+q.early) // a head start has only one system, so it ends soon
 		n := (len(q.waiting) + idle - 1) / idle
 		if q.size > 0 {
 			n = min(n, q.size)
@@ -63,6 +67,14 @@ func (q *queue) next() share {
 	return share{}
 }
 
+// adopt returns the share of a head start's process, which has begun with one of the waiting systems.
+func (q *queue) adopt(name string) share {
+	q.waiting = slices.DeleteFunc(q.waiting, func(waiting string) bool { return waiting == name })
+	q.running++
+	q.early++
+	return share{names: []string{name}, early: true}
+}
+
 func (q *queue) take(from *[]string, n int) share {
 	names := (*from)[:n:n]
 	*from = (*from)[n:]
@@ -74,6 +86,9 @@ func (q *queue) take(from *[]string, n int) share {
 // there is no answer for it, and no other way to try.
 func (q *queue) ended(how ending, of share, left []string) (hopeless bool) {
 	q.running--
+	if of.early {
+		q.early--
+	}
 	switch how {
 	case finished:
 		q.size *= 2
@@ -91,6 +106,6 @@ func (q *queue) ended(how ending, of share, left []string) (hopeless bool) {
 	case stuck:
 		hopeless, left = true, left[1:]
 	}
-	q.waiting = append(left[:len(left):len(left)], q.waiting...)
+	q.waiting = slices.Concat(left, q.waiting)
 	return hopeless
 }

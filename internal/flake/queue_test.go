@@ -114,6 +114,37 @@ func TestQueue(t *testing.T) {
 	}
 }
 
+// The processes of a head start count against the limit, but leave no processor idle once they have ended.
+func TestQueueAfterAHeadStart(t *testing.T) {
+	for early, want := range map[string]string{
+		"":            "[a b c] [d e f]",
+		"c":           "[a b d] [e f]",
+		"a b c d":     "[e] [f]",
+		"a b c d e f": "",
+	} {
+		q := &queue{most: 2, waiting: strings.Fields("a b c d e f")}
+		var adopted []share
+		for name := range strings.FieldsSeq(early) {
+			adopted = append(adopted, q.adopt(name))
+		}
+		var got []string
+		for i := 0; i <= len(adopted); i++ {
+			for share := q.next(); len(share.names) > 0; share = q.next() {
+				got = append(got, fmt.Sprint(share.names))
+				if q.running > q.most {
+					t.Errorf("%q: %d processes run", early, q.running)
+				}
+			}
+			if i < len(adopted) {
+				q.ended(finished, adopted[i], nil)
+			}
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%q: got %s, want %s", early, got, want)
+		}
+	}
+}
+
 func TestHeap(t *testing.T) {
 	for _, test := range []struct {
 		sizes []int64

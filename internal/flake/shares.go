@@ -6,22 +6,24 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"runtime"
 	"slices"
 
 	"github.com/sourcegraph/conc/pool"
 	"github.com/tidwall/gjson"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // shareSize is how many nodes of a hive one run of Nix reads at most. It keeps each node's modules, over 100 MB, until it ends.
 const shareSize = 8
 
 // inShares divides nodes among runs of Nix that work side by side, and returns their answers in the order of the nodes.
-func inShares[Answer any](ctx context.Context, processes int, nodes []string, ask func(context.Context, []string) (Answer, error)) ([]Answer, error) {
-	processes = machineLimits(freeMemory(ctx, child.Local{}, runtime.GOOS), processes).processes
-	shares := divide(nodes, processes)
+func inShares[Answer any](ctx context.Context, l limits, nodes []string, ask func(context.Context, []string) (Answer, error)) ([]Answer, error) {
+	return askShares(ctx, l.processes, divide(nodes, l.processes), ask)
+}
+
+func askShares[Answer any](ctx context.Context, processes int, shares [][]string, ask func(context.Context, []string) (Answer, error)) ([]Answer, error) {
 	answers := make([]Answer, len(shares))
 	runs := pool.New().WithMaxGoroutines(processes).WithContext(ctx).WithCancelOnError().WithFirstError()
 	for i, share := range shares {
@@ -63,7 +65,7 @@ func (s *Session) withUnread(ctx context.Context, whole child.Result) (child.Res
 			}
 			whole.Stderr = append(whole.Stderr, share.Stderr...)
 		}
-		if slices.Contains(unread(whole.Stdout), names[0]) {
+		if slices.Equal(unread(whole.Stdout), names) {
 			return whole, fmt.Errorf("nix eval gave no answer about the node %s", names[0])
 		}
 		if err := s.sameFlake(ctx); err != nil {
@@ -73,26 +75,27 @@ func (s *Session) withUnread(ctx context.Context, whole child.Result) (child.Res
 	return whole, nil
 }
 
-// readShares asks for the settings of some nodes. If the memory runs out, it tries again with one process and Nix's usual heap.
+// readShares returns the settings of at least one of these nodes. Those of a head start come last if it leaves room for further
+// processes, and otherwise first. If the memory runs out, it tries again with one process and Nix's usual heap.
 func (s *Session) readShares(ctx context.Context, names []string) ([]child.Result, error) {
-	limits := machineLimits(freeMemory(ctx, child.Local{}, runtime.GOOS), s.Processes)
+	limits := s.limits(ctx)
+	if s.early != nil {
+		others := lists.Without(names, s.early.names)
+		if hasRoom := len(s.early.names) < limits.processes; hasRoom && others != nil {
+			names = others
+		} else if shares := s.earlyShares(ctx, names); shares != nil {
+			return shares, nil
+		}
+	}
 	ask := func(ctx context.Context, names []string) (child.Result, error) {
 		return s.eval(ctx, child.Command{Env: s.heapFor(limits)}, "--json", "--apply", s.request.shareExpression(names))
 	}
-	shares, err := inShares(ctx, limits.processes, names, ask)
+	shares, err := inShares(ctx, limits, names, ask)
 	if !outOfMemory(err) {
 		return shares, err
 	}
 	s.ranOutOfMemory()
-	shares = nil
-	for _, share := range divide(names, limits.processes) {
-		answer, err := ask(ctx, share)
-		if err != nil {
-			return nil, err
-		}
-		shares = append(shares, answer)
-	}
-	return shares, nil
+	return askShares(ctx, 1, divide(names, limits.processes), ask)
 }
 
 // useMachinesFile gives the builders of a hive to all later evaluations, which need them to import from derivations.

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -19,7 +18,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
@@ -178,13 +176,29 @@ type event struct {
 func (s *systems) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	limits := machineLimits(freeMemory(ctx, child.Local{}, runtime.GOOS), s.Processes)
+	limits := s.limits(ctx)
 	s.queue.most = limits.processes
+	areFew := len(s.queue.waiting) <= limits.processes
+	hasSlowSettings := s.Map.Tool == "colmena" || s.Map.Tool == "clan"
+	memory := limits.memory
+	if hasSlowSettings { // a real system then gets a process of its own, which reads the node's settings too in the next run
+		memory /= 2
+	}
+	var guesses []string
 	events := make(chan event)
 	var processes conc.WaitGroup
 	defer processes.Wait()
 	var broken error
 	var shares [][]string // of the running processes
+	watch := func(share share, nix *nixRun) {
+		s.evaluations++
+		shares = append(shares, share.names)
+		share.largeHeap = nix.largeHeap
+		processes.Go(func() { s.follow(ctx, nix, share, memory, events) })
+	}
+	for _, early := range s.takeEarly(s.queue.waiting) {
+		watch(s.queue.adopt(early.name), early.nixRun)
+	}
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for {
@@ -193,18 +207,10 @@ func (s *systems) run(ctx context.Context) error {
 			if len(share.names) == 0 {
 				break
 			}
-			s.evaluations++
-			shares = append(shares, share.names)
-			nix := s.takeEarly(share.names)
-			if nix == nil {
-				nix = s.startNix(ctx, share.names, s.heapFor(limits))
-			}
-			s.rememberFirst(share.names)
-			share.largeHeap = nix.largeHeap
-			p := process{session: s.Session, share: share, memory: limits.memory, nix: nix}
-			processes.Go(func() { p.run(ctx, events) })
+			watch(share, s.startNix(ctx, share.names, s.heapFor(limits)))
 		}
 		if s.queue.running == 0 {
+			s.rememberGuess(guesses)
 			return broken
 		}
 		var e event
@@ -216,6 +222,9 @@ func (s *systems) run(ctx context.Context) error {
 		}
 		if e.end != nil {
 			shares = slices.DeleteFunc(shares, func(names []string) bool { return slices.Equal(names, e.end.share.names) })
+			if areFew || hasSlowSettings && len(e.end.good) == 1 {
+				guesses = append(guesses, e.end.share.names[0])
+			}
 		}
 		var err error
 		if e.end == nil {

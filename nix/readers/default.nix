@@ -34,7 +34,6 @@ let
     isString
     length
     listToAttrs
-    map
     match
     storeDir
     zipAttrsWith
@@ -124,7 +123,7 @@ let
     in
     if reader == null then own else contract { nodes.${name} = builtins.intersectAttrs { toplevel = null; profiles = null; } nodes.${name}; };
 in
-{
+rec {
   inherit share;
   inherit (own) withNodes;
   only = names: reading names [ ];
@@ -164,4 +163,6 @@ in
       in
       builtins.trace "${mark} ${toString i} ${builtins.toJSON answer}" (i + 1)
     ) 0 names;
+  # Also returns the `share` of these nodes if that is slow, because the module system has done most of the work by then.
+  announceAndShare = mark: names: builtins.seq (announce mark names) (if reader.slow or false && all (name: theirs ? ${name}) names then share names else null);
 }

@@ -27,8 +27,10 @@ func (a *Answers) hintKey(topic string) evalcache.Key {
 	return evalcache.KeyOf([]byte("hint"), []byte(strings.Join(a.source.trees, "\x00")), []byte(topic))
 }
 
-// HasSystem reports whether [Answers.SavedSystems] has a system in some attribute of the flake.
-func (a *Answers) HasSystem(attribute, expression, name string) bool {
-	parts, _ := a.Of(attribute).SavedSystems(expression)
-	return slices.ContainsFunc(parts, func(p Part) bool { return p.Systems[name] != nil })
+// Unsaved returns those of the names that [Answers.SavedSystems] lacks.
+func (a *Answers) Unsaved(expression string, names []string) []string {
+	parts, _ := a.SavedSystems(expression)
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return slices.ContainsFunc(parts, func(p Part) bool { return p.Systems[name] != nil })
+	})
 }
