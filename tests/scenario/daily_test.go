@@ -108,7 +108,7 @@ func (w daily) jobs(t *testing.T) {
 
 func (w daily) unreadableSecret(t *testing.T) {
 	deployer, _ := w.hosts(t)
-	deployer(1, "deploy-ssh status .#locked --no-eval", "warning: a secret can't be read", `web +unchecked +2`, "were not compared")
+	deployer(1, "deploy-ssh status .#locked --no-eval", "warning: a secret can't be read", `web +unchecked +3`, "were not compared")
 	deployer(1, "deploy-ssh status .#locked", "0 of 1 node up to date")
 	deployer(0, "deploy-ssh status .#locked --no-secrets")
 	deployer(0, "deploy-ssh diff .#locked --from 1", "motd", "lines are not shown")
