@@ -24,10 +24,9 @@ function find_declared(    installers, i) {
         read_declared(current "etc/systemd/system/" installers[i] ".service")
 }'
 
-# mask_text is an awk program. It keeps the length of the text, because the deployer follows a log by its bytes. journalctl's JSON has
-# a value with escapes, or as a list of bytes if its message has colours. The names of units in the switch's messages stay, because
-# the deployer judges by them, and an environment file often has its service's name as a value.
-mask_text='
+# hide_secrets is an awk function that copies text to masked. It keeps the length, because the deployer follows a log by its bytes.
+# journalctl's JSON has a value with escapes, or as a list of bytes if its message has colours.
+hide_secrets='
 function hide(value, mask,    at, found) {
     if (mask == "") { mask = value; gsub(/./, "x", mask) }
     for (at = 0; (found = index(substr(text, at + 1), value)); at += found)
@@ -45,20 +44,30 @@ function hide_value(value,    i, code, codes, mask) {
     if (has_bytes) hide(substr(codes, 2), substr(mask, 2))
     if (gsub(/["\\]/, "\\\\&", value) + gsub(/\t/, "\\t", value)) hide(value)
 }
+function hide_secrets(    i, path, command, line, value) {
+    if (bytes == "") {
+        for (i = 1; i < 256; i++) bytes = bytes sprintf("%c", i)
+        find_declared()
+        for (path in secrets) command = command " \047" path "\047"
+        command = "exec find -L " run "agenix* " run "secrets*" command " -type f -size -1000k -exec awk 1 {} + 2>/dev/null"
+        while ((command | getline line) > 0) values[line]
+    }
+    has_bytes = index(masked = text, "\"MESSAGE\":[")
+    for (value in values) for (hide_value(line = value); sub(/^[^=]*=/, "", line); hide_value(line))
+        if (match(line, /[ ;&]/)) hide_value(substr(line, 1, RSTART - 1))
+}'
+
+# mask_text is an awk program. The names of units in the switch's messages stay, because the deployer judges by them, and an
+# environment file often has its service's name as a value.
+mask_text='
 BEGIN {
     RS = "\001"
     while ((getline line) > 0) text = text (parts++ ? RS : "") line
     RS = "\n"
     if ((grows || length(text) == 65536) && match(text, /.*\n/)) text = substr(text, 1, RLENGTH)
     else if (grows && length(text) < 65536) text = ""
-    if ((masked = text) == "") exit
-    has_bytes = index(text, "\"MESSAGE\":[")
-    for (i = 1; i < 256; i++) bytes = bytes sprintf("%c", i)
-    find_declared()
-    for (path in secrets) command = command " \047" path "\047"
-    command = "exec find -L " run "agenix* " run "secrets*" command " -type f -size -1000k -exec awk 1 {} + 2>/dev/null"
-    while ((command | getline line) > 0) if (!seen[line]++) for (hide_value(line); sub(/^[^=]*=/, "", line); hide_value(line))
-        if (match(line, /[ ;&]/)) hide_value(substr(line, 1, RSTART - 1))
+    if (text == "") exit
+    hide_secrets()
     split(text, plain, "\n")
     count = split(masked, lines, "\n")
     for (i = 1; i <= count; i++) {
@@ -78,4 +87,10 @@ has_secrets() { set -- /run/agenix* /run/secrets* && { [ -e "$1" ] || [ -e "$2" 
 
 # mask_secrets 0|1: masks each line of a secret and each value after "=", from eight characters on. With 1, or for a whole chunk of a
 # log, it drops an unfinished last line, which may end in half a secret.
-mask_secrets() { with_declared "$mask_text" -v grows="${1:-0}"; }
+mask_secrets() { with_declared "$hide_secrets$mask_text" -v grows="${1:-0}"; }
+
+# mask_lines: masks each line as soon as it arrives. It also ends at a line that ends with the character EOT and "end".
+# shellcheck disable=SC2016 # an awk program
+mask_lines() {
+    with_declared "$hide_secrets"'{ last = sub(/\004end$/, ""); text = $0; hide_secrets(); printf "%s%s", masked, (last ? "" : "\n"); fflush() } last { exit }'
+}

@@ -50,4 +50,10 @@ func TestAHostMasksTheSecretsOfSopsAndAgenix(t *testing.T) {
 			}
 		})
 	}
+	scripttest.Each(t, "line by line, up to the end mark", func(t *testing.T, h *scripttest.Host) {
+		h.Put(scripttest.Files{env: "KEY=password", "/var/log": "a password\n\nthe password\x04end\nfrom a daemon\n"})
+		if got := h.Output(Scripts.Program("declared.sh", nil).String() + "\nmask_lines </var/log"); got != "a xxxxxxxx\n\nthe xxxxxxxx" {
+			t.Errorf("got %q", got)
+		}
+	})
 }

@@ -1,6 +1,6 @@
 # Runs a step's command, and prints what that prints, in one order.
 # uses: notes.sh steps/command/turn.sh steps/command/become.sh steps/command/verified.sh util/standin/state.sh util/standin/timeout.sh
-# uses: steps/command/locale.sh
+# uses: steps/command/locale.sh secrets/redact/declared.sh
 # input: arguments - the command, as quoted words
 # input: limit user programs - see become
 # input: size - the length of the command's standard input, which is on descriptor 3
@@ -32,6 +32,14 @@ if [ "$size" -gt 0 ]; then
 fi
 exec 5>&- 7<&-
 
+masking=
+if has_secrets; then
+    mkfifo -m 600 "$input" || exit
+    mask_lines <"$input" 3<&- 4<&- 9<&- &
+    masking=$!
+    exec >"$input" && rm "$input" || exit
+fi
+
 # The shell gives a background job an empty input, which the first redirection replaces.
 # shellcheck disable=SC2317,SC2329 # attended calls it
 given() {
@@ -46,4 +54,6 @@ status=$?
 # shellcheck disable=SC2154 # attended.sh sets it
 [ "$status" -eq 0 ] || kill -s KILL -- "-$attended" 2>/dev/null
 [ "$status" -ne 0 ] || [ -n "$line" ] || note ''
+# A daemon may keep the pipe open.
+[ -z "$masking" ] || { printf '\004end\n' && exec >&- && wait "$masking"; }
 exit "$status"

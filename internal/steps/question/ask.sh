@@ -2,7 +2,7 @@
 # order, each as a line "STATUS OUTPUT WORDS" with two numbers of bytes, and that many bytes of its
 # standard output and of its standard error. STATUS is late for a question that took too long,
 # none for one that didn't begin, and absent for one that needs a store path which isn't here. No text can pass for the end of an answer, because its length is known.
-# uses: steps/command/become.sh steps/command/verified.sh util/standin/timeout.sh
+# uses: steps/command/become.sh steps/command/verified.sh util/standin/timeout.sh secrets/redact/declared.sh
 # input: questions
 # input: begin - the text of begin.sh
 # input: scratch - the folder below which the answers are kept meanwhile
@@ -76,6 +76,10 @@ while [ "$answered" -lt "$asked" ]; do
     case $status in '' | *[!0-9]*) status=none ;; esac
     [ -s "$file.end" ] && read -r end <"$file.end"
     case $status,$end in none,124 | none,125 | none,137) status=late ;; *,absent) status=absent ;; esac
+    # What a failed question has printed is quoted, and not compared.
+    if [ "$status" != 0 ] && (set +f && has_secrets); then
+        for part in "$file.output" "$file.words"; do mask_secrets 0 <"$part" >"$file.masked" && mv -f "$file.masked" "$part"; done
+    fi
     # shellcheck disable=SC2046 # two numbers
     echo "$status" $(wc -c <"$file.output") $(wc -c <"$file.words")
     cat "$file.output" "$file.words"

@@ -1,7 +1,7 @@
 # Prints what the host shows about why new logins fail, over the deploy's own connection. It changes only the deploy's folder.
 #
 # uses: owners.sh wayin.sh
-# uses: host/probe/health.sh
+# uses: host/probe/health.sh secrets/redact/declared.sh
 # input: dir - the deploy's folder
 # optional: had_peer - our login; see load_network
 
@@ -28,7 +28,7 @@ sshd_complaints() {
     since=$(($(date +%s) - 120))
     activated=$(stat -c %Y /run/current-system) || activated=0
     [ "$activated" -lt $since ] || since=$activated
-    timeout 5 journalctl -b -q -n 100 -o cat --since="@$since" -t sshd -t sshd-session -t sshd-auth _UID=0 2>/dev/null |
+    timeout 5 journalctl -b -q -n 100 -o cat --since="@$since" -t sshd -t sshd-session -t sshd-auth _UID=0 2>/dev/null | mask_secrets 0 |
         grep -iE 'refused|denied|not allowed|not in Pubkey|invalid|bad |error|fatal|unable|could not|expired|penalty|no hostkeys|too open' |
         grep -Ev '^(debug[0-9]|pam_env)' | awk -v peer="${had_peer:-}" '
             peer != "" && /[Ii]nvalid user/ && !index($0 " ", " " peer " ") { next }
