@@ -100,10 +100,8 @@ func (f *mapFlags) checkFolder(p Process, m nodemap.Map) error {
 
 // interactive reports whether a person has typed the command. Some CI services give their jobs a terminal.
 func (p Process) interactive() bool {
-	return isTTY(p.Stdin) && !p.inCI() && !p.nested()
+	return isTTY(p.Stdin) && !p.deployer().InCI() && !p.nested()
 }
-
-func (p Process) inCI() bool { return !slices.Contains([]string{"", "false", "0"}, p.getenv("CI")) }
 
 // errSelectionChanged has a run start again, because the map has shown that some arguments are nodes.
 var errSelectionChanged = errors.New("the selection has changed")

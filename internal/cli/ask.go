@@ -65,7 +65,7 @@ func (f *mapFlags) asking(p Process) (*asker, error) {
 // the question would wait for ever.
 func (a *asker) openByDefault(p Process, verb pipeline.Verb, source string) error {
 	const text = "%s requires a confirmation, but %s, so no host was contacted\n  to continue without asking, add --yes"
-	if p.inCI() {
+	if p.deployer().InCI() {
 		return fmt.Errorf(text, source, "this is a CI job (CI is set)")
 	}
 	return a.open(verb, fmt.Sprintf(text, source, "there is no terminal to ask on"))

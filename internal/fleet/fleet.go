@@ -38,6 +38,8 @@ type Fleet struct {
 	FailedLate func(node string) *report.LateFailure
 	// Lockout, if not nil, finds the result of an earlier deploy that may have cut a node's host off. It has no verdict if there is none.
 	Lockout func(node string) report.Result
+	// MayHaveForgotten, if not nil, reports whether the deployer may have lost the report that Lockout would find.
+	MayHaveForgotten func(node string) bool
 	// Evaluation is nil unless other machines evaluate systems.
 	Evaluation *Evaluation
 	// Emit receives the records, one at a time and in order.

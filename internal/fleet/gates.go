@@ -84,13 +84,17 @@ func (r *Run) heldBack(ctx context.Context, t *task) string {
 // noteLoss follows each phase of a node. A retry knows from the reports that this system has lost a host which still doesn't answer.
 func (r *Run) noteLoss(t *task) {
 	isLost, end := t.Record.Outcome().LostInReboot(), t.Record.End()
+	name, why := t.job.Node.Name, " did not come back"
 	isShutOut := end != nil && slices.Contains([]verdict.Verdict{verdict.Unreachable, verdict.LoginRefused, verdict.HostKeyRefused}, end.Verdict)
 	if isShutOut && t.job.RebootMode != nodemap.RebootNever && r.fleet.Lockout != nil {
-		earlier := r.fleet.Lockout(t.job.Node.Name)
+		earlier := r.fleet.Lockout(name)
 		isLost = earlier.Verdict != "" && earlier.Toplevel == t.job.Node.Toplevel.String()
+		if !isLost && r.fleet.MayHaveForgotten != nil && r.fleet.MayHaveForgotten(name) {
+			isLost, why = true, " can't be reached, and this CI runner can't know whether an earlier job has rebooted it (--max-failures lets them go on)"
+		}
 	}
 	if isLost {
-		r.lost.CompareAndSwap(nil, t)
+		r.lost.CompareAndSwap(nil, new(name+why))
 	}
 }
 
@@ -100,7 +104,7 @@ func (r *Run) stopsNode(t *task, phase job.Phase) string {
 		return ""
 	}
 	if lost := r.lost.Load(); lost != nil && t.Record.Plan().Reboot != "" && !job.Reboot.Precedes(phase) {
-		return "reboots have stopped because " + lost.job.Node.Name + " did not come back"
+		return "reboots have stopped because " + *lost
 	}
 	if !job.Checks.Precedes(phase) || t.Record.Written() == job.System {
 		return "" // it is not known yet which steps would run, or too late to leave the host alone

@@ -27,17 +27,23 @@ func TestALostHostStopsFurtherReboots(t *testing.T) {
 			f.Lockout = func(string) report.Result { return report.Result{Verdict: verdict.Unknown, Toplevel: system} }
 		}
 	}
+	newRunner := func(f *Fleet, _ *hosttest.Node) {
+		f.Lockout, f.MayHaveForgotten = func(string) report.Result { return report.Result{} }, func(string) bool { return true }
+	}
 	const stopped, goesOn = ", b not-started, c switched", ", b switched, c switched"
 	for name, tt := range map[string]struct {
 		changes []change
 		want    string
 	}{
-		"lost":                    {[]change{lost}, "a unknown" + stopped},
-		"lost in lockstep":        {[]change{lost, func(f *Fleet, _ *hosttest.Node) { f.Rollout.Strategy = rollout.Lockstep }}, "a unknown, b not-rebooted, c switched"},
-		"maxFailures decides":     {[]change{lost, func(f *Fleet, _ *hosttest.Node) { f.Rollout.MaxFailures = limit("1") }}, "a unknown" + goesOn},
-		"back with a failed unit": {[]change{flawed(hosttest.FlawUnit)}, "a degraded" + goesOn},
-		"down before the run":     {[]change{down}, "a unreachable" + goesOn},
-		"still down in a retry":   {[]change{down, lostEarlier(toplevel)}, "a unreachable" + stopped},
+		"lost":                                     {[]change{lost}, "a unknown" + stopped},
+		"lost in lockstep":                         {[]change{lost, func(f *Fleet, _ *hosttest.Node) { f.Rollout.Strategy = rollout.Lockstep }}, "a unknown, b not-rebooted, c switched"},
+		"maxFailures decides":                      {[]change{lost, func(f *Fleet, _ *hosttest.Node) { f.Rollout.MaxFailures = limit("1") }}, "a unknown" + goesOn},
+		"back with a failed unit":                  {[]change{flawed(hosttest.FlawUnit)}, "a degraded" + goesOn},
+		"down before the run":                      {[]change{down}, "a unreachable" + goesOn},
+		"down, on a new CI runner":                 {[]change{down, newRunner}, "a unreachable" + stopped},
+		"up, on a new CI runner":                   {[]change{newRunner}, "a switched" + goesOn},
+		"down, and the new runner has maxFailures": {[]change{down, newRunner, func(f *Fleet, _ *hosttest.Node) { f.Rollout.MaxFailures = limit("1") }}, "a unreachable" + goesOn},
+		"still down in a retry":                    {[]change{down, lostEarlier(toplevel)}, "a unreachable" + stopped},
 		"in its initrd in a retry": {[]change{lostEarlier(toplevel), func(_ *Fleet, a *hosttest.Node) {
 			a.Refuses = func() error { return &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting"} }
 		}}, "a host-key-refused" + stopped},
@@ -66,7 +72,7 @@ func TestALostHostStopsFurtherReboots(t *testing.T) {
 				if got.verdicts() != tt.want {
 					t.Fatalf("got %s\nwant %s", got.verdicts(), tt.want)
 				}
-				if v := got.results[1].Verdict; !v.Good() && (b.Reboots > 0 || !strings.Contains(got.reason("b"), "a did not come back")) {
+				if v := got.results[1].Verdict; !v.Good() && (b.Reboots > 0 || !strings.Contains(got.reason("b"), "reboots have stopped because a ")) {
 					t.Errorf("b has rebooted %d times: %s", b.Reboots, got.reason("b"))
 				}
 				if got.results[1].Verdict == verdict.NotStarted && b.BootEntry == toplevel {

@@ -39,8 +39,8 @@ type Run struct {
 	current rollout.Wave
 	ending  bool
 	tested  canaryCount
-	lost    atomic.Pointer[task] // the first node that has not come back from a reboot
-	drained sync.Map             // by the name of a step, the first node that it has left drained
+	lost    atomic.Pointer[string] // why reboots have stopped
+	drained sync.Map               // by the name of a step, the first node that it has left drained
 
 	mu     sync.Mutex
 	shown  int // how many results have been emitted

@@ -53,6 +53,12 @@ func (h History) Lockout(node string) report.Result {
 	return h.lockouts()[node]
 }
 
+// neverReached reports whether no kept run has had an answer from the node's host, as on a new CI runner.
+func (h History) neverReached(node string) bool {
+	hasAnswered := func(r report.Result) bool { return r.Node == node && r.From != nil }
+	return h.runs == nil || !slices.ContainsFunc(slices.Collect(h.runs), func(run history.Run) bool { return slices.ContainsFunc(run.Results, hasAnswered) })
+}
+
 // runsOf are the kept runs of a map, the newest first.
 func runsOf(d Deployer, given, mapSum string) iter.Seq[history.Run] {
 	return func(yield func(history.Run) bool) {

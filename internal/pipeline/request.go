@@ -3,6 +3,7 @@ package pipeline
 import (
 	"context"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
@@ -204,6 +205,9 @@ type Deployer child.Local
 
 // Getenv returns the value of a variable.
 func (d Deployer) Getenv(name string) string { return settings.Value(name, child.Getenv(d.Env, name)) }
+
+// InCI reports whether the command is part of a CI job.
+func (d Deployer) InCI() bool { return !slices.Contains([]string{"", "false", "0"}, d.Getenv("CI")) }
 
 // Local runs programs.
 func (d Deployer) Local() child.Local { return child.Local(d) }

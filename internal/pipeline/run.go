@@ -32,6 +32,9 @@ func (p *Pipeline) newFleet() *fleet.Fleet {
 	}
 	f.Tools.CheckGet = p.checkGet
 	f.Tools.Nodes = names(slices.Concat(p.Nodes, p.Map.Nodes))
+	if p.InCI() {
+		f.MayHaveForgotten = p.Past.History.neverReached
+	}
 	if p.Verb.Has(RollsOut) {
 		// A command that follows a switch runs for longer, but reports something now and then.
 		f.Limits.Silence = p.Login.SSH.CommandTimeout + 10*time.Second
