@@ -3,12 +3,14 @@ package deploy
 import (
 	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
@@ -70,7 +72,12 @@ func (s *stepper) login(ctx context.Context) bool {
 		return true
 	}
 	patient, failure := context.WithoutCancel(ctx), s.Login(ctx)
-	if due := s.Record.Steps().LockOutUndos(); failure != nil && len(due) > 0 && s.Session.Alive() {
+	hostHasUndone := false
+	if failure != nil || s.Record.Steps().Untaken() == "" {
+		err := s.stopTimer(patient)
+		failure, hostHasUndone = cmp.Or(failure, s.Fail(patient, err)), errors.Is(err, profile.ErrCutOff)
+	}
+	if due := s.Record.Steps().LockOutUndos(); hostHasUndone || (failure != nil && len(due) > 0 && s.Session.Alive()) {
 		printed := s.printed // of a step that has failed
 		for _, step := range due {
 			s.Log.Line(s.Record.Phase().Name, "no test login succeeded; undoing "+step.Name)

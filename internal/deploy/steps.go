@@ -24,9 +24,15 @@ func (s *stepper) take(ctx context.Context) {
 	phase := s.Record.Phase()
 	step := phase.Part.Of(s.Record.Plan().Node)[phase.Index]
 	e := record.Stepped{Taken: steps.Taken{Name: step.Name, Module: step.Module, Part: phase.Part, State: steps.Failed}}
-	if err := s.attempt(ctx, step, &e); s.Record.Plan().Preceded || s.Record.End() != nil {
+	err := s.attempt(ctx, step, &e)
+	if s.Record.Plan().Preceded || s.Record.End() != nil {
 		return // the step did not get the lock
-	} else if err != nil {
+	}
+	// What follows the last step in `before` may need its work, so the timer must not undo that any more.
+	if before := s.Record.Plan().Before; err == nil && len(before) > 0 && step.Name == before[len(before)-1].Name {
+		err = s.stopTimer(ctx)
+	}
+	if err != nil {
 		e.Saw, e.Failure = err.Error(), s.Fail(ctx, err)
 	}
 	s.Record.Add(e)
@@ -104,6 +110,9 @@ func (s *stepper) attempt(ctx context.Context, step nodemap.Step, e *record.Step
 	}
 	if !s.lock.take(ctx) {
 		return nil
+	}
+	if err := s.startTimer(ctx, step); err != nil {
+		return err
 	}
 	name := step.Name
 	if step.Why != "" {

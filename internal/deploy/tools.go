@@ -64,6 +64,7 @@ type Actor interface {
 	Do(context.Context, nodemap.Step, io.Writer) error
 	Try(context.Context, nodemap.Step, io.Writer) error
 	Undo(context.Context, nodemap.Step, io.Writer) error
+	SetTimer(context.Context, nodemap.Step, time.Duration) ([]action.TimerUndo, error)
 	Remember(context.Context) error
 	Close(context.Context, ...host.OpenStep) error
 	Contents(context.Context, []nodemap.Put) ([]action.Content, error)

@@ -65,6 +65,7 @@ func (w *Worker) equip(j job.Job) {
 	}
 	w.steps, w.secrets = newStepper(w.Work, w.tools, w.lock), newSecrets(w.Work, w.tools)
 	w.Secrets, w.WhileDown = w.secrets, w.steps.whileDown
+	w.StartTimer, w.StopTimer = w.steps.startTimer, w.steps.stopTimer
 }
 
 // Next is the phase to take now, or [job.Done].

@@ -457,3 +457,7 @@ func (p parrot) Try(ctx context.Context, step nodemap.Step, output io.Writer) er
 }
 
 func (parrot) Remember(context.Context) error { return nil }
+
+func (parrot) SetTimer(context.Context, nodemap.Step, time.Duration) ([]action.TimerUndo, error) {
+	return nil, nil
+}

@@ -37,6 +37,7 @@ var KeptOnHosts = []Kept{
 	{"/run/deploy-ssh-secrets", "the secrets, which maps have declared them, and the old ones until a deploy and its watch succeed"},
 	{"/run/deploy-ssh-trial", "says that deploy-ssh has logged in after a trial boot, so that its timer never starts again"},
 	{"/run/deploy-ssh-trial.logins", "how many of the logins in a trial boot were deploy-ssh's own"},
+	{"/run/deploy-ssh-undo.*", "while steps run: their undos with their input, for the timer; afterwards, only the log of a timer that has undone them"},
 	{"/run/deploy-ssh-copy.*", "temporary files of a copy, and which store paths were verified"},
 	{"/run/deploy-ssh-question.*", "temporary files of checks and facts"},
 	{"~/.local/state/deploy-ssh", "for a login user who doesn't become root: the same files as above, in the subfolders `nix/var` and `run`. `$XDG_STATE_HOME` moves this folder"},

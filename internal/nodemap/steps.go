@@ -60,6 +60,9 @@ type Step struct {
 // Acts reports whether the step has an action.
 func (s Step) Acts() bool { return !s.Run.IsZero() || s.Put != nil || s.Get != nil }
 
+// HasUndoOnHost reports whether the host can undo the step without the deployer.
+func (s Step) HasUndoOnHost() bool { return !s.OnDeployer() && (s.Put != nil || !s.Undo.IsZero()) }
+
 // Unwatched reports whether the step has `watch = false`.
 func (s Step) Unwatched() bool { return s.Watch != nil && !*s.Watch }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
@@ -39,10 +40,17 @@ type Work struct {
 	// WhileDown returns a function that takes the node's steps for a reboot, until they have succeeded or ctx ends. That may
 	// run beside the phase.
 	WhileDown func() func(context.Context) []steps.Taken
+	// StartTimer has the host run the undo of a step, or of a profile's activation, if that cuts it off. StopTimer ends that.
+	// Both return [ErrCutOff] if the timer has already acted.
+	StartTimer func(context.Context, nodemap.Step) error
+	StopTimer  func(context.Context) error
 
 	// unsent are the records of phases that wait for [Work.Flush].
 	unsent []*report.Phase
 }
+
+// ErrCutOff says that the timer of [Work.StartTimer] has run its undos.
+var ErrCutOff = errors.New("the host heard nothing from deploy-ssh for --confirm-timeout, so it has undone its steps")
 
 // Ended describes the end of a phase that began at this time.
 func (w *Work) Ended(began time.Time) record.Ended {

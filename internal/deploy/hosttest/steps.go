@@ -222,6 +222,11 @@ func (h Steps) Contents(_ context.Context, files []nodemap.Put) ([]action.Conten
 	return all, nil
 }
 
+// SetTimer is settimer.sh. The timer never runs out.
+func (h Steps) SetTimer(ctx context.Context, _ nodemap.Step, _ time.Duration) ([]action.TimerUndo, error) {
+	return nil, h.seam(ctx, "timer", ctx.Err)
+}
+
 func (h Steps) Remember(ctx context.Context) error {
 	return h.seam(ctx, "remember", func() error {
 		h.FailedBeforeSteps = h.actor.FailedBefore

@@ -28,6 +28,8 @@ type ProfileRun struct {
 	// Log has the last lines of the activation.
 	Log     []string
 	Failure *cause.Failure
+	// CutOff says that the host's timer has activated the old generation. After is then the profile at the end of that.
+	CutOff bool
 }
 
 func (e ProfileRun) decide(t job.Target) verdict.Decision {
@@ -36,6 +38,10 @@ func (e ProfileRun) decide(t job.Target) verdict.Decision {
 		return verdict.Decision{Verdict: v, Reason: message.Of(reason...), Cause: cause.Cause{Kind: kind, Subject: t.Name}}
 	}
 	switch why := e.Failure; {
+	case e.After != nil && e.CutOff && verdict.ProfileDifference(t.Kind, e.Before.Package, *e.After) == "":
+		return because(verdict.WentBack, cause.ProfileReturned, fmt.Sprintf("%s cut the host off, so the host rolled it back to generation %d", name, e.After.Generation))
+	case e.After != nil && e.CutOff:
+		return because(verdict.ActivationFailed, cause.ProfileFailed, name+" cut the host off, and its rollback failed")
 	case e.After != nil:
 		return verdict.ProfileActivation(t.Kind, e.Before, *e.After, e.Log)
 	case e.Started && why.Interrupted:

@@ -289,7 +289,7 @@ const AfterSteps = "the steps"
 func (r Steps) LockOutUndos() (due []nodemap.Step) {
 	for _, t := range slices.Backward(r.Taken()) {
 		step, _ := r.job.Step(t.Name)
-		canUndo := t.Changed && !step.OnDeployer() && (step.Put != nil || !step.Undo.IsZero())
+		canUndo := t.Changed && t.State != steps.Undone && step.HasUndoOnHost()
 		if canUndo && (t.Part == steps.After || r.plan.Work == steps.Nothing) && r.plan.Settings.ConfirmTime() > 0 {
 			due = append(due, step)
 		}

@@ -1,6 +1,6 @@
 # Functions that describe a host's network while we can still log in. health.sh later compares the host with that description.
 # uses: root.sh
-# global: login_peer login_address login_port - set by read_login
+# global: login_peer login_peer_port login_address login_port - set by read_login
 
 # default_route FAMILY: prints a default route over a link that is up.
 default_route() {
@@ -33,7 +33,7 @@ listens() {
     esac
 } 2>/dev/null
 
-# read_login: sets login_peer, login_address and login_port from SSH_CONNECTION. sudo removes the variable, so it looks at our
+# read_login: sets the addresses and ports of both ends from SSH_CONNECTION. sudo removes the variable, so it looks at our
 # ancestors. After doas none of them has it, and then it looks for their first socket.
 read_login() {
     local connection="${SSH_CONNECTION:-}" ancestor=$$ ancestors=$$ process
@@ -46,7 +46,7 @@ read_login() {
     [ -n "$connection" ] || connection=$(timeout 10 ss -Htnp state established 2>/dev/null |
         sed -nE "s/::ffff:|[][]//g; s/^ *[0-9]+ +[0-9]+ +([^ ]+):([0-9]+) +([^ ]+):([0-9]+) .*pid=($ancestors),fd=([0-9]+).*/\\6=\\3 \\4 \\1 \\2/p" |
         sort -n | head -n 1)
-    read -r login_peer _ login_address login_port <<END
+    read -r login_peer login_peer_port login_address login_port <<END
 ${connection#*=}
 END
 }

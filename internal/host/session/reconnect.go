@@ -40,7 +40,11 @@ func (s *Session) Run(ctx context.Context, script remote.Script) error {
 
 // Reopen replaces a lost connection. It doesn't try again after a refused host key or login, or another machine.
 func (s *Session) Reopen(ctx context.Context) error {
-	return s.reopenWithin(ctx, min(ReconnectLimit, s.patience()))
+	err := s.reopenWithin(ctx, max(s.Outage, min(ReconnectLimit, s.patience())))
+	if err != nil {
+		s.Outage = 0
+	}
+	return err
 }
 
 func (s *Session) patience() time.Duration { return cmp.Or(s.Patience, ReconnectLimit) }

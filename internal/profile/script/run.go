@@ -62,9 +62,7 @@ func (s Profiles) bring(ctx context.Context, t job.Target, vars shell.Vars) (e r
 				run["since"] = fmt.Sprint(last.Since.Number, " ", last.Since.System)
 			}
 			maps.Copy(run, vars)
-			maps.Copy(run, shell.Vars{"id": s.ID, "package": t.Wanted, "chosen": t.Chosen, "seconds": command.Seconds(p.SwitchLimit()), "going_back": goingBack})
-			run["settle"] = command.Seconds(p.Settings.SettleTime())
-			run["backup"], run["change"] = p.Settings.Backup(), p.ProfileChange(s.ID, t, before).JSON()
+			maps.Copy(run, s.runInputs(t, before))
 			s.Log.Line(report.ProfilePhase, "activating the profile "+t.Name)
 			if s.follow(ctx, t, &e, s.ID, "begin", run); e.Started || e.Before.Unread != "" {
 				return e
@@ -75,6 +73,15 @@ func (s Profiles) bring(ctx context.Context, t job.Target, vars shell.Vars) (e r
 			return e
 		}
 		wait.For(ctx, max(p.Limits.LockInterval, 100*time.Millisecond))
+	}
+}
+
+// runInputs are the variables of run.sh that bring a profile to the target.
+func (s Profiles) runInputs(t job.Target, before host.Profile) shell.Vars {
+	p := s.Record.Plan()
+	return shell.Vars{
+		"id": s.ID, "package": t.Wanted, "chosen": t.Chosen, "seconds": command.Seconds(p.SwitchLimit()), "going_back": goingBack,
+		"settle": command.Seconds(p.Settings.SettleTime()), "backup": p.Settings.Backup(), "change": p.ProfileChange(s.ID, t, before).JSON(),
 	}
 }
 

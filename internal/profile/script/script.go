@@ -71,7 +71,7 @@ func (s Profiles) Activate(ctx context.Context) {
 	p, phase := s.Record.Plan(), s.Record.Phase()
 	e := record.ProfileTaken{Target: p.Target(phase.Profile)}
 	vars := shell.Vars{"stamp": p.Stamp(time.Now()), "open": p.HasSteps() && len(p.Node.After) > 0}
-	e.ProfileRun = s.bring(ctx, e.Target, vars)
+	login := s.bringUnderTimer(ctx, &e, vars)
 	succeeded := s.Record.Add(e)
 	if e.After == nil {
 		return
@@ -80,15 +80,42 @@ func (s Profiles) Activate(ctx context.Context) {
 	switch {
 	case p.Here:
 	case succeeded:
-		s.Record.Add(record.LoggedIn{After: "the profile " + phase.Profile, Failure: s.TestLogin(ctx)})
-	case ctx.Err() == nil:
+		s.Record.Add(record.LoggedIn{After: "the profile " + phase.Profile, Failure: login})
+	case ctx.Err() == nil && login != nil:
 		// A failed activation can lock people out too, and its rollback may not repair that.
-		failed := s.Record.End().Reason
-		if failure := s.TestLogin(ctx); failure != nil {
-			s.Record.Add(record.Quoted(failed))
-			s.Record.Add(record.LoggedIn{After: "the failed activation of the profile " + phase.Profile, Failure: failure})
+		s.Record.Add(record.Quoted(s.Record.End().Reason))
+		s.Record.Add(record.LoggedIn{After: "the failed activation of the profile " + phase.Profile, Failure: login})
+	}
+}
+
+// bringUnderTimer fills in the event, and returns the failure of the test login. If the activation cuts the host off, the host
+// brings the old generation back by itself.
+func (s Profiles) bringUnderTimer(ctx context.Context, e *record.ProfileTaken, vars shell.Vars) (login *cause.Failure) {
+	p, old := s.Record.Plan(), e.Target
+	before := p.Host.ProfileNamed(old.Name)
+	if old.Wanted, old.Chosen = before.Package, before.Generation; old.Chosen != 0 {
+		back := s.runInputs(old, host.Profile{Package: e.Target.Wanted})
+		maps.Copy(back, shell.Vars{"stamp": "", "open": false, "since": ""})
+		undo := nodemap.Command{Words: []string{"/bin/sh", "-c", askFunction() + s.call(old.Profile, "undo", back)}}
+		if err := s.StartTimer(ctx, nodemap.Step{Undo: undo}); err != nil {
+			e.Before, e.Failure = before, s.Fail(ctx, err)
+			return nil
 		}
 	}
+	if e.ProfileRun = s.bring(ctx, e.Target, vars); e.After == nil || p.Here {
+		return nil
+	}
+	login = s.TestLogin(ctx)
+	err := s.StopTimer(context.WithoutCancel(ctx))
+	if !errors.Is(err, profile.ErrCutOff) {
+		return cmp.Or(login, s.Fail(ctx, err))
+	}
+	back := s.bring(ctx, old, shell.Vars{"stamp": "", "open": false}) // waits for the timer's activation
+	e.CutOff, e.Failure = true, back.Failure
+	if e.After = back.After; !back.Started && back.Failure == nil {
+		e.After = &back.Before
+	}
+	return s.TestLogin(ctx)
 }
 
 // noteSpecialisation says what has become of the specialisation that a home was running.

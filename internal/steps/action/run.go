@@ -27,16 +27,10 @@ const lastWords = 2 << 10
 // an undo, after which the host forgets the step.
 func (a *Actor) runOnHost(ctx context.Context, step nodemap.Step, c nodemap.Command, stdin string, line string, output io.Writer) error {
 	limit, doing := step.Timeout.Or(Timeout), steps.DescribeCommand(c, step.Place)
-	vars := steps.Variables(a.Node, a.OldSystem)
-	vars["limit"], vars["user"], vars["programs"], vars["size"] = command.Seconds(limit), step.As, command.Programs(step.Place), len(stdin)
-	words := command.Words(c, true)
-	vars["arguments"] = shell.Words(words...)
-	vars["line"], vars["copied"] = line, a.Copied
-	vars["needs"] = strings.Join(command.StorePaths(step.Place, append(step.Stdin.PlainParts(), words...)), " ")
 	tail, began := &child.Tail{Limit: lastWords}, time.Now()
 	err := a.Host.Run(ctx, remote.Script{
 		Doing:  doing,
-		Text:   a.script("run.sh", step, vars),
+		Text:   a.runScript(step, c, len(stdin), line),
 		Output: io.MultiWriter(tail, output), Most: -1, Timeout: a.bound(limit),
 		Attended: true, Input: strings.NewReader(stdin),
 	})
@@ -57,6 +51,15 @@ func (a *Actor) runOnHost(ctx context.Context, step nodemap.Step, c nodemap.Comm
 		how = fmt.Sprintf("signal: %v", syscall.Signal(exit.Status-128))
 	}
 	return a.failed(doing, how, tail)
+}
+
+// runScript is the program of [Actor.runOnHost], for an input of this size.
+func (a *Actor) runScript(step nodemap.Step, c nodemap.Command, size int, line string) string {
+	vars, words := steps.Variables(a.Node, a.OldSystem), command.Words(c, true)
+	vars["limit"], vars["user"], vars["programs"], vars["size"] = command.Seconds(step.Timeout.Or(Timeout)), step.As, command.Programs(step.Place), size
+	vars["arguments"], vars["line"], vars["copied"] = shell.Words(words...), line, a.Copied
+	vars["needs"] = strings.Join(command.StorePaths(step.Place, append(step.Stdin.PlainParts(), words...)), " ")
+	return a.script("run.sh", step, vars)
 }
 
 // runHere runs a command on the deployer.

@@ -1,0 +1,50 @@
+# The timer that undoes steps which have cut the host off, so that the deployer can't undo them. See settimer.sh for its files.
+# uses: host/probe/clock.sh host/probe/holdfile.sh
+# input: dir - its folder
+# input: silence - after how many seconds without a sign of the deployer it acts; at least 30
+
+# has_hung_up: whether the deployer has closed its connection, as when it is killed. The end of a tunnel can look the same, but
+# then the connection came from this host, or a service has stopped.
+has_hung_up() {
+    local peer peer_port address port connection unit
+    read -r peer peer_port address port <"$dir/login"
+    case $peer in '' | 127.* | ::1 | "$address") return 1 ;; esac
+    connection=$(timeout 10 ss -Htn state established "sport = :$port and dport = :$peer_port") && [ -z "$connection" ] || return 1
+    while read -r unit; do
+        case $unit in *[@*]* | *:deploy-ssh-*) ;; *) [ -L "$unit" ] || return 1 ;; esac
+    done <"$dir/units"
+}
+
+# is_cut_off: waits, and fails once the deploy has ended. A deployer shows that it is there by renewing its lock, or by a step that acts.
+# It looks for a hang-up only early on, because sshd may close a dead connection later.
+is_cut_off() {
+    local holder="$held_by" lease='' heard
+    while sleep 3 && [ -d "$dir" ] && read_hold && [ "$held_by" = "$holder" ] && [ "$held_until" != 0 ]; do
+        clock
+        if [ "$held_until" != "$lease" ] || ! flock -n /run/deploy-ssh/acting true; then lease=$held_until heard=$now; fi
+        if [ $((now - heard)) -ge 30 ]; then
+            [ $((now - heard)) -lt "$silence" ] || return 0
+        elif [ $((now - heard)) -ge 15 ] && has_hung_up; then
+            break
+        fi
+    done
+    return 1
+}
+
+# attended COMMAND...: for run.sh, whose commands nobody waits for here.
+# shellcheck disable=SC2317,SC2329 # the undos call it
+attended() {
+    "$@" 3<&- &
+    attended=$!
+    wait "$attended"
+}
+
+umask 077
+if read_hold && is_cut_off && exec 8>"$dir/lock" && flock -w 600 8; then
+    sort -run "$dir/numbers" | while read -r number; do
+        # shellcheck disable=SC1090 # run.sh or restore.sh
+        (. "$dir/undo.$number") 3<"$dir/input.$number" </dev/null >>"$dir/log" 2>&1 8>&-
+        echo "$number $?" >>"$dir/undone"
+    done
+fi
+if [ -s "$dir/undone" ]; then rm -f "$dir"/input.* "$dir"/undo.*; else rm -rf "$dir"; fi

@@ -1,0 +1,69 @@
+package action
+
+import (
+	"fmt"
+	"maps"
+	"strings"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+)
+
+func TestTimer(t *testing.T) {
+	const (
+		dir       = "/run/deploy-ssh-undo.d1/"
+		hold      = "/nix/var/deploy-ssh-hold"
+		tunnel    = "/run/systemd/units/invocation:tunnel.service"
+		open      = "echo 0 0 192.0.2.1:22 192.0.2.9:4000"
+		closed    = ":"
+		lastFirst = "10 token\n2\n"
+	)
+	holds := func(id string, until int) string { return fmt.Sprintf("echo %s boot %d 0 who >%s", id, until, hold) }
+	for _, tt := range []struct {
+		name, connection string
+		files            scripttest.Files
+		at               map[int]string
+		// undone is what the undos have printed, and after is the uptime before which the timer must not end.
+		undone string
+		after  int
+	}{
+		{name: "the connection goes silent", connection: open, undone: lastFirst, after: 1120},
+		{name: "the deployer is killed", connection: closed, after: 1015},
+		{name: "a tunnel on the host closes it", connection: closed, files: scripttest.Files{dir + "login": "127.0.0.1 4000 127.0.0.1 22\n"}, undone: lastFirst},
+		{name: "a tunnel to the host's own address", connection: closed, files: scripttest.Files{dir + "login": "192.0.2.1 4000 192.0.2.1 22\n"}, undone: lastFirst},
+		{name: "the login is unknown", connection: closed, files: scripttest.Files{dir + "login": "\n"}, undone: lastFirst},
+		{name: "a service ends with it", connection: closed, files: scripttest.Files{tunnel: scripttest.Absent}, undone: lastFirst},
+		{name: "sshd gives up on it later", connection: "[ -e /run/closed ] || " + open, at: map[int]string{1045: ": >/run/closed"}, undone: lastFirst},
+		{name: "ss fails", connection: "exit 1", undone: lastFirst},
+		{name: "a renewal postpones it", connection: open, at: map[int]string{1100: holds("d1", 1145)}, undone: lastFirst, after: 1220},
+		{name: "the deploy ends", connection: open, at: map[int]string{1100: holds("d1", 0)}, after: 1100},
+		{name: "another deploy gets in", connection: open, at: map[int]string{1100: holds("d2", 1145)}, after: 1100},
+		{name: "it is stopped", connection: open, at: map[int]string{1100: "rm -r " + dir}, after: 1100},
+	} {
+		scripttest.Each(t, tt.name, func(t *testing.T, h *scripttest.Host) {
+			files := scripttest.Files{
+				hold: "d1 boot 1045 0 who\n", tunnel: "-> x", "/run/deploy-ssh": scripttest.Folder,
+				dir + "login": "192.0.2.9 4000 192.0.2.1 22\n", dir + "units": tunnel + "\n/run/systemd/units/invocation:user@0.service\n",
+				dir + "numbers": "2\n10\n10\n", dir + "input.2": "", dir + "input.10": "token\n",
+				dir + "undo.2": "echo 2", dir + "undo.10": "echo 10 $(cat <&3); exit 3",
+			}
+			maps.Copy(files, tt.files)
+			h.Put(files)
+			h.SetUptime(1000)
+			h.StandIn("ss", tt.connection)
+			for uptime, text := range tt.at {
+				h.At(uptime, text)
+			}
+			h.Output(scripts.Program("timer.sh", shell.Vars{"dir": strings.TrimSuffix(dir, "/"), "silence": 120}).String())
+			if tt.undone == "" {
+				h.Expect(scripttest.Files{dir: scripttest.Absent})
+			} else {
+				h.Expect(scripttest.Files{dir + "log": tt.undone, dir + "undone": "10 3\n2 0\n", dir + "input.10": scripttest.Absent})
+			}
+			if h.Uptime() < tt.after {
+				t.Errorf("it ended at %d, before %d", h.Uptime(), tt.after)
+			}
+		})
+	}
+}

@@ -1,0 +1,95 @@
+package scenario_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
+)
+
+// tunnelFlake reaches its hosts through a service on port 2222.
+const tunnelFlake = `{
+  outputs = { self }:
+    let
+      node = name: label: steps: {
+        inherit name;
+        ssh.port = 2222;
+        deploy.confirmTimeout = "30s";
+        toplevel = (import ./toplevels { }).mkToplevel { inherit name label; };
+      } // steps;
+      setting = { name = "setting"; put = { path = "/root/setting"; text = "new"; }; };
+      pause = { name = "pause"; run = "systemctl stop tunnel"; undo = "cat >/root/input; systemctl start tunnel"; stdin = "token"; };
+      migrate = { name = "migrate"; run = "touch /root/migrating; sleep 600"; undo = "touch /root/unmigrated"; };
+      app = verb: {
+        name = "w3";
+        ssh.port = 2222;
+        deploy.confirmTimeout = "30s";
+        profiles.app = {
+          package = derivation { name = verb; system = "x86_64-linux"; builder = "/bin/sh"; args = [ "-c" "echo ${verb} >$out" ]; };
+          activate = "systemctl ${verb} tunnel";
+        };
+      };
+    in {
+      app = [ (app "start") ];
+      first = (import ./toplevels { }).mkToplevel { name = "first"; };
+      careless = [ (node "w1" "v2" { after = [ setting pause ]; }) (node "w2" "v2" { before = [ setting pause ]; }) (app "stop") ];
+      healthy = [ (node "w1" "v2" { after = [ setting (pause // { run = "true"; }) ]; }) ];
+      talks = [ (node "w1" "v2" { after = [
+        { name = "daemon"; always = true; run = "sleep 9999 & echo read $(cat /run/agenix/token)"; }
+        { name = "health"; check.run = "echo refused $(cat /run/agenix/token); false"; within = "1s"; }
+      ]; }) ];
+      slow = [ (node "w2" "v3" { ssh.port = 22; after = [ migrate ]; }) ];
+    };
+}
+`
+
+// A step or a profile that stops the tunnel also ends the connection over which the deployer would undo it.
+func TestStepsBehindATunnel(t *testing.T) {
+	tooltest.Slow(t)
+	t.Parallel()
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22), rigworld.Target("w2", 22), rigworld.Target("w3", 22)}}, tunnelFlake)
+	w := &stepsWorld{planner{r: r}}
+	w1, w2, w3 := r.Host("w1"), r.Host("w2"), r.Host("w3")
+	for _, h := range []*rig.Host{w1, w2, w3} {
+		w.sh(t, h, `echo old >/root/setting
+			printf '[Service]\nExecStart=systemd-socket-activate -l 2222 /usr/lib/systemd/systemd-socket-proxyd 127.0.0.1:22\n' >/run/systemd/system/tunnel.service
+			systemctl daemon-reload; systemctl start tunnel`)
+	}
+	const leftovers = "systemctl list-units --no-legend 'deploy-ssh-*-undo.service'; find /run/deploy-ssh-undo.* -name 'input.*' 2>/dev/null || :"
+
+	w.apply(t, ".#app", 0)
+	got, by := w.apply(t, ".#careless --all -p 3", verdict.ExitFailed)
+	want(t, "results", got, "w1 after-failed, w2 before-failed, w3 returned")
+	has(t, by["w3"].Reason.Whole(), "the profile app cut the host off")
+	got, _ = w.apply(t, ".#app", 0)
+	want(t, "the old profile", got, "w3 unchanged")
+	for _, h := range []*rig.Host{w1, w2} {
+		want(t, "the host has", w.sh(t, h, "systemctl is-active tunnel; cat /root/setting /root/input"), "active\nold\ntoken")
+		want(t, "left of the timer", w.sh(t, h, leftovers), "")
+	}
+	has(t, strings.Join(by["w1"].Notes.Whole(), "\n"), "has undone its steps")
+
+	got, _ = w.apply(t, ".#healthy", 0)
+	want(t, "results of the corrected steps", got, "w1 switched")
+	want(t, "the setting", w.sh(t, w1, "cat /root/setting"), "new")
+	want(t, "left of the timer", w.sh(t, w1, leftovers), "")
+
+	t.Run("steps quote no secret of agenix", func(t *testing.T) {
+		w.sh(t, w1, "mkdir /run/agenix; echo swordfish >/run/agenix/token")
+		out := w.call(t, "apply .#talks -v --settle-time 0s", verdict.ExitFailed)
+		has(t, out.Stdout+out.Stderr, "read xxxxxxxxx", "refused xxxxxxxxx")
+		want(t, "reports with the secret", w.sh(t, r.Deployer, "grep -rl swordfish /root/.local/state/deploy-ssh || :"), "")
+	})
+	runWeekly(t, "a killed deployer has cut nobody off", func(t *testing.T) {
+		pid, err := start(t.Context(), r, "slow")
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.sh(t, w2, "await 'test -e /root/migrating' && systemctl is-active 'deploy-ssh-*-undo.service'")
+		w.sh(t, r.Deployer, "kill -KILL "+pid)
+		w.sh(t, w2, "await '! systemctl is-active deploy-ssh-*-undo.service' && test ! -e /root/unmigrated")
+	})
+}
