@@ -212,9 +212,7 @@ func accept(c Case) report.Command {
 	if c.Call.Verb == "secrets" {
 		return report.Command{}
 	}
-	c.Call = c.Call.without("accept-degraded")
-	c.Call.Retries = false // nobody has looked at the units of the other failed nodes
-	return c.repeat("accept", "--accept-degraded")
+	return withFlag("accept", "accept-degraded", "")(c) // nobody has looked at the units of the other failed nodes
 }
 
 func removeKernels(c Case) report.Command {
@@ -288,11 +286,8 @@ func pull(c Case) report.Command {
 	return report.Command{Purpose: "pull", Line: shell.Line("git", "-C", c.Cause.Subject, "pull")}
 }
 
-func overwrite(c Case) report.Command {
-	c.Call = c.Call.without("overwrite")
-	c.Call.Retries = false // nobody has seen what the other failed nodes run
-	return c.repeat("replace", "--overwrite")
-}
+// overwrite is for this node alone, because nobody has seen what the other failed nodes run.
+var overwrite = withFlag("replace", "overwrite", "")
 
 func unlock(c Case) report.Command {
 	return report.Command{Purpose: "unlock", Line: shell.Line("ssh-add", c.Cause.Subject)}
@@ -341,11 +336,8 @@ const mostUnits = 10
 func journal(c Case) report.Command {
 	var units []string
 	for _, unit := range c.Units[:min(len(c.Units), mostUnits)] {
-		if short := strings.TrimSuffix(unit, ".service"); !strings.Contains(short, ".") {
-			unit = short
-		}
-		if unitName.MatchString(unit) {
-			units = append(units, "-u", unit)
+		if short := shortUnit(unit); unitName.MatchString(short) {
+			units = append(units, "-u", short)
 		}
 	}
 	if container, inside := firstPlace(c.Units); units == nil && len(inside) > 0 {
@@ -355,4 +347,20 @@ func journal(c Case) report.Command {
 		return log(c)
 	}
 	return logs(units...)(c)
+}
+
+// backUp repeats the call with backups, unless it has asked for them already.
+func backUp(c Case) report.Command {
+	if len(c.Call.only("backup-extension").Flags) > 0 {
+		return again(c)
+	}
+	return c.repeat("again", "--backup-extension", "backup")
+}
+
+// ForceRollback is the command that stops a hung switch of deploy-ssh on the node's host, and rolls back.
+func ForceRollback(c Case) report.Command {
+	if !c.Rollback {
+		return c.other("go back", "rollback", loginFlags, "--force-unlock")
+	}
+	return withFlag("go back", "force-unlock", "")(c) // the switches of other hosts may be at work
 }

@@ -5,14 +5,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
-
-func init() {
-	meanings[cause.StoppedGuests] = "{runs}, but containers or guests are down. {boots}"
-	byCause[cause.StoppedGuests] = row{"",
-		"Start them, then run again. To bring them back after every restart, give them a restart policy or autostart.", []command{again}}
-}
 
 // firstPlace returns the plain names of the units that are in the same container as the first one, or on the host if that one is.
 func firstPlace(names []string) (container string, units []string) {

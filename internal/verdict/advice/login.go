@@ -8,22 +8,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-// These rows are for a first login that fails because of something on the deployer.
-var (
-	rootRefused = row{"the host refused root, but your ssh configuration logs in as SUBJECT",
-		"Log in as that user, with --target-host USER@HOST and --sudo.",
-		[]command{againAsUser}}
-	buildRootRefused = row{"the build host refused root, but your ssh configuration logs in as SUBJECT",
-		"Name the build host with that user, as in --build-host SUBJECT.",
-		[]command{buildAsUser}}
-	underSudo = row{"under sudo, ssh has root's keys and ssh configuration, not those of SUBJECT",
-		"Run the command as SUBJECT, without sudo. deploy-ssh needs no sudo on this machine; to use it on the host, add --sudo.",
-		[]command{againWithoutReports}}
-	noAgent = row{"the ssh agent at SUBJECT is not running, or has no keys",
-		"Start and unlock the agent or password manager that holds your key.",
-		[]command{again}}
-)
-
 // userSettings say how to change the login user, by [cause.Cause.Tool].
 var userSettings = map[string]string{
 	"":                    `set ssh.user = "USER" and elevate = "sudo" in the node or in the map's defaults`,

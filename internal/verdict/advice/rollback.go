@@ -2,7 +2,6 @@ package advice
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,57 +11,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
-
-// This file has the advice for a rollback that was refused or has failed.
-
-func init() {
-	maps.Copy(byCause, map[cause.Kind]row{
-		cause.NoGeneration: {"",
-			"Choose a generation with --to, or deploy an earlier revision of your flake.",
-			[]command{candidate(0), candidate(1), candidate(2), generations}},
-		cause.NotUndone: {"",
-			"Look at the host's generations, and choose one with --to if it should still go back.",
-			[]command{generations, candidate(0)}},
-		cause.MissedAll: {"",
-			"To undo the last deploy that did change a host, add --run. Or name the nodes to roll back.",
-			[]command{generations, byName}},
-		cause.Rotated: {"",
-			"To get the old secrets back, restore them in your flake or files, and deploy again. Undoing the deploy before this change leaves the secrets as they are.",
-			[]command{undoEarlier}},
-		cause.NewerRun: {"",
-			"Name the run that you want to undo.",
-			[]command{undoNewest, undoOwn}},
-		cause.UnknownRun: {"",
-			"Name the run that you want to undo. Or leave out --run, and name the nodes to roll back.",
-			[]command{undoNewest}},
-		cause.TargetLoaderFailed: {"",
-			"Each generation runs its own boot loader installer. If the fault is on the host, fix it and run again. " +
-				"Otherwise deploy that configuration with boot.loader settings that work, or roll back further.",
-			[]command{log, again, goBack}},
-		cause.TargetSwitchFailed: {"",
-			"Read the switch's log. If the switch keeps failing, add --reboot to start the target without one, or roll back further.",
-			[]command{log, again, rebootInstead, goBack}},
-		cause.TargetLockedOut: {"",
-			"Choose another generation with --to. If this one only has another address, port or key, add --confirm-timeout 0, which turns off the rollback timer.",
-			[]command{generations}},
-		cause.TargetRescued: {"",
-			"This generation doesn't work on the host as it is now. Choose another one with --to.",
-			[]command{logs("-b"), generations}},
-		cause.StepBlocksRollback: {"",
-			"A rollback also runs the steps of your current flake. To roll back without them, add --no-steps.",
-			[]command{withoutSteps}},
-		cause.StepAfterRollback: {"",
-			"The step is from your current flake, so it may check something that only the newer system has. " +
-				"In that case, revert your change in the flake and deploy, which also finishes the remaining steps.",
-			[]command{status}},
-	})
-	meanings[cause.MissedAll] = "The host was not rolled back, and nothing was changed there."
-	meanings[cause.Rotated] = "The host was not rolled back, and nothing was changed there."
-	meanings[cause.NewerRun] = "No host was rolled back."
-	meanings[cause.UnknownRun] = "No host was rolled back."
-	meanings[cause.NotUndone] = "The run was not undone on this host, and nothing was changed there."
-	meanings[cause.StepAfterRollback] = "The rollback is done, but a step after it failed. {boots}"
-}
 
 // candidate rolls back to one of [Case.Candidates].
 func candidate(index int) command {

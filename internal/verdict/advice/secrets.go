@@ -11,10 +11,7 @@ func (a Advice) aboutSecrets(c Case) Advice {
 		a.Meaning = "The host was rolled back, but no step after the activation has run, so a drained host stays drained."
 		a.Next = "Upload the secrets from a machine that can read them, with a node map that declares them. Then finish the rollback. To finish without them, add --accept-degraded."
 	}
-	if len(c.Secrets) == 0 {
-		return a
-	}
-	if c.OldSecrets && (c.Cause.Kind == cause.LateUnits || c.Cause.Kind == cause.LateCheck) {
+	if len(c.Secrets) > 0 && c.OldSecrets && (c.Cause.Kind == cause.LateUnits || c.Cause.Kind == cause.LateCheck) {
 		a.Next = "Correct the secrets and run again, or roll back to restore their old values."
 	}
 	return a

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -17,15 +18,7 @@ func Restart(c Case, services []string) []report.Command { return systemctl(c, "
 // resetAndStart starts failed units, and those that have stopped with them. systemd refuses to start one that has reached its
 // start limit, until its failure is reset.
 func resetAndStart(c Case, failed, followers []string) report.Command {
-	names := func(units []string) string {
-		units = plainUnits(units)
-		for i, unit := range units {
-			if short := strings.TrimSuffix(unit, ".service"); !strings.Contains(short, ".") {
-				units[i] = short
-			}
-		}
-		return shell.Line(units...)
-	}
+	names := func(units []string) string { return shell.Line(lists.Map(plainUnits(units), shortUnit)...) }
 	container, failed := firstPlace(failed)
 	systemctl := "systemctl "
 	if user, isUser := strings.CutPrefix(container, "~"); isUser {
@@ -40,8 +33,14 @@ func resetAndStart(c Case, failed, followers []string) report.Command {
 }
 
 // plainUnits leaves out the names that must not go into a command.
-func plainUnits(names []string) []string {
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !unitName.MatchString(name) })
+func plainUnits(names []string) []string { return lists.Filter(names, unitName.MatchString) }
+
+// shortUnit leaves out the suffix that systemd would add itself.
+func shortUnit(unit string) string {
+	if short := strings.TrimSuffix(unit, ".service"); !strings.Contains(short, ".") {
+		return short
+	}
+	return unit
 }
 
 func systemctl(c Case, verb string, services []string) []report.Command {
