@@ -268,12 +268,22 @@ type Secret struct {
 	State SecretState `json:"state"`
 }
 
+// SecretsIn names the secrets that are in one of these states.
+func (h Host) SecretsIn(states ...SecretState) (names []string) {
+	for _, s := range h.Secrets {
+		if slices.Contains(states, s.State) {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}
+
 // HasOldSecrets reports whether the host can return to earlier secrets without a change of its system.
 func (h Host) HasOldSecrets() bool { return h.OldSecrets != "" && h.OldSecrets == h.Running }
 
 // LacksSecrets reports whether the host should have secrets and has none, as after a reboot.
 func (h Host) LacksSecrets() bool {
-	return len(h.Secrets) > 0 && !slices.ContainsFunc(h.Secrets, func(s Secret) bool { return s.State != SecretMissing })
+	return len(h.Secrets) > 0 && len(h.SecretsIn(SecretMissing)) == len(h.Secrets)
 }
 
 // SecretState is how a host's secret differs from the wanted one.
@@ -364,22 +374,20 @@ func (h Host) Boots(toplevel string) (boots, proven bool) {
 		return false, true
 	case h.UnmadeEntry == toplevel, h.UnmountedBoot != "":
 		return false, false
-	case h.Container != "":
-		return true, true
-	case h.Loader == "":
-		return true, false
 	}
-	return true, true
+	return true, h.Container != "" || h.Loader != ""
+}
+
+func (h Host) findRun(matches func(Run) bool) *Run {
+	if i := slices.IndexFunc(h.Runs, matches); i >= 0 {
+		return &h.Runs[i]
+	}
+	return nil
 }
 
 // WayBack returns the run that takes the host back if nobody confirms a deploy; nil without one.
 func (h Host) WayBack(id string) *Run {
-	for i, r := range h.Runs {
-		if r.ID == id && r.Name == "back" {
-			return &h.Runs[i]
-		}
-	}
-	return nil
+	return h.findRun(func(r Run) bool { return r.ID == id && r.Name == "back" })
 }
 
 // LastRollback returns the run in which the host's rollback timer has undone the last activation. It is nil unless that run
@@ -400,12 +408,7 @@ func (h Host) LastRollback() *Run {
 
 // ActiveRun returns the run of that name that works on toplevel right now; nil when there is none.
 func (h Host) ActiveRun(name, toplevel string) *Run {
-	for i, r := range h.Runs {
-		if r.State == "running" && r.Name == name && r.System == toplevel {
-			return &h.Runs[i]
-		}
-	}
-	return nil
+	return h.findRun(func(r Run) bool { return r.State == "running" && r.Name == name && r.System == toplevel })
 }
 
 // GoesBack reports whether this run takes its host back to the old system, or has done so.

@@ -60,7 +60,7 @@ func Activation(a Activated) Decision {
 		// This includes a run whose time limit ended the wait for the lock.
 		return Locked.Because(lockReason(s))
 	case s.ServiceResult == "timeout":
-		return TimedOut.Because(fmt.Sprintf("unit %s was stopped at its run time limit", s.Unit) + jobs(s))
+		return TimedOut.Because(fmt.Sprintf("unit %s was stopped at its run time limit", s.Unit) + named("; systemd was still busy with: ", s.Jobs))
 	}
 
 	code, exited := s.code()
@@ -125,22 +125,13 @@ func (a Activated) units(newly []string) Decision {
 	}
 	ignored := a.Blame.excused(ignoredUnit, after)
 	old := lists.Without(intersect(after.FailedUnits, a.Baseline.Failed), ignored)
-	var notes []string
-	if len(old) > 0 {
-		notes = append(notes, StillFailing+strings.Join(old, ", "))
-	}
-	if len(ignored) > 0 {
-		notes = append(notes, "failed, but ignored: "+strings.Join(ignored, ", "))
-	}
-	if len(damage.Before) > 0 {
-		notes = append(notes, "still down, as before this deploy: "+strings.Join(damage.Before, ", "))
-	}
-	if len(s.Messages.NoManager) > 0 {
-		notes = append(notes, "no user activation for users whose systemd instance is not running: "+strings.Join(s.Messages.NoManager, ", "))
-	}
-	if retried := a.retried(); len(retried) > 0 {
-		notes = append(notes, named("failed at first, but a later start succeeded: ", retried))
-	}
+	notes := nonEmpty(
+		named(StillFailing, old),
+		named("failed, but ignored: ", ignored),
+		named("still down, as before this deploy: ", damage.Before),
+		named("no user activation for users whose systemd instance is not running: ", s.Messages.NoManager),
+		named("failed at first, but a later start succeeded: ", a.retried()),
+	)
 	sockets := after.Units.Names(isRefusedSocket)
 	var reasons message.Notes
 	if len(newly) > 0 {
@@ -161,13 +152,10 @@ func (a Activated) units(newly []string) Decision {
 	}
 	lostGuests, guestNotes := a.Blame.guests(after)
 	reasons = reasons.Add(lostGuests...)
-	notes = append(notes, guestNotes...)
-	if len(damage.Booting) > 0 { // it explains no exit code
-		notes = append(notes, Unbooted+strings.Join(damage.Booting, ", "))
-	}
-	if len(sockets) > 0 {
-		notes = append(notes, named("not listening yet, because its service was already running: ", sockets))
-	}
+	notes = slices.Concat(notes, guestNotes, nonEmpty(
+		named(Unbooted, damage.Booting), // it explains no exit code
+		named("not listening yet, because its service was already running: ", sockets),
+	))
 	if after.SSHD.Fault != "" {
 		notes = append(notes, "sshd still can't start properly, so its next restart or a reboot could lock you out: "+after.SSHD.Fault)
 	}
@@ -199,10 +187,7 @@ func FailedUnits(units []string) message.Message {
 
 // retried names the units whose start has failed during the switch, and that somebody else than Restart= has started since.
 func (a Activated) retried() []string {
-	failed := slices.Clone(a.Switch.Messages.FailedUnits)
-	for _, line := range a.Switch.Messages.RefusedJobs {
-		failed = append(failed, unitNotStarted(line))
-	}
+	failed := slices.Concat(a.Switch.Messages.FailedUnits, lists.Map(a.Switch.Messages.RefusedJobs, unitNotStarted))
 	return lists.Without(intersect(startedWell(a.After), failed), a.After.Units.Names(hasRecovered))
 }
 
@@ -217,25 +202,18 @@ func unitNotStarted(refusal string) string {
 }
 
 // said has the failures that the switch reported and that the host no longer shows.
-func (a Activated) said(seen []string) (reasons []string) {
+func (a Activated) said(seen []string) []string {
 	words := a.Switch.Messages
 	noNews := lists.Set(slices.Concat(a.Baseline.Failed, a.Damage.Before, a.After.Units.Names(hasRecovered), a.After.Units.Names(isWorker), seen))
 	spared := a.Blame.Spares(a.After)
 	known := func(unit string) bool { return spared(unit) || noNews[unit] }
 	retried := lists.Set(a.retried())
-	if named := filter(words.FailedUnits, func(u string) bool { return !known(u) && !retried[u] }); len(named) > 0 {
-		reasons = append(reasons, "failed during the switch: "+strings.Join(named, ", "))
-	}
-	for _, line := range words.RefusedJobs {
-		// "Failed to start UNIT" adds nothing for a unit that is named already or had failed before.
-		if !slices.ContainsFunc(strings.Fields(line), known) && !retried[unitNotStarted(line)] {
-			reasons = append(reasons, line)
-		}
-	}
-	if len(words.UserActivation) > 0 {
-		reasons = append(reasons, "user activation failed for "+strings.Join(words.UserActivation, ", "))
-	}
-	return reasons
+	failed := lists.Filter(words.FailedUnits, func(u string) bool { return !known(u) && !retried[u] })
+	// "Failed to start UNIT" adds nothing for a unit that is named already or had failed before.
+	refused := lists.Filter(words.RefusedJobs, func(line string) bool {
+		return !slices.ContainsFunc(strings.Fields(line), known) && !retried[unitNotStarted(line)]
+	})
+	return slices.Concat(nonEmpty(named("failed during the switch: ", failed)), refused, nonEmpty(named("user activation failed for ", words.UserActivation)))
 }
 
 // Reboot compares a host after a reboot with what it was before. [Switched] means that it runs

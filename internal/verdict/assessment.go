@@ -149,11 +149,11 @@ func RollbackTo(h host.Host, to Destination) Rollback {
 }
 
 func (a *Assessment) assessUnits(h host.Host, ignores func(unit string) bool) {
-	a.Ignored = filter(h.FailedUnits, ignores)
+	a.Ignored = lists.Filter(h.FailedUnits, ignores)
 	a.Transient = lists.Without(intersect(h.FailedUnits, h.Units.Names(func(u host.Unit) bool { return u.Transient })), a.Ignored)
 	a.Excused = Blame{LastGood: a.LastGood, Ignore: ignores}.excused(networkWait, h)
 	a.Failed = lists.Without(h.FailedUnits, slices.Concat(a.Ignored, a.Transient, a.Excused))
-	a.Crashing = filter(h.Restarting, func(unit string) bool { return !ignores(unit) })
+	a.Crashing = lists.Filter(h.Restarting, func(unit string) bool { return !ignores(unit) })
 	if Unproven(h) {
 		a.Damage = DamageOf(h).without(ignores)
 	}

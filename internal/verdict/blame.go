@@ -20,16 +20,12 @@ type Blame struct {
 
 // guests describes the containers and guests that a restart of their engine has stopped.
 func (b Blame) guests(now host.Host) (reasons, notes []string) {
-	spared := now.RemovedGuests
+	lost, spared := now.LostGuests, now.RemovedGuests
 	if b.IsRollback {
-		spared = slices.Concat(now.LostGuests, spared)
-	} else if len(now.LostGuests) > 0 {
-		reasons = []string{named("containers or guests stopped in a restart, and did not come back: ", now.LostGuests)}
+		lost, spared = nil, slices.Concat(lost, spared)
 	}
-	if len(spared) > 0 {
-		notes = []string{named("containers or guests that stopped or were removed when their engine restarted: ", spared)}
-	}
-	return reasons, notes
+	reasons = nonEmpty(named("containers or guests stopped in a restart, and did not come back: ", lost))
+	return reasons, nonEmpty(named("containers or guests that stopped or were removed when their engine restarted: ", spared))
 }
 
 // excuse is why the trouble of a unit doesn't count.
@@ -94,10 +90,8 @@ func (b Blame) Trouble(old Baseline, now host.Host) []string {
 	return unitTrouble(b.Failures(old, now), now.UnitsUnread)
 }
 
-func unitTrouble(failed []string, unread string) (wrong []string) {
-	if len(failed) > 0 {
-		wrong = append(wrong, named("these units have newly failed: ", failed))
-	}
+func unitTrouble(failed []string, unread string) []string {
+	wrong := nonEmpty(named("these units have newly failed: ", failed))
 	if unread != "" {
 		wrong = append(wrong, "its failed units could not be listed")
 	}
@@ -107,7 +101,7 @@ func unitTrouble(failed []string, unread string) (wrong []string) {
 // excused names the failed units of a reading that have this excuse.
 func (b Blame) excused(why excuse, now host.Host) []string {
 	excuseOf := b.excuses(now)
-	return filter(now.FailedUnits, func(unit string) bool { return excuseOf(unit) == why })
+	return lists.Filter(now.FailedUnits, func(unit string) bool { return excuseOf(unit) == why })
 }
 
 var userUnits = regexp.MustCompile(`(^|/)(user(-runtime-dir)?@.*\.service|session-.*\.scope|user-.*\.slice|run-user-.*\.mount|systemd-coredump@.*\.service)$`)

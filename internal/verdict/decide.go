@@ -53,21 +53,14 @@ func named(text string, names []string) string {
 	return text + strings.Join(names, ", ")
 }
 
+// nonEmpty leaves out the sentences that have nothing to say, as [named] returns them.
+func nonEmpty(sentences ...string) []string { return lists.Without(sentences, []string{""}) }
+
 func left(lists []string) string { return named("; unfinished work in /run/nixos: ", lists) }
 
 func show(path string) string { return cmp.Or(path, "no system") }
 
 func intersect(a, b []string) []string {
 	in := lists.Set(b)
-	return filter(a, func(s string) bool { return in[s] })
-}
-
-func filter(a []string, keep func(string) bool) []string {
-	var out []string
-	for _, s := range a {
-		if keep(s) {
-			out = append(out, s)
-		}
-	}
-	return out
+	return lists.Filter(a, func(s string) bool { return in[s] })
 }

@@ -110,9 +110,8 @@ func Differences(toRun, wanted string, h host.Host) []Difference {
 	add(len(h.BootLog.Snippets) > 0, BootActivationFailed, strings.Join(h.BootLog.Snippets, ", "))
 	add(len(h.SecretFacts.Undecrypted) > 0, SecretsUndecrypted, strings.Join(h.SecretFacts.Undecrypted, ", "))
 	add(UnderWay(h), SwitchUnderWay, "")
-	open := StepNames(h.OpenSteps)
-	add(len(open) > 0, StepsOpen, strings.Join(open, ", "))
-	secrets := secretsByState(h.Secrets)
+	add(len(h.OpenSteps) > 0, StepsOpen, strings.Join(StepNames(h.OpenSteps), ", "))
+	secrets := secretsByState(h)
 	add(secrets != "", SecretsDiffer, secrets)
 	add(h.SecretsOpen, SecretsOpen, "")
 	boots, proven := h.Boots(wanted)
@@ -132,13 +131,7 @@ func Need(action Action, all []Difference) bool {
 
 // Drift leaves only the differences that make a host one that is not as wanted.
 func Drift(all []Difference) []Difference {
-	var drift []Difference
-	for _, d := range all {
-		if kinds[d.Kind].drift {
-			drift = append(drift, d)
-		}
-	}
-	return drift
+	return lists.Filter(all, func(d Difference) bool { return kinds[d.Kind].drift })
 }
 
 // UnderWay reports whether somebody changes the host right now, or waits for a login to decide

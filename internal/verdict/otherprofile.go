@@ -47,7 +47,3 @@ func (r *replay) otherProfileAfter(system string) string {
 	}
 	return ""
 }
-
-func (h History) isInOtherProfile(system string) bool {
-	return slices.Contains(h.Good, Destination{System: system, Rule: InOtherProfile})
-}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
@@ -66,7 +67,7 @@ func Return(r Returned) Decision {
 func (r Returned) trouble() message.Text {
 	failed, unread := r.After.FailedUnits, r.After.UnitsUnread
 	if r.Later != nil {
-		failed = slices.Compact(slices.Sorted(slices.Values(slices.Concat(failed, r.Later.FailedUnits))))
+		failed = lists.Union(failed, r.Later.FailedUnits)
 		unread = r.Later.UnitsUnread
 	}
 	wrong := message.Each(unitTrouble(r.Blame.among(failed, r.Baseline, r.After), unread)...)

@@ -16,27 +16,20 @@ func Revivable(watch host.WatchRecord, now host.Host, blame Blame) []string {
 		candidates = lists.Without(now.FailedUnits, watch.Excused)
 	}
 	units, spared := now.Units.ByName(), blame.Spares(now)
-	return filter(candidates, func(name string) bool {
+	return lists.Filter(candidates, func(name string) bool {
 		isDown := units[name].Load == "loaded" // one that systemd is restarting is not described
-		return isDown && !spared(name) && isPulledIn(name, units, map[string]bool{})
+		return isDown && !spared(name) && isPulledIn(name, units)
 	})
 }
 
 // isPulledIn reports whether a unit is active, or an active one wants it, directly or through others.
-func isPulledIn(name string, units map[string]host.Unit, seen map[string]bool) bool {
-	u := units[name]
-	if running(u) {
-		return true
-	}
-	seen[name] = true
-	return slices.ContainsFunc(u.WantedBy, func(other string) bool { return !seen[other] && isPulledIn(other, units, seen) })
+func isPulledIn(name string, units map[string]host.Unit) bool {
+	wanting := lists.Reach([]string{name}, func(unit string) []string { return units[unit].WantedBy })
+	return slices.ContainsFunc(wanting, func(unit string) bool { return running(units[unit]) })
 }
 
 // StillDown returns those that have not recovered.
 func StillDown(watch host.WatchRecord, now host.Host) []string {
-	stopped := DownServices(now.Units).ByName()
-	return filter(watch.Units, func(name string) bool {
-		_, isStopped := stopped[name]
-		return isStopped || slices.Contains(now.FailedUnits, name)
-	})
+	stopped := lists.Map(DownServices(now.Units), func(u host.Unit) string { return u.Name })
+	return intersect(watch.Units, slices.Concat(stopped, now.FailedUnits))
 }

@@ -15,39 +15,24 @@ import (
 var secretStates = []host.SecretState{host.SecretMissing, host.SecretChanged, host.SecretLate, host.SecretUnproven, host.SecretExtra}
 
 // secretsByState names the secrets that are not as wanted, such as "missing: db, key; extra: old".
-func secretsByState(all []host.Secret) string {
-	var parts []string
-	for _, state := range secretStates {
-		if names := secretsIn(all, state); len(names) > 0 {
-			parts = append(parts, string(state)+": "+strings.Join(names, ", "))
-		}
-	}
-	return strings.Join(parts, "; ")
-}
-
-func secretsIn(all []host.Secret, states ...host.SecretState) []string {
-	var names []string
-	for _, s := range all {
-		if slices.Contains(states, s.State) {
-			names = append(names, s.Name)
-		}
-	}
-	return names
+func secretsByState(h host.Host) string {
+	parts := lists.Map(secretStates, func(state host.SecretState) string { return named(string(state)+": ", h.SecretsIn(state)) })
+	return strings.Join(nonEmpty(parts...), "; ")
 }
 
 // SecretsAmiss says which secrets are not as wanted on a host that should have them all by now; empty if none.
 func SecretsAmiss(h host.Host) string {
-	reasons := []string{
-		named("the host lacks the owner or group of these secrets, or somebody has changed their permissions: ", secretsIn(h.Secrets, host.SecretLate)),
-		named("these secrets were changed or removed during the deploy: ", secretsIn(h.Secrets, host.SecretMissing, host.SecretChanged)),
-		named("another deploy has failed meanwhile, so units might not use these secrets: ", secretsIn(h.Secrets, host.SecretUnproven)),
-	}
-	return strings.Join(slices.DeleteFunc(reasons, func(reason string) bool { return reason == "" }), "; ")
+	reasons := nonEmpty(
+		named("the host lacks the owner or group of these secrets, or somebody has changed their permissions: ", h.SecretsIn(host.SecretLate)),
+		named("these secrets were changed or removed during the deploy: ", h.SecretsIn(host.SecretMissing, host.SecretChanged)),
+		named("another deploy has failed meanwhile, so units might not use these secrets: ", h.SecretsIn(host.SecretUnproven)),
+	)
+	return strings.Join(reasons, "; ")
 }
 
 // UnprovenNote names the secrets that a failed deploy leaves on a host, and says what helps.
 func UnprovenNote(h host.Host) []string {
-	text := named("secrets from a failed deploy stay on the host: ", secretsIn(h.Secrets, host.SecretUnproven))
+	text := named("secrets from a failed deploy stay on the host: ", h.SecretsIn(host.SecretUnproven))
 	if text == "" {
 		return nil
 	}
@@ -118,32 +103,19 @@ func Renewal(r Renewed) Decision {
 			broken = append(broken, u.Name)
 		}
 	}
-	add := func(text string, names []string) {
-		if len(names) > 0 {
-			reasons = append(reasons, text+strings.Join(names, ", "))
-		}
-	}
-	add("does not run with its "+what+": ", down)
 	others := lists.Without(r.Blame.Failures(before, after), restarted)
-	add("failed when units restarted with "+what+": ", others)
-	if why := SecretsAmiss(after); why != "" {
-		reasons = append(reasons, why)
-	}
-	if len(r.Absent) > 0 {
-		notes = append(notes, "a changed secret lists these units in restart, but the host doesn't have them or doesn't allow starting them: "+strings.Join(r.Absent, ", "))
-	}
-	if len(r.Stopped) > 0 {
-		notes = append(notes, "these units depend on a changed secret, but stay down because they were stopped or their condition fails: "+strings.Join(r.Stopped, ", "))
-	}
-	if len(r.Busy) > 0 {
-		notes = append(notes, named("not restarted, because it is a timer's running job; its next run reads the changed secret: ", r.Busy))
-	}
-	if len(r.Own) > 0 {
-		notes = append(notes, named("not restarted with the changed secret, because that would end this deploy: ", r.Own))
-	}
-	if len(ignored) > 0 {
-		notes = append(notes, "does not run with its new secrets, but ignored: "+strings.Join(ignored, ", "))
-	}
+	reasons = append(reasons, nonEmpty(
+		named("does not run with its "+what+": ", down),
+		named("failed when units restarted with "+what+": ", others),
+		SecretsAmiss(after),
+	)...)
+	notes = append(notes, nonEmpty(
+		named("a changed secret lists these units in restart, but the host doesn't have them or doesn't allow starting them: ", r.Absent),
+		named("these units depend on a changed secret, but stay down because they were stopped or their condition fails: ", r.Stopped),
+		named("not restarted, because it is a timer's running job; its next run reads the changed secret: ", r.Busy),
+		named("not restarted with the changed secret, because that would end this deploy: ", r.Own),
+		named("does not run with its new secrets, but ignored: ", ignored),
+	)...)
 	if len(reasons) > 0 {
 		d := Decision{Verdict: Degraded, Reason: message.Of(strings.Join(reasons, "; ")), Notes: notes, Units: append(broken, others...)}
 		if len(d.Units) == 0 && len(after.LostGuests) > 0 {

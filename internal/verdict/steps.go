@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -11,10 +12,7 @@ import (
 
 // Repaired is a note about the units that had failed ahead of the steps, and don't after them.
 func Repaired(failed []string, after host.Host, late []string) []string {
-	if units := lists.Without(lists.Without(failed, late), StillFailed(failed, after)); len(units) > 0 {
-		return []string{named("no longer failing after the steps: ", units)}
-	}
-	return nil
+	return nonEmpty(named("no longer failing after the steps: ", lists.Without(failed, slices.Concat(late, StillFailed(failed, after)))))
 }
 
 // DuringSteps judges a host that runs the wanted system after its last step. It returns nil if the host is no worse.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
+	"strconv"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
@@ -102,11 +102,8 @@ type Messages struct {
 
 // code is the exit code as a number. It returns 0 and false if a signal ended the run.
 func (s Switch) code() (int, bool) {
-	if s.ExitCode != "exited" {
-		return 0, false
-	}
-	var n int
-	if _, err := fmt.Sscanf(s.ExitStatus, "%d", &n); err != nil {
+	n, err := strconv.Atoi(s.ExitStatus)
+	if s.ExitCode != "exited" || err != nil {
 		return 0, false
 	}
 	return n, true
@@ -144,26 +141,19 @@ func (m Messages) failedCheck() message.Text {
 	return message.Of("pre-switch check failed: "+m.Check, quoted(m.BeforeFailure))
 }
 
-// loader is the first lines of a reason, if the boot loader's installer has failed with a message.
+// loader is the first lines of a reason, if the boot loader's installer has failed with a message. It picks the cause from the last lines.
 func (s Switch) loader() message.Text {
-	if failure, others := s.loaderFailure(); failure.Quote != "" {
-		return message.Of(message.Of(failure), quoted(others), "\n")
-	}
-	return nil
-}
-
-// loaderFailure picks the cause from the installer's last lines.
-func (s Switch) loaderFailure() (failure message.Message, others []message.Quote) {
 	last := len(s.LastLines) - 1
-	if !s.Messages.LoaderFailed || last < 0 {
-		return failure, nil
-	}
 	for i, line := range s.LastLines {
 		if !namesNoCause.MatchString(string(line)) {
 			last = i
 		}
 	}
-	return message.Quoting("the boot loader failed", s.LastLines[last]), slices.Concat(s.LastLines[:last], s.LastLines[last+1:])
+	if !s.Messages.LoaderFailed || last < 0 || s.LastLines[last] == "" {
+		return nil
+	}
+	others := slices.Concat(s.LastLines[:last], s.LastLines[last+1:])
+	return message.Of(message.Quoting("the boot loader failed", s.LastLines[last]), quoted(others), "\n")
 }
 
 // namesNoCause matches the lines of an installer that only say what it does, or which of its programs has failed.
@@ -181,13 +171,6 @@ func lockReason(s Switch) string {
 		return reason
 	}
 	return fmt.Sprintf("%s (tried %d times)", reason, s.Tries)
-}
-
-func jobs(s Switch) string {
-	if len(s.Jobs) == 0 {
-		return ""
-	}
-	return "; systemd was still busy with: " + strings.Join(s.Jobs, ", ")
 }
 
 func journal(s Switch) message.Text {

@@ -71,7 +71,7 @@ func (h History) Undo(run Reported) (Destination, UndoObstacle) {
 		return to, DeployedSince
 	case h.Fates[to.System] != "":
 		return to, EarlierBad
-	case to.Generation == 0 && !h.isInOtherProfile(to.System):
+	case to.Generation == 0 && !slices.Contains(h.Good, Destination{System: to.System, Rule: InOtherProfile}):
 		return to, EarlierGone
 	}
 	return to, 0

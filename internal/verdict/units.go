@@ -74,7 +74,7 @@ type Damage struct {
 // Compare finds what happened to units between two probes of a host.
 func Compare(before, after host.Units) Damage {
 	var d Damage
-	earlier, stale := before.ByName(), lists.Set(unreloaded(before))
+	earlier := before.ByName()
 	old, started := lists.Set(missing(before, notDevice)), lists.Set(missing(after, isTarget))
 	for _, name := range missing(after, notDevice) {
 		was, known := earlier[name]
@@ -87,21 +87,14 @@ func Compare(before, after host.Units) Damage {
 			d.Unstarted = append(d.Unstarted, name)
 		}
 	}
-	for _, name := range unreloaded(after) {
-		if stale[name] {
-			d.Before = append(d.Before, name)
-		} else {
-			d.Unreloaded = append(d.Unreloaded, name)
-		}
-	}
-	for _, u := range after {
+	d.Before = append(d.Before, intersect(unreloaded(after), unreloaded(before))...)
+	d.Unreloaded = lists.Without(unreloaded(after), unreloaded(before))
+	d.Ended = after.Names(func(u host.Unit) bool {
 		was := earlier[u.Name]
 		exitedCleanly := !running(u) && u.Active != "failed" && u.Done
 		isRestartedDaemon := !u.Triggered && was.Busy && was.Run != u.Run
-		if exitedCleanly && isRestartedDaemon {
-			d.Ended = append(d.Ended, u.Name)
-		}
-	}
+		return exitedCleanly && isRestartedDaemon
+	})
 	if queue := waiting(after); slices.Contains(queue, bootTarget) {
 		d.Booting = queue
 	}
@@ -111,7 +104,7 @@ func Compare(before, after host.Units) Damage {
 // CompareBoot is [Compare] across a reboot. Only then is a job in the queue damage: a deploy can be part of a boot that it didn't ask for.
 func CompareBoot(before, after host.Units) Damage {
 	d, earlier := Compare(before, after), before.ByName()
-	d.Waiting = filter(waiting(after), func(name string) bool { return earlier[name].Active != "inactive" })
+	d.Waiting = lists.Filter(waiting(after), func(name string) bool { return earlier[name].Active != "inactive" })
 	d.Booting = lists.Without(d.Booting, d.Waiting)
 	return d
 }
@@ -143,9 +136,9 @@ func DamageOf(h host.Host) Damage {
 func (d Damage) without(ignored func(string) bool) Damage {
 	counts := func(name string) bool { return !ignored(name) }
 	return Damage{
-		Stopped: filter(d.Stopped, counts), Unstarted: filter(d.Unstarted, counts), Unreloaded: filter(d.Unreloaded, counts),
-		Ended: filter(d.Ended, counts), Deaf: filter(d.Deaf, counts), Waiting: filter(d.Waiting, counts),
-		Booting: filter(d.Booting, counts), Before: filter(d.Before, counts),
+		Stopped: lists.Filter(d.Stopped, counts), Unstarted: lists.Filter(d.Unstarted, counts), Unreloaded: lists.Filter(d.Unreloaded, counts),
+		Ended: lists.Filter(d.Ended, counts), Deaf: lists.Filter(d.Deaf, counts), Waiting: lists.Filter(d.Waiting, counts),
+		Booting: lists.Filter(d.Booting, counts), Before: lists.Filter(d.Before, counts),
 	}
 }
 
@@ -159,22 +152,14 @@ func (d Damage) Units() []string {
 
 // Reasons says it in words that stay true after a rollback.
 func (d Damage) Reasons() []string {
-	var all []string
-	for _, part := range []struct {
-		text  string
-		names []string
-	}{
-		{"was running, but went down: ", d.Stopped},
-		{"did not start: ", d.Unstarted},
-		{Unbooted, d.Waiting},
-		{"could not be reloaded: ", d.Unreloaded},
-		{"was running, but exited after its restart: ", d.Ended},
-		{"does not listen on its new addresses until it and its service are restarted: ", d.Deaf},
-	} {
-		if len(part.names) > 0 {
-			all = append(all, part.text+strings.Join(part.names, ", "))
-		}
-	}
+	all := nonEmpty(
+		named("was running, but went down: ", d.Stopped),
+		named("did not start: ", d.Unstarted),
+		named(Unbooted, d.Waiting),
+		named("could not be reloaded: ", d.Unreloaded),
+		named("was running, but exited after its restart: ", d.Ended),
+		named("does not listen on its new addresses until it and its service are restarted: ", d.Deaf),
+	)
 	if slices.Contains(d.Unreloaded, "firewall.service") { // NixOS's iptables script then removes all its rules; see firewall-iptables.nix
 		all = append(all, "that may have left the host without a firewall")
 	}

@@ -8,6 +8,8 @@ package verdict
 
 import (
 	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Verdict is the result of one node. The zero value means that there is none.
@@ -223,11 +225,7 @@ var table = []Row{
 
 // Table returns all verdicts in the order of a deploy, in words that fit any host. The caller owns the slice.
 func Table() []Row {
-	var rows []Row
-	for _, r := range table {
-		rows = append(rows, r.Verdict.Row())
-	}
-	return rows
+	return lists.Map(table, func(r Row) Row { return r.Verdict.Row() })
 }
 
 // Row returns the row of v in words that fit any host. It panics for a verdict that isn't there, which none of

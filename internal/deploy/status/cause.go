@@ -52,13 +52,13 @@ func (r Readings) hasOtherSecrets() bool {
 		return item.OtherContent() && step.Put != nil && len(step.Put.Text.Secrets()) > 0
 	}
 	undeclared := lists.Without(r.Plan.Host.SecretFacts.Present, slices.Collect(maps.Keys(r.Node.Secrets))) // those of another map aren't extra
-	differ := slices.Concat(r.secretsIn(host.SecretChanged, host.SecretExtra), r.lostSecrets(), undeclared)
+	differ := slices.Concat(r.Plan.Host.SecretsIn(host.SecretChanged, host.SecretExtra), r.lostSecrets(), undeclared)
 	return len(differ) > 0 || slices.ContainsFunc(drift.Differing(r.Beside), isOtherSecretFile)
 }
 
 // lostSecrets are the missing secrets, apart from those that only a newer system would bring.
 func (r Readings) lostSecrets() []string {
-	missing := r.secretsIn(host.SecretMissing)
+	missing := r.Plan.Host.SecretsIn(host.SecretMissing)
 	if h := r.Plan.Host; r.runsOtherSystem() {
 		return among(missing, slices.Concat(h.SecretFacts.Declared, h.Needs.Missing))
 	}
@@ -72,10 +72,7 @@ func (r Readings) quotableBeside() []drift.Part {
 	}
 	parts := slices.Clone(r.Beside)
 	for i, part := range parts {
-		parts[i].Items = nil
-		for _, item := range part.Items {
-			parts[i].Items = append(parts[i].Items, item.WithoutOutput())
-		}
+		parts[i].Items = lists.Map(part.Items, drift.Item.WithoutOutput)
 	}
 	return parts
 }

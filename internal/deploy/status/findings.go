@@ -58,7 +58,9 @@ func (r Readings) describe(s *report.Status) {
 	findDeploy(s, p)
 	r.findFailedUnits(s)
 	findUnits(s, p.Assessment)
-	findOpenSteps(s, p)
+	if holder(p) == nil { // nobody is known to be at these steps; a switch can outlive the deployer that would finish them
+		findNamed(s, faultIn(s), "unfinished steps: ", verdict.StepNames(s.OpenSteps))
+	}
 	r.findFailure(s)
 	r.findBoot(s)
 	findSystem(s, p.Assessment, differences)
@@ -132,14 +134,6 @@ func findUnits(s *report.Status, a verdict.Assessment) {
 	findNamed(s, report.Fine, "failed, but the host has its addresses and routes: ", a.Excused)
 	if len(a.Transient) > 0 { // a port scan can leave hundreds
 		s.Find(report.Fine, "failed, but transient: "+report.Some(a.Transient))
-	}
-}
-
-// findOpenSteps adds the steps that nobody is known to be at. A switch can outlive the deployer that would finish them.
-func findOpenSteps(s *report.Status, p *job.Plan) {
-	names := verdict.StepNames(s.OpenSteps)
-	if len(names) > 0 && holder(p) == nil {
-		findFault(s, "unfinished steps: "+strings.Join(names, ", "))
 	}
 }
 
@@ -222,9 +216,7 @@ func findSystem(s *report.Status, a verdict.Assessment, differences []verdict.Di
 			findFault(s, verdict.Difference{Kind: d.Kind}.String())
 		}
 	}
-	if len(s.RebootPending) > 0 {
-		s.Find(report.AwaitsReboot, "new "+strings.Join(s.RebootPending, ", "))
-	}
+	findNamed(s, report.AwaitsReboot, "new ", s.RebootPending)
 	if s.Specialisation != "" && !runsOther {
 		s.Find(report.Fine, "runs the specialisation \""+s.Specialisation+"\"")
 	}
@@ -253,9 +245,7 @@ func (r Readings) findBeside(s *report.Status) {
 			differ = append(differ, cmp.Or(item.File, item.Step))
 		}
 	}
-	if len(differ) > 0 {
-		s.Find(report.Drifted, "out of date: "+strings.Join(differ, ", "))
-	}
+	findNamed(s, report.Drifted, "out of date: ", differ)
 }
 
 // findProfiles adds how the profiles differ from what is wanted or, without an evaluation, from what their links lead to.

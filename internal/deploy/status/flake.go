@@ -14,19 +14,10 @@ func (r Readings) runsOtherSystem() bool {
 	return !r.Node.Toplevel.IsZero() && r.Node.Toplevel.String() != r.Plan.Host.BaseOf(r.Plan.Host.Running)
 }
 
-func (r Readings) secretsIn(states ...host.SecretState) (names []string) {
-	for _, secret := range r.Plan.Host.Secrets {
-		if slices.Contains(states, secret.State) {
-			names = append(names, secret.Name)
-		}
-	}
-	return names
-}
-
 // differs reports whether the flake has another system, profile, secret or managed file than the host.
 func (r Readings) differs() bool {
 	hasOtherFile := slices.ContainsFunc(drift.Differing(r.Beside), func(item drift.Item) bool { return item.File != "" }) // it may be a repair
-	return r.runsOtherSystem() || hasOtherFile || len(r.OutdatedProfiles())+len(r.secretsIn(host.SecretChanged, host.SecretExtra, host.SecretLate)) > 0
+	return r.runsOtherSystem() || hasOtherFile || len(r.OutdatedProfiles())+len(r.Plan.Host.SecretsIn(host.SecretChanged, host.SecretExtra, host.SecretLate)) > 0
 }
 
 // hasFlake reports whether a comparison has shown that the host has the flake's system, profiles and secrets.
@@ -35,7 +26,7 @@ func (r Readings) hasFlake() bool {
 	for _, want := range r.Plan.Profiles() {
 		isCompared = isCompared && !want.Package.IsZero() && r.Plan.Host.ProfileNamed(want.Name).Unread == ""
 	}
-	return isCompared && !r.differs() && len(r.secretsIn(host.SecretMissing))+len(r.Plan.Host.SecretFacts.Missing) == 0
+	return isCompared && !r.differs() && len(r.Plan.Host.SecretsIn(host.SecretMissing))+len(r.Plan.Host.SecretFacts.Missing) == 0
 }
 
 // isUndeployed reports whether an item is a check that has come with changes which the host doesn't have yet. That takes a deploy

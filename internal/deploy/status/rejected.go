@@ -25,11 +25,8 @@ func (r Readings) rejected() (found advice.Rejected) {
 			found.Profiles = append(found.Profiles, want.Name)
 		}
 	}
-	for _, secret := range h.Secrets {
-		isNew := secret.State == host.SecretChanged || secret.State == host.SecretMissing
-		if isNew && verdict.RestoredSecrets(h) {
-			found.Secrets = append(found.Secrets, secret.Name)
-		}
+	if verdict.RestoredSecrets(h) {
+		found.Secrets = h.SecretsIn(host.SecretChanged, host.SecretMissing)
 	}
 	return found
 }

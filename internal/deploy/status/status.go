@@ -6,7 +6,6 @@ package status
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
@@ -15,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
@@ -88,15 +88,12 @@ func (r Readings) compared() report.Status {
 			s.Notes = append(s.Notes, "the host lacks "+report.Some(missing)+"; run deploy-ssh secrets on a machine that can read the values")
 		}
 	}
-	if len(s.LeftOut) > 0 {
-		s.Find(report.Unchecked, "left out: "+strings.Join(s.LeftOut, ", "))
-	} else if r.Plan.NoSecrets && !r.KnowsAllSecrets {
+	findNamed(&s, report.Unchecked, "left out: ", s.LeftOut)
+	if len(s.LeftOut) == 0 && r.Plan.NoSecrets && !r.KnowsAllSecrets {
 		s.Find(report.Unchecked, "its secrets were not compared")
 	}
 	s.Beside = r.quotableBeside()
-	for _, item := range drift.Differing(s.Beside) {
-		s.Drift = append(s.Drift, item.Sentence())
-	}
+	s.Drift = append(s.Drift, lists.Map(drift.Differing(s.Beside), drift.Item.Sentence)...)
 	r.findBeside(&s)
 	r.findBootDangers(&s)
 	return s

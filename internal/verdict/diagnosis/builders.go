@@ -98,8 +98,7 @@ func missingFeatures(reason string) []string {
 	if m == nil {
 		return nil
 	}
-	available := strings.Split(m[2], ", ")
-	return slices.DeleteFunc(strings.Split(m[1], ", "), func(feature string) bool { return slices.Contains(available, feature) })
+	return lists.Without(strings.Split(m[1], ", "), strings.Split(m[2], ", "))
 }
 
 // DiskFull reports whether Nix or a builder ran out of disk space.

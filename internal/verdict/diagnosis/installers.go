@@ -4,19 +4,19 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // With userborn or sysusers, these units install the secrets of sops-nix and agenix.
 const sopsUnit, agenixUnit = "sops-install-secrets", "agenix-install-secrets"
 
-// installersFirst moves those units to the front of a list of failed units, because the others may only lack their secrets.
-func installersFirst(units []string) []string {
-	isOther := func(unit string) bool {
-		return !strings.HasPrefix(unit, sopsUnit) && !strings.HasPrefix(unit, agenixUnit)
-	}
-	installers := slices.DeleteFunc(slices.Clone(units), isOther)
-	return append(installers, slices.DeleteFunc(slices.Clone(units), func(unit string) bool { return !isOther(unit) })...)
+// toExplain returns the first few of some failed units. Those two come first, because the others may only lack their secrets.
+func toExplain(units []string) []string {
+	installers := lists.Filter(units, func(unit string) bool {
+		return strings.HasPrefix(unit, sopsUnit) || strings.HasPrefix(unit, agenixUnit)
+	})
+	return append(installers, lists.Without(units, installers)...)[:min(len(units), mostUnits)]
 }
 
 // undecrypted returns the cause and the remedy, if a unit's output shows that sops-nix or agenix can't decrypt.

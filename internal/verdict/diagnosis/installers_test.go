@@ -29,8 +29,8 @@ func TestAnInstallerThatCannotDecrypt(t *testing.T) {
 }
 
 func TestInstallersComeFirst(t *testing.T) {
-	got := installersFirst([]string{"a.service", "b.service", "sops-install-secrets.service", "z.service"})
-	if want := []string{"sops-install-secrets.service", "a.service", "b.service", "z.service"}; !slices.Equal(got, want) {
+	got := toExplain([]string{"a.service", "b.service", "sops-install-secrets.service", "z.service"})
+	if want := []string{"sops-install-secrets.service", "a.service", "b.service"}; !slices.Equal(got, want) {
 		t.Errorf("expected %q, got %q", want, got)
 	}
 }

@@ -19,8 +19,7 @@ const mostUnits = 3
 // JournalScript asks for the journals of the first few of these failed units. A deploy passes its id and the age of its probe, so that
 // nothing from before it is quoted. Without an id, the whole boot counts.
 func JournalScript(units []string, id string, age time.Duration) string {
-	units = installersFirst(units)
-	names := strings.Join(units[:min(len(units), mostUnits)], "\n")
+	names := strings.Join(toExplain(units), "\n")
 	return scripts.Program("journal.sh", shell.Vars{"units": names, "id": id, "age": int(age.Seconds()) + 1}).String()
 }
 
@@ -89,7 +88,6 @@ func Journal(units []string, answer string, hide func(string) string) (all messa
 // Failures reads the answer of [JournalScript]. hide takes the secrets out of each entry first, because no redactor recognizes a
 // secret that we have shortened.
 func Failures(units []string, answer string, hide func(string) string) (all []Failure) {
-	units = installersFirst(units)
 	entries, settings := map[string][]entry{}, map[string][]string{}
 	unit := ""
 	for line := range strings.Lines(answer) {
@@ -103,7 +101,7 @@ func Failures(units []string, answer string, hide func(string) string) (all []Fa
 			settings[unit] = append(settings[unit], strings.TrimSpace(line))
 		}
 	}
-	for _, unit := range units[:min(len(units), mostUnits)] {
+	for _, unit := range toExplain(units) {
 		if f := explain(unit, withSettings(withoutRuntime(lastFailure(entries[unit])), settings[unit])); f.Headline != "" {
 			all = append(all, f)
 		}
