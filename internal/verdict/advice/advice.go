@@ -694,6 +694,17 @@ func (a *Advice) add(c Case, commands ...command) {
 	}
 }
 
+// suggestKernel adds a kernel that waits for a reboot as one possible cause of failed units.
+func (a *Advice) suggestKernel(c Case) {
+	const pending = "The host has not booted this system's kernel and modules yet. If a failed unit needs them, as a graphics driver does, "
+	if c.OnDeployer {
+		a.Next = sentences(a.Next, pending+"deploy with --goal boot, and reboot.")
+		return
+	}
+	a.Next = sentences(a.Next, pending+"deploy with --reboot.")
+	a.add(c, rebootInstead)
+}
+
 // Offer makes this rollback the one that the advice suggests.
 func (c *Case) Offer(r verdict.Rollback) {
 	c.Left = true

@@ -112,6 +112,14 @@ func (c Call) ApplyPlan(file string) string {
 // command makes a command for a case. Its line is empty if it would not do what it says.
 type command func(Case) report.Command
 
+// onlyIf drops a command that does not fit the case.
+func onlyIf(fits bool, made report.Command) report.Command {
+	if !fits {
+		return report.Command{}
+	}
+	return made
+}
+
 // other calls another verb on the node, with those of the call's flags that are named.
 func (c Case) other(purpose, verb string, flags []string, more ...string) report.Command {
 	if !c.Call.Reaches || (c.Call.NoMap && !slices.Contains(WithoutMap, verb)) {
@@ -182,10 +190,7 @@ func reboot(c Case) report.Command {
 // rebootInstead starts the system by a reboot where a switch has failed. A goal that makes no boot entry must not become one that does.
 func rebootInstead(c Case) report.Command {
 	isOnlyTest := slices.ContainsFunc(c.Call.only("goal").Flags, func(f Flag) bool { return slices.Contains(f.Words, "test") })
-	if c.OnDeployer || isOnlyTest {
-		return report.Command{}
-	}
-	return reboot(c)
+	return onlyIf(!c.OnDeployer && !isOnlyTest, reboot(c))
 }
 
 // withFlag repeats the call for this node alone, with a flag in place of any earlier value. value is empty or begins with "=".
@@ -209,14 +214,20 @@ func (c Call) forbidsReboot() bool {
 
 // accept goes on despite failed units. The verb secrets has no such flag, and nothing to go on to.
 func accept(c Case) report.Command {
-	if c.Call.Verb == "secrets" {
-		return report.Command{}
-	}
-	return withFlag("accept", "accept-degraded", "")(c) // nobody has looked at the units of the other failed nodes
+	// Nobody has looked at the units of the other failed nodes.
+	return onlyIf(c.Call.Verb != "secrets", withFlag("accept", "accept-degraded", "")(c))
 }
 
 func removeKernels(c Case) report.Command {
 	return onHost("make room", append([]string{"rm"}, strings.Fields(c.Cause.Subject)...)...)(c)
+}
+
+func clearBootVariable(c Case) report.Command {
+	args := strings.Fields(c.Cause.Subject)
+	for i, arg := range args {
+		args[i] = strings.Trim(arg, "'")
+	}
+	return onHost("clear", args...)(c)
 }
 
 //go:embed restartsockets.sh
@@ -224,11 +235,8 @@ var restartSocketsScript string
 
 func restartDeaf(c Case) report.Command {
 	sockets := plainUnits(c.Sockets)
-	if len(sockets) == 0 {
-		return report.Command{}
-	}
 	script := strings.TrimSpace(shell.WithoutComments(restartSocketsScript))
-	return onHost("restart", slices.Concat([]string{"sh", "-c", script, "sh"}, sockets)...)(c)
+	return onlyIf(len(sockets) > 0, onHost("restart", slices.Concat([]string{"sh", "-c", script, "sh"}, sockets)...)(c))
 }
 
 // longer is for a switch that is only slow. A limit of 0 would not do: a container has one then.
@@ -250,7 +258,7 @@ func generations(c Case) report.Command {
 // goBack names the generation, so that a second paste doesn't go back further.
 func goBack(c Case) report.Command {
 	switch {
-	case c.Profile != "" && c.Back == 0:
+	case c.Back == 0 && (c.Profile != "" || c.Left):
 		return generations(c)
 	case c.Profile != "":
 		c.Node += "." + c.Profile
@@ -259,8 +267,6 @@ func goBack(c Case) report.Command {
 		return c.other("go back", "rollback", slices.Concat(loginFlags, []string{"no-steps"}), "--to", strconv.Itoa(c.Back), "--reboot=never")
 	case !c.Left:
 		return report.Command{}
-	case c.Back == 0:
-		return generations(c)
 	}
 	more := []string{"--to", strconv.Itoa(c.Back)}
 	switch {
@@ -280,10 +286,7 @@ func goBack(c Case) report.Command {
 }
 
 func pull(c Case) report.Command {
-	if c.Cause.Subject == "" {
-		return report.Command{}
-	}
-	return report.Command{Purpose: "pull", Line: shell.Line("git", "-C", c.Cause.Subject, "pull")}
+	return onlyIf(c.Cause.Subject != "", report.Command{Purpose: "pull", Line: shell.Line("git", "-C", c.Cause.Subject, "pull")})
 }
 
 // overwrite is for this node alone, because nobody has seen what the other failed nodes run.
@@ -324,10 +327,7 @@ func dropGenerations(c Case) report.Command {
 }
 
 func log(c Case) report.Command {
-	if !logName.MatchString(c.Log) {
-		return report.Command{}
-	}
-	return onHost("look", "tail", "-n", "50", c.Log)(c)
+	return onlyIf(logName.MatchString(c.Log), onHost("look", "tail", "-n", "50", c.Log)(c))
 }
 
 // mostUnits keeps the command of [journal] short.

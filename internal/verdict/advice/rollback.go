@@ -24,47 +24,31 @@ func candidate(index int) command {
 }
 
 // rebootIntoTarget is for a rollback whose switch hangs.
-func rebootIntoTarget(c Case) report.Command {
-	if !c.Rollback {
-		return report.Command{}
-	}
-	return rebootInstead(c)
-}
+func rebootIntoTarget(c Case) report.Command { return onlyIf(c.Rollback, rebootInstead(c)) }
 
 // undoNewest repeats rollback --run for the newest run that the hosts show.
 func undoNewest(c Case) report.Command {
-	if c.Cause.Subject == "" || !c.Call.Repeats {
-		return report.Command{}
-	}
-	return report.Command{Purpose: "undo the newest", Line: c.Call.without("run").line(c.Call.Verb, "", "--run="+c.Cause.Subject)}
+	line := c.Call.without("run").line(c.Call.Verb, "", "--run="+c.Cause.Subject)
+	return onlyIf(c.Cause.Subject != "" && c.Call.Repeats, report.Command{Purpose: "undo the newest", Line: line})
 }
 
 // undoEarlier undoes the deploy before a change of secrets.
 func undoEarlier(c Case) report.Command {
-	if c.Cause.Subject == "" || !c.Call.Repeats {
-		return report.Command{}
-	}
 	line := c.Call.Naming(c.Cause.Subject)
 	if strings.HasPrefix(c.Cause.Subject, "--run=") {
 		line = c.Call.without("retry-failed").line(c.Call.Verb, "", c.Cause.Subject)
 	}
-	return report.Command{Purpose: "undo the deploy before", Line: line}
+	return onlyIf(c.Cause.Subject != "" && c.Call.Repeats, report.Command{Purpose: "undo the deploy before", Line: line})
 }
 
 // undoOwn repeats a bare --run, which the call has with the name of its run.
 func undoOwn(c Case) report.Command {
-	if !c.Call.Repeats {
-		return report.Command{}
-	}
-	return report.Command{Purpose: "undo yours", Line: c.Call.line(c.Call.Verb, "")}
+	return onlyIf(c.Call.Repeats, report.Command{Purpose: "undo yours", Line: c.Call.line(c.Call.Verb, "")})
 }
 
 // byName repeats a rollback for a node that was spared.
 func byName(c Case) report.Command {
-	if !c.Call.Repeats {
-		return report.Command{}
-	}
-	return report.Command{Purpose: "roll back anyway", Line: c.Call.Naming(cmp.Or(c.Selector, c.Node))}
+	return onlyIf(c.Call.Repeats, report.Command{Purpose: "roll back anyway", Line: c.Call.Naming(cmp.Or(c.Selector, c.Node))})
 }
 
 // Naming repeats the call for one node.
@@ -72,12 +56,10 @@ func (c Call) Naming(node string) string {
 	return c.without("retry-failed", "on", "exclude", "all").line(c.Verb, node)
 }
 
+// withoutSteps is not for plan, which has no such flag.
 func withoutSteps(c Case) report.Command {
-	if c.Call.Verb == "plan" { // which has no such flag
-		return report.Command{}
-	}
 	c.Call.Retries = false // nobody has looked at the steps of the other failed nodes
-	return c.repeat("skip steps", "--no-steps")
+	return onlyIf(c.Call.Verb != "plan", c.repeat("skip steps", "--no-steps"))
 }
 
 // ifRollbackStays corrects the advice for a good result if that is of a rollback which has changed nothing.

@@ -18,27 +18,16 @@ func (a Advice) aboutSecrets(c Case) Advice {
 }
 
 func placeSecrets(c Case) report.Command {
-	if c.Call.Verb == "secrets" {
-		return report.Command{}
-	}
-	return c.other("upload secrets", "secrets", loginFlags)
+	return onlyIf(c.Call.Verb != "secrets", c.other("upload secrets", "secrets", loginFlags))
 }
 
-func finishRollback(c Case) report.Command {
-	if !c.Rollback {
-		return report.Command{}
-	}
-	return c.repeat("finish")
-}
+func finishRollback(c Case) report.Command { return onlyIf(c.Rollback, c.repeat("finish")) }
 
 // fromOldMap repeats a rollback with the map that its target was deployed from.
 func fromOldMap(c Case) report.Command {
-	if c.Cause.Subject == "" {
-		return report.Command{}
-	}
 	c.Call.Ref = c.Cause.Subject
 	c.Call.Retries = false
-	return c.repeat("with them")
+	return onlyIf(c.Cause.Subject != "", c.repeat("with them"))
 }
 
 func withoutSecrets(c Case) report.Command {

@@ -26,10 +26,8 @@ func resetAndStart(c Case, failed, followers []string) report.Command {
 	} else if container != "" {
 		systemctl, followers = "systemctl -M "+shell.Line(container)+" ", nil
 	}
-	if len(failed) == 0 {
-		return report.Command{}
-	}
-	return onHost("start", "sh", "-c", systemctl+"reset-failed "+names(failed)+"; "+systemctl+"start "+names(slices.Concat(failed, followers)))(c)
+	script := systemctl + "reset-failed " + names(failed) + "; " + systemctl + "start " + names(slices.Concat(failed, followers))
+	return onlyIf(len(failed) > 0, onHost("start", "sh", "-c", script)(c))
 }
 
 // plainUnits leaves out the names that must not go into a command.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -188,13 +189,9 @@ func runsOf(changes [][]Deploy) (runs []Deploy) {
 }
 
 // future returns [Decision.Future].
-func (e Evidence) future() (nodes []string) {
-	for _, d := range pending(e.Deploys) {
-		if d.Time.After(e.Now.Add(clockTolerance)) && !slices.Contains(nodes, d.Node) {
-			nodes = append(nodes, d.Node)
-		}
-	}
-	return nodes
+func (e Evidence) future() []string {
+	ahead := lists.Filter(pending(e.Deploys), func(d Deploy) bool { return d.Time.After(e.Now.Add(clockTolerance)) })
+	return lists.Distinct(lists.Map(ahead, func(d Deploy) string { return d.Node }))
 }
 
 // awaitsRollback reports whether a host still has the deploy's run, or one that can't be read may have it.
