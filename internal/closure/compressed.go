@@ -18,7 +18,7 @@ const mostMeasured = 2 << 30
 // is a low estimate, so that we refuse only what can't fit.
 func (p preflight) storeNeeds(missing []narinfo.NarInfo) int64 {
 	size := narBytes(missing)
-	if !p.compresses || p.storeFree < 0 || size <= p.storeFree {
+	if !p.compresses || p.storeLacks(size) == 0 {
 		return size
 	}
 	const assumedRatio = 0.25 // if this machine doesn't have the files, as with a build host

@@ -196,10 +196,21 @@ func capacityOf(limits map[string]int64) binarycache.Capacity {
 	return c
 }
 
+// cannotStore says why the host's store can't take these paths; nil when nothing is known against it.
+func (p preflight) cannotStore(missing []narinfo.NarInfo, checksRoom bool) error {
+	switch {
+	case p.readOnly != "":
+		return fmt.Errorf("the host's store is on a read-only file system (mounted at %s)", p.readOnly)
+	case checksRoom:
+		return p.tooSmall(p.storeNeeds(missing))
+	}
+	return nil
+}
+
 // tooSmall says what there is no room for on a host. It returns nil when there is room, or when
 // the host's answer has no sizes. size is what the missing paths take up there; see [preflight.storeNeeds].
 func (p preflight) tooSmall(size int64) error {
-	if p.storeFree >= 0 && size > p.storeFree {
+	if p.storeLacks(size) > 0 {
 		needed := bytesize.Text(size)
 		if p.compresses {
 			needed = "at least " + needed + " even when compressed"

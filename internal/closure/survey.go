@@ -3,6 +3,7 @@ package closure
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -95,23 +96,17 @@ func (e Engine) survey(ctx context.Context, h Surveyor, paths []narinfo.NarInfo)
 		return Survey{}, err
 	}
 	s := compare(paths, lacks, said)
-	size := s.MissingBytes
-	if lacking := lacks.storeLacks(size); lacking > 0 {
+	if lacking := lacks.storeLacks(s.MissingBytes); lacking > 0 {
 		automatic, err := collect(ctx, h, 0, nil)
 		if err != nil {
 			return Survey{}, err
 		}
 		if automatic {
-			size = 0
 			s.Collects = "the host's store needs " + bytesize.Text(lacking) + " more; it has min-free set, so a deploy collects garbage first, and fails if that is not enough"
 			s.Notes = append(s.Notes, s.Collects)
 		}
 	}
-	checked := lacks
-	if e.NoCheck {
-		checked.storeFree = -1
-	}
-	s.Refusal = checked.refuses(paths, size)
+	s.Refusal = lacks.refuses(paths, !e.NoCheck && s.Collects == "")
 	if s.Patches, err = e.estimatePatches(ctx, h, lacks, paths); remote.IsLost(err) {
 		return Survey{}, err
 	} else if err != nil {
@@ -139,10 +134,7 @@ type surveyed struct {
 func parseSurvey(output []byte) (preflight, surveyed, error) {
 	const end = "preflight complete\n"
 	at := bytes.Index(output, []byte(end))
-	if at > 0 && output[at-1] != '\n' {
-		at = -1
-	}
-	if at < 0 {
+	if at < 0 || (at > 0 && output[at-1] != '\n') {
 		return preflight{}, surveyed{}, fmt.Errorf("reading what would change: the answer ends early, after %d bytes", len(output))
 	}
 	lacks, err := parsePreflight(output[:at+len(end)])
@@ -204,22 +196,15 @@ func compare(paths []narinfo.NarInfo, lacks preflight, said surveyed) Survey {
 		StoreFree: lacks.storeFree, CachesAsked: lacks.cachesAsked,
 	}
 	s.After, s.Sizes = pathNames(paths), storepath.Sizes{}
-	came, missing, cached := lists.Set(said.came), lists.Set(lacks.missing), lists.Set(lacks.inCaches)
+	missing := lacks.lacks(paths)
+	s.Missing, s.MissingBytes = len(missing), narBytes(missing)
+	cached := only(missing, lacks.inCaches)
+	s.InCaches, s.InCachesBytes = len(cached), narBytes(cached)
 	for _, p := range paths {
-		path, size := p.StorePath, narSize(p)
-		s.Sizes[path] = size
-		if said.runningRead && !came[path] {
-			s.Before = append(s.Before, path)
-		}
-		if missing[path] {
-			s.Missing, s.MissingBytes = s.Missing+1, s.MissingBytes+size
-			if cached[path] {
-				s.InCaches, s.InCachesBytes = s.InCaches+1, s.InCachesBytes+size
-			}
-		}
+		s.Sizes[p.StorePath] = narSize(p)
 	}
 	if said.runningRead {
-		s.Before = append(s.Before, said.gone...)
+		s.Before = append(lists.Without(s.After, said.came), said.gone...)
 		maps.Copy(s.Sizes, said.goneSizes)
 	}
 	for _, cache := range lacks.dead {
@@ -231,21 +216,8 @@ func compare(paths []narinfo.NarInfo, lacks preflight, said surveyed) Survey {
 	return s
 }
 
-// refuses says why a copy of the missing paths, size bytes unpacked, would fail. It returns nil
-// when nothing is known against it.
-func (p preflight) refuses(paths []narinfo.NarInfo, size int64) error {
-	if p.readOnly != "" {
-		return errors.New(readOnlyStore(p.readOnly))
-	}
-	if p.compresses {
-		size = p.storeNeeds(p.lacks(paths))
-	}
-	if err := p.tooSmall(size); err != nil {
-		return err
-	}
-	return p.lacksSignature(p.lacks(paths))
-}
-
-func readOnlyStore(mountedAt string) string {
-	return fmt.Sprintf("the host's store is on a read-only file system (mounted at %s)", mountedAt)
+// refuses says why a copy of a closure would fail. It returns nil when nothing is known against it.
+func (p preflight) refuses(paths []narinfo.NarInfo, checksRoom bool) error {
+	missing := p.lacks(paths)
+	return cmp.Or(p.cannotStore(missing, checksRoom), p.lacksSignature(missing))
 }

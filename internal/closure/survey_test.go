@@ -104,7 +104,7 @@ func TestRefuses(t *testing.T) {
 		{"unsigned, but there", preflight{storeFree: 1000, untrusted: "joe"}, ""},
 	} {
 		got := ""
-		if err := tt.p.refuses(closure, 100); err != nil {
+		if err := tt.p.refuses(closure, true); err != nil {
 			got = err.Error()
 		}
 		if tt.want == "" && got != "" || !strings.Contains(got, tt.want) {

@@ -155,16 +155,8 @@ func (t *transfer) admit() error {
 	for _, cache := range t.host.dead {
 		t.sent.Notes = append(t.sent.Notes, "the host did not use a substituter that does not answer: "+cache)
 	}
-	if t.host.readOnly != "" {
-		return errors.New(readOnlyStore(t.host.readOnly))
-	}
-	if !t.NoCheck {
-		if err := t.host.tooSmall(t.host.storeNeeds(t.lacked)); err != nil {
-			return err
-		}
-	}
-	if len(t.lacked) == 0 {
-		return nil
+	if err := t.host.cannotStore(t.lacked, !t.NoCheck); err != nil || len(t.lacked) == 0 {
+		return err
 	}
 	return whyNot{}
 }
