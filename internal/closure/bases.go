@@ -62,14 +62,11 @@ func oldPaths(pairs []delta.Pair) []string {
 // held returns the pairs whose base the deployer's store has, with the hash that the host has named, and the others. A patch
 // tells about its base, so the hash also keeps a host from the paths of other nodes.
 func (e Engine) held(ctx context.Context, pairs []delta.Pair) (held, others []delta.Pair, err error) {
-	if len(pairs) == 0 {
-		return nil, nil, nil
-	}
 	invalid, err := Invalid(ctx, e.Runner, oldPaths(pairs))
 	if err != nil {
 		return nil, nil, err
 	}
-	valid, err := e.query(ctx, slices.DeleteFunc(oldPaths(pairs), func(path string) bool { return slices.Contains(invalid, path) })...)
+	valid, err := e.query(ctx, lists.Without(oldPaths(pairs), invalid)...)
 	if err != nil {
 		return nil, nil, err
 	}

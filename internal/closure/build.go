@@ -120,14 +120,10 @@ func buildWords(said, more string) string {
 	if _, after, found := strings.Cut("\n"+text, "\nerror:"); found {
 		text = "error:" + after
 	}
-	var kept []string
-	for line := range strings.Lines(text) {
-		if !strings.HasPrefix(line, "error: build of '") || len(kept) == 0 {
-			kept = append(kept, line)
-		}
-	}
-	if kept == nil {
+	if text == "" {
 		return "the host's store still lacks the system after the build, and gives no reason"
 	}
-	return strings.TrimSpace(strings.Join(kept, ""))
+	first, rest, _ := strings.Cut(text, "\n")
+	rest = lists.WithoutLines(rest, func(line string) bool { return strings.HasPrefix(line, "error: build of '") })
+	return strings.TrimSpace(first + "\n" + rest)
 }

@@ -65,8 +65,7 @@ func New(c binarycache.Compression) Engine {
 // Host is an open connection to a host, see [ssh.Connection], with what runs scripts over it, see
 // [remote.Runner].
 type Host interface {
-	Run(context.Context, remote.Script) error
-	Reopen(context.Context) error
+	Builds
 	// AwaitLink is Reopen with the patience for an outage of some minutes.
 	AwaitLink(context.Context) error
 	MakeRoom() bool

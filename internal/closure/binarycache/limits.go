@@ -1,7 +1,10 @@
 // Package binarycache has the settings with which a host fetches from binary caches, and the choice of compression.
 package binarycache
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 const (
 	// These are Nix's defaults for max-substitution-jobs and http-connections. A lower value is the owner's wish.
@@ -85,12 +88,7 @@ func (c Capacity) budget() int64 {
 func (c Capacity) Ample() bool { return c.budget() >= maxJobs*largeJobCost }
 
 // Free is the host's free memory, or an ample amount if that is unknown.
-func (c Capacity) Free() int64 {
-	if c.FreeMemory == 0 {
-		return assumedMemory
-	}
-	return c.FreeMemory
-}
+func (c Capacity) Free() int64 { return cmp.Or(c.FreeMemory, assumedMemory) }
 
 // buffer is how much of a download may wait in memory for the disk. Some versions of Nix allow 64 MiB for each.
 func (c Capacity) buffer() int64 {

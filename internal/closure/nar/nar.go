@@ -39,25 +39,19 @@ func (a *archiver) archive(path string) error {
 	if err := a.node(path); err != nil {
 		return fmt.Errorf("packing %s: %w", path, err)
 	}
-	if a.err == nil {
-		a.err = a.w.Flush()
-	}
-	return a.err
+	return a.w.Flush()
 }
 
-// archiver writes files, folders and links. After its first error it writes nothing more.
+// archiver writes files, folders and links. After its first error, w writes nothing more, and returns that error for each write.
 type archiver struct {
-	w   *bufio.Writer
-	err error
+	w *bufio.Writer
 	// hacked says whether the tree has the case hack. It is asked only at a name that looks like it.
 	hacked func() bool
 }
 
 func (a *archiver) strings(words ...string) {
 	for _, word := range words {
-		if a.err == nil {
-			a.err = wire.WriteString(a.w, word)
-		}
+		_ = wire.WriteString(a.w, word) // the end of the node reports it
 	}
 }
 
@@ -99,8 +93,7 @@ func (a *archiver) node(path string) error {
 	default:
 		return fmt.Errorf("%s is neither file, directory nor link", path)
 	}
-	a.strings(")")
-	return a.err
+	return wire.WriteString(a.w, ")")
 }
 
 func (a *archiver) file(path string, size int64) error {
@@ -109,12 +102,9 @@ func (a *archiver) file(path string, size int64) error {
 		return err
 	}
 	defer func() { _ = f.Close() }()
-	if a.err == nil {
-		// #nosec G115 -- a file's size isn't negative
-		a.err = wire.WriteUint64(a.w, uint64(size))
-	}
-	if a.err != nil {
-		return a.err
+	// #nosec G115 -- a file's size isn't negative
+	if err := wire.WriteUint64(a.w, uint64(size)); err != nil {
+		return err
 	}
 	n, err := io.Copy(a.w, io.LimitReader(f, size))
 	if err == nil && n != size {
@@ -123,6 +113,5 @@ func (a *archiver) file(path string, size int64) error {
 	if err == nil {
 		_, err = a.w.Write(make([]byte, (8-size%8)%8))
 	}
-	a.err = err
 	return err
 }
