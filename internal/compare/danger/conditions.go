@@ -2,6 +2,7 @@ package danger
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -26,8 +27,10 @@ func (h *Host) meets(conditions []condition) match {
 }
 
 func protocolIn(names []string) condition {
-	tcp := anyOf(names, Host{}.usesProtocol)
-	udp := anyOf(names, Host{UDP: true}.usesProtocol)
+	has := func(spellings ...string) match {
+		return anyOf(names, func(name string) match { return matchIf(slices.Contains(spellings, strings.ToLower(name))) })
+	}
+	tcp, udp := has("tcp", "6", "all"), has("udp", "17", "all")
 	return func(h *Host) match {
 		if h.UDP {
 			return udp
@@ -46,7 +49,9 @@ func familyIn(names []string) condition {
 	}
 }
 
-func stateIn(states []string) condition { return always(anyOf(states, isNewState)) }
+func stateIn(states []string) condition {
+	return always(anyOf(states, func(state string) match { return matchIf(strings.EqualFold(state, "new")) }))
+}
 
 func sourceIn(networks []string) condition {
 	return func(h *Host) match { return anyOf(networks, addressIn(h.Peer)) }
@@ -87,10 +92,8 @@ func portIn(items []string) condition {
 	}
 	return func(h *Host) match {
 		port := int(h.Local.Port())
-		for _, s := range spans {
-			if s.low <= port && port <= s.high {
-				return yes
-			}
+		if slices.ContainsFunc(spans, func(s span) bool { return s.low <= port && port <= s.high }) {
+			return yes
 		}
 		return otherwise
 	}

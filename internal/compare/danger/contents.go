@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file has the rules about what a system is: its database and its age.
@@ -18,7 +19,7 @@ const postgresMarker, postgresControl = "/PG_VERSION", "/global/pg_control"
 
 // clusters are the moves of PostgreSQL's data folder.
 func (c *Change) clusters() []system.Move {
-	return slices.DeleteFunc(system.Moves(c.Old.System, c.New.System), func(m system.Move) bool { return !m.IsCluster })
+	return lists.Filter(c.moves(), func(m system.Move) bool { return m.IsCluster })
 }
 
 // subjectOf a return to an older cluster names both. Otherwise its acceptance would let the next upgrade start with an empty database.
@@ -45,7 +46,7 @@ func (c *Change) judgeCluster(m system.Move) []finding {
 	}
 	advice := "Keep the present services.postgresql.package, dataDir and system.stateVersion, or migrate the data to an empty " + is + " first, as the NixOS manual describes."
 	if c.Rollback {
-		advice = "To keep the data, see \"Go back after an upgrade\" in docs/data.md."
+		advice = "To keep the data, see docs/data.md#" + recipes["downgrade"] + "."
 	}
 	loses := func(text string, state CopyState) []finding {
 		old, programs := c.Old.Services[m.Service.Name], m.Service.Programs

@@ -49,11 +49,7 @@ func (d Danger) Acceptance() string {
 
 // Acceptances is the value for --accept-danger that accepts some dangers.
 func Acceptances(dangers []Danger) string {
-	var all []string
-	for _, d := range dangers {
-		all = append(all, d.Acceptance())
-	}
-	return strings.Join(lists.Union(all), ",")
+	return strings.Join(lists.Union(lists.Map(dangers, Danger.Acceptance)), ",")
 }
 
 // MapLine is the setting with which a node accepts what a value of --accept-danger does.
@@ -118,6 +114,10 @@ type Change struct {
 	MayBeOutdated bool
 	// Unstarted are the services that have never run the version which the old system has.
 	Unstarted []string
+
+	// moved keeps the result of [Change.moves], and movedBetween the systems that it is about.
+	moved        []system.Move
+	movedBetween [2]*system.System
 }
 
 // Login is how we get onto the host.
@@ -280,11 +280,8 @@ var rules = []rule{
 }
 
 // Names returns all names that a [Danger] can have.
-func Names() (names []string) {
-	for _, rule := range rules {
-		names = append(names, rule.name)
-	}
-	return append(names, Unchecked)
+func Names() []string {
+	return append(lists.Map(rules, func(r rule) string { return r.name }), Unchecked)
 }
 
 // Differs reports whether anything changes that a rule looks at. Otherwise the host need not be asked.
@@ -333,8 +330,7 @@ func (c *Change) Questions() Questions {
 		}
 	}
 	for _, list := range []*[]string{&q.Paths, &q.KeyFiles, &q.HostKeys, &q.Folders, &q.Early} {
-		slices.Sort(*list)
-		*list = slices.DeleteFunc(slices.Compact(*list), func(path string) bool { return path == "" })
+		*list = lists.Without(lists.Union(*list), []string{""})
 	}
 	return q
 }

@@ -40,7 +40,7 @@ func (c *Change) downgradesOnData(hasFiles func(system.Path) bool, isOutdated fu
 			}
 			usesDatabase := s.UsesDatabase() && c.Old.Services[s.Name] != nil
 			opensData = opensData || usesDatabase || slices.ContainsFunc(s.Data, func(p system.Path) bool { return !p.Expendable && hasFiles(p) })
-			leavesData = leavesData || slices.ContainsFunc(system.Moves(c.Old.System, c.New.System), func(m system.Move) bool {
+			leavesData = leavesData || slices.ContainsFunc(c.moves(), func(m system.Move) bool {
 				return m.Service == s && (m.IsCluster || isOutdated(m))
 			})
 		}
@@ -66,7 +66,7 @@ func Foresee(before, after *system.System) (all []Danger) {
 		d.Advice += fmt.Sprintf(" %s, put this in the node: %s", otherwise, MapLine(d.Acceptance()))
 		all = append(all, d)
 	}
-	for _, m := range system.Moves(before, after) {
+	for _, m := range c.moves() {
 		f := finding{subject: subjectOf(m), text: fmt.Sprintf("%s would look for its data in %s instead of %s", m.Service.Title(), m.To, m.From)}
 		f.advice = "Stop the service and copy the data first, which needs no acceptance."
 		if m.IsCluster {

@@ -44,12 +44,15 @@ type filtering struct {
 	certain fates
 }
 
-func (f *filtering) note(applies match, fate fates, rule string) {
+// apply follows a rule that may send a packet to a fate. ends is what may have become of it so far.
+func (f *filtering) apply(ends fates, applies match, fate fates, rule string) fates {
 	if applies == yes {
 		f.certain |= fate
 	} else {
 		f.unread = append(f.unread, rule)
+		fate |= undecided
 	}
+	return ends.replace(undecided, fate)
 }
 
 // ruleText is a rule as we compare and show it.
@@ -204,11 +207,7 @@ func (f *filtering) follow(h *Host, rules []iptablesRule, ends fates) fates {
 		default:
 			fate, matches = anyFate, maybe
 		}
-		if matches == maybe {
-			fate |= undecided
-		}
-		f.note(matches, fate, rule.line)
-		ends = ends.replace(undecided, fate)
+		ends = f.apply(ends, matches, fate, rule.line)
 	}
 	return ends
 }
@@ -268,15 +267,6 @@ func (r *iptablesRules) parseRule(words []string) (chain string, position int, r
 	}
 	return chain, position, rule
 }
-
-func (h Host) usesProtocol(protocol string) match {
-	if h.UDP {
-		return matchIf(slices.Contains([]string{"udp", "17", "all"}, strings.ToLower(protocol)))
-	}
-	return matchIf(slices.Contains([]string{"tcp", "6", "all"}, strings.ToLower(protocol)))
-}
-
-func isNewState(state string) match { return matchIf(strings.EqualFold(state, "new")) }
 
 func addressIn(end netip.AddrPort) func(string) match {
 	return func(text string) match { return inNetwork(end.Addr(), text) }

@@ -85,13 +85,21 @@ func (c *Change) unitsToStop(folder string) (names []string) {
 	return lists.Union(names)
 }
 
-// moves leaves out the data folder of PostgreSQL, which has a rule of its own.
+// moves are those of all services. Many rules ask for them, so the systems are compared only once.
 func (c *Change) moves() []system.Move {
-	return slices.DeleteFunc(system.Moves(c.Old.System, c.New.System), func(m system.Move) bool { return m.IsCluster })
+	if both := [2]*system.System{c.Old.System, c.New.System}; both != c.movedBetween {
+		c.moved, c.movedBetween = system.Moves(c.Old.System, c.New.System), both
+	}
+	return c.moved
+}
+
+// stateMoves leaves out the data folder of PostgreSQL, which has a rule of its own.
+func (c *Change) stateMoves() []system.Move {
+	return lists.Filter(c.moves(), func(m system.Move) bool { return !m.IsCluster })
 }
 
 func movesState(c *Change) (all []finding) {
-	for _, m := range c.moves() {
+	for _, m := range c.stateMoves() {
 		from, to := m.From, m.To
 		if slices.Contains(c.Host.Kinds[from], isFile) && !m.IsDatabase() { // such as a key
 			continue
@@ -128,17 +136,15 @@ func (c *Change) copies() (all []Copy) {
 			all = append(all, Copy{m.old.Point, c.preview(m.old.Point)})
 		}
 	}
-	for _, m := range c.moves() {
+	for _, m := range c.stateMoves() {
 		all = append(all, Copy{m.From, c.preview(m.To)}, Copy{m.From, c.preview(system.Private(m.To))})
 	}
 	return slices.Compact(all)
 }
 
 // dataFolders are the places in which the rules about data look for files.
-func (c *Change) dataFolders() (all []string) {
-	for _, rule := range c.wipes() {
-		all = append(all, rule.Path)
-	}
+func (c *Change) dataFolders() []string {
+	all := lists.Map(c.wipes(), func(rule system.Rule) string { return rule.Path })
 	for _, pair := range c.copies() {
 		all = append(all, pair.From, pair.To)
 	}

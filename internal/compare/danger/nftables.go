@@ -215,11 +215,7 @@ func (w *nftWalk) chain(chains map[string][]nftRule, name string, known map[stri
 		default:
 			matches = maybe
 		}
-		if matches == maybe {
-			fate |= undecided
-		}
-		w.note(matches, fate, rule.text)
-		ends = ends.replace(undecided, fate)
+		ends = w.apply(ends, matches, fate, rule.text)
 	}
 	known[name] = ends.replace(undecided, returned)
 	return known[name]

@@ -35,7 +35,7 @@ func clears(rule system.Rule) bool {
 
 // wipes returns the new rules that delete or empty files, unless that looks intended.
 func (c *Change) wipes() (all []system.Rule) {
-	intended, moves := c.New.tmpfilesPaths("CL"), system.Moves(c.Old.System, c.New.System)
+	intended := c.New.tmpfilesPaths("CL")
 	for _, rule := range c.New.Tmpfiles {
 		if strings.Contains("fFw", rule.Type[:1]) && rule.Argument != "" {
 			intended = append(intended, rule.Path)
@@ -44,7 +44,7 @@ func (c *Change) wipes() (all []system.Rule) {
 	for _, rule := range slices.DeleteFunc(slices.Clone(c.Old.Tmpfiles), func(rule system.Rule) bool { return !clears(rule) }) {
 		file := strings.TrimSuffix(rule.Path, "/*")
 		intended = append(intended, file)
-		for _, m := range moves { // the rule may move with the data
+		for _, m := range c.moves() { // the rule may move with the data
 			intended = append(intended, strings.Replace(file, m.From, m.To, 1))
 		}
 	}
@@ -148,16 +148,13 @@ func (c *Change) volatileHostKeys() []string {
 }
 
 // listSSHFiles returns the names in a system's /etc/ssh. Reading them would miss the links that lead out of the store.
-func listSSHFiles(ctx context.Context, at *system.System) (names []string, _ error) {
+func listSSHFiles(ctx context.Context, at *system.System) ([]string, error) {
 	folder, err := at.Store.Read(ctx, []string{at.Toplevel + sshFolder}, files.NoText)
 	if err != nil {
 		return nil, err
 	}
 	listings, err := at.Store.List(ctx, []files.Folder{{Path: folder[0].Real}})
-	for _, entry := range slices.Concat(listings...) {
-		names = append(names, path.Base(entry.Path))
-	}
-	return names, err
+	return lists.Map(slices.Concat(listings...), func(e files.Entry) string { return path.Base(e.Path) }), err
 }
 
 // hasWritableRoot reports whether / is a tmpfs that others than root can write to, as it is by default.
