@@ -1,7 +1,6 @@
 package files
 
 import (
-	"iter"
 	"path"
 	"strings"
 
@@ -16,7 +15,7 @@ const hashLength = 32
 // mention is a store path in a text, from start to end. The path of a file in it may follow.
 type mention struct{ start, end, endOfFile int }
 
-func mentions(text, dir string) iter.Seq[mention] {
+func mentions(text, dir string) (all []mention) {
 	// span is where a run of letters, digits and these other characters ends.
 	span := func(from int, others string) int {
 		for ; from < len(text); from++ {
@@ -26,25 +25,21 @@ func mentions(text, dir string) iter.Seq[mention] {
 		}
 		return from
 	}
-	return func(yield func(mention) bool) {
-		for at := 0; ; {
-			i := strings.Index(text[at:], dir)
-			if i < 0 {
-				return
-			}
-			m := mention{start: at + i}
-			at = m.start + len(dir)
-			if dash := span(at, ""); dash-at != hashLength || !strings.HasPrefix(text[dash:], "-") {
-				continue
-			}
-			m.end = span(at, "+-._?=")
-			if m.endOfFile, at = m.end, m.end; strings.HasPrefix(text[m.end:], "/") {
-				m.endOfFile = span(m.end, "+-._@/")
-			}
-			if !yield(m) {
-				return
-			}
+	for at := 0; ; {
+		i := strings.Index(text[at:], dir)
+		if i < 0 {
+			return all
 		}
+		m := mention{start: at + i}
+		at = m.start + len(dir)
+		if dash := span(at, ""); dash-at != hashLength || !strings.HasPrefix(text[dash:], "-") {
+			continue
+		}
+		m.end = span(at, "+-._?=")
+		if m.endOfFile, at = m.end, m.end; strings.HasPrefix(text[m.end:], "/") {
+			m.endOfFile = span(m.end, "+-._@/")
+		}
+		all = append(all, m)
 	}
 }
 
@@ -65,7 +60,7 @@ func (r *reader) nameOf(file string) string { return file[min(len(file), len(r.d
 
 // references are the files and folders of a system that a text names, each once.
 func (r *reader) references(s *side, text string) (all []string) {
-	for m := range mentions(text, r.dir) {
+	for _, m := range mentions(text, r.dir) {
 		root, file := text[m.start:m.end], path.Clean(text[m.start:m.endOfFile])
 		if s.closure[root] && r.root(file) == root {
 			all = append(all, file)
@@ -82,7 +77,7 @@ const shortestLabel = 8
 func (c *comparison) steady(s *side, text string) string {
 	var b strings.Builder
 	at := 0
-	for m := range mentions(text, c.dir) {
+	for _, m := range mentions(text, c.dir) {
 		root := text[m.start:m.end]
 		name := c.nameOf(root)
 		if pkg, version := packages.Split(root); version != "" && c.updated[pkg] && strings.HasPrefix(name, pkg+"-"+version) {

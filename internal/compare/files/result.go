@@ -248,12 +248,12 @@ func withoutRepeats(changes []Change) []Change {
 		}
 	}
 	return slices.DeleteFunc(changes, func(c Change) bool {
-		return c.Kind == Unit && isDependencyLink(c.Name) && addedOrRemoved[file{c.Scope, path.Base(c.Name)}]
+		return c.Kind == Unit && IsDependencyLink(c.Name) && addedOrRemoved[file{c.Scope, path.Base(c.Name)}]
 	})
 }
 
-// isDependencyLink reports whether a name below /etc/systemd/system is a link by which a unit pulls in another.
-func isDependencyLink(name string) bool {
+// IsDependencyLink reports whether a name in a folder of units is a link by which a unit pulls in another.
+func IsDependencyLink(name string) bool {
 	return slices.Contains([]string{".wants", ".requires", ".upholds"}, path.Ext(path.Dir(name)))
 }
 

@@ -87,20 +87,14 @@ func (c *comparison) activationRequests() (unknown []string, ready bool) {
 	var named []string
 	for _, root := range c.came {
 		if strings.HasPrefix(c.nameOf(root), "manifest") {
-			named = lists.Union(named, unitsOfSecrets(c.contents[root].Text))
+			manifest := parseManifest(c.contents[root].Text)
+			for _, s := range slices.Concat(manifest.Secrets, manifest.Templates) {
+				named = lists.Union(named, s.RestartUnits, s.ReloadUnits)
+			}
 		}
 	}
 	if len(named) > 0 {
 		unknown = append(unknown, "sops-nix restarts or reloads these units if their secrets change: "+strings.Join(named, ", "))
 	}
 	return unknown, ready
-}
-
-// unitsOfSecrets returns the units in a manifest of sops-nix.
-func unitsOfSecrets(text string) (all []string) {
-	manifest := parseManifest(text)
-	for _, s := range slices.Concat(manifest.Secrets, manifest.Templates) {
-		all = slices.Concat(all, s.RestartUnits, s.ReloadUnits)
-	}
-	return all
 }

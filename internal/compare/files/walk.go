@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
@@ -442,7 +441,7 @@ func (c *comparison) compareContents(p *pair, was, is Content) {
 // onlyReferencesDiffer judges two texts that are equal without their hashes. A switch between two store paths that both systems
 // have is a change of this file, because no new store path shows it.
 func (c *comparison) onlyReferencesDiffer(p *pair, before, after string) {
-	was, is := slices.Collect(mentions(before, c.dir)), slices.Collect(mentions(after, c.dir))
+	was, is := mentions(before, c.dir), mentions(after, c.dir)
 	shared := func(root string) bool {
 		// Between two variants of one system, both closures have everything. What the file refers to is compared all the same.
 		variants := c.new.closure[p.scope.old] && !c.inPackage(root)

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 var (
@@ -28,9 +30,7 @@ func (s *Service) findImages() []string {
 		}
 	}
 	if s.usesCompose() {
-		for _, image := range captures(composeImage, strings.Join(s.configs, "\n")) {
-			names = append(names, s.expand(image))
-		}
+		names = append(names, lists.Map(captures(composeImage, strings.Join(s.configs, "\n")), s.expand)...)
 	}
 	return names
 }
@@ -38,9 +38,7 @@ func (s *Service) findImages() []string {
 func (s *Service) imagePrograms() (all []Program) {
 	for _, line := range s.commands {
 		if call := engineCall.FindStringSubmatch(line); call != nil && call[1] == "load" { // such an image can change under the same tag
-			for _, root := range slices.DeleteFunc(s.rootsIn(line), s.isTool) {
-				all = append(all, unversioned(root))
-			}
+			all = append(all, lists.Map(slices.DeleteFunc(s.rootsIn(line), s.isTool), unversioned)...)
 		}
 	}
 	for _, image := range s.Images {

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file finds the paths in any kind of text, and tells by the words around them which have data.
@@ -178,9 +180,6 @@ func (m *machine) dockerRoot() string {
 	return "/var/lib/docker"
 }
 
-func captures(pattern *regexp.Regexp, text string) (all []string) {
-	for _, m := range pattern.FindAllStringSubmatch(text, -1) {
-		all = append(all, m[1])
-	}
-	return all
+func captures(pattern *regexp.Regexp, text string) []string {
+	return lists.Map(pattern.FindAllStringSubmatch(text, -1), func(m []string) string { return m[1] })
 }

@@ -177,12 +177,7 @@ func (s *Service) isPHPPool() bool {
 }
 
 // rootsIn returns the store paths that a text names.
-func (m *machine) rootsIn(text string) (all []string) {
-	for _, file := range m.filesIn(text) {
-		all = append(all, m.root(file))
-	}
-	return all
-}
+func (m *machine) rootsIn(text string) []string { return lists.Map(m.filesIn(text), m.root) }
 
 func (m *machine) rootsOfAll() []string {
 	all := []string{}

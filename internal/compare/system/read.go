@@ -102,9 +102,7 @@ type part struct {
 
 // read asks for parts and for other files. It asks again for the parts that exceed the usual limit, which spares us large programs.
 func (b batch) read(ctx context.Context, parts []part, others ...string) error {
-	for _, p := range parts {
-		others = append(others, p.Path)
-	}
+	others = append(others, lists.Map(parts, func(p part) string { return p.Path })...)
 	if err := b.cache.Read(ctx, b.store, others, files.MostText); err != nil {
 		return err
 	}
@@ -148,7 +146,7 @@ func (b batch) readFiles(ctx context.Context) error {
 			entries = append(entries, part{p.system, name, e})
 		}
 	}
-	if err := b.read(ctx, slices.DeleteFunc(slices.Clone(entries), func(p part) bool { return p.Folder || p.isMasked() || p.isDependency() })); err != nil {
+	if err := b.read(ctx, slices.DeleteFunc(slices.Clone(entries), func(p part) bool { return p.Folder || p.isMasked() || files.IsDependencyLink(p.name) })); err != nil {
 		return err
 	}
 	for _, s := range b.systems {
@@ -162,10 +160,6 @@ func (p part) isMasked() bool {
 	return p.Link == "/dev/null" || strings.HasSuffix(path.Dir(p.Link), "-disabled")
 }
 
-func (p part) isDependency() bool {
-	return slices.Contains([]string{".wants", ".requires", ".upholds"}, path.Ext(path.Dir(p.name)))
-}
-
 func (b batch) parse(s *System, parts []part) {
 	folders := map[string]map[string]units.File{UnitsFolder: {}, userUnitsFolder: {}, quadletFolder: {}}
 	for _, p := range parts {
@@ -177,7 +171,7 @@ func (b batch) parse(s *System, parts []part) {
 		case c.Folder:
 		case folders[folder] != nil && isAlias:
 			folders[folder][name] = units.File{Alias: p.Link}
-		case folders[folder] != nil && (c.Real != "" || p.isMasked() || p.isDependency()):
+		case folders[folder] != nil && (c.Real != "" || p.isMasked() || files.IsDependencyLink(p.name)):
 			folders[folder][name] = units.File{Text: c.Text, Masked: p.isMasked(), Unread: c.Real != "" && !c.Whole}
 			if folders[folder][name].Unread {
 				s.Unread = append(s.Unread, folder+strings.TrimSuffix(strings.Split(name, "/")[0], ".d"))
@@ -231,10 +225,7 @@ func (b batch) readScripts(ctx context.Context) error {
 	}
 	seen := map[mention]bool{}
 	for range mostScripts {
-		var paths []string
-		for _, m := range mentions {
-			paths = append(paths, m.file)
-		}
+		paths := lists.Map(mentions, func(m mention) string { return m.file })
 		if err := b.read(ctx, parts, paths...); err != nil {
 			return err
 		}

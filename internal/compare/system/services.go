@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"maps"
 	"path"
 	"regexp"
@@ -53,9 +54,7 @@ func (s *Service) Title() string {
 }
 
 // Mentions reports whether its unit, scripts or configuration files contain a text.
-func (s *Service) Mentions(text string) bool {
-	return strings.Contains(s.text+strings.Join(slices.Concat(s.commands, s.configs), "\n"), text)
-}
+func (s *Service) Mentions(text string) bool { return strings.Contains(s.allText(), text) }
 
 // machine is the system of the host or of a container.
 type machine = System
@@ -158,9 +157,7 @@ func (s *Service) generatedIn(text string) (all []mention) {
 // follow adds a file to its service, and returns the files that it names in turn.
 func (p mention) follow(c files.Content) []mention {
 	s := p.by
-	if c.Real == "" {
-		c.Real = p.file
-	}
+	c.Real = cmp.Or(c.Real, p.file)
 	s.roots = append(s.roots, s.root(c.Real))
 	if p.inCommand {
 		s.named[p.file] = c

@@ -44,9 +44,7 @@ func (d definition) flag(section, key string, byDefault bool) bool {
 // words returns the space-separated values of some keys.
 func (d definition) words(section string, keys ...string) (all []string) {
 	for _, key := range keys {
-		for _, value := range d.values[setting{section, key}] {
-			all = append(all, strings.Fields(value)...)
-		}
+		all = append(all, strings.Fields(strings.Join(d.values[setting{section, key}], " "))...)
 	}
 	return all
 }

@@ -2,9 +2,6 @@ package upgrade
 
 import (
 	"context"
-	"crypto/sha256"
-	"fmt"
-	"maps"
 	"math/rand/v2"
 	"regexp"
 	"slices"
@@ -13,106 +10,30 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system/testdata/memory"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
-// source describes two systems by the texts of their files. <NAME> is a store path, and {OLD|NEW} is what differs. A key is a
-// service of the host, a file in its /etc, or a file in the store.
-type source map[string]string
+type source memory.Source
 
-// memory is the store of one of these systems.
-type memory struct {
-	toplevel   string
-	texts      map[string]string
-	references map[string][]string
+func (s source) read(t *testing.T, side string) *system.System {
+	t.Helper()
+	return readFrom(t, memory.Source(s).Build(side))
 }
 
-var (
-	choice      = regexp.MustCompile(`\{([^{|}]*)\|([^{|}]*)\}`)
-	placeholder = regexp.MustCompile(`<[^<>]+>`)
-)
-
-// build makes the old system for "$1" and the new one for "$2". As after an update of nixpkgs, all their store paths differ, and
-// refer to another glibc. But <NAME#CONTENT> depends on its content alone, and has no such reference.
-func (s source) build(side string) memory {
-	storePath := func(name string) string {
-		name, content, isOwn := strings.Cut(strings.Trim(name, "<>"), "#")
-		if !isOwn {
-			content = side
-		}
-		return fmt.Sprintf("/nix/store/%.16x-%s", sha256.Sum256([]byte(content+name)), name)
-	}
-	m := memory{storePath("<nixos-system-web>"), map[string]string{}, map[string][]string{}}
-	m.texts[m.toplevel+"/etc/systemd/system/multi-user.target"] = ""
-	m.references[m.toplevel] = nil
-	for file, text := range s {
-		file, text = choice.ReplaceAllString(file, side), choice.ReplaceAllString(text, side)
-		switch {
-		case file == "":
-			continue
-		case file[0] == '/':
-			file = "<nixos-system-web>" + file
-		case file[0] != '<':
-			file, text = "<nixos-system-web>/etc/systemd/system/"+file+".service", "[Service]\n"+text
-		}
-		owner := storePath(placeholder.FindString(file))
-		for _, name := range placeholder.FindAllString(file+text, -1) {
-			m.references[owner] = append(m.references[owner], storePath(name))
-			m.references[storePath(name)] = append(m.references[storePath(name)], storePath(name))
-			if !strings.Contains(name, "#") {
-				m.references[storePath(name)] = append(m.references[storePath(name)], storePath("glibc-2.42"))
-			}
-		}
-		m.texts[placeholder.ReplaceAllStringFunc(file, storePath)] = placeholder.ReplaceAllStringFunc(text, storePath)
-	}
-	return m
-}
-
-func (m memory) References(context.Context, []string) (map[string][]string, error) {
-	return m.references, nil
-}
-
-func (m memory) below(folder string) (all files.Listing) {
-	for file := range m.texts {
-		if strings.HasPrefix(file, folder+"/") {
-			all = append(all, files.Entry{Path: file})
-		}
-	}
-	return all
-}
-
-func (m memory) List(_ context.Context, folders []files.Folder) (all []files.Listing, _ error) {
-	for _, f := range folders {
-		all = append(all, m.below(f.Path))
-	}
-	return all, nil
-}
-
-func (m memory) Read(_ context.Context, paths []string, most int64) ([]files.Content, error) {
-	all := make([]files.Content, len(paths))
-	for i, file := range paths {
-		if text, ok := m.texts[file]; ok {
-			all[i] = files.Content{Real: file, Size: int64(len(text)), Whole: int64(len(text)) <= most, Text: text}
-		} else if m.below(file) != nil {
-			all[i] = files.Content{Real: file, Folder: true}
-		}
-	}
-	return all, nil
-}
-
-func (m memory) read(t *testing.T) *system.System {
+func readFrom(t *testing.T, store memory.Store) *system.System {
 	t.Helper()
 	r := system.NewReader(system.Wanted{})
-	if err := r.Read(t.Context(), m, m.toplevel); err != nil {
+	if err := r.Read(t.Context(), store, store.Toplevel); err != nil {
 		t.Fatal(err)
 	}
-	return r.Systems[m.toplevel]
+	return r.Systems[store.Toplevel]
 }
 
 // upgrades compares the systems on a host where only the folders called "full" have files.
 func (s source) upgrades(t *testing.T) []Upgrade {
 	t.Helper()
-	found, hasFiles := Find(s.build("$1").read(t), s.build("$2").read(t)), map[string]bool{}
+	found, hasFiles := Find(s.read(t, "$1"), s.read(t, "$2")), map[string]bool{}
 	for _, c := range found {
 		for _, folder := range c.Folders {
 			hasFiles[folder] = strings.HasSuffix(folder, "/full")
@@ -300,7 +221,7 @@ func TestOrderOfVersions(t *testing.T) {
 }
 
 func TestAContainersFoldersAreLookedUpOnTheHost(t *testing.T) {
-	got := Find(nil, container("shop.service", state+sameShop).build("$2").read(t))
+	got := Find(nil, container("shop.service", state+sameShop).read(t, "$2"))
 	if len(got) != 1 || !slices.Contains(got[0].Folders, "/var/lib/nixos-containers/a/var/lib/shop") || slices.Contains(got[0].Folders, "/var/lib/shop") {
 		t.Errorf("got %#v", got)
 	}
@@ -310,35 +231,34 @@ func TestMissingAnswersAreNoGoodNews(t *testing.T) {
 	if Confirm([]Candidate{{Folders: []string{"/empty", "/hangs"}}}, map[string]bool{"/empty": false}) == nil {
 		t.Error("a folder without an answer counts as empty")
 	}
-	m := source{"shop": strings.Repeat("#", files.MostBundle)}.build("$1")
-	if m.read(t).CheckUnits() == nil {
+	m := memory.Source{"shop": strings.Repeat("#", files.MostBundle)}.Build("$1")
+	if readFrom(t, m).CheckUnits() == nil {
 		t.Error("a unit is unread, but there is no error")
 	}
-	clear(m.texts)
-	if m.read(t).CheckUnits() == nil {
+	clear(m.Texts)
+	if readFrom(t, m).CheckUnits() == nil {
 		t.Error("the units are missing, but there is no error")
 	}
 }
 
 type counting struct {
-	memory
+	memory.Store
 	reads int
 }
 
 func (c *counting) Read(ctx context.Context, paths []string, most int64) ([]files.Content, error) {
 	c.reads++
-	return c.memory.Read(ctx, paths, most)
+	return c.Store.Read(ctx, paths, most)
 }
 
 func TestSystemsAndContainersShareTheirExchanges(t *testing.T) {
 	s := container("shop.service", state+newShop)
-	before, after := s.build("$1"), s.build("$2")
-	maps.Copy(after.texts, before.texts)
-	maps.Copy(after.references, before.references)
-	store := &counting{memory: after}
+	before, after := memory.Source(s).Build("$1"), memory.Source(s).Build("$2")
+	after.Add(before)
+	store := &counting{Store: after}
 	r := system.NewReader(system.Wanted{})
-	systems, err := r.Systems, r.Read(t.Context(), store, before.toplevel, after.toplevel)
-	if got := List(Confirm(Find(systems[before.toplevel], systems[after.toplevel]), nil)); err != nil || got != bumped || store.reads != 3 {
+	systems, err := r.Systems, r.Read(t.Context(), store, before.Toplevel, after.Toplevel)
+	if got := List(Confirm(Find(systems[before.Toplevel], systems[after.Toplevel]), nil)); err != nil || got != bumped || store.reads != 3 {
 		t.Errorf("got %q, %v after %d reads; want one each for folders, units and commands", got, err, store.reads)
 	}
 }
