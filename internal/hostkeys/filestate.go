@@ -115,20 +115,21 @@ func inspect(path string) FileState {
 		}
 		return ReadOnly
 	}
-	if exists(dir) {
-		if Protected(dir) && access(dir, unix.W_OK|unix.X_OK) && !full(dir) {
-			return Free
-		}
-		return Absent
-	}
-	// We make the folder if the part of its path that exists belongs to nobody else.
-	for !exists(dir) && dir != "/" {
-		dir = filepath.Dir(dir)
-	}
-	if ours(dir) && access(dir, unix.W_OK|unix.X_OK) && !full(dir) {
+	// We make a missing folder if the part of its path that exists belongs to nobody else.
+	base := existingPart(dir)
+	isSafe := Protected(dir) || (base != dir && ours(base))
+	if isSafe && access(base, unix.W_OK|unix.X_OK) && !full(base) {
 		return Free
 	}
 	return Absent
+}
+
+// existingPart returns a folder, or the nearest one above it that is there.
+func existingPart(dir string) string {
+	for !exists(dir) && dir != "/" {
+		dir = filepath.Dir(dir)
+	}
+	return dir
 }
 
 func exists(path string) bool {
@@ -177,14 +178,7 @@ func Protected(path string) bool {
 
 // private reports whether nobody but us and root can change a file, or make it.
 func private(path string) bool {
-	if exists(path) && !Protected(path) {
-		return false
-	}
-	dir := filepath.Dir(path)
-	for !exists(dir) && dir != "/" {
-		dir = filepath.Dir(dir)
-	}
-	return Protected(dir)
+	return (!exists(path) || Protected(path)) && Protected(existingPart(filepath.Dir(path)))
 }
 
 // Editor says who can remove a line of a file.

@@ -2,15 +2,15 @@
 // where keys of a first use are saved.
 package hostkeys
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
+)
 
 // PinFile returns the known_hosts text for pinned public keys. The host pattern
 // is `*`: the file is used for one node alone, and so it holds through ports,
 // aliases, rewritten names and hops. See sshd(8), SSH_KNOWN_HOSTS FILE FORMAT.
 func PinFile(publicKeys []string) string {
-	var b strings.Builder
-	for _, key := range publicKeys {
-		b.WriteString("* " + key + "\n")
-	}
-	return b.String()
+	return strings.Join(lists.Map(publicKeys, func(key string) string { return "* " + key + "\n" }), "")
 }

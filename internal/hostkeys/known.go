@@ -89,31 +89,33 @@ func search(ctx context.Context, runner child.Runner, file, text, name string) (
 	if strings.TrimSpace(text) == "" {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, lookUpTimeout, fmt.Errorf("no answer within %v", lookUpTimeout))
-	defer cancel()
-	result, err := runner.Run(ctx, child.Command{
-		Name: "ssh-keygen", Args: []string{"-F", name, "-f", "/dev/stdin"}, Stdin: strings.NewReader(text), Subject: "looking " + name + " up in " + file,
-	})
-	if failed, ok := errors.AsType[*child.Error](err); ok && failed.ExitCode == 1 && failed.Cause == nil {
-		return nil, nil // not found
-	}
-	if err != nil {
+	out, isMissing, err := keygen(ctx, runner, "looking "+name+" up in "+file, text, "-F", name, "-f", "/dev/stdin")
+	if isMissing || err != nil {
 		return nil, err
 	}
-	return parseFound(file, result.Stdout), nil
+	return parseFound(file, out), nil
+}
+
+// keygen asks ssh-keygen about a text. Its exit code 1 is an answer, not an error.
+func keygen(ctx context.Context, runner child.Runner, subject, text string, args ...string) (out []byte, exitedWith1 bool, err error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, lookUpTimeout, fmt.Errorf("no answer within %v", lookUpTimeout))
+	defer cancel()
+	result, err := runner.Run(ctx, child.Command{Name: "ssh-keygen", Args: args, Stdin: strings.NewReader(text), Subject: subject})
+	if failed, ok := errors.AsType[*child.Error](err); ok && failed.ExitCode == 1 && failed.Cause == nil {
+		return nil, true, nil
+	}
+	return result.Stdout, false, err
 }
 
 // RevokedIn returns the entries of a known_hosts file that revoke a key, for any host. A file that can't be read has none.
 func RevokedIn(file string) []Entry {
 	var all []Entry
-	number := 0
-	for line := range strings.Lines(input.Lines(read(file))) {
-		number++
+	for i, line := range strings.Split(input.Lines(read(file)), "\n") {
 		if !strings.Contains(line, "@revoked") {
 			continue
 		}
 		if e, ok := ParseLine(strings.TrimSpace(line)); ok && !e.Trusts() {
-			e.File, e.Line = file, number
+			e.File, e.Line = file, i+1
 			all = append(all, e)
 		}
 	}

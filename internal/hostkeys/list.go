@@ -3,7 +3,6 @@ package hostkeys
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -27,7 +26,8 @@ func Listed(ctx context.Context, runner child.Runner, file string, keys []string
 			continue
 		}
 		if bytes.HasPrefix(text, []byte(krlMagic)) {
-			if ok, err = inKRL(ctx, runner, file, e.Key); err != nil {
+			// -Q exits with 1 for a revoked key.
+			if _, ok, err = keygen(ctx, runner, "looking a pinned key up in "+file, e.Key+"\n", "-Q", "-f", file, "/dev/stdin"); err != nil {
 				return nil, err
 			}
 		} else {
@@ -50,16 +50,4 @@ func lineOf(text, key string) int {
 		}
 	}
 	return 0
-}
-
-func inKRL(ctx context.Context, runner child.Runner, file, key string) (bool, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, lookUpTimeout, fmt.Errorf("no answer within %v", lookUpTimeout))
-	defer cancel()
-	_, err := runner.Run(ctx, child.Command{
-		Name: "ssh-keygen", Args: []string{"-Q", "-f", file, "/dev/stdin"}, Stdin: strings.NewReader(key + "\n"), Subject: "looking a pinned key up in " + file,
-	})
-	if failed, ok := errors.AsType[*child.Error](err); ok && failed.ExitCode == 1 && failed.Cause == nil {
-		return true, nil
-	}
-	return false, err
 }

@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Places are the files where deploy-ssh saves the host keys that it trusted on first use.
@@ -78,13 +80,9 @@ func (o Origin) temporary() []string {
 	return filesBelow("deploy-ssh-"+strconv.Itoa(o.UID), o.Temp, "/tmp")
 }
 
-func filesBelow(folder string, bases ...string) (all []string) {
-	for _, base := range bases {
-		if path := under(base, folder, fileName); path != "" && !slices.Contains(all, path) {
-			all = append(all, path)
-		}
-	}
-	return all
+func filesBelow(folder string, bases ...string) []string {
+	files := lists.Map(bases, func(base string) string { return under(base, folder, fileName) })
+	return lists.Without(lists.Distinct(files), []string{""})
 }
 
 // under joins a path below base, which must be absolute; else it returns "".
@@ -106,10 +104,7 @@ func Choose(o Origin, inspect func(path string) FileState) Places {
 		beside = []string{filepath.Join(filepath.Dir(o.KeyFile), besideKey)}
 	}
 	candidates := slices.Concat(beside, o.states(), o.temporary())
-	for _, path := range slices.Concat(candidates, o.Remembered) {
-		if path == p.Write || slices.Contains(p.Read, path) || slices.Contains(p.Untrusted, path) {
-			continue
-		}
+	for _, path := range lists.Distinct(candidates, o.Remembered) {
 		// Others can put what they like into a shared temporary directory.
 		temporary := slices.Contains(o.temporary(), path)
 		switch state := inspect(path); {
