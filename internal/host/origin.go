@@ -212,8 +212,7 @@ func parseOrigin(h *Host, value string) error {
 	case part[1] == "rolled-back" && stamp != nil:
 		o.RolledBack = stamp
 	case part[1] == "foreign" && err == nil:
-		at := time.Unix(int64(seconds), 0).UTC()
-		o.Foreign = &at
+		o.Foreign = new(time.Unix(int64(seconds), 0).UTC())
 	default:
 		return nil
 	}

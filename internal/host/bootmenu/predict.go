@@ -1,6 +1,7 @@
 package bootmenu
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -45,13 +46,11 @@ type Room struct {
 const Margin = 1 << 20
 
 // Tightest is the partition with the least room to spare. It reports false if none is known.
-func (f Forecast) Tightest() (tightest Room, known bool) {
-	for _, r := range f.Rooms {
-		if !known || r.Free-r.Needs < tightest.Free-tightest.Needs {
-			tightest, known = r, true
-		}
+func (f Forecast) Tightest() (Room, bool) {
+	if len(f.Rooms) == 0 {
+		return Room{}, false
 	}
-	return tightest, known
+	return slices.MinFunc(f.Rooms, func(a, b Room) int { return cmp.Compare(a.Free-a.Needs, b.Free-b.Needs) }), true
 }
 
 // LacksRoom reports whether the run is going to fill a partition.

@@ -141,18 +141,19 @@ type machines struct {
 	seen map[string][]sighting
 }
 
+func newMachines(nodes ...candidate) *machines {
+	return &machines{nodes: nodes, answers: map[string][]candidate{}, owners: map[string][]candidate{}, seen: map[string][]sighting{}}
+}
+
 // answered remembers how a node's host has answered a probe.
 func (m *machines) answered(now sighting, c candidate) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.answers = addCandidate(m.answers, now.MachineID, c)
+	m.answers[now.MachineID] = withCandidate(m.answers[now.MachineID], c)
 	m.saw(c.node, now)
 }
 
 func (m *machines) saw(node string, now sighting) {
-	if m.seen == nil {
-		m.seen = map[string][]sighting{}
-	}
 	if !slices.Contains(m.seen[node], now) {
 		m.seen[node] = append(m.seen[node], now)
 	}
@@ -164,7 +165,7 @@ func (m *machines) moved(node string, was, now sighting) {
 	defer m.mu.Unlock()
 	for _, all := range []map[string][]candidate{m.answers, m.owners} {
 		if i := slices.IndexFunc(all[was.MachineID], func(c candidate) bool { return c.node == node }); i >= 0 {
-			addCandidate(all, now.MachineID, all[was.MachineID][i])
+			all[now.MachineID] = withCandidate(all[now.MachineID], all[was.MachineID][i])
 			m.saw(node, now)
 		}
 	}
@@ -191,21 +192,18 @@ func (m *machines) withdraw(node string) {
 	}
 }
 
-func addCandidate(all map[string][]candidate, id string, c candidate) map[string][]candidate {
-	if all == nil {
-		all = map[string][]candidate{}
+func withCandidate(all []candidate, c candidate) []candidate {
+	if slices.ContainsFunc(all, func(o candidate) bool { return o.node == c.node }) {
+		return all
 	}
-	if !slices.ContainsFunc(all[id], func(o candidate) bool { return o.node == c.node }) {
-		all[id] = append(all[id], c)
-	}
-	return all
+	return append(all, c)
 }
 
 func (m *machines) assign(id string, c candidate) (refusal string, notes []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if refusal, notes = m.decide(id, c); refusal == "" {
-		m.owners = addCandidate(m.owners, id, c)
+		m.owners[id] = withCandidate(m.owners[id], c)
 	}
 	return refusal, notes
 }
@@ -215,7 +213,7 @@ func (m *machines) decide(id string, c candidate) (refusal string, notes []strin
 	for _, o := range m.nodes {
 		// The node that expects this id has the machine, whether its host has answered or not. Copies may all expect it.
 		if o.expects == id && c.expects != id {
-			others = addCandidate(map[string][]candidate{id: others}, id, o)[id]
+			others = withCandidate(others, o)
 		}
 	}
 	withAnswers := func(all ...candidate) []candidate {
@@ -243,8 +241,7 @@ func decideOwner(id string, c candidate, others, owners []candidate) (refusal st
 			return lostTo(id, c, o), nil
 		}
 	}
-	slices.Sort(notes)
-	return "", slices.Compact(notes)
+	return "", lists.Union(notes)
 }
 
 // lostTo says why c doesn't get the machine with this id, which o has, and what helps.

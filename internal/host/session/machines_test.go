@@ -38,7 +38,7 @@ func TestWhoHasTheMachine(t *testing.T) {
 		// Both hosts have answered, in either order, before either node goes on.
 		for _, order := range [][]candidate{{tt.a, tt.b}, {tt.b, tt.a}} {
 			for _, turns := range [][]candidate{{tt.a, tt.b}, {tt.b, tt.a}} {
-				m := machines{nodes: []candidate{tt.a, tt.b}}
+				m := newMachines(tt.a, tt.b)
 				for _, c := range order {
 					m.answered(seen(id, "", ""), c)
 				}
@@ -71,7 +71,7 @@ func TestWhoComesLate(t *testing.T) {
 	liar := candidate{node: "liar"}
 	pinned := candidate{node: "pinned", position: 1, pins: []string{"ssh-ed25519 A"}}
 	expected := candidate{node: "expected", position: 2, expects: "bb"}
-	m := machines{nodes: []candidate{liar, pinned, expected}}
+	m := newMachines(liar, pinned, expected)
 	if why, _ := m.assign("aa", liar); why != "" {
 		t.Errorf("nobody else says aa so far: %s", why)
 	}

@@ -65,7 +65,7 @@ func TestCopies(t *testing.T) {
 		{name: "an unseen key", a: []sighting{seen("m", "1", "A")}, b: seen("m", "2", ""), why: "pin both"},
 	} {
 		a, b := candidate{node: "a", expects: tt.expects[0]}, candidate{node: "b", position: 1, expects: tt.expects[1]}
-		m := machines{nodes: []candidate{a, b}}
+		m := newMachines(a, b)
 		for i, now := range tt.a {
 			if i == 0 {
 				m.answered(now, a)

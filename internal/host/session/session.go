@@ -68,7 +68,7 @@ type Session struct {
 
 // Sessions makes those of a run. They know of each other, because several nodes may lead to one machine.
 func (r Rules) Sessions(targets ...Target) []*Session {
-	all, shared := make([]*Session, len(targets)), &machines{}
+	all, shared := make([]*Session, len(targets)), newMachines()
 	for i, t := range targets {
 		all[i] = &Session{Target: t, rules: r, machines: shared, position: i}
 		shared.nodes = append(shared.nodes, all[i].candidate())

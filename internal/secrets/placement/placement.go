@@ -11,7 +11,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -24,6 +23,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -117,10 +117,7 @@ func (s *Set) Ask() string {
 
 // AskMissing goes in front of the probe of a rollback or a status, which then says which of the node's secrets the host lacks. It needs no value.
 func AskMissing(node nodemap.Node) string {
-	var paths []string
-	for _, name := range slices.Sorted(maps.Keys(node.Secrets)) {
-		paths = append(paths, node.SecretFile(name))
-	}
+	paths := lists.Map(slices.Sorted(maps.Keys(node.Secrets)), node.SecretFile)
 	return shell.Assign(shell.Vars{"secret_files": strings.Join(paths, " ")})
 }
 
@@ -209,10 +206,7 @@ func (s *Set) Settle(ctx context.Context, h Host, how Settling) (verdict.Renewed
 	vars["seen_failed"], vars["steady"] = strings.Join(how.Failed, "\n"), how.Steady
 	vars["spared"] = strings.Join(s.Terms.Spared, " ")
 	vars["unsupplied"] = strings.Join(how.Unsupplied, " ")
-	var stale []string
-	for _, in := range how.Stale {
-		stale = append(stale, in.Unit+","+in.Invocation)
-	}
+	stale := lists.Map(how.Stale, func(in host.Input) string { return in.Unit + "," + in.Invocation })
 	vars["own_service"], vars["timer"] = how.OwnService, how.Timer
 	vars["second_starts"] = strings.Join(how.SecondStarts, " ")
 	vars["stale_runs"] = strings.Join(stale, " ")
@@ -277,9 +271,6 @@ func Foreign(err error) bool {
 func (s *Set) run(ctx context.Context, h Host, script remote.Script) error {
 	if script.Timeout == 0 {
 		script.Timeout = timeout + orphaned(h)
-	}
-	if script.Output == nil {
-		script.Output = io.Discard
 	}
 	return h.Run(ctx, script)
 }

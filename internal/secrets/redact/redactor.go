@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Redactor takes secrets out of texts: the ones it was given, in any form that they may have
@@ -103,11 +105,7 @@ var assignment = regexp.MustCompile(`(?i)(?:pass|secret|token|credential|key)[\w
 
 // assigned returns the secrets in a text that has names for them.
 func assigned(text string) []string {
-	var all []string
-	for _, found := range assignment.FindAllStringSubmatch(text, -1) {
-		all = append(all, found[1]+found[2])
-	}
-	return all
+	return lists.Map(assignment.FindAllStringSubmatch(text, -1), func(found []string) string { return found[1] + found[2] })
 }
 
 // span is a part of a text.

@@ -10,6 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/charmbracelet/x/ansi"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // OneLine makes any output a printable line, in which a [Redactor] still finds secrets.
@@ -142,10 +144,7 @@ func jsonValues(text string) (all []string) {
 func cleaned(text string) []string {
 	line, _ := strings.CutSuffix(text, "\n")
 	valid := strings.ToValidUTF8(line, "\uFFFD")
-	var each []string
-	for part := range strings.SplitSeq(line, "\n") {
-		each = append(each, OneLine(part))
-	}
+	each := lists.Map(strings.Split(line, "\n"), OneLine)
 	return besides(line,
 		strings.ReplaceAll(line, "\t", "        "), // systemd's strip_tab_ansi
 		colour.ReplaceAllString(line, ""),          // [Redactor.Text]

@@ -35,9 +35,6 @@ func (s Secret) IsZero() bool { return s.Reveal() == "" }
 // String implements [fmt.Stringer].
 func (Secret) String() string { return Mark }
 
-// GoString implements [fmt.GoStringer].
-func (Secret) GoString() string { return Mark }
-
 // Format implements [fmt.Formatter], so that no verb reveals the text.
 func (Secret) Format(state fmt.State, _ rune) { _, _ = io.WriteString(state, Mark) }
 
