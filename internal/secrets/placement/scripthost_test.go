@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"os"
@@ -53,7 +54,7 @@ func (h *scriptHost) Run(_ context.Context, script remote.Script) error {
 	if result.Status != 0 {
 		return &remote.ExitError{Status: result.Status, Words: result.Stderr}
 	}
-	_, err := io.WriteString(script.Output, result.Stdout)
+	_, err := io.WriteString(cmp.Or(script.Output, io.Discard), result.Stdout)
 	return err
 }
 
