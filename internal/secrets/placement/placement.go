@@ -11,6 +11,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -272,5 +273,6 @@ func (s *Set) run(ctx context.Context, h Host, script remote.Script) error {
 	if script.Timeout == 0 {
 		script.Timeout = timeout + orphaned(h)
 	}
+	script.Output = cmp.Or(script.Output, io.Discard) // without one, no limit would apply
 	return h.Run(ctx, script)
 }

@@ -1,7 +1,6 @@
 package placement
 
 import (
-	"cmp"
 	"context"
 	"io"
 	"os"
@@ -54,7 +53,7 @@ func (h *scriptHost) Run(_ context.Context, script remote.Script) error {
 	if result.Status != 0 {
 		return &remote.ExitError{Status: result.Status, Words: result.Stderr}
 	}
-	_, err := io.WriteString(cmp.Or(script.Output, io.Discard), result.Stdout)
+	_, err := io.WriteString(script.Output, result.Stdout)
 	return err
 }
 
