@@ -40,13 +40,13 @@ func (b *bench) buildFleet(ctx context.Context, flake, buildHost string) (err er
 	build := func(output string, flags ...string) []string {
 		return append([]string{b.program, "build", flake + "#" + output, "--all"}, flags...)
 	}
-	ways := installed(
-		way{"--remote-eval", build("fleet", "--ssh-config", config, "--build-host", buildHost, "--remote-eval"), there},
-		way{"--build-host", build("fleet", "--ssh-config", config, "--build-host", buildHost), there},
-		way{"deploy-ssh, node map", build("fleet"), here},
-		way{"deploy-ssh, hive", build("colmenaHive"), here},
-		way{"colmena", []string{"colmena", "build", "--config", flake + "/flake.nix"}, here},
-	)
+	ways := []way{
+		{"--remote-eval", build("fleet", "--ssh-config", config, "--build-host", buildHost, "--remote-eval"), there},
+		{"--build-host", build("fleet", "--ssh-config", config, "--build-host", buildHost), there},
+		{"deploy-ssh, node map", build("fleet"), here},
+		{"deploy-ssh, hive", build("colmenaHive"), here},
+	}
+	ways = append(ways, installed(way{"colmena", []string{"colmena", "build", "--config", flake + "/flake.nix"}, here})...)
 	b.marks = map[change]string{}
 	for _, w := range []way{ways[0], ways[2]} { // each store gets the inputs, and what no edit changes
 		if _, err := b.deploy(ctx, file, w, nil); err != nil {

@@ -46,6 +46,8 @@ type bench struct {
 // sample is what a command has needed on this machine, with its children.
 type sample struct {
 	wall, processor time.Duration
+	// elsewhere is the processor time of all else on this machine, which includes hosts that are its containers.
+	elsewhere time.Duration
 	// memory is the most bytes that all of them had at once.
 	memory int64
 	// sent is the number of bytes that went to the build host.
@@ -118,7 +120,7 @@ func measure(ctx context.Context, command, env []string) (s sample, err error) {
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Env, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = append(os.Environ(), env...), &said, &said, time.Minute
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGINT) }
-	began := time.Now()
+	began, busyBefore := time.Now(), busy()
 	if err := cmd.Start(); err != nil {
 		return s, err
 	}
@@ -126,24 +128,37 @@ func measure(ctx context.Context, command, env []string) (s sample, err error) {
 	go func() { ended <- cmd.Wait() }()
 	for {
 		select {
-		case <-time.After(100 * time.Millisecond):
+		case <-time.After(250 * time.Millisecond): // a look at a large process takes milliseconds
 			s.memory = max(s.memory, resident(strconv.Itoa(cmd.Process.Pid)))
 		case err := <-ended:
 			if err != nil {
 				return s, fmt.Errorf("%w\n%s", err, &said)
 			}
 			s.wall, s.processor = time.Since(began), cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime()
+			s.elsewhere = busy() - busyBefore - s.processor
 			return s, nil
 		}
 	}
 }
 
-// resident is the memory of a process and its descendants, as Linux counts it; 0 for one that has ended.
+// busy is the processor time that this machine has spent since its boot, apart from the benchmark's own.
+func busy() time.Duration {
+	var user, nice, system, idle, waiting, irq, softIRQ time.Duration
+	text, _ := os.ReadFile("/proc/stat")
+	_, _ = fmt.Sscanf(string(text), "cpu %d %d %d %d %d %d %d", &user, &nice, &system, &idle, &waiting, &irq, &softIRQ)
+	var own syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &own)
+	const tick = 10 * time.Millisecond
+	return (user+nice+system+irq+softIRQ)*tick - time.Duration(own.Utime.Nano()+own.Stime.Nano())
+}
+
+// resident is the memory of a process and its descendants, each with its share of shared pages; 0 for one that has ended.
 func resident(pid string) int64 {
-	var size, pages int64
-	text, _ := os.ReadFile("/proc/" + pid + "/statm")
-	_, _ = fmt.Sscan(string(text), &size, &pages)
-	total := pages * int64(os.Getpagesize())
+	var kibibytes int64
+	text, _ := os.ReadFile("/proc/" + pid + "/smaps_rollup")
+	_, share, _ := strings.Cut(string(text), "\nPss:")
+	_, _ = fmt.Sscan(share, &kibibytes)
+	total := kibibytes << 10
 	lists, _ := filepath.Glob("/proc/" + pid + "/task/*/children")
 	for _, list := range lists {
 		children, _ := os.ReadFile(list)

@@ -16,6 +16,7 @@ type row struct {
 
 func seconds(s sample) float64   { return s.wall.Seconds() }
 func processor(s sample) float64 { return s.processor.Seconds() }
+func elsewhere(s sample) float64 { return s.elsewhere.Seconds() }
 func mebibytes(s sample) float64 { return float64(s.memory >> 20) }
 
 // median is that of one figure of the samples.
@@ -52,16 +53,12 @@ func printTimes(w io.Writer, ways []way, rows []row) {
 	}
 }
 
-// printCosts prints a line for each way, and one with deploy-ssh's figures as shares of each other way's.
+// printCosts prints a line for each way.
 func printCosts(w io.Writer, ways []way, r row) {
-	fmt.Fprintln(w, "| | time | processor | peak memory |\n|---|---|---|---|")
+	fmt.Fprintln(w, "| | time | deployer's memory | processor time on the deployer | elsewhere |\n|---|---|---|---|---|")
 	for i, way := range ways {
 		s := r.samples[i]
-		fmt.Fprintf(w, "| %s | %.1f s | %.1f s | %.0f MiB |\n", way.name, median(s, seconds), median(s, processor), median(s, mebibytes))
-		if i > 0 {
-			ratio := func(figure func(sample) float64) float64 { return median(r.samples[0], figure) / median(s, figure) }
-			fmt.Fprintf(w, "| ratio | %.2f | %.2f | %.2f |\n", ratio(seconds), ratio(processor), ratio(mebibytes))
-		}
+		fmt.Fprintf(w, "| %s | %.1f s | %.0f MiB | %.0f s | %.0f s |\n", way.name, median(s, seconds), median(s, mebibytes), median(s, processor), median(s, elsewhere))
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 //go:embed bare.sh
 var bareScript string
 
-// way is a command that deploys. The first of a list is deploy-ssh.
+// way is a command that deploys.
 type way struct {
 	name    string
 	command []string
@@ -26,15 +26,15 @@ type way struct {
 	check []string
 }
 
-// installed leaves out the other tools that the PATH doesn't lead to.
+// installed leaves out the tools that the PATH doesn't lead to.
 func installed(ways ...way) []way {
-	return append(ways[:1], slices.DeleteFunc(ways[1:], func(w way) bool {
+	return slices.DeleteFunc(ways, func(w way) bool {
 		_, err := exec.LookPath(w.command[0])
 		if err != nil {
 			fmt.Fprintf(os.Stderr, "leaving out %s: %v\n", w.name, err)
 		}
 		return err != nil
-	})...)
+	})
 }
 
 // oneHost prints the table for one host. All ways reach it over a link that delays packets by the round trip.
@@ -56,9 +56,8 @@ func (b *bench) oneHost(ctx context.Context, flake, name, host string, cases []b
 		if !isKnown {
 			return fmt.Errorf("the method %q: want bare, rebuild or no-reexec", method)
 		}
-		ways = append(ways, w)
+		ways = append(ways, installed(w)...)
 	}
-	ways = installed(ways...)
 	address, keyName, err := resolve(ctx, host)
 	if err != nil {
 		return err
@@ -111,16 +110,21 @@ func resolve(ctx context.Context, host string) (address, keyName string, err err
 	return net.JoinHostPort(settings["hostname"], settings["port"]), cmp.Or(settings["hostkeyalias"], keyName), nil
 }
 
-// hiveParallel is how many hosts of a hive both tools deploy at once.
-const hiveParallel = "8"
-
-// wholeHive changes a service on all nodes of a hive, and prints the table.
+// wholeHive changes a service on all nodes of a hive, and prints the table. Each tool runs at its fastest setting
+// for six hosts, and without flags.
 func (b *bench) wholeHive(ctx context.Context, flake string) error {
 	check := []string{b.program, "exec", flake, "--all", "--", "sh", "-c"}
-	ways := installed(
-		way{"deploy-ssh", []string{b.program, "apply", flake, "--all", "-p", hiveParallel}, check},
-		way{"colmena", []string{"colmena", "apply", "--config", flake + "/flake.nix", "--parallel", hiveParallel}, check},
+	colmena := []string{"colmena", "apply", "--config", flake + "/flake.nix"}
+	ways := append(installed(
+		way{"`colmena apply --eval-node-limit 2`", append(slices.Clip(colmena), "--eval-node-limit", "2"), check},
+		way{"`colmena apply`", colmena, check},
+	),
+		way{"`deploy-ssh apply --all -p 6`", []string{b.program, "apply", flake, "--all", "-p", "6"}, check},
+		way{"`deploy-ssh apply --all`", []string{b.program, "apply", flake, "--all"}, check},
 	)
+	if b.other != "" {
+		ways = append(ways, way{"the other program with `-p 6`", []string{b.other, "apply", flake, "--all", "-p", "6"}, check})
+	}
 	r, err := b.compare(ctx, benchCase{change: service}, ways)
 	if err == nil {
 		printCosts(os.Stdout, ways, r)
