@@ -151,15 +151,23 @@ func (s *stepper) askAll(ctx context.Context, seen map[string]steps.Seen, all []
 }
 
 // ask asks checks in one exchange.
-func (s *stepper) ask(ctx context.Context, checks []nodemap.Check) (answers []steps.Answer, err error) {
+func (s *stepper) ask(ctx context.Context, checks []nodemap.Check) ([]steps.Answer, error) {
 	if len(checks) == 0 {
 		return nil, nil
 	}
-	err = s.Session.Retry(ctx, func() (err error) {
-		answers, err = s.asker().Ask(ctx, checks)
-		return err
-	})
-	return answers, err
+	return retry(ctx, s.Session, func() ([]steps.Answer, error) { return s.asker().Ask(ctx, checks) })
+}
+
+// contents reads files that differ in one exchange. It returns none after a failure, so it stays unknown how they differ.
+func (s *stepper) contents(ctx context.Context, puts []nodemap.Put) []action.Content {
+	if len(puts) == 0 {
+		return nil
+	}
+	all, err := retry(ctx, s.Session, func() ([]action.Content, error) { return s.actor(action.Actor{}).Contents(ctx, puts) })
+	if err != nil {
+		return nil
+	}
+	return all
 }
 
 // together is the answer to several checks: the first one that doesn't hold, or the last.

@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // CompareSystems describes the step from one system to another, as a plan does, for a host that doesn't run the first one now.
@@ -41,10 +42,7 @@ func changedBootParts(ctx context.Context, before, after files.System) ([]string
 	parts := []string{"kernel", "initrd", "kernel-modules", "kernel-params"}
 	var found [2][]files.Content
 	for i, s := range []files.System{before, after} {
-		var paths []string
-		for _, part := range parts {
-			paths = append(paths, s.Toplevel+"/"+part)
-		}
+		paths := lists.Map(parts, func(part string) string { return s.Toplevel + "/" + part })
 		var err error
 		if found[i], err = s.Store.Read(ctx, paths, files.MostText); err != nil {
 			return nil, err

@@ -79,9 +79,7 @@ func (w *Worker) connect(ctx context.Context) {
 		e.Detail, e.Notes, e.Failure = w.Session.Connect(ctx)
 	}
 	if e.Failure == nil {
-		if note := w.Session.AwaitFirstBoot(ctx); note != "" {
-			e.Notes = append(e.Notes, note)
-		}
+		e.Notes = append(e.Notes, w.Session.AwaitFirstBoot(ctx))
 	}
 	w.Record.Add(e)
 }

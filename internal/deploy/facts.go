@@ -21,11 +21,7 @@ func (w Visit) Facts(ctx context.Context, wanted []facts.Wanted) func() report.F
 			return
 		}
 		asker := question.Asker{Node: w.steps.reached(), Host: w.Session.Remote, Local: w.tools.Local, OldSystem: w.Record.Plan().Host.Running}
-		var values []question.Value
-		err := w.Session.Retry(ctx, func() (err error) {
-			values, err = asker.Facts(ctx, wanted)
-			return err
-		})
+		values, err := retry(ctx, w.Session, func() ([]question.Value, error) { return asker.Facts(ctx, wanted) })
 		w.Record.Add(record.Failed{Failure: w.Fail(ctx, err)})
 		for i, value := range values {
 			r.Facts = append(r.Facts, factRecord(wanted[i], value))

@@ -23,10 +23,6 @@ func (w *Worker) offerToStopSwitch() {
 
 // stopSwitch stops the earlier activation that is in the way of a rollback, and reports whether the rollback goes on.
 func (l *lock) stopSwitch(ctx context.Context) bool {
-	var stopped string
-	err := l.Session.Retry(ctx, func() (err error) {
-		stopped, err = activate.StopSwitches(ctx, l.Session.Remote, l.Record.Plan().ToRun())
-		return err
-	})
+	stopped, err := retry(ctx, l.Session, func() (string, error) { return activate.StopSwitches(ctx, l.Session.Remote, l.Record.Plan().ToRun()) })
 	return l.Record.Add(record.SwitchStopped{What: stopped, Failure: l.Fail(ctx, err)})
 }

@@ -142,9 +142,7 @@ func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 	w.planUpgrades(ctx, p)
 	p.Actions = plan.Actions()
 	p.RemovedGenerations = plan.Surplus(cmp.Or(p.NextGeneration, math.MaxInt)) // a system that is not built gets a new generation
-	if warning := plan.UnknownBootRoom(); warning != "" {
-		p.Warnings = p.Warnings.Add(warning)
-	}
+	p.Warnings = p.Warnings.Add(plan.UnknownBootRoom())
 	plan.DescribeReboot(p)
 	var err error
 	switch {
@@ -176,10 +174,7 @@ func (w Planner) inspectLate(ctx context.Context) {
 	var err error
 	switch {
 	case plan.Host.Valid:
-		err = w.Session.Retry(ctx, func() (err error) {
-			e.System, err = closure.InspectThere(ctx, w.Session.Remote, plan.ToBoot())
-			return err
-		})
+		e.System, err = w.supply.inspectOnHost(ctx, plan.ToBoot())
 	case inStore(plan.ToBoot()):
 		e.System, err = closure.Inspect(plan.ToBoot())
 	default:
@@ -234,18 +229,15 @@ func (w Planner) survey(ctx context.Context, p *report.Planned) {
 }
 
 // surveyOf compares the closure of a wanted path with that of a path on the host; empty for its running system.
-func (w Planner) surveyOf(ctx context.Context, wanted, against string) (s closure.Survey, err error) {
+func (w Planner) surveyOf(ctx context.Context, wanted, against string) (closure.Survey, error) {
 	engine := w.supply.copier(w.Record.Plan())
 	engine.Against = against
-	err = w.Session.Retry(ctx, func() (err error) {
+	return retry(ctx, w.Session, func() (closure.Survey, error) {
 		if b := w.supply.buildHost(); b != nil {
-			s, err = engine.SurveyFrom(ctx, b, w.Session.Remote, wanted)
-		} else {
-			s, err = engine.Survey(ctx, w.Session.Remote, wanted)
+			return engine.SurveyFrom(ctx, b, w.Session.Remote, wanted)
 		}
-		return err
+		return engine.Survey(ctx, w.Session.Remote, wanted)
 	})
-	return s, err
 }
 
 func toCopy(s closure.Survey) *report.ToCopy {

@@ -8,6 +8,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -52,16 +53,13 @@ func (w Planner) compareOnHost(ctx context.Context, p *report.Planned) error {
 func (w Planner) compareSystems(ctx context.Context, p *report.Planned, before, after files.System) error {
 	before.Base, before.Toplevel = before.Toplevel, w.Record.Plan().Host.Running
 	after.Base, after.Toplevel = after.Toplevel, w.Record.Plan().ToRun()
-	err := w.Session.Retry(ctx, func() error {
-		systems, err := w.readSystems(ctx, thoroughly(w.Record.Plan().Host.Valid), before.Toplevel, after.Toplevel)
-		if err == nil {
-			before.Switch, after.Switch = systems[before.Toplevel].ForSwitch(), systems[after.Toplevel].ForSwitch()
-		}
-		return err
+	systems, err := retry(ctx, w.Session, func() (map[string]*system.System, error) {
+		return w.readSystems(ctx, thoroughly(w.Record.Plan().Host.Valid), before.Toplevel, after.Toplevel)
 	})
 	if err != nil {
 		return err
 	}
+	before.Switch, after.Switch = systems[before.Toplevel].ForSwitch(), systems[after.Toplevel].ForSwitch()
 	comparison, err := w.compare(ctx, before, after, p.Packages)
 	if err != nil {
 		return err
@@ -78,10 +76,8 @@ func (w Planner) compareSystems(ctx context.Context, p *report.Planned, before, 
 		p.Predicted = &units.Prediction{Unknown: []string{"the unit files of the two systems could not be compared"}}
 		return nil
 	}
-	var state units.Host
-	err = w.Session.Retry(ctx, func() (err error) {
-		state, err = w.hostStore(before.Toplevel, forDiffs).Units(ctx, comparison.ChangesUserUnits())
-		return err
+	state, err := retry(ctx, w.Session, func() (units.Host, error) {
+		return w.hostStore(before.Toplevel, forDiffs).Units(ctx, comparison.ChangesUserUnits())
 	})
 	if err == nil {
 		state.ToRestart = w.Record.Plan().StaleToRestart
@@ -94,12 +90,8 @@ func (w Planner) compareSystems(ctx context.Context, p *report.Planned, before, 
 	return nil
 }
 
-func (w Planner) compare(ctx context.Context, before, after files.System, changes *packages.Changes) (c *files.Comparison, err error) {
-	err = w.Session.Retry(ctx, func() (err error) {
-		c, err = files.Compare(ctx, before, after, changes.Changed)
-		return err
-	})
-	return c, err
+func (w Planner) compare(ctx context.Context, before, after files.System, changes *packages.Changes) (*files.Comparison, error) {
+	return retry(ctx, w.Session, func() (*files.Comparison, error) { return files.Compare(ctx, before, after, changes.Changed) })
 }
 
 // forDiffs reads files in order to compare them.
@@ -123,14 +115,11 @@ func (w Planner) surveyed(ctx context.Context, s closure.Survey, old, wanted str
 }
 
 func (w Planner) bothOnHost(ctx context.Context, old, wanted string) (before, after files.System, err error) {
-	err = w.Session.Retry(ctx, func() error {
-		both, err := w.hostStore(wanted, forDiffs).Systems(ctx, old, wanted)
-		if err == nil {
-			before, after = both[0], both[1]
-		}
-		return err
-	})
-	return before, after, err
+	both, err := retry(ctx, w.Session, func() ([]files.System, error) { return w.hostStore(wanted, forDiffs).Systems(ctx, old, wanted) })
+	if err != nil {
+		return before, after, err
+	}
+	return both[0], both[1], nil
 }
 
 // filesToPut returns the steps that may put a file, and what the host has there now. A deploy reads the checks of steps after the
@@ -195,18 +184,7 @@ func (s *stepper) comparePuts(ctx context.Context, planned []steps.Planned) []fi
 		}
 		all = append(all, change)
 	}
-	if len(puts) == 0 {
-		return all
-	}
-	var contents []action.Content
-	err := s.Session.Retry(ctx, func() (err error) {
-		contents, err = s.actor(action.Actor{}).Contents(ctx, puts)
-		return err
-	})
-	if err != nil {
-		return all // they differ, and it is not known how
-	}
-	for i, content := range contents {
+	for i, content := range s.contents(ctx, puts) {
 		if change := &all[asked[i]]; content.Wanted != nil {
 			change.Withheld = ""
 			change.Compare(string(content.Found), string(content.Wanted))

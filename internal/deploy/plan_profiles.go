@@ -53,9 +53,7 @@ func (w Planner) compareProfile(ctx context.Context, p *report.PlannedProfile, w
 			return err
 		}
 		p.Copy = toCopy(s)
-		if s.Collects != "" {
-			*warnings = warnings.Add(s.Collects)
-		}
+		*warnings = warnings.Add(s.Collects)
 		w.foreseeCopy(s)
 		if s.Before == nil {
 			return nil

@@ -15,7 +15,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
@@ -37,13 +36,12 @@ func (w Visit) Status(ctx context.Context) func() report.Status {
 	node.DuringReboot = nil // status doesn't read the secrets of these steps
 	w.entry.system = ask + probe.ObserveAll(wanted, probe.WithUnitChanges(), probe.WithStoppedServices(wanted), probe.WithMissingSecrets(), probe.WithTimer())
 	r := status.Readings{Node: w.job.Node}
-	at, seconds := w.visit(ctx, func() {
+	r.Time, r.Seconds = w.visit(ctx, func() {
 		r.Notes = slices.Concat(w.Record.Notes().Whole(), w.Log.Warnings)
 		if w.Record.End() == nil {
 			w.examine(ctx, &r, node)
 		}
 	})
-	r.Time, r.Seconds = at, seconds
 	return func() report.Status {
 		if w.Record.End() != nil || !w.claimLate(&r.Notes) {
 			r.Verdict, r.Reason = w.wholeOutcome()
@@ -115,19 +113,8 @@ func (s *stepper) beside(ctx context.Context, node nodemap.Node) []drift.Part {
 			}
 		}
 	}
-	if len(files) == 0 {
-		return parts
-	}
-	var contents []action.Content
-	err := s.Session.Retry(ctx, func() (err error) {
-		contents, err = s.actor(action.Actor{}).Contents(ctx, files)
-		return err
-	})
-	if err != nil {
-		return parts // they differ, and it is not known how
-	}
-	for i, item := range items {
-		item.Diff = drift.Diff(item.File, node.Name, contents[i].Found, contents[i].Wanted)
+	for i, content := range s.contents(ctx, files) {
+		items[i].Diff = drift.Diff(items[i].File, node.Name, content.Found, content.Wanted)
 	}
 	return parts
 }

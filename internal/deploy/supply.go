@@ -264,6 +264,10 @@ var errNoSSH = errors.New("there is no ssh connection to this machine")
 func (t hereTarget) Dir() string                                       { return t.dir }
 func (hereTarget) Compressed(context.Context) (*ssh.Connection, error) { return nil, errNoSSH }
 
+func (s *supply) inspectOnHost(ctx context.Context, toplevel string) (host.System, error) {
+	return retry(ctx, s.Session, func() (host.System, error) { return closure.InspectThere(ctx, s.Session.Remote, toplevel) })
+}
+
 // build builds the system on the host, and reads there what the deployer otherwise reads in its own store.
 func (s *supply) build(ctx context.Context) {
 	p, e := s.Record.Plan(), record.Built{Detail: "the system is already on the host"}
@@ -296,10 +300,8 @@ func (s *supply) build(ctx context.Context) {
 		e.Failure = s.Fail(ctx, err)
 	}
 	if e.Failure == nil && !p.Node.NoSystem {
-		e.Failure = s.Fail(ctx, s.Session.Retry(ctx, func() (err error) {
-			e.System, err = closure.InspectThere(ctx, s.Session.Remote, p.ToBoot())
-			return err
-		}))
+		system, err := s.inspectOnHost(ctx, p.ToBoot())
+		e.System, e.Failure = system, s.Fail(ctx, err)
 		if f := e.Failure; f != nil && !f.Connection && f.Class != cause.OtherMachine {
 			f.Class = cause.Forbidden // it is no system
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 )
 
@@ -106,10 +107,7 @@ func (w *Watcher) read(ctx context.Context, rules record.WatchRules) (now record
 	if err := w.askGuards(ctx); err != nil {
 		return now, err
 	}
-	var checks []nodemap.Check
-	for _, step := range w.aftermath.Checks {
-		checks = append(checks, *step.Check)
-	}
+	checks := lists.Map(w.aftermath.Checks, func(step nodemap.Step) nodemap.Check { return *step.Check })
 	now.Answers, err = w.worker.steps.ask(ctx, checks)
 	return now, err
 }
@@ -124,10 +122,7 @@ func (w *Watcher) askGuards(ctx context.Context) error {
 		return err
 	}
 	w.knowsGuards = true
-	w.aftermath.Checks = slices.DeleteFunc(w.aftermath.Checks, func(step nodemap.Step) bool {
-		guard := seen[step.Name].Guard
-		return guard != nil && guard.Err == nil && !guard.Holds
-	})
+	w.aftermath.Checks = slices.DeleteFunc(w.aftermath.Checks, func(step nodemap.Step) bool { return seen[step.Name].Skipped() })
 	return nil
 }
 

@@ -193,6 +193,15 @@ func (w *Worker) Publish() {
 	w.Flush()
 }
 
+// retry is [session.Session.Retry] for work that has a result.
+func retry[T any](ctx context.Context, s *session.Session, do func() (T, error)) (result T, err error) {
+	err = s.Retry(ctx, func() (err error) {
+		result, err = do()
+		return err
+	})
+	return result, err
+}
+
 // contain keeps a panic with its node.
 func (w *Worker) contain(work func()) {
 	if caught := bug.Catch(work); caught != nil {

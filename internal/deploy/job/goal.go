@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Goal is how far a deploy goes. The empty goal is [GoalSwitch].
@@ -40,7 +41,8 @@ func Goals() []Goal {
 // Set implements pflag.Value.
 func (g *Goal) Set(text string) error {
 	if !slices.Contains(Goals(), Goal(text)) {
-		return fmt.Errorf("write one of %s", g.list())
+		names := lists.Map(Goals(), func(goal Goal) string { return string(goal) })
+		return fmt.Errorf("write one of %s", strings.Join(names, ", "))
 	}
 	*g = Goal(text)
 	return nil
@@ -51,14 +53,6 @@ func (g *Goal) String() string { return string(*g) }
 
 // Type implements pflag.Value.
 func (g *Goal) Type() string { return "GOAL" }
-
-func (*Goal) list() string {
-	var names []string
-	for _, g := range Goals() {
-		names = append(names, string(g))
-	}
-	return strings.Join(names, ", ")
-}
 
 // Activates and Boots say which of the two changes a goal makes.
 func (g Goal) Activates() bool { return g == GoalTest || g == GoalSwitch }

@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/lastchange"
 )
 
@@ -209,11 +210,8 @@ func (j *Job) DuringReboot() []nodemap.Step {
 }
 
 // StepNames names all steps of the node.
-func (j *Job) StepNames() (names []string) {
-	for _, step := range slices.Concat(j.Node.Before, j.Node.DuringReboot, j.Node.After) {
-		names = append(names, step.Name)
-	}
-	return names
+func (j *Job) StepNames() []string {
+	return lists.Map(slices.Concat(j.Node.Before, j.Node.DuringReboot, j.Node.After), func(step nodemap.Step) string { return step.Name })
 }
 
 // Step returns the step of that name, if the map has it.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -48,11 +49,8 @@ func (j *Job) Profiles() []nodemap.Profile {
 func (j *Job) undoesChange() bool { return j.UndoesRun() || j.MaySpare() }
 
 // ProfileNames are those of [Job.Profiles].
-func (j *Job) ProfileNames() (names []string) {
-	for _, p := range j.Profiles() {
-		names = append(names, p.Name)
-	}
-	return names
+func (j *Job) ProfileNames() []string {
+	return lists.Map(j.Profiles(), func(p nodemap.Profile) string { return p.Name })
 }
 
 // ActivatesProfiles is false for goals that promise to leave a part undone.

@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -21,11 +22,7 @@ func (p *Plan) UpgradeMoves() (all []Move) {
 	if p.Node.NoSystem || p.Work == steps.Nothing || p.Goal == GoalSecrets || !p.Goal.ChangesHosts() {
 		return nil
 	}
-	add := func(from, to string) {
-		if move := (Move{From: from, To: to}); from != "" && to != "" && from != to && !slices.Contains(all, move) {
-			all = append(all, move)
-		}
-	}
+	add := func(from, to string) { all = lists.Distinct(all, MovesTo(to, from)) }
 	add(h.Running, p.ToRun())
 	if p.Rollback != nil {
 		return all

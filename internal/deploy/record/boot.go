@@ -201,16 +201,14 @@ func (r System) HasStarted() bool { return r.has(activated) || happened[Booted](
 
 // BeforeReboot is the baseline of our first reboot.
 func (r System) BeforeReboot() verdict.Baseline {
-	booted, _ := last[Booted](r.Record)
-	return booted.Baseline
+	return lastOrZero[Booted](r.Record).Baseline
 }
 
 // toRunNow is the system that the host should run, but the base between a reboot and the activation of the specialisation, and
 // the old one after a failed trial boot.
 func (r System) toRunNow() string {
 	if r.leftTrial() {
-		booted, _ := last[Booted](r.Record)
-		return r.plan.Trial.Reached(booted.Host.Booted).System
+		return r.plan.Trial.Reached(lastOrZero[Booted](r.Record).Host.Booted).System
 	}
 	if p := r.plan; p.Reboot != "" && !r.took(job.Specialise) && r.Last().BootID != p.Host.BootID {
 		return p.ToBoot()

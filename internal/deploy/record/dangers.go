@@ -126,8 +126,7 @@ func (r *Record) awaitsSteps() bool {
 
 // PendingDangers are those that must be searched for again after the steps.
 func (r *Record) PendingDangers() []danger.Danger {
-	e, _ := last[Inspection](r)
-	return e.Pending
+	return lastOrZero[Inspection](r).Pending
 }
 
 // Inspected reports whether the last search for dangers was about these moves, and still counts.
@@ -138,14 +137,12 @@ func (r *Record) Inspected(moves []job.Move) bool {
 
 // Dangers are those that the last search has found.
 func (r *Record) Dangers() []danger.Danger {
-	e, _ := last[Inspection](r)
-	return e.judged(r)
+	return lastOrZero[Inspection](r).judged(r)
 }
 
 // Alerts are those that the last search has found.
 func (r *Record) Alerts() []string {
-	e, _ := last[Inspection](r)
-	return e.Alerts
+	return lastOrZero[Inspection](r).Alerts
 }
 
 // likelyCauses returns a line for each danger that explains why the host was lost, or has rolled back.

@@ -79,14 +79,13 @@ func (r Outcome) tellAboutData(result *report.Result, c advice.Case) {
 			lines[0] = message.Of(message.Quoting(lines[0].Whole(), failure))
 		}
 	}
-	obstacle, _ := last[EntryWithheld](r.Record)
 	switch {
 	case hasEntry:
 		lines = lines.Add("the new system has its boot entry, so that a reboot keeps the upgrade")
 	case triedEntry:
 		lines = append(lines, kept.failure(r.Record).After("could not make the boot entry for the upgrade: "))
 	case len(found.ByReboot) > 0 && p.Goal.Boots():
-		lines = lines.Add("the boot entry stays old, because " + cmp.Or(string(obstacle), r.EntryObstacle(), "it could not be checked"))
+		lines = lines.Add("the boot entry stays old, because " + cmp.Or(string(lastOrZero[EntryWithheld](r.Record)), r.EntryObstacle(), "it could not be checked"))
 	}
 	if p.Rollback == nil && p.KnowsUpgrades() && r.seenAfter() && r.Last().BaseOf(r.Last().Running) == p.ToBoot() {
 		result.Upgrades = p.Comparison.Brought

@@ -59,10 +59,7 @@ func (r Outcome) failedDowngrades() []string {
 	case lastGoodIsOlder:
 		own = slices.DeleteFunc(slices.Clone(p.Comparison.Brought), func(u upgrade.Upgrade) bool { return !u.Downgrade })
 	}
-	for _, u := range own {
-		all = append(all, u.String())
-	}
-	return lists.Union(all)
+	return lists.Union(all, lists.Map(own, upgrade.Upgrade.String))
 }
 
 // lastingDowngrades are the failed downgrades that status will find after this run. They include those of an automatic rollback.

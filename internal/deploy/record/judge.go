@@ -8,8 +8,10 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
@@ -67,7 +69,9 @@ func Judge(r *Record, call advice.Call) report.Result {
 	}
 	if d.Verdict.Good() {
 		result.Changes = r.Outcome().changes()
-		result.Built = r.Outcome().built()
+	}
+	if d.Verdict.Good() && r.job.Goal == job.GoalBuild {
+		result.Built = lists.Map(r.job.Node.Payload(), func(need nodemap.Need) string { return need.Path.String() })
 	}
 	if r.Answered() {
 		result.From, c.State = new(p.Host.Systems), verdict.StateOf(p.Host, now, p.ToRun(), p.ToBoot())
@@ -136,8 +140,7 @@ func (r Outcome) hostChanged(row verdict.Row) verdict.Changed {
 // Cause is that of the deploy's end, with what the host has said about it.
 func (r Outcome) Cause() cause.Cause {
 	d := *r.End()
-	diagnosed, _ := last[Diagnosed](r.Record)
-	d.Cause.Kind = cmp.Or(d.Cause.Kind, diagnosed.Cause)
+	d.Cause.Kind = cmp.Or(d.Cause.Kind, lastOrZero[Diagnosed](r.Record).Cause)
 	return r.causeOf(d)
 }
 

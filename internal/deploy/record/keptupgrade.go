@@ -17,8 +17,6 @@ import (
 // [Outcome.BrokenUnits] must be checked too.
 func (r Outcome) EntryObstacle() string {
 	p, a := r.plan, r.assessment()
-	inspection, _ := last[Inspection](r.Record)
-	activation, _ := last[Activated](r.Record)
 	onlyInterrupted := happened[Cancelled](r.Record) && r.has(activated) && r.FailedWatch() == nil && !happened[WentBack](r.Record)
 	switch {
 	case p.Trial.On:
@@ -27,13 +25,13 @@ func (r Outcome) EntryObstacle() string {
 		return "this deploy makes no boot entry"
 	case (r.ownFailure() == nil && !onlyInterrupted) || a.Runs != p.ToRun():
 		return "the activation itself has not succeeded"
-	case len(activation.Run.Host.SecretFacts.Undecrypted) > 0:
+	case len(lastOrZero[Activated](r.Record).Run.Host.SecretFacts.Undecrypted) > 0:
 		return "the network or the login may need a missing secret"
 	case happened[RestartsLeft](r.Record):
 		return "no test login has followed the restarts"
 	case a.EntryObstacle != "" && !onlyInterrupted:
 		return a.EntryObstacle
-	case r.MayNotBoot(inspection):
+	case r.MayNotBoot(lastOrZero[Inspection](r.Record)):
 		return "the new system may not boot"
 	}
 	return ""
@@ -49,9 +47,8 @@ func (Cancelled) assess(*Record) finding { return finding{} }
 func (r Outcome) MayLeaveUpgrade() bool {
 	p := r.plan
 	e, _ := last[Activated](r.Record)
-	inspection, _ := last[Inspection](r.Record)
 	isLeftRunning := r.End().Cause.Kind == cause.SwitchLeftRunning && r.Phase() == job.Switch && e.Return == nil && !e.Run.Seen
-	makesEntry := p.Takes(job.Finalize) && p.Rollback == nil && !p.Trial.On && !r.MayNotBoot(inspection)
+	makesEntry := p.Takes(job.Finalize) && p.Rollback == nil && !p.Trial.On && !r.MayNotBoot(lastOrZero[Inspection](r.Record))
 	mayLockOut := e.Run.Reconnects > 0 || r.Secrets().involved() || slices.ContainsFunc(r.Dangers(), danger.Danger.CutsOff)
 	return isLeftRunning && e.Confirm > 0 && e.Old == e.From.Running && makesEntry && !mayLockOut
 }

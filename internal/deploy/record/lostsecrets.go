@@ -22,8 +22,7 @@ func (r Secrets) leftMissing() []string {
 	if r.job.NoSecrets {
 		return r.plan.LostSecrets()
 	}
-	unread, _ := last[Unread](r.Record)
-	return unread
+	return lastOrZero[Unread](r.Record)
 }
 
 // Unsupplied are the units that need a secret which stays missing.
@@ -37,8 +36,7 @@ func (r Secrets) Starved(next job.Phase) Starved {
 	if r.End() != nil || !job.LateFinalize.Precedes(next) || happened[Starved](r.Record) {
 		return nil
 	}
-	restart, _ := last[Restarted](r.Record)
-	down := slices.Clone(restart.Starved)
+	down := slices.Clone(lastOrZero[Restarted](r.Record).Starved)
 	if r.job.NoSecrets { // a unit that systemd skips while it waits for its secret gets only a note; see [Needs]
 		failing := slices.Concat(down, r.Last().FailedUnits, r.Last().Restarting)
 		down = slices.DeleteFunc(r.Unsupplied(), func(unit string) bool { return !slices.Contains(failing, unit) })
@@ -57,8 +55,7 @@ func (e Starved) assess(r *Record) (f finding) {
 
 // refilledFor reports whether a rollback has placed the map's value of a secret that one of these units needs.
 func (r Secrets) refilledFor(units []string) bool {
-	placed, _ := last[Placed](r.Record)
-	users := r.plan.UnitsNeeding(placed.Names)
+	users := r.plan.UnitsNeeding(lastOrZero[Placed](r.Record).Names)
 	return r.plan.RefillsSecrets() && slices.ContainsFunc(units, func(unit string) bool { return slices.Contains(users, unit) })
 }
 

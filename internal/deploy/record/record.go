@@ -261,6 +261,12 @@ func last[E Event](r *Record) (e E, ok bool) {
 	return e, ok
 }
 
+// lastOrZero is [last] for callers to whom a missing event is an empty one.
+func lastOrZero[E Event](r *Record) E {
+	e, _ := last[E](r)
+	return e
+}
+
 func is[E Event](e entry) bool {
 	_, ok := e.event.(E)
 	return ok

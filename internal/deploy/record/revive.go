@@ -35,6 +35,5 @@ func (r System) Revivable(now host.Host) []string {
 
 // HasRevived reports whether the deploy has started such units.
 func (r System) HasRevived() bool {
-	revived, _ := last[Revived](r.Record)
-	return len(revived.Units) > 0
+	return len(lastOrZero[Revived](r.Record).Units) > 0
 }

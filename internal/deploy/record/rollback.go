@@ -80,11 +80,10 @@ func (r Outcome) obstacle(d verdict.Decision) cause.Kind {
 // targetFailure is the cause of a rollback whose target has failed; 0 for other failures. The usual advice, to fix the system,
 // is of no use for an old generation.
 func (r Outcome) targetFailure(v verdict.Verdict) cause.Kind {
-	finalized, _ := last[Finalized](r.Record)
 	switchFailed := v == verdict.ActivationFailed || v == verdict.Partial
 	switch {
 	case r.plan.Rollback == nil:
-	case v == verdict.Unfinalized && finalized.Switch.Messages.LoaderFailed:
+	case v == verdict.Unfinalized && lastOrZero[Finalized](r.Record).Switch.Messages.LoaderFailed:
 		return cause.TargetLoaderFailed
 	case switchFailed && happened[Activated](r.Record) && r.Phase() != job.Specialise:
 		return cause.TargetSwitchFailed
@@ -173,8 +172,7 @@ func (r Outcome) adviseRollback(c *advice.Case) {
 		c.Back = r.nextTarget(verdict.ProfileHistory(read.Host.ProfileNamed(c.Profile)), p.Target(c.Profile).Wanted).Generation
 	case undoSystem:
 		c.Offer(r.rollbackTarget())
-		found, _ := last[Downgrades](r.Record)
-		c.Losses = found.Losses
+		c.Losses = lastOrZero[Downgrades](r.Record).Losses
 	}
 	if f := r.ownFailure(); f != nil {
 		c.FailedStep = f.Step

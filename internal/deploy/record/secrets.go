@@ -8,6 +8,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -110,10 +111,7 @@ func (e Restarted) assess(r *Record) finding {
 	if e.OnlyStale {
 		detail = "restarted stale services: "
 	}
-	var names []string
-	for _, u := range e.Restarted {
-		names = append(names, u.Name)
-	}
+	names := lists.Map(e.Restarted, func(u verdict.Restarted) string { return u.Name })
 	f := finding{seen: &e.After, detail: prefixed(detail, strings.Join(names, ", ")), notes: message.Each(d.Notes...), marks: secretsProven}
 	if i := r.at(secretsWritten); i >= 0 && r.entries[i].phase == job.Restart { // the phase has one line for both
 		f.detail = r.entries[i].detail + prefixed("; ", f.detail)

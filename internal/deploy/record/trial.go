@@ -143,7 +143,7 @@ func (r System) leftTrial() bool {
 // the failures that roll back a switch.
 func (r Outcome) rebootsBack(auto, upgraded bool) bool {
 	end := r.End()
-	if end == nil || !r.System().OnTrial() || r.Last().BootID != r.System().trialBootID() {
+	if end == nil || !r.System().OnTrial() || r.Last().BootID != lastOrZero[Booted](r.Record).Host.BootID {
 		return false
 	}
 	switch e := r.ender().(type) {
@@ -164,11 +164,6 @@ const AfterNewSecrets = "units restarted with new secrets"
 func (r Outcome) SecretsLockedOut() bool {
 	login, _ := r.ender().(LoggedIn)
 	return login.After == AfterNewSecrets
-}
-
-func (r System) trialBootID() string {
-	booted, _ := last[Booted](r.Record)
-	return booted.Host.BootID
 }
 
 // TrialAbandoned is a reboot out of a trial boot that we have asked for and not seen to its end.

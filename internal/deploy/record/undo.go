@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -61,8 +62,7 @@ func (r Steps) Back() steps.Back {
 	for _, s := range r.job.Node.Secrets {
 		back.Units = append(back.Units, s.Restart...)
 	}
-	restored, _ := last[SecretsRestored](r.Record)
-	for _, u := range restored.broken(r.Record) {
+	for _, u := range lastOrZero[SecretsRestored](r.Record).broken(r.Record) {
 		if back.Units = append(back.Units, u.Name); u.After == "inactive" {
 			back.Unstarted = append(back.Unstarted, u.Name)
 		}
@@ -200,12 +200,8 @@ func (r Steps) inMap(name string) bool {
 // skippedNote warns that the host forgets an earlier deploy's steps, although guards have skipped some now. One of those may have
 // been meant to return the host to its pool.
 func (r Steps) skippedNote() string {
-	var begun, skipped []string
-	for _, open := range r.plan.Host.OpenSteps {
-		if r.inMap(open.Name) && !slices.Contains(begun, open.Name) {
-			begun = append(begun, open.Name)
-		}
-	}
+	begun := lists.Filter(lists.Distinct(verdict.StepNames(r.plan.Host.OpenSteps)), r.inMap)
+	var skipped []string
 	reached := false // skipped steps before the first open one don't matter
 	for _, t := range r.Taken() {
 		reached = reached || t.Part == steps.After || slices.Contains(begun, t.Name)
@@ -278,8 +274,7 @@ func (r Steps) byHand(step nodemap.Step) string {
 		line = shell.Line("sh", "-e", "-c", line) // it must not end the shell of who pastes it
 	}
 	node := r.plan.Node
-	ended, _ := last[Ended](r.Record)
-	node.Host = cmp.Or(ended.Address, node.Host)
+	node.Host = cmp.Or(lastOrZero[Ended](r.Record).Address, node.Host)
 	export, variables := "export", steps.Variables(node, r.plan.Host.Running)
 	for _, name := range slices.Sorted(maps.Keys(variables)) {
 		if name == "DEPLOY_NODE" || strings.Contains(line, name) {

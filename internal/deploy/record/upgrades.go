@@ -7,6 +7,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Compared has the upgrades of a deploy.
@@ -27,16 +28,12 @@ func (r Outcome) UpgradedServices() (id string, services []string) {
 	if !activated || stepMayHaveMigrated || r.Last().BootID != e.From.BootID || r.wayBack(false).Stays() {
 		return "", nil
 	}
-	for _, change := range r.plan.Comparison.Each {
-		services = append(services, change.Service)
-	}
-	return e.ID, services
+	return e.ID, lists.Map(r.plan.Comparison.Each, func(change upgrade.Candidate) string { return change.Service })
 }
 
 // MayHaveMigrated says why "unless-upgraded", of the node or of a step, acts like false in this deploy; empty if it doesn't.
 func (r *Record) MayHaveMigrated() string {
-	unstarted, _ := last[Unstarted](r)
-	upgrades := r.plan.Comparison.UpgradesWithout(unstarted)
+	upgrades := r.plan.Comparison.UpgradesWithout(lastOrZero[Unstarted](r))
 	switch c := r.plan.Comparison; {
 	case !r.plan.KnowsUpgrades():
 		return "the systems were not checked for upgrades"
