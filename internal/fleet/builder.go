@@ -90,11 +90,7 @@ func (b *builder) work(ctx context.Context, nodes []nodemap.Node, how closure.Bu
 	done := make([]outcome, len(nodes))
 	for i, n := range nodes {
 		o := outcome{Node: n, Err: failed[n.Name]}
-		if unbuilt(n) {
-			done[i] = o
-			continue
-		}
-		if o.Err == nil {
+		if o.Err == nil && !unbuilt(n) {
 			o.System, o.Err = b.inspect(ctx, n)
 		}
 		if remote.IsLost(o.Err) {

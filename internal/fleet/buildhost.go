@@ -10,8 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sourcegraph/conc"
-
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/pool"
@@ -49,11 +47,7 @@ func (f *Fleet) BuildOn(ctx context.Context, hosts []BuildHost, orders []BuildOr
 	if !t.onlyEvaluates() {
 		t.say(report.Progress{Begins: true})
 	}
-	var opening conc.WaitGroup
-	for _, m := range t.members {
-		opening.Go(func() { t.open(ctx, m) })
-	}
-	opening.Wait()
+	sideBySide(t.members, len(t.members), func(m *teammate) { t.open(ctx, m) })
 	for _, j := range t.jobs {
 		t.recall(j)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
@@ -125,10 +126,7 @@ func (b *builder) machine() *flake.Machine {
 			}
 		},
 		Send: func(ctx context.Context, paths []storepath.Path) error {
-			var needs []nodemap.Need
-			for _, path := range paths {
-				needs = append(needs, nodemap.Need{Path: path})
-			}
+			needs := lists.Map(paths, func(path storepath.Path) nodemap.Need { return nodemap.Need{Path: path} })
 			job := closure.Job{Progress: line, Meter: func(text string) { say(text, true) }}
 			_, err := b.run.Copier.Supply(ctx, b.store, b.session.CopyTarget(), needs, job)
 			return err

@@ -12,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -90,11 +91,8 @@ func earliest(going []*barriers) (first job.Phase, takers []*barriers) {
 	}
 	takers = slices.DeleteFunc(slices.Clone(going), func(t *barriers) bool { return t.next.Rank != first.Rank })
 	if first.Step != "" {
-		lists := make([][]nodemap.Step, len(takers))
-		for i, t := range takers {
-			lists[i] = first.Part.Of(t.job.Node)[t.next.Index:]
-		}
-		first.Step = steps.First(lists)
+		left := lists.Map(takers, func(t *barriers) []nodemap.Step { return first.Part.Of(t.job.Node)[t.next.Index:] })
+		first.Step = steps.First(left)
 	}
 	return first, slices.DeleteFunc(takers, func(t *barriers) bool { return t.next.Step != first.Step })
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -33,10 +34,7 @@ func (f *Fleet) BuildOnOwnHosts(ctx context.Context, nodes []nodemap.Node, how c
 	began, phase := time.Now(), report.Evaluate
 	f.emit(report.Record{Progress: &report.Progress{Time: began, Phase: phase, Begins: true}})
 	logins := make(chan struct{}, knocksAtOnce)
-	var names []string
-	for _, n := range nodes {
-		names = append(names, n.Name)
-	}
+	names := lists.Map(nodes, func(n nodemap.Node) string { return n.Name })
 	finish := flake.Countdown(names, len(names), func(done, total int, current []string) {
 		f.emit(report.Record{Progress: new(report.EvalProgress(done, total, current, time.Now()))})
 	})

@@ -49,7 +49,7 @@ func (f *Fleet) foreseeStop(all []report.Planned) {
 	for i, n := range all[:max(first, 0)] {
 		if !n.Verdict.Good() && !isLeftOut(n) {
 			place := len(slices.DeleteFunc(slices.Clone(all[:i]), isLeftOut))
-			ended = append(ended, rollout.Ended{Node: n.Node, Place: i, Canary: f.failsAsCanary(n.Node, place, n.Verdict), Failed: true, Verdict: string(n.Verdict)})
+			ended = append(ended, rollout.Ended{Node: n.Node, Place: i, Canary: f.failsAsCanary(n.Node, place, n.Verdict), Verdict: string(n.Verdict)})
 			failed = append(failed, n.Node)
 		}
 	}

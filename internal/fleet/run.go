@@ -238,8 +238,7 @@ func (r *Run) finish(ctx context.Context, t *task, result report.Result) {
 		if !t.watcher.Resumes() {
 			t.readAt = time.Now()
 		}
-	}
-	if t.watcher == nil {
+	} else {
 		r.dropOldSecrets(ctx, t)
 	}
 	result.Commands = append(result.Commands, r.bypassCanary(t, result.Verdict)...)
@@ -281,7 +280,7 @@ func (r *Run) finish(ctx context.Context, t *task, result report.Result) {
 
 // countFailure applies the stop rules to one more failed node. The caller holds [Run.mu].
 func (r *Run) countFailure(t *task, v verdict.Verdict) {
-	r.ended = append(r.ended, rollout.Ended{Node: t.job.Node.Name, Place: t.place, Canary: r.stopsAsCanary(t, v), Verdict: string(v), Failed: true})
+	r.ended = append(r.ended, rollout.Ended{Node: t.job.Node.Name, Place: t.place, Canary: r.stopsAsCanary(t, v), Verdict: string(v)})
 	r.broken = r.stopRule()
 }
 

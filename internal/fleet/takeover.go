@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
@@ -34,11 +35,8 @@ func (t *team) pool() pool.Pool {
 // work has a build host build the systems of some jobs.
 func (t *team) work(ctx context.Context, machine *pool.Machine, jobs []*pool.Job) pool.Result {
 	m, began := t.member(machine), time.Now()
-	var nodes []nodemap.Node
-	var names []string
-	for _, j := range jobs {
-		nodes, names = append(nodes, t.nodes[j.Name]), append(names, j.Name)
-	}
+	names := lists.Map(jobs, func(j *pool.Job) string { return j.Name })
+	nodes := lists.Map(names, func(name string) nodemap.Node { return t.nodes[name] })
 	text := "building on " + machine.Name
 	if len(m.shared) > 0 {
 		text += ": " + report.Some(names)

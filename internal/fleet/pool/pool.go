@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"github.com/sourcegraph/conc"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Machine is a build host.
@@ -65,14 +67,7 @@ func (p Pool) Run(ctx context.Context, jobs []*Job) {
 		jobs    []*Job
 		result  Result
 	}
-	var machines []*Machine
-	for _, j := range jobs {
-		for _, m := range j.Machines {
-			if !slices.Contains(machines, m) {
-				machines = append(machines, m)
-			}
-		}
-	}
+	machines := lists.Distinct(lists.Map(jobs, func(j *Job) []*Machine { return j.Machines })...)
 	ended := make(chan batch, len(machines))
 	var working conc.WaitGroup
 	defer working.Wait()
@@ -106,12 +101,7 @@ func (m *Machine) finish(batch []*Job, r Result, all []*Job) (again []*Job) {
 	if r.Failure != nil {
 		m.Failure, m.queue, m.load = r.Failure, nil, 0
 		// What it has built in earlier batches is out of reach too.
-		for _, j := range all {
-			if j.latest() == m {
-				again = append(again, j)
-			}
-		}
-		return again
+		return lists.Filter(all, func(j *Job) bool { return j.latest() == m })
 	}
 	for _, j := range batch {
 		m.load -= j.cost(m)
@@ -173,7 +163,7 @@ func (j *Job) choices() []*Machine {
 		func(m *Machine) bool { return j.Platform != "" && m.Platform == j.Platform },
 		func(m *Machine) bool { return m.Builds(j.Platform) },
 	} {
-		if found := slices.DeleteFunc(slices.Clone(left), func(m *Machine) bool { return !suits(m) }); len(found) > 0 {
+		if found := lists.Filter(left, suits); len(found) > 0 {
 			return found
 		}
 	}

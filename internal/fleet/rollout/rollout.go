@@ -173,15 +173,14 @@ func (p Policy) NextWave(from, total, missingCanaries int) Wave {
 	return Wave{From: from, To: from + min(size, total-from)}
 }
 
-// Ended is a node that has ended.
+// Ended is a node that has ended in a failure.
 type Ended struct {
 	Node string
 	// Place is its place in the list, from 0.
 	Place int
 	// Canary is set if its turn came before the rollout had all its canaries.
 	Canary bool
-	// Failed is set if the node is not as wanted; Verdict names its result.
-	Failed  bool
+	// Verdict names its result.
 	Verdict string
 }
 
@@ -191,9 +190,6 @@ func (p Policy) Stop(total int, ended []Ended) string {
 	var failed []string
 	inOrder := slices.SortedFunc(slices.Values(ended), func(a, b Ended) int { return a.Place - b.Place })
 	for _, e := range inOrder {
-		if !e.Failed {
-			continue
-		}
 		if e.Canary && p.Canary > 0 {
 			return fmt.Sprintf("--canary %d: the canary %s has failed", p.Canary, e.Node)
 		}

@@ -73,9 +73,8 @@ func TestStop(t *testing.T) {
 		}
 		return l
 	}
-	good := func(place int, node string) Ended { return Ended{Node: node, Place: place, Verdict: "switched"} }
 	bad := func(place int, node string) Ended {
-		return Ended{Node: node, Place: place, Failed: true, Verdict: "degraded"}
+		return Ended{Node: node, Place: place, Verdict: "degraded"}
 	}
 	for _, tt := range []struct {
 		name   string
@@ -86,18 +85,18 @@ func TestStop(t *testing.T) {
 	}{
 		{"no rule", Policy{}, 3, []Ended{bad(0, "a"), bad(1, "b"), bad(2, "c")}, ""},
 		{"nothing has ended", Policy{MaxFailures: limit("0"), Canary: 1}, 3, nil, ""},
-		{"as many as may", Policy{MaxFailures: limit("1")}, 3, []Ended{bad(0, "a"), good(1, "b")}, ""},
+		{"as many as may", Policy{MaxFailures: limit("1")}, 3, []Ended{bad(0, "a")}, ""},
 		{"one more than may", Policy{MaxFailures: limit("1")}, 9, []Ended{bad(4, "e"), bad(0, "a")}, "--max-failures 1: 2 of 9 nodes have failed (a, e)"},
-		{"none may", Policy{MaxFailures: limit("0")}, 3, []Ended{good(0, "a"), bad(1, "b")}, "--max-failures 0: 1 of 3 nodes have failed (b)"},
+		{"none may", Policy{MaxFailures: limit("0")}, 3, []Ended{bad(1, "b")}, "--max-failures 0: 1 of 3 nodes have failed (b)"},
 		{"a part", Policy{MaxFailures: limit("10%")}, 20, []Ended{bad(0, "a"), bad(1, "b")}, ""},
 		{"more than the part", Policy{MaxFailures: limit("10%")}, 20, []Ended{bad(0, "a"), bad(1, "b"), bad(2, "c")}, "--max-failures 10%: 3 of 20 nodes have failed (a, b, c)"},
 		{"a part of less than one node", Policy{MaxFailures: limit("10%")}, 3, []Ended{bad(0, "a")}, "--max-failures 10%: 1 of 3 nodes have failed (a)"},
 		{"none in percent", Policy{MaxFailures: limit("0%")}, 3, []Ended{bad(0, "a")}, "--max-failures 0%: 1 of 3 nodes have failed (a)"},
 		{"all may", Policy{MaxFailures: limit("100%")}, 2, []Ended{bad(0, "a"), bad(1, "b")}, ""},
 		{"many are not all named", Policy{MaxFailures: limit("0")}, 8, []Ended{bad(0, "a"), bad(1, "b"), bad(2, "c"), bad(3, "d"), bad(4, "e"), bad(5, "f")}, "--max-failures 0: 6 of 8 nodes have failed (a, b, c, d, e, …)"},
-		{"a canary", Policy{Canary: 2}, 9, []Ended{good(0, "a"), bad(1, "b")}, "--canary 2: the canary b has failed"},
+		{"a canary", Policy{Canary: 2}, 9, []Ended{bad(1, "b")}, "--canary 2: the canary b has failed"},
 		{"a canary, whatever may fail", Policy{Canary: 1, MaxFailures: limit("5")}, 9, []Ended{bad(0, "a")}, "--canary 1: the canary a has failed"},
-		{"no canary", Policy{Canary: 1}, 9, []Ended{good(0, "a"), bad(1, "b")}, ""},
+		{"no canary", Policy{Canary: 1}, 9, []Ended{bad(1, "b")}, ""},
 	} {
 		for i, e := range tt.ended {
 			tt.ended[i].Canary = e.Place < tt.policy.Canary

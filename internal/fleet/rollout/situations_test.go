@@ -31,7 +31,7 @@ func TestFailuresAtTheLimit(t *testing.T) {
 		}
 		var ended []Ended
 		for place := range tt.nodes {
-			ended = append(ended, Ended{Node: "web", Place: place, Failed: true})
+			ended = append(ended, Ended{Node: "web", Place: place})
 			why := p.Stop(tt.nodes, ended)
 			stops := len(ended) > tt.allowed
 			if (why != "") != stops || strings.Contains(why, "…") != (stops && len(ended) > 5) {
