@@ -56,15 +56,11 @@ func (b Back) Unhealthy() string {
 // down are the units that have failed, or that the way back has left down.
 func (b Back) down() []string {
 	idle := b.Last.Units.ByName()
-	var down []string
-	for _, name := range b.Units {
+	return lists.Union(lists.Filter(b.Units, func(name string) bool {
 		stayedDown := idle[name].Active == "inactive" && slices.Contains(b.Unstarted, name)
 		old := !b.inherited() && (slices.Contains(b.Before.FailedUnits, name) || slices.Contains(b.Before.Restarting, name))
-		if !old && (stayedDown || slices.Contains(b.Last.FailedUnits, name)) {
-			down = append(down, name)
-		}
-	}
-	return lists.Union(down)
+		return !old && (stayedDown || slices.Contains(b.Last.FailedUnits, name))
+	}))
 }
 
 // Undo undoes the steps in the given order, but those on the deployer only while unhealthy is empty. A step that it holds back

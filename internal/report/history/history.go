@@ -107,13 +107,11 @@ func list(dir string) ([]string, error) {
 		return nil, fmt.Errorf("reading reports: %w", err)
 	}
 	var names []string
-	for _, e := range entries {
+	for _, e := range slices.Backward(entries) { // they come sorted by name
 		if fileName.MatchString(e.Name()) {
 			names = append(names, e.Name())
 		}
 	}
-	slices.Sort(names)
-	slices.Reverse(names)
 	return names, nil
 }
 

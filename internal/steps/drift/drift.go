@@ -92,7 +92,7 @@ func Compare(node nodemap.Node, seen map[string]steps.Seen, secrets []host.Secre
 		parts[module] = append(parts[module], item)
 	}
 	for _, step := range Lasting(node) {
-		if s := seen[step.Name]; step.When == nil || s.Guard == nil || s.Guard.Err != nil || s.Guard.Holds {
+		if s := seen[step.Name]; step.When == nil || !s.Skipped() {
 			add(step.Module, compare(step, s, closer(node, step)))
 		}
 	}
@@ -243,11 +243,7 @@ func (i Item) Sentence() string {
 func Differing(parts []Part) []Item {
 	var all []Item
 	for _, part := range parts {
-		for _, item := range part.Items {
-			if item.State != Same {
-				all = append(all, item)
-			}
-		}
+		all = append(all, lists.Filter(part.Items, func(item Item) bool { return item.State != Same })...)
 	}
 	return all
 }

@@ -195,11 +195,13 @@ func Check(own map[string]nodemap.Fact, name string, args map[string]string) err
 		_, err := fact.Complete(args)
 		return err
 	}
-	known := slices.Sorted(maps.Keys(own))
-	for _, fact := range Facts {
-		known = append(known, fact.Name)
-	}
+	known := namesWith(own)
 	return fmt.Errorf("there is no fact %q%s (known: %s)", name, nearest.Hint(name, known), strings.Join(known, ", "))
+}
+
+// namesWith names a node's own facts, and then the built-in ones.
+func namesWith(own map[string]nodemap.Fact) []string {
+	return append(slices.Sorted(maps.Keys(own)), lists.Map(Facts, func(f Fact) string { return f.Name })...)
 }
 
 // surplus refuses arguments that a fact doesn't have.
@@ -294,8 +296,7 @@ func (f Fact) answer(values map[string][]string) (json.RawMessage, error) {
 		if len(object) > 1 {
 			object = append(object, ',')
 		}
-		object = append(append(append(object, '"'), field.Name...), '"', ':')
-		object = append(object, text...)
+		object = fmt.Appendf(object, "%q:%s", field.Name, text)
 	}
 	return append(object, '}'), nil
 }

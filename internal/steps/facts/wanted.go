@@ -28,12 +28,8 @@ func (w Wanted) String() string {
 
 // WithoutArgs are all facts of a node that can be read without arguments, by name.
 func WithoutArgs(node nodemap.Node) []Wanted {
-	names := slices.Collect(maps.Keys(node.Facts))
-	for _, f := range Facts {
-		names = append(names, f.Name)
-	}
 	var all []Wanted
-	for _, name := range lists.Union(names) {
+	for _, name := range lists.Union(namesWith(node.Facts)) {
 		if Check(node.Facts, name, nil) == nil {
 			all = append(all, Wanted{Name: name})
 		}

@@ -206,30 +206,20 @@ func (p *Pattern) describe(value any, e *jsonschema.ValidationError) []Differenc
 	for _, name := range e.InstanceLocation {
 		place = within(place, name)
 	}
-	var all []Difference
 	switch k := e.ErrorKind.(type) {
 	case *kind.Required:
-		for _, name := range k.Missing {
-			all = append(all, Difference{At: within(place, name)})
-		}
-		return all
+		return lists.Map(k.Missing, func(name string) Difference { return Difference{At: within(place, name)} })
 	case *kind.AdditionalProperties:
-		for _, name := range k.Properties {
-			all = append(all, Difference{At: within(place, name), From: Text(schema.At(found, []string{name}))})
-		}
-		return all
+		return lists.Map(k.Properties, func(name string) Difference {
+			return Difference{At: within(place, name), From: Text(schema.At(found, []string{name}))}
+		})
 	case *kind.Const:
 		return compare(place, found, k.Want)
 	case *kind.Type: // perhaps not as written
 		return []Difference{{place, Text(found), "the type " + strings.Join(k.Want, " or ")}}
 	}
 	_, pointer, _ := strings.Cut(e.SchemaURL, "#")
-	var steps []string
-	for step := range strings.SplitSeq(strings.TrimPrefix(pointer, "/"), "/") {
-		if step != "" {
-			steps = append(steps, unescape.Replace(step))
-		}
-	}
+	steps := lists.Map(strings.FieldsFunc(pointer, func(r rune) bool { return r == '/' }), unescape.Replace)
 	asked, keyword := schema.At(p.written, steps), ""
 	if path := e.ErrorKind.KeywordPath(); len(path) > 0 {
 		keyword = path[0]
@@ -344,8 +334,6 @@ func Text(value any) string {
 		if text = strings.Join(lists.Map(v, Text), ", "); len(v) == 0 {
 			text = "none"
 		}
-	case nil:
-		text = "null"
 	default:
 		data, err := json.Marshal(value)
 		if err != nil {

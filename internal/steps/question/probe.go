@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/sourcegraph/conc"
-	"github.com/sourcegraph/conc/pool"
+	"github.com/sourcegraph/conc/iter"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -223,13 +223,7 @@ func died(status int, words string) error {
 
 // askDeployer runs commands on the deployer, in the operator's environment.
 func (a *Asker) askDeployer(ctx context.Context, probes []probe) []said {
-	answers := make([]said, len(probes))
-	work := pool.New().WithMaxGoroutines(deployerAtOnce)
-	for i, p := range probes {
-		work.Go(func() { answers[i] = a.runHere(ctx, p) })
-	}
-	work.Wait()
-	return answers
+	return iter.Mapper[probe, said]{MaxGoroutines: deployerAtOnce}.Map(probes, func(p *probe) said { return a.runHere(ctx, *p) })
 }
 
 func (a *Asker) runHere(ctx context.Context, p probe) said {
