@@ -93,7 +93,7 @@ func (s Profiles) Activate(ctx context.Context) {
 func (s Profiles) bringUnderTimer(ctx context.Context, e *record.ProfileTaken, vars shell.Vars) (login *cause.Failure) {
 	p, old := s.Record.Plan(), e.Target
 	before := p.Host.ProfileNamed(old.Name)
-	if old.Wanted, old.Chosen = before.Package, before.Generation; old.Chosen != 0 {
+	if old.Wanted, old.Chosen = before.Package, before.Generation; old.Chosen != 0 && e.Target.Difference != "" {
 		back := s.runInputs(old, host.Profile{Package: e.Target.Wanted})
 		maps.Copy(back, shell.Vars{"stamp": "", "open": false, "since": ""})
 		undo := nodemap.Command{Words: []string{"/bin/sh", "-c", askFunction() + s.call(old.Profile, "undo", back)}}
@@ -102,7 +102,10 @@ func (s Profiles) bringUnderTimer(ctx context.Context, e *record.ProfileTaken, v
 			return nil
 		}
 	}
-	if e.ProfileRun = s.bring(ctx, e.Target, vars); e.After == nil || p.Here {
+	if e.ProfileRun = s.bring(ctx, e.Target, vars); e.Failure != nil || p.Here {
+		return nil
+	} else if e.After == nil {
+		e.Failure = s.Fail(ctx, s.StopTimer(ctx))
 		return nil
 	}
 	login = s.TestLogin(ctx)

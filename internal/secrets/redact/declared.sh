@@ -27,34 +27,37 @@ function find_declared(    installers, i) {
 # hide_secrets is an awk function that copies text to masked. It keeps the length, because the deployer follows a log by its bytes.
 # journalctl's JSON has a value with escapes, or as a list of bytes if its message has colours.
 hide_secrets='
-function hide(value, mask,    at, found) {
-    if (mask == "") { mask = value; gsub(/./, "x", mask) }
-    for (at = 0; (found = index(substr(text, at + 1), value)); at += found)
-        masked = substr(masked, 1, at + found - 1) mask substr(masked, at + found + length(value))
+function add_mask(value,    mask) {
+    mask = value
+    gsub(/./, "x", mask)
+    masks[value] = mask
 }
-function hide_value(value,    i, code, codes, mask) {
+function add_value(value,    i, code, codes, mask) {
     gsub(/^[ \t]+|[ \t\r]+$/, "", value)
     if (length(value) < 8) return
-    hide(value)
-    if (value ~ /^["\047].*["\047]$/) hide_value(substr(value, 2, length(value) - 2))
+    add_mask(value)
+    if (value ~ /^["\047].*["\047]$/) add_value(substr(value, 2, length(value) - 2))
     if (has_bytes) for (i = 1; i <= length(value); i++) {
         codes = codes "," (code = index(bytes, substr(value, i, 1)))
         mask = mask "," (code < 10 ? code : code < 100 ? 88 : 120)
     }
-    if (has_bytes) hide(substr(codes, 2), substr(mask, 2))
-    if (gsub(/["\\]/, "\\\\&", value) + gsub(/\t/, "\\t", value)) hide(value)
+    if (has_bytes) masks[substr(codes, 2)] = substr(mask, 2)
+    if (gsub(/["\\]/, "\\\\&", value) + gsub(/\t/, "\\t", value)) add_mask(value)
 }
-function hide_secrets(    i, path, command, line, value) {
-    if (bytes == "") {
-        for (i = 1; i < 256; i++) bytes = bytes sprintf("%c", i)
-        find_declared()
-        for (path in secrets) command = command " \047" path "\047"
-        command = "exec find -L " run "agenix* " run "secrets*" command " -type f -size -1000k -exec awk 1 {} + 2>/dev/null"
-        while ((command | getline line) > 0) values[line]
-    }
-    has_bytes = index(masked = text, "\"MESSAGE\":[")
-    for (value in values) for (hide_value(line = value); sub(/^[^=]*=/, "", line); hide_value(line))
-        if (match(line, /[ ;&]/)) hide_value(substr(line, 1, RSTART - 1))
+function read_secrets(    i, path, command, line) {
+    has_bytes = index(text, "\"MESSAGE\":[")
+    for (i = 1; i < 256; i++) bytes = bytes sprintf("%c", i)
+    find_declared()
+    for (path in secrets) command = command " \047" path "\047"
+    command = "exec find -L " run "agenix* " run "secrets*" command " -type f -size -1000k -exec awk 1 {} + 2>/dev/null"
+    while ((command | getline line) > 0) if (!seen[line]++) for (add_value(line); sub(/^[^=]*=/, "", line); add_value(line))
+        if (match(line, /[ ;&]/)) add_value(substr(line, 1, RSTART - 1))
+}
+function hide_secrets(    value, at, found) {
+    if (bytes == "") read_secrets()
+    masked = text
+    for (value in masks) for (at = 0; (found = index(substr(text, at + 1), value)); at += found)
+        masked = substr(masked, 1, at + found - 1) masks[value] substr(masked, at + found + length(value))
 }'
 
 # mask_text is an awk program. The names of units in the switch's messages stay, because the deployer judges by them, and an

@@ -13,8 +13,11 @@ elif [ "$silence" = 0 ]; then
     timeout 30 systemctl stop "$unit" 2>/dev/null || : # without its folder, it also ends by itself
 else
     read_login
-    echo "$login_peer $login_peer_port $login_address $login_port" >"$dir/login" &&
-        printf '%s\n' /run/systemd/units/invocation:*.service /run/systemd/units/invocation:docker-*.scope >"$dir/units" || exit
+    # Tailscale SSH has no socket that could show a hang-up.
+    timeout 10 ss -Htn "sport = :$login_port and dport = :$login_peer_port" 2>/dev/null | grep -q . || login_peer=
+    echo "${login_peer:+$login_peer $login_peer_port $login_address $login_port}" >"$dir/login" && : >"$dir/acts" || exit
+    units=/run/systemd/units/invocation
+    printf '%s\n' "$units":*.service "$units":docker-*.scope "$units":libpod-*.scope >"$dir/units" || exit
     if [ -n "$undo" ]; then
         timeout 60 head -c "$size" <&3 >"$dir/input.$number" && printf '%s' "$undo" >"$dir/undo.$number" || exit
         echo "$number" >>"$dir/numbers" || exit

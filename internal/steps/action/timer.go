@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -30,7 +31,10 @@ func (a *Actor) SetTimer(ctx context.Context, step nodemap.Step, silence time.Du
 	if err != nil {
 		return nil, err
 	}
-	vars := shell.Vars{"dir": dir, "silence": command.Seconds(silence)}
+	vars := shell.Vars{"dir": dir, "silence": command.Seconds(silence), "grace": 10}
+	if step.Name == "" {
+		vars["grace"] = math.MaxInt32 // the timer can't see when the activation of a profile ends
+	}
 	vars["timer"] = scripts.Program("timer.sh", vars)
 	vars["unit"], vars["number"], vars["undo"], vars["size"] = "deploy-ssh-"+a.RunID+"-undo.service", number, undo, len(stdin)
 	var answer bytes.Buffer

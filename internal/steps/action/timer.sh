@@ -2,6 +2,8 @@
 # uses: host/probe/clock.sh host/probe/holdfile.sh
 # input: dir - its folder
 # input: silence - after how many seconds without a sign of the deployer it acts; at least 30
+# input: grace - for how many seconds after an action a lost connection may be its effect
+# global: attended - set for run.sh
 
 # has_hung_up: whether the deployer has closed its connection, as when it is killed. The end of a tunnel can look the same, but
 # then the connection came from this host, or a service has stopped.
@@ -11,22 +13,26 @@ has_hung_up() {
     case $peer in '' | 127.* | ::1 | "$address") return 1 ;; esac
     connection=$(timeout 10 ss -Htn state established "sport = :$port and dport = :$peer_port") && [ -z "$connection" ] || return 1
     while read -r unit; do
-        case $unit in *[@*]* | *:deploy-ssh-*) ;; *) [ -L "$unit" ] || return 1 ;; esac
+        case $unit in *'*'* | *:user*@* | *:ssh*@* | *:deploy-ssh-*) ;; *) [ -L "$unit" ] || return 1 ;; esac
     done <"$dir/units"
 }
 
-# is_cut_off: waits, and fails once the deploy has ended. A deployer shows that it is there by renewing its lock, or by a step that acts.
-# It looks for a hang-up only early on, because sshd may close a dead connection later.
+is_our_deploy() { read_hold && [ "$held_by" = "$holder" ] && [ "$held_until" != 0 ]; }
+
+# is_cut_off: waits until the deployer has neither renewed its lock nor acted for too long. It fails if the deploy has ended, or if
+# the connection has outlived the last action. It looks for a hang-up only early on, because sshd may close a dead connection later.
 is_cut_off() {
-    local holder="$held_by" lease='' heard
-    while sleep 3 && [ -d "$dir" ] && read_hold && [ "$held_by" = "$holder" ] && [ "$held_until" != 0 ]; do
+    local lease='' renewed acted=0
+    while sleep 3 && [ -d "$dir" ] && is_our_deploy; do
         clock
-        if [ "$held_until" != "$lease" ] || ! flock -n /run/deploy-ssh/acting true; then lease=$held_until heard=$now; fi
-        if [ $((now - heard)) -ge 30 ]; then
-            [ $((now - heard)) -lt "$silence" ] || return 0
-        elif [ $((now - heard)) -ge 15 ] && has_hung_up; then
-            break
+        [ "$held_until" = "$lease" ] || lease=$held_until renewed=$now
+        if rm "$dir/acts" 2>/dev/null || ! flock -n /run/deploy-ssh/acting true; then acted=$now; fi
+        if [ $((now - renewed)) -ge 30 ]; then
+            [ $((now - (renewed > acted ? renewed : acted))) -ge "$silence" ] || continue
+            [ $((renewed - acted)) -lt "$grace" ]
+            return
         fi
+        if [ $((now - renewed)) -ge 15 ] && has_hung_up; then break; fi
     done
     return 1
 }
@@ -40,8 +46,8 @@ attended() {
 }
 
 umask 077
-if read_hold && is_cut_off && exec 8>"$dir/lock" && flock -w 600 8; then
-    sort -run "$dir/numbers" | while read -r number; do
+if read_hold && holder=$held_by && is_cut_off && exec 8>"$dir/lock" && flock -w 600 8; then
+    sort -run "$dir/numbers" | while read -r number && is_our_deploy; do
         # shellcheck disable=SC1090 # run.sh or restore.sh
         (. "$dir/undo.$number") 3<"$dir/input.$number" </dev/null >>"$dir/log" 2>&1 8>&-
         echo "$number $?" >>"$dir/undone"

@@ -36,7 +36,9 @@ func TestTimer(t *testing.T) {
 		{name: "a service ends with it", connection: closed, files: scripttest.Files{tunnel: scripttest.Absent}, undone: lastFirst},
 		{name: "sshd gives up on it later", connection: "[ -e /run/closed ] || " + open, at: map[int]string{1045: ": >/run/closed"}, undone: lastFirst},
 		{name: "ss fails", connection: "exit 1", undone: lastFirst},
-		{name: "a renewal postpones it", connection: open, at: map[int]string{1100: holds("d1", 1145)}, undone: lastFirst, after: 1220},
+		{name: "it goes silent a moment after the step", connection: open, at: map[int]string{1008: holds("d1", 1053)}, undone: lastFirst, after: 1128},
+		{name: "it outlives the step", connection: open, at: map[int]string{1020: holds("d1", 1065)}, after: 1140},
+		{name: "but not the next one", connection: open, at: map[int]string{1020: holds("d1", 1065), 1025: ": >" + dir + "acts"}, undone: lastFirst, after: 1145},
 		{name: "the deploy ends", connection: open, at: map[int]string{1100: holds("d1", 0)}, after: 1100},
 		{name: "another deploy gets in", connection: open, at: map[int]string{1100: holds("d2", 1145)}, after: 1100},
 		{name: "it is stopped", connection: open, at: map[int]string{1100: "rm -r " + dir}, after: 1100},
@@ -45,7 +47,7 @@ func TestTimer(t *testing.T) {
 			files := scripttest.Files{
 				hold: "d1 boot 1045 0 who\n", tunnel: "-> x", "/run/deploy-ssh": scripttest.Folder,
 				dir + "login": "192.0.2.9 4000 192.0.2.1 22\n", dir + "units": tunnel + "\n/run/systemd/units/invocation:user@0.service\n",
-				dir + "numbers": "2\n10\n10\n", dir + "input.2": "", dir + "input.10": "token\n",
+				dir + "acts": "", dir + "numbers": "2\n10\n10\n", dir + "input.2": "", dir + "input.10": "token\n",
 				dir + "undo.2": "echo 2", dir + "undo.10": "echo 10 $(cat <&3); exit 3",
 			}
 			maps.Copy(files, tt.files)
@@ -55,7 +57,7 @@ func TestTimer(t *testing.T) {
 			for uptime, text := range tt.at {
 				h.At(uptime, text)
 			}
-			h.Output(scripts.Program("timer.sh", shell.Vars{"dir": strings.TrimSuffix(dir, "/"), "silence": 120}).String())
+			h.Output(scripts.Program("timer.sh", shell.Vars{"dir": strings.TrimSuffix(dir, "/"), "silence": 120, "grace": 10}).String())
 			if tt.undone == "" {
 				h.Expect(scripttest.Files{dir: scripttest.Absent})
 			} else {
