@@ -61,6 +61,8 @@ var bounded = map[string]int{
 	"/root/.local/state/deploy-ssh/attempt-*": mostReports,
 	// One for each of the last three systems, and for the one that the host has booted.
 	"/nix/var/deploy-ssh-origins/*-nixos-system-round-*-*.*.test-round-*": 4,
+	// The containers and guests that ran before the last restart of services. The next restart overwrites it.
+	"/run/deploy-ssh/restart.scopes": 1,
 	// One empty file for each map that has declared the secret, and every round is a map of its own.
 	"/run/deploy-ssh-secrets/.maps/password,*": math.MaxInt,
 }
