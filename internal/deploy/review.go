@@ -74,7 +74,7 @@ func (s *stepper) login(ctx context.Context) bool {
 	patient, failure := context.WithoutCancel(ctx), s.Login(ctx)
 	hostHasUndone := false
 	if failure != nil || s.Record.Steps().Untaken() == "" {
-		err := s.stopTimer(patient)
+		err := s.endTimer(patient, failure != nil)
 		failure, hostHasUndone = cmp.Or(failure, s.Fail(patient, err)), errors.Is(err, profile.ErrCutOff)
 	}
 	if due := s.Record.Steps().LockOutUndos(); hostHasUndone || (failure != nil && len(due) > 0 && s.Session.Alive()) {

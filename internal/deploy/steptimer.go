@@ -23,11 +23,19 @@ func (s *stepper) startTimer(ctx context.Context, step nodemap.Step) error {
 	return err
 }
 
-func (s *stepper) stopTimer(ctx context.Context) error {
+func (s *stepper) stopTimer(ctx context.Context) error { return s.endTimer(ctx, false) }
+
+// endTimer stops the timer, which with undo runs its undos first.
+func (s *stepper) endTimer(ctx context.Context, undo bool) error {
 	if !s.hasTimer {
 		return nil
 	}
-	err := s.setTimer(ctx, nodemap.Step{}, 0)
+	var silence time.Duration
+	if undo {
+		s.Log.Line(s.Record.Phase().Name, "no test login succeeded; undoing the steps")
+		silence = -time.Second
+	}
+	err := s.setTimer(ctx, nodemap.Step{}, silence)
 	if err == nil {
 		s.hasTimer, s.Session.Outage = false, 0
 	}

@@ -1,6 +1,6 @@
 # attended COMMAND ARG...: runs a command and ends it when nobody waits for it any more. The deployer
 # sends a line now and then. When none has come for $patience seconds, or the input has ended, the
-# deployer is gone. A command that went on would hold its locks against the next deploy.
+# deployer is gone. A command that went on would hold its locks against the next deploy. $linger may delay that.
 # The caller must not trap TERM: a watcher that has just been forked would lose that signal, and never end.
 attended() {
     "$@" 3<&- &
@@ -12,6 +12,9 @@ attended() {
             reader=$!
             wait "$reader"
         do :; done
+        eval "${linger:-}" &
+        reader=$!
+        wait "$reader"
         kill "$attended"
         sleep 5 &
         reader=$!

@@ -22,6 +22,8 @@ const tunnelFlake = `{
       } // steps;
       setting = { name = "setting"; put = { path = "/root/setting"; text = "new"; }; };
       pause = { name = "pause"; run = "systemctl stop tunnel"; undo = "cat >/root/input; systemctl start tunnel"; stdin = "token"; };
+      badSetting = setting // { put = setting.put // { text = "bad"; }; };
+      restart = { name = "restart"; run = "systemctl restart tunnel"; };
       migrate = { name = "migrate"; run = "touch /root/migrating; sleep 600"; undo = "touch /root/unmigrated"; };
       app = verb: {
         name = "w3";
@@ -35,8 +37,11 @@ const tunnelFlake = `{
     in {
       app = [ (app "start") ];
       first = (import ./toplevels { }).mkToplevel { name = "first"; };
-      careless = [ (node "w1" "v2" { after = [ setting pause ]; }) (node "w2" "v2" { before = [ setting pause ]; }) (app "stop") ];
-      healthy = [ (node "w1" "v2" { after = [ setting (pause // { run = "true"; }) ]; }) ];
+      careless = [ (node "w1" "v2" { after = [ badSetting restart ]; }) (node "w2" "v2" { before = [ setting pause ]; }) (app "stop") ];
+      healthy = [ (node "w1" "v2" { before = [ (pause // { run = "true"; }) ]; after = [ setting ]; }) ];
+      reloads = [ (node "w1" "v2" { after = [
+        { name = "reload"; check.run = "test -e /root/reloaded"; run = "systemctl stop tunnel; sleep 2; echo a; sleep 1; echo b; touch /root/reloaded; systemctl start tunnel"; }
+      ]; }) ];
       talks = [ (node "w1" "v2" { after = [
         { name = "daemon"; always = true; run = "sleep 9999 & echo read $(cat /run/agenix/token)"; }
         { name = "health"; check.run = "echo refused $(cat /run/agenix/token); false"; within = "1s"; }
@@ -55,10 +60,10 @@ func TestStepsBehindATunnel(t *testing.T) {
 	w1, w2, w3 := r.Host("w1"), r.Host("w2"), r.Host("w3")
 	for _, h := range []*rig.Host{w1, w2, w3} {
 		w.sh(t, h, `echo old >/root/setting
-			printf '[Service]\nExecStart=systemd-socket-activate -l 2222 /usr/lib/systemd/systemd-socket-proxyd 127.0.0.1:22\n' >/run/systemd/system/tunnel.service
+			printf '[Service]\nExecStartPre=grep -qvx bad /root/setting\nExecStart=systemd-socket-activate -l 2222 /usr/lib/systemd/systemd-socket-proxyd 127.0.0.1:22\n' >/run/systemd/system/tunnel.service
 			systemctl daemon-reload; systemctl start tunnel`)
 	}
-	const leftovers = "systemctl list-units --no-legend 'deploy-ssh-*-undo.service'; find /run/deploy-ssh-undo.* -name 'input.*' 2>/dev/null || :"
+	const leftovers = "systemctl list-units --no-legend 'deploy-ssh-*-undo*.service'; find /run/deploy-ssh-undo.* -name 'input.*' 2>/dev/null || :"
 
 	w.apply(t, ".#app", 0)
 	got, by := w.apply(t, ".#careless --all -p 3", verdict.ExitFailed)
@@ -66,8 +71,9 @@ func TestStepsBehindATunnel(t *testing.T) {
 	has(t, by["w3"].Reason.Whole(), "the profile app cut the host off")
 	got, _ = w.apply(t, ".#app", 0)
 	want(t, "the old profile", got, "w3 unchanged")
+	want(t, "the input of the undo", w.sh(t, w2, "cat /root/input"), "token")
 	for _, h := range []*rig.Host{w1, w2} {
-		want(t, "the host has", w.sh(t, h, "systemctl is-active tunnel; cat /root/setting /root/input"), "active\nold\ntoken")
+		want(t, "the host has", w.sh(t, h, "systemctl is-active tunnel; cat /root/setting"), "active\nold")
 		want(t, "left of the timer", w.sh(t, h, leftovers), "")
 	}
 	has(t, strings.Join(by["w1"].Notes.Whole(), "\n"), "has undone its steps")
@@ -77,6 +83,10 @@ func TestStepsBehindATunnel(t *testing.T) {
 	want(t, "the setting", w.sh(t, w1, "cat /root/setting"), "new")
 	want(t, "left of the timer", w.sh(t, w1, leftovers), "")
 
+	t.Run("a step that restarts the tunnel runs to its end", func(t *testing.T) {
+		w.apply(t, ".#reloads", verdict.ExitFailed) // nobody has seen how it ended
+		w.apply(t, ".#reloads", 0)
+	})
 	t.Run("steps quote no secret of agenix", func(t *testing.T) {
 		w.sh(t, w1, "mkdir /run/agenix; echo swordfish >/run/agenix/token")
 		out := w.call(t, "apply .#talks -v --settle-time 0s", verdict.ExitFailed)
@@ -88,8 +98,8 @@ func TestStepsBehindATunnel(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.sh(t, w2, "await 'test -e /root/migrating' && systemctl is-active 'deploy-ssh-*-undo.service'")
+		w.sh(t, w2, "await 'test -e /root/migrating' && systemctl is-active 'deploy-ssh-*-undo*.service'")
 		w.sh(t, r.Deployer, "kill -KILL "+pid)
-		w.sh(t, w2, "await '! systemctl is-active deploy-ssh-*-undo.service' && test ! -e /root/unmigrated")
+		w.sh(t, w2, "await '! systemctl is-active deploy-ssh-*-undo*.service' && test ! -e /root/unmigrated")
 	})
 }

@@ -1,6 +1,6 @@
 # Runs a step's command, and prints what that prints, in one order.
 # uses: notes.sh steps/command/turn.sh steps/command/become.sh steps/command/verified.sh util/standin/state.sh util/standin/timeout.sh
-# uses: steps/command/locale.sh secrets/redact/declared.sh
+# uses: steps/command/locale.sh secrets/redact/declared.sh login.sh host/probe/network.sh
 # input: arguments - the command, as quoted words
 # input: limit user programs - see become
 # input: size - the length of the command's standard input, which is on descriptor 3
@@ -8,6 +8,7 @@
 # input: needs - the store paths that the command names
 # input: copied - 1 if the store is known to vouch for the system
 # hook: attended - see remote/attended.sh
+# optional: patience - see remote/attended.sh
 # optional: attended - the process that attended has started
 
 one_at_a_time || exit
@@ -32,10 +33,12 @@ if [ "$size" -gt 0 ]; then
 fi
 exec 5>&- 7<&-
 
-masking=
-if has_secrets; then
+# A command that restarts our tunnel closes the connection. It must not end half-way, by our signal or for lack of a reader.
+linger='' masking=''
+if [ -e /run/current-system ] && read_login && is_tunnelled; then linger="! is_closed || exec sleep ${patience:-0}"; fi
+if [ -n "$linger" ] || has_secrets; then
     mkfifo -m 600 "$input" || exit
-    mask_lines <"$input" 3<&- 4<&- 9<&- &
+    { mask_lines || cat >/dev/null; } <"$input" 3<&- 4<&- 9<&- &
     masking=$!
     exec >"$input" && rm "$input" || exit
 fi

@@ -22,7 +22,7 @@ type TimerUndo struct {
 }
 
 // SetTimer has the host undo a step, and those of earlier calls, if it hears nothing from this deploy for the given time.
-// The step is one of the node's, or has no name. A time of 0 stops the timer.
+// The step is one of the node's, or has no name. A time of 0 stops the timer, and a negative one lets it act at once.
 // It returns what the timer has already undone, and then the timer is over.
 func (a *Actor) SetTimer(ctx context.Context, step nodemap.Step, silence time.Duration) (undone []TimerUndo, err error) {
 	all, dir := slices.Concat(a.Node.Before, a.Node.After, []nodemap.Step{{}}), "/run/deploy-ssh-undo."+a.RunID
@@ -36,7 +36,7 @@ func (a *Actor) SetTimer(ctx context.Context, step nodemap.Step, silence time.Du
 		vars["grace"] = math.MaxInt32 // the timer can't see when the activation of a profile ends
 	}
 	vars["timer"] = scripts.Program("timer.sh", vars)
-	vars["unit"], vars["number"], vars["undo"], vars["size"] = "deploy-ssh-"+a.RunID+"-undo.service", number, undo, len(stdin)
+	vars["unit"], vars["number"], vars["undo"], vars["size"] = "deploy-ssh-"+a.RunID+"-undo", number, undo, len(stdin)
 	var answer bytes.Buffer
 	err = a.Host.Run(ctx, remote.Script{
 		Doing: "setting the timer that undoes the steps", Text: scripts.Program("settimer.sh", vars).String(),

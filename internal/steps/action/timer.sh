@@ -1,5 +1,6 @@
 # The timer that undoes steps which have cut the host off, so that the deployer can't undo them. See settimer.sh for its files.
-# uses: host/probe/clock.sh host/probe/holdfile.sh
+# With an argument, it undoes them at once.
+# uses: login.sh host/probe/clock.sh host/probe/holdfile.sh host/probe/network.sh
 # input: dir - its folder
 # input: silence - after how many seconds without a sign of the deployer it acts; at least 30
 # input: grace - for how many seconds after an action a lost connection may be its effect
@@ -8,10 +9,9 @@
 # has_hung_up: whether the deployer has closed its connection, as when it is killed. The end of a tunnel can look the same, but
 # then the connection came from this host, or a service has stopped.
 has_hung_up() {
-    local peer peer_port address port connection unit
-    read -r peer peer_port address port <"$dir/login"
-    case $peer in '' | 127.* | ::1 | "$address") return 1 ;; esac
-    connection=$(timeout 10 ss -Htn state established "sport = :$port and dport = :$peer_port") && [ -z "$connection" ] || return 1
+    local login_peer login_peer_port login_address login_port unit
+    read -r login_peer login_peer_port login_address login_port <"$dir/login"
+    [ -n "$login_peer" ] && ! is_tunnelled && is_closed || return 1
     while read -r unit; do
         case $unit in *'*'* | *:user*@* | *:ssh*@* | *:deploy-ssh-*) ;; *) [ -L "$unit" ] || return 1 ;; esac
     done <"$dir/units"
@@ -37,6 +37,17 @@ is_cut_off() {
     return 1
 }
 
+# restart_services: those that the steps have restarted or broken have not read the restored files yet. One that was stopped stays so.
+restart_services() {
+    local unit invocation
+    while read -r unit invocation; do
+        [ "$(readlink "/run/systemd/units/invocation:$unit")" != "$invocation" ] || continue
+        case $(timeout 10 systemctl is-active -- "$unit") in inactive) continue ;; esac
+        timeout 10 systemctl reset-failed -- "$unit"
+        timeout 30 systemctl restart -- "$unit"
+    done <"$dir/invocations"
+}
+
 # attended COMMAND...: for run.sh, whose commands nobody waits for here.
 # shellcheck disable=SC2317,SC2329 # the undos call it
 attended() {
@@ -46,11 +57,12 @@ attended() {
 }
 
 umask 077
-if read_hold && holder=$held_by && is_cut_off && exec 8>"$dir/lock" && flock -w 600 8; then
+if read_hold && holder=$held_by && { [ $# -gt 0 ] || is_cut_off; } && exec 8>"$dir/lock" && flock -w 600 8 && [ ! -e "$dir/undone" ]; then
     sort -run "$dir/numbers" | while read -r number && is_our_deploy; do
         # shellcheck disable=SC1090 # run.sh or restore.sh
         (. "$dir/undo.$number") 3<"$dir/input.$number" </dev/null >>"$dir/log" 2>&1 8>&-
         echo "$number $?" >>"$dir/undone"
     done
+    ! is_our_deploy || restart_services >>"$dir/log" 2>&1 8>&-
 fi
 if [ -s "$dir/undone" ]; then rm -f "$dir"/input.* "$dir"/undo.*; else rm -rf "$dir"; fi
