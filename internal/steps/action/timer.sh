@@ -1,6 +1,6 @@
 # The timer that undoes steps which have cut the host off, so that the deployer can't undo them. See settimer.sh for its files.
 # With an argument, it undoes them at once.
-# uses: login.sh host/probe/clock.sh host/probe/holdfile.sh host/probe/network.sh
+# uses: login.sh host/probe/clock.sh host/probe/holdfile.sh
 # input: dir - its folder
 # input: silence - after how many seconds without a sign of the deployer it acts; at least 30
 # input: grace - for how many seconds after an action a lost connection may be its effect
