@@ -99,7 +99,7 @@ func (w *Worker) cleanUp(ctx context.Context) {
 	if !w.Record.Answered() || !w.lock.stillOurs(patient) {
 		return
 	}
-	w.Note("the timer that undoes the steps was not stopped", w.steps.stopTimer(patient))
+	w.Note("after the steps", w.steps.stopTimer(patient))
 	if w.RebootNoticed {
 		w.lookLast(patient)
 	}

@@ -59,7 +59,8 @@ func TestWhatPlaceKeeps(t *testing.T) {
 			".old/text/a": "old", ".old/system": oldSystem, ".old/units": "app.service first\n", ".old/running": "first\n", ".old/mixed": absent, ".late": absent,
 		}},
 		{name: "the same text", before: tree{"a": "new"}, after: tree{".old/units": ""}},
-		{name: "a missing secret", before: tree{"a": absent}, after: tree{".old/text/a": absent, ".old/units": "app.service first\n"}},
+		{name: "a missing secret", before: tree{"a": absent}, after: tree{".old/text/a": absent, ".old/units": "app.service first\n", ".old/added": "a\n"}},
+		{name: "a missing secret whose unit is down", unit: scripttest.Inactive, before: tree{"a": absent, ".old/added": "a\n"}, after: tree{".old/added": ""}},
 		{name: "the unit is down", unit: scripttest.Inactive, after: tree{".old/units": "app.service -\n"}},
 		{name: "after an unfinished change", before: unfinished, after: tree{".old/text/a": "older", ".old/mixed": "", ".old/units": "app.service first\nother.service y\n"}},
 		{name: "after another system's change", before: tree{".old/text/a": "older", ".old/system": "/nix/store/other\n"}, after: tree{".old/text/a": "old", ".old/system": oldSystem}},
@@ -140,7 +141,7 @@ func TestWhatRestoreBringsBack(t *testing.T) {
 		{name: "before a switch to a third system", next: "/nix/store/third", after: tree{"a": "new"}},
 	} {
 		onHosts(t, tt.name, func(t *testing.T, h *scriptHost) {
-			h.put(tree{"a": "new", "added": "x", ".old/text/a": "old", ".old/system": oldSystem, ".old/units": "app.service first\n"})
+			h.put(tree{"a": "new", "added": "x", ".old/added": "added\n", ".old/text/a": "old", ".old/system": oldSystem, ".old/units": "app.service first\n"})
 			h.put(tt.before)
 			unproven := h.inode("a*")
 			h.put(tree{".old/placed": unproven})
@@ -152,6 +153,11 @@ func TestWhatRestoreBringsBack(t *testing.T) {
 			h.expect(tree{"added": "x", ".unproven": unproven})
 		})
 	}
+	onHosts(t, "the timer removes one that a unit has done without", func(t *testing.T, h *scriptHost) {
+		h.put(tree{"a": "new", "added": "x", "needed": "y", ".old/added": "added\n", ".old/text/a": "old", ".old/system": oldSystem})
+		h.Output(setOf().RestoreScript(h, "/nix/store/old"))
+		h.expect(tree{"a": "old", "added": absent, "needed": "y"})
+	})
 	onHosts(t, "a secret that was kept, but never replaced", func(t *testing.T, h *scriptHost) {
 		h.put(tree{".old/text/a": "old", ".old/system": oldSystem})
 		h.must(os.Link(h.Path(Folder+"/.old/text/a"), h.Path(Folder+"/a")))

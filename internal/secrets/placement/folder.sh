@@ -5,6 +5,7 @@
 #   .maps          an empty file "NAME,MAP" for each map that has declared a secret; it counts only while the secret exists
 #   .unproven      the secrets that a failed deploy has left, as `identify` prints them; each stays until its file is replaced
 #   .old/placed    the files that we have placed, in the same way
+#   .old/added     the new secrets without which one of their units was running
 #   .old/text      what the secrets were before; below .outside, by their paths, those that are not in this folder
 #   .old/system    the system that ran then
 #   .old/units     "UNIT RUN" for each that uses a changed secret: its last start before the change, or - if it was down

@@ -8,6 +8,7 @@
 # input: refills - 1 in a rollback
 # input: own_script - own.sh
 # global: inside outside - the staged secrets: NAME in our folder, and NAME/PATH elsewhere; set by stage_secrets
+# global: added - NAME:UNIT for each missing secret in our folder, and each of its units; set by stage_secrets
 # global: uses waits - the units that use a changed secret, and those that may wait for it to appear; set by stage_secrets
 
 place() {
@@ -23,7 +24,7 @@ place() {
     # shellcheck disable=SC2086 # a list of names
     before=$(describe_uses $uses) || return
     down="$waits $(printf '%s\n' "$before" | sed -n -E 's/ (inactive|skipped|absent) .*//p' | tr '\n' ' ')"
-    begin_change && keep_old_secrets && note_units "$before" "$down" || return
+    begin_change && keep_old_secrets && note_units "$before" "$down" && note_added "$before" || return
     if [ "$refills" = 1 ]; then : >./.old/refill; else rm -f ./.old/refill; fi
     replace_secrets || return
     [ -n "$since" ] || note_running
@@ -43,8 +44,8 @@ receive_texts() {
 
 # stage_secrets: makes a file in .new for each due secret. Root takes the place of an owner or group that doesn't exist yet.
 stage_secrets() {
-    local offset=1 name owner group mode digest length file units wanted late state
-    inside='' outside='' uses='' waits=''
+    local offset=1 name owner group mode digest length file units unit wanted late state
+    inside='' outside='' uses='' waits='' added=''
     while read -r name owner group mode digest length file units; do
         [ -n "$name" ] || continue
         if [ -d "$file" ]; then
@@ -69,6 +70,7 @@ stage_secrets() {
         else
             inside="$inside $name"
             case ${state%% *} in same | late) ;; *) uses="$uses $units" ;; esac
+            [ "${state%% *}" != missing ] || for unit in $units; do added="$added $name:$unit"; done
         fi
     done <<END
 $secrets
@@ -114,6 +116,15 @@ keep_old_secrets() {
     done
     for secret in $outside; do
         keep_outside "/${secret#*/}" || return
+    done
+}
+
+# note_added DESCRIBED: lists the new secrets without which one of their units has been running.
+note_added() {
+    local pair
+    [ -n "$since" ] || : >./.old/added || return
+    for pair in $added; do
+        ! printf '%s\n' "$1" | cut -d ' ' -f 1,2 | grep -qxF -- "${pair#*:} active" || echo "${pair%%:*}" >>./.old/added || return
     done
 }
 

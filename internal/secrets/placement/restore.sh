@@ -1,5 +1,6 @@
 # Brings back the secrets that place.sh has kept, if the host runs the system that used them, or is about to. Secrets that were not
-# there stay: a reboot has perhaps removed them, and units of the old system use them by now. Each placed secret that stays is
+# there stay: a reboot has perhaps removed them, and units of the old system use them by now. Only the timer removes one that a unit
+# has done without, because it may be what has cut the host off. Each placed secret that stays is
 # unproven, so the next deploy places it again and restarts its units.
 # uses: folder.sh outside.sh uses.sh host/probe/secrets.sh steps/command/turn.sh
 # input: root secrets_folder
@@ -14,7 +15,7 @@ restore() {
     has_secrets_of_system || return 0
     [ -e ./.old/again ] || note_units_to_restart || return
     rm -f ./.late
-    restore_inside && restore_outside && prune_unproven
+    restore_inside && restore_outside && remove_added && prune_unproven
 }
 
 # belongs_to_later_deploy: whether the change began on the system that the timer undoes. That deploy has yet to try its secrets.
@@ -50,6 +51,8 @@ restore_inside() {
     done
     return 0
 }
+
+remove_added() { [ "${by_timer:-0}" = 0 ] || [ ! -s ./.old/added ] || xargs rm -f -- <./.old/added; }
 
 # restore_outside: leaves a file alone that another tool or the owner has replaced since.
 restore_outside() {
