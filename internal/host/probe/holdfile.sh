@@ -8,6 +8,7 @@ hold_file=/nix/var/deploy-ssh-hold
 
 # read_hold: sets held_by, held_boot, held_until, held_reboot and held_who. Fails if there is no such line: a damaged one
 # must keep nobody out.
+# shellcheck disable=SC2034 # not every program reads them all
 read_hold() {
     local number
     [ -f $hold_file ] && [ -r $hold_file ] && read -r held_by held_boot held_until held_reboot held_who <$hold_file || return 1

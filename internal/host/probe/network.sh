@@ -35,6 +35,7 @@ listens() {
 
 # read_login: sets the addresses and ports of both ends from SSH_CONNECTION. sudo removes the variable, so it looks at our
 # ancestors. After doas none of them has it, and then it looks for their first socket.
+# shellcheck disable=SC2034 # not every program reads them all
 read_login() {
     local connection="${SSH_CONNECTION:-}" ancestor=$$ ancestors=$$ process
     while [ -z "$connection" ] && [ "${ancestor:-0}" -gt 1 ]; do
