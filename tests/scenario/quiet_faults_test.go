@@ -18,14 +18,15 @@ const quietFaultsFlake = `{
         units = more.units or { } // { "systemd-named.service" = wanted "[Service]\nExecStart=/bin/sleep infinity\n"; };
       });
       served = edit: {
-        "server.service" = wanted "[Service]\nEnvironment=EDIT=${edit}\nRuntimeDirectory=server\nExecStartPre=/bin/sleep 1\nExecStart=/bin/sleep infinity\n";
+        "server.service" = wanted "[Service]\nEnvironment=EDIT=${edit}\nRuntimeDirectory=server\nExecStartPre=/bin/sleep 4\nExecStart=/bin/sleep infinity\n";
+        # It fails only after the switch has queued its jobs, one of which would otherwise start it again.
         "client.service" = wanted ''
           [Unit]
           After=server.service
           [Service]
           Restart=always
           RestartSec=300
-          ExecStart=/bin/sh -c 'touch /run/server/client; while test -e /run/server/client || ! test -e /run/server; do sleep 0.1; done; exit 1'
+          ExecStart=/bin/sh -c 'touch /run/server/client; while test -e /run/server/client || ! test -e /run/server; do sleep 0.1; done; sleep 3; exit 1'
         '';
       };
       node = name: more: [ { name = "web1"; toplevel = system name more; } ];
