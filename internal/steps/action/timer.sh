@@ -37,12 +37,16 @@ is_cut_off() {
     return 1
 }
 
+# is_job UNIT: whether it does its work and ends, as a backup does. It can't carry a connection, and a second run could do harm.
+is_job() { [ "$(timeout 10 systemctl show -p Type -p RemainAfterExit -- "$1" | grep -cx -e Type=oneshot -e RemainAfterExit=no)" = 2 ]; }
+
 # restart_services: those that the steps have restarted or broken have not read the restored files yet. One that was stopped stays so.
 restart_services() {
     local unit invocation
     while read -r unit invocation; do
         [ "$(readlink "/run/systemd/units/invocation:$unit")" != "$invocation" ] || continue
         case $(timeout 10 systemctl is-active -- "$unit") in inactive) continue ;; esac
+        ! is_job "$unit" || continue
         timeout 10 systemctl reset-failed -- "$unit"
         timeout 30 systemctl restart -- "$unit"
     done <"$dir/invocations"

@@ -17,7 +17,7 @@ func TestTimer(t *testing.T) {
 		tunnel    = "/run/systemd/units/invocation:tunnel.service"
 		open      = "echo 0 0 192.0.2.1:22 192.0.2.9:4000"
 		closed    = ":"
-		lastFirst = "10 token\n2\nrestarted\n"
+		lastFirst = "10 token\n2\nrestarted broken.service\nrestarted wg.service\n"
 	)
 	holds := func(id string, until int) string { return fmt.Sprintf("echo %s boot %d 0 who >%s", id, until, hold) }
 	for _, tt := range []struct {
@@ -47,16 +47,20 @@ func TestTimer(t *testing.T) {
 			files := scripttest.Files{
 				hold: "d1 boot 1045 0 who\n", tunnel: "-> x", "/run/deploy-ssh": scripttest.Folder,
 				dir + "login": "192.0.2.9 4000 192.0.2.1 22\n", dir + "units": tunnel + "\n/run/systemd/units/invocation:user@0.service\n",
-				dir + "invocations": "same.service a\nstopped.service b\nbroken.service c\n", "/run/systemd/units/invocation:same.service": "-> a",
-				dir + "acts": "", dir + "numbers": "2\n10\n10\n", dir + "input.2": "", dir + "input.10": "token\n",
+				dir + "invocations":                          "same.service a\nstopped.service b\nbroken.service c\nbackup.service d\nwg.service e\n",
+				"/run/systemd/units/invocation:same.service": "-> a",
+				dir + "acts":                                 "", dir + "numbers": "2\n10\n10\n", dir + "input.2": "", dir + "input.10": "token\n",
 				dir + "undo.2": "echo 2", dir + "undo.10": "echo 10 $(cat <&3); exit 3",
 			}
 			maps.Copy(files, tt.files)
 			h.Put(files)
 			h.SetUptime(1000)
 			h.StandIn("ss", tt.connection)
-			h.Answer("systemctl", "is-active -- stopped.service", "echo inactive", "is-active -- broken.service", "echo failed",
-				"reset-failed -- broken.service", "", "restart -- broken.service", "echo restarted")
+			h.Answer("systemctl", "is-active -- stopped.service", "echo inactive", "is-active *", "echo failed",
+				"show * backup.service", scripttest.Print("Type=oneshot", "RemainAfterExit=no"),
+				"show * wg.service", scripttest.Print("Type=oneshot", "RemainAfterExit=yes"),
+				"show * broken.service", scripttest.Print("Type=simple", "RemainAfterExit=no"),
+				"reset-failed *", "", "restart *", `echo "restarted $3"`)
 			for uptime, text := range tt.at {
 				h.At(uptime, text)
 			}
