@@ -92,8 +92,11 @@ has_secrets() { set -- /run/agenix* /run/secrets* && { [ -e "$1" ] || [ -e "$2" 
 # log, it drops an unfinished last line, which may end in half a secret.
 mask_secrets() { with_declared "$hide_secrets$mask_text" -v grows="${1:-0}"; }
 
-# mask_lines: masks each line as soon as it arrives. It also ends at a line that ends with the character EOT and "end".
+# mask_lines: masks each line as soon as it arrives. It also ends at the mark that end_lines prints.
 # shellcheck disable=SC2016 # an awk program
 mask_lines() {
     with_declared "$hide_secrets"'{ last = sub(/\004end$/, ""); text = $0; hide_secrets(); printf "%s%s", masked, (last ? "" : "\n"); fflush() } last { exit }'
 }
+
+# end_lines: the spaces fill the buffer of mawk, which reads whole blocks. Only a subshell dies if the reader has gone by then.
+end_lines() { (printf '\004end\n%65536s' '') 2>/dev/null; }

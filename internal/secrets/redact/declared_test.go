@@ -56,4 +56,13 @@ func TestAHostMasksTheSecretsOfSopsAndAgenix(t *testing.T) {
 			t.Errorf("got %q", got)
 		}
 	})
+	scripttest.Each(t, "a daemon keeps the pipe open", func(t *testing.T, h *scripttest.Host) {
+		h.Put(scripttest.Files{env: "KEY=password"})
+		h.Allow("mkfifo")
+		// The writer waits for the reader's end, so a reader that waits for more input hangs until the script's deadline.
+		const script = "\nmkfifo /run/done && { echo a password; end_lines; read -r _ </run/done; } | { mask_lines; exec <&-; echo >/run/done; }"
+		if got := h.Output(Scripts.Program("declared.sh", nil).String() + script); got != "a xxxxxxxx\n" {
+			t.Errorf("got %q", got)
+		}
+	})
 }

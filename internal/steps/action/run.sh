@@ -58,5 +58,5 @@ status=$?
 [ "$status" -eq 0 ] || kill -s KILL -- "-$attended" 2>/dev/null
 [ "$status" -ne 0 ] || [ -n "$line" ] || note ''
 # A daemon may keep the pipe open.
-[ -z "$masking" ] || { printf '\004end\n' && exec >&- && wait "$masking"; }
+[ -z "$masking" ] || { end_lines; exec >&- && wait "$masking"; }
 exit "$status"
