@@ -195,7 +195,7 @@ fmt:
 # tests/lint/README.md explains these. With a version, `go run` leaves go.mod alone.
 STATICCHECK = v0.8.2
 GOVULNCHECK = v1.11.0
-GOSEC = v2.30.0
+GOSEC = v2.31.0
 SHELLCHECK = 0.9.0
 .PHONY: shellcheck staticcheck gosec govulncheck
 

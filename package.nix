@@ -8,7 +8,7 @@
   openssh,
   go,
   buildGoModule,
-  buildGo126Module ? buildGoModule,
+  buildGo127Module ? buildGoModule,
   # For the manual.
   mdbook,
   # For the check.
@@ -53,16 +53,16 @@ let
     };
     # The hash of what `go mod vendor` makes. TestVendorHash in tests/vm compares it
     # and, when go.mod or an import has changed, prints the new one.
-    vendorHash = "sha256-WH1srrp6JSdjTQnvSwtguS3zfwnGofe0glhwE0j6uz8=";
+    vendorHash = "sha256-h259jhnBbxT5MFw1iTrZRXd29VWcHiwJqq3hHHsDszw=";
     env.CGO_ENABLED = 0;
     meta = {
       description = "Updates NixOS hosts over SSH";
       platforms = lib.platforms.linux ++ lib.platforms.darwin;
     };
   };
-  # go.mod asks for Go 1.26. nixpkgs turns the builders of old versions into aliases that throw,
+  # go.mod asks for Go 1.27. nixpkgs turns the builders of old versions into aliases that throw,
   # so use that builder only while the default one is too old.
-  builder = if lib.versionAtLeast go.version "1.26" then buildGoModule else buildGo126Module;
+  builder = if lib.versionAtLeast go.version "1.27" then buildGoModule else buildGo127Module;
   # For a machine that lacks them. NixOS has no git by default.
   fallbacks = [
     gitMinimal

@@ -21,7 +21,7 @@ jobs:
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
           # With its security fixes; go.mod names the oldest Go that works.
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
           # Other runs can write to a cache.
           cache: false

@@ -13,7 +13,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
-      image: golang:1.26.9-bookworm@sha256:d9c68c2c51161e12fd77e4c6320687c9cd86e1af1e3ad6e6cd63ff970641453c
+      image: golang:1.27.4-bookworm@sha256:4fa7c968ba93f1635670522dbb01a2c78150443e1385746924566079f36570ea
       # Without an init, nothing reaps orphans, and tests take the zombies for running processes.
       options: --privileged --init
     steps:
@@ -36,7 +36,7 @@ jobs:
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
           # With its security fixes; go.mod names the oldest Go that works.
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       - run: make unit
       - uses: cachix/install-nix-action@630ae543ea3a38a9a4166f03376c02c50f408342 # v31.11.0
@@ -52,7 +52,7 @@ jobs:
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
           # With its security fixes; go.mod names the oldest Go that works.
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       - run: make lint
 

@@ -30,6 +30,7 @@ type desk struct {
 }
 
 func newDesk(t *testing.T) *desk {
+	//lint:ignore SA1019 most users have such keys
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)
@@ -121,6 +122,7 @@ func TestEditSecret(t *testing.T) {
 }
 
 func TestKeyOfSopsIsHidden(t *testing.T) {
+	//lint:ignore SA1019 most users have such keys
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)
@@ -169,6 +171,7 @@ func TestEditQuit(t *testing.T) {
 // Nobody locks themselves out, and no work is lost because the file can't be written.
 func TestRefusedEdits(t *testing.T) {
 	d := newDesk(t)
+	//lint:ignore SA1019 most users have such keys
 	other, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)

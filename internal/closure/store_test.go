@@ -26,7 +26,7 @@ func TestParsePathInfo(t *testing.T) {
 		{name: "a list", text: infoList, want: f + t2},
 		{name: "an object", text: infoObject, want: f},
 		{name: "nothing", text: "[]"},
-		{name: "cut short", text: infoObject[:len(infoObject)-1], err: "EOF"},
+		{name: "cut short", text: infoObject[:len(infoObject)-1], err: "unexpected end"},
 		{name: "cut in a path", text: infoList[:200], err: "EOF"},
 		{name: "invalid, in a list", text: `[{"path":"/nix/store/xp0dpr9yz5h0fk5c5lpj7zzqjbdh3w8c-f","valid":false}]`, err: "not valid"},
 		{name: "invalid, in an object", text: `{"/nix/store/xp0dpr9yz5h0fk5c5lpj7zzqjbdh3w8c-f":null}`, err: "not valid"},

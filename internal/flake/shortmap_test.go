@@ -56,11 +56,11 @@ func TestWhichEntriesAreNodes(t *testing.T) {
 		`{ web.toplevel = null; }`: "web=web",
 		`{ rollout.toplevel = system "a" { }; recipients.toplevel = system "b" { }; }`: "recipients=b rollout=a",
 		`{ inherit (nixosConfigurations) rollout; web = { }; }`:                        "rollout=rollout web=web",
-		`{ nodes.rollout = { }; }`:                 "rollout=rollout",
-		`{ wbe = { }; }`:                           `no nixosConfigurations.wbe; did you mean "web"?`,
-		`{ wbe.toplevel = null; }`:                 `no nixosConfigurations.wbe; did you mean "web"?`,
-		`{ default.ssh.user = "ops"; web = { }; }`: `did you mean "defaults"?`,
-		`{ rollout.ask = true; }`:                  "broken= db=db rollout=rollout web=web",
+		`{ nodes.rollout = { }; }`:                                                     "rollout=rollout",
+		`{ wbe = { }; }`:                                                               `no nixosConfigurations.wbe; did you mean "web"?`,
+		`{ wbe.toplevel = null; }`:                                                     `no nixosConfigurations.wbe; did you mean "web"?`,
+		`{ default.ssh.user = "ops"; web = { }; }`:                                     `did you mean "defaults"?`,
+		`{ rollout.ask = true; }`:                                                      "broken= db=db rollout=rollout web=web",
 	} {
 		t.Run(nodes, func(t *testing.T) {
 			// Without an attribute, a map that is mistaken for other data would deploy every configuration.

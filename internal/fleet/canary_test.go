@@ -107,6 +107,7 @@ func (c *canary) search(where string, text []byte) {
 
 // makeSources writes the secrets of all maps: passwords, files with names for them, keys and binary data.
 func (c *canary) makeSources() {
+	//lint:ignore SA1019 most users have such keys
 	key, err := age.GenerateX25519Identity()
 	c.check(err)
 	dir := filepath.Join(c.home, "sources")

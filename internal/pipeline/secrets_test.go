@@ -16,6 +16,7 @@ import (
 
 // A unit of the old system may log a secret. But no secret that is out of reach stops a rollback.
 func TestRollbackHidesSecrets(t *testing.T) {
+	//lint:ignore SA1019 most users have such keys
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)

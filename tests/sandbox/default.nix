@@ -89,7 +89,7 @@ let
       perl = fromDebian "perl" [ "perl-base" "perl" ] "perl|shasum";
 
       inherit buildGoModule;
-      go.version = "1.26.0";
+      go.version = "1.27.0";
       lib = import ../vm/stand-in/lib.nix;
       stdenv = throw "the check doesn't use stdenv";
       installShellFiles = throw "the check doesn't use installShellFiles";

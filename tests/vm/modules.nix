@@ -270,12 +270,12 @@ let
             inherit lib;
             go = { inherit version; };
             buildGoModule = _: "default";
-            buildGo126Module = if version == "1.28.1" then throw "removed from nixpkgs" else _: "1.26";
+            buildGo127Module = if version == "1.29.1" then throw "removed from nixpkgs" else _: "1.27";
           })).deploy-ssh;
       in
       {
-        got = map builderFor [ "1.25.9" "1.26.0" "1.28.1" ];
-        want = [ "1.26" "default" "default" ];
+        got = map builderFor [ "1.26.9" "1.27.0" "1.29.1" ];
+        want = [ "1.27" "default" "default" ];
       };
     "nothing where it is off" = {
       got = (host { }).users.users;

@@ -89,10 +89,10 @@ func TestSchemaDescribesEveryField(t *testing.T) {
 func TestSchemaRejectsOnlyWrongRecords(t *testing.T) {
 	validate := recordValidator(t, strings.NewReplacer())
 	for line, valid := range map[string]bool{
-		`{"plan":{"nodes":["web"],"later":1}}`: true,
-		`{"laterKind":{}}`:                     true,
-		`{"plan":{"nodes":[1]}}`:               false,
-		`{"plan":{}}`:                          false,
+		`{"plan":{"nodes":["web"],"later":1}}`:                 true,
+		`{"laterKind":{}}`:                                     true,
+		`{"plan":{"nodes":[1]}}`:                               false,
+		`{"plan":{}}`:                                          false,
 		`{"watchNote":{"time":"noon","node":"web","text":""}}`: false,
 	} {
 		if err := validate(line); (err == nil) != valid {

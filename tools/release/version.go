@@ -57,11 +57,11 @@ func Commit(ctx context.Context, dir string) string {
 // commits since the tag, or HASH alone if there is no tag.
 func stamped(file, described string) (string, error) {
 	described, dirty := strings.CutSuffix(described, "-dirty")
-	tag, hash, found := cutLast(described, "-g")
+	tag, hash, found := strings.CutLast(described, "-g")
 	if !found {
 		hash = described
 	}
-	tag, commits, _ := cutLast(tag, "-")
+	tag, commits, _ := strings.CutLast(tag, "-")
 	if found && commits == "0" && !dirty {
 		version := strings.TrimPrefix(tag, "v")
 		// The Nix package sees no tags, so it would have another number than the archives.
@@ -75,13 +75,6 @@ func stamped(file, described string) (string, error) {
 		version += "-dirty"
 	}
 	return version, nil
-}
-
-func cutLast(s, sep string) (before, after string, found bool) {
-	if i := strings.LastIndex(s, sep); i >= 0 {
-		return s[:i], s[i+len(sep):], true
-	}
-	return s, "", false
 }
 
 func epoch(text string) (time.Time, error) {

@@ -79,6 +79,7 @@ func (nopCloser) Close() error { return nil }
 
 func newKey(t *testing.T) *age.X25519Identity {
 	t.Helper()
+	//lint:ignore SA1019 most users have such keys
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)
@@ -106,6 +107,7 @@ func newSSHKey(t *testing.T, passphrase string) (string, age.Recipient) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	//lint:ignore SA1019 most users have such keys
 	recipient, err := agessh.NewEd25519Recipient(key)
 	if err != nil {
 		t.Fatal(err)

@@ -1,5 +1,7 @@
 package vault
 
+//lint:file-ignore SA1019 age deprecates keys that are not post-quantum, but users and their hardware tokens have them
+
 import (
 	"bytes"
 	"errors"

@@ -47,6 +47,7 @@ func TestParseRecipients(t *testing.T) {
 
 // Errors about keys are printed, and may be in the log of a build server.
 func FuzzKeys(f *testing.F) {
+	//lint:ignore SA1019 most users have such keys
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		f.Fatal(err)
@@ -70,6 +71,7 @@ func FuzzKeys(f *testing.F) {
 
 // A file that is not an age file may be the plain text.
 func FuzzDecrypt(f *testing.F) {
+	//lint:ignore SA1019 most users have such keys
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		f.Fatal(err)

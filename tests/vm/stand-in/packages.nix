@@ -92,7 +92,7 @@ let
   pkgs = rec {
     inherit machine;
     inherit lib system buildGoModule;
-    go.version = "1.26.0";
+    go.version = "1.27.0";
 
     # As where nothing is built for another platform.
     stdenv = {

@@ -44,7 +44,7 @@ func PreviewOf(ctx context.Context, conn interface {
 // parsePreview reads the output of preview.sh. The texts are those of both generations of
 // switch-to-configuration, the one in Perl and the one in Rust.
 func parsePreview(said string) (Preview, error) {
-	body, end, complete := cutLast(strings.TrimRight(said, "\n"), "\nended with ")
+	body, end, complete := strings.CutLast(strings.TrimRight(said, "\n"), "\nended with ")
 	code, err := strconv.Atoi(end)
 	if !complete || err != nil {
 		return Preview{}, fmt.Errorf("the output of the dry run ends early, after %d bytes", len(said))
@@ -77,12 +77,4 @@ func parsePreview(said string) (Preview, error) {
 		}
 	}
 	return p, nil
-}
-
-func cutLast(s, sep string) (before, after string, found bool) {
-	i := strings.LastIndex(s, sep)
-	if i < 0 {
-		return s, "", false
-	}
-	return s[:i], s[i+len(sep):], true
 }

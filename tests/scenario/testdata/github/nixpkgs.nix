@@ -84,7 +84,7 @@
                 pkgs
                 // {
                   buildGoModule = copied system;
-                  buildGo126Module = copied system;
+                  buildGo127Module = copied system;
                 }
               )
             );
