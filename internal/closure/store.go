@@ -3,6 +3,7 @@ package closure
 import (
 	"context"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
@@ -106,27 +107,28 @@ const largestEntry = 4 << 20
 // parsePathInfo reads the answer of `nix path-info --json`: a list of objects up to
 // Nix 2.18, later an object whose keys are the paths (format 1).
 func parsePathInfo(r io.Reader) ([]narinfo.NarInfo, error) {
-	d := json.NewDecoder(r)
-	start, err := d.Token()
+	d := jsontext.NewDecoder(r)
+	start, err := d.ReadToken()
 	if err != nil {
 		return nil, err
 	}
-	if start != json.Delim('[') && start != json.Delim('{') {
+	isObject := start.Kind() == '{'
+	if !isObject && start.Kind() != '[' {
 		return nil, fmt.Errorf("it begins with %v", start)
 	}
 	paths := []narinfo.NarInfo{}
 	room := uint64(storepath.LargestClosure)
-	for d.More() {
+	for d.PeekKind() != ']' && d.PeekKind() != '}' {
 		key := ""
-		if start == json.Delim('{') {
-			token, err := d.Token()
+		if isObject {
+			token, err := d.ReadToken()
 			if err != nil {
 				return nil, err
 			}
-			key, _ = token.(string)
+			key = token.String()
 		}
-		var entry json.RawMessage
-		if err := d.Decode(&entry); err != nil {
+		entry, err := d.ReadValue()
+		if err != nil {
 			return nil, err
 		}
 		if len(entry) > largestEntry {
@@ -152,7 +154,7 @@ func parsePathInfo(r io.Reader) ([]narinfo.NarInfo, error) {
 		room -= p.NarSize
 		paths = append(paths, info)
 	}
-	_, err = d.Token()
+	_, err = d.ReadToken()
 	return paths, err
 }
 

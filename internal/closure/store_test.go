@@ -1,6 +1,8 @@
 package closure
 
 import (
+	"errors"
+	"io"
 	"strings"
 	"testing"
 
@@ -26,7 +28,7 @@ func TestParsePathInfo(t *testing.T) {
 		{name: "a list", text: infoList, want: f + t2},
 		{name: "an object", text: infoObject, want: f},
 		{name: "nothing", text: "[]"},
-		{name: "cut short", text: infoObject[:len(infoObject)-1], err: "unexpected end"},
+		{name: "cut short", text: infoObject[:len(infoObject)-1], err: "EOF"},
 		{name: "cut in a path", text: infoList[:200], err: "EOF"},
 		{name: "invalid, in a list", text: `[{"path":"/nix/store/xp0dpr9yz5h0fk5c5lpj7zzqjbdh3w8c-f","valid":false}]`, err: "not valid"},
 		{name: "invalid, in an object", text: `{"/nix/store/xp0dpr9yz5h0fk5c5lpj7zzqjbdh3w8c-f":null}`, err: "not valid"},
@@ -78,4 +80,16 @@ func FuzzPathInfo(f *testing.F) {
 			}
 		}
 	})
+}
+
+// Nix's own error is only reported if its answer is known to be cut short.
+func TestParsePathInfoCutAnywhere(t *testing.T) {
+	for _, whole := range []string{infoList, infoObject} {
+		for n := range len(strings.TrimSpace(whole)) {
+			_, err := parsePathInfo(strings.NewReader(whole[:n]))
+			if !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
+				t.Fatalf("%q: error %v, want an EOF", whole[:n], err)
+			}
+		}
+	}
 }
