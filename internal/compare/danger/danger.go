@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -37,24 +36,6 @@ type Danger struct {
 	Spares bool `json:"-"`
 	// StopsRollback is set if a service would lose data. No other danger refuses a rollback, which is for emergencies.
 	StopsRollback bool `json:"-"`
-}
-
-// Acceptance is the value for --accept-danger or acceptDangers that accepts this danger and no other.
-func (d Danger) Acceptance() string {
-	if d.Subject == "" { // in the plans of earlier releases
-		return d.Name
-	}
-	return d.Name + ":" + d.Subject
-}
-
-// Acceptances is the value for --accept-danger that accepts some dangers.
-func Acceptances(dangers []Danger) string {
-	return strings.Join(lists.Union(lists.Map(dangers, Danger.Acceptance)), ",")
-}
-
-// MapLine is the setting with which a node accepts what a value of --accept-danger does.
-func MapLine(acceptances string) string {
-	return fmt.Sprintf("`deploy.acceptDangers = [ \"%s\" ];`", strings.ReplaceAll(acceptances, ",", `" "`))
 }
 
 // Kind is the harm that a [Danger] would do.
@@ -358,12 +339,6 @@ func (c *Change) apply(rules []rule) (dangers, doubts []Danger) {
 	return dangers, doubts
 }
 
-// recipes are the sections of docs/data.md, by the names of dangers.
-var recipes = map[string]string{
-	"state-directory": "move-a-services-data", "hidden-files": "move-data-to-a-new-disk", "other-device": "move-data-to-a-new-disk",
-	"unmount": "retire-a-service", "postgresql": "upgrade-postgresql", "downgrade": "go-back-after-an-upgrade",
-}
-
 func (c *Change) danger(name string, kind Kind, f finding) Danger {
 	d := Danger{Name: name, Kind: kind, Text: f.text, Advice: f.advice, Spares: f.spares, StopsRollback: c.losesData(name, f.subject)}
 	d.Subject = escapeSubject(cmp.Or(f.subject, c.loginSubject(name), c.Node))
@@ -387,13 +362,6 @@ func (c *Change) losesData(name, subject string) bool {
 		}
 	}
 	return c.New.keepsStateIn(subject)
-}
-
-// separators would end a subject in a list on the command line, or need escaping in a string of Nix.
-var separators = regexp.MustCompile(`[\pC\pZ,"$%\\]`)
-
-func escapeSubject(subject string) string {
-	return separators.ReplaceAllStringFunc(subject, func(s string) string { return fmt.Sprintf("%%%X", s) })
 }
 
 // loginSubject is the part of our login that the rules of a name are about.
