@@ -268,7 +268,7 @@ func (r *Run) finish(ctx context.Context, t *task, result report.Result) {
 	default:
 	}
 	if t.position > r.shown {
-		r.fleet.emit(report.Record{Progress: &report.Progress{Time: result.Time, Node: result.Node, Verdict: result.Verdict, Text: result.Reason.Whole()}})
+		r.fleet.emit(report.Record{Progress: &report.Progress{Time: result.Time, Node: result.Node, Verdict: result.Verdict, Text: result.Reason.EndOfOutput(1).Whole()}})
 	}
 	for ; r.shown < len(r.nodes) && r.nodes[r.shown].result != nil; r.shown++ {
 		r.nodes[r.shown].Log.Emit(report.Record{Result: r.nodes[r.shown].result})

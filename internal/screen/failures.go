@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -188,7 +189,22 @@ func (s Layout) causes(group []report.Result) (causes []Shared) {
 func byNix(v verdict.Verdict) bool { return v == verdict.EvalFailed || v == verdict.BuildFailed }
 
 func (s Layout) clips(r report.Result) bool {
-	return s.brevity == clipped && r.HostChanged == verdict.No && !byNix(r.Verdict) && len(r.Messages.Important()) == 0
+	causeComesLater := byNix(r.Verdict) || slices.ContainsFunc(r.Messages, message.Message.IsLongOutput)
+	return s.brevity == clipped && r.HostChanged == verdict.No && !causeComesLater && len(r.Messages.Important()) == 0
+}
+
+// withEndOfOutput leaves out the start of what a failed step or its undo has printed, if the summary has no room for it.
+func (s Layout) withEndOfOutput(r report.Result) report.Result {
+	if s.brevity < folded {
+		return r
+	}
+	lines := 8
+	if s.brevity >= sampled {
+		lines = 3
+	}
+	r.Reason = r.Reason.EndOfOutput(lines)
+	r.Notes = lists.Map(r.Notes, func(note message.Text) message.Text { return note.EndOfOutput(lines) })
+	return r
 }
 
 var (

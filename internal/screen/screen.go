@@ -19,7 +19,7 @@ const (
 	long brevity = iota
 	// short has no table and no traces of Nix, and explains a verdict only if the host may have changed.
 	short
-	// folded names the good nodes of one verdict together.
+	// folded names the good nodes of one verdict together, and quotes only the end of a step's output.
 	folded
 	// terse leaves out empty lines, commands that come again below, and the general sentences about
 	// a verdict that has commands.
@@ -27,7 +27,8 @@ const (
 	// sampled shows one of several similar texts, and the beginning of a long list of nodes. It leaves
 	// out quoted log lines.
 	sampled
-	// clipped has only the first line of the reason for a host that was not changed. Errors of Nix stay whole.
+	// clipped has only the first line of the reason for a host that was not changed. Errors of Nix stay whole, and
+	// so do the last lines of a step.
 	clipped
 )
 
@@ -78,7 +79,7 @@ func (s Layout) summary(results []report.Result, done string, sum report.Summary
 		} else if s.brevity == long {
 			bad = append(bad, r)
 		} else {
-			bad = append(bad, withoutRepeats(r))
+			bad = append(bad, withoutRepeats(s.withEndOfOutput(r)))
 		}
 	}
 	var parts []string

@@ -175,7 +175,7 @@ func (t *Text) result(r report.Result) {
 	}
 	t.rollback = t.rollback || r.Rollback
 	t.results = append(t.results, r)
-	t.finished(r.Time, r.Node, r.Verdict, r.Reason.Whole())
+	t.finished(r.Time, r.Node, r.Verdict, r.Reason.EndOfOutput(1).Whole())
 	t.annotate(r.Node, r.Verdict, r.Reason)
 }
 

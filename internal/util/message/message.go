@@ -77,6 +77,11 @@ const Withheld = "(withheld; this run has not read the secrets)"
 
 func (m Message) isExcerpt() bool { return m.Kind == Excerpt || m.Kind == Unsplit }
 
+// IsLongOutput reports whether the message quotes several lines that a program has printed.
+func (m Message) IsLongOutput() bool {
+	return m.Kind == Output && strings.Contains(string(m.Quote), "\n")
+}
+
 // Whole is the message with its quote.
 func (m Message) Whole() string {
 	switch {

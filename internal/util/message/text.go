@@ -162,6 +162,19 @@ func (t Text) FirstLine() Text {
 	})
 }
 
+// EndOfOutput shortens each quoted output of several lines to its last n, because programs print their error last. Those begin on
+// a new line, so the first line of the text doesn't present a program's greeting as the cause.
+func (t Text) EndOfOutput(n int) Text {
+	t = slices.Clone(t)
+	for i, m := range t {
+		if m.IsLongOutput() {
+			lines := slices.DeleteFunc(strings.Split(string(m.Quote), "\n"), func(line string) bool { return strings.TrimSpace(line) == "" })
+			t[i].Quote = Quote("…\n" + strings.Join(lines[max(0, len(lines)-n):], "\n"))
+		}
+	}
+	return t
+}
+
 // MarshalText writes the whole text.
 func (t Text) MarshalText() ([]byte, error) { return []byte(t.Whole()), nil }
 
