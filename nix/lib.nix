@@ -82,6 +82,12 @@ in
   # Its use is `modules = [ (postgres { major = 17; }) ]`.
   mkModule = import ./module.nix;
 
+  # Modules that bring a service's data to its new place before the switch; see docs/data.md.
+  #
+  #   moveData { service = "shop.service"; from = "/var/lib/shop"; to = "/srv/shop"; }
+  #   postgresUpgrade { from = 17; to = 18; }
+  inherit (import ./data) moveData postgresUpgrade;
+
   # The type of a field that takes a secret, `{ age = ./db.age; }`, and of one that takes a package.
   secret."$ref" = "#/$defs/source";
   package."$ref" = "#/$defs/program";

@@ -9,7 +9,6 @@
       lib = import ./deploy-ssh/lib.nix;
       toplevels = import ./toplevels { };
       poolMember = import ./pool-member.nix lib;
-      postgresUpgrade = import ./postgres-upgrade.nix lib;
     in
     {
       # The hosts that `deploy-ssh apply` deploys.
@@ -41,7 +40,7 @@
               url = "https://localhost/";
               token.age = ./secrets/pool-token.age;
             })
-            (postgresUpgrade {
+            (lib.postgresUpgrade {
               from = 16;
               to = 17;
               package = "${./stand-ins}";

@@ -1,0 +1,143 @@
+# Functions that make a copy in a work folder, and put it in place when it is whole. Only the work folder is ever deleted.
+# input: state
+# global: work - the work folder; the copy is $work/data
+
+# check_links PATH: root must not follow a link that the service could have made.
+check_links() {
+    while [ -n "$1" ]; do
+        if [ -L "$1" ] && [ "$(stat -c %u "$1")" != 0 ]; then
+            fail "$1 is a link that doesn't belong to root. Name the folder that it leads to instead."
+        fi
+        set -- "${1%/*}"
+    done
+}
+
+# mount_points: prints those of the new system, and of the host's ZFS datasets.
+mount_points() {
+    local file
+    if [ -e "$DEPLOY_SYSTEM/etc/fstab" ]; then
+        awk '$1 !~ /^#/ && $2 ~ /^\// { print $2 }' "$DEPLOY_SYSTEM/etc/fstab" | sed 's/\\040/ /g'
+    fi
+    for file in "$DEPLOY_SYSTEM"/etc/systemd/system/*.mount; do
+        [ ! -f "$file" ] || sed -n 's/^Where=//p' "$file"
+    done
+    if [ -e /dev/zfs ] && command -v zfs >/dev/null; then
+        zfs list -H -t filesystem -o canmount,mountpoint | sed -n 's|^on\t/|/|p'
+    fi
+}
+
+# check_mounted FOLDER: a disk that is mounted later would hide the copy.
+check_mounted() {
+    local points point
+    points=$(mount_points)
+    while IFS= read -r point; do
+        point=${point%/}
+        case $1/ in "$point"/*)
+            [ -z "$point" ] || mountpoint -q "$point" ||
+                fail "$1 is on a disk that isn't mounted at $point yet. Deploy the mount first, and move the data with the next deploy."
+            ;;
+        esac
+    done <<END
+$points
+END
+}
+
+# check_room SOURCE TARGET: asks for a twentieth more than the files take now.
+check_room() {
+    local needed free disk="$2"
+    until [ -d "$disk" ]; do disk=$(dirname "$disk"); done
+    needed=$(du -sk "$1" 2>/dev/null | cut -f 1) || : # a running service deletes files meanwhile
+    needed=$((needed + needed / 20))
+    free=$(($(stat -f -c '%a * %S' "$disk") / 1024))
+    [ "$free" -ge "$needed" ] ||
+        fail "$disk has $((free / 1024)) MB free, but the copy of $1 needs $((needed / 1024 + 1)) MB. Make room there, and try again."
+}
+
+# check_no_writer FOLDER ADVICE
+check_no_writer() {
+    local pattern process
+    pattern=$(printf %s "$1" | sed 's/[][\\*?]/\\&/g')
+    # The mode of a descriptor's link says how the file is open. Processes end while find looks.
+    process=$(find /proc/[0-9]*/fd -lname "$pattern/*" -perm -u+w -printf %H -quit 2>/dev/null) || :
+    [ -z "$process" ] || fail "$(sed -n 's|^0::.*/||p' "${process%/fd}/cgroup") is writing to $1. $2"
+}
+
+# sibling TARGET NAME: prints the path of a folder that belongs to the target and is on its file system.
+sibling() {
+    if is_pinned "$1"; then printf %s "$1/.deploy-ssh-$2"; else printf %s "$1.deploy-ssh-$2"; fi
+}
+
+# begin_work TARGET: from here on, a failure must lead to discard_work.
+begin_work() {
+    work=$(sibling "$1" part)
+    mkdir -p "$state"
+    ln -sfn "$work" "$state/work"
+    discard_work # that of a killed deploy
+}
+
+make_work_folder() {
+    mkdir -p "$(dirname "$work")"
+    mkdir -m 700 "$work"
+}
+
+discard_work() {
+    [ ! -L "$state/work" ] || rm -rf --one-file-system "$(readlink "$state/work")"
+}
+
+# give_up: the services come second, because the unfinished copy may have filled their disk.
+give_up() {
+    discard_work || say "could not remove the unfinished copy $(readlink "$state/work")"
+    start_again
+}
+
+# on_failure FUNCTION: calls it unless the script succeeds, also if the deployer has gone.
+on_failure() {
+    trap 'exit 1' HUP INT TERM PIPE
+    # shellcheck disable=SC2064 # the function is known now
+    trap "[ \$? = 0 ] || { trap '' HUP INT TERM PIPE; $1; exit 1; }" EXIT
+}
+
+# with_entries FOLDER COMMAND ARG...: appends what a pinned folder has to a command, and runs it.
+with_entries() {
+    local folder="$1"
+    shift
+    find "$folder" -mindepth 1 -maxdepth 1 ! -name lost+found ! -name .zfs ! -name '.deploy-ssh-*' -exec "$@" {} +
+}
+
+# move_aside FOLDER: it may have writes from before a rollback, which somebody has to merge by hand.
+move_aside() {
+    local aside
+    aside=$(sibling "$1" "rolled-back-$(date -u +%Y%m%dT%H%M%S.%3N)")
+    if is_pinned "$1"; then
+        mkdir -m 700 "$aside"
+        with_entries "$1" mv -t "$aside"
+    else
+        mv -T "$1" "$aside"
+    fi
+    say "the earlier copy is now in $aside"
+}
+
+# vacate TARGET: afterwards it is missing, or empty if it is pinned. systemd-tmpfiles may have made empty folders there.
+vacate() {
+    if has_files "$1"; then
+        move_aside "$1"
+    elif is_pinned "$1"; then
+        with_entries "$1" sh -c 'find "$@" -type d -empty -delete' sh
+    elif [ -d "$1" ]; then
+        find "$1" -type d -empty -delete
+    fi
+}
+
+# put_in_place TARGET: the copy replaces a vacated target.
+put_in_place() {
+    sync -f "$work"
+    if is_pinned "$1"; then
+        with_entries "$work/data" mv -t "$1"
+        find "$work/data" -mindepth 1 -delete
+        cp -aT "$work/data" "$1" # the folder's own owner, mode and attributes
+    else
+        mv -T "$work/data" "$1"
+    fi
+    discard_work
+    sync -f "$1"
+}

@@ -1,0 +1,38 @@
+# Decides whether a service's data is still to be moved. It reads only the running system, so a plan has the answer too.
+# input: from to services
+
+# The receipt of a copy names its folder, and what was running when it was made.
+receipt=/nix/var/deploy-ssh-moves/$(printf '%s\n' "$from" "$to" | sha256sum | cut -c 1-32)
+
+identify_folder() { stat -c 'folder %i %W' "$1"; }
+identify_system() { echo "system $(readlink -f "$1")"; }
+# shellcheck disable=SC2086 # a list of units
+identify_units() { echo "units $(unit_text "$1" $services | sha256sum)"; }
+
+is_own_copy() { [ -d "$1" ] && grep -qsxF "$(identify_folder "$1")" "$receipt"; }
+
+runs_as_before_the_copy() { grep -qxF -e "$(identify_system "$running")" -e "$(identify_units "$running")" "$receipt"; }
+
+# shellcheck disable=SC2086 # a list of units
+units_name_target() {
+    local pattern
+    pattern=$(printf %s "$to" | sed 's/[][\\.*^$+?(){}|]/\\&/g')
+    {
+        unit_and_files "$running" $services
+        unit_words StateDirectory "$running" $services | sed 's|.*|/var/lib/& /var/lib/private/&|'
+    } | grep -E "(^|[^[:alnum:]_.])$pattern([^[:alnum:]_.-]|\$)" >/dev/null
+}
+
+move_is_due() {
+    local source target
+    source=$(resolve "$from")
+    target=$(resolve "$to")
+    # shellcheck disable=SC3013 # every sh knows -ef
+    if ! has_files "$source" || [ "$source" -ef "$target" ]; then
+        return 1
+    elif has_files "$target" && units_name_target; then
+        return 1
+    elif is_own_copy "$target"; then
+        runs_as_before_the_copy
+    fi
+}

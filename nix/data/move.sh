@@ -1,0 +1,118 @@
+# Moves a service's data.
+# input: from to services
+# global: source target - from and to, without links
+
+# private_target: prints where systemd will keep the new folder, if the service gets it as a DynamicUser.
+private_target() {
+    local unit folder
+    for unit in $services; do
+        case $(unit_words DynamicUser "$DEPLOY_SYSTEM" "$unit") in true | yes | on | 1) ;; *) continue ;; esac
+        for folder in $(unit_words StateDirectory "$DEPLOY_SYSTEM" "$unit"); do
+            case $to/ in "/var/lib/$folder"/*)
+                # systemd itself moves a public folder there.
+                [ -e "/var/lib/$folder" ] || printf %s "/var/lib/private/${to#/var/lib/}"
+                return 0
+                ;;
+            esac
+        done
+    done
+}
+
+find_folders() {
+    local private
+    check_links "$from"
+    check_links "$to"
+    private=$(private_target)
+    # shellcheck disable=SC2174 # its parent exists
+    [ -z "$private" ] || mkdir -p -m 700 /var/lib/private
+    source=$(resolve "$from")
+    target=$(resolve "${private:-$to}")
+    case $target/ in "$source"/*) fail "$to is inside $from, so it can't take a copy of it." ;; esac
+}
+
+# listing FOLDER: prints a digest of the names, sizes, times and owners of its files.
+listing() {
+    find "$1" -mindepth 1 \( -name lost+found -o -name '.deploy-ssh-*' \) -prune \
+        -o -type d -printf '%P %m %U %G\0' -o -printf '%P %y %m %U %G %s %T@\0' | sort -z | sha256sum
+}
+
+# is_copied: a killed deploy has finished the copy, and neither folder has changed since.
+is_copied() { is_own_copy "$target" && [ "$(listing "$source")" = "$(listing "$target")" ]; }
+
+check_target() {
+    check_mounted "$to"
+    check_mounted "$target"
+    [ -d "$target" ] || [ ! -e "$target" ] || fail "$to is a file, and not a folder."
+    if has_files "$target" && ! is_own_copy "$target"; then
+        fail "$to has other files. Move them away, and try again. If the service already runs on them, remove moveData from the node."
+    fi
+    check_no_writer "$target" "If that is the service, remove moveData from the node."
+    is_copied || check_room "$source" "$target"
+}
+
+# leave_out_stale_settings: a renamed service has another folder in /run. A file of settings that names the old one would break it.
+# shellcheck disable=SC2086 # a list of units
+leave_out_stale_settings() {
+    local folder file
+    for folder in $(unit_words RuntimeDirectory "$running" $services); do
+        ! grep -RqsE "^RuntimeDirectory=(.*[ \"])?$folder([ \"]|\$)" "$DEPLOY_SYSTEM/etc/systemd/system/" || continue
+        for file in "$work/data"/*.conf; do
+            if [ -n "$(find "$file" -type f -size -9 2>/dev/null)" ] && grep -qF "/run/$folder/" "$file"; then
+                rm "$file"
+                say "leaving out ${file##*/}, because it names /run/$folder, which the new system doesn't have"
+            fi
+        done
+    done
+}
+
+copy_files() {
+    local before after advice="Add what writes there to the list in \`service\`, and try again."
+    check_no_writer "$source" "$advice"
+    before=$(listing "$source")
+    say "copying $source to $target"
+    make_work_folder
+    cp -a --preserve=xattr -T "$source" "$work/data"
+    after=$(listing "$source")
+    [ "$before" = "$after" ] || fail "$from has changed during the copy. $advice"
+    leave_out_stale_settings
+}
+
+# write_receipt FOLDER: units that the switch doesn't change can't tell the two systems apart.
+write_receipt() {
+    mkdir -p "${receipt%/*}"
+    {
+        identify_folder "$1"
+        identify_system "$running"
+        [ "$(identify_units "$running")" = "$(identify_units "$DEPLOY_SYSTEM")" ] || identify_units "$running"
+    } >"$receipt.new"
+    sync "$receipt.new"
+    mv "$receipt.new" "$receipt"
+    sync "${receipt%/*}"
+}
+
+move_data() {
+    local unit
+    on_failure give_up
+    for unit in $services; do
+        [ "$(unit_property "$unit" LoadState)" = loaded ] || fail "the host has no $unit. In \`service\`, give the name that the running system has."
+    done
+    find_folders
+    begin_work "$target"
+    check_target
+    # shellcheck disable=SC2086 # a list of units
+    stop_services $services
+
+    # The service could change anything until it had stopped.
+    find_folders
+    check_target
+    if is_copied; then
+        say "$target already has a complete copy"
+        return
+    fi
+    copy_files
+    vacate "$target"
+    # The receipt comes first, so that a copy is never in place without one.
+    if is_pinned "$target"; then write_receipt "$target"; else write_receipt "$work/data"; fi
+    put_in_place "$target"
+    say "the old files stay in $source"
+}

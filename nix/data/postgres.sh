@@ -1,0 +1,138 @@
+# Upgrades PostgreSQL's data with pg_upgrade, which copies it. The old cluster stays as it is.
+# input: from to - the major versions
+# input: package - the new PostgreSQL; empty for that of the new system
+# global: old new - the clusters' folders
+# global: bin - the folder of the new programs
+
+# The servers that pg_upgrade starts leave our process group. One that outlived us would keep the old cluster locked.
+scope=deploy-ssh-postgres-upgrade.scope
+
+as_postgres() { setpriv --reuid postgres --regid postgres --init-groups -- "$@"; }
+
+stop_helpers() { if systemctl is-active --quiet "$scope"; then systemctl stop "$scope"; fi; }
+
+# server_of SYSTEM: prints the program that its service runs.
+server_of() { unit_text "$1" postgresql.service | sed -n 's/^ExecStart=\([^ ][^ ]*\).*/\1/p' | tail -n 1; }
+
+# version_of SYSTEM: prints its major version. If a script starts the server, the name of the data folder has to tell.
+version_of() {
+    case $(server_of "$1") in
+    */postgres) "$(server_of "$1")" --version | sed 's/^[^0-9]*\([0-9]*\).*/\1/' ;;
+    *) basename "$(cluster_of "$1")" ;;
+    esac
+}
+
+# is_upgraded: a killed deploy has finished the upgrade, and no server has opened either cluster since.
+# shellcheck disable=SC3013 # every sh knows -nt
+is_upgraded() {
+    local cluster
+    grep -qsxF "$new" "$state/upgraded" && [ -e "$new/PG_VERSION" ] || return
+    ! is_running postgresql.service || return
+    for cluster in "$old" "$new"; do
+        [ ! "$cluster/global/pg_control" -nt "$state/upgraded" ] || return
+    done
+}
+
+# ask QUERY: asks the old server.
+ask() {
+    as_postgres "$bin/psql" -XAt --port="$(sed -n 4p "$old/postmaster.pid")" --host="$(sed -n 5p "$old/postmaster.pid")" --command="$1"
+}
+
+# start_old_server: after a killed deploy it is stopped, and maybe not cleanly, which pg_upgrade refuses.
+start_old_server() {
+    local tries=60
+    ! is_running postgresql.service || return 0
+    systemctl reset-failed postgresql.service 2>/dev/null || :
+    systemctl start postgresql.service
+    until ask 'select' >/dev/null 2>&1 || [ $((tries -= 1)) = 0 ]; do sleep 1; done
+}
+
+# initdb_options: pg_upgrade needs these to be the same in both clusters. Since version 18, initdb turns checksums on.
+initdb_options() {
+    local without=
+    [ "$to" -lt 18 ] || without=--no-data-checksums
+    ask "select format('--encoding=%s --lc-collate=%s --lc-ctype=%s --wal-segsize=%s %s',
+        pg_encoding_to_char(encoding), datcollate, datctype,
+        pg_size_bytes(current_setting('wal_segment_size')) / 1048576,
+        case current_setting('data_checksums') when 'on' then '--data-checksums' else '$without' end)
+        from pg_database where datname = 'template0'"
+}
+
+# new_settings: prints those of the new system without which extensions, replication slots or many tables can't be restored.
+new_settings() {
+    local file
+    for file in $(unit_and_files "$DEPLOY_SYSTEM" postgresql.service | grep -o '/nix/store/[[:alnum:]+._/-]*postgresql\.conf' | sort -u); do
+        sed -nE '/^(shared_preload_libraries|wal_level|max_wal_senders|max_replication_slots|max_locks_per_transaction) *=/p' "$file"
+    done
+}
+
+make_new_cluster() {
+    local options
+    options=$(initdb_options)
+    make_work_folder
+    chown -h postgres: "$work"
+    cd "$work" || exit # for the socket and the reports of pg_upgrade
+    # shellcheck disable=SC2086 # a list of options
+    as_postgres "$bin/initdb" --pgdata="$work/data" $options >/dev/null
+    as_postgres grep -qx "$to" "$work/data/PG_VERSION" || fail "\`package\` is not PostgreSQL $to."
+    new_settings | as_postgres tee -a "$work/data/postgresql.conf" >/dev/null
+}
+
+# run_pg_upgrade OPTION...: its errors refer to reports in the work folder, which a failure removes.
+run_pg_upgrade() {
+    systemd-run --quiet --scope --collect --unit="$scope" -- setpriv --reuid postgres --regid postgres --init-groups -- \
+        "$bin/pg_upgrade" --old-bindir="$(dirname "$(server_of "$running")")" --new-bindir="$bin" \
+        --old-datadir="$old" --new-datadir="$work/data" "$@" >"$state/output" 2>&1 && return
+    as_postgres find "$work" \( -name '*.txt' -o -name 'pg_upgrade_server.log' -o -name 'pg_upgrade_dump_*.log' \) -exec tail -n 10 {} + || :
+    fail "$(cat "$state/output")"
+}
+
+upgrade() {
+    bin=$package/bin
+    [ -n "$package" ] || bin=$(dirname "$(server_of "$DEPLOY_SYSTEM")")
+    cd /
+    on_failure give_up_upgrade
+    if [ "$(version_of "$DEPLOY_SYSTEM")" != "$to" ]; then
+        say "nothing to do, because the new system doesn't run PostgreSQL $to; services.postgresql.package chooses the version"
+        return
+    fi
+    old=$(cluster_of "$running")
+    new=$(cluster_of "$DEPLOY_SYSTEM")
+    check_links "$new"
+    check_mounted "$new"
+    new=$(resolve "$new")
+    case $new/ in "$(resolve "$old")"/*) fail "version $to needs a folder of its own, outside $old. Set services.postgresql.dataDir." ;; esac
+    stop_helpers
+    if is_upgraded; then
+        say "$new already has the upgraded data"
+        return
+    fi
+    rm -f "$state/upgraded"
+    begin_work "$new"
+    check_room "$old/" "$new"
+    start_old_server
+    make_new_cluster
+    run_pg_upgrade --check
+    stop_helpers
+
+    stop_services postgresql.service
+    say "upgrading $old to $new"
+    run_pg_upgrade
+    [ ! -e update_extensions.sql ] || say "afterwards, update the extensions: $(as_postgres cat update_extensions.sql)"
+    cd /
+    vacate "$new"
+    put_in_place "$new"
+    printf '%s\n' "$new" >"$state/upgraded"
+    say "the old cluster stays in $old"
+}
+
+# give_up_upgrade: the new cluster is outdated as soon as the old server runs again.
+give_up_upgrade() {
+    cd /
+    stop_helpers
+    if [ -e "$state/upgraded" ] && upgrade_is_due; then
+        new=$(cat "$state/upgraded")
+        (! has_files "$new" || move_aside "$new") || say "could not move $new aside"
+    fi
+    give_up
+}
