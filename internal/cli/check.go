@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -53,6 +54,9 @@ can run it before a commit and in CI. A key file that this machine doesn't have 
 					}
 				}
 				all := explanations(m)
+				for i, n := range m.Nodes {
+					all[i].Notes = append(all[i].Notes, danger.BroadAcceptances(n.Deploy.Accepted())...)
+				}
 				problems := undeployable(m.Nodes, f.job.NoSteps)
 				if f.json {
 					return cmp.Or(printJSON(p.Stdout, all), problems)

@@ -57,3 +57,9 @@ answers          after   web1, db
 		}
 	}
 }
+
+func TestCheckNotesAnAcceptanceOfAllData(t *testing.T) {
+	t.Parallel()
+	f := newFleetOnPaper(t, `{ nodes.web = node "web" // { deploy.acceptDangers = [ "state-directory" "unmount:/srv/my files" "firewall" ]; }; }`)
+	f.says(t, "check", 0, `web: note: acceptDangers has "state-directory" without a subject`, "no problems, 1 note")
+}

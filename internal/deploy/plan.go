@@ -195,6 +195,7 @@ func (w Planner) planDangers(ctx context.Context, p *report.Planned) {
 		w.Record.Add(found)
 		p.Dangers, p.Warnings = w.Record.Dangers(), append(p.Warnings, w.Record.Notes()[earlier:]...)
 		p.Alerts = append(p.Alerts, w.Record.Alerts()...)
+		p.AwaitsSteps = len(w.Record.PendingDangers()) > 0 && w.Record.End() == nil && w.Record.Plan().Settings.RefusesDangers()
 	}
 }
 

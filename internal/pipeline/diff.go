@@ -188,7 +188,7 @@ func compareNode(ctx context.Context, before, after *Pipeline, n nodemap.Node, f
 		return p
 	}
 	for i, d := range p.Dangers {
-		p.Dangers[i].Accepted = n.Deploy.Accepts(d.Name, d.Subject)
+		p.Dangers[i] = d.InReview(old, n)
 	}
 	compareSettings(&p, old, n)
 	p.Warnings = p.Warnings.Add(shown.changes(old, n, before.Map, after.Map)...)

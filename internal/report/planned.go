@@ -22,6 +22,8 @@ type Planned struct {
 	KeepsRestored bool `json:"-"`
 	// MayBeUnwell says that a health check has not passed on a host that is up to date.
 	MayBeUnwell bool `json:"-"`
+	// AwaitsSteps says that the node has a danger, and that an apply refuses it unless a step in `before` removes that.
+	AwaitsSteps bool `json:"-"`
 	// AwaitsBuild says that the host builds for itself, and that the plan lacks what it has not built yet.
 	AwaitsBuild bool `json:"-"`
 

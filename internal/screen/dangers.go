@@ -19,7 +19,7 @@ type sharedDanger struct {
 // With adds those of a node.
 func (all Dangers) With(node string, dangers []danger.Danger) Dangers {
 	for _, d := range dangers {
-		i := slices.IndexFunc(all, func(s sharedDanger) bool { return s.Text == d.Text && s.Accepted == d.Accepted })
+		i := slices.IndexFunc(all, func(s sharedDanger) bool { return s.Text == d.Text && s.Advice == d.Advice && s.Accepted == d.Accepted })
 		if i < 0 {
 			i, all = len(all), append(all, sharedDanger{Danger: d})
 		}
@@ -43,7 +43,7 @@ func (all Dangers) Text(on Layout) string {
 		}
 		if d.Advice != "" && !d.Accepted && !advised[d.Advice] && on.brevity < terse {
 			advised[d.Advice] = true
-			b.WriteString(Flow(under, report.Printable(d.Advice), under, on.prose()))
+			b.WriteString(Flow(under, d.Advice, under, on.prose()))
 		}
 	}
 	return b.String()
@@ -64,7 +64,9 @@ func (all Dangers) Markdown() string {
 		if d.Advice == "" || d.Accepted {
 			continue
 		}
-		text += ">   " + MarkdownAdvice(d.Advice) + "\n"
+		for line := range strings.SplitSeq(d.Advice, "\n") {
+			text += ">   " + MarkdownAdvice(line) + "\n"
+		}
 	}
 	return text + "\n"
 }

@@ -3,6 +3,7 @@ package scenario_test
 import (
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
@@ -26,7 +27,7 @@ const dataFlake = `{
       move = from: to: lib.moveData { service = "shop"; inherit from to; };
     in {
       first = shop "/var/lib/shop" { };
-      nodes.web = { deploy.settleTime = "0s"; } // import ./node.nix { inherit lib service front system shopWith shop move; };
+      nodes.web = { deploy.settleTime = "0s"; } // import ./node.nix { inherit lib service front system shopWith shop move; deploy-ssh.lib = lib; };
       step = builtins.head ((move "/var/lib/shop" "/srv/shop").on "move" { }).before;
     };
 }`
@@ -56,6 +57,17 @@ func (w dataWorld) node(fields string) {
 	}
 }
 
+// offered returns the text between backticks that begins with some words.
+func offered(t *testing.T, advice, start string) string {
+	t.Helper()
+	_, rest, found := strings.Cut(advice, "`"+start)
+	if !found {
+		t.Fatalf("%s is not offered in:\n%s", start, advice)
+	}
+	rest, _, _ = strings.Cut(rest, "`")
+	return start + rest
+}
+
 const (
 	shopMoves  = `toplevel = shop "/srv/shop" { }; modules = [ (move "/var/lib/shop" "/srv/shop") ];`
 	shopRuns   = "systemctl is-active shop; systemctl is-active front; "
@@ -68,8 +80,13 @@ func TestMoveData(t *testing.T) {
 	w := startDataWorld(t)
 	w.web(0, "cd /var/lib/shop; ln photos/cat link; mkdir empty; chown -R 1234:1235 .; chmod 2750 .")
 
+	t.Log("the refusal offers the line, and with it the plan passes")
+	const edit = `toplevel = shop "/srv/shop" { };`
+	w.node(edit)
+	w.node(edit + offered(t, w.deployer(verdict.ExitFailed, "deploy-ssh plan"), "modules = "))
+	w.deployer(0, "deploy-ssh plan", `A step must first remove a danger on web\.\n$`)
+
 	t.Log("a target with other files stops nothing")
-	w.node(shopMoves)
 	w.web(0, "mkdir /srv/shop; echo mine >/srv/shop/other")
 	w.deployer(verdict.ExitFailed, "deploy-ssh apply", "before-failed", "/srv/shop has other files")
 	w.web(0, shopRuns+"test ! -e /var/lib/shop/orders; rm /srv/shop/other")
@@ -167,6 +184,13 @@ func TestMoveDataOfOtherServices(t *testing.T) {
 	w.node(redis("pages") + `modules = [ (lib.moveData { service = "redis-web"; from = "/var/lib/redis-web"; to = "/var/lib/redis-pages"; }) ];`)
 	w.deployer(0, "deploy-ssh apply", "switched", "leaving out redis.conf")
 	w.web(0, "ls /var/lib/redis-pages; test -s /var/lib/redis-web/redis.conf", "^dump.rdb\nusers.conf\n$")
+
+	t.Log("the commands that a refusal offers leave out the same file")
+	w.web(0, `echo 'include "/run/redis-pages/nixos.conf"' >/var/lib/redis-pages/redis.conf`)
+	w.node(redis("shop"))
+	advice := w.deployer(verdict.ExitFailed, "deploy-ssh apply")
+	w.web(0, offered(t, advice, "systemctl stop")+"; "+offered(t, advice, "mkdir")+"; ls /var/lib/redis-shop", "^dump.rdb\nusers.conf\n$")
+	w.deployer(0, "deploy-ssh apply", "switched")
 }
 
 // killAtEveryChange kills the step before each command that changes the host, and then runs it as the next deploy would. It prints how
@@ -207,6 +231,6 @@ func TestMoveDataSurvivesAKill(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	w.web(0, "mkdir /srv/shop; "+killAtEveryChange, `killed \d\d times`)
+	w.web(0, "mount -t tmpfs tmpfs /srv; mkdir /srv/shop; "+killAtEveryChange, `killed \d\d times`)
 	w.web(0, "mount -t tmpfs tmpfs /srv/shop; "+killAtEveryChange, `killed \d\d times`)
 }

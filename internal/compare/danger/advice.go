@@ -2,8 +2,11 @@ package danger
 
 import (
 	"fmt"
+	"maps"
 	"path"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
@@ -11,7 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
-// This file says how to keep the data that a change would leave behind.
+// This file says how to keep the data that a change would leave behind: with a module of the library if one fits, or else by hand.
 
 // recipes are the sections of docs/data.md, by the names of dangers.
 var recipes = map[string]string{
@@ -21,26 +24,81 @@ var recipes = map[string]string{
 
 // loses is the danger of a copy that is not complete.
 func (c *Change) loses(text string, pair Copy, state CopyState) []finding {
+	advice := c.copyByHand(pair, state)
+	if module := c.moveModule(pair); module != "" {
+		offer := "To let the deploy copy the files, "
+		if state == outdated || state == nested {
+			offer += "move " + c.preview(pair.To) + " aside, and "
+		}
+		advice = offer + "put this in the node: " + moduleLine(module) + "\nOr copy them yourself. " + advice
+	}
+	return foundAbout(pair.From, text, advice)
+}
+
+func moduleLine(use string) string { return "`modules = [ (deploy-ssh.lib." + use + ") ];`" }
+
+// moveModule returns the use of moveData that makes a copy; empty if the module can't. A rollback waits for no step.
+func (c *Change) moveModule(pair Copy) string {
+	from, place, units := pair.From, c.preview(pair.To), c.unitsToStop(pair.From)
+	services := lists.Filter(units, func(unit string) bool { return strings.HasSuffix(unit, ".service") }) // it finds the sockets itself
+	knowsServices := len(services) > 0 && !strings.Contains(strings.Join(services, ""), "*")
+	areTwoFolders := isFolderPath(place) && !isWithin(place, from) && !isWithin(from, place) && !slices.Contains(c.Host.Kinds[from], isFile)
+	if c.Rollback || !knowsServices || !areTwoFolders {
+		return ""
+	}
+	service := strings.Join(lists.Map(services, nixString), " ")
+	if len(services) > 1 {
+		service = "[ " + service + " ]"
+	}
+	return fmt.Sprintf("moveData { service = %s; from = %s; to = %s; }", service, nixString(from), nixString(place))
+}
+
+// isFolderPath reports whether a result of [Change.preview] is a place to which files can be copied now.
+func isFolderPath(place string) bool { return place != "" && !strings.HasPrefix(place, "/dev/") }
+
+func (c *Change) copyByHand(pair Copy, state CopyState) string {
 	from, place := pair.From, c.preview(pair.To)
 	stop := "stop what uses the files"
 	if names := c.unitsToStop(from); len(names) > 0 {
 		stop = "run `systemctl stop " + shell.Line(names...) + "`"
 	}
-	bring := fmt.Sprintf("run `mkdir -p %s && cp -a %s`", shell.Line(place), shell.Line(from+"/.", place))
-	if slices.Contains(c.Host.Kinds[from], isFile) {
-		bring = "copy it to " + place
-	}
+	bring, leftOut := c.copyCommand(from, place)
 	switch {
-	case place == "" || strings.HasPrefix(place, "/dev/"):
-		bring = "copy them to the file system that will hold " + pair.To
+	case !isFolderPath(place):
+		bring, leftOut = "copy them to the file system that will hold "+pair.To, ""
 	case state == nested && !isWithin(from, place):
-		bring = "move all that is in " + path.Join(place, path.Base(from)) + " up one level"
+		bring, leftOut = "move all that is in "+path.Join(place, path.Base(from))+" up one level", ""
 	case isWithin(place, from) || isWithin(from, place):
-		bring = "move them to " + place
+		bring, leftOut = "move them to "+place, ""
 	case state == outdated:
 		bring = "move aside what is in " + place + ", and " + bring
 	}
-	return foundAbout(from, text, "On the host, first "+stop+". Then "+bring+", and try again.")
+	return "On the host, first " + stop + ". Then " + bring + ", and try again." + leftOut
+}
+
+// copyCommand also returns a sentence about what the command leaves out, if anything. moveData leaves out the same files.
+func (c *Change) copyCommand(from, place string) (bring, leftOut string) {
+	if slices.Contains(c.Host.Kinds[from], isFile) {
+		return "copy it to " + place, ""
+	}
+	command := fmt.Sprintf("mkdir -p %s && cp -a %s", shell.Line(place), shell.Line(from+"/.", place))
+	if gone := c.goneRuntimeFolders(from); len(gone) > 0 {
+		patterns := lists.Map(gone, func(folder string) string { return shell.Line("-e", folder+"/") })
+		command += fmt.Sprintf(" && find %s -maxdepth 1 -name '*.conf' -size -9 -exec grep -qF %s {} ';' -delete", shell.Line(place), strings.Join(patterns, " "))
+		leftOut = " That leaves out any small file of settings that names " + strings.Join(gone, " or ") + ", which the new system doesn't have."
+	}
+	return "run `" + command + "`", leftOut
+}
+
+// goneRuntimeFolders returns the folders in /run that the users of a folder lose, as a renamed service does.
+func (c *Change) goneRuntimeFolders(folder string) []string {
+	foldersOf := func(services []*system.Service) (all []string) {
+		for _, s := range services {
+			all = append(all, s.Settings.Words("RuntimeDirectory")...)
+		}
+		return lists.Map(lists.Union(all), func(name string) string { return path.Join("/run", name) })
+	}
+	return lists.Without(foldersOf(c.Old.Users(folder, system.Guessed)), foldersOf(slices.Collect(maps.Values(c.New.Services))))
 }
 
 // unitsToStop returns those of the host that write to a folder or start what does. It returns none if systemctl can't stop them all.
@@ -58,4 +116,41 @@ func (c *Change) unitsToStop(folder string) (names []string) {
 		}
 	}
 	return lists.Union(names)
+}
+
+// losesCluster is the danger of a PostgreSQL that would not find its present data.
+func (c *Change) losesCluster(m system.Move, text string, state CopyState) []finding {
+	f := finding{subject: subjectOf(m), text: text}
+	old := c.Old.Services[m.Service.Name]
+	keepsVersion := old != nil && len(old.Programs) > 0 && slices.EqualFunc(old.Programs, m.Service.Programs, system.Program.Is)
+	from, to := postgresVersion(old, m.From), postgresVersion(m.Service, m.To)
+	const byHand = "migrate the data to an empty %s first, as the NixOS manual describes."
+	switch {
+	case keepsVersion || (from == to && to != 0):
+		f.advice, f.recipe = c.loses(text, Copy{m.From, m.To}, state)[0].advice, recipes["state-directory"]
+	case c.Rollback:
+		f.advice = "To keep the data, see docs/data.md#" + recipes["downgrade"] + "."
+	case to != 0 && to < from:
+		f.advice, f.recipe = "Keep the newer version, or first dump what was written since the upgrade.", recipes["downgrade"]
+	case from != 0 && to != 0 && old != nil && old.Name == "postgresql":
+		module := moduleLine(fmt.Sprintf("postgresUpgrade { from = %d; to = %d; }", from, to))
+		f.advice = "To let the deploy upgrade the data, put this in the node: " + module + "\nOr " + fmt.Sprintf(byHand, m.To)
+	default:
+		f.advice = "Keep the present services.postgresql.package, dataDir and system.stateVersion, or " + fmt.Sprintf(byHand, m.To)
+	}
+	return []finding{f}
+}
+
+var leadingNumber = regexp.MustCompile(`^\d+`)
+
+// postgresVersion is the major version of a service's PostgreSQL, or else the name of its cluster's folder; 0 if neither tells.
+func postgresVersion(s *system.Service, cluster string) int {
+	version := path.Base(cluster)
+	if s != nil {
+		if i := slices.IndexFunc(s.Programs, func(p system.Program) bool { return strings.HasPrefix(p.Name, "postgresql") }); i >= 0 {
+			version = leadingNumber.FindString(s.Programs[i].Version)
+		}
+	}
+	major, _ := strconv.Atoi(version)
+	return major
 }

@@ -44,30 +44,17 @@ func (c *Change) judgeCluster(m system.Move) []finding {
 	if container := m.Service.Container; container != nil {
 		name += " in " + container.Title()
 	}
-	advice := "Keep the present services.postgresql.package, dataDir and system.stateVersion, or migrate the data to an empty " + is + " first, as the NixOS manual describes."
-	if c.Rollback {
-		advice = "To keep the data, see docs/data.md#" + recipes["downgrade"] + "."
-	}
-	loses := func(text string, state CopyState) []finding {
-		old, programs := c.Old.Services[m.Service.Name], m.Service.Programs
-		if old != nil && len(programs) > 0 && slices.EqualFunc(old.Programs, programs, system.Program.Is) { // no upgrade, so a copy will do
-			all := c.loses(text, Copy{was, is}, state)
-			all[0].subject, all[0].recipe = subjectOf(m), recipes["state-directory"]
-			return all
-		}
-		return foundAbout(subjectOf(m), text, advice)
-	}
 	if marker := c.preview(is + postgresMarker); marker == "" {
 		return doubt("whether " + name + " finds its data in " + is + ", which isn't mounted yet")
 	} else if c.Host.Paths[marker] == "" {
-		return loses(fmt.Sprintf("%s would start with an empty database in %s; its data is in %s", name, is, was), empty)
+		return c.losesCluster(m, fmt.Sprintf("%s would start with an empty database in %s; its data is in %s", name, is, was), empty)
 	}
 	used, left := c.Host.Modified[was+postgresControl], c.Host.Modified[c.preview(is+postgresControl)]
 	isCopy := left.Equal(used.Truncate(time.Second)) // tar keeps only whole seconds
 	if left.IsZero() || isCopy || !used.After(left) {
 		return nil
 	}
-	return loses(fmt.Sprintf("%s would start with an outdated database in %s; it has run in %s since that was last used", name, is, was), outdated)
+	return c.losesCluster(m, fmt.Sprintf("%s would start with an outdated database in %s; it has run in %s since that was last used", name, is, was), outdated)
 }
 
 // label matches the release in a version of NixOS, and the date of a flake or the number of a channel: 26.05.20260610.abc1234,

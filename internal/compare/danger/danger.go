@@ -73,12 +73,6 @@ func (d Danger) FailsDeploy(activates, reboots bool) bool {
 	return locksOut || (activates && slices.Contains(failedMounts, d.Name)) || (reboots && d.StopsBoot())
 }
 
-// StepCanRemove reports whether the danger depends on the host's files or devices, which a step can prepare.
-func (d Danger) StepCanRemove() bool {
-	others := slices.Concat(failedMounts, []string{"host-key", "login-key", "missing-interface", "initrd"})
-	return (d.Kind == Data && d.Name != OlderNixpkgs && d.Name != "downgrade") || slices.Contains(others, d.Name)
-}
-
 // Change is all that the rules look at.
 type Change struct {
 	Old, New System

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
 func runs(program, settings string) string {
@@ -106,7 +108,7 @@ func TestForesee(t *testing.T) {
 		var got []string
 		for _, d := range Foresee(c.Old.System, c.New.System) {
 			got = append(got, d.Acceptance())
-			if !strings.Contains(d.Advice, `deploy.acceptDangers = [ "`+d.Acceptance()+`" ];`) {
+			if d = d.InReview(nodemap.Node{}, nodemap.Node{}); !strings.Contains(d.Advice, `deploy.acceptDangers = [ "`+d.Acceptance()+`" ];`) {
 				t.Errorf("%s: got the advice %q", name, d.Advice)
 			}
 			if !slices.ContainsFunc(onHost, func(found Danger) bool { return found.Acceptance() == d.Acceptance() }) {

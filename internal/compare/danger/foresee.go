@@ -2,8 +2,12 @@ package danger
 
 import (
 	"fmt"
+	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
 // This file words the dangers for a pull request, where no host is asked.
@@ -11,24 +15,49 @@ import (
 // Foresee returns the moves of data and the major downgrades that two systems show without a host.
 func Foresee(before, after *system.System) (all []Danger) {
 	c := Change{Old: System{System: before}, New: System{System: after}}
-	add := func(name string, f finding, otherwise string) {
-		d := c.danger(name, Data, f)
-		d.Text += "; the host decides whether the deploy is refused"
-		d.Advice += fmt.Sprintf(" %s, put this in the node: %s", otherwise, MapLine(d.Acceptance()))
-		all = append(all, d)
-	}
-	for _, m := range c.moves() {
-		f := finding{subject: subjectOf(m), text: fmt.Sprintf("%s would look for its data in %s instead of %s", m.Service.Title(), m.To, m.From)}
-		f.advice = "Stop the service and copy the data first, which needs no acceptance."
-		if m.IsCluster {
-			f.advice = "Migrate or copy the data first, which needs no acceptance."
-			add("postgresql", f, "To start afresh")
-		} else if m.Certain {
-			add("state-directory", f, "To start afresh")
+	add := func(name string, findings []finding) {
+		for _, f := range findings {
+			all = append(all, c.danger(name, Data, f))
 		}
 	}
-	for _, f := range c.downgradesOnData(func(p system.Path) bool { return p.Certainty >= system.Likely }, func(system.Move) bool { return false }) {
-		add("downgrade", f, "To downgrade")
+	for _, m := range c.moves() {
+		text := fmt.Sprintf("%s would look for its data in %s instead of %s", m.Service.Title(), m.To, m.From)
+		if m.IsCluster {
+			add("postgresql", c.losesCluster(m, text, empty))
+		} else if m.Certain {
+			add("state-directory", c.loses(text, Copy{m.From, m.To}, empty))
+		}
 	}
+	add("downgrade", c.downgradesOnData(func(p system.Path) bool { return p.Certainty >= system.Likely }, func(system.Move) bool { return false }))
 	return all
+}
+
+// InReview adds to a result of [Foresee] what a deploy would do about it. old is the node in the earlier revision.
+func (d Danger) InReview(old, node nodemap.Node) Danger {
+	effect := effectOf(d.Acceptance())
+	if d.Accepted = node.Deploy.Accepts(d.Name, d.Subject); d.Accepted || !node.Deploy.RefusesDangers() {
+		d.Text += "; nothing refuses this, so unless the data is in place, " + effect
+		return d
+	}
+	d.Text += "; the host decides whether the deploy is refused"
+
+	var names []string
+	bringsStep := false
+	for _, step := range node.Before {
+		if d.MayBeRemovedBy(step) {
+			names = append(names, strconv.Quote(step.Name))
+			bringsStep = bringsStep || !slices.ContainsFunc(old.Before, func(o nodemap.Step) bool { return o.Name == step.Name })
+		}
+	}
+	d.Advice += fmt.Sprintf("\nIf you accept the danger instead, %s. For that, put this in the node: %s", effect, MapLine(node.Deploy.Accepted(), d.Acceptance()))
+	if len(names) == 0 {
+		return d
+	}
+	steps := "The deploy first runs the step " + strings.Join(names, " and the step ") + ", and is refused unless the data is then in place."
+	if bringsStep { // the author has most likely followed the advice
+		d.Advice = steps
+	} else {
+		d.Advice = steps + "\n" + d.Advice
+	}
+	return d
 }

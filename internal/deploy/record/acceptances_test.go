@@ -26,6 +26,10 @@ func TestAnAcceptanceCoversItsSubject(t *testing.T) {
 	situations{
 		"both are offered": {finds(shop, notes, shop), says("--accept-danger state-directory:/var/lib/notes,state-directory:/var/lib/shop}"),
 			means(`deploy.acceptDangers = [ "state-directory:/var/lib/notes" "state-directory:/var/lib/shop" ];`)},
+		"what it does comes first": {finds(shop), means("If you accept it instead, the service runs without its files. For that, add"), says("[{again ")},
+		"the line keeps the others": {accepting(shop.Acceptance()), finds(shop, notes),
+			means(`deploy.acceptDangers = [ "state-directory:/var/lib/shop" "state-directory:/var/lib/notes" ];`)},
+		"a space and a comma":       {accepting("state-directory:/srv/my files,old"), finds(lostFolder("/srv/my%20files%2Cold")), next(job.Copy)},
 		"its subject":               {accepting(shop.Acceptance()), finds(shop), next(job.Copy)},
 		"another subject":           {accepting(shop.Acceptance()), finds(shop, notes), is(verdict.Refused), says("--accept-danger state-directory:/var/lib/notes}")},
 		"a folder below it":         {accepting(shop.Acceptance()), finds(lostFolder("/var/lib/shop/db")), is(verdict.Refused)},

@@ -102,11 +102,11 @@ func (r *Record) AroundSteps(e Inspection) Inspection {
 	if e.Failure != "" && len(e.Dangers) == 0 {
 		e.Dangers = r.PendingDangers()
 	}
-	if r.plan.Rollback != nil || !r.awaitsSteps() {
+	if r.plan.Rollback != nil {
 		return e
 	}
 	e.Dangers = slices.DeleteFunc(slices.Clone(e.Dangers), func(d danger.Danger) bool {
-		waits := d.StepCanRemove() && !r.acceptsDanger(d)
+		waits := r.awaitsStepFor(d) && !r.acceptsDanger(d)
 		if waits {
 			e.Pending = append(e.Pending, d)
 			e.Alerts = append(e.Alerts, "unless a step in `before` prevents it, "+d.Text+" ["+d.Name+"]")
@@ -116,11 +116,11 @@ func (r *Record) AroundSteps(e Inspection) Inspection {
 	return e
 }
 
-// awaitsSteps reports whether a step in `before` is still to come that may change something.
-func (r *Record) awaitsSteps() bool {
+// awaitsStepFor reports whether a step in `before` is still to come that may remove a danger.
+func (r *Record) awaitsStepFor(d danger.Danger) bool {
 	return r.Next().Rank <= job.Before.Rank && slices.ContainsFunc(r.plan.Foreseen(), func(p steps.Planned) bool {
 		step, _ := r.job.Step(p.Name)
-		return p.Part == steps.Before && (p.State == steps.Runs || p.State == steps.Later) && step.Acts() && step.Get == nil
+		return p.Part == steps.Before && (p.State == steps.Runs || p.State == steps.Later) && d.MayBeRemovedBy(step)
 	})
 }
 
@@ -132,7 +132,7 @@ func (r *Record) PendingDangers() []danger.Danger {
 // Inspected reports whether the last search for dangers was about these moves, and still counts.
 func (r *Record) Inspected(moves []job.Move) bool {
 	e, _ := last[Inspection](r)
-	return slices.Equal(e.Moves, moves) && (len(e.Pending) == 0 || r.awaitsSteps())
+	return slices.Equal(e.Moves, moves) && (len(e.Pending) == 0 || slices.ContainsFunc(e.Pending, r.awaitsStepFor))
 }
 
 // Dangers are those that the last search has found.

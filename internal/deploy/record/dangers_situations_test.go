@@ -43,7 +43,7 @@ func TestDangersInADeploy(t *testing.T) {
 	listed := question("dangers in the result", func(w *world) int { return len(w.result().Dangers) })
 	const likely = "likely cause"
 	situations{
-		"two databases move":              {finds(movedData, movedData), is(verdict.Refused), because(cause.RefusedDanger), says(movedData.Text), omits("{again"), omits("postgresql,")},
+		"two databases move":              {finds(movedData, movedData), is(verdict.Refused), because(cause.RefusedDanger), says(movedData.Text), omits("postgresql,")},
 		"only a boot entry":               {goal(job.GoalBoot), finds(movedData), is(verdict.Refused)},
 		"only an activation":              {goal(job.GoalTest), finds(missingDisk), is(verdict.Refused)},
 		"the plan has accepted it":        {planned(missingDisk, true), finds(missingDisk), next(job.Copy)},
@@ -92,7 +92,9 @@ func TestOnlyAnOverrideThatCanSucceedIsOffered(t *testing.T) {
 
 func TestDangersAreJudgedAfterTheSteps(t *testing.T) {
 	pending := question("pending dangers", func(w *world) int { return len(w.r.PendingDangers()) })
-	stepped := all(with(drain), finds(movedData), goesOn, pending(1), in(job.Checks), in(job.Copy), func(w *world) { w.do(in(w.r.Next())) }, pass(drain))
+	copies := steps.Acted{Part: steps.Before, Step: nodemap.Step{Name: "copy", Run: script, Undo: script}}
+	fromDeployer := steps.Acted{Part: steps.Before, Step: nodemap.Step{Name: "copy", Run: script, Place: drain.Step.Place}}
+	stepped := all(with(copies), finds(movedData), goesOn, pending(1), in(job.Checks), in(job.Copy), func(w *world) { w.do(in(w.r.Next())) }, pass(copies))
 	checked := steps.Acted{Part: steps.Before, Step: nodemap.Step{Name: "copy", Run: script, Check: &nodemap.Check{Port: 80}}}
 	requirement := steps.Acted{Part: steps.Before, Step: nodemap.Step{Name: "up", Check: &nodemap.Check{Port: 80}}}
 	found := searches(record.Inspection{Dangers: []danger.Danger{movedData}})
@@ -103,15 +105,19 @@ func TestDangersAreJudgedAfterTheSteps(t *testing.T) {
 		"the step removes it":        {stepped, searches(record.Inspection{}), next(job.Switch), omits(movedData.Text)},
 		"the step doesn't":           {stepped, found, is(verdict.Refused), says("--accept-danger postgresql"), omits("unless a step")},
 		"the second search fails":    {stepped, searches(record.Inspection{Failure: "no find"}), is(verdict.Refused), says(movedData.Text)},
-		"it is announced":            {with(drain), finds(movedData), says("unless a step in `before` prevents it, the data moves [postgresql]")},
-		"no step can open the port":  {with(drain), finds(closedPort, movedData), is(verdict.Refused), pending(1)},
-		"an accepted one":            {with(drain), accepting(movedData.Name), finds(movedData), goesOn, pending(0)},
+		"it is announced":            {with(copies), finds(movedData), says("unless a step in `before` prevents it, the data moves [postgresql]")},
+		"no step can open the port":  {with(copies), finds(closedPort, movedData), is(verdict.Refused), pending(1)},
+		"a drain moves no data":      {with(drain), finds(movedData), is(verdict.Refused), pending(0)},
+		"but it may attach a disk":   {with(drain), finds(missingDisk), goesOn, pending(1)},
+		"a copy beside a drain":      {with(drain, copies), finds(movedData), goesOn, pending(1)},
+		"a copy from the deployer":   {with(fromDeployer), finds(movedData), goesOn, pending(1)},
+		"an accepted one":            {with(copies), accepting(movedData.Name), finds(movedData), goesOn, pending(0)},
 		"its check fails":            {with(checked), checks(false), found, goesOn},
 		"it has nothing to do":       {with(checked), checks(true), found, is(verdict.Refused)},
 		"only a requirement":         {with(requirement), finds(movedData), is(verdict.Refused)},
 		"only a get":                 {with(fetch), finds(movedData), is(verdict.Refused)},
 		"only after the activation":  {with(migrate), finds(movedData), is(verdict.Refused)},
-		"--no-steps":                 {with(drain), noSteps, finds(movedData), is(verdict.Refused)},
-		"a boot entry takes no step": {with(drain), goal(job.GoalBoot), finds(movedData), is(verdict.Refused)},
+		"--no-steps":                 {with(copies), noSteps, finds(movedData), is(verdict.Refused)},
+		"a boot entry takes no step": {with(copies), goal(job.GoalBoot), finds(movedData), is(verdict.Refused)},
 	}.run(t)
 }

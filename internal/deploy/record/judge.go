@@ -54,6 +54,7 @@ func Judge(r *Record, call advice.Call) report.Result {
 	} else if len(p.Targets) == 1 {
 		c.Chosen, c.Selector = p.Targets[0].Chosen, c.Node+"."+p.Targets[0].Name
 	}
+	c.Accepted = p.Node.Deploy.Accepted()
 	c.Edited = r.Outcome().editedUnits()
 	c.FailedDowngrades = r.Outcome().lastingDowngrades()
 	// A service whose reload has failed still runs with its old settings, as a firewall does. A reboot would end that.

@@ -308,10 +308,9 @@ func (e LoginRegained) assess(r *Record) finding {
 	return ends(verdict.AfterFailed, why).because(cause.StepsUndone)
 }
 
-// drains reports whether a step may take the host out of a pool: it runs on the deployer, and has an undo.
 func (r Steps) drains(name string) bool {
 	step, _ := r.job.Step(name)
-	return step.OnDeployer() && !step.Undo.IsZero()
+	return step.Drains()
 }
 
 // Draining are the steps that keep the host drained after the cleanup, whichever deploy has begun them.

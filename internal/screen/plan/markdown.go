@@ -40,7 +40,7 @@ func (v *planView) markdown() string {
 	})
 
 	revisions := lists.Map(v.all, func(n report.Planned) string { return n.Revision })
-	head := "### " + screen.MarkdownText(strings.TrimSuffix(v.ending(), ".")) + "\n\n" + v.dangers().Markdown() + screen.CacheWarning(v.sum) + screen.RevisionLine(revisions)
+	head := "### " + screen.MarkdownText(strings.TrimSuffix(v.ending(), ".")) + "\n\n" + v.dangers().Markdown() + v.afterDangersInMarkdown() + screen.CacheWarning(v.sum) + screen.RevisionLine(revisions)
 	if all := alerts(v.all); len(all) > 0 {
 		head += "> [!WARNING]\n"
 		for _, alert := range all {

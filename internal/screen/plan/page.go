@@ -11,7 +11,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -264,12 +263,11 @@ func (p *page) reboot(n report.Planned) {
 // refused shows a node on which an apply would fail.
 func (p *page) refused(n report.Planned) {
 	p.what = string(n.Verdict)
-	reason := strings.Join(message.In(n.Reason).Of(message.RefusedDanger).Strings(), "; ") // their remedies follow the plan
-	if reason == "" {
-		reason = n.Reason.Whole()
+	isExplainedLater := isRefusedForDangers(n)
+	if !isExplainedLater {
 		p.line("meaning", "%s", n.Meaning)
 	}
-	if reason != "" {
+	if reason := n.Reason.Whole(); reason != "" && !isExplainedLater {
 		p.line("reason", "%s", reason)
 	}
 	if n.Now != nil && !n.Now.NoSystem {
@@ -280,6 +278,9 @@ func (p *page) refused(n report.Planned) {
 	}
 	p.steps(n)
 	p.state(n)
+	if isExplainedLater {
+		return
+	}
 	if n.Next != "" {
 		p.line("next", "%s", n.Next)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -317,16 +318,9 @@ func (v *planView) closing(hint string) string {
 	}
 	b.WriteString(screen.Flow("", strings.TrimPrefix(hint+"\n"+v.ending(), "\n"), "", v.on.Width))
 	if dangers := v.dangers().Text(v.on); dangers != "" {
-		b.WriteString("\n" + dangers)
+		b.WriteString("\n" + dangers + v.afterDangers())
 	}
 	return b.String()
-}
-
-func (v *planView) dangers() (all screen.Dangers) {
-	for _, n := range v.all {
-		all = all.With(n.Node, n.Dangers)
-	}
-	return all
 }
 
 // hint says how to see what the last layout lacks.
@@ -580,6 +574,9 @@ func (v *planView) ending() string {
 		end += " There is no plan for " + screen.NodeSpans(v.sum.Failed) + "."
 	default:
 		end += " Apply would fail on " + screen.NodeSpans(v.sum.Failed) + "."
+	}
+	if waiting := lists.Filter(v.all, func(n report.Planned) bool { return n.AwaitsSteps }); len(waiting) > 0 {
+		end += " A step must first remove a danger on " + nodeSpans(waiting) + "."
 	}
 	if v.sum.Interrupted {
 		return "Interrupted. " + end

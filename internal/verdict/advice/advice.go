@@ -41,6 +41,8 @@ type Case struct {
 	FailedDowngrades []string
 	// Losses are the dangers that would refuse a rollback to Back.
 	Losses []danger.Danger
+	// Accepted are the acceptances of dangers that the map gives the node.
+	Accepted []string
 	// PendingKernel says that the run has switched to a system whose kernel or kernel modules the host has not booted.
 	PendingKernel bool
 	// OnDeployer says that the host is the machine that we run on, which we never reboot.
@@ -131,7 +133,7 @@ func For(c Case) Advice {
 	if c.Verdict == verdict.RolledBack || c.Cause.Kind == cause.LockOutSentBack {
 		c.Call = c.Call.without("accept-danger") // or a retry before the fix would cut the host off again
 	}
-	fill := strings.NewReplacer("SUBJECT", c.Cause.Subject, "MAPLINE", danger.MapLine(c.Cause.Subject)).Replace
+	fill := strings.NewReplacer("SUBJECT", c.Cause.Subject, "EFFECTS", danger.Effects(c.Cause.Subject), "MAPLINE", danger.MapLine(c.Accepted, c.Cause.Subject)).Replace
 	a := Advice{Reason: Reason(c.Decision), Meaning: cmp.Or(c.State.Say(meanings[c.Cause.Kind]), general.Meaning), Next: cmp.Or(fill(r.next), general.Next)}
 	switch { // in these cases the reason already has the rest of the verdict's meaning
 	case c.Verdict == verdict.WentBack && (c.Cause.Kind == cause.TestLoginUnsigned || c.Cause.Kind == cause.TestLoginHeld):

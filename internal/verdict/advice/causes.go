@@ -318,10 +318,10 @@ var byCause = map[cause.Kind]row{
 		"Clear that variable on the host with SUBJECT, then run again.",
 		[]command{clearBootVariable, again}},
 
-	// A system was refused because of a danger. A plain retry would be refused again.
-	cause.RefusedDanger:   {"", "Fix the danger. If you mean this change, add --accept-danger SUBJECT, or put this in the node: MAPLINE", []command{acceptDanger}},
+	// A system was refused because of a danger. The acceptance comes last, because a tired person pastes the first command.
+	cause.RefusedDanger:   {"", "Fix the danger, and run again. If you accept it instead, EFFECTS. For that, add --accept-danger SUBJECT, or put this in the node: MAPLINE", []command{again, acceptDanger}},
 	cause.FatalDanger:     {"", "Change the setting that causes the danger. If you accepted SUBJECT, the deploy would fail and might cut the host off.", nil},
-	cause.RefusedRollback: {"", "Deploy a fix instead, or see docs/data.md#go-back-after-an-upgrade. To roll back anyway, add --accept-danger SUBJECT.", []command{generations, acceptDanger}},
+	cause.RefusedRollback: {"", "Deploy a fix instead, or see docs/data.md#go-back-after-an-upgrade. If you roll back anyway, EFFECTS. For that, add --accept-danger SUBJECT.", []command{generations, acceptDanger}},
 
 	// These are about profiles beside a NixOS system. The result names the state of each one itself.
 	cause.UnfitProfile:     {"", "Correct the profile or its user, then run again.", []command{explain, again}},
