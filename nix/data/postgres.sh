@@ -14,10 +14,12 @@ stop_helpers() { if systemctl is-active --quiet "$scope"; then systemctl stop "$
 # server_of SYSTEM: prints the program that its service runs.
 server_of() { unit_text "$1" postgresql.service | sed -n 's/^ExecStart=\([^ ][^ ]*\).*/\1/p' | tail -n 1; }
 
+major_version() { "$1" --version | sed 's/^[^0-9]*\([0-9]*\).*/\1/'; }
+
 # version_of SYSTEM: prints its major version. If a script starts the server, the name of the data folder has to tell.
 version_of() {
     case $(server_of "$1") in
-    */postgres) "$(server_of "$1")" --version | sed 's/^[^0-9]*\([0-9]*\).*/\1/' ;;
+    */postgres) major_version "$(server_of "$1")" ;;
     *) basename "$(cluster_of "$1")" ;;
     esac
 }
@@ -73,18 +75,23 @@ make_new_cluster() {
     chown -h postgres: "$work"
     cd "$work" || exit # for the socket and the reports of pg_upgrade
     # shellcheck disable=SC2086 # a list of options
-    as_postgres "$bin/initdb" --pgdata="$work/data" $options >/dev/null
-    as_postgres grep -qx "$to" "$work/data/PG_VERSION" || fail "\`package\` is not PostgreSQL $to."
+    as_postgres "$bin/initdb" --pgdata="$work/data" $options >"$state/output" 2>&1 || fail "$(cat "$state/output")"
     new_settings | as_postgres tee -a "$work/data/postgresql.conf" >/dev/null
 }
 
-# run_pg_upgrade OPTION...: its errors refer to reports in the work folder, which a failure removes.
+# reports: prints what the errors of pg_upgrade refer to, since a failure removes the work folder. To find out whether the old
+# server runs, pg_upgrade tries to start it, so the error about its lock file means nothing.
+reports() {
+    as_postgres find "$work" -name '*.txt' -exec head -n 20 {} +
+    as_postgres find "$work" -name 'pg_upgrade_*.log' -exec grep -hE 'ERROR:|FATAL:' {} + | grep -v 'lock file' | tail -n 5
+}
+
+# run_pg_upgrade OPTION...
 run_pg_upgrade() {
     systemd-run --quiet --scope --collect --unit="$scope" -- setpriv --reuid postgres --regid postgres --init-groups -- \
         "$bin/pg_upgrade" --old-bindir="$(dirname "$(server_of "$running")")" --new-bindir="$bin" \
         --old-datadir="$old" --new-datadir="$work/data" "$@" >"$state/output" 2>&1 && return
-    as_postgres find "$work" \( -name '*.txt' -o -name 'pg_upgrade_server.log' -o -name 'pg_upgrade_dump_*.log' \) -exec tail -n 10 {} + || :
-    fail "$(cat "$state/output")"
+    fail "$(grep -v ' ok$' "$state/output" && reports)"
 }
 
 upgrade() {
@@ -96,6 +103,7 @@ upgrade() {
         say "nothing to do, because the new system doesn't run PostgreSQL $to; services.postgresql.package chooses the version"
         return
     fi
+    if [ -e "$bin/postgres" ] && [ "$(major_version "$bin/postgres")" != "$to" ]; then fail "\`package\` is not PostgreSQL $to."; fi
     old=$(cluster_of "$running")
     new=$(cluster_of "$DEPLOY_SYSTEM")
     check_links "$new"

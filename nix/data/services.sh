@@ -45,7 +45,7 @@ stop_services() {
     for unit in $all; do
         if is_running "$unit"; then printf '%s\n' "$unit" >>"$state/stopped"; fi
     done
-    say "stopping$all"
+    say "stopping${all% }"
     # shellcheck disable=SC2086 # a list of units
     systemctl stop -- $all
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // installPostgres gives a host the real PostgreSQL 17 and 18 from conda-forge, and returns their parent folder. They work only under
-// the path where they were installed, which is in the cache directory.
+// the path where they were installed, so this machine keeps them in the same place.
 func installPostgres(t *testing.T, h *rig.Host) string {
 	const folder = "/var/cache/deploy-ssh-postgresql"
 	for _, major := range []string{"17", "18"} {
@@ -48,7 +48,7 @@ func TestPostgresUpgrade(t *testing.T) {
 	t.Parallel()
 	w := startDataWorld(t)
 	programs := installPostgres(t, w.rig.Host("web"))
-	// As on NixOS, a script links the settings. The ones of version 18 preload a library.
+	// As on NixOS, a script links the settings.
 	runs := func(major int, settings string) string {
 		return fmt.Sprintf(`toplevel = system {
 			"postgresql.service" = service ''
@@ -80,11 +80,12 @@ func TestPostgresUpgrade(t *testing.T) {
 	w.node(runs(18, "") + upgrade(17))
 	w.deployer(verdict.ExitFailed, "deploy-ssh apply", "`package` is not PostgreSQL 18")
 	w.node(runs(18, "shared_preload_libraries = 'missing'") + upgrade(18))
-	w.deployer(verdict.ExitFailed, "deploy-ssh apply", `could not access file "missing"`)
-	w.node(runs(18, "shared_preload_libraries = 'pg_stat_statements'") + upgrade(18))
 	w.deployer(verdict.ExitFailed, "deploy-ssh apply", "before-failed", "public.odd.f")
+	w.web(0, sql("drop table odd"))
+	w.deployer(verdict.ExitFailed, "deploy-ssh apply", `could not access file "missing"`)
 	want(t, "the services' runs", w.web(0, invocations), before)
-	w.web(0, sql("drop table odd")+"ls /var/lib/postgresql", "TABLE\n17\n$")
+	w.web(0, "ls /var/lib/postgresql", "^17\n$")
+	w.node(runs(18, "shared_preload_libraries = 'pg_stat_statements'") + upgrade(18))
 
 	t.Log("the step is killed while pg_upgrade has started a server of its own")
 	w.deployer(0, "setsid sh -c 'echo $$ >/root/pid; exec deploy-ssh apply' >/dev/null 2>&1 </dev/null &")
@@ -92,7 +93,7 @@ func TestPostgresUpgrade(t *testing.T) {
 		step=$(ps -o pgid= -p $(pgrep -x pg_upgrade)); kill -STOP -$((step)); echo $((step)) >/root/step`)
 	w.deployer(0, "kill -KILL $(cat /root/pid)")
 	w.web(0, "kill -KILL -$(cat /root/step); ! systemctl is-active front")
-	w.deployer(0, "deploy-ssh apply --force-unlock", "switched")
+	w.deployer(0, "deploy-ssh apply", "switched")
 	w.web(0, allRun+sql("select count(*) from orders")+sql("show data_checksums")+sql("show server_encoding")+sql("show server_version")+"ls /var/lib/postgresql",
 		"100\noff\nLATIN1\n18.*\n17\n18\n$")
 
