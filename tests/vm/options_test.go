@@ -35,6 +35,7 @@ A node map is plain data, and needs none of this. With deploy-ssh [as an input](
 	"| `lib.mkNodes { inherit (self) nixosConfigurations; }` | a node map of all configurations; it also takes `nodes`, `defaults`, `rollout`, `order`, `combined` and `recipients` |\n" +
 	"| `checks = deploy-ssh.lib.checks self.nodes;` | makes `nix flake check` refuse a map that the program would refuse |\n" +
 	"| `lib.mkModule` | makes a [module](steps.md#modules) of steps, facts and secrets |\n" +
+	"| `lib.moveData`, `lib.postgresUpgrade` | modules that [move or upgrade the data](data.md) of a service |\n" +
 	"| `lib.types { inherit lib; }` | option types for the [node map](reference/node-map.md): `nodeMap`, and for its parts `node`, `listedNode` (with `name`), `nodeWith` (with a module of yours), `mapDefaults`, `entry`, `shared`, `expect` and `environmentMap` |\n" +
 	"| `templates.default`, `templates.flake-parts` | flakes to [start from](first-deploy.md) |\n"
 
