@@ -1,4 +1,5 @@
 # Finds the secrets of sops-nix and agenix, and masks their values before a log leaves the host.
+# uses: values.sh
 # global: find_declared - for awk programs that need the declared secrets
 
 # find_declared is an awk function that fills secrets and reload_units. Those of sops-nix are in its manifests, and those of
@@ -24,40 +25,64 @@ function find_declared(    installers, i) {
         read_declared(current "etc/systemd/system/" installers[i] ".service")
 }'
 
-# hide_secrets is an awk function that copies text to masked. It keeps the length, because the deployer follows a log by its bytes.
-# journalctl's JSON has a value with escapes, or as a list of bytes if its message has colours.
-hide_secrets='
-function add_mask(value,    mask) {
-    mask = value
-    gsub(/./, "x", mask)
-    masks[value] = mask
-}
-function add_value(value,    i, code, codes, mask) {
-    gsub(/^[ \t]+|[ \t\r]+$/, "", value)
-    if (length(value) < 8) return
-    add_mask(value)
-    if (value ~ /^["\047].*["\047]$/) add_value(substr(value, 2, length(value) - 2))
-    if (has_bytes) for (i = 1; i <= length(value); i++) {
-        codes = codes "," (code = index(bytes, substr(value, i, 1)))
-        mask = mask "," (code < 10 ? code : code < 100 ? 88 : 120)
+# read_secrets is an awk function that fills values, and lengths with those of the values that have the same first characters.
+# journalctl's JSON has a value with escapes. The modules for home-manager decrypt into a user's runtime folder. Root follows
+# no link there, which could lead to all files of the host.
+read_secrets='
+BEGIN { shortest = 6 }
+function remember(value,    start) {
+    if (value in values) return
+    values[value]
+    start = substr(value, 1, shortest)
+    if (!index(lengths[start], " " length(value) " ")) lengths[start] = lengths[start] " " length(value) " "
+    if (!escaping && gsub(/["\\]/, "\\\\&", value) + gsub(/\t/, "\\t", value)) {
+        escaping = 1
+        remember(value)
+        escaping = 0
     }
-    if (has_bytes) masks[substr(codes, 2)] = substr(mask, 2)
-    if (gsub(/["\\]/, "\\\\&", value) + gsub(/\t/, "\\t", value)) add_mask(value)
 }
-function read_secrets(    i, path, command, line) {
-    has_bytes = index(text, "\"MESSAGE\":[")
-    for (i = 1; i < 256; i++) bytes = bytes sprintf("%c", i)
+function read_secrets(    path, paths, print_all, command, line, seen) {
+    has_read = 1
     find_declared()
-    for (path in secrets) command = command " \047" path "\047"
-    command = "exec find -L " run "agenix* " run "secrets*" command " -type f -size -1000k -exec awk 1 {} + 2>/dev/null"
-    while ((command | getline line) > 0) if (!seen[line]++) for (add_value(line); sub(/^[^=]*=/, "", line); add_value(line))
-        if (match(line, /[ ;&]/)) add_value(substr(line, 1, RSTART - 1))
+    for (path in secrets) paths = paths " \047" path "\047"
+    print_all = " -type f -size -1000k -exec awk 1 {} + 2>/dev/null"
+    command = "find -L " run "agenix* " run "secrets*" paths print_all "; exec find " of_users print_all
+    while ((command | getline line) > 0) if (!seen[line]++) add_line("", line)
+}'
+
+# hide_secrets is an awk function that returns a line with x in the place of each value. It keeps the length, because the deployer
+# follows a log by its bytes. It looks up what is at each place of the line, so its time doesn't depend on the number of values.
+# hide_in_bytes is for journalctl's JSON, which has a message with colours as a list of bytes.
+hide_secrets='
+function hide_secrets(line,    last, at, size, i, done, masked, mask) {
+    last = length(line) - shortest + 1
+    if (last > 0 && !has_read) read_secrets()
+    for (at = 1; at <= last; at++) if (substr(line, at, shortest) in lengths) {
+        for (i = split(lengths[substr(line, at, shortest)], size, " "); i > 0; i--) {
+            mask = substr(line, at, size[i])
+            if (at + length(mask) - 1 <= done || !(mask in values)) continue
+            if (at <= done) mask = substr(mask, done - at + 2)
+            else masked = masked substr(line, done + 1, at - done - 1)
+            gsub(/./, "x", mask)
+            masked = masked mask
+            done = length(masked)
+        }
+    }
+    return masked substr(line, done + 1)
 }
-function hide_secrets(    value, at, found) {
-    if (bytes == "") read_secrets()
-    masked = text
-    for (value in masks) for (at = 0; (found = index(substr(text, at + 1), value)); at += found)
-        masked = substr(masked, 1, at + found - 1) masks[value] substr(masked, at + found + length(value))
+function hide_in_bytes(line,    before, after, count, code, i, plain, masked) {
+    if (!match(line, /"MESSAGE":\[[0-9,]+\]/)) return hide_secrets(line)
+    before = substr(line, 1, RSTART + 10)
+    after = substr(line, RSTART + RLENGTH - 1)
+    count = split(substr(line, RSTART + 11, RLENGTH - 12), code, ",")
+    for (i = 1; i <= count; i++) plain = plain sprintf("%c", code[i] > 0 ? code[i] + 0 : 1)
+    masked = hide_secrets(plain)
+    line = hide_secrets(before)
+    for (i = 1; i <= count; i++) {
+        if (substr(masked, i, 1) == "x" && code[i] >= 10) code[i] = code[i] < 100 ? 88 : 120
+        line = line (i > 1 ? "," : "") code[i]
+    }
+    return line hide_secrets(after)
 }'
 
 # mask_text is an awk program. The names of units in the switch's messages stay, because the deployer judges by them, and an
@@ -69,13 +94,10 @@ BEGIN {
     RS = "\n"
     if ((grows || length(text) == 65536) && match(text, /.*\n/)) text = substr(text, 1, RLENGTH)
     else if (grows && length(text) < 65536) text = ""
-    if (text == "") exit
-    hide_secrets()
-    split(text, plain, "\n")
-    count = split(masked, lines, "\n")
+    count = split(text, plain, "\n")
     for (i = 1; i <= count; i++) {
         kept = match(plain[i], /^(warning: the following units failed: .*|[A-Za-z ]+ the following [a-z ]*units: .*|Failed to (start|restart|reload|stop) [^ :]+[.][a-z]+)/) ? RLENGTH : 0
-        printf "%s%s%s", substr(plain[i], 1, kept), substr(lines[i], kept + 1), (i < count ? "\n" : "")
+        printf "%s%s%s", substr(plain[i], 1, kept), hide_in_bytes(substr(plain[i], kept + 1)), (i < count ? "\n" : "")
     }
 }'
 
@@ -86,16 +108,32 @@ with_declared() {
     LC_ALL=C awk -v current=/run/current-system/ -v run=/run/ -v store=/nix/store/ "$@" "$program"
 }
 
-has_secrets() { set -- /run/agenix* /run/secrets* && { [ -e "$1" ] || [ -e "$2" ]; }; }
+# users_secrets are patterns for the folders of the modules for home-manager, on Linux and on macOS.
+users_secrets='/run/user/*/agenix.d /run/user/*/secrets.d /var/folders/*/*/T/agenix.d /var/folders/*/*/T/secrets.d'
 
-# mask_secrets 0|1: masks each line of a secret and each value after "=", from eight characters on. With 1, or for a whole chunk of a
-# log, it drops an unfinished last line, which may end in half a secret.
-mask_secrets() { with_declared "$hide_secrets$mask_text" -v grows="${1:-0}"; }
+has_secrets() {
+    local folder
+    for folder in /run/agenix* /run/secrets* $users_secrets; do
+        [ ! -e "$folder" ] || return 0
+    done
+    return 1
+}
+
+# with_masks PROGRAM [OPTION...]: runs an awk program that can call hide_secrets.
+with_masks() {
+    local program="$find_values$read_secrets$hide_secrets$1"
+    shift
+    with_declared "$program" -v of_users="$users_secrets" "$@"
+}
+
+# mask_secrets 0|1: masks each line of a secret and the values in it. With 1, or for a whole chunk of a log, it drops an unfinished
+# last line, which may end in half a secret.
+mask_secrets() { with_masks "$mask_text" -v grows="${1:-0}"; }
 
 # mask_lines: masks each line as soon as it arrives. It also ends at the mark that end_lines prints.
 # shellcheck disable=SC2016 # an awk program
 mask_lines() {
-    with_declared "$hide_secrets"'{ last = sub(/\004end$/, ""); text = $0; hide_secrets(); printf "%s%s", masked, (last ? "" : "\n"); fflush() } last { exit }'
+    with_masks '{ last = sub(/\004end$/, ""); printf "%s%s", hide_in_bytes($0), (last ? "" : "\n"); fflush() } last { exit }'
 }
 
 # end_lines: the spaces fill the buffer of mawk, which reads whole blocks. Only a subshell dies if the reader has gone by then.

@@ -32,10 +32,15 @@ func TestAHostMasksTheSecretsOfSopsAndAgenix(t *testing.T) {
 		{"bytes in JSON", env, "Password", "", coloured("is Password!"), coloured("is XXxxxxxx!")},
 		{"a template of sops-nix", "/run/secrets.d/1/rendered/a", "password", "", "password\n", x(8) + "\n"},
 		{"a path of its own", "/var/key", "password", "", "password\n", x(8) + "\n"},
+		{"sops-nix for home-manager", "/run/user/1000/secrets.d/1/a", "password", "", "password\n", x(8) + "\n"},
+		{"agenix for home-manager", "/run/user/1000/agenix.d/1/a", "password", "", "password\n", x(8) + "\n"},
+		{"on a Mac", "/var/folders/ab/cd/T/secrets.d/1/a", "password", "", "password\n", x(8) + "\n"},
+		{"another file of a user", "/run/user/1000/other", "password", "", "password\n", "password\n"},
+		{"two that overlap", env, "abcdefgh\nefghijkl\nabcdefghi", "", "-abcdefghijkl-abcdefgh", "-" + x(12) + "-" + x(8)},
 		{"another file", "/var/other", "password", "", "password\n", "password\n"},
-		{"a failed unit", env, "DB_USER=paperless", "", failed + "no role paperless\n", failed + "no role " + x(9) + "\n"},
-		{"a restarted one", env, "DB_USER=paperless", "", "restarting the following units: paperless.service", "restarting the following units: paperless.service"},
-		{"a refused job", env, "DB_USER=paperless", "", "Failed to start paperless.service: paperless\n", "Failed to start paperless.service: " + x(9) + "\n"},
+		{"a failed unit", env, "ROLE=paperless", "", failed + "no role paperless\n", failed + "no role " + x(9) + "\n"},
+		{"a restarted one", env, "ROLE=paperless", "", "restarting the following units: paperless.service", "restarting the following units: paperless.service"},
+		{"a refused job", env, "ROLE=paperless", "", "Failed to start paperless.service: paperless\n", "Failed to start paperless.service: " + x(9) + "\n"},
 		{"no unit", env, "KEY=password", "", "Failed to start password\n\n", "Failed to start " + x(8) + "\n\n"},
 		{"an unfinished line", env, "password", "1", "password\npass", x(8) + "\n"},
 		{"a long one", env, "password", "1", strings.Repeat("a", 1<<16), strings.Repeat("a", 1<<16)},
@@ -47,6 +52,20 @@ func TestAHostMasksTheSecretsOfSopsAndAgenix(t *testing.T) {
 			})
 			if got := h.Output(Scripts.Program("declared.sh", nil).String() + "\nmask_secrets " + tt.grows + " </var/log"); got != tt.want {
 				t.Errorf("expected %.80q, got %.80q", tt.want, got)
+			}
+		})
+	}
+	scripttest.Each(t, "a user's link is not followed", func(t *testing.T, h *scripttest.Host) {
+		h.Put(scripttest.Files{"/var/data/file": "password", "/run/user/1000/secrets.d": "-> /var/data", "/run/user/1000/agenix.d/1": "-> /var/data"})
+		if got := h.Output(Scripts.Program("declared.sh", nil).String() + "\necho password | mask_secrets"); got != "password\n" {
+			t.Errorf("got %q", got)
+		}
+	})
+	for file, want := range map[string]string{env: "yes\n", "/run/user/1000/secrets.d/1/a": "yes\n", "/run/user/1000/bus": "no\n"} {
+		scripttest.Each(t, "has_secrets with "+file, func(t *testing.T, h *scripttest.Host) {
+			h.Write(file, "password")
+			if got := h.Output(Scripts.Program("declared.sh", nil).String() + "\nhas_secrets && echo yes || echo no"); got != want {
+				t.Errorf("expected %q, got %q", want, got)
 			}
 		})
 	}

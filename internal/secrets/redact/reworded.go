@@ -61,10 +61,34 @@ const deepestJSON = 3
 
 // valuesIn returns the parts of a text that are secrets of their own.
 func valuesIn(text string, levels int) []string {
-	all := append(assigned(text), assigned(echo(text))...)
+	all := slices.Concat(assigned(text), assigned(echo(text)), settingValues(text))
 	if levels > 0 {
 		for _, value := range besides(text, jsonValues(text)...) {
 			all = append(append(all, value), valuesIn(value, levels-1)...)
+		}
+	}
+	return all
+}
+
+var (
+	// settingLine matches a line of YAML, TOML, INI or an environment file. Its groups are the name, and the value in double quotes,
+	// in single quotes, or without any.
+	settingLine = regexp.MustCompile(`(?m)^[ \t]*(?:- +|export +)?([\w.-]+)(?:[ \t]*=|:[ \t])[ \t]*(?:"((?:[^"\\\n]|\\.)*)"|'((?:[^'\n]|'')*)'|(\S.*?))(?:[ \t]+#.*)?[ \t\r]*$`)
+	secretName  = regexp.MustCompile(`(?i)(?:pass|passwd|password|passphrase|pwd|secret|token|key|psk)$`)
+	// generated matches a value without spaces that has letters and digits, and is neither a path nor a host name.
+	generated = regexp.MustCompile(`^[^\s./]*(?:\d[^\s./]*\pL|\pL[^\s./]*\d)[^\s.]*$`)
+)
+
+// settingValues returns the values in a file of settings that are secret by their names or their looks. Other values stay,
+// because the names of hosts and services are also in the commands that we suggest.
+func settingValues(text string) (all []string) {
+	for _, found := range settingLine.FindAllStringSubmatch(text, -1) {
+		name, value := found[1], found[2]+strings.ReplaceAll(found[3], "''", "'")+found[4]
+		if found[2] != "" {
+			_ = json.Unmarshal([]byte(`"`+value+`"`), &value) // with other escapes, it stays as written
+		}
+		if len(value) >= 6 && secretName.MatchString(name) || len(value) >= 12 && generated.MatchString(value) {
+			all = append(all, value)
 		}
 	}
 	return all
