@@ -17,11 +17,13 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/planfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input/inputfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -136,7 +138,7 @@ func (p *Pipeline) loadPlanned(ctx context.Context) (err error) {
 		if slices.Contains(p.unbuiltNodes, n.Name) {
 			if other := lists.Without(payloadPaths(n.Node), payloadPaths(p.Nodes[i])); other != nil || p.Nodes[i].EvalError != "" {
 				return fmt.Errorf("applying the plan %s: this machine's store lacks what was planned for node %s, and the flake doesn't build the same now\n"+
-					"  check out the plan's commit, or plan again\n  %s", plan.Name, n.Name, cmp.Or(p.Nodes[i].EvalError, "planned: "+strings.Join(other, ", ")))
+					"  %s\n  %s", plan.Name, n.Name, checkoutAdvice(n.Revision), cmp.Or(p.Nodes[i].EvalError, "planned: "+strings.Join(other, ", ")))
 			}
 		} else if n.Planned.Verdict != verdict.Skipped {
 			p.Nodes[i].SetParts(n.Node)
@@ -150,6 +152,17 @@ func (p *Pipeline) loadPlanned(ctx context.Context) (err error) {
 		}
 	}
 	return nil
+}
+
+// checkoutAdvice says how to get the flake that a plan was made from.
+func checkoutAdvice(planned *host.Revision) string {
+	switch {
+	case !planned.Valid():
+		return "restore the flake that was planned, or plan again"
+	case planned.Dirty:
+		return fmt.Sprintf("plan again, because the plan was made from the commit %.12s with uncommitted changes", planned.Commit)
+	}
+	return fmt.Sprintf("check out the plan's commit, %.12s, or plan again", planned.Commit)
 }
 
 // checkUnchanged compares the map with the one of the plan file.
@@ -177,7 +190,7 @@ func configSum(path string) (string, error) {
 	if path == "" {
 		return "", nil
 	}
-	text, err := os.ReadFile(path)
+	text, err := inputfile.Read(path, input.SSHFile)
 	if err != nil {
 		return "", fmt.Errorf("reading the ssh client configuration: %w", err)
 	}

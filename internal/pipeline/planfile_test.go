@@ -67,3 +67,16 @@ func TestPlanKeepsTheNamesOfTheMap(t *testing.T) {
 		t.Errorf("the plan has %+v", got)
 	}
 }
+
+func TestAdviceNamesThePlansCommit(t *testing.T) {
+	commit := strings.Repeat("0123456789", 4)
+	for want, planned := range map[string]*host.Revision{
+		"check out the plan's commit, 012345678901, or plan again":                                    {Commit: commit},
+		"plan again, because the plan was made from the commit 012345678901 with uncommitted changes": {Commit: commit, Dirty: true},
+		"restore the flake that was planned, or plan again":                                           nil,
+	} {
+		if got := checkoutAdvice(planned); got != want {
+			t.Errorf("expected %q, got %q", want, got)
+		}
+	}
+}

@@ -23,6 +23,10 @@ var (
 	Secret   = Limit{"a secret", 1 << 20}
 	// SecretFile has room for the armor and the recipients of the largest secret.
 	SecretFile = Limit{"an encrypted secret", 2 << 20}
+	// SSHKey is also for a public key and a certificate.
+	SSHKey = Limit{"an ssh key", 1 << 20}
+	// SSHFile has room for some hundred thousand known hosts.
+	SSHFile = Limit{"ssh's settings or host keys", 64 << 20}
 	// Names is more than Nix accepts as arguments.
 	Names  = Limit{"a list of nodes", 1 << 20}
 	Report = Limit{"a report", ReportBytes}
