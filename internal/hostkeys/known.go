@@ -81,7 +81,11 @@ const lookUpTimeout = 30 * time.Second
 // finds them in its clean form: hashed names, patterns and markers are read by OpenSSH itself.
 // ssh may not see them all, see [Entry.Hidden]. A file that is missing or unreadable has none.
 func LookUp(ctx context.Context, runner child.Runner, file, name string) ([]Entry, error) {
-	return search(ctx, runner, file, input.Lines(read(file)), name)
+	text, err := read(file)
+	if err != nil {
+		return nil, err
+	}
+	return search(ctx, runner, file, input.Lines(text), name)
 }
 
 // search looks a name up in a text that stands for the file.
@@ -108,9 +112,12 @@ func keygen(ctx context.Context, runner child.Runner, subject, text string, args
 }
 
 // RevokedIn returns the entries of a known_hosts file that revoke a key, for any host. A file that can't be read has none.
-func RevokedIn(file string) []Entry {
-	var all []Entry
-	for i, line := range strings.Split(input.Lines(read(file)), "\n") {
+func RevokedIn(file string) (all []Entry, err error) {
+	text, err := read(file)
+	if err != nil {
+		return nil, err
+	}
+	for i, line := range strings.Split(input.Lines(text), "\n") {
 		if !strings.Contains(line, "@revoked") {
 			continue
 		}
@@ -119,7 +126,7 @@ func RevokedIn(file string) []Entry {
 			all = append(all, e)
 		}
 	}
-	return all
+	return all, nil
 }
 
 // parseFound reads what `ssh-keygen -F` prints: for each entry a comment that

@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input/inputfile"
 )
 
 // krlMagic begins a key revocation list in OpenSSH's binary format.
@@ -16,7 +16,7 @@ const krlMagic = "SSHKRL\n\x00"
 
 // Listed returns an entry that revokes each of the keys which a file for RevokedHostKeys has.
 func Listed(ctx context.Context, runner child.Runner, file string, keys []string) (entries []Entry, err error) {
-	text, err := os.ReadFile(file)
+	text, err := inputfile.Read(file, input.SSHFile)
 	if err != nil {
 		return nil, fmt.Errorf("reading RevokedHostKeys: %w", err)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input/inputfile"
 )
 
 // ssh passes over each line of a known_hosts file that it can't read, without a word, and then takes the host for a new
@@ -18,13 +19,17 @@ import (
 
 const saveAs = "save the file as UTF-8 without a byte order mark, with plain spaces and the line ends of Unix"
 
-// read returns the text of a regular file; it is empty for any other, and for one that can't be read.
-func read(file string) string {
+// read returns the text of a regular file; it is empty for any other, and for one that can't be read. One that is too large
+// is an error, because ssh would still read it, and so knows keys that we don't.
+func read(file string) (string, error) {
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
-		return ""
+		return "", nil
 	}
-	text, _ := os.ReadFile(file)
-	return string(text)
+	text, err := inputfile.Read(file, input.SSHFile)
+	if errors.As(err, new(*input.TooLarge)) {
+		return "", err
+	}
+	return string(text), nil
 }
 
 // Hidden returns an error if ssh doesn't see the entry when it reads the file itself.
@@ -33,7 +38,10 @@ func (e Entry) Hidden() error {
 	if n := slices.IndexFunc(words, func(word string) bool { return strings.HasPrefix(word, "AAAA") }); n >= 0 {
 		words = words[:n+1] // without the comment
 	}
-	raw := read(e.File)
+	raw, err := read(e.File)
+	if err != nil {
+		return err
+	}
 	for line := range strings.Lines(raw) {
 		seen := strings.FieldsFunc(strings.TrimRight(line, "\r\n"), func(r rune) bool { return r == ' ' || r == '\t' })
 		if len(seen) >= len(words) && slices.Equal(seen[:len(words)], words) {
@@ -61,7 +69,10 @@ const anyKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAA
 // Damaged returns an error if a line of the file was meant to hold a key for the name, but nobody can read it: the
 // key is cut or wrapped, the names have blanks between them, or two lines have become one.
 func Damaged(ctx context.Context, runner child.Runner, file, name string) error {
-	text := read(file)
+	text, err := read(file)
+	if err != nil {
+		return err
+	}
 	if strings.Contains(text, "\x00") { // as after PowerShell's >>
 		return fmt.Errorf("ssh can't read all of %s, which may have a key for %s\n%s", file, name, saveAs)
 	}
@@ -104,8 +115,8 @@ func lostHosts(line string) string {
 // EndLine gives a file its final newline, if it lacks one. OpenSSH 9.2 adds a first key right behind the last one, and
 // then reads neither.
 func EndLine(file string) error {
-	if text := read(file); text == "" || strings.HasSuffix(text, "\n") {
-		return nil
+	if text, err := read(file); text == "" || strings.HasSuffix(text, "\n") {
+		return err
 	}
 	opened, err := os.OpenFile(file, os.O_WRONLY|os.O_APPEND, 0)
 	if err != nil {

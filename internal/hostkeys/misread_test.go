@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 	"golang.org/x/sys/unix"
 )
@@ -16,8 +17,8 @@ import (
 func TestEndLine(t *testing.T) {
 	for text, want := range map[string]string{"": "", "a\n": "a\n", "a\nb": "a\nb\n"} {
 		file := write(t, text)
-		if err := EndLine(file); err != nil || read(file) != want {
-			t.Errorf("%q becomes %q (%v), want %q", text, read(file), err, want)
+		if err := EndLine(file); err != nil || textOf(t, file) != want {
+			t.Errorf("%q becomes %q (%v), want %q", text, textOf(t, file), err, want)
 		}
 	}
 }
@@ -51,7 +52,32 @@ func TestRemovedLineIsNotHidden(t *testing.T) {
 func TestAPipeHasNoKeys(t *testing.T) {
 	pipe := filepath.Join(t.TempDir(), "known_hosts")
 	must(t, unix.Mkfifo(pipe, 0o600))
-	if got := RevokedIn(pipe); got != nil { // reading it would never end
+	if got, err := RevokedIn(pipe); got != nil || err != nil { // reading it would never end
 		t.Errorf("got %v", got)
+	}
+}
+
+func textOf(t *testing.T, file string) string {
+	t.Helper()
+	text, err := read(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text
+}
+
+// If it counted as empty, a known host would be a new one, and a revoked key a good one.
+func TestATooLargeFileIsAnError(t *testing.T) {
+	file := write(t, "")
+	if err := os.Truncate(file, input.SSHFile.Bytes+1); err != nil {
+		t.Fatal(err)
+	}
+	_, lookingUp := LookUp(t.Context(), nil, file, "web")
+	_, revoking := RevokedIn(file)
+	_, listing := Listed(t.Context(), nil, file, nil)
+	for _, err := range []error{lookingUp, revoking, listing} {
+		if !errors.As(err, new(*input.TooLarge)) || !strings.Contains(err.Error(), file) {
+			t.Errorf("expected an error about the size of %s, got %v", file, err)
+		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input/inputfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tempdir"
 )
 
@@ -38,15 +39,18 @@ func move(from, to string, keep bool) error {
 	if err := unix.Flock(int(source.Fd()), unix.LOCK_EX); err != nil { // #nosec G115 -- a descriptor is C's int
 		return err
 	}
-	text, err := os.ReadFile(from)
+	text, err := inputfile.Read(from, input.SSHFile)
 	if err == nil {
 		err = os.MkdirAll(filepath.Dir(to), 0o700)
 	}
 	if err != nil {
 		return err
 	}
-	had, _ := os.ReadFile(to)
-	there := strings.Split(input.Lines(string(had)), "\n")
+	had, err := read(to)
+	if err != nil {
+		return err
+	}
+	there := strings.Split(input.Lines(had), "\n")
 	missing := slices.DeleteFunc(strings.Split(input.Lines(string(text)), "\n"), func(line string) bool { return line == "" || slices.Contains(there, line) })
 	if len(missing) > 0 {
 		err = AppendLines(to, missing)

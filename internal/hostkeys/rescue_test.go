@@ -58,8 +58,8 @@ func TestRescueNeverLosesOrAdoptsAKey(t *testing.T) {
 		if tt.moves {
 			has, lacks = lacks, has
 		}
-		if read(has) != line || exists(lacks) {
-			t.Errorf("%s: %s has %q, and %s has %q", tt.name, has, read(has), lacks, read(lacks))
+		if textOf(t, has) != line || exists(lacks) {
+			t.Errorf("%s: %s has %q, and %s has %q", tt.name, has, textOf(t, has), lacks, textOf(t, lacks))
 		}
 	}
 }

@@ -38,7 +38,7 @@ func TestFormsOfARevocation(t *testing.T) {
 		if err := os.WriteFile(file, []byte("# @revoked web "+key+"\n @revoked\tweb "+form+"\r\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got := RevokedIn(file); len(got) != 1 || got[0].Key != key || got[0].Line != 2 {
+		if got, err := RevokedIn(file); err != nil || len(got) != 1 || got[0].Key != key || got[0].Line != 2 {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

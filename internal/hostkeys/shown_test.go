@@ -32,11 +32,11 @@ func TestWitnessKeepsNodeAndJumpHostApart(t *testing.T) {
 		if _, err := check(); err == nil {
 			t.Errorf("%s: one login can check two keys", shown.Host)
 		}
-		if own := ParseRecord(read(RecordOf(witness, login))); slices.Contains(own, shown) != shown.Node {
+		if own := ParseRecord(textOf(t, RecordOf(witness, login))); slices.Contains(own, shown) != shown.Node {
 			t.Errorf("%s: the login's record has %+v", shown.Host, own)
 		}
 	}
-	if got := ParseRecord(read(Record(witness))); !slices.Equal(got, all) {
+	if got := ParseRecord(textOf(t, Record(witness))); !slices.Equal(got, all) {
 		t.Errorf("got %+v, want %+v", got, all)
 	}
 }

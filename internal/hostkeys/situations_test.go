@@ -137,7 +137,7 @@ func TestWhereAKeyIsRevoked(t *testing.T) {
 	if _, err := Listed(t.Context(), runner, krl+".missing", []string{keyA}); err == nil {
 		t.Error("a missing list revokes nothing")
 	}
-	got := RevokedIn(write(t, "web "+keyA+"\nweb "+keyA+" not @revoked\n@revoked db "+keyB+"\n"))
+	got, _ := RevokedIn(write(t, "web "+keyA+"\nweb "+keyA+" not @revoked\n@revoked db "+keyB+"\n"))
 	if len(got) != 1 || got[0].Line != 3 {
 		t.Errorf("known_hosts revokes %v", got)
 	}

@@ -17,6 +17,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input/inputfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -256,6 +258,6 @@ func rereadable(path string) error {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() && path != os.DevNull {
 		return fmt.Errorf("%s is not a regular file; save the configuration in one, because every connection reads it again", path)
 	}
-	_, err := os.ReadFile(path)
+	_, err := inputfile.Read(path, input.SSHFile)
 	return err
 }

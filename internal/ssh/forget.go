@@ -10,6 +10,8 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input/inputfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
@@ -61,7 +63,7 @@ const keepShared = "other hosts rely on such a line, so keep it\nif this one was
 
 // removes tries on a copy whether ssh-keygen removes all that a file has for a name.
 func (c *Client) removes(ctx context.Context, file, name string) bool {
-	text, err := os.ReadFile(file)
+	text, err := inputfile.Read(file, input.SSHFile)
 	if err != nil {
 		return false
 	}

@@ -74,8 +74,9 @@ type Identity struct {
 	checked []*checked
 	// revoked are the entries of the known_hosts files that revoke a key, under any name.
 	revoked []hostkeys.Entry
-	// searched are the files that were searched for such entries.
-	searched []string
+	// searched are the files that were searched for such entries, and searchErr says why some of them could not be.
+	searched  []string
+	searchErr error
 	// lists are files for RevokedHostKeys by host, see [revokedKeys.lendList].
 	lists map[string]string
 	// substitutes are those that the ssh at hand knows, see [substitutes].

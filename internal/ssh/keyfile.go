@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input/inputfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"golang.org/x/crypto/ssh"
 )
@@ -32,7 +34,7 @@ func (c *Client) checkKey(ctx context.Context, path, agent string) error {
 	}
 	var text []byte
 	if err == nil {
-		text, err = os.ReadFile(path)
+		text, err = inputfile.Read(path, input.SSHKey)
 	}
 	if err != nil {
 		return fmt.Errorf("the key file %s can't be read: %w", path, unwrapped(err))
@@ -81,7 +83,7 @@ func (c *Client) protectedKey(ctx context.Context, path string, text []byte, age
 
 // publicHalf is found where ssh finds it: in FILE.pub, or in front of the protected part.
 func publicHalf(path string, text []byte) (ssh.PublicKey, error) {
-	if beside, err := os.ReadFile(path + ".pub"); err == nil {
+	if beside, err := inputfile.Read(path+".pub", input.SSHKey); err == nil {
 		if public, _, _, _, err := ssh.ParseAuthorizedKey(beside); err == nil {
 			return public, nil
 		}
@@ -183,11 +185,11 @@ func (c *Client) agentKeys(ctx context.Context, agent string) (string, error) {
 	return string(listed.Stdout), err
 }
 
-// readRegular returns nothing for a file that is unreadable, or that could block, such as a pipe.
+// readRegular returns nothing for a key file that is unreadable or too large, or that could block, such as a pipe.
 func readRegular(path string) []byte {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return nil
 	}
-	text, _ := os.ReadFile(path)
+	text, _ := inputfile.Read(path, input.SSHKey)
 	return text
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input/inputfile"
 )
 
 // This file is about the files that ssh reads, where people have saved them in a form that it misreads.
@@ -33,14 +34,14 @@ func (c *Client) mend(path string) (string, error) {
 	if err != nil || !info.Mode().IsRegular() || tooOpen(info) {
 		return path, nil // checkKey says why
 	}
-	raw, _ := os.ReadFile(path)
+	raw, _ := inputfile.Read(path, input.SSHKey) // checkKey reports the error
 	clean := input.Lines(string(raw))
 	if clean == string(raw) {
 		return path, nil
 	}
 	name := fmt.Sprintf("key-%.8x", sha256.Sum256([]byte(path)))
 	for _, ending := range []string{".pub", "-cert.pub"} {
-		if beside, err := os.ReadFile(path + ending); err == nil {
+		if beside, err := inputfile.Read(path+ending, input.SSHKey); err == nil {
 			if _, err := c.Dir.Write(name+ending, input.Lines(string(beside))); err != nil {
 				return "", err
 			}
@@ -80,7 +81,7 @@ func noKey(text, words string) error {
 
 // readConfig reads the operator's client configuration. ssh would take a byte order mark for a part of the first keyword.
 func readConfig(path string) (string, error) {
-	text, err := os.ReadFile(path)
+	text, err := inputfile.Read(path, input.SSHFile)
 	if err != nil {
 		return "", fmt.Errorf("reading the client configuration: %w", err)
 	}

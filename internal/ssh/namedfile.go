@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input/inputfile"
 	"golang.org/x/crypto/ssh"
 )
 
@@ -83,7 +84,7 @@ func (cfg configurer) expanded(ctx context.Context, value string) (string, error
 
 // checkCertificate returns why a file is not a certificate to log in with; nil when it is one.
 func checkCertificate(path string) error {
-	text, err := os.ReadFile(path)
+	text, err := inputfile.Read(path, input.SSHKey)
 	if err != nil {
 		return fmt.Errorf("the certificate file %s can't be read: %w", path, unwrapped(err))
 	}

@@ -15,7 +15,10 @@ import (
 func (rk revokedKeys) noteRevoked(files []string) {
 	for _, file := range files {
 		if !slices.Contains(rk.searched, file) {
-			rk.searched, rk.revoked = append(rk.searched, file), addEntries(rk.revoked, hostkeys.RevokedIn(file))
+			revoked, err := hostkeys.RevokedIn(file)
+			rk.searched = append(rk.searched, file)
+			rk.revoked = addEntries(rk.revoked, revoked)
+			rk.searchErr = cmp.Or(rk.searchErr, err)
 		}
 	}
 }
@@ -47,6 +50,9 @@ func (rk revokedKeys) revocations(node bool) string {
 
 // revoke has the witness name the revocations to ssh. If another command has its place, a pin's file names them.
 func (rk revokedKeys) revoke() error {
+	if rk.searchErr != nil {
+		return rk.searchErr
+	}
 	if rk.Pinned && rk.Effective.Get("knownhostscommand") != hostkeys.Command(rk.files.witness, true) {
 		if _, err := (&RunDir{Path: rk.dir}).Write("pin", hostkeys.PinFile(rk.Settings.HostKeys)+rk.revocations(false)); err != nil {
 			return err

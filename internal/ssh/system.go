@@ -3,13 +3,14 @@ package ssh
 import (
 	"crypto/sha256"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input/inputfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -39,7 +40,7 @@ var (
 // A relative Include there starts in base, but ssh looks in ~/.ssh once our file includes it, and misses it without a word.
 // above are the files that include path.
 func anchored(dir *RunDir, base, path string, above []string) (string, error) {
-	text, err := os.ReadFile(path)
+	text, err := inputfile.Read(path, input.SSHFile)
 	if err != nil || slices.Contains(above, path) {
 		return path, nil // ssh reports that, or passes over the file
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input/inputfile"
 )
 
 // keyring has the private keys of the person at the deployer.
@@ -69,14 +69,7 @@ func newKeys(ctx context.Context, local child.Local, atHand bool) Keys {
 }
 
 // readKeyFile reads a file of keys, which may be a pipe.
-func readKeyFile(path string) ([]byte, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = file.Close() }()
-	return input.Secret.Read(file)
-}
+func readKeyFile(path string) ([]byte, error) { return inputfile.Read(path, input.Secret) }
 
 // lockedKey is an ssh key with a passphrase. The private part is not needed to know which files it opens.
 type lockedKey struct {
@@ -200,7 +193,7 @@ func (k *keyring) addSSH(file string, text []byte) error {
 	}
 	public := locked.PublicKey
 	if public == nil { // an older format, which has it encrypted
-		line, _ := os.ReadFile(file + ".pub")
+		line, _ := inputfile.Read(file+".pub", input.SSHKey)
 		public, _, _, _, _ = ssh.ParseAuthorizedKey(input.Decode(line))
 	}
 	if public == nil {
