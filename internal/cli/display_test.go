@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -18,10 +17,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen/screentest"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
-
-var updateScreens = flag.Bool("update", false, "rewrite the golden screens")
 
 // scene is a run as a series of screens.
 type scene struct {
@@ -122,13 +120,13 @@ func (s scene) watch(t *testing.T, name, size string) {
 		if shot.tmux != "" {
 			tmux(strings.Fields(shot.tmux)...)
 		}
-		if *updateScreens {
+		if *screentest.Update {
 			time.Sleep(2 * time.Second)
 		}
 		for began := time.Now(); ; time.Sleep(30 * time.Millisecond) {
 			got := seen + tmux("capture-pane", "-p", "-S", "-") + end
 			modes := tmux("display-message", "-p", "#{cursor_flag} #{wrap_flag} #{alternate_on}")
-			if modes == "1 1 0" && (*updateScreens || strings.HasPrefix(string(want), got)) {
+			if modes == "1 1 0" && (*screentest.Update || strings.HasPrefix(string(want), got)) {
 				seen = got
 				break
 			}
@@ -137,7 +135,7 @@ func (s scene) watch(t *testing.T, name, size string) {
 			}
 		}
 	}
-	if *updateScreens {
+	if *screentest.Update {
 		if err := os.WriteFile(file, []byte(seen), 0o644); err != nil {
 			t.Fatal(err)
 		}

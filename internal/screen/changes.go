@@ -18,8 +18,13 @@ import (
 // fewChanges is how many names of one kind a terminal shows without --verbose.
 const fewChanges = 8
 
-// changeLines returns a line such as "restarted nginx.service" for each kind of change in a result.
-func (s Layout) changeLines(r report.Result) (lines []string) {
+// changeLines says what has changed on a good node, and gives the commands for what is left to do.
+func (s Layout) changeLines(r report.Result) []string {
+	return append(s.whatChanged(r), lists.Map(offeredAfter(r), labelledCommand)...)
+}
+
+// whatChanged returns a line such as "restarted nginx.service" for each kind of change in a result.
+func (s Layout) whatChanged(r report.Result) (lines []string) {
 	c := cmp.Or(r.Changes, &report.Changes{})
 	var ran []string
 	for _, step := range r.Steps {
@@ -47,12 +52,15 @@ func (s Layout) changeLines(r report.Result) (lines []string) {
 			lines = append(lines, kind.words+": "+report.Printable(names))
 		}
 	}
-	for _, command := range r.Commands {
-		if !r.Rollback || r.Verdict != verdict.Unchanged { // the hosts that a rollback leaves alone share one, in its first lines
-			lines = append(lines, labelledCommand(command))
-		}
-	}
 	return lines
+}
+
+// offeredAfter returns the commands of a good result. The hosts that a rollback leaves alone share one, in its first lines.
+func offeredAfter(r report.Result) []report.Command {
+	if r.Rollback && r.Verdict == verdict.Unchanged {
+		return nil
+	}
+	return r.Commands
 }
 
 func labelledCommand(c report.Command) string { return c.Label() + ": " + report.Printable(c.Line) }

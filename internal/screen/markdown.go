@@ -17,22 +17,34 @@ const LongestComment = 60_000
 // plainWord matches a word or a number that means nothing to Markdown or GitHub, with the punctuation around it.
 var plainWord = regexp.MustCompile(`^\(?(?:\pL[\pL\d]*(?:[-']\pL+\d*)*|[-+−]?\d+(?:\.\d+)*\pL*|[-→?…])\)?[,;:.]?$`)
 
-// quoteOrWord matches a word, or a name in quotes, which may have several.
-var quoteOrWord = regexp.MustCompile(`\(?"(?:[^"\\]|\\.)*"\S*|\S+`)
+// quoteOrWord matches a word, or a name in quotes or a command in backticks, which may have several.
+var quoteOrWord = regexp.MustCompile(`\(?"(?:[^"\\]|\\.)*"\S*|\(?\x60[^\x60]+\x60\S*|\S+`)
+
+// inBackticks matches a command that needs no other code span around it.
+var inBackticks = regexp.MustCompile("^`[^`]+`$")
+
+// manualSection matches a reference to our manual. In a pull request, it looks like a file of the reader's own repository.
+var manualSection = regexp.MustCompile(`(?:^|\s)docs/[a-z-]+\.md#[a-z0-9-]+`)
+
+func namingManual(text string) string {
+	return manualSection.ReplaceAllString(text, "$0 in deploy-ssh's manual")
+}
 
 // MarkdownText makes a text of a host or a map safe in a line of Markdown. Any word that is not plain goes into a code span, where no
-// tag, link or mention means anything.
+// tag, link or mention means anything. What is between backticks stays in one piece, so that it can be pasted.
 func MarkdownText(text string) string {
-	words := quoteOrWord.FindAllString(strings.Join(strings.Fields(report.Printable(text)), " "), -1)
+	words := quoteOrWord.FindAllString(namingManual(report.Printable(text)), -1)
 	for i, word := range words {
 		if plainWord.MatchString(word) {
 			continue
 		}
 		opened := strings.TrimLeft(word, "(")
 		bare := strings.TrimRight(opened, "),;:.")
-		if bare == "" {
+		switch {
+		case inBackticks.MatchString(bare):
+		case bare == "":
 			words[i] = MarkdownCode(word)
-		} else {
+		default:
 			words[i] = word[:len(word)-len(opened)] + MarkdownCode(bare) + opened[len(bare):]
 		}
 	}
@@ -52,6 +64,11 @@ func MarkdownCode(text string) string {
 func Fenced(language, text string) string {
 	fence := backticks(text, 3)
 	return fence + language + "\n" + strings.TrimRight(text, "\n") + "\n" + fence + "\n\n"
+}
+
+// MarkdownFailures is [Layout.Failures] as a code block.
+func (s Layout) MarkdownFailures(results []report.Result) string {
+	return Fenced("text", namingManual(s.Failures(results)))
 }
 
 // backticks is a longer run of them than a text has.
@@ -151,8 +168,11 @@ func (t *Text) resultsMarkdown(sum report.Summary) string {
 			continue
 		}
 		var lines string
-		for _, line := range on.changeLines(r) {
+		for _, line := range on.whatChanged(r) {
 			lines += "- " + MarkdownText(line) + "\n"
+		}
+		for _, c := range offeredAfter(r) {
+			lines += "- " + MarkdownText(c.Label()) + ": " + MarkdownCode(report.Printable(c.Line)) + "\n"
 		}
 		for _, note := range r.Notes {
 			lines += "- note: " + MarkdownText(note.Public()) + "\n"
@@ -163,7 +183,7 @@ func (t *Text) resultsMarkdown(sum report.Summary) string {
 	}
 	var blocks []string
 	for _, group := range byAdvice(failed) {
-		blocks = append(blocks, Collapsed(NodeSpans(report.NodesOf(group)), ": "+VerdictWord(group[0].Verdict, group[0].Rollback), Fenced("text", on.Failures(group)), true))
+		blocks = append(blocks, Collapsed(NodeSpans(report.NodesOf(group)), ": "+VerdictWord(group[0].Verdict, group[0].Rollback), on.MarkdownFailures(group), true))
 	}
 	for _, d := range details {
 		blocks = append(blocks, Collapsed(NodeSpans(d.Nodes), "", d.text, false))

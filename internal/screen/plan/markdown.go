@@ -15,7 +15,7 @@ import (
 func (v *planView) markdown() string {
 	var blocks []string
 	if len(v.failed) > 0 {
-		blocks = append(blocks, screen.Collapsed(screen.NodeSpans(report.NodesOf(v.failed)), ": no plan", screen.Fenced("text", v.on.Failures(v.failed)), true))
+		blocks = append(blocks, screen.Collapsed(screen.NodeSpans(report.NodesOf(v.failed)), ": no plan", v.on.MarkdownFailures(v.failed), true))
 	}
 	v.eachSection(func(title sectionTitle, rows []row) {
 		var body strings.Builder
@@ -24,8 +24,8 @@ func (v *planView) markdown() string {
 			nesting := r.label[:len(r.label)-len(label)]
 			text := screen.MarkdownText(r.sentence())
 			switch {
-			case r.laidOut && strings.Contains(r.text, "deploy-ssh "): // a command to paste
-				text = screen.MarkdownCode(report.Printable(r.text))
+			case r.command != "":
+				text = strings.TrimSpace(screen.MarkdownText(strings.TrimSuffix(r.text, r.command)) + " " + screen.MarkdownCode(report.Printable(r.command)))
 			case label == "next":
 				text = screen.MarkdownAdvice(r.sentence())
 			case r.laidOut:

@@ -57,6 +57,8 @@ type page struct {
 type entry struct {
 	label, text string
 	kind        entryKind
+	// command is the end of the text, if that is a shell command.
+	command string
 	// key is the same for entries that say the same; empty means the label and the text.
 	key string
 	// count is the number in front of the text of a tally, and one its text for the number 1.
@@ -114,6 +116,12 @@ func commaList(items []string, width int) string {
 
 func (p *page) labelled(label, text string) {
 	p.entries = append(p.entries, entry{label: label, text: text, kind: laidOut})
+}
+
+// offer adds a command to paste.
+func (p *page) offer(c report.Command) {
+	line := report.Printable(c.Line)
+	p.entries = append(p.entries, entry{label: report.Printable(c.Label()), text: line, command: line, kind: laidOut})
 }
 
 // added calls add, and returns the entries that it has added.
@@ -228,7 +236,7 @@ func (p *page) remarks(n report.Planned) {
 	p.state(n)
 	for _, c := range n.Commands {
 		if c.Purpose == "start" {
-			p.labelled(c.Label(), report.Printable(c.Line))
+			p.offer(c)
 		}
 	}
 }
@@ -285,7 +293,7 @@ func (p *page) refused(n report.Planned) {
 		p.line("next", "%s", n.Next)
 	}
 	for _, c := range n.Commands {
-		p.labelled(report.Printable(c.Label()), report.Printable(c.Line))
+		p.offer(c)
 	}
 }
 
@@ -297,12 +305,13 @@ func (p *page) steps(n report.Planned) {
 			if s.Refuses {
 				continue // it is the reason
 			}
-			text := s.Title() + ": " + s.Outlook().Whole()
+			e := entry{label: string(s.Part), text: s.Title() + ": " + s.Outlook().Whole()}
 			if s.State == steps.Runs && s.Command != "" {
-				text += ": " + s.Command
+				e.text += ": " + s.Command
+				e.command = s.Command
 			}
-			p.line(string(s.Part), "%s", text)
-			all.WriteString(string(s.Part) + " " + text + "\n")
+			p.entries = append(p.entries, e)
+			all.WriteString(e.label + " " + e.text + "\n")
 		}
 	})
 	for i := range lines {

@@ -379,8 +379,10 @@ func (v *planView) eachSection(show func(title sectionTitle, rows []row)) {
 type row struct {
 	label string
 	// text follows the list, if there is one.
-	list    []string
-	text    string
+	list []string
+	text string
+	// command is that of [entry].
+	command string
 	laidOut bool
 	file    *common
 }
@@ -417,7 +419,7 @@ func (v *planView) rows(s *section, minor bool) (rows []row) {
 		case e.kind == tally:
 			rows = append(rows, row{label: e.label, text: e.tallied()})
 		default:
-			rows = append(rows, row{label: e.label, text: e.text, laidOut: e.kind == laidOut})
+			rows = append(rows, row{label: e.label, text: e.text, command: e.command, laidOut: e.kind == laidOut})
 		}
 		entries = entries[run:]
 	}

@@ -56,11 +56,12 @@ const BuildError = `building /s/NODE.drv!out: error: builder for '/s/app.drv' fa
        > error: no compiler
 error: 1 dependencies of derivation '/s/NODE.drv' failed to build`
 
-var update = flag.Bool("update", false, "rewrite the golden files")
+// Update says that the golden files are to be rewritten.
+var Update = flag.Bool("update", false, "rewrite the golden files")
 
 func Golden(t *testing.T, path string, got []byte) {
 	t.Helper()
-	if *update {
+	if *Update {
 		if err := os.WriteFile(path, got, 0o644); err != nil {
 			t.Fatal(err)
 		}
