@@ -41,7 +41,7 @@ func callAsGiven(p Process, flags *pflag.FlagSet, verb, ref string, nixArgs []st
 		return advice.Call{}
 	}
 	// A suggested rollback names its node and generation, so that the reader sees where it leads.
-	c := advice.Call{Verb: verb, NixArgs: nixArgs, Reaches: ref != "", Repeats: true, Retries: verb == "apply", Bare: safeAsArgument}
+	c := advice.Call{Verb: verb, NixArgs: nixArgs, Reaches: ref != "", Repeats: true, Retries: verb == "apply", InCI: p.deployer().InCI(), Bare: safeAsArgument}
 	usual := ref == nodemap.DefaultFlake || ref == nodemap.DefaultFlake+"#"+nodemap.Attribute
 	if !usual || flags.Changed("store-path") || p.getenv(settings.KeyFlake) != "" {
 		c.Ref = ref

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -124,6 +125,10 @@ func TestSuggestionsKeepHowAHostIsTreated(t *testing.T) {
 		{after(optional, verdict.Superseded, 0), "deploy-ssh status db --skip-offline"},
 		{after(optional, verdict.Unknown, 0), "deploy-ssh apply db --no-report"},
 		{after(callWith("apply --no-report"), verdict.Unreachable, 0), "deploy-ssh apply db --no-report"},
+		{after(callWith("apply --all", "CI=true"), verdict.Unreachable, 0), "deploy-ssh apply db"},
+		{after(callWith("apply --retry-failed --goal test", "CI=true"), verdict.NotStarted, 0), "deploy-ssh apply db --goal test"},
+		{after(callWith("apply --all", "CI=false"), verdict.Unreachable, 0), "deploy-ssh apply --all --retry-failed"},
+		{fmt.Sprint(callWith("apply --retry-failed", "CI=true").GoOnWithout([]string{"canary"})), "[]"},
 		{optional.DeployOnly([]string{"web", "db"}, "canary")[0].Line, "deploy-ssh apply --no-report --exclude canary"},
 		{callWith("plan --out p -F cfg --target-host h --skip-offline", "NIX_SSHOPTS=-p2").ApplyPlan("p"),
 			"NIX_SSHOPTS=-p2 deploy-ssh apply --plan p --skip-offline --ssh-config cfg --target-host h"},

@@ -170,9 +170,11 @@ func (o *output) keep(p Process, given string) {
 		return
 	}
 	o.kept = history.NewWriter(dir, o.head)
-	if given == "" {
+	switch {
+	case p.deployer().InCI(): // the report is gone with the runner, so the summary must leave nothing out
+	case given == "":
 		o.setLongForm("deploy-ssh report")
-	} else {
+	default:
 		o.setLongForm(shell.Line("deploy-ssh", "report", "--report", given))
 	}
 }

@@ -130,6 +130,9 @@ func For(c Case) Advice {
 	if c.Verdict == verdict.NoLogin && c.NoTimer && c.Cause.Kind != cause.LocalElevation && r.headline == "" {
 		r = row{next: c.State.Say(changedLogin), commands: []command{again}}
 	}
+	if c.Cause.Kind == cause.MissedAll && c.Call.InCI { // a bare --run looks for the run in this machine's reports
+		r.next = "Name the nodes to roll back, or add --run=RUN with a run that deploy-ssh history lists."
+	}
 	if c.Verdict == verdict.RolledBack || c.Cause.Kind == cause.LockOutSentBack {
 		c.Call = c.Call.without("accept-danger") // or a retry before the fix would cut the host off again
 	}

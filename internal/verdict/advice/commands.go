@@ -22,6 +22,8 @@ type Call struct {
 	// Reaches says that other verbs find the same hosts with these arguments, and Repeats that the verb does the same
 	// again. Retries says that --retry-failed then selects the failed nodes.
 	Reaches, Repeats, Retries bool
+	// InCI says that the next command may run on another machine, which has none of this one's reports.
+	InCI bool
 	// Assignments repeat settings that came from the environment, and Variables name those that may be secret.
 	Assignments, Variables []string
 	// Optional are the nodes that the run skips if their hosts are offline. A command that names one would require it.
@@ -156,7 +158,7 @@ func (c Case) repeat(purpose string, more ...string) report.Command {
 		which = []string{"--to", strconv.Itoa(c.Chosen)}
 	case len(call.only("combined").Flags) > 0:
 		which = nil // there is one node
-	case !call.Retries, call.selectsOnly(c.Node):
+	case !call.Retries, call.InCI, call.selectsOnly(c.Node):
 		call, node, which = call.without("on", "exclude", "all"), cmp.Or(c.Selector, c.Node), nil
 		call = c.keepOptional(call)
 	}
