@@ -67,7 +67,7 @@ func TestUsage(t *testing.T) {
 		{args: []string{".#nodes", "--lock-attempts", "0"}, code: 2, err: []string{"at least 1"}},
 		{args: []string{".#nodes", "--option", "cores"}, code: 2, err: []string{"cores"}},
 		{args: []string{".#nodes", "--no-such-flag"}, code: 2, err: []string{"no-such-flag"}},
-		{args: []string{"rollback", ".#nodes", "--to", "-1"}, code: 2, err: []string{"--to -1: must be at least 0"}},
+		{args: []string{"rollback", ".#nodes", "--to", "-1"}, code: 2, err: []string{"--to -1: must be at least 1"}},
 		{args: []string{"rollback", ".#nodes", "--goal", "build"}, code: 2, err: []string{"on the host already"}},
 		{args: []string{"exec", "--help", "all"}, out: []string{"-- COMMAND", "sh -c", "130", "--nix-arg"}},
 		{args: []string{"exec", ".#nodes"}, code: 2, err: []string{"command to run after --"}},

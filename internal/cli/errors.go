@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -102,14 +101,16 @@ func (e invalidValue) Unwrap() error { return e.InvalidValueError }
 func (e invalidValue) Error() string {
 	value := cmp.Or(e.GetValue(), `""`)
 	name, why := e.GetFlag().Name, e.InvalidValueError.Unwrap()
+	isSwitch := e.GetFlag().Value.Type() == "bool"
+	_, hasThirdValue := e.GetFlag().Value.(autoRollback)
 	switch {
+	case isSwitch && !hasThirdValue:
+		return fmt.Sprintf("--%s=%s: write --%[1]s to turn it on, or --%[1]s=false to turn it off", name, value)
 	case errors.As(why, new(*csv.ParseError)):
 		why = errors.New("write names separated by commas, without quotes")
-	case !errors.As(why, new(*strconv.NumError)):
-	case e.GetFlag().Value.Type() == "bool":
-		return fmt.Sprintf("--%s=%s: write --%[1]s to turn it on, or --%[1]s=false to turn it off", name, value)
-	default:
-		why = errors.New("write a whole number")
+	}
+	if e.GetFlag().NoOptDefVal != "" { // after a space, its value would be taken for a node
+		return fmt.Sprintf("--%s=%s: %v", name, value, why)
 	}
 	return fmt.Sprintf("--%s %s: %v", name, value, why)
 }

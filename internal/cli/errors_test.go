@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/pflag"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -36,6 +38,37 @@ func TestHintOfHelp(t *testing.T) {
 		if _, _, stderr := run(t, strings.Fields(tt.args)...); !strings.Contains(stderr, tt.want) {
 			t.Errorf("deploy-ssh %s: want %s:\n%s", tt.args, tt.want, stderr)
 		}
+	}
+}
+
+// The error repeats the flag as it must be written, and its advice is accepted.
+func TestBadValuesOfFlags(t *testing.T) {
+	for args, want := range map[string]string{
+		"apply --refuse-dangers=no": "--refuse-dangers=no: write --refuse-dangers to turn it on, or --refuse-dangers=false to turn it off",
+		"apply --auto-rollback=no":  "--auto-rollback=no: write true, false or unless-upgraded",
+		"apply --reboot=no":         "--reboot=no: ",
+		"apply --replace=a\"b":      `--replace a"b: write names separated by commas, without quotes`,
+		"apply --eval-processes 0":  "--eval-processes 0: must be at least 1",
+		"rollback --to 0":           "--to 0: must be at least 1",
+		"rollback --to=":            `--to "": write a whole number`,
+	} {
+		if code, _, stderr := run(t, strings.Fields(args)...); code != verdict.ExitUsage || !strings.Contains(stderr, want) {
+			t.Errorf("deploy-ssh %s: expected %s, got exit code %d:\n%s", args, want, code, stderr)
+		}
+	}
+}
+
+func TestEverySwitchExplainsABadValue(t *testing.T) {
+	for _, cmd := range Root().Commands() {
+		cmd.Flags().VisitAll(func(f *pflag.Flag) {
+			if f.Value.Type() != "bool" || ownFlag(f).Name == "ask-password" || f.Name == "auto-rollback" {
+				return
+			}
+			err := flagError(cmd, cmd.Flags().Set(f.Name, "no"))
+			if off := "--" + f.Name + "=false"; !strings.Contains(err.Error(), off) || cmd.Flags().Parse([]string{off}) != nil {
+				t.Errorf("%s --%s=no: %v", cmd.Name(), f.Name, err)
+			}
+		})
 	}
 }
 

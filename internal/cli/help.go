@@ -126,6 +126,7 @@ func describeFlags(flags *pflag.FlagSet, width int) string {
 		line := pick(flags, []string{f.Name}).FlagUsages()
 		start := strings.Index(line, "--")
 		spelling, description, _ := strings.Cut(line[start:], "   ")
+		spelling = strings.TrimSuffix(spelling, "[=true|false]") // hardly anybody gives a switch a value
 		if value, _ := pflag.UnquoteUsage(f); value != "" && strings.Contains(spelling, "[=") {
 			spelling = "--" + f.Name + "[=" + value + "]" // pflag prints a space here, but accepts only an equals sign
 		}

@@ -7,8 +7,31 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/screen/screentest"
 )
+
+// The libraries write a part of these screens, so an update of theirs can change them.
+func TestScreensOfHelp(t *testing.T) {
+	var check func(cmd *cobra.Command)
+	check = func(cmd *cobra.Command) {
+		words := strings.Fields(cmd.CommandPath())
+		name := "testdata/help/" + strings.Join(words, "-")
+		_, short, _ := run(t, append(words[1:], "--help")...)
+		screentest.Golden(t, name+".txt", []byte(short))
+		if _, all, _ := run(t, append(words[1:], "--help", "all")...); all != short {
+			screentest.Golden(t, name+"-all.txt", []byte(all))
+		}
+		for _, verb := range cmd.Commands() {
+			if verb.IsAvailableCommand() {
+				check(verb)
+			}
+		}
+	}
+	check(Root())
+}
 
 func TestHelp(t *testing.T) {
 	for _, tt := range []struct {

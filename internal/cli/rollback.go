@@ -51,7 +51,7 @@ restores no data and doesn't change your flake, so revert the bad commit afterwa
 	f.addReplace()
 	f.addNoSecrets("don't upload missing secrets, and roll back even if the target needs them")
 	cmd.Flags().Lookup("goal").Usage = "how far to go: dry-activate, test, boot or switch"
-	cmd.Flags().Var(count{&f.back.Generation, 0}, "to", "roll back to this `GENERATION` number (default: the last good one before the present system)")
+	cmd.Flags().Var(count{&f.back.Generation, 1}, "to", "roll back to this `GENERATION` number (default: the last good one before the present system)")
 	cmd.Flags().String("run", "", "undo this machine's last deploy that changed a host, or `RUN`: the name of any machine's run, or a report file")
 	cmd.Flags().Lookup("run").NoOptDefVal = lastRun
 	cmd.Flags().BoolVar(&f.back.TakeOver, "force-unlock", false, "take the lock from a deploy that is in progress instead of waiting, and stop its switch; that deploy makes no further changes")

@@ -115,7 +115,7 @@ func settingFlags(d *nodemap.Deploy) []settingFlag {
 			forGC:              "keep the generations of the last `N` days",
 		}},
 		{name: "switch-timeout", value: durationField(&d.SwitchTimeout, 0), group: limitFlags, usage: usages{
-			forSwitching: "time limit for the activation, and for steps that wait for another deploy's activation (default: none; in a container " + job.ContainerSwitchLimit.String() + ")",
+			forSwitching: "time limit for the activation, and for steps that wait for another deploy's activation (default, also with 0: none; in a container " + job.ContainerSwitchLimit.String() + ")",
 		}},
 		{name: "settle-time", value: durationField(&d.Settle, nodemap.DefaultSettle), group: limitFlags, usage: usages{
 			forSwitching: "how long a newly started service must stay up to count as working, if it doesn't notify systemd itself",
