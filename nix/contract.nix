@@ -586,7 +586,7 @@ let
   };
 in
 {
-  inherit answer systems;
+  inherit answer systems writeText;
 
   # The map with an empty node for each name that it lacks.
   withNodes =

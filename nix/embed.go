@@ -36,6 +36,8 @@ var (
 	Colmena string
 	//go:embed readers/hive.nix
 	Hive string
+	//go:embed readers/shared-pkgs.nix
+	SharedPkgs string
 	//go:embed readers/clan.nix
 	Clan string
 )

@@ -33,4 +33,7 @@ func testReader(t *testing.T, file string) {
 
 func TestDeployRSWrappers(t *testing.T) { testReader(t, "testdata/deploy-rs-wrappers.nix") }
 
+// With NIXPKGS set to a checkout of nixpkgs, this takes minutes and compares real systems.
+func TestSharedPkgs(t *testing.T) { testReader(t, "testdata/shared-pkgs/cases.nix") }
+
 func TestHandWrittenHives(t *testing.T) { testReader(t, "testdata/hives.nix") }

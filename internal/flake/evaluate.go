@@ -67,8 +67,10 @@ type Session struct {
 	request Request
 	// firstRequest is the request before the map was read.
 	firstRequest Request
-	// early is the evaluation that began then; nil if none did, or once it has been taken.
+	// early is the evaluation that began before the map was complete; nil if none did, or once it has been taken.
 	early *headStart
+	// mayStartEarly says that one may still begin.
+	mayStartEarly bool
 	// hasAsked is set once Nix has been asked for a system.
 	hasAsked bool
 	// answers is nil if it isn't known what they depend on.
@@ -127,8 +129,10 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 		return nil, err
 	}
 	s.openCache(ctx)
-	s.startEarly(ctx)
+	s.firstRequest, s.mayStartEarly = s.request, r.allowsHeadStart()
+	s.startGuess(ctx)
 	doc, err := s.findMap(ctx, r.Ref)
+	s.mayStartEarly = false
 	r = s.request // with the attribute that was taken
 	if err != nil {
 		s.Close()
@@ -267,7 +271,8 @@ func (s *Session) readAnswer(ctx context.Context, r Request) (document, error) {
 	}
 	s.evaluations++
 	reader := Session{Evaluator: s.Evaluator, request: r}
-	result, err := reader.eval(ctx, child.Command{}, "--json", "--apply", question)
+	reader.request.atOnce = s.early == nil && !s.mayStartEarly
+	result, err := reader.eval(ctx, child.Command{}, "--json", "--apply", reader.request.mapExpression())
 	if lacks(err, attribute) && errors.As(err, &missing) {
 		s.remember(absent, missing.Stderr)
 	}

@@ -1,6 +1,7 @@
 package flake
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,15 +16,16 @@ import (
 
 // front is the function that reads a map of ours or of another tool; see the heads of nix/readers/default.nix and nix/contract.nix.
 var front = sync.OnceValue(func() string {
-	return fmt.Sprintf(`let definitions = builtins.fromJSON %s; clan = %s; in (%s) { inherit definitions clan; deployRs = %s; colmena = %s; hive = %s;
+	return fmt.Sprintf(`let definitions = builtins.fromJSON %s; clan = %s; in (%s) { inherit definitions clan; deployRs = %s; colmena = %s; hive = %s; sharedPkgs = %s;
 contract = (%s) { inherit definitions; inherit (clan null) refusalOf; uses = %s; profilesWith = %s; }; }`,
-		nixString(schema.Fields()), nix.Clan, nix.Readers, nix.DeployRS, nix.Colmena, nix.Hive, nix.Contract, nix.Uses, nix.Profiles)
+		nixString(schema.Fields()), nix.Clan, nix.Readers, nix.DeployRS, nix.Colmena, nix.Hive, nix.SharedPkgs, nix.Contract, nix.Uses, nix.Profiles)
 })
 
-// reading is the beginning of a text for --apply.
-func (r Request) reading() string {
+// reading is the beginning of a text for --apply. The nodes of a hive that it names may share their packages.
+func (r Request) reading(together ...string) string {
 	_, attribute, _ := strings.Cut(r.Ref, "#")
-	return fmt.Sprintf("value: let read = %s; in (read %t %s)", front(), r.hive || strings.TrimPrefix(attribute, ".") == layer.RawHive, r.mapValue())
+	isHive := r.hive || strings.TrimPrefix(attribute, ".") == layer.RawHive
+	return fmt.Sprintf("value: let read = %s; in (read %t %s %s)", front(), isHive, nixList(together), r.mapValue())
 }
 
 // mapValue is the expression for the map, given the attribute's value as `value`.
@@ -32,18 +34,21 @@ func (r Request) mapValue() string {
 	case r.inFile():
 		return r.fileMapValue()
 	case r.impliedNodes != nil:
-		return fmt.Sprintf("((read false value).withNodes %s)", nixList(r.impliedNodes))
+		return fmt.Sprintf("((read false [ ] value).withNodes %s)", nixList(r.impliedNodes))
 	}
 	return "value"
 }
 
 // mapExpression is the text for --apply that returns the map without its systems.
 func (r Request) mapExpression() string {
-	patterns := "null"
+	function, patterns := ".answer ", "null"
+	if r.atOnce {
+		function = ".answerAtOnce "
+	}
 	if names := r.namePatterns(); names != nil {
 		patterns = nixList(names)
 	}
-	return r.reading() + ".answer " + patterns
+	return r.reading() + function + patterns
 }
 
 // shareExpression is [Request.mapExpression] for exactly these nodes of another tool.
@@ -74,17 +79,27 @@ func (r Request) namePatterns() (patterns []string) {
 
 // systemsExpression is the text for --apply that traces the named systems, each behind the mark.
 func (r Request) systemsExpression(mark string, names []string) string {
+	return r.readingSystems(names) + ".announce " + nixString(mark) + " " + nixList(names)
+}
+
+// headStartExpression is [Request.systemsExpression] for those candidates that the run will probably need, after a [preface].
+func (r Request) headStartExpression(mark string, candidates []candidate) string {
+	text, _ := json.Marshal(candidates)
+	return fmt.Sprintf("%s.headStart %s (builtins.fromJSON %s)", r.readingSystems(namesOf(candidates)), nixString(mark), nixString(string(text)))
+}
+
+// readingSystems is [Request.reading] for a process that evaluates these systems.
+func (r Request) readingSystems(names []string) string {
 	if r.byConfiguration {
 		// Only the named configurations are touched, so that a mistake in another one doesn't matter.
-		return fmt.Sprintf("value: let names = %s; nodes = map (name: { inherit name; toplevel = value.${name}; }) names; in ((%s) false nodes).announce %s names",
-			nixList(names), front(), nixString(mark))
+		return fmt.Sprintf("value: let nodes = map (name: { inherit name; toplevel = value.${name}; }) %s; in ((%s) false [ ] nodes)", nixList(names), front())
 	}
-	function := ".announce "
-	if r.withSettings {
-		function = ".announceAndShare "
-	}
-	return r.reading() + function + nixString(mark) + " " + nixList(names)
+	nodes := lists.Distinct(lists.Map(names, nodeOf))
+	return r.reading(nodes[:min(len(nodes), mostTogether)]...)
 }
+
+// mostTogether is how many nodes of one process may share their packages. No process has the memory for more real systems.
+const mostTogether = 32
 
 func nixList(texts []string) string {
 	return strings.Join(slices.Concat([]string{"["}, lists.Map(texts, nixString), []string{"]"}), " ")

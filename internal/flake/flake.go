@@ -80,8 +80,8 @@ type Request struct {
 	impliedNodes []string
 	// byConfiguration says that Ref names the flake's nixosConfigurations, to supply the systems of such nodes.
 	byConfiguration bool
-	// withSettings asks for the settings of a hive's nodes after their systems.
-	withSettings bool
+	// atOnce asks for the settings of a hive's only selected node together with the names, since no head start will read them.
+	atOnce bool
 }
 
 func (r Request) stderr() io.Writer {

@@ -1,8 +1,11 @@
 package flake
 
 import (
+	"cmp"
 	"context"
 	"io"
+	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +17,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
+var asksForSystems = regexp.MustCompile(`\)\.(announce|headStart) "`)
+
 // systemRuns runs the real Nix, and keeps track of the evaluations of systems.
 type systemRuns struct {
 	child.Runner
@@ -23,7 +28,7 @@ type systemRuns struct {
 }
 
 func (r *systemRuns) Run(ctx context.Context, c child.Command) (child.Result, error) {
-	if slices.ContainsFunc(c.Args, func(arg string) bool { return strings.Contains(arg, `).announce`) }) {
+	if slices.ContainsFunc(c.Args, func(arg string) bool { return asksForSystems.MatchString(arg) }) {
 		r.count(&r.started)
 		defer r.count(&r.ended)
 	}
@@ -111,7 +116,7 @@ func TestHeadStart(t *testing.T) {
 			if early := s.early != nil; early != tt.early {
 				t.Fatalf("head start: %t, want %t", early, tt.early)
 			} else if early {
-				s.early.await(t.Context())
+				s.early.await(t.Context(), time.Minute)
 			}
 			if err := s.Systems(t.Context(), nil); err != nil {
 				t.Fatal(err)
@@ -129,73 +134,119 @@ func TestHeadStart(t *testing.T) {
 
 func selectAll(r *Request) { r.Include = nil }
 
-// After an edit, the process that evaluates a node of a hive also reads its settings.
+// Nix evaluates a node of a hive once for its settings and its system, in a first run as in a later one.
 func TestHeadStartOfAHive(t *testing.T) {
 	t.Parallel()
+	if machineLimits(freeMemory(t.Context(), child.Local{}, runtime.GOOS), 2).nodesPerProcess() < 3 {
+		t.Skip("too little memory is free for several nodes in a process")
+	}
 	const hive = `{ nodes = { __schema = "v0.5"; nodes = builtins.mapAttrs (name: _: let
 		edit = builtins.readFile ./edit; is = what: edit == what && name == "b";
 	in builtins.trace "read ${name}" {
+		options.passthru.definitions = if is "remote" then [ { deploy-ssh.deploy.remoteEval = true; } ] else [ ];
 		config.system.build.toplevel = builtins.trace "evaluated ${name}" (if is "throws" then throw "a slip" else system "${name}-${edit}" { });
-		config.deployment = { targetHost = "${name}-${edit}"; tags = if is "leaves" || name == "other" then [ ] else [ "web" ]; };
-	}) { a = 0; b = 0; c = 0; other = 0; }; }; }`
+		config.deployment = { targetHost = if is "manual" then null else "${name}-${edit}"; tags = if is "leaves" || name == "d" then [ ] else [ "web" ]; };
+	}) { a = 0; b = 0; c = 0; d = 0; }; }; }`
 	for _, tt := range []struct {
-		edit      string
-		processes int
-		nodes     string
-		// shares are the nodes for whose settings alone Nix runs, and shown those whose systems it is seen to evaluate.
-		shares, shown string
+		name, edit, on, exclude string
+		change                  func(*Request)
+		// isRepeated says that the same command has run before the edit.
+		isRepeated bool
+		// read has a node for each time that Nix reads it, and evaluated for each time that it is seen to evaluate its system.
+		read, evaluated string
 	}{
-		{"changes", 1, "a-changes b-changes c-changes", "other", "a b c"},
-		{"throws", 1, "a-throws failed c-throws", "b c other", "a b c"},
-		{"leaves", 1, "a-leaves c-leaves", "other", "a c"},
-		{"throws", 4, "a-throws failed c-throws", "other b", "a b c"},
+		{name: "all", read: "abcd", evaluated: "abcd"},
+		{name: "all again", isRepeated: true, read: "abcd", evaluated: "abcd"},
+		{name: "no cache", change: func(r *Request) { r.Impure = true }, read: "abcd", evaluated: "abcd"},
+		{name: "one", on: "b", read: "b", evaluated: "b"},
+		{name: "one again", on: "b", isRepeated: true, read: "b", evaluated: "b"},
+		{name: "a tag", on: "@web", read: "abcd", evaluated: "abc"},
+		{name: "a tag and a name", on: "@w*&a,d", read: "abcd", evaluated: "ad"},
+		{name: "an excluded name", exclude: "c", read: "abcd", evaluated: "abd"},
+		{name: "an excluded tag", exclude: "@web", read: "abcd", evaluated: "d"},
+		{name: "a given system", change: func(r *Request) { r.Given = []string{"c"} }, read: "abcd", evaluated: "abd"},
+		{name: "a manual node", edit: "manual", read: "abcd", evaluated: "acd"},
+		{name: "a manual node by name", edit: "manual", on: "a,b", read: "ab", evaluated: "ab"},
+		{name: "a guess that an edit deselects", edit: "leaves", on: "@web", exclude: "c", isRepeated: true, read: "abcd", evaluated: "a"},
+		{name: "a system that throws", edit: "throws", read: "abbcd", evaluated: "abbcd"},
+		{name: "a node for another machine", edit: "remote", read: "abbcd", evaluated: "abcd"},
+		{name: "an untrusted flake", on: "a,b", change: func(r *Request) { r.Untrusted = true }, read: "aabb", evaluated: "ab"},
 	} {
-		t.Run(tt.edit+strconv.Itoa(tt.processes), func(t *testing.T) {
+		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			k := newKeeping(t, hive)
-			var shares, nodes, shown []string
-			k.run.before = func(args []string) {
-				if _, names, found := strings.Cut(args[slices.Index(args, "--apply")+1], ").share ["); found {
-					shares = append(shares, strings.Fields(strings.NewReplacer(`"`, "", "]", "").Replace(names))...)
-				}
-			}
-			var said *systemRuns
-			evaluate := func(edit string, processes int) nodemap.Map {
+			evaluate := func(edit string) (nodemap.Map, string) {
 				k.write("edit", edit)
-				shares, said = nil, new(systemRuns)
-				r := Request{Ref: k.ref, Stderr: func() io.Writer { return said }}
-				selecting(t, "@web", "")(&r)
-				m, err := Evaluator{Runner: k.run, Cache: k.keep, Processes: processes}.Evaluate(t.Context(), r)
+				said := new(systemRuns)
+				r := Request{Ref: k.ref, ForChange: true, Stderr: func() io.Writer { return said }}
+				selecting(t, tt.on, tt.exclude)(&r)
+				if tt.change != nil {
+					tt.change(&r)
+				}
+				m, err := Evaluator{Runner: k.run, Cache: k.keep, Processes: 2}.Evaluate(t.Context(), r)
 				if err != nil {
 					t.Fatal(err)
 				}
-				return m
+				return m, said.printed.String()
 			}
-			evaluate("first", 3) // each system gets a process, as a large one would
-			evaluate("second", 1)
-			for _, n := range evaluate(tt.edit, tt.processes).Nodes {
-				if want := n.Name + "-" + tt.edit; n.Theirs.SSH.Host != want {
-					t.Errorf("%s has the address %q, want %q", n.Name, n.Theirs.SSH.Host, want)
-				}
-				if _, name, _ := strings.Cut(strings.TrimPrefix(n.Toplevel.String(), k.store.Dir), "-"); name != "" {
-					nodes = append(nodes, name)
-				} else if strings.Contains(n.EvalError, "a slip") {
-					nodes = append(nodes, "failed")
-				}
-				shown = append(shown, slices.Repeat([]string{n.Name}, strings.Count(said.printed.String(), "trace: evaluated "+n.Name))...)
+			if tt.isRepeated {
+				evaluate("before")
 			}
-			got := [3]string{strings.Join(nodes, " "), strings.Join(shares, " "), strings.Join(shown, " ")}
-			if want := [3]string{tt.nodes, tt.shares, tt.shown}; got != want {
-				t.Errorf("got %q, want %q", got, want)
+			edit := cmp.Or(tt.edit, "after")
+			m, said := evaluate(edit)
+			var read, evaluated string
+			for _, n := range m.Nodes {
+				read += strings.Repeat(n.Name, strings.Count(said, "trace: read "+n.Name))
+				evaluated += strings.Repeat(n.Name, strings.Count(said, "trace: evaluated "+n.Name))
+				isRight := strings.HasSuffix(n.Toplevel.String(), n.Name+"-"+edit) || strings.Contains(n.EvalError, "a slip")
+				if isRight != strings.Contains(tt.evaluated, n.Name) {
+					t.Errorf("%s has the system %q and the error %q", n.Name, n.Toplevel, n.EvalError)
+				}
+			}
+			if read != tt.read || evaluated != tt.evaluated {
+				t.Errorf("Nix read %q and evaluated %q, want %q and %q", read, evaluated, tt.read, tt.evaluated)
 			}
 		})
 	}
 }
 
+// The map needs only the settings, so a system that never ends delays no refusal.
+func TestMapDoesNotWaitForSystems(t *testing.T) {
+	t.Parallel()
+	k := newKeeping(t, `{ nodes = { __schema = "v0.5"; nodes = builtins.mapAttrs (name: _: {
+		config = { system.build.toplevel = system (toString (`+endless+`)) { }; deployment.targetHost = name; };
+	}) { web = 0; }; }; }`)
+	runs := new(systemRuns)
+	s := runs.open(k, k.ref, nil)
+	select {
+	case <-s.early.runs[0].ended:
+		t.Error("the map came after the end of the head start")
+	default:
+	}
+	if s.Close(); runs.started != 1 || runs.ended != 1 {
+		t.Errorf("%d evaluations began and %d ended, want 1", runs.started, runs.ended)
+	}
+}
+
+// Newer Nix copies the flake to the store only for settings that it prints as its result.
+func TestSettingsWithFilesOfTheFlakeAreNotTraced(t *testing.T) {
+	t.Parallel()
+	k := newKeeping(t, "{ }")
+	k.write("flake.nix", `{ outputs = { self }: { nodes = { __schema = "v0.5"; nodes.web = {
+		options.passthru.definitions = [ { deploy-ssh.ssh.key = "${self}/flake.nix"; } ];
+		config = { deployment.targetHost = "web"; system.build.toplevel = derivation { name = "web"; system = "none"; builder = "none"; }; };
+	}; }; }; }`)
+	s := new(systemRuns).open(k, k.ref, nil)
+	if traced := s.early.runs[0].traces.preface.Settings; string(traced) != "null" || !strings.HasSuffix(s.Map.Nodes[0].SSH.Key, "-source/flake.nix") {
+		t.Errorf("the key is %q, and Nix has traced %s", s.Map.Nodes[0].SSH.Key, traced)
+	}
+}
+
+const endless = `builtins.foldl' (n: _: builtins.foldl' builtins.add n (builtins.genList (i: i) 100000)) 0 (builtins.genList (i: i) 1000000)`
+
 // A head start that would never end is stopped with the run, whether or not that has taken it.
 func TestHeadStartEnds(t *testing.T) {
 	t.Parallel()
-	const endless = `builtins.foldl' (n: _: builtins.foldl' builtins.add n (builtins.genList (i: i) 100000)) 0 (builtins.genList (i: i) 1000000)`
 	k := newKeeping(t, `{ nodes.web.toplevel = if builtins.pathExists ./stuck then system (toString (`+endless+`)) {} else system "web" {}; }`)
 	if err := new(systemRuns).open(k, k.ref, nil).Systems(t.Context(), nil); err != nil {
 		t.Fatal(err)
@@ -245,7 +296,7 @@ func TestEditAfterAHeadStart(t *testing.T) {
 	}
 	k.write("name", "two")
 	s := new(systemRuns).open(k, k.ref, nil)
-	s.early.await(t.Context())
+	s.early.await(t.Context(), time.Minute)
 	k.write("name", "three")
 	if err := s.Systems(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "the flake changed while it was evaluated") {
 		t.Errorf("got %v", err)

@@ -12,22 +12,27 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
-// processMemory is how much memory a run of Nix may use for several systems. A real NixOS system
-// needs 0.6 GB; a single one may use more.
-const processMemory = 3 << 29 // 1.5 GiB
+// A real NixOS system needs about 0.8 GB as the first of a process, and up to 0.6 GB as a later one.
+const (
+	// processMemory is what we reckon with for each run of Nix. A single system may use more.
+	processMemory = 3 << 29 // 1.5 GiB
+	// mostMemory is what a run may use if the machine has it to spare. Beyond that, a new process costs little in comparison.
+	mostMemory = 4 << 30
+	// outsideHeap is left for what Nix's collector doesn't manage, such as the parsed files.
+	outsideHeap = 136 << 20
+)
 
 // HeapVariable sets the size at which Nix's collector first runs; without it that is 384 MiB at most (eval-gc.cc).
 const HeapVariable = "GC_INITIAL_HEAP_SIZE"
 
-// largeHeap is most of [processMemory]. Nix then evaluates a system with few collections or none, which saves up to a fifth of its time.
-const largeHeap = HeapVariable + "=1400M"
-
-// heapFor is the environment of a process with these limits. A heap size that the operator has set stays.
-func (s *Session) heapFor(l limits) []string {
+// heapFor is the environment of a process for some systems. With a large heap, Nix evaluates them with few collections or
+// none, which saves up to a fifth of its time. A heap size that the operator has set stays.
+func (s *Session) heapFor(l limits, systems int) []string {
 	if l.memory < processMemory || s.OwnHeap || s.short {
 		return nil
 	}
-	return []string{largeHeap}
+	size := min(l.memory, int64(systems)*processMemory) - outsideHeap
+	return []string{fmt.Sprintf("%s=%dM", HeapVariable, size>>20)}
 }
 
 // ranOutOfMemory gives up the large heap for the rest of the session.
@@ -45,6 +50,11 @@ type limits struct {
 	memory int64
 }
 
+// nodesPerProcess is for how many nodes of a hive a process probably has room, with their systems.
+func (l limits) nodesPerProcess() int {
+	return int(max(1, min(shareSize, l.memory/(512<<20))))
+}
+
 func (e Evaluator) limits(ctx context.Context) limits {
 	return machineLimits(freeMemory(ctx, child.Local{}, runtime.GOOS), e.Processes)
 }
@@ -55,7 +65,9 @@ func machineLimits(free int64, processes int) limits {
 	if processes == 0 {
 		processes = int(max(1, min(int64(runtime.GOMAXPROCS(0)), free/processMemory)))
 	}
-	return limits{processes, min(processMemory, free/int64(processes))}
+	each := free / int64(processes)
+	spare := each * 2 / 3 // builds begin during the evaluation, and need memory too
+	return limits{processes, max(min(processMemory, each), min(mostMemory, spare))}
 }
 
 // freeMemory is how much memory new processes can have. It is that of the machine or, in a container

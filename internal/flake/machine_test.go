@@ -19,11 +19,33 @@ func TestMachineLimits(t *testing.T) {
 	if free < 1<<26 {
 		t.Errorf("the machine has %d bytes left", free)
 	}
-	for _, wanted := range []int{0, 1, 3} {
-		l := machineLimits(free, wanted)
-		if l.processes < 1 || wanted > 0 && l.processes != wanted || l.memory <= 0 || l.memory > processMemory {
-			t.Errorf("%d processes: %+v", wanted, l)
+}
+
+func TestLimitsByFreeMemory(t *testing.T) {
+	for _, tt := range []struct {
+		freeMiB           int64
+		processes         int
+		memoryMiB         int64
+		nodes             int
+		heapOfOne, ofMany string
+	}{
+		{400, 1, 400, 1, "", ""},
+		{1900, 1, 1536, 3, "1400M", "1400M"},
+		{1900, 2, 950, 1, "", ""},
+		{4500, 2, 1536, 3, "1400M", "1400M"},
+		{6600, 2, 2200, 4, "1400M", "2064M"},
+		{64000, 2, 4096, 8, "1400M", "3960M"},
+	} {
+		l := machineLimits(tt.freeMiB<<20, tt.processes)
+		heap := func(systems int) string {
+			return strings.TrimPrefix(strings.Join(new(Session).heapFor(l, systems), ""), HeapVariable+"=")
 		}
+		if l.memory>>20 != tt.memoryMiB || l.nodesPerProcess() != tt.nodes || heap(1) != tt.heapOfOne || heap(10) != tt.ofMany {
+			t.Errorf("%+v: got %d MiB for %d nodes, and the heaps %q and %q", tt, l.memory>>20, l.nodesPerProcess(), heap(1), heap(10))
+		}
+	}
+	if l := machineLimits(2<<30, 0); l.processes != 1 {
+		t.Errorf("%d processes in 2 GiB", l.processes)
 	}
 }
 
@@ -50,7 +72,7 @@ func TestSystemsGetALargeHeap(t *testing.T) {
 		on   string
 		own  bool
 		want string
-	}{{"a", false, "1400M"}, {"a", true, "64M"}, {"a,b", false, "1400M"}} {
+	}{{"a", false, "1400M"}, {"a", true, "64M"}} {
 		r := Request{Ref: ref, Impure: true}
 		selecting(t, tt.on, "")(&r)
 		m, err := Evaluator{Runner: store.Runner, Processes: 1, OwnHeap: tt.own}.Evaluate(t.Context(), r)

@@ -30,17 +30,20 @@ type nixRun struct {
 	err    error
 }
 
-// startNix starts the evaluation of some systems. The caller must stop it and wait for it.
-func (s *Session) startNix(ctx context.Context, names, env []string) *nixRun {
+// startNix starts the evaluation of at most this many systems. The expression gets the mark for its traces. The caller must
+// stop the process and wait for it.
+func (s *Session) startNix(ctx context.Context, l limits, systems int, expression func(mark string) string) *nixRun {
+	env := s.heapFor(l, systems)
 	n := &nixRun{traces: newTraces(s.Runner), largeHeap: env != nil, ended: make(chan struct{})}
 	ctx, n.stop = context.WithCancelCause(ctx)
 	asking := Session{Evaluator: s.Evaluator, request: s.request}
 	asking.Runner = n.traces
+	args := []string{"--json", "--apply", expression(n.traces.mark)}
 	n.running.Go(func() {
 		defer close(n.ended)
-		n.result, n.err = asking.eval(ctx, child.Command{Env: env, Started: func(id int) { n.pid.Store(int64(id)) }},
-			"--json", "--apply", asking.request.systemsExpression(n.traces.mark, names))
+		n.result, n.err = asking.eval(ctx, child.Command{Env: env, Started: func(id int) { n.pid.Store(int64(id)) }}, args...)
 	})
+	n.running.Go(func() { n.watchMemory(ctx, l, systems) })
 	return n
 }
 
@@ -77,13 +80,13 @@ var (
 	errStuck = errors.New("a system takes too long")
 )
 
-// follow sends each answer of a process and then its end. It stops one that would need more than this memory.
-func (s *Session) follow(ctx context.Context, n *nixRun, share share, memory int64, events chan<- event) {
+// follow sends each answer of a process and then its end.
+func (s *Session) follow(ctx context.Context, n *nixRun, share share, events chan<- event) {
 	stop := n.stop
 	defer stop(nil)
 	defer context.AfterFunc(ctx, func() { stop(context.Cause(ctx)) })() // a head start has another context
 	e := end{share: share, left: share.names, good: map[string]json.RawMessage{}}
-	heap, began := heap{limit: memory}, time.Now()
+	began := time.Now()
 	since, said := began, false // of the system that Nix is at
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
@@ -115,8 +118,6 @@ func (s *Session) follow(ctx context.Context, n *nixRun, share share, memory int
 			}
 		case len(e.good) == 0 && time.Since(began) > slow:
 			stop(errThrew)
-		case heap.full(residentMemory(ctx, s.Runner, int(n.pid.Load()))):
-			stop(errFull)
 		}
 	}
 	n.running.Wait()
@@ -164,15 +165,3 @@ func outOfMemory(err error) bool {
 
 // allocationFailed matches the last words of Nix or its garbage collector when they get no memory, as under `ulimit -v`.
 var allocationFailed = regexp.MustCompile(`(error: out of memory|error: std::bad_alloc|Can't start up: not enough memory)$`)
-
-// heap watches the memory of a process that evaluates one system after the other.
-type heap struct {
-	limit, last, largest int64
-}
-
-// full reports whether another system that needs as much as the largest so far would exceed the limit.
-func (h *heap) full(now int64) bool {
-	h.largest = max(h.largest, now-h.last)
-	h.last = now
-	return now+h.largest > h.limit
-}

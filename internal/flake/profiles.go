@@ -33,6 +33,9 @@ func (r Request) questions(n nodemap.Node) (names []string) {
 	return names
 }
 
+// nodeOf is the node that a question is about.
+func nodeOf(question string) string { return strings.Split(question, "/")[0] }
+
 // profileOf is the profile that a question is about; empty for a toplevel.
 func profileOf(question string) string { return append(strings.Split(question, "/"), "")[1] }
 

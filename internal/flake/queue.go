@@ -1,6 +1,10 @@
 package flake
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
+)
 
 // queue divides systems among processes, and learns from how each of them ended.
 type queue struct {
@@ -23,6 +27,8 @@ type share struct {
 	largeHeap bool
 	// early says that it is from a head start.
 	early bool
+	// withOthers says that its process has also read other nodes, whose packages it may have borrowed.
+	withOthers bool
 }
 
 // ending is how a process ended.
@@ -43,7 +49,7 @@ const (
 
 // maxNames bounds the text of the names in a share, since Linux takes 128 KiB for one argument
 // (MAX_ARG_STRLEN, execve(2)), and our own expression takes most of that.
-const maxNames = 32 << 10
+const maxNames = 16 << 10
 
 // next returns the share of another process; an empty one if no further process may start now.
 func (q *queue) next() share {
@@ -51,7 +57,7 @@ func (q *queue) next() share {
 	case q.running >= q.most:
 		return share{}
 	case len(q.waiting) > 0:
-		idle := min(q.most, q.most-q.running+q.early) // a head start has only one system, so it ends soon
+		idle := min(q.most, q.most-q.running+q.early) // a head start has few systems, so it ends soon
 		n := (len(q.waiting) + idle - 1) / idle
 		if q.size > 0 {
 			n = min(n, q.size)
@@ -67,12 +73,12 @@ func (q *queue) next() share {
 	return share{}
 }
 
-// adopt returns the share of a head start's process, which has begun with one of the waiting systems.
-func (q *queue) adopt(name string) share {
-	q.waiting = slices.DeleteFunc(q.waiting, func(waiting string) bool { return waiting == name })
+// adopt returns the share of a head start's process, which has begun with some of the waiting systems.
+func (q *queue) adopt(names ...string) share {
+	q.waiting = lists.Without(q.waiting, names)
 	q.running++
 	q.early++
-	return share{names: []string{name}, early: true}
+	return share{names: names, early: true}
 }
 
 func (q *queue) take(from *[]string, n int) share {
@@ -94,7 +100,7 @@ func (q *queue) ended(how ending, of share, left []string) (hopeless bool) {
 		q.size *= 2
 	case failed:
 		q.size = 1
-		if len(of.names) == 1 {
+		if len(of.names) == 1 && !of.withOthers {
 			return true
 		}
 	case killed:

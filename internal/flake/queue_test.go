@@ -144,26 +144,3 @@ func TestQueueAfterAHeadStart(t *testing.T) {
 		}
 	}
 }
-
-func TestHeap(t *testing.T) {
-	for _, test := range []struct {
-		sizes []int64
-		want  bool
-	}{
-		{[]int64{640}, false},
-		{[]int64{640, 1280}, true},
-		{[]int64{800}, true},
-		{[]int64{60, 61, 62, 63}, false},
-		{[]int64{60, 61, 900}, true},
-		{[]int64{2000}, true},
-		{[]int64{0}, false},
-	} {
-		h, got := heap{limit: 1536}, false
-		for _, size := range test.sizes {
-			got = h.full(size)
-		}
-		if got != test.want {
-			t.Errorf("%v: full %v", test.sizes, got)
-		}
-	}
-}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/sourcegraph/conc/pool"
 	"github.com/tidwall/gjson"
@@ -75,20 +76,30 @@ func (s *Session) withUnread(ctx context.Context, whole child.Result) (child.Res
 	return whole, nil
 }
 
-// readShares returns the settings of at least one of these nodes. Those of a head start come last if it leaves room for further
-// processes, and otherwise first. If the memory runs out, it tries again with one process and Nix's usual heap.
+// readShares returns the settings of at least one of these nodes, from a head start if it can. If the memory runs out, it tries
+// again with one process and Nix's usual heap.
 func (s *Session) readShares(ctx context.Context, names []string) ([]child.Result, error) {
 	limits := s.limits(ctx)
+	if s.mayStartEarly {
+		if most := limits.processes * limits.nodesPerProcess(); len(names) > most {
+			names = names[most:] // these come first, because a head start then keeps the processors
+		} else {
+			s.startEarly(ctx, s, s.candidates(names), limits)
+		}
+	}
 	if s.early != nil {
-		others := lists.Without(names, s.early.names)
-		if hasRoom := len(s.early.names) < limits.processes; hasRoom && others != nil {
+		others := lists.Without(names, s.early.nodes)
+		hasRoom := func() bool { return s.early.running() < limits.processes }
+		if others != nil && hasRoom() {
 			names = others
 		} else if shares := s.earlyShares(ctx, names); shares != nil {
 			return shares, nil
+		} else if !hasRoom() {
+			s.early.await(ctx, min(headStartLimit, s.limit()/10)) // the map needs the rest of its time
 		}
 	}
 	ask := func(ctx context.Context, names []string) (child.Result, error) {
-		return s.eval(ctx, child.Command{Env: s.heapFor(limits)}, "--json", "--apply", s.request.shareExpression(names))
+		return s.eval(ctx, child.Command{Env: s.heapFor(limits, 1)}, "--json", "--apply", s.request.shareExpression(names))
 	}
 	shares, err := inShares(ctx, limits, names, ask)
 	if !outOfMemory(err) {
@@ -139,6 +150,7 @@ func join(answer, share []byte) ([]byte, error) {
 			all.Problems = append(all.Problems, p)
 		}
 	}
+	slices.SortStableFunc(all.Problems, func(a, b map[string]string) int { return strings.Compare(a["path"], b["path"]) })
 	maps.Copy(all.Theirs.Nodes, more.Theirs.Nodes)
 	if len(more.Theirs.Unread) > 0 { // it names all nodes
 		all.Theirs.Unread = more.Theirs.Unread

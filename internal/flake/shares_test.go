@@ -123,6 +123,7 @@ func TestASystemOfAHiveWaitsForNoOtherNode(t *testing.T) {
 	k := newKeeping(t, hiveOf(""))
 	var said *strings.Builder
 	r := Request{Ref: k.ref, Stderr: func() io.Writer { said = new(strings.Builder); return said }}
+	r.Untrusted = true // so that no head start reads the settings first
 	selecting(t, "n10,n11", "")(&r)
 	if _, err := (Evaluator{Runner: k.run, Processes: 1}).Evaluate(t.Context(), r); err != nil {
 		t.Fatal(err)

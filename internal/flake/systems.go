@@ -134,14 +134,13 @@ func (s *systems) evaluate(ctx context.Context) error {
 
 // isApart reports whether a system or profile is in the output [Session.apartIn].
 func (s *Session) isApart(question string) bool {
-	node, _, _ := strings.Cut(question, "/")
+	node := nodeOf(question)
 	return slices.Contains(s.apart, node) || slices.Contains(s.apart, node+"/"+profileOf(question))
 }
 
 // isInBoth reports whether such a profile is in the map too.
 func (s *Session) isInBoth(question string) bool {
-	node, _, _ := strings.Cut(question, "/")
-	return slices.Contains(s.inBoth, node+"/"+profileOf(question))
+	return slices.Contains(s.inBoth, nodeOf(question)+"/"+profileOf(question))
 }
 
 // ask gets the answers about some systems, from the cache or from Nix.
@@ -178,13 +177,10 @@ func (s *systems) run(ctx context.Context) error {
 	defer cancel()
 	limits := s.limits(ctx)
 	s.queue.most = limits.processes
-	areFew := len(s.queue.waiting) <= limits.processes
-	hasSlowSettings := s.Map.Tool == "colmena" || s.Map.Tool == "clan"
-	memory := limits.memory
-	if hasSlowSettings { // a real system then gets a process of its own, which reads the node's settings too in the next run
-		memory /= 2
-	}
 	var guesses []string
+	if len(s.queue.waiting) <= limits.processes {
+		guesses = slices.Clone(s.queue.waiting)
+	}
 	events := make(chan event)
 	var processes conc.WaitGroup
 	defer processes.Wait()
@@ -194,10 +190,12 @@ func (s *systems) run(ctx context.Context) error {
 		s.evaluations++
 		shares = append(shares, share.names)
 		share.largeHeap = nix.largeHeap
-		processes.Go(func() { s.follow(ctx, nix, share, memory, events) })
+		processes.Go(func() { s.follow(ctx, nix, share, events) })
 	}
 	for _, early := range s.takeEarly(s.queue.waiting) {
-		watch(s.queue.adopt(early.name), early.nixRun)
+		share := s.queue.adopt(early.systems...)
+		share.withOthers = len(early.nodes) > len(early.systems)
+		watch(share, early.nixRun)
 	}
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -207,7 +205,7 @@ func (s *systems) run(ctx context.Context) error {
 			if len(share.names) == 0 {
 				break
 			}
-			watch(share, s.startNix(ctx, share.names, s.heapFor(limits)))
+			watch(share, s.startNix(ctx, limits, len(share.names), func(mark string) string { return s.request.systemsExpression(mark, share.names) }))
 		}
 		if s.queue.running == 0 {
 			s.rememberGuess(guesses)
@@ -222,9 +220,6 @@ func (s *systems) run(ctx context.Context) error {
 		}
 		if e.end != nil {
 			shares = slices.DeleteFunc(shares, func(names []string) bool { return slices.Equal(names, e.end.share.names) })
-			if areFew || hasSlowSettings && len(e.end.good) == 1 {
-				guesses = append(guesses, e.end.share.names[0])
-			}
 		}
 		var err error
 		if e.end == nil {

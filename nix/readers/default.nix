@@ -16,9 +16,11 @@
   colmena,
   clan,
   hive,
+  sharedPkgs,
 }:
-# Whether the reference says that the value is a hive of colmena. One with nothing but nodes has no telling shape.
-isHive: value:
+# isHive: whether the reference says that the value is a hive of colmena. One with nothing but nodes has no telling shape.
+# together: the nodes whose systems this process evaluates, in their order.
+isHive: together: value:
 let
   inherit (builtins)
     all
@@ -28,6 +30,7 @@ let
     concatLists
     elem
     filter
+    getContext
     head
     isAttrs
     isList
@@ -36,6 +39,8 @@ let
     listToAttrs
     match
     storeDir
+    stringLength
+    toJSON
     zipAttrsWith
     ;
 
@@ -51,9 +56,9 @@ let
     else if value ? clanInternals && value ? inventory then
       clan value
     else if (colmena value).isEvaluated then
-      colmena value
+      colmena (sharedPkgs together value)
     else if isHive && !couldBeOurs || value ? meta.nixpkgs || value ? network.nixpkgs then
-      colmena (hive value)
+      colmena (sharedPkgs together (hive value))
     else if isAttrs (value.nodes or null) && !(value.nodes ? extendModules) && any (node: node ? hostname && node ? profiles && !(node ? toplevel)) (attrValues value.nodes) then
       deployRs value
     else
@@ -109,12 +114,38 @@ let
     names:
     if !any (name: nodes.${name} ? dependsOn || nodes.${name} ? deploy.buildHost) names then
       reading names [ ]
-    else if reader.slow or false then
+    else if isSlow then
       reading names reader.names
     else
       reading reader.names [ ];
 
   own = contract value;
+  isSlow = reader.slow or false;
+  answerReading =
+    most: patterns:
+    let
+      named = filter (name: patterns == null || any (pattern: match pattern name != null) patterns) reader.names;
+      # The program must know these before a node can import from a derivation.
+      hasBuilders = reader.shared.machinesFile or null != null;
+    in
+    if reader == null then
+      own.answer // (if own.answer.problems != [ ] && unrelated then { theirs.unrelated = if isDerivation value then "package" else "data"; } else { })
+    else if isSlow && (length named > most || hasBuilders) then
+      reading [ ] named
+    else
+      share named;
+
+  # Whether the run will probably need a node's system; see `candidate` in internal/flake/candidates.go.
+  isExpected =
+    candidate:
+    let
+      node = nodes.${candidate.name};
+      hasTags = all (pattern: any (tag: match pattern tag != null) (node.tags or [ ]));
+      isSelected = any hasTags candidate.include && !any hasTags candidate.exclude;
+      isWithheld = candidate.unlessManual && node.manual or false == true;
+    in
+    candidate.isGuess || isSelected && !isWithheld && node.deploy.remoteEval or false != true;
+
   # Each node of another tool has a contract of its own, or the first system would wait for the settings of all.
   contractOf =
     system:
@@ -129,19 +160,10 @@ rec {
   only = names: reading names [ ];
 
   # The contract. Of another tool's nodes it reads those whose names match one of the patterns; null matches all.
-  # Where that is slow, it leaves them to several processes, which each ask for a `share`. It also does so for a hive with
-  # builders of its own, which the program must know before a node can import from a derivation.
-  answer =
-    patterns:
-    let
-      named = filter (name: patterns == null || any (pattern: match pattern name != null) patterns) reader.names;
-    in
-    if reader == null then
-      own.answer // (if own.answer.problems != [ ] && unrelated then { theirs.unrelated = if isDerivation value then "package" else "data"; } else { })
-    else if reader.slow or false && (length named > 1 || reader.shared.machinesFile or null != null) then
-      reading [ ] named
-    else
-      share named;
+  # Where that is slow, it leaves them to other processes, which each ask for a `share` or begin a `headStart`.
+  answer = answerReading 0;
+  # The same, but it reads a single node itself, which is faster if nobody needs its system.
+  answerAtOnce = answerReading 1;
 
   # Evaluates the named systems in their order, and traces a line for each: the mark, its index, and
   # the system as JSON, or null if it throws. tryEval catches throw and assert, but not abort and
@@ -161,8 +183,21 @@ rec {
           else
             null;
       in
-      builtins.trace "${mark} ${toString i} ${builtins.toJSON answer}" (i + 1)
+      builtins.trace "${mark} ${toString i} ${toJSON answer}" (i + 1)
     ) 0 names;
-  # Also returns the `share` of these nodes if that is slow, because the module system has done most of the work by then.
-  announceAndShare = mark: names: builtins.seq (announce mark names) (if reader.slow or false && all (name: theirs ? ${name}) names then share names else null);
+
+  # Evaluates nodes once for both their settings and their systems. It first traces a preface with the `share` of the
+  # candidates, if that is slow, and with the names of the systems that it will `announce` next.
+  headStart =
+    mark: candidates:
+    let
+      names = map (candidate: candidate.name) candidates;
+      systems = map (candidate: candidate.name) (filter isExpected candidates);
+      settings = if isSlow && all (name: theirs ? ${name}) names then share names else null;
+      text = toJSON settings;
+      # Unlike the output of `nix eval`, a trace doesn't put a flake's files in the store. And long lines are cut.
+      isTraceable = !any (path: match ".*-source" path != null) (attrNames (getContext text)) && stringLength text < 500000;
+      preface = { inherit systems; settings = if isTraceable && own.writeText text then settings else null; };
+    in
+    builtins.trace "${mark} preface ${toJSON preface}" (announce mark systems);
 }
