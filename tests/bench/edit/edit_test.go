@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
 )
 
 func TestTimesAreMediansAndRatios(t *testing.T) {
@@ -34,12 +37,22 @@ func TestTimesAreMediansAndRatios(t *testing.T) {
 
 // A module that no system imports would make every deploy a fast one.
 func TestAWayThatDeploysNothingHasNoTime(t *testing.T) {
-	b := bench{module: filepath.Join(t.TempDir(), "bench.nix"), rounds: 1, proof: activated, sent: func() int64 { return 0 }}
+	b := bench{module: filepath.Join(t.TempDir(), "bench.nix"), rounds: 1, text: plainModule, proof: activated, sent: func() int64 { return 0 }}
 	_, err := b.compare(t.Context(), benchCase{change: file}, []way{{"idle", []string{"true"}, []string{"sh", "-c"}}})
 	if err == nil || !strings.Contains(err.Error(), "after idle a host lacks the edit") {
 		t.Errorf("got the error %v", err)
 	}
 	if text, _ := os.ReadFile(b.module); !strings.Contains(string(text), `.text = "`+b.marks[file]+`"`) {
 		t.Errorf("the module lacks the mark %q:\n%s", b.marks[file], text)
+	}
+}
+
+func TestEditsOfAHive(t *testing.T) {
+	marks := map[change]string{file: "1", service: "2", firstHost: "3"}
+	result, err := nixtest.New(t).Runner.Run(t.Context(), child.Command{Name: "nix", Args: []string{"eval", "--raw", "--expr", `let
+		of = name: ((` + hiveModule(marks) + `) { inherit name; pkgs = { }; nodes = { a = 0; b = 0; }; }).systemd.services.` + marked + `.environment;
+	in toString (map (e: e.MARK + "," + e.FIRST) (map of [ "a" "b" ]))`}})
+	if got, want := string(result.Stdout), "2,3 2,"+notFirst; got != want {
+		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
 }

@@ -22,13 +22,13 @@ import (
 func main() { stage.Main("bench-edit", run) }
 
 func run(ctx context.Context) (err error) {
-	b := bench{proof: activated, sent: func() int64 { return 0 }}
+	b := bench{text: plainModule, proof: activated, sent: func() int64 { return 0 }}
 	flag.StringVar(&b.module, "module", "", "a NixOS module that the systems import and git tracks; it is overwritten, and restored at the end")
 	flag.StringVar(&b.program, "program", "deploy-ssh", "the program to measure")
 	flag.StringVar(&b.other, "other", "", "another build of the program, to compare with on one host or on a hive")
 	methods := flag.String("methods", "no-reexec,rebuild,bare", "the other methods to compare with on one host")
 	flag.IntVar(&b.rounds, "rounds", 5, "how often each command runs; the median counts")
-	hive := flag.String("hive", "", "a flake with a colmena hive: deploy a changed service to its nodes, beside colmena")
+	hive := flag.String("hive", "", "a flake with a colmena hive: deploy a change of all its nodes, of one and of none, beside colmena")
 	fleet := flag.String("build", "", "a flake with the outputs fleet and colmenaHive: only evaluate and build all systems, here and on a build host")
 	trips := map[change]*string{
 		file:    flag.String("file", "0s,50ms,100ms", "round trips to add for a changed file"),
@@ -78,6 +78,8 @@ const (
 	file    change = "a file"
 	service change = "a service"
 	nothing change = "nothing"
+	// firstHost is a service on only one node of a hive.
+	firstHost change = "a service on one host"
 )
 
 // benchCase is a row of the table.

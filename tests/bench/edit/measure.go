@@ -28,6 +28,10 @@ const moduleText = `{
 }
 `
 
+func plainModule(marks map[change]string) string {
+	return fmt.Sprintf(moduleText, marked, marks[file], marks[service])
+}
+
 // bench edits a module, and measures the commands that deploy it.
 type bench struct {
 	module, program string
@@ -35,6 +39,8 @@ type bench struct {
 	// other is another build of the program, or empty, and methods are the other tools to compare with on one host.
 	other   string
 	methods []string
+	// text returns the module with some marks.
+	text func(marks map[change]string) string
 	// proof returns a script that succeeds on a machine that has an edit.
 	proof func(mark string) string
 	// sent returns the number of bytes that have gone to the build host.
@@ -99,7 +105,7 @@ func (b *bench) try(ctx context.Context, c change, w way, env []string) (sample,
 		mark = b.marks[file]
 	}
 	b.marks[c] = mark
-	if err := os.WriteFile(b.module, fmt.Appendf(nil, moduleText, marked, b.marks[file], b.marks[service]), 0o600); err != nil {
+	if err := os.WriteFile(b.module, []byte(b.text(b.marks)), 0o600); err != nil {
 		return sample{}, err
 	}
 	before := b.sent()

@@ -109,25 +109,3 @@ func resolve(ctx context.Context, host string) (address, keyName string, err err
 	}
 	return net.JoinHostPort(settings["hostname"], settings["port"]), cmp.Or(settings["hostkeyalias"], keyName), nil
 }
-
-// wholeHive changes a service on all nodes of a hive, and prints the table. Each tool runs at its fastest setting
-// for six hosts, and without flags.
-func (b *bench) wholeHive(ctx context.Context, flake string) error {
-	check := []string{b.program, "exec", flake, "--all", "--", "sh", "-c"}
-	colmena := []string{"colmena", "apply", "--config", flake + "/flake.nix"}
-	ways := append(installed(
-		way{"`colmena apply --eval-node-limit 2`", append(slices.Clip(colmena), "--eval-node-limit", "2"), check},
-		way{"`colmena apply`", colmena, check},
-	),
-		way{"`deploy-ssh apply --all -p 6`", []string{b.program, "apply", flake, "--all", "-p", "6"}, check},
-		way{"`deploy-ssh apply --all`", []string{b.program, "apply", flake, "--all"}, check},
-	)
-	if b.other != "" {
-		ways = append(ways, way{"the other program with `-p 6`", []string{b.other, "apply", flake, "--all", "-p", "6"}, check})
-	}
-	r, err := b.compare(ctx, benchCase{change: service}, ways)
-	if err == nil {
-		printCosts(os.Stdout, ways, r)
-	}
-	return err
-}
