@@ -30,16 +30,14 @@ function find_declared(    installers, i) {
 # no link there, which could lead to all files of the host.
 read_secrets='
 BEGIN { shortest = 6 }
-function remember(value,    start) {
-    if (value in values) return
+function add_to_table(value,    start) {
     values[value]
     start = substr(value, 1, shortest)
     if (!index(lengths[start], " " length(value) " ")) lengths[start] = lengths[start] " " length(value) " "
-    if (!escaping && gsub(/["\\]/, "\\\\&", value) + gsub(/\t/, "\\t", value)) {
-        escaping = 1
-        remember(value)
-        escaping = 0
-    }
+}
+function remember(value) {
+    add_to_table(value)
+    if (gsub(/["\\]/, "\\\\&", value) + gsub(/\t/, "\\t", value)) add_to_table(value)
 }
 function read_secrets(    path, paths, print_all, command, line, seen) {
     has_read = 1

@@ -10,7 +10,8 @@ function is_secret_name(name) { return name ~ /(pass|passwd|password|passphrase|
 
 # Masking a path, a common word or the name of a user would hide ordinary output, and protect nothing.
 function is_worth_masking(name, value) {
-    if (value ~ /^(enabled|disabled|\/(etc|home|nix|opt|run|srv|usr|var)\/[-A-Za-z0-9\/._]*)$/) return 0
+    if (value ~ /^(true|false|null|enabled|disabled)[],;}]*$/) return 0
+    if (value ~ /^\/(etc|home|nix|opt|run|srv|usr|var)\/[-A-Za-z0-9\/._]*$/) return 0
     if (is_secret_name(name)) return length(value) >= shortest
     if (length(value) < 8 || value ~ /^(localhost|127[.]0[.]0[.]1|production|development)$/) return 0
     if (value !~ /^[a-z]+$/ || length(value) > 12) return 1
@@ -36,15 +37,19 @@ function add_assigned(text,    count, name) {
 }
 
 # Several settings on a line, the items of a list, the text of an XML element, and a value after a space as in a .netrc.
-function add_unquoted(text,    count, field, i) {
+function add_unquoted(text,    count, field, i, has_name, looks_random) {
     if (length(text) < shortest) return
     count = split(text, field, /[][{},;]/)
-    if (count > 1) for (i = 1; i <= count; i++) if (field[i] ~ /[=:]/) add_assigned(field[i]); else add_value("", field[i])
+    if (count > 1) for (i = 1; i <= count; i++) {
+        if (field[i] ~ /[=:]/) add_assigned(field[i])
+        else add_value("", field[i])
+    }
     count = split(text, field, /[ \t;&?]+/)
     if (count > 1) for (i = 1; i <= count; i++) {
         if (field[i] ~ /[=:]/) add_assigned(field[i])
-        if (field[i] ~ /:$|=[^=]/ || field[i + 1] == "=") continue
-        if (is_secret_name(tolower(field[i - 1])) || field[i] ~ /[0-9]/ && field[i] ~ /[A-Za-z]/ && field[i] !~ /=$/) add_value(field[i - 1], field[i])
+        has_name = field[i] ~ /:$|=[^=]/ || field[i + 1] == "="
+        looks_random = field[i] ~ /[0-9]/ && field[i] ~ /[A-Za-z]/ && field[i] !~ /=$/
+        if (!has_name && (looks_random || is_secret_name(tolower(field[i - 1])))) add_value(field[i - 1], field[i])
     }
     if (text ~ /<\//) for (i = split(text, field, /[<>]/); i > 2; i--) if (field[i] ~ /^\//) add_value(field[i - 2], field[i - 1])
 }
@@ -71,7 +76,7 @@ function unquote(quoted,    text, count, part, i, escape) {
     return text
 }
 
-# A string in quotes can have lines and settings of its own. It is a name if a separator follows.
+# A string in quotes can have lines and settings of its own.
 function add_quoted(name, quoted,    lines, i) {
     if (index(quoted, "\\")) add_value(name, substr(quoted, 2, length(quoted) - 2))
     for (i = split(unquote(quoted), lines, "\n"); i > 0; i--) add_line(name, lines[i])
@@ -84,12 +89,14 @@ function add_line(name, line,    count, part, i) {
     # Headings and brackets hold no value.
     if (name == "" && line ~ /^("?[a-z_-]+"?:( +[[{|>-]+)?|\[+[A-Za-z_. -]+\]+|[][{}, =#-]+)$/) return
     add_value(name, line)
-    # Neither does a single word, a comment, or a piece of a binary file.
+    # A single word, a comment or a piece of a binary file counts only as a whole.
     if (line !~ /[][ \t=:,;"\047<]/ || line ~ /^# |[\001-\010\016-\037]/) return
     add_assigned(line)
+    # The even parts are in quotes. Such a part is a name if a separator follows.
     gsub(/"([^"\\]|\\.)*"|\047([^\047]|\047\047)*\047/, "\n&\n", line)
     count = split(line, part, "\n")
     for (i = 2; i < count; i += 2) if (part[i + 1] !~ /^[ \t]*[=:]/) add_quoted(part[i - 2] part[i - 1], part[i])
+    # A value without its comment, and the item of a list in YAML.
     if (sub(/[ \t]+[#;].*/, "", part[count])) add_assigned(part[count])
     if (sub(/^- +/, "", part[1]) && part[1] !~ /: |:$/) add_value("", part[1])
     for (i = 1; i <= count; i += 2) add_unquoted((part[i] ~ /^ *[=:] *[^ ]/ ? part[i - 1] : "") part[i])

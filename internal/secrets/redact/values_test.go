@@ -61,6 +61,7 @@ func TestAHostMasksTheValuesOfSettings(t *testing.T) {
 			"short values", "password: hunter2\nAPI_KEY=\"abc123\"\nlevel: warning\ntoken: short\nkey_type: ed25519\n",
 			[]string{"hunter2", "abc123"}, []string{"warning", "short", "ed25519"},
 		},
+		{"switches", "{\n\"use_token\": false,\n\"a\": {\"key\": null}},\n}\nbypass: enabled", nil, []string{"false,", "null}},", "enabled"}},
 		{"ordinary words as passwords", "password: production\nuser: Qx7asUser42", []string{"production", "Qx7asUser42"}, nil},
 		{"a comment", "# Note: something about the password rotation\n----------\n", nil, []string{"something", "rotation", "----------"}},
 		{"a binary file", "\x02\xffkey\x03=readable\nsunshine\n", []string{"\x02\xffkey\x03=readable", "sunshine"}, []string{"readable"}},
