@@ -100,17 +100,15 @@ func (e invalidValue) Unwrap() error { return e.InvalidValueError }
 
 func (e invalidValue) Error() string {
 	value := cmp.Or(e.GetValue(), `""`)
-	name, why := e.GetFlag().Name, e.InvalidValueError.Unwrap()
-	isSwitch := e.GetFlag().Value.Type() == "bool"
-	_, hasThirdValue := e.GetFlag().Value.(autoRollback)
+	flag, why := e.GetFlag(), e.InvalidValueError.Unwrap()
+	_, hasThirdValue := flag.Value.(autoRollback)
 	switch {
-	case isSwitch && !hasThirdValue:
-		return fmt.Sprintf("--%s=%s: write --%[1]s to turn it on, or --%[1]s=false to turn it off", name, value)
+	case flag.Value.Type() == "bool" && !hasThirdValue:
+		return fmt.Sprintf("--%s=%s: write --%[1]s to turn it on, or --%[1]s=false to turn it off", flag.Name, value)
+	case flag.NoOptDefVal != "": // after a space, its value would be taken for a node
+		return fmt.Sprintf("--%s=%s: %v", flag.Name, value, why)
 	case errors.As(why, new(*csv.ParseError)):
 		why = errors.New("write names separated by commas, without quotes")
 	}
-	if e.GetFlag().NoOptDefVal != "" { // after a space, its value would be taken for a node
-		return fmt.Sprintf("--%s=%s: %v", name, value, why)
-	}
-	return fmt.Sprintf("--%s %s: %v", name, value, why)
+	return fmt.Sprintf("--%s %s: %v", flag.Name, value, why)
 }

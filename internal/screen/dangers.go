@@ -65,21 +65,8 @@ func (all Dangers) Markdown() string {
 			continue
 		}
 		for line := range strings.SplitSeq(d.Advice, "\n") {
-			text += ">   " + MarkdownAdvice(line) + "\n"
+			text += ">   " + MarkdownText(line) + "\n"
 		}
 	}
 	return text + "\n"
-}
-
-// MarkdownAdvice is [MarkdownText] that keeps what is between backticks in one piece, so that it can be pasted.
-func MarkdownAdvice(advice string) (text string) {
-	for i, part := range strings.Split(advice, "`") {
-		if i%2 == 1 {
-			text += " " + MarkdownCode(report.Printable(part))
-			continue
-		}
-		rest := strings.TrimLeft(part, ".,")
-		text += part[:len(part)-len(rest)] + strings.TrimRight(" "+MarkdownText(rest), " ")
-	}
-	return strings.TrimSpace(text)
 }

@@ -41,7 +41,7 @@ func (v *planView) afterDangers() string {
 
 func (v *planView) afterDangersInMarkdown() (text string) {
 	for _, same := range v.refusals() {
-		text += "**Next** on " + screen.MarkdownText(nodeSpans(same)) + ": " + screen.MarkdownAdvice(same[0].Next) + "\n\n"
+		text += "**Next** on " + screen.MarkdownText(nodeSpans(same)) + ": " + screen.MarkdownText(same[0].Next) + "\n\n"
 	}
 	return text
 }

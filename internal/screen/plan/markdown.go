@@ -23,12 +23,10 @@ func (v *planView) markdown() string {
 			label := strings.TrimLeft(r.label, " ")
 			nesting := r.label[:len(r.label)-len(label)]
 			text := screen.MarkdownText(r.sentence())
-			switch {
-			case r.command != "":
-				text = strings.TrimSpace(screen.MarkdownText(strings.TrimSuffix(r.text, r.command)) + " " + screen.MarkdownCode(report.Printable(r.command)))
-			case label == "next":
-				text = screen.MarkdownAdvice(r.sentence())
-			case r.laidOut:
+			if r.command != "" {
+				before := screen.MarkdownText(strings.TrimSuffix(r.text, r.command))
+				text = strings.TrimSpace(before + " " + screen.MarkdownCode(report.Printable(r.command)))
+			} else if r.laidOut {
 				text = screen.MarkdownText(strings.Join(strings.Fields(r.text), " "))
 			}
 			fmt.Fprintf(&body, "%s- **%s** %s\n", nesting, screen.MarkdownText(label), text)
