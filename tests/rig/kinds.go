@@ -32,10 +32,12 @@ const (
 	Uutils Kind = "uutils"
 	// Inhibited has a program "backup" that blocks every shutdown.
 	Inhibited Kind = "inhibited"
+	// Forwarding has a `nix-daemon --stdio` that only forwards to the system's daemon, as in Nix 2.36 and Lix. Even root's logins use it.
+	Forwarding Kind = "forwarding"
 )
 
 // Kinds lists them all.
-var Kinds = []Kind{LXC, SharedStore, DaemonProxy, AgentSudo, Restricted, UTF8, Uutils, Inhibited}
+var Kinds = []Kind{LXC, SharedStore, DaemonProxy, AgentSudo, Restricted, UTF8, Uutils, Inhibited, Forwarding}
 
 const (
 	// Admin is the login user of the kinds that elevate. She accepts the same keys as root.

@@ -84,6 +84,24 @@ inhibited)
 	service backup 'ExecStart=systemd-inhibit --what=sleep:shutdown --who=backup "--why=copying the database" sleep infinity' \
 		'ExecStartPost=/usr/local/bin/await "systemd-inhibit --list | grep -q backup"'
 	;;
+forwarding)
+	export NIX_REMOTE=unix:///nix/var/nix/daemon-socket/socket
+	configure_sshd "SetEnv NIX_REMOTE=$NIX_REMOTE"
+	daemon ExecStart=/usr/bin/nix-daemon
+	# Only a forwarder reports that the daemon has hung up on a wrong greeting.
+	forwards() { echo 'no greeting' | nix-daemon --stdio 7>/dev/stdin 2>&1 | grep -aq 'daemon socket'; }
+	if ! forwards; then
+		# Nix 2.20 to 2.35 have a condition the wrong way round, and forward only with this flag.
+		rm /usr/bin/nix-daemon
+		cat >/usr/bin/nix-daemon <<-'END'
+			#!/bin/bash
+			[ "$1" != --stdio ] || [ "$NIX_REMOTE" = local ] || set -- --extra-experimental-features daemon-trust-override --force-untrusted "$@"
+			exec -a nix-daemon /usr/bin/nix "$@"
+		END
+		chmod +x /usr/bin/nix-daemon
+		forwards
+	fi
+	;;
 *)
 	echo "there is no kind of host named $kind" >&2
 	exit 1
