@@ -18,16 +18,32 @@ const (
 	slowToStore = 50 << 20
 )
 
+// timeToStore is how long a slow host may be silent while it stores, syncs and deduplicates so many bytes that have arrived.
+func timeToStore(bytes int64) time.Duration {
+	const bytesPerSecond = 500_000
+	return busyLimit + time.Duration(bytes/bytesPerSecond)*time.Second
+}
+
 // anyCache stands for a source that has stalled without Nix naming it.
 const anyCache = "*"
 
 // arrivals is what a host has reported about the paths that it lacked. It ignores all other paths.
 // Several goroutines may use it.
 type arrivals struct {
-	mu      sync.Mutex
-	paths   map[string]*arrival // by their names in the store
-	moved   time.Time           // when something last happened
-	sampled time.Time           // when the host last listed what it is writing
+	mu         sync.Mutex
+	paths      map[string]*arrival // by their names in the store
+	moved      time.Time           // when something last happened
+	sampled    time.Time           // when the host last listed what it is writing
+	staging    staging             // as of that list
+	sawWriting bool                // a list has shown where the host's Nix unpacks paths
+}
+
+// staging describes the folders /nix/store/tmp-*. Since Nix 2.34.9, each path grows in one of them, whose name doesn't say which
+// path that is (LocalStore::addToStore).
+type staging struct {
+	isUsed   bool
+	bytes    int64
+	isHidden bool // the user can't look into one
 }
 
 // arrival is the state of one path.
@@ -113,15 +129,28 @@ func (a *arrivals) wrote(file string, bytes int64, now time.Time) {
 	defer a.mu.Unlock()
 	if p := a.paths[path.Base(file)]; p != nil && p.stage == fetching && bytes != p.written {
 		p.written = bytes
+		a.sawWriting = true
 		a.moved = now
 	}
 }
 
 // endSample notes that the host has listed all that it is writing.
-func (a *arrivals) endSample(now time.Time) {
+func (a *arrivals) endSample(s staging, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if s.bytes != a.staging.bytes {
+		a.moved = now
+	}
 	a.sampled = now
+	a.staging = s
+	a.sawWriting = a.sawWriting || s.isUsed
+}
+
+// move notes a sign of progress that belongs to no path.
+func (a *arrivals) move(now time.Time) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.moved = now
 }
 
 // counts show how far a copy is.
@@ -129,21 +158,26 @@ type counts struct {
 	paths, allPaths int
 	bytes, allBytes int64 // unpacked; bytes includes what is written of unfinished paths
 	idle            time.Duration
+	isHidden        bool // unfinished paths may grow without that showing here
 }
 
 func (a *arrivals) count(now time.Time) counts {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	c := counts{allPaths: len(a.paths), idle: now.Sub(a.moved)}
+	c := counts{allPaths: len(a.paths), idle: now.Sub(a.moved), isHidden: a.staging.isHidden}
+	var unwritten int64
 	for _, p := range a.paths {
 		c.allBytes += p.size
-		if p.stage == stored {
+		switch p.stage {
+		case stored:
 			c.paths++
 			c.bytes += p.size
-		} else {
+		case fetching:
 			c.bytes += min(p.written, p.size)
+			unwritten += max(0, p.size-p.written)
 		}
 	}
+	c.bytes += min(a.staging.bytes, unwritten)
 	return c
 }
 
@@ -169,4 +203,31 @@ func (a *arrivals) awaited() (source string, stalled bool) {
 		return last.source, idle >= limit
 	}
 	return anyCache, idle >= busyLimit
+}
+
+// mayGrowUnseen reports whether a download may be making progress that the samples don't show. If Nix unpacks paths in no place
+// that we know, that counts only for a while, because it looks the same as a cache that never sends a first byte.
+func (a *arrivals) mayGrowUnseen() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	mayBeElsewhere := !a.sawWriting && a.sampled.Sub(a.moved) < busyLimit
+	for _, p := range a.paths {
+		if p.stage == fetching && p.source != "" {
+			return a.staging.isHidden || mayBeElsewhere
+		}
+	}
+	return false
+}
+
+// isStuck reports whether the host has been silent for longer than it can need to store a path that has arrived.
+func (a *arrivals) isStuck(now time.Time) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	var largest int64
+	for _, p := range a.paths {
+		if p.stage == fetching {
+			largest = max(largest, p.size)
+		}
+	}
+	return now.Sub(a.moved) >= timeToStore(largest)
 }

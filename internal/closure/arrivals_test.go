@@ -1,8 +1,10 @@
 package closure
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +14,8 @@ import (
 	"github.com/nix-community/go-nix/pkg/narinfo"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
 func pathsOf(size uint64, names ...string) (paths []narinfo.NarInfo) {
@@ -44,6 +48,8 @@ func TestOnlyAStalledCacheIsLeft(t *testing.T) {
 	both := []string{"https://u:p@one/?priority=1", "https://two"}
 	for _, tt := range []struct {
 		name, said, lock string
+		place            string // where the path grows, if not under its name
+		small            bool
 		written, growth  int
 		frozen           bool
 		lasts            time.Duration
@@ -55,6 +61,12 @@ func TestOnlyAStalledCacheIsLeft(t *testing.T) {
 		{name: "another process has the lock", said: fromCache, lock: "nix", lasts: time.Hour, kept: both},
 		{name: "the host syncs a large path", said: fromCache, written: 99e6, lasts: 4 * time.Minute, kept: both},
 		{name: "a proxy buffers a large path", said: fromCache, lasts: 4 * time.Minute, kept: both},
+		{name: "a slow download in a temporary folder", said: fromCache, place: "tmp-1-2", small: true, growth: 1, lasts: time.Hour, kept: both},
+		{name: "only root can see that folder", said: fromCache, place: "hidden", small: true, lasts: time.Hour, kept: both},
+		{name: "Nix unpacks in an unknown place", said: fromCache, place: "unknown", small: true, growth: 1, lasts: 4 * time.Minute, kept: both},
+		{name: "the first byte never comes", said: fromCache, small: true, lasts: 6 * time.Minute, kept: both[1:]},
+		{name: "a stall in a temporary folder", said: fromCache, place: "tmp-1-2", small: true, lasts: time.Minute, kept: both[1:]},
+		{name: "a hidden folder explains no unanswered question", said: question, place: "hidden", lasts: time.Minute, kept: both[:1]},
 		{name: "a download stalls", said: fromCache, written: 1e6, lasts: time.Minute, kept: both[1:]},
 		{name: "it stalls at the end", said: fromCache, written: 99e6, lasts: time.Hour, kept: both[1:]},
 		{name: "a question gets no answer", said: question, lasts: time.Minute, kept: both[:1]},
@@ -64,6 +76,9 @@ func TestOnlyAStalledCacheIsLeft(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := &transfer{host: preflight{caches: slices.Clone(both)}, job: Job{Progress: func(string) {}}}
 				c.arrivals.lacks(pathsOf(100e6, "a", "b"))
+				if tt.small {
+					c.arrivals.lacks(pathsOf(1e6, "a", "b"))
+				}
 				c.h = scriptedHost{run: func(ctx context.Context, s remote.Script) error {
 					if !s.Attended {
 						fmt.Fprint(s.Output, tt.lock)
@@ -72,8 +87,10 @@ func TestOnlyAStalledCacheIsLeft(t *testing.T) {
 					fmt.Fprint(s.Output, tt.said)
 					for i := 0; i < int(tt.lasts.Seconds()) && ctx.Err() == nil; i++ {
 						time.Sleep(time.Second)
-						if !tt.frozen {
-							fmt.Fprintf(s.Output, "writing %d /nix/store/a\nsampled\n", tt.written+i*tt.growth)
+						if tt.place == "hidden" {
+							fmt.Fprint(s.Output, "hidden\nsampled\n")
+						} else if !tt.frozen {
+							fmt.Fprintf(s.Output, "writing %d /nix/store/%s\nsampled\n", tt.written+i*tt.growth, cmp.Or(tt.place, "a"))
 						}
 					}
 					return ctx.Err()
@@ -88,6 +105,34 @@ func TestOnlyAStalledCacheIsLeft(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestTemporaryFoldersCountAsProgress(t *testing.T) {
+	o := &nixOutput{arrivals: lacking(100, "a", "b", "c")}
+	o.take("copying path '/nix/store/a' from 'https://one'...")
+	o.take("copying path '/nix/store/b' from 'https://one'...")
+	for _, tt := range []struct{ first, second, want int64 }{{10, 20, 30}, {50, 20, 70}, {9000, 20, 200}} {
+		o.take(fmt.Sprint("writing ", tt.first, " /nix/store/tmp-1-1"))
+		o.take(fmt.Sprint("writing ", tt.second, " /nix/store/tmp-1-2"))
+		o.take("sampled")
+		if got := o.arrivals.count(time.Now()).bytes; got != tt.want {
+			t.Errorf("%+v: counted %d bytes", tt, got)
+		}
+	}
+}
+
+func TestSample(t *testing.T) {
+	scripttest.Each(t, "each place where Nix unpacks", func(t *testing.T, h *scripttest.Host) {
+		h.Allow("du")
+		h.Put(scripttest.Files{"/nix/store/a": "abc", "/nix/store/a.lock": "", "/nix/store/b": "unlocked", "/nix/store/tmp-1-1/x": "abcd"})
+		h.Mkdir("/nix/store/tmp-2-1")
+		text := program("sample.sh", shell.Vars{"missing": "/nix/store/a /nix/store/b"})
+		got := h.Output(text + "\nset -f; chmod 0 /nix/store/tmp-2-1; sample; chmod 700 /nix/store/tmp-2-1")
+		// Some versions of du count the folder itself.
+		if !regexp.MustCompile(`^hidden\nwriting 3 /nix/store/a\nwriting [1-9]\d* /nix/store/tmp-1-1\nsampled\n$`).MatchString(got) {
+			t.Errorf("got %q", got)
+		}
+	})
 }
 
 func TestRetriesLastWhilePathsArrive(t *testing.T) {

@@ -6,7 +6,8 @@
 # assemble: follows the plan on descriptor 5, which has one instruction a line:
 #   print FORMAT          prints bytes
 #   pass SIZE             passes on so many bytes of the input
-#   bases REQUESTS SIZES  begins a bundle of patches, whose old archives print_archives prints
+#   bundle                begins a bundle of patches
+#   bases REQUESTS SIZES  adds to its old archives, with print_archives
 #   patch AT SIZE LENGTH  adds to the bundle's new archives, from a range of the old ones and LENGTH bytes of the input
 #   take AT SIZE          prints a range of the new archives
 # shellcheck disable=SC2059 # see above
@@ -16,13 +17,18 @@ assemble() {
         case $verb in
         print) printf "$first" ;;
         pass) head -c "$first" ;;
-        bases) : >"$work/new" && print_archives "$first" "$rest" >"$work/old" ;;
+        bundle) : >"$work/old" && : >"$work/new" ;;
+        bases) print_archives "$first" "$rest" >>"$work/old" ;;
         patch) apply_patch "$first" "${rest% *}" "${rest#* }" >>"$work/new" ;;
         take) range "$work/new" "$first" "$rest" ;;
         *) false ;;
         esac || return
+        [ "$verb" = print ] || moving
     done
 }
+
+# moving: tells the deployer, by descriptor 6, that the stream has not stalled. It can't always see a path grow.
+moving() { echo moving >&6; }
 
 # apply_patch AT SIZE LENGTH: the patch's checksum finds a base that differs.
 apply_patch() {

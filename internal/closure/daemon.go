@@ -17,10 +17,26 @@ import (
 // attacher is [remote.Runner.Attach].
 type attacher func(ctx context.Context, command string, peer io.ReadWriteCloser) (words string)
 
+// watchedConn calls moved after each read and write.
+type watchedConn struct {
+	io.ReadWriteCloser
+	moved func()
+}
+
+func (c watchedConn) Read(p []byte) (int, error) {
+	defer c.moved()
+	return c.ReadWriteCloser.Read(p)
+}
+
+func (c watchedConn) Write(p []byte) (int, error) {
+	defer c.moved()
+	return c.ReadWriteCloser.Write(p)
+}
+
 // serveDaemon makes nix-daemon on the host a store for Nix on the deployer, by a socket in the private
 // directory dir. Nix's own ssh could not give sudo a password, and would take what a login prints for the daemon's
-// answer. stop returns what a daemon has written to standard error.
-func serveDaemon(ctx context.Context, attach attacher, dir string) (url string, stop func() (words string), err error) {
+// answer. moved is called for all traffic. stop returns what a daemon has written to standard error.
+func serveDaemon(ctx context.Context, attach attacher, dir string, moved func()) (url string, stop func() (words string), err error) {
 	socket := filepath.Join(dir, "nix")
 	listener, err := net.Listen("unix", socket)
 	if err != nil {
@@ -38,7 +54,7 @@ func serveDaemon(ctx context.Context, attach attacher, dir string) (url string, 
 			}
 			serving.Go(func() {
 				defer context.AfterFunc(ctx, func() { _ = nix.Close() })()
-				if words := attach(ctx, "/bin/sh"+shell.Argument(program("daemon.sh", nil)), nix); words != "" {
+				if words := attach(ctx, "/bin/sh"+shell.Argument(program("daemon.sh", nil)), watchedConn{nix, moved}); words != "" {
 					said.Store(words)
 				}
 			})

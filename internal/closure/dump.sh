@@ -1,5 +1,7 @@
 # Prints archives from a build host's store.
 # uses: archives.sh host/probe/store.sh
-# input: requests sizes - for print_archives
+# input: batches - the arguments of print_archives, one call a line
 choose_store build
-print_archives "$requests" "$sizes"
+printf '%s\n' "$batches" | while read -r requests sizes; do
+    print_archives "$requests" "$sizes" || exit
+done

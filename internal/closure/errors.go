@@ -24,13 +24,11 @@ The host's store accepts unsigned paths only from trusted users. Do one of these
   - let the host build: --build-on-target
   - sign what is built: secret-key-files on the deployer, and the public key in nix.settings.trusted-public-keys on the host`
 
-// UnsignedError is the error of a user from whom the store accepts only signed paths. It begins with what
-// Nix would say after everything had been sent.
-type UnsignedError struct{ User, Path string }
+// UnsignedError is the error of a user from whom the store accepts only signed paths.
+type UnsignedError struct{ User, Reason string }
 
 func (e *UnsignedError) Error() string {
-	return fmt.Sprintf("error: cannot add path '%s' because it lacks a signature by a trusted key\n"+
-		"(nothing was sent: the user %s is not in the host's trusted-users)%s", e.Path, e.User, waysOut)
+	return fmt.Sprintf("%s\n(the user %s is not in the host's trusted-users)%s", e.Reason, e.User, waysOut)
 }
 
 // signatureHint adds advice to an error about signatures.

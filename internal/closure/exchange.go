@@ -1,6 +1,7 @@
 package closure
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -23,7 +24,9 @@ type exchange struct {
 	patches  *patcher
 	download *download // nil while the host fetches nothing
 	inTurn   bool      // the host allows too few sessions for both at once
-	doing    atomic.Pointer[string]
+	// triedUnsigned says that the store has been sent a path which it may refuse; see [exchange.nextStream].
+	triedUnsigned bool
+	doing         atomic.Pointer[string]
 }
 
 // download is a command in which the host fetches from its own caches.
@@ -37,9 +40,7 @@ type download struct {
 // stream is the usual way.
 func (t *transfer) stream(ctx context.Context) error {
 	b := t.job.From
-	switch err := t.host.lacksSignature(t.lacked); {
-	case err != nil:
-		return err
+	switch {
 	case b != nil && t.host.notLinux:
 		return errors.New("only a Linux host can get its paths from a build host; build them here or on the host itself")
 	case b == nil && t.host.noNix: // so we know nothing about its caches
@@ -57,6 +58,8 @@ func (t *transfer) stream(ctx context.Context) error {
 	case errors.Is(err, errNotShort):
 		return whyNot{why: "only a Linux host can read a long stream"}
 	case !isRefusal(err) || remote.IsLost(err) || ctx.Err() != nil:
+	case aboutSignatures(err.Error()) && t.host.untrusted != "":
+		return &UnsignedError{User: t.host.untrusted, Reason: err.Error()}
 	case aboutSignatures(err.Error()):
 		return signatureHint(err.Error())
 	case b == nil:
@@ -89,6 +92,9 @@ func (x *exchange) mend(ctx context.Context, err error) bool {
 	case x.sourceLost:
 		x.sourceLost = false
 		return x.job.From.Host.Reopen(ctx) == nil
+	}
+	if stall, ok := errors.AsType[*stallError](err); ok {
+		return stall.source != ownStore
 	}
 	return isRefusal(err) && !aboutSignatures(err.Error())
 }
@@ -127,6 +133,7 @@ func (x *exchange) try(ctx context.Context) error {
 			}
 			continue
 		}
+		paths = x.nextStream(paths)
 		failure := x.send(ctx, paths)
 		if failure == nil {
 			return nil
@@ -185,11 +192,16 @@ func (x *exchange) afterDownload(ctx context.Context, d *download) error {
 	return x.look(ctx)
 }
 
+// unconfirmed returns the paths that the host has not reported as stored.
+func (x *exchange) unconfirmed(paths []narinfo.NarInfo) []narinfo.NarInfo {
+	return lists.Filter(paths, func(p narinfo.NarInfo) bool { return !x.arrivals.isStored(p.StorePath) })
+}
+
 // sendable returns the paths that the host can take now, and whether a patch is still being made.
 func (x *exchange) sendable() (paths []narinfo.NarInfo, packing bool) {
 	lacked := x.lacked
 	if x.download != nil {
-		lacked = slices.DeleteFunc(slices.Clone(lacked), func(p narinfo.NarInfo) bool { return x.arrivals.isStored(p.StorePath) })
+		lacked = x.unconfirmed(lacked)
 	}
 	held := x.patches.unfinished()
 	packing = len(held) > 0
@@ -206,6 +218,21 @@ func (x *exchange) sendable() (paths []narinfo.NarInfo, packing bool) {
 			return paths, packing
 		}
 	}
+}
+
+// nextStream chooses which of the sendable paths travel together. If the store may refuse unsigned paths, a small one goes ahead,
+// because the daemon reads a whole path before it refuses it.
+func (x *exchange) nextStream(sendable []narinfo.NarInfo) []narinfo.NarInfo {
+	if !x.triedUnsigned {
+		if unsigned := x.host.unsigned(leaves(sendable)); len(unsigned) > 0 {
+			x.triedUnsigned = true
+			return []narinfo.NarInfo{slices.MinFunc(unsigned, func(a, b narinfo.NarInfo) int { return cmp.Compare(a.NarSize, b.NarSize) })}
+		}
+	}
+	if x.host.behindDaemon {
+		return forwardable(sendable)
+	}
+	return sendable
 }
 
 // send sends one stream. Without paths, that only asks the store for its proof.
@@ -237,11 +264,17 @@ func (x *exchange) afterStream(ctx context.Context, paths []narinfo.NarInfo, fai
 	if !isRefusal(failure) && !errors.As(failure, new(*stallError)) {
 		return failure
 	}
+	// A copy can have dozens of streams, and the question about all of its paths is long.
+	unconfirmed := x.unconfirmed(x.lacked)
+	if len(paths) > 0 && len(x.unconfirmed(paths)) == 0 && len(unconfirmed) > 0 {
+		x.left(pathNames(unconfirmed))
+		return nil
+	}
 	if err := x.look(ctx); err != nil {
 		return err
 	}
 	switch left := only(paths, pathNames(x.lacked)); {
-	case len(paths) == 0 || len(x.lacked) == 0:
+	case len(paths) == 0 || len(x.lacked) == 0 || aboutSignatures(failure.Error()):
 		return failure
 	case len(left) == 0:
 	case x.sent.By == byBuildHost:

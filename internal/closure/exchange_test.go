@@ -53,6 +53,26 @@ func TestAFailedStream(t *testing.T) {
 	}
 }
 
+func TestASmallUnsignedPathGoesAhead(t *testing.T) {
+	paths := slices.Concat(pathsOf(9000, "large"), pathsOf(1, "signed"), pathsOf(20, "small"), pathsOf(10, "top"))
+	paths[1].CA = "text:sha256:x"
+	paths[2].References = []string{"small", "present"}
+	paths[3].References = []string{"large"}
+	for name, tt := range map[string]struct {
+		host preflight
+		want []narinfo.NarInfo
+	}{
+		"an untrusted user":    {preflight{untrusted: "ann"}, paths[2:3]},
+		"without require-sigs": {preflight{untrusted: "ann", takesUnsigned: true}, paths},
+		"a trusted user":       {preflight{}, paths},
+	} {
+		x := &exchange{transfer: &transfer{host: tt.host}}
+		if first, second := x.nextStream(paths), x.nextStream(paths); pathLines(first) != pathLines(tt.want) || len(second) != len(paths) {
+			t.Errorf("%s: first %q, and then %q", name, pathNames(first), pathNames(second))
+		}
+	}
+}
+
 // randomExchange has paths of which some are in the host's caches, and some go as patches.
 func randomExchange(random *rand.Rand) *exchange {
 	x := &exchange{transfer: &transfer{host: preflight{caches: []string{"https://own"}}}, fetches: map[string]bool{}, patches: (&transfer{}).newPatcher()}

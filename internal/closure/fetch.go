@@ -20,7 +20,7 @@ const mostArguments = 5000
 func (t *transfer) fetch(ctx context.Context, missing []narinfo.NarInfo, wanted []string, config string, output *nixOutput) error {
 	t.arrivals.restart(nil)
 	defer t.arrivals.restart(missing)
-	output.isOwn = func(source string) bool { return t.job.From == nil || source != t.job.From.Name }
+	output.findStall = t.downloadStall
 	text := program("fetch.sh", shell.Vars{
 		"toplevel": t.job.Toplevel, "roots": t.job.lines(), "missing": pathLines(missing), "wanted": strings.Join(wanted, "\n"),
 		"config": config, "ample": t.host.capacity.Ample(),

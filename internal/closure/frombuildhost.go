@@ -6,6 +6,7 @@ import (
 	"crypto/ed25519"
 	"crypto/rand"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -50,8 +51,7 @@ func (t *transfer) planFor(s *stream) (dump, pack string) {
 		pack, s.unpack = fmt.Sprintf("zstd -c -T0 -%d", t.Compress.Level), "zstd -dc"
 	}
 	s.inputs = shell.Vars{"plan": plan.String()}
-	requests, sizes := archiveRequests(s.paths)
-	return program("dump.sh", shell.Vars{"requests": requests, "sizes": sizes}), pack
+	return program("dump.sh", shell.Vars{"batches": strings.Join(archiveBatches(s.paths), "\n")}), pack
 }
 
 // fetchWithKey has the host fetch a stream from the build host, with a key that can do nothing else.
@@ -97,15 +97,19 @@ func newKey() (public string, private []byte, err error) {
 func (t *transfer) relay(ctx context.Context, s stream) error {
 	b := t.job.From
 	dump, pack := t.planFor(&s)
+	send := func(ctx context.Context, w io.Writer) error {
+		return b.Host.Run(ctx, remote.Script{Doing: "sending the closure", Text: b.text("send", dump, pack), Output: w, Most: -1, Timeout: -1})
+	}
 	return b.inSession(ctx, func() error {
-		failed, err := t.feed(ctx, s, func(ctx context.Context, w io.Writer) error {
-			return b.Host.Run(ctx, remote.Script{Doing: "sending the closure", Text: b.text("send", dump, pack), Output: w, Most: -1, Timeout: -1})
-		})
-		if err != nil && failed != nil {
-			t.sourceLost = remote.IsLost(failed)
-			return b.failure(failed)
+		failed, err := t.feed(ctx, s, func(ctx context.Context, w io.Writer) error { return whileSending(ctx, b.Name, w, send) })
+		if err == nil || failed == nil {
+			return err
 		}
-		return err
+		if errors.As(failed, new(*stallError)) {
+			return fmt.Errorf("the build host %w", failed)
+		}
+		t.sourceLost = remote.IsLost(failed)
+		return b.failure(failed)
 	})
 }
 

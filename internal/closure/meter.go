@@ -92,6 +92,8 @@ func withDetail(detail string) func(string) string {
 func progressText(c counts, rate float64, awaited string) string {
 	text := fmt.Sprintf("%s of %s, ", bytesize.Text(c.bytes), bytesize.Text(c.allBytes))
 	switch {
+	case c.idle >= quiet && c.isHidden:
+		text += "only root sees unfinished paths"
 	case c.idle >= quiet && awaited != "" && awaited != anyCache:
 		text += fmt.Sprintf("nothing has arrived for %v from %s", c.idle.Truncate(quiet), awaited)
 	case c.idle >= quiet:

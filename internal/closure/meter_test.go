@@ -19,6 +19,7 @@ func TestProgressText(t *testing.T) {
 		{counts{}, 0, "", "0 B of 100.0 MB, 0 B/s, 0 of 20 paths"},
 		{counts{paths: 10, bytes: 50e6}, 25e6, "https://c", "50.0 MB of 100.0 MB, 25.0 MB/s, 10 of 20 paths"},
 		{counts{paths: 19, bytes: 99e6, idle: 12 * time.Second}, 25e6, "", "99.0 MB of 100.0 MB, nothing has arrived for 10s, 19 of 20 paths"},
+		{counts{idle: time.Hour, isHidden: true}, 0, "https://c", "0 B of 100.0 MB, only root sees unfinished paths, 0 of 20 paths"},
 		{counts{idle: 25 * time.Second}, 0, "https://c", "0 B of 100.0 MB, nothing has arrived for 20s from https://c, 0 of 20 paths"},
 	} {
 		tt.counts.allPaths, tt.counts.allBytes = 20, 100e6

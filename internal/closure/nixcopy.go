@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
@@ -29,15 +30,34 @@ func (e Engine) nix(command ...string) []string {
 func (t *transfer) nixCopy(ctx context.Context) error {
 	t.sent.By = byNix
 	t.job.Progress("copying with nix copy, because " + t.sent.Why)
-	err := t.retry(ctx, func() error {
-		// The daemon of a lost connection keeps its locks until sshd notices, and nix copy would wait without a word.
-		defer every(ctx, stallLimit, func(ctx context.Context) { t.reportLock(ctx) })()
-		return t.runNixCopy(ctx, t.h, t.job, t.host.untrusted == "")
-	}, nil)
+	err := t.retry(ctx, func() error { return t.whileNixCopies(ctx, t.runNixCopy) }, nil)
 	if err != nil && t.streamError != nil {
 		return errors.Join(t.streamError, err)
 	}
 	return err
+}
+
+// whileNixCopies calls run, and ends it with a [*stallError] if nothing has moved for too long.
+func (t *transfer) whileNixCopies(ctx context.Context, run func(context.Context) error) error {
+	// Nix doesn't say which path it is at, and the megabytes in ssh's window can take minutes to arrive.
+	var largest int64
+	for _, p := range t.lacked {
+		largest = max(largest, narSize(p))
+	}
+	limit := busyLimit + timeToStore(largest)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	t.arrivals.move(time.Now())
+	defer every(ctx, stallLimit, func(ctx context.Context) {
+		// The daemon of a lost connection keeps its locks until sshd notices, and nix copy would wait without a word.
+		if t.reportLock(ctx) {
+			t.arrivals.move(time.Now())
+		}
+		if t.arrivals.count(time.Now()).idle >= limit {
+			cancel(&stallError{ownStore})
+		}
+	})()
+	return orStall(ctx, run(ctx))
 }
 
 // runNixCopy sends a closure with `nix copy` and proves that it arrived.
@@ -45,10 +65,11 @@ func (t *transfer) nixCopy(ctx context.Context) error {
 // ssh-ng sends many paths at once, where ssh:// makes two round trips for each. For a trusted user
 // it skips the signature check: the paths come from the deployer's own store over an authenticated
 // connection, and what was built there has no signature.
-func (e Engine) runNixCopy(ctx context.Context, h Host, job Job, trusted bool) error {
+func (t *transfer) runNixCopy(ctx context.Context) error {
+	h, job := t.h, t.job
 	h.MakeRoom() // for the daemon's session
 	run, attach := h.Run, h.Attach
-	if e.Compress.Level > 0 {
+	if t.Compress.Level > 0 {
 		compressed, err := h.Compressed(ctx)
 		if err != nil {
 			return err
@@ -57,20 +78,20 @@ func (e Engine) runNixCopy(ctx context.Context, h Host, job Job, trusted bool) e
 		defer second.Close()
 		run, attach = second.Run, second.Attach
 	}
-	url, stop, err := serveDaemon(ctx, attach, h.Dir())
+	url, stop, err := serveDaemon(ctx, attach, h.Dir(), func() { t.arrivals.move(time.Now()) })
 	if err != nil {
 		return err
 	}
-	args := e.nix("copy", "--to", url)
-	if !e.NoSubstitute {
+	args := t.nix("copy", "--to", url)
+	if !t.NoSubstitute {
 		args = append(args, "--substitute-on-destination")
 	}
-	if trusted {
+	if t.host.untrusted == "" {
 		args = append(args, "--no-check-sigs")
 	}
 	for _, what := range installables(job.roots()) {
 		if err == nil {
-			_, err = e.Runner.Run(ctx, child.Command{Name: "nix", Args: slices.Concat(args, what), Subject: "nix copy"})
+			_, err = t.Runner.Run(ctx, child.Command{Name: "nix", Args: slices.Concat(args, what), Subject: "nix copy"})
 		}
 	}
 	said := stop()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"path"
 	"regexp"
 	"strconv"
 	"strings"
@@ -25,11 +26,12 @@ type nixOutput struct {
 	waits func(string)
 	// drop, if not nil, sees each line that is not about a path, and reports whether it is useless for an error.
 	drop func(line string) bool
-	// isOwn, if not nil, reports whether the command depends on a source, so that it ends when that stalls.
-	isOwn func(source string) bool
+	// findStall, if not nil, returns the stall that ends the command, if there is one.
+	findStall func() *stallError
 
 	child.Lines
-	rest child.Tail // everything else, for errors
+	rest    child.Tail // everything else, for errors
+	staging staging    // what the current sample has listed so far
 }
 
 func (t *transfer) newOutput() *nixOutput {
@@ -46,7 +48,7 @@ func (t *transfer) runNix(ctx context.Context, script remote.Script, o *nixOutpu
 	o.rest = child.Tail{Limit: keptWords}
 	redacted := o.redactor.Writer(o)
 	script.Output, script.Most, script.Timeout = breakAtNUL{redacted}, -1, -1
-	err := t.runWatched(ctx, script, o.isOwn)
+	err := t.runWatched(ctx, script, o.findStall)
 	_ = redacted.Close() // o accepts everything
 	o.Flush()
 	if failed, ok := errors.AsType[*remote.ExitError](err); ok {
@@ -83,9 +85,17 @@ func (o *nixOutput) track(line string) bool {
 		o.arrivals.advance(m[1], stored, "", now)
 	} else if m := writing.FindStringSubmatch(line); m != nil {
 		bytes, _ := strconv.ParseInt(m[1], 10, 64) // the pattern allows only what fits
-		o.arrivals.wrote(m[2], bytes, now)
+		if strings.HasPrefix(path.Base(m[2]), "tmp-") {
+			o.staging.isUsed = true
+			o.staging.bytes += bytes
+		} else {
+			o.arrivals.wrote(m[2], bytes, now)
+		}
+	} else if line == "hidden" {
+		o.staging.isHidden = true
 	} else if line == "sampled" {
-		o.arrivals.endSample(now)
+		o.arrivals.endSample(o.staging, now)
+		o.staging = staging{}
 	} else {
 		return false
 	}

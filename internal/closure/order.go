@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/nix-community/go-nix/pkg/narinfo"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // sendingOrder puts each path after those that it refers to, because a store accepts no other order. Signed paths come
@@ -48,6 +50,14 @@ func unblocked(paths []narinfo.NarInfo, isHeld func(storePath string) bool) (fre
 		}
 	}
 	return free
+}
+
+// leaves returns the paths that refer to none of the others.
+func leaves(paths []narinfo.NarInfo) []narinfo.NarInfo {
+	among := lists.Set(pathNames(paths))
+	return lists.Filter(paths, func(p narinfo.NarInfo) bool {
+		return !slices.ContainsFunc(references(p), func(other string) bool { return other != p.StorePath && among[other] })
+	})
 }
 
 // rounds returns for each path how often the stream has to wait for the host's caches before that path can arrive. The

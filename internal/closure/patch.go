@@ -267,8 +267,10 @@ func (b *packing) offset(path string) int64 {
 // writePatch has the host rebuild the bundle's new archives.
 func (b *packing) writePatch(w requestWriter) error {
 	old := lists.Map(b.Bundle, func(pair delta.Pair) narinfo.NarInfo { return pair.Old })
-	requests, sizes := archiveRequests(old)
-	w.instruct("bases", requests, sizes)
+	w.instruct("bundle")
+	for _, batch := range archiveBatches(old) {
+		w.instruct("bases", batch)
+	}
 	for _, f := range b.patch.Frames {
 		frame := f.Open()
 		w.instruct("patch", f.Old.At, f.Old.Size, frame.Size())

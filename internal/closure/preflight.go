@@ -32,16 +32,18 @@ type preflight struct {
 	// readOnly is the mount point when the store is on a read-only file system; then the answer
 	// has nothing else.
 	readOnly string
-	// untrusted is the user's name when the store accepts no unsigned paths from this user.
-	// trustedKeys then names the keys that it trusts.
-	untrusted   string
-	trustedKeys []string
-	noNix       bool // the host has no nix command
-	notLinux    bool // it has no /proc, and its head reads more than it prints
-	zstd        bool // it has zstd
-	noScratch   bool // the user can't write beside the store
-	leftovers   bool // see leftovers.sh
-	capacity    binarycache.Capacity
+	// untrusted is the user's name if the store doesn't trust this user. takesUnsigned and trustedKeys are then from the user's
+	// settings of Nix, and the daemon may have others.
+	untrusted     string
+	takesUnsigned bool
+	trustedKeys   []string
+	behindDaemon  bool // the user's Nix doesn't open the store itself
+	noNix         bool // the host has no nix command
+	notLinux      bool // it has no /proc, and its head reads more than it prints
+	zstd          bool // it has zstd
+	noScratch     bool // the user can't write beside the store
+	leftovers     bool // see leftovers.sh
+	capacity      binarycache.Capacity
 	// caches are the host's substituters that answer, dead the others with the reason.
 	caches, dead []string
 	// cachesAsked is whether the caches answered which missing paths they have: inCaches. With cachesSlow, the time ran out.
@@ -54,13 +56,22 @@ func (p preflight) lacks(paths []narinfo.NarInfo) []narinfo.NarInfo {
 	return only(paths, p.missing)
 }
 
-// lacksSignature is the error of a store that would refuse one of these paths from this user.
-func (p preflight) lacksSignature(missing []narinfo.NarInfo) error {
-	i := slices.IndexFunc(missing, func(info narinfo.NarInfo) bool { return !signedBy(info, p.trustedKeys) })
-	if p.untrusted == "" || i < 0 {
+// unsigned returns the paths that the store would probably refuse from this user, and that none of its caches has.
+func (p preflight) unsigned(paths []narinfo.NarInfo) []narinfo.NarInfo {
+	if p.untrusted == "" || p.takesUnsigned {
 		return nil
 	}
-	return &UnsignedError{User: p.untrusted, Path: missing[i].StorePath}
+	cached := lists.Set(p.inCaches)
+	return lists.Filter(paths, func(info narinfo.NarInfo) bool { return !cached[info.StorePath] && !signedBy(info, p.trustedKeys) })
+}
+
+// lacksSignature is the forecast that the store will refuse one of these paths. A copy asks the daemon instead.
+func (p preflight) lacksSignature(missing []narinfo.NarInfo) error {
+	unsigned := p.unsigned(missing)
+	if len(unsigned) == 0 {
+		return nil
+	}
+	return &UnsignedError{User: p.untrusted, Reason: unsigned[0].StorePath + " lacks a signature by a key that the host trusts"}
 }
 
 // signedBy reports whether a path has a signature by one of the named keys, or needs none because
@@ -129,6 +140,7 @@ func parsePreflight(output []byte) (preflight, error) {
 	flags := map[string]*bool{
 		"no-scratch": &p.noScratch, "no-nix": &p.noNix, "not-linux": &p.notLinux, "leftovers": &p.leftovers, "zstd": &p.zstd,
 		"store-compresses": &p.compresses, "caches-slow": &p.cachesSlow, "caches-asked": &p.cachesAsked, "preflight": &complete,
+		"takes-unsigned": &p.takesUnsigned, "behind-daemon": &p.behindDaemon,
 	}
 	lines := bufio.NewScanner(bytes.NewReader(output))
 	lines.Buffer(nil, 1<<20)

@@ -27,8 +27,10 @@ preflight() (
 
     for path in $missing; do say missing "$path"; done
     sed -En 's/^(max-jobs|max-substitution-jobs|http-connections|download-buffer-size) = /limit \1 /p' "$scratch/settings"
+    [ "${NIX_REMOTE:-}" = local ] || say behind-daemon yes
     if ! is_trusted; then
         say untrusted "$(id -un)"
+        [ "$(setting require-sigs)" != false ] || say takes-unsigned yes
         for key in $(setting trusted-public-keys); do say trusted-key "${key%%:*}"; done
     fi
     if [ "$caches" = 1 ] && [ -n "$missing" ]; then say_caches "$missing"; fi
@@ -75,7 +77,7 @@ say_means() {
     [ -w /nix/var ] || say no-scratch yes
 }
 
-# is_trusted: whether the store takes unsigned paths from this user.
+# is_trusted: whether this user may skip the store's check of signatures.
 is_trusted() {
     local user groups who
     case ${NIX_REMOTE:-auto} in auto | local) [ -w /nix/var/nix/db ] && return ;; esac

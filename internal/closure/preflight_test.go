@@ -28,6 +28,8 @@ func TestParsePreflight(t *testing.T) {
 			"cache https://a\ndead-cache https://u:secret@b/x error: no\npreflight complete\n",
 			want: preflight{missing: []string{somePath}, storeFree: 1 << 10, readOnly: "/nix", untrusted: "me",
 				trustedKeys: []string{"k-1", "k-2"}, noNix: true, caches: []string{"https://a"}, dead: []string{"https://xxxxx@b/x: error: no"}}},
+		{name: "a daemon that takes anything", text: "behind-daemon yes\nuntrusted me\ntakes-unsigned yes\npreflight complete\n",
+			want: preflight{storeFree: -1, behindDaemon: true, untrusted: "me", takesUnsigned: true}},
 		{name: "a cache has some", text: "missing " + somePath + "\ncache https://a\ncaches-asked yes\nin-cache " + somePath + "\npreflight complete\n",
 			want: preflight{missing: []string{somePath}, storeFree: -1, caches: []string{"https://a"}, cachesAsked: true, inCaches: []string{somePath}}},
 		{name: "limits", text: "limit free-memory 2\nlimit max-jobs 8\nlimit max-substitution-jobs 0\nlimit http-connections 3\nlimit download-buffer-size 9\npreflight complete\n",

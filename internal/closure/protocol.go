@@ -71,16 +71,6 @@ func addRequest(p narinfo.NarInfo, repair bool) []byte {
 		registeredNow, p.NarSize, builtThere, signatures, p.CA, repair, skipSignatures)
 }
 
-// archiveRequests returns the arguments of print_archives in archives.sh.
-func archiveRequests(paths []narinfo.NarInfo) (requests, sizes string) {
-	all, list := greeting(), []string(nil)
-	for _, p := range paths {
-		all = append(all, encode(narFromPath, p.StorePath)...)
-		list = append(list, fmt.Sprint(p.NarSize))
-	}
-	return printfFormat(all), strings.Join(list, " ")
-}
-
 // printfFormat returns one word with which printf prints these bytes.
 func printfFormat(data []byte) string {
 	var format strings.Builder
@@ -170,7 +160,7 @@ func (r *answerReader) read(line string) (drop bool) {
 		r.message = append(r.message, ansi.Strip(line))
 	case len(r.message) > 0:
 		r.ended = true
-		if text := strings.Join(r.message, " "); !strings.Contains(text, "invalid operation 0") { // see keep_open in archives.sh
+		if text := strings.Join(r.message, " "); !strings.Contains(text, "invalid operation 0") { // see last_request in archives.sh
 			r.failed("error: " + text)
 		}
 	case strings.HasSuffix(line, errorMark):

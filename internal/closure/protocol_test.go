@@ -95,6 +95,7 @@ func (s nixStore) fill(t *testing.T, paths []narinfo.NarInfo) {
 
 // After Nix has read the stream, its store knows the same as ours, byte for byte.
 func TestNixReadsTheStream(t *testing.T) {
+	tooltest.Linux(t, "print_archives reopens a pipe by /dev/stdin")
 	tooltest.Need(t, "nix", "nix-store", "nix-daemon", "chmod")
 	root, registered := nartest.New(t)
 	from := nixStore(root)
@@ -171,7 +172,7 @@ func freshStore(t *testing.T) nixStore {
 // add passes a stream through a filter to the store's daemon, and returns what the deployer reads in its answers.
 func (s nixStore) add(t *testing.T, stream, filter string) (stored int, failure string) {
 	t.Helper()
-	script := program("assemble.sh", shell.Vars{"window_log": 0}) + `{ printf "$0"; ` + filter + "; keep_open; } | nix-daemon --stdio"
+	script := program("assemble.sh", shell.Vars{"window_log": 0}) + `{ printf "$0"; ` + filter + "; end_requests; } 6>/dev/null | nix-daemon --stdio"
 	stored = -1 // for the greeting
 	answers := answerReader{done: func() { stored++ }, failed: func(message string) { failure = message }}
 	for line := range strings.Lines(strings.ReplaceAll(s.run(t, stream, "sh", "-c", script, printfFormat(greeting())), "\x00", "\n")) {

@@ -41,7 +41,7 @@ greeted() {
 pieces() {
     # shellcheck disable=SC2016 # the inner shell expands it
     while timeout 60 sh -c 'read -r size && [ "$size" -gt 0 ] && exec head -c "$size"' <&3 >"$scratch/piece"; do
-        cat "$scratch/piece" || return
+        cat "$scratch/piece" && moving || return
     done
 }
 
@@ -59,17 +59,17 @@ requests() {
     # shellcheck disable=SC2059 # see above
     printf "$greeting"
     if [ -n "$address" ]; then
-        fetched | { greeted && unpacked; }
+        fetched 6>&- | { greeted && unpacked; }
     elif [ -n "$inline" ]; then
         printf '%s\n' "$inline" | base64 -d | unpacked
     else
         pieces | unpacked
     fi
-    keep_open
+    end_requests 6>&-
 }
 
 # A daemon that only forwards to the system's needs a pipe as its output, and Lix's makes that non-blocking.
-add_paths() { requests | { nix-daemon --stdio 2>&1 || ended nix-daemon $?; } | cat; }
+add_paths() { { requests | { nix-daemon --stdio 2>&1 || ended nix-daemon $?; } | cat; } 6>&1; }
 
 set -f
 if [ "${room:-0}" -gt 0 ]; then

@@ -11,13 +11,20 @@ sampled() {
     wait "$sampler" 2>/dev/null
 }
 
-# sample: prints "writing BYTES PATH" for each path that Nix has locked, and then "sampled". It fails where it can't measure,
-# because the deployer would take that for a stall.
+# sample: prints "writing BYTES PATH" for each path that Nix has locked and each folder in which it unpacks one, "hidden" for such a
+# folder that only root can read, and then "sampled". It fails where it can't measure, because the deployer would take that for a stall.
 sample() {
     local path sizes
     set --
     for path in $missing; do
         [ ! -e "$path.lock" ] || set -- "$@" "$path"
+    done
+    for path in $(set +f && echo /nix/store/tmp-*); do
+        if [ -r "$path" ]; then
+            set -- "$@" "$path"
+        elif [ -e "$path" ]; then
+            echo hidden
+        fi
     done
     sizes=$(du -sb /dev/null "$@")
     [ -n "$sizes" ] || return

@@ -15,7 +15,7 @@ import (
 // of variables.
 func TestScripts(t *testing.T) {
 	inputs := (Engine{}).questions([]narinfo.NarInfo{{StorePath: nartest.Small}}, shortCacheWait)
-	for _, name := range []string{"run", "needs", "against", "roots", "toplevel", "damaged", "missing", "wanted", "config", "ample", "greeting", "unpack", "window_log", "requests", "sizes",
+	for _, name := range []string{"run", "needs", "against", "roots", "toplevel", "damaged", "missing", "wanted", "config", "ample", "greeting", "unpack", "window_log", "batches",
 		"patches", "port", "user", "inner_port", "host_keys", "key_size", "unasked"} {
 		inputs[name] = "x"
 	}

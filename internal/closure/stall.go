@@ -3,6 +3,7 @@ package closure
 import (
 	"context"
 	"errors"
+	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,18 +12,50 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 )
 
+// ownStore is the source of a stall in which the host itself doesn't take a stream.
+const ownStore = ""
+
+// relayLimit is how long a build host may send nothing to the deployer. The host waits a minute for a piece of the stream, and
+// can't say whose fault that is.
+const relayLimit = 50 * time.Second
+
 // stallError ends a command whose source has stopped sending.
 type stallError struct{ source string }
 
 func (e *stallError) Error() string {
-	if e.source == anyCache {
+	switch e.source {
+	case anyCache:
 		return "the host's caches stopped answering"
+	case ownStore:
+		return "the host's Nix stopped storing paths, and has been silent for minutes"
 	}
 	return e.source + " stopped sending"
 }
 
-// runWatched runs a script that brings paths, and ends it with a [*stallError] if a source stalls that is its own.
-func (t *transfer) runWatched(ctx context.Context, script remote.Script, isOwn func(source string) bool) error {
+// downloadStall returns the stall of a command in which the host fetches from caches, or nil.
+func (t *transfer) downloadStall() *stallError {
+	source, stalled := t.arrivals.awaited()
+	isBuildHost := t.job.From != nil && source == t.job.From.Name
+	if !stalled || isBuildHost || t.arrivals.mayGrowUnseen() {
+		return nil
+	}
+	return &stallError{source}
+}
+
+// streamStall returns the stall of a stream, or nil.
+func (t *transfer) streamStall(s stream) *stallError {
+	if source, stalled := t.arrivals.awaited(); stalled && source == s.source {
+		return &stallError{source}
+	}
+	if t.arrivals.isStuck(time.Now()) {
+		return &stallError{ownStore}
+	}
+	return nil
+}
+
+// runWatched runs a script that brings paths, and ends it with the error of findStall, unless the store waits for a lock.
+// findStall may be nil.
+func (t *transfer) runWatched(ctx context.Context, script remote.Script, findStall func() *stallError) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var checked, locked time.Time
@@ -36,16 +69,43 @@ func (t *transfer) runWatched(ctx context.Context, script remote.Script, isOwn f
 			}
 			checked = time.Now()
 		}
-		source, stalled := t.arrivals.awaited()
-		if stalled && isOwn != nil && isOwn(source) && time.Since(locked) >= stallLimit {
-			cancel(&stallError{source})
+		if findStall == nil || time.Since(locked) < stallLimit {
+			return
+		}
+		if stall := findStall(); stall != nil {
+			cancel(stall)
 		}
 	})()
-	err := t.h.Run(ctx, script)
+	return orStall(ctx, t.h.Run(ctx, script))
+}
+
+// orStall returns the stall that has cancelled ctx, if that is why a command has failed, and otherwise the command's error.
+func orStall(ctx context.Context, err error) error {
 	if stall, ok := errors.AsType[*stallError](context.Cause(ctx)); ok && err != nil {
 		return stall
 	}
 	return err
+}
+
+// whileSending calls send, and ends it with a [*stallError] if it writes nothing for [relayLimit].
+func whileSending(ctx context.Context, source string, to io.Writer, send func(context.Context, io.Writer) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	silence := time.AfterFunc(relayLimit, func() { cancel(&stallError{source}) })
+	defer silence.Stop()
+	return orStall(ctx, send(ctx, watchedWriter{to, silence}))
+}
+
+// watchedWriter restarts a timer after each write. The time in which a write waits for the receiver doesn't count.
+type watchedWriter struct {
+	to      io.Writer
+	silence *time.Timer
+}
+
+func (w watchedWriter) Write(p []byte) (int, error) {
+	w.silence.Stop()
+	defer w.silence.Reset(relayLimit)
+	return w.to.Write(p)
 }
 
 // leaveStalled reports whether err is a stall of one of the host's caches. The copy then goes on without that one.

@@ -218,8 +218,9 @@ func (t *transfer) receive(ctx context.Context, s stream, input io.Reader) error
 		next++
 	}}
 	output := t.newOutput()
-	output.isOwn = func(source string) bool { return source == s.source }
+	output.findStall = func() *stallError { return t.streamStall(s) }
 	output.drop = func(line string) bool {
+		t.arrivals.move(time.Now()) // the line is from the daemon, or from moving in assemble.sh
 		if line == "leftovers yes" {
 			t.leftovers = true
 		}

@@ -101,6 +101,8 @@ func TestRefuses(t *testing.T) {
 		{"read-only", preflight{readOnly: "/nix", storeFree: -1}, "read-only"},
 		{"full", preflight{missing: missing, storeFree: 99}, "99 B free"},
 		{"unsigned", preflight{missing: missing, storeFree: 1000, untrusted: "joe"}, "lacks a signature"},
+		{"unsigned, without require-sigs", preflight{missing: missing, storeFree: 1000, untrusted: "joe", takesUnsigned: true}, ""},
+		{"unsigned, but in a cache", preflight{missing: missing, storeFree: 1000, untrusted: "joe", inCaches: missing}, ""},
 		{"unsigned, but there", preflight{storeFree: 1000, untrusted: "joe"}, ""},
 	} {
 		got := ""

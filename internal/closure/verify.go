@@ -145,7 +145,7 @@ func (t *transfer) sendAgain(ctx context.Context, damaged []string) error {
 		if err != nil {
 			return err
 		}
-		return t.relay(ctx, stream{paths: only(paths, damaged), repairs: true})
+		return inRepairStreams(only(paths, damaged), func(s stream) error { return t.relay(ctx, s) })
 	}
 	paths, err := t.query(ctx, damaged...)
 	if err != nil {
@@ -155,10 +155,17 @@ func (t *transfer) sendAgain(ctx context.Context, damaged []string) error {
 }
 
 func (t *transfer) sendFromHere(ctx context.Context, paths []narinfo.NarInfo) error {
-	if len(paths) == 0 {
-		return nil
+	return inRepairStreams(sendingOrder(paths), func(s stream) error { return t.upload(ctx, s, nil) })
+}
+
+// inRepairStreams sends damaged paths again. It goes on after a refusal, which may only say that the host lacks other paths.
+func inRepairStreams(paths []narinfo.NarInfo, send func(stream) error) (err error) {
+	for len(paths) > 0 && (err == nil || isRefusal(err)) {
+		s := stream{paths: forwardable(paths), repairs: true}
+		err = send(s)
+		paths = paths[len(s.paths):]
 	}
-	return t.upload(ctx, stream{paths: sendingOrder(paths), repairs: true}, nil)
+	return err
 }
 
 // repairOnHost has the host fetch damaged paths from its own caches, or build them again.

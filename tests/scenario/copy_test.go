@@ -69,6 +69,15 @@ const copyFlake = `{
       # inside a script. The little ones differ in a page.
       new = builtins.listToAttrs (builtins.genList (n: { name = toString n; value = [ (node (fresh n)) ]; }) 30);
       little = builtins.listToAttrs (builtins.genList (n: { name = toString n; value = [ (node (toplevels.mkToplevel { name = "little-${toString n}"; etc."page".text = "${toString n}"; })) ]; }) 10);
+      # Each has 600 tiny paths of its own, and 3 MB.
+      many = builtins.listToAttrs (builtins.genList (n: rec {
+        name = toString n;
+        value = [ (node (toplevels.mkToplevel {
+          name = "many";
+          etc.list.text = toString (builtins.genList (i: builtins.toFile "tiny" "${name} ${toString i}") 600);
+          payload.incompressible = 3000000 + n;
+        })) ];
+      }) 4);
       sudo = { defaults.elevate = "sudo"; nodes = [ (node (fresh 40)) ]; };
       both = [ (node (fresh 41)) { name = "web2"; host = "web2"; toplevel = fresh 42; } ];
       newkernel = [ (node (toplevels.mkToplevel { name = "newkernel"; kernel = "6.13.2"; })) ];
