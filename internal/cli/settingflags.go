@@ -95,7 +95,7 @@ func settingFlags(d *nodemap.Deploy) []settingFlag {
 		{name: "accept-danger", value: dangersField(&d.AcceptDangers), group: activationFlags, usage: usages{
 			forSwitching | forPlan: "go ahead despite the danger `NAME:SUBJECT`, as a refusal shows it; NAME alone accepts every subject; may be repeated",
 		}},
-		{name: "overwrite", value: boolField(&d.Overwrite), group: activationFlags, usage: usages{
+		{name: "overwrite", value: boolField(&d.Overwrite), group: activationFlags, usage: usages{ // #nosec G101 -- help texts
 			forSecrets: "replace or remove secrets even if this undoes someone else's change",
 			forApply:   "deploy even if this undoes someone else's deploy or rollback",
 			forPlan:    "plan to deploy even if that undoes somebody else's deploy or rollback",

@@ -22,6 +22,7 @@ func (c Ciphertext) IsReplaced() bool { return c.ReplacedBy != Deployer{} }
 
 // CiphertextsLine is a further line of the secrets' deploy record. The last such line counts.
 func CiphertextsLine(all []Ciphertext) string {
+	// #nosec G117 -- Secret is a name, not a value
 	text, _ := json.Marshal(append([]Ciphertext{}, all...)) // fails only for a year beyond 9999
 	return string(text)
 }

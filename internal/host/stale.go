@@ -61,7 +61,7 @@ const (
 	LacksSecret    Obstacle = "missing"
 )
 
-var obstacleTexts = map[Obstacle]string{
+var obstacleTexts = map[Obstacle]string{ // #nosec G101 -- messages
 	NeededForLogin: "may be needed to log in",
 	FinishedJob:    "is a finished job that may not be safe to run again",
 	TimerJob:       "is a timer's running job",

@@ -40,7 +40,7 @@ const NoObstacle TrialObstacle = "none"
 // LoaderReplaced says that the wanted system has another kind of boot loader, or keeps it in another place.
 const LoaderReplaced TrialObstacle = "replaced"
 
-var trialObstacles = map[TrialObstacle]string{
+var trialObstacles = map[TrialObstacle]string{ // #nosec G101 -- messages
 	"":             "the host did not say whether it supports one",
 	NoObstacle:     "",
 	"loader":       "its boot loader is neither systemd-boot nor NixOS's GRUB",

@@ -120,7 +120,7 @@ func (s Secret) Check(name string) error {
 }
 
 // SecretsFolder has those secrets of a host that have no path of their own.
-const SecretsFolder = "/run/deploy-ssh-secrets"
+const SecretsFolder = "/run/deploy-ssh-secrets" // #nosec G101 -- a path
 
 // SecretFile is where the host has the secret of this name.
 func (n Node) SecretFile(name string) string {

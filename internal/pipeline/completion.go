@@ -76,5 +76,5 @@ func copyCacheFile(from, to string) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(to, text, 0o600)
+	return os.WriteFile(to, text, 0o600) // #nosec G703 -- our own folder, and a name from a walk of the user's cache
 }

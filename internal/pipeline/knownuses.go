@@ -33,6 +33,7 @@ func markKnownUses(d Deployer, mapSum string, uses []report.Use) {
 		}
 	}
 	if len(known) > old && os.MkdirAll(dir, 0o700) == nil {
+		// #nosec G703 -- a fixed name in our own state folder
 		_ = os.WriteFile(file, []byte(strings.Join(known[max(0, len(known)-mostKnownUses):], "\n")+"\n"), 0o600)
 	}
 }

@@ -148,7 +148,7 @@ func fingerprint(setting any) string {
 			if !entry.Type().IsRegular() {
 				return nil
 			}
-			file, err := os.Open(filepath.Clean(name))
+			file, err := os.Open(filepath.Clean(name)) // #nosec G122 -- the store's copy of a flake doesn't change
 			if err != nil {
 				return err
 			}

@@ -57,8 +57,10 @@ func outOfDate(certificates []certificate, now time.Time) cause.Cause {
 	for _, c := range slices.Backward(certificates) {
 		switch {
 		case seconds >= c.ValidBefore:
+			// #nosec G115 -- it is no later than now
 			subject = fmt.Sprintf("%s expired on %s", c.source, time.Unix(int64(c.ValidBefore), 0).Format(layout))
 		case seconds < c.ValidAfter:
+			// #nosec G115 -- an absurd date can only garble this message
 			subject = fmt.Sprintf("%s is not valid until %s", c.source, time.Unix(int64(c.ValidAfter), 0).Format(layout))
 		default:
 			return cause.Cause{}

@@ -18,7 +18,7 @@ func CheckDigests(step nodemap.Step) (all []uint32) {
 	content, _ := json.Marshal(step.Check) // it has come from JSON
 	for _, text := range [][]byte{[]byte(step.Name), content} {
 		digest := fnv.New32a()
-		digest.Write(text)
+		_, _ = digest.Write(text) // a hash never fails
 		all = append(all, digest.Sum32())
 	}
 	return all

@@ -71,7 +71,7 @@ func (r *Redactor) add(p piece) (alike int) {
 		// #nosec G115 -- a piece is at most longLine bytes long, and memory ends before 2³¹ pieces
 		e := entry{p.of, int32(p.from), *latest, uint8(p.to - p.from), uint8(p.anchor - p.from), uint8(p.anchored), p.word}
 		r.pieces = append(r.pieces, e)
-		*latest = int32(len(r.pieces)) // #nosec G115
+		*latest = int32(len(r.pieces)) // #nosec G115 -- memory ends before 2³¹ pieces
 	}
 	return alike
 }

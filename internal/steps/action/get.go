@@ -69,6 +69,7 @@ func openFolder(to, node string) (*os.Root, error) {
 		return nil, err
 	}
 	defer func() { _ = all.Close() }()
+	// #nosec G301 -- as above
 	if err := all.Mkdir(node, 0o775); err != nil && !os.IsExist(err) {
 		return nil, err
 	}
