@@ -24,9 +24,9 @@ type exchange struct {
 	patches  *patcher
 	download *download // nil while the host fetches nothing
 	inTurn   bool      // the host allows too few sessions for both at once
-	// triedUnsigned says that the store has been sent a path which it may refuse; see [exchange.nextStream].
-	triedUnsigned bool
-	doing         atomic.Pointer[string]
+	doing    atomic.Pointer[string]
+
+	triedUnsigned bool // see [exchange.nextStream]
 }
 
 // download is a command in which the host fetches from its own caches.
@@ -264,10 +264,10 @@ func (x *exchange) afterStream(ctx context.Context, paths []narinfo.NarInfo, fai
 	if !isRefusal(failure) && !errors.As(failure, new(*stallError)) {
 		return failure
 	}
-	// A copy can have dozens of streams, and the question about all of its paths is long.
-	unconfirmed := x.unconfirmed(x.lacked)
-	if len(paths) > 0 && len(x.unconfirmed(paths)) == 0 && len(unconfirmed) > 0 {
-		x.left(pathNames(unconfirmed))
+	// A copy can have dozens of streams, so the daemon's word is enough for all but the last one.
+	hasArrived := len(paths) > 0 && len(x.unconfirmed(paths)) == 0
+	if rest := x.unconfirmed(x.lacked); hasArrived && len(rest) > 0 {
+		x.left(pathNames(rest))
 		return nil
 	}
 	if err := x.look(ctx); err != nil {

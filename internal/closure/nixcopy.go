@@ -39,11 +39,11 @@ func (t *transfer) nixCopy(ctx context.Context) error {
 
 // whileNixCopies calls run, and ends it with a [*stallError] if nothing has moved for too long.
 func (t *transfer) whileNixCopies(ctx context.Context, run func(context.Context) error) error {
-	// Nix doesn't say which path it is at, and the megabytes in ssh's window can take minutes to arrive.
 	var largest int64
 	for _, p := range t.lacked {
 		largest = max(largest, narSize(p))
 	}
+	// Nix doesn't say which path it is at, and the megabytes in ssh's window can take minutes to arrive.
 	limit := busyLimit + timeToStore(largest)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
