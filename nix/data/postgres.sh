@@ -86,11 +86,11 @@ reports() {
     as_postgres find "$work" -name 'pg_upgrade_*.log' -exec grep -hE 'ERROR:|FATAL:' {} + | grep -v 'lock file' | tail -n 5
 }
 
-# run_pg_upgrade OPTION...
+# run_pg_upgrade OPTION...: a certificate may be a credential of the service, which is gone while that is stopped.
 run_pg_upgrade() {
     systemd-run --quiet --scope --collect --unit="$scope" -- setpriv --reuid postgres --regid postgres --init-groups -- \
         "$bin/pg_upgrade" --old-bindir="$(dirname "$(server_of "$running")")" --new-bindir="$bin" \
-        --old-datadir="$old" --new-datadir="$work/data" "$@" >"$state/output" 2>&1 && return
+        --old-datadir="$old" --new-datadir="$work/data" --old-options="-c ssl=off" "$@" >"$state/output" 2>&1 && return
     fail "$(grep -v ' ok$' "$state/output" && reports)"
 }
 

@@ -148,6 +148,7 @@ func TestMoveDataToDisks(t *testing.T) {
 	t.Log("after a rollback, the same deploy keeps what was written to the first copy")
 	w.web(0, "echo sold >/srv/shop/sale")
 	w.deployer(0, "deploy-ssh rollback web --accept-danger state-directory:/srv/shop")
+	w.web(0, "systemctl start front")
 	w.deployer(0, "deploy-ssh apply", "switched")
 	w.web(0, shopRuns+shopIsHere+"grep sold /srv/shop/.deploy-ssh-rolled-back-*/sale")
 }
