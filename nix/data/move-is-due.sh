@@ -13,10 +13,11 @@ is_own_copy() { [ -d "$1" ] && grep -qsxF "$(identify_folder "$1")" "$receipt"; 
 
 runs_as_before_the_copy() { grep -qxF -e "$(identify_system "$running")" -e "$(identify_units "$running")" "$receipt"; }
 
+# units_name FOLDER: those of the running system do, or their scripts.
 # shellcheck disable=SC2086 # a list of units
-units_name_target() {
+units_name() {
     local pattern
-    pattern=$(printf %s "$to" | sed 's/[][\\.*^$+?(){}|]/\\&/g')
+    pattern=$(printf %s "$1" | sed 's/[][\\.*^$+?(){}|]/\\&/g')
     {
         unit_and_files "$running" $services
         unit_words StateDirectory "$running" $services | sed 's|.*|/var/lib/& /var/lib/private/&|'
@@ -30,9 +31,11 @@ move_is_due() {
     # shellcheck disable=SC3013 # every sh knows -ef
     if ! has_files "$source" || [ "$source" -ef "$target" ]; then
         return 1
-    elif has_files "$target" && units_name_target; then
+    elif has_files "$target" && units_name "$to"; then
         return 1
     elif is_own_copy "$target"; then
         runs_as_before_the_copy
+    elif [ -e "$receipt" ]; then # our copy is gone, perhaps because the service has moved on
+        runs_as_before_the_copy || units_name "$from"
     fi
 }

@@ -175,6 +175,14 @@ func TestMoveDataOfOtherServices(t *testing.T) {
 	w.deployer(0, "deploy-ssh apply", "switched")
 	w.web(0, "test -L /var/lib/diary; test ! -L /var/lib/private/diary; cat /var/lib/diary/db /var/lib/notes/db", "precious\nprecious")
 
+	t.Log("the line stays after the service has moved on, and its copy is deleted")
+	w.web(0, "rm -r /var/lib/diary /var/lib/private/diary")
+	w.node(`toplevel = shop "/srv/shop" { }; deploy.refuseDangers = false;`)
+	w.deployer(0, "deploy-ssh apply")
+	w.node(`toplevel = shop "/srv/shop" { label = "later"; }; modules = [ (move "/var/lib/notes" "/var/lib/diary") ];`)
+	w.deployer(0, "deploy-ssh apply", "switched")
+	w.web(0, "test ! -e /var/lib/diary")
+
 	t.Log("a renamed instance, whose old settings name its folder in /run")
 	redis := func(name string) string {
 		return fmt.Sprintf(`toplevel = system { "redis-%[1]s.service" = service "StateDirectory=redis-%[1]s\nRuntimeDirectory=redis-%[1]s\nExecStart=/bin/sleep infinity"; } { };`, name)
