@@ -22,6 +22,7 @@ func (s *Session) ReadOtherNodes(ctx context.Context) ([]string, error) {
 	if len(skipped) == 0 {
 		return nil, nil
 	}
+	s.dropEarly() // other machines are about to evaluate, so these settings must not wait for our systems
 	ctx, cancel := s.limited(ctx)
 	defer cancel()
 	s.request.AllSettings = true

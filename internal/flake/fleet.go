@@ -56,6 +56,9 @@ func (s *Session) readFleet(ctx context.Context, flake, named string) (theirs do
 		}
 	}
 	s.request.AllSettings = s.request.AllSettings || shape == layer.Entries && ours.namesOtherNodes()
+	if shape == layer.Entries && ours.asksForRemoteEval() { // a head start of the other map couldn't see that
+		s.mayStartEarly = false
+	}
 	s.choice = layer.Choose(named, shape, others, func(output string) layer.Shape {
 		theirs, err = s.readOutput(ctx, flake, output)
 		isCopy := ours.OnlyConfigurations && slices.ContainsFunc(ours.Nodes, func(n nodemap.Node) bool { return theirs.has(n.Name) })
@@ -103,6 +106,12 @@ func (s *Session) readFleet(ctx context.Context, flake, named string) (theirs do
 func (doc document) namesOtherNodes() bool {
 	refers := func(n nodemap.Node) bool { return len(n.DependsOn) > 0 || n.Deploy.Builder() != "" }
 	return doc.Defaults.Deploy.Builder() != "" || slices.ContainsFunc(doc.Nodes, refers)
+}
+
+// asksForRemoteEval reports whether another machine may have to evaluate any node.
+func (doc document) asksForRemoteEval() bool {
+	asks := func(n nodemap.Node) bool { return n.Deploy.EvaluatesRemotely() }
+	return doc.Defaults.Deploy.EvaluatesRemotely() || slices.ContainsFunc(doc.Nodes, asks)
 }
 
 // readLayer returns the output `nodes` with a node for each of the other map's. The error has its mistakes.

@@ -218,13 +218,27 @@ func TestMapDoesNotWaitForSystems(t *testing.T) {
 	}) { web = 0; }; }; }`)
 	runs := new(systemRuns)
 	s := runs.open(k, k.ref, nil)
-	select {
-	case <-s.early.runs[0].ended:
+	if s.early.running() != 1 {
 		t.Error("the map came after the end of the head start")
-	default:
 	}
-	if s.Close(); runs.started != 1 || runs.ended != 1 {
+	s.Close()
+	if runs.started != 1 || runs.ended != 1 {
 		t.Errorf("%d evaluations began and %d ended, want 1", runs.started, runs.ended)
+	}
+}
+
+// A machine that leaves the evaluation to others may be too small for it.
+func TestNoHeadStartIfNodesAsksForRemoteEval(t *testing.T) {
+	t.Parallel()
+	for nodes, want := range map[string]int{"web.optional = true;": 1, "web.deploy.remoteEval = true;": 0, "defaults.deploy.remoteEval = true;": 0} {
+		k := newKeeping(t, `{ nodes = { `+nodes+` }; colmenaHive = { __schema = "v0.5"; nodes.web.config = {
+			system.build.toplevel = system "web" { }; deployment.targetHost = "web";
+		}; }; }`)
+		runs := new(systemRuns)
+		runs.open(k, k.ref, nil).Close()
+		if runs.started != want {
+			t.Errorf("%s: %d evaluations began, want %d", nodes, runs.started, want)
+		}
 	}
 }
 
