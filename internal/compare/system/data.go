@@ -17,6 +17,8 @@ type Path struct {
 	Certainty
 	// Expendable is set if something says that it has logs, caches, keys or the like. It is then never [Certain].
 	Expendable bool
+	// Volatile is set if a NixOS container has it in an ephemeral root or on a tmpfs, so that each restart empties it.
+	Volatile bool
 }
 
 // Certainty says how sure we are that a path has the data of its service.
@@ -82,7 +84,7 @@ func (s *Service) KeepsData() bool {
 	if hasFolder || s.isExporter() {
 		return hasFolder
 	}
-	text := s.allText()
+	text := s.Text()
 	hidesSettings := strings.Contains(text, "EnvironmentFile=") || strings.Contains(text, "--env-file") || s.isPHPPool() || s.usesCompose()
 	return s.UsesDatabase() || hidesSettings
 }
@@ -90,13 +92,14 @@ func (s *Service) KeepsData() bool {
 // UsesDatabase reports whether it waits for a database or names one, and doesn't just read it.
 func (s *Service) UsesDatabase() bool {
 	waits := slices.ContainsFunc(s.Settings.Words("After", "Requires", "Wants", "BindsTo"), databaseUnit.MatchString)
-	return !s.isExporter() && (waits || databaseSetting.MatchString(s.allText()))
+	return !s.isExporter() && (waits || databaseSetting.MatchString(s.Text()))
 }
 
 // isExporter reports whether the service only reads the folders and databases that it names.
 func (s *Service) isExporter() bool { return strings.Contains(s.name, "exporter") }
 
-func (s *Service) allText() string {
+// Text returns its unit, scripts and configuration files.
+func (s *Service) Text() string {
 	return strings.Join(slices.Concat([]string{s.text}, s.configs, s.commands), "\n")
 }
 
@@ -121,6 +124,7 @@ func (s *Service) findData() (all []Path) {
 		return slices.Clone(s.Container.Data)
 	}
 	for i := range all {
+		all[i].Volatile = s.Container.forgets(all[i].Path)
 		all[i].Path = s.Container.onHost(all[i].Path)
 	}
 	return all
@@ -150,7 +154,7 @@ func (s *Service) pathsFor(home, stateRoot string) (all []Path) {
 	for _, text := range slices.Concat([]string{strings.Join(slices.Concat(settings, s.commands), "\n")}, s.configs) {
 		all = append(all, pathsIn(specifiers.Replace(text))...)
 	}
-	if user := s.Settings.Last("User"); user != "" && user != "root" {
+	if user := s.user(); user != "" && user != "root" {
 		all = append(all, Path{Path: s.Homes[user], Place: "home"})
 		for _, rule := range s.Tmpfiles {
 			if rule.User == user {
@@ -175,32 +179,34 @@ func (s *Service) pathsFor(home, stateRoot string) (all []Path) {
 	return s.rate(all)
 }
 
+var poolUser = regexp.MustCompile(`(?m)^user = (\S+)$`)
+
+// user is the one that the service works as. A PHP pool starts as root, and its own settings name the user.
+func (s *Service) user() string {
+	if s.isPHPPool() {
+		if m := poolUser.FindStringSubmatch(s.Text()); m != nil {
+			return m[1]
+		}
+	}
+	return s.Settings.Last("User")
+}
+
 // isConfined reports whether systemd lets the service write only where its unit says so.
 func (s *Service) isConfined() bool {
 	return s.Settings.Flag("DynamicUser") || s.Settings.Last("ProtectSystem") == "strict"
 }
 
-func (s *Service) isNspawn() bool { return strings.HasPrefix(s.name, "container@") }
-
-// guestRoot is the root folder of a NixOS container. It was elsewhere before stateVersion 22.05.
-func (s *Service) guestRoot() string {
-	name := strings.TrimPrefix(s.name, "container@")
-	if strings.Contains(s.text, "/etc/containers/") {
-		return "/var/lib/containers/" + name
-	}
-	return "/var/lib/nixos-containers/" + name
-}
-
-// onHost returns where the host has a path of this service's guest.
-func (s *Service) onHost(file string) string {
-	source, target := s.guestRoot(), "/"
-	if s.Container != nil {
-		source = s.Container.onHost(source)
-	}
-	for _, p := range s.Data {
-		if point, isVolume := strings.CutPrefix(p.Place, volumePlace); isVolume && IsWithin(file, point) && len(point) > len(target) {
-			source, target = p.Path, point
+// Users returns the services with a path of some certainty in a folder.
+func (s *System) Users(folder string, least Certainty) (all []*Service) {
+	for _, name := range slices.Sorted(maps.Keys(s.Services)) {
+		if slices.ContainsFunc(s.Services[name].Data, func(p Path) bool { return p.Certainty >= least && IsWithin(p.Path, folder) }) {
+			all = append(all, s.Services[name])
 		}
 	}
-	return path.Join(source, strings.TrimPrefix(file, target))
+	return all
+}
+
+// names reports whether the service has a path in some place, with at least some certainty.
+func (s *Service) names(file string, least Certainty) bool {
+	return slices.ContainsFunc(s.Data, func(p Path) bool { return p.Path == file && p.Place != "" && p.Certainty >= least })
 }

@@ -82,7 +82,7 @@ var (
 func (s *Service) expand(text string) string {
 	return variable.ReplaceAllStringFunc(text, func(name string) string {
 		values := map[string]string{}
-		for _, m := range assignment.FindAllStringSubmatch(s.allText(), -1) {
+		for _, m := range assignment.FindAllStringSubmatch(s.Text(), -1) {
 			values[m[1]] = m[2]
 		}
 		return cmp.Or(values[strings.Trim(name, "${}")], name)

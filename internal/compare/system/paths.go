@@ -20,10 +20,15 @@ var (
 	token   = regexp.MustCompile(`(?:[\pL\pN_.@+%~/-]|\$\{?\w+\}?)+`)
 	heading = regexp.MustCompile(`^["']?\s*(?:\]+\s*$|:\s*$|[:=]?\s*\{)`)
 	// restOfQuote matches the rest of a quoted path with spaces.
-	restOfQuote = regexp.MustCompile(`^((?: \w[\w./-]*)+)["']`)
+	restOfQuote = regexp.MustCompile(`^((?:[:,]? \w[\w./-]*)+)["']`)
+	// restOfName matches the rest of a path with a colon or a comma. In a list, another path or an option would follow those.
+	restOfName = regexp.MustCompile(`^((?:[:,][\pL\pN][\pL\pN_.@+~/-]*)+)(?:["'\s;]|$)`)
+	// listKey matches the keys whose values have several parts.
+	listKey = regexp.MustCompile(`(?i)^(?:-v|-*(?:bind|volume|mount|tmpfs|device|temporaryfilesystem)\S*)$`)
+	// followsPath matches the text before a later part of such a value.
+	followsPath = regexp.MustCompile(`/[^\s"'=]*[:,]$`)
 	// vagueKey matches the keys that say nothing without their section.
-	vagueKey  = regexp.MustCompile(`(?i)^(?:root_?)?(?:path|dir|directory|folder|location|file|filename|name|url)s?$`)
-	wordBreak = regexp.MustCompile(`([a-z])([A-Z])|[-.]`)
+	vagueKey = regexp.MustCompile(`(?i)^(?:root_?)?(?:path|dir|directory|folder|location|file|filename|name|url)s?$`)
 )
 
 // pathsIn returns the absolute paths in a text, other than store paths. The place of each is the word before it, in snake case.
@@ -44,8 +49,11 @@ func pathsIn(text string) (all []Path) {
 			switch {
 			case file == "" || isURL || StoreHash.MatchString(word):
 			case path.IsAbs(file):
-				place := wordBreak.ReplaceAllString(strings.TrimLeft(key, "-"), "${1}_$2")
-				all = append(all, Path{Path: file + strings.Join(captures(restOfQuote, rest), ""), Place: cmp.Or(strings.ToLower(place), "argument")})
+				isInList := listKey.MatchString(key) || followsPath.MatchString(line[:at[0]])
+				if !isInList {
+					file += strings.Join(captures(restOfName, rest), "")
+				}
+				all = append(all, Path{Path: file + strings.Join(captures(restOfQuote, rest), ""), Place: cmp.Or(snakeCase(key), "argument")})
 				if strings.HasPrefix(key, "--") { // an option has only one value
 					key = ""
 				}
@@ -84,6 +92,9 @@ var (
 func (p Path) isDeclared() bool {
 	return !p.Expendable && (strings.HasPrefix(p.Place, volumePlace) || (dataWord.MatchString(p.Place) && !isPersonal(p.Path)))
 }
+
+// isCluster reports whether a path is the data folder of PostgreSQL.
+func (p Path) isCluster() bool { return strings.HasSuffix(p.Place, "pgdata") }
 
 // isWritable reports whether systemd or a container's engine lets the service write there.
 func (p Path) isWritable() bool {
@@ -144,7 +155,7 @@ func (s *Service) volumes() (all []Path) {
 	if len(s.Images) == 0 && !s.isNspawn() {
 		return nil
 	}
-	text, engine := s.allText(), s.dockerRoot()
+	text, engine := s.Text(), s.dockerRoot()
 	volumes := engine + "/volumes/"
 	if strings.Contains(text, "podman") || len(s.Settings["Image"]) > 0 {
 		engine, volumes = "/var/lib/containers", "/var/lib/containers/storage/volumes/"
@@ -171,7 +182,7 @@ func (s *Service) volumes() (all []Path) {
 // dockerRoot is the data-root of the machine's Docker.
 func (m *machine) dockerRoot() string {
 	if i := slices.IndexFunc(m.own, func(s *Service) bool { return s.name == "docker" && !s.IsUsers }); i >= 0 {
-		for _, p := range pathsIn(m.own[i].allText()) {
+		for _, p := range pathsIn(m.own[i].Text()) {
 			if p.Place == "data_root" {
 				return p.Path
 			}

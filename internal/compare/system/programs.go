@@ -205,3 +205,55 @@ func (m *machine) documentRoots() (all []string) {
 func byImportance(a, b Program) int {
 	return cmp.Or(cmp.Compare(a.Role, b.Role), cmp.Compare(len(a.Name), len(b.Name)), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Version, b.Version))
 }
+
+// Starts reports whether ExecStart names a package, or a script there ends with it.
+func (s *Service) Starts(name, version string) bool {
+	command := s.Settings.Last("ExecStart")
+	for range mostScripts {
+		if strings.Contains(command, name+"-"+version) {
+			return true
+		}
+		var next string
+		for _, file := range s.filesIn(command) {
+			if s.scripts[file] {
+				next += lastCommands(s.named[file].Text)
+			}
+		}
+		command = next
+	}
+	return false
+}
+
+var execLine = regexp.MustCompile(`(?:^|[;&|]|then|else)\s*exec\s`)
+
+// lastCommands returns the lines with which a script may end: its last one, and each that replaces it by another program.
+func lastCommands(script string) string {
+	var execs, last string
+	for line := range strings.Lines(strings.ReplaceAll(script, "\\\n", " ")) {
+		if trimmed := strings.TrimSpace(line); trimmed == "" || trimmed[0] == '#' {
+			continue
+		}
+		last = line
+		if execLine.MatchString(line) {
+			execs += line
+		}
+	}
+	return execs + last + "\n"
+}
+
+// Libc returns the version of the glibc that the service's most important program refers to; empty if there is none.
+func (s *Service) Libc() string {
+	if len(s.Programs) == 0 {
+		return ""
+	}
+	isProgram := func(p string) bool { return bundle.ReplaceAllString(nameOf(p), "") == s.Programs[0].Name }
+	reached := s.reach(s.roots, func(p string) bool { return isGenerated(p) || isProgram(p) })
+	for _, program := range lists.Filter(reached, isProgram) {
+		for _, p := range s.references[program] {
+			if name, version := packages.Split(p); name == "glibc" {
+				return version
+			}
+		}
+	}
+	return ""
+}

@@ -51,7 +51,7 @@ type Reader struct {
 
 // NewReader returns one that has read nothing yet.
 func NewReader(wanted Wanted) *Reader {
-	wanted.Files = lists.Union(wanted.Files, []string{UnitsFolder, userUnitsFolder, quadletFolder, tmpfilesFolder, Fstab, Activate})
+	wanted.Files = lists.Union(wanted.Files, []string{UnitsFolder, userUnitsFolder, quadletFolder, tmpfilesFolder, Fstab, Activate, VersionFile, OSRelease})
 	wanted.Units = append([]string{"userborn.service"}, wanted.Units...)
 	return &Reader{Systems: map[string]*System{}, wanted: wanted, cache: files.NewCache()}
 }

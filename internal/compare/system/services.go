@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Service is a unit that runs a program.
@@ -54,7 +55,7 @@ func (s *Service) Title() string {
 }
 
 // Mentions reports whether its unit, scripts or configuration files contain a text.
-func (s *Service) Mentions(text string) bool { return strings.Contains(s.allText(), text) }
+func (s *Service) Mentions(text string) bool { return strings.Contains(s.Text(), text) }
 
 // machine is the system of the host or of a container.
 type machine = System
@@ -229,4 +230,18 @@ func (m *machine) root(file string) string {
 		return ""
 	}
 	return dir + name
+}
+
+// RequiredServices returns the other services that start with one because it needs or wants them, without NixOS's own.
+func (m *System) RequiredServices(name string) (all []string) {
+	reached := lists.Reach([]string{name + ".service"}, func(unit string) []string {
+		declared := units.Parse(m.Units.Text(unit)).Words("Requires", "Requisite", "BindsTo", "Wants")
+		return append(declared, strings.Fields(m.Units[unit].Wants+" "+m.Units[unit].Requires)...)
+	})
+	for _, unit := range reached {
+		if s := m.Services[strings.TrimSuffix(unit, ".service")]; s != nil && !s.IsBase && s.Name != name {
+			all = append(all, s.Name)
+		}
+	}
+	return all
 }

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -54,6 +55,20 @@ func (u Upgrade) String() string {
 		text += " (" + u.Service + ")"
 	}
 	return text
+}
+
+// described matches the result of [Upgrade.String] for two versions of a program.
+var described = regexp.MustCompile(`^(\S+) (\S+) → (\S+)(?: \((\S+)\))?$`)
+
+// Parse reads such a text, which is how hosts remember a change. It names the service only if that isn't named after its program.
+func Parse(text string) (u Upgrade, ok bool) {
+	m := described.FindStringSubmatch(text)
+	if m == nil {
+		return u, false
+	}
+	u = Upgrade{Service: cmp.Or(m[4], path.Base(m[1])), Program: m[1], Before: m[2], After: m[3]}
+	u.Major, u.Downgrade = isMajor(u.Before, u.After), compareVersions(u.Before, u.After) > 0
+	return u, true
 }
 
 // List names upgrades in one line.
@@ -110,6 +125,9 @@ func Find(before, after *system.System) (all []Candidate) {
 			continue
 		}
 		u.Service = name
+		if len(is.Images) == 0 && isRenumbered(u) && system.NixpkgsIn(before.Files).IsOlderThan(system.NixpkgsIn(after.Files)) {
+			u.Downgrade = false
+		}
 		c := Candidate{Upgrade: u, Folders: is.Folders(system.Guessed)}
 		if u.Before == "" { // no old program can be put on its data, unless it takes over from another service
 			c.KeepsData = is.KeepsData() && removesData(before, after)
@@ -122,6 +140,16 @@ func Find(before, after *system.System) (all []Candidate) {
 		all = append(all, c)
 	}
 	return all
+}
+
+var buildNumber = regexp.MustCompile(`^\d+$`)
+
+// isRenumbered reports whether a package's versions count in another way: a bare build number becomes a version, or any version
+// becomes that of a project without releases. In a newer nixpkgs, a lower number then means nothing.
+func isRenumbered(u Upgrade) bool {
+	const unreleased = "0-unstable-"
+	getsVersion := buildNumber.MatchString(u.Before) && !buildNumber.MatchString(u.After)
+	return getsVersion || (strings.HasPrefix(u.After, unreleased) && !strings.HasPrefix(u.Before, unreleased))
 }
 
 // removesData reports whether a service that keeps data goes away.

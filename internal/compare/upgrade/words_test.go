@@ -15,3 +15,17 @@ func TestRebuildIsNotCalledADowngrade(t *testing.T) {
 		}
 	}
 }
+
+func TestWhatHostsRememberCanBeRead(t *testing.T) {
+	for _, u := range []Upgrade{
+		{Service: "shop", Program: "shop", Before: "2.3", After: "1.7", Major: true, Downgrade: true},
+		{Service: "container@a/db", Program: "docker.io/mariadb", Before: "11.8", After: "11.4", Downgrade: true},
+	} {
+		if got, ok := Parse(u.String()); !ok || got != u {
+			t.Errorf("expected %+v, got %+v", u, got)
+		}
+	}
+	if got, ok := Parse(Upgrade{Service: "shop", Program: "shop", After: "1.7"}.String()); ok {
+		t.Errorf("a new service has no two versions, got %+v", got)
+	}
+}
