@@ -64,6 +64,7 @@ var returnSubject = regexp.MustCompile(`-to-[^/]+$`)
 var effectsByName = map[string]string{
 	"state-directory": "the service runs without its files",
 	"postgresql":      "PostgreSQL runs without its present data",
+	"database":        "the service runs on the other database, which has only what you have put there",
 	"unmount":         "services no longer see the files there",
 	"other-device":    "services no longer see the files there",
 	"hidden-files":    "services no longer see the files there",

@@ -20,14 +20,18 @@ import (
 var recipes = map[string]string{
 	"state-directory": "move-a-services-data", "hidden-files": "move-data-to-a-new-disk", "other-device": "move-data-to-a-new-disk",
 	"unmount": "retire-a-service", "postgresql": "upgrade-postgresql", "downgrade": "go-back-after-an-upgrade",
+	"database": "change-a-services-database",
 }
 
 // loses is the danger of a copy that is not complete.
 func (c *Change) loses(text string, pair Copy, state CopyState) []finding {
+	if state == unseen {
+		return foundAbout(pair.From, text, "Make sure that the host can list both folders, and try again.")
+	}
 	advice := c.copyByHand(pair, state)
 	if module := c.moveModule(pair); module != "" {
 		offer := "To let the deploy copy the files, "
-		if state == outdated || state == nested {
+		if state == outdated || state == nested || state == partial {
 			offer += "move " + c.preview(pair.To) + " aside, and "
 		}
 		advice = offer + "put this in the node: " + moduleLine(module) + "\nOr copy them yourself. " + advice
@@ -42,7 +46,7 @@ func (c *Change) moveModule(pair Copy) string {
 	from, place, units := pair.From, c.preview(pair.To), c.unitsToStop(pair.From)
 	services := lists.Filter(units, func(unit string) bool { return strings.HasSuffix(unit, ".service") }) // it finds the sockets itself
 	knowsServices := len(services) > 0 && !strings.Contains(strings.Join(services, ""), "*")
-	areTwoFolders := isFolderPath(place) && !isWithin(place, from) && !isWithin(from, place) && !slices.Contains(c.Host.Kinds[from], isFile)
+	areTwoFolders := isMounted(place) && !isWithin(place, from) && !isWithin(from, place) && !slices.Contains(c.Host.Kinds[from], isFile)
 	if c.Rollback || !knowsServices || !areTwoFolders {
 		return ""
 	}
@@ -53,9 +57,6 @@ func (c *Change) moveModule(pair Copy) string {
 	return fmt.Sprintf("moveData { service = %s; from = %s; to = %s; }", service, nixString(from), nixString(place))
 }
 
-// isFolderPath reports whether a result of [Change.preview] is a place to which files can be copied now.
-func isFolderPath(place string) bool { return place != "" && !strings.HasPrefix(place, "/dev/") }
-
 func (c *Change) copyByHand(pair Copy, state CopyState) string {
 	from, place := pair.From, c.preview(pair.To)
 	stop := "stop what uses the files"
@@ -64,8 +65,8 @@ func (c *Change) copyByHand(pair Copy, state CopyState) string {
 	}
 	bring, leftOut := c.copyCommand(from, place)
 	switch {
-	case !isFolderPath(place):
-		bring, leftOut = "copy them to the file system that will hold "+pair.To, ""
+	case !isMounted(place):
+		bring, leftOut = c.mountAndCopy(from, pair.To), ""
 	case state == nested && !isWithin(from, place):
 		bring, leftOut = "move all that is in "+path.Join(place, path.Base(from))+" up one level", ""
 	case isWithin(place, from) || isWithin(from, place):
@@ -74,6 +75,17 @@ func (c *Change) copyByHand(pair Copy, state CopyState) string {
 		bring = "move aside what is in " + place + ", and " + bring
 	}
 	return "On the host, first " + stop + ". Then " + bring + ", and try again." + leftOut
+}
+
+// mountAndCopy says how to let the host see a copy on a file system that only the new system mounts.
+func (c *Change) mountAndCopy(from, to string) string {
+	future := c.New.Mounts.Locate(to)
+	if sourceOf(future.Mount) == "" {
+		return "copy them to the file system that will hold " + to
+	}
+	const point = "/mnt/new"
+	bring, _ := c.copyCommand(from, path.Join(point, future.Inside))
+	return fmt.Sprintf("mount %s at %s, %s, leave it mounted so that deploy-ssh can see the copy", future.Source(), point, bring)
 }
 
 // copyCommand also returns a sentence about what the command leaves out, if anything. moveData leaves out the same files.
@@ -126,10 +138,12 @@ func (c *Change) losesCluster(m system.Move, text string, state CopyState) []fin
 	from, to := postgresVersion(old, m.From), postgresVersion(m.Service, m.To)
 	const byHand = "migrate the data to an empty %s first, as the NixOS manual describes."
 	switch {
-	case keepsVersion || (from == to && to != 0):
+	case state == unseen || keepsVersion || (from == to && to != 0):
 		f.advice, f.recipe = c.loses(text, Copy{m.From, m.To}, state)[0].advice, recipes["state-directory"]
 	case c.Rollback:
 		f.advice = "To keep the data, see docs/data.md#" + recipes["downgrade"] + "."
+	case state == unmounted:
+		f.advice = "Deploy the new file system first, and PostgreSQL's new version afterwards."
 	case to != 0 && to < from:
 		f.advice, f.recipe = "Keep the newer version, or first dump what was written since the upgrade.", recipes["downgrade"]
 	case from != 0 && to != 0 && old != nil && old.Name == "postgresql":

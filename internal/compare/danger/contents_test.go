@@ -46,7 +46,7 @@ var contentsCases = []ruleCase{
 	}},
 	{"PostgreSQL moved without an upgrade", "postgresql: `mkdir -p /pg && cp -a /var/lib/postgresql/16/. /pg`, and try again. See docs/data.md#move-", []edit{movedCluster("16.4")}},
 	{"PostgreSQL moved with an upgrade", "postgresql: migrate the data", []edit{movedCluster("17.2")}},
-	{"PostgreSQL moved to a new disk", "postgresql?", []edit{replace(postgres, "/var/lib", "/x"), add(fstab, "/dev/sdc /x ext4 defaults")}},
+	{"PostgreSQL moved to a new disk", "postgresql: which isn't mounted yet", []edit{replace(postgres, "/var/lib", "/x"), add(fstab, "/dev/sdc /x ext4 defaults")}},
 	{"PostgreSQL has no data yet", "", []edit{replace(postgres, "/16", "/17"), func(c *Change) { clear(c.Host.Paths) }}},
 	{"a leftover database", "postgresql: outdated database in /var/lib/moved; it has run in /var/lib/postgresql/16", hasRun(time.Hour, 0)},
 	{"left within the second in which the old one started", "postgresql", hasRun(900*time.Millisecond, 100*time.Millisecond)},

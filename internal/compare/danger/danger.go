@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -89,10 +90,12 @@ type Change struct {
 	MayBeOutdated bool
 	// Unstarted are the services that have never run the version which the old system has.
 	Unstarted []string
+	// AfterStep says that a step has run, which may have converted the data that it has moved.
+	AfterStep bool
+	// BeforeFailure is the last good system if the deploy of the old one has failed, and [Change.NeedsBeforeFailure].
+	BeforeFailure *system.System
 
-	// moved keeps the result of [Change.moves], and movedBetween the systems that it is about.
-	moved        []system.Move
-	movedBetween [2]*system.System
+	compared *dataChanges
 }
 
 // Login is how we get onto the host.
@@ -150,7 +153,7 @@ type Host struct {
 	// Interfaces has the names of all network interfaces, with their alternative names.
 	Interfaces []string
 	// Paths identifies those of [Questions.Paths] that exist. Two names of one file system have the same value, and one that
-	// did not answer has "unknown".
+	// did not answer has [noAnswer].
 	Paths map[string]string
 	// Modified has the times of those that are files.
 	Modified map[string]time.Time
@@ -164,7 +167,11 @@ type Host struct {
 	HasFiles map[string]bool
 	Kinds    map[string][]string
 	// Copies has the answers to [Questions.Copies].
-	Copies map[Copy]CopyState
+	Copies map[Copy]CopyFacts
+	// Views says where each of [Questions.Sources] is mounted now.
+	Views map[string][]View
+	// SQLite has the SQLite files in each of [Questions.SQLite], and Clusters the data folders of PostgreSQL in each of [Questions.Clusters].
+	SQLite, Clusters map[string][]string
 	// Drivers has the kernel modules that each of [Questions.Early] needs, and Containers the UUIDs of the LUKS devices that it is on.
 	Drivers, Containers map[string][]string
 	// Volatile are those of [Questions.Volatile] and [Questions.KeyFiles] that have files on a tmpfs.
@@ -184,6 +191,9 @@ type Host struct {
 	Container bool
 }
 
+// noAnswer is in [Host.Paths] for a path whose file system hangs, or into which we may not look.
+const noAnswer = "unknown"
+
 // Questions are what [Host] depends on.
 type Questions struct {
 	Paths []string
@@ -194,6 +204,10 @@ type Questions struct {
 	// Folders may also be devices, which stand for the top of their file systems.
 	Folders []string
 	Copies  []Copy
+	// Sources are the devices and datasets of new mounts.
+	Sources []string
+	// SQLite and Clusters are folders that may have such databases.
+	SQLite, Clusters []string
 	// Volatile are folders that may be on a tmpfs.
 	Volatile []string
 	// Early are the mount points that the initrd mounts.
@@ -209,7 +223,7 @@ type finding struct {
 	recipe string
 	// subject is what is given up. It must be the same on every deployer, and in every commit that makes this change.
 	subject string
-	// unsure is set if the rule had to give up on something that has changed.
+	// unsure makes it a note, as when the rule had to give up on something that has changed.
 	unsure bool
 	// atBoot makes a boot danger of a lock-out that only begins then, when no rollback timer runs.
 	atBoot bool
@@ -247,8 +261,9 @@ var rules = []rule{
 	{"unmount", Data, unmounts},
 	{"other-device", Data, mountsAnotherDevice},
 	{"hidden-files", Data, coversFiles},
-	{"state-directory", Data, combine(movesState, wipesState)},
-	{"postgresql", Data, emptiesPostgreSQL},
+	{"state-directory", Data, combine(movesState, losesPlace, wipesState)},
+	{"postgresql", Data, combine(emptiesPostgreSQL, changesCollations)},
+	{"database", Data, leavesDatabase},
 	{"downgrade", Data, opensNewerData},
 	{OlderNixpkgs, Data, downgrades},
 	{"host-name", WrongSystem, takesAnotherName},
@@ -270,16 +285,30 @@ func (c *Change) Differs() bool {
 	if !maps.Equal(before, after) || downgrades(c) != nil {
 		return true
 	}
-	if c.NeedsNewInitrd() || len(c.dataFolders()) > 0 || len(c.clusters()) > 0 || len(MajorDowngrades(c.Old.System, c.New.System)) > 0 {
+	if c.NeedsNewInitrd() || c.concernsData() {
 		return true
 	}
 	return !maps.Equal(c.Old.Units, c.New.Units) && (addsCycle(c) != nil || len(c.unstarted()) > 0)
 }
 
+// Ask gets the host's facts. It asks a second time if the answers lead to more questions, as when they show where a new disk is mounted.
+func (c *Change) Ask(facts func(Questions) (Host, error)) (err error) {
+	c.Host = Host{}
+	first := c.Questions()
+	if c.Host, err = facts(first); err != nil {
+		return err
+	}
+	if second := c.Questions(); !reflect.DeepEqual(first, second) {
+		c.Host, err = facts(second)
+	}
+	return err
+}
+
 // Questions says what to ask the host.
 func (c *Change) Questions() Questions {
 	q := Questions{KeyFiles: slices.Concat(c.oldKeyFiles(), c.newKeyFiles()), HostKeys: c.hostKeyQuestions(), Folders: c.dataFolders()}
-	q.Copies = slices.DeleteFunc(c.copies(), func(pair Copy) bool { return pair.To == "" || pair.To == pair.From })
+	q.Copies = slices.DeleteFunc(c.copies(), func(pair Copy) bool { return !isMounted(pair.To) || pair.To == pair.From })
+	q.Paths, q.Clusters, q.SQLite = c.clusterFiles(), c.clusterParents(), c.sqliteFolders()
 	q.Ports = c.Old.firewall() != c.New.firewall()
 	if c.New.Initrd.isRead() {
 		q.Early = []string{"/"}
@@ -291,20 +320,18 @@ func (c *Change) Questions() Questions {
 	}
 	for _, m := range c.changedMounts() {
 		q.Paths = append(q.Paths, m.old.Path(), m.new.Path())
+		q.Sources = append(q.Sources, sourceOf(m.new))
 		q.ZFS = q.ZFS || m.old.Kind == "zfs" || m.new.Kind == "zfs"
 	}
 	for _, m := range slices.Concat(c.newCrypttab(), c.New.Initrd.encrypted()) {
 		q.Paths = append(q.Paths, m.Path())
-	}
-	for _, m := range c.clusters() {
-		q.Paths = append(q.Paths, m.From+postgresMarker, c.preview(m.To+postgresMarker), m.From+postgresControl, c.preview(m.To+postgresControl))
 	}
 	for _, u := range MajorDowngrades(c.Old.System, c.New.System) {
 		for _, folder := range c.New.Services[u.Service].Folders(system.Guessed) {
 			q.Folders = append(q.Folders, c.preview(folder))
 		}
 	}
-	for _, list := range []*[]string{&q.Paths, &q.KeyFiles, &q.HostKeys, &q.Folders, &q.Early} {
+	for _, list := range []*[]string{&q.Paths, &q.KeyFiles, &q.HostKeys, &q.Folders, &q.Early, &q.Sources, &q.SQLite, &q.Clusters} {
 		*list = lists.Without(lists.Union(*list), []string{""})
 	}
 	return q
@@ -348,14 +375,9 @@ func (c *Change) danger(name string, kind Kind, f finding) Danger {
 // losesData reports whether a danger is about the data of a service. A rollback often removes a mount that came with a new service.
 func (c *Change) losesData(name, subject string) bool {
 	if name != "unmount" && name != "other-device" && name != "hidden-files" {
-		return name == "downgrade" || name == "postgresql" || name == "state-directory"
+		return name == "downgrade" || name == "postgresql" || name == "state-directory" || name == "database"
 	}
-	for _, s := range c.New.Services {
-		if slices.ContainsFunc(s.Folders(system.Certain), func(folder string) bool { return system.IsWithin(subject, folder) }) {
-			return true
-		}
-	}
-	return c.New.keepsStateIn(subject)
+	return c.New.hasServiceData(subject)
 }
 
 // loginSubject is the part of our login that the rules of a name are about.
@@ -414,6 +436,11 @@ func found(text, advice string) []finding { return []finding{{text: text, advice
 
 func foundAbout(subject, text, advice string) []finding {
 	return []finding{{subject: subject, text: text, advice: advice}}
+}
+
+// noteAbout tells what we have seen, and refuses nothing.
+func noteAbout(subject, text string) []finding {
+	return []finding{{subject: subject, text: text, unsure: true}}
 }
 
 func foundAtBoot(text, advice string) []finding {

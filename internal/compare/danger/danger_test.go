@@ -52,7 +52,7 @@ func usual() *Change {
 			Key: fingerprint(myKey), KeyFiles: map[string][]string{"%h/.ssh/authorized_keys": nil, "/etc/ssh/authorized_keys.d/%u": nil},
 			LocalUser: true, Groups: []string{"users", "wheel"}, Interfaces: []string{"lo", "eth0", "enp0s3"}, Mounted: []string{"/", "/data", "/scratch"},
 			Cards: map[string]Card{"eth0": {MAC: myMAC, Module: "e1000", AltNames: []string{"enp0s3"}, Predictable: []string{"enp0s3"}}},
-			Kinds: map[string][]string{}, Copies: map[Copy]CopyState{},
+			Kinds: map[string][]string{}, Copies: map[Copy]CopyFacts{},
 			HasFiles: map[string]bool{"/backup": false, "/x": false, "/vault": false, "/srv": false}, Date: "2026-07-01",
 			Paths: map[string]string{
 				"/dev/disk/by-label/nixos": "1", "/dev/disk/by-label/data": "2", "/dev/disk/by-uuid/2": "2", "/dev/sdc": "3",
@@ -183,13 +183,16 @@ func changed(edits ...edit) *Change {
 	keepAsked(c.Host.Types, q.Paths)
 	keepAsked(c.Host.HasFiles, q.Folders)
 	keepAsked(c.Host.Kinds, q.Folders)
-	copies := map[Copy]CopyState{}
+	keepAsked(c.Host.Views, q.Sources)
+	keepAsked(c.Host.SQLite, q.SQLite)
+	keepAsked(c.Host.Clusters, q.Clusters)
+	copies := map[Copy]CopyFacts{}
 	for _, pair := range q.Copies {
-		state, isGiven := c.Host.Copies[pair]
+		facts, isGiven := c.Host.Copies[pair]
 		if !isGiven {
-			state = complete
+			facts = factsOf(complete, pair.From)
 		}
-		copies[pair] = state
+		copies[pair] = facts
 	}
 	c.Host.Copies = copies
 	keepAsked(c.Host.HostKeys, q.HostKeys)
@@ -229,7 +232,8 @@ func check(t *testing.T, cases []ruleCase) {
 }
 
 var allCases = slices.Concat(accountCases, bootCases, contentsCases, dataCases, diskCases, firewallCases, graphCases, hostKeyCases,
-	initrdCases, interfaceCases, keyCases, networkCases, nftablesCases, routeCases, sshdCases, sshdStartCases, downgradeCases, vpnCases, wipedCases)
+	initrdCases, interfaceCases, keyCases, networkCases, nftablesCases, routeCases, sshdCases, sshdStartCases, downgradeCases, vpnCases, wipedCases,
+	arrivalCases, databaseCases, lossCases, clusterCases)
 
 // However broken a system looks, deploying it again is no danger.
 func TestNoChangeIsNoDanger(t *testing.T) {
@@ -252,7 +256,7 @@ func TestEveryRuleHasItsKind(t *testing.T) {
 	for kind, names := range map[Kind]string{
 		LockOut:     "firewall sshd ssh-port ssh-settings login-user login-key host-key root-access address route vpn",
 		Boot:        "missing-interface interface-name missing-device no-file-system file-system-type initrd ordering-cycle not-at-boot late-key auto-upgrade",
-		Data:        "unmount other-device hidden-files state-directory postgresql downgrade older-nixpkgs",
+		Data:        "unmount other-device hidden-files state-directory postgresql database downgrade older-nixpkgs",
 		WrongSystem: "host-name",
 	} {
 		for _, name := range strings.Fields(names) {

@@ -24,15 +24,24 @@ func coversFiles(c *Change) (all []finding) {
 		if !m.covers() || slices.Contains(c.Host.Mounted, point) || c.keepsPlace(point) || c.lacks(m.new) {
 			continue
 		}
-		switch state := c.arrival(point, point); state {
-		case complete:
-		case "":
+		state := c.arrival(point, point)
+		// A share has files of its own, which nobody copies there first.
+		mayBeHarmless := state == unseen || (state == unmounted && m.new.Target() == "remote-fs.target")
+		switch {
+		case state == complete:
+			all = append(all, c.sampled(point, point)...)
+		case mayBeHarmless && !c.coversData(point):
 			all = append(all, doubt(fmt.Sprintf("whether %s has the files that it would hide in %s", m.new.Source(), point))...)
 		default:
-			all = append(all, c.loses("the files in "+point+" would be hidden by a mount of "+m.new.Source()+flaws[state], Copy{point, point}, state)...)
+			all = append(all, c.loses("the files in "+point+" would be hidden by a mount of "+m.new.Source()+c.flaw(point, point, state), Copy{point, point}, state)...)
 		}
 	}
 	return all
+}
+
+// coversData reports whether both systems have the data of a service at a mount point.
+func (c *Change) coversData(point string) bool {
+	return c.Old.hasServiceData(point) && c.New.hasServiceData(point)
 }
 
 // inUse reports whether the host has data mounted there.
@@ -96,6 +105,16 @@ func (s System) keepsStateIn(folder string) bool {
 	return len(s.Users(strings.Replace(folder, system.StateRoot+"/private/", system.StateRoot+"/", 1), system.Certain)) > 0
 }
 
+// hasServiceData reports whether a folder has the data of a service, or a part of it.
+func (s System) hasServiceData(point string) bool {
+	for _, service := range s.Services {
+		if slices.ContainsFunc(service.Folders(system.Certain), func(folder string) bool { return isWithin(point, folder) }) {
+			return true
+		}
+	}
+	return s.keepsStateIn(point)
+}
+
 // leftBehind returns a service that names a path in a former mount point, where no other mount or link provides it.
 func (s System) leftBehind(point string) (unit, file string) {
 	provided := slices.AppendSeq(s.tmpfilesPaths("L"), maps.Keys(s.Mounts))
@@ -126,13 +145,16 @@ func mountsAnotherDevice(c *Change) (all []finding) {
 		bothNamed := m.old.Subvolume() != "" && m.new.Subvolume() != "" // otherwise it may be the default one
 		another := was != "" && is != "" && (was != is || (bothNamed && m.old.Subvolume() != m.new.Subvolume()))
 		hides := matchIf(another || (m.new.Kind == "tmpfs" && !system.IsDisposable(point)))
-		if m.old.IsBind() || m.new.IsBind() {
+		switch isUnanswered := c.Host.Paths[m.old.Path()] == noAnswer || c.Host.Paths[m.new.Path()] == noAnswer; {
+		case m.old.IsBind() || m.new.IsBind():
 			hides = c.willHaveFiles(point).not()
+		case hides == no && isUnanswered:
+			hides = maybe
 		}
 		switch state := c.arrival(point, point); {
 		case state == outdated || state == nested:
-			all = append(all, c.loses("the files in "+point+" would be replaced by a mount of "+m.new.Source()+flaws[state], Copy{point, point}, state)...)
-		case hides == yes:
+			all = append(all, c.loses("the files in "+point+" would be replaced by a mount of "+m.new.Source()+c.flaw(point, point, state), Copy{point, point}, state)...)
+		case hides == yes || (hides == maybe && c.coversData(point)):
 			all = append(all, finding{subject: point, text: fmt.Sprintf("%s would be mounted from %s, but its files are on %s", point, m.new.Source(), m.old.Source())})
 		case hides == maybe:
 			all = append(all, doubt(fmt.Sprintf("whether %s has the files of %s", m.new.Source(), point))...)

@@ -1,8 +1,10 @@
 package danger
 
 import (
+	"path"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
@@ -22,10 +24,22 @@ func kind(file string, kinds ...string) edit {
 	return func(c *Change) { c.Host.Kinds[file], c.Host.HasFiles[file] = kinds, true }
 }
 
+// factsOf returns what a host lists for a copy in some state.
+func factsOf(state CopyState, from string) CopyFacts {
+	early, late := File{Size: 9, Modified: time.Unix(1, 0)}, File{Size: 9, Modified: time.Unix(2, 0)}
+	return map[CopyState]CopyFacts{
+		unseen:   {IsSample: true},
+		complete: {Original: map[string]File{"a": late}, Copied: map[string]File{"a": late}},
+		outdated: {Original: map[string]File{"a": late}, Copied: map[string]File{"a": early}},
+		nested:   {Original: map[string]File{"a": late}, Copied: map[string]File{path.Base(from) + "/a": late}},
+		partial:  {Original: map[string]File{"a": late, "b": late}, Copied: map[string]File{"a": late}},
+	}[state]
+}
+
 func copied(from, to string, state CopyState) edit {
 	return func(c *Change) {
 		folders(from+" "+to, "")(c)
-		c.Host.Copies[Copy{from, to}] = state
+		c.Host.Copies[Copy{from, to}] = factsOf(state, from)
 	}
 }
 
@@ -92,8 +106,8 @@ var dataCases = []ruleCase{
 	{"an empty folder covered", "", []edit{persist("/srv"), folders("", "/srv /data/srv")}},
 	{"a cache covered", "", []edit{persist("/var/cache"), folders("/var/cache", "/data/var/cache")}},
 	{"covered by an empty disk", "hidden-files", []edit{add(fstab, "/dev/sdc /srv ext4 nofail"), folders("/srv", "/dev/sdc")}},
-	{"covered by an unread disk", "hidden-files?", []edit{add(fstab, "/dev/sdc /srv xfs defaults"), folders("/srv", "")}},
-	{"covered from a disk that isn't mounted yet", "hidden-files?", []edit{add(fstab, "/dev/sdc /x xfs defaults\n/x/a /srv none bind"), folders("/srv", "/x/a")}},
+	{"covered by an unread disk", "hidden-files: mount /dev/sdc at /mnt/new", []edit{add(fstab, "/dev/sdc /srv xfs defaults"), folders("/srv", "")}},
+	{"covered from a disk that isn't mounted yet", "hidden-files: cp -a /srv/. /mnt/new/a", []edit{add(fstab, "/dev/sdc /x xfs defaults\n/x/a /srv none bind"), folders("/srv", "/x/a")}},
 	{"covered by tmpfs", "hidden-files", []edit{add(fstab, "tmpfs /srv tmpfs defaults"), folders("/srv", "")}},
 	{"covered only by hand", "", []edit{add(fstab, "tmpfs /srv tmpfs noauto"), folders("/srv", "")}},
 	{"bound onto itself", "", []edit{add(fstab, "/srv /srv none bind,noexec"), folders("/srv", "")}},
@@ -176,8 +190,8 @@ var dataCases = []ruleCase{
 	{"a bind mount replaced by an unread disk", "other-device?", []edit{noLongerPersist("/srv"), add(fstab, "/dev/sdc /srv xfs")}},
 	{"a bind mount replaced by a copy", "", []edit{noLongerPersist("/srv"), add(fstab, "/dev/sdc /srv ext4"), folders("/dev/sdc", "")}},
 
-	{"state moved to an unreadable folder", "state-directory?: from /var/lib/a to /var/lib/b", []edit{stateMoved, folders("/var/lib/a", "")}},
-	{"unreadable state moved", "state-directory?", []edit{stateMoved, folders("", "/var/lib/b /var/lib/private/b")}},
+	{"state moved to an unreadable folder", "state-directory: in /var/lib/b, and the host has not shown", []edit{stateMoved, folders("/var/lib/a", "")}},
+	{"unreadable state moved", "state-directory", []edit{stateMoved, folders("", "/var/lib/b /var/lib/private/b")}},
 	{"a script may move the state", "state-directory?", []edit{
 		service("StateDirectory=a", "StateDirectory=b\nExecStart=/etc/start"), onlyOldState, func(c *Change) { c.New.System.Files["etc/start"] = "mv /var/lib/a ." },
 	}},
@@ -206,7 +220,7 @@ var dataCases = []ruleCase{
 	{"copied one level too deep", "state-directory: all that is in /var/lib/b/a up one level", []edit{stateMoved, copied("/var/lib/a", "/var/lib/b", nested)}},
 	{"moved one level too deep", "state-directory", []edit{stateMoved, copied("/var/lib/a", "/var/lib/b", nested), folders("", "/var/lib/a")}},
 	{"copied too early", "state-directory: outdated copy", []edit{stateMoved, copied("/var/lib/a", "/var/lib/b", outdated)}},
-	{"a copy that is too large to judge", "state-directory?", []edit{stateMoved, copied("/var/lib/a", "/var/lib/b", "")}},
+	{"a copy that is too large to judge", "state-directory", []edit{stateMoved, copied("/var/lib/a", "/var/lib/b", "")}},
 	{"an outdated copy mounted", "hidden-files: outdated copy", []edit{persist("/srv"), copied("/srv", "/data/srv", outdated)}},
 	{"a copy mounted one level too high", "hidden-files: one level too deep", []edit{persist("/srv"), copied("/srv", "/data/srv", nested)}},
 	{"a bind mount gets an outdated source", "other-device: outdated copy", []edit{
@@ -227,7 +241,7 @@ var dataCases = []ruleCase{
 	{"state moved beside an unchanged service", "state-directory", []edit{both(unit("a.service", "")), stateMoved, onlyOldState}},
 	{"renamed beside an unchanged service", "state-directory", []edit{both(unit("0.service", "")), replacedService("/bin/db /run/b/conf", "b")}},
 	{"a doubt doesn't hide the next service", "state-directory state-directory?", []edit{
-		both(unit("a.service", "StateDirectory=c")), unit("a.service", "StateDirectory=d"), stateMoved, onlyOldState,
+		both(unit("a.service", "Environment=A=/srv/c")), unit("a.service", "Environment=A=/srv/d"), stateMoved, onlyOldState,
 	}},
 	{"a service moves its state up", "state-directory?", []edit{
 		service("WorkingDirectory=/srv/a/b", "WorkingDirectory=/srv/a\nExecStartPre=mv /srv/a/b/db ."), folders("/srv/a/b", "/srv/a"),

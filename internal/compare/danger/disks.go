@@ -71,7 +71,7 @@ func (c *Change) lacks(m system.Mount) bool {
 		pool, _, _ := strings.Cut(m.Device, "/")
 		_, hasPool := c.Host.Datasets[pool]
 		_, hasDataset := c.Host.Datasets[m.Device]
-		return !hasDataset && (hasPool || m.Point == "/") // another pool may be imported later
+		return !hasDataset && (hasPool || m.Point == "/") && !c.New.createsDataset(m) // another pool may be imported later
 	}
 	if names := c.Host.Subvolumes[m.Path()]; names != nil && m.Subvolume() != "" {
 		return !slices.Contains(names, path.Base(m.Subvolume())) && c.New.preparing(m) == ""
@@ -129,7 +129,7 @@ func (h Host) identity(m system.Mount) string {
 	if _, exists := h.Datasets[m.Device]; exists {
 		return m.Device
 	}
-	if h.Paths[m.Path()] == "unknown" {
+	if h.Paths[m.Path()] == noAnswer {
 		return ""
 	}
 	return h.Paths[m.Path()]
@@ -216,6 +216,19 @@ func (s System) preparing(m system.Mount) string {
 		}
 	}
 	return ""
+}
+
+// createsDataset reports whether a service that runs before the mounts names a dataset, as that of disko-zfs does. The initrd
+// mounts its own before any service.
+func (s System) createsDataset(m system.Mount) bool {
+	for _, service := range s.Services {
+		before := service.Settings.Words("Before")
+		precedes := slices.Contains(before, m.Unit()) || slices.Contains(before, "local-fs-pre.target") || m.HasOption("x-systemd.requires="+service.Unit)
+		if precedes && !m.IsEarly() && service.Container == nil && mentions(service.Text(), m.Device) {
+			return true
+		}
+	}
+	return false
 }
 
 // mentions reports whether a text has a path, and not only a longer name that begins like it.

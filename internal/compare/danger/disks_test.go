@@ -19,6 +19,18 @@ func pool(mountpoint string) edit {
 	return func(c *Change) { c.Host.Datasets = map[string]string{"tank": "none", "tank/data": mountpoint} }
 }
 
+func newDataset(c *Change) {
+	pool("legacy")(c)
+	add(fstab, "tank/new /x zfs defaults")(c)
+}
+
+func createsDatasets(order, dataset string) edit {
+	return func(c *Change) {
+		unit("datasets.service", order+"\nDefaultDependencies=no\nExecStart=/bin/apply --spec /etc/datasets.json")(c)
+		c.New.System.Files["etc/datasets.json"] = `{"datasets":{"` + dataset + `":{}}}`
+	}
+}
+
 var diskCases = []ruleCase{
 	{"another machine's root", "missing-device", []edit{replace(fstab, "by-label/nixos", "by-uuid/9")}},
 	{"missing swap", "missing-device", []edit{add(fstab, "LABEL=swap none swap defaults")}},
@@ -87,7 +99,13 @@ var diskCases = []ruleCase{
 	{"the type of an unmounted disk corrected", "", []edit{formerly(fstab, "/dev/sdc /x ext4"), add(fstab, "/dev/sdc /x xfs")}},
 	{"another disk with its own type", "other-device", []edit{add(fstab, "/dev/sdc /data xfs")}},
 	{"another version of NFS", "", []edit{formerly(fstab, "nas:/a /data nfs"), add(fstab, "nas:/a /data nfs4")}},
-	{"a disk that doesn't answer", "", []edit{add(fstab, "/dev/sdc /data ext4"), func(c *Change) { c.Host.Paths["/dev/sdc"] = "unknown" }}},
+	{"a disk that doesn't answer", "other-device?", []edit{add(fstab, "/dev/sdc /data ext4"), func(c *Change) { c.Host.Paths["/dev/sdc"] = "unknown" }}},
+	{"a dataset that a unit creates", "", []edit{newDataset, createsDatasets("Before=local-fs-pre.target", "tank/new")}},
+	{"the unit creates another one", "missing-device", []edit{newDataset, createsDatasets("Before=local-fs-pre.target", "tank/newer")}},
+	{"the unit comes after the mounts", "missing-device", []edit{newDataset, createsDatasets("After=local-fs.target", "tank/new")}},
+	{"the initrd needs the dataset", "missing-device", []edit{
+		newDataset, replace(fstab, "/x zfs defaults", "/x zfs x-initrd.mount"), createsDatasets("Before=local-fs-pre.target", "tank/new"),
+	}},
 	{"another dataset", "other-device", []edit{pool("legacy"), formerly(fstab, "tank/data /data zfs"), add(fstab, "tank /data zfs zfsutil")}},
 	{"a foreign option in a container", "", []edit{inContainer, replace(fstab, "defaults 0 2", "ssd")}},
 	{"blank swap", "", []edit{sdcHas(NoFileSystem), add(fstab, "/dev/sdc none swap")}},

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
@@ -13,17 +12,21 @@ import (
 // year matches a version that begins with a year or a date.
 var year = regexp.MustCompile(`^v?(?:19|20)\d\d`)
 
+func isMajorDowngrade(u upgrade.Upgrade) bool {
+	return u.Major && u.IsLower() && !year.MatchString(u.Before)
+}
+
 // MajorDowngrades returns the services that get a lower major version of their own program, and not of a plugin or a tool.
 func MajorDowngrades(before, after *system.System) []upgrade.Candidate {
 	return slices.DeleteFunc(upgrade.Find(before, after), func(u upgrade.Candidate) bool {
-		if !u.Major || !u.IsLower() || year.MatchString(u.Before) {
+		if !isMajorDowngrade(u.Upgrade) {
 			return true
 		}
 		s := after.Services[u.Service]
 		if main := s.Programs[0]; main.Role == system.Own {
 			return main.Name != u.Program && len(s.Images) == 0
 		}
-		return !strings.Contains(s.Settings.Last("ExecStart"), u.Program+"-"+u.After)
+		return !s.Starts(u.Program, u.After)
 	})
 }
 
@@ -45,14 +48,25 @@ func (c *Change) downgradesOnData(hasFiles func(system.Path) bool, isOutdated fu
 			})
 		}
 		if opensData && !leavesData {
-			text := fmt.Sprintf("%s would start %s %s on data that version %s may have migrated", c.New.Services[u.Service].Title(), u.Program, u.After, u.Before)
-			all = append(all, foundAbout(u.Service+"-"+u.Before, text, "Keep the newer version, or restore a backup first.")...)
+			all = append(all, opensNewer(c.New.Services[u.Service].Title(), u))
 		}
 	}
 	return all
 }
 
+func opensNewer(service string, u upgrade.Upgrade) finding {
+	return finding{
+		subject: u.Service + "-" + u.Before,
+		text:    fmt.Sprintf("%s would start %s %s on data that version %s may have migrated", service, u.Program, u.After, u.Before),
+		advice:  "Keep the newer version, or restore a backup first.",
+	}
+}
+
+// opensNewerData takes a likely folder for one with data unless the host says otherwise. A guessed one needs the host's word.
 func opensNewerData(c *Change) []finding {
-	hasFiles := func(p system.Path) bool { return p.Certainty >= system.Guessed && c.willHaveFiles(p.Path) == yes }
+	hasFiles := func(p system.Path) bool {
+		has := c.willHaveFiles(p.Path)
+		return (p.Certainty >= system.Likely && has != no) || (p.Certainty == system.Guessed && has == yes)
+	}
 	return c.downgradesOnData(hasFiles, func(m system.Move) bool { return m.Certain && c.arrival(m.From, m.To) == outdated })
 }

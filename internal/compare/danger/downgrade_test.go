@@ -40,6 +40,20 @@ var (
 	}
 )
 
+// olderInScript reverts a program that a script names at %s.
+func olderInScript(script string) edit {
+	return func(c *Change) {
+		for version, s := range map[string]System{"2.3": c.Old, "1.7": c.New} {
+			s.setUnit("db.service", "ExecStart=/etc/start\n"+shopState)
+			s.System.Files["etc/start"] = "#!/bin/sh\n" + fmt.Sprintf(script, inStore("a", "shop-"+version)+"/bin/run")
+		}
+	}
+}
+
+func updatesNixpkgs(c *Change) {
+	c.Old.System.Files[version], c.New.System.Files[version] = "26.05.20260610.abc1234", "26.11.20261201.abc1234"
+}
+
 func unstarted(services ...string) edit { return func(c *Change) { c.Unstarted = services } }
 
 var downgradeCases = []ruleCase{
@@ -55,7 +69,16 @@ var downgradeCases = []ruleCase{
 	{"PostgreSQL gets another cluster", "postgresql", []edit{olderCluster}},
 	{"it has never started", "", []edit{olderShop, shopHasFiles, unstarted("shop")}},
 	{"its folder is empty", "", []edit{olderShop, folders("", "/var/lib/shop")}},
-	{"the host can't look", "", []edit{olderShop}},
+	{"the host can't look", "downgrade", []edit{olderShop}},
+	{"nor into a folder that we only guess", "", []edit{revert("shop.service", "shop-2.3", "shop-1.7", "")}},
+	{"a script ends with it", "downgrade: db.service would start shop 1.7", []edit{olderInScript("prepare\nexec %s --serve\n# done"), shopHasFiles}},
+	{"a script ends with it in one of two ways", "downgrade", []edit{olderInScript("if a; then\n  exec %s\nfi"), shopHasFiles}},
+	{"a script only calls it", "", []edit{olderInScript("%s --convert\nexec /opt/db"), shopHasFiles}},
+	{"a build number becomes a version", "", []edit{revert("shop.service", "shop-10408", "shop-0.2.0", shopState), shopHasFiles, updatesNixpkgs}},
+	{"with the same nixpkgs", "downgrade", []edit{revert("shop.service", "shop-10408", "shop-0.2.0", shopState), shopHasFiles}},
+	{"a project stops making releases", "", []edit{revert("shop.service", "shop-2.3", "shop-0-unstable-2026-01-01", shopState), shopHasFiles, updatesNixpkgs}},
+	{"back to the time before its releases", "downgrade", []edit{revert("shop.service", "shop-2.3", "shop-0-unstable-2026-01-01", shopState), shopHasFiles}},
+	{"a lower version with a newer nixpkgs", "downgrade", []edit{olderShop, shopHasFiles, updatesNixpkgs}},
 	{"a lower minor version", "", []edit{revert("shop.service", "shop-2.3", "shop-2.1", shopState), shopHasFiles}},
 	{"an upgrade", "", []edit{revert("shop.service", "shop-1.7", "shop-2.3", shopState), shopHasFiles}},
 	{"a year", "", []edit{revert("shop.service", "shop-2026.1.0", "shop-2025.12.3", shopState), shopHasFiles}},
@@ -100,6 +123,8 @@ func TestForesee(t *testing.T) {
 		"a downgrade":            {"[downgrade:shop-2.3]", []edit{olderCron, olderShop, shopHasFiles}},
 		"an older cluster":       {"[postgresql:/var/lib/postgresql/16-to-15]", []edit{olderCluster}},
 		"a moved cluster":        {"[postgresql:/var/lib/postgresql/16]", []edit{movedCluster("17.2")}},
+		"another database":       {"[database:app-sqlite]", []edit{takesUpPostgreSQL, hasSQLite("db.sqlite3")}},
+		"a lost volume":          {"[state-directory:/srv/shop]", []edit{losesVolume("/data")}},
 		"a service without data": {"[]", []edit{olderCron}},
 		"a minor version":        {"[]", []edit{revert("shop.service", "shop-2.3", "shop-2.1", shopState)}},
 	} {

@@ -12,7 +12,7 @@ import (
 
 // This file words the dangers for a pull request, where no host is asked.
 
-// Foresee returns the moves of data and the major downgrades that two systems show without a host.
+// Foresee returns the moves and losses of data, the changes of databases and the major downgrades that two systems show without a host.
 func Foresee(before, after *system.System) (all []Danger) {
 	c := Change{Old: System{System: before}, New: System{System: after}}
 	add := func(name string, findings []finding) {
@@ -27,6 +27,14 @@ func Foresee(before, after *system.System) (all []Danger) {
 		} else if m.Certain {
 			add("state-directory", c.loses(text, Copy{m.From, m.To}, empty))
 		}
+	}
+	for _, loss := range c.losses() {
+		if loss.Certain {
+			add("state-directory", []finding{lossFinding(loss)})
+		}
+	}
+	for _, d := range c.departures() {
+		add("database", []finding{departureFinding(d, "")})
 	}
 	add("downgrade", c.downgradesOnData(func(p system.Path) bool { return p.Certainty >= system.Likely }, func(system.Move) bool { return false }))
 	return all

@@ -8,46 +8,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
-// This file judges whether the files of a folder have arrived in another. People often copy them first, so only the host can tell.
-
-// Copy is a folder, and the place that should have its files.
-type Copy struct{ From, To string }
-
-// CopyState is what a [Copy] looks like. The zero value is for one that the host could not look at.
-type CopyState string
-
-const (
-	complete CopyState = "complete"
-	empty    CopyState = "empty"
-	// nested is for a copy that lies one level too deep, and outdated for one in which all is older than a file of the original.
-	nested   CopyState = "nested"
-	outdated CopyState = "outdated"
-)
-
-// arrival says whether the new system will have the files of a folder at a path.
-func (c *Change) arrival(from, to string) CopyState {
-	had, has := c.Host.hasFiles(from), c.willHaveFiles(to)
-	switch state := c.Host.Copies[Copy{from, c.preview(to)}]; {
-	case has == yes && state != "":
-		return state
-	case had == no || c.preview(to) == from:
-		return complete
-	case had == yes && has == no:
-		return empty
-	}
-	return ""
-}
-
-// flaws end a sentence about a place that should have some files.
-var flaws = map[CopyState]string{empty: ", which has none", outdated: ", which has an outdated copy", nested: ", which has them one level too deep"}
-
-// moves are those of all services. Many rules ask for them, so the systems are compared only once.
-func (c *Change) moves() []system.Move {
-	if both := [2]*system.System{c.Old.System, c.New.System}; both != c.movedBetween {
-		c.moved, c.movedBetween = system.Moves(c.Old.System, c.New.System), both
-	}
-	return c.moved
-}
+// This file has the rule for a service that gets another folder.
 
 // stateMoves leaves out the data folder of PostgreSQL, which has a rule of its own.
 func (c *Change) stateMoves() []system.Move {
@@ -56,53 +17,50 @@ func (c *Change) stateMoves() []system.Move {
 
 func movesState(c *Change) (all []finding) {
 	for _, m := range c.stateMoves() {
-		from, to := m.From, m.To
-		if slices.Contains(c.Host.Kinds[from], isFile) && !m.IsDatabase() { // such as a key
-			continue
-		}
-		if c.willHaveFiles(to) != yes && c.willHaveFiles(system.Private(to)) == yes {
-			to = system.Private(to)
-		}
-		state := c.arrival(from, to)
-		switch name := m.Service.Title(); {
-		case state == complete:
-		case state == "" || !m.Certain:
-			all = append(all, doubt(fmt.Sprintf("whether %s finds its files when it moves from %s to %s", name, from, to))...)
-		case state == empty:
-			if slices.Contains(c.Host.Kinds[from], isLink) && m.Service.IsPrivate(to) { // it was private before, too
-				to = system.Private(to)
-			}
-			all = append(all, c.loses(name+" would start with an empty "+to+"; its files are in "+from, Copy{from, to}, state)...)
-		default:
-			all = append(all, c.loses(name+" would look for the files of "+from+" in "+to+flaws[state], Copy{from, to}, state)...)
-		}
+		all = append(all, c.judgeMove(m)...)
 	}
 	return all
 }
 
-// copies are the folders whose files the new system may show elsewhere, each with the place where the host has that now.
-func (c *Change) copies() (all []Copy) {
-	for folder, target := range c.newLinks() {
-		all = append(all, Copy{folder, c.preview(target)})
+// judgeMove refuses a move of data until the host has shown a complete copy, or that there is nothing to copy. A move of a
+// folder that may have no data gets a note instead.
+func (c *Change) judgeMove(m system.Move) []finding {
+	if slices.Contains(c.Host.Kinds[m.From], isFile) && !m.IsDatabase() { // such as a key
+		return nil
 	}
-	for _, m := range c.changedMounts() {
-		if m.covers() {
-			all = append(all, Copy{m.new.Point, c.preview(m.new.Point)})
-		} else if holdsData(m.old) {
-			all = append(all, Copy{m.old.Point, c.preview(m.old.Point)})
-		}
+	name, from, to := m.Service.Title(), m.From, c.destination(m)
+	switch state := c.wholeArrival(from, to); {
+	case state == complete:
+		return c.sampled(from, to)
+	case !m.Certain && state == unseen:
+		return noteAbout(from, fmt.Sprintf("%s moves from %s to %s%s", name, from, to, c.Host.describe(from)))
+	case !m.Certain:
+		return noteAbout(from, fmt.Sprintf("%s moves from %s, which has files, to %s%s", name, from, to, c.flaw(from, to, state)))
+	case state == empty:
+		return c.loses(name+" would start with an empty "+to+"; its files are in "+from, Copy{from, to}, state)
+	default:
+		return c.loses(name+" would look for the files of "+from+" in "+to+c.flaw(from, to, state), Copy{from, to}, state)
 	}
-	for _, m := range c.stateMoves() {
-		all = append(all, Copy{m.From, c.preview(m.To)}, Copy{m.From, c.preview(system.Private(m.To))})
-	}
-	return slices.Compact(all)
 }
 
-// dataFolders are the places in which the rules about data look for files.
-func (c *Change) dataFolders() []string {
-	all := lists.Map(c.wipes(), func(rule system.Rule) string { return rule.Path })
-	for _, pair := range c.copies() {
-		all = append(all, pair.From, pair.To)
+// describe ends the note about a move whose folders the host has not compared.
+func (h Host) describe(from string) string {
+	if h.hasFiles(from) == yes {
+		return "; the host has files in the old folder, and gave no answer about the new one"
 	}
-	return all
+	return "; the host gave no answer about the old folder"
+}
+
+// destination is where the files of a move belong. For a DynamicUser, systemd keeps them in a private folder behind a link.
+func (c *Change) destination(m system.Move) string {
+	private := system.Private(m.To)
+	switch {
+	case c.willHaveFiles(m.To) == yes:
+		return m.To
+	case c.willHaveFiles(private) == yes:
+		return private
+	case c.willHaveFiles(m.To) == no && slices.Contains(c.Host.Kinds[m.From], isLink) && m.Service.IsPrivate(m.To): // it was private before, too
+		return private
+	}
+	return m.To
 }

@@ -1,9 +1,11 @@
 package danger
 
 import (
+	"cmp"
 	"maps"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 )
@@ -41,11 +43,43 @@ func (c *Change) preview(file string) string {
 			return candidate
 		}
 	}
+	if place := c.mountedByHand(future); place != "" {
+		return place
+	}
 	if future.Inside == "/" && future.Subvolume() == "" {
 		return future.Path()
 	}
 	return ""
 }
+
+// View is a mount that the host has now. Root is the folder of the file system that it shows at Point.
+type View struct{ Root, Point string }
+
+// sourceOf returns what the host must look for among its mounts; empty if a mount keeps no files of its own.
+func sourceOf(m system.Mount) string {
+	if m.IsBind() || !matchesAny(storingTypes, m.Kind) {
+		return ""
+	}
+	return cmp.Or(m.Path(), m.Device)
+}
+
+// mountedByHand returns where the host shows a place in a file system that only the new system declares. A switch keeps what is
+// mounted at the final point already.
+func (c *Change) mountedByHand(future system.Location) string {
+	if _, isDeclared := c.Old.Mounts[future.Point]; !isDeclared && slices.Contains(c.Host.Mounted, future.Point) {
+		return path.Join(future.Point, future.Inside)
+	}
+	inside := path.Join("/", future.Subvolume(), future.Inside)
+	for _, view := range c.Host.Views[sourceOf(future.Mount)] {
+		if isWithin(inside, view.Root) {
+			return path.Join(view.Point, strings.TrimPrefix(inside, view.Root))
+		}
+	}
+	return ""
+}
+
+// isMounted reports whether a result of [Change.preview] is a folder, and not just a device.
+func isMounted(place string) bool { return place != "" && !strings.HasPrefix(place, "/dev/") }
 
 // hasFiles reports whether a folder or a device has a regular file in it.
 func (h Host) hasFiles(place string) match {

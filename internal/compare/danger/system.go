@@ -47,8 +47,8 @@ const (
 	modprobeConf  = "etc/modprobe.d/nixos.conf"
 	sysctlConf    = "etc/sysctl.d/60-nixos.conf"
 	kernelParams  = "kernel-params"
-	version       = "nixos-version"
-	osRelease     = "etc/os-release"
+	version       = system.VersionFile
+	osRelease     = system.OSRelease
 	activate      = system.Activate
 	prepareRoot   = "prepare-root"
 	bootspec      = "boot.json"

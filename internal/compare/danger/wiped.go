@@ -89,14 +89,18 @@ func wipesState(c *Change) (all []finding) {
 	links := c.newLinks()
 	for _, folder := range slices.Sorted(maps.Keys(links)) {
 		target := links[folder]
-		if state := c.arrival(folder, target); state != "" && state != complete && len(c.Host.Kinds[folder]) == 0 {
-			all = append(all, c.loses("a new tmpfiles rule would replace the files in "+folder+" by a link to "+target+flaws[state], Copy{folder, target}, state)...)
+		state := c.wholeArrival(folder, target)
+		mayHaveNoData := state == unseen && !c.Old.keepsStateIn(folder)
+		if state != complete && !mayHaveNoData && len(c.Host.Kinds[folder]) == 0 {
+			all = append(all, c.loses("a new tmpfiles rule would replace the files in "+folder+" by a link to "+target+c.flaw(folder, target, state), Copy{folder, target}, state)...)
 		}
 	}
 	for _, rule := range c.wipes() {
 		is := lists.Set(c.Host.Kinds[rule.Path])
 		onlyUnlinks, needsFile := is[isLink] && rule.Type[0] != 'D', !strings.Contains("DR", rule.Type[:1])
-		if c.Host.hasFiles(rule.Path) != yes || onlyUnlinks || is[isEmpty] || (needsFile && !is[isFile]) {
+		has := c.Host.hasFiles(rule.Path)
+		mayHaveData := has == yes || (has == maybe && c.Old.keepsStateIn(rule.Path))
+		if !mayHaveData || onlyUnlinks || is[isEmpty] || (needsFile && !is[isFile]) {
 			continue
 		}
 		text := "a new tmpfiles rule would delete the files in " + rule.Path

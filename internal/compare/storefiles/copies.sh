@@ -1,43 +1,84 @@
-# Functions that compare a folder with its copy. They look at a bounded part of each, and leave out one that lies inside the other.
+# Functions that list a folder and its copy, for danger.CopyFacts. They look at a bounded part of each, and leave out one that
+# lies inside the other.
 # uses: say.sh
 
-# files_in FOLDER OTHER [FIRST]: prints the time and the name of each file, beginning with FIRST, and "failed" unless it has seen all.
-files_in() {
-    LC_ALL=C timeout -s KILL 3 find -H ${3:+"$3"} "$1" -xdev -samefile "$2" -prune -o -type f -printf '%T@ %P\n' 2>/dev/null || echo failed
+# find_in SECONDS TESTS: runs find on the paths of its input, and prints "TYPE DEVICE:INODE TIME SIZE PATH" for each entry. It adds
+# "unread" if find has failed, or "late" if the time has run out.
+find_in() {
+    # shellcheck disable=SC2016
+    tr '\n' '\0' | TESTS=$2 LC_ALL=C timeout -s KILL "$1" xargs -0 -r sh -fc 'exec find -H "$@" $TESTS ! -name "*
+*" -printf "%y %D:%i %T@ %s %p\n"' sh 2>/dev/null
+    case $? in 0) ;; 123) echo unread ;; *) printf '\nlate\n' ;; esac
 }
 
-# newest_file is an awk program. It prints the line of the newest among the first files.
+# rank_entries is an awk program. It puts a rank before each entry of some folders, so that the lowest ranks are a fair sample:
+# each folder's newest and largest file, and then the same number of random entries from every folder.
 # shellcheck disable=SC2016
-newest_file='$1 + 0 > time || NR == 1 { time = $1 + 0; line = $0 } NR == 20000 { exit } END { print line }'
+rank_entries='
+function rank(   i) {
+    for (i = 1; i <= files; i++) print (i == newest || i == largest ? 0 : 1 + int(rand() * files)), file[i]
+    for (i = 1; i <= folders; i++) print 1 + int(rand() * folders), folder[i]
+    files = folders = 0
+}
+BEGIN { srand(1) }
+NF < 5 { if (NF) print 0, "part"; next }
+$2 == ENVIRON["OTHER"] || index($2, ENVIRON["DEVICE"] ":") != 1 && $1 == "d" { next }
+{ parent = substr($0, index($0, "/")); sub("/[^/]*$", "", parent) }
+parent != last { rank(); last = parent }
+$1 == "d" { folder[++folders] = $0 }
+$1 == "f" {
+    file[++files] = $0
+    if (files == 1 || $3 + 0 > time) { newest = files; time = $3 + 0 }
+    if (files == 1 || $4 + 0 > size) { largest = files; size = $4 + 0 }
+}
+END { rank() }'
 
-# judge_times is an awk program. It looks for a file that is not older than TIME. tar keeps only whole seconds.
+# take_sample is an awk program. It keeps the first files and folders of a level, and says if it has left any out.
 # shellcheck disable=SC2016
-judge_times='BEGIN { state = "outdated"; time = ENVIRON["TIME"] + 0 }
-$1 == "failed" || NR > 200000 { state = ""; exit }
-$1 + 0.001 >= time || $1 + 0 == int(time) { state = "complete"; exit }
-END { print state }'
+take_sample='
+{ sub("^[0-9]+ ", "") }
+$1 == "f" && ++files <= 1000 || $1 == "d" && ++folders <= 300 { print; next }
+{ part = 1 }
+END { if (part) print "part" }'
 
-# copy_state OLD NEW: prints a danger.CopyState, or nothing if that is unknown.
-copy_state() {
-    local newest name inner first
-    timeout -s KILL 3 test -e "$2" || return 0
-    newest=$(files_in "$1" "$2" | awk "$newest_file")
-    name=${newest#* } inner=$2/${1##*/} first=
-    case $newest in
-    '' | failed)
-        if [ -d "$inner" ] && is_missing "$1" && [ "$(ls -A "$2")" = "${1##*/}" ]; then
-            echo nested # mv has put the folder into one that was there
-        elif [ -z "$newest" ]; then
-            echo complete
-        fi
-        ;;
-    *)
-        [ ! -f "$2/$name" ] || first=$2/$name
-        if [ -z "$first" ] && [ -f "$inner/$name" ]; then
-            echo nested
-        else
-            files_in "$2" "$1" "$first" | TIME=${newest%% *} awk "$judge_times"
-        fi
-        ;;
-    esac
+# survey FOLDER OTHER: prints lines of find_in for its files, and "part" unless those are all. It goes level by level, with a
+# sample of each. The smallest folders of a level come first, so that a huge one only uses up its own time.
+survey() {
+    local folders device other depth level
+    if [ -f "$1" ]; then
+        lines "$1" | find_in 4 '-maxdepth 0'
+        return
+    fi
+    folders=$1 depth=0
+    device=$(stat -L -c %d -- "$1") other=$(stat -L -c %d:%i -- "$2" 2>/dev/null)
+    while [ -n "$folders" ] && [ $((depth += 1)) -le 10 ]; do
+        level=$(lines "$folders" | find_in 4 '-mindepth 1 -maxdepth 1' | DEVICE=$device OTHER=$other awk "$rank_entries" | sort -s -n -k1,1 | awk "$take_sample")
+        lines "$level" | grep -v '^d '
+        folders=$(lines "$level" | grep '^d ' | sort -n -k4,4 | cut -d' ' -f5-)
+    done
+    [ -z "$folders" ] || echo part
+}
+
+# names_in_copy is an awk program. It prints where the files of OLD would be in NEW, also if they went one level too deep.
+# shellcheck disable=SC2016
+names_in_copy='
+BEGIN { old = ENVIRON["OLD"]; inner = old; sub(".*/", "/", inner) }
+$1 == "f" { name = substr($0, index($0, "/") + length(old)); print ENVIRON["NEW"] name; print ENVIRON["NEW"] inner name }'
+
+# say_copy OLD NEW: prints nothing if there is no copy, or if a file system doesn't answer.
+say_copy() {
+    local original
+    exists "$2" || return 0
+    if is_missing "$1"; then
+        original=gone
+    else
+        exists "$1" || return 0
+        original=$(survey "$1" "$2")
+    fi
+    say_of copy "$1" "$2"
+    lines "$original" | sed 's/^/original /'
+    {
+        survey "$2" "$1" | grep '^f ' | sort -rn -k3,3 | sed 100q
+        lines "$original" | OLD=$1 NEW=$2 awk "$names_in_copy" | find_in 30 '-maxdepth 0 -type f'
+    } | sed 's/^/copied /'
 }

@@ -1,6 +1,6 @@
 # Prints the facts about devices and folders that package danger needs, and then "end". It writes nothing.
-# uses: say.sh copies.sh
-# input: paths folders early - one a line; see danger.Questions
+# uses: say.sh copies.sh databases.sh
+# input: paths folders early sources sqlite clusters - one a line; see danger.Questions
 # input: copies - one a line, with a tab between the two folders
 # input: search - the text of folders.sh
 # input: zfs - 1 to list the datasets
@@ -14,9 +14,6 @@ type_of() {
     esac
 }
 
-# top_of DEVICE: prints where the top of its file system is mounted.
-top_of() { findmnt -rn -S "$1" -o FSROOT,TARGET | sed -n 's,^/ \([^\\]*\)$,\1,p' | grep -m 1 .; }
-
 # search_folders: answers for the paths on its input. If one of them hangs, the next process goes on with the rest.
 search_folders() {
     while :; do
@@ -27,21 +24,16 @@ search_folders() {
 
 # has_files DEVICE: prints "yes", "no", or nothing if that is unknown. It mounts nothing.
 has_files() {
-    local top
-    if top=$(top_of "$1"); then
-        lines "$top" | search_folders | cut -f2
-    else
-        case $(type_of "$1") in
-        none) echo no ;;
-        ext[234])
-            case $(timeout -s KILL 10 debugfs -c -R 'ls -p /' "$1" 2>/dev/null | grep -v /lost+found/ | grep -c '^/[1-9]') in
-            0) ;;
-            2) echo no ;; # . and ..
-            *) echo yes ;;
-            esac
-            ;;
+    case $(type_of "$1") in
+    none) echo no ;;
+    ext[234])
+        case $(timeout -s KILL 10 debugfs -c -R 'ls -p /' "$1" 2>/dev/null | grep -v /lost+found/ | grep -c '^/[1-9]') in
+        0) ;;
+        2) echo no ;; # . and ..
+        *) echo yes ;;
         esac
-    fi
+        ;;
+    esac
 }
 
 # drivers DEVICE: prints the kernel modules of a block device, of those that it is made of, and of their controllers.
@@ -83,11 +75,12 @@ done
 lines "$folders" | while IFS= read -r folder; do
     case $folder in /dev/*) [ ! -b "$folder" ] || has_files "$folder" | each_of has-files "$folder" ;; esac
 done
-lines "$copies" | while IFS='	' read -r old new; do
-    place=$new
-    case $new in /dev/*) [ ! -b "$new" ] || place=$(top_of "$new") || continue ;; esac
-    copy_state "$old" "$place" | each_of copy "$old	$new"
+lines "$copies" | while IFS='	' read -r old new; do say_copy "$old" "$new"; done
+lines "$sources" | while IFS= read -r source; do
+    timeout -s KILL 5 findmnt -rn -S "$source" -o FSROOT,TARGET | each_of view "$source"
 done
+lines "$sqlite" | while IFS= read -r folder; do say_sqlite "$folder"; done
+lines "$clusters" | while IFS= read -r folder; do say_clusters "$folder"; done
 lines "$early" | while IFS= read -r point; do
     findmnt -rnv -o FSTYPE,SOURCE -M "$point" 2>/dev/null | tail -n 1 | while read -r kind devices; do
         echo "$kind" | each_of driver "$point"

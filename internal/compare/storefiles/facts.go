@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -21,7 +22,8 @@ func factsText(user string, q danger.Questions) string {
 		"copies": strings.Join(copies, "\n"), "search": scripts.Program("folders.sh", nil),
 		"user": user, "zfs": q.ZFS, "ports": q.Ports, "paths": strings.Join(q.Paths, "\n"), "key_files": strings.Join(q.KeyFiles, "\n"),
 		"host_keys": strings.Join(q.HostKeys, "\n"), "folders": strings.Join(q.Folders, "\n"), "early": strings.Join(q.Early, "\n"),
-		"volatile": strings.Join(q.Volatile, "\n"),
+		"volatile": strings.Join(q.Volatile, "\n"), "sources": strings.Join(q.Sources, "\n"), "sqlite": strings.Join(q.SQLite, "\n"),
+		"clusters": strings.Join(q.Clusters, "\n"),
 	}
 	return scripts.Program("facts.sh", vars).Then(scripts.Program("disks.sh", vars)).String()
 }
@@ -69,6 +71,16 @@ func parseListener(line string) []danger.Listener {
 	return []danger.Listener{{Unit: word[2], Address: address, UDP: word[0] == "udp"}}
 }
 
+// parseView reads "ROOT POINT", in which findmnt has escaped spaces and other bytes as \xNN.
+func parseView(line string) danger.View {
+	unescape := func(text string) string {
+		plain, _ := strconv.Unquote(`"` + strings.ReplaceAll(text, `"`, `\"`) + `"`)
+		return plain
+	}
+	root, point, _ := strings.Cut(line, " ")
+	return danger.View{Root: unescape(root), Point: unescape(point)}
+}
+
 func parseFacts(answer string) (danger.Host, error) {
 	if !strings.HasSuffix("\n"+answer, "\nend\n") {
 		return danger.Host{}, errors.New("the host's answer about its login and its devices is incomplete")
@@ -76,11 +88,12 @@ func parseFacts(answer string) (danger.Host, error) {
 	h := danger.Host{
 		KeyFiles: map[string][]string{}, Paths: map[string]string{}, Datasets: map[string]string{}, Types: map[string]string{},
 		HostKeys: map[string]string{}, HasFiles: map[string]bool{}, Cards: map[string]danger.Card{}, Modified: map[string]time.Time{},
-		Kinds: map[string][]string{}, Copies: map[danger.Copy]danger.CopyState{},
+		Kinds: map[string][]string{}, Copies: parseCopies(answer), Views: map[string][]danger.View{},
+		SQLite: map[string][]string{}, Clusters: map[string][]string{},
 		Subvolumes: map[string][]string{}, Drivers: map[string][]string{}, Containers: map[string][]string{},
 	}
 	tables := map[string]map[string]string{"path": h.Paths, "dataset": h.Datasets, "type": h.Types, "host-key": h.HostKeys}
-	listTables := map[string]map[string][]string{"subvolume": h.Subvolumes, "driver": h.Drivers, "container": h.Containers, "kind": h.Kinds}
+	listTables := map[string]map[string][]string{"subvolume": h.Subvolumes, "driver": h.Drivers, "container": h.Containers, "kind": h.Kinds, "cluster": h.Clusters}
 	plainLists := map[string]*[]string{"via": &h.Via, "group": &h.Groups, "mounted": &h.Mounted, "volatile": &h.Volatile, "tunnel": &h.Tunnels}
 	var keyFile, card string
 	var containers, parents []string
@@ -130,12 +143,13 @@ func parseFacts(answer string) (danger.Host, error) {
 			h.Modified[first], _ = time.Parse("2006-01-02 15:04:05 -0700", second)
 		case "has-files":
 			h.HasFiles[first] = second == "yes"
-		case "copy":
-			to, state, _ := strings.Cut(second, "\t")
-			h.Copies[danger.Copy{From: first, To: to}] = danger.CopyState(state)
+		case "view":
+			h.Views[first] = append(h.Views[first], parseView(second))
+		case "sqlite":
+			h.SQLite[first] = lists.Without(append(h.SQLite[first], second), []string{""})
 		case "path", "dataset", "type", "host-key":
 			tables[name][first] = second
-		case "subvolume", "driver", "container", "kind":
+		case "subvolume", "driver", "container", "kind", "cluster":
 			listTables[name][first] = append(listTables[name][first], second)
 		case "block":
 			fields := append(strings.Split(value, " "), "", "")

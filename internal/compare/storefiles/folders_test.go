@@ -48,44 +48,21 @@ func TestWhatIsInFolders(t *testing.T) {
 	}
 }
 
-func TestWhatCopiesLookLike(t *testing.T) {
-	const original = `mkdir -p a/sub; echo 1 >a/first; echo 2 >'a/sub/last one'; touch -d '2020-01-01' a/first; touch -d '2020-01-02 00:00:00.5' a/sub/*; `
-	cases := []struct {
-		commands, from, to string
-		want               danger.CopyState
-	}{
-		{"cp -a a b", "a", "b", "complete"},
-		{"cp -r a b", "a", "b", "complete"},
-		{"mv a b", "a", "b", ""},
-		{"ln -s a b", "a", "b", "complete"},
-		{"cp -a a b; touch -d '2020-01-02' b/sub/*", "a", "b", "complete"},
-		{"mkdir b; echo converted >b/other", "a", "b", "complete"},
-		{"cp -a a b; echo 3 >>a/first", "a", "b", "outdated"},
-		{"cp -a a b; touch -d '2020-01-02 00:00:00.9' a/new", "a", "b", "outdated"},
-		{"cp -a a/first b; echo 3 >>a/first", "a/first", "b", "outdated"},
-		{"cp -a a/first b", "a/first", "b", "complete"},
-		{"mkdir b; cp -a a b", "a", "b", "nested"},
-		{"mkdir b; mv a b", "a", "b", "nested"},
-		{"mkdir b; cp -a a b; cp -a a/. b", "a", "b", "complete"},
-		{"mkdir a/b; mv a/first a/sub a/b", "a", "a/b", "complete"},
-		{"true", "a/sub", "a", "nested"},
-		{"cp -a a/sub/. a", "a/sub", "a", "complete"},
-		{"true", "a", "b", ""},
-	}
-	var script string
-	for i, c := range cases {
-		script += fmt.Sprintf("(mkdir %d; cd %[1]d; %s%s)\n", i, original, c.commands)
-	}
-	var pairs []danger.Copy
-	h, _ := prepared(t, script, func(dir string) danger.Questions {
-		for i, c := range cases {
-			pairs = append(pairs, danger.Copy{From: fmt.Sprint(dir, "/", i, "/", c.from), To: fmt.Sprint(dir, "/", i, "/", c.to)})
-		}
-		return danger.Questions{Copies: pairs}
+func TestWhatDatabasesAreThere(t *testing.T) {
+	const commands = `mkdir -p app/data other pg/16 pg/17 pg/empty; printf 'SQLite format 3\0' >'app/data/my app.db'; echo x >app/main.sqlite3
+		echo bolt >other/bolt.db; : >other/empty.sqlite; touch pg/16/PG_VERSION pg/17/PG_VERSION`
+	h, dir := prepared(t, commands, func(dir string) danger.Questions {
+		return danger.Questions{SQLite: []string{dir + "/app", dir + "/other", dir + "/missing"}, Clusters: []string{dir + "/pg", dir + "/missing"}}
 	})
-	for i, c := range cases {
-		if got := h.Copies[pairs[i]]; got != c.want {
-			t.Errorf("%s to %s after %q: expected %q, got %q", c.from, c.to, c.commands, c.want, got)
-		}
+	got := strings.ReplaceAll(fmt.Sprint(h.SQLite, h.Clusters), dir+"/", "")
+	if want := "map[app:[app/main.sqlite3 app/data/my app.db] missing:[] other:[]] map[pg:[pg/16 pg/17]]"; got != want {
+		t.Errorf("expected %s, got %s", want, got)
+	}
+}
+
+func TestWhereAFileSystemIsMounted(t *testing.T) {
+	h, err := parseFacts("view tank/a\t/sub /mnt/my\\x20disk\nend\n")
+	if got := fmt.Sprint(h.Views); err != nil || got != "map[tank/a:[{/sub /mnt/my disk}]]" {
+		t.Errorf("got %s, %v", got, err)
 	}
 }

@@ -9,6 +9,8 @@ type Quirks struct {
 	// LoginFails keeps out only the fresh logins.
 	LoginFails                                         bool
 	BuildFails, Unscheduled, RebootFails, UnitsUnknown bool
+	// Hangs names a script that never ends there.
+	Hangs string
 	// LockHolder holds the lock of switch-to-configuration for good.
 	LockHolder string
 	// Crashes says that it reboots during the activation, into the new system.

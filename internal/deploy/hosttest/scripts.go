@@ -77,6 +77,12 @@ func (m *Node) RunScript(ctx context.Context, text string, output io.Writer) (st
 	}
 	script := remotetest.Parse(text)
 	vars := script.Inputs
+	var hangs bool
+	m.Update(func() { hangs = script.Runs(m.Hangs) })
+	if hangs {
+		<-ctx.Done()
+		return 0, context.Cause(ctx)
+	}
 	if script.Runs(ActivateScripts+"start.sh", ActivateScripts+"follow.sh") {
 		return exited(m.supervise(ctx, vars, output))
 	}
@@ -255,7 +261,12 @@ func (m *Node) understand(script remotetest.Script, f *factLines, status *int, o
 			}
 		}
 	case "compare/storefiles/facts.sh":
-		return "", func() { f.WriteString("end\n") }
+		return "", func() {
+			for folder := range strings.FieldsSeq(vars["folders"]) {
+				fmt.Fprintf(f, "has-files %s\tno\n", folder)
+			}
+			f.WriteString("end\n")
+		}
 	case "verdict/diagnosis/room.sh":
 		return "room", func() {}
 	}
