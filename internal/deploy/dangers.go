@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -19,10 +18,9 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
 )
 
-// dangerLimit bounds the search for dangers on one host. A rollback and a status are in a hurry.
+// dangerLimit bounds the search for dangers on one host. A status is in a hurry, and so is a rollback, unless data is at stake.
 const (
 	dangerLimit         = 2 * time.Minute
 	statusDangerLimit   = 20 * time.Second
@@ -39,6 +37,9 @@ func (w *Worker) warnOfDangers(ctx context.Context) {
 		w.Record.Add(w.compareServices(ctx, plan, thoroughly(true)))
 	}
 	deadline := time.Now().Add(rollbackDangerLimit)
+	if w.job.SkipsDangers() {
+		deadline = time.Now()
+	}
 	found, due := w.findDangers(ctx, true)
 	if due && !w.Record.Add(found) {
 		return
@@ -73,13 +74,20 @@ func (w *Worker) findDangers(ctx context.Context, copied bool) (found record.Ins
 	if w.tools.Nodes == nil || len(found.Moves) == 0 || w.Record.Inspected(found.Moves) {
 		return found, false
 	}
-	limit := dangerLimit
+	how := search{limit: dangerLimit, dataLimit: dangerLimit, copied: copied, lastGood: w.Record.Plan().BeforeFailure()}
 	if w.job.Rollback != nil {
-		limit = rollbackDangerLimit
+		how.limit = rollbackDangerLimit
+		if !w.job.Settings.RefusesDangers() {
+			how.dataLimit = rollbackDangerLimit
+		}
 	}
-	found = w.inspect(ctx, found.Moves, copied, limit)
+	if w.job.SkipsDangers() {
+		found.Failure = "skipped, as you have asked"
+	} else {
+		found = w.inspect(ctx, found.Moves, how)
+	}
 	w.checkNameAddresses(ctx, &found)
-	found.OwnService = w.inspectOwnService(ctx, limit)
+	found.OwnService = w.inspectOwnService(ctx, how.limit)
 	return w.Record.AroundSteps(found), ctx.Err() == nil // the next phase reports an interrupt
 }
 
@@ -100,81 +108,6 @@ func (w *Worker) checkNameAddresses(ctx context.Context, found *record.Inspectio
 		found.Doubts = append(found.Doubts, danger.Danger{Name: "address", Text: text})
 	}
 	found.Alerts = append(found.Alerts, danger.AddressAlerts(name, resolved, found.Dropped)...)
-}
-
-func (w *Worker) inspect(ctx context.Context, moves []job.Move, copied bool, limit time.Duration) record.Inspection {
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, errors.New("no answer within "+limit.String()))
-	defer cancel()
-	found := record.Inspection{Moves: moves}
-	for _, move := range moves {
-		var more record.Inspection
-		err := w.Session.Retry(ctx, func() (err error) {
-			// A bug in a rule is a failed search, and doesn't end the deploy.
-			if caught := bug.Catch(func() { more, err = w.dangersOf(ctx, move, copied) }); caught != nil {
-				return fmt.Errorf("deploy-ssh has a bug; please report it: %v", caught.Value)
-			}
-			return err
-		})
-		if err != nil {
-			found.Failure = err.Error()
-			break
-		}
-		found.Dangers, found.Doubts = addDangers(found.Dangers, more.Dangers, move), addDangers(found.Doubts, more.Doubts, move)
-		found.Dropped = append(found.Dropped, more.Dropped...)
-		found.Alerts = slices.Compact(slices.Sorted(slices.Values(append(found.Alerts, more.Alerts...))))
-	}
-	return found
-}
-
-// addDangers appends those that are new and that matter for a move.
-func addDangers(all, more []danger.Danger, move job.Move) []danger.Danger {
-	for _, d := range more {
-		if (d.Kind == danger.Boot || !move.OnlyBoots) && !slices.Contains(all, d) {
-			all = append(all, d)
-		}
-	}
-	return all
-}
-
-func (w *Worker) dangersOf(ctx context.Context, move job.Move, copied bool) (found record.Inspection, err error) {
-	plan := w.Record.Plan()
-	systems, err := w.readSystems(ctx, thoroughly(copied), move.From, move.To)
-	if err != nil {
-		return found, err
-	}
-	onHost := w.hostStore(move.To, thoroughly(copied))
-	c := danger.Change{Node: plan.Node.Name, Nodes: w.tools.Nodes, Rollback: plan.Rollback != nil, Login: w.loginMethod()}
-	c.MayBeOutdated = plan.MayBeOutdated(move.From)
-	c.Old, c.New, err = danger.Pair(ctx, systems[move.From], systems[move.To])
-	if err == nil && move.Erases {
-		c.Host, err = onHost.Facts(ctx, c.Login.User, c.RebootQuestions())
-		return record.Inspection{Dangers: c.ErasedByReboot()}, err
-	}
-	if err != nil || !c.Differs() {
-		return found, err
-	}
-	if c.NeedsNewInitrd() && plan.Host.Container == "" {
-		if c.New.Initrd, err = readInitrd(ctx, c.New, onHost, copied); err != nil {
-			return found, err
-		}
-	}
-	questions := c.Questions()
-	if c.Host, err = onHost.Facts(ctx, c.Login.User, questions); err != nil {
-		return found, err
-	}
-	c.IsStranger = c.Renames() && !w.knowsHost(ctx)
-	c.Host.Container, c.Host.Date = plan.Host.Container != "", time.Now().UTC().Format(time.DateOnly)
-	if id := w.Session.Identity; id != nil && len(questions.HostKeys) > 0 {
-		c.Login.HostKeys = id.TrustedHostKeys(ctx)
-	}
-	if c.NeedsOldInitrd() {
-		if c.Old.Initrd, err = readInitrd(ctx, c.Old, onHost, true); err != nil {
-			return found, err
-		}
-	}
-	c.Unstarted = w.neverStarted(ctx, c.Old.System, c.New.System)
-	dangers, doubts := c.Find()
-	return record.Inspection{Dangers: dangers, Doubts: doubts, Dropped: c.DroppedAddresses(dangers), Alerts: c.PortAlerts()}, nil
 }
 
 func (w *Worker) loginMethod() danger.Login {

@@ -5,13 +5,9 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
-	"github.com/deploy-ssh/deploy-ssh/internal/host"
-	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
-	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -29,7 +25,7 @@ func (w *Worker) downgradesOf(ctx context.Context, returns job.Returns, asksHost
 	case err == nil:
 		found := returns.Downgrades(services)
 		if asksHost {
-			found.Losses = w.lossesOf(ctx, returns.ByRollback)
+			found.Losses = w.lossesOf(ctx, returns.ByRollback, w.Record.HasFailed())
 		}
 		return found
 	case asksHost || len(returns.Made) > 0:
@@ -39,38 +35,12 @@ func (w *Worker) downgradesOf(ctx context.Context, returns job.Returns, asksHost
 }
 
 // lossesOf returns the dangers that would refuse a rollback.
-func (w *Worker) lossesOf(ctx context.Context, rollback []job.Move) []danger.Danger {
-	return slices.DeleteFunc(w.inspect(ctx, rollback, true, rollbackDangerLimit).Dangers, func(d danger.Danger) bool { return !d.StopsRollback })
-}
-
-// neverStarted returns the downgraded services whose newer version came with the host's last activation, and has not run since.
-func (w *Worker) neverStarted(ctx context.Context, running, next *system.System) []string {
-	downgrades := danger.MajorDowngrades(running, next)
-	if len(downgrades) == 0 {
-		return nil
+func (w *Worker) lossesOf(ctx context.Context, rollback []job.Move, undoesFailure bool) []danger.Danger {
+	how := quickSearch(rollbackDangerLimit)
+	if undoesFailure && len(rollback) > 0 {
+		how.lastGood = rollback[0].To
 	}
-	h, err := w.Session.Read(ctx, session.Reading(probe.ObserveAll("")))
-	var last host.Change
-	for _, line := range h.Changes {
-		if line.Step == host.ChangeActivates {
-			last = line
-		}
-	}
-	if err != nil || last.System != h.BaseOf(running.Toplevel) || last.Before.Running == "" {
-		return nil
-	}
-	systems, err := w.readSystems(ctx, thoroughly(true), last.Before.Running)
-	if err != nil {
-		return nil
-	}
-	earlier := danger.MajorDowngrades(systems[last.Before.Running], next)
-	var services []string
-	for _, u := range downgrades {
-		if !slices.ContainsFunc(earlier, func(e upgrade.Candidate) bool { return e.Program == u.Program }) {
-			services = append(services, u.Service)
-		}
-	}
-	return w.unstartedSince(ctx, last.Deploy, services)
+	return slices.DeleteFunc(w.inspect(ctx, rollback, how).Dangers, func(d danger.Danger) bool { return !d.StopsRollback })
 }
 
 // findDowngrades adds to the record of an ended deploy what its returns downgrade. A healthy deploy doesn't wait for its host to
@@ -81,7 +51,7 @@ func (w *Worker) findDowngrades(ctx context.Context) {
 	found := w.downgradesOf(ctx, w.Record.Outcome().Returns(), asksHost)
 	plan := w.Record.Plan()
 	if v.Good() && plan.BringsMajorUpgrade() && plan.Rollback == nil && len(w.tools.Nodes) > 1 { // if another node fails, we offer to undo this deploy too
-		found.Losses = w.lossesOf(ctx, job.MovesTo(plan.Host.Running, w.Record.Last().Running))
+		found.Losses = w.lossesOf(ctx, job.MovesTo(plan.Host.Running, w.Record.Last().Running), false)
 	}
 	w.Record.Add(record.Downgrades(found))
 }

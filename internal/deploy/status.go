@@ -71,7 +71,7 @@ func (w Visit) examine(ctx context.Context, r *status.Readings, node nodemap.Nod
 		r.ProfileHistories = histories.State
 	}
 	if move, due := r.UntriedBoot(); due && w.tools.Nodes != nil {
-		r.Boot = w.inspect(ctx, []job.Move{move}, true, statusDangerLimit)
+		r.Boot = w.inspect(ctx, []job.Move{move}, quickSearch(statusDangerLimit))
 	}
 	r.Downgrades = w.downgradesOf(ctx, r.Returns(), true)
 }

@@ -5,17 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
-	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
-	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
 // This file compares the services of the new system with those of the host, before the activation.
@@ -49,23 +45,6 @@ func (w *Worker) announceUpgrades(ctx context.Context, left time.Duration) {
 			w.Log.Say(report.Progress{Phase: w.Next().Name, Text: line, Warning: true})
 		}
 	}
-}
-
-func (w *Worker) findUnstarted(ctx context.Context, id string, services []string) {
-	if len(services) > 0 {
-		w.Record.Add(w.unstartedSince(ctx, id, services))
-	}
-}
-
-// unstartedSince asks the host which of some services have not run since an activation began. Without an answer, all may have.
-func (w *Worker) unstartedSince(ctx context.Context, id string, services []string) record.Unstarted {
-	var answer strings.Builder
-	program := probe.Scripts.Program("unstarted.sh", shell.Vars{"id": id, "names": strings.Join(services, " ")})
-	script := remote.Script{Doing: "asking which upgraded services have run", Text: program.String(), Output: &answer, Timeout: historyLimit}
-	if !w.Session.Alive() || w.Session.Run(context.WithoutCancel(ctx), script) != nil {
-		return nil
-	}
-	return strings.Fields(answer.String())
 }
 
 // planUpgrades adds the upgrades to a plan, and what they mean for a failure.
