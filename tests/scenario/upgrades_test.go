@@ -111,7 +111,7 @@ func TestTyposRollBackAndUpgradesStay(t *testing.T) {
 	t.Log("a pull request shows a downgrade and a move before any host refuses them")
 	run(0, `cp -r . /root/pull && cd /root/pull && git init -q && git add . && git -c user.name=Ann -c user.email=ann@example.org commit -qm base &&
 		sed -i 's/fixed = node "2.0"/fixed = node "1.0"/; s/StateDirectory=shop/StateDirectory=store/' flake.nix && deploy-ssh diff .#fixed --from HEAD --markdown`,
-		`(?s)copy the data first.*acceptDangers = \[ "state-directory:/var/lib/shop" \]`, `"downgrade:shop-2.0"`)
+		`(?s)deploy-ssh.lib.moveData.*acceptDangers = \[ "state-directory:/var/lib/shop" \]`, `"downgrade:shop-2.0"`)
 	if !tooltest.IsWeekly(t) {
 		return
 	}
