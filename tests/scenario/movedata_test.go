@@ -189,7 +189,7 @@ func TestMoveDataOfOtherServices(t *testing.T) {
 	}
 	w.node(redis("web") + "deploy.refuseDangers = false;")
 	w.deployer(0, "deploy-ssh apply")
-	w.web(0, `cd /var/lib/redis-web; echo keys >dump.rdb; echo 'user on' >users.conf; echo 'include "/run/redis-web/nixos.conf"' >redis.conf`)
+	w.web(0, `cd /var/lib/redis-web; echo keys >dump.rdb; echo 'user on' >users.conf; touch -d yesterday *; echo 'include "/run/redis-web/nixos.conf"' >redis.conf`)
 	w.node(redis("pages") + `modules = [ (lib.moveData { service = "redis-web"; from = "/var/lib/redis-web"; to = "/var/lib/redis-pages"; }) ];`)
 	w.deployer(0, "deploy-ssh apply", "switched", "leaving out redis.conf")
 	w.web(0, "ls /var/lib/redis-pages; test -s /var/lib/redis-web/redis.conf", "^dump.rdb\nusers.conf\n$")
