@@ -106,7 +106,8 @@ func (d Danger) MayBeRemovedBy(step nodemap.Step) bool {
 	case !step.Acts() || step.Get != nil:
 		return false
 	case d.Kind == Data:
-		return d.Name != OlderNixpkgs && d.Name != "downgrade" && !step.Drains()
+		needsAcceptance := slices.Contains([]string{OlderNixpkgs, "downgrade", "database"}, d.Name) // no restore or migration can be seen
+		return !needsAcceptance && !step.Drains()
 	}
 	return slices.Contains(failedMounts, d.Name) || slices.Contains([]string{"host-key", "login-key", "missing-interface", "initrd"}, d.Name)
 }

@@ -115,3 +115,12 @@ func TestACommentFitsTheNode(t *testing.T) {
 		inOrder(t, name, got.Text+"\n"+got.Advice, tt.parts...)
 	}
 }
+
+func TestAStepRemovesOnlyWhatTheHostCanShow(t *testing.T) {
+	step := nodemap.Step{Name: "migrate", Run: nodemap.Command{Script: "true"}}
+	for name, want := range map[string]bool{"state-directory": true, "postgresql": true, "database": false, "downgrade": false, "firewall": false} {
+		if got := (Danger{Name: name, Kind: kindOf(name)}).MayBeRemovedBy(step); got != want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
