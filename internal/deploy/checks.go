@@ -28,8 +28,6 @@ type stepper struct {
 	copied bool
 	// printed is the end of what the last command printed, until a record has it.
 	printed child.Tail
-	// hasTimer says that the host may have a timer that undoes the steps.
-	hasTimer bool
 }
 
 func newStepper(w *profile.Work, t *Tools, l *lock) *stepper {

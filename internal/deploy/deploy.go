@@ -5,10 +5,12 @@ package deploy
 
 import (
 	"context"
+	"errors"
 	"sync"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
@@ -49,7 +51,7 @@ func (w *Worker) Deploy(ctx context.Context, gates Gates) report.Result {
 		take(job.Before, w.steps.take)
 		w.recheckDangers(ctx)
 		take(job.FirstProfiles, w.profiles.Activate)
-		take(job.Switch, w.system.Switch) // with the test login and the check of the units
+		take(job.Switch, w.switchSystem) // with the test login and the check of the units
 		take(job.Restart, w.restartUnits)
 		take(job.Profiles, w.profiles.Activate)
 		w.contain(func() { w.reviveUnits(ctx) })
@@ -96,10 +98,15 @@ func (w *Worker) Finish(ctx context.Context) report.Result {
 func (w *Worker) cleanUp(ctx context.Context) {
 	patient := context.WithoutCancel(ctx)
 	w.Record.Add(record.Over{})
+	if ctx.Err() != nil { // the guard needs no deployer, so whoever has pressed Ctrl-C needn't wait for it
+		w.Session.ExpectOutage(0, nil)
+	}
 	if !w.Record.Answered() || !w.lock.stillOurs(patient) {
 		return
 	}
-	w.Note("after the steps", w.steps.stopTimer(patient))
+	if err := w.Guard.Settle(patient); !errors.Is(err, profile.ErrCutOff) { // the record has what it has done
+		w.Note("after the steps", err)
+	}
 	if w.RebootNoticed {
 		w.lookLast(patient)
 	}
@@ -122,6 +129,7 @@ func (w *Worker) cleanUp(ctx context.Context) {
 	if w.Record.End().Verdict.Good() && ctx.Err() == nil {
 		w.checkHealth(ctx)
 		w.updateRecords(ctx)
+		w.forgetEarlierUndos(ctx)
 	}
 	w.Record.Add(record.Needs{})
 	if w.Session.Reconnects() > 0 {
@@ -147,6 +155,11 @@ func (w *Worker) checkRequirements(ctx context.Context) {
 	w.supply.await()
 	w.findDueBackups(ctx)
 	w.steps.checkRequirements(ctx)
+}
+
+func (w *Worker) switchSystem(ctx context.Context) {
+	w.system.KeepsUpgrade = w.guardMayKeepUpgrade(ctx)
+	w.system.Switch(ctx)
 }
 
 func (w *Worker) restartUnits(ctx context.Context) {

@@ -3,6 +3,7 @@ package deploy
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
@@ -87,16 +88,9 @@ func (w *Worker) keepUpgrade(ctx context.Context) {
 
 // leaveUpgrade asks the host to keep an activation that we can no longer follow, if its rollback would undo a major upgrade.
 func (w *Worker) leaveUpgrade(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, rollbackDangerLimit) // people also press Ctrl-C when the connection hangs
+	ctx, cancel := context.WithTimeout(ctx, leaveLimit)
 	defer cancel()
-	plan := w.Record.Plan()
-	undone := w.downgradesOf(ctx, job.Returns{ByRollback: job.MovesTo(plan.Host.Running, plan.ToRun())}, true).ByRollback
-	var major []upgrade.Upgrade
-	for _, u := range undone {
-		if u.Major && !u.Reversed().IsLower() {
-			major = append(major, u.Reversed())
-		}
-	}
+	major := w.majorUpgrades(ctx)
 	if len(major) == 0 {
 		return
 	}
@@ -105,6 +99,36 @@ func (w *Worker) leaveUpgrade(ctx context.Context) {
 	if err == nil {
 		w.Record.Add(record.UpgradeLeft(upgrade.List(major)))
 	}
+}
+
+// leaveLimit bounds that request, because people also press Ctrl-C when the connection hangs.
+const leaveLimit = 10 * time.Second
+
+// guardMayKeepUpgrade reports whether the guard should do the same for a deployer that is killed, and so can't ask for it.
+func (w *Worker) guardMayKeepUpgrade(ctx context.Context) bool {
+	plan := w.Record.Plan()
+	isCandidate := plan.CanHaveGuard() && plan.BringsMajorUpgrade() && w.Record.Outcome().MayKeepUpgrade()
+	return isCandidate && len(w.majorUpgrades(ctx)) > 0
+}
+
+// majorUpgrades are those that a rollback of the activation would undo. There are none if the systems can't be read.
+func (w *Worker) majorUpgrades(ctx context.Context) (major []upgrade.Upgrade) {
+	plan := w.Record.Plan()
+	returns := job.Returns{ByRollback: job.MovesTo(plan.Host.Running, plan.ToRun())}
+	if w.tools.Nodes == nil || len(returns.Moves()) == 0 {
+		return nil
+	}
+	how := reading{limit: historyLimit, asksHost: w.Session.Alive(), copied: true}
+	services, err := w.readServices(ctx, job.SystemsOf(returns.Moves()), returns.Moves(), how)
+	if err != nil {
+		return nil
+	}
+	for _, u := range returns.Downgrades(services).ByRollback {
+		if u.Major && !u.Reversed().IsLower() {
+			major = append(major, u.Reversed())
+		}
+	}
+	return major
 }
 
 // whyNeeded says why a system with these broken units must not be the boot default; empty if it can do without them.

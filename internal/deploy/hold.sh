@@ -6,6 +6,8 @@
 # input: hold_lease - how many seconds a hold lasts without a renewal
 # input: hold_reboot - how many seconds a reboot may take
 # input: hold_ends - 1 if the deploy ends with a good boot entry
+# global: guard_hold_id - the name under which the deploy's guard has the hold
+guard_hold_id=$hold_id-guard
 
 # with_hold_locked COMMAND...: keeps others from the file during the command. Without the lock, as on a full /run, it goes on.
 with_hold_locked() {
@@ -34,7 +36,15 @@ write_hold() {
 # may_take_hold: whether the last holder is this deploy, or still the one that its probe has seen.
 may_take_hold() {
     read_hold || return 0
-    case "$held_by $held_until." in "$hold_id "* | "$hold_after"*) ;; *) return 1 ;; esac
+    case "$held_by $held_until." in "$hold_id "* | "$guard_hold_id "[1-9]* | "$hold_after"*) ;; *) return 1 ;; esac
+}
+
+# own_guard_has_hold: a deployer follows its guard under the guard's hold, which then comes back to it.
+own_guard_has_hold() {
+    local this_boot
+    clock
+    read -r this_boot </proc/sys/kernel/random/boot_id
+    read_hold && [ "$held_by $held_boot" = "$guard_hold_id $this_boot" ] && [ "$held_until" -gt "$now" ]
 }
 
 # hold [REBOOT]: takes or renews the hold. Fails with status 75 if another deploy has come since this one's probe. Call it
@@ -42,7 +52,9 @@ may_take_hold() {
 hold() { with_hold_locked take_hold "${1:-0}"; }
 
 take_hold() {
-    if ! may_take_hold; then
+    if own_guard_has_hold; then
+        return 0
+    elif ! may_take_hold; then
         echo 'another deploy has taken the host' >&2
         return 75
     fi
@@ -77,3 +89,31 @@ end_own_hold() {
 
 # end_hold: follows a good boot entry.
 end_hold() { [ "$hold_ends" = 0 ] || release_hold; }
+
+# seize_hold FILE: takes the hold for the guard, whoever has it, and notes in the file who that was.
+seize_hold() { with_hold_locked write_guard_hold "$1"; }
+
+write_guard_hold() (
+    hold_id=$guard_hold_id hold_who='{}'
+    if read_hold && [ "$held_by" != "$hold_id" ]; then ln -sfn "$held_by $held_until" "$1"; fi
+    write_hold "$hold_lease" 0
+)
+
+# keep_seized_hold: renews it whenever the guard has it, until the calling process ends.
+keep_seized_hold() (
+    hold_id=$guard_hold_id
+    while sleep $((hold_lease / 4)) && kill -0 $$; do renew_hold 0; done </dev/null >/dev/null 2>&1 &
+)
+
+# return_hold FILE: gives it back to the guard's deploy, for long enough that a deployer which still lives renews it. Another
+# deploy that had it must not go on as if nothing had happened, so then the hold only ends.
+return_hold() { with_hold_locked write_returned_hold "$1"; }
+
+write_returned_hold() {
+    read_hold && [ "$held_by" = "$guard_hold_id" ] || return 0
+    case $(readlink "$1") in
+    "$hold_id 0") write_hold 0 0 ;;
+    "$hold_id "*) write_hold $((hold_lease / 3)) 0 ;;
+    *) (hold_id=$guard_hold_id && write_hold 0 0) ;;
+    esac
+}

@@ -15,6 +15,7 @@ func TestTakingAndKeepingTheHold(t *testing.T) {
 		renewed   = "we" + boot + "1045 0 ann"
 		rebooting = "we" + boot + "1645 600 ann"
 		released  = "we" + boot + "0 0 ann"
+		guards    = "we-guard" + boot + "1045 0 {}"
 		theirs    = "we2" + boot + "1010 0 bob"
 	)
 	functions := hostScripts.Program("hold.sh", shell.Vars{
@@ -39,6 +40,13 @@ func TestTakingAndKeepingTheHold(t *testing.T) {
 		{"renewals in a unit", ours, `sleep() { [ -z "$slept" ] && slept=1 && command sleep "$1"; }; keep_hold 4>&1 | cat`, "we" + boot + "1056 0 ann", 0},
 		{"a release", ours, "end_hold", released, 0},
 		{"no release of another's", theirs, "release_hold", theirs, 0},
+		{"the guard doesn't wait", theirs, "seize_hold /run/seized", guards, 0},
+		{"its deployer goes on beside it", guards, "hold", guards, 0},
+		{"and takes over from a guard that is gone", "we-guard other 1045 0 {}", "hold", renewed, 0},
+		{"the guard of another deploy keeps us out", "last-guard" + boot + "1045 0 {}", "hold_after='last '; hold", "last-guard" + boot + "1045 0 {}", 75},
+		{"it gives the hold back", guards, "ln -s 'we 1010' /run/seized; return_hold /run/seized", "we" + boot + "1015 0 ann", 0},
+		{"but not to a deploy that had lost it", guards, "ln -s 'we2 1010' /run/seized; return_hold /run/seized", "we-guard" + boot + "0 0 ann", 0},
+		{"which can't take it either", "we-guard" + boot + "0 0 ann", "hold", "we-guard" + boot + "0 0 ann", 75},
 		{"none if the deploy goes on", ours, "hold_ends=0; end_hold; hold", renewed, 0},
 	} {
 		scripttest.Each(t, tt.name, func(t *testing.T, h *scripttest.Host) {

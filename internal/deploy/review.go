@@ -3,18 +3,18 @@ package deploy
 import (
 	"cmp"
 	"context"
-	"errors"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
-	"github.com/deploy-ssh/deploy-ssh/internal/profile"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // recentProbe is how long a probe serves as the baseline of the steps. A unit that fails meanwhile counts against them.
@@ -65,28 +65,26 @@ func (s *stepper) review(ctx context.Context) {
 	}
 }
 
-// login reports whether people can still log in, if a step may have locked them out. If they can't, the open connection may be
-// the last one, so it undoes the steps on the host at once. That also applies after Ctrl-C, which people press when a login hangs.
+// login reports whether people can still log in, if a step may have locked them out. If they can't, the steps on the host are undone.
 func (s *stepper) login(ctx context.Context) bool {
 	if !s.Record.Steps().MayLockOut() {
 		return true
 	}
-	patient, failure := context.WithoutCancel(ctx), s.Login(ctx)
-	hostHasUndone := false
-	if failure != nil || s.Record.Steps().Untaken() == "" {
-		err := s.endTimer(patient, failure != nil)
-		failure, hostHasUndone = cmp.Or(failure, s.Fail(patient, err)), errors.Is(err, profile.ErrCutOff)
+	login := s.Guard.TestLogin(ctx)
+	if due := s.Record.Steps().LockOutUndos(); login.Failure != nil && len(due) > 0 && s.Session.Alive() {
+		login = record.GuardedLogin{BeforeUndo: login.Failure, Failure: s.undoWithoutGuard(context.WithoutCancel(ctx), due)}
 	}
-	if due := s.Record.Steps().LockOutUndos(); hostHasUndone || (failure != nil && len(due) > 0 && s.Session.Alive()) {
-		printed := s.printed // of a step that has failed
-		for _, step := range due {
-			s.Log.Line(s.Record.Phase().Name, "no test login succeeded; undoing "+step.Name)
-			s.revert(patient, step)
-		}
-		s.printed = printed
-		if s.Login(patient) == nil {
-			return s.Record.Add(record.LoginRegained{Failure: failure})
-		}
+	return s.Record.Add(login.Event(record.AfterSteps))
+}
+
+// undoWithoutGuard undoes steps over the open connection, which may be the last one, and tries another login. That also applies
+// after Ctrl-C, which people press when a login hangs.
+func (s *stepper) undoWithoutGuard(ctx context.Context, due []nodemap.Step) *cause.Failure {
+	printed := s.printed // of a step that has failed
+	for _, step := range due {
+		s.Log.Line(s.Record.Phase().Name, "no test login succeeded; undoing "+step.Name)
+		s.revert(ctx, step)
 	}
-	return s.Record.Add(record.LoggedIn{After: record.AfterSteps, Failure: failure})
+	s.printed = printed
+	return s.Login(ctx)
 }

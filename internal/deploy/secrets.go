@@ -28,10 +28,11 @@ type secrets struct {
 	// files is the same set, unless a test has put its own in front of it.
 	files *placement.Set
 	tools *Tools
+	guard *nixos.Guard
 }
 
-func newSecrets(w *profile.Work, t *Tools) *secrets {
-	s, p := &secrets{Work: w, tools: t}, w.Record.Plan()
+func newSecrets(w *profile.Work, t *Tools, guard *nixos.Guard) *secrets {
+	s, p := &secrets{Work: w, tools: t, guard: guard}, w.Record.Plan()
 	node := p.Node
 	switch {
 	case p.PlacesSecrets():
@@ -182,17 +183,17 @@ func (s *secrets) Restart(ctx context.Context) {
 	if err == nil && s.Record.Phase() == job.Restart && s.Record.Plan().SecretsDue {
 		err = s.placeLate(ctx)
 	}
-	system := nixos.System{Work: s.Work}
-	var timer activate.Run
+	var guard activate.Run
 	if old := s.Record.Plan().RestartRefuge(); old != "" && s.Record.Phase() == job.Restart && err == nil {
-		timer = system.RestartTimer(old)
-		how.Timer = activate.GuardScript(timer)
+		if guard, err = s.guard.ProtectRestarts(ctx, old); err == nil {
+			how.Timer = activate.RestartsScript(guard)
+		}
 	}
 	if err == nil {
 		restart, err = s.settle(ctx, how)
 	}
 	// A restart may have ended our tunnel, so the host gets as much time to answer as during a switch.
-	for deadline := time.Now().Add(timer.Window); remote.IsLost(err) && ctx.Err() == nil && time.Now().Before(deadline); {
+	for deadline := time.Now().Add(guard.Window); remote.IsLost(err) && ctx.Err() == nil && time.Now().Before(deadline); {
 		how.Steady = false
 		restart, err = s.settle(ctx, how)
 	}
@@ -200,9 +201,10 @@ func (s *secrets) Restart(ctx context.Context) {
 	isKilledRotation := func(run host.Run) bool { return run.State == "waiting" && run.System == restart.After.Running }
 	switch {
 	case how.Timer != "" && err != nil && (remote.IsLost(err) || ctx.Err() != nil):
+		s.guard.Forget() // so that the cleanup doesn't settle it
 		s.Record.Add(record.RestartsLeft{})
-	case how.Timer != "" && (err != nil || restart.After.WayBack(timer.ID) != nil):
-		s.Record.Add(record.LoggedIn{After: record.AfterNewSecrets, Failure: system.ConfirmRestarts(ctx, timer)})
+	case how.Timer != "" && (err != nil || restart.After.WayBack(guard.ID) != nil):
+		s.Record.Add(record.LoggedIn{After: record.AfterNewSecrets, Failure: s.guard.ConfirmRestarts(ctx, guard)})
 	case goesOn && (len(restart.Restarted) > 0 || slices.ContainsFunc(restart.After.Runs, isKilledRotation)):
 		s.Record.Add(record.LoggedIn{After: record.AfterNewSecrets, Failure: s.Login(ctx)})
 	}

@@ -3,6 +3,7 @@ package deploy
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
@@ -28,9 +30,10 @@ func (s *stepper) take(ctx context.Context) {
 	if s.Record.Plan().Preceded || s.Record.End() != nil {
 		return // the step did not get the lock
 	}
-	// What follows the last step in `before` may need its work, so the timer must not undo that any more.
-	if before := s.Record.Plan().Before; err == nil && len(before) > 0 && step.Name == before[len(before)-1].Name {
-		err = s.stopTimer(ctx)
+	// The guard may have acted while the connection was lost, or still be at it. Nothing that the host shows counts until then.
+	wasCutOff := errors.Is(err, profile.ErrCutOff)
+	if err != nil && !wasCutOff && ctx.Err() == nil && errors.Is(s.Guard.Check(ctx), profile.ErrCutOff) {
+		err, wasCutOff = profile.ErrCutOff, true
 	}
 	if err != nil {
 		e.Saw, e.Failure = err.Error(), s.Fail(ctx, err)
@@ -49,7 +52,7 @@ func (s *stepper) take(ctx context.Context) {
 		if stillRunsSystem && e.Changed {
 			s.login(ctx)
 		}
-	case !e.Failure.Interrupted && (after || e.Failure.Lost):
+	case !e.Failure.Interrupted && (after || e.Failure.Lost || wasCutOff):
 		runsSystem := s.lookAfter(ctx, e)
 		// The steps so far may have locked us out. A rollback undoes them, but one by a reboot would come too late for that.
 		if way := s.Record.Outcome().WayBack(); runsSystem && after && !e.Yielded && (way.Stays() || way.Reboot) {
@@ -111,7 +114,7 @@ func (s *stepper) attempt(ctx context.Context, step nodemap.Step, e *record.Step
 	if !s.lock.take(ctx) {
 		return nil
 	}
-	if err := s.startTimer(ctx, step); err != nil {
+	if err := s.protect(ctx, step); err != nil {
 		return err
 	}
 	name := step.Name
@@ -134,6 +137,18 @@ func (s *stepper) attempt(ctx context.Context, step nodemap.Step, e *record.Step
 	}
 	e.State = steps.Done
 	return nil
+}
+
+// protect gives the guard a step that is about to act on the host. Any other step must only not follow the guard's undos.
+func (s *stepper) protect(ctx context.Context, step nodemap.Step) error {
+	if step.OnDeployer() || step.Get != nil {
+		return s.Guard.Check(ctx)
+	}
+	undoable, err := s.deployActor().Undoable(step)
+	if err != nil {
+		return err
+	}
+	return s.Guard.Protect(ctx, undoable)
 }
 
 func notHolding(text string, step nodemap.Step, answer steps.Answer) message.Message {

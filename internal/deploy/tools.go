@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/checkout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
@@ -64,7 +65,7 @@ type Actor interface {
 	Do(context.Context, nodemap.Step, io.Writer) error
 	Try(context.Context, nodemap.Step, io.Writer) error
 	Undo(context.Context, nodemap.Step, io.Writer) error
-	SetTimer(context.Context, nodemap.Step, time.Duration) ([]action.TimerUndo, error)
+	Undoable(nodemap.Step) (activate.Undoable, error)
 	Remember(context.Context) error
 	Close(context.Context, ...host.OpenStep) error
 	Contents(context.Context, []nodemap.Put) ([]action.Content, error)

@@ -12,11 +12,12 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-// awaitOtherDeploy waits for another deploy, and then makes a new plan.
+// awaitOtherDeploy waits for another deploy or clears its guard, and then makes a new plan.
 func (w *Worker) awaitOtherDeploy(ctx context.Context) {
 	w.supply.await()
 	began, awaited, pause := time.Now(), "", time.Duration(0)
 	defer func() { w.entry.waited += time.Since(began) }()
+	loginWorks := true
 	for what, limit := w.Record.Plan().Awaited(); what != ""; what, limit = w.Record.Plan().Awaited() {
 		if w.entry.waited+time.Since(began) > limit {
 			w.Record.Add(record.Waited{Time: limit, For: what, InVain: true})
@@ -25,6 +26,9 @@ func (w *Worker) awaitOtherDeploy(ctx context.Context) {
 		if !w.Record.Plan().Preceded && what != awaited {
 			awaited = what
 			w.Log.Line(report.Wait, "waiting for "+what)
+		}
+		if guards := w.Record.Plan().AbandonedGuards(); len(guards) > 0 && loginWorks {
+			loginWorks, _ = w.guard.ClearAbandoned(ctx, guards) // the next probe shows what that has achieved
 		}
 		if !wait.For(ctx, pause) {
 			w.Record.Add(record.Failed{Failure: w.Fail(ctx, ctx.Err())})
@@ -40,7 +44,7 @@ func (w *Worker) awaitOtherDeploy(ctx context.Context) {
 		}
 		if known := w.Record.Plan().Known; failure == nil && !known.Preceded && h.Hold == nil {
 			known.Host = *h
-			if still, _ := job.Decide(w.job, known).Awaited(); still == what {
+			if still, _ := job.Decide(w.job, known).Awaited(); still == what && slices.Equal(h.Guards, w.Record.Plan().Host.Guards) {
 				continue // the record would keep each of hundreds of readings
 			}
 		}
@@ -56,5 +60,14 @@ func (w *Worker) awaitOtherDeploy(ctx context.Context) {
 	w.steps.tell()
 	if refusal, _ := w.Session.Claim(w.Record.Plan().Host.MachineID); w.Record.Add(record.Claimed{Refusal: refusal}) { // the first probe has had the notes
 		w.Record.Add(record.Admitted{})
+	}
+}
+
+// forgetEarlierUndos ends the record of what an earlier deploy's guard has undone, unless an activation has done so.
+func (w *Worker) forgetEarlierUndos(ctx context.Context) {
+	p, rescue := w.Record.Plan(), w.Record.Last().Rescue
+	leavesSteps := len(p.Host.OpenSteps) > 0 && !p.FinishesSteps()
+	if rescue.HasUndos() && p.CanHold() && p.Goal.ChangesHosts() && !leavesSteps {
+		w.guard.ForgetUndos(ctx, rescue.Run)
 	}
 }

@@ -33,6 +33,7 @@ type Worker struct {
 	secrets  *secrets
 	supply   *supply
 	lock     *lock
+	guard    *nixos.Guard
 	entry    entry
 	reader   *system.Reader
 	// warned has the warnings about upgrades that the operator has seen.
@@ -52,6 +53,8 @@ func New(j job.Job, s *session.Session, t *Tools, built *Elsewhere, send func(re
 		work.Redact = t.Redactor.Text
 	}
 	w := &Worker{Work: work, tools: t, profiles: script.Profiles{Work: work}, supply: &supply{Work: work, tools: t, built: built}, lock: &lock{Work: work}}
+	w.guard = nixos.NewGuard(work)
+	w.Guard = w.guard
 	w.equip(j)
 	return w
 }
@@ -63,9 +66,8 @@ func (w *Worker) equip(j job.Job) {
 		w.system = &nixos.System{Work: w.Work}
 		w.Login = w.system.TestLogin
 	}
-	w.steps, w.secrets = newStepper(w.Work, w.tools, w.lock), newSecrets(w.Work, w.tools)
+	w.steps, w.secrets = newStepper(w.Work, w.tools, w.lock), newSecrets(w.Work, w.tools, w.guard)
 	w.Secrets, w.WhileDown = w.secrets, w.steps.whileDown
-	w.StartTimer, w.StopTimer = w.steps.startTimer, w.steps.stopTimer
 }
 
 // Next is the phase to take now, or [job.Done].

@@ -30,6 +30,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/planfile"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -459,6 +460,4 @@ func (p parrot) Try(ctx context.Context, step nodemap.Step, output io.Writer) er
 
 func (parrot) Remember(context.Context) error { return nil }
 
-func (parrot) SetTimer(context.Context, nodemap.Step, time.Duration) ([]action.TimerUndo, error) {
-	return nil, nil
-}
+func (parrot) Undoable(nodemap.Step) (activate.Undoable, error) { return activate.Undoable{}, nil }

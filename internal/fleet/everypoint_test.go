@@ -66,11 +66,12 @@ func (j sweptJob) play(t *testing.T, toplevel string, fault *hosttest.Fault) (re
 	return s.apply(ctx, f, []nodemap.Node{node}, nil)[0], m.Faulted
 }
 
-// TestFaultAtEveryPoint interrupts a deploy, fails a call and cuts the connection, before and during each call and login in
-// turn. The oracle judges the results. A deploy that locks everybody out must not succeed, whatever happens.
+// TestFaultAtEveryPoint interrupts a deploy, fails a call, cuts the connection and lets the guard run out, before and during each call
+// and login in turn. The oracle judges the results. A deploy that locks everybody out must not succeed, whatever happens.
 func TestFaultAtEveryPoint(t *testing.T) {
 	t.Parallel()
 	toplevel, kinds := hosttest.WriteSystem(t, "new"), []hosttest.FaultKind{hosttest.FaultInterrupt, hosttest.FaultDenied, hosttest.FaultLost}
+	kinds = append(kinds, hosttest.FaultTimeUp, hosttest.FaultOutage)
 	if tooltest.Quick(t) {
 		kinds = kinds[:1]
 	}
@@ -85,6 +86,9 @@ func TestFaultAtEveryPoint(t *testing.T) {
 		{name: "a secret locks out beside a new system", system: "new", secrets: "sshd:changed", want: verdict.WentBack},
 		{name: "a secret locks out after a reboot", system: "reboot", secrets: "sshd:changed", want: verdict.NoLogin},
 		{name: "a step locks out", system: "same", after: "firewall^*", want: verdict.NoLogin},
+		{name: "the guard undoes a step that locks out", system: "same", after: "config!/* firewall^/*", want: verdict.AfterFailed},
+		{name: "and one that ends the connection", system: "new", secrets: "used:changed", after: "config!/ tunnel=/", want: verdict.AfterFailed},
+		{name: "steps with undos", system: "new", after: "config!/ migrate!/", want: verdict.Switched},
 		{name: "a step locks out without a system", system: "none", after: "firewall^", profiles: "app", want: verdict.NoLogin},
 		{name: "a home locks out beside a system", system: "new", profiles: "home", locksOut: "home", want: verdict.WentBack},
 		{name: "a custom profile locks out", system: hosttest.OtherLinux, profiles: "home app", locksOut: "app", want: verdict.WentBack},

@@ -204,8 +204,8 @@ func (j *randomJob) chooseSteps() (before, after string) {
 		}
 		return words
 	}
-	before = some([]string{"", "", "room?"}, []string{"", "drain!/", "drain!/>", "drain!/>", "pooled:drain?!/", "drain!/*"}, odd("dump", "!!!!-%$$@#^"))
-	after = some([]string{"", "conf?!", "conf?!/", "conf!*", "conf?!*", "conf?!", "conf?~"}, odd("warm", "!!--%$$+@#^^"), []string{"", "health?", "health?<", "health?<"}, []string{"", "enable!", "pooled:enable?!>"})
+	before = some([]string{"", "", "room?"}, []string{"", "drain!/", "drain!/>", "drain!/>", "pooled:drain?!/", "drain!/*"}, odd("dump", "!!!!-%$$@#^"), []string{"", "", "", "", "", "", "", "vpn=/"})
+	after = some([]string{"", "conf?!", "conf?!/", "conf!*", "conf?!*", "conf?!", "conf?~"}, odd("warm", "!!--%$$+@#^^"), []string{"", "", "", "", "", "", "keys^/", "tunnel=/"}, []string{"", "health?", "health?<", "health?<"}, []string{"", "enable!", "pooled:enable?!>"})
 	if j.racy {
 		before = ""
 	}

@@ -1,10 +1,12 @@
 package fleet
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -34,6 +36,8 @@ func TestStepsThatLockUsOutAreUndone(t *testing.T) {
 		"after a reboot":          {"", "keys^/", func(f *Fleet, _ *hosttest.Node) { f.Deploy.Reboot = when("always") }, verdict.AfterFailed, "keys", true},
 		"the culprit has no undo": {"dump!/", "config!/ keys^", nil, verdict.NoLogin, "config", false},
 		"the undo fails":          {"", "keys^/", func(_ *Fleet, m *hosttest.Node) { m.Checks["stuck"] = true }, verdict.NoLogin, "keys", false},
+		"the connection ends too": {"dump!/", "migrate!/ tunnel=/", nil, verdict.AfterFailed, "tunnel", true},
+		"before the switch":       {"dump!/ tunnel=/", "", nil, verdict.BeforeFailed, "tunnel dump", true},
 		"on purpose":              {"", "keys^/", func(f *Fleet, _ *hosttest.Node) { f.Deploy = noWayBack }, verdict.NoLogin, "", false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -55,11 +59,66 @@ func TestStepsThatLockUsOutAreUndone(t *testing.T) {
 				if r.Verdict != tt.want || strings.Join(undone, " ") != tt.undone || m.LetsIn() != tt.letsIn {
 					t.Fatalf("got %s, undone: %q, logins work: %v\n%s", r.Verdict, undone, m.LetsIn(), r.Reason.Whole())
 				}
+				for _, note := range r.Notes.Whole() {
+					if unfinished, _, _ := strings.Cut(note, ";"); strings.HasPrefix(note, "unfinished") && tt.letsIn && strings.Contains(unfinished, "tunnel") {
+						t.Errorf("a step that was undone is called unfinished: %s", note)
+					}
+				}
 				if strings.Contains(r.Next, "reboot it") && tt.undone != "" {
 					t.Errorf("the advice is a reboot: %s", r.Next)
 				}
-				if r.Verdict == verdict.AfterFailed && undone != nil && !slices.Contains(strings.Fields(m.OpenStepNames()), "keys") {
+				if r.Verdict == verdict.AfterFailed && undone != nil && !slices.Contains(strings.Fields(m.OpenStepNames()), undone[0]) {
 					t.Errorf("the next deploy would not take the step again; unfinished: %q", m.OpenStepNames())
+				}
+			})
+		})
+	}
+}
+
+func TestTheNextDeployClearsTheGuardOfADeadOne(t *testing.T) {
+	const confirm = 10 * time.Minute // longer than a killed run takes in this test
+	toplevel := hosttest.WriteSystem(t, "new")
+	for name, tt := range map[string]struct {
+		// step is the one after which the first deployer is killed, and pause the time until the next one comes.
+		step  string
+		pause time.Duration
+		// calls are those of the next deploy, up to its first step.
+		calls  string
+		undone bool
+	}{
+		"it settles one that waits":                {"migrate?!/", 0, "report-guard login settle-guard probe ask migrate", false},
+		"one without evidence has ended by itself": {"migrate?!/", confirm + time.Minute, "probe ask migrate", false},
+		"it waits for one that acts":               {"keys?^/", confirm + 5*time.Second, "probe ask keys", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newSite(t)
+				m, step := s.Add("n"), hosttest.ParseSteps(tt.step)[0].Name
+				m.Checks[step], m.Fault = false, &hosttest.Fault{Kind: hosttest.FaultKill, At: "do " + step, Late: true}
+				withGuard := func(f *Fleet) { f.Deploy = nodemap.Deploy{Confirm: new(nodemap.Duration(confirm))} }
+				ctx, cancel := context.WithCancel(t.Context())
+				defer cancel()
+				var killedAt time.Time
+				s.Interrupt = func() {
+					killedAt = time.Now()
+					cancel()
+				}
+				s.runSteps(ctx, toplevel, "n", "", tt.step, withGuard)
+				time.Sleep(time.Until(killedAt.Add(tt.pause)))
+				m.Update(func() { m.Gone, m.Killed, m.LockedOut = false, false, false }) // as over another address
+
+				r := s.runSteps(t.Context(), toplevel, "n", "", step+"?!/", withGuard).results[0]
+				if calls := s.CallsOf("n"); !r.Verdict.Good() || !strings.Contains(calls, tt.calls) {
+					t.Errorf("got %s after the calls %s\n%s", r.Verdict, calls, r.Reason.Whole())
+				}
+				time.Sleep(2 * confirm)
+				m.Update(func() {
+					if !m.Checks[step] {
+						t.Error("the step was undone after a deploy had succeeded")
+					}
+				})
+				if told := strings.Contains(hosttest.TextOf(r), "it undid the step"); told != tt.undone {
+					t.Errorf("the result tells of an undo: %t", told)
 				}
 			})
 		})

@@ -138,7 +138,9 @@ func (c *colleague) endOutages() {
 		m.RepairUnits("db.service", "old.service", "dies.service")
 		m.KeptFor = m.OldSecrets()
 	})
-	isOdd := func(step nodemap.Step) bool { return step.Name == "dump" || step.Name == "warm" }
+	isOdd := func(step nodemap.Step) bool {
+		return slices.Contains([]string{"dump", "warm", "vpn", "keys", "tunnel"}, step.Name)
+	}
 	c.node.Before = slices.DeleteFunc(slices.Clone(c.node.Before), isOdd)
 	c.node.After = slices.DeleteFunc(slices.Clone(c.node.After), isOdd)
 	c.node.Expect.MachineID = ""

@@ -133,13 +133,14 @@ var table = []fact{
 	}},
 	{"hold", once(parseHold), Host.Held},
 	{"run", many(parseRun), nil},
+	{"guard", many(parseGuard), nil},
 	{"faulty-activation", list(func(h *Host) *[]string { return &h.FaultyActivations }), nil},
 	{"switch-job", list(func(h *Host) *[]string { return &h.SwitchJobs }), Host.SwitchJobsNote},
 	{"rescue", many(parseRescue), func(h Host) string { return h.RescueNote().Whole() }},
 	{"origin", many(parseOrigin), nil},
 	{"open-step", many(parseOpenStep), func(h Host) string {
 		var steps []string
-		for _, s := range h.OpenSteps {
+		for _, s := range h.UnfinishedSteps() {
 			steps = append(steps, fmt.Sprintf("%s (%s, begun by %s)", s.Name, cmp.Or(s.Part, "?"), cmp.Or(s.Run, "?")))
 		}
 		return named("unfinished steps: ", steps)

@@ -31,6 +31,9 @@ func (h Hold) Line() string {
 }
 
 func (h Hold) String() string {
+	if h.IsGuard() {
+		return "the guard of the deploy " + strings.TrimSuffix(h.Run, guardSuffix)
+	}
 	if h.User == "" {
 		return "the deploy " + h.Run
 	}

@@ -172,6 +172,8 @@ type Host struct {
 	LastHold LastHold `json:"-"`
 	// Runs are the host's records of deploys since it booted.
 	Runs []Run `json:"-"`
+	// Guards are those that wait or act.
+	Guards []Guard `json:"-"`
 	// TimerLeft is about how many seconds a waiting rollback timer has left after its activation; 0 if that was not read.
 	TimerLeft int `json:"-"`
 	// FaultyActivations are the ids of those in which more than units has failed, although the exit status doesn't show it.

@@ -35,3 +35,25 @@ func TestWhatARescueHasSeen(t *testing.T) {
 		"one that it has left alone": {stopped.HasStopped("app.service"), false},
 	}.check(t)
 }
+
+func TestWhatAGuardHasUndone(t *testing.T) {
+	h := answering("running /new\nopen-step d1 after /new stop vpn\nopen-step d1 after /new keys\nopen-step d1 after /new migrate\nopen-step d2 after /new conf\n" +
+		"rescue run g1 /old\nrescue deploy d1\nrescue undid step stop vpn\nrescue not-undone step keys\nrescue undid step conf\n" +
+		"rescue undid profile app\nrescue undid secrets\nrescue restarted vpn.service")
+	const told = `in an earlier deploy (run d1), it undid the step "stop vpn"; it could not undo the step "keys"; it undid the step "conf"; ` +
+		"it rolled back the profile app; it restored the old secrets; it restarted vpn.service"
+	if got := h.RescueNote().Whole(); got != told {
+		t.Errorf("expected %q, got %q", told, got)
+	}
+	if undone := h.UndoneSteps(); len(undone) != 1 || undone[0].Name != "stop vpn" || len(h.UnfinishedSteps()) != 3 {
+		t.Errorf("only one step is undone, because a later deploy has taken conf again; got %v", undone)
+	}
+}
+
+func TestAGuardsIDLeadsToNoOtherFolder(t *testing.T) {
+	for id, isValid := range map[string]bool{"20270108T120000-ab12": true, "undo.d1": true, "..": false, "a/b": false, "*": false} {
+		if h, err := Parse([]byte("guard " + id + " actions waiting\nobserved yes\n")); (err == nil && len(h.Guards) == 1) != isValid {
+			t.Errorf("%s: got %v, %v", id, h.Guards, err)
+		}
+	}
+}

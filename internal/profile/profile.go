@@ -13,7 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
@@ -40,17 +40,30 @@ type Work struct {
 	// WhileDown returns a function that takes the node's steps for a reboot, until they have succeeded or ctx ends. That may
 	// run beside the phase.
 	WhileDown func() func(context.Context) []steps.Taken
-	// StartTimer has the host run the undo of a step, or of a profile's activation, if that cuts it off. StopTimer ends that.
-	// Both return [ErrCutOff] if the timer has already acted.
-	StartTimer func(context.Context, nodemap.Step) error
-	StopTimer  func(context.Context) error
+	Guard     Guard
 
 	// unsent are the records of phases that wait for [Work.Flush].
 	unsent []*report.Phase
 }
 
-// ErrCutOff says that the timer of [Work.StartTimer] has run its undos.
-var ErrCutOff = errors.New("the host heard nothing from deploy-ssh for --confirm-timeout, so it has undone its steps")
+// Guard is the deployer's side of the host's guard, which undoes what has cut the host off. A method that finds that it has acted
+// waits for its end, adds what it has done to the record, and returns [ErrCutOff].
+type Guard interface {
+	// Protect gives it an action that is about to begin.
+	Protect(context.Context, activate.Undoable) error
+	// Check asks whether it has acted.
+	Check(context.Context) error
+	// Settle ends it without a test login.
+	Settle(context.Context) error
+	// TestLogin settles all that it has, or has it undo that if the login fails.
+	TestLogin(context.Context) record.GuardedLogin
+	// ID names it while it has unsettled actions, and is empty otherwise. Forget says that something else has settled those.
+	ID() string
+	Forget()
+}
+
+// ErrCutOff says that the host's guard has acted.
+var ErrCutOff = errors.New("the host was cut off, so its guard has stepped in")
 
 // Ended describes the end of a phase that began at this time.
 func (w *Work) Ended(began time.Time) record.Ended {

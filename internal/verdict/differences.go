@@ -34,6 +34,7 @@ const (
 	SecretsUndecrypted
 	SwitchUnderWay
 	StepsOpen
+	StepsUndone
 	SecretsDiffer
 	SecretsOpen
 	BootsAnother
@@ -59,6 +60,7 @@ var kinds = map[Kind]struct {
 	SecretsUndecrypted:   {ActActivate, true, "lacks secrets of sops-nix or agenix"},
 	SwitchUnderWay:       {ActActivate, true, "a switch is under way"},
 	StepsOpen:            {ActSteps, true, "an earlier deploy left steps unfinished"},
+	StepsUndone:          {ActSteps, true, "the guard has undone an earlier deploy's steps"},
 	SecretsDiffer:        {ActSecrets, true, "its secrets are out of date"},
 	SecretsOpen:          {ActSecrets, true, "a deploy failed after placing secrets, so units may still use the old ones"},
 	BootsAnother:         {ActBootEntry, true, "boots another system"},
@@ -110,7 +112,9 @@ func Differences(toRun, wanted string, h host.Host) []Difference {
 	add(len(h.BootLog.Snippets) > 0, BootActivationFailed, strings.Join(h.BootLog.Snippets, ", "))
 	add(len(h.SecretFacts.Undecrypted) > 0, SecretsUndecrypted, strings.Join(h.SecretFacts.Undecrypted, ", "))
 	add(UnderWay(h), SwitchUnderWay, "")
-	add(len(h.OpenSteps) > 0, StepsOpen, strings.Join(StepNames(h.OpenSteps), ", "))
+	unfinished, undone := h.UnfinishedSteps(), h.UndoneSteps()
+	add(len(unfinished) > 0, StepsOpen, strings.Join(StepNames(unfinished), ", "))
+	add(len(undone) > 0, StepsUndone, strings.Join(StepNames(undone), ", "))
 	secrets := secretsByState(h)
 	add(secrets != "", SecretsDiffer, secrets)
 	add(h.SecretsOpen, SecretsOpen, "")

@@ -75,7 +75,7 @@ func TestEachDifferenceNeedsOneAction(t *testing.T) {
 		ActCopy:      {Incomplete},
 		ActSecrets:   {SecretsDiffer, SecretsOpen},
 		ActActivate:  {RunsNone, RunsAnother, SwitchUnfinished, ActivationUnproven, BootActivationFailed, SecretsUndecrypted, SwitchUnderWay, Forced},
-		ActSteps:     {StepsOpen},
+		ActSteps:     {StepsOpen, StepsUndone},
 		ActBootEntry: {BootsAnother, BootUnmounted, LoaderFailed, EntryUnreadable},
 	}
 	for action, remedied := range remedies {

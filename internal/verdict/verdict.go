@@ -219,7 +219,7 @@ var table = []Row{
 		"The node was not deployed: {unactivated}.",
 		"Fix any failure that stopped the run first, then run again."},
 	{Unknown, Open, Maybe, other,
-		"The outcome is unknown: the switch or reboot may still be running, and may have succeeded or failed.",
+		"The outcome is unknown: what the deploy had begun may still be running, and may have succeeded or failed.",
 		"Check the host with deploy-ssh status, or run the same command again: it checks the host first."},
 }
 

@@ -20,7 +20,7 @@ var commands = strings.Fields(`
 	awk base64 basename cat chgrp chmod chown cmp cp cut date dd df dirname du env find getent grep gzip head id install ln ls mkdir mkfifo mktemp mv nproc od
 	perl readlink realpath rm rmdir sed sh sha256sum shasum sleep sort stat sync tail tar tee timeout touch tr uname uniq wc xargs
 	bootctl busctl findmnt flock ip journalctl lsattr mount mountpoint nix nix-env nix-store nohup nsenter ps setpriv setsid ss sysctl systemctl systemd-run umount zfs zstd
-	blkid btrfs curl debugfs lsblk sw_vers udevadm zpool`)
+	blkid btrfs curl debugfs lsblk sw_vers udevadm wg zpool`)
 
 // scripts are script files by their path from the folder internal.
 type scripts map[string]*script

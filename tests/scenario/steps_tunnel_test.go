@@ -24,7 +24,7 @@ const tunnelFlake = `{
       pause = { name = "pause"; run = "systemctl stop tunnel"; undo = "cat >/root/input; systemctl start tunnel"; stdin = "token"; };
       badSetting = setting // { put = setting.put // { text = "bad"; }; };
       restart = { name = "restart"; run = "systemctl restart tunnel"; };
-      migrate = { name = "migrate"; run = "touch /root/migrating; sleep 600"; undo = "touch /root/unmigrated"; };
+      migrate = { name = "migrate"; check.run = "test -e /root/migrated"; run = "touch /root/migrating; sleep 4; touch /root/migrated"; undo = "touch /root/unmigrated"; };
       app = verb: {
         name = "w3";
         ssh.port = 2222;
@@ -63,7 +63,8 @@ func TestStepsBehindATunnel(t *testing.T) {
 			printf '[Service]\nExecStartPre=grep -qvx bad /root/setting\nExecStart=systemd-socket-activate -l 2222 /usr/lib/systemd/systemd-socket-proxyd 127.0.0.1:22\n' >/run/systemd/system/tunnel.service
 			systemctl daemon-reload; systemctl start tunnel`)
 	}
-	const leftovers = "systemctl list-units --no-legend 'deploy-ssh-*-undo*.service'; find /run/deploy-ssh-undo.* -name 'input.*' 2>/dev/null || :"
+	const guardEnds = "await '! systemctl -q is-active deploy-ssh-*-back.service'"
+	const leftovers = guardEnds + "; find /run/deploy-ssh -name '*.input'"
 
 	w.apply(t, ".#app", 0)
 	got, by := w.apply(t, ".#careless --all -p 3", verdict.ExitFailed)
@@ -74,14 +75,17 @@ func TestStepsBehindATunnel(t *testing.T) {
 	want(t, "the input of the undo", w.sh(t, w2, "cat /root/input"), "token")
 	for _, h := range []*rig.Host{w1, w2} {
 		want(t, "the host has", w.sh(t, h, "systemctl is-active tunnel; cat /root/setting"), "active\nold")
-		want(t, "left of the timer", w.sh(t, h, leftovers), "")
+		want(t, "left of the guard", w.sh(t, h, leftovers), "")
 	}
-	has(t, strings.Join(by["w1"].Notes.Whole(), "\n"), "has undone its steps")
+	const story = `the step "restart" had stopped or restarted tunnel.service`
+	has(t, strings.Join(by["w1"].Notes.Whole(), "\n"), story, `it undid the step "setting"; it restarted tunnel.service`, `undone: "setting"`)
+	status := w.sh(t, r.Deployer, "cd "+rigworld.Flake+"; deploy-ssh status .#careless w1 --json || :")
+	has(t, status, "steps undone by the guard: setting", "it restarted tunnel.service")
 
 	got, _ = w.apply(t, ".#healthy", 0)
 	want(t, "results of the corrected steps", got, "w1 switched")
 	want(t, "the setting", w.sh(t, w1, "cat /root/setting"), "new")
-	want(t, "left of the timer", w.sh(t, w1, leftovers), "")
+	want(t, "left of the guard", w.sh(t, w1, leftovers), "")
 
 	t.Run("a step that restarts the tunnel runs to its end", func(t *testing.T) {
 		w.apply(t, ".#reloads", verdict.ExitFailed) // nobody has seen how it ended
@@ -93,13 +97,22 @@ func TestStepsBehindATunnel(t *testing.T) {
 		has(t, out.Stdout+out.Stderr, "read xxxxxxxxx", "refused xxxxxxxxx")
 		want(t, "reports with the secret", w.sh(t, r.Deployer, "grep -rl swordfish /root/.local/state/deploy-ssh || :"), "")
 	})
-	runWeekly(t, "a killed deployer has cut nobody off", func(t *testing.T) {
+	t.Run("a deployer that goes offline has cut nobody off", func(t *testing.T) {
 		pid, err := start(t.Context(), r, "slow")
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.sh(t, w2, "await 'test -e /root/migrating' && systemctl is-active 'deploy-ssh-*-undo*.service'")
+		w.sh(t, w2, "await 'test -e /root/migrating' && systemctl is-active 'deploy-ssh-*-back.service'")
+		if err := r.Deployer.Unplug(t.Context()); err != nil {
+			t.Fatal(err)
+		}
 		w.sh(t, r.Deployer, "kill -KILL "+pid)
-		w.sh(t, w2, "await '! systemctl is-active deploy-ssh-*-undo*.service' && test ! -e /root/unmigrated")
+		w.sh(t, w2, guardEnds)
+		if err := r.Deployer.Plug(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		got, _ := w.apply(t, ".#slow", 0)
+		want(t, "the next deploy", got, "w2 switched")
+		want(t, "what the steps have left", w.sh(t, w2, "cd /root; echo *migrated"), "migrated")
 	})
 }

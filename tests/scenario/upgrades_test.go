@@ -55,6 +55,7 @@ const upgradesFlake = `{
       unbootable = node "4.0" "no-disk";
       fixed = node "2.0" "good";
       cancelled = node "3.0" "good";
+      killed = node "4.0" "good";
     };
 }
 `
@@ -104,9 +105,18 @@ func TestTyposRollBackAndUpgradesStay(t *testing.T) {
 	run(0, "setsid sh -c 'echo $$ >/root/pid; exec deploy-ssh apply .#cancelled --json' </dev/null >/root/cancelled 2>&1 &")
 	web(0, "timeout 120 sh -c 'until grep -qx 3 shop/schema; do sleep 0.1; done'")
 	run(0, "kill $(cat /root/pid); timeout 60 tail --pid $(cat /root/pid) -s 0.1 -f /dev/null; cat /root/cancelled", "the host keeps the upgrade of shop 2.0 → 3.0")
-	web(0, `rm shop/hold; timeout 60 sh -c 'until ls /run/deploy-ssh/*/keep.result; do sleep 0.1; done'; cat /run/deploy-ssh/*/keep.log
-		systemctl is-active shop && test /run/current-system -ef /nix/var/nix/profiles/system`)
+	const isKept = `rm shop/hold; timeout 90 sh -c 'while systemctl is-active "deploy-ssh-*"; do sleep 0.2; done'; cat /run/deploy-ssh/*/keep.log
+		systemctl is-active shop && test /run/current-system -ef /nix/var/nix/profiles/system && cat shop/schema | grep -x `
+	web(0, isKept+"3")
 	run(0, "deploy-ssh apply .#cancelled")
+
+	t.Log("so does one that is killed")
+	web(0, "touch shop/hold")
+	run(0, "setsid sh -c 'echo $$ >/root/pid; exec deploy-ssh apply .#killed' </dev/null >/root/killed 2>&1 &")
+	web(0, "timeout 120 sh -c 'until grep -qx 4 shop/schema; do sleep 0.1; done'")
+	run(0, "kill -KILL $(cat /root/pid)")
+	web(0, "sleep 3; "+isKept+"4")
+	run(0, "deploy-ssh apply .#killed")
 
 	t.Log("a pull request shows a downgrade and a move before any host refuses them")
 	run(0, `cp -r . /root/pull && cd /root/pull && git init -q && git add . && git -c user.name=Ann -c user.email=ann@example.org commit -qm base &&

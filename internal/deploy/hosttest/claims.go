@@ -117,6 +117,7 @@ var oracleClaims = []oracleClaim{
 	{"the host will not roll back", hearing.good, func(h hearing) bool {
 		return h.says("rolls the host back") || !h.runs || !slices.ContainsFunc(h.m.supervised, func(r *supervisedRun) bool { return r.state == "waiting" })
 	}},
+	{"leaves no guard of steps or profiles", hearing.good, func(h hearing) bool { return !h.m.hasWaitingGuard() || h.m.Faulted || len(h.m.Nodes) > 1 }},
 	{"the host will not reboot by itself", func(h hearing) bool { return h.good() && (h.runs || h.boots) }, func(h hearing) bool { return !h.m.Trial.ticking }},
 	{"leaves nothing of its trial boot", func(h hearing) bool {
 		return h.Verdict != verdict.Unknown && slices.Contains(h.m.site.NodeCalls[h.Node], "stage") && len(h.m.Nodes) == 1

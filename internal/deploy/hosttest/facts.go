@@ -72,6 +72,7 @@ func (m *Machine) Observation(toplevel string, asks bool) string {
 		f.say("run", strings.Join([]string{r.id, r.name, r.state, cmp.Or(r.status, "-"), r.toplevel}, " "))
 		f.sayIf(r.status == "4" && strings.Contains(r.log, "Activation script snippet"), "faulty-activation", r.id)
 	}
+	m.sayGuards(&f)
 	if note := cmp.Or(m.Unproven, m.unseenBoot()); note != nil {
 		f.say("baseline", note.Before+" "+strings.Join(note.Systems, " "))
 		f.say("baseline-failed", note.FailedUnits...)
@@ -169,6 +170,7 @@ func (m *Machine) withoutSystem() string {
 	if m.OS == "" {
 		f.say("nixos", "yes")
 		f.say("hold", m.sayHold())
+		m.sayGuards(&f)
 	}
 	f.say("open-step", m.OpenSteps...)
 	return f.String() + m.identified()

@@ -112,6 +112,9 @@ func (m *Node) meets(event string, late bool) {
 		for _, r := range m.supervised {
 			m.giveUp(r)
 		}
+		for _, g := range m.guards {
+			m.decideOnEvidence(g)
+		}
 	case FaultLastLogin:
 		m.LockedOut, m.cutsLogin = true, true
 	case FaultNoUnits:

@@ -51,6 +51,9 @@ func (m *Node) takeHold() error {
 		m.trespassed = m.OS == "" && !m.NonRoot // only root on NixOS can take the lock
 		return nil
 	}
+	if m.Lock.ID == v["hold_id"]+"-guard" && m.held() {
+		return nil
+	}
 	if h := m.Lock; h.ID != "" && h.ID != v["hold_id"] && !strings.HasPrefix(fmt.Sprint(h.ID, " ", h.Until.Unix(), "."), v["hold_after"]) {
 		return errTaken
 	}
@@ -63,12 +66,32 @@ func (m *Node) takeHold() error {
 	return nil
 }
 
+// seizeHold gives the lock to the guard of a deploy, until the returned function is called.
+func (m *Machine) seizeHold(deploy string) (giveBack func()) {
+	earlier := m.Lock
+	m.Lock = Lock{ID: deploy + "-guard", Who: "{}", Until: m.Now.Add(24 * time.Hour)}
+	return func() {
+		switch {
+		case m.Lock.ID != deploy+"-guard":
+		case earlier.ID != deploy:
+			m.Lock.Until = time.Time{}
+		case earlier.Until.IsZero():
+			m.Lock = earlier
+		default:
+			m.Lock = Lock{ID: deploy, Who: earlier.Who, Until: m.Now.Add(15 * time.Second)}
+		}
+	}
+}
+
 // EndedProcess has an id above the largest that a kernel gives.
 var EndedProcess = strings.Split(process.Name(), ":")[0] + ":2147483647"
 
 func (m *Node) ownsHold() bool { return m.Lock.ID != "" && m.Lock.ID == m.prelude["hold_id"] }
 
 func (m *Node) renewHold() {
+	if !m.Disconnected {
+		m.hearDeployer()
+	}
 	if m.ownsHold() && !m.Lock.Until.IsZero() {
 		m.Lock.Until = time.Now().Add(m.prelude.seconds("hold_lease"))
 	}
@@ -83,7 +106,7 @@ func (m *Node) releaseHold() {
 // guard checks the hold ahead of a call that writes.
 func (m *Node) guard(call string) error {
 	verb, _, _ := strings.Cut(call, " ")
-	if !slices.Contains([]string{"do", "undo", "close", "remember", "place", "settle", "restore", "tidy", "reboot", "rebooted", "doubt", "stage", "clear"}, verb) {
+	if !slices.Contains([]string{"do", "undo", "close", "remember", "place", "settle", "restore", "tidy", "reboot", "rebooted", "doubt", "stage", "clear", "guard"}, verb) {
 		return nil
 	}
 	err := m.takeHold()

@@ -56,6 +56,9 @@ type Machine struct {
 	Unproven, accepted, UnseenReboot *Baseline
 	activated                        string
 	supervised                       []*supervisedRun
+	// guards are those that began with steps or profiles, and Rescue has the lines of the last one's record.
+	guards []*actionGuard
+	Rescue []string
 
 	// OpenSteps are the lines of the open steps, and FailedBeforeSteps the units that it keeps with them.
 	OpenSteps, FailedBeforeSteps []string
@@ -74,6 +77,8 @@ type Machine struct {
 	SwitchTime, InstallTime, RebootTime time.Duration
 	// down says that it is booting, and LockedOut that it lets nobody in until the next boot.
 	down, LockedOut bool
+	// lockedOutBy is the step that has caused that.
+	lockedOutBy string
 	// BadKey says that sshd was restarted with a secret with which it lets nobody in.
 	BadKey bool
 	// DropsPackets says that a login that fails gets no answer, and so hangs until its time limit.
@@ -209,7 +214,7 @@ func (m *Machine) Reboot() {
 	m.losesSecrets()
 	m.agenda, m.supervised, m.Unproven, m.accepted, m.activated = nil, nil, nil, nil, ""
 	m.halfway, m.UnmadeEntry, m.LockedOut, m.down = false, "", false, true
-	m.BadKey = false
+	m.BadKey, m.guards, m.lockedOutBy = false, nil, ""
 	for _, p := range m.Profiles {
 		p.cutRuns()
 	}

@@ -95,6 +95,7 @@ func (m *Node) exchange(ctx context.Context, call string, effect func() error) (
 	m.Update(func() {
 		if err = errGone; !m.Disconnected {
 			m.site.saw(m.Name, call)
+			m.hearDeployer()
 			asksWho := call == "identify" || call == "probe" || (call == "" && m.Watched)
 			m.strayed = m.strayed || m.knownAs != "" && m.knownAs != m.ID && !asksWho
 			if err = errDenied; !m.FailsNextCall {
@@ -218,7 +219,7 @@ func (m *Node) login(ctx context.Context) (_ remote.Connection, err error) {
 			case script.Runs(ProbeScripts + "identify.sh"):
 				answer = strings.TrimSpace(m.identified())
 			case vars["boot_id"] == m.BootID():
-				answer = m.confirm(vars["id"])
+				answer = m.confirm(vars["id"], vars["lock"])
 			}
 			m.turnedAway, m.untested = false, ""
 		})

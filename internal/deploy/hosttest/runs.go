@@ -25,6 +25,9 @@ type supervisedRun struct {
 	tries       int
 	// log is its output, and result what log.sh says about its end.
 	log, result string
+	// holder is the deploy under whose lock a guard was started, and atEnd gives that lock back.
+	holder string
+	atEnd  func()
 }
 
 func (r *supervisedRun) over() bool { return r.state == "ended" || r.state == "confirmed" }
@@ -33,6 +36,9 @@ func (r *supervisedRun) over() bool { return r.state == "ended" || r.state == "c
 func (r *supervisedRun) end(status int, more string) {
 	r.state, r.status, r.locks = "ended", strconv.Itoa(status), false
 	r.result = fmt.Sprintf("ended yes\nservice-result success\nexit-code exited\nexit-status %d\n%stries %d\n", status, more, r.tries)
+	if r.atEnd != nil {
+		r.atEnd()
+	}
 }
 
 // did notes that the run has changed the machine, for the oracle.
@@ -48,7 +54,16 @@ func (m *Machine) runOf(id, name string) *supervisedRun {
 			return r
 		}
 	}
+	if g := m.guardOf(id); g != nil && name == "back" {
+		return g.supervisedRun
+	}
 	return nil
+}
+
+// hasEndedActivation is true for a guard that has none, too.
+func (m *Machine) hasEndedActivation(id string) bool {
+	test := m.runOf(id, "test")
+	return test == nil || test.over()
 }
 
 // StartRun is start.sh up to the unit's start. It returns what the script says if no run begins.
@@ -59,6 +74,9 @@ func (m *Machine) StartRun(by *Node, session Vars) (refusal string) {
 		return ""
 	case session.is("again") && m.Running != session["running"]:
 		return "superseded yes\n"
+	}
+	if earlier := strings.TrimPrefix(session["settles"], "/run/deploy-ssh/"); m.order("settle", earlier) == "acted" {
+		return "not-scheduled the steps before it had cut the host off\n"
 	}
 	if session.is("accepts") {
 		m.accept(id)
@@ -77,7 +95,7 @@ func (m *Machine) StartRun(by *Node, session Vars) (refusal string) {
 	r := &supervisedRun{id: id, name: name, toplevel: toplevel, state: "running", vars: vars, limit: session.seconds("limit"), by: by}
 	m.supervised = append(m.supervised, r)
 	if session["back_unit"] != "" {
-		back := &supervisedRun{id: id, name: "back", toplevel: session["old"], state: "waiting", by: by}
+		back := &supervisedRun{id: id, name: "back", toplevel: session["old"], state: "waiting", by: by, holder: m.Lock.ID}
 		back.vars = inputsOf(session["back_script"])
 		m.supervised = append(m.supervised, back)
 		m.awaitConfirmation(r, back, time.Duration(session.number("settle"))*time.Millisecond)
@@ -97,25 +115,25 @@ func (m *Machine) awaitConfirmation(test, back *supervisedRun, settle time.Durat
 
 // giveUp lets a way back begin that waits for a login.
 func (m *Machine) giveUp(back *supervisedRun) {
-	if back.state == "waiting" && m.runOf(back.id, "test").over() {
+	if back.state == "waiting" && m.hasEndedActivation(back.id) {
 		back.state = "running"
 		m.try(back)
 	}
 }
 
 // confirm is confirm.sh.
-func (m *Machine) confirm(id string) (answer string) {
+func (m *Machine) confirm(id, lock string) (answer string) {
 	answer = "confirmed"
 	for _, back := range m.supervised {
-		test, own := m.runOf(back.id, "test"), back.id == id
+		own := back.id == id
 		switch {
-		case back.name != "back" || back.state == "confirmed" || !own && (back.over() || !test.over()):
+		case back.name != "back" || back.state == "confirmed" || !own && (back.over() || !m.hasEndedActivation(back.id)):
+		case back.state == "waiting" && !own && m.Lock.ID != lock:
 		case back.state == "waiting":
-			back.end(0, "")
-			back.state, back.status = "confirmed", ""
+			back.settle()
 		case own:
 			answer = "back"
-		case answer == "confirmed" && (m.Running == test.toplevel || m.Running == back.toplevel):
+		case answer == "confirmed" && (m.Running == back.vars["undone"] || m.Running == back.toplevel):
 			answer = "taken-back"
 		}
 	}
@@ -143,6 +161,7 @@ func (m *Machine) try(r *supervisedRun) {
 		m.makeEntry(r)
 	case r.name == "test":
 		earlier := m.Unproven
+		m.Rescue = nil
 		m.baseline(r)
 		m.stamp(r)
 		m.activate(r)
@@ -153,6 +172,7 @@ func (m *Machine) try(r *supervisedRun) {
 		r.log = "Error: somebody has switched to another system meanwhile, so the host stays there\n"
 		r.end(76, "")
 	default:
+		r.atEnd = m.seizeHold(r.holder)
 		if r.vars["restore"] != "" {
 			m.restoreSecrets(r.toplevel)
 			m.BadKey = m.BadKey && m.SecretStates["sshd"] == host.SecretSame
@@ -170,7 +190,9 @@ func (m *Machine) activate(r *supervisedRun) {
 		return
 	}
 	r.locks, r.log, m.halfway = true, "activating the configuration...\n", false
-	r.did(didActivate)
+	if r.name != "back" || r.toplevel != m.Running { // the guard of a rotation activates the running system again
+		r.did(didActivate)
+	}
 	if flaw == FlawEarly {
 		r.log += "Failed to run activate script " + Private + "\n"
 		r.end(2, "reached "+m.Running+"\n")
@@ -181,7 +203,7 @@ func (m *Machine) activate(r *supervisedRun) {
 	}
 	if m.Crashes {
 		m.Reboots++
-		m.supervised = nil
+		m.supervised, m.guards = nil, nil
 		return
 	}
 	if r.limit > 0 && takes > r.limit {

@@ -125,6 +125,16 @@ func (m *Node) understand(script remotetest.Script, f *factLines, status *int, o
 	switch script.Programs[0] {
 	case ActivateScripts + "nologin.sh", "deploy/edited.sh", "deploy/trouble.sh", ProbeScripts + "unstarted.sh":
 		return "", func() {}
+	case ActivateScripts + "give.sh":
+		return "guard", func() { f.WriteString(m.give(vars) + "\n") }
+	case ActivateScripts + "order.sh":
+		return vars["order"] + "-guard", func() {
+			for id := range strings.FieldsSeq(vars["ids"]) {
+				f.WriteString(m.order(vars["order"], id) + "\n")
+			}
+		}
+	case ActivateScripts + "forgetundos.sh":
+		return "", func() { m.Rescue = nil }
 	case "deploy/revive.sh":
 		return "revive", m.revive
 	case "deploy/match.sh":

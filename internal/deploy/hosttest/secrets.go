@@ -75,6 +75,9 @@ func (s Secrets) Settle(ctx context.Context, _ placement.Host, how placement.Set
 		if len(all.Restarted) > 0 {
 			s.risks("the restart of units with new secrets")
 		}
+		if len(all.Restarted) > 0 && how.Timer != "" {
+			s.guardRestarts(how.Timer)
+		}
 		replaced := s.KeptSecrets["sshd"] == host.SecretChanged || s.KeptSecrets["sshd"] == host.SecretMissing
 		s.BadKey = s.SecretStates["sshd"] == host.SecretSame && (s.BadKey || replaced)
 		var f factLines

@@ -18,6 +18,7 @@ import (
 //	&          it has an action that isn't begun, because another deploy is at work
 //	@          it has an action during which the host reboots
 //	^          it has an action after which nobody can log in
+//	=          it has an action that also ends the open connection
 //	$          it has an action that breaks a unit
 //	+          it has an action that repairs all units
 //	/          it has an undo
@@ -35,7 +36,7 @@ func ParseSteps(text string) []nodemap.Step {
 		if !guarded {
 			rest = word
 		}
-		name := strings.TrimRight(rest, "?!-~#%&@^$+/<*>")
+		name := strings.TrimRight(rest, "?!-~#%&@^=$+/<*>")
 		s := nodemap.Step{Name: name}
 		if guarded {
 			s.When = is(guard)
@@ -58,6 +59,8 @@ func ParseSteps(text string) []nodemap.Step {
 				s.Run = nodemap.Command{Words: []string{"lose"}}
 			case '^':
 				s.Run = nodemap.Command{Words: []string{"lock out"}}
+			case '=':
+				s.Run = nodemap.Command{Words: []string{"cut off"}}
 			case '$':
 				s.Run = nodemap.Command{Words: []string{"break"}}
 			case '+':

@@ -11,6 +11,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
@@ -163,7 +164,10 @@ func (h Steps) act(step nodemap.Step) error {
 		h.Checks[step.Name] = true
 	case "nothing":
 	case "lock out":
-		h.LockedOut = true
+		h.LockedOut, h.lockedOutBy = true, step.Name
+	case "cut off":
+		h.LockedOut, h.lockedOutBy, h.Disconnected = true, step.Name, true
+		return &remote.Error{Kind: remote.Lost, Doing: "cutting off", Words: "gone"}
 	case "break":
 		h.FailUnit("db.service") // which the secret db restarts
 	case "repair":
@@ -186,14 +190,10 @@ func (h Steps) Undo(ctx context.Context, step nodemap.Step, output io.Writer) (e
 		panic("the step " + step.Name + " has no undo")
 	}
 	undo := func() error {
-		if h.Checks["stuck"] {
-			return message.Quoting("exit status 2", Private)
+		if err := h.undoStep(step.Name); err != nil {
+			return err
 		}
-		if step.Run.Words[0] == "lock out" {
-			h.LockedOut = false
-		}
-		h.Checks[step.Name], h.undone = false, append(h.undone, step.Name)
-		if h.stays = slices.DeleteFunc(h.stays, func(name string) bool { return name == step.Name }); !h.Disconnected {
+		if !h.Disconnected {
 			h.forget(step.Name)
 		}
 		return ctx.Err()
@@ -211,6 +211,19 @@ func (h Steps) Undo(ctx context.Context, step nodemap.Step, output io.Writer) (e
 	return err
 }
 
+// undoStep does what the undo of a step does.
+func (m *Node) undoStep(name string) error {
+	if m.Checks["stuck"] {
+		return message.Quoting("exit status 2", Private)
+	}
+	if m.lockedOutBy == name {
+		m.LockedOut, m.lockedOutBy = false, ""
+	}
+	m.Checks[name], m.undone = false, append(m.undone, name)
+	m.stays = slices.DeleteFunc(m.stays, func(stays string) bool { return stays == name })
+	return nil
+}
+
 func (h Steps) Contents(_ context.Context, files []nodemap.Put) ([]action.Content, error) {
 	var paths []string
 	all := make([]action.Content, len(files))
@@ -222,9 +235,8 @@ func (h Steps) Contents(_ context.Context, files []nodemap.Put) ([]action.Conten
 	return all, nil
 }
 
-// SetTimer is settimer.sh. The timer never runs out.
-func (h Steps) SetTimer(ctx context.Context, _ nodemap.Step, _ time.Duration) ([]action.TimerUndo, error) {
-	return nil, h.seam(ctx, "timer", ctx.Err)
+func (h Steps) Undoable(step nodemap.Step) (activate.Undoable, error) {
+	return activate.Undoable{Kind: activate.StepCommand, Name: step.Name, Undo: strings.Join(step.Undo.Words, " ")}, nil
 }
 
 func (h Steps) Remember(ctx context.Context) error {

@@ -34,6 +34,8 @@ func (p *Plan) Awaited() (what string, limit time.Duration) {
 	case p.Preceded:
 		return "another deploy", budget
 	case p.End != nil && (p.End.Verdict == verdict.Unusable || p.End.Verdict == verdict.Stale): // no wait mends that
+	case h.Hold != nil && h.Hold.IsGuard() && !p.TakesOver():
+		return h.Hold.String(), max(budget, guardWait)
 	case h.Hold != nil && !p.TakesOver() && !p.Nested:
 		return h.Hold.String(), budget
 	// That of a killed deploy, or of a program that takes no hold. Which steps are due depends on what the host runs
@@ -41,13 +43,15 @@ func (p *Plan) Awaited() (what string, limit time.Duration) {
 	case activation >= 0 && p.HasSteps() && p.End == nil && !p.StopsSwitch():
 		r := h.Runs[activation]
 		return "run " + r.ID + ", which activates " + r.System, min(activationWait, cmp.Or(p.Settings.SwitchLimit(), activationWait))
+	case len(p.AbandonedGuards()) > 0:
+		return "the guard of an earlier deploy", max(budget, guardWait)
 	}
 	return "", 0
 }
 
 // TakesOver reports whether the deploy takes the host from one that holds it.
 func (p *Plan) TakesOver() bool {
-	return p.Host.Hold != nil && !p.Nested && (p.Orphaned || p.Rollback != nil && p.Rollback.TakeOver)
+	return p.Host.Hold != nil && !p.Nested && (p.Orphaned || p.ForcesUnlock())
 }
 
 // BesideAnother reports whether another deploy, or an activation that it has left behind, was still at work on the host when this

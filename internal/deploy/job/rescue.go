@@ -36,7 +36,7 @@ func (p *Plan) BehindOwnSwitch() bool {
 
 // StopsSwitch reports whether the run stops that earlier activation, as rollback --force-unlock does.
 func (p *Plan) StopsSwitch() bool {
-	return p.Rollback != nil && p.Rollback.TakeOver && p.SystemDue && p.BehindOwnSwitch()
+	return p.ForcesUnlock() && p.SystemDue && p.BehindOwnSwitch()
 }
 
 // Refuge is the system to which the rollback timer returns a host; empty for none. It is never one whose switch this run has stopped.

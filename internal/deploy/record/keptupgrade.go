@@ -42,15 +42,21 @@ type Cancelled struct{}
 
 func (Cancelled) assess(*Record) finding { return finding{} }
 
-// MayLeaveUpgrade reports whether an interrupt has left an activation running that could do without its test login and get its boot
-// entry, as far as the record shows. A lost connection, new secrets or an accepted lock-out leave too much doubt.
-func (r Outcome) MayLeaveUpgrade() bool {
+// MayKeepUpgrade reports whether the activation could do without its test login and get its boot entry, as far as the record
+// shows before it. New secrets or an accepted lock-out leave too much doubt.
+func (r Outcome) MayKeepUpgrade() bool {
 	p := r.plan
-	e, _ := last[Activated](r.Record)
-	isLeftRunning := r.End().Cause.Kind == cause.SwitchLeftRunning && r.Phase() == job.Switch && e.Return == nil && !e.Run.Seen
 	makesEntry := p.Takes(job.Finalize) && p.Rollback == nil && !p.Trial.On && !r.MayNotBoot(lastOrZero[Inspection](r.Record))
-	mayLockOut := e.Run.Reconnects > 0 || r.Secrets().involved() || slices.ContainsFunc(r.Dangers(), danger.Danger.CutsOff)
-	return isLeftRunning && e.Confirm > 0 && e.Old == e.From.Running && makesEntry && !mayLockOut
+	mayLockOut := r.Secrets().involved() || slices.ContainsFunc(r.Dangers(), danger.Danger.CutsOff)
+	return r.Phase() == job.Switch && makesEntry && !mayLockOut
+}
+
+// MayLeaveUpgrade reports whether an interrupt has left such an activation running, over a connection that was never lost.
+func (r Outcome) MayLeaveUpgrade() bool {
+	e, _ := last[Activated](r.Record)
+	isLeftRunning := r.End().Cause.Kind == cause.SwitchLeftRunning && e.Return == nil && !e.Run.Seen
+	hasGuard := e.Confirm > 0 && e.Old == e.From.Running
+	return isLeftRunning && hasGuard && e.Run.Reconnects == 0 && r.MayKeepUpgrade()
 }
 
 // UpgradeLeft names the major upgrades that the host was asked to keep.

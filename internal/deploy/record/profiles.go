@@ -28,7 +28,7 @@ type ProfileRun struct {
 	// Log has the last lines of the activation.
 	Log     []string
 	Failure *cause.Failure
-	// CutOff says that the host's timer has activated the old generation. After is then the profile at the end of that.
+	// CutOff says that the host's guard has activated the old generation. After is then the profile at the end of that.
 	CutOff bool
 }
 

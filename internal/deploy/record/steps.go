@@ -284,9 +284,12 @@ func (r Outcome) IsOnlyUnwell() bool {
 // AfterSteps names the test login that follows steps on the host.
 const AfterSteps = "the steps"
 
-// LockOutUndos are the steps to undo if that login fails, the last one first. The new system may need what the steps in
-// `before` have done, so those count only if the deploy has changed nothing else.
+// LockOutUndos are the steps to undo if that login fails on a host that can have no guard, the last one first. The new system may
+// need what the steps in `before` have done, so those count only if the deploy has changed nothing else.
 func (r Steps) LockOutUndos() (due []nodemap.Step) {
+	if r.plan.CanHaveGuard() {
+		return nil
+	}
 	for _, t := range slices.Backward(r.Taken()) {
 		step, _ := r.job.Step(t.Name)
 		canUndo := t.Changed && t.State != steps.Undone && step.HasUndoOnHost()
@@ -295,17 +298,6 @@ func (r Steps) LockOutUndos() (due []nodemap.Step) {
 		}
 	}
 	return due
-}
-
-// LoginRegained says that a test login has succeeded after those undos. Failure is that of the login before them.
-type LoginRegained struct{ Failure *cause.Failure }
-
-func (e LoginRegained) assess(r *Record) finding {
-	why := message.Of("after "+AfterSteps+": ", loginFailure(e.Failure, false), "\nlogins work again since the steps on the host were undone")
-	if end := r.End(); end != nil { // a step has failed, and may ask for a rollback
-		return finding{detail: end.Reason.Whole(), notes: message.Notes{why}}
-	}
-	return ends(verdict.AfterFailed, why).because(cause.StepsUndone)
 }
 
 func (r Steps) drains(name string) bool {

@@ -88,7 +88,7 @@ func (r Steps) Undo() (due []nodemap.Step, stay []host.OpenStep) {
 		}
 	}
 	for _, step := range slices.Backward(slices.Concat(p.Node.Before, p.Node.After)) {
-		if slices.Contains(open, step.Name) && !slices.Contains(r.Undone(), step.Name) && (!step.Undo.IsZero() || step.Put != nil) {
+		if slices.Contains(open, step.Name) && !r.isUndone(step.Name) && (!step.Undo.IsZero() || step.Put != nil) {
 			due = append(due, step)
 		}
 	}
@@ -160,6 +160,16 @@ func (r Steps) Undone() (names []string) {
 	return names
 }
 
+// isUndone reports whether this deploy has undone a step, or an earlier deploy's guard has and this one has not taken it again.
+func (r Steps) isUndone(name string) bool {
+	if slices.Contains(r.Undone(), name) {
+		return true
+	}
+	h, taken := r.plan.Host, find(r.Taken(), name)
+	wasUndone := slices.ContainsFunc(h.OpenSteps, func(s host.OpenStep) bool { return s.Name == name && h.Rescue.HasUndone(s) })
+	return wasUndone && (taken == nil || !taken.Changed)
+}
+
 // StepsReverted follows the undos of [Revert].
 type StepsReverted struct {
 	// Stay are the steps that stay open. The last Held of them would have been undone on a healthy host; Why says what ails this one.
@@ -226,8 +236,18 @@ func (r Steps) goneNote(open []string) string {
 
 // leftOpen names those steps of the map that stay as they are, and what to do about them.
 func (r Steps) leftOpen(open []string) string {
-	if open = slices.DeleteFunc(slices.Clone(open), func(name string) bool { return !r.inMap(name) }); len(open) == 0 {
-		return ""
+	open = lists.Filter(open, r.inMap)
+	undone := lists.Filter(open, r.isUndone)
+	open = lists.Without(open, undone)
+	who, takenAgain := "the next deploy", ""
+	if r.job.NoSteps {
+		who = "a deploy without --no-steps"
+	}
+	if len(undone) > 0 {
+		takenAgain = "undone: " + quoted(undone) + "; " + who + " takes them again"
+	}
+	if len(open) == 0 {
+		return takenAgain
 	}
 	var commands []string
 	for _, name := range slices.Backward(open) {
@@ -235,15 +255,13 @@ func (r Steps) leftOpen(open []string) string {
 		case r.mayRunSystemOf(name): // the undo would take away what that system needs, such as its migrated data
 		case r.plan.Excluded(name):
 			commands = append(commands, fmt.Sprintf("if you know that %q ran (the host says so, but the step's when condition may exclude this node), then %s", name, r.byHand(step)))
-		case !step.Undo.IsZero() && !slices.Contains(r.Undone(), name):
+		case !step.Undo.IsZero():
 			commands = append(commands, r.byHand(step))
 		}
 	}
-	who := "the next deploy"
-	if r.job.NoSteps {
-		who = "a deploy without --no-steps"
-	}
-	return "unfinished steps: " + quoted(open) + "; " + who + " finishes them" + prefixed(", or, once the host is healthy, you can undo them by hand:\n", strings.Join(commands, "\n"))
+	unfinished := "unfinished steps: " + quoted(open) + "; " + who + " finishes them"
+	byHand := prefixed(", or, once the host is healthy, you can undo them by hand:\n", strings.Join(commands, "\n"))
+	return unfinished + byHand + prefixed("\n", takenAgain)
 }
 
 // mayRunSystemOf reports whether the host may be running the system that an open step was for.

@@ -59,8 +59,9 @@ func (r Readings) describe(s *report.Status) {
 	r.findFailedUnits(s)
 	findUnits(s, p.Assessment)
 	if holder(p) == nil { // nobody is known to be at these steps; a switch can outlive the deployer that would finish them
-		findNamed(s, faultIn(s), "unfinished steps: ", verdict.StepNames(s.OpenSteps))
+		findNamed(s, faultIn(s), "unfinished steps: ", verdict.StepNames(s.UnfinishedSteps()))
 	}
+	findUndos(s)
 	r.findFailure(s)
 	r.findBoot(s)
 	findSystem(s, p.Assessment, differences)
@@ -107,6 +108,16 @@ func findDeploy(s *report.Status, p *job.Plan) {
 		if s.LastRun != nil && s.LastRun.State == "waiting" {
 			s.Find(report.Deploying, "will roll back"+whenTimerFires(p.Host)+" unless you apply again")
 		}
+	case len(p.Host.Guards) > 0:
+		s.Find(report.Deploying, "an unfinished deploy is still guarded; apply again")
+	}
+}
+
+// findUndos adds what the guard has undone. Its steps stay due, and so the host has drifted.
+func findUndos(s *report.Status) {
+	findNamed(s, report.Drifted, "steps undone by the guard: ", verdict.StepNames(s.UndoneSteps()))
+	if s.LastRescue().HasUndos() {
+		s.Notes = append(s.Notes, s.RescueNote().Whole())
 	}
 }
 
@@ -212,7 +223,7 @@ func findSystem(s *report.Status, a verdict.Assessment, differences []verdict.Di
 		if d.Kind == verdict.BootActivationFailed || d.Kind == verdict.SecretsUndecrypted {
 			findFault(s, d.String())
 		} else if !slices.Contains([]verdict.Kind{verdict.RunsAnother, verdict.BootsAnother, verdict.SwitchUnderWay, verdict.StepsOpen, verdict.SecretsDiffer,
-			verdict.ActivationUnproven, verdict.LoaderFailed}, d.Kind) {
+			verdict.StepsUndone, verdict.ActivationUnproven, verdict.LoaderFailed}, d.Kind) {
 			findFault(s, verdict.Difference{Kind: d.Kind}.String())
 		}
 	}

@@ -20,6 +20,9 @@ read_decision() {
     fi
 }
 
+# guards_only_actions FOLDER: whether the guard there has only steps and profiles to undo, and no switch or restarts.
+guards_only_actions() { [ -d "$1/actions" ] && [ ! -L "$1/test.began" ]; }
+
 # hides_fault FOLDER STATUS: whether an activation has failed in a way that its exit status doesn't show. A failed unit turns the
 # status 2 of a failed activation script into 4.
 hides_fault() {
@@ -58,6 +61,7 @@ say_run() {
 deploys() {
     local folder name
     for folder in /run/deploy-ssh/*/; do
+        ! guards_only_actions "$folder" || continue
         for name in test boot dry-activate back; do
             [ ! -e "$folder$name.sh" ] || say_run "${folder%/}" "$name"
         done

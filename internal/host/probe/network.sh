@@ -56,7 +56,7 @@ END
 # system runs, whose port and address may rightly differ. After a switch, the path of this very login is what counts.
 describe_network() {
     local link address origin kind route variable
-    local had_route='' had_sshd='' had_link='' had_address='' had_origin='' had_port='' had_peer='' had_uplinks='' had_rescue=''
+    local had_route='' had_sshd='' had_link='' had_address='' had_origin='' had_port='' had_peer='' had_peer_port='' had_uplinks='' had_rescue=''
     if default_route 4 >/dev/null; then had_route=4; elif default_route 6 >/dev/null; then had_route=6; fi
     read_login
     while read -r link address origin; do
@@ -75,6 +75,7 @@ END
         had_origin=
         ! runs_sshd || had_sshd=1
     else
+        had_peer_port=$login_peer_port
         [ ! -L /run/systemd/units/invocation:rescue.service ] || had_rescue=1
         ! listens "$login_address" "$login_port" || had_port=$login_port # Tailscale SSH has no socket
         [ -n "$login_port" ] || ! runs_sshd || had_sshd=1
@@ -83,7 +84,8 @@ END
         case $route in '' | local* | *' via '*) ;; *) ! is_uplink "$had_link" || had_route= ;; esac
     fi
     for variable in "had_route=$had_route" "had_sshd=$had_sshd" "had_link=$had_link" "had_address=$had_address" "had_origin=$had_origin" \
-        "had_port=$had_port" "had_peer=$had_peer" "had_uplinks=$had_uplinks" "had_rescue=$had_rescue" "login_address=$login_address"; do
+        "had_port=$had_port" "had_peer=$had_peer" "had_peer_port=$had_peer_port" "had_uplinks=$had_uplinks" \
+        "had_rescue=$had_rescue" "login_address=$login_address"; do
         case $variable in *"'"*) variable=${variable%%=*}= ;; esac
         printf "%s='%s'\n" "${variable%%=*}" "${variable#*=}"
     done

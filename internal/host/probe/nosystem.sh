@@ -1,5 +1,5 @@
 # Reads a host whose NixOS system is not ours to deploy, or that has none. It needs no root, no /proc and no GNU tools.
-# uses: say.sh hold.sh isnixos.sh origin.sh ownsteps.sh
+# uses: say.sh guards.sh hold.sh isnixos.sh origin.sh ownsteps.sh
 
 [ ! -r /nix/var/deploy-ssh-version ] || say state-version "$(head -n 1 /nix/var/deploy-ssh-version)"
 say no-system yes
@@ -13,6 +13,8 @@ done
 # A system shows which node's machine this is, and a deploy of it may be under way.
 if is_nixos && [ -e /run/current-system ]; then
     say_hold
+    say_guards
+    say_rescue
     origin_of "$(readlink -f /run/current-system)"
     [ ! -r /run/current-system/etc/hostname ] || say system-hostname "$(head -n 1 /run/current-system/etc/hostname)"
 fi

@@ -1,7 +1,7 @@
 # Reads what this host is, runs and boots. It makes no connection, writes only in say_boot_log, and leaves out what it can't read.
 # Each process costs a millisecond, and whole fleets are probed at once, so the shell reads files itself where it can.
 # uses: root.sh say.sh systems.sh hold.sh links.sh failures.sh switches.sh specialisations.sh origin.sh deploys.sh steps.sh
-# uses: secrets.sh oldsecrets.sh bootentry.sh isnixos.sh nix.sh notes.sh store.sh
+# uses: secrets.sh oldsecrets.sh bootentry.sh isnixos.sh nix.sh notes.sh store.sh guards.sh
 # optional: has_just_booted - set to read the boot's log even if something has been activated since
 # global: rest_of_host - what observe_rest has printed; set by observe
 
@@ -36,6 +36,7 @@ observe_rest() {
     [ "$current" = "$in_profile" ] || origin_of "$current" /run/current-system
     origin_of "$in_profile" /nix/var/nix/profiles/system
     deploys
+    say_guards
     say_rescue
     say_baseline
     steps_below "$root"
@@ -127,12 +128,6 @@ say_tools() {
         printf 'tool-%s ' $tool
         command -v $tool
     done
-}
-
-# say_rescue: prints what the rollback timer has noted about its last rescue.
-say_rescue() {
-    local line
-    [ ! -f /nix/var/deploy-ssh-rescue ] || head -n 40 /nix/var/deploy-ssh-rescue | while IFS= read -r line; do say rescue "$line"; done
 }
 
 # say_baseline: prints the units that had failed before an activation that has not ended well.

@@ -40,11 +40,20 @@ func (s *Session) Run(ctx context.Context, script remote.Script) error {
 
 // Reopen replaces a lost connection. It doesn't try again after a refused host key or login, or another machine.
 func (s *Session) Reopen(ctx context.Context) error {
-	err := s.reopenWithin(ctx, max(s.Outage, min(ReconnectLimit, s.patience())))
+	if s.outage > 0 {
+		s.onOutage()
+	}
+	err := s.reopenWithin(ctx, max(s.outage, min(ReconnectLimit, s.patience())))
 	if err != nil {
-		s.Outage = 0
+		s.outage = 0
 	}
 	return err
+}
+
+// ExpectOutage says how long the host may need to repair a lost connection by itself. [Session.Reopen] calls announce and waits
+// that long, but in vain only once.
+func (s *Session) ExpectOutage(limit time.Duration, announce func()) {
+	s.outage, s.onOutage = limit, announce
 }
 
 func (s *Session) patience() time.Duration { return cmp.Or(s.Patience, ReconnectLimit) }

@@ -50,9 +50,9 @@ type Session struct {
 	Target
 	// Remote runs things on the host; nil without a connection.
 	Remote *remote.Runner
-	// Outage is how long the host may need to repair a lost connection by itself. [Session.Reopen] waits that long, but in vain only once.
-	Outage time.Duration
 
+	outage      time.Duration // see [Session.ExpectOutage]
+	onOutage    func()
 	rules       Rules
 	machines    *machines
 	position    int                            // in the list

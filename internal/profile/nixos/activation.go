@@ -23,10 +23,20 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 	r.ID, r.Generation = id, p.Destination.Generation
 	r.FreshBaseline, r.Settle, r.Limit = !verdict.Unproven(from), p.Settings.SettleTime(), p.SwitchLimit()
 	r.Failing, r.Inherited = from.Failing(), p.Inherited(from)
-	s.setTimer(&r, p.Refuge(from))
+	if old := p.Refuge(from); old != "" && !p.Here {
+		s.guard(&r, old)
+	} else {
+		r.Old = old
+	}
+	if s.KeepsUpgrade && r.Old == from.Running {
+		r.Keeps = new(s.lateEntry())
+	}
 	if other := from.ActiveRun(host.Activating, r.Toplevel); other != nil && !p.StopsSwitch() {
 		// Somebody else's deploy of the same system: its result is as good as ours.
 		r.ID, r.Attach, r.Confirm = other.ID, true, 0
+		if !s.settleSteps(ctx) {
+			return
+		}
 	}
 	// The run of our boot entry has our own id, so it can't accept another deploy's activation.
 	e := record.Activated{From: from, ID: r.ID, Followed: r.Attach, Confirm: r.Confirm, Old: r.Old, Accepts: s.Record.System().EntryFollows() && !r.Attach}
@@ -70,16 +80,23 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 	}
 }
 
-// setTimer gives a run the rollback timer that returns to the system old, if there is one.
-func (s *System) setTimer(r *activate.Run, old string) {
+// guard gives a run the settings of a guard that returns to the system old.
+func (s *System) guard(r *activate.Run, old string) {
 	p := s.Record.Plan()
-	if r.Old = old; r.Old != "" && !p.Here {
-		r.Confirm, r.Restore = p.Settings.ConfirmTime(), s.Secrets.RestoreScript(r.Old)
-		r.User, _ = s.Session.Login()
-		r.Stuck = p.StuckTime()
-		r.NoReboot = p.NoRescueReboot()
-		r.Window += r.RescueTime() // nobody may reach the host until then
+	r.Old, r.Confirm, r.Restore = old, p.Settings.ConfirmTime(), s.Secrets.RestoreScript(old)
+	r.User, _ = s.Session.Login()
+	r.Stuck = p.StuckTime()
+	r.NoReboot = p.NoRescueReboot()
+	r.Window += r.RescueTime() // nobody may reach the host until then
+}
+
+// settleSteps takes the place of a run's start where the switch needs none, and reports whether the deploy goes on. The system
+// may need the work of the steps before it.
+func (s *System) settleSteps(ctx context.Context) bool {
+	if err := s.Guard.Settle(ctx); err != nil {
+		return s.Record.Add(record.Unsettled{After: record.AfterSteps, Failure: s.Fail(ctx, err)})
 	}
+	return true
 }
 
 // Accept tells the host that the activation went well, unless it is too early for that.

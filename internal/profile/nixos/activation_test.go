@@ -51,6 +51,7 @@ func TestLoginBesideTheReport(t *testing.T) {
 			return fresh, nil
 		},
 	}, remote.Settings{})
+	w.Guard = NewGuard(w)
 	(&System{Work: w}).Switch(t.Context())
 	if w.Record.End() != nil || w.Record.Last().Running != newSystem {
 		t.Errorf("the activation ended with %+v on %s", w.Record.End(), w.Record.Last().Running)

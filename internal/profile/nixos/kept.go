@@ -60,6 +60,6 @@ func (s *System) LeaveUpgrade(ctx context.Context) error {
 func (s *System) lateEntry() activate.Run {
 	r := s.run(activate.Boot, s.Record.Last())
 	r.ID = NewID() // the unit that has waited to make the entry of a good deploy may still be ending
-	r.Running = s.Record.Plan().ToRun()
+	r.Running, r.Settles = s.Record.Plan().ToRun(), ""
 	return r
 }

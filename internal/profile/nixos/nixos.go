@@ -25,6 +25,8 @@ type System struct {
 	*profile.Work
 	// Examine is the target of a rollback, once a probe has shown it; until then the host guesses.
 	Examine string
+	// KeepsUpgrade says that the guard may keep the activation, a major upgrade, if the deployer is killed during it.
+	KeepsUpgrade bool
 }
 
 // NewID names a new deploy on its host.
@@ -78,10 +80,11 @@ func (s *System) DryActivate(ctx context.Context) {
 
 // Switch activates the system, unless the host already runs it.
 func (s *System) Switch(ctx context.Context) {
-	if !s.Record.Plan().Needs(verdict.ActActivate) {
-		s.Record.Add(record.Active{})
-	} else if !s.Interrupted(ctx) {
+	needsActivation := s.Record.Plan().Needs(verdict.ActActivate)
+	if needsActivation && !s.Interrupted(ctx) {
 		s.activate(ctx, s.Record.Plan().Host, s.ID)
+	} else if !needsActivation && s.settleSteps(ctx) {
+		s.Record.Add(record.Active{})
 	}
 }
 
@@ -157,6 +160,7 @@ func (s *System) run(action activate.Action, on host.Host) activate.Run {
 		ID: s.ID, Action: action, Toplevel: p.ToRun(), Base: p.ToBoot(), BootID: on.BootID, Running: on.Running,
 		Stamp: p.SystemStamp(time.Now()), Rollback: p.Rollback != nil, InstallBootloader: p.InstallBootloader, NoCheck: p.NoCheck,
 		Attempts: p.Limits.LockAttempts, Interval: p.Limits.LockInterval, Silence: p.Limits.Silence, Window: p.Limits.Reconnect,
+		Settles: s.Guard.ID(), Lock: p.HoldID(s.ID),
 	}
 	r.NewGeneration = p.BootEntry().NewGeneration
 	if p.SystemDue {
@@ -225,6 +229,9 @@ func (s *System) follow(ctx context.Context, r activate.Run, how func(context.Co
 		},
 	})
 	log.Flush()
+	if o.Begun { // which has settled the steps before it
+		s.Guard.Forget()
+	}
 	if profile.Taken(err) && !s.Record.Plan().Holds {
 		s.Record.Add(record.Preceded{})
 	}

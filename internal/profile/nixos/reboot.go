@@ -53,6 +53,7 @@ func (s *System) Reboot(ctx context.Context) {
 	}
 	s.Log.Line(report.Reboot, "rebooting: "+p.Reboot)
 	r.request = activate.RebootRequest(activate.Run{Toplevel: p.ToBoot(), Old: p.ToRun(), Change: p.SystemChange(s.ID).JSON()}, activate.BootBaseline(baseline), p.Trial.On)
+	s.Guard.Forget() // the reboot ends it, and the new system may need the steps before it
 	if failure := s.Fail(ctx, s.Session.Run(ctx, r.request)); failure != nil && failure.Exited {
 		s.Record.Add(record.NotRebooted{Refused: failure})
 		if p.Trial.On {

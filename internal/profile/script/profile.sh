@@ -16,10 +16,7 @@ prepare)
     survey
     ;;
 begin) locate && begin && follow ;;
-undo) # for the timer, within the time limit of ask_profile
-    while survey | grep -q '^run [0-9]* running '; do sleep 1; done
-    survey >/dev/null && number=$(($(numbers "$state/" .run | tail -n 1) + 1)) && begin
-    ;;
+undo) survey >/dev/null && number=$(($(numbers "$state/" .run | tail -n 1) + 1)) && begin && say begun yes ;; # see guarded.sh
 follow) locate && follow ;;
 accept) locate && rm -f "$state/$number.open" && say read yes ;;
 keep) locate && present && printf '%s\n' "kept $generation $change" >>"$state/history" && say read yes ;;

@@ -18,6 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
@@ -29,7 +30,7 @@ import (
 //go:embed *.sh
 var scriptFiles embed.FS
 
-var scripts = shell.NewLibrary("profile/script", scriptFiles, command.Scripts)
+var scripts = shell.NewLibrary("profile/script", scriptFiles, command.Scripts, probe.Scripts)
 
 // askFunction defines ask_profile.
 func askFunction() string {
@@ -53,10 +54,21 @@ func (s Profiles) Reading(history bool) string {
 
 // call runs a verb of profile.sh.
 func (s Profiles) call(p nodemap.Profile, verb string, more shell.Vars) string {
+	return "ask_profile " + shell.Words(p.Name, s.user(p), s.variables(p, more), verb) + "\n"
+}
+
+// user is the one as whom profile.sh runs.
+func (s Profiles) user(p nodemap.Profile) string {
+	login, _ := s.Session.Login()
+	return cmp.Or(p.User, login)
+}
+
+// variables are the assignments in front of profile.sh.
+func (s Profiles) variables(p nodemap.Profile, more shell.Vars) string {
 	login, _ := s.Session.Login()
 	vars := shell.Vars{"name": p.Name, "kind": p.Kind, "link": p.Link, "activation": p.Activate, "wanted": p.Package, "login": login, "history": false}
 	maps.Copy(vars, more)
-	return "ask_profile " + shell.Words(p.Name, cmp.Or(p.User, login), shell.Assign(vars), verb) + "\n"
+	return shell.Assign(vars)
 }
 
 // ask runs a verb, and returns the profile as that has read it.
@@ -71,8 +83,8 @@ func (s Profiles) Activate(ctx context.Context) {
 	p, phase := s.Record.Plan(), s.Record.Phase()
 	e := record.ProfileTaken{Target: p.Target(phase.Profile)}
 	vars := shell.Vars{"stamp": p.Stamp(time.Now()), "open": p.HasSteps() && len(p.Node.After) > 0}
-	login := s.bringUnderTimer(ctx, &e, vars)
-	succeeded := s.Record.Add(e)
+	guarded := s.bringGuarded(ctx, &e, vars)
+	succeeded, login := s.Record.Add(e), guarded.Failure
 	if e.After == nil {
 		return
 	}
@@ -80,7 +92,7 @@ func (s Profiles) Activate(ctx context.Context) {
 	switch {
 	case p.Here:
 	case succeeded:
-		s.Record.Add(record.LoggedIn{After: "the profile " + phase.Profile, Failure: login})
+		s.Record.Add(guarded.Event("the profile " + phase.Profile))
 	case ctx.Err() == nil && login != nil:
 		// A failed activation can lock people out too, and its rollback may not repair that.
 		s.Record.Add(record.Quoted(s.Record.End().Reason))
@@ -88,37 +100,54 @@ func (s Profiles) Activate(ctx context.Context) {
 	}
 }
 
-// bringUnderTimer fills in the event, and returns the failure of the test login. If the activation cuts the host off, the host
-// brings the old generation back by itself.
-func (s Profiles) bringUnderTimer(ctx context.Context, e *record.ProfileTaken, vars shell.Vars) (login *cause.Failure) {
+// bringGuarded fills in the event, and returns the test login after it. If the activation cuts the host off, the guard brings
+// the old generation back.
+func (s Profiles) bringGuarded(ctx context.Context, e *record.ProfileTaken, vars shell.Vars) (login record.GuardedLogin) {
 	p, old := s.Record.Plan(), e.Target
 	before := p.Host.ProfileNamed(old.Name)
-	if old.Wanted, old.Chosen = before.Package, before.Generation; old.Chosen != 0 && e.Target.Difference != "" {
-		back := s.runInputs(old, host.Profile{Package: e.Target.Wanted})
-		maps.Copy(back, shell.Vars{"stamp": "", "open": false, "since": ""})
-		undo := nodemap.Command{Words: []string{"/bin/sh", "-c", askFunction() + s.call(old.Profile, "undo", back)}}
-		if err := s.StartTimer(ctx, nodemap.Step{Undo: undo}); err != nil {
+	old.Wanted, old.Chosen = before.Package, before.Generation
+	if e.Target.Difference != "" {
+		if err := s.Guard.Protect(ctx, s.undoable(e.Target, old)); err != nil {
 			e.Before, e.Failure = before, s.Fail(ctx, err)
-			return nil
+			return login
 		}
 	}
-	if e.ProfileRun = s.bring(ctx, e.Target, vars); e.Failure != nil || p.Here {
-		return nil
-	} else if e.After == nil {
-		e.Failure = s.Fail(ctx, s.StopTimer(ctx))
-		return nil
+	e.ProfileRun = s.bring(ctx, e.Target, vars)
+	if e.Failure != nil || p.Here {
+		return login
 	}
-	login = s.TestLogin(ctx)
-	err := s.StopTimer(context.WithoutCancel(ctx))
-	if !errors.Is(err, profile.ErrCutOff) {
-		return cmp.Or(login, s.Fail(ctx, err))
+	if e.After == nil { // we have activated nothing, so the guard must not undo that
+		e.Failure = s.Fail(ctx, s.Guard.Settle(ctx))
+		return login
 	}
-	back := s.bring(ctx, old, shell.Vars{"stamp": "", "open": false}) // waits for the timer's activation
-	e.CutOff, e.Failure = true, back.Failure
-	if e.After = back.After; !back.Started && back.Failure == nil {
-		e.After = &back.Before
+	login = s.Guard.TestLogin(ctx)
+	if s.Record.Profiles().GuardHasUndone(old.Name) {
+		back := s.bring(context.WithoutCancel(ctx), old, shell.Vars{"stamp": "", "open": false}) // this only reads, unless that undo has failed
+		e.CutOff, e.Failure, e.After = true, back.Failure, back.After
+		if !back.Started && back.Failure == nil {
+			e.After = &back.Before
+		}
 	}
-	return s.TestLogin(ctx)
+	return login
+}
+
+// undoLimit bounds the guard's wait for the old generation, unless activations have a limit of their own.
+const undoLimit = 10 * time.Minute
+
+// undoable describes the activation of a target for the guard. A profile's first generation has no undo.
+func (s Profiles) undoable(target, old job.Target) activate.Undoable {
+	back := s.runInputs(old, host.Profile{Package: target.Wanted})
+	maps.Copy(back, shell.Vars{"stamp": "", "open": false, "since": ""})
+	program := scripts.Program("guarded.sh", shell.Vars{
+		"profile_script": scripts.Program("profile.sh", nil), "profile_name": old.Name, "profile_user": s.user(old.Profile),
+		"to_read": s.variables(old.Profile, nil), "to_undo": s.variables(old.Profile, back),
+		"undo_limit": command.Seconds(cmp.Or(s.Record.Plan().SwitchLimit(), undoLimit) + grace),
+	})
+	u := activate.Undoable{Kind: activate.ProfileActivation, Name: target.Name, Command: target.Activate, Busy: program.Call("is_activating").String()}
+	if old.Chosen != 0 {
+		u.Undo = program.Call("undo_activation").String()
+	}
+	return u
 }
 
 // noteSpecialisation says what has become of the specialisation that a home was running.

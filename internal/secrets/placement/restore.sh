@@ -5,7 +5,8 @@
 # uses: folder.sh outside.sh uses.sh host/probe/secrets.sh steps/command/turn.sh
 # input: root secrets_folder
 # input: next - the system that the host is about to switch to, or nothing
-# optional: by_timer - 1 for the rollback timer, which can outlive its deploy and its lock
+# optional: by_timer - 1 for the guard, which can outlive its deploy and its lock
+# optional: secret_users - a file in which the guard wants the units that have started with the new secrets
 
 restore() {
     [ -e "$secrets_folder" ] || return 0
@@ -15,7 +16,8 @@ restore() {
     has_secrets_of_system || return 0
     [ -e ./.old/again ] || note_units_to_restart || return
     rm -f ./.late
-    restore_inside && restore_outside && remove_added && prune_unproven
+    restore_inside && restore_outside && remove_added && prune_unproven || return
+    [ -z "${secret_users:-}" ] || cp ./.old/again "$secret_users"
 }
 
 # belongs_to_later_deploy: whether the change began on the system that the timer undoes. That deploy has yet to try its secrets.

@@ -19,7 +19,7 @@
 # optional: stale_runs - stale services to restart as well, each as UNIT,RUN
 # optional: second_starts - units that the switch could not start ahead of these restarts
 # optional: own_service - the service that runs this deploy
-# optional: timer - the script of the rollback timer; see guard.sh in package activate
+# optional: timer - the script that puts the restarts under the guard; see restarts.sh in package activate
 # global: failed_before - the failed units that are not our doing; set by compare_failures
 # global: scope - for await_steady and units
 

@@ -25,11 +25,9 @@ func TestScripts(t *testing.T) {
 	for name, text := range map[string]string{
 		"note": a.script("note.sh", step, shell.Vars{"line": "x"}), "close": a.script("close.sh", step, shell.Vars{"runs": "x", "kept": ""}),
 		"remember": a.script("remember.sh", step, shell.Vars{}),
-		"run":      "# shellcheck disable=SC2317,SC2329 # it calls become indirectly\nattended() { attended=$!; }\n" + a.script("run.sh", step, run),
+		"run":      "# shellcheck disable=SC2317,SC2329 # it calls become indirectly\n" + scripts.Program("unattended.sh", nil).String() + a.script("run.sh", step, run),
 		"put":      a.script("put.sh", step, put), "restore": a.script("restore.sh", step, place()),
 		"show": a.script("show.sh", step, put), "get": a.script("get.sh", step, put), "here": a.script("here.sh", step, put),
-		"timer":    scripts.Program("timer.sh", shell.Vars{"dir": "x", "silence": 1, "grace": 1}).String(),
-		"settimer": scripts.Program("settimer.sh", shell.Vars{"dir": "x", "silence": 1, "unit": "x", "timer": "x", "number": 1, "undo": "x", "size": 1}).String(),
 	} {
 		tooltest.CheckScript(t, name, text)
 	}

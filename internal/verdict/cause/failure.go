@@ -40,3 +40,13 @@ func (f *Failure) Error() string { return f.Text.Whole() }
 
 // Quoted is for [message.QuotingError].
 func (f *Failure) Quoted() message.Text { return f.Text }
+
+// IsRefusal reports whether the host itself has turned a login down, which no outage of ours can explain.
+func (f *Failure) IsRefusal() bool {
+	return f.Class == LoginRefused || f.Class == KeyRefused || f.Class == NotRoot
+}
+
+// IsUnapproved reports whether a login lacked our own signature or approval. That says nothing about the host.
+func (f *Failure) IsUnapproved() bool {
+	return f.Cause.Kind == NoSignature || f.Cause.Kind == LoginHeld
+}

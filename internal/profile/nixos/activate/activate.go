@@ -106,6 +106,12 @@ type Run struct {
 	Restore string
 	// NoReboot is why the host must not reboot if that rollback leaves it cut off; empty if it may.
 	NoReboot string
+	// Keeps, if not nil, is the Boot run with which the guard may finish a Test run whose deployer is killed; see keep.sh.
+	Keeps *Run
+	// Settles is the guard whose steps the start of this run settles; empty for none.
+	Settles string
+	// Lock is the deploy under whose lock a test login works.
+	Lock string
 	// Stamp is the line that the host keeps about this deploy; empty for none. Rollback says that it is about a rollback.
 	Stamp    string
 	Rollback bool
@@ -163,6 +169,8 @@ type Outcome struct {
 	ProfileError string
 	// Host is the host after the run, if Seen.
 	Host host.Host
+	// Begun says that the run is known to have started.
+	Begun bool
 	// Seen is whether the host reported its state after the run.
 	Seen bool
 	// Reconnects is how often a lost connection was replaced.

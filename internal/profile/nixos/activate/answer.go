@@ -267,5 +267,5 @@ func (a *answer) outcome(reconnects int) Outcome {
 		// An empty record, as on a full /run, doesn't prove that the run has ended.
 		a.sw.Ended, a.sw.Gone = false, true
 	}
-	return Outcome{Switch: a.sw, ProfileError: a.profileError, Host: a.host, Seen: a.parsed, Reconnects: reconnects}
+	return Outcome{Switch: a.sw, ProfileError: a.profileError, Host: a.host, Begun: a.begun, Seen: a.parsed, Reconnects: reconnects}
 }

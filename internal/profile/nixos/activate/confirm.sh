@@ -1,6 +1,8 @@
-# Runs over a test login, and so proves that logins work. It stops each rollback timer on this host that waits for that, also those
-# of earlier deploys, which would roll back later otherwise. It prints how it found the host; see Answer in activate.go.
+# Runs over a test login, and so proves that logins work. It settles the guard of our switch or restarts, and those of dead deploys,
+# which would roll back later otherwise. It prints how it found the host; see Answer in activate.go.
 #
+# uses: decision.sh host/probe/deploys.sh host/probe/holdfile.sh
+# input: lock - the deploy under whose lock we work
 # input: id boot_id - the deploy, and the boot on which it has activated its system
 own=/run/deploy-ssh/$id
 
@@ -20,18 +22,8 @@ timer_is_over() {
     case $(timeout 10 systemctl is-active "deploy-ssh-${1##*/}-back.service") in inactive | failed) ;; *) false ;; esac
 }
 
-# still_activates DIR: this login proves nothing about an activation that has not ended yet.
-still_activates() { [ ! -e "$1/test.result" ] && timeout 10 systemctl -q is-active "deploy-ssh-${1##*/}-test.service"; }
-
-# stop_timer DIR: fails if the timer has already decided to roll back.
-stop_timer() {
-    local decided=confirmed
-    ln -s confirmed "$1/decided" 2>/dev/null || decided=$(readlink "$1/decided")
-    # With this file the link leads somewhere, which later readers can see without a process.
-    [ "$decided" != confirmed ] || true 2>/dev/null >"$1/confirmed"
-    [ ! -p "$1/back.wake" ] || : <>"$1/back.wake"
-    [ "$decided" != back ]
-}
+# has_lock: whether our deploy has the host. Only then can the guard of another one be that of a deploy which has died.
+has_lock() { ! read_hold || [ "$held_by" = "$lock" ]; }
 
 # rollback_applies DIR: a timer leaves a host alone that runs a third system by now; see switch_back.
 rollback_applies() { grep -qxF -- "$(readlink -f /run/current-system)" "$1/test.toplevel" "$1/back.toplevel"; }
@@ -56,12 +48,14 @@ fi
 
 answer=confirmed
 for run in /run/deploy-ssh/*; do
-    [ -e "$run/back.sh" ] || continue
+    if [ ! -e "$run/back.sh" ] || guards_only_actions "$run"; then continue; fi
     if [ "$run" = "$own" ]; then
-        stop_timer "$run" || answer=back
+        settle_guard "$run" || answer=back
     elif timer_is_over "$run" || still_activates "$run"; then
         continue
-    elif ! stop_timer "$run" && [ $answer = confirmed ] && rollback_applies "$run"; then
+    elif [ ! -L "$run/decided" ] && ! has_lock; then
+        continue
+    elif ! settle_guard "$run" && [ $answer = confirmed ] && rollback_applies "$run"; then
         answer=taken-back
     fi
 done

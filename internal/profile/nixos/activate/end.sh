@@ -2,7 +2,8 @@
 # the run ended, whatever ended it.
 dir=$1 name=$2
 [ -e "$dir/$name.sh" ] || exit 0 # It never began, see wait_to_begin.
-[ "$name" != back ] || [ "$EXIT_CODE" = exited ] || exit 0 # The rollback timer starts again after a signal.
+[ "$name" != back ] || [ "$EXIT_CODE" = exited ] || exit 0 # The guard starts again after a signal.
+[ ! -d "$dir/actions" ] || rm -f "$dir"/actions/*      # The input of an undo can be a secret.
 if [ "$SERVICE_RESULT" = timeout ]; then
     timeout 10 systemctl --plain --no-legend --full list-jobs 2>/dev/null | while read -r _ unit type state; do
         [ "$state" = running ] && printf 'job %s %s\n' "$type" "$unit"

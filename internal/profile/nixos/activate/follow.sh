@@ -8,6 +8,7 @@ start_early() { :; }
 if [ "$name" = back ]; then
     [ ! -d "$dir" ] || follow_run # a reboot removes the folder
 elif [ -e "$dir/$name.log" ]; then
+    withdraw_keep # the first connection was lost
     say unit "$unit"
     follow_run
 fi

@@ -1,10 +1,11 @@
-# The run "keep": stands in for a deployer that was interrupted while it activated a major upgrade. If nothing suggests that the switch
-# could have locked anybody out, it stops the rollback timer and makes the boot entry. In any doubt it ends, and the timer acts.
+# Stands in for a deployer that was interrupted or killed while it activated a major upgrade. The guard runs it after the activation.
+# If nothing suggests that the switch could have locked anybody out, it settles the guard and makes the boot entry. In any doubt it
+# ends, and the guard rolls back.
 #
 # uses: filters.sh sshd.sh wayin.sh
 # uses: host/probe/clock.sh host/probe/deploys.sh host/probe/failures.sh host/probe/health.sh host/probe/notes.sh
 # uses: host/probe/stale.sh host/probe/steady.sh host/probe/systems.sh
-# input: dir toplevel running test_unit - the deploy's folder, its system, the one that ran before, and the activation's unit
+# input: dir toplevel running - the deploy's folder, its system, and the one that ran before
 # input: login_user login_units - who must get in, and patterns for the units that a login may need
 # input: settle - how many milliseconds the services must stay up
 # input: entry_script - the program start.sh for the boot entry
@@ -12,7 +13,7 @@
 # optional: hold_id - set if the deploy has locked the host; see deploy/hold.sh
 
 doubt() {
-    printf 'deploy-ssh: leaving the upgrade to the rollback timer, because %s\n' "$1"
+    printf 'deploy-ssh: not keeping the upgrade, because %s\n' "$1"
     exit 0
 }
 
@@ -46,7 +47,6 @@ load_network
 case $had_peer in '' | 127.* | ::1) doubt 'a service of this host may carry the connection' ;; esac
 [ "$(login_settings "$running")" = "$(login_settings "$toplevel")" ] || doubt 'the new system changes sshd, the firewall or the network'
 
-while [ ! -e "$dir/test.result" ] && unit_runs "$test_unit"; do sleep 1; done
 grep -qsx 'exit-status [04]' "$dir/test.result" || doubt 'the activation has failed'
 clock
 ln -sfn $((now + settle / 1000)) "$dir/login-due"

@@ -12,16 +12,34 @@ import (
 func TestKeepScriptsAreClean(t *testing.T) {
 	r := Run{ID: "d1", Action: Test}
 	tooltest.CheckScript(t, "keep", keepProgram(r, "").String())
-	// Without the nested programs, because shellcheck can't follow the files that it shares with them through eval.
-	inputs := shell.Vars{"dir": r.dir(), "unit": "x", "toplevel": "x", "run_script": "x", "end_script": "x"}
-	tooltest.CheckScript(t, "leave", Scripts.Program("leave.sh", inputs).String())
+	tooltest.CheckScript(t, "leave", Scripts.Program("leave.sh", shell.Vars{"dir": r.dir(), "keep_script": "x"}).String())
 }
 
-func TestLeavingAnUpgradeStartsItsRun(t *testing.T) {
+func TestLeavingAnUpgradeToTheGuard(t *testing.T) {
 	script := func(r Run) string { return leaveScript(r, Run{ID: "d2", Action: Boot}) }
 	runCases(t, only(script), []scriptCase{
-		{name: "it starts", tools: tools{"systemd-run": ""}, says: lines{"unit deploy-ssh-d1-keep.service"}, contains: files{ourDir + "keep.sh": "deploy-ssh-d2-boot.service"}},
+		{name: "it is told", after: files{ourDir + "left": "-> yes"}, contains: files{ourDir + "keep.sh": "deploy-ssh-d2-boot.service"}},
 		{name: "another deploy has the host", prelude: ousted, status: 75, after: files{ourDir + "keep.sh": absent}},
+	})
+}
+
+func TestWhenTheGuardKeepsAnUpgrade(t *testing.T) {
+	offered := files{
+		ourDir + "keep.sh": "did keep; ln -s confirmed " + ourDir + "decided", ourDir + "sh": `exec sh "$@"`,
+		ourDir + "network": "had_port=22 had_peer_port=4000", "/run/socket": "ESTAB\n",
+	}
+	connection := tools{"ss": `case $1 in -Htni) cat /run/socket ;; *) echo ' *:22 ' ;; esac`}
+	activating := with(offered, files{ourDir + "test.result": absent, "/run/systemd/units/invocation:deploy-ssh-d1-test.service": "-> x"})
+	runCases(t, wholeTimer(t), []scriptCase{
+		{name: "the deployer is killed", before: offered, tools: connection, at: map[int]string{2: hangsUp}, actions: lines{"keep"}, takes: 2},
+		{name: "during the activation", run: func(r *Run) { r.Stuck = time.Minute }, before: activating, tools: connection,
+			at: map[int]string{2: hangsUp, 5: ": >" + ourDir + "test.result"}, actions: lines{"keep"}, takes: 5},
+		{name: "it leaves a connection that the host can't see", before: with(offered, files{ourDir + "network": "", ourDir + "left": "-> yes"}), actions: lines{"keep"}, takes: 1},
+		{name: "it is suspended", before: offered, tools: connection, actions: switchesBack, takes: 5},
+		{name: "its connection stalls, and sshd closes it", before: with(offered, files{"/run/socket": "ESTAB backoff:1\n"}), tools: connection,
+			at: map[int]string{2: hangsUp}, actions: switchesBack, takes: 5},
+		{name: "the host is in doubt", before: with(offered, files{ourDir + "keep.sh": "did doubt"}), tools: connection,
+			at: map[int]string{2: hangsUp}, actions: append(lines{"doubt"}, switchesBack...), takes: 5},
 	})
 }
 
@@ -86,7 +104,7 @@ func TestKeepingACancelledUpgrade(t *testing.T) {
 			c.actions, c.takes, c.after = lines{"entry"}, 3, files{ourDir + "decided": "-> confirmed"}
 		case "-":
 		default:
-			c.says, c.after = lines{"to the rollback timer", c.doubt}, files{ourDir + "decided": absent}
+			c.says, c.after = lines{"not keeping the upgrade", c.doubt}, files{ourDir + "decided": absent}
 		}
 		t.Run(name, func(t *testing.T) { runCases(t, script(c.change), []scriptCase{c.scriptCase}) })
 	}

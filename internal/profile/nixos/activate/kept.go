@@ -26,10 +26,7 @@ func LeaveUpgrade(ctx context.Context, conn Conn, test, entry Run) error {
 }
 
 func leaveScript(test, entry Run) string {
-	return Scripts.Program("leave.sh", shell.Vars{
-		"dir": test.dir(), "unit": "deploy-ssh-" + test.ID + "-keep.service", "toplevel": test.Toplevel,
-		"run_script": keepProgram(test, startScript(entry, false)), "end_script": Scripts.Program("end.sh", nil),
-	}).String()
+	return Scripts.Program("leave.sh", shell.Vars{"dir": test.dir(), "keep_script": keepProgram(test, startScript(entry, false))}).String()
 }
 
 func keepProgram(test Run, entryScript string) shell.Program {

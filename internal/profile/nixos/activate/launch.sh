@@ -14,7 +14,7 @@
 # input: dir - the deploy's folder
 # input: end_script - the program end.sh
 # optional: hold_script - the prelude that each script of a deploy gets once that has locked the host; see deploy/hold.sh
-# optional: old back_unit - the system that the rollback timer returns to, and the timer's unit
+# optional: old back_unit - the system that the guard returns to, and the guard's unit
 
 # write FILE TEXT: writes a file. cat says why it can't, as on a full /run; the printf of some shells doesn't.
 write() { printf '%s' "$2" 2>/dev/null >"$dir/$1" || printf '%s' "$2" | cat >"$dir/$1"; }
@@ -28,8 +28,8 @@ refuse() {
     rm -f "$dir/$1.sh"
 }
 
-# start_timer: starts the rollback timer, and meanwhile notes for it how this login has reached the host, and which units run.
-start_timer() {
+# start_guard: starts the guard, and meanwhile notes for it how this login has reached the host, and which units run.
+start_guard() {
     printf '%s\n' /run/systemd/units/invocation:*.service 2>/dev/null >"$dir/services"
     describe_network switch </dev/null >"$dir/network" 2>/dev/null &
     start_unit back.sh "${back_unit:-}" 0 && wait
@@ -43,15 +43,17 @@ start_timer() {
 # - SuccessExitStatus keeps our own unit from being one of the failed units.
 # - The result gets its page of the tmpfs now: on a full /run it could not be written later.
 # - Without default dependencies, emergency mode doesn't stop the unit, and a job that hangs in sysinit.target doesn't delay it.
-# - The rollback timer uses the shell and tools of the old system, and starts again if it is killed. With SIGPIPE ignored, its
+# - The guard uses the shell and tools of the old system, and starts again if it is killed. With SIGPIPE ignored, its
 #   pipelines would complain in the log.
+# - The undo of a step may leave a daemon, such as a tunnel. A later run may remove the folder before such a guard has ended.
 start_unit() {
     local script="$dir/$1" name="${1%.*}" unit="$2" limit="$3"
-    local interpreter=/bin/sh environment="$dir/sh" statuses='' i=1 words
+    local interpreter=/bin/sh environment="$dir/sh" statuses='' i=1 words purpose="switch-to-configuration (${1%.*})"
     local signals='SIGHUP SIGINT SIGKILL SIGTERM SIGPIPE SIGABRT SIGSEGV'
     while [ $i -le 255 ]; do statuses="$statuses $i"; i=$((i + 1)); done
+    [ "$name" != back ] || purpose=guard
     set -- --quiet --no-ask-password --unit="$unit" --service-type=exec \
-        --description="deploy-ssh: switch-to-configuration ($name)" \
+        --description="deploy-ssh: $purpose" \
         -p "StandardOutput=append:$dir/$name.log" -p "StandardError=append:$dir/$name.log" \
         -p DefaultDependencies=no -p IgnoreOnIsolate=yes -p Conflicts=shutdown.target -p Before=shutdown.target \
         -p "SuccessExitStatus=$statuses $signals"
@@ -60,6 +62,7 @@ start_unit() {
         environment=$dir/old-sh
         [ ! -x "${old:-}/sw/bin/sh" ] || interpreter=$old/sw/bin/sh
         set -- "$@" -p "RestartForceExitStatus=$signals" -p RestartSec=1 -p OOMPolicy=continue -p IgnoreSIGPIPE=no
+        [ ! -d "$dir/actions" ] || set -- "$@" -p KillMode=process -p CollectMode=inactive-or-failed
     fi
     set -- "$@" -p "ExecStopPost=$interpreter $environment $dir/$name.end $dir $name"
 

@@ -1,7 +1,8 @@
-# Starts the run "keep" beside an activation that the deployer is about to leave.
+# Tells the guard of an activation that the deployer is about to leave, so that it runs keep.sh.
 #
-# uses: launch.sh
-# input: unit run_script toplevel - the run's unit, program and system
-# optional: hold_id - set if the deploy has locked the host; see deploy/hold.sh
+# uses: decision.sh
+# input: dir keep_script - the deploy's folder, and the program keep.sh
+# optional: hold_id hold_script - set if the deploy has locked the host; see deploy/hold.sh
 umask 077
-${hold_id:+hold} && write_run keep.sh "$run_script" "$toplevel" && start_unit keep.sh "$unit" 0
+${hold_id:+hold} && printf %s "${hold_script:-}$keep_script" >"$dir/keep.new" &&
+    ln -sfn yes "$dir/left" && mv "$dir/keep.new" "$dir/keep.sh" && wake_guard "$dir"

@@ -18,6 +18,9 @@ func TestConfirmScript(t *testing.T) {
 		return confirmScript(r)
 	}, []scriptCase{
 		{name: "all timers stop", before: files{theirDir + "back.sh": ""}, says: confirmed, after: files{ourDir + "decided": "-> confirmed", theirDir + "decided": "-> confirmed"}},
+		{name: "but not that of a deploy which has the lock", run: func(r *Run) { r.Lock = "d1" }, before: files{theirDir + "back.sh": "", holdFile: "d2 boot 1045 0 who\n"},
+			says: confirmed, after: files{ourDir + "decided": "-> confirmed", theirDir + "decided": absent}},
+		{name: "nor one of steps", before: files{theirDir + "back.sh": "", theirDir + "actions": folder}, says: confirmed, after: files{theirDir + "decided": absent}},
 		{name: "a second login", before: files{ourDir + "decided": "-> confirmed"}, systemctl: mountHangs, says: confirmed},
 		{name: "too late", before: with(rollsBack, files{ourDir + "decided": "-> back"}), says: lines{"back\n"}, omits: lines{"taken"}, after: files{ourDir + "decided": "-> back"}},
 		{name: "another machine", run: func(r *Run) { r.BootID = "other" }, status: 1, after: undecided},

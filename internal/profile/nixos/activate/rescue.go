@@ -3,7 +3,6 @@ package activate
 import (
 	"bytes"
 	"context"
-	"maps"
 	"strings"
 	"time"
 
@@ -17,19 +16,6 @@ import (
 func (r Run) RescueTime() time.Duration { return 4 * r.stuckAfter() }
 
 func (r Run) stuckAfter() time.Duration { return max(r.Stuck, r.Confirm) }
-
-// timerProgram is the rollback timer of an activation. No pre-switch check may veto it, and it waits longer for a lock.
-func timerProgram(r Run) shell.Program {
-	undo := r.wayBack()
-	undo.Attempts, undo.Interval, undo.NoCheck = 600, time.Second, true
-	vars := runInputs(undo, back)
-	maps.Copy(vars, shell.Vars{
-		"undone": r.Toplevel, "restore": r.Restore, "no_reboot": r.NoReboot,
-		"confirm": wholeSeconds(r.Confirm), "stuck_after": wholeSeconds(r.stuckAfter()),
-		"reading_interval": min(max(wholeSeconds(r.Confirm)/10, 1), 5),
-	})
-	return Scripts.Program("timer.sh", vars)
-}
 
 func reachedScript(r Run, worked bool) string {
 	return Scripts.Program("reached.sh", shell.Vars{"dir": r.dir(), "worked": worked}).String()

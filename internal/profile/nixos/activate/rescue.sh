@@ -1,4 +1,4 @@
-# Supervises the rollback timer's tries to switch back, and notes what happens for the deployer.
+# Supervises the guard's tries to switch back, and notes what happens for the deployer.
 #
 # uses: stop.sh stuck.sh
 # uses: host/probe/clock.sh host/probe/health.sh host/probe/network.sh host/probe/say.sh
@@ -9,13 +9,18 @@
 # global: stopped_jobs - what stop_stuck_jobs has stopped last
 rescue_note=/nix/var/deploy-ssh-rescue
 
-# tell KIND TEXT: adds to the log, and to the note on disk from which deploy-ssh reports the rescue; see host.Rescue.
-tell() (
+# record_line KIND TEXT: adds to the guard's record on disk, from which results and status say what it has done; see host.Rescue.
+record_line() (
     umask 022 # a status needs no root
-    printf 'deploy-ssh: %s\n' "$2"
     grep -qs "^run $id " $rescue_note || say run "$id $toplevel" >$rescue_note
     say "$1" "$2" >>$rescue_note
 )
+
+# tell KIND TEXT: adds a sentence to that record, and to the log.
+tell() {
+    printf 'deploy-ssh: %s\n' "$2"
+    record_line "$1" "$2"
+}
 
 # make_room: a switch and a login write to /run, and systemd refuses to reload with less than 16 MiB there. Nothing is deleted.
 # An activation resets the size unless more than that is in use, so a file takes up some of the new room.

@@ -1,11 +1,13 @@
-# One try of the rollback timer to switch to the old system.
+# One try of the guard to switch to the old system.
 #
 # uses: direct.sh rescue.sh stop.sh switch.sh turn.sh units.sh wayin.sh
 # uses: host/probe/health.sh host/probe/specialisations.sh host/probe/systems.sh
 # input: id dir - the deploy and its folder
 # input: toplevel undone - the old system, and the new one
 # input: restore - a script that brings back the old system's secrets
+# optional: guard_hold_id - set if the deploy has locked the host; see deploy/hold.sh
 # global: hold_id - cleared, because the deploy's lock must never keep the host from rolling back
+# global: secret_users - for the script that restores the secrets
 
 # switch_back switch|unblock|direct: returns the status of the switch. It needs a process of its own.
 switch_back() {
@@ -22,6 +24,7 @@ switch_back() {
             echo 'Error: somebody has switched to another system meanwhile, so the host stays there'
             return 76
         fi
+        ${guard_hold_id:+seize_hold "$dir/seized"}
         ln -sfn $$ "$dir/back.began"
         wait # for the list of sockets
         prepare_rollback "$method" 9>&-
@@ -49,8 +52,9 @@ prepare_rollback() {
     fi
 }
 
-# restore_secrets: runs in a subshell, because the script may exit.
-restore_secrets() (eval "$restore")
+# restore_secrets: runs in a subshell, because the script may exit. If that restores any, it lists their users in a file.
+# shellcheck disable=SC2034 # for that script
+restore_secrets() (secret_users=$dir/secret-users && eval "$restore")
 
 # release_undone: lets the garbage collector have the system that was undone, also without a deployer. The undo of an unfinished
 # step may still need it.

@@ -45,20 +45,15 @@ func startScript(r Run, again bool) string {
 		vars["early_script"] = runProgram(next)
 	}
 	if r.goesBack() {
-		maps.Copy(vars, timerInputs(r))
+		maps.Copy(vars, guardInputs(r, guardProgram(r)))
+	}
+	if r.goesBack() && r.Keeps != nil && !again {
+		vars["keep_script"] = keepProgram(r, startScript(*r.Keeps, false))
+	}
+	if r.Settles != "" {
+		vars["settles"] = Run{ID: r.Settles}.dir()
 	}
 	return Scripts.Program("start.sh", vars).String()
-}
-
-// GuardScript starts the rollback timer of a run that only restarts units.
-func GuardScript(r Run) string {
-	vars := timerInputs(r)
-	maps.Copy(vars, shell.Vars{"dir": r.dir(), "toplevel": r.Toplevel, "end_script": Scripts.Program("end.sh", nil)})
-	return Scripts.Program("guard.sh", vars).String()
-}
-
-func timerInputs(r Run) shell.Vars {
-	return shell.Vars{"back_unit": r.backUnit(), "back_script": timerProgram(r), "old": r.Old, "old_shell": remote.CleanShellOf(r.Old)}
 }
 
 // runProgram is what the unit of a run executes.
@@ -83,7 +78,7 @@ func backScript(r Run, offset int64) string {
 }
 
 func confirmScript(r Run) string {
-	return Scripts.Program("confirm.sh", shell.Vars{"id": r.ID, "boot_id": r.BootID}).String()
+	return Scripts.Program("confirm.sh", shell.Vars{"id": r.ID, "boot_id": r.BootID, "lock": r.Lock}).String()
 }
 
 func acceptScript(r Run) string {

@@ -29,6 +29,8 @@ func TestStart(t *testing.T) {
 	const signals = "SIGHUP SIGINT SIGKILL SIGTERM SIGPIPE SIGABRT SIGSEGV"
 	accepts := func(r *Run) { r.Action, r.Accepts = Boot, true }
 	runCases(t, starting(false), []scriptCase{
+		{name: "the guard of the steps has acted", run: func(r *Run) { r.Settles = "d2" }, before: files{theirDir + "decided": "-> back"},
+			says: lines{"not-scheduled the steps"}, after: files{ourDir + "test.sh": absent}},
 		{name: "the timer starts first", run: withTimer, prelude: locked + "hold_script=PRELUDE; trap 'stat -c mode=%a " + ourDir + " " + ourDir + "back.sh' EXIT",
 			before:  files{ourDir: absent, gcRoot + "d0": "-> " + oldSystem, baselineNote: "", "/run/systemd/units/invocation:app.service": "-> x"},
 			tools:   tools{oldSystem + "/sw/bin/sh": ""},

@@ -1,6 +1,6 @@
 # Starts a run, follows it to its end, and reports the host.
 #
-# uses: accept.sh cleanup.sh launch.sh sshd.sh supervise.sh
+# uses: accept.sh cleanup.sh decision.sh launch.sh sshd.sh supervise.sh
 # uses: host/probe/clock.sh host/probe/say.sh
 # input: id dir name unit - the deploy, its folder, the run, and its unit
 # input: run_script limit - the run's program, and the seconds that it may take, or 0
@@ -11,8 +11,10 @@
 # input: accepts - 1 if the activation of this deploy went well, which nobody has told the host yet
 # input: needs_root - 1 to protect the system from the garbage collector
 # optional: early_unit early_script - the unit and program of the boot entry's run, if that follows this one
-# optional: back_unit back_script old old_shell - the rollback timer's unit, program, system and clean_shell
-# optional: hold_id - set if the deploy has locked the host; see deploy/hold.sh
+# optional: back_unit back_script old old_shell - the guard's unit, program, system and clean_shell
+# optional: keep_script - the program keep.sh, if the guard may keep this activation for a deployer that is killed
+# optional: settles - the folder of the guard whose steps this run settles
+# optional: hold_id hold_script - set if the deploy has locked the host; see deploy/hold.sh
 
 # start_early: starts the unit of the boot entry's run while we still find out whether it may begin. Until begin_early it only waits.
 # Call it in the background.
@@ -30,15 +32,16 @@ begin_early() {
     say unit "$unit"
 }
 
-has_timer() { [ -n "${back_unit:-}" ]; }
+has_guard() { [ -n "${back_unit:-}" ]; }
 
-# prepare: writes the files of the run and its timer, and protects the system. It prints "collected" if it is too late for that.
+# prepare: writes the files of the run and its guard, and protects the system. It prints "collected" if it is too late for that.
 prepare() {
     umask 077
     [ "$accepts" = 0 ] || accept
     write sh "$clean_shell$newline" && write_run "$name.sh" "$run_script" "$toplevel" || return 1
-    if has_timer; then
+    if has_guard; then
         write old-sh "${old_shell:-}$newline" && write_run back.sh "${back_script:-}" "${old:-}" || return 1
+        [ -z "${keep_script:-}" ] || write keep.sh "${hold_script:-}$keep_script" || return 1
     fi
     [ "$needs_root" = 1 ] || return 0
     if [ ! -L "$root_prefix$id" ]; then
@@ -103,6 +106,10 @@ start_run() {
         join_run
         return
     fi
+    if [ -d "${settles:-}" ] && ! settle_guard "$settles"; then
+        refuse "$name" 'the steps before it had cut the host off'
+        return 1
+    fi
     if begin_early; then
         [ "$accepts" = 0 ] || accept
         return 0
@@ -119,19 +126,19 @@ start_run() {
         return 1
     fi
     [ "$name" != test ] || note_sshd
-    if has_timer && ! words=$(start_timer); then
-        # Without its rollback timer the switch must not start.
+    if has_guard && ! words=$(start_guard); then
+        # Without its guard the switch must not start.
         printf '%s\n' "$words" | tee "$dir/$name.refused" 2>/dev/null
         rm -f "$dir/$name.sh"
         return 1
     fi
     if ! start_unit "$name.sh" "$unit" "$limit"; then
-        ln -s confirmed "$dir/decided" 2>/dev/null # ends the timer
+        ln -s confirmed "$dir/decided" 2>/dev/null # ends the guard
         return 1
     fi
 }
 
-[ "$again" = 0 ] || wait_for_lost_session
+[ "$again" = 0 ] || { wait_for_lost_session && withdraw_keep; }
 is_claimed || ${hold_id:+hold} || exit # a session that only follows the run needs no lock
 if start_run; then follow_run; fi
 report_host

@@ -54,7 +54,11 @@ has_started_units() { may_have_succeeded || [ "$run_status" = 2 ]; }
 early_login_counts() { [ "$hurry" = 1 ] && [ "$rested" = 0 ]; }
 
 # invite_login: has the deployer begin the test login, if the host still runs the new system.
-invite_login() { ! leads_to /run/current-system "$toplevel" || say steady yes; }
+# If the deployer is still there to hear that, it must not get an upgrade kept by hanging up on a login that fails.
+invite_login() { ! leads_to /run/current-system "$toplevel" || { say steady yes && withdraw_keep; }; }
+
+# withdraw_keep: from now on the guard rolls back without a test login, also after a major upgrade; see keep.sh.
+withdraw_keep() { [ ! -e "$dir/keep.sh" ] || [ -L "$dir/left" ] || rm -f "$dir/keep.sh"; }
 
 # work_ahead: begins what follows a good activation while the host is still being read.
 work_ahead() {

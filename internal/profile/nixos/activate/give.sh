@@ -1,0 +1,65 @@
+# Gives the guard an action that is about to begin, and prints the guard's state. The first action starts the guard.
+# Each action has these files in the folder "actions", where the link "newest" has the number of the last one:
+#   N.name            its kind and its name
+#   N.undo  N.input   the program that undoes it, if any, and what that reads from descriptor 3
+#   N.undone          the guard has run that program
+#   N.busy            for a profile, a program that succeeds while its activation runs
+#   N.noted           for a step, the line that the host notes when it begins
+#   N.words           the words of its command
+#   N.ended           a link to the uptime at which it was last seen at work
+#   N.before N.after  what our login needed before it, and what the host had after it; see needs.sh
+#   N.carriers        the units that carried our connection before it
+#   N.names           the words by which a command can name those
+#
+# uses: guardstate.sh launch.sh needs.sh wayin.sh
+# uses: host/probe/clock.sh host/probe/network.sh host/probe/say.sh
+# input: dir number - the guard's folder, and the action's place in it, from 1
+# input: action_name undo busy noted words - the action's files
+# input: size - the length of its input, which is on descriptor 3
+# input: login_user - who must get in
+# optional: back_script old old_shell - for the first action; see start.sh
+# optional: had_peer_port - see load_network
+# optional: hold_id - set if the deploy has locked the host; see deploy/hold.sh
+
+# note_login: describes the network as this connection has found it, unless an earlier action has done so.
+note_login() {
+    load_network
+    read_login
+    [ ! -e "$dir/network" ] || [ "${had_peer_port:-}" != "$login_peer_port" ] || return 1
+    describe_network switch </dev/null >"$dir/network" 2>/dev/null
+    load_network
+    [ -e "$dir/before.route" ] || (note_way_in "$login_user" /run/current-system)
+}
+
+# add_action: what the host has now is also what the action before this one has left.
+add_action() {
+    local action="$dir/actions/$number" previous="$dir/actions/$((number - 1))"
+    note_login
+    describe_needs >"$action.before"
+    [ "$number" = 1 ] || [ -e "$previous.after" ] || cp "$action.before" "$previous.after" || return
+    list_carriers >"$action.carriers"
+    name_carriers <"$action.carriers" >"$action.names"
+    timeout 60 head -c "$size" <&3 >"$action.input" && [ "$(wc -c <"$action.input")" = "$size" ] || return
+    write "actions/$number.name" "$action_name$newline" && write "actions/$number.undo" "$undo" && write "actions/$number.busy" "$busy" &&
+        write "actions/$number.noted" "$noted" && write "actions/$number.words" "$words" || return
+    clock
+    ln -sfn "$now" "$action.ended" && ln -sfn "$number" "$dir/actions/newest"
+}
+
+start_with_action() {
+    local earlier
+    for earlier in /run/deploy-ssh/*/actions; do [ ! -e "${earlier%/*}/back.result" ] || rm -rf "${earlier%/*}"; done
+    mkdir -p "$dir/actions" && add_action && write old-sh "${old_shell:-}" && write_run back.sh "${back_script:-}" "${old:-}" || return
+    printf '%s\n' /run/systemd/units/invocation:*.service >"$dir/services"
+    start_unit back.sh "deploy-ssh-${dir##*/}-back.service" 0 >&2
+}
+
+umask 077
+${hold_id:+hold} || exit
+if [ "$number" = 1 ] && [ ! -e "$dir/back.log" ]; then
+    start_with_action || { rm -rf "$dir" && exit 1; }
+    echo waiting
+    exit 0
+fi
+case $(guard_state "$dir") in waiting | busy) add_action || exit ;; esac
+guard_state "$dir"
