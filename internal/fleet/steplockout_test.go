@@ -32,6 +32,7 @@ func TestStepsThatLockUsOutAreUndone(t *testing.T) {
 		"a later step fails":      {"dump!/", "keys^/ answers?", nil, verdict.AfterFailed, "keys", true},
 		"and rolls back":          {"dump!/", "keys^/ answers?<", nil, verdict.WentBack, "keys dump", true},
 		"on an up-to-date host":   {"", "keys^/* enable!>", upToDate, verdict.AfterFailed, "keys", true},
+		"a login settles a step":  {"", "migrate!/* keys^/*", upToDate, verdict.AfterFailed, "keys", true},
 		"there also in before":    {"keys^/*", "", upToDate, verdict.AfterFailed, "keys", true},
 		"after a reboot":          {"", "keys^/", func(f *Fleet, _ *hosttest.Node) { f.Deploy.Reboot = when("always") }, verdict.AfterFailed, "keys", true},
 		"the culprit has no undo": {"dump!/", "config!/ keys^", nil, verdict.NoLogin, "config", false},

@@ -57,7 +57,7 @@ type Guard interface {
 	Settle(context.Context) error
 	// TestLogin settles all that it has, or has it undo that if the login fails.
 	TestLogin(context.Context) record.GuardedLogin
-	// ID names it while it has unsettled actions, and is empty otherwise. Forget says that something else has settled those.
+	// ID names it while it has actions, and is empty otherwise. Forget says that something else has settled those.
 	ID() string
 	Forget()
 }

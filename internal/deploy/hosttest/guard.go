@@ -13,6 +13,8 @@ import (
 type actionGuard struct {
 	*supervisedRun
 	actions []guardedAction
+	// settled is how many of them a test login has followed.
+	settled int
 	// heard is when the deployer last gave a sign.
 	heard time.Time
 }
@@ -87,7 +89,7 @@ func (m *Machine) decideOnEvidence(g *actionGuard) {
 		return
 	}
 	var culprits []guardedAction
-	for _, action := range g.actions {
+	for _, action := range g.actions[g.settled:] {
 		isProfileAtFault := action.kind == "profile" && m.Profiles[action.name] != nil && m.Flaws[m.Profiles[action.name].Running] == FlawLocksOut
 		if action.letIn && (isProfileAtFault || action.name == m.lockedOutBy) {
 			culprits = append(culprits, action)
@@ -116,7 +118,7 @@ func (m *Machine) undoActions(g *actionGuard, culprits []guardedAction) {
 				m.Rescue = append(m.Rescue, g.by.undoAction(action))
 			}
 		}
-		if g.vars["restore"] != "" && !g.vars.is("secrets_settled") {
+		if g.vars["restore"] != "" && !g.vars.is("secrets_settled") && g.settled == 0 {
 			m.restoreSecrets(inputsOf(g.vars["restore"])["next"])
 			m.BadKey = m.BadKey && m.SecretStates["sshd"] == host.SecretSame
 			m.Rescue = append(m.Rescue, "undid secrets")
@@ -163,8 +165,11 @@ func (m *Machine) order(order, id string) (state string) {
 	case state == "over" || order == "report":
 	case order == "stop" || (order == "settle" && state != "acted"):
 		r.settle()
-	case order == "undo" && state != "acted":
-		m.undoActions(m.guardOf(id), m.guardOf(id).actions)
+	case state == "acted":
+	case order == "pass":
+		m.guardOf(id).settled = len(m.guardOf(id).actions)
+	case order == "undo":
+		m.undoActions(m.guardOf(id), m.guardOf(id).actions[m.guardOf(id).settled:])
 	}
 	return m.guardState(id)
 }

@@ -28,7 +28,7 @@ func (p *Plan) HoldID(id string) string {
 // AbandonedGuards are the guards that must be gone before the deploy reads its checks, because they could still change what it
 // has found. It settles those that wait, and waits for those that act; --force-unlock stops both.
 func (p *Plan) AbandonedGuards() []host.Guard {
-	isLocked := p.Host.Hold != nil && !p.TakesOver()
+	isLocked := p.Host.Hold != nil && !p.Host.Hold.IsGuard() && !p.TakesOver()
 	if p.Holds || p.Nested || isLocked || !p.CanHold() {
 		return nil
 	}

@@ -39,6 +39,7 @@ func TestWhichGuardsADeployClears(t *testing.T) {
 		"never that of a live deploy":           {ofSteps, changes{locked}, false},
 		"but that of one whose process is gone": {ofSteps, changes{locked, func(p *Plan) { p.Orphaned = true }}, true},
 		"nor that of the deploy that runs us":   {ofSteps, changes{func(p *Plan) { p.Nested = true }}, false},
+		"one that has taken the lock":           {acting, changes{func(p *Plan) { p.Host.Hold = &host.Hold{Run: "a-guard"} }}, true},
 		"nor its own":                           {ofSteps, changes{func(p *Plan) { p.Holds = true }}, false},
 		"--force-unlock stops that of steps":    {ofSteps, changes{locked, forces}, true},
 		"and stops a switch in its own way":     {acting, changes{forces}, false},

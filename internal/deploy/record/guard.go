@@ -42,6 +42,9 @@ func (r Steps) UndoneBy(rescue host.Rescue) (all []Undone) {
 	return all
 }
 
+// MoreFollow reports whether the deploy goes on from a step that has succeeded to another one.
+func (r Steps) MoreFollow() bool { return r.Phase().Step != "" && r.End() == nil && r.Untaken() != "" }
+
 // GuardHasUndone reports whether the guard has activated a profile's old generation, or tried to.
 func (r Profiles) GuardHasUndone(name string) bool {
 	return host.Rescue(lastOrZero[Guarded](r.Record)).UndoOf(host.UndoOfProfile, name) != nil

@@ -9,7 +9,7 @@ unit_runs() {
     case $(timeout 10 systemctl -P ActiveState show "$1" 2>/dev/null) in active | activating | deactivating) ;; *) return 1 ;; esac
 }
 
-# read_decision FOLDER: sets $decision to that of a deploy's rollback timer: confirmed, back, or nothing yet. See stop_timer.
+# read_decision FOLDER: sets $decision to that of a deploy's rollback timer: confirmed, back, or nothing yet. See settle_guard.
 read_decision() {
     if [ -e "$1/decided" ] && [ -e "$1/confirmed" ]; then
         decision=confirmed

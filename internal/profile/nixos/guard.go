@@ -17,23 +17,25 @@ import (
 // Guard implements [profile.Guard] for all but the switch, whose own script starts the guard.
 type Guard struct {
 	system System
-	// onHost is the guard that has the unsettled actions. It counts only while there are some.
-	onHost    activate.ActionGuard
-	unsettled []activate.Undoable
+	// onHost is the guard that has the actions. It counts only while there are some.
+	onHost  activate.ActionGuard
+	actions []activate.Undoable
+	// settled is how many of them a test login has followed.
+	settled int
 }
 
 // NewGuard returns one that has nothing to undo yet.
 func NewGuard(w *profile.Work) *Guard { return &Guard{system: System{Work: w}} }
 
 func (g *Guard) ID() string {
-	if len(g.unsettled) == 0 {
+	if len(g.actions) == 0 {
 		return ""
 	}
 	return g.onHost.ID
 }
 
 func (g *Guard) Forget() {
-	g.unsettled = nil
+	g.actions, g.settled = nil, 0
 	g.system.Session.ExpectOutage(0, nil)
 }
 
@@ -59,9 +61,9 @@ func (g *Guard) give(ctx context.Context, action activate.Undoable) (state activ
 	if g.ID() == "" {
 		g.onHost = g.describe()
 	}
-	g.unsettled = append(g.unsettled, action)
+	g.actions = append(g.actions, action)
 	err = s.Session.Retry(ctx, func() (err error) {
-		state, err = g.onHost.Give(ctx, s.Session.Remote, len(g.unsettled), action)
+		state, err = g.onHost.Give(ctx, s.Session.Remote, len(g.actions), action)
 		return err
 	})
 	if err == nil {
@@ -72,7 +74,7 @@ func (g *Guard) give(ctx context.Context, action activate.Undoable) (state activ
 
 // giveAgain starts another guard with the unsettled actions. The first one has found no evidence while we were silent, and has ended.
 func (g *Guard) giveAgain(ctx context.Context) (state activate.GuardState, err error) {
-	actions := g.unsettled
+	actions := g.actions[g.settled:]
 	g.Forget()
 	for i, action := range actions {
 		if i < len(actions)-1 {
@@ -123,6 +125,15 @@ func (g *Guard) Settle(ctx context.Context) error {
 	return g.followIfActed(ctx, state, err)
 }
 
+// pass settles the actions so far, and keeps the guard.
+func (g *Guard) pass(ctx context.Context) error {
+	state, err := g.tell(ctx, activate.Pass)
+	if err == nil {
+		g.settled = len(g.actions)
+	}
+	return g.followIfActed(ctx, state, err)
+}
+
 // tell gives the guard an order, if there is one. It replaces a lost connection.
 func (g *Guard) tell(ctx context.Context, order activate.Order) (state activate.GuardState, err error) {
 	if g.ID() == "" {
@@ -159,9 +170,11 @@ func (g *Guard) TestLogin(ctx context.Context) record.GuardedLogin {
 	}
 	switch {
 	case err != nil:
+	case failure == nil && s.Record.Steps().MoreFollow():
+		err = g.pass(patient)
 	case failure == nil:
 		err = g.Settle(patient)
-	case !failure.IsUnapproved():
+	case !failure.IsUnapproved() && g.settled < len(g.actions):
 		err = g.undo(patient)
 	}
 	switch {
@@ -189,7 +202,7 @@ func (g *Guard) undo(ctx context.Context) error {
 
 // followIfActed takes the answer to an order.
 func (g *Guard) followIfActed(ctx context.Context, state activate.GuardState, err error) error {
-	if err != nil || state != activate.Acted {
+	if hasActed := state == activate.Acted || state == activate.Asking; err != nil || !hasActed {
 		return err
 	}
 	g.system.Log.Doing(g.system.shown(), "waiting for the host's guard, which undoes what has cut the host off")
@@ -253,6 +266,9 @@ func (g *Guard) ClearAbandoned(ctx context.Context, guards []host.Guard) (loginW
 		return true, err
 	}
 	states, err := activate.Tell(ctx, s.Session.Remote, activate.Report, ids...)
+	if i := slices.Index(states, activate.Asking); i >= 0 { // without our login it would go on to undo more
+		return true, activate.ProveReachable(ctx, s.Session.Remote, activate.Run{ID: ids[i]})
+	}
 	if err != nil || slices.Contains(states, activate.Busy) || !slices.Contains(states, activate.Waiting) {
 		return true, err
 	}

@@ -74,22 +74,24 @@ decide_on_evidence() {
     if ! is_silent; then
         rm -f "$dir/actions/culprits"
     elif [ -s "$dir/actions/culprits" ]; then
-        ln -s back "$dir/decided" 2>/dev/null
+        decide "$dir" back
     else
         settle_guard "$dir"
     fi
 }
 
 # find_culprits: writes "NUMBER EVIDENCE" for each action that may have cut the host off, the last one first. A failed test login
-# is evidence against all.
+# is evidence against all that aren't settled.
 find_culprits() {
-    local action evidence has_hung_up=no number
+    local action evidence has_hung_up=no number settled
     [ ! -e "$dir/actions/culprits" ] || [ ! -L "$dir/decided" ] || return 0 # this unit was started again
     [ "$newest" = "$dir/actions/$(readlink "$dir/actions/newest")" ] || listen
     describe_after
     read_present
     if [ "$connection" = hung-up ] && ! is_local_login; then has_hung_up=yes; fi
+    settled=$(readlink "$dir/actions/settled")
     for number in $(newest_first); do
+        [ "$number" -gt "${settled:-0}" ] || break
         action=$dir/actions/$number evidence=
         if [ -L "$dir/login-failed" ]; then
             echo "$number $(evidence_against "$action" no)"

@@ -51,7 +51,8 @@ func (s guardedStep) withUndo(undo string) guardedStep {
 // reachableHost has sshd, a firewall, a WireGuard link, a reverse tunnel and an application. Its connection stalls when a case says so.
 func reachableHost(h *scripttest.Host) {
 	h.Put(files{
-		holdFile: "d1 boot 1045 0 who\n", "/run/link": "eth0\n", "/run/socket": "ESTAB 0 0\n bytes_received:7 rto:1\n", "/run/peers": "key1\t192.0.2.9/32\nkey2\t10.0.0.2/32\n",
+		holdFile: "d1 boot 1045 0 who\n", "/run/link": "eth0\n", "/run/default": "default via 192.0.2.254 dev eth0 metric 1\n",
+		"/run/socket": "ESTAB 0 0\n bytes_received:7 rto:1\n", "/run/peers": "key1\t192.0.2.9/32\nkey2\t10.0.0.2/32\n",
 		"/run/rules":  "-A INPUT -j nixos-fw\n-A nixos-fw -p tcp -m tcp --dport 22 -j nixos-fw-accept\n-A nixos-fw -p tcp -m tcp --dport 80 -j nixos-fw-accept\n",
 		"/etc/passwd": "ann:x:1:1::/home/ann:sh\n", "/etc/ssh/sshd_config": "Port 22\n", annsKeys: "ann's key\n", "/etc/tunnel.conf": "", "/run/journal": "",
 		"/sys/class/net/wg0/uevent": "DEVTYPE=wireguard\n", "/run/listens": " *:22 \n", "/nix/var/deploy-ssh/steps": "",
@@ -60,7 +61,7 @@ func reachableHost(h *scripttest.Host) {
 		"/run/sockets": "tcp ESTAB 0 0 127.0.0.1:4000 127.0.0.1:22 cgroup:/system.slice/tunnel.service\ntcp ESTAB 0 0 127.0.0.1:22 127.0.0.1:4000 cgroup:/system.slice/sshd.service\n" +
 			"tcp ESTAB 0 0 192.0.2.1:5000 203.0.113.1:443 cgroup:/system.slice/tunnel.service\n",
 	})
-	h.StandIn("ip", `case $* in *route\ get*) echo "peer dev $(cat /run/link) src" ;; esac`)
+	h.StandIn("ip", `case $* in *route\ get*) echo "peer dev $(cat /run/link) src" ;; -4*default) cat /run/default ;; esac`)
 	h.StandIn("ss", `case $1 in -Htni) cat /run/socket ;; -Hltn) cat /run/listens ;; -Htuane) cat /run/sockets ;; esac`)
 	h.StandIn("iptables-save", "echo '*filter'; cat /run/rules")
 	h.StandIn("iptables-restore", "did restores rules")
@@ -101,6 +102,7 @@ func TestTheGuardUndoesOnlyOnEvidence(t *testing.T) {
 	notBegun := runs("vpn", "frp down", "")
 	notBegun.Noted = "d1 before vpn"
 	loginComes := "ln -sfn yes " + ourDir + "reached"
+	passes := "\n(\n" + orderScript(Pass, lines{"d1"}) + ")"
 	stillDown := lines{"restart *", ":"}
 	for name, c := range map[string]struct {
 		way   string
@@ -120,6 +122,14 @@ func TestTheGuardUndoesOnlyOnEvidence(t *testing.T) {
 			steps: []guardedStep{migrates(startsTunnel + "echo 5eb03494b6584870a536b337290809b3 >/run/journal")}},
 		"a step adds a key, a ban and rules for others": {steps: []guardedStep{migrates("echo bob >>" + annsKeys + `; sed -i /80/d /run/rules
 printf '%s\n' '-A f2b-sshd -j REJECT' '-A INPUT -s 198.51.100.1/32 -j DROP' '-A DOCKER -j DROP' '-A INPUT -p tcp --dport 25 -j DROP' >>/run/rules`)}},
+		"its mesh VPN withdraws the route":           {way: "echo tailscale0 >/run/link\n", steps: []guardedStep{migrates("echo eth0 >/run/link")}},
+		"a step closes another port under WireGuard": {way: overWireGuard, steps: []guardedStep{migrates("echo '-A INPUT -p tcp --dport 25 -j DROP' >>/run/rules")}},
+		"a login has settled the step":               {steps: []guardedStep{migrates(": >" + annsKeys + passes)}},
+		"a step changes a tunnel's gateway":          {way: overWireGuard, steps: []guardedStep{runs("gw", "", "sed -i s/254/9/ /run/default")}, actions: lines{"undo gw"}, record: "the default route"},
+		"naming a tunnel restores no settled secret": {way: overWireGuard, steps: []guardedStep{runs("show", "wg show", "")},
+			guard: ActionGuard{Run: Run{Restore: restoresSecrets}, SecretsSettled: true}, actions: lines{"undo show"}},
+		"a restart shows that a settled file is bad": {way: overTunnel,
+			steps: []guardedStep{{puts("token", "/etc/token").Undoable, passes}, runs("restart", "", startsTunnel).withUndo("")}, actions: append(restarted, then("undo token", restarted...)...)},
 		"a rule comes later":             {steps: []guardedStep{migrates("")}, at: map[int]string{20: blocksUs}},
 		"a rule is gone again":           {steps: []guardedStep{migrates(blocksUs)}, at: map[int]string{20: "sed -i /DROP/d /run/rules"}},
 		"the deployer has hung up":       {steps: []guardedStep{migrates(blocksUs + hangsUp)}},

@@ -1,10 +1,13 @@
 # A guard's decision is the link "decided" in its folder. A link appears together with its content, so whoever makes it decides:
 # the guard itself, a test login, or the deployer.
 
+# decide DIR confirmed|back: fails if it was decided before.
+decide() { ln -s "$2" "$1/decided" 2>/dev/null; }
+
 # settle_guard DIR: ends a guard without an undo. Fails if it has already decided to act.
 settle_guard() {
     local decided=confirmed
-    ln -s confirmed "$1/decided" 2>/dev/null || decided=$(readlink "$1/decided")
+    decide "$1" confirmed || decided=$(readlink "$1/decided")
     # With this file the link leads somewhere, which later readers can see without a process.
     [ "$decided" != confirmed ] || true 2>/dev/null >"$1/confirmed"
     wake_guard "$1"

@@ -82,20 +82,19 @@ evidence_against() {
 
 joined() { printf '%s\n' "$1" | awk 'NR <= 3 { printf "%s%s", (NR > 1 ? ", " : ""), $0 }'; }
 
-# may_have_reread ACTION: whether a carrier has started again since before the action, or runs and may have been reloaded. It may
-# then have read what earlier actions or new secrets have left for it.
-may_have_reread() {
+# has_restarted_carrier ACTION: whether one has started again since before the action. It has then read what earlier actions and
+# new secrets have left for it.
+has_restarted_carrier() {
     local invocation latest unit
     grep ^run "$1.before" | while read -r _ unit invocation; do
         is_carrier "$1" "$unit" || continue
         latest=$(timeout 10 systemctl -P InvocationID show -- "$unit" </dev/null)
-        if [ -n "$latest" ] && [ "$latest" != "$invocation" ]; then
-            echo restarted
-        elif [ -L "/run/systemd/units/invocation:$unit" ]; then
-            named_carriers "$1"
-        fi
+        [ -z "$latest" ] || [ "$latest" = "$invocation" ] || echo "$unit"
     done | grep -q .
 }
+
+# may_have_reloaded_carrier ACTION: whether it names one, and has stopped none.
+may_have_reloaded_carrier() { [ -n "$(named_carriers "$1")" ] && [ -z "$(stopped_carriers "$1")" ]; }
 
 # is_still_damaged ACTION: whether the host lacks something that it had before the action, or a carrier is down or has lost its sockets.
 is_still_damaged() {

@@ -1,5 +1,6 @@
 # Gives the guard an action that is about to begin, and prints the guard's state. The first action starts the guard.
-# Each action has these files in the folder "actions", where the link "newest" has the number of the last one:
+# Each action has these files in the folder "actions", where the link "newest" has the number of the last one, and "settled" that of
+# the last one which a test login has followed:
 #   N.name            its kind and its name
 #   N.undo  N.input   the program that undoes it, if any, and what that reads from descriptor 3
 #   N.undone          the guard has run that program
@@ -25,7 +26,7 @@
 note_login() {
     load_network
     read_login
-    [ ! -e "$dir/network" ] || [ "${had_peer_port:-}" != "$login_peer_port" ] || return 1
+    [ ! -e "$dir/network" ] || [ "${had_peer_port:-}" != "$login_peer_port" ] || return 0
     describe_network switch </dev/null >"$dir/network" 2>/dev/null
     load_network
     [ -e "$dir/before.route" ] || (note_way_in "$login_user" /run/current-system)
@@ -34,12 +35,13 @@ note_login() {
 # add_action: what the host has now is also what the action before this one has left.
 add_action() {
     local action="$dir/actions/$number" previous="$dir/actions/$((number - 1))"
+    # First, because the connection may stall here, and another session then gives the action again.
+    timeout 60 head -c "$size" <&3 >"$action.$$" && [ "$(wc -c <"$action.$$")" = "$size" ] && mv "$action.$$" "$action.input" || return
     note_login
     describe_needs >"$action.before"
     [ "$number" = 1 ] || [ -e "$previous.after" ] || cp "$action.before" "$previous.after" || return
     list_carriers >"$action.carriers"
     name_carriers <"$action.carriers" >"$action.names"
-    timeout 60 head -c "$size" <&3 >"$action.input" && [ "$(wc -c <"$action.input")" = "$size" ] || return
     write "actions/$number.name" "$action_name$newline" && write "actions/$number.undo" "$undo" && write "actions/$number.busy" "$busy" &&
         write "actions/$number.noted" "$noted" && write "actions/$number.words" "$words" || return
     clock
@@ -57,9 +59,9 @@ start_with_action() {
 umask 077
 ${hold_id:+hold} || exit
 if [ "$number" = 1 ] && [ ! -e "$dir/back.log" ]; then
-    start_with_action || { rm -rf "$dir" && exit 1; }
-    echo waiting
-    exit 0
+    start_with_action && echo waiting && exit 0
+    [ -L "/run/systemd/units/invocation:deploy-ssh-${dir##*/}-back.service" ] || rm -rf "$dir" # unless another session has started it
+    exit 1
 fi
 case $(guard_state "$dir") in waiting | busy) add_action || exit ;; esac
 guard_state "$dir"

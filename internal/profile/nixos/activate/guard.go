@@ -146,6 +146,8 @@ const (
 	Busy GuardState = "busy"
 	// Acted means that it has begun to undo, and may have finished. [Return] follows it.
 	Acted GuardState = "acted"
+	// Asking means that it has acted, and waits for [ProveReachable] before it undoes more.
+	Asking GuardState = "asking"
 	// Over means that it has ended without an undo.
 	Over GuardState = "over"
 )
@@ -158,6 +160,8 @@ const (
 	Report Order = "report"
 	// Settle ends a guard that has not acted.
 	Settle Order = "settle"
+	// Pass settles its actions so far, but keeps it for the steps that follow: one of those may show that they did harm.
+	Pass Order = "pass"
 	// Undo has it act at once, because a test login has failed.
 	Undo Order = "undo"
 	// Stop ends it even in the middle of an undo.
@@ -165,7 +169,8 @@ const (
 )
 
 var ordering = map[Order]string{
-	Report: "asking the guard", Settle: "settling the guard", Undo: "telling the guard to undo", Stop: "stopping the guard",
+	Report: "asking the guard", Settle: "settling the guard", Pass: "settling the steps so far",
+	Undo: "telling the guard to undo", Stop: "stopping the guard",
 }
 
 func orderScript(order Order, ids []string) string {
@@ -184,7 +189,7 @@ func readStates(ctx context.Context, conn Conn, script remote.Script, count int)
 		return nil, err
 	}
 	states := lists.Map(strings.Fields(answer.String()), func(word string) GuardState { return GuardState(word) })
-	isUnknown := func(s GuardState) bool { return !slices.Contains([]GuardState{Waiting, Busy, Acted, Over}, s) }
+	isUnknown := func(s GuardState) bool { return !slices.Contains([]GuardState{Waiting, Busy, Acted, Asking, Over}, s) }
 	if len(states) != count || slices.ContainsFunc(states, isUnknown) {
 		return nil, message.Quoting(script.Doing+": expected its state", fmt.Sprintf("%.80q", answer.String()))
 	}

@@ -2,7 +2,7 @@
 # a test login has settled what it guards: a switch, our restarts, or the steps and profiles of actions.sh. Its own steps are at the
 # end of this file.
 #
-# uses: connection.sh lastresort.sh network.sh rescue.sh restore.sh revived.sh rollback.sh stop.sh stuck.sh wayin.sh
+# uses: connection.sh decision.sh lastresort.sh network.sh rescue.sh restore.sh revived.sh rollback.sh stop.sh stuck.sh wayin.sh
 # uses: host/probe/clock.sh host/probe/deploys.sh host/probe/health.sh host/probe/lock.sh host/probe/switchjobs.sh
 # uses: host/probe/systems.sh host/probe/units.sh
 # input: dir toplevel - the guard's folder, and the OLD system
@@ -67,16 +67,15 @@ wait_for_login() {
     done
 }
 
-# decide confirmed|back: fails if it was decided before; see decision.sh.
-decide() { [ ! -L "$dir/decided" ] && ln -s "$1" "$dir/decided" 2>/dev/null; }
-
 # decide_about_system: rolls back unless a login comes first. If nothing was activated, only the secrets need to be undone.
 decide_about_system() {
     wait_for_login
-    if [ -L "$dir/test.began" ]; then
-        [ -L "$dir/decided" ] || make_room
-        decide back
-    elif decide confirmed && leads_to /run/current-system "$toplevel"; then
+    if [ -L "$dir/decided" ]; then
+        return 0
+    elif [ -L "$dir/test.began" ]; then
+        make_room
+        decide "$dir" back
+    elif decide "$dir" confirmed && leads_to /run/current-system "$toplevel"; then
         restore_secrets
     fi
 }

@@ -10,7 +10,9 @@ action_runs() {
 # guard_state DIR: prints one of the states that guard.go lists.
 guard_state() {
     read_decision "$1"
-    if [ "$decision" = back ]; then
+    if [ "$decision" = back ] && [ -L "$1/cut-off" ]; then
+        echo asking
+    elif [ "$decision" = back ]; then
         echo acted
     elif [ -n "$decision" ] || ! unit_runs "deploy-ssh-${1##*/}-back.service"; then
         echo over

@@ -2,7 +2,7 @@
 # If nothing suggests that the switch could have locked anybody out, it settles the guard and makes the boot entry. In any doubt it
 # ends, and the guard rolls back.
 #
-# uses: filters.sh sshd.sh wayin.sh
+# uses: decision.sh filters.sh sshd.sh wayin.sh
 # uses: host/probe/clock.sh host/probe/deploys.sh host/probe/failures.sh host/probe/health.sh host/probe/notes.sh
 # uses: host/probe/stale.sh host/probe/steady.sh host/probe/systems.sh
 # input: dir toplevel running - the deploy's folder, its system, and the one that ran before
@@ -62,6 +62,6 @@ for unit in $failed_list $(failing); do grep -qxF -- "$unit" "$baseline_note" ||
 if [ -L "$dir/refused" ] || [ -n "$(evidence_of_failure)" ] || ! way_in_is_unchanged; then doubt 'a login may no longer work'; fi
 
 ${hold_id:+hold} || exit
-ln -s confirmed "$dir/decided" 2>/dev/null || [ "$(readlink "$dir/decided")" = confirmed ] || exit 0
+settle_guard "$dir" || exit 0
 (eval "$entry_script")
 ${hold_id:+release_hold}

@@ -8,15 +8,16 @@
 #
 # uses: match.sh wayin.sh
 # uses: host/probe/carriers.sh host/probe/health.sh host/probe/network.sh
+# input: dir - the guard's folder
 # input: login_user - who must get in
 # optional: had_peer login_address - our login; see load_network
 
 describe_needs() {
     local link
-    link=$(login_link)
+    link=$(sed 's/.*dev //' "$dir/before.route")
     describe_login_files
-    describe_rules
-    describe_route
+    describe_rules "$link"
+    describe_route "$link"
     ! is_wireguard "$link" || describe_peers "$link"
     find /run/systemd/units -name 'invocation:*' -printf 'run\t%f\t%l\n' | sed 's/invocation://'
     describe_sockets
@@ -45,27 +46,29 @@ describe_login_files() {
     for file in /run/nologin /etc/nologin; do [ ! -e $file ] || echo exists | has_lines bad $file; done
 }
 
+# describe_rules LINK
 describe_rules() {
     local kind rules
     for kind in iptables ip6tables nft; do
         may_filter_login $kind || continue
         if rules=$(list_rules $kind); then
-            printf '%s\n' "$rules" | rules_for_login "the $kind rules"
+            printf '%s\n' "$rules" | rules_for_login "the $kind rules" "$1"
         elif command -v $kind >/dev/null; then
             printf 'unread\tthe %s rules\n' $kind
         fi
     done
 }
 
-# rules_for_login SUBJECT: reads the rules of iptables or nft, and keeps those that accept or block what may be our login. Chains for
-# forwarded packets and bans don't count. We don't know the ports and addresses of a tunnel's own packets.
+# rules_for_login SUBJECT LINK: reads the rules of iptables or nft, and keeps those that accept or block what may be our login. Chains for
+# forwarded packets and bans don't count. We don't know the ports and addresses of a tunnel's own packets, except that WireGuard's are UDP.
 rules_for_login() {
-    local is_local=''
+    local is_local='' is_udp=''
     ! is_local_login || is_local=1
+    ! is_wireguard "$2" || is_udp=1
     # shellcheck disable=SC2016 # awk's variables
     awk_with_login '
         function is_for_others(    last) {
-            if (tunnel || is_local || /!/) return 0
+            if (is_local || /!/ || (tunnel && !(is_udp && / tcp /))) return 0
             if (match($0, /dports? [-0-9,:]+/)) {
                 last = split(substr($0, RSTART, RLENGTH), word, " ")
                 if (!has_port(word[last])) return 1
@@ -82,17 +85,29 @@ rules_for_login() {
         tolower(table " " chain) ~ /forward|docker|netavark|cni|kube|libvirt|f2b|sshguard|crowdsec/ || is_for_others() { next }
         / (DROP|REJECT|drop|reject|nixos-fw-(log-)?refuse)([ ;]|$)|^(drop|reject)/ { print "bad\t" subject "\t" chain " " $0; next }
         / (-j ACCEPT|accept|-j nixos-fw-accept)( |$)/ { print "has\t" subject "\t" chain " " $0 }
-    ' subject="$1" is_local="$is_local" -
+    ' subject="$1" is_local="$is_local" is_udp="$is_udp" -
 }
 
-# describe_route: a lost carrier and a silent gateway are not the host's doing.
+# describe_route LINK: a lost carrier and a silent gateway are not the host's doing. Nor is a route that leaves a mesh VPN, which
+# withdraws it when the deployer goes offline. The packets of any tunnel also need the default route.
 describe_route() {
-    if ip -o link show dev "$(login_link)" | grep -q NO-CARRIER; then
-        printf 'unread\t%s\n' 'the route to the deployer' 'the network or sshd'
+    local defaults route
+    defaults=$(ip -4 route show default; ip -6 route show default)
+    case $defaults$(ip -o link show dev "$1") in *linkdown* | *NO-CARRIER*)
+        printf 'unread\t%s\n' 'the route to the deployer' 'the default route' 'the network or sshd'
         return 0
+        ;;
+    esac
+    route=$(login_route)
+    if ! is_tunnel "$1" || is_wireguard "$1"; then
+        printf '%s\n' "$route" | has_lines has 'the route to the deployer'
+    elif [ -n "$route" ] && is_tunnel "${route##*dev }"; then
+        printf '%s\n' "$route" | has_lines bad 'the route to the deployer'
     fi
-    login_route | has_lines has 'the route to the deployer'
-    evidence_of_failure | grep -v gateway | has_lines bad 'the network or sshd'
+    if is_tunnel "$1" || is_local_login; then
+        printf '%s\n' "$defaults" | sed -E 's/( dev [^ ]+) .*/\1/' | has_lines has 'the default route'
+    fi
+    evidence_of_failure | grep -v -e gateway -e 'no route to' | has_lines bad 'the network or sshd'
 }
 
 # describe_peers LINK: prints the public key and the port of a WireGuard link, and the peer that leads to us. Endpoints roam.

@@ -6,6 +6,10 @@
 # input: back_unit back_script old old_shell - see start.sh
 [ -n "$2" ] || [ -e "$dir/restarts" ] || exit 0
 [ "$(readlink "$dir/decided")" != back ] || exit 76
+if [ -L "$dir/decided" ] && [ ! -e "$dir/restarts" ]; then
+    echo 'nothing was restarted, because the guard had ended while the connection was lost' >&2
+    exit 1
+fi
 umask 077
 clock
 mkdir -p "$dir" && ln -sfn $((now + $1)) "$dir/login-due" && printf '%s\n' "$2" >>"$dir/restarts" || exit

@@ -22,6 +22,7 @@ func TestTheTimerOfRestarts(t *testing.T) {
 		{name: "it counts from their end", prelude: "set -- 0 ''", before: running, after: files{ourDir + "login-due": "-> 1000"}},
 		{name: "a second try postpones it", prelude: restarts, before: running, after: files{ourDir + "login-due": "-> 1600"}},
 		{name: "but not after its rollback", prelude: restarts, before: files{ourDir + "decided": "-> back"}, status: 76},
+		{name: "nor if the guard of the steps has ended", prelude: restarts, before: files{ourDir + "decided": "-> confirmed"}, status: 1, says: lines{"nothing was restarted"}},
 		{name: "no restart without it", prelude: restarts + "; export REFUSE=back.sh", actions: lines{"start back.sh"}, status: 1, says: lines{"no bus"}},
 		{name: "one that has ended is removed", prelude: restarts, before: files{theirDir + "restarts": "", theirDir + "back.result": ""},
 			actions: lines{"start back.sh"}, after: files{theirDir: absent}},

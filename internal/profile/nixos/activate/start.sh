@@ -133,7 +133,7 @@ start_run() {
         return 1
     fi
     if ! start_unit "$name.sh" "$unit" "$limit"; then
-        ln -s confirmed "$dir/decided" 2>/dev/null # ends the guard
+        decide "$dir" confirmed # ends the guard
         return 1
     fi
 }

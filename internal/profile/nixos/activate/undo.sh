@@ -11,35 +11,48 @@
 # deployer stays away, this goes on with the files of earlier steps, and then with the settled secrets. Other undos can lose data,
 # so those need a host that is visibly still broken.
 undo_culprits() {
-    local first has_reread=no
+    local first suspects_files=no suspects_secrets=no
     [ -s "$dir/actions/culprits" ] || return 0
     first=$dir/actions/$(sed -n '$s/ .*//p' "$dir/actions/culprits")
-    ! any_culprit may_have_reread || has_reread=yes
+    if [ -L "$dir/login-failed" ] || any_culprit has_restarted_carrier; then
+        suspects_files=yes suspects_secrets=yes
+    elif any_culprit may_have_reloaded_carrier; then
+        suspects_files=yes
+    fi
     has_restored_files=no
     record_culprits
 
     # shellcheck disable=SC2046 # a list of numbers
     undo_each $(cut -d ' ' -f 1 "$dir/actions/culprits")
-    [ "$secrets_settled" = 1 ] || undo_secrets
+    secrets_are_settled || undo_secrets
     restart_for_login
 
     if [ -n "$(still_done file)" ]; then
-        deployer_stays_away && { [ $has_reread = yes ] || is_still_damaged "$first"; } || return 0
+        needs_more "$first" $suspects_files || return 0
         # shellcheck disable=SC2046 # a list of numbers
         undo_each $(still_done file)
         restart_for_login
     fi
-    if [ "$secrets_settled" = 1 ] && [ -n "$restore" ]; then
-        deployer_stays_away && { [ $has_reread = yes ] || is_still_damaged "$first"; } || return 0
+    if secrets_are_settled && [ -n "$restore" ]; then
+        needs_more "$first" $suspects_secrets || return 0
         undo_secrets
         restart_for_login
     fi
     if [ -n "$(still_done '*')" ]; then
-        deployer_stays_away && is_still_damaged "$first" || return 0
+        needs_more "$first" no || return 0
         # shellcheck disable=SC2046 # a list of numbers
         undo_each $(still_done '*')
         restart_for_login
     fi
+}
+
+secrets_are_settled() { [ "$secrets_settled" = 1 ] || [ -L "$dir/actions/settled" ]; }
+
+# needs_more CULPRIT SUSPECTED: gives the deployer time to log in. Without a suspicion, the host must also lack something that it had
+# before that action.
+needs_more() {
+    ! login_comes $((confirm / 4 + 20)) 'it waits to see whether its undo has helped' || return 1
+    [ "$2" = yes ] || is_still_damaged "$1"
 }
 
 newest_first() {
@@ -73,8 +86,6 @@ still_done() {
 }
 
 has_undo_left() { [ -s "$1.undo" ] && [ ! -e "$1.undone" ] && has_begun "$1"; }
-
-deployer_stays_away() { ! login_comes $((confirm / 4 + 20)) 'it waits to see whether its undo has helped'; }
 
 # in_words ACTION: prints how the record's sentences name it.
 in_words() {
