@@ -230,10 +230,11 @@ func statusLines(st report.Status, verbose bool) []string {
 	if st.Verdict != "" || (!verbose && st.Condition != report.Broken) {
 		return nil
 	}
+	isNote := func(remark string) bool { return slices.Contains(st.Notes, remark) }
 	if !verbose {
 		rest := st.Host
 		rest.FailedUnits, rest.Restarting, rest.OpenSteps, rest.RebootPending, rest.Specialisation = nil, nil, nil, nil, ""
-		return rest.Remarks()
+		return slices.DeleteFunc(rest.Remarks(), isNote)
 	}
 	var lines []string
 	say := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
@@ -265,7 +266,7 @@ func statusLines(st report.Status, verbose bool) []string {
 	for _, drift := range systemDrift(st) {
 		say("drift: %s", drift)
 	}
-	return append(lines, st.Remarks()...)
+	return append(lines, slices.DeleteFunc(st.Remarks(), isNote)...)
 }
 
 // earlierRuns returns the records of earlier deploys.

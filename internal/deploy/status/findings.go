@@ -216,7 +216,8 @@ func findSystem(s *report.Status, a verdict.Assessment, differences []verdict.Di
 	if override := verdict.BootOverride(s.Host); override != "" && bootsOther {
 		s.Notes = append(s.Notes, override)
 	}
-	if run := s.LastRun; run.GoesBack() && run.State == "ended" && run.System == s.Running && a.LeftBehind == nil {
+	wentBack := s.LastRun.GoesBack() && s.LastRun.State == "ended" && s.LastRun.System == s.Running
+	if wentBack && a.LeftBehind == nil && !s.LastRescue().HasUndos() { // findUndos tells of those
 		s.Notes = append(s.Notes, "the host rolled back to its old system, because no login confirmed the last deploy")
 	}
 	for _, d := range differences {

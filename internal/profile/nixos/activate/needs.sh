@@ -46,14 +46,14 @@ describe_login_files() {
     for file in /run/nologin /etc/nologin; do [ ! -e $file ] || echo exists | has_lines bad $file; done
 }
 
-# describe_rules LINK
+# describe_rules LINK: the deployer's session and the guard differ in their PATH, so only one of them may have a tool.
 describe_rules() {
     local kind rules
     for kind in iptables ip6tables nft; do
         may_filter_login $kind || continue
         if rules=$(list_rules $kind); then
             printf '%s\n' "$rules" | rules_for_login "the $kind rules" "$1"
-        elif command -v $kind >/dev/null; then
+        else
             printf 'unread\tthe %s rules\n' $kind
         fi
     done
@@ -78,9 +78,10 @@ rules_for_login() {
             last = split(substr($0, RSTART, RLENGTH), word, " ")
             return !in_network(peer, word[last]) && !in_network(address, word[last])
         }
-        { gsub(/ # handle .*| \[[0-9:]*\]$|[{] | [}]/, ""); gsub(/, /, ","); $1 = $1 }
+        { sub(/ # handle .*| \[[0-9:]*\]$/, ""); gsub(/[{] | [}]/, ""); gsub(/, /, ","); $1 = $1 }
         $1 == "table" { table = $3 }
         $1 == "chain" || $1 == "-A" { chain = $2 }
+        $1 == "chain" { next }
         /^:/ { chain = substr($1, 2) }
         tolower(table " " chain) ~ /forward|docker|netavark|cni|kube|libvirt|f2b|sshguard|crowdsec/ || is_for_others() { next }
         / (DROP|REJECT|drop|reject|nixos-fw-(log-)?refuse)([ ;]|$)|^(drop|reject)/ { print "bad\t" subject "\t" chain " " $0; next }
@@ -112,7 +113,10 @@ describe_route() {
 
 # describe_peers LINK: prints the public key and the port of a WireGuard link, and the peer that leads to us. Endpoints roam.
 describe_peers() {
-    command -v wg >/dev/null || return 0
+    if ! command -v wg >/dev/null; then
+        printf 'unread\tthe keys or peers of %s\n' "$1"
+        return 0
+    fi
     {
         wg show "$1" public-key
         wg show "$1" listen-port

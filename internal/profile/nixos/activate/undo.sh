@@ -155,7 +155,7 @@ disturbed_by() {
     ended_units "$1" | while read -r unit _; do
         if is_carrier "$1" "$unit"; then echo "$unit carrier"; elif login_may_need "$unit"; then echo "$unit login"; fi
     done
-    [ "$has_restored_files" = yes ] && [ -n "$(named_carriers "$1")" ] || return 0
+    [ "$has_restored_files" = yes ] && may_have_reloaded_carrier "$1" || return 0
     grep ^run "$1.before" | while read -r _ unit _; do
         ! is_carrier "$1" "$unit" || ! grep -qxF -- "$unit" "$1.names" || echo "$unit login"
     done
