@@ -94,15 +94,13 @@ end_hold() { [ "$hold_ends" = 0 ] || release_hold; }
 seize_hold() { with_hold_locked write_guard_hold "$1"; }
 
 write_guard_hold() (
-    hold_id=$guard_hold_id hold_who='{}'
-    if read_hold && [ "$held_by" != "$hold_id" ]; then ln -sfn "$held_by $held_until" "$1"; fi
-    write_hold "$hold_lease" 0
+    if read_hold && [ "$held_by" != "$guard_hold_id" ]; then ln -sfn "$held_by $held_until" "$1"; fi
+    hold_id=$guard_hold_id hold_who='{}' write_hold "$hold_lease" 0
 )
 
 # keep_seized_hold: renews it whenever the guard has it, until the calling process ends.
 keep_seized_hold() (
-    hold_id=$guard_hold_id
-    while sleep $((hold_lease / 4)) && kill -0 $$; do renew_hold 0; done </dev/null >/dev/null 2>&1 &
+    while sleep $((hold_lease / 4)) && kill -0 $$; do hold_id=$guard_hold_id renew_hold 0; done </dev/null >/dev/null 2>&1 &
 )
 
 # return_hold FILE: gives it back to the guard's deploy, for long enough that a deployer which still lives renews it. Another
@@ -114,6 +112,6 @@ write_returned_hold() {
     case $(readlink "$1") in
     "$hold_id 0") write_hold 0 0 ;;
     "$hold_id "*) write_hold $((hold_lease / 3)) 0 ;;
-    *) (hold_id=$guard_hold_id && write_hold 0 0) ;;
+    *) hold_id=$guard_hold_id write_hold 0 0 ;;
     esac
 }

@@ -6,7 +6,8 @@ say_guards() {
     local id kind link
     for link in /run/systemd/units/invocation:deploy-ssh-*-back.service; do
         id=${link#*:deploy-ssh-} id=${id%-back.service} kind=system
-        [ -L "$link" ] && [ -r "/run/deploy-ssh/$id/back.sh" ] || continue
+        [ -L "$link" ] || continue
+        [ -r "/run/deploy-ssh/$id/back.sh" ] || continue
         ! guards_only_actions "/run/deploy-ssh/$id" || kind=actions
         read_decision "/run/deploy-ssh/$id"
         case $decision in

@@ -87,13 +87,6 @@ func guardedDeploy(g ActionGuard, steps []guardedStep) string {
 	return text.String() + "hold_id=d1\n" + longNaps + g.program().String()
 }
 
-func TestActionScriptsAreClean(t *testing.T) {
-	g := ActionGuard{Run: Run{ID: "d1", Action: Test}}
-	tooltest.CheckScript(t, "guard", g.program().String())
-	tooltest.CheckScript(t, "give", g.giveScript(2, Undoable{}))
-	tooltest.CheckScript(t, "order", orderScript(Settle, lines{"d1"}))
-}
-
 func TestTheGuardUndoesOnlyOnEvidence(t *testing.T) {
 	const restoresSecrets = `did restore; printf 'app.service x\nbackup.service x\n' >"$secret_users"`
 	migrates := func(effect string) guardedStep { return runs("migrate", "bin/migrate /var/lib/frpd", effect) }

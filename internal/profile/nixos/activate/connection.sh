@@ -20,6 +20,6 @@ read_connection() {
     *backoff:*) connection=stalled ;;
     ESTAB*) connection=open ;;
     FIN-WAIT-1*) ;; # the deployer has yet to answer
-    *) if [ $connection = open ]; then connection=hung-up; else connection=lost; fi ;;
+    *) if [ $connection = open ]; then connection='hung-up'; else connection=lost; fi ;;
     esac
 }

@@ -78,7 +78,8 @@ still_done() {
     local kind last number
     read -r last _ <"$dir/actions/culprits"
     for number in $(newest_first); do
-        [ "$number" -le "$last" ] && has_undo_left "$dir/actions/$number" || continue
+        [ "$number" -le "$last" ] || continue
+        has_undo_left "$dir/actions/$number" || continue
         read -r kind _ <"$dir/actions/$number.name"
         # shellcheck disable=SC2254 # it may be a pattern
         case $kind in $1) echo "$number" ;; esac
