@@ -93,7 +93,7 @@ func settingFlags(d *nodemap.Deploy) []settingFlag {
 			forApply | forPlan: "also refuse a system that could not be checked for dangers; with =false, only warn about the dangers that are found",
 		}},
 		{name: "accept-danger", value: dangersField(&d.AcceptDangers), group: activationFlags, usage: usages{
-			forSwitching | forPlan: "go ahead despite the danger `NAME:SUBJECT`, as a refusal shows it; NAME alone accepts every subject; may be repeated",
+			forSwitching | forPlan: "go ahead despite the danger `NAME:SUBJECT` that a refusal shows, such as state-directory:/var/lib/shop; NAME alone accepts all dangers of that name; may be repeated",
 		}},
 		{name: "overwrite", value: boolField(&d.Overwrite), group: activationFlags, usage: usages{ // #nosec G101 -- help texts
 			forSecrets: "replace or remove secrets even if this undoes someone else's change",
@@ -115,7 +115,7 @@ func settingFlags(d *nodemap.Deploy) []settingFlag {
 			forGC:              "keep the generations of the last `N` days",
 		}},
 		{name: "switch-timeout", value: durationField(&d.SwitchTimeout, 0), group: limitFlags, usage: usages{
-			forSwitching: "time limit for the activation, and for steps that wait for another deploy's activation (default, also with 0: none; in a container " + job.ContainerSwitchLimit.String() + ")",
+			forSwitching: "time limit for the activation, and for steps that wait for another deploy's activation; 0, the default, means no limit, or " + job.ContainerSwitchLimit.String() + " in a container",
 		}},
 		{name: "settle-time", value: durationField(&d.Settle, nodemap.DefaultSettle), group: limitFlags, usage: usages{
 			forSwitching: "how long a newly started service must stay up to count as working, if it doesn't notify systemd itself",
