@@ -77,6 +77,15 @@ func TestWhatPlaceKeeps(t *testing.T) {
 			h.expect(tt.after)
 		})
 	}
+	for unit, added := range map[string]string{"NRestarts=0": "a\n", "NRestarts=1": "a\n", "ActiveState=failed": ""} {
+		onHosts(t, "a new secret for a unit with "+unit, func(t *testing.T, h *scriptHost) {
+			h.SetUnits(units{"app.service": unit})
+			h.must(h.place(h.secret("a", "new")))
+			if got := h.Read(Folder + "/.old/added"); got != added {
+				t.Errorf("the guard would remove %q, expected %q", got, added)
+			}
+		})
+	}
 	onHosts(t, "a unit starts meanwhile", func(t *testing.T, h *scriptHost) {
 		h.SetUnitsOnStart(units{"app.service": "InvocationID=second"})
 		h.StandIn("mv", `systemctl restart app.service; original "$@"`)

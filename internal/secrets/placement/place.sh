@@ -124,7 +124,7 @@ note_added() {
     local pair
     [ -n "$since" ] || : >./.old/added || return
     for pair in $added; do
-        ! printf '%s\n' "$1" | cut -d ' ' -f 1,2 | grep -qxF -- "${pair#*:} active" || echo "${pair%%:*}" >>./.old/added || return
+        ! printf '%s\n' "$1" | cut -d ' ' -f 1,2 | grep -qxF -e "${pair#*:} active" -e "${pair#*:} restarting" || echo "${pair%%:*}" >>./.old/added || return
     done
 }
 
