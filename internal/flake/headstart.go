@@ -25,7 +25,9 @@ type headStart struct {
 	nodes []string
 	// args are its [Session.systemsArgs].
 	args []string
-	runs []*earlyRun
+	// limits are from before its processes took their memory.
+	limits limits
+	runs   []*earlyRun
 	// expiry ends the processes.
 	expiry *time.Timer
 }
@@ -51,7 +53,7 @@ func (s *Session) systemsArgs() []string {
 // because nodes with one tag often have similar names.
 func (s *Session) startEarly(ctx context.Context, asking *Session, candidates []candidate, l limits) {
 	ctx, stop := context.WithCancel(context.WithoutCancel(ctx)) // ctx ends when the map has been read
-	s.early = &headStart{nodes: namesOf(candidates), args: asking.systemsArgs(), expiry: time.AfterFunc(s.limit(), stop)}
+	s.early = &headStart{nodes: namesOf(candidates), args: asking.systemsArgs(), limits: l, expiry: time.AfterFunc(s.limit(), stop)}
 	s.mayStartEarly = false
 	hands := make([][]candidate, min(len(candidates), l.processes))
 	for i, c := range candidates {

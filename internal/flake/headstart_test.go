@@ -227,6 +227,18 @@ func TestMapDoesNotWaitForSystems(t *testing.T) {
 	}
 }
 
+// What a head start's processes use is free again for those that follow them.
+func TestLimitsOfAHeadStartStay(t *testing.T) {
+	t.Parallel()
+	k := newKeeping(t, `{ nodes = builtins.mapAttrs (name: _: { toplevel = system name { }; }) { a = 0; b = 0; c = 0; }; }`)
+	runs := new(systemRuns)
+	s := runs.open(k, k.ref, selectAll) // with one process
+	s.startEarly(t.Context(), s, []candidate{{Name: "a", IsGuess: true}}, limits{processes: 3, memory: 1 << 30})
+	if err := s.Systems(t.Context(), nil); err != nil || runs.started != 3 {
+		t.Errorf("%d processes, want 3: %v", runs.started, err)
+	}
+}
+
 // A machine that leaves the evaluation to others may be too small for it.
 func TestNoHeadStartIfNodesAsksForRemoteEval(t *testing.T) {
 	t.Parallel()

@@ -176,6 +176,9 @@ func (s *systems) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	limits := s.limits(ctx)
+	if s.early != nil { // later processes take the place of its own
+		limits = s.early.limits
+	}
 	s.queue.most = limits.processes
 	var guesses []string
 	if len(s.queue.waiting) <= limits.processes {
