@@ -13,6 +13,13 @@ is_own_copy() { [ -d "$1" ] && grep -qsxF "$(identify_folder "$1")" "$receipt"; 
 
 runs_as_before_the_copy() { grep -qxF -e "$(identify_system "$running")" -e "$(identify_units "$running")" "$receipt"; }
 
+# is_left_behind FOLDER: our copy. The same units can also run on it, if a file of settings names it. So unless the whole system is the
+# same, nothing may have been written there.
+is_left_behind() {
+    grep -qxF "$(identify_system "$running")" "$receipt" && return
+    runs_as_before_the_copy && [ -z "$(find "$1/" -type f -newer "$receipt" -print -quit)" ]
+}
+
 # units_name FOLDER: those of the running system do, or their scripts.
 # shellcheck disable=SC2086 # a list of units
 units_name() {
@@ -34,7 +41,7 @@ move_is_due() {
     elif has_files "$target" && units_name "$to"; then
         return 1
     elif is_own_copy "$target"; then
-        runs_as_before_the_copy
+        is_left_behind "$target"
     elif [ -e "$receipt" ]; then # our copy is gone, perhaps because the service has moved on
         runs_as_before_the_copy || units_name "$from"
     fi

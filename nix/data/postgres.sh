@@ -94,6 +94,14 @@ run_pg_upgrade() {
     fail "$(grep -v ' ok$' "$state/output" && reports)"
 }
 
+# check_new_folder: only an earlier cluster may be moved out of the way.
+check_new_folder() {
+    local advice="version $to needs a folder of its own, neither inside $old nor around it. Set services.postgresql.dataDir."
+    case $new/ in "$(resolve "$old")"/*) fail "$advice" ;; esac
+    case $(resolve "$old")/ in "$new"/*) fail "$advice" ;; esac
+    if has_files "$new" && [ ! -e "$new/PG_VERSION" ]; then fail "$new has other files. Move them away, and try again."; fi
+}
+
 upgrade() {
     bin=$package/bin
     [ -n "$package" ] || bin=$(dirname "$(server_of "$DEPLOY_SYSTEM")")
@@ -109,7 +117,7 @@ upgrade() {
     check_links "$new"
     check_mounted "$new"
     new=$(resolve "$new")
-    case $new/ in "$(resolve "$old")"/*) fail "version $to needs a folder of its own, outside $old. Set services.postgresql.dataDir." ;; esac
+    check_new_folder
     stop_helpers
     if is_upgraded; then
         say "$new already has the upgraded data"

@@ -183,6 +183,23 @@ func TestMoveDataOfOtherServices(t *testing.T) {
 	w.deployer(0, "deploy-ssh apply", "switched")
 	w.web(0, "test ! -e /var/lib/diary")
 
+	t.Log("the old units come back, but settings that we can't see keep them on the copy")
+	blog := func(version int, label string) string {
+		return fmt.Sprintf(`toplevel = shopWith "Environment=VERSION=%d" { label = %q; };`, version, label)
+	}
+	const blogMoves = `modules = [ (move "/var/lib/blog" "/srv/blog") ];`
+	w.node(blog(1, "first") + "deploy.refuseDangers = false;")
+	w.deployer(0, "deploy-ssh apply")
+	w.web(0, "mkdir /var/lib/blog; echo old >/var/lib/blog/posts")
+	w.node(blog(2, "moved") + blogMoves)
+	w.deployer(0, "deploy-ssh apply", "switched")
+	w.web(0, "grep old /srv/blog/posts; echo new >/srv/blog/posts")
+	for _, label := range []string{"pinned", "later"} {
+		w.node(blog(1, label) + blogMoves)
+		w.deployer(0, "deploy-ssh apply", "switched")
+	}
+	w.web(0, "grep new /srv/blog/posts")
+
 	t.Log("a renamed instance, whose old settings name its folder in /run")
 	redis := func(name string) string {
 		return fmt.Sprintf(`toplevel = system { "redis-%[1]s.service" = service "StateDirectory=redis-%[1]s\nRuntimeDirectory=redis-%[1]s\nExecStart=/bin/sleep infinity"; } { };`, name)

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
@@ -75,10 +76,12 @@ func TestPostgresUpgrade(t *testing.T) {
 	w.deployer(0, "deploy-ssh apply")
 	w.web(0, "systemctl start front; "+sql("create table orders as select generate_series(1, 100); create table odd (f regproc)"))
 
-	t.Log("nothing stops for the wrong package, or for data that pg_upgrade can't take")
+	t.Log("nothing stops for the wrong package or folder, or for data that pg_upgrade can't take")
 	before := w.web(0, invocations)
 	w.node(runs(18, "") + upgrade(17))
 	w.deployer(verdict.ExitFailed, "deploy-ssh apply", "`package` is not PostgreSQL 18")
+	w.node(strings.Replace(runs(18, ""), "PGDATA=/var/lib/postgresql/18", "PGDATA=/var/lib/postgresql", 1) + upgrade(18))
+	w.deployer(verdict.ExitFailed, "deploy-ssh apply", "neither inside /var/lib/postgresql/17 nor around it")
 	w.node(runs(18, "shared_preload_libraries = 'missing'") + upgrade(18))
 	w.deployer(verdict.ExitFailed, "deploy-ssh apply", "before-failed", "public.odd.f")
 	w.web(0, sql("drop table odd"))
