@@ -74,10 +74,11 @@ func (f CopyFacts) State(from string) CopyState {
 // much of the original: a database file, or a tenth of the files or of the bytes.
 func (f CopyFacts) Missing() (missing []string) {
 	var files, bytes, missingBytes int64
-	for _, name := range f.namesThatCount() {
-		if isTransient(name) {
-			continue
-		}
+	names := f.namesThatCount()
+	if slices.ContainsFunc(names, isLasting) {
+		names = lists.Filter(names, isLasting)
+	}
+	for _, name := range names {
 		size, copiedSize := f.Original[name].Size, f.Copied[name].Size
 		files++
 		bytes += size
@@ -105,7 +106,7 @@ func (f CopyFacts) namesThatCount() []string {
 	if len(settings) == 1 {
 		leftOut = append(leftOut, settings...)
 	}
-	if len(leftOut) == len(all) {
+	if len(leftOut) == len(all) || !slices.ContainsFunc(all, isLasting) {
 		return all
 	}
 	return lists.Without(all, leftOut)
@@ -160,3 +161,5 @@ var (
 func isTransient(name string) bool {
 	return slices.ContainsFunc(strings.Split(strings.ToLower(name), "/"), func(part string) bool { return matchesAny(transientNames, part) })
 }
+
+func isLasting(name string) bool { return !isTransient(name) }

@@ -96,3 +96,10 @@ func TestACopyWithUnfinishedLookupsIsUnknown(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestAFolderWhoseDataIsNamedLikeLogs(t *testing.T) {
+	checkCopies(t, "mkdir -p a/logs b/logs; echo 1 >a/logs/1.log; echo 2 >a/logs/2.log", []copyCase{
+		{"cp -a a/. b", "a", "b", "complete"},
+		{"cp a/logs/2.log b/logs", "a", "b", "lacks logs/1.log"},
+	})
+}

@@ -20,5 +20,5 @@ say_sqlite() {
 
 # say_clusters FOLDER: names the clusters of PostgreSQL that are directly in it.
 say_clusters() {
-    LC_ALL=C timeout -s KILL 5 find -H "$1" -mindepth 2 -maxdepth 2 -name PG_VERSION -printf '%h\n' 2>/dev/null | sort | each_of cluster "$1"
+    LC_ALL=C timeout -s KILL 20 find -H "$1" -mindepth 2 -maxdepth 2 -name PG_VERSION -printf '%h\n' 2>/dev/null | sort | each_of cluster "$1"
 }

@@ -138,10 +138,17 @@ func (s setting) choosesEngine() bool {
 // hiddenSettings returns the files outside of the store from which the service gets settings.
 func (s *Service) hiddenSettings() []string {
 	isOutside := func(file string) bool { return s.root(strings.TrimPrefix(file, "-")) == "" }
-	return slices.Concat(lists.Filter(s.Settings["EnvironmentFile"], isOutside), s.Settings["LoadCredential"], captures(envFileOption, s.Text()))
+	return slices.Concat(lists.Filter(s.Settings["EnvironmentFile"], isOutside), s.Settings["LoadCredential"],
+		captures(envFileOption, s.Text()), captures(sourcedFile, s.Text()), captures(urlFromFile, s.Text()))
 }
 
-var envFileOption = regexp.MustCompile(`--env-file['"]?[= ]\s*(\S+)`)
+// The group of each of these is a file.
+var (
+	envFileOption = regexp.MustCompile(`--env-file['"]?[= ]\s*(\S+)`)
+	sourcedFile   = regexp.MustCompile(`(?m)(?:^|[;&])\s*(?:source|\.)\s+['"]?(/(?:run|var|root|persist)/[\w./-]+)`)
+	// urlFromFile matches DATABASE_URL_FILE=FILE and DATABASE_URL="$(cat FILE)".
+	urlFromFile = regexp.MustCompile(`(?i)(?:db|database)[_.-]?(?:url|uri|dsn)(?:[_.-]?file['"]?\s*[=: ]|=['"]?\$\((?:cat|<))\s*['"]?([/%$][^\s'")]+)`)
+)
 
 // createStatement matches a statement of SQL in a script. Its group is the name.
 var createStatement = regexp.MustCompile("(?i)create database(?: if not exists)? [\\\\\"'`]*([\\w-]+)")
