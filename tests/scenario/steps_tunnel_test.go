@@ -70,6 +70,7 @@ func TestStepsBehindATunnel(t *testing.T) {
 	got, by := w.apply(t, ".#careless --all -p 3", verdict.ExitFailed)
 	want(t, "results", got, "w1 after-failed, w2 before-failed, w3 returned")
 	has(t, by["w3"].Reason.Whole(), "the profile app cut the host off")
+	has(t, strings.Join(by["w3"].Notes.Whole(), "\n"), "it rolled back the profile app")
 	got, _ = w.apply(t, ".#app", 0)
 	want(t, "the old profile", got, "w3 unchanged")
 	want(t, "the input of the undo", w.sh(t, w2, "cat /root/input"), "token")

@@ -16,7 +16,11 @@ prepare)
     survey
     ;;
 begin) locate && begin && follow ;;
-undo) survey >/dev/null && number=$(($(numbers "$state/" .run | tail -n 1) + 1)) && begin && say begun yes ;; # see guarded.sh
+undo) # for the guard, which can't know the run's number in advance; see guarded.sh
+    survey >/dev/null && number=$(($(numbers "$state/" .run | tail -n 1) + 1)) || exit
+    script="number=$number; $script"
+    begin && say begun yes
+    ;;
 follow) locate && follow ;;
 accept) locate && rm -f "$state/$number.open" && say read yes ;;
 keep) locate && present && printf '%s\n' "kept $generation $change" >>"$state/history" && say read yes ;;
