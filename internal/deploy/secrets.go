@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -193,6 +194,9 @@ func (s *secrets) Restart(ctx context.Context) {
 		restart, err = s.settle(ctx, how)
 	}
 	// A restart may have ended our tunnel, so the host gets as much time to answer as during a switch.
+	if how.Timer != "" && remote.IsLost(err) {
+		s.Log.Line(s.Record.Phase().Name, fmt.Sprintf("lost contact with the host; if our restarts have cut it off, its guard undoes them; waiting for up to %v", guard.Window))
+	}
 	for deadline := time.Now().Add(guard.Window); remote.IsLost(err) && ctx.Err() == nil && time.Now().Before(deadline); {
 		how.Steady = false
 		restart, err = s.settle(ctx, how)

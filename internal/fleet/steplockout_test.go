@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -76,8 +77,44 @@ func TestStepsThatLockUsOutAreUndone(t *testing.T) {
 	}
 }
 
+// slowConfirm is longer than a killed run takes.
+const slowConfirm = 10 * time.Minute
+
+func withSlowGuard(f *Fleet) { f.Deploy = nodemap.Deploy{Confirm: new(nodemap.Duration(slowConfirm))} }
+
+// killAfter kills a deploy to a new node when its only step has acted. It returns after a pause, when the node lets us in again.
+func (s *site) killAfter(ctx context.Context, toplevel, step string, pause time.Duration) *hosttest.Node {
+	m, name := s.Add("n"), hosttest.ParseSteps(step)[0].Name
+	m.Checks[name], m.Fault = false, &hosttest.Fault{Kind: hosttest.FaultKill, At: "do " + name, Late: true}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var killedAt time.Time
+	s.Interrupt = func() {
+		killedAt = time.Now()
+		cancel()
+	}
+	s.runSteps(ctx, toplevel, "n", "", step, withSlowGuard)
+	time.Sleep(time.Until(killedAt.Add(pause)))
+	m.Update(func() { m.Gone, m.Killed, m.LockedOut = false, false, false }) // as over another address
+	return m
+}
+
+// This host has no generation to return to, so a guard that only waits is left alone.
+func TestForceUnlockSaysThatItHasStoppedAnUndo(t *testing.T) {
+	toplevel := hosttest.WriteSystem(t, "new")
+	for pause, undoes := range map[time.Duration]bool{0: false, slowConfirm + 5*time.Second: true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSite(t)
+			s.killAfter(t.Context(), toplevel, "keys?^/", pause)
+			r := s.runSteps(t.Context(), toplevel, "n", "", "", func(f *Fleet) { f.Rollback = &job.Rollback{TakeOver: true} }).results[0]
+			if text := hosttest.TextOf(r); strings.Contains(text, "in the middle of its undo") != undoes || strings.Contains(s.CallsOf("n"), "stop-guard") != undoes {
+				t.Errorf("after %v, got the calls %s\n%s", pause, s.CallsOf("n"), text)
+			}
+		})
+	}
+}
+
 func TestTheNextDeployClearsTheGuardOfADeadOne(t *testing.T) {
-	const confirm = 10 * time.Minute // longer than a killed run takes in this test
 	toplevel := hosttest.WriteSystem(t, "new")
 	for name, tt := range map[string]struct {
 		// step is the one after which the first deployer is killed, and pause the time until the next one comes.
@@ -88,31 +125,18 @@ func TestTheNextDeployClearsTheGuardOfADeadOne(t *testing.T) {
 		undone bool
 	}{
 		"it settles one that waits":                {"migrate?!/", 0, "report-guard login settle-guard probe ask migrate", false},
-		"one without evidence has ended by itself": {"migrate?!/", confirm + time.Minute, "probe ask migrate", false},
-		"it waits for one that acts":               {"keys?^/", confirm + 5*time.Second, "probe ask keys", true},
+		"one without evidence has ended by itself": {"migrate?!/", slowConfirm + time.Minute, "probe ask migrate", false},
+		"it waits for one that acts":               {"keys?^/", slowConfirm + 5*time.Second, "probe ask keys", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSite(t)
-				m, step := s.Add("n"), hosttest.ParseSteps(tt.step)[0].Name
-				m.Checks[step], m.Fault = false, &hosttest.Fault{Kind: hosttest.FaultKill, At: "do " + step, Late: true}
-				withGuard := func(f *Fleet) { f.Deploy = nodemap.Deploy{Confirm: new(nodemap.Duration(confirm))} }
-				ctx, cancel := context.WithCancel(t.Context())
-				defer cancel()
-				var killedAt time.Time
-				s.Interrupt = func() {
-					killedAt = time.Now()
-					cancel()
-				}
-				s.runSteps(ctx, toplevel, "n", "", tt.step, withGuard)
-				time.Sleep(time.Until(killedAt.Add(tt.pause)))
-				m.Update(func() { m.Gone, m.Killed, m.LockedOut = false, false, false }) // as over another address
-
-				r := s.runSteps(t.Context(), toplevel, "n", "", step+"?!/", withGuard).results[0]
+				m, step := s.killAfter(t.Context(), toplevel, tt.step, tt.pause), hosttest.ParseSteps(tt.step)[0].Name
+				r := s.runSteps(t.Context(), toplevel, "n", "", step+"?!/", withSlowGuard).results[0]
 				if calls := s.CallsOf("n"); !r.Verdict.Good() || !strings.Contains(calls, tt.calls) {
 					t.Errorf("got %s after the calls %s\n%s", r.Verdict, calls, r.Reason.Whole())
 				}
-				time.Sleep(2 * confirm)
+				time.Sleep(2 * slowConfirm)
 				m.Update(func() {
 					if !m.Checks[step] {
 						t.Error("the step was undone after a deploy had succeeded")

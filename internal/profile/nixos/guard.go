@@ -263,6 +263,9 @@ func (g *Guard) ClearAbandoned(ctx context.Context, guards []host.Guard) (loginW
 	}
 	if s.Record.Plan().ForcesUnlock() {
 		_, err := activate.Tell(ctx, s.Session.Remote, activate.Stop, ids...)
+		if err == nil && slices.ContainsFunc(guards, func(guard host.Guard) bool { return guard.Acts }) {
+			s.Record.Add(record.Note("--force-unlock has stopped an earlier deploy's guard in the middle of its undo; check what that has left behind"))
+		}
 		return true, err
 	}
 	states, err := activate.Tell(ctx, s.Session.Remote, activate.Report, ids...)
