@@ -81,7 +81,7 @@ let
         before = [
           {
             name = "copy to ${to}";
-            when.name = "the service still runs on ${from}";
+            when.name = "only needed while the service has its data in ${from}";
             when.run = calling reading "move_is_due";
             run = calling (reading ++ [ ./services.sh ./copies.sh ./move.sh ]) "move_data";
             undo = calling [ ./services.sh ./copies.sh ] "give_up";
@@ -135,7 +135,7 @@ let
         before = [
           {
             name = "bring the data to version ${toString config.to}";
-            when.name = "PostgreSQL still runs on data of version ${toString config.from}";
+            when.name = "only needed while PostgreSQL runs version ${toString config.from}";
             when.run = script name versions reading "upgrade_is_due";
             run = script name config acting "upgrade";
             undo = script name versions acting "give_up_upgrade";

@@ -140,6 +140,8 @@ upgrade() {
     put_in_place "$new"
     printf '%s\n' "$new" >"$state/upgraded"
     say "the old cluster stays in $old"
+    ! grep -qsv '^#' "$old/postgresql.auto.conf" || say 'the settings from ALTER SYSTEM stay there too; put them in services.postgresql.settings'
+    say 'for good query plans, run this afterwards: sudo -u postgres vacuumdb --all --analyze-in-stages'
 }
 
 # give_up_upgrade: the new cluster is outdated as soon as the old server runs again.

@@ -98,6 +98,7 @@ func TestACommentFitsTheNode(t *testing.T) {
 		return nodemap.Node{Deploy: nodemap.Deploy{AcceptDangers: &[]string{acceptance}}}
 	}
 	copies := with(nodemap.Step{Name: "copy", Run: command})
+	moved := nodemap.Node{Before: []nodemap.Step{{Name: "move-srv-b: copy", Module: "move-srv-b", Run: nodemap.Command{Script: "true"}}}}
 	drains := with(nodemap.Step{Name: "drain", Run: command, Undo: command, Place: nodemap.Place{On: "deployer"}})
 	for name, tt := range map[string]struct {
 		old, node nodemap.Node
@@ -109,6 +110,7 @@ func TestACommentFitsTheNode(t *testing.T) {
 		"another acceptance": {node: accepts(`unmount:/my "disk"`), parts: []string{`[ "unmount:/my \"disk\"" "state-directory:/var/lib/a" ]`}},
 		"a new step":         {node: copies, parts: []string{`runs the step "copy"`, "!moveData", "!acceptDangers"}},
 		"an old step":        {old: copies, node: copies, parts: []string{`runs the step "copy"`, "moveData", "acceptDangers"}},
+		"an earlier module":  {old: moved, node: moved, parts: []string{"moveData", "!step"}},
 		"a step that drains": {node: drains, parts: []string{"moveData", "!step"}},
 	} {
 		got := d.InReview(tt.old, tt.node)

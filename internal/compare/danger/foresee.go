@@ -52,9 +52,11 @@ func (d Danger) InReview(old, node nodemap.Node) Danger {
 	var names []string
 	bringsStep := false
 	for _, step := range node.Before {
-		if d.MayBeRemovedBy(step) {
+		isNew := !slices.ContainsFunc(old.Before, func(o nodemap.Step) bool { return o.Name == step.Name })
+		isOfEarlierChange := step.Module != "" && !isNew // the line of a finished move may stay
+		if d.MayBeRemovedBy(step) && !isOfEarlierChange {
 			names = append(names, strconv.Quote(step.Name))
-			bringsStep = bringsStep || !slices.ContainsFunc(old.Before, func(o nodemap.Step) bool { return o.Name == step.Name })
+			bringsStep = bringsStep || isNew
 		}
 	}
 	d.Advice += fmt.Sprintf("\nIf you accept the danger instead, %s. For that, put this in the node: %s", effect, MapLine(node.Deploy.Accepted(), d.Acceptance()))
