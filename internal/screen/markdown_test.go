@@ -23,7 +23,7 @@ func TestProse(t *testing.T) {
 		"run `rm  -r @a`, or (`b c`).":       "run `rm  -r @a`, or (`b c`).",
 		"`a' and `@b` `c":                    "`` `a' and `@b` `` `` `c ``",
 		"See docs/data.md#retire-a-service.": "See `docs/data.md#retire-a-service` in deploy-ssh's manual.",
-		"puts docs/notes.md":                 "puts `docs/notes.md`",
+		"puts docs/data.md":                  "puts `docs/data.md`",
 	} {
 		if got := MarkdownText(text); got != want {
 			t.Errorf("%q: %q, want %q", text, got, want)

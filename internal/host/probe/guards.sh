@@ -16,8 +16,8 @@ say_guards() {
         esac
     done
     for link in /run/systemd/units/invocation:deploy-ssh-*-undo*.service; do
-        id=${link#*:deploy-ssh-} id=undo.${id%-undo*}
-        if [ -L "$link" ] && [ -d "/run/deploy-ssh-$id" ]; then say guard "$id actions waiting"; fi
+        id=${link#*:deploy-ssh-} id=${id%-undo*}
+        if [ -L "$link" ] && [ -d "/run/deploy-ssh-undo.$id" ]; then say guard "undo.$id actions waiting"; fi
     done
 }
 

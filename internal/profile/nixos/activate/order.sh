@@ -35,7 +35,7 @@ order_timer() {
 
 for id in $ids; do
     case $id in
-    undo.*) order_timer "/run/deploy-ssh-$id" ;;
+    undo.*) order_timer "/run/deploy-ssh-undo.${id#undo.}" ;;
     *) order_guard "/run/deploy-ssh/$id" ;;
     esac
 done
