@@ -15,12 +15,19 @@ import (
 // This file has the events of the guard, apart from the rollback of a switch.
 
 // Guarded is the record of a guard that has acted on steps, profiles or restarts. The phase that finds that out fails.
-type Guarded host.Rescue
+type Guarded struct {
+	Rescue host.Rescue
+	// Host is the reading after the guard's end.
+	Host host.Host
+}
 
 func (e Guarded) assess(r *Record) (f finding) {
-	story := host.Rescue(e).Story("; ")
+	story := e.Rescue.Story("; ")
 	if end := r.End(); end != nil && end.Verdict.Good() {
 		return ends(verdict.AfterFailed, story).because(cause.StepsUndone)
+	}
+	if e.Host.Running != r.Last().Running { // it has switched back; its other undos are followed by a reading of their own
+		f.seen = &e.Host
 	}
 	f.quote(story)
 	return f
@@ -47,7 +54,7 @@ func (r Steps) MoreFollow() bool { return r.Phase().Step != "" && r.End() == nil
 
 // GuardHasUndone reports whether the guard has activated a profile's old generation, or tried to.
 func (r Profiles) GuardHasUndone(name string) bool {
-	return host.Rescue(lastOrZero[Guarded](r.Record)).UndoOf(host.UndoOfProfile, name) != nil
+	return lastOrZero[Guarded](r.Record).Rescue.UndoOf(host.UndoOfProfile, name) != nil
 }
 
 // GuardMayRestore reports whether the host has old secrets that its guard could bring back. A rollback keeps none.

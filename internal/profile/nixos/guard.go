@@ -224,7 +224,7 @@ func (g *Guard) follow(ctx context.Context, r activate.Run) record.Run {
 	for _, undone := range s.Record.Steps().UndoneBy(rescue) {
 		s.Record.Add(undone)
 	}
-	s.Record.Add(record.Guarded(rescue))
+	s.Record.Add(record.Guarded{Rescue: rescue, Host: run.Host})
 	return run
 }
 
