@@ -108,8 +108,11 @@ keep_seized_hold() (
 return_hold() { with_hold_locked write_returned_hold "$1"; }
 
 write_returned_hold() {
+    local seized
     read_hold && [ "$held_by" = "$guard_hold_id" ] || return 0
-    case $(readlink "$1") in
+    # A shutdown can kill readlink. The guard's hold then ends with the boot, and its deployer may take it.
+    seized=$(readlink "$1") || [ ! -L "$1" ] || return 0
+    case $seized in
     "$hold_id 0") write_hold 0 0 ;;
     "$hold_id "*) write_hold $((hold_lease / 3)) 0 ;;
     *) hold_id=$guard_hold_id write_hold 0 0 ;;

@@ -46,6 +46,7 @@ func TestTakingAndKeepingTheHold(t *testing.T) {
 		{"the guard of another deploy keeps us out", "last-guard" + boot + "1045 0 {}", "hold_after='last '; hold", "last-guard" + boot + "1045 0 {}", 75},
 		{"it gives the hold back", guards, "ln -s 'we 1010' /run/seized; return_hold /run/seized", "we" + boot + "1015 0 ann", 0},
 		{"but not to a deploy that had lost it", guards, "ln -s 'we2 1010' /run/seized; return_hold /run/seized", "we-guard" + boot + "0 0 ann", 0},
+		{"a shutdown that kills its helper changes nothing", guards, "ln -s 'we 1010' /run/seized; readlink() { return 143; }; return_hold /run/seized", guards, 0},
 		{"which can't take it either", "we-guard" + boot + "0 0 ann", "hold", "we-guard" + boot + "0 0 ann", 75},
 		{"none if the deploy goes on", ours, "hold_ends=0; end_hold; hold", renewed, 0},
 	} {
