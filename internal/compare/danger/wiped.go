@@ -100,7 +100,8 @@ func wipesState(c *Change) (all []finding) {
 		onlyUnlinks, needsFile := is[isLink] && rule.Type[0] != 'D', !strings.Contains("DR", rule.Type[:1])
 		has := c.Host.hasFiles(rule.Path)
 		mayHaveData := has == yes || (has == maybe && c.Old.keepsStateIn(rule.Path))
-		if !mayHaveData || onlyUnlinks || is[isEmpty] || (needsFile && !is[isFile]) {
+		deletesNothing := onlyUnlinks || is[isEmpty] || (needsFile && !is[isFile])
+		if !mayHaveData || deletesNothing {
 			continue
 		}
 		text := "a new tmpfiles rule would delete the files in " + rule.Path

@@ -91,7 +91,9 @@ func backToDefault(d Departure, was *Service, evidence Evidence) (_ Departure, l
 func (s *Service) ownFolders() (all []string) {
 	var folders []string
 	for _, p := range s.Data {
-		if !p.Expendable && !p.Volatile && (p.Certainty == Certain || (p.Certainty == Guessed && len(s.Images) == 0)) {
+		isKept := !p.Expendable && !p.Volatile
+		isOwn := p.Certainty == Certain || (p.Certainty == Guessed && len(s.Images) == 0)
+		if isKept && isOwn {
 			folders = append(folders, p.Path)
 		}
 	}
@@ -110,5 +112,6 @@ func (d Departure) isSame(other Departure) bool {
 	makesSameChange := d.From == other.From && d.To == other.To && d.FromName == other.FromName
 	sharesFolder := slices.ContainsFunc(a.ownFolders(), func(folder string) bool { return slices.Contains(b.ownFolders(), folder) })
 	hasNoFolder := len(a.Folders(Certain)) == 0 || len(b.Folders(Certain)) == 0
-	return makesSameChange && (sharesFolder || (hasNoFolder && a.Container == b.Container && IsNamesake(a.name, b.name)))
+	areNamesakes := a.Container == b.Container && IsNamesake(a.name, b.name)
+	return makesSameChange && (sharesFolder || (hasNoFolder && areNamesakes))
 }

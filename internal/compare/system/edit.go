@@ -74,7 +74,8 @@ func (e edit) leavesOwnFolder(from Path, to string) bool {
 
 // move returns none if a path is missing or stays, and for what a backup may only read.
 func (e edit) move(from Path, to string, hasData bool) []Move {
-	if from.Path == "" || to == "" || from.Path == to || (!hasData && e.is.isBackup()) {
+	isOtherPath := from.Path != "" && to != "" && from.Path != to
+	if !isOtherPath || (!hasData && e.is.isBackup()) {
 		return nil
 	}
 	isCluster := from.isCluster() && len(e.is.Images) == 0
