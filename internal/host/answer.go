@@ -103,7 +103,7 @@ var table = []fact{
 	{"states-error", text(func(h *Host) *string { return &h.UnitsUnread }), nil},
 	{"unit", ofUnit(func(u *unitLines, properties string) { u.properties += " " + properties }), nil},
 	{"unit-before", ofUnit(func(u *unitLines, properties string) {
-		u.facts.Before = new(Unit{Name: u.facts.Name}.described(properties))
+		u.facts.Before = new(Unit{Name: u.facts.Name}.described(u.parse(properties)))
 	}), nil},
 	{"stopped", ofUnit(func(u *unitLines, properties string) {
 		u.facts.Stopped = true

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host/systemd"
 )
 
 const wanted = "/nix/store/00000000000000000000000000000000-nixos-system-web1"
@@ -126,7 +128,7 @@ func TestParseUnit(t *testing.T) {
 	} {
 		want.Name = "a.service"
 		name, properties, _ := strings.Cut(line, " ")
-		if diff := cmp.Diff(want, Unit{Name: name}.described(properties)); diff != "" {
+		if diff := cmp.Diff(want, Unit{Name: name}.described(systemd.ParseLine(name, properties))); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", line, diff)
 		}
 	}

@@ -3,9 +3,9 @@ package host
 import (
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host/systemd"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
@@ -121,51 +121,40 @@ type unitLines struct {
 	properties string
 }
 
+func (l *unitLines) parse(properties string) systemd.Unit {
+	return systemd.ParseLine(l.facts.Name, properties)
+}
+
 // parseUnits makes one value of each unit's lines. A unit that has failed again has not recovered.
 func parseUnits(all map[string]*unitLines, failed func(unit string) bool) (units Units) {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		u := all[name].facts.described(all[name].properties)
+		u := all[name].facts.described(all[name].parse(all[name].properties))
 		u.Recovered = u.Recovered && !failed(name)
 		units = append(units, u)
 	}
 	return units
 }
 
-// described adds systemd's properties as unit_states prints them; see org.freedesktop.systemd1(5). A property that says
-// nothing is left out, and a repeated one replaces the earlier value.
-func (u Unit) described(properties string) Unit {
-	has := map[string][]string{}
-	key := ""
-	for _, word := range strings.Fields(properties) {
-		if k, v, ok := strings.Cut(word, "="); ok {
-			key, word = k, v
-			has[key] = nil
-		}
-		has[key] = append(has[key], word) // a list goes on in the next word
-	}
-	is := func(key string) string { return strings.Join(has[key], " ") }
-	at := func(key string) uint64 {
-		n, _ := strconv.ParseUint(is(key), 10, 64)
-		return n
-	}
-	u.Load, u.Active = is("LoadState"), is("ActiveState")
-	u.Triggered = is("TriggeredBy") != ""
-	u.ServiceRuns = is("ServiceRuns") == "yes"
-	u.Queued = is("Job") != ""
-	u.ReloadFailed = is("ReloadResult") != ""
-	u.Oneshot = is("Type") == "oneshot"
-	u.Run = is("InvocationID")
-	u.Skipped = is("ConditionResult") != "yes" && at("ConditionTimestampMonotonic") > 0
-	for _, by := range []string{"WantedBy", "RequiredBy", "BoundBy", "UpheldBy"} {
-		u.WantedBy = append(u.WantedBy, has[by]...)
-	}
+// described adds systemd's properties; see org.freedesktop.systemd1(5). unit_states leaves out those that say nothing.
+func (u Unit) described(shown systemd.Unit) Unit {
+	u.Load, u.Active = shown["LoadState"], shown["ActiveState"]
+	u.Triggered = shown["TriggeredBy"] != ""
+	u.ServiceRuns = shown["ServiceRuns"] == "yes"
+	u.Queued = shown["Job"] != ""
+	u.ReloadFailed = shown["ReloadResult"] != ""
+	u.Oneshot = shown["Type"] == "oneshot"
+	u.Run = shown["InvocationID"]
+	u.Skipped = shown["ConditionResult"] != "yes" && shown.Number("ConditionTimestampMonotonic") > 0
+	u.WantedBy = shown.Dependents()
 	// A unit that is told to stop leaves its active state first, and its process ends after
 	// that. One that was never active, as most oneshots, has done its work when it ends. But one that
 	// should have said that it is ready was cancelled.
-	began, ended, left := at("ExecMainStartTimestampMonotonic"), at("ExecMainExitTimestampMonotonic"), at("ActiveExitTimestampMonotonic")
-	u.Busy = is("SubState") == "running" || began > 0 && ended == 0
+	began := shown.Number("ExecMainStartTimestampMonotonic")
+	ended := shown.Number("ExecMainExitTimestampMonotonic")
+	left := shown.Number("ActiveExitTimestampMonotonic")
+	u.Busy = shown["SubState"] == "running" || began > 0 && ended == 0
 	endedWhileActive := ended <= left
-	ranAsJob := began >= left && !strings.HasPrefix(is("Type"), "notify")
-	u.Done = is("RemainAfterExit") != "yes" && ended > 0 && (endedWhileActive || ranAsJob)
+	ranAsJob := began >= left && !strings.HasPrefix(shown["Type"], "notify")
+	u.Done = shown["RemainAfterExit"] != "yes" && ended > 0 && (endedWhileActive || ranAsJob)
 	return u
 }
