@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host/bootmenu"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/systemd"
 )
 
 // fact is one thing that a probe finds out. The host prints it as a line "NAME VALUE".
@@ -88,13 +89,19 @@ var table = []fact{
 	{"lost-guest", list(func(h *Host) *[]string { return &h.LostGuests }), nil},
 	{"removed-guest", list(func(h *Host) *[]string { return &h.RemovedGuests }), nil},
 	{"inside", ofUnit(parseInside), nil},
-	{"timer-job", ofUnit(func(u *unitLines, system string) { u.facts.SameJobIn = append(u.facts.SameJobIn, system) }), nil},
 	{"worker", unitIs(func(u *Unit) *bool { return &u.Worker }), nil},
 	{"transient", unitIs(func(u *Unit) *bool { return &u.Transient }), nil},
-	{"earlier-job", unitIs(func(u *Unit) *bool { return &u.EarlierJob }), nil},
+	{"failure", readings(func(u *unitLines) *[]systemd.Unit { return &u.failure.readings }), nil},
+	{"noted", readings(func(u *unitLines) *[]systemd.Unit { return &u.failure.noted }), nil},
+	{"trigger", readings(func(u *unitLines) *[]systemd.Unit { return &u.asTrigger }), nil},
+	{"has-file", ofUnit(func(u *unitLines, _ string) { u.failure.hasFile = true }), nil},
+	{"changed-secret", ofUnit(func(u *unitLines, _ string) { u.failure.hasChangedSecret = true }), nil},
+	{"same-files", unitList(func(u *unitLines) *[]string { return &u.failure.sameFilesIn }), nil},
+	{"same-network", unitList(func(u *unitLines) *[]string { return &u.failure.network.sameSettingsIn }), nil},
+	{"uplink-had", unitList(func(u *unitLines) *[]string { return &u.failure.network.had }), nil},
+	{"link-has", unitList(func(u *unitLines) *[]string { return &u.failure.network.has }), nil},
 	{"started", unitIs(func(u *Unit) *bool { return &u.Started }), nil},
 	{"restarted", unitIs(func(u *Unit) *bool { return &u.Restarted }), nil},
-	{"network-wait", ofUnit(func(u *unitLines, system string) { u.facts.SameNetworkIn = append(u.facts.SameNetworkIn, system) }), nil},
 	{"up-again", ofUnit(func(u *unitLines, run string) { u.facts.Retry = Retry{Invocation: run, Up: true} }), nil},
 	{"restart-due", ofUnit(func(u *unitLines, run string) { u.facts.Retry = Retry{Invocation: run} }), nil},
 	{"units-error", text(func(h *Host) *string { return &h.UnitsUnread }), func(h Host) string {
@@ -322,6 +329,15 @@ func ofUnit(read func(*unitLines, string)) parser { return parser{many: true, of
 
 func unitIs(field func(*Unit) *bool) parser {
 	return ofUnit(func(u *unitLines, _ string) { *field(&u.facts) = true })
+}
+
+func unitList(field func(*unitLines) *[]string) parser {
+	return ofUnit(func(u *unitLines, value string) { *field(u) = append(*field(u), value) })
+}
+
+// readings is for a fact with a unit's properties, which the host may have asked for more than once.
+func readings(field func(*unitLines) *[]systemd.Unit) parser {
+	return ofUnit(func(u *unitLines, properties string) { *field(u) = append(*field(u), u.parse(properties)) })
 }
 
 func text(field func(*Host) *string) parser {

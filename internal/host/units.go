@@ -119,16 +119,25 @@ type unitLines struct {
 	// facts has all but the properties, which can come in several lines.
 	facts      Unit
 	properties string
+
+	failure failureFacts
+	// asTrigger has the readings of a unit that starts a failed service.
+	asTrigger []systemd.Unit
 }
+
+// answeredUnits has the lines of each unit that an answer names.
+type answeredUnits map[string]*unitLines
 
 func (l *unitLines) parse(properties string) systemd.Unit {
 	return systemd.ParseLine(l.facts.Name, properties)
 }
 
 // parseUnits makes one value of each unit's lines. A unit that has failed again has not recovered.
-func parseUnits(all map[string]*unitLines, failed func(unit string) bool) (units Units) {
+func parseUnits(all answeredUnits, failed func(unit string) bool) (units Units) {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		u := all[name].facts.described(all[name].parse(all[name].properties))
+		lines := all[name]
+		u := lines.facts.described(lines.parse(lines.properties))
+		all.excuse(&u, lines.failure)
 		u.Recovered = u.Recovered && !failed(name)
 		units = append(units, u)
 	}

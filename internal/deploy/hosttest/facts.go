@@ -117,8 +117,17 @@ func (m *Machine) sayFailures(f *factLines) {
 		return
 	}
 	f.say("failed", m.FailedUnits...)
+	if slices.Contains(m.FailedUnits, "job.service") {
+		m.sayTimerJob(f)
+	}
+}
+
+// sayTimerJob describes job.service, which only its timer starts, and which is the same in all generations.
+func (m *Machine) sayTimerJob(f *factLines) {
+	f.say("failure", "job.service LoadState=loaded ActiveState=failed TriggeredBy=job.timer InactiveExitTimestampMonotonic=60000100")
+	f.say("trigger", "job.timer SubState=waiting LastTriggerUSecMonotonic=1min")
 	for _, number := range slices.Sorted(maps.Keys(m.Generations)) {
-		f.sayIf(slices.Contains(m.FailedUnits, "job.service"), "timer-job", "job.service "+m.Generations[number])
+		f.say("same-files", "job.service "+m.Generations[number])
 	}
 }
 

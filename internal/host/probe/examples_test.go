@@ -2,9 +2,11 @@ package probe
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
@@ -55,12 +57,47 @@ func (e example) applyTo(h *machine) {
 
 // check tries the functions of a file. Each example has only its differences from the usual one.
 func check(t *testing.T, file string, usual example, examples []example) {
+	checkWith(t, file, func(_ *testing.T, printed string) string { return printed }, usual, examples)
+}
+
+// checkUnits is like check for functions that print facts about units. It compares what package host concludes from those.
+func checkUnits(t *testing.T, file string, usual example, examples []example) {
+	checkWith(t, file, conclusions, usual, examples)
+}
+
+func conclusions(t *testing.T, facts string) string {
+	seen, err := host.Parse([]byte(facts + "observed yes\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var lines []string
+	for _, u := range seen.Units {
+		for conclusion, applies := range map[string]bool{
+			"transient": u.Transient, "earlier-job": u.EarlierJob, "started": u.Started, "restarted": u.Restarted,
+			"recovered": u.Recovered, "stopped": u.Stopped, "interrupted": u.Interrupted,
+		} {
+			if applies {
+				lines = append(lines, conclusion+" "+u.Name)
+			}
+		}
+		for _, system := range u.SameJobIn {
+			lines = append(lines, "timer-job "+u.Name+" "+system)
+		}
+		for _, system := range u.SameNetworkIn {
+			lines = append(lines, "network-wait "+u.Name+" "+system)
+		}
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, "\n")
+}
+
+func checkWith(t *testing.T, file string, read func(*testing.T, string) string, usual example, examples []example) {
 	functions := script(file, shell.Vars{"in_profile": "/nix/store/new"})
 	for _, e := range examples {
 		scripttest.Each(t, e.name, func(t *testing.T, h *machine) {
 			usual.applyTo(h)
 			e.applyTo(h)
-			out := h.Output(functions + cmp.Or(e.call, usual.call) + "\nexit 0")
+			out := read(t, h.Output(functions+cmp.Or(e.call, usual.call)+"\nexit 0"))
 			if got := strings.ReplaceAll(strings.TrimSpace(out), "\n", "; "); got != e.want {
 				t.Errorf("\nexpected %s\n     got %s", e.want, got)
 			}

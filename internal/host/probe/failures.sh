@@ -1,5 +1,5 @@
 # Lists the failed units.
-# uses: say.sh jobs.sh timerjobs.sh containers.sh users.sh
+# uses: say.sh excuses.sh timerjobs.sh containers.sh users.sh
 # optional: states - set by look in steady.sh
 # global: failed_list - set by list_failed
 

@@ -13,7 +13,7 @@ const (
 
 func TestFailedUnits(t *testing.T) {
 	mixed := units{"a.service": "", "b.service": failed, "c.service": pausing + "Result=signal", "d.service": pausing, "e.service": inactive}
-	check(t, "failures.sh", example{units: units{}, call: "failures"}, []example{
+	check(t, "failures.sh", example{units: units{}, call: "failures | grep -v ^failure"}, []example{
 		{name: "none", want: "units-read yes"},
 		{name: "some", units: mixed, files: tree{"/run/systemd/transient/b.service": ""}, want: "units-read yes; failed b.service; failed c.service; transient b.service"},
 		{name: "after a look", units: mixed, call: script("steady.sh", nil) + "look all; rm /bin/systemctl; failed_units", prepare: withJournal(""), want: "b.service; c.service"},
@@ -26,10 +26,11 @@ func TestExcusesForFailures(t *testing.T) {
 		job      = failed + "TriggeredBy=a.timer InactiveExitTimestampMonotonic=61000000 "
 		timer    = "SubState=waiting LastTriggerUSecMonotonic=1min,500ms "
 		newUnits = "/nix/store/new/etc/systemd/system/"
+		unknown  = inactive + "LoadState=not-found"
 		onlyNew  = "timer-job a.service /nix/store/new"
 	)
 	noted := func(state string) tree { return tree{baseline: "x y\na.service " + state + "\n"} }
-	check(t, "jobs.sh", example{
+	checkUnits(t, "excuses.sh", example{
 		files: merged(generations, tree{newUnits + "a.service": "/run/deploy-ssh-secrets/a", "/nix/store/old/etc/systemd/system/a.service": "/run/deploy-ssh-secrets/a"}),
 		units: units{"a.service": job + "Requires=b.mount", "a.timer": timer},
 		call:  "explain_failures a.service",
@@ -44,16 +45,14 @@ func TestExcusesForFailures(t *testing.T) {
 		{name: "a changed dependency", files: tree{newUnits + "b.mount": "x"}, want: onlyNew},
 		{name: "changed secrets", files: tree{"/run/deploy-ssh-secrets/.old": folder}},
 		{name: "a changed secret elsewhere", files: tree{newUnits + "a.service": "x", "/run/deploy-ssh-secrets/.old/units": "a.service 1\n"}},
-		{name: "wanted", units: units{"a.service": job + "WantedBy=a.target"}, files: noted("SubState=running InvocationID=first")},
-		{name: "started by somebody else", units: units{"a.service": job + "InactiveExitTimestampMonotonic=70000000"}},
-		{name: "also started by a socket", units: units{"a.service": job + "TriggeredBy=a.timer,a.socket", "a.socket": ""}},
-		{name: "the timer elapses only once", units: units{"a.timer": timer + "SubState=elapsed"}, files: noted("SubState=running InvocationID=first")},
+		{name: "wanted", units: units{"a.service": job + "WantedBy=a.target"}},
 		{name: "an earlier run of the timer", files: noted("SubState=running InvocationID=first"), want: "earlier-job a.service"},
 		{name: "an earlier oneshot", units: units{"a.service": failed + "Type=oneshot"}, files: noted("ActiveState=activating InvocationID=first"), want: "earlier-job a.service"},
-		{name: "a later oneshot", units: units{"a.service": failed + "Type=oneshot"}, files: noted("ActiveState=activating InvocationID=other")},
+		{name: "that of another unit", units: units{"a.service": failed + "Type=oneshot"}, files: tree{baseline: "x y\nba.service ActiveState=activating InvocationID=first\n"}},
 		{name: "instances", units: units{"s.socket": "Accept=yes", "s@1.service": failed, "w.socket": "Accept=no", "w@1.service": failed},
 			call: "explain_failures s@1.service w@1.service", want: "transient s@1.service"},
-		{name: "vanished", files: tree{"/etc/systemd/system/ours.service": ""}, call: "explain_failures gone.service ours.service", want: "transient gone.service"},
+		{name: "vanished", files: tree{"/etc/systemd/system/ours.service": ""}, units: units{"gone.service": unknown, "ours.service": unknown},
+			call: "explain_failures gone.service ours.service", want: "transient gone.service"},
 	})
 }
 
@@ -90,7 +89,7 @@ func TestHowLongServicesGet(t *testing.T) {
 
 func TestChangesOfUnits(t *testing.T) {
 	note := tree{baseline: "/nix/store/old /nix/store/new\na.service ActiveState=active\nb.service ActiveState=active\n"}
-	check(t, "units.sh", example{files: note, units: units{"b.service": ""}, prepare: withJournal(""), call: "unit_changes | cut -d ' ' -f 1-3"}, []example{
+	check(t, "units.sh", example{files: note, units: units{"b.service": ""}, prepare: withJournal(""), call: "unit_changes | grep -v ^failure | cut -d ' ' -f 1-3"}, []example{
 		{name: "no note", files: tree{baseline: absent}},
 		{name: "a note without states", files: tree{baseline: "x y\na.service\n"}},
 		{name: "no answer", prepare: withoutSystemd, want: "states-error no bus"},
@@ -104,7 +103,7 @@ func TestChangesOfUnits(t *testing.T) {
 		{name: "a worker", units: units{"a.service": justStarted + pausing}, prepare: withJournal(journalOf("start 2 end")), want: "worker a.service; units-compared yes"},
 		{name: "across a boot", files: tree{baseline: "x y\ninit.scope ActiveState=active\n"}, want: "across-boot yes; units-compared yes"},
 		{name: "deaf sockets", files: tree{"/run/deploy-ssh/deaf": "a.socket first\nb.socket older\n"}, units: units{"a.socket": "", "b.socket": ""}, want: "deaf a.socket; units-compared yes"},
-		{name: "named by the switch", files: tree{"/run/log": "warning: the following units failed: x.service, b.service\n"}, call: "log=/run/log; units", want: "transient x.service"},
+		{name: "named by the switch", files: tree{"/run/log": "warning: the following units failed: x.service, b.service\n"}, call: "log=/run/log; units | grep ^failure | cut -d ' ' -f 2", want: "b.service"},
 		{name: "which have ended", files: tree{invocation + "linked": "-> id"}, units: units{"a": inactive, "b": failed, "c": "", "d": "ActiveState=deactivating"},
 			call: "for unit in a b c d linked; do has_ended $unit && echo $unit; done", want: "a; b"},
 		{name: "no answer is no end", prepare: withoutSystemd, call: "has_ended a && echo ended"},

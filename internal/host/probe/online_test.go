@@ -26,7 +26,7 @@ func TestExcusesForWaitOnline(t *testing.T) {
 	rebuilt := func(hash string) string {
 		return "# /nix/store/" + strings.Repeat(hash, 32) + "-systemd-" + hash + "/x\n"
 	}
-	check(t, "jobs.sh", example{
+	checkUnits(t, "excuses.sh", example{
 		files: merged(generations, tree{
 			note: strings.Join([]string{lease, static, tunnel, route, route6, ""}, "\n"), "/nix/store/new" + lan: rebuilt("1"), "/nix/store/old" + lan: rebuilt("2"),
 		}),
@@ -47,12 +47,7 @@ func TestExcusesForWaitOnline(t *testing.T) {
 }
 
 func TestNoteOfTheNetwork(t *testing.T) {
-	check(t, "online.sh", example{
-		files:   tree{"/run/deploy-ssh": folder},
-		prepare: func(h *machine) { h.StandIn("ip", "echo listed") },
-		call:    "note_network /nix/store/new; [ ! -e $network_note ] || cat $network_note",
-	}, []example{
-		{name: "with such a unit", files: tree{"/nix/store/new/etc/systemd/system/NetworkManager-wait-online.service": ""}, want: "listed"},
-		{name: "without one"},
+	check(t, "online.sh", example{files: tree{"/run/deploy-ssh": folder}, call: "note_network; cat $network_note"}, []example{
+		{name: "it has what ip lists", prepare: func(h *machine) { h.StandIn("ip", "echo listed") }, want: "listed"},
 	})
 }

@@ -1,5 +1,5 @@
 # Reads the states of units, and compares them with those before an activation.
-# uses: say.sh journal.sh stopped.sh steady.sh jobs.sh users.sh notes.sh
+# uses: say.sh journal.sh stopped.sh steady.sh excuses.sh users.sh notes.sh
 # optional: scope recent - which units to describe; see unit_states
 # optional: still_starting - set by secondstart.sh
 # optional: journal_is_quiet - set by read_lives

@@ -77,3 +77,14 @@ func parseSpanPart(part string) (time.Duration, error) {
 	count, err := strconv.Atoi(strings.TrimSuffix(part, name))
 	return time.Duration(count) * size, err
 }
+
+// IsUnknown reports whether systemd has neither a definition of the unit nor a run of it. It needs LoadState and ActiveState.
+func (u Unit) IsUnknown() bool {
+	return u["LoadState"] == "not-found" && u["ActiveState"] == "inactive"
+}
+
+// WaitsForNetwork reports whether that is all that the unit does; see network-online.target in systemd.special(7). It needs Before.
+func (u Unit) WaitsForNetwork() bool {
+	template, _, _ := strings.Cut(strings.TrimSuffix(u.Name(), ".service"), "@")
+	return strings.HasSuffix(template, "-wait-online") && slices.Contains(u.List("Before"), "network-online.target")
+}

@@ -80,6 +80,8 @@ type Run struct {
 	FreshBaseline bool
 	// Failing are the units that were failing before a Test run, and Inherited those of them that an earlier deploy has broken.
 	Failing, Inherited []string
+	// Blameless has those that a Test run doesn't start again after a failed deploy; see [host.Units.Blameless].
+	Blameless []string
 	// Retracts takes back [Accept] for the running system, which a step has found bad.
 	Retracts bool
 	// Entry says that a Boot run follows a Test run that ends well. The host starts its unit early, which

@@ -62,7 +62,7 @@ extend_baseline() {
 write_baseline() {
     local old_failures
     [ ! -s "$users_note" ] || : >"$users_note"
-    note_network "$toplevel"
+    note_network
     look recent
     wait # for note_clock
     if [ -z "$states" ] || ! list_failed; then

@@ -2,9 +2,10 @@
 # what targets want. So the next deploy would succeed without a second try of, say, the order of a certificate.
 #
 # uses: host/probe/containers.sh host/probe/failures.sh host/probe/jobs.sh host/probe/notes.sh host/probe/steady.sh
-# uses: host/probe/systems.sh host/probe/users.sh
+# uses: host/probe/say.sh host/probe/systems.sh host/probe/users.sh
 # input: toplevel - the system
 # input: rollback - 1 in a rollback, which doesn't answer for the system that it leaves
+# input: blameless - the failed units that count against no deploy; see host.Units.Blameless
 # global: is_retry - yes if the host ran the system already
 # global: unsettled unsettled_at - those services, and when note_unsettled found them, by unit_clock
 unsettled=
@@ -22,8 +23,17 @@ note_unsettled() {
         case $unit in user@* | user-runtime-dir@*) continue ;; *.service) ;; *) continue ;; esac
         ! grep -qxF -- "$unit" "$baseline_note" || continue
         case $unit in [!~]*/*) ! is_same_container "${unit%/*}" "$last_good" || continue ;; esac
-        explain_failures "$unit" | grep -qxF -e "transient $unit" -e "earlier-job $unit" -e "timer-job $unit $last_good" || unsettled="$unsettled $unit"
+        is_blameless "$unit" "$last_good" || unsettled="$unsettled $unit"
     done
+}
+
+# is_blameless UNIT LAST_GOOD: looks up the deployer's answer. Secrets are placed after the probe that gave it.
+is_blameless() {
+    case $newline$blameless$newline in
+    *"$newline$1$newline"*) ;;
+    *"$newline$1 $2$newline"*) ! has_changed_secret "$1" 2>/dev/null ;;
+    *) false ;;
+    esac
 }
 
 # needs_another_run SERVICE: whether the switch has not started it, although an active unit of the new system wants it. A timer counts

@@ -17,6 +17,10 @@ func TestFailedJobsRunAgain(t *testing.T) {
 	wanted, timed := and("-P WantedBy*", "echo cert.service"), and("-P *TriggeredBy*", "echo app.timer")
 	running := and("-P TriggeredBy *", "echo app.timer", "-P SubState *", "echo start", "-P ActiveState show -- *", "echo activating")
 	leftFailed := files{theirDir + "left-failed": "app.service\n"}
+	newSecret := files{theirDir + "left-failed": "app.service\n", "/run/deploy-ssh-secrets/.old/units": "app.service 1\n"}
+	excused := func(line string) func(*Run) {
+		return func(r *Run) { r.Blameless = []string{"my-app.service", line} }
+	}
 	waits := lines{"new test", "--wait start app.service"}
 	switches, reruns := lines{"new test"}, lines{"new test", "start app.service"}
 	runCases(t, func(h *scripttest.Host, r Run) string {
@@ -26,6 +30,10 @@ func TestFailedJobsRunAgain(t *testing.T) {
 		{name: "an active service wants it", systemctl: wanted, actions: reruns},
 		{name: "beside an old failure", systemctl: wanted, onSwitch: "activate; exit 4", status: 4, actions: reruns},
 		{name: "a timer's job has failed a deploy", systemctl: timed, before: leftFailed, actions: reruns},
+		{name: "the deployer excuses it", systemctl: timed, before: leftFailed, run: excused("app.service"), actions: switches},
+		{name: "it is as in the last good system", systemctl: timed, before: leftFailed, run: excused("app.service " + oldSystem), actions: switches},
+		{name: "but has got a new secret", systemctl: timed, before: newSecret, run: excused("app.service " + oldSystem), actions: reruns},
+		{name: "it is only as in another system", systemctl: timed, before: leftFailed, run: excused("app.service " + newSystem), actions: reruns},
 		{name: "it runs again, and works", systemctl: running, before: leftFailed, actions: waits},
 		{name: "that run fails too", systemctl: append(lines{"*start *", "exit 1"}, running...), before: leftFailed, actions: append(waits, waits[1])},
 		{name: "that run takes long", systemctl: append(lines{"*start *", "exit 124"}, running...), before: leftFailed, actions: waits},

@@ -116,6 +116,7 @@ func runInputs(r Run, name string) shell.Vars {
 		// For an activation:
 		"test_unit": r.unit(), "fresh": r.FreshBaseline, "retracts": r.Retracts,
 		"failing_before": strings.Join(r.Failing, " "), "inherited": strings.Join(r.Inherited, "\n"),
+		"blameless": strings.Join(r.Blameless, "\n"),
 		// For a boot entry:
 		"generation": r.Generation, "new_generation": r.NewGeneration, "installer_of": r.InstallerOf, "stays_at": r.Present,
 		"surplus": strings.Trim(fmt.Sprint(r.Surplus), "[]"), "delete_first": strings.Join(r.DeleteFirst, " "), "can_restore": r.CanRestore,
