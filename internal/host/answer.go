@@ -84,7 +84,7 @@ var table = []fact{
 		return named("failed units: ", h.FailedUnits)
 	}},
 	{"restarting", list(func(h *Host) *[]string { return &h.Restarting }), Host.Restarts},
-	{"recovered", unitIs(func(u *Unit) *bool { return &u.Recovered }), nil},
+	{"retried", ofUnit(func(u *unitLines, properties string) { u.facts.Recovered = worksAgain(u.parse(properties)) }), nil},
 	{"user-failed", list(func(h *Host) *[]string { return &h.FailedOfUsers }), nil},
 	{"lost-guest", list(func(h *Host) *[]string { return &h.LostGuests }), nil},
 	{"removed-guest", list(func(h *Host) *[]string { return &h.RemovedGuests }), nil},
@@ -100,8 +100,10 @@ var table = []fact{
 	{"same-network", unitList(func(u *unitLines) *[]string { return &u.failure.network.sameSettingsIn }), nil},
 	{"uplink-had", unitList(func(u *unitLines) *[]string { return &u.failure.network.had }), nil},
 	{"link-has", unitList(func(u *unitLines) *[]string { return &u.failure.network.has }), nil},
-	{"started", unitIs(func(u *Unit) *bool { return &u.Started }), nil},
-	{"restarted", unitIs(func(u *Unit) *bool { return &u.Restarted }), nil},
+	{"events", ofUnit(parseEvents), nil},
+	{"last-start", ofUnit(func(u *unitLines, properties string) { u.start.shown = u.parse(properties) }), nil},
+	{"start-times", ofUnit(parseStartTimes), nil},
+	{"new-run", ofUnit(func(u *unitLines, properties string) { u.facts.Restarted = wasRestartedBySwitch(u.parse(properties)) }), nil},
 	{"up-again", ofUnit(func(u *unitLines, run string) { u.facts.Retry = Retry{Invocation: run, Up: true} }), nil},
 	{"restart-due", ofUnit(func(u *unitLines, run string) { u.facts.Retry = Retry{Invocation: run} }), nil},
 	{"units-error", text(func(h *Host) *string { return &h.UnitsUnread }), func(h Host) string {

@@ -121,6 +121,7 @@ type unitLines struct {
 	properties string
 
 	failure failureFacts
+	start   startFacts
 	// asTrigger has the readings of a unit that starts a failed service.
 	asTrigger []systemd.Unit
 }
@@ -138,6 +139,7 @@ func parseUnits(all answeredUnits, failed func(unit string) bool) (units Units) 
 		lines := all[name]
 		u := lines.facts.described(lines.parse(lines.properties))
 		all.excuse(&u, lines.failure)
+		u.Started = lines.start.hasStarted()
 		u.Recovered = u.Recovered && !failed(name)
 		units = append(units, u)
 	}

@@ -29,10 +29,6 @@ func TestUnitProperties(t *testing.T) {
 		"done: it was told to stop":        {ran("1", "3", "2", "").Done, false},
 		"done: it was never ready":         {ran("1", "2", "0", "Type=notify").Done, false},
 		"done: it should remain":           {ran("1", "2", "0", "RemainAfterExit=yes").Done, false},
-
-		"recovered":               {answering("recovered a").Units[0].Recovered, true},
-		"recovered, failed again": {answering("recovered a", "failed a").Units[0].Recovered, false},
-		"not recovered":           {unit("Job=7").Recovered, false},
 	}.check(t)
 
 	units := answering("unit b ActiveState=failed WantedBy=x y", "unit a ActiveState=inactive", "unit-before b ActiveState=active").Units

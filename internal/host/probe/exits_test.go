@@ -78,7 +78,7 @@ func TestLongPauseAfterACleanExit(t *testing.T) {
 		{name: "nobody waits for it", prepare: daemon, call: "await_steady 5000 echo"},
 		{name: "one short run is enough", files: wasRunning, prepare: once, want: "a.service"},
 		{name: "but not before a short pause", files: wasRunning, prepare: once, units: units{"a.service": justStarted + pausing + "NRestarts=1 RestartUSec=5s"},
-			call: "look all; units; crashed a.service", want: "worker a.service"},
+			call: "look all; units | grep -v ^retried; crashed a.service", want: "worker a.service"},
 		{name: "a worker that the switch found in its pause", prepare: withJournal(journalOf("start 60 end 100 start 1 end"))},
 		{name: "a worker", prepare: withJournal(journalOf("start 1 again 1 end"))},
 		{name: "a daemon that has ended after a long run", files: wasRunning, prepare: withJournal(journalOf("1700 end"))},

@@ -89,7 +89,7 @@ func TestHowLongServicesGet(t *testing.T) {
 
 func TestChangesOfUnits(t *testing.T) {
 	note := tree{baseline: "/nix/store/old /nix/store/new\na.service ActiveState=active\nb.service ActiveState=active\n"}
-	check(t, "units.sh", example{files: note, units: units{"b.service": ""}, prepare: withJournal(""), call: "unit_changes | grep -v ^failure | cut -d ' ' -f 1-3"}, []example{
+	check(t, "units.sh", example{files: note, units: units{"b.service": ""}, prepare: withJournal(""), call: "unit_changes | grep -v -e ^failure -e ^noted | cut -d ' ' -f 1-3"}, []example{
 		{name: "no note", files: tree{baseline: absent}},
 		{name: "a note without states", files: tree{baseline: "x y\na.service\n"}},
 		{name: "no answer", prepare: withoutSystemd, want: "states-error no bus"},
@@ -98,8 +98,8 @@ func TestChangesOfUnits(t *testing.T) {
 		}},
 		{name: "stopped", units: units{"a.service": inactive}, want: "unit a.service ActiveState=inactive; unit-before a.service ActiveState=active; units-compared yes"},
 		{name: "a failed reload", units: units{"a.service": "ReloadResult=exit-code"}, want: "unit a.service ActiveState=active; unit-before a.service ActiveState=active; units-compared yes"},
-		{name: "restarted just now", units: units{"a.service": justStarted + "NRestarts=1"}, want: "failed a.service; recovered a.service; units-compared yes"},
-		{name: "recovered", units: units{"a.service": "NRestarts=1"}, want: "recovered a.service; units-compared yes"},
+		{name: "restarted just now", units: units{"a.service": justStarted + "NRestarts=1"}, want: "failed a.service; retried a.service ActiveState=active; units-compared yes"},
+		{name: "recovered", units: units{"a.service": "NRestarts=1"}, want: "retried a.service ActiveState=active; units-compared yes"},
 		{name: "a worker", units: units{"a.service": justStarted + pausing}, prepare: withJournal(journalOf("start 2 end")), want: "worker a.service; units-compared yes"},
 		{name: "across a boot", files: tree{baseline: "x y\ninit.scope ActiveState=active\n"}, want: "across-boot yes; units-compared yes"},
 		{name: "deaf sockets", files: tree{"/run/deploy-ssh/deaf": "a.socket first\nb.socket older\n"}, units: units{"a.socket": "", "b.socket": ""}, want: "deaf a.socket; units-compared yes"},

@@ -1,5 +1,5 @@
 # Reads what systemd has logged about units.
-# global: restart_message reload_message stop_message failure_message job_failure_message - matches for journalctl
+# global: start_message restart_message reload_message stop_message failure_message job_failure_message - matches for journalctl
 # global: event_query read_events - the arguments for journalctl that export the events of units, and the awk rules that read them
 # global: read_properties - the awk rules that read the properties of units
 

@@ -1,18 +1,17 @@
 # Judges services whose starts the journal lacks. LogLevelMax=notice drops all that systemd logs about them but their failures.
 # uses: journal.sh notes.sh
 
-# failed_since UNIT TIME: prints the id of its last failed run, if that has ended after this time in microseconds. Fails without an answer.
-failed_since() {
-    local entry
-    entry=$(timeout 10 journalctl -q --boot --lines=1 -o export --output-fields=INVOCATION_ID _PID=1 "$failure_message" "UNIT=$1") || return
-    printf '%s\n' "$entry" | TIME=$2 awk "$read_events"'field["__MONOTONIC_TIMESTAMP"] + 0 > ENVIRON["TIME"] + 0 { print run == "" ? "-" : run }'
-}
+# last_failure UNIT: exports the journal's entry about that, if it has one. Fails without an answer.
+last_failure() { timeout 10 journalctl -q --boot --lines=1 -o export --output-fields=INVOCATION_ID _PID=1 "$failure_message" "UNIT=$1"; }
 
-# last_failed_run UNIT: the same for the run that has ended last. systemd logs a failure just before it notes that end.
+# last_failed_run UNIT: prints the id of the run that has ended last, if it has failed. systemd logs a failure just before it notes
+# that end. Fails without an answer.
 last_failed_run() {
-    local ended
+    local ended entry
     ended=$(timeout 10 systemctl -P InactiveEnterTimestampMonotonic show -- "$1")
-    failed_since "$1" $((${ended:-0} - 250000))
+    entry=$(last_failure "$1") || return
+    printf '%s\n' "$entry" | TIME=$((${ended:-0} - 250000)) awk "$read_events"'
+        field["__MONOTONIC_TIMESTAMP"] + 0 > ENVIRON["TIME"] + 0 { print run == "" ? "-" : run }'
 }
 
 # judge_quiet_exit is an awk program for quiet_exit. The count of restarts began when a switch LOADED the units.

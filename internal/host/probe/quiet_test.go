@@ -59,10 +59,8 @@ func TestQuietUnitsThatStartedAfterAll(t *testing.T) {
 	is := func(more string) units { return units{"a.service": "InactiveExitTimestampMonotonic=950000000 " + more} }
 	const started = "started a.service"
 	run := tree{"/run/test.began": "", "/run/test.before": "800000\n"}
-	check(t, "started.sh", example{files: run, units: is(""), prepare: quietJournal(900), call: "say_started /run/test.began a.service"}, []example{
+	checkUnits(t, "started.sh", example{files: run, units: is(""), prepare: quietJournal(900), call: "say_events /run/test.began a.service"}, []example{
 		{name: "its second start works", want: started},
-		{name: "a job has ended well", units: is(inactive), want: started},
-		{name: "it is still starting", units: is("ActiveState=activating")},
 		{name: "it has failed again", units: is(failed)},
 		{name: "its failure was only reset", units: is(inactive), prepare: quietJournal(951)},
 		{name: "its last start came before the switch", files: tree{"/run/test.before": "960000\n"}},

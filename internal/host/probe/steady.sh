@@ -182,13 +182,12 @@ failing() {
     unsteady_services "${settle:-0}" /dev/null | sed -nE 's/^[^ ]* (.*) (restarted|crashed|due)$/\1/p' | uniq
 }
 
-# say_recovered: prints as facts the services in $states that systemd has restarted, and that run or have done their job. Those that are also failing have
-# not recovered. Only a switch or a boot sets the count to zero, so without one the journal must have the restart.
-say_recovered() {
+# say_retried: describes the services in $states that systemd has restarted. Only a switch or a boot sets the count to zero, so
+# without one the journal must have the restart.
+say_retried() {
     case $states in *' NRestarts='*) ;; *) return 0 ;; esac
     printf '%s\n' "$states" | SCOPE=${scope:-changed} LATELY=" $(logged_units 5 "$restart_message" | tr '\n' ' ')" awk '
-        !/ NRestarts=/ || / Result=/ || ENVIRON["SCOPE"] == "recent" && !index(ENVIRON["LATELY"], " " $1 " ") { next }
-        / ActiveState=active/ || / ActiveState=inactive/ && / Type=oneshot/ { print "recovered", $1 }'
+        / NRestarts=/ && (ENVIRON["SCOPE"] != "recent" || index(ENVIRON["LATELY"], " " $1 " ")) { print "retried", $0 }'
 }
 
 # rest MILLISECONDS: sleeps, and shows the deployer that the host is alive. rested adds up.

@@ -172,7 +172,7 @@ units() {
     fi
     troubled="$(failing) ${still_starting:-}"
     for unit in $troubled; do say failed "$unit"; done
-    say_recovered
+    say_retried
     [ -z "$exits" ] || printf '%s\n' "$exits" | sed -nE 's/(.*) (worker|exited|exited-early)$/worker \1/p'
     # A job that the switch has seen fail may run again by now.
     [ ! -s "${log:-}" ] || troubled="$troubled $(sed -n '/^warning: the following units failed: /{s///;s/,/ /g;p;}' "$log")"

@@ -26,7 +26,7 @@ while :; do
     [ "$progressed" = yes ] || failing >"$dir/before.failing" # for revived.sh
     if [ "$note_is_ours" = no ] || [ -n "$inherited" ]; then note_unsettled; fi
     [ ! -e /nix/var/deploy-ssh-rescue ] || rm -f /nix/var/deploy-ssh-rescue
-    # From now on, the rollback timer has something to undo. The link's time is that of the first switch; see say_started.
+    # From now on, the rollback timer has something to undo. The link's time is that of the first switch; see say_events.
     if [ "$progressed" = no ]; then ln -sfn $$ "$dir/test.began" & fi
     record_deploy test
 

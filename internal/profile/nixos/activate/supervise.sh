@@ -115,12 +115,12 @@ announce_wait() {
     say settling "$3 $2 $1"
 }
 
-# say_repaired: prints the units that have failed before or during the activation, and that have been started since.
+# say_repaired: prints what has happened since to the units that have failed before or during the activation.
 say_repaired() {
     local units="$failing_before"
     [ "$run_status" != 4 ] || units="$units $(named_by_switch "$log")"
     # shellcheck disable=SC2086 # a list of names
-    say_started "$dir/test.began" $units
+    say_events "$dir/test.began" $units
 }
 
 # report_host: reports the host at the end of the run, where the run has recorded that, with the
@@ -145,7 +145,7 @@ report_host() {
         [ "$name" != test ] || unit_changes
         [ "$name" != test ] || [ -z "$states" ] || failed_units 2>/dev/null >"$dir/left-failed" # for rerun.sh
         [ "$name" != test ] || say_repaired
-        [ "$name" != test ] || say_restarted "$dir/test.before"
+        [ "$name" != test ] || say_new_runs "$dir/test.before"
         [ -z "${guest_facts:-}" ] || printf '%s\n' "$guest_facts"
         say_sshd "$name"
         [ "$name" != test ] || say_closed_ports "$dir/ports"
