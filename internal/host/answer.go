@@ -114,11 +114,10 @@ var table = []fact{
 	{"unit-before", ofUnit(func(u *unitLines, properties string) {
 		u.facts.Before = new(Unit{Name: u.facts.Name}.described(u.parse(properties)))
 	}), nil},
-	{"stopped", ofUnit(func(u *unitLines, properties string) {
-		u.facts.Stopped = true
-		u.properties += " " + properties
-	}), nil},
-	{"interrupted", unitIs(func(u *Unit) *bool { return &u.Interrupted }), nil},
+	{"inactive", ofUnit(func(u *unitLines, properties string) { u.stop.inactive = u.parse(properties) }), nil},
+	{"target", ofUnit(func(u *unitLines, properties string) { u.stop.target = u.parse(properties) }), nil},
+	{"told-to-stop", ofUnit(func(u *unitLines, _ string) { u.stop.toldToStop = true }), nil},
+	{"unit-file", ofUnit(func(u *unitLines, properties string) { u.stop.file = u.parse(properties) }), nil},
 	{"units-compared", yes(func(h *Host) *bool { return &h.Compared }), nil},
 	{"across-boot", yes(func(h *Host) *bool { return &h.AcrossBoot }), nil},
 	{"boot-snippet", list(func(h *Host) *[]string { return &h.BootLog.Snippets }), nil},

@@ -121,6 +121,7 @@ type unitLines struct {
 	properties string
 
 	failure failureFacts
+	stop    stopFacts
 	start   startFacts
 	// asTrigger has the readings of a unit that starts a failed service.
 	asTrigger []systemd.Unit
@@ -137,10 +138,18 @@ func (l *unitLines) parse(properties string) systemd.Unit {
 func parseUnits(all answeredUnits, failed func(unit string) bool) (units Units) {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		lines := all[name]
-		u := lines.facts.described(lines.parse(lines.properties))
-		all.excuse(&u, lines.failure)
+		shown := lines.parse(lines.properties)
+		isStopped := all.isStopped(lines.stop.inactive)
+		if isStopped {
+			shown = stateOfStopped(lines.stop.inactive, shown)
+		}
+
+		u := lines.facts.described(shown)
+		u.Stopped = isStopped
+		u.Interrupted = all.isInterrupted(name)
 		u.Started = lines.start.hasStarted()
 		u.Recovered = u.Recovered && !failed(name)
+		all.excuse(&u, lines.failure)
 		units = append(units, u)
 	}
 	return units

@@ -17,16 +17,16 @@ func hostSaying(t *testing.T, facts string) host.Host {
 }
 
 func TestStoppedByHand(t *testing.T) {
-	const ran = " ActiveState=inactive ExecMainStartTimestampMonotonic=1 ActiveExitTimestampMonotonic=5 ExecMainExitTimestampMonotonic="
-	h := hostSaying(t, "stopped shop.service"+ran+"6"+
-		"\nstopped firewall.service RemainAfterExit=yes"+ran+"2"+
-		"\nstopped idle.service"+ran+"4"+
-		"\nstopped socket.service TriggeredBy=socket.socket"+ran+"6"+
-		"\nstopped skipped.service ConditionResult=no ConditionTimestampMonotonic=9"+ran+"6"+
-		"\nstopped queued.service Job=7"+ran+"6"+
-		"\nstopped masked.service LoadState=masked"+ran+"6"+
-		"\nstopped ignored.service"+ran+"6"+
-		"\nstopped vpn.service"+ran+"6\nrescue event it stopped vpn.service, which was down before the switch")
+	const ran = " FragmentPath=/etc/systemd/system/a WantedBy=multi-user.target ActiveState=inactive ExecMainStartTimestampMonotonic=1 ActiveExitTimestampMonotonic=5 ExecMainExitTimestampMonotonic="
+	h := hostSaying(t, "inactive shop.service"+ran+"6"+
+		"\ninactive firewall.service RemainAfterExit=yes"+ran+"2"+
+		"\ninactive idle.service"+ran+"4"+
+		"\ninactive socket.service TriggeredBy=socket.socket"+ran+"6"+
+		"\ninactive skipped.service ConditionResult=no ConditionTimestampMonotonic=9"+ran+"6"+
+		"\ninactive queued.service Job=7"+ran+"6"+
+		"\ninactive masked.service LoadState=masked"+ran+"6"+
+		"\ninactive ignored.service"+ran+"6"+
+		"\ninactive vpn.service"+ran+"6\nrescue event it stopped vpn.service, which was down before the switch")
 	got := StoppedByHand(h, func(unit string) bool { return unit == "ignored.service" })
 	if want := []string{"firewall.service", "shop.service"}; !slices.Equal(got, want) {
 		t.Errorf("expected %v, got %v", want, got)
@@ -48,7 +48,7 @@ func TestLeftDown(t *testing.T) {
 		{"it has failed", "failed a.service", nil, false},
 		{"the switch names it", "units-compared yes", []string{"a.service"}, false},
 	} {
-		got := LeftDown(hostSaying(t, "interrupted a.service\n"+tt.facts), Switch{Changes: Changes{Stopped: tt.logged}})
+		got := LeftDown(hostSaying(t, "told-to-stop a.service\nunit-file a.service FragmentPath=/etc/systemd/system/a.service\n"+tt.facts), Switch{Changes: Changes{Stopped: tt.logged}})
 		if (len(got) > 0) != tt.named {
 			t.Errorf("%s: got %v", tt.name, got)
 		}

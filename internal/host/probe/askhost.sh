@@ -6,7 +6,7 @@
 {
     restarts
     if [ -n "${names_stopped:-}" ] || leads_to /run/current-system "$toplevel" || specialises /run/current-system "$toplevel"; then
-        say_stopped
+        say_inactive
         say_stale
     fi
 } &

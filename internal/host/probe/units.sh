@@ -197,7 +197,7 @@ deaf_sockets() {
 unit_changes() {
     [ -r "$baseline_note" ] && grep -q ' ActiveState=' "$baseline_note" || return 0
     units "$baseline_note" || return 0
-    say_interrupted
+    say_stops
     deaf_sockets
     say units-compared yes
 }

@@ -88,3 +88,12 @@ func (u Unit) WaitsForNetwork() bool {
 	template, _, _ := strings.Cut(strings.TrimSuffix(u.Name(), ".service"), "@")
 	return strings.HasSuffix(template, "-wait-online") && slices.Contains(u.List("Before"), "network-online.target")
 }
+
+// EndsWithItsJob reports whether the unit is a oneshot that becomes inactive when its commands have run. It needs Type and RemainAfterExit.
+func (u Unit) EndsWithItsJob() bool { return u["Type"] == "oneshot" && u["RemainAfterExit"] != "yes" }
+
+// IsSystemsOwn reports whether the NixOS system has the unit's file, and not a generator or a program. It needs LoadState and FragmentPath.
+func (u Unit) IsSystemsOwn() bool {
+	file := u["FragmentPath"]
+	return u["LoadState"] == "masked" || strings.HasPrefix(file, "/etc/systemd/system/") || strings.HasPrefix(file, "/nix/store/")
+}

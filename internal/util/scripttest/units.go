@@ -32,7 +32,7 @@ for word; do
     -P*) asked=$asked$word, bare=yes ;;
     -p* | --property=*) asked=$asked${word#--property=}, ;;
     --state=*) states=,${word#*=}, ;;
-    -- | -q | --all | --plain | --full | --no-legend | --no-pager | --no-block | --wait | --timestamp=us) ;;
+    -- | -q | --all | --plain | --full | --no-legend | --no-pager | --no-block | --wait | --timestamp=us | --type=service,target) ;;
     -*) unexpected ;;
     *) if [ -z "$verb" ]; then verb=$word; else set -- "$@" "$word"; fi ;;
     esac

@@ -3,7 +3,7 @@
 # The same can happen to a changed service that was down.
 #
 # uses: switch.sh
-# uses: host/probe/jobs.sh host/probe/journal.sh host/probe/started.sh host/probe/stopped.sh host/probe/systems.sh host/probe/units.sh
+# uses: host/probe/jobs.sh host/probe/journal.sh host/probe/started.sh host/probe/systems.sh host/probe/units.sh
 # input: toplevel - the system
 # global: system_before links_before - set by note_services
 
@@ -47,12 +47,12 @@ restart_early_starters() {
     for unit in $(started_before "$loaded" $early | sort -u); do
         printf '%s\n' "$stopped" | grep -qxF -- "$unit" || would_restart "$unit" || continue
         ! serves_connection "$unit" || continue
-        if [ -z "$(definition "$toplevel" "$unit")" ]; then
-            removed="$removed $unit"
-        else
-            may_stay_active "$unit" || continue # a job may take hours, and its next run has the new unit
-            kept="$kept $unit"
-        fi
+        case $(definition "$toplevel" "$unit") in
+        '') removed="$removed $unit" ;;
+        *RemainAfterExit=[ty1]*) kept="$kept $unit" ;;
+        *Type=oneshot*) continue ;; # a job may take hours, and its next run has the new unit
+        *) kept="$kept $unit" ;;
+        esac
         printf 'deploy-ssh: %s was started from its old unit during the switch\n' "$unit"
     done
     [ -z "$removed" ] || timeout 600 systemctl stop -- $removed </dev/null
