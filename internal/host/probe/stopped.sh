@@ -29,7 +29,11 @@ say_stops() {
     local unit state stopped
     set --
     while read -r unit state; do
-        case $unit in user@* | user-runtime-dir@*) continue ;; *.service) ;; *) continue ;; esac
+        case $unit in
+        user@* | user-runtime-dir@* | deploy-ssh-*-test.service | deploy-ssh-*-boot.service | deploy-ssh-*-back.service) continue ;;
+        *.service) ;;
+        *) continue ;;
+        esac
         case $state in *ActiveState=activ*) ;; *) continue ;; esac
         [ ! -L "/run/systemd/units/invocation:$unit" ] || continue
         for state in $state; do

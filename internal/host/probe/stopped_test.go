@@ -36,6 +36,8 @@ func TestInterruptedServices(t *testing.T) {
 		{name: "it has ended by itself", prepare: logs(":")},
 		{name: "it runs", files: tree{invocation + "a.service": "-> x"}},
 		{name: "a socket starts it", prepare: logs("echo a.service"), units: units{"a.socket": "FragmentPath=" + etcUnits + "a.socket"}},
+		{name: "the activation's own unit costs no question", files: tree{baseline: "x y\ndeploy-ssh-1-test.service ActiveState=active InvocationID=run1\n"},
+			prepare: func(h *machine) { h.StandIn("journalctl", "unexpected") }},
 		{name: "it was down before", files: tree{baseline: "x y\na.service ActiveState=inactive InvocationID=run1\n"}},
 	})
 }

@@ -195,11 +195,19 @@ deaf_sockets() {
 # unit_changes: prints the same as units, and for comparison the units from before the activation.
 # Without a note from before, as when another deploy has removed it, there is nothing to compare.
 unit_changes() {
-    [ -r "$baseline_note" ] && grep -q ' ActiveState=' "$baseline_note" || return 0
+    has_noted_states || return 0
     units "$baseline_note" || return 0
     say_stops
     deaf_sockets
     say units-compared yes
+}
+
+has_noted_states() {
+    local line
+    [ ! -r "$baseline_note" ] || while read -r line; do
+        case $line in *' ActiveState='*) return 0 ;; esac
+    done <"$baseline_note"
+    return 1
 }
 
 # has_ended UNIT: whether systemd says that the unit doesn't run. Waits ask again and again, so this first looks for the
