@@ -108,6 +108,9 @@ func (w *Worker) readHost(ctx context.Context) (*host.Host, *cause.Failure) {
 
 func (w *Worker) probed(ctx context.Context, h *host.Host, failure *cause.Failure) {
 	w.entry.triedAt, w.entry.slow = time.Now(), ""
+	if failure == nil && h != nil {
+		h.SecretFacts.Uses = w.secretUsesOfTarget(ctx, *h)
+	}
 	orphaned := h != nil && h.Hold != nil && w.entry.exited != "" && h.Hold.Process == w.entry.exited
 	nested := h != nil && h.Hold != nil && process.IsAncestor(h.Hold.Process)
 	if !w.Record.Add(record.Probed{Host: h, At: w.entry.triedAt, Failure: failure, Orphaned: orphaned, Nested: nested}) {

@@ -30,6 +30,8 @@ type secrets struct {
 	files *placement.Set
 	tools *Tools
 	guard *nixos.Guard
+	// usersOf is [placement.Settling.UsersOf].
+	usersOf func(ctx context.Context, files []string) ([]string, error)
 }
 
 func newSecrets(w *profile.Work, t *Tools, guard *nixos.Guard) *secrets {
@@ -174,7 +176,7 @@ func (s *secrets) Replace(ctx context.Context, h host.Host) error {
 
 // Restart also makes sure that people can still log in: one of the units can be what lets them.
 func (s *secrets) Restart(ctx context.Context) {
-	how := placement.Settling{Toplevel: s.Record.Plan().ToBoot(), Failed: s.Record.Last().FailedUnits}
+	how := &placement.Settling{Toplevel: s.Record.Plan().ToBoot(), Failed: s.Record.Last().FailedUnits}
 	how.Compares, how.Steady = s.Record.Secrets().RestartReads()
 	how.Unsupplied = s.Record.Secrets().Unsupplied()
 	how.Stale = s.Record.System().StaleToRestart()
@@ -198,7 +200,6 @@ func (s *secrets) Restart(ctx context.Context) {
 		s.Log.Line(s.Record.Phase().Name, fmt.Sprintf("lost contact with the host; if our restarts have cut it off, its guard undoes them; waiting for up to %v", guard.Window))
 	}
 	for deadline := time.Now().Add(guard.Window); remote.IsLost(err) && ctx.Err() == nil && time.Now().Before(deadline); {
-		how.Steady = false
 		restart, err = s.settle(ctx, how)
 	}
 	goesOn := s.Record.Add(record.Restarted{Renewed: restart, Failure: s.Fail(ctx, err)})
@@ -215,15 +216,15 @@ func (s *secrets) Restart(ctx context.Context) {
 }
 
 // settle sets late owners and restarts units.
-func (s *secrets) settle(ctx context.Context, how placement.Settling) (restart verdict.Renewed, err error) {
+func (s *secrets) settle(ctx context.Context, how *placement.Settling) (restart verdict.Renewed, err error) {
 	how.Time, how.OwnService = s.Record.Plan().Settings.SettleTime(), s.Record.Plan().Host.DeployerService
+	how.UsersOf = s.usersOf
 	set := s.set
 	if set == nil { // the job leaves secrets alone, and restarts stale services
 		set = new(placement.Set)
 	}
 	err = s.Session.Retry(ctx, func() (err error) {
 		restart, err = set.Settle(ctx, s.Session.Remote, how)
-		how.Steady = false // this try may have restarted units
 		return err
 	})
 	return restart, err
@@ -260,7 +261,7 @@ func (s *secrets) placeAgain(ctx context.Context) error {
 	if err := s.write(ctx, s.set.Due(now.Secrets, false), ""); err != nil {
 		return err
 	}
-	if _, err := s.settle(ctx, placement.Settling{Toplevel: s.Record.Last().Running, Failed: s.Record.Plan().Host.FailedUnits}); err != nil {
+	if _, err := s.settle(ctx, &placement.Settling{Toplevel: s.Record.Last().Running, Failed: s.Record.Plan().Host.FailedUnits}); err != nil {
 		return err
 	}
 	return s.tidy(ctx, true)
@@ -316,7 +317,7 @@ func (s *secrets) cleanUp(ctx context.Context) {
 		var restart verdict.Renewed
 		err := s.restore(ctx, "")
 		if err == nil {
-			restart, err = s.settle(ctx, placement.Settling{Toplevel: s.Record.Last().Running, Failed: p.Host.FailedUnits, SecondStarts: s.Record.System().SecondStarts()})
+			restart, err = s.settle(ctx, &placement.Settling{Toplevel: s.Record.Last().Running, Failed: p.Host.FailedUnits, SecondStarts: s.Record.System().SecondStarts()})
 		}
 		if err == nil {
 			if e.Restart, err = &restart, s.tidy(ctx, true); placement.Foreign(err) { // the old ones are foreign to this deploy

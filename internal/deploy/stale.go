@@ -17,7 +17,7 @@ func (w *Worker) restartStaleAfterRollback(ctx context.Context) {
 		return
 	}
 	now := w.Record.Last()
-	how := placement.Settling{Toplevel: now.Running, Failed: now.FailedUnits, Stale: stale, SecondStarts: w.Record.System().SecondStarts()}
+	how := &placement.Settling{Toplevel: now.Running, Failed: now.FailedUnits, Stale: stale, SecondStarts: w.Record.System().SecondStarts()}
 	restart, err := w.secrets.settle(ctx, how)
 	w.Record.Add(record.StaleRestored{Renewed: restart, Failure: w.Fail(ctx, err)})
 }

@@ -75,7 +75,7 @@ type Actor interface {
 type Placer interface {
 	Due(seen []host.Secret, force bool) []string
 	Place(ctx context.Context, h placement.Host, due []string, since string) error
-	Settle(ctx context.Context, h placement.Host, how placement.Settling) (verdict.Renewed, error)
+	Settle(ctx context.Context, h placement.Host, how *placement.Settling) (verdict.Renewed, error)
 	Restore(ctx context.Context, h placement.Host, next string) error
 	RestoreScript(h placement.Host, next string) string
 	Tidy(ctx context.Context, h placement.Host, back bool) error

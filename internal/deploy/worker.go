@@ -67,6 +67,7 @@ func (w *Worker) equip(j job.Job) {
 		w.Login = w.system.TestLogin
 	}
 	w.steps, w.secrets = newStepper(w.Work, w.tools, w.lock), newSecrets(w.Work, w.tools, w.guard)
+	w.secrets.usersOf = w.usersOfSecrets
 	w.Secrets, w.WhileDown = w.secrets, w.steps.whileDown
 }
 

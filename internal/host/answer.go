@@ -168,7 +168,7 @@ var table = []fact{
 	{"outdated-claim", list(func(h *Host) *[]string { return &h.SecretFacts.OutdatedClaims }), nil},
 	{"missing-secret", list(func(h *Host) *[]string { return &h.SecretFacts.Missing }), nil},
 	{"unfinished-refill", yes(func(h *Host) *bool { return &h.SecretFacts.UnfinishedRefill }), nil},
-	{"secret-use", many(parseSecretUse), nil},
+	{"unit-state", many(parseUnitState), nil},
 	{"watched-secrets", many(parseWatchedSecrets), nil},
 	{"secrets-origin", once(parseSecretsOrigin), nil},
 	{"secret-unit", list(func(h *Host) *[]string { return &h.SecretUnits }), nil},

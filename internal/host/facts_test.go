@@ -24,7 +24,7 @@ func TestMalformedFactsAreRefused(t *testing.T) {
 		"link-times 1 2 3.5":                               {"link-times 1 2", "link-times 1 2 x"},
 		"other-profile 1 /a name":                          {"other-profile x /a name"},
 		"secret late a":                                    {"secret odd a"},
-		"secret-use missing a b idle":                      {"secret-use missing a", "secret-use missing a b c"},
+		"unit-state a active":                              {"unit-state a", "unit-state a active b"},
 		"closed-port 80 web silent":                        {"closed-port 80 web", "closed-port http web silent"},
 		"stale a file /f - id 1 a":                         {"stale a file /f - id 1", "stale a file /f - id x a"},
 		"secret-sharer a file /f - id 1 a":                 {"secret-sharer a"},
@@ -111,12 +111,6 @@ func TestSecretsOfAHost(t *testing.T) {
 		"all are missing":            {answering("secret missing a").LacksSecrets(), true},
 		"one is there":               {answering("secret missing a", "secret changed b").LacksSecrets(), false},
 		"none is wanted":             {answering().LacksSecrets(), false},
-	}.check(t)
-	use := func(text string) SecretUse { return answering("secret-use " + text).SecretFacts.Uses[0] }
-	rows[SecretUse]{
-		"present": {use("present f u"), SecretUse{File: "f", Unit: "u"}},
-		"missing": {use("missing f u idle"), SecretUse{File: "f", Unit: "u", Missing: true, Idle: true}},
-		"awaited": {use("awaited f u"), SecretUse{File: "f", Unit: "u", Missing: true, Awaited: true}},
 	}.check(t)
 
 	record := "secrets-origin " + SecretsOriginLine(Stamp{Time: clock(12, 0)}, []string{"a", "b"})

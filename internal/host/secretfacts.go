@@ -12,10 +12,12 @@ type SecretFacts struct {
 	Present []string
 	// OutdatedClaims are those for which the host must learn that our map has begun or ceased to declare them.
 	OutdatedClaims []string
-	// Missing are the paths of the node's secrets that the host lacks. A rollback asks for them and for Uses, and
-	// a status asks for them if it can't read their values.
+	// Missing are the paths of the node's secrets that the host lacks. A rollback asks for them, and so does a status
+	// that can't read their values.
 	Missing []string
-	Uses    []SecretUse
+	// UnitStates has the ActiveState of each unit that is not inactive. Only a rollback asks, and then adds Uses from its target's units.
+	UnitStates map[string]string
+	Uses       []SecretUse
 	// Sharers are the services that have a changed secret's new value, or have failed, while a stale one has the old value.
 	Sharers Stale
 	// Undecrypted are the paths of the secrets of sops-nix and agenix that are missing. AgeError is the last one of agenix's unit.
@@ -50,14 +52,16 @@ type SecretUse struct {
 	Idle bool
 }
 
-// parseSecretUse reads "present|missing|awaited FILE UNIT [idle]".
-func parseSecretUse(h *Host, value string) error {
-	value, idle := strings.CutSuffix(value, " idle")
+// parseUnitState reads "UNIT STATE".
+func parseUnitState(h *Host, value string) error {
 	word := strings.Fields(value)
-	if len(word) != 3 {
-		return errors.New("is not a state, a file and a unit")
+	if len(word) != 2 {
+		return errors.New("is not a unit and a state")
 	}
-	h.SecretFacts.Uses = append(h.SecretFacts.Uses, SecretUse{File: word[1], Unit: word[2], Missing: word[0] != "present", Awaited: word[0] == "awaited", Idle: idle})
+	if h.SecretFacts.UnitStates == nil {
+		h.SecretFacts.UnitStates = map[string]string{}
+	}
+	h.SecretFacts.UnitStates[word[0]] = word[1]
 	return nil
 }
 

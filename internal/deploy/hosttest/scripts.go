@@ -135,6 +135,13 @@ func (m *Node) understand(script remotetest.Script, f *factLines, status *int, o
 		}
 	case ActivateScripts + "forgetundos.sh":
 		return "", func() { m.Rescue = nil }
+	case placementScripts + "survey.sh":
+		return "", func() { m.surveySecrets(vars, f) }
+	case placementScripts + "settle.sh":
+		return "settle", func() {
+			m.settleSecrets(vars, f)
+			observe(toplevel)
+		}
 	case "deploy/revive.sh":
 		return "revive", m.revive
 	case "deploy/match.sh":

@@ -15,7 +15,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // Secrets has the secrets of a node of a site. What becomes of a secret depends on its name: "vanish" takes the host
@@ -55,44 +54,6 @@ func (s Secrets) Place(ctx context.Context, _ placement.Host, due []string, sinc
 		}
 		return ctx.Err()
 	})
-}
-
-func (s Secrets) Settle(ctx context.Context, _ placement.Host, how placement.Settling) (all verdict.Renewed, _ error) {
-	seen := -1
-	err := s.seam(ctx, "settle", func() (err error) {
-		renewed := func(name string) bool { return s.SecretStates[name] == host.SecretSame && s.KeptSecrets != nil }
-		if s.deeds |= didPlace; renewed("dies") {
-			s.FailUnit("dies.service")
-			all.Restarted = append(all.Restarted, verdict.Restarted{Name: "dies.service", Before: "active", After: "failed"})
-		} else {
-			s.RepairUnits("dies.service")
-		}
-		for _, name := range []string{"used", "sshd"} {
-			if renewed(name) {
-				all.Restarted = append(all.Restarted, verdict.Restarted{Name: name + ".service", Before: "active", After: "active"})
-			}
-		}
-		if len(all.Restarted) > 0 {
-			s.risks("the restart of units with new secrets")
-		}
-		if len(all.Restarted) > 0 && how.Timer != "" {
-			s.guardRestarts(how.Timer)
-		}
-		replaced := s.KeptSecrets["sshd"] == host.SecretChanged || s.KeptSecrets["sshd"] == host.SecretMissing
-		s.BadKey = s.SecretStates["sshd"] == host.SecretSame && (s.BadKey || replaced)
-		var f factLines
-		s.sayDown(&f)
-		if all.After, err = host.Parse([]byte(f.String() + s.Observation(how.Toplevel, true))); err != nil {
-			panic(err)
-		}
-		seen = s.shows()
-		return ctx.Err()
-	})
-	if err != nil {
-		return verdict.Renewed{}, err
-	}
-	s.delivered(ctx, seen)
-	return all, nil
 }
 
 func (s Secrets) Restore(ctx context.Context, _ placement.Host, next string) error {

@@ -126,7 +126,7 @@ func TestEveryScriptNeedsItsTurnAndOurFolder(t *testing.T) {
 			h.put(files)
 			obstacle(h)
 			s := setOf(h.secret("a", "new"))
-			_, settled := s.Settle(t.Context(), h, Settling{})
+			_, settled := s.Settle(t.Context(), h, &Settling{})
 			errs := []error{settled, h.place(h.secret("a", "newer")), s.Restore(t.Context(), h, ""), s.Tidy(t.Context(), h, false)}
 			if slices.Contains(errs, nil) {
 				t.Errorf("expected four errors, got %v", errs)

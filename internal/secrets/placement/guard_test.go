@@ -15,19 +15,6 @@ func staleUnits(names ...string) (stale host.Stale) {
 	return stale
 }
 
-func TestTheServiceOfTheDeployIsNeverRestarted(t *testing.T) {
-	onHosts(t, "", func(t *testing.T, h *scriptHost) {
-		h.SetUnits(units{"runner": "", "cache": "RequiredBy=runner", "runner2": ""})
-		h.SetUnitsOnStart(units{"runner2": restarted})
-		renewed, err := setOf().Settle(t.Context(), h, Settling{Toplevel: "/nix/store/old", Stale: staleUnits("cache", "runner", "runner2"), OwnService: "runner"})
-		h.must(err)
-		got := [][]string{renewed.Own, h.Calls("systemctl --no-block")}
-		if diff := cmp.Diff([][]string{{"cache", "runner"}, {"systemctl --no-block restart -- runner2"}}, got); diff != "" {
-			t.Errorf("the spared units and the restarts (-want +got):\n%s", diff)
-		}
-	})
-}
-
 func TestRestartsRunUnderTheTimer(t *testing.T) {
 	for name, tt := range map[string]struct {
 		timer string
@@ -41,9 +28,12 @@ func TestRestartsRunUnderTheTimer(t *testing.T) {
 			h.StandIn("timer", "")
 			h.SetUnits(units{"app": "After=db", "db": ""})
 			h.SetUnitsOnStart(units{"app": restarted, "db": restarted})
-			_, err := setOf().Settle(t.Context(), h, Settling{Toplevel: "/nix/store/old", Stale: staleUnits("app", "db"), Timer: tt.timer})
+			renewed, err := setOf().Settle(t.Context(), h, &Settling{Toplevel: "/nix/store/old", Stale: staleUnits("app", "db"), Timer: tt.timer})
 			if diff := cmp.Diff(tt.want, h.Calls("timer", "systemctl --no-block")); diff != "" || (err != nil) != (name == "it can't start") {
 				t.Errorf("the error is %v; the calls (-want +got):\n%s", err, diff)
+			}
+			if reports := len(renewed.Restarted) > 0; reports != (name == "it counts from their end") {
+				t.Errorf("it reports the restarts %v", renewed.Restarted)
 			}
 		})
 	}

@@ -26,7 +26,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // Folder has the secrets of a host.
@@ -172,51 +171,6 @@ func (s *Set) Place(ctx context.Context, h Host, due []string, since string) err
 	vars["refills"] = s.Terms.Refills
 	vars["since"], vars["longest"] = since, input.Secret.Bytes
 	return s.run(ctx, h, remote.Script{Doing: "placing the secrets", Text: s.script("place.sh", vars, h), Attended: true, Input: &content})
-}
-
-// Settling is what [Set.Settle] must know.
-type Settling struct {
-	// Toplevel is the system that the host is on its way to.
-	Toplevel string
-	// Time is how long a service must run that says nothing about itself.
-	Time time.Duration
-	// Compares has the reading describe all units that don't run.
-	Compares bool
-	// Steady says that an activation has just found all services steady, and none failed.
-	Steady bool
-	// Failed are the units that had failed when the host was last seen. The host keeps the list of the first try.
-	Failed []string
-	// Unsupplied are the units that need a secret which stays missing.
-	Unsupplied []string
-	// Stale are further services to restart, unless they have restarted since they were seen.
-	Stale host.Stale
-	// SecondStarts are units that the switch could not start ahead of these restarts.
-	SecondStarts []string
-	// OwnService runs this deploy, and is never restarted.
-	OwnService string
-	// Timer, if not empty, is the script that starts a rollback timer before the first restart.
-	Timer string
-}
-
-// Settle gives late secrets their owners, which the activation has created, and restarts units that use a changed
-// secret, if they run or have failed, and have not started since the secret changed. It knows that from the host, so it can be called again
-// after an interrupted deploy. Then it waits until services are steady, and reads the host.
-func (s *Set) Settle(ctx context.Context, h Host, how Settling) (verdict.Renewed, error) {
-	vars := s.vars()
-	vars["toplevel"], vars["settle"], vars["compares"] = how.Toplevel, how.Time.Milliseconds(), how.Compares
-	vars["seen_failed"], vars["steady"] = strings.Join(how.Failed, "\n"), how.Steady
-	vars["spared"] = strings.Join(s.Terms.Spared, " ")
-	vars["unsupplied"] = strings.Join(how.Unsupplied, " ")
-	stale := lists.Map(how.Stale, func(in host.Input) string { return in.Unit + "," + in.Invocation })
-	vars["own_service"], vars["timer"] = how.OwnService, how.Timer
-	vars["second_starts"] = strings.Join(how.SecondStarts, " ")
-	vars["stale_runs"] = strings.Join(stale, " ")
-	var out bytes.Buffer
-	err := s.run(ctx, h, remote.Script{Doing: "restarting what uses the changed secrets", Text: s.script("settle.sh", vars, h), Output: &out, Timeout: 10 * time.Minute})
-	if err != nil {
-		return verdict.Renewed{}, err
-	}
-	return parseSettled(out.Bytes())
 }
 
 // Restore brings back the secrets as they were before [Set.Place], if the host runs the system that used them or, if next

@@ -415,7 +415,7 @@ ConditionTimestampMonotonic=0
 	if err := os.WriteFile(filepath.Join(bin, "systemctl"), []byte("#!/bin/sh\ncat <<'END'\n"+shown+"END\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	out, err := exec.CommandContext(t.Context(), "sh", "-c", "PATH="+bin+":$PATH\n"+scripts.Program("uses.sh", nil).String()+"describe_uses a b c d e f && ! describe_uses a b c d e f g 2>&1 >/dev/null").CombinedOutput()
+	out, err := exec.CommandContext(t.Context(), "sh", "-c", "PATH="+bin+":$PATH\n"+scripts.Program("states.sh", nil).String()+"describe_uses a b c d e f && ! describe_uses a b c d e f g 2>&1 >/dev/null").CombinedOutput()
 	want := "a active 1\nb restarting 2\nc failed 3\nd done 4\ne skipped -\nf absent -\nsystemd does not describe g\n"
 	if diff := cmp.Diff(want, string(out)); err != nil || diff != "" {
 		t.Errorf("%v (-want +got):\n%s", err, diff)

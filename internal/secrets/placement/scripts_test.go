@@ -3,6 +3,7 @@ package placement
 import (
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host/restarts"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
@@ -19,7 +20,8 @@ func TestScripts(t *testing.T) {
 	}
 	for name, text := range map[string]string{
 		"place":    s.script("place.sh", with(shell.Vars{"due": "db", "size": 3, "limit": 1, "own_script": "x", "total": "x", "since": "", "longest": 1, "refills": false}), h),
-		"settle":   s.script("settle.sh", with(shell.Vars{"toplevel": "/nix/store/x", "settle": 10, "steady": false, "compares": false, "seen_failed": "", "spared": "", "unsupplied": ""}), h),
+		"survey":   s.script("survey.sh", with(shell.Vars{"requested": "", "supplied": "", "spared": ""}), h),
+		"settle":   s.settleScript(h, restarts.Plan{}, &Settling{Toplevel: "/nix/store/x"}),
 		"restore":  s.RestoreScript(h, "/nix/store/x"),
 		"own":      s.ownProgram().String(),
 		"tidy":     s.script("tidy.sh", with(shell.Vars{"back": false, "spared": "", "keeps_extra": false, "origin": "", "watch": "", "old_system": ""}), h),

@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -8,7 +9,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 const (
@@ -24,7 +27,7 @@ const (
 // settle returns what the script asks systemd to do, and what it reports.
 func (h *scriptHost) settle(how Settling, secrets ...file) []string {
 	how.Toplevel = "/nix/store/old"
-	renewed, err := setOf(secrets...).Settle(h.t.Context(), h, how)
+	renewed, err := setOf(secrets...).Settle(h.t.Context(), h, &how)
 	h.must(err)
 	var story []string
 	for _, call := range h.Calls("systemctl --no-block", "systemctl reset-failed", "chown") {
@@ -46,7 +49,8 @@ func (h *scriptHost) settle(how Settling, secrets ...file) []string {
 	return story
 }
 
-func TestWhichUnitsRestart(t *testing.T) {
+// Package restarts has the tables of the rules. These rows show that the scripts print each fact that those need, and obey.
+func TestScriptsReportAndRestart(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		// uses are the units whose secret has changed during their first run.
@@ -60,12 +64,17 @@ func TestWhichUnitsRestart(t *testing.T) {
 		before: units{"job": done, "new": restarted, "stopped": inactive + wanted, "unwanted": inactive + "WantedBy=stopped"},
 		want:   []string{"absent: gone", "stopped: stopped"},
 	}, {
-		name:   "running units, and how that ends",
-		uses:   "a b c d e",
-		before: units{"a": "", "b": "", "c": "", "d": "", "e": ""},
-		after:  units{"a": restarted, "b": failed, "c": "", "d": restarted + "NRestarts=1", "e": inactive + "AssertResult=no"},
-		want: []string{"restart a b c d e", "a: active, then active", "b: active, then failed", "c: active, then not-restarted",
-			"d: active, then restarting", "e: active, then failed", "failed: b"},
+		name:   "states that systemd has no word for",
+		uses:   "a b",
+		before: units{"a": "", "b": ""},
+		after:  units{"a": restarted + "NRestarts=1", "b": inactive + "AssertResult=no"},
+		want:   []string{"restart a b", "a: active, then restarting", "b: active, then failed"},
+	}, {
+		name:   "a dependent with a backslash, and no early target",
+		uses:   "db",
+		before: units{"db": `RequiredBy="a\\x2db",sysinit.target`, `a\x2db`: wanted, "sysinit.target": wanted + "RequiredBy=app.service"},
+		after:  units{"db": restarted},
+		want:   []string{"restart db", "db: active, then active", `a\x2db: active, then active`},
 	}, {
 		name:   "units that are down",
 		uses:   "a b c d e",
@@ -115,7 +124,6 @@ func TestWhichUnitsRestart(t *testing.T) {
 		want:   []string{"reset-failed c", "restart a c", "a: active, then active", "c: failed, then active", "stopped: d"},
 	}, {
 		name:   "services that wait for secrets",
-		files:  tree{"/etc/systemd/system/deploy-ssh-secrets.target": ""},
 		before: units{"deploy-ssh-secrets.target": "Wants=a,b,c@deploy-ssh-secrets.service", "a": skipped, "b": "", "c@x.service": skipped},
 		after:  units{"a": skipped, "c@x.service": restarted},
 		want:   []string{"restart a c@x.service", "c@x.service: skipped, then active"},
@@ -181,8 +189,58 @@ func TestSettle(t *testing.T) {
 	onHosts(t, "systemd doesn't answer", func(t *testing.T, h *scriptHost) {
 		h.put(tree{".old/units": "app.service first\n"})
 		h.StandIn("systemctl", "exit 1")
-		if _, err := setOf().Settle(t.Context(), h, Settling{}); err == nil {
+		if _, err := setOf().Settle(t.Context(), h, &Settling{}); err == nil {
 			t.Error("it succeeded")
+		}
+	})
+}
+
+// cutOff loses the connection once, at one of its scripts.
+type cutOff struct {
+	*scriptHost
+	// left counts the scripts before that one. With isRun, the host runs it and only the answer is lost.
+	left  int
+	isRun bool
+}
+
+func (c *cutOff) Run(ctx context.Context, script remote.Script) error {
+	if c.left--; c.left != -1 {
+		return c.scriptHost.Run(ctx, script)
+	}
+	if c.isRun {
+		c.must(c.scriptHost.Run(ctx, script))
+	}
+	return &remote.Error{Kind: remote.Lost}
+}
+
+func TestEachUnitRestartsOnceWhereverTheConnectionIsLost(t *testing.T) {
+	for name, cut := range map[string]cutOff{"after the survey": {isRun: true}, "before the restarts": {left: 1}, "by a restart": {left: 1, isRun: true}} {
+		onHosts(t, name, func(t *testing.T, h *scriptHost) {
+			cut := cut
+			cut.scriptHost = h
+			h.put(tree{"a": "", ".old/units": "tunnel first\n"})
+			h.SetUnits(units{"tunnel": "", "stale": ""})
+			h.SetUnitsOnStart(units{"tunnel": restarted, "stale": restarted})
+			set, how := setOf(), &Settling{Toplevel: "/nix/store/old", Stale: staleUnits("stale")}
+			if _, err := set.Settle(t.Context(), &cut, how); !remote.IsLost(err) {
+				t.Fatalf("the first try ended with %v", err)
+			}
+			renewed, err := set.Settle(t.Context(), &cut, how)
+			h.must(err)
+			want := []verdict.Restarted{{Name: "stale", Before: "active", After: "active"}, {Name: "tunnel", Before: "active", After: "active"}}
+			if diff := cmp.Diff(want, renewed.Restarted); diff != "" {
+				t.Errorf("(-want +got):\n%s", diff)
+			}
+			if calls := h.Calls("systemctl --no-block"); len(calls) != 1 {
+				t.Errorf("expected one restart, got %q", calls)
+			}
+		})
+	}
+	onHosts(t, "a survey leaves a late secret for the next try to find", func(t *testing.T, h *scriptHost) {
+		h.put(tree{"a": ""})
+		set := setOf(file{name: "a", owner: "app", group: "web", mode: "440", units: []string{"app.service"}})
+		if _, err := set.Settle(t.Context(), &cutOff{scriptHost: h, isRun: true}, &Settling{}); err == nil || len(h.Calls("chown")) > 0 {
+			t.Errorf("the error is %v, and the calls are %q", err, h.Calls("chown"))
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"context"
 	"slices"
 	"testing"
 )
@@ -29,18 +30,20 @@ func TestOldValuesDuringAWatch(t *testing.T) {
 
 func TestServicesThatLackedASecret(t *testing.T) {
 	onHosts(t, "only the wanted ones that are down start", func(t *testing.T, h *scriptHost) {
-		const folder, names = "/nix/store/old/etc/systemd/system/", "EnvironmentFile=" + Folder
-		h.put(tree{"rotated": "old", folder + "other.service": names + "/rotated\n"})
-		all := units{"failed.service": failed + wanted, "skipped.service": skipped + wanted, "manual.service": failed, "stopped.service": inactive + wanted, "up.service": wanted}
-		for unit := range all {
-			h.put(tree{folder + unit: names + "/lost\n"})
+		h.put(tree{"rotated": "old"})
+		all := units{"failed.service": failed + wanted, "skipped@a.service": skipped + wanted, "manual.service": failed, "stopped.service": inactive + wanted, "up.service": wanted}
+		usersOf := func(_ context.Context, files []string) ([]string, error) {
+			if !slices.Equal(files, []string{Folder + "/lost"}) {
+				t.Errorf("it asked for the users of %q", files)
+			}
+			return []string{"failed.service", "skipped@.service", "manual.service", "stopped.service", "up.service"}, nil
 		}
 		all["other.service"], all["multi-user.target"], all["app.service"] = failed+wanted, "", inactive
 		h.SetUnits(all)
-		h.SetUnitsOnStart(units{"failed.service": restarted, "skipped.service": restarted})
+		h.SetUnitsOnStart(units{"failed.service": restarted, "skipped@a.service": restarted})
 		secrets := []file{h.secret("lost", "text"), h.secret("rotated", "new")}
 		h.must(h.place(secrets...))
-		if story := h.settle(Settling{}, secrets...); !slices.Contains(story, "restart failed.service skipped.service") {
+		if story := h.settle(Settling{UsersOf: usersOf}, secrets...); !slices.Contains(story, "restart failed.service skipped@a.service") {
 			t.Errorf("got %q", story)
 		}
 	})

@@ -1,4 +1,5 @@
-# Reads the states of the units that use secrets.
+# Reads the states of units. This is no table in Go, because three callers need the answer at once, or without the deployer: place.sh
+# around the replacing of files, restore.sh in the guard, and settle.sh after a restart that may have cut our connection.
 
 # describe_uses UNIT...: prints "UNIT STATE RUN" for each, and fails if systemd has not described them all. STATE is its
 # ActiveState, failed also while it waits for its next try or after a failed assertion, or one of these:
