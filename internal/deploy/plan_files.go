@@ -77,7 +77,7 @@ func (w Planner) compareSystems(ctx context.Context, p *report.Planned, before, 
 		return nil
 	}
 	state, err := retry(ctx, w.Session, func() (units.Host, error) {
-		return w.hostStore(before.Toplevel, forDiffs).Units(ctx, comparison.ChangesUserUnits())
+		return w.hostStore(before.Toplevel, forDiffs).Units(ctx, comparison.ChangesUserUnits(), comparison.Changing(systems[before.Toplevel].Inputs))
 	})
 	if err == nil {
 		state.ToRestart = w.Record.Plan().StaleToRestart

@@ -2,13 +2,41 @@ package deploy
 
 import (
 	"context"
+	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
+
+// watchList returns the inputs that a host notes while it switches to a system. The search for dangers has mostly read the systems.
+// If it hasn't, the new one will do: the services that a switch leaves running are nearly the same in both.
+func (w *Worker) watchList(ctx context.Context, toplevel string, others ...string) host.WatchList {
+	how := reading{limit: watchListLimit, asksHost: true, copied: true}
+	// If this fails, the host has the list of an earlier switch, or reports that it could not look for stale services.
+	_ = w.within(ctx, time.Now(), how.limit, func(ctx context.Context) error {
+		_, err := w.readSystems(ctx, how, toplevel)
+		return err
+	})
+	if w.reader == nil || w.reader.Systems[toplevel] == nil {
+		return nil
+	}
+	var known []*system.System
+	for _, each := range lists.Union(others, []string{toplevel}) {
+		if s := w.reader.Systems[each]; s != nil {
+			known = append(known, s)
+		}
+	}
+	return system.WatchList(known...)
+}
+
+// watchListLimit is short, because a rollback may be urgent.
+const watchListLimit = 20 * time.Second
 
 // restartStaleAfterRollback restarts the services that still use what an automatic rollback has changed back.
 func (w *Worker) restartStaleAfterRollback(ctx context.Context) {

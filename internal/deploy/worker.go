@@ -63,7 +63,7 @@ func New(j job.Job, s *session.Session, t *Tools, built *Elsewhere, send func(re
 func (w *Worker) equip(j job.Job) {
 	w.job, w.system, w.Login = j, nil, w.profiles.TestLogin
 	if !j.Node.NoSystem {
-		w.system = &nixos.System{Work: w.Work}
+		w.system = &nixos.System{Work: w.Work, Watch: w.watchList}
 		w.Login = w.system.TestLogin
 	}
 	w.steps, w.secrets = newStepper(w.Work, w.tools, w.lock), newSecrets(w.Work, w.tools, w.guard)

@@ -297,7 +297,7 @@ func TestDerivationAhead(t *testing.T) {
 				calls = append(calls, rest)
 			}
 		}
-		if want := "connect probe copy probe build inspect test accept finalize"; got.verdicts() != "a switched, b switched" || strings.Join(calls, " ") != want {
+		if want := "connect probe copy probe build inspect survey test accept finalize"; got.verdicts() != "a switched, b switched" || strings.Join(calls, " ") != want {
 			t.Errorf("%s (%s), with the calls %q to b, want %q", got.verdicts(), got.reason("b"), calls, want)
 		}
 	})

@@ -90,7 +90,8 @@ func TestWhenAHostReboots(t *testing.T) {
 		{"an inhibitor", "needed", "", inhibited, nil, "switched", boots},
 		{"an inhibitor that doesn't count", "needed", "", inhibited, func(f *Fleet, _ *hosttest.Node) { f.NoCheck = true }, "switched", switches},
 		{"back to another init", "needed", "", "interface 2\nchosen-interface 1", func(f *Fleet, _ *hosttest.Node) { f.Rollback = &job.Rollback{} }, "switched", boots},
-		{"back to another kernel", "needed", "", "needs-reboot kernel", func(f *Fleet, _ *hosttest.Node) { f.Rollback = &job.Rollback{} }, "switched", both},
+		{"back to another kernel", "needed", "", "needs-reboot kernel", func(f *Fleet, _ *hosttest.Node) { f.Rollback = &job.Rollback{} }, "switched",
+			strings.Replace(both, "n test", "n survey, n test", 1)}, // only the host has the files of that system
 		{"the build on the host shows it", "needed", "", inhibited, func(f *Fleet, m *hosttest.Node) {
 			f.BuildThere, f.Deploy, m.BuiltFacts = &closure.Build{}, f.Deploy.Over(onTarget()), `switch-inhibitors {"dbus":"new"}`
 		}, "switched", "n inspect, " + boots},

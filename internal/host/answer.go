@@ -128,9 +128,12 @@ var table = []fact{
 	{"undecrypted", list(func(h *Host) *[]string { return &h.SecretFacts.Undecrypted }), nil},
 	{"age-error", text(func(h *Host) *string { return &h.SecretFacts.AgeError }), nil},
 	{"carrier", list(func(h *Host) *[]string { return &h.SecretFacts.Carriers }), nil},
-	{"was-stale", list(func(h *Host) *[]string { return &h.SecretFacts.WasStale }), nil},
-	{"stale", many(parseStale), nil},
-	{"secret-sharer", many(parseSharer), nil},
+	{"input", inputFact(5, (*InputFacts).parseHistory), nil},
+	{"changed-secret", inputFact(3, (*InputFacts).parseSecret), nil},
+	{"secret-user", inputFact(2, (*InputFacts).parseUser), nil},
+	{"service-run", inputFact(3, (*InputFacts).parseRun), nil},
+	{"service", inputFact(1, (*InputFacts).parseService), nil},
+	{"was-stale", inputFact(1, (*InputFacts).parseWasStale), nil},
 	{"stale-unread", many(func(h *Host, _ string) error { h.StaleUnread = true; return nil }), nil},
 	{"closed-port", many(parseClosedPort), nil},
 	{"deaf", unitIs(func(u *Unit) *bool { return &u.Deaf }), nil},
@@ -260,6 +263,7 @@ func Parse(answer []byte) (Host, error) {
 		h.NeedsReboot, h.RebootPending = nil, []string{}
 	}
 	h.nameRunning()
+	h.judgeInputs()
 	slices.SortStableFunc(h.Generations, func(a, b Generation) int { return cmp.Compare(a.Number, b.Number) })
 	slices.Sort(h.FailedUnits)
 	h.FailedUnits = slices.Compact(h.FailedUnits)

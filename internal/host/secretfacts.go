@@ -23,8 +23,10 @@ type SecretFacts struct {
 	// Undecrypted are the paths of the secrets of sops-nix and agenix that are missing. AgeError is the last one of agenix's unit.
 	Undecrypted []string
 	AgeError    string
-	// Carriers are the services that may carry our connection, or "*" for any. WasStale were stale before the last switch too.
-	Carriers, WasStale []string
+	// Carriers are the services that may carry our connection, or "*" for any.
+	Carriers []string
+	// Inputs is only set while an answer is being read.
+	Inputs *InputFacts
 	// UnfinishedRefill says that a rollback has placed missing secrets, and has not seen their units work.
 	UnfinishedRefill bool
 	// Old are the file names of the secrets that the host has kept for [Host.OldSecrets].

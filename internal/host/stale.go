@@ -81,37 +81,6 @@ func (in Input) WhyManual() string {
 	return "that would also restart " + in.Blocker + ", which " + obstacleTexts[in.Obstacle]
 }
 
-// ParseInput reads "UNIT KIND PATH OBSTACLE|- INVOCATION RANK", and then the units that a restart would affect; see probe/stale.sh.
-func ParseInput(line string) (Input, error) {
-	word := strings.Fields(line)
-	if len(word) < 7 {
-		return Input{}, errors.New("is not an input of a service")
-	}
-	rank, err := strconv.Atoi(word[5])
-	if err != nil {
-		return Input{}, err
-	}
-	affected := word[6:]
-	in := Input{Unit: word[0], Kind: InputKind(word[1]), Path: word[2], Invocation: word[4], Rank: rank, Affected: affected}
-	if i := slices.IndexFunc(affected, LoginMayNeed); i >= 0 {
-		in.Obstacle, in.Blocker = NeededForLogin, affected[i]
-	} else if word[3] != "-" {
-		in.Obstacle, in.Blocker = Obstacle(word[3]), affected[len(affected)-1]
-	}
-	in.Manual = in.Obstacle != ""
-	switch in.Kind {
-	case SecretInput:
-	case "reloadable-secret":
-		in.Kind, in.Reloadable = SecretInput, true
-	case UnitInput:
-		in.Path = ""
-	default:
-		in.Reloadable = in.Kind == FileInput
-		in.Kind = FileInput
-	}
-	return in, nil
-}
-
 var routineUnit = regexp.MustCompile(`^(systemd-.*|user@.*|user-runtime-dir@.*|(\w+-)?getty(@.*)?|autovt@.*|dbus(-broker)?|display-manager|greetd)\.\w+$`)
 
 // IsRoutineUnit reports whether a unit belongs to systemd or to login sessions. Updates change these, and nobody restarts them.
@@ -133,16 +102,14 @@ func (in Input) IsOldSecretInUse() bool {
 // Stale are the inputs of running services that have changed, sorted.
 type Stale []Input
 
-func parseStale(h *Host, value string) error {
-	in, err := ParseInput(value)
-	if err != nil || !in.IsNotable() {
-		return err
+func (h *Host) addStale(in Input) {
+	if !in.IsNotable() {
+		return
 	}
 	for _, unit := range in.Affected {
 		if slices.Contains(h.SecretFacts.Carriers, unit) || slices.Contains(h.SecretFacts.Carriers, "*") {
 			in.Carrier = unit
 		}
-		in.WasStale = in.WasStale || slices.Contains(h.SecretFacts.WasStale, unit)
 	}
 	at, isKnown := slices.BinarySearchFunc(h.Stale, in, func(a, b Input) int {
 		return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Unit, b.Unit))
@@ -151,7 +118,6 @@ func parseStale(h *Host, value string) error {
 		h.Stale = slices.Insert(h.Stale, at, in)
 	}
 	h.Stale.keepTogether(in.Path)
-	return nil
 }
 
 // keepTogether holds back the users of a secret while a backup keeps one of them from restarting. Otherwise an application
@@ -194,12 +160,6 @@ func (s Stale) ByDefault() Stale {
 		return slices.ContainsFunc(s, func(in Input) bool { return in.Unit == unit && jobHasUsed(in.Path) })
 	}
 	return slices.DeleteFunc(s.Restartable(), func(in Input) bool { return in.Kind != SecretInput || slices.ContainsFunc(in.Affected, waits) })
-}
-
-func parseSharer(h *Host, value string) error {
-	in, err := ParseInput(value)
-	h.SecretFacts.Sharers = append(h.SecretFacts.Sharers, in)
-	return err
 }
 
 // Units are the services, each once, in the order in which they start.

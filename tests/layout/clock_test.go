@@ -27,7 +27,8 @@ var byTheClock = map[string]string{
 	"host/probe/asktimer.sh":            "ended - $(date +%s)",  // only an estimate in status depends on it
 	"deploy/trouble.sh":                 "now=$(date +%s)",      // compared with the times in the journal
 	"host/probe/restarts.sh":            "-mmin -0.2",
-	"host/probe/stale.sh":               "-printf", // only its file time says when a link has moved; nothing waits by it
+	"host/probe/inputs.sh":              "-printf", // only its file time says when a service has started; nothing waits by it
+	"host/probe/noteinputs.sh":          "-printf", // or when a link has moved
 	"host/probe/userservices.sh":        "-mmin -0.25",
 	"host/probe/units.sh":               `-mmin "-${recent:-0.2}"`,
 }

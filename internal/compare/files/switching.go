@@ -2,11 +2,13 @@ package files
 
 import (
 	"maps"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
@@ -25,6 +27,17 @@ func (c *Comparison) HasUnits() bool { return c.switching != nil }
 // ChangesUserUnits reports whether [Comparison.Predict] needs to know the units of users.
 func (c *Comparison) ChangesUserUnits() bool {
 	return c.HasUnits() && !maps.Equal(c.switching.before.UserUnits, c.switching.after.UserUnits)
+}
+
+// Changing returns those inputs of services that the switch may change.
+func (c *Comparison) Changing(inputs []host.Watched) []host.Watched {
+	changed := slices.Collect(maps.Keys(c.switching.after.Changed))
+	return lists.Filter(inputs, func(in host.Watched) bool {
+		return in.Unit != host.NoUnit && slices.ContainsFunc(changed, func(file string) bool {
+			matches, _ := path.Match(strings.ReplaceAll(in.Path, "%i", "*"), file)
+			return matches
+		})
+	})
 }
 
 // Predict says what the switch would do to the units of a host.

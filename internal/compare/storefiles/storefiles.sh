@@ -1,6 +1,6 @@
 # Lists folders and reads files of the store $store for a comparison of two systems. $calls says which. It writes nothing, and
 # works with the tools of GNU and of macOS. The number of processes doesn't grow with that of the files.
-# uses: host/probe/journal.sh host/probe/stale.sh host/probe/store.sh
+# uses: host/probe/journal.sh host/probe/services.sh host/probe/store.sh
 # input: store calls
 # input: most_texts most_digested - limits in bytes; see package files
 
@@ -109,15 +109,15 @@ inactive_units() {
         is["Result"] == "success" && is["ConflictedBy"] == "" { print "inactive", is["Id"], is["ConditionResult"] }'
 }
 
-# units USERS: prints the state of each unit that is not inactive, what services have read, and what an interrupted switch has left
-# to do. If USERS is true, it also asks the service managers of users.
+# units USERS SERVICES: prints the state of each unit that is not inactive, describes some services, and prints what an interrupted
+# switch has left to do. If USERS is true, it also asks the service managers of users.
 units() {
     local states action
     states=$(SYSTEMD_COLORS=0 systemctl list-units --full --plain --no-legend --no-pager) || return
     printf '%s\n' "$states" | sed 's/^/unit /'
     inactive_units
     [ "$1" != true ] || printf '%s\n' "$states" | sed -n 's/^user@\([0-9]*\)\.service  *loaded  *active .*/\1/p' | user_units
-    (read_inputs list) || echo inputs-unread
+    say_services "$2" || echo inputs-unread
     for action in start restart reload; do
         [ ! -f "/run/nixos/$action-list" ] || sed "s/^/$action /" "/run/nixos/$action-list"
         echo

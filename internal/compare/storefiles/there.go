@@ -19,6 +19,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
@@ -102,9 +103,10 @@ func (f There) Systems(ctx context.Context, toplevels ...string) ([]files.System
 	return all, nil
 }
 
-// Units reads the state of the host's units, and if asked that of its users' units.
-func (f There) Units(ctx context.Context, ofUsers bool) (units.Host, error) {
-	answer, err := f.ask(ctx, "units "+strconv.FormatBool(ofUsers))
+// Units reads the state of the host's units, and if asked that of its users' units. It finds out which of some inputs are in use.
+func (f There) Units(ctx context.Context, ofUsers bool, inputs []host.Watched) (units.Host, error) {
+	patterns := lists.Distinct(lists.Map(inputs, host.Watched.Pattern))
+	answer, err := f.ask(ctx, "units "+shell.Words(strconv.FormatBool(ofUsers), strings.Join(patterns, " ")))
 	if err != nil {
 		return units.Host{}, err
 	}
@@ -113,6 +115,7 @@ func (f There) Units(ctx context.Context, ofUsers bool) (units.Host, error) {
 	}
 	h := units.Host{States: map[string]string{}, Inactive: map[string]bool{}, Users: map[string]map[string]string{}}
 	pending := map[string]*[]string{"start": &h.Start, "restart": &h.Restart, "reload": &h.Reload}
+	services := host.Services{}
 	for line := range strings.Lines(answer) {
 		switch fields := strings.Fields(line); {
 		case len(fields) >= 4 && fields[0] == "unit" && fields[3] != "inactive":
@@ -128,16 +131,15 @@ func (f There) Units(ctx context.Context, ofUsers bool) (units.Host, error) {
 			h.UnreadUsers = append(h.UnreadUsers, fields[1])
 		case len(fields) == 2 && pending[fields[0]] != nil:
 			*pending[fields[0]] = append(*pending[fields[0]], fields[1])
-		case len(fields) > 1 && fields[0] == "input":
-			in, err := host.ParseInput(strings.Join(fields[1:], " "))
-			h.Inputs = append(h.Inputs, in)
-			h.InputsUnread = h.InputsUnread || err != nil
+		case len(fields) > 1 && fields[0] == "service":
+			services.Add(line)
 		case line == "inputs-unread\n":
 			h.InputsUnread = true
 		case line == "diverged\n":
 			h.Diverged = true
 		}
 	}
+	h.Inputs = services.InUse(inputs)
 	return h, nil
 }
 

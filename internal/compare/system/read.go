@@ -75,8 +75,12 @@ func (r *Reader) Read(ctx context.Context, store Store, toplevels ...string) err
 	if err := b.readFiles(ctx); err != nil {
 		return err
 	}
-	if err := b.readScripts(ctx); err != nil {
+	searches := lists.Map(toplevels, func(toplevel string) *inputSearch { return newInputSearch(b.systems[toplevel]) })
+	if err := b.readScripts(ctx, searches); err != nil {
 		return err
+	}
+	for _, search := range searches {
+		search.system.Inputs = search.inputs()
 	}
 	for _, toplevel := range toplevels {
 		s := *b.systems[toplevel] // it may also be the guest of another one
@@ -211,8 +215,9 @@ func MatchesAny(patterns []string, name string) bool {
 // mostScripts bounds a chain of scripts that call each other. The references of the store still show what lies beyond.
 const mostScripts = 4
 
-// readScripts follows services and wanted units to their scripts and settings, with one exchange for each level.
-func (b batch) readScripts(ctx context.Context) error {
+// readScripts follows services and wanted units to their scripts and settings, with one exchange for each level. The searches
+// for inputs share these exchanges.
+func (b batch) readScripts(ctx context.Context, searches []*inputSearch) error {
 	var mentions []mention
 	var parts []part
 	for _, s := range b.systems {
@@ -226,8 +231,16 @@ func (b batch) readScripts(ctx context.Context) error {
 	seen := map[mention]bool{}
 	for range mostScripts {
 		paths := lists.Map(mentions, func(m mention) string { return m.file })
-		if err := b.read(ctx, parts, paths...); err != nil {
+		large := slices.Clone(parts)
+		for _, search := range searches {
+			settings, others := search.wanted()
+			large, paths = append(large, settings...), append(paths, others...)
+		}
+		if err := b.read(ctx, large, paths...); err != nil {
 			return err
+		}
+		for _, search := range searches {
+			search.advance(b.cache.Contents)
 		}
 		var nextMentions []mention
 		for _, m := range mentions {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 )
 
 // System is all that rules may know about one.
@@ -23,6 +24,8 @@ type System struct {
 	Mounts   Mounts
 	// Tmpfiles includes the rules of containers, with the paths that the host has for their files.
 	Tmpfiles []Rule
+	// Inputs are the secrets, and the files in /etc, that the host's services read.
+	Inputs []host.Watched
 	// Homes has the home folder of each declared user.
 	Homes map[string]string
 	// Files has the texts of the [Wanted] files, by their paths below the toplevel.

@@ -27,7 +27,15 @@ type sopsHost struct {
 	switchTime int
 }
 
+// declaredSecrets are the lines of the deployer's list for sopsManifest.
+const declaredSecrets = "- secret " + sopsToken + "\n- secret /var/key\n- secret " + sopsTemplate
+
+// newSopsHost returns one whose application names a secret at the end of its settings.
 func newSopsHost(t *testing.T, h *scripttest.Host, settings string) *sopsHost {
+	watch(h, declaredSecrets)
+	if i := strings.Index(settings, "/"); i >= 0 {
+		watch(h, declaredSecrets, "app.service secret "+settings[i:])
+	}
 	h.Put(merged(
 		tree{"/run/deploy-ssh": scripttest.Folder, "/nix/store/d-manifest.json": sopsManifest, "/var/key": "-> /run/secrets/key"},
 		serviceFiles(sopsUnit, "ExecStart=sops-install-secrets /nix/store/d-manifest.json"), serviceFiles("app.service", settings)))
@@ -81,9 +89,9 @@ func (s *sopsHost) reloaded(offset time.Duration, end int) string {
 
 func (s *sopsHost) switchWith(activate func()) {
 	s.switchTime += 10000
-	s.Output(Scripts.Program("stale.sh", nil).Call("note_inputs", fmt.Sprint(s.switchTime)).String())
+	s.Output(Scripts.Program("noteinputs.sh", nil).Call("note_inputs", fmt.Sprint(s.switchTime)).String())
 	activate()
-	s.Output(Scripts.Program("stale.sh", nil).Call("amend_inputs", fmt.Sprint(s.switchTime+1000)).String())
+	s.Output(Scripts.Program("noteinputs.sh", nil).Call("amend_inputs", fmt.Sprint(s.switchTime+1000)).String())
 }
 
 // rotate is a switch that installs a value, and restarts the application this long after the link moved.
@@ -171,6 +179,7 @@ func TestAServiceThatIsNewInARotation(t *testing.T) {
 		s.switchWith(func() {
 			s.install("new")
 			s.Put(serviceFiles("new.service", "EnvironmentFile="+sopsToken))
+			watch(h, declaredSecrets, "new.service secret "+sopsToken)
 			s.start("new.service", early)
 			s.describeApp("")
 		})

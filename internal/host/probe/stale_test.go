@@ -1,9 +1,12 @@
 package probe
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -20,6 +23,11 @@ const (
 	invocations = "/run/systemd/units/invocation:"
 	agenixToken = "/run/agenix/token"
 )
+
+// watch gives a host the deployer's list for its running system.
+func watch(h *scripttest.Host, inputs ...string) {
+	h.Write("/run/deploy-ssh/watched", "system /run/current-system\n"+strings.Join(inputs, "\n")+"\n")
+}
 
 // serviceFiles are those of a running service.
 func serviceFiles(name, settings string) tree {
@@ -68,101 +76,60 @@ func staleOn(t *testing.T, h *scripttest.Host) string {
 }
 
 func noteInputs(h *scripttest.Host) {
-	h.Output(Scripts.Program("stale.sh", nil).Call("note_inputs", "5000").String())
+	h.Output(Scripts.Program("noteinputs.sh", nil).Call("note_inputs", "5000").String())
 }
 
-func TestWhichServicesAreStale(t *testing.T) {
+// The tables of package host have the rules. These rows show that the host notes and prints what those need.
+func TestWhatAHostNotesAboutInputs(t *testing.T) {
 	t.Parallel()
-	app := func(settings string, more ...map[string]string) tree {
-		return merged(append(more, serviceFiles("app.service", settings))...)
-	}
 	const (
-		readsToken = "EnvironmentFile=" + agenixToken
-		secret     = "app.service secret " + agenixToken
-		file       = "app.service file /etc/app.conf"
-		start      = "/nix/store/a-unit-script-app-start/bin/app-start"
-		reloaded   = "StateChangeTimestampMonotonic=6000000"
-		kept       = "X-RestartIfChanged=false\n"
+		secret   = "app.service secret " + agenixToken
+		file     = "app.service file /etc/app.conf"
+		instance = "job@token.service secret " + agenixToken
+		template = "job@.service secret /run/agenix/%i"
+		reloaded = "StateChangeTimestampMonotonic=6000000"
+		kept     = "X-RestartIfChanged=false"
 	)
 	rotated, edited := tree{agenixToken: "new"}, tree{systemEtc + "app.conf": "new"}
-	reloadUnits := func(unit string) tree {
-		return tree{
-			"/run/current-system/activate": "sops-install-secrets /nix/store/d-manifest.json",
-			"/nix/store/d-manifest.json": `{"secrets":[{"path":"` + agenixToken + `","reloadUnits":["` + unit + `"],"restartUnits":[],"sopsFile":"x"},` +
-				`{"path":"/var/key","reloadUnits":["app.service"]}]}`,
-		}
+	jobs := tree{systemUnits + "job@.service": "", invocations + "job@token.service": "-> first", invocations + "job@other.service": "-> first"}
+	reloadsApp := tree{
+		"/run/current-system/activate": "sops-install-secrets /nix/store/d-manifest.json",
+		"/nix/store/d-manifest.json":   `{"secrets":[{"path":"` + agenixToken + `","reloadUnits":["app.service"],"restartUnits":[],"sopsFile":"x"}]}`,
+	}
+	listed := func(system, input string) tree {
+		return tree{"/run/deploy-ssh/watched": "system " + system + "\n" + input + "\n"}
 	}
 	type properties = map[string]string
 	for _, tt := range []struct {
-		name          string
+		name, watched string
 		before, after tree
 		units         properties
 		want          string
 	}{
-		{"an environment file", app(readsToken), rotated, nil, secret},
-		{"the same value again", app(readsToken), tree{agenixToken: "old"}, nil, ""},
-		{"it has restarted", app(readsToken), merged(rotated, tree{invocations + "app.service": "-> second"}), nil, ""},
-		{"it has stopped", app(readsToken), merged(rotated, tree{invocations + "app.service": scripttest.Absent}), nil, ""},
-		{"a reload doesn't renew a secret", app("ExecStart=a --key=" + agenixToken), rotated, properties{"app.service": reloaded}, secret},
-		{"a credential in a drop-in", app("", tree{systemUnits + "app.service.d/overrides.conf": "[Service]\nLoadCredential=t:" + agenixToken}), rotated, nil, secret},
-		{"a continued line", app("ExecStart=a \\\n  --key " + agenixToken), rotated, nil, secret},
-		{"a script", app("ExecStart="+start, tree{start: "#!/bin/sh\nx=$(<" + agenixToken + ")\n"}), rotated, nil, secret},
-		{"the settings of a script", app("ExecStart="+start, tree{
-			start: "#!/bin/sh\nexec a -c /nix/store/b-app.json\n", "/nix/store/b-app.json": `{"key":"file:` + agenixToken + `"}`,
-		}), rotated, nil, secret},
-		{"settings in /etc", app("ExecStart=a /etc/app.conf", tree{systemEtc + "app.conf": "key " + agenixToken + ";"}), rotated, nil, secret},
-		{"folders and programs beside it", app("ExecStart=/nix/store/c-a/a /nix/store/c-a /etc/systemd "+agenixToken, tree{"/nix/store/c-a/a": "\x00"}), rotated, nil, secret},
-		{"other paths and texts", app("# " + agenixToken + "\nExecStop=a " + agenixToken + "\nExecStart=a " + agenixToken + ".pub /mnt" + agenixToken), rotated, nil, ""},
-		{"a secret that is new", app("EnvironmentFile=-/run/secrets/db/key"), tree{"/run/secrets/db/key": "new"}, nil, "app.service secret /run/secrets/db/key"},
-		{"a pattern", app("EnvironmentFile=/run/agenix/t*"), rotated, nil, "app.service secret /run/agenix/t*"},
-		{"an instance", tree{systemUnits + "job@.service": "[Service]\nEnvironmentFile=/run/agenix/%i\n", invocations + "job@token.service": "-> first", invocations + "job@other.service": "-> first"},
-			rotated, nil, "job@token.service secret " + agenixToken},
-		{"another path of agenix", app("ExecStart=a /var/key /var/data", tree{
-			"/run/current-system/activate": `[ "/var/key" != "/run/agenix/key" ] && mkdir -p "$(dirname "/var/key")"`,
-		}), tree{"/var/key": "new", "/var/data": "new"}, nil, "app.service secret /var/key"},
-		{"another path of sops-nix", app("ExecStart=a /var/key", tree{
-			"/run/current-system/activate": "sops-install-secrets /nix/store/d-manifest.json", "/nix/store/d-manifest.json": `{"secrets":[{"path":"/var/key","sopsFile":"x"}]}`,
-		}), tree{"/var/key": "new"}, nil, "app.service secret /var/key"},
-
-		{"a file", app("ExecStart=a /etc/app.conf"), edited, nil, file},
-		{"a file of its script", app("ExecStart="+start, tree{start: "#!/bin/sh\na /etc/app.conf\n"}), edited, nil, file},
-		{"a reload is enough for it", app("ExecStart=a /etc/app.conf"), edited, properties{"app.service": reloaded}, ""},
-		{"a failed reload is not", app("ExecStart=a /etc/app.conf"), edited, properties{"app.service": reloaded + " ReloadResult=exit-code"}, file},
-		{"nor one for an environment file", app("EnvironmentFile=/etc/app.conf"), edited, properties{"app.service": reloaded}, file},
-		{"a file that is only mounted", app("BindReadOnlyPaths=/etc/app.conf"), edited, nil, ""},
-		{"a file of a getty", serviceFiles("getty@tty1.service", "ExecStart=a /etc/app.conf"), edited, nil, ""},
-
-		{"its program", app(kept + "ExecStart=a"), app(kept + "ExecStart=b"), nil, "app.service unit forbidden"},
-		{"its description", app(kept), app(kept + "[Unit]\nDescription=b"), nil, ""},
-		{"a unit that the switch reloads", app(kept + "X-ReloadIfChanged=true\nNice=1"), app(kept + "X-ReloadIfChanged=true\nNice=2"), nil, ""},
-		{"a unit of systemd", serviceFiles("user@0.service", kept+"Nice=1"), serviceFiles("user@0.service", kept+"Nice=2"), nil, ""},
-
-		{"a finished job", app(readsToken), rotated, properties{"app.service": "SubState=exited"}, secret + " finished"},
-		{"a finished job's file", app("ExecStart=a /etc/app.conf"), edited, properties{"app.service": "SubState=exited"}, ""},
-		{"a timer's job", app(readsToken), rotated, properties{"app.service": "TriggeredBy=app.timer"}, secret + " timer"},
-		{"a daemon with a timer", app(readsToken), rotated, properties{"app.service": "TriggeredBy=app.timer WantedBy=multi-user.target"}, secret},
-		{"a running dump requires it", app(readsToken), rotated, properties{"app.service": "RequiredBy=dump.service", "dump.service": "ActiveState=activating TriggeredBy=dump.timer"}, secret + " timer"},
-		{"a dump requires its database", app(readsToken, serviceFiles("db.service", readsToken)), rotated,
-			properties{"db.service": "RequiredBy=dump.service", "dump.service": "TriggeredBy=dump.timer"}, secret + " sharer; db.service secret " + agenixToken + " timer"},
-		{"an idle one does", app(readsToken), rotated, properties{"app.service": "RequiredBy=dump.service", "dump.service": scripttest.Inactive + "TriggeredBy=dump.timer"}, secret},
-		{"sops-nix has reloaded it", app("ExecStart=a "+agenixToken, reloadUnits("app.service")), rotated, properties{"app.service": reloaded}, ""},
-		{"sops-nix should have", app("ExecStart=a "+agenixToken, reloadUnits("app.service")), rotated, nil, secret},
-		{"sops-nix reloads another unit", app("ExecStart=a "+agenixToken, reloadUnits("myapp.service")), rotated, properties{"app.service": reloaded}, secret},
-		{"systemd reads what sops-nix reloads for", app(readsToken, reloadUnits("app.service")), rotated, properties{"app.service": reloaded}, secret},
-		{"a job with something to stop", app(readsToken + "\nExecStop=a"), rotated, properties{"app.service": "SubState=exited"}, secret + " finished"},
-		{"it forbids a restart", app(kept + readsToken), rotated, nil, secret + " forbidden"},
-		{"it sets up the network", app(readsToken), rotated, properties{"app.service": "Before=network.target"}, secret + " login"},
-		{"a VPN", serviceFiles("tailscaled.service", readsToken), rotated, nil, "tailscaled.service secret " + agenixToken + " login"},
-		{"a reverse tunnel", serviceFiles("frp-home.service", readsToken), rotated, nil, "frp-home.service secret " + agenixToken + " login"},
-		{"the directory of users", serviceFiles("sssd.service", readsToken), rotated, nil, "sssd.service secret " + agenixToken + " login"},
-		{"a name that begins like a tunnel's", serviceFiles("torrents.service", readsToken), rotated, nil, "torrents.service secret " + agenixToken},
-		{"one that begins like a router's", serviceFiles("birdnet.service", readsToken), rotated, nil, "birdnet.service secret " + agenixToken},
-		{"a bridge requires it", app(readsToken), rotated, properties{"app.service": "RequiredBy=br0-netdev.service", "br0-netdev.service": ""}, secret + " login"},
-		{"sshd requires it", app(readsToken), rotated, properties{"app.service": "RequiredBy=a.target", "a.target": "BoundBy=sshd.service", "sshd.service": ""}, secret + " login"},
-		{"services require each other", app(readsToken), rotated, properties{"app.service": "RequiredBy=b.service", "b.service": "RequiredBy=app.service"}, secret},
+		{"a secret", secret, nil, rotated, nil, secret},
+		{"the same value again", secret, nil, tree{agenixToken: "old"}, nil, ""},
+		{"it has restarted", secret, nil, merged(rotated, tree{invocations + "app.service": "-> second"}), nil, ""},
+		{"it has stopped", secret, nil, merged(rotated, tree{invocations + "app.service": scripttest.Absent}), nil, ""},
+		{"a secret that is new", "app.service secret /run/secrets/key", nil, tree{"/run/secrets/key": "new"}, nil, "app.service secret /run/secrets/key"},
+		{"a secret that is gone", secret, nil, tree{agenixToken: scripttest.Absent}, nil, ""},
+		{"a pattern", "app.service secret /run/agenix/t*", nil, rotated, nil, "app.service secret /run/agenix/t*"},
+		{"an instance", template, jobs, rotated, nil, instance},
+		{"its template forbids restarts", template, merged(jobs, tree{systemUnits + "job@.service": kept}), rotated, nil, instance + " forbidden"},
+		{"its drop-in does", secret, tree{systemUnits + "app.service.d/overrides.conf": kept}, rotated, nil, secret + " forbidden"},
+		{"sops-nix has reloaded it", secret, reloadsApp, rotated, properties{"app.service": reloaded}, ""},
+		{"but systemd reads it", secret, merged(reloadsApp, serviceFiles("app.service", "EnvironmentFile="+agenixToken)), rotated, properties{"app.service": reloaded}, secret},
+		{"a file", file, nil, edited, nil, file},
+		{"a reload", file, nil, edited, properties{"app.service": reloaded}, ""},
+		{"its unit", "app.service unit - ExecStart=a b;", serviceFiles("app.service", kept), listed("/run/current-system", "app.service unit - ExecStart=a c;"), nil, "app.service unit forbidden"},
+		{"the unit of another system", "app.service unit - ExecStart=a;", serviceFiles("app.service", kept), listed("/nix/store/other", "app.service unit - ExecStart=b;"), nil, ""},
+		{"the list has only another system", "", listed("/nix/store/other", secret), rotated, nil, secret},
+		{"only another system names it", "system /nix/store/other\n" + secret, nil, rotated, nil, ""},
+		{"sshd requires it", secret, nil, rotated, properties{"app.service": "RequiredBy=a.target", "a.target": "BoundBy=sshd.service", "sshd.service": ""}, secret + " login"},
+		{"services require each other", secret, nil, rotated, properties{"app.service": "RequiredBy=b.service", "b.service": "RequiredBy=app.service"}, secret},
 	} {
 		scripttest.Each(t, tt.name, func(t *testing.T, h *scripttest.Host) {
-			h.Put(merged(tree{"/run/deploy-ssh": scripttest.Folder, agenixToken: "old", systemEtc + "app.conf": "old"}, tt.before))
+			watch(h, tt.watched)
+			h.Put(merged(tree{agenixToken: "old", systemEtc + "app.conf": "old"}, serviceFiles("app.service", ""), tt.before))
 			answerAbout(h, tt.units)
 			noteInputs(h)
 			h.Put(tt.after)
@@ -173,9 +140,50 @@ func TestWhichServicesAreStale(t *testing.T) {
 	}
 }
 
+func TestANoteWithoutAList(t *testing.T) {
+	scripttest.Each(t, "", func(t *testing.T, h *scripttest.Host) {
+		h.Put(merged(tree{"/run/deploy-ssh": scripttest.Folder}, serviceFiles("app.service", "")))
+		var unread []bool
+		for _, change := range []tree{{}, {agenixToken: "one"}, {"/run/deploy-ssh/watched": "system /run/current-system\n"}} {
+			h.Put(change)
+			noteInputs(h)
+			unread = append(unread, readStale(t, h).StaleUnread)
+		}
+		if diff := cmp.Diff([]bool{false, true, false}, unread); diff != "" {
+			t.Errorf("unread without secrets, with one, and with a list (-want +got):\n%s", diff)
+		}
+	})
+}
+
+// Release 0.14.0 noted one value for each input, and the settings of every service.
+func TestTheNoteOfAnEarlierRelease(t *testing.T) {
+	scripttest.Each(t, "", func(t *testing.T, h *scripttest.Host) {
+		const secret = "app.service secret " + agenixToken
+		old := fmt.Sprintf("=%x", sha256.Sum256([]byte("old")))
+		h.Put(merged(serviceFiles("app.service", "X-RestartIfChanged=false"), serviceFiles("web.service", ""), tree{
+			agenixToken: "new",
+			"/run/deploy-ssh/inputs": "before " + agenixToken + " " + old + "\nwas-stale app.service\napp.service first secret " + agenixToken + " 900 " + old +
+				"\napp.service first unit - 900 ExecStart=a b;\nweb.service first unit - 900 ExecStart=c;\ndb.service gone secret " + agenixToken + " 900 " + old + "\n",
+		}))
+		answerAbout(h, nil)
+		if got := staleOn(t, h); got != secret+" forbidden" || !readStale(t, h).Stale[0].WasStale {
+			t.Errorf("before a switch, the stale services are %q", got)
+		}
+		watch(h, secret, "app.service unit - ExecStart=a c;")
+		noteInputs(h)
+		if got := staleOn(t, h); got != "app.service unit forbidden; "+secret+" forbidden" {
+			t.Errorf("after a switch, the stale services are %q", got)
+		}
+		if answer := h.Output(script("askstale.sh", nil)); regexp.MustCompile(`[0-9a-f]{64}`).MatchString(answer) {
+			t.Errorf("a digest has left the host:\n%s", answer)
+		}
+	})
+}
+
 func TestAServiceStaysStaleUntilItsValueIsBack(t *testing.T) {
 	scripttest.Each(t, "", func(t *testing.T, h *scripttest.Host) {
 		h.Put(merged(tree{"/run/deploy-ssh": scripttest.Folder, agenixToken: "one"}, serviceFiles("app.service", "EnvironmentFile="+agenixToken)))
+		watch(h, "app.service secret "+agenixToken)
 		answerAbout(h, nil)
 		var stale []bool
 		for _, deploy := range []tree{{agenixToken: "two"}, {}, {agenixToken: "one"}, {agenixToken: "two", invocations + "app.service": "-> second"}, {agenixToken: "one"}} {
@@ -201,17 +209,22 @@ func TestServicesThatShareASecret(t *testing.T) {
 	scripttest.Each(t, "", func(t *testing.T, h *scripttest.Host) {
 		const copied, other = "/run/agenix/copy", "/run/agenix/other"
 		h.Put(tree{"/run/deploy-ssh": scripttest.Folder, agenixToken: "old", copied: "old", other: "old"})
-		units := map[string]string{"db.service": "Before=api.service,later.service,unchanged.service"}
+		units := map[string]string{"api.service": "After=db.service"}
+		watched := []string{"db.service secret " + agenixToken, "api.service secret " + agenixToken}
 		h.Put(merged(serviceFiles("db.service", "EnvironmentFile="+agenixToken), serviceFiles("api.service", "EnvironmentFile="+agenixToken)))
 		failures := tree{}
 		for name, secret := range map[string]string{
 			"app": agenixToken, "later": copied, "unordered": copied, "unchanged": other, "job": agenixToken, "kept": agenixToken + "\nX-RestartIfChanged=false",
 		} {
 			h.Put(serviceFiles(name+".service", "EnvironmentFile="+secret))
+			watched = append(watched, name+".service secret "+strings.Fields(secret)[0])
 			units[name+".service"] = scripttest.Failed
 			failures[invocations+name+".service"] = scripttest.Absent
 		}
 		units["job.service"] += "TriggeredBy=job.timer"
+		units["later.service"] += "After=db.service"
+		units["unchanged.service"] += "After=db.service"
+		watch(h, watched...)
 		answerAbout(h, units)
 		noteInputs(h)
 		h.Put(failures)
@@ -226,8 +239,8 @@ func TestServicesThatShareASecret(t *testing.T) {
 		if diff := cmp.Diff([]string{"db.service", "api.service"}, seen.Stale.Units()); diff != "" {
 			t.Errorf("the stale services (-want +got):\n%s", diff)
 		}
-		if calls := h.Calls("systemctl show"); len(calls) != 2 {
-			t.Errorf("expected one question about the stale services and one about the sharers, got %q", calls)
+		if calls := h.Calls("systemctl show"); len(calls) != 1 {
+			t.Errorf("expected one question about all services, got %q", calls)
 		}
 	})
 }

@@ -16,14 +16,14 @@ type Unit map[string]string
 type Units map[string]Unit
 
 // Parse reads the output of `systemctl show`, which must include the property Id. If it has Names too, aliases are found as well.
-// Of two descriptions of one unit, the first counts.
+// Of two descriptions of one unit, the first counts. The values of a property with several lines, such as ExecStart, are joined.
 func Parse(shown string) Units {
 	all := Units{}
 	for block := range strings.SplitSeq(shown, "\n\n") {
 		unit := Unit{}
 		for line := range strings.Lines(block) {
 			if key, value, ok := strings.Cut(strings.TrimSpace(line), "="); ok {
-				unit[key] = value
+				unit[key] = strings.TrimSpace(unit[key] + " " + value)
 			}
 		}
 		for _, name := range append(unit.List("Names"), unit.Name()) {

@@ -29,6 +29,7 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 	} else {
 		r.Old = old
 	}
+	r.Watched = s.Watch(ctx, r.Toplevel, from.Running, r.Old)
 	if s.KeepsUpgrade && r.Old == from.Running {
 		r.Keeps = new(s.lateEntry())
 	}

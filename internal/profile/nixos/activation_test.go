@@ -52,7 +52,8 @@ func TestLoginBesideTheReport(t *testing.T) {
 		},
 	}, remote.Settings{})
 	w.Guard = NewGuard(w)
-	(&System{Work: w}).Switch(t.Context())
+	watchNothing := func(context.Context, string, ...string) host.WatchList { return nil }
+	(&System{Work: w, Watch: watchNothing}).Switch(t.Context())
 	if w.Record.End() != nil || w.Record.Last().Running != newSystem {
 		t.Errorf("the activation ended with %+v on %s", w.Record.End(), w.Record.Last().Running)
 	}

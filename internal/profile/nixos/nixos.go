@@ -27,6 +27,8 @@ type System struct {
 	Examine string
 	// KeepsUpgrade says that the guard may keep the activation, a major upgrade, if the deployer is killed during it.
 	KeepsUpgrade bool
+	// Watch returns what the host notes about its services while it switches to a system, and between that and some others.
+	Watch func(ctx context.Context, toplevel string, others ...string) host.WatchList
 }
 
 // NewID names a new deploy on its host.

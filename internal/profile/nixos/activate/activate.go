@@ -82,6 +82,8 @@ type Run struct {
 	Failing, Inherited []string
 	// Blameless has those that a Test run doesn't start again after a failed deploy; see [host.Units.Blameless].
 	Blameless []string
+	// Watched is what the host notes about its services in a Test run, and in later ones that bring no list.
+	Watched host.WatchList
 	// Retracts takes back [Accept] for the running system, which a step has found bad.
 	Retracts bool
 	// Entry says that a Boot run follows a Test run that ends well. The host starts its unit early, which

@@ -1,9 +1,10 @@
 # The run "test": activates a system, without making it the boot default.
 #
 # uses: baseline.sh rerun.sh stamp.sh switch.sh turn.sh units.sh wayin.sh
-# uses: host/probe/ports.sh host/probe/say.sh host/probe/steady.sh host/probe/systems.sh
+# uses: host/probe/inputs.sh host/probe/ports.sh host/probe/say.sh host/probe/steady.sh host/probe/systems.sh
 # input: dir toplevel - the deploy's folder, and the system
 # input: inherited - see baseline.sh
+# optional: watched - the list of inputs.sh, for this system and those that the host may return to
 # optional: refuge login_user - the system that the rollback timer returns to, and whom it must let in again
 uptime
 unit_started=$at
@@ -13,6 +14,7 @@ trap 'resolve /run/current-system; say reached "$resolved" >"$dir/test.why"' EXI
 
 while :; do
     await_turn
+    [ -z "${watched:-}" ] || printf '%s' "$watched" 2>/dev/null >"$watch_list"
 
     if [ -n "${refuge:-}" ] && [ "$progressed" = no ] && leads_to /run/current-system "$refuge"; then
         note_way_in "${login_user:-root}" "$toplevel" 9>&- &

@@ -4,7 +4,7 @@
 #
 # uses: decision.sh filters.sh sshd.sh wayin.sh
 # uses: host/probe/clock.sh host/probe/deploys.sh host/probe/failures.sh host/probe/health.sh host/probe/notes.sh
-# uses: host/probe/stale.sh host/probe/steady.sh host/probe/systems.sh
+# uses: host/probe/inputs.sh host/probe/steady.sh host/probe/systems.sh
 # input: dir toplevel running - the deploy's folder, its system, and the one that ran before
 # input: login_user login_units - who must get in, and patterns for the units that a login may need
 # input: settle - how many milliseconds the services must stay up

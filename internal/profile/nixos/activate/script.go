@@ -60,6 +60,9 @@ func startScript(r Run, again bool) string {
 func runProgram(r Run) shell.Program {
 	file := map[Action]string{Test: "activate.sh", Boot: "bootentry.sh", DryActivate: "dryrun.sh"}[r.Action]
 	vars := runInputs(r, string(r.Action))
+	if len(r.Watched) > 0 {
+		vars["watched"] = r.Watched.String()
+	}
 	if r.goesBack() {
 		vars["refuge"] = r.Old
 		vars["login_user"] = r.User
