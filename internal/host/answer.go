@@ -129,7 +129,7 @@ var table = []fact{
 	{"age-error", text(func(h *Host) *string { return &h.SecretFacts.AgeError }), nil},
 	{"carrier", list(func(h *Host) *[]string { return &h.SecretFacts.Carriers }), nil},
 	{"input", inputFact(5, (*InputFacts).parseHistory), nil},
-	{"changed-secret", inputFact(3, (*InputFacts).parseSecret), nil},
+	{"secret-history", inputFact(3, (*InputFacts).parseSecret), nil},
 	{"secret-user", inputFact(2, (*InputFacts).parseUser), nil},
 	{"service-run", inputFact(3, (*InputFacts).parseRun), nil},
 	{"service", inputFact(1, (*InputFacts).parseService), nil},

@@ -224,3 +224,13 @@ func TestRunsThatDifferInOneOfManyNodes(t *testing.T) {
 		"only theirs has a commit": {runOf("- a=1").SameRevision(runOf("c1 b=1")), false},
 	}.check(t)
 }
+
+func TestEachFactHasANameOfItsOwn(t *testing.T) {
+	seen := map[string]bool{}
+	for _, f := range table {
+		if seen[f.name] {
+			t.Errorf("two facts are called %s", f.name)
+		}
+		seen[f.name] = true
+	}
+}

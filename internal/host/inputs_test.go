@@ -35,7 +35,7 @@ const (
 	oldSecret  = "input app.service secret /s 2 5000=1"
 	oldFile    = "input app.service file /f 2 5000=1"
 	reloaded   = "StateChangeTimestampMonotonic=6000000"
-	reloadsApp = `changed-secret /s rotated "reloadUnits":["app.service"`
+	reloadsApp = `secret-history /s rotated "reloadUnits":["app.service"`
 )
 
 func TestWhichServicesAreStale(t *testing.T) {
@@ -51,7 +51,7 @@ func TestWhichServicesAreStale(t *testing.T) {
 		"a reload doesn't renew a secret":   {staleOf(oldSecret, app(reloaded)), secret},
 		"sops-nix has reloaded it":          {staleOf(oldSecret, reloadsApp, app(reloaded)), ""},
 		"sops-nix should have":              {staleOf(oldSecret, reloadsApp, app("")), secret},
-		"sops-nix reloads another unit":     {staleOf(oldSecret, `changed-secret /s rotated "reloadUnits":["myapp.service"`, app(reloaded)), secret},
+		"sops-nix reloads another unit":     {staleOf(oldSecret, `secret-history /s rotated "reloadUnits":["myapp.service"`, app(reloaded)), secret},
 		"systemd reads it at the start":     {staleOf(oldSecret, reloadsApp, app(reloaded+";LoadCredential=key:/s")), secret},
 		"systemd reads a similar path":      {staleOf(oldSecret, reloadsApp, app(reloaded+";EnvironmentFile=-/s.env")), ""},
 		"the unit that installs it":         {staleOf("input sops-install-secrets.service secret /s 2 5000=1", service("sops-install-secrets", "")), ""},
@@ -150,7 +150,7 @@ func TestWhetherAServiceWasStaleBeforeTheLastSwitch(t *testing.T) {
 func TestServicesThatShareASecret(t *testing.T) {
 	const failed = "ActiveState=failed"
 	sharers := func(lines ...string) string {
-		lines = append(lines, "changed-secret /s rotated ", "changed-secret /copy rotated ", "secret-user db.service /s", "service-run db.service id 2027-01-01+10:00:00", service("db", ""))
+		lines = append(lines, "secret-history /s rotated ", "secret-history /copy rotated ", "secret-user db.service /s", "service-run db.service id 2027-01-01+10:00:00", service("db", ""))
 		return describeInputs(answering(lines...).SecretFacts.Sharers)
 	}
 	const staleDB, usesIt, usesCopy = "input db.service secret /s 2 5000=1", "secret-user app.service /s", "secret-user app.service /copy"

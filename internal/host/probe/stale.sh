@@ -23,7 +23,7 @@ BEGIN {
     for (path in before) if (digest[path] != before[path] && digest[path] != "=") changed[path] = "rotated"
     for (path in changed) {
         if (!has_secret++) find_declared()
-        print "changed-secret", path, changed[path], reload_units[path]
+        print "secret-history", path, changed[path], reload_units[path]
     }
     for (user in users) {
         $0 = user
