@@ -101,6 +101,7 @@ let
     port = other "port" (inRange "port");
     count = other "count" (inRange "count");
     share = other "share" (share: inRange "share" share || texts.share.check share);
+    allowance = other "allowance" (allowance: inRange "allowance" allowance || texts.allowance.check allowance);
     rollbackMode = other "rollbackMode" (mode: builtins.isBool mode || texts.rollbackMode.check mode);
     services = either lib.types.bool (listOf texts.service);
     trialMode = other "trialMode" (mode: builtins.isBool mode || texts.trialMode.check mode);

@@ -75,6 +75,7 @@ func TestTypesMakeNodeMaps(t *testing.T) {
 		{"a set", `{ nodes.nodes.web = { toplevel = system "w"; host = "10.0.0.1"; ssh.options = [ "Port=2222" ]; }; nodes.nodes.db.toplevel = system "d"; }`, "db web@10.0.0.1 by name"},
 		{"a list", `{ nodes.nodes = [ { name = "web"; toplevel = system "w"; } { name = "db"; toplevel = system "d"; tags = [ "eu" ]; } ]; }`, "web db"},
 		{"an order", `{ nodes.nodes = { web.toplevel = system "w"; db.toplevel = system "d"; }; nodes.order = [ "web" "db" ]; }`, "web db"},
+		{"replicas", `{ nodes.rollout.maxUnavailable = { db = 1; web = "25%"; }; nodes.nodes.web = { toplevel = system "w"; tags = [ "db" "web" ]; }; }`, "web by name"},
 		{"deploy and rollout", `{ nodes.rollout = { parallel = 4; maxFailures = 0; }; nodes.defaults.deploy.confirmTimeout = "0"; nodes.nodes.web = { toplevel = system "w"; deploy.buildOnTarget = false; }; }`, "web by name"},
 		{"stages", `{ nodes.nodes.web = { toplevel = system "w"; host = "h"; elevate = [ "doas" { program = "su"; password.file = "pw"; } ]; }; nodes.defaults.elevate.program = "sudo"; }`, "web@h by name"},
 		{"several modules", `{ nodes.nodes.web.toplevel = system "w"; } { nodes.nodes.web.host = "h"; nodes.defaults = { elevate = "sudo"; ssh.user = "u"; }; }`, "web@h by name"},

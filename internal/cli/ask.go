@@ -14,7 +14,6 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -90,7 +89,7 @@ func (p Process) nested() bool {
 }
 
 // agree shows the plan and asks. It returns nil for a yes, [pipeline.ErrBuildFirst] for that answer, and otherwise ends the run.
-func (f *mapFlags) agree(ctx context.Context, p Process, tty *os.File, out *output, plan []report.Planned, policy rollout.Policy) error {
+func (f *mapFlags) agree(ctx context.Context, p Process, tty *os.File, out *output, plan []report.Planned, run *pipeline.Pipeline) error {
 	resume, began := p.display.pause(), time.Now()
 	summary := report.Summarize(plan, ctx.Err() != nil, time.Since(out.began))
 	f.showPlan(p, tty, out, plan, summary)
@@ -102,7 +101,7 @@ func (f *mapFlags) agree(ctx context.Context, p Process, tty *os.File, out *outp
 		}
 	}
 	if len(changing) > 0 && ctx.Err() == nil {
-		if pace := describeRollout(policy, plan, changing); pace != "" {
+		if pace := describeRollout(run.Rollout, run.Budget(), plan, changing); pace != "" {
 			fmt.Fprint(tty, screen.Flow("", pace, "  ", widthOf(tty)))
 		}
 		choices := "y/N"

@@ -80,7 +80,7 @@ func (c completer) flag(f *pflag.Flag) cobra.CompletionFunc {
 		return fixed("strict\trefuse unknown hosts", "accept-new\tsave their keys")
 	case f.Name == "strategy":
 		return fixed("serial\tone node after the other", "parallel\tseveral nodes at once", "lockstep\tphase by phase")
-	case f.Name == "option", f.Name == "specialisation", f.Name == "max-failures", f.Value.Type() == "duration", f.Value.Type() == "int":
+	case f.Name == "option", f.Name == "specialisation", f.Name == "max-failures", f.Name == "max-unavailable", f.Value.Type() == "duration", f.Value.Type() == "int":
 		return cobra.NoFileCompletions
 	case strings.HasPrefix(value, "NAME="):
 		return c.assignments

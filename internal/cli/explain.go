@@ -47,7 +47,7 @@ host key it will accept, and the generated ssh_config. It contacts no host.
 // explanations describes the selected nodes as a deploy with the same flags would see them.
 func explanations(m *pipeline.Pipeline) []explain.Node {
 	all := []explain.Node{}
-	flags := explain.Flags{Deploy: m.Overrides, Pace: m.Pace.Policy, Given: m.Pace.Given}
+	flags := explain.Flags{Deploy: m.Overrides, Pace: m.Pace.Policy, MaxUnavailable: m.Pace.MaxUnavailable, Given: m.Pace.Given}
 	for _, n := range m.Nodes {
 		if m.Job.NoSteps {
 			n.Before, n.DuringReboot, n.After = nil, nil, nil

@@ -44,7 +44,7 @@ var flagGroups = withSettingFlags([]flagGroup{
 	}},
 	{activationFlags, []string{"ask", "yes", "goal", "from", "to", "dry-activate", "accept-degraded", "no-check", "no-steps", "no-secrets", "force", "replace", "force-unlock"}},
 	{generationFlags, []string{"install-bootloader"}},
-	{rolloutFlags, []string{"parallel", "canary", "batch", "pause", "watch", "max-failures", "strategy"}},
+	{rolloutFlags, []string{"parallel", "canary", "batch", "pause", "watch", "max-failures", "max-unavailable", "strategy"}},
 	{"Connection", []string{"target-host", "require-pins", "host-key-check", "ssh-config", "wait-for-host"}},
 	{"Becoming root", []string{"sudo", "elevate", "ask-password", "password-file", "password-fd"}},
 	{"Output", []string{"json", "diff", "markdown", "prometheus", "detailed-exitcode", "out", "print-out-paths", "verbose", "no-progress", "report", "no-report"}},
@@ -113,6 +113,8 @@ type mapFlags struct {
 	job      job.Options
 	pace     rollout.Policy
 	back     pipeline.Back
+	// maxUnavailable is apart from pace, because plan has it too.
+	maxUnavailable rollout.Budget
 
 	// accept and asker are the verb's own part of the prompts; both may be nil.
 	accept func(nodemap.Map) error
@@ -313,7 +315,12 @@ func (f *mapFlags) addRollout(action string) {
 	limitVar(flags, &p.Pause, "pause", 0, 0, "how long to wait after the canaries and between batches, or else between nodes")
 	limitVar(flags, &p.Watch, "watch", 0, 0, "how long to keep watching the activated hosts for failures after the last node")
 	flags.Var(&p.MaxFailures, "max-failures", "stop starting nodes after more than this number or percentage have failed (default: no limit)")
+	f.addMaxUnavailable()
 	flags.Var(&p.Strategy, "strategy", "serial, parallel, or lockstep, in which all nodes finish a phase before any starts the next (default: serial; with --parallel, parallel)")
+}
+
+func (f *mapFlags) addMaxUnavailable() {
+	f.set.Var(&f.maxUnavailable, "max-unavailable", "change a node only while, with it, at most this many replicas with that tag are unavailable, such as db=1; overrides the map's limit for the tag (repeatable)")
 }
 
 func (f *mapFlags) checkSwitch() error {
@@ -340,7 +347,7 @@ func (f *mapFlags) checkSwitch() error {
 		for _, flag := range []struct {
 			name  string
 			given bool
-		}{{"max-failures", p.MaxFailures.Given}, {"canary", p.Canary > 0}, {"batch", p.Batch > 0}, {"pause", p.Pause > 0}, {"watch", p.Watch > 0}, {"strategy", p.Strategy != ""}} {
+		}{{"max-failures", p.MaxFailures.Given}, {"max-unavailable", len(f.maxUnavailable) > 0}, {"canary", p.Canary > 0}, {"batch", p.Batch > 0}, {"pause", p.Pause > 0}, {"watch", p.Watch > 0}, {"strategy", p.Strategy != ""}} {
 			if flag.given {
 				return usageError{fmt.Errorf("--%s can't be used with --goal build: that goal builds all systems at once and contacts no host", flag.name)}
 			}

@@ -17,7 +17,7 @@ import (
 // This file has what we tell people about the pace of a rollout.
 
 // describeRollout says who goes first, how many go at once, and what a failure does. It is empty if only one node changes.
-func describeRollout(p rollout.Policy, plan []report.Planned, changing []string) string {
+func describeRollout(p rollout.Policy, budget rollout.Budget, plan []report.Planned, changing []string) string {
 	if len(changing) < 2 {
 		return ""
 	}
@@ -53,6 +53,9 @@ func describeRollout(p rollout.Policy, plan []report.Planned, changing []string)
 	}
 	if len(rest) > 0 {
 		parts = append(parts, pace)
+	}
+	if len(budget) > 0 {
+		parts = append(parts, "replicas take turns ("+budget.String()+")")
 	}
 	switch {
 	case len(rest) < 2 || p.AtOnce() >= len(rest):

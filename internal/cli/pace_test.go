@@ -30,7 +30,7 @@ func TestDescribeRollout(t *testing.T) {
 			}
 			plan = append(plan, n)
 		}
-		if got := describeRollout(tt.policy, plan, strings.Fields(tt.changing)); got != tt.want {
+		if got := describeRollout(tt.policy, nil, plan, strings.Fields(tt.changing)); got != tt.want {
 			t.Errorf("%+v: got %q, want %q", tt.policy, got, tt.want)
 		}
 	}

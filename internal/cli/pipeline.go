@@ -61,7 +61,7 @@ func (f *mapFlags) deploy(ctx context.Context, p Process) error {
 	return f.run(ctx, p, func(run *pipeline.Pipeline, out *output) error {
 		out.lacksRun = run.Rollback.LacksRun
 		if ask.tty != nil {
-			if err := run.Preview(ctx, func(plan []report.Planned) error { return f.agree(ctx, p, ask.tty, out, plan, run.Rollout) }); err != nil {
+			if err := run.Preview(ctx, func(plan []report.Planned) error { return f.agree(ctx, p, ask.tty, out, plan, run) }); err != nil {
 				return err
 			}
 		}

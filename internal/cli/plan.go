@@ -35,6 +35,7 @@ func newPlan(p Process) *cobra.Command {
 	f := &planFlags{}
 	cmd := planWith(p, f)
 	cmd.Flags().Var(&f.job.Goal, "goal", "plan for apply --goal: test, boot or switch")
+	f.addMaxUnavailable()
 	return cmd
 }
 

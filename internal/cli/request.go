@@ -121,7 +121,7 @@ func (f *mapFlags) jobPart() job.Options {
 }
 
 func (f *mapFlags) pacePart() pipeline.Pace {
-	return pipeline.Pace{Policy: f.pace, Given: lists.Filter(flagsIn(rolloutFlags), f.given)}
+	return pipeline.Pace{Policy: f.pace, MaxUnavailable: f.maxUnavailable, Given: lists.Filter(flagsIn(rolloutFlags), f.given)}
 }
 
 func (f *mapFlags) prompts(p Process) pipeline.Prompts {

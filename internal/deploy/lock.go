@@ -39,7 +39,17 @@ type lock struct {
 	renewing conc.WaitGroup
 	// unanswered says that the request for the lock failed in a way that may still have taken it.
 	unanswered bool
+	// permit is nil if the deploy may change its host at any time. isPermitted says that it has agreed.
+	permit      Permit
+	isPermitted bool
 }
+
+// Permit waits until a deploy may make its first change, or says why it must not. It is asked before the deploy takes the host's
+// lock, and again with the lock.
+type Permit func(ctx context.Context, isLocked bool) (refusal string)
+
+// RequirePermit makes the deploy ask before its first change.
+func (w *Worker) RequirePermit(permit Permit) { w.lock.permit = permit }
 
 // around runs a phase, with the lock if it needs that.
 func (l *lock) around(ctx context.Context, phase job.Phase, act func(context.Context)) {
@@ -50,7 +60,7 @@ func (l *lock) around(ctx context.Context, phase job.Phase, act func(context.Con
 		if l.take(ctx) && l.stopSwitch(ctx) {
 			act(ctx)
 		}
-	case !p.Holds && p.HoldsByActivation(phase):
+	case !p.Holds && p.HoldsByActivation(phase) && l.permit == nil:
 		l.arm(ctx)
 		act(ctx)
 		if !l.Record.Plan().Preceded {
@@ -61,8 +71,26 @@ func (l *lock) around(ctx context.Context, phase job.Phase, act func(context.Con
 	}
 }
 
-// take takes the lock on the host, and reports whether the deploy has it.
+// take takes the lock on the host, and reports whether the deploy has it and may change the host.
 func (l *lock) take(ctx context.Context) bool {
+	if l.permit == nil || l.isPermitted || !l.Record.Phase().NeedsRoom() {
+		return l.request(ctx)
+	}
+	l.isPermitted = l.ask(ctx, false) && l.request(ctx) && l.ask(ctx, true)
+	return l.isPermitted
+}
+
+// ask reports whether the permit agrees, and ends the deploy if it doesn't.
+func (l *lock) ask(ctx context.Context, isLocked bool) bool {
+	refusal := l.permit(ctx, isLocked)
+	if refusal != "" {
+		l.Record.Add(record.HeldBack(refusal))
+	}
+	return refusal == ""
+}
+
+// request asks the host for its lock, and reports whether the deploy has it.
+func (l *lock) request(ctx context.Context) bool {
 	if !l.Record.Plan().CanHold() {
 		return true
 	}

@@ -89,6 +89,8 @@ type ahead struct {
 	early stages
 	// begun is set when the turn has come or never will, and copied when copies to later nodes need not wait for this one.
 	begun, copied signal
+	// isLookedAhead says that [Run.lookAhead] has taken care of it, perhaps in an earlier wave from which it was postponed.
+	isLookedAhead bool
 	// refused and unmet are how the early probe and the requirements would end the node.
 	refused, unmet *verdict.Decision
 	// firstFailure is how the approach or the trial during the builds has failed.
@@ -142,7 +144,10 @@ func (f *Fleet) enter(ctx context.Context, t *task, overtaken bool) {
 // lookAhead begins what the nodes of a wave may do before their turn. The returned function waits until that has ended.
 func (r *Run) lookAhead(ctx context.Context, wave []*task) (wait func()) {
 	var work conc.WaitGroup
-	contacted := slices.DeleteFunc(slices.Clone(wave), func(t *task) bool { return t.foregone != nil })
+	contacted := slices.DeleteFunc(slices.Clone(wave), func(t *task) bool { return t.foregone != nil || t.isLookedAhead })
+	for _, t := range contacted {
+		t.isLookedAhead = true
+	}
 	if r.lockstep() {
 		// A group takes its probes together. No node without proof may get the machine of a pinned one that waits meanwhile.
 		later := slices.DeleteFunc(slices.Clone(wave), r.ready)

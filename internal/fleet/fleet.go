@@ -34,6 +34,8 @@ type Fleet struct {
 	Offline Offline
 	// Rollout says how many nodes go at once, and when no more start.
 	Rollout rollout.Policy
+	// Replicas is nil unless a limit of rollout.maxUnavailable applies to a node of the run.
+	Replicas *Replicas
 	// FailedLate, if not nil, finds the late failure of a node in the reports, for a host that has no record of its watch.
 	FailedLate func(node string) *report.LateFailure
 	// Lockout, if not nil, finds the result of an earlier deploy that may have cut a node's host off. It has no verdict if there is none.
@@ -76,6 +78,7 @@ type task struct {
 	lifetime context.Context
 	release  context.CancelFunc
 	ahead
+	turn
 	watch
 }
 

@@ -34,8 +34,14 @@ func (r *Run) ready(t *task) bool {
 }
 
 // nextGroup waits until one of the nodes is ready, and returns the first such node or, in lockstep, all of them. The wait
-// ends, because the first node waits only for nodes that have begun.
-func (r *Run) nextGroup(waiting []*task) (group, rest []*task) {
+// ends, because the first node waits only for nodes that have begun. Only [Run.nextWithRoom] can leave the group empty.
+func (r *Run) nextGroup(ctx context.Context, waiting []*task) (group, rest []*task) {
+	if r.ledger != nil && !r.lockstep() {
+		if next := r.nextWithRoom(ctx, waiting); next != nil {
+			group = []*task{next}
+		}
+		return group, slices.DeleteFunc(slices.Clone(waiting), func(t *task) bool { return slices.Contains(group, t) })
+	}
 	for ; ; <-r.oneEnded {
 		rest = slices.DeleteFunc(slices.Clone(waiting), func(t *task) bool {
 			joins := (len(group) == 0 || r.lockstep()) && r.ready(t)

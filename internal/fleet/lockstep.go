@@ -77,6 +77,9 @@ func (r *Run) deployInLockstep(ctx context.Context, group, tasks []*task) {
 		going = slices.DeleteFunc(going, func(b *barriers) bool { return b.ended != nil })
 		phase, takers = earliest(going)
 		r.reportFailed(group, passed, phase)
+		if r.ledger != nil && beginsChanges(passed, phase) {
+			r.admitBatch(ctx, going)
+		}
 	}
 }
 

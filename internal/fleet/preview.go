@@ -20,6 +20,7 @@ func (f *Fleet) Preview(ctx context.Context, nodes []nodemap.Node, buildErrors m
 	if f.Rollback.NeedsSurvey() && f.survey(tasks, func(t *task) *record.Record { return t.Record }) {
 		return f.Preview(ctx, nodes, buildErrors)
 	}
+	held := f.foreseeHeldBack(ctx, tasks, all)
 	if f.Rollback == nil {
 		f.foreseeStop(all)
 	}
@@ -32,6 +33,8 @@ func (f *Fleet) Preview(ctx context.Context, nodes []nodemap.Node, buildErrors m
 		f.Planned[all[i].Node] = all[i]
 		if end := t.Record.End(); end != nil && !end.Verdict.Good() && end.Verdict.Row().Class != verdict.Neither {
 			f.foretold[all[i].Node] = end
+		} else if why := held[all[i].Node]; why != "" {
+			f.foretold[all[i].Node] = record.New(t.job).Would(record.HeldBack(why))
 		}
 	}
 	return all

@@ -33,6 +33,8 @@ type Run struct {
 	supplying, oneEnded chan struct{}
 	// closing waits for connections that are being closed, for trials of elevations, [Run.Approach] and [Run.Supply].
 	closing conc.WaitGroup
+	// ledger is nil without [Fleet.Replicas].
+	ledger *ledger
 	// ids are those of the nodes' deploys.
 	ids []string
 	// current is the wave that is deployed or watched, and ending says that the last one is over.
@@ -71,7 +73,11 @@ func (f *Fleet) Start(ctx context.Context, nodes []nodemap.Node) *Run {
 	}
 	r := &Run{fleet: f, nodes: f.tasks(ctx, nodes, f.Goal), supplying: make(chan struct{}, copiesAhead), oneEnded: make(chan struct{}, 1)}
 	link(r.nodes)
+	r.ledger = f.newLedger(r.nodes)
 	for _, t := range r.nodes {
+		if r.ledger != nil {
+			t.RequirePermit(func(ctx context.Context, isLocked bool) string { return r.permit(ctx, t, isLocked) })
+		}
 		r.ids = append(r.ids, t.ID)
 		if t.foregone = cmp.Or(f.foregone(t.job, nil, nil), t.behindSkipped()); !t.leftOut() {
 			t.place, r.counted = len(r.counted), append(r.counted, t)
@@ -93,13 +99,19 @@ func (r *Run) Deploy(ctx context.Context, buildErrors map[string]error) []report
 	}
 	for r.current.To < len(r.counted) {
 		r.current = r.nextWave(ctx)
+		if held := r.wave(ctx, r.counted[r.current.From:r.current.To]); len(held) > 0 {
+			r.postpone(held)
+		}
 		wave := r.counted[r.current.From:r.current.To]
-		r.wave(ctx, wave)
+		if len(wave) == 0 {
+			continue
+		}
 		pauses := (r.countCanaries(wave) || anyRevived(wave)) && r.fleet.Rollout.Pause > 0
 		if r.current.To < len(r.counted) {
 			r.watchAfterWave(ctx, wave, pauses)
 		}
 	}
+	r.closing.Go(r.ledger.close)
 	r.watchToTheEnd(ctx)
 	r.closing.Wait()
 	results := make([]report.Result, len(r.nodes))
@@ -126,10 +138,18 @@ func (r *Run) Abandon() {
 
 func (r *Run) lockstep() bool { return r.fleet.Rollout.Chosen() == rollout.Lockstep }
 
-// wave deploys nodes group by group, as many groups at once as the rollout allows.
-func (r *Run) wave(ctx context.Context, waiting []*task) {
+// wave deploys nodes group by group, as many groups at once as the rollout allows. It returns those that have no room in
+// rollout.maxUnavailable, if later waves may make some.
+func (r *Run) wave(ctx context.Context, waiting []*task) (held []*task) {
 	if r.stopReason(ctx) == "" {
-		defer r.lookAhead(ctx, waiting)()
+		endLookAhead := r.lookAhead(ctx, waiting)
+		defer func() {
+			if len(held) > 0 { // that work lasts until their turns
+				r.closing.Go(endLookAhead)
+			} else {
+				endLookAhead()
+			}
+		}()
 	}
 	free := make(chan struct{}, r.fleet.Rollout.AtOnce())
 	if r.lockstep() {
@@ -144,7 +164,10 @@ func (r *Run) wave(ctx context.Context, waiting []*task) {
 			r.watchBetweenNodes(ctx, previous)
 		}
 		var group []*task
-		group, waiting = r.nextGroup(waiting)
+		group, waiting = r.nextGroup(ctx, waiting)
+		if len(group) == 0 {
+			break
+		}
 		previous = group[0]
 		r.watchDependencies(ctx, group)
 		if r.stopReason(ctx) != "" {
@@ -164,11 +187,12 @@ func (r *Run) wave(ctx context.Context, waiting []*task) {
 			}
 		})
 	}
+	return waiting
 }
 
 // begin starts a node's turn, and reports whether the node goes on to its host.
 func (r *Run) begin(ctx context.Context, t *task) bool {
-	if why := r.heldBack(ctx, t); why != "" {
+	if why := cmp.Or(r.heldBack(ctx, t), t.noRoom); why != "" {
 		r.skip(ctx, t, record.HeldBack(why))
 		return false
 	}
@@ -255,6 +279,7 @@ func (r *Run) finish(ctx context.Context, t *task, result report.Result) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	defer r.ledger.end(t.job.Node.Name) // when the stop rules know the result
 	t.result = &result
 	t.endHandover()
 	if t.foregone == nil && result.Class != verdict.Neither {

@@ -36,6 +36,7 @@ func (n networkFacts) isKept() bool { return len(lists.Without(n.had, n.has)) ==
 // excuse sets the first of a failed unit's excuses that applies.
 func (all answeredUnits) excuse(u *Unit, f failureFacts) {
 	for _, shown := range f.readings {
+		u.TimerJob = shown.IsTimerJob()
 		switch {
 		case shown.IsUnknown() && !f.hasFile: // only a transient unit can vanish after it has failed
 			u.Transient = true

@@ -55,6 +55,8 @@ type Unit struct {
 	Transient bool
 	// EarlierJob says that its failed run was a job that was under way before the activation.
 	EarlierJob bool
+	// TimerJob says that a failed service is the job of a timer, whoever has started this run.
+	TimerJob bool
 	// SameJobIn is set for a failed service that nothing but a timer has started. It has the systems that define the service,
 	// its timers and what it needs as the running system does.
 	SameJobIn []string

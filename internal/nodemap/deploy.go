@@ -143,6 +143,8 @@ type Rollout struct {
 	Pause       Duration         `json:"pause"`
 	Watch       Duration         `json:"watch,omitzero"`
 	Strategy    rollout.Strategy `json:"strategy"`
+	// MaxUnavailable is apart from the policy, because it is also about nodes that the run doesn't deploy.
+	MaxUnavailable rollout.Budget `json:"maxUnavailable,omitzero"`
 	// Selection is "all", "explicit" or empty; see [Rollout.Explicit].
 	Selection string `json:"selection"`
 	// Ask makes commands that change hosts ask for confirmation unless --yes is given.

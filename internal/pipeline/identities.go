@@ -26,10 +26,10 @@ import (
 // the login users, and nobody should wait for a build to be asked for one. Offline hosts are looked for during the
 // evaluation. A plan file has no evaluation left.
 func (p *Pipeline) prepareLogins(ctx context.Context) (err error) {
-	if (p.passwords.Ask != nil || p.passwords.File != "") && !slices.ContainsFunc(p.Nodes, elevates) && p.Source.Plan == nil {
+	if (p.passwords.Ask != nil || p.passwords.File != "") && !slices.ContainsFunc(p.Nodes, elevates) && p.Source.Plan == nil && p.replicas == nil {
 		p.Say(`note: no password is needed, because no selected node sets elevate (such as elevate = "sudo")`)
 	}
-	if p.Source.Plan != nil || slices.ContainsFunc(p.Nodes, func(n nodemap.Node) bool { return elevates(n) || n.MaySkip }) {
+	if p.Source.Plan != nil || p.replicas != nil || slices.ContainsFunc(p.Nodes, func(n nodemap.Node) bool { return elevates(n) || n.MaySkip }) {
 		return p.prepareLoginsNow(ctx)
 	}
 	p.identifyLater = true
@@ -41,10 +41,14 @@ func (p *Pipeline) prepareLoginsNow(ctx context.Context) (err error) {
 	if p.runDir, err = p.newRunDir(); err != nil {
 		return err
 	}
-	if p.Identities, err = p.identifyAll(ctx, p.Nodes); err != nil || p.credentials().passwords == unused {
+	if p.Identities, err = p.identifyAll(ctx, p.Nodes); err != nil {
 		return err
 	}
-	return p.readPasswords(ctx)
+	replicas := p.identifyReplicas(ctx)
+	if p.credentials().passwords == unused {
+		return nil
+	}
+	return p.readPasswords(ctx, slices.Concat(p.Nodes, replicas))
 }
 
 // newRunDir makes a private directory that lasts as long as the run.

@@ -39,6 +39,8 @@ type Pipeline struct {
 	workDir string
 	// bystanders are the nodes that the run of a bare rollback --run left alone. They are only read.
 	bystanders []nodemap.Node
+	// replicas is nil unless a limit of rollout.maxUnavailable applies.
+	replicas *fleet.Replicas
 	// runDir is the run's private directory.
 	runDir *ssh.RunDir
 	// identifyLater is set while the identities wait for the evaluation.
@@ -108,6 +110,7 @@ func Run(ctx context.Context, asked Request, finish func(*Pipeline) error) error
 		{r.Ask.First != nil, p.prepareAsking},
 		{r.Verb.Has(RollsOut), p.inheritRollout},
 		{rollsBack, p.prepareRollback},
+		{r.takesTurns(), p.findReplicas},
 		{true, p.prepareLogins},
 		{!newSystems && !fromFile, p.evaluateAll},
 		{r.Verb.Has(readsSource), p.readSource},

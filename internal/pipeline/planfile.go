@@ -50,7 +50,8 @@ func (p *Pipeline) ToFile(all []report.Planned) (planfile.Plan, error) {
 	}
 	plan := planfile.Plan{
 		ClientConfig: config, NoSecrets: p.SkipsSecrets(),
-		Source: planfile.Source{Ref: p.Source.Ref, Dir: dir, Whole: len(p.leftOut) == 0, NixArgs: len(p.Source.NixArgs) > 0, Impure: p.Source.Impure, Combined: p.Source.Combined},
+		MaxUnavailable: planfile.Limits{Flags: p.Pace.MaxUnavailable, Map: p.Map.Rollout.MaxUnavailable},
+		Source:         planfile.Source{Ref: p.Source.Ref, Dir: dir, Whole: len(p.leftOut) == 0, NixArgs: len(p.Source.NixArgs) > 0, Impure: p.Source.Impure, Combined: p.Source.Combined},
 		Generations: nodemap.Deploy{
 			Specialisation: p.Overrides.Specialisation, Keep: p.Overrides.Keep, KeepDays: p.Overrides.KeepDays,
 			GoBack: p.Overrides.GoBack, UnlessUpgraded: p.Overrides.UnlessUpgraded, TrialBoot: p.Overrides.TrialBoot, RefuseDangers: p.Overrides.RefuseDangers,

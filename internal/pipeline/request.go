@@ -122,7 +122,8 @@ type Copy struct {
 // Pace has the flags of the rollout. The map's values fill in for those that Given doesn't name.
 type Pace struct {
 	rollout.Policy
-	Given []string
+	MaxUnavailable rollout.Budget
+	Given          []string
 }
 
 // Back has the flags of a rollback.

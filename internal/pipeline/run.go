@@ -27,7 +27,7 @@ func (p *Pipeline) newFleet() *fleet.Fleet {
 		Options:    o,
 		Rules:      session.Rules{RequirePins: p.Login.RequirePins, RootNeed: p.rootNeed},
 		Tools:      deploy.Tools{Copier: p.copier(), Local: p.Local(), Vault: p.vault, AtHand: p.atHand, Redactor: p.Redactor, Checkout: p.checkout, Call: p.Call},
-		Identities: p.Identities, Offline: p.offline, Outdated: p.outdated, Rollout: p.Rollout, Emit: p.Emit,
+		Identities: p.Identities, Offline: p.offline, Outdated: p.outdated, Rollout: p.Rollout, Replicas: p.replicas, Emit: p.Emit,
 		FailedLate: p.Past.History.lateFailures(), Lockout: p.Past.History.Lockout,
 	}
 	f.Tools.CheckGet = p.checkGet

@@ -121,18 +121,18 @@ func elevates(n nodemap.Node) bool { return len(n.Elevate) > 0 }
 const unmistakable = 12
 
 // readPasswords reads the passwords of the nodes, and adds to their identities how they become root.
-func (p *Pipeline) readPasswords(ctx context.Context) error {
+func (p *Pipeline) readPasswords(ctx context.Context, nodes []nodemap.Node) error {
 	source := p.passwords
 	if source.Ask == nil && source.File == "" {
 		source.Command = p.env.PasswordCommand
 	}
 	var logins []vault.Login
-	for _, n := range p.Nodes {
+	for _, n := range nodes {
 		if id := p.Identities[n.Name]; id != nil && elevates(n) && id.Effective.Get("user") != nodemap.Root {
 			logins = append(logins, vault.Login{Node: n.Name, User: id.Effective.Get("user"), Elevate: n.Elevate})
 		}
 	}
-	if err := p.buildSources(ctx, p.Nodes, nodemap.Node.PasswordNeeds); err != nil {
+	if err := p.buildSources(ctx, nodes, nodemap.Node.PasswordNeeds); err != nil {
 		return err
 	}
 	defer p.Pause()()
@@ -152,7 +152,7 @@ func (p *Pipeline) readPasswords(ctx context.Context) error {
 			}
 		}
 	}
-	p.Redactor.Add(all, p.Nodes)
+	p.Redactor.Add(all, nodes)
 	return nil
 }
 

@@ -126,5 +126,10 @@ func (r Request) needsNewest() bool {
 	return r.Verb.Has(needsNewest) && !(r.Verb.Has(canSkipFlake) && r.Source.NoSystems)
 }
 
+// takesTurns reports whether rollout.maxUnavailable is about this run: it changes what hosts run, or plans to.
+func (r Request) takesTurns() bool {
+	return r.Verb == Plan || r.Verb == Secrets || (r.Verb.Has(RollsOut) && r.Job.Goal.ChangesHosts())
+}
+
 // settingsOnly reports whether the run evaluates no system.
 func (r Request) settingsOnly() bool { return !r.Verb.Has(evaluates) || r.Source.NoSystems }

@@ -17,7 +17,7 @@ func TestWatchOfTheMap(t *testing.T) {
 		"apply":               {Request{Verb: Apply}, time.Hour},
 		"apply --watch 0":     {Request{Verb: Apply, Pace: Pace{Given: given}}, 0},
 		"rollback":            {Request{Verb: Rollback}, 0},
-		"rollback --watch 1m": {Request{Verb: Rollback, Pace: Pace{rollout.Policy{Watch: time.Minute}, given}}, time.Minute},
+		"rollback --watch 1m": {Request{Verb: Rollback, Pace: Pace{Policy: rollout.Policy{Watch: time.Minute}, Given: given}}, time.Minute},
 	} {
 		got, err := tt.request.RolloutOver(nodemap.Rollout{Watch: nodemap.Duration(time.Hour)})
 		if err != nil || got.Watch != tt.want {

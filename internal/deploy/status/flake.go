@@ -5,6 +5,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
 )
 
@@ -33,12 +34,17 @@ func (r Readings) hasFlake() bool {
 // record which names its checks.
 func (r Readings) isUndeployed(item drift.Item) bool {
 	step, _ := r.Plan.Step(item.Step)
-	record := runningOrigin(r.Plan.Host).Deployed
-	if step.Check == nil || record == nil || record.Checks == nil || !r.differs() {
+	return step.Check != nil && r.differs() && lacksCheck(r.Plan.Host, step)
+}
+
+// lacksCheck reports whether the host's deploy records show that they were made without a step's check.
+func lacksCheck(h host.Host, step nodemap.Step) bool {
+	record := runningOrigin(h).Deployed
+	if record == nil || record.Checks == nil {
 		return false
 	}
 	deployed := record.Checks
-	for _, profile := range r.Plan.Host.Profiles {
+	for _, profile := range h.Profiles {
 		if profile.Deployed != nil {
 			deployed = slices.Concat(deployed, profile.Deployed.Checks)
 		}

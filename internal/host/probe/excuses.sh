@@ -21,7 +21,7 @@ explain_failures() {
 is_transient() { [ -e "/run/systemd/transient/$1" ]; }
 
 say_failures() {
-    say_properties failure LoadState,ActiveState,InvocationID,Type,InactiveExitTimestampMonotonic,TriggeredBy,WantedBy,RequiredBy,BoundBy,UpheldBy,Before "$@"
+    say_properties failure LoadState,ActiveState,InvocationID,Type,Restart,InactiveExitTimestampMonotonic,TriggeredBy,WantedBy,RequiredBy,BoundBy,UpheldBy,Before "$@"
 }
 
 # say_noted UNIT: prints its state before the last activations.

@@ -77,6 +77,9 @@ func Complete(m nodemap.Map, env Environment) (nodemap.Map, error) {
 	if err := m.Rollout.Policy().Check(); err != nil {
 		problems = append(problems, Problem{Source: m.DefaultsRef(), Path: "rollout", Text: "these settings conflict. In terms of flags: " + err.Error()})
 	}
+	for _, text := range m.UnknownTags(m.Rollout.MaxUnavailable) {
+		problems = append(problems, Problem{Source: m.DefaultsRef(), Path: "rollout.maxUnavailable", Text: text})
+	}
 	steps := newStepChecks(m.Ref, m.DefaultsRef())
 	nodes := make([]nodemap.Node, len(m.Nodes))
 	for i, node := range m.Nodes {

@@ -27,7 +27,7 @@ var judged = map[string]struct{ kept, taken string }{
 	"profile":    {"package kind user link activate", ""},
 	"expect":     {"machineId hostName", ""},
 	"deploy":     {"autoRollback confirmTimeout keepGenerations settleTime reboot trialBoot specialisation keepDays backupExtension switchTimeout overwrite restartStale refuseDangers acceptDangers substitute delta buildOnTarget", "buildHost remoteEval"},
-	"rollout":    {"parallel maxFailures canary batch pause strategy watch selection ask", ""},
+	"rollout":    {"parallel maxFailures maxUnavailable canary batch pause strategy watch selection ask", ""},
 	"shared":     {"user port", "key options"},
 	"entry":      {"host user port hostKey", "key options"},
 	"stage":      {"program user", "password"},

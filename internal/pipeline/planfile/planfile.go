@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -55,9 +56,20 @@ type Plan struct {
 	// Reboot is the value of --reboot; empty where the map decides.
 	Reboot nodemap.Reboot `json:"reboot,omitzero"`
 	// NoSecrets says that the plan leaves the secrets on hosts alone.
-	NoSecrets bool   `json:"noSecrets,omitzero"`
-	Nodes     []Node `json:"nodes"`
+	NoSecrets bool `json:"noSecrets,omitzero"`
+	// MaxUnavailable is left out of a plan without limits, which earlier releases can then apply.
+	MaxUnavailable Limits `json:"maxUnavailable,omitzero"`
+	Nodes          []Node `json:"nodes"`
 }
+
+// Limits are those of --max-unavailable and of the map's rollout.maxUnavailable.
+type Limits struct {
+	Flags rollout.Budget `json:"flags,omitempty"`
+	Map   rollout.Budget `json:"map,omitempty"`
+}
+
+// IsZero reports whether there is no limit.
+func (l Limits) IsZero() bool { return len(l.Flags)+len(l.Map) == 0 }
 
 // Source says where the map came from. It doesn't contain the arguments for Nix, which can hold a
 // token, only whether there were any.

@@ -103,8 +103,9 @@ const commandLine = "the command line"
 
 // Flags are what the command line says about a deploy.
 type Flags struct {
-	Deploy nodemap.Deploy
-	Pace   rollout.Policy
+	Deploy         nodemap.Deploy
+	Pace           rollout.Policy
+	MaxUnavailable rollout.Budget
 	// Given names the flags that the operator has written.
 	Given []string
 }
@@ -270,6 +271,9 @@ func rolloutSettings(m nodemap.Map, flags Flags) Settings {
 		if slices.Contains(flags.Given, name) || name == "maxFailures" && slices.Contains(flags.Given, "max-failures") {
 			all[name] = Setting{value, commandLine}
 		}
+	}
+	if len(flags.MaxUnavailable) > 0 {
+		all["maxUnavailable"] = Setting{flags.MaxUnavailable.Over(m.Rollout.MaxUnavailable).String(), commandLine}
 	}
 	return all
 }

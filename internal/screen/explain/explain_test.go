@@ -37,6 +37,7 @@ var samplesOfRules = map[string][]sample{
 	"deltaWhen": {{"never", "never"}}, "rollbackMode": {{true, "true"}, {"unless-upgraded", "unless-upgraded"}}, "share": {{"7%", "7%"}},
 	"strategy": {{"lockstep", "lockstep"}}, "elevate": {{"doas", "doas"}}, "content": {{"1234567", "7 bytes"}},
 	"services": {{true, "true"}, {[]string{"db"}, "db"}}, "command": {{"a b", "a b"}, {[]string{"a", "b"}, "a b"}},
+	"limits":  {{map[string]any{"db": "25%"}, "db=25%"}},
 	"hostKey": {{"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl", "SHA256:"}},
 }
 

@@ -60,6 +60,11 @@ func shownValue(value reflect.Value) any {
 		return v.String()
 	case rollout.Limit:
 		return v.String()
+	case rollout.Budget:
+		if len(v) == 0 {
+			return nil
+		}
+		return v.String()
 	case nodemap.Command:
 		return cmp.Or(strings.TrimSpace(v.Script), shell.Line(v.Words...))
 	case nodemap.KeyText:

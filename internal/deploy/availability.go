@@ -1,0 +1,55 @@
+package deploy
+
+import (
+	"context"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/status"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// Availability reads whether the host is available, and leaves the connection open for the next reading. If it can't read the
+// host, it returns why instead. For ownDeploy, see [status.Vitals].
+func (w Visit) Availability(ctx context.Context, ownDeploy string) (reading rollout.Reading, unread *verdict.Decision) {
+	w.Forget(w.job)
+	w.entry.system = probe.Observe("", probe.WithUnitChanges())
+	var err error
+	caught := bug.Catch(func() {
+		if !w.Session.Alive() {
+			w.Session.Close()
+			w.connect(ctx)
+		}
+		if w.Record.End() == nil {
+			w.probe(ctx)
+		}
+		if w.Record.End() == nil {
+			vitals := status.Vitals{Plan: w.Record.Plan(), OwnDeploy: ownDeploy, Answers: map[string]steps.Seen{}}
+			err = w.readVitals(ctx, &vitals)
+			reading = vitals.Availability()
+		}
+	})
+	if caught != nil {
+		err = caught.AsError()
+	}
+	w.Record.Add(record.Failed{Failure: w.Fail(ctx, err)})
+	return reading, w.Record.End()
+}
+
+// readVitals takes the readings that follow the probe. A healthy host without health checks needs none.
+func (w Visit) readVitals(ctx context.Context, v *status.Vitals) (err error) {
+	if v.Busy() != "" {
+		return nil
+	}
+	if len(v.Plan.Assessment.Crashing) > 0 {
+		if v.Again, err = w.Session.Reread(ctx, session.Reading(probe.Failures)); err != nil {
+			return err
+		}
+	}
+	checks := v.HealthChecks()
+	return w.steps.inquire(ctx, v.Answers, agenda{guards: checks, checks: checks})
+}
