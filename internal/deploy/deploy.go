@@ -126,6 +126,8 @@ func (w *Worker) cleanUp(ctx context.Context) {
 		w.profiles.Accept(patient)
 	}
 	w.steps.cleanUp(patient)
+	w.checkLostGuests(ctx)
+	w.recordLostGuests(patient)
 	if w.Record.End().Verdict.Good() && ctx.Err() == nil {
 		w.checkHealth(ctx)
 		w.updateRecords(ctx)

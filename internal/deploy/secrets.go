@@ -227,6 +227,13 @@ func (s *secrets) settle(ctx context.Context, how *placement.Settling) (restart 
 		restart, err = set.Settle(ctx, s.Session.Remote, how)
 		return err
 	})
+	if err == nil {
+		patience := s.Record.Plan().GuestsPatience()
+		if how.Timer != "" {
+			patience = s.Record.Plan().GuardedGuestsPatience()
+		}
+		s.AwaitGuests(ctx, &restart.After.Guests, patience)
+	}
 	return restart, err
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host/bootmenu"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/guests"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/systemd"
 )
 
@@ -86,8 +87,9 @@ var table = []fact{
 	{"restarting", list(func(h *Host) *[]string { return &h.Restarting }), Host.Restarts},
 	{"retried", ofUnit(func(u *unitLines, properties string) { u.facts.Recovered = worksAgain(u.parse(properties)) }), nil},
 	{"user-failed", list(func(h *Host) *[]string { return &h.FailedOfUsers }), nil},
-	{"lost-guest", list(func(h *Host) *[]string { return &h.LostGuests }), nil},
-	{"removed-guest", list(func(h *Host) *[]string { return &h.RemovedGuests }), nil},
+	{"guest-before", many(func(h *Host, line string) error { h.Guests.Before = h.Guests.Before.With(line); return nil }), nil},
+	{"guest", many(func(h *Host, line string) error { h.Guests.Now = h.Guests.Now.With(line); return nil }), nil},
+	{"lost-guests", once(func(h *Host, line string) error { h.Guests.Record = guests.ParseRecord(line); return nil }), nil},
 	{"inside", ofUnit(parseInside), nil},
 	{"worker", unitIs(func(u *Unit) *bool { return &u.Worker }), nil},
 	{"transient", unitIs(func(u *Unit) *bool { return &u.Transient }), nil},

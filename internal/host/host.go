@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host/bootmenu"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/guests"
 )
 
 // Systems are the systems that a host runs and boots.
@@ -218,9 +219,8 @@ type Host struct {
 	// be more. They are read after a switch, by a status, and by the probe of an up-to-date host.
 	Stale       Stale `json:"stale,omitempty"`
 	StaleUnread bool  `json:"staleUnread,omitempty"`
-	// LostGuests are the containers and guests that an activation has stopped by a restart of their engine, and that are not back.
-	// RemovedGuests are such containers that were not meant to stay.
-	LostGuests, RemovedGuests []string `json:"-"`
+	// Guests is about the containers of Docker and podman, and the guests of libvirt.
+	Guests guests.Reading `json:"-"`
 	// ClosedPorts are read only after an activation.
 	ClosedPorts []ClosedPort `json:"-"`
 

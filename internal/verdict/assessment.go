@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/guests"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
@@ -30,6 +31,8 @@ type Assessment struct {
 	Blamed []string
 	// Damage is what the last deploy did to other units, if it has not succeeded.
 	Damage Damage
+	// LostGuests are the containers and guests that a deploy has left down. They make the host broken.
+	LostGuests []guests.Guest
 	// Failure is that of the last deploy or rollback if the host still runs its system, and LeftBehind is that failure otherwise.
 	Failure, LeftBehind *host.Failure
 	// StillFails says that units are down, or the activation has failed, since the running system was deployed.
@@ -85,6 +88,7 @@ func Assess(h host.Host, ignores func(unit string) bool) Assessment {
 		a.assessHistory(h)
 	}
 	a.assessUnits(h, ignores)
+	a.LostGuests = lostGuests(h)
 	a.assessData(h)
 	a.assessBoot(h, fates[h.Profile])
 	return a

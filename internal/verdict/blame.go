@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/guests"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
@@ -16,16 +17,9 @@ type Blame struct {
 	Ignore func(unit string) bool
 	// IsRollback makes stopped containers and guests only a note.
 	IsRollback bool
-}
-
-// guests describes the containers and guests that a restart of their engine has stopped.
-func (b Blame) guests(now host.Host) (reasons, notes []string) {
-	lost, spared := now.LostGuests, now.RemovedGuests
-	if b.IsRollback {
-		lost, spared = nil, slices.Concat(lost, spared)
-	}
-	reasons = nonEmpty(named("containers or guests stopped in a restart, and did not come back: ", lost))
-	return reasons, nonEmpty(named("containers or guests that stopped or were removed when their engine restarted: ", spared))
+	// LostGuests are those that an earlier deploy has lost. They are only a note unless AnswersForLostGuests is set.
+	LostGuests           []guests.Guest
+	AnswersForLostGuests bool
 }
 
 // excuse is why the trouble of a unit doesn't count.

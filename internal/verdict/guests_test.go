@@ -3,11 +3,27 @@ package verdict
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/guests"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
+
+// afterDockerRestarted is a reading in which these containers have stopped, and Docker still has the first ones.
+func afterDockerRestarted(kept, removed []string) (r guests.Reading) {
+	r.Before = r.Before.With("runs invocation:docker.service first").With("docker-root /d")
+	r.Now = r.Now.With("has docker.service").With("docker-root /d")
+	for id, name := range slices.Concat(kept, removed) {
+		container := fmt.Sprintf(`docker %d {"Name":"/%s"}`, id, name)
+		r.Before.With(container).With(fmt.Sprintf("runs invocation:docker-%d.scope x", id))
+		if id < len(kept) {
+			r.Now.With(container)
+		}
+	}
+	return r
+}
 
 func TestStoppedGuests(t *testing.T) {
 	for _, tt := range []struct {
@@ -17,11 +33,11 @@ func TestStoppedGuests(t *testing.T) {
 		want          string
 	}{
 		{"none", nil, nil, false, `^switched false  \[]$`},
-		{"one stays down", []string{"shop"}, []string{"job"}, false, `^degraded true .*did not come back: shop \[.*: job]$`},
-		{"a throwaway one", nil, []string{"job"}, false, `^switched false  \[.*: job]$`},
-		{"in a rollback", []string{"shop"}, []string{"job"}, true, `^switched false  \[.*: shop, job]$`},
+		{"one stays down", []string{"shop"}, []string{"job"}, false, `^degraded true .*did not come back: shop \S+ \[.*: job \S+]$`},
+		{"a throwaway one", nil, []string{"job"}, false, `^switched false  \[.*: job \S+]$`},
+		{"in a rollback", []string{"shop"}, []string{"job"}, true, `^switched false  \[.*: shop \S+ job \S+]$`},
 	} {
-		after := host.Host{LostGuests: tt.lost, RemovedGuests: tt.removed}
+		after := host.Host{Guests: afterDockerRestarted(tt.lost, tt.removed)}
 		after.Running = "/new"
 		blame := Blame{IsRollback: tt.isRollback}
 		for phase, d := range map[string]Decision{

@@ -89,7 +89,8 @@ func Renewal(r Renewed) Decision {
 	case after.UnitsUnread != "":
 		return Unknown.Because(message.Quoting("units have restarted with "+what+", but they could not be listed", after.UnitsUnread))
 	}
-	reasons, notes := r.Blame.guests(after)
+	reasons, notes := r.Blame.stoppedGuests(after)
+	hasLostGuests := len(reasons) > 0
 	var down, ignored []string
 	var restarted, broken []string
 	for _, u := range r.Restarted {
@@ -118,7 +119,7 @@ func Renewal(r Renewed) Decision {
 	)...)
 	if len(reasons) > 0 {
 		d := Decision{Verdict: Degraded, Reason: message.Of(strings.Join(reasons, "; ")), Notes: notes, Units: append(broken, others...)}
-		if len(d.Units) == 0 && len(after.LostGuests) > 0 {
+		if len(d.Units) == 0 && hasLostGuests {
 			d.Cause.Kind = cause.StoppedGuests
 		} else if len(d.Units) == 0 {
 			d.Cause.Kind = cause.SecretsAmiss

@@ -17,7 +17,7 @@ var declaredFolders = []string{"profile", "host/probe", "secrets/placement", "st
 // commands are the shell's own commands and the programs that scripts may call by name.
 var commands = strings.Fields(`
 	break cd command continue echo eval exec exit export false kill local printf pwd read return set shift test trap true ulimit umask unset wait
-	awk base64 basename cat chgrp chmod chown cmp cp cut date dd df dirname du env find getent grep gzip head id install ln ls mkdir mkfifo mktemp mv nproc od
+	awk base64 basename cat chgrp chmod chown cmp cp cut date dd df dirname du env find fold getent grep gzip head id install ln ls mkdir mkfifo mktemp mv nproc od
 	perl readlink realpath rm rmdir sed sh sha256sum shasum sleep sort stat sync tail tar tee timeout touch tr uname uniq wc xargs
 	bootctl busctl findmnt flock ip journalctl lsattr mount mountpoint nix nix-env nix-store nohup nsenter ps setpriv setsid ss sysctl systemctl systemd-run umount zfs zstd
 	blkid btrfs curl debugfs lsblk sw_vers udevadm wg zpool`)

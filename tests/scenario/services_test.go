@@ -174,7 +174,12 @@ func TestUsersAndTheirShells(t *testing.T) {
 		w.sh(t, w.w1, start+`; await "systemctl is-active docker-4f2a9c71d0e3.scope"`)
 		has(t, w.call(t, "plan .#newDocker", 0, "").Stdout, "also stops docker-4f2a9c71d0e3")
 		w.apply(t, ".#newDocker --settle-time 0s", 4, "did not come back: docker-4f2a9c71d0e3")
+		const stillDown = "still down since an earlier deploy: docker-4f2a9c71d0e3"
+		has(t, w.call(t, "status .#newDocker", 7, "").Stdout, stillDown)
+		w.apply(t, ".#newDocker --settle-time 0s", 4, stillDown)
+		w.sh(t, w.w1, start+`; await "systemctl is-active docker-4f2a9c71d0e3.scope"`)
 		w.apply(t, ".#newDocker --settle-time 0s", 0, "switched")
+		w.sh(t, w.w1, "test ! -e /nix/var/deploy-ssh-guests; systemctl stop docker-4f2a9c71d0e3.scope")
 	})
 	t.Run("the new system lacks the login shell", func(t *testing.T) {
 		w.sh(t, w.w1, "ln -s /bin/bash /bin/gone; sed -i '/^root:/s,[^:]*$,/bin/gone,' /etc/passwd")

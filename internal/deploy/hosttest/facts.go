@@ -46,6 +46,7 @@ func (m *Machine) Observation(toplevel string, asks bool) string {
 	f.sayIf(m.CurrentLink <= m.BootedLink && (m.FlawOf(m.Running) == FlawSnippet || m.BootSnippetFails), "boot-snippet", "users")
 	f.say("boot-entry", m.BootEntry)
 	f.say("unmade-entry", m.UnmadeEntry)
+	f.say("lost-guests", m.Docker.Record)
 	f.sayIf(m.Trial.Staged != "", "trial-left", "yes")
 	f.sayIf(toplevel != "" && m.stores(toplevel), "valid", "yes")
 	if kernel := m.Systems[m.Booted].Kernel; kernel != "" {

@@ -65,8 +65,9 @@ type Machine struct {
 	// Checks says which checks hold, by their word; see ParseSteps.
 	Checks map[string]bool
 
-	Lock  Lock
-	Trial Trial
+	Lock   Lock
+	Trial  Trial
+	Docker Docker
 
 	// SecretStates are the states of its secrets by name. KeptSecrets has the states before the last deploy that placed some, nil
 	// when that ended well, and KeptFor the system that used them.

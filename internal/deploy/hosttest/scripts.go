@@ -144,6 +144,14 @@ func (m *Node) understand(script remotetest.Script, f *factLines, status *int, o
 		}
 	case "deploy/revive.sh":
 		return "revive", m.revive
+	case ProbeScripts + "askguests.sh":
+		return "", func() {
+			m.Docker.Listings++
+			f.say("guest", m.Docker.list()...)
+			f.WriteString(m.identified())
+		}
+	case "deploy/lostguests.sh":
+		return "", func() { m.Docker.Record = vars["record"] }
 	case "deploy/match.sh":
 		return "record", func() { m.updateRecord(vars) }
 	case ProbeScripts + "watch.sh":

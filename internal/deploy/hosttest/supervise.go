@@ -60,6 +60,7 @@ func (m *Node) supervise(ctx context.Context, vars Vars, output io.Writer) error
 		if f.say("observation", "follows"); name == "test" {
 			f.WriteString("units-compared yes\nunit-before app.service LoadState=loaded ActiveState=active\n")
 			m.sayDown(&f)
+			m.Docker.activate(&f, m.Running)
 		}
 		f.sayIf(name == "boot" && replaced != "", "trial", "replaced "+replaced)
 		f.WriteString(m.Observation(vars["to_boot"], false))

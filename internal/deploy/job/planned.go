@@ -53,6 +53,9 @@ func warnings(h host.Host, a verdict.Assessment) []string {
 	if a.Failure != nil {
 		all = append(all, verdict.DescribeFailure(a.Failure))
 	}
+	if len(a.LostGuests) > 0 {
+		all = append(all, verdict.StillLost(a.LostGuests))
+	}
 	if h.Hold != nil {
 		all = append(all, "the host is "+h.Held())
 	}

@@ -11,7 +11,10 @@ import (
 
 // blame is the rule for the units of this deploy.
 func (r System) blame() verdict.Blame {
-	return verdict.Blame{LastGood: r.plan.Assessment.LastGood, Ignore: r.job.Node.Ignores, IsRollback: r.job.Rollback != nil}
+	return verdict.Blame{
+		LastGood: r.plan.Assessment.LastGood, Ignore: r.job.Node.Ignores, IsRollback: r.job.Rollback != nil,
+		LostGuests: r.plan.Assessment.LostGuests, AnswersForLostGuests: r.plan.AnswersForLostGuests(),
+	}
 }
 
 // failedBetween names the failures that count and are new in the second of two readings.

@@ -137,6 +137,9 @@ func findUnits(s *report.Status, a verdict.Assessment) {
 	for _, reason := range a.Damage.Reasons() {
 		findFault(s, reason)
 	}
+	if len(a.LostGuests) > 0 {
+		findFault(s, verdict.StillLost(a.LostGuests))
+	}
 	if s.UnitsUnread != "" {
 		findFault(s, "can't list its units")
 	}
@@ -156,8 +159,9 @@ func (r Readings) findFailure(s *report.Status) {
 	isOpen := a.Failure != nil && (isUnproven || lacksEntry) && !a.EntryFailed
 	namesCheck := a.Failure != nil && slices.ContainsFunc(drift.Differing(r.Beside), func(item drift.Item) bool { return item.ClosedBy == "" && item.Step == a.Failure.Step })
 	namesUnits := a.StillFails && (a.Failure == nil || len(a.Failure.Units) > 0)
+	namesGuests := len(a.LostGuests) > 0 && a.Failure != nil && verdict.Verdict(a.Failure.Verdict) == verdict.Degraded && len(a.Failure.Units) == 0
 	switch {
-	case s.Condition == report.Deploying, namesUnits, namesCheck:
+	case s.Condition == report.Deploying, namesUnits, namesCheck, namesGuests:
 	case a.RolledBack && isUnproven:
 		s.Find(report.Drifted, "rolled back; the next deploy finishes its steps")
 	case isOpen && len(r.repaired()) > 0:

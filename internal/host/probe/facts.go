@@ -103,9 +103,9 @@ func ObserveSteady(toplevel string, settle, since time.Duration) string {
 // Services in a crash loop count as failed.
 func Watch() string { return script("watch.sh", nil, WithMissingSecrets(), identify) }
 
-// Guests is a script that reads only who a host is, and which containers and guests stop with these services.
-func Guests(services []string, endsLiveRestore bool) string {
-	return script("askguests.sh", shell.Vars{"services": strings.Join(services, " "), "ends_live_restore": endsLiveRestore}, identify)
+// Guests is a script that reads only who a host is, its containers and guests, and which of these services run compose.
+func Guests(services []string) string {
+	return script("askguests.sh", shell.Vars{"services": strings.Join(services, " ")}, identify)
 }
 
 // LoaderOf is a script that prints "loader KIND BUILD" for a system; see [host.ParseBootLoader]. The lines of its boot layout follow.

@@ -45,6 +45,7 @@ observe_rest() {
     boot_entry
     [ ! -e /nix/var/deploy-ssh-trial ] || say trial-left yes
     first_line /run/deploy-ssh/unmade-entry unmade-entry
+    first_line /nix/var/deploy-ssh-guests lost-guests
 }
 
 # is_valid PATH: whether a store path is whole. An interrupted copy leaves a path, too, so only the store's database knows.

@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/guests"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -104,8 +106,25 @@ func (s *Session) ledBack(h host.Host) string {
 }
 
 // Read runs a script that describes the host. It fails if another machine answers than at first.
+// A host that remembers lost containers or guests is also asked what has become of them.
 func (s *Session) Read(ctx context.Context, script remote.Script) (host.Host, error) {
-	return s.readOver(ctx, s.Remote, script)
+	h, err := s.readOver(ctx, s.Remote, script)
+	if err == nil && h.Guests.Record != nil {
+		h.Guests.Now, _ = s.ListGuests(ctx, nil) // without an answer, they count as down
+	}
+	return h, err
+}
+
+// guestsLimit is how long a host may take to list its containers and guests.
+const guestsLimit = time.Minute
+
+// ListGuests reads the containers and guests, and which of these services run compose. It makes no new connection.
+func (s *Session) ListGuests(ctx context.Context, services []string) (*guests.Inventory, error) {
+	h, err := s.readOver(ctx, s.Remote, remote.Script{Doing: "listing the containers and guests", Text: probe.Guests(services), Timeout: guestsLimit})
+	if err != nil {
+		return nil, err
+	}
+	return h.Guests.Now, nil
 }
 
 // Reread is Read, over a new connection if this one is lost.

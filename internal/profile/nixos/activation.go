@@ -72,6 +72,9 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 		return
 	}
 	s.confirm(ctx, r, login, timer, &e)
+	if e.Return == nil && s.Session.Alive() {
+		s.AwaitGuests(ctx, &e.Run.Host.Guests, p.GuestsPatience())
+	}
 	goesOn := s.Record.Add(e)
 	if goesOn {
 		s.Accept(ctx)

@@ -26,7 +26,7 @@ settle_secrets() {
     fi
     start_timer && write_notes || return
     if [ -n "$due" ]; then
-        note_guests /run/deploy-ssh/restart.scopes "$due"
+        note_guests /run/deploy-ssh/restart.scopes
         restart_units || return
         unit_clock && amend_inputs "$at"
     fi
@@ -37,8 +37,7 @@ settle_secrets() {
 
     if [ "$awaits_services" = 1 ]; then
         await_services
-        [ -z "$due" ] || await_guests /run/deploy-ssh/restart.scopes >/dev/null
-        [ -z "${guest_facts:-}" ] || printf '%s\n' "$guest_facts"
+        [ -z "$due" ] || say_guests /run/deploy-ssh/restart.scopes
         say_states steady $reported
         units
     fi

@@ -296,7 +296,7 @@ var byCause = map[cause.Kind]row{
 		[]command{journal, goBack, again}},
 	cause.RejectedSecrets: {"", "Fix the new secrets, or what uses them, then run again.", []command{journal, again}},
 	cause.StoppedGuests: {"",
-		"Start them, then run again. To bring them back after every restart, give them a restart policy or autostart.", []command{again}},
+		"Start or remove them, then run again. To bring them back after every restart, give them a restart policy or autostart.", []command{again, accept}},
 
 	// A boot entry could not be made.
 	cause.BootedAnother: {"",

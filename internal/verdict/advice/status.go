@@ -134,7 +134,7 @@ func (b Broken) target() verdict.Rollback {
 }
 
 // fails reports whether the host shows right now that what was deployed doesn't work.
-func (b Broken) fails() bool { return b.StillFails || b.CheckFails }
+func (b Broken) fails() bool { return b.StillFails || b.CheckFails || len(b.LostGuests) > 0 }
 
 func (b Broken) failsAfterDowngrade() bool { return b.fails() && len(b.FailedDowngrades) > 0 }
 
@@ -190,6 +190,8 @@ func (b Broken) remedy(c Case) row {
 		return byCause[c.Cause.Kind]
 	case b.EntryFailed && !canFinish:
 		return row{commands: []command{log, again}}
+	case len(b.LostGuests) > 0 && len(b.BrokenUnits()) == 0 && !b.CheckFails && !canFinish: // a rollback wouldn't start them
+		return row{next: "Start or remove them, then deploy again. To go on without them, deploy with --accept-degraded."}
 	case b.reloadIsStuck():
 		return row{next: stuckReload, commands: []command{journal, rebootHost}}
 	case b.fails() && c.Left && !b.Unfinished && !canFinish: // the deploy had succeeded, so the cause may be on the host

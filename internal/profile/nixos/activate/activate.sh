@@ -1,7 +1,7 @@
 # The run "test": activates a system, without making it the boot default.
 #
 # uses: baseline.sh rerun.sh stamp.sh switch.sh turn.sh units.sh wayin.sh
-# uses: host/probe/inputs.sh host/probe/ports.sh host/probe/say.sh host/probe/steady.sh host/probe/systems.sh
+# uses: host/probe/guests.sh host/probe/inputs.sh host/probe/ports.sh host/probe/say.sh host/probe/steady.sh host/probe/systems.sh
 # input: dir toplevel - the deploy's folder, and the system
 # input: inherited - see baseline.sh
 # optional: watched - the list of inputs.sh, for this system and those that the host may return to
@@ -31,6 +31,7 @@ while :; do
     # From now on, the rollback timer has something to undo. The link's time is that of the first switch; see say_events.
     if [ "$progressed" = no ]; then ln -sfn $$ "$dir/test.began" & fi
     record_deploy test
+    [ "$progressed" = yes ] || note_guests "$dir/test.scopes"
 
     activate_system
     case $switch_status in 0 | 2 | 4) rerun_unsettled 9>&- ;; esac # with these, the switch has run to its end

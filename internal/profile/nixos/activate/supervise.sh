@@ -36,7 +36,6 @@ finish_activation() {
     if may_have_succeeded; then work_ahead; fi
     rested=0
     if [ "$settle" -gt 0 ] && has_started_units; then wait_for_services; fi
-    await_guests "$dir/$name.scopes" extend_deadlines
     wait_for_others
     if [ "$name" = test ] && leads_to /run/current-system "$toplevel"; then check_sshd; fi
     if may_have_succeeded && ! early_login_counts; then invite_login; fi
@@ -146,7 +145,7 @@ report_host() {
         [ "$name" != test ] || [ -z "$states" ] || failed_units 2>/dev/null >"$dir/left-failed" # for rerun.sh
         [ "$name" != test ] || say_repaired
         [ "$name" != test ] || say_new_runs "$dir/test.before"
-        [ -z "${guest_facts:-}" ] || printf '%s\n' "$guest_facts"
+        [ "$name" != test ] || say_guests "$dir/test.scopes"
         say_sshd "$name"
         [ "$name" != test ] || say_closed_ports "$dir/ports"
         case $name in test | back) say_stale ;; esac

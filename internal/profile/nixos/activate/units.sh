@@ -1,7 +1,7 @@
 # Activates a system, for a deploy and for a rollback, and repairs what switch-to-configuration leaves undone.
 #
 # uses: early.sh lists.sh switch.sh
-# uses: host/probe/guests.sh host/probe/jobs.sh host/probe/inputs.sh host/probe/noteinputs.sh host/probe/steady.sh host/probe/systems.sh host/probe/units.sh host/probe/notes.sh
+# uses: host/probe/jobs.sh host/probe/inputs.sh host/probe/noteinputs.sh host/probe/steady.sh host/probe/systems.sh host/probe/units.sh host/probe/notes.sh
 # input: dir name toplevel - the deploy's folder, the run, and the system
 # global: link_before - what current_link printed before the last switch
 # global: progressed - yes once a switch of this run may have changed the host
@@ -14,7 +14,6 @@ activate_system() {
     unit_clock
     began=$at
     [ $progressed = yes ] || printf '%s\n' "$began" "$states" 2>/dev/null >"$dir/$name.before"
-    [ $progressed = yes ] || note_guests "$dir/$name.scopes" "$states"
     note_inputs "$began" 9>&-
     # A switch doesn't run agenix's unit again, although the host may have got its key meanwhile.
     if [ -e "$toplevel/etc/systemd/system/$agenix" ] && [ -n "$(missing_secrets)" ]; then echo $agenix | add_to_list restart; fi

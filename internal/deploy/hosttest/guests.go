@@ -1,0 +1,54 @@
+package hosttest
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Docker is a machine's engine, with one container, "shop". The zero value is a machine without Docker.
+type Docker struct {
+	// Shop is "running", "stopped" or "removed".
+	Shop string
+	// RestartsIn has the systems whose next activation restarts Docker, which stops the container.
+	RestartsIn []string
+	// Restarted is called after such a restart; may be nil.
+	Restarted func()
+	// Record is the line of the machine's record of lost containers.
+	Record string
+	// Listings counts how often it was asked for its containers.
+	Listings int
+	starts   int
+}
+
+// list is list_guests.
+func (d *Docker) list() []string {
+	if d.Shop == "" {
+		return nil
+	}
+	lines := []string{"has docker.service", fmt.Sprint("runs invocation:docker.service ", d.starts), "docker-root /var/lib/docker/containers"}
+	if d.Shop != "removed" {
+		lines = append(lines, `docker aa {"Name":"/shop"}`)
+	}
+	if d.Shop == "running" {
+		lines = append(lines, "runs invocation:docker-aa.scope x")
+	}
+	return lines
+}
+
+// activate is what an activation does to Docker, and what say_guests prints afterwards.
+func (d *Docker) activate(f *factLines, toplevel string) {
+	if !slices.Contains(d.RestartsIn, toplevel) {
+		return
+	}
+	d.RestartsIn = slices.DeleteFunc(d.RestartsIn, func(system string) bool { return system == toplevel })
+	before, wasRunning := d.list(), d.Shop == "running"
+	d.starts++
+	if wasRunning {
+		d.Shop = "stopped"
+		f.say("guest-before", before...)
+		f.say("guest", d.list()...)
+	}
+	if d.Restarted != nil {
+		d.Restarted()
+	}
+}

@@ -1,0 +1,132 @@
+package fleet
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+const stillLost = "still down since an earlier deploy: shop"
+
+// dockerHost has a running container, which the activation of its node's system stops.
+func dockerHost(t *testing.T, toplevel string) colleague {
+	s := newSite(t)
+	m := s.Add("n")
+	old := hosttest.WriteSystem(t, "old")
+	m.Running, m.SystemProfile, m.BootEntry, m.Valid[old] = old, old, old, true
+	m.Docker = hosttest.Docker{Shop: "running", RestartsIn: []string{toplevel}}
+	return colleague{site: s, m: m, node: nodemap.Node{Name: "n", Toplevel: storepath.MustParse(toplevel)}}
+}
+
+func (c colleague) deploy(change func(*Fleet)) report.Result {
+	f := c.fleet()
+	if change != nil {
+		change(f)
+	}
+	return c.apply(c.t.Context(), f, []nodemap.Node{c.node}, nil)[0]
+}
+
+// expectLoss checks whether the host has a record, and whether status and plan name the container.
+func (c colleague) expectLoss(isLost bool) {
+	c.t.Helper()
+	status := c.status()
+	inStatus := strings.Contains(fmt.Sprint(status.Findings), stillLost) && status.Condition == report.Broken
+	inPlan := strings.Contains(fmt.Sprint(c.plan(nil).Warnings), stillLost)
+	if hasRecord := c.m.Docker.Record != ""; hasRecord != isLost || inStatus != isLost || inPlan != isLost {
+		c.t.Errorf("expected a loss: %t, got the record %q, the findings %v, and in the plan: %t", isLost, c.m.Docker.Record, status.Findings, inPlan)
+	}
+}
+
+func TestALostContainerIsRemembered(t *testing.T) {
+	toplevel, other := hosttest.WriteSystem(t, "new"), hosttest.WriteSystem(t, "other")
+	goal := func(g job.Goal) func(*Fleet) { return func(f *Fleet) { f.Goal = g } }
+	accept := func(f *Fleet) { f.AcceptDegraded = true }
+	shop := func(state string) func(*colleague) { return func(c *colleague) { c.m.Docker.Shop = state } }
+	reboot := func(c *colleague) { c.m.Update(c.m.Reboot) }
+	bootInto := func(c *colleague) {
+		c.deploy(goal(job.GoalBoot))
+		reboot(c)
+	}
+	for _, tt := range []struct {
+		name string
+		// meanwhile follows the deploy that has lost the container, and flags are those of the next one.
+		meanwhile func(*colleague)
+		flags     func(*Fleet)
+		want      verdict.Verdict
+		namesIt   bool
+		staysLost bool
+	}{
+		{name: "a retry", want: verdict.Degraded, namesIt: true, staysLost: true},
+		{name: "a retry as a test", flags: goal(job.GoalTest), want: verdict.Degraded, namesIt: true, staysLost: true},
+		{name: "it is back", meanwhile: shop("running"), want: verdict.Switched},
+		{name: "it was removed", meanwhile: shop("removed"), want: verdict.Switched},
+		{name: "accepted", flags: accept, want: verdict.Switched, namesIt: true},
+		{name: "a rollback", flags: func(f *Fleet) { f.Rollback = &job.Rollback{} }, want: verdict.Switched, namesIt: true},
+		{name: "another system", meanwhile: func(c *colleague) { c.node.Toplevel = storepath.MustParse(other) }, want: verdict.Switched, namesIt: true},
+		{name: "only a boot entry", flags: goal(job.GoalBoot), want: verdict.Staged, namesIt: true, staysLost: true},
+		{name: "a reboot into the old system", meanwhile: reboot, want: verdict.Degraded, namesIt: true, staysLost: true},
+		{name: "a reboot into the new one", meanwhile: bootInto, want: verdict.Degraded, namesIt: true, staysLost: true},
+		{name: "accepted after that", meanwhile: bootInto, flags: accept, want: verdict.Unchanged, namesIt: true},
+		{name: "a reboot that starts it", want: verdict.Unchanged, meanwhile: func(c *colleague) {
+			bootInto(c)
+			c.m.Docker.Shop = "running"
+		}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := dockerHost(t, toplevel)
+				if first := c.deploy(nil); first.Verdict != verdict.Degraded || !strings.Contains(first.Reason.Whole(), "did not come back: shop") {
+					t.Fatalf("the first deploy: %s", gist(&first))
+				}
+				c.expectLoss(true)
+				if tt.meanwhile != nil {
+					tt.meanwhile(&c)
+				}
+				r := c.deploy(tt.flags)
+				mentions := strings.Count(fmt.Sprint(r.Reason.Whole(), r.Notes.Whole()), stillLost)
+				if r.Verdict != tt.want || (mentions == 1) != tt.namesIt || mentions > 1 {
+					t.Errorf("expected %s, naming the container: %t, got %s with %q", tt.want, tt.namesIt, gist(&r), r.Notes.Whole())
+				}
+				c.expectLoss(tt.staysLost)
+			})
+		})
+	}
+}
+
+func TestContainersGetTimeToComeBack(t *testing.T) {
+	toplevel := hosttest.WriteSystem(t, "new")
+	for after, want := range map[time.Duration]verdict.Verdict{25 * time.Second: verdict.Switched, 50 * time.Second: verdict.Degraded} {
+		synctest.Test(t, func(t *testing.T) {
+			c := dockerHost(t, toplevel)
+			c.m.Docker.Restarted = func() { c.m.After(after, func() { c.m.Docker.Shop = "running" }) }
+			if r := c.deploy(nil); r.Verdict != want {
+				t.Errorf("back after %v: expected %s, got %s", after, want, gist(&r))
+			}
+			c.expectLoss(want == verdict.Degraded)
+		})
+	}
+}
+
+func TestHealthyHostsAreNotAskedForContainers(t *testing.T) {
+	toplevel := hosttest.WriteSystem(t, "new")
+	for _, shop := range []string{"", "stopped"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := dockerHost(t, toplevel)
+			c.m.Docker.Shop = shop
+			r := c.deploy(nil)
+			c.expectLoss(false)
+			if r.Verdict != verdict.Switched || c.m.Docker.Listings > 0 {
+				t.Errorf("%q: got %s after %d listings", shop, gist(&r), c.m.Docker.Listings)
+			}
+		})
+	}
+}
