@@ -35,7 +35,7 @@ func Files(project fs.FS) (map[string]string, error) {
 		}
 		files[name] = string(data)
 		if path.Ext(name) == ".md" {
-			files[name] = withoutDeadLinks(name, files[name], names)
+			files[name] = WithoutDeadLinks(name, files[name], names)
 		}
 	}
 	return files, nil
@@ -44,8 +44,8 @@ func Files(project fs.FS) (map[string]string, error) {
 // link matches a Markdown link to a file. Its groups are the text and the path.
 var link = regexp.MustCompile(`\[([^\]]+)\]\(([^):#\s]+)(?:#[^)\s]*)?\)`)
 
-// withoutDeadLinks replaces each link of a page that leads to none of the files with its path in the source.
-func withoutDeadLinks(page, text string, files []string) string {
+// WithoutDeadLinks replaces each link of a page that leads to none of the files with its path in the source.
+func WithoutDeadLinks(page, text string, files []string) string {
 	return link.ReplaceAllStringFunc(text, func(whole string) string {
 		part := link.FindStringSubmatch(whole)
 		words, target := part[1], path.Join(path.Dir(page), part[2])

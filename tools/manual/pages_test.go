@@ -11,7 +11,7 @@ func TestWithoutDeadLinks(t *testing.T) {
 		if want == "" {
 			want = text
 		}
-		if got := withoutDeadLinks("docs/install.md", text, []string{"docs/ssh.md", "README.md"}); got != want {
+		if got := WithoutDeadLinks("docs/install.md", text, []string{"docs/ssh.md", "README.md"}); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

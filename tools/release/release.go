@@ -15,6 +15,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path"
@@ -117,7 +118,7 @@ func (d Dist) shared(ctx context.Context) ([]File, error) {
 	for name, text := range pages {
 		files = append(files, File{Name: name, Mode: 0o644, Data: []byte(text)})
 	}
-	modules, err := d.tofuModules()
+	modules, err := d.tofuModules(slices.Collect(maps.Keys(pages)))
 	if err != nil {
 		return nil, err
 	}
@@ -142,7 +143,8 @@ func (d Dist) shared(ctx context.Context) ([]File, error) {
 }
 
 // tofuModules returns the files of the OpenTofu modules. The patterns leave out any state or provider that a trial has left there.
-func (d Dist) tofuModules() (files []File, err error) {
+// Their README keeps only its links to the given pages of the manual.
+func (d Dist) tofuModules(pages []string) (files []File, err error) {
 	source := os.DirFS(d.Source)
 	for _, pattern := range []string{"tofu/README.md", "tofu/*.tf", "tofu/flake/*.tf", "tofu/flake/*.sh"} {
 		names, _ := fs.Glob(source, pattern) // the patterns are valid
@@ -153,6 +155,9 @@ func (d Dist) tofuModules() (files []File, err error) {
 			data, err := fs.ReadFile(source, name)
 			if err != nil {
 				return nil, err
+			}
+			if path.Ext(name) == ".md" {
+				data = []byte(manual.WithoutDeadLinks(name, string(data), pages))
 			}
 			files = append(files, File{Name: name, Mode: 0o644, Data: data})
 		}

@@ -11,7 +11,9 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -262,6 +264,25 @@ func TestArchivesHaveTheWholeModules(t *testing.T) {
 		for _, name := range names {
 			if !slices.ContainsFunc(files, func(f File) bool { return f.Name == name && len(f.Data) > 0 }) {
 				t.Errorf("the archives lack %s", name)
+			}
+		}
+	}
+}
+
+func TestLinksInArchivesLeadToShippedFiles(t *testing.T) {
+	files, err := Dist{Source: "../.."}.shared(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	link := regexp.MustCompile(`\]\(([^):#\s]+)[#)]`)
+	for _, page := range files {
+		if path.Ext(page.Name) != ".md" {
+			continue
+		}
+		for _, match := range link.FindAllStringSubmatch(string(page.Data), -1) {
+			target := path.Join(path.Dir(page.Name), match[1])
+			if !slices.ContainsFunc(files, func(f File) bool { return f.Name == target }) {
+				t.Errorf("%s links to %s, which the archives lack", page.Name, target)
 			}
 		}
 	}
