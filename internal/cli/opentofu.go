@@ -53,6 +53,7 @@ func hintAtModule(p Process, err error) {
 	if hasResult && int(code) != verdict.ExitInterrupted && p.deployer().UnderOpenTofu() {
 		say(p.Stderr, "hint: with OpenTofu, flags go in the module's `flags`\n"+
 			"  Its inputs, such as `host` and `key`, win over the map and the environment.\n"+
-			"  Other deploy-ssh commands need those inputs too, and OpenTofu's folder.")
+			"  To run deploy-ssh by hand, start it in OpenTofu's folder, and pass the same\n"+
+			"  values in DEPLOY_SSH_OVERLAY.")
 	}
 }
