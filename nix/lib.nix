@@ -88,6 +88,9 @@ in
   #   postgresUpgrade { from = 17; to = 18; }
   inherit (import ./data) moveData postgresUpgrade;
 
+  # runDeployTest returns a NixOS test that deploys a node from its old system to its new one; see docs/testing.md.
+  runDeployTest = import ./deploytest;
+
   # The type of a field that takes a secret, `{ age = ./db.age; }`, and of one that takes a package.
   secret."$ref" = "#/$defs/source";
   package."$ref" = "#/$defs/program";

@@ -80,7 +80,7 @@ func testFlake(t *testing.T, n nixOf) {
 		"formatter": map[string]string{"x86_64-linux": "nixfmt-tree", "aarch64-linux": "nixfmt-tree", "aarch64-darwin": "nixfmt-tree"},
 		"overlays":  map[string]any{"default": map[string]string{"deploy-ssh": "ours"}},
 		"names": map[string][]string{
-			"lib": {"checks", "mkModule", "mkNodes", "moveData", "package", "postgresUpgrade", "secret", "types"}, "nixosModules": {"default", "secrets", "target"},
+			"lib": {"checks", "mkModule", "mkNodes", "moveData", "package", "postgresUpgrade", "runDeployTest", "secret", "types"}, "nixosModules": {"default", "secrets", "target"},
 			"flakeModules": {"default"}, "templates": {"default", "flake-parts"},
 		},
 	}

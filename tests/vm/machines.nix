@@ -10,17 +10,11 @@ let
   inherit (pkgs) lib;
   inherit (packages) deploy-ssh scenario;
 
-  # What all machines have. Nothing is to be fetched: there is no network to wait for.
-  common = {
-    imports = [ kind.machine ];
-    nix.settings = {
-      substituters = lib.mkForce [ ];
-      experimental-features = [
-        "nix-command"
-        "flakes"
-      ];
-    };
-  };
+  # What all machines have.
+  common.imports = [
+    kind.machine
+    ../../nix/deploytest/offline.nix
+  ];
 in
 {
   # A host that is deployed to. It has a store of its own.

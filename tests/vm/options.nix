@@ -57,5 +57,6 @@ in
   secrets = declared ../../nix/secrets.nix [
     "deploy-ssh"
   ];
+  test = declared ../../nix/deploytest/options.nix [ ];
   parts = declared ../../nix/flake-module.nix [ "deploy-ssh" ];
 }

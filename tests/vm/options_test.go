@@ -25,7 +25,7 @@ type option struct {
 
 const optionsHead = `# The flake's library and modules
 
-<!-- Made from nix/target.nix, nix/secrets.nix and nix/flake-module.nix by
+<!-- Made from nix/target.nix, nix/secrets.nix, nix/flake-module.nix and nix/deploytest/options.nix by
      go test ./tests/vm -run TestOptionsReference -update -->
 
 A node map is plain data, and needs none of this. With deploy-ssh [as an input](install.md#pin-deploy-ssh-in-your-flake), you also get:
@@ -36,6 +36,7 @@ A node map is plain data, and needs none of this. With deploy-ssh [as an input](
 	"| `checks = deploy-ssh.lib.checks self.nodes;` | makes `nix flake check` refuse a map that the program would refuse |\n" +
 	"| `lib.mkModule` | makes a [module](steps.md#modules) of steps, facts and secrets |\n" +
 	"| `lib.moveData`, `lib.postgresUpgrade` | modules that [move or upgrade the data](data.md) of a service |\n" +
+	"| `lib.runDeployTest` | a [NixOS test](testing.md) that deploys one of your nodes |\n" +
 	"| `lib.types { inherit lib; }` | option types for the [node map](reference/node-map.md): `nodeMap`, and for its parts `node`, `listedNode` (with `name`), `nodeWith` (with a module of yours), `mapDefaults`, `entry`, `shared`, `expect` and `environmentMap` |\n" +
 	"| `templates.default`, `templates.flake-parts` | flakes to [start from](first-deploy.md) |\n"
 
@@ -44,6 +45,7 @@ var sections = []struct{ key, text string }{
 	{"target", "\n## Hosts: `nixosModules.target`\n\nMakes [a user for deploys](becoming-root.md#a-user-for-deploys).\n"},
 	{"secrets", "\n## Hosts: `nixosModules.secrets`\n\nLets services [wait for their secrets](secrets.md#after-a-reboot).\n"},
 	{"parts", "\n## flake-parts: `flakeModules.default`\n\nBelow `deploy-ssh`, write the fields of the [node map](reference/node-map.md#the-map): `deploy-ssh.nodes.web.host = \"…\";`. Beside them:\n"},
+	{"test", "\n## Tests: `lib.runDeployTest`\n\nThe arguments of [a test that rehearses a deploy](testing.md).\n"},
 }
 
 // ofTheMap finds the options that are fields of the node map, which has a reference of its own.

@@ -13,16 +13,8 @@ _: {
       virtualisation.additionalPaths = config.system.build.stored;
     };
   target = {
-    virtualisation = {
-      useBootLoader = true;
-      useEFIBoot = true;
-      # The image has no room but for what is in it.
-      diskSize = 4096;
-      fileSystems."/".autoResize = true;
-    };
-    boot.growPartition = true;
-    boot.loader.systemd-boot.enable = true;
-    boot.loader.efi.canTouchEfiVariables = true;
+    imports = [ ../../nix/deploytest/disk.nix ];
+    virtualisation.diskSize = 4096;
   };
 
   # The card for network 1, by the MAC address that the driver gives it: its name depends on

@@ -136,10 +136,17 @@ let
         nodes ? { },
         containers ? { },
         requiredFeatures ? { },
+        node ? { },
         testScript,
       }:
       let
-        machines = kind: mapAttrs (node: module: (machine node all module).config) kind;
+        # What NixOS and the driver give every machine. All have one address here.
+        base = {
+          networking.primaryIPAddress = "192.168.1.2";
+          services.openssh.ports = lib.mkDefault [ 22 ];
+        };
+        arguments = all // node.specialArgs or { };
+        machines = mapAttrs (name: module: (machine name arguments { imports = [ base module ]; }).config);
         all = {
           nodes = machines nodes;
           containers = machines containers;
@@ -154,6 +161,7 @@ let
         requiredSystemFeatures = builtins.filter (feature: requiredFeatures.${feature}) (attrNames requiredFeatures);
       }
       // {
+        inherit (all) nodes;
         # Of the stand-in only: what the Go test looks at.
         testScript = script;
         machines = every;
@@ -177,6 +185,7 @@ let
     "openssl"
     "perl"
     "procps"
+    "python3"
     "shellcheck-minimal"
     "tmux"
     "util-linux"
