@@ -51,11 +51,24 @@ func TestTheGuideToDataWorksAsPasted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, example, _ := strings.Cut(string(guide), "```nix\n")
-	example, _, _ = strings.Cut(example, "```")
-	nodes := `({ ` + example + ` }.outputs { self = { }; nixpkgs = { }; deploy-ssh.lib = lib; }).nodes`
-	withSystems := `{ nodes = builtins.mapAttrs (_: node: node // { toplevel = abort "the system"; }) ` + nodes + `; }`
-	if problems := judged(t, []string{withSystems})[0]; len(problems) > 0 {
-		t.Error(problems)
+	const inputs = `{ self = { }; deploy-ssh.lib = lib;
+		nixpkgs.legacyPackages.x86_64-linux.postgresql_18.withPackages = _: system "postgresql"; }`
+	var examples, maps []string
+	for _, block := range strings.Split(string(guide), "```nix\n")[1:] {
+		example, _, _ := strings.Cut(block, "```")
+		if !strings.HasPrefix(example, "outputs = ") {
+			example = "outputs = { self, nixpkgs, deploy-ssh, ... }: {\n" + example + "};"
+		}
+		nodes := `({ ` + example + ` }.outputs ` + inputs + `).nodes`
+		examples = append(examples, example)
+		maps = append(maps, `{ nodes = builtins.mapAttrs (_: node: node // { toplevel = abort "the system"; }) `+nodes+`; }`)
+	}
+	if len(examples) == 0 {
+		t.Fatal("the guide has no examples")
+	}
+	for i, problems := range judged(t, maps) {
+		if len(problems) > 0 {
+			t.Errorf("%s\n%v", examples[i], problems)
+		}
 	}
 }

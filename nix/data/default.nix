@@ -119,7 +119,7 @@ let
         minimum = 11;
       };
       package = {
-        description = "the new PostgreSQL with your extensions, as \"\${pkgs.postgresql_18}\"; by default, the one that the new system runs";
+        description = "the new PostgreSQL with your extensions, as a string with its store path; by default, the one that the new system runs";
         type = "string";
         default = "";
       };
