@@ -5,9 +5,10 @@ import (
 	"cmp"
 	"context"
 	_ "embed"
-	"encoding/base64"
 	"errors"
+	"fmt"
 	"io"
+	"strings"
 
 	"github.com/klauspost/compress/gzip"
 
@@ -53,7 +54,22 @@ func selfUnpacking(script string) string {
 	w, _ := gzip.NewWriterLevel(&packed, gzip.BestCompression) // only an invalid level fails
 	_, _ = io.WriteString(w, script)                           // writing to a buffer can't fail
 	_ = w.Close()
-	return shell.Assign(shell.Vars{"_packed": base64.StdEncoding.EncodeToString(packed.Bytes())}) + shell.WithoutComments(unpackScript)
+	return shell.Assign(shell.Vars{"_packed": formatFor(packed.Bytes())}) + shell.WithoutComments(unpackScript)
+}
+
+// formatFor returns a format with which printf prints some bytes. It is about 7% longer than they are, where base64 would add a third.
+// Besides those that mean something to printf, it escapes NUL, the quote, and the two bytes that bash uses as marks. In a locale
+// with multibyte characters, a high byte at the end could swallow the closing quote.
+func formatFor(data []byte) string {
+	var format strings.Builder
+	for i, b := range data {
+		if strings.IndexByte("\\%\x00'\x01\x7f", b) >= 0 || i == len(data)-1 {
+			fmt.Fprintf(&format, `\%03o`, b)
+		} else {
+			format.WriteByte(b)
+		}
+	}
+	return format.String()
 }
 
 // unpackedOutput takes from a script's output the first byte, by which compress.sh says that the script begins.

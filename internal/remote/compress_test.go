@@ -3,9 +3,11 @@ package remote
 import (
 	"context"
 	"crypto/rand"
+	"encoding/base64"
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -107,12 +109,29 @@ func TestLostCompressedScriptIsNotRepeated(t *testing.T) {
 
 func TestIncompressibleScriptIsSentAsItIs(t *testing.T) {
 	t.Parallel()
-	text := ": "
-	for len(text) < 2*compressFrom {
-		text += rand.Text()
-	}
+	data := make([]byte, 2*compressFrom)
+	_, _ = rand.Read(data)
+	text := ": " + base64.StdEncoding.EncodeToString(data)
 	host := &distant{}
 	if err := over(t, host).Run(t.Context(), Script{Doing: "testing", Text: text}); err != nil || int(host.sent.Load()) < len(text) {
 		t.Errorf("got %v after %d bytes for a script of %d", err, host.sent.Load(), len(text))
+	}
+}
+
+func TestEveryByteSurvivesPrintf(t *testing.T) {
+	t.Parallel()
+	var data []byte
+	for pair := range 1 << 14 { // each byte is followed by digits, quotes and high bytes
+		data = append(data, byte(pair), byte(pair>>8*4+pair>>6&3))
+	}
+	for _, sh := range hostShells(t) {
+		for _, locale := range []string{"C", "C.UTF-8"} {
+			cmd := exec.CommandContext(t.Context(), sh)
+			cmd.Env = append(os.Environ(), "LC_ALL="+locale)
+			cmd.Stdin = strings.NewReader("printf '" + formatFor(data) + "'")
+			if out, err := cmd.Output(); err != nil || string(out) != string(data) {
+				t.Errorf("%s in the locale %s printed %d bytes that are not our %d: %v", sh, locale, len(out), len(data), err)
+			}
+		}
 	}
 }
