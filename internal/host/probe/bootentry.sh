@@ -12,9 +12,9 @@
 # entry was chosen for the next boot only, and "boot-variable NAME" which variable has chosen it.
 boot_entry() {
     local proof='' doubt='' reader folder entries
+    if lacks_boot_partition "$in_profile"; then say boot-unmounted "$unmounted" && return; fi
     find_loaders
     [ -n "$loader_places" ] || return 0
-    if lacks_boot_partition "$in_profile"; then say boot-unmounted "$unmounted" && return; fi
     # With mirrors the firmware may start any, so one that leads elsewhere decides.
     while IFS='|' read -r reader folder entries; do
         read_loader "$reader" "$root$folder" "$root$entries"
