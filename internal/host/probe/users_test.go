@@ -71,6 +71,7 @@ func TestWhichServicesOfUsersCount(t *testing.T) {
 		{name: "it has changed no user", prepare: annHas("Id=a" + fails), files: tree{note: ""}, want: noted},
 		{name: "after our reboot", prepare: annHas("Id=a"+fails, "Id=b"+fails), files: rebooted, want: counts + "; user-failed ~ann/b"},
 		{name: "a name that is no unit's", prepare: annHas("Id=a'b NRestarts=1")},
+		{name: "a manager without services", prepare: annHas("Id=init.scope ActiveState=active"), call: ask + "; ask_users started"},
 		{name: "no answer", prepare: func(h *machine) { annHas()(h); h.StandIn("setpriv", "exit 1") }, want: "inside ~ann unread"},
 	})
 }

@@ -20,11 +20,12 @@ has_just_crashed='[ -n "$(find "/run/user/$OWNER/systemd/units/invocation:$unit"
 #   broken    those that fail after a new start, and that come from the store. Without a note there are none
 #   crashing  those of them that may yet recover
 #   others    the other failing ones, as facts
+# It also asks about init.scope, so that a manager without any service, such as that of root, still gives an answer.
 user_services() {
-    exec_as_user "$4" "$5" --property=Id,ActiveState,Result,NRestarts,InvocationID,FragmentPath,SourcePath,TriggeredBy,PartOf,Slice,WantedBy show '*.service' |
+    exec_as_user "$4" "$5" --property=Id,ActiveState,Result,NRestarts,InvocationID,FragmentPath,SourcePath,TriggeredBy,PartOf,Slice,WantedBy show '*.service' init.scope |
         head -c 1000000 | WHICH=$1 NOTE=$2 NAME=$3 OWNER=$4 STORE=/nix/store CHECK=$has_just_crashed awk "$in_store$read_properties"'
         BEGIN { which = ENVIRON["WHICH"]; while ((getline lines < ENVIRON["NOTE"]) > 0) note = note "\n" lines "\n" }
-        is["Id"] !~ /^[-A-Za-z0-9:_.@\\]+$/ || length(is["Id"]) > 255 || failures >= 50 { next }
+        is["Id"] == "init.scope" || is["Id"] !~ /^[-A-Za-z0-9:_.@\\]+$/ || length(is["Id"]) > 255 || failures >= 50 { next }
         { unit = "~" ENVIRON["NAME"] "/" is["Id"]; run = unit " " is["InvocationID"] }
         is["Result"] == "success" && (is["NRestarts"] + 0 == 0 || system("exec 2>/dev/null; unit=\047" is["Id"] "\047; " ENVIRON["CHECK"])) {
             is_started = is["ActiveState"] ~ /^activ/ && !index(note, "\n" run "\n") && is["Id"] != "nixos-activation.service"
