@@ -145,7 +145,7 @@ func (a Activated) units(newly []string) Decision {
 		reasons = reasons.Add(a.said(slices.Concat(newly, damage.Stopped, damage.Unstarted, damage.Unreloaded, sockets))...)
 		recovered := len(s.Messages.RefusedJobs) > 0 && slices.ContainsFunc(after.Units, hasRecovered)
 		refused := slices.ContainsFunc(s.Messages.RefusedJobs, func(line string) bool { return slices.Contains(sockets, unitNotStarted(line)) })
-		explained := len(notes) > 0 || len(s.Messages.FailedUnits) > 0 || recovered || refused
+		explained := len(notes) > 0 || len(s.Messages.FailedUnits) > 0 || len(s.Messages.RemovedUsers) > 0 || recovered || refused
 		if len(reasons) == 0 && !explained {
 			reasons = append(reasons, message.Of(s.ending(), ", and nothing on the host explains it"))
 		}

@@ -90,6 +90,8 @@ type Messages struct {
 	// UserActivation are the users of "warning: user activation for NAME failed". NoManager are
 	// those whose own systemd does not run, so that there was nothing to activate.
 	UserActivation, NoManager []string
+	// RemovedUsers are those whose account is gone, although logind still lists them.
+	RemovedUsers []string
 	// UserErrors has the lines that may explain those failures, by user.
 	UserErrors map[string][]message.Quote
 	// Check is the pre-switch check that failed, as the log names it.

@@ -102,6 +102,7 @@ func TestActivationComparesUnits(t *testing.T) {
 		{name: "a user's systemd failed", s: ended("0"), after: failed("flaky.service", "user@1000.service"), want: Switched, note: "user@1000.service"},
 		{name: "a user's systemd failed during the switch", s: four(Messages{FailedUnits: []string{"user@1000.service"}}), after: failed("user@1000.service", "session-3.scope"), want: Switched, note: "session-3.scope"},
 		{name: "nothing to activate for a user", s: four(Messages{NoManager: []string{"alice"}}), want: Switched, note: "alice"},
+		{name: "a lingering user was removed", s: four(Messages{RemovedUsers: []string{"alice"}}), want: Switched},
 		{name: "a user's activation failed", s: four(Messages{NoManager: []string{"alice"}, UserActivation: []string{"bob"}}), want: Degraded, reason: "user activation failed for bob"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

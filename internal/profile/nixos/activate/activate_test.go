@@ -41,6 +41,7 @@ func TestLogMessages(t *testing.T) {
 			verdict.Messages{Inhibited: true, LastError: "dbus-implementation : dbus -> broker; other : a -> b"}},
 		{"a try that was done again", "warning: user activation for alice failed\ndeploy-ssh: only the activation of a user failed; trying once more in 12 s\nFailed to start a.service\n", verdict.Messages{RefusedJobs: []string{"Failed to start a.service"}}},
 		{"a user without a systemd", "warning: user activation for alice failed\nwarning: user activation for bob failed\ndeploy-ssh: no systemd of their own runs for user alice\n", verdict.Messages{UserActivation: []string{"bob"}, NoManager: []string{"alice"}}},
+		{"a removed user", "warning: user activation for alice failed\ndeploy-ssh: ignoring the removed user alice\n", verdict.Messages{UserActivation: []string{}, RemovedUsers: []string{"alice"}}},
 		{"a quoted warning is none", "echo warning: the following units failed: a.service\n", verdict.Messages{}},
 		{"binary", "\x1b[31m\xff\xfe\x00\nFailed to start a.service\n", verdict.Messages{RefusedJobs: []string{"Failed to start a.service"}}},
 	} {

@@ -231,6 +231,9 @@ const again = "; trying once more in "
 // noManager is how units.sh names a user for whom there was nothing to activate.
 const noManager = "deploy-ssh: no systemd of their own runs for user "
 
+// removedUser is how switch.sh names one whose account is gone.
+const removedUser = "deploy-ssh: ignoring the removed user "
+
 func (s *logScanner) take(line string) {
 	w := &s.messages
 	if strings.HasPrefix(line, "deploy-ssh: ") && strings.Contains(line, again) {
@@ -240,6 +243,11 @@ func (s *logScanner) take(line string) {
 	if user, ok := strings.CutPrefix(line, noManager); ok {
 		w.UserActivation = slices.DeleteFunc(w.UserActivation, func(name string) bool { return name == user })
 		w.NoManager = add(w.NoManager, user)
+		return
+	}
+	if user, ok := strings.CutPrefix(line, removedUser); ok {
+		w.UserActivation = slices.DeleteFunc(w.UserActivation, func(name string) bool { return name == user })
+		w.RemovedUsers = add(w.RemovedUsers, user)
 		return
 	}
 	if s.inhibitors {

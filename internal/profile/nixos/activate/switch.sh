@@ -43,14 +43,17 @@ switch_met_lock() { switch_said 'Could not acquire lock'; }
 # until the list is gone.
 reload_list_is_stale() { [ -s /run/nixos/reload-list ] && switch_said 'Error: Failed to get unit '; }
 
+# failed_users: prints the users whose activation has failed.
+failed_users() { switch_output | sed -n 's/^warning: user activation for \(.*\) failed$/\1/p'; }
+
 # user_left: whether the switch failed only because a user logged out meanwhile. After a user's last session, logind lists the user
 # for some seconds longer than the user's systemd runs, which gives status 4. If the user is gone between the list and the questions
 # about it, the switch stops half-way with status 1, and the next one finishes its work. See "Reload user units" in
-# switch-to-configuration-ng.
+# switch-to-configuration-ng. A lingering user whose account was removed stays in that list until the reboot, so no wait helps.
 user_left() {
     case $switch_status in
     1) switch_said 'Error: Failed to get GID for ' || switch_said 'Error: Failed to get runtime directory for ' ;;
-    4) switch_said 'warning: user activation for ' ;;
+    4) failed_users | while read -r user; do id -u -- "$user" 2>/dev/null; done | grep -q . ;;
     *) false ;;
     esac || return 1
     ! switch_said 'warning: the following units failed: ' && ! switch_said 'Failed to '
@@ -83,8 +86,10 @@ prepare_retry() {
 # name_users_without_systemd: names the users whose activation failed, and who have no systemd of their own running. For them there
 # was nothing to activate.
 name_users_without_systemd() {
-    switch_output | sed -n 's/^warning: user activation for \(.*\) failed$/\1/p' | while read -r user; do
-        case $(timeout 10 systemctl -P ActiveState show "user@$(id -u "$user").service") in
+    local uid
+    failed_users | while read -r user; do
+        uid=$(id -u -- "$user" 2>/dev/null) || { printf 'deploy-ssh: ignoring the removed user %s\n' "$user" && continue; }
+        case $(timeout 10 systemctl -P ActiveState show "user@$uid.service") in
         active | activating | reloading) ;;
         *) printf 'deploy-ssh: no systemd of their own runs for user %s\n' "$user" ;;
         esac
