@@ -52,7 +52,7 @@ var kinds = map[Kind]struct {
 	drift  bool
 	text   string
 }{
-	RunsNone:             {ActActivate, true, "runs no NixOS system"},
+	RunsNone:             {ActActivate, true, "has no /run/current-system"},
 	RunsAnother:          {ActActivate, true, "runs another system"},
 	SwitchUnfinished:     {ActActivate, true, "a switch was not finished"},
 	ActivationUnproven:   {ActActivate, true, "the last deploy has not succeeded"},

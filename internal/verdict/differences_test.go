@@ -32,7 +32,7 @@ func TestDifferences(t *testing.T) {
 		{"up to date", asWanted(), "[]", 0},
 		{"a container", asWanted(func(h *host.Host) { h.Loader, h.BootEntry, h.Container = "", "", "lxc" }), "[]", 0},
 		{"another system", asWanted(func(h *host.Host) { h.Running = "/old" }), "[runs another system]", 1},
-		{"no system", asWanted(func(h *host.Host) { h.Running = "" }), "[runs no NixOS system]", 1},
+		{"no system", asWanted(func(h *host.Host) { h.Running = "" }), "[has no /run/current-system]", 1},
 		{"a switch left work", asWanted(leftLists("start-list", "reload-list")), "[a switch was not finished (start-list, reload-list)]", 1},
 		{"a switch goes on", asWanted(func(h *host.Host) { h.LockHolder = "pid 1" }), "[a switch is under way]", 1},
 		{"a deploy goes on", asWanted(run("test", "running")), "[a switch is under way]", 1},

@@ -39,7 +39,7 @@ func TestDescribeDifference(t *testing.T) {
 	}{
 		{"another system", "/old", "/old", "grub", "/old", "", "", "runs /old, generation 7"},
 		{"half a switch", "/tried", "/old", "grub", "/old", "", "", "runs /tried, which is not generation 7"},
-		{"no system", "", "", "grub", "", "", "", "runs no NixOS system"},
+		{"no system", "", "", "grub", "", "", "", "has no /run/current-system"},
 		{"up to date", newSystem, newSystem, "grub", newSystem, "", "", "already runs and boots this system"},
 		{"up to date, in a container", newSystem, newSystem, "", "", "lxc", "", "already runs and boots this system"},
 		{"another profile", newSystem, "/old", "grub", "/old", "", "", "already runs this system, but boots another system"},

@@ -10,7 +10,7 @@ import (
 
 func TestInstallerIsNamedButNotRefused(t *testing.T) {
 	for _, isInstaller := range []bool{true, false} {
-		p := decide(Options{}, usable(func(h *host.Host) { h.RunsInstaller = isInstaller }))
+		p := decide(Options{}, usable(func(h *host.Host) { h.Running, h.RunsInstaller = "/old", isInstaller }))
 		if p.End != nil || strings.Contains(fmt.Sprint(p.Notes.Whole()), "nixos-anywhere") != isInstaller {
 			t.Errorf("installer: %v; the plan ends with %v, and notes %v", isInstaller, p.End, p.Notes.Whole())
 		}

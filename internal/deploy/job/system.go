@@ -57,6 +57,9 @@ func (p *Plan) unswitchable() string {
 	if h.Running == p.ToRun() {
 		return ""
 	}
+	if h.Running == "" { // switch-to-configuration reads the init interface there, and takes a missing one for another
+		return "the host has no /run/current-system, without which it can't switch; a reboot makes that link again"
+	}
 	if p.Rollback != nil {
 		wanted = verdict.Compatibility{Interface: h.ChosenInterface, Inhibitors: h.ChosenInhibitors}
 	}

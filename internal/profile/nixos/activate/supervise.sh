@@ -131,6 +131,7 @@ report_host() {
     case $kept in
     *"${newline}observed yes$newline"*)
         for link in running:/run/current-system profile:/nix/var/nix/profiles/system; do
+            [ -e "${link#*:}" ] || continue
             resolve_system "${link#*:}"
             now_at="${link%%:*} $resolved"
             case $kept in *"$newline$now_at$newline"*) ;; *) say since "$now_at" ;; esac
