@@ -33,6 +33,9 @@ const (
 	UnitsFolder = "etc/systemd/system/"
 	Fstab       = "etc/fstab"
 	Activate    = "activate"
+	// Crypttab and ZramGenerator are the settings of systemd's generators.
+	Crypttab      = "etc/crypttab"
+	ZramGenerator = "etc/systemd/zram-generator.conf"
 	// AccountsFile has the users and groups, which the activation script or userborn's unit refers to.
 	AccountsFile = "users-groups.json"
 	// SopsManifest is the one that the activation script refers to.
@@ -51,7 +54,7 @@ type Reader struct {
 
 // NewReader returns one that has read nothing yet.
 func NewReader(wanted Wanted) *Reader {
-	wanted.Files = lists.Union(wanted.Files, []string{UnitsFolder, userUnitsFolder, quadletFolder, tmpfilesFolder, Fstab, Activate, VersionFile, OSRelease})
+	wanted.Files = lists.Union(wanted.Files, []string{UnitsFolder, userUnitsFolder, quadletFolder, tmpfilesFolder, Fstab, Crypttab, ZramGenerator, Activate, VersionFile, OSRelease})
 	wanted.Units = append([]string{"userborn.service"}, wanted.Units...)
 	return &Reader{Systems: map[string]*System{}, wanted: wanted, cache: files.NewCache()}
 }
@@ -187,8 +190,9 @@ func (b batch) parse(s *System, parts []part) {
 		}
 	}
 	s.Units, s.UserUnits = units.NewFolder(folders[UnitsFolder]), units.NewFolder(folders[userUnitsFolder])
+	s.Quadlets = units.NewFolder(folders[quadletFolder])
 	s.Mounts = parseMounts(s.Files[Fstab], s.Units)
-	s.own = slices.Concat(s.servicesIn(s.Units, false), s.servicesIn(s.UserUnits, true), s.servicesIn(units.NewFolder(folders[quadletFolder]), false))
+	s.own = slices.Concat(s.servicesIn(s.Units, false), s.servicesIn(s.UserUnits, true), s.servicesIn(s.Quadlets, false))
 	for name := range s.Units {
 		if text := s.Units.Text(name); text != "" && MatchesAny(b.wanted.Units, name) {
 			s.Files[UnitsFolder+name] = text

@@ -19,6 +19,8 @@ type System struct {
 	// Store is the one that it was read from.
 	Store            Store
 	Units, UserUnits units.Folder
+	// Quadlets are the files in /etc/containers/systemd, of which podman's generator makes units.
+	Quadlets units.Folder
 	// Services has those of the host, of its users and of its containers, by [Service.Name].
 	Services map[string]*Service
 	Mounts   Mounts

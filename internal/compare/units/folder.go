@@ -21,6 +21,8 @@ type Unit struct {
 	DropIns string
 	// Wants and Requires list the links in its folders NAME.wants or NAME.upholds, and NAME.requires, with spaces between them.
 	Wants, Requires string
+	// Upholds are those of Wants that are in NAME.upholds.
+	Upholds string
 }
 
 // NewFolder takes files by their relative names, such as sshd.service.d/overrides.conf.
@@ -37,8 +39,11 @@ func NewFolder(files map[string]File) Folder {
 		name := strings.TrimSuffix(subfolder, kind)
 		u := cmp.Or(f[name], Unit{NoFile: !f.has(name)})
 		switch {
-		case kind == ".wants" || kind == ".upholds":
+		case kind == ".wants":
 			u.Wants += entry + " "
+		case kind == ".upholds":
+			u.Wants += entry + " "
+			u.Upholds += entry + " "
 		case kind == ".requires":
 			u.Requires += entry + " "
 		case kind == ".d" && path.Ext(entry) == ".conf" && !file.Masked:
@@ -122,11 +127,4 @@ func (f Folder) dependencies(unit, links string, keys ...string) []string {
 	all := append(d.words("Unit", keys...), strings.Fields(links)...)
 	// A name with a specifier, such as %i, is not that of a unit.
 	return slices.DeleteFunc(lists.Map(all, f.RealName), func(name string) bool { return strings.Contains(name, "%") })
-}
-
-// pulledIn returns all units that systemd starts with these.
-func (f Folder) pulledIn(started set) set {
-	return lists.Set(lists.Reach(started.without(), func(unit string) []string {
-		return f.dependencies(unit, f[unit].Wants+f[unit].Requires, "Wants", "Requires", "BindsTo", "Upholds")
-	}))
 }

@@ -76,6 +76,8 @@ type Prediction struct {
 	OnDemand []string `json:"onDemand,omitempty"`
 	// Wanted don't run now and are pulled in by what the switch starts: new, changed, failed and stopped units.
 	Wanted []string `json:"wanted,omitempty"`
+	// Unstarted are new units that stay down, because only a service that keeps running wants them. A plan has a warning about them.
+	Unstarted []string `json:"-"`
 	// Dependents are stopped or restarted by systemd, because they require one of Stop or Restart, or are part of it.
 	Dependents []string `json:"dependents,omitempty"`
 	// StayDown are those of Dependents that nothing starts again.
@@ -132,6 +134,7 @@ func Predict(before, after System, h Host) Prediction {
 		Wanted:     p.wanted(before.Fstab, after.Fstab).without(p.start, p.restart),
 		Dependents: p.dependents(append(p.stop.without(), p.restart.without()...)).without(p.stop, p.restart),
 	}
+	out.Unstarted = p.unstarted(out.Wanted)
 	out.StayDown = p.stayDown(out.Dependents)
 	out.Moved = p.movedSockets(out)
 	out.Stale = p.stale(out, after)
@@ -249,9 +252,10 @@ func (p *predictor) stopAndStart(unit, file string, is definition) {
 // wanted returns the units that starting the targets and services brings up. It leaves out the unchanged jobs that every switch
 // runs again, and units whose conditions may fail.
 func (p *predictor) wanted(oldFstab, newFstab map[string]Mount) set {
-	started := lists.Set(append(p.start.without(), p.restart.without()...))
-	old, all := p.before.pulledIn(started), newMounts(oldFstab, newFstab)
-	for unit := range p.after.pulledIn(started) {
+	started := lists.Set(slices.Concat(p.start.without(), p.restart.without(), p.dependents(p.restart.without()).without()))
+	keepsRunning := p.keepsRunning()
+	old, all := p.before.pulledIn(started, keepsRunning), newMounts(oldFstab, newFstab)
+	for unit := range p.after.pulledIn(started, keepsRunning) {
 		state := p.host.States[unit]
 		if (state != "" && state != "failed") || path.Ext(unit) == ".target" || !p.after.defines(p.after.fileOf(unit)) {
 			continue
@@ -284,6 +288,6 @@ func (p *predictor) dependents(of []string) set {
 
 // stayDown returns the dependents that are stopped, and that no started unit pulls in again.
 func (p *predictor) stayDown(dependents []string) []string {
-	stopped, started := p.dependents(p.stop.without()), p.after.pulledIn(p.start)
+	stopped, started := p.dependents(p.stop.without()), p.after.pulledIn(p.start, p.keepsRunning())
 	return lists.Filter(dependents, func(unit string) bool { return stopped[unit] && !started[unit] })
 }
