@@ -87,6 +87,7 @@ func (w *Worker) findDangers(ctx context.Context, copied bool) (found record.Ins
 		found = w.inspect(ctx, found.Moves, how)
 	}
 	w.checkNameAddresses(ctx, &found)
+	found.Effects = w.foreseeEffects(ctx)
 	found.OwnService = w.inspectOwnService(ctx, how.limit)
 	return w.Record.AroundSteps(found), ctx.Err() == nil // the next phase reports an interrupt
 }

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
@@ -166,7 +167,9 @@ func (w *Worker) switchSystem(ctx context.Context) {
 
 func (w *Worker) restartUnits(ctx context.Context) {
 	decidesActivation := len(w.Record.System().SecondStarts()) > 0
+	began := time.Now()
 	w.secrets.Restart(ctx)
+	w.system.CheckRestarts(ctx, began)
 	if decidesActivation {
 		w.system.Accept(ctx)
 	}

@@ -42,6 +42,9 @@ func (w *Worker) diagnose(ctx context.Context) {
 		}
 		w.Record.Add(record.Diagnosed{Cause: kind})
 	}
+	if units := w.Record.Outcome().UnstartedAtBoot(); len(units) > 0 && w.Session.Alive() {
+		w.Record.Add(record.CyclesSeen(diagnosis.Cycles(units, ask(diagnosis.CyclesScript))))
+	}
 	if old, units := w.Record.Outcome().MayBeEdited(); len(units) > 0 && w.Session.Alive() {
 		w.Record.Add(record.Edited(strings.Fields(ask(editedScript(old, w.Record.Plan().ToRun(), units)))))
 	}

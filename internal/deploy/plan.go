@@ -144,6 +144,7 @@ func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 	p.RemovedGenerations = plan.Surplus(cmp.Or(p.NextGeneration, math.MaxInt)) // a system that is not built gets a new generation
 	p.Warnings = p.Warnings.Add(plan.UnknownBootRoom())
 	plan.DescribeReboot(p)
+	w.foreseeEndedJobs(ctx, p)
 	var err error
 	switch {
 	case !o.DryActivate || !plan.Activates || !plan.SystemDue:
@@ -195,6 +196,7 @@ func (w Planner) planDangers(ctx context.Context, p *report.Planned) {
 		w.Record.Add(found)
 		p.Dangers, p.Warnings = w.Record.Dangers(), append(p.Warnings, w.Record.Notes()[earlier:]...)
 		p.Alerts = append(p.Alerts, w.Record.Alerts()...)
+		p.Warnings = p.Warnings.Add(found.Effects.Notes()...)
 		p.AwaitsSteps = len(w.Record.PendingDangers()) > 0 && w.Record.End() == nil && w.Record.Plan().Settings.RefusesDangers()
 	}
 }

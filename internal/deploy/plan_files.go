@@ -82,6 +82,7 @@ func (w Planner) compareSystems(ctx context.Context, p *report.Planned, before, 
 	if err == nil {
 		state.ToRestart = w.Record.Plan().StaleToRestart
 		p.Predicted = new(comparison.Predict(state))
+		foreseeUnstarted(p)
 		w.foreseeGuests(ctx, p)
 	} else if !w.lost(ctx, err) {
 		p.Predicted = &units.Prediction{Unknown: []string{"could not find out which units run"}}

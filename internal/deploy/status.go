@@ -53,6 +53,9 @@ func (w Visit) Status(ctx context.Context) func() report.Status {
 
 // examine takes the readings that follow the probe. Each may depend on those before it.
 func (w Visit) examine(ctx context.Context, r *status.Readings, node nodemap.Node) {
+	if w.system != nil {
+		w.system.RecheckReloads(ctx)
+	}
 	r.Plan = w.Record.Plan()
 	r.SecretsUnread = w.tools.Vault.Lacks(node.Sources())
 	r.KnowsAllSecrets = w.knowsAllSecrets(r.Plan.Host)

@@ -223,6 +223,9 @@ type Host struct {
 	Guests guests.Reading `json:"-"`
 	// ClosedPorts are read only after an activation.
 	ClosedPorts []ClosedPort `json:"-"`
+	// JournalHasNews says that the journal of an activation is worth reading. RefusedReloads are those that nginx has logged there.
+	JournalHasNews bool         `json:"-"`
+	RefusedReloads []LoggedLine `json:"-"`
 
 	// UnitsUnread is why the failed units could not be listed; empty when they were.
 	UnitsUnread string `json:"unitsError,omitempty"`

@@ -59,6 +59,8 @@ type Damage struct {
 	Stopped, Unstarted []string
 	// Unreloaded units are active, but their reload has failed.
 	Unreloaded []string
+	// Refused units run an nginx that has refused a reload, although systemd has seen no failure.
+	Refused []string
 	// Ended units had a process before the activation, were restarted, and ended by themselves.
 	Ended []string
 	// Deaf sockets are active and don't listen on their present addresses.
@@ -129,6 +131,7 @@ func DamageOf(h host.Host) Damage {
 	}
 	damage := compare(h.Units.Before(), h.Units)
 	damage.Deaf = h.Units.Names(func(u host.Unit) bool { return u.Deaf })
+	damage.Refused = lists.Union(lists.Map(h.RefusedReloads, func(logged host.LoggedLine) string { return logged.Unit }))
 	return damage
 }
 
@@ -138,7 +141,7 @@ func (d Damage) without(ignored func(string) bool) Damage {
 	return Damage{
 		Stopped: lists.Filter(d.Stopped, counts), Unstarted: lists.Filter(d.Unstarted, counts), Unreloaded: lists.Filter(d.Unreloaded, counts),
 		Ended: lists.Filter(d.Ended, counts), Deaf: lists.Filter(d.Deaf, counts), Waiting: lists.Filter(d.Waiting, counts),
-		Booting: lists.Filter(d.Booting, counts), Before: lists.Filter(d.Before, counts),
+		Booting: lists.Filter(d.Booting, counts), Before: lists.Filter(d.Before, counts), Refused: lists.Filter(d.Refused, counts),
 	}
 }
 
@@ -147,7 +150,7 @@ const Unbooted = "the boot has not finished; still waiting: "
 
 // Units names the damaged units, without those that only wait for the boot.
 func (d Damage) Units() []string {
-	return slices.Concat(d.Stopped, d.Unstarted, d.Unreloaded, d.Ended, d.Deaf)
+	return slices.Concat(d.Stopped, d.Unstarted, d.Unreloaded, d.Refused, d.Ended, d.Deaf)
 }
 
 // Reasons says it in words that stay true after a rollback.
@@ -157,6 +160,7 @@ func (d Damage) Reasons() []string {
 		named("did not start: ", d.Unstarted),
 		named(Unbooted, d.Waiting),
 		named("could not be reloaded: ", d.Unreloaded),
+		named("refused its reload, and needs a restart to use new settings: ", d.Refused),
 		named("was running, but exited after its restart: ", d.Ended),
 		named("does not listen on its new addresses until it and its service are restarted: ", d.Deaf),
 	)

@@ -26,6 +26,7 @@ var byTheClock = map[string]string{
 	"profile/nixos/activate/nologin.sh": "since=$(($(date +%s)", // for journalctl too
 	"host/probe/asktimer.sh":            "ended - $(date +%s)",  // only an estimate in status depends on it
 	"deploy/trouble.sh":                 "now=$(date +%s)",      // compared with the times in the journal
+	"host/probe/askjournal.sh":          "$(date +%s",           // compared with the times in the journal
 	"host/probe/restarts.sh":            "-mmin -0.2",
 	"host/probe/inputs.sh":              "-printf", // only its file time says when a service has started; nothing waits by it
 	"host/probe/noteinputs.sh":          "-printf", // or when a link has moved

@@ -125,6 +125,10 @@ func (m *Node) understand(script remotetest.Script, f *factLines, status *int, o
 	switch script.Programs[0] {
 	case ActivateScripts + "nologin.sh", "deploy/edited.sh", "deploy/trouble.sh", ProbeScripts + "unstarted.sh":
 		return "", func() {}
+	case ProbeScripts + "runningjobs.sh", "verdict/diagnosis/cycles.sh":
+		return "", func() {}
+	case ProbeScripts + "askjournal.sh":
+		return "", func() { m.sayJournal(f) }
 	case ActivateScripts + "give.sh":
 		return "guard", func() { f.WriteString(m.give(vars) + "\n") }
 	case ActivateScripts + "order.sh":

@@ -98,7 +98,11 @@ func (e NotRebooted) assess(r *Record) finding {
 }
 
 // AboutToReboot is the last reading before our reboot.
-type AboutToReboot struct{ Host host.Host }
+type AboutToReboot struct {
+	Host host.Host
+	// Jobs are those of timers that still run.
+	Jobs []string
+}
 
 func (e AboutToReboot) assess(r *Record) (f finding) {
 	expected := r.plan.ToBoot()

@@ -28,6 +28,7 @@ type Inspection struct {
 	// Failure is why the search has not finished; empty if it has.
 	Failure    string
 	OwnService OwnService
+	Effects    Effects
 }
 
 func (e Inspection) assess(r *Record) finding {

@@ -62,6 +62,7 @@ func Judge(r *Record, call advice.Call) report.Result {
 	c.PendingKernel = happened[Activated](r) && !happened[Down](r) && verdict.HasKernelParts(now.NeedsReboot) && len(unreloaded) == 0
 	c.CheckFailed = r.Outcome().checkFailed() || d.Cause.Kind == cause.Unwell
 	c.OnlyReloads = len(d.Units) > 0 && slices.Equal(d.Units, unreloaded)
+	c.RefusedReloads = lists.Filter(verdict.DamageOf(now).Refused, func(unit string) bool { return slices.Contains(d.Units, unit) })
 	c.OnDeployer = p.OnDeployer()
 	c.NoTimer = happened[Activated](r) && p.Settings.ConfirmTime() == 0
 	result.Rollback, c.Rollback = p.Rollback != nil, p.Rollback != nil
@@ -97,11 +98,12 @@ func Judge(r *Record, call advice.Call) report.Result {
 	row, advised := d.Verdict.Row(), advice.For(c)
 	result.Verdict, result.Class, result.HostChanged = row.Verdict, row.Class, r.Outcome().hostChanged(row)
 	lockOut, _ := last[LockOutSeen](r)
-	result.Reason = message.Join("\n", slices.Concat(diagnosed.Journal.Notes(), message.Notes{advised.Reason, lockOut.text()}, message.Each(r.Outcome().likelyCauses()...))...)
+	result.Reason = message.Join("\n", slices.Concat(diagnosed.Journal.Notes(), message.List(lastOrZero[CyclesSeen](r)).Notes(), message.Notes{advised.Reason, lockOut.text()}, message.Each(r.Outcome().likelyCauses()...))...)
 	result.Dangers = r.Dangers()
 	result.Notes = result.Notes.Add(r.Alerts()...)
 	result.Meaning, result.Next, result.Commands = advised.Meaning, advised.Next, advised.Commands
 	r.System().nameStopped(&result, c)
+	r.System().nameEffects(&result, c)
 	r.Outcome().tellAboutData(&result, c)
 	r.System().nameLeftovers(&result, c)
 	result.Messages = message.In(append(message.Notes{result.Reason}, result.Notes...)...)

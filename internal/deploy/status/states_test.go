@@ -51,6 +51,8 @@ func TestWhatCountsAsRepaired(t *testing.T) {
 		{"a check passes", all(stepFailed, beside(drift.Item{Step: "healthy", State: drift.Same})), report.Broken, []string{"working again: healthy", deploy + "\n" + rollback}},
 		{"a step without a check", stepFailed, report.Broken, []string{"!working again", rollback + "\n" + deploy}},
 		{"somebody has stopped the service", all(failedDeploy, units(host.Unit{Name: app, Active: "inactive"})), report.Broken, []string{"!working again"}},
+		{"it still refuses its reload", all(failedDeploy, func(_ *Readings, h *host.Host) { h.Compared, h.RefusedReloads = true, []host.LoggedLine{{Unit: app}} }),
+			report.Broken, []string{"!working again", "refused its reload", "systemctl restart app.service"}},
 		{"it is ignored by now", all(failedDeploy, fails(app), ignored), report.Broken, []string{"!working again"}},
 		{"it is between two crashes", all(failedDeploy, crashes(app)), report.Broken, []string{"!working again", "!" + deploy}},
 		{"the flake is ahead", all(failedDeploy, changedFlake), report.Broken, []string{plan + "\n" + rollback}},

@@ -75,6 +75,9 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 	if e.Return == nil && s.Session.Alive() {
 		s.AwaitGuests(ctx, &e.Run.Host.Guests, p.GuestsPatience())
 	}
+	if e.Return == nil && (e.Login == nil || *e.Login == record.Login{}) {
+		s.checkJournal(ctx, r, from, &e.Run)
+	}
 	goesOn := s.Record.Add(e)
 	if goesOn {
 		s.Accept(ctx)
@@ -224,6 +227,7 @@ func (s *System) RollBack(ctx context.Context, why message.Text) {
 	r.Settle, r.Limit, r.NoCheck = p.Settings.SettleTime(), p.SwitchLimit(), true
 	r.FreshBaseline, r.Retracts = !verdict.Unproven(now), true
 	back := record.WentBack{ID: r.ID, Why: why, Run: s.supervise(ctx, r)}
+	s.checkJournal(ctx, r, now, &back.Run)
 	proves := back.Proves(s.Record)
 	if s.Record.Add(back); proves {
 		s.Note("the next deploy activates again, because the host could not record that its rollback succeeded", activate.Accept(ctx, s.Session.Remote, r))

@@ -40,7 +40,7 @@ func (s *System) Reboot(ctx context.Context) {
 		s.Record.Add(record.NotRebooted{Unread: s.Fail(ctx, err)})
 		return
 	}
-	if !s.Record.Add(record.AboutToReboot{Host: before}) {
+	if !s.Record.Add(record.AboutToReboot{Host: before, Jobs: s.RunningJobs(ctx)}) {
 		return
 	}
 	r := reboot{from: before, baseline: baseline, limit: p.RebootLimit(), into: []string{p.ToBoot()}, timer: p.Trial.Timer}

@@ -37,6 +37,8 @@ type Case struct {
 	Edited []string
 	// OnlyReloads says that all the failed units run, but could not be reloaded.
 	OnlyReloads bool
+	// RefusedReloads are those of the failed units that only a restart gives their new settings.
+	RefusedReloads []string
 	// FailedDowngrades are those after which units have failed, in this run or in the failed ones right before it.
 	FailedDowngrades []string
 	// Losses are the dangers that would refuse a rollback to Back.
@@ -155,6 +157,7 @@ func For(c Case) Advice {
 	if c.CheckFailed && len(c.Units) == 0 && !c.Rollback {
 		a.add(c, serviceOutput)
 	}
+	a.Commands = append(a.Commands, Restart(c, c.RefusedReloads)...)
 	a.add(c, r.commands...)
 	if c.PendingKernel && isAboutUnits && len(c.FailedDowngrades) == 0 {
 		a.suggestKernel(c)

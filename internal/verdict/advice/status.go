@@ -93,6 +93,7 @@ func ForBroken(c Case, b Broken) Advice {
 	a := Advice{Next: r.next}
 	if len(c.Units) > 0 {
 		a.add(c, journal, restartDeaf)
+		a.Commands = append(a.Commands, Restart(c, b.Damage.Refused)...)
 	} else if b.CheckFails {
 		a.add(c, serviceOutput)
 	}

@@ -150,6 +150,7 @@ const (
 	UnknownMachine // nothing shows that a host is its node's, so it gets no flake
 	BootedAnother  // after our own reboot
 	StoppedGuests  // containers or guests have not come back after a restart of their engine
+	RefusedReload  // nginx has refused a reload, and nothing else is wrong
 	NoBootPartition
 	LoaderNotInstalled
 	NoEFIVariable // the firmware has refused the loader's entry

@@ -1,6 +1,6 @@
 # Follows a run to its end, waits until the host has come to rest, and reports it.
 #
-# uses: cleanup.sh log.sh sshd.sh
+# uses: cleanup.sh log.sh sshd.sh host/probe/journalnews.sh
 # uses: host/probe/clock.sh host/probe/lock.sh host/probe/observe.sh host/probe/say.sh host/probe/steady.sh
 # uses: host/probe/systems.sh host/probe/units.sh host/probe/failures.sh host/probe/started.sh
 # uses: host/probe/ports.sh host/probe/stale.sh host/probe/secondstart.sh host/probe/guests.sh
@@ -150,6 +150,7 @@ report_host() {
         say_sshd "$name"
         [ "$name" != test ] || say_closed_ports "$dir/ports"
         case $name in test | back) say_stale ;; esac
+        if [ "$name" = test ]; then say_journal_news "$dir/test.began" & fi # observe waits for it
         observe "$to_boot"
         ;;
     esac

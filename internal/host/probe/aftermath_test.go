@@ -1,0 +1,66 @@
+package probe
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host/journal"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
+)
+
+func TestJournalNews(t *testing.T) {
+	const news = "journal-news yes"
+	check(t, "journalnews.sh", example{files: tree{"/run/began": ""}, call: "say_journal_news /run/began"}, []example{
+		{name: "an ordinary switch", prepare: withJournal("PRIORITY=6\nMESSAGE=Reloaded nginx.service.")},
+		{name: "nginx", prepare: withJournal("MESSAGE=2027/01/08 [emerg] 5#5: no"), want: news},
+		{name: "syslog", prepare: withJournal("PRIORITY=0\nMESSAGE=no server"), want: news},
+		{name: "killed", prepare: withJournal("MESSAGE=a.service: State stop-sigterm timed out. Killing."), want: news},
+		{name: "left", prepare: withJournal("MESSAGE=a.service: Unit process 7 (a) remains running after unit stopped."), want: news},
+		{name: "no journal"},
+	})
+}
+
+func TestJournalOfADeploy(t *testing.T) {
+	const (
+		stopping = `{"__REALTIME_TIMESTAMP":"9000000000000000","_PID":"1","UNIT":"a.service","JOB_TYPE":"stop"}`
+		killing  = `{"__REALTIME_TIMESTAMP":"9000000000000001","_PID":"1","UNIT":"a.service","MESSAGE":"Stopping timed out. Killing."}`
+	)
+	for name, c := range map[string]struct {
+		script  string
+		queries int
+	}{
+		"an activation": {JournalOfActivation("new", nil), 1},
+		"a retry":       {JournalOfActivation("new", []string{"old", "gone"}), 2},
+		"our restarts":  {RecentJournal(time.Minute), 1},
+	} {
+		scripttest.Each(t, name, func(t *testing.T, h *machine) {
+			h.Remove("/proc/self")
+			h.Put(tree{
+				"/run/deploy-ssh/new/test.began": "", "/run/deploy-ssh/old/test.began": "",
+				"/proc/self/stat": "9 (cat)" + strings.Repeat(" 0", 20) + "\n", "/proc/5/stat": "5 (nginx) S 1\n", "/proc/6/stat": "6 (sshd) S 1\n",
+			})
+			h.StandIn("date", "echo 2000")
+			h.Answer("journalctl", "--sync", ":", "*--output=json --since=@*", scripttest.Print(killing, `{"_PID":"7","MESSAGE":"a visitor"}`, stopping))
+			answer := h.Output(c.script)
+			reading, err := journal.Parse(answer)
+			if err != nil || len(reading.Killed()) != 1 || strings.Count(answer, killing) != c.queries {
+				t.Errorf("%v in %s", err, answer)
+			}
+			if strings.Contains(answer, "visitor") || strings.Contains(answer, "sshd") || !strings.Contains(answer, "nginx 5 (nginx)") {
+				t.Errorf("the wrong lines are in %s", answer)
+			}
+		})
+	}
+}
+
+func TestTimerJobsAreDescribed(t *testing.T) {
+	for started, want := range map[string]string{"a.service": "Id=a.service\n", "": ""} {
+		scripttest.Each(t, "timers of "+started, func(t *testing.T, h *machine) {
+			h.Answer("systemctl", "-P Unit show *.timer", "echo "+started, "--property=* show -- a.service", "echo Id=a.service")
+			if got := h.Output(TimerJobs()); got != want {
+				t.Errorf("got %q", got)
+			}
+		})
+	}
+}
