@@ -65,9 +65,10 @@ func (s *System) RecheckReloads(ctx context.Context) {
 	}
 }
 
-// CheckRestarts notes the stops that were not clean, among our own restarts since a time. It makes no new connection.
+// CheckRestarts notes the stops that were not clean, among our own restarts since a time. It makes no new connection, and
+// keeps no failure waiting for its rollback.
 func (s *System) CheckRestarts(ctx context.Context, since time.Time) {
-	if !s.Record.System().HasRestartedUnits() || !s.Session.Alive() {
+	if !s.Record.System().HasRestartedUnits() || s.Record.End() != nil || !s.Session.Alive() {
 		return
 	}
 	if reading, err := s.readJournal(ctx, probe.RecentJournal(time.Since(since)+time.Second), noteLimit); err == nil {
