@@ -3,14 +3,12 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -36,12 +34,7 @@ space that Nix has reserved for that.`,
 		Args: refAndNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f.takeArguments(cmd, args)
-			f.accept = func(m nodemap.Map) error {
-				if len(f.on) == 0 && !f.nodes.All && !f.nodes.ThisMachine {
-					return usageError{fmt.Errorf("name the nodes that you want, or pass --all\n  --all means: %s", report.Some(nodemap.Names(m.Nodes)))}
-				}
-				return nil
-			}
+			f.accept = f.requireSelection
 			return f.gc(cmd.Context(), p, o)
 		},
 	}

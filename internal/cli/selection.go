@@ -12,6 +12,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
 )
 
@@ -26,6 +27,14 @@ func (f *mapFlags) selection(ctx context.Context, p Process) (pipeline.Selection
 	s.SkipOffline = ifGiven(f.given("skip-offline"), f.skipOffline)
 	err := f.addSelectors(ctx, p, &s)
 	return s, err
+}
+
+// requireSelection refuses a command that names no nodes, whatever the map says.
+func (f *mapFlags) requireSelection(m nodemap.Map) error {
+	if len(f.on) == 0 && !f.nodes.All && !f.nodes.ThisMachine {
+		return usageError{fmt.Errorf("name the nodes that you want, or pass --all\n  --all means: %s", report.Some(nodemap.Names(m.Nodes)))}
+	}
+	return nil
 }
 
 // addSelectors converts --on and --exclude to selectors.

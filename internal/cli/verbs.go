@@ -58,6 +58,7 @@ func verbs() []verb {
 			"undo": "try deploy-ssh rollback NODE", "revert": "try deploy-ssh rollback NODE",
 			"unlock": unlocks, "force-unlock": unlocks,
 		}},
+		{"freeze", newFreeze, deployGroup, contactsHosts, map[string]string{"unfreeze": "try deploy-ssh freeze --lift NODE"}},
 		{"secrets", newSecrets, deployGroup, 0, map[string]string{"keys": "try deploy-ssh secrets"}},
 		{"gc", newGC, deployGroup, contactsHosts, map[string]string{"clean": "try deploy-ssh gc NODE", "prune": "try deploy-ssh gc NODE"}},
 

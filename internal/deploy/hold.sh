@@ -1,11 +1,12 @@
 # Functions for the scripts of a deploy that holds its host, or is about to. Other scripts lack them, so a script calls
 # ${hold_id:+hold}, which is no command there.
-# uses: host/probe/clock.sh host/probe/holdfile.sh
+# uses: host/probe/clock.sh host/probe/holdfile.sh host/probe/freezefile.sh
 # input: hold_id hold_who - the deploy, and what the host tells others about it
 # input: hold_after - how "ID UNTIL." begins for the deploy that this one may follow
 # input: hold_lease - how many seconds a hold lasts without a renewal
 # input: hold_reboot - how many seconds a reboot may take
 # input: hold_ends - 1 if the deploy ends with a good boot entry
+# optional: hold_obeys_freeze - 1 if a freeze keeps the deploy from taking the hold for the first time
 # global: guard_hold_id - the name under which the deploy's guard has the hold
 guard_hold_id=$hold_id-guard
 
@@ -47,7 +48,13 @@ own_guard_has_hold() {
     read_hold && [ "$held_by $held_boot" = "$guard_hold_id $this_boot" ] && [ "$held_until" -gt "$now" ]
 }
 
-# hold [REBOOT]: takes or renews the hold. Fails with status 75 if another deploy has come since this one's probe. Call it
+# is_frozen_out: whether a freeze has come before this deploy's first change.
+is_frozen_out() {
+    [ "${hold_obeys_freeze:-}" = 1 ] && find_freeze '' || return 1
+    ! read_hold || [ "${held_by%-guard}" != "$hold_id" ]
+}
+
+# hold [REBOOT]: takes or renews the hold. Fails with status 75 if another deploy or a freeze has come since this one's probe. Call it
 # under the lock with which the script writes.
 hold() { with_hold_locked take_hold "${1:-0}"; }
 
@@ -56,6 +63,9 @@ take_hold() {
         return 0
     elif ! may_take_hold; then
         echo 'another deploy has taken the host' >&2
+        return 75
+    elif is_frozen_out; then
+        echo 'the host has been frozen' >&2
         return 75
     fi
     write_hold $((hold_lease + $1)) "$1"

@@ -18,7 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-//go:embed edited.sh hold.sh lostguests.sh match.sh revive.sh trouble.sh
+//go:embed edited.sh freeze.sh hold.sh lostguests.sh match.sh revive.sh trouble.sh
 var scriptFiles embed.FS
 
 var hostScripts = shell.NewLibrary("deploy", scriptFiles, probe.Scripts)
@@ -91,6 +91,9 @@ func (l *lock) ask(ctx context.Context, isLocked bool) bool {
 
 // request asks the host for its lock, and reports whether the deploy has it.
 func (l *lock) request(ctx context.Context) bool {
+	if !l.passesFreeze(ctx) {
+		return false
+	}
 	if !l.Record.Plan().CanHold() {
 		return true
 	}
@@ -117,6 +120,7 @@ func (l *lock) arm(ctx context.Context) {
 		l.vars = l.variables()
 	}
 	l.vars["hold_ends"] = l.Record.Plan().EndsWith(l.Record.Phase())
+	l.vars["hold_obeys_freeze"] = l.Record.Plan().ObeysFreeze()
 	l.Session.Remote.Prepend(holdPrelude(l.vars))
 	if l.stop == nil {
 		l.keep(ctx)

@@ -202,6 +202,20 @@ func (f *Fleet) GC(ctx context.Context, nodes []nodemap.Node, o deploy.GCOptions
 	})
 }
 
+// Freeze freezes the nodes' hosts side by side, or lifts their freezes.
+func (f *Fleet) Freeze(ctx context.Context, nodes []nodemap.Node, o deploy.FreezeOptions) []report.Frozen {
+	prepare := func(t *task) { t.Visit().PrepareFreeze() }
+	all := inTurns(ctx, f, nodes, visitsAtOnce, prepare, func(t *task, began time.Time) report.Frozen {
+		r := t.Visit().Freeze(ctx, o)
+		r.Time, r.Seconds = time.Now(), time.Since(began).Seconds()
+		return r
+	})
+	for i := range all {
+		f.emit(report.Record{Frozen: &all[i]})
+	}
+	return all
+}
+
 // inTurns enters each node's host and calls act, for so many nodes at a time. Like a deploy it probes hosts before their turn,
 // so that no host passes for another node's machine. When ctx ends, no further node starts.
 func inTurns[T any](ctx context.Context, f *Fleet, nodes []nodemap.Node, parallel int, prepare func(*task), act func(t *task, began time.Time) T) []T {

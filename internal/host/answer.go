@@ -146,6 +146,7 @@ var table = []fact{
 		return prefixed("the lock of switch-to-configuration is held by ", h.LockHolder)
 	}},
 	{"hold", once(parseHold), Host.Held},
+	{"freeze", many(parseFreeze), nil},
 	{"run", many(parseRun), nil},
 	{"guard", many(parseGuard), nil},
 	{"faulty-activation", list(func(h *Host) *[]string { return &h.FaultyActivations }), nil},

@@ -47,6 +47,8 @@ type State struct {
 	LockHolder string `json:"lockHolder,omitempty"`
 	// Hold is the deploy that holds the lock; nil when none does.
 	Hold *Hold `json:"hold,omitempty"`
+	// Freeze keeps deploys from changing the host; nil if it isn't frozen.
+	Freeze *Freeze `json:"freeze,omitempty"`
 	// OpenSteps are the steps of deploys that were begun and are neither done nor undone.
 	OpenSteps []OpenStep `json:"openSteps,omitempty"`
 	// Origins say where the running system, that of the profile and that of a switch under way came from, as far as

@@ -139,6 +139,11 @@ func (p *Pipeline) Generations(ctx context.Context) []report.Profiles {
 	return p.fleet.Generations(ctx, p.Nodes)
 }
 
+// Freeze freezes each host, or lifts its freeze.
+func (p *Pipeline) Freeze(ctx context.Context, o deploy.FreezeOptions) []report.Frozen {
+	return p.fleet.Freeze(ctx, p.Nodes, o)
+}
+
 // Exec runs a command on each host.
 func (p *Pipeline) Exec(ctx context.Context, c deploy.Command) []report.Exec {
 	return p.fleet.Exec(ctx, p.Nodes, c)

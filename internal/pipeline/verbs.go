@@ -16,6 +16,7 @@ const (
 	Rollback    Verb = "rollback"
 	Secrets     Verb = "secrets"
 	GC          Verb = "gc"
+	Freeze      Verb = "freeze"
 	Status      Verb = "status"
 	Diff        Verb = "diff"
 	Generations Verb = "generations"
@@ -84,6 +85,7 @@ var verbs = map[Verb]needs{
 	Rollback:       {ssh.KeyRequired, required, required, likeADeploy | readsProfiles | ChangesHosts | RollsOut | HelpsInOutage},
 	Secrets:        {ssh.KeyRequired, required, required, likeADeploy | needsNewest | readsBranch | ChangesHosts | RollsOut},
 	GC:             {ssh.KeyRequired, unused, required, checksOwners | readsSource | readsProfiles | prefersNewest | ChangesHosts | HelpsInOutage},
+	Freeze:         {ssh.KeyRequired, unused, required, checksOwners | readsSource | readsProfiles | ChangesHosts | HelpsInOutage},
 	Status:         {ssh.KeyRequired, optional, required, evaluates | buildsNothing | readsProfiles | needsNewest | canSkipFlake | OnlyReads | OffersCommands | HelpsInOutage},
 	Diff:           {ssh.KeyRequired, optional, required, evaluates | compiles | needsNewest | canSkipFlake | OnlyReads},
 	Generations:    {ssh.KeyRequired, unused, required, readsProfiles | OnlyReads | HelpsInOutage},

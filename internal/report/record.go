@@ -60,6 +60,8 @@ type Record struct {
 	Exec *Exec `json:"exec,omitempty"`
 	// Collected is what the verb gc has freed on a host, or would free.
 	Collected *Collected `json:"collected,omitempty"`
+	// Frozen is what the verb freeze has done on a host.
+	Frozen *Frozen `json:"frozen,omitempty"`
 	// Planned is what an apply would do to a node, for the verb plan.
 	Planned *Planned `json:"planned,omitempty"`
 	// DryRun is the answer of build --dry-run.

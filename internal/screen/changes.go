@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
 // fewChanges is how many names of one kind a terminal shows without --verbose.
@@ -96,8 +97,11 @@ func NotableReloads(names []string, verbose bool) []string {
 // sharedChanges shows each change once, after the nodes that have it.
 func (s Layout) sharedChanges(good []report.Result) string {
 	var all []Shared
+	var offers []report.Result
 	for _, r := range good {
-		lines := s.changeLines(r)
+		freezes := lists.Filter(r.Commands, isFreeze)
+		offers = append(offers, report.Result{Node: r.Node, Commands: freezes})
+		lines := lists.Without(s.changeLines(r), lists.Map(freezes, labelledCommand))
 		if rolledBack(r) {
 			lines = slices.Insert(lines, 0, rollbackText(r))
 		}
@@ -109,8 +113,13 @@ func (s Layout) sharedChanges(good []report.Result) string {
 	for _, change := range all {
 		b.WriteString(Flow("", s.list(change.Nodes)+": "+change.text, "  ", s.changeWidth(change.text, good...)))
 	}
+	for _, c := range slices.Concat(jointCommands(offers)...) { // one command for all the hosts
+		b.WriteString(labelledCommand(c) + "\n")
+	}
 	return b.String()
 }
+
+func isFreeze(c report.Command) bool { return c.Purpose == advice.FreezePurpose }
 
 func rolledBack(r report.Result) bool {
 	return r.Rollback && (r.Verdict == verdict.Switched || r.Verdict == verdict.Updated)

@@ -18,6 +18,8 @@ var gauges = []struct{ Name, Help string }{
 	{"deploy_ssh_node_state", "The host's state, or why it could not be read; always 1."},
 	{"deploy_ssh_node_outdated", "Whether the host differs from the flake by more than a reboot."},
 	{"deploy_ssh_node_reboot_required", "Whether a system or a kernel waits for the next boot."},
+	{"deploy_ssh_node_frozen", "Whether the host is frozen."},
+	{"deploy_ssh_node_freeze_info", "Who has frozen the host, and why; always 1."},
 	{"deploy_ssh_node_failed_units", "How many units have failed, apart from ignored ones."},
 	{"deploy_ssh_node_unit_failed", "A unit that has failed; always 1."},
 	{"deploy_ssh_node_last_deploy_timestamp_seconds", "When the running system was deployed or rolled back to."},
@@ -64,6 +66,10 @@ func (m samples) addNode(st report.Status) {
 		m.add("deploy_ssh_node_outdated", oneIf(st.Behind()), node)
 	}
 	m.add("deploy_ssh_node_reboot_required", oneIf(st.NeedsReboot()), node)
+	m.add("deploy_ssh_node_frozen", oneIf(st.Freeze != nil), node)
+	if f := st.Freeze; f != nil {
+		m.add("deploy_ssh_node_freeze_info", 1, node, metricLabel("by", f.By.Person()), metricLabel("reason", f.Reason))
+	}
 	if st.UnitsUnread == "" {
 		m.add("deploy_ssh_node_failed_units", int64(len(st.FailedUnits)), node)
 	}

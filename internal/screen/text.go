@@ -66,6 +66,7 @@ type Text struct {
 	facts     []report.Facts
 	profiles  []report.Profiles
 	collected []report.Collected
+	frozen    []report.Frozen
 	dryRun    *report.DryRun
 	// saidBuildsGoOn keeps the advice after a failed build from being repeated.
 	saidBuildsGoOn bool
@@ -121,6 +122,8 @@ func (t *Text) Handle(r report.Record) error {
 		t.facts = append(t.facts, *r.Facts)
 	case r.Collected != nil:
 		t.collected = append(t.collected, *r.Collected)
+	case r.Frozen != nil:
+		t.frozen = append(t.frozen, *r.Frozen)
 	case r.DryRun != nil:
 		t.dryRun = r.DryRun
 	case r.Output != nil:
@@ -190,6 +193,8 @@ func (t *Text) summary(s report.Summary) string {
 		return factsText(t.facts, s, t.Width)
 	case len(t.collected) > 0:
 		return collectedText(t.collected, s, t.layout())
+	case len(t.frozen) > 0:
+		return frozenText(t.frozen, s, t.layout())
 	case t.dryRun != nil:
 		return dryRunText(*t.dryRun, t.results, t.layout())
 	case len(t.planned) > 0:

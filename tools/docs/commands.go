@@ -53,6 +53,7 @@ var explainedIn = map[string]string{
 	"apply":        "[plan, deploy and roll out](../deploying.md)",
 	"diff":         "[compare generations or commits](../deploying.md#compare-generations-or-commits)",
 	"facts":        "[facts](../steps.md#facts)",
+	"freeze":       "[keep deploys away](../emergency.md#keep-deploys-away)",
 	"gc":           "[remove old generations](../reboots.md#remove-old-generations)",
 	"plan":         "[review a deploy](../deploying.md#review-a-deploy)",
 	"rollback":     "[rollbacks](../rollbacks.md)",

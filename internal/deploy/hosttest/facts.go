@@ -37,6 +37,7 @@ func (m *Machine) Observation(toplevel string, asks bool) string {
 	f.WriteString("uid 0\nmachine x86_64\nhostname m\nnixos yes\nsystemd yes\nloader systemd-boot\ntool-nix-store /x\ntool-nix-env /x\ntool-systemd-run /x\n")
 	f.say("boot-id", m.BootID())
 	f.say("hold", m.sayHold())
+	f.say("freeze", m.Freeze)
 	f.say("container", m.Container)
 	f.say("running", m.Running)
 	f.say("booted", m.Booted)
@@ -183,6 +184,7 @@ func (m *Machine) withoutSystem() string {
 		m.sayGuards(&f)
 	}
 	f.say("open-step", m.OpenSteps...)
+	f.say("freeze", m.Freeze)
 	return f.String() + m.identified()
 }
 

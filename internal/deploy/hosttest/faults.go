@@ -35,6 +35,7 @@ const (
 	FaultRivalStep     FaultKind = "another deploy begins a step"
 	FaultRivalLock     FaultKind = "another deploy takes the host for half a minute"
 	FaultRivalProfiles FaultKind = "somebody switches the profiles"
+	FaultFreeze        FaultKind = "somebody freezes the host"
 	FaultUnit          FaultKind = "a unit fails"
 	FaultNoUnits       FaultKind = "systemd lists no units"
 	FaultLockOut       FaultKind = "sshd lets nobody in"
@@ -101,6 +102,8 @@ func (m *Node) meets(event string, late bool) {
 		for _, p := range m.Profiles {
 			p.SwitchTo(RivalPackage)
 		}
+	case FaultFreeze:
+		m.Freeze = "{}"
 	case FaultUnit:
 		m.FailUnit("db.service")
 	case FaultOutage:

@@ -57,6 +57,9 @@ func (m *Node) takeHold() error {
 	if h := m.Lock; h.ID != "" && h.ID != v["hold_id"] && !strings.HasPrefix(fmt.Sprint(h.ID, " ", h.Until.Unix(), "."), v["hold_after"]) {
 		return errTaken
 	}
+	if v.is("hold_obeys_freeze") && m.Freeze != "" && strings.TrimSuffix(m.Lock.ID, "-guard") != v["hold_id"] {
+		return errTaken
+	}
 	// All runs of a test have one process. A killed one has ended, but nobody can tell that of one on another machine.
 	holder := EndedProcess
 	if strings.Contains(v["hold_who"], `"machine":"elsewhere"`) {

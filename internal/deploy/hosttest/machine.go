@@ -65,6 +65,9 @@ type Machine struct {
 	// Checks says which checks hold, by their word; see ParseSteps.
 	Checks map[string]bool
 
+	// Freeze is the record of its freeze; empty for none.
+	Freeze string
+
 	Lock   Lock
 	Trial  Trial
 	Docker Docker

@@ -156,6 +156,8 @@ func (m *Node) understand(script remotetest.Script, f *factLines, status *int, o
 		}
 	case "deploy/lostguests.sh":
 		return "", func() { m.Docker.Record = vars["record"] }
+	case "deploy/freeze.sh":
+		return "freeze", func() { m.Freeze = vars["record"] }
 	case "deploy/match.sh":
 		return "record", func() { m.updateRecord(vars) }
 	case ProbeScripts + "watch.sh":

@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // Known is all that a plan rests on, beside its job.
@@ -93,6 +94,9 @@ func Decide(j Job, k Known) *Plan {
 	}
 	p.Variant = p.chooseVariant()
 	p.Differences = verdict.Differences(p.ToRun(), p.ToBoot(), p.Host)
+	if p.IsFrozen() {
+		p.Differences = withoutRoutineEntry(p.Differences)
+	}
 	if p.forcesActivation() && !p.Node.NoSystem && !p.Needs(verdict.ActActivate) {
 		p.Differences = append(p.Differences, verdict.Difference{Kind: verdict.Forced})
 	}
@@ -171,7 +175,11 @@ func (p *Plan) admit() *verdict.Decision {
 		}
 	}
 	p.note(p.sharedSecretsNote())
-	switch end := p.firstRefusal(planRefusals); {
+	end := p.firstRefusal(planRefusals)
+	if end == nil || end.Cause.Kind != cause.Frozen {
+		p.note(p.freezeNote())
+	}
+	switch {
 	case end != nil:
 		return end
 	case p.Goal == GoalSecrets && p.SecretsDue:
@@ -208,10 +216,15 @@ func (p *Plan) admit() *verdict.Decision {
 		p.Detail += ", but " + p.describeSecrets()
 	case p.StaleDue():
 		p.Detail += ", but has stale services"
-	case len(p.Before)+len(p.After) == 0 && !p.InstallBootloader && !p.clearsTrial() && len(p.Surplus(h.Generation)) == 0:
+	case len(p.Before)+len(p.After) == 0 && !p.maintainsBoot():
 		return ends(verdict.Unchanged, "")
 	}
 	return nil
+}
+
+// maintainsBoot reports whether the deploy changes the boot loader or the generations, even of a host that is up to date.
+func (p *Plan) maintainsBoot() bool {
+	return p.InstallBootloader || p.clearsTrial() || len(p.Surplus(p.Host.Generation)) > 0
 }
 
 // note adds those of the texts that are not empty.

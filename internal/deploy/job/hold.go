@@ -8,6 +8,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // Tenure is what a deploy knows about its right to the host, beside the probe.
@@ -19,6 +20,8 @@ type Tenure struct {
 	Nested bool
 	// Preceded says that another deploy has taken the host since the probe, and Holds that this one has.
 	Preceded, Holds bool
+	// PassedFreeze says that a host without a lock was not frozen right before the deploy's first change.
+	PassedFreeze bool
 }
 
 // activationWait is how long a deploy with steps waits for an activation, unless its own limit is shorter. Steps
@@ -34,6 +37,7 @@ func (p *Plan) Awaited() (what string, limit time.Duration) {
 	case p.Preceded:
 		return "another deploy", budget
 	case p.End != nil && (p.End.Verdict == verdict.Unusable || p.End.Verdict == verdict.Stale): // no wait mends that
+	case p.End != nil && p.End.Cause.Kind == cause.Frozen: // the guard of a dead deploy must be left alone, too
 	case h.Hold != nil && h.Hold.IsGuard() && !p.TakesOver():
 		return h.Hold.String(), max(budget, guardWait)
 	case h.Hold != nil && !p.TakesOver() && !p.Nested:

@@ -31,6 +31,7 @@ var hostRefusals = []refusal{
 // planRefusals can ask the whole plan. They are checked again when a system that was built on the host has been read.
 var planRefusals = []refusal{
 	{check: (*Plan).namesake},
+	{check: (*Plan).changesFrozenHost},
 	{check: (*Plan).keepsBadSecrets},
 	{check: (*Plan).overwrites},
 	{check: (*Plan).overwritesSecrets},

@@ -107,9 +107,13 @@ func (p *Plan) Foreseen() []steps.Planned {
 	return all
 }
 
-// Unmet ends the deploy if a requirement doesn't hold, or if the steps would do something else than in the applied plan.
+// Unmet ends the deploy if a step would act on a frozen host, if a requirement doesn't hold, or if the steps would do something else
+// than in the applied plan.
 func (p *Plan) Unmet() *verdict.Decision {
 	now := p.Foreseen()
+	if p.IsFrozen() && p.anyActs(now) {
+		return p.FreezeRefusal()
+	}
 	if planned, ok := p.Planned[p.Node.Name]; ok {
 		compare := steps.Changed
 		if p.Work == steps.Nothing { // perhaps because the plan was applied in part

@@ -55,6 +55,7 @@ func Judge(r *Record, call advice.Call) report.Result {
 		c.Chosen, c.Selector = p.Targets[0].Chosen, c.Node+"."+p.Targets[0].Name
 	}
 	c.Accepted = p.Node.Deploy.Accepted()
+	c.FreezeReason = r.Outcome().freezeToOffer()
 	c.Edited = r.Outcome().editedUnits()
 	c.FailedDowngrades = r.Outcome().lastingDowngrades()
 	// A service whose reload has failed still runs with its old settings, as a firewall does. A reboot would end that.

@@ -22,7 +22,8 @@ func (e Revived) assess(r *Record) finding {
 // RevivalIsDue reports whether the deploy has come to where an activation would have started those units.
 func (r System) RevivalIsDue() bool {
 	goesWell := r.End() == nil || r.End().Verdict == verdict.Unchanged
-	return goesWell && r.Answered() && r.plan.WatchToRevive() != nil && job.Profiles.Precedes(r.Next()) && !happened[Revived](r.Record)
+	mayStart := r.Answered() && !r.plan.IsFrozen()
+	return goesWell && mayStart && r.plan.WatchToRevive() != nil && job.Profiles.Precedes(r.Next()) && !happened[Revived](r.Record)
 }
 
 // Revivable returns the units to start, by a new reading. There are none if another deploy has come since the probe.

@@ -56,6 +56,9 @@ func (r Readings) describe(s *report.Status) {
 		}
 	}
 	findDeploy(s, p)
+	if h.Freeze != nil {
+		s.Find(report.Fine, h.Freeze.String())
+	}
 	r.findFailedUnits(s)
 	findUnits(s, p.Assessment)
 	if holder(p) == nil { // nobody is known to be at these steps; a switch can outlive the deployer that would finish them

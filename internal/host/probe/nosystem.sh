@@ -1,5 +1,5 @@
 # Reads a host whose NixOS system is not ours to deploy, or that has none. It needs no root, no /proc and no GNU tools.
-# uses: say.sh guards.sh hold.sh isnixos.sh origin.sh ownsteps.sh
+# uses: say.sh freeze.sh guards.sh hold.sh isnixos.sh origin.sh ownsteps.sh util/standin/state.sh
 
 [ ! -r /nix/var/deploy-ssh-version ] || say state-version "$(head -n 1 /nix/var/deploy-ssh-version)"
 say no-system yes
@@ -19,3 +19,8 @@ if is_nixos && [ -e /run/current-system ]; then
     [ ! -r /run/current-system/etc/hostname ] || say system-hostname "$(head -n 1 /run/current-system/etc/hostname)"
 fi
 open_steps
+say_freeze ''
+(
+    find_state
+    [ -z "$root" ] || say_freeze "$root"
+)

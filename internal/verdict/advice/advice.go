@@ -60,6 +60,8 @@ type Case struct {
 	// Rollback says that the run is one, and Chosen is the generation that it went to.
 	Rollback bool
 	Chosen   int
+	// FreezeReason is for the freeze that a successful rollback offers; empty if it offers none.
+	FreezeReason string
 	// Candidates are generations that the operator may choose, because a plain rollback has found no target.
 	Candidates []int
 	// Selector, if not empty, selects those of the node's profiles that the run was about.
@@ -91,11 +93,8 @@ func Reason(d verdict.Decision) message.Text {
 
 // For returns the advice for a case.
 func For(c Case) Advice {
-	if c.Verdict == verdict.Switched && c.State.Runs == verdict.None {
-		return Advice{Meaning: "The host's profiles are up to date."}
-	}
 	if c.Verdict.Good() {
-		return Advice{Reason: c.Reason, Meaning: c.Verdict.Row().Meaning}.ifRollbackStays(c)
+		return forSuccess(c)
 	}
 	switch {
 	case c.Cause.Kind != 0:
@@ -167,6 +166,15 @@ func For(c Case) Advice {
 		a.Next += " Keep " + strings.Join(c.Call.Variables, ", ") + " set for these commands."
 	}
 	return a
+}
+
+func forSuccess(c Case) Advice {
+	a := Advice{Reason: c.Reason, Meaning: c.Verdict.Row().Meaning}
+	if c.Verdict == verdict.Switched && c.State.Runs == verdict.None {
+		a = Advice{Meaning: "The host's profiles are up to date."}
+	}
+	a.add(c, freeze)
+	return a.ifRollbackStays(c)
 }
 
 // add adds those of some commands that fit the case.

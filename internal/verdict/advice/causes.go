@@ -227,6 +227,9 @@ var byCause = map[cause.Kind]row{
 	cause.OthersRollback: {"this deploy would undo somebody else's rollback",
 		"Deploy a new commit that reverts or fixes what they rolled back. To deploy this one anyway, add --overwrite.",
 		[]command{overwrite}},
+	cause.Frozen: {"",
+		"When the host may change again, lift the freeze with deploy-ssh freeze --lift. Rollbacks and secrets work meanwhile.",
+		[]command{liftFreeze}},
 	cause.OthersMachine: {"",
 		"Check the node's address and port. If this node really takes over the machine from SUBJECT, add --replace SUBJECT.",
 		[]command{explain}},
@@ -440,6 +443,7 @@ var afterEdit = map[cause.Kind]row{
 // meanings replace those of the verdicts, which would mislead after these causes.
 var meanings = map[cause.Kind]string{
 	cause.Unhonoured:          "deploy-ssh can't honour a setting of this node, so it did not contact the host.",
+	cause.Frozen:              "The host is frozen, so this deploy did not change it.",
 	cause.BuildHostFails:      "The build host did not deliver the node's system; {unactivated}.",
 	cause.BuildRootRefused:    "The build did not start; {unactivated}.",
 	cause.Unprotected:         "The host was not changed, because its reboot would not be protected.",

@@ -33,6 +33,8 @@ type Broken struct {
 	PendingKernel bool
 	// RollbackDowngrades says that the rollback would start an older version of a service with data.
 	RollbackDowngrades bool
+	// Frozen says that the host would refuse a deploy.
+	Frozen bool
 }
 
 // Rejected is what the flake still has although the host has rolled back from it.
@@ -150,10 +152,13 @@ func (b Broken) reloadIsStuck() bool {
 
 func (b Broken) wantsBadSystem() bool { return b.Rejected.any() || (b.MayNotBoot && b.WantsDefault) }
 
+// acceptsFlake reports whether the host has what the flake has, and nothing speaks against deploying that again.
+func (b Broken) acceptsFlake() bool { return b.HasFlake && !b.wantsBadSystem() && !b.Frozen }
+
 // mayDeploy reports whether a deploy would only finish what the host already has, and nothing shows that it would fail again.
 // That the flake differs is no evidence of a fix.
 func (b Broken) mayDeploy() bool {
-	return b.HasFlake && !b.wantsBadSystem() && (!b.fails() || b.onlyBootFailed())
+	return b.acceptsFlake() && (!b.fails() || b.onlyBootFailed())
 }
 
 // onlyBootFailed reports whether the system had worked until its activation failed at boot, which explains whatever else fails.
@@ -162,7 +167,7 @@ func (b Broken) onlyBootFailed() bool {
 }
 
 func (b Broken) mayNeedKernel() bool {
-	mayReboot := b.HasFlake && !b.wantsBadSystem() && !b.failsAfterDowngrade() && !b.EntryFailed && len(b.Damage.Unreloaded) == 0
+	mayReboot := b.acceptsFlake() && !b.failsAfterDowngrade() && !b.EntryFailed && len(b.Damage.Unreloaded) == 0
 	return b.PendingKernel && len(b.BrokenUnits()) > 0 && mayReboot
 }
 

@@ -171,6 +171,7 @@ const (
 	RootRefused        // USER@HOST, with the user that the operator's ssh configuration has for the host
 	UnderSudo          // the user who has started us with sudo
 	NoAgent            // the socket of the ssh agent
+	Frozen
 )
 
 // storedNames are for the causes that a host remembers. The numbers of the kinds differ between releases.

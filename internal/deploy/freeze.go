@@ -1,0 +1,80 @@
+package deploy
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+)
+
+// FreezeOptions are those of the verb freeze.
+type FreezeOptions struct {
+	Lift   bool
+	Reason string
+}
+
+// freezeReading shows who a host is, its freeze and its lock. It asks neither systemd nor Nix, which may hang in an emergency.
+func freezeReading() remote.Script { return session.Reading(probe.WithoutSystem) }
+
+// PrepareFreeze has the probe ask only what [Visit.Freeze] needs.
+func (w Visit) PrepareFreeze() { w.entry.script = freezeReading() }
+
+// Freeze freezes a host that was entered, or lifts its freeze. The result comes from reading the host afterwards.
+func (w Visit) Freeze(ctx context.Context, o FreezeOptions) report.Frozen {
+	r := report.Frozen{Node: w.job.Node.Name, Lift: o.Lift}
+	w.contain(func() {
+		if !w.needsRootOnNixOS("freeze needs root, but") {
+			return
+		}
+		r.Before = w.Record.Plan().Host.Freeze
+		e := record.FreezeSet{Wanted: w.Record.Plan().WantedFreeze(o.Lift, o.Reason, time.Now())}
+		var err error
+		e.Host, err = retry(ctx, w.Session, func() (host.Host, error) {
+			if err := w.Session.Run(ctx, freezeScript(e.Wanted)); err != nil {
+				return host.Host{}, err
+			}
+			return w.Session.Read(ctx, freezeReading())
+		})
+		e.Failure = w.Fail(ctx, err)
+		w.Record.Add(e)
+		r.Freeze = e.Host.Freeze
+	})
+	r.Notes = slices.Concat(w.Record.Notes().Whole(), w.Log.Warnings)
+	r.Verdict, r.Reason = w.wholeOutcome()
+	return r
+}
+
+// freezeScript writes a freeze, or lifts it for nil.
+func freezeScript(wanted *host.Freeze) remote.Script {
+	doing, line := "lifting the freeze", ""
+	if wanted != nil {
+		doing, line = "freezing the host", wanted.Line()
+	}
+	return remote.Script{Doing: doing, Text: hostScripts.Program("freeze.sh", shell.Vars{"record": line}).String()}
+}
+
+// passesFreeze reports whether the deploy may make its first change. Where the host has a lock, hold.sh looks for a new freeze as
+// it takes that. Any other host is read again.
+func (l *lock) passesFreeze(ctx context.Context) bool {
+	p := l.Record.Plan()
+	switch {
+	case !p.ObeysFreeze():
+		return true
+	case p.Host.Freeze != nil: // the plan has let a step pass whose check has failed since
+		return l.Record.Add(record.Foregone{Decision: p.FreezeRefusal()})
+	case p.CanHold():
+		return true
+	}
+	now, err := l.Session.Reread(ctx, freezeReading())
+	if err != nil {
+		return l.Record.Add(record.Failed{Failure: l.Fail(ctx, err)})
+	}
+	return l.Record.Add(record.FreezeChecked{Freeze: now.Freeze})
+}
