@@ -142,6 +142,17 @@ var Facts = []Fact{
 		{"system", Text, "store path of the running NixOS system"},
 		{"uptime", Number, "seconds since the boot"},
 	}, nil},
+	{"package", "its versions, installed and in use", []Arg{
+		{Name: "name", Text: "its name in the store, without the version, such as openssl", pattern: `[A-Za-z0-9+._?=-]+`, wanted: "a name as store paths have it, such as openssl"},
+	}, []Field{
+		{"exists", Flag, "whether any version was found"},
+		{"versions", List, "all that were found"},
+		{"system", List, "versions in the running system"},
+		{"loaded", List, "versions that running processes have loaded"},
+		{"units", List, "of those processes, each as VERSION in UNIT; first come the versions that the running system doesn't have"},
+		{"profiles", List, "each as VERSION in PROFILE, for the present generation of every profile"},
+		{"unread", List, "profiles and processes that could not be read, as without root"},
+	}, nil},
 	{"port", "whether a program listens on a port", []Arg{
 		{Name: "port", Text: "its number", pattern: "[0-9]{1,5}", wanted: "a number"},
 		{Name: "protocol", Text: "tcp or udp", Default: "tcp", pattern: "tcp|udp", wanted: "tcp or udp"},
@@ -255,20 +266,36 @@ func (f Fact) Script() string {
 
 // Read makes the answer of what the script has printed: "NAME VALUE" for each field, each with a NUL at its end.
 func (f Fact) Read(output []byte) (json.RawMessage, error) {
+	fields := f.Fields
+	summary, hasSummary := summaries[f.Name]
+	if hasSummary {
+		fields = summary.raw
+	}
+	values, err := readFields(output, fields)
+	if err != nil {
+		return nil, err
+	}
+	if hasSummary {
+		values = summary.summarise(values)
+	}
+	return f.answer(values)
+}
+
+func readFields(output []byte, fields []Field) (map[string][]string, error) {
 	values := map[string][]string{}
 	for len(output) > 0 {
 		record, rest, whole := bytes.Cut(output, []byte{0})
 		name, value, ok := strings.Cut(string(record), " ")
-		i := slices.IndexFunc(f.Fields, func(field Field) bool { return field.Name == name })
-		if !whole || !ok || i < 0 || f.Fields[i].Kind != List && values[name] != nil {
+		i := slices.IndexFunc(fields, func(field Field) bool { return field.Name == name })
+		if !whole || !ok || i < 0 || fields[i].Kind != List && values[name] != nil {
 			return nil, fmt.Errorf("unexpected output %.100q", record)
 		}
 		values[name], output = append(values[name], value), rest
 	}
-	if values[f.Fields[0].Name] == nil {
-		return nil, fmt.Errorf("the field %s is missing", f.Fields[0].Name)
+	if values[fields[0].Name] == nil {
+		return nil, fmt.Errorf("the field %s is missing", fields[0].Name)
 	}
-	return f.answer(values)
+	return values, nil
 }
 
 // answer writes the fields in the order of the table.

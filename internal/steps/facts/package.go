@@ -1,0 +1,96 @@
+package facts
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
+)
+
+// summary turns the raw lines of a script into the fields of its fact.
+type summary struct {
+	// raw are the lines that the script prints.
+	raw       []Field
+	summarise func(raw map[string][]string) map[string][]string
+}
+
+// summaries are for the facts whose scripts don't print the fields themselves.
+var summaries = map[string]summary{
+	"package": {[]Field{
+		{"name", Text, ""},
+		{"uid", Number, ""},
+		{"installed", List, "a store path, and the profile that has it"},
+		{"unlisted", List, "a profile"},
+		{"loaded", List, "a store path, and the cgroup of a process that maps it"},
+		{"denied", Text, "all, or process"},
+	}, summarisePackage},
+}
+
+const runningSystem = "/run/current-system"
+
+func summarisePackage(raw map[string][]string) map[string][]string {
+	fields := map[string][]string{}
+	add := func(field, value string) { fields[field] = append(fields[field], value) }
+	eachOutput := func(lines []string, do func(version, place string)) {
+		for _, line := range lines {
+			storePath, place, _ := strings.Cut(line, " ")
+			if version, isOutput := packages.VersionOf(storePath, raw["name"][0]); isOutput {
+				version = cmp.Or(version, "unknown")
+				add("versions", version)
+				do(version, place)
+			}
+		}
+	}
+	eachOutput(raw["installed"], func(version, profile string) {
+		if profile == runningSystem {
+			add("system", version)
+		} else {
+			add("profiles", version+" in "+profile)
+		}
+	})
+	var outdated []string
+	eachOutput(raw["loaded"], func(version, cgroup string) {
+		use := version + " in " + unitOf(cgroup)
+		add("loaded", version)
+		add("units", use)
+		if !slices.Contains(fields["system"], version) {
+			outdated = append(outdated, use)
+		}
+	})
+	for _, profile := range raw["unlisted"] {
+		add("unread", "the profile "+profile)
+	}
+	switch {
+	case slices.Contains(raw["denied"], "all"):
+		add("unread", "all processes")
+	case !slices.Contains(raw["uid"], "0"): // /proc may even hide them
+		add("unread", "the processes of other users")
+	case len(raw["denied"]) > 0:
+		add("unread", "some processes")
+	}
+	for field, values := range fields {
+		fields[field] = lists.Union(values)
+	}
+	if len(outdated) > 0 { // a screen shows only the first few
+		fields["units"] = lists.Distinct(lists.Union(outdated), fields["units"])
+	}
+	fields["exists"] = []string{"no"}
+	if len(fields["versions"]) > 0 {
+		fields["exists"] = []string{"yes"}
+	}
+	return fields
+}
+
+// unitOf names the unit of a cgroup. For one in a container or under a user's service manager, it adds the units around it.
+func unitOf(cgroup string) string {
+	var units []string
+	for _, name := range slices.Backward(strings.Split(cgroup, "/")) {
+		if slices.Contains([]string{".service", ".scope", ".socket", ".mount", ".swap"}, path.Ext(name)) {
+			units = append(units, name)
+		}
+	}
+	return cmp.Or(strings.Join(units, " of "), "no unit")
+}
