@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/status"
@@ -16,6 +17,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
 )
@@ -66,6 +68,14 @@ func (w Visit) examine(ctx context.Context, r *status.Readings, node nodemap.Nod
 	if inputs := r.TroubleInputs(); inputs != nil && w.Session.Alive() {
 		*r = r.WithTrouble(w.askForCause(ctx, hostScripts.Program("trouble.sh", inputs).String()), w.Redact)
 	}
+	if suspicion := r.Suspicion(); len(suspicion.Units) > 0 && w.tools.Nodes != nil && w.Session.Alive() {
+		*r = r.WithEdits(w.findEdits(ctx, suspicion))
+	}
+	for _, deployed := range r.OtherDeploys() {
+		if git := w.tools.Checkout; git != nil && git.Lacks(ctx, deployed) {
+			r.LackedCommits = append(r.LackedCommits, deployed.Revision.Commit)
+		}
+	}
 	if units := r.UnitsToExplain(); len(units) > 0 && w.Session.Alive() {
 		r.Journal = diagnosis.Failures(units, w.askForCause(ctx, diagnosis.JournalScript(units, "", 0)), w.Redact)
 	}
@@ -77,6 +87,18 @@ func (w Visit) examine(ctx context.Context, r *status.Readings, node nodemap.Nod
 		r.Boot = w.inspect(ctx, []job.Move{move}, quickSearch(statusDangerLimit))
 	}
 	r.Downgrades = w.downgradesOf(ctx, r.Returns(), true)
+}
+
+// findEdits compares some units of two systems. It makes no new connection.
+func (w Visit) findEdits(ctx context.Context, s status.Suspicion) status.Edits {
+	ctx, cancel := context.WithTimeout(ctx, historyLimit)
+	defer cancel()
+	systems, err := w.readSystems(ctx, reading{limit: historyLimit, asksHost: true, copied: true}, s.Old, s.New)
+	if err != nil {
+		return status.Edits{Failure: err.Error()}
+	}
+	isEdited := func(unit string) bool { return system.Edits(systems[s.Old], systems[s.New], unit) }
+	return status.Edits{Units: lists.Filter(s.Units, isEdited)}
 }
 
 // withoutUnreadSecrets leaves out what can't be compared without the secrets.

@@ -59,5 +59,6 @@ set -f
 seen=''
 # A switch goes on after a failed snippet.
 [ -z "$log" ] || sed '/^Activation script snippet .* failed/,$d' "$log" | tail -n 60 | mask_secrets 0 | sed 's/^/log /'
+for unit in $failed; do say failed-at "$unit $(timeout 2 systemctl --timestamp=unix -P StateChangeTimestamp show -- "$unit")"; done
 for unit in $crashing $failed; do say_crashes "$unit"; done
 for unit in $failed; do say_followers "$unit" "$unit"; done

@@ -88,9 +88,9 @@ func TestWhichUnitsAreDownWithAFailedOne(t *testing.T) {
 	} {
 		scripttest.Each(t, tt.name, func(t *testing.T, h *scripttest.Host) {
 			h.Answer("journalctl", "* --reverse *", ":", "* UNIT=db.service UNIT=app.service", scripttest.Print(tt.journal))
-			h.Answer("systemctl", "-P RequiredBy,BoundBy * db.service", "echo app.service", "-P RequiredBy,BoundBy *", ":",
+			h.Answer("systemctl", "--timestamp=unix -P StateChangeTimestamp show -- db.service", "echo @5", "-P RequiredBy,BoundBy * db.service", "echo app.service", "-P RequiredBy,BoundBy *", ":",
 				"-P BoundBy *", scripttest.Print(tt.boundBy), "-P ActiveState,TriggeredBy *", scripttest.Print(tt.state))
-			if got := h.Output(troubleScript(shell.Vars{"failed": "db.service"})); (got == "follows app.service\n") != tt.want {
+			if got := h.Output(troubleScript(shell.Vars{"failed": "db.service"})); (got == "failed-at db.service @5\nfollows app.service\n") != tt.want {
 				t.Errorf("got %q", got)
 			}
 		})

@@ -60,6 +60,7 @@ func (r Readings) describe(s *report.Status) {
 		s.Find(report.Fine, h.Freeze.String())
 	}
 	r.findFailedUnits(s)
+	r.findLastDeploy(s)
 	findUnits(s, p.Assessment)
 	if holder(p) == nil { // nobody is known to be at these steps; a switch can outlive the deployer that would finish them
 		findNamed(s, faultIn(s), "unfinished steps: ", verdict.StepNames(s.UnfinishedSteps()))
@@ -69,6 +70,7 @@ func (r Readings) describe(s *report.Status) {
 	r.findBoot(s)
 	findSystem(s, p.Assessment, differences)
 	findProfiles(s, p)
+	r.findLackedCommits(s)
 	if h.LacksSecrets() && h.Running == runs && len(s.BrokenUnits) == 0 { // another system may not have had any
 		s.Notes = append(s.Notes, "the host has none of its secrets, as after a reboot; deploy-ssh secrets places them without a deploy")
 	}

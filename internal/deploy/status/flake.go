@@ -6,13 +6,36 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file says how far the flake is ahead of the host.
 
 func (r Readings) runsOtherSystem() bool {
 	return !r.Node.Toplevel.IsZero() && r.Node.Toplevel.String() != r.Plan.Host.BaseOf(r.Plan.Host.Running)
+}
+
+// OtherDeploys returns the deploy records of what the host runs, unless that is known to be what the flake has.
+func (r Readings) OtherDeploys() (all []*host.Stamp) {
+	h := r.Plan.Host
+	if r.Node.Toplevel.String() != h.BaseOf(h.Running) {
+		all = append(all, runningOrigin(h).Deployed)
+	}
+	for _, want := range r.Plan.Profiles() {
+		if has := h.ProfileNamed(want.Name); want.Package.IsZero() || !has.Has(want.Package.String()) {
+			all = append(all, has.Deployed)
+		}
+	}
+	return slices.DeleteFunc(all, func(s *host.Stamp) bool { return s == nil || s.Revision == nil })
+}
+
+// findLackedCommits says that the host may be ahead of the flake, and not behind it.
+func (r Readings) findLackedCommits(s *report.Status) {
+	for _, commit := range lists.Distinct(r.LackedCommits) {
+		s.Find(report.Fine, "your checkout lacks its commit "+report.ShortRevision(commit))
+	}
 }
 
 // differs reports whether the flake has another system, profile, secret or managed file than the host.

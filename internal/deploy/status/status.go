@@ -41,6 +41,10 @@ type Readings struct {
 	KnowsAllSecrets bool
 	// Trouble is set by [Readings.WithTrouble].
 	Trouble Trouble
+	// Edits is set by [Readings.WithEdits].
+	Edits Edits
+	// LackedCommits are those of [Readings.OtherDeploys] that the deployer's checkout doesn't contain.
+	LackedCommits []string
 	// Journal answers [Readings.UnitsToExplain], and ProfileHistories [Readings.OutdatedProfiles].
 	Journal          []diagnosis.Failure
 	ProfileHistories host.State

@@ -2,7 +2,9 @@ package status
 
 import (
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
@@ -17,6 +19,8 @@ type Trouble struct {
 	Recovered, Looping []string
 	// Followers are down because they need a failed unit.
 	Followers []string
+	// FailedAt says when the failed units got into that state, by the host's clock.
+	FailedAt map[string]time.Time
 	// Log is the end of a failed switch's output.
 	Log diagnosis.Excerpt
 }
@@ -59,7 +63,7 @@ func (r Readings) WithTrouble(answer string, hide func(string) string) Readings 
 	}
 	p, h := *r.Plan, r.Plan.Host
 	r.Trouble = Trouble{
-		Recovered: among(p.Assessment.Crashing, said["recovered"]), Looping: said["looping"], Followers: said["follows"],
+		Recovered: among(p.Assessment.Crashing, said["recovered"]), Looping: said["looping"], Followers: said["follows"], FailedAt: parseTimes(said["failed-at"]),
 		Log: diagnosis.LastLines(strings.Split(hide(strings.Join(said["log"], "\n")), "\n")),
 	}
 	h.Restarting = lists.Without(h.Restarting, r.Trouble.Recovered)
@@ -67,13 +71,31 @@ func (r Readings) WithTrouble(answer string, hide func(string) string) Readings 
 	if loops := among(slices.Concat(a.Failed, a.Crashing), said["never-steady"]); len(loops) > 0 && a.History != nil {
 		a.Blamed = append(a.Blamed, loops...)
 		a.StillFails = true
-		if a.Rollback.System == "" && len(a.FailedDowngrades)+len(a.Downgraded) == 0 {
-			a.Rollback = verdict.RollbackTo(h, a.History.Before(h.BaseOf(h.Running)))
-		}
+		a = withRollback(a, h)
 	}
 	p.Assessment = a
 	r.Plan = &p
 	return r
+}
+
+// withRollback adds the rollback of the running system, unless the host has a better one, or it would lead further away from the data.
+func withRollback(a verdict.Assessment, h host.Host) verdict.Assessment {
+	if a.Rollback.System == "" && len(a.FailedDowngrades)+len(a.Downgraded) == 0 {
+		a.Rollback = verdict.RollbackTo(h, a.History.Before(h.BaseOf(h.Running)))
+	}
+	return a
+}
+
+// parseTimes reads lines "UNIT @SECONDS".
+func parseTimes(lines []string) map[string]time.Time {
+	times := map[string]time.Time{}
+	for _, line := range lines {
+		unit, text, _ := strings.Cut(line, " @")
+		if seconds, err := strconv.ParseInt(text, 10, 64); err == nil {
+			times[unit] = time.Unix(seconds, 0)
+		}
+	}
+	return times
 }
 
 func among(names, others []string) []string {

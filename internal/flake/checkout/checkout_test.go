@@ -83,6 +83,21 @@ func TestAncestry(t *testing.T) {
 			t.Errorf("%s: can pull is %t", name, got)
 		}
 	}
+	for name, c := range map[string]struct {
+		dir, theirs string
+		want        bool
+	}{
+		"an ancestor":             {"full", "a", false},
+		"a rebased commit":        {"full", "b", false},
+		"not fetched":             {"full", unknown, true},
+		"fetched, but not merged": {"behind", "d", true},
+		"a shallow clone":         {"shallow", "a", false},
+		"no repository":           {"", "d", false},
+	} {
+		if got := (&Checkout{Local: local, Dir: c.dir}).Lacks(t.Context(), &host.Stamp{Time: time.Now(), Revision: revision(c.theirs)}); got != c.want {
+			t.Errorf("%s: lacks is %t", name, got)
+		}
+	}
 	if got := (&Checkout{Local: local, Dir: "full"}).Complete(t.Context(), host.Revision{}); got == nil || *got != *revision("rebased") {
 		t.Errorf("the commit below a dirty tree: %v", got)
 	}
