@@ -25,7 +25,7 @@ func TestDiffFlags(t *testing.T) {
 		"gc web --dry-run --ask":     "nothing to confirm",
 		"gc web --keep-days -1":      "--keep-days -1",
 		"gc web --untrusted":         "needs a map that you trust",
-		"history @eu":                "history reads no flake",
+		"history @eu":                "history reads a flake only with --hosts",
 		"report 20260131T120000-0ab": "no report",
 	} {
 		if code, _, errs := call(t, []string{"HOME=/nowhere"}, strings.Fields(line)...); code != 2 || !strings.Contains(errs, want) {

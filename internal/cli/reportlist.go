@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
@@ -19,44 +17,13 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-func newHistory(p Process) *cobra.Command {
-	var dir string
-	var asJSON bool
-	cmd := &cobra.Command{
-		Use:   "history [NODE...] [flags]",
-		Short: "List past deploys and rollbacks",
-		Long: `Lists the deploys, rollbacks and uploads of secrets that were started on this machine,
-newest first: when, who, which commit, and what happened on which hosts. With nodes or
-globs, it lists only the runs that included one of them. "deploy-ssh report RUN" shows the
-details of a run, and "deploy-ssh rollback --run=RUN" undoes it.
-
-For what a host itself remembers, also of other people's deploys, use "deploy-ssh generations".`,
-		Example: `  deploy-ssh history
-  deploy-ssh history web --json`,
-		Args: cobra.ArbitraryArgs,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			runs, err := pastRuns(p, dir, args)
-			if err != nil {
-				return err
-			}
-			if len(runs) == 0 && !asJSON {
-				say(p.Stderr, "there are no matching runs on this machine")
-			}
-			return listRuns(p.Stdout, p.colours(p.Stdout), runs, asJSON)
-		},
-	}
-	cmd.Flags().StringVar(&dir, "report", "", "read the reports in `DIR`"+defaultReportDir)
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print the list as JSON")
-	return cmd
-}
-
 // pastRuns returns the kept runs that included one of the nodes, or all without any.
 func pastRuns(p Process, dir string, nodes []string) ([]history.Run, error) {
 	var selectors []nodemap.Selector
 	for _, word := range nodes {
 		more, err := nodemap.ParseSelectors(word)
 		if err != nil || strings.Contains(word, "@") || isRef(word) {
-			return nil, usageError{fmt.Errorf("%q: expected the name of a node or a glob; history reads no flake", word)}
+			return nil, usageError{fmt.Errorf("%q: expected the name of a node or a glob; history reads a flake only with --hosts", word)}
 		}
 		selectors = append(selectors, more...)
 	}

@@ -76,7 +76,7 @@ func verbs() []verb {
 			"restart": systemctl + "restart UNIT", "reload": systemctl + "reload UNIT",
 			"start": systemctl + "start UNIT", "stop": systemctl + "stop UNIT",
 		}},
-		{"history", newHistory, hostsGroup, allowsUntrusted, nil},
+		{"history", newHistory, hostsGroup, contactsHosts | allowsUntrusted, nil},
 		{"report", newReport, hostsGroup, allowsUntrusted, nil},
 
 		{"list", newList, mapGroup, inspectsMap | allowsUntrusted, map[string]string{

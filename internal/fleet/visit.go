@@ -20,6 +20,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/timeline"
 )
 
 // This file has the verbs that only visit hosts. Each returns one record for each node, in order.
@@ -162,6 +163,19 @@ func (f *Fleet) Generations(ctx context.Context, nodes []nodemap.Node) []report.
 		f.emit(report.Record{Generations: &all[i]})
 	}
 	return all
+}
+
+// History asks each node's host what it remembers, and makes the fleet's history of that.
+func (f *Fleet) History(ctx context.Context, nodes []nodemap.Node) report.FleetHistory {
+	var history report.FleetHistory
+	var entries []timeline.Entry
+	for _, told := range visit(f.tasks(ctx, nodes, job.GoalVisit), visitsAtOnce, func(t *task) func() deploy.History { return t.Visit().History(ctx) }) {
+		history.Nodes = append(history.Nodes, told.Asked)
+		entries = append(entries, told.Entries...)
+	}
+	history.Time, history.Changes = time.Now(), timeline.Changes(entries)
+	f.emit(report.Record{History: &history})
+	return history
 }
 
 // Diff compares two generations on each node's host. It emits no plan.

@@ -29,6 +29,8 @@ type Change struct {
 	// host. Both are by the deployer's clock. They are zero for other changes, and for those of earlier releases.
 	Started time.Time `json:"started,omitzero"`
 	Probed  time.Time `json:"probed,omitzero"`
+	// By is who started a rollback. Its deploy record says so too, but only until the next deploy.
+	By Deployer `json:"by,omitzero"`
 	// Run is nil for a rollback, and for the deploys of earlier releases. Specialisation is the one that ran before that run.
 	Run            *RunRecord `json:"run,omitempty"`
 	Specialisation string     `json:"specialisation,omitempty"`
@@ -160,6 +162,8 @@ func parseSystemChange(h *Host, line string) error {
 		*rotations = append(*rotations, c)
 	case isRotation:
 		*rotations = slices.DeleteFunc(*rotations, func(earlier Change) bool { return earlier.Deploy == c.Deploy })
+	case c.Purpose == ForOutcome && c.Failed != nil:
+		h.Outcomes = append(h.Outcomes, c)
 	case ok:
 		h.Changes = append(h.Changes, c)
 	}

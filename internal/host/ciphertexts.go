@@ -35,7 +35,7 @@ func parseCiphertexts(record string) (all []Ciphertext) {
 		}
 	}
 	for i, c := range all {
-		all[i].ReplacedBy = c.ReplacedBy.plain()
+		all[i].ReplacedBy = c.ReplacedBy.Plain()
 	}
 	return all
 }

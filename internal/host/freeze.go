@@ -62,6 +62,6 @@ func parseFreeze(h *Host, record string) error {
 		h.Freeze = &Freeze{Unreadable: true}
 		return nil
 	}
-	h.Freeze = &Freeze{By: f.By.plain(), Time: f.Time, Reason: f.Reason}
+	h.Freeze = &Freeze{By: f.By.Plain(), Time: f.Time, Reason: f.Reason}
 	return nil
 }

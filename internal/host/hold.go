@@ -66,6 +66,6 @@ func parseHold(h *Host, value string) error {
 	if json.Unmarshal([]byte(part[3]), &who) != nil || who.Line() == "" {
 		who = holder{}
 	}
-	h.Hold = &Hold{Run: PlainName(part[0]), Deployer: who.Deployer.plain(), Since: who.Since, Process: who.Process}
+	h.Hold = &Hold{Run: PlainName(part[0]), Deployer: who.Deployer.Plain(), Since: who.Since, Process: who.Process}
 	return nil
 }

@@ -192,6 +192,8 @@ type Host struct {
 	// Changes are the lines of the host's history, the oldest first. They are read with Generations.
 	Changes   []Change  `json:"-"`
 	LinkOrder LinkOrder `json:"-"`
+	// Outcomes are the lines of the history that say how a deploy or rollback has failed.
+	Outcomes []Change `json:"-"`
 	// ActivatedAt and ProfileSetAt are the Unix times of the links to the running system and to the profile's generation.
 	ActivatedAt, ProfileSetAt int64 `json:"-"`
 	// Failure is that of the last deploy or rollback; nil if the history shows none.

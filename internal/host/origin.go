@@ -186,7 +186,8 @@ func PlainName(name string) string {
 	return strings.TrimSpace(string(letters[:min(len(letters), 64)]))
 }
 
-func (d Deployer) plain() Deployer {
+// Plain applies [PlainName] to the names that a host has given.
+func (d Deployer) Plain() Deployer {
 	return Deployer{User: PlainName(d.User), Machine: PlainName(d.Machine), Author: PlainName(d.Author), Actor: PlainName(d.Actor)}
 }
 
@@ -233,7 +234,7 @@ func parseStamp(record string) *Stamp {
 		return nil
 	}
 	s := stored.Stamp
-	s.Deployer = s.Deployer.plain()
+	s.Deployer = s.Deployer.Plain()
 	s.Node = PlainName(s.Node)
 	s.Branch = PlainName(stored.Branch)
 	s.Checks = stored.Checks

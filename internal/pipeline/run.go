@@ -139,6 +139,11 @@ func (p *Pipeline) Generations(ctx context.Context) []report.Profiles {
 	return p.fleet.Generations(ctx, p.Nodes)
 }
 
+// FleetHistory asks the hosts for their changes.
+func (p *Pipeline) FleetHistory(ctx context.Context) report.FleetHistory {
+	return p.fleet.History(ctx, p.Nodes)
+}
+
 // Freeze freezes each host, or lifts its freeze.
 func (p *Pipeline) Freeze(ctx context.Context, o deploy.FreezeOptions) []report.Frozen {
 	return p.fleet.Freeze(ctx, p.Nodes, o)

@@ -20,6 +20,7 @@ const (
 	Status      Verb = "status"
 	Diff        Verb = "diff"
 	Generations Verb = "generations"
+	HostHistory Verb = "history"
 	Facts       Verb = "facts"
 	Exec        Verb = "exec"
 	Logs        Verb = "logs"
@@ -86,9 +87,10 @@ var verbs = map[Verb]needs{
 	Secrets:        {ssh.KeyRequired, required, required, likeADeploy | needsNewest | readsBranch | ChangesHosts | RollsOut},
 	GC:             {ssh.KeyRequired, unused, required, checksOwners | readsSource | readsProfiles | prefersNewest | ChangesHosts | HelpsInOutage},
 	Freeze:         {ssh.KeyRequired, unused, required, checksOwners | readsSource | readsProfiles | ChangesHosts | HelpsInOutage},
-	Status:         {ssh.KeyRequired, optional, required, evaluates | buildsNothing | readsProfiles | needsNewest | canSkipFlake | OnlyReads | OffersCommands | HelpsInOutage},
+	Status:         {ssh.KeyRequired, optional, required, evaluates | buildsNothing | readsSource | readsProfiles | needsNewest | canSkipFlake | OnlyReads | OffersCommands | HelpsInOutage},
 	Diff:           {ssh.KeyRequired, optional, required, evaluates | compiles | needsNewest | canSkipFlake | OnlyReads},
 	Generations:    {ssh.KeyRequired, unused, required, readsProfiles | OnlyReads | HelpsInOutage},
+	HostHistory:    {ssh.KeyRequired, unused, required, readsProfiles | OnlyReads | HelpsInOutage},
 	Facts:          {ssh.KeyRequired, unused, required, OnlyReads | HelpsInOutage},
 	Exec:           {ssh.KeyRequired, unused, required, ChangesHosts | HelpsInOutage},
 	Logs:           {ssh.KeyRequired, unused, required, HelpsInOutage},

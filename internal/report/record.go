@@ -52,6 +52,8 @@ type Record struct {
 	Status *Status `json:"status,omitempty"`
 	// Generations are those of a host, for the verb generations.
 	Generations *Profiles `json:"generations,omitempty"`
+	// History has the changes of the fleet, for history --hosts.
+	History *FleetHistory `json:"history,omitempty"`
 	// Facts are those of a host, for the verb facts.
 	Facts *Facts `json:"facts,omitempty"`
 	// Output is what a command printed, for the verb exec.

@@ -67,6 +67,7 @@ type Text struct {
 	profiles  []report.Profiles
 	collected []report.Collected
 	frozen    []report.Frozen
+	history   *report.FleetHistory
 	dryRun    *report.DryRun
 	// saidBuildsGoOn keeps the advice after a failed build from being repeated.
 	saidBuildsGoOn bool
@@ -124,6 +125,8 @@ func (t *Text) Handle(r report.Record) error {
 		t.collected = append(t.collected, *r.Collected)
 	case r.Frozen != nil:
 		t.frozen = append(t.frozen, *r.Frozen)
+	case r.History != nil:
+		t.history = r.History
 	case r.DryRun != nil:
 		t.dryRun = r.DryRun
 	case r.Output != nil:
@@ -195,6 +198,8 @@ func (t *Text) summary(s report.Summary) string {
 		return collectedText(t.collected, s, t.layout())
 	case len(t.frozen) > 0:
 		return frozenText(t.frozen, s, t.layout())
+	case t.history != nil:
+		return historyText(*t.history, s, t.layout())
 	case t.dryRun != nil:
 		return dryRunText(*t.dryRun, t.results, t.layout())
 	case len(t.planned) > 0:

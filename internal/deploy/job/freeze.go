@@ -69,5 +69,5 @@ func (p *Plan) WantedFreeze(lift bool, reason string, now time.Time) *host.Freez
 	case reason == "" && earlier != nil && !earlier.Unreadable:
 		return earlier
 	}
-	return &host.Freeze{By: p.Source.Deployer, Time: now.UTC().Truncate(time.Second), Reason: reason}
+	return &host.Freeze{By: p.deployer(), Time: now.UTC().Truncate(time.Second), Reason: reason}
 }

@@ -351,8 +351,17 @@ func (p *Plan) SystemChange(id string) host.Change {
 	c.Watch = p.unfinishedWatch(nodemap.SystemProfile)
 	if p.Rollback != nil {
 		c.Purpose, c.Started, c.Probed = p.systemRollback(p.Host).purpose(), p.Rollback.Started.UTC(), p.At.UTC()
+		c.By = p.deployer()
 	}
 	return c
+}
+
+// deployer is who runs the job; empty if nobody has said so.
+func (j *Job) deployer() host.Deployer {
+	if j.Source == nil {
+		return host.Deployer{}
+	}
+	return j.Source.Deployer
 }
 
 // ProfileChange is the same for another profile, which is in the state before.
@@ -361,6 +370,7 @@ func (p *Plan) ProfileChange(id string, t Target, before host.Profile) host.Chan
 	switch {
 	case p.Rollback != nil && t.Wanted == p.Target(t.Name).Wanted:
 		c.Purpose, c.Started, c.Probed = p.profileRollback(p.Host.ProfileNamed(t.Name)).purpose(), p.Rollback.Started.UTC(), p.At.UTC()
+		c.By = p.deployer()
 	case t.Chosen > 0: // a failure sends it back
 		c.Purpose = host.ForRollback
 	}

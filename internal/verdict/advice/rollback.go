@@ -90,7 +90,7 @@ func (c Call) UndoRun(name string, rebooted bool, losses ...danger.Danger) strin
 }
 
 // WithoutMap are the verbs that can work on a --target-host without a flake.
-var WithoutMap = []string{"rollback", "freeze", "status", "generations", "logs"}
+var WithoutMap = []string{"rollback", "freeze", "status", "generations", "history", "logs"}
 
 // stuckReload offers no restart, because the usual case is dbus-broker, whose restart breaks its clients.
 const stuckReload = "The reload fails with the older system too, so the running service is probably stuck. Reboot the host."

@@ -19,6 +19,8 @@ const (
 	Rotation       Kind = "rotation"
 	FailedRotation Kind = "secrets"
 	OtherTool      Kind = "other-tool"
+	// Rollback is only for [Group]. To [Decide], a rollback takes a change away and is none itself.
+	Rollback Kind = "rollback"
 )
 
 // Deploy is what one run did to the system or to one profile of a host.
@@ -98,8 +100,8 @@ type Decision struct {
 const (
 	// mostRuns keeps the first line of a rollback's report short.
 	mostRuns = 32
-	// clockTolerance is how far the clocks of deployers and hosts may differ without a warning.
-	clockTolerance = time.Minute
+	// ClockTolerance is how far the clocks of deployers and hosts may differ without a warning.
+	ClockTolerance = time.Minute
 )
 
 // Decide says for each node whether it goes back, stays or is refused.
@@ -190,7 +192,7 @@ func runsOf(changes [][]Deploy) (runs []Deploy) {
 
 // future returns [Decision.Future].
 func (e Evidence) future() []string {
-	ahead := lists.Filter(pending(e.Deploys), func(d Deploy) bool { return d.Time.After(e.Now.Add(clockTolerance)) })
+	ahead := lists.Filter(pending(e.Deploys), func(d Deploy) bool { return d.Time.After(e.Now.Add(ClockTolerance)) })
 	return lists.Distinct(lists.Map(ahead, func(d Deploy) string { return d.Node }))
 }
 
@@ -239,7 +241,7 @@ const maxPause = 10 * time.Minute
 func (d Deploy) follows(earlier Deploy) bool {
 	isSoon := d.Time.Sub(earlier.Time) <= maxPause || d.Time.Sub(earlier.Switched) <= maxPause
 	switch {
-	case d.Kind != earlier.Kind:
+	case d.Kind != earlier.Kind, d.Kind == Rollback:
 		return false
 	case d.Kind == OtherTool:
 		return true
@@ -286,4 +288,14 @@ func stack(deploys []Deploy) (changes [][]Deploy) {
 		rest = rest[n:]
 	}
 	return changes
+}
+
+// Group sorts values into the changes that their deploys make, the oldest first.
+func Group[T any](values []T, deployOf func(T) Deploy) (groups [][]T) {
+	rest := slices.SortedStableFunc(slices.Values(values), func(a, b T) int { return byTime(deployOf(a), deployOf(b)) })
+	for _, change := range stack(lists.Map(rest, deployOf)) {
+		groups = append(groups, rest[:len(change)])
+		rest = rest[len(change):]
+	}
+	return groups
 }
