@@ -41,7 +41,7 @@ func (p *Pipeline) buildSystems(ctx context.Context) error {
 		if err := p.evaluateOnline(ctx, p.deployersPart(build)); err != nil {
 			return err
 		}
-		if p.Verb == Apply {
+		if p.Verb.Has(deploys) {
 			p.notes = append(p.guessChanges(), p.notes...)
 		}
 		p.announce()

@@ -46,7 +46,7 @@ func (s *seenFailures) add(nodes []string, text string) int {
 // reportStop passes on the failures of a deploy that has ended before the first node's turn, if it has seen any. All
 // builds must have ended.
 func (p *Pipeline) reportStop() {
-	if p.Stopped == nil || p.Verb != Apply || p.hasBegunTurns {
+	if p.Stopped == nil || !p.Verb.Has(deploys) || p.hasBegunTurns {
 		return
 	}
 	var nodes []report.Planned

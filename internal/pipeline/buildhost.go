@@ -70,7 +70,7 @@ func (p *Pipeline) buildOrders(ctx context.Context) (hosts []fleet.BuildHost, or
 	for i, h := range hosts {
 		s := p.sshSettings(h.Node)
 		s.Tool = p.loginTool()
-		if p.Verb != Apply { // even the goal build logs in to a build host
+		if !p.Verb.Has(deploys) { // even the goal build logs in to a build host
 			s.KeyNeed = p.credentials().sshKeys
 		}
 		if hosts[i].Identity, err = client.Prepare(ctx, h.Node.Name, s); err != nil {

@@ -107,7 +107,7 @@ func (p *Pipeline) load(ctx context.Context) (err error) {
 		}
 	}
 	p.notes = slices.Concat(p.notes, p.Map.Remarks, unusedSystems(p.Map, systems))
-	if p.Flake != nil && (p.Verb == Explain || p.Verb == Plan) {
+	if p.Flake != nil && p.Verb.Has(namesOtherSource) {
 		p.notes = append(p.notes, p.Flake.OtherSource(ctx)...)
 	}
 	if !p.Select.ThisMachine {
@@ -142,7 +142,7 @@ func (p *Pipeline) flakeRequest() flake.Request {
 	usesBuildHosts := aboutBuilds && (p.Overrides.BuildHost != nil || p.env.HasBuildHosts())
 	r := flake.Request{
 		Ref: p.Source.Ref, Args: slices.Concat(p.Source.EvalArgs, p.Source.NixArgs), Options: p.nixOptions, Impure: p.Source.Impure, ShowTrace: p.Source.ShowTrace,
-		Include: p.Select.Include, Exclude: p.Select.Exclude, Combined: p.Source.Combined, ForChange: p.Select.ForChange || p.Verb == Plan,
+		Include: p.Select.Include, Exclude: p.Select.Exclude, Combined: p.Source.Combined, ForChange: p.Select.ForChange || p.Verb.Has(previewsDeploy),
 		SettingsOnly: p.settingsOnly(), Operator: operator(p.env),
 		AllSettings: usesBuildHosts || p.Source.Plan.hasBuildHosts(),
 		Profiles:    p.Verb.Has(readsProfiles), Listing: p.Verb.Has(listsAll), Mentioned: p.env.Names(), NoSSH: p.Select.ThisMachine,
@@ -305,7 +305,7 @@ func (p *Pipeline) inheritRollout(context.Context) (err error) {
 
 // RolloutOver puts the options of the rollout over a map's. A value of the map that doesn't fit the run is left out.
 func (r Request) RolloutOver(m nodemap.Rollout) (rollout.Policy, error) {
-	if r.Verb == Rollback {
+	if r.Verb.Has(rollsBack) {
 		m.Watch, m.Pause = 0, 0 // nobody should have to wait in an outage
 	}
 	switch r.Job.Goal {

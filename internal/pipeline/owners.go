@@ -60,11 +60,11 @@ func (p *Pipeline) origin(ctx context.Context) history.Origin {
 		o.Missed = p.Rollback.Unnamed
 		o.Surveyed = cmp.Or(p.Rollback.Decision, &lastchange.Decision{Runs: p.Rollback.Evidence.Retried}).Runs
 	}
-	if p.Verb == Apply {
+	if p.Verb.Has(deploys) {
 		o.RunID = p.runRecord().ID
 	}
 	for _, revision := range p.source.Revisions {
-		if p.Verb == Apply && revision.Valid() {
+		if p.Verb.Has(deploys) && revision.Valid() {
 			o.Revision, o.Subject = revision, p.checkout.Subject(ctx, revision.Commit)
 			break
 		}

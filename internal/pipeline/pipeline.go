@@ -94,7 +94,7 @@ func Run(ctx context.Context, asked Request, finish func(*Pipeline) error) error
 	p.noteBuildFailures()
 	defer p.reportStop()
 	defer p.Close()
-	fromFile, rollsBack := r.Source.Plan != nil, r.Verb == Rollback
+	fromFile := r.Source.Plan != nil
 	newSystems := r.Verb.Has(compiles) && !r.settingsOnly()
 	streams := newSystems && r.Verb.Has(connectsEarly)
 	for _, stage := range []struct {
@@ -109,12 +109,12 @@ func Run(ctx context.Context, asked Request, finish func(*Pipeline) error) error
 		{r.Build.ForPlanFile || fromFile, p.buildBeforeApply},
 		{r.Ask.First != nil, p.prepareAsking},
 		{r.Verb.Has(RollsOut), p.inheritRollout},
-		{rollsBack, p.prepareRollback},
+		{r.Verb.Has(rollsBack), p.prepareRollback},
 		{r.takesTurns(), p.findReplicas},
 		{true, p.prepareLogins},
 		{!newSystems && !fromFile, p.evaluateAll},
 		{r.Verb.Has(readsSource), p.readSource},
-		{rollsBack, p.findEarlierMaps},
+		{r.Verb.Has(rollsBack), p.findEarlierMaps},
 		{r.credentials().secrets != unused, p.readSecrets},
 		{fromFile, p.checkSeals},
 		// build
@@ -122,7 +122,7 @@ func Run(ctx context.Context, asked Request, finish func(*Pipeline) error) error
 		{newSystems && !r.Build.Skip, p.buildSystems},
 		{r.Source.Fingerprint != nil, p.checkFingerprint},
 		{fromFile, p.keepPlannedSystems},
-		{rollsBack, p.buildStepNeeds},
+		{r.Verb.Has(rollsBack), p.buildStepNeeds},
 		{!streams, p.awaitBuilds},
 		// run
 		{r.Select.UndoesLast, p.askBystanders},

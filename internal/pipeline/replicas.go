@@ -93,7 +93,7 @@ func (p *Pipeline) findReplicas(ctx context.Context) error {
 		}
 		p.replicas.Nodes = confined
 	}
-	if p.Verb == Plan { // lockstep has a rule of its own
+	if p.Verb.Has(previewsDeploy) { // lockstep has a rule of its own
 		return p.inheritRollout(ctx)
 	}
 	return nil
@@ -108,7 +108,7 @@ func (p *Pipeline) readAllTags(ctx context.Context) error {
 	switch {
 	case err == nil, errors.As(err, new(*settings.Error)): // such as an unknown tag
 		return err
-	case p.Verb == Rollback && ctx.Err() == nil:
+	case p.Verb.Has(rollsBack) && ctx.Err() == nil:
 		p.Say("warning: maxUnavailable counts only the selected nodes, because the others can't be read: %v", err)
 		return nil
 	}
@@ -118,7 +118,7 @@ func (p *Pipeline) readAllTags(ctx context.Context) error {
 // identifyReplicas adds the identities of the replicas outside the selection, and returns those nodes. One whose SSH settings don't
 // work here counts as unavailable, which need not fail the run. A rollback reads none.
 func (p *Pipeline) identifyReplicas(ctx context.Context) []nodemap.Node {
-	if p.replicas == nil || p.Verb == Rollback {
+	if p.replicas == nil || p.Verb.Has(rollsBack) {
 		return nil
 	}
 	others := lists.Filter(p.replicas.Nodes, func(n nodemap.Node) bool { return p.Identities[n.Name] == nil })

@@ -43,10 +43,10 @@ func (p *Pipeline) newFleet() *fleet.Fleet {
 	if p.Verb.Has(checksOwners) && !p.Source.Combined && p.Source.Plan == nil {
 		f.Owners = p.owners()
 	}
-	if p.Verb == Apply && p.Source.Plan == nil {
+	if p.Verb.Has(deploys) && p.Source.Plan == nil {
 		f.BuildThere = new(p.hostBuild())
 	}
-	if p.Verb == Apply && p.source != nil {
+	if p.Verb.Has(deploys) && p.source != nil {
 		f.RunRecord = p.runRecord()
 	}
 	return f
@@ -58,7 +58,7 @@ func (p *Pipeline) rootNeed(n nodemap.Node, login string) nodemap.RootNeed {
 	if p.Job.NoSteps {
 		n.Before, n.After = nil, nil
 	}
-	builtElsewhere := !n.BuildsOnHost(p.Overrides) || p.Source.Plan != nil || p.Verb == Rollback
+	builtElsewhere := !n.BuildsOnHost(p.Overrides) || p.Source.Plan != nil || p.Verb.Has(rollsBack)
 	return n.RootNeed(login, !p.Verb.Has(buildsNothing) && builtElsewhere && !isHere(n))
 }
 
@@ -67,7 +67,7 @@ func (p *Pipeline) copier() closure.Engine {
 	e := closure.New(p.Copy.Compression)
 	e.Packer = delta.NewPacker("", cmp.Or(p.Getenv("TMPDIR"), "/var/tmp"))
 	e.Runner, e.Options, e.Timeout, e.Via = p.caller().Local(), p.buildOptions, p.Copy.Timeout, p.Copy.Via
-	e.NoCheck = p.Job.NoCheck && p.Verb == Apply
+	e.NoCheck = p.Job.NoCheck && p.Verb.Has(deploys)
 	return e
 }
 

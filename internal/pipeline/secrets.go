@@ -28,14 +28,14 @@ func (p *Pipeline) readSecrets(ctx context.Context) (err error) {
 	for i := range nodes {
 		n := &nodes[i]
 		reboots := p.credentials().secrets == required && job.RebootMode(p.Job.Goal, p.Overrides, *n) != nodemap.RebootNever
-		onlyEntry := (p.Verb == Apply || p.Verb == Plan) && p.Job.Goal == job.GoalBoot && !reboots
-		if p.SkipsSecrets() || p.Verb == Rollback && !reboots || onlyEntry && !n.HasLastingSecrets() {
+		onlyEntry := p.Verb.Has(deploys|previewsDeploy) && p.Job.Goal == job.GoalBoot && !reboots
+		if p.SkipsSecrets() || p.Verb.Has(rollsBack) && !reboots || onlyEntry && !n.HasLastingSecrets() {
 			n.Secrets = nil
 		}
-		if !p.SkipsSecrets() && (p.Verb != Rollback || reboots) {
+		if !p.SkipsSecrets() && (!p.Verb.Has(rollsBack) || reboots) {
 			p.Nodes[i].Unhonoured = refuseBadKeys(n.Unhonoured)
 		}
-		if p.Job.NoSteps || p.Verb == Secrets || onlyEntry {
+		if p.Job.NoSteps || p.Verb.Has(onlySecrets) || onlyEntry {
 			n.Before, n.DuringReboot, n.After = nil, nil, nil
 		} else if !reboots {
 			n.DuringReboot = nil // only a reboot needs a disk's passphrase
@@ -49,7 +49,7 @@ func (p *Pipeline) readSecrets(ctx context.Context) (err error) {
 		defer p.warnOfUnreadSecrets(err) // once the redactor knows the other secrets
 	}
 	p.Redactor.addVault(p.vault, nodes)
-	if p.Verb == Rollback && !p.SkipsSecrets() {
+	if p.Verb.Has(rollsBack) && !p.SkipsSecrets() {
 		p.atHand = vault.AtHand(ctx, p.Local(), p.Nodes)
 		p.Redactor.addVault(p.atHand, p.Nodes)
 		p.vault = p.vault.WithRest(func() *vault.Vault { return p.readForRefill(ctx) })

@@ -37,25 +37,30 @@ const (
 type Trait int
 
 const (
-	evaluates      Trait = 1 << iota // needs the nodes' systems, and not only their settings
-	compiles                         // builds those systems
-	connectsEarly                    // logs in to the first hosts while they build
-	buildsNothing                    // not even on a build host
-	readsProfiles                    // needs the settings of profiles, even without systems
-	listsAll                         // needs every node of the flake
-	aboutSettings                    // describes the map, with the nodes that ssh can't reach
-	explains                         // also says where its nodes and settings come from
-	needsNewest                      // fails without a remote flake's newest commit; the other verbs are needed in an outage
-	canSkipFlake                     // unless it evaluates no system, and only reads the host
-	prefersNewest                    // waits as long for the newest commit, but then takes the cached one
-	checksOwners                     // refuses a machine that belongs to another node
-	readsSource                      // needs to know who deploys which commit
-	readsBranch                      // and from which branch
-	ChangesHosts                     // needs a selection of nodes unless a map has chosen them
-	RollsOut                         // follows the map's rollout, and keeps a report
-	OnlyReads                        // never changes a host
-	OffersCommands                   // ends with commands to run next
-	HelpsInOutage                    // offers the map of an earlier commit if the flake is broken
+	evaluates        Trait = 1 << iota // needs the nodes' systems, and not only their settings
+	compiles                           // builds those systems
+	connectsEarly                      // logs in to the first hosts while they build
+	buildsNothing                      // not even on a build host
+	readsProfiles                      // needs the settings of profiles, even without systems
+	listsAll                           // needs every node of the flake
+	aboutSettings                      // describes the map, with the nodes that ssh can't reach
+	explains                           // also says where its nodes and settings come from
+	needsNewest                        // fails without a remote flake's newest commit; the other verbs are needed in an outage
+	canSkipFlake                       // unless it evaluates no system, and only reads the host
+	prefersNewest                      // waits as long for the newest commit, but then takes the cached one
+	checksOwners                       // refuses a machine that belongs to another node
+	readsSource                        // needs to know who deploys which commit
+	readsBranch                        // and from which branch
+	deploys                            // takes the map's systems as far as its goal says, and has the hosts remember the run
+	previewsDeploy                     // describes such a deploy, and so chooses its nodes in the same way
+	rollsBack                          // returns hosts to systems that they have already
+	onlySecrets                        // places secrets, whatever its goal is, and needs none of those of steps
+	namesOtherSource                   // says where the systems come from if the flake has two sources for them
+	ChangesHosts                       // needs a selection of nodes unless a map has chosen them
+	RollsOut                           // follows the map's rollout, and keeps a report
+	OnlyReads                          // never changes a host
+	OffersCommands                     // ends with commands to run next
+	HelpsInOutage                      // offers the map of an earlier commit if the flake is broken
 
 	likeADeploy = checksOwners | readsSource | OffersCommands
 )
@@ -81,10 +86,10 @@ type needs struct {
 
 // verbs says what each verb needs.
 var verbs = map[Verb]needs{
-	Apply:          {ssh.KeyRequired, required, required, likeADeploy | evaluates | compiles | connectsEarly | needsNewest | readsBranch | ChangesHosts | RollsOut},
-	Plan:           {ssh.KeyRequired, required, required, likeADeploy | evaluates | compiles | connectsEarly | needsNewest | readsBranch | OnlyReads},
-	Rollback:       {ssh.KeyRequired, required, required, likeADeploy | readsProfiles | ChangesHosts | RollsOut | HelpsInOutage},
-	Secrets:        {ssh.KeyRequired, required, required, likeADeploy | needsNewest | readsBranch | ChangesHosts | RollsOut},
+	Apply:          {ssh.KeyRequired, required, required, likeADeploy | deploys | evaluates | compiles | connectsEarly | needsNewest | readsBranch | ChangesHosts | RollsOut},
+	Plan:           {ssh.KeyRequired, required, required, likeADeploy | previewsDeploy | namesOtherSource | evaluates | compiles | connectsEarly | needsNewest | readsBranch | OnlyReads},
+	Rollback:       {ssh.KeyRequired, required, required, likeADeploy | rollsBack | readsProfiles | ChangesHosts | RollsOut | HelpsInOutage},
+	Secrets:        {ssh.KeyRequired, required, required, likeADeploy | onlySecrets | needsNewest | readsBranch | ChangesHosts | RollsOut},
 	GC:             {ssh.KeyRequired, unused, required, checksOwners | readsSource | readsProfiles | prefersNewest | ChangesHosts | HelpsInOutage},
 	Freeze:         {ssh.KeyRequired, unused, required, checksOwners | readsSource | readsProfiles | ChangesHosts | HelpsInOutage},
 	Status:         {ssh.KeyRequired, optional, required, evaluates | buildsNothing | readsSource | readsProfiles | needsNewest | canSkipFlake | OnlyReads | OffersCommands | HelpsInOutage},
@@ -96,7 +101,7 @@ var verbs = map[Verb]needs{
 	Logs:           {ssh.KeyRequired, unused, required, HelpsInOutage},
 	Shell:          {ssh.KeyRequired, unused, unused, HelpsInOutage},
 	Check:          {ssh.KeyOptional, unused, unused, aboutSettings | explains | evaluates | needsNewest | OnlyReads},
-	Explain:        {ssh.KeyUnused, unused, unused, aboutSettings | explains | readsProfiles | OnlyReads},
+	Explain:        {ssh.KeyUnused, unused, unused, aboutSettings | explains | namesOtherSource | readsProfiles | OnlyReads},
 	List:           {ssh.KeyUnused, unused, unused, aboutSettings | listsAll | OnlyReads},
 	HostKeys:       {ssh.KeyUnused, unused, unused, OnlyReads},
 	evaluateSystem: {ssh.KeyUnused, unused, unused, evaluates | OnlyReads},
@@ -112,7 +117,7 @@ func (r Request) credentials() needs {
 	if r.Login.WithoutRoot {
 		needs.passwords = unused
 	}
-	if r.Verb != Apply {
+	if !r.Verb.Has(deploys) {
 		return needs
 	}
 	if r.Job.Goal == job.GoalBuild {
@@ -132,7 +137,7 @@ func (r Request) needsNewest() bool {
 
 // takesTurns reports whether rollout.maxUnavailable is about this run: it changes what hosts run, or plans to.
 func (r Request) takesTurns() bool {
-	return r.Verb == Plan || r.Verb == Secrets || (r.Verb.Has(RollsOut) && r.Job.Goal.ChangesHosts())
+	return r.Verb.Has(previewsDeploy|onlySecrets) || (r.Verb.Has(RollsOut) && r.Job.Goal.ChangesHosts())
 }
 
 // settingsOnly reports whether the run evaluates no system.
