@@ -19,6 +19,7 @@ func metrics() string {
 	web := report.Status{Node: "web", Wanted: "new", Drift: []string{"runs another system"}}
 	web.Running = "old"
 	web.Label = forged
+	web.Freeze = &host.Freeze{Reason: forged}
 	web.FailedUnits = []string{`srv-a\x2db.mount`, forged}
 	web.Origins = []host.Origin{{System: "old", Deployed: &host.Stamp{Time: time.Unix(500, 0), Revision: &host.Revision{Commit: strings.Repeat("a", 40)}}}}
 	web.Find(report.Broken, "")
@@ -38,6 +39,9 @@ func TestMetrics(t *testing.T) {
 		`state{node="web",state="broken"} 1`:   true,
 		`outdated{node="web"} 1`:               true,
 		`reboot_required{node="web"} 1`:        true,
+		`frozen{node="web"} 1`:                 true,
+		`frozen{node="uncompared"} 0`:          true,
+		`frozen{node="down"}`:                  false,
 		`failed_units{node="web"} 2`:           true,
 		`unit="srv-a\\x2db.mount"} 1`:          true,
 		`timestamp_seconds{node="web"} 500`:    true,
