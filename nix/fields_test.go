@@ -13,8 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
 	"github.com/deploy-ssh/deploy-ssh/nix"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/nixtest"
 )
 
 // written are the fields that people may write at a place of the map, by schema.json.

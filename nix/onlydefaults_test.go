@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/nixtest"
 )
 
 func TestChecksOfAMapWithOnlyDefaults(t *testing.T) {

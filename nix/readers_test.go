@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/nixtest"
 )
 
 // testReader evaluates a file of cases. Each has what the reader made of it, and a regular expression for that.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/nixtest"
 )
 
 // The units of secrets.nix, through a module system.

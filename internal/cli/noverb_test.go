@@ -3,7 +3,7 @@ package cli
 import (
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
 )
 
 func TestWithoutAVerbOnlyNodesWithAnEntryAreDeployed(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/peers"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
 )
 
 // These flakes set the values that the flags below override. Each has the nodes web and db.

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
 )
 
 const twoConfigurations = `nixosConfigurations = let of = name: { options = { }; config.system.build.toplevel = system name { }; }; in

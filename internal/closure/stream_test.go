@@ -14,8 +14,8 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar/nartest"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
 )
 
 // readPieces does what the function pieces in receive.sh does.

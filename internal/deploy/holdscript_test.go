@@ -3,8 +3,8 @@ package deploy
 import (
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
 )
 
 // The deploy "we" has seen that "last" held the host until the uptime 70. The uptime is now 1000.

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/nixtest"
 )
 
 func TestErrorsNameWhatIsOutsideTheMap(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/evaluation"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/nixtest"
 )
 
 // forge serves a flake's repository on loopback, to git and as a tarball.

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -18,6 +17,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/hosttest"
 )
 
 var annsFreeze = host.Freeze{By: host.Deployer{User: "ann", Machine: "laptop"}, Time: time.Unix(1e9, 0), Reason: "orders get lost"}

@@ -4,10 +4,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen/plan"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/hosttest"
 )
 
 // checkPublicFormats fails if --brief, Markdown or annotations show what a program on a simulated host has printed.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/hosttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -18,6 +17,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/hosttest"
 )
 
 // randomJob is a deploy with its hosts and its fault. All of it follows from a seed.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
 )
 
 func TestLinesWithoutAnEntry(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host/bootmenu"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
 )
 
 var cases = flag.Int("cases", 30, "how many random hosts to compare")

@@ -57,7 +57,7 @@ func TestNoCodeLooksForOurOwnWords(t *testing.T) {
 	for folder, p := range packages(t) {
 		for _, name := range p.GoFiles {
 			// The simulated hosts check what our sentences claim, and are no part of the program.
-			if !strings.HasPrefix(folder, "internal/") || folder == "internal/deploy/hosttest" {
+			if !strings.HasPrefix(folder, "internal/") || folder == "tests/helpers/hosttest" {
 				continue
 			}
 			file, err := parser.ParseFile(token.NewFileSet(), filepath.Join("../..", folder, name), nil, parser.SkipObjectResolution)

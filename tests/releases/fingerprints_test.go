@@ -12,7 +12,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/cli"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/nixtest"
 )
 
 // fingerprinted are the nodes of fingerprints.nix, as OUTPUT.NODE.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/nixtest"
 )
 
 // What package.nix installs beside the program is played: its own commands, with the

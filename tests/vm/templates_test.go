@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/nixtest"
 )
 
 // The templates are flakes whose checks and node maps evaluate, by every Nix.

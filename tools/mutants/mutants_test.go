@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
 )
 
 // example returns a package and four of its mutants: one doesn't compile, one survives, one fails the test, and one

@@ -10,7 +10,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar/nartest"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
 )
 
 func TestArchiveIsNixs(t *testing.T) {

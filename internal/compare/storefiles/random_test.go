@@ -9,7 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
 )
 
 // hide puts a store path behind a random chain of files, folders and links, and returns a path that leads to it.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
 )
 
 const x86, arm = "x86_64-linux", "aarch64-linux"

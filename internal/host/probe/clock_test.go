@@ -3,7 +3,7 @@ package probe
 import (
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
 )
 
 // These naps use the real timeout, so one that misses its reason to end has the status 124.

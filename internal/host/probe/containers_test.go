@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
 )
 
 func TestFailuresInsideContainers(t *testing.T) {

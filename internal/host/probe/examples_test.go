@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
 )
 
 type (

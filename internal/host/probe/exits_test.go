@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
 )
 
 // journalOf turns a story into what journalctl exports. Its words are events, and numbers of seconds that pass.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/guests"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
 )
 
 // secretOfGuests is wherever the engines' files and the services can have a secret.

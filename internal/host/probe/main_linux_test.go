@@ -3,7 +3,7 @@ package probe
 import (
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
 )
 
 func TestMain(m *testing.M) { scripttest.Main(m) }

@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
 )
 
 const (

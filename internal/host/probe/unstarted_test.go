@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
 )
 
 // The activation began at second 900. A name with a slash stands for a service in a container.

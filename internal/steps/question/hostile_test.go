@@ -15,7 +15,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
 )
 
 func TestFactsThatWouldCostTooMuch(t *testing.T) {

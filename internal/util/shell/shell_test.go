@@ -4,7 +4,7 @@ import (
 	"os/exec"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
 )
 
 var texts = []string{"", "a", "a b", "it's", `"$(x)" \ ` + "`y`", "-n", "a\nb\n", "~", "*", "é", "a=b", "#x"}

@@ -19,8 +19,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
 	"github.com/deploy-ssh/deploy-ssh/tests/bench/stage"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/nixtest"
 )
 
 //go:embed flake.nix

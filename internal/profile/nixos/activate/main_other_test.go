@@ -5,7 +5,7 @@ package activate
 import (
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
 )
 
 func TestMain(*testing.M) { tooltest.SkipHostScripts() }

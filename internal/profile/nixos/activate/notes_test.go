@@ -3,7 +3,7 @@ package activate
 import (
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
 )
 
 func TestConfirmScript(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
 )
 
 // restoreCase notes a host on which ann has logged in, changes it, and then calls a function of restore.sh.

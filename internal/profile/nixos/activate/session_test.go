@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
 )
 
 func resultWith(status string) string { return "service-result success\nexit-status " + status + "\n" }

@@ -3,7 +3,7 @@ package trial
 import (
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/scripttest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
 )
 
 func TestPostmortemQuotesOnlyTheTrialBoot(t *testing.T) {
