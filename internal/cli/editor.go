@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 )
 
 // editText lets the operator change a text in their editor. It is in a private folder in memory, where the editor's own

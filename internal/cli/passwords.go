@@ -14,8 +14,8 @@ import (
 	"golang.org/x/term"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
-	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 

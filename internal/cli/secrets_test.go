@@ -16,8 +16,8 @@ import (
 	"filippo.io/age"
 	"github.com/sourcegraph/conc"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/redact"
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
 )
 

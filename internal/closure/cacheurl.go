@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
-	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/redact"
 )
 
 // CacheURL is the address of a binary cache as Nix takes it. It may contain secrets: a user's

@@ -6,8 +6,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/redact"
 )
 
 func TestProgressText(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar/nartest"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
 )
 

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/redact"
 )
 
 // Via is a binary cache of the operator's. The deployer pushes each closure there once, and every host

@@ -14,9 +14,9 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile/script"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 )
 
 // ReadOtherNodes adds the settings of the nodes that [Evaluator.Open] has skipped, as it does with the unselected ones

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/evaluation"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 )
 
 // BuildArgs is what the user's arguments for nix eval mean for a build, which nix-store runs with other flags.

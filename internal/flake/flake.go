@@ -12,7 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/othertools"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 )
 
 // Default limits of the two steps that wait for Nix.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 )
 
 var asksForSystems = regexp.MustCompile(`\)\.(announce|headStart) "`)

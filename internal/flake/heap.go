@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 )
 
 // watchMemory looks at the process after each answer, and stops it if there is no memory for another system.

@@ -12,7 +12,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 )
 
 // This file reads a NixOS configuration without a flake, as nixos-rebuild --file and --attr do. It becomes a map with one node.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/sourcegraph/conc"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 )
 
 // nixRun is one run of nix eval that evaluates some systems, one after the other. Nix prints each

@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 )
 
 // Recipients returns the map's recipients without evaluating anything else of it: it may name secrets that don't exist

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 )
 
 // TestSharedPkgs in the package nix has the rules. Here, each node must get the system that it gets when it is evaluated alone.

@@ -12,7 +12,7 @@ import (
 	"github.com/sourcegraph/conc/pool"
 	"github.com/tidwall/gjson"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 

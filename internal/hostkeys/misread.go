@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/inputfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/input/inputfile"
 )
 
 // ssh passes over each line of a known_hosts file that it can't read, without a word, and then takes the host for a new

@@ -9,9 +9,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/inputfile"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/tempdir"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/input/inputfile"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/tempdir"
 )
 
 // Rescue brings the keys of the temporary folders to the state directory, so that a reboot doesn't make their hosts

@@ -14,10 +14,10 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/elevate"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/redact"
 )
 
 // readSecrets reads those that the run needs, before a host is contacted: nobody should find out half-way that a key is

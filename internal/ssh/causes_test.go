@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 )
 
 // ofDebugLog matches the lines that ssh prints only with -v. Those of the level VERBOSE have no common prefix.

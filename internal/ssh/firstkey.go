@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
 // firstLogin logs in where [firstContact] has chosen. That is a new connection, which somebody may lead elsewhere. So

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/inputfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/input/inputfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"golang.org/x/crypto/ssh"
 )

@@ -13,8 +13,8 @@ import (
 	"syscall"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/inputfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/input/inputfile"
 )
 
 // This file is about the files that ssh reads, where people have saved them in a form that it misreads.

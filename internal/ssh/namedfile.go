@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/inputfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/input/inputfile"
 	"golang.org/x/crypto/ssh"
 )
 

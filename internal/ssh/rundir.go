@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/tempdir"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/tempdir"
 )
 
 // maxBase keeps a control socket's path within what a Unix socket allows:

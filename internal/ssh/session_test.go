@@ -22,8 +22,8 @@ import (
 	"github.com/sourcegraph/conc"
 	"golang.org/x/crypto/ssh"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
 )
 

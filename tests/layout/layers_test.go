@@ -14,9 +14,9 @@ var layers = []struct {
 	pure    bool
 	folders string
 }{
-	{"helpers", false, "util secrets/redact"},
+	{"helpers", false, "util util/redact"},
 	{"values and decisions", true, "host nodemap verdict steps compare fleet/rollout flake/building"},
-	{"programs and hosts", false, "util/child tests/helpers/nixtest flake remote ssh hostkeys closure secrets compare/storefiles host/probe " +
+	{"programs and hosts", false, "osutil/child tests/helpers/nixtest flake remote ssh hostkeys closure secrets compare/storefiles host/probe " +
 		"steps/command steps/question steps/action profile/nixos/activate profile/nixos/trial"},
 	{"records", true, "report verdict/advice deploy/job deploy/record deploy/status pipeline/planfile cli/pasted"},
 	{"sessions and profiles", false, "host/session profile"},

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/nixtest"
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/nixtest"
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/sshworld"

@@ -16,8 +16,8 @@ import (
 
 	"github.com/sourcegraph/conc"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/redact"
 )
 
 // These limit the wait for a flake's server, if Nix has a cached commit to go on with.

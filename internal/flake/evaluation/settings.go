@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 )
 
 // impureSettings change how Nix evaluates: with pure-eval false, getEnv reads the environment.

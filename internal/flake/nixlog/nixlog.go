@@ -15,11 +15,11 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/redact"
 	"github.com/tidwall/gjson"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
 // The numbers of ActivityType, ResultType and Verbosity in Nix's libutil.

@@ -1,5 +1,5 @@
 # Prints what systemd has logged during a deploy, all emergencies, and the processes that run now. Package host/journal reads that.
-# uses: secrets/redact/declared.sh
+# uses: util/redact/declared.sh
 # input: id age - the deploy whose activation counts; without one, the number of seconds to look back
 # input: earlier - the deploys before it that have not ended well
 

@@ -1,5 +1,5 @@
 # Reads the values of the secrets and files that services name. The deployer says which those are, and judges what has changed.
-# uses: systems.sh secrets/redact/declared.sh
+# uses: systems.sh util/redact/declared.sh
 # global: watch_list - the deployer's list: a line "system TOPLEVEL", and then "UNIT KIND PATH [SETTINGS]" for each host.Watched
 # global: inputs_note - a line "UNIT INVOCATION KIND PATH TIME VALUE" for each value that an input has had during that start of its
 #   service, and "before PATH VALUE" for each secret at the last switch. It has digests, so only root may read it.

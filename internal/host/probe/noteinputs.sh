@@ -1,5 +1,5 @@
 # Notes the values of the services' inputs around a switch. The host does that by itself, because the guard switches too.
-# uses: inputs.sh secrets/redact/declared.sh
+# uses: inputs.sh util/redact/declared.sh
 
 # write_note is an awk program. It keeps the earlier values of each running service, and gives the present one this time. It forgets
 # an input that is no longer watched, unless its value has changed.

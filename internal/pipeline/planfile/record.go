@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/redact"
 )
 
 // maxRecord is how many bytes of the file the record of one node may take. Its host decides most of them. Ten thousand

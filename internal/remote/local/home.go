@@ -8,7 +8,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 )
 
 // WithOwnFolders keeps root from making files in the home of the user who has run `sudo -E`, where they would be in the

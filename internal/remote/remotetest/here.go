@@ -7,8 +7,8 @@ import (
 	"os"
 	"sync"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
 // Here is this machine as a host, without ssh.

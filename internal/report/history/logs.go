@@ -3,8 +3,8 @@ package history
 import (
 	"cmp"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 )
 
 // Another process of the same user reads our memory until we have a secret. Root always can, so the test runs again

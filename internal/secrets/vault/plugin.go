@@ -10,7 +10,7 @@ import (
 	"filippo.io/age"
 	"filippo.io/age/plugin"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/tempdir"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/tempdir"
 )
 
 // pluginRecipient is a key for which another program encrypts.

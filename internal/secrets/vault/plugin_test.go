@@ -10,8 +10,8 @@ import (
 
 	"filippo.io/age/plugin"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/redact"
 )
 
 // The plugin notes the mode and the files of its working directory, and fails.

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/redact"
 )
 
 // sopsVariables lead sops to keys of age; see its age/keysource.go. Those that can make somebody wait come last.

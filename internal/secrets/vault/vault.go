@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/redact"
 )
 
 // Vault has the texts of secrets by their sources. A nil Vault has none.

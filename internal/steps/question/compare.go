@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
 const (

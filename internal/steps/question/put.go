@@ -11,11 +11,11 @@ import (
 	"strconv"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
 // ImpliedBy is the check of a file that a step puts on the host: whether it is there as wanted. A link in its

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/redact"
 )
 
 // lastLines are the last words that a command said, on one line: mostly they say why it failed.

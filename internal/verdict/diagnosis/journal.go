@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 

@@ -1,6 +1,6 @@
 # Prints for each of $units a line "unit NAME" and the end of its journal: what it wrote, and what systemd wrote about
 # it. --unit would add what any user writes with COREDUMP_UNIT.
-# uses: secrets/redact/declared.sh
+# uses: util/redact/declared.sh
 # input: units - their names, one a line; CONTAINER/UNIT for one inside a container, and ~USER/UNIT for a user's
 # input: id age - the deploy, and how many seconds ago it has read the host. Nothing older is printed; without an id, the whole boot counts
 set -f

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/process"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/process"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario"
 	"github.com/sourcegraph/conc"
 )

@@ -10,4 +10,4 @@ import (
 var scriptFiles embed.FS
 
 // Scripts has the functions by which a host finds and masks the secrets that we don't know.
-var Scripts = shell.NewLibrary("secrets/redact", scriptFiles)
+var Scripts = shell.NewLibrary("util/redact", scriptFiles)
