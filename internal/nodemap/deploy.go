@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/rollout"
 )
 
 // The values of a [Deploy] that no layer sets.

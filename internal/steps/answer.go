@@ -1,6 +1,6 @@
 package steps
 
-import "github.com/deploy-ssh/deploy-ssh/internal/steps/match"
+import "github.com/deploy-ssh/deploy-ssh/internal/nodemap/match"
 
 // Answer is what a check found.
 type Answer struct {

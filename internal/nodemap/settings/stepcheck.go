@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/facts"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/match"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
 )
 
 // stepChecks find what is wrong with steps and facts that the schema can't find.

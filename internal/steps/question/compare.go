@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/match"
 	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 )
 

@@ -14,7 +14,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/match"
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
 )
 

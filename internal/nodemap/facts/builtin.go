@@ -70,7 +70,7 @@ const MostHashed = 1 << 30
 //go:embed *.sh
 var scriptFiles embed.FS
 
-var scripts = shell.NewLibrary("steps/facts", scriptFiles, standin.Scripts)
+var scripts = shell.NewLibrary("nodemap/facts", scriptFiles, standin.Scripts)
 
 // Facts are all built-in facts, by name.
 var Facts = []Fact{
