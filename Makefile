@@ -233,7 +233,7 @@ properties: ## runs the packages that have property tests with new seeds; TEST_S
 	  $(GO) test -count=1 -timeout 60m $(TESTFLAGS) $(sort $(dir $(shell grep -rlF --include='*_test.go' tooltest.Seed .)))
 
 GREMLINS = v0.6.0
-MUTATED = host verdict verdict/advice verdict/lastchange compare/upgrade deploy/job deploy/record deploy/status nodemap/rollout compare/danger util/redact hostkeys host/bootmenu
+MUTATED = host verdict decide/advice verdict/lastchange compare/upgrade decide/job decide/record decide/status nodemap/rollout compare/danger util/redact hostkeys host/bootmenu
 
 # The skipped tests are about huge inputs, and take longer than all others together.
 mutants: ## plants a sample of mistakes in the code that decides about safety: do its own tests notice? see tools/mutants/README.md

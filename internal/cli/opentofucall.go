@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
 // callerProgramVariable is the input `program` of an OpenTofu module, which may not be on the PATH.

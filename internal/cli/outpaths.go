@@ -6,7 +6,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 

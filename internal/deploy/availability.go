@@ -3,8 +3,8 @@ package deploy
 import (
 	"context"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/status"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/status"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/rollout"

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"

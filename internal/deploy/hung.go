@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
 // offerToStopSwitch tells the operator of a rollback, before any wait, that an earlier switch is in the way and how to stop it.

@@ -1,8 +1,8 @@
 package deploy
 
 import (
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
 // RunThere is the beginning of a command with which a person runs a program on a node's host: our own exec if that finds the

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
 )

@@ -6,8 +6,9 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile"
@@ -17,7 +18,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/redact"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
 // Worker does the job of one node. One goroutine uses it at a time; only the copy of [Worker.CopyAhead] runs beside that, with

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
 // refusedFetch explains an evaluation that fails because git could not fetch. git or its ssh says so in a line of Nix's output.

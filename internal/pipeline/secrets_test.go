@@ -8,7 +8,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/redact"

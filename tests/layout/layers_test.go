@@ -18,7 +18,7 @@ var layers = []struct {
 	{"values and decisions", true, "host nodemap verdict steps compare nodemap/rollout flake/building"},
 	{"programs and hosts", false, "osutil/child tests/helpers/nixtest flake remote ssh hostkeys closure secrets compare/storefiles host/probe " +
 		"steps/command steps/question steps/action profile/nixos/activate profile/nixos/trial"},
-	{"records", true, "report verdict/advice deploy/job deploy/record deploy/status pipeline/planfile cli/pasted"},
+	{"records", true, "report decide/advice decide/job decide/record decide/status pipeline/planfile cli/pasted"},
 	{"sessions and profiles", false, "host/session profile"},
 	{"one node", false, "deploy"},
 	{"the fleet", false, "fleet"},

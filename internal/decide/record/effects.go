@@ -1,0 +1,76 @@
+package record
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// This file words the side effects of a deploy, for its plan and its result. None of them changes a verdict.
+
+// Effects are those that the two systems show.
+type Effects struct {
+	// NewlyWanted are the units that a service has begun to want.
+	NewlyWanted []string
+	// Generated are the settings of generators that a switch doesn't apply.
+	Generated []string
+	// RemovedUsers lose their passwords. Only a rollback has any, because other deploys remove a user on purpose.
+	RemovedUsers []string
+	// Cycle is a new ordering cycle that is no danger, from a unit back to itself.
+	Cycle []string
+}
+
+// Notes describes them for a plan, without the units that only the host can tell about.
+func (e Effects) Notes() []string {
+	return slices.DeleteFunc([]string{
+		prefixed("a switch doesn't apply these changes, so they wait for a reboot: ", strings.Join(e.Generated, ", ")),
+		prefixed("the rollback removes these users, and NixOS forgets their passwords: ", strings.Join(e.RemovedUsers, ", ")),
+		prefixed("a boot of this system skips a unit to break an ordering cycle: ", strings.Join(e.Cycle, " after ")),
+	}, func(note string) bool { return note == "" })
+}
+
+// nameEffects adds to a result those effects that have come about.
+func (r System) nameEffects(result *report.Result, c advice.Case) {
+	if happened[Down](r.Record) {
+		jobs := lastOrZero[AboutToReboot](r.Record).Jobs
+		result.Notes = result.Notes.Add(prefixed("the reboot ended these running jobs of timers: ", strings.Join(jobs, ", ")))
+	}
+	effects, now := lastOrZero[Inspection](r.Record).Effects, r.Last()
+	if now.Running != r.plan.ToRun() && now.Profile != r.plan.ToBoot() {
+		return
+	}
+	if now.Running != r.plan.ToRun() || now.BootID != r.plan.Host.BootID {
+		effects.Generated, effects.NewlyWanted = nil, nil
+	}
+	result.Notes = result.Notes.Add(effects.Notes()...)
+	if units := r.neverStarted(effects.NewlyWanted); len(units) > 0 {
+		result.Notes = result.Notes.Add("not started, because only a service that was already running wants it: " + strings.Join(units, ", "))
+		if result.Verdict.Good() {
+			result.Commands = append(result.Commands, advice.Start(c, units)...)
+		}
+	}
+}
+
+// neverStarted names those of some units that the activation has left down, and that no restart or step has started since.
+func (r System) neverStarted(wanted []string) []string {
+	var down host.Units
+	for _, entry := range r.entries {
+		switch e := entry.event.(type) {
+		case Activated:
+			down = verdict.WantedByRunningServices(e.Run.Host.Units)
+		case Restarted:
+			for _, restarted := range e.Restarted {
+				down = down.Where(func(u host.Unit) bool { return !slices.Contains(u.WantedBy, restarted.Name) })
+			}
+		case Looked:
+			if later := e.Host.Units.ByName(); len(later) > 0 {
+				down = down.Where(func(u host.Unit) bool { return later[u.Name].Active == "inactive" })
+			}
+		}
+	}
+	return down.Names(func(u host.Unit) bool { return slices.Contains(wanted, u.Name) })
+}
