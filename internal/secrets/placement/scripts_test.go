@@ -3,10 +3,10 @@ package placement
 import (
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/host/restarts"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/restarts"
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
 )
 
