@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
+	"github.com/deploy-ssh/deploy-ssh/internal/building"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"

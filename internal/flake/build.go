@@ -15,8 +15,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
-	"github.com/deploy-ssh/deploy-ssh/internal/flake/nixlog"
+	"github.com/deploy-ssh/deploy-ssh/internal/building"
+	"github.com/deploy-ssh/deploy-ssh/internal/nixlog"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"

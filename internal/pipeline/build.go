@@ -13,10 +13,10 @@ import (
 
 	"github.com/sourcegraph/conc"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/building"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
-	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
-	"github.com/deploy-ssh/deploy-ssh/internal/flake/nixlog"
+	"github.com/deploy-ssh/deploy-ssh/internal/nixlog"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/building"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
-	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
 )
 
 // useNixArgs gives the builds those arguments after -- that concern them, and names the others.

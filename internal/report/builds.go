@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
+	"github.com/deploy-ssh/deploy-ssh/internal/building"
 )
 
 // DryRun says what a build would do, going by the deployer's store and binary caches.

@@ -15,7 +15,7 @@ var layers = []struct {
 	folders string
 }{
 	{"helpers", false, "util util/redact"},
-	{"values and decisions", true, "host nodemap verdict steps compare nodemap/rollout flake/building"},
+	{"values and decisions", true, "host nodemap verdict steps compare nodemap/rollout building"},
 	{"programs and hosts", false, "osutil/child tests/helpers/nixtest flake remote ssh hostkeys closure secrets compare/storefiles host/probe " +
 		"steps/command steps/question steps/action profile/nixos/activate profile/nixos/trial"},
 	{"records", true, "report decide/advice decide/job decide/record decide/status pipeline/planfile cli/pasted"},

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/building"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
-	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
-	"github.com/deploy-ssh/deploy-ssh/internal/flake/nixlog"
+	"github.com/deploy-ssh/deploy-ssh/internal/nixlog"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
+	"github.com/deploy-ssh/deploy-ssh/internal/building"
 )
 
 // Tracker reports the builds of one machine as a whole, although they may take several runs of Nix. A nil Tracker reports nothing.

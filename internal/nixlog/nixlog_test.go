@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/flake/building"
+	"github.com/deploy-ssh/deploy-ssh/internal/building"
 )
 
 // TestBuildLog in tests/vm reads the logs of real versions of Nix.
