@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/session"
 )
 
 // rootShell runs a root shell on the session's host. Without a terminal there, sudo and its like can't ask the operator for a

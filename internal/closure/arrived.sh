@@ -1,5 +1,5 @@
 # Fails with Nix's message unless this host's store has the paths.
-# uses: host/probe/store.sh
+# uses: probe/store.sh
 # input: roots
 set -f
 choose_store

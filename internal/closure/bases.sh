@@ -1,5 +1,5 @@
 # Prints the closure of the running system: first each path, then the hash of each, then the size of each.
-# uses: host/probe/store.sh
+# uses: probe/store.sh
 choose_store
 running=$(readlink -e /run/current-system) || exit 0
 paths=$(nix-store -qR "$running") || exit

@@ -1,7 +1,7 @@
 # Builds $targets, whose derivations this host has, so that it has $results. $system is the system among
 # them, if there is one. $own_roots, unless empty, is the folder for the gc roots, and $settings are lines for nix.conf.
 # $keep_going is false to stop at the first failed build.
-# uses: host/probe/store.sh
+# uses: probe/store.sh
 # input: targets results system own_roots settings keep_going
 # hook: attended
 set -f

@@ -1,5 +1,5 @@
 # Runs Nix on a build host.
-# uses: host/probe/store.sh
+# uses: probe/store.sh
 # input: name - names the run's folder there, which has its gc roots and offers
 # global: base folder - the folder of all runs, and that of this one
 # hook: attended

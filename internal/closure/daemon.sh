@@ -1,4 +1,4 @@
 # Becomes the other end of nix copy.
-# uses: host/probe/store.sh
+# uses: probe/store.sh
 choose_store
 exec nix-daemon --stdio

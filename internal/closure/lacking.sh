@@ -1,5 +1,5 @@
 # Prints the paths that this host's store lacks.
-# uses: host/probe/store.sh
+# uses: probe/store.sh
 # input: paths
 choose_store
 printf '%s\n' "$paths" | xargs nix-store --check-validity --print-invalid

@@ -1,5 +1,5 @@
 # How the scripts of a copy run Nix.
-# uses: host/probe/store.sh
+# uses: probe/store.sh
 # global: scratch - set by private_cache
 
 # private_cache: has Nix keep what it learns from caches in the folder $scratch, which goes when the script ends.

@@ -1,5 +1,5 @@
 # Removes the garbage collector roots that nothing needs after the deploy $run.
-# uses: host/probe/deploys.sh host/probe/hold.sh host/probe/notes.sh host/probe/specialisations.sh host/probe/systems.sh
+# uses: probe/deploys.sh probe/hold.sh probe/notes.sh probe/specialisations.sh probe/systems.sh
 # input: run
 # input: system copy - the deploy's system, and the name of the folder that has protected its copy
 # input: keep_as - the name under which the roots of ask.sh stay until the next such deploy; empty if they go

@@ -1,7 +1,7 @@
 # Prints what a plan wants to know about this host, as "NAME VALUE" lines: first the answer of
 # preflight, then how the running closure differs from the wanted one, $paths. It writes nothing but
 # a private cache, which it removes.
-# uses: preflight.sh host/probe/store.sh
+# uses: preflight.sh probe/store.sh
 # input: paths
 # input: against - the path to compare with, if not the running system
 LC_ALL=C

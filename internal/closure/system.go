@@ -160,5 +160,5 @@ func valuesIn(text string) func(name string) string {
 
 func systemText(toplevel string) string {
 	inputs := shell.Vars{"toplevel": toplevel}
-	return scripts.Program("host/probe/askloader.sh", inputs).Then(scripts.Program("system.sh", inputs)).String()
+	return scripts.Program("probe/askloader.sh", inputs).Then(scripts.Program("system.sh", inputs)).String()
 }

@@ -1,5 +1,5 @@
 # Prints the leftovers in some closures whose files don't match the hash that the store has for them.
-# uses: leftovers.sh host/probe/store.sh
+# uses: leftovers.sh probe/store.sh
 # input: roots - the paths that lead to these closures
 # input: toplevel - the system among them, or nothing
 # optional: builds - 1 if the roots are derivations that this host will build

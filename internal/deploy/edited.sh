@@ -1,5 +1,5 @@
 # Prints those of some units that an older system has too, but with other settings.
-# uses: host/probe/jobs.sh
+# uses: probe/jobs.sh
 # input: old new - the two systems
 # input: units - one on each line
 

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
-	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/session"
 )
 
 // Command is a program that the operator wants to run on hosts.

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
-	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
 )
 

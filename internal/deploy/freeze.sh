@@ -1,5 +1,5 @@
 # Freezes the host, or lifts its freeze. It takes no lock, because a deploy may hold that for a long time.
-# uses: host/probe/freezefile.sh util/standin/state.sh
+# uses: probe/freezefile.sh util/standin/state.sh
 # input: record - the line of a host.Freeze, or nothing to lift the freeze
 
 # write_freeze FILE: an earlier freeze stays in force until the new record replaces it.

@@ -1,6 +1,6 @@
 # Functions for the scripts of a deploy that holds its host, or is about to. Other scripts lack them, so a script calls
 # ${hold_id:+hold}, which is no command there.
-# uses: host/probe/clock.sh host/probe/holdfile.sh host/probe/freezefile.sh
+# uses: probe/clock.sh probe/holdfile.sh probe/freezefile.sh
 # input: hold_id hold_who - the deploy, and what the host tells others about it
 # input: hold_after - how "ID UNTIL." begins for the deploy that this one may follow
 # input: hold_lease - how many seconds a hold lasts without a renewal

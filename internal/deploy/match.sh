@@ -1,5 +1,5 @@
 # Updates a deploy record that no activation replaces; see job.RecordUpdate.
-# uses: host/probe/origin.sh
+# uses: probe/origin.sh
 # input: kind toplevel - which record
 # input: recorded - its time
 # input: action update - add or replace, and the line

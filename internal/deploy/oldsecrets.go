@@ -3,9 +3,9 @@ package deploy
 import (
 	"context"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
-	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
+	"github.com/deploy-ssh/deploy-ssh/internal/session"
 )
 
 // KeepsOldSecrets reports whether the host has old values that wait for the end of the watch.

@@ -1,5 +1,5 @@
 # Looks closer at a broken host, for status.Readings.WithTrouble.
-# uses: host/probe/say.sh host/probe/jobs.sh host/probe/journal.sh util/redact/declared.sh
+# uses: probe/say.sh probe/jobs.sh probe/journal.sh util/redact/declared.sh
 # input: failed crashing - the names of units
 # input: old new - the system before the last deploy, and the running one
 # input: deployed - the Unix time of that deploy, or 0

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host/bootmenu"
-	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 

@@ -21,17 +21,17 @@ var byTheClock = map[string]string{
 	"closure/release.sh":                `find "$left" -prune -mtime`,
 	"profile/nixos/activate/cleanup.sh": `find "$left" -prune -mtime`,
 	"profile/nixos/trial/postmortem.sh": `-newer "$reboot_note"`, // only a quotation depends on it
-	"host/probe/hold.sh":                `-mmin "-$((held_reboot`,
-	"host/probe/exits.sh":               "since=$(($(date +%s)", // journalctl selects by the time of day
+	"probe/hold.sh":                     `-mmin "-$((held_reboot`,
+	"probe/exits.sh":                    "since=$(($(date +%s)", // journalctl selects by the time of day
 	"profile/nixos/activate/nologin.sh": "since=$(($(date +%s)", // for journalctl too
-	"host/probe/asktimer.sh":            "ended - $(date +%s)",  // only an estimate in status depends on it
+	"probe/asktimer.sh":                 "ended - $(date +%s)",  // only an estimate in status depends on it
 	"deploy/trouble.sh":                 "now=$(date +%s)",      // compared with the times in the journal
-	"host/probe/askjournal.sh":          "$(date +%s",           // compared with the times in the journal
-	"host/probe/restarts.sh":            "-mmin -0.2",
-	"host/probe/inputs.sh":              "-printf", // only its file time says when a service has started; nothing waits by it
-	"host/probe/noteinputs.sh":          "-printf", // or when a link has moved
-	"host/probe/userservices.sh":        "-mmin -0.25",
-	"host/probe/units.sh":               `-mmin "-${recent:-0.2}"`,
+	"probe/askjournal.sh":               "$(date +%s",           // compared with the times in the journal
+	"probe/restarts.sh":                 "-mmin -0.2",
+	"probe/inputs.sh":                   "-printf", // only its file time says when a service has started; nothing waits by it
+	"probe/noteinputs.sh":               "-printf", // or when a link has moved
+	"probe/userservices.sh":             "-mmin -0.25",
+	"probe/units.sh":                    `-mmin "-${recent:-0.2}"`,
 }
 
 // The time of day can jump while a script waits on a host, as when a new system sets it for

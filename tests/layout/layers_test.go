@@ -16,10 +16,10 @@ var layers = []struct {
 }{
 	{"helpers", false, "util util/redact"},
 	{"values and decisions", true, "host nodemap verdict steps compare nodemap/rollout building"},
-	{"programs and hosts", false, "osutil/child tests/helpers/nixtest flake remote ssh hostkeys closure secrets compare/storefiles host/probe " +
+	{"programs and hosts", false, "osutil/child tests/helpers/nixtest flake remote ssh hostkeys closure secrets compare/storefiles probe " +
 		"steps/command steps/question steps/action profile/nixos/activate profile/nixos/trial"},
 	{"records", true, "report decide/advice decide/job decide/record decide/status pipeline/planfile cli/pasted"},
-	{"sessions and profiles", false, "host/session profile"},
+	{"sessions and profiles", false, "session profile"},
 	{"one node", false, "deploy"},
 	{"the fleet", false, "fleet"},
 	{"a run", false, "pipeline report/history"},

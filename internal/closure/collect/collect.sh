@@ -1,6 +1,6 @@
 # Functions that measure generations and collect garbage. They write no file on the disk, so that they work on a full disk. They print
 # "NAME BYTES" lines.
-# uses: reserve.sh host/probe/store.sh
+# uses: reserve.sh probe/store.sh
 # optional: generations - a list of numbers of the system profile
 # hook: attended
 set -f

@@ -1,5 +1,5 @@
 # Lets Nix work on a full disk.
-# uses: host/probe/store.sh
+# uses: probe/store.sh
 # global: reserve - the file that Nix keeps for that
 reserve=/nix/var/nix/db/reserved
 

@@ -1,6 +1,6 @@
 # Prints the facts about our login that package danger needs. It writes nothing.
-# uses: host/probe/sshd.sh
-# uses: host/probe/ports.sh say.sh connection.sh
+# uses: probe/sshd.sh
+# uses: probe/ports.sh say.sh connection.sh
 # input: user - the login user
 # input: key_files host_keys - the patterns of sshd's AuthorizedKeysFile, and the paths of host keys, one a line
 # input: ports - 1 to list the sockets that listen

@@ -1,6 +1,6 @@
 # Lists folders and reads files of the store $store for a comparison of two systems. $calls says which. It writes nothing, and
 # works with the tools of GNU and of macOS. The number of processes doesn't grow with that of the files.
-# uses: host/probe/journal.sh host/probe/services.sh host/probe/store.sh
+# uses: probe/journal.sh probe/services.sh probe/store.sh
 # input: store calls
 # input: most_texts most_digested - limits in bytes; see package files
 

@@ -1,5 +1,5 @@
 // Package journal finds the trouble that only a host's journal shows, because systemd calls the job a success: a reload that nginx
-// has refused, and a stop that was not clean. It is pure, and reads the answer of host/probe/askjournal.sh.
+// has refused, and a stop that was not clean. It is pure, and reads the answer of probe/askjournal.sh.
 package journal
 
 import (

@@ -1,6 +1,6 @@
 # What the guard runs for a profile.
 #
-# uses: ask.sh host/probe/clock.sh
+# uses: ask.sh probe/clock.sh
 # input: profile_name profile_user - the profile, and whose it is
 # input: to_read to_undo - the variables of profile.sh for those verbs
 # input: undo_limit - how many seconds to wait for an activation

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/session"
 )
 
 // hangingLogin is a connection whose test login hangs until the operator presses Ctrl-C.

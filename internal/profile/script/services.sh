@@ -1,6 +1,6 @@
 # Checks the services that home-manager starts for a lingering user, because its activation succeeds whatever becomes of them.
 #
-# uses: link.sh host/probe/userservices.sh
+# uses: link.sh probe/userservices.sh
 # optional: package since - see run.sh
 # optional: settle - how many seconds a service must stay up
 

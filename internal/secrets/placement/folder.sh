@@ -18,9 +18,9 @@
 #   .old/refill    exists if a rollback has made the last change; the next one finishes it
 #   .watched-ID    what was .old, from the success of that deploy until the end of its watch
 # Only root can change anything in it.
-# uses: host/probe/secrets.sh
+# uses: probe/secrets.sh
 # input: secrets_folder
-# optional: secrets_map - see host/probe/secrets.sh
+# optional: secrets_map - see probe/secrets.sh
 
 # enter: goes to the folder, and makes it if $1 is make. It is in memory that is never swapped, where a host may
 # have that. A mount in a session with mounts of its own would be seen by nobody else.

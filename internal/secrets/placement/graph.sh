@@ -1,5 +1,5 @@
 # Prints facts about units and their dependents; see restarts.Graph.
-# uses: states.sh host/probe/say.sh
+# uses: states.sh probe/say.sh
 # global: followed to_describe - the units whose properties and whose states say_graph prints
 # global: unread_units - those of $followed whose properties come next
 

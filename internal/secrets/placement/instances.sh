@@ -1,5 +1,5 @@
 # Finds the instances of templates.
-# uses: host/probe/say.sh
+# uses: probe/say.sh
 # global: instances - set by say_instances
 
 # say_instances FACT UNIT...: prints the units as facts, with the loaded instances in the place of each template, and sets $instances

@@ -1,6 +1,6 @@
 # Finds the secrets that have waited for their owners.
-# uses: owners.sh host/probe/secrets.sh
-# input: secrets - see host/probe/secrets.sh
+# uses: owners.sh probe/secrets.sh
+# input: secrets - see probe/secrets.sh
 # input: spared - the secrets to leave as they are
 # global: lacks_accounts - 1 if a secret's owner or group still doesn't exist; set by each_late_secret
 

@@ -1,5 +1,5 @@
 # Replaces secrets that have a path of their own, outside our folder.
-# uses: host/probe/secrets.sh
+# uses: probe/secrets.sh
 # input: secrets_folder
 
 # put_outside FILE PATH [COMMAND...]: replaces PATH at once by a copy of FILE with its owner, mode and time. The command gets the

@@ -1,6 +1,6 @@
 # Gives late secrets their owners as soon as the activation has made these, which is before it starts services. It runs
 # beside the activation for two hours at most.
-# uses: owners.sh host/probe/secrets.sh
+# uses: owners.sh probe/secrets.sh
 # input: secrets_folder
 
 cd "$secrets_folder" || exit

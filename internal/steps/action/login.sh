@@ -1,5 +1,5 @@
 # Questions about the connection that read_login has found.
-# uses: host/probe/network.sh
+# uses: probe/network.sh
 
 # is_tunnelled: whether it comes from this host, as through a reverse tunnel. The end of such a tunnel closes it.
 is_tunnelled() { case ${login_peer:-none} in 127.* | ::1 | "$login_address") ;; *) return 1 ;; esac }

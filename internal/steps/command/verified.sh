@@ -1,6 +1,6 @@
 # Nix unpacks a download before it checks the hash. So a cache that stalls leaves files of its choice under the name
 # of a store path, and only the store's database tells them from the real ones.
-# uses: host/probe/store.sh util/standin/timeout.sh
+# uses: probe/store.sh util/standin/timeout.sh
 
 # unverified PATH...: prints those that exist, but that the store doesn't vouch for. Fails with the reason if the store
 # gives no answer: a guess would change what a check or a guard says.

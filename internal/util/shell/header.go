@@ -7,7 +7,7 @@ import (
 
 // Header is what a script file declares in its leading comment. Each line has a key, names and perhaps a description:
 //
-//	# uses: stop.sh host/probe/clock.sh
+//	# uses: stop.sh probe/clock.sh
 //	# input: id dir - the deploy and its folder
 //	# optional: recent - how many minutes to look back
 //	# global: now - set by clock

@@ -11,14 +11,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
 )
 
 // These are the folders of the programs that a node knows.
 const (
-	ProbeScripts    = "host/probe/"
+	ProbeScripts    = "probe/"
 	ActivateScripts = "profile/nixos/activate/"
 	trialScripts    = "profile/nixos/trial/"
 )

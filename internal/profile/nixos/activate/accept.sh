@@ -1,6 +1,6 @@
 # Tells the host that an activation went well.
 #
-# uses: host/probe/notes.sh
+# uses: probe/notes.sh
 # input: id - the deploy
 
 # accept: the activation of deploy $id went well, so units that failed before it no longer matter, unless a step sends the host

@@ -2,7 +2,7 @@
 # them has cut the host off. Only a guard that give.sh has started has this part.
 #
 # uses: connection.sh decision.sh evidence.sh guardstate.sh needs.sh undo.sh wayin.sh
-# uses: host/probe/clock.sh host/probe/holdfile.sh
+# uses: probe/clock.sh probe/holdfile.sh
 # input: dir - the guard's folder
 # input: silence - for how many seconds neither the deployer nor its last action may give a sign
 # optional: hold_id - the deploy whose lock the deployer renews; see deploy/hold.sh

@@ -1,7 +1,7 @@
 # The run "test": activates a system, without making it the boot default.
 #
 # uses: baseline.sh rerun.sh stamp.sh switch.sh turn.sh units.sh wayin.sh
-# uses: host/probe/guests.sh host/probe/inputs.sh host/probe/ports.sh host/probe/say.sh host/probe/steady.sh host/probe/systems.sh
+# uses: probe/guests.sh probe/inputs.sh probe/ports.sh probe/say.sh probe/steady.sh probe/systems.sh
 # input: dir toplevel - the deploy's folder, and the system
 # input: inherited - see baseline.sh
 # optional: watched - the list of inputs.sh, for this system and those that the host may return to

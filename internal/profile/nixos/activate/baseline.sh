@@ -1,8 +1,8 @@
 # Notes the host's units before an activation. The first line of the note has the system that ran, and then each system whose
 # activation has begun since. The failed units follow, and then the state of all units.
 #
-# uses: lists.sh host/probe/users.sh host/probe/userservices.sh
-# uses: host/probe/failures.sh host/probe/jobs.sh host/probe/online.sh host/probe/say.sh host/probe/steady.sh host/probe/systems.sh host/probe/notes.sh
+# uses: lists.sh probe/users.sh probe/userservices.sh
+# uses: probe/failures.sh probe/jobs.sh probe/online.sh probe/say.sh probe/steady.sh probe/systems.sh probe/notes.sh
 # input: id toplevel test_unit - the deploy, its system, and the unit of this run
 # input: running - what ran when the deployer decided on this run
 # input: fresh - 1 if the last deploy had ended well by then

@@ -1,6 +1,6 @@
 # Removes what earlier deploys have left. The record of a good run stays until the next good one.
 #
-# uses: host/probe/clock.sh host/probe/deploys.sh host/probe/systems.sh host/probe/notes.sh
+# uses: probe/clock.sh probe/deploys.sh probe/systems.sh probe/notes.sh
 # input: dir toplevel - the folder and the system of this deploy
 # global: root_prefix - with a deploy's id, the link that protects its closure until the system profile leads to it
 root_prefix=/nix/var/nix/gcroots/deploy-ssh-

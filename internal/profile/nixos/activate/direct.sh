@@ -2,7 +2,7 @@
 # fstab is in place. These functions get them running from the files of $toplevel. Root's systemctl needs no bus.
 #
 # uses: lists.sh stop.sh
-# uses: host/probe/clock.sh host/probe/health.sh host/probe/jobs.sh host/probe/switchjobs.sh
+# uses: probe/clock.sh probe/health.sh probe/jobs.sh probe/switchjobs.sh
 # input: dir toplevel - the deploy's folder, and the old system
 
 # plan_changed_units: does for the active services and sockets what a switch does before it activates. The switch that follows

@@ -3,7 +3,7 @@
 # The same can happen to a changed service that was down.
 #
 # uses: switch.sh
-# uses: host/probe/jobs.sh host/probe/journal.sh host/probe/started.sh host/probe/systems.sh host/probe/units.sh
+# uses: probe/jobs.sh probe/journal.sh probe/started.sh probe/systems.sh probe/units.sh
 # input: toplevel - the system
 # global: system_before links_before - set by note_services
 

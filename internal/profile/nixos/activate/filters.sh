@@ -8,7 +8,7 @@
 #   other    anything else, such as a jump or a ban
 #
 # uses: match.sh wayin.sh
-# uses: host/probe/network.sh
+# uses: probe/network.sh
 # input: dir - the deploy's folder
 # optional: had_port - our login; see load_network
 

@@ -2,7 +2,7 @@
 # counts as started even when it left nothing to follow.
 #
 # uses: supervise.sh
-# uses: host/probe/say.sh
+# uses: probe/say.sh
 # input: dir name unit - the deploy's folder, the run, and its unit
 start_early() { :; }
 if [ "$name" = back ]; then

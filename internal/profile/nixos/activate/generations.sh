@@ -3,7 +3,7 @@
 # their folder is a root of the garbage collector.
 #
 # uses: profile.sh
-# uses: closure/collect/reserve.sh host/probe/installer.sh
+# uses: closure/collect/reserve.sh probe/installer.sh
 # input: toplevel installer_of - the system of the default entry, and the one whose boot loader is installed if that is another
 # input: surplus - the generations to delete
 # input: delete_first - kernels that the installer would delete too late to make room

@@ -13,7 +13,7 @@
 #   N.names           the words by which a command can name those
 #
 # uses: guardstate.sh launch.sh needs.sh wayin.sh
-# uses: host/probe/clock.sh host/probe/network.sh host/probe/say.sh
+# uses: probe/clock.sh probe/network.sh probe/say.sh
 # input: dir number - the guard's folder, and the action's place in it, from 1
 # input: action_name undo busy noted words - the action's files
 # input: size - the length of its input, which is on descriptor 3

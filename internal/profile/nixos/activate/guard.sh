@@ -3,8 +3,8 @@
 # end of this file.
 #
 # uses: connection.sh decision.sh lastresort.sh network.sh rescue.sh restore.sh revived.sh rollback.sh stop.sh stuck.sh wayin.sh
-# uses: host/probe/clock.sh host/probe/deploys.sh host/probe/health.sh host/probe/lock.sh host/probe/switchjobs.sh
-# uses: host/probe/systems.sh host/probe/units.sh
+# uses: probe/clock.sh probe/deploys.sh probe/health.sh probe/lock.sh probe/switchjobs.sh
+# uses: probe/systems.sh probe/units.sh
 # input: dir toplevel - the guard's folder, and the OLD system
 # input: test_unit - the unit that activates the new system
 # input: confirm - how many seconds a test login has after the activation

@@ -3,8 +3,8 @@
 # ends, and the guard rolls back.
 #
 # uses: decision.sh filters.sh sshd.sh wayin.sh
-# uses: host/probe/clock.sh host/probe/deploys.sh host/probe/failures.sh host/probe/health.sh host/probe/notes.sh
-# uses: host/probe/inputs.sh host/probe/steady.sh host/probe/systems.sh
+# uses: probe/clock.sh probe/deploys.sh probe/failures.sh probe/health.sh probe/notes.sh
+# uses: probe/inputs.sh probe/steady.sh probe/systems.sh
 # input: dir toplevel running - the deploy's folder, its system, and the one that ran before
 # input: login_user login_units - who must get in, and patterns for the units that a login may need
 # input: settle - how many milliseconds the services must stay up

@@ -1,8 +1,8 @@
 # The last step of a rescue is one reboot, on a host that serves nobody and whose next boot starts the old system unattended.
 #
 # uses: rescue.sh stop.sh
-# uses: host/probe/bootentry.sh host/probe/health.sh host/probe/lock.sh host/probe/network.sh host/probe/passphrase.sh
-# uses: host/probe/root.sh host/probe/specialisations.sh host/probe/switchjobs.sh host/probe/systems.sh
+# uses: probe/bootentry.sh probe/health.sh probe/lock.sh probe/network.sh probe/passphrase.sh
+# uses: probe/root.sh probe/specialisations.sh probe/switchjobs.sh probe/systems.sh
 # input: toplevel undone - the old system, and the new one
 # input: no_reboot - the deployer's own reason against a reboot, or nothing
 # optional: had_uplinks - the network before the switch; see load_network

@@ -10,7 +10,7 @@
 #   NAME.refused                       why the run did not start
 #   NAME.read                          the deployer has the result
 #
-# uses: host/probe/deploys.sh host/probe/network.sh host/probe/say.sh
+# uses: probe/deploys.sh probe/network.sh probe/say.sh
 # input: dir - the deploy's folder
 # input: end_script - the program end.sh
 # optional: hold_script - the prelude that each script of a deploy gets once that has locked the host; see deploy/hold.sh

@@ -1,6 +1,6 @@
 # Sends the log and the result of a run to the deployer; answer.go reads them.
 #
-# uses: host/probe/clock.sh host/probe/say.sh host/probe/units.sh util/redact/declared.sh
+# uses: probe/clock.sh probe/say.sh probe/units.sh util/redact/declared.sh
 # input: dir name unit log - the deploy's folder, the run, its unit, and its output
 # input: offset - the byte of the log to start from
 # input: deadline - how many seconds to follow the run, or 0 for any time

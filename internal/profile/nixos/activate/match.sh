@@ -1,6 +1,6 @@
 # Functions for awk that compare the conditions of a rule with our login.
 #
-# uses: host/probe/network.sh
+# uses: probe/network.sh
 # input: dir - the deploy's folder
 # optional: had_peer had_port login_address - our login; see load_network
 

@@ -7,7 +7,7 @@
 #   socket   a service that listens, or has a connection of its own to another machine
 #
 # uses: match.sh wayin.sh
-# uses: host/probe/carriers.sh host/probe/health.sh host/probe/network.sh
+# uses: probe/carriers.sh probe/health.sh probe/network.sh
 # input: dir - the guard's folder
 # input: login_user - who must get in
 # optional: had_peer login_address - our login; see load_network

@@ -1,7 +1,7 @@
 # Restarts the network of a host that is still cut off after its rollback.
 #
 # uses: direct.sh lastresort.sh rescue.sh
-# uses: host/probe/health.sh host/probe/network.sh host/probe/say.sh
+# uses: probe/health.sh probe/network.sh probe/say.sh
 # optional: had_link had_route had_uplinks - the network before the switch; see load_network
 
 # failed_links: prints the links that have lost their addresses or their way to us. A tunnel that is down says nothing about its uplink.

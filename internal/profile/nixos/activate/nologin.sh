@@ -1,7 +1,7 @@
 # Prints what the host shows about why new logins fail, over the deploy's own connection. It changes only the deploy's folder.
 #
 # uses: owners.sh wayin.sh
-# uses: host/probe/health.sh util/redact/declared.sh
+# uses: probe/health.sh util/redact/declared.sh
 # input: dir - the deploy's folder
 # optional: had_peer - our login; see load_network
 

@@ -1,6 +1,6 @@
 # Sets the system profile. That happens under the lock, so that each of two deploys sets the profile and makes its boot entry in one go.
 #
-# uses: host/probe/installer.sh host/probe/say.sh host/probe/store.sh host/probe/systems.sh
+# uses: probe/installer.sh probe/say.sh probe/store.sh probe/systems.sh
 # input: dir toplevel - the deploy's folder, and the system
 # input: running - what ran when the deployer decided on this run
 # input: generation - the generation that leads to $toplevel, or 0

@@ -2,7 +2,7 @@
 # before it, when the host ran $old, unless another activation has begun since. If the host boots that system, the note must
 # outlast a reboot; see unseen_boot.
 #
-# uses: history.sh host/probe/notes.sh host/probe/systems.sh
+# uses: history.sh probe/notes.sh probe/systems.sh
 # input: toplevel old
 # input: failed - those units, one a line
 # optional: hold_id - set if the deploy has locked the host; see deploy/hold.sh

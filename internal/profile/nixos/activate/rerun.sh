@@ -1,8 +1,8 @@
 # Runs the services again that have failed since an activation that has not ended well. A switch clears their failure, but starts only
 # what targets want. So the next deploy would succeed without a second try of, say, the order of a certificate.
 #
-# uses: host/probe/containers.sh host/probe/failures.sh host/probe/jobs.sh host/probe/notes.sh host/probe/steady.sh
-# uses: host/probe/say.sh host/probe/systems.sh host/probe/users.sh
+# uses: probe/containers.sh probe/failures.sh probe/jobs.sh probe/notes.sh probe/steady.sh
+# uses: probe/say.sh probe/systems.sh probe/users.sh
 # input: toplevel - the system
 # input: rollback - 1 in a rollback, which doesn't answer for the system that it leaves
 # input: blameless - the failed units that count against no deploy; see host.Units.Blameless

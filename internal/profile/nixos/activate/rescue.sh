@@ -1,7 +1,7 @@
 # Supervises the guard's tries to switch back, and notes what happens for the deployer.
 #
 # uses: stop.sh stuck.sh
-# uses: host/probe/clock.sh host/probe/health.sh host/probe/network.sh host/probe/say.sh
+# uses: probe/clock.sh probe/health.sh probe/network.sh probe/say.sh
 # input: id dir toplevel - the deploy, its folder, and the old system
 # input: reading_interval - the seconds between two readings of the host
 # global: rescue_note - the file that tell writes

@@ -2,7 +2,7 @@
 # differences from what wayin.sh has noted.
 #
 # uses: filters.sh owners.sh rescue.sh routing.sh wayin.sh
-# uses: host/probe/clock.sh host/probe/lock.sh host/probe/systems.sh
+# uses: probe/clock.sh probe/lock.sh probe/systems.sh
 # input: dir toplevel undone - the deploy's folder, the old system, and the new one
 
 has_leftovers() { [ -n "$(added_blocks iptables; added_blocks ip6tables; added_blocks nft; diverting_rule; changed_files)" ]; }

@@ -2,7 +2,7 @@
 # them too, so it is no way out if a VPN that lacked its key has got one since, and now takes our route.
 #
 # uses: direct.sh match.sh network.sh rescue.sh restore.sh stop.sh stuck.sh wayin.sh
-# uses: host/probe/health.sh host/probe/jobs.sh
+# uses: probe/health.sh probe/jobs.sh
 # input: dir undone - the deploy's folder, and the new system
 # optional: had_peer - our login; see load_network
 

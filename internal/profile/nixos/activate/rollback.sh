@@ -1,7 +1,7 @@
 # One try of the guard to switch to the old system.
 #
 # uses: direct.sh rescue.sh stop.sh switch.sh turn.sh units.sh wayin.sh
-# uses: host/probe/health.sh host/probe/specialisations.sh host/probe/systems.sh
+# uses: probe/health.sh probe/specialisations.sh probe/systems.sh
 # input: id dir - the deploy and its folder
 # input: toplevel undone - the old system, and the new one
 # input: restore - a script that brings back the old system's secrets

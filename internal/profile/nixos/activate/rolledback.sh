@@ -1,6 +1,6 @@
 # Waits for the end of the rollback timer, and succeeds if the host then runs its old system. It needs no root.
 #
-# uses: host/probe/clock.sh host/probe/systems.sh host/probe/units.sh
+# uses: probe/clock.sh probe/systems.sh probe/units.sh
 # input: unit old - the timer's unit, and the old system
 # input: limit - how many seconds to wait
 clock

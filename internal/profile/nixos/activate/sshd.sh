@@ -2,7 +2,7 @@
 # host.SSHD describes the facts in $dir/sshd.
 #
 # uses: owners.sh
-# uses: host/probe/say.sh host/probe/sshd.sh
+# uses: probe/say.sh probe/sshd.sh
 # input: dir toplevel running - the deploy's folder, its system, and the one that ran before
 # input: fresh rollback - 1 if the last deploy had ended well, and 1 in a rollback
 # global: sshd_note - exists if a failed deploy has broken sshd, and has "SYSTEM REASON" if restoring modes has repaired that

@@ -1,7 +1,7 @@
 # Records on the host who deploys a system.
 #
 # uses: history.sh
-# uses: host/probe/origin.sh host/probe/systems.sh
+# uses: probe/origin.sh probe/systems.sh
 # input: toplevel - the system
 # input: stamp - the deploy record, or nothing
 # input: rollback - 1 if the deploy is a rollback

@@ -1,7 +1,7 @@
 # Starts a run, follows it to its end, and reports the host.
 #
 # uses: accept.sh cleanup.sh decision.sh launch.sh sshd.sh supervise.sh
-# uses: host/probe/clock.sh host/probe/say.sh
+# uses: probe/clock.sh probe/say.sh
 # input: id dir name unit - the deploy, its folder, the run, and its unit
 # input: run_script limit - the run's program, and the seconds that it may take, or 0
 # input: clean_shell - the script that starts a program in our own environment

@@ -1,7 +1,7 @@
 # Functions that stop a switch which doesn't end. Its jobs belong to systemd, so they outlive it, and the next switch would wait for them.
 #
 # uses: lists.sh
-# uses: host/probe/jobs.sh host/probe/switchjobs.sh
+# uses: probe/jobs.sh probe/switchjobs.sh
 # input: toplevel - the system of the next switch
 
 # process_table: prints each process as "PID PARENT TICKS BYTES CGROUP". Its processor time and its bytes on disks include

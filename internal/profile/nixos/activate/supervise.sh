@@ -1,9 +1,9 @@
 # Follows a run to its end, waits until the host has come to rest, and reports it.
 #
-# uses: cleanup.sh log.sh sshd.sh host/probe/journalnews.sh
-# uses: host/probe/clock.sh host/probe/lock.sh host/probe/observe.sh host/probe/say.sh host/probe/steady.sh
-# uses: host/probe/systems.sh host/probe/units.sh host/probe/failures.sh host/probe/started.sh
-# uses: host/probe/ports.sh host/probe/stale.sh host/probe/secondstart.sh host/probe/guests.sh
+# uses: cleanup.sh log.sh sshd.sh probe/journalnews.sh
+# uses: probe/clock.sh probe/lock.sh probe/observe.sh probe/say.sh probe/steady.sh
+# uses: probe/systems.sh probe/units.sh probe/failures.sh probe/started.sh
+# uses: probe/ports.sh probe/stale.sh probe/secondstart.sh probe/guests.sh
 # input: dir name action - the deploy's folder, the run, and what that asks of switch-to-configuration
 # input: toplevel to_boot - the system and, if that is a specialisation, its base
 # input: log failing_before - the run's output, and the units that were failing before it

@@ -1,7 +1,7 @@
 # Calls switch-to-configuration, and decides whether a failed call is worth another try.
 #
 # uses: turn.sh
-# uses: host/probe/lock.sh
+# uses: probe/lock.sh
 # input: dir log toplevel - the deploy's folder, the run's output, and the system
 # input: install - 1 to install the boot loader itself again
 # input: no_check - 1 to skip the system's pre-switch checks

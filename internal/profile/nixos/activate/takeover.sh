@@ -2,7 +2,7 @@
 # A run that installs the boot loader and the switch of another tool are left alone.
 #
 # uses: stop.sh
-# uses: host/probe/clock.sh host/probe/lock.sh host/probe/switchjobs.sh host/probe/units.sh
+# uses: probe/clock.sh probe/lock.sh probe/switchjobs.sh probe/units.sh
 # optional: hold_id - set if the deploy has locked the host; see deploy/hold.sh
 
 # stop_run DIR NAME: stops a run if it is switching.

@@ -1,7 +1,7 @@
 # Waits until a run may call switch-to-configuration. Descriptor 9 is deploy-ssh's own lock, which keeps two deploys from taking
 # turns with each other's tries. The run's unit holds it, so a lost connection doesn't free it. Children must not inherit it: 9>&-.
 #
-# uses: host/probe/lock.sh host/probe/say.sh
+# uses: probe/lock.sh probe/say.sh
 # input: id dir name toplevel - the deploy, its folder, the run, and its system
 # input: attempts interval - how often to try the locks, and how many seconds apart
 # optional: hold_id - set if the deploy has locked the host; see deploy/hold.sh

@@ -1,7 +1,7 @@
 # Activates a system, for a deploy and for a rollback, and repairs what switch-to-configuration leaves undone.
 #
 # uses: early.sh lists.sh switch.sh
-# uses: host/probe/jobs.sh host/probe/inputs.sh host/probe/noteinputs.sh host/probe/steady.sh host/probe/systems.sh host/probe/units.sh host/probe/notes.sh
+# uses: probe/jobs.sh probe/inputs.sh probe/noteinputs.sh probe/steady.sh probe/systems.sh probe/units.sh probe/notes.sh
 # input: dir name toplevel - the deploy's folder, the run, and the system
 # global: link_before - what current_link printed before the last switch
 # global: progressed - yes once a switch of this run may have changed the host

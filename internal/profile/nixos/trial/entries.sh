@@ -1,7 +1,7 @@
 # Functions that write the entries of a trial boot to $trial_files, where the loader doesn't see them until arm_entries.
 #
 # uses: loader.sh
-# uses: host/probe/systems.sh host/probe/trial.sh
+# uses: probe/systems.sh probe/trial.sh
 # input: id - the deploy, by which a failed boot is found in the journal
 # input: fallback - the system that the host boots if the trial fails
 # input: last_resort - the system that it boots if that one fails too; empty for none

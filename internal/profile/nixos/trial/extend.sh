@@ -3,7 +3,7 @@
 # If that one doesn't start, the first one stays. Like the first, it has no default dependencies, or emergency mode would stop it.
 #
 # uses: timer.sh
-# uses: host/probe/root.sh
+# uses: probe/root.sh
 # input: seconds
 on_trial || exit 0
 timeout 30 systemctl restart deploy-ssh-trial-late.timer >/dev/null 2>&1 ||

@@ -1,7 +1,7 @@
 # Functions that put the trial's entries into the boot loader and take them out again. The note names the loader and its folder,
 # so that any later deploy can clean up, whatever has become of the host's configuration.
 #
-# uses: host/probe/root.sh
+# uses: probe/root.sh
 # global: trial_note trial_script trial_log trial_roots - our files outside the loader's folder
 # global: trial_loader trial_folder trial_esp trial_files - set by read_trial_note
 trial_note=$root/nix/var/deploy-ssh-trial

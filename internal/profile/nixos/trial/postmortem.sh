@@ -1,7 +1,7 @@
 # Prints what the host knows about the failed trial boot of the deploy $id, which was one of the two boots before this one. A
 # boot that never wrote to the disk has no journal, and then another one must not be quoted in its place.
 #
-# uses: loader.sh host/probe/notes.sh util/redact/declared.sh
+# uses: loader.sh probe/notes.sh util/redact/declared.sh
 # input: id
 journal() { timeout 20 journalctl -b "$boot" -q -o cat "$@" 2>/dev/null; }
 cat "$trial_log" 2>/dev/null

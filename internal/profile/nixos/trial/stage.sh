@@ -2,7 +2,7 @@
 # trial, it prints "obstacle WORD" instead.
 #
 # uses: entries.sh loader.sh
-# uses: host/probe/network.sh host/probe/root.sh host/probe/say.sh host/probe/systems.sh host/probe/trial.sh
+# uses: probe/network.sh probe/root.sh probe/say.sh probe/systems.sh probe/trial.sh
 # input: toplevel - the system to try; without one, the next boot starts with the fallbacks
 # input: fallback last_resort - see entries.sh
 # input: no_check - 1 to skip the system's pre-switch checks

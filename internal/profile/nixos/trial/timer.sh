@@ -1,6 +1,6 @@
 # Functions about the timer that reboots a host out of its trial boot.
 #
-# uses: host/probe/root.sh
+# uses: probe/root.sh
 
 # on_trial: whether this boot is a trial boot or that of its first fallback, and has got past its initrd.
 on_trial() { grep -Eq ' deploy-ssh\.(trial|previous)=' "$root/proc/cmdline" && [ ! -e "$root/etc/initrd-release" ]; }

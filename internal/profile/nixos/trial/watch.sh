@@ -3,8 +3,8 @@
 #   previous   from the start of the first fallback, which has never booted either.
 #
 # uses: entries.sh loader.sh timer.sh
-# uses: host/probe/clock.sh host/probe/health.sh host/probe/installer.sh host/probe/root.sh host/probe/say.sh
-# uses: host/probe/store.sh host/probe/systems.sh
+# uses: probe/clock.sh probe/health.sh probe/installer.sh probe/root.sh probe/say.sh
+# uses: probe/store.sh probe/systems.sh
 # input: fallback - the system that the host boots if the trial fails
 # input: last_resort - the system that it boots if that one fails too; empty for none
 # input: seconds - how long each system has to come up; 0 if the host must never reboot by itself

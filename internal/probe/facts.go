@@ -17,7 +17,7 @@ import (
 var files embed.FS
 
 // Scripts has the programs that read a host, and the functions that they share with the scripts of other packages.
-var Scripts = shell.NewLibrary("host/probe", files, redact.Scripts, standin.Scripts)
+var Scripts = shell.NewLibrary("probe", files, redact.Scripts, standin.Scripts)
 
 // LongestRetry is how long a host waits at most, beyond the settle time, for services that systemd restarts; see await_steady.
 const LongestRetry = 110 * time.Second

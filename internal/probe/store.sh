@@ -1,5 +1,5 @@
 # Decides whether Nix opens the host's store itself or asks the daemon. No other script sets NIX_REMOTE.
-# optional: LOGIN_NIX_REMOTE - behind an elevation, the store that the login user would use; see remote/elevate/stage.sh
+# optional: LOGIN_NIX_REMOTE - behind an elevation, the store that the login user would use; see session/elevate/stage.sh
 
 # choose_store [build]: sets NIX_REMOTE for the rest of this shell.
 #
