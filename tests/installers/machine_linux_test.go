@@ -159,7 +159,7 @@ func (m machine) script(path, text string, replacements ...string) string {
 
 // install runs an installer as a deploy does.
 func (m machine) install(r bootmenu.Run) (string, error) {
-	return m.sh(shell.Vars{"installer_of": r.InstallerOf, "toplevel": r.Default}, m.source("../../internal/profile/nixos/activate/generations.sh")+
+	return m.sh(shell.Vars{"installer_of": r.InstallerOf, "toplevel": r.Default}, m.source("../../internal/activate/generations.sh")+
 		`remove_leftovers; . "$installer_of/bin/switch-to-configuration"; $INSTALL_BOOTLOADER "$toplevel"`)
 }
 

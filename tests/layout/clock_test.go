@@ -15,23 +15,23 @@ var wallClock = regexp.MustCompile(`\bdate\b|\bSECONDS\b|-[acm]?newer\b|-[acm](m
 // byTheClock are the exceptions. They compare times over a reboot, which only the time of day outlasts, or only
 // choose which units systemd describes in more detail.
 var byTheClock = map[string]string{
-	"closure/buildhost.sh":              "# an expiry", // sshd lets keys expire by the time of day
-	"closure/leftovers.sh":              "# compared with the times of files",
-	"closure/keep.sh":                   "-mtime +7",
-	"closure/release.sh":                `find "$left" -prune -mtime`,
-	"profile/nixos/activate/cleanup.sh": `find "$left" -prune -mtime`,
-	"profile/nixos/trial/postmortem.sh": `-newer "$reboot_note"`, // only a quotation depends on it
-	"probe/hold.sh":                     `-mmin "-$((held_reboot`,
-	"probe/exits.sh":                    "since=$(($(date +%s)", // journalctl selects by the time of day
-	"profile/nixos/activate/nologin.sh": "since=$(($(date +%s)", // for journalctl too
-	"probe/asktimer.sh":                 "ended - $(date +%s)",  // only an estimate in status depends on it
-	"deploy/trouble.sh":                 "now=$(date +%s)",      // compared with the times in the journal
-	"probe/askjournal.sh":               "$(date +%s",           // compared with the times in the journal
-	"probe/restarts.sh":                 "-mmin -0.2",
-	"probe/inputs.sh":                   "-printf", // only its file time says when a service has started; nothing waits by it
-	"probe/noteinputs.sh":               "-printf", // or when a link has moved
-	"probe/userservices.sh":             "-mmin -0.25",
-	"probe/units.sh":                    `-mmin "-${recent:-0.2}"`,
+	"closure/buildhost.sh":         "# an expiry", // sshd lets keys expire by the time of day
+	"closure/leftovers.sh":         "# compared with the times of files",
+	"closure/keep.sh":              "-mtime +7",
+	"closure/release.sh":           `find "$left" -prune -mtime`,
+	"activate/cleanup.sh":          `find "$left" -prune -mtime`,
+	"activate/trial/postmortem.sh": `-newer "$reboot_note"`, // only a quotation depends on it
+	"probe/hold.sh":                `-mmin "-$((held_reboot`,
+	"probe/exits.sh":               "since=$(($(date +%s)", // journalctl selects by the time of day
+	"activate/nologin.sh":          "since=$(($(date +%s)", // for journalctl too
+	"probe/asktimer.sh":            "ended - $(date +%s)",  // only an estimate in status depends on it
+	"deploy/trouble.sh":            "now=$(date +%s)",      // compared with the times in the journal
+	"probe/askjournal.sh":          "$(date +%s",           // compared with the times in the journal
+	"probe/restarts.sh":            "-mmin -0.2",
+	"probe/inputs.sh":              "-printf", // only its file time says when a service has started; nothing waits by it
+	"probe/noteinputs.sh":          "-printf", // or when a link has moved
+	"probe/userservices.sh":        "-mmin -0.25",
+	"probe/units.sh":               `-mmin "-${recent:-0.2}"`,
 }
 
 // The time of day can jump while a script waits on a host, as when a new system sets it for

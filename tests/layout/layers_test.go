@@ -17,7 +17,7 @@ var layers = []struct {
 	{"helpers", false, "util util/redact"},
 	{"values and decisions", true, "host nodemap verdict steps compare nodemap/rollout building"},
 	{"programs and hosts", false, "osutil/child tests/helpers/nixtest flake remote ssh hostkeys closure secrets compare/storefiles probe " +
-		"steps/command steps/question steps/action profile/nixos/activate profile/nixos/trial"},
+		"steps/command steps/question steps/action activate activate/trial"},
 	{"records", true, "report decide/advice decide/job decide/record decide/status pipeline/planfile cli/pasted"},
 	{"sessions and profiles", false, "session profile"},
 	{"one node", false, "deploy"},

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/trial"
+	"github.com/deploy-ssh/deploy-ssh/internal/activate/trial"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"

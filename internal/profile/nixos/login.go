@@ -8,7 +8,7 @@ import (
 
 	"github.com/sourcegraph/conc"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
+	"github.com/deploy-ssh/deploy-ssh/internal/activate"
 )
 
 // freshLogin proves that people can still log in to a host after its activation. It takes ten round trips, so

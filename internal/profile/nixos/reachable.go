@@ -6,7 +6,7 @@ import (
 
 	"github.com/sourcegraph/conc"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
+	"github.com/deploy-ssh/deploy-ssh/internal/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/wait"

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/activate"
+	"github.com/deploy-ssh/deploy-ssh/internal/activate/trial"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
-	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
-	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/trial"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 

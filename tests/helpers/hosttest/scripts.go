@@ -19,8 +19,8 @@ import (
 // These are the folders of the programs that a node knows.
 const (
 	ProbeScripts    = "probe/"
-	ActivateScripts = "profile/nixos/activate/"
-	trialScripts    = "profile/nixos/trial/"
+	ActivateScripts = "activate/"
+	trialScripts    = "activate/trial/"
 )
 
 // AnyProgram matches the next script, whatever it is.

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/activate/trial"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/collect"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/probe"
-	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/trial"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
@@ -20,7 +20,7 @@ import (
 var scriptFiles embed.FS
 
 // Scripts has this package's scripts. README.md says which of them are programs.
-var Scripts = shell.NewLibrary("profile/nixos/activate", scriptFiles, probe.Scripts, collect.Scripts, trial.Scripts)
+var Scripts = shell.NewLibrary("activate", scriptFiles, probe.Scripts, collect.Scripts, trial.Scripts)
 
 // backPatience is how long the way back is followed beyond the wait for a confirmation.
 const backPatience = 10 * time.Minute

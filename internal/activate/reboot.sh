@@ -2,7 +2,7 @@
 # judged this boot; see unseen_boot. A full disk must not keep the host from its reboot.
 #
 # uses: history.sh inhibitors.sh
-# uses: profile/nixos/trial/loader.sh probe/notes.sh
+# uses: activate/trial/loader.sh probe/notes.sh
 # input: toplevel old - the system to boot, and the one that runs
 # input: failed - the rest of the note; see BootBaseline
 # input: trial - 1 to arm a staged trial boot. That happens here, so that a deployer that dies leaves no trial for a later reboot

@@ -23,7 +23,7 @@ import (
 var scriptFiles embed.FS
 
 // Scripts has this package's scripts. The one that reboots a host uses loader.sh.
-var Scripts = shell.NewLibrary("profile/nixos/trial", scriptFiles, probe.Scripts)
+var Scripts = shell.NewLibrary("activate/trial", scriptFiles, probe.Scripts)
 
 // Conn runs scripts on the host.
 type Conn interface {
