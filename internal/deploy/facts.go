@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/session"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
 )
 
 // Facts reads facts from the host. Call the returned function when all hosts have answered.

@@ -16,9 +16,9 @@ import (
 func TestNoAnswerIsNoConsent(t *testing.T) {
 	t.Parallel()
 	const flag = "--accept-danger unchecked"
-	hangsOnFacts := func(h *appHost) { h.m.Update(func() { h.m.Hangs = "compare/storefiles/facts.sh" }) }
+	hangsOnFacts := func(h *appHost) { h.m.Update(func() { h.m.Hangs = "deploy/storefiles/facts.sh" }) }
 	hangsOnSystems := func(h *appHost) {
-		h.m.Update(func() { h.m.Hangs = "compare/storefiles/storefiles.sh" })
+		h.m.Update(func() { h.m.Hangs = "deploy/storefiles/storefiles.sh" })
 		if err := os.RemoveAll(h.store.system(1, "good")); err != nil { // only the host has it now
 			h.t.Fatal(err)
 		}

@@ -12,7 +12,7 @@ import (
 )
 
 // declaredFolders are those in which every script is checked. Elsewhere a script is checked once it has a header, or another one uses it.
-var declaredFolders = []string{"profile", "probe", "secrets/placement", "steps", "compare/storefiles"}
+var declaredFolders = []string{"profile", "probe", "secrets/placement", "steps", "deploy/storefiles"}
 
 // commands are the shell's own commands and the programs that scripts may call by name.
 var commands = strings.Fields(`

@@ -16,8 +16,8 @@ var layers = []struct {
 }{
 	{"helpers", false, "util util/redact"},
 	{"values and decisions", true, "host nodemap verdict steps compare nodemap/rollout building"},
-	{"programs and hosts", false, "osutil/child tests/helpers/nixtest flake remote ssh hostkeys closure secrets compare/storefiles probe " +
-		"steps/command steps/question steps/action activate activate/trial"},
+	{"programs and hosts", false, "osutil/child tests/helpers/nixtest flake remote ssh hostkeys closure secrets deploy/storefiles probe " +
+		"remote/command deploy/question deploy/action activate activate/trial"},
 	{"records", true, "report decide/advice decide/job decide/record decide/status pipeline/planfile cli/pasted"},
 	{"sessions and profiles", false, "session profile"},
 	{"one node", false, "deploy"},

@@ -1,6 +1,6 @@
 # Runs profile.sh for each of a node's profiles.
 #
-# uses: steps/command/become.sh
+# uses: remote/command/become.sh
 # input: profile_script - the program profile.sh
 
 # ask_profile NAME USER VARIABLES VERB: runs $profile_script as the user. Each line of that gets a prefix, so that no user can

@@ -1,7 +1,7 @@
 # Sets a profile's link and activates a generation.
 #
 # uses: link.sh
-# uses: probe/store.sh steps/command/become.sh
+# uses: probe/store.sh remote/command/become.sh
 # optional: kind - see nodemap.ProfileKind
 # optional: login - the login user
 # optional: backup - the extension with which home-manager keeps files that are in its way; empty to fail instead

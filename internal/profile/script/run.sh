@@ -3,7 +3,7 @@
 # package, and with which activation; stamp.back.HASH is who rolled back to it.
 #
 # uses: link.sh read.sh services.sh
-# uses: steps/command/become.sh steps/command/locale.sh util/redact/declared.sh
+# uses: remote/command/become.sh remote/command/locale.sh util/redact/declared.sh
 # input: script - the text of this program
 # optional: kind activation - the profile as the map has it
 # optional: id number - the deploy, and the run

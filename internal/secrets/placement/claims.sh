@@ -1,5 +1,5 @@
 # Updates which secrets our map has declared, without changing any of them.
-# uses: folder.sh probe/secrets.sh steps/command/turn.sh
+# uses: folder.sh probe/secrets.sh remote/command/turn.sh
 # input: secrets_folder secrets secrets_map - see probe/secrets.sh
 # input: succeeded - 1 after a good deploy; until then the old system may need the others
 

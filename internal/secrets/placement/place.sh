@@ -1,5 +1,5 @@
 # Writes secrets, and keeps the old ones. All files are whole before the first one is replaced.
-# uses: folder.sh owners.sh outside.sh states.sh probe/secrets.sh steps/command/turn.sh
+# uses: folder.sh owners.sh outside.sh states.sh probe/secrets.sh remote/command/turn.sh
 # input: root secrets_folder secrets secrets_map - see probe/secrets.sh
 # input: due - the names of the secrets to write; descriptor 3 has their texts, one after the other
 # input: size total limit - the length of all these texts, their salted digest, and the seconds in which they must arrive

@@ -2,7 +2,7 @@
 # there stay: a reboot has perhaps removed them, and units of the old system use them by now. Only the timer removes one that a unit
 # has done without, because it may be what has cut the host off. Each placed secret that stays is
 # unproven, so the next deploy places it again and restarts its units.
-# uses: folder.sh outside.sh states.sh probe/secrets.sh steps/command/turn.sh
+# uses: folder.sh outside.sh states.sh probe/secrets.sh remote/command/turn.sh
 # input: root secrets_folder
 # input: next - the system that the host is about to switch to, or nothing
 # optional: by_timer - 1 for the guard, which can outlive its deploy and its lock

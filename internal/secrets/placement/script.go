@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/probe"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 

@@ -1,6 +1,6 @@
 # Prints the notes about a change of the secrets, and the units that they name; see restarts.Facts. It changes nothing, so an answer
 # that is lost does no harm.
-# uses: folder.sh graph.sh instances.sh late.sh outside.sh steps/command/turn.sh probe/say.sh probe/secrets.sh
+# uses: folder.sh graph.sh instances.sh late.sh outside.sh remote/command/turn.sh probe/say.sh probe/secrets.sh
 # input: secrets_folder
 # input: requested - further units to describe
 # input: supplied - the services and templates that name a secret which the change has filled in

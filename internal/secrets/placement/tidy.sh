@@ -1,6 +1,6 @@
 # Removes what place.sh has kept, and the secrets that their last map has dropped. It removes no secret outside our folder. It ends
 # with status 76, and removes nothing, if the host has other secrets than ours.
-# uses: folder.sh owners.sh outside.sh probe/secrets.sh steps/command/turn.sh
+# uses: folder.sh owners.sh outside.sh probe/secrets.sh remote/command/turn.sh
 # input: root secrets_folder secrets secrets_map - see probe/secrets.sh
 # input: back - 1 if the host is on its old system, which perhaps uses what the new one doesn't
 # input: spared keeps_extra origin watch old_system - see Terms in placement.go; it prints "kept" if old values stay for the watch

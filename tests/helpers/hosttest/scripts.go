@@ -271,7 +271,7 @@ func (m *Node) understand(script remotetest.Script, f *factLines, status *int, o
 			f.sayIf(s.Specialisation != "", "specialisation", s.Specialisation+" gui")
 			f.WriteString(m.BuiltFacts)
 		}
-	case "steps/question/ask.sh":
+	case "deploy/question/ask.sh":
 		return "ask", func() {
 			f.WriteString(strings.Repeat("none 0 0\n", strings.Count(vars["questions"], "question '")))
 		}
@@ -283,7 +283,7 @@ func (m *Node) understand(script remotetest.Script, f *factLines, status *int, o
 		return "leave", func() {} // like a host that is in doubt
 	case ActivateScripts + "dismiss.sh":
 		return "dismiss", func() {} // no unit waits here
-	case "compare/storefiles/storefiles.sh": // it has no files to compare
+	case "deploy/storefiles/storefiles.sh": // it has no files to compare
 		return "survey", func() { *status = 127 }
 	case "verdict/diagnosis/journal.sh":
 		return "journal", func() {
@@ -291,7 +291,7 @@ func (m *Node) understand(script remotetest.Script, f *factLines, status *int, o
 				fmt.Fprintf(f, "unit %s\n{\"MESSAGE\":%q,\"PRIORITY\":\"3\",\"_PID\":\"1\",\"UNIT_RESULT\":\"signal\"}\n", unit, Private)
 			}
 		}
-	case "compare/storefiles/facts.sh":
+	case "deploy/storefiles/facts.sh":
 		return "", func() {
 			for folder := range strings.FieldsSeq(vars["folders"]) {
 				fmt.Fprintf(f, "has-files %s\tno\n", folder)

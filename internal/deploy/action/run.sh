@@ -1,6 +1,6 @@
 # Runs a step's command, and prints what that prints, in one order.
-# uses: notes.sh steps/command/turn.sh steps/command/become.sh steps/command/verified.sh util/standin/state.sh util/standin/timeout.sh
-# uses: steps/command/locale.sh util/redact/declared.sh login.sh probe/network.sh
+# uses: notes.sh remote/command/turn.sh remote/command/become.sh remote/command/verified.sh util/standin/state.sh util/standin/timeout.sh
+# uses: remote/command/locale.sh util/redact/declared.sh login.sh probe/network.sh
 # input: arguments - the command, as quoted words
 # input: limit user programs - see become
 # input: size - the length of the command's standard input, which is on descriptor 3

@@ -1,6 +1,6 @@
 # Forgets the steps of $runs, but for the lines of $kept. Another deploy may have begun since, and have steps of its own. The folder can be a
 # mount point.
-# uses: notes.sh steps/command/turn.sh
+# uses: notes.sh remote/command/turn.sh
 # input: runs kept
 
 one_at_a_time || exit

@@ -11,8 +11,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
@@ -20,7 +20,7 @@ import (
 //go:embed *.sh
 var scriptFiles embed.FS
 
-var scripts = shell.NewLibrary("steps/action", scriptFiles, command.Scripts)
+var scripts = shell.NewLibrary("deploy/action", scriptFiles, command.Scripts)
 
 // script returns the text of a program that uses notes.sh.
 func (a *Actor) script(name string, step nodemap.Step, vars shell.Vars) string {

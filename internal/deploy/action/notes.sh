@@ -1,6 +1,6 @@
 # The folder of the open steps: "steps" has a line "RUN PART SYSTEM NAME" for each, "failed" the units that had failed
 # before them, if any, and "old" the files that steps have replaced. It survives a reboot, since a drained host stays drained.
-# uses: steps/command/turn.sh
+# uses: remote/command/turn.sh
 # input: root - empty except in tests; turn.sh sets it for a user who isn't root
 # input: step failed - the name of the step, and the units that had failed before it
 # input: known system - see undisturbed

@@ -27,7 +27,7 @@ import (
 //go:embed *.sh
 var scriptFiles embed.FS
 
-var scripts = shell.NewLibrary("compare/storefiles", scriptFiles, probe.Scripts)
+var scripts = shell.NewLibrary("deploy/storefiles", scriptFiles, probe.Scripts)
 
 // There is the [files.Store] of a host.
 type There struct {

@@ -27,7 +27,7 @@ import (
 var files embed.FS
 
 // Scripts has the functions with which other packages' scripts take turns and start commands.
-var Scripts = shell.NewLibrary("steps/command", files, standin.Scripts, probe.Scripts)
+var Scripts = shell.NewLibrary("remote/command", files, standin.Scripts, probe.Scripts)
 
 // Words are a command as a program with its arguments. A script becomes one for sh, which ends at the
 // first command that fails; with pipefail, where the shell has that, also at the first such pipe.

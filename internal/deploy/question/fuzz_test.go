@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/command"
 )
 
 // No script, argument or answer breaks out of its quotes or its frame: everything arrives as it was, and so does the

@@ -2,7 +2,7 @@
 # order, each as a line "STATUS OUTPUT WORDS" with two numbers of bytes, and that many bytes of its
 # standard output and of its standard error. STATUS is late for a question that took too long,
 # none for one that didn't begin, and absent for one that needs a store path which isn't here. No text can pass for the end of an answer, because its length is known.
-# uses: steps/command/become.sh steps/command/verified.sh util/standin/timeout.sh util/redact/declared.sh
+# uses: remote/command/become.sh remote/command/verified.sh util/standin/timeout.sh util/redact/declared.sh
 # input: questions
 # input: begin - the text of begin.sh
 # input: scratch - the folder below which the answers are kept meanwhile

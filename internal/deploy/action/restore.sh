@@ -1,6 +1,6 @@
 # Restores $folder/$name as it was before the step, and forgets the step. A step that has changed nothing has
 # kept nothing.
-# uses: notes.sh place.sh steps/command/turn.sh
+# uses: notes.sh place.sh remote/command/turn.sh
 # input: folder name key - see place.sh
 
 one_at_a_time || exit
