@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 

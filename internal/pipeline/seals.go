@@ -13,7 +13,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/planfile"
+	"github.com/deploy-ssh/deploy-ssh/internal/report/planfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
 )
 

@@ -3,8 +3,8 @@ package pipeline
 import (
 	"sync"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 )
 
 // lateFailures returns a function that finds a node's unresolved late failure. The reports are read at its first call.

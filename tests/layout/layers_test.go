@@ -18,11 +18,11 @@ var layers = []struct {
 	{"values and decisions", true, "host nodemap verdict steps compare nodemap/rollout building"},
 	{"programs and hosts", false, "osutil/child tests/helpers/nixtest flake remote ssh hostkeys closure secrets deploy/storefiles probe " +
 		"remote/command deploy/question deploy/action activate activate/trial"},
-	{"records", true, "report decide/advice decide/job decide/record decide/status pipeline/planfile cli/pasted"},
+	{"records", true, "report decide/advice decide/job decide/record decide/status report/planfile cli/pasted"},
 	{"sessions and profiles", false, "session profile"},
 	{"one node", false, "deploy"},
 	{"the fleet", false, "fleet"},
-	{"a run", false, "pipeline report/history"},
+	{"a run", false, "pipeline pipeline/history"},
 	{"screens", false, "screen"},
 	{"the command line", false, "cli"},
 }

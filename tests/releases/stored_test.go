@@ -15,7 +15,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/cli"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
-	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/planfile"
+	"github.com/deploy-ssh/deploy-ssh/internal/report/planfile"
 )
 
 // eachStored runs a test on each file of that name that a release's own program has written; see TestTakingOver.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/evalcache"
-	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/history"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 )
 
