@@ -19,7 +19,7 @@ import (
 // This file starts the guard, gives it what to undo, and tells it what to do.
 
 // guardProgram is the guard of a switch or of restarts. No pre-switch check may veto its rollback, and that waits longer for a lock.
-func guardProgram(r Run) shell.Program { return Scripts.Program("guard.sh", guardVars(r)) }
+func guardProgram(r Run) shell.Program { return Scripts.Program("guard/guard.sh", guardVars(r)) }
 
 func guardVars(r Run) shell.Vars {
 	undo := r.wayBack()
@@ -42,7 +42,7 @@ func guardInputs(r Run, program shell.Program) shell.Vars {
 func RestartsScript(r Run) string {
 	vars := guardInputs(r, guardProgram(r))
 	maps.Copy(vars, shell.Vars{"dir": r.dir(), "toplevel": r.Toplevel, "end_script": Scripts.Program("end.sh", nil)})
-	return Scripts.Program("restarts.sh", vars).String()
+	return Scripts.Program("guard/restarts.sh", vars).String()
 }
 
 // Undoable is an action that a guard undoes only on evidence that it has cut the host off.
@@ -110,7 +110,7 @@ func (g ActionGuard) program() shell.Program {
 		"deploy": g.Deploy, "secrets_settled": g.SecretsSettled, "silence": wholeSeconds(g.Silence()),
 		"login_user": g.User, "login_units": strings.Join(host.LoginUnitPatterns, " "),
 	})
-	return Scripts.Program("actions.sh", vars).Then(Scripts.Program("guard.sh", vars))
+	return Scripts.Program("guard/actions.sh", vars).Then(Scripts.Program("guard/guard.sh", vars))
 }
 
 func (g ActionGuard) giveScript(number int, u Undoable) string {
@@ -122,7 +122,7 @@ func (g ActionGuard) giveScript(number int, u Undoable) string {
 	if number == 1 {
 		maps.Copy(vars, guardInputs(g.Run, g.program()))
 	}
-	return Scripts.Program("give.sh", vars).String()
+	return Scripts.Program("guard/give.sh", vars).String()
 }
 
 // Give hands the guard an action that is about to begin. They are numbered from 1, and the first one starts the guard. The
@@ -174,7 +174,7 @@ var ordering = map[Order]string{
 }
 
 func orderScript(order Order, ids []string) string {
-	return Scripts.Program("order.sh", shell.Vars{"order": order, "ids": strings.Join(ids, " "), "toplevel": ""}).String()
+	return Scripts.Program("guard/order.sh", shell.Vars{"order": order, "ids": strings.Join(ids, " "), "toplevel": ""}).String()
 }
 
 // Tell gives some guards an order, and returns the state of each after that.
@@ -202,5 +202,5 @@ func ForgetUndos(ctx context.Context, conn Conn, id string) error {
 }
 
 func forgetUndosScript(id string) string {
-	return Scripts.Program("forgetundos.sh", shell.Vars{"id": id}).String()
+	return Scripts.Program("guard/forgetundos.sh", shell.Vars{"id": id}).String()
 }

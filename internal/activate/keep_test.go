@@ -12,7 +12,7 @@ import (
 func TestKeepScriptsAreClean(t *testing.T) {
 	r := Run{ID: "d1", Action: Test}
 	tooltest.CheckScript(t, "keep", keepProgram(r, "").String())
-	tooltest.CheckScript(t, "leave", Scripts.Program("leave.sh", shell.Vars{"dir": r.dir(), "keep_script": "x"}).String())
+	tooltest.CheckScript(t, "leave", Scripts.Program("guard/leave.sh", shell.Vars{"dir": r.dir(), "keep_script": "x"}).String())
 }
 
 func TestLeavingAnUpgradeToTheGuard(t *testing.T) {

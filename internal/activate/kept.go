@@ -26,7 +26,7 @@ func LeaveUpgrade(ctx context.Context, conn Conn, test, entry Run) error {
 }
 
 func leaveScript(test, entry Run) string {
-	return Scripts.Program("leave.sh", shell.Vars{"dir": test.dir(), "keep_script": keepProgram(test, startScript(entry, false))}).String()
+	return Scripts.Program("guard/leave.sh", shell.Vars{"dir": test.dir(), "keep_script": keepProgram(test, startScript(entry, false))}).String()
 }
 
 func keepProgram(test Run, entryScript string) shell.Program {
@@ -34,7 +34,7 @@ func keepProgram(test Run, entryScript string) shell.Program {
 	vars["login_user"] = test.User
 	vars["login_units"] = strings.Join(host.LoginUnitPatterns, " ")
 	vars["entry_script"] = entryScript
-	return Scripts.Program("keep.sh", vars)
+	return Scripts.Program("guard/keep.sh", vars)
 }
 
 func keptScript(change string) string {
@@ -42,5 +42,5 @@ func keptScript(change string) string {
 }
 
 func forgetScript(id string) string {
-	return Scripts.Program("forget.sh", shell.Vars{"id": id}).String()
+	return Scripts.Program("guard/forget.sh", shell.Vars{"id": id}).String()
 }

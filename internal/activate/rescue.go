@@ -18,7 +18,7 @@ func (r Run) RescueTime() time.Duration { return 4 * r.stuckAfter() }
 func (r Run) stuckAfter() time.Duration { return max(r.Stuck, r.Confirm) }
 
 func reachedScript(r Run, worked bool) string {
-	return Scripts.Program("reached.sh", shell.Vars{"dir": r.dir(), "worked": worked}).String()
+	return Scripts.Program("guard/reached.sh", shell.Vars{"dir": r.dir(), "worked": worked}).String()
 }
 
 // ProveReachable makes a new login to a host that may be cut off during a run, so that it doesn't stop that run.

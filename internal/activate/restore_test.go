@@ -23,7 +23,7 @@ type restoreCase struct {
 func runRestoreCases(t *testing.T, standIns tools, call string, cases []restoreCase) {
 	t.Parallel()
 	vars := shell.Vars{"id": "d1", "dir": ourDir, "toplevel": oldSystem, "undone": newSystem, "stuck_after": 120, "reading_interval": 5}
-	functions := Scripts.Program("restore.sh", vars).String()
+	functions := Scripts.Program("guard/restore.sh", vars).String()
 	asLines := func(text string) string { return strings.TrimPrefix(strings.ReplaceAll(text, "; ", "\n")+"\n", "\n") }
 	for _, c := range cases {
 		scripttest.Each(t, c.name, func(t *testing.T, h *scripttest.Host) {

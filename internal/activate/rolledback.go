@@ -15,5 +15,5 @@ func AwaitRollback(ctx context.Context, conn Conn, r Run) error {
 }
 
 func rolledBackScript(r Run, limit time.Duration) string {
-	return Scripts.Program("rolledback.sh", shell.Vars{"unit": r.backUnit(), "old": r.Old, "limit": wholeSeconds(limit)}).String()
+	return Scripts.Program("guard/rolledback.sh", shell.Vars{"unit": r.backUnit(), "old": r.Old, "limit": wholeSeconds(limit)}).String()
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/activate/trial"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/collect"
+	"github.com/deploy-ssh/deploy-ssh/internal/guard"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -19,8 +20,8 @@ import (
 //go:embed *.sh
 var scriptFiles embed.FS
 
-// Scripts has this package's scripts. README.md says which of them are programs.
-var Scripts = shell.NewLibrary("activate", scriptFiles, probe.Scripts, collect.Scripts, trial.Scripts)
+// Scripts has this package's scripts, and those of the guard. README.md says which of them are programs.
+var Scripts = shell.NewLibrary("activate", scriptFiles, probe.Scripts, collect.Scripts, trial.Scripts).With("guard", guard.Files)
 
 // backPatience is how long the way back is followed beyond the wait for a confirmation.
 const backPatience = 10 * time.Minute
@@ -81,7 +82,7 @@ func backScript(r Run, offset int64) string {
 }
 
 func confirmScript(r Run) string {
-	return Scripts.Program("confirm.sh", shell.Vars{"id": r.ID, "boot_id": r.BootID, "lock": r.Lock}).String()
+	return Scripts.Program("guard/confirm.sh", shell.Vars{"id": r.ID, "boot_id": r.BootID, "lock": r.Lock}).String()
 }
 
 func acceptScript(r Run) string {

@@ -84,7 +84,7 @@ func (h Host) UndoneSteps() []OpenStep { return lists.Filter(h.OpenSteps, h.Resc
 // mostRescueText bounds an event, as the probe bounds their number.
 const mostRescueText = 500
 
-// parseRescue reads a line of the note that activate/rescue.sh writes. It skips what it doesn't know, because a crash can tear the
+// parseRescue reads a line of the note that guard/rescue.sh writes. It skips what it doesn't know, because a crash can tear the
 // note, and that must not block a deploy.
 func parseRescue(h *Host, line string) error {
 	kind, text, _ := strings.Cut(line, " ")

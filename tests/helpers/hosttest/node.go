@@ -207,7 +207,7 @@ func (m *Node) login(ctx context.Context) (_ remote.Connection, err error) {
 	return &remotetest.Host{OnScript: func(ctx context.Context, text string, output io.Writer) (int, error) {
 		script := remotetest.Parse(text)
 		vars := script.Inputs
-		if !script.Runs(ActivateScripts+"confirm.sh", ProbeScripts+"identify.sh") {
+		if !script.Runs(GuardScripts+"confirm.sh", ProbeScripts+"identify.sh") {
 			panic(fmt.Sprint("a fresh login does not expect ", script.Programs))
 		}
 		answer := ""

@@ -20,6 +20,7 @@ import (
 const (
 	ProbeScripts    = "probe/"
 	ActivateScripts = "activate/"
+	GuardScripts    = "guard/"
 	trialScripts    = "activate/trial/"
 )
 
@@ -129,15 +130,15 @@ func (m *Node) understand(script remotetest.Script, f *factLines, status *int, o
 		return "", func() {}
 	case ProbeScripts + "askjournal.sh":
 		return "", func() { m.sayJournal(f) }
-	case ActivateScripts + "give.sh":
+	case GuardScripts + "give.sh":
 		return "guard", func() { f.WriteString(m.give(vars) + "\n") }
-	case ActivateScripts + "order.sh":
+	case GuardScripts + "order.sh":
 		return vars["order"] + "-guard", func() {
 			for id := range strings.FieldsSeq(vars["ids"]) {
 				f.WriteString(m.order(vars["order"], id) + "\n")
 			}
 		}
-	case ActivateScripts + "forgetundos.sh":
+	case GuardScripts + "forgetundos.sh":
 		return "", func() { m.Rescue = nil }
 	case placementScripts + "survey.sh":
 		return "", func() { m.surveySecrets(vars, f) }
@@ -227,7 +228,7 @@ func (m *Node) understand(script remotetest.Script, f *factLines, status *int, o
 		}
 	case ActivateScripts + "history.sh":
 		return "", func() { m.RecordChange("kept", vars["change"]) }
-	case ActivateScripts + "forget.sh":
+	case GuardScripts + "forget.sh":
 		return "", func() {
 			if m.activated == vars["id"] {
 				m.Unproven = nil
@@ -279,7 +280,7 @@ func (m *Node) understand(script remotetest.Script, f *factLines, status *int, o
 		return "survey", func() { f.WriteString("preflight complete\nsurveyed\n") }
 	case ActivateScripts + "preview.sh":
 		return "preview", func() { f.WriteString("would restart the following units: app.service\n\nended with 0\n") }
-	case ActivateScripts + "leave.sh":
+	case GuardScripts + "leave.sh":
 		return "leave", func() {} // like a host that is in doubt
 	case ActivateScripts + "dismiss.sh":
 		return "dismiss", func() {} // no unit waits here

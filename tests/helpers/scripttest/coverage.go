@@ -30,8 +30,8 @@ func Ran(script string) {
 }
 
 // Main is all of TestMain for a package with scripts. After a run of all its tests, it fails for each script in the package's folder
-// that none of them has run, as a program or as a file that one uses.
-func Main(m *testing.M) {
+// that none of them has run, as a program or as a file that one uses. The package may test the scripts of other folders too.
+func Main(m *testing.M, otherFolders ...string) {
 	status := m.Run()
 	isSet := func(name string) bool { return flag.Lookup(name).Value.String() != "" }
 	isPartial := isSet("test.run") || isSet("test.list") || isSet("test.skip")
@@ -45,10 +45,11 @@ func Main(m *testing.M) {
 	if len(programs) == 0 { // this machine lacks the tools
 		return
 	}
-	unrun, err := neverRun(".", programs)
-	if err != nil || len(unrun) > 0 {
-		fmt.Println("FAIL: no test of this package runs these scripts:", unrun, err)
-		os.Exit(1)
+	for _, folder := range append(otherFolders, ".") {
+		if unrun, err := neverRun(folder, programs); err != nil || len(unrun) > 0 {
+			fmt.Println("FAIL: no test of this package runs these scripts:", unrun, err)
+			os.Exit(1)
+		}
 	}
 }
 

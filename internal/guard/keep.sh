@@ -2,7 +2,7 @@
 # If nothing suggests that the switch could have locked anybody out, it settles the guard and makes the boot entry. In any doubt it
 # ends, and the guard rolls back.
 #
-# uses: decision.sh filters.sh sshd.sh wayin.sh
+# uses: activate/decision.sh filters.sh activate/sshd.sh activate/wayin.sh
 # uses: probe/clock.sh probe/deploys.sh probe/failures.sh probe/health.sh probe/notes.sh
 # uses: probe/inputs.sh probe/steady.sh probe/systems.sh
 # input: dir toplevel running - the deploy's folder, its system, and the one that ran before

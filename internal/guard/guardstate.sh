@@ -1,6 +1,6 @@
 # Tells what a guard is doing.
 #
-# uses: decision.sh probe/deploys.sh
+# uses: activate/decision.sh probe/deploys.sh
 
 # action_runs ACTION: whether the host is still at work on it. Steps, secrets and restarts hold one lock while they act.
 action_runs() {

@@ -1,6 +1,6 @@
 # Gives guards an order, and prints the state of each after that. guard.go explains the orders and the states.
 #
-# uses: decision.sh guardstate.sh stop.sh
+# uses: activate/decision.sh guardstate.sh activate/stop.sh
 # input: order ids
 
 # order_guard DIR
