@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -151,7 +150,7 @@ func (f *mapFlags) given(flag string) bool { return f.set.Changed(flag) }
 // add adds the flags; jsonMeaning describes --json.
 func (f *mapFlags) add(flags *pflag.FlagSet, jsonMeaning string) {
 	f.set = flags
-	f.copy.Compression = binarycache.DefaultCompression
+	f.copy.Compression = closure.DefaultCompression
 	f.source.Resolved = flake.Resolutions{}
 	flags.BoolVar(&f.json, "json", false, jsonMeaning)
 	flags.StringArrayVar(&f.on, "on", nil, "select the nodes that match `NAME,GLOB,@TAG`, like NODE arguments; @a&@b needs both tags, and - reads names from standard input; may be repeated")
@@ -218,13 +217,13 @@ type copyFlags struct {
 }
 
 func (f *copyFlags) add(flags *pflag.FlagSet) {
-	flags.StringVar(&f.compress, "compress", binarycache.DefaultCompression.String(), "compress uploads with `MODE`: zstd, zstd:LEVEL or none")
+	flags.StringVar(&f.compress, "compress", closure.DefaultCompression.String(), "compress uploads with `MODE`: zstd, zstd:LEVEL or none")
 	f.via.add(flags)
 }
 
 // checkCopy reads the flags of the copy.
 func (f *mapFlags) checkCopy() (err error) {
-	if f.copy.Compression, err = binarycache.ParseCompression(f.copy.compress); err != nil {
+	if f.copy.Compression, err = closure.ParseCompression(f.copy.compress); err != nil {
 		return usageError{fmt.Errorf("--compress %w", err)}
 	}
 	return f.copy.via.check()

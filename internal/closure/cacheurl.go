@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/redact"
 )
@@ -119,7 +118,7 @@ func (u CacheURL) forReaders() CacheURL {
 // pushConfig is the settings of Nix for a push. By default Nix compresses with xz, which is slower
 // than most links. Nix must ask the cache for each path: what it remembers from before may have
 // been deleted there, and would never be pushed again.
-func (u CacheURL) pushConfig(c binarycache.Compression) string {
+func (u CacheURL) pushConfig(c Compression) string {
 	text := u.text.Reveal()
 	if !u.url.Query().Has("compression") {
 		kind := "zstd"

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/delta"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
@@ -39,7 +38,7 @@ type Engine struct {
 	// Timeout bounds one copy; 0 means [DefaultTimeout].
 	Timeout time.Duration
 	// Compress is how to compress what the deployer sends; the zero value is not at all.
-	Compress binarycache.Compression
+	Compress Compression
 	// NoSubstitute has the host not use its own substituters.
 	NoSubstitute bool
 	// Via, if not nil, is a binary cache of the operator's that hosts fetch from. The other ways
@@ -58,7 +57,7 @@ type Engine struct {
 }
 
 // New makes an engine. Its copies may run side by side.
-func New(c binarycache.Compression) Engine {
+func New(c Compression) Engine {
 	return Engine{Compress: c, asking: make(chan struct{}, queriesAtOnce)}
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"github.com/nix-community/go-nix/pkg/narinfo"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
@@ -162,7 +161,7 @@ func (x *exchange) beginDownload(ctx context.Context) {
 	for _, p := range d.paths {
 		delete(x.sentBy, p.StorePath) // its patch has failed
 	}
-	config := binarycache.Settings(x.host.caches, nil, x.cacheLimits(d.paths))
+	config := fetchSettings(x.host.caches, nil, x.cacheLimits(d.paths))
 	ctx, d.cancel = context.WithCancel(ctx)
 	go func() {
 		defer close(d.ended)

@@ -6,7 +6,6 @@ import (
 
 	"github.com/nix-community/go-nix/pkg/narinfo"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
@@ -29,6 +28,6 @@ func (t *transfer) fetch(ctx context.Context, missing []narinfo.NarInfo, wanted 
 }
 
 // cacheLimits are the limits for a command that fetches these paths.
-func (t *transfer) cacheLimits(paths []narinfo.NarInfo) binarycache.Limits {
+func (t *transfer) cacheLimits(paths []narinfo.NarInfo) downloadLimits {
 	return t.host.capacity.ForCaches(lists.Map(paths, narSize))
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/nix-community/go-nix/pkg/narinfo"
 	"github.com/nix-community/go-nix/pkg/narinfo/signature"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
@@ -43,7 +42,7 @@ type preflight struct {
 	zstd          bool // it has zstd
 	noScratch     bool // the user can't write beside the store
 	leftovers     bool // see leftovers.sh
-	capacity      binarycache.Capacity
+	capacity      capacity
 	// caches are the host's substituters that answer, dead the others with the reason.
 	caches, dead []string
 	// cachesAsked is whether the caches answered which missing paths they have: inCaches. With cachesSlow, the time ran out.
@@ -193,8 +192,8 @@ func parsePreflight(output []byte) (preflight, error) {
 }
 
 // capacityOf interprets the limits that preflight.sh prints.
-func capacityOf(limits map[string]int64) binarycache.Capacity {
-	c := binarycache.Capacity{Connections: limits["http-connections"], Buffer: limits["download-buffer-size"]}
+func capacityOf(limits map[string]int64) capacity {
+	c := capacity{Connections: limits["http-connections"], Buffer: limits["download-buffer-size"]}
 	if kib, known := limits["free-memory"]; known {
 		c.FreeMemory = max(kib, 1) << 10
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
 	"github.com/nix-community/go-nix/pkg/narinfo"
@@ -33,8 +32,8 @@ func TestParsePreflight(t *testing.T) {
 		{name: "a cache has some", text: "missing " + somePath + "\ncache https://a\ncaches-asked yes\nin-cache " + somePath + "\npreflight complete\n",
 			want: preflight{missing: []string{somePath}, storeFree: -1, caches: []string{"https://a"}, cachesAsked: true, inCaches: []string{somePath}}},
 		{name: "limits", text: "limit free-memory 2\nlimit max-jobs 8\nlimit max-substitution-jobs 0\nlimit http-connections 3\nlimit download-buffer-size 9\npreflight complete\n",
-			want: preflight{storeFree: -1, capacity: binarycache.Capacity{FreeMemory: 2048, Jobs: 1, Connections: 3, Buffer: 9}}},
-		{name: "an old Nix, and unknown memory", text: "limit free-memory \nlimit max-jobs 8\npreflight complete\n", want: preflight{storeFree: -1, capacity: binarycache.Capacity{Jobs: 8}}},
+			want: preflight{storeFree: -1, capacity: capacity{FreeMemory: 2048, Jobs: 1, Connections: 3, Buffer: 9}}},
+		{name: "an old Nix, and unknown memory", text: "limit free-memory \nlimit max-jobs 8\npreflight complete\n", want: preflight{storeFree: -1, capacity: capacity{Jobs: 8}}},
 		{name: "slow caches", text: "cache https://a\ncaches-slow yes\npreflight complete\n", want: preflight{storeFree: -1, caches: []string{"https://a"}, cachesSlow: true}},
 		{name: "no path in a cache", text: "in-cache x\npreflight complete\n", err: "x"},
 		{name: "cut short", text: "missing " + somePath + "\n", err: "ends early"},

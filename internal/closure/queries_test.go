@@ -7,7 +7,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar/nartest"
 	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 )
@@ -28,7 +27,7 @@ func (s *heldStore) Run(_ context.Context, c child.Command) (child.Result, error
 func TestManyCopiesStartFewNixProcesses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const copies = 100
-		e, store := New(binarycache.Compression{}), &heldStore{release: make(chan struct{})}
+		e, store := New(Compression{}), &heldStore{release: make(chan struct{})}
 		e.Runner = store
 		for range copies {
 			go func() {

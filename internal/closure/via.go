@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/redact"
@@ -170,13 +169,13 @@ func (e Engine) pushPath(ctx context.Context, path string, report func(string)) 
 
 // config is the settings of Nix for the one command that fetches the closure. From an untrusted user
 // the host's daemon accepts no other settings than these, and only substituters that it trusts.
-func (v *Via) config(host preflight, limits binarycache.Limits) string {
+func (v *Via) config(host preflight, limits downloadLimits) string {
 	substituters := append(slices.Clone(host.caches), v.from().text.Reveal())
 	if host.untrusted != "" {
 		return "substituters = " + strings.Join(substituters, " ") + "\nconnect-timeout = 15"
 	}
 	// Nix may remember from before the push that the cache lacks a path.
-	return binarycache.Settings(substituters, v.Keys, limits) + "\nnarinfo-cache-negative-ttl = 0"
+	return fetchSettings(substituters, v.Keys, limits) + "\nnarinfo-cache-negative-ttl = 0"
 }
 
 // pushProgress reports how far a push is, by Nix's output.

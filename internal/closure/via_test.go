@@ -14,7 +14,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar/nartest"
 	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -69,7 +68,7 @@ func FuzzParseCacheURL(f *testing.F) {
 		if err != nil {
 			return
 		}
-		for _, lines := range []string{u.pushConfig(binarycache.Compression{}), binarycache.Settings([]string{u.forReaders().text.Reveal()}, nil, binarycache.Limits{})} {
+		for _, lines := range []string{u.pushConfig(Compression{}), fetchSettings([]string{u.forReaders().text.Reveal()}, nil, downloadLimits{})} {
 			for line := range strings.Lines(lines) {
 				if name, _, ok := strings.Cut(line, " ="); !ok || strings.ContainsAny(name, " '\"#") {
 					t.Errorf("%q makes the setting %q", text, line)
@@ -136,7 +135,7 @@ func via(t *testing.T, to string) *Via {
 
 func TestPushOnce(t *testing.T) {
 	run := &pusher{said: "copying 3 paths...\ncopying path '/nix/store/a' to 'https://c'...\ncopying pa"}
-	e := Engine{Runner: run, Options: [][2]string{{"netrc-file", "/n"}}, Compress: binarycache.Compression{Level: 3}, Via: via(t, "https://u:hunter2@c/x?secret-key=/k")}
+	e := Engine{Runner: run, Options: [][2]string{{"netrc-file", "/n"}}, Compress: Compression{Level: 3}, Via: via(t, "https://u:hunter2@c/x?secret-key=/k")}
 	var told []string
 	var mu sync.Mutex
 	var all sync.WaitGroup
@@ -317,7 +316,7 @@ func TestVia(t *testing.T) {
 func TestViaForAnUntrustedUser(t *testing.T) {
 	v := via(t, "https://c")
 	v.Keys = []string{"k-1:AAAA"}
-	if got, want := v.config(preflight{untrusted: "joe", caches: []string{"https://own"}}, binarycache.Limits{}), "substituters = https://own https://c\nconnect-timeout = 15"; got != want {
+	if got, want := v.config(preflight{untrusted: "joe", caches: []string{"https://own"}}, downloadLimits{}), "substituters = https://own https://c\nconnect-timeout = 15"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

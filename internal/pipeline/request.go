@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
@@ -114,7 +113,7 @@ type Build struct {
 
 // Copy says how closures get to the hosts.
 type Copy struct {
-	Compression binarycache.Compression
+	Compression closure.Compression
 	Timeout     time.Duration // 0 for the default
 	Via         *closure.Via
 }

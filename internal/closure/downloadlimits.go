@@ -1,5 +1,4 @@
-// Package binarycache has the settings with which a host fetches from binary caches, and the choice of compression.
-package binarycache
+package closure
 
 import (
 	"cmp"
@@ -27,24 +26,24 @@ const (
 	leastBuffer = 1 << 20
 )
 
-// Capacity is what a host says about its means. A field is 0 if it is unknown or has no limit.
-type Capacity struct {
+// capacity is what a host says about its means. A field is 0 if it is unknown or has no limit.
+type capacity struct {
 	// FreeMemory is in bytes.
 	FreeMemory int64
 	// Jobs, Connections and Buffer are Nix's max-substitution-jobs, http-connections and download-buffer-size.
 	Jobs, Connections, Buffer int64
 }
 
-// Limits bound one command that fetches paths.
-type Limits struct {
-	// Jobs, Connections and Buffer are as in [Capacity]. Buffer is 0 for a Nix that lacks the setting.
+// downloadLimits bound one command that fetches paths.
+type downloadLimits struct {
+	// Jobs, Connections and Buffer are as in [capacity]. Buffer is 0 for a Nix that lacks the setting.
 	Jobs, Connections, Buffer int64
 }
 
 // ForCaches returns the limits for fetching paths of these sizes. Only the number of jobs bounds the memory, so it allows for
 // the largest paths coming at once.
-func (c Capacity) ForCaches(sizes []int64) Limits {
-	l := Limits{Jobs: min(max(c.budget()/2/jobCost, nixJobs), c.allowedJobs()), Buffer: c.buffer()}
+func (c capacity) ForCaches(sizes []int64) downloadLimits {
+	l := downloadLimits{Jobs: min(max(c.budget()/2/jobCost, nixJobs), c.allowedJobs()), Buffer: c.buffer()}
 	l.Connections = max(l.Jobs, nixConnections)
 	if isLowered(c.Connections, nixConnections) {
 		l.Connections = c.Connections
@@ -64,7 +63,7 @@ func (c Capacity) ForCaches(sizes []int64) Limits {
 func isLowered(setting, standard int64) bool { return 0 < setting && setting < standard }
 
 // allowedJobs is how many downloads at once the host's owner allows.
-func (c Capacity) allowedJobs() int64 {
+func (c capacity) allowedJobs() int64 {
 	jobs := int64(maxJobs)
 	if isLowered(c.Jobs, nixJobs) {
 		jobs = c.Jobs
@@ -76,7 +75,7 @@ func (c Capacity) allowedJobs() int64 {
 }
 
 // budget is how much memory the downloads may take: a share of what is free, and no more than the owner's limits imply.
-func (c Capacity) budget() int64 {
+func (c capacity) budget() int64 {
 	budget := c.Free() / memoryShare
 	if jobs := c.allowedJobs(); jobs < maxJobs {
 		return min(budget, jobs*largeJobCost)
@@ -85,13 +84,13 @@ func (c Capacity) budget() int64 {
 }
 
 // Ample reports whether the host can afford a large download in every job.
-func (c Capacity) Ample() bool { return c.budget() >= maxJobs*largeJobCost }
+func (c capacity) Ample() bool { return c.budget() >= maxJobs*largeJobCost }
 
 // Free is the host's free memory, or an ample amount if that is unknown.
-func (c Capacity) Free() int64 { return cmp.Or(c.FreeMemory, assumedMemory) }
+func (c capacity) Free() int64 { return cmp.Or(c.FreeMemory, assumedMemory) }
 
 // buffer is how much of a download may wait in memory for the disk. Some versions of Nix allow 64 MiB for each.
-func (c Capacity) buffer() int64 {
+func (c capacity) buffer() int64 {
 	return min(c.Buffer, max(c.budget()/maxJobs/8, leastBuffer))
 }
 

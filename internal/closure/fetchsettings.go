@@ -1,13 +1,13 @@
-package binarycache
+package closure
 
 import (
 	"fmt"
 	"strings"
 )
 
-// Settings are the settings of Nix, as in NIX_CONFIG, for one command that fetches a closure
+// fetchSettings are the settings of Nix, as in NIX_CONFIG, for one command that fetches a closure
 // from these substituters and also trusts these keys.
-func Settings(substituters, keys []string, limits Limits) string {
+func fetchSettings(substituters, keys []string, limits downloadLimits) string {
 	settings := []string{
 		"substituters = " + strings.ReplaceAll(strings.Join(substituters, " "), "'", "%27"),
 		"extra-trusted-public-keys = " + strings.Join(keys, " "),
