@@ -191,7 +191,7 @@ func TestCommandsInCheckout(t *testing.T) {
 func TestLinks(t *testing.T) {
 	link := regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	texts := documents(t)
-	for _, pattern := range []string{"docs/reference/*.md", "*.md", "*/README.md", "*/*/README.md", "internal/*/*/README.md", "internal/*/*/*/README.md", "examples/*/*.md"} {
+	for _, pattern := range []string{"docs/reference/*.md", "*.md", "*/README.md", "*/*/README.md", "internal/*/*/README.md", "examples/*/*.md"} {
 		paths, err := filepath.Glob(filepath.Join(project, pattern))
 		if err != nil {
 			t.Fatal(err)

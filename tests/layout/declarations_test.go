@@ -12,7 +12,9 @@ import (
 )
 
 // declaredFolders are those in which every script is checked. Elsewhere a script is checked once it has a header, or another one uses it.
-var declaredFolders = []string{"profile", "probe", "secrets/placement", "steps", "deploy/storefiles"}
+var declaredFolders = []string{
+	"activate", "guard", "profile", "probe", "secrets/placement", "nodemap/facts", "remote/command", "deploy/action", "deploy/question", "deploy/storefiles",
+}
 
 // commands are the shell's own commands and the programs that scripts may call by name.
 var commands = strings.Fields(`

@@ -19,7 +19,7 @@ const project = "../.."
 func maintained(t *testing.T) map[string]string {
 	t.Helper()
 	texts := map[string]string{}
-	for _, pattern := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "*/README.md", "internal/*/README.md", "internal/*/*/README.md", "internal/*/*/*/README.md", "tests/*/README.md"} {
+	for _, pattern := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "*/README.md", "internal/*/README.md", "internal/*/*/README.md", "tests/*/README.md"} {
 		paths, err := filepath.Glob(filepath.Join(project, pattern))
 		if err != nil || len(paths) == 0 {
 			t.Fatalf("%s: %d documents, %v", pattern, len(paths), err)
@@ -124,17 +124,23 @@ var (
 	subfolder = regexp.MustCompile(`^([a-z/]+)/$`)
 )
 
-// The tree in ARCHITECTURE.md has each folder of internal with the packages below it, and no other. Helpers of tests may be left out.
-func TestArchitectureHasEveryPackage(t *testing.T) {
+// architectureTree returns the picture of the folders and their layers.
+func architectureTree(t *testing.T) string {
+	t.Helper()
 	_, section, _ := strings.Cut(maintained(t)["ARCHITECTURE.md"], "\n## The tree\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	tree := cmp.Or(fence.FindString(section), regexp.MustCompile(`(?m)(^    .*\n)+`).FindString(section))
 	if tree == "" {
 		t.Fatal("ARCHITECTURE.md has no section The tree with a code block")
 	}
+	return tree
+}
+
+// The tree in ARCHITECTURE.md has each folder of internal with the packages below it, and no other. Helpers of tests may be left out.
+func TestArchitectureHasEveryPackage(t *testing.T) {
 	var named []string
 	folder, indent := "", -1
-	for line := range strings.Lines(tree) {
+	for line := range strings.Lines(architectureTree(t)) {
 		if m := treeEntry.FindStringSubmatch(line); m != nil && m[2] != "internal" && (indent < 0 || len(m[1]) == indent) {
 			folder, indent, line = m[2], len(m[1]), line[len(m[0]):]
 			named = append(named, folder)

@@ -6,41 +6,25 @@ import (
 	"testing"
 )
 
-// layers has the folders of internal, lowest first. A package belongs to the nearest folder around it that stands here.
-// It may depend on its own layer and on lower ones. Nothing that a pure package depends on does I/O, so that every
-// case of a decision is a line in a table.
-var layers = []struct {
-	name    string
-	pure    bool
-	folders string
-}{
-	{"helpers", false, "util util/redact"},
-	{"values and decisions", true, "host nodemap verdict steps compare nodemap/rollout building"},
-	{"programs and hosts", false, "osutil/child tests/helpers/nixtest flake remote ssh hostkeys closure secrets deploy/storefiles probe " +
-		"remote/command deploy/question deploy/action activate activate/trial"},
-	{"records", true, "report decide/advice decide/job decide/record decide/status report/planfile cli/pasted"},
-	{"sessions and profiles", false, "session profile"},
-	{"one node", false, "deploy"},
-	{"the fleet", false, "fleet"},
-	{"a run", false, "pipeline pipeline/history"},
-	{"screens", false, "screen"},
-	{"the command line", false, "cli"},
+// folder is one directly in internal.
+type folder struct {
+	name, layer string
+	// Nothing in a pure folder does I/O, or depends on something that does, so that every case of a decision is a line in a table.
+	isPure bool
 }
 
-// layerOf returns the index of a package's layer; -1 if it has none.
-func layerOf(name string) int {
-	if name == "nix" { // it only embeds files
-		return 0
-	}
-	layer, nearest := -1, ""
-	for i, l := range layers {
-		for folder := range strings.FieldsSeq(l.folders) {
-			if within(name, "internal/"+folder) && len(folder) > len(nearest) {
-				layer, nearest = i, folder
-			}
+// folders reads the picture in ARCHITECTURE.md, from the top. A line that isn't indented begins a layer.
+func folders(t *testing.T) (all []folder) {
+	t.Helper()
+	var layer string
+	for line := range strings.Lines(architectureTree(t)) {
+		if m := treeEntry.FindStringSubmatch(line); m != nil && m[1] == "  " {
+			all = append(all, folder{name: m[2], layer: layer, isPure: strings.Contains(layer, "(pure)")})
+		} else if strings.TrimSpace(line) != "" && !strings.HasPrefix(line, " ") {
+			layer = strings.TrimSpace(line)
 		}
 	}
-	return layer
+	return all
 }
 
 // doesIO reports whether an import reaches the world outside.
@@ -48,30 +32,35 @@ func doesIO(imported string) bool {
 	return within(imported, "os") || within(imported, "golang.org/x/sys") || slices.Contains([]string{"net", "net/http", "syscall"}, imported)
 }
 
+// Each folder imports only those below it in the picture, and a pure one only pure ones.
 func TestLayers(t *testing.T) {
-	all := packages(t)
-	for name, p := range all {
+	order := folders(t)
+	placeOf := func(name string) int {
+		return slices.IndexFunc(order, func(f folder) bool { return within(name, "internal/"+f.name) })
+	}
+	if !slices.ContainsFunc(order, func(f folder) bool { return f.isPure }) {
+		t.Error("the picture has no pure folder")
+	}
+	for name, p := range packages(t) {
 		if !within(name, "internal") {
 			continue
 		}
-		own := layerOf(name)
-		if own < 0 {
+		place := placeOf(name)
+		if place < 0 {
 			t.Errorf("%s is in no layer", name)
 			continue
 		}
-		for _, path := range append(p.Deps, p.ImportPath) {
-			used, ours := strings.CutPrefix(path, module)
-			if !ours {
-				continue
-			}
-			switch layer := layerOf(used); {
-			case layer < 0:
-				t.Errorf("%s depends on %s, which is in no layer", name, used)
-			case layer > own:
-				t.Errorf("%s (%s) depends on %s, which is in a higher layer (%s)", name, layers[own].name, used, layers[layer].name)
-			}
-			if i := slices.IndexFunc(all[used].Imports, doesIO); i >= 0 && layers[own].pure {
-				t.Errorf("%s (%s) must be pure, but gets %s through %s", name, layers[own].name, all[used].Imports[i], used)
+		own := order[place]
+		for _, imported := range p.Imports {
+			used, isOurs := strings.CutPrefix(imported, module)
+			switch other := placeOf(used); {
+			case own.isPure && doesIO(imported):
+				t.Errorf("%s must be pure, but imports %s", name, imported)
+			case !isOurs || used == "nix": // that package only embeds files
+			case other < place:
+				t.Errorf("%s imports %s, which is not below it", name, used)
+			case own.isPure && !order[other].isPure:
+				t.Errorf("%s must be pure, but imports %s of the layer %s", name, used, order[other].layer)
 			}
 		}
 	}

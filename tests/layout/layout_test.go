@@ -44,7 +44,7 @@ func packages(t *testing.T) map[string]pkg {
 func TestOneUser(t *testing.T) {
 	all := packages(t)
 	for imported, users := range map[string][]string{
-		"os/exec":                {"internal/osutil/child", "tests/helpers/tooltest", "tests/helpers/scripttest", "internal/ssh", "internal/cli", "tools/release", "tools/manual/cmd", "tools/mutants", "tests"},
+		"os/exec":                {"internal/osutil/child", "internal/ssh", "internal/cli", "tools/release", "tools/manual/cmd", "tools/mutants", "tests"},
 		"github.com/spf13/cobra": {"internal/cli", "tools/docs", "tests/rig/cmd/rig"},
 		"github.com/spf13/pflag": {"internal/cli", "tools/docs", "tests"},
 		module + "tests":         {"tests"},
