@@ -2,8 +2,8 @@ package report
 
 import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/nix-community/go-nix/pkg/narinfo"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/packages"
 )
 
 // Pair is a path that a host lacks, and the base that it has.

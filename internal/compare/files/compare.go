@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/packages"
 )
 
 // Comparison is the result of [Compare].

@@ -4,8 +4,8 @@ import (
 	"path"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/packages"
 )
 
 // This file finds store paths in texts.

@@ -6,9 +6,9 @@ import (
 	"path"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/packages"
 )
 
 // pair is the old and the new version of a file or a folder. One of them may be missing.

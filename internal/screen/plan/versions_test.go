@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
-	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen/screentest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/packages"
 )
 
 // updateWithNewPackage is an update of nixpkgs that also installs a package with many programs.
