@@ -1,11 +1,12 @@
 # Lists the containers of Docker and podman and the guests of libvirt. Package guests reads the lines, and decides which are lost.
 
-# list_guests: prints the running units, the engines' services that the system has, and what the engines keep.
+# list_guests: prints the running units, the services that the system has for engines and containers, and what the engines keep.
 list_guests() {
     local file
     find /run/systemd/units -name 'invocation:*.s*' -printf 'runs %f %l\n'
-    for file in /etc/systemd/system/docker.service /etc/systemd/system/podman-restart.service /etc/systemd/system/libvirt-guests.service; do
-        [ ! -s $file ] || echo "has ${file##*/}"
+    for file in /etc/systemd/system/docker.service /etc/systemd/system/podman-restart.service /etc/systemd/system/libvirt-guests.service \
+        /etc/systemd/system/multi-user.target.wants/docker-*.service; do
+        [ ! -s "$file" ] || echo "has ${file##*/}"
     done
     [ ! -s /etc/systemd/system/docker.service ] || list_docker
     { cat /var/lib/containers/storage/*-containers/*containers.json; echo; } | fold -b -w 4000 | sed 's/^/podman /'

@@ -203,3 +203,24 @@ func TestStoppedBy(t *testing.T) {
 		}
 	}
 }
+
+func TestAContainerOfAUnit(t *testing.T) {
+	const unit = "docker-shop.service"
+	before := inventory(service("docker.service", "1"), root, service(unit, "1"), up("aa", "shop", throwaway))
+	restarted := service("docker.service", "2") + "\n" + root
+	for name, c := range map[string]struct {
+		now    *Inventory
+		isLost bool
+	}{
+		"the unit stays down":         {inventory(restarted, "has "+unit), true},
+		"it is starting again":        {inventory(restarted, service(unit, "2")), false},
+		"the system has dropped it":   {inventory(restarted), false},
+		"only the unit has restarted": {inventory(service("docker.service", "1"), root, service(unit, "2")), false},
+	} {
+		lost, _ := Reading{Before: before, Now: c.now}.Stopped()
+		stillDown := c.now.StillDown([]Guest{{Scope: "docker-aa.scope", Name: "shop"}})
+		if (len(lost) > 0) != c.isLost || (len(stillDown) > 0) != c.isLost {
+			t.Errorf("%s: lost are %v, and still down %v", name, lost, stillDown)
+		}
+	}
+}

@@ -15,7 +15,7 @@ import (
 type Inventory struct {
 	// runs has the id of the current start of each running unit.
 	runs map[string]string
-	// installed has the engines' services that the system has.
+	// installed has the engines' services that the system has, and those of Docker's containers that a boot starts.
 	installed map[string]bool
 	// runsCompose has the services about which the host was asked.
 	runsCompose map[string]bool

@@ -80,12 +80,21 @@ func (r Reading) wasMeantToStay(e engine, c container, now roster) bool {
 	isRemoved := !isKept && r.Now.wouldList(c.Guest, now)
 	switch {
 	case isRemoved || c.isThrowaway:
-		return false
+		return r.Now.lacksItsService(c.Guest) && r.Before.runs[serviceOf(c.Guest)] != ""
 	case e == docker && r.Before.liveRestore:
 		// A daemon without that setting stops what the old one has left running, and marks it as stopped by a client.
 		return !r.Now.liveRestore
 	}
 	return !c.wasStoppedByClient
+}
+
+// serviceOf names the unit with which NixOS's oci-containers runs a container of Docker.
+func serviceOf(g Guest) string { return "docker-" + g.Name + ".service" }
+
+// lacksItsService reports whether the system starts such a unit at boot, and it is down. A container that ends well when Docker
+// stops leaves it inactive, and systemd sees no reason to start it again.
+func (inv *Inventory) lacksItsService(g Guest) bool {
+	return docker.scope.MatchString(g.Scope) && inv.installed[serviceOf(g)] && inv.runs[serviceOf(g)] == ""
 }
 
 // wouldList reports whether the engine's files have a container unless it was removed. With another data-root, Docker has only

@@ -57,7 +57,7 @@ func (inv *Inventory) isDown(e engine, g Guest, now roster) bool {
 	case e == libvirt:
 		return inv.mayDefine(g.Name)
 	case !isKept:
-		return !inv.wouldList(g, now)
+		return !inv.wouldList(g, now) || inv.lacksItsService(g)
 	}
 	wasBack := c.StartedAt != g.StartedAt && c.StartedAt != neverStarted
 	hasEndedWell := c.exitCode == 0 || c.wasStoppedByClient
