@@ -36,12 +36,15 @@ func (all answeredUnits) isStopped(u systemd.Unit) bool {
 	return hasRun && isMeantToRun && all.isWantedAtBoot(u)
 }
 
+// bootTargets are part of every boot. Nearly all services require the first two, so the host cuts their lists short.
+var bootTargets = []string{"sysinit.target", "basic.target", "multi-user.target"}
+
 // isWantedAtBoot reports whether the boot's target pulls a unit in, also by way of other targets.
 func (all answeredUnits) isWantedAtBoot(u systemd.Unit) bool {
 	wanting := lists.Reach(u.Dependents(), func(name string) []string { return all.stopFactsOf(name).target.Dependents() })
 	return slices.ContainsFunc(wanting, func(name string) bool {
 		isDefault := slices.Contains(all.stopFactsOf(name).target.List("Names"), "default.target")
-		return isDefault || name == "multi-user.target"
+		return isDefault || slices.Contains(bootTargets, name)
 	})
 }
 
