@@ -150,7 +150,7 @@ report_host() {
         say_sshd "$name"
         [ "$name" != test ] || say_closed_ports "$dir/ports"
         case $name in test | back) say_stale ;; esac
-        if [ "$name" = test ]; then say_journal_news "$dir/test.began" & fi # observe waits for it
+        if [ "$name" = test ]; then say_journal_news "$dir/test" & fi # observe waits for it
         observe "$to_boot"
         ;;
     esac

@@ -11,14 +11,23 @@ import (
 
 func TestJournalNews(t *testing.T) {
 	const news = "journal-news yes"
-	check(t, "journalnews.sh", example{files: tree{"/run/began": ""}, call: "say_journal_news /run/began"}, []example{
+	check(t, "journalnews.sh", example{files: tree{"/run/test.began": "", "/run/test.before": ""}, call: "say_journal_news /run/test"}, []example{
 		{name: "an ordinary switch", prepare: withJournal("PRIORITY=6\nMESSAGE=Reloaded nginx.service.")},
 		{name: "nginx", prepare: withJournal("MESSAGE=2027/01/08 [emerg] 5#5: no"), want: news},
 		{name: "syslog", prepare: withJournal("PRIORITY=0\nMESSAGE=no server"), want: news},
 		{name: "killed", prepare: withJournal("MESSAGE=a.service: State stop-sigterm timed out. Killing."), want: news},
 		{name: "left", prepare: withJournal("MESSAGE=a.service: Unit process 7 (a) remains running after unit stopped."), want: news},
 		{name: "no journal"},
+		{name: "it was rotated", prepare: withArchivedJournal("2999-01-01"), want: news},
+		{name: "it was rotated long ago", prepare: withArchivedJournal("2001-01-01")},
 	})
+}
+
+func withArchivedJournal(date string) func(*machine) {
+	return func(h *machine) {
+		h.Write("/var/log/journal/id/system@1.journal", "")
+		h.Output("touch -d " + date + " /var/log/journal/id/system@1.journal")
+	}
 }
 
 func TestJournalOfADeploy(t *testing.T) {
