@@ -17,13 +17,18 @@ import (
 // watchList returns the inputs that a host notes while it switches to a system. The search for dangers has mostly read the systems.
 // If it hasn't, the new one will do: the services that a switch leaves running are nearly the same in both.
 func (w *Worker) watchList(ctx context.Context, toplevel string, others ...string) host.WatchList {
-	how := reading{limit: watchListLimit, asksHost: true, copied: true}
-	// If this fails, the host has the list of an earlier switch, or reports that it could not look for stale services.
-	_ = w.within(ctx, time.Now(), how.limit, func(ctx context.Context) error {
+	how := reading{limit: dangerLimit, asksHost: true, copied: true}
+	if w.job.Rollback != nil {
+		how.limit = rollbackWatchListLimit
+	}
+	err := w.within(ctx, time.Now(), how.limit, func(ctx context.Context) error {
 		_, err := w.readSystems(ctx, how, toplevel)
 		return err
 	})
-	if w.reader == nil || w.reader.Systems[toplevel] == nil {
+	if err != nil { // the host keeps the list of an earlier switch. With secrets and no list, it reports that it could not check
+		if ctx.Err() == nil {
+			w.Note("could not read the new system, so a service that keeps an old secret or file may go unnoticed", err)
+		}
 		return nil
 	}
 	var known []*system.System
@@ -35,8 +40,8 @@ func (w *Worker) watchList(ctx context.Context, toplevel string, others ...strin
 	return system.WatchList(known...)
 }
 
-// watchListLimit is short, because a rollback may be urgent.
-const watchListLimit = 20 * time.Second
+// rollbackWatchListLimit is short, because a rollback may be urgent.
+const rollbackWatchListLimit = 20 * time.Second
 
 // restartStaleAfterRollback restarts the services that still use what an automatic rollback has changed back.
 func (w *Worker) restartStaleAfterRollback(ctx context.Context) {

@@ -2,13 +2,13 @@
 # uses: inputs.sh util/redact/declared.sh
 
 # write_note is an awk program. It keeps the earlier values of each running service, and gives the present one this time. It forgets
-# an input that is no longer watched, unless its value has changed.
+# an input that is no longer watched, unless its value has changed or is unknown.
 # shellcheck disable=SC2016 # awk's variables
 write_note='
 BEGIN {
     printf "" > note
     for (path in is_secret) print "before", path, digest[path] > note
-    for (input in inputs) if (input in is_watched || input in has_changed) {
+    for (input in inputs) if (input in is_watched || input in has_changed || !(input in present)) {
         $0 = input
         last = count[input] + 0
         if (input in is_watched && was[input, last] == present[input] && seen[input, last] !~ /@./) last--

@@ -140,6 +140,21 @@ func TestWhatAHostNotesAboutInputs(t *testing.T) {
 	}
 }
 
+func TestAChangedUnitOutlastsAListWithoutItsSystem(t *testing.T) {
+	scripttest.Each(t, "", func(t *testing.T, h *scripttest.Host) {
+		h.Put(serviceFiles("db.service", "X-RestartIfChanged=false"))
+		answerAbout(h, nil)
+		watch(h, "db.service unit - ExecStart=a;")
+		noteInputs(h)
+		h.Write("/run/deploy-ssh/watched", "system /nix/store/next\n")
+		noteInputs(h)
+		watch(h, "db.service unit - ExecStart=b;")
+		if got := staleOn(t, h); got != "db.service unit forbidden" {
+			t.Errorf("the stale services are %q", got)
+		}
+	})
+}
+
 func TestANoteWithoutAList(t *testing.T) {
 	scripttest.Each(t, "", func(t *testing.T, h *scripttest.Host) {
 		h.Put(merged(tree{"/run/deploy-ssh": scripttest.Folder}, serviceFiles("app.service", "")))
