@@ -3,6 +3,7 @@ package nixos
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/activate"
@@ -73,7 +74,7 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 	}
 	s.confirm(ctx, r, login, timer, &e)
 	if e.Return == nil && s.Session.Alive() {
-		s.AwaitGuests(ctx, &e.Run.Host.Guests, p.GuestsPatience())
+		s.awaitGuests(ctx, &e.Run.Host)
 	}
 	if e.Return == nil && (e.Login == nil || *e.Login == record.Login{}) {
 		s.checkJournal(ctx, r, from, &e.Run)
@@ -227,9 +228,22 @@ func (s *System) RollBack(ctx context.Context, why message.Text) {
 	r.Settle, r.Limit, r.NoCheck = p.Settings.SettleTime(), p.SwitchLimit(), true
 	r.FreshBaseline, r.Retracts = !verdict.Unproven(now), true
 	back := record.WentBack{ID: r.ID, Why: why, Run: s.supervise(ctx, r)}
+	if s.Session.Alive() {
+		s.awaitGuests(ctx, &back.Run.Host)
+	}
 	s.checkJournal(ctx, r, now, &back.Run)
 	proves := back.Proves(s.Record)
 	if s.Record.Add(back); proves {
 		s.Note("the next deploy activates again, because the host could not record that its rollback succeeded", activate.Accept(ctx, s.Session.Remote, r))
+	}
+}
+
+// awaitGuests updates the reading after an activation. That has the ports from before the wait, so it forgets those of an engine
+// whose containers have come back since.
+func (s *System) awaitGuests(ctx context.Context, after *host.Host) {
+	wereDown, _ := after.Guests.Stopped()
+	s.AwaitGuests(ctx, &after.Guests, s.Record.Plan().GuestsPatience())
+	if lost, _ := after.Guests.Stopped(); len(wereDown) > 0 && len(lost) == 0 {
+		after.ClosedPorts = slices.DeleteFunc(after.ClosedPorts, func(p host.ClosedPort) bool { return p.Unit == "docker.service" })
 	}
 }
