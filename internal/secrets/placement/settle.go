@@ -53,16 +53,18 @@ func (s *Set) Settle(ctx context.Context, h Host, how *Settling) (verdict.Renewe
 }
 
 // gather asks the host once, and again if services name a secret that it has lacked, and it has not described those.
+// It also asks again if finding them has taken so long that a job may have started meanwhile.
 func (s *Set) gather(ctx context.Context, h Host, how *Settling) (restarts.Facts, error) {
 	facts, err := s.survey(ctx, h, how.Units(), nil)
 	if err != nil || len(facts.FilledIn) == 0 || how.UsersOf == nil {
 		return facts, err
 	}
+	surveyed := time.Now()
 	users, err := how.UsersOf(ctx, facts.FilledIn)
 	if err != nil {
 		return facts, err
 	}
-	if facts.Describes(users) {
+	if facts.Describes(users) && time.Since(surveyed) < 2*time.Second {
 		facts.Supplied = users
 		return facts, nil
 	}
