@@ -194,7 +194,7 @@ func (s *logScanner) takeChanges(line string) {
 // movedSocket matches what units.sh prints when it restarts a socket, with its service if that runs.
 var movedSocket = regexp.MustCompile(`^deploy-ssh: restarting (\S+(?: and \S+)?), because (?:its|the) addresses`)
 
-// rerunService matches what rerun.sh prints when it starts a service.
+// rerunService matches what reswitch.sh prints when it starts a service.
 var rerunService = regexp.MustCompile(`^deploy-ssh: starting (\S+), because it failed`)
 
 // maxUsers bounds the users whose units are noted.
