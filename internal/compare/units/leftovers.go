@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -79,12 +80,14 @@ func (p *predictor) movedSockets(out Prediction) (all []Socket) {
 // stale returns the services that keep the old values of changed files.
 func (p *predictor) stale(out Prediction, after System) (all []Stale) {
 	var inputs host.Stale
+	byHelpers := p.reloadedByHelpers(out)
 	for _, in := range p.host.Inputs {
 		movesWithSocket := slices.ContainsFunc(out.Moved, func(s Socket) bool { return s.Service == in.Unit && !s.Blocked })
 		restarts := p.stop[in.Unit] || p.restart[in.Unit] || slices.Contains(out.Dependents, in.Unit) || movesWithSocket
 		isSecret := in.Kind == host.SecretInput
 		reloadWouldDo := in.Reloadable && !isSecret
-		if restarts || (reloadWouldDo && p.reload[in.Unit]) || !in.IsNotable() {
+		reloads := p.reload[in.Unit] || slices.Contains(byHelpers, in.Unit)
+		if restarts || (reloadWouldDo && reloads) || !in.IsNotable() {
 			continue
 		}
 		for file, restarted := range after.Changed {
@@ -100,6 +103,21 @@ func (p *predictor) stale(out Prediction, after System) (all []Stale) {
 	}
 	slices.SortFunc(all, func(a, b Stale) int { return cmp.Or(cmp.Compare(a.Unit, b.Unit), cmp.Compare(a.File, b.File)) })
 	return slices.Compact(all)
+}
+
+// reloadCommand matches a call of systemctl that reloads one service. Its group is the name, without ".service".
+var reloadCommand = regexp.MustCompile(`\bsystemctl(?: +--\S+)* +(?:reload|(?:try-)?reload-or-restart)(?: +--\S+)* +(\S+?)(?:\.service)?$`)
+
+// reloadedByHelpers returns the services that a unit reloads when the switch starts it, as nginx-config-reload.service does.
+func (p *predictor) reloadedByHelpers(out Prediction) (services []string) {
+	for _, helper := range slices.Concat(out.Start, out.Restart, out.Wanted) {
+		for _, command := range Parse(p.after.Text(helper))["ExecStart"] {
+			if match := reloadCommand.FindStringSubmatch(command); match != nil {
+				services = append(services, match[1]+".service")
+			}
+		}
+	}
+	return services
 }
 
 func (p *predictor) canReload(unit string) bool {

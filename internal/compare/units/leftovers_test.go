@@ -55,6 +55,32 @@ func TestSocketsAndFilesThatASwitchLeaves(t *testing.T) {
 	}
 }
 
+func TestAHelperThatReloadsAService(t *testing.T) {
+	for command, staysStale := range map[string]bool{
+		"/bin/systemctl reload web.service":           false,
+		"systemctl --no-block reload-or-restart web":  false,
+		"/bin/systemctl reload other.service":         true,
+		"/bin/systemctl is-active reload web.service": true,
+	} {
+		system := func(trigger string) System {
+			return System{Changed: map[string][]string{"/etc/web.conf": nil}, Units: NewFolder(map[string]File{
+				"web.service":    {Text: "[Service]\nExecReload=a"},
+				"helper.service": {Text: "[Unit]\nX-Restart-Triggers=" + trigger + "\n[Service]\nExecStart=" + command},
+			})}
+		}
+		h := Host{
+			States: map[string]string{"web.service": "active", "helper.service": "active"},
+			Inputs: []host.Input{{Unit: "web.service", Path: "/etc/web.conf", Reloadable: true}},
+		}
+		if stale := Predict(system("1"), system("2"), h).Stale; (len(stale) > 0) != staysStale {
+			t.Errorf("%s: the stale services are %v", command, stale)
+		}
+		if stale := Predict(system("1"), system("1"), h).Stale; len(stale) == 0 {
+			t.Errorf("%s: it counts although the helper doesn't run", command)
+		}
+	}
+}
+
 func TestUserUnits(t *testing.T) {
 	system := func(v string) System {
 		return System{UserUnits: NewFolder(map[string]File{
