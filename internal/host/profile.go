@@ -71,6 +71,11 @@ const (
 // Busy reports whether the run is under way.
 func (r *ProfileRun) Busy() bool { return r != nil && r.State == "running" }
 
+// AwaitsSteps reports whether the activation has gone well, but no deploy has seen the steps after it succeed.
+func (r *ProfileRun) AwaitsSteps() bool {
+	return r != nil && r.Open && r.Status == "0" && len(r.Broken) == 0
+}
+
 // Has reports whether the link leads to the package, or to the specialisation of it that is running.
 func (p Profile) Has(pkg string) bool { return p.Package == pkg || (p.Base != "" && p.Base == pkg) }
 

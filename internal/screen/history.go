@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -17,7 +18,7 @@ import (
 func historyText(h report.FleetHistory, s report.Summary, on Layout) string {
 	rows := [][]string{{"WHEN (UTC)", "WHO", "CHANGE", "HOSTS"}}
 	for _, c := range h.Changes {
-		rows = append(rows, []string{c.Time.UTC().Format("2006-01-02 15:04"), whoChanged(c), whatItWas(c), howItEnded(c)})
+		rows = append(rows, []string{minuteOf(c.Time), whoChanged(c), whatItWas(c), howItEnded(c)})
 	}
 	var answered, failed []report.Result
 	for _, n := range h.Nodes {
@@ -38,6 +39,8 @@ func historyText(h report.FleetHistory, s report.Summary, on Layout) string {
 	s.FailedBy = report.GroupByVerdict(failed)
 	return table + on.notes("", answered) + "\n" + on.Failures(failed) + Flow("", ending(len(h.Nodes), len(answered), "answered", s), "", on.Width)
 }
+
+func minuteOf(t time.Time) string { return t.UTC().Format("2006-01-02 15:04") }
 
 func whoChanged(c timeline.Change) string {
 	if c.Kind == timeline.OtherTool {
@@ -61,7 +64,7 @@ func whatItWas(c timeline.Change) string {
 	return cmp.Or(commit, "-")
 }
 
-// howItEnded has a line for each result, with its hosts.
+// howItEnded has a line for each result, with its hosts, and one with the time if the change reached a host later.
 func howItEnded(c timeline.Change) string {
 	word := func(o timeline.Outcome) string {
 		v, isRollback := verdict.Verdict(o.Result), c.Kind == timeline.Rollback
@@ -74,6 +77,9 @@ func howItEnded(c timeline.Change) string {
 	var lines []string
 	for _, same := range report.GroupBy(c.Hosts, word) {
 		lines = append(lines, report.Printable(word(same[0])+": "+strings.Join(lists.Map(same, name), ", ")))
+	}
+	if last := minuteOf(c.LastTime()); last != minuteOf(c.Time) {
+		lines = append(lines, "last on "+last)
 	}
 	return strings.Join(lines, "\n")
 }

@@ -31,11 +31,17 @@ func Entries(node string, h host.Host) (all []Entry) {
 		}
 		all = slices.Concat(system.recorded(), system.unrecorded(), system.switchedByHand(h))
 	}
+	hasLock := !h.NoSystem || (h.NixOS && h.UID == 0)
 	for _, p := range h.Profiles {
 		profile := part{node: node, profile: p.Name, changes: p.Changes, generations: p.Generations, now: verdict.ProfileSnapshot(p)}
 		profile.origins = []host.Origin{{System: profile.now.Running, Deployed: p.Deployed, RolledBack: p.RolledBack}}
-		if p.Run.Busy() {
+		switch {
+		case p.Run.Busy():
 			profile.underWay = p.Run.ID
+		case h.Hold != nil:
+			profile.underWay = h.Hold.Run
+		case !hasLock && p.Run.AwaitsSteps():
+			profile.undecided = p.Run.ID
 		}
 		all = slices.Concat(all, profile.recorded(), profile.unrecorded())
 	}
@@ -55,6 +61,8 @@ type part struct {
 	now               host.Snapshot
 	// underWay is the deploy that is at work on it, if any.
 	underWay string
+	// undecided is a deploy whose steps may have failed or may still run. Only a host's lock could tell which.
+	undecided string
 }
 
 func (p part) entry(d lastchange.Deploy, result string) Entry {
@@ -161,6 +169,8 @@ func (p part) result(first host.Change, after host.Snapshot) string {
 		return failed
 	case first.Deploy == p.underWay:
 		return deploying
+	case first.Deploy == p.undecided:
+		return unfinished
 	case p.profile != "" && (!isDefault || after.Unproven == first.System): // every good activation of a profile has both lines
 		return failed
 	case after.Unproven == first.System && (runs || isDefault):

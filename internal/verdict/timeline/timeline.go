@@ -47,6 +47,8 @@ type Outcome struct {
 	// Result is a verdict if the host's records show one. Otherwise it is "activated" for a system that got no boot entry, "undone" for
 	// such a system that the host has left by itself, "deploying", "unfinished", "failed" or "failed-late".
 	Result string `json:"result"`
+	// Time is when the run with that result began. It can be days after the change's, as for a host that has caught up.
+	Time time.Time `json:"time"`
 }
 
 // Entry is what one run did to the system, one profile or the secrets of a host.
@@ -70,6 +72,17 @@ func Changes(entries []Entry) []Change {
 	return all
 }
 
+// LastTime is when the change last reached a host.
+func (c Change) LastTime() time.Time {
+	last := c.Time
+	for _, o := range c.Hosts {
+		if o.Time.After(last) {
+			last = o.Time
+		}
+	}
+	return last
+}
+
 // add adds a later entry. A retry replaces the result of the run before it.
 func (c *Change) add(e Entry) {
 	c.By = addNew(c.By, e.deploy.By.Plain())
@@ -77,6 +90,7 @@ func (c *Change) add(e Entry) {
 	if host.IsRunName(e.deploy.ID) && c.Kind == Deploy {
 		c.Runs = addNew(c.Runs, e.deploy.ID)
 	}
+	e.Time = e.deploy.Time
 	i := slices.IndexFunc(c.Hosts, func(o Outcome) bool { return o.Node == e.Node && o.Profile == e.Profile })
 	switch {
 	case i < 0:

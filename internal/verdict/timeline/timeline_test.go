@@ -175,3 +175,39 @@ func TestChanges(t *testing.T) {
 		}
 	}
 }
+
+func TestEachHostKeepsItsTime(t *testing.T) {
+	db, web := newMachine(), newMachine()
+	web.install("/a", 10)
+	db.install("/b", 6000)
+	c := Changes(slices.Concat(web.entries(t, "web"), db.entries(t, "db")))[0]
+	if !c.Time.Equal(at(10)) || !c.Hosts[0].Time.Equal(at(6000)) || !c.Hosts[1].Time.Equal(at(10)) {
+		t.Errorf("got %+v", c)
+	}
+}
+
+func TestAProfileWhoseStepsHaveNotSucceeded(t *testing.T) {
+	for _, tt := range []struct {
+		name   string
+		change func(*host.Host)
+		want   string
+	}{
+		{"its deploy has the lock", func(h *host.Host) { h.Hold = &host.Hold{Run: "d"} }, deploying},
+		{"another deploy has it", func(h *host.Host) { h.Hold = &host.Hold{Run: "later"} }, failed},
+		{"its deploy has ended", func(*host.Host) {}, failed},
+		{"the host has no lock", func(h *host.Host) { h.NixOS = false }, unfinished},
+		{"and a service has failed", func(h *host.Host) { h.NixOS, h.Profiles[0].Run.Broken = false, []string{"app.service"} }, failed},
+	} {
+		h := host.New()
+		h.NoSystem, h.NixOS, h.UID = true, true, 0
+		h.Profiles = []host.Profile{{
+			Name: "app", Package: "/app", Generation: 2,
+			Changes: []host.Change{{Step: host.ChangeActivates, Deploy: "d", System: "/app"}, {Step: host.ChangeSetsDefault, Deploy: "d", System: "/app", Generation: 2}},
+			Run:     &host.ProfileRun{ID: "d", State: "ended", Status: "0", Package: "/app", Generation: 2, Open: true},
+		}}
+		tt.change(&h)
+		if got := Entries("n", h); len(got) != 1 || got[0].Result != tt.want {
+			t.Errorf("%s: got %+v, want %s", tt.name, got, tt.want)
+		}
+	}
+}
