@@ -54,7 +54,7 @@ func TestAnIncident(t *testing.T) {
 	deployer(0, "rm -r /root/.local/state/deploy-ssh/run-*; git config user.name Bob")
 
 	deployer(7, "deploy-ssh status", `the last deploy changed shop.service: revision \w{8}, by Ann`, "deploy-ssh rollback web --to 2")
-	deployer(0, "deploy-ssh facts package name=libleaky", `system: 3\.0\.3\n`, `units: 3\.0\.2 in vault.service\n`)
+	deployer(0, "deploy-ssh facts package name=libleaky", `system: 3\.0\.3\n`, `units: 3\.0\.2 in vault.service \(not installed\)\n`)
 	deployer(0, "deploy-ssh rollback web --to 2", `deploy-ssh freeze web --reason 'rolled back from \w{8}'`)
 	deployer(0, `deploy-ssh freeze web --reason 'orders get "lost" $(id)'`, "web: frozen by Bob")
 	commit("4")

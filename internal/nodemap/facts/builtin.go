@@ -145,11 +145,11 @@ var Facts = []Fact{
 	{"package", "its versions, installed and in use", []Arg{
 		{Name: "name", Text: "its name in the store, without the version, such as openssl", pattern: `[A-Za-z0-9+._?=-]+`, wanted: "a name as store paths have it, such as openssl"},
 	}, []Field{
-		{"exists", Flag, "whether any version was found"},
+		{"exists", Flag, "whether any version was found; left out if none was, but something is unread"},
 		{"versions", List, "all that were found"},
 		{"system", List, "versions in the running system"},
 		{"loaded", List, "versions that running processes have loaded"},
-		{"units", List, "of those processes, each as VERSION in UNIT; first come the versions that the running system doesn't have"},
+		{"units", List, "of those processes, each as VERSION in UNIT, with (not installed) if no system or profile has that build; first come those that the running system doesn't have"},
 		{"profiles", List, "each as VERSION in PROFILE, for the present generation of every profile"},
 		{"unread", List, "profiles and processes that could not be read, as without root"},
 	}, nil},

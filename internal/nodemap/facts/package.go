@@ -34,29 +34,36 @@ const runningSystem = "/run/current-system"
 func summarisePackage(raw map[string][]string) map[string][]string {
 	fields := map[string][]string{}
 	add := func(field, value string) { fields[field] = append(fields[field], value) }
-	eachOutput := func(lines []string, do func(version, place string)) {
+	eachOutput := func(lines []string, do func(storePath, version, place string)) {
 		for _, line := range lines {
 			storePath, place, _ := strings.Cut(line, " ")
 			if version, isOutput := packages.VersionOf(storePath, raw["name"][0]); isOutput {
 				version = cmp.Or(version, "unknown")
 				add("versions", version)
-				do(version, place)
+				do(storePath, version, place)
 			}
 		}
 	}
-	eachOutput(raw["installed"], func(version, profile string) {
+	// A patch that fixes a hole changes the store path, and often not the version.
+	isInstalled, isInSystem := map[string]bool{}, map[string]bool{}
+	eachOutput(raw["installed"], func(storePath, version, profile string) {
+		isInstalled[storePath] = true
 		if profile == runningSystem {
+			isInSystem[storePath] = true
 			add("system", version)
 		} else {
 			add("profiles", version+" in "+profile)
 		}
 	})
 	var outdated []string
-	eachOutput(raw["loaded"], func(version, cgroup string) {
+	eachOutput(raw["loaded"], func(storePath, version, cgroup string) {
 		use := version + " in " + unitOf(cgroup)
+		if !isInstalled[storePath] {
+			use += " (not installed)"
+		}
 		add("loaded", version)
 		add("units", use)
-		if !slices.Contains(fields["system"], version) {
+		if !isInSystem[storePath] {
 			outdated = append(outdated, use)
 		}
 	})
@@ -77,9 +84,11 @@ func summarisePackage(raw map[string][]string) map[string][]string {
 	if len(outdated) > 0 { // a screen shows only the first few
 		fields["units"] = lists.Distinct(lists.Union(outdated), fields["units"])
 	}
-	fields["exists"] = []string{"no"}
-	if len(fields["versions"]) > 0 {
+	switch {
+	case len(fields["versions"]) > 0:
 		fields["exists"] = []string{"yes"}
+	case len(fields["unread"]) == 0:
+		fields["exists"] = []string{"no"}
 	}
 	return fields
 }

@@ -38,17 +38,22 @@ func TestPackage(t *testing.T) {
 			process(h, "13", "0::/machine.slice/container@db.service/payload/system.slice/pg.service", "openssl-3.0.9/lib/libssl.so")
 			process(h, "14", "0::/user.slice/user-1000.slice/user@1000.service/app.slice/sync.service", "openssl-3.0.9/lib/libssl.so")
 			process(h, "15", "0::/system.slice/b.service", "openssl-python-1.0/lib/ssl.so")
-		}, `{"exists":true,"versions":["3.0.2","3.0.9"],"system":["3.0.2"],"loaded":["3.0.2","3.0.9"],"units":["3.0.9 in pg.service of container@db.service",` +
-			`"3.0.9 in sync.service of user@1000.service","3.0.9 in vault.service","3.0.2 in a.service"]}`},
+		}, `{"exists":true,"versions":["3.0.2","3.0.9"],"system":["3.0.2"],"loaded":["3.0.2","3.0.9"],"units":["3.0.9 in pg.service of container@db.service (not installed)",` +
+			`"3.0.9 in sync.service of user@1000.service (not installed)","3.0.9 in vault.service (not installed)","3.0.2 in a.service"]}`},
+		{"a fix that keeps the version", "openssl", "0", func(h *scripttest.Host) {
+			process(h, "10", "0::/system.slice/a.service", "openssl-3.0.2/lib/libssl.so")
+			h.Write("/proc/11/cgroup", "0::/system.slice/b.service\n")
+			h.Write("/proc/11/maps", "7f00-7f01 r-xp 0 00:1f 12 "+strings.ReplaceAll(store, "0", "1")+"openssl-3.0.2/lib/libssl.so\n")
+		}, `{"exists":true,"versions":["3.0.2"],"system":["3.0.2"],"loaded":["3.0.2"],"units":["3.0.2 in b.service (not installed)","3.0.2 in a.service"]}`},
 		{"a process that root may not read", "curl", "0", func(h *scripttest.Host) {
 			process(h, "10", "0::/system.slice/a.service", "curl-8.0/lib/libcurl.so")
 			h.Output("chmod 0 /proc/10/maps")
-		}, `{"exists":false,"unread":["some processes"]}`},
+		}, `{"unread":["some processes"]}`},
 		{"without root", "curl", "1000", func(h *scripttest.Host) {
 			h.Put(scripttest.Files{"/nix/var/nix/gcroots/auto/a": "-> /home/bob/state/profile-1-link", "/home/bob": scripttest.Folder})
 			h.Output("chmod 600 /home/bob")
-		}, `{"exists":false,"unread":["the processes of other users","the profile /home/bob/state/profile"]}`},
-		{"a Mac", "curl", "0", func(h *scripttest.Host) { h.Remove("/proc/self") }, `{"exists":false,"unread":["all processes"]}`},
+		}, `{"unread":["the processes of other users","the profile /home/bob/state/profile"]}`},
+		{"a Mac", "curl", "0", func(h *scripttest.Host) { h.Remove("/proc/self") }, `{"unread":["all processes"]}`},
 	} {
 		scripttest.Each(t, tt.name, func(t *testing.T, h *scripttest.Host) {
 			h.Put(scripttest.Files{"/run/current-system": scripttest.Folder, "/proc/self": scripttest.Folder})
