@@ -50,6 +50,7 @@ say_crashes() {
                 steady = 2 * cycle + 10
                 if (restarts && ENVIRON["NOW"] - latest > steady) print "recovered", unit
                 else if (cycle && restarts > 1) print "looping", unit
+                if (crashed_before) print "crashed-before", unit
                 began_with_deploy = ENVIRON["CHANGED"] != "" && !crashed_before && oldest - ENVIRON["DEPLOYED"] < 600
                 if (began_with_deploy && restarts >= 3 && longest <= steady) print "never-steady", unit
             }'
@@ -59,6 +60,6 @@ set -f
 seen=''
 # A switch goes on after a failed snippet.
 [ -z "$log" ] || sed '/^Activation script snippet .* failed/,$d' "$log" | tail -n 60 | mask_secrets 0 | sed 's/^/log /'
-for unit in $failed; do say failed-at "$unit $(timeout 2 systemctl --timestamp=unix -P StateChangeTimestamp show -- "$unit")"; done
+for unit in $crashing $failed; do say failed-at "$unit $(timeout 2 systemctl --timestamp=unix -P StateChangeTimestamp show -- "$unit")"; done
 for unit in $crashing $failed; do say_crashes "$unit"; done
 for unit in $failed; do say_followers "$unit" "$unit"; done

@@ -30,7 +30,7 @@ func TestCrashLoops(t *testing.T) {
 		{"since the deploy", []int{1002, 1009, 1016, 1023}, 1025, false, "looping never-steady"},
 		{"the deploy has not changed it", []int{1002, 1009, 1016, 1023}, 1025, true, "looping"},
 		{"it ran well at first", []int{1002, 1100, 1107, 1114}, 1116, false, "looping"},
-		{"it crashed before the deploy", []int{980, 990, 1002, 1009, 1016, 1023}, 1025, false, "looping"},
+		{"it crashed before the deploy", []int{980, 990, 1002, 1009, 1016, 1023}, 1025, false, "looping crashed-before"},
 		{"the journal has lost its first run", []int{5002, 5009, 5016, 5023}, 5025, false, "looping"},
 		{"two retries", []int{1002, 1003, 1004}, 1006, false, "looping"},
 		{"a slow loop", []int{1002, 1202, 1402, 1602}, 1790, false, "looping never-steady"},
@@ -56,7 +56,11 @@ func TestCrashLoops(t *testing.T) {
 			}
 			h.Answer("journalctl", "* --reverse * _PID=1 UNIT=a.service", scripttest.Print(journal))
 			h.StandIn("date", fmt.Sprint("echo ", tt.now))
-			got := h.Output(troubleScript(shell.Vars{"crashing": "a.service"}))
+			h.Answer("systemctl", "--timestamp=unix -P StateChangeTimestamp show -- a.service", "echo @5")
+			got, hasTime := strings.CutPrefix(h.Output(troubleScript(shell.Vars{"crashing": "a.service"})), "failed-at a.service @5\n")
+			if !hasTime {
+				t.Errorf("the time of the last crash is missing: %q", got)
+			}
 			if got = strings.TrimSpace(strings.ReplaceAll(got, " a.service\n", " ")); got != tt.want {
 				t.Errorf("expected %q, got %q", tt.want, got)
 			}

@@ -1,11 +1,14 @@
 package status
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file connects a failed unit with the deploy that has changed it, which may have ended well.
@@ -35,11 +38,22 @@ func (r Readings) Suspicion() Suspicion {
 		return Suspicion{}
 	}
 	base := h.BaseOf(h.Running)
-	old := a.History.Before(base).System
+	old := cmp.Or(ranBefore(h, base), a.History.Before(base).System)
 	if old == "" {
 		return Suspicion{}
 	}
 	return Suspicion{Old: old, New: base, Units: slices.Concat(a.Failed, among(a.Crashing, r.Trouble.Looping))}
+}
+
+// ranBefore returns the system that the last deploy of base has replaced, good or not; empty if the history doesn't show it.
+func ranBefore(h host.Host, base string) string {
+	for _, c := range slices.Backward(h.Changes) {
+		isDeploy := c.System == base && c.Purpose == "" && c.Step != host.ChangeKeeps
+		if old := h.BaseOf(c.Before.Running); isDeploy && old != base { // a retry finds the system running
+			return old
+		}
+	}
+	return ""
 }
 
 // WithEdits adds the comparison. If one of the changed units has failed soon after the deploy, the assessment gets a rollback.
@@ -51,7 +65,11 @@ func (r Readings) WithEdits(edits Edits) Readings {
 		at, isKnown := r.Trouble.FailedAt[unit]
 		return isKnown && !at.Before(deployed.Time) && at.Sub(deployed.Time) <= suspiciousFor
 	}
-	if slices.ContainsFunc(edits.Units, failedSoon) {
+	if suspects := lists.Filter(edits.Units, failedSoon); len(suspects) > 0 {
+		if loops := among(suspects, p.Assessment.Crashing); len(loops) > 0 { // they make the host broken, as failed units do
+			p.Assessment.Blamed = lists.Distinct(p.Assessment.Blamed, loops)
+			p.Assessment.StillFails = true
+		}
 		p.Assessment = withRollback(p.Assessment, p.Host)
 		r.Plan = &p
 	}

@@ -36,7 +36,9 @@ func TestTheDeployBehindAFailedUnit(t *testing.T) {
 		{"at an unknown time", fails(app), "failed-at app.service \n", true, true, false},
 		{"the deploy has not changed it", fails(app), soon, false, false, false},
 		{"it is ignored", all(fails(app), ignored), soon, true, false, false},
-		{"it keeps crashing", crashes(app), "looping app.service\n", true, true, false},
+		{"it keeps crashing", crashes(app), soon + "looping app.service\n", true, true, true},
+		{"it did so before the deploy", crashes(app), soon + "looping app.service\ncrashed-before app.service\n", true, true, false},
+		{"it has crashed once", crashes(app), soon, true, false, false},
 		{"a deploy is under way", all(fails(app), held), soon, true, false, false},
 		{"a rollback has brought the system", all(fails(app), func(_ *Readings, h *host.Host) { h.Origins[0].RolledBack = carolsDeploy }), soon, true, false, false},
 		{"there is no earlier system", all(fails(app), func(_ *Readings, h *host.Host) { h.Generations = h.Generations[2:] }), soon, true, false, false},
@@ -52,6 +54,24 @@ func TestTheDeployBehindAFailedUnit(t *testing.T) {
 		got := text(Judge(r, call))
 		if strings.Contains(got, named) != tt.names || strings.Contains(got, rollback) != tt.suggest {
 			t.Errorf("%s:\n%s", tt.name, got)
+		}
+	}
+}
+
+func TestTheLastDeployIsComparedWithTheSystemThatItReplaced(t *testing.T) {
+	const failed = "/nix/store/00000000000000000000000000000005-failed"
+	found := func(running string) change {
+		return func(_ *Readings, h *host.Host) {
+			h.Changes = append(h.Changes, host.Change{Step: host.ChangeActivates, Deploy: running, System: newSystem, Before: host.Snapshot{Running: running}})
+		}
+	}
+	for name, history := range map[string]change{
+		"a failed system ran":   found(failed),
+		"the deploy is a retry": all(found(failed), found(newSystem)),
+		"it was deployed twice": all(found(oldest), found(failed)),
+	} {
+		if got := readingsOf(all(byCarol, fails(app), history)).Suspicion(); got.Old != failed {
+			t.Errorf("%s: it compares %+v", name, got)
 		}
 	}
 }

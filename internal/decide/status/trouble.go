@@ -19,7 +19,8 @@ type Trouble struct {
 	Recovered, Looping []string
 	// Followers are down because they need a failed unit.
 	Followers []string
-	// FailedAt says when the failed units got into that state, by the host's clock.
+	// FailedAt says when the failed units got into that state, and when the crashing ones last restarted, by the host's clock.
+	// It lacks those that were crashing before the last deploy.
 	FailedAt map[string]time.Time
 	// Log is the end of a failed switch's output.
 	Log diagnosis.Excerpt
@@ -65,6 +66,9 @@ func (r Readings) WithTrouble(answer string, hide func(string) string) Readings 
 	r.Trouble = Trouble{
 		Recovered: among(p.Assessment.Crashing, said["recovered"]), Looping: said["looping"], Followers: said["follows"], FailedAt: parseTimes(said["failed-at"]),
 		Log: diagnosis.LastLines(strings.Split(hide(strings.Join(said["log"], "\n")), "\n")),
+	}
+	for _, unit := range among(p.Assessment.Crashing, said["crashed-before"]) {
+		delete(r.Trouble.FailedAt, unit)
 	}
 	h.Restarting = lists.Without(h.Restarting, r.Trouble.Recovered)
 	a := verdict.Assess(h, r.Node.Ignores)
