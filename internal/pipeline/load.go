@@ -307,6 +307,10 @@ func (p *Pipeline) inheritRollout(context.Context) (err error) {
 func (r Request) RolloutOver(m nodemap.Rollout) (rollout.Policy, error) {
 	if r.Verb.Has(rollsBack) {
 		m.Watch, m.Pause = 0, 0 // nobody should have to wait in an outage
+		// Lockstep refuses a batch with several replicas, and in a rollback those must take turns instead.
+		if m.Strategy == rollout.Lockstep && len(m.MaxUnavailable)+len(r.Pace.MaxUnavailable) > 0 {
+			m.Strategy, m.Parallel = "", cmp.Or(m.Parallel, rollout.All)
+		}
 	}
 	switch r.Job.Goal {
 	case job.GoalBuild:
