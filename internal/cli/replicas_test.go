@@ -51,3 +51,18 @@ func TestMaxUnavailableIsNoPartOfAFingerprint(t *testing.T) {
 		t.Errorf("with the limit: %v\nwithout: %v", with, without)
 	}
 }
+
+func TestMaxUnavailableReadsTheProfilesOfOtherReplicas(t *testing.T) {
+	t.Parallel()
+	f := newFleetOnPaper(t, `let pair = profile: {
+		rollout.maxUnavailable.db = 1;
+		db1 = node "db1" // { tags = [ "db" ]; };
+		db2 = node "db2" // { tags = [ "db" ]; profiles.app = profile; };
+	}; in { nodes = pair { kind = "custom"; package = (node "app").toplevel; }; broken = pair (throw "no settings"); }`)
+	for ref, warns := range map[string]bool{".#nodes": false, ".#broken": true} {
+		code, out, errs, contacted := f.run(t, nil, "plan "+ref+" db1 --no-build")
+		if !contacted || strings.Contains(errs, "can't read all profiles of db2") != warns {
+			t.Errorf("%s: exit code %d\n%s%s", ref, code, out, errs)
+		}
+	}
+}

@@ -8,12 +8,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/action"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
 // agenda is what to find out about steps.
@@ -198,9 +200,14 @@ func (s *stepper) actor(from action.Actor) Actor {
 	return &from
 }
 
-// reached is the node with the address that answered as its host. Steps must not talk to whoever has another one.
+// reached is the node with the address that answered as its host. Steps must not talk to whoever has another one. A visit
+// that has evaluated no system is about the one that the host runs.
 func (s *stepper) reached() nodemap.Node {
-	node := s.Record.Plan().Node
+	p := s.Record.Plan()
+	node := p.Node
+	if running, err := storepath.Parse(p.Host.BaseOf(p.Host.Running)); err == nil && p.Goal == job.GoalVisit && node.Toplevel.IsZero() {
+		node.Toplevel = running
+	}
 	node.Host = cmp.Or(s.Session.Address(), node.Host)
 	return node
 }

@@ -72,6 +72,11 @@ func (l *lock) passesFreeze(ctx context.Context) bool {
 	case p.CanHold():
 		return true
 	}
+	return l.isStillUnfrozen(ctx)
+}
+
+// isStillUnfrozen reads the host's freeze again, and ends the deploy if there is one.
+func (l *lock) isStillUnfrozen(ctx context.Context) bool {
 	now, err := l.Session.Reread(ctx, freezeReading())
 	if err != nil {
 		return l.Record.Add(record.Failed{Failure: l.Fail(ctx, err)})

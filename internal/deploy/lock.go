@@ -76,7 +76,9 @@ func (l *lock) take(ctx context.Context) bool {
 	if l.permit == nil || l.isPermitted || !l.Record.Phase().NeedsRoom() {
 		return l.request(ctx)
 	}
-	l.isPermitted = l.ask(ctx, false) && l.request(ctx) && l.ask(ctx, true)
+	obeysFreeze := l.Record.Plan().ObeysFreeze() // the lock ends that, but the deploy may wait for a long time with it
+	hasRoom := l.ask(ctx, false) && l.request(ctx) && l.ask(ctx, true)
+	l.isPermitted = hasRoom && (!obeysFreeze || l.isStillUnfrozen(ctx))
 	return l.isPermitted
 }
 

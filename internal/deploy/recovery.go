@@ -39,6 +39,9 @@ func (w *Worker) reviveUnits(ctx context.Context) {
 		w.Record.Add(record.Revived{})
 		return
 	}
+	if !w.lock.take(ctx) {
+		return
+	}
 	w.Log.Doing(report.Watch, "starting "+strings.Join(units, ", ")+" again")
 	err = w.Session.Run(ctx, reviveScript(units, cmp.Or(w.job.Settings.SwitchLimit(), startLimit)))
 	if err == nil {

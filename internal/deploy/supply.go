@@ -186,19 +186,8 @@ func (s *supply) sendOnce(ctx context.Context, p *job.Plan) record.Copied {
 	} else if !p.Host.Valid {
 		order.Toplevel = p.ToBoot()
 	}
-	// Without root the store may not trust the user, and on this machine nothing is to be sent unasked.
-	if p.Host.UID == 0 && !p.Here {
-		order.Runs = p.Host.Running
-	}
-	s.ordered.Store(&order)
-	var sent closure.Sent
-	var err error
 	began := time.Now()
-	if s.tools.Copy != nil {
-		sent, err = s.tools.Copy(ctx, p.Node.Name, s.Session.CopyTarget(), order)
-	} else {
-		sent, err = s.copier(p).Copy(ctx, s.target(p), order)
-	}
+	sent, err := s.deliver(ctx, p, order)
 	e := record.Copied{Detail: fmt.Sprintf("%v in %.1fs", sent, time.Since(began).Seconds()), Notes: append(repaired, sent.Notes...), Failure: s.Fail(ctx, err)}
 	if local, ok := errors.AsType[*child.Error](err); ok && local.Killed() {
 		e.Failure.Cause.Kind = cause.DeployerMemory
@@ -211,6 +200,19 @@ func (s *supply) sendOnce(ctx context.Context, p *job.Plan) record.Copied {
 		}
 	}
 	return e
+}
+
+// deliver copies the paths of an order.
+func (s *supply) deliver(ctx context.Context, p *job.Plan, order closure.Job) (closure.Sent, error) {
+	// Without root the store may not trust the user, and on this machine nothing is to be sent unasked.
+	if p.Host.UID == 0 && !p.Here {
+		order.Runs = p.Host.Running
+	}
+	s.ordered.Store(&order)
+	if s.tools.Copy != nil {
+		return s.tools.Copy(ctx, p.Node.Name, s.Session.CopyTarget(), order)
+	}
+	return s.copier(p).Copy(ctx, s.target(p), order)
 }
 
 // newOrder returns a job without paths, whose progress belongs to a phase.

@@ -12,7 +12,9 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -21,7 +23,8 @@ import (
 // Replicas are the limits of rollout.maxUnavailable, and the nodes that they are about.
 type Replicas struct {
 	Budget rollout.Budget
-	// Nodes are all that share a limited tag with a node of the run, selected or not. They need no systems.
+	// Nodes are all that share a limited tag with a node of the run, selected or not. They need no systems, and of their profiles
+	// only the settings.
 	Nodes []nodemap.Node
 	// Unusable names those that have none of [Fleet.Identities], because their SSH settings don't work here.
 	Unusable []string
@@ -53,10 +56,11 @@ type replica struct {
 	// deployID is that of this run's deploy of the node, until that has ended. changedAt is when it ended, if it changed the host.
 	deployID  string
 	changedAt time.Time
-	// reading is the last one, and readAt when it began. isSilent says that the host gave no answer.
-	reading  rollout.Reading
-	readAt   time.Time
-	isSilent bool
+	// reading is the last one, and readAt when it began.
+	reading rollout.Reading
+	readAt  time.Time
+	// isHarmed is that of [rollout.Replica].
+	isHarmed bool
 }
 
 // ledger has the replicas of a run. Any goroutine may use it.
@@ -65,18 +69,20 @@ type ledger struct {
 	budget   rollout.Budget
 	replicas []*replica
 	byName   map[string]*replica
+	// mayCopy is false in a plan, which sends nothing to a host.
+	mayCopy bool
 
 	mu sync.Mutex
 	// ended is closed and replaced when a replica's turn ends.
 	ended chan struct{}
 }
 
-// newLedger returns nil unless the run has limits.
+// newLedger returns nil unless the run has limits. A plan passes no tasks.
 func (f *Fleet) newLedger(tasks []*task) *ledger {
 	if f.Replicas == nil {
 		return nil
 	}
-	l := &ledger{fleet: f, budget: f.Replicas.Budget, byName: map[string]*replica{}, ended: make(chan struct{})}
+	l := &ledger{fleet: f, budget: f.Replicas.Budget, byName: map[string]*replica{}, mayCopy: len(tasks) > 0, ended: make(chan struct{})}
 	for _, node := range f.Replicas.Nodes {
 		l.byName[node.Name] = &replica{node: node, inUse: make(chan struct{}, 1)}
 		l.replicas = append(l.replicas, l.byName[node.Name])
@@ -92,7 +98,7 @@ func (f *Fleet) newLedger(tasks []*task) *ledger {
 // snapshot describes the replicas for a decision. Those that have got as far as from count as changing. The caller holds [ledger.mu].
 func (l *ledger) snapshot(from progress) []rollout.Replica {
 	return lists.Map(l.replicas, func(rep *replica) rollout.Replica {
-		return rollout.Replica{Name: rep.node.Name, Tags: rep.node.Tags, Changing: rep.progress >= from, Reading: rep.reading}
+		return rollout.Replica{Name: rep.node.Name, Tags: rep.node.Tags, Changing: rep.progress >= from, IsHarmed: rep.isHarmed, Reading: rep.reading}
 	})
 }
 
@@ -106,7 +112,8 @@ type freshness struct {
 
 // isOutdated reports whether a replica must be read again. The caller holds [ledger.mu].
 func (l *ledger) isOutdated(rep *replica, wanted freshness) bool {
-	isSpared := wanted.sparesSilent && rep.isSilent && time.Since(rep.readAt) < job.DefaultProbeAge
+	isGone := rep.reading.IsSilent && rep.reading.State != rollout.Busy
+	isSpared := wanted.sparesSilent && isGone && time.Since(rep.readAt) < job.DefaultProbeAge
 	return rep.readAt.IsZero() || rep.readAt.Before(rep.changedAt) || (rep.readAt.Before(wanted.since) && !isSpared)
 }
 
@@ -168,19 +175,47 @@ func (l *ledger) nextEnd() <-chan struct{} {
 }
 
 // end gives back the room that a node has had. From now on, only a new reading says whether its host is available.
-func (l *ledger) end(node string) {
+func (l *ledger) end(result report.Result) {
+	if l == nil || l.byName[result.Node] == nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	rep := l.byName[result.Node]
+	if rep.progress == changing {
+		rep.isHarmed = rep.isHarmed || hasHarmed(result, rep.reading)
+		rep.changedAt, rep.reading = time.Now(), rollout.Reading{}
+	}
+	rep.progress, rep.deployID, rep.readAt = atRest, "", time.Time{}
+	close(l.ended)
+	l.ended = make(chan struct{})
+}
+
+// hasHarmed reports whether a deploy may have left its host worse than the reading before it. One that has failed by a check which
+// failed before has only not repaired the host.
+func hasHarmed(result report.Result, before rollout.Reading) bool {
+	isOldFailure := func(step steps.Taken) bool {
+		return step.State == steps.Failed && slices.Contains(before.FailingChecks, step.Name)
+	}
+	return !result.Verdict.Good() && result.HostChanged != verdict.No && !slices.ContainsFunc(result.Steps, isOldFailure)
+}
+
+// blame notes that the watch has found a late failure of a node.
+func (l *ledger) blame(node string) {
 	if l == nil || l.byName[node] == nil {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	rep := l.byName[node]
-	if rep.progress == changing {
-		rep.changedAt, rep.reading = time.Now(), rollout.Reading{}
-	}
-	rep.progress, rep.deployID, rep.readAt = atRest, "", time.Time{}
-	close(l.ended)
-	l.ended = make(chan struct{})
+	rep.isHarmed, rep.readAt = true, time.Time{}
+}
+
+// blindSpots warns of the checks that the last readings of a node's peers have left out.
+func (l *ledger) blindSpots(node string) []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.budget.BlindSpots(node, l.snapshot(changing))
 }
 
 // read reads a replica's host, unless somebody else has done so meanwhile.
@@ -201,10 +236,11 @@ func (l *ledger) read(ctx context.Context, rep *replica, wanted freshness) {
 	var unread *verdict.Decision
 	reading := rollout.Reading{State: rollout.Unread, Cause: "its SSH settings don't work here"}
 	if !slices.Contains(l.fleet.Replicas.Unusable, rep.node.Name) {
-		reading, unread = rep.reader.Visit().Availability(ctx, deployID)
+		reading, unread = rep.reader.Visit().Availability(ctx, deployID, l.mayCopy)
 	}
 	if unread != nil {
 		reading = withoutAnswer(*unread, last)
+		reading.IsSilent = true
 	}
 	if unread != nil || slices.Index(l.replicas, rep) >= mostKeptOpen {
 		rep.disconnect()
@@ -212,7 +248,6 @@ func (l *ledger) read(ctx context.Context, rep *replica, wanted freshness) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	rep.reading, rep.readAt = reading, began
-	rep.isSilent = unread != nil && reading.State != rollout.Busy
 }
 
 // withoutAnswer is the reading of a host that could not be read, given the one before.
@@ -234,7 +269,8 @@ func (l *ledger) newReader(node nodemap.Node, isChanged bool) *deploy.Worker {
 	f := l.fleet
 	isLockedOut := f.Lockout != nil && f.Lockout(node.Name).Verdict != ""
 	node.MaySkip = node.Optional && !isChanged && !isLockedOut
-	node.NoSystem, node.Profiles, node.Secrets = node.NoNixOS, nil, nil
+	node.NoSystem, node.Secrets = node.NoNixOS, nil
+	node.Toplevel = storepath.Path{} // its checks are about the system that it runs
 	rules := f.Rules
 	rules.Owners = nil // it would evaluate systems
 	s := rules.Sessions(session.Target{Node: node, Identity: f.Identities[node.Name], FirstTry: true, Patience: f.Limits.Reconnect})[0]

@@ -185,7 +185,7 @@ func TestAnIncidentWithAFreeze(t *testing.T) {
 		m.LockFor("ci", 10*time.Second)
 		r := freeze("bob", deploy.FreezeOptions{Reason: "down"})
 		expect(r, "ann slow", "bob down")
-		if len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "the deploy by ci@elsewhere has already begun") {
+		if len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "the deploy by ci@elsewhere is under way") {
 			t.Errorf("beside a deploy, the notes are %q", r.Notes)
 		}
 		time.Sleep(time.Minute)

@@ -28,6 +28,15 @@ func (f *Fleet) foreseeHeldBack(ctx context.Context, tasks []*task, all []report
 	})
 	names, held := nodeNames(changers), map[string]string{}
 	l.decide(ctx, names, changing, freshness{since: time.Now()}, func(replicas []rollout.Replica) {
+		// A replica that changes gets the programs of its checks with its own copy.
+		staying := slices.Clone(replicas)
+		for i, replica := range staying {
+			staying[i].Changing = slices.Contains(names, replica.Name)
+		}
+		for _, t := range changers {
+			plan := &all[t.position]
+			plan.Warnings = plan.Warnings.Add(l.budget.BlindSpots(plan.Node, staying)...)
+		}
 		if f.Rollout.Chosen() == rollout.Lockstep {
 			held = l.refusedBatches(f.lockstepBatches(tasks, changers), replicas)
 			return

@@ -168,6 +168,7 @@ func (r *Run) failLate(t *task, late *report.LateFailure) {
 	late.Commands = append(late.Commands, r.bypassCanary(t, late.Verdict)...)
 	r.mu.Lock()
 	t.late = late
+	r.ledger.blame(t.job.Node.Name)
 	r.countFailure(t, late.Verdict)
 	r.mu.Unlock()
 	r.amend(t, report.Record{LateFailure: late})

@@ -12,8 +12,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -160,6 +162,7 @@ func TestReplicasTakeTurns(t *testing.T) {
 			m.After(15*time.Second, func() { do(m) })
 		}
 	}
+	stoppedByHand := func(s *replicaSite) { s.host("b").StoppedUnits = []string{"db.service"} }
 	const pair, outside, both = "a@db b@db", "a@db -b@db", "a switched, b switched"
 	for _, tt := range []struct {
 		name, nodes string
@@ -207,6 +210,22 @@ func TestReplicasTakeTurns(t *testing.T) {
 			"a not-started, b not-started", "b is unavailable", ""},
 		{"the repair doesn't help", pair, changes{failing("b", "old.service"), paced(rollout.Policy{Canary: 1})}, "a not-started, b switched", "old.service", "b"},
 		{"repairs take turns", pair, changes{allAtOnce, failing("a", "old.service"), failing("b", "old.service")}, both, "", "a b"},
+		{"we break the first, and both have an old failure", pair, changes{failing("a", "old.service"), failing("b", "old.service"), flawed("a", hosttest.FlawUnit)},
+			"a degraded, b not-started", "a is unavailable", "a"},
+		{"we lose the first", pair, changes{failing("a", "old.service"), failing("b", "old.service"), reboots, flawed("a", hosttest.FlawNoBoot), paced(rollout.Policy{MaxFailures: limit("5")})},
+			"a unknown, b not-started", "a is unavailable", ""},
+		{"a check that failed before still fails", pair, changes{stepped("", "answers?")}, "a after-failed, b after-failed", "", "a b"},
+		{"a check that passes only at its turn", outside, changes{stepped("", "on! answers? off!", "a")}, "a switched", "", "a"},
+		{"a check without an answer is no reason for a repair", outside, changes{failing("b", "old.service"), stepped("", "answers?"), func(s *replicaSite) {
+			delete(s.host("a").Checks, "answers")
+		}}, "a not-started", "old.service", ""},
+		{"a stopped service", outside, changes{stoppedByHand}, "a not-started", "b is unavailable (db.service stopped)", ""},
+		{"two waits for other deploys", outside, changes{locked(55 * time.Second), func(s *replicaSite) {
+			s.host("a").CopyTime = 100 * time.Second
+			m := s.host("b")
+			m.Now = time.Now()
+			m.After(90*time.Second, func() { m.LockFor("bob", 40*time.Second) })
+		}}, "a switched", "", "a"},
 		{"several tags", "a@db@web -b@db -c@web -d@web -e@web", changes{silent("c"), silent("d")}, "a not-started", "web=50%: c is", ""},
 		{"a share leaves room", "a@db@web -b@db -c@web -d@web -e@web", changes{silent("c")}, "a switched", "", "a"},
 		{"lockstep", "a@db b@db c", changes{lockstep}, "a not-started, b not-started, c not-started", "lockstep would change a, b together", ""},
@@ -405,5 +424,157 @@ func TestRandomReplicas(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestReplicasAreCheckedWithTheSystemThatTheyRun(t *testing.T) {
+	toplevel, old := hosttest.WriteSystem(t, "new"), hosttest.WriteSystem(t, "old")
+	synctest.Test(t, func(t *testing.T) {
+		s := newReplicaSite(t, toplevel, "db=1", "a@db -b@db")
+		stepped("", "answers?", "a", "b")(s)
+		s.host("b").Running, s.node("b").Toplevel = old, storepath.MustParse(toplevel)
+		got := ""
+		s.Tools.Ask = func(a question.Asker) deploy.Asker {
+			if a.Node.Name == "b" {
+				got = a.Node.Toplevel.String()
+			}
+			return s.Asker(a)
+		}
+		if s.deploy(t.Context()); got != old {
+			t.Errorf("$DEPLOY_SYSTEM is %q", got)
+		}
+	})
+}
+
+func TestReplicasWithOnlyProfiles(t *testing.T) {
+	for state, says := range inOrder(map[string]string{"running": "its profile app is being activated", "failed": "profile app has not succeeded", "good": ""}) {
+		synctest.Test(t, func(t *testing.T) {
+			s := newReplicaSite(t, hosttest.PackageOf("unused", "system"), "db=1", "a@db -b@db")
+			for i, n := range s.all {
+				s.host(n.Name).AddProfile("app", nodemap.ProfileCustom, hosttest.PackageOf("app", "old"))
+				s.all[i] = nodemap.Node{Name: n.Name, Tags: n.Tags, Selected: n.Selected, NoSystem: true, NoNixOS: true, Profiles: []nodemap.Profile{hosttest.ProfileNamed("app")}}
+			}
+			run := &hosttest.ProfileRun{Number: 1, ID: "theirs", Package: hosttest.PackageOf("app", "old"), State: "ended", Result: "1 0 -"}
+			switch state {
+			case "running":
+				run.State, run.Result = "running", ""
+			case "failed":
+				run.Result = "1 1 -"
+			}
+			s.host("b").Profiles["app"].Runs = []*hosttest.ProfileRun{run}
+			got := s.deploy(t.Context())
+			if got.results[0].Verdict.Good() != (says == "") || !strings.Contains(got.reason("a"), says) {
+				t.Errorf("%s: got %s: %s", state, got.verdicts(), got.reason("a"))
+			}
+		})
+	}
+}
+
+// The check of b fails, and b lacks its program, as after an update of nixpkgs.
+func TestReplicasThatLackTheProgramOfACheck(t *testing.T) {
+	toplevel, built := hosttest.WriteSystem(t, "new"), hosttest.WriteSystem(t, "client")
+	const warning = `counts b as available without the check "answers"`
+	for program, want := range inOrder(map[string]string{built: "a not-started", hosttest.PackageOf("client", "unbuilt"): "a switched"}) {
+		synctest.Test(t, func(t *testing.T) {
+			s := newReplicaSite(t, toplevel, "db=1", "a@db -b@db")
+			stepped("", "answers?", "a")(s)
+			b := s.node("b")
+			b.After[0].Check.Programs, b.Needs = []string{program}, []nodemap.Need{{Path: storepath.MustParse(program)}}
+			s.host("b").Checks["lacks "+program] = true
+			s.Tools.Copy = func(ctx context.Context, node string, h closure.Host, order closure.Job) (closure.Sent, error) {
+				for _, need := range order.Needs {
+					s.host(node).Valid[need.Path.String()] = true
+				}
+				return s.site.Copy(ctx, node, h, order)
+			}
+			plan := s.plan(t.Context(), s.Fleet, s.selected(), nil, deploy.PlanOptions{})[0]
+			if !strings.Contains(strings.Join(plan.Warnings.Whole(), "\n"), warning) || s.HasCall("b copy") {
+				t.Errorf("the plan warns of %q after %s", plan.Warnings.Whole(), s.NotableCalls())
+			}
+			hasWarned := false
+			s.Emit = func(r report.Record) {
+				if p := r.Progress; p != nil && p.Warning && strings.Contains(p.Text, warning) {
+					hasWarned = true
+				}
+			}
+			if got := s.deploy(t.Context()); got.verdicts() != want || hasWarned != (program != built) {
+				t.Errorf("got %s, want %s: %s; warned: %v", got.verdicts(), want, got.reason("a"), hasWarned)
+			}
+		})
+	}
+}
+
+// The deploy of a has its lock, and waits for one that has begun on b during its copy.
+func TestAFreezeStopsAReplicaThatWaitsWithItsLock(t *testing.T) {
+	toplevel := hosttest.WriteSystem(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		s := newReplicaSite(t, toplevel, "db=1", "a@db -b@db")
+		a, b := s.host("a"), s.host("b")
+		a.CopyTime, a.Now, b.Now = 3*time.Second, time.Now(), time.Now()
+		b.After(2*time.Second, func() { b.LockFor("ann", 30*time.Second) })
+		a.After(20*time.Second, func() { a.Freeze = annsFreeze.Line() })
+		if got := s.deploy(t.Context()); got.verdicts() != "a refused" || got.reason("a") != frozenByAnn || a.WasActivated() {
+			t.Errorf("got %s: %s\n%s", got.verdicts(), got.reason("a"), s.NotableCalls())
+		}
+	})
+}
+
+// The early probe of b shows nothing to do, so its turn begins beside that of a.
+func TestReplicasObeyAStopRuleAfterTheirWait(t *testing.T) {
+	toplevel := hosttest.WriteSystem(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		s := newReplicaSite(t, toplevel, "db=1", "a@db b@db")
+		nodes := s.selected()
+		r := s.Start(t.Context(), nodes)
+		defer r.Abandon()
+		defer r.ledger.close()
+		if r.permit(t.Context(), r.nodes[0], true) != "" {
+			t.Fatal("a has no room")
+		}
+		time.AfterFunc(time.Second, func() {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.broken = "too many failures"
+			r.ledger.end(report.Result{Node: "a", Verdict: verdict.BeforeFailed, HostChanged: verdict.No})
+		})
+		if got := r.permit(t.Context(), r.nodes[1], false); got != "too many failures" {
+			t.Errorf("the refusal is %q", got)
+		}
+	})
+}
+
+// The canary a has failed late, and the next run starts its units again.
+func TestReplicasAreRevivedOnlyWithRoomAndWithoutAFreeze(t *testing.T) {
+	toplevel := hosttest.WriteSystem(t, "new")
+	for _, strategy := range []rollout.Strategy{rollout.Serial, rollout.Lockstep} {
+		for _, situation := range []string{"nothing is in the way", "the outage lasts", "a freeze comes after the probe", "another replica is changing"} {
+			synctest.Test(t, func(t *testing.T) {
+				s, nodes := siteWithLateFailure(t, toplevel, (*hosttest.Node).BeginOutage)
+				s.Nodes["a"].InOutage = situation == "the outage lasts"
+				got := s.runNodes(t.Context(), nodes, func(f *Fleet) {
+					withCanary(f)
+					f.Rollout.Strategy = strategy
+					switch situation {
+					case "a freeze comes after the probe":
+						s.Nodes["a"].Fault = &hosttest.Fault{Kind: hosttest.FaultFreeze, At: "probe", Late: true}
+					case "another replica is changing":
+						nodes[0].Tags, nodes[1].Tags = []string{"db"}, []string{"db"}
+						nodes[0], nodes[1] = nodes[1], nodes[0]
+						f.Replicas = &Replicas{Budget: rollout.Budget{"db": {Given: true, Value: 1}}, Nodes: nodes[:2]}
+						f.Rollout = rollout.Policy{Parallel: rollout.All}
+					}
+				})
+				revived := slices.Index(s.Calls, "a revive")
+				isRight := map[string]bool{
+					"nothing is in the way":          revived >= 0 && got.verdicts() == "a unchanged, b switched, c switched",
+					"the outage lasts":               revived >= 0 && got.verdicts() == "a degraded, b not-started, c not-started",
+					"a freeze comes after the probe": revived < 0,
+					"another replica is changing":    revived > slices.Index(s.Calls, "b accept finalize"),
+				}
+				if !isRight[situation] {
+					t.Errorf("%s, %s: got %s: %s", situation, strategy, got.verdicts(), s.NotableCalls())
+				}
+			})
+		}
 	}
 }

@@ -21,7 +21,8 @@ const (
 	busyInterval = 2 * time.Second
 )
 
-// turn is what a node knows about its room in the limits.
+// turn is what a node knows about its room in the limits. It has no lock: the scheduler owns it until the node's turn begins, and
+// the node's goroutine from then on. In lockstep, the group's goroutine also uses it while the nodes wait at a barrier.
 type turn struct {
 	// noRoom says why it must not change its host; empty if that isn't decided.
 	noRoom string
@@ -31,6 +32,9 @@ type turn struct {
 	waitsSince time.Time
 	waitsFor   string
 }
+
+// endWait gives the next wait for another deploy its whole time.
+func (t *turn) endWait() { t.waitsSince, t.waitsFor = time.Time{}, "" }
 
 func recentReadings() freshness {
 	return freshness{since: time.Now().Add(-readingAge), sparesSilent: true}
@@ -46,6 +50,7 @@ func (r *Run) nextWithRoom(ctx context.Context, waiting []*task) *task {
 			next, held = r.firstWithRoom(ctx, waiting, freshness{since: began})
 		}
 		if next != nil {
+			next.endWait()
 			return next
 		}
 		var readAgain <-chan time.Time
@@ -120,7 +125,7 @@ func (r *Run) isIdle() bool {
 func (r *Run) awaitsOtherDeploy(t *task, obstacles rollout.Obstacles) bool {
 	busy := lists.Union(obstacles.Busy())
 	if len(busy) == 0 {
-		t.waitsSince, t.waitsFor = time.Time{}, ""
+		t.endWait()
 		return false
 	}
 	if t.waitsSince.IsZero() {
@@ -172,11 +177,18 @@ func (r *Run) permit(ctx context.Context, t *task, isLocked bool) (refusal strin
 		case ctx.Err() != nil:
 			return "the run was interrupted"
 		case obstacles == nil:
+			t.endWait()
+			if isLocked {
+				r.warnOfBlindSpots(name)
+			}
 			return ""
 		case obstacles.AwaitsUs() && !r.lockstep():
 			select {
 			case <-ended:
 			case <-ctx.Done():
+			}
+			if why := r.stopReason(ctx); why != "" && !t.isRepair { // the node that has ended may have broken a stop rule
+				return why
 			}
 			wanted.since = time.Now()
 		case !givesWay && r.awaitsOtherDeploy(t, obstacles):
@@ -189,6 +201,12 @@ func (r *Run) permit(ctx context.Context, t *task, isLocked bool) (refusal strin
 		}
 	}
 	return t.noRoom
+}
+
+func (r *Run) warnOfBlindSpots(node string) {
+	for _, text := range r.ledger.blindSpots(node) {
+		r.fleet.emit(report.Record{Progress: &report.Progress{Time: time.Now(), Node: node, Phase: report.Wait, Text: text, Warning: true}})
+	}
 }
 
 // admitBatch gives room to all nodes of a lockstep that are about to change their hosts, or to none. It comes after their copies.
@@ -218,6 +236,7 @@ func (r *Run) admitBatch(ctx context.Context, going []*barriers) {
 		if refusal == "" || !r.awaitsOtherDeploy(batch[0], obstacles) {
 			for _, t := range batch {
 				t.noRoom = refusal
+				t.endWait()
 			}
 			return
 		}

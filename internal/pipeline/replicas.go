@@ -80,11 +80,14 @@ func (p *Pipeline) findReplicas(ctx context.Context) error {
 		if !sharesTag || n.IsLeftover() {
 			continue
 		}
-		n.Taken = taken.From(n)
+		n.Taken, n.Profiles = taken.From(n), nil
 		if !elevates(n) { // --sudo has only reached the selected nodes
 			n.Elevate = p.Login.Elevate
 		}
 		p.replicas.Nodes = append(p.replicas.Nodes, n)
+	}
+	if err := p.readReplicasProfiles(ctx); err != nil {
+		return fmt.Errorf("maxUnavailable needs the settings of the replicas' profiles: %w", err)
 	}
 	if p.Source.Untrusted {
 		confined, err := trust.Confine(p.replicas.Nodes, p.env.Key)
@@ -95,6 +98,39 @@ func (p *Pipeline) findReplicas(ctx context.Context) error {
 	}
 	if p.Verb.Has(previewsDeploy) { // lockstep has a rule of its own
 		return p.inheritRollout(ctx)
+	}
+	return nil
+}
+
+// readReplicasProfiles gives the replicas all their profiles, selected or not, without packages. The map has only their names, which
+// don't say where a host keeps them. A rollback reads no replica.
+func (p *Pipeline) readReplicasProfiles(ctx context.Context) (err error) {
+	withProfiles := lists.Filter(p.replicas.Nodes, func(n nodemap.Node) bool { return n.NoNixOS || len(n.Parts()) > 1 })
+	if len(withProfiles) == 0 || p.Flake == nil || p.Verb.Has(rollsBack) {
+		return nil
+	}
+	r := p.flakeRequest()
+	r.SettingsOnly, r.Profiles, r.Exclude, r.Given = true, true, nil, nil
+	if r.Include, err = nodemap.ParseSelectors(strings.Join(names(withProfiles), ",")); err != nil {
+		return err
+	}
+	read, err := p.openFlake(ctx, r)
+	if err != nil {
+		return err
+	}
+	defer read.Close()
+	if err := read.Systems(ctx, nil); err != nil {
+		return err
+	}
+	for _, n := range read.Map.Nodes {
+		i := slices.Index(names(p.replicas.Nodes), n.Name)
+		if i < 0 || !n.Selected {
+			continue
+		}
+		if n.EvalError != "" {
+			p.Say("warning: maxUnavailable can't read all profiles of %s, because their settings don't evaluate", n.Name)
+		}
+		p.replicas.Nodes[i].Profiles = lists.Filter(n.Profiles, func(profile nodemap.Profile) bool { return profile.Kind != "" })
 	}
 	return nil
 }

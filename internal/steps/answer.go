@@ -15,6 +15,8 @@ type Answer struct {
 	// Err names the check and says why it has no answer: the host lacks a program, it took too long, or
 	// what came back is not an answer. Holds is false then.
 	Err error
+	// With an Err, Ran says that the check did run, as one that took too long has, and LacksProgram that it found no program to run.
+	Ran, LacksProgram bool
 }
 
 // OtherContent is how a file differs whose digest does.

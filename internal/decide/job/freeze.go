@@ -28,15 +28,25 @@ func (p *Plan) FreezeRefusal() *verdict.Decision {
 	if !p.IsFrozen() {
 		return nil
 	}
-	return refuses(p.freezeNote(), cause.Frozen)
+	return RefusalBy(p.Host.Freeze)
+}
+
+// RefusalBy is the end of a deploy that obeys this freeze; nil without one.
+func RefusalBy(freeze *host.Freeze) *verdict.Decision {
+	if freeze == nil {
+		return nil
+	}
+	return refuses(describeFreeze(freeze), cause.Frozen)
 }
 
 func (p *Plan) freezeNote() string {
 	if p.Host.Freeze == nil {
 		return ""
 	}
-	return "the host was " + p.Host.Freeze.String()
+	return describeFreeze(p.Host.Freeze)
 }
+
+func describeFreeze(freeze *host.Freeze) string { return "the host was " + freeze.String() }
 
 // changesFrozenHost refuses a deploy whose probe shows that it would change a frozen host. Whether the steps of an up-to-date host
 // would act is only known after their checks; see [Plan.Unmet].

@@ -137,9 +137,11 @@ func (p *Plan) ReplacedFailures() (all []WatchedPart) {
 	return all
 }
 
-// MustKeepPassing reports whether a check fails the node even if the host is up to date. Those are the checks that the watch
-// repeats, so none that a later step may be meant to change.
-func (j *Job) MustKeepPassing(check nodemap.Step) bool {
+// MustKeepPassing reports whether a check fails the node even if the host is up to date. Those are the checks that the watch repeats.
+func (j *Job) MustKeepPassing(check nodemap.Step) bool { return j.CanBeWatched() && j.IsLasting(check) }
+
+// IsLasting reports whether a check in `after` should pass between deploys too, so that no later step may be meant to change it.
+func (j *Job) IsLasting(check nodemap.Step) bool {
 	acting := func(part steps.Part, all []nodemap.Step) (acted []steps.Acted) {
 		for _, step := range all {
 			if step.Acts() && step.Get == nil {
@@ -151,5 +153,5 @@ func (j *Job) MustKeepPassing(check nodemap.Step) bool {
 	after := j.Node.After
 	at := slices.IndexFunc(after, func(step nodemap.Step) bool { return step.Name == check.Name })
 	earlier := slices.Concat(acting(steps.Before, j.Node.Before), acting(steps.After, after[:at+1]))
-	return at >= 0 && j.CanBeWatched() && !check.Unwatched() && !steps.MayBeTemporary(check, earlier, acting(steps.After, after[at+1:]))
+	return at >= 0 && !check.Unwatched() && !steps.MayBeTemporary(check, earlier, acting(steps.After, after[at+1:]))
 }

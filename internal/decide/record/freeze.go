@@ -8,7 +8,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-// FreezeChecked is the last look at a host without a lock, right before the deploy's first change.
+// FreezeChecked is the last look for a freeze, right before the first change of a deploy that obeys one.
 type FreezeChecked struct{ Freeze *host.Freeze }
 
 func (e FreezeChecked) update(k *job.Known) {
@@ -16,7 +16,7 @@ func (e FreezeChecked) update(k *job.Known) {
 	k.PassedFreeze = e.Freeze == nil
 }
 
-func (FreezeChecked) assess(r *Record) finding { return finding{end: r.plan.FreezeRefusal()} }
+func (e FreezeChecked) assess(*Record) finding { return finding{end: job.RefusalBy(e.Freeze)} }
 
 // FreezeSet is the work of the verb freeze. Wanted is nil for --lift, and Host is the reading afterwards.
 type FreezeSet struct {
@@ -47,7 +47,7 @@ func (e FreezeSet) assess(r *Record) (f finding) {
 		f.note("without root, a freeze only stops the deploys that run as the same user")
 	}
 	if hold := e.Host.Hold; hold != nil {
-		f.note(hold.String() + " has already begun to change the host, and will finish")
+		f.note(hold.String() + " is under way; if it has begun to change the host, it will finish")
 	}
 	return f
 }

@@ -2,6 +2,7 @@ package status
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
@@ -29,7 +30,7 @@ type Vitals struct {
 // HealthChecks are the steps that must keep passing on an available host.
 func (v Vitals) HealthChecks() []nodemap.Step {
 	return lists.Filter(v.Plan.Node.After, func(step nodemap.Step) bool {
-		return step.Check != nil && !step.Acts() && !step.Unwatched() && !v.Plan.NoSteps
+		return step.Check != nil && !step.Acts() && v.Plan.IsLasting(step) && !v.Plan.NoSteps
 	})
 }
 
@@ -43,47 +44,104 @@ func (v Vitals) Busy() string {
 	case verdict.UnderWay(v.Plan.Host):
 		return verdict.Difference{Kind: verdict.SwitchUnderWay}.String()
 	}
+	for _, profile := range v.Plan.Host.Profiles { // a host without root or NixOS has no lock
+		if profile.Run.Busy() {
+			return "its profile " + profile.Name + " is being activated"
+		}
+	}
 	return ""
 }
 
+// Unasked are the health checks that could not be asked, because only a build or a copy would bring their programs.
+func (v Vitals) Unasked() []nodemap.Step {
+	return lists.Filter(v.HealthChecks(), func(step nodemap.Step) bool {
+		seen := v.Answers[step.Name]
+		switch {
+		case seen.Guard != nil && !seen.Guard.Holds:
+			return false
+		case seen.Check == nil:
+			return true
+		}
+		// The deployer rarely has the system that a host runs.
+		return seen.Check.LacksProgram && step.Check.OnDeployer() && namesSystem(step.Check.Run)
+	})
+}
+
+func namesSystem(c nodemap.Command) bool {
+	return strings.Contains(c.Script+strings.Join(c.Words, " "), "DEPLOY_SYSTEM")
+}
+
 // Availability judges the readings. The cause quotes no output of a program, because we may lack the secrets to hide in it.
+//
+// Only evidence of a fault makes a host [rollout.Down], because such a host may be restarted while its partners are down too.
 func (v Vitals) Availability() rollout.Reading {
 	if busy := v.Busy(); busy != "" {
 		return rollout.Reading{State: rollout.Busy, Cause: busy}
 	}
-	var causes, doubts []string
-	if units := v.Plan.Assessment.Outages(v.Plan.Host, v.Again); len(units) > 0 {
-		causes = append(causes, report.Some(units)+" failed")
-	}
+	reading := rollout.Reading{Unasked: lists.Map(v.Unasked(), func(step nodemap.Step) string { return step.Name })}
+	causes := map[rollout.State][]string{rollout.Down: v.faults()}
 	if v.Plan.Host.UnitsUnread != "" {
-		causes = append(causes, "its units can't be listed")
+		causes[rollout.Unread] = []string{"its units can't be listed"}
 	}
-	for _, open := range v.Plan.Host.UnfinishedSteps() {
+	for _, step := range v.HealthChecks() {
+		if slices.Contains(reading.Unasked, step.Name) {
+			continue
+		}
+		state, cause := v.judgeCheck(step)
+		causes[state] = append(causes[state], cause)
+		if state == rollout.Down {
+			reading.FailingChecks = append(reading.FailingChecks, step.Name)
+		}
+	}
+	for _, state := range []rollout.State{rollout.Down, rollout.Unread, rollout.Doubtful} {
+		if len(causes[state]) > 0 {
+			reading.State, reading.Cause = state, strings.Join(lists.Distinct(causes[state]), "; ")
+			break
+		}
+	}
+	return reading
+}
+
+// faults says what the probe shows to be down.
+func (v Vitals) faults() (causes []string) {
+	h := v.Plan.Host
+	broken := v.Plan.Assessment.Outages(h, v.Again)
+	if len(broken) > 0 {
+		causes = append(causes, report.Some(broken)+" failed")
+	}
+	if stopped := lists.Without(verdict.StoppedByHand(h, v.Plan.Node.Ignores), broken); len(stopped) > 0 {
+		causes = append(causes, report.Some(stopped)+" stopped")
+	}
+	for _, profile := range h.Profiles {
+		if profile.Unproven() {
+			causes = append(causes, "the last deploy of its profile "+profile.Name+" has not succeeded")
+		}
+	}
+	for _, open := range h.UnfinishedSteps() {
 		if step, _ := v.Plan.Step(open.Name); !step.Undo.IsZero() {
 			causes = append(causes, fmt.Sprintf("it is still drained by the step %q", step.Name))
 		}
 	}
-	for _, step := range v.HealthChecks() {
-		switch cause := fmt.Sprintf("the check %q fails", step.Name); {
-		case !isFailing(v.Answers[step.Name]):
-		case lacksCheck(v.Plan.Host, step):
-			doubts = append(doubts, cause)
-		default:
-			causes = append(causes, cause)
-		}
-	}
-	switch {
-	case len(causes) > 0:
-		return rollout.Reading{State: rollout.Down, Cause: strings.Join(lists.Distinct(causes), "; ")}
-	case len(doubts) > 0:
-		return rollout.Reading{State: rollout.Doubtful, Cause: strings.Join(doubts, "; ")}
-	}
-	return rollout.Reading{}
+	return causes
 }
 
-// isFailing reports whether a check has failed or given no answer. One that wasn't asked doesn't apply to the host, or needs a
-// program that only a deploy would bring.
-func isFailing(seen steps.Seen) bool {
-	isGuardBroken := seen.Guard != nil && seen.Guard.Err != nil
-	return isGuardBroken || (seen.Check != nil && !seen.Check.Holds)
+// judgeCheck returns what a health check says about the host, and why unless that is available.
+func (v Vitals) judgeCheck(step nodemap.Step) (rollout.State, string) {
+	h, seen := v.Plan.Host, v.Answers[step.Name]
+	answer, isGuard := seen.Check, seen.Guard != nil && seen.Guard.Err != nil
+	if isGuard {
+		answer = seen.Guard
+	}
+	if answer == nil || answer.Holds {
+		return rollout.Available, ""
+	}
+	state, cause := rollout.Down, fmt.Sprintf("the check %q fails", step.Name)
+	if isGuard || (answer.Err != nil && !answer.Ran) {
+		state, cause = rollout.Unread, fmt.Sprintf("the check %q can't run", step.Name)
+	}
+	mayNeedNewSystem := lacksCheck(h, step) || (answer.LacksProgram && !hasExactCheck(h, step))
+	if mayNeedNewSystem {
+		state = rollout.Doubtful
+	}
+	return state, cause
 }

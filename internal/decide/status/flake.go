@@ -62,15 +62,27 @@ func (r Readings) isUndeployed(item drift.Item) bool {
 
 // lacksCheck reports whether the host's deploy records show that they were made without a step's check.
 func lacksCheck(h host.Host, step nodemap.Step) bool {
-	record := runningOrigin(h).Deployed
-	if record == nil || record.Checks == nil {
-		return false
+	deployed, isKnown := deployedChecks(h)
+	return isKnown && !slices.ContainsFunc(job.CheckDigests(step), func(digest uint32) bool { return slices.Contains(deployed, digest) })
+}
+
+// hasExactCheck reports whether the host's deploy records have a step's check as it is written now.
+func hasExactCheck(h host.Host, step nodemap.Step) bool {
+	deployed, _ := deployedChecks(h)
+	return !slices.ContainsFunc(job.CheckDigests(step), func(digest uint32) bool { return !slices.Contains(deployed, digest) })
+}
+
+// deployedChecks returns the digests in the host's deploy records. They are known if the record of its system names its checks or,
+// on a node without a system, that of a profile.
+func deployedChecks(h host.Host) (digests []uint32, isKnown bool) {
+	if record := runningOrigin(h).Deployed; record != nil {
+		digests, isKnown = record.Checks, record.Checks != nil
 	}
-	deployed := record.Checks
 	for _, profile := range h.Profiles {
-		if profile.Deployed != nil {
-			deployed = slices.Concat(deployed, profile.Deployed.Checks)
+		if record := profile.Deployed; record != nil && record.Checks != nil {
+			digests = slices.Concat(digests, record.Checks)
+			isKnown = isKnown || h.NoSystem
 		}
 	}
-	return !slices.ContainsFunc(job.CheckDigests(step), func(digest uint32) bool { return slices.Contains(deployed, digest) })
+	return digests, isKnown
 }

@@ -82,7 +82,17 @@ type said struct {
 	words string
 	// err says why that is no whole answer.
 	err error
+	// isLate says that the command was ended at its time limit.
+	isLate bool
 }
+
+// lacksProgram reports whether the shell could not start a program of the command.
+func (s said) lacksProgram() bool {
+	return s.status == 126 || s.status == 127 || notFound.MatchString(s.words)
+}
+
+// ran reports whether the command got to look at what it is about, even if it gave no whole answer.
+func (s said) ran() bool { return !s.lacksProgram() && (s.err == nil || s.isLate || s.status != 0) }
 
 var systemVariable = regexp.MustCompile(`\bDEPLOY_SYSTEM\b`)
 
@@ -188,7 +198,7 @@ func parse(text []byte, probes []probe) ([]said, error) {
 		case status == "absent":
 			s.err = fmt.Errorf("%w: %s", ErrNotCopied, s.words)
 		case status == "late":
-			s.err = tooLate(p.limit, s.words)
+			s.err, s.isLate = tooLate(p.limit, s.words), true
 		case err != nil:
 			s.err = message.Quoting("it didn't begin", orSilent(s.words))
 		default:
@@ -213,7 +223,7 @@ var notFound = regexp.MustCompile(`(?m)^\S*sh: ((line )?\d+: .+:|.+: command) no
 // died returns the error of a command that could not run or was killed; nil for an answer of its own.
 func died(status int, words string) error {
 	switch {
-	case status == 126 || status == 127 || notFound.MatchString(words):
+	case said{status: status, words: words}.lacksProgram():
 		return message.Quoting("it can't run", orSilent(words))
 	case status > 128 && status <= 192:
 		return message.Quoting(fmt.Sprintf("signal %d ended it", status-128), orSilent(words))
@@ -256,7 +266,7 @@ func (a *Asker) runHere(ctx context.Context, p probe) said {
 	case err == nil:
 		s.err = died(0, s.words)
 	case errors.Is(context.Cause(ctx), late): // also if the time was up before the command had started
-		s.err = tooLate(p.limit, s.words)
+		s.err, s.isLate = tooLate(p.limit, s.words), true
 	case errors.As(err, &failed) && failed.Cause == nil:
 		s.status = failed.ExitCode
 		s.err = died(s.status, s.words)

@@ -61,12 +61,13 @@ func (a *Asker) Ask(ctx context.Context, checks []nodemap.Check) ([]steps.Answer
 		return nil, err
 	}
 	for n, i := range asked {
+		ran, lacksProgram := all[n].ran(), all[n].lacksProgram()
 		if a.Withholds {
 			all[n].words = message.Withheld
 		}
 		answers[i] = judges[i](all[n])
 		if err := answers[i].Err; err != nil {
-			answers[i] = steps.Answer{Err: fmt.Errorf("%s: %w", steps.DescribeCheck(checks[i]), err)}
+			answers[i] = steps.Answer{Err: fmt.Errorf("%s: %w", steps.DescribeCheck(checks[i]), err), Ran: ran, LacksProgram: lacksProgram}
 		}
 	}
 	return answers, ctx.Err()

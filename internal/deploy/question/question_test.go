@@ -240,3 +240,25 @@ func TestScripts(t *testing.T) {
 	}
 	tooltest.CheckScript(t, "facts", shell.Assign(vars)+all+(&Asker{}).script("/run", probe{words: []string{"true"}}.text()))
 }
+
+func TestWhetherACheckWithoutAnAnswerHasRun(t *testing.T) {
+	slow := run("sleep 60")
+	slow.Timeout = nodemap.Duration(time.Second)
+	for name, tt := range map[string]struct {
+		check             nodemap.Check
+		ran, lacksProgram bool
+	}{
+		"it takes too long":      {slow, true, false},
+		"its program is missing": {run("no-such-program"), false, true},
+		"it can't begin":         {run("\x00"), false, false},
+	} {
+		for _, on := range []string{"host", "deployer"} {
+			a, _ := asker(t, tooltest.Shells(t)[0])
+			tt.check.On = on
+			got, err := a.Ask(t.Context(), []nodemap.Check{tt.check})
+			if err != nil || got[0].Err == nil || got[0].Ran != tt.ran || got[0].LacksProgram != tt.lacksProgram {
+				t.Errorf("%s on the %s: got %+v, %v", name, on, got, err)
+			}
+		}
+	}
+}

@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -18,9 +19,9 @@ const (
 	Doubtful
 	// Busy hosts are being changed by another deploy.
 	Busy
-	// Down hosts have a failed service or health check, or are drained.
+	// Down hosts have a failed or stopped service, a failing health check or a failed profile, or are drained.
 	Down
-	// Unread hosts gave no answer. That holds others back, but doesn't show that the host itself has nothing to lose.
+	// Unread hosts gave no answer, or their units or checks gave none. That holds others back, but doesn't show that the host itself has nothing to lose.
 	Unread
 )
 
@@ -28,7 +29,14 @@ const (
 type Reading struct {
 	State State
 	Cause string
+	// IsSilent says that the host gave no answer. If it is [Busy], that is known only from an earlier reading.
+	IsSilent bool
+	// FailingChecks are the health checks that make it [Down]. Unasked are those that say nothing, because their programs are missing.
+	FailingChecks, Unasked []string
 }
+
+// hasNothingToLose reports whether the host is known to be unavailable anyway, so that its deploy may be the repair.
+func (r Reading) hasNothingToLose() bool { return !r.IsSilent && (r.State == Busy || r.State == Down) }
 
 // Replica is a node that has a tag with a limit.
 type Replica struct {
@@ -36,6 +44,8 @@ type Replica struct {
 	Tags []string
 	// Changing says that this run is changing its host.
 	Changing bool
+	// IsHarmed says that a deploy of this run has failed on its host, and not just by a fault that the host had before.
+	IsHarmed bool
 	Reading
 }
 
@@ -44,7 +54,9 @@ func (r Replica) holdsBack(node Replica) bool {
 	switch {
 	case r.Changing:
 		return true
-	case node.State == Busy || node.State == Down: // it can't get less available, and its deploy may be the repair
+	case r.IsHarmed && r.State != Available: // the same change may take what still works on the node
+		return true
+	case node.hasNothingToLose():
 		return false
 	case node.State == Doubtful && r.State == Doubtful: // the check says nothing about the old system
 		return false
@@ -93,6 +105,23 @@ func (b Budget) Peers(name string, replicas []Replica) []string {
 	}
 	slices.Sort(peers)
 	return slices.Compact(peers)
+}
+
+// BlindSpots warns of the health checks of the named node's peers that were not asked.
+func (b Budget) BlindSpots(name string, replicas []Replica) (warnings []string) {
+	peers, lacking := b.Peers(name, replicas), map[string][]string{}
+	for _, r := range replicas {
+		if r.Name != name && !r.Changing && r.State == Available && slices.Contains(peers, r.Name) {
+			for _, check := range r.Unasked {
+				lacking[check] = append(lacking[check], r.Name)
+			}
+		}
+	}
+	for _, check := range slices.Sorted(maps.Keys(lacking)) {
+		warnings = append(warnings, fmt.Sprintf("maxUnavailable counts %s as available without the check %q, whose program isn't built or copied yet",
+			names(lacking[check]), check))
+	}
+	return warnings
 }
 
 // RefuseBatch says why the named nodes can't change their hosts in lockstep; empty if they can.

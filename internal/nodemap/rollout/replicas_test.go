@@ -19,13 +19,15 @@ func budgetOf(t *testing.T, text string) (b Budget) {
 	return b
 }
 
-// replicasOf reads words such as "a@db@eu:down", which have a name, its tags, and a state or "changing".
+// replicasOf reads words such as "a@db@eu:down", which have a name, its tags, and a state or "changing". A state may have
+// "+harmed" or "+silent" after it.
 func replicasOf(text string) (all []Replica) {
 	states := map[string]State{"doubtful": Doubtful, "busy": Busy, "down": Down, "unread": Unread}
 	for word := range strings.FieldsSeq(text) {
 		node, state, _ := strings.Cut(word, ":")
-		parts := strings.Split(node, "@")
-		all = append(all, Replica{Name: parts[0], Tags: parts[1:], Changing: state == "changing", Reading: Reading{states[state], state}})
+		state, mark, _ := strings.Cut(state, "+")
+		parts, reading := strings.Split(node, "@"), Reading{State: states[state], Cause: state, IsSilent: mark == "silent"}
+		all = append(all, Replica{Name: parts[0], Tags: parts[1:], Changing: state == "changing", IsHarmed: mark == "harmed", Reading: reading})
 	}
 	return all
 }
@@ -73,6 +75,11 @@ func TestObstacles(t *testing.T) {
 		{"a repair", "db=1", "a@db:down b@db:down c@db:unread", ""},
 		{"repairs take turns", "db=1", "a@db:down b@db:changing", "maxUnavailable db=1: b is being deployed"},
 		{"its own host is busy", "db=1", "a@db:busy b@db:down", ""},
+		{"it was, and has stopped answering", "db=1", "a@db:busy+silent b@db:down", "maxUnavailable db=1: b is unavailable (down)"},
+		{"we have broken the other", "db=1", "a@db:down b@db:down+harmed", "maxUnavailable db=1: b is unavailable (down)"},
+		{"we have lost it", "db=1", "a@db:down b@db:unread+harmed", "maxUnavailable db=1: b is unavailable (unread)"},
+		{"it fails the new check with our change", "db=1", "a@db:doubtful b@db:doubtful+harmed", "maxUnavailable db=1: b is unavailable (doubtful)"},
+		{"it has recovered", "db=1", "a@db:down b@db:+harmed", ""},
 		{"a failed reading is no reason for a repair", "db=1", "a@db:unread b@db:down", "maxUnavailable db=1: b is unavailable (down)"},
 		{"a new check fails on both", "db=1", "a@db:doubtful b@db:doubtful", ""},
 		{"it fails only on the other", "db=1", "a@db b@db:doubtful", "maxUnavailable db=1: b is unavailable (doubtful)"},

@@ -153,6 +153,13 @@ func (m *Machine) sayDown(f *factLines) {
 	f.sayIf(m.FlawOf(m.Running) == FlawSlowBoot && m.Booted == m.Running && m.Reboots > 0, "unit", "app.service LoadState=loaded ActiveState=inactive Job=7 WantedBy=multi-user.target")
 }
 
+// sayStopped is say_inactive of stopped.sh.
+func (m *Machine) sayStopped(f *factLines) {
+	for _, unit := range m.StoppedUnits {
+		f.say("inactive", unit+" LoadState=loaded FragmentPath=/etc/systemd/system/"+unit+" ActiveState=inactive WantedBy=multi-user.target ActiveExitTimestampMonotonic=5")
+	}
+}
+
 // sayHistory is history of history.sh.
 func (m *Machine) sayHistory(f *factLines) {
 	for _, number := range slices.Sorted(maps.Keys(m.Generations)) {

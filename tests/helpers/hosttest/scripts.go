@@ -256,6 +256,9 @@ func (m *Node) understand(script remotetest.Script, f *factLines, status *int, o
 				f.WriteString("units-compared yes\nunit-before app.service LoadState=loaded ActiveState=active\n")
 				m.sayDown(f)
 			}
+			if vars["names_stopped"] != "" {
+				m.sayStopped(f)
+			}
 			observe(toplevel)
 			if script.Runs(ProbeScripts+"askhistory.sh") || (script.Runs(ProbeScripts+"lastchange.sh") && m.mayBeUnwell()) {
 				m.sayHistory(f)

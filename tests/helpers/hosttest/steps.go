@@ -11,6 +11,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/action"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/match"
@@ -63,6 +64,10 @@ func (h Steps) answers(checks []nodemap.Check) (answers []steps.Answer) {
 		if path := check.Args["path"]; check.Fact == "file" {
 			answer := steps.Answer{Holds: h.Checks[path], Differs: []match.Difference{{At: "mode", From: "0600", To: "0644"}, {From: steps.OtherContent}}}
 			answers = append(answers, answer)
+			continue
+		}
+		if i := slices.IndexFunc(check.Programs, func(path string) bool { return h.Checks["lacks "+path] && !h.Valid[path] }); i >= 0 {
+			answers = append(answers, steps.Answer{Err: fmt.Errorf("%w: %s", question.ErrNotCopied, check.Programs[i])})
 			continue
 		}
 		if len(check.Run.Words) != 2 || check.Run.Words[0] != "is" {
