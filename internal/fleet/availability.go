@@ -69,7 +69,7 @@ type ledger struct {
 	budget   rollout.Budget
 	replicas []*replica
 	byName   map[string]*replica
-	// mayCopy is false in a plan, which sends nothing to a host.
+	// mayCopy is false in a plan, which sends nothing to a host, and in a rollback, which must be quick.
 	mayCopy bool
 
 	mu sync.Mutex
@@ -82,7 +82,7 @@ func (f *Fleet) newLedger(tasks []*task) *ledger {
 	if f.Replicas == nil {
 		return nil
 	}
-	l := &ledger{fleet: f, budget: f.Replicas.Budget, byName: map[string]*replica{}, mayCopy: len(tasks) > 0, ended: make(chan struct{})}
+	l := &ledger{fleet: f, budget: f.Replicas.Budget, byName: map[string]*replica{}, mayCopy: len(tasks) > 0 && f.Rollback == nil, ended: make(chan struct{})}
 	for _, node := range f.Replicas.Nodes {
 		l.byName[node.Name] = &replica{node: node, inUse: make(chan struct{}, 1)}
 		l.replicas = append(l.replicas, l.byName[node.Name])
@@ -98,7 +98,11 @@ func (f *Fleet) newLedger(tasks []*task) *ledger {
 // snapshot describes the replicas for a decision. Those that have got as far as from count as changing. The caller holds [ledger.mu].
 func (l *ledger) snapshot(from progress) []rollout.Replica {
 	return lists.Map(l.replicas, func(rep *replica) rollout.Replica {
-		return rollout.Replica{Name: rep.node.Name, Tags: rep.node.Tags, Changing: rep.progress >= from, IsHarmed: rep.isHarmed, Reading: rep.reading}
+		described := rollout.Replica{Name: rep.node.Name, Tags: rep.node.Tags, Changing: rep.progress >= from, IsHarmed: rep.isHarmed}
+		if l.fleet.Rollback == nil { // no reading may keep a host on a bad system
+			described.Reading = rep.reading
+		}
+		return described
 	})
 }
 
@@ -118,7 +122,7 @@ func (l *ledger) isOutdated(rep *replica, wanted freshness) bool {
 }
 
 // decide reads the peers of some nodes as far as needed, and calls decision with all replicas. No turn begins or ends during that
-// call. Replicas that have got as far as from count as changing, and aren't read. A rollback reads none.
+// call. Replicas that have got as far as from count as changing, and aren't read. A rollback reads none here.
 func (l *ledger) decide(ctx context.Context, nodes []string, from progress, wanted freshness, decision func([]rollout.Replica)) {
 	for {
 		l.mu.Lock()
@@ -154,6 +158,28 @@ func (l *ledger) ask(ctx context.Context, node string, stage progress, wanted fr
 		}
 	})
 	return obstacles
+}
+
+// brokenFirst orders the nodes of a rollback, which no reading holds back: a healthy replica should serve until the broken ones are
+// repaired. It reads each replica among them once.
+func (l *ledger) brokenFirst(ctx context.Context, waiting []*task) []*task {
+	var replicas []*replica
+	for _, t := range waiting {
+		if rep := l.byName[t.job.Node.Name]; rep != nil && t.foregone == nil {
+			replicas = append(replicas, rep)
+		}
+	}
+	if len(replicas) < 2 {
+		return waiting
+	}
+	sideBySide(replicas, visitsAtOnce, func(rep *replica) { l.read(ctx, rep, freshness{}) })
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	isBroken := func(t *task) bool {
+		rep := l.byName[t.job.Node.Name]
+		return rep != nil && rep.reading.State == rollout.Down
+	}
+	return slices.Concat(lists.Filter(waiting, isBroken), slices.DeleteFunc(slices.Clone(waiting), isBroken))
 }
 
 // ownObstacles returns the limits that this run's own deploys use up. No reading could make room then.

@@ -323,6 +323,22 @@ func TestReplicasInARollback(t *testing.T) {
 	})
 }
 
+func TestBrokenReplicasRollBackFirst(t *testing.T) {
+	toplevel := hosttest.WriteSystem(t, "new")
+	for _, unit := range []string{"app.service", "old.service"} { // the second stays failed, and holds nobody back
+		for _, parallel := range []int{1, rollout.All} {
+			synctest.Test(t, func(t *testing.T) {
+				s := newReplicaSite(t, toplevel, "db=1", "a@db b@db")
+				failing("b", unit)(s)
+				s.Rollout.Parallel, s.Rollback = parallel, &job.Rollback{}
+				if got := s.deploy(t.Context()).verdicts(); got != "a switched, b switched" || s.order() != "b a" {
+					t.Errorf("%s, -p %d: got %s in the order %q", unit, parallel, got, s.order())
+				}
+			})
+		}
+	}
+}
+
 func TestReplicasGetSecretsInTurn(t *testing.T) {
 	toplevel := hosttest.WriteSystem(t, "new")
 	for nodes, want := range inOrder(map[string]string{"a@db b@db": "a updated, b updated", "a@db -b@db -down@db": "a not-started"}) {

@@ -84,6 +84,9 @@ func (r *Run) giveUp(waiting []*task, held map[*task]rollout.Obstacles) *task {
 
 // firstWithRoom returns the first node that is ready and has room or needs none. Without one, it says what is in the way of each.
 func (r *Run) firstWithRoom(ctx context.Context, waiting []*task, wanted freshness) (*task, map[*task]rollout.Obstacles) {
+	if r.fleet.Rollback != nil {
+		waiting = r.ledger.brokenFirst(ctx, waiting)
+	}
 	held := map[*task]rollout.Obstacles{}
 	for i, t := range waiting {
 		name := t.job.Node.Name

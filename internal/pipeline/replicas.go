@@ -103,7 +103,7 @@ func (p *Pipeline) findReplicas(ctx context.Context) error {
 }
 
 // readReplicasProfiles gives the replicas all their profiles, selected or not, without packages. The map has only their names, which
-// don't say where a host keeps them. A rollback reads no replica.
+// don't say where a host keeps them. A rollback reads replicas only for their order, and goes without.
 func (p *Pipeline) readReplicasProfiles(ctx context.Context) (err error) {
 	withProfiles := lists.Filter(p.replicas.Nodes, func(n nodemap.Node) bool { return n.NoNixOS || len(n.Parts()) > 1 })
 	if len(withProfiles) == 0 || p.Flake == nil || p.Verb.Has(rollsBack) {
@@ -152,7 +152,7 @@ func (p *Pipeline) readAllTags(ctx context.Context) error {
 }
 
 // identifyReplicas adds the identities of the replicas outside the selection, and returns those nodes. One whose SSH settings don't
-// work here counts as unavailable, which need not fail the run. A rollback reads none.
+// work here counts as unavailable, which need not fail the run. A rollback reads none of them.
 func (p *Pipeline) identifyReplicas(ctx context.Context) []nodemap.Node {
 	if p.replicas == nil || p.Verb.Has(rollsBack) {
 		return nil
