@@ -42,6 +42,7 @@ func TestWhichServicesMayCarryOurConnection(t *testing.T) {
 	} {
 		scripttest.Each(t, tt.name, func(t *testing.T, h *scripttest.Host) {
 			h.Put(merged(tree{"/run/deploy-ssh": scripttest.Folder, agenixToken: "old"}, serviceFiles("app.service", "EnvironmentFile="+agenixToken), tt.files))
+			watch(h, "app.service secret "+agenixToken)
 			answerAbout(h, nil)
 			noteInputs(h)
 			if tt.peer != "" {
@@ -63,6 +64,7 @@ func TestWhichServicesMayCarryOurConnection(t *testing.T) {
 func TestOnlyTheLastSwitchCanBeUndone(t *testing.T) {
 	scripttest.Each(t, "", func(t *testing.T, h *scripttest.Host) {
 		h.Put(merged(tree{"/run/deploy-ssh": scripttest.Folder, agenixToken: "old"}, serviceFiles("app.service", "EnvironmentFile="+agenixToken)))
+		watch(h, "app.service secret "+agenixToken)
 		answerAbout(h, nil)
 		for i, value := range []string{"typo", "typo", "another"} {
 			noteInputs(h)
@@ -78,6 +80,7 @@ func TestAMissingSecretRestartsNothing(t *testing.T) {
 	scripttest.Each(t, "", func(t *testing.T, h *scripttest.Host) {
 		const key = "/run/agenix/key"
 		h.Put(merged(tree{"/run/deploy-ssh": scripttest.Folder, agenixToken: "old", key: "old"}, serviceFiles("app.service", "ExecStart=a "+agenixToken+" "+key)))
+		watch(h, "app.service secret "+agenixToken, "app.service secret "+key)
 		answerAbout(h, nil)
 		for _, deploy := range []struct {
 			secrets tree

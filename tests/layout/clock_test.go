@@ -27,6 +27,7 @@ var byTheClock = map[string]string{
 	"probe/asktimer.sh":            "ended - $(date +%s)",  // only an estimate in status depends on it
 	"deploy/trouble.sh":            "now=$(date +%s)",      // compared with the times in the journal
 	"probe/askjournal.sh":          "$(date +%s",           // compared with the times in the journal
+	"probe/journalnews.sh":         `-nt "$1.before"`,      // it only chooses whether the journal is read
 	"probe/restarts.sh":            "-mmin -0.2",
 	"probe/inputs.sh":              "-printf", // only its file time says when a service has started; nothing waits by it
 	"probe/noteinputs.sh":          "-printf", // or when a link has moved
