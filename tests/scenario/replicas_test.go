@@ -1,6 +1,7 @@
 package scenario_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -102,6 +103,18 @@ func TestReplicas(t *testing.T) {
 		deploys(t, "apply .#v5 db1", "db1 not-started", "db.service failed")
 		must(t, db2, "rm /run/crash; systemctl restart db")
 		deploys(t, "apply .#v5 --retry-failed", "db1 switched", "")
+	})
+	runWeekly(t, "a stopped replica, and a rollback", func(t *testing.T) {
+		must(t, db2, "systemctl stop db")
+		deploys(t, "apply .#v4 db1", "db1 not-started", "db.service")
+		deploys(t, "apply .#v4", both, "")
+
+		must(t, db2, "systemctl kill -s KILL db; await 'systemctl is-failed db'")
+		records, errs, code := w.call(t, "deploy-ssh rollback .#v4 @db --yes")
+		first := slices.IndexFunc(records, func(r report.Record) bool { return r.Progress != nil && r.Progress.Phase == report.Switch })
+		if code != 0 || first < 0 || records[first].Progress.Node != "db2" {
+			t.Errorf("expected the broken db2 to be rolled back first, got exit code %d and\n%s", code, errs)
+		}
 	})
 	runWeekly(t, "reboots", func(t *testing.T) {
 		must(t, db2, "systemctl start dump; systemctl is-failed dump")
