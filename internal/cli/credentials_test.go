@@ -25,7 +25,7 @@ func TestACommandNeedsOnlyWhatItUses(t *testing.T) {
 		"plan MAP": "key secret password", "secrets MAP": "key secret password",
 		"apply push MAP": "key password", "boot MAP": "key password", "rollback MAP": "key password", "gc MAP": "key password",
 		"status MAP": "key password", "status MAP --no-eval": "key password", "diff MAP --to 2": "key password",
-		"generations MAP": "key password", "logs MAP": "key password", "facts MAP": "key password", "exec MAP --root -- true": "key password",
+		"freeze MAP": "key password", "generations MAP": "key password", "logs MAP": "key password", "facts MAP": "key password", "exec MAP --root -- true": "key password",
 		"exec MAP -- true": "key", "ssh MAP -- true": "key",
 		"build MAP": "", "check MAP": "", "explain MAP": "", "list MAP": "", "hostkeys MAP": "",
 	} {
