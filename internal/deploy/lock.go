@@ -82,6 +82,15 @@ func (l *lock) take(ctx context.Context) bool {
 	return l.isPermitted
 }
 
+// allowsStarts reports whether the deploy may start failed units again. Only a run with limits for replicas takes the lock for that,
+// so that other deploys see the host as busy.
+func (l *lock) allowsStarts(ctx context.Context) bool {
+	if l.permit != nil {
+		return l.take(ctx)
+	}
+	return !l.Record.Plan().ObeysFreeze() || l.isStillUnfrozen(ctx)
+}
+
 // ask reports whether the permit agrees, and ends the deploy if it doesn't.
 func (l *lock) ask(ctx context.Context, isLocked bool) bool {
 	refusal := l.permit(ctx, isLocked)

@@ -39,7 +39,7 @@ func (w *Worker) reviveUnits(ctx context.Context) {
 		w.Record.Add(record.Revived{})
 		return
 	}
-	if !w.lock.take(ctx) {
+	if !w.lock.allowsStarts(ctx) {
 		return
 	}
 	w.Log.Doing(report.Watch, "starting "+strings.Join(units, ", ")+" again")
