@@ -5,6 +5,7 @@
 # global: lacks_accounts - 1 if a secret's owner or group still doesn't exist; set by each_late_secret
 
 # each_late_secret FUNCTION: calls it with FILE OWNER GROUP MODE UNITS for each secret whose permissions can be corrected by now.
+# shellcheck disable=SC2034 # not every program reads lacks_accounts
 each_late_secret() {
     local name owner group mode file units
     lacks_accounts=''
