@@ -124,7 +124,7 @@ func (a Activated) units(newly []string) Decision {
 		return Unknown.Because(message.Quoting("the host runs the new system, but its units could not be listed", after.UnitsUnread))
 	}
 	ignored := a.Blame.excused(ignoredUnit, after)
-	old := lists.Without(intersect(after.FailedUnits, a.Baseline.Failed), ignored)
+	old := lists.Without(lists.Intersect(after.FailedUnits, a.Baseline.Failed), ignored)
 	notes := nonEmpty(
 		named(StillFailing, old),
 		named("failed, but ignored: ", ignored),
@@ -145,7 +145,8 @@ func (a Activated) units(newly []string) Decision {
 		reasons = reasons.Add(a.said(slices.Concat(newly, damage.Stopped, damage.Unstarted, damage.Unreloaded, sockets))...)
 		recovered := len(s.Messages.RefusedJobs) > 0 && slices.ContainsFunc(after.Units, hasRecovered)
 		refused := slices.ContainsFunc(s.Messages.RefusedJobs, func(line string) bool { return slices.Contains(sockets, unitNotStarted(line)) })
-		explained := len(notes) > 0 || len(s.Messages.FailedUnits) > 0 || len(s.Messages.RemovedUsers) > 0 || recovered || refused
+		logExplains := len(s.Messages.FailedUnits) > 0 || len(s.Messages.RemovedUsers) > 0
+		explained := len(notes) > 0 || logExplains || recovered || refused
 		if len(reasons) == 0 && !explained {
 			reasons = append(reasons, message.Of(s.ending(), ", and nothing on the host explains it"))
 		}
@@ -196,7 +197,7 @@ func FailedUnits(units []string) message.Message {
 // retried names the units whose start has failed during the switch, and that somebody else than Restart= has started since.
 func (a Activated) retried() []string {
 	failed := slices.Concat(a.Switch.Messages.FailedUnits, lists.Map(a.Switch.Messages.RefusedJobs, unitNotStarted))
-	return lists.Without(intersect(startedWell(a.After), failed), a.After.Units.Names(hasRecovered))
+	return lists.Without(lists.Intersect(startedWell(a.After), failed), a.After.Units.Names(hasRecovered))
 }
 
 var failedStart = regexp.MustCompile(`^Failed to (?:re)?start ([^ :]+)`)

@@ -154,14 +154,14 @@ func RollbackTo(h host.Host, to Destination) Rollback {
 
 func (a *Assessment) assessUnits(h host.Host, ignores func(unit string) bool) {
 	a.Ignored = lists.Filter(h.FailedUnits, ignores)
-	a.Transient = lists.Without(intersect(h.FailedUnits, h.Units.Names(func(u host.Unit) bool { return u.Transient })), a.Ignored)
+	a.Transient = lists.Without(lists.Intersect(h.FailedUnits, h.Units.Names(func(u host.Unit) bool { return u.Transient })), a.Ignored)
 	a.Excused = Blame{LastGood: a.LastGood, Ignore: ignores}.excused(networkWait, h)
 	a.Failed = lists.Without(h.FailedUnits, slices.Concat(a.Ignored, a.Transient, a.Excused))
 	a.Crashing = lists.Filter(h.Restarting, func(unit string) bool { return !ignores(unit) })
 	if Unproven(h) {
 		a.Damage = DamageOf(h).without(ignores)
 	}
-	a.Blamed = intersect(slices.Concat(a.Failed, a.Crashing), a.suspects(h))
+	a.Blamed = lists.Intersect(slices.Concat(a.Failed, a.Crashing), a.suspects(h))
 	scriptFailed := a.Failure != nil && Verdict(a.Failure.Verdict) == ActivationFailed
 	a.StillFails = scriptFailed || len(a.Blamed)+len(a.Damage.Units()) > 0
 }
@@ -232,7 +232,7 @@ func (a *Assessment) activationHasWorked() bool {
 
 // BrokenUnits names the units that have failed, that keep crashing since the last deploy, or that are damaged.
 func (a Assessment) BrokenUnits() []string {
-	return slices.Concat(a.Failed, intersect(a.Crashing, a.Blamed), a.Damage.Units())
+	return slices.Concat(a.Failed, lists.Intersect(a.Crashing, a.Blamed), a.Damage.Units())
 }
 
 // DescribeFailure says in a few words how the last deploy or rollback has failed.

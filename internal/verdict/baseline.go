@@ -38,7 +38,7 @@ func BaselineOf(h host.Host, notes Notes) Baseline {
 		b.Failed = h.FailedBeforeSteps
 	}
 	if notes.Secrets {
-		b.Failed = lists.Without(b.Failed, intersect(h.SecretUnits, h.FailedUnits))
+		b.Failed = lists.Without(b.Failed, lists.Intersect(h.SecretUnits, h.FailedUnits))
 	}
 	return b.WithoutLateFailures(notes.Watches...)
 }
@@ -50,7 +50,7 @@ func (b Baseline) WithoutLateFailures(watches ...host.WatchRecord) Baseline {
 		case host.WatchFailed:
 			b.Failed = lists.Without(b.Failed, watch.Units)
 		case host.WatchUnfinished:
-			b.Failed = intersect(b.Failed, watch.Excused)
+			b.Failed = lists.Intersect(b.Failed, watch.Excused)
 		}
 	}
 	return b
@@ -91,5 +91,5 @@ func StillFailed(old []string, now host.Host) []string {
 	if now.UnitsUnread != "" {
 		return old
 	}
-	return intersect(old, now.FailedUnits)
+	return lists.Intersect(old, now.FailedUnits)
 }

@@ -59,8 +59,3 @@ func nonEmpty(sentences ...string) []string { return lists.Without(sentences, []
 func left(lists []string) string { return named("; unfinished work in /run/nixos: ", lists) }
 
 func show(path string) string { return cmp.Or(path, "no system") }
-
-func intersect(a, b []string) []string {
-	in := lists.Set(b)
-	return lists.Filter(a, func(s string) bool { return in[s] })
-}

@@ -43,7 +43,7 @@ func (h *Harmless) Notes(old, blamed []string) (notes []string) {
 		}
 	}
 	note("restarted by systemd, and stable since then: ", lists.Without(h.recovered, h.workers))
-	note("exited without a failure, and systemd starts it again: ", intersect(h.workers, h.Touched))
+	note("exited without a failure, and systemd starts it again: ", lists.Intersect(h.workers, h.Touched))
 	note("failed, but is a transient unit or serves a single connection: ", byTemplate(lists.Without(h.excused[transientUnit], old)))
 	note("failed in a run that began before this deploy: ", lists.Without(h.excused[earlierJob], old))
 	note("failed when its timer started it, but this deploy has not changed it: ", lists.Without(h.excused[unchangedJob], old))
@@ -61,7 +61,7 @@ func startedWell(h host.Host) []string {
 
 // WorkAgain is a note about the failing units that an activation has repaired; empty if there are none.
 func WorkAgain(before, after host.Host) string {
-	return named("failed before this deploy, and working again: ", intersect(startedWell(after), before.Failing()))
+	return named("failed before this deploy, and working again: ", lists.Intersect(startedWell(after), before.Failing()))
 }
 
 // byTemplate replaces instances by a pattern for their template, because one port scan can leave hundreds.

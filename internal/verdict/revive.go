@@ -31,5 +31,5 @@ func isPulledIn(name string, units map[string]host.Unit) bool {
 // StillDown returns those that have not recovered.
 func StillDown(watch host.WatchRecord, now host.Host) []string {
 	stopped := lists.Map(DownServices(now.Units), func(u host.Unit) string { return u.Name })
-	return intersect(watch.Units, slices.Concat(stopped, now.FailedUnits))
+	return lists.Intersect(watch.Units, slices.Concat(stopped, now.FailedUnits))
 }

@@ -89,7 +89,7 @@ func Compare(before, after host.Units) Damage {
 			d.Unstarted = append(d.Unstarted, name)
 		}
 	}
-	d.Before = append(d.Before, intersect(unreloaded(after), unreloaded(before))...)
+	d.Before = append(d.Before, lists.Intersect(unreloaded(after), unreloaded(before))...)
 	d.Unreloaded = lists.Without(unreloaded(after), unreloaded(before))
 	d.Ended = after.Names(func(u host.Unit) bool {
 		was := earlier[u.Name]

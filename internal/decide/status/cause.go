@@ -60,7 +60,7 @@ func (r Readings) hasOtherSecrets() bool {
 func (r Readings) lostSecrets() []string {
 	missing := r.Plan.Host.SecretsIn(host.SecretMissing)
 	if h := r.Plan.Host; r.runsOtherSystem() {
-		return among(missing, slices.Concat(h.SecretFacts.Declared, h.Needs.Missing))
+		return lists.Intersect(missing, slices.Concat(h.SecretFacts.Declared, h.Needs.Missing))
 	}
 	return missing
 }

@@ -42,7 +42,7 @@ func (r Readings) Suspicion() Suspicion {
 	if old == "" {
 		return Suspicion{}
 	}
-	return Suspicion{Old: old, New: base, Units: slices.Concat(a.Failed, among(a.Crashing, r.Trouble.Looping))}
+	return Suspicion{Old: old, New: base, Units: slices.Concat(a.Failed, lists.Intersect(a.Crashing, r.Trouble.Looping))}
 }
 
 // ranBefore returns the system that the last deploy of base has replaced, good or not; empty if the history doesn't show it.
@@ -66,7 +66,7 @@ func (r Readings) WithEdits(edits Edits) Readings {
 		return isKnown && !at.Before(deployed.Time) && at.Sub(deployed.Time) <= suspiciousFor
 	}
 	if suspects := lists.Filter(edits.Units, failedSoon); len(suspects) > 0 {
-		if loops := among(suspects, p.Assessment.Crashing); len(loops) > 0 { // they make the host broken, as failed units do
+		if loops := lists.Intersect(suspects, p.Assessment.Crashing); len(loops) > 0 { // they make the host broken, as failed units do
 			p.Assessment.Blamed = lists.Distinct(p.Assessment.Blamed, loops)
 			p.Assessment.StillFails = true
 		}

@@ -83,7 +83,7 @@ func (r Readings) repaired() []string {
 	if slices.ContainsFunc(r.Beside, func(part drift.Part) bool { return slices.ContainsFunc(part.Items, passes) }) {
 		return []string{a.Failure.Step}
 	}
-	if len(among(a.Failure.Units, down)) > 0 {
+	if len(lists.Intersect(a.Failure.Units, down)) > 0 {
 		return nil
 	}
 	return a.Failure.Units

@@ -64,15 +64,15 @@ func (r Readings) WithTrouble(answer string, hide func(string) string) Readings 
 	}
 	p, h := *r.Plan, r.Plan.Host
 	r.Trouble = Trouble{
-		Recovered: among(p.Assessment.Crashing, said["recovered"]), Looping: said["looping"], Followers: said["follows"], FailedAt: parseTimes(said["failed-at"]),
+		Recovered: lists.Intersect(p.Assessment.Crashing, said["recovered"]), Looping: said["looping"], Followers: said["follows"], FailedAt: parseTimes(said["failed-at"]),
 		Log: diagnosis.LastLines(strings.Split(hide(strings.Join(said["log"], "\n")), "\n")),
 	}
-	for _, unit := range among(p.Assessment.Crashing, said["crashed-before"]) {
+	for _, unit := range lists.Intersect(p.Assessment.Crashing, said["crashed-before"]) {
 		delete(r.Trouble.FailedAt, unit)
 	}
 	h.Restarting = lists.Without(h.Restarting, r.Trouble.Recovered)
 	a := verdict.Assess(h, r.Node.Ignores)
-	if loops := among(slices.Concat(a.Failed, a.Crashing), said["never-steady"]); len(loops) > 0 && a.History != nil {
+	if loops := lists.Intersect(slices.Concat(a.Failed, a.Crashing), said["never-steady"]); len(loops) > 0 && a.History != nil {
 		a.Blamed = append(a.Blamed, loops...)
 		a.StillFails = true
 		a = withRollback(a, h)
@@ -100,8 +100,4 @@ func parseTimes(lines []string) map[string]time.Time {
 		}
 	}
 	return times
-}
-
-func among(names, others []string) []string {
-	return lists.Without(names, lists.Without(names, others))
 }

@@ -58,7 +58,7 @@ func (u Unit) Number(property string) int64 {
 
 // IsTriggeredBy reports whether a unit of one kind, such as ".timer" or ".socket", starts this one.
 func (u Unit) IsTriggeredBy(kind string) bool {
-	return slices.ContainsFunc(u.List("TriggeredBy"), func(trigger string) bool { return path.Ext(trigger) == kind })
+	return slices.ContainsFunc(u.Triggers(), func(trigger string) bool { return path.Ext(trigger) == kind })
 }
 
 // IsTimerJob reports whether the unit is a service that a timer starts, and that is meant to end. A daemon may have a timer too.

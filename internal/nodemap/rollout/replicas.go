@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file decides whether a node may begin to change its host, given the other nodes with its tags.
@@ -204,9 +206,5 @@ func withTag(replicas []Replica, tag string) []Replica {
 }
 
 func nameEach(replicas []Replica) []string {
-	all := make([]string, len(replicas))
-	for i, r := range replicas {
-		all[i] = r.Name
-	}
-	return all
+	return lists.Map(replicas, func(r Replica) string { return r.Name })
 }

@@ -22,6 +22,12 @@ func Without(names, others []string) []string {
 	return append([]string(nil), slices.DeleteFunc(slices.Clone(names), func(name string) bool { return in[name] })...)
 }
 
+// Intersect returns the names that are also among the others, in their order; nil if there are none.
+func Intersect(names, others []string) []string {
+	in := Set(others)
+	return Filter(names, func(name string) bool { return in[name] })
+}
+
 // Union returns the sorted names of all lists, each once.
 func Union(all ...[]string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(all...))))

@@ -23,6 +23,16 @@ func TestLists(t *testing.T) {
 	}
 }
 
+func TestIntersect(t *testing.T) {
+	names := []string{"c", "a", "b", "a"}
+	if got := Intersect(names, []string{"a", "x", "c"}); !slices.Equal(got, []string{"c", "a", "a"}) {
+		t.Errorf("got %q", got)
+	}
+	if got := Intersect(names, []string{"x"}); got != nil {
+		t.Errorf("got %#v, want nil", got)
+	}
+}
+
 func TestDistinct(t *testing.T) {
 	if got := Distinct([]string{"b", "a", "b"}, nil, []string{"c", "a"}); !slices.Equal(got, []string{"b", "a", "c"}) {
 		t.Errorf("got %q", got)

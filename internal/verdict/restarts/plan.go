@@ -142,20 +142,14 @@ func (p *Plan) order(secondStarts []string) {
 	p.StartIfInactive = g.inStartOrder(all)
 	p.StartAnyway = p.Dependents.in(Skipped).Names()
 
-	seconds := only(secondStarts, all)
+	seconds := lists.Intersect(secondStarts, all)
 	others := p.Due.without(seconds)
 	restarted := others.in(runningOr(Deactivating, Failed, Skipped, Done, Ended)...).Names()
-	sorted := only(g.inStartOrder(append(lists.Without(all, seconds), seconds...)), slices.Concat(restarted, seconds))
+	sorted := lists.Intersect(g.inStartOrder(append(lists.Without(all, seconds), seconds...)), slices.Concat(restarted, seconds))
 	split := slices.IndexFunc(sorted, func(name string) bool { return slices.Contains(seconds, name) })
 	if split < 0 {
 		split = len(sorted)
 	}
-	p.First = Round{Reset: others.in(Failed).Names(), Restart: only(p.StartIfInactive, sorted[:split])}
-	p.Second = Round{Reset: seconds, Restart: only(p.StartIfInactive, sorted[split:])}
-}
-
-// only returns those of the names that are chosen, in their order.
-func only(names, chosen []string) []string {
-	isChosen := lists.Set(chosen)
-	return lists.Filter(names, func(name string) bool { return isChosen[name] })
+	p.First = Round{Reset: others.in(Failed).Names(), Restart: lists.Intersect(p.StartIfInactive, sorted[:split])}
+	p.Second = Round{Reset: seconds, Restart: lists.Intersect(p.StartIfInactive, sorted[split:])}
 }
