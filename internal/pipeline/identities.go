@@ -26,10 +26,12 @@ import (
 // the login users, and nobody should wait for a build to be asked for one. Offline hosts are looked for during the
 // evaluation. A plan file has no evaluation left.
 func (p *Pipeline) prepareLogins(ctx context.Context) (err error) {
-	if (p.passwords.Ask != nil || p.passwords.File != "") && !slices.ContainsFunc(p.Nodes, elevates) && p.Source.Plan == nil && p.replicas == nil {
+	offersPassword := p.passwords.Ask != nil || p.passwords.File != ""
+	loginsCannotWait := p.Source.Plan != nil || p.replicas != nil
+	if offersPassword && !loginsCannotWait && !slices.ContainsFunc(p.Nodes, elevates) {
 		p.Say(`note: no password is needed, because no selected node sets elevate (such as elevate = "sudo")`)
 	}
-	if p.Source.Plan != nil || p.replicas != nil || slices.ContainsFunc(p.Nodes, func(n nodemap.Node) bool { return elevates(n) || n.MaySkip }) {
+	if loginsCannotWait || slices.ContainsFunc(p.Nodes, func(n nodemap.Node) bool { return elevates(n) || n.MaySkip }) {
 		return p.prepareLoginsNow(ctx)
 	}
 	p.identifyLater = true

@@ -29,10 +29,11 @@ func (p *Pipeline) readSecrets(ctx context.Context) (err error) {
 		n := &nodes[i]
 		reboots := p.credentials().secrets == required && job.RebootMode(p.Job.Goal, p.Overrides, *n) != nodemap.RebootNever
 		onlyEntry := p.Verb.Has(deploys|previewsDeploy) && p.Job.Goal == job.GoalBoot && !reboots
-		if p.SkipsSecrets() || p.Verb.Has(rollsBack) && !reboots || onlyEntry && !n.HasLastingSecrets() {
+		needsNone := p.SkipsSecrets() || p.Verb.Has(rollsBack) && !reboots
+		if needsNone || onlyEntry && !n.HasLastingSecrets() {
 			n.Secrets = nil
 		}
-		if !p.SkipsSecrets() && (!p.Verb.Has(rollsBack) || reboots) {
+		if !needsNone {
 			p.Nodes[i].Unhonoured = refuseBadKeys(n.Unhonoured)
 		}
 		if p.Job.NoSteps || p.Verb.Has(onlySecrets) || onlyEntry {

@@ -26,7 +26,8 @@ func (p *predictor) keepsRunning() set {
 	touched := p.dependents(append(p.stop.without(), p.restart.without()...))
 	all := set{}
 	for unit := range p.host.States {
-		if p.runs(unit) && !touched[unit] && !p.start[unit] && !p.restart[unit] && !p.stop[unit] {
+		hasJob := p.start[unit] || p.restart[unit] || p.stop[unit]
+		if p.runs(unit) && !hasJob && !touched[unit] {
 			all[unit] = true
 		}
 	}

@@ -23,7 +23,8 @@ func (e Revived) assess(r *Record) finding {
 func (r System) RevivalIsDue() bool {
 	goesWell := r.End() == nil || r.End().Verdict == verdict.Unchanged
 	mayStart := r.Answered() && !r.plan.IsFrozen()
-	return goesWell && mayStart && r.plan.WatchToRevive() != nil && job.Profiles.Precedes(r.Next()) && !happened[Revived](r.Record)
+	isPending := r.plan.WatchToRevive() != nil && !happened[Revived](r.Record)
+	return goesWell && mayStart && isPending && job.Profiles.Precedes(r.Next())
 }
 
 // Revivable returns the units to start, by a new reading. There are none if another deploy has come since the probe.

@@ -287,7 +287,9 @@ func readFields(output []byte, fields []Field) (map[string][]string, error) {
 		record, rest, whole := bytes.Cut(output, []byte{0})
 		name, value, ok := strings.Cut(string(record), " ")
 		i := slices.IndexFunc(fields, func(field Field) bool { return field.Name == name })
-		if !whole || !ok || i < 0 || fields[i].Kind != List && values[name] != nil {
+		isField := whole && ok && i >= 0
+		isRepeated := isField && fields[i].Kind != List && values[name] != nil
+		if !isField || isRepeated {
 			return nil, fmt.Errorf("unexpected output %.100q", record)
 		}
 		values[name], output = append(values[name], value), rest
