@@ -18,7 +18,9 @@ func TestTheGuardsUndoOfAProfile(t *testing.T) {
 			"profile_script": profileScript, "profile_name": "app", "profile_user": "ann", "to_read": "", "to_undo": shell.Assign(shell.Vars{"undo": undo}), "undo_limit": 10,
 		})
 	}
-	tooltest.CheckScript(t, "guarded", program("").Call("undo_activation").String())
+	t.Run("shellcheck", func(t *testing.T) { // the quick tests skip this, and must still run the cases
+		tooltest.CheckScript(t, "guarded", program("").Call("undo_activation").String())
+	})
 	for _, c := range []struct {
 		name, state, undo, undos string
 		at                       map[int]string
