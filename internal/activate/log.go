@@ -194,7 +194,7 @@ func (s *logScanner) takeChanges(line string) {
 // movedSocket matches what units.sh prints when it restarts a socket, with its service if that runs.
 var movedSocket = regexp.MustCompile(`^deploy-ssh: restarting (\S+(?: and \S+)?), because (?:its|the) addresses`)
 
-// rerunService matches what reswitch.sh prints when it starts a service.
+// rerunService matches what rerun.sh prints when it starts a service.
 var rerunService = regexp.MustCompile(`^deploy-ssh: starting (\S+), because it failed`)
 
 // maxUsers bounds the users whose units are noted.
@@ -225,7 +225,7 @@ func addNames(list []string, names string) []string {
 // maxName is the longest name that systemd allows for a unit.
 const maxName = 255
 
-// again is how run.sh announces another try. What the log said before no longer matters.
+// again is how switch.sh announces another try. What the log said before no longer matters.
 const again = "; trying once more in "
 
 // noManager is how units.sh names a user for whom there was nothing to activate.

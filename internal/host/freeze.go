@@ -36,7 +36,7 @@ func (f Freeze) String() string {
 	return "frozen by " + f.By.String() + " on " + minute(f.Time) + prefixed(": ", oneLine(f.Reason))
 }
 
-// oneLine writes line ends and other invisible characters as escapes, so that no part of a text can pass for a line of ours.
+// oneLine writes line ends and other invisible characters as escapes, so that no part of the string can pass for a line of our output.
 func oneLine(text string) string {
 	var b strings.Builder
 	for _, r := range text {

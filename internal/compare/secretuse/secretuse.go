@@ -104,7 +104,7 @@ func mentionsIn(text string, files []string) map[string][]mention {
 	return all
 }
 
-// leadingSecret returns the secret whose path a text begins with. A path that continues with a variable is unknown, and left out.
+// leadingSecret returns the secret whose path the string begins with. A path that continues with a variable is unknown, and left out.
 func leadingSecret(text string, files []string) string {
 	found := leadingOwned(text)
 	for _, file := range files {

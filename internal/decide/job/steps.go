@@ -107,7 +107,7 @@ func (p *Plan) Foreseen() []steps.Planned {
 	return all
 }
 
-// Unmet ends the deploy if a step would act on a frozen host, if a requirement doesn't hold, or if the steps would do something else
+// Unmet ends the deploy if a step would act on a frozen host, if a requirement fails, or if the steps would do something else
 // than in the applied plan.
 func (p *Plan) Unmet() *verdict.Decision {
 	now := p.Foreseen()

@@ -20,7 +20,7 @@ var (
 )
 
 const (
-	// journalLag is how much later than its writer the journal may stamp a line.
+	// journalLag is how much later than the writer's own time a line's timestamp in the journal may be.
 	journalLag = 200 * time.Millisecond
 	// BindTime is how long nginx tries again to get an address that is in use; see ngx_open_listening_sockets.
 	BindTime = 3 * time.Second

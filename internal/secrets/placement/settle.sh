@@ -11,7 +11,7 @@
 # input: first_reset first_restart second_reset second_restart start_if_inactive start_anyway to_follow reported - lists of units
 # input: awaits_services - 1 or 0
 # input: unsupplied - the units that need a secret which stays missing
-# input: timer - the script that puts the restarts under the guard, or nothing; see restarts.sh in package activate
+# input: timer - the script that puts the restarts under the guard, or nothing; see restarts.sh in package guard
 # global: due - emptied by start_timer after a rollback
 # global: scope - for await_steady and units
 
