@@ -130,3 +130,47 @@ func TestHealthyHostsAreNotAskedForContainers(t *testing.T) {
 		})
 	}
 }
+
+func TestContainersAfterAReboot(t *testing.T) {
+	toplevel := hosttest.WriteSystem(t, "new")
+	const lost, leftDown = "with a restart policy did not come back: shop", "have not started again: shop"
+	for _, tt := range []struct {
+		name   string
+		docker hosttest.Docker
+		accept bool
+		want   verdict.Verdict
+		says   string
+	}{
+		{name: "it comes back", docker: hosttest.Docker{Shop: "running", HasPolicy: true, StartsAfter: 20 * time.Second}, want: verdict.Switched},
+		{name: "it fails to start", docker: hosttest.Docker{Shop: "running", HasPolicy: true}, want: verdict.Degraded, says: lost},
+		{name: "which is accepted", docker: hosttest.Docker{Shop: "running", HasPolicy: true}, accept: true, want: verdict.Switched, says: lost},
+		{name: "it has no policy", docker: hosttest.Docker{Shop: "running"}, want: verdict.Switched, says: leftDown},
+		{name: "it was stopped before", docker: hosttest.Docker{Shop: "stopped", HasPolicy: true}, want: verdict.Switched},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := dockerHost(t, toplevel)
+				c.m.Docker = tt.docker
+				c.node.Deploy.Reboot = new(nodemap.RebootAlways)
+				r := c.deploy(func(f *Fleet) { f.AcceptDegraded = tt.accept })
+				said := fmt.Sprint(r.Reason.Whole(), r.Notes.Whole())
+				if r.Verdict != tt.want || !strings.Contains(said, tt.says) || strings.Contains(said, "shop") != (tt.says != "") {
+					t.Fatalf("expected %s with %q, got %s with %q", tt.want, tt.says, gist(&r), r.Notes.Whole())
+				}
+				c.expectLoss(tt.want == verdict.Degraded)
+				if tt.want != verdict.Degraded {
+					return
+				}
+				c.node.Deploy.Reboot = nil
+				if retry := c.deploy(nil); retry.Verdict != verdict.Degraded {
+					t.Errorf("a retry while it is down: %s", gist(&retry))
+				}
+				c.m.Docker.Shop = "running"
+				if retry := c.deploy(nil); !retry.Verdict.Good() {
+					t.Errorf("a retry after it is back: %s", gist(&retry))
+				}
+				c.expectLoss(false)
+			})
+		})
+	}
+}

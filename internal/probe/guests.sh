@@ -27,6 +27,7 @@ list_docker() (
     cd "${data:-/var/lib/docker}/containers" || exit 0
     printf 'docker-root %s\n' "$PWD"
     members='"(Name":"/[-_.[:alnum:]]+"|StartedAt":"[-:.TZ0-9]+"|ExitCode":-?[0-9]+|(AutoRemove|HasBeenManuallyStopped)":true|com.docker.compose.oneoff":"False")'
+    members=$members'|"RestartPolicy":[{]"Name":"(always|unless-stopped)","MaximumRetryCount":0[}]'
     find . -maxdepth 2 -name '*config*.json' -exec grep -HoE "$members" {} + | awk -F / '
         { id = $2; sub(/^[^:]*:/, ","); members[id] = members[id] $0 }
         END { for (id in members) print "docker", id, "{" substr(members[id], 2) "}" }' | head -n 15000

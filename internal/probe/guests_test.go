@@ -136,3 +136,25 @@ func TestWhichServicesRunCompose(t *testing.T) {
 		})
 	}
 }
+
+func TestDockersRestartPolicy(t *testing.T) {
+	const data = "/var/lib/docker/containers/aa/"
+	for policy, isLost := range map[string]bool{"always": true, "unless-stopped": true, "on-failure": false, "no": false} {
+		scripttest.Each(t, policy, func(t *testing.T, h *machine) {
+			h.Allow("fold")
+			h.Answer("systemctl", "-P ExecStart show docker.service", scripttest.Print("{ path=dockerd ; argv[]=dockerd ; pid=7 }"))
+			h.Put(tree{
+				"/etc/systemd/system/docker.service": "[Service]\n", invocation + "docker.service": "-> first", invocation + "docker-aa.scope": "-> x",
+				data + "config.v2.json":  dockerConfig("shop", "0", ""),
+				data + "hostconfig.json": `{"RestartPolicy":{"Name":"` + policy + `","MaximumRetryCount":0},"AutoRemove":false}`,
+			})
+			list := script("guests.sh", nil) + "list_guests | sed 's/^/guest /'; echo observed yes"
+			before := readGuests(t, h, list).Now
+			h.Output("rm " + invocation + "docker-aa.scope")
+			lost, others := guests.Reboot{Before: before, Now: readGuests(t, h, list).Now}.Stopped()
+			if got := guests.List(slices.Concat(lost, others)); got != "shop (docker-aa.scope)" || (len(lost) > 0) != isLost {
+				t.Errorf("expected the shop to be lost: %t, got %v and %v", isLost, lost, others)
+			}
+		})
+	}
+}

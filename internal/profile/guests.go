@@ -14,24 +14,62 @@ const guestsInterval = 2 * time.Second
 // AwaitGuests gives the containers and guests that a restart has stopped some time to come back, and updates the reading.
 // If the host stops answering, its last answer counts.
 func (w *Work) AwaitGuests(ctx context.Context, reading *guests.Reading, patience time.Duration) {
-	look := func() bool {
-		now, err := w.Session.ListGuests(ctx, reading.RestartedServices())
-		if err == nil {
-			reading.Now = now
-		}
-		return err == nil
-	}
-	down := func() string {
-		lost, _ := reading.Stopped()
-		return guests.List(lost)
-	}
-	deadline := time.Now().Add(patience)
+	lost, _ := reading.Stopped()
 	lacksInventory := reading.Record != nil && reading.Now == nil
-	if !lacksInventory && down() == "" {
+	if len(lost) == 0 && !lacksInventory {
 		return
 	}
-	for look() && down() != "" && time.Now().Before(deadline) {
-		w.Log.Meter(w.Record.Phase().Name, "waiting for "+down()+" to come back")
+	w.pollGuests(ctx, patience, func() []guests.Guest {
+		now, err := w.Session.ListGuests(ctx, reading.RestartedServices())
+		if err != nil {
+			return nil
+		}
+		reading.Now = now
+		lost, _ := reading.Stopped()
+		return lost
+	})
+}
+
+// GuestsBeforeReboot lists the containers and guests for [Work.AwaitGuestsAfterReboot]. A failure is only a note, because
+// a hung engine is a common reason for a reboot.
+func (w *Work) GuestsBeforeReboot(ctx context.Context) *guests.Inventory {
+	before, err := w.listGuests(ctx)
+	w.Note("could not list the containers and guests, so they were not checked after the reboot", err)
+	return before
+}
+
+// AwaitGuestsAfterReboot gives those that start at boot some time to come back.
+func (w *Work) AwaitGuestsAfterReboot(ctx context.Context, before *guests.Inventory) guests.Reboot {
+	if !before.RunsAny() {
+		return guests.Reboot{}
+	}
+	reboot := guests.Reboot{Before: before}
+	w.pollGuests(ctx, w.Record.Plan().GuestsPatience(), func() []guests.Guest {
+		now, err := w.listGuests(ctx)
+		if err != nil {
+			w.Note("could not list the containers and guests after the reboot", err)
+			return nil
+		}
+		reboot.Now = now
+		lost, _ := reboot.Stopped()
+		return lost
+	})
+	return reboot
+}
+
+func (w *Work) listGuests(ctx context.Context) (listed *guests.Inventory, err error) {
+	err = w.Session.Retry(ctx, func() error {
+		listed, err = w.Session.ListGuests(ctx, nil)
+		return err
+	})
+	return listed, err
+}
+
+// pollGuests calls look until it returns nothing to wait for, or the time is up.
+func (w *Work) pollGuests(ctx context.Context, patience time.Duration, look func() []guests.Guest) {
+	deadline := time.Now().Add(patience)
+	for down := look(); len(down) > 0 && time.Now().Before(deadline); down = look() {
+		w.Log.Meter(w.Record.Phase().Name, "waiting for "+guests.List(down)+" to come back")
 		if !wait.For(ctx, guestsInterval) {
 			return
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/guests"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -27,6 +28,8 @@ type Activated struct {
 	TakenBack bool
 	// Damage names units that stopped working without failing.
 	Damage Damage
+	// Guests is empty unless a reboot has stopped containers or guests.
+	Guests guests.Reboot
 }
 
 // Activation judges a run of `switch-to-configuration test`. [Switched] means only that the boot
@@ -38,7 +41,7 @@ func Activation(a Activated) Decision {
 	case s.NotScheduled != "":
 		return Unscheduled.Because(s.NotScheduled)
 	case !a.Seen:
-		return Unknown.Because("deploy-ssh could not read the result of the switch; its unit is " + s.Unit)
+		return Unknown.Because("deploy-ssh could not read the result of the switch, which ran in the unit " + s.Unit)
 	case after.BootID != a.Baseline.BootID && !moved:
 		return Rebooted.Because("the host rebooted during the switch and runs " + show(after.Running))
 	case after.BootID != a.Baseline.BootID:
@@ -151,7 +154,7 @@ func (a Activated) units(newly []string) Decision {
 			reasons = append(reasons, message.Of(s.ending(), ", and nothing on the host explains it"))
 		}
 	}
-	lostGuests, guestNotes := a.Blame.guests(after)
+	lostGuests, guestNotes := a.Blame.guests(after, a.Guests)
 	reasons = reasons.Add(lostGuests...)
 	notes = slices.Concat(notes, guestNotes, nonEmpty(
 		named(Unbooted, damage.Booting), // it explains no exit code

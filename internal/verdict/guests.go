@@ -42,9 +42,22 @@ func (b Blame) stoppedGuests(now host.Host) (reasons, notes []string) {
 	return reasons, nonEmpty(named("containers or guests that stopped or were removed when their engine restarted: ", guestNames(spared)))
 }
 
-// guests also describes those of an earlier deploy.
-func (b Blame) guests(now host.Host) (reasons, notes []string) {
+// rebootedGuests describes those that ran before a reboot, and don't run now.
+func (b Blame) rebootedGuests(reboot guests.Reboot) (reasons, notes []string) {
+	lost, others := reboot.Stopped()
+	if b.IsRollback {
+		lost, others = nil, slices.Concat(lost, others)
+	}
+	reasons = nonEmpty(named("containers with a restart policy did not come back: ", guestNames(lost)))
+	return reasons, nonEmpty(named("containers or guests that ran before the reboot, and have not started again: ", guestNames(others)))
+}
+
+// guests describes those of a switch or a reboot, and those of an earlier deploy.
+func (b Blame) guests(now host.Host, reboot guests.Reboot) (reasons, notes []string) {
 	reasons, notes = b.stoppedGuests(now)
+	if reboot.Before != nil {
+		reasons, notes = b.rebootedGuests(reboot)
+	}
 	earlier := nonEmpty(StillLost(now.Guests.Now.StillDown(b.LostGuests)))
 	if b.AnswersForLostGuests {
 		return append(reasons, earlier...), notes

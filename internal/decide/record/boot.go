@@ -1,12 +1,14 @@
 package record
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/guests"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
@@ -176,16 +178,21 @@ type Booted struct {
 
 func (e Booted) assess(*Record) finding { return finding{seen: &e.Host} }
 
-// Rebooted ends a reboot, when the units that need secrets have restarted. Unplaced is why the host has not got those.
-type Rebooted struct{ Unplaced *cause.Failure }
+// Rebooted ends a reboot, when the units that need secrets have restarted.
+type Rebooted struct {
+	// Unplaced is why the host has not got its secrets.
+	Unplaced *cause.Failure
+	Guests   guests.Reboot
+}
 
 func (e Rebooted) assess(r *Record) (f finding) {
 	booted, _ := last[Booted](r)
 	now := r.Last()
 	now.BootLog = booted.Host.BootLog
+	now.Guests = guests.Reading{Now: cmp.Or(e.Guests.Now, now.Guests.Now)} // the restarts for secrets have been judged
 	d := verdict.Reboot(verdict.Activated{
 		Wanted: r.plan.ToBoot(), Baseline: booted.Baseline, After: now, Blame: r.System().blame(),
-		Damage: verdict.CompareBoot(booted.Baseline.Down, now.Units),
+		Damage: verdict.CompareBoot(booted.Baseline.Down, now.Units), Guests: e.Guests,
 	})
 	if e.Unplaced != nil && now.Running == r.plan.ToBoot() {
 		return ends(verdict.Degraded, "after the reboot into the new system: ", e.Unplaced.Text).because(cause.SecretsAmiss)

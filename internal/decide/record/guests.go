@@ -59,17 +59,23 @@ func (r System) lostGuests() (earlier, own []guests.Guest) {
 	if verdict.RemembersGuests(now, r.plan.Host.Guests.Record) {
 		earlier = r.plan.Assessment.LostGuests
 	}
+	var running string
 	for _, e := range r.entries {
 		var reading guests.Reading
-		if listed, ok := e.event.(GuestsListed); ok {
-			reading.Now = listed.Now
-		} else if e.seen != nil {
-			reading = e.seen.Guests
+		if e.seen != nil {
+			reading, running = e.seen.Guests, e.seen.Running
+		}
+		lost, _ := reading.Stopped()
+		switch event := e.event.(type) {
+		case GuestsListed:
+			reading.Now = event.Now
+		case Rebooted:
+			reading.Now = event.Guests.Now
+			lost, _ = event.Guests.Stopped()
 		}
 		earlier = reading.Now.StillDown(earlier)
 		own = reading.Now.StillDown(own)
-		lost, _ := reading.Stopped()
-		if len(lost) > 0 && e.seen.Running == now.Running && r.plan.Rollback == nil {
+		if running == now.Running && r.plan.Rollback == nil {
 			own = append(own, lost...)
 		}
 	}

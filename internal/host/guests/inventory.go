@@ -66,6 +66,8 @@ type container struct {
 	exitCode int
 	// isThrowaway is set by --rm. A client, such as the container's own service, sets wasStoppedByClient.
 	isThrowaway, wasStoppedByClient, isOfCompose bool
+	// startsAtBoot is set by the restart policies always and unless-stopped.
+	startsAtBoot bool
 }
 
 // firstNumber keeps the first value of a repeated member.
@@ -85,6 +87,7 @@ func parseDocker(id, object string) container {
 		Name, StartedAt                    string
 		ExitCode                           firstNumber
 		AutoRemove, HasBeenManuallyStopped bool
+		RestartPolicy                      *struct{}
 		OneOff                             string `json:"com.docker.compose.oneoff"`
 	}
 	_ = json.Unmarshal([]byte(object), &members) // the container exists all the same
@@ -94,6 +97,7 @@ func parseDocker(id, object string) container {
 		isThrowaway:        members.AutoRemove,
 		wasStoppedByClient: members.HasBeenManuallyStopped,
 		isOfCompose:        members.OneOff == "False",
+		startsAtBoot:       members.RestartPolicy != nil, // the host prints no other policy
 	}
 }
 

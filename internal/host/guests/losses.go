@@ -29,7 +29,7 @@ func (r Reading) Stopped() (lost, others []Guest) {
 		}
 		before, now := r.Before.roster(e), r.Now.roster(e)
 		for _, c := range before.running {
-			c = r.lastSeen(c, before, now)
+			c = r.Before.lastSeen(c, before, now)
 			switch {
 			case now.runs(c.Guest):
 			case r.wasMeantToStay(e, c, now):
@@ -62,14 +62,14 @@ func (r Reading) RestartedServices() []string {
 	})
 }
 
-// lastSeen returns the newest description of a container that ran before, with all that a [Record] needs.
-func (r Reading) lastSeen(c container, before, now roster) container {
+// lastSeen returns the newest description of a container that ran in this inventory, with all that a [Record] needs.
+func (inv *Inventory) lastSeen(c container, before, now roster) container {
 	if later, isKept := now.kept[c.Scope]; isKept {
 		c = later
 	}
 	c.Running = len(before.running)
 	if docker.scope.MatchString(c.Scope) {
-		c.Root = r.Before.dockerRoot
+		c.Root = inv.dockerRoot
 	}
 	return c
 }
@@ -110,7 +110,7 @@ func (r Reading) failedInCompose() (failed []Guest) {
 		return nil
 	}
 	for _, scope := range slices.Sorted(maps.Keys(now.kept)) {
-		c := r.lastSeen(now.kept[scope], before, now)
+		c := r.Before.lastSeen(now.kept[scope], before, now)
 		c.Root = r.Now.dockerRoot
 		_, isOld := before.kept[scope]
 		hasFailed := c.exitCode != 0 && !c.isThrowaway && !c.wasStoppedByClient && !now.runs(c.Guest)

@@ -35,6 +35,7 @@ func (s *System) Reboot(ctx context.Context) {
 		s.Record.Add(record.NotRebooted{})
 		return
 	}
+	hadGuests := s.GuestsBeforeReboot(ctx)
 	before, baseline, err := s.readBeforeReboot(ctx)
 	if err != nil {
 		s.Record.Add(record.NotRebooted{Unread: s.Fail(ctx, err)})
@@ -74,7 +75,7 @@ func (s *System) Reboot(ctx context.Context) {
 		return
 	}
 	s.restartWithSecrets(ctx, now.Running == p.ToBoot(), unplaced)
-	judged := s.Record.End() == nil && s.Record.Add(record.Rebooted{Unplaced: s.Fail(ctx, unplaced)})
+	judged := s.Record.End() == nil && s.Record.Add(record.Rebooted{Unplaced: s.Fail(ctx, unplaced), Guests: s.AwaitGuestsAfterReboot(ctx, hadGuests)})
 	s.endReboot(ctx, judged)
 }
 

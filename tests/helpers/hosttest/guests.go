@@ -3,12 +3,16 @@ package hosttest
 import (
 	"fmt"
 	"slices"
+	"time"
 )
 
 // Docker is a machine's engine, with one container, "shop". The zero value is a machine without Docker.
 type Docker struct {
 	// Shop is "running", "stopped" or "removed".
 	Shop string
+	// HasPolicy gives it the restart policy always, and StartsAfter is how long it then takes to start at boot; 0 if it fails to.
+	HasPolicy   bool
+	StartsAfter time.Duration
 	// RestartsIn has the systems whose next activation restarts Docker, which stops the container.
 	RestartsIn []string
 	// Restarted is called after such a restart; may be nil.
@@ -26,8 +30,12 @@ func (d *Docker) list() []string {
 		return nil
 	}
 	lines := []string{"has docker.service", fmt.Sprint("runs invocation:docker.service ", d.starts), "docker-root /var/lib/docker/containers"}
+	policy := ""
+	if d.HasPolicy {
+		policy = `,"RestartPolicy":{"Name":"always"}`
+	}
 	if d.Shop != "removed" {
-		lines = append(lines, `docker aa {"Name":"/shop"}`)
+		lines = append(lines, `docker aa {"Name":"/shop"`+policy+`}`)
 	}
 	if d.Shop == "running" {
 		lines = append(lines, "runs invocation:docker-aa.scope x")
@@ -50,5 +58,18 @@ func (d *Docker) activate(f *factLines, toplevel string) {
 	}
 	if d.Restarted != nil {
 		d.Restarted()
+	}
+}
+
+// rebootDocker stops the container.
+func (m *Machine) rebootDocker() {
+	d := &m.Docker
+	d.starts++
+	if d.Shop != "running" {
+		return
+	}
+	d.Shop = "stopped"
+	if d.StartsAfter > 0 {
+		m.After(m.RebootTime+d.StartsAfter, func() { d.Shop = "running" })
 	}
 }

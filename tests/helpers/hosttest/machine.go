@@ -229,6 +229,7 @@ func (m *Machine) Reboot() {
 		m.Booted = EarlierSystem
 	}
 	m.bootOnTrial()
+	m.rebootDocker()
 	m.SetRunning(m.Booted)
 	m.TouchLink(&m.BootedLink)
 	if flaw := m.FlawOf(m.Running); flaw != FlawNoBoot && flaw != FlawPanics {
