@@ -47,7 +47,8 @@ With -f it follows all hosts at once until you press Ctrl-C. If a host is lost, 
 so and keeps following the others, without reconnecting. As in journalctl, a pattern that
 matches nothing makes the exit code 1.
 
-It reads the journal as root if the node can become root, and otherwise as the login user.`,
+It reads the journal as root if the node can become root, and otherwise as the login user.
+It masks the secrets that this user can read on the host.`,
 		Example: `  deploy-ssh logs web nginx
   deploy-ssh logs @eu nginx -f
   deploy-ssh logs web --since deploy -p warning

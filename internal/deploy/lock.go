@@ -18,7 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-//go:embed edited.sh freeze.sh hold.sh lostguests.sh match.sh revive.sh trouble.sh
+//go:embed edited.sh freeze.sh hold.sh logs.sh lostguests.sh match.sh revive.sh trouble.sh
 var scriptFiles embed.FS
 
 var hostScripts = shell.NewLibrary("deploy", scriptFiles, probe.Scripts)

@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"bytes"
-	_ "embed"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,16 +11,11 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
-//go:embed logs.sh
-var sinceDeployScript string
-
-// Journal is the command that prints a host's journal, as root if the node can become that. options are those of journalctl.
-// sinceDeploy leaves out the lines from before the running system was deployed.
+// Journal is the command that prints a host's journal without its secrets, as root if the node can become that.
+// options are those of journalctl. sinceDeploy leaves out the lines from before the running system was deployed.
 func Journal(options []string, sinceDeploy bool) Command {
-	program := []string{"journalctl"}
-	if sinceDeploy {
-		program = []string{"sh", "-c", shell.WithoutComments(sinceDeployScript), "journalctl"}
-	}
+	script := hostScripts.Program("logs.sh", shell.Vars{"since_deploy": sinceDeploy})
+	program := []string{"sh", "-c", script.String(), "journalctl"}
 	// Without --all, a line with terminal codes is "[61B blob data]", and in JSON a field above 4096 bytes is null.
 	return Command{Args: slices.Concat(program, []string{"--no-pager", "--no-hostname", "--all"}, options), Root: true, OrLogin: true, journal: true}
 }

@@ -8,6 +8,32 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
 )
 
+func logsScript(sinceDeploy bool) string {
+	return hostScripts.Program("logs.sh", shell.Vars{"since_deploy": sinceDeploy}).String()
+}
+
+func TestLogsHideTheSecretsOfTheHost(t *testing.T) {
+	const line, masked = "login with hunter2hunter2\004end\nnext\n", "login with xxxxxxxxxxxxxx\004end\nnext\n"
+	for _, tt := range []struct{ name, file, want string }{
+		{"one of ours", "/run/deploy-ssh-secrets/db", masked},
+		{"its value before a failed rotation", "/run/deploy-ssh-secrets/.old/text/db", masked},
+		{"a key of colmena", "/run/keys/db", masked},
+		{"one of sops-nix", "/run/secrets.d/1/db", masked},
+		{"our notes are no secrets", "/run/deploy-ssh-secrets/.old/units", line},
+		{"a host without secrets", "/run/other", line},
+	} {
+		for _, status := range []int{0, 1} {
+			scripttest.Each(t, fmt.Sprint(tt.name, ", exit status ", status), func(t *testing.T, h *scripttest.Host) {
+				h.Put(scripttest.Files{tt.file: "hunter2hunter2\n", "/var/journal": line})
+				h.StandIn("journalctl", fmt.Sprint("cat /var/journal; exit ", status))
+				if got, want := h.Output("(\n"+logsScript(false)+"\n); echo $?"), fmt.Sprint(tt.want, status, "\n"); got != want {
+					t.Errorf("expected %q, got %q", want, got)
+				}
+			})
+		}
+	}
+}
+
 func TestWhereTheLogsOfADeployBegin(t *testing.T) {
 	const (
 		running, profile = "/run/current-system", "/nix/var/nix/profiles/system"
@@ -37,8 +63,7 @@ func TestWhereTheLogsOfADeployBegin(t *testing.T) {
 				}
 				prepare += fmt.Sprintf("touch -h -d @%d %s\n", seconds, path)
 			}
-			scripttest.Ran(shell.Label + "deploy/logs.sh") // it is no program of a library
-			if got, want := h.Output(prepare+sinceDeployScript), fmt.Sprintf("--since=@%d -u app\n", tt.want); got != want {
+			if got, want := h.Output(prepare+logsScript(true)), fmt.Sprintf("--since=@%d -u app\n", tt.want); got != want {
 				t.Errorf("expected %q, got %q", want, got)
 			}
 		})

@@ -1,6 +1,7 @@
 # Finds the secrets of sops-nix and agenix, and masks their values before a log leaves the host.
 # uses: values.sh
 # global: find_declared - for awk programs that need the declared secrets
+# global: more_secrets - patterns for further files and folders to mask
 
 # find_declared is an awk function that fills secrets and reload_units. Those of sops-nix are in its manifests, and those of
 # agenix in its script (modules/age.nix). The activation script or a unit installs them.
@@ -44,7 +45,7 @@ function read_secrets(    path, paths, print_all, command, line, seen) {
     find_declared()
     for (path in secrets) paths = paths " \047" path "\047"
     print_all = " -type f -size -1000k -exec awk 1 {} + 2>/dev/null"
-    command = "find -L " run "agenix* " run "secrets*" paths print_all "; exec find " of_users print_all
+    command = "find -L " run "agenix* " run "secrets*" paths print_all "; exec find " more print_all
     while ((command | getline line) > 0) if (!seen[line]++) add_line("", line)
 }'
 
@@ -106,12 +107,17 @@ with_declared() {
     LC_ALL=C awk -v current=/run/current-system/ -v run=/run/ -v store=/nix/store/ "$@" "$program"
 }
 
-# users_secrets are patterns for the folders of the modules for home-manager, on Linux and on macOS.
-users_secrets='/run/user/*/agenix.d /run/user/*/secrets.d /var/folders/*/*/T/agenix.d /var/folders/*/*/T/secrets.d'
+# These patterns are for the folders of the modules for home-manager, on Linux and on macOS.
+more_secrets='/run/user/*/agenix.d /run/user/*/secrets.d /var/folders/*/*/T/agenix.d /var/folders/*/*/T/secrets.d'
+
+# include_placed_secrets: also masks the secrets that deploy-ssh or colmena has placed, for a command that hasn't read them.
+include_placed_secrets() {
+    more_secrets="$more_secrets /run/deploy-ssh-secrets/* /run/deploy-ssh-secrets/.old/text /run/keys/*"
+}
 
 has_secrets() {
     local folder
-    for folder in /run/agenix* /run/secrets* $users_secrets; do
+    for folder in /run/agenix* /run/secrets* $more_secrets; do
         [ ! -e "$folder" ] || return 0
     done
     return 1
@@ -121,14 +127,18 @@ has_secrets() {
 with_masks() {
     local program="$find_values$read_secrets$hide_secrets$1"
     shift
-    with_declared "$program" -v of_users="$users_secrets" "$@"
+    with_declared "$program" -v more="$more_secrets" "$@"
 }
 
 # mask_secrets 0|1: masks each line of a secret and the values in it. With 1, or for a whole chunk of a log, it drops an unfinished
 # last line, which may end in half a secret.
 mask_secrets() { with_masks "$mask_text" -v grows="${1:-0}"; }
 
-# mask_lines: masks each line as soon as it arrives. It also ends at the mark that end_lines prints.
+# mask_each_line: masks each line as soon as it arrives.
+# shellcheck disable=SC2016 # an awk program
+mask_each_line() { with_masks '{ print hide_in_bytes($0); fflush() }'; }
+
+# mask_lines: does the same, and ends at the mark that end_lines prints.
 # shellcheck disable=SC2016 # an awk program
 mask_lines() {
     with_masks '{ last = sub(/\004end$/, ""); printf "%s%s", hide_in_bytes($0), (last ? "" : "\n"); fflush() } last { exit }'

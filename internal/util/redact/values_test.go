@@ -96,7 +96,7 @@ func BenchmarkMaskingOnAHost(b *testing.B) {
 		if err := os.WriteFile(filepath.Join(folder, "secret"), []byte(secret), 0o600); err != nil {
 			b.Fatal(err)
 		}
-		script := Scripts.Program("declared.sh", nil).String() + "\nusers_secrets=$1; mask_lines"
+		script := Scripts.Program("declared.sh", nil).String() + "\nmore_secrets=$1; mask_lines"
 		for _, lines := range []int{1, 20_000} {
 			b.Run(fmt.Sprintf("%s/%d lines", name, lines), func(b *testing.B) {
 				for b.Loop() {
