@@ -13,5 +13,5 @@ func otherTools() string {
 			rows = append(rows, []string{code(r.Full()), r.Names(), code(r.Ours), plain(r.Note)})
 		}
 	}
-	return table([]string{"theirs", "of", "ours", ""}, mergeRows(rows))
+	return table([]string{"variable", "used by", "use instead", "note"}, mergeRows(rows))
 }
