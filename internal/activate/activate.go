@@ -348,7 +348,7 @@ func reopen(ctx context.Context, conn Conn, window time.Duration) error {
 	defer cancel()
 	err := remote.Reconnect(ctx, conn, func(error) bool { return true })
 	if err != nil {
-		return fmt.Errorf("connecting again: %w: %w", context.Cause(ctx), err)
+		return fmt.Errorf("%w: %w", context.Cause(ctx), err)
 	}
 	return nil
 }

@@ -226,7 +226,7 @@ func (p preflight) tooSmall(size int64) error {
 		if p.compresses {
 			needed = "at least " + needed + " even when compressed"
 		}
-		return cause.Cause{Kind: cause.StoreFull}.Mark(fmt.Errorf("the host's store has %s free, but the missing paths need %s (if that is wrong, add --no-check)",
+		return cause.Cause{Kind: cause.StoreFull}.Mark(fmt.Errorf("the host's store has %s free, but the missing paths need %s (--no-check skips this estimate)",
 			bytesize.Text(p.storeFree), needed))
 	}
 	return nil

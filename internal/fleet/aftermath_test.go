@@ -57,7 +57,7 @@ func TestAfterAFailure(t *testing.T) {
 		play         func(*appHost)
 	}{
 		"a failed check, and a rollback that fails it too": {stays, func(h *appHost) {
-			h.expect(h.deploy(1, "edited", false, false).Next, `runs the step "health" again`)
+			h.expect(h.deploy(1, "edited", false, false).Next, `must also pass the step "health"`)
 			h.expect(h.status(), "--to 7", "!deploy-ssh apply")
 			h.attempt(1, "good", func(f *Fleet, _ *nodemap.Node) { f.Rollback = &job.Rollback{} })
 			h.expect(h.status(), "!deploy-ssh rollback")

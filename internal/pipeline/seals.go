@@ -26,7 +26,7 @@ func (p *Pipeline) checkSeals(ctx context.Context) (err error) {
 			return err
 		}
 		if now.Name() != plan.SealedBy {
-			p.Say("note: the plan %s was made with another state folder, so nobody can tell whether its secrets or files have changed since", plan.Name)
+			p.Say("note: the plan %s was made with another plan.key than the one in this state folder, so deploy-ssh can't tell whether its secrets or files have changed since", plan.Name)
 		}
 	}
 	p.outdated = map[string]string{}

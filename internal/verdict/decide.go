@@ -37,7 +37,7 @@ func DryRun(s Switch, seen bool) Decision {
 	case s.NotScheduled != "":
 		return Unscheduled.Because(s.NotScheduled)
 	case !seen || !s.Ended:
-		return Unknown.Because("deploy-ssh could not read the result of the dry run; its unit is " + s.Unit)
+		return Unknown.Because("deploy-ssh could not read the result of the dry run, which ran in the unit " + s.Unit)
 	case s.LockHeld:
 		return Locked.Because(lockReason(s))
 	case exited && code == 0:

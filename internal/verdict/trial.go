@@ -48,7 +48,7 @@ func (b FailedBoot) Reason(answered message.Text) message.Text {
 	case b.Journal:
 		why = message.Of("the new system started, but rebooted before deploy-ssh had checked it")
 	default:
-		why = message.Of("the host has no journal of that boot; its kernel or initrd may have failed")
+		why = message.Of("the new system wrote nothing to the journal, so its kernel or initrd may have failed")
 	}
 	return message.Of("the trial boot failed: ", why, message.Lines(b.Errors...))
 }

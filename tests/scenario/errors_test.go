@@ -23,7 +23,7 @@ var updateErrors = flag.Bool("update-errors", false, "rewrite docs/errors.md and
 
 const errorsHead = `# Errors
 
-These are the likeliest failures, as ` + "`deploy-ssh apply`" + ` shows them at its end on a terminal of 80 columns.
+These are the most common failures. Each example is the summary that ` + "`deploy-ssh apply`" + ` prints when it finishes, in an 80-column terminal.
 With ` + "`-v`, in a pipe and in `deploy-ssh report`" + ` you get the long form. The exit code is 1 unless a heading gives another.
 
 <!-- make errors writes this page, by causing each failure on a test host. It shortens the waits, replaces hashes and times,
@@ -88,7 +88,7 @@ var mishaps = []mishap{
 		undo: "loginctl terminate-user alice || :; await '! loginctl show-user alice'"},
 
 	{chapter: "Before the switch", title: "The system is for another processor", system: `faults.system = "riscv64-linux";`, want: verdict.Refused},
-	{title: "A danger is refused", inManual: true, want: verdict.Refused,
+	{title: "A dangerous change is refused", inManual: true, want: verdict.Refused,
 		system: `etc.fstab = "/dev/disk/by-label/backup /srv/backup ext4 defaults 0 2\n";`},
 	{title: "The host has changed since the plan was saved", system: edited, flags: "--plan fleet.plan", want: verdict.Stale,
 		here:  "deploy-ssh plan --out fleet.plan",

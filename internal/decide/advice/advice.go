@@ -186,7 +186,7 @@ func (a *Advice) add(c Case, commands ...command) {
 		}
 		a.Commands = append(a.Commands, made)
 		if made.Purpose == "go back" && c.FailedStep != "" {
-			a.Next += fmt.Sprintf(" The rollback runs the step %q again, unless you add --no-steps.", c.FailedStep)
+			a.Next += fmt.Sprintf(" A rollback must also pass the step %q, unless you add --no-steps.", c.FailedStep)
 		}
 	}
 }

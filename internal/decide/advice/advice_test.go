@@ -98,7 +98,7 @@ func TestWhatAResultSays(t *testing.T) {
 		{"an ignored trial boot", after("apply", ended(verdict.RolledBack, cause.TrialIgnored)), []string{"has not been tested", "!rolled back"}},
 		{"a failed fallback", after("apply", ended(verdict.RolledBack, cause.TrialFallbackFailed)), []string{"the last system that had booted"}},
 
-		{"a rollback repeats a failed step", after("apply", ended(verdict.AfterFailed, 0), leftFor(4), stepFailed), []string{`runs the step "warm" again`, "commands: go back, again."}},
+		{"a rollback repeats a failed step", after("apply", ended(verdict.AfterFailed, 0), leftFor(4), stepFailed), []string{`must also pass the step "warm"`, "commands: go back, again."}},
 		{"no rollback, no such warning", after("apply", ended(verdict.AfterFailed, 0), stepFailed), []string{"!--no-steps"}},
 		{"nor without a failed step", after("apply", ended(verdict.AfterFailed, 0), leftFor(4)), []string{"!--no-steps", "!" + serviceLines}},
 		{"a failed health check", after("apply", ended(verdict.AfterFailed, 0), leftFor(4), checkFailed), []string{"commands: look, go back, again.", serviceLines}},

@@ -27,8 +27,8 @@ const mayFail = " To allow a unit to fail, list it in ignoreUnits."
 const changedLogin = "If you changed the SSH port, address or key on purpose, don't reboot: put the new value in the node and run again to finish. " +
 	"Otherwise fix what blocks SSH; if you can't reach the host, {rescue}."
 
-const fixTheBoot = "Fix the new system, then run again. If it only boots slowly, raise --reboot-timeout. " +
-	"If you changed the address, port or key on purpose, add --trial-boot=never."
+const fixTheBoot = "Fix the new system, then run again. If the boot is just slow, raise --reboot-timeout. " +
+	"If you changed the address, port or key on purpose, turn the trial off with --trial-boot=never."
 
 const fixProfile = "Fix what the activation's output names, then run again."
 
@@ -81,7 +81,7 @@ var byCause = map[cause.Kind]row{
 		"If your agent, a security key or the host asked for approval, run again and give it: a deploy logs in again after the activation. Otherwise fix what makes logins hang in the new system.",
 		[]command{again}},
 	cause.KeyOrPassword: {"the host accepted no key, and deploy-ssh never logs in with a password",
-		"Check the user name, and that the user's authorized_keys on the host has the public key. If you log in with a password, ssh-copy-id puts the key there.",
+		"Check the user name, and that your public key is in that user's authorized_keys. If you have only a password so far, install your key with ssh-copy-id.",
 		[]command{again}},
 	cause.LoginPrompts: {"the host wants a password or a second factor, which deploy-ssh never asks for",
 		"Let this user in with a key alone: see AuthenticationMethods and PubkeyAuthentication in the host's sshd settings. A security key (ed25519-sk) is a second factor that needs no prompt.",
@@ -193,11 +193,11 @@ var byCause = map[cause.Kind]row{
 		[]command{status, again}},
 	cause.TrialUnclaimed: {"", "Run again. If the host still runs the new system, that finishes the deploy.", []command{status, again}},
 	cause.TrialUnanswered: {"",
-		"Look at the host's console, or reset the host. If it only boots slowly, raise --reboot-timeout.",
+		"Look at the host's console, or reset the host. If the boot is just slow, raise --reboot-timeout.",
 		[]command{status}},
 	cause.TrialFallbacksUnanswered: {"",
 		"Reset the host, and once more if it stays unreachable. If that doesn't help, choose deploy-ssh-trial-booted in its boot menu, " +
-			"which starts SUBJECT. If it only boots slowly, raise --reboot-timeout.",
+			"which starts SUBJECT. If the boot is just slow, raise --reboot-timeout.",
 		[]command{status}},
 	cause.TrialLoaderUnanswered: {"",
 		"Look at the host's console. If its new boot loader doesn't start, a reset won't help: start a rescue system, and run " +
@@ -251,13 +251,13 @@ var byCause = map[cause.Kind]row{
 		"Fix the error and run again, roll back, or go on with --accept-degraded.",
 		[]command{log, goBack, again, accept}},
 	cause.FailedUnits: {"",
-		"Fix these units, roll back, or list them in ignoreUnits.",
+		"Fix the units or roll back. If a unit doesn't matter, add it to the node's ignoreUnits.",
 		[]command{journal, restartDeaf, goBack, again, accept}},
 	cause.RefusedReload: {"",
 		"Restart it, then run again. If the error would also stop its start, as when another program has the port, fix that first.",
 		[]command{goBack, again}},
 	cause.UnitsSentBack: {"",
-		"Fix these units, or list them in ignoreUnits. To debug them on the host, retry with --auto-rollback=false.",
+		"Fix the units. If one doesn't matter, add it to the node's ignoreUnits. To debug them on the host, retry with --auto-rollback=false.",
 		[]command{journal, again, accept}},
 	cause.StepsLockOut: {"", "Revert what the steps have changed, on the host's console if need be. A reboot doesn't restore files.", nil},
 	cause.StepsUndone:  {"", "Fix the step that blocks SSH, then run again. If it changes the address, port or keys on purpose, add --confirm-timeout 0.", []command{again}},
@@ -302,7 +302,7 @@ var byCause = map[cause.Kind]row{
 		[]command{journal, goBack, again}},
 	cause.RejectedSecrets: {"", "Fix the new secrets, or what uses them, then run again.", []command{journal, again}},
 	cause.StoppedGuests: {"",
-		"Start or remove them, then run again. To bring them back after every restart, give them a restart policy or autostart.", []command{again, accept}},
+		"Start or remove them, then run again. Only those with a restart policy or autostart come back by themselves.", []command{again, accept}},
 
 	// A boot entry could not be made.
 	cause.BootedAnother: {"",
@@ -326,13 +326,13 @@ var byCause = map[cause.Kind]row{
 
 	// A system was refused because of a danger. The acceptance comes last, because a tired person pastes the first command.
 	cause.RefusedDanger:   {"", "Fix the danger, and run again. If you accept it instead, EFFECTS. For that, add --accept-danger SUBJECT, or put this in the node: MAPLINE", []command{again, acceptDanger}},
-	cause.FatalDanger:     {"", "Change the setting that causes the danger. If you accepted SUBJECT, the deploy would fail and might cut the host off.", nil},
+	cause.FatalDanger:     {"", "Correct the host's configuration. Don't override this refusal with --accept-danger SUBJECT: the deploy would fail, and might cut the host off.", nil},
 	cause.RefusedRollback: {"", "Deploy a fix instead, or see docs/data.md#go-back-after-an-upgrade. If you roll back anyway, EFFECTS. For that, add --accept-danger SUBJECT.", []command{generations, acceptDanger}},
 
 	// These are about profiles beside a NixOS system. The result names the state of each one itself.
 	cause.UnfitProfile:     {"", "Correct the profile or its user, then run again.", []command{explain, again}},
 	cause.ProfileFailed:    {"", fixProfile, []command{again}},
-	cause.ProfileServices:  {"", "Fix these services, roll the profile back, or list them in ignoreUnits.", []command{journal, again}},
+	cause.ProfileServices:  {"", "Fix the services or roll the profile back. If a service doesn't matter, add it to the node's ignoreUnits.", []command{journal, again}},
 	cause.ProfileReturned:  {"", fixProfile, []command{again}},
 	cause.ProfileLate:      {"", "Fix what hangs, then run again. If the activation is only slow, raise --switch-timeout.", []command{again, longer}},
 	cause.ProfileBusy:      {"", "Wait until the other activation has ended, then run again.", []command{status, again}},

@@ -65,7 +65,7 @@ func (p *Plan) lacksBootRoom() *verdict.Decision {
 	if !p.entryOn(p.bootLayout().Without(unused)).LacksRoom() {
 		why = cause.Cause{Kind: cause.UnusedKernels, Subject: strings.Join(unused, " ")}
 	}
-	return &verdict.Decision{Verdict: verdict.CopyFailed, Reason: message.Of(entry.Problem() + " (if that is wrong, add --no-check)"), Cause: why}
+	return &verdict.Decision{Verdict: verdict.CopyFailed, Reason: message.Of(entry.Problem() + " (--no-check skips this estimate)"), Cause: why}
 }
 
 // whyBootIsFull tells a boot partition on which gc may make room from one on which it would delete generations in vain.

@@ -200,7 +200,7 @@ func (e *Activated) judgeRun(r *Record, f *finding) verdict.Decision {
 	if d.Verdict == verdict.Unknown && !e.Run.Seen && e.Return == nil && (e.Login == nil || *e.Login != Login{}) {
 		d.Reason = message.Of(d.Reason, e.withoutLogin(e.From))
 		if e.Confirm > 0 && !e.Run.Switch.Ended {
-			d.Notes = append(d.Notes, "if the activation hangs, the host rolls back only if it sees that it is cut off; otherwise use rollback --force-unlock")
+			d.Notes = append(d.Notes, "an activation that hangs is rolled back only if it has cut the host off. If you can still reach the host, end it with rollback --force-unlock")
 		}
 	}
 	if f.accepts(r, d) {
@@ -214,7 +214,7 @@ func (e *Activated) withoutLogin(h host.Host) string {
 	if e.Confirm == 0 {
 		return prefixed("\n", verdict.PendingReturn(h))
 	}
-	return fmt.Sprintf("\nthe host is set to roll back to its old system %v after the activation\nto keep the new system, run the same command again before then", e.Confirm)
+	return fmt.Sprintf("\nthe host is set to roll back to its old system %v after the activation ends\nif you run the same command again before then, it keeps the new system", e.Confirm)
 }
 
 // judgeLogin overrules the decision about the switch if no fresh login has confirmed it.

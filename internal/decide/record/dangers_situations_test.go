@@ -66,7 +66,7 @@ func TestDangersInADeploy(t *testing.T) {
 
 func TestOnlyAnOverrideThatCanSucceedIsOffered(t *testing.T) {
 	offered := all(because(cause.RefusedDanger), says("--accept-danger"))
-	notOffered := all(because(cause.FatalDanger), omits("deploy-ssh apply"), means("Change the setting"))
+	notOffered := all(because(cause.FatalDanger), omits("deploy-ssh apply"), means("Correct the host's configuration"))
 	badInitrd := danger.Danger{Name: "initrd", Kind: danger.Boot}
 	retryAccepts := question("the retry accepts the danger", func(w *world) bool {
 		over(w)

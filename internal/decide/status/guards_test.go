@@ -49,7 +49,7 @@ func TestWhatTheAdviceGoesBy(t *testing.T) {
 	judgeAll(t, []situation{
 		{"root runs commands as root", fails(app), report.Broken, []string{"exec web --root -- "}},
 		{"another user doesn't", all(fails(app), onHost(func(h *host.Host) { h.UID = 1000 })), report.Broken, []string{"exec web -- "}},
-		{"a failed step is in the map", all(stepFailed, inRun(func(r *Readings) { r.Node.After = []nodemap.Step{{Name: "warm", Put: &nodemap.Put{}}} })), report.Broken, []string{`The rollback runs the step "warm" again`}},
+		{"a failed step is in the map", all(stepFailed, inRun(func(r *Readings) { r.Node.After = []nodemap.Step{{Name: "warm", Put: &nodemap.Put{}}} })), report.Broken, []string{`A rollback must also pass the step "warm"`}},
 		{"it has been removed", stepFailed, report.Broken, []string{rollback, "!--no-steps"}},
 
 		{"no deploy is unfinished", all(fails(app), editedFile), report.Broken, []string{"!next", "!" + deploy, "!secrets", "!Replace"}},
