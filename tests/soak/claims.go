@@ -48,7 +48,7 @@ func (d *deploy) falseClaims() (broken findings) {
 	broken.unless(!mentions(r.Meaning, "boot entry", "reboot starts", " boots") || mentions(r.Meaning, known...), "claims.go doesn't know what this means for the boot entry: "+r.Meaning)
 
 	broken.unless(!d.wanted(after.Runs) || !mentions(r.Meaning, "does not run the new system"), "the result denies that the host runs the new system")
-	isAboutUnits := mentions(r.Next, "these units") || mentions(r.Next, "Fix the units")
+	isAboutUnits := mentions(r.Next, "these units", "fix the units")
 	broken.unless(!isAboutUnits || strings.Contains(r.Reason.Whole(), ".service"), "the advice is about units, and the reason names none")
 	broken.unless(!r.Rebooted || d.rebooted(), "the result says that the host has rebooted")
 	broken.unless(r.Toplevel == "" || d.wanted(r.Toplevel), "the result is about another system than the wanted one")
