@@ -30,6 +30,12 @@ in
   options = {
     name = mkOption {
       type = types.strMatching "[A-Za-z][A-Za-z0-9_-]*";
+      apply =
+        name:
+        if name == "deployer" then
+          throw "deploy-ssh.lib.runDeployTest: `name` can't be \"deployer\", which is the test's other machine"
+        else
+          name;
       description = "The name of the node and of its machine. In the test script, a `-` becomes `_`.";
     };
     package = mkOption {

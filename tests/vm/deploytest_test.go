@@ -163,6 +163,7 @@ func TestADeployTestKeepsTheStepsButNotTheWayToProduction(t *testing.T) {
 func TestWrongArgumentsOfADeployTest(t *testing.T) {
 	n := machineNix(t)
 	for arguments, want := range map[string]string{
+		`name = "deployer";`:                     "the test's other machine",
 		`node.aftr = [ ];`:                       "nodes.web.aftr",
 		`node.modules = [ (lib.moveData { }) ];`: "move-data",
 		`nodes = { };`:                           "`nodes' does not exist",
