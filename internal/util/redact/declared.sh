@@ -28,7 +28,7 @@ function find_declared(    installers, i) {
 
 # read_secrets is an awk function that fills values, and lengths with those of the values that have the same first characters.
 # journalctl's JSON has a value with escapes. The modules for home-manager decrypt into a user's runtime folder. Root follows
-# no link there, which could lead to all files of the host.
+# no link there, which could lead to all files of the host. The reader uses getline, because awk stops at an argument that it can't read.
 read_secrets='
 BEGIN { shortest = 6 }
 function add_to_table(value,    start) {
@@ -40,11 +40,12 @@ function remember(value) {
     add_to_table(value)
     if (gsub(/["\\]/, "\\\\&", value) + gsub(/\t/, "\\t", value)) add_to_table(value)
 }
-function read_secrets(    path, paths, print_all, command, line, seen) {
+function read_secrets(    path, paths, reader, print_all, command, line, seen) {
     has_read = 1
     find_declared()
     for (path in secrets) paths = paths " \047" path "\047"
-    print_all = " -type f -size -1000k -exec awk 1 {} + 2>/dev/null"
+    reader = "BEGIN { for (i = 1; i < ARGC; i++) { while ((getline line < ARGV[i]) > 0) print line; close(ARGV[i]) } }"
+    print_all = " -type f -size -1000k -exec awk \047" reader "\047 {} + 2>/dev/null"
     command = "find -L " run "agenix* " run "secrets*" paths print_all "; exec find " more print_all
     while ((command | getline line) > 0) if (!seen[line]++) add_line("", line)
 }'
