@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -173,4 +174,25 @@ func TestContainersAfterAReboot(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAnInterruptAfterARebootLosesNoContainer(t *testing.T) {
+	toplevel := hosttest.WriteSystem(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		c := dockerHost(t, toplevel)
+		ctx, interrupt := context.WithCancel(t.Context())
+		defer interrupt()
+		c.m.Docker = hosttest.Docker{Shop: "running", HasPolicy: true, StartsAfter: 20 * time.Second}
+		c.m.Docker.Listed = func() {
+			if c.m.Docker.Shop == "stopped" {
+				interrupt()
+			}
+		}
+		c.node.Deploy.Reboot = new(nodemap.RebootAlways)
+		r := c.apply(ctx, c.fleet(), []nodemap.Node{c.node}, nil)[0]
+		if ctx.Err() == nil || r.Verdict != verdict.Switched {
+			t.Errorf("expected a good deploy in spite of an interrupt, got %s after %v", gist(&r), ctx.Err())
+		}
+		c.expectLoss(false)
+	})
 }

@@ -19,14 +19,14 @@ func (w *Work) AwaitGuests(ctx context.Context, reading *guests.Reading, patienc
 	if len(lost) == 0 && !lacksInventory {
 		return
 	}
-	w.pollGuests(ctx, patience, func() []guests.Guest {
+	w.pollGuests(ctx, patience, func() string {
 		now, err := w.Session.ListGuests(ctx, reading.RestartedServices())
 		if err != nil {
-			return nil
+			return ""
 		}
 		reading.Now = now
 		lost, _ := reading.Stopped()
-		return lost
+		return guests.List(lost)
 	})
 }
 
@@ -38,22 +38,29 @@ func (w *Work) GuestsBeforeReboot(ctx context.Context) *guests.Inventory {
 	return before
 }
 
-// AwaitGuestsAfterReboot gives those that start at boot some time to come back.
+// AwaitGuestsAfterReboot gives those that start at boot some time to come back. An interrupt doesn't shorten that time,
+// because a container that is still starting would then count as lost.
 func (w *Work) AwaitGuestsAfterReboot(ctx context.Context, before *guests.Inventory) guests.Reboot {
 	if !before.RunsAny() {
 		return guests.Reboot{}
 	}
-	reboot := guests.Reboot{Before: before}
-	w.pollGuests(ctx, w.Record.Plan().GuestsPatience(), func() []guests.Guest {
-		now, err := w.listGuests(ctx)
-		if err != nil {
-			w.Note("could not list the containers and guests after the reboot", err)
-			return nil
+	ctx = context.WithoutCancel(ctx)
+	p := w.Record.Plan()
+	reboot := guests.Reboot{Before: before, AwaitsSpecialisation: p.Variant.Name != ""}
+	var err error
+	w.pollGuests(ctx, p.GuestsPatience(), func() string {
+		var now *guests.Inventory
+		if now, err = w.listGuests(ctx); err != nil {
+			return "the containers and guests"
 		}
-		reboot.Now = now
+		reboot.Earlier, reboot.Now = reboot.Now, now
 		lost, _ := reboot.Stopped()
-		return lost
+		return guests.List(lost)
 	})
+	if err != nil { // what an earlier list shows as down may be back by now
+		w.Note("could not list the containers and guests after the reboot", err)
+		reboot.Now = nil
+	}
 	return reboot
 }
 
@@ -65,11 +72,11 @@ func (w *Work) listGuests(ctx context.Context) (listed *guests.Inventory, err er
 	return listed, err
 }
 
-// pollGuests calls look until it returns nothing to wait for, or the time is up.
-func (w *Work) pollGuests(ctx context.Context, patience time.Duration, look func() []guests.Guest) {
-	deadline := time.Now().Add(patience)
-	for down := look(); len(down) > 0 && time.Now().Before(deadline); down = look() {
-		w.Log.Meter(w.Record.Phase().Name, "waiting for "+guests.List(down)+" to come back")
+// pollGuests calls look until it names nothing to wait for, or the time is up. It always allows a second look.
+func (w *Work) pollGuests(ctx context.Context, patience time.Duration, look func() string) {
+	down := look()
+	for deadline := time.Now().Add(patience); down != "" && time.Now().Before(deadline); down = look() {
+		w.Log.Meter(w.Record.Phase().Name, "waiting for "+down+" to come back")
 		if !wait.For(ctx, guestsInterval) {
 			return
 		}

@@ -241,6 +241,9 @@ func Reboot(a Activated) Decision {
 		return bootedAnother("the host rebooted into " + show(running))
 	}
 	d := a.units(a.Blame.Failures(a.Baseline, a.After))
+	if d.Verdict == Switched && a.Guests.IsUnread() {
+		return Unknown.Because("the host has booted the new system, but its containers could not be listed")
+	}
 	log := a.After.BootLog
 	if log.Missing {
 		d.Notes = append(d.Notes, "the host's journal lacks the start of this boot, so a failed activation snippet may have gone unnoticed")

@@ -302,7 +302,7 @@ var byCause = map[cause.Kind]row{
 		[]command{journal, goBack, again}},
 	cause.RejectedSecrets: {"", "Fix the new secrets, or what uses them, then run again.", []command{journal, again}},
 	cause.StoppedGuests: {"",
-		"Start or remove them, then run again. Only those with a restart policy or autostart come back by themselves.", []command{again, accept}},
+		"Start or remove them, then run again. To come back by itself, a container needs a restart policy, and a guest needs autostart.", []command{again, accept}},
 
 	// A boot entry could not be made.
 	cause.BootedAnother: {"",

@@ -1,34 +1,48 @@
 package guests
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
-// Reboot has the inventories before and after a reboot. Now is nil if the host has not answered.
-type Reboot struct{ Before, Now *Inventory }
+// Reboot has the inventories around a reboot.
+type Reboot struct {
+	Before *Inventory
+	// Now is the last list after the reboot, and Earlier the one before that. They are nil until the host has answered that often.
+	Earlier, Now *Inventory
+	// AwaitsSpecialisation says that the host runs only its base system so far, which may lack what a container needs.
+	AwaitsSpecialisation bool
+}
 
 // RunsAny reports whether a container or guest runs.
 func (inv *Inventory) RunsAny() bool {
 	return inv != nil && slices.ContainsFunc(engines, func(e engine) bool { return len(inv.roster(e).running) > 0 })
 }
 
+// IsUnread reports whether containers should have come back, and the host has not said whether they did.
+func (r Reboot) IsUnread() bool {
+	hadPolicy := func(c container) bool { return c.startsAtBoot }
+	return r.Before != nil && r.Now == nil && slices.ContainsFunc(r.Before.roster(docker).running, hadPolicy)
+}
+
 // Stopped returns those that ran before the reboot and don't run now. The lost ones should have started by themselves.
 // Nothing that we can read promises that of the others, so any reboot may leave them down.
 func (r Reboot) Stopped() (lost, others []Guest) {
-	if r.Before == nil {
+	if r.Before == nil || r.Now == nil {
 		return nil, nil
 	}
 	for _, e := range engines {
-		before := r.Before.roster(e)
-		var now roster
-		if r.Now != nil {
-			now = r.Now.roster(e)
+		if !r.Now.installed[e.service] {
+			continue
 		}
+		before, now := r.Before.roster(e), r.Now.roster(e)
 		for _, c := range before.running {
 			c = r.Before.lastSeen(c, before, now)
 			switch {
-			case now.runs(c.Guest) || r.isRetired(e, c, now):
-			case r.shouldStart(c):
+			case c.isThrowaway: // a job, or one of NixOS's oci-containers, whose unit is judged like any other
+			case r.shouldStart(c, now) && !r.runsSteadily(c):
 				lost = append(lost, c.Guest)
-			default:
+			case !now.runs(c.Guest):
 				others = append(others, c.Guest)
 			}
 		}
@@ -36,19 +50,21 @@ func (r Reboot) Stopped() (lost, others []Guest) {
 	return lost, others
 }
 
-// isRetired reports whether a container was meant to end, as a job is, or whether the new system lacks its engine.
-// One of NixOS's oci-containers also has --rm, and its unit is judged like any other.
-func (r Reboot) isRetired(e engine, c container, now roster) bool {
-	if c.isThrowaway || r.Now == nil {
-		return c.isThrowaway
-	}
+// shouldStart goes by the restart policy, which only Docker's files have. It applies only if the boot starts Docker.
+func (r Reboot) shouldStart(c container, now roster) bool {
 	_, isKept := now.find(c.Guest)
 	isRemoved := !isKept && r.Now.wouldList(c.Guest, now)
-	return isRemoved || !r.Now.installed[e.service]
+	hasPolicy := c.startsAtBoot && !c.wasStoppedByClient && !isRemoved
+	return hasPolicy && r.Now.runs[docker.service] != "" && !r.AwaitsSpecialisation
 }
 
-// shouldStart goes by Docker's restart policy, which applies only if the boot starts Docker. Only Docker's files have a policy.
-func (r Reboot) shouldStart(c container) bool {
-	startsDocker := r.Now == nil || r.Now.runs[docker.service] != ""
-	return c.startsAtBoot && !c.wasStoppedByClient && startsDocker
+// runsSteadily reports whether two lists show the same start of a container. One list may catch it in a crash loop.
+func (r Reboot) runsSteadily(c container) bool {
+	if r.Earlier == nil {
+		return false
+	}
+	steady := *r.Now
+	steady.runs = maps.Clone(steady.runs)
+	maps.DeleteFunc(steady.runs, func(unit, start string) bool { return r.Earlier.runs[unit] != start })
+	return steady.roster(docker).runs(c.Guest)
 }

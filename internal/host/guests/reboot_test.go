@@ -5,8 +5,9 @@ import (
 	"testing"
 )
 
+const always = `"RestartPolicy":{"Name":"always","MaximumRetryCount":0}`
+
 func TestStoppedByAReboot(t *testing.T) {
-	const always = `"RestartPolicy":{"Name":"always","MaximumRetryCount":0}`
 	first, second := service("docker.service", "1"), service("docker.service", "2")
 	hadShop := lines{first, root, up("aa", "shop", always)}
 	hadPod := lines{"has podman-restart.service", runs("libpod-cc.scope", "x"), `podman [{"id":"cc","names":["db"]}]`}
@@ -20,11 +21,11 @@ func TestStoppedByAReboot(t *testing.T) {
 		{"made again by compose", hadShop, lines{second, root, up("bb", "shop", always)}, "", ""},
 		{"fails to start", hadShop, lines{second, root, kept("aa", "shop", always, exited(128))}, shop, ""},
 		{"is left in the old data-root", hadShop, lines{second, "docker-root /srv/d/containers"}, shop, ""},
-		{"the host doesn't answer", hadShop, nil, shop, ""},
+		{"the host doesn't answer", hadShop, nil, "", ""},
 		{"has no policy", lines{first, root, up("aa", "shop")}, lines{second, root, kept("aa", "shop")}, "", shop},
 		{"the boot doesn't start Docker", hadShop, lines{"has docker.service", root, kept("aa", "shop", always)}, "", shop},
 		{"its service has stopped it", hadShop, lines{second, root, kept("aa", "shop", always, byClient)}, "", shop},
-		{"or removed it", hadShop, lines{second, root}, "", ""},
+		{"or removed it", hadShop, lines{second, root}, "", shop},
 		{"a job with --rm", lines{first, root, up("aa", "job", throwaway)}, lines{second, root, kept("aa", "job", throwaway)}, "", ""},
 		{"the new system has no Docker", hadShop, lines{}, "", ""},
 		{"was down before", lines{first, root, kept("aa", "shop", always)}, lines{second, root, kept("aa", "shop", always)}, "", ""},
@@ -34,7 +35,10 @@ func TestStoppedByAReboot(t *testing.T) {
 	} {
 		reboot := Reboot{Before: inventory(tt.before...)}
 		if tt.now != nil {
-			reboot.Now = inventory(tt.now...)
+			reboot.Earlier, reboot.Now = inventory(tt.now...), inventory(tt.now...)
+		}
+		if reboot.IsUnread() != (tt.now == nil) {
+			t.Errorf("%s: IsUnread is %t", tt.name, reboot.IsUnread())
 		}
 		lost, others := reboot.Stopped()
 		if List(lost) != tt.lost || List(others) != tt.others {
@@ -42,6 +46,27 @@ func TestStoppedByAReboot(t *testing.T) {
 		}
 		if down := reboot.Now.StillDown(lost); !slices.Equal(down, lost) {
 			t.Errorf("%s: only %v of %v would be remembered", tt.name, down, lost)
+		}
+	}
+}
+
+func TestAContainerIsBackWhenTwoListsAgree(t *testing.T) {
+	engine := service("docker.service", "2") + "\n" + root + "\n" + kept("aa", "shop", always)
+	started := func(start string) *Inventory { return inventory(engine, runs("docker-aa.scope", start)) }
+	for _, tt := range []struct {
+		name         string
+		reboot       Reboot
+		lost, others string
+	}{
+		{"the same start", Reboot{Earlier: started("1"), Now: started("1")}, "", ""},
+		{"only one list", Reboot{Now: started("1")}, shop, ""},
+		{"it has just started", Reboot{Earlier: inventory(engine), Now: started("1")}, shop, ""},
+		{"a crash loop", Reboot{Earlier: started("1"), Now: started("2")}, shop, ""},
+		{"it may need the specialisation", Reboot{Now: inventory(engine), AwaitsSpecialisation: true}, "", shop},
+	} {
+		tt.reboot.Before = started("0")
+		if lost, others := tt.reboot.Stopped(); List(lost) != tt.lost || List(others) != tt.others {
+			t.Errorf("%s: expected %q and %q, got %q and %q", tt.name, tt.lost, tt.others, List(lost), List(others))
 		}
 	}
 }

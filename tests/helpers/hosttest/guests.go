@@ -21,7 +21,9 @@ type Docker struct {
 	Record string
 	// Listings counts how often it was asked for its containers.
 	Listings int
-	starts   int
+	// Listed is called at each of those times; may be nil.
+	Listed func()
+	starts int
 }
 
 // list is list_guests.

@@ -152,6 +152,9 @@ func (m *Node) understand(script remotetest.Script, f *factLines, status *int, o
 	case ProbeScripts + "askguests.sh":
 		return "", func() {
 			m.Docker.Listings++
+			if m.Docker.Listed != nil {
+				m.Docker.Listed()
+			}
 			f.say("guest", m.Docker.list()...)
 			f.WriteString(m.identified())
 		}
