@@ -49,7 +49,7 @@ func TestJournalOfADeploy(t *testing.T) {
 				"/run/deploy-ssh/new/test.began": "", "/run/deploy-ssh/old/test.began": "",
 				"/proc/self/stat": "9 (cat)" + strings.Repeat(" 0", 20) + "\n", "/proc/5/stat": "5 (nginx) S 1\n", "/proc/6/stat": "6 (sshd) S 1\n",
 			})
-			h.StandIn("date", "echo 2000")
+			h.StandIn("date", "case $1 in *%[0-9]N*) exit 1 ;; esac; echo 2000") // uutils 0.0.30 knows no width for %N
 			h.Answer("journalctl", "--sync", ":", "*--output=json --since=@*", scripttest.Print(killing, `{"_PID":"7","MESSAGE":"a visitor"}`, stopping))
 			answer := h.Output(c.script)
 			reading, err := journal.Parse(answer)

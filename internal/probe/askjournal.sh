@@ -23,6 +23,6 @@ echo "began $began"
 } | mask_secrets 0
 
 # The kernel gives the start of a process in ticks since the boot. A new process shows which time of day that is.
-echo "now $(date +%s.%6N) $(cat /proc/self/stat)"
+echo "now $(date +%s.%N) $(cat /proc/self/stat)"
 grep -shE '^[0-9]+ \((nginx|angie|openresty)\) ' /proc/[0-9]*/stat | sed 's/^/nginx /'
 echo processes /proc/[0-9]*
