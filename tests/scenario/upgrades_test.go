@@ -46,13 +46,13 @@ const upgradesFlake = `{
       good = node "1.0" "good";
       typo = node "1.0" "typo";
       nightly = nodeWith (job "1.0" "12h") "1.0" "typo";
-      oldJob = nodeWith (job "1.0" "12h") "3.0" "good";
-      newJob = nodeWith (job "2.0" "12h") "3.0" "good";
+      oldJob = nodeWith (job "1.0" "12h") "4.0" "good";
+      newJob = nodeWith (job "2.0" "12h") "4.0" "good";
       atOnce = nodeWith (job "1.0" "0") "1.0" "typo";
       routine = node "1.1" "good";
       upgrade = node "2.0" "typo";
       attempt = node "2.0" "wrong";
-      unbootable = node "4.0" "no-disk";
+      unbootable = node "5.0" "no-disk";
       fixed = node "2.0" "good";
       cancelled = node "3.0" "good";
       killed = node "4.0" "good";
@@ -130,12 +130,12 @@ func TestTyposRollBackAndUpgradesStay(t *testing.T) {
 	run(0, "deploy-ssh apply .#oldJob && deploy-ssh apply .#newJob && deploy-ssh rollback .#fixed web && deploy-ssh apply .#newJob")
 	web(0, "! systemctl start export && systemctl reset-failed")
 	run(1, "deploy-ssh rollback .#fixed web", "--accept-danger downgrade:export-2.0")
-	run(0, "deploy-ssh apply .#cancelled")
+	run(0, "deploy-ssh apply .#killed")
 
 	t.Log("an upgrade that won't boot gets no boot entry")
 	run(4, "deploy-ssh apply .#unbootable --refuse-dangers=false --json", "the boot entry stays old, because the new system may not boot")
-	run(7, "deploy-ssh status .#unbootable --json", "a reboot would downgrade shop 4.0 → 3.0")
+	run(7, "deploy-ssh status .#unbootable --json", "a reboot would downgrade shop 5.0 → 4.0")
 
 	t.Log("a rollback by hand says what it downgrades, and the old version refuses the data")
-	run(4, "deploy-ssh rollback .#fixed --to 2 --accept-danger downgrade:shop-4.0", "this downgrades shop 4.0 → 1.0")
+	run(4, "deploy-ssh rollback .#fixed --to 2 --accept-danger downgrade:shop-5.0", "this downgrades shop 5.0 → 1.0")
 }
