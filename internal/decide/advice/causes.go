@@ -302,7 +302,7 @@ var byCause = map[cause.Kind]row{
 		[]command{journal, goBack, again}},
 	cause.RejectedSecrets: {"", "Fix the new secrets, or what uses them, then run again.", []command{journal, again}},
 	cause.StoppedGuests: {"",
-		"Start or remove them, then run again. To come back by itself, a container needs a restart policy, and a guest needs autostart.", []command{again, accept}},
+		"Start or remove them, then run again. If one lacks a restart policy or autostart, add that, so that it comes back by itself.", []command{again, accept}},
 
 	// A boot entry could not be made.
 	cause.BootedAnother: {"",
@@ -326,7 +326,7 @@ var byCause = map[cause.Kind]row{
 
 	// A system was refused because of a danger. The acceptance comes last, because a tired person pastes the first command.
 	cause.RefusedDanger:   {"", "Fix the danger, and run again. If you accept it instead, EFFECTS. For that, add --accept-danger SUBJECT, or put this in the node: MAPLINE", []command{again, acceptDanger}},
-	cause.FatalDanger:     {"", "Correct the host's configuration. Don't override this refusal with --accept-danger SUBJECT: the deploy would fail, and might cut the host off.", nil},
+	cause.FatalDanger:     {"", "Correct the host's configuration. Overriding the check SUBJECT won't help: the deploy would fail, and might cut the host off.", nil},
 	cause.RefusedRollback: {"", "Deploy a fix instead, or see docs/data.md#go-back-after-an-upgrade. If you roll back anyway, EFFECTS. For that, add --accept-danger SUBJECT.", []command{generations, acceptDanger}},
 
 	// These are about profiles beside a NixOS system. The result names the state of each one itself.

@@ -216,6 +216,7 @@ func (c Call) forbidsReboot() bool {
 
 // accept goes on despite failed units. The verb secrets has no such flag, and nothing to go on to.
 func accept(c Case) report.Command {
+	c.Call = c.Call.without("force") // with --reboot, it would reboot the host a second time
 	// Nobody has looked at the units of the other failed nodes.
 	return onlyIf(c.Call.Verb != "secrets", withFlag("accept", "accept-degraded", "")(c))
 }

@@ -106,6 +106,7 @@ func TestCommands(t *testing.T) {
 		{"sudo is only for this node", againWithSudo, after("apply --all --elevate none"), "apply web --sudo"},
 		{"so is a reboot", reboot, after("apply --all --goal boot --reboot=never"), "apply web --reboot"},
 		{"so is accepting failed units", accept, after("apply --all"), "apply web --accept-degraded"},
+		{"accepting forces no second reboot", accept, after("apply --all --force --reboot"), "apply web --reboot --accept-degraded"},
 		{"so is accepting a danger", acceptDanger, after("apply --all", about("no-keys")), "apply web --accept-danger no-keys"},
 		{"so is overwriting", overwrite, after("apply --all --overwrite"), "apply web --overwrite"},
 		{"so is skipping steps", withoutSteps, after("apply --all"), "apply web --no-steps"},
