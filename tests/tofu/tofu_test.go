@@ -166,9 +166,11 @@ func (w *world) want(what string, got, want any) {
 	}
 }
 
-// namesVariable reports whether an output names one of our variables, other than at the start of a command to paste.
+// namesVariable reports whether an output names one of our variables, other than at the start of a command to paste,
+// or in the hint about running deploy-ssh by hand.
 func namesVariable(out string) bool {
-	return strings.Contains(strings.ReplaceAll(out, "  DEPLOY_SSH_OVERLAY='", ""), "DEPLOY_SSH_")
+	allowed := strings.NewReplacer("  DEPLOY_SSH_OVERLAY='", "", "  values in DEPLOY_SSH_OVERLAY.", "")
+	return strings.Contains(allowed.Replace(out), "DEPLOY_SSH_")
 }
 
 func TestOpenTofu(t *testing.T) {
