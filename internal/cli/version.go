@@ -11,7 +11,7 @@ import (
 
 // The linker sets these in a release and in the Nix package.
 var (
-	Version = "0.15.0-dev"
+	Version = "0.16.0-dev"
 	Commit  string
 )
 

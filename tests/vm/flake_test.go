@@ -73,7 +73,7 @@ func testFlake(t *testing.T, n nixOf) {
 		return systems
 	}
 	want := map[string]any{
-		"packages":  all(map[string]string{"default": "deploy-ssh-0.15.0", "deploy-ssh": "deploy-ssh-0.15.0", "manual": "deploy-ssh-manual-0.15.0"}),
+		"packages":  all(map[string]string{"default": "deploy-ssh-0.16.0", "deploy-ssh": "deploy-ssh-0.16.0", "manual": "deploy-ssh-manual-0.16.0"}),
 		"checks":    linux(checks),
 		"devShells": all(map[string]string{"default": "nix-shell"}),
 		"apps":      all(map[string]string{"default": "app"}),
@@ -112,7 +112,7 @@ func decoded(t *testing.T, text string) (value any) {
 
 // checks are the names of the derivations in the flake's checks.
 var checks = map[string]string{
-	"deploy-ssh": "deploy-ssh-0.15.0", "go": "deploy-ssh-check-0.15.0", "manual": "deploy-ssh-manual-0.15.0", "modules": "deploy-ssh-modules",
+	"deploy-ssh": "deploy-ssh-0.16.0", "go": "deploy-ssh-check-0.16.0", "manual": "deploy-ssh-manual-0.16.0", "modules": "deploy-ssh-modules",
 	"container-two-targets": "container-test-run-deploy-ssh-two-targets", "vm-two-targets": "vm-test-run-deploy-ssh-two-targets",
 	"container-broken-maps": "container-test-run-deploy-ssh-broken-maps", "vm-broken-maps": "vm-test-run-deploy-ssh-broken-maps",
 	"container-recovery": "container-test-run-deploy-ssh-recovery", "vm-recovery": "vm-test-run-deploy-ssh-recovery",
