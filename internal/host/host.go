@@ -11,6 +11,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host/bootmenu"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/guests"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/moves"
 )
 
 // Systems are the systems that a host runs and boots.
@@ -225,6 +226,8 @@ type Host struct {
 	StaleUnread bool  `json:"staleUnread,omitempty"`
 	// Guests is about the containers of Docker and podman, and the guests of libvirt.
 	Guests guests.Reading `json:"-"`
+	// Moves has the copies that moveData and postgresUpgrade have made, and the units that they keep stopped.
+	Moves moves.Records `json:"-"`
 	// ClosedPorts are read only after an activation.
 	ClosedPorts []ClosedPort `json:"-"`
 	// JournalHasNews says that the journal of an activation is worth reading. RefusedReloads are those that nginx has logged there.

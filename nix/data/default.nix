@@ -83,7 +83,7 @@ let
             name = "copy to ${to}";
             when.name = "only needed while the service has its data in ${from}";
             when.run = calling reading "move_is_due";
-            run = calling (reading ++ [ ./services.sh ./copies.sh ./move.sh ]) "move_data";
+            run = calling (reading ++ [ ./services.sh ./copies.sh ./move.sh ]) "move_service_data";
             undo = calling [ ./services.sh ./copies.sh ] "give_up";
             timeout = "12h";
           }
@@ -137,7 +137,7 @@ let
             name = "bring the data to version ${toString config.to}";
             when.name = "only needed while PostgreSQL runs version ${toString config.from}";
             when.run = script name versions reading "upgrade_is_due";
-            run = script name config acting "upgrade";
+            run = script name config acting "upgrade_cluster";
             undo = script name versions acting "give_up_upgrade";
             timeout = "12h";
           }

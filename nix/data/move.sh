@@ -90,7 +90,7 @@ write_receipt() {
     sync "${receipt%/*}"
 }
 
-move_data() {
+move_service_data() {
     local unit
     on_failure give_up
     for unit in $services; do

@@ -102,7 +102,7 @@ check_new_folder() {
     if has_files "$new" && [ ! -e "$new/PG_VERSION" ]; then fail "$new has other files. Move them away, and try again."; fi
 }
 
-upgrade() {
+upgrade_cluster() {
     bin=$package/bin
     [ -n "$package" ] || bin=$(dirname "$(server_of "$DEPLOY_SYSTEM")")
     cd /
