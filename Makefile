@@ -11,7 +11,7 @@ RELEASE = $(GO) run ./tools/release/cmd/release
 SHELL = bash
 .SHELLFLAGS = -o pipefail -c
 
-.PHONY: build quick unit vet test test-all test-slow test-race test-releases vet-tofu test-sandbox flake-check demo faults soak boots bench bench-delta bench-fleet bench-map bench-edit bench-builds tofu deps dist dist-verify notes docs errors pictures screens manual fmt lint fuzz
+.PHONY: build quick unit vet test test-all test-slow test-race test-releases vet-tofu test-sandbox flake-check demo faults soak soak-data boots bench bench-delta bench-fleet bench-map bench-edit bench-builds tofu deps dist dist-verify notes docs errors pictures screens manual fmt lint fuzz
 
 # The compiler, the linker and the tests then spend much less time on garbage collection. Benchmarks keep Go's default.
 quick unit vet test test-slow test-race test-releases staticcheck test-scenarios race-rollouts race-packages: export GOGC ?= 400
@@ -128,6 +128,9 @@ faults: deps ## prints the fault matrix: what goes wrong × the verdict, with th
 
 soak: deps ## 1,000 deploys over 20 hosts with faults at random moments: is every verdict true, does anything leak? needs an idle machine
 	$(GO) run ./tests/soak $(SOAK)
+
+soak-data: deps ## 500 deploys of services that keep writing, some with the real PostgreSQL: is any acknowledged write lost? needs micromamba
+	$(GO) run ./tests/soak -way data -postgres -hosts 6 -deploys 500 $(SOAK)
 
 # In its folder, because only there does go test print output at once.
 boots: ## starts machines in qemu with real boot loaders: which system starts, and does a host recover from a bad trial boot? needs an idle machine

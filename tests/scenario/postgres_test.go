@@ -2,44 +2,14 @@ package scenario_test
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
-	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
-
-// installPostgres gives a host the real PostgreSQL 17 and 18 from conda-forge, and returns their parent folder. They work only under
-// the path where they were installed, so this machine keeps them in the same place.
-func installPostgres(t *testing.T, h *rig.Host) string {
-	const folder = "/var/cache/deploy-ssh-postgresql"
-	for _, major := range []string{"17", "18"} {
-		prefix := filepath.Join(folder, major)
-		if _, err := os.Stat(prefix + "/bin/pg_upgrade"); err == nil {
-			continue
-		}
-		create := exec.CommandContext(t.Context(), "micromamba", "create", "--quiet", "--yes", "--prefix", prefix,
-			"--override-channels", "--channel", "conda-forge", "postgresql="+major)
-		if out, err := create.CombinedOutput(); err != nil {
-			t.Fatalf("installing PostgreSQL %s: %v\n%s", major, err, out)
-		}
-	}
-	archive, err := exec.CommandContext(t.Context(), "tar", "-cP", "--mode=a+rX", "--exclude=include", "--exclude=conda-meta", "--exclude=*.a", folder).Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := h.WriteFile(t.Context(), "/root/postgresql.tar", archive, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := h.Sh(t.Context(), "tar -xPf /root/postgresql.tar && rm /root/postgresql.tar"); err != nil {
-		t.Fatal(err)
-	}
-	return folder
-}
 
 func TestPostgresUpgrade(t *testing.T) {
 	tooltest.Weekly(t)
@@ -48,7 +18,10 @@ func TestPostgresUpgrade(t *testing.T) {
 	}
 	t.Parallel()
 	w := startDataWorld(t)
-	programs := installPostgres(t, w.rig.Host("web"))
+	const programs = rigworld.Postgres
+	if err := rigworld.InstallPostgres(t.Context(), w.rig.Host("web")); err != nil {
+		t.Fatal(err)
+	}
 	// As on NixOS, a script links the settings.
 	runs := func(major int, settings string) string {
 		return fmt.Sprintf(`toplevel = system {

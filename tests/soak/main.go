@@ -59,8 +59,14 @@ func main() {
 	flag.IntVar(&s.percent, "percent", 30, "how many of a hundred deploys get a fault")
 	flag.Uint64Var(&s.seed, "seed", uint64(time.Now().Unix()), "chooses the faults; the machine's timing still differs from call to call")
 	only := flag.String("only", "", "only the faults whose names contain this")
-	one := flag.String("way", "", "only rounds of this way: apply, reboot, rollback, lockstep, two, beside or profiles")
+	one := flag.String("way", "", "only rounds of this way: apply, reboot, rollback, lockstep, waves, two, beside or profiles; or data, which follows a service's writes")
+	var forData dataFlags
+	forData.define()
 	flag.Parse()
+	if *one == dataWay {
+		stage.Main("soak", func(ctx context.Context) error { return s.soakData(ctx, forData) })
+		return
+	}
 	s.ways = slices.DeleteFunc(slices.Clone(ways), func(w way) bool { return *one != "" && w != way(*one) })
 	if way(*one) == rollback {
 		s.ways = append(s.ways, plain) // to have somewhere to go back to
@@ -69,6 +75,9 @@ func main() {
 	stage.Main("soak", func(ctx context.Context) error {
 		if s.hosts < 1 || s.deploys < 1 || len(s.faults) == 0 || len(s.ways) == 0 || flag.NArg() > 0 {
 			return errors.New("-hosts and -deploys are at least 1, -only is part of a fault's name, -way is the name of a way, and there are no other arguments")
+		}
+		if forData != (dataFlags{}) {
+			return errors.New("-history, -postgres, -program and -checkout need -way data")
 		}
 		return s.stage().Use(ctx, func(r *rig.Rig) error { return s.run(ctx, r, os.Stdout) })
 	})
