@@ -23,7 +23,8 @@
           exec ${config.shop} -major ${toString config.major} "$@"
         '';
       };
-      shop = arguments: [ "[Service]" "Type=notify" "Environment=TUNING=${toString config.tunings}" "ExecStart=${package}/bin/shop ${arguments}" ];
+      shop = arguments: only (has "socket") [ "[Unit]" "Requires=shop.socket" ]
+        ++ [ "[Service]" "Type=notify" "Environment=TUNING=${toString config.tunings}" "ExecStart=${package}/bin/shop ${arguments}" ];
       withFiles = arguments:
         shop "${arguments} --dir ${folder}${if has "link" then " -link" else ""}"
         ++ (if has "dynamic" then [ "DynamicUser=yes" "User=shop-dynamic" ] else [ "User=shop" ])

@@ -13,7 +13,10 @@ func Generate(seed uint64, deploys int, postgres bool) []History {
 		g := generator{Rand: rand.New(rand.NewPCG(seed, uint64(len(all))))}
 		g.drawTraits(postgres && len(all)%4 == 1)
 		g.config = g.First()
-		for range 2 + g.IntN(3) {
+		for range 2 + g.IntN(2) {
+			g.drawRound()
+		}
+		if g.last == Revert { // the interesting part is the second try
 			g.drawRound()
 		}
 		all = append(all, g.History)
@@ -27,8 +30,9 @@ type generator struct {
 	*rand.Rand
 	History
 	config Config
-	// last is the newest commit that drawRound has chosen by weight.
-	last Action
+	// last is the main commit of the last round, and hasFailed says that its deploy had a fault or a broken unit.
+	last      Action
+	hasFailed bool
 }
 
 func (g *generator) chance(percent int) bool { return g.IntN(100) < percent }
@@ -53,19 +57,20 @@ func (g *generator) drawRound() {
 	}
 	g.last = g.drawCommit()
 	g.commit(g.last)
-	if g.chance(15) {
-		g.commit(g.drawCommit())
+	// A revert rarely comes alone, so the host seldom gets exactly its old system.
+	if g.chance(20) || (g.last == Revert && g.chance(50)) {
+		g.commitOneOf(Edit, Edit, Edit, Tune, Tune, Upgrade, Upgrade, Move)
 	}
-	breaks := !g.config.Broken && g.last != Revert && g.chance(35)
-	if breaks {
-		g.commit(Break)
+	if g.last != Revert && g.chance(35) {
+		g.commitOneOf(Break)
 	}
 	deploy := g.drawDeploy(Apply, 40)
 	g.Events = append(g.Events, deploy)
+	g.hasFailed = g.config.Broken || deploy.Fault != ""
 
-	// People do more after a deploy that has probably failed.
+	// People do more after a failure.
 	percent := 25
-	if breaks || deploy.Fault != "" {
+	if g.hasFailed {
 		percent = 60
 	}
 	for ; g.chance(percent); percent /= 2 {
@@ -81,10 +86,11 @@ func (g *generator) drawRound() {
 // drawCommit prefers what teams do next: they add the line that a refusal asks for, revert what has failed, and try a reverted move again.
 func (g *generator) drawCommit() Action {
 	weights := map[Action]int{Edit: 1, Tune: 1, Move: 8, Bare: 1, Partial: 4, AddLine: 12, Upgrade: 3, Revert: 2}
-	if g.last == Revert {
-		weights[Move] *= 3
-	} else if g.last == Move && g.hasJustFailed() {
-		weights[Revert] *= 6
+	switch {
+	case g.last == Revert:
+		weights[Move] = 30
+	case g.last == Move && g.hasFailed:
+		weights = map[Action]int{Edit: 3, Tune: 2, Move: 2, Upgrade: 1, Revert: 10}
 	}
 	var urn []Action
 	for _, commit := range commits {
@@ -95,17 +101,11 @@ func (g *generator) drawCommit() Action {
 	return pick(g, urn...)
 }
 
-// hasJustFailed reports whether a fault or a broken unit has come since the newest move.
-func (g *generator) hasJustFailed() bool {
-	for _, e := range slices.Backward(g.Events) {
-		if e.Action == Move {
-			break
-		}
-		if e.Action == Break || e.Fault != "" {
-			return true
-		}
+// commitOneOf draws a commit, and adds it if it is possible.
+func (g *generator) commitOneOf(urn ...Action) {
+	if commit := pick(g, urn...); g.allows(g.config, commit) {
+		g.commit(commit)
 	}
-	return false
 }
 
 func (g *generator) commit(a Action) {
@@ -118,10 +118,10 @@ func (g *generator) drawDeploy(verb Action, faultPercent int) Event {
 	if !g.chance(faultPercent) {
 		return e
 	}
-	e.Fault = pick(g, Kill, Kill, Kill, Suspend, Suspend, Disconnect, Blip, HostReboot, HostReboot)
+	e.Fault = pick(g, Kill, Kill, Kill, Kill, Suspend, Suspend, Disconnect, Blip, HostReboot, HostReboot)
 	e.At = pick(g, Copied, Stopped, Stepped, Stepped, Activated, Activated, Switched)
 	if verb == Apply && e.Fault == Kill {
-		e.Then = pick(g, "", "", Apply, Reboot)
+		e.Then = pick(g, "", "", "", Apply, Reboot)
 	}
 	return e
 }

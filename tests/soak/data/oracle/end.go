@@ -14,7 +14,7 @@ func (o *Oracle) JudgeEnd(e Episode) []Finding {
 	if o.hasArrived(e) || o.isTrulyRefused(e) {
 		return nil
 	}
-	text := fmt.Sprintf("the newest commit is %s, but the host runs %s and boots %s, with %v; exit code %d, %s: %s",
+	text := fmt.Sprintf("the newest commit is %s, but the host runs %s and boots %s, with %v; exit code %d, %s: %.200q",
 		e.Head.Label(), e.Host.Runs, e.Host.Boots, o.inUse(e.Host), run.Exit, run.Verdict, run.Reason)
 	return []Finding{{Stuck, text}}
 }
