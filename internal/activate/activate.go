@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/guard"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
@@ -136,8 +137,6 @@ func NewID(now time.Time) string {
 
 func (r Run) unit() string { return "deploy-ssh-" + r.ID + "-" + string(r.Action) + ".service" }
 
-func (r Run) backUnit() string { return "deploy-ssh-" + r.ID + "-" + back + ".service" }
-
 // goesBack reports whether the host goes back by itself when no login confirms the run.
 func (r Run) goesBack() bool { return r.Action == Test && r.Confirm > 0 && r.Old != "" }
 
@@ -208,7 +207,7 @@ func Supervise(ctx context.Context, conn Conn, r Run, sink Sink) (Outcome, error
 // confirmed.
 func Return(ctx context.Context, conn Conn, r Run, sink Sink) (Outcome, error) {
 	r.Deadline, r.Settle = r.RescueTime()+r.Settle+backPatience, 0
-	return follow(ctx, conn, r, r.backUnit(), sink, func(offset int64, _, _ bool) string { return backScript(r, offset) })
+	return follow(ctx, conn, r, r.guard().Unit(), sink, func(offset int64, _, _ bool) string { return backScript(r, offset) })
 }
 
 // follow runs a script and, after a lost connection, runs it again over a new one. Each script
@@ -306,7 +305,7 @@ func Confirm(ctx context.Context, login FreshLogin, r Run) (Answer, error) {
 		ctx, cancel = context.WithTimeoutCause(ctx, r.Confirm, fmt.Errorf("no new SSH connection succeeded within %v of the activation", r.Confirm))
 		defer cancel()
 	}
-	script := remote.Script{Doing: message.TestLogin, Text: confirmScript(r), Attended: true}
+	script := remote.Script{Doing: message.TestLogin, Text: guard.ConfirmScript(r.ID, r.BootID, r.Lock), Attended: true}
 	var failed error
 	for try := 0; try < 2 || r.goesBack(); try++ {
 		if try > 0 {

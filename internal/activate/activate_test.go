@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/guard"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -348,7 +349,7 @@ func TestAnotherMachineConfirmsNothing(t *testing.T) {
 	waits := stays
 	waits.Old, waits.Confirm = "/nix/store/old", time.Minute
 	for _, r := range []Run{stays, waits} {
-		out, err := exec.Command("sh", "-c", confirmScript(r)).CombinedOutput()
+		out, err := exec.Command("sh", "-c", guard.ConfirmScript(r.ID, r.BootID, r.Lock)).CombinedOutput()
 		if err == nil || !strings.Contains(string(out), "reached another machine") {
 			t.Errorf("confirm %v: %v, %q", r.Confirm, err, out)
 		}

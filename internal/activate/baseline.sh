@@ -1,7 +1,7 @@
 # Notes the host's units before an activation. The first line of the note has the system that ran, and then each system whose
 # activation has begun since. The failed units follow, and then the state of all units.
 #
-# uses: lists.sh probe/users.sh probe/userservices.sh
+# uses: switching/lists.sh probe/users.sh probe/userservices.sh
 # uses: probe/failures.sh probe/jobs.sh probe/online.sh probe/say.sh probe/steady.sh probe/systems.sh probe/notes.sh
 # input: id toplevel test_unit - the deploy, its system, and the unit of this run
 # input: running - what ran when the deployer decided on this run

@@ -1,6 +1,6 @@
 # The run "boot": makes a system the boot default, or deletes generations and their boot entries.
 #
-# uses: generations.sh installer.sh profile.sh stamp.sh switch.sh turn.sh
+# uses: generations.sh installer.sh profile.sh stamp.sh switching/switch.sh switching/turn.sh
 # uses: probe/bootmount.sh probe/clock.sh probe/nix.sh probe/observe.sh probe/restarts.sh probe/say.sh
 # input: dir toplevel - the deploy's folder, and the system
 # input: stays_at - for a run that deletes generations, the current one; 0 for a run that sets the profile

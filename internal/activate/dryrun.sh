@@ -1,6 +1,6 @@
 # The run "dry-activate": logs what an activation would do.
 #
-# uses: switch.sh turn.sh
+# uses: switching/switch.sh switching/turn.sh
 begin_run
 while :; do
     await_turn

@@ -1,6 +1,6 @@
 # Runs the installer of a boot loader.
 #
-# uses: switch.sh
+# uses: switching/switch.sh
 # input: toplevel - the system of the default entry
 # input: installer_of - the system whose boot loader to install, if not that of $toplevel
 

@@ -6,4 +6,4 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
 )
 
-func TestMain(m *testing.M) { scripttest.Main(m, "../guard") }
+func TestMain(m *testing.M) { scripttest.Main(m, "../switching") }

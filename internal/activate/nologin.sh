@@ -1,6 +1,6 @@
 # Prints what the host shows about why new logins fail, over the deploy's own connection. It changes only the deploy's folder.
 #
-# uses: owners.sh wayin.sh
+# uses: loginpath/owners.sh loginpath/picture.sh
 # uses: probe/health.sh util/redact/declared.sh
 # input: dir - the deploy's folder
 # optional: had_peer - our login; see load_network

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/guard"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
@@ -13,22 +14,16 @@ import (
 
 // RescueTime is how long a host may wait in all while it rescues itself: for the switch, for each of two tries to switch back, and
 // before it reboots.
-func (r Run) RescueTime() time.Duration { return 4 * r.stuckAfter() }
-
-func (r Run) stuckAfter() time.Duration { return max(r.Stuck, r.Confirm) }
-
-func reachedScript(r Run, worked bool) string {
-	return Scripts.Program("guard/reached.sh", shell.Vars{"dir": r.dir(), "worked": worked}).String()
-}
+func (r Run) RescueTime() time.Duration { return 4 * r.guard().StuckAfter() }
 
 // ProveReachable makes a new login to a host that may be cut off during a run, so that it doesn't stop that run.
 func ProveReachable(ctx context.Context, login FreshLogin, r Run) error {
-	return login.RunAfterLogin(ctx, remote.Script{Doing: message.TestLogin, Text: reachedScript(r, true)})
+	return login.RunAfterLogin(ctx, remote.Script{Doing: message.TestLogin, Text: guard.ReachedScript(r.ID, true)})
 }
 
 // ReportRefusal tells the host over the open connection that [ProveReachable] has failed.
 func ReportRefusal(ctx context.Context, conn Conn, r Run) error {
-	return conn.Run(ctx, remote.Script{Doing: "reporting the failed test login", Text: reachedScript(r, false), Beside: true, Timeout: 30 * time.Second})
+	return conn.Run(ctx, remote.Script{Doing: "reporting the failed test login", Text: guard.ReachedScript(r.ID, false), Beside: true, Timeout: 30 * time.Second})
 }
 
 // NoLoginScript asks a host why new logins fail after the deploy with this id.

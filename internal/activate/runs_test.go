@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/switchtest"
 )
 
 func runOf(action Action) func(*scripttest.Host, Run) string {
@@ -14,11 +15,9 @@ func runOf(action Action) func(*scripttest.Host, Run) string {
 			"* --set *", `ln -sfn "$4" "$2-9-link"; ln -sfn system-9-link "$2"`,
 			"* --switch-generation *", `ln -sfn "system-$4-link" "$2"`)
 		h.StandIn("df", "echo; echo disk 1 1 99999999")
-		return asUnit(h, string(action), runProgram(r).String())
+		return switchtest.AsUnit(h, string(action), runProgram(r).String())
 	}
 }
-
-const meetsLockOnce = "[ $n != 1 ] || { echo Could not acquire lock; exit 11; }"
 
 func recorded(r *Run) {
 	r.Stamp = "ann"
@@ -41,7 +40,7 @@ func TestTurnsAndRetries(t *testing.T) {
 		{name: "another switch ends", tools: tools{"stat": `case $2 in %D*) echo 1 7 ;; *) original "$@" ;; esac`},
 			before: files{"/run/nixos/switch-to-configuration.lock": "", "/proc/locks": "1: FLOCK ADVISORY WRITE 5000000 00:01:7 0 EOF\n"},
 			at:     map[int]string{4: ": >/proc/locks"}, takes: 4, actions: once, after: files{run + ".locked": absent}},
-		{name: "only the last try's output counts", onSwitch: meetsLockOnce + "; exit 11", status: 11, takes: 2, actions: twice},
+		{name: "only the last try's output counts", onSwitch: switchtest.MeetsLockOnce + "; exit 11", status: 11, takes: 2, actions: twice},
 		{name: "a stale list is moved once", onSwitch: "mkdir -p /run/nixos; echo $n >/run/nixos/reload-list; echo Error: Failed to get unit x; exit 1",
 			status: 1, actions: twice, after: files{ourDir + "reload-list": "1\n"}},
 		{name: "another failure keeps the list", before: files{"/run/nixos/reload-list": "x\n"}, onSwitch: "exit 1", status: 1, actions: once},
@@ -74,7 +73,7 @@ func TestActivation(t *testing.T) {
 			after: files{ourDir + "test.good": "", ourDir + "test.why": "reached " + newSystem + "\n", ourDir + "test.unloaded": absent,
 				rescueNote: absent, historyFile: "test 1 {}\n", origins + "new": "ann\n", origins + "old": "",
 				"/run/deploy-ssh/activated": "d1\n", "/run/deploy-ssh/ahead": "10000\n", profile: "-> system-1-link"}},
-		{name: "a retry adds to the history once", run: recorded, onSwitch: meetsLockOnce, takes: 2, actions: lines{"new test", "new test"},
+		{name: "a retry adds to the history once", run: recorded, onSwitch: switchtest.MeetsLockOnce, takes: 2, actions: lines{"new test", "new test"},
 			after: files{historyFile: "test 1 {}\n"}, contains: files{baselineNote: newNote, "/nix/var/deploy-ssh-version": "\n"}},
 		{name: "a second switch keeps the mark of the first", tools: tools{"id": "echo 1000"}, takes: 12, actions: lines{"new test", "new test"}, after: files{ourDir + "test.began": "-> first"},
 			onSwitch: "activate; [ $n != 1 ] || { ln -sfn first " + ourDir + "test.began; echo warning: user activation for ann failed; exit 4; }"},
@@ -86,11 +85,11 @@ func TestActivation(t *testing.T) {
 			status: 100, actions: once, after: files{baselineNote: longerNote}},
 		{name: "no refusal after a change", prelude: hasBegun, onSwitch: "activate; exit 100",
 			status: 100, actions: lines{"new test", "begin"}, contains: files{baselineNote: newNote}},
-		{name: "it never gets the lock", run: func(r *Run) { r.Attempts = 1 }, prelude: hasBegun, onSwitch: meetsLockOnce, status: 75, actions: once,
+		{name: "it never gets the lock", run: func(r *Run) { r.Attempts = 1 }, prelude: hasBegun, onSwitch: switchtest.MeetsLockOnce, status: 75, actions: once,
 			after: files{baselineNote: absent}},
-		{name: "a lock keeps an earlier note", run: func(r *Run) { r.Attempts = 1 }, prelude: hasBegun, before: files{baselineNote: earlierNote}, onSwitch: meetsLockOnce,
+		{name: "a lock keeps an earlier note", run: func(r *Run) { r.Attempts = 1 }, prelude: hasBegun, before: files{baselineNote: earlierNote}, onSwitch: switchtest.MeetsLockOnce,
 			status: 75, actions: once, after: files{baselineNote: longerNote}},
-		{name: "the try after a lock makes the note again", prelude: hasBegun, onSwitch: meetsLockOnce + "; exit 1", status: 1, takes: 2,
+		{name: "the try after a lock makes the note again", prelude: hasBegun, onSwitch: switchtest.MeetsLockOnce + "; exit 1", status: 1, takes: 2,
 			actions: lines{"new test", "new test", "begin"}, contains: files{baselineNote: newNote}},
 		{name: "the units can't be listed", prelude: hasBegun, systemctl: lines{"--all * list-units", "echo no bus; exit 1"}, status: 77, says: lines{"no bus"}},
 		{name: "the last deploy ended well", run: fresh, before: files{baselineNote: earlierNote}, actions: once,
@@ -151,9 +150,9 @@ func TestBootEntry(t *testing.T) {
 		{name: "even if the profile has the system", onSwitch: installs("hook"), before: with(with(second, lanzaboote), files{profile: "-> system-2-link"}), actions: usual},
 		{name: "an unknown loader may", run: toSecond, before: second, actions: usual},
 		{name: "a container has none", run: toSecond, before: with(second, files{"/run/systemd/container": "lxc"}), actions: lines{"nix-env --switch-generation 2", "new boot"}},
-		{name: "a retry sets the profile once", onSwitch: installs(extlinux) + "\n" + meetsLockOnce, takes: 2, actions: append(usual, "new boot"), contains: files{ourDir + "boot.found": "replaced " + oldSystem}},
+		{name: "a retry sets the profile once", onSwitch: installs(extlinux) + "\n" + switchtest.MeetsLockOnce, takes: 2, actions: append(usual, "new boot"), contains: files{ourDir + "boot.found": "replaced " + oldSystem}},
 		{name: "somebody has switched", before: files{currentSystem: "-> " + thirdSystem}, status: 76, after: with(superseded, files{unmadeEntry: absent})},
-		{name: "somebody sets the profile between tries", onSwitch: meetsLockOnce, at: map[int]string{1: "ln -sfn system-1-link " + profile},
+		{name: "somebody sets the profile between tries", onSwitch: switchtest.MeetsLockOnce, at: map[int]string{1: "ln -sfn system-1-link " + profile},
 			status: 76, takes: 2, actions: usual, after: superseded},
 		{name: "the profile can't be set", before: files{"/nix/var/nix/db/schema": ""}, tools: tools{"nix-env": "echo $NIX_REMOTE disk full; exit 1"}, status: 76, actions: usual[:1],
 			after: files{ourDir + "boot.why": "profile-error local disk full\n"}},
@@ -186,5 +185,16 @@ func TestBootEntry(t *testing.T) {
 		{name: "they can't be hidden", run: prunes, before: second, tools: tools{"mv": "exit 1"}, status: 1},
 		{name: "they stay if the profile has moved", run: prunes, before: with(second, files{profile: "-> system-2-link"}), status: 76, after: with(second, superseded)},
 		{name: "or the running system", run: prunes, before: with(second, files{currentSystem: "-> " + newSystem}), status: 76, after: second},
+	})
+}
+
+func TestNotesDescribeTheRollbacksTarget(t *testing.T) {
+	const note, route = ourDir + "before.routing", ourDir + "before.route"
+	runCases(t, func(h *scripttest.Host, r Run) string {
+		r.Confirm = r.Interval
+		return switchtest.AsUnit(h, "test", runProgram(r).String())
+	}, []scriptCase{
+		{name: "it runs", actions: lines{"new test"}, after: files{note: "", route: ""}},
+		{name: "an unconfirmed system runs", before: files{currentSystem: "-> " + thirdSystem}, actions: lines{"new test"}, after: files{note: absent, route: ""}},
 	})
 }

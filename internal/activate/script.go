@@ -10,18 +10,17 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/activate/trial"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/collect"
-	"github.com/deploy-ssh/deploy-ssh/internal/guard"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
-	"github.com/deploy-ssh/deploy-ssh/internal/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/switching"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
 //go:embed *.sh
 var scriptFiles embed.FS
 
-// Scripts has this package's scripts, and those of the guard. README.md says which of them are programs.
-var Scripts = shell.NewLibrary("activate", scriptFiles, probe.Scripts, collect.Scripts, trial.Scripts).With("guard", guard.Files)
+// Scripts has this package's scripts. README.md says which of them are programs.
+var Scripts = shell.NewLibrary("activate", scriptFiles, switching.Scripts, collect.Scripts, trial.Scripts)
 
 // backPatience is how long the way back is followed beyond the wait for a confirmation.
 const backPatience = 10 * time.Minute
@@ -37,7 +36,7 @@ func startScript(r Run, again bool) string {
 	maps.Copy(vars, shell.Vars{
 		"again": again, "boot_id": r.BootID, "limit": wholeSeconds(r.Limit), "accepts": r.Accepts,
 		"needs_root": r.Action != DryActivate && !r.LeavesRoots,
-		"run_script": runProgram(r), "end_script": Scripts.Program("end.sh", nil), "clean_shell": remote.CleanShell,
+		"run_script": runProgram(r), "end_script": switching.EndProgram(), "clean_shell": remote.CleanShell,
 	})
 	if r.Entry {
 		next := r
@@ -46,10 +45,10 @@ func startScript(r Run, again bool) string {
 		vars["early_script"] = runProgram(next)
 	}
 	if r.goesBack() {
-		maps.Copy(vars, guardInputs(r, guardProgram(r)))
+		maps.Copy(vars, r.guard().StartInputs())
 	}
 	if r.goesBack() && r.Keeps != nil && !again {
-		vars["keep_script"] = keepProgram(r, startScript(*r.Keeps, false))
+		vars["keep_script"] = upgradeOf(r, *r.Keeps).KeepProgram()
 	}
 	if r.Settles != "" {
 		vars["settles"] = Run{ID: r.Settles}.dir()
@@ -79,10 +78,6 @@ func followScript(r Run, offset int64) string {
 // backScript follows the way back.
 func backScript(r Run, offset int64) string {
 	return Scripts.Program("follow.sh", sessionInputs(r.wayBack(), back, offset)).String()
-}
-
-func confirmScript(r Run) string {
-	return Scripts.Program("guard/confirm.sh", shell.Vars{"id": r.ID, "boot_id": r.BootID, "lock": r.Lock}).String()
 }
 
 func acceptScript(r Run) string {
@@ -131,7 +126,7 @@ func runInputs(r Run, name string) shell.Vars {
 func sessionInputs(r Run, name string, offset int64) shell.Vars {
 	unit := r.unit()
 	if name == back {
-		unit = r.backUnit()
+		unit = r.guard().Unit()
 	}
 	patience := time.Duration(r.Attempts) * r.Interval
 	if r.goesBack() {

@@ -5,20 +5,14 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/switchtest"
 )
 
 func resultWith(status string) string { return "service-result success\nexit-status " + status + "\n" }
 
-// systemdRun notes the unit's arguments in /run/FILE, and ends it well at once.
-const systemdRun = `for script; do :; done
-did start "${script##*/}"
-echo "$*" >"/run/${script##*/}"
-[ "${script##*/}" != "$REFUSE" ] || { echo no bus; exit 1; }
-printf 'service-result success\nexit-status 0\n' >"${script%.*}.result"`
-
 func starting(again bool) func(*scripttest.Host, Run) string {
 	return func(h *scripttest.Host, r Run) string {
-		h.StandIn("systemd-run", systemdRun)
+		h.StandIn("systemd-run", switchtest.SystemdRun)
 		return startScript(r, again)
 	}
 }

@@ -20,7 +20,7 @@ func TestCheckOfSSHD(t *testing.T) {
 	needsMode := tools{sshd: `[ "$(stat -c %a ` + key + `)" = 600 ] || { echo too open; exit 1; }`}
 	opensKey := "chmod 600 " + key + "; stat -c '%u:%g %f %n' " + key + " >" + ourDir + "before.files; chmod 644 " + key
 	script := func(r Run) string {
-		return Scripts.Program("sshd.sh", runInputs(r, "test")).Call("check_sshd").Call("say_sshd", "test").String()
+		return Scripts.Program("switching/sshd.sh", runInputs(r, "test")).Call("check_sshd").Call("say_sshd", "test").String()
 	}
 	repaired := files{note: newSystem + " too open\n"}
 	stays := files{ourDir + "decided": absent}
@@ -66,7 +66,7 @@ func TestLostHostKey(t *testing.T) {
 	starts := tools{sshd: "[ -s " + key + " ] || echo " + unread + "; echo hostkey " + key}
 	script := func(r Run) string {
 		activation := "cat /etc/ssh/next >" + key
-		return Scripts.Program("sshd.sh", runInputs(r, "test")).String() +
+		return Scripts.Program("switching/sshd.sh", runInputs(r, "test")).String() +
 			"\nfresh=0; is_served_by_sshd() { :; }; note_sshd; " + activation + "; check_sshd; say_sshd test"
 	}
 	runCases(t, only(script), []scriptCase{

@@ -1,6 +1,6 @@
 # Starts a run, follows it to its end, and reports the host.
 #
-# uses: accept.sh cleanup.sh decision.sh launch.sh sshd.sh supervise.sh
+# uses: accept.sh cleanup.sh switching/decision.sh switching/launch.sh switching/sshd.sh supervise.sh
 # uses: probe/clock.sh probe/say.sh
 # input: id dir name unit - the deploy, its folder, the run, and its unit
 # input: run_script limit - the run's program, and the seconds that it may take, or 0

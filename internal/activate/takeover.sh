@@ -1,7 +1,7 @@
 # Stops the activations that deploy-ssh has started on this host, and their jobs, for a rollback. It prints what it has stopped.
 # A run that installs the boot loader and the switch of another tool are left alone.
 #
-# uses: stop.sh
+# uses: switching/stop.sh
 # uses: probe/clock.sh probe/lock.sh probe/switchjobs.sh probe/units.sh
 # optional: hold_id - set if the deploy has locked the host; see deploy/hold.sh
 

@@ -15,7 +15,7 @@ import (
 // those of systemd 257.
 func TestMovedSockets(t *testing.T) {
 	const others = "kobject-uevent 1         Netlink      systemd-udevd-kernel.socket systemd-udevd.service\n"
-	functions := Scripts.Program("units.sh", runInputs(Run{}, "test")).String()
+	functions := Scripts.Program("switching/units.sh", runInputs(Run{}, "test")).String()
 	for _, tt := range []struct {
 		name, before, after string
 		entered             string // when the socket became active

@@ -1,7 +1,7 @@
 # The guard's part for steps and other profiles: it waits while the deployer is heard from, and then decides once whether one of
 # them has cut the host off. Only a guard that give.sh has started has this part.
 #
-# uses: connection.sh activate/decision.sh evidence.sh guardstate.sh needs.sh undo.sh activate/wayin.sh
+# uses: connection.sh switching/decision.sh evidence.sh guardstate.sh needs.sh undo.sh loginpath/picture.sh
 # uses: probe/clock.sh probe/holdfile.sh
 # input: dir - the guard's folder
 # input: silence - for how many seconds neither the deployer nor its last action may give a sign

@@ -1,7 +1,7 @@
 # Runs over a test login, and so proves that logins work. It settles the guard of our switch or restarts, and those of dead deploys,
 # which would roll back later otherwise. It prints how it found the host; see Answer in activate.go.
 #
-# uses: activate/decision.sh probe/deploys.sh probe/holdfile.sh
+# uses: switching/decision.sh probe/deploys.sh probe/holdfile.sh
 # input: lock - the deploy under whose lock we work
 # input: id boot_id - the deploy, and the boot on which it has activated its system
 own=/run/deploy-ssh/$id

@@ -1,7 +1,7 @@
 # switch-to-configuration needs the system bus and logind. Emergency mode stops both, and they can't start while the new system's
 # fstab is in place. These functions get them running from the files of $toplevel. Root's systemctl needs no bus.
 #
-# uses: activate/lists.sh activate/stop.sh
+# uses: switching/lists.sh switching/stop.sh
 # uses: probe/clock.sh probe/health.sh probe/jobs.sh probe/switchjobs.sh
 # input: dir toplevel - the deploy's folder, and the old system
 

@@ -7,7 +7,7 @@
 #   serve    accepts other packets
 #   other    anything else, such as a jump or a ban
 #
-# uses: match.sh activate/wayin.sh
+# uses: match.sh loginpath/picture.sh
 # uses: probe/network.sh
 # input: dir - the deploy's folder
 # optional: had_port - our login; see load_network

@@ -12,7 +12,7 @@
 #   N.carriers        the units that carried our connection before it
 #   N.names           the words by which a command can name those
 #
-# uses: guardstate.sh activate/launch.sh needs.sh activate/wayin.sh
+# uses: guardstate.sh switching/launch.sh needs.sh loginpath/picture.sh
 # uses: probe/clock.sh probe/network.sh probe/say.sh
 # input: dir number - the guard's folder, and the action's place in it, from 1
 # input: action_name undo busy noted words - the action's files

@@ -2,7 +2,7 @@
 # a test login has settled what it guards: a switch, our restarts, or the steps and profiles of actions.sh. Its own steps are at the
 # end of this file.
 #
-# uses: connection.sh activate/decision.sh lastresort.sh network.sh rescue.sh restore.sh revived.sh rollback.sh activate/stop.sh stuck.sh activate/wayin.sh
+# uses: connection.sh switching/decision.sh lastresort.sh network.sh rescue.sh restore.sh revived.sh rollback.sh switching/stop.sh stuck.sh loginpath/picture.sh
 # uses: probe/clock.sh probe/deploys.sh probe/health.sh probe/lock.sh probe/switchjobs.sh
 # uses: probe/systems.sh probe/units.sh
 # input: dir toplevel - the guard's folder, and the OLD system

@@ -2,7 +2,7 @@
 # If nothing suggests that the switch could have locked anybody out, it settles the guard and makes the boot entry. In any doubt it
 # ends, and the guard rolls back.
 #
-# uses: activate/decision.sh filters.sh activate/sshd.sh activate/wayin.sh
+# uses: switching/decision.sh filters.sh switching/sshd.sh loginpath/picture.sh
 # uses: probe/clock.sh probe/deploys.sh probe/failures.sh probe/health.sh probe/notes.sh
 # uses: probe/inputs.sh probe/steady.sh probe/systems.sh
 # input: dir toplevel running - the deploy's folder, its system, and the one that ran before
@@ -33,7 +33,7 @@ login_settings() (
 # login_rules KIND before|after: prints the packet filter's rules that can match our login, and those of NixOS's own chains.
 login_rules() { read_filter "$1" "$2" | cut -f 1-3 && grep '^-A nixos-' "$dir/$2.$1"; }
 
-# way_in_is_unchanged: compares the host with the notes of wayin.sh, because any unit or activation snippet may have changed it.
+# way_in_is_unchanged: compares the host with the notes of picture.sh, because any unit or activation snippet may have changed it.
 way_in_is_unchanged() {
     local kind
     for kind in iptables ip6tables nft; do

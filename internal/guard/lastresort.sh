@@ -1,6 +1,6 @@
 # The last step of a rescue is one reboot, on a host that serves nobody and whose next boot starts the old system unattended.
 #
-# uses: rescue.sh activate/stop.sh
+# uses: rescue.sh switching/stop.sh
 # uses: probe/bootentry.sh probe/health.sh probe/lock.sh probe/network.sh probe/passphrase.sh
 # uses: probe/root.sh probe/specialisations.sh probe/switchjobs.sh probe/systems.sh
 # input: toplevel undone - the old system, and the new one

@@ -6,7 +6,7 @@
 #   run      a running unit, and its invocation
 #   socket   a service that listens, or has a connection of its own to another machine
 #
-# uses: match.sh activate/wayin.sh
+# uses: match.sh loginpath/picture.sh
 # uses: probe/carriers.sh probe/health.sh probe/network.sh
 # input: dir - the guard's folder
 # input: login_user - who must get in

@@ -1,6 +1,6 @@
-# Gives guards an order, and prints the state of each after that. guard.go explains the orders and the states.
+# Gives guards an order, and prints the state of each after that. activate/guard.go explains the orders and the states.
 #
-# uses: activate/decision.sh guardstate.sh activate/stop.sh
+# uses: switching/decision.sh guardstate.sh switching/stop.sh
 # input: order ids
 
 # order_guard DIR
@@ -18,24 +18,4 @@ order_guard() {
     guard_state "$1"
 }
 
-# order_timer DIR: does the same for the timer that 0.14.0 gave to steps. That locks a file while it acts, and ends without its folder.
-order_timer() {
-    case $order in
-    settle) flock -n "$1/lock" rm -rf "$1" ;;
-    stop) rm -rf "$1" ;;
-    esac 2>/dev/null
-    if [ ! -d "$1" ]; then
-        echo over
-    elif flock -n "$1/lock" true && flock -n /run/deploy-ssh/acting true; then
-        echo waiting
-    else
-        echo busy
-    fi
-}
-
-for id in $ids; do
-    case $id in
-    undo.*) order_timer "/run/deploy-ssh-undo.${id#undo.}" ;;
-    *) order_guard "/run/deploy-ssh/$id" ;;
-    esac
-done
+for id in $ids; do order_guard "/run/deploy-ssh/$id"; done

@@ -1,6 +1,6 @@
 # Supervises the guard's tries to switch back, and notes what happens for the deployer.
 #
-# uses: activate/stop.sh stuck.sh
+# uses: switching/stop.sh stuck.sh
 # uses: probe/clock.sh probe/health.sh probe/network.sh probe/say.sh
 # input: id dir toplevel - the deploy, its folder, and the old system
 # input: reading_interval - the seconds between two readings of the host

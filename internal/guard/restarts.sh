@@ -1,7 +1,7 @@
 # Puts restarts that follow a switch, or need none, under the guard. Takes SECONDS and UNITS: if there are units to restart, it
 # starts the guard or joins that of earlier steps, and the time for the test login begins in so many seconds. After its rollback, the status is 76.
 #
-# uses: activate/launch.sh probe/clock.sh
+# uses: switching/launch.sh probe/clock.sh
 # input: dir toplevel - the guard's folder, and the running system
 # input: back_unit back_script old old_shell - see start.sh
 [ -n "$2" ] || [ -e "$dir/restarts" ] || exit 0

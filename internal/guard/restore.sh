@@ -1,7 +1,7 @@
 # Restores the way in after a switch back, if no login comes. The deployer may only have gone offline, so it undoes nothing but
-# differences from what wayin.sh has noted.
+# differences from what picture.sh has noted.
 #
-# uses: filters.sh activate/owners.sh rescue.sh routing.sh activate/wayin.sh
+# uses: filters.sh loginpath/owners.sh rescue.sh routing.sh loginpath/picture.sh
 # uses: probe/clock.sh probe/lock.sh probe/systems.sh
 # input: dir toplevel undone - the deploy's folder, the old system, and the new one
 

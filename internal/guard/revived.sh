@@ -1,7 +1,7 @@
 # Stops the services that were down when we last logged in, on a host that is still cut off after its rollback. The old system starts
 # them too, so it is no way out if a VPN that lacked its key has got one since, and now takes our route.
 #
-# uses: direct.sh match.sh network.sh rescue.sh restore.sh activate/stop.sh stuck.sh activate/wayin.sh
+# uses: direct.sh match.sh network.sh rescue.sh restore.sh switching/stop.sh stuck.sh loginpath/picture.sh
 # uses: probe/health.sh probe/jobs.sh
 # input: dir undone - the deploy's folder, and the new system
 # optional: had_peer - our login; see load_network

@@ -1,6 +1,6 @@
 # One try of the guard to switch to the old system.
 #
-# uses: direct.sh rescue.sh activate/stop.sh activate/switch.sh activate/turn.sh activate/units.sh activate/wayin.sh
+# uses: direct.sh rescue.sh switching/stop.sh switching/switch.sh switching/turn.sh switching/units.sh loginpath/picture.sh
 # uses: probe/health.sh probe/specialisations.sh probe/systems.sh
 # input: id dir - the deploy and its folder
 # input: toplevel undone - the old system, and the new one

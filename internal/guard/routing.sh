@@ -1,6 +1,6 @@
 # Finds the routing rules that were added since the switch began, and divert our login.
 #
-# uses: match.sh activate/wayin.sh
+# uses: match.sh loginpath/picture.sh
 # input: dir - the deploy's folder
 # optional: had_peer - our login; see load_network
 

@@ -1,6 +1,6 @@
 # Functions that tell a switch that is stuck from one that is at work. When in doubt, it is at work.
 #
-# uses: activate/stop.sh
+# uses: switching/stop.sh
 # uses: probe/clock.sh probe/health.sh probe/jobs.sh probe/switchjobs.sh
 # input: dir toplevel - the deploy's folder, and the old system
 # input: stuck_after - after how many idle seconds a switch is stuck on a host that is cut off

@@ -17,7 +17,7 @@ type Guard struct {
 }
 
 // guardLine is "ID KIND STATE". The id goes back into scripts, as part of a path.
-var guardLine = regexp.MustCompile(`^([A-Za-z0-9][A-Za-z0-9.-]{0,63}) (system|actions) (waiting|acting)$`)
+var guardLine = regexp.MustCompile(`^([A-Za-z0-9][A-Za-z0-9-]{0,63}) (system|actions) (waiting|acting)$`)
 
 func parseGuard(h *Host, line string) error {
 	part := guardLine.FindStringSubmatch(line)

@@ -51,7 +51,7 @@ func TestWhatAGuardHasUndone(t *testing.T) {
 }
 
 func TestAGuardsIDLeadsToNoOtherFolder(t *testing.T) {
-	for id, isValid := range map[string]bool{"20270108T120000-ab12": true, "undo.d1": true, "..": false, "a/b": false, "*": false} {
+	for id, isValid := range map[string]bool{"20270108T120000-ab12": true, "..": false, "a/b": false, "*": false} {
 		if h, err := Parse([]byte("guard " + id + " actions waiting\nobserved yes\n")); (err == nil && len(h.Guards) == 1) != isValid {
 			t.Errorf("%s: got %v, %v", id, h.Guards, err)
 		}

@@ -1,7 +1,7 @@
 # Reports the guards that are running on this host, and what the last one has done.
 # uses: say.sh deploys.sh
 
-# say_guards: prints "guard ID KIND STATE" for each that waits or acts. The timer that 0.14.0 gave to steps counts as one.
+# say_guards: prints "guard ID KIND STATE" for each that waits or acts.
 say_guards() {
     local id kind link
     for link in /run/systemd/units/invocation:deploy-ssh-*-back.service; do
@@ -14,10 +14,6 @@ say_guards() {
         '') say guard "$id $kind waiting" ;;
         back) say guard "$id $kind acting" ;;
         esac
-    done
-    for link in /run/systemd/units/invocation:deploy-ssh-*-undo*.service; do
-        id=${link#*:deploy-ssh-} id=${id%-undo*}
-        if [ -L "$link" ] && [ -d "/run/deploy-ssh-undo.$id" ]; then say guard "undo.$id actions waiting"; fi
     done
 }
 

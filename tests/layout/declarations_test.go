@@ -13,7 +13,8 @@ import (
 
 // declaredFolders are those in which every script is checked. Elsewhere a script is checked once it has a header, or another one uses it.
 var declaredFolders = []string{
-	"activate", "guard", "profile", "probe", "secrets/placement", "nodemap/facts", "remote/command", "deploy/action", "deploy/question", "deploy/storefiles",
+	"activate", "guard", "switching", "loginpath",
+	"profile", "probe", "secrets/placement", "nodemap/facts", "remote/command", "deploy/action", "deploy/question", "deploy/storefiles",
 }
 
 // commands are the shell's own commands and the programs that scripts may call by name.
@@ -27,8 +28,8 @@ var commands = strings.Fields(`
 // scripts are script files by their path from the folder internal.
 type scripts map[string]*script
 
-// Each script declares where its variables and functions come from, and its functions keep their working variables to themselves.
-func TestScriptDeclarations(t *testing.T) {
+func allScripts(t *testing.T) scripts {
+	t.Helper()
 	all := scripts{}
 	internal := os.DirFS("../../internal")
 	err := fs.WalkDir(internal, ".", func(name string, _ fs.DirEntry, err error) error {
@@ -44,6 +45,12 @@ func TestScriptDeclarations(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return all
+}
+
+// Each script declares where its variables and functions come from, and its functions keep their working variables to themselves.
+func TestScriptDeclarations(t *testing.T) {
+	all := allScripts(t)
 	checked := scripts{}
 	for name, s := range all {
 		hasHeader := len(s.Uses)+len(s.variables()) > 0

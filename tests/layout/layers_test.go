@@ -32,7 +32,7 @@ func doesIO(imported string) bool {
 	return within(imported, "os") || within(imported, "golang.org/x/sys") || slices.Contains([]string{"net", "net/http", "syscall"}, imported)
 }
 
-// Each folder imports only those below it in the picture, and a pure one only pure ones.
+// Each folder imports only those below it in the picture, and a pure one only pure ones. The same order applies to the files that scripts use.
 func TestLayers(t *testing.T) {
 	order := folders(t)
 	placeOf := func(name string) int {
@@ -61,6 +61,13 @@ func TestLayers(t *testing.T) {
 				t.Errorf("%s imports %s, which is not below it", name, used)
 			case own.isPure && !order[other].isPure:
 				t.Errorf("%s must be pure, but imports %s of the layer %s", name, used, order[other].layer)
+			}
+		}
+	}
+	for name, s := range allScripts(t) {
+		for _, used := range s.Uses {
+			if placeOf("internal/"+used) < placeOf("internal/"+name) {
+				t.Errorf("%s uses %s, which is not below it", name, used)
 			}
 		}
 	}

@@ -14,7 +14,7 @@ import (
 // A host's rescue note has events in words, and some decisions depend on those. Rewording a script must not change them.
 func TestRescuePhrases(t *testing.T) {
 	var scripts string
-	for _, pattern := range []string{"../../internal/activate/*.sh", "../../internal/guard/*.sh", "../../internal/probe/*.sh"} {
+	for _, pattern := range []string{"../../internal/guard/*.sh", "../../internal/probe/*.sh"} {
 		names, _ := filepath.Glob(pattern) // the patterns are valid
 		for _, name := range names {
 			text, err := os.ReadFile(name)

@@ -51,7 +51,7 @@ func (d definition) forbidsRestart() bool {
 	return manual || !d.flag("Service", "X-RestartIfChanged", true) || d.flag("Service", "X-ReloadIfChanged", false)
 }
 
-// movedSockets follows restart_moved_sockets in activate/units.sh.
+// movedSockets follows restart_moved_sockets in switching/units.sh.
 func (p *predictor) movedSockets(out Prediction) (all []Socket) {
 	for _, unit := range lists.Without(lists.Union(out.Ignored), out.Dependents) {
 		was, _ := p.before.load(unit, p.before.fileOf(unit))

@@ -37,12 +37,6 @@ func NewLibrary(folder string, files fs.FS, uses ...*Library) *Library {
 	return l
 }
 
-// With adds the scripts of another folder, which may use all that l has. It returns l.
-func (l *Library) With(folder string, files fs.FS) *Library {
-	l.others[folder] = &Library{folder: folder, files: files, others: l.others}
-	return l
-}
-
 func (l *Library) load(name string) *file {
 	owner := l.others[path.Dir(name)]
 	if owner == nil {

@@ -1,4 +1,4 @@
-package activate
+package guard
 
 import (
 	"os"
@@ -14,7 +14,7 @@ import (
 // rescueFunctions returns the rollback timer's functions without its steps.
 func rescueFunctions() string {
 	vars := shell.Vars{"id": "d1", "dir": ourDir, "toplevel": oldSystem, "undone": newSystem, "no_reboot": "", "stuck_after": 120, "reading_interval": 5}
-	return Scripts.Program("guard/network.sh", vars).Then(Scripts.Program("guard/lastresort.sh", vars)).String()
+	return Scripts.Program("network.sh", vars).Then(Scripts.Program("lastresort.sh", vars)).String()
 }
 
 // withRescueFunctions runs a script after the functions of the rollback timer, in an empty tree. The script replaces those

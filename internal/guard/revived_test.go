@@ -1,4 +1,4 @@
-package activate
+package guard
 
 import (
 	"testing"
@@ -18,8 +18,8 @@ func TestRevivedServicesAreStopped(t *testing.T) {
 	usual := append(wanted, "stop *", "rm "+running+"$3; echo dev eth0 >/run/route")
 	sameRoute := files{"/run/route": "dev eth0\n"}
 	prepare := wholeTimer(t)
-	runCases(t, func(h *scripttest.Host, r Run) string {
-		timer := prepare(h, r)
+	runCases(t, func(h *scripttest.Host, g Guard) string {
+		timer := prepare(h, g)
 		h.Put(files{
 			ourDir + "network": "had_peer=198.51.100.7 had_uplinks=eth0:physical:static", ourDir + "before.route": "dev eth0\n", ourDir + "before.files": "",
 			ourDir + "services": running + "web.service\n", running + "web.service": "-> a", running + "vpn.service": "-> b",

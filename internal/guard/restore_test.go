@@ -1,4 +1,4 @@
-package activate
+package guard
 
 import (
 	"cmp"
@@ -23,7 +23,7 @@ type restoreCase struct {
 func runRestoreCases(t *testing.T, standIns tools, call string, cases []restoreCase) {
 	t.Parallel()
 	vars := shell.Vars{"id": "d1", "dir": ourDir, "toplevel": oldSystem, "undone": newSystem, "stuck_after": 120, "reading_interval": 5}
-	functions := Scripts.Program("guard/restore.sh", vars).String()
+	functions := Scripts.Program("restore.sh", vars).String()
 	asLines := func(text string) string { return strings.TrimPrefix(strings.ReplaceAll(text, "; ", "\n")+"\n", "\n") }
 	for _, c := range cases {
 		scripttest.Each(t, c.name, func(t *testing.T, h *scripttest.Host) {
@@ -172,16 +172,5 @@ func TestWhenTheWayInIsRestored(t *testing.T) {
 		{name: "one works", after: dropsSSH, change: meanwhile("ln -s yes " + ourDir + "reached"), want: "deploy-ssh: it kept some changes to its packet filter; 1001"},
 		{name: "somebody switches", after: dropsSSH, change: meanwhile("ln -sfn /srv /run/current-system"), want: "1003"},
 		{name: "nothing was noted", after: dropsSSH, change: "rm " + ourDir + "before.*", want: "1000"},
-	})
-}
-
-func TestNotesDescribeTheRollbacksTarget(t *testing.T) {
-	const note, route = ourDir + "before.routing", ourDir + "before.route"
-	runCases(t, func(h *scripttest.Host, r Run) string {
-		r.Confirm = r.Interval
-		return asUnit(h, "test", runProgram(r).String())
-	}, []scriptCase{
-		{name: "it runs", actions: lines{"new test"}, after: files{note: "", route: ""}},
-		{name: "an unconfirmed system runs", before: files{currentSystem: "-> " + thirdSystem}, actions: lines{"new test"}, after: files{note: absent, route: ""}},
 	})
 }

@@ -1,4 +1,4 @@
-package activate
+package guard
 
 import (
 	"testing"
@@ -10,15 +10,14 @@ import (
 )
 
 func TestKeepScriptsAreClean(t *testing.T) {
-	r := Run{ID: "d1", Action: Test}
-	tooltest.CheckScript(t, "keep", keepProgram(r, "").String())
-	tooltest.CheckScript(t, "leave", Scripts.Program("guard/leave.sh", shell.Vars{"dir": r.dir(), "keep_script": "x"}).String())
+	tooltest.CheckScript(t, "keep", Upgrade{ID: "d1"}.KeepProgram().String())
+	tooltest.CheckScript(t, "leave", Scripts.Program("leave.sh", shell.Vars{"dir": ourDir, "keep_script": "x"}).String())
 }
 
 func TestLeavingAnUpgradeToTheGuard(t *testing.T) {
-	script := func(r Run) string { return leaveScript(r, Run{ID: "d2", Action: Boot}) }
+	script := func(g Guard) string { return Upgrade{ID: g.ID, EntryScript: "the boot entry"}.LeaveScript() }
 	runCases(t, only(script), []scriptCase{
-		{name: "it is told", after: files{ourDir + "left": "-> yes"}, contains: files{ourDir + "keep.sh": "deploy-ssh-d2-boot.service"}},
+		{name: "it is told", after: files{ourDir + "left": "-> yes"}, contains: files{ourDir + "keep.sh": "the boot entry"}},
 		{name: "another deploy has the host", prelude: ousted, status: 75, after: files{ourDir + "keep.sh": absent}},
 	})
 }
@@ -32,7 +31,7 @@ func TestWhenTheGuardKeepsAnUpgrade(t *testing.T) {
 	activating := with(offered, files{ourDir + "test.result": absent, "/run/systemd/units/invocation:deploy-ssh-d1-test.service": "-> x"})
 	runCases(t, wholeTimer(t), []scriptCase{
 		{name: "the deployer is killed", before: offered, tools: connection, at: map[int]string{2: hangsUp}, actions: lines{"keep"}, takes: 2},
-		{name: "during the activation", run: func(r *Run) { r.Stuck = time.Minute }, before: activating, tools: connection,
+		{name: "during the activation", run: func(g *Guard) { g.Stuck = time.Minute }, before: activating, tools: connection,
 			at: map[int]string{2: hangsUp, 5: ": >" + ourDir + "test.result"}, actions: lines{"keep"}, takes: 5},
 		{name: "it leaves a connection that the host can't see", before: with(offered, files{ourDir + "network": "", ourDir + "left": "-> yes"}), actions: lines{"keep"}, takes: 1},
 		{name: "it is suspended", before: offered, tools: connection, actions: switchesBack, takes: 5},
@@ -46,9 +45,9 @@ func TestWhenTheGuardKeepsAnUpgrade(t *testing.T) {
 func TestKeepingACancelledUpgrade(t *testing.T) {
 	const keys, newUnits = "/home/ann/.ssh/authorized_keys", newSystem + unitFiles
 	// A case's change is what the switch does to the host, after the notes have been taken.
-	script := func(change string) func(*scripttest.Host, Run) string {
-		return func(h *scripttest.Host, r Run) string {
-			r.User, r.Settle = "ann", 3*time.Second
+	script := func(change string) func(*scripttest.Host, Guard) string {
+		return func(h *scripttest.Host, g Guard) string {
+			upgrade := Upgrade{ID: g.ID, Old: g.Old, New: g.New, User: g.User, Settle: 3 * time.Second, EntryScript: "did entry"}
 			h.Put(files{
 				currentSystem: "-> " + newSystem, "/sys/class/net/eth0": folder, ourDir + "test.result": "exit-status 0\n", ourDir + "test.log": "",
 				ourDir + "network": "had_peer=198.51.100.7 login_address=192.0.2.1\n", baselineNote: "old new\nearlier.service\n",
@@ -60,9 +59,9 @@ func TestKeepingACancelledUpgrade(t *testing.T) {
 			}
 			h.StandIn("ip", `case $* in *route\ get*) echo "peer dev $(cat /run/link)" ;; esac`)
 			h.StandIn("iptables-save", "echo '*filter'; cat /run/rules")
-			notes := Scripts.Program("wayin.sh", shell.Vars{"dir": r.dir()}).String()
+			notes := Scripts.Program("loginpath/picture.sh", shell.Vars{"dir": ourDir}).String()
 			began := "\n(note_way_in ann " + newSystem + ")\n"
-			return notes + began + change + "\n" + keepProgram(r, "did entry").String()
+			return notes + began + change + "\n" + upgrade.KeepProgram().String()
 		}
 	}
 	failed := func(unit string) lines {

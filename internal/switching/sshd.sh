@@ -1,7 +1,7 @@
 # Keeps an activation from leaving sshd unable to start. Its next restart would lose the host, long after the rollback timer has ended.
 # host.SSHD describes the facts in $dir/sshd.
 #
-# uses: owners.sh
+# uses: loginpath/owners.sh
 # uses: probe/say.sh probe/sshd.sh
 # input: dir toplevel running - the deploy's folder, its system, and the one that ran before
 # input: fresh rollback - 1 if the last deploy had ended well, and 1 in a rollback

@@ -1,4 +1,4 @@
-package activate
+package guard
 
 import (
 	"strings"
@@ -8,13 +8,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/switchtest"
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/tooltest"
 )
 
 const (
-	unitLink  = "/run/systemd/units/invocation:"
 	guardLink = unitLink + "deploy-ssh-d1-back.service"
-	holdFile  = "/nix/var/deploy-ssh-hold"
 	annsKeys  = "/home/ann/.ssh/authorized_keys"
 
 	// These are prefixes of a step's effect, or of a case's prelude.
@@ -78,11 +77,11 @@ var servicesOfActions = lines{
 }
 
 // guardedDeploy gives the guard some steps, each before its effect, and then runs the guard.
-func guardedDeploy(g ActionGuard, steps []guardedStep) string {
-	g.ID, g.Deploy, g.User, g.Confirm, g.Toplevel = "d1", "d1", "ann", 30*time.Second, oldSystem
+func guardedDeploy(g OfActions, steps []guardedStep) string {
+	g.ID, g.Deploy, g.User, g.Confirm, g.New = "d1", "d1", "ann", 30*time.Second, oldSystem
 	var text strings.Builder
 	for i, step := range steps {
-		text.WriteString("(\n" + g.giveScript(i+1, step.Undoable) + ") >/dev/null\n" + step.effect + "\n")
+		text.WriteString("(\n" + g.GiveScript(i+1, step.Undoable) + ") >/dev/null\n" + step.effect + "\n")
 	}
 	return text.String() + "hold_id=d1\n" + longNaps + g.program().String()
 }
@@ -95,12 +94,12 @@ func TestTheGuardUndoesOnlyOnEvidence(t *testing.T) {
 	notBegun := runs("vpn", "frp down", "")
 	notBegun.Noted = "d1 before vpn"
 	loginComes := "ln -sfn yes " + ourDir + "reached"
-	passes := "\n(\n" + orderScript(Pass, lines{"d1"}) + ")"
+	passes := "\n(\n" + OrderScript("pass", "d1") + ")"
 	stillDown := lines{"restart *", ":"}
 	for name, c := range map[string]struct {
 		way   string
 		steps []guardedStep
-		guard ActionGuard
+		guard OfActions
 		at    map[int]string
 		// systemctl has answers that come first, and actions are the undos and restarts.
 		systemctl, actions lines
@@ -109,7 +108,7 @@ func TestTheGuardUndoesOnlyOnEvidence(t *testing.T) {
 		isMain bool
 	}{
 		"the deployer goes offline during a migration": {steps: []guardedStep{migrates("ln -sfn second " + unitLink + "app.service")}, isMain: true},
-		"also behind a tunnel, with new secrets":       {way: overTunnel, steps: []guardedStep{migrates("")}, guard: ActionGuard{Run: Run{Restore: restoresSecrets}}},
+		"also behind a tunnel, with new secrets":       {way: overTunnel, steps: []guardedStep{migrates("")}, guard: OfActions{Guard: Guard{Restore: restoresSecrets}}},
 		"and over WireGuard":                           {way: overWireGuard, steps: []guardedStep{migrates("rm " + unitLink + "app.service; sed -i /key2/d /run/peers")}},
 		"its tunnel ends for lack of a peer": {way: overTunnel,
 			steps: []guardedStep{migrates(startsTunnel + "echo 5eb03494b6584870a536b337290809b3 >/run/journal")}},
@@ -122,12 +121,12 @@ printf '%s\n' '-A f2b-sshd -j REJECT' '-A INPUT -s 198.51.100.1/32 -j DROP' '-A 
 		"a login has settled the step":               {steps: []guardedStep{migrates(": >" + annsKeys + passes)}},
 		"a step changes a tunnel's gateway":          {way: overWireGuard, steps: []guardedStep{runs("gw", "", "sed -i s/254/9/ /run/default")}, actions: lines{"undo gw"}, record: "the default route"},
 		"naming a tunnel restores no settled secret": {way: overWireGuard, steps: []guardedStep{runs("show", "wg show", "")},
-			guard: ActionGuard{Run: Run{Restore: restoresSecrets}, SecretsSettled: true}, actions: lines{"undo show"}},
+			guard: OfActions{Guard: Guard{Restore: restoresSecrets}, SecretsSettled: true}, actions: lines{"undo show"}},
 		"a restart shows that a settled file is bad": {way: overTunnel,
 			steps: []guardedStep{{puts("token", "/etc/token").Undoable, passes}, runs("restart", "", startsTunnel).withUndo("")}, actions: append(restarted, then("undo token", restarted...)...)},
 		"a restart spares the other carriers": {way: overWireGuard + "ln -s first " + unitLink + "wg-quick-wg0.service; ln -s first " + unitLink + "systemd-networkd.service\n",
 			steps: []guardedStep{runs("restart", "systemctl restart wg-quick-wg0", "ln -sfn second "+unitLink+"wg-quick-wg0.service").withUndo("")},
-			guard: ActionGuard{Run: Run{Restore: `did restore; : >"$secret_users"`}}, actions: lines{"restore", "reset-failed wg-quick-wg0.service", "restart wg-quick-wg0.service"}},
+			guard: OfActions{Guard: Guard{Restore: `did restore; : >"$secret_users"`}}, actions: lines{"restore", "reset-failed wg-quick-wg0.service", "restart wg-quick-wg0.service"}},
 		"a rule comes later":             {steps: []guardedStep{migrates("")}, at: map[int]string{20: blocksUs}},
 		"a rule is gone again":           {steps: []guardedStep{migrates(blocksUs)}, at: map[int]string{20: "sed -i /DROP/d /run/rules"}},
 		"the deployer has hung up":       {steps: []guardedStep{migrates(blocksUs + hangsUp)}},
@@ -146,21 +145,21 @@ printf '%s\n' '-A f2b-sshd -j REJECT' '-A INPUT -s 198.51.100.1/32 -j DROP' '-A 
 		"it puts the tunnel's settings":  {way: overTunnel, steps: []guardedStep{puts("conf", "/etc/tunnel.conf")}, actions: then("undo conf", restarted...)},
 		"the end of sshd is no hang-up":  {steps: []guardedStep{runs("sshd", "", hangsUp+": >/run/listens").withUndo("did undo sshd; echo ' *:22 ' >/run/listens")}, actions: lines{"undo sshd"}},
 		"nor is a close after a stall":   {steps: []guardedStep{migrates(": >" + annsKeys + "; echo ESTAB backoff:2 >/run/socket")}, at: map[int]string{6: hangsUp}, actions: lines{"undo migrate"}},
-		"a failed login undoes them all": {steps: []guardedStep{migrates(""), runs("keys", "", "(\n"+orderScript(Undo, lines{"d1"})+")")}, actions: lines{"undo keys", "undo migrate"}, record: "a test login failed"},
+		"a failed login undoes them all": {steps: []guardedStep{migrates(""), runs("keys", "", "(\n"+OrderScript("undo", "d1")+")")}, actions: lines{"undo keys", "undo migrate"}, record: "a test login failed"},
 
 		"a step stops the tunnel, after a migration": {way: overTunnel, isMain: true,
 			steps:   []guardedStep{migrates(""), puts("conf", "/etc/app"), runs("stop", "", stopsTunnel+hangsUp+"rm "+unitLink+"app.service")},
-			guard:   ActionGuard{Run: Run{Restore: restoresSecrets}, SecretsSettled: true},
+			guard:   OfActions{Guard: Guard{Restore: restoresSecrets}, SecretsSettled: true},
 			actions: then("undo stop", restarted...), record: "undid step stop\nrestarted tunnel.service\n"},
 		"it restarts the tunnel with a new secret": {way: overTunnel, steps: []guardedStep{runs("restart", "", startsTunnel).withUndo("")},
-			guard:   ActionGuard{Run: Run{Restore: restoresSecrets}},
+			guard:   OfActions{Guard: Guard{Restore: restoresSecrets}},
 			actions: lines{"restore", restarted[0], restarted[1], "reset-failed app.service", "restart app.service"}, record: "undid secrets"},
 		"or with a file of an earlier step": {way: overTunnel, steps: []guardedStep{migrates(""), puts("token", "/etc/token"), runs("restart", "", startsTunnel).withUndo("")},
 			actions: append(restarted, then("undo token", restarted...)...)},
 		"which stays if the deployer gets in": {way: overTunnel, steps: []guardedStep{puts("token", "/etc/token"), runs("restart", "", startsTunnel)},
 			at: map[int]string{48: loginComes}, actions: then("undo restart", restarted...)},
 		"or with a settled secret": {way: overTunnel, steps: []guardedStep{runs("restart", "", startsTunnel).withUndo("")},
-			guard: ActionGuard{Run: Run{Restore: `did restore; : >"$secret_users"`}, SecretsSettled: true}, actions: append(restarted, then("restore", restarted...)...)},
+			guard: OfActions{Guard: Guard{Restore: `did restore; : >"$secret_users"`}, SecretsSettled: true}, actions: append(restarted, then("restore", restarted...)...)},
 		"an earlier command is undone while the tunnel stays down": {way: overTunnel, systemctl: stillDown,
 			steps: []guardedStep{runs("edit", "", ""), runs("restart", "", stopsTunnel).withUndo("")}, actions: append(restarted, then("undo edit", restarted...)...)},
 	} {
@@ -169,17 +168,11 @@ printf '%s\n' '-A f2b-sshd -j REJECT' '-A INPUT -s 198.51.100.1/32 -j DROP' '-A 
 				tooltest.Slow(t)
 			}
 			scripttest.Each(t, "guard", func(t *testing.T, h *scripttest.Host) {
-				scriptCase{systemctl: append(c.systemctl, servicesOfActions...), at: c.at}.install(h)
+				switchtest.Setup{Systemctl: append(c.systemctl, servicesOfActions...), At: c.at}.Install(h)
 				reachableHost(h)
 				c.guard.Old = oldSystem
-				result := h.Run("export SSH_CONNECTION='192.0.2.9 4000 192.0.2.1 22'\n" + c.way + ownEtc.Replace(guardedDeploy(c.guard, c.steps)))
-				var actions lines
-				for _, call := range h.Calls("systemctl", "did") {
-					if !question.MatchString(call) {
-						actions = append(actions, shorten.Replace(call))
-					}
-				}
-				if diff := cmp.Diff(c.actions, actions); diff != "" || result.Status != 0 || shellError.MatchString(result.Stderr) {
+				result := switchtest.Run(h, "export SSH_CONNECTION='192.0.2.9 4000 192.0.2.1 22'\n"+c.way+guardedDeploy(c.guard, c.steps))
+				if diff := cmp.Diff(c.actions, switchtest.Actions(h)); diff != "" || result.Status != 0 || switchtest.HasShellError(result.Stderr) {
 					t.Errorf("actions (-want +got):\n%s\n%+v", diff, result)
 				}
 				if record := h.Read(rescueNote); !strings.Contains(record, c.record) || (record == "") != (c.actions == nil) {
@@ -191,32 +184,31 @@ printf '%s\n' '-A f2b-sshd -j REJECT' '-A INPUT -s 198.51.100.1/32 -j DROP' '-A 
 }
 
 func TestOrdersForGuards(t *testing.T) {
-	const oldTimer = "/run/deploy-ssh-undo.d0"
 	waits := files{guardLink: "-> x", ourDir + "actions/newest": "-> 1"}
 	acts := with(waits, files{ourDir + "decided": "-> back"})
-	for order, cases := range map[Order][]scriptCase{
-		Report: {
+	for order, cases := range map[string][]scriptCase{
+		"report": {
 			{name: "it waits", before: waits, says: lines{"waiting\nover\n"}, after: files{ourDir + "decided": absent}},
 			{name: "a profile is being activated", before: with(waits, files{ourDir + "actions/1.busy": "true"}), says: lines{"busy"}},
 			{name: "a step still runs", before: waits, tools: tools{"flock": "exit 1"}, says: lines{"busy"}},
 			{name: "a reboot has ended it", says: lines{"over\nover\n"}},
 		},
-		Settle: {
-			{name: "both kinds end", before: with(waits, files{oldTimer: folder}), says: lines{"over\nover\n"}, after: files{ourDir + "decided": "-> confirmed", oldTimer: absent}},
-			{name: "unless they act", before: with(acts, files{oldTimer: folder}), tools: tools{"flock": "exit 1"}, says: lines{"acted\nbusy\n"}, after: files{oldTimer: folder}},
+		"settle": {
+			{name: "it ends", before: waits, says: lines{"over\nover\n"}, after: files{ourDir + "decided": "-> confirmed"}},
+			{name: "unless it acts", before: acts, says: lines{"acted\nover\n"}},
 		},
-		Undo: {{name: "it acts at once", before: waits, says: lines{"acted"}, after: files{ourDir + "login-failed": "-> yes"}}},
-		Stop: {{name: "in the middle of an undo", before: with(acts, files{oldTimer: folder}), actions: lines{"kill deploy-ssh-d1-back.service", "stop deploy-ssh-d1-back.service"},
-			after: files{ourDir: absent, oldTimer: absent}}},
+		"undo": {{name: "it acts at once", before: waits, says: lines{"acted"}, after: files{ourDir + "login-failed": "-> yes"}}},
+		"stop": {{name: "in the middle of an undo", before: acts, actions: lines{"kill deploy-ssh-d1-back.service", "stop deploy-ssh-d1-back.service"},
+			after: files{ourDir: absent}}},
 	} {
-		t.Run(string(order), func(t *testing.T) {
-			runCases(t, only(func(Run) string { return orderScript(order, lines{"d1", "undo.d0"}) }), cases)
+		t.Run(order, func(t *testing.T) {
+			runCases(t, only(func(Guard) string { return OrderScript(order, "d1", "d0") }), cases)
 		})
 	}
 }
 
 func TestForgettingUndos(t *testing.T) {
-	runCases(t, only(func(Run) string { return forgetUndosScript("d1") }), []scriptCase{
+	runCases(t, only(func(Guard) string { return ForgetUndosScript("d1") }), []scriptCase{
 		{name: "the record goes", before: files{rescueNote: "run d1 /old\n"}, after: files{rescueNote: absent}},
 		{name: "a later one stays", before: files{rescueNote: "run d2 /old\n"}, after: files{rescueNote: "run d2 /old\n"}},
 	})

@@ -1,4 +1,4 @@
-package activate
+package guard
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/switchtest"
 )
 
 const (
@@ -28,9 +29,9 @@ const (
 )
 
 // afterActivation prepares a host that has activated the new system, and returns its rollback timer, which waits for 4 seconds.
-func afterActivation(h *scripttest.Host, r Run) string {
-	r.Confirm = cmp.Or(r.Confirm, 4*time.Second)
-	r.Restore = "did restore; exit"
+func afterActivation(h *scripttest.Host, g Guard) string {
+	g.Confirm = cmp.Or(g.Confirm, 4*time.Second)
+	g.Restore = "did restore; exit"
 	h.Put(files{
 		currentSystem: "-> " + newSystem, gcRoot + "d1": "-> " + newSystem,
 		ourDir + "test.began": "-> 5000000", ourDir + "test.result": "", ourDir + "services": "",
@@ -38,7 +39,7 @@ func afterActivation(h *scripttest.Host, r Run) string {
 	h.StandIn(oldSystem+"/activate", "rm -f /run/emergency; ln -sfn "+oldSystem+" /run/current-system")
 	h.StandIn("busctl", "")
 	h.StandIn("ss", `[ "$1" != -Hnptx ] || echo 'u_str ESTAB 0 0 * 51 * 50'`)
-	return asUnit(h, back, patientClock+guardProgram(r).String())
+	return switchtest.AsUnit(h, "back", patientClock+g.program().String())
 }
 
 var (
@@ -49,17 +50,17 @@ var (
 )
 
 // wholeTimer is afterActivation with the real sleep that patientClock needs.
-func wholeTimer(t *testing.T) func(*scripttest.Host, Run) string {
+func wholeTimer(t *testing.T) func(*scripttest.Host, Guard) string {
 	sleep, err := exec.LookPath("sleep")
 	if err != nil {
 		t.Fatal(err)
 	}
-	return func(h *scripttest.Host, r Run) string {
+	return func(h *scripttest.Host, g Guard) string {
 		h.Env = lines{"REAL=/run"}
 		if err := os.Symlink(sleep, h.Path("/run/sleep")); err != nil {
 			t.Error(err)
 		}
-		return afterActivation(h, r)
+		return afterActivation(h, g)
 	}
 }
 
@@ -82,13 +83,13 @@ func TestRollbackTimer(t *testing.T) {
 	runCases(t, wholeTimer(t), []scriptCase{
 		{name: "a login comes at the last moment", at: map[int]string{5: confirms}, takes: 5, after: files{gcRoot + "d1": "-> " + newSystem}},
 		{name: "one comes while the timer reads the host", before: activating, systemctl: lines{"*list-jobs", confirms + " 2>/dev/null; :"}, takes: 2},
-		{name: "a young activation is not read", run: func(r *Run) { r.Stuck = time.Minute }, before: activating,
+		{name: "a young activation is not read", run: func(g *Guard) { g.Stuck = time.Minute }, before: activating,
 			systemctl: lines{"*list-jobs", confirms + " 2>/dev/null; :"}, takes: 10},
-		{name: "but it is after 20 s, however long the timeout", run: func(r *Run) { r.Stuck = time.Hour }, before: activating,
+		{name: "but it is after 20 s, however long the timeout", run: func(g *Guard) { g.Stuck = time.Hour }, before: activating,
 			systemctl: lines{"*list-jobs", confirms + " 2>/dev/null; :"}, takes: 20},
 		{name: "none comes", takes: 5, actions: switchesBack, says: lines{"within 4 s"},
 			after: files{currentSystem: "-> " + oldSystem, ourDir + "decided": "-> back", gcRoot + "d1": absent, rescueNote: absent}},
-		{name: "a long time is kept exactly", run: func(r *Run) { r.Confirm = 62 * time.Second }, takes: 63, actions: switchesBack},
+		{name: "a long time is kept exactly", run: func(g *Guard) { g.Confirm = 62 * time.Second }, takes: 63, actions: switchesBack},
 		{name: "the time counts from the activation's end", before: activating, at: map[int]string{3: ": >" + ourDir + "test.result"}, takes: 7, actions: switchesBack},
 		{name: "the activation has vanished", before: files{ourDir + "test.result": absent}, takes: 5, actions: switchesBack},
 		{name: "a session waits for services", before: files{ourDir + "login-due": "-> 1006"}, takes: 10, actions: switchesBack},
@@ -101,13 +102,13 @@ func TestRollbackTimer(t *testing.T) {
 
 		{name: "an idle activation on a reachable host goes on", before: activating, at: map[int]string{8: confirms}, takes: 8,
 			after: files{ourDir + "cut-off": "-> it accepts no new login"}},
-		{name: "one on a host that is cut off is stopped", run: func(r *Run) { r.Stuck = 5 * time.Second }, before: refused, systemctl: hungJob,
+		{name: "one on a host that is cut off is stopped", run: func(g *Guard) { g.Stuck = 5 * time.Second }, before: refused, systemctl: hungJob,
 			takes: 8, actions: lines{stopsRun, "restore", "stop app.service", "old test"}, after: files{ourDir + "cut-off": absent},
 			contains: files{rescueNote: "run d1 " + oldSystem + "\nevent the host was cut off: no login\nstuck the switch had been idle for 5 s"}},
 		{name: "a login starts that count again", before: refused, at: map[int]string{5: "ln -s yes " + ourDir + "reached", 9: confirms}, takes: 9,
 			after: files{ourDir + "cut-off": "-> no login", ourDir + "reached": absent}},
 		{name: "a run that waits for its turn is not stuck", before: with(refused, files{ourDir + "test.began": absent}), at: map[int]string{9: confirms}, takes: 9},
-		{name: "a killed switch has left a job", run: func(r *Run) { r.Confirm = 6 * time.Second }, before: files{"/run/nixos/start-list": "app.service\n"},
+		{name: "a killed switch has left a job", run: func(g *Guard) { g.Confirm = 6 * time.Second }, before: files{"/run/nixos/start-list": "app.service\n"},
 			systemctl: hungJob, takes: 7, actions: lines{"restore", "stop app.service", "old test"}},
 		{name: "other jobs are left alone, and a unit may fail", systemctl: hungJob, onSwitch: "activate; exit 4", status: 4, takes: 5, actions: switchesBack},
 		{name: "a snippet may fail", onSwitch: "activate; exit 2", status: 2, takes: 5, actions: switchesBack},
@@ -140,7 +141,7 @@ func TestSwitchBack(t *testing.T) {
 			after:  files{gcRoot + "copy/last": absent, "/run/nixos/start-list": absent}},
 		{name: "an unfinished step needs the new system", prelude: "set -- switch", before: files{"/nix/var/deploy-ssh/steps": folder}, actions: switchesBack, after: keepsRoot},
 		{name: "so does its specialisation", prelude: "set -- switch", before: files{newSystem + "/specialisation/a": "-> " + oldSystem}, actions: switchesBack, after: keepsRoot},
-		{name: "a retry only switches", prelude: "set -- direct", onSwitch: meetsLockOnce, takes: 1, actions: slices.Concat(activatesDirectly, switchesBack)},
+		{name: "a retry only switches", prelude: "set -- direct", onSwitch: switchtest.MeetsLockOnce, takes: 1, actions: slices.Concat(activatesDirectly, switchesBack)},
 		{name: "a file system check ends first", prelude: "set -- switch", at: map[int]string{10: ": >/run/checked"}, takes: 10, actions: activatesDirectly,
 			systemctl: lines{"-q is-active sysinit.target", "exit 3", "*list-jobs", "[ -e /run/checked ] || echo 7 systemd-fsck@a.service restart running"}},
 		{name: "changed units and mounts", prelude: "set -- direct",
@@ -170,7 +171,7 @@ func TestWhyCutOff(t *testing.T) {
 		return tools{"ss": `if [ "$1" = -Hltn ]; then echo ' *:22 '; else ` + scripttest.Print(states...) + "; fi"}
 	}
 	newFirewall := files{oldSystem + unitFiles + "firewall.service": "x", currentSystem: "-> " + newSystem}
-	runCases(t, only(func(Run) string { return rescueFunctions() + `echo "[$(why_cut_off)]"` }), []scriptCase{
+	runCases(t, only(func(Guard) string { return rescueFunctions() + `echo "[$(why_cut_off)]"` }), []scriptCase{
 		{name: "the firewall loads", systemctl: lines{"*list-jobs", "echo 7 firewall.service reload running"}, says: lines{"not finished loading"}},
 		{name: "a stall under a new firewall", prelude: login, before: newFirewall, tools: connections(" rto:9 backoff:3"), says: lines{"stalled"}},
 		{name: "under the same firewall", prelude: login, tools: connections(" rto:9 backoff:3"), says: lines{"[]"}},
@@ -179,15 +180,9 @@ func TestWhyCutOff(t *testing.T) {
 	})
 }
 
-// processes are a parent, its child, and a process of another unit.
-var processes = files{
-	"/proc/5000001/stat": "5000001 (a b) S 1 0 0 0 0 0 0 0 0 0 1 2 4 8 16\n", "/proc/5000001/io": "wchar: 1048577\nread_bytes: 1\nwrite_bytes: 2\n",
-	"/proc/5000002/stat": "5000002 (c) S 5000001\n", "/proc/5000003/stat": "5000003 (d) S 1\n", "/proc/5000003/cgroup": "0::/db.service\n",
-}
-
 func TestWhoWorksForASwitch(t *testing.T) {
-	runCases(t, only(func(Run) string { return rescueFunctions() + "processes_of 5000001 db.service | sort; helper_units" }), []scriptCase{
-		{name: "processes", before: processes, says: lines{"5000001 1 15 1048579", "5000002 5000001", "5000003 1"}},
+	runCases(t, only(func(Guard) string { return rescueFunctions() + "processes_of 5000001 db.service | sort; helper_units" }), []scriptCase{
+		{name: "processes", before: switchtest.Processes, says: lines{"5000001 1 15 1048579", "5000002 5000001", "5000003 1"}},
 		{name: "helper units", before: files{ourDir + "services": "invocation:run-earlier\n"},
 			systemctl: lines{"* wanted", "echo multi-user.target", "*list-units", scripttest.Print(
 				"run-1 loaded active", "job loaded activating", "run-earlier loaded active", "wanted loaded activating", "daemon loaded active", "deploy-ssh-1 loaded activating")},
@@ -196,33 +191,7 @@ func TestWhoWorksForASwitch(t *testing.T) {
 }
 
 func TestStuckFileSystemJobsGoOn(t *testing.T) {
-	runCases(t, only(func(Run) string { return rescueFunctions() + "stop_jobs" }), []scriptCase{
+	runCases(t, only(func(Guard) string { return rescueFunctions() + "stop_jobs" }), []scriptCase{
 		{name: "mkfs", systemctl: lines{"*list-jobs", "echo 1 app.service stop running; echo 2 systemd-makefs@a.service restart running"}},
-	})
-}
-
-func TestStopSwitches(t *testing.T) {
-	const test = "deploy-ssh-d2-test.service"
-	active := lines{"-P ActiveState *", "echo active"}
-	runCases(t, only(func(Run) string { return takeOverScript(newSystem) }), []scriptCase{
-		{name: "an activation stops, and its timer waits", before: files{theirDir + "test.sh": "", theirDir + "back.sh": "", theirDir + "boot.sh": ""}, systemctl: active,
-			actions: lines{"stop " + test}, says: lines{"run d2"}, after: files{theirDir + "login-due": "-> 1600"}},
-		{name: "a rollback stops", before: files{theirDir + "test.sh": "", theirDir + "test.result": "", theirDir + "back.sh": "", theirDir + "decided": "-> back"},
-			systemctl: active, actions: lines{"stop deploy-ssh-d2-back.service"}},
-		{name: "a deaf unit is killed", before: files{theirDir + "test.sh": ""}, systemctl: append(active, "stop *", "exit 124"),
-			actions: lines{"stop " + test, "-s KILL kill " + test, "stop " + test}},
-		{name: "nothing switches", before: files{theirDir + "test.sh": ""}, systemctl: lines{"*list-jobs", "echo 1 app.service stop running"}},
-		{name: "another tool switches", systemctl: lines{"*list-jobs", "echo 1 app.service stop running"},
-			before: files{"/run/nixos/start-list": "x\n", "/proc/5000000/fd/3": "-> /run/nixos/switch-to-configuration.lock"}},
-		{name: "without the lock", prelude: ousted, status: 75},
-		{name: "a file system is checked", systemctl: lines{"*list-jobs", "echo 1 systemd-fsck@a.service restart running"}, status: 1},
-		{name: "jobs and lists", prelude: `kill() { did kill $(printf '%s\n' "$@" | sort -u); }`,
-			before: with(processes, files{"/run/nixos/start-list": "gone.service\nkept.service\nrescue.target\ngenerated.mount\n",
-				oldSystem + unitFiles + "gone.service": "x", oldSystem + unitFiles + "kept.service": "x", newSystem + unitFiles + "kept.service": "x"}),
-			systemctl: lines{"-P WantedBy*", "echo x", "-P ControlPID * fw.service", "echo 5000001", "-P ControlPID *", "echo 0", "*list-jobs", scripttest.Print(
-				"1 b.service start waiting", "2 local-fs.target start waiting", "3 c.service stop waiting",
-				"4 a.device start running", "5 fw.service reload running", "6 web.service reload running", "7 a.service start running")},
-			actions: lines{"cancel 2", "cancel 1", "cancel 4", "kill -KILL 5000001 5000002", "stop a.service"}, says: lines{"start of a.device, reload of fw.service"},
-			after: files{"/run/nixos/start-list": "generated.mount\nkept.service\n", "/run/nixos/reload-list": "fw.service\nweb.service\n"}},
 	})
 }

@@ -1,17 +1,19 @@
-package activate
+package guard
 
 import (
 	"testing"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
+	"github.com/deploy-ssh/deploy-ssh/tests/helpers/switchtest"
 )
 
 func TestTheTimerOfRestarts(t *testing.T) {
 	const restarts = "set -- 600 'db.service\napp.service'"
-	script := func(h *scripttest.Host, r Run) string {
-		h.StandIn("systemd-run", systemdRun)
-		withTimer(&r)
-		return RestartsScript(r)
+	script := func(h *scripttest.Host, g Guard) string {
+		h.StandIn("systemd-run", switchtest.SystemdRun)
+		g.Confirm = time.Minute
+		return g.RestartsScript()
 	}
 	running := files{"/run/systemd/units/invocation:deploy-ssh-d1-back.service": "-> x", ourDir + "restarts": "db.service\n"}
 	runCases(t, script, []scriptCase{
