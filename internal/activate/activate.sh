@@ -1,6 +1,6 @@
 # The run "test": activates a system, without making it the boot default.
 #
-# uses: baseline.sh rerun.sh stamp.sh switch.sh turn.sh units.sh wayin.sh
+# uses: baseline.sh rerun.sh stamp.sh switching/switch.sh switching/turn.sh switching/units.sh loginpath/picture.sh
 # uses: probe/guests.sh probe/inputs.sh probe/ports.sh probe/say.sh probe/steady.sh probe/systems.sh
 # input: dir toplevel - the deploy's folder, and the system
 # input: inherited - see baseline.sh

@@ -1,6 +1,6 @@
 # Follows a run to its end, waits until the host has come to rest, and reports it.
 #
-# uses: cleanup.sh log.sh sshd.sh probe/journalnews.sh
+# uses: cleanup.sh log.sh switching/sshd.sh probe/journalnews.sh
 # uses: probe/clock.sh probe/lock.sh probe/observe.sh probe/say.sh probe/steady.sh
 # uses: probe/systems.sh probe/units.sh probe/failures.sh probe/started.sh
 # uses: probe/ports.sh probe/stale.sh probe/secondstart.sh probe/guests.sh

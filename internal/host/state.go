@@ -36,7 +36,6 @@ var KeptOnHosts = []Kept{
 	{"/nix/var/nix/profiles/deploy-ssh-removed-*", "links of removed generations, until their boot entries are removed"},
 	{"*/.deploy-ssh/*", "beside the link of each other profile: its last three activations, its history, and a deploy record for each generation"},
 	{"/run/deploy-ssh", "a folder for each run with its scripts, log and result; while steps are guarded, their undos with their input; the lock; notes about an activation or boot entry that has not succeeded; which secrets and files the services name, and what the running ones have read, with digests of their secrets that only root can read"},
-	{"/run/deploy-ssh-undo.*", "the undos of a deploy by 0.14.0 that is still under that release's timer"},
 	{"/run/deploy-ssh-boot-failure", "the activation snippets that failed at boot"},
 	{"/run/deploy-ssh-modules", "the units that `moveData` or `postgresUpgrade` has stopped, until they run again"},
 	{"/run/deploy-ssh-secrets", "the secrets, which maps have declared them, and the old ones until a deploy and its watch succeed"},

@@ -243,7 +243,7 @@ func findSystem(s *report.Status, a verdict.Assessment, differences []verdict.Di
 	}
 }
 
-// foundLocked reports whether an activation has given up waiting for a lock; see activate/turn.sh.
+// foundLocked reports whether an activation has given up waiting for a lock; see switching/turn.sh.
 func foundLocked(run *host.Run) bool {
 	return run != nil && run.Name == host.Activating && run.ExitStatus == "75"
 }
