@@ -235,7 +235,7 @@ func describe(orders []Order, h Host) string {
 		where = "some are in " + strings.Join(folders, " and ")
 	}
 	last := orders[len(orders)-1]
-	return fmt.Sprintf("%d acknowledged orders, such as number %d by %v; %s", len(orders), last.ID, last.Place, where)
+	return fmt.Sprintf("%d of the acknowledged orders, such as number %d by %v; %s", len(orders), last.ID, last.Place, where)
 }
 
 func holdersOf(orders []Order, h Host) []string {
