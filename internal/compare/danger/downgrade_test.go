@@ -56,7 +56,16 @@ func updatesNixpkgs(c *Change) {
 
 func unstarted(services ...string) edit { return func(c *Change) { c.Unstarted = services } }
 
+func images(before, after string) edit {
+	const run = "ExecStart=/bin/podman run -v /var/lib/shop:/data "
+	return service(run+before, run+after)
+}
+
 var downgradeCases = []ruleCase{
+	{"a lower tag before a digest", "downgrade: shop 16.4 on data that version 17.1 may", []edit{images("shop:17.1@sha256:11", "shop:16.4@sha256:22"), shopHasFiles}},
+	{"a lower tag without the digest", "downgrade", []edit{images("shop:17@sha256:11", "shop:16"), shopHasFiles}},
+	{"a lower digest", "", []edit{images("shop:17@sha256:22", "shop:17@sha256:11"), shopHasFiles}},
+	{"a lower digest without a tag", "", []edit{images("shop@sha256:22", "shop@sha256:11"), shopHasFiles}},
 	{"a lower major version", "downgrade: shop.service would start shop 1.7 on data that version 2.3 may have migrated", []edit{olderShop, shopHasFiles}},
 	{"10 is above 9", "downgrade", []edit{revert("shop.service", "shop-10.0", "shop-9.9", shopState), shopHasFiles}},
 	{"a service with another name", "downgrade: web.service would start shop", []edit{revert("web.service", "shop-2.3", "shop-1.7", shopState), shopHasFiles}},

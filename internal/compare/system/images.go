@@ -41,14 +41,15 @@ func (s *Service) imagePrograms() (all []Program) {
 			all = append(all, lists.Map(slices.DeleteFunc(s.rootsIn(line), s.isTool), unversioned)...)
 		}
 	}
-	for _, image := range s.Images {
-		name, version := path.Base(image), "latest"
-		if i := strings.IndexAny(name, ":@"); i > 0 {
-			name, version = name[:i], name[i+1:]
-		}
-		all = append(all, Program{Name: path.Join(path.Dir(image), name), Version: version, Role: Own})
-	}
-	return all
+	return append(all, lists.Map(s.Images, imageProgram)...)
+}
+
+// imageProgram reads NAME:TAG@DIGEST. The tag is the version, and the digest tells two builds of it apart.
+func imageProgram(image string) Program {
+	image, digest, _ := strings.Cut(image, "@")
+	name, tag, _ := strings.Cut(path.Base(image), ":")
+	code := cmp.Or(digest[strings.Index(digest, ":")+1:], "any")
+	return Program{Name: path.Join(path.Dir(image), name), Version: cmp.Or(tag, "latest"), Role: Own, Code: code}
 }
 
 func (s *Service) usesCompose() bool {

@@ -15,7 +15,8 @@ import (
 type Program struct {
 	Name, Version string
 	Role          Role
-	// Code is the store path, if the package is the service's own code. References lists what that refers to.
+	// Code is the store path, if the package is the service's own code, or the digest of an image. References lists what
+	// that path refers to.
 	Code, References string
 }
 
