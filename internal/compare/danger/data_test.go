@@ -79,6 +79,8 @@ var (
 	noData     = replace(fstab, dataLine, "")
 )
 
+var undeclaredRoot = both(replace(fstab, "/dev/disk/by-label/nixos / ext4 defaults 0 1\n", ""))
+
 const persistUnit = unitsFolder + "persist-file.service"
 
 func persistFile(file string) edit {
@@ -117,6 +119,12 @@ var dataCases = []ruleCase{
 	{"moved from under a service", "unmount", []edit{both(unit("app.service", "WorkingDirectory=/data/app")), replace(fstab, " /data ", " /x ")}},
 
 	{"no longer persisted", "unmount", []edit{noLongerPersist("/srv")}},
+	{"no longer persisted, and / is not declared", "unmount", []edit{undeclaredRoot, noLongerPersist("/srv")}},
+	{"unmounted, and / is not declared", "unmount", []edit{undeclaredRoot, noData, folders("/data", "")}},
+	{"no longer persisted on a disk that was mounted by hand", "unmount", []edit{
+		noLongerPersist("/x/a"), add(fstab, "/dev/sdc /x ext4"), mountedAt("/dev/sdc", View{"/", "/x"}), func(c *Change) { c.Host.Mounted = append(c.Host.Mounted, "/x") },
+	}},
+	{"copied first, and / is not declared", "", []edit{undeclaredRoot, persist("/srv"), folders("/srv /data/srv", "")}},
 	{"no longer persisted, and empty", "", []edit{noLongerPersist("/srv"), folders("", "/srv")}},
 	{"its parent persisted instead", "", []edit{noLongerPersist("/srv/a"), persist("/srv"), folders("/srv /data/srv", "")}},
 	{"removed with its service", "", []edit{noLongerPersist("/var/lib/a"), service("StateDirectory=a", "")}},

@@ -66,13 +66,16 @@ func sourceOf(m system.Mount) string {
 // mountedByHand returns where the host shows a place in a file system that only the new system declares. A switch keeps what is
 // mounted at the final point already.
 func (c *Change) mountedByHand(future system.Location) string {
+	views := c.Host.Views[sourceOf(future.Mount)]
 	if _, isDeclared := c.Old.Mounts[future.Point]; !isDeclared && slices.Contains(c.Host.Mounted, future.Point) {
-		return path.Join(future.Point, future.Inside)
+		views = slices.Concat([]View{{Root: path.Join("/", future.Subvolume()), Point: future.Point}}, views)
 	}
 	inside := path.Join("/", future.Subvolume(), future.Inside)
-	for _, view := range c.Host.Views[sourceOf(future.Mount)] {
-		if isWithin(inside, view.Root) {
-			return path.Join(view.Point, strings.TrimPrefix(inside, view.Root))
+	for _, view := range views {
+		place := path.Join(view.Point, strings.TrimPrefix(inside, view.Root))
+		isCovered := !isWithin(view.Point, c.Old.Mounts.Holding(place).Point) // the host would show the files of that mount
+		if isWithin(inside, view.Root) && !isCovered {
+			return place
 		}
 	}
 	return ""
