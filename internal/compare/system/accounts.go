@@ -2,6 +2,9 @@ package system
 
 import (
 	"context"
+	"maps"
+	"path"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
@@ -30,4 +33,36 @@ func (s *System) Accounts(ctx context.Context) string {
 		break
 	}
 	return ""
+}
+
+// BeforeAccounts returns the texts of all that runs before NixOS writes the accounts, with the scripts and settings that they name,
+// such as the manifest of sops-nix's secrets for users.
+func (s *System) BeforeAccounts(ctx context.Context) (string, error) {
+	activation, _, _ := strings.Cut(s.Files[Activate], "-"+AccountsFile)
+	texts := []string{activation}
+	for _, name := range slices.Sorted(maps.Keys(s.Services)) {
+		if service := s.Services[name]; slices.Contains(service.Settings.Words("Before"), "userborn.service") {
+			texts = append(texts, service.Text())
+		}
+	}
+	ownPaths := strings.NewReplacer("$systemConfig", s.Toplevel, "${systemConfig}", s.Toplevel)
+	var seen []string
+	latest := texts
+	for range mostScripts {
+		named := lists.Without(lists.Union(s.filesIn(ownPaths.Replace(strings.Join(latest, "\n")))), seen)
+		// The accounts themselves name the file of each password, but don't write it.
+		named = slices.DeleteFunc(named, func(file string) bool {
+			return strings.HasSuffix(file, "-"+AccountsFile) || file == path.Join(s.Toplevel, Activate)
+		})
+		if len(named) == 0 {
+			break
+		}
+		contents, err := s.Store.Read(ctx, named, files.MostText)
+		if err != nil {
+			return "", err
+		}
+		latest = lists.Map(lists.Filter(contents, isText), func(c files.Content) string { return c.Text })
+		seen, texts = append(seen, named...), append(texts, latest...)
+	}
+	return strings.Join(texts, "\n"), nil
 }

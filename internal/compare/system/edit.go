@@ -38,7 +38,11 @@ func (e edit) successor(from Path) []Move {
 	if to == "" {
 		return e.move(from, e.is.defaultFor(from), true)
 	}
-	return e.move(from, to, e.leavesData(from, to) || e.leavesOwnFolder(from, to))
+	moves := e.move(from, to, e.leavesData(from, to) || e.leavesOwnFolder(from, to))
+	if len(moves) > 0 && !moves[0].Certain && e.mayLeaveOwnFiles(from, to) {
+		moves[0].Claimants = []*Service{e.was}
+	}
+	return moves
 }
 
 // predecessor finds what a new folder for data replaces. A module may name its default folder in another way than any other, as
@@ -69,7 +73,7 @@ func (e edit) leavesOwnFolder(from Path, to string) bool {
 	if own == "" || IsWithin(to, own) || IsWithin(to, Private(own)) || e.was.names(to, Named) {
 		return false
 	}
-	return !e.was.isExporter() && !e.was.isBackup() && !e.was.callsDisposable(from.Path, own)
+	return !e.was.onlyReads() && !e.was.callsDisposable(from.Path, own)
 }
 
 // move returns none if a path is missing or stays, and for what a backup may only read.
@@ -86,9 +90,12 @@ func (e edit) move(from Path, to string, hasData bool) []Move {
 // data nor can take it; see [Losses].
 func (s *Service) leftBy(other *Service) []Path {
 	return slices.DeleteFunc(slices.Clone(s.Data), func(p Path) bool {
-		stays := slices.ContainsFunc(other.Data, func(o Path) bool { return o.Place == p.Place && o.Path == p.Path })
-		return p.Place == "" || p.Expendable || p.Volatile || stays
+		return p.Place == "" || p.Expendable || p.Volatile || other.hasInPlace(p)
 	})
+}
+
+func (s *Service) hasInPlace(p Path) bool {
+	return slices.ContainsFunc(s.Data, func(own Path) bool { return own.Place == p.Place && own.Path == p.Path })
 }
 
 // ownFolderAround returns the folder directly in /var/lib that has a path below it, if it belongs to the service: as its state

@@ -17,13 +17,20 @@ type Move struct {
 	Certain bool
 	// IsCluster is set for the data folder of PostgreSQL.
 	IsCluster bool
+	// Claimants are services of the old system. From also has data if its files belong to the own user of one of them.
+	Claimants []*Service
+}
+
+// IsOwnedBy reports whether a move has data, given the owner of its files.
+func (m Move) IsOwnedBy(user string) bool {
+	return slices.ContainsFunc(m.Claimants, func(s *Service) bool { return s.HasOwnUser(user) })
 }
 
 // IsDatabase reports whether a single file with that name has data.
 func (m Move) IsDatabase() bool { return databaseFile.MatchString(m.From) }
 
 // Moves compares the services of two systems. A folder comes only once, and what moves with it doesn't come at all.
-func Moves(before, after *System) (all []Move) {
+func Moves(before, after *System, lines ...MoveLine) (all []Move) {
 	var found []Move
 	for _, name := range slices.Sorted(maps.Keys(after.Services)) {
 		was, is := before.Services[name], after.Services[name]
@@ -34,11 +41,16 @@ func Moves(before, after *System) (all []Move) {
 			found = append(found, movesOf(was, is)...)
 		}
 	}
+	for _, line := range lines {
+		found = append(found, line.moves(before, after, found)...)
+	}
 	slices.SortStableFunc(found, func(a, b Move) int {
 		return cmp.Or(a.rank()-b.rank(), len(a.From)-len(b.From), len(a.Service.Name)-len(b.Service.Name))
 	})
 	for _, m := range found {
-		if !slices.ContainsFunc(all, m.isPartOf) {
+		if i := slices.IndexFunc(all, m.IsPartOf); i >= 0 {
+			all[i].Claimants = append(all[i].Claimants, m.Claimants...)
+		} else {
 			all = append(all, m)
 		}
 	}
@@ -52,12 +64,14 @@ func (m Move) rank() int {
 		return 0
 	case m.Certain:
 		return 1
+	case len(m.Claimants) > 0:
+		return 2
 	}
-	return 2
+	return 3
 }
 
-// isPartOf reports whether another move already tells about this one.
-func (m Move) isPartOf(other Move) bool {
+// IsPartOf reports whether another move already tells about this one.
+func (m Move) IsPartOf(other Move) bool {
 	isOtherVolume := len(m.Service.Images) > 0 && strings.TrimPrefix(m.From, other.From) != strings.TrimPrefix(m.To, other.To)
 	goesAlong := IsWithin(m.From, other.From) && IsWithin(m.To, other.To) && !isOtherVolume
 	holdsCluster := other.IsCluster && IsWithin(other.From, m.From)

@@ -127,9 +127,9 @@ var moveCases = []struct {
 	{"a second one beside it", "", source{"a": "StateDirectory=a\n" + shop, "{|b}": "StateDirectory=b\n" + shop}},
 }
 
-func (s source) moves(t *testing.T, from, to string) string {
+func (s source) moves(t *testing.T, from, to string, lines ...MoveLine) string {
 	var all []string
-	for _, m := range Moves(s.read(t, from), s.read(t, to)) {
+	for _, m := range Moves(s.read(t, from), s.read(t, to), lines...) {
 		text := m.Service.Name + ": " + m.From + " to " + m.To
 		if !m.Certain {
 			text += "?"
