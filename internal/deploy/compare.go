@@ -15,13 +15,13 @@ import (
 
 // CompareSystems describes the step from one system to another, as a plan does, for a host that doesn't run the first one now.
 // The store has both.
-func CompareSystems(ctx context.Context, p *report.Planned, store system.Store, before, after files.System) error {
+func CompareSystems(ctx context.Context, p *report.Planned, store system.Store, before, after files.System, modules danger.Modules) error {
 	r := system.NewReader(system.Wanted{})
 	if err := r.Read(ctx, store, before.Toplevel, after.Toplevel); err != nil {
 		return err
 	}
 	before.Switch, after.Switch = r.Systems[before.Toplevel].ForSwitch(), r.Systems[after.Toplevel].ForSwitch()
-	p.Dangers = danger.Foresee(r.Systems[before.Toplevel], r.Systems[after.Toplevel])
+	p.Dangers = danger.Foresee(r.Systems[before.Toplevel], r.Systems[after.Toplevel], modules)
 	p.Now.Label, p.WantedLabel, p.Built = before.Label, after.Label, true
 	p.Packages = new(packages.Diff(before.Closure, after.Closure))
 	p.Size = &report.SizeChange{Before: before.Sizes.Sum(before.Closure), After: after.Sizes.Sum(after.Closure)}

@@ -117,6 +117,9 @@ func (w *Worker) loginMethod() danger.Login {
 	login.User, _ = w.Session.Login()
 	login.HasOneKey = plan.Node.SSH.Key != ""
 	login.HasPassword = w.Session.Remote != nil && w.Session.Remote.HasPassword()
+	for stage := range plan.Node.Elevate {
+		login.PasswordsOf = append(login.PasswordsOf, plan.Node.Elevate.Account(stage, login.User))
+	}
 	if id := w.Session.Identity; id != nil {
 		login.ForwardsAgent = id.Effective.ForwardsAgent()
 		list := func(keyword string) []string {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"path"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/storefiles"
 	"github.com/deploy-ssh/deploy-ssh/internal/probe"
@@ -56,7 +57,7 @@ func (w Visit) compareGenerations(ctx context.Context, p *report.Planned, from, 
 		if err != nil {
 			return err
 		}
-		return CompareSystems(ctx, p, store, both[0], both[1])
+		return CompareSystems(ctx, p, store, both[0], both[1], danger.Modules{})
 	})
 	p.Dangers = nil // their advice is for a deploy that is still to come
 	w.Record.Add(record.Failed{Failure: w.Fail(ctx, err)})

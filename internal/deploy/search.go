@@ -139,6 +139,7 @@ func (w *Worker) readChange(ctx context.Context, move job.Move, how search) (*da
 	c := &danger.Change{Node: plan.Node.Name, Nodes: w.tools.Nodes, Rollback: plan.Rollback != nil, Login: w.loginMethod()}
 	c.MayBeOutdated = plan.MayBeOutdated(move.From)
 	c.AfterStep = w.Record.Steps().MayHaveMovedData()
+	w.addPreparations(c)
 	if c.Old, c.New, err = danger.Pair(ctx, systems[move.From], systems[move.To]); err != nil {
 		return nil, err
 	}
@@ -175,6 +176,11 @@ func (w *Worker) askAbout(ctx context.Context, c *danger.Change, move job.Move, 
 	}
 	if c.NeedsOldInitrd() {
 		if c.Old.Initrd, err = readInitrd(ctx, c.Old, onHost, true); err != nil {
+			return found, err
+		}
+	}
+	if c.NeedsEarlyScripts() {
+		if c.EarlyScripts, err = c.New.BeforeAccounts(ctx); err != nil {
 			return found, err
 		}
 	}

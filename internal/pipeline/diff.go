@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/storefiles"
@@ -238,7 +239,9 @@ func (p *Pipeline) unbuilt(n nodemap.Node) (verdict.Verdict, message.Text) {
 
 // comparePayload adds how the system and the profiles differ.
 func (p *Pipeline) comparePayload(ctx context.Context, planned *report.Planned, old, n nodemap.Node) error {
-	if err := p.comparePaths(ctx, planned, planned.Now.Running, planned.Wanted); err != nil {
+	modules := danger.ModulesOf(n)
+	modules.Earlier = danger.ModulesOf(old).Lines()
+	if err := p.comparePaths(ctx, planned, planned.Now.Running, planned.Wanted, modules); err != nil {
 		return err
 	}
 	for _, profile := range n.Profiles {
@@ -248,7 +251,7 @@ func (p *Pipeline) comparePayload(ctx context.Context, planned *report.Planned, 
 				continue
 			}
 			found := report.Planned{Now: &report.PlannedHost{}}
-			if err := p.comparePaths(ctx, &found, old.Profiles[i].Package.String(), one.Wanted); err != nil {
+			if err := p.comparePaths(ctx, &found, old.Profiles[i].Package.String(), one.Wanted, danger.Modules{}); err != nil {
 				return err
 			}
 			one.Why, one.Packages, one.Files = "changes", found.Packages, found.Files
@@ -259,7 +262,7 @@ func (p *Pipeline) comparePayload(ctx context.Context, planned *report.Planned, 
 }
 
 // comparePaths compares two closures in this machine's store, if there are two.
-func (p *Pipeline) comparePaths(ctx context.Context, planned *report.Planned, old, wanted string) error {
+func (p *Pipeline) comparePaths(ctx context.Context, planned *report.Planned, old, wanted string, modules danger.Modules) error {
 	if old == "" || wanted == "" || old == wanted {
 		return nil
 	}
@@ -268,7 +271,7 @@ func (p *Pipeline) comparePaths(ctx context.Context, planned *report.Planned, ol
 	if err := cmp.Or(errBefore, errAfter); err != nil {
 		return err
 	}
-	return deploy.CompareSystems(ctx, planned, storefiles.Here{Dir: path.Dir(wanted), NoDigests: true, Nix: p.Local()}, before, after)
+	return deploy.CompareSystems(ctx, planned, storefiles.Here{Dir: path.Dir(wanted), NoDigests: true, Nix: p.Local()}, before, after, modules)
 }
 
 // pathsPerQuery keeps the arguments of one call of Nix below every system's limit.

@@ -55,6 +55,9 @@ func effectOf(acceptance string) string {
 	if name == "postgresql" && returnSubject.MatchString(subject) {
 		return "PostgreSQL opens the old cluster, which lacks all that was written since the upgrade"
 	}
+	if name == "state-directory" && strings.HasSuffix(subject, ".service") && !strings.HasPrefix(subject, "/") {
+		return "the copy may lack what that service writes"
+	}
 	return cmp.Or(effectsByName[name], effectsByKind[kindOf(name)])
 }
 
@@ -103,7 +106,7 @@ func BroadAcceptances(acceptances []string) (notes []string) {
 // One that drains the host may attach a disk too, but it moves no data.
 func (d Danger) MayBeRemovedBy(step nodemap.Step) bool {
 	switch {
-	case !step.Acts() || step.Get != nil:
+	case !step.Acts() || step.Get != nil || d.CausedByStep:
 		return false
 	case d.Kind == Data:
 		needsAcceptance := slices.Contains([]string{OlderNixpkgs, "downgrade", "database"}, d.Name) // no restore or migration can be seen

@@ -259,9 +259,6 @@ func removesElevation(c *Change) []finding {
 		if is != withoutPassword && (!sameGroups || withoutHashes(c.Old.Files[file]) != withoutHashes(c.New.Files[file])) {
 			return doubt(fmt.Sprintf("whether %s still lets %s become root: its rules have aliases, includes or ids", program, c.Login.User))
 		}
-	case is == withPassword && c.Login.HasPassword && c.New.accounts().locksPassword(c.Login.User) && !c.Old.accounts().locksPassword(c.Login.User):
-		return found(fmt.Sprintf("%s would lose the password that %s asks for: none is declared, and users.mutableUsers is false", c.Login.User, program),
-			"Set the user's hashedPasswordFile.")
 	case is == denied:
 		return found(fmt.Sprintf("%s would no longer let %s become root", program, c.Login.User), advice)
 	case was == withoutPassword && is == withPassword && !c.Login.HasPassword && !c.sudoAsksOurAgent():

@@ -94,7 +94,7 @@ var accountCases = []ruleCase{
 	{"requiretty before, too", "", []edit{both(add(sudoers, "Defaults requiretty"))}},
 	{"sudo seemed to ask before, too", "", []edit{both(sudoAsks), immutable}},
 	{"an unneeded password lost", "", []edit{knowsPassword, immutable}},
-	{"sudo's password declared", "", []edit{knowsPassword, sudoAsks, immutable, annHas(`"hashedPasswordFile":"/run/secret"`)}},
+	{"sudo's password declared", "", []edit{knowsPassword, sudoAsks, immutable, annHas(`"hashedPassword":"$y$x"`)}},
 	{"sudo's password locked", "root-access: ann would lose the password", []edit{knowsPassword, sudoAsks, immutable, annHas(`"hashedPassword":"!"`)}},
 	{"sudo's password comes from PAM", "", []edit{knowsPassword, sudoAsks, both(immutable)}},
 	{"sudo's password comes from LDAP", "", []edit{knowsPassword, sudoAsks, both(undeclared), immutable, func(c *Change) { c.Host.LocalUser = false }}},

@@ -28,33 +28,19 @@ func (c *Change) loses(text string, pair Copy, state CopyState) []finding {
 	if state == unseen {
 		return foundAbout(pair.From, text, "Make sure that the host can list both folders, and try again.")
 	}
+	place := c.preview(pair.To)
+	mayReplaceMore := state.isInTheWay() && c.Host.mayHaveMuchMore(place, pair.From)
 	advice := c.copyByHand(pair, state)
-	if module := c.moveModule(pair); module != "" {
-		offer := "To let the deploy copy the files, "
-		if state == outdated || state == nested || state == partial {
-			offer += "move " + c.preview(pair.To) + " aside, and "
-		}
-		advice = offer + "put this in the node: " + moduleLine(module) + "\nOr copy them yourself. " + advice
+	switch offer := c.offerMove(pair, state); {
+	case mayReplaceMore && state != nested: // by hand, a nested copy only moves up
+		advice = compareFirst(pair.From, place)
+	case !mayReplaceMore && offer != "":
+		advice = offer + "\nOr copy them yourself. " + advice
+	}
+	if state == outdated || (state == partial && mayReplaceMore) {
+		advice = c.Host.bothSides(pair.From, place) + advice
 	}
 	return foundAbout(pair.From, text, advice)
-}
-
-func moduleLine(use string) string { return "`modules = [ (deploy-ssh.lib." + use + ") ];`" }
-
-// moveModule returns the use of moveData that makes a copy; empty if the module can't. A rollback waits for no step.
-func (c *Change) moveModule(pair Copy) string {
-	from, place, units := pair.From, c.preview(pair.To), c.unitsToStop(pair.From)
-	services := lists.Filter(units, func(unit string) bool { return strings.HasSuffix(unit, ".service") }) // it finds the sockets itself
-	knowsServices := len(services) > 0 && !strings.Contains(strings.Join(services, ""), "*")
-	areTwoFolders := isMounted(place) && !isWithin(place, from) && !isWithin(from, place) && !slices.Contains(c.Host.Kinds[from], isFile)
-	if c.Rollback || !knowsServices || !areTwoFolders {
-		return ""
-	}
-	service := strings.Join(lists.Map(services, nixString), " ")
-	if len(services) > 1 {
-		service = "[ " + service + " ]"
-	}
-	return fmt.Sprintf("moveData { service = %s; from = %s; to = %s; }", service, nixString(from), nixString(place))
 }
 
 func (c *Change) copyByHand(pair Copy, state CopyState) string {
@@ -115,10 +101,14 @@ func (c *Change) goneRuntimeFolders(folder string) []string {
 
 // unitsToStop returns those of the host that write to a folder or start what does. It returns none if systemctl can't stop them all.
 func (c *Change) unitsToStop(folder string) (names []string) {
-	for _, s := range c.Old.Users(folder, system.Guessed) {
-		for s.Container != nil {
-			s = s.Container
+	users := c.Old.Users(folder, system.Guessed)
+	for _, m := range c.moves() {
+		if old := c.Old.Services[m.Service.Name]; m.From == folder && old != nil {
+			users = append(users, old)
 		}
+	}
+	for _, s := range slices.Concat(users, c.Old.Keepers(folder, users)) {
+		s = s.HostService()
 		if s.IsUsers {
 			return nil
 		}
@@ -137,20 +127,27 @@ func (c *Change) losesCluster(m system.Move, text string, state CopyState) []fin
 	keepsVersion := old != nil && len(old.Programs) > 0 && slices.EqualFunc(old.Programs, m.Service.Programs, system.Program.Is)
 	from, to := postgresVersion(old, m.From), postgresVersion(m.Service, m.To)
 	const byHand = "migrate the data to an empty %s first, as the NixOS manual describes."
-	switch {
-	case state == unseen || keepsVersion || (from == to && to != 0):
+	if state == unseen || keepsVersion || (from == to && to != 0) {
 		f.advice, f.recipe = c.loses(text, Copy{m.From, m.To}, state)[0].advice, recipes["state-directory"]
+		return []finding{f}
+	}
+	place := c.preview(m.To)
+	switch {
 	case c.Rollback:
 		f.advice = "To keep the data, see docs/data.md#" + recipes["downgrade"] + "."
 	case state == unmounted:
 		f.advice = "Deploy the new file system first, and PostgreSQL's new version afterwards."
 	case to != 0 && to < from:
 		f.advice, f.recipe = "Keep the newer version, or first dump what was written since the upgrade.", recipes["downgrade"]
+	case state == outdated && c.Host.mayHaveMuchMore(place, m.From):
+		f.advice = compareFirst(m.From, place)
 	case from != 0 && to != 0 && old != nil && old.Name == "postgresql":
-		module := moduleLine(fmt.Sprintf("postgresUpgrade { from = %d; to = %d; }", from, to))
-		f.advice = "To let the deploy upgrade the data, put this in the node: " + module + "\nOr " + fmt.Sprintf(byHand, m.To)
+		f.advice = c.offerUpgrade(from, to) + "\nOr " + fmt.Sprintf(byHand, m.To)
 	default:
 		f.advice = "Keep the present services.postgresql.package, dataDir and system.stateVersion, or " + fmt.Sprintf(byHand, m.To)
+	}
+	if state == outdated {
+		f.advice = c.Host.bothSides(m.From, place) + f.advice
 	}
 	return []finding{f}
 }

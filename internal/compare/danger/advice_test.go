@@ -91,7 +91,7 @@ func TestOnlyAcceptancesOfAllDataAreNoted(t *testing.T) {
 
 func TestACommentFitsTheNode(t *testing.T) {
 	c := changed(bothRun("shop.service", "StateDirectory=a", "StateDirectory=b"))
-	d := Foresee(c.Old.System, c.New.System)[0]
+	d := Foresee(c.Old.System, c.New.System, Modules{})[0]
 	command := nodemap.Command{Script: "true"}
 	with := func(steps ...nodemap.Step) nodemap.Node { return nodemap.Node{Before: slices.Clone(steps)} }
 	accepts := func(acceptance string) nodemap.Node {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
@@ -37,6 +38,8 @@ type Danger struct {
 	Spares bool `json:"-"`
 	// StopsRollback is set if a service would lose data. No other danger refuses a rollback, which is for emergencies.
 	StopsRollback bool `json:"-"`
+	// CausedByStep is set if a step in `before` would do the harm, so that the refusal can't wait for the steps.
+	CausedByStep bool `json:"-"`
 }
 
 // Kind is the harm that a [Danger] would do.
@@ -92,6 +95,13 @@ type Change struct {
 	Unstarted []string
 	// AfterStep says that a step has run, which may have converted the data that it has moved.
 	AfterStep bool
+	// Modules are the node's lines for its data.
+	Modules Modules
+	// Steps are those in `before` that may still act in this deploy. Secrets are the files that it writes before the activation.
+	Steps   []nodemap.Step
+	Secrets []string
+	// EarlyScripts is what the new system runs before it writes the accounts, if [Change.NeedsEarlyScripts].
+	EarlyScripts string
 	// BeforeFailure is the last good system if the deploy of the old one has failed, and [Change.NeedsBeforeFailure].
 	BeforeFailure *system.System
 
@@ -104,6 +114,8 @@ type Login struct {
 	// Elevation is the program that makes the user root; empty without one.
 	Elevation   string
 	HasPassword bool
+	// PasswordsOf are the users whose passwords that program, or each of a chain, may ask for.
+	PasswordsOf []string
 	// HasOneKey is set if ssh offers only the node's key.
 	HasOneKey bool
 	// ForwardsAgent is set if that program could ask our SSH agent instead.
@@ -168,6 +180,9 @@ type Host struct {
 	Kinds    map[string][]string
 	// Copies has the answers to [Questions.Copies].
 	Copies map[Copy]CopyFacts
+	// Extents has both folders of each of [Questions.Extents], and Owners the user who has the most files in each of [Questions.Owners].
+	Extents map[string]Extent
+	Owners  map[string]string
 	// Views says where each of [Questions.Sources] is mounted now.
 	Views map[string][]View
 	// SQLite has the SQLite files in each of [Questions.SQLite], and Clusters the data folders of PostgreSQL in each of [Questions.Clusters].
@@ -204,6 +219,10 @@ type Questions struct {
 	// Folders may also be devices, which stand for the top of their file systems.
 	Folders []string
 	Copies  []Copy
+	// Extents are the copies whose files the host counts, on both sides.
+	Extents []Copy
+	// Owners are folders whose files may belong to a service.
+	Owners []string
 	// Sources are the devices and datasets of new mounts.
 	Sources []string
 	// SQLite and Clusters are folders that may have such databases.
@@ -226,8 +245,9 @@ type finding struct {
 	// unsure makes it a note, as when the rule had to give up on something that has changed.
 	unsure bool
 	// atBoot makes a boot danger of a lock-out that only begins then, when no rollback timer runs.
-	atBoot bool
-	spares bool
+	atBoot       bool
+	spares       bool
+	causedByStep bool
 }
 
 type rule struct {
@@ -244,7 +264,7 @@ var rules = []rule{
 	{"login-user", LockOut, removesUser},
 	{"login-key", LockOut, combine(onEveryWay(removesKey), opensRoot)},
 	{"host-key", LockOut, dropsHostKey},
-	{"root-access", LockOut, removesElevation},
+	{"root-access", LockOut, combine(removesElevation, losesPassword)},
 	{"address", LockOut, onEveryWay(removesAddress)},
 	{"route", LockOut, onEveryWay(losesRoute)},
 	{"vpn", LockOut, onEveryWay(removesVPN)},
@@ -261,7 +281,7 @@ var rules = []rule{
 	{"unmount", Data, unmounts},
 	{"other-device", Data, mountsAnotherDevice},
 	{"hidden-files", Data, coversFiles},
-	{"state-directory", Data, combine(movesState, losesPlace, wipesState)},
+	{"state-directory", Data, combine(movesState, losesPlace, wipesState, copiesFolderInUse)},
 	{"postgresql", Data, combine(emptiesPostgreSQL, changesCollations)},
 	{"database", Data, leavesDatabase},
 	{"downgrade", Data, opensNewerData},
@@ -291,17 +311,23 @@ func (c *Change) Differs() bool {
 	return !maps.Equal(c.Old.Units, c.New.Units) && (addsCycle(c) != nil || len(c.unstarted()) > 0)
 }
 
-// Ask gets the host's facts. It asks a second time if the answers lead to more questions, as when they show where a new disk is mounted.
+// mostRounds lets the host say where a new disk is mounted, what the copy there looks like, and how large it is.
+const mostRounds = 3
+
+// Ask gets the host's facts. It asks again if the answers lead to more questions.
 func (c *Change) Ask(facts func(Questions) (Host, error)) (err error) {
 	c.Host = Host{}
-	first := c.Questions()
-	if c.Host, err = facts(first); err != nil {
-		return err
+	q := c.Questions()
+	for range mostRounds {
+		asked := q
+		if c.Host, err = facts(asked); err != nil {
+			return err
+		}
+		if q = c.Questions(); reflect.DeepEqual(asked, q) {
+			break
+		}
 	}
-	if second := c.Questions(); !reflect.DeepEqual(first, second) {
-		c.Host, err = facts(second)
-	}
-	return err
+	return nil
 }
 
 // Questions says what to ask the host.
@@ -309,6 +335,8 @@ func (c *Change) Questions() Questions {
 	q := Questions{KeyFiles: slices.Concat(c.oldKeyFiles(), c.newKeyFiles()), HostKeys: c.hostKeyQuestions(), Folders: c.dataFolders()}
 	q.Copies = slices.DeleteFunc(c.copies(), func(pair Copy) bool { return !isMounted(pair.To) || pair.To == pair.From })
 	q.Paths, q.Clusters, q.SQLite = c.clusterFiles(), c.clusterParents(), c.sqliteFolders()
+	q.Paths = append(q.Paths, c.newPasswordFiles()...)
+	q.Extents, q.Owners = c.flawedCopies(), c.claimedFolders()
 	q.Ports = c.Old.firewall() != c.New.firewall()
 	if c.New.Initrd.isRead() {
 		q.Early = []string{"/"}
@@ -363,6 +391,7 @@ func (c *Change) apply(rules []rule) (dangers, doubts []Danger) {
 func (c *Change) danger(name string, kind Kind, f finding) Danger {
 	d := Danger{Name: name, Kind: kind, Text: f.text, Advice: f.advice, Spares: f.spares, StopsRollback: c.losesData(name, f.subject)}
 	d.Subject = escapeSubject(cmp.Or(f.subject, c.loginSubject(name), c.Node))
+	d.CausedByStep = f.causedByStep
 	if f.atBoot {
 		d.Kind = Boot
 	}
@@ -377,7 +406,7 @@ func (c *Change) losesData(name, subject string) bool {
 	if name != "unmount" && name != "other-device" && name != "hidden-files" {
 		return name == "downgrade" || name == "postgresql" || name == "state-directory" || name == "database"
 	}
-	return c.New.hasServiceData(subject)
+	return c.hasDataAt(c.New, subject)
 }
 
 // loginSubject is the part of our login that the rules of a name are about.

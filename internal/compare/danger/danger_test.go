@@ -1,6 +1,7 @@
 package danger
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net/netip"
@@ -46,7 +47,7 @@ func usual() *Change {
 	}}
 	s.System = &system.System{Units: usualUnits(), Files: map[string]string{}}
 	return &Change{
-		Old: s, New: clone(s), MayBeOutdated: true, Node: "web", Nodes: []string{"web", "db"}, Login: Login{User: "ann", Elevation: "sudo"},
+		Old: s, New: clone(s), MayBeOutdated: true, Node: "web", Nodes: []string{"web", "db"}, Login: Login{User: "ann", Elevation: "sudo", PasswordsOf: []string{"ann"}},
 		Host: Host{
 			Server: "sshd", Local: netip.MustParseAddrPort("192.0.2.10:22"), Peer: netip.MustParseAddrPort("198.51.100.7:50000"), Via: []string{"eth0"},
 			Key: fingerprint(myKey), KeyFiles: map[string][]string{"%h/.ssh/authorized_keys": nil, "/etc/ssh/authorized_keys.d/%u": nil},
@@ -178,6 +179,7 @@ func changed(edits ...edit) *Change {
 		c.New.Initrd = nil
 	}
 	q := c.Questions()
+	keepAsked(c.Host.Owners, q.Owners)
 	keepAsked(c.Host.Paths, q.Paths)
 	keepAsked(c.Host.Modified, q.Paths)
 	keepAsked(c.Host.Types, q.Paths)
@@ -195,11 +197,21 @@ func changed(edits ...edit) *Change {
 		copies[pair] = facts
 	}
 	c.Host.Copies = copies
+	extents := map[string]Extent{}
+	for _, pair := range c.Questions().Extents {
+		for _, folder := range []string{pair.From, pair.To} {
+			extents[folder] = cmp.Or(c.Host.Extents[folder], Extent{Files: 1, Bytes: 9})
+		}
+	}
+	c.Host.Extents = extents
 	keepAsked(c.Host.HostKeys, q.HostKeys)
 	keepAsked(c.Host.KeyFiles, q.KeyFiles)
 	keepAsked(c.Host.Drivers, q.Early)
 	if !q.ZFS {
 		c.Host.Datasets = nil
+	}
+	if !c.NeedsEarlyScripts() {
+		c.EarlyScripts = ""
 	}
 	if !c.NeedsOldInitrd() {
 		c.Old.Initrd = nil
@@ -233,7 +245,7 @@ func check(t *testing.T, cases []ruleCase) {
 
 var allCases = slices.Concat(accountCases, bootCases, contentsCases, dataCases, diskCases, firewallCases, graphCases, hostKeyCases,
 	initrdCases, interfaceCases, keyCases, networkCases, nftablesCases, routeCases, sshdCases, sshdStartCases, downgradeCases, vpnCases, wipedCases,
-	arrivalCases, databaseCases, lossCases, clusterCases)
+	arrivalCases, databaseCases, lossCases, clusterCases, passwordCases, ownerCases)
 
 // However broken a system looks, deploying it again is no danger.
 func TestNoChangeIsNoDanger(t *testing.T) {

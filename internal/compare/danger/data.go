@@ -41,7 +41,12 @@ func coversFiles(c *Change) (all []finding) {
 
 // coversData reports whether both systems have the data of a service at a mount point.
 func (c *Change) coversData(point string) bool {
-	return c.Old.hasServiceData(point) && c.New.hasServiceData(point)
+	return c.hasDataAt(c.Old, point) && c.hasDataAt(c.New, point)
+}
+
+// hasDataAt goes by a system, and by the node's moveData lines.
+func (c *Change) hasDataAt(s System, point string) bool {
+	return s.hasServiceData(point) || c.lineHasDataAt(s, point)
 }
 
 // inUse reports whether the host has data mounted there.
@@ -70,7 +75,7 @@ func unmounts(c *Change) (all []finding) {
 		if stays {
 			continue
 		}
-		if c.New.keepsStateIn(point) || !looksIntended {
+		if c.New.keepsStateIn(point) || c.lineHasDataAt(c.New, point) || !looksIntended {
 			all = append(all, finding{subject: point, text: fmt.Sprintf("%s (%s) is in use, and would no longer be mounted", point, m.old.Device)})
 		} else if unit, file := c.New.leftBehind(point); moves && unit != "" {
 			all = append(all, finding{subject: point, text: fmt.Sprintf("%s would move away from %s, but %s still uses %s", m.old.Device, point, unit, file)})

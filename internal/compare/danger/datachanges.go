@@ -17,7 +17,7 @@ type dataChanges struct {
 func (c *Change) dataChanges() *dataChanges {
 	old, new := c.Old.System, c.New.System
 	if c.compared == nil || c.compared.old != old || c.compared.new != new {
-		c.compared = &dataChanges{old, new, system.Moves(old, new), system.Losses(old, new), system.Departures(old, new)}
+		c.compared = &dataChanges{old, new, system.Moves(old, new, c.Modules.Lines()...), system.Losses(old, new), system.Departures(old, new)}
 	}
 	return c.compared
 }
@@ -29,7 +29,8 @@ func (c *Change) departures() []system.Departure { return c.dataChanges().depart
 // concernsData reports whether a rule about the data of services has something to judge.
 func (c *Change) concernsData() bool {
 	concernsPostgreSQL := len(c.clusters()) > 0 || len(c.newServers()) > 0 || len(changesCollations(c)) > 0
-	return concernsPostgreSQL || len(c.dataFolders()) > 0 || len(c.departures()) > 0 || len(MajorDowngrades(c.Old.System, c.New.System)) > 0
+	concernsFolders := len(c.dataFolders()) > 0 || len(copiesFolderInUse(c)) > 0
+	return concernsPostgreSQL || concernsFolders || len(c.departures()) > 0 || len(MajorDowngrades(c.Old.System, c.New.System)) > 0
 }
 
 // NeedsBeforeFailure reports whether a rule would look at [Change.BeforeFailure].

@@ -140,7 +140,7 @@ func TestForesee(t *testing.T) {
 		c := changed(tt.edits...)
 		onHost, _ := c.Find()
 		var got []string
-		for _, d := range Foresee(c.Old.System, c.New.System) {
+		for _, d := range Foresee(c.Old.System, c.New.System, Modules{}) {
 			got = append(got, d.Acceptance())
 			if d = d.InReview(nodemap.Node{}, nodemap.Node{}); !strings.Contains(d.Advice, `deploy.acceptDangers = [ "`+d.Acceptance()+`" ];`) {
 				t.Errorf("%s: got the advice %q", name, d.Advice)

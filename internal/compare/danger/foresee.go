@@ -13,8 +13,8 @@ import (
 // This file words the dangers for a pull request, where no host is asked.
 
 // Foresee returns the moves and losses of data, the changes of databases and the major downgrades that two systems show without a host.
-func Foresee(before, after *system.System) (all []Danger) {
-	c := Change{Old: System{System: before}, New: System{System: after}}
+func Foresee(before, after *system.System, modules Modules) (all []Danger) {
+	c := Change{Old: System{System: before}, New: System{System: after}, Modules: modules}
 	add := func(name string, findings []finding) {
 		for _, f := range findings {
 			all = append(all, c.danger(name, Data, f))

@@ -16,8 +16,25 @@ func (c *Change) stateMoves() []system.Move {
 }
 
 func movesState(c *Change) (all []finding) {
-	for _, m := range c.stateMoves() {
+	moves := c.stateMoves()
+	owned := lists.Filter(moves, func(m system.Move) bool { return !m.Certain && m.IsOwnedBy(c.Host.Owners[m.From]) })
+	for _, m := range moves {
+		i := slices.IndexFunc(owned, m.IsPartOf)
+		if i >= 0 && owned[i].From != m.From { // the folder around it stands for both
+			continue
+		}
+		m.Certain = m.Certain || i >= 0
 		all = append(all, c.judgeMove(m)...)
+	}
+	return all
+}
+
+// claimedFolders are those that have data if their files belong to a service.
+func (c *Change) claimedFolders() (all []string) {
+	for _, m := range c.stateMoves() {
+		if !m.Certain && len(m.Claimants) > 0 {
+			all = append(all, m.From)
+		}
 	}
 	return all
 }

@@ -1,6 +1,7 @@
 package storefiles
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -52,4 +53,14 @@ func addFile(files map[string]danger.File, folder, line string) bool {
 	name := strings.TrimPrefix(strings.TrimPrefix(fields[4], folder), "/")
 	files[name] = danger.File{Size: size, Modified: time.Unix(0, 0).Add(sinceEpoch)}
 	return true
+}
+
+// addExtent reads "FILES BYTES NEWEST", which may end with "part". It leaves out a line of another form.
+func addExtent(all map[string]danger.Extent, folder, line string) {
+	extent := danger.Extent{IsPart: strings.HasSuffix(line, " part")}
+	var newest int64
+	if _, err := fmt.Sscan(line, &extent.Files, &extent.Bytes, &newest); err == nil {
+		extent.Newest = time.Unix(newest, 0)
+		all[folder] = extent
+	}
 }

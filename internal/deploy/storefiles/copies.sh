@@ -82,3 +82,24 @@ say_copy() {
         lines "$original" | OLD=$1 NEW=$2 awk "$names_in_copy" | find_in 30 '-maxdepth 0 -type f'
     } | sed 's/^/copied /'
 }
+
+# add_up is an awk program. It turns lines "TIME SIZE" into "FILES BYTES NEWEST", and adds "part" after any other line.
+# shellcheck disable=SC2016
+add_up='
+NF == 2 { files++; bytes += $2; if ($1 + 0 > newest) newest = $1 + 0; next }
+{ part = " part" }
+END { if (files || !part) printf "%.0f %.0f %.0f%s\n", files, bytes, int(newest), part }'
+
+# say_extent FOLDER OTHER: counts the files of the first folder for a few seconds.
+say_extent() {
+    exists "$2" || set -- "$1" /dev/null
+    if ! is_missing "$1"; then
+        LC_ALL=C timeout -s KILL 4 find -H "$1" -xdev -samefile "$2" -prune -o -type f -printf '%T@ %s\n' 2>/dev/null || printf '\n\n'
+    fi | awk "$add_up" | each_of extent "$1"
+}
+
+# say_owner FOLDER: names the user who has the most of its first files.
+say_owner() {
+    timeout -s KILL 4 find -H "$1" -xdev -type f -printf '%u\n' 2>/dev/null |
+        awk '++files[$0] > files[owner] { owner = $0 } NR == 2000 { exit } END { print owner }' | each_of owner "$1"
+}

@@ -2,6 +2,7 @@ package storefiles
 
 import (
 	"fmt"
+	"os/user"
 	"strings"
 	"testing"
 
@@ -102,4 +103,29 @@ func TestAFolderWhoseDataIsNamedLikeLogs(t *testing.T) {
 		{"cp -a a/. b", "a", "b", "complete"},
 		{"cp a/logs/2.log b/logs", "a", "b", "lacks logs/1.log"},
 	})
+}
+
+func TestHowMuchFoldersHave(t *testing.T) {
+	const commands = `mkdir -p a/sub a/inner b; echo 1 >a/one; echo 333 >'a/sub/two
+lines'; echo 22 >a/inner/x; ln -s one a/link; ln -s a/sub link; touch -d '2020-01-01 UTC' a/one a/inner/x; touch -d '2020-01-02 UTC' a/sub/*`
+	h, dir := prepared(t, commands, func(dir string) danger.Questions {
+		pair := func(from, to string) danger.Copy { return danger.Copy{From: dir + "/" + from, To: dir + "/" + to} }
+		return danger.Questions{Extents: []danger.Copy{pair("a", "a/inner"), pair("gone", "link"), pair("b", "a/one")}, Owners: []string{dir + "/a", dir + "/b"}}
+	})
+	for name, want := range map[string]string{
+		"a": "2 files, 6 B, last written 2020-01-02 00:00:00 UTC", "a/inner": "1 file, 3 B, last written 2020-01-01 00:00:00 UTC",
+		"link": "1 file, 4 B, last written 2020-01-02 00:00:00 UTC", "a/one": "1 file, 2 B, last written 2020-01-01 00:00:00 UTC",
+		"gone": "no files", "b": "no files",
+	} {
+		if got, isKnown := h.Extents[dir+"/"+name]; !isKnown || got.String() != want {
+			t.Errorf("%s: expected %s, got %s (%v)", name, want, got, isKnown)
+		}
+	}
+	me, err := user.Current()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(h.Owners) != 1 || h.Owners[dir+"/a"] != me.Username {
+		t.Errorf("expected only the folder with files to belong to %s, got %v", me.Username, h.Owners)
+	}
 }

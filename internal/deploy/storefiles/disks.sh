@@ -1,7 +1,7 @@
 # Prints the facts about devices and folders that package danger needs, and then "end". It writes nothing.
 # uses: say.sh copies.sh databases.sh
-# input: paths folders early sources sqlite clusters - one a line; see danger.Questions
-# input: copies - one a line, with a tab between the two folders
+# input: paths folders early sources sqlite clusters owners - one a line; see danger.Questions
+# input: copies extents - one a line, with a tab between the two folders
 # input: search - the text of folders.sh
 # input: zfs - 1 to list the datasets
 
@@ -76,6 +76,11 @@ lines "$folders" | while IFS= read -r folder; do
     case $folder in /dev/*) [ ! -b "$folder" ] || has_files "$folder" | each_of has-files "$folder" ;; esac
 done
 lines "$copies" | while IFS='	' read -r old new; do say_copy "$old" "$new"; done
+lines "$extents" | while IFS='	' read -r old new; do
+    say_extent "$old" "$new"
+    say_extent "$new" "$old"
+done
+lines "$owners" | while IFS= read -r folder; do say_owner "$folder"; done
 lines "$sources" | while IFS= read -r source; do
     timeout -s KILL 5 findmnt -rn -S "$source" -o FSROOT,TARGET | each_of view "$source"
 done

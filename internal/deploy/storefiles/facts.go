@@ -17,13 +17,15 @@ import (
 )
 
 func factsText(user string, q danger.Questions) string {
-	copies := lists.Map(q.Copies, func(c danger.Copy) string { return c.From + "\t" + c.To })
+	pairs := func(copies []danger.Copy) string {
+		return strings.Join(lists.Map(copies, func(c danger.Copy) string { return c.From + "\t" + c.To }), "\n")
+	}
 	vars := shell.Vars{
-		"copies": strings.Join(copies, "\n"), "search": scripts.Program("folders.sh", nil),
+		"copies": pairs(q.Copies), "extents": pairs(q.Extents), "search": scripts.Program("folders.sh", nil),
 		"user": user, "zfs": q.ZFS, "ports": q.Ports, "paths": strings.Join(q.Paths, "\n"), "key_files": strings.Join(q.KeyFiles, "\n"),
 		"host_keys": strings.Join(q.HostKeys, "\n"), "folders": strings.Join(q.Folders, "\n"), "early": strings.Join(q.Early, "\n"),
 		"volatile": strings.Join(q.Volatile, "\n"), "sources": strings.Join(q.Sources, "\n"), "sqlite": strings.Join(q.SQLite, "\n"),
-		"clusters": strings.Join(q.Clusters, "\n"),
+		"clusters": strings.Join(q.Clusters, "\n"), "owners": strings.Join(q.Owners, "\n"),
 	}
 	return scripts.Program("facts.sh", vars).Then(scripts.Program("disks.sh", vars)).String()
 }
@@ -89,10 +91,10 @@ func parseFacts(answer string) (danger.Host, error) {
 		KeyFiles: map[string][]string{}, Paths: map[string]string{}, Datasets: map[string]string{}, Types: map[string]string{},
 		HostKeys: map[string]string{}, HasFiles: map[string]bool{}, Cards: map[string]danger.Card{}, Modified: map[string]time.Time{},
 		Kinds: map[string][]string{}, Copies: parseCopies(answer), Views: map[string][]danger.View{},
-		SQLite: map[string][]string{}, Clusters: map[string][]string{},
+		SQLite: map[string][]string{}, Clusters: map[string][]string{}, Extents: map[string]danger.Extent{}, Owners: map[string]string{},
 		Subvolumes: map[string][]string{}, Drivers: map[string][]string{}, Containers: map[string][]string{},
 	}
-	tables := map[string]map[string]string{"path": h.Paths, "dataset": h.Datasets, "type": h.Types, "host-key": h.HostKeys}
+	tables := map[string]map[string]string{"path": h.Paths, "dataset": h.Datasets, "type": h.Types, "host-key": h.HostKeys, "owner": h.Owners}
 	listTables := map[string]map[string][]string{"subvolume": h.Subvolumes, "driver": h.Drivers, "container": h.Containers, "kind": h.Kinds, "cluster": h.Clusters}
 	plainLists := map[string]*[]string{"via": &h.Via, "group": &h.Groups, "mounted": &h.Mounted, "volatile": &h.Volatile, "tunnel": &h.Tunnels}
 	var keyFile, card string
@@ -147,7 +149,9 @@ func parseFacts(answer string) (danger.Host, error) {
 			h.Views[first] = append(h.Views[first], parseView(second))
 		case "sqlite":
 			h.SQLite[first] = lists.Without(append(h.SQLite[first], second), []string{""})
-		case "path", "dataset", "type", "host-key":
+		case "extent":
+			addExtent(h.Extents, first, second)
+		case "path", "dataset", "type", "host-key", "owner":
 			tables[name][first] = second
 		case "subvolume", "driver", "container", "kind", "cluster":
 			listTables[name][first] = append(listTables[name][first], second)
