@@ -100,7 +100,8 @@ in
       default = false;
       description = ''
         Whether that rule asks for the user's password, so that the key alone doesn't make
-        anybody root. Set the password with `users.users.NAME.hashedPasswordFile`.
+        anybody root. Set the password with `users.users.NAME.hashedPasswordFile`. The host must
+        have that file before NixOS writes the accounts, so a secret of sops-nix needs `neededForUsers`.
       '';
     };
     trusted = mkOption {
