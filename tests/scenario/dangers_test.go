@@ -137,6 +137,9 @@ func TestDangersThatNoTimerUndoes(t *testing.T) {
 	deployer(verdict.ExitFailed, "deploy-ssh rollback .#drains web", "refused", "rollback .*web --to .* --accept-danger state-directory:/var/lib/moved")
 	web(0, "test ! -e /run/drained && test $(readlink /run/state) = /var/lib/moved")
 
+	t.Log("the files of a mount don't stay when it goes, also if the system doesn't declare /")
+	deployer(verdict.ExitFailed, "deploy-ssh plan .#links", `would\s+no\s+longer\s+be\s+mounted`)
+
 	t.Log("a link may replace a folder once its files are at the target")
 	web(0, "mkdir /srv/photos && touch /srv/photos/cat")
 	const link = "deploy-ssh apply .#links --settle-time 0 --accept-danger unmount"
