@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test-all, soak, boots, tofu, fuzz, properties, mutants, test-releases]
+        target: [test-all, soak, soak-data, boots, tofu, fuzz, properties, mutants, test-releases]
         suite: [trixie]
         include:
           # Its systemd and Nix are nearest to those of today's NixOS.
@@ -34,6 +34,11 @@ jobs:
           fetch-depth: 0 # tests/releases builds each release
       # The runner's user owns the checkout and the home directory, but the steps run as root. git refuses such a checkout.
       - run: chown -R root:root "$GITHUB_WORKSPACE" "$HOME"
+      # For the real PostgreSQL.
+      - if: matrix.target == 'soak-data'
+        uses: mamba-org/setup-micromamba@f457c30a868e4760d3a6fcea5f25dc655b8edf39 # v3.2.1
+        with:
+          init-shell: none
       - run: make deps
       - run: make ${{ matrix.target }}
         env:
