@@ -2,13 +2,11 @@ package guard
 
 import (
 	"maps"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/switching"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -18,7 +16,7 @@ type Undoable struct {
 	Name string
 	// Undo is a program for sh, which reads Input from descriptor 3. It is empty if the action has no undo.
 	Undo, Input string
-	// Command is the text of what the action runs, or the path that it writes. It may name a carrier of our connection.
+	// Command is the shell script that the action runs, or the path that it writes. It may touch a carrier of our connection.
 	Command string
 	// Noted is the line that the host notes when a step begins.
 	Noted string
@@ -39,21 +37,6 @@ const (
 	// Restarts are ours, when they follow steps that aren't settled. [Guard.RestartsScript] gives the guard their undo.
 	Restarts UndoableKind = "restarts"
 )
-
-// commandWord matches what may be the name of a program, a unit or a file.
-var commandWord = regexp.MustCompile(`[\w@%+./-]+`)
-
-// words are those of the command. A program's path counts by its name too.
-func (u Undoable) words() []string {
-	var all []string
-	for _, word := range commandWord.FindAllString(u.Command, -1) {
-		all = append(all, word)
-		if _, program, isProgram := strings.Cut(word, "bin/"); isProgram && program != "" {
-			all = append(all, program)
-		}
-	}
-	return lists.Distinct(all)
-}
 
 // OfActions is a guard that begins with steps or profiles. Both its systems are the one that the host runs.
 type OfActions struct {
@@ -81,7 +64,7 @@ func (g OfActions) GiveScript(number int, u Undoable) string {
 	vars := shell.Vars{
 		"dir": folderOf(g.ID), "number": number, "login_user": g.User, "end_script": switching.EndProgram(),
 		"action_name": string(u.Kind) + " " + u.Name, "undo": u.Undo, "size": len(u.Input), "busy": u.Busy, "noted": u.Noted,
-		"words": strings.Join(u.words(), "\n"),
+		"uses": strings.Join(u.uses(), "\n"),
 	}
 	if number == 1 {
 		maps.Copy(vars, g.inputsToStart(g.program()))

@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -14,19 +15,24 @@ import (
 
 const (
 	guardLink = unitLink + "deploy-ssh-d1-back.service"
-	annsKeys  = "/home/ann/.ssh/authorized_keys"
 
-	// These are prefixes of a step's effect, or of a case's prelude.
-	overTunnel    = "SSH_CONNECTION='127.0.0.1 4000 127.0.0.1 22'; echo lo >/run/link\n"
-	overWireGuard = "echo wg0 >/run/link\n"
-	stopsTunnel   = "rm " + unitLink + "tunnel.service\n"
-	startsTunnel  = "ln -sfn second " + unitLink + "tunnel.service\n"
-	blocksUs      = "echo '-A INPUT -j DROP' >>/run/rules\n"
-	hangsUp       = ": >/run/socket\n"
+	// These are parts of a step's effect.
+	stopsTunnel  = "rm " + unitLink + "tunnel.service\n"
+	startsTunnel = "ln -sfn second " + unitLink + "tunnel.service\n"
+	startsVPN    = "ln -sfn second " + unitLink + "vpn.service\n"
+	hangsUp      = ": >/run/socket\n"
+	// These are what a deployer does later. answers is only TCP's acknowledgement of a step's output.
+	answers    = "echo ESTAB bytes_acked:9 bytes_received:7 >/run/socket\n"
+	renewsLock = "echo d1 boot 1057 0 who >" + holdFile + "\n"
 
 	// A guard waits in naps of two seconds, which these tests lengthen to save processes.
 	longNaps = `timeout() { if [ "${5:-}" = nap ]; then sleep 6; else shift; "$@"; fi; }; sleep() { command sleep 6; }` + "\n"
 )
+
+// worksFor lets a step go on for so many seconds after its effect.
+func worksFor(seconds int) string {
+	return fmt.Sprintf("\nflock() { clock; [ $now -ge %d ]; }\n", scripttest.Uptime+seconds)
+}
 
 // guardedStep is a step with what it does to the host.
 type guardedStep struct {
@@ -47,32 +53,11 @@ func (s guardedStep) withUndo(undo string) guardedStep {
 	return s
 }
 
-// reachableHost has sshd, a firewall, a WireGuard link, a reverse tunnel and an application. Its connection stalls when a case says so.
-func reachableHost(h *scripttest.Host) {
-	h.Put(files{
-		holdFile: "d1 boot 1045 0 who\n", "/run/link": "eth0\n", "/run/default": "default via 192.0.2.254 dev eth0 metric 1\n",
-		"/run/socket": "ESTAB 0 0\n bytes_received:7 rto:1\n", "/run/peers": "key1\t192.0.2.9/32\nkey2\t10.0.0.2/32\n",
-		"/run/rules":  "-A INPUT -j nixos-fw\n-A nixos-fw -p tcp -m tcp --dport 22 -j nixos-fw-accept\n-A nixos-fw -p tcp -m tcp --dport 80 -j nixos-fw-accept\n",
-		"/etc/passwd": "ann:x:1:1::/home/ann:sh\n", "/etc/ssh/sshd_config": "Port 22\n", annsKeys: "ann's key\n", "/etc/tunnel.conf": "", "/run/journal": "",
-		"/sys/class/net/wg0/uevent": "DEVTYPE=wireguard\n", "/run/listens": " *:22 \n", "/nix/var/deploy-ssh/steps": "",
-		"/proc/5000001/cgroup": "0::/system.slice/tunnel.service\n", "/proc/5000001/cmdline": "/nix/store/x/bin/frpd\x00--config=/etc/tunnel.conf\x00",
-		unitLink + "tunnel.service": "-> first", unitLink + "app.service": "-> first", unitLink + "sshd.service": "-> first", unitLink + "backup.service": "-> first",
-		"/run/sockets": "tcp ESTAB 0 0 127.0.0.1:4000 127.0.0.1:22 cgroup:/system.slice/tunnel.service\ntcp ESTAB 0 0 127.0.0.1:22 127.0.0.1:4000 cgroup:/system.slice/sshd.service\n" +
-			"tcp ESTAB 0 0 192.0.2.1:5000 203.0.113.1:443 cgroup:/system.slice/tunnel.service\n",
-	})
-	h.StandIn("ip", `case $* in *route\ get*) echo "peer dev $(cat /run/link) src" ;; -4*default) cat /run/default ;; esac`)
-	h.StandIn("ss", `case $1 in -Htni) cat /run/socket ;; -Hltn) cat /run/listens ;; -Htuane) cat /run/sockets ;; esac`)
-	h.StandIn("iptables-save", "echo '*filter'; cat /run/rules")
-	h.StandIn("iptables-restore", "did restores rules")
-	h.StandIn("wg", `[ "$3" != allowed-ips ] || cat /run/peers`)
-	h.StandIn("journalctl", "cat /run/journal")
-	h.StandIn("systemd-run", "ln -s x "+guardLink)
-}
-
 var servicesOfActions = lines{
 	"-P InvocationID show *", `readlink "` + unitLink + `$5" || echo first`,
 	"-p Type,* backup.service", scripttest.Print("Type=simple", "RemainAfterExit=no", "TriggeredBy=backup.timer", "ActiveState=failed"),
 	"-p Type,*", `[ -L "` + unitLink + `$5" ] && echo ActiveState=active || echo ActiveState=inactive`,
+	"reload-or-restart *", ":",
 	"restart *", `ln -sfn again "` + unitLink + `$3"`,
 }
 
@@ -93,6 +78,12 @@ func TestTheGuardUndoesOnlyOnEvidence(t *testing.T) {
 	then := func(first string, rest ...string) lines { return append(lines{first}, rest...) }
 	notBegun := runs("vpn", "frp down", "")
 	notBegun.Noted = "d1 before vpn"
+	hasBegun := migrates("echo d1 after migrate >/nix/var/deploy-ssh/steps")
+	hasBegun.Noted = "d1 after migrate"
+	restartsVPN := runs("vpn", "systemctl restart vpn; migrate", startsVPN+worksFor(18))
+	restartedVPN := lines{"reset-failed vpn.service", "restart vpn.service"}
+	const wrapped = "echo key1 127.0.0.1:7000 >/run/endpoints; echo udp UNCONN 0 0 127.0.0.1:7000 '*:*' cgroup:/app.service >>/run/sockets\n"
+	const hardening = "/etc/ssh/sshd_config.d/harden.conf"
 	loginComes := "ln -sfn yes " + ourDir + "reached"
 	passes := "\n(\n" + OrderScript("pass", "d1") + ")"
 	stillDown := lines{"restart *", ":"}
@@ -112,14 +103,10 @@ func TestTheGuardUndoesOnlyOnEvidence(t *testing.T) {
 		"and over WireGuard":                           {way: overWireGuard, steps: []guardedStep{migrates("rm " + unitLink + "app.service; sed -i /key2/d /run/peers")}},
 		"its tunnel ends for lack of a peer": {way: overTunnel,
 			steps: []guardedStep{migrates(startsTunnel + "echo 5eb03494b6584870a536b337290809b3 >/run/journal")}},
-		"a step adds a key, a ban and rules for others": {steps: []guardedStep{migrates("echo bob >>" + annsKeys + `; sed -i /80/d /run/rules
-printf '%s\n' '-A f2b-sshd -j REJECT' '-A INPUT -s 198.51.100.1/32 -j DROP' '-A DOCKER -j DROP' '-A INPUT -p tcp --dport 25 -j DROP' >>/run/rules`)}},
-		"its mesh VPN withdraws the route":           {way: "echo tailscale0 >/run/link\n", steps: []guardedStep{migrates("echo eth0 >/run/link")}},
-		"a step closes another port under WireGuard": {way: overWireGuard, steps: []guardedStep{migrates("echo '-A INPUT -p tcp --dport 25 -j DROP' >>/run/rules")}},
-		"only the guard finds nft":                   {steps: []guardedStep{migrates(`printf '#!/bin/sh\necho "ip saddr 192.0.2.9 drop"\n' >"$PATH/nft"; chmod +x "$PATH/nft"`)}},
-		"only the deployer finds wg":                 {way: overWireGuard, steps: []guardedStep{migrates(`rm "$PATH/wg"`)}},
-		"a login has settled the step":               {steps: []guardedStep{migrates(": >" + annsKeys + passes)}},
-		"a step changes a tunnel's gateway":          {way: overWireGuard, steps: []guardedStep{runs("gw", "", "sed -i s/254/9/ /run/default")}, actions: lines{"undo gw"}, record: "the default route"},
+		"only the guard finds nft":          {steps: []guardedStep{migrates(`printf '#!/bin/sh\nprintf "table inet t {\\nchain c {\\ntype filter hook input priority 0; policy drop;\\n"\n' >"$PATH/nft"; chmod +x "$PATH/nft"`)}},
+		"only the deployer finds wg":        {way: overWireGuard, steps: []guardedStep{migrates(`rm "$PATH/wg"`)}},
+		"a login has settled the step":      {steps: []guardedStep{migrates(": >" + annsKeys + passes)}},
+		"a step changes a tunnel's gateway": {way: overWireGuard, steps: []guardedStep{runs("gw", "", "sed -i s/254/9/ /run/default")}, actions: lines{"undo gw"}, record: "the default route"},
 		"naming a tunnel restores no settled secret": {way: overWireGuard, steps: []guardedStep{runs("show", "wg show", "")},
 			guard: OfActions{Guard: Guard{Restore: restoresSecrets}, SecretsSettled: true}, actions: lines{"undo show"}},
 		"a restart shows that a settled file is bad": {way: overTunnel,
@@ -128,17 +115,15 @@ printf '%s\n' '-A f2b-sshd -j REJECT' '-A INPUT -s 198.51.100.1/32 -j DROP' '-A 
 			steps: []guardedStep{runs("restart", "systemctl restart wg-quick-wg0", "ln -sfn second "+unitLink+"wg-quick-wg0.service").withUndo("")},
 			guard: OfActions{Guard: Guard{Restore: `did restore; : >"$secret_users"`}}, actions: lines{"restore", "reset-failed wg-quick-wg0.service", "restart wg-quick-wg0.service"}},
 		"a rule comes later":             {steps: []guardedStep{migrates("")}, at: map[int]string{20: blocksUs}},
-		"a rule is gone again":           {steps: []guardedStep{migrates(blocksUs)}, at: map[int]string{20: "sed -i /DROP/d /run/rules"}},
+		"a rule is gone again":           {steps: []guardedStep{migrates(blocksUs)}, at: map[int]string{20: "sed -i 1d /run/rules"}},
 		"the deployer has hung up":       {steps: []guardedStep{migrates(blocksUs + hangsUp)}},
-		"it renews its lock afterwards":  {steps: []guardedStep{migrates(blocksUs)}, at: map[int]string{12: "echo d1 boot 1057 0 who >" + holdFile}},
+		"it renews its lock afterwards":  {steps: []guardedStep{migrates(blocksUs)}, at: map[int]string{12: renewsLock}},
 		"its download goes on":           {steps: []guardedStep{migrates(blocksUs)}, at: map[int]string{12: "echo ESTAB bytes_received:8 >/run/socket"}},
 		"another deploy has got in":      {steps: []guardedStep{migrates(blocksUs)}, at: map[int]string{6: "echo d2 boot 1057 0 who >" + holdFile}},
 		"the step has never begun":       {way: overTunnel, steps: []guardedStep{notBegun}},
 		"a step removes our key":         {steps: []guardedStep{migrates(": >" + annsKeys)}, actions: lines{"undo migrate"}, record: "had changed " + annsKeys},
-		"it blocks our packets":          {steps: []guardedStep{runs("fw", "", blocksUs).withUndo("did undo fw; sed -i /DROP/d /run/rules")}, actions: lines{"undo fw"}, record: "the iptables rules"},
+		"it blocks our packets":          {steps: []guardedStep{runs("fw", "", blocksUs).withUndo("did undo fw; sed -i 1d /run/rules")}, actions: lines{"undo fw"}, record: "the iptables rules"},
 		"the rescue follows a bad undo":  {steps: []guardedStep{runs("fw", "", blocksUs).withUndo("exit 1")}, actions: lines{"restores rules"}, record: "not-undone step fw"},
-		"it closes our port":             {steps: []guardedStep{runs("fw", "", "sed -i /22/d /run/rules")}, actions: lines{"undo fw"}},
-		"it moves our route":             {steps: []guardedStep{runs("vpn", "", "echo tun0 >/run/link").withUndo("did undo vpn; echo eth0 >/run/link")}, actions: lines{"undo vpn"}},
 		"it removes our peer":            {way: overWireGuard, steps: []guardedStep{runs("vpn", "", "sed -i /key1/d /run/peers")}, actions: lines{"undo vpn"}, record: "peers of wg0"},
 		"it calls wg":                    {way: overWireGuard, steps: []guardedStep{runs("vpn", "/nix/store/x/bin/wg set", "")}, actions: lines{"undo vpn"}, record: "had used wg"},
 		"it calls the tunnel's client":   {way: overTunnel, steps: []guardedStep{runs("vpn", "frp down", "")}, actions: lines{"undo vpn"}},
@@ -146,6 +131,32 @@ printf '%s\n' '-A f2b-sshd -j REJECT' '-A INPUT -s 198.51.100.1/32 -j DROP' '-A 
 		"the end of sshd is no hang-up":  {steps: []guardedStep{runs("sshd", "", hangsUp+": >/run/listens").withUndo("did undo sshd; echo ' *:22 ' >/run/listens")}, actions: lines{"undo sshd"}},
 		"nor is a close after a stall":   {steps: []guardedStep{migrates(": >" + annsKeys + "; echo ESTAB backoff:2 >/run/socket")}, at: map[int]string{6: hangsUp}, actions: lines{"undo migrate"}},
 		"a failed login undoes them all": {steps: []guardedStep{migrates(""), runs("keys", "", "(\n"+OrderScript("undo", "d1")+")")}, actions: lines{"undo keys", "undo migrate"}, record: "a test login failed"},
+
+		"a step restarts the VPN, and nothing comes through it": {way: overVPN, steps: []guardedStep{restartsVPN},
+			actions: then("undo vpn", restartedVPN...), record: "had stopped or restarted vpn.service"},
+		"the deployer answers through it, and goes offline": {way: overVPN, steps: []guardedStep{restartsVPN}, at: map[int]string{6: answers}, isMain: true},
+		"it hangs up through it":                            {way: overVPN, steps: []guardedStep{restartsVPN}, at: map[int]string{6: hangsUp}},
+		"it answers only before the restart": {way: overVPN, steps: []guardedStep{runs("vpn", "", worksFor(18))},
+			at: map[int]string{6: answers + startsVPN}, actions: then("undo vpn", restartedVPN...)},
+		"the VPN restarts again after the answer": {way: overVPN, steps: []guardedStep{restartsVPN},
+			at: map[int]string{6: answers, 12: "ln -sfn third " + unitLink + "vpn.service"}, actions: then("undo vpn", restartedVPN...)},
+		"an answer clears no call of its client": {way: overVPN, steps: []guardedStep{runs("vpn", "systemctl restart vpn; tailscale down", startsVPN+worksFor(18))},
+			at: map[int]string{6: answers}, actions: then("undo vpn", restartedVPN...), record: "had used tailscale"},
+		"but it clears WireGuard's new port": {way: overWireGuard + "ln -s first " + unitLink + "wg-quick-wg0.service\n", at: map[int]string{6: answers},
+			steps: []guardedStep{runs("vpn", "", "echo 4711 >/run/wg-port; ln -sfn second "+unitLink+"wg-quick-wg0.service"+worksFor(18))}},
+		"the next step has come through the VPN": {way: overVPN, steps: []guardedStep{runs("vpn", "", startsVPN), hasBegun}},
+		"a local tunnel's answer shows nothing": {way: overTunnel, steps: []guardedStep{runs("restart", "", startsTunnel+worksFor(18))},
+			at: map[int]string{6: answers}, actions: then("undo restart", restarted...)},
+		"a renewal of the lock does": {way: overTunnel, steps: []guardedStep{runs("restart", "", startsTunnel+worksFor(18))}, at: map[int]string{6: renewsLock}},
+		"a step restarts the service that wraps WireGuard": {way: overWireGuard + wrapped, steps: []guardedStep{runs("wrap", "", "ln -sfn second "+unitLink+"app.service")},
+			actions: lines{"undo wrap", "reset-failed app.service", "restart app.service"}},
+		"it passes the VPN's unit to systemctl": {way: overVPN, steps: []guardedStep{runs("vpn", "systemctl reload vpn", "")}, actions: lines{"undo vpn"}, record: "had used vpn.service"},
+		"it only mentions the VPN":              {way: overVPN, steps: []guardedStep{runs("backup", "echo vpn; tar c tailscale /etc/vpn.conf", "")}},
+		"it calls ssh behind an ssh tunnel":     {way: overTunnel + "printf 'ssh\\0' >/proc/5000001/cmdline\n", steps: []guardedStep{runs("backup", "ssh db systemctl stop tunnel", "")}},
+		"sshd is reloaded after its file is back": {isMain: true, steps: []guardedStep{
+			{puts("harden", hardening).withUndo("did undo harden; rm " + hardening).Undoable, "echo PermitRootLogin no >" + hardening},
+			runs("reload", "", "(\n"+OrderScript("undo", "d1")+")"),
+		}, actions: lines{"undo reload", "undo harden", "reset-failed sshd.service", "reload-or-restart sshd.service"}, record: "it reloaded sshd.service"},
 
 		"a step stops the tunnel, after a migration": {way: overTunnel, isMain: true,
 			steps:   []guardedStep{migrates(""), puts("conf", "/etc/app"), runs("stop", "", stopsTunnel+hangsUp+"rm "+unitLink+"app.service")},
@@ -170,8 +181,9 @@ printf '%s\n' '-A f2b-sshd -j REJECT' '-A INPUT -s 198.51.100.1/32 -j DROP' '-A 
 			scripttest.Each(t, "guard", func(t *testing.T, h *scripttest.Host) {
 				switchtest.Setup{Systemctl: append(c.systemctl, servicesOfActions...), At: c.at}.Install(h)
 				reachableHost(h)
+				h.StandIn("systemd-run", "ln -s x "+guardLink)
 				c.guard.Old = oldSystem
-				result := switchtest.Run(h, "export SSH_CONNECTION='192.0.2.9 4000 192.0.2.1 22'\n"+c.way+guardedDeploy(c.guard, c.steps))
+				result := switchtest.Run(h, logsIn+c.way+guardedDeploy(c.guard, c.steps))
 				if diff := cmp.Diff(c.actions, switchtest.Actions(h)); diff != "" || result.Status != 0 || switchtest.HasShellError(result.Stderr) {
 					t.Errorf("actions (-want +got):\n%s\n%+v", diff, result)
 				}
@@ -212,12 +224,4 @@ func TestForgettingUndos(t *testing.T) {
 		{name: "the record goes", before: files{rescueNote: "run d1 /old\n"}, after: files{rescueNote: absent}},
 		{name: "a later one stays", before: files{rescueNote: "run d2 /old\n"}, after: files{rescueNote: "run d2 /old\n"}},
 	})
-}
-
-func TestWordsOfACommand(t *testing.T) {
-	got := Undoable{Command: `tar c "/var/lib/tailscale"|/nix/store/x/bin/wg set;systemctl stop a@b.service`}.words()
-	want := lines{"tar", "c", "/var/lib/tailscale", "/nix/store/x/bin/wg", "wg", "set", "systemctl", "stop", "a@b.service"}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Error(diff)
-	}
 }

@@ -2,8 +2,8 @@
 #
 # optional: had_port had_peer_port - our login; see load_network
 # global: connection - open, stalled, unknown, or how it has ended: hung-up or lost
-# global: received - how many bytes have come over it
-connection=open received=
+# global: received acknowledged - how many bytes have come over it, and how many of ours have arrived
+connection=open received='' acknowledged=''
 
 # read_connection: call it every few seconds. sshd also closes a connection that has stalled for long, which is no hang-up.
 # Tailscale SSH has no socket that could show one.
@@ -16,6 +16,7 @@ read_connection() {
         return 0
     fi
     case $socket in *bytes_received:*) received=${socket#*bytes_received:} received=${received%% *} ;; esac
+    case $socket in *bytes_acked:*) acknowledged=${socket#*bytes_acked:} acknowledged=${acknowledged%% *} ;; esac
     case $socket in
     *backoff:*) connection=stalled ;;
     ESTAB*) connection=open ;;

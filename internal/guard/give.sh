@@ -6,16 +6,17 @@
 #   N.undone          the guard has run that program
 #   N.busy            for a profile, a program that succeeds while its activation runs
 #   N.noted           for a step, the line that the host notes when it begins
-#   N.words           the words of its command
+#   N.uses            what its command calls, controls and puts; see names.sh
 #   N.ended           a link to the uptime at which it was last seen at work
-#   N.before N.after  what our login needed before it, and what the host had after it; see needs.sh
-#   N.carriers        the units that carried our connection before it
-#   N.names           the words by which a command can name those
+#   N.before.*        the picture of our login's path before it; see loginpath/picture.sh
+#   N.after N.after.* the picture after it, if the guard has taken one; see picture_after
+#   N.carriers        the units that carried our connection before it, each with its invocation
+#   N.names           the ways in which a command can touch those
 #
-# uses: guardstate.sh switching/launch.sh needs.sh loginpath/picture.sh
+# uses: guardstate.sh switching/launch.sh names.sh loginpath/facts.sh loginpath/picture.sh
 # uses: probe/clock.sh probe/network.sh probe/say.sh
 # input: dir number - the guard's folder, and the action's place in it, from 1
-# input: action_name undo busy noted words - the action's files
+# input: action_name undo busy noted uses - the action's files
 # input: size - the length of its input, which is on descriptor 3
 # input: login_user - who must get in
 # optional: back_script old old_shell - for the first action; see start.sh
@@ -29,21 +30,26 @@ note_login() {
     [ ! -e "$dir/network" ] || [ "${had_peer_port:-}" != "$login_peer_port" ] || return 0
     describe_network switch </dev/null >"$dir/network" 2>/dev/null
     load_network
-    [ -e "$dir/before.route" ] || (note_way_in "$login_user" /run/current-system)
 }
 
-# add_action: what the host has now is also what the action before this one has left.
+# keep_for_rescue PICTURE: the first one is also the picture "before", with which restore.sh compares the host.
+keep_for_rescue() {
+    local file
+    for file in "$1".*; do ln -f "$file" "$dir/before.${file##*.}" || return; done
+}
+
 add_action() {
-    local action="$dir/actions/$number" previous="$dir/actions/$((number - 1))"
+    local action="$dir/actions/$number"
     # First, because the connection may stall here, and another session then gives the action again.
     timeout 60 head -c "$size" <&3 >"$action.$$" && [ "$(wc -c <"$action.$$")" = "$size" ] && mv "$action.$$" "$action.input" || return
     note_login
-    describe_needs >"$action.before"
-    [ "$number" = 1 ] || [ -e "$previous.after" ] || cp "$action.before" "$previous.after" || return
-    list_carriers >"$action.carriers"
-    name_carriers <"$action.carriers" >"$action.names"
+    take_picture "$action.before" "$login_user"
+    note_fault "$action.before"
+    [ -e "$dir/before.files" ] || keep_for_rescue "$action.before" || return
+    list_carriers "$action.before" >"$action.carriers"
+    name_carriers "$action.before" >"$action.names"
     write "actions/$number.name" "$action_name$newline" && write "actions/$number.undo" "$undo" && write "actions/$number.busy" "$busy" &&
-        write "actions/$number.noted" "$noted" && write "actions/$number.words" "$words" || return
+        write "actions/$number.noted" "$noted" && write "actions/$number.uses" "$uses" || return
     clock
     ln -sfn "$now" "$action.ended" && ln -sfn "$number" "$dir/actions/newest"
 }

@@ -127,7 +127,7 @@ func TestRollbackTimer(t *testing.T) {
 		{name: "it returns after a restart", before: offline, tools: link, at: map[int]string{9: ": >/run/online"}, takes: 9, actions: append(switchesBack, "restart dhcpcd.service")},
 		{name: "it stays down", before: offline, tools: link, takes: 310, says: lines{"still cut off: it had lost its address"}, contains: files{rescueNote: "\nrebooted "},
 			actions: append(switchesBack, "restart dhcpcd.service", "--job-mode=replace-irreversibly start reboot.target")},
-		{name: "the cable is out", before: offline, tools: tools{"ip": `[ "$2" != link ] || echo '<NO-CARRIER,UP>'`}, takes: 10, actions: switchesBack, says: lines{"did not reboot"}},
+		{name: "the cable is out", before: offline, tools: tools{"ip": `[ "$2" != link ] || echo '2: eth0: <NO-CARRIER,UP>'`}, takes: 10, actions: switchesBack, says: lines{"did not reboot"}},
 		{name: "no reboot without a note on disk", before: offline, tools: with(link, tools{"sync": "exit 1"}), takes: 10, actions: append(switchesBack, "restart dhcpcd.service")},
 	})
 }

@@ -2,7 +2,7 @@
 # If nothing suggests that the switch could have locked anybody out, it settles the guard and makes the boot entry. In any doubt it
 # ends, and the guard rolls back.
 #
-# uses: switching/decision.sh filters.sh switching/sshd.sh loginpath/picture.sh
+# uses: switching/decision.sh names.sh switching/sshd.sh loginpath/facts.sh loginpath/picture.sh
 # uses: probe/clock.sh probe/deploys.sh probe/failures.sh probe/health.sh probe/notes.sh
 # uses: probe/inputs.sh probe/steady.sh probe/systems.sh
 # input: dir toplevel running - the deploy's folder, its system, and the one that ran before
@@ -18,33 +18,30 @@ doubt() {
 }
 
 # login_settings SYSTEM: prints a digest of each of its files that a login depends on. A unit names its programs by their hashes.
-# shellcheck disable=SC2086 # patterns
+# A carrier's unit and files count too, because it may read them only at the next boot.
+# shellcheck disable=SC2046,SC2086 # patterns
 login_settings() (
     set -f
     cd "$1/etc" || { echo "$1" && exit; }
     set -- ssh pam.d/sshd pam.d/sudo sudoers doas.conf nsswitch.conf sysctl.d systemd/network NetworkManager
-    for unit in $login_units; do
+    set -- "$@" $(sed -n 's,^puts /etc/,,p' "$dir/carriers.names")
+    for unit in $login_units $(sed -n 's/^controls //p' "$dir/carriers.names"); do
         set +f
         set -- "$@" systemd/system/$unit systemd/system/$unit.d systemd/system/*.wants/$unit
     done
     find -L "$@" -type f -exec sha256sum {} + 2>/dev/null | sort
 )
 
-# login_rules KIND before|after: prints the packet filter's rules that can match our login, and those of NixOS's own chains.
-login_rules() { read_filter "$1" "$2" | cut -f 1-3 && grep '^-A nixos-' "$dir/$2.$1"; }
-
-# way_in_is_unchanged: compares the host with the notes of picture.sh, because any unit or activation snippet may have changed it.
-way_in_is_unchanged() {
-    local kind
-    for kind in iptables ip6tables nft; do
-        list_rules $kind >"$dir/after.$kind"
-        [ "$(login_rules $kind before)" = "$(login_rules $kind after)" ] || return 1
-    done
-    [ "$(list_login_files "$login_user"; list_keys; list_rules routing; login_route)" = "$(cd "$dir" && cat before.files before.keys before.routing before.route)" ]
+# picture_is_unchanged: any unit or activation snippet may have changed the path of our login, or restarted one of its carriers.
+picture_is_unchanged() {
+    take_picture "$dir/after" "$login_user" "$dir/before"
+    [ "$(list_facts "$dir/before" "$dir/before" | sort -u)" = "$(list_facts "$dir/after" "$dir/before" | sort -u)" ]
 }
 
 load_network
 case $had_peer in '' | 127.* | ::1) doubt 'a service of this host may carry the connection' ;; esac
+[ -s "$dir/before.files" ] || doubt 'the host has no picture of our login from before the switch'
+name_carriers "$dir/before" >"$dir/carriers.names"
 [ "$(login_settings "$running")" = "$(login_settings "$toplevel")" ] || doubt 'the new system changes sshd, the firewall or the network'
 
 grep -qsx 'exit-status [04]' "$dir/test.result" || doubt 'the activation has failed'
@@ -59,7 +56,7 @@ check_sshd
 look recent
 list_failed || doubt 'systemd lists no units'
 for unit in $failed_list $(failing); do grep -qxF -- "$unit" "$baseline_note" || doubt "$unit has failed"; done
-if [ -L "$dir/refused" ] || [ -n "$(evidence_of_failure)" ] || ! way_in_is_unchanged; then doubt 'a login may no longer work'; fi
+if [ -L "$dir/refused" ] || [ -n "$(host_fault)" ] || ! picture_is_unchanged; then doubt 'a login may no longer work'; fi
 
 ${hold_id:+hold} || exit
 settle_guard "$dir" || exit 0

@@ -1,7 +1,8 @@
 # Restarts the network of a host that is still cut off after its rollback.
 #
-# uses: direct.sh lastresort.sh rescue.sh
+# uses: direct.sh lastresort.sh rescue.sh loginpath/facts.sh
 # uses: probe/health.sh probe/network.sh probe/say.sh
+# input: dir - the deploy's folder
 # optional: had_link had_route had_uplinks - the network before the switch; see load_network
 
 # failed_links: prints the links that have lost their addresses or their way to us. A tunnel that is down says nothing about its uplink.
@@ -17,13 +18,8 @@ failed_links() {
 
 has_lost_default_route() { [ -n "$had_route" ] && ! default_route "$had_route" >/dev/null; }
 
-has_lost_carrier() {
-    local uplink
-    for uplink in $had_uplinks; do
-        case $(ip -o link show dev "${uplink%%:*}" 2>/dev/null) in *NO-CARRIER*) return 0 ;; esac
-    done
-    return 1
-}
+# cable_is_out: whether a link on the path of our login has no signal.
+cable_is_out() { ip -o link show 2>/dev/null | has_lost_cable "$dir/before"; }
 
 # uplink_has_failed: whether more than a tunnel is down. A tunnel can have any name, but it has no Ethernet address, or is gone altogether.
 uplink_has_failed() {
@@ -35,8 +31,8 @@ uplink_has_failed() {
 # a fault outside the host alone, and also a bridge that still exists, because making it again would detach its guests.
 restart_network() {
     local links link services unit
-    case $(network_fault) in '' | *gateway*) return 0 ;; esac
-    ! has_lost_carrier || return 0
+    case $(network_fault) in '' | silent-gateway) return 0 ;; esac
+    ! cable_is_out || return 0
     links=$(failed_links)
     services=$(earlier_services | while read -r unit; do
         case $unit in

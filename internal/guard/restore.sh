@@ -1,5 +1,5 @@
 # Restores the way in after a switch back, if no login comes. The deployer may only have gone offline, so it undoes nothing but
-# differences from what picture.sh has noted.
+# differences from the picture that the host has taken before.
 #
 # uses: filters.sh loginpath/owners.sh rescue.sh routing.sh loginpath/picture.sh
 # uses: probe/clock.sh probe/lock.sh probe/systems.sh

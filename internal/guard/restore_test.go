@@ -19,6 +19,12 @@ type restoreCase struct {
 	want string
 }
 
+const ipOfRestore = `case $* in
+*'route get'*) echo "$4 dev $(cat /run/link)" ;;
+'-o link show') cat /run/links ;;
+-d*wg0) echo link/none wireguard addrgenmode ;;
+esac`
+
 // runRestoreCases gives the stand-ins the present rules in /run/rules.
 func runRestoreCases(t *testing.T, standIns tools, call string, cases []restoreCase) {
 	t.Parallel()
@@ -28,12 +34,12 @@ func runRestoreCases(t *testing.T, standIns tools, call string, cases []restoreC
 	for _, c := range cases {
 		scripttest.Each(t, c.name, func(t *testing.T, h *scripttest.Host) {
 			h.Put(files{
-				currentSystem: "-> " + oldSystem, oldSystem: folder, "/sys/class/net/eth0": folder, ourDir + "services": "",
+				currentSystem: "-> " + oldSystem, oldSystem: folder, "/run/links": "2: eth0: <UP>\n", ourDir + "services": "",
 				ourDir + "network": "had_peer=198.51.100.7 had_port=22 login_address=192.0.2.1\n",
 				"/run/rules":       asLines(c.before), "/run/later": asLines(cmp.Or(c.after, c.before)), "/run/link": "eth0",
 				"/etc/passwd": "ann:x:1:1::/home/ann:sh\n", "/etc/ssh/sshd_config": "HostKey /srv/key\n", "/srv/key": "", "/home/ann/.ssh/authorized_keys": "",
 			})
-			for name, text := range with(tools{"ip": `[ "$3" != get ] || echo "$4 dev $(cat /run/link)"`}, standIns) {
+			for name, text := range with(tools{"ip": ipOfRestore, "ss": ""}, standIns) {
 				h.StandIn(name, text)
 			}
 			steps := lines{functions, c.prepare, "note_way_in ann " + newSystem + " & wait", "cp /run/later /run/rules", c.change, "load_network", call, ":"}
@@ -71,6 +77,11 @@ func TestWhichIptablesRulesAreUndone(t *testing.T) {
 		{name: "other unknown conditions", after: "-A INPUT --ctstate NEW -j DROP; -A OUTPUT ! --dst-type LOCAL -j REJECT",
 			want: "-D OUTPUT ! --dst-type LOCAL -j REJECT; -D INPUT --ctstate NEW -j DROP"},
 		{name: "jumps", after: `-A INPUT -j f2b-sshd; -A INPUT -j ts-input; -A INPUT -j DROPS; -A INPUT -m comment --comment "no -j DROP here" -j DOCKER`},
+		{name: "a jump to a chain that drops us", before: firewall, after: "-A INPUT -j own; " + firewall + "; -A own -s 10.0.0.1/32 -j RETURN; -A own -j DROP", want: "-D INPUT -j own"},
+		{name: "one to a firewall that may accept us", after: "-A INPUT -j own; -A own -m set --match-set admins src -j ACCEPT; -A own -j DROP"},
+		{name: "one to a ban of our address", after: "-A INPUT -j f2b-sshd; -A f2b-sshd -s 198.51.100.7/32 -j REJECT"},
+		{name: "a drop that we never reach", before: "-A INPUT -p tcp --dport 22 -j ACCEPT", after: ":INPUT DROP; -A INPUT -p tcp --dport 22 -j ACCEPT; -A INPUT -j DROP"},
+		{name: "a drop behind another", after: "-A INPUT -j DROP; " + dropsSSH, want: undone + "; -D INPUT -j DROP"},
 		{name: "bans", after: "-A f2b-sshd -s 198.51.100.7/32 -j REJECT; -A INPUT -s 198.51.100.6/32 -j DROP; -A INPUT -m set --match-set sshguard4 src -j DROP"},
 		{name: "other packets", after: ":FORWARD DROP; -A FORWARD -j DROP; -A INPUT --dport 222 -j DROP; -A INPUT -p udp -j DROP; -A INPUT -i eth1 -j DROP; " +
 			"-A INPUT -d 10.0.0.1/32 -j DROP; -A OUTPUT --dport 22 -j DROP; -A OUTPUT --uid-owner 70 -j DROP"},
@@ -86,7 +97,7 @@ func TestWhichIptablesRulesAreUndone(t *testing.T) {
 		{name: "a drop hides a new opening", before: firewall, after: "-A INPUT -j DROP; " + database + "; " + firewall},
 		{name: "a drop beside one", before: firewall, after: dropsSSH + "; " + database + "; " + firewall, want: undone},
 		{name: "a kill switch has a new mark", before: strings.Replace(killSwitch, "6c", "6d", 1), after: killSwitch},
-		{name: "a VPN has come up", after: ":OUTPUT DROP; " + killSwitch, change: "mkdir /sys/class/net/wg0"},
+		{name: "a VPN has come up", after: ":OUTPUT DROP; " + killSwitch, change: "echo 3: wg0: UP >>/run/links"},
 		{name: "it is gone with the new system", after: killSwitch, want: "-D" + killSwitch[2:]},
 		{name: "the note is incomplete", prepare: ": >/run/fails", change: "rm /run/fails", after: dropsSSH},
 	})

@@ -1,7 +1,7 @@
 # Stops the services that were down when we last logged in, on a host that is still cut off after its rollback. The old system starts
 # them too, so it is no way out if a VPN that lacked its key has got one since, and now takes our route.
 #
-# uses: direct.sh match.sh network.sh rescue.sh restore.sh switching/stop.sh stuck.sh loginpath/picture.sh
+# uses: direct.sh loginpath/facts.sh network.sh rescue.sh restore.sh switching/stop.sh stuck.sh loginpath/picture.sh
 # uses: probe/health.sh probe/jobs.sh
 # input: dir undone - the deploy's folder, and the new system
 # optional: had_peer - our login; see load_network
@@ -34,13 +34,14 @@ route_has_moved() {
 
 # own_fault: prints how the host itself keeps us out. It prints nothing if the deployer or the network may just be away.
 own_fault() {
-    local route
-    if [ -n "$(network_fault)" ] && has_lost_carrier; then return 0; fi
+    local fault route
+    if [ -n "$(network_fault)" ] && cable_is_out; then return 0; fi
     route=$(login_route)
     if route_has_moved "$route"; then
         printf '%s\n' "its route to $had_peer had changed to ${route:-none}"
     else
-        why_cut_off | grep -v gateway
+        fault=$(cut_off_by)
+        [ "$fault" = silent-gateway ] || cut_off_in_words "$fault"
     fi
 }
 

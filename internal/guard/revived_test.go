@@ -42,7 +42,7 @@ func TestRevivedServicesAreStopped(t *testing.T) {
 		{name: "it has left the mesh", systemctl: usual, before: with(sameRoute, files{ourDir + "before.route": "dev tailscale0\n"}), takes: 10, actions: switchesBack},
 		{name: "the gateway is down", systemctl: usual, takes: 15, actions: switchesBack,
 			before: files{ourDir + "before.route": "via 192.0.2.9 dev eth0\n", "/run/route": "via 192.0.2.9 dev eth0\n", "/run/neighbour": "FAILED"}},
-		{name: "the cable is out", systemctl: usual, before: files{"/run/route": "", "/run/link": "<NO-CARRIER,UP>"}, takes: 15, actions: switchesBack},
+		{name: "the cable is out", systemctl: usual, before: files{"/run/route": "", "/run/link": "2: eth0: <NO-CARRIER,UP>"}, takes: 15, actions: switchesBack},
 		{name: "a login works after a penalty", systemctl: usual, at: map[int]string{6: refuses, 8: logsIn}, takes: 8, actions: switchesBack},
 		{name: "somebody switches meanwhile", systemctl: usual, at: map[int]string{7: "ln -sfn " + thirdSystem + " " + currentSystem}, takes: 10, actions: switchesBack},
 		{name: "only the older system has it", systemctl: usual, before: files{ourDir + "before.files": absent}, takes: 5, actions: switchesBack},

@@ -1,6 +1,6 @@
 # Finds the routing rules that were added since the switch began, and divert our login.
 #
-# uses: match.sh loginpath/picture.sh
+# uses: loginpath/facts.sh loginpath/match.sh loginpath/picture.sh
 # input: dir - the deploy's folder
 # optional: had_peer - our login; see load_network
 
@@ -27,7 +27,7 @@ added_routing_rules() {
                 else if (word == "to") matches *= in_network(peer, $i)
                 else if (word == "iif") matches *= $i == "lo"
                 else if (word == "ipproto") matches *= $i == "tcp" || $i == "ipproto-6"
-                else if (word == "sport") matches *= has_port($i)
+                else if (word == "sport") matches *= has_port($i, port)
                 else if (word != "proto") understood = 0
             }
             is_ours = action != "" && understood && matches != ($1 == "not")

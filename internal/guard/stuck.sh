@@ -20,18 +20,30 @@ connection_has_stalled() {
         awk '/ rto:/ { all++ } / backoff:([3-9]|[1-9][0-9])/ { stalled++ } END { exit !all || stalled < all }'
 }
 
-# why_cut_off: prints why nobody can log in, or nothing. NixOS's firewall drops all input for as long as it reloads. A stalled
-# connection alone shows nothing, because the deployer may have gone offline.
-why_cut_off() {
-    evidence_of_failure | grep . && return 0
+# cut_off_by: prints the kind of fault that keeps everybody out, or nothing. NixOS's firewall drops all input for as long as it
+# reloads. A stalled connection alone shows nothing, because the deployer may have gone offline.
+cut_off_by() {
+    host_fault | grep . && return 0
     if switch_jobs running | grep -Eq "$firewalls"; then
-        echo 'its firewall had not finished loading'
+        echo loading-firewall
     elif [ -L "$dir/refused" ]; then
-        readlink "$dir/refused"
+        echo refused-login
     elif connection_has_stalled && [ "$(firewall_of '')" != "$(firewall_of "$toplevel")" ]; then
-        echo "the deploy's connection had stalled under the new firewall"
+        echo stalled-connection
     fi
 }
+
+# cut_off_in_words KIND
+cut_off_in_words() {
+    case $1 in
+    loading-firewall) echo 'its firewall had not finished loading' ;;
+    refused-login) readlink "$dir/refused" ;;
+    stalled-connection) echo "the deploy's connection had stalled under the new firewall" ;;
+    *) fault_in_words "$1" ;;
+    esac
+}
+
+why_cut_off() { cut_off_in_words "$(cut_off_by)"; }
 
 # holds_connection PID...: whether one of the processes is connected to another program, as a migration is that waits for its database.
 # systemd, the journal, the bus and the name service don't count. Without the peers of Unix sockets we can't tell, and then it succeeds.

@@ -1,11 +1,12 @@
 # Undoes the steps and profiles that have cut the host off, and restarts what a login needs after that.
 #
-# uses: evidence.sh rescue.sh restore.sh rollback.sh
+# uses: evidence.sh rescue.sh restore.sh rollback.sh loginpath/picture.sh probe/sshd.sh
 # input: dir deploy - the guard's folder, and the deploy that it guards
 # input: confirm - the seconds of --confirm-timeout
 # input: restore secrets_settled - the script that restores the old secrets, and 1 if a test login has followed the new ones
 # input: login_units - patterns for the units that a login may need
 # global: has_restored_files - yes once a file or a secret is back
+# global: sshd_has_read - what describe_sshd printed before the last undos
 
 # undo_culprits: the restart of a tunnel often shows only what came before it, such as a file with a wrong token. So while the
 # deployer stays away, this goes on with the files of earlier steps, and then with the settled secrets. Other undos can lose data,
@@ -20,6 +21,7 @@ undo_culprits() {
         suspects_files=yes
     fi
     has_restored_files=no
+    sshd_has_read=$(describe_sshd)
     record_culprits
 
     # shellcheck disable=SC2046 # a list of numbers
@@ -148,18 +150,33 @@ restart_for_login() {
         restart_service "$unit" "$reason" </dev/null
     done
     rm -f "$dir/actions/stale"
+    reload_sshd
 }
 
-# disturbed_by ACTION: prints "UNIT carrier" or "UNIT login". A carrier that the action has only named may have been reloaded.
+# reload_sshd: undos run in reverse, so the undo of a reload comes before that of the file which it has loaded. An sshd that could not
+# start with the restored files keeps running as it is.
+reload_sshd() {
+    local files unit
+    files=$(describe_sshd)
+    [ "$files" != "$sshd_has_read" ] || return 0
+    sshd_has_read=$files
+    ask_sshd ''
+    [ -z "$sshd_fault" ] || return 0
+    for unit in sshd.service ssh.service; do
+        grep -q ":$unit\$" "$dir/services" || continue
+        timeout 10 systemctl reset-failed $unit 2>/dev/null
+        if timeout 60 systemctl reload-or-restart $unit; then tell event "it reloaded $unit"; else tell event "it could not reload $unit"; fi
+    done
+}
+
+# disturbed_by ACTION: prints "UNIT carrier" or "UNIT login". A carrier that the action has only touched may have been reloaded.
 disturbed_by() {
     local unit
     ended_units "$1" | while read -r unit _; do
         if is_carrier "$1" "$unit"; then echo "$unit carrier"; elif login_may_need "$unit"; then echo "$unit login"; fi
     done
     [ "$has_restored_files" = yes ] && may_have_reloaded_carrier "$1" || return 0
-    grep ^run "$1.before" | while read -r _ unit _; do
-        ! is_carrier "$1" "$unit" || ! grep -qxF -- "$unit" "$1.names" || echo "$unit login"
-    done
+    sed -n 's/^controls \(.*\)/\1 login/p' "$1.names"
 }
 
 login_may_need() (

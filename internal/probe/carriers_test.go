@@ -18,7 +18,7 @@ func TestWhichServicesMayCarryOurConnection(t *testing.T) {
 	}
 	const local, remote = "127.0.0.1", "192.0.2.9"
 	tunnel := connection("127.0.0.1:4000", "[::ffff:127.0.0.1]:22", "newt.service", "sshd.service")
-	vpn := tree{"/proc/7/fd/3": "-> /dev/net/tun", "/proc/7/cgroup": "0::/system.slice/mesh.service\n", "/sys/class/net/mesh0/tun_flags": ""}
+	vpn := tree{"/proc/7/fd/3": "-> /dev/net/tun", "/proc/7/fdinfo/3": "iff:\tmesh0\n", "/proc/7/cgroup": "0::/system.slice/mesh.service\n"}
 	for _, tt := range []struct {
 		name, peer, link string
 		sockets          []string
@@ -34,11 +34,14 @@ func TestWhichServicesMayCarryOurConnection(t *testing.T) {
 		{"one behind a bridge", remote, "docker0", nil, nil, "*"},
 		{"ss shows nothing", local, "lo", nil, nil, "*"},
 		{"a VPN", remote, "mesh0", tunnel[2:], vpn, "mesh.service"},
+		{"a VPN through a local proxy", remote, "mesh0", connection("127.0.0.1:4001", "127.0.0.1:1194", "mesh.service", "stunnel.service"), vpn, "mesh.service stunnel.service"},
+		{"not an application that a VPN serves", remote, "mesh0", append(connection("127.0.0.1:4001", "127.0.0.1:80", "mesh.service", "shop.service"),
+			socket("tcp ESTAB", "192.0.2.1:4000", "192.0.2.5:443", "mesh.service")), vpn, "mesh.service"},
 		{"WireGuard", remote, "home", slices.Concat(
 			[]string{socket("tcp ESTAB", "192.0.2.1:4000", "192.0.2.5:443", "agent.service"), socket("udp UNCONN", "127.0.0.1:51820", "*:*", "wrap.service")},
 			[]string{socket("tcp ESTAB", "192.0.2.1:80", "192.0.2.5:4000", "shop.service"), socket("tcp LISTEN", "*:80", "*:*", "shop.service")},
 			connection("127.0.0.1:4001", "127.0.0.1:5432", "shop.service", "db.service"),
-		), tree{"/sys/class/net/home/uevent": "DEVTYPE=wireguard\n"}, "agent.service wrap.service"},
+		), nil, "agent.service wrap.service"},
 	} {
 		scripttest.Each(t, tt.name, func(t *testing.T, h *scripttest.Host) {
 			h.Put(merged(tree{"/run/deploy-ssh": scripttest.Folder, agenixToken: "old"}, serviceFiles("app.service", "EnvironmentFile="+agenixToken), tt.files))
@@ -48,7 +51,8 @@ func TestWhichServicesMayCarryOurConnection(t *testing.T) {
 			if tt.peer != "" {
 				h.Env = []string{"SSH_CONNECTION=" + tt.peer + " 4000 192.0.2.1 22"}
 			}
-			h.StandIn("ip", "echo "+tt.peer+" dev "+tt.link+" src 192.0.2.1")
+			h.Answer("ip", "-o route get *", "echo "+tt.peer+" dev "+tt.link+" src 192.0.2.1",
+				"-d * mesh0", "echo link/none tun type tun", "-d * home", "echo link/none wireguard addrgenmode none", "-d *", "echo link/ether")
 			h.Answer("ss", "-Htuane", scripttest.Print(tt.sockets...), "*", ":")
 			if readStale(t, h); len(h.Calls("ip", "ss")) > 0 {
 				t.Error("the host has looked for carriers, although nothing is stale")

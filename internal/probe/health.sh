@@ -32,25 +32,44 @@ has_our_address() {
         $2 == ENVIRON["ADDRESS"] || $1 == ENVIRON["LINK"] && ENVIRON["ORIGIN"] != "static" { found = 1 } END { exit !found }'
 }
 
-# network_fault: prints what the host's network has lost, or nothing.
+# network_fault: prints the kind of what the host's network has lost, or nothing.
 network_fault() {
     command -v ip >/dev/null || return 0
-    if [ -n "$had_route" ] && ! default_route "$had_route" >/dev/null; then echo 'it had no default route'
-    elif [ "$had_origin" = static ] && ! has_our_address; then echo "it had lost its address $had_address on $had_link"
-    elif [ -n "$had_link" ] && ! has_our_address; then echo "it had no address on $had_link"
-    elif [ -n "$had_peer" ] && ! ip route get "$had_peer" >/dev/null 2>&1; then echo "it had no route to $had_peer"
-    elif gateway_is_silent; then echo 'its gateway did not answer'
+    if [ -n "$had_route" ] && ! default_route "$had_route" >/dev/null; then echo no-default-route
+    elif [ "$had_origin" = static ] && ! has_our_address; then echo lost-address
+    elif [ -n "$had_link" ] && ! has_our_address; then echo no-address
+    elif [ -n "$had_peer" ] && ! ip route get "$had_peer" >/dev/null 2>&1; then echo no-route
+    elif gateway_is_silent; then echo silent-gateway
     fi
 }
 
-# evidence_of_failure: prints why the host can't be reached, or nothing. A missing login is no such evidence.
-evidence_of_failure() {
-    local mounts fault
-    if in_emergency_mode; then
-        mounts=$(missing_mounts)
-        printf '%s\n' "it went into emergency mode${mounts:+, because $mounts failed}"
+# host_fault: prints the kind of fault that keeps everybody out, or nothing. A missing login is no such fault.
+host_fault() {
+    local fault
+    if in_emergency_mode; then echo emergency-mode
     elif fault=$(network_fault) && [ -n "$fault" ]; then echo "$fault"
-    elif [ -n "$had_port" ] && ! listens "$login_address" "$had_port"; then echo "nothing listened on port $had_port"
-    elif [ -n "$had_sshd" ] && ! runs_sshd; then echo 'sshd did not start'
+    elif [ -n "$had_port" ] && ! listens "$login_address" "$had_port"; then echo no-listener
+    elif [ -n "$had_sshd" ] && ! runs_sshd; then echo no-sshd
     fi
 }
+
+# fault_in_words KIND
+fault_in_words() {
+    local mounts
+    case $1 in
+    emergency-mode)
+        mounts=$(missing_mounts)
+        printf '%s\n' "it went into emergency mode${mounts:+, because $mounts failed}"
+        ;;
+    no-default-route) echo 'it had no default route' ;;
+    lost-address) echo "it had lost its address $had_address on $had_link" ;;
+    no-address) echo "it had no address on $had_link" ;;
+    no-route) echo "it had no route to $had_peer" ;;
+    silent-gateway) echo 'its gateway did not answer' ;;
+    no-listener) echo "nothing listened on port $had_port" ;;
+    no-sshd) echo 'sshd did not start' ;;
+    esac
+}
+
+# evidence_of_failure: prints why the host can't be reached, or nothing.
+evidence_of_failure() { fault_in_words "$(host_fault)"; }

@@ -35,7 +35,7 @@ func TestEvidenceOfFailure(t *testing.T) {
 		{name: "a new lease", files: leased, call: after("switch", newAddress)},
 		{name: "no lease", files: leased, call: after("switch", "echo '3: wg0 inet 10.0.0.1/24' >addresses"), want: "it had no address on eth0"},
 		{name: "no route to us", call: after("switch", "rm peer"), want: "it had no route to 198.51.100.9"},
-		{name: "a silent gateway", call: after("switch", "echo FAILED >gateway; network_fault; echo INCOMPLETE >gateway"), want: "its gateway did not answer; its gateway did not answer"},
+		{name: "a silent gateway", call: after("switch", "echo FAILED >gateway; network_fault; echo INCOMPLETE >gateway"), want: "silent-gateway; its gateway did not answer"},
 		{name: "sshd listens elsewhere", call: after("switch", "echo 'LISTEN 0 1 127.0.0.1:22 x' >listening"), want: "nothing listened on port 22"},
 		{name: "other ways to listen", call: after("switch", `for a in '*' '[::]' 192.0.2.7; do echo " $a:22 " >listening; evidence_of_failure; done`)},
 		{name: "Tailscale SSH", files: tree{"/run/net/listening": ""}, prepare: later(units{"sshd.socket": inactive})},

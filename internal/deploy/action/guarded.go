@@ -2,11 +2,11 @@ package action
 
 import (
 	"path"
-	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
 // Undoable describes a step that acts on the host for the guard. Unlike [Actor.Undo], its undo leaves the step in the host's list,
@@ -22,7 +22,7 @@ func (a *Actor) Undoable(step nodemap.Step) (activate.Undoable, error) {
 		u.Kind, u.Command, u.Undo = activate.StepFile, path.Clean(step.Put.Path), a.script("restore.sh", step, vars)
 		return u, nil
 	}
-	u.Command = step.Run.Script + strings.Join(step.Run.Words, " ")
+	u.Command = step.Run.Script + shell.Words(step.Run.Words...)
 	if step.Undo.IsZero() {
 		return u, nil
 	}
