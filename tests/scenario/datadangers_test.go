@@ -45,7 +45,7 @@ func TestDataThatNoNameShows(t *testing.T) {
 
 	t.Log("a folder has data if its files belong to the service, or if a line of moveData names it")
 	deployer(0, "deploy-ssh plan .#bare", `moves\s+from\s+/tank/a`)
-	deployer(verdict.ExitFailed, "deploy-ssh plan .#whole --no-steps", `empty\s+/tank/b`, `already\s+has\s+a\s+moveData\s+line`)
+	deployer(verdict.ExitFailed, "deploy-ssh apply .#whole --no-steps", `empty\s+/tank/b`, `already\s+has\s+a\s+moveData\s+line`)
 	web(0, "chown -R games /tank/a")
 	deployer(verdict.ExitFailed, "deploy-ssh plan .#bare", `empty\s+/tank/b`, `"shop.service"\s+"till.service"`)
 
@@ -92,7 +92,7 @@ func TestAMissingPasswordFile(t *testing.T) {
 
 	deployer(verdict.ExitFailed, "deploy-ssh apply .#missing"+password, `refused \(host not changed\)`, `/root/ann\s+is\s+missing`, "neededForUsers")
 	deployer(0, "deploy-ssh plan .#puts"+password)
-	deployer(verdict.ExitFailed, "deploy-ssh plan .#puts --no-steps"+password, `/root/ann\s+is\s+missing`)
+	deployer(verdict.ExitFailed, "deploy-ssh apply .#puts --no-steps"+password, `/root/ann\s+is\s+missing`)
 	web(0, "echo x >/root/ann")
 	deployer(0, "deploy-ssh plan .#missing"+password)
 }
