@@ -84,7 +84,7 @@ const lastingDangersFlake = `{
         etc.fstab = fstab + "\n";
         units.${if state == "moved" then "srv-db.mount" else null} = {
           wantedBy = [ "multi-user.target" ];
-          text = "[Mount]\nWhat=/persist\nWhere=/srv/db\nType=none\nOptions=bind\n";
+          text = "[Mount]\nWhat=/persist/srv/db\nWhere=/srv/db\nType=none\nOptions=bind\n";
         };
         units."postgresql.service".text = "[Service]\nEnvironment=PGDATA=/srv/pg/${major}\nExecStart=/bin/true\n";
         units."app.service" = {
@@ -97,7 +97,7 @@ const lastingDangersFlake = `{
       old.web.toplevel = system "app" "";
       hides.web.toplevel = system "moved" "";
       drains.web = { toplevel = system "moved" ""; before = [ { name = "drain"; run = "touch /run/drained"; undo = "rm /run/drained"; } ]; };
-      copies.web = { toplevel = system "moved" ""; before = [ { name = "copy"; run = "cp /srv/db/file /persist; cp -a /var/lib/app /var/lib/moved"; } ]; };
+      copies.web = { toplevel = system "moved" ""; before = [ { name = "copy"; run = "cp /srv/db/file /persist/srv/db; cp -a /var/lib/app /var/lib/moved"; } ]; };
       bumps.web.toplevel = withPostgres "17" "app" "";
       links.web.toplevel = (import ./toplevels { }).mkToplevel { name = "web"; tmpfiles = [ "L+ /srv/photos - - - - /persist/photos" ]; };
       waits.web.toplevel = system "app" "LABEL=gone /srv/new ext4 defaults 0 2";
@@ -109,7 +109,7 @@ func TestDangersThatNoTimerUndoes(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, lastingDangersFlake)
 	deployer, web := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web"), "/")
-	web(0, "mkdir -p /persist /srv/db && touch /srv/db/file /run/state/file")
+	web(0, "mkdir -p /persist/srv/db /srv/db && touch /srv/db/file /run/state/file")
 
 	deployer(verdict.ExitFailed, "deploy-ssh boot .#waits web", "LABEL=gone", `--accept-danger\s+missing-device:/srv/new`)
 	deployer(0, "deploy-ssh boot .#waits web --accept-danger missing-device:/srv/new")

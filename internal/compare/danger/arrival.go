@@ -21,7 +21,7 @@ func (c *Change) copies() (all []Copy) {
 	for _, m := range c.changedMounts() {
 		if m.covers() {
 			all = append(all, Copy{m.new.Point, c.preview(m.new.Point)})
-		} else if holdsData(m.old) {
+		} else if c.heldData(m.old) {
 			all = append(all, Copy{m.old.Point, c.preview(m.old.Point)})
 		}
 	}

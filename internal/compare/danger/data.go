@@ -50,11 +50,17 @@ func (c *Change) hasDataAt(s System, point string) bool {
 }
 
 // inUse reports whether the host has data mounted there.
-func (h Host) inUse(m system.Mount) bool {
+func (c *Change) inUse(m system.Mount) bool {
 	if m.IsFile { // it may be a link
-		return holdsData(m) && h.hasFiles(m.Point) == yes
+		return c.heldData(m) && c.Host.hasFiles(m.Point) == yes
 	}
-	return holdsData(m) && slices.Contains(h.Mounted, m.Point) && (!m.IsBind() || h.hasFiles(m.Point) != no)
+	return c.heldData(m) && slices.Contains(c.Host.Mounted, m.Point) && (!m.IsBind() || c.Host.hasFiles(m.Point) != no)
+}
+
+// heldData is [holdsData] for a mount of the old system. A bind mount also counts at a folder of a moveData line.
+func (c *Change) heldData(m system.Mount) bool {
+	isWritableBind := m.IsBind() && !m.HasOption("ro", "noauto")
+	return holdsData(m) || (isWritableBind && c.lineHasDataAt(c.Old, m.Point))
 }
 
 func unmounts(c *Change) (all []finding) {
@@ -63,7 +69,7 @@ func unmounts(c *Change) (all []finding) {
 		point := m.old.Point
 		followsFstab := !c.Host.Container && c.New.has(fstab)
 		isRemoved := m.new.Point == "" && (m.old.IsUnit || followsFstab)
-		if !isRemoved || !c.Host.inUse(m.old) {
+		if !isRemoved || !c.inUse(m.old) {
 			continue
 		}
 		moves := slices.ContainsFunc(changes, func(other mountChange) bool {
@@ -143,7 +149,7 @@ func (c *Change) readsKeysFrom(m system.Mount) bool {
 func mountsAnotherDevice(c *Change) (all []finding) {
 	for _, m := range c.changedMounts() {
 		point := m.old.Point
-		if m.new.Point == "" || !c.Host.inUse(m.old) || c.keepsPlace(point) {
+		if m.new.Point == "" || !c.inUse(m.old) || c.keepsPlace(point) {
 			continue
 		}
 		was, is := c.Host.identity(m.old), c.Host.identity(m.new)

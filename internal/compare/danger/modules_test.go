@@ -47,6 +47,10 @@ var lineCases = []ruleCase{
 		service("Environment=FILMS=/data/a", "Environment=FILMS=/data/a"), hadLine("/srv/a", "/data/a"),
 		replace(fstab, " /data ", " /x "), tmpfiles("L+ /data - - - - /x"),
 	}},
+	{"a revert removes the bind mount of the copy", "unmount", []edit{
+		service("Environment=FILMS=/srv/a", "Environment=FILMS=/srv/a"), hadLine("/srv/a", "/data/b"), formerly(fstab, "/data/b /srv/a none bind"),
+		folders("/srv/a", ""), func(c *Change) { c.Host.Mounted = []string{"/", "/srv/a"} },
+	}},
 	{"a share covers a line's folder", "hidden-files", []edit{
 		service("Environment=FILMS=/srv/a", "Environment=FILMS=/srv/a"), hadLine("/old", "/srv/a"), add(fstab, "nas:/srv /srv nfs defaults"), folders("/srv", ""),
 	}},
