@@ -115,6 +115,8 @@ type Run struct {
 	Keeps *Run
 	// Settles is the guard whose steps the start of this run settles; empty for none.
 	Settles string
+	// Copies are the modules that have copied data for this system. The run starts only if their services have not run since.
+	Copies []string
 	// Lock is the deploy under whose lock a test login works.
 	Lock string
 	// Stamp is the line that the host keeps about this deploy; empty for none. Rollback says that it is about a rollback.

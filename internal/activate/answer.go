@@ -57,6 +57,7 @@ func (a *answer) restart() {
 	a.invited = 0
 	// The next session knows better whether the run has started.
 	a.sw.NotScheduled, a.sw.Collected, a.profileError = "", false, ""
+	a.sw.CopyOutdated = false
 }
 
 // maxLine bounds a line outside of the log, maxSeen an observation, maxJobs the number of jobs
@@ -176,6 +177,8 @@ func (a *answer) take(line string) error {
 		a.sw.Superseded = true
 	case "not-scheduled":
 		a.sw.NotScheduled = cmp.Or(strings.TrimSpace(value), "systemd-run failed without a message")
+	case "copy-outdated":
+		a.sw.CopyOutdated = true
 	case "collected":
 		a.sw.Collected = true
 		a.sw.NotScheduled = "the system was collected as garbage since the probe; run again"

@@ -50,6 +50,9 @@ func startScript(r Run, again bool) string {
 	if r.goesBack() && r.Keeps != nil && !again {
 		vars["keep_script"] = upgradeOf(r, *r.Keeps).KeepProgram()
 	}
+	if len(r.Copies) > 0 {
+		vars["copies"] = strings.Join(r.Copies, " ")
+	}
 	if r.Settles != "" {
 		vars["settles"] = Run{ID: r.Settles}.dir()
 	}

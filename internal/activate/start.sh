@@ -1,7 +1,7 @@
 # Starts a run, follows it to its end, and reports the host.
 #
 # uses: accept.sh cleanup.sh switching/decision.sh switching/launch.sh switching/sshd.sh supervise.sh
-# uses: probe/clock.sh probe/say.sh
+# uses: switching/copies.sh probe/clock.sh probe/say.sh
 # input: id dir name unit - the deploy, its folder, the run, and its unit
 # input: run_script limit - the run's program, and the seconds that it may take, or 0
 # input: clean_shell - the script that starts a program in our own environment
@@ -14,6 +14,7 @@
 # optional: back_unit back_script old old_shell - the guard's unit, program, system and clean_shell
 # optional: keep_script - the program keep.sh, if the guard may keep this activation for a deployer that is killed
 # optional: settles - the folder of the guard whose steps this run settles
+# optional: copies - the modules that have copied data for this system
 # optional: hold_id hold_script - set if the deploy has locked the host; see deploy/hold.sh
 
 # start_early: starts the unit of the boot entry's run while we still find out whether it may begin. Until begin_early it only waits.
@@ -108,6 +109,12 @@ start_run() {
     fi
     if [ -d "${settles:-}" ] && ! settle_guard "$settles"; then
         refuse "$name" 'the steps before it had cut the host off'
+        return 1
+    fi
+    # shellcheck disable=SC2086 # a list of names
+    if [ -n "${copies:-}" ] && ! words=$(claim_copies $copies); then
+        refuse "$name" "$words"
+        say copy-outdated yes | tee -a "$dir/$name.refused" 2>/dev/null
         return 1
     fi
     if begin_early; then

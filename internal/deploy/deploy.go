@@ -38,6 +38,7 @@ func (w *Worker) Deploy(ctx context.Context, gates Gates) report.Result {
 		take(job.Probe, w.probe)
 		offerToStopSwitch()
 		take(job.Wait, w.awaitOtherDeploy)
+		w.contain(func() { w.endStops(ctx, w.Record.Moves().StopsToEndFirst()) })
 		take(job.Checks, w.checkRequirements)
 		take(job.Copy, w.supply.copy)
 		take(job.Build, w.supply.build)
@@ -127,6 +128,7 @@ func (w *Worker) cleanUp(ctx context.Context) {
 		w.profiles.Accept(patient)
 	}
 	w.steps.cleanUp(patient)
+	w.endStops(patient, w.Record.Moves().StopsToEndLast())
 	w.checkLostGuests(ctx)
 	w.recordLostGuests(patient)
 	if w.Record.End().Verdict.Good() && ctx.Err() == nil {
@@ -143,6 +145,7 @@ func (w *Worker) cleanUp(ctx context.Context) {
 	w.diagnose(ctx)
 	w.readHistory(ctx)
 	w.findDowngrades(patient)
+	w.recordMoves(patient)
 	w.recordOutcome(patient)
 }
 

@@ -57,7 +57,8 @@ func (w *Worker) findDowngrades(ctx context.Context) {
 	w.Record.Add(record.Downgrades(found))
 }
 
-// keepUpgrade makes the boot entry of a failed or interrupted deploy if that is safe, and if a reboot would otherwise downgrade a service.
+// keepUpgrade makes the boot entry of a failed or interrupted deploy if that is safe, and if a reboot would otherwise downgrade a service,
+// or return it to the folder from which its data has moved.
 func (w *Worker) keepUpgrade(ctx context.Context) {
 	if ctx.Err() != nil {
 		w.Record.Add(record.Cancelled{})
@@ -70,7 +71,9 @@ func (w *Worker) keepUpgrade(ctx context.Context) {
 	if outcome.EntryObstacle() != "" {
 		return
 	}
-	if len(w.downgradesOf(ctx, job.Returns{ByReboot: outcome.Returns().ByReboot}, true).ByReboot) == 0 {
+	w.recordMoves(ctx)
+	rebootDowngrades := len(w.downgradesOf(ctx, job.Returns{ByReboot: outcome.Returns().ByReboot}, true).ByReboot) > 0
+	if !rebootDowngrades && len(w.Record.Moves().LeftByReboot()) == 0 {
 		return
 	}
 	obstacle := w.whyNeeded(ctx, w.Record.Plan().ToRun(), outcome.BrokenUnits())
@@ -86,18 +89,18 @@ func (w *Worker) keepUpgrade(ctx context.Context) {
 	w.system.KeepUpgrade(ctx)
 }
 
-// leaveUpgrade asks the host to keep an activation that we can no longer follow, if its rollback would undo a major upgrade.
+// leaveUpgrade asks the host to keep an activation that we can no longer follow, if its rollback would undo a major upgrade or a move.
 func (w *Worker) leaveUpgrade(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, leaveLimit)
 	defer cancel()
 	major := w.majorUpgrades(ctx)
-	if len(major) == 0 {
+	if len(major) == 0 && len(w.Record.Moves().Made()) == 0 {
 		return
 	}
 	err := w.system.LeaveUpgrade(ctx)
 	w.Note("the host may not have heard that it should keep the upgrade", err)
 	if err == nil {
-		w.Record.Add(record.UpgradeLeft(upgrade.List(major)))
+		w.Record.Add(record.UpgradeLeft(major))
 	}
 }
 
@@ -107,8 +110,10 @@ const leaveLimit = 10 * time.Second
 // guardMayKeepUpgrade reports whether the guard should do the same for a deployer that is killed, and so can't ask for it.
 func (w *Worker) guardMayKeepUpgrade(ctx context.Context) bool {
 	plan := w.Record.Plan()
-	isCandidate := plan.CanHaveGuard() && plan.BringsMajorUpgrade() && w.Record.Outcome().MayKeepUpgrade()
-	return isCandidate && len(w.majorUpgrades(ctx)) > 0
+	if !plan.CanHaveGuard() || !w.Record.Outcome().MayKeepUpgrade() {
+		return false
+	}
+	return len(w.Record.Moves().Made()) > 0 || (plan.BringsMajorUpgrade() && len(w.majorUpgrades(ctx)) > 0)
 }
 
 // majorUpgrades are those that a rollback of the activation would undo. There are none if the systems can't be read.

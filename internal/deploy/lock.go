@@ -14,14 +14,15 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-//go:embed edited.sh freeze.sh hold.sh logs.sh lostguests.sh match.sh revive.sh trouble.sh
+//go:embed edited.sh endstop.sh freeze.sh hold.sh logs.sh lostguests.sh match.sh revive.sh trouble.sh
 var scriptFiles embed.FS
 
-var hostScripts = shell.NewLibrary("deploy", scriptFiles, probe.Scripts)
+var hostScripts = shell.NewLibrary("deploy", scriptFiles, probe.Scripts, command.Scripts)
 
 const (
 	// lease is how long a hold lasts without a renewal: longer than a host lets the command of a dead deployer run, and

@@ -87,6 +87,9 @@ func (w Visit) examine(ctx context.Context, r *status.Readings, node nodemap.Nod
 		r.Boot = w.inspect(ctx, []job.Move{move}, quickSearch(statusDangerLimit))
 	}
 	r.Downgrades = w.downgradesOf(ctx, r.Returns(), true)
+	if toplevels := r.SystemsToSurvey(); toplevels != nil {
+		r.Moves = w.surveyMoves(ctx, toplevels...)
+	}
 }
 
 // findEdits compares some units of two systems. It makes no new connection.

@@ -151,6 +151,9 @@ func (w *Worker) rollBack(ctx context.Context) {
 		w.diagnose(ctx) // first, so that little time passes between the next answer and the rollback
 	}
 	w.findUnstarted(ctx, activation, upgraded)
+	if w.Record.Outcome().DependsOnUpgrade() {
+		w.recordMoves(ctx)
+	}
 	if why := w.Record.Outcome().Withheld(); why != "" {
 		w.Record.Add(why)
 	}

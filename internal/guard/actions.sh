@@ -3,6 +3,7 @@
 #
 # uses: connection.sh switching/decision.sh evidence.sh guardstate.sh undo.sh loginpath/facts.sh loginpath/picture.sh
 # uses: probe/clock.sh probe/holdfile.sh
+# uses: stopped.sh
 # input: dir - the guard's folder
 # input: silence - for how many seconds neither the deployer nor its last action may give a sign
 # optional: hold_id - the deploy whose lock the deployer renews; see deploy/hold.sh
@@ -114,8 +115,8 @@ decide_on_evidence() {
         rm -f "$dir/actions/culprits"
     elif [ -s "$dir/actions/culprits" ]; then
         decide "$dir" back
-    else
-        settle_guard "$dir"
+    elif settle_guard "$dir"; then
+        undo_stops
     fi
 }
 

@@ -4,7 +4,7 @@
 #
 # uses: connection.sh switching/decision.sh lastresort.sh network.sh rescue.sh restore.sh revived.sh rollback.sh switching/stop.sh stuck.sh loginpath/picture.sh
 # uses: probe/clock.sh probe/deploys.sh probe/health.sh probe/lock.sh probe/switchjobs.sh
-# uses: probe/systems.sh probe/units.sh
+# uses: switching/copies.sh probe/systems.sh probe/units.sh
 # input: dir toplevel - the guard's folder, and the OLD system
 # input: test_unit - the unit that activates the new system
 # input: confirm - how many seconds a test login has after the activation
@@ -140,6 +140,7 @@ if guards_only_actions "$dir"; then
     ${guard_hold_id:+seize_hold "$dir/seized"}
 else
     undo_switch
+    if rollback_has_finished; then give_up_copies; fi
     undo_restarts
 fi
 [ ! -d "$dir/actions" ] || undo_culprits

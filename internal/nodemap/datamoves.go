@@ -18,7 +18,9 @@ const (
 // MovesData reports whether the step is the one with which moveData or postgresUpgrade stops services and copies their data.
 func (s Step) MovesData() bool { return s.runsTask(moveTask) || s.runsTask(upgradeTask) }
 
-func (s Step) runsTask(task string) bool { return s.Module != "" && strings.HasPrefix(s.Run.Script, task) }
+func (s Step) runsTask(task string) bool {
+	return s.Module != "" && strings.HasPrefix(s.Run.Script, task)
+}
 
 // DataMove is one use of moveData.
 type DataMove struct {

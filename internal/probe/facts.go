@@ -35,6 +35,8 @@ var (
 	Failures = script("askfailures.sh", nil, identify)
 	// Stale is a script that reads only who a host is and which services are stale.
 	Stale = script("askstale.sh", nil, identify)
+	// Moves is a script that reads the receipts for copies of data, and searches their folders for later writes.
+	Moves = script("askmoves.sh", nil)
 	// Secrets is a script that reads only who a host is, and compares the secrets that the variables in front of it describe.
 	Secrets = script("asksecrets.sh", nil, identify)
 )

@@ -1,6 +1,15 @@
 # Reads what moveData and postgresUpgrade have noted; see package moves. It starts no process.
 
-# say_receipt FILE: prints the receipt of a copy.
+# for_each_receipt FUNCTION ROOT
+for_each_receipt() {
+    local file
+    for file in "$2"/nix/var/deploy-ssh-moves/*; do
+        case ${file##*/} in *.new) continue ;; esac
+        [ ! -r "$file" ] || "$1" "$file"
+    done
+}
+
+# say_receipt FILE
 say_receipt() {
     local line
     echo 'move copy'
@@ -10,10 +19,7 @@ say_receipt() {
 # say_moves ROOT: prints all receipts, and the units that are stopped for a copy.
 say_moves() {
     local file line
-    for file in "$1"/nix/var/deploy-ssh-moves/*; do
-        case ${file##*/} in *.*) continue ;; esac
-        [ ! -r "$file" ] || say_receipt "$file"
-    done
+    for_each_receipt say_receipt "$1"
     for file in "$1"/run/deploy-ssh-modules/*/stop; do
         [ -r "$file" ] || continue
         while IFS= read -r line; do printf 'move stop %s\n' "$line"; done <"$file"

@@ -38,6 +38,8 @@ func Activation(a Activated) Decision {
 	s, wanted, before, after := a.Switch, a.Wanted, a.Before, a.After
 	moved := after.Running == wanted
 	switch {
+	case s.CopyOutdated:
+		return BeforeFailed.Because(outdatedCopy + s.NotScheduled)
 	case s.NotScheduled != "":
 		return Unscheduled.Because(s.NotScheduled)
 	case !a.Seen:

@@ -58,6 +58,8 @@ func finalization(wanted string, before host.Host, profileError string, s Switch
 	switch {
 	case profileError != "":
 		return Unfinalized.Because(message.Quoting("setting the system profile", profileError))
+	case s.CopyOutdated:
+		return BeforeFailed.Because(outdatedCopy + s.NotScheduled)
 	case s.NotScheduled != "":
 		return Unfinalized.Because(s.NotScheduled)
 	case !seen && s.Unit == "":

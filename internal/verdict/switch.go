@@ -16,6 +16,8 @@ type Switch struct {
 	NotScheduled string
 	// Collected says that it was not, because the host lacks the system.
 	Collected bool
+	// CopyOutdated says that it was not, because a service has run since its data was copied.
+	CopyOutdated bool
 	// Unit is the transient unit's name.
 	Unit string
 	// Ended says that we have read the run's result. Without it we know nothing about the end,
@@ -181,3 +183,6 @@ func journal(s Switch) message.Text {
 	}
 	return message.Of("; ", message.Quoting("its last journal entry", s.Journal))
 }
+
+// outdatedCopy begins the reason of a deploy that must not start a service on the copy that it has made.
+const outdatedCopy = "the copied data may be out of date: "

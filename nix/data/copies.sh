@@ -56,7 +56,7 @@ check_room() {
 # check_no_writer FOLDER ADVICE
 check_no_writer() {
     local pattern process
-    pattern=$(printf %s "$1" | sed 's/[][\\*?]/\\&/g')
+    pattern=$(literally "$1")
     # The mode of a descriptor's link says how the file is open. Processes end while find looks.
     process=$(find /proc/[0-9]*/fd -lname "$pattern/*" -perm -u+w -printf %H -quit 2>/dev/null) || :
     [ -z "$process" ] || fail "$(sed -n 's|^0::.*/||p' "${process%/fd}/cgroup") is writing to $1. $2"
@@ -70,7 +70,6 @@ sibling() {
 # begin_work TARGET: from here on, a failure must lead to discard_work.
 begin_work() {
     work=$(sibling "$1" part)
-    mkdir -p "$state"
     ln -sfn "$work" "$state/work"
     discard_work # that of a killed deploy
 }
@@ -84,19 +83,6 @@ discard_work() {
     [ ! -L "$state/work" ] || rm -rf --one-file-system "$(readlink "$state/work")"
 }
 
-# give_up: the services come second, because the unfinished copy may have filled their disk.
-give_up() {
-    discard_work || say "could not remove the unfinished copy $(readlink "$state/work")"
-    start_again
-}
-
-# on_failure FUNCTION: calls it unless the script succeeds, also if the deployer has gone.
-on_failure() {
-    trap 'exit 1' HUP INT TERM PIPE
-    # shellcheck disable=SC2064 # the function is known now
-    trap "[ \$? = 0 ] || { trap '' HUP INT TERM PIPE; $1; exit 1; }" EXIT
-}
-
 # with_entries FOLDER COMMAND ARG...: appends what a pinned folder has to a command, and runs it.
 with_entries() {
     local folder="$1"
@@ -106,15 +92,20 @@ with_entries() {
 
 # move_aside FOLDER: it may have writes from before a rollback, which somebody has to merge by hand.
 move_aside() {
-    local aside
+    local aside remark=
     aside=$(sibling "$1" "rolled-back-$(date -u +%Y%m%dT%H%M%S.%3N)")
+    if ! is_own_copy "$1" || has_new_files "$1"; then
+        remark=', with what was written to it'
+        note_aside "$aside"
+    fi
     if is_pinned "$1"; then
         mkdir -m 700 "$aside"
         with_entries "$1" mv -t "$aside"
     else
         mv -T "$1" "$aside"
     fi
-    say "the earlier copy is now in $aside"
+    forget_copy
+    say "the earlier copy is now in $aside$remark"
 }
 
 # vacate TARGET: afterwards it is missing, or empty if it is pinned. systemd-tmpfiles may have made empty folders there.
@@ -128,16 +119,29 @@ vacate() {
     fi
 }
 
-# put_in_place TARGET: the copy replaces a vacated target.
+# put_in_place TARGET LINE...: the copy replaces the target, and gets a receipt with these further lines. That comes first, so that
+# a copy is never in place without one.
 put_in_place() {
+    local copy="$work/data" target="$1"
+    shift
+    vacate "$target"
     sync -f "$work"
-    if is_pinned "$1"; then
-        with_entries "$work/data" mv -t "$1"
+    ! is_pinned "$target" || copy=$target
+    write_receipt "$copy" "$@"
+    ln -sfn "$target" "$state/copy"
+    if is_pinned "$target"; then
+        with_entries "$work/data" mv -t "$target"
         find "$work/data" -mindepth 1 -delete
-        cp -aT "$work/data" "$1" # the folder's own owner, mode and attributes
+        cp -aT "$work/data" "$target" # the folder's own owner, mode and attributes
     else
-        mv -T "$work/data" "$1"
+        mv -T "$work/data" "$target"
     fi
     discard_work
-    sync -f "$1"
+    sync -f "$target"
+}
+
+# reuse_copy TARGET LINE...: an earlier try has put it in place, perhaps for another system.
+reuse_copy() {
+    write_receipt "$@"
+    ln -sfn "$1" "$state/copy"
 }

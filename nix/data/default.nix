@@ -17,16 +17,38 @@ let
 
   quoted = text: "'${replaceStrings [ "'" ] [ "'\\''" ] (toString text)}'";
 
+  assignments = variables: toString (attrValues (mapAttrs (key: value: "${key}=${quoted value}") variables));
+  definitions = name: files: ''
+    module=${name} state=${stateOf name}
+    ${concatStringsSep "\n" (map readFile files)}'';
+
   # A script that defines the functions of some files, and calls the one named `task`. Plans show its first line.
   script = name: variables: files: task: ''
-    task=${task} ${toString (attrValues (mapAttrs (key: value: "${key}=${quoted value}") variables))}
-    state=${stateOf name}
-    ${concatStringsSep "\n" (map readFile files)}
+    task=${task} ${assignments variables}
+    ${definitions name files}
     $task
   '';
 
+  # Such a script for the step that stops services. It runs from a file on the host, so that the step's undo, the guard and a later
+  # deploy can all call its functions, even if the map has lost the module by then. nodemap/datamoves.go knows it by its first word.
+  program = name: variables: files: task: ''
+    task=${task} ${assignments variables}
+    mkdir -p ${stateOf name}
+    cat >${programOf name}.new <<'END_OF_PROGRAM'
+    ${assignments variables}
+    ${definitions name files}
+    "$@"
+    END_OF_PROGRAM
+    mv ${programOf name}.new ${programOf name}
+    exec sh -e ${programOf name} $task
+  '';
+  programOf = name: "${stateOf name}/program";
+  undo = name: "test ! -e ${programOf name} || sh -e ${programOf name} give_up";
+
   # Where a module keeps the units that it has stopped, until they run again.
   stateOf = name: "/run/deploy-ssh-modules/${name}";
+
+  copying = [ ./services.sh ./copies.sh ./ending.sh ];
 
   # A switch starts only the units that a target wants. This step starts the others.
   startAgain = name: {
@@ -39,7 +61,7 @@ let
   folder = description: {
     inherit description;
     type = "string";
-    pattern = "^(/[.]*[^/.][^/]*)+/?$";
+    pattern = "^(/[.]*[^/.\n][^/\n]*)+/?$";
   };
   withoutSlash = path: concatStringsSep "" (match "(.*[^/])/?" path);
 
@@ -52,7 +74,7 @@ let
 
   moveData = mkModule {
     name = "move-data";
-    version = "1.0";
+    version = "2.0";
     config = {
       service = {
         description = "the service that uses the folder, by its name in the running system, or a list of such services";
@@ -74,17 +96,17 @@ let
         from = withoutSlash config.from;
         to = withoutSlash config.to;
         services = map unitName (if isList config.service then config.service else [ config.service ]);
-        calling = script name { inherit from to services; };
-        reading = [ ./systems.sh ./folders.sh ./move-is-due.sh ];
+        variables = { inherit from to services; };
+        reading = [ ./systems.sh ./folders.sh ./receipts.sh ./move-is-due.sh ];
       in
       {
         before = [
           {
             name = "copy to ${to}";
             when.name = "only needed while the service has its data in ${from}";
-            when.run = calling reading "move_is_due";
-            run = calling (reading ++ [ ./services.sh ./copies.sh ./move.sh ]) "move_service_data";
-            undo = calling [ ./services.sh ./copies.sh ] "give_up";
+            when.run = script name variables reading "move_may_be_due";
+            run = program name variables (reading ++ copying ++ [ ./links.sh ./move.sh ]) "move_service_data";
+            undo = undo name;
             timeout = "12h";
           }
         ];
@@ -106,7 +128,7 @@ let
 
   postgresUpgrade = mkModule {
     name = "postgres-upgrade";
-    version = "2.0";
+    version = "3.0";
     config = {
       from = {
         description = "the old major version";
@@ -129,7 +151,7 @@ let
       let
         versions = { inherit (config) from to; };
         reading = [ ./systems.sh ./postgres-is-due.sh ];
-        acting = reading ++ [ ./folders.sh ./services.sh ./copies.sh ./postgres.sh ];
+        acting = reading ++ [ ./folders.sh ./receipts.sh ] ++ copying ++ [ ./postgres.sh ];
       in
       {
         before = [
@@ -137,8 +159,8 @@ let
             name = "bring the data to version ${toString config.to}";
             when.name = "only needed while PostgreSQL runs version ${toString config.from}";
             when.run = script name versions reading "upgrade_is_due";
-            run = script name config acting "upgrade_cluster";
-            undo = script name versions acting "give_up_upgrade";
+            run = program name config acting "upgrade_cluster";
+            undo = undo name;
             timeout = "12h";
           }
         ];

@@ -16,3 +16,6 @@ resolve() {
     if [ "${1#/var/lib/}" != "$1" ] && [ ! -e "$1" ] && [ -e "$private" ]; then set -- "$private"; fi
     readlink -m "$1"
 }
+
+# literally TEXT: prints a pattern for find that matches only that text.
+literally() { printf %s "$1" | sed 's/[][\\*?]/\\&/g'; }

@@ -30,10 +30,10 @@ find_folders() {
     case $target/ in "$source"/*) fail "$to is inside $from, so it can't take a copy of it." ;; esac
 }
 
-# listing FOLDER: prints a digest of the names, sizes, times and owners of its files.
+# listing FOLDER: prints a digest of the names, sizes, times and owners of its files. A link may have another size in the copy.
 listing() {
-    find "$1" -mindepth 1 \( -name lost+found -o -name '.deploy-ssh-*' \) -prune \
-        -o -type d -printf '%P %m %U %G\0' -o -printf '%P %y %m %U %G %s %T@\0' | sort -z | sha256sum
+    find "$1" -mindepth 1 \( -name lost+found -o -name '.deploy-ssh-*' \) -prune -o -type d -printf '%P %m %U %G\0' \
+        -o -type l -printf '%P %U %G %T@\0' -o -printf '%P %y %m %U %G %s %T@\0' | sort -z | sha256sum
 }
 
 # is_copied: a killed deploy has finished the copy, and neither folder has changed since.
@@ -75,28 +75,27 @@ copy_files() {
     after=$(listing "$source")
     [ "$before" = "$after" ] || fail "$from has changed during the copy. $advice"
     leave_out_stale_settings
+    relink_copy "$from" "$source"
 }
 
-# write_receipt FOLDER: units that the switch doesn't change can't tell the two systems apart.
-write_receipt() {
-    mkdir -p "${receipt%/*}"
-    {
-        identify_folder "$1"
-        identify_system "$running"
-        [ "$(identify_units "$running")" = "$(identify_units "$DEPLOY_SYSTEM")" ] || identify_units "$running"
-    } >"$receipt.new"
-    sync "$receipt.new"
-    mv "$receipt.new" "$receipt"
-    sync "${receipt%/*}"
+# describe_move: prints the lines of the receipt. Units that the switch doesn't change can't tell the two systems apart.
+describe_move() {
+    printf '%s\n' "from $from" "to $to" "source $source" "target $target" "services $services"
+    [ "$(identify_units "$running")" = "$(identify_units "$DEPLOY_SYSTEM")" ] || identify_units "$running"
+    ! new_system_names "$to" || echo named
 }
 
 move_service_data() {
     local unit
-    on_failure give_up
+    begin_step
+    find_folders
+    if ! move_is_due "$target"; then
+        do_nothing "nothing to do, because the service no longer has its data in $from"
+        return
+    fi
     for unit in $services; do
         [ "$(unit_property "$unit" LoadState)" = loaded ] || fail "the host has no $unit. In \`service\`, give the name that the running system has."
     done
-    find_folders
     begin_work "$target"
     check_target
     # shellcheck disable=SC2086 # a list of units
@@ -106,13 +105,11 @@ move_service_data() {
     find_folders
     check_target
     if is_copied; then
+        reuse_copy "$target" "$(describe_move)"
         say "$target already has a complete copy"
         return
     fi
     copy_files
-    vacate "$target"
-    # The receipt comes first, so that a copy is never in place without one.
-    if is_pinned "$target"; then write_receipt "$target"; else write_receipt "$work/data"; fi
-    put_in_place "$target"
+    put_in_place "$target" "$(describe_move)"
     say "the old files stay in $source"
 }

@@ -9,6 +9,7 @@ scope=deploy-ssh-postgres-upgrade.scope
 
 as_postgres() { setpriv --reuid postgres --regid postgres --init-groups -- "$@"; }
 
+# stop_helpers: takes the place of the function in ending.sh.
 stop_helpers() { if systemctl is-active --quiet "$scope"; then systemctl stop "$scope"; fi; }
 
 # server_of SYSTEM: prints the program that its service runs.
@@ -28,10 +29,10 @@ version_of() {
 # shellcheck disable=SC3013 # every sh knows -nt
 is_upgraded() {
     local cluster
-    grep -qsxF "$new" "$state/upgraded" && [ -e "$new/PG_VERSION" ] || return
+    [ -e "$block" ] && is_own_copy "$new" && [ -e "$new/PG_VERSION" ] || return
     ! is_running postgresql.service || return
     for cluster in "$old" "$new"; do
-        [ ! "$cluster/global/pg_control" -nt "$state/upgraded" ] || return
+        [ ! "$cluster/global/pg_control" -nt "$receipt" ] || return
     done
 }
 
@@ -44,6 +45,7 @@ ask() {
 start_old_server() {
     local tries=60
     ! is_running postgresql.service || return 0
+    rm -f "$block"
     systemctl reset-failed postgresql.service 2>/dev/null || :
     systemctl start postgresql.service
     until ask 'select' >/dev/null 2>&1 || [ $((tries -= 1)) = 0 ]; do sleep 1; done
@@ -71,6 +73,8 @@ new_settings() {
 make_new_cluster() {
     local options
     options=$(initdb_options)
+    # The server goes by its folder's mode too. Backups such as pgBackRest's read the files as members of its group.
+    [ -z "$(find "$old/" -maxdepth 0 -perm -g=rx)" ] || options="$options --allow-group-access"
     make_work_folder
     chown -h postgres: "$work"
     cd "$work" || exit # for the socket and the reports of pg_upgrade
@@ -102,13 +106,20 @@ check_new_folder() {
     if has_files "$new" && [ ! -e "$new/PG_VERSION" ]; then fail "$new has other files. Move them away, and try again."; fi
 }
 
+# describe_upgrade: prints the lines of the receipt, with what pg_upgrade leaves in the old cluster.
+describe_upgrade() {
+    printf '%s\n' "from $old" "to $new" "source $old" "target $new" 'services postgresql.service' named "postgres $to"
+    ! grep -qs '^[[:space:]]*[^#[:space:]]' "$old/postgresql.auto.conf" || printf 'leftover settings %s\n' "$old/postgresql.auto.conf"
+    find "$old/" -maxdepth 1 \( -name '*.crt' -o -name '*.key' -o -name '*.pem' -o -name '*.crl' \) -printf 'leftover certificate %p\n' | sort
+    if [ -L "$old/pg_wal" ] || is_pinned "$old/pg_wal"; then printf 'leftover wal %s\n' "$(readlink -f "$old/pg_wal")"; fi
+}
+
 upgrade_cluster() {
     bin=$package/bin
     [ -n "$package" ] || bin=$(dirname "$(server_of "$DEPLOY_SYSTEM")")
-    cd /
-    on_failure give_up_upgrade
+    begin_step
     if [ "$(version_of "$DEPLOY_SYSTEM")" != "$to" ]; then
-        say "nothing to do, because the new system doesn't run PostgreSQL $to; services.postgresql.package chooses the version"
+        do_nothing "nothing to do, because the new system doesn't run PostgreSQL $to; services.postgresql.package chooses the version"
         return
     fi
     if [ -e "$bin/postgres" ] && [ "$(major_version "$bin/postgres")" != "$to" ]; then fail "\`package\` is not PostgreSQL $to."; fi
@@ -120,10 +131,11 @@ upgrade_cluster() {
     check_new_folder
     stop_helpers
     if is_upgraded; then
+        stop_services postgresql.service
+        reuse_copy "$new" "$(describe_upgrade)"
         say "$new already has the upgraded data"
         return
     fi
-    rm -f "$state/upgraded"
     begin_work "$new"
     check_room "$old/" "$new"
     start_old_server
@@ -136,21 +148,6 @@ upgrade_cluster() {
     run_pg_upgrade
     [ ! -e update_extensions.sql ] || say "afterwards, update the extensions: $(as_postgres cat update_extensions.sql)"
     cd /
-    vacate "$new"
-    put_in_place "$new"
-    printf '%s\n' "$new" >"$state/upgraded"
+    put_in_place "$new" "$(describe_upgrade)"
     say "the old cluster stays in $old"
-    ! grep -qsv '^#' "$old/postgresql.auto.conf" || say 'the settings from ALTER SYSTEM stay there too; put them in services.postgresql.settings'
-    say 'for good query plans, run this afterwards: sudo -u postgres vacuumdb --all --analyze-in-stages'
-}
-
-# give_up_upgrade: the new cluster is outdated as soon as the old server runs again.
-give_up_upgrade() {
-    cd /
-    stop_helpers
-    if [ -e "$state/upgraded" ] && upgrade_is_due; then
-        new=$(cat "$state/upgraded")
-        (! has_files "$new" || move_aside "$new") || say "could not move $new aside"
-    fi
-    give_up
 }

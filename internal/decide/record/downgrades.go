@@ -7,8 +7,10 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/moved"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -79,12 +81,16 @@ func (r Outcome) tellAboutData(result *report.Result, c advice.Case) {
 			lines[0] = message.Of(message.Quoting(lines[0].Whole(), failure))
 		}
 	}
+	var leftByReboot []moved.Copy
+	if r.seenAfter() && p.Rollback == nil {
+		leftByReboot = r.Moves().LeftByReboot()
+	}
 	switch {
 	case hasEntry:
-		lines = lines.Add("the new system has its boot entry, so that a reboot keeps the upgrade")
+		lines = lines.Add("the new system has its boot entry, so that a reboot keeps " + r.Moves().whatIsKept())
 	case triedEntry:
 		lines = append(lines, kept.failure(r.Record).After("could not make the boot entry for the upgrade: "))
-	case len(found.ByReboot) > 0 && p.Goal.Boots():
+	case len(found.ByReboot)+len(leftByReboot) > 0 && p.Goal.Boots():
 		lines = lines.Add("the boot entry stays old, because " + cmp.Or(string(lastOrZero[EntryWithheld](r.Record)), r.EntryObstacle(), "it could not be checked"))
 	}
 	if p.Rollback == nil && p.KnowsUpgrades() && r.seenAfter() && r.Last().BaseOf(r.Last().Running) == p.ToBoot() {
@@ -98,6 +104,7 @@ func (r Outcome) tellAboutData(result *report.Result, c advice.Case) {
 		found.Made, _ = p.RollbackChanges()
 	}
 	lines = append(lines, job.Downgrades(found).Lines()...)
+	lines = lines.Add(lists.Map(leftByReboot, moved.Copy.RebootWarning)...).Add(r.Moves().notes()...)
 	if result.Verdict.Good() {
 		result.Notes = append(result.Notes, lines...)
 		return

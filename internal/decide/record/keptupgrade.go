@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
@@ -59,12 +60,16 @@ func (r Outcome) MayLeaveUpgrade() bool {
 	return isLeftRunning && hasGuard && e.Run.Reconnects == 0 && r.MayKeepUpgrade()
 }
 
-// UpgradeLeft names the major upgrades that the host was asked to keep.
-type UpgradeLeft string
+// UpgradeLeft has the major upgrades that the host was asked to keep. It is empty if the deploy has only moved data.
+type UpgradeLeft []upgrade.Upgrade
 
 func (e UpgradeLeft) assess(r *Record) finding {
 	activation, _ := last[Activated](r)
-	return ends(verdict.Unknown, activation.Run.explain(*r.End()).Reason, "\nthe host keeps the upgrade of "+string(e),
+	kept := "the moved data"
+	if len(e) > 0 {
+		kept = "the upgrade of " + upgrade.List(e)
+	}
+	return ends(verdict.Unknown, activation.Run.explain(*r.End()).Reason, "\nthe host keeps "+kept,
 		" and makes its boot entry, unless the switch fails or touches sshd, the firewall or the network; then it rolls back",
 		"\nto finish the deploy, run the same command again").because(cause.SwitchLeftRunning)
 }

@@ -44,8 +44,11 @@ func (r *Record) MayHaveMigrated() string {
 	case len(r.Profiles().returnable()) > 0:
 		return "the profile " + r.Profiles().returnable()[0].Name + " has changed, and profiles can't be checked for upgrades"
 	}
-	return ""
+	return r.Moves().whyTheyStay()
 }
+
+// DependsOnUpgrade reports whether the host rolls back now unless the deploy counts as an upgrade.
+func (r Outcome) DependsOnUpgrade() bool { return r.wayBack(true).Stays() && !r.wayBack(false).Stays() }
 
 // downgradeHasFailed reports whether an older version has failed, probably because it refuses the newer data.
 func (r *Record) downgradeHasFailed() bool {

@@ -65,6 +65,7 @@ func (r Readings) describe(s *report.Status) {
 	if holder(p) == nil { // nobody is known to be at these steps; a switch can outlive the deployer that would finish them
 		findNamed(s, faultIn(s), "unfinished steps: ", verdict.StepNames(s.UnfinishedSteps()))
 	}
+	findStops(s)
 	findUndos(s)
 	r.findFailure(s)
 	r.findBoot(s)

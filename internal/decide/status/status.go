@@ -10,6 +10,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/moved"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -54,6 +55,8 @@ type Readings struct {
 	Boot record.Inspection
 	// Downgrades answers [Readings.Returns].
 	Downgrades job.Downgrades
+	// Moves answers [Readings.SystemsToSurvey].
+	Moves moved.Survey
 }
 
 // Judge makes the status of a host. call is for the commands that it suggests.
@@ -67,6 +70,7 @@ func Judge(r Readings, call advice.Call) report.Status {
 	if s.Condition != report.Deploying {
 		r.advise(&s, call)
 		r.findDowngrades(&s)
+		r.findMovedData(&s)
 		r.findStopped(&s)
 		r.findStale(&s, call)
 	}

@@ -4,7 +4,9 @@ package moves
 
 import (
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 )
 
 // Records are those of one host.
@@ -19,7 +21,10 @@ type Copy struct {
 	Module string
 	// From and To are the old and the new folder. Both are empty once the copy has been moved aside.
 	From, To string
-	Services []string
+	// Source and Target are the same folders without links.
+	Source, Target string
+	Services       []string
+	Time           time.Time
 	// OldSystem ran when the copy was made, and NewSystem was to follow.
 	OldSystem, NewSystem string
 	// IsNamed says that the units of NewSystem name To, so that those of other systems tell which folder they use.
@@ -35,6 +40,8 @@ type Copy struct {
 	Asides []string
 	// OldWrite and NewWrite are what has happened in From and in To since the copy.
 	OldWrite, NewWrite Write
+	// IsOneFolder says that a mount or a link now leads from one to the other.
+	IsOneFolder bool
 }
 
 // Leftover is a file or folder that pg_upgrade doesn't bring along.
@@ -99,6 +106,15 @@ func (c *Copy) set(key, value string) {
 		c.From = value
 	case "to":
 		c.To = value
+	case "source":
+		c.Source = value
+	case "target":
+		c.Target = value
+	case "time":
+		nanoseconds, _ := strconv.ParseInt(value, 10, 64)
+		c.Time = time.Unix(0, nanoseconds)
+	case "one-folder":
+		c.IsOneFolder = true
 	case "services":
 		c.Services = strings.Fields(value)
 	case "system":
@@ -112,7 +128,7 @@ func (c *Copy) set(key, value string) {
 	case "leftover":
 		kind, path, _ := strings.Cut(value, " ")
 		c.Leftovers = append(c.Leftovers, Leftover{LeftoverKind(kind), path})
-	case "aside":
+	case "kept-aside":
 		c.Asides = append(c.Asides, value)
 	case "old-write":
 		c.OldWrite = Write{File: value, None: value == ""}

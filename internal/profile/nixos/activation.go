@@ -24,6 +24,7 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 	r.ID, r.Generation = id, p.Destination.Generation
 	r.FreshBaseline, r.Settle, r.Limit = !verdict.Unproven(from), p.Settings.SettleTime(), p.SwitchLimit()
 	r.Failing, r.Inherited = from.Failing(), p.Inherited(from)
+	r.Copies = s.Record.Moves().Unclaimed()
 	r.Blameless = from.Units.Blameless()
 	if old := p.Refuge(from); old != "" && !p.Here {
 		s.guard(&r, old)

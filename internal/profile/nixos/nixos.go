@@ -125,6 +125,7 @@ func (s *System) MakeBootEntry(ctx context.Context) {
 	p := s.Record.Plan()
 	r := s.run(activate.Boot, p.Host)
 	r.Running, r.Generation, r.Accepts = s.Record.Last().Running, p.Destination.Generation, s.Record.System().EntryAccepts()
+	r.Copies = s.Record.Moves().Unclaimed()
 	if p.Trial.On {
 		r.BootID = s.Record.Last().BootID
 	}

@@ -54,8 +54,7 @@ func (s *System) Reboot(ctx context.Context) {
 	}
 	s.Log.Line(report.Reboot, "rebooting: "+p.Reboot)
 	r.request = activate.RebootRequest(activate.Run{Toplevel: p.ToBoot(), Old: p.ToRun(), Change: p.SystemChange(s.ID).JSON()}, activate.BootBaseline(baseline), p.Trial.On)
-	s.Guard.Forget() // the reboot ends it, and the new system may need the steps before it
-	if failure := s.Fail(ctx, s.Session.Run(ctx, r.request)); failure != nil && failure.Exited {
+	if failure := s.requestReboot(ctx, r.request); failure != nil {
 		s.Record.Add(record.NotRebooted{Refused: failure})
 		if p.Trial.On {
 			s.clearTrial(ctx)
@@ -77,6 +76,20 @@ func (s *System) Reboot(ctx context.Context) {
 	s.restartWithSecrets(ctx, now.Running == p.ToBoot(), unplaced)
 	judged := s.Record.End() == nil && s.Record.Add(record.Rebooted{Unplaced: s.Fail(ctx, unplaced), Guests: s.AwaitGuestsAfterReboot(ctx, hadGuests)})
 	s.endReboot(ctx, judged)
+}
+
+// requestReboot returns nil if the host may be going down. It does so only while the copies of data that the new system will use are current.
+func (s *System) requestReboot(ctx context.Context, request remote.Script) *cause.Failure {
+	if copies := s.Record.Moves().Unclaimed(); len(copies) > 0 {
+		if err := s.Session.Retry(ctx, func() error { return activate.ClaimCopies(ctx, s.Session.Remote, copies) }); err != nil {
+			return s.Fail(ctx, err)
+		}
+	}
+	s.Guard.Forget() // the reboot ends it, and the new system may need the steps before it
+	if failure := s.Fail(ctx, s.Session.Run(ctx, request)); failure != nil && failure.Exited {
+		return failure
+	}
+	return nil
 }
 
 // restartWithSecrets restarts the units that have failed in a boot because their secrets came later.
