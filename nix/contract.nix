@@ -383,7 +383,8 @@ let
       drvPath = if length origins == 1 then unsafeDiscardStringContext (elemAt origins 0) else null;
       system = null;
       written = origins == [ ] || writeText text;
-    };
+    }
+    // (if origins == [ ] && context != { } then { copied = true; } else { });
   # Null for what is neither a derivation nor a store path.
   readPackage =
     v:

@@ -256,7 +256,7 @@ func (s *Session) readAnswer(ctx context.Context, r Request) (document, error) {
 		}
 		if err == nil && answer != nil {
 			var doc document
-			if doc, err = decode(r.Ref, answer.Stdout); err == nil && s.has(ctx, doc, answer.Stdout) && locateNeeds(doc.needs()...) == nil {
+			if doc, err = decode(r.Ref, answer.Stdout); err == nil && s.has(ctx, doc) {
 				_, _ = io.WriteString(r.stderr(), answer.Stderr)
 				return doc, nil
 			}

@@ -1,14 +1,17 @@
 package flake
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os"
 	"regexp"
 	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
@@ -21,21 +24,34 @@ func (d document) needs() [][]nodemap.Need {
 	return all
 }
 
-// sourceCopy matches the copy of a flake in the store. Any setting may name a file in it, and newer Nix makes it only
-// when it evaluates the map.
-var sourceCopy = regexp.MustCompile(`(?:/[\w.+-]+)+/[0-9a-z]{32}-source\b`)
+// storeObject matches the beginning of a path in a store, up to the end of the object's name.
+var storeObject = regexp.MustCompile(`(?:/[\w.+-]+)+?/[0-9a-df-np-sv-z]{32}-[\w+.?=-]+`)
 
-// has reports whether the store still has what a saved answer refers to.
-func (s *Session) has(ctx context.Context, d document, answer []byte) bool {
-	for _, source := range sourceCopy.FindAll(answer, -1) {
-		if _, err := os.Lstat(string(source)); err != nil {
-			return false
+// ownFiles returns the store objects with files that the deployer reads or runs as they are, such as a known_hosts file in an ssh
+// option. Nix puts them in the store while it evaluates the map.
+func (d document) ownFiles() []string {
+	texts := []string{gjson.GetBytes(d.answer, "[defaults.ssh,nodes.#.ssh,theirs.shared]").Raw}
+	for _, node := range gjson.GetBytes(d.answer, "theirs.nodes").Map() {
+		texts = append(texts, node.Get("[sshOptions,keys.@values.#.keyFile,layers.#.sshOpts,profiles.@values.#.sshOpts]").Raw)
+	}
+	objects := storeObject.FindAllString(strings.Join(texts, " "), -1)
+	// Any setting may name a file in the copy of a flake, without Nix noting that among the needs.
+	for _, object := range storeObject.FindAllString(string(d.answer), -1) {
+		isBuiltLater := func(need nodemap.Need) bool { return !need.DrvPath.IsZero() && need.Path.String() == object }
+		if strings.HasSuffix(object, "-source") && !slices.ContainsFunc(slices.Concat(d.needs()...), isBuiltLater) {
+			objects = append(objects, object)
 		}
 	}
-	var paths []string
-	for _, need := range slices.Concat(d.needs()...) {
-		paths = append(paths, cmp.Or(need.DrvPath, need.Path).String())
+	return lists.Distinct(objects)
+}
+
+// has reports whether the store still has what a saved answer refers to, and locates its needs. A file doesn't count just
+// because it is there: ssh may have written it after a garbage collection.
+func (s *Session) has(ctx context.Context, d document) bool {
+	if locateNeeds(d.needs()...) != nil {
+		return false
 	}
+	paths := append(d.ownFiles(), system{Needs: slices.Concat(d.needs()...)}.stored()...)
 	missing, err := s.answers.Missing(ctx, paths)
 	return err == nil && len(missing) == 0
 }

@@ -29,6 +29,8 @@ type system struct {
 	Toplevel, DrvPath storepath.Path
 	System            string
 	Problem           *finding
+	// Copied says that the evaluation itself has put Toplevel in the store, as it does with "${./site}".
+	Copied bool
 	// Refused is why we can't deploy the node. It may still have a system that we can build.
 	Refused string
 	// Profile is set if it is one. Toplevel is its package then, which is this Output of the derivation.
@@ -39,6 +41,9 @@ type system struct {
 
 // stored are the paths that the store must have for the answer to be of use.
 func (a system) stored() (paths []string) {
+	if a.Copied {
+		paths = append(paths, a.Toplevel.String())
+	}
 	for _, need := range append(slices.Clip(a.Needs), nodemap.Need{DrvPath: a.DrvPath}) {
 		if path := cmp.Or(need.DrvPath, need.Path); !path.IsZero() {
 			paths = append(paths, path.String())
