@@ -43,6 +43,8 @@ type checked struct {
 	noFirst string
 	// unchecked and knownOnly say that an option or the operator's configuration has ssh accept any key, or no first one.
 	unchecked, knownOnly bool
+	// inStore says that an option would have ssh save a first key in the Nix store, where it wouldn't last.
+	inStore bool
 	// unforeseen marks a jump host that the configuration didn't name when we asked.
 	unforeseen bool
 	// pin is that of the node whose machine this jump host is.
@@ -53,6 +55,10 @@ type checked struct {
 
 // strictBy names the setting of the user's ssh that allows no first key; empty if there is none.
 func (h *checked) strictBy() string { return cmp.Or(h.config.strict, h.noFirst) }
+
+// refusesFirstKey reports whether ssh must be strict because of [checked.inStore], whatever an option says. Only an option
+// that accepts a changed key still applies to a known host, since ssh then saves nothing.
+func (h *checked) refusesFirstKey() bool { return h.inStore && (h.known() == nil || !h.unchecked) }
 
 // read are the files that ssh reads for it.
 func (h *checked) read() []string {
@@ -86,6 +92,9 @@ type pin struct {
 
 // places finds where to save first keys of a node with this key file.
 func (c *Client) places(key string) hostkeys.Places {
+	if key != "" && c.inStore(filepath.Join(filepath.Dir(key), "known_hosts")) { // a garbage collection would take the saved keys beside it
+		key = ""
+	}
 	origin := hostkeys.Origin{
 		KeyFile: key, StateHome: c.getenv("XDG_STATE_HOME"), Home: c.getenv("HOME"), OwnHome: filepath.Dir(c.home("~/x")),
 		Temp: c.getenv("TMPDIR"), UID: os.Getuid(),
@@ -142,8 +151,11 @@ func (kc keyChecker) knownHosts(ctx context.Context) error {
 	if err := errors.Join(kc.revokedKeys().revoke(), kc.config().writeConfig(ctx)); err != nil {
 		return err
 	}
-	if err := kc.holdHopPins(ctx); err != nil || kc.Pinned && len(kc.lists) == 0 {
+	if err := kc.holdHopPins(ctx); err != nil {
 		return err
+	}
+	if kc.Pinned && len(kc.lists) == 0 && !kc.client.savesInStore(kc.Effective) {
+		return nil
 	}
 	return kc.config().askAgain(ctx)
 }
@@ -198,7 +210,13 @@ func (cfg configurer) trusted() (trusted, error) {
 		}
 		t.first = append(t.first, [2]string{host, "RevokedHostKeys " + list[0]})
 	}
+	if cfg.Pinned && cfg.client.savesInStore(cfg.Effective) {
+		t.first = append(t.first, [2]string{cfg.Settings.Host, "StrictHostKeyChecking yes"})
+	}
 	for i, h := range cfg.checked {
+		if h.refusesFirstKey() && hostPattern(h.host) {
+			t.first = append(t.first, [2]string{h.host, "StrictHostKeyChecking yes"})
+		}
 		if h.fixed && h.pin.keys == nil && hostPattern(h.host) { // its file has what these files say
 			t.first = append(t.first, [2]string{h.host, "GlobalKnownHostsFile /dev/null"})
 		}
@@ -268,7 +286,9 @@ func (kc keyChecker) check(ctx context.Context, to Hop, via string, e Effective)
 	} else if c.files(e, globalFiles) == nil && (to.Host != kc.Settings.Host || !hasOption(kc.Settings, globalFiles)) {
 		h.global = present(v.namedGlobal)
 	}
-	if len(h.files) > 0 {
+	h.inStore = !h.ours && c.savesInStore(e)
+	h.knownOnly = h.knownOnly || h.inStore
+	if len(h.files) > 0 && !c.inStore(h.files[0]) {
 		h.savesIn = h.files[0]
 	}
 	h.files = lists.Distinct(h.files, h.global, c.files(e, globalFiles))

@@ -18,7 +18,12 @@ import (
 func (cfg configurer) namedFiles(ctx context.Context) []Problem {
 	var problems []Problem
 	for i, item := range cfg.Settings.Options {
-		if err := cfg.namedFile(ctx, item); err != nil && cfg.Settings.SpareKeys {
+		if err := cfg.client.missingInStore(item); err != nil {
+			// Every machine gets such a path from the map, so it is neither a spare key nor one that only CI lacks.
+			if cfg.Settings.KeyNeed != KeyUnused || !cfg.tolerates(err) {
+				problems = append(problems, Problem{Field: "options", Index: i, Text: fmt.Sprintf("%s: %s", optionKey(item), err)})
+			}
+		} else if err := cfg.namedFile(ctx, item); err != nil && cfg.Settings.SpareKeys {
 			cfg.Notes = append(cfg.Notes, fmt.Sprintf("ssh ignores %s: %s", optionKey(item), err))
 		} else if err != nil && !cfg.tolerates(err) {
 			problems = append(problems, Problem{Field: "options", Index: i, Text: fmt.Sprintf("%q: %s", item, err)})

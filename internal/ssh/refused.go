@@ -201,6 +201,10 @@ func (w witness) explain(ctx context.Context, r hostkeys.Shown, host *checked, e
 	case len(entries) == 0 && r.Node && w.Pinned:
 		return fmt.Sprintf("%s shows a key that is not in the known hosts, which override its pin\n%s\n  set by:   %s\nremove that setting, or add the key there",
 			who, shown, strings.Join(w.Weakened, ", "))
+	case len(entries) == 0 && host.inStore:
+		return fmt.Sprintf("%s shows an unknown key, and its known hosts file is in the Nix store\n%s\n  not in:   %s\n"+
+			"if it is the right key, add this line to the source of that file:\n  %s",
+			who, shown, strings.Join(host.files, ", "), strings.TrimSpace(hostkeys.Entry{Key: r.Key}.For(host.name)))
 	case len(entries) == 0:
 		settings := w.Settings
 		if !r.Node || host.strictBy() != "" {
