@@ -48,7 +48,8 @@ so and keeps following the others, without reconnecting. As in journalctl, a pat
 matches nothing makes the exit code 1.
 
 It reads the journal as root if the node can become root, and otherwise as the login user.
-It masks the secrets that this user can read on the host.`,
+It masks the secrets that this user can read on the host. Their earlier values can't be masked,
+so with CI set it leaves out a unit's lines from before its secret was last written.`,
 		Example: `  deploy-ssh logs web nginx
   deploy-ssh logs @eu nginx -f
   deploy-ssh logs web --since deploy -p warning
@@ -122,7 +123,8 @@ func (f *mapFlags) logs(ctx context.Context, p Process) error {
 		if len(f.operands) > 0 && !selected {
 			return usageError{fmt.Errorf("the map has no node %q; for that unit on all nodes, add --all", f.operands[0])}
 		}
-		c := deploy.Journal(journalOptions(f.set, f.operands))
+		options, fromDeploy := journalOptions(f.set, f.operands)
+		c := deploy.Journal(deploy.JournalQuery{Options: options, SinceDeploy: fromDeploy, IsPublic: run.InCI()})
 		c.Parallel, c.Limit = 1, time.Hour // one at a time keeps each host's lines together
 		if follows {
 			c.Parallel, c.Limit = rollout.All, 0

@@ -23,8 +23,8 @@ type Command struct {
 	Parallel int
 	// Attach, if not nil, runs in place of Args with the operator's own terminal. It returns the exit status.
 	Attach func(context.Context, *session.Session) (int, error)
-	// journal says that the program is journalctl.
-	journal bool
+	// journal, if not nil, is printed in place of Args.
+	journal *JournalQuery
 }
 
 // errTooLong is the cause of a context whose command took too long.
@@ -48,7 +48,7 @@ func (w Visit) Exec(ctx context.Context, c Command) (e report.Exec) {
 		status, err := w.runCommand(limited, c, &printed)
 		if w.Record.Add(record.Executed{Failure: w.Fail(ctx, err), TimedOut: errors.Is(err, errTooLong), Limit: c.Limit}) {
 			e.Status = &status // one that nobody saw is never reported
-			e.NoEntries = c.journal && printed.noEntries(status)
+			e.NoEntries = c.journal != nil && printed.noEntries(status)
 		}
 	})
 	e.Node, e.Notes = w.job.Node.Name, w.Record.Notes().Whole()
@@ -61,11 +61,14 @@ func (w Visit) runCommand(ctx context.Context, c Command, printed *journalOutput
 	if c.Attach != nil {
 		return c.Attach(ctx, w.Session)
 	}
-	stdout, stderr := w.output(report.Stdout), w.output(report.Stderr)
-	if c.journal {
-		printed.watch(c.Args, stdout, stderr)
+	if c.journal != nil {
+		return w.printJournal(ctx, *c.journal, printed)
 	}
-	status, err := w.Session.Remote.Exec(ctx, remote.Command{Doing: "running the command", Args: c.Args, Root: c.Root, Stdout: stdout, Stderr: stderr})
+	return w.runPrinting(ctx, c.Args, c.Root, w.output(report.Stdout), w.output(report.Stderr))
+}
+
+func (w Visit) runPrinting(ctx context.Context, args []string, asRoot bool, stdout, stderr *report.Pieces) (int, error) {
+	status, err := w.Session.Remote.Exec(ctx, remote.Command{Doing: "running the command", Args: args, Root: asRoot, Stdout: stdout, Stderr: stderr})
 	stdout.Flush()
 	stderr.Flush()
 	return status, err

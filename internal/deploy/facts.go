@@ -20,7 +20,7 @@ func (w Visit) Facts(ctx context.Context, wanted []facts.Wanted) func() report.F
 		if !w.needsRootOnNixOS("facts are read as root, but") {
 			return
 		}
-		asker := question.Asker{Node: w.steps.reached(), Host: w.Session.Remote, Local: w.tools.Local, OldSystem: w.Record.Plan().Host.Running}
+		asker := question.Asker{Node: w.steps.reached(), Host: w.Session.Remote, Local: w.tools.Local, OldSystem: w.Record.Plan().Host.Running, Shows: true}
 		values, err := retry(ctx, w.Session, func() ([]question.Value, error) { return asker.Facts(ctx, wanted) })
 		w.Record.Add(record.Failed{Failure: w.Fail(ctx, err)})
 		for i, value := range values {

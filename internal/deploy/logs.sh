@@ -1,6 +1,8 @@
 # Runs journalctl with this script's arguments, and masks the secrets that the host has.
 # uses: util/redact/declared.sh
 # input: since_deploy - 1 to leave out the lines from before the running system's deploy
+# input: masks - 0 if the arguments ask for no messages
+# input: node_secrets - the paths of the node's own secrets, separated by spaces
 
 # deploy_time: prints when that deploy began, by the host's own clock.
 deploy_time() {
@@ -34,8 +36,8 @@ show_journal() {
         since=$(deploy_time) || return
         set -- --since="@$since" "$@"
     fi
-    include_placed_secrets
-    has_secrets || exec journalctl "$@"
+    include_placed_secrets "$node_secrets"
+    if [ "$masks" = 0 ] || ! has_secrets; then exec journalctl "$@"; fi
     masked_journal "$@"
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 func logsScript(sinceDeploy bool) string {
-	return hostScripts.Program("logs.sh", shell.Vars{"since_deploy": sinceDeploy}).String()
+	return hostScripts.Program("logs.sh", shell.Vars{"since_deploy": sinceDeploy, "masks": true, "node_secrets": "/var/keys/db"}).String()
 }
 
 func TestLogsHideTheSecretsOfTheHost(t *testing.T) {
@@ -18,6 +18,8 @@ func TestLogsHideTheSecretsOfTheHost(t *testing.T) {
 		{"one of ours", "/run/deploy-ssh-secrets/db", masked},
 		{"its value before a failed rotation", "/run/deploy-ssh-secrets/.old/text/db", masked},
 		{"a key of colmena", "/run/keys/db", masked},
+		{"a key with a path of its own", "/var/keys/db", masked},
+		{"an old value during a watch", "/run/deploy-ssh-secrets/.watched-1/text/db", masked},
 		{"one of sops-nix", "/run/secrets.d/1/db", masked},
 		{"our notes are no secrets", "/run/deploy-ssh-secrets/.old/units", line},
 		{"a host without secrets", "/run/other", line},

@@ -42,7 +42,7 @@ func TestJournalWithoutTerminalCodes(t *testing.T) {
 	} {
 		var got string
 		stdout := &report.Pieces{Piece: func(line []byte, _ bool) { got = string(line) }}
-		new(journalOutput).watch(Journal([]string{"--output=" + tt.format}, false).Args, stdout, &report.Pieces{})
+		new(journalOutput).watch([]string{"--output=" + tt.format}, stdout, &report.Pieces{})
 		_, _ = io.WriteString(stdout, tt.line+"\n")
 		if got != tt.want {
 			t.Errorf("%q: got %q, want %q", tt.line, got, tt.want)

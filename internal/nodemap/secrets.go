@@ -127,6 +127,17 @@ func (n Node) SecretFile(name string) string {
 	return cmp.Or(n.Secrets[name].Path, SecretsFolder+"/"+name)
 }
 
+// SecretFiles returns the paths of all secrets that a host can have, sorted. They have no character that a shell would act on.
+func (n Node) SecretFiles() (files []string) {
+	for name, secret := range n.Secrets {
+		if secret.Check(name) == nil {
+			files = append(files, n.SecretFile(name))
+		}
+	}
+	slices.Sort(files)
+	return files
+}
+
 // InFlake reports whether the value is stored in the flake, so that an old checkout has an old one.
 func (s Source) InFlake() bool {
 	return s.Age != "" || s.Option != KeyText{} || strings.HasPrefix(s.File, "/nix/store/")

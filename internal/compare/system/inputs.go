@@ -191,6 +191,18 @@ func (search *inputSearch) inputs() []host.Watched {
 	return all
 }
 
+// outsideStore returns the paths that may be secrets of any tool, sorted.
+func (search *inputSearch) outsideStore() (all []host.Watched) {
+	store := path.Dir(search.system.Toplevel) + "/"
+	for _, named := range search.found {
+		if !strings.HasPrefix(named.path, store) && !host.InstallsSecrets(named.unit) {
+			all = append(all, host.Watched{Unit: named.unit, Path: named.path})
+		}
+	}
+	slices.SortFunc(all, host.Watched.Compare)
+	return slices.Compact(all)
+}
+
 // canBeStale leaves out the inputs that no reading would report, so that hosts needn't watch them.
 func (s *System) canBeStale(in host.Watched) bool {
 	if in.Kind == host.WatchedSecret {

@@ -84,6 +84,7 @@ func (r *Reader) Read(ctx context.Context, store Store, toplevels ...string) err
 	}
 	for _, search := range searches {
 		search.system.Inputs = search.inputs()
+		search.system.Named = search.outsideStore()
 	}
 	for _, toplevel := range toplevels {
 		s := *b.systems[toplevel] // it may also be the guest of another one

@@ -28,6 +28,8 @@ type System struct {
 	Tmpfiles []Rule
 	// Inputs are the secrets, and the files in /etc, that the host's services read.
 	Inputs []host.Watched
+	// Named are all paths outside the store that those services name, without a kind.
+	Named []host.Watched
 	// Homes has the home folder of each declared user.
 	Homes map[string]string
 	// Files has the texts of the [Wanted] files, by their paths below the toplevel.

@@ -1,12 +1,14 @@
 # Asks $questions, which are calls of the function question, side by side. Then it prints the answers in their
 # order, each as a line "STATUS OUTPUT WORDS" with two numbers of bytes, and that many bytes of its
 # standard output and of its standard error. STATUS is late for a question that took too long,
-# none for one that didn't begin, and absent for one that needs a store path which isn't here. No text can pass for the end of an answer, because its length is known.
+# none for one that didn't begin, masked for a success whose output had a secret, and absent for one that needs a store path which isn't here. No text can pass for the end of an answer, because its length is known.
 # uses: remote/command/become.sh remote/command/verified.sh util/standin/timeout.sh util/redact/declared.sh
 # input: questions
 # input: begin - the text of begin.sh
 # input: scratch - the folder below which the answers are kept meanwhile
 # input: most words - how many bytes to keep of a command's standard output and standard error
+# input: shows - 1 if the answers are for people, who must see none of the host's secrets
+# input: node_secrets - the paths of the node's own secrets, separated by spaces
 # global: asked - counted by question
 
 # question NEEDS NAMED LIMIT USER PROGRAMS NAME=VALUE... -- COMMAND ARG...: asks in LIMIT seconds at most, as
@@ -58,6 +60,15 @@ keep_output() {
     fi
 }
 
+# mask_answer FILE: masks both streams of a question. An output without secrets keeps its exact bytes.
+mask_answer() {
+    mask_secrets 0 <"$1.words" >"$1.masked" && mv -f "$1.masked" "$1.words" && mask_each_line <"$1.output" >"$1.masked" || return
+    [ "$(tr -d '\000' <"$1.output")" != "$(tr -d '\000' <"$1.masked")" ] || return 0
+    mv -f "$1.masked" "$1.output" || return
+    [ "$status" != 0 ] || status=masked
+}
+
+[ "$shows" = 0 ] || include_placed_secrets "$node_secrets"
 [ -w "$scratch" ] || scratch=${TMPDIR:-/tmp} # without root, or on a Mac
 folder=$(mktemp -d "$scratch/deploy-ssh-question.$$.XXXXXX") || exit
 trap 'rm -rf "$folder"' EXIT
@@ -77,8 +88,8 @@ while [ "$answered" -lt "$asked" ]; do
     [ -s "$file.end" ] && read -r end <"$file.end"
     case $status,$end in none,124 | none,125 | none,137) status=late ;; *,absent) status=absent ;; esac
     # What a failed question has printed is quoted, and not compared.
-    if [ "$status" != 0 ] && (set +f && has_secrets); then
-        for part in "$file.output" "$file.words"; do mask_secrets 0 <"$part" >"$file.masked" && mv -f "$file.masked" "$part"; done
+    if { [ "$status" != 0 ] || [ "$shows" = 1 ]; } && (set +f && has_secrets); then
+        mask_answer "$file" || exit
     fi
     # shellcheck disable=SC2046 # two numbers
     echo "$status" $(wc -c <"$file.output") $(wc -c <"$file.words")

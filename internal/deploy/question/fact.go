@@ -65,6 +65,8 @@ type fact struct {
 	probe  probe
 	secret bool
 	read   func(output []byte) (json.RawMessage, error)
+	// hasSchema says that read expects JSON of a certain form, which masking may have destroyed.
+	hasSchema bool
 }
 
 // value is the fact's value. Nothing that the command printed is in an error of a secret one.
@@ -78,7 +80,11 @@ func (f fact) value(s said) (json.RawMessage, error) {
 		// The last command of a pipe may succeed although the first one didn't run.
 		err = message.Quoting("it printed no answer", lastLines(s.words))
 	}
-	if err == nil {
+	switch {
+	case err != nil:
+	case s.isMasked && f.hasSchema:
+		value, err = readMasked(s.output)
+	default:
 		value, err = f.read(s.output)
 		err = message.Unexpected(err)
 	}
@@ -105,7 +111,7 @@ func (a *Asker) fact(ctx context.Context, w facts.Wanted, place nodemap.Place, t
 		}
 	}
 	return fact{
-		probe: newProbe(own.Run, place.Over(own.Place), cmp.Or(timeout, own.Timeout), w.Args), secret: own.Secret,
+		probe: newProbe(own.Run, place.Over(own.Place), cmp.Or(timeout, own.Timeout), w.Args), secret: own.Secret, hasSchema: schema != nil,
 		read: func(output []byte) (json.RawMessage, error) { return readOwn(ctx, output, schema) },
 	}, nil
 }
@@ -135,6 +141,15 @@ func readOwn(ctx context.Context, output []byte, schema *match.Pattern) (json.Ra
 		return nil, err
 	}
 	return text, nil
+}
+
+// readMasked reads JSON with masked secrets. It becomes a string if one of those was a number, or a whole line.
+func readMasked(output []byte) (json.RawMessage, error) {
+	text := bytes.ToValidUTF8(bytes.TrimSpace(output), []byte("�"))
+	if json.Valid(text) {
+		return text, match.Modest(text)
+	}
+	return json.Marshal(string(text))
 }
 
 // builtIn is how to read a built-in fact.

@@ -84,6 +84,8 @@ type said struct {
 	err error
 	// isLate says that the command was ended at its time limit.
 	isLate bool
+	// isMasked says that the host has replaced a secret in the output.
+	isMasked bool
 }
 
 // lacksProgram reports whether the shell could not start a program of the command.
@@ -173,7 +175,7 @@ func (a *Asker) script(scratch, questions string) string {
 	vars := steps.Variables(a.Node, a.OldSystem)
 	maps.Copy(vars, shell.Vars{
 		"begin": scripts.Program("begin.sh", nil).String(), "questions": questions, "scratch": scratch,
-		"most": mostOutput, "words": mostWords,
+		"most": mostOutput, "words": mostWords, "shows": a.Shows, "node_secrets": strings.Join(a.Node.SecretFiles(), " "),
 	})
 	return scripts.Program("ask.sh", vars).String()
 }
@@ -197,6 +199,8 @@ func parse(text []byte, probes []probe) ([]said, error) {
 			s.err = fmt.Errorf("it prints more than %s", bytesize.Text(mostOutput))
 		case status == "absent":
 			s.err = fmt.Errorf("%w: %s", ErrNotCopied, s.words)
+		case status == "masked":
+			s.isMasked = true
 		case status == "late":
 			s.err, s.isLate = tooLate(p.limit, s.words), true
 		case err != nil:

@@ -33,6 +33,8 @@ type Asker struct {
 	OldSystem string
 	// Withholds keeps the words of commands out of the answers.
 	Withholds bool
+	// Shows has the host mask its secrets in all answers, because they are shown and not compared.
+	Shows bool
 }
 
 // ErrNotCopied is in the error of an answer that needs a store path which the host doesn't have. The copy

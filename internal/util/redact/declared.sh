@@ -111,9 +111,9 @@ with_declared() {
 # These patterns are for the folders of the modules for home-manager, on Linux and on macOS.
 more_secrets='/run/user/*/agenix.d /run/user/*/secrets.d /var/folders/*/*/T/agenix.d /var/folders/*/*/T/secrets.d'
 
-# include_placed_secrets: also masks the secrets that deploy-ssh or colmena has placed, for a command that hasn't read them.
+# include_placed_secrets PATHS: also masks the secrets that deploy-ssh or colmena has placed, for a command that hasn't read them.
 include_placed_secrets() {
-    more_secrets="$more_secrets /run/deploy-ssh-secrets/* /run/deploy-ssh-secrets/.old/text /run/keys/*"
+    more_secrets="$more_secrets /run/deploy-ssh-secrets/* /run/deploy-ssh-secrets/.old/text /run/deploy-ssh-secrets/.watched-*/text /run/keys/* $1"
 }
 
 has_secrets() {
