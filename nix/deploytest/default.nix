@@ -25,22 +25,41 @@ let
   everyMachine = {
     imports = [ ./offline.nix ];
     # Outside Nix's sandbox, as in the interactive driver, a step could otherwise reach real machines.
-    virtualisation.restrictNetwork = true;
+    virtualisation.restrictNetwork = lib.mkVMOverride true;
   };
+
+  # The key is good for any user, whatever the configuration says about home folders. A definition would be lost
+  # beside a forced one, or else replace the host's own files, so this adds to the merged value.
+  acceptsTheKey =
+    { config, ... }:
+    let
+      file = "/etc/${keyFile}.pub";
+      setting = config.services.openssh.settings.AuthorizedKeysFile or null;
+    in
+    {
+      options.services.openssh.authorizedKeysFiles = lib.mkOption {
+        type = lib.types.listOf lib.types.str;
+        apply = files: files ++ [ file ];
+      };
+      config.services.openssh = {
+        authorizedKeysFiles = lib.mkDefault [ ];
+        # That setting comes first in sshd_config, so only a Match block wins over it.
+        extraConfig = lib.mkIf (setting != null) (lib.mkAfter "Match all\nAuthorizedKeysFile ${toString setting} ${file}");
+      };
+    };
 
   host = {
     imports = [
       everyMachine
       ./disk.nix
+      acceptsTheKey
     ];
-    # The key is good for any user, whatever the configuration says about home folders.
-    services.openssh.authorizedKeysFiles = [ "/etc/${keyFile}.pub" ];
     environment.etc."${keyFile}.pub" = {
       source = "${keyPair}/key.pub";
       mode = "0444";
     };
     # This service is the driver's shell. A new nixpkgs changes it, and the driver doesn't survive its restart.
-    systemd.services.backdoor.restartIfChanged = false;
+    systemd.services.backdoor.restartIfChanged = lib.mkVMOverride false;
   };
 
   deployerWithFleet = {

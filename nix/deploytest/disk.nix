@@ -3,13 +3,13 @@
 { lib, ... }:
 {
   virtualisation = {
-    useBootLoader = true;
-    useEFIBoot = true;
+    useBootLoader = lib.mkVMOverride true;
+    useEFIBoot = lib.mkVMOverride true;
     # The image is only as large as its contents. The disk takes no space until it is written.
     diskSize = lib.mkDefault 16384;
-    fileSystems."/".autoResize = true;
+    fileSystems."/".autoResize = lib.mkVMOverride true;
   };
-  boot.growPartition = true;
+  boot.growPartition = lib.mkVMOverride true;
   # These replace the boot loader of a real machine's configuration.
   boot.loader = {
     systemd-boot.enable = lib.mkVMOverride true;

@@ -2,10 +2,9 @@
 { lib, ... }:
 {
   nix.settings = {
-    substituters = lib.mkForce [ ];
-    experimental-features = [
-      "nix-command"
-      "flakes"
-    ];
+    substituters = lib.mkVMOverride [ ];
+    extra-substituters = lib.mkVMOverride [ ];
   };
+  # In nix.settings, people write features as a list or as a string, and the two don't merge.
+  nix.extraOptions = "extra-experimental-features = nix-command flakes";
 }

@@ -175,3 +175,28 @@ func TestWrongArgumentsOfADeployTest(t *testing.T) {
 		}
 	}
 }
+
+// srvos forces sshd's files of keys, and many configurations write Nix's features as a string.
+func TestADeployTestFitsTheHostsSettings(t *testing.T) {
+	n := machineNix(t)
+	_, err := evalDeployTest(t, n, `let
+		own = { lib, ... }: {
+			services.openssh.authorizedKeysFiles = lib.mkForce [ "/etc/keys/%u" ];
+			services.openssh.settings.AuthorizedKeysFile = "/etc/others/%u";
+			nix.settings.experimental-features = "nix-command flakes";
+			nix.settings.substituters = lib.mkForce [ "https://cache.example.org" ];
+			boot.growPartition = false;
+		};
+		test = testWith { old = system // { modules = [ own ]; }; };
+		inherit (test.nodes) web;
+		got = builtins.toJSON [
+			web.services.openssh.authorizedKeysFiles web.services.openssh.extraConfig
+			web.nix.settings.experimental-features web.nix.settings.substituters web.boot.growPartition
+		];
+		key = "/etc/ssh/deploy_test_key.pub";
+		want = builtins.toJSON [ [ "/etc/keys/%u" key ] "Match all\nAuthorizedKeysFile /etc/others/%u ${key}" "nix-command flakes" [ ] true ];
+	in if got == want then test else throw "expected ${want}, got ${got}"`)
+	if err != nil {
+		t.Error(err)
+	}
+}

@@ -393,6 +393,7 @@ let
     mkOption = option: option // { _type = "option"; };
     optional = condition: value: if condition then [ value ] else [ ];
     mkBefore = value: value;
+    mkAfter = value: value;
     mkVMOverride = override 10;
     mkForce = override 50;
     mkDefault = override 1000;
