@@ -8,7 +8,8 @@
   openssh,
   go,
   buildGoModule,
-  buildGo127Module ? buildGoModule,
+  go_1_27 ? null,
+  buildGo127Module ? null,
   # For the manual.
   mdbook,
   # For the check.
@@ -62,7 +63,20 @@ let
   };
   # go.mod asks for Go 1.27. nixpkgs turns the builders of old versions into aliases that throw,
   # so use that builder only while the default one is too old.
-  builder = if lib.versionAtLeast go.version "1.27" then buildGoModule else buildGo127Module;
+  # A release candidate doesn't satisfy go.mod.
+  isRecent = compiler: lib.versionAtLeast compiler.version "1.27.0";
+  builder =
+    if isRecent go then
+      buildGoModule
+    else if buildGo127Module != null && (go_1_27 == null || isRecent go_1_27) then
+      buildGo127Module
+    else
+      throw ''
+        deploy-ssh needs Go 1.27, but this nixpkgs has only Go ${go.version}.
+        Update it with `nix flake update nixpkgs`, or let deploy-ssh use its own:
+        remove `inputs.deploy-ssh.inputs.nixpkgs.follows`, and take
+        `deploy-ssh.packages.SYSTEM.default` instead of the overlay.
+      '';
   # For a machine that lacks them. NixOS has no git by default.
   fallbacks = [
     gitMinimal

@@ -1,6 +1,7 @@
 package vm
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -64,4 +65,26 @@ func names(paths []string) []string {
 		all = append(all, filepath.Base(p))
 	}
 	return all
+}
+
+func TestPackageSaysWhenGoIsTooOld(t *testing.T) {
+	n := machineNix(t)
+	project, err := filepath.Abs(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const old, newer = `go.version = "1.26.3"; `, `buildGo127Module = _: "with 1.27"; `
+	for nixpkgs, want := range map[string]string{
+		`go.version = "1.28.1"; buildGoModule = _: "with the default";`: "with the default",
+		old + newer + `go_1_27.version = "1.27.2";`:                     "with 1.27",
+		old + newer + `go_1_27.version = "1.27rc1";`:                    "needs Go 1.27",
+		old: "has only Go 1.26.3",
+	} {
+		out, err := n.run("nix-instantiate", "--eval", "--argstr", "project", project, "--expr", `{ project }: let
+			nixpkgs = (import (project + "/tests/vm/stand-in/flake.nix")).outputs { self = nixpkgs; };
+		in (nixpkgs.legacyPackages.x86_64-linux.callPackages (project + "/package.nix") { `+nixpkgs+` }).deploy-ssh`)
+		if said := fmt.Sprint(out, err); !strings.Contains(said, want) {
+			t.Errorf("%s: expected %q, got %s", nixpkgs, want, said)
+		}
+	}
 }
