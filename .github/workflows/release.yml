@@ -18,7 +18,7 @@ jobs:
           persist-credentials: false
           # The version is the tag's.
           fetch-depth: 0
-      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+      - uses: actions/setup-go@d8cbb8045d7f43706b9177cceb36c1f91a6644d5 # v7.1.0
         with:
           # With its security fixes; go.mod names the oldest Go that works.
           go-version: 1.27.x
@@ -28,7 +28,7 @@ jobs:
       - run: make notes VERSION="$GITHUB_REF_NAME"
       - run: make dist-verify
       - run: make dist
-      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+      - uses: actions/upload-artifact@cf430e030ddbb5b0abf93d22962f4752f3646cd9 # v7.0.2
         with:
           name: dist
           path: dist
@@ -43,7 +43,7 @@ jobs:
     permissions:
       contents: write # GitHub has no narrower permission for releases
     steps:
-      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+      - uses: actions/download-artifact@9000827ccba6bdab643e8b6fd33ac0654aef8333 # v8.0.2
         with:
           name: dist
           path: dist

@@ -32,6 +32,12 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0 # tests/releases builds each release
+      # The pinned image falls behind Go's fixes.
+      - uses: actions/setup-go@d8cbb8045d7f43706b9177cceb36c1f91a6644d5 # v7.1.0
+        with:
+          go-version: 1.27.x
+          check-latest: true
+          cache: false
       # The runner's user owns the checkout and the home directory, but the steps run as root. git refuses such a checkout.
       - run: chown -R root:root "$GITHUB_WORKSPACE" "$HOME"
       # For the real PostgreSQL.
