@@ -17,7 +17,11 @@ import (
 // problems of all nodes.
 func (p *Pipeline) Check(ctx context.Context) error {
 	_, err := p.RolloutOver(p.Map.Rollout)
-	wrong := []error{err, p.prepareLoginsNow(ctx), p.checkPins(), p.checkRemoteEval(ctx)}
+	wrong := []error{err}
+	if p.Job.Goal.ChangesHosts() {
+		wrong = append(wrong, p.checkLimitedTags(ctx))
+	}
+	wrong = append(wrong, p.prepareLoginsNow(ctx), p.checkPins(), p.checkRemoteEval(ctx))
 	if err := p.evaluateAll(ctx); err != nil {
 		return err
 	}

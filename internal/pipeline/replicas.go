@@ -48,6 +48,20 @@ func (p *Pipeline) whyAlone() string {
 	return ""
 }
 
+// checkLimitedTags reads the tags of all nodes if the run has limits, and refuses a limit for a tag that none has.
+func (p *Pipeline) checkLimitedTags(ctx context.Context) error {
+	if len(p.limits()) == 0 || p.Source.Combined || p.whyAlone() != "" {
+		return nil
+	}
+	if err := p.readAllTags(ctx); err != nil {
+		return err
+	}
+	if problems := p.Map.UnknownTags(p.Pace.MaxUnavailable); len(problems) > 0 {
+		return UsageError{fmt.Errorf("--max-unavailable: %s", strings.Join(problems, "; "))}
+	}
+	return nil
+}
+
 // findReplicas sets [Pipeline.replicas] if a limit applies to a selected node. It evaluates no system.
 func (p *Pipeline) findReplicas(ctx context.Context) error {
 	budget := p.limits()
@@ -64,14 +78,8 @@ func (p *Pipeline) findReplicas(ctx context.Context) error {
 		}
 		return nil
 	}
-	if err := p.readAllTags(ctx); err != nil {
+	if err := p.checkLimitedTags(ctx); err != nil || len(tags) == 0 {
 		return err
-	}
-	if problems := p.Map.UnknownTags(p.Pace.MaxUnavailable); len(problems) > 0 {
-		return UsageError{fmt.Errorf("--max-unavailable: %s", strings.Join(problems, "; "))}
-	}
-	if len(tags) == 0 {
-		return nil
 	}
 	p.replicas = &fleet.Replicas{Budget: budget}
 	taken := p.Map.Taken()
