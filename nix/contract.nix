@@ -394,6 +394,47 @@ let
       readText v
     else
       null;
+  # What a configuration says about logins, as { sshd }, unless it lets root in on port 22. The system's derivation has
+  # forced all of these values, so they cost nothing. Tailscale SSH answers in sshd's place.
+  readLogins =
+    config:
+    let
+      sshd = config.services.openssh;
+      settings = sshd.settings or { };
+      listed = name: if isList (settings.${name} or null) then settings.${name} else [ ];
+      isPattern = entry: match ".*[*?!@].*" entry != null;
+      admits = name: entries: entries == [ ] || builtins.any (entry: entry == name || isPattern entry) entries;
+      # A Match block may let root in from some addresses.
+      hasException = length (builtins.split "PermitRootLogin" (sshd.extraConfig or "")) > 1;
+      forbidsRoot =
+        elem (settings.PermitRootLogin or null) [ "no" "forced-commands-only" ] && !hasException
+        || !admits "root" (listed "AllowUsers")
+        || elem "root" (listed "DenyUsers");
+
+      ownPorts = map (address: address.port or null) (sshd.listenAddresses or [ ]);
+      ports = filter (port: port != null) ownPorts ++ (if ownPorts == [ ] || elem null ownPorts then sshd.ports or [ 22 ] else [ ]);
+
+      users = config.users.users or { };
+      hasKey = user: user.openssh.authorizedKeys.keys or [ ] != [ ] || user.openssh.authorizedKeys.keyFiles or [ ] != [ ];
+      isAdmin = name: name != "root" && elem "wheel" (users.${name}.extraGroups or [ ]) && admits name (listed "AllowUsers");
+      admins = filter isAdmin (attrNames users);
+      hasOnlyDoas = config.security.doas.enable or false && !(config.security.sudo.enable or true || config.security.sudo-rs.enable or false);
+
+      tailscale = config.services.tailscale or { };
+      hasTailscaleSSH = tailscale.enable or false && elem "--ssh" (tailscale.extraUpFlags or [ ] ++ tailscale.extraSetFlags or [ ]);
+      found =
+        if config.services.openssh.enable or false && (forbidsRoot || !elem 22 ports) && !hasTailscaleSSH then
+          {
+            sshd = {
+              inherit forbidsRoot ports;
+              admin = head (filter (name: hasKey users.${name}) admins ++ admins ++ [ "" ]);
+              elevate = if hasOnlyDoas then "doas" else "sudo";
+            };
+          }
+        else
+          { };
+    in
+    if (builtins.tryEval (deepSeq found null)).success then found else { };
   readToplevel =
     v:
     if v ? "$refused" then # by a reader of another tool's map
@@ -406,7 +447,7 @@ let
       if !(v.config ? system.build.toplevel) then
         throw "the NixOS configuration has no config.system.build.toplevel"
       else if isDerivation v.config.system.build.toplevel then
-        readDerivation v.config.system.build.toplevel // (if refusalOf v == null then { } else { refused = refusalOf v; })
+        readDerivation v.config.system.build.toplevel // readLogins v.config // (if refusalOf v == null then { } else { refused = refusalOf v; })
       else
         { problem = "config.system.build.toplevel is ${kind v.config.system.build.toplevel}; expected a derivation"; }
     else

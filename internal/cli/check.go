@@ -56,6 +56,9 @@ can run it before a commit and in CI. A key file that this machine doesn't have 
 				all := explanations(m)
 				for i, n := range m.Nodes {
 					all[i].Notes = append(all[i].Notes, danger.BroadAcceptances(n.Deploy.Accepted())...)
+					if note := m.Identities[n.Name].LoginNote(n.SSHD); note != "" {
+						all[i].Notes = append(all[i].Notes, note)
+					}
 				}
 				problems := undeployable(m.Nodes, f.job.NoSteps)
 				if f.json {

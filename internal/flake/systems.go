@@ -29,6 +29,7 @@ type system struct {
 	Toplevel, DrvPath storepath.Path
 	System            string
 	Problem           *finding
+	SSHD              *nodemap.SSHD
 	// Copied says that the evaluation itself has put Toplevel in the store, as it does with "${./site}".
 	Copied bool
 	// Refused is why we can't deploy the node. It may still have a system that we can build.
@@ -293,6 +294,7 @@ func (s *systems) answer(name string, text json.RawMessage) error {
 		s.wrong(i, problems...)
 	case !answer.Toplevel.IsZero() || !answer.DrvPath.IsZero():
 		node.Toplevel, node.DrvPath, node.System = answer.Toplevel, answer.DrvPath, answer.System
+		node.SSHD = answer.SSHD
 	case name == combined:
 		s.wrong(i, noCombined(s.request.Ref))
 	case len(node.Profiles) > 0: // its toplevel is null

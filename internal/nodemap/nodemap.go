@@ -182,6 +182,8 @@ type Node struct {
 	Needs []Need `json:"needs,omitzero"`
 	// System is the platform, such as x86_64-linux; "" when it isn't known.
 	System string `json:"system,omitzero"`
+	// SSHD is nil unless the evaluation has shown that the system refuses our default login.
+	SSHD *SSHD `json:"-"`
 	// EvalError is why this node alone doesn't evaluate, in Nix's words.
 	EvalError string `json:"-"`
 	// HasTheirConfirm says that Deploy.Confirm comes from another tool's setting or default.

@@ -126,9 +126,10 @@ func (n Node) WithoutNixOS(system ...Profile) Node {
 	return n
 }
 
-// SetParts takes over what an evaluation has found the node to consist of: its profiles, and whether it has a NixOS system.
+// SetParts takes over what an evaluation has found the node to consist of: its profiles, and its NixOS system with that sshd.
 func (n *Node) SetParts(evaluated Node) {
 	n.Profiles, n.NoSystem, n.NoNixOS = evaluated.Profiles, evaluated.NoSystem, evaluated.NoNixOS
+	n.SSHD = evaluated.SSHD
 }
 
 // AsDarwin is the node for a run that doesn't evaluate its toplevel, once the host has turned out to be a Mac.

@@ -127,6 +127,9 @@ func (s *Session) Connect(ctx context.Context) (detail string, notes []string, f
 		failure.Cause = cause.Cause{Kind: cause.OwnMachine}
 	} else if failure != nil && s.Identity != nil {
 		notes = s.Identity.ExplainFirstLogin(failure, notes)
+		if note := s.Identity.FailedLoginNote(s.Node.SSHD, failure); note != "" {
+			notes = append(notes, note)
+		}
 	}
 	return detail, notes, failure
 }

@@ -17,6 +17,10 @@ const leaksFlake = `{
       service = command: { wantedBy = [ "multi-user.target" ]; text = "[Service]\nExecStart=${command}\n"; };
     in {
       first = toplevels.mkToplevel { name = "first"; };
+      nixosConfigurations.web1 = {
+        options = { };
+        config = { system.build.toplevel = self.first; services.openssh = { enable = true; settings.PermitRootLogin = "no"; }; };
+      };
       nodes.web = {
         host = "web1";
         ssh.options = [ "UserKnownHostsFile=${./known_hosts}" ];
@@ -72,4 +76,7 @@ func TestOldPinsAndSecrets(t *testing.T) {
 	if out := deployer(0, "CI=true deploy-ssh logs web blog", "blog is up"); strings.Contains(out, "note") {
 		t.Errorf("a unit without secrets gets a note:\n%s", out)
 	}
+
+	// Last, because sshd holds a failed login against the deployer.
+	t.Log(deployer(1, "DEPLOY_SSH_KEY=/root/other deploy-ssh apply .#nixosConfigurations web1", "login-refused", `forbids\s+root's\s+login`, `nodes.web1\s+=`))
 }
