@@ -78,5 +78,5 @@ func TestOldPinsAndSecrets(t *testing.T) {
 	}
 
 	// Last, because sshd holds a failed login against the deployer.
-	t.Log(deployer(1, "DEPLOY_SSH_KEY=/root/other deploy-ssh apply .#nixosConfigurations web1", "login-refused", `forbids\s+root's\s+login`, `nodes.web1\s+=`))
+	deployer(1, "DEPLOY_SSH_KEY=/root/other deploy-ssh apply .#nixosConfigurations web1", "login-refused", `forbids\s+root's\s+login`, `ssh.user\s+=`)
 }

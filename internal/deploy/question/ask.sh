@@ -60,12 +60,11 @@ keep_output() {
     fi
 }
 
-# mask_answer FILE: masks both streams of a question. An output without secrets keeps its exact bytes.
+# mask_answer FILE: masks both streams of a question. An output without secrets keeps its exact bytes, and then FILE.masked stays.
 mask_answer() {
     mask_secrets 0 <"$1.words" >"$1.masked" && mv -f "$1.masked" "$1.words" && mask_each_line <"$1.output" >"$1.masked" || return
     [ "$(tr -d '\000' <"$1.output")" != "$(tr -d '\000' <"$1.masked")" ] || return 0
-    mv -f "$1.masked" "$1.output" || return
-    [ "$status" != 0 ] || status=masked
+    mv -f "$1.masked" "$1.output"
 }
 
 [ "$shows" = 0 ] || include_placed_secrets "$node_secrets"
@@ -90,6 +89,7 @@ while [ "$answered" -lt "$asked" ]; do
     # What a failed question has printed is quoted, and not compared.
     if { [ "$status" != 0 ] || [ "$shows" = 1 ]; } && (set +f && has_secrets); then
         mask_answer "$file" || exit
+        if [ "$status" = 0 ] && [ ! -e "$file.masked" ]; then status=masked; fi
     fi
     # shellcheck disable=SC2046 # two numbers
     echo "$status" $(wc -c <"$file.output") $(wc -c <"$file.words")
