@@ -25,8 +25,8 @@ var scriptFiles embed.FS
 var hostScripts = shell.NewLibrary("deploy", scriptFiles, probe.Scripts, command.Scripts)
 
 const (
-	// lease is how long a hold lasts without a renewal: longer than a host lets the command of a dead deployer run, and
-	// shorter than the next deploy waits, both by default.
+	// lease is how long a hold lasts without a renewal: longer than a host waits for a sign from a dead deployer, and
+	// shorter than the next deploy waits, both by default. A step's command that still runs ends when another deploy takes the hold.
 	lease = 45 * time.Second
 	// releaseLimit bounds the release, without which a hold ends by itself.
 	releaseLimit = 10 * time.Second

@@ -41,6 +41,10 @@ func (s *stepper) take(ctx context.Context) {
 	s.Record.Add(e)
 	switch p, after := s.Record.Plan(), phase.Part == steps.After; {
 	case e.Failure == nil:
+		// The connection may have been lost because the host has rebooted.
+		if e.Reconnected && !s.lookAfter(ctx, e) {
+			return
+		}
 		// The next step may return the host to its pool. After the last one, the review asks the same.
 		stepsFollow := after && s.Record.Steps().Untaken() != ""
 		noEntryFollows := p.Reboot != "" || !p.Goal.Boots()
@@ -122,12 +126,12 @@ func (s *stepper) attempt(ctx context.Context, step nodemap.Step, e *record.Step
 		name += " (" + step.Why + ")"
 	}
 	s.Log.Line(s.Record.Phase().Name, strings.TrimSuffix(name+": "+steps.DescribeAction(step), ": "))
-	err := s.act(step, func(a Actor, output io.Writer) error { return a.Do(ctx, step, output) })
+	isChecked, err := s.perform(ctx, step, e)
 	e.Yielded = action.Disturbed(err)
 	if e.Changed = !e.Yielded; err != nil {
 		return err
 	}
-	if steps.Checked(step) {
+	if steps.Checked(step) && !isChecked {
 		switch answer, err := s.await(ctx, s.Record.Phase().Name, step); {
 		case err != nil || answer.Err != nil:
 			return fmt.Errorf("reading its check after the action: %w", cmp.Or(err, answer.Err))
@@ -182,7 +186,10 @@ func (s *stepper) answerNow(ctx context.Context, part steps.Part, step nodemap.S
 // deployActor acts for this deploy.
 func (s *stepper) deployActor() Actor {
 	p := s.Record.Plan()
-	return s.actor(action.Actor{RunID: s.ID, Force: p.Force, Earlier: p.Host.OpenSteps, Copied: s.copied, Variant: p.ToRun(), FailedBefore: s.Record.Steps().Watching().Failed})
+	return s.actor(action.Actor{
+		RunID: s.ID, Force: p.Force, Earlier: p.Host.OpenSteps, Copied: s.copied, Variant: p.ToRun(),
+		FailedBefore: s.Record.Steps().Watching().Failed, Outage: cmp.Or(p.Settings.ConfirmTime(), nodemap.DefaultConfirm),
+	})
 }
 
 // keptOutput is how many bytes of a step's output its record has.

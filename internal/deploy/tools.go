@@ -63,6 +63,7 @@ type Asker interface {
 // Actor does what steps say; see [action.Actor].
 type Actor interface {
 	Do(context.Context, nodemap.Step, io.Writer) error
+	Outcome(ctx context.Context, step nodemap.Step, began time.Time) (action.Outcome, error)
 	Try(context.Context, nodemap.Step, io.Writer) error
 	Undo(context.Context, nodemap.Step, io.Writer) error
 	Undoable(nodemap.Step) (activate.Undoable, error)

@@ -428,6 +428,10 @@ func (p parrot) Undo(_ context.Context, _ nodemap.Step, output io.Writer) error 
 	return p.fails(4)
 }
 
+func (p parrot) Outcome(context.Context, nodemap.Step, time.Time) (action.Outcome, error) {
+	return action.Outcome{State: action.Ended, Err: p.fails(2)}, p.fails(20)
+}
+
 func (p parrot) Close(context.Context, ...host.OpenStep) error { return p.fails(20) }
 
 func (p parrot) Contents(_ context.Context, files []nodemap.Put) ([]action.Content, error) {

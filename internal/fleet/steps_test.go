@@ -150,7 +150,7 @@ func TestSteps(t *testing.T) {
 		{"the host vanishes before the activation", "drain!/> dump#", "", "", nil,
 			`unknown: the step "dump": vanish: gone; the host ran its old system when it was last seen`, "n copy, n do drain, n do dump", "drain dump"},
 		{"the connection is lost before the activation", "drain!/> dump%", "", "", nil,
-			`before-failed: the step "dump": vanish: gone`, "n copy, n do drain, n do dump, n identify, n undo drain, n close", ""},
+			`unknown: the step "dump": vanish: gone`, "n copy, n do drain, n do dump, n identify, n outcome dump", "drain dump"},
 		{"the host vanishes after the activation", "drain!/", "migrate#<", "", nil,
 			`unknown: the step "migrate": vanish: gone; the host ran the new system when it was last seen`, "n copy, n do drain, n test, n do migrate", "drain migrate"},
 		{"the host reboots after the activation", "drain!/", "warm@ enable!", "", func(f *Fleet, _ *hosttest.Node) { f.Goal = job.GoalTest },

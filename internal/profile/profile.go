@@ -53,6 +53,8 @@ type Guard interface {
 	Protect(context.Context, activate.Undoable) error
 	// Check asks whether it has acted.
 	Check(context.Context) error
+	// Renew is Check before an action is taken again. If the guard has ended meanwhile, a new one gets the unsettled actions.
+	Renew(context.Context) error
 	// Settle ends it without a test login.
 	Settle(context.Context) error
 	// TestLogin settles all that it has, or has it undo that if the login fails.

@@ -40,7 +40,7 @@ const tunnelFlake = `{
       careless = [ (node "w1" "v2" { after = [ badSetting restart ]; }) (node "w2" "v2" { before = [ setting pause ]; }) (app "stop") ];
       healthy = [ (node "w1" "v2" { before = [ (pause // { run = "true"; }) ]; after = [ setting ]; }) ];
       reloads = [ (node "w1" "v2" { after = [
-        { name = "reload"; check.run = "test -e /root/reloaded"; run = "systemctl stop tunnel; sleep 2; echo a; sleep 1; echo b; touch /root/reloaded; systemctl start tunnel"; }
+        { name = "reload"; always = true; run = "systemctl stop tunnel; sleep 2; echo a; sleep 1; echo b; touch /root/reloaded; systemctl start tunnel"; }
       ]; }) ];
       talks = [ (node "w1" "v2" { after = [
         { name = "daemon"; always = true; run = "sleep 9999 & echo read $(cat /run/agenix/token)"; }
@@ -89,8 +89,8 @@ func TestStepsBehindATunnel(t *testing.T) {
 	want(t, "left of the guard", w.sh(t, w1, leftovers), "")
 
 	t.Run("a step that restarts the tunnel runs to its end", func(t *testing.T) {
-		w.apply(t, ".#reloads", verdict.ExitFailed) // nobody has seen how it ended
 		w.apply(t, ".#reloads", 0)
+		want(t, "what the step has left", w.sh(t, w1, "ls /root/reloaded"), "/root/reloaded")
 	})
 	t.Run("steps quote no secret of agenix", func(t *testing.T) {
 		w.sh(t, w1, "mkdir /run/agenix; echo swordfish >/run/agenix/token")

@@ -36,6 +36,8 @@ type Stepped struct {
 	Failure *cause.Failure
 	// Yielded says that it did not begin, because another deploy is at work on the host and has the steps now.
 	Yielded bool
+	// Reconnected says that the connection was lost during its action, and replaced.
+	Reconnected bool
 }
 
 // Why begins the reason of whatever follows the step.
@@ -59,6 +61,8 @@ func (e Stepped) assess(r *Record) finding {
 		return finding{detail: e.Name + ": " + string(e.State) + prefixed(": ", e.Saw)}
 	case e.Part == steps.Before && e.Failure.Interrupted:
 		return ends(verdict.NotStarted, e.Why())
+	case e.staysUnfinished(r):
+		return ends(verdict.Unknown, e.Why()).because(cause.StepUnseen)
 	case e.Part == steps.Before && e.Yielded:
 		return ends(verdict.Locked, e.Why())
 	case e.Part == steps.Before:
@@ -75,12 +79,23 @@ func (e Stepped) assess(r *Record) finding {
 	return ends(verdict.AfterFailed, e.Why())
 }
 
+// staysUnfinished reports whether only a lost connection has ended the step, which is no reason to undo anything on the host. A
+// host on which nothing has acted yet may return to its pool.
+func (e Stepped) staysUnfinished(r *Record) bool {
+	changesHost := func(t steps.Taken) bool {
+		step, _ := r.job.Step(t.Name)
+		return t.Changed && step.Get == nil && !step.OnDeployer()
+	}
+	hasChangedHost := e.Part == steps.After || changesHost(e.Taken) || slices.ContainsFunc(r.Steps().Taken(), changesHost)
+	return e.Failure.Lost && !e.Failure.Interrupted && hasChangedHost
+}
+
 // asksForTheWayBack reports whether the step has failed by itself, and its autoRollback applies to a deploy with or
 // without an upgrade.
 func (e Stepped) asksForTheWayBack(r *Record, upgraded bool) bool {
 	step, _ := r.job.Step(e.Name)
 	applies := step.GoBack && !(upgraded && step.UnlessUpgraded)
-	return applies && e.Part == steps.After && !e.Failure.Interrupted && !e.Yielded
+	return applies && e.Part == steps.After && !e.Failure.Interrupted && !e.Failure.Lost && !e.Yielded
 }
 
 // Taken are the steps that the deploy has dealt with, in order.

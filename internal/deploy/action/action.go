@@ -42,6 +42,8 @@ type Actor struct {
 	Copied bool
 	// Force writes files anew that are as wanted.
 	Force bool
+	// Outage is how much longer than [remote.Runner.Patience] a command on the host outlives a silent connection.
+	Outage time.Duration
 	// Vault has the secrets of the steps.
 	Vault *vault.Vault
 	// Withholds keeps the output of a command out of its error.
@@ -56,8 +58,8 @@ type Actor struct {
 // file; see [Actor.Close]. output receives what a command prints, on both streams, as it comes.
 //
 // The error names the action and has the last lines of the command. If it is a [*remote.Error] of the
-// kind Lost, nobody saw how the action ended. The host ends its command then, and the next action waits
-// for that.
+// kind Lost, nobody saw how the action ended. Its command runs on for a while, so that [Actor.Outcome] can
+// ask for it. An interrupt stops it, and so does the next action, which waits for its end.
 func (a *Actor) Do(ctx context.Context, step nodemap.Step, output io.Writer) error {
 	stdin, err := a.Vault.Fill(step.Stdin)
 	if err != nil {

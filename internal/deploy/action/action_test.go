@@ -261,7 +261,7 @@ func TestLost(t *testing.T) {
 		step nodemap.Step
 		err  string
 	}{
-		{nodemap.Step{Run: nodemap.Command{Words: []string{"drain"}}}, "drain: the cable is cut; the host stops the command; what it has done is unknown"},
+		{nodemap.Step{Run: nodemap.Command{Words: []string{"drain"}}}, "drain: the cable is cut; what the command has done is unknown"},
 		{nodemap.Step{Put: &nodemap.Put{Path: "/x", Text: nodemap.Plain(text)}}, "put /x (root:root, 0644): the cable is cut; the file is either unchanged or fully updated"},
 		{nodemap.Step{Run: nodemap.Command{Words: []string{"drain"}}, Place: nodemap.Place{On: "deployer"}}, "recording the step: the cable is cut"},
 	} {

@@ -39,18 +39,23 @@ func (a *Actor) runOnHost(ctx context.Context, step nodemap.Step, c nodemap.Comm
 	case err == nil:
 		return nil
 	case !errors.As(err, &exit):
-		return unseen(err, "the host stops the command; what it has done is unknown")
+		a.stopIfInterrupted(ctx, line)
+		return unseen(err, "what the command has done is unknown")
 	case exit.Words != "":
 		return err // it didn't start
 	}
-	how := fmt.Sprintf("exit status %d", exit.Status)
+	return a.failed(doing, describeExit(exit.Status, limit, began), tail)
+}
+
+// describeExit says how a command on the host has failed.
+func describeExit(status int, limit time.Duration, began time.Time) string {
 	switch {
-	case slices.Contains([]int{124, 125, 137}, exit.Status) && time.Since(began) >= limit:
-		how = tooLong(limit)
-	case exit.Status > 128:
-		how = fmt.Sprintf("signal: %v", syscall.Signal(exit.Status-128))
+	case slices.Contains([]int{124, 125, 137}, status) && time.Since(began) >= limit:
+		return tooLong(limit)
+	case status > 128:
+		return fmt.Sprintf("signal: %v", syscall.Signal(status-128))
 	}
-	return a.failed(doing, how, tail)
+	return fmt.Sprintf("exit status %d", status)
 }
 
 // runScript is the program of [Actor.runOnHost], for an input of this size.
@@ -58,6 +63,7 @@ func (a *Actor) runScript(step nodemap.Step, c nodemap.Command, size int, line s
 	vars, words := steps.Variables(a.Node, a.OldSystem), command.Words(c, true)
 	vars["limit"], vars["user"], vars["programs"], vars["size"] = command.Seconds(step.Timeout.Or(Timeout)), step.As, command.Programs(step.Place), size
 	vars["arguments"], vars["line"], vars["copied"] = shell.Words(words...), line, a.Copied
+	vars["outage"] = int(a.Outage.Seconds())
 	vars["needs"] = strings.Join(command.StorePaths(step.Place, append(step.Stdin.PlainParts(), words...)), " ")
 	return a.script("run.sh", step, vars)
 }

@@ -1,6 +1,6 @@
 # Runs a step's command, and prints what that prints, in one order.
 # uses: notes.sh remote/command/turn.sh remote/command/become.sh remote/command/verified.sh util/standin/state.sh util/standin/timeout.sh
-# uses: remote/command/locale.sh util/redact/declared.sh login.sh probe/network.sh
+# uses: remote/command/locale.sh util/redact/declared.sh acting.sh outage.sh
 # input: arguments - the command, as quoted words
 # input: limit user programs - see become
 # input: size - the length of the command's standard input, which is on descriptor 3
@@ -33,12 +33,16 @@ if [ "$size" -gt 0 ]; then
 fi
 exec 5>&- 7<&-
 
-# A command that restarts our tunnel closes the connection. It must not end half-way, by our signal or for lack of a reader.
-linger='' masking=''
-if [ -e /run/current-system ] && read_login && is_tunnelled; then linger="! is_closed || exec sleep ${patience:-0}"; fi
-if [ -n "$linger" ] || has_secrets; then
+# A lost connection must not end the command half-way, by our signal or for lack of a reader.
+# shellcheck disable=SC2034 # attended reads it
+linger=await_deployer
+true >"$acting" && record_command "$line"
+hold_output
+
+masking=''
+if has_secrets; then
     mkfifo -m 600 "$input" || exit
-    { mask_lines || cat >/dev/null; } <"$input" 3<&- 4<&- 9<&- &
+    { mask_lines || cat >/dev/null; } <"$input" 3<&- 4<&- 6<&- 9<&- &
     masking=$!
     exec >"$input" && rm "$input" || exit
 fi
@@ -47,7 +51,7 @@ fi
 # shellcheck disable=SC2317,SC2329 # attended calls it
 given() {
     use_login_locale
-    exec <&4 4<&- 9<&- 2>&1
+    exec <&4 4<&- 6<&- 9<&- 2>&1
     become "$@"
 }
 eval "set -- $arguments"
@@ -56,7 +60,10 @@ status=$?
 # What a failed command has left behind would act against its undo.
 # shellcheck disable=SC2154 # attended.sh sets it
 [ "$status" -eq 0 ] || kill -s KILL -- "-$attended" 2>/dev/null
+record_command "exit $status"
 [ "$status" -ne 0 ] || [ -n "$line" ] || note ''
+# The rest of the output may wait for a dead connection, which must not hold up the next step.
+exec 6<&- 9>&-
 # A daemon may keep the pipe open.
 [ -z "$masking" ] || { end_lines; exec >&- && wait "$masking"; }
 exit "$status"

@@ -33,7 +33,7 @@ func (a *Actor) script(name string, step nodemap.Step, vars shell.Vars) string {
 	return scripts.Program(name, vars).String()
 }
 
-// orphaned is how long a command can last on the host after the connection was lost.
+// orphaned is how long a command whose connection was lost can keep the next action waiting.
 func (a *Actor) orphaned() time.Duration { return a.Host.Patience() + 15*time.Second }
 
 // bound is how long the deployer waits for an action that the host ends after a time limit.

@@ -19,12 +19,13 @@ func TestScripts(t *testing.T) {
 		put[name] = "x"
 	}
 	run := steps.Variables(a.Node, "")
-	for _, name := range []string{"line", "user", "programs", "needs", "copied", "arguments", "limit", "size"} {
+	for _, name := range []string{"line", "user", "programs", "needs", "copied", "arguments", "limit", "size", "outage"} {
 		run[name] = "x"
 	}
 	for name, text := range map[string]string{
 		"note": a.script("note.sh", step, shell.Vars{"line": "x"}), "close": a.script("close.sh", step, shell.Vars{"runs": "x", "kept": ""}),
 		"remember": a.script("remember.sh", step, shell.Vars{}),
+		"outcome":  a.script("outcome.sh", step, shell.Vars{"line": "x"}), "stop": a.script("stop.sh", step, shell.Vars{"line": "x"}),
 		"run":      "# shellcheck disable=SC2317,SC2329 # it calls become indirectly\n" + scripts.Program("unattended.sh", nil).String() + a.script("run.sh", step, run),
 		"put":      a.script("put.sh", step, put), "restore": a.script("restore.sh", step, place()),
 		"show": a.script("show.sh", step, put), "get": a.script("get.sh", step, put), "here": a.script("here.sh", step, put),

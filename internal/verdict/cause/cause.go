@@ -94,7 +94,9 @@ const (
 	LockOutSentBack // no test login succeeded after a profile or new secrets
 	StepsLockOut    // nor after the steps, and no undo has helped
 	StepsUndone     // the same, but logins work since their undo
+	StepUnseen      // the connection was lost during a step, and nobody can tell how that has ended
 	LoginUnchecked  // the test login was interrupted, and nothing was rolled back
+	EarlierGuard    // the guard of an earlier deploy has rolled the host back during this one
 	SwitchLock      // of switch-to-configuration
 	OtherDeploy     // is in progress on the host
 	SwitchCheck

@@ -85,6 +85,9 @@ type Machine struct {
 	down, LockedOut bool
 	// lockedOutBy is the step that has caused that.
 	lockedOutBy string
+	// StepTime is how long the command of a step still runs when its connection is lost.
+	StepTime    time.Duration
+	lastCommand stepCommand
 	// BadKey says that sshd was restarted with a secret with which it lets nobody in.
 	BadKey bool
 	// DropsPackets says that a login that fails gets no answer, and so hangs until its time limit.

@@ -117,7 +117,9 @@ func (h Steps) Do(ctx context.Context, step nodemap.Step, output io.Writer) erro
 		if !step.OnDeployer() {
 			h.risks("the step " + step.Name)
 		}
-		return h.act(step)
+		h.lastCommand = stepCommand{step: step.Name, reboots: h.Reboots, ends: h.Now.Add(h.StepTime)}
+		h.lastCommand.err = h.act(step)
+		return h.lastCommand.err
 	})
 	if acted {
 		fmt.Fprintf(output, "doing %s\nwithout an end", step.Name)
@@ -126,6 +128,38 @@ func (h Steps) Do(ctx context.Context, step nodemap.Step, output io.Writer) erro
 		return err
 	}
 	return ctx.Err()
+}
+
+// Outcome is outcome.sh. The host knows the exit status of an action that has ended without cutting the connection itself.
+func (h Steps) Outcome(ctx context.Context, step nodemap.Step, _ time.Time) (outcome action.Outcome, err error) {
+	err = h.seam(ctx, "outcome "+step.Name, func() error {
+		isNoted := slices.ContainsFunc(h.OpenSteps, func(line string) bool {
+			return strings.HasPrefix(line, h.actor.RunID+" ") && strings.HasSuffix(line, " "+step.Name)
+		})
+		switch last := h.lastCommand; {
+		case !isNoted || step.OnDeployer():
+			outcome.State = action.Repeatable
+		case last.step != step.Name || last.reboots != h.Reboots || remote.IsLost(last.err):
+			outcome.State = action.Unknown
+		case h.Now.Before(last.ends):
+			outcome.State = action.Running
+		default:
+			outcome = action.Outcome{State: action.Ended, Err: last.err}
+		}
+		return nil
+	})
+	if outcome.State == action.Running {
+		time.Sleep(5 * time.Second)
+	}
+	return outcome, err
+}
+
+// stepCommand is the record of acting.sh.
+type stepCommand struct {
+	step    string
+	reboots int
+	ends    time.Time
+	err     error
 }
 
 // note is that of notes.sh.
