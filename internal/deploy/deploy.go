@@ -129,6 +129,7 @@ func (w *Worker) cleanUp(ctx context.Context) {
 	}
 	w.steps.cleanUp(patient)
 	w.endStops(patient, w.Record.Moves().StopsToEndLast())
+	w.loginAfterUndos(patient)
 	w.checkLostGuests(ctx)
 	w.recordLostGuests(patient)
 	if w.Record.End().Verdict.Good() && ctx.Err() == nil {

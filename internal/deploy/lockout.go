@@ -3,6 +3,7 @@ package deploy
 import (
 	"context"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -25,4 +26,17 @@ func (w *Worker) OfferShell(ctx context.Context) {
 	if w.tools.OfferShell != nil {
 		w.tools.OfferShell(ctx, LockOut{Result: w.judge(w.tools.Call), Session: w.Session})
 	}
+}
+
+// loginAfterUndos tries one more login, so that nobody is sent to the console of a host that the cleanup has repaired.
+func (w *Worker) loginAfterUndos(ctx context.Context) {
+	if !w.Record.Outcome().UndoMayHaveCuredLogin() {
+		return
+	}
+	login := w.Login
+	if w.system != nil {
+		login = w.system.TestLoginAfterFailures
+	}
+	w.Log.Meter(w.Record.Phase().Name, "trying another test login")
+	w.Record.Add(record.LoggedInAfterUndo{Failure: login(ctx)})
 }

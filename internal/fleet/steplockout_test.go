@@ -27,20 +27,22 @@ func TestStepsThatLockUsOutAreUndone(t *testing.T) {
 		undone        string
 		letsIn        bool
 	}{
-		"the login works":         {"dump!/", "config!/", nil, verdict.Switched, "", true},
-		"only a check fails":      {"", "config!/ answers?", nil, verdict.AfterFailed, "", true},
-		"only those on the host":  {"dump!/ drain!/>", "config!/ migrate! keys^/ notify!/>", nil, verdict.AfterFailed, "keys config", true},
-		"a later step fails":      {"dump!/", "keys^/ answers?", nil, verdict.AfterFailed, "keys", true},
-		"and rolls back":          {"dump!/", "keys^/ answers?<", nil, verdict.WentBack, "keys dump", true},
-		"on an up-to-date host":   {"", "keys^/* enable!>", upToDate, verdict.AfterFailed, "keys", true},
-		"a login settles a step":  {"", "migrate!/* keys^/*", upToDate, verdict.AfterFailed, "keys", true},
-		"there also in before":    {"keys^/*", "", upToDate, verdict.AfterFailed, "keys", true},
-		"after a reboot":          {"", "keys^/", func(f *Fleet, _ *hosttest.Node) { f.Deploy.Reboot = when("always") }, verdict.AfterFailed, "keys", true},
-		"the culprit has no undo": {"dump!/", "config!/ keys^", nil, verdict.NoLogin, "config", false},
-		"the undo fails":          {"", "keys^/", func(_ *Fleet, m *hosttest.Node) { m.Checks["stuck"] = true }, verdict.NoLogin, "keys", false},
-		"the connection ends too": {"dump!/", "migrate!/ tunnel=/", nil, verdict.AfterFailed, "tunnel", true},
-		"before the switch":       {"dump!/ tunnel=/", "", nil, verdict.BeforeFailed, "tunnel dump", true},
-		"on purpose":              {"", "keys^/", func(f *Fleet, _ *hosttest.Node) { f.Deploy = noWayBack }, verdict.NoLogin, "", false},
+		"the login works":           {"dump!/", "config!/", nil, verdict.Switched, "", true},
+		"only a check fails":        {"", "config!/ answers?", nil, verdict.AfterFailed, "", true},
+		"only those on the host":    {"dump!/ drain!/>", "config!/ migrate! keys^/ notify!/>", nil, verdict.AfterFailed, "keys config", true},
+		"a later step fails":        {"dump!/", "keys^/ answers?", nil, verdict.AfterFailed, "keys", true},
+		"and rolls back":            {"dump!/", "keys^/ answers?<", nil, verdict.WentBack, "keys dump", true},
+		"on an up-to-date host":     {"", "keys^/* enable!>", upToDate, verdict.AfterFailed, "keys", true},
+		"a login settles a step":    {"", "migrate!/* keys^/*", upToDate, verdict.AfterFailed, "keys", true},
+		"there also in before":      {"keys^/*", "", upToDate, verdict.AfterFailed, "keys", true},
+		"after a reboot":            {"", "keys^/", func(f *Fleet, _ *hosttest.Node) { f.Deploy.Reboot = when("always") }, verdict.AfterFailed, "keys", true},
+		"the culprit has no undo":   {"dump!/", "config!/ keys^", nil, verdict.NoLogin, "config", false},
+		"the undo fails":            {"", "keys^/", func(_ *Fleet, m *hosttest.Node) { m.Checks["stuck"] = true }, verdict.NoLogin, "keys", false},
+		"the connection ends too":   {"dump!/", "migrate!/ tunnel=/", nil, verdict.AfterFailed, "tunnel", true},
+		"before the switch":         {"dump!/ tunnel=/", "", nil, verdict.BeforeFailed, "tunnel dump", true},
+		"undone after the rollback": {"keys^/", "", nil, verdict.RolledBack, "keys", true},
+		"which doesn't help":        {"dump!/ keys^", "", nil, verdict.NoLogin, "dump", false},
+		"on purpose":                {"", "keys^/", func(f *Fleet, _ *hosttest.Node) { f.Deploy = noWayBack }, verdict.NoLogin, "", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
