@@ -17,7 +17,11 @@ func (w *Worker) offerToStopSwitch() {
 		return
 	}
 	force := advice.ForceRollback(advice.Case{Node: p.Node.Name, Call: w.tools.Call, Rollback: true})
-	w.Log.Line(report.Wait, cmp.Or(p.Host.SwitchJobsNote(), "an earlier deploy's switch is still running"))
+	what := "an earlier deploy's switch is still running"
+	if p.Host.Hold != nil && p.Host.Hold.IsGuard() {
+		what = "an earlier deploy's guard is still at work"
+	}
+	w.Log.Line(report.Wait, cmp.Or(p.Host.SwitchJobsNote(), what))
 	w.Log.Line(report.Wait, "if it hangs, press Ctrl-C and run: "+cmp.Or(force.Line, "rollback --force-unlock"))
 }
 

@@ -48,8 +48,10 @@ func Activation(a Activated) Decision {
 		return Rebooted.Because("the host rebooted during the switch and runs " + show(after.Running))
 	case after.BootID != a.Baseline.BootID:
 		return Unknown.Because("the host rebooted during the switch and runs the new system, but deploy-ssh did not see how the switch ended")
-	case s.Superseded:
+	case s.Superseded && !a.TakenBack:
 		return Superseded.Because("the switch did not start, because somebody had switched the host to another system: " + show(after.Running))
+	case s.Superseded:
+		return Superseded.Because("the switch did not start, because an earlier deploy was not confirmed, so the host rolled back to " + after.Running)
 	case s.StillRunning:
 		return TimedOut.Because(fmt.Sprintf("unit %s still runs after its limit", s.Unit))
 	case !s.Ended && s.Gone && !moved:

@@ -183,14 +183,9 @@ func (e *Activated) baseline(r *Record) verdict.Baseline {
 // judgeRun judges the switch alone.
 func (e *Activated) judgeRun(r *Record, f *finding) verdict.Decision {
 	now := e.Run.Host
-	// The host may have returned to an old system since it was read, because nobody confirmed another deploy.
-	takenBack := slices.ContainsFunc(now.Runs, func(run host.Run) bool {
-		earlier := e.From.WayBack(run.ID)
-		return run.GoesBack() && run.System == now.Running && earlier != nil && !earlier.GoesBack()
-	})
 	a := verdict.Activated{
 		Wanted: r.plan.ToRun(), Before: e.From.Running, Baseline: e.baseline(r), Switch: e.Run.Switch, After: now, Seen: e.Run.Seen,
-		Blame: r.System().blame(), Damage: verdict.DamageOf(now), TakenBack: takenBack,
+		Blame: r.System().blame(), Damage: verdict.DamageOf(now), TakenBack: isTakenBack(e.From, now),
 	}
 	d := e.Run.explain(verdict.Activation(a))
 	f.secondStarts = e.secondStarts(r, a)

@@ -74,6 +74,8 @@ func (e Ousted) assess(r *Record) finding {
 	by := "another deploy"
 	if e.Host.Hold != nil {
 		by = e.Host.Hold.String()
+	} else if isTakenBack(r.plan.Host, e.Host) {
+		by = "the guard of an earlier deploy"
 	}
 	f := ends(verdict.Superseded, by+" has taken over the host's lock, so this deploy stopped without changing or undoing anything more")
 	if f.quote(r.End().Reason.After("this deploy's own result was: ")); e.Failure == nil {

@@ -167,6 +167,8 @@ func (r Outcome) causeOf(d verdict.Decision) cause.Cause {
 	case p.Rollback != nil && v == verdict.RolledBack && d.Cause.Kind == 0:
 		return cause.Cause{Kind: cause.TargetLockedOut}
 	case d.Cause.Kind != 0:
+	case v == verdict.Superseded && r.earlierGuardHasActed():
+		return cause.Cause{Kind: cause.EarlierGuard}
 	case p.Rollback != nil && (v == verdict.Unmet || v == verdict.BeforeFailed):
 		return cause.Cause{Kind: cause.StepBlocksRollback}
 	case v == verdict.BeforeFailed && r.backupBlocksRepair():

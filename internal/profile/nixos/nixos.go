@@ -224,7 +224,7 @@ func (s *System) follow(ctx context.Context, r activate.Run, how func(context.Co
 			s.Log.Doing(phase, what)
 		},
 		Waiting: func(jobs []string, since time.Duration) {
-			what := "the switch is still running, but systemd has no jobs"
+			what := "the host is still at work, but systemd has no jobs" // it may be the guard, without any switch
 			if len(jobs) > 0 {
 				what = "systemd is still busy with: " + strings.Join(jobs, ", ")
 			}
