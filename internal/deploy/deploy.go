@@ -142,6 +142,7 @@ func (w *Worker) cleanUp(ctx context.Context) {
 		w.lookLast(patient)
 	}
 	w.rereadStale(ctx)
+	w.recheckAccounts(ctx)
 	w.noteRollbacks(patient)
 	w.diagnose(ctx)
 	w.readHistory(ctx)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/effects"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -15,7 +16,8 @@ import (
 
 // This file finds the side effects of a deploy that get a note.
 
-// foreseeEffects compares the systems that the search for dangers has read. Only a changed generator costs another reading.
+// foreseeEffects compares the systems that the search for dangers has read. Only a change that a switch may not apply costs
+// another reading.
 func (w *Worker) foreseeEffects(ctx context.Context) (found record.Effects) {
 	plan := w.Record.Plan()
 	if w.reader == nil {
@@ -33,17 +35,54 @@ func (w *Worker) foreseeEffects(ctx context.Context) (found record.Effects) {
 		if plan.Rollback != nil {
 			found.RemovedUsers = effects.ForgottenUsers(before.Accounts(ctx), after.Accounts(ctx))
 		}
+		// The fix for a failed deploy also brings that deploy's changes of accounts.
+		lastGood := cmp.Or(w.reader.Systems[plan.BeforeFailure()], before)
+		found.Accounts = effects.UnappliedChanges(accountsOf(ctx, lastGood), accountsOf(ctx, after))
 		onlySwitches := plan.Activates && plan.Reboot == ""
-		if !onlySwitches || len(effects.Generated(before, after, nil)) == 0 {
-			return
+		changesModules := onlySwitches && len(effects.ChangedModules(before, after, nil, nil)) > 0
+		var shown *effects.Host
+		if changesModules || len(found.Accounts) > 0 {
+			shown = w.hostStore(plan.ToRun(), reading{}).Unapplied(ctx, found.Accounts)
 		}
-		systems, _ := w.readSystems(ctx, reading{asksHost: true, copied: true}, cmp.Or(plan.Host.Booted, plan.Host.Running)) // without it, the note stands
-		found.Generated = effects.Generated(before, after, systems[plan.Host.Booted])
+		found.Accounts = shown.Confirm(found.Accounts)
+		if onlySwitches {
+			found.Generated = w.awaitingReboot(ctx, before, after, shown)
+		}
 	})
 	if caught != nil { // a bug in a note must not keep a host from its deploy
 		return record.Effects{}
 	}
 	return found
+}
+
+// accountsOf returns the file that declares the users and groups of a system.
+func accountsOf(ctx context.Context, s *system.System) string {
+	return cmp.Or(s.Accounts(ctx), s.Files[effects.SysusersFile])
+}
+
+// awaitingReboot names the changes that only a reboot applies. It reads the booted system if that may have them already.
+func (w *Worker) awaitingReboot(ctx context.Context, before, after *system.System, shown *effects.Host) []string {
+	since := func(booted *system.System) []string {
+		return append(effects.Generated(before, after, booted), effects.ChangedModules(before, after, booted, shown)...)
+	}
+	changes, h := since(nil), w.Record.Plan().Host
+	if len(changes) > 0 {
+		systems, _ := w.readSystems(ctx, reading{asksHost: true, copied: true}, cmp.Or(h.Booted, h.Running)) // without it, the note stands
+		changes = since(systems[h.Booted])
+	}
+	return append(changes, effects.RemovedSysctls(before, after)...)
+}
+
+// recheckAccounts asks again about the changes of accounts that a step may have applied.
+func (w *Worker) recheckAccounts(ctx context.Context) {
+	changes := w.Record.System().AccountsAfterSteps()
+	if len(changes) == 0 || !w.Session.Alive() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, rollbackDangerLimit)
+	defer cancel()
+	shown := w.hostStore(w.Record.Plan().ToRun(), reading{}).Unapplied(ctx, changes)
+	w.Record.Add(record.StillUnapplied(shown.Confirm(changes)))
 }
 
 // foreseeUnstarted names the new units that the switch would leave down.

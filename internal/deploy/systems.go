@@ -9,6 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/effects"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/storefiles"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -37,7 +38,9 @@ func thoroughly(copied bool) reading {
 func (w *Worker) readSystems(ctx context.Context, how reading, toplevels ...string) (map[string]*system.System, error) {
 	if w.reader == nil {
 		user, _ := w.Session.Login()
-		w.reader = system.NewReader(danger.Wanted(user))
+		wanted := danger.Wanted(user)
+		wanted.Files = append(wanted.Files, effects.SysctlFolder, effects.ModprobeFile, effects.SysusersFile)
+		w.reader = system.NewReader(wanted)
 	}
 	unread := slices.DeleteFunc(slices.Clone(toplevels), func(toplevel string) bool { return w.reader.Systems[toplevel] != nil })
 	sources, err := w.sourcesOf(ctx, how, unread...)

@@ -11,17 +11,31 @@ import (
 type accounts struct {
 	MutableUsers *bool
 	Users        []user
+	Groups       []group
+}
+
+type group struct {
+	Name string
+	GID  *int
 }
 
 type user struct {
 	Name         string
 	IsSystemUser bool
 	IsNormal     *bool
+	UID          *int
+
+	Password, HashedPassword, HashedPasswordFile, InitialPassword, InitialHashedPassword *string
 }
 
 func (u user) isPerson() bool { return !u.IsSystemUser && (u.IsNormal == nil || *u.IsNormal) }
 
+// parseAccounts also takes a [SysusersFile].
 func parseAccounts(text string) (a accounts, ok bool) {
+	if !strings.HasPrefix(text, "{") {
+		a = parseSysusers(text)
+		return a, len(a.Users) > 0
+	}
 	err := json.NewDecoder(strings.NewReader(text)).Decode(&a)
 	return a, err == nil
 }

@@ -46,14 +46,14 @@ func accountChanges(before, after string) []Item {
 	if json.Unmarshal([]byte(before), &was) != nil || json.Unmarshal([]byte(after), &is) != nil {
 		return nil
 	}
-	items := append(compareAccounts(User, was.Users, is.Users), compareAccounts(Group, was.Groups, is.Groups)...)
+	items := append(is.compare(User, was.Users, is.Users), is.compare(Group, was.Groups, is.Groups)...)
 	if !bytes.Equal(was.MutableUsers, is.MutableUsers) {
 		items = append(items, Item{Kind: User, Name: "users.mutableUsers", State: Changed, Details: []string{fmt.Sprintf("%s → %s", was.MutableUsers, is.MutableUsers)}})
 	}
 	return items
 }
 
-func compareAccounts(kind ItemKind, before, after []account) (items []Item) {
+func (file accounts) compare(kind ItemKind, before, after []account) (items []Item) {
 	byName := func(list []account) map[string]account {
 		all := map[string]account{}
 		for _, a := range list {
@@ -75,7 +75,7 @@ func compareAccounts(kind ItemKind, before, after []account) (items []Item) {
 			}
 			item.Details = append(item.Details, memberChanges(was, is)...)
 		default:
-			item.Details = append(fieldChanges(was, is), memberChanges(was, is)...)
+			item.Details = append(file.fieldChanges(was, is), memberChanges(was, is)...)
 		}
 		if item.State != Changed || len(item.Details) > 0 {
 			items = append(items, item)
@@ -84,20 +84,39 @@ func compareAccounts(kind ItemKind, before, after []account) (items []Item) {
 	return items
 }
 
-func fieldChanges(was, is account) (details []string) {
+func (file accounts) fieldChanges(was, is account) (details []string) {
 	for _, field := range lists.Union(slices.Collect(maps.Keys(was)), slices.Collect(maps.Keys(is))) {
 		from, to := was.text(field), is.text(field)
+		detail := field + " changed"
 		switch {
 		case from == to || field == "members":
+			continue
 		case field == "shell" && path.Base(from) != path.Base(to):
-			details = append(details, "shell "+path.Base(from)+" → "+path.Base(to))
+			detail = "shell " + path.Base(from) + " → " + path.Base(to)
 		case slices.Contains(shownFields, field):
-			details = append(details, field+" "+cmp.Or(from, "none")+" → "+cmp.Or(to, "none"))
-		default:
-			details = append(details, field+" changed")
+			detail = field + " " + cmp.Or(from, "none") + " → " + cmp.Or(to, "none")
 		}
+		if file.ignores(field, from, to) {
+			detail += ": not applied"
+		}
+		details = append(details, detail)
 	}
 	return details
+}
+
+// ignores reports whether the activation of this file leaves a changed field of an existing account alone. Package effects has the
+// sources, and asks the host about a first id, which the account may have already.
+func (file accounts) ignores(field, from, to string) bool {
+	isMutable, isUserborn := string(file.MutableUsers) == "true", file.MutableUsers == nil
+	switch field {
+	case "uid", "gid":
+		return from != "" && to != ""
+	case "password", "hashedPassword", "hashedPasswordFile":
+		return isMutable
+	case "initialPassword", "initialHashedPassword":
+		return to != "" && (isMutable || isUserborn)
+	}
+	return false
 }
 
 func memberChanges(was, is account) (details []string) {

@@ -4,9 +4,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/effects"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -16,8 +18,10 @@ import (
 type Effects struct {
 	// NewlyWanted are the units that a service has begun to want.
 	NewlyWanted []string
-	// Generated are the settings of generators that a switch doesn't apply.
+	// Generated are the settings of generators, and those of the kernel, that a switch doesn't apply.
 	Generated []string
+	// Accounts are the changes of users and groups that not even a reboot applies.
+	Accounts []effects.Unapplied
 	// RemovedUsers lose their passwords. Only a rollback has any, because other deploys remove a user on purpose.
 	RemovedUsers []string
 	// Cycle is a new ordering cycle that is no danger, from a unit back to itself.
@@ -26,12 +30,27 @@ type Effects struct {
 
 // Notes describes them for a plan, without the units that only the host can tell about.
 func (e Effects) Notes() []string {
-	return slices.DeleteFunc([]string{
+	notes := []string{
 		prefixed("a switch doesn't apply these changes, so they wait for a reboot: ", strings.Join(e.Generated, ", ")),
 		prefixed("the rollback removes these users, and NixOS forgets their passwords: ", strings.Join(e.RemovedUsers, ", ")),
 		prefixed("a boot of this system skips a unit to break an ordering cycle: ", strings.Join(e.Cycle, " after ")),
-	}, func(note string) bool { return note == "" })
+	}
+	notes = append(notes, lists.Map(e.Accounts, effects.Unapplied.Note)...)
+	return slices.DeleteFunc(notes, func(note string) bool { return note == "" })
 }
+
+// AccountsAfterSteps returns the unapplied changes of accounts if a step has acted since the host was asked about them.
+func (r System) AccountsAfterSteps() []effects.Unapplied {
+	if !r.Steps().acted() {
+		return nil
+	}
+	return lastOrZero[Inspection](r.Record).Effects.Accounts
+}
+
+// StillUnapplied are those of the [System.AccountsAfterSteps] that no step has applied.
+type StillUnapplied []effects.Unapplied
+
+func (StillUnapplied) assess(*Record) finding { return finding{} }
 
 // nameEffects adds to a result those effects that have come about.
 func (r System) nameEffects(result *report.Result, c advice.Case) {
@@ -39,15 +58,18 @@ func (r System) nameEffects(result *report.Result, c advice.Case) {
 		jobs := lastOrZero[AboutToReboot](r.Record).Jobs
 		result.Notes = result.Notes.Add(prefixed("the reboot ended these running jobs of timers: ", strings.Join(jobs, ", ")))
 	}
-	effects, now := lastOrZero[Inspection](r.Record).Effects, r.Last()
+	found, now := lastOrZero[Inspection](r.Record).Effects, r.Last()
 	if now.Running != r.plan.ToRun() && now.Profile != r.plan.ToBoot() {
 		return
 	}
 	if now.Running != r.plan.ToRun() || now.BootID != r.plan.Host.BootID {
-		effects.Generated, effects.NewlyWanted = nil, nil
+		found.Generated, found.NewlyWanted = nil, nil
 	}
-	result.Notes = result.Notes.Add(effects.Notes()...)
-	if units := r.neverStarted(effects.NewlyWanted); len(units) > 0 {
+	if still, isRechecked := last[StillUnapplied](r.Record); isRechecked {
+		found.Accounts = still
+	}
+	result.Notes = result.Notes.Add(found.Notes()...)
+	if units := r.neverStarted(found.NewlyWanted); len(units) > 0 {
 		result.Notes = result.Notes.Add("not started, because only a service that was already running wants it: " + strings.Join(units, ", "))
 		if result.Verdict.Good() {
 			result.Commands = append(result.Commands, advice.Start(c, units)...)
