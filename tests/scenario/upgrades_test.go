@@ -69,6 +69,8 @@ func TestTyposRollBackAndUpgradesStay(t *testing.T) {
 
 	t.Log("a new service and a typo roll back")
 	run(1, "deploy-ssh apply .#typo", "web +rolled back")
+	run(4, "deploy-ssh apply .#typo --auto-rollback=false")
+	run(0, "deploy-ssh plan .#good | tee /root/planned; ! grep -E 'new service|upgrades|rollback +none' /root/planned", "rollback +")
 	run(0, "deploy-ssh apply .#good")
 	run(1, "deploy-ssh apply .#typo", "web +rolled back")
 	web(0, "systemctl is-active shop && grep -x 1 shop/schema")

@@ -30,6 +30,8 @@ type Upgrade struct {
 	Major bool `json:"major,omitempty"`
 	// Downgrade is set if After is an older version, or the one that the host had before a failed deploy.
 	Downgrade bool `json:"downgrade,omitempty"`
+	// IsRunning says that a service without Before is not new any more, because an earlier deploy has brought it.
+	IsRunning bool `json:"-"`
 }
 
 // Reversed is the change that undoes an upgrade.
@@ -47,6 +49,9 @@ func (u Upgrade) MayDowngrade() bool {
 func (u Upgrade) IsLower() bool { return u.Downgrade && compareVersions(u.Before, u.After) > 0 }
 
 func (u Upgrade) String() string {
+	if u.IsRunning {
+		return u.Program + " " + u.After + " (" + u.Service + " may have taken over another service's data)"
+	}
 	if u.Before == "" {
 		return u.Program + " " + u.After + " (the new service " + u.Service + " may use existing data)"
 	}
@@ -140,6 +145,34 @@ func Find(before, after *system.System) (all []Candidate) {
 		all = append(all, c)
 	}
 	return all
+}
+
+// FindSince is [Find] for a host that has gone on from the system before to the running one. The files of a service that has come
+// meanwhile may be its own work. So it counts only if a rollback would start another service on them.
+func FindSince(before, running, after *system.System) (all []Candidate) {
+	for _, c := range Find(before, after) {
+		c.IsRunning = c.Before == "" && running != nil && running.Services[c.Service] != nil
+		if !c.IsRunning || c.KeepsData || usesAny(before, c.Folders) {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// usesAny reports whether a service of a system probably keeps its data in one of these folders. A system that is nil may.
+func usesAny(s *system.System, folders []string) bool {
+	if s == nil {
+		return true
+	}
+	for _, service := range s.Services {
+		for _, used := range service.Folders(system.Likely) {
+			isShared := slices.ContainsFunc(folders, func(folder string) bool { return system.IsWithin(used, folder) || system.IsWithin(folder, used) })
+			if isShared && !service.IsBase {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 var buildNumber = regexp.MustCompile(`^\d+$`)

@@ -159,7 +159,11 @@ func (p *Plan) Compare(s Services) Comparison {
 		}
 	}
 	c.Brought = upgrade.Confirm(direct, s.HasFiles)
-	c.Upgrades = upgrade.Confirm(slices.Concat(direct, s.candidates(c.Moves)), s.HasFiles)
+	all := slices.Clone(direct)
+	for _, move := range c.Moves {
+		all = append(all, upgrade.FindSince(s.Systems[move.From], running, s.Systems[move.To])...)
+	}
+	c.Upgrades = upgrade.Confirm(all, s.HasFiles)
 	if slices.Equal(c.Moves, MovesTo(p.ToRun(), p.Host.Running)) {
 		c.Each = slices.DeleteFunc(direct, func(change upgrade.Candidate) bool { return !change.IsUpgrade(s.HasFiles) })
 	}
