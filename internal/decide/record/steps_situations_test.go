@@ -133,7 +133,7 @@ func TestStepsAfterTheActivation(t *testing.T) {
 		"a download sets nothing up for a check":      {with(fetch, health, migrate), probe, pass(fetch), activate(), pass(health), pass(migrate), temporary(false)},
 		"an earlier deploy's dump may have":           {with(dump, health, migrate), leftBy(newSystem, "dump"), activated, pass(health), omit(migrate, steps.Holds), temporary(false), pass(migrate), temporary(true)},
 		"a download takes time, too":                  {with(fetch), probe, pass(fetch), activate(), finalize(), is(verdict.Unknown)},
-		"a step that passed its check is cut off":     {with(migrate), activated, then(record.Stepped{Taken: steps.Taken{Name: "migrate", Part: steps.After, State: steps.Holds}, Failure: cutOff}), is(verdict.AfterFailed)},
+		"a step that passed its check is cut off":     {with(migrate), activated, then(record.Stepped{Taken: steps.Taken{Name: "migrate", Part: steps.After, State: steps.Holds}, Failure: cutOff}), is(verdict.Unknown)},
 		"an earlier deploy has run the later step":    {with(dump, health, migrate), leftBy(newSystem, "migrate"), probe, pass(dump), activate(), pass(health), omit(migrate, steps.Holds), temporary(true)},
 		"a killed step is no failed build":            {with(migrate), activated, fail(migrate, &cause.Failure{Text: message.Of("\nerror: nix-store was killed by signal 9")}), because(0)},
 	}.run(t)
