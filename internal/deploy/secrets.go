@@ -228,11 +228,11 @@ func (s *secrets) settle(ctx context.Context, how *placement.Settling) (restart 
 		return err
 	})
 	if err == nil {
-		patience := s.Record.Plan().GuestsPatience()
+		limits := s.Record.Plan().GuestLimits()
 		if how.Timer != "" {
-			patience = s.Record.Plan().GuardedGuestsPatience()
+			limits = s.Record.Plan().GuardedGuestLimits()
 		}
-		s.AwaitGuests(ctx, &restart.After.Guests, patience)
+		s.JudgeGuests(ctx, &restart.After, limits)
 	}
 	return restart, err
 }

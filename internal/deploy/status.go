@@ -36,7 +36,7 @@ func (w Visit) Status(ctx context.Context) func() report.Status {
 	}
 	wanted := node.Toplevel.String()
 	node.DuringReboot = nil // status doesn't read the secrets of these steps
-	w.entry.system = ask + probe.ObserveAll(wanted, probe.WithUnitChanges(), probe.WithStoppedServices(wanted), probe.WithMissingSecrets(), probe.WithTimer())
+	w.entry.system = ask + probe.ObserveAll(wanted, probe.WithUnitChanges(), probe.WithStoppedServices(wanted), probe.WithMissingSecrets(), probe.WithTimer(), probe.WithContainers())
 	r := status.Readings{Node: w.job.Node}
 	r.Time, r.Seconds = w.visit(ctx, func() {
 		r.Notes = slices.Concat(w.Record.Notes().Whole(), w.Log.Warnings)

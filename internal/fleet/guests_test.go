@@ -117,6 +117,99 @@ func TestContainersGetTimeToComeBack(t *testing.T) {
 	}
 }
 
+func TestARestartedContainerMustStayUp(t *testing.T) {
+	toplevel := hosttest.WriteSystem(t, "new")
+	for _, tt := range []struct {
+		name string
+		// The container starts after a time, and then crashes at intervals until it recovers.
+		starts, crashes, recovers time.Duration
+		interrupts                bool
+		want                      verdict.Verdict
+	}{
+		{name: "at once", want: verdict.Switched},
+		{name: "at the last moment", starts: 29 * time.Second, want: verdict.Switched},
+		{name: "in spite of an interrupt", starts: 20 * time.Second, interrupts: true, want: verdict.Switched},
+		{name: "it crashes every two seconds", crashes: 2 * time.Second, want: verdict.Degraded},
+		{name: "or outlives the settle time after a crash", starts: 8 * time.Second, crashes: 7 * time.Second, want: verdict.Degraded},
+		{name: "until its database is up", crashes: time.Second, recovers: 27 * time.Second, want: verdict.Switched},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := dockerHost(t, toplevel)
+				ctx, interrupt := context.WithCancel(t.Context())
+				defer interrupt()
+				docker := &c.m.Docker
+				docker.Restarted = func() {
+					docker.CrashesAfter = tt.crashes
+					c.m.After(tt.starts, func() { docker.Shop = "running" })
+					if tt.recovers > 0 {
+						c.m.After(tt.recovers, func() { docker.CrashesAfter = 0 })
+					}
+				}
+				if tt.interrupts {
+					docker.Listed = interrupt
+				}
+				r := c.apply(ctx, c.fleet(), []nodemap.Node{c.node}, nil)[0]
+				if tt.interrupts { // which ends the deploy before its boot entry
+					if said := fmt.Sprint(r.Reason.Whole(), r.Notes.Whole()); ctx.Err() == nil || strings.Contains(said, "shop") {
+						t.Errorf("got %s after %v", said, ctx.Err())
+					}
+					c.expectLoss(false)
+					return
+				}
+				isLost := tt.want == verdict.Degraded
+				if r.Verdict != tt.want || strings.Contains(r.Reason.Whole(), "keep crashing since their restart: shop") != isLost {
+					t.Fatalf("expected %s, got %s", tt.want, gist(&r))
+				}
+				c.expectLoss(isLost)
+				if retry := c.deploy(nil); retry.Verdict.Good() == isLost {
+					t.Errorf("a retry: %s", gist(&retry))
+				}
+				docker.CrashesAfter = 0
+				if retry := c.deploy(nil); !retry.Verdict.Good() {
+					t.Errorf("a retry after its repair: %s", gist(&retry))
+				}
+				c.expectLoss(false)
+			})
+		})
+	}
+}
+
+func TestAContainerStaysLostAfterAnAutomaticRollback(t *testing.T) {
+	toplevel := hosttest.WriteSystem(t, "new")
+	auto := func(f *Fleet) {
+		if err := f.Deploy.SetAutoRollback("true"); err != nil {
+			t.Error(err)
+		}
+	}
+	for name, repair := range map[string]func(colleague) report.Result{
+		"it is started": func(c colleague) report.Result {
+			c.m.Docker.Shop = "running"
+			return c.deploy(auto)
+		},
+		"a rollback": func(c colleague) report.Result {
+			return c.deploy(func(f *Fleet) { f.Rollback = &job.Rollback{} })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := dockerHost(t, toplevel)
+				for range 2 {
+					r := c.deploy(auto)
+					if r.Verdict != verdict.WentBack || !strings.Contains(fmt.Sprint(r.Notes.Whole()), "still down after the rollback: shop") {
+						t.Fatalf("got %s with %q", gist(&r), r.Notes.Whole())
+					}
+					c.expectLoss(true)
+				}
+				if r := repair(c); !r.Verdict.Good() {
+					t.Errorf("got %s", gist(&r))
+				}
+				c.expectLoss(false)
+			})
+		})
+	}
+}
+
 func TestHealthyHostsAreNotAskedForContainers(t *testing.T) {
 	toplevel := hosttest.WriteSystem(t, "new")
 	for _, shop := range []string{"", "stopped"} {

@@ -90,6 +90,7 @@ var table = []fact{
 	{"guest-before", many(func(h *Host, line string) error { h.Guests.Before = h.Guests.Before.With(line); return nil }), nil},
 	{"guest", many(func(h *Host, line string) error { h.Guests.Now = h.Guests.Now.With(line); return nil }), nil},
 	{"lost-guests", once(func(h *Host, line string) error { h.Guests.Record = guests.ParseRecord(line); return nil }), nil},
+	{"guest-note", many(func(h *Host, line string) error { h.Guests.Notes = h.Guests.Notes.With(line); return nil }), nil},
 	{"move", many(func(h *Host, line string) error { h.Moves = h.Moves.With(line); return nil }), nil},
 	{"inside", ofUnit(parseInside), nil},
 	{"worker", unitIs(func(u *Unit) *bool { return &u.Worker }), nil},

@@ -27,6 +27,7 @@ var KeptOnHosts = []Kept{
 	{"/nix/var/deploy-ssh-reboot", "the units that were failed or down before a reboot, until a deploy has seen how it ended"},
 	{"/nix/var/deploy-ssh-rescue", "what the guard saw, undid and restarted when a deploy had cut the host off, until the next activation or good deploy"},
 	{"/nix/var/deploy-ssh-guests", "the containers and guests that a deploy has left down, until a deploy finds them running or removed, accepts their loss, or changes the system"},
+	{"/nix/var/deploy-ssh-guests-before.*", "the containers and guests that ran before a switch or restarts, until a deploy has seen which of them came back"},
 	{"/nix/var/deploy-ssh-trial", "during a trial boot: where its kernel, initrd and entry are, which is a folder `deploy-ssh-trial` beside the boot loader's files"},
 	{"/nix/var/deploy-ssh-trial.*", "during a trial boot: the script with which the host decides to fall back, and its log"},
 	{"/nix/var/nix/gcroots/deploy-ssh.trial", "during a trial boot: garbage collector roots for its fallbacks"},

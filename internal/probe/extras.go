@@ -25,5 +25,8 @@ func WithStoppedServices(toplevel string) Extra {
 	return Scripts.Program("askhost.sh", shell.Vars{"toplevel": toplevel, "names_stopped": "yes"})
 }
 
+// WithContainers adds the list of Docker's and podman's containers.
+func WithContainers() Extra { return Scripts.Program("askengines.sh", nil) }
+
 // WithTimer adds when the host rolls back, if it waits for a test login.
 func WithTimer() Extra { return Scripts.Program("asktimer.sh", nil) }

@@ -64,7 +64,7 @@ func TestListOfGuests(t *testing.T) {
 		{name: "no files", service: "docker", before: tree{container: "-> x"}, lost: "docker-aa.scope"},
 		{name: "compose", service: "docker", before: docker(nil), lost: "web (docker-bb.scope)", others: shop,
 			after: tree{data + "aa/config.v2.json": absent, data + "bb/config.v2.json": dockerConfig("web", "3", `"com.docker.compose.oneoff":"False"`)}},
-		{name: "podman", service: "podman-restart", lost: "db (libpod-cc.scope)", before: tree{
+		{name: "podman", service: "podman-restart", lost: "db (libpod-cc.scope)", others: "job (libpod-dd.scope)", before: tree{
 			invocation + "libpod-cc.scope": "-> x", storage + "containers.json": pods,
 			invocation + "libpod-dd.scope": "-> x", storage + "volatile-containers.json": `[{"id":"dd","names":["job"],"flags":{"Volatile":true}}]`}},
 		{name: "libvirt", service: "libvirt-guests", lost: "my-vm", before: tree{
@@ -92,6 +92,73 @@ func TestListOfGuests(t *testing.T) {
 			}
 			if down := reading.Now.StillDown(lost); !slices.Equal(down, lost) {
 				t.Errorf("only %v is still down", down)
+			}
+		})
+	}
+}
+
+func TestTheNoteOutlastsTheDeployer(t *testing.T) {
+	const lasting = "/nix/var/deploy-ssh-guests-before.7"
+	for name, c := range map[string]struct {
+		after tree
+		stays bool
+	}{
+		"the container keeps running": {nil, false},
+		"it has stopped":              {tree{invocation + "docker-aa.scope": absent}, true},
+		"it has started again":        {tree{invocation + "docker-aa.scope": "-> y"}, true},
+	} {
+		scripttest.Each(t, name, func(t *testing.T, h *machine) {
+			h.Put(tree{invocation + "docker-aa.scope": "-> x", "/run/current-system": "-> /old", "/old": folder, "/run/7": folder, "/nix/var": folder})
+			functions := script("guests.sh", nil)
+			h.Output(functions + "toplevel=new; note_guests /run/7/note")
+			if mode := h.Mode(lasting).Perm(); mode != 0o600 {
+				t.Errorf("the note has the mode %v", mode)
+			}
+			h.Put(c.after)
+			reading := readGuests(t, h, functions+"drop_needless_note /run/7/note; say_guests /run/7/note; say_guest_notes; echo observed yes")
+			if reading.Notes.Before("7").RunsAny() != c.stays || reading.Before.RunsAny() != c.stays {
+				t.Fatalf("expected both lists: %t, got %+v", c.stays, reading)
+			}
+			if c.stays && (reading.Notes[0].System != "new" || reading.Notes[0].Previous != "/old") {
+				t.Errorf("got %+v", reading.Notes[0])
+			}
+		})
+	}
+}
+
+func TestAStatusListsCrashLoops(t *testing.T) {
+	const storage = "/var/lib/containers/storage/overlay-containers/containers.json"
+	const restarting = `{"State":{"Restarting":true,"ExitCode":1},"Name":"/shop","RestartCount":11}`
+	for want, files := range map[string]tree{
+		"":                       {},
+		"shop (docker-aa.scope)": {"/etc/systemd/system/docker.service": "[Service]\n", invocation + "docker.service": "-> 1", "/var/lib/docker/containers/aa/config.v2.json": restarting},
+		"db (libpod-cc.scope)":   {storage: `[{"id":"cc","names":["db"]}]`},
+	} {
+		scripttest.Each(t, "with "+want, func(t *testing.T, h *machine) {
+			h.Allow("fold")
+			h.Answer("systemctl", "-P ExecStart show docker.service", "")
+			h.Put(tree{"/etc/machine-id": "id\n", "/var/log/journal/id/system.journal": ""})
+			h.Answer("journalctl", "*--since=-1min _PID=1 MESSAGE_ID=39f5*", scripttest.Print(strings.Repeat("libpod-cc.scope\nlibpod-conmon-cc.scope\n", 3)))
+			h.Put(files)
+			now := readGuests(t, h, WithContainers().String()+"\necho observed yes").Now
+			if got := guests.List(now.Looping()); got != want || (now == nil) != (want == "") {
+				t.Errorf("got %q", got)
+			}
+		})
+	}
+}
+
+func TestWhatPodmansUnitStops(t *testing.T) {
+	for command, want := range map[string]int{"stop --service --all": 1, "stop --all --filter restart-policy=always": 0} {
+		scripttest.Each(t, command, func(t *testing.T, h *machine) {
+			h.Allow("fold")
+			h.Put(tree{
+				"/var/lib/containers/storage": folder, invocation + "libpod-cc.scope": "-> x",
+				"/etc/systemd/system/podman-restart.service": "ExecStart=podman start --all --filter should-start-on-boot=true\nExecStop=podman " + command + "\n",
+			})
+			now := readGuests(t, h, WithContainers().String()+"\necho observed yes").Now
+			if stopped := now.StoppedBy([]string{"podman-restart.service"}, false); len(stopped) != want {
+				t.Errorf("got %v", stopped)
 			}
 		})
 	}

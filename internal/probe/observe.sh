@@ -1,7 +1,7 @@
 # Reads what this host is, runs and boots. It makes no connection, writes only in say_boot_log, and leaves out what it can't read.
 # Each process costs a millisecond, and whole fleets are probed at once, so the shell reads files itself where it can.
 # uses: root.sh say.sh systems.sh hold.sh links.sh failures.sh switches.sh specialisations.sh origin.sh deploys.sh steps.sh
-# uses: secrets.sh oldsecrets.sh bootentry.sh isnixos.sh nix.sh notes.sh store.sh guards.sh freeze.sh moves.sh
+# uses: secrets.sh oldsecrets.sh bootentry.sh isnixos.sh nix.sh notes.sh store.sh guards.sh freeze.sh moves.sh guestnotes.sh
 # optional: has_just_booted - set to read the boot's log even if something has been activated since
 # global: rest_of_host - what observe_rest has printed; set by observe
 
@@ -48,6 +48,7 @@ observe_rest() {
     [ ! -e /nix/var/deploy-ssh-trial ] || say trial-left yes
     first_line /run/deploy-ssh/unmade-entry unmade-entry
     first_line /nix/var/deploy-ssh-guests lost-guests
+    say_guest_notes
 }
 
 # is_valid PATH: whether a store path is whole. An interrupted copy leaves a path, too, so only the store's database knows.

@@ -109,7 +109,7 @@ func (s *Session) ledBack(h host.Host) string {
 // A host that remembers lost containers or guests is also asked what has become of them.
 func (s *Session) Read(ctx context.Context, script remote.Script) (host.Host, error) {
 	h, err := s.readOver(ctx, s.Remote, script)
-	if err == nil && h.Guests.Record != nil {
+	if err == nil && h.Guests.Remembers() && h.Guests.Now == nil {
 		h.Guests.Now, _ = s.ListGuests(ctx, nil) // without an answer, they count as down
 	}
 	return h, err

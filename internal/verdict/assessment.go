@@ -33,6 +33,10 @@ type Assessment struct {
 	Damage Damage
 	// LostGuests are the containers and guests that a deploy has left down. They make the host broken.
 	LostGuests []guests.Guest
+	// GuestRecords has them by the deploy that has lost them.
+	GuestRecords []guests.Record
+	// LoopingGuests are the other containers in a crash loop. Only a status reads them.
+	LoopingGuests []guests.Guest
 	// Failure is that of the last deploy or rollback if the host still runs its system, and LeftBehind is that failure otherwise.
 	Failure, LeftBehind *host.Failure
 	// StillFails says that units are down, or the activation has failed, since the running system was deployed.
@@ -88,7 +92,7 @@ func Assess(h host.Host, ignores func(unit string) bool) Assessment {
 		a.assessHistory(h)
 	}
 	a.assessUnits(h, ignores)
-	a.LostGuests = lostGuests(h)
+	a.assessGuests(h)
 	a.assessData(h)
 	a.assessBoot(h, fates[h.Profile])
 	return a

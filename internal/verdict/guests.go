@@ -7,22 +7,32 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/guests"
 )
 
-// RemembersGuests reports whether a host's record of lost containers and guests still counts. Another system ends it, unless
-// only a reboot has started that one.
-func RemembersGuests(h host.Host, record *guests.Record) bool {
-	if record == nil {
-		return false
-	}
+// RemembersGuests reports whether a record of lost containers and guests still counts. Another system ends it, unless
+// only a reboot or an automatic rollback has started that one.
+func RemembersGuests(h host.Host, record guests.Record) bool {
 	base := h.BaseOf(h.Running)
-	return base == record.System || (h.LinkOrder.SinceBoot && base == record.Default)
+	isReturn := base == record.Previous || (h.LinkOrder.SinceBoot && base == record.Default)
+	return base != "" && (base == record.System || isReturn)
 }
 
-// lostGuests returns the containers and guests that an earlier deploy has lost, and that are still down.
-func lostGuests(h host.Host) []guests.Guest {
-	if !RemembersGuests(h, h.Guests.Record) {
-		return nil
+// assessGuests finds the containers and guests that earlier deploys have lost, and that are still down.
+func (a *Assessment) assessGuests(h host.Host) {
+	var records []guests.Record
+	if stored := h.Guests.Record; stored != nil {
+		record := *stored
+		record.Lost = h.Guests.Now.StillDown(stored.Lost)
+		records = append(records, record)
 	}
-	return h.Guests.Now.StillDown(h.Guests.Record.Lost)
+	for _, note := range h.Guests.Notes {
+		records = append(records, guests.Record{System: h.BaseOf(note.System), Previous: h.BaseOf(note.Previous), Lost: note.Lost(h.Guests.Now)})
+	}
+	for _, record := range records {
+		if len(record.Lost) > 0 && RemembersGuests(h, record) {
+			a.GuestRecords = append(a.GuestRecords, record)
+			a.LostGuests = guests.Distinct(a.LostGuests, record.Lost)
+		}
+	}
+	a.LoopingGuests = slices.DeleteFunc(h.Guests.Now.Looping(), func(g guests.Guest) bool { return g.IsIn(a.LostGuests) })
 }
 
 // StillLost describes those; it is empty if there are none.
@@ -38,7 +48,11 @@ func (b Blame) stoppedGuests(now host.Host) (reasons, notes []string) {
 	if b.IsRollback {
 		lost, spared = nil, slices.Concat(lost, spared)
 	}
-	reasons = nonEmpty(named("containers or guests stopped in a restart, and did not come back: ", guestNames(lost)))
+	down, crashing := now.Guests.Now.SplitCrashing(lost)
+	reasons = nonEmpty(
+		named("containers or guests stopped in a restart, and did not come back: ", guestNames(down)),
+		named("containers keep crashing since their restart: ", guestNames(crashing)),
+	)
 	return reasons, nonEmpty(named("containers or guests that stopped or were removed when their engine restarted: ", guestNames(spared)))
 }
 
@@ -48,7 +62,11 @@ func (b Blame) rebootedGuests(reboot guests.Reboot) (reasons, notes []string) {
 	if b.IsRollback {
 		lost, others = nil, slices.Concat(lost, others)
 	}
-	reasons = nonEmpty(named("containers with a restart policy did not come back: ", guestNames(lost)))
+	down, crashing := reboot.Now.SplitCrashing(lost)
+	reasons = nonEmpty(
+		named("containers with a restart policy did not come back: ", guestNames(down)),
+		named("containers keep crashing: ", guestNames(crashing)),
+	)
 	return reasons, nonEmpty(named("containers or guests that ran before the reboot, and have not started again: ", guestNames(others)))
 }
 
@@ -58,7 +76,9 @@ func (b Blame) guests(now host.Host, reboot guests.Reboot) (reasons, notes []str
 	if reboot.Before != nil {
 		reasons, notes = b.rebootedGuests(reboot)
 	}
-	earlier := nonEmpty(StillLost(now.Guests.Now.StillDown(b.LostGuests)))
+	own, _ := now.Guests.Stopped()
+	down := slices.DeleteFunc(now.Guests.Now.StillDown(b.LostGuests), func(g guests.Guest) bool { return g.IsIn(own) })
+	earlier := nonEmpty(StillLost(down))
 	if b.AnswersForLostGuests {
 		return append(reasons, earlier...), notes
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -48,6 +49,36 @@ func TestStoppedGuests(t *testing.T) {
 			if !regexp.MustCompile(tt.want).MatchString(got) {
 				t.Errorf("%s, after a %s: expected %s, got %s", tt.name, phase, tt.want, got)
 			}
+		}
+	}
+}
+
+func TestWhatAHostsNoteMeans(t *testing.T) {
+	const stopped = `docker aa {"Name":"/shop","StartedAt":"1"}`
+	for _, tt := range []struct {
+		name, running, docker, shop string
+		isLost                      bool
+	}{
+		{"the deployer was killed", "/new", "second", stopped, true},
+		{"the guard has rolled back", "/old", "third", stopped, true},
+		{"somebody has switched to another system", "/other", "second", stopped, false},
+		{"Docker has not restarted", "/new", "first", stopped, false},
+		{"the container is back", "/new", "second", stopped + "\nruns invocation:docker-aa.scope y", false},
+		{"it was back, and has finished", "/new", "second", `docker aa {"Name":"/shop","StartedAt":"2"}`, false},
+		{"or crashed", "/new", "second", `docker aa {"Name":"/shop","StartedAt":"2","ExitCode":1}`, true},
+		{"it was removed", "/new", "second", "", false},
+	} {
+		var h host.Host
+		h.Running = tt.running
+		for _, line := range []string{"note 1 /new /old", "runs invocation:docker.service first", "docker-root /d", stopped, "runs invocation:docker-aa.scope x"} {
+			h.Guests.Notes = h.Guests.Notes.With(line)
+		}
+		for line := range strings.SplitSeq("has docker.service\ndocker-root /d\nruns invocation:docker.service "+tt.docker+"\n"+tt.shop, "\n") {
+			h.Guests.Now = h.Guests.Now.With(line)
+		}
+		a := Assess(h, func(string) bool { return false })
+		if isLost := len(a.LostGuests) == 1 && a.GuestRecords[0].System == "/new"; isLost != tt.isLost {
+			t.Errorf("%s: got %v", tt.name, a.GuestRecords)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/guests"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -39,6 +40,8 @@ type Case struct {
 	OnlyReloads bool
 	// RefusedReloads are those of the failed units that only a restart gives their new settings.
 	RefusedReloads []string
+	// Guests are the containers and guests that are lost, or in a crash loop.
+	Guests []guests.Guest
 	// FailedDowngrades are those after which units have failed, in this run or in the failed ones right before it.
 	FailedDowngrades []string
 	// Losses are the dangers that would refuse a rollback to Back.
@@ -156,6 +159,7 @@ func For(c Case) Advice {
 	if c.CheckFailed && len(c.Units) == 0 && !c.Rollback {
 		a.add(c, serviceOutput)
 	}
+	a.add(c, guestLogs(c.Guests)...)
 	a.Commands = append(a.Commands, Restart(c, c.RefusedReloads)...)
 	a.add(c, r.commands...)
 	if c.PendingKernel && isAboutUnits && len(c.FailedDowngrades) == 0 {

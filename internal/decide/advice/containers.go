@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/guests"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
@@ -27,4 +28,23 @@ func containerJournal(c Case, container string, units []string) report.Command {
 		args = append(args, "-u", unit)
 	}
 	return onHost("look", args...)(c)
+}
+
+// mostGuests keeps the advice short when an engine has lost all of its containers.
+const mostGuests = 3
+
+// guestLogs shows the last output of the first containers and guests. A container that has a unit is removed when it stops,
+// so only the journal has its output.
+func guestLogs(all []guests.Guest) (commands []command) {
+	for _, g := range all[:min(len(all), mostGuests)] {
+		switch engine := g.Engine(); {
+		case unitName.MatchString(g.Unit):
+			commands = append(commands, logs("-u", shortUnit(g.Unit)))
+		case engine == "libvirt":
+			commands = append(commands, logs("-u", "libvirt-guests", "-u", "libvirtd"))
+		case engine != "":
+			commands = append(commands, onHost("look", engine, "logs", "--tail", "50", g.Reference()))
+		}
+	}
+	return commands
 }

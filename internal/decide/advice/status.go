@@ -99,6 +99,7 @@ func ForBroken(c Case, b Broken) Advice {
 	} else if b.CheckFails {
 		a.add(c, serviceOutput)
 	}
+	a.add(c, guestLogs(c.Guests)...)
 	a.add(c, r.commands...)
 	if len(b.Failed) > 0 && len(b.Downgraded) > 0 && !b.failsAfterDowngrade() {
 		a.Next = sentences(a.Next, newerData)
@@ -240,6 +241,7 @@ func ForOthers(c Case, crashing []string, differs bool) []report.Command {
 	var a Advice
 	c.Units = crashing
 	a.add(c, journal)
+	a.add(c, guestLogs(c.Guests)...)
 	if differs {
 		a.add(c, compare)
 	}

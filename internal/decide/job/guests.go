@@ -1,23 +1,35 @@
 package job
 
-import "time"
+import (
+	"slices"
+	"time"
 
-// GuestsPatience is how long containers and guests get to come back after a restart of their engine.
-func (p *Plan) GuestsPatience() time.Duration {
-	if p.Rollback != nil || p.Settings.SettleTime() == 0 {
-		return 10 * time.Second
+	"github.com/deploy-ssh/deploy-ssh/internal/host/guests"
+)
+
+// GuestLimits are the times for containers and guests after a restart of their engine, or a reboot.
+func (p *Plan) GuestLimits() guests.Limits {
+	// A service gets as long after a crash, and Docker itself takes ten seconds for a successful start.
+	const afterCrash = 10 * time.Second
+	settle := p.Settings.SettleTime()
+	switch {
+	case settle == 0:
+		return guests.Limits{Patience: 10 * time.Second}
+	case p.Rollback != nil:
+		return guests.Limits{Patience: 10 * time.Second, Settle: settle, AfterCrash: settle}
 	}
-	return 30 * time.Second
+	return guests.Limits{Patience: 30 * time.Second, Settle: settle, AfterCrash: max(settle, afterCrash)}
 }
 
-// GuardedGuestsPatience is for a wait that comes before the test login, and must leave that most of its time.
-func (p *Plan) GuardedGuestsPatience() time.Duration {
-	return min(p.GuestsPatience(), p.Settings.ConfirmTime()/4)
+// GuardedGuestLimits are for a wait that comes before the test login, and must leave that half of its time.
+func (p *Plan) GuardedGuestLimits() guests.Limits {
+	limits, most := p.GuestLimits(), p.Settings.ConfirmTime()/4
+	return guests.Limits{Patience: min(limits.Patience, most), Settle: min(limits.Settle, most), AfterCrash: min(limits.AfterCrash, most)}
 }
 
 // AnswersForLostGuests reports whether the job repeats one that has lost containers or guests, and so fails while they are down.
 func (p *Plan) AnswersForLostGuests() bool {
-	record := p.Host.Guests.Record
 	isRetry := p.MakesRun() || (p.Goal == GoalSecrets && p.Host.SecretsOpen)
-	return record != nil && record.System == p.ToBoot() && p.Rollback == nil && isRetry
+	hasSameSystem := slices.ContainsFunc(p.Assessment.GuestRecords, func(r guests.Record) bool { return r.System == p.ToBoot() })
+	return hasSameSystem && p.Rollback == nil && isRetry
 }

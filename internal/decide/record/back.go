@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
-	"github.com/deploy-ssh/deploy-ssh/internal/host/guests"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -139,9 +138,6 @@ func (e WentBack) assess(r *Record) finding {
 	case verdict.RolledBack:
 		f.end.Verdict, f.end.Units, f.end.Log, f.end.Notes = verdict.WentBack, failure.Units, failure.Log, slices.Clone(failure.Notes)
 		f.doubtsRollback = !e.Proves(r)
-		if lost, _ := e.Run.Host.Guests.Stopped(); len(lost) > 0 {
-			f.note("the rollback has left these containers or guests down: " + guests.List(lost))
-		}
 	case verdict.NoLogin: // the host stays where it has failed
 		failure.Reason, f.end = f.end.Reason, &failure
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host/guests"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -31,12 +32,13 @@ func (e GuestsListed) assess(r *Record) (f finding) {
 	return ends(verdict.Degraded, why).because(cause.StoppedGuests)
 }
 
-// GuestsRecord returns the record that the host should have after this deploy, which may be nil, and whether it has another one.
-func (r System) GuestsRecord() (record *guests.Record, isDue bool) {
+// GuestsRecord returns the record that the host should have after this deploy, which may be nil, and the ids of the notes
+// that it replaces. isDue says that the host has something else.
+func (r System) GuestsRecord() (record *guests.Record, notes []string, isDue bool) {
 	p, v := r.plan, r.End().Verdict
 	hasActed := v.Good() || (r.seenAfter() && v != verdict.Superseded)
 	if !p.Goal.ChangesHosts() || !hasActed {
-		return nil, false
+		return nil, nil, false
 	}
 	now := r.Last()
 	earlier, own := r.lostGuests()
@@ -44,20 +46,63 @@ func (r System) GuestsRecord() (record *guests.Record, isDue bool) {
 	switch {
 	case isAccepted:
 	case len(own) > 0:
-		record = &guests.Record{System: now.BaseOf(now.Running), Default: now.NextBoot(), Lost: slices.Concat(earlier, own)}
+		record = &guests.Record{System: now.BaseOf(now.Running), Default: now.NextBoot(), Lost: guests.Distinct(own, earlier)}
 	case len(earlier) > 0:
-		record = new(*p.Host.Guests.Record)
+		records := r.lastingRecords()
+		sameSystem := slices.IndexFunc(records, func(record guests.Record) bool { return record.System == p.ToBoot() })
+		record = &records[max(sameSystem, 0)]
 		record.Lost = earlier
 	}
-	return record, record.Line() != p.Host.Guests.Record.Line()
+	if record != nil && v.Is(verdict.Undone) && (len(own) > 0 || p.AnswersForLostGuests()) {
+		record.System, record.Previous = p.ToBoot(), now.BaseOf(now.Running)
+	}
+	notes = r.judgedNotes(isAccepted)
+	return record, notes, record.Line() != p.Host.Guests.Record.Line() || len(notes) > 0
+}
+
+// lastingRecords returns the losses of earlier deploys that still count on the system that the host runs now.
+func (r System) lastingRecords() []guests.Record {
+	now := r.Last()
+	return slices.DeleteFunc(slices.Clone(r.plan.Assessment.GuestRecords), func(record guests.Record) bool { return !verdict.RemembersGuests(now, record) })
+}
+
+// judgedNotes names the host's notes that this deploy has seen. Unless their losses are accepted, they stay if a list was missing.
+func (r System) judgedNotes(isAccepted bool) (ids []string) {
+	probe := r.plan.Host.Guests
+	notes := probe.Notes
+	isUnread := len(notes) > 0 && probe.Now == nil
+	for _, e := range r.entries {
+		if e.seen != nil {
+			notes = slices.Concat(notes, e.seen.Guests.Notes)
+			isUnread = isUnread || e.seen.Guests.IsUnread
+		}
+	}
+	if isUnread && !isAccepted {
+		return nil
+	}
+	return lists.Union(lists.Map(notes, func(note guests.Note) string { return note.ID }))
+}
+
+// DownGuests returns the containers and guests that are lost at the end of this deploy.
+func (r System) DownGuests() []guests.Guest {
+	earlier, own := r.lostGuests()
+	return guests.Distinct(own, earlier)
+}
+
+// GuestsAfterRollback is the note about those that an automatic rollback has not brought back; empty if there are none.
+func (r System) GuestsAfterRollback() Note {
+	if !r.End().Verdict.Is(verdict.Undone) {
+		return ""
+	}
+	return Note(prefixed("containers or guests still down after the rollback: ", guests.List(r.DownGuests())))
 }
 
 // lostGuests follows the readings of the deploy, and returns those that are down at its end: the losses of earlier deploys, and its own.
-// A loss ends when the host leaves the system in which it happened.
+// A loss ends when the host leaves the system in which it happened, unless an automatic rollback takes it away.
 func (r System) lostGuests() (earlier, own []guests.Guest) {
-	now := r.Last()
-	if verdict.RemembersGuests(now, r.plan.Host.Guests.Record) {
-		earlier = r.plan.Assessment.LostGuests
+	now, isUndone := r.Last(), r.End().Verdict.Is(verdict.Undone)
+	for _, record := range r.lastingRecords() {
+		earlier = guests.Distinct(earlier, record.Lost)
 	}
 	var running string
 	for _, e := range r.entries {
@@ -75,8 +120,8 @@ func (r System) lostGuests() (earlier, own []guests.Guest) {
 		}
 		earlier = reading.Now.StillDown(earlier)
 		own = reading.Now.StillDown(own)
-		if running == now.Running && r.plan.Rollback == nil {
-			own = append(own, lost...)
+		if (running == now.Running || isUndone) && r.plan.Rollback == nil {
+			own = guests.Distinct(lost, own)
 		}
 	}
 	return earlier, own

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/guests"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -145,6 +146,9 @@ func findUnits(s *report.Status, a verdict.Assessment) {
 	}
 	if len(a.LostGuests) > 0 {
 		findFault(s, verdict.StillLost(a.LostGuests))
+	}
+	if len(a.LoopingGuests) > 0 {
+		s.Find(report.Restarting, "containers keep restarting: "+guests.List(a.LoopingGuests))
 	}
 	if s.UnitsUnread != "" {
 		findFault(s, "can't list its units")

@@ -22,6 +22,7 @@ func (r Readings) reach(call advice.Call) advice.Case {
 
 func (r Readings) advise(s *report.Status, call advice.Call) {
 	c := r.reach(call)
+	c.Guests = slices.Concat(r.Plan.Assessment.LostGuests, r.Plan.Assessment.LoopingGuests)
 	if s.Condition != report.Broken {
 		rejected := r.rejected()
 		if s.Next = rejected.Warning(); rejected.System && r.Plan.Assessment.Boots == s.Wanted {

@@ -18,6 +18,8 @@ type Guest struct {
 	// StartedAt is Docker's time of its last start, and Root the folder in which Docker had it.
 	StartedAt string `json:"startedAt,omitempty"`
 	Root      string `json:"root,omitempty"`
+	// Unit is the service that runs it, if it is one of NixOS's oci-containers.
+	Unit string `json:"unit,omitempty"`
 }
 
 // oddCharacters must not get from a host into our sentences.
@@ -35,6 +37,28 @@ func (g Guest) String() string {
 		return name
 	}
 	return name + " (" + id + ")"
+}
+
+// Engine is docker, podman or libvirt; empty for a scope that none of them makes.
+func (g Guest) Engine() string {
+	for _, e := range engines {
+		if e.scope.MatchString(g.Scope) {
+			return e.name
+		}
+	}
+	return ""
+}
+
+// containerName matches the names that Docker and podman allow.
+var containerName = regexp.MustCompile(`^[[:alnum:]][-\w.]*$`)
+
+// Reference is how its engine's client finds a container: by its name, or else by the start of its id.
+func (g Guest) Reference() string {
+	if containerName.MatchString(g.Name) {
+		return g.Name
+	}
+	_, id, _ := strings.Cut(strings.TrimSuffix(g.Scope, ".scope"), "-")
+	return id[:min(len(id), 12)]
 }
 
 // List names them for a sentence.

@@ -64,6 +64,8 @@ func TestStopped(t *testing.T) {
 	}{
 		{"stays down", hadShop, lines{second, root, kept("aa", "shop")}, shop, ""},
 		{"is back", hadShop, lines{second, root, up("aa", "shop")}, "", ""},
+		{"runs between two crashes", hadShop, lines{second, root, noon, up("aa", "shop", crashed(5), startedAt("11:59:58"))}, shop, ""},
+		{"as it did before", lines{first, root, noon, up("aa", "shop", crashed(5), startedAt("11:59:58"))}, lines{second, root, kept("aa", "shop")}, "", shop},
 		{"its engine stays down too", hadShop, lines{"has docker.service", root, kept("aa", "shop")}, shop, ""},
 		{"finished by itself, without a restart", hadShop, lines{first, root, kept("aa", "shop")}, "", ""},
 		{"its engine was not running", lines{root, up("aa", "shop")}, lines{second, root, kept("aa", "shop")}, "", ""},
@@ -100,8 +102,11 @@ func TestStopped(t *testing.T) {
 
 		{"podman", hadPod("podman-restart.service", ""), lines{podmanRestarted, runs("libpod-conmon-dd.scope", "x"), `podman [{"id":"cc","na`, `podman mes":["db"]}][]`}, "db (libpod-cc.scope)", ""},
 		{"podman's files are damaged", hadPod("podman-restart.service", ""), lines{podmanRestarted, `podman [][{"id`}, "db (libpod-cc.scope)", ""},
-		{"podman has removed it", hadPod("podman-restart.service", ""), lines{podmanRestarted, "podman []"}, "", ""},
-		{"or is about to", hadPod("podman-restart.service", volatile), lines{podmanRestarted, `podman [][{"id":"cc"` + volatile + `}]`}, "", ""},
+		{"podman has removed it", hadPod("podman-restart.service", ""), lines{podmanRestarted, "podman []"}, "", "db (libpod-cc.scope)"},
+		{"which it didn't do before 5.8.2", append(hadPod("podman-restart.service", ""), "podman-spares"), lines{podmanRestarted, "podman []"}, "", ""},
+		{"its unit stays down", append(hadPod("podman-restart.service", volatile), runs("podman-db.service", "1")),
+			lines{podmanRestarted, "has podman-db.service", "podman []"}, "db (libpod-cc.scope)", ""},
+		{"or is about to", hadPod("podman-restart.service", volatile), lines{podmanRestarted, `podman [][{"id":"cc"` + volatile + `}]`}, "", "libpod-cc.scope"},
 		{"podman's API stops none", hadPod("podman.service", ""), lines{service("podman.service", "2"), `podman [{"id":"cc","names":["db"]}]`}, "", ""},
 
 		{"a guest", hadVM("libvirt-guests.service"), lines{libvirtRestarted, runs(`machine-qemu\x2d4\x2dother.scope`, "x")}, "my-vm", ""},
@@ -135,6 +140,7 @@ func TestStillDown(t *testing.T) {
 		{"nobody has touched it", container, lines{root, kept("aa", "shop", then)}, true},
 		{"others have started", container, lines{root, kept("aa", "shop", then), up("bb", "wiki"), up("cc", "blog")}, true},
 		{"it runs", container, lines{root, up("aa", "shop", later)}, false},
+		{"but only between two crashes", container, lines{root, noon, up("aa", "shop", crashed(5), startedAt("11:59:58"))}, true},
 		{"it was removed", container, lines{root}, false},
 		{"it was renamed", container, lines{root, kept("aa", "old-shop", then)}, true},
 		{"it was made again", container, lines{root, up("bb", "shop", later)}, false},
@@ -195,7 +201,9 @@ func TestStoppedBy(t *testing.T) {
 		{"docker.service", liveRestore, false, ""},
 		{"docker.service", liveRestore, true, shop},
 		{"libvirt-guests.service", liveRestore, false, "my-vm"},
-		{"podman.service podman-restart.service libvirtd.service", "", false, ""},
+		{"podman-restart.service", "", false, "libpod-cc.scope"},
+		{"podman-restart.service", "podman-spares", false, ""},
+		{"podman.service libvirtd.service", "", false, ""},
 	} {
 		services := StoppingServices(strings.Fields(tt.units))
 		if got := List(inventory(append(running, tt.has)...).StoppedBy(services, tt.endsLiveRestore)); got != tt.want {

@@ -8,14 +8,20 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 )
 
 // Inventory is what a host has listed at one moment.
 type Inventory struct {
+	// time is when the host made it.
+	time time.Time
 	// runs has the id of the current start of each running unit.
 	runs map[string]string
-	// installed has the engines' services that the system has, and those of Docker's containers that a boot starts.
+	// proofs says how far each of those starts has lasted. It is nil unless the list belongs to a [Wait].
+	proofs map[string]proof
+	// installed has the engines' services that the system has, and those of containers that a boot starts.
 	installed map[string]bool
 	// runsCompose has the services about which the host was asked.
 	runsCompose map[string]bool
@@ -26,6 +32,10 @@ type Inventory struct {
 	docker     map[string]container
 	// podmanJSON has podman's files, one after the other.
 	podmanJSON string
+	// podmanSpares says that podman-restart.service stops only containers with a restart policy, as it did before podman 5.8.2.
+	podmanSpares bool
+	// recentStarts counts the starts of podman's scopes in the last minute.
+	recentStarts map[string]int
 	// libvirtFiles are the folder of libvirt's definitions, if it can be read, and the files in it.
 	libvirtFiles []string
 }
@@ -34,11 +44,17 @@ type Inventory struct {
 // that is just writing a file must not cost a deploy its result.
 func (inv *Inventory) With(line string) *Inventory {
 	if inv == nil {
-		inv = &Inventory{runs: map[string]string{}, installed: map[string]bool{}, runsCompose: map[string]bool{}, docker: map[string]container{}}
+		inv = &Inventory{
+			runs: map[string]string{}, installed: map[string]bool{}, runsCompose: map[string]bool{},
+			docker: map[string]container{}, recentStarts: map[string]int{},
+		}
 	}
 	kind, value, _ := strings.Cut(line, " ")
 	subject, detail, _ := strings.Cut(value, " ")
 	switch kind {
+	case "time":
+		seconds, _ := strconv.ParseInt(value, 10, 64)
+		inv.time = time.Unix(seconds, 0)
 	case "runs":
 		inv.runs[strings.TrimPrefix(subject, "invocation:")] = detail
 	case "has":
@@ -54,6 +70,10 @@ func (inv *Inventory) With(line string) *Inventory {
 		inv.docker[c.Scope] = c
 	case "podman":
 		inv.podmanJSON += value
+	case "podman-spares":
+		inv.podmanSpares = true
+	case "started":
+		inv.recentStarts[subject]++
 	case "libvirt":
 		inv.libvirtFiles = append(inv.libvirtFiles, value)
 	}
@@ -68,6 +88,9 @@ type container struct {
 	isThrowaway, wasStoppedByClient, isOfCompose bool
 	// startsAtBoot is set by the restart policies always and unless-stopped.
 	startsAtBoot bool
+	// restarts counts how often its restart policy has started it again, and isRestarting says that it waits for the next time.
+	restarts     int
+	isRestarting bool
 }
 
 // firstNumber keeps the first value of a repeated member.
@@ -86,6 +109,8 @@ func parseDocker(id, object string) container {
 	var members struct {
 		Name, StartedAt                    string
 		ExitCode                           firstNumber
+		RestartCount                       int
+		Restarting                         bool
 		AutoRemove, HasBeenManuallyStopped bool
 		RestartPolicy                      *struct{}
 		OneOff                             string `json:"com.docker.compose.oneoff"`
@@ -98,6 +123,8 @@ func parseDocker(id, object string) container {
 		wasStoppedByClient: members.HasBeenManuallyStopped,
 		isOfCompose:        members.OneOff == "False",
 		startsAtBoot:       members.RestartPolicy != nil, // the host prints no other policy
+		restarts:           members.RestartCount,
+		isRestarting:       members.Restarting,
 	}
 }
 
@@ -127,6 +154,7 @@ func parsePodman(files string) map[string]container {
 
 // engine is a program that runs containers or guests.
 type engine struct {
+	name string
 	// service is the one whose stop also stops them. podman.service, libvirtd.service and containerd.service leave them running.
 	service string
 	// scope matches the unit of each.
@@ -134,15 +162,22 @@ type engine struct {
 }
 
 var (
-	docker  = engine{"docker.service", regexp.MustCompile(`^docker-[0-9a-f]+\.scope$`)}
-	podman  = engine{"podman-restart.service", regexp.MustCompile(`^libpod-[0-9a-f]+\.scope$`)}
-	libvirt = engine{"libvirt-guests.service", regexp.MustCompile(`^machine-(?:qemu|lxc)\\x2d[0-9]+\\x2d(.+)\.scope$`)}
+	docker  = engine{"docker", "docker.service", regexp.MustCompile(`^docker-[0-9a-f]+\.scope$`)}
+	podman  = engine{"podman", "podman-restart.service", regexp.MustCompile(`^libpod-[0-9a-f]+\.scope$`)}
+	libvirt = engine{"libvirt", "libvirt-guests.service", regexp.MustCompile(`^machine-(?:qemu|lxc)\\x2d[0-9]+\\x2d(.+)\.scope$`)}
 	engines = []engine{docker, podman, libvirt}
 )
+
+// own returns those that belong to this engine.
+func (e engine) own(all []Guest) []Guest {
+	return slices.DeleteFunc(slices.Clone(all), func(g Guest) bool { return !e.scope.MatchString(g.Scope) })
+}
 
 // roster has the containers or guests of one engine.
 type roster struct {
 	running []container
+	// steady are the running ones whose start has lasted. Outside a [Wait], those are the ones that aren't in a crash loop.
+	steady []container
 	// kept has those in the engine's files, running or not, by scope. It is nil if the files can't be read, and for libvirt.
 	kept map[string]container
 	// hasNames says that the running ones can be told apart.
@@ -169,18 +204,40 @@ func (inv *Inventory) roster(e engine) roster {
 			c.Name = strings.ReplaceAll(match[1], `\x2d`, "-")
 		}
 		r.running = append(r.running, c)
+		if inv.isSteady(c) {
+			r.steady = append(r.steady, c)
+		}
 	}
 	return r
 }
 
-// runs reports whether a container or guest runs, perhaps under a new id. Without names, it does if as many run as before.
-func (r roster) runs(g Guest) bool {
-	if slices.ContainsFunc(r.running, func(c container) bool { return c.Scope == g.Scope || g.hasNameOf(c.Guest) }) {
+func (inv *Inventory) isSteady(c container) bool {
+	if inv.proofs == nil {
+		return !inv.isLooping(c)
+	}
+	return inv.proofs[c.Scope].left <= 0
+}
+
+// runs reports whether a container or guest runs at this moment, and isBack whether it also stays up.
+func (r roster) runs(g Guest) bool   { return r.isAmong(r.running, g) }
+func (r roster) isBack(g Guest) bool { return r.isAmong(r.steady, g) }
+
+// isAmong finds a container or guest, perhaps under a new id. Without names, it does if the list is as long as before.
+func (r roster) isAmong(all []container, g Guest) bool {
+	if slices.ContainsFunc(all, func(c container) bool { return c.is(g) }) {
 		return true
 	}
-	isNamed := g.Name != "" && r.hasNames
-	return !isNamed && len(r.running) >= g.Running
+	return !r.canName(g) && len(all) >= g.Running
 }
+
+// mayBeOneOf reports whether a running container or guest can be one of those that ran earlier.
+func (r roster) mayBeOneOf(c container, earlier []Guest) bool {
+	return slices.ContainsFunc(earlier, func(g Guest) bool { return c.is(g) || !r.canName(g) })
+}
+
+func (r roster) canName(g Guest) bool { return g.Name != "" && r.hasNames }
+
+func (c container) is(g Guest) bool { return c.Scope == g.Scope || g.hasNameOf(c.Guest) }
 
 // find returns the container in the engine's files, or the one that has taken its name.
 func (r roster) find(g Guest) (container, bool) {

@@ -1,15 +1,12 @@
 package guests
 
-import (
-	"maps"
-	"slices"
-)
+import "slices"
 
 // Reboot has the inventories around a reboot.
 type Reboot struct {
 	Before *Inventory
-	// Now is the last list after the reboot, and Earlier the one before that. They are nil until the host has answered that often.
-	Earlier, Now *Inventory
+	// Now is the last list after the reboot; nil if the host has not answered.
+	Now *Inventory
 	// AwaitsSpecialisation says that the host runs only its base system so far, which may lack what a container needs.
 	AwaitsSpecialisation bool
 }
@@ -40,7 +37,7 @@ func (r Reboot) Stopped() (lost, others []Guest) {
 			c = r.Before.lastSeen(c, before, now)
 			switch {
 			case c.isThrowaway: // a job, or one of NixOS's oci-containers, whose unit is judged like any other
-			case r.shouldStart(c, now) && !r.runsSteadily(c):
+			case r.shouldStart(c, now) && !now.isBack(c.Guest):
 				lost = append(lost, c.Guest)
 			case !now.runs(c.Guest):
 				others = append(others, c.Guest)
@@ -55,16 +52,5 @@ func (r Reboot) shouldStart(c container, now roster) bool {
 	_, isKept := now.find(c.Guest)
 	isRemoved := !isKept && r.Now.wouldList(c.Guest, now)
 	hasPolicy := c.startsAtBoot && !c.wasStoppedByClient && !isRemoved
-	return hasPolicy && r.Now.runs[docker.service] != "" && !r.AwaitsSpecialisation
-}
-
-// runsSteadily reports whether two lists show the same start of a container. One list may catch it in a crash loop.
-func (r Reboot) runsSteadily(c container) bool {
-	if r.Earlier == nil {
-		return false
-	}
-	steady := *r.Now
-	steady.runs = maps.Clone(steady.runs)
-	maps.DeleteFunc(steady.runs, func(unit, start string) bool { return r.Earlier.runs[unit] != start })
-	return steady.roster(docker).runs(c.Guest)
+	return hasPolicy && !r.Before.hadLoop(c) && r.Now.runs[docker.service] != "" && !r.AwaitsSpecialisation
 }

@@ -29,13 +29,14 @@ func TestStoppedByAReboot(t *testing.T) {
 		{"a job with --rm", lines{first, root, up("aa", "job", throwaway)}, lines{second, root, kept("aa", "job", throwaway)}, "", ""},
 		{"the new system has no Docker", hadShop, lines{}, "", ""},
 		{"was down before", lines{first, root, kept("aa", "shop", always)}, lines{second, root, kept("aa", "shop", always)}, "", ""},
+		{"was in a crash loop before", lines{first, root, noon, up("aa", "shop", always, crashed(9), startedAt("11:59:58"))}, lines{second, root, kept("aa", "shop", always)}, "", shop},
 		{"podman", hadPod, lines{"has podman-restart.service", `podman [{"id":"cc","names":["db"]}]`}, "", "db (libpod-cc.scope)"},
 		{"a guest", hadVM, lines{service("libvirt-guests.service", "2")}, "", "my-vm"},
 		{"a guest that is back", hadVM, lines{service("libvirt-guests.service", "2"), runs(`machine-qemu\x2d1\x2dmy\x2dvm.scope`, "x")}, "", ""},
 	} {
 		reboot := Reboot{Before: inventory(tt.before...)}
 		if tt.now != nil {
-			reboot.Earlier, reboot.Now = inventory(tt.now...), inventory(tt.now...)
+			reboot.Now = inventory(tt.now...)
 		}
 		if reboot.IsUnread() != (tt.now == nil) {
 			t.Errorf("%s: IsUnread is %t", tt.name, reboot.IsUnread())
@@ -50,23 +51,10 @@ func TestStoppedByAReboot(t *testing.T) {
 	}
 }
 
-func TestAContainerIsBackWhenTwoListsAgree(t *testing.T) {
+func TestAContainerMayNeedTheSpecialisation(t *testing.T) {
 	engine := service("docker.service", "2") + "\n" + root + "\n" + kept("aa", "shop", always)
-	started := func(start string) *Inventory { return inventory(engine, runs("docker-aa.scope", start)) }
-	for _, tt := range []struct {
-		name         string
-		reboot       Reboot
-		lost, others string
-	}{
-		{"the same start", Reboot{Earlier: started("1"), Now: started("1")}, "", ""},
-		{"only one list", Reboot{Now: started("1")}, shop, ""},
-		{"it has just started", Reboot{Earlier: inventory(engine), Now: started("1")}, shop, ""},
-		{"a crash loop", Reboot{Earlier: started("1"), Now: started("2")}, shop, ""},
-		{"it may need the specialisation", Reboot{Now: inventory(engine), AwaitsSpecialisation: true}, "", shop},
-	} {
-		tt.reboot.Before = started("0")
-		if lost, others := tt.reboot.Stopped(); List(lost) != tt.lost || List(others) != tt.others {
-			t.Errorf("%s: expected %q and %q, got %q and %q", tt.name, tt.lost, tt.others, List(lost), List(others))
-		}
+	reboot := Reboot{Before: inventory(engine, runs("docker-aa.scope", "1")), Now: inventory(engine), AwaitsSpecialisation: true}
+	if lost, others := reboot.Stopped(); lost != nil || List(others) != shop {
+		t.Errorf("got %v and %v", lost, others)
 	}
 }

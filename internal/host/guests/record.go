@@ -9,10 +9,12 @@ import (
 
 // Record is what a host remembers about the containers and guests that a deploy has lost.
 type Record struct {
-	// System is the base system that ran then, and Default the one that a reboot would have started.
-	System  string  `json:"system"`
-	Default string  `json:"default,omitempty"`
-	Lost    []Guest `json:"lost"`
+	// System is the base system of that deploy, and Default the one that a reboot would have started.
+	System  string `json:"system"`
+	Default string `json:"default,omitempty"`
+	// Previous is the base system to which an automatic rollback has taken the host, or may have.
+	Previous string  `json:"previous,omitempty"`
+	Lost     []Guest `json:"lost"`
 }
 
 // ParseRecord returns nil for a line that a crash has torn.
@@ -52,8 +54,10 @@ const neverStarted = "0001-01-01T00:00:00Z"
 func (inv *Inventory) isDown(e engine, g Guest, now roster) bool {
 	c, isKept := now.find(g)
 	switch {
-	case now.runs(g):
+	case now.isBack(g):
 		return false
+	case now.runs(g):
+		return true
 	case e == libvirt:
 		return inv.mayDefine(g.Name)
 	case !isKept:

@@ -1,6 +1,7 @@
 package nixos
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -74,7 +75,9 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 		return
 	}
 	s.confirm(ctx, r, login, timer, &e)
-	if e.Return == nil && s.Session.Alive() {
+	if e.Return != nil {
+		s.awaitGuestsAfterRollback(ctx, r.ID, e.Return)
+	} else if e.Run.Seen {
 		s.awaitGuests(ctx, &e.Run.Host)
 	}
 	if e.Return == nil && (e.Login == nil || *e.Login == record.Login{}) {
@@ -229,9 +232,7 @@ func (s *System) RollBack(ctx context.Context, why message.Text) {
 	r.Settle, r.Limit, r.NoCheck = p.Settings.SettleTime(), p.SwitchLimit(), true
 	r.FreshBaseline, r.Retracts = !verdict.Unproven(now), true
 	back := record.WentBack{ID: r.ID, Why: why, Run: s.supervise(ctx, r)}
-	if s.Session.Alive() {
-		s.awaitGuests(ctx, &back.Run.Host)
-	}
+	s.awaitGuestsAfterRollback(ctx, s.ID, &back.Run)
 	s.checkJournal(ctx, r, now, &back.Run)
 	proves := back.Proves(s.Record)
 	if s.Record.Add(back); proves {
@@ -239,11 +240,22 @@ func (s *System) RollBack(ctx context.Context, why message.Text) {
 	}
 }
 
+// awaitGuestsAfterRollback waits for the containers and guests that ran before the switch with this id. They never fail a rollback.
+func (s *System) awaitGuestsAfterRollback(ctx context.Context, id string, rollback *record.Run) {
+	if !rollback.Seen {
+		return
+	}
+	after := &rollback.Host.Guests
+	after.Before = cmp.Or(after.Notes.Before(id), after.Before)
+	err := s.AwaitGuests(ctx, after, s.Record.Plan().GuestLimits())
+	s.Note("could not find out whether the containers and guests came back after the rollback", err)
+}
+
 // awaitGuests updates the reading after an activation. That has the ports from before the wait, so it forgets those of an engine
 // whose containers have come back since.
 func (s *System) awaitGuests(ctx context.Context, after *host.Host) {
 	wereDown, _ := after.Guests.Stopped()
-	s.AwaitGuests(ctx, &after.Guests, s.Record.Plan().GuestsPatience())
+	s.JudgeGuests(ctx, after, s.Record.Plan().GuestLimits())
 	if lost, _ := after.Guests.Stopped(); len(wereDown) > 0 && len(lost) == 0 {
 		after.ClosedPorts = slices.DeleteFunc(after.ClosedPorts, func(p host.ClosedPort) bool { return p.Unit == "docker.service" })
 	}

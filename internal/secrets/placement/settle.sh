@@ -28,6 +28,7 @@ settle_secrets() {
     if [ -n "$due" ]; then
         note_guests /run/deploy-ssh/restart.scopes
         restart_units || return
+        drop_needless_note /run/deploy-ssh/restart.scopes
         unit_clock && amend_inputs "$at"
     fi
     # Over a lost connection, the first output ends this script, and the guard's time begins. So these facts wait for the services.

@@ -17,6 +17,8 @@ type Docker struct {
 	RestartsIn []string
 	// Restarted is called after such a restart; may be nil.
 	Restarted func()
+	// CrashesAfter is how long each start lasts, if the container is in a crash loop.
+	CrashesAfter time.Duration
 	// Record is the line of the machine's record of lost containers.
 	Record string
 	// Listings counts how often it was asked for its containers.
@@ -24,6 +26,8 @@ type Docker struct {
 	// Listed is called at each of those times; may be nil.
 	Listed func()
 	starts int
+	// startedAt is when Docker has last restarted.
+	startedAt time.Time
 }
 
 // list is list_guests.
@@ -32,15 +36,21 @@ func (d *Docker) list() []string {
 		return nil
 	}
 	lines := []string{"has docker.service", fmt.Sprint("runs invocation:docker.service ", d.starts), "docker-root /var/lib/docker/containers"}
-	policy := ""
+	members, restarts := "", 0
 	if d.HasPolicy {
-		policy = `,"RestartPolicy":{"Name":"always"}`
+		members = `,"RestartPolicy":{"Name":"always"}`
+	}
+	if d.CrashesAfter > 0 {
+		restarts = int(time.Since(d.startedAt) / d.CrashesAfter)
+		lastStart := d.startedAt.Add(time.Duration(restarts) * d.CrashesAfter)
+		members += fmt.Sprintf(`,"RestartCount":%d,"StartedAt":%q`, restarts, lastStart.Format(time.RFC3339))
+		lines = append(lines, fmt.Sprint("time ", time.Now().Unix()))
 	}
 	if d.Shop != "removed" {
-		lines = append(lines, `docker aa {"Name":"/shop"`+policy+`}`)
+		lines = append(lines, `docker aa {"Name":"/shop"`+members+`}`)
 	}
 	if d.Shop == "running" {
-		lines = append(lines, "runs invocation:docker-aa.scope x")
+		lines = append(lines, fmt.Sprintf("runs invocation:docker-aa.scope %d-%d", d.starts, restarts))
 	}
 	return lines
 }
@@ -53,6 +63,7 @@ func (d *Docker) activate(f *factLines, toplevel string) {
 	d.RestartsIn = slices.DeleteFunc(d.RestartsIn, func(system string) bool { return system == toplevel })
 	before, wasRunning := d.list(), d.Shop == "running"
 	d.starts++
+	d.startedAt = time.Now()
 	if wasRunning {
 		d.Shop = "stopped"
 		f.say("guest-before", before...)
@@ -67,6 +78,7 @@ func (d *Docker) activate(f *factLines, toplevel string) {
 func (m *Machine) rebootDocker() {
 	d := &m.Docker
 	d.starts++
+	d.startedAt = time.Now()
 	if d.Shop != "running" {
 		return
 	}

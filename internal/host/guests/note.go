@@ -1,0 +1,68 @@
+package guests
+
+import (
+	"slices"
+	"strings"
+)
+
+// Note is the inventory that a host has made before a switch or our restarts. It stays until a deployer has recorded what was lost.
+type Note struct {
+	// ID names its file.
+	ID string
+	// System is the one that the host was about to activate, and Previous the one that it ran.
+	System, Previous string
+	Before           *Inventory
+}
+
+// Notes are in the order in which the host has made them.
+type Notes []Note
+
+// With adds a line of say_guest_notes.
+func (notes Notes) With(line string) Notes {
+	if words := strings.Fields(line); len(words) == 4 && words[0] == "note" {
+		return append(notes, Note{ID: words[1], System: words[2], Previous: words[3]})
+	}
+	if last := len(notes) - 1; last >= 0 {
+		notes[last].Before = notes[last].Before.With(line)
+	}
+	return notes
+}
+
+// Before returns the inventory of one note; nil if the host has none with this id.
+func (notes Notes) Before(id string) *Inventory {
+	for _, note := range notes {
+		if note.ID == id {
+			return note.Before
+		}
+	}
+	return nil
+}
+
+// Lost returns those that the noted restart has left down, judged by a later list. Without one, it can't tell.
+func (n Note) Lost(now *Inventory) []Guest {
+	lost, _ := Reading{Before: n.Before, Now: now}.Stopped()
+	for i, g := range lost {
+		// Much may have happened since, so only a later start than the noted one shows that it has been back.
+		if noted, wasKept := n.Before.docker[g.Scope]; wasKept {
+			lost[i].StartedAt = noted.StartedAt
+		}
+	}
+	return now.StillDown(lost)
+}
+
+// Distinct joins lists, and keeps the first entry for each container or guest.
+func Distinct(all ...[]Guest) (distinct []Guest) {
+	for _, g := range slices.Concat(all...) {
+		if !g.IsIn(distinct) {
+			distinct = append(distinct, g)
+		}
+	}
+	return distinct
+}
+
+// IsIn reports whether a list has this container or guest, perhaps under another id.
+func (g Guest) IsIn(all []Guest) bool {
+	return slices.ContainsFunc(all, func(other Guest) bool {
+		return other.Scope == g.Scope || (g.hasNameOf(other) && g.Engine() == other.Engine())
+	})
+}
