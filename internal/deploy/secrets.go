@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/journal"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile"
@@ -223,18 +224,24 @@ func (s *secrets) settle(ctx context.Context, how *placement.Settling) (restart 
 	if set == nil { // the job leaves secrets alone, and restarts stale services
 		set = new(placement.Set)
 	}
+	began := time.Now()
 	err = s.Session.Retry(ctx, func() (err error) {
 		restart, err = set.Settle(ctx, s.Session.Remote, how)
 		return err
 	})
-	if err == nil {
-		limits := s.Record.Plan().GuestLimits()
-		if how.Timer != "" {
-			limits = s.Record.Plan().GuardedGuestLimits()
-		}
-		s.JudgeGuests(ctx, &restart.After, limits)
+	if err != nil {
+		return restart, err
 	}
-	return restart, err
+	p := s.Record.Plan()
+	limits, workersTime := p.GuestLimits(), journal.WorkersTime
+	if how.Timer != "" { // the test login is still to come
+		limits, workersTime = p.GuardedGuestLimits(), min(workersTime, p.Settings.ConfirmTime()/4)
+	}
+	s.JudgeGuests(ctx, &restart.After, limits)
+	if restart.After.JournalHasNews {
+		s.JudgeReloads(ctx, &restart.After, workersTime, func() string { return probe.RecentJournal(time.Since(began) + time.Second) })
+	}
+	return restart, nil
 }
 
 func (s *secrets) RestoreScript(old string) string {

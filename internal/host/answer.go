@@ -140,6 +140,7 @@ var table = []fact{
 	{"was-stale", inputFact(1, (*InputFacts).parseWasStale), nil},
 	{"stale-unread", many(func(h *Host, _ string) error { h.StaleUnread = true; return nil }), nil},
 	{"closed-port", many(parseClosedPort), nil},
+	{"reloaded", list(func(h *Host) *[]string { return &h.Reloaded }), nil},
 	{"journal-news", yes(func(h *Host) *bool { return &h.JournalHasNews }), nil},
 	{"deaf", unitIs(func(u *Unit) *bool { return &u.Deaf }), nil},
 

@@ -230,8 +230,10 @@ type Host struct {
 	Moves moves.Records `json:"-"`
 	// ClosedPorts are read only after an activation.
 	ClosedPorts []ClosedPort `json:"-"`
-	// JournalHasNews says that the journal of an activation is worth reading. RefusedReloads are those that nginx has logged there.
-	JournalHasNews bool         `json:"-"`
+	// JournalHasNews says that the journal of an activation or of our restarts is worth reading.
+	JournalHasNews bool `json:"-"`
+	// Reloaded are the units that systemd has reloaded during an activation, and RefusedReloads those whose nginx has kept its old workers.
+	Reloaded       []string     `json:"-"`
 	RefusedReloads []LoggedLine `json:"-"`
 
 	// UnitsUnread is why the failed units could not be listed; empty when they were.

@@ -2,7 +2,7 @@ package host
 
 import "slices"
 
-// LoggedLine is a line that a service has written to the journal. It may contain anything.
+// LoggedLine is a line that a service has written to the journal. It may contain anything, and is empty if the service has written none.
 type LoggedLine struct{ Unit, Line string }
 
 // UnprovenRuns returns the ids of the activations since the last one that has ended well, as far as the host still has them.

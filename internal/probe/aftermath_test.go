@@ -12,7 +12,11 @@ import (
 func TestJournalNews(t *testing.T) {
 	const news = "journal-news yes"
 	check(t, "journalnews.sh", example{files: tree{"/run/test.began": "", "/run/test.before": ""}, call: "say_journal_news /run/test"}, []example{
-		{name: "an ordinary switch", prepare: withJournal("PRIORITY=6\nMESSAGE=Reloaded nginx.service.")},
+		{name: "an ordinary switch", prepare: withJournal("PRIORITY=6\nUNIT=a.service\nJOB_TYPE=start\n\n")},
+		{name: "a reload", prepare: withNginx("web.service", "n/a", reloads("a.service", "a.service")), want: "reloaded a.service"},
+		{name: "that of nginx", prepare: withNginx("web.service", "n/a", reloads("web.service")), want: "reloaded web.service; " + news},
+		{name: "which only systemd knows", prepare: withNginx("web.service", "Sat 2027-01-09", ""), want: news},
+		{name: "nginx in a container", prepare: withNginx("container@a.service/payload/system.slice/web.service", "", reloads("web.service")), want: "reloaded web.service"},
 		{name: "nginx", prepare: withJournal("MESSAGE=2027/01/08 [emerg] 5#5: no"), want: news},
 		{name: "syslog", prepare: withJournal("PRIORITY=0\nMESSAGE=no server"), want: news},
 		{name: "killed", prepare: withJournal("MESSAGE=a.service: State stop-sigterm timed out. Killing."), want: news},
@@ -21,6 +25,22 @@ func TestJournalNews(t *testing.T) {
 		{name: "it was rotated", prepare: withArchivedJournal("2999-01-01"), want: news},
 		{name: "it was rotated long ago", prepare: withArchivedJournal("2001-01-01")},
 	})
+}
+
+func reloads(units ...string) (export string) {
+	for _, unit := range units {
+		export += "JOB_TYPE=reload\nUNIT=" + unit + "\n\n"
+	}
+	return export
+}
+
+// withNginx has one process of nginx in a cgroup, and the time of its last reload.
+func withNginx(cgroup, reloaded, export string) func(*machine) {
+	return func(h *machine) {
+		withJournal(export)(h)
+		h.Put(tree{"/proc/5/comm": "nginx\n", "/proc/5/cgroup": "0::/system.slice/" + cgroup + "\n"})
+		h.Answer("systemctl", "* show -- web.service", scripttest.Print("ExecReload={ start_time=["+reloaded+"] }"))
+	}
 }
 
 func withArchivedJournal(date string) func(*machine) {
@@ -48,16 +68,23 @@ func TestJournalOfADeploy(t *testing.T) {
 			h.Put(tree{
 				"/run/deploy-ssh/new/test.began": "", "/run/deploy-ssh/old/test.began": "",
 				"/proc/self/stat": "9 (cat)" + strings.Repeat(" 0", 20) + "\n", "/proc/5/stat": "5 (nginx) S 1\n", "/proc/6/stat": "6 (sshd) S 1\n",
+				"/proc/5/comm": "nginx\n", "/proc/5/cgroup": "0::/system.slice/web.service\n", "/proc/6/comm": "sshd\n",
+				"/etc/systemd/system/web.service": "[Service]\n", "/etc/systemd/system/masked.service": "",
 			})
+			h.Answer("systemctl", "* show -- web.service", "echo Id=web.service")
 			h.StandIn("date", "case $1 in *%[0-9]N*) exit 1 ;; esac; echo 2000") // uutils 0.0.30 knows no width for %N
-			h.Answer("journalctl", "--sync", ":", "*--output=json --since=@*", scripttest.Print(killing, `{"_PID":"7","MESSAGE":"a visitor"}`, stopping))
+			h.Answer("journalctl", "--sync", ":", "*--since=@* JOB_TYPE=reload", ":", "*--since=@*=stdout", scripttest.Print(killing, `{"_PID":"7","MESSAGE":"a visitor"}`, stopping))
 			answer := h.Output(c.script)
 			reading, err := journal.Parse(answer)
 			if err != nil || len(reading.Killed()) != 1 || strings.Count(answer, killing) != c.queries {
 				t.Errorf("%v in %s", err, answer)
 			}
-			if strings.Contains(answer, "visitor") || strings.Contains(answer, "sshd") || !strings.Contains(answer, "nginx 5 (nginx)") {
-				t.Errorf("the wrong lines are in %s", answer)
+			for part, isDue := range map[string]bool{
+				"visitor": false, "sshd": false, "masked": false, "nginx web.service 5 (nginx)": true, "shown Id=web.service": true, "has web.service": true,
+			} {
+				if strings.Contains(answer, part) != isDue {
+					t.Errorf("expected %q: %t, in %s", part, isDue, answer)
+				}
 			}
 		})
 	}

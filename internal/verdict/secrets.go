@@ -110,6 +110,8 @@ func Renewal(r Renewed) Decision {
 		named("failed when units restarted with "+what+": ", others),
 		SecretsAmiss(after),
 	)...)
+	damage := Damage{Refused: RefusedReloads(after)}.without(spared)
+	reasons = append(reasons, damage.Reasons()...)
 	notes = append(notes, nonEmpty(
 		named("a changed secret lists these units in restart, but the host doesn't have them or doesn't allow starting them: ", r.Absent),
 		named("these units depend on a changed secret, but stay down because they were stopped or their condition fails: ", r.Stopped),
@@ -118,11 +120,15 @@ func Renewal(r Renewed) Decision {
 		named("does not run with its new secrets, but ignored: ", ignored),
 	)...)
 	if len(reasons) > 0 {
-		d := Decision{Verdict: Degraded, Reason: message.Of(strings.Join(reasons, "; ")), Notes: notes, Units: append(broken, others...)}
-		if len(d.Units) == 0 && hasLostGuests {
+		d := Decision{Verdict: Degraded, Notes: notes, Units: slices.Concat(broken, others, damage.Refused)}
+		d.Reason = message.Of(strings.Join(reasons, "; "), whyRefused(after, damage.Refused))
+		switch {
+		case len(d.Units) == 0 && hasLostGuests:
 			d.Cause.Kind = cause.StoppedGuests
-		} else if len(d.Units) == 0 {
+		case len(d.Units) == 0:
 			d.Cause.Kind = cause.SecretsAmiss
+		case slices.Equal(d.Units, damage.Refused):
+			d.Cause.Kind = cause.RefusedReload
 		}
 		return d
 	}

@@ -131,7 +131,7 @@ func DamageOf(h host.Host) Damage {
 	}
 	damage := compare(h.Units.Before(), h.Units)
 	damage.Deaf = h.Units.Names(func(u host.Unit) bool { return u.Deaf })
-	damage.Refused = lists.Union(lists.Map(h.RefusedReloads, func(logged host.LoggedLine) string { return logged.Unit }))
+	damage.Refused = RefusedReloads(h)
 	return damage
 }
 

@@ -33,13 +33,14 @@ func (r Outcome) changes() *report.Changes {
 					c.Stopped = append(c.Stopped, unit)
 				}
 			}
-			c.Reloaded = append(c.Reloaded, log.Reloaded...)
+			c.Reloaded = slices.Concat(c.Reloaded, log.Reloaded, e.Run.Host.Reloaded)
 			c.Started = append(c.Started, log.Started...)
 			c.NotRestarted = append(c.NotRestarted, log.NotRestarted...)
 			c.UserUnits = append(c.UserUnits, units.ByUnit(log.Users)...)
 			c.Secrets = append(c.Secrets, log.Secrets...)
 			c.RemovedSecrets = append(c.RemovedSecrets, log.RemovedSecrets...)
 		case Restarted:
+			c.Reloaded = append(c.Reloaded, e.After.Reloaded...)
 			for _, unit := range e.Restarted {
 				c.Restarted = append(c.Restarted, unit.Name)
 			}

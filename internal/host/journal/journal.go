@@ -1,8 +1,9 @@
-// Package journal finds the trouble that only a host's journal shows, because systemd calls the job a success: a reload that nginx
-// has refused, and a stop that was not clean. It is pure, and reads the answer of probe/askjournal.sh.
+// Package journal finds the trouble that only a host's journal and processes show, because systemd calls the job a success: a reload
+// that nginx has refused, and a stop that was not clean. It is pure, and reads the answer of probe/askjournal.sh.
 package journal
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"regexp"
@@ -10,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host/systemd"
 )
 
 // Reading is what a host has logged during a deploy, and which processes it runs afterwards.
@@ -18,8 +21,12 @@ type Reading struct {
 	began, now time.Time
 	// entries has the oldest first.
 	entries []entry
-	nginx   []process
-	alive   map[int]bool
+	// nginx has the processes of nginx by their service, and services has systemd's properties of those.
+	nginx    map[string][]process
+	services systemd.Units
+	alive    map[int]bool
+	// installed has the services and templates of the system.
+	installed map[string]bool
 }
 
 // entry is one of the journal; see systemd.journal-fields(7).
@@ -28,13 +35,16 @@ type entry struct {
 	Priority string `json:"PRIORITY"`
 	PID      int    `json:"_PID,string"`
 	Micros   int64  `json:"__REALTIME_TIMESTAMP,string"`
-	// From is the unit that wrote the entry. About and Job are set in systemd's own entries.
-	From  string `json:"_SYSTEMD_UNIT"`
-	About string `json:"UNIT"`
-	Job   string `json:"JOB_TYPE"`
+	// SentMicros is the writer's own time, which a line of standard output lacks. A busy journald stamps an entry much later.
+	SentMicros int64 `json:"_SOURCE_REALTIME_TIMESTAMP,string"`
+	// From is the unit that wrote the entry. About and Job are set in systemd's own entries, and Result at the end of a job.
+	From   string `json:"_SYSTEMD_UNIT"`
+	About  string `json:"UNIT"`
+	Job    string `json:"JOB_TYPE"`
+	Result string `json:"JOB_RESULT"`
 }
 
-func (e entry) at() time.Time   { return time.UnixMicro(e.Micros) }
+func (e entry) at() time.Time   { return time.UnixMicro(cmp.Or(e.SentMicros, e.Micros)) }
 func (e entry) bySystemd() bool { return e.PID == 1 }
 
 func (e entry) isEmergency() bool {
@@ -74,7 +84,8 @@ func parseTime(seconds string) time.Time {
 
 // Parse reads a host's answer. It skips the entries that aren't text.
 func Parse(answer string) (Reading, error) {
-	var r Reading
+	r := Reading{nginx: map[string][]process{}, installed: map[string]bool{}}
+	var shown strings.Builder
 	var uptime time.Duration
 	for line := range strings.Lines(answer) {
 		switch name, value, _ := strings.Cut(strings.TrimSpace(line), " "); name {
@@ -87,10 +98,15 @@ func Parse(answer string) (Reading, error) {
 				uptime = started
 			}
 		case "nginx":
-			if p, started, ok := parseStat(value); ok {
+			service, stat, _ := strings.Cut(value, " ")
+			if p, started, ok := parseStat(stat); ok && serviceName.MatchString(service) {
 				p.age = uptime - started
-				r.nginx = append(r.nginx, p)
+				r.nginx[service] = append(r.nginx[service], p)
 			}
+		case "shown":
+			shown.WriteString(value + "\n")
+		case "has":
+			r.installed[value] = true
 		case "processes":
 			r.alive = map[int]bool{}
 			for folder := range strings.FieldsSeq(value) {
@@ -107,6 +123,7 @@ func Parse(answer string) (Reading, error) {
 	if r.began.IsZero() || r.now.IsZero() || r.alive == nil {
 		return Reading{}, errors.New("the host's answer is incomplete")
 	}
+	r.services = systemd.Parse(shown.String())
 	slices.Reverse(r.entries)
 	slices.SortStableFunc(r.entries, func(a, b entry) int { return a.at().Compare(b.at()) })
 	return r, nil

@@ -3,6 +3,7 @@ package journal
 import (
 	"regexp"
 	"strconv"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
@@ -24,16 +25,24 @@ func (r Reading) Killed() []string {
 	return r.stopsWith(func(e entry) bool { return killedAtTimeout.MatchString(e.Message) })
 }
 
-// LeftRunning names the services whose stop has left processes that still run.
+// LeftRunning names the services whose stop has left processes that still run. Some services do that on purpose,
+// and count only if the system no longer has them.
 func (r Reading) LeftRunning() []string {
 	return r.stopsWith(func(e entry) bool {
 		m := leftProcess.FindStringSubmatch(e.Message)
-		if m == nil || startsOthers.MatchString(e.About) || host.IsRoutineUnit(e.About) {
+		isOnPurpose := startsOthers.MatchString(e.About) && r.hasService(e.About)
+		if m == nil || isOnPurpose || host.IsRoutineUnit(e.About) {
 			return false
 		}
 		pid, _ := strconv.Atoi(m[1])
 		return r.alive[pid]
 	})
+}
+
+// hasService reports whether the system has a service, or its template.
+func (r Reading) hasService(name string) bool {
+	template, _, isInstance := strings.Cut(name, "@")
+	return r.installed[name] || (isInstance && r.installed[template+"@.service"])
 }
 
 // stopsWith names the services about which systemd has logged something after it was asked to stop them in this deploy.

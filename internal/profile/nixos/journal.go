@@ -12,14 +12,13 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/systemd"
 	"github.com/deploy-ssh/deploy-ssh/internal/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/wait"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // This file asks the host about the things that systemd's states don't show, and only when there is a reason to.
 
-// journalLimit bounds one reading of the journal, and noteLimit a question whose answer is only a note.
-const journalLimit, noteLimit = 2 * time.Minute, 15 * time.Second
+// noteLimit bounds a question whose answer is only a note.
+const noteLimit = 15 * time.Second
 
 // checkJournal adds to the reading after an activation the reloads that nginx has refused, and notes the stops that were not clean.
 // It also looks after a failed deploy, because a second switch may not repeat the reload that the first has asked for.
@@ -33,21 +32,10 @@ func (s *System) checkJournal(ctx context.Context, r activate.Run, before host.H
 	if !hasSwitched || (!after.JournalHasNews && len(earlier) == 0) {
 		return
 	}
-	var reading journal.Reading
-	read := func() (err error) {
-		reading, err = s.readJournal(ctx, probe.JournalOfActivation(r.ID, earlier), journalLimit)
-		return err
+	ask := func() string { return probe.JournalOfActivation(r.ID, earlier) }
+	if reading, isRead := s.JudgeReloads(ctx, after, journal.WorkersTime, ask); isRead {
+		s.Record.Add(record.JournalRead{Reading: reading})
 	}
-	err := s.Session.Retry(ctx, read)
-	if _, isFinal := reading.RefusedReloads(); !isFinal && wait.For(ctx, journal.BindTime) {
-		err = s.Session.Retry(ctx, read)
-	}
-	if err != nil {
-		after.UnitsUnread = err.Error()
-		return
-	}
-	after.RefusedReloads, _ = reading.RefusedReloads()
-	s.Record.Add(record.JournalRead{Reading: reading})
 }
 
 // RecheckReloads is for a status. If the last deploy has failed and all units seem to work, it asks whether nginx still refuses its
@@ -59,7 +47,7 @@ func (s *System) RecheckReloads(ctx context.Context) {
 	if !seemsRepaired || len(runs) == 0 || !s.Session.Alive() {
 		return
 	}
-	if reading, err := s.readJournal(ctx, probe.JournalOfActivation("", runs), noteLimit); err == nil {
+	if reading, err := s.ReadJournal(ctx, probe.JournalOfActivation("", runs), noteLimit); err == nil {
 		refused, _ := reading.RefusedReloads()
 		s.Record.Add(record.StillRefused(refused))
 	}
@@ -71,17 +59,9 @@ func (s *System) CheckRestarts(ctx context.Context, since time.Time) {
 	if !s.Record.System().HasRestartedUnits() || s.Record.End() != nil || !s.Session.Alive() {
 		return
 	}
-	if reading, err := s.readJournal(ctx, probe.RecentJournal(time.Since(since)+time.Second), noteLimit); err == nil {
+	if reading, err := s.ReadJournal(ctx, probe.RecentJournal(time.Since(since)+time.Second), noteLimit); err == nil {
 		s.Record.Add(record.JournalRead{Reading: reading})
 	}
-}
-
-func (s *System) readJournal(ctx context.Context, script string, limit time.Duration) (journal.Reading, error) {
-	var answer strings.Builder
-	if err := s.Session.Run(ctx, remote.Script{Doing: "reading the journal", Text: script, Output: &answer, Timeout: limit}); err != nil {
-		return journal.Reading{}, err
-	}
-	return journal.Parse(answer.String())
 }
 
 // RunningJobs names the jobs of timers that a reboot would end now. A host that doesn't say has none, because they only get a note.

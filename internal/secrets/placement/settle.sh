@@ -1,6 +1,6 @@
 # Restarts and starts the units that it is told to, waits until services are steady, and reads the host. From the first restart on it
 # needs no connection. See restarts.Plan for its inputs, and restarts.Aftermath for what it prints.
-# uses: folder.sh graph.sh instances.sh late.sh owners.sh outside.sh states.sh remote/command/turn.sh probe/guests.sh
+# uses: folder.sh graph.sh instances.sh late.sh owners.sh outside.sh states.sh remote/command/turn.sh probe/guests.sh probe/nginx.sh
 # uses: probe/say.sh probe/clock.sh probe/secrets.sh probe/observe.sh probe/units.sh probe/steady.sh probe/secondstart.sh probe/noteinputs.sh
 # input: secrets_folder secrets - see probe/secrets.sh
 # input: toplevel - the wanted system
@@ -39,6 +39,7 @@ settle_secrets() {
     if [ "$awaits_services" = 1 ]; then
         await_services
         [ -z "$due" ] || say_guests /run/deploy-ssh/restart.scopes
+        [ -z "$due" ] || { find_nginx && [ -z "$nginx_services" ]; } || say journal-news yes # a restarted unit may have reloaded it
         say_states steady $reported
         units
     fi
