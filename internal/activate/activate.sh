@@ -35,6 +35,7 @@ while :; do
 
     activate_system
     case $switch_status in 0 | 2 | 4) rerun_unsettled 9>&- ;; esac # with these, the switch has run to its end
+    drop_needless_note "$dir/test.scopes"
     if [ "$switch_status" = 0 ]; then
         : >"$dir/test.good" # the session that follows this run needn't wait for its end
         [ ! -p "$dir/test.wake" ] || : <>"$dir/test.wake"
