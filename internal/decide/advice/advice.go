@@ -159,7 +159,9 @@ func For(c Case) Advice {
 	if c.CheckFailed && len(c.Units) == 0 && !c.Rollback {
 		a.add(c, serviceOutput)
 	}
-	a.add(c, guestLogs(c.Guests)...)
+	if c.Verdict == verdict.Degraded || c.Verdict.Is(verdict.Undone) {
+		a.add(c, guestLogs(c.Guests)...)
+	}
 	a.Commands = append(a.Commands, Restart(c, c.RefusedReloads)...)
 	a.add(c, r.commands...)
 	if c.PendingKernel && isAboutUnits && len(c.FailedDowngrades) == 0 {
