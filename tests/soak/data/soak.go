@@ -83,7 +83,11 @@ func (s *Soak) Run(ctx context.Context, r *rig.Rig, out io.Writer) error {
 	}
 	err := hosts.Wait()
 	fmt.Fprintf(out, "Seed %d, %d hosts, %v: ", s.Seed, len(r.Targets), time.Since(began).Round(time.Second))
-	return errors.Join(err, s.tally.print(out))
+	if err := errors.Join(err, s.tally.print(out)); err != nil {
+		return err
+	}
+	fmt.Fprintln(out, "No order was lost.")
+	return nil
 }
 
 func (s *Soak) prepare(ctx context.Context, r *rig.Rig) error {

@@ -51,6 +51,5 @@ func (t *tally) print(out io.Writer) error {
 	if t.faulty > 0 {
 		return fmt.Errorf("%d of %d histories have findings; see above", t.faulty, t.histories)
 	}
-	fmt.Fprintln(out, "No order was lost.")
 	return nil
 }
