@@ -36,4 +36,4 @@ survey_copy() {
 
 newline='
 '
-for_each_receipt survey_copy ''
+for_each_receipt survey_copy

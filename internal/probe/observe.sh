@@ -41,7 +41,7 @@ observe_rest() {
     say_rescue
     say_baseline
     steps_below "$root"
-    say_moves "$root"
+    say_moves
     secret_states
     say_old_secrets
     boot_entry

@@ -79,6 +79,7 @@ func TestMoveData(t *testing.T) {
 	t.Parallel()
 	w := startDataWorld(t)
 	w.web(0, "cd /var/lib/shop; ln photos/cat link; mkdir empty; chown -R 1234:1235 .; chmod 2750 .")
+	w.web(0, "cd /var/lib/shop; ln -s $PWD/photos empty/absolute; ln -s ../shop/photos/cat around; ln -s /var/lib/shopping other; chown -h 1234 around")
 
 	t.Log("the refusal offers the line, and with it the plan passes")
 	const edit = `toplevel = shop "/srv/shop" { };`
@@ -93,21 +94,99 @@ func TestMoveData(t *testing.T) {
 
 	t.Log("all runs again if no switch follows the copy")
 	w.node(`toplevel = shop "/srv/shop" { }; modules = [ (move "/var/lib/shop" "/srv/shop")
-		(lib.mkModule { name = "fails"; config = { }; make = _: { before = [ { name = "now"; run = "false"; } ]; }; } { }) ];`)
+		` + between(`run = "false";`) + ` ];`)
 	w.deployer(verdict.ExitFailed, "deploy-ssh apply", "before-failed")
-	w.web(0, shopRuns+shopIsHere)
+	w.web(0, shopRuns+"test ! -e /srv/shop")
 
 	t.Log("the next try makes a new copy, with what the shop writes when it stops")
 	w.node(shopMoves)
 	w.deployer(0, "deploy-ssh apply", "switched")
+	w.web(0, "cd /srv/shop; readlink empty/absolute around other; stat -c %u around; rm empty/absolute around other; cd /var/lib/shop; rm empty/absolute around other",
+		"^../photos\nphotos/cat\n/var/lib/shopping\n1234\n$")
 	w.web(0, shopRuns+shopIsHere+"cat /srv/shop/orders; wc -l /srv/shop.deploy-ssh-rolled-back-*/orders; stat -c '%u:%g %a' /srv/shop; stat -c %h /srv/shop/link",
 		"order\norder\n1 /srv.*\n1234:1235 2750\n2\n")
 
 	t.Log("the line may stay")
 	w.web(0, "echo dog >/srv/shop/photos/cat; touch /var/lib/shop/newer")
 	w.node(`toplevel = shop "/srv/shop" { label = "later"; }; modules = [ (move "/var/lib/shop" "/srv/shop") ];`)
-	w.deployer(0, "deploy-ssh apply && deploy-ssh status", "switched")
+	w.deployer(0, "deploy-ssh apply && deploy-ssh status", "switched", "/var/lib/shop/newer was written after")
 	w.web(0, shopRuns+"grep dog /srv/shop/photos/cat; test $(wc -l </srv/shop/orders) = 2; test ! -e /srv/shop/newer")
+}
+
+// between returns a module whose step comes between the move and the switch.
+func between(fields string) string {
+	return `(lib.mkModule { name = "between"; config = { }; make = _: { before = [ { name = "now"; ` + fields + ` } ]; }; } { })`
+}
+
+func TestNothingRunsOnTheOldFolder(t *testing.T) {
+	tooltest.Slow(t)
+	t.Parallel()
+	w := startDataWorld(t)
+	moves := func(step string) {
+		w.node(`toplevel = shop "/srv/shop" { }; modules = [ (move "/var/lib/shop" "/srv/shop") ` + between(step) + ` ];`)
+	}
+
+	t.Log("a killed deployer without a guard leaves the block, which status names")
+	moves(`on = "deployer"; run = "touch /run/began; sleep 60";`)
+	w.deployer(0, `deploy-ssh apply --confirm-timeout 0 >/dev/null 2>&1 &
+		timeout 300 sh -c 'until test -e /run/began; do sleep 0.1; done'; kill -KILL $!`)
+	w.web(0, "systemd-run --wait -p Wants=front.service true; systemctl start shop; ! systemctl is-active shop front")
+	w.deployer(0, "! deploy-ssh status", "stopped by an unfinished move of data: shop.service, front.service")
+
+	t.Log("a deploy without steps ends it, and doesn't switch to the copy")
+	w.deployer(verdict.ExitFailed, "deploy-ssh apply --no-steps", "would start with an empty /srv/shop", "they run again")
+	w.web(0, shopRuns)
+
+	t.Log("a service that runs in spite of the block fails the deploy")
+	moves(`run = "rm /run/systemd/system-generators/deploy-ssh-*; systemctl start shop; systemctl stop shop";`)
+	w.deployer(verdict.ExitFailed, "deploy-ssh apply", "before-failed", "shop.service has run since it was stopped")
+	w.web(0, shopRuns+"test ! -e /srv/shop")
+
+	t.Log("the result names what something else has written to the old folder")
+	moves(`run = "echo late >/var/lib/shop/late";`)
+	w.deployer(0, "deploy-ssh apply", "switched", "/var/lib/shop/late was written after the data moved to /srv/shop")
+	w.web(0, shopRuns+"cmp /var/lib/shop/orders /srv/shop/orders; test ! -e /run/deploy-ssh-modules/*; test ! -e /run/systemd/system-generators/deploy-ssh-*")
+}
+
+func TestAMoveCountsAsAnUpgrade(t *testing.T) {
+	tooltest.Weekly(t)
+	t.Parallel()
+	w := startDataWorld(t)
+	fails := func(step string) {
+		w.node(`toplevel = shop "/srv/shop" { }; deploy.autoRollback = "unless-upgraded"; modules = [ (move "/var/lib/shop" "/srv/shop") ];
+			after = [ { name = "fails"; run = "` + step + `false"; autoRollback = "unless-upgraded"; } ];`)
+	}
+
+	t.Log("without a write, the host rolls back; the result and status name what the shop writes when it stops")
+	fails("")
+	const leftBehind = `are in\s+/srv/shop.deploy-ssh-rolled-back-`
+	w.deployer(verdict.ExitFailed, "deploy-ssh apply", "went-back", leftBehind)
+	w.deployer(0, "deploy-ssh status || :", leftBehind)
+	w.web(0, shopRuns+"rm -r /srv/shop.deploy-ssh-*")
+
+	t.Log("with one, it stays, and boots the new system")
+	fails("echo sold >/srv/shop/sale; ")
+	w.deployer(verdict.ExitFailed, "deploy-ssh apply", "after-failed", "not rolled back, because the data of shop.service has moved", "a reboot keeps the moved data")
+	w.web(0, "test /run/current-system -ef /nix/var/nix/profiles/system")
+	if said := w.deployer(0, "deploy-ssh status || :"); strings.Contains(said, "rolled-back") {
+		t.Errorf("status names a deleted copy:\n%s", said)
+	}
+}
+
+func TestMoveDataWithAReboot(t *testing.T) {
+	tooltest.Weekly(t)
+	t.Parallel()
+	w := startDataWorld(t)
+
+	t.Log("no boot entry is made for an outdated copy")
+	w.node(`toplevel = shop "/srv/shop" { }; modules = [ (move "/var/lib/shop" "/srv/shop") ` +
+		between(`run = "rm /run/systemd/system-generators/deploy-ssh-*; systemctl start shop";`) + ` ];`)
+	w.deployer(verdict.ExitFailed, "deploy-ssh apply --reboot", "before-failed", "shop.service has run since it was stopped")
+	w.web(0, shopRuns+"test /run/current-system -ef /nix/var/nix/profiles/system")
+
+	w.node(shopMoves)
+	w.deployer(0, "deploy-ssh apply --reboot", "switched")
+	w.web(0, "systemctl is-active shop; "+shopIsHere)
 }
 
 func TestMoveDataToDisks(t *testing.T) {
@@ -229,7 +308,8 @@ done
 chmod +x /root/killing/*
 kills=0
 while
-	find /srv/shop/ -mindepth 1 -delete; rm -rf /srv/shop.*; sh -e /root/run >/dev/null; sh -e /root/undo >/dev/null
+	find /srv/shop/ -mindepth 1 -delete; rm -rf /srv/shop.*; sh -e /root/run >/dev/null
+	rm /run/deploy-ssh-modules/move/copy; sh -e /root/undo >/dev/null # the copy stays, as after a reboot
 	echo written >/srv/shop/only-here
 	: >/root/calls
 	! KILL_AT=$((kills + 1)) PATH=/root/killing:$PATH setsid -w sh -e /root/run >/dev/null

@@ -74,8 +74,8 @@ type Stop struct {
 	Module, Token string
 	// Units are those that ran before.
 	Units []string
-	// OldSystem ran when they were stopped, and NewSystem was to follow.
-	OldSystem, NewSystem string
+	// OldSystem ran when they were stopped.
+	OldSystem string
 }
 
 // With adds a line of probe/moves.sh. It skips what it doesn't know, because a crash can tear a record, and a newer library
@@ -143,8 +143,6 @@ func (s *Stop) set(key, value string) {
 		s.Token = value
 	case "system":
 		s.OldSystem = value
-	case "new-system":
-		s.NewSystem = value
 	case "unit":
 		if !slices.Contains(s.Units, value) {
 			s.Units = append(s.Units, value)
