@@ -174,11 +174,7 @@ func (a Activated) units(newly []string) Decision {
 			isSaid := func(line message.Quote) bool { return slices.Contains(reasons.Whole(), string(line)) }
 			d.Reason = message.Of(d.Reason, quoted(slices.DeleteFunc(slices.Clone(s.Messages.UserErrors[users[0]]), isSaid)))
 		}
-		for _, logged := range after.RefusedReloads {
-			if slices.Contains(damage.Refused, logged.Unit) {
-				d.Reason = message.Of(d.Reason, "\n", message.Quoting(logged.Unit+" logged", logged.Line))
-			}
-		}
+		d.Reason = message.Of(d.Reason, whyRefused(after, damage.Refused))
 		if len(units) > 0 && slices.Equal(units, damage.Refused) {
 			d.Cause.Kind = cause.RefusedReload
 		}

@@ -63,7 +63,8 @@ func Judge(r *Record, call advice.Call) report.Result {
 	c.PendingKernel = happened[Activated](r) && !happened[Down](r) && verdict.HasKernelParts(now.NeedsReboot) && len(unreloaded) == 0
 	c.CheckFailed = r.Outcome().checkFailed() || d.Cause.Kind == cause.Unwell
 	c.OnlyReloads = len(d.Units) > 0 && slices.Equal(d.Units, unreloaded)
-	c.RefusedReloads = lists.Filter(verdict.DamageOf(now).Refused, func(unit string) bool { return slices.Contains(d.Units, unit) })
+	c.RefusedReloads = lists.Intersect(verdict.RefusedReloads(now), d.Units)
+	c.Guests = r.System().DownGuests()
 	c.OnDeployer = p.OnDeployer()
 	c.NoTimer = happened[Activated](r) && p.Settings.ConfirmTime() == 0
 	result.Rollback, c.Rollback = p.Rollback != nil, p.Rollback != nil
