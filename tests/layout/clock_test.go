@@ -28,6 +28,7 @@ var byTheClock = map[string]string{
 	"deploy/trouble.sh":            "now=$(date +%s)",      // compared with the times in the journal
 	"probe/askjournal.sh":          "$(date +%s",           // compared with the times in the journal
 	"probe/journalnews.sh":         `-nt "$1.before"`,      // it only chooses whether the journal is read
+	"probe/guests.sh":              "+time %s",             // compared with the time at which Docker has started a container
 	"probe/askmoves.sh":            `-newer "$3"`,          // only its time says when a file was written; nothing waits by it
 	"probe/restarts.sh":            "-mmin -0.2",
 	"probe/inputs.sh":              "-printf", // only its file time says when a service has started; nothing waits by it
