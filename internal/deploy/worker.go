@@ -147,11 +147,13 @@ func (w *Worker) run(ctx context.Context, phase job.Phase, act func(context.Cont
 // rollBack rolls the host back if the phase has ended in a failure that calls for that. An interrupt doesn't stop it.
 func (w *Worker) rollBack(ctx context.Context) {
 	activation, upgraded := w.Record.Outcome().UpgradedServices()
-	if len(upgraded) > 0 {
+	asksAboutMoves := w.Record.Outcome().DependsOnUpgrade() && w.Record.Moves().AreKnown()
+	asksFirst := len(upgraded) > 0 || asksAboutMoves
+	if asksFirst {
 		w.diagnose(ctx) // first, so that little time passes between the next answer and the rollback
 	}
 	w.findUnstarted(ctx, activation, upgraded)
-	if w.Record.Outcome().DependsOnUpgrade() {
+	if asksAboutMoves {
 		w.recordMoves(ctx)
 	}
 	if why := w.Record.Outcome().Withheld(); why != "" {
@@ -161,7 +163,7 @@ func (w *Worker) rollBack(ctx context.Context) {
 	if way.Stays() {
 		return
 	}
-	if len(upgraded) == 0 {
+	if !asksFirst {
 		w.diagnose(ctx) // afterwards the units have not failed any more
 	}
 	patient, why := context.WithoutCancel(ctx), w.Record.End().Reason

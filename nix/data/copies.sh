@@ -44,13 +44,23 @@ END
 
 # check_room SOURCE TARGET: asks for a twentieth more than the files take now.
 check_room() {
-    local needed free disk="$2"
+    local earlier needed free disk="$2"
     until [ -d "$disk" ]; do disk=$(dirname "$disk"); done
     needed=$(du -sk "$1" 2>/dev/null | cut -f 1) || : # a running service deletes files meanwhile
     needed=$((needed + needed / 20))
     free=$(($(stat -f -c '%a * %S' "$disk") / 1024))
-    [ "$free" -ge "$needed" ] ||
-        fail "$disk has $((free / 1024)) MB free, but the copy of $1 needs $((needed / 1024 + 1)) MB. Make room there, and try again."
+    [ "$free" -lt "$needed" ] || return 0
+    for earlier in "$(sibling "$2" rolled-back-)"*; do
+        [ ! -e "$earlier" ] || say "an earlier copy is in $earlier"
+    done
+    fail "$disk has $((free / 1024)) MB free, but the copy of $1 needs $((needed / 1024 + 1)) MB. Make room there, and try again."
+}
+
+# check_source SOURCE TARGET: if somebody has deleted the old folder and then booted an old system, its service has started afresh there.
+check_source() {
+    is_own_copy "$2" && has_files "$2" && grep -q '^source-folder ' "$receipt" || return 0
+    grep -qxF "source-$(identify_folder "$1")" "$receipt" ||
+        fail "$1 was made again after its data had moved to $2. Move away the one that you don't need, and try again."
 }
 
 # check_no_writer FOLDER ADVICE

@@ -8,18 +8,23 @@ stop_helpers() { :; }
 begin_step() {
     cd /
     trap 'exit 1' HUP INT TERM PIPE
-    trap '[ $? = 0 ] || { trap "" HUP INT TERM PIPE; give_up; exit 1; }' EXIT
+    trap '[ $? = 0 ] || { trap "" HUP INT TERM PIPE; give_up_but_stay; exit 1; }' EXIT
     rm -f "$state/outcome"
 }
 
-# do_nothing REASON: ends what a killed deploy has left, and leaves a program that lets the switch begin.
-do_nothing() {
+# give_up_but_stay: leaves the program, by which the guard and the switch know that the step is ours, and has nothing stopped.
+give_up_but_stay() {
     local program
-    say "$1"
     program=$(cat "$state/program")
     give_up
     mkdir -p "$state"
     printf '%s\n' "$program" >"$state/program"
+}
+
+# do_nothing REASON: ends what a killed deploy has left.
+do_nothing() {
+    say "$1"
+    give_up_but_stay
 }
 
 # decide_outcome switch|undo: the deployer and the guard may come at the same moment, and the first one makes this link.
@@ -32,7 +37,7 @@ claim_copy() {
     [ -e "$state/starts" ] || return 0
     started=$(started_since_stop)
     [ -z "$started" ] || fail "$started has run since it was stopped"
-    cp "$state/stop" "$state/claimed"
+    cat "$state/stop" >>"$state/claimed"
 }
 
 # abandon_copy: succeeds if the guard may undo the step.
@@ -40,24 +45,29 @@ abandon_copy() { [ -e "$state/stop" ] && decide_outcome undo; }
 
 runs_old_system() { grep -qsxF "$(identify_system "$running")" "$state/stop"; }
 
-# awaits_reboot: whether the deploy has made the boot entry for the copy. The next boot would hide whatever the services write until then.
-awaits_reboot() {
+# boots_copy: whether the boot default is a system for which a copy was claimed, and not the running one.
+boots_copy() {
     local default
-    [ -e "$block" ] || return
     default=$(readlink -f /nix/var/nix/profiles/system)
     [ "$default" != "$(readlink -f "$running")" ] && grep -qsxF "new-system $default" "$state/claimed"
 }
 
-# give_up: starts the services again. That comes last, because the unfinished copy may have filled their disk. A copy is outdated
-# as soon as they run on the old folder, so no system may find it in its place afterwards.
+# is_outdated COPY: whether the services are about to run on the old folder. After a rollback, a link or a mount may still lead from there to the copy.
+# shellcheck disable=SC3013 # every sh knows -ef
+is_outdated() { runs_old_system && ! boots_copy && ! [ "$(sed -n 's/^source //p' "$receipt")" -ef "$1" ]; }
+
+# give_up: starts the services again. That comes last, because the unfinished copy may have filled their disk. No system may find an
+# outdated copy in its place afterwards.
 give_up() {
-    local copy
+    local copy=
     cd /
-    ! awaits_reboot || fail 'the services stay stopped, because the next boot starts them on the copy. Reboot the host, or deploy again.'
+    if [ -e "$block" ] && boots_copy; then
+        fail 'the services stay stopped, because the next boot starts them on the copy. Reboot the host, or deploy the old system with --no-steps.'
+    fi
     stop_helpers
     discard_work || say "could not remove the unfinished copy $(readlink "$state/work")"
-    copy=$(readlink "$state/copy") || :
-    if [ -n "$copy" ] && runs_old_system && has_files "$copy"; then
+    [ ! -L "$state/copy" ] || copy=$(resolve "$(readlink "$state/copy")") # systemd may have made the folder private
+    if has_files "$copy" && is_outdated "$copy"; then
         sh -e "$state/program" move_aside "$copy" || say "could not move $copy aside"
     fi
     start_again

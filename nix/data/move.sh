@@ -46,6 +46,7 @@ check_target() {
     if has_files "$target" && ! is_own_copy "$target"; then
         fail "$to has other files. Move them away, and try again. If the service already runs on them, remove moveData from the node."
     fi
+    check_source "$source" "$target"
     check_no_writer "$target" "If that is the service, remove moveData from the node."
     is_copied || check_room "$source" "$target"
 }
@@ -80,7 +81,7 @@ copy_files() {
 
 # describe_move: prints the lines of the receipt. Units that the switch doesn't change can't tell the two systems apart.
 describe_move() {
-    printf '%s\n' "from $from" "to $to" "source $source" "target $target" "services $services"
+    printf '%s\n' "from $from" "to $to" "source $source" "target $target" "source-$(identify_folder "$source")" "services $services"
     [ "$(identify_units "$running")" = "$(identify_units "$DEPLOY_SYSTEM")" ] || identify_units "$running"
     ! new_system_names "$to" || echo named
 }

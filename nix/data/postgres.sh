@@ -108,7 +108,7 @@ check_new_folder() {
 
 # describe_upgrade: prints the lines of the receipt, with what pg_upgrade leaves in the old cluster.
 describe_upgrade() {
-    printf '%s\n' "from $old" "to $new" "source $old" "target $new" 'services postgresql.service' named "postgres $to"
+    printf '%s\n' "from $old" "to $new" "source $old" "target $new" "source-$(identify_folder "$old/")" 'services postgresql.service' named "postgres $to"
     ! grep -qs '^[[:space:]]*[^#[:space:]]' "$old/postgresql.auto.conf" || printf 'leftover settings %s\n' "$old/postgresql.auto.conf"
     find "$old/" -maxdepth 1 \( -name '*.crt' -o -name '*.key' -o -name '*.pem' -o -name '*.crl' \) -printf 'leftover certificate %p\n' | sort
     if [ -L "$old/pg_wal" ] || is_pinned "$old/pg_wal"; then printf 'leftover wal %s\n' "$(readlink -f "$old/pg_wal")"; fi
@@ -129,6 +129,7 @@ upgrade_cluster() {
     check_mounted "$new"
     new=$(resolve "$new")
     check_new_folder
+    check_source "$old/" "$new"
     stop_helpers
     if is_upgraded; then
         stop_services postgresql.service

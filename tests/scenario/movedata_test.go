@@ -187,6 +187,40 @@ func TestMoveDataWithAReboot(t *testing.T) {
 	w.node(shopMoves)
 	w.deployer(0, "deploy-ssh apply --reboot", "switched")
 	w.web(0, "systemctl is-active shop; "+shopIsHere)
+
+	t.Log("a service that has started afresh in the deleted old folder doesn't replace its data")
+	w.web(0, "rm -r /var/lib/shop; mkdir /var/lib/shop; echo new >/var/lib/shop/orders")
+	w.deployer(0, "deploy-ssh rollback web --accept-danger state-directory:/srv/shop")
+	w.deployer(verdict.ExitFailed, "deploy-ssh apply", "/var/lib/shop was made again")
+	w.web(0, "grep cat /srv/shop/photos/cat")
+}
+
+func TestTheUndoOfAMoveFollowsLinks(t *testing.T) {
+	tooltest.Weekly(t)
+	t.Parallel()
+	w := startDataWorld(t)
+	failsAfter := func(command string) string {
+		return `after = [ { name = "fails"; run = "` + command + `; false"; autoRollback = true; } ];`
+	}
+
+	t.Log("the new system has put a link in the place of the old folder")
+	w.node(shopMoves + failsAfter("rm -r /var/lib/shop; ln -s /srv/shop /var/lib/shop"))
+	w.deployer(verdict.ExitFailed, "deploy-ssh apply", "went-back")
+	w.web(0, shopRuns+"grep cat /var/lib/shop/photos/cat")
+
+	t.Log("systemd has made the copy of a renamed DynamicUser private")
+	dynamic := func(name string) string {
+		return fmt.Sprintf(`toplevel = system { "%[1]s.service" = service "DynamicUser=true\nStateDirectory=%[1]s\nExecStart=/bin/sleep infinity"; } { };`, name)
+	}
+	const notesMove = `modules = [ (lib.moveData { service = "notes"; from = "/var/lib/notes"; to = "/var/lib/diary"; }) ];`
+	w.node(dynamic("notes") + "deploy.refuseDangers = false;")
+	w.deployer(0, "deploy-ssh apply")
+	w.web(0, "echo precious >/var/lib/notes/db")
+	w.node(dynamic("diary") + notesMove + failsAfter("true"))
+	w.deployer(verdict.ExitFailed, "deploy-ssh apply", "went-back")
+	w.node(dynamic("diary") + notesMove)
+	w.deployer(0, "deploy-ssh apply", "switched")
+	w.web(0, "grep precious /var/lib/diary/db")
 }
 
 func TestMoveDataToDisks(t *testing.T) {

@@ -105,6 +105,9 @@ func (r Moves) areUnderWay() bool {
 	return isOpen || happened[StopEnded](r.Record)
 }
 
+// AreKnown reports whether the host has a copy, by its last reading or by this deploy's steps.
+func (r Moves) AreKnown() bool { return len(r.Last().Moves.InPlace()) > 0 || r.areUnderWay() }
+
 // NeedSurvey reports whether the result depends on what the host's copies have. A healthy deploy asks only if it has made one, or if
 // the systems that it has read show that it has left one.
 func (r Moves) NeedSurvey(read map[string]*system.System) bool {
