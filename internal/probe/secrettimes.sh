@@ -3,13 +3,13 @@
 # input: node_secrets - the paths of the node's own secrets, separated by spaces
 
 # say_placed: we move files into place, also old ones at a rollback. That sets only the time of their last change.
-# A secret that is missing was last there before the boot.
+# A secret that is missing may have been there until the last activation, which may have been a rollback.
 say_placed() {
     local file
     # shellcheck disable=SC2086 # a list of paths
     find /run/deploy-ssh-secrets/* /run/keys/* $node_secrets -type f -printf 'secret %C@ %p\n'
     for file in $node_secrets; do
-        [ -e "$file" ] || find /run/booted-system -maxdepth 0 -printf "secret %T@ $file\n"
+        [ -e "$file" ] || find /run/current-system -maxdepth 0 -printf "secret %T@ $file\n"
     done
 }
 

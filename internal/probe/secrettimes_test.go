@@ -17,8 +17,7 @@ func TestTimesOfSecrets(t *testing.T) {
 		h.Mkdir("/nix/store/web")
 		h.Link("/run/secrets", "/run/secrets.d/2")
 		h.Link("/run/current-system", "/nix/store/web")
-		h.Link("/run/booted-system", "/nix/store/web")
-		prepare := "touch -h -d @1000 /run/deploy-ssh-secrets/db /run/booted-system; touch -d @2000 /run/secrets.d/2/shop/token /run/user/1000/secrets.d/1/*\n"
+		prepare := "touch -h -d @1000 /run/deploy-ssh-secrets/db /run/current-system; touch -d @2000 /run/secrets.d/2/shop/token /run/user/1000/secrets.d/1/*\n"
 		got := h.Output(prepare + Scripts.Program("secrettimes.sh", shell.Vars{"node_secrets": "/var/keys/mail /var/keys/lost"}).String())
 		got = regexp.MustCompile(`\d{10}\.\d+`).ReplaceAllString(got, "now")
 		const want = "secret now /run/deploy-ssh-secrets/db\nsecret now /var/keys/mail\nsecret 1000.0000000000 /var/keys/lost\n" +

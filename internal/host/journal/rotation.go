@@ -142,6 +142,20 @@ func (r *Rotations) AddJob(line []byte) {
 // cutoff is when a unit's lines begin to have only present values; zero for a unit without secrets. A process that was
 // running at the write goes on with the old value until its restart.
 func (r *Rotations) cutoff(unit string) time.Time {
+	cutoff := r.ownCutoff(unit)
+	if unit != "docker.service" {
+		return cutoff
+	}
+	// With NixOS's default log driver, Docker itself writes what its containers print.
+	for _, user := range r.Users {
+		if strings.HasPrefix(user.Unit, "docker-") || strings.Contains(user.Unit, "compose") {
+			cutoff = later(cutoff, r.ownCutoff(user.Unit))
+		}
+	}
+	return cutoff
+}
+
+func (r *Rotations) ownCutoff(unit string) time.Time {
 	written := r.lastWritten(unit)
 	for _, job := range r.jobs[unit] {
 		if !job.at.After(written) {
@@ -159,7 +173,7 @@ func (r *Rotations) cutoff(unit string) time.Time {
 func (r *Rotations) cutoffs() []time.Time {
 	all := slices.Collect(maps.Values(r.written))
 	for unit := range r.jobs {
-		all = append(all, r.cutoff(unit))
+		all = append(all, r.ownCutoff(unit))
 	}
 	slices.SortFunc(all, time.Time.Compare)
 	return slices.CompactFunc(all, time.Time.Equal)

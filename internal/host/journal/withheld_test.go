@@ -56,6 +56,8 @@ func TestCutoffs(t *testing.T) {
 		{"a folder for everything", "a.service", "/run", "a.service", nil, 0},
 		{"a folder on a disk", "a.service", "/var/keys", "a.service", nil, 0},
 		{"the folder of all users", "a.service", "/run/user", "a.service", nil, 0},
+		{"Docker, for its container", "docker-shop.service", "/run/secrets/mail", "docker.service", nil, 200},
+		{"but not for another service", "a.service", "/run/secrets/mail", "docker.service", nil, 0},
 		{"a user's services", "-", "", "user@1000.service", nil, 400},
 		{"restarted for it", "a.service", "/var/keys/db", "a.service", map[int]string{10: stop, 11: start, 330: stop, 331: start, 340: stop}, 330},
 		{"started with it, and then stopped", "a.service", "/var/keys/db", "a.service", map[int]string{301: start, 330: stop}, 300},
