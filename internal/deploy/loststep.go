@@ -57,11 +57,16 @@ func (s *stepper) awaitOutcome(ctx context.Context, step nodemap.Step, began tim
 			return action.Outcome{}, err
 		}
 		outcome, err := retry(ctx, s.Session, func() (action.Outcome, error) { return s.deployActor().Outcome(ctx, step, began) })
-		if err != nil || outcome.State != action.Running {
-			return outcome, err
-		}
-		if !isAnnounced {
+		isRunning := outcome.State == action.Running
+		switch {
+		case err != nil || isAnnounced:
+		case isRunning:
 			s.Log.Line(s.Record.Phase().Name, step.Name+": reconnected; still running, but its output is lost")
+		default:
+			s.Log.Line(s.Record.Phase().Name, step.Name+": reconnected")
+		}
+		if !isRunning {
+			return outcome, err
 		}
 	}
 }

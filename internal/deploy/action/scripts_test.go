@@ -26,8 +26,8 @@ func TestScripts(t *testing.T) {
 		"note": a.script("note.sh", step, shell.Vars{"line": "x"}), "close": a.script("close.sh", step, shell.Vars{"runs": "x", "kept": ""}),
 		"remember": a.script("remember.sh", step, shell.Vars{}),
 		"outcome":  a.script("outcome.sh", step, shell.Vars{"line": "x"}), "stop": a.script("stop.sh", step, shell.Vars{"line": "x"}),
-		"run":      "# shellcheck disable=SC2317,SC2329 # it calls become indirectly\n" + scripts.Program("unattended.sh", nil).String() + a.script("run.sh", step, run),
-		"put":      a.script("put.sh", step, put), "restore": a.script("restore.sh", step, place()),
+		"run": "# shellcheck disable=SC2317,SC2329 # it calls become indirectly\n" + scripts.Program("unattended.sh", nil).String() + a.script("run.sh", step, run),
+		"put": a.script("put.sh", step, put), "restore": a.script("restore.sh", step, place()),
 		"show": a.script("show.sh", step, put), "get": a.script("get.sh", step, put), "here": a.script("here.sh", step, put),
 	} {
 		tooltest.CheckScript(t, name, text)
