@@ -86,6 +86,7 @@ func TestTheGuardUndoesOnlyOnEvidence(t *testing.T) {
 	const hardening = "/etc/ssh/sshd_config.d/harden.conf"
 	loginComes := "ln -sfn yes " + ourDir + "reached"
 	passes := "\n(\n" + OrderScript("pass", "d1") + ")"
+	const removesRules = `echo sed -i 1d /run/rules >>"$PATH/iptables-restore"`
 	stillDown := lines{"restart *", ":"}
 	for name, c := range map[string]struct {
 		way   string
@@ -124,6 +125,7 @@ func TestTheGuardUndoesOnlyOnEvidence(t *testing.T) {
 		"a step removes our key":         {steps: []guardedStep{migrates(": >" + annsKeys)}, actions: lines{"undo migrate"}, record: "had changed " + annsKeys},
 		"it blocks our packets":          {steps: []guardedStep{runs("fw", "", blocksUs).withUndo("did undo fw; sed -i 1d /run/rules")}, actions: lines{"undo fw"}, record: "the iptables rules"},
 		"the rescue follows a bad undo":  {steps: []guardedStep{runs("fw", "", blocksUs).withUndo("exit 1")}, actions: lines{"restores rules"}, record: "not-undone step fw"},
+		"and spares an earlier command":  {steps: []guardedStep{migrates(removesRules), runs("fw", "", blocksUs).withUndo("exit 1")}, actions: lines{"restores rules"}},
 		"it removes our peer":            {way: overWireGuard, steps: []guardedStep{runs("vpn", "", "sed -i /key1/d /run/peers")}, actions: lines{"undo vpn"}, record: "peers of wg0"},
 		"it calls wg":                    {way: overWireGuard, steps: []guardedStep{runs("vpn", "/nix/store/x/bin/wg set", "")}, actions: lines{"undo vpn"}, record: "had used wg"},
 		"it calls the tunnel's client":   {way: overTunnel, steps: []guardedStep{runs("vpn", "frp down", "")}, actions: lines{"undo vpn"}},

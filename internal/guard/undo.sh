@@ -42,6 +42,8 @@ undo_culprits() {
     fi
     if [ -n "$(still_done '*')" ]; then
         needs_more "$first" no || return 0
+        restore_way_in 0 # the damage may be only a rule, whose removal loses no data
+        is_still_damaged "$first" || return 0
         # shellcheck disable=SC2046 # a list of numbers
         undo_each $(still_done '*')
         restart_for_login

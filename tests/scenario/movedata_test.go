@@ -138,12 +138,12 @@ func TestNothingRunsOnTheOldFolder(t *testing.T) {
 	w.web(0, shopRuns)
 
 	t.Log("a service that runs in spite of the block fails the deploy")
-	moves(`run = "rm /run/systemd/system-generators/deploy-ssh-*; systemctl start shop; systemctl stop shop";`)
+	moves(`run = "rm /run/systemd/system-generators/deploy-ssh-*; systemctl start shop";`)
 	w.deployer(verdict.ExitFailed, "deploy-ssh apply", "before-failed", "shop.service has run since it was stopped")
 	w.web(0, shopRuns+"test ! -e /srv/shop")
 
 	t.Log("the result names what something else has written to the old folder")
-	moves(`run = "echo late >/var/lib/shop/late";`)
+	w.node(shopMoves + `after = [ { name = "late"; run = "echo late >/var/lib/shop/late"; } ];`)
 	w.deployer(0, "deploy-ssh apply", "switched", "/var/lib/shop/late was written after the data moved to /srv/shop")
 	w.web(0, shopRuns+"cmp /var/lib/shop/orders /srv/shop/orders; test ! -e /run/deploy-ssh-modules/*; test ! -e /run/systemd/system-generators/deploy-ssh-*")
 }
