@@ -43,7 +43,8 @@ func (s *System) checkJournal(ctx context.Context, r activate.Run, before host.H
 func (s *System) RecheckReloads(ctx context.Context) {
 	p := s.Record.Plan()
 	runs := p.Host.UnprovenRuns()
-	seemsRepaired := verdict.Unproven(p.Host) && !p.Assessment.StillFails && !p.Host.Switching()
+	mayWork := !p.Assessment.StillFails || len(p.Assessment.Crashing) > 0 // a later reading may show that those have recovered
+	seemsRepaired := verdict.Unproven(p.Host) && mayWork && !p.Host.Switching()
 	if !seemsRepaired || len(runs) == 0 || !s.Session.Alive() {
 		return
 	}
