@@ -158,7 +158,7 @@ func TestARestartedContainerMustStayUp(t *testing.T) {
 					return
 				}
 				isLost := tt.want == verdict.Degraded
-				if r.Verdict != tt.want || strings.Contains(r.Reason.Whole(), "keep crashing since their restart: shop") != isLost {
+				if r.Verdict != tt.want || strings.Contains(r.Reason.Whole(), "but did not stay up: shop") != isLost {
 					t.Fatalf("expected %s, got %s", tt.want, gist(&r))
 				}
 				c.expectLoss(isLost)

@@ -59,10 +59,16 @@ note_guests() {
 
 is_guest() { case $1 in *:docker-*.scope | *:libpod-*.scope | *:machine-*.scope) ;; *) return 1 ;; esac; }
 
-# drop_needless_note FILE: removes that copy if all of its containers and guests have kept running.
+# drop_needless_note FILE: removes that copy if all of its containers and guests have kept running. Otherwise it adds what runs now,
+# so that a later restart of an engine doesn't count against this deploy.
 drop_needless_note() {
     name_guest_note "$1"
-    [ ! -e "$guest_note" ] || has_ended_start "$1" || rm -f "$guest_note"
+    [ -e "$guest_note" ] || return 0
+    if has_ended_start "$1"; then
+        { echo ended && list_starts; } >>"$guest_note" || :
+    else
+        rm -f "$guest_note"
+    fi
 }
 
 # say_guests FILE: prints the noted list and the present one as facts, if one of the noted ones has stopped, even if it runs again.

@@ -119,7 +119,7 @@ func TestTheNoteOutlastsTheDeployer(t *testing.T) {
 			if reading.Notes.Before("7").RunsAny() != c.stays || reading.Before.RunsAny() != c.stays {
 				t.Fatalf("expected both lists: %t, got %+v", c.stays, reading)
 			}
-			if c.stays && (reading.Notes[0].System != "new" || reading.Notes[0].Previous != "/old") {
+			if c.stays && (reading.Notes[0].System != "new" || reading.Notes[0].Previous != "/old" || reading.Notes[0].After == nil) {
 				t.Errorf("got %+v", reading.Notes[0])
 			}
 		})

@@ -3,6 +3,7 @@
 # global: nginx_services - their services, each between spaces
 
 # find_nginx: leaves out the processes in containers, whose cgroups lie below that of a service or in a scope.
+# shellcheck disable=SC2013 # these paths have no spaces
 find_nginx() {
     local name pid cgroup
     nginx_processes='' nginx_services=''

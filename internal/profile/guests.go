@@ -78,9 +78,10 @@ type guestJudge func(now *guests.Inventory) (lost []guests.Guest, services []str
 // awaitGuests looks until the lost ones are back or their time is up, and returns the last list. It begins with first, unless that is nil.
 // Those of earlier deploys are awaited only while they run.
 //
-// Neither an interrupt nor a failed list shortens the wait, because a container that is still starting would then count as lost.
+// Neither an interrupt nor a failed list ends the wait, because a container that is still starting would then count as lost.
 // For the same reason there is no list if the last one has failed.
 func (w *Work) awaitGuests(ctx context.Context, looks guests.Wait, first *guests.Inventory, judge guestJudge) (*guests.Inventory, error) {
+	interruption := ctx.Err
 	ctx = context.WithoutCancel(ctx)
 	began, now := time.Now(), first
 	var err error
@@ -89,6 +90,9 @@ func (w *Work) awaitGuests(ctx context.Context, looks guests.Wait, first *guests
 		now, err = w.listGuests(ctx, nil)
 	}
 	for {
+		if interruption() != nil {
+			looks.Limits = looks.Hurried()
+		}
 		passed, pause := time.Since(began), guestsInterval
 		isPatient := passed < looks.Patience
 		if err == nil {

@@ -51,7 +51,7 @@ func (b Blame) stoppedGuests(now host.Host) (reasons, notes []string) {
 	down, crashing := now.Guests.Now.SplitCrashing(lost)
 	reasons = nonEmpty(
 		named("containers or guests stopped in a restart, and did not come back: ", guestNames(down)),
-		named("containers keep crashing since their restart: ", guestNames(crashing)),
+		named("containers started again, but did not stay up: ", guestNames(crashing)),
 	)
 	return reasons, nonEmpty(named("containers or guests that stopped or were removed when their engine restarted: ", guestNames(spared)))
 }
@@ -65,7 +65,7 @@ func (b Blame) rebootedGuests(reboot guests.Reboot) (reasons, notes []string) {
 	down, crashing := reboot.Now.SplitCrashing(lost)
 	reasons = nonEmpty(
 		named("containers with a restart policy did not come back: ", guestNames(down)),
-		named("containers keep crashing: ", guestNames(crashing)),
+		named("containers started, but did not stay up: ", guestNames(crashing)),
 	)
 	return reasons, nonEmpty(named("containers or guests that ran before the reboot, and have not started again: ", guestNames(others)))
 }

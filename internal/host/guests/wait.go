@@ -13,6 +13,12 @@ type Limits struct {
 // Longest is the time of a wait for one that starts at the last moment.
 func (l Limits) Longest() time.Duration { return l.Patience + max(l.Settle, l.AfterCrash) }
 
+// Hurried returns the limits after an interrupt. Containers keep their time to start, but nobody waits out a long settle time.
+func (l Limits) Hurried() Limits {
+	const longest = 10 * time.Second
+	return Limits{Patience: l.Patience, Settle: min(l.Settle, longest), AfterCrash: min(l.AfterCrash, longest)}
+}
+
 // Wait compares the lists of one wait. A container or guest is back when it shows the same start at two looks that are
 // far enough apart, because a single look may catch it in a crash loop.
 type Wait struct {

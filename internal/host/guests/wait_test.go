@@ -76,3 +76,11 @@ func TestWhatIsAwaitedAfterOneLook(t *testing.T) {
 		}
 	}
 }
+
+func TestAnInterruptCutsALongSettleTime(t *testing.T) {
+	for settle, want := range map[time.Duration]time.Duration{3 * time.Second: 33 * time.Second, 5 * time.Minute: 40 * time.Second} {
+		if got := (Limits{Patience: 30 * time.Second, Settle: settle, AfterCrash: settle}).Hurried().Longest(); got != want {
+			t.Errorf("with %v: expected %v, got %v", settle, want, got)
+		}
+	}
+}
