@@ -3,6 +3,7 @@ package deploy
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
@@ -37,14 +38,18 @@ func (w *Worker) foreseeEffects(ctx context.Context) (found record.Effects) {
 		}
 		// The fix for a failed deploy also brings that deploy's changes of accounts.
 		lastGood := cmp.Or(w.reader.Systems[plan.BeforeFailure()], before)
-		found.Accounts = effects.UnappliedChanges(accountsOf(ctx, lastGood), accountsOf(ctx, after))
+		was, is := accountsOf(ctx, lastGood), accountsOf(ctx, after)
+		found.Accounts = effects.UnappliedChanges(was, is)
+		sameFiles := effects.SamePasswordFiles(was, is)
+		inQuestion := slices.Concat(found.Accounts, sameFiles)
 		onlySwitches := plan.Activates && plan.Reboot == ""
 		changesModules := onlySwitches && len(effects.ChangedModules(before, after, nil, nil)) > 0
 		var shown *effects.Host
-		if changesModules || len(found.Accounts) > 0 {
-			shown = w.hostStore(plan.ToRun(), reading{}).Unapplied(ctx, found.Accounts)
+		if changesModules || len(inQuestion) > 0 {
+			shown = w.hostStore(plan.ToRun(), reading{}).Unapplied(ctx, inQuestion)
 		}
 		found.Accounts = shown.Confirm(found.Accounts)
+		found.PasswordFiles = shown.NoteFiles(sameFiles)
 		if onlySwitches {
 			found.Generated = w.awaitingReboot(ctx, before, after, shown)
 		}
@@ -73,16 +78,16 @@ func (w *Worker) awaitingReboot(ctx context.Context, before, after *system.Syste
 	return append(changes, effects.RemovedSysctls(before, after)...)
 }
 
-// recheckAccounts asks again about the changes of accounts that a step may have applied.
+// recheckAccounts asks again about the changes of accounts that a step may have applied, and about the hashes that the switch has brought.
 func (w *Worker) recheckAccounts(ctx context.Context) {
-	changes := w.Record.System().AccountsAfterSteps()
-	if len(changes) == 0 || !w.Session.Alive() {
+	changes, sameFiles := w.Record.System().AccountsToRecheck()
+	if len(changes)+len(sameFiles) == 0 || !w.Session.Alive() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, rollbackDangerLimit)
 	defer cancel()
-	shown := w.hostStore(w.Record.Plan().ToRun(), reading{}).Unapplied(ctx, changes)
-	w.Record.Add(record.StillUnapplied(shown.Confirm(changes)))
+	shown := w.hostStore(w.Record.Plan().ToRun(), reading{}).Unapplied(ctx, slices.Concat(changes, sameFiles))
+	w.Record.Add(record.StillUnapplied(shown.Confirm(slices.Concat(changes, shown.Rotated(sameFiles)))))
 }
 
 // foreseeUnstarted names the new units that the switch would leave down.

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/profile"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/wait"
 )
 
 // actionTries is how often an action is sent whose connection is lost before it has done anything.
@@ -56,7 +58,7 @@ func (s *stepper) awaitOutcome(ctx context.Context, step nodemap.Step, began tim
 		if err := s.Guard.Check(ctx); err != nil && ctx.Err() == nil {
 			return action.Outcome{}, err
 		}
-		outcome, err := retry(ctx, s.Session, func() (action.Outcome, error) { return s.deployActor().Outcome(ctx, step, began) })
+		outcome, err := s.askOutcome(ctx, step, began)
 		isRunning := outcome.State == action.Running
 		switch {
 		case err != nil || isAnnounced:
@@ -69,6 +71,22 @@ func (s *stepper) awaitOutcome(ctx context.Context, step nodemap.Step, began tim
 			return outcome, err
 		}
 	}
+}
+
+// askOutcome tries to reconnect for as long as the host lets the command wait for us. Without a guard, the session gives up sooner.
+func (s *stepper) askOutcome(ctx context.Context, step nodemap.Step, began time.Time) (action.Outcome, error) {
+	deadline := time.Now().Add(s.Session.Remote.Patience() + s.outage())
+	for {
+		outcome, err := retry(ctx, s.Session, func() (action.Outcome, error) { return s.deployActor().Outcome(ctx, step, began) })
+		if !remote.IsLost(err) || time.Now().After(deadline) || !wait.For(ctx, time.Second) {
+			return outcome, err
+		}
+	}
+}
+
+// outage is that of [action.Actor].
+func (s *stepper) outage() time.Duration {
+	return cmp.Or(s.Record.Plan().Settings.ConfirmTime(), nodemap.DefaultConfirm)
 }
 
 // passesCheck reports whether the step has a check, and that passes.

@@ -68,7 +68,7 @@ func (s *stepper) take(ctx context.Context) {
 // lookAfter reads the host after a step, and reports whether it still runs the system that it should.
 func (s *stepper) lookAfter(ctx context.Context, e record.Stepped) bool {
 	now, failure := s.Look(ctx)
-	return s.Record.Add(record.Looked{Why: e.Why(), Old: e.Part == steps.Before, Host: now, Failure: failure})
+	return s.Record.Add(record.Looked{Why: e.Why(), Old: e.Part == steps.Before, SameBoot: e.Reconnected && e.Failure == nil, Host: now, Failure: failure})
 }
 
 // attempt takes a step. The event says what was done, also after an error.
@@ -188,7 +188,7 @@ func (s *stepper) deployActor() Actor {
 	p := s.Record.Plan()
 	return s.actor(action.Actor{
 		RunID: s.ID, Force: p.Force, Earlier: p.Host.OpenSteps, Copied: s.copied, Variant: p.ToRun(),
-		FailedBefore: s.Record.Steps().Watching().Failed, Outage: cmp.Or(p.Settings.ConfirmTime(), nodemap.DefaultConfirm),
+		FailedBefore: s.Record.Steps().Watching().Failed, Outage: s.outage(),
 	})
 }
 

@@ -33,6 +33,8 @@ func TestAStepsOwnResultDecides(t *testing.T) {
 	for name, tt := range map[string]struct {
 		before, after string
 		fault         *hosttest.Fault
+		// holds says that the step has done its work when it cuts the connection.
+		holds bool
 		// runs is how long the command goes on after the fault.
 		runs               time.Duration
 		want               verdict.Verdict
@@ -47,7 +49,9 @@ func TestAStepsOwnResultDecides(t *testing.T) {
 		"its check fails after all": {before: "migrate?~/", fault: lost, want: verdict.BeforeFailed, done: "migrate", undone: "migrate"},
 		"it had not begun":          {before: "dump!/ migrate!/", fault: early, want: verdict.Switched},
 		"nor on the deployer":       {before: "dump!/ migrate!/>", fault: early, want: verdict.Switched},
-		"only its check can tell":   {before: "migrate?!/", fault: during(hosttest.FaultReboot), want: verdict.Switched, done: "migrate"},
+		"a reboot has emptied /run": {before: "migrate?!/", fault: during(hosttest.FaultReboot), want: verdict.Rebooted, done: "migrate", undone: "migrate"},
+		"only its check can tell":   {before: "migrate?%/", holds: true, want: verdict.Switched, done: "migrate"},
+		"no guard waits with us":    {before: "migrate!", fault: during(hosttest.FaultOutage), want: verdict.Switched, done: "migrate"},
 		"a reboot has ended the new system": {after: "migrate?!/ enable!>", fault: during(hosttest.FaultReboot),
 			want: verdict.Rebooted, done: "migrate", undone: "migrate"},
 		"nobody can tell":          {before: "drain!/> dump!/ migrate%/", want: verdict.Unknown, done: "drain dump migrate", open: "drain dump migrate"},
@@ -59,7 +63,7 @@ func TestAStepsOwnResultDecides(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s, began := newSite(t), time.Now()
 				m := s.Add("n")
-				m.Checks, m.StepTime = map[string]bool{"migrate": false}, tt.runs
+				m.Checks, m.StepTime = map[string]bool{"migrate": false, "finishes": tt.holds}, tt.runs
 				if tt.fault != nil {
 					m.Fault = new(*tt.fault)
 				}

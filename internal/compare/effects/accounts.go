@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -37,8 +38,8 @@ type Unapplied struct {
 	Kept, Wanted string
 	// File has the hash of the new password; empty if the system has that itself.
 	File string
-	// digest is that of the new password's hash, if the system has one.
-	digest string
+	// digest is that of the new password's hash, if the system has one. earlier is that of the hash in File before the switch.
+	digest, earlier string
 	// isDeclared says that the old system has the account, isInitial that the new password is only for new accounts, and isLocked
 	// that the new system gives the account none.
 	isDeclared, isInitial, isLocked bool
@@ -152,6 +153,42 @@ func (h *Host) Confirm(changes []Unapplied) (all []Unapplied) {
 		keepsPassword := c.isDeclared && !h.hasPassword(c)
 		if keepsID || keepsPassword {
 			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// SamePasswordFiles returns the users whose hashedPasswordFile keeps its path, and whose password stays if it gets another hash, as
+// from sops-nix or agenix. Only the host shows that: pass them to [Host.NoteFiles] before the switch, and then to [Host.Rotated].
+func SamePasswordFiles(before, after string) (all []Unapplied) {
+	was, _ := parseAccounts(before)
+	is, _ := parseAccounts(after)
+	for _, u := range is.Users {
+		to := u.password()
+		isSame := slices.ContainsFunc(was.Users, func(old user) bool { return old.Name == u.Name && old.password() == to })
+		if to.File != "" && isSame && is.keepsPassword(to) {
+			all = append(all, changedPassword(u.Name, to, true))
+		}
+	}
+	return all
+}
+
+// NoteFiles adds what these users' files have now, and leaves out those that the host could not read.
+func (h *Host) NoteFiles(users []Unapplied) (all []Unapplied) {
+	for _, u := range users {
+		if h != nil && h.PasswordFiles[u.File] != "" {
+			u.earlier = h.PasswordFiles[u.File]
+			all = append(all, u)
+		}
+	}
+	return all
+}
+
+// Rotated returns those users whose files have got another hash since.
+func (h *Host) Rotated(users []Unapplied) (all []Unapplied) {
+	for _, u := range users {
+		if h != nil && h.PasswordFiles[u.File] != "" && h.PasswordFiles[u.File] != u.earlier {
+			all = append(all, u)
 		}
 	}
 	return all

@@ -3,6 +3,7 @@ package effects
 import (
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -18,37 +19,43 @@ const (
 	ModprobeFile = "etc/modprobe.d/nixos.conf"
 )
 
-// sysctls returns the keys that a system sets, with dots. They may be patterns; see sysctl.d(5).
-func sysctls(s *system.System) (keys []string) {
+// routineSysctl matches the settings that NixOS writes for each interface (nixos/modules/tasks/network-interfaces.nix), and those
+// that only repeat that the kernel forwards nothing. Nobody waits for their removal.
+var routineSysctl = regexp.MustCompile(`^net\.ipv[46]\.(?:conf\..+\.use_tempaddr=.*|(?:conf\..+\.(?:proxy_arp|forwarding)|ip_forward)=0)$`)
+
+// sysctls returns the settings of a system, as "KEY=VALUE" with dots in the key. That may be a pattern; see sysctl.d(5).
+func sysctls(s *system.System) (settings []string) {
 	for file, text := range s.Files {
 		if !strings.HasPrefix(file, SysctlFolder) {
 			continue
 		}
 		for line := range strings.Lines(text) {
-			key, _, isSet := strings.Cut(line, "=")
+			key, value, isSet := strings.Cut(line, "=")
 			key = strings.TrimPrefix(strings.TrimSpace(key), "-")
 			if isSet && key != "" && key[0] != '#' && key[0] != ';' {
-				keys = append(keys, strings.ReplaceAll(key, "/", "."))
+				settings = append(settings, strings.ReplaceAll(key, "/", ".")+"="+strings.TrimSpace(value))
 			}
 		}
 	}
-	slices.Sort(keys)
-	return slices.Compact(keys)
+	slices.Sort(settings)
+	return settings
 }
 
 // RemovedSysctls names the keys that the new system no longer sets. A switch restarts systemd-sysctl, which resets nothing.
 func RemovedSysctls(before, after *system.System) (all []string) {
 	kept := sysctls(after)
-	for _, key := range sysctls(before) {
-		setsKey := func(pattern string) bool {
+	for _, setting := range sysctls(before) {
+		key, _, _ := strings.Cut(setting, "=")
+		setsKey := func(other string) bool {
+			pattern, _, _ := strings.Cut(other, "=")
 			matches, _ := path.Match(pattern, key)
 			return matches || pattern == key
 		}
-		if !slices.ContainsFunc(kept, setsKey) {
+		if !routineSysctl.MatchString(setting) && !slices.ContainsFunc(kept, setsKey) {
 			all = append(all, "the removal of the sysctl "+key)
 		}
 	}
-	return all
+	return slices.Compact(all)
 }
 
 // moduleSettings are those that count when the kernel loads a module.

@@ -76,6 +76,31 @@ func TestUnappliedChanges(t *testing.T) {
 	}
 }
 
+func TestANewHashInTheSameFile(t *testing.T) {
+	const bob = `"users":[{"name":"bob","hashedPasswordFile":"/run/bob"}]}`
+	has := func(shadow, file string) *Host {
+		return ParseHost("uid bob\t1200\npassword bob\t" + shadow + "\npassword-file /run/bob\t" + file + "\nend\n")
+	}
+	for name, c := range map[string]struct {
+		head          string
+		before, after *Host
+		want          int
+	}{
+		"it is rotated":              {`{"mutableUsers":true,`, has("a", "a"), has("a", "b"), 1},
+		"the user has set another":   {`{"mutableUsers":true,`, has("own", "a"), has("own", "a"), 0},
+		"the user has set the new":   {`{"mutableUsers":true,`, has("b", "a"), has("b", "b"), 0},
+		"the file was missing":       {`{"mutableUsers":true,`, has("a", ""), has("a", "b"), 0},
+		"the host gives no answer":   {`{"mutableUsers":true,`, has("a", "a"), nil, 0},
+		"the activation applies it":  {`{"mutableUsers":false,`, has("a", "a"), has("a", "b"), 0},
+		"userborn applies it always": {`{`, has("a", "a"), has("a", "b"), 0},
+	} {
+		noted := c.before.NoteFiles(SamePasswordFiles(c.head+bob, c.head+bob))
+		if got := c.after.Confirm(c.after.Rotated(noted)); len(got) != c.want {
+			t.Errorf("%s: got %+v", name, got)
+		}
+	}
+}
+
 func TestRemovedSysctls(t *testing.T) {
 	own := func(text string) *system.System { return with(SysctlFolder+"60-nixos.conf", text) }
 	for name, c := range map[string]struct {
@@ -85,6 +110,7 @@ func TestRemovedSysctls(t *testing.T) {
 		"one is removed":     {own("vm.swappiness=1; net.ipv4.ip_forward = 1"), own("vm.swappiness=1"), "the removal of the sysctl net.ipv4.ip_forward"},
 		"another value":      {own("vm.swappiness=1"), own("vm.swappiness=2; vm.other=1"), ""},
 		"another spelling":   {own("vm.swappiness=1"), own("-vm/swappiness=1"), ""},
+		"an interface goes":  {own("net.ipv4.conf.eth0.proxy_arp=0; net.ipv6.conf.eth0/1.use_tempaddr=2; net.ipv4.conf.all.forwarding=0"), own(""), ""},
 		"a comment":          {own("# a=1"), own(""), ""},
 		"systemd's file has": {own("net.ipv4.conf.eth0.rp_filter=0"), with(SysctlFolder+"50-default.conf", "net.ipv4.conf.*.rp_filter = 2"), ""},
 	} {

@@ -338,9 +338,11 @@ func (r System) EntryFollows() bool {
 type Looked struct {
 	Why message.Text
 	// Old says that the host should still run its old system, and not the wanted one.
-	Old     bool
-	Host    host.Host
-	Failure *cause.Failure
+	Old bool
+	// SameBoot says that a reboot ends the deploy even if the host runs the same system, because it has lost what was in /run.
+	SameBoot bool
+	Host     host.Host
+	Failure  *cause.Failure
 }
 
 func (e Looked) assess(r *Record) finding {
@@ -351,7 +353,7 @@ func (e Looked) assess(r *Record) finding {
 	switch {
 	case e.Failure != nil:
 		return ends(verdict.Unknown, e.Why, "; the host ran "+name+" when it was last seen")
-	case e.Host.Running != system:
+	case e.Host.Running != system, e.SameBoot && e.Host.BootID != r.Last().BootID:
 		return finding{seen: &e.Host, end: left(r.Last(), e.Host, e.Why)}
 	}
 	return finding{seen: &e.Host}

@@ -22,6 +22,8 @@ type Effects struct {
 	Generated []string
 	// Accounts are the changes of users and groups that not even a reboot applies.
 	Accounts []effects.Unapplied
+	// PasswordFiles become such changes if the switch gives them another hash.
+	PasswordFiles []effects.Unapplied
 	// RemovedUsers lose their passwords. Only a rollback has any, because other deploys remove a user on purpose.
 	RemovedUsers []string
 	// Cycle is a new ordering cycle that is no danger, from a unit back to itself.
@@ -39,15 +41,17 @@ func (e Effects) Notes() []string {
 	return slices.DeleteFunc(notes, func(note string) bool { return note == "" })
 }
 
-// AccountsAfterSteps returns the unapplied changes of accounts if a step has acted since the host was asked about them.
-func (r System) AccountsAfterSteps() []effects.Unapplied {
-	if !r.Steps().acted() {
-		return nil
+// AccountsToRecheck returns the unapplied changes of accounts and the [Effects.PasswordFiles], if the host's answer may be another one now.
+func (r System) AccountsToRecheck() (changes, sameFiles []effects.Unapplied) {
+	found := lastOrZero[Inspection](r.Record).Effects
+	namesFile := len(found.PasswordFiles) > 0 || slices.ContainsFunc(found.Accounts, func(c effects.Unapplied) bool { return c.File != "" })
+	if r.Steps().acted() || (namesFile && r.HasStarted()) {
+		return found.Accounts, found.PasswordFiles
 	}
-	return lastOrZero[Inspection](r.Record).Effects.Accounts
+	return nil, nil
 }
 
-// StillUnapplied are those of the [System.AccountsAfterSteps] that no step has applied.
+// StillUnapplied is the answer about the [System.AccountsToRecheck].
 type StillUnapplied []effects.Unapplied
 
 func (StillUnapplied) assess(*Record) finding { return finding{} }

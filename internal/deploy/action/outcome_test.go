@@ -165,6 +165,10 @@ func TestOutcomeIsThatOfTheSameStep(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect("after the step", first, Ended)
+	if err := a.Do(t.Context(), first, io.Discard); !remote.IsLost(err) {
+		t.Errorf("the step has run twice: %v", err)
+	}
+	expect("after a second try", first, Ended)
 	expect("after another step", second, Repeatable)
 	a.RunID = "run-2"
 	expect("after an earlier deploy's step", first, Repeatable)

@@ -41,6 +41,8 @@ func (a *Actor) runOnHost(ctx context.Context, step nodemap.Step, c nodemap.Comm
 	case !errors.As(err, &exit):
 		a.stopIfInterrupted(ctx, line)
 		return unseen(err, "what the command has done is unknown")
+	case exit.Status == 76 && exit.Words != "": // see refuse_second_run
+		return &remote.Error{Kind: remote.Lost, Doing: doing, Words: "a lost connection has begun it"}
 	case exit.Words != "":
 		return err // it didn't start
 	}

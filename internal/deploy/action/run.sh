@@ -11,7 +11,20 @@
 # optional: patience - see remote/attended.sh
 # optional: attended - the process that attended has started
 
+# refuse_second_run: a session that was given up may still arrive, before or after the one that has replaced it.
+refuse_second_run() {
+    local noted
+    [ -n "$line" ] && [ -f "$state/steps" ] || return 0
+    while IFS= read -r noted; do
+        [ "$noted" = "$line" ] || continue
+        echo 'an earlier connection has begun it' >&2
+        exit 76
+    done <"$state/steps"
+}
+
+refuse_second_run # first, because asking for the turn stops a command that waits for its deployer
 one_at_a_time || exit
+refuse_second_run
 # shellcheck disable=SC2086 # a list of store paths
 debris=$(set -f && unverified $needs) || exit
 if [ -n "$debris" ]; then

@@ -214,6 +214,9 @@ func (h Steps) act(step nodemap.Step) error {
 	case "reboot":
 		h.Reboot()
 	case "vanish", "lose":
+		if h.Checks["finishes"] {
+			h.Checks[step.Name] = true
+		}
 		h.Disconnected, h.Gone = true, step.Run.Words[0] == "vanish"
 		return &remote.Error{Kind: remote.Lost, Doing: "vanish", Words: "gone"}
 	case "fail":
