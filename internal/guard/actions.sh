@@ -9,9 +9,9 @@
 # optional: hold_id - the deploy whose lock the deployer renews; see deploy/hold.sh
 # global: heard last_sign - when the deployer was last heard from, and by what
 # global: newest ended - the files of the last action, and when that was last seen at work
-# global: last_carriers last_traffic last_proof - what one reading keeps for the next; see listen
+# global: last_carriers last_lease last_peers last_traffic last_proof - what one reading keeps for the next; see listen
 heard=0 last_sign='' newest='' ended=0
-last_carriers='' last_traffic='' last_proof=''
+last_carriers='' last_lease='' last_peers='' last_traffic='' last_proof=''
 
 # A connection that works for so many seconds after an action has outlived it.
 grace=10
@@ -38,7 +38,7 @@ is_silent() { [ $((now - heard)) -ge "$silence" ] && [ $((now - ended)) -ge "$si
 # listen: a new action is a sign of the deployer, and so are a renewal of its lock and any byte over its connection. During a
 # download or a slow check there may only be such bytes.
 listen() {
-    local action carriers sign traffic
+    local action carriers earlier_connection link peers='' sign traffic
     action=$dir/actions/$(readlink "$dir/actions/newest")
     if [ "$action" != "$newest" ]; then
         newest=$action connection=open last_carriers=
@@ -46,8 +46,13 @@ listen() {
         load_network
     fi
     carriers=$(running_carriers)
+    if [ -s "$newest.before.peers" ] && read -r _ link <"$newest.before.link"; then peers=$(list_peers "$link"); fi
+    earlier_connection=$connection
     read_connection
     read_hold
+    # A deployer that renews its lock after a hang-up is back, over a connection that we don't watch.
+    if [ "$earlier_connection" = hung-up ] && [ "${held_until:-}" != "$last_lease" ]; then connection=lost; fi
+    last_lease=${held_until:-}
     clock
     sign="$newest ${held_until:-} $received"
     [ "$sign" = "$last_sign" ] || last_sign=$sign heard=$now
@@ -56,8 +61,11 @@ listen() {
     traffic=$sign
     is_local_login || traffic="$traffic $acknowledged"
     if deployer_has_hung_up; then traffic="$traffic hung-up"; fi
-    [ "$traffic" = "$last_traffic" ] || prove_carriers
-    last_carriers=$carriers last_traffic=$traffic
+    if [ "$traffic" != "$last_traffic" ]; then
+        prove_carriers
+        [ -z "$peers" ] || [ "$peers" != "$last_peers" ] || printf '%s\n' "$peers" >"$newest.proven-peers"
+    fi
+    last_carriers=$carriers last_peers=$peers last_traffic=$traffic
 }
 
 deployer_has_hung_up() { [ "$connection" = hung-up ] && ! is_local_login; }

@@ -69,6 +69,13 @@ cleared_carriers() {
     cat "$(picture_after "$1").units" "$dir/actions/present.units" | grep -sxF -f "$dir/actions/proven" | grep -vxF -f "$1.carriers" | cut -f 1
 }
 
+# peers_have_worked ACTION: whether traffic has come with WireGuard's key, port and peer as the action has left them. A later step shows that too.
+peers_have_worked() {
+    local next="${1%/*}/$((${1##*/} + 1))"
+    if [ -s "$next.noted" ] && has_begun "$next"; then return 0; fi
+    [ -e "$1.proven-peers" ] && [ "$(cat "$1.proven-peers")" = "$(cat "$(picture_after "$1").peers")" ]
+}
+
 # touched_carriers ACTION: prints the lines of names.sh that apply to the action's command.
 touched_carriers() { grep -xF -f "$1.names" "$1.uses" | grep . | sort -u; }
 
@@ -85,7 +92,7 @@ evidence_against() {
     touched=$(touched_carriers "$1" | grep -vxF -- "$(printf '%s\n' "$cleared" | sed 's/^/controls /')" | cut -d ' ' -f 2-)
     harm=$(lasting_harm "$1")
     # A WireGuard link that works after its restart may well have another key or port.
-    [ -z "$cleared" ] || harm=$(printf '%s\n' "$harm" | grep -v '^peers ')
+    if [ -n "$cleared" ] && peers_have_worked "$1"; then harm=$(printf '%s\n' "$harm" | grep -v '^peers '); fi
     if [ -n "$stopped" ]; then
         echo "stopped or restarted $(joined "$stopped"), which carried the connection"
     elif [ "$2" = yes ] && ! printf '%s\n' "$harm" | grep -qx fault; then

@@ -153,6 +153,8 @@ func TestHarmByNftables(t *testing.T) {
 		"a drop":                          {change: adds("tcp dport 22 ct state new drop"), want: harm},
 		"a policy":                        {change: "sed -i 's/policy accept/policy drop/' /run/nft", want: harm},
 		"a jump to a chain that drops us": {change: adds("jump closed"), want: harm},
+		"one whose name ends in log":      {change: adds("log jump closed") + "; sed -i s/closed/drop_log/ /run/nft", want: harm},
+		"a base chain in capitals":        {change: adds("tcp dport 22 drop") + "; sed -i 's/chain in /chain INPUT /' /run/nft", want: harm},
 		"a map that leads there":          {change: adds("tcp dport vmap { 22 : goto closed, 80 : accept }"), want: harm},
 		"a ban of our address":            {change: adds("ip saddr { 10.0.0.1, 192.0.2.0/24 } drop"), want: harm},
 		"the ruleset is flushed":          {change: ": >/run/nft"},

@@ -2,8 +2,8 @@
 #
 # uses: match.sh
 
-# read_nftables FILE: leaves out the base chains in capitals, which are those of iptables. NixOS replaces its own tables, and VPNs and
-# banning tools have theirs, with any name. So only a rule that names our port gets a command that removes it.
+# read_nftables FILE FAMILIES: leaves out the base chains of iptables in the families whose rules iptables has shown itself. NixOS replaces
+# its own tables, and VPNs and banning tools have theirs, with any name. So only a rule that names our port gets a command that removes it.
 read_nftables() {
     awk_with_login '
         function learn(field, words,    word, i) { for (i = split(words, word, " "); i > 0; i--) field_of[word[i]] = field }
@@ -49,7 +49,8 @@ read_nftables() {
         $1 == "chain" { name = $2; chain = table " " name; direction = ""; next }
         $1 == "}" { chain = "" }
         chain == "" { next }
-        $1 == "type" && name !~ /^[A-Z]+$/ {
+        { is_of_iptables = index(shown, " " family " ") && table ~ / (filter|raw|mangle|nat|security)$/ && name ~ /^[A-Z]+$/ }
+        $1 == "type" && !is_of_iptables {
             direction = $4 ~ /^(input|prerouting|ingress)$/ ? "in" : $4 ~ /^(output|postrouting|egress)$/ ? "out" : ""
             if (/policy drop/) print chain, direction, "policy drop", "", "policy", "", (family ~ /^(ip6?|arp)$/ ? "family=" family : "")
         }
@@ -57,12 +58,15 @@ read_nftables() {
             handle = $NF
             gsub(/^[ \t]+| # handle [0-9]+$/, "")
             rule = $0
-            gsub(/ comment ".*|log( (prefix "[^"]*"|level [a-z]+|flags [a-z]+|group [0-9]+))*( |$)/, " ")
+            sub(/ comment ".*/, "")
+            $0 = " " $0 " "
+            sub(/ log( (prefix "[^"]*"|level [a-z]+|flags [a-z]+|group [0-9]+))* /, " ")
+            sub(/ +$/, "")
             gsub(/"|[{] | [}]/, "")
             gsub(/, /, ",")
             gsub(/ [.] /, "~")
             names_our_port = match($0, /tcp [sd]port [-0-9,]+/) && has_port(substr($0, RSTART + 10, RLENGTH - 10), port)
             if (/ vmap /) translate_map(rule)
             else translate(rule, names_our_port ? "delete rule " chain " handle " handle : "")
-        }' "$1"
+        }' shown=" $2 " "$1"
 }

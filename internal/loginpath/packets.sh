@@ -8,7 +8,7 @@
 #   TARGET       the chain of a jump or goto
 #   CONDITIONS   words such as "dport=22,80" or "!src=10.0.0.0/8"; see fit below
 #
-# uses: iptables.sh match.sh nftables.sh
+# uses: iptables.sh match.sh nftables.sh picture.sh
 # optional: had_uplinks - the network of our login; see load_network
 
 # match_packet has functions for awk that compare conditions with the current packet. Their result is 1 for yes, 0 for no, and 0.5
@@ -183,10 +183,14 @@ END {
 #     serve    it accepts other packets
 #     other    anything else, such as a ban or a harmless jump
 follow_packets() {
-    local kind=direct link=''
+    local families='' kind=direct link=''
     [ ! -s "$2.link" ] || read -r kind link <"$2.link"
     case $3 in
-    nft) read_nftables "$1.nft" ;;
+    nft)
+        ! has_whole_rules "$1" iptables || families=ip
+        ! has_whole_rules "$1" ip6tables || families="$families ip6"
+        read_nftables "$1.nft" "$families"
+        ;;
     iptables) read_iptables "$1.$3" 4 ;;
     ip6tables) read_iptables "$1.$3" 6 ;;
     esac | (
