@@ -4,7 +4,7 @@
 #   awaited                each time that its deployer has asked for it over a new connection
 #   stopped                the host has stopped the command, so its status says nothing about the step
 #   exit STATUS            last
-# uses: remote/command/turn.sh
+# uses: util/standin/state.sh
 # input: line - what the host notes about the step; see notes.sh
 # global: acting
 

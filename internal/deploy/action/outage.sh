@@ -2,6 +2,7 @@
 # uses: acting.sh util/standin/timeout.sh
 # input: outage - for how many more seconds it runs after attended has given up on a silent connection
 # optional: patience - see remote/attended.sh
+# hook: read_hold - there if hold_id is set; see probe/holdfile.sh
 # optional: hold_id held_by held_until - set if the deploy has locked the host; see deploy/hold.sh
 
 # hold_output: opens the other end of our output as descriptor 6, so that the end of the session sends the command no SIGPIPE.

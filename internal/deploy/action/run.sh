@@ -8,7 +8,6 @@
 # input: needs - the store paths that the command names
 # input: copied - 1 if the store is known to vouch for the system
 # hook: attended - see remote/attended.sh
-# optional: patience - see remote/attended.sh
 # optional: attended - the process that attended has started
 
 # refuse_second_run: a session that was given up may still arrive, before or after the one that has replaced it.
