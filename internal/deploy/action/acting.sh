@@ -8,6 +8,7 @@
 # input: line - what the host notes about the step; see notes.sh
 # global: acting
 
+find_state
 acting=$runtime/deploy-ssh/acting
 
 # is_our_command: whether the record is about this step.
