@@ -81,7 +81,7 @@ $1
 			return err
 		}
 		whole := read(string(text))
-		if slices.Contains([]string{"bootentry.sh", "steady.sh", "exits.sh", "inputs.sh", "values.sh"}, filepath.Base(path)) {
+		if slices.Contains([]string{"bootentry.sh", "steady.sh", "exits.sh", "inputs.sh", "values.sh", "carriers.sh", "nftables.sh", "packets.sh"}, filepath.Base(path)) {
 			whole = shell.WithoutComments(whole) // their awk programs have comments, too
 		}
 		if read(shell.WithoutComments(string(text))) != whole {
