@@ -46,7 +46,10 @@ listen() {
         load_network
     fi
     carriers=$(running_carriers)
-    if [ -s "$newest.before.peers" ] && read -r _ link <"$newest.before.link"; then peers=$(list_peers "$link"); fi
+    if [ -s "$newest.before.peers" ] && command -v wg >/dev/null; then
+        read -r _ link <"$newest.before.link"
+        peers=$(list_peers "$link")
+    fi
     earlier_connection=$connection
     read_connection
     read_hold
