@@ -80,7 +80,7 @@ func TestModules(t *testing.T) {
 		want(t, "processes with the secret on "+where, seen(), "")
 	}
 	want(t, "the host has", w.sh(t, web1, `cat /run/deploy-ssh-secrets/db-password /var/lib/postgresql/17/shop; systemctl is-active postgresql`), "correct horseorders\nactive")
-	want(t, "initdb got", w.sh(t, web1, "cat /var/lib/postgresql/17/options"), "--encoding=UTF8 --lc-collate=en_US.UTF-8 --lc-ctype=en_US.UTF-8")
+	want(t, "initdb got", w.sh(t, web1, "cat /var/lib/postgresql/17/options"), "--encoding=UTF8 --lc-collate=en_US.UTF-8 --lc-ctype=en_US.UTF-8 --allow-group-access")
 	// With a digest, anybody could guess a weak password.
 	if facts := w.sh(t, r.Deployer, in+"deploy-ssh facts .#nodes file path=/run/deploy-ssh-secrets/db-password --json"); !strings.Contains(facts, "0400") || strings.Contains(facts, "sha256") {
 		t.Errorf("facts of a secret: %s", facts)

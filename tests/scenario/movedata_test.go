@@ -160,7 +160,7 @@ func TestAMoveCountsAsAnUpgrade(t *testing.T) {
 	t.Log("without a write, the host rolls back; the result and status name what the shop writes when it stops")
 	fails("")
 	const leftBehind = `are in\s+/srv/shop.deploy-ssh-rolled-back-`
-	w.deployer(verdict.ExitFailed, "deploy-ssh apply", "went-back", leftBehind)
+	w.deployer(verdict.ExitFailed, "deploy-ssh apply", "rolled back \\(after a failure", leftBehind)
 	w.deployer(0, "deploy-ssh status || :", leftBehind)
 	w.web(0, shopRuns+"rm -r /srv/shop.deploy-ssh-*")
 
@@ -205,7 +205,7 @@ func TestTheUndoOfAMoveFollowsLinks(t *testing.T) {
 
 	t.Log("the new system has put a link in the place of the old folder")
 	w.node(shopMoves + failsAfter("rm -r /var/lib/shop; ln -s /srv/shop /var/lib/shop"))
-	w.deployer(verdict.ExitFailed, "deploy-ssh apply", "went-back")
+	w.deployer(verdict.ExitFailed, "deploy-ssh apply", "rolled back \\(after a failure")
 	w.web(0, shopRuns+"grep cat /var/lib/shop/photos/cat")
 
 	t.Log("systemd has made the copy of a renamed DynamicUser private")
@@ -217,7 +217,7 @@ func TestTheUndoOfAMoveFollowsLinks(t *testing.T) {
 	w.deployer(0, "deploy-ssh apply")
 	w.web(0, "echo precious >/var/lib/notes/db")
 	w.node(dynamic("diary") + notesMove + failsAfter("true"))
-	w.deployer(verdict.ExitFailed, "deploy-ssh apply", "went-back")
+	w.deployer(verdict.ExitFailed, "deploy-ssh apply", "rolled back \\(after a failure")
 	w.node(dynamic("diary") + notesMove)
 	w.deployer(0, "deploy-ssh apply", "switched")
 	w.web(0, "grep precious /var/lib/diary/db")

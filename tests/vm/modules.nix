@@ -269,6 +269,7 @@ let
           (package (builtins.functionArgs package // {
             inherit lib;
             go = { inherit version; };
+            go_1_27.version = "1.27.0";
             buildGoModule = _: "default";
             buildGo127Module = if version == "1.29.1" then throw "removed from nixpkgs" else _: "1.27";
           })).deploy-ssh;
