@@ -36,7 +36,7 @@ func (f *applyFlags) add(flags *pflag.FlagSet) {
 	f.addReplace()
 	f.addSettings(forApply)
 	f.addSwitch()
-	f.addAsk()
+	f.asker.add(flags)
 	f.addLogin()
 	f.addNoSecrets("don't touch the secrets on the hosts, for example if you don't have the decryption key")
 	f.addBuild()

@@ -49,7 +49,7 @@ func TestASuccessRemovesOnlyItsOwnMarks(t *testing.T) {
 		t.Fatal(err)
 	}
 	var f applyFlags
-	f.ownMarks = map[string]time.Time{own: began, renewed: began}
+	f.attempt.marks = map[string]time.Time{own: began, renewed: began}
 	f.endAttempt(Process{}, nil)
 	for mark, stays := range map[string]bool{own: false, renewed: true} {
 		if _, err := os.Stat(mark); (err == nil) != stays {

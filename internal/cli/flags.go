@@ -19,7 +19,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
-	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
 // This file has the flags that several verbs share; a flag of one verb is in the verb's file.
@@ -116,15 +115,13 @@ type mapFlags struct {
 	// maxUnavailable is apart from pace, because plan has it too.
 	maxUnavailable rollout.Budget
 
-	// accept and asker are the verb's own part of the prompts; both may be nil.
-	accept func(nodemap.Map) error
-	asker  *asker
+	// accept is the verb's own check of the loaded map; it may be nil.
+	accept  func(nodemap.Map) error
+	asker   asker
+	attempt attempt
 	// planPrepares says that a plan writes to hosts or to a file, and describesUses that the verb's answer lists what the map can do here.
 	planPrepares, describesUses bool
 
-	// ownMarks, with the times that this run has given them, and results are those of a deploy, for [applyFlags.endAttempt].
-	ownMarks map[string]time.Time
-	results  []report.Result
 	// set has all flags of the verb.
 	set *pflag.FlagSet
 	// withoutVerb says that the command line has no verb, as in `deploy-ssh .#nodes`.
@@ -141,7 +138,7 @@ type mapFlags struct {
 	skipOffline, sudo           bool
 	nix                         nixFlags
 	passwords                   passwordFlags
-	noReport, retry, ask, yes   bool
+	noReport, retry             bool
 }
 
 // given reports whether the operator wrote a flag. Only then it wins over the map.

@@ -10,8 +10,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
-	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 func newGC(p Process) *cobra.Command {
@@ -41,7 +39,7 @@ space that Nix has reserved for that.`,
 	flags := cmd.Flags()
 	f.add(flags, "print what was freed on each host as a JSON line")
 	f.addLogin()
-	f.addAsk()
+	f.asker.add(flags)
 	traceVar(flags, traceMeaning)
 	f.addSettings(forGC)
 	flags.BoolVar(&o.Preview, "dry-run", false, "show what would be deleted, and delete nothing")
@@ -52,52 +50,20 @@ space that Nix has reserved for that.`,
 }
 
 func (f *mapFlags) gc(ctx context.Context, p Process, o deploy.GCOptions) error {
-	if o.Preview && f.ask {
+	if o.Preview && f.asker.ask {
 		return usageError{errors.New("--ask can't be used with --dry-run: there is nothing to confirm")}
 	}
-	f.yes = f.yes || o.Preview
-	ask, err := f.asking(p)
-	if err != nil {
+	f.asker.yes = f.asker.yes || o.Preview
+	if err := f.asker.decide(p, f.verb, f.job.Goal, false); err != nil {
 		return err
 	}
-	defer ask.close()
-	return f.run(ctx, p, func(run *pipeline.Pipeline, out *output) error {
-		if ask.tty != nil {
-			if o.Agreed, err = f.agreeToGC(ctx, p, ask, out, run.PreviewGC(ctx, o)); err != nil {
+	defer f.asker.close()
+	return f.run(ctx, p, func(run *pipeline.Pipeline, out *output) (err error) {
+		if f.asker.asks() {
+			if o.Agreed, err = f.planPrompt(p, out).agreeToGC(ctx, run.PreviewGC(ctx, o)); err != nil {
 				return err
 			}
 		}
 		return out.exit(summarize(ctx, out, run.GC(ctx, o)))
 	})
-}
-
-// agreeToGC shows the preview and asks. After a yes it returns the preview of each node; any other answer ends the run.
-func (f *mapFlags) agreeToGC(ctx context.Context, p Process, ask *asker, out *output, preview []report.Collected) (map[string]report.Collected, error) {
-	resume, began := p.display.pause(), time.Now()
-	summary := report.Summarize(preview, ctx.Err() != nil, time.Since(out.began))
-	onTerminal := p
-	onTerminal.Stdout, onTerminal.display = ask.tty, display{}
-	shown := newOutput(onTerminal, false, true, false)
-	agreed := map[string]report.Collected{}
-	var changing []string
-	for _, c := range preview {
-		shown.emit(report.Record{Collected: &c})
-		if f.json {
-			out.emit(report.Record{Collected: &c})
-		}
-		agreed[c.Node] = c
-		if c.Freed.Any() {
-			changing = append(changing, c.Node)
-		}
-	}
-	shown.emit(report.Record{Summary: summary})
-	if len(changing) > 0 && ctx.Err() == nil {
-		if askYes(ctx, ask.tty, question(pipeline.GC, changing)) {
-			out.began = out.began.Add(time.Since(began))
-			resume()
-			return agreed, nil
-		}
-		summary.ExitCode = verdict.ExitFailed
-	}
-	return nil, f.endAtQuestion(ctx, p, out, summary, len(changing) > 0)
 }

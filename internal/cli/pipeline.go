@@ -52,29 +52,31 @@ func (f *mapFlags) end(ctx context.Context, p Process, out *output, err error) e
 
 // deploy is [mapFlags.run] for the verbs that change hosts. The hosts don't wait for whoever reads the output.
 func (f *mapFlags) deploy(ctx context.Context, p Process) error {
-	ask, err := f.asking(p)
-	if err != nil {
+	if err := f.asker.decide(p, f.verb, f.job.Goal, f.source.Plan != nil); err != nil {
 		return err
 	}
-	defer ask.close()
+	defer f.asker.close()
 	p, paths := f.reserveStdout(p)
 	return f.run(ctx, p, func(run *pipeline.Pipeline, out *output) error {
 		out.lacksRun = run.Rollback.LacksRun
-		if ask.tty != nil {
-			if err := run.Preview(ctx, func(plan []report.Planned) error { return f.agree(ctx, p, ask.tty, out, plan, run) }); err != nil {
+		if f.asker.asks() {
+			prompt := f.planPrompt(p, out)
+			if err := run.Preview(ctx, func(plan []report.Planned) error { return prompt.agree(ctx, plan, run) }); err != nil {
 				return err
 			}
 		}
-		f.allowQuestions(p, out, run)
+		if !f.json && !f.asker.declinesQuestions(p) {
+			allowQuestions(p, out, run)
+		}
 		results, err := run.Deploy(ctx, out.backlog.start)
 		if err != nil {
 			return err
 		}
-		f.results = results
+		f.attempt.note(results)
 		if f.source.Plan != nil {
 			defer sayStale(p, results)
 		}
-		out.undo = f.offerUndo(out, results)
+		out.undo = offerUndo(out, f.verb, f.job.Goal, results)
 		code := summarize(ctx, out, results)
 		if node := run.Target.Node; node != "" && results[0].Verdict == verdict.WrongHost {
 			say(p.Stderr, "hint: if the host is the node %s all the same, %s", node, withEachNode(ctx, p, []string{node}))
@@ -88,6 +90,10 @@ func (f *mapFlags) deploy(ctx context.Context, p Process) error {
 		}
 		return cmp.Or(writeOutPaths(paths, results), out.exit(code))
 	})
+}
+
+func (f *mapFlags) planPrompt(p Process, out *output) planPrompt {
+	return planPrompt{process: p, tty: f.asker.tty, out: out, verb: f.verb, json: f.json, verbose: f.verbose}
 }
 
 // begin chooses the map, and starts the records of a run and, if it switches hosts, its report. The caller must close the output.
@@ -129,7 +135,7 @@ func (f *mapFlags) identifyMap(p Process, out *output) {
 		}
 	}
 	sum := f.mapSum(p)
-	f.markAttempt(p, out.began)
+	f.attempt.mark(f.attemptMarks(p), out.began)
 	out.history = pipeline.Recall(p.deployer(), f.reportDir, sum)
 	out.head.Map = sum
 	out.call = f.withoutMap(out.call)

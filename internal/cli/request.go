@@ -48,10 +48,8 @@ func (f *mapFlags) runRequest(ctx context.Context, p Process, out *output) (pipe
 	if f.accept == nil {
 		r.Ask.Accept = func(m nodemap.Map) error { return f.checkFolder(p, m) }
 	}
-	if ask := f.asker; ask != nil {
-		r.Ask.First = ask.ifMapAsks
-		r.Ask.ShowsPlan = func() bool { return ask.tty != nil }
-	}
+	r.Ask.First = f.asker.ifMapAsks
+	r.Ask.ShowsPlan = f.asker.asks
 	return r, err
 }
 
@@ -125,8 +123,9 @@ func (f *mapFlags) pacePart() pipeline.Pace {
 }
 
 func (f *mapFlags) prompts(p Process) pipeline.Prompts {
-	var ask pipeline.Prompts
-	ask.ConfirmMachine = func(ctx context.Context, node, doubt string) error { return f.confirmMachine(ctx, p, node, doubt) }
+	harmless := f.verb.Has(pipeline.OnlyReads) || (f.verb == pipeline.Apply && !f.job.Goal.ChangesHosts())
+	machine := machinePrompt{process: p, onlyNotes: harmless || f.asker.yes, hasYesFlag: f.asker.hasFlags(), deploys: f.verb == pipeline.Apply}
+	ask := pipeline.Prompts{ConfirmMachine: machine.confirm}
 	if p.interactive() {
 		ask.Password = askPassword
 	}

@@ -46,7 +46,7 @@ restores no data and doesn't change your flake, so revert the bad commit afterwa
 	}
 	f.add(cmd.Flags(), "print JSON lines instead of text")
 	f.addSwitch()
-	f.addAsk()
+	f.asker.add(cmd.Flags())
 	f.addLogin()
 	f.addReplace()
 	f.addNoSecrets("don't upload missing secrets, and roll back even if the target needs them")

@@ -26,10 +26,19 @@ func (f *mapFlags) checkLocal() error {
 	return nil
 }
 
-// confirmMachine decides about --local for a node that nothing ties to this machine. A run that can change the machine
+// machinePrompt decides about --local for a node that nothing ties to this machine. A run that can change the machine
 // needs a yes, because no rollback timer would undo the wrong system. Turning rollout.ask off is not such a yes.
-func (f *mapFlags) confirmMachine(ctx context.Context, p Process, node, doubt string) error {
-	if f.verb.Has(pipeline.OnlyReads) || f.yes || (f.verb == pipeline.Apply && !f.job.Goal.ChangesHosts()) {
+type machinePrompt struct {
+	process Process
+	// onlyNotes says that the run changes nothing, or that the user has passed --yes.
+	onlyNotes bool
+	// hasYesFlag says that the verb accepts --yes, and deploys that it is apply.
+	hasYesFlag, deploys bool
+}
+
+func (d machinePrompt) confirm(ctx context.Context, node, doubt string) error {
+	p := d.process
+	if d.onlyNotes {
 		say(p.Stderr, "note: %s", doubt)
 		return nil
 	}
@@ -39,14 +48,14 @@ func (f *mapFlags) confirmMachine(ctx context.Context, p Process, node, doubt st
 	}
 	if err != nil || !p.interactive() {
 		remedy := "add --yes"
-		if f.set.Lookup("yes") == nil {
+		if !d.hasYesFlag {
 			remedy = "run this in a terminal, or set the node's expect.machineId"
 		}
 		return fmt.Errorf("--local: %s\n  if this machine is %s, %s", doubt, node, remedy)
 	}
 	defer p.display.pause()()
 	say(tty, "%s", doubt)
-	if f.verb == pipeline.Apply {
+	if d.deploys {
 		say(tty, "a local deploy has no rollback timer")
 	}
 	if !askYes(ctx, tty, "Is this machine "+node+"?") {

@@ -13,7 +13,6 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 )
 
@@ -29,12 +28,11 @@ type timedPrompt struct {
 	unattended bool
 }
 
-// allowQuestions lets a run ask, if a person may be at the terminal and wants to be asked.
-func (f *mapFlags) allowQuestions(p Process, out *output, run *pipeline.Pipeline) {
+// allowQuestions lets a run ask, if a person may be at the terminal.
+func allowQuestions(p Process, out *output, run *pipeline.Pipeline) {
 	keyboard, _ := p.Stdin.(*os.File)
-	declines := f.yes || f.json || (!f.ask && (f.given("ask") || p.getenv(settings.KeyAsk) == "0"))
 	watches := p.interactive() && p.display.ci == nil && isTTY(p.direct().Stdout) && isTTY(p.direct().Stderr)
-	if declines || !watches {
+	if !watches {
 		return
 	}
 	prompt := &timedPrompt{process: p, out: out, keyboard: keyboard}

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/history"
@@ -114,15 +115,15 @@ func (o *output) exitCodeOf(summary *report.Summary) int {
 
 // offerUndo returns the command that undoes a failed deploy of several nodes; nil if there is nothing to undo.
 // After rollback --run, it offers the rest of a deploy that took several runs.
-func (f *mapFlags) offerUndo(out *output, results []report.Result) *report.UndoOffer {
-	if out.undoes != nil && f.job.Goal.ChangesHosts() && slices.ContainsFunc(results, func(r report.Result) bool { return r.Verdict != verdict.Refused }) {
+func offerUndo(out *output, verb pipeline.Verb, goal job.Goal, results []report.Result) *report.UndoOffer {
+	if out.undoes != nil && goal.ChangesHosts() && slices.ContainsFunc(results, func(r report.Result) bool { return r.Verdict != verdict.Refused }) {
 		name, nodes := out.history.ContinuedBy(*out.undoes)
 		rebooted := slices.ContainsFunc(results, func(r report.Result) bool { return r.Rebooted })
 		if line := out.call.UndoRun(name, rebooted); len(nodes) > 0 && line != "" {
 			return &report.UndoOffer{Nodes: nodes, Line: line, Earlier: true}
 		}
 	}
-	if f.verb != pipeline.Apply || !f.job.Goal.ChangesHosts() || len(results) < 2 {
+	if verb != pipeline.Apply || !goal.ChangesHosts() || len(results) < 2 {
 		return nil
 	}
 	var undo report.UndoOffer

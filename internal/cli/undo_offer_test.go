@@ -11,18 +11,15 @@ import (
 )
 
 func TestNoRollbackIsOfferedWithoutALogin(t *testing.T) {
-	var f mapFlags
-	f.verb = pipeline.Apply
-	f.job.Goal = job.GoalSwitch
 	out := &output{}
 	out.call.Reaches = true
 	lost := report.Result{Node: "lost", Verdict: verdict.NoLogin, HostChanged: verdict.Yes}
 	waiting := report.Result{Node: "db", Verdict: verdict.NotStarted, HostChanged: verdict.No}
-	if offer := f.offerUndo(out, []report.Result{lost, waiting}); offer != nil {
+	if offer := offerUndo(out, pipeline.Apply, job.GoalSwitch, []report.Result{lost, waiting}); offer != nil {
 		t.Errorf("it offers %+v", offer)
 	}
 	switched := report.Result{Node: "web", Verdict: verdict.Switched, HostChanged: verdict.Yes}
-	if offer := f.offerUndo(out, []report.Result{switched, lost}); offer == nil || !slices.Equal(offer.Nodes, []string{"web"}) {
+	if offer := offerUndo(out, pipeline.Apply, job.GoalSwitch, []report.Result{switched, lost}); offer == nil || !slices.Equal(offer.Nodes, []string{"web"}) {
 		t.Errorf("it offers %+v, want only web", offer)
 	}
 }
