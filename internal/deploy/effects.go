@@ -42,7 +42,7 @@ func (w *Worker) foreseeEffects(ctx context.Context) (found record.Effects) {
 		found.Accounts = effects.UnappliedChanges(was, is)
 		sameFiles := effects.SamePasswordFiles(was, is)
 		inQuestion := slices.Concat(found.Accounts, sameFiles)
-		onlySwitches := plan.Activates && plan.Reboot == ""
+		onlySwitches := plan.Activates && !plan.Reboot.IsDue()
 		changesModules := onlySwitches && len(effects.ChangedModules(before, after, nil, nil)) > 0
 		var shown *effects.Host
 		if changesModules || len(inQuestion) > 0 {

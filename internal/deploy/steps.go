@@ -47,7 +47,7 @@ func (s *stepper) take(ctx context.Context) {
 		}
 		// The next step may return the host to its pool. After the last one, the review asks the same.
 		stepsFollow := after && s.Record.Steps().Untaken() != ""
-		noEntryFollows := p.Reboot != "" || !p.Goal.Boots()
+		noEntryFollows := p.Reboot.IsDue() || !p.Goal.Boots()
 		changedUpToDateHost := e.Changed && p.Work == steps.Nothing
 		if !stepsFollow || !(noEntryFollows || changedUpToDateHost) {
 			return

@@ -109,7 +109,7 @@ func (r *Run) stopsNode(t *task, phase job.Phase) string {
 	if r.fleet.Rollout.MaxFailures.Given || t.job.Rollback != nil {
 		return ""
 	}
-	if lost := r.lost.Load(); lost != nil && t.Record.Plan().Reboot != "" && !job.Reboot.Precedes(phase) {
+	if lost := r.lost.Load(); lost != nil && t.Record.Plan().Reboot.IsDue() && !job.Reboot.Precedes(phase) {
 		return "reboots have stopped because " + *lost
 	}
 	if !job.Checks.Precedes(phase) || t.Record.Written() == job.System {

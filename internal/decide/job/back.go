@@ -30,7 +30,7 @@ func (p *Plan) rotates() bool {
 
 // RestoresSecrets reports whether a rollback brings back the secrets that the host has kept for the system that it goes to.
 func (p *Plan) RestoresSecrets() bool {
-	return p.Rollback != nil && p.Activates && p.Reboot == "" && p.Host.OldSecrets != "" && p.Host.OldSecrets == p.ToRun()
+	return p.Rollback != nil && p.Activates && !p.Reboot.IsDue() && p.Host.OldSecrets != "" && p.Host.OldSecrets == p.ToRun()
 }
 
 // keepsBadSecrets refuses a rollback that would change nothing: its target is the running generation, for the

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/boot"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/bootmenu"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -18,7 +19,7 @@ func numberedSystem(n int) string { return fmt.Sprintf("/nix/store/%032d-system"
 // smallBootPlan reboots a host with systemd-boot and the generations 1 and 2 into system 3, which sets the limit. Each initrd has
 // 10 MiB. The host's answer has further lines, in which #N is a system.
 func smallBootPlan(limit, freeMiB int, more ...string) *Plan {
-	p := &Plan{Reboot: "new initrd", Phases: []Phase{Finalize}}
+	p := &Plan{Reboot: boot.Reboot{Cause: boot.NewParts}, Phases: []Phase{Finalize}}
 	p.Node.Toplevel, p.RebootMode = storepath.MustParse(numberedSystem(3)), nodemap.RebootAlways
 	p.Settings.TrialBoot = new(nodemap.TrialRequired)
 	h, second := &p.Host, numberedSystem(2)

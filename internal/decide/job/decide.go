@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/boot"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
@@ -47,8 +48,8 @@ type Plan struct {
 	// Variant is what the host should run: that system, or a specialisation of it.
 	Variant     verdict.Variant
 	Differences []verdict.Difference
-	// Reboot says why the host reboots into the system; empty if it doesn't.
-	Reboot string
+	// Reboot says whether the host reboots into the system, and why.
+	Reboot boot.Reboot
 	Trial  Trial
 	// Activates says that the running host switches to the system.
 	Activates bool
@@ -146,7 +147,7 @@ func (p *Plan) asWanted() string {
 	switch {
 	case p.Goal == GoalSecrets:
 		return "keeps its system"
-	case p.Needs(verdict.ActCopy) || p.Needs(verdict.ActSteps) || verdict.UnderWay(p.Host) || p.Reboot != "":
+	case p.Needs(verdict.ActCopy) || p.Needs(verdict.ActSteps) || verdict.UnderWay(p.Host) || p.Reboot.IsDue():
 		return ""
 	case p.Goal == GoalSwitch && p.Node.NoSystem:
 		return "the profiles are up to date"
@@ -248,7 +249,7 @@ func (p *Plan) describeDifference() string {
 	switch {
 	case !p.SystemDue && len(p.Targets) > 0:
 		return p.describeProfiles()
-	case len(p.Differences) == 0 && p.Reboot != "":
+	case len(p.Differences) == 0 && p.Reboot.IsDue():
 		return "already runs this system, but waits for a reboot"
 	case len(p.Differences) == 0:
 		return "already runs and boots this system"

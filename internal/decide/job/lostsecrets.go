@@ -14,7 +14,7 @@ import (
 // This file has the rules for the secrets that a rollback's target needs and the host lacks.
 
 // RollsBackLive reports whether the plan is that of a rollback without a reboot. It replaces no secret with the map's, and removes none.
-func (p *Plan) RollsBackLive() bool { return p.rollsBackSystem() && p.Activates && p.Reboot == "" }
+func (p *Plan) RollsBackLive() bool { return p.rollsBackSystem() && p.Activates && !p.Reboot.IsDue() }
 
 // secretAt returns the name of the secret with this path.
 func (p *Plan) secretAt(file string) string {
@@ -69,7 +69,7 @@ func (p *Plan) lostSecretsNote() string {
 	}
 	for _, use := range p.Host.SecretFacts.Uses {
 		name := p.secretAt(use.File)
-		lostInReboot := p.Reboot != "" && len(p.Undeclared([]string{name})) > 0
+		lostInReboot := p.Reboot.IsDue() && len(p.Undeclared([]string{name})) > 0
 		staysMissing := (use.Missing && p.RollsBackLive()) || lostInReboot
 		if staysMissing && !slices.Contains(p.LostSecrets(), name) && !slices.Contains(names, name) {
 			names = append(names, name)
@@ -97,7 +97,7 @@ func (p *Plan) DescribeNeeds(secrets []string) string {
 // already down without it gets no worse, and one that the rollback doesn't start leaves time to bring the secret back.
 func (p *Plan) targetLacksSecrets() *verdict.Decision {
 	h := p.Host
-	reboots := p.Reboot != ""
+	reboots := p.Reboot.IsDue()
 	if h.BaseOf(h.Running) == p.ToBoot() && !reboots {
 		return nil
 	}

@@ -29,7 +29,7 @@ func (p *Plan) Moves() (all []Move) {
 	if h.Profile != "" && h.Profile != base && h.Profile != p.ToBoot() {
 		all = append(all, Move{From: h.Profile, To: p.ToBoot(), OnlyBoots: true})
 	}
-	if p.Reboot != "" && h.Booted != "" && !p.OnDeployer() {
+	if p.Reboot.IsDue() && h.Booted != "" && !p.OnDeployer() {
 		all = append(all, Move{From: h.Booted, To: p.ToBoot(), Erases: true})
 	}
 	return all

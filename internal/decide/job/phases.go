@@ -88,7 +88,7 @@ func (p *Plan) phases() []Phase {
 			}
 		}
 	}
-	changes, reboots := p.Work != steps.Nothing, p.Reboot != ""
+	changes, reboots := p.Work != steps.Nothing, p.Reboot.IsDue()
 	supplies := changes || p.Copies() && len(p.Before)+len(p.After) > 0
 	secrets := p.SecretsDue && (!reboots || p.Activates) // a reboot would empty their folder
 	// The steps are those of today's map, and an older system may never pass them. So neither they nor a unit that fails

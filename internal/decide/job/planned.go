@@ -36,8 +36,9 @@ func (p *Plan) Describe(out *report.Planned, goesOn bool) {
 
 // DescribeReboot adds why the host reboots, and the steps meanwhile.
 func (p *Plan) DescribeReboot(out *report.Planned) {
-	switch out.Reboot = p.Reboot; {
-	case p.Reboot != "":
+	out.Reboot = p.Reboot.Reason()
+	switch {
+	case p.Reboot.IsDue():
 		out.TrialBoot = p.describeTrial()
 		for _, step := range p.DuringReboot() {
 			out.DuringReboot = append(out.DuringReboot, steps.Planned{Name: step.Name, Part: steps.DuringReboot, State: steps.Runs, Why: step.Why, Command: steps.DescribeAction(step)})

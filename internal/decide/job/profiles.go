@@ -163,7 +163,7 @@ func (p *Plan) describeProfiles() string {
 // Each profile has a phase, whatever the probe said of it: what comes before it can change it.
 func (p *Plan) profilePhases(place Phase) []Phase {
 	later := LateProfiles
-	if p.HasSteps() && len(p.Node.After) > 0 && p.Reboot == "" && !p.rollsBackSystem() {
+	if p.HasSteps() && len(p.Node.After) > 0 && !p.Reboot.IsDue() && !p.rollsBackSystem() {
 		later = Profiles
 	}
 	var all []Phase

@@ -99,7 +99,7 @@ func (p *Plan) needsReboot() *verdict.Decision {
 	unswitchable := p.Activates && p.unswitchable() != ""
 	why := verdict.Refusal(compatibility(p.System), compatibility(p.toActivate()), p.NoCheck)
 	switch {
-	case why != "" && (p.Reboot != "" || unswitchable):
+	case why != "" && (p.Reboot.IsDue() || unswitchable):
 		return refuses(fmt.Sprintf("the specialisation %q can only be started from the boot menu: in a switch from its base system, %s", p.Variant.Name, why), 0)
 	case unswitchable:
 		return refuses(p.unswitchable(), cause.NeedsReboot)

@@ -121,7 +121,7 @@ func (p *Plan) lacksSecrets() *verdict.Decision {
 // hostLacksSecrets is the same rule for a run that has only the secrets that are already on the host.
 func (p *Plan) hostLacksSecrets(needed []string) *verdict.Decision {
 	present, problem := p.Host.SecretFacts.Present, "the host lacks"
-	if p.Reboot != "" && len(present) > 0 {
+	if p.Reboot.IsDue() && len(present) > 0 {
 		p.note("warning: the reboot clears these secrets, which only their node map can upload again: " + strings.Join(present, ", "))
 		present, problem = nil, "the host would lack after the reboot"
 	}

@@ -10,7 +10,7 @@ import (
 
 // RestartsStale reports whether the deploy restarts the services that it finds stale. A reboot makes that unnecessary.
 func (p *Plan) RestartsStale() bool {
-	return p.Settings.RestartsStale() && p.Goal.Activates() && p.Reboot == "" && !p.Node.NoSystem
+	return p.Settings.RestartsStale() && p.Goal.Activates() && !p.Reboot.IsDue() && !p.Node.NoSystem
 }
 
 // StaleToRestart are those of the stale services that the deploy restarts.

@@ -10,7 +10,7 @@ import (
 )
 
 func (p *Plan) work() steps.Work {
-	switch reboots := p.Reboot != ""; {
+	switch reboots := p.Reboot.IsDue(); {
 	case p.AsWanted != "":
 		return steps.Nothing
 	case (reboots || p.Activates && p.Host.Running != p.ToRun()) && !p.interrupted():

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/boot"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
@@ -88,30 +89,30 @@ func (p *Plan) startedByBoot() bool {
 // OnDeployer reports whether the host is the machine that we run on, with or without SSH. A run never reboots that one.
 func (p *Plan) OnDeployer() bool { return p.Here || p.Host.IsDeployer }
 
-func (p *Plan) rebootReason() string {
+func (p *Plan) rebootReason() boot.Reboot {
 	switch {
 	case p.RebootMode == nodemap.RebootNever:
 	case p.OnDeployer() && p.Deploy.Reboot == nil: // the map's wish would fail each deploy
 	case p.startedByBoot():
 		// The map alone must not turn a --force for secrets into a reboot.
 		if p.Force && p.Deploy.RebootWhen() == nodemap.RebootAlways {
-			return "--force was given"
+			return boot.Reboot{Cause: boot.Forced}
 		}
 	case p.unswitchable() != "":
-		return p.unswitchable()
+		return boot.Reboot{Cause: boot.CannotSwitch, Obstacle: p.unswitchable()}
 	case len(p.Unbooted()) > 0:
-		return "new " + strings.Join(p.Unbooted(), ", ")
+		return boot.Reboot{Cause: boot.NewParts, Parts: p.Unbooted()}
 	case p.RebootMode == nodemap.RebootAlways:
-		return "the host has not booted this system yet"
+		return boot.Reboot{Cause: boot.NotBootedYet}
 	}
-	return ""
+	return boot.Reboot{}
 }
 
 // activates also does so before a reboot that is merely needed, if it can: a host goes back by itself from an activation
 // that locks us out, but not from a boot.
 func (p *Plan) activates() bool {
 	switch {
-	case !p.Goal.Activates() || p.Reboot == "":
+	case !p.Goal.Activates() || !p.Reboot.IsDue():
 		return p.Goal.Activates()
 	case p.RebootMode == nodemap.RebootNeeded:
 		return p.unswitchable() == ""
@@ -121,7 +122,7 @@ func (p *Plan) activates() bool {
 
 // RebootAdvice names the parts of a host's running system that wait for a reboot; empty if none do, or if one follows.
 func (p *Plan) RebootAdvice(h host.Host) string {
-	if len(h.NeedsReboot) == 0 || p.Reboot != "" {
+	if len(h.NeedsReboot) == 0 || p.Reboot.IsDue() {
 		return ""
 	}
 	note := "reboot advised: the new " + strings.Join(h.NeedsReboot, ", ") + " will not run until then"

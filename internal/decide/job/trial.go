@@ -54,7 +54,7 @@ func (j *Job) MayTrial() bool {
 // bootsAnotherSystem reports whether the host reboots into a system that it has not booted this time.
 func (p *Plan) bootsAnotherSystem() bool {
 	booted := p.Host.Booted
-	return p.Reboot != "" && booted != p.ToBoot() && p.Host.BaseOf(booted) != p.ToBoot()
+	return p.Reboot.IsDue() && booted != p.ToBoot() && p.Host.BaseOf(booted) != p.ToBoot()
 }
 
 func (p *Plan) trial() Trial {

@@ -102,7 +102,7 @@ func (j *Job) CanBeWatched() bool {
 
 // WatchToRevive returns the earlier watch whose units the deploy starts again, because no activation or boot will; else nil.
 func (p *Plan) WatchToRevive() *host.WatchRecord {
-	if p.Node.NoSystem || p.Needs(verdict.ActActivate) || p.Reboot != "" {
+	if p.Node.NoSystem || p.Needs(verdict.ActActivate) || p.Reboot.IsDue() {
 		return nil
 	}
 	for _, part := range p.WatchedParts() {

@@ -61,7 +61,7 @@ func (e Finalized) assess(r *Record) finding {
 	judged := r.has(activated) || p.Trial.On
 	const made = "; the boot entry was made before that"
 	switch why := "failed after the activation: " + strings.Join(late, ", "); {
-	case p.FinishesSteps() && p.Reboot == "" && r.Steps().reviewDue(): // as next in a rollback; it counts these units
+	case p.FinishesSteps() && !p.Reboot.IsDue() && r.Steps().reviewDue(): // as next in a rollback; it counts these units
 	case judged && e.Host.UnitsUnread != "":
 		f.end, f.marks = &verdict.Decision{Verdict: verdict.Unknown, Reason: message.Of(message.Quoting("the units could not be listed", e.Host.UnitsUnread), made)}, f.marks|failedLate
 	case len(late) > 0 && judged && !p.AcceptDegraded:
@@ -75,7 +75,7 @@ func (e Finalized) assess(r *Record) finding {
 // lateUnits are those that the run of the boot entry has seen fail, if no reboot has followed. They may run again by now.
 func (r System) lateUnits() []string {
 	i := slices.IndexFunc(r.entries, is[Finalized])
-	if i < 0 || r.plan.Reboot != "" {
+	if i < 0 || r.plan.Reboot.IsDue() {
 		return nil
 	}
 	return r.failedBetween(r.until(i).Last(), *r.entries[i].seen)
@@ -221,7 +221,7 @@ func (r System) toRunNow() string {
 	if r.leftTrial() {
 		return r.plan.Trial.Reached(lastOrZero[Booted](r.Record).Host.Booted).System
 	}
-	if p := r.plan; p.Reboot != "" && !r.took(job.Specialise) && r.Last().BootID != p.Host.BootID {
+	if p := r.plan; p.Reboot.IsDue() && !r.took(job.Specialise) && r.Last().BootID != p.Host.BootID {
 		return p.ToBoot()
 	}
 	return r.plan.ToRun()

@@ -60,7 +60,7 @@ func (r *Record) refuseFor(dangers []danger.Danger) *verdict.Decision {
 		if !slices.Contains(lines.Whole(), d.Advice) {
 			lines = lines.Add(d.Advice)
 		}
-		if d.FailsDeploy(r.plan.Activates, r.plan.Reboot != "") {
+		if d.FailsDeploy(r.plan.Activates, r.plan.Reboot.IsDue()) {
 			fatal = append(fatal, d.Name)
 		}
 	}

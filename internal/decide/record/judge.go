@@ -276,10 +276,10 @@ func (r Outcome) accomplished() verdict.Decision {
 	activatedNothing := p.Work == steps.Nothing || (d.Verdict == verdict.Switched && !p.SystemDue && len(r.Profiles().Switched()) == 0)
 	refilledNothing := happened[Unread](r.Record) && !r.has(secretsWritten) && !p.Host.SecretFacts.UnfinishedRefill
 	switch {
-	case d.Verdict == verdict.Superseded && p.Reboot == "" && last.BootID != p.Host.BootID && last.Running == p.ToBoot():
+	case d.Verdict == verdict.Superseded && !p.Reboot.IsDue() && last.BootID != p.Host.BootID && last.Running == p.ToBoot():
 		d.Verdict = verdict.Rebooted // which has ended the specialisation
 	case !d.Verdict.Good():
-	case p.Reboot != "" && last.BootID == p.Host.BootID:
+	case p.Reboot.IsDue() && last.BootID == p.Host.BootID:
 		return verdict.NotRebooted.Because("no phase failed, but the host has not rebooted")
 	case activatedNothing && (r.Steps().acted() || (r.Secrets().proven() && !refilledNothing) || r.has(maintained)):
 		return verdict.Decision{Verdict: verdict.Updated}

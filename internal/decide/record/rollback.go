@@ -59,7 +59,7 @@ func (r Outcome) SettledLockOut() string {
 // inRollback judges a step that has failed after the activation of a rollback. The boot entry has been made by then.
 func (e Stepped) inRollback(r *Record) finding {
 	f := ends(verdict.AfterFailed, e.Why())
-	if r.plan.Reboot != "" && !r.plan.Trial.On {
+	if r.plan.Reboot.IsDue() && !r.plan.Trial.On {
 		f.end.Verdict = verdict.Degraded // as after any reboot
 	}
 	return f.because(cause.StepAfterRollback)

@@ -71,7 +71,7 @@ func (e Stepped) assess(r *Record) finding {
 		return e.inRollback(r)
 	case r.plan.Trial.On:
 		return ends(verdict.AfterFailed, e.Why())
-	case r.plan.Reboot != "":
+	case r.plan.Reboot.IsDue():
 		return ends(verdict.Degraded, e.Why(), "; the host had rebooted into the new system, which it boots by default").because(cause.StepFailed)
 	case e.asksForTheWayBack(r, false) && r.plan.OldSystem() == "" && !r.Last().HasOldSecrets() && len(r.Profiles().returnable()) == 0:
 		return ends(verdict.AfterFailed, e.Why(), "; not rolled back, because the host had this system before the deploy")

@@ -52,7 +52,7 @@ func (s *System) Reboot(ctx context.Context) {
 		s.Log.Line(report.Reboot, s.trialLine())
 		r.into = append(r.into, p.Trial.Systems()...)
 	}
-	s.Log.Line(report.Reboot, "rebooting: "+p.Reboot)
+	s.Log.Line(report.Reboot, "rebooting: "+p.Reboot.Reason())
 	r.request = activate.RebootRequest(activate.Run{Toplevel: p.ToBoot(), Old: p.ToRun(), Change: p.SystemChange(s.ID).JSON()}, activate.BootBaseline(baseline), p.Trial.On)
 	if failure := s.requestReboot(ctx, r.request); failure != nil {
 		s.Record.Add(record.NotRebooted{Refused: failure})
