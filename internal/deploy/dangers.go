@@ -75,7 +75,7 @@ func (w *Worker) findDangers(ctx context.Context, copied bool) (found record.Ins
 		return found, false
 	}
 	how := search{limit: dangerLimit, dataLimit: dangerLimit, copied: copied, lastGood: w.Record.Plan().BeforeFailure()}
-	if w.job.Rollback != nil {
+	if w.job.Policy.IsUrgent {
 		how.limit = rollbackDangerLimit
 		if !w.job.Settings.RefusesDangers() {
 			how.dataLimit = rollbackDangerLimit

@@ -51,7 +51,7 @@ func (w *Worker) findDowngrades(ctx context.Context) {
 	asksHost := v != verdict.Unknown && (!v.Good() || w.job.Goal == job.GoalTest)
 	found := w.downgradesOf(ctx, w.Record.Outcome().Returns(), asksHost)
 	plan := w.Record.Plan()
-	if v.Good() && plan.BringsMajorUpgrade() && plan.Rollback == nil && len(w.tools.Nodes) > 1 { // if another node fails, we offer to undo this deploy too
+	if v.Good() && plan.BringsMajorUpgrade() && plan.Policy.MayBeUndone && len(w.tools.Nodes) > 1 { // if another node fails, we offer to undo this deploy too
 		found.Losses = w.lossesOf(ctx, job.MovesTo(plan.Host.Running, w.Record.Last().Running), false)
 	}
 	w.Record.Add(record.Downgrades(found))

@@ -60,7 +60,7 @@ func (w *Worker) Inspect() (system host.System, err error) {
 	case w.entry.unbuilt || j.Goal == job.GoalVisit:
 	case w.secrets.unknown != nil:
 		err = w.secrets.unknown
-	case !j.BringsSystem() || j.BuildsOnHost || w.system == nil:
+	case !j.Policy.BringsSystem || j.BuildsOnHost || w.system == nil:
 	case w.supply.built != nil:
 		system = w.supply.built.System
 	default:

@@ -90,7 +90,7 @@ func (w Planner) Foresee(ctx context.Context, o PlanOptions) func(*verdict.Decis
 
 // revision names the commit that the node's system was made from; empty without one.
 func (w Planner) revision() string {
-	if w.job.Source == nil || w.job.Rollback != nil {
+	if w.job.Source == nil || !w.job.Policy.ProtectsOthersWork {
 		return ""
 	}
 	return (&host.Stamp{Revision: w.job.Source.Revisions[w.job.Node.Name]}).RevisionName()
@@ -128,7 +128,7 @@ func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 		w.survey(ctx, p)
 	case v == "" && plan.Host.Valid:
 		w.warnUncompared(ctx, p, w.compareOnHost(ctx, p))
-		p.Built = w.job.BringsSystem()
+		p.Built = w.job.Policy.BringsSystem
 	case v == "":
 		p.AwaitsBuild = w.hostBuilds()
 	}
@@ -160,14 +160,14 @@ func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 // hostBuilds reports whether an apply has the node's host build in its turn.
 func (w Planner) hostBuilds() bool {
 	fromPlanFile := w.job.Planned != nil
-	return w.job.BringsSystem() && !fromPlanFile && w.supply.built == nil && w.job.Node.BuildsOnHost(w.job.Deploy)
+	return w.job.Policy.BringsSystem && !fromPlanFile && w.supply.built == nil && w.job.Node.BuildsOnHost(w.job.Deploy)
 }
 
 // inspectLate reads a system that was not built for this run, if our store or the host's has it anyway. Without that, the plan
 // would lack the reboots and refusals that depend on the system.
 func (w Planner) inspectLate(ctx context.Context) {
 	plan := w.Record.Plan()
-	isUnread := w.system != nil && w.job.BringsSystem() && (w.entry.unbuilt || w.job.BuildsOnHost)
+	isUnread := w.system != nil && w.job.Policy.BringsSystem && (w.entry.unbuilt || w.job.BuildsOnHost)
 	if !isUnread || w.Record.End() != nil || !plan.SystemDue {
 		return
 	}

@@ -43,7 +43,7 @@ func (w Planner) compareOnHost(ctx context.Context, p *report.Planned) error {
 	}
 	p.Now.Label, p.WantedLabel = before.Label, after.Label
 	p.Packages = new(packages.Diff(before.Closure, after.Closure))
-	if plan.BringsSystem() {
+	if plan.Policy.BringsSystem {
 		p.Size = &report.SizeChange{Before: before.Sizes.Sum(before.Closure), After: after.Sizes.Sum(after.Closure)}
 	}
 	return w.compareSystems(ctx, p, before, after)

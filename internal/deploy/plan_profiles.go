@@ -47,7 +47,7 @@ func (w Planner) compareProfile(ctx context.Context, p *report.PlannedProfile, w
 		if err != nil || !differs {
 			return nil
 		}
-	case plan.Rollback == nil:
+	case plan.Policy.Supplies:
 		s, err := w.surveyOf(ctx, p.Wanted, cmp.Or(current, os.DevNull))
 		if err != nil {
 			return err

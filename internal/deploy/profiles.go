@@ -26,7 +26,7 @@ func (w *Worker) reading() remote.Script {
 		return e.script
 	case w.system == nil:
 		system = probe.WithoutSystem
-	case system == "" && w.job.Rollback != nil: // a rollback compares no values
+	case system == "" && !w.job.Policy.ReplacesSecrets: // a rollback compares no values
 		system = placement.AskMissing(w.job.Node) + w.system.Probe()
 	case system == "":
 		system = w.secrets.Ask() + w.system.Probe()

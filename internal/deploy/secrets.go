@@ -40,7 +40,7 @@ func newSecrets(w *profile.Work, t *Tools, guard *nixos.Guard) *secrets {
 	node := p.Node
 	switch {
 	case p.PlacesSecrets():
-	case p.Rollback != nil: // the host itself has those that come back
+	case p.Policy.RestoresSecrets: // the host itself has those that come back
 		node.Secrets = nil
 	default:
 		return s

@@ -18,7 +18,7 @@ import (
 // If it hasn't, the new one will do: the services that a switch leaves running are nearly the same in both.
 func (w *Worker) watchList(ctx context.Context, toplevel string, others ...string) host.WatchList {
 	how := reading{limit: dangerLimit, asksHost: true, copied: true}
-	if w.job.Rollback != nil {
+	if w.job.Policy.IsUrgent {
 		how.limit = rollbackWatchListLimit
 	}
 	err := w.within(ctx, time.Now(), how.limit, func(ctx context.Context) error {

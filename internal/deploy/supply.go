@@ -231,7 +231,7 @@ func (s *supply) newOrder(p *job.Plan, phase report.PhaseName) closure.Job {
 // target was synced to the disk when it was first activated.
 func (s *supply) verify(ctx context.Context, p *job.Plan, phase report.PhaseName) (notes []string, err error) {
 	bringsSystem := !p.Node.NoSystem && p.Goal != job.GoalSecrets && p.ToBoot() != p.Host.Running
-	if !bringsSystem || p.Rollback != nil || s.tools.Copy != nil {
+	if !bringsSystem || !p.Policy.Supplies || s.tools.Copy != nil {
 		return nil, nil
 	}
 	order := s.newOrder(p, phase)

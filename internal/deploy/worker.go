@@ -47,7 +47,7 @@ func New(j job.Job, s *session.Session, t *Tools, built *Elsewhere, send func(re
 	isUnread := func(source nodemap.Source) bool {
 		return t.Vault.Lacks([]nodemap.Source{source}) && t.AtHand.Lacks([]nodemap.Source{source})
 	}
-	if (j.NoSecrets || j.Rollback != nil) && slices.ContainsFunc(j.Node.HostSources(), isUnread) { // what we can't hide isn't quoted
+	if (j.NoSecrets || !j.Policy.ReplacesSecrets) && slices.ContainsFunc(j.Node.HostSources(), isUnread) { // what we can't hide isn't quoted
 		work.Log.Withholds, work.Redact = true, func(string) string { return message.Withheld }
 	} else if t.Redactor != nil {
 		work.Redact = t.Redactor.Text

@@ -242,7 +242,7 @@ func (t *task) askApart(ctx context.Context, ask func(*session.Session) *cause.F
 // happens to a node, it happens in its turn.
 func (r *Run) copiesAhead() bool {
 	f := r.fleet
-	return f.Rollback == nil && f.Goal != job.GoalPush && f.Goal != job.GoalSecrets && !r.lockstep()
+	return f.policy().Supplies && f.Goal != job.GoalPush && f.Goal != job.GoalSecrets && !r.lockstep()
 }
 
 // copyAhead copies closures to the next nodes, in their order, while earlier ones are deployed. A node that copies in its

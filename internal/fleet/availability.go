@@ -82,7 +82,7 @@ func (f *Fleet) newLedger(tasks []*task) *ledger {
 	if f.Replicas == nil {
 		return nil
 	}
-	l := &ledger{fleet: f, budget: f.Replicas.Budget, byName: map[string]*replica{}, mayCopy: len(tasks) > 0 && f.Rollback == nil, ended: make(chan struct{})}
+	l := &ledger{fleet: f, budget: f.Replicas.Budget, byName: map[string]*replica{}, mayCopy: len(tasks) > 0 && f.policy().Supplies, ended: make(chan struct{})}
 	for _, node := range f.Replicas.Nodes {
 		l.byName[node.Name] = &replica{node: node, inUse: make(chan struct{}, 1)}
 		l.replicas = append(l.replicas, l.byName[node.Name])
@@ -99,7 +99,7 @@ func (f *Fleet) newLedger(tasks []*task) *ledger {
 func (l *ledger) snapshot(from progress) []rollout.Replica {
 	return lists.Map(l.replicas, func(rep *replica) rollout.Replica {
 		described := rollout.Replica{Name: rep.node.Name, Tags: rep.node.Tags, Changing: rep.progress >= from, IsHarmed: rep.isHarmed}
-		if l.fleet.Rollback == nil { // no reading may keep a host on a bad system
+		if l.fleet.policy().ReadsReplicas { // no reading may keep a host on a bad system
 			described.Reading = rep.reading
 		}
 		return described
@@ -136,7 +136,7 @@ func (l *ledger) decide(ctx context.Context, nodes []string, from progress, want
 				}
 			}
 		}
-		if len(due) == 0 || l.fleet.Rollback != nil {
+		if len(due) == 0 || !l.fleet.policy().ReadsReplicas {
 			defer l.mu.Unlock()
 			decision(all)
 			return

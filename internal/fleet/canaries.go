@@ -122,7 +122,7 @@ func (r *Run) bypassCanary(t *task, v verdict.Verdict) []report.Command {
 
 // goOnWithout offers a deploy without the nodes that have stopped it, for one whose host is down.
 func (f *Fleet) goOnWithout(v verdict.Verdict, nodes []string) []report.Command {
-	if v != verdict.Unreachable || f.Rollback != nil {
+	if v != verdict.Unreachable || !f.policy().WaitsForOtherNodes {
 		return nil
 	}
 	return f.Call.GoOnWithout(nodes)

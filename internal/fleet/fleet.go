@@ -105,7 +105,7 @@ func (f *Fleet) job(node nodemap.Node, goal job.Goal) job.Job {
 	options.Goal = goal
 	j := job.New(options, node, id != nil && id.Here != nil)
 	j.Lockstep = f.Rollout.Chosen() == rollout.Lockstep
-	j.BuildsOnHost = f.BuildThere != nil && f.Rollback == nil && node.BuildsOnHost(f.Deploy)
+	j.BuildsOnHost = f.BuildThere != nil && j.Policy.Supplies && node.BuildsOnHost(f.Deploy)
 	if e := f.elsewhere[node.Name]; e != nil {
 		j.BuildHost, j.BuildsOnHost = e.On.Name, false
 	}
@@ -142,3 +142,6 @@ func (f *Fleet) emit(r report.Record) {
 	defer f.emitting.Unlock()
 	f.Emit(r)
 }
+
+// policy is that of the run's jobs.
+func (f *Fleet) policy() job.Policy { return job.PolicyOf(f.Options) }

@@ -73,7 +73,7 @@ func (r *Run) heldBack(ctx context.Context, t *task) string {
 		return ""
 	}
 	isExempt := t.isRepair && ctx.Err() == nil
-	if why := r.stopReason(ctx); (why != "" && !isExempt) || t.job.Rollback != nil {
+	if why := r.stopReason(ctx); (why != "" && !isExempt) || !t.job.Policy.WaitsForOtherNodes {
 		return why
 	}
 	for _, other := range t.awaits {
@@ -106,7 +106,7 @@ func (r *Run) noteLoss(t *task) {
 
 // stopsNode says why a node that is still to reboot, or to be drained, doesn't begin a phase; empty if it does.
 func (r *Run) stopsNode(t *task, phase job.Phase) string {
-	if r.fleet.Rollout.MaxFailures.Given || t.job.Rollback != nil {
+	if r.fleet.Rollout.MaxFailures.Given || !t.job.Policy.WaitsForOtherNodes {
 		return ""
 	}
 	if lost := r.lost.Load(); lost != nil && t.Record.Plan().Reboot.IsDue() && !job.Reboot.Precedes(phase) {
@@ -140,7 +140,7 @@ func (t *task) leftOut() bool {
 // Whoever writes "*" or a tag means those that are there.
 func (t *task) behindSkipped() *verdict.Decision {
 	for _, other := range t.awaits {
-		if t.job.Rollback == nil && other.leftOut() && (other.foregone.Verdict != verdict.Skipped || slices.Contains(t.job.Node.DependsOn, other.job.Node.Name)) {
+		if t.job.Policy.WaitsForOtherNodes && other.leftOut() && (other.foregone.Verdict != verdict.Skipped || slices.Contains(t.job.Node.DependsOn, other.job.Node.Name)) {
 			return record.New(t.job).Would(record.HeldBack(dependsOn(other, other.foregone.Verdict)))
 		}
 	}

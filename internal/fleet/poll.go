@@ -160,7 +160,7 @@ func (p *round) read(ctx context.Context, t *task) (record.Health, error) {
 func (r *Run) mustAnswer(ctx context.Context, t *task) bool {
 	policy := r.fleet.Rollout
 	reliedOn := t.isCanary || ((policy.MaxFailures.Given || t.isAwaited) && !t.job.Node.MaySkip)
-	return reliedOn && t.job.Rollback == nil && r.stopReason(ctx) == ""
+	return reliedOn && t.job.Policy.WaitsForOtherNodes && r.stopReason(ctx) == ""
 }
 
 // failLate counts a late failure as a failure of its node.

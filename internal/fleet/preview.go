@@ -21,7 +21,7 @@ func (f *Fleet) Preview(ctx context.Context, nodes []nodemap.Node, buildErrors m
 		return f.Preview(ctx, nodes, buildErrors)
 	}
 	held := f.foreseeHeldBack(ctx, tasks, all)
-	if f.Rollback == nil {
+	if f.policy().WaitsForOtherNodes {
 		f.foreseeStop(all)
 	}
 	f.Planned, f.foretold = make(map[string]report.Planned), make(map[string]*verdict.Decision)

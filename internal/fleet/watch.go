@@ -61,7 +61,7 @@ const freshFor = time.Second
 func (r *Run) watchDependencies(ctx context.Context, group []*task) {
 	var hosts []*task
 	for _, t := range group {
-		if t.foregone != nil || t.job.Rollback != nil || r.heldBack(ctx, t) != "" {
+		if t.foregone != nil || !t.job.Policy.WaitsForOtherNodes || r.heldBack(ctx, t) != "" {
 			continue
 		}
 		for _, other := range watched(t.awaits) {

@@ -18,10 +18,10 @@ const guestsInterval = 2 * time.Second
 // the result of the deploy is unknown, and a rollback gets a note.
 func (w *Work) JudgeGuests(ctx context.Context, after *host.Host, limits guests.Limits) {
 	err := w.AwaitGuests(ctx, &after.Guests, limits)
-	isRollback := w.Record.Plan().Rollback != nil || w.Record.End() != nil
+	onlyNotes := w.Record.Plan().Rollback != nil || w.Record.End() != nil
 	switch {
 	case !after.Guests.IsUnread:
-	case isRollback:
+	case onlyNotes:
 		w.Note("could not find out whether the containers and guests came back", err)
 	default:
 		after.UnitsUnread = cmp.Or(after.UnitsUnread, err.Error())
@@ -65,7 +65,7 @@ func (w *Work) AwaitGuestsAfterReboot(ctx context.Context, before *guests.Invent
 		return lost, nil
 	})
 	w.Note("could not list the containers and guests after the reboot", err)
-	if err != nil && p.Rollback != nil { // it must not fail for them
+	if err != nil && !p.Policy.AnswersForContainers { // it must not fail for them
 		return guests.Reboot{}
 	}
 	reboot.Now = now

@@ -15,8 +15,8 @@ type Blame struct {
 	LastGood string
 	// Ignore reports whether the node ignores a unit; nil ignores none.
 	Ignore func(unit string) bool
-	// IsRollback makes stopped containers and guests only a note.
-	IsRollback bool
+	// OnlyNotesGuests makes stopped containers and guests only a note.
+	OnlyNotesGuests bool
 	// LostGuests are those that an earlier deploy has lost. They are only a note unless AnswersForLostGuests is set.
 	LostGuests           []guests.Guest
 	AnswersForLostGuests bool

@@ -45,7 +45,7 @@ func guestNames(all []guests.Guest) []string { return nonEmpty(guests.List(all))
 // stoppedGuests describes the containers and guests that a restart of their engine has just stopped.
 func (b Blame) stoppedGuests(now host.Host) (reasons, notes []string) {
 	lost, spared := now.Guests.Stopped()
-	if b.IsRollback {
+	if b.OnlyNotesGuests {
 		lost, spared = nil, slices.Concat(lost, spared)
 	}
 	down, crashing := now.Guests.Now.SplitCrashing(lost)
@@ -59,7 +59,7 @@ func (b Blame) stoppedGuests(now host.Host) (reasons, notes []string) {
 // rebootedGuests describes those that ran before a reboot, and don't run now.
 func (b Blame) rebootedGuests(reboot guests.Reboot) (reasons, notes []string) {
 	lost, others := reboot.Stopped()
-	if b.IsRollback {
+	if b.OnlyNotesGuests {
 		lost, others = nil, slices.Concat(lost, others)
 	}
 	down, crashing := reboot.Now.SplitCrashing(lost)

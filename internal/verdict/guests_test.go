@@ -40,7 +40,7 @@ func TestStoppedGuests(t *testing.T) {
 	} {
 		after := host.Host{Guests: afterDockerRestarted(tt.lost, tt.removed)}
 		after.Running = "/new"
-		blame := Blame{IsRollback: tt.isRollback}
+		blame := Blame{OnlyNotesGuests: tt.isRollback}
 		for phase, d := range map[string]Decision{
 			"switch":  Activation(Activated{Wanted: "/new", After: after, Seen: true, Blame: blame, Switch: Switch{Ended: true, ExitCode: "exited", ExitStatus: "0"}}),
 			"restart": Renewal(Renewed{Wanted: "/new", After: after, Blame: blame}),

@@ -12,7 +12,7 @@ import (
 
 // GoesBack reports whether a failed activation or failed units send the host back. They don't in a rollback, which would
 // return to the system that the operator rejects.
-func (j *Job) GoesBack() bool { return j.Settings.GoesBack() && j.Rollback == nil }
+func (j *Job) GoesBack() bool { return j.Settings.GoesBack() && j.Policy.MayBeUndone }
 
 // HasStepThatGoesBack reports whether the node has a step with goBack that no guard is known to exclude.
 func (p *Plan) HasStepThatGoesBack() bool {
@@ -25,19 +25,19 @@ func (p *Plan) HasStepThatGoesBack() bool {
 // rotates reports whether the deploy replaces the text of a secret, or goes on with one that did.
 func (p *Plan) rotates() bool {
 	changed := func(s host.Secret) bool { return s.State == host.SecretChanged }
-	return p.SecretsDue && p.Rollback == nil && (p.Host.HasOldSecrets() || slices.ContainsFunc(p.Host.Secrets, changed))
+	return p.SecretsDue && p.Policy.ReplacesSecrets && (p.Host.HasOldSecrets() || slices.ContainsFunc(p.Host.Secrets, changed))
 }
 
 // RestoresSecrets reports whether a rollback brings back the secrets that the host has kept for the system that it goes to.
 func (p *Plan) RestoresSecrets() bool {
-	return p.Rollback != nil && p.Activates && !p.Reboot.IsDue() && p.Host.OldSecrets != "" && p.Host.OldSecrets == p.ToRun()
+	return p.Policy.RestoresSecrets && p.Activates && !p.Reboot.IsDue() && p.Host.OldSecrets != "" && p.Host.OldSecrets == p.ToRun()
 }
 
 // keepsBadSecrets refuses a rollback that would change nothing: its target is the running generation, for the
 // sake of its old secrets, which a boot entry doesn't bring back, and a reboot loses.
 func (p *Plan) keepsBadSecrets() *verdict.Decision {
 	h := p.Host
-	isPlainRollback := p.Rollback != nil && p.Generation() == 0
+	isPlainRollback := p.Policy.RestoresSecrets && p.Generation() == 0
 	onlySecretsChanged := h.HasOldSecrets() && h.BaseOf(h.Running) == p.ToBoot()
 	if !isPlainRollback || !onlySecretsChanged || !p.Goal.Boots() || p.RestoresSecrets() {
 		return nil

@@ -15,14 +15,14 @@ import (
 
 // HasBackups reports whether the job may take such a step.
 func (j *Job) HasBackups() bool {
-	return j.Goal.ChangesHosts() && j.HasSteps() && j.Rollback == nil && slices.ContainsFunc(j.Node.Before, nodemap.Step.IsBackup)
+	return j.Goal.ChangesHosts() && j.HasSteps() && j.Policy.TakesBackups && slices.ContainsFunc(j.Node.Before, nodemap.Step.IsBackup)
 }
 
 // backupIsDue reports whether a step with onUpgrade must run. It does if nobody can tell. isSettled is false until the systems
 // have been compared.
 func (p *Plan) backupIsDue(step nodemap.Step) (isDue, isSettled bool) {
 	switch {
-	case p.Rollback != nil || p.Work != steps.Change:
+	case !p.Policy.TakesBackups || p.Work != steps.Change:
 		return false, true
 	case p.Node.NoSystem: // profiles can't be compared
 		return true, true
@@ -88,7 +88,7 @@ func (p *Plan) BackupWarnings() (all []string) {
 		if len(unmatched) > 0 && p.HasBackups() && p.Comparison.Services != nil {
 			all = append(all, fmt.Sprintf("onUpgrade of the step %q matches no service: %s", step.Name, strings.Join(unmatched, ", ")))
 		}
-		if step.IsBackup() && p.Goal == GoalBoot && !p.MakesRun() && p.SystemDue && p.Rollback == nil {
+		if step.IsBackup() && p.Goal == GoalBoot && !p.MakesRun() && p.SystemDue && p.Policy.TakesBackups {
 			all = append(all, fmt.Sprintf("the step %q doesn't run for a boot entry alone; to make that backup, reboot with apply --reboot", step.Name))
 		}
 	}

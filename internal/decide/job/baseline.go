@@ -18,7 +18,7 @@ func (p *Plan) NotesOf(h host.Host) verdict.Notes {
 // OpenWatches returns the failed and unfinished watches of what the host runs, and of its last good system. A rollback has none,
 // because it must not be held up.
 func (p *Plan) OpenWatches() (open []host.WatchRecord) {
-	if !p.BringsSystem() || !p.MakesRun() {
+	if !p.Policy.BringsSystem || !p.MakesRun() {
 		return nil
 	}
 	h := p.Host

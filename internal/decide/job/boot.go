@@ -56,7 +56,7 @@ const mostUnusedKernels = 8
 // lacksBootRoom stops a deploy whose boot entry won't fit. A rollback still activates its target, because that ends the outage.
 func (p *Plan) lacksBootRoom() *verdict.Decision {
 	entry := p.BootEntry()
-	if !entry.LacksRoom() || p.NoCheck || p.Rollback != nil {
+	if !entry.LacksRoom() || p.NoCheck || !p.Policy.NeedsBootRoom {
 		return nil
 	}
 	why := cause.Cause{Kind: p.whyBootIsFull()}

@@ -19,7 +19,7 @@ func numberedSystem(n int) string { return fmt.Sprintf("/nix/store/%032d-system"
 // smallBootPlan reboots a host with systemd-boot and the generations 1 and 2 into system 3, which sets the limit. Each initrd has
 // 10 MiB. The host's answer has further lines, in which #N is a system.
 func smallBootPlan(limit, freeMiB int, more ...string) *Plan {
-	p := &Plan{Reboot: boot.Reboot{Cause: boot.NewParts}, Phases: []Phase{Finalize}}
+	p := &Plan{Job: Job{Policy: PolicyOf(Options{})}, Reboot: boot.Reboot{Cause: boot.NewParts}, Phases: []Phase{Finalize}}
 	p.Node.Toplevel, p.RebootMode = storepath.MustParse(numberedSystem(3)), nodemap.RebootAlways
 	p.Settings.TrialBoot = new(nodemap.TrialRequired)
 	h, second := &p.Host, numberedSystem(2)
@@ -102,7 +102,7 @@ func TestLacksBootRoom(t *testing.T) {
 		{"--no-check", func(p *Plan) { p.NoCheck = true }, false, true, false},
 		{"no boot entry", func(p *Plan) { p.Phases = nil }, false, false, false},
 		{"an unknown installer", func(p *Plan) { p.Host.BootLayout.Installers[p.ToBoot()] = bootmenu.Installer{} }, false, false, true},
-		{"a rollback ends the outage first", func(p *Plan) { p.Rollback = &Rollback{} }, false, true, false},
+		{"a rollback ends the outage first", func(p *Plan) { p.Rollback = &Rollback{}; p.Policy = PolicyOf(p.Options) }, false, true, false},
 		{"the entry follows a trial boot", func(p *Plan) { p.Phases = []Phase{LateFinalize} }, true, true, false},
 		{"a trial boot with room", func(p *Plan) { p.Host, p.Trial.On = smallBootPlan(2, 99).Host, true }, false, true, false},
 		{"an unreadable partition", func(p *Plan) { p.Host.BootLayout.Complete, p.Trial.On = false, true }, false, false, true},

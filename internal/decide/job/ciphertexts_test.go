@@ -23,7 +23,7 @@ var (
 // planWithCiphertexts deploys the secret "db" from the file with the digest "ours", on a branch. The host's secrets come from
 // an older commit of that branch.
 func planWithCiphertexts(state host.SecretState, known ...host.Ciphertext) *Plan {
-	p := &Plan{SecretsDue: true}
+	p := &Plan{Job: Job{Policy: PolicyOf(Options{})}, SecretsDue: true}
 	p.Goal = GoalSwitch
 	p.Node = nodemap.Node{Name: "web", Secrets: map[string]nodemap.Secret{"db": {Source: nodemap.Source{Age: "/db.age"}}}}
 	p.Ciphertexts = map[string]string{"/db.age": "ours"}

@@ -9,7 +9,7 @@ import (
 // SkipsDangers reports whether a rollback goes ahead without a search. Only the flag says so: a map that accepts an unchecked
 // system in deploys must not take that protection from every rollback.
 func (j *Job) SkipsDangers() bool {
-	return j.Rollback != nil && j.Deploy.Accepts(danger.Unchecked, j.Node.Name)
+	return !j.Policy.HeedsEveryDanger && j.Deploy.Accepts(danger.Unchecked, j.Node.Name)
 }
 
 // BeforeFailure returns the last good system if the deploy of the running one has failed; otherwise it is empty.

@@ -202,7 +202,7 @@ func (p *Plan) admit() *verdict.Decision {
 		p.note(what + strings.Join(h.FailedUnits, ", "))
 	}
 	if p.Detail = p.AsWanted; p.Detail == "" {
-		if h.Wrapped && p.SystemDue && p.Goal.Boots() && p.Rollback == nil {
+		if h.Wrapped && p.SystemDue && p.Goal.Boots() && p.Policy.BringsSystem {
 			p.note("deploy-rs can't roll back to a system that deploy-ssh has deployed; if you return to deploy-rs, first deploy the same system with it")
 		}
 		p.Detail = p.describeDifference()

@@ -15,9 +15,8 @@ import (
 // ObeysFreeze reports whether a freeze would keep this job from changing its host. Rollbacks and secrets are meant for an incident.
 // A deploy that has begun to change the host finishes, and so does one that a step of it has started.
 func (p *Plan) ObeysFreeze() bool {
-	isDeploy := p.BringsSystem() && p.Goal != GoalVisit && p.Goal.ChangesHosts()
 	hasBegun := p.Holds || p.PassedFreeze || p.Nested
-	return isDeploy && !hasBegun
+	return p.Policy.ObeysFreeze && !hasBegun
 }
 
 // IsFrozen reports whether the host has a freeze that this job must obey.

@@ -42,7 +42,7 @@ func TestCollection(t *testing.T) {
 		{"an old one runs", []func(*Plan){keep(3), func(p *Plan) { p.Host.Running = system(1) }}, "delete [2 3] spare [] also keeps generation 1 (running)"},
 		{"only profiles", []func(*Plan){keep(1), func(p *Plan) { p.Node.NoSystem = true }}, "delete [] spare []"},
 	} {
-		p := &Plan{}
+		p := &Plan{Job: Job{Policy: PolicyOf(Options{})}}
 		p.At, p.Host.Generation = now, 6
 		p.Host.Running, p.Host.Profile, p.Host.Booted, p.Host.BootEntry = system(6), system(6), system(6), system(6)
 		for number := 1; number <= 6; number++ {

@@ -19,7 +19,7 @@ func TestWhichGuardsADeployClears(t *testing.T) {
 	}
 	locked := func(p *Plan) { p.Host.Hold = &host.Hold{Run: "b"} }
 	refused := func(p *Plan) { p.End = ends(verdict.Refused, "") }
-	forces := func(p *Plan) { p.Rollback = &Rollback{TakeOver: true} }
+	forces := func(p *Plan) { p.Rollback = &Rollback{TakeOver: true}; p.Policy = PolicyOf(p.Options) }
 	type changes = []func(*Plan)
 	for name, c := range map[string]struct {
 		guard   host.Guard
@@ -45,7 +45,7 @@ func TestWhichGuardsADeployClears(t *testing.T) {
 		"and stops a switch in its own way":     {acting, changes{forces}, false},
 		"not without root":                      {ofSteps, changes{func(p *Plan) { p.Node.NoSystem = true }}, false},
 	} {
-		p := &Plan{}
+		p := &Plan{Job: Job{Policy: PolicyOf(Options{})}}
 		p.Host.Guards = []host.Guard{c.guard}
 		for _, change := range c.changes {
 			change(p)

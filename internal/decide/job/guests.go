@@ -15,7 +15,7 @@ func (p *Plan) GuestLimits() guests.Limits {
 	switch {
 	case settle == 0:
 		return guests.Limits{Patience: 10 * time.Second}
-	case p.Rollback != nil:
+	case p.Policy.IsUrgent:
 		return guests.Limits{Patience: 10 * time.Second, Settle: settle, AfterCrash: settle}
 	}
 	return guests.Limits{Patience: 30 * time.Second, Settle: settle, AfterCrash: max(settle, afterCrash)}
@@ -31,5 +31,5 @@ func (p *Plan) GuardedGuestLimits() guests.Limits {
 func (p *Plan) AnswersForLostGuests() bool {
 	isRetry := p.MakesRun() || (p.Goal == GoalSecrets && p.Host.SecretsOpen)
 	hasSameSystem := slices.ContainsFunc(p.Assessment.GuestRecords, func(r guests.Record) bool { return r.System == p.ToBoot() })
-	return hasSameSystem && p.Rollback == nil && isRetry
+	return hasSameSystem && p.Policy.AnswersForContainers && isRetry
 }

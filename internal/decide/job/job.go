@@ -130,7 +130,8 @@ type Source struct {
 // Job is what a run wants of one node, resolved once from the flags and the map.
 type Job struct {
 	Options
-	Node nodemap.Node
+	Policy Policy
+	Node   nodemap.Node
 	// Settings are the node's, under the flags.
 	Settings   nodemap.Deploy
 	RebootMode nodemap.Reboot
@@ -159,6 +160,7 @@ func New(o Options, node nodemap.Node, here bool) Job {
 	if j.RebootMode = RebootMode(o.Goal, o.Deploy, node); node.NoSystem {
 		j.withoutSystem()
 	}
+	j.Policy = PolicyOf(j.Options)
 	return j
 }
 
@@ -174,9 +176,6 @@ func RebootMode(goal Goal, flags nodemap.Deploy, node nodemap.Node) nodemap.Rebo
 	}
 	return nodemap.RebootNever
 }
-
-// BringsSystem reports whether the job takes the node's system from the map.
-func (j *Job) BringsSystem() bool { return j.Rollback == nil && j.Goal != GoalSecrets }
 
 // Generation is the one that a rollback goes to; 0 lets the host's history decide.
 func (j *Job) Generation() int { return cmp.Or(j.Rollback.To, j.Rollback.Retried[j.Node.Name]) }
@@ -228,5 +227,5 @@ func (j *Job) Step(name string) (nodemap.Step, bool) {
 // only makes a boot entry only if that boot can use one.
 func (j *Job) PlacesSecrets() bool {
 	own := j.Goal.Activates() || j.Goal == GoalSecrets || j.Goal == GoalBoot && j.Node.HasLastingSecrets()
-	return !j.LeavesSecrets() && (j.Rollback == nil && own || j.RebootMode != nodemap.RebootNever)
+	return !j.LeavesSecrets() && (j.Policy.ReplacesSecrets && own || j.RebootMode != nodemap.RebootNever)
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func TestWhatAJobBrings(t *testing.T) {
-	bringsSystem := question("brings the map's system", (*job.Plan).BringsSystem)
+	bringsSystem := question("brings the map's system", func(p *job.Plan) bool { return p.Policy.BringsSystem })
 	placesSecrets := question("places secrets", (*job.Plan).PlacesSecrets)
 	copies := question("copies", (*job.Plan).Copies)
 	probeAge := question("oldest usable probe", func(p *job.Plan) time.Duration { return p.Limits.ProbeAge })

@@ -33,7 +33,7 @@ func (p *Plan) ComparedRecords() []host.Origin {
 // keptRecords are those of our own system, if the host has it already. After a rollback to it they also outlast a reboot or a new
 // boot entry, or else any old commit could clear the rollback's record.
 func (p *Plan) keptRecords() []host.Origin {
-	if p.Source == nil || !p.BringsSystem() || p.Node.NoSystem || !p.Goal.ChangesHosts() {
+	if p.Source == nil || !p.Policy.BringsSystem || p.Node.NoSystem || !p.Goal.ChangesHosts() {
 		return nil
 	}
 	h := p.Host

@@ -18,7 +18,7 @@ func TestOnlyOurRebootErases(t *testing.T) {
 		"no reboot":                        {boot.NoReboot, false, false},
 		"the deployer never reboots":       {boot.NewParts, true, false},
 	} {
-		p := &Plan{SystemDue: true, Reboot: boot.Reboot{Cause: tt.reboot}}
+		p := &Plan{Job: Job{Policy: PolicyOf(Options{})}, SystemDue: true, Reboot: boot.Reboot{Cause: tt.reboot}}
 		p.Goal, p.Here, p.Node.Toplevel, p.Variant.System = GoalSwitch, tt.here, storepath.MustParse(next), next
 		p.Host.Running, p.Host.Profile, p.Host.Booted = next, next, "/booted"
 		if got := p.Moves(); slices.Contains(got, Move{From: "/booted", To: next, Erases: true}) != tt.erases {

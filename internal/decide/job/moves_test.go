@@ -26,7 +26,7 @@ func TestMoves(t *testing.T) {
 		{"no default", "/old", "", GoalSwitch, []Move{{From: "/old", To: next}}},
 		{"the new system is the default", "/old", next, GoalSwitch, []Move{{From: "/old", To: next}}},
 	} {
-		p := &Plan{SystemDue: true}
+		p := &Plan{Job: Job{Policy: PolicyOf(Options{})}, SystemDue: true}
 		p.Goal, p.RebootMode, p.Node.Toplevel, p.Variant.System = tt.goal, nodemap.RebootNever, storepath.MustParse(next), next
 		p.Host.Running, p.Host.Profile = tt.runs, tt.profile
 		if diff := cmp.Diff(tt.want, p.Moves()); diff != "" {

@@ -73,7 +73,7 @@ func (p *Plan) Stamp(now time.Time) string {
 
 // Replaces are the host's systems that may be somebody else's work. A rollback is meant to undo that, and is often urgent.
 func (p *Plan) Replaces() []host.Origin {
-	if p.Source == nil || p.Rollback != nil || !p.Activates && !p.Goal.Boots() || !p.SystemDue {
+	if p.Source == nil || !p.Policy.ProtectsOthersWork || !p.Activates && !p.Goal.Boots() || !p.SystemDue {
 		return nil
 	}
 	h := p.Host
@@ -122,7 +122,7 @@ func (p *Plan) noteReplaced(text string) {
 
 // profileRecords are those of the profiles that this deploy keeps, or of those that it replaces.
 func (p *Plan) profileRecords(kept bool) (all []host.Origin) {
-	if p.Source == nil || p.Rollback != nil || !p.ActivatesProfiles() || p.Source.Revisions[p.Node.Name] == nil {
+	if p.Source == nil || !p.Policy.ProtectsOthersWork || !p.ActivatesProfiles() || p.Source.Revisions[p.Node.Name] == nil {
 		return nil
 	}
 	for _, t := range p.Targets {

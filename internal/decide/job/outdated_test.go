@@ -61,7 +61,7 @@ func TestMayBeOutdated(t *testing.T) {
 		"a saved plan has not looked":   {[]edit{planned(report.Planned{})}, true},
 		"a saved plan has shown it":     {[]edit{planned(report.Planned{Built: true, Dangers: []danger.Danger{{Name: danger.OlderNixpkgs}}})}, true},
 	} {
-		p := &Plan{}
+		p := &Plan{Job: Job{Policy: PolicyOf(Options{})}}
 		p.Node.Name, p.Host.Generation = "web", 7
 		p.Source = &Source{Revisions: map[string]*host.Revision{"web": {Commit: "ours", Committed: then.Add(-time.Hour)}}}
 		p.Host.Origins = []host.Origin{{System: "/old", Deployed: &host.Stamp{Time: then, Revision: &host.Revision{Commit: "theirs", Committed: then}}}}

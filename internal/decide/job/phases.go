@@ -91,9 +91,7 @@ func (p *Plan) phases() []Phase {
 	changes, reboots := p.Work != steps.Nothing, p.Reboot.IsDue()
 	supplies := changes || p.Copies() && len(p.Before)+len(p.After) > 0
 	secrets := p.SecretsDue && (!reboots || p.Activates) // a reboot would empty their folder
-	// The steps are those of today's map, and an older system may never pass them. So neither they nor a unit that fails
-	// meanwhile may leave the system that a rollback rejects as the one that boots.
-	rollsBack := p.Rollback != nil
+	stepsComeLast := p.Policy.StepsFollowBootEntry
 	reviewsLate := reboots || p.Node.NoSystem
 
 	add(Checks, p.HasSteps())
@@ -107,17 +105,17 @@ func (p *Plan) phases() []Phase {
 	add(Switch, p.SystemDue && p.Activates)
 	add(Restart, secrets || p.StaleDue() || p.RestartsStale() && p.SystemDue && p.Activates)
 	all = append(all, p.profilePhases(Profiles)...)
-	add(After, !reboots && !rollsBack)
-	add(Review, p.FinishesSteps() && !reviewsLate && !rollsBack)
+	add(After, !reboots && !stepsComeLast)
+	add(Review, p.FinishesSteps() && !reviewsLate && !stepsComeLast)
 	add(Finalize, p.Goal.Boots() && !p.Trial.On && (p.SystemDue || p.InstallBootloader))
 	add(Reboot, reboots)
 	add(Specialise, reboots && p.Variant.Name != "")
 	all = append(all, p.profilePhases(LateProfiles)...)
-	add(AfterReboot, reboots && !rollsBack)
-	add(LateReview, p.FinishesSteps() && reviewsLate && !rollsBack)
+	add(AfterReboot, reboots && !stepsComeLast)
+	add(LateReview, p.FinishesSteps() && reviewsLate && !stepsComeLast)
 	add(LateFinalize, p.Trial.On)
-	add(AfterRollback, rollsBack)
-	add(RollbackReview, p.FinishesSteps() && rollsBack)
+	add(AfterRollback, stepsComeLast)
+	add(RollbackReview, p.FinishesSteps() && stepsComeLast)
 	add(Tidy, p.tidies())
 	return all
 }
@@ -135,8 +133,8 @@ func (p *Plan) Actions() []verdict.Action {
 			all = append(all, action)
 		}
 	}
-	add(verdict.ActCopy, p.Takes(Copy) && (p.Needs(verdict.ActCopy) || p.Rollback == nil && len(p.DueProfiles()) > 0))
-	add(verdict.ActSecrets, p.SecretsDue && (p.Needs(verdict.ActSecrets) || p.AsWanted != "" || p.Rollback != nil))
+	add(verdict.ActCopy, p.Takes(Copy) && (p.Needs(verdict.ActCopy) || p.Policy.Supplies && len(p.DueProfiles()) > 0))
+	add(verdict.ActSecrets, p.SecretsDue && (p.Needs(verdict.ActSecrets) || p.AsWanted != "" || p.Policy.RestoresSecrets))
 	add(verdict.ActActivate, p.Takes(Switch) && p.Needs(verdict.ActActivate))
 	add(verdict.ActProfiles, p.ActivatesProfiles() && len(p.DueProfiles()) > 0)
 	add(verdict.ActSteps, (p.Takes(After) || p.Takes(AfterRollback)) && p.Needs(verdict.ActSteps))

@@ -80,7 +80,7 @@ func (p *Plan) targets() []Target {
 }
 
 // forcesActivation reports whether the deploy activates even what is up to date.
-func (j *Job) forcesActivation() bool { return j.Force && j.Goal.Activates() && j.BringsSystem() }
+func (j *Job) forcesActivation() bool { return j.Force && j.Goal.Activates() && j.Policy.BringsSystem }
 
 // Target returns the one of that name.
 func (p *Plan) Target(name string) Target {

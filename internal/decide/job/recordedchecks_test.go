@@ -12,7 +12,7 @@ import (
 func TestARecordNamesItsChecks(t *testing.T) {
 	old, added := nodemap.Step{Name: "old", Check: &nodemap.Check{Port: 1}}, nodemap.Step{Name: "new", Check: &nodemap.Check{Port: 2}}
 	planWith := func(steps ...nodemap.Step) *Plan {
-		p := &Plan{}
+		p := &Plan{Job: Job{Policy: PolicyOf(Options{})}}
 		p.Source, p.Node.After = &Source{}, steps
 		return p
 	}

@@ -122,12 +122,12 @@ type Preamble struct {
 
 // Foregone is how a node ends without being contacted; nil if it has to be.
 func (j *Job) Foregone(p Preamble) *verdict.Decision {
-	switch refusal := j.Node.Refusal(j.BringsSystem()); {
+	switch refusal := j.Node.Refusal(j.Policy.BringsSystem); {
 	case j.Node.EvalError != "":
 		return ends(verdict.EvalFailed, j.Node.EvalError)
 	case refusal != "" && (j.Goal != GoalBuild || len(j.Node.Payload()) == 0):
 		return refuses(refusal, cause.Unhonoured)
-	case j.BringsSystem() && j.Goal.ChangesHosts() && !j.NoSteps && j.Node.PutAmongSecrets() != "":
+	case j.Policy.BringsSystem && j.Goal.ChangesHosts() && !j.NoSteps && j.Node.PutAmongSecrets() != "":
 		return refuses(j.Node.PutAmongSecrets(), cause.Unhonoured)
 	case p.Unbuilt != nil && !p.Elsewhere:
 		return ends(verdict.BuildFailed, p.Unbuilt)

@@ -21,7 +21,7 @@ const SecretsLineage = "secrets"
 // secretsIn names the secrets in these states, if the deploy deals with any.
 func (p *Plan) secretsIn(states ...host.SecretState) (names []string) {
 	for _, s := range p.Host.Secrets {
-		if p.SecretsDue && p.Rollback == nil && slices.Contains(states, s.State) {
+		if p.SecretsDue && p.Policy.ReplacesSecrets && slices.Contains(states, s.State) {
 			names = append(names, s.Name)
 		}
 	}
@@ -43,7 +43,7 @@ func (p *Plan) versionedSecrets() []string {
 // secretsOrigin has the deploy whose secrets this one may undo, if there is one. Earlier releases recorded only that of the system.
 func (p *Plan) secretsOrigin() host.Origin {
 	theirs := host.Origin{System: SecretsLineage}
-	if p.Source == nil || p.Rollback != nil || !p.PlacesSecrets() {
+	if p.Source == nil || !p.Policy.ProtectsOthersWork || !p.PlacesSecrets() {
 		return theirs
 	}
 	theirs.Deployed = p.Host.SecretFacts.Origin
@@ -107,7 +107,7 @@ func (p *Plan) overwritesSecrets() *verdict.Decision {
 
 // SecretsStamp is what the host remembers about who has changed its secrets. It is empty for a repair or a renewal.
 func (p *Plan) SecretsStamp(now time.Time) string {
-	if p.Source == nil || p.Rollback != nil || (p.behindOnSecrets() && !p.mayOverwrite()) {
+	if p.Source == nil || !p.Policy.ProtectsOthersWork || (p.behindOnSecrets() && !p.mayOverwrite()) {
 		return ""
 	}
 	declared := slices.Sorted(maps.Keys(p.Node.Secrets))

@@ -90,7 +90,7 @@ func (o *Options) LeavesSecrets() bool { return o.NoSecrets || o.SecretsUnknown 
 // AnswersForOldSecrets reports whether the activation counts the units that have failed with an earlier deploy's secrets. That
 // is so with --no-secrets. Other deploys restart and judge them later, and a rollback must not be held up.
 func (j *Job) AnswersForOldSecrets() bool {
-	return j.LeavesSecrets() && j.Rollback == nil && !j.AcceptDegraded
+	return j.LeavesSecrets() && j.Policy.ReplacesSecrets && !j.AcceptDegraded
 }
 
 // lacksSecrets refuses a deploy that would take a service's secret away, or bring a system without its secrets. A system
@@ -106,7 +106,7 @@ func (p *Plan) lacksSecrets() *verdict.Decision {
 		})
 	case !p.startsSystem() && !p.Goal.Boots():
 		return nil
-	case p.Rollback != nil:
+	case p.Policy.RestoresSecrets:
 		return p.targetLacksSecrets()
 	}
 	if p.SecretsUnknown {

@@ -35,7 +35,7 @@ func (p *Plan) Spare(stale host.Stale) host.Stale {
 // have no timer. A rollback keeps none of the values that it replaces.
 func (p *Plan) RestartRefuge() string {
 	switch {
-	case !p.CanHaveGuard() || p.Rollback != nil || p.Node.NoSystem:
+	case !p.CanHaveGuard() || !p.Policy.KeepsOldSecrets || p.Node.NoSystem:
 		return ""
 	case p.BringsMajorUpgrade() && !p.SecretsDue: // a killed run must not undo it for restarts that can spare our connection
 		return ""

@@ -161,13 +161,13 @@ func (p *Plan) OldSystem() string {
 
 // tidies reports whether a good deploy ends by removing old generations.
 func (j *Job) tidies() bool {
-	return j.Settings.KeptNewest() > 0 && j.Rollback == nil && j.Goal.Boots()
+	return j.Settings.KeptNewest() > 0 && j.Policy.DeletesGenerations && j.Goal.Boots()
 }
 
 // keepDaysNote says that a deploy doesn't act on keepDays alone.
 func (p *Plan) keepDaysNote() string {
 	daysAlone := p.Settings.KeptDays() > 0 && p.Settings.Keep == nil
-	if !daysAlone || !p.SystemDue || !p.Goal.Boots() || p.Rollback != nil {
+	if !daysAlone || !p.SystemDue || !p.Goal.Boots() || !p.Policy.DeletesGenerations {
 		return ""
 	}
 	return "keepDays alone deletes no generations in a deploy; set keepGenerations too, or run deploy-ssh gc"

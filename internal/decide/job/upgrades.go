@@ -24,7 +24,7 @@ func (p *Plan) UpgradeMoves() (all []Move) {
 	}
 	add := func(from, to string) { all = lists.Distinct(all, MovesTo(to, from)) }
 	add(h.Running, p.ToRun())
-	if p.Rollback != nil {
+	if !p.Policy.MayBeUndone {
 		return all
 	}
 	add(p.OldSystem(), p.ToRun())
@@ -48,7 +48,7 @@ func (p *Plan) KnowsUpgrades() bool { return slices.Equal(p.Comparison.Moves, p.
 func (p *Plan) DependsOnUpgrades() bool {
 	stepAsks := p.HasSteps() && slices.ContainsFunc(p.Node.After, func(step nodemap.Step) bool { return step.UnlessUpgraded })
 	nodeAsks := p.GoesBack() && p.Settings.KeepsUpgrades()
-	return p.Rollback == nil && len(p.UpgradeMoves()) > 0 && (nodeAsks || stepAsks || p.HasBackups())
+	return p.Policy.MayBeUndone && len(p.UpgradeMoves()) > 0 && (nodeAsks || stepAsks || p.HasBackups())
 }
 
 // BringsMajorUpgrade reports whether a service with data gets a higher major version than the running one.
@@ -72,7 +72,7 @@ func SystemsOf(moves []Move) (all []string) {
 // SystemsToCompare are those that [Plan.Compare] needs.
 func (p *Plan) SystemsToCompare() []string {
 	all := append(SystemsOf(p.UpgradeMoves()), p.ToRun())
-	if good := p.Assessment.LastGood; good != "" && p.Rollback == nil && len(all) > 1 {
+	if good := p.Assessment.LastGood; good != "" && p.Policy.MayBeUndone && len(all) > 1 {
 		all = append(all, good)
 	}
 	return all

@@ -72,7 +72,7 @@ func unlessUpgraded(p *Plan) {
 	}
 }
 
-func isRollback(p *Plan) { p.Rollback = &Rollback{} }
+func isRollback(p *Plan) { p.Rollback = &Rollback{}; p.Policy = PolicyOf(p.Options) }
 
 func withAfterStep(step nodemap.Step) func(*Plan) {
 	return func(p *Plan) { p.Node.After, p.After = []nodemap.Step{step}, []nodemap.Step{step} }

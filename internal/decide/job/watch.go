@@ -53,7 +53,7 @@ func (w WatchedPart) IsUnresolved() bool {
 func (p *Plan) WatchedParts() (parts []WatchedPart) {
 	h := p.Host
 	add := func(part WatchedPart, runs bool, changes []host.Change) {
-		if runs && p.BringsSystem() && p.MakesRun() {
+		if runs && p.Policy.BringsSystem && p.MakesRun() {
 			part.Earlier = verdict.LastWatch(changes, part.System)
 		}
 		parts = append(parts, part)
@@ -97,7 +97,7 @@ func (j *Job) LastAction() (nodemap.Step, bool) {
 // CanBeWatched reports whether a good deploy leaves a running system that the operator wants watched.
 func (j *Job) CanBeWatched() bool {
 	last, _ := j.LastAction()
-	return j.BringsSystem() && j.MakesRun() && !last.Unwatched()
+	return j.Policy.BringsSystem && j.MakesRun() && !last.Unwatched()
 }
 
 // WatchToRevive returns the earlier watch whose units the deploy starts again, because no activation or boot will; else nil.
@@ -115,7 +115,7 @@ func (p *Plan) WatchToRevive() *host.WatchRecord {
 
 // ReplacedFailures returns the running system and profiles that the deploy replaces, if a late failure keeps rollbacks from them.
 func (p *Plan) ReplacedFailures() (all []WatchedPart) {
-	if !p.BringsSystem() || !p.Goal.ChangesHosts() {
+	if !p.Policy.BringsSystem || !p.Goal.ChangesHosts() {
 		return nil
 	}
 	for _, part := range p.WatchedParts() {

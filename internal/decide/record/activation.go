@@ -330,7 +330,7 @@ func (r System) EntryAccepts() bool { return r.has(activated) && r.activation().
 // review or, in lockstep, a stop rule could.
 func (r System) EntryFollows() bool {
 	p := r.plan
-	stepsFollow := p.HasSteps() && len(p.Node.After) > 0 && p.Rollback == nil
+	stepsFollow := p.HasSteps() && len(p.Node.After) > 0 && !p.Policy.StepsFollowBootEntry
 	return r.Phase() == job.Switch && p.Takes(job.Finalize) && !stepsFollow && !r.Steps().reviewDue() && !p.Lockstep && !p.RereadsBootLayout()
 }
 

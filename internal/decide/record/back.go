@@ -63,7 +63,7 @@ func (r Outcome) rollback(bySystem, bySecrets bool) (way Way) {
 	if bySystem {
 		way.Profiles = r.Profiles().returnable()
 	}
-	onlySecrets := p.Rollback == nil && r.Secrets().OldKept() && r.Last().HasOldSecrets() && p.OnlySecretsGoBack(r.Last().OldSecrets)
+	onlySecrets := p.Policy.KeepsOldSecrets && r.Secrets().OldKept() && r.Last().HasOldSecrets() && p.OnlySecretsGoBack(r.Last().OldSecrets)
 	switch {
 	case onlySecrets:
 		way.Secrets = bySecrets
@@ -81,7 +81,7 @@ func (r Outcome) lockOutRollback() Way {
 	case p.Settings.ConfirmTime() == 0:
 	case r.Phase().Profile != "":
 		return Way{Profiles: r.Profiles().returnable()}
-	case r.Phase() == job.Restart && p.Rollback == nil:
+	case r.Phase() == job.Restart && p.Policy.KeepsOldSecrets:
 		return r.rollback(p.Work != steps.Nothing, true)
 	}
 	return Way{}

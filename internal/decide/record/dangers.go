@@ -44,7 +44,7 @@ func (e Inspection) assess(r *Record) finding {
 	if e.Failure != "" {
 		f.quote(message.Quoting(uncheckedText, e.Failure))
 	}
-	refused := slices.DeleteFunc(e.judged(r), func(d danger.Danger) bool { return d.Accepted || (r.plan.Rollback != nil && !d.StopsRollback) })
+	refused := slices.DeleteFunc(e.judged(r), func(d danger.Danger) bool { return d.Accepted || (!r.plan.Policy.HeedsEveryDanger && !d.StopsRollback) })
 	if len(refused) > 0 && r.plan.Settings.RefusesDangers() {
 		f.end = r.refuseFor(refused)
 	}
@@ -87,7 +87,7 @@ func (r *Record) acceptsDanger(d danger.Danger) bool {
 // judged marks the dangers that the operator has accepted.
 func (e Inspection) judged(r *Record) []danger.Danger {
 	all := slices.Clone(e.Dangers)
-	if e.Failure != "" && r.plan.Settings.RefusesUnchecked() && r.plan.Rollback == nil {
+	if e.Failure != "" && r.plan.Settings.RefusesUnchecked() && r.plan.Policy.HeedsEveryDanger {
 		all = append(all, danger.Danger{Name: danger.Unchecked, Subject: r.plan.Node.Name, Kind: danger.Unknown, Text: uncheckedText})
 	}
 	for i, d := range all {
@@ -103,7 +103,7 @@ func (r *Record) AroundSteps(e Inspection) Inspection {
 	if e.Failure != "" && len(e.Dangers) == 0 {
 		e.Dangers = r.PendingDangers()
 	}
-	if r.plan.Rollback != nil {
+	if !r.plan.Policy.HeedsEveryDanger {
 		return e
 	}
 	e.Dangers = slices.DeleteFunc(slices.Clone(e.Dangers), func(d danger.Danger) bool {

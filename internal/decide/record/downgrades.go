@@ -26,12 +26,12 @@ func (r Outcome) Returns() (all job.Returns) {
 	}
 	started := r.mayHaveStartedSystem()
 	switch {
-	case started && p.Rollback == nil && (v == verdict.Unknown || v == verdict.NoLogin): // the host may yet roll back by itself
+	case started && p.Policy.MayBeUndone && (v == verdict.Unknown || v == verdict.NoLogin): // the host may yet roll back by itself
 		all.ByRollback = job.MovesTo(p.OldSystem(), p.ToRun())
 	case r.toUndo() == undoSystem:
 		all.ByRollback = job.MovesTo(r.rollbackTarget().System, now.Running)
 	}
-	if p.Rollback != nil || !r.seenAfter() {
+	if !p.Policy.MayBeUndone || !r.seenAfter() {
 		return all
 	}
 	if started && now.BaseOf(now.Running) != p.ToBoot() && v != verdict.Unknown {
@@ -82,7 +82,7 @@ func (r Outcome) tellAboutData(result *report.Result, c advice.Case) {
 		}
 	}
 	var leftByReboot []moved.Copy
-	if r.seenAfter() && p.Rollback == nil {
+	if r.seenAfter() && p.Policy.MayBeUndone {
 		leftByReboot = r.Moves().LeftByReboot()
 	}
 	switch {

@@ -18,7 +18,7 @@ func (r Outcome) MayBeEdited() (old string, units []string) {
 	p, end := r.plan, r.End()
 	kind := r.Cause().Kind
 	isAboutUnits := (end.Verdict == verdict.Degraded && kind == 0) || kind == cause.UnitsSentBack
-	if !isAboutUnits || !p.SystemDue || p.Rollback != nil {
+	if !isAboutUnits || !p.SystemDue || !p.Policy.BlamesNewSystem {
 		return "", nil
 	}
 	return p.Assessment.LastGood, end.Units

@@ -179,4 +179,4 @@ func (Collected) assess(*Record) finding { return finding{} }
 
 // SuppliesAgain reports whether a host that has lost the closure gets it again. It does once. In a rollback the host has
 // named the system, so a copy would give it whatever it likes of the deployer's store.
-func (r *Record) SuppliesAgain() bool { return r.job.Rollback == nil && !happened[Collected](r) }
+func (r *Record) SuppliesAgain() bool { return r.job.Policy.Supplies && !happened[Collected](r) }

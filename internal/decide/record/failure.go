@@ -36,7 +36,7 @@ func (r Outcome) ownFailure() *host.Failure {
 		f.Snippet = e.Run.Switch.Messages.Snippets[0]
 	}
 	isBroken := end.Verdict.Is(verdict.Damaged) || f.Step != ""
-	f.NewSystem = isBroken && p.Rollback == nil && p.Host.BaseOf(p.Assessment.LastGood) != p.ToBoot()
+	f.NewSystem = isBroken && p.Policy.BlamesNewSystem && p.Host.BaseOf(p.Assessment.LastGood) != p.ToBoot()
 	f.FailedDowngrades = r.failedDowngrades()
 	return f
 }

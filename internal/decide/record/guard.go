@@ -58,7 +58,7 @@ func (r Profiles) GuardHasUndone(name string) bool {
 }
 
 // GuardMayRestore reports whether the host has old secrets that its guard could bring back. A rollback keeps none.
-func (r Secrets) GuardMayRestore() bool { return r.OldKept() && r.plan.Rollback == nil }
+func (r Secrets) GuardMayRestore() bool { return r.OldKept() && r.plan.Policy.KeepsOldSecrets }
 
 // AreSettled reports whether a test login has succeeded since the deploy placed its secrets.
 func (r Secrets) AreSettled() bool {

@@ -42,7 +42,7 @@ func (r System) GuestsRecord() (record *guests.Record, notes []string, isDue boo
 	}
 	now := r.Last()
 	earlier, own := r.lostGuests()
-	isAccepted := (p.AcceptDegraded || p.Rollback != nil) && (v.Good() || r.has(activated))
+	isAccepted := (p.AcceptDegraded || !p.Policy.AnswersForContainers) && (v.Good() || r.has(activated))
 	switch {
 	case isAccepted:
 	case len(own) > 0:
@@ -120,7 +120,7 @@ func (r System) lostGuests() (earlier, own []guests.Guest) {
 		}
 		earlier = reading.Now.StillDown(earlier)
 		own = reading.Now.StillDown(own)
-		if (running == now.Running || isUndone) && r.plan.Rollback == nil {
+		if (running == now.Running || isUndone) && r.plan.Policy.AnswersForContainers {
 			own = guests.Distinct(lost, own)
 		}
 	}

@@ -68,7 +68,7 @@ func Judge(r *Record, call advice.Call) report.Result {
 	c.OnDeployer = p.OnDeployer()
 	c.NoTimer = happened[Activated](r) && p.Settings.ConfirmTime() == 0
 	result.Rollback, c.Rollback = p.Rollback != nil, p.Rollback != nil
-	if p.Source != nil && p.BringsSystem() {
+	if p.Source != nil && p.Policy.BringsSystem {
 		result.Revision = (&host.Stamp{Revision: p.Source.Revisions[p.Node.Name]}).RevisionName()
 	}
 	if d.Verdict.Good() {
@@ -170,7 +170,7 @@ func (r Outcome) causeOf(d verdict.Decision) cause.Cause {
 	case d.Cause.Kind != 0:
 	case v == verdict.Superseded && r.earlierGuardHasActed():
 		return cause.Cause{Kind: cause.EarlierGuard}
-	case p.Rollback != nil && (v == verdict.Unmet || v == verdict.BeforeFailed):
+	case p.Policy.StepsFollowBootEntry && (v == verdict.Unmet || v == verdict.BeforeFailed):
 		return cause.Cause{Kind: cause.StepBlocksRollback}
 	case v == verdict.BeforeFailed && r.backupBlocksRepair():
 		return cause.Cause{Kind: cause.BackupBlocksRepair, Subject: quoted(p.StepNames())}
@@ -203,7 +203,7 @@ func (r Outcome) causeOf(d verdict.Decision) cause.Cause {
 		return cause.Cause{Kind: cause.RefilledSecrets}
 	case v == verdict.Degraded && len(d.Units) > 0 && r.Secrets().OldKept() && p.Work == steps.Nothing:
 		return cause.Cause{Kind: cause.NewSecrets}
-	case v == verdict.Locked && r.Last().Switching() && (p.Rollback != nil || p.Host.Hold == nil || p.Orphaned):
+	case v == verdict.Locked && r.Last().Switching() && (p.Policy.IsUrgent || p.Host.Hold == nil || p.Orphaned):
 		return cause.Cause{Kind: cause.OwnSwitchRuns}
 	case v == verdict.Locked && (happened[Activated](r.Record) || happened[DryRan](r.Record)):
 		return cause.Cause{Kind: cause.SwitchLock}

@@ -22,7 +22,7 @@ func (r Outcome) EntryObstacle() string {
 	switch {
 	case p.Trial.On:
 		return "the new system has not passed its trial boot"
-	case !p.Takes(job.Finalize) || happened[Finalized](r.Record) || (r.took(job.Finalize) && !onlyInterrupted) || p.Rollback != nil:
+	case !p.Takes(job.Finalize) || happened[Finalized](r.Record) || (r.took(job.Finalize) && !onlyInterrupted) || !p.Policy.MayBeUndone:
 		return "this deploy makes no boot entry"
 	case (r.ownFailure() == nil && !onlyInterrupted) || a.Runs != p.ToRun():
 		return "the activation itself has not succeeded"
@@ -47,7 +47,7 @@ func (Cancelled) assess(*Record) finding { return finding{} }
 // shows before it. New secrets or an accepted lock-out leave too much doubt.
 func (r Outcome) MayKeepUpgrade() bool {
 	p := r.plan
-	makesEntry := p.Takes(job.Finalize) && p.Rollback == nil && !p.Trial.On && !r.MayNotBoot(lastOrZero[Inspection](r.Record))
+	makesEntry := p.Takes(job.Finalize) && p.Policy.MayBeUndone && !p.Trial.On && !r.MayNotBoot(lastOrZero[Inspection](r.Record))
 	mayLockOut := r.Secrets().involved() || slices.ContainsFunc(r.Dangers(), danger.Danger.CutsOff)
 	return r.Phase() == job.Switch && makesEntry && !mayLockOut
 }

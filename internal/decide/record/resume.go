@@ -42,7 +42,7 @@ func (a *Aftermath) resume(reported func(node string) *report.LateFailure) {
 // reportedFailure asks the reports about a host that keeps its system, and has no record of the run that brought it.
 func (a *Aftermath) reportedFailure(reported func(node string) *report.LateFailure) *host.WatchRecord {
 	p, running := a.record.plan, a.record.Last().Running
-	keptSystem := p.BringsSystem() && p.MakesRun() && p.Host.Running == running
+	keptSystem := p.Policy.BringsSystem && p.MakesRun() && p.Host.Running == running
 	mayBeBroken := len(p.Host.FailedUnits)+len(p.Host.Restarting)+len(p.Node.After) > 0
 	hasRecord := slices.ContainsFunc(p.WatchedParts(), func(part job.WatchedPart) bool { return part.Earlier != nil }) ||
 		slices.ContainsFunc(p.Host.Changes, func(c host.Change) bool { return c.Run != nil })

@@ -39,7 +39,7 @@ func (r Outcome) Kept() host.ChangePurpose {
 	case !p.Goal.ChangesHosts():
 	case v.Good() && p.KeepsRestored():
 		return host.ForRollback
-	case v == verdict.WentBack && p.Rollback == nil && !p.Node.NoSystem && p.Host.BaseOf(p.Host.Running) == p.ToBoot():
+	case v == verdict.WentBack && p.Policy.BlamesNewSystem && !p.Node.NoSystem && p.Host.BaseOf(p.Host.Running) == p.ToBoot():
 		return host.ForFailure
 	}
 	return ""
@@ -49,7 +49,7 @@ func (r Outcome) Kept() host.ChangePurpose {
 // activation, which would have removed its record. Otherwise it is empty.
 func (r Outcome) SettledLockOut() string {
 	p, now := r.plan, r.Last()
-	deployed := r.End().Verdict.Good() && p.Goal.ChangesHosts() && p.BringsSystem() && !happened[Activated](r.Record)
+	deployed := r.End().Verdict.Good() && p.Goal.ChangesHosts() && p.Policy.BringsSystem && !happened[Activated](r.Record)
 	if back := now.LastRollback(); back != nil && deployed && !verdict.Unproven(now) {
 		return back.ID
 	}
@@ -99,7 +99,7 @@ func (r Outcome) BlamesTheSystem() bool {
 	}
 	failed := end.Verdict.Is(verdict.Damaged) || end.Verdict == verdict.AfterFailed
 	hasOtherCause := end.Cause.Kind == cause.Halted || r.Profiles().endedBehindTheSystem()
-	isNew := p.Rollback == nil && p.Host.BaseOf(p.Host.Running) != p.ToBoot()
+	isNew := p.Policy.BlamesNewSystem && p.Host.BaseOf(p.Host.Running) != p.ToBoot()
 	return failed && isNew && !hasOtherCause
 }
 
@@ -124,11 +124,11 @@ func (r Outcome) toUndo() rollbackKind {
 		return undoProfile
 	case !r.seenAfter() || r.End().Verdict.Good() || r.End().Verdict == verdict.Unknown:
 		return undoNothing
-	case stepFailed && p.Rollback != nil: // an even older system would meet the same step
+	case stepFailed && !p.Policy.MayBeUndone: // an even older system would meet the same step
 		return undoNothing
-	case p.Rollback != nil && r.End().Verdict == verdict.TimedOut: // its target may only be slow
+	case !p.Policy.MayBeUndone && r.End().Verdict == verdict.TimedOut: // its target may only be slow
 		return undoNothing
-	case last.HasOldSecrets() && last.BaseOf(last.Running) == last.Profile && p.Rollback == nil && !happened[SecretsRestored](r.Record):
+	case last.HasOldSecrets() && last.BaseOf(last.Running) == last.Profile && p.Policy.KeepsOldSecrets && !happened[SecretsRestored](r.Record):
 		return undoSecrets
 	case len(r.Profiles().returnable()) > 0 && !p.SystemDue:
 		return undoProfile

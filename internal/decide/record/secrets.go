@@ -173,7 +173,9 @@ type ReadLater struct{}
 func (ReadLater) assess(*Record) finding { return finding{} }
 
 // KeptForWatch reports whether the host keeps its old values after [Forget], in case the watch finds a failure.
-func (r Secrets) KeptForWatch() bool { return happened[ReadLater](r.Record) && r.plan.Rollback == nil }
+func (r Secrets) KeptForWatch() bool {
+	return happened[ReadLater](r.Record) && r.plan.Policy.KeepsOldSecrets
+}
 
 // IsRecorded reports whether the host remembers this failure, and so keeps its old secrets.
 func (e FailedLate) IsRecorded() bool { return len(e.units)+len(e.checks) > 0 }

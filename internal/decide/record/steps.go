@@ -67,7 +67,7 @@ func (e Stepped) assess(r *Record) finding {
 		return ends(verdict.Locked, e.Why())
 	case e.Part == steps.Before:
 		return ends(verdict.BeforeFailed, e.Why())
-	case r.plan.Rollback != nil:
+	case r.plan.Policy.StepsFollowBootEntry:
 		return e.inRollback(r)
 	case r.plan.Trial.On:
 		return ends(verdict.AfterFailed, e.Why())
@@ -291,7 +291,7 @@ func (Unwell) assess(*Record) finding { return finding{} }
 // IsOnlyUnwell reports whether the node has failed only by a health check of a host that was up to date. That holds back no other
 // node, which may bring the fix.
 func (r Outcome) IsOnlyUnwell() bool {
-	isIdle := r.plan.Work == steps.Nothing && r.plan.BringsSystem() && !r.touched()
+	isIdle := r.plan.Work == steps.Nothing && r.plan.Policy.BringsSystem && !r.touched()
 	hasFailedAsStep := isIdle && r.End().Verdict == verdict.AfterFailed && r.checkFailed()
 	return hasFailedAsStep || (r.End().Verdict.Good() && happened[Unwell](r.Record))
 }

@@ -12,7 +12,7 @@ import (
 // blame is the rule for the units of this deploy.
 func (r System) blame() verdict.Blame {
 	return verdict.Blame{
-		LastGood: r.plan.Assessment.LastGood, Ignore: r.job.Node.Ignores, IsRollback: r.job.Rollback != nil,
+		LastGood: r.plan.Assessment.LastGood, Ignore: r.job.Node.Ignores, OnlyNotesGuests: !r.job.Policy.AnswersForContainers,
 		LostGuests: r.plan.Assessment.LostGuests, AnswersForLostGuests: r.plan.AnswersForLostGuests(),
 	}
 }
