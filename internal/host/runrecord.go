@@ -62,6 +62,12 @@ func (r RunRecord) Selects(node, part string) bool {
 	return r.More || r.entries()[nameDigest(node, part)] != ""
 }
 
+// Wanted reports whether the run selected a node's system or profile, and had this store path for it. The digests are short, so
+// one wrong path in 260,000 passes too.
+func (r RunRecord) Wanted(node, part, path string) bool {
+	return path != "" && r.entries()[nameDigest(node, part)] == digest(path, pathDigestLength)
+}
+
 // compare reports whether two runs wanted the same for anything that both selected, and whether they wanted different things.
 func (r RunRecord) compare(other RunRecord) (agree, differ bool) {
 	theirs := other.entries()
