@@ -25,9 +25,13 @@ The built-in facts are:
 
 ` + factList() + `
 
+Without a name, package lists the services that still use a package which their system
+has replaced, and offers to restart them.
+
 The exit code is 0 if every fact could be read, and 1 otherwise.`,
 		Example: `  deploy-ssh facts
   deploy-ssh facts web os disk path=/var user name=alice
+  deploy-ssh facts package
   deploy-ssh facts @eu memory --json`,
 		Args: refAndFacts,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -37,6 +41,9 @@ The exit code is 0 if every fact could be read, and 1 otherwise.`,
 				wanted, err := parseFacts(f.operands)
 				if err != nil {
 					return usageError{err}
+				}
+				for i := range wanted {
+					wanted[i].Verbose = f.verbose
 				}
 				all, err := run.Facts(ctx, wanted)
 				if err != nil {
@@ -48,7 +55,7 @@ The exit code is 0 if every fact could be read, and 1 otherwise.`,
 	}
 	f.add(cmd.Flags(), "print the facts of each node as a JSON line")
 	f.addLogin()
-	traceVar(cmd.Flags(), traceMeaning)
+	verboseVar(cmd.Flags(), &f.verbose, "let the fact package also list login sessions, logind and D-Bus")
 	return cmd
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/facts"
@@ -26,14 +27,28 @@ func (w Visit) Facts(ctx context.Context, wanted []facts.Wanted) func() report.F
 		for i, value := range values {
 			r.Facts = append(r.Facts, factRecord(wanted[i], value))
 		}
+		r.Commands = w.restartsFor(r.Facts)
 	})
 	return func() report.Facts {
 		if w.Record.End() == nil && !w.claimLate(&r.Notes) {
 			r.Facts = []report.Fact{}
+			r.Commands = nil
 		}
 		r.Verdict, r.Reason = w.wholeOutcome()
 		return r
 	}
+}
+
+// restartsFor returns the command that restarts the services with replaced packages, if one of the facts lists any.
+func (w Visit) restartsFor(all []report.Fact) []report.Command {
+	p := w.Record.Plan()
+	for _, fact := range all {
+		if found, ok := fact.Replaced(); ok {
+			reach := advice.Case{Node: w.job.Node.Name, Call: w.tools.Call, Root: p.Host.UID == 0, OnDeployer: p.OnDeployer()}
+			return advice.Restart(reach, found.Restartable())
+		}
+	}
+	return nil
 }
 
 // factRecord leaves out what is secret.

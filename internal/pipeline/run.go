@@ -157,7 +157,7 @@ func (p *Pipeline) Exec(ctx context.Context, c deploy.Command) []report.Exec {
 // Facts reads facts from each host; without any, all that need no argument.
 func (p *Pipeline) Facts(ctx context.Context, wanted []facts.Wanted) ([]report.Facts, error) {
 	for _, w := range wanted {
-		check := func(n nodemap.Node) error { return facts.Check(n.Facts, w.Name, w.Args) }
+		check := func(n nodemap.Node) error { return w.Check(n.Facts) }
 		// Where only some nodes know a fact, the others say so.
 		if len(p.Nodes) > 0 && !slices.ContainsFunc(p.Nodes, func(n nodemap.Node) bool { return check(n) == nil }) {
 			return nil, UsageError{check(p.Nodes[0])}

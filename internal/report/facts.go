@@ -1,9 +1,11 @@
 package report
 
 import (
+	"encoding/json"
 	"slices"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -16,6 +18,8 @@ type Facts struct {
 	Reason  string          `json:"reason,omitempty"`
 	// Facts are in the order of the command line.
 	Facts []Fact `json:"facts"`
+	// Commands restart the services that the fact package has found without a name.
+	Commands []Command `json:"commands,omitempty"`
 	// Notes are remarks about the connection.
 	Notes   []string `json:"notes,omitempty"`
 	Seconds float64  `json:"seconds"`
@@ -43,4 +47,14 @@ func (f Facts) outcome() (string, verdict.Verdict, int) {
 		return f.Node, f.Verdict, verdict.ExitFailed
 	}
 	return f.Node, f.Verdict, verdict.ExitGood
+}
+
+// Replaced returns the value of the fact package without a name. It is not ok for any other fact, or without a value.
+func (f Fact) Replaced() (found facts.Replaced, ok bool) {
+	if !(facts.Wanted{Name: f.Name, Args: f.Args}).ListsReplaced() || f.Value == nil {
+		return found, false
+	}
+	text, _ := json.Marshal(f.Value) // it was read from JSON
+	err := json.Unmarshal(text, &found)
+	return found, err == nil
 }

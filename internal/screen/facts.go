@@ -39,6 +39,10 @@ func factsText(all []report.Facts, s report.Summary, width int) string {
 		text := factText(all, title, read[title], width)
 		fmt.Fprintf(&b, "%s\n  %s\n\n", report.Printable(title), strings.ReplaceAll(strings.TrimSuffix(text, "\n"), "\n", "\n  "))
 	}
+	offers := lists.Map(all, func(f report.Facts) report.Result { return report.Result{Node: f.Node, Commands: f.Commands} })
+	if commands := jointCommands(offers); len(commands) > 0 {
+		b.WriteString(Layout{Width: width}.commands(commands, nil) + "\n")
+	}
 	for _, f := range all {
 		for _, note := range f.Notes {
 			fmt.Fprintf(&b, "%s: note: %s\n", f.Node, report.Printable(note))
@@ -57,6 +61,7 @@ func factText(all []report.Facts, title string, of map[string]report.Fact, width
 	var fields, nodes []string
 	cells := map[string]map[string]string{} // by node and field
 	var unread []Shared
+	var replaced []replacedOn
 	for _, f := range all {
 		fact, asked := of[f.Node]
 		switch {
@@ -64,6 +69,10 @@ func factText(all []report.Facts, title string, of map[string]report.Fact, width
 			continue
 		case fact.Error != "":
 			unread = Share(unread, f.Node, fact.Error, fact.Error)
+			continue
+		}
+		if found, ok := fact.Replaced(); ok {
+			replaced = append(replaced, replacedOn{f.Node, found})
 			continue
 		}
 		names, texts := factFields(fact)
@@ -89,6 +98,7 @@ func factText(all []report.Facts, title string, of map[string]report.Fact, width
 	if len(rows[0]) > 1 {
 		b.WriteString(Table(rows, cmp.Or(width, Unlimited)-len("  "))) // factsText indents it
 	}
+	b.WriteString(replacedText(replaced, width))
 	for _, why := range unread {
 		fmt.Fprintf(&b, "%s: %s\n", strings.Join(why.Nodes, ", "), report.Printable(strings.TrimPrefix(why.text, title+": ")))
 	}

@@ -96,7 +96,7 @@ func (f fact) value(s said) (json.RawMessage, error) {
 
 // fact finds out how to read a fact: the map's own one or a built-in one.
 func (a *Asker) fact(ctx context.Context, w facts.Wanted, place nodemap.Place, timeout nodemap.Duration) (fact, error) {
-	if err := facts.Check(a.Node.Facts, w.Name, w.Args); err != nil {
+	if err := w.Check(a.Node.Facts); err != nil {
 		return fact{}, err
 	}
 	own, ok := a.Node.Facts[w.Name]
@@ -154,6 +154,9 @@ func readMasked(output []byte) (json.RawMessage, error) {
 
 // builtIn is how to read a built-in fact.
 func (a *Asker) builtIn(w facts.Wanted, place nodemap.Place, timeout nodemap.Duration) (fact, error) {
+	if w.ListsReplaced() {
+		return replacedPackages(w.Verbose), nil
+	}
 	known, _ := facts.Find(w.Name)
 	args, err := known.Complete(w.Args)
 	if err != nil {
@@ -165,6 +168,18 @@ func (a *Asker) builtIn(w facts.Wanted, place nodemap.Place, timeout nodemap.Dur
 		p.here = a.native(known.Name, args)
 	}
 	return fact{probe: p, read: known.Read}, nil
+}
+
+// replacedPackages is how to read the fact package without a name.
+func replacedPackages(verbose bool) fact {
+	read := func(output []byte) (json.RawMessage, error) {
+		found, err := facts.ReadReplaced(output, verbose)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(found)
+	}
+	return fact{probe: newProbe(nodemap.Command{Words: []string{"/bin/sh", "-c", facts.ReplacedScript()}}, nodemap.Place{}, 0, nil), read: read}
 }
 
 // newProbe is a command of the map's with its arguments.

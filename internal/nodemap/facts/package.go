@@ -67,16 +67,8 @@ func summarisePackage(raw map[string][]string) map[string][]string {
 			outdated = append(outdated, use)
 		}
 	})
-	for _, profile := range raw["unlisted"] {
-		add("unread", "the profile "+profile)
-	}
-	switch {
-	case slices.Contains(raw["denied"], "all"):
-		add("unread", "all processes")
-	case !slices.Contains(raw["uid"], "0"): // /proc may even hide them
-		add("unread", "the processes of other users")
-	case len(raw["denied"]) > 0:
-		add("unread", "some processes")
+	for _, what := range unreadOf(raw) {
+		add("unread", what)
 	}
 	for field, values := range fields {
 		fields[field] = lists.Union(values)
@@ -91,6 +83,22 @@ func summarisePackage(raw map[string][]string) map[string][]string {
 		fields["exists"] = []string{"no"}
 	}
 	return fields
+}
+
+// unreadOf names the profiles and processes that a script could not read.
+func unreadOf(raw map[string][]string) (unread []string) {
+	for _, profile := range raw["unlisted"] {
+		unread = append(unread, "the profile "+profile)
+	}
+	switch {
+	case slices.Contains(raw["denied"], "all"):
+		return append(unread, "all processes")
+	case !slices.Contains(raw["uid"], "0"): // /proc may even hide them
+		return append(unread, "the processes of other users")
+	case len(raw["denied"]) > 0:
+		return append(unread, "some processes")
+	}
+	return unread
 }
 
 // unitOf names the unit of a cgroup. For one in a container or under a user's service manager, it adds the units around it.

@@ -13,6 +13,16 @@ import (
 type Wanted struct {
 	Name string
 	Args map[string]string
+	// Verbose asks for the entries that the answer usually leaves out.
+	Verbose bool
+}
+
+// Check is the function [Check], but it lets the fact package go without a name.
+func (w Wanted) Check(own map[string]nodemap.Fact) error {
+	if w.ListsReplaced() {
+		return nil
+	}
+	return Check(own, w.Name, w.Args)
 }
 
 // String is the fact as people write it, such as "user name=alice".
