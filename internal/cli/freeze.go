@@ -24,7 +24,7 @@ somebody runs freeze --lift, every deploy that would change such a host is refus
 any machine and after a reboot too. A deploy that has begun to change the host finishes.
 
 rollback, secrets, gc and the commands that only read keep working. Anybody on the host
-can read the reason.`,
+can read the reason, and "deploy-ssh history --hosts" shows it after the freeze has ended.`,
 		Example: `  deploy-ssh freeze web --reason 'orders get lost since 6f5a569b'
   deploy-ssh freeze --lift web
   deploy-ssh freeze --target-host root@HOST`,
@@ -33,7 +33,7 @@ can read the reason.`,
 			o.Reason = strings.ToValidUTF8(strings.TrimSpace(o.Reason), "�")
 			switch {
 			case o.Lift && f.given("reason"):
-				return usageError{errors.New("--reason can't be used with --lift: a host keeps nothing of a lifted freeze")}
+				return usageError{errors.New("--reason can't be used with --lift: only a freeze has a reason")}
 			case len(o.Reason) > host.LongestReason:
 				return usageError{fmt.Errorf("--reason has %d bytes; shorten it to %d", len(o.Reason), host.LongestReason)}
 			}

@@ -23,8 +23,9 @@ globs, it lists only the runs that included one of them. "deploy-ssh report RUN"
 details of a run, and "deploy-ssh rollback --run=RUN" undoes it.
 
 With --hosts it asks the hosts instead, so it also shows what CI, colleagues and other
-tools have done. It prints a row for each change of the fleet, which includes its retries.
-The exit code is then 1 if a host doesn't answer.`,
+tools have done. It prints a row for each change of the fleet, which includes its retries,
+and for each freeze. "deploy-ssh rollback --to" takes the commits in that list, and --run
+the names of runs. The exit code is 1 if a host doesn't answer.`,
 		Example: `  deploy-ssh history
   deploy-ssh history web --json
   deploy-ssh history --hosts @eu`,

@@ -35,9 +35,13 @@ func (w Visit) Freeze(ctx context.Context, o FreezeOptions) report.Frozen {
 		}
 		r.Before = w.Record.Plan().Host.Freeze
 		e := record.FreezeSet{Wanted: w.Record.Plan().WantedFreeze(o.Lift, o.Reason, time.Now())}
+		script := liftScript(w.deployer(), time.Now())
+		if e.Wanted != nil {
+			script = freezeScript(e.Wanted)
+		}
 		var err error
 		e.Host, err = retry(ctx, w.Session, func() (host.Host, error) {
-			if err := w.Session.Run(ctx, freezeScript(e.Wanted)); err != nil {
+			if err := w.Session.Run(ctx, script); err != nil {
 				return host.Host{}, err
 			}
 			return w.Session.Read(ctx, freezeReading())
@@ -51,13 +55,23 @@ func (w Visit) Freeze(ctx context.Context, o FreezeOptions) report.Frozen {
 	return r
 }
 
-// freezeScript writes a freeze, or lifts it for nil.
+// freezeScript writes a freeze, and adds it to the host's history.
 func freezeScript(wanted *host.Freeze) remote.Script {
-	doing, line := "lifting the freeze", ""
-	if wanted != nil {
-		doing, line = "freezing the host", wanted.Line()
+	return remote.Script{Doing: "freezing the host", Text: hostScripts.Program("freeze.sh", shell.Vars{"record": wanted.Line(), "lift": ""}).String()}
+}
+
+// liftScript lifts a freeze, and adds to the host's history who did that.
+func liftScript(by host.Deployer, now time.Time) remote.Script {
+	lift := host.Freeze{By: by, Time: now.UTC().Truncate(time.Second)}
+	return remote.Script{Doing: "lifting the freeze", Text: hostScripts.Program("freeze.sh", shell.Vars{"record": "", "lift": lift.Line()}).String()}
+}
+
+// deployer is who runs the command; empty if nobody has said so.
+func (w Visit) deployer() host.Deployer {
+	if w.job.Source == nil {
+		return host.Deployer{}
 	}
-	return remote.Script{Doing: doing, Text: hostScripts.Program("freeze.sh", shell.Vars{"record": line}).String()}
+	return w.job.Source.Deployer
 }
 
 // passesFreeze reports whether the deploy may make its first change. Where the host has a lock, hold.sh looks for a new freeze as

@@ -17,13 +17,21 @@ import (
 
 // Generations asks the host for the generations of its profiles. Call the returned function when all hosts have answered.
 func (w Visit) Generations(ctx context.Context) func() report.Profiles {
+	return w.generations(ctx, func() {})
+}
+
+// generations calls askMore after the probe, while the connection is open.
+func (w Visit) generations(ctx context.Context, askMore func()) func() report.Profiles {
 	node := w.job.Node
 	if node.EvalError != "" || node.Refusal(false) != "" {
 		w.Record.Add(record.Foregone{Decision: w.job.Foregone(job.Preamble{})})
 	}
 	r := report.Profiles{Node: node.Name, Profiles: []report.Profile{}}
 	w.entry.system, w.entry.history = probe.ObserveGenerations(), true
-	r.Time, r.Seconds = w.visit(ctx, func() { r.Notes = slices.Concat(w.Record.Notes().Whole(), w.Log.Warnings) })
+	r.Time, r.Seconds = w.visit(ctx, func() {
+		askMore()
+		r.Notes = slices.Concat(w.Record.Notes().Whole(), w.Log.Warnings)
+	})
 	return func() report.Profiles {
 		if w.Record.End() == nil && w.claimLate(&r.Notes) {
 			add := func(p report.Profile, notes []string) {

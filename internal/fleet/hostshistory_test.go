@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/checkout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -30,7 +31,7 @@ func TestTheHostsTellTheirHistory(t *testing.T) {
 		mac.AddProfile("app", nodemap.ProfileCustom, hosttest.PackageOf("app", "old"))
 		s.Add("down").Refuses = func() error { return hosttest.ErrRefused }
 		home := nodemap.Node{Name: "mac", NoSystem: true, Profiles: []nodemap.Profile{hosttest.ProfileNamed("app")}}
-		deploy := func(who, name string, goal job.Goal, more ...nodemap.Node) {
+		run := func(who, name string, goal job.Goal, more ...nodemap.Node) {
 			time.Sleep(time.Until(time.Now().Truncate(time.Hour).Add(time.Hour)))
 			f, by := s.fleetWith(nil), host.Deployer{User: who, Machine: "elsewhere"}
 			f.Goal, f.Checkout, f.Source, f.Deploy.GoBack = goal, &checkout.Checkout{}, &job.Source{Deployer: by}, new(true)
@@ -39,15 +40,21 @@ func TestTheHostsTellTheirHistory(t *testing.T) {
 			system := storepath.MustParse(systems[name])
 			s.apply(t.Context(), f, append([]nodemap.Node{{Name: "db", Toplevel: system}, {Name: "web", Toplevel: system}}, more...), nil)
 		}
-		deploy("ann", "a", job.GoalSwitch, home)
+		run("ann", "a", job.GoalSwitch, home)
 		web.Flaws = map[string]hosttest.Flaw{systems["b"]: hosttest.FlawUnit, systems["c"]: hosttest.FlawLocksOut}
-		deploy("ci", "b", job.GoalSwitch)
-		deploy("ci", "c", job.GoalSwitch)
+		run("ci", "b", job.GoalSwitch)
+		run("ci", "c", job.GoalSwitch)
 		time.Sleep(time.Until(time.Now().Truncate(time.Hour).Add(time.Hour)))
 		f := s.fleetWith(nil)
 		f.Rollback, f.Source = &job.Rollback{Started: time.Now()}, &job.Source{Deployer: host.Deployer{User: "bob", Machine: "elsewhere"}}
 		s.apply(t.Context(), f, []nodemap.Node{{Name: "db"}}, nil)
-		deploy("ann", "d", job.GoalBoot)
+		for _, o := range []deploy.FreezeOptions{{Reason: "orders get lost"}, {Lift: true}} {
+			time.Sleep(time.Until(time.Now().Truncate(10 * time.Minute).Add(10 * time.Minute)))
+			f = s.fleetWith(nil)
+			f.Source = &job.Source{Deployer: host.Deployer{User: "cy", Machine: "elsewhere", CI: o.Lift}}
+			f.Freeze(t.Context(), []nodemap.Node{{Name: "db"}, {Name: "web"}}, o)
+		}
+		run("ann", "d", job.GoalBoot)
 
 		var out strings.Builder
 		text := &screen.Text{Out: &out, Err: &out, Width: 80}
@@ -62,6 +69,9 @@ func TestTheHostsTellTheirHistory(t *testing.T) {
 		table, _, _ = strings.Cut(table, "\n1999") // the simulated hosts' first generations
 		want := `WHEN (UTC)        WHO           CHANGE    HOSTS
 2000-01-01 05:00  ann           dddddddd  staged: db, web
+2000-01-01 04:20  cy (CI)       lift      lifted: db, web
+2000-01-01 04:10  cy            freeze    frozen: db, web
+                  "orders get lost"
 2000-01-01 04:00  bob           rollback  rolled back: db
 2000-01-01 03:00  ci            cccccccc  switched: db
                                           failed and rolled back: web

@@ -169,11 +169,17 @@ func (f *Fleet) Generations(ctx context.Context, nodes []nodemap.Node) []report.
 func (f *Fleet) History(ctx context.Context, nodes []nodemap.Node) report.FleetHistory {
 	var history report.FleetHistory
 	var entries []timeline.Entry
+	var freezes []timeline.FreezeEntry
 	for _, told := range visit(f.tasks(ctx, nodes, job.GoalVisit), visitsAtOnce, func(t *task) func() deploy.History { return t.Visit().History(ctx) }) {
 		history.Nodes = append(history.Nodes, told.Asked)
 		entries = append(entries, told.Entries...)
+		freezes = append(freezes, told.Freezes...)
 	}
-	history.Time, history.Changes = time.Now(), timeline.Changes(entries)
+	history.Time = time.Now()
+	history.Changes = timeline.WithFreezes(timeline.Changes(entries), freezes)
+	if f.Checkout != nil {
+		timeline.AddSubjects(history.Changes, f.Checkout.Subjects(ctx, timeline.Commits(history.Changes)))
+	}
 	f.emit(report.Record{History: &history})
 	return history
 }

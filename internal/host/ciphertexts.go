@@ -22,8 +22,12 @@ func (c Ciphertext) IsReplaced() bool { return c.ReplacedBy != Deployer{} }
 
 // CiphertextsLine is a further line of the secrets' deploy record. The last such line counts.
 func CiphertextsLine(all []Ciphertext) string {
+	all = append([]Ciphertext{}, all...)
+	for i, c := range all {
+		all[i].ReplacedBy = c.ReplacedBy.WithoutJob() // a link for each of them would fill the record
+	}
 	// #nosec G117 -- Secret is a name, not a value
-	text, _ := json.Marshal(append([]Ciphertext{}, all...)) // fails only for a year beyond 9999
+	text, _ := json.Marshal(all) // fails only for a year beyond 9999
 	return string(text)
 }
 

@@ -54,14 +54,36 @@ func parseFreeze(h *Host, record string) error {
 	if h.Freeze != nil {
 		return nil
 	}
+	f, ok := parseFreezeRecord(record)
+	if !ok {
+		f = Freeze{Unreadable: true}
+	}
+	h.Freeze = &f
+	return nil
+}
+
+func parseFreezeRecord(record string) (Freeze, bool) {
 	var f Freeze
 	err := json.Unmarshal([]byte(record), &f)
 	isComplete := !f.Time.IsZero() && f.By.User != ""
 	// Go reads some times that it refuses to write, which would cost us the status.
-	if err != nil || !isComplete || f.Line() == "" {
-		h.Freeze = &Freeze{Unreadable: true}
-		return nil
+	return Freeze{By: f.By.Plain(), Time: f.Time, Reason: f.Reason}, err == nil && isComplete && f.Line() != ""
+}
+
+// FreezeEvent is a line of the history that a host keeps of its freezes.
+type FreezeEvent struct {
+	Freeze
+	// Lifted says that this person has lifted a freeze at this time.
+	Lifted bool
+}
+
+// ParseFreezeEvents reads the lines "frozen JSON" and "lifted JSON". It skips those that are torn, or that a later release has added.
+func ParseFreezeEvents(history string) (all []FreezeEvent) {
+	for line := range strings.Lines(history) {
+		event, record, _ := strings.Cut(line, " ")
+		if f, ok := parseFreezeRecord(record); ok && (event == "frozen" || event == "lifted") {
+			all = append(all, FreezeEvent{Freeze: f, Lifted: event == "lifted"})
+		}
 	}
-	h.Freeze = &Freeze{By: f.By.Plain(), Time: f.Time, Reason: f.Reason}
-	return nil
+	return all
 }

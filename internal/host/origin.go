@@ -62,6 +62,9 @@ type Deployer struct {
 	Author string `json:"author,omitempty"`
 	// Actor is the person who started a CI job. It is only for display, so comparisons must leave it out.
 	Actor string `json:"actor,omitempty"`
+	// CI says that this was a job of a CI service, and Link is that job's web page, if the service names one.
+	CI   bool   `json:"ci,omitempty"`
+	Link string `json:"link,omitempty"`
 	// Disposable says that the machine is a CI runner that lasts for one job. Those of other jobs often have the same name.
 	Disposable bool `json:"-"`
 }
@@ -100,6 +103,13 @@ func (d Deployer) String() string {
 
 // Person is the name by which colleagues know whoever deploys.
 func (d Deployer) Person() string { return cmp.Or(d.Actor, d.Author, d.User) }
+
+// WithoutJob leaves out what only describes a job of CI, so that deployers can be compared across jobs and releases.
+func (d Deployer) WithoutJob() Deployer {
+	d.CI = false
+	d.Link = ""
+	return d
+}
 
 // Node is the node as which the host last got this system; empty if nobody has noted that.
 func (o Origin) Node() string {
@@ -188,7 +198,23 @@ func PlainName(name string) string {
 
 // Plain applies [PlainName] to the names that a host has given.
 func (d Deployer) Plain() Deployer {
-	return Deployer{User: PlainName(d.User), Machine: PlainName(d.Machine), Author: PlainName(d.Author), Actor: PlainName(d.Actor)}
+	return Deployer{
+		User: PlainName(d.User), Machine: PlainName(d.Machine), Author: PlainName(d.Author), Actor: PlainName(d.Actor),
+		CI: d.CI, Link: PlainLink(d.Link),
+	}
+}
+
+// longestLink keeps the lines of a host's history short.
+const longestLink = 200
+
+var plainLink = regexp.MustCompile(`^https?://[\w.:\[\]-]+/[\w./%~+-]*$`)
+
+// PlainLink returns a link if it is short and simple, and else nothing. One with a login or a query may contain a token.
+func PlainLink(link string) string {
+	if len(link) > longestLink || !plainLink.MatchString(link) {
+		return ""
+	}
+	return link
 }
 
 // mostOrigins and mostMatches bound how often a host can make us ask git.

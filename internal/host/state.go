@@ -22,6 +22,7 @@ var KeptOnHosts = []Kept{
 	{"/nix/var/deploy-ssh-history", "the last activations, boot entries, trial boots and rollbacks, with their runs and failures, from which `rollback` works out what ran before"},
 	{"/nix/var/deploy-ssh-hold", "the deploy that holds the lock, or that held it last"},
 	{"/nix/var/deploy-ssh-freeze", "who has frozen the host, when and why, until `freeze --lift`"},
+	{"/nix/var/deploy-ssh-freeze-history", "the last freezes, and who lifted them"},
 	{"/nix/var/deploy-ssh", "unfinished steps, the units that had failed before them, and the files that they replaced; removed when the steps are done or undone"},
 	{"/nix/var/deploy-ssh-moves", "a receipt for each copy that `moveData` or `postgresUpgrade` has made: its folders and systems, and where earlier copies with writes are"},
 	{"/nix/var/deploy-ssh-reboot", "the units that were failed or down before a reboot, until a deploy has seen how it ended"},

@@ -37,6 +37,8 @@ var (
 	Stale = script("askstale.sh", nil, identify)
 	// Moves is a script that reads the receipts for copies of data, and searches their folders for later writes.
 	Moves = script("askmoves.sh", nil)
+	// Freezes is a script that reads the history of a host's freezes.
+	Freezes = script("askfreezes.sh", nil)
 	// Secrets is a script that reads only who a host is, and compares the secrets that the variables in front of it describe.
 	Secrets = script("asksecrets.sh", nil, identify)
 )

@@ -2,7 +2,6 @@ package screen
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 	"time"
 
@@ -17,7 +16,12 @@ import (
 // historyText has a row for each change of the fleet, and then the hosts that didn't answer.
 func historyText(h report.FleetHistory, s report.Summary, on Layout) string {
 	rows := [][]string{{"WHEN (UTC)", "WHO", "CHANGE", "HOSTS"}}
+	below := map[int]string{}
+	indent := strings.Repeat(" ", len(minuteOf(time.Time{}))+2) // up to the second column
 	for _, c := range h.Changes {
+		for _, line := range detailsOf(c) {
+			below[len(rows)] += Flow(indent, line, indent+"  ", on.Width)
+		}
 		rows = append(rows, []string{minuteOf(c.Time), whoChanged(c), whatItWas(c), howItEnded(c)})
 	}
 	var answered, failed []report.Result
@@ -32,7 +36,7 @@ func historyText(h report.FleetHistory, s report.Summary, on Layout) string {
 	table := ""
 	switch {
 	case len(h.Changes) > 0:
-		table = wrappedTable(rows, nil, on.Width)
+		table = wrappedTable(rows, below, on.Width)
 	case len(answered) > 0:
 		table = "The hosts that answered remember no change.\n"
 	}
@@ -46,22 +50,62 @@ func whoChanged(c timeline.Change) string {
 	if c.Kind == timeline.OtherTool {
 		return "another tool"
 	}
-	return cmp.Or(report.Printable(strings.Join(lists.Distinct(lists.Map(c.By, host.Deployer.Person)), ", ")), "-")
+	name := func(by host.Deployer) string {
+		if by.CI {
+			return by.Person() + " (CI)"
+		}
+		return by.Person()
+	}
+	return cmp.Or(report.Printable(strings.Join(lists.Distinct(lists.Map(c.By, name)), ", ")), "-")
 }
 
-// whatItWas names the commit, unless the hosts got different ones.
+// whatItWas names a deploy as rollback takes it: by its commit for --to, or without one by its first run for --run.
 func whatItWas(c timeline.Change) string {
-	commit := ""
-	if revisions := slices.Compact(lists.Map(c.Revisions, report.ShortRevision)); len(revisions) == 1 {
-		commit = report.Printable(revisions[0])
-	}
-	switch {
-	case c.Kind == timeline.Rollback && commit != "":
+	switch commit := onlyCommit(c); {
+	case commit != "" && c.Kind == timeline.Rollback:
 		return "back to " + commit
-	case c.Kind == timeline.Rollback, c.Kind == timeline.Secrets:
-		return string(c.Kind)
+	case commit != "":
+		return commit
+	case c.Kind == timeline.Deploy && len(c.Runs) > 0:
+		return c.Runs[0]
+	case c.Kind == timeline.Deploy, c.Kind == timeline.OtherTool:
+		return "-"
 	}
-	return cmp.Or(commit, "-")
+	return string(c.Kind)
+}
+
+// onlyCommit is the short hash of the commit that deploy-ssh has given to all hosts of a change; empty if there is no such commit.
+func onlyCommit(c timeline.Change) string {
+	if len(c.Revisions) != 1 || c.Kind == timeline.OtherTool || !(&host.Revision{Commit: c.Revisions[0]}).Valid() {
+		return ""
+	}
+	return report.ShortRevision(c.Revisions[0])
+}
+
+// detailsOf has the lines below a change's row: the reason of a freeze, and the subjects and commits that the row doesn't show.
+func detailsOf(c timeline.Change) (lines []string) {
+	quoted := func(text string) string { return `"` + report.Printable(text) + `"` }
+	if c.Reason != "" {
+		lines = append(lines, quoted(c.Reason))
+	}
+	for _, revision := range c.Revisions {
+		var words []string
+		if commit := timeline.CommitOf(revision); commit != revision {
+			words = append(words, "uncommitted changes on", report.Printable(report.ShortRevision(commit)))
+		} else if onlyCommit(c) == "" {
+			words = append(words, "from", report.Printable(report.ShortRevision(commit)))
+		}
+		if subject := c.Subjects[revision]; subject != "" {
+			words = append(words, quoted(subject))
+		}
+		if len(words) > 0 {
+			lines = append(lines, strings.Join(words, " "))
+		}
+	}
+	if onlyCommit(c) == "" && len(c.Runs) > 1 {
+		lines = append(lines, "continued by "+report.Some(c.Runs[1:]))
+	}
+	return lines
 }
 
 // howItEnded has a line for each result, with its hosts, and one with the time if the change reached a host later.

@@ -43,6 +43,7 @@ func (c *Checkout) Deployer(ctx context.Context) host.Deployer {
 		User: host.PlainName(cmp.Or(env("SUDO_USER"), login)), Machine: host.PlainName(machine), Author: host.PlainName(author),
 		Actor:      host.PlainName(cmp.Or(env("GITHUB_TRIGGERING_ACTOR"), env("GITHUB_ACTOR"), env("GITLAB_USER_LOGIN"), env("GITLAB_USER_NAME"))),
 		Disposable: env("RUNNER_ENVIRONMENT") == "github-hosted" || env("CI_DISPOSABLE_ENVIRONMENT") == "true", // GitLab
+		CI:         isCI(env), Link: jobLink(env),
 	}
 }
 

@@ -142,7 +142,7 @@ func TestThePersonWhoStartedAJob(t *testing.T) {
 		if d.Person() != want || !strings.HasPrefix(d.String(), want) {
 			t.Errorf("%s: expected %s, got %s", variables, want, d)
 		}
-		if d.Actor = ""; d != plain {
+		if d.Actor = ""; d.WithoutJob() != plain.WithoutJob() {
 			t.Errorf("%s changes what decisions go by: %+v", variables, d)
 		}
 	}

@@ -38,7 +38,7 @@ func (p *page) origins(n report.Planned, verbose bool) {
 
 // isOwn reports whether nobody but this user has brought the system to the host.
 func isOwn(o host.Origin, user host.Deployer) bool {
-	byUser := func(s *host.Stamp) bool { return s == nil || s.Deployer == user }
+	byUser := func(s *host.Stamp) bool { return s == nil || s.Deployer.WithoutJob() == user.WithoutJob() }
 	return o.Foreign == nil && byUser(o.Deployed) && byUser(o.RolledBack)
 }
 

@@ -255,7 +255,7 @@ func (d Deploy) follows(earlier Deploy) bool {
 		return isSoon
 	}
 	d.By.Actor = earlier.By.Actor // it decides nothing
-	return isSoon && d.By == earlier.By && d.Commit == earlier.Commit
+	return isSoon && d.By.WithoutJob() == earlier.By.WithoutJob() && d.Commit == earlier.Commit
 }
 
 // continues reports whether the deploys of one run belong to the change before them.

@@ -4,9 +4,11 @@ package timeline
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/lastchange"
 )
 
@@ -18,6 +20,8 @@ const (
 	Rollback  Kind = "rollback"
 	Secrets   Kind = "secrets"
 	OtherTool Kind = "other-tool"
+	Freeze    Kind = "freeze"
+	Lift      Kind = "lift"
 )
 
 // kinds names those of package lastchange.
@@ -27,12 +31,16 @@ var kinds = map[lastchange.Kind]Kind{"": Deploy, lastchange.Rollback: Rollback, 
 type Change struct {
 	// Time is when its first run began, by the deployer's clock. For another tool's switch it is by the host's.
 	Time time.Time `json:"time"`
-	// Kind is "deploy", "rollback", "secrets" or "other-tool".
+	// Kind is "deploy", "rollback", "secrets", "other-tool", "freeze", or "lift" for the end of a freeze.
 	Kind Kind `json:"kind"`
 	// By has everybody who has run it, as far as the hosts remember.
 	By []host.Deployer `json:"by,omitempty"`
 	// Revisions are the commits that it brought or returned to, with "-dirty" if files differed.
 	Revisions []string `json:"revisions,omitempty"`
+	// Subjects has the first line of each commit's message, by revision, if the checkout has that commit.
+	Subjects map[string]string `json:"subjects,omitempty"`
+	// Reason is that of a freeze.
+	Reason string `json:"reason,omitempty"`
 	// Runs are the names that rollback --run takes, the oldest first.
 	Runs []string `json:"runs,omitempty"`
 	// Hosts has an entry for each system and profile that it has changed.
@@ -45,7 +53,7 @@ type Outcome struct {
 	// Profile is empty for the NixOS system and for secrets.
 	Profile string `json:"profile,omitempty"`
 	// Result is a verdict if the host's records show one. Otherwise it is "activated" for a system that got no boot entry, "undone" for
-	// such a system that the host has left by itself, "deploying", "unfinished", "failed" or "failed-late".
+	// such a system that the host has left by itself, "deploying", "unfinished", "failed", "failed-late", "frozen" or "lifted".
 	Result string `json:"result"`
 	// Time is when the run with that result began. It can be days after the change's, as for a host that has caught up.
 	Time time.Time `json:"time"`
@@ -70,6 +78,29 @@ func Changes(entries []Entry) []Change {
 		all = append(all, c)
 	}
 	return all
+}
+
+// Commits are the revisions of some changes without their "-dirty".
+func Commits(changes []Change) (all []string) {
+	for _, c := range changes {
+		all = append(all, lists.Map(c.Revisions, CommitOf)...)
+	}
+	return all
+}
+
+// CommitOf returns the commit of a revision, which may have had uncommitted changes.
+func CommitOf(revision string) string { return strings.TrimSuffix(revision, "-dirty") }
+
+// AddSubjects gives the changes the subjects of their commits.
+func AddSubjects(changes []Change, byCommit map[string]string) {
+	for i, c := range changes {
+		changes[i].Subjects = map[string]string{}
+		for _, revision := range c.Revisions {
+			if subject := byCommit[CommitOf(revision)]; subject != "" {
+				changes[i].Subjects[revision] = subject
+			}
+		}
+	}
 }
 
 // LastTime is when the change last reached a host.

@@ -68,7 +68,8 @@ type Machine struct {
 	Checks map[string]bool
 
 	// Freeze is the record of its freeze; empty for none.
-	Freeze string
+	Freeze        string
+	freezeHistory string
 
 	Lock   Lock
 	Trial  Trial

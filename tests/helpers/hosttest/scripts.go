@@ -161,7 +161,9 @@ func (m *Node) understand(script remotetest.Script, f *factLines, status *int, o
 	case "deploy/lostguests.sh":
 		return "", func() { m.Docker.Record = vars["record"] }
 	case "deploy/freeze.sh":
-		return "freeze", func() { m.Freeze = vars["record"] }
+		return "freeze", func() { m.setFreeze(vars) }
+	case ProbeScripts + "askfreezes.sh":
+		return "", func() { f.WriteString(m.freezeHistory) }
 	case "deploy/match.sh":
 		return "record", func() { m.updateRecord(vars) }
 	case ProbeScripts + "watch.sh":
